@@ -178,9 +178,7 @@ func (m *Machine) describeActivity(s *Status, now time.Time) *JobActivity {
 		return &JobActivity{Name: name, Progress: progress}
 	case now.Sub(a.alive) > stalledAfter:
 		return nil
-	case progress == nil:
-		return &JobActivity{Name: name, Elapsed: now.Sub(a.began)}
-	case name == "training" && s.Converges && *progress < earlyConvergence:
+	case progress == nil, name == "training" && s.Converges && *progress < earlyConvergence:
 		return &JobActivity{Name: name, Progress: progress, Elapsed: now.Sub(a.began)}
 	default:
 		return &JobActivity{Name: name, Progress: progress, Left: a.pace.until(now, 1), Elapsed: now.Sub(a.began)}

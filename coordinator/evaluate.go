@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -62,7 +63,7 @@ func (t *trainingWorkflow) placeUnits() {
 	case err != nil:
 		t.fail(err)
 	case t.inTrial():
-		t.scoreTrial(sums)
+		t.nextTrial(Score(sums[plan.SetValidation].ExcessLoss()))
 	case t.stopping.active():
 		t.scoreEpoch(sums)
 	default:
@@ -103,14 +104,9 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 	t.planner.recordL2()
 	t.model.record(sums)
 	if t.job.Model.About().PartsOnWorkers { // the first units are those of the training rows
-		t.model.trainers = nil
-		for _, u := range t.units.list[:t.job.Run.Workers] {
-			t.model.trainers = append(t.model.trainers, u.address)
-		}
+		t.model.trainers = buffer.Map(t.units.list[:t.job.Run.Workers], func(u *workUnit) string { return u.address })
 	}
-	for _, d := range t.model.threshold.Decisions {
-		t.emit(settingEvent(d))
-	}
+	t.emit(buffer.Map(t.model.threshold.Decisions, settingEvent)...)
 	_, chooses := t.hooks.(EpochChooser)
 	switch {
 	case !t.job.Refits() || sums[plan.SetHoldout] == nil:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -75,3 +76,8 @@ func isTrainer(x *member) bool { return x.Trainer }
 
 // couldTrain says that a node is a trainer, or may become one when it has opened the data.
 func couldTrain(x *member) bool { return x.Trainer && x.trainer != excluded }
+
+// addressesOf returns the addresses of nodes, which must be members.
+func (ms memberList) addressesOf(nodes []param.NodeID) []string {
+	return buffer.Map(nodes, func(node param.NodeID) string { return ms.find(node).Bind })
+}

@@ -5,6 +5,7 @@ import (
 	"hash/fnv"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -106,10 +107,7 @@ func (p placer) quotas(nodes, previous []param.NodeID) []*nodeQuota {
 	slices.SortFunc(quotas, func(a, b *nodeQuota) int {
 		return cmp.Or(-cmp.Compare(a.held, b.held), cmp.Compare(a.others, b.others), cmp.Compare(a.weight, b.weight), cmp.Compare(a.node, b.node))
 	})
-	capacities := make([]capacity, len(quotas))
-	for i, q := range quotas {
-		capacities[i] = q.capacity
-	}
+	capacities := buffer.Map(quotas, func(q *nodeQuota) capacity { return q.capacity })
 	for i, size := range sharesOf(capacities, len(previous), p.teams) {
 		quotas[i].size = size
 	}

@@ -101,12 +101,7 @@ func (p *Placement) readers() []param.NodeID {
 }
 
 // TrainerAddresses returns the addresses of the trainers that may be asked for rows.
-func (p *Placement) TrainerAddresses() (addresses []string) {
-	for _, node := range p.readers() {
-		addresses = append(addresses, p.members.find(node).Bind)
-	}
-	return addresses
-}
+func (p *Placement) TrainerAddresses() []string { return p.members.addressesOf(p.readers()) }
 
 // lacksServers reports whether the ranges are to have replicas, and there is no second server for them.
 func (p *Placement) lacksServers() bool { return p.job.Run.Replicas > 1 && len(p.serverPool()) < 2 }

@@ -10,6 +10,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/coltype"
 	"parley/internal/plan"
@@ -107,9 +108,7 @@ func (x *planner) planFor(train, test *plan.Manifest, like *plan.Plan, profile E
 			x.remark("%s", set.Absurd())
 		}
 	}
-	for _, d := range x.chosen {
-		x.emit(settingEvent(d))
-	}
+	x.emit(buffer.Map(x.chosen, settingEvent)...)
 	return true
 }
 

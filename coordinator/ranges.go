@@ -63,11 +63,7 @@ func (r *rangeSet) nodes() []param.NodeID {
 
 // addresses returns the servers' addresses by range.
 func (r *rangeSet) addresses() []string {
-	binds := make([]string, len(r.servers))
-	for i, n := range r.servers {
-		binds[i] = r.members.find(n).Bind
-	}
-	return binds
+	return r.members.addressesOf(r.servers)
 }
 
 // ready reports whether every server has made its ranges.

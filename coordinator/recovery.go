@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -111,10 +112,7 @@ func (c *recovery) promoteReplicas(node param.NodeID, ids []param.RangeID, reaso
 	if len(ids) == 0 || slices.ContainsFunc(ids, func(id param.RangeID) bool { return !r.replicas[id].ready }) {
 		return false
 	}
-	terms := make([]param.Term, len(c.workers.all))
-	for i, w := range c.workers.all {
-		terms[i] = w.term
-	}
+	terms := buffer.Map(c.workers.all, func(w *worker) param.Term { return w.term })
 	with, copies := map[param.NodeID][]param.RangeID{}, map[param.NodeID][]param.RangeID{}
 	for _, id := range ids {
 		to := r.replicas[id].node

@@ -5,7 +5,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/numeric/metric"
+	"parley/internal/linalg/buffer"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
 )
@@ -24,10 +24,7 @@ type trialSearch struct {
 
 // step returns the state of the search after the given scores.
 func (t *trialSearch) step(scores []Score) choice.SearchStep {
-	values := make([]float64, len(scores))
-	for i, x := range scores {
-		values[i] = float64(x)
-	}
+	values := buffer.Map(scores, func(x Score) float64 { return float64(x) })
 	return t.searcher.Search(t.open, values)
 }
 
@@ -62,9 +59,7 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 	for _, text := range step.Tried[search.logged:] {
 		news = append(news, Event{Kind: "decision", Code: artifact.CodeTrial, Message: "tried " + text})
 	}
-	for _, d := range step.Decisions {
-		news = append(news, settingEvent(d))
-	}
+	news = append(news, buffer.Map(step.Decisions, settingEvent)...)
 	search.scores, search.logged = scores, len(step.Tried)
 	t.planner.chosen = append(slices.Clip(t.planner.chosen), step.Decisions...)
 	if len(scores) == 0 && !t.inTrial() {
@@ -94,18 +89,12 @@ func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
 // withOwnRanges returns a job with the run.ranges that it had before they followed the cluster. The saved job, and so
 // its hash, must not depend on the number of servers.
 func (m *Machine) withOwnRanges(j *job.Job) *job.Job {
-	t, ok := m.flow.(*trainingWorkflow)
-	if !ok || t.planner.ownRanges == 0 {
+	if m.planner.ownRanges == 0 {
 		return j
 	}
 	own := *j
-	own.Run.Ranges = t.planner.ownRanges
+	own.Run.Ranges = m.planner.ownRanges
 	return &own
-}
-
-// scoreTrial ends a trial whose validation rows have been evaluated.
-func (t *trainingWorkflow) scoreTrial(sums map[plan.Set]*metric.Summary) {
-	t.nextTrial(Score(sums[plan.SetValidation].ExcessLoss()))
 }
 
 // nextTrial records a trial's score and starts the next run, with new ranges and newly prepared trainers.

@@ -68,10 +68,7 @@ func (r *apiBackend) canFailOver(err error) bool {
 
 // waitForRetry waits a moment if a call that has failed is worth another try, and reports whether it is.
 func (r *apiBackend) waitForRetry(ctx context.Context, err error) bool {
-	if !r.canFailOver(err) {
-		return false
-	}
-	return clock.Sleep(ctx, leaderPollInterval)
+	return r.canFailOver(err) && clock.Sleep(ctx, leaderPollInterval)
 }
 
 // callOnce cancels the call if the leader changes, since the old one may be stopped or partitioned.
@@ -87,13 +84,9 @@ func (r *apiBackend) callOnce(ctx context.Context, do func(context.Context, parl
 	defer cancel(nil)
 	replaced := param.Errorf(param.NotOwner, "the leader has changed")
 	looking.Go(func() {
-		for ticks := time.Tick(leaderPollInterval); ctx.Err() == nil; {
-			select {
-			case <-ctx.Done():
-			case <-ticks:
-				if r.leader.Replaced(bind) {
-					cancel(replaced)
-				}
+		for clock.Sleep(ctx, leaderPollInterval) {
+			if r.leader.Replaced(bind) {
+				cancel(replaced)
 			}
 		}
 	})

@@ -8,6 +8,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -267,10 +268,7 @@ func (n *Node) hasRole(role string) bool { return slices.Contains(n.config.Roles
 func (n *Node) assemble() {
 	logger := n.config.Logger.With("node", n.name)
 	ranges := psserver.New()
-	library := n.config.Library
-	if library == nil {
-		library = agent.NewDatasetCache()
-	}
+	library := cmp.Or(n.config.Library, agent.NewDatasetCache())
 	busy, memory := new(storeWaitTracker), n.config.memory
 	if memory == nil {
 		memory = measureMemory

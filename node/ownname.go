@@ -25,13 +25,12 @@ func AwaitName(ctx context.Context, host string, lookup HostResolver, logger *sl
 	}
 	ctx, cancel := context.WithTimeout(ctx, ownNameTimeout)
 	defer cancel()
-	for told := false; ; {
+	for first := true; ; first = false {
 		_, err := lookup.addresses(ctx, host)
 		if err == nil {
 			return
 		}
-		if !told {
-			told = true
+		if first {
 			logger.Warn("waiting for the advertised host name to resolve", "name", host, "at_most", ownNameTimeout, "error", err)
 		}
 		if !clock.Sleep(ctx, ownNameInterval) {

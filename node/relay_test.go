@@ -12,6 +12,7 @@ import (
 	"parley/internal/param"
 	"parley/node/agent"
 	parleyv1 "parley/proto/parley/v1"
+	"parley/ps/psserver"
 )
 
 // fakeModelServer has a model of two pieces.
@@ -50,7 +51,7 @@ func TestRelay(t *testing.T) {
 	}
 	serve("keeper:1", fakeModelServer{})
 	serve("stranger:1", fakeModelServer{})
-	serve("relay:1", &modelRelay{node: &Node{address: "inside:1", members: fakeMembership{}, agent: agent.New(agent.Config{DataDir: t.TempDir(), Network: network}), config: Config{Network: network}}})
+	serve("relay:1", &modelRelay{node: &Node{address: "inside:1", members: fakeMembership{}, agent: agent.New(agent.Config{Ranges: psserver.New(), DataDir: t.TempDir(), Network: network}), config: Config{Network: network}}})
 	conn, err := network.Dial("relay:1", rpc.Data)
 	if err != nil {
 		t.Fatal(err)

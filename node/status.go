@@ -70,11 +70,8 @@ func jobOfStatus(m *parleyv1.JobStatus) *httpapi.Job {
 	return j
 }
 
-func rawMessages(lines [][]byte) (out []json.RawMessage) {
-	for _, line := range lines {
-		out = append(out, line)
-	}
-	return out
+func rawMessages(lines [][]byte) []json.RawMessage {
+	return buffer.Map(lines, func(line []byte) json.RawMessage { return line })
 }
 
 func outcomeOf(m *parleyv1.WatchReply) *httpapi.JobOutcome {

@@ -28,11 +28,7 @@ type phaseTimer struct {
 }
 
 // start begins the first lap.
-func (c *phaseTimer) start() {
-	if c.now != nil {
-		c.last = c.now()
-	}
-}
+func (c *phaseTimer) start() { c.last = c.read() }
 
 // read returns the current time, or the zero time if nothing is measured.
 func (c *phaseTimer) read() (now time.Time) {

@@ -2,8 +2,8 @@ package trainer
 
 import (
 	"encoding/binary"
-	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -210,8 +210,7 @@ func (o *workerRowCache) trialCurvatures(model HessianMultiplier, i int, rows *b
 
 // curvatureBuffer returns the memory for the curvatures of rows.
 func curvatureBuffer(curvatures *[]float64, model HessianMultiplier, rows *batch.CSR) []float64 {
-	n := rows.Rows() * model.RowHessianSize()
-	*curvatures = slices.Grow((*curvatures)[:0], n)[:n]
+	*curvatures = buffer.Resize(*curvatures, rows.Rows()*model.RowHessianSize())
 	return *curvatures
 }
 

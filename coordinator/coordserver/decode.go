@@ -115,7 +115,7 @@ func decodeRange(r *parleyv1.RangeStatus) coordinator.RangeStatus {
 	s := coordinator.RangeStatus{Range: param.RangeID(r.GetRange()), Era: int(r.GetEra()),
 		Version: param.Version(r.GetVersion()), Rows: r.GetRows(), Loss: r.GetLoss(),
 		FirstTally: int(r.GetFirstTally()), Pushed: r.GetPushed(), Pulled: r.GetPulled(), L2: r.GetL2(), Waited: time.Duration(r.GetWaited())}
-	s.Missing = numbers[param.Worker](r.GetMissing())
+	s.Missing = rpc.Numbers[param.Worker](r.GetMissing())
 	for _, t := range r.GetTallies() {
 		s.Tallies = append(s.Tallies, coordinator.EpochTotals{Rows: t.GetRows(), Loss: t.GetLoss(), Step: decodeStep(t.GetStep())})
 	}
@@ -172,20 +172,16 @@ func decodeSnapped(m *parleyv1.Snapped) coordinator.SnapshotResponse {
 }
 
 func decodeFitted(m *parleyv1.Fitted) (coordinator.FitResponse, error) {
-	f := coordinator.FitResponse{Unit: decodeUnit(m.GetUnit()), Fit: m.GetFit(), Cached: m.GetCached(), Err: rpc.FromFault(m.GetFault())}
+	f := coordinator.FitResponse{Unit: rpc.FromUnit(m.GetUnit()), Fit: m.GetFit(), Cached: m.GetCached(), Err: rpc.FromFault(m.GetFault())}
 	if f.Err != nil {
 		return f, nil
 	}
-	f.Merged = buffer.Map(m.GetMerged(), decodeUnit)
+	f.Merged = buffer.Map(m.GetMerged(), rpc.FromUnit)
 	return f, rpc.Unpack(m.GetBad(), &f.Bad)
 }
 
-func decodeUnit(u *parleyv1.Unit) plan.Unit {
-	return plan.Unit{Set: plan.Set(u.GetSet()), Number: int(u.GetNumber()), Term: param.Term(u.GetTerm())}
-}
-
 func decodeEvaluated(m *parleyv1.Evaluated) (coordinator.EvaluateResponse, error) {
-	e := coordinator.EvaluateResponse{Unit: decodeUnit(m.GetUnit()), Err: rpc.FromFault(m.GetFault())}
+	e := coordinator.EvaluateResponse{Unit: rpc.FromUnit(m.GetUnit()), Err: rpc.FromFault(m.GetFault())}
 	if e.Err != nil {
 		return e, nil
 	}
@@ -216,7 +212,7 @@ func jobOf(m *parleyv1.AgentMessage) param.JobID {
 
 func decodeHeld(m *parleyv1.Holding) coordinator.NodeInventory {
 	return coordinator.NodeInventory{Any: true, Era: int(m.GetEra()), Prepared: m.GetPrepared(),
-		Ranges: numbers[param.RangeID](m.GetRanges()), Workers: buffer.Map(m.GetWorkers(), decodeWorker)}
+		Ranges: rpc.Numbers[param.RangeID](m.GetRanges()), Workers: buffer.Map(m.GetWorkers(), decodeWorker)}
 }
 
 func decodeName(m *parleyv1.CheckpointName) coordinator.Checkpoint {

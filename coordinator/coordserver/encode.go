@@ -29,7 +29,7 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		s := &parleyv1.Scan{Job: id, Spec: spec(), Pass: r.pass}
 		m.Body, fill = &parleyv1.CoordinatorMessage_Scan{Scan: s}, func() { s.Train, s.Test = sharedScan(o.Scan.Train), sharedScan(o.Scan.Test) }
 	case o.Fit != nil:
-		f := &parleyv1.Fit{Job: id, Spec: spec(), Units: buffer.Map(o.Fit, encodeUnit), Pass: r.pass,
+		f := &parleyv1.Fit{Job: id, Spec: spec(), Units: buffer.Map(o.Fit, rpc.Unit), Pass: r.pass,
 			Trainers: r.machine.Placement().TrainerAddresses()}
 		f.Merge, f.Results = len(f.Trainers) > 1, o.Inputs
 		if o.Task != nil {
@@ -55,13 +55,13 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		}
 	case o.Snapshot != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Snapshot{Snapshot: &parleyv1.Snapshot{Job: id,
-			Name: nameOf(o.Snapshot.Checkpoint), Ranges: numbers[uint32](o.Ranges), Last: o.Snapshot.Last}}
+			Name: nameOf(o.Snapshot.Checkpoint), Ranges: rpc.Numbers[uint32](o.Ranges), Last: o.Snapshot.Last}}
 	case o.Commit != nil:
 		c := &parleyv1.Commit{Job: id, Name: nameOf(o.Commit.Checkpoint), Keep: uint32(r.job.Run.Checkpoint.Keep)}
 		manifest := r.checkpoint(o.Commit)
 		m.Body, fill = &parleyv1.CoordinatorMessage_Commit{Commit: c}, func() { c.Manifest = manifest() }
 	case o.Evaluate != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Evaluate{Evaluate: &parleyv1.Evaluate{Job: id, Units: buffer.Map(o.Evaluate, encodeUnit)}}
+		m.Body = &parleyv1.CoordinatorMessage_Evaluate{Evaluate: &parleyv1.Evaluate{Job: id, Units: buffer.Map(o.Evaluate, rpc.Unit)}}
 	case o.Poll:
 		m.Body = &parleyv1.CoordinatorMessage_Poll{Poll: &parleyv1.Poll{}}
 	case o.Save != nil:
@@ -91,10 +91,11 @@ func (r *jobRecord) encodePlacement(m *parleyv1.CoordinatorMessage, o coordinato
 			Range: uint32(o.Copy.Range), Ranges: uint32(len(r.machine.Plan().Ranges)), To: o.Copy.To,
 			View: uint32(o.Copy.View), Whole: o.Copy.Whole, Forget: o.Copy.Forget}}
 	case o.Promote != nil:
-		p := &parleyv1.Promote{Job: id, Copies: numbers[uint32](o.Promote.Copies), Terms: numbers[uint64](o.Promote.Terms)}
+		p := &parleyv1.Promote{Job: id, Copies: rpc.Numbers[uint32](o.Promote.Copies),
+			Terms: rpc.Numbers[uint64](o.Promote.Terms)}
 		m.Body = &parleyv1.CoordinatorMessage_Promote{Promote: p}
 	case o.Fence != nil:
-		f := &parleyv1.FenceOrder{Job: id, Ranges: numbers[uint32](o.Ranges)}
+		f := &parleyv1.FenceOrder{Job: id, Ranges: rpc.Numbers[uint32](o.Ranges)}
 		for _, x := range o.Fence {
 			f.Fences = append(f.Fences, &parleyv1.Fence{Worker: uint32(x.Worker), Term: uint64(x.Term)})
 		}
@@ -133,10 +134,6 @@ func (r *jobRecord) streamOrder(s *parleyv1.StreamOrder, o *coordinator.StreamOr
 	return r.save(s.Save, o.Save)
 }
 
-func encodeUnit(u plan.Unit) *parleyv1.Unit {
-	return &parleyv1.Unit{Set: string(u.Set), Number: uint32(u.Number), Term: uint64(u.Term)}
-}
-
 func encodeAssignment(a coordinator.Assignment) *parleyv1.Assignment {
 	return &parleyv1.Assignment{Worker: uint32(a.Worker), Term: uint64(a.Term), Round: uint64(a.Round), Until: uint64(a.Until)}
 }
@@ -150,7 +147,7 @@ func (r *jobRecord) create(o *coordinator.CreateRangesOrder) *parleyv1.Create {
 	if p.Hashed() || !p.Train.Sparse || len(o.Ranges) == len(p.Ranges) { // else the server cannot tell its share
 		c.Used = uint64(used)
 	}
-	c.Layers = numbers[uint64](p.Layers)
+	c.Layers = rpc.Numbers[uint64](p.Layers)
 	if o.From != nil {
 		c.From = nameOf(*o.From)
 	}
@@ -238,11 +235,6 @@ type checkpointExtra struct {
 
 // mustMarshal is for values that always have a JSON encoding. Metrics encode NaN as null.
 func mustMarshal(x any) []byte { return panics.Must(json.Marshal(x)) }
-
-// numbers converts a list of integers.
-func numbers[To, From ~int | ~uint32 | ~uint64](list []From) []To {
-	return buffer.Map(list, func(x From) To { return To(x) })
-}
 
 func nameOf(c coordinator.Checkpoint) *parleyv1.CheckpointName {
 	return &parleyv1.CheckpointName{Dir: c.Dir, Version: uint64(c.Version)}

@@ -94,7 +94,7 @@ type Server struct {
 		forgotten []param.JobID   // jobs whose directories have to be removed
 		swept     time.Time       // when old jobs were last removed
 		stopped   bool            // no more tasks are started
-		done      <-chan struct{} // of Run's context
+		running   context.Context // of Run
 	}
 }
 
@@ -107,6 +107,7 @@ func New(config Config) *Server {
 		wakeStore: s.store.wake}
 	s.mu.jobs = newJobTable()
 	s.mu.loads = newLoadTracker()
+	s.mu.running = context.Background()
 	s.mu.lead = leadership{leader: config.Leader, standby: s.replicated()}
 	if config.Dir != "" && !s.replicated() {
 		s.mu.nodes.lost = s.store.loadRoster(s.config.Limits.Takeover)
@@ -118,7 +119,7 @@ func New(config Config) *Server {
 // Run checks leases and deadlines and persists jobs until ctx ends. It then waits for its background tasks.
 func (s *Server) Run(ctx context.Context) error {
 	s.mu.Lock()
-	s.mu.done = ctx.Done()
+	s.mu.running = ctx
 	s.mu.Unlock()
 	var keeping sync.WaitGroup
 	defer keeping.Wait()
@@ -138,14 +139,7 @@ func (s *Server) Run(ctx context.Context) error {
 
 // shuttingDownLocked reports whether Run's context has ended. The sessions that end from then on are closed by this
 // node, so they are no failures: the next coordinator takes the jobs over with all their nodes.
-func (s *Server) shuttingDownLocked() bool {
-	select {
-	case <-s.mu.done:
-		return true
-	default:
-		return false
-	}
-}
+func (s *Server) shuttingDownLocked() bool { return s.mu.running.Err() != nil }
 
 // tick expires leases, and ticks the active jobs.
 func (s *Server) tick(at time.Time) {

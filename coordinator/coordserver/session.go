@@ -72,16 +72,9 @@ func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 	broke := make(chan error, 2) // one of the sender, one of the receiver
 	go func() {
 		var last rpc.LastTransform
-		broke <- x.out.Drain(ctx, func(items []*parleyv1.CoordinatorMessage) error {
-			for _, m := range items {
-				if hello.GetKeepsTransform() {
-					last.Omit(m)
-				}
-				if err := s.large.send(ctx, stream, m); err != nil {
-					return err
-				}
-			}
-			return nil
+		broke <- x.out.Each(ctx, func(m *parleyv1.CoordinatorMessage) error {
+			last.Omit(m) // only nodes with these training rules get manifests, and all of those restore the transform
+			return s.large.send(ctx, stream, m)
 		})
 	}()
 	go func() { broke <- s.receive(stream, x) }()

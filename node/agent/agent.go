@@ -50,14 +50,14 @@ type Config struct {
 	Blocks   datashard.BlockCache // keeps parsed rows on disk; may be nil
 	Remote   datashard.Remote     // opens URLs; may be nil
 	Uploads  *upload.Client       // opens what clients have uploaded
-	Store    func() string        // why the node waits for a store behind a URL, "" if it does not; may be nil
+	Store    func() string        // why the node waits for a store behind a URL, "" if it does not
 	// StageLimit bounds the rows of stores that are kept beside those of a job, in bytes.
 	StageLimit int64
-	// Memory returns the bytes that the node uses, and its limit, which is 0 if it is unknown. It may be nil.
+	// Memory returns the bytes that the node uses, and its limit, which is 0 if it is unknown.
 	Memory func() (used, limit int64)
-	// Resources returns the node's latest measurements without blocking, or nil if there are none. It may be nil.
+	// Resources returns the node's latest measurements without blocking, or nil if there are none.
 	Resources func() *parleyv1.Resources
-	// Counters reads the process's CPU and network counters, or returns nil if it cannot. It may be nil.
+	// Counters reads the process's CPU and network counters, or returns nil if it cannot.
 	Counters func() *parleyv1.Counters
 	// Certificate returns when the node's certificate expires, and whether its renewal is overdue. It is nil in a
 	// cluster without TLS.
@@ -69,7 +69,6 @@ type Config struct {
 	// Checkpoints opens a place of checkpoints: a directory or an s3:// URL.
 	Checkpoints func(to string) (checkpoint.Store, error)
 	// Model returns the local directory of a model. A remote one is copied into within, and end removes the copy.
-	// With nil, only local models can be used.
 	Model func(ctx context.Context, name, within string) (dir string, end func(), err error)
 	// Deliver writes the results of a job that is over to its output, if its claim is there.
 	Deliver func(ctx context.Context, m *parleyv1.Deliver) (found bool, err error)
@@ -80,8 +79,7 @@ type Config struct {
 	// Coordinator returns the address of the coordinator to register with, empty
 	// while there is none.
 	Coordinator func() string
-	// Replaced reports whether another coordinator has taken over as leader from the one at address. It may be nil if
-	// there is only ever one.
+	// Replaced reports whether another coordinator has taken over as leader from the one at address.
 	Replaced func(address string) bool
 	Logger   *slog.Logger
 }
@@ -139,12 +137,8 @@ func New(config Config) *Agent {
 		draining: make(chan struct{}, 1), released: make(chan struct{}), registered: make(chan struct{})}
 	a.mu.jobs = map[param.JobID]*jobRunner{}
 	a.group.OnPanic = func(p *panics.Panic) { _ = a.logPanic("", p) } // only logged: the job has already ended
-	if config.Ranges != nil {
-		config.Ranges.OnPanic = a.rangePanicked
-	}
-	if config.Memory != nil {
-		config.Ranges.LimitMemory(config.Node, config.Memory)
-	}
+	config.Ranges.OnPanic = a.rangePanicked
+	config.Ranges.LimitMemory(config.Node, config.Memory)
 	return a
 }
 
@@ -244,9 +238,9 @@ func (a *Agent) session(ctx context.Context, address string) error {
 	defer s.close(cancel)
 	defer a.inSession.Store(false)
 	s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{
-		Node: string(a.config.Node), Label: a.config.Label, Roles: roles, Bind: a.config.Bind, Version: a.config.Version, Cores: a.config.Cores, Counters: a.counters(),
+		Node: string(a.config.Node), Label: a.config.Label, Roles: roles, Bind: a.config.Bind, Version: a.config.Version, Cores: a.config.Cores, Counters: a.config.Counters(),
 		Protocol: protocol.Version, Rules: job.RunRules, Pieces: true, KeepsTransform: true, Holds: a.adoptedBy(s)}}})
-	s.group.Go(func() { cancel(s.send(ctx)) })
+	s.group.Go(func() { cancel(s.out.Each(ctx, s.sendOne)) })
 	s.group.Go(func() { cancel(s.heartbeats(ctx, address)) })
 	return s.receive(ctx, address)
 }

@@ -124,6 +124,9 @@ func inBubble(t *testing.T, f func(t *testing.T, w *world)) {
 			func(r grpc.ServiceRegistrar) { parleyv1.RegisterControlServer(r, w.coord) },
 			func(r grpc.ServiceRegistrar) { parleyv1.RegisterClusterServer(r, w.coord) }}})
 		w.agent = New(Config{Node: "a", Label: "red", Roles: []string{"ps", "trainer"}, Bind: "a:1", DataDir: t.TempDir(), Network: network,
+			Store: func() string { return "" }, Replaced: func(string) bool { return false },
+			Resources: func() *parleyv1.Resources { return nil }, Counters: func() *parleyv1.Counters { return nil },
+			Model:  func(_ context.Context, dir, _ string) (string, func(), error) { return dir, func() {}, nil },
 			Ranges: w.ranges, Library: NewDatasetCache(), Memory: func() (used, limit int64) { return w.used.Load(), 1 << 30 }, Coordinator: func() string { return "c:1" }, Logger: slog.New(slog.DiscardHandler)})
 		ctx, cancel := context.WithCancel(context.Background())
 		var group sync.WaitGroup

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/storage/checkpoint"
@@ -148,9 +149,7 @@ func (w *jobStorage) probeStorage(ctx context.Context, m *parleyv1.Probe) (*parl
 			Spec: f.Manifest.Spec, DataHash: f.Manifest.DataHash, Keys: uint64(f.Manifest.Keys), Rounds: uint64(f.Manifest.Rounds),
 			Optional: f.Optional, Ranges: uint32(len(f.Manifest.Parts)), Name: &parleyv1.CheckpointName{Dir: f.Dir, Version: uint64(f.Manifest.Version)}})
 	}
-	for _, d := range damaged {
-		answer.Damaged = append(answer.Damaged, d.Error())
-	}
+	answer.Damaged = buffer.Strings(damaged)
 	return answer, nil
 }
 

@@ -3,6 +3,7 @@ package agent
 import (
 	"encoding/json"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/storage/checkpoint"
@@ -42,9 +43,7 @@ func (w *jobStorage) complete(m *parleyv1.Commit, answer *parleyv1.Committed) er
 	if err != nil {
 		w.agent.config.Logger.Warn("cannot remove old checkpoints", "job", w.id, "error", err)
 	}
-	for _, e := range left {
-		answer.Kept = append(answer.Kept, e.Dir)
-	}
+	answer.Kept = buffer.Map(left, func(e checkpoint.Entry) string { return e.Dir })
 	if held != nil { // an incremental part may be based on one whose holder was lost
 		answer.Unreplicated = rpc.Fault(held.Repair(w.ctx, left)).GetMessage()
 	}

@@ -12,6 +12,7 @@ import (
 	"parley/datashard/stage"
 	"parley/internal/feature/datastats"
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -277,10 +278,7 @@ func (w *jobData) eachGroup(groups [][]*parleyv1.Unit, do func(context.Context, 
 	group.SetLimit(runtime.GOMAXPROCS(0))
 	for _, units := range groups {
 		group.Go(func() error {
-			var numbers []int
-			for _, u := range units {
-				numbers = append(numbers, int(u.GetNumber()))
-			}
+			numbers := buffer.Map(units, func(u *parleyv1.Unit) int { return int(u.GetNumber()) })
 			result, bad, err := do(ctx, plan.Set(units[0].GetSet()), numbers)
 			if err == nil {
 				w.fitted(&parleyv1.Fitted{Unit: units[0], Merged: units[1:], Fit: result, Bad: rpc.Pack(bad)})

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"parley/internal/linalg/buffer"
+	"parley/internal/net/rpc"
 	"parley/internal/plan"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
@@ -39,7 +39,7 @@ func newFootprint(memory *trainerMemory, p *plan.Plan, m *parleyv1.Prepare) (*fo
 		f.saving = 4 * int64(p.Keys)
 	}
 	own := &parleyv1.Create{Spec: m.GetSpec(), PerTally: uint64(p.PerEpoch), Penalized: uint64(p.Penalized()),
-		Wide: p.Wide(), Keys: uint64(p.Keys), Layers: buffer.Map(p.Layers, func(n int) uint64 { return uint64(n) })}
+		Wide: p.Wide(), Keys: uint64(p.Keys), Layers: rpc.Numbers[uint64](p.Layers)}
 	for i, r := range p.Ranges {
 		if node.Embedded || m.GetRanges()[i] == node.Bind {
 			own.Ranges = append(own.Ranges, &parleyv1.Range{Range: uint32(i), Lo: uint64(r.Lo), Hi: uint64(r.Hi),

@@ -58,9 +58,6 @@ func (a *Agent) model(ctx context.Context, name string, u job.Upload) (dir strin
 	if err := a.mayRead(name); err != nil {
 		return "", nil, err
 	}
-	if a.config.Model == nil {
-		return name, func() {}, nil
-	}
 	return a.config.Model(ctx, name, a.config.DataDir)
 }
 
@@ -127,12 +124,9 @@ func openWarmStart(dir string, j *job.Job, m *parleyv1.Create) (*warmStart, erro
 }
 
 // layersOf returns the layers of an order's model, nil if it has none.
-func layersOf(m *parleyv1.Create) (l plan.Layers) {
-	for _, n := range m.GetLayers() {
-		l = append(l, int(n))
-	}
-	if len(l) < 2 {
+func layersOf(m *parleyv1.Create) plan.Layers {
+	if len(m.GetLayers()) < 2 {
 		return nil
 	}
-	return l
+	return rpc.Numbers[int](m.GetLayers())
 }

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/protocol"
+	"parley/internal/net/rpc"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -23,13 +25,15 @@ func (a *Agent) runner(id string) *jobRunner {
 }
 
 // runners returns all runners, sorted by job ID.
-func (a *Agent) runners() (list []*jobRunner) {
+func (a *Agent) runners() []*jobRunner {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, id := range slices.Sorted(maps.Keys(a.mu.jobs)) {
-		list = append(list, a.mu.jobs[id])
-	}
-	return list
+	return inJobOrder(a.mu.jobs)
+}
+
+// inJobOrder returns the values of a map, sorted by job ID.
+func inJobOrder[T any](byJob map[param.JobID]T) []T {
+	return buffer.Map(slices.Sorted(maps.Keys(byJob)), func(id param.JobID) T { return byJob[id] })
 }
 
 // send sends a message over the session. Without one it is dropped, and the next coordinator asks again.
@@ -54,18 +58,12 @@ func (a *Agent) adoptedBy(s *session) []*parleyv1.Holding {
 			holds[job] = h
 		}
 		h.Era = uint64(x.Era)
-		for _, id := range x.Ranges {
-			h.Ranges = append(h.Ranges, uint32(id))
-		}
-	}
-	var list []*parleyv1.Holding
-	for _, id := range slices.Sorted(maps.Keys(holds)) {
-		list = append(list, holds[id])
+		h.Ranges = rpc.Numbers[uint32](x.Ranges)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.mu.session = s
-	return list
+	return inJobOrder(holds)
 }
 
 // orphan notes that a session is over.

@@ -16,6 +16,7 @@ import (
 	"parley/internal/plan"
 	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
+	"parley/ps/psserver"
 )
 
 // TestSubstitutes: trainers agree on who decodes the splits of a failed holder, share that work, and stay
@@ -49,7 +50,7 @@ func TestSubstitutes(t *testing.T) {
 
 // TestRowsNeedThePass: a trainer of another job gets no rows.
 func TestRowsNeedThePass(t *testing.T) {
-	a := New(Config{})
+	a := New(Config{Ranges: psserver.New()})
 	a.ctx = t.Context()
 	a.runner("j").data.peers.update(nil, "secret")
 	for pass, want := range map[string]string{"": "job j does not run on this node", "other": "job j does not run on this node", "secret": "job j was not prepared on this node"} {
@@ -79,7 +80,7 @@ func TestFallbacksAreCounted(t *testing.T) {
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Run(t.Context()) })
 	t.Cleanup(serving.Wait)
-	a := New(Config{Bind: "self:1", Network: network, Logger: logger})
+	a := New(Config{Ranges: psserver.New(), Bind: "self:1", Network: network, Logger: logger})
 	a.ctx = t.Context()
 	w := a.runner("j")
 	w.data.peers.update(nil, "secret")

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -72,9 +73,7 @@ func (w *jobRanges) makeRanges(m *parleyv1.Create) error {
 			return err
 		}
 		defer release()
-		for _, spec := range specs {
-			ranges = append(ranges, ps.NewRange(spec))
-		}
+		ranges = buffer.Map(specs, ps.NewRange)
 		if err := w.applyWarmStart(m, ranges); err != nil {
 			return err
 		}
@@ -197,14 +196,12 @@ func sendSections(stream grpc.ClientStreamingClient[parleyv1.AdoptPiece, parleyv
 	}
 	for _, s := range sections {
 		data := s.Data
-		m := &parleyv1.AdoptPiece{Section: s.Name}
 		for first := true; first || len(data) > 0; first = false {
 			n := min(handOverPiece, len(data))
-			m.Data = data[:n]
-			if err := stream.Send(m); err != nil {
+			if err := stream.Send(&parleyv1.AdoptPiece{Section: s.Name, Data: data[:n]}); err != nil {
 				return err
 			}
-			data, m = data[n:], &parleyv1.AdoptPiece{Section: s.Name}
+			data = data[n:]
 		}
 	}
 	return nil
@@ -302,20 +299,14 @@ func (w *jobRanges) fence(m *parleyv1.FenceOrder) {
 	for _, f := range m.GetFences() {
 		workers, terms = append(workers, param.Worker(f.GetWorker())), append(terms, param.Term(f.GetTerm()))
 	}
-	w.agent.config.Ranges.Fence(w.id, idsOf(m.GetRanges()), workers, terms, func(next []param.Round, err error) {
+	ids := rpc.Numbers[param.RangeID](m.GetRanges())
+	w.agent.config.Ranges.Fence(w.id, ids, workers, terms, func(next []param.Round, err error) {
 		answer.Fault = rpc.Fault(err)
 		for i, n := range next {
 			answer.Fences = append(answer.Fences, &parleyv1.Fence{Worker: uint32(workers[i]), Term: uint64(terms[i]), Next: uint64(n)})
 		}
 		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fenced{Fenced: answer}})
 	})
-}
-
-func idsOf(numbers []uint32) (ids []param.RangeID) {
-	for _, n := range numbers {
-		ids = append(ids, param.RangeID(n))
-	}
-	return ids
 }
 
 // ensureMemory returns an error unless new ranges of so many bytes fit into the server. The ranges that they

@@ -130,10 +130,7 @@ func (w *jobRanges) replicaClient(pass string) *psclient.Client {
 
 // promote turns this node's replicas into the primaries of lost ranges.
 func (w *jobRanges) promote(m *parleyv1.Promote) {
-	terms := make([]param.Term, len(m.GetTerms()))
-	for i, term := range m.GetTerms() {
-		terms[i] = param.Term(term)
-	}
-	err := w.agent.config.Ranges.Promote(w.id, idsOf(m.GetCopies()), terms)
+	replicas := rpc.Numbers[param.RangeID](m.GetCopies())
+	err := w.agent.config.Ranges.Promote(w.id, replicas, rpc.Numbers[param.Term](m.GetTerms()))
 	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Promoted{Promoted: &parleyv1.Promoted{Job: string(w.id), Fault: rpc.Fault(err)}}})
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
 	"parley/internal/net/wire"
 	"parley/internal/param"
@@ -62,10 +63,8 @@ func newJobRunner(ctx context.Context, a *Agent, id param.JobID) *jobRunner {
 }
 
 func (w *jobRunner) orderLoop() {
-	_ = w.orders.Drain(w.ctx, func(orders []func()) error {
-		for _, execute := range orders {
-			execute()
-		}
+	_ = w.orders.Each(w.ctx, func(execute func()) error {
+		execute()
 		return nil
 	})
 }
@@ -233,10 +232,7 @@ func (w *jobRunner) release(m *parleyv1.Release) {
 }
 
 func (w *jobRunner) evaluate(m *parleyv1.Evaluate) {
-	var units []plan.Unit
-	for _, u := range m.GetUnits() {
-		units = append(units, plan.Unit{Set: plan.Set(u.GetSet()), Number: int(u.GetNumber()), Term: param.Term(u.GetTerm())})
-	}
+	units := buffer.Map(m.GetUnits(), rpc.FromUnit)
 	h := w.trainer()
 	w.group.Go(func() {
 		err := w.unprepared()
@@ -289,8 +285,7 @@ func (w *jobRunner) disown() {
 }
 
 func (w *jobRunner) reportUnit(o trainer.Outcome) {
-	m := &parleyv1.Evaluated{Job: string(w.id), Fault: rpc.Fault(o.Err),
-		Unit: &parleyv1.Unit{Set: string(o.Unit.Set), Number: uint32(o.Unit.Number), Term: uint64(o.Unit.Term)}}
+	m := &parleyv1.Evaluated{Job: string(w.id), Unit: rpc.Unit(*o.Unit), Fault: rpc.Fault(o.Err)}
 	if o.Err == nil {
 		m.Summary = rpc.Summary(o.Summary)
 	}

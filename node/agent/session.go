@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
@@ -61,17 +62,6 @@ func (s *session) close(cancel context.CancelCauseFunc) {
 	s.group.Wait()
 	s.requeueUnacked()
 	s.out.Close()
-}
-
-func (s *session) send(ctx context.Context) error {
-	return s.out.Drain(ctx, func(items []*parleyv1.AgentMessage) error {
-		for _, m := range items {
-			if err := s.sendOne(m); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
 }
 
 func (s *session) sendOne(m *parleyv1.AgentMessage) error {
@@ -127,7 +117,7 @@ func (s *session) checkLease(now time.Time, passed time.Duration, address string
 	if silent := now.Sub(s.acked); silent > coordinatorAge {
 		return param.Errorf(param.Retryable, "the coordinator has not answered for %v", silent.Round(time.Millisecond))
 	}
-	if replaced := s.agent.config.Replaced; replaced != nil && replaced(address) {
+	if s.agent.config.Replaced(address) {
 		return param.Errorf(param.NotOwner, "another coordinator is now the leader")
 	}
 	if a := s.agent.config.Coordinator(); !working && a != "" && a != address {
@@ -175,36 +165,23 @@ const memoryEvery = 900 * time.Millisecond
 // maxReportedMissing bounds the workers that a heartbeat lists as missing from a round. They are only displayed.
 const maxReportedMissing = 32
 
-func (a *Agent) counters() *parleyv1.Counters {
-	if a.config.Counters == nil {
-		return nil
-	}
-	return a.config.Counters()
-}
-
 func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
-	h := &parleyv1.Heartbeat{Sequence: sequence, Idle: idle, Ranges: s.rangeStatus(), Counters: s.agent.counters()}
-	if why := s.agent.config.Store; why != nil {
-		h.Store = why()
-	}
-	if memory := s.agent.config.Memory; memory != nil && time.Since(s.memory.measured) >= memoryEvery {
-		s.memory.used, s.memory.limit = memory()
+	config := &s.agent.config
+	h := &parleyv1.Heartbeat{Sequence: sequence, Idle: idle, Ranges: s.rangeStatus(),
+		Counters: config.Counters(), Resources: config.Resources(), Store: config.Store()}
+	if time.Since(s.memory.measured) >= memoryEvery {
+		s.memory.used, s.memory.limit = config.Memory()
 		s.memory.measured = time.Now()
 	}
 	h.Memory, h.MemoryLimit = s.memory.used, s.memory.limit
-	if resources := s.agent.config.Resources; resources != nil {
-		h.Resources = resources()
-	}
-	if certificate := s.agent.config.Certificate; certificate != nil {
-		ends, late := certificate()
+	if config.Certificate != nil {
+		ends, late := config.Certificate()
 		h.CertificateEnds, h.CertificateLate = ends.Unix(), late
 	}
 	if s.agent.diskFull.Load() {
-		h.Store = "the data directory " + s.agent.config.DataDir + " has no space for the model: free some space"
+		h.Store = "the data directory " + config.DataDir + " has no space for the model: free some space"
 	}
-	for _, id := range s.agent.config.Ranges.Computing() {
-		h.Computing = append(h.Computing, string(id))
-	}
+	h.Computing = buffer.Strings(config.Ranges.Computing())
 	h.Failed, h.Saved = map[string]*parleyv1.Fault{}, map[string]float64{}
 	for _, w := range s.agent.runners() {
 		if err := w.failure.Load(); err != nil {
@@ -232,9 +209,7 @@ func (s *session) rangeStatus() (all []*parleyv1.RangeStatus) {
 	for _, x := range s.agent.config.Ranges.Status() {
 		r := &parleyv1.RangeStatus{Job: string(x.Job), Range: uint32(x.Range), Era: uint64(x.Era), Version: uint64(x.Version), Rows: x.Total.Rows, Loss: x.Total.Loss,
 			Pushed: x.Pushed, Pulled: x.Pulled, L2: x.L2, Waited: int64(x.Waited)}
-		for _, w := range x.Missing[:min(len(x.Missing), maxReportedMissing)] {
-			r.Missing = append(r.Missing, uint32(w))
-		}
+		r.Missing = rpc.Numbers[uint32](x.Missing[:min(len(x.Missing), maxReportedMissing)])
 		if x.Range == 0 { // all ranges have the same epoch totals, so only the first sends them
 			first := min(s.told[jobEra{x.Job, x.Era}], len(x.Tallies))
 			r.FirstTally = uint32(first)

@@ -74,9 +74,7 @@ func (w *jobRunner) openStream(j *job.Job, packed []byte) (*plan.Manifest, error
 		return nil, fmt.Errorf("data.train: %w", err)
 	}
 	if j.Data.Test != nil {
-		if err := w.openTest(j, f); err != nil {
-			return nil, fmt.Errorf("data.test: %w", err)
-		}
+		return head, wrap("data.test", w.openTest(j, f))
 	}
 	return head, nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"parley/datashard/feed"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -86,10 +87,7 @@ func (s *stepRows) read(ctx context.Context, w param.Worker, found *feed.Finding
 	if err != nil {
 		return nil, err
 	}
-	var places []plan.Shard
-	for _, id := range ids {
-		places = append(places, s.places[id])
-	}
+	places := buffer.Map(ids, func(id param.ShardID) plan.Shard { return s.places[id] })
 	shards, err := part.ReadClipped(ctx, places, s.history, found)
 	for i, rows := range shards {
 		s.parsed.Store(ids[i], rows)

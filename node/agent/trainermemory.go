@@ -35,10 +35,8 @@ const (
 const moreMemory = "give the node more memory, or "
 
 // Limit implements trainer.MemoryGuard.
-func (m *trainerMemory) Limit() (limit int64) {
-	if measure := m.agent.config.Memory; measure != nil {
-		_, limit = measure()
-	}
+func (m *trainerMemory) Limit() int64 {
+	_, limit := m.agent.config.Memory()
 	return limit
 }
 
@@ -57,9 +55,6 @@ func (m *trainerMemory) Require(bytes int64, purpose, advice string) error {
 
 // watch starts to watch the node's memory until the job ends, unless that has begun.
 func (m *trainerMemory) watch() {
-	if m.agent.config.Memory == nil {
-		return
-	}
 	m.watching.Do(func() {
 		m.began.Store(time.Now().UnixNano())
 		m.group.Go(func() {

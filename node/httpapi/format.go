@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"fmt"
+	"reflect"
 	"strconv"
 	"time"
 )
@@ -12,17 +13,7 @@ func count(n any) string { return scaled(number(n), "", " k", " M", " G", " T") 
 func byteCount(n any) string { return scaled(number(n), " B", " kB", " MB", " GB", " TB", " PB") }
 
 func number(n any) float64 {
-	switch n := n.(type) {
-	case int:
-		return float64(n)
-	case int64:
-		return float64(n)
-	case uint64:
-		return float64(n)
-	case float64:
-		return n
-	}
-	panic(fmt.Sprintf("httpapi: a template counts a %T", n))
+	return reflect.ValueOf(n).Convert(reflect.TypeFor[float64]()).Float()
 }
 
 func scaled(x float64, units ...string) string {

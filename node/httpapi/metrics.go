@@ -5,7 +5,6 @@ import (
 	"context"
 	"math"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -57,7 +56,7 @@ func registerOwn(r prometheus.Registerer, c Config, labels prometheus.Labels) {
 	info.Set(1)
 	r.MustRegister(info)
 	r = prometheus.WrapRegistererWith(labels, r)
-	r.MustRegister(diskCollector{c},
+	r.MustRegister(collector(c.collectStorage),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "parley_node_uptime_seconds", Help: "Time since the node was started."}, func() float64 { return time.Since(started).Seconds() }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "parley_node_ready", Help: "1 if the node is ready to run jobs, otherwise 0."}, func() float64 { return boolValue(c.Reporter.Ready() == nil) }),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
@@ -82,7 +81,7 @@ func (m *metrics) handler() http.Handler {
 // gather answers a scrape. It ignores cancellation, since the response is cached for other clients.
 func (m *metrics) gather(w http.ResponseWriter, q *http.Request) {
 	cluster := prometheus.NewRegistry()
-	cluster.MustRegister(clusterCollector{m.config, context.WithoutCancel(q.Context())})
+	cluster.MustRegister(collector(func(out chan<- prometheus.Metric) { m.config.collectCluster(q.Context(), out) }))
 	all := prometheus.Gatherers{m.registry, cluster}
 	if m.config.Members != nil {
 		all = append(all, m.config.Members)
@@ -111,11 +110,15 @@ func (c *statusRecorder) WriteHeader(code int) {
 // Unwrap is for http.ResponseController.
 func (c *statusRecorder) Unwrap() http.ResponseWriter { return c.ResponseWriter }
 
-// clusterCollector asks the coordinator for a scrape.
-type clusterCollector struct {
-	Config
-	ctx context.Context // of the scrape: prometheus.Collector has no place for it
-}
+// collector is a function as a prometheus.Collector. It declares no metrics in advance, so the registry checks them
+// when they are gathered. prometheus.CollectorFunc would collect them twice to declare them.
+type collector func(out chan<- prometheus.Metric)
+
+// Describe implements prometheus.Collector.
+func (collector) Describe(chan<- *prometheus.Desc) {}
+
+// Collect implements prometheus.Collector.
+func (c collector) Collect(out chan<- prometheus.Metric) { c(out) }
 
 var (
 	membersDesc = prometheus.NewDesc("parley_cluster_members", "Live nodes, by role; a node is counted once for each of its roles.", []string{"role"}, nil)
@@ -177,27 +180,12 @@ func waitOf(j *Job) float64 {
 	return j.Since
 }
 
-// Describe implements prometheus.Collector.
-func (c clusterCollector) Describe(out chan<- *prometheus.Desc) {
-	out <- membersDesc
-	out <- jobsDesc
-	out <- awaitedDesc
-	out <- expectedDesc
-	out <- activeDesc
-	for _, m := range jobMetrics {
-		out <- m.desc
-	}
-	for _, desc := range slices.Concat(streamDescs, nodeDescs) {
-		out <- desc
-	}
-}
-
-// Collect implements prometheus.Collector.
-func (c clusterCollector) Collect(out chan<- prometheus.Metric) {
+// collectCluster asks the coordinator for the metrics of a scrape.
+func (c Config) collectCluster(ctx context.Context, out chan<- prometheus.Metric) {
 	if !c.Leads() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, coordinatorTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), coordinatorTimeout)
 	defer cancel()
 	s, err := c.Reporter.Status(ctx)
 	if err != nil {
@@ -218,10 +206,10 @@ func (c clusterCollector) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(activeDesc, prometheus.GaugeValue, float64(s.CoordinatorsActive))
 	}
 	collectNodes(s, out)
-	c.collectJobs(s.Jobs, out)
+	collectJobs(s.Jobs, out)
 }
 
-func (c clusterCollector) collectJobs(list []Job, out chan<- prometheus.Metric) {
+func collectJobs(list []Job, out chan<- prometheus.Metric) {
 	in := map[string]int{}
 	for i := range list {
 		j := &list[i]

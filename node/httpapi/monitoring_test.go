@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"go.yaml.in/yaml/v4"
 )
 
@@ -147,6 +148,8 @@ func TestMonitoringKnowsTheMetrics(t *testing.T) {
 			told = append(told, name)
 		}
 	}
+	streamDescs := []*prometheus.Desc{lagDesc, pendingDesc, unavailableDesc, versionDesc, publishedDesc, unpublishedDesc,
+		withheldDesc, clippedDesc, adaptedDesc, adaptedTotalDesc, failedDesc, windowDesc, driftDesc}
 	for _, d := range streamDescs { // that cluster has no stream job
 		told = append(told, strings.Split(d.String(), `"`)[1])
 	}

@@ -17,8 +17,6 @@ var (
 	sentDesc        = nodeDesc("sent_bytes_per_second", "Outbound traffic of the node's network interface in the last seconds.")
 	receivedDesc    = nodeDesc("received_bytes_per_second", "Inbound traffic of the node's network interface in the last seconds.")
 	lostDesc        = prometheus.NewDesc("parley_cluster_lost_nodes", "Nodes that were lost in the last hour, without those that left on request.", nil, nil)
-
-	nodeDescs = []*prometheus.Desc{memoryDesc, memoryLimitDesc, cpuDesc, cpuLimitDesc, diskUsedDesc, diskLimitDesc, sentDesc, receivedDesc, lostDesc}
 )
 
 func collectNodes(s *Status, out chan<- prometheus.Metric) {

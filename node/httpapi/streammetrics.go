@@ -25,9 +25,6 @@ var (
 	clippedDesc      = streamDesc("clipped_rows_total", "Rows with an outlier that was clipped.")
 	windowDesc       = streamDesc("window_metric", "Progressive validation metrics of the last window.", "metric")
 	driftDesc        = streamDesc("drift_psi", "Population stability index of the last window against the head of the stream, for the ten columns where it is largest.", "column")
-
-	streamDescs = []*prometheus.Desc{lagDesc, pendingDesc, unavailableDesc, versionDesc, publishedDesc, unpublishedDesc, withheldDesc, clippedDesc,
-		adaptedDesc, adaptedTotalDesc, failedDesc, windowDesc, driftDesc}
 )
 
 func collectStream(j *Job, out chan<- prometheus.Metric) {

@@ -195,9 +195,11 @@ func (r *rangeReader) attempt(ctx context.Context) error {
 		} else if err := r.skipStored(&p); err != nil {
 			return err
 		}
-		if err := r.deliver(p); err != nil {
+		if err := r.piece(p); err != nil {
+			r.failed = true
 			return err
 		}
+		r.read += len(p.Weights)
 	}
 }
 
@@ -212,14 +214,5 @@ func (r *rangeReader) skipStored(p *Piece) error {
 	if n := len(p.Offsets); n > 0 {
 		r.next = int64(p.Offsets[n-1]) + 1
 	}
-	return nil
-}
-
-func (r *rangeReader) deliver(p Piece) error {
-	if err := r.piece(p); err != nil {
-		r.failed = true
-		return err
-	}
-	r.read += len(p.Weights)
 	return nil
 }

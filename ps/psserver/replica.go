@@ -113,9 +113,7 @@ func (f *replicaLink) notifyReady(err error) {
 // DetachReplica lets a range continue without a replica.
 func (s *Server) DetachReplica(job param.JobID, id param.RangeID) {
 	if h, err := s.findRange(job, id); err == nil {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		h.detachReplicaLocked()
+		h.locked(h.detachReplicaLocked)
 	}
 }
 
@@ -200,14 +198,6 @@ func (h *hostedRange) passFence(done func(error)) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.mu.follower == nil || h.mu.follower.gate.Pass(deferredResponse{func() { done(nil) }, done})
-}
-
-// waitedLocked returns for how long the range has waited for its replica.
-func (h *hostedRange) waitedLocked() time.Duration {
-	if f := h.mu.follower; f != nil {
-		return f.gate.Waited(time.Now())
-	}
-	return 0
 }
 
 // AdoptReplica installs the replica of a range whose primary is on another server.

@@ -229,35 +229,24 @@ func (s *Server) Fence(job param.JobID, ids []param.RangeID, workers []param.Wor
 			next[i] = min(next[i], n)
 		}
 	}
-	all := &completionBarrier{left: 1 + len(ranges), notify: func(err error) { tell(next, err) }}
+	done := afterAll(1+len(ranges), func(err error) { tell(next, err) })
 	for _, h := range ranges {
-		if h.passFence(all.done) {
-			all.done(nil)
+		if h.passFence(done) {
+			done(nil)
 		}
 	}
-	all.done(nil)
+	done(nil)
 }
 
-// completionBarrier calls notify once, when all parts of an operation are done or the first one fails.
-type completionBarrier struct {
-	mu     sync.Mutex
-	left   int
-	notify func(error)
-}
-
-func (t *completionBarrier) done(err error) {
-	t.mu.Lock()
-	t.left--
-	tell := t.notify
-	if err == nil && t.left > 0 {
-		tell = nil
-	}
-	if tell != nil {
-		t.notify = nil
-	}
-	t.mu.Unlock()
-	if tell != nil {
-		tell(err)
+// afterAll returns a function for each part of an operation to call when it ends. It calls notify once: when all parts
+// are done, or the first one fails.
+func afterAll(parts int, notify func(error)) func(error) {
+	var ended atomic.Int64
+	var once sync.Once
+	return func(err error) {
+		if err != nil || ended.Add(1) == int64(parts) {
+			once.Do(func() { notify(err) })
+		}
 	}
 }
 

@@ -75,7 +75,9 @@ func (h *hostedRange) status() RangeStatus {
 	if h.mu.TryLock() {
 		defer h.mu.Unlock()
 		s.Missing = h.mu.r.Missing()
-		s.Waited = h.waitedLocked()
+		if f := h.mu.follower; f != nil {
+			s.Waited = f.gate.Waited(time.Now())
+		}
 	}
 	return s
 }

@@ -66,3 +66,15 @@ func (q *Queue[T]) Drain(ctx context.Context, send func(items []T) error) error 
 		clear(items)
 	}
 }
+
+// Each is like Drain, for a consumer that takes one item at a time.
+func (q *Queue[T]) Each(ctx context.Context, send func(T) error) error {
+	return q.Drain(ctx, func(items []T) error {
+		for _, item := range items {
+			if err := send(item); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
