@@ -1,6 +1,7 @@
 package datashard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -117,9 +118,7 @@ func (d *decoder) openPlain(ctx context.Context, p fileLocation) (*textFile, err
 		}
 	}
 	defer f.close() // read only
-	if codec == nil {
-		codec = plainCopy
-	}
+	codec = cmp.Or(codec, plainCopy)
 	size := f.size
 	if sequential {
 		size = -1 // not known

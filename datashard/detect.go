@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/storage/datafile"
 )
 
@@ -64,10 +65,7 @@ func (o *Options) holdsDocuments(path string) bool {
 
 // areDocuments is job.AreDocuments for remote objects.
 func areDocuments(ctx context.Context, found []fileLocation, options *Options) bool {
-	names := make([]string, len(found))
-	for i, p := range found {
-		names[i] = p.path
-	}
+	names := buffer.Map(found, func(p fileLocation) string { return p.path })
 	return job.AreDocuments(names, func(i int) []byte {
 		head, _ := headOf(ctx, found[i], options) // the scan reports the error
 		return head
@@ -142,7 +140,7 @@ func (f *textFile) isPacked(p fileLocation) (*compressionCodec, error) {
 	if p.object != nil && isURL.MatchString(p.path) && job.FormatOf(p.path) != "" {
 		return nil, nil
 	}
-	var buffer []byte
-	head, err := f.view(&buffer, 0, min(f.size, datafile.HeadBytes))
+	var scratch []byte
+	head, err := f.view(&scratch, 0, min(f.size, datafile.HeadBytes))
 	return codecInside(head), err
 }

@@ -14,6 +14,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/datashard/lake"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 	"parley/internal/storage/datafile"
@@ -75,10 +76,7 @@ func objects(ctx context.Context, url string, options *Options) ([]fileLocation,
 		return nil, err
 	}
 	root, _, _ := strings.Cut(url, "*")
-	var all []fileLocation
-	for _, o := range found {
-		all = append(all, locationOf(o, root))
-	}
+	all := buffer.Map(found, func(o Object) fileLocation { return locationOf(o, root) })
 	return sameKeys(all)
 }
 

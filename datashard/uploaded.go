@@ -10,6 +10,7 @@ import (
 
 	"parley/datashard/lake"
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/storage/datafile"
 )
 
@@ -76,17 +77,14 @@ func (u *Uploaded) isDir() bool {
 }
 
 // locations returns the files with the partition keys that resolve gives them on their own machine.
-func (u *Uploaded) locations() (all []fileLocation) {
+func (u *Uploaded) locations() []fileLocation {
 	root := globRoot(u.Path)
 	if u.isDir() {
 		root = u.Path
 	} else if name := u.Files[0].Name(); name == filepath.Clean(u.Path) {
 		root = name
 	}
-	for _, f := range u.Files {
-		all = append(all, locationOf(f, root))
-	}
-	return all
+	return buffer.Map(u.Files, func(f Object) fileLocation { return locationOf(f, root) })
 }
 
 // documentRoot returns the prefix of the files' paths that is not part of their names as documents.

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"sync"
 
+	"parley/internal/linalg"
 	"parley/predict"
 )
 
@@ -118,9 +119,7 @@ func (m *Model) Transform(dst []float32, row Row) ([]float32, error) {
 		return dst, fmt.Errorf("a %s model has no topics: use Predict", m.Kind())
 	}
 	err := m.score(row, false, func(s *predict.Scores) {
-		for _, x := range s.Vectors {
-			dst = append(dst, float32(x))
-		}
+		dst = linalg.AppendSingles(dst, s.Vectors)
 	})
 	return dst, err
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"parley/internal/feature"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/table"
@@ -86,10 +87,7 @@ func newRows(s *Schema) *RowEncoder {
 
 // bind returns the feature transform for rows that have the given inputs, which may be a subset of the model's.
 func (s *Schema) bind(inputs []feature.Input) *feature.Applier {
-	var names []string
-	for _, in := range inputs {
-		names = append(names, in.Name)
-	}
+	names := buffer.Map(inputs, func(in feature.Input) string { return in.Name })
 	a, err := s.transform.BindUnlabeled(names)
 	if err != nil {
 		panic("predict: the feature transform needs columns that are not among its inputs: " + err.Error())

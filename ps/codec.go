@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"unsafe"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/process/panics"
 )
@@ -78,9 +79,7 @@ func (s *Snapshot) Encode() (header []byte, sections []Section) {
 func (s *Snapshot) header() snapshotHeader {
 	h := snapshotHeader{Version: s.Version, Since: s.Since, Applied: s.Applied, Total: headerOf(s.Total), Clocks: s.Clocks,
 		Window: s.Window, L2Clock: s.L2Clock, Progress: s.Progress}
-	for _, t := range s.Tallies {
-		h.Tallies = append(h.Tallies, headerOf(t))
-	}
+	h.Tallies = buffer.Map(s.Tallies, headerOf)
 	return h
 }
 
@@ -158,9 +157,7 @@ type sectionDecoder struct {
 func (d *sectionDecoder) snapshot(h snapshotHeader) *Snapshot {
 	s := &Snapshot{Version: h.Version, Since: h.Since, Applied: h.Applied, Total: h.Total.tally(), Clocks: h.Clocks, Window: h.Window, L2Clock: h.L2Clock,
 		Progress: h.Progress}
-	for _, t := range h.Tallies {
-		s.Tallies = append(s.Tallies, t.tally())
-	}
+	s.Tallies = buffer.Map(h.Tallies, func(t tallyHeader) LossTally { return t.tally() })
 	s.Offsets = optional[uint32](d, "offsets")
 	s.State = required[float32](d, "state")
 	s.Recent = optional[uint32](d, "recent")

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/ps/optim"
 )
 
@@ -126,9 +127,7 @@ func (t *denseParameters) apply(round optim.RoundInfo, penalized int) {
 	if t.partly {
 		t.mergeCounts()
 	} else if t.alike != t.whole {
-		for i := range t.touched {
-			t.touched[i] = t.whole
-		}
+		buffer.Fill(t.touched, t.whole)
 		t.alike = t.whole
 	}
 	t.counts = countsByKey(t.counts, t.touched, t.width)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -102,10 +103,8 @@ func (g *ReplicationGate[T]) Waited(now time.Time) time.Duration {
 }
 
 // Drop removes and returns the held responses, oldest first.
-func (g *ReplicationGate[T]) Drop() (answers []T) {
-	for _, h := range g.held {
-		answers = append(answers, h.response)
-	}
+func (g *ReplicationGate[T]) Drop() []T {
+	answers := buffer.Map(g.held, func(h heldResponse[T]) T { return h.response })
 	g.held = nil
 	return answers
 }

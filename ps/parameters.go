@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/ps/optim"
 )
 
@@ -147,9 +148,7 @@ func countsByKey(dst, counts []uint32, width int) []uint32 {
 	dst = resize(dst, len(counts)*width)
 	for i, c := range counts {
 		keys := dst[i*width : (i+1)*width]
-		for k := range keys {
-			keys[k] = c
-		}
+		buffer.Fill(keys, c)
 	}
 	return dst
 }

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"slices"
 	"sync/atomic"
+
+	"parley/internal/linalg/buffer"
 )
 
 // slabStore is a sparse row store for columns of several parameters, such as embeddings. A keyStore maps
@@ -227,9 +229,7 @@ func (t *slabStore) freeze() frozenRows {
 	t.reclaim()
 	t.frozenCount.Add(1)
 	t.shared = resize(t.shared, int(t.rows+63)/64)
-	for i := range t.shared {
-		t.shared[i] = ^uint64(0)
-	}
+	buffer.Fill(t.shared, ^uint64(0))
 	t.shared[len(t.shared)-1] >>= 63 & -t.rows // clear the bits beyond the last row
 	for _, r := range t.free {                 // not in the copy
 		t.shared[r>>6] &^= 1 << (r & 63)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -221,12 +222,9 @@ func mismatch(what string, spec Spec, v param.Version, format string, args ...an
 
 // ascending reports whether the offsets are strictly ascending and below n.
 func ascending(offsets []uint32, n int) bool {
-	if !linalg.Ascending(offsets) { // the fast check also fails for offsets of 2³⁰ or more, so check again
-		for i := 1; i < len(offsets); i++ {
-			if offsets[i] <= offsets[i-1] {
-				return false
-			}
-		}
+	// The first check is faster, but it also fails for offsets of 2³⁰ or more.
+	if !linalg.Ascending(offsets) && !buffer.Ascending(offsets) {
+		return false
 	}
 	return len(offsets) == 0 || int64(offsets[len(offsets)-1]) < int64(n)
 }

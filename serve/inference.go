@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"parley/datashard/format/jsonl"
+	"parley/internal/linalg/buffer"
 	"parley/internal/rows/table"
 	"parley/predict"
 	"parley/serve/decode"
@@ -154,9 +155,7 @@ func inferenceMetadata(name string, v *version) object {
 }
 
 func (s *Server) repositoryIndex() any {
-	var index []object
-	for _, m := range s.models {
-		index = append(index, object{"name": m.name, "version": m.live.current.Load().String(), "state": "READY", "reason": ""})
-	}
-	return index
+	return buffer.Map(s.models, func(m *servedModel) object {
+		return object{"name": m.name, "version": m.live.current.Load().String(), "state": "READY", "reason": ""}
+	})
 }

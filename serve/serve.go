@@ -23,6 +23,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -101,11 +102,8 @@ func New(ctx context.Context, config Config) (*Server, error) {
 }
 
 // Names returns the names of the models.
-func (s *Server) Names() (names []string) {
-	for _, m := range s.models {
-		names = append(names, m.name)
-	}
-	return names
+func (s *Server) Names() []string {
+	return buffer.Map(s.models, func(m *servedModel) string { return m.name })
 }
 
 func (s *Server) named(name string) *servedModel {

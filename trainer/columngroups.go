@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -72,9 +73,7 @@ func findGroups(ctx context.Context, p *plan.Plan, data ShardLoader) (*columnGro
 		rows += some.Rows()
 	}
 	g := new(columnGroups)
-	for _, f := range p.Train.Fields {
-		g.starts = append(g.starts, f.First)
-	}
+	g.starts = buffer.Map(p.Train.Fields, func(f batch.Field) uint32 { return f.First })
 	if g.starts == nil {
 		g.starts = splitIntoRuns(together)
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/net/exchange"
 	"parley/internal/param"
@@ -299,10 +300,7 @@ func (t *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember
 // computeTeams adds the contribution of each team to the group, and reports whether all have succeeded.
 func (t *fullBatchDriver) computeTeams(present []*GroupMember) bool {
 	for _, team := range t.group.Teams(t.host.config.Plan.Job.Method().Exact) {
-		runs := make([]Assignment, len(team))
-		for i, m := range team {
-			runs[i] = t.runs[m.ID]
-		}
+		runs := buffer.Map(team, func(m *GroupMember) Assignment { return t.runs[m.ID] })
 		x, err := t.method().(TeamContributor).ContributeTeam(runs)
 		for _, m := range present {
 			t.runs[m.ID].ticks.Add(1)
@@ -330,10 +328,7 @@ func (t *fullBatchDriver) computeMembers(present []*GroupMember) bool {
 		return left.join(right)
 	}
 	failures := make([]error, len(present))
-	runs := make([]*activeWorker, len(present))
-	for i, m := range present {
-		runs[i] = t.runs[m.ID]
-	}
+	runs := buffer.Map(present, func(m *GroupMember) *activeWorker { return t.runs[m.ID] })
 	var failed atomic.Bool
 	contribute := func(i int) {
 		x, err := t.method().Contribute(runs[i])

@@ -3,6 +3,7 @@ package trainer
 import (
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/exchange"
 	"parley/internal/param"
 )
@@ -15,9 +16,7 @@ import (
 // A FullBatchGroup has no goroutines and is not safe for concurrent use. Requests may be retried any number
 // of times.
 type FullBatchGroup struct {
-	ranges   *Partitioner
-	workers  int // of the job
-	pulled   int
+	workers  int            // of the job
 	members  []*GroupMember // by ID
 	present  []*GroupMember // that are in the round, by ID
 	front    *Worker        // pulls for all members
@@ -38,7 +37,7 @@ type GroupMember struct {
 
 // NewFullBatchGroup returns an empty group. workers is the job's total, and pulled the floats per pulled parameter.
 func NewFullBatchGroup(workers int, ranges *Partitioner, pulled int) *FullBatchGroup {
-	return &FullBatchGroup{ranges: ranges, workers: workers, pulled: pulled, front: NewWorker(0, 0, 0, ranges, pulled)}
+	return &FullBatchGroup{workers: workers, front: NewWorker(0, 0, 0, ranges, pulled)}
 }
 
 // Join adds a member, or replaces the one with its ID. The caller must then restart the round with Begin.
@@ -183,9 +182,7 @@ func (c *FullBatchGroup) Push() (requests []*exchange.Request) {
 		for i, part := range x.Parts {
 			r := &exchange.Request{Push: true, Range: param.RangeID(i), Worker: team[0].ID, Term: team[0].Term, Round: team[0].Round,
 				Offsets: cut.offsets[i], Change: part, Refs: x.Refs, Rows: x.Rows, Loss: x.Loss}
-			for _, m := range team[1:] {
-				r.Others = append(r.Others, m.Term)
-			}
+			r.Others = buffer.Map(team[1:], func(m *GroupMember) param.Term { return m.Term })
 			requests = append(requests, r)
 		}
 		for _, m := range team {

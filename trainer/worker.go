@@ -18,7 +18,6 @@ import (
 type Worker struct {
 	ID      param.Worker
 	Term    param.Term
-	ranges  *Partitioner
 	pulled  int                  // floats per parameter of pulls
 	buffers *BufferPool[float32] // for pushes; nil: they are not reused
 
@@ -36,7 +35,7 @@ type Worker struct {
 func NewWorker(id param.Worker, term param.Term, start param.Round, ranges *Partitioner, pulled int) *Worker {
 	n := len(ranges.list)
 	return &Worker{
-		ID: id, Term: term, round: start, ranges: ranges, pulled: pulled,
+		ID: id, Term: term, round: start, pulled: pulled,
 		attachments: make([][]float32, n), pulls: make([]*exchange.Request, n), pushes: make([]*exchange.Request, n),
 	}
 }

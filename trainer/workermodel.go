@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -21,10 +22,7 @@ type WorkerModel interface {
 
 // evaluateWorkers is Evaluate for a WorkerModel.
 func (h *Host) evaluateWorkers(ctx context.Context, model WorkerModel, units []plan.Unit) error {
-	var workers []param.Worker
-	for _, u := range units {
-		workers = append(workers, param.Worker(u.Number))
-	}
+	workers := buffer.Map(units, func(u plan.Unit) param.Worker { return param.Worker(u.Number) })
 	slices.Sort(workers)
 	return model.EvaluateWorkers(ctx, h, slices.Compact(workers), func(w param.Worker, summaries map[plan.Set]*metric.Summary) {
 		for _, u := range units {

@@ -13,6 +13,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/job/kind"
+	"parley/internal/linalg"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -40,9 +41,7 @@ func newRowFormat(j *job.Job, head *plan.Manifest) (*rowFormat, error) {
 		f.labels = head.LabelValues()
 	}
 	if q := j.Data.Quality; q != nil && head.Transform == nil { // a transform checks them itself
-		for _, label := range q.Labels {
-			f.allowed = append(f.allowed, float32(label))
-		}
+		f.allowed = linalg.AppendSingles(f.allowed, q.Labels)
 	}
 	if head.Baseline != nil {
 		baseline, err := drift.Decode(head.Baseline)

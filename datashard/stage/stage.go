@@ -18,6 +18,7 @@ import (
 	"parley/datashard"
 	"parley/datashard/format/columnar"
 	"parley/datashard/store"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/process/panics"
 	"parley/internal/rows/table"
@@ -192,10 +193,7 @@ func (f *OutputDir) hash(ctx context.Context, rows int64) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var parts []string
-	for _, e := range entries {
-		parts = append(parts, filepath.Join(f.Temporary, e.Name()))
-	}
+	parts := buffer.Map(entries, func(e os.DirEntry) string { return filepath.Join(f.Temporary, e.Name()) })
 	return datashard.HashParts(ctx, parts)
 }
 

@@ -44,10 +44,7 @@ func (k *kafka) Read(ctx context.Context, s Segment) (*Data, error) {
 	if err != nil {
 		return nil, err
 	}
-	messages := make([][]message, len(reads))
-	for i, r := range reads {
-		messages[i] = r.messages
-	}
+	messages := buffer.Map(reads, func(r *partitionRead) []message { return r.messages })
 	return k.codec.encode(ctx, s, messages)
 }
 

@@ -429,10 +429,9 @@ func oneOf(c *Column) string { return fmt.Sprintf("map: {%s: 1, \"*\": 0}", quot
 
 // balance summarizes the most frequent values of a column.
 func balance(c *Column) string {
-	var parts []string
-	for _, v := range c.Top[:min(3, len(c.Top))] {
-		parts = append(parts, fmt.Sprintf("%s %s", quoted(short(v.Text, 24)), percent(v.Rows, c.Values)))
-	}
+	parts := buffer.Map(c.Top[:min(3, len(c.Top))], func(v ValueCount) string {
+		return fmt.Sprintf("%s %s", quoted(short(v.Text, 24)), percent(v.Rows, c.Values))
+	})
 	if c.Distinct > 3 {
 		parts = append(parts, "and "+plural(c.Distinct-3, "other"))
 	}

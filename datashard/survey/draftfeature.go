@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"parley/internal/feature"
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/rows/table"
@@ -77,10 +78,7 @@ func (d *jobDraft) documents() {
 }
 
 func (d *jobDraft) textField() string {
-	names := make([]string, len(d.texts))
-	for i, c := range d.texts {
-		names[i] = scalar(c.Name)
-	}
+	names := buffer.Map(d.texts, func(c *Column) string { return scalar(c.Name) })
 	if len(names) == 1 {
 		return names[0]
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -191,10 +192,7 @@ func (e *eventLog) notes(given *job.Data) (notes []string) {
 	}
 	if i := slices.IndexFunc(e.others, isAction); i >= 0 && e.strength == nil {
 		c := e.others[i]
-		var weights []string
-		for _, v := range c.Top {
-			weights = append(weights, scalar(v.Text)+": 1")
-		}
+		weights := buffer.Map(c.Top, func(v ValueCount) string { return scalar(v.Text) + ": 1" })
 		if c.Distinct > int64(len(c.Top)) {
 			weights = append(weights, `"*": 1`)
 		}

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"parley/internal/feature"
+	"parley/internal/linalg/buffer"
 	"parley/internal/report/display"
 )
 
@@ -192,10 +193,7 @@ func (c *Column) summary() string {
 }
 
 func (c *Column) examples() string {
-	var texts []string
-	for _, v := range c.Top[:min(3, len(c.Top))] {
-		texts = append(texts, short(v.Text, 20))
-	}
+	texts := buffer.Map(c.Top[:min(3, len(c.Top))], func(v ValueCount) string { return short(v.Text, 20) })
 	return strings.Join(texts, ", ")
 }
 

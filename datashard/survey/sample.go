@@ -7,6 +7,7 @@ import (
 
 	"gonum.org/v1/gonum/stat"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 )
@@ -169,10 +170,4 @@ func standardized(xs []float64) []float64 {
 }
 
 // pick returns the values of some rows.
-func pick[T any](values []T, rows []int) []T {
-	out := make([]T, len(rows))
-	for i, row := range rows {
-		out[i] = values[row]
-	}
-	return out
-}
+func pick[T any](values []T, rows []int) []T { return buffer.Gather([]T{}, values, rows) }

@@ -9,6 +9,7 @@ import (
 
 	"gonum.org/v1/gonum/stat"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 )
 
@@ -98,15 +99,12 @@ func (c *columnAccumulator) distribution(kind Type) (*NumericStats, []Bin) {
 }
 
 // quantiles returns the empirical quantiles of values that are in ascending order.
-func quantiles(values []stats.ValueCount, levels ...float64) (out []float64) {
+func quantiles(values []stats.ValueCount, levels ...float64) []float64 {
 	xs, weights := make([]float64, len(values)), make([]float64, len(values))
 	for i, v := range values {
 		xs[i], weights[i] = v.Value, float64(v.Rows)
 	}
-	for _, p := range levels {
-		out = append(out, stat.Quantile(p, stat.Empirical, xs, weights))
-	}
-	return out
+	return buffer.Map(levels, func(p float64) float64 { return stat.Quantile(p, stat.Empirical, xs, weights) })
 }
 
 // writeTime formats a date, with the time of day if clock is set.

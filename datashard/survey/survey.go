@@ -22,6 +22,7 @@ import (
 
 	"parley/datashard"
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -91,13 +92,6 @@ type Label struct {
 // shownPlaces is the number of bad rows that are listed.
 const shownPlaces = 5
 
-// Profile surveys a dataset. source.Spec, Fitted and Unlabeled are not looked at. Bad
-// rows do not end it. The errors are those of datashard.Open and Scan, which name
-// the file: a missing one, one without rows, a corrupt one.
-func Profile(ctx context.Context, source datashard.Source, options datashard.Options) (*Survey, error) {
-	return Profiler{}.Profile(ctx, source, options)
-}
-
 // Profiler holds the optional settings of a profile.
 type Profiler struct {
 	Label  string // the label column, as for SetLabel
@@ -113,7 +107,8 @@ type Profiler struct {
 	observe func(name string, cells *table.Column, first int64, skip []bool)
 }
 
-// Profile is the function Profile with these settings.
+// Profile surveys a dataset. source.Spec, Fitted and Unlabeled are not looked at. Bad rows do not end it. The errors
+// are those of datashard.Open and Scan, which name the file: a missing one, one without rows, a corrupt one.
 func (p Profiler) Profile(ctx context.Context, source datashard.Source, options datashard.Options) (s *Survey, err error) {
 	if source.Format == "" {
 		if source.Format, err = datashard.FormatOf(ctx, source.Path, options); err != nil {
@@ -266,8 +261,7 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 	s.trials, s.hashed = s.newTrialSampler(len(names)), newHashSampler(len(names))
 	keepsNumbers := func(i int) bool { return columns[i].wide != nil }
 	err := d.CellsWithNumbers(ctx, want, keepsNumbers, func(b *table.Batch, first int64) error {
-		skip = slices.Grow(skip[:0], b.Rows)[:b.Rows]
-		clear(skip)
+		skip = buffer.Zeros(skip, b.Rows)
 		for _, r := range b.Bad {
 			skip[r.Row] = true
 			bad.add(plan.BadRow{Row: first + int64(r.Row), Code: r.Code, Reason: r.Reason})

@@ -33,7 +33,8 @@ func tryTake(t testing.TB, format, text string, columns ...string) (*Survey, err
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	return Profile(context.Background(), datashard.Source{Path: path, Format: format, Columns: columns}, datashard.Options{CacheBytes: 1 << 20})
+	return new(Profiler).Profile(context.Background(), datashard.Source{Path: path, Format: format, Columns: columns},
+		datashard.Options{CacheBytes: 1 << 20})
 }
 
 // plainly compares surveys by what they say, not by how.
@@ -209,7 +210,8 @@ func TestErrors(t *testing.T) {
 	if _, err := tryTake(t, "libsvm", "1 1:1\n", "a", "b"); param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "column names apply only to") {
 		t.Errorf("columns of libsvm: %v", err)
 	}
-	if _, err := Profile(context.Background(), datashard.Source{Path: filepath.Join(t.TempDir(), "none.csv"), Format: "csv"}, datashard.Options{}); param.KindOf(err) != param.Invalid {
+	if _, err := new(Profiler).Profile(context.Background(), datashard.Source{Path: filepath.Join(t.TempDir(), "none.csv"), Format: "csv"},
+		datashard.Options{}); param.KindOf(err) != param.Invalid {
 		t.Errorf("missing file: %v", err)
 	}
 }
@@ -236,7 +238,7 @@ func TestFolderKeysAreNoLabels(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s, err := Profile(t.Context(), datashard.Source{Path: dir, Format: "csv"}, datashard.Options{})
+	s, err := new(Profiler).Profile(t.Context(), datashard.Source{Path: dir, Format: "csv"}, datashard.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,7 +28,7 @@ func TestTypedFiles(t *testing.T) {
 		if err := parquet.WriteFile(path, c.rows); err != nil {
 			t.Fatal(err)
 		}
-		s, err := Profile(t.Context(), datashard.Source{Path: path}, datashard.Options{})
+		s, err := new(Profiler).Profile(t.Context(), datashard.Source{Path: path}, datashard.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}

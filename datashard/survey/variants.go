@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/tune/selection"
 )
 
@@ -169,11 +170,8 @@ func (d *jobDraft) titles() []string {
 	return namesOf(found[:min(mostTitles, len(found))])
 }
 
-func namesOf(columns []*Column) (names []string) {
-	for _, c := range columns {
-		names = append(names, c.Name)
-	}
-	return names
+func namesOf(columns []*Column) []string {
+	return buffer.Map(columns, func(c *Column) string { return c.Name })
 }
 
 // Family returns the type of the draft's model, for a draft that has variants.

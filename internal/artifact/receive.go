@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"parley/internal/storage/diskspace"
 )
 
 // Receive stores a copy of a model in output/model. fill calls create for each file of the original, and writes its
@@ -57,7 +59,7 @@ func Link(from, output string, force bool) (*Model, error) {
 				return err
 			}
 		}
-		return syncDir(dir)
+		return diskspace.Sync(dir)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("link model: %w", err)

@@ -15,6 +15,7 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/process/panics"
+	"parley/internal/storage/diskspace"
 )
 
 // Save writes a model to output/model atomically, and returns it with its hashes set. fill writes the values of
@@ -209,16 +210,7 @@ func syncAll(dir string, names []string) error {
 			return errors.Join(file.Sync(), file.Close())
 		})
 	}
-	return errors.Join(syncDir(dir), group.Wait())
-}
-
-// syncDir makes the names in a directory durable.
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return errors.Join(diskspace.Sync(dir), group.Wait())
 }
 
 // install renames the directory temp to final. If a finished model is already there and force is set, the two are
@@ -236,7 +228,7 @@ func install(temp, final string, force bool) error {
 	if err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(final))
+	return diskspace.Sync(filepath.Dir(final))
 }
 
 // exchangeByRenames swaps two directories on systems that cannot do so atomically. For a moment there is no model, but

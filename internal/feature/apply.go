@@ -96,8 +96,7 @@ func (a *Applier) checkRows(in *batchParser) {
 
 // readLabels fills a.labels, and marks rows without a valid label as bad.
 func (a *Applier) readLabels(in *batchParser) {
-	a.labels = buffer.Resize(a.labels, in.b.Rows)
-	clear(a.labels)
+	a.labels = buffer.Zeros(a.labels, in.b.Rows)
 	if a.binding.label < 0 {
 		return
 	}

@@ -133,7 +133,7 @@ func (in *batchParser) categoryKeys(column int, rows []int32) (keys *dictionary.
 	if earlier != nil {
 		in.keyOfRow, in.firstKeys = buffer.Resize(in.keyOfRow, in.b.Rows), buffer.Resize(in.firstKeys, len(rows))
 		first = in.firstKeys
-		fillWith(in.keyOfRow, -1)
+		buffer.Fill(in.keyOfRow, -1)
 	}
 	for at, row := range rows {
 		if earlier != nil {

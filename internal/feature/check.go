@@ -51,9 +51,7 @@ func (r *featureConfig) bind(names []string) columnBinding {
 	b := columnBinding{featureConfig: r, names: names, text: bindDocuments(r.Text, names),
 		label: at(r.labelColumn()), weight: at(r.Weight), exposure: at(r.Exposure), offset: at(r.Offset),
 		user: at(r.User), item: at(r.Item)}
-	for _, rule := range r.Ranges {
-		b.ranges = append(b.ranges, at(rule.Column))
-	}
+	b.ranges = buffer.Map(r.Ranges, func(rule rangeRule) int { return at(rule.Column) })
 	for i := range r.Features {
 		var parts []int
 		var clocks []cell.TimePart
@@ -66,9 +64,7 @@ func (r *featureConfig) bind(names []string) columnBinding {
 		}
 		b.features, b.parts = append(b.features, at(r.Features[i].Column)), append(b.parts, parts)
 	}
-	for _, name := range r.Auto {
-		b.auto = append(b.auto, at(name))
-	}
+	b.auto = buffer.Map(r.Auto, at)
 	for _, name := range names {
 		b.readings = append(b.readings, r.Read[name])
 		b.zones = append(b.zones, loadZones(r.Zones[name]))
@@ -130,7 +126,7 @@ func (b *columnBinding) prepare(in *batchParser, i int) {
 	}
 	b.preparedValues[i] = f.prepareValues(in, column, b.preparedValues[i])
 	if len(b.preparedValues[i]) > 0 {
-		b.prepared[i] = table.Gather(b.prepared[i], b.preparedValues[i], in.coded[column].codes)
+		b.prepared[i] = buffer.Gather(b.prepared[i], b.preparedValues[i], in.coded[column].codes)
 		return
 	}
 	b.prepared[i] = f.prepare(in, column, buffer.Resize(b.prepared[i], in.b.Rows))

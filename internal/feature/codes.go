@@ -120,8 +120,8 @@ func (in *batchParser) countMissing(column int) (n int64) {
 // expand fills n with one parsed number per row, given the parsed dictionary values and each row's code. Bad rows
 // become absent.
 func (n *numericCells) expand(values *numericCells, codes []uint16, in *batchParser) {
-	n.values = table.Gather(n.values, values.values, codes)
-	n.states = table.Gather(n.states, values.states, codes)
+	n.values = buffer.Gather(n.values, values.values, codes)
+	n.states = buffer.Gather(n.states, values.states, codes)
 	n.typed = values.typed
 	in.skipBad(n.states)
 	if len(values.unusual) == 0 {
@@ -200,6 +200,6 @@ func (a *Applier) convertValues(dst *coded.Cells, in *batchParser, i int) bool {
 		return a.t.fitted[i].fillOrdinary(f, a.binding.preparedValues[i], a.numberColumn(i), dst.Columns, dst.Values)
 	}
 	a.fillCategorical(values, i, dst.Columns)
-	fillWith(dst.Values, 1)
+	buffer.Fill(dst.Values, 1)
 	return true
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"parley/internal/job/compat"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -63,7 +64,8 @@ func (c *planCompiler) events() {
 // setIDs gives t the dictionaries of its events.
 func (t *Transform) setIDs(users, items []string) error {
 	r := &t.config
-	if t.sparse || r.Item == "" || len(users) == 0 || len(items) == 0 || !ascend(users) || !ascend(items) {
+	if t.sparse || r.Item == "" || len(users) == 0 || len(items) == 0 ||
+		!buffer.Ascending(users) || !buffer.Ascending(items) {
 		return param.Errorf(param.Corrupt, "the ids of users and items are missing or not sorted")
 	}
 	e := &Events{User: r.User, Item: r.Item, Weight: r.Weight, Users: dictionary.Of(users), Items: dictionary.Of(items), rules: r.Rules}

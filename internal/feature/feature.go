@@ -23,6 +23,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/job/compat"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -199,12 +200,7 @@ func (p *Plan) Unfitted() (*Transform, error) {
 }
 
 // SplitColumns returns the positions of the columns of data.split among those that Want lists.
-func (p *Plan) SplitColumns() (positions []int) {
-	for _, name := range p.spec.Split.Columns() {
-		positions = append(positions, p.index.Of(name))
-	}
-	return positions
-}
+func (p *Plan) SplitColumns() []int { return buffer.Map(p.spec.Split.Columns(), p.index.Of) }
 
 // groupColumn returns the column of data.split.group, or "". It is a feature only if the job names it,
 // since the values of held-out rows are never trained on.

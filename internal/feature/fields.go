@@ -99,7 +99,7 @@ func (a *Applier) addFields(dst *coded.Builder, in *batchParser, slopes bool) {
 			if twoFields {
 				add(cells)
 				cells.Number = coded.NoColumn
-				fillWith(cells.Columns, noColumn)
+				buffer.Fill(cells.Columns, noColumn)
 			}
 			indicator := a.indicatorColumn(i)
 			for at, x := range numbers {
@@ -109,11 +109,5 @@ func (a *Applier) addFields(dst *coded.Builder, in *batchParser, slopes bool) {
 			}
 		}
 		add(cells)
-	}
-}
-
-func fillWith[T any](s []T, x T) {
-	for i := range s {
-		s[i] = x
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"math"
 	"strconv"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
-	"parley/internal/rows/table"
 )
 
 // fill computes the slots of a feature. What they hold for bad rows is undefined.
@@ -14,14 +14,14 @@ func (a *Applier) fill(in *batchParser, i int) {
 	f, slot := &a.binding.Features[i], a.slots.first[i]
 	columns, values := a.slots.slot(slot)
 	if a.skipped[i] {
-		fillWith(columns, noColumn)
+		buffer.Fill(columns, noColumn)
 		return
 	}
 	switch {
 	case a.convertValues(&a.coded, in, i):
-		table.Gather(columns, a.coded.Columns, a.coded.Codes)
+		buffer.Gather(columns, a.coded.Columns, a.coded.Codes)
 		if f.Kind == numeric {
-			table.Gather(values, a.coded.Values, a.coded.Codes)
+			buffer.Gather(values, a.coded.Values, a.coded.Codes)
 		}
 	case f.Kind == category:
 		a.fillCategorical(in, i, columns)
@@ -130,7 +130,7 @@ func (a *Applier) fillBins(in *batchParser, i int, columns []uint32) {
 func (a *Applier) fillCategorical(in *batchParser, i int, columns []uint32) {
 	f, b := &a.binding.Features[i], &a.t.fitted[i]
 	if f.isProduct() {
-		fillWith(columns, a.numberColumn(i))
+		buffer.Fill(columns, a.numberColumn(i))
 		return
 	}
 	if b.byTimePart != nil {

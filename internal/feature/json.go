@@ -224,15 +224,6 @@ func (t *Transform) check(version compat.DataRules) error {
 	return nil
 }
 
-func ascend(names []string) bool {
-	for i := 1; i < len(names); i++ {
-		if names[i-1] >= names[i] {
-			return false
-		}
-	}
-	return true
-}
-
 // check validates the decoded state of feature i.
 func (b *fittedFeature) check(r *featureConfig, i int) error {
 	f := &r.Features[i]

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"parley/internal/job/compat"
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 )
@@ -109,9 +110,6 @@ func (r *featureConfig) notAllowed(value float32) string {
 	if len(r.Labels) == 0 || slices.ContainsFunc(r.Labels, func(l float64) bool { return float32(l) == value }) {
 		return ""
 	}
-	texts := make([]string, len(r.Labels))
-	for i, l := range r.Labels {
-		texts[i] = strconv.FormatFloat(l, 'g', -1, 64)
-	}
+	texts := buffer.Map(r.Labels, func(l float64) string { return strconv.FormatFloat(l, 'g', -1, 64) })
 	return fmt.Sprintf("label %v is not one of %s, which data.quality.labels allows", value, strings.Join(texts, ", "))
 }

@@ -76,8 +76,7 @@ func (in *batchParser) begin(b *table.Batch, of *columnBinding) {
 	in.b = b
 	in.binding = of
 	in.weightless, in.mapped.fresh = in.weightless[:0], false
-	in.bad = buffer.Resize(in.bad, b.Rows)
-	clear(in.bad)
+	in.bad = buffer.Zeros(in.bad, b.Rows)
 	for _, bad := range b.Bad {
 		in.bad[bad.Row] = true
 	}

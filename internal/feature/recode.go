@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/decimal"
@@ -114,7 +115,7 @@ func (t *Transform) hasValidClasses() bool {
 	if r.LabelCodes {
 		return slices.IsSortedFunc(t.classes, compareCodes) && len(indexOf(t.classes)) == len(t.classes)
 	}
-	return r.Label != nil && r.Label.named() && ascend(t.classes)
+	return r.Label != nil && r.Label.named() && buffer.Ascending(t.classes)
 }
 
 // ForTraining makes labels relative to LabelOffset. A class that the training data lacks then gets the label

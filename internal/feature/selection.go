@@ -8,6 +8,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/job/compat"
+	"parley/internal/report/display"
 )
 
 // featureEntry is an item of data.features for a single column, after lists and patterns are expanded.
@@ -135,13 +136,7 @@ func (p *Plan) Ignored() []string {
 }
 
 // listOf joins names for a message, and abbreviates a long list.
-func listOf(names []string) string {
-	const shown = 20
-	if len(names) > shown {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
-	}
-	return strings.Join(names, ", ")
-}
+func listOf(names []string) string { return display.Abbreviate(names, 20) }
 
 // Suggest returns the end of a message about an unknown column: the closest name, and the available ones.
 func Suggest(name string, columns []string) string {

@@ -3,6 +3,7 @@ package feature
 import (
 	"fmt"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 )
 
@@ -52,9 +53,7 @@ type QualityFault struct {
 // Summary reports what is known so far.
 func (f *Fit) Summary() Summary {
 	s := Summary{Rows: f.rows, Nonzeros: f.nonzeros, LargestColumn: f.largestColumn}
-	for _, code := range sortedKeys(f.bad) {
-		s.Bad = append(s.Bad, BadRowCount{code, f.bad[code]})
-	}
+	s.Bad = buffer.Map(sortedKeys(f.bad), func(code string) BadRowCount { return BadRowCount{code, f.bad[code]} })
 	s.Labels, s.MoreLabels = f.classLabels().list()
 	s.Least, s.Largest = f.labels.smallest(), f.largestValue.largest()
 	for i := range f.columns {

@@ -43,9 +43,7 @@ func (t *Transform) NewUnseen() *UnseenCounter {
 			low, high := b.bounds(f, far)
 			c := CountedColumn{Name: cmp.Or(t.WholeVector(f.Column), f.Column), Numeric: true,
 				first: b.base, end: b.base + 1, low: low, high: high}
-			for _, x := range b.Infinities {
-				c.infinite = append(c.infinite, float32(b.value(f, x)))
-			}
+			c.infinite = buffer.Map(b.Infinities, func(x float64) float32 { return float32(b.value(f, x)) })
 			u.Columns = append(u.Columns, c)
 		}
 	}

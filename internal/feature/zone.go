@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/internal/job/compat"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/zone"
@@ -157,13 +158,7 @@ func (c *planCompiler) earlierZones(earlier *featureConfig) (zones map[string][]
 }
 
 // loadZones returns the zones of some names, nil for those that are not known.
-func loadZones(names []string) []*time.Location {
-	var all []*time.Location
-	for _, name := range names {
-		all = append(all, zone.Load(name))
-	}
-	return all
-}
+func loadZones(names []string) []*time.Location { return buffer.Map(names, zone.Load) }
 
 // checkZones reports a zone that is not known.
 func (r *featureConfig) checkZones() error {

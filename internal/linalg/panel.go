@@ -87,11 +87,14 @@ func AppendDoubles(dst []float64, x []float32) []float64 {
 	return dst[:len(dst)+len(x)]
 }
 
-// Singles returns float64s rounded to float32.
-func Singles(x []float64) []float32 {
-	s := make([]float32, len(x))
-	Round(s, x)
-	return s
+// Singles returns x rounded to float32.
+func Singles(x []float64) []float32 { return AppendSingles(make([]float32, 0, len(x)), x) }
+
+// AppendSingles appends x, rounded to float32.
+func AppendSingles(dst []float32, x []float64) []float32 {
+	dst = slices.Grow(dst, len(x))[:len(dst)+len(x)]
+	Round(dst[len(dst)-len(x):], x)
+	return dst
 }
 
 // Round sets float32s to float64s, rounded.

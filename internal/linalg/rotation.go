@@ -1,6 +1,9 @@
 package linalg
 
-import "math"
+import (
+	"cmp"
+	"math"
+)
 
 // Rotation replaces a matrix a of n rows by the orthogonal matrix that is nearest to it: the rotation, perhaps with a
 // reflection, that turns the columns of x into those of y best, if a is xᵀ·y (the orthogonal Procrustes problem).
@@ -56,9 +59,7 @@ func invert(work, a []float64, n int) {
 			pivot[j], row(best)[j] = x, pivot[j]
 		}
 		by := pivot[i]
-		if by == 0 {
-			by = 1e-300
-		}
+		by = cmp.Or(by, 1e-300)
 		for j := range pivot {
 			pivot[j] /= by
 		}

@@ -8,6 +8,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
+
+	"parley/internal/linalg/buffer"
 )
 
 func analyzing(analyzer string, least, most int) Options {
@@ -111,7 +113,7 @@ func TestFields(t *testing.T) {
 	if diff := cmp.Diff([]any{[]string{"body:bad", "body:good", "title:good"}, []uint32{9, 0, 1, 2}, []float32{9, 0.6, 0.8, 1}}, []any{v.Terms(), columns, values}); diff != "" {
 		t.Error(diff)
 	}
-	if _, columns, _ = row(1); len(columns) < 2 || !ascending(columns[1:]) {
+	if _, columns, _ = row(1); len(columns) < 2 || !buffer.Ascending(columns[1:]) {
 		t.Errorf("three terms hashed to two columns: %v", columns[1:])
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/dictionary"
 )
@@ -114,7 +115,7 @@ func (s *vectorizerJSON) fault(v *Vectorizer) string {
 	if !v.plausible() {
 		return "it does not fit its options"
 	}
-	if !ascendingTerms(&v.terms) || !ascending(v.columns) {
+	if !ascendingTerms(&v.terms) || !buffer.Ascending(v.columns) {
 		return "terms or columns are not sorted"
 	}
 	if len(v.factors) != v.terms.Len()+len(v.columns) || slices.ContainsFunc(v.factors, notFactor) || notFactor(v.unseen) {
@@ -136,15 +137,6 @@ func (v *Vectorizer) plausible() bool {
 		return fits && bits > 0 && v.terms.Len() == 0 && n > 0 && int64(v.columns[n-1]) < param.HashedColumns(bits)
 	}
 	return fits && v.terms.Len() == 0 && len(v.columns) > 0
-}
-
-func ascending(s []uint32) bool {
-	for i := 1; i < len(s); i++ {
-		if s[i-1] >= s[i] {
-			return false
-		}
-	}
-	return true
 }
 
 // ascendingTerms reports that the terms are sorted and distinct, and that none is empty.

@@ -3,6 +3,7 @@ package als
 import (
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 )
 
@@ -36,9 +37,5 @@ func (x *Index) Evaluate(into *metric.Ranking, cases []Case) {
 }
 
 func itemsOf(list []Scored) []uint32 {
-	items := make([]uint32, len(list))
-	for i, s := range list {
-		items[i] = s.Item
-	}
-	return items
+	return buffer.Map(list, func(s Scored) uint32 { return s.Item })
 }

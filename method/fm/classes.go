@@ -132,9 +132,7 @@ func (m *Model) Probabilities(dst []float32, rows *batch.CSR, parameters []float
 	for i := range rows.Rows() {
 		m.margins(s, rows, i, parameters)
 		linalg.Softmax(s.margins, s.margins)
-		for _, p := range s.margins {
-			dst = append(dst, float32(p))
-		}
+		dst = linalg.AppendSingles(dst, s.margins)
 	}
 	return dst
 }

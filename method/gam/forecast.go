@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/basis"
 	"parley/internal/plan"
 )
@@ -210,11 +211,8 @@ func (t *timeline) effect(s *series, w []float64, x float32) (mean float64) {
 // margins. Removing that noise changes the mean or quantile that the margins predict, so it returns the constant shift
 // that compensates.
 func (f *fit) replace(k int, t *timeline, effects []float64, lasting series) float64 {
-	var levels []float64
 	lasting.spells = 0
-	for _, p := range t.periods {
-		levels = append(levels, lasting.at(p))
-	}
+	levels := buffer.Map(t.periods, lasting.at)
 	for i, p := range t.index {
 		if p < len(levels) {
 			f.outputs[k].margins[i] += levels[p] - effects[i]

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/basis"
 	"parley/internal/plan"
 )
@@ -100,10 +101,7 @@ func (s *search) summary(curves, pairs int) string {
 // basisWith returns the basis that has the curves, the given pairs and the forecasts. axes maps each of its axes to the
 // index of that axis in the search. Unused categorical axes are kept too, since their shares describe the data.
 func (f *fit) basisWith(pairs []*pair) (b *basis.Basis, axes []int) {
-	var terms [][]int
-	for _, t := range f.Terms {
-		terms = append(terms, t.Axes)
-	}
+	terms := buffer.Map(f.Terms, func(t basis.Term) []int { return t.Axes })
 	for _, p := range pairs {
 		terms = append(terms, []int{p.a.axis, p.b.axis})
 	}
@@ -118,9 +116,7 @@ func (f *fit) basisWith(pairs []*pair) (b *basis.Basis, axes []int) {
 	}
 	for _, from := range terms {
 		t := basis.Term{Penalties: make([]float32, len(f.outputs))}
-		for _, a := range from {
-			t.Axes = append(t.Axes, slices.Index(axes, a))
-		}
+		t.Axes = buffer.Map(from, func(a int) int { return slices.Index(axes, a) })
 		b.Terms = append(b.Terms, t)
 	}
 	return b, axes

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/numeric/objective"
 	"parley/internal/plan"
@@ -45,9 +46,7 @@ func newSearch(ctx context.Context, p *problem, of *plan.Plan) *search {
 			s.fits, s.validated = append(s.fits, f), s.validated+len(f.held)
 		}
 	}
-	for _, f := range s.fits {
-		s.scratches = append(s.scratches, f.scratch)
-	}
+	s.scratches = buffer.Map(s.fits, func(f *fit) *scratch { return f.scratch })
 	s.nullLoss = s.fits[0].meanLoss()
 	return s
 }

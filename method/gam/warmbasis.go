@@ -71,11 +71,8 @@ func (s *Sample) carry(e *feature.AdditiveModel, earlierNames, names []string) (
 	return c, nil
 }
 
-func bytesOf(names []string) (all [][]byte) {
-	for _, name := range names {
-		all = append(all, []byte(name))
-	}
-	return all
+func bytesOf(names []string) [][]byte {
+	return buffer.Map(names, func(name string) []byte { return []byte(name) })
 }
 
 // extendKnots returns the knots of an axis, and more at the least and the greatest new value if these are beyond them.

@@ -3,6 +3,8 @@ package gbdt
 import (
 	"maps"
 	"slices"
+
+	"parley/internal/linalg/buffer"
 )
 
 // encoder converts a row to one integer code per input (see Forest.inputOf), which is enough to decide every split of a
@@ -93,9 +95,7 @@ func (f *Forest) splitPoints() (thresholds [][]float32, listed []bool) {
 			listed[f.Features[n.Feature].First+category] = true
 		}
 	}
-	for _, set := range sets {
-		thresholds = append(thresholds, slices.Sorted(maps.Keys(set)))
-	}
+	thresholds = buffer.Map(sets, func(set map[float32]bool) []float32 { return slices.Sorted(maps.Keys(set)) })
 	return thresholds, listed
 }
 

@@ -97,9 +97,7 @@ func (m *Model) PredictClasses(dst []int, rows *batch.CSR, weights []float32) []
 func (m *Model) Probabilities(dst []float32, rows *batch.CSR, weights []float32) []float32 {
 	for row := range slices.Chunk(m.Margins(rows, weights), m.Outputs()) {
 		linalg.Softmax(row, row)
-		for _, p := range row {
-			dst = append(dst, float32(p))
-		}
+		dst = linalg.AppendSingles(dst, row)
 	}
 	return dst
 }

@@ -5,6 +5,7 @@ import (
 
 	"parley/internal/artifact/inference"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -29,9 +30,7 @@ func (m *Method) Fit(result []float64) (*inference.Fit, error) {
 	if m.normal { // add the terms that depend on the variance, at its maximum likelihood estimate
 		f.Likelihood -= float64(t.rows / 2 * (linalg.LogTwoPi + 1 + linalg.Log(f.Deviance/t.rows)))
 	}
-	for _, i := range parameters {
-		f.Estimates = append(f.Estimates, s.accepted[i])
-	}
+	f.Estimates = buffer.Map(parameters, func(i int) float64 { return s.accepted[i] })
 	return f, s.covariances(f, parameters)
 }
 

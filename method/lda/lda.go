@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/numeric/metric"
 	"parley/internal/rows/batch"
@@ -55,9 +56,7 @@ type table struct {
 // infer estimates the topic counts of the observed terms by EM, starting from equal counts. It ends after the given
 // number of steps, or when a step moves less than the fraction tolerance of the tokens to other topics.
 func (d *document) infer(t *table, alpha []float32, steps int, tolerance float32) {
-	for k := range d.counts {
-		d.counts[k] = 1
-	}
+	buffer.Fill(d.counts, 1)
 	d.setTheta(t, alpha)
 	for range steps {
 		unexplained := float32(t.eta * d.expect(&d.observed, t))

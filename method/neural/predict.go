@@ -142,9 +142,7 @@ func (m *Model) Probabilities(dst []float32, rows *batch.CSR, parameters []float
 	m.outputs(rows, all, parameters, func(_ int, z []float32) {
 		linalg.AppendDoubles(p[:0], z)
 		linalg.Softmax(p, p)
-		for _, x := range p {
-			dst = append(dst, float32(x))
-		}
+		dst = linalg.AppendSingles(dst, p)
 	})
 	return dst
 }

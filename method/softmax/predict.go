@@ -47,9 +47,7 @@ func (m *Model) Probabilities(dst []float32, rows *batch.CSR, weights []float32)
 	for i := range rows.Rows() {
 		m.margins(margins, rows, i, weights)
 		m.loss.Probabilities(margins)
-		for _, p := range margins {
-			dst = append(dst, float32(p))
-		}
+		dst = linalg.AppendSingles(dst, margins)
 	}
 	return dst
 }

@@ -95,6 +95,7 @@ func blockOf(x [][]float64, y []int) *batch.Block {
 		order = append(order, batch.Row{Row: uint32(i)})
 	}
 	b := new(batch.Block)
-	new(batch.Builder).Gather(b, []*batch.CSR{rows}, order, uint32(len(x[0])))
+	b.Reset()
+	b.Append([]*batch.CSR{rows}, order, uint32(len(x[0])))
 	return b
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/yamux"
 	"golang.org/x/sync/errgroup"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/pki"
 	"parley/internal/report/display"
 	"parley/node/client"
@@ -54,9 +55,7 @@ func Hosts(names []string, p Process, s Settings, lost func(error)) Cluster {
 	c := &hostCluster{process: p, settings: s, lost: lost}
 	c.open, c.close = context.WithCancel(context.Background())
 	c.life, c.end = context.WithCancel(context.Background())
-	for _, name := range names {
-		c.hosts = append(c.hosts, &host{name: name})
-	}
+	c.hosts = buffer.Map(names, func(name string) *host { return &host{name: name} })
 	return c
 }
 
@@ -98,17 +97,9 @@ func (c *hostCluster) newClient(ctx context.Context, ca *pki.Authority) (*client
 	}
 	network.Tunnel = c.dial
 	first := c.hosts[0]
-	nodes := func() (nodes []string) {
-		for _, h := range c.hosts {
-			nodes = append(nodes, h.node)
-		}
-		return nodes
-	}
+	nodes := func() []string { return buffer.Map(c.hosts, func(h *host) string { return h.node }) }
 	explain := func(missing []int) error {
-		var names []string
-		for _, i := range missing {
-			names = append(names, c.hosts[i].name)
-		}
+		names := buffer.Map(missing, func(i int) string { return c.hosts[i].name })
 		return fmt.Errorf("%s did not join %s at %s. %s",
 			display.Abbreviate(names, namesShown), first.name, first.address, networkAdvice)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/pki"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
@@ -145,10 +146,7 @@ func (l *leader) explainMissing(missing []int, address string) error {
 	if missing == nil {
 		return nil
 	}
-	var list []string
-	for _, number := range missing {
-		list = append(list, "rank "+strconv.Itoa(number))
-	}
+	list := buffer.Map(missing, func(number int) string { return "rank " + strconv.Itoa(number) })
 	return fmt.Errorf("%s of %d ranks did not join %v at %s: check that each runs, and has the same %s or shares the "+
 		"output. %s", display.Abbreviate(list, namesShown), l.rank.Size, l.rank, address, SecretVariable, networkAdvice)
 }

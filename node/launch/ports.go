@@ -5,6 +5,8 @@ import (
 	"net"
 	"strconv"
 	"strings"
+
+	"parley/internal/linalg/buffer"
 )
 
 // PortsVariable is the environment variable that gives Settings.Ports.
@@ -34,9 +36,6 @@ func (p Ports) from(offset int) (ports []string) {
 }
 
 // withPorts returns the addresses of some ports on a host.
-func withPorts(host string, ports []string) (addresses []string) {
-	for _, port := range ports {
-		addresses = append(addresses, net.JoinHostPort(host, port))
-	}
-	return addresses
+func withPorts(host string, ports []string) []string {
+	return buffer.Map(ports, func(port string) string { return net.JoinHostPort(host, port) })
 }

@@ -5,6 +5,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"parley/internal/storage/diskspace"
 )
 
 // fileSystem holds a member's files. The simulated one loses unsynced writes in a crash.
@@ -56,10 +58,4 @@ func (d osDirectory) rename(from, to string) error {
 }
 
 // sync makes the names in the directory durable.
-func (d osDirectory) sync() error {
-	f, err := os.Open(string(d))
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
-}
+func (d osDirectory) sync() error { return diskspace.Sync(string(d)) }

@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/process/clock"
 )
@@ -44,10 +45,8 @@ func (c *Group) Voters() []ID {
 	return c.votersLocked()
 }
 
-func (c *Group) votersLocked() (ids []ID) {
-	for _, id := range c.mu.members.GetVoters() {
-		ids = append(ids, ID(id))
-	}
+func (c *Group) votersLocked() []ID {
+	ids := buffer.Map(c.mu.members.GetVoters(), func(id uint64) ID { return ID(id) })
 	slices.Sort(ids)
 	return ids
 }

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"parley/internal/param"
+	"parley/internal/storage/diskspace"
 	"parley/node/raftgroup"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -130,13 +131,7 @@ func syncFiles(dir string) error {
 	group.SetLimit(64)
 	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 		if err == nil && !e.IsDir() {
-			group.Go(func() error {
-				f, err := os.Open(path)
-				if err != nil {
-					return err
-				}
-				return errors.Join(f.Sync(), f.Close())
-			})
+			group.Go(func() error { return diskspace.Sync(path) })
 		}
 		return err
 	})

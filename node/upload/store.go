@@ -258,17 +258,9 @@ func (p *partial) commit(ctx context.Context, h *parleyv1.PutHeader) (err error)
 	delete(s.mu.reserved, p)
 	s.mu.Unlock()
 	for name := h.Name; name != "." && err == nil; name = filepath.Dir(name) {
-		err = syncDir(s.path(filepath.Dir(name)))
+		err = diskspace.Sync(s.path(filepath.Dir(name)))
 	}
 	return err
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return cmp.Or(dir.Sync(), dir.Close())
 }
 
 // close removes the file, unless it was committed.

@@ -9,6 +9,7 @@ import (
 	"gonum.org/v1/gonum/stat/distuv"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 )
 
@@ -104,11 +105,8 @@ func replicatesOf(p *Partition) []map[string]float64 {
 	return j.replicates
 }
 
-func foldsOf(p *Partition) (folds []*Tally) {
-	for _, name := range slices.Sorted(maps.Keys(p.Groups)) {
-		folds = append(folds, p.Groups[name])
-	}
-	return folds
+func foldsOf(p *Partition) []*Tally {
+	return buffer.Map(slices.Sorted(maps.Keys(p.Groups)), func(name string) *Tally { return p.Groups[name] })
 }
 
 // jackknife is the state of replicatesOf.

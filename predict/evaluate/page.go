@@ -6,6 +6,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/report/chart"
 )
 
@@ -36,10 +37,7 @@ func (r *Result) Parts(data string) []chart.HTML {
 	for _, name := range artifact.MetricNames(r.Metrics) {
 		tiles = append(tiles, chart.Tile{Name: name, Value: Number(r.Metrics[name])})
 	}
-	var segments []chart.HTML
-	for _, t := range r.SegmentTables() {
-		segments = append(segments, t.card())
-	}
+	segments := buffer.Map(r.SegmentTables(), Table.card)
 	return append(parts,
 		chart.Section("Metrics", chart.Tiles(tiles)),
 		chart.Section("Comparison", r.AgainstTable().card()),

@@ -1,8 +1,7 @@
 package evaluate
 
 import (
-	"math"
-
+	"parley/internal/numeric/metric"
 	"parley/internal/numeric/radix"
 )
 
@@ -15,13 +14,7 @@ type Level struct {
 }
 
 // keyOf maps a score to an integer in the same order. Scores tie if they are the same float32.
-func keyOf(score float64) uint32 {
-	b := math.Float32bits(float32(score) + 0) // -0 is 0
-	if b>>31 == 1 {
-		return ^b
-	}
-	return b | 1<<31
-}
+func keyOf(score float64) uint32 { return metric.OrderedBits(score, 32) }
 
 func (l *Level) add(o *Level) {
 	l.Rows, l.Positives = l.Rows+o.Rows, l.Positives+o.Positives

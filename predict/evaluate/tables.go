@@ -15,13 +15,7 @@ type Confusion = artifact.Confusion
 const maxConfusionClasses = 64
 
 // CalibrationBin has the rows whose probability is above From and up to To, as in report.json.
-type CalibrationBin struct {
-	From            float64 `json:"from"`
-	To              float64 `json:"to"`
-	Rows            int64   `json:"rows"`
-	Positives       int64   `json:"positives"`
-	MeanProbability float64 `json:"mean_probability"`
-}
+type CalibrationBin = artifact.CalibrationBin
 
 // LiftGroup is a row of the lift table: one quantile of the rows, ordered by prediction. Its means are weighted, and
 // for models of counts they are per unit of exposure.
@@ -48,7 +42,9 @@ func (r *Result) addTables(m *subject, all *Tally) {
 		r.Confusion = &Confusion{Labels: m.Classes, Names: m.ClassNames, Counts: s.Confusion.Matrix(len(m.Classes))}
 	}
 	for i, b := range s.Calibration {
-		r.Calibration = append(r.Calibration, CalibrationBin{float64(i) / metric.Bins, float64(i+1) / metric.Bins, b.Rows, b.Positives, b.Sum / float64(max(b.Rows, 1))})
+		r.Calibration = append(r.Calibration, CalibrationBin{
+			From: float64(i) / metric.Bins, To: float64(i+1) / metric.Bins,
+			Rows: b.Rows, Positives: b.Positives, MeanProbability: b.Sum / float64(max(b.Rows, 1))})
 	}
 	r.Lift = liftOf(all.Ranking, 10, m.Stored.LabelOffset)
 	r.Percentiles = liftOf(all.Ranking, int(min(max(s.Rows/400, 10), 40)), m.Stored.LabelOffset)

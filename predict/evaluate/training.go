@@ -29,7 +29,7 @@ func TrainingCharts(metrics map[string]float64, e *artifact.Evaluation, scores *
 	}
 	r.Threshold, r.Curve = cmp.Or(threshold, &usual), ranking.curve()
 	for _, b := range e.Calibration {
-		if r.Calibration = append(r.Calibration, CalibrationBin(b)); b.Rows > 0 {
+		if r.Calibration = append(r.Calibration, b); b.Rows > 0 {
 			r.Percentiles = append(r.Percentiles, LiftGroup{Rows: b.Rows, MeanPrediction: b.MeanProbability, MeanLabel: float64(b.Positives) / float64(b.Rows)})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -68,9 +69,7 @@ func (e *Evaluator) readUnit(ctx context.Context, u offline.Unit) (a *Accumulato
 func (r *unitReader) addBatch(ctx context.Context, b *offline.Batch) error {
 	// Unlabeled rows get a known label as a placeholder. Otherwise all would count as rows of an unseen class.
 	if r.options.Unlabeled && len(r.models[0].Stored.Labels) > 0 {
-		for i := range b.Features.Labels {
-			b.Features.Labels[i] = r.models[0].Stored.Labels[0]
-		}
+		buffer.Fill(b.Features.Labels, r.models[0].Stored.Labels[0])
 	}
 	if err := r.scoreBatch(ctx, b); err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job/kind"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/predict/export/lightgbm"
 	"parley/predict/export/onnx"
@@ -56,11 +57,8 @@ const vw = "Vowpal Wabbit loads only its own binary models (-i), whose layout is
 	"it cannot read the text models that it writes (--readable_model, --invert_hash)"
 
 // Names returns the names of the formats.
-func Names() (names []string) {
-	for _, f := range formats {
-		names = append(names, f.Name)
-	}
-	return names
+func Names() []string {
+	return buffer.Map(formats, func(f Format) string { return f.Name })
 }
 
 // Find returns the format of a name. The error is param.Invalid and names those

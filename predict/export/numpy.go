@@ -9,6 +9,7 @@ import (
 
 	"parley/datashard/format/npz"
 	"parley/internal/artifact"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/dictionary"
 	"parley/predict/recommend"
@@ -50,10 +51,7 @@ func numpy(w io.Writer, m *artifact.Model) error {
 		arrays = append(arrays, npz.Array{Name: "label_offset", Kind: "<f8", Shape: npz.Shape(1),
 			Data: func(w io.Writer) error { return binary.Write(w, binary.LittleEndian, m.LabelOffset) }})
 	}
-	var labels [][]byte
-	for _, name := range m.LabelNames {
-		labels = append(labels, []byte(name))
-	}
+	labels := buffer.Map(m.LabelNames, func(name string) []byte { return []byte(name) })
 	for _, t := range []struct {
 		name  string
 		texts [][]byte

@@ -33,7 +33,6 @@ type Dataset struct {
 
 // Unit is consecutive rows of a dataset. Units depend on the number of rows alone, and not on files, cores or nodes.
 type Unit struct {
-	Number      int
 	First, Rows int64
 }
 
@@ -102,7 +101,7 @@ func (d *Dataset) Units(rows int64) []Unit { return Units(d.Rows, rows) }
 // Units is Dataset.Units for a total number of rows.
 func Units(total, rows int64) (units []Unit) {
 	for first := int64(0); first < total; first += rows {
-		units = append(units, Unit{Number: len(units), First: first, Rows: min(rows, total-first)})
+		units = append(units, Unit{First: first, Rows: min(rows, total-first)})
 	}
 	return units
 }

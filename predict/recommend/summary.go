@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
+	"parley/internal/linalg/buffer"
 	"parley/internal/report/chart"
 	"parley/method/als"
 )
@@ -44,9 +45,7 @@ func Summarize(stored *artifact.Model, top int) (*Summary, error) {
 	popular := lists[0]
 	for i, similar := range m.Among(m.wellKnown()).similar(popular, shownSimilar) {
 		p := PopularItem{Item: string(m.Items.Key(int(popular[i].Item))), Share: popular[i].Score}
-		for _, other := range similar {
-			p.Similar = append(p.Similar, string(m.Items.Key(int(other.Item))))
-		}
+		p.Similar = buffer.Map(similar, func(other Scored) string { return string(m.Items.Key(int(other.Item))) })
 		s.Popular = append(s.Popular, p)
 	}
 	return s, nil

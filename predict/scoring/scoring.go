@@ -228,7 +228,7 @@ func (s *scorer) units(most int64) (units []offline.Unit) {
 		for left := split.Rows; left > 0; {
 			if u.Rows == most || bytes >= limit {
 				units = append(units, u)
-				u = offline.Unit{Number: len(units), First: u.First + u.Rows}
+				u = offline.Unit{First: u.First + u.Rows}
 				bytes = 0
 			}
 			rows := min(left, most-u.Rows, 1+(limit-bytes)/width)

@@ -8,6 +8,7 @@ import (
 	"parley/datashard/convert"
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/jsonl"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 	"parley/predict/offline"
@@ -30,11 +31,8 @@ func newTextWriter(to io.Writer, format string, fields []columnar.Field) *conver
 	return w
 }
 
-func namesOf(fields []columnar.Field) (names []string) {
-	for _, f := range fields {
-		names = append(names, f.Name)
-	}
-	return names
+func namesOf(fields []columnar.Field) []string {
+	return buffer.Map(fields, func(f columnar.Field) string { return f.Name })
 }
 
 // appendText appends a cell of field i that is not missing.

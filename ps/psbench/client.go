@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/exchange"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
@@ -84,9 +85,7 @@ func (d *benchClient) close() {
 // taken from l, or the first n keys of the range if l is nil.
 func (d *benchClient) load(kind string, n int, l *keyLists) *workload {
 	config := psclient.Config{Job: jobOf(kind, d.setup.Index), Dial: d.dial, Logger: slog.New(slog.DiscardHandler)}
-	for _, a := range d.setup.Servers {
-		config.Servers = append(config.Servers, a.Data)
-	}
+	config.Servers = buffer.Map(d.setup.Servers, func(a serverAddresses) string { return a.Data })
 	x := &workload{ctx: d.ctx, client: psclient.New(config), lists: l, rounds: make([]param.Round, len(config.Servers)), change: make([]float32, n)}
 	if l == nil {
 		x.lists = firstKeys(n)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"parley/datashard/format/columnar"
+	"parley/internal/linalg/buffer"
 	"parley/internal/rows/table"
 	"parley/predict"
 )
@@ -48,10 +49,7 @@ func Parquet(file []byte, most int64) Source {
 // table reads a batch that has some of the fields of a file.
 func (s *Sink) table(b *table.Batch, fields []columnar.Field, want []int) error {
 	var text []byte
-	var zones []string
-	for _, at := range want {
-		zones = append(zones, fields[at].Zone())
-	}
+	zones := buffer.Map(want, func(at int) string { return fields[at].Zone() })
 	for row := range b.Rows {
 		for i, at := range want {
 			c, field := &b.Columns[i], &fields[at]

@@ -99,8 +99,7 @@ func quantizeDerivatives(c *build.Context) {
 	}
 	k.loop(8, func() {
 		for half := range 2 {
-			y := k.YMM()
-			k.VCVTPS2PD(k.at(src, 4).Offset(16*half), y)
+			y := k.unary(k.VCVTPS2PD, k.at(src, 4).Offset(16*half))
 			k.VMULPD(factors, y, y)
 			k.VADDPD(rounders, y, y)
 			k.VPADDQ(offsets, y, y)

@@ -28,8 +28,7 @@ func folds(ctx *build.Context) {
 		k.VPTERNLOGQ(operand.U8(0x96), k.at(x, 1).Offset(64*i), high, sum) // the XOR of all three
 	}
 	k.ADDQ(operand.U32(256), k.index)
-	k.CMPQ(k.index, k.count)
-	k.JLT(operand.LabelRef("loop"))
+	k.jumpIf(k.JLT, k.index, k.count, "loop")
 	for i, sum := range sums {
 		k.VMOVDQU64(sum, operand.Mem{Base: state, Disp: 64 * i})
 	}

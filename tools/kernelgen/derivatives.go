@@ -71,8 +71,7 @@ func (k *lossKernel) rounded(residuals bool) reg.VecVirtual {
 	for i, y := range halves {
 		k.VMOVUPD(k.at(k.margins, 8).Offset(32*i), y)
 		if residuals {
-			labels := k.YMM()
-			k.VCVTPS2PD(k.at(k.labels, 4).Offset(16*i), labels)
+			labels := k.unary(k.VCVTPS2PD, k.at(k.labels, 4).Offset(16*i))
 			k.VSUBPD(labels, y, y)
 		}
 		k.VCVTPD2PSY(y, y.AsX())

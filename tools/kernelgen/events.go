@@ -53,8 +53,7 @@ func (k *eventKernel) write() {
 func (k *eventKernel) unlessLeft(events int, label string) {
 	end := k.GP64()
 	k.LEAQ(operand.Mem{Base: k.index, Disp: events}, end)
-	k.CMPQ(end, k.count)
-	k.JGT(operand.LabelRef(label))
+	k.jumpIf(k.JGT, end, k.count, label)
 }
 
 // rowsOf returns the addresses of a matrix's rows for consecutive events. The first of these is ahead events after the
@@ -85,8 +84,7 @@ func (k *eventKernel) across(label string, body func(part int, at func(row reg.R
 		})
 	}
 	k.ADDQ(operand.U8(64), column)
-	k.CMPQ(column, k.bytes)
-	k.JLT(operand.LabelRef(label))
+	k.jumpIf(k.JLT, column, k.bytes, label)
 }
 
 func (k *eventKernel) prefetch(events int) {

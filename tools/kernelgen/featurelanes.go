@@ -38,8 +38,7 @@ func featureMarks(ctx *build.Context) {
 	}
 	k.XORQ(k.index, k.index)
 	k.Label("loop")
-	k.CMPQ(k.count, operand.U8(16))
-	k.JLE(operand.LabelRef("rest"))
+	k.jumpIf(k.JLE, k.count, operand.U8(16), "rest")
 	collect(k.apply(k.VPMOVZXBD, operand.Mem{Base: text}))
 	k.VPADDD(step, positions, positions)
 	k.ADDQ(operand.U8(16), text)
@@ -107,8 +106,7 @@ func markedFeatures(ctx *build.Context) {
 	k.KORTESTB(all, all)
 	k.JNE(stop)
 	k.ADDQ(operand.U8(8), k.index)
-	k.CMPQ(k.index, k.count)
-	k.JLT(operand.LabelRef("loop"))
+	k.jumpIf(k.JLT, k.index, k.count, "loop")
 	k.MOVQ(k.count, k.index)
 	k.JMP(operand.LabelRef("end"))
 
@@ -233,8 +231,7 @@ func hashedRow(ctx *build.Context) {
 	for registers := 1; registers <= hashedRegisters; registers++ {
 		more := fmt.Sprint("above", 16*registers)
 		if registers < hashedRegisters {
-			k.CMPQ(k.count, operand.U8(uint8(16*registers)))
-			k.JGT(operand.LabelRef(more))
+			k.jumpIf(k.JGT, k.count, operand.U8(uint8(16*registers)), more)
 		}
 		k.scatterByRank(hashedAt, bitsAt, registers)
 		if registers < hashedRegisters {

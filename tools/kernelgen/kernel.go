@@ -90,15 +90,13 @@ func (k *kernel) scan(label string, step int, body func()) {
 	k.Label(label)
 	body()
 	k.ADDQ(operand.U8(uint8(step)), k.index)
-	k.CMPQ(k.index, k.count)
-	k.JLT(operand.LabelRef(label))
+	k.jumpIf(k.JLT, k.index, k.count, label)
 }
 
 // countUp ends a loop that begins at a label: it increments the counter, and repeats while that is below the limit.
 func (k *kernel) countUp(counter, limit operand.Op, label string) {
 	k.INCQ(counter)
-	k.CMPQ(counter, limit)
-	k.JLT(operand.LabelRef(label))
+	k.jumpIf(k.JLT, counter, limit, label)
 }
 
 // countDown ends a loop that begins at a label: it decrements the counter, and repeats unless that is 0.
@@ -130,17 +128,11 @@ func (k *kernel) at(p reg.Register, size uint8) operand.Mem {
 func (k *kernel) load(p reg.Register) reg.VecVirtual { return k.loadSingles(k.at(p, 4)) }
 
 // loadSingles returns the 8 float32 at an address.
-func (k *kernel) loadSingles(from operand.Mem) reg.VecVirtual {
-	y := k.YMM()
-	k.VMOVUPS(from, y)
-	return y
-}
+func (k *kernel) loadSingles(from operand.Mem) reg.VecVirtual { return k.unary(k.VMOVUPS, from) }
 
 // broadcastSingle returns a register with a float32 in all 8 lanes.
 func (k *kernel) broadcastSingle(from operand.Op) reg.VecVirtual {
-	y := k.YMM()
-	k.VBROADCASTSS(from, y)
-	return y
+	return k.unary(k.VBROADCASTSS, from)
 }
 
 // loadUint32 returns a register of 64 bits with a uint32, so that it can be used in addresses.
@@ -215,3 +207,9 @@ func (k *kernel) spill(y reg.VecVirtual) operand.Mem {
 }
 
 func (k *kernel) each32(x uint32) operand.Mem { return k.spill(k.all(x)) }
+
+// jumpIf compares two integers of 64 bits, and emits a conditional jump to a label, such as JLT for a < b.
+func (k *kernel) jumpIf(jump func(operand.Op), a, b operand.Op, label string) {
+	k.CMPQ(a, b)
+	jump(operand.LabelRef(label))
+}

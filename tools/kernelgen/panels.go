@@ -267,11 +267,9 @@ func addRows(c *build.Context, columns int, wide bool) {
 	k.Label("row")
 	k.MOVL(operand.Mem{Base: offsets, Disp: 4}, last.As32())
 	acc := k.loadDoubles(sums, columns)
-	k.CMPQ(k.index, last)
-	k.JGE(operand.LabelRef("end"))
+	k.jumpIf(k.JGE, k.index, last, "end")
 	k.Label("nonzero")
-	k.CMPQ(k.index, prefetched)
-	k.JGE(operand.LabelRef("add"))
+	k.jumpIf(k.JGE, k.index, prefetched, "add")
 	ahead := k.loadUint32(k.at(k.columns, 4).Offset(4 * prefetchDistance))
 	k.IMULQ(k.stride, ahead)
 	k.PREFETCHT0(operand.Mem{Base: matrix, Index: ahead, Scale: 1})
@@ -336,8 +334,7 @@ func prefetchMatrixRows(c *build.Context) {
 		k.Label("line")
 		k.PREFETCHT1(operand.Mem{Base: at})
 		k.ADDQ(operand.U8(64), at)
-		k.CMPQ(at, end)
-		k.JCS(operand.LabelRef("line"))
+		k.jumpIf(k.JCS, at, end, "line")
 	}, nil)
 }
 
@@ -461,8 +458,7 @@ func doubles(c *build.Context) {
 	to, from = k.pointer("dst"), k.pointer("x")
 	k.loop(8, func() {
 		for i := range 2 {
-			y := k.YMM()
-			k.VCVTPS2PD(k.at(from, 4).Offset(16*i), y)
+			y := k.unary(k.VCVTPS2PD, k.at(from, 4).Offset(16*i))
 			k.VMOVUPD(y, k.at(to, 8).Offset(32*i))
 		}
 	}, nil)

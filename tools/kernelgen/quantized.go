@@ -15,8 +15,7 @@ func quantizedScores(c *build.Context) {
 		factor := k.broadcastSingle(k.at(x, 4))
 		k.PREFETCHT0(row.Offset(2048))
 		for i, sum := range sums {
-			y := k.YMM()
-			k.VPMOVSXBD(row.Offset(8*i), y)
+			y := k.unary(k.VPMOVSXBD, row.Offset(8*i))
 			k.VCVTDQ2PS(y, y)
 			k.VMULPS(factor, y, y)
 			k.VADDPS(y, sum, sum)

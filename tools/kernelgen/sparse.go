@@ -59,8 +59,7 @@ func (k *kernel) wholeRow(index, values reg.Register, body func(columns operand.
 	k.Label("loop")
 	k.MOVQ(k.count, left)
 	k.SUBQ(k.index, left)
-	k.CMPQ(left, operand.U8(8))
-	k.JLE(operand.LabelRef("rest"))
+	k.jumpIf(k.JLE, left, operand.U8(8), "rest")
 	k.check(k.load(index), limit)
 	body(k.at(index, 4), k.load(values), nil)
 	k.ADDQ(operand.U8(8), k.index)
@@ -264,8 +263,7 @@ func scatterMultiple(ctx *build.Context, name, of string, squares bool) {
 	k.checked(index, func() {
 		here := k.at(values, 4)
 		for i := range 2 {
-			y := k.YMM()
-			k.VCVTPS2PD(here.Offset(16*i), y)
+			y := k.unary(k.VCVTPS2PD, here.Offset(16*i))
 			if squares {
 				k.VMULPD(y, y, y)
 			}

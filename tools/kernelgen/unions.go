@@ -53,8 +53,7 @@ func addUnion(ctx *build.Context) {
 		}
 		k.VMOVUPS(sum, operand.Mem{Base: dst})
 		k.ADDQ(operand.U8(32), dst)
-		k.CMPQ(dst, end)
-		k.JCS(operand.LabelRef("eight"))
+		k.jumpIf(k.JCS, dst, end, "eight")
 		k.MOVQ(end, dst)
 	}, nil)
 }

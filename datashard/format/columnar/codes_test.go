@@ -10,6 +10,7 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/rows/table"
 )
 
@@ -67,7 +68,7 @@ func TestRecode(t *testing.T) {
 		codes := make([]uint16, len(index))
 		used := r.recode(codes, index)
 		distinct := slices.Compact(slices.Sorted(slices.Values(index)))
-		if got := table.Gather(nil, used, codes); !slices.Equal(got, index) || len(used) != len(distinct) {
+		if got := buffer.Gather(nil, used, codes); !slices.Equal(got, index) || len(used) != len(distinct) {
 			t.Errorf("%v has the codes %v of %v", index, codes, used)
 		}
 	}

@@ -15,8 +15,6 @@ type Parser struct {
 	Want    []int // positions of the cells asked for, from 0: column i of a batch is cell Want[i]
 	// Named says that the column names come from the job instead of a header. It only changes error messages.
 	Named bool
-	// Written says that Parley has converted the text from a typed format, so NUL bytes and empty rows are valid data.
-	Written bool
 	// Skipped lists the lines of the last text that have commas but nothing else, by their numbers from 1.
 	Skipped []int
 

@@ -6,7 +6,9 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"strings"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -80,16 +82,7 @@ func (f *fileReader) columns() (int64, error) {
 }
 
 // sizes formats dimensions for messages, such as 28 x 28.
-func sizes(sizes []int64) string {
-	text := ""
-	for i, size := range sizes {
-		if i > 0 {
-			text += " x "
-		}
-		text += fmt.Sprint(size)
-	}
-	return text
-}
+func sizes(sizes []int64) string { return strings.Join(buffer.Strings(sizes), " x ") }
 
 // read returns up to n elements of a row, at least one, valid until the next
 // call.

@@ -7,6 +7,7 @@ package vw
 import (
 	"bytes"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/decimal"
 	"parley/internal/rows/batch"
@@ -98,9 +99,7 @@ func reserve(dst *batch.CSR, text []byte) {
 func finish(dst *batch.CSR, label, weight float32) {
 	if dst.Weights == nil && weight != 1 {
 		dst.Weights = make([]float32, len(dst.Labels), cap(dst.Labels))
-		for i := range dst.Weights {
-			dst.Weights[i] = 1
-		}
+		buffer.Fill(dst.Weights, 1)
 	}
 	if dst.Weights != nil {
 		dst.Weights = append(dst.Weights, weight)

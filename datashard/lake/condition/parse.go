@@ -6,6 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 )
@@ -204,10 +205,7 @@ func (p *parser) column() (at int, k Kind) {
 		i = slices.IndexFunc(p.all, func(c Column) bool { return strings.EqualFold(c.Name, p.token.text) })
 	}
 	if i < 0 {
-		names := make([]string, len(p.all))
-		for i, c := range p.all {
-			names[i] = c.Name
-		}
+		names := buffer.Map(p.all, func(c Column) string { return c.Name })
 		p.fail("there is no such column; the columns are " + strings.Join(names, ", "))
 		return 0, ""
 	}

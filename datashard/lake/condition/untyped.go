@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 )
@@ -33,9 +34,7 @@ func ParseUntyped(text string) (*Untyped, error) {
 		return nil, err
 	}
 	u := &Untyped{root: c.root}
-	for _, column := range p.all {
-		u.Names = append(u.Names, column.Name)
-	}
+	u.Names = buffer.Map(p.all, func(column Column) string { return column.Name })
 	return u, nil
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"parley/datashard/lake"
 	"parley/datashard/lake/avro"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/decimal"
 	"parley/internal/rows/table"
@@ -84,10 +85,7 @@ type snapshotReader struct {
 }
 
 func (r *snapshotReader) read(ctx context.Context, s *snapshot) error {
-	manifests := make([]avro.Record, len(s.Own))
-	for i, path := range s.Own {
-		manifests[i] = avro.Record{manifestPath: path}
-	}
+	manifests := buffer.Map(s.Own, func(path string) avro.Record { return avro.Record{manifestPath: path} })
 	if s.Manifests != "" {
 		if err := r.each(ctx, []string{s.Manifests}, func(_ int, m avro.Record) error {
 			manifests = append(manifests, m)

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"parley/datashard/lake"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -165,10 +166,7 @@ func (m *metadata) columns(id int) ([]lake.Column, error) {
 	if err != nil {
 		return nil, err
 	}
-	var all []lake.Column
-	for _, f := range m.Schemas[i].Fields {
-		all = append(all, f.column(names))
-	}
+	all := buffer.Map(m.Schemas[i].Fields, func(f field) lake.Column { return f.column(names) })
 	return all, nil
 }
 

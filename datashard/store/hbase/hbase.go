@@ -21,6 +21,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/store"
 	"parley/datashard/store/rest"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/process/clock"
 	"parley/internal/rows/table"
@@ -201,10 +202,7 @@ func (t *Table) findColumns(ctx context.Context, wanted []string, families []col
 	for i, name := range t.columns {
 		group, _, ok := strings.Cut(name, ":")
 		if name != keyColumn && (!ok || !slices.ContainsFunc(families, func(f columnFamily) bool { return f.Name == group })) {
-			var names []string
-			for _, f := range families {
-				names = append(names, f.Name+":…")
-			}
+			names := buffer.Map(families, func(f columnFamily) string { return f.Name + ":…" })
 			return t.server.Invalid("select: there is no column %s; the columns are %s, %s", table.Quote(name), keyColumn, strings.Join(names, ", "))
 		}
 		if !t.all && name != keyColumn {

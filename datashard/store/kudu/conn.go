@@ -91,10 +91,7 @@ func (c *conn) negotiate(who credentials) error {
 	if err != nil {
 		return c.lost(err)
 	}
-	plain := false
-	for _, m := range mechanisms {
-		plain = plain || string(m.Bytes(2)) == "PLAIN"
-	}
+	plain := slices.ContainsFunc(mechanisms, func(m protobuf.Fields) bool { return string(m.Bytes(2)) == "PLAIN" })
 	if !plain {
 		return c.errLoginRejected("it does not accept authentication by user name")
 	}

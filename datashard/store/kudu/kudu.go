@@ -20,6 +20,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/store"
 	"parley/datashard/store/protobuf"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 )
@@ -183,10 +184,7 @@ func (t *Table) tables(ctx context.Context, master *conn) string {
 		return "not available"
 	}
 	tables, _ := a.fields.Messages(2)
-	var names []string
-	for _, f := range tables {
-		names = append(names, string(f.Bytes(2)))
-	}
+	names := buffer.Map(tables, func(f protobuf.Fields) string { return string(f.Bytes(2)) })
 	slices.Sort(names)
 	return store.List(names)
 }
@@ -217,10 +215,7 @@ func (t *Table) find(ctx context.Context, master *conn, r *store.Request) error 
 	if err != nil {
 		return t.wrapError(err)
 	}
-	var names []string
-	for _, f := range columns {
-		names = append(names, string(f.Bytes(2)))
-	}
+	names := buffer.Map(columns, func(f protobuf.Fields) string { return string(f.Bytes(2)) })
 	chosen, err := store.Choose(t.address, "select", names, r.Select)
 	if err != nil {
 		return err

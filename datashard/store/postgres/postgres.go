@@ -18,6 +18,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/datashard/store"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 )
@@ -126,16 +127,10 @@ var errLocked = errors.New("another transaction holds or awaits an exclusive loc
 
 // queryStrings returns the rows of a small query as texts, nulls as "".
 func queryStrings(ctx context.Context, c *pgconn.PgConn, sql string, args ...string) (rows [][]string, err error) {
-	values := make([][]byte, len(args))
-	for i, a := range args {
-		values[i] = []byte(a)
-	}
+	values := buffer.Map(args, func(a string) []byte { return []byte(a) })
 	result := c.ExecParams(ctx, sql, values, nil, nil, nil).Read()
 	for _, r := range result.Rows {
-		var row []string
-		for _, cell := range r {
-			row = append(row, string(cell))
-		}
+		row := buffer.Map(r, func(cell []byte) string { return string(cell) })
 		rows = append(rows, row)
 	}
 	return rows, result.Err
@@ -251,10 +246,7 @@ func (t *Table) tables(ctx context.Context) string {
 	if err != nil {
 		return "not available"
 	}
-	var names []string
-	for _, row := range rows {
-		names = append(names, row[0])
-	}
+	names := buffer.Map(rows, func(row []string) string { return row[0] })
 	return store.List(names)
 }
 

@@ -71,32 +71,22 @@ func Parse(dst Fields, message []byte) (Fields, error) {
 }
 
 // Has reports whether there is a field.
-func (f Fields) Has(field protowire.Number) bool { return f.last(field) >= 0 }
+func (f Fields) Has(field protowire.Number) bool { return f.last(field).Field == field }
 
 // Number returns the value of a field, 0 if it is not there.
-func (f Fields) Number(field protowire.Number) uint64 {
-	if i := f.last(field); i >= 0 {
-		return f[i].Number
-	}
-	return 0
-}
+func (f Fields) Number(field protowire.Number) uint64 { return f.last(field).Number }
 
 // Bytes returns the value of a field, nil if it is not there.
-func (f Fields) Bytes(field protowire.Number) []byte {
-	if i := f.last(field); i >= 0 {
-		return f[i].Bytes
-	}
-	return nil
-}
+func (f Fields) Bytes(field protowire.Number) []byte { return f.last(field).Bytes }
 
-// last returns where a field is: the last one stands if it is there more than once.
-func (f Fields) last(field protowire.Number) int {
+// last returns the last occurrence of a field, or the zero value.
+func (f Fields) last(field protowire.Number) Field {
 	for i := len(f) - 1; i >= 0; i-- {
 		if f[i].Field == field {
-			return i
+			return f[i]
 		}
 	}
-	return -1
+	return Field{}
 }
 
 // Messages returns the fields of all messages of a repeated field.

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 )
 
 // By convention, a PSI from Moderate on is worth a look, and one from Major on is a major shift.
@@ -109,9 +110,7 @@ func (c *Column) bins(found *ColumnCounts) (all []Bin) {
 // (r+1)·N(r+1)/N(r) (Good, 1953). The rows that they lose go to the bin of unlisted categories.
 func (c *Column) expected() (least, most []float64) {
 	const rare, many = 100, 10
-	for _, n := range c.Counts {
-		least = append(least, float64(n))
-	}
+	least = buffer.Map(c.Counts, func(n int64) float64 { return float64(n) })
 	least = append(least, float64(c.Missing))
 	most = slices.Clone(least)
 	other := len(c.Values)

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -72,9 +73,7 @@ func classShares(p *plan.Plan, set plan.Set, s *metric.Summary) []float64 {
 			shares[k] *= float64(w)
 		}
 	case p.Job.Model.ClassWeight != "":
-		for k := range shares {
-			shares[k] = 1 / float64(len(shares))
-		}
+		buffer.Fill(shares, 1/float64(len(shares)))
 	case s.Weight == float64(s.Rows):
 		counts := make([]int64, len(shares)+1) // the last one is for classes that training lacks
 		for pair, n := range s.Confusion {

@@ -20,6 +20,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/job/compat"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -168,7 +169,7 @@ func Unfitted(s feature.Spec, p *feature.Plan, m *plan.Manifest) (err error) {
 }
 
 // labelsOf returns the labels that data.label.above or data.label.map can give, without counts.
-func labelsOf(l *job.Label) (labels []plan.Label) {
+func labelsOf(l *job.Label) []plan.Label {
 	if l.Above != nil {
 		return []plan.Label{{Value: 0}, {Value: 1}}
 	}
@@ -177,10 +178,7 @@ func labelsOf(l *job.Label) (labels []plan.Label) {
 		values = append(values, float32(v)+0) // -0 is 0
 	}
 	slices.Sort(values)
-	for _, v := range slices.Compact(values) {
-		labels = append(labels, plan.Label{Value: v})
-	}
-	return labels
+	return buffer.Map(slices.Compact(values), func(v float32) plan.Label { return plan.Label{Value: v} })
 }
 
 func setTransform(m *plan.Manifest, t *feature.Transform) (err error) {

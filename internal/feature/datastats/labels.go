@@ -1,18 +1,19 @@
 package datastats
 
 import (
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
+	"strconv"
 
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/job/compat"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
 	"parley/internal/parse/coltype"
 	"parley/internal/plan"
+	"parley/internal/report/display"
 )
 
 // SpecFor is SpecOf for the rows that a job trains on, whose labels are kept exact.
@@ -100,14 +101,4 @@ func UnmatchedKeys(path string, keys []string) []param.Warning {
 }
 
 // someOf quotes the first of some labels.
-func someOf(labels []string) string {
-	const shown = 5
-	var quoted []string
-	for _, label := range labels[:min(len(labels), shown)] {
-		quoted = append(quoted, fmt.Sprintf("%q", label))
-	}
-	if len(labels) > shown {
-		return fmt.Sprintf("%s and %d more", strings.Join(quoted, ", "), len(labels)-shown)
-	}
-	return strings.Join(quoted, ", ")
-}
+func someOf(labels []string) string { return display.Abbreviate(buffer.Map(labels, strconv.Quote), 5) }

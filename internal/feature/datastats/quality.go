@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"parley/internal/feature"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/report/display"
@@ -112,9 +113,6 @@ func (r *QualityReport) tooManyBadRows() string {
 func describe(b plan.BadRow) string { return fmt.Sprintf("%s:%d: %s", b.File, b.Line, b.Reason) }
 
 func counts(reasons []feature.BadRowCount) string {
-	var parts []string
-	for _, c := range reasons {
-		parts = append(parts, fmt.Sprintf("%s %d", c.Code, c.Rows))
-	}
+	parts := buffer.Map(reasons, func(c feature.BadRowCount) string { return fmt.Sprintf("%s %d", c.Code, c.Rows) })
 	return strings.Join(parts, ", ")
 }

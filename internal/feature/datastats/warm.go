@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/feature"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -57,10 +58,7 @@ func keepClasses(m *plan.Manifest, e *feature.WarmStartModel) {
 
 // absentClasses warns of the classes that only the earlier model has.
 func absentClasses(m *plan.Manifest) []param.Warning {
-	var names []string
-	for _, k := range m.AbsentClasses() {
-		names = append(names, m.Labels[k].Text())
-	}
+	names := buffer.Map(m.AbsentClasses(), func(k int) string { return m.Labels[k].Text() })
 	if names == nil {
 		return nil
 	}

@@ -3,6 +3,8 @@ package kind
 import (
 	"fmt"
 	"strings"
+
+	"parley/internal/linalg/buffer"
 )
 
 // ModelSizes are the dimensions that determine the shapes of a model's tensors.
@@ -61,11 +63,7 @@ func across(name string, n int, columns int64) Tensor {
 // behind returns a tensor in the tail, after the last column. A matrix there counts as weights, which are regularized,
 // and a vector as biases.
 func behind(name string, shape ...int) Tensor {
-	t := Tensor{Name: name}
-	for _, n := range shape {
-		t.Shape = append(t.Shape, int64(n))
-	}
-	return t
+	return Tensor{Name: name, Shape: buffer.Map(shape, func(n int) int64 { return int64(n) })}
 }
 
 func linearTensors(s ModelSizes) []Tensor {

@@ -52,3 +52,29 @@ func View[To, From any](x []From) []To {
 	}
 	return unsafe.Slice((*To)(unsafe.Pointer(&x[0])), n)
 }
+
+// Fill sets all elements of x to a value.
+func Fill[T any](x []T, value T) {
+	for i := range x {
+		x[i] = value
+	}
+}
+
+// Gather returns the values at some positions, in the memory of dst if that has the capacity.
+func Gather[T any, Position int | uint16](dst, values []T, positions []Position) []T {
+	dst = Resize(dst, len(positions))
+	for i, at := range positions {
+		dst[i] = values[at]
+	}
+	return dst
+}
+
+// Ascending reports whether x is sorted and has no duplicates.
+func Ascending[T uint32 | string](x []T) bool {
+	for i := 1; i < len(x); i++ {
+		if x[i-1] >= x[i] {
+			return false
+		}
+	}
+	return true
+}

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"sync"
@@ -146,10 +147,7 @@ func (c *pipeClient) recv(dst any) error {
 		return moveMessage(dst, m)
 	default:
 	}
-	if c.err != nil {
-		return c.err
-	}
-	return io.EOF
+	return cmp.Or(c.err, io.EOF)
 }
 
 // pipeServer implements grpc.ServerStream.

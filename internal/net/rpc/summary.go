@@ -1,6 +1,8 @@
 package rpc
 
 import (
+	"cmp"
+
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
@@ -64,23 +66,14 @@ func FromSummary(m *parleyv1.Summary) (*metric.Summary, error) {
 		s.Scores.Images[i] = last
 	}
 	s.Unpack()
-	if len(m.GetCustom()) > 0 {
-		if err := Unpack(m.GetCustom(), &s.Custom); err != nil {
-			return nil, err
-		}
+	return s, cmp.Or(unpackIfAny(m.GetCustom(), &s.Custom), unpackIfAny(m.GetResiduals(), &s.Residuals),
+		unpackIfAny(m.GetGroups(), &s.Groups), unpackIfAny(m.GetRanking(), &s.Ranking))
+}
+
+// unpackIfAny is Unpack for an optional field, which leaves v unchanged if it is empty.
+func unpackIfAny(data []byte, v any) error {
+	if len(data) == 0 {
+		return nil
 	}
-	if len(m.GetResiduals()) > 0 {
-		if err := Unpack(m.GetResiduals(), &s.Residuals); err != nil {
-			return nil, err
-		}
-	}
-	if len(m.GetGroups()) > 0 {
-		if err := Unpack(m.GetGroups(), &s.Groups); err != nil {
-			return nil, err
-		}
-	}
-	if len(m.GetRanking()) > 0 {
-		return s, Unpack(m.GetRanking(), &s.Ranking)
-	}
-	return s, nil
+	return Unpack(data, v)
 }

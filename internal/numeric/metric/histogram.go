@@ -12,15 +12,15 @@ import (
 )
 
 // Histogram counts the rows of each class by score. A score is stored as its image: an integer that is derived from its
-// float32 bits and has the same order as the scores (see orderedBits).
+// float32 bits and has the same order as the scores (see OrderedBits).
 type Histogram struct {
 	Images    []uint32 `json:"images,omitempty"` // ascending, each once
 	Positives []int64  `json:"positives,omitempty"`
 	Negatives []int64  `json:"negatives,omitempty"`
 }
 
-// orderedBits maps a score to an integer of the given number of bits, in order.
-func orderedBits(score float64, keep int) uint32 {
+// OrderedBits maps a score to an integer of the given number of bits, in order.
+func OrderedBits(score float64, keep int) uint32 {
 	b := math.Float32bits(float32(score) + 0) // -0 is 0
 	if b>>31 == 1 {
 		b = ^b
@@ -34,7 +34,7 @@ func orderedBits(score float64, keep int) uint32 {
 func newHistogram(scores []float64, positive []bool, keep int) Histogram {
 	rows := make([]uint64, len(scores))
 	for i, s := range scores {
-		rows[i] = uint64(orderedBits(s, keep)) << 1
+		rows[i] = uint64(OrderedBits(s, keep)) << 1
 		if positive[i] {
 			rows[i]++
 		}
@@ -54,7 +54,7 @@ func (h *Histogram) recount(scores []float64, positive []bool, weights []float32
 		if positive[i] {
 			rows = h.Positives
 		}
-		at, _ := slices.BinarySearch(h.Images, orderedBits(scores[i], keep))
+		at, _ := slices.BinarySearch(h.Images, OrderedBits(scores[i], keep))
 		rows[at] += batch.Count(float64(w)) - 1
 	}
 }

@@ -201,18 +201,18 @@ func TestAUCDoesNotOverflow(t *testing.T) {
 func TestImagesKeepTheOrder(t *testing.T) {
 	scores := []float64{math.Inf(-1), -3e38, -2, -1, -1e-40, 0, 1e-40, 1, 1.25, 2, 3e38, math.Inf(1)}
 	for i := range scores[1:] {
-		if orderedBits(scores[i], 32) >= orderedBits(scores[i+1], 32) {
+		if OrderedBits(scores[i], 32) >= OrderedBits(scores[i+1], 32) {
 			t.Errorf("%v is not below %v", scores[i], scores[i+1])
 		}
 	}
-	if orderedBits(math.Copysign(0, -1), 32) != orderedBits(0, 32) {
+	if OrderedBits(math.Copysign(0, -1), 32) != OrderedBits(0, 32) {
 		t.Error("the zeros differ")
 	}
 	if b := NewSummary(1 << 20).Bits; b != 32 {
 		t.Errorf("%d bits up to 2^20 rows", b)
 	}
 	coarse := NewSummary(1<<20 + 1).Bits
-	if orderedBits(1, coarse) == orderedBits(1+1./1024, coarse) || orderedBits(1, coarse) != orderedBits(1+1./4096, coarse) || orderedBits(-1, coarse) >= orderedBits(1, coarse) {
+	if OrderedBits(1, coarse) == OrderedBits(1+1./1024, coarse) || OrderedBits(1, coarse) != OrderedBits(1+1./4096, coarse) || OrderedBits(-1, coarse) >= OrderedBits(1, coarse) {
 		t.Errorf("%d bits do not keep 11 of the fraction", coarse)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/rows/dictionary"
 )
 
@@ -52,7 +53,7 @@ func (t *TextCounter) Add(text []byte, n int64) {
 
 // MostFrequent returns the ids of the top most frequent of n texts, by descending count and then by text. It leaves out
 // those whose count is 0. Its memory does not grow with the number of texts.
-func MostFrequent(n, top int, count func(id int) int64, text func(id int) []byte) (ids []int) {
+func MostFrequent(n, top int, count func(id int) int64, text func(id int) []byte) []int {
 	type entry struct {
 		id     int
 		count  int64
@@ -86,10 +87,7 @@ func MostFrequent(n, top int, count func(id int) int64, text func(id int) []byte
 		}
 	}
 	slices.SortFunc(best, order)
-	for _, e := range best[:min(top, len(best))] {
-		ids = append(ids, e.id)
-	}
-	return ids
+	return buffer.Map(best[:min(top, len(best))], func(e entry) int { return e.id })
 }
 
 // TailSize is the number of distinct values that are counted at each end of a column.

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/cell"
 )
@@ -69,10 +70,7 @@ func (d DailyLabels) DayMatters() bool {
 		return false
 	}
 	dates := slices.Sorted(maps.Keys(d))
-	means := make([]float64, len(dates))
-	for i, date := range dates {
-		means[i] = float64(d[date].sum) / float64(d[date].rows)
-	}
+	means := buffer.Map(dates, func(date int64) float64 { return float64(d[date].sum) / float64(d[date].rows) })
 	residuals := d.residuals(dates, means)
 	centerGroups(means, dates, cell.Weekday)
 	total := sumOfSquares(residuals)

@@ -41,11 +41,11 @@ func Float32(text []byte, i int) (float32, int) {
 		return 0, -1
 	}
 	if text[i]|0x20 == 'e' {
-		var e int
-		if e, i = tenth(text, i+1); i < 0 {
+		e, next, ok := parseExponent(text, i+1)
+		if !ok {
 			return 0, -1
 		}
-		exponent += e
+		exponent, i = exponent+e, next
 	}
 	if digits <= 19 { // then the mantissa has not wrapped around
 		if value, ok := scale(mantissa, exponent); ok {
@@ -60,26 +60,6 @@ func Float32(text []byte, i int) (float32, int) {
 		return 0, -1
 	}
 	return float32(value), i
-}
-
-// tenth parses the decimal exponent at text[i], after the e. next is -1 if there is none. A huge exponent is capped at
-// a value that scale rejects.
-func tenth(text []byte, i int) (exponent, next int) {
-	negative := text[i] == '-'
-	if negative || text[i] == '+' {
-		i++
-	}
-	begin := i
-	for ; text[i]-'0' <= 9; i++ {
-		exponent = min(exponent*10+int(text[i]-'0'), 1<<20)
-	}
-	if i == begin {
-		return 0, -1
-	}
-	if negative {
-		exponent = -exponent
-	}
-	return exponent, i
 }
 
 // scale returns mantissa · 10^exponent as a float32, correctly rounded, or false
@@ -140,7 +120,7 @@ func Float64(cell []byte) (float64, bool) {
 		return 0, false
 	}
 	if i < len(cell) && cell[i]|0x20 == 'e' {
-		e, next, ok := wholeExponent(cell, i+1)
+		e, next, ok := parseExponent(cell, i+1)
 		if !ok {
 			return 0, false
 		}
@@ -170,8 +150,8 @@ func Float64(cell []byte) (float64, bool) {
 	return value, err == nil
 }
 
-// wholeExponent parses the exponent at cell[i].
-func wholeExponent(cell []byte, i int) (exponent, next int, ok bool) {
+// parseExponent reads the signed digits at cell[i], and returns where they end. Huge exponents are clamped.
+func parseExponent(cell []byte, i int) (exponent, next int, ok bool) {
 	negative := i < len(cell) && cell[i] == '-'
 	if negative || i < len(cell) && cell[i] == '+' {
 		i++

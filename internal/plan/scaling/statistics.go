@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/objective"
 	"parley/internal/numeric/stats"
 	"parley/internal/rows/batch"
@@ -135,11 +136,7 @@ func (s *Sample) Frequent() []uint32 {
 		}
 	}
 	slices.SortFunc(places, func(a, b uint32) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b)) })
-	var columns []uint32
-	for _, place := range places[:min(most, len(places))] {
-		columns = append(columns, used[place])
-	}
-	return columns
+	return buffer.Map(places[:min(most, len(places))], func(place uint32) uint32 { return used[place] })
 }
 
 // MeasureBytes estimates the memory that Measure takes beside Used and Places.

@@ -11,6 +11,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/feature"
 	"parley/internal/job/kind"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/basis"
 	"parley/internal/numeric/objective"
 	"parley/internal/report/chart"
@@ -236,9 +237,7 @@ func (m *Model) drawPair(t *basis.Term, term, k int) []chart.HTML {
 // nodeLabels names the nodes of an axis, or the first ones of many categories, which are the most frequent.
 func (m *Model) nodeLabels(a *basis.Axis) (labels []string) {
 	s := m.spanAt(a.First)
-	for _, x := range a.Knots {
-		labels = append(labels, nodeLabel(s, x))
-	}
+	labels = buffer.Map(a.Knots, func(x float32) string { return nodeLabel(s, x) })
 	for _, level := range a.Levels {
 		labels = append(labels, m.category(s, level))
 	}

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/rows/batch"
 )
 
@@ -64,15 +65,12 @@ func (p *Page) AddDocuments(rows *batch.CSR, vectors []float64) {
 	}
 }
 
-func (p *Page) topTerms(columns []uint32, values []float32) (names []string) {
+func (p *Page) topTerms(columns []uint32, values []float32) []string {
 	best := make(topList, 0, termsPerExample)
 	for j, c := range columns {
 		best.offer(int(c), math.Abs(float64(values[j])))
 	}
-	for _, s := range best {
-		names = append(names, p.termName(s.index))
-	}
-	return names
+	return buffer.Map(best, func(s scored) string { return p.termName(s.index) })
 }
 
 // SetTexts replaces the terms of the examples by excerpts. It calls read once, which must pass the text of each

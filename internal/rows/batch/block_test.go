@@ -175,8 +175,10 @@ func TestWaysAgree(t *testing.T) {
 			rows = append(rows, Row{Row: uint32(i)})
 		}
 		var marked, sorted Block
-		new(Builder).Gather(&marked, parts, rows, uint32(limit))
-		new(Builder).Gather(&sorted, parts, rows, uint32(limit))
+		marked.Reset()
+		marked.Append(parts, rows, uint32(limit))
+		sorted.Reset()
+		sorted.Append(parts, rows, uint32(limit))
 		index := NewColumnIndex(int64(limit) + 1)
 		index.Mark(marked.Index)
 		marked.Columns = index.Number()

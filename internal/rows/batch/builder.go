@@ -4,6 +4,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/radix"
 )
 
@@ -24,13 +25,6 @@ func (b *Builder) Build(dst *Block, parts []*CSR, rows []Row, bias uint32) {
 	b.Number(dst, bias)
 }
 
-// Gather is Build without a key list: dst.Index holds column numbers.
-func (b *Builder) Gather(dst *Block, parts []*CSR, rows []Row, bias uint32) {
-	dst.Reset()
-	dst.Append(parts, rows, bias)
-	dst.Columns = nil
-}
-
 // Number builds the key list of a block whose Index holds column numbers up to bias.
 func (b *Builder) Number(dst *Block, bias uint32) {
 	dst.Columns = b.number(dst.Columns[:0], dst.Index, bias)
@@ -40,8 +34,7 @@ func (b *Builder) Number(dst *Block, bias uint32) {
 func (b *Builder) number(unique, columns []uint32, last uint32) []uint32 {
 	// The bitmap is walked from end to end: more words than nonzeros are not worth it.
 	if n := int(last>>6) + 1; n <= max(64, len(columns)) {
-		b.words = slices.Grow(b.words[:0], n)[:n]
-		clear(b.words)
+		b.words = buffer.Zeros(b.words, n)
 		b.words.mark(columns)
 		room := min(len(columns), 64*n) + listRoom
 		unique = slices.Grow(unique, room)[:room]

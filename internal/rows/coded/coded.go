@@ -11,6 +11,7 @@ package coded
 import (
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/rows/batch"
 	"parley/internal/storage/rowstore"
 )
@@ -58,9 +59,7 @@ func (f *Field) Value(code int) float32 {
 func Lookup[T any](dst []T, f *Field, first int, table []T) {
 	switch {
 	case f.Rows != nil:
-		for i := range dst {
-			dst[i] = table[len(f.Columns)]
-		}
+		buffer.Fill(dst, table[len(f.Columns)])
 		for at := f.listedFrom(first); at < len(f.Rows) && int(f.Rows[at]) < first+len(dst); at++ {
 			dst[int(f.Rows[at])-first] = table[f.Wide[at]]
 		}

@@ -54,14 +54,14 @@ func (x *Expander) Expand(dst *batch.CSR, b *Block, first, end int) {
 // these one by one, since it goes through each field only once.
 func (x *Expander) Pick(dst *batch.CSR, b *Block, rows []int) {
 	p := &x.picked
-	p.Labels, p.Offsets = pick(p.Labels, b.Labels, rows), emptyRows[:len(rows)+1]
+	p.Labels, p.Offsets = buffer.Gather(p.Labels, b.Labels, rows), emptyRows[:len(rows)+1]
 	p.Fields = buffer.Resize(p.Fields, len(b.Fields))
 	x.pickedValues = buffer.Resize(x.pickedValues, len(rows)*len(b.Fields))
 	x.pickedCodes = buffer.Resize(x.pickedCodes, len(rows)*len(b.Fields))
 	for i := range b.Fields {
 		f, codes := &b.Fields[i], x.pickedCodes[i*len(rows):][:len(rows)]
 		if f.IsDense() {
-			p.Fields[i] = Field{Columns: f.Columns, Values: pick(x.pickedValues[i*len(rows):], f.Values, rows)}
+			p.Fields[i] = Field{Columns: f.Columns, Values: buffer.Gather(x.pickedValues[i*len(rows):], f.Values, rows)}
 			continue
 		}
 		for at, row := range rows {
@@ -70,14 +70,6 @@ func (x *Expander) Pick(dst *batch.CSR, b *Block, rows []int) {
 		p.Fields[i] = Field{Columns: f.Columns, Values: f.Values, Wide: codes}
 	}
 	x.Expand(dst, p, 0, len(rows))
-}
-
-func pick(dst, all []float32, rows []int) []float32 {
-	dst = buffer.Resize(dst, len(rows))
-	for at, row := range rows {
-		dst[at] = all[row]
-	}
-	return dst
 }
 
 // part returns a copy of a part of an optional slice.

@@ -44,9 +44,7 @@ func (m *Mapping[T]) result(column uint32, value float32) T {
 // Fill sets dst to the results of the block's rows from first on.
 func (m *Mapping[T]) Fill(dst []T, first int) {
 	if len(m.fields) == 0 {
-		for i := range dst {
-			dst[i] = m.Absent
-		}
+		buffer.Fill(dst, m.Absent)
 		return
 	}
 	m.fillField(dst, 0, first)

@@ -26,9 +26,7 @@ func (d *Dictionary) FindAll(ids []int32, keys *Keys) []int32 { return d.lookUpA
 func (d *Dictionary) lookUpAll(ids []int32, keys *Keys, add bool) []int32 {
 	ids = buffer.Resize(ids, len(keys.Start))
 	if !add && (d == nil || d.Len() == 0) {
-		for i := range ids {
-			ids[i] = -1
-		}
+		buffer.Fill(ids, -1)
 		return ids
 	}
 	var memory [prefetchGroup]lookup

@@ -28,11 +28,11 @@ func (c *Column) Expand() {
 	c.Codes = nil
 	switch c.Kind {
 	case Text:
-		c.Text, c.Start, c.End = v.Text, Gather(c.Start, v.Start, codes), Gather(c.End, v.End, codes)
+		c.Text, c.Start, c.End = v.Text, buffer.Gather(c.Start, v.Start, codes), buffer.Gather(c.End, v.End, codes)
 	case Number:
-		c.Numbers = Gather(c.Numbers, v.Numbers, codes)
+		c.Numbers = buffer.Gather(c.Numbers, v.Numbers, codes)
 	case Time:
-		c.Times = Gather(c.Times, v.Times, codes)
+		c.Times = buffer.Gather(c.Times, v.Times, codes)
 	}
 	c.Missing, c.Plain = gatherFlags(c.Missing, v.Missing, codes), gatherFlags(c.Plain, v.Plain, codes)
 }
@@ -44,20 +44,11 @@ func (b *Batch) Expand() {
 	}
 }
 
-// Gather returns the value of each code, in the memory of dst.
-func Gather[T any](dst, values []T, codes []uint16) []T {
-	dst = buffer.Resize(dst, len(codes))
-	for i, code := range codes {
-		dst[i] = values[code]
-	}
-	return dst
-}
-
 func gatherFlags(dst, flags []bool, codes []uint16) []bool {
 	if flags == nil {
 		return nil
 	}
-	return Gather(dst, flags, codes)
+	return buffer.Gather(dst, flags, codes)
 }
 
 // dropUnused removes the values that no row of a dictionary-encoded column has.

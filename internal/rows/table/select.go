@@ -42,9 +42,5 @@ func pick[T any](dst, values []T, rows []int) []T {
 	if len(values) == 0 {
 		return nil
 	}
-	dst = buffer.Resize(dst, len(rows))
-	for i, row := range rows {
-		dst[i] = values[row]
-	}
-	return dst
+	return buffer.Gather(dst, values, rows)
 }

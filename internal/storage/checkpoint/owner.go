@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/process/clock"
 )
@@ -103,9 +104,7 @@ func Resumable(ctx context.Context, s Store, id param.JobID, owner Owner) (found
 		reached[e.Manifest.Job] = max(reached[e.Manifest.Job], e.Manifest.Version)
 	}
 	slices.SortStableFunc(entries, func(a, b Entry) int { return cmp.Compare(reached[a.Manifest.Job], reached[b.Manifest.Job]) })
-	for _, e := range entries {
-		found = append(found, Candidate{e, foreign || c.finished(e)})
-	}
+	found = buffer.Map(entries, func(e Entry) Candidate { return Candidate{e, foreign || c.finished(e)} })
 	for _, dir := range c.dirs {
 		if err := c.damaged[dir]; err != nil && (owner.InOutput() || owner.named(jobOf(dir))) {
 			damaged = append(damaged, err)

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"sync"
 	"syscall"
@@ -150,4 +151,13 @@ func (s Size) String() string {
 		x, units = x/1000, units[1:]
 	}
 	return fmt.Sprintf("%.3g %s", x, units[0])
+}
+
+// Sync makes a file durable, or the names in a directory. Some file systems only then report that the disk is full.
+func Sync(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
 }

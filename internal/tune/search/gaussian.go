@@ -6,6 +6,8 @@ import (
 
 	"gonum.org/v1/gonum/mat"
 	"gonum.org/v1/gonum/stat/distuv"
+
+	"parley/internal/linalg/buffer"
 )
 
 // gaussianProcess is a Gaussian process fitted to the trials.
@@ -24,10 +26,7 @@ func (s *Search) fit() *gaussianProcess {
 	if losses == nil {
 		return nil
 	}
-	var at [][]float64
-	for _, t := range s.tried {
-		at = append(at, s.coordinates(t.at))
-	}
+	at := buffer.Map(s.tried, func(t trial) []float64 { return s.coordinates(t.at) })
 	var best *gaussianProcess
 	most := math.Inf(-1)
 	try := func(widths []float64, noise float64) {

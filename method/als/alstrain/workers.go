@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/net/exchange"
 	"parley/internal/param"
@@ -158,18 +159,13 @@ func (w *workers) ContributeTeam(members []trainer.Assignment) (c *trainer.Contr
 // teamLocked returns the groups of a team's members. It also drops the groups of workers that have left this trainer,
 // and loads those of all that have arrived, so that one pass over the data serves them all.
 func (w *workers) teamLocked(members []trainer.Assignment) (team []*group, err error) {
-	var hosted []param.Worker
-	for _, a := range members {
-		hosted = append(hosted, a.Worker())
-	}
+	hosted := buffer.Map(members, func(a trainer.Assignment) param.Worker { return a.Worker() })
 	for _, s := range w.host.Status() {
 		hosted = append(hosted, s.Worker)
 	}
 	maps.DeleteFunc(w.groups, func(id param.Worker, _ *group) bool { return !slices.Contains(hosted, id) })
 	err = w.loadLocked(members[0].Context(), w.host.Config(), hosted)
-	for _, a := range members {
-		team = append(team, w.groups[a.Worker()])
-	}
+	team = buffer.Map(members, func(a trainer.Assignment) *group { return w.groups[a.Worker()] })
 	return team, err
 }
 

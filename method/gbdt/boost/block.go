@@ -1,9 +1,8 @@
 package boost
 
 import (
-	"slices"
-
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -188,8 +187,7 @@ func addToRows(margins []float64, rows []uint16, value float64) {
 
 // beginStep computes the derivatives for the booster's growing trees, and puts all rows into each tree's root.
 func (k *block) beginStep(b *booster, d *deriver, s *scratch) error {
-	k.totals = slices.Grow(k.totals[:0], b.totals())[:b.totals()]
-	clear(k.totals)
+	k.totals = buffer.Zeros(k.totals, b.totals())
 	k.loss = 0
 	for i, g := range b.growers {
 		k.reset(&k.trees[i], g.fit)

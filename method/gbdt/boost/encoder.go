@@ -163,9 +163,7 @@ func (e *encoder) encode(k *block, rows sourceRows, kept []int, memory []uint32)
 func (e *encoder) transpose(cells []uint32, stride int, rows *batch.CSR, kept []int) {
 	for feature, absent := range e.absent {
 		own := cells[feature*stride:][:len(kept)]
-		for i := range own {
-			own[i] = absent
-		}
+		buffer.Fill(own, absent)
 	}
 	for i, row := range kept {
 		columns, values, _ := rows.Known(row, len(e.targets))

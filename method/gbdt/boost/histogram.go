@@ -69,11 +69,9 @@ func (s *scratch) floats(n int) (a, b, c []float64) {
 // build returns the histogram of r.nodes[0] over the in-bag rows of the given blocks. The result is valid until the
 // scratch is used again.
 func (s *scratch) build(l *layout, r *request, blocks []*block) []int64 {
-	s.histogram = buffer.Resize(s.histogram, l.size())
-	clear(s.histogram)
+	s.histogram = buffer.Zeros(s.histogram, l.size())
 	if r.long {
-		s.long = buffer.Resize(s.long, l.size())
-		clear(s.long)
+		s.long = buffer.Zeros(s.long, l.size())
 	}
 	s.words, s.wide = buffer.Resize(s.words, stripWords), s.wide[:0]
 	for s.firstWord = 0; s.firstWord+stripWords < l.singleWords(); s.firstWord += stripWords {

@@ -82,9 +82,7 @@ func newWarmStart(sample *choice.Sample, spans []feature.Span) (*warmStart, erro
 // start the converted earlier model, which prior (history.prior) encodes.
 func (s *setup) initial(prior []byte) (forest *gbdt.Forest, bias []float32, err error) {
 	forest = &gbdt.Forest{Outputs: len(s.Bias)}
-	for _, b := range s.Features[:s.firstStatistic()] {
-		forest.Features = append(forest.Features, b.Feature)
-	}
+	forest.Features = buffer.Map(s.Features[:s.firstStatistic()], func(b binning) gbdt.Feature { return b.Feature })
 	if s.Warm == nil {
 		return forest, s.Bias, nil
 	}

@@ -10,6 +10,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
 	"parley/method/lda"
@@ -163,9 +164,7 @@ func (m Method) advance(next, before, pushed lda.Tail, round int64) {
 			eta = adapt(eta, pushed.Progress[lda.EtaUsed], pushed.Progress[lda.EtaExpected])
 		}
 	}
-	for k := range next.Alpha {
-		next.Alpha[k] = alpha
-	}
+	buffer.Fill(next.Alpha, alpha)
 	*next.Eta, *next.Progress = eta, *before.Progress
 	p := next.Progress
 	p[lda.HeldLoss] += pushed.Progress[lda.HeldLoss]

@@ -5,6 +5,7 @@ import (
 	"sort"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -126,8 +127,7 @@ type sumBuffer [1 << 10]float64
 // rows returns zeroed sums for as many rows of n columns as fit in the buffer: those from lo up to hi, with hi ≤ end.
 func (b *sumBuffer) rows(n, lo, end int) (sums []float64, hi int) {
 	hi = min(end, lo+max(1, len(b)/n))
-	sums = slices.Grow(b[:0], (hi-lo)*n)[:(hi-lo)*n]
-	clear(sums)
+	sums = buffer.Zeros(b[:], (hi-lo)*n)
 	return sums, hi
 }
 

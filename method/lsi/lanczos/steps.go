@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 )
 
@@ -47,18 +48,13 @@ func (t *rangeState) project() {
 
 // scale sets rows to the product of x.w and the b×b matrix s.
 func (x *leafScratch) scale(rows []float32, s []float64, b int) {
-	x.product = slices.Grow(x.product[:0], len(x.w))[:len(x.w)]
-	clear(x.product)
+	x.product = buffer.Zeros(x.product, len(x.w))
 	linalg.AddMul(x.product, x.w, b, b, s, b)
 	linalg.Round(rows, x.product)
 }
 
 func negated(x []float64) []float64 {
-	n := make([]float64, len(x))
-	for i, v := range x {
-		n[i] = -v
-	}
-	return n
+	return buffer.Map(x, func(v float64) float64 { return -v })
 }
 
 // leaves calls f with the bounds of each leaf of the rows, on all cores.

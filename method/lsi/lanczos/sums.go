@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/storage/record"
@@ -28,8 +29,7 @@ func (t *rangeState) parts(panel []float32) []float64 {
 			defer t.scratch.Put(s)
 			s.tree.Reset(terms)
 			for leaf := max(first, (from+i)*leavesPerTask); leaf < min(end, (from+i+1)*leavesPerTask); leaf++ {
-				s.terms = slices.Grow(s.terms[:0], terms)[:terms]
-				clear(s.terms)
+				s.terms = buffer.Zeros(s.terms, terms)
 				lo := leaf*leafRows - t.lowest
 				t.addTerms(s, panel, lo, min(t.rows, lo+leafRows))
 				s.tree.Add(leaf, s.terms)

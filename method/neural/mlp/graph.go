@@ -105,9 +105,7 @@ func (g *graph) apply(o *graphOp, inputs ...*gorgonia.Node) *gorgonia.Node {
 	n := gorgonia.Must(gorgonia.ApplyOp(o, inputs...))
 	g.values[n] = o.out
 	s := tapeStep{op: o, in: make([][]float32, len(inputs))}
-	for _, in := range inputs {
-		s.arg = append(s.arg, g.values[in])
-	}
+	s.arg = buffer.Map(inputs, func(in *gorgonia.Node) *tensorView { return g.values[in] })
 	g.tape = append(g.tape, s)
 	return n
 }

@@ -37,7 +37,8 @@ func draw(rng *rand.Rand, rows, columns, classes int, share float64, weighted bo
 		order = append(order, batch.Row{Row: uint32(i)})
 	}
 	b := &batch.Block{Seed: 77}
-	new(batch.Builder).Gather(b, []*batch.CSR{c}, order, uint32(columns))
+	b.Reset()
+	b.Append([]*batch.CSR{c}, order, uint32(columns))
 	return c, b
 }
 

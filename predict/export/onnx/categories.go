@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"parley/internal/feature"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 )
@@ -56,9 +57,7 @@ func (n numbering[K]) id(key K) int64 {
 
 func (n numbering[K]) sorted() (keys []K, ids []int64) {
 	keys = slices.Sorted(maps.Keys(n))
-	for _, key := range keys {
-		ids = append(ids, n[key])
-	}
+	ids = buffer.Map(keys, func(key K) int64 { return n[key] })
 	return keys, ids
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/job/compat"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 )
@@ -72,10 +73,7 @@ func (g *featureGraph) checkSupported() error {
 	if g.rules.HashBits == 0 {
 		return nil
 	}
-	var names []string
-	for _, f := range g.all {
-		names = append(names, f.Name())
-	}
+	names := buffer.Map(g.all, func(f feature.Fitted) string { return f.Name() })
 	return param.Errorf(param.Invalid, "onnx cannot hash the features %.400s: %s", strings.Join(names, ", "), withoutHashing)
 }
 

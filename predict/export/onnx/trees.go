@@ -3,6 +3,7 @@ package onnx
 import (
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/method/gbdt"
 	"parley/predict/trees"
 )
@@ -20,10 +21,7 @@ func (g *modelGraph) treeTerms() ([]string, error) {
 			return nil, err
 		}
 	}
-	var columns []any
-	for _, in := range e.inputs.All {
-		columns = append(columns, g.treeInput(in, m.Features[in.Feature]))
-	}
+	columns := buffer.Map(e.inputs.All, func(in trees.Input) any { return g.treeInput(in, m.Features[in.Feature]) })
 	if columns == nil { // The model is constant, but the operator needs a tree, and an input for the number of rows.
 		columns = append(columns, g.column(*g.slotOf(0), 0))
 		e.addTree(len(m.Trees), gbdt.Tree{{}})
@@ -42,10 +40,7 @@ func (g *modelGraph) treeInput(in trees.Input, f gbdt.Feature) string {
 	first := int(f.First)
 	switch s := *g.slotOf(first); {
 	case in.Ranks != nil:
-		ranks := make([]float32, len(in.Ranks))
-		for i, rank := range in.Ranks {
-			ranks[i] = float32(rank)
-		}
+		ranks := buffer.Map(in.Ranks, func(rank int) float32 { return float32(rank) })
 		return g.cast(g.op("Gather", vector(ranks), s.position), doubleType)
 	case !f.Numeric:
 		return g.cast(s.position, doubleType)

@@ -7,6 +7,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/feature"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/basis"
 )
 
@@ -62,10 +63,7 @@ func (q *query) neighbours(a *basis.Axis, all []feature.Fitted) []neighbour {
 	if f.Indicator {
 		missing = sqlf("%s IS NULL", x)
 	}
-	var knots []string
-	for _, knot := range a.Knots {
-		knots = append(knots, strconv.FormatFloat(float64(knot), 'g', -1, 64))
-	}
+	knots := buffer.Map(a.Knots, func(knot float32) string { return strconv.FormatFloat(float64(knot), 'g', -1, 64) })
 	last := len(knots) - 1
 	found := search(v, linalg.Doubles(a.Knots), 0, last)
 	if a.Bounded {

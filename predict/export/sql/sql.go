@@ -15,6 +15,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/feature"
 	"parley/internal/job/kind"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/basis"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
@@ -156,10 +157,7 @@ func weightsOf(m *artifact.Model) (weights [][]float32, bias []float64, err erro
 
 // linearTerms returns the terms of each margin of a linear or additive model.
 func (q *query) linearTerms(features []feature.Fitted, b *basis.Basis, weights [][]float32, bias []float64) [][]term {
-	terms := make([][]term, len(bias))
-	for k, x := range bias {
-		terms[k] = []term{number(x)}
-	}
+	terms := buffer.Map(bias, func(x float64) []term { return []term{number(x)} })
 	if b.HasTerms() {
 		q.addTerms(terms, b, features, weights)
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 )
 
@@ -63,10 +64,7 @@ func (q *query) time(column string) term {
 	if len(zones) == 0 {
 		return q.let(sqlf("CASE WHEN %s THEN %s ELSE %s END", q.isZoned(column), utc, written))
 	}
-	local := make([]term, len(zones))
-	for i, zone := range zones {
-		local[i] = q.inZone(utc, zone)
-	}
+	local := buffer.Map(zones, func(zone string) term { return q.inZone(utc, zone) })
 	// The offset of a typed timestamp is that of the session, which must not matter.
 	return q.let(sqlf("CASE WHEN %s IS NULL OR NOT %s AND %s IN (%s) THEN %[3]s ELSE %[5]s END", offset, q.isZoned(column), written, list(", ", local), local[0]))
 }
