@@ -7,6 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"parley/internal/artifact"
 	"parley/node/access"
@@ -25,20 +27,23 @@ type Request struct {
 	Model   string   // with Data: the kind of model, such as "gbdt"; by default validation chooses it
 	Task    string   // with Data: "classification", "regression" or "ranking"; by default the labels decide
 	AllRows bool     // with Data: draft the job from all rows, instead of a sample of large data
-	Ignore  []string // columns that are no features
+	Ignore  []string // columns that are no features; a JobFile must not list them as such
 	Test    string   // data on which the model is measured in place of a holdout
 
 	Output    string   // the directory or URL of the results; by default that of the job, or runs/NAME for Data
 	Overrides []string // keys of the job, such as "run.epochs=10"; their paths are relative to the job file
 	Folds     int      // also cross-validate the job on so many folds, from 2 to 100
 
-	// Resume continues from the checkpoint in the output, succeeds at once if this job has finished there, and
+	// Resume continues from the checkpoint in the output, does not train again if this job has finished there, and
 	// otherwise starts it.
 	Resume bool
 	Force  bool // replace a finished model in the output
 
 	Cluster string // the host:port of any agent of a cluster; by default the job runs in this process
 	Token   string // for Cluster, or @FILE; by default $PARLEY_TOKEN, or the token of parley login
+	// Once names the run on a Cluster. A request with the same name follows that job instead of starting another, so a
+	// program that is restarted finds its job again.
+	Once string
 
 	// Progress receives what the command would show. Its calls do not overlap, and it should return quickly.
 	Progress func(Progress)
@@ -73,7 +78,7 @@ var (
 
 // Train trains a model, and writes it to the output. The model is the same, bit for bit, as that of parley train.
 //
-// When ctx ends, the job writes a final checkpoint, and Train returns an error that wraps ctx.Err(). The same request
+// When ctx ends, a job that trains writes a final checkpoint, and the error wraps ctx.Err(). The same request
 // with Resume continues from there. Calls with different outputs may run at the same time.
 func Train(ctx context.Context, request Request) (*Result, error) {
 	if err := request.check(); err != nil {
@@ -112,10 +117,14 @@ func (r Request) check() error {
 		return errors.New("only Data takes Label, Model, Task and AllRows: override data.label or model.kind instead")
 	case r.Folds != 0 && (r.Folds < 2 || r.Folds > 100):
 		return fmt.Errorf("the number of Folds must be between 2 and 100, not %d", r.Folds)
+	case r.Folds != 0 && r.Once != "":
+		return errors.New("cross-validation runs several jobs: omit Once, or Folds")
+	case r.Output != "" && slices.ContainsFunc(r.Overrides, func(o string) bool { return strings.HasPrefix(o, "output=") }):
+		return errors.New("the output is given twice: omit Output, or its override")
 	case r.Cluster != "":
 		return access.CheckAddress(r.Cluster)
-	case r.Token != "":
-		return errors.New("a Token requires a Cluster")
+	case r.Token != "" || r.Once != "":
+		return errors.New("a Token or Once requires a Cluster")
 	}
 	return nil
 }
@@ -124,7 +133,7 @@ func (r Request) forRunner() runner.Request {
 	return runner.Request{
 		Path: cmp.Or(r.JobFile, r.Data), Overrides: r.Overrides, Output: r.Output, Test: r.Test, Ignore: r.Ignore,
 		Draft: runner.Draft{Label: r.Label, Model: r.Model, Task: r.Task, AllRows: r.AllRows},
-		Folds: r.Folds, Resume: r.Resume, Force: r.Force, HowToResume: "the same request and Resume",
+		Folds: r.Folds, Resume: r.Resume, Force: r.Force, Once: r.Once, HowToResume: "the same request and Resume",
 	}
 }
 

@@ -14,6 +14,8 @@ func TestInvalidRequests(t *testing.T) {
 		"between 2 and 100":      {Data: data, Folds: 1},
 		"is not host:port":       {Data: data, Cluster: "127.0.0.1"},
 		"requires a Cluster":     {Data: data, Token: "secret"},
+		"omit Once":              {Data: data, Folds: 2, Once: "nightly"},
+		"given twice":            {Data: data, Overrides: []string{"output=other"}},
 		"absent.yaml":            {JobFile: "absent.yaml"},
 		"misspelled":             {Data: data, Label: "misspelled"},
 	} {

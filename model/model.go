@@ -1,4 +1,4 @@
-// Package model runs a trained Parley model inside a Go program. It is Parley's only stable Go API.
+// Package model runs a trained Parley model inside a Go program. Its API is stable.
 //
 // [Open] loads a model written by parley train. [Model.Predict] takes a raw [Row], applies the same feature
 // transform as in training, and returns exactly what parley predict prints for that row. [Model.Recommend] does the

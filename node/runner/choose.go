@@ -144,8 +144,9 @@ func (c *chooser) Train(ctx context.Context, trials []selection.Trial) ([]select
 	step := "trying " + selection.Name(trials[0].Variant)
 	c.report(step, 0)
 	results, err := c.trainAndValidate(ctx, trials)
-	// A cluster may refuse the sample, or fail for reasons of its own, and neither must change the choice.
-	if err != nil && c.onCluster() && ctx.Err() == nil && exit.Code(err) != exit.Unreachable {
+	// A cluster may refuse the sample, or fail for reasons of its own, and neither must change the choice. But
+	// without a connection the job itself would fail too, so the user should not wait for the trials first.
+	if err != nil && c.onCluster() && c.remote != nil && ctx.Err() == nil && exit.Code(err) != exit.Unreachable {
 		c.stop()
 		c.notef("The remaining trials run in this process, since one has failed on the cluster: %v", err)
 		c.report, c.stop = c.Observer.Drafting(step, NextDraftLine)

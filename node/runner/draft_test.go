@@ -3,7 +3,6 @@ package runner
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -43,19 +42,28 @@ func TestChoice(t *testing.T) {
 	f.useCluster()
 	connect, connections := f.Cluster.Connect, 0
 	f.Cluster.Connect = func(ctx context.Context) (*client.Client, error) {
-		if connections++; connections == 2 {
-			return nil, errors.New("no room")
-		}
+		connections++
 		return connect(ctx)
 	}
 	for _, fails := range []bool{false, true} {
+		if fails {
+			var sample string
+			f.onSay = func(message string) { // the sample is away for as long as the cluster has the trials
+				if sample == "" && strings.HasPrefix(message, "trying") {
+					sample = panics.Must(filepath.Glob(os.TempDir() + "/*/" + sampleFile))[0]
+					f.must(os.Rename(sample, sample+".away"))
+				} else if strings.HasPrefix(message, "The remaining trials") {
+					f.must(os.Rename(sample+".away", sample))
+				}
+			}
+		}
 		f.equal("the hash on a cluster", f.hash(request.forced()), local.Report.ModelSHA256)
 		f.equal("the candidates", f.chosen, candidates)
 		f.says("The remaining trials run in this process", fails)
 	}
-	f.Cluster.Connect = func(context.Context) (*client.Client, error) { return nil, client.ErrUnreachable }
-	_, err := f.try(t.Context(), request.forced())
-	f.failed(err, exit.Unreachable, "unreachable")
+	f.equal("the connections of two requests", connections, 2)
+	f.Cluster.Connect = func(context.Context) (*client.Client, error) { return nil, exit.Usagef("a bad token") }
+	f.refuses(request.forced(), "a bad token")
 	f.says("The remaining trials", false)
 
 	// The choice is repeated for other rows. A dry run needs no cluster for it.
@@ -207,7 +215,8 @@ func TestRequests(t *testing.T) {
 		f.refuses(r, want)
 	}
 	for want, r := range map[string]Request{"runs/rows": ofData(""), "runs/x": ofData("", "name=x"),
-		"sub/out": {Path: "sub/job.yaml"}, "here": {Path: "sub/job.yaml", Output: "here"}} {
+		"sub/out": {Path: "sub/job.yaml"}, "here": {Path: "sub/job.yaml", Output: "here"},
+		"override": ofJob("output=override").into("flag")} {
 		f.equal("the output", access.ShortPath(panics.Must(f.Output(t.Context(), r))), want)
 	}
 	f.write("sub/job.yaml", "data: {train: rows.csv, label: y, holdout: 0.5, fold: 1}\nmodel: logistic\noutput: out\n")

@@ -19,6 +19,9 @@ func TestLibraryHasTheHashOfTheCommand(t *testing.T) {
 		kinds := map[string]int{}
 		request := library.Request{JobFile: jobFile(t), Output: t.TempDir(), Cluster: cluster,
 			Overrides: []string{faultEpochs(), faultBatch()}}
+		if cluster != "" {
+			request.Once = "nightly"
+		}
 		request.Progress = func(p library.Progress) {
 			if kinds[p.Kind]++; p.Kind == "epoch" {
 				cancel()
