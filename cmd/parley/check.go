@@ -119,7 +119,7 @@ func (c *dataCheck) runTo(ctx context.Context, quarantine string) error {
 	if err != nil {
 		return fmt.Errorf("--quarantine %w", err)
 	}
-	defer f.abort()
+	defer f.Abort()
 	w := bufio.NewWriter(f)
 	c.bad = json.NewEncoder(w)
 	if err := c.run(ctx); err != nil {
@@ -128,7 +128,7 @@ func (c *dataCheck) runTo(ctx context.Context, quarantine string) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	return f.commit()
+	return f.Commit()
 }
 
 func (c *dataCheck) run(ctx context.Context) error {
@@ -178,6 +178,8 @@ func (c *dataCheck) checkSet(ctx context.Context, set plan.Set, s job.Source, li
 			}
 		}
 	}
+	r.Reasons, r.Places, r.Faults = orEmpty(r.Reasons), orEmpty(r.Places), orEmpty(r.Faults)
+	r.Columns, r.Decisions = orEmpty(r.Columns), orEmpty(r.Decisions)
 	*to = r
 	return m, nil
 }
@@ -230,23 +232,11 @@ func (c *dataCheck) print(w io.Writer, asJSON bool, failed error) error {
 		Error  string      `json:"error,omitempty"` // why the data could not be read
 		Train  *checkedSet `json:"train,omitempty"`
 		Test   *checkedSet `json:"test,omitempty"`
-	}{Passed: c.passed(), Train: c.train.withEmptyLists(), Test: c.test.withEmptyLists()}
+	}{Passed: c.passed(), Train: c.train, Test: c.test}
 	if failed != nil {
 		report.Error = failed.Error()
 	}
 	return printJSON(w, report)
-}
-
-// withEmptyLists returns a copy in which nil slices are empty, so that the JSON has arrays instead of null.
-func (r *checkedSet) withEmptyLists() *checkedSet {
-	if r == nil {
-		return nil
-	}
-	list := *r
-	list.Reasons, list.Places = append([]feature.BadRowCount{}, r.Reasons...), append([]plan.BadRow{}, r.Places...)
-	list.Faults, list.Columns = append([]feature.QualityFault{}, r.Faults...), append([]checkedColumn{}, r.Columns...)
-	list.Decisions = append([]coltype.Decision{}, r.Decisions...)
-	return &list
 }
 
 // describe writes the report as text.

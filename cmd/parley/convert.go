@@ -25,9 +25,9 @@ import (
 
 // convertOptions are the flags of parley data convert.
 type convertOptions struct {
-	job, model, format, labels, vocab string
-	bits, parts                       int
-	force, json                       bool
+	job, model, format string
+	bits, parts        int
+	force, json        bool
 	tableSelection
 	unlabeled bool
 }
@@ -96,8 +96,6 @@ func (o *convertOptions) addFlags(c *cobra.Command) {
 	f.BoolVar(&o.unlabeled, "unlabeled", false, "with --model: accept SRC without labels, as parley predict does")
 	f.StringVar(&o.format, "format", "", "format of SRC (default: from its extension, else that of the job or model, else libsvm)")
 	completeFlag(c, "format", oneOf(datashard.Formats()...))
-	f.StringVar(&o.labels, "labels", "", "label file of uci-bow or idx data")
-	f.StringVar(&o.vocab, "vocab", "", "vocabulary file of uci-bow data")
 	selectionFlags(c, &o.tableSelection)
 	f.IntVar(&o.parts, "parts", 0, "write DST as a directory with this many Parquet files and a manifest")
 	f.IntVar(&o.bits, "bits", 0, "for vw data: hash features into 2^bits columns (default: 18, or data.hash of the job)")
@@ -227,8 +225,6 @@ func (o convertOptions) source(path string) (s datashard.Source, labels objectiv
 	if o.bits != 0 && s.Format != "vw" {
 		return s, labels, exit.Usagef("--bits applies only to vw data")
 	}
-	s.Labels = cmp.Or(o.labels, s.Labels)
-	s.Vocab = cmp.Or(o.vocab, s.Vocab)
 	return s, labels, nil
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/report/display"
 	"parley/node/client"
 	"parley/node/exit"
@@ -67,7 +68,7 @@ func listCoordinators(ctx context.Context, cl *client.Client, asJSON, check bool
 		return err
 	}
 	if asJSON {
-		err = printJSON(os.Stdout, coordinatorsOf(list))
+		err = printJSON(os.Stdout, orEmpty(buffer.Map(list, coordinatorOf)))
 	} else {
 		err = printCoordinators(os.Stdout, list)
 	}
@@ -101,12 +102,8 @@ type coordinatorInfo struct {
 	Alive   bool   `json:"alive"`
 }
 
-func coordinatorsOf(list []*parleyv1.CoordinatorStatus) []coordinatorInfo {
-	all := []coordinatorInfo{}
-	for _, m := range list {
-		all = append(all, coordinatorInfo{m.GetId(), m.GetAddress(), m.GetLeader(), m.GetAlive()})
-	}
-	return all
+func coordinatorOf(m *parleyv1.CoordinatorStatus) coordinatorInfo {
+	return coordinatorInfo{m.GetId(), m.GetAddress(), m.GetLeader(), m.GetAlive()}
 }
 
 func printCoordinators(out io.Writer, list []*parleyv1.CoordinatorStatus) error {

@@ -20,9 +20,9 @@ import (
 
 // profileOptions are the flags of parley data profile.
 type profileOptions struct {
-	format, label, labels, vocab, page string
-	columns                            []string
-	job, json, allRows                 bool
+	format, label, page string
+	columns             []string
+	job, json, allRows  bool
 	tableSelection
 }
 
@@ -56,8 +56,6 @@ Exit codes: 0 success, regardless of data quality; 2 usage error, or PATH cannot
 	completeFlag(c, "format", oneOf(datashard.Formats()...))
 	f.StringSliceVar(&o.columns, "columns", nil, "comma-separated column names, for csv and tsv files without a header")
 	f.StringVar(&o.label, "label", "", "label column (default: inferred)")
-	f.StringVar(&o.labels, "labels", "", "label file of uci-bow or idx data")
-	f.StringVar(&o.vocab, "vocab", "", "vocabulary file of uci-bow data")
 	selectionFlags(c, &o.tableSelection)
 	f.BoolVar(&o.job, "job", false, "print only a starter job file")
 	f.BoolVar(&o.allRows, "all-rows", false, "with --job: "+allRowsUsage)
@@ -90,7 +88,7 @@ func (o *profileOptions) run(ctx context.Context, in *access.Input) (err error) 
 		if page, err = pendingPage(o.page); err != nil {
 			return err
 		}
-		defer page.abort()
+		defer page.Abort()
 	}
 	s, err := o.profile(ctx, in)
 	if err != nil {
@@ -108,11 +106,11 @@ func (o *profileOptions) run(ctx context.Context, in *access.Input) (err error) 
 	if err := s.WithWholeVectors().WritePage(page); err != nil {
 		return err
 	}
-	return page.commit()
+	return page.Commit()
 }
 
 func (o *profileOptions) profile(ctx context.Context, in *access.Input) (*survey.Survey, error) {
-	source := datashard.Source{Path: in.Path, Format: o.format, Columns: o.columns, Labels: o.labels, Vocab: o.vocab}
+	source := datashard.Source{Path: in.Path, Format: o.format, Columns: o.columns}
 	o.tableSelection.applyTo(&source)
 	if source.Format == "" {
 		source.Format = job.GuessAt(in.Path)

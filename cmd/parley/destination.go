@@ -36,8 +36,9 @@ type destination struct {
 // pending is a file that is being written and becomes visible on commit.
 type pending interface {
 	io.Writer
-	commit() error
-	abort() // does nothing after commit
+	Commit() error
+	// Abort does nothing after Commit. Callers ignore its error, which would hide the one that made them abort.
+	Abort() error
 }
 
 // newDestination fails if the destination exists, unless force is set.
@@ -78,21 +79,18 @@ func (d *destination) exists(suffix string) (bool, error) {
 }
 
 // write creates the file with the given suffix and calls do to fill it.
-func (d *destination) write(suffix string, do func(w io.Writer) error) error {
-	p, err := d.begin(d.name + suffix)
+func (d *destination) write(suffix string, do func(w io.Writer) error) (err error) {
+	var p pending
+	if d.remote != nil {
+		p, err = d.remote.Create(d.ctx, d.name+suffix)
+	} else {
+		p, err = pendingFile(d.name + suffix)
+	}
 	if err != nil {
 		return err
 	}
 	d.pending = append(d.pending, p)
 	return do(p)
-}
-
-func (d *destination) begin(name string) (pending, error) {
-	if d.remote != nil {
-		u, err := d.remote.Create(d.ctx, name)
-		return remoteFile{u}, err
-	}
-	return pendingFile(name)
 }
 
 // pendingFile creates a local file under a temporary name in the same directory.
@@ -130,7 +128,7 @@ func (d *destination) finish(names []string) error {
 		return err
 	}
 	for _, p := range slices.Backward(d.pending) {
-		if err := p.commit(); err != nil {
+		if err := p.Commit(); err != nil {
 			return err
 		}
 	}
@@ -150,7 +148,7 @@ func (d *destination) removeOld() error {
 // end removes the files that were not committed.
 func (d *destination) end() {
 	for _, p := range d.pending {
-		p.abort()
+		p.Abort()
 	}
 	if d.remote != nil {
 		d.remote.Close()
@@ -159,13 +157,8 @@ func (d *destination) end() {
 
 type localFile struct{ *renameio.PendingFile }
 
-func (f localFile) commit() error { return f.CloseAtomicallyReplace() }
-func (f localFile) abort()        { _ = f.Cleanup() } // its error would hide a better one
-
-type remoteFile struct{ *source.Upload }
-
-func (f remoteFile) commit() error { return f.Commit() }
-func (f remoteFile) abort()        { _ = f.Abort() } // its error would hide a better one
+func (f localFile) Commit() error { return f.CloseAtomicallyReplace() }
+func (f localFile) Abort() error  { return f.Cleanup() }
 
 // createPage begins the file of --html, which appears when finishPage has written it.
 func createPage(name string) (pending, error) {
@@ -191,7 +184,7 @@ func finishPage(page pending, name string, html chart.HTML) error {
 	if _, err := io.WriteString(page, string(html)); err != nil {
 		return fmt.Errorf("--html %s: %w", name, withoutPath(err))
 	}
-	return page.commit()
+	return page.Commit()
 }
 
 // writePage writes the file of --html in one step.
@@ -200,6 +193,6 @@ func writePage(name string, html chart.HTML) error {
 	if err != nil {
 		return err
 	}
-	defer page.abort()
+	defer page.Abort()
 	return finishPage(page, name, html)
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -12,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -111,7 +111,11 @@ func dev(ctx context.Context, o devOptions) error {
 	}
 	defer os.RemoveAll(dir)
 	var agents []*devAgent
-	defer func() { stopAgents(agents) }()
+	var running sync.WaitGroup
+	defer running.Wait()
+	// The agents end when dev returns. Ctrl-C alone would also end one that is starting, which looks like a failure.
+	lifetime, stopAgents := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopAgents()
 	keysOf := func(i int) string { return filepath.Join(dir, fmt.Sprint(i), node.KeysDir) }
 	token := func(k pki.Kind) string { return "@" + filepath.Join(keysOf(0), pki.TokenFile(k)) }
 	ended := make(chan *devAgent, o.nodes)
@@ -127,10 +131,14 @@ func dev(ctx context.Context, o devOptions) error {
 		default:
 			args = append(args, "--token", token(pki.Join))
 		}
-		a, err := startAgent(append(args, "--log", "warn", "--data-dir", filepath.Join(dir, fmt.Sprint(i))), ended)
+		a, err := startAgent(lifetime, append(args, "--log", "warn", "--data-dir", filepath.Join(dir, fmt.Sprint(i))))
 		if err != nil {
 			return err
 		}
+		running.Go(func() {
+			a.err = a.process.Wait()
+			ended <- a
+		})
 		agents = append(agents, a)
 		first = agents[0].bind
 		display.Printf("node %s  pid %d\n", a.bind, a.process.Process.Pid)
@@ -196,38 +204,23 @@ func coordinatorsAt(ctx context.Context, address, token string) (list []*parleyv
 	return cl.Coordinators(ctx)
 }
 
-// stopAgents terminates the agents, and kills those that take too long.
-func stopAgents(agents []*devAgent) {
-	for _, a := range agents {
-		a.process.Process.Signal(syscall.SIGTERM)
-	}
-	kill := time.AfterFunc(devStopTimeout, func() {
-		for _, a := range agents {
-			a.process.Process.Kill() // harmless if it has exited
-		}
-	})
-	defer kill.Stop()
-	for _, a := range agents {
-		<-a.ended
-	}
-}
-
 // devAgent is an agent process.
 type devAgent struct {
 	process *exec.Cmd
 	bind    string
 	http    string // empty for none
 	err     error
-	ended   chan struct{}
 }
 
-// startAgent starts an agent and waits until it is ready.
-func startAgent(args []string, ended chan<- *devAgent) (*devAgent, error) {
+// startAgent starts an agent and waits until it is ready. The end of ctx terminates it, and kills it if that takes
+// too long.
+func startAgent(ctx context.Context, args []string) (*devAgent, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	a := &devAgent{process: exec.Command(self, args...), ended: make(chan struct{})}
+	a := &devAgent{process: exec.CommandContext(ctx, self, args...)}
+	a.process.Cancel = func() error { return a.process.Process.Signal(syscall.SIGTERM) }
 	a.process.Stderr = os.Stderr
 	a.process.WaitDelay = devStopTimeout
 	// Ctrl-C reaches the terminal's whole process group, but dev stops the agents itself.
@@ -239,21 +232,12 @@ func startAgent(args []string, ended chan<- *devAgent) (*devAgent, error) {
 	if err := a.process.Start(); err != nil {
 		return nil, err
 	}
-	line, rerr := bufio.NewReader(out).ReadBytes('\n')
 	var ready struct{ Bind, HTTP string }
-	if rerr == nil {
-		rerr = json.Unmarshal(line, &ready)
-	}
-	if rerr != nil {
+	if err := json.NewDecoder(out).Decode(&ready); err != nil {
 		io.Copy(io.Discard, out)
 		werr := a.process.Wait()
 		return nil, exit.Usagef("an agent failed to start (%v): see its output above", werr)
 	}
 	a.bind, a.http = ready.Bind, ready.HTTP
-	go func() {
-		a.err = a.process.Wait()
-		close(a.ended)
-		ended <- a
-	}()
 	return a, nil
 }

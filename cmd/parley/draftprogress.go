@@ -7,13 +7,7 @@ import (
 
 	"parley/internal/process/panics"
 	"parley/node/runner"
-	parleyv1 "parley/proto/parley/v1"
 )
-
-// draftProgress shows what a draft is doing. It follows a clock of its own, since a single step may take minutes.
-type draftProgress struct {
-	step atomic.Pointer[draftStep]
-}
 
 // draftStep is a step of a draft, of which a share is done. The share is 0 if it is not known.
 type draftStep struct {
@@ -22,16 +16,17 @@ type draftStep struct {
 	began time.Time
 }
 
-// Drafting starts to show steps, beginning with the named one. The first plain line comes after wait.
+// Drafting starts to show steps, beginning with the named one. The first plain line comes after wait. It follows a
+// clock of its own, since a single step may take minutes. Any goroutine may call report, to set the current step.
 func (p *progress) Drafting(name string, wait time.Duration) (report func(string, float64), stop func()) {
-	d, done := new(draftProgress), make(chan struct{})
-	d.step.Store(&draftStep{name: name, began: time.Now()})
+	current, done := new(atomic.Pointer[draftStep]), make(chan struct{})
+	current.Store(&draftStep{name: name, began: time.Now()})
 	var group panics.WaitGroup
 	group.Go(func() {
 		defer p.Idle()
 		for due := time.Now().Add(wait); ; {
-			step := d.step.Load()
-			p.show(progressBar(&parleyv1.JobStatus{Progress: &step.share}) + step.String())
+			step := current.Load()
+			p.show(progressBar(&step.share) + step.String())
 			if !p.live && !time.Now().Before(due) {
 				p.line("%s", step.String())
 				due = time.Now().Add(runner.NextDraftLine)
@@ -43,17 +38,15 @@ func (p *progress) Drafting(name string, wait time.Duration) (report func(string
 			}
 		}
 	})
-	return d.report, func() { close(done); group.Wait() }
-}
-
-// report sets the current step. Any goroutine may call it.
-func (d *draftProgress) report(name string, share float64) {
-	step := *d.step.Load()
-	if step.name != name || share == 0 {
-		step.name, step.began = name, time.Now()
+	report = func(name string, share float64) {
+		step := *current.Load()
+		if step.name != name || share == 0 {
+			step.name, step.began = name, time.Now()
+		}
+		step.share = min(1, share)
+		current.Store(&step)
 	}
-	step.share = min(1, share)
-	d.step.Store(&step)
+	return report, func() { close(done); group.Wait() }
 }
 
 func (s *draftStep) String() string {

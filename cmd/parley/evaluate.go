@@ -110,7 +110,7 @@ func (f *evaluateFlags) run(c *cobra.Command, model string) error {
 		if page, err = createPage(f.html); err != nil {
 			return err
 		}
-		defer page.abort()
+		defer page.Abort()
 	}
 	result, err := f.evaluate(c, model)
 	if err != nil {

@@ -78,7 +78,7 @@ func exportFormat(name string, options sql.Options) (export.Format, error) {
 	}
 	format, err := export.Find(name)
 	if name == "lightgbm" {
-		format = export.LightGBM(func(note string) { warnf("%s", note) })
+		format = export.LightGBM(printWarning)
 	}
 	if err == nil && options != (sql.Options{}) {
 		err = exit.Usagef("--table and --dialect are only for --to sql: remove them")
@@ -112,7 +112,7 @@ func exportModel(ctx context.Context, model string, format export.Format, out st
 	if err != nil {
 		return err
 	}
-	defer f.abort()
+	defer f.Abort()
 	if err := format.Write(f, m); err != nil {
 		return err
 	}
@@ -125,5 +125,5 @@ func exportModel(ctx context.Context, model string, format export.Format, out st
 	} else if err == nil && format.Name != "onnx" && j.Data.Offset != nil && plan.Layers(s.Layers).LacksLinearPart(s.Factors) {
 		warnf("the layers ignore data.offset: add the column %s to the output of the last one", j.Data.Offset.Column)
 	}
-	return f.commit()
+	return f.Commit()
 }

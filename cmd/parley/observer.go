@@ -10,7 +10,6 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/report/display"
 	"parley/node/upload"
-	parleyv1 "parley/proto/parley/v1"
 )
 
 // The methods in this file, with Event, Status and Drafting, make a progress a runner.Observer.
@@ -38,7 +37,7 @@ func (p *progress) Progress(doing, path string, done, total upload.Size) {
 		p.line("%s", text)
 		return
 	}
-	p.show(progressBar(&parleyv1.JobStatus{Progress: new(float64(done) / float64(total))}) + text)
+	p.show(progressBar(new(float64(done)/float64(total))) + text)
 }
 
 // Chosen shows the candidates. They are progress, so that standard output stays that of the chosen job.

@@ -27,6 +27,9 @@ func printJSON(out io.Writer, value any) error {
 	return err
 }
 
+// orEmpty returns a copy of a list that is never nil, so that its JSON is an array instead of null.
+func orEmpty[T any](list []T) []T { return append([]T{}, list...) }
+
 // newNumberTable aligns tab-separated cells to the right. It needs a Flush.
 func newNumberTable(out io.Writer, padding int) *tabwriter.Writer {
 	return tabwriter.NewWriter(out, 0, 0, padding, ' ', tabwriter.AlignRight)

@@ -7,7 +7,6 @@ import (
 	"io"
 	"math"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -54,14 +53,7 @@ func (p *progress) line(format string, args ...any) {
 }
 
 // Idle erases the line that is redrawn.
-func (p *progress) Idle() {
-	p.drawing.Lock()
-	defer p.drawing.Unlock()
-	if p.drawn != "" {
-		display.Fprintf(p.out, "\r\x1b[K")
-		p.drawn = ""
-	}
-}
+func (p *progress) Idle() { p.show("") }
 
 // lossNames maps the metric of a job's epoch events to the name of its loss.
 var lossNames = map[string]string{"progressive_loss": "progressive loss", "loss": "training loss", "residual": "largest residual"}
@@ -144,7 +136,7 @@ func (p *progress) printStatus(s *parleyv1.JobStatus, wait string) {
 	lasts := p.subject == "" || elapsedOf(s) >= shortSilence.Seconds()
 	isNew := subject != p.subject && (wait != "" || silence >= shortSilence && lasts)
 	isRepeated := silence >= longSilence && !p.stream // a stream may be idle for days
-	if !isNew && !isRepeated || slices.Contains([]string{"done", "failed", "stopped"}, s.GetPhase()) {
+	if !isNew && !isRepeated || hasEnded(s.GetPhase()) {
 		return
 	}
 	if p.stream && subject == "training" { // its events show its progress
@@ -220,7 +212,7 @@ func (p *progress) waitOf(s *parleyv1.JobStatus) string {
 }
 
 func (p *progress) draw(s *parleyv1.JobStatus, wait string) {
-	text := progressBar(s) + phaseOf(s)
+	text := progressBar(shareOf(s)) + phaseOf(s)
 	trains := phaseOf(s) == "training"
 	if s.GetRounds() > 0 && trains {
 		text += "  " + epochOf(s)
@@ -261,10 +253,9 @@ func (p *progress) show(text string) {
 	}
 }
 
-// progressBar returns a bar and a space, or "" if the job's progress is unknown.
-func progressBar(s *parleyv1.JobStatus) string {
+// progressBar returns a bar and a space, or "" if the share that is done is unknown.
+func progressBar(share *float64) string {
 	const size = 12
-	share := shareOf(s)
 	if share == nil {
 		return ""
 	}

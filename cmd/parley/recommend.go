@@ -104,10 +104,7 @@ func (f *recommendFlags) checkFlags(c *cobra.Command) error {
 	case flags.Changed("max-bad-rows") && f.history == "":
 		return exit.Usagef("--max-bad-rows applies only to --history: omit the flag")
 	}
-	if err := access.CheckNotInput("--out", f.out, f.items); err != nil {
-		return exit.With(exit.Usage, err)
-	}
-	return nil
+	return exit.With(exit.Usage, access.CheckNotInput("--out", f.out, f.items))
 }
 
 // listedIDs returns the ids that are given in place of a file, or nil if the value names data. Only known ids count, so

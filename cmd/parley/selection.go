@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
@@ -15,6 +17,8 @@ type tableSelection struct {
 	version string
 	asOf    string
 	store   access.StoreRequest
+	// labels and vocab are the files that accompany some formats.
+	labels, vocab string
 }
 
 // storeFlags adds the flags of a request and of a table version, which are named after the keys of data.train.
@@ -31,6 +35,8 @@ func storeFlags(c *cobra.Command, r *access.StoreRequest, version, asOf *string)
 
 func selectionFlags(c *cobra.Command, o *tableSelection) {
 	f := c.Flags()
+	f.StringVar(&o.labels, "labels", "", "label file of uci-bow or idx data")
+	f.StringVar(&o.vocab, "vocab", "", "vocabulary file of uci-bow data")
 	f.StringVar(&o.asOf, "as_of", "", "alias of --as-of") // the spelling of the job key
 	_ = f.MarkHidden("as_of")                             // the flag exists
 	f.StringSliceVar(&o.store.Select, "select", nil, "columns to read, separated by commas (default: all)")
@@ -40,6 +46,7 @@ func selectionFlags(c *cobra.Command, o *tableSelection) {
 // applyTo applies the selection to a source.
 func (o *tableSelection) applyTo(s *datashard.Source) {
 	s.Version, s.AsOf, s.Where = job.TableVersion(o.version), o.asOf, o.store.Where
+	s.Labels, s.Vocab = cmp.Or(o.labels, s.Labels), cmp.Or(o.vocab, s.Vocab)
 	if o.store.Select != nil {
 		s.Select = o.store.Select
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/report/display"
 	"parley/internal/report/explain"
 	"parley/node/exit"
@@ -151,10 +152,7 @@ func (o *similarOptions) search(ctx context.Context, model, query string) error 
 
 func (o *similarOptions) print(ctx context.Context, documents *corpus.Corpus, found []predict.Neighbour, textColumn string) error {
 	const captionBytes = 256
-	var rows []int64
-	for _, n := range found {
-		rows = append(rows, n.Row-1)
-	}
+	rows := buffer.Map(found, func(n predict.Neighbour) int64 { return n.Row - 1 })
 	kept, err := documents.Kept(ctx, rows, o.asJSON)
 	names := o.rows.Keep
 	if err == nil && o.asJSON && !slices.Contains(names, "path") {

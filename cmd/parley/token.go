@@ -121,7 +121,7 @@ unreachable.`,
 			return err
 		}
 		if asJSON {
-			return printJSON(os.Stdout, append([]pki.TokenRecord{}, found.Tokens...))
+			return printJSON(os.Stdout, orEmpty(found.Tokens))
 		}
 		return printTokens(os.Stdout, found.Tokens)
 	}

@@ -21,7 +21,7 @@ func writeTopicPage(ctx context.Context, out string, m *artifact.Model, list []e
 	if err != nil {
 		return err
 	}
-	defer f.abort()
+	defer f.Abort()
 	page, err := topics.New(m, list)
 	if err != nil {
 		return err
@@ -34,7 +34,7 @@ func writeTopicPage(ctx context.Context, out string, m *artifact.Model, list []e
 	if err := page.Write(f); err != nil {
 		return fmt.Errorf("--html %s: %w", out, withoutPath(err))
 	}
-	return f.commit()
+	return f.Commit()
 }
 
 // addExamples reads the corpus twice: for the coherence and the examples, and then for their texts.

@@ -9,12 +9,10 @@ import (
 	"time"
 
 	"parley/datashard"
-	"parley/datashard/format/libsvm"
 	"parley/datashard/shardcache"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/rows/batch"
-	"parley/internal/rows/table"
 )
 
 // The cache benchmark writes and reads this many blocks of blockRows rows. A block has a few hundred KB, as in
@@ -34,12 +32,8 @@ func cacheSpeed(dir string) (read Bandwidth, build float64, err error) {
 		return read, 0, err
 	}
 	t := libsvmText(blockRows)
-	p, rows := libsvm.Parser{Base: libsvm.OneBased}, &batch.CSR{}
-	parse := func() {
-		var bad table.BadRows
-		rows.Reset()
-		p.Parse(rows, nil, &bad, t)
-	}
+	rows := new(batch.CSR)
+	parse := parser(rows, t)
 	n := 0
 	best := alternate(cpuTime, len(t), parse, func() {
 		parse()

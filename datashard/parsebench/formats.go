@@ -21,9 +21,9 @@ import (
 	"parley/internal/text"
 )
 
-// parser returns a function that parses the given libsvm text each time it is called.
-func parser(of []byte) func() {
-	p, rows := libsvm.Parser{Base: libsvm.OneBased}, &batch.CSR{}
+// parser returns a function that parses the given libsvm text into rows each time it is called.
+func parser(rows *batch.CSR, of []byte) func() {
+	p := libsvm.Parser{Base: libsvm.OneBased}
 	var bad table.BadRows
 	return func() {
 		rows.Reset()
@@ -33,7 +33,7 @@ func parser(of []byte) func() {
 
 func libsvmSpeed() Speed {
 	t := libsvmText(2000)
-	return speed(len(t), parser(t), func() { naiveLibsvm(t) })
+	return speed(len(t), parser(new(batch.CSR), t), func() { naiveLibsvm(t) })
 }
 
 // naiveLibsvm is the baseline parser of libsvm text, built from the standard library's Scanner, Fields, Cut and
@@ -154,7 +154,7 @@ func scaling() Scaling {
 	cores, t := runtime.NumCPU(), libsvmText(2000)
 	each := make([]func(), cores)
 	for i := range each {
-		each[i] = parser(t)
+		each[i] = parser(new(batch.CSR), t)
 	}
 	best := alternate(wallTime, len(t), func() {
 		for _, parse := range each {

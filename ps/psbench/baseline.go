@@ -2,16 +2,14 @@ package psbench
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/binary"
-	"math/big"
 	"net"
 	"sync"
 	"time"
+
+	"parley/internal/net/pki"
+	"parley/internal/net/rpc"
 )
 
 // copyBytes is the size of one write in the baseline transfer.
@@ -64,28 +62,12 @@ func dialCopy(ctx context.Context, address string, secure bool) (net.Conn, error
 	return d.DialContext(ctx, "tcp", address)
 }
 
-func listenCopy(secure bool) (net.Listener, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil || !secure {
-		return l, err
+// listenCopy listens for the baseline transfer. If the process has a certificate, it does so with TLS.
+func listenCopy(over rpc.TCP) (net.Listener, error) {
+	if identity, secure := over.Security.(*pki.Identity); secure {
+		return tls.Listen("tcp", "127.0.0.1:0", identity.HTTPS())
 	}
-	own, err := selfSignedCertificate()
-	if err != nil {
-		_ = l.Close()
-		return nil, err
-	}
-	return tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{own}}), nil
-}
-
-// selfSignedCertificate makes a certificate that nobody else has signed.
-func selfSignedCertificate() (tls.Certificate, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, err
+	return net.Listen("tcp", "127.0.0.1:0")
 }
 
 // serveSinks is the receiving side of the baseline transfer. It discards what each connection sends, and replies with

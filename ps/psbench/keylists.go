@@ -3,6 +3,8 @@ package psbench
 import (
 	"math/rand/v2"
 	"slices"
+
+	"parley/internal/linalg/buffer"
 )
 
 // sparseKeys is the number of keys of a sparse request, over all servers.
@@ -19,13 +21,7 @@ type keyLists struct {
 }
 
 // firstKeys is one list of the first n keys.
-func firstKeys(n int) *keyLists {
-	l := &keyLists{known: [][]uint32{make([]uint32, n)}}
-	for i := range l.known[0] {
-		l.known[0][i] = uint32(i)
-	}
-	return l
-}
+func firstKeys(n int) *keyLists { return &keyLists{known: [][]uint32{buffer.Sequence[uint32](n)}} }
 
 // newKeyLists returns lists of n keys of a range, uniformly chosen.
 func newKeyLists(seed, n, space int) *keyLists {

@@ -51,7 +51,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	}
 	server := rpc.NewServer(rpc.ServerConfig{Listener: listener, Services: []func(grpc.ServiceRegistrar){
 		func(r grpc.ServiceRegistrar) { psserver.Register(r, ranges) }}})
-	copies, err := listenCopy(order.Keys != "")
+	copies, err := listenCopy(over)
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,6 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	defer cancel(nil)
 	group.Go(func() { serveSinks(ctx, copies) })
 	group.Go(func() { // the parent process closes in to stop this one
-		_, _ = io.Copy(io.Discard, decoder.Buffered())
 		_, _ = io.Copy(io.Discard, in)
 		cancel(nil)
 	})

@@ -51,7 +51,6 @@ func (l *link) pipe(dst, src *net.TCPConn) {
 	flying := make(chan piece, inFlight)
 	var delivered sync.WaitGroup
 	delivered.Go(func() { deliver(dst, src, flying) })
-	var last time.Time
 	for {
 		buffer := make([]byte, chunk)
 		n, err := src.Read(buffer)
@@ -60,10 +59,6 @@ func (l *link) pipe(dst, src *net.TCPConn) {
 			if l.loses(n) {
 				arrives = arrives.Add(retransmission)
 			}
-			if arrives.Before(last) { // TCP delivers in order
-				arrives = last
-			}
-			last = arrives
 			time.Sleep(time.Until(left))
 			flying <- piece{buffer[:n], arrives}
 		}
@@ -78,7 +73,8 @@ func (l *link) pipe(dst, src *net.TCPConn) {
 	}
 }
 
-// deliver writes each piece to dst at its arrival time, and closes the write side of dst after the last one.
+// deliver writes each piece to dst at its arrival time, and closes the write side of dst after the last one. A
+// late piece holds up those behind it, as in TCP.
 func deliver(dst, src *net.TCPConn, flying <-chan piece) {
 	for p := range flying {
 		time.Sleep(time.Until(p.arrives))
