@@ -68,9 +68,9 @@ type benchClient struct {
 }
 
 func (d *benchClient) prepare() {
-	d.dense = d.load("dense", denseKeys, nil)
-	d.small = d.load("small", smallKeys, nil)
-	d.sparse = d.load("sparse", d.setup.SparseKeys/len(d.setup.Servers),
+	d.dense = d.load("dense", firstKeys(denseKeys))
+	d.small = d.load("small", firstKeys(smallKeys))
+	d.sparse = d.load("sparse",
 		newKeyLists(d.setup.Index, d.setup.SparseKeys/len(d.setup.Servers), 1<<d.setup.Space/len(d.setup.Servers)))
 }
 
@@ -81,15 +81,13 @@ func (d *benchClient) close() {
 	}
 }
 
-// load starts a client for the benchmark job of the given kind, and returns its workload. Each request has n keys,
-// taken from l, or the first n keys of the range if l is nil.
-func (d *benchClient) load(kind string, n int, l *keyLists) *workload {
+// load starts a client for the benchmark job of the given kind, and returns its workload. The keys of its requests
+// come from l.
+func (d *benchClient) load(kind string, l *keyLists) *workload {
 	config := psclient.Config{Job: jobOf(kind, d.setup.Index), Dial: d.dial, Logger: slog.New(slog.DiscardHandler)}
 	config.Servers = buffer.Map(d.setup.Servers, func(a serverAddresses) string { return a.Data })
-	x := &workload{ctx: d.ctx, client: psclient.New(config), lists: l, rounds: make([]param.Round, len(config.Servers)), change: make([]float32, n)}
-	if l == nil {
-		x.lists = firstKeys(n)
-	}
+	x := &workload{ctx: d.ctx, client: psclient.New(config), lists: l, rounds: make([]param.Round, len(config.Servers))}
+	x.change = make([]float32, len(l.known[0]))
 	for i := range x.change {
 		x.change[i] = float32(i%100) / 1000
 	}
@@ -110,37 +108,32 @@ func (d *benchClient) dial(address string) (grpc.ClientConnInterface, error) {
 	return d.conns[address], nil
 }
 
-// inFlight is how many requests of a phase are under way at a time.
-var inFlight = map[string]int{"dense-push": 6, "dense-pull": 6, "sparse-push": 6, "sparse-pull": 6, "sparse-push-new": 6,
-	"sparse-pull-new": 6, "sparse-insert": 6, "small": 256, "single": 1}
-
 func (d *benchClient) measure(name string) (measurement, error) {
 	long := time.Duration(d.setup.Seconds * float64(time.Second))
 	if name == "copy" {
 		return d.copy(long)
 	}
-	l, next := d.small, d.small.alternate
-	switch name {
-	case "dense-push":
-		l, next = d.dense, d.dense.push
-	case "dense-pull":
-		l, next = d.dense, d.dense.pull
-	case "sparse-push":
-		l, next = d.sparse, d.sparse.push
-	case "sparse-pull":
-		l, next = d.sparse, d.sparse.pull
-	case "sparse-push-new":
-		l, next = d.sparse, withKeyLists(d.sparse.lists.mixed, d.sparse.push)
-	case "sparse-pull-new":
-		l, next = d.sparse, withKeyLists(d.sparse.lists.mixed, d.sparse.pull)
-	case "sparse-insert":
-		l, next = d.sparse, withKeyLists(d.sparse.lists.fresh, d.sparse.push)
-	}
-	if _, err := l.run(long/5, inFlight[name], next); err != nil { // warm up the key list caches and buffer pools
+	phase := map[string]struct {
+		load     *workload
+		inFlight int // how many requests are under way at a time
+		next     func() *exchange.Request
+	}{
+		"dense-push":      {d.dense, 6, d.dense.push},
+		"dense-pull":      {d.dense, 6, d.dense.pull},
+		"sparse-push":     {d.sparse, 6, d.sparse.push},
+		"sparse-pull":     {d.sparse, 6, d.sparse.pull},
+		"sparse-push-new": {d.sparse, 6, withKeyLists(d.sparse.lists.mixed, d.sparse.push)},
+		"sparse-pull-new": {d.sparse, 6, withKeyLists(d.sparse.lists.mixed, d.sparse.pull)},
+		"sparse-insert":   {d.sparse, 6, withKeyLists(d.sparse.lists.fresh, d.sparse.push)},
+		"small":           {d.small, 256, d.small.alternate},
+		"single":          {d.small, 1, d.small.alternate},
+	}[name]
+	l := phase.load
+	if _, err := l.run(long/5, phase.inFlight, phase.next); err != nil { // warm up the key list caches and buffer pools
 		return measurement{}, err
 	}
 	before := l.client.Stats()
-	x, err := l.run(long, inFlight[name], next)
+	x, err := l.run(long, phase.inFlight, phase.next)
 	x.Wire = float64(l.client.Stats().Pushed - before.Pushed)
 	return x, err
 }

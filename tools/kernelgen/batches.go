@@ -82,8 +82,7 @@ func (k *kernel) eachWord(body func(lane int, column reg.GPVirtual, word operand
 func markColumns(ctx *build.Context) {
 	k := begin(ctx, "markAVX2", "func(words *uint64, columns *uint32, n int, last uint32) (taken int)", "markAVX2 sets the bits of columns.")
 	k.eachWord(func(_ int, column reg.GPVirtual, word operand.Mem) {
-		bits := k.GP64()
-		k.MOVQ(word, bits)
+		bits := k.integer(k.MOVQ, word)
 		k.BTSQ(column, bits)
 		k.MOVQ(bits, word)
 	})

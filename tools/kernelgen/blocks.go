@@ -57,8 +57,7 @@ func mulTransposedStrip(c *build.Context) {
 		k.ADDQ(width, b)
 	}, func() {
 		for i := range 4 {
-			k.VMOVUPS(acc[2*i], operand.Mem{Base: product})
-			k.VMOVUPS(acc[2*i+1], operand.Mem{Base: product, Disp: 32})
+			k.storeAll(k.VMOVUPS, product, acc[2*i], acc[2*i+1])
 			k.ADDQ(width, product)
 		}
 	})
@@ -104,8 +103,7 @@ func addMulStrip(c *build.Context) {
 		"addMulStripAVX2 is addMulTileAVX512 for 4 rows; n is 16.")
 	b, a, h := k.pointer("b"), k.pointer("a"), k.pointer("h")
 	m, width := k.byteStrides()
-	last := k.GP64()
-	k.LEAQ(operand.Mem{Base: a, Index: m, Scale: 2}, last)
+	last := k.integer(k.LEAQ, operand.Mem{Base: a, Index: m, Scale: 2})
 	k.ADDQ(m, last)
 	at := []operand.Mem{{Base: a}, {Base: a, Index: m, Scale: 1}, {Base: a, Index: m, Scale: 2}, {Base: last}}
 	acc := k.zeros(8, k.YMM)

@@ -33,17 +33,22 @@ func combineIntegers(c *build.Context, name, result string, instruction func(...
 	}, nil)
 }
 
+// wordOfRow returns the address of src[row·stride], for the row that is i after the current one of rows.
+func (k *kernel) wordOfRow(src, rows, stride reg.Register, i int) operand.Mem {
+	x := k.extend(k.MOVWLZX, k.at(rows, 2).Offset(2*i))
+	k.IMULQ(stride, x)
+	return operand.Mem{Base: src, Index: x, Scale: 8}
+}
+
 // gatherWords uses plain loads, which are faster than the gather instructions of most processors.
 func gatherWords(c *build.Context) {
 	k := begin(c, "gatherAVX2", "func(dst, src *uint64, rows *uint16, n, stride int)", "gatherAVX2 sets dst[i] to src[rows[i]·stride].")
 	dst, src, rows, stride := k.pointer("dst"), k.pointer("src"), k.pointer("rows"), k.pointer("stride")
 	k.loop(4, func() {
 		for i := range 4 {
-			x := k.GP64()
-			k.MOVWLZX(k.at(rows, 2).Offset(2*i), x.As32())
-			k.IMULQ(stride, x)
-			k.MOVQ(operand.Mem{Base: src, Index: x, Scale: 8}, x)
-			k.MOVQ(x, k.at(dst, 8).Offset(8*i))
+			word := k.wordOfRow(src, rows, stride, i)
+			k.MOVQ(word, word.Index) // the register is free once the word is loaded
+			k.MOVQ(word.Index, k.at(dst, 8).Offset(8*i))
 		}
 	}, nil)
 }
@@ -60,10 +65,7 @@ func gatherFourWords(c *build.Context) {
 	k.loop(4, func() {
 		var from [4]operand.Mem
 		for i := range from {
-			x := k.GP64()
-			k.MOVWLZX(k.at(rows, 2).Offset(2*i), x.As32())
-			k.IMULQ(stride, x)
-			from[i] = operand.Mem{Base: src, Index: x, Scale: 8}
+			from[i] = k.wordOfRow(src, rows, stride, i)
 		}
 		for half := range 2 {
 			even, odd := k.YMM(), k.YMM()
@@ -82,10 +84,7 @@ func prefetchWords(c *build.Context) {
 		"prefetchAVX2 begins to load src[rows[i]·stride] into the L2 cache.")
 	src, rows, stride := k.pointer("src"), k.pointer("rows"), k.pointer("stride")
 	k.loop(1, func() {
-		x := k.GP64()
-		k.MOVWLZX(k.at(rows, 2), x.As32())
-		k.IMULQ(stride, x)
-		k.PREFETCHT1(operand.Mem{Base: src, Index: x, Scale: 8})
+		k.PREFETCHT1(k.wordOfRow(src, rows, stride, 0))
 	}, nil)
 }
 
@@ -99,7 +98,7 @@ func quantizeDerivatives(c *build.Context) {
 	}
 	k.loop(8, func() {
 		for half := range 2 {
-			y := k.unary(k.VCVTPS2PD, k.at(src, 4).Offset(16*half))
+			y := k.ymm(k.VCVTPS2PD, k.at(src, 4).Offset(16*half))
 			k.VMULPD(factors, y, y)
 			k.VADDPD(rounders, y, y)
 			k.VPADDQ(offsets, y, y)
@@ -120,8 +119,7 @@ func accumulateBins(c *build.Context, columns int, bundles bool) {
 	histogram, offsets := k.pointer("histogram"), k.pointer("offsets")
 	bases := make([]reg.GPVirtual, columns)
 	for j := range bases {
-		bases[j] = k.GP64()
-		k.MOVQ(operand.Mem{Base: offsets, Disp: 8 * j}, bases[j])
+		bases[j] = k.integer(k.MOVQ, operand.Mem{Base: offsets, Disp: 8 * j})
 		k.SHLQ(shift(16), bases[j])
 		k.ADDQ(histogram, bases[j])
 	}

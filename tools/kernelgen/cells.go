@@ -53,12 +53,6 @@ func (k *cellKernel) eachLimit() reg.VecVirtual {
 	return y
 }
 
-func (k *cellKernel) register(m operand.Mem) reg.VecVirtual {
-	y := k.YMM()
-	k.VMOVDQU(m, y)
-	return y
-}
-
 // murmurs writes feature.murmurPrefix.hashShortCells for 8 cells at a time.
 func murmurs(ctx *build.Context) {
 	k := beginCells(ctx, "murmurAVX2", "dst *uint32, c *[6]uint32",
@@ -77,11 +71,11 @@ func murmurs(ctx *build.Context) {
 		a, b, low, high := k.words(0, 1, 4, 5), k.words(2, 3, 6, 7), k.YMM(), k.YMM()
 		k.VSHUFPS(operand.U8(0x88), b, a, low)
 		k.VSHUFPS(operand.U8(0xDD), b, a, high)
-		start := k.register(k.at(k.starts, 4))
-		size := k.op(k.VPSUBD, k.register(k.at(k.ends, 4)), start)
+		start := k.loadIntegers(k.at(k.starts, 4))
+		size := k.op(k.VPSUBD, k.loadIntegers(k.at(k.ends, 4)), start)
 		bits := k.op(k.VPSLLD, size, operand.U8(3))
 		low = k.andNot(low, k.op(k.VPSLLVD, ones, bits))
-		high = k.and(high, k.op(k.VPSRLVD, ones, k.op(k.VPSUBD, k.register(sixtyFour), bits)))
+		high = k.and(high, k.op(k.VPSRLVD, ones, k.op(k.VPSUBD, k.loadIntegers(sixtyFour), bits)))
 
 		lower := k.or(low, small)
 		odd := k.or(k.and(k.or(low, high), highBits), k.or(k.op(k.VPCMPEQB, low, points), k.op(k.VPCMPEQB, high, points)))
@@ -139,11 +133,9 @@ func shortCells(ctx *build.Context) {
 	eight, sixtyFour, firstByte, digitZero := k.each64(8), k.each64(64), k.each64(0xFF), k.each64('0')
 	value := digitValues(k)
 	k.loop(4, func() {
-		start, end := k.YMM(), k.YMM()
-		k.VPMOVZXDQ(k.at(k.starts, 4), start)
-		k.VPMOVZXDQ(k.at(k.ends, 4), end)
+		start, end := k.ymm(k.VPMOVZXDQ, k.at(k.starts, 4)), k.ymm(k.VPMOVZXDQ, k.at(k.ends, 4))
 		size := k.op(k.VPSUBD, end, start)
-		unused := k.op(k.VPSUBQ, k.register(sixtyFour), k.op(k.VPSLLQ, size, operand.U8(3)))
+		unused := k.op(k.VPSUBQ, k.loadIntegers(sixtyFour), k.op(k.VPSLLQ, size, operand.U8(3)))
 		used := k.op(k.VPSRLVQ, ones, unused)
 		word := k.and(k.words(0, 1, 2, 3), used)
 		odd := k.or(k.or(k.op(k.VPCMPGTQ, size, eight), k.op(k.VPCMPEQQ, size, zero)), k.op(k.VPCMPGTQ, start, limit))

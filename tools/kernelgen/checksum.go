@@ -16,8 +16,7 @@ func folds(ctx *build.Context) {
 	k.VBROADCASTI32X4(operand.Mem{Base: k.pointer("powers")}, powers)
 	var sums [4]reg.VecVirtual
 	for i := range sums {
-		sums[i] = k.ZMM()
-		k.VMOVDQU64(operand.Mem{Base: state, Disp: 64 * i}, sums[i])
+		sums[i] = k.apply(k.VMOVDQU64, operand.Mem{Base: state, Disp: 64 * i})
 	}
 	k.XORQ(k.index, k.index)
 	k.Label("loop")
@@ -29,9 +28,7 @@ func folds(ctx *build.Context) {
 	}
 	k.ADDQ(operand.U32(256), k.index)
 	k.jumpIf(k.JLT, k.index, k.count, "loop")
-	for i, sum := range sums {
-		k.VMOVDQU64(sum, operand.Mem{Base: state, Disp: 64 * i})
-	}
+	k.storeAll(k.VMOVDQU64, state, sums[:]...)
 	k.finish()
 }
 

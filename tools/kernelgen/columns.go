@@ -23,33 +23,18 @@ func denseColumns(c *build.Context) {
 	dotColumns(c, "dotSquaresAVX2", 2)
 }
 
-// unary returns a new register with the result of an instruction that has one source.
-func (k *kernel) unary(instruction func(...operand.Op), from operand.Op) reg.VecVirtual {
-	y := k.YMM()
-	instruction(from, y)
-	return y
-}
-
-// storeLanes writes registers one after another to the array that the parameter lanes points to.
-func (k *kernel) storeLanes(registers ...reg.VecVirtual) {
-	lanes := k.pointer("lanes")
-	for i, y := range registers {
-		k.VMOVUPD(y, operand.Mem{Base: lanes, Disp: 32 * i})
-	}
-}
-
 func columnBounds(c *build.Context) {
 	k := begin(c, "boundsAVX2", "func(lanes *[12]float64, x *float64, n int)",
 		"boundsAVX2 returns four lanes each of minima, of maxima, and of flags that are NaN if an element is.")
 	x, unordered := k.pointer("x"), k.zeros(1, k.YMM)[0]
-	least, most := k.unary(k.VMOVUPD, operand.Mem{Base: x}), k.unary(k.VMOVUPD, operand.Mem{Base: x})
+	least, most := k.ymm(k.VMOVUPD, operand.Mem{Base: x}), k.ymm(k.VMOVUPD, operand.Mem{Base: x})
 	k.loop(8, func() {
-		a, b := k.unary(k.VMOVUPD, k.at(x, 8)), k.unary(k.VMOVUPD, k.at(x, 8).Offset(32))
+		a, b := k.ymm(k.VMOVUPD, k.at(x, 8)), k.ymm(k.VMOVUPD, k.at(x, 8).Offset(32))
 		k.VMINPD(k.op(k.VMINPD, a, b), least, least)
 		k.VMAXPD(k.op(k.VMAXPD, a, b), most, most)
 		k.VCMPPD(operand.U8(3), a, b, a) // sets all bits if either is NaN
 		k.VORPD(a, unordered, unordered)
-	}, func() { k.storeLanes(least, most, unordered) })
+	}, func() { k.storeAll(k.VMOVUPD, k.pointer("lanes"), least, most, unordered) })
 }
 
 func cutHighParts(c *build.Context) {
@@ -58,21 +43,21 @@ func cutHighParts(c *build.Context) {
 	rest, x, pivot, lanes := k.pointer("rest"), k.pointer("x"), k.scalar("pivot", false), k.zeros(3, k.YMM)
 	k.loop(8, func() {
 		for i, sum := range lanes[:2] {
-			value := k.unary(k.VMOVUPD, k.at(x, 8).Offset(32*i))
+			value := k.ymm(k.VMOVUPD, k.at(x, 8).Offset(32*i))
 			high := k.op(k.VSUBPD, k.op(k.VADDPD, value, pivot), pivot)
 			k.VADDPD(high, sum, sum)
 			k.VSUBPD(high, value, value)
 			k.VORPD(value, lanes[2], lanes[2])
 			k.VMOVUPD(value, k.at(rest, 8).Offset(32*i))
 		}
-	}, func() { k.storeLanes(lanes...) })
+	}, func() { k.storeAll(k.VMOVUPD, k.pointer("lanes"), lanes...) })
 }
 
 func splitSquares(c *build.Context) {
 	k := begin(c, "splitSquaresAVX2", "func(high, low, x *float64, n int)", "splitSquaresAVX2 is SplitSquares.")
 	high, low, x := k.pointer("high"), k.pointer("low"), k.pointer("x")
 	k.loop(4, func() {
-		value := k.unary(k.VMOVUPD, k.at(x, 8))
+		value := k.ymm(k.VMOVUPD, k.at(x, 8))
 		square := k.op(k.VMULPD, value, value)
 		k.VMOVUPD(square, k.at(high, 8))
 		k.VFMSUB231PD(value, value, square) // the portable version fuses too, with math.FMA
@@ -86,7 +71,7 @@ func standardizeColumn(c *build.Context) {
 	dst, x, center, scale := k.pointer("dst"), k.pointer("x"), k.scalar("center", false), k.scalar("scale", false)
 	zero, rounded := k.zeros(1, k.XMM)[0], k.XMM()
 	k.loop(4, func() {
-		k.VCVTPD2PSY(k.op(k.VDIVPD, k.op(k.VSUBPD, k.unary(k.VMOVUPD, k.at(x, 8)), center), scale), rounded)
+		k.VCVTPD2PSY(k.op(k.VDIVPD, k.op(k.VSUBPD, k.ymm(k.VMOVUPD, k.at(x, 8)), center), scale), rounded)
 		k.VADDPS(zero, rounded, rounded)
 		k.VMOVUPS(rounded, k.at(dst, 4))
 	}, nil)
@@ -100,9 +85,8 @@ func (k *kernel) countLeading(test func(x reg.VecVirtual) []reg.VecVirtual) {
 	k.loop(8, func() {
 		var all reg.VecVirtual
 		for half := range 2 {
-			for pair := range slices.Chunk(test(k.unary(k.VMOVUPD, k.at(x, 8).Offset(32*half))), 2) {
-				passed := k.YMM()
-				k.VCMPPD(operand.U8(greater), pair[1], pair[0], passed)
+			for pair := range slices.Chunk(test(k.ymm(k.VMOVUPD, k.at(x, 8).Offset(32*half))), 2) {
+				passed := k.ymm(k.VCMPPD, operand.U8(greater), pair[1], pair[0])
 				if all != nil {
 					passed = k.and(all, passed)
 				}
@@ -139,7 +123,7 @@ func leadingWithMoreDecimals(c *build.Context) {
 func withScalar(c *build.Context, name, what string, instruction func(...operand.Op)) {
 	k := begin(c, name, "func(dst, x *float64, y float64, n int)", name+" "+what+", and stores the results in dst.")
 	dst, x, y := k.pointer("dst"), k.pointer("x"), k.scalar("y", false)
-	k.loop(4, func() { k.VMOVUPD(k.op(instruction, k.unary(k.VMOVUPD, k.at(x, 8)), y), k.at(dst, 8)) }, nil)
+	k.loop(4, func() { k.VMOVUPD(k.op(instruction, k.ymm(k.VMOVUPD, k.at(x, 8)), y), k.at(dst, 8)) }, nil)
 }
 
 // eachFourRows ends a kernel with a loop over columns of float32. body gets the offset of its rows from the index. The
@@ -160,9 +144,9 @@ func addColumns(c *build.Context) {
 		"addColumnsAVX2 is AddColumns for four columns.")
 	dst, columns, weights := k.pointer("dst"), k.slots("columns", 4), k.doubleConstants("weights", 4)
 	k.eachFourRows(columns, func(row int) {
-		sum := k.unary(k.VMOVUPD, k.at(dst, 8).Offset(8*row))
+		sum := k.ymm(k.VMOVUPD, k.at(dst, 8).Offset(8*row))
 		for i, column := range columns {
-			k.VADDPD(k.op(k.VMULPD, k.unary(k.VCVTPS2PD, k.at(column, 4).Offset(4*row)), weights[i]), sum, sum)
+			k.VADDPD(k.op(k.VMULPD, k.ymm(k.VCVTPS2PD, k.at(column, 4).Offset(4*row)), weights[i]), sum, sum)
 		}
 		k.VMOVUPD(sum, k.at(dst, 8).Offset(8*row))
 	}, nil)
@@ -173,13 +157,13 @@ func dotColumns(c *build.Context, name string, power int) {
 		name+" computes the lanes of DotColumns for four columns.")
 	factors, columns, sums := k.pointer("factors"), k.slots("columns", 4), k.zeros(4, k.YMM)
 	k.eachFourRows(columns, func(row int) {
-		factor := k.unary(k.VMOVUPD, k.at(factors, 8).Offset(8*row))
+		factor := k.ymm(k.VMOVUPD, k.at(factors, 8).Offset(8*row))
 		for i, column := range columns {
-			product, x := factor, k.unary(k.VCVTPS2PD, k.at(column, 4).Offset(4*row))
+			product, x := factor, k.ymm(k.VCVTPS2PD, k.at(column, 4).Offset(4*row))
 			for range power {
 				product = k.op(k.VMULPD, product, x)
 			}
 			k.VADDPD(product, sums[i], sums[i])
 		}
-	}, func() { k.storeLanes(sums...) })
+	}, func() { k.storeAll(k.VMOVUPD, k.pointer("lanes"), sums...) })
 }

@@ -52,7 +52,7 @@ func shrink(ctx *build.Context, name string, adagrad bool) {
 		k.VGATHERDPD(mask, operand.Mem{Base: shares, Index: index, Scale: 8}, step)
 		k.VMULPD(step, c[0], step)
 		if adagrad {
-			root := k.unary(k.VCVTPS2PD, k.at(squares, 4))
+			root := k.ymm(k.VCVTPS2PD, k.at(squares, 4))
 			k.VSQRTPD(root, root)
 			k.VADDPD(c[2], root, root)
 			k.VDIVPD(root, step, step)

@@ -44,11 +44,7 @@ func (k *lossKernel) write(c *build.Context, name string, row func() (loss, grad
 			k.VPERM2F128(halves, high, low, pairs)
 			k.VMOVUPS(pairs, k.at(dst, 8).Offset(32*i))
 		}
-	}, func() {
-		for i, sum := range sums {
-			k.VMOVUPS(sum, operand.Mem{Base: results, Disp: 32 * i})
-		}
-	})
+	}, func() { k.storeAll(k.VMOVUPS, results, sums...) })
 }
 
 func (k *lossKernel) plus(a, b reg.VecVirtual) reg.VecVirtual  { return k.op(k.VADDPS, a, b) }
@@ -71,7 +67,7 @@ func (k *lossKernel) rounded(residuals bool) reg.VecVirtual {
 	for i, y := range halves {
 		k.VMOVUPD(k.at(k.margins, 8).Offset(32*i), y)
 		if residuals {
-			labels := k.unary(k.VCVTPS2PD, k.at(k.labels, 4).Offset(16*i))
+			labels := k.ymm(k.VCVTPS2PD, k.at(k.labels, 4).Offset(16*i))
 			k.VSUBPD(labels, y, y)
 		}
 		k.VCVTPD2PSY(y, y.AsX())

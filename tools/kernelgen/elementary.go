@@ -32,26 +32,19 @@ func mapDoubles(ctx *build.Context, name, doc string, function func(f *formula, 
 }
 
 // get and set access the current 4 elements at a pointer.
-func (f *formula) get(p reg.Register) operand.Op    { return f.op(f.VMOVUPD, f.at(p, 8)) }
+func (f *formula) get(p reg.Register) operand.Op    { return f.ymm(f.VMOVUPD, f.at(p, 8)) }
 func (f *formula) set(p reg.Register, x operand.Op) { f.VMOVUPD(x, f.at(p, 8)) }
-
-// op returns the result of an instruction, whose operands are in the assembler's order.
-func (f *formula) op(instruction func(...operand.Op), operands ...operand.Op) operand.Op {
-	y := f.YMM()
-	instruction(append(operands, y)...)
-	return y
-}
 
 func (f *formula) bits(x uint64) operand.Op {
 	f.AddDatum(f.size, operand.U64(x))
 	f.size += 8
-	return f.op(f.VBROADCASTSD, f.table.Offset(f.size-8))
+	return f.ymm(f.VBROADCASTSD, f.table.Offset(f.size-8))
 }
 
 func (f *formula) number(x float64) operand.Op      { return f.bits(math.Float64bits(x)) }
-func (f *formula) plus(a, b operand.Op) operand.Op  { return f.op(f.VADDPD, b, a) }
-func (f *formula) minus(a, b operand.Op) operand.Op { return f.op(f.VSUBPD, b, a) }
-func (f *formula) times(a, b operand.Op) operand.Op { return f.op(f.VMULPD, b, a) }
+func (f *formula) plus(a, b operand.Op) operand.Op  { return f.ymm(f.VADDPD, b, a) }
+func (f *formula) minus(a, b operand.Op) operand.Op { return f.ymm(f.VSUBPD, b, a) }
+func (f *formula) times(a, b operand.Op) operand.Op { return f.ymm(f.VMULPD, b, a) }
 
 func (f *formula) floor(x operand.Op) operand.Op {
 	y := f.YMM()
@@ -89,15 +82,16 @@ func elementary(c *build.Context) {
 	zipDoubles(c, "Add", (*formula).plus)
 	zipDoubles(c, "Sub", (*formula).minus)
 	zipDoubles(c, "Mul", (*formula).times)
-	zipDoubles(c, "Div", func(f *formula, a, b operand.Op) operand.Op { return f.op(f.VDIVPD, b, a) })
-	zipDoubles(c, "Sqrt", func(f *formula, a, _ operand.Op) operand.Op { return f.op(f.VSQRTPD, a) })
+	zipDoubles(c, "Div", func(f *formula, a, b operand.Op) operand.Op { return f.ymm(f.VDIVPD, b, a) })
+	zipDoubles(c, "Sqrt", func(f *formula, a, _ operand.Op) operand.Op { return f.ymm(f.VSQRTPD, a) })
 	const unordered, atLeast, above = operand.U8(3), operand.U8(13), operand.U8(14)
 	zipDoubles(c, "Max", func(f *formula, a, b operand.Op) operand.Op { // a comparison gives the bits of NaN or of 0
-		return f.plus(f.op(f.VMAXPD, b, a), f.op(f.VCMPPD, unordered, b, a))
+		return f.plus(f.ymm(f.VMAXPD, b, a), f.ymm(f.VCMPPD, unordered, b, a))
 	})
 	zipDoubles(c, "Step", func(f *formula, a, b operand.Op) operand.Op {
 		half := f.number(0.5)
-		return f.plus(f.op(f.VANDPD, half, f.op(f.VCMPPD, above, b, a)), f.op(f.VANDPD, half, f.op(f.VCMPPD, atLeast, b, a)))
+		return f.plus(f.ymm(f.VANDPD, half, f.ymm(f.VCMPPD, above, b, a)),
+			f.ymm(f.VANDPD, half, f.ymm(f.VCMPPD, atLeast, b, a)))
 	})
 }
 
@@ -112,24 +106,23 @@ func zipDoubles(ctx *build.Context, op string, function func(f *formula, a, b op
 func (f *formula) logistic() {
 	const sign, equal = 1 << 63, 0
 	losses, margins, curvatures, labels := f.pointer("losses"), f.pointer("margins"), f.pointer("curvatures"), f.pointer("labels")
-	f.scan("exp", 4, func() { f.set(curvatures, f.exp(f.op(f.VORPD, f.get(margins), f.bits(sign)))) })
+	f.scan("exp", 4, func() { f.set(curvatures, f.exp(f.ymm(f.VORPD, f.get(margins), f.bits(sign)))) })
 	f.scan("log", 4, func() { f.set(losses, f.log(f.plus(f.get(curvatures), f.number(1)))) })
-	parameter, _ := f.Param("positive").Resolve() // the signature has it
-	positive := f.op(f.VCVTPS2PD, f.broadcastSingle(parameter.Addr).AsX())
+	positive := f.ymm(f.VCVTPS2PD, f.broadcastSingle(f.stacked("positive")).AsX())
 	f.loop(4, func() {
-		isPositive := f.op(f.VCMPPD, operand.U8(equal), f.op(f.VCVTPS2PD, f.at(labels, 4)), positive)
-		flip, e := f.op(f.VANDPD, isPositive, f.bits(sign)), f.get(curvatures)
-		wrong, p := f.op(f.VXORPD, f.get(margins), flip), f.op(f.VDIVPD, f.plus(e, f.number(1)), f.number(1))
-		q, size, gradient := f.times(e, p), f.op(f.VANDPD, wrong, f.bits(sign-1)), f.YMM()
+		isPositive := f.ymm(f.VCMPPD, operand.U8(equal), f.ymm(f.VCVTPS2PD, f.at(labels, 4)), positive)
+		flip, e := f.ymm(f.VANDPD, isPositive, f.bits(sign)), f.get(curvatures)
+		wrong, p := f.ymm(f.VXORPD, f.get(margins), flip), f.ymm(f.VDIVPD, f.plus(e, f.number(1)), f.number(1))
+		q, size, gradient := f.times(e, p), f.ymm(f.VANDPD, wrong, f.bits(sign-1)), f.YMM()
 		f.VBLENDVPD(wrong, q, p, gradient)
 		f.set(losses, f.plus(f.get(losses), f.times(f.plus(wrong, size), f.number(0.5))))
-		f.set(margins, f.op(f.VXORPD, gradient, flip))
+		f.set(margins, f.ymm(f.VXORPD, gradient, flip))
 		f.set(curvatures, f.times(p, q))
 	}, nil)
 }
 
 func (f *formula) exp(x operand.Op) operand.Op {
-	x = f.op(f.VMINPD, f.op(f.VMAXPD, x, f.number(-746)), f.number(710)) // in this order NaN stays
+	x = f.ymm(f.VMINPD, f.ymm(f.VMAXPD, x, f.number(-746)), f.number(710)) // in this order NaN stays
 	k := f.floor(f.plus(f.times(x, f.number(math.Log2E)), f.number(0.5)))
 	high, low := f.minus(x, f.times(k, f.number(ln2High))), f.times(k, f.number(ln2Low))
 	r := f.minus(high, low)
@@ -140,7 +133,7 @@ func (f *formula) exp(x operand.Op) operand.Op {
 	}
 	q := f.times(f.estrin(r, series), f.times(r, r))
 	power := func(k operand.Op) operand.Op {
-		return f.op(f.VPSLLQ, operand.U8(52), f.plus(k, f.number(exponentBias)))
+		return f.ymm(f.VPSLLQ, operand.U8(52), f.plus(k, f.number(exponentBias)))
 	}
 	half := f.floor(f.times(k, f.number(0.5)))
 	y := f.plus(f.plus(r, f.plus(low, q)), f.number(1))
@@ -149,10 +142,10 @@ func (f *formula) exp(x operand.Op) operand.Op {
 
 func (f *formula) log(x operand.Op) operand.Op {
 	const sqrtHalf = 0x3fe6a09e667f3bcd
-	b := f.op(f.VPADDQ, x, f.bits(math.Float64bits(1)-sqrtHalf))
-	k := f.minus(f.op(f.VORPD, f.op(f.VPSRLQ, operand.U8(52), b), f.number(1<<52)), f.number(exponentBias))
-	m := f.minus(f.op(f.VPADDQ, f.op(f.VANDPD, b, f.bits(1<<52-1)), f.bits(sqrtHalf)), f.number(1))
-	s := f.op(f.VDIVPD, f.plus(m, f.number(2)), m)
+	b := f.ymm(f.VPADDQ, x, f.bits(math.Float64bits(1)-sqrtHalf))
+	k := f.minus(f.ymm(f.VORPD, f.ymm(f.VPSRLQ, operand.U8(52), b), f.number(1<<52)), f.number(exponentBias))
+	m := f.minus(f.ymm(f.VPADDQ, f.ymm(f.VANDPD, b, f.bits(1<<52-1)), f.bits(sqrtHalf)), f.number(1))
+	s := f.ymm(f.VDIVPD, f.plus(m, f.number(2)), m)
 	h, z := f.times(f.times(m, m), f.number(0.5)), f.times(s, s)
 	var series []float64
 	for n := 3.0; n <= 21; n += 2 {

@@ -51,8 +51,7 @@ func (k *eventKernel) write() {
 
 // unlessLeft jumps to label if fewer than the given number of events remain.
 func (k *eventKernel) unlessLeft(events int, label string) {
-	end := k.GP64()
-	k.LEAQ(operand.Mem{Base: k.index, Disp: events}, end)
+	end := k.integer(k.LEAQ, operand.Mem{Base: k.index, Disp: events})
 	k.jumpIf(k.JGT, end, k.count, label)
 }
 

@@ -122,7 +122,7 @@ func factorDerivatives(c *build.Context) {
 		x, at, d, upper := k.broadcastSingle(k.at(k.values, 4)), k.offset(k.columns), k.YMM(), k.XMM()
 		k.slope(d, x, sum, k.loadSingles(operand.Mem{Base: factors, Index: at, Scale: 1}), x)
 		k.VEXTRACTF128(operand.U8(1), d, upper)
-		low, high := k.unary(k.VCVTPS2PD, d.AsX()), k.unary(k.VCVTPS2PD, upper)
+		low, high := k.ymm(k.VCVTPS2PD, d.AsX()), k.ymm(k.VCVTPS2PD, upper)
 		add := func(sums reg.Register, scale reg.VecVirtual, halves ...reg.VecVirtual) {
 			for i, half := range halves {
 				to := operand.Mem{Base: sums, Index: at, Scale: 2, Disp: 32 * i}

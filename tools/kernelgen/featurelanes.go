@@ -194,8 +194,7 @@ func (p *laneParser) value(tail, colon, end reg.VecVirtual, lanes reg.OpmaskVirt
 func (p *laneParser) rounded(d reg.VecVirtual, negative reg.OpmaskVirtual) reg.VecVirtual {
 	const middle = 1 << 28
 	p.require(p.apply(p.VPSUBQ, p.quads(middle-4), p.apply(p.VPANDQ, p.quads(2*middle-1), d)), greater, p.eight)
-	y := p.YMM()
-	p.VCVTPD2PS(d, y)
+	y := p.ymm(p.VCVTPD2PS, d)
 	bits := p.apply(p.VPMOVZXDQ, y)
 	p.VPORQ(p.quads(1<<31), bits, negative, bits)
 	return bits

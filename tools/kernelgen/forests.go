@@ -49,8 +49,7 @@ func treeLeaves(c *build.Context) {
 		"addLeavesAVX2 adds to each sum the value that its byte of indexes selects.")
 	sums, indexes, values := k.pointer("sums"), k.pointer("indexes"), k.pointer("values")
 	value := func(row int) operand.Mem {
-		index := k.GP64()
-		k.MOVBLZX(k.at(indexes, 1).Offset(row), index.As32())
+		index := k.extend(k.MOVBLZX, k.at(indexes, 1).Offset(row))
 		return operand.Mem{Base: values, Index: index, Scale: 8}
 	}
 	k.loop(8, func() {

@@ -35,21 +35,15 @@ type tile struct {
 }
 
 func writeTile(c *build.Context, vectors int, wide bool) {
-	registers, _ := path(wide)
-	name := fmt.Sprintf("tiles%d%s", vectors, registers)
+	name := fmt.Sprintf("tiles%d%s", vectors, instructionSet(wide))
 	t := &tile{wide: wide, kernel: begin(c, name, "func(n, depth int, a *float32, aRow, aStep int, b *float32, bStep int, c *float32, cRow int, mask *int32, add bool)",
 		fmt.Sprintf("%s is a tileFunc for rows of %d vectors.", name, vectors))}
 	a, dst := t.pointer("a"), t.pointer("c")
 	aRow, cRow := t.strides("aRow", elementBytes), t.strides("cRow", elementBytes)
 	aStep, bStep := t.strides("aStep", elementBytes), t.strides("bStep", elementBytes)
 	t.loadMask()
-	for i := range t.sums {
-		for range vectors {
-			t.sums[i] = append(t.sums[i], t.vector(wide))
-		}
-	}
 	t.Label("tile")
-	t.beginSums(dst, cRow)
+	t.beginSums(vectors, dst, cRow)
 	upper, lower, b, depth := t.GP64(), t.GP64(), t.pointer("b"), t.pointer("depth")
 	t.MOVQ(a, upper)
 	t.LEAQ(operand.Mem{Base: a, Index: aRow, Scale: 2}, lower)
@@ -86,11 +80,9 @@ func (t *tile) loadMask() {
 }
 
 // beginSums sets the sums to 0, or to what is in memory if the parameter add says so.
-func (t *tile) beginSums(dst, stride reg.Register) {
-	for _, row := range t.sums {
-		for _, sum := range row {
-			t.clear(sum, t.wide)
-		}
+func (t *tile) beginSums(vectors int, dst, stride reg.Register) {
+	for i := range t.sums {
+		t.sums[i] = t.cleared(t.clearing(t.wide), vectors, func() reg.VecVirtual { return t.vector(t.wide) })
 	}
 	add, p := t.Load(t.Param("add"), t.GP8()), t.GP64()
 	t.TESTB(add, add)
@@ -103,13 +95,12 @@ func (t *tile) beginSums(dst, stride reg.Register) {
 	t.Label("begun")
 }
 
-// clear sets a register to 0.
-func (k *kernel) clear(v reg.VecVirtual, wide bool) {
+// clearing returns the XOR instruction that clears a register of 512 or 256 bits.
+func (k *kernel) clearing(wide bool) func(...operand.Op) {
 	if wide {
-		k.VPXORQ(v, v, v)
-	} else {
-		k.VXORPS(v, v, v)
+		return k.VPXORQ
 	}
+	return k.VXORPS
 }
 
 func (t *tile) loadRow(row []reg.VecVirtual, from operand.Mem) {
@@ -162,8 +153,7 @@ func transposeBlocks(c *build.Context) {
 	dst, dstRow, src, srcRow := k.pointer("dst"), k.strides("dstRow", elementBytes), k.pointer("src"), k.strides("srcRow", elementBytes)
 	k.loop(4, func() {
 		var y, pairs [4]reg.VecVirtual
-		p := k.GP64()
-		k.LEAQ(k.at(src, elementBytes), p)
+		p := k.integer(k.LEAQ, k.at(src, elementBytes))
 		for i := range y { // rows i and i+4
 			y[i], pairs[i] = k.YMM(), k.YMM()
 			k.VMOVUPS(operand.Mem{Base: p}, y[i].AsX())

@@ -30,7 +30,7 @@ func fromFloat16(ctx *build.Context) {
 	k := begin(ctx, "fromFloat16AVX2", unpacks, "fromFloat16AVX2 is FromFloat16.")
 	dst, src := k.pointer("dst"), k.pointer("src")
 	k.loop(8, func() {
-		y := k.unary(k.VCVTPH2PS, k.at(src, 2))
+		y := k.ymm(k.VCVTPH2PS, k.at(src, 2))
 		k.store(dst, y)
 	}, nil)
 }
@@ -61,7 +61,7 @@ func fromBFloat16(ctx *build.Context) {
 	k := begin(ctx, "fromBFloat16AVX2", unpacks, "fromBFloat16AVX2 is FromBFloat16.")
 	dst, src := k.pointer("dst"), k.pointer("src")
 	k.loop(8, func() {
-		y := k.unary(k.VPMOVZXWD, k.at(src, 2))
+		y := k.ymm(k.VPMOVZXWD, k.at(src, 2))
 		k.VPSLLD(operand.U8(16), y, y)
 		k.store(dst, y)
 	}, nil)

@@ -39,31 +39,27 @@ func (k *kernel) pointer(name string) reg.Register { return k.Load(k.Param(name)
 func (k *kernel) slots(name string, n int) (p []reg.Register) {
 	array := k.pointer(name)
 	for s := range n {
-		r := k.GP64()
-		k.MOVQ(operand.Mem{Base: array, Disp: 8 * s}, r)
-		p = append(p, r)
+		p = append(p, k.integer(k.MOVQ, operand.Mem{Base: array, Disp: 8 * s}))
 	}
 	return p
 }
 
-// constants broadcasts the first n float32 of the array that the parameter c
-// points to.
-func (k *kernel) constants(n int) (y []reg.VecVirtual) {
-	array := k.pointer("c")
+// broadcastAll returns a register for each of the first n elements of an array, which have size bytes.
+func (k *kernel) broadcastAll(broadcast func(...operand.Op), array reg.Register, size, n int) (y []reg.VecVirtual) {
 	for i := range n {
-		y = append(y, k.broadcastSingle(operand.Mem{Base: array, Disp: 4 * i}))
+		y = append(y, k.ymm(broadcast, operand.Mem{Base: array, Disp: size * i}))
 	}
 	return y
 }
 
+// constants broadcasts the first n float32 of the array that the parameter c points to.
+func (k *kernel) constants(n int) []reg.VecVirtual {
+	return k.broadcastAll(k.VBROADCASTSS, k.pointer("c"), 4, n)
+}
+
 // doubleConstants broadcasts the first n float64 of the array that a parameter points to.
-func (k *kernel) doubleConstants(name string, n int) (y []reg.VecVirtual) {
-	array := k.pointer(name)
-	for i := range n {
-		y = append(y, k.YMM())
-		k.VBROADCASTSD(operand.Mem{Base: array, Disp: 8 * i}, y[i])
-	}
-	return y
+func (k *kernel) doubleConstants(name string, n int) []reg.VecVirtual {
+	return k.broadcastAll(k.VBROADCASTSD, k.pointer(name), 8, n)
 }
 
 // scalar broadcasts a parameter, a float64, to a register of 512 bits if wide is set, and otherwise of 256.
@@ -128,27 +124,56 @@ func (k *kernel) at(p reg.Register, size uint8) operand.Mem {
 func (k *kernel) load(p reg.Register) reg.VecVirtual { return k.loadSingles(k.at(p, 4)) }
 
 // loadSingles returns the 8 float32 at an address.
-func (k *kernel) loadSingles(from operand.Mem) reg.VecVirtual { return k.unary(k.VMOVUPS, from) }
+func (k *kernel) loadSingles(from operand.Mem) reg.VecVirtual { return k.ymm(k.VMOVUPS, from) }
 
 // broadcastSingle returns a register with a float32 in all 8 lanes.
 func (k *kernel) broadcastSingle(from operand.Op) reg.VecVirtual {
-	return k.unary(k.VBROADCASTSS, from)
+	return k.ymm(k.VBROADCASTSS, from)
 }
 
-// loadUint32 returns a register of 64 bits with a uint32, so that it can be used in addresses.
-func (k *kernel) loadUint32(from operand.Op) reg.GPVirtual {
+// loadIntegers returns the 32 bytes at an address, for integer instructions.
+func (k *kernel) loadIntegers(from operand.Mem) reg.VecVirtual {
+	y := k.YMM()
+	k.VMOVDQU(from, y)
+	return y
+}
+
+// integer returns a new register of 64 bits with the result of an instruction, such as MOVQ or LEAQ.
+func (k *kernel) integer(instruction func(from, to operand.Op), from operand.Op) reg.GPVirtual {
 	r := k.GP64()
-	k.MOVL(from, r.As32())
+	instruction(from, r)
 	return r
 }
 
-// zeros returns n registers of one size whose lanes are 0.
-func (k *kernel) zeros(n int, of func() reg.VecVirtual) (acc []reg.VecVirtual) {
+// extend is integer for an instruction whose result has 32 bits. The processor clears the upper ones.
+func (k *kernel) extend(instruction func(from, to operand.Op), from operand.Op) reg.GPVirtual {
+	r := k.GP64()
+	instruction(from, r.As32())
+	return r
+}
+
+// loadUint32 returns a register of 64 bits with a uint32, so that it can be used in addresses.
+func (k *kernel) loadUint32(from operand.Op) reg.GPVirtual { return k.extend(k.MOVL, from) }
+
+// zeros returns n registers of one size whose float32 lanes are 0.
+func (k *kernel) zeros(n int, of func() reg.VecVirtual) []reg.VecVirtual {
+	return k.cleared(k.VXORPS, n, of)
+}
+
+// cleared is zeros with the XOR instruction for any type of lanes.
+func (k *kernel) cleared(xor func(...operand.Op), n int, of func() reg.VecVirtual) (acc []reg.VecVirtual) {
 	for i := range n {
 		acc = append(acc, of())
-		k.VXORPS(acc[i], acc[i], acc[i])
+		xor(acc[i], acc[i], acc[i])
 	}
 	return acc
+}
+
+// storeAll writes registers one after another to an array.
+func (k *kernel) storeAll(move func(...operand.Op), array reg.Register, registers ...reg.VecVirtual) {
+	for i, y := range registers {
+		move(y, operand.Mem{Base: array, Disp: i * int(y.Size())})
+	}
 }
 
 // store writes the 8 current float32 at a pointer.
@@ -182,11 +207,16 @@ func (k *kernel) keep(y, mask reg.VecVirtual, old reg.Register) {
 	k.VBLENDVPS(mask, k.at(old, 4), y, y)
 }
 
+// ymm returns a new 256-bit register with the result of an instruction, whose operands are in the assembler's order.
+func (k *kernel) ymm(instruction func(...operand.Op), operands ...operand.Op) reg.VecVirtual {
+	y := k.YMM()
+	instruction(append(operands, y)...)
+	return y
+}
+
 // op returns a new register with a op b, for an instruction whose operands are b, a and the result.
 func (k *kernel) op(instruction func(...operand.Op), a, b operand.Op) reg.VecVirtual {
-	y := k.YMM()
-	instruction(b, a, y)
-	return y
+	return k.ymm(instruction, b, a)
 }
 
 // op3 is op for the instructions that have no masked form.

@@ -13,10 +13,7 @@ const (
 
 // quads returns a 512-bit register whose 64-bit lanes hold the bits.
 func (k *kernel) quads(bits uint64) reg.VecVirtual {
-	r, z := k.GP64(), k.ZMM()
-	k.MOVQ(operand.U64(bits), r)
-	k.VPBROADCASTQ(r, z)
-	return z
+	return k.apply(k.VPBROADCASTQ, k.integer(k.MOVQ, operand.U64(bits)))
 }
 
 // words is quads for 32-bit lanes.
@@ -46,8 +43,4 @@ func (k *kernel) copyMask(mask reg.OpmaskVirtual) reg.OpmaskVirtual {
 }
 
 // zero returns a 512-bit register of zeros.
-func (k *kernel) zero() reg.VecVirtual {
-	z := k.ZMM()
-	k.VPXORQ(z, z, z)
-	return z
-}
+func (k *kernel) zero() reg.VecVirtual { return k.cleared(k.VPXORQ, 1, k.ZMM)[0] }

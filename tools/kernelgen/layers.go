@@ -33,8 +33,7 @@ func (k *kernel) stacked(name string) operand.Mem {
 
 // mulRows keeps some columns of a row of the product in registers. Strides are in bytes.
 func mulRows(c *build.Context, columns int, wide bool) {
-	registers, _ := path(wide)
-	name := fmt.Sprintf("mulRows%d%s", columns, registers)
+	name := fmt.Sprintf("mulRows%d%s", columns, instructionSet(wide))
 	k := begin(c, name, "func(dst *float32, dstStride, n int, bounds *uint32, step int, index *uint32, values *float32, nonzeros int, matrix *float32, stride, height int) (left int)",
 		fmt.Sprintf("%s is MulRows for %d columns, with strides and step in bytes. It stops at a row that is out of bounds.", name, columns))
 	dst, bounds, index, values := k.pointer("dst"), k.pointer("bounds"), k.pointer("index"), k.pointer("values")
@@ -54,9 +53,7 @@ func mulRows(c *build.Context, columns int, wide bool) {
 	v.addMultiple(sums, k.at(values, 4), operand.Mem{Base: from})
 	k.countUp(k.index, end, "nonzero")
 	k.Label("store")
-	for i, sum := range sums {
-		v.move(sum, operand.Mem{Base: dst, Disp: i * int(sum.Size())})
-	}
+	k.storeAll(v.move, dst, sums...)
 	k.ADDQ(k.stacked("dstStride"), dst)
 	k.ADDQ(k.stacked("step"), bounds)
 	k.countDown(k.count, "row")
@@ -87,12 +84,8 @@ func newFloatVectors(k *kernel, columns int, wide bool) floatVectors {
 	return v
 }
 
-func (v floatVectors) zeros() (sums []reg.VecVirtual) {
-	for i := range v.count {
-		sums = append(sums, v.register())
-		v.k.clear(sums[i], v.wide)
-	}
-	return sums
+func (v floatVectors) zeros() []reg.VecVirtual {
+	return v.k.cleared(v.k.clearing(v.wide), v.count, v.register)
 }
 
 // addMultiple adds a number times a row to the sums.
@@ -194,8 +187,7 @@ func (m rowMove) write(c *build.Context) {
 
 // ahead returns the index of a later element, or the current index near the end.
 func (k *kernel) ahead(by int) reg.GPVirtual {
-	i := k.GP64()
-	k.LEAQ(operand.Mem{Base: k.index, Disp: by}, i)
+	i := k.integer(k.LEAQ, operand.Mem{Base: k.index, Disp: by})
 	k.CMPQ(i, k.count)
 	k.CMOVQGE(k.index, i)
 	return i

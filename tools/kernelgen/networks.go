@@ -16,8 +16,7 @@ func networks(ctx *build.Context) {
 	slot, one := k.all(0), k.all(1)
 	k.loop(1, func() {
 		for i := range tileVectors {
-			y := k.YMM()
-			k.VMOVDQU(operand.Mem{Base: columns, Disp: 32 * i}, y)
+			y := k.loadIntegers(operand.Mem{Base: columns, Disp: 32 * i})
 			k.VPSLLD(operand.U8(slotBits), y, y)
 			k.VPOR(slot, y, y)
 			k.VMOVDQU(y, operand.Mem{Base: keys, Disp: 32 * i})
@@ -31,17 +30,13 @@ func networks(ctx *build.Context) {
 		"exchangeAVX2 applies n comparators. Each has the byte offsets of two arrays of 32 keys, of which the first gets the minima.")
 	keys, comparators := k.pointer("keys"), k.pointer("comparators")
 	k.loop(1, func() {
-		first, second := k.GP64(), k.GP64()
-		k.MOVL(k.at(comparators, 8), first.As32())
-		k.MOVL(k.at(comparators, 8).Offset(4), second.As32())
+		first, second := k.loadUint32(k.at(comparators, 8)), k.loadUint32(k.at(comparators, 8).Offset(4))
 		k.ADDQ(keys, first)
 		k.ADDQ(keys, second)
 		for i := range tileVectors {
-			a, b, least := k.YMM(), k.YMM(), k.YMM()
 			low, high := operand.Mem{Base: first, Disp: 32 * i}, operand.Mem{Base: second, Disp: 32 * i}
-			k.VMOVDQU(low, a)
-			k.VMOVDQU(high, b)
-			k.VPMINUD(a, b, least)
+			a, b := k.loadIntegers(low), k.loadIntegers(high)
+			least := k.ymm(k.VPMINUD, a, b)
 			k.VPMAXUD(a, b, b)
 			k.VMOVDQU(least, low)
 			k.VMOVDQU(b, high)

@@ -37,12 +37,12 @@ type panel struct {
 	wide   bool // 512 bits
 }
 
-// path returns the suffix of a kernel's name for the instruction set, and how many float64s two registers hold.
-func path(wide bool) (suffix string, columns int) {
+// instructionSet returns the suffix of the name of a kernel with registers of 512 or 256 bits.
+func instructionSet(wide bool) string {
 	if wide {
-		return "AVX512", 16
+		return "AVX512"
 	}
-	return "AVX2", 8
+	return "AVX2"
 }
 
 func (p *panel) register() reg.VecVirtual { return p.vector(p.wide) }
@@ -67,7 +67,7 @@ func (p *panel) broadcast(m operand.Mem) reg.VecVirtual {
 // mulTransposed writes a kernel of linalg.AddMulTransposed that handles the given number of columns of a.
 func mulTransposed(c *build.Context, columns int, single, wide bool) {
 	suffix, goType, size := element(single)
-	registers, of := path(wide)
+	registers, of := instructionSet(wide), 2*vectorBytes(wide)/8 // two registers of float64s
 	name := fmt.Sprintf("mulTransposed%d%s%s", columns, suffix, registers)
 	k := &panel{begin(c, name, "func(sum *float64, a "+goType+", stride int, b *float64, width, n int)",
 		fmt.Sprintf("%s is AddMulTransposed for %d columns of a, %d of a panel b of some width, and n rows.", name, columns, of)), single, wide}
@@ -87,7 +87,7 @@ func mulTransposed(c *build.Context, columns int, single, wide bool) {
 // mul writes a kernel of linalg.AddMul that handles the given number of rows.
 func mul(c *build.Context, rows int, single, wide bool) {
 	suffix, goType, size := element(single)
-	registers, of := path(wide)
+	registers, of := instructionSet(wide), 2*vectorBytes(wide)/8 // two registers of float64s
 	name := fmt.Sprintf("mul%d%s%s", rows, suffix, registers)
 	k := &panel{begin(c, name, "func(b *float64, a "+goType+", stride int, h *float64, width, n int)",
 		fmt.Sprintf("%s is AddMul for %d rows, %d columns of a panel b of some width, and n rows of h.", name, rows, of)), single, wide}
@@ -95,8 +95,7 @@ func mul(c *build.Context, rows int, single, wide bool) {
 	at := []reg.Register{k.pointer("a")} // pointers to every third row of a
 	stride, width := k.strides("stride", size), k.strides("width", 8)
 	for r := 3; r < rows; r += 3 {
-		next := k.GP64()
-		k.LEAQ(operand.Mem{Base: at[len(at)-1], Index: stride, Scale: 2}, next)
+		next := k.integer(k.LEAQ, operand.Mem{Base: at[len(at)-1], Index: stride, Scale: 2})
 		k.ADDQ(stride, next)
 		at = append(at, next)
 	}
@@ -126,13 +125,16 @@ func (p *panel) addProducts(acc []reg.VecVirtual, at operand.Mem, low, high reg.
 	p.VADDPD(x, acc[1], acc[1])
 }
 
-// bytes is the size of a register.
-func (p *panel) bytes() int {
-	if p.wide {
+// vectorBytes returns the size of a register of 512 or 256 bits.
+func vectorBytes(wide bool) int {
+	if wide {
 		return 64
 	}
 	return 32
 }
+
+// bytes is the size of a register.
+func (p *panel) bytes() int { return vectorBytes(p.wide) }
 
 // loadDoubles loads n float64s at an address to as many registers as they fill.
 func (k *panel) loadDoubles(at reg.Register, n int) (y []reg.VecVirtual) {
@@ -141,13 +143,6 @@ func (k *panel) loadDoubles(at reg.Register, n int) (y []reg.VecVirtual) {
 		k.VMOVUPD(operand.Mem{Base: at, Disp: k.bytes() * i}, y[i])
 	}
 	return y
-}
-
-// storeDoubles stores registers one after the other at an address.
-func (k *panel) storeDoubles(at reg.Register, y []reg.VecVirtual) {
-	for i := range y {
-		k.VMOVUPD(y[i], operand.Mem{Base: at, Disp: k.bytes() * i})
-	}
 }
 
 // pair loads the float64s at an address to two registers.
@@ -168,15 +163,14 @@ func (k *panel) accumulators(at, width reg.Register, rows int) (acc []reg.VecVir
 // put stores what accumulators has loaded.
 func (k *panel) put(at, width reg.Register, acc []reg.VecVirtual) {
 	k.eachRow(at, width, len(acc)/2, func(row reg.Register) {
-		k.storeDoubles(row, acc[:2])
+		k.storeAll(k.VMOVUPD, row, acc[:2]...)
 		acc = acc[2:]
 	})
 }
 
 // eachRow calls f with the address of each of some rows.
 func (k *panel) eachRow(at, width reg.Register, rows int, f func(row reg.Register)) {
-	row := k.GP64()
-	k.MOVQ(at, row)
+	row := k.integer(k.MOVQ, at)
 	for r := range rows {
 		f(row)
 		if r+1 < rows {
@@ -253,8 +247,7 @@ func (k *row) scatter(to operand.Mem, y []reg.VecVirtual) {
 const prefetchDistance = 48
 
 func addRows(c *build.Context, columns int, wide bool) {
-	registers, _ := path(wide)
-	name := fmt.Sprintf("addRows%d%s", columns, registers)
+	name := fmt.Sprintf("addRows%d%s", columns, instructionSet(wide))
 	k := &row{panel: &panel{begin(c, name, "func(sums *float64, matrix *float32, offsets, index *uint32, values *float32, stride, n int)",
 		fmt.Sprintf("%s is Rows.AddProduct for %d columns of a matrix and n rows.", name, columns)), true, wide}}
 	k.columns, k.values = k.pointer("index"), k.pointer("values")
@@ -277,7 +270,7 @@ func addRows(c *build.Context, columns int, wide bool) {
 	k.gather(acc, operand.Mem{Base: k.here(matrix)})
 	k.countUp(k.index, last, "nonzero")
 	k.Label("end")
-	k.storeDoubles(sums, acc)
+	k.storeAll(k.VMOVUPD, sums, acc...)
 	k.LEAQ(operand.Mem{Base: sums, Index: k.stride, Scale: 2}, sums)
 	k.ADDQ(operand.U8(4), offsets)
 	k.countDown(k.count, "row")
@@ -285,8 +278,7 @@ func addRows(c *build.Context, columns int, wide bool) {
 }
 
 func scatterRows(c *build.Context, columns int, wide bool) {
-	registers, _ := path(wide)
-	name := fmt.Sprintf("scatterRows%d%s", columns, registers)
+	name := fmt.Sprintf("scatterRows%d%s", columns, instructionSet(wide))
 	k := beginRow(c, name, "sum, row *float64", 8, wide, fmt.Sprintf("%s is ScatterRows for %d columns of the sum and n nonzeros.", name, columns))
 	sum, y := k.pointer("sum"), k.loadDoubles(k.pointer("row"), columns)
 	k.loop(1, func() { k.scatter(operand.Mem{Base: k.here(sum)}, y) }, nil)
@@ -294,8 +286,7 @@ func scatterRows(c *build.Context, columns int, wide bool) {
 
 // gramRow has a loop that gathers and one that scatters. Each prefetches what the other one needs next.
 func gramRow(c *build.Context, wide bool) {
-	registers, _ := path(wide)
-	name := "gramRow" + registers
+	name := "gramRow" + instructionSet(wide)
 	k := beginRow(c, name, "sum, row *float64, matrix *float32, next *uint32", 4, wide,
 		name+" is AddGramRow for 16 columns and n nonzeros. It prefetches the n rows of the matrix that next names.")
 	sum, row, matrix, next := k.pointer("sum"), k.pointer("row"), k.pointer("matrix"), k.pointer("next")
@@ -351,8 +342,7 @@ func spectra(c *build.Context) {
 const turnedColumns = 32
 
 func turnRows(c *build.Context, wide bool) {
-	registers, _ := path(wide)
-	name := "turnRows" + registers
+	name := "turnRows" + instructionSet(wide)
 	k := &panel{begin(c, name, "func(row, turns *float64, n int)", name+" is Turn for n/2 rotations, the first of which is of a row and the one above it."), false, wide}
 	row, turns := k.pointer("row"), k.pointer("turns")
 	above := -8 * turnedColumns
@@ -371,12 +361,11 @@ func turnRows(c *build.Context, wide bool) {
 			k.VSUBPD(y, x, y)
 		}
 		k.ADDQ(operand.I32(above), row)
-	}, func() { k.storeDoubles(row, lower) })
+	}, func() { k.storeAll(k.VMOVUPD, row, lower...) })
 }
 
 func reflectRows(c *build.Context, wide bool) {
-	registers, _ := path(wide)
-	name := "reflectRows" + registers
+	name := "reflectRows" + instructionSet(wide)
 	k := &panel{begin(c, name, "func(rows, v, next, scales, sums *float64, n int)", name+" is reflectRows for n rows."), false, wide}
 	row, v, next, scales, to := k.pointer("rows"), k.pointer("v"), k.pointer("next"), k.pointer("scales"), k.pointer("sums")
 	var scale, sums []reg.VecVirtual
@@ -403,21 +392,15 @@ func reflectRows(c *build.Context, wide bool) {
 			k.VADDPD(z, sum, sum)
 		}
 		k.ADDQ(operand.I32(8*turnedColumns), row)
-	}, func() { k.storeDoubles(to, sums) })
+	}, func() { k.storeAll(k.VMOVUPD, to, sums...) })
 }
 
 func reduceRow(c *build.Context, wide bool) {
-	registers, _ := path(wide)
-	name := "reduceRow" + registers
+	name := "reduceRow" + instructionSet(wide)
 	k := &panel{begin(c, name, "func(row, v, w, x *float64, a, b float64, n int, lanes *[8]float64)", name+" is changedDot, with the 8 partial sums of Dot in lanes."), false, wide}
 	row, v, w, x, lanes := k.pointer("row"), k.pointer("v"), k.pointer("w"), k.pointer("x"), k.pointer("lanes")
 	a, b := k.scalar("a", wide), k.scalar("b", wide)
-	var sums []reg.VecVirtual
-	for range 8 * 8 / k.bytes() {
-		sum := k.register()
-		k.VXORPD(sum, sum, sum)
-		sums = append(sums, sum)
-	}
+	sums := k.cleared(k.VXORPD, 8*8/k.bytes(), k.register)
 	k.loop(8, func() {
 		for i, sum := range sums {
 			y, z := k.register(), k.register()
@@ -429,7 +412,7 @@ func reduceRow(c *build.Context, wide bool) {
 			k.VMULPD(k.at(x, 8).Offset(k.bytes()*i), y, y)
 			k.VADDPD(y, sum, sum)
 		}
-	}, func() { k.storeDoubles(lanes, sums) })
+	}, func() { k.storeAll(k.VMOVUPD, lanes, sums...) })
 }
 
 // doubles writes kernels of float64 vectors, of a multiple of 4 or 8 elements.
@@ -438,8 +421,7 @@ func doubles(c *build.Context) {
 	dst, x := k.pointer("dst"), k.pointer("x")
 	scale := k.scalar("scale", false)
 	k.loop(4, func() {
-		y := k.YMM()
-		k.VMULPD(k.at(x, 8), scale, y)
+		y := k.ymm(k.VMULPD, k.at(x, 8), scale)
 		k.VADDPD(k.at(dst, 8), y, y)
 		k.VMOVUPD(y, k.at(dst, 8))
 	}, nil)
@@ -458,7 +440,7 @@ func doubles(c *build.Context) {
 	to, from = k.pointer("dst"), k.pointer("x")
 	k.loop(8, func() {
 		for i := range 2 {
-			y := k.unary(k.VCVTPS2PD, k.at(from, 4).Offset(16*i))
+			y := k.ymm(k.VCVTPS2PD, k.at(from, 4).Offset(16*i))
 			k.VMOVUPD(y, k.at(to, 8).Offset(32*i))
 		}
 	}, nil)

@@ -47,9 +47,8 @@ func hashedRowRanks(ctx *build.Context) {
 	k := begin(ctx, "hashedRowAVX2", "func(features *uint64, n int, shift uint64, columns *uint32, values *float32) (twice int)",
 		"hashedRowAVX2 is hashedRowAVX512 for hashes of up to 31 bits. It reads up to 7 numbers behind the features.")
 	const room = 2 * 32 * rankedRegisters
-	features, hashed, ranks := k.pointer("features"), k.GP64(), k.GP64()
-	k.LEAQ(k.AllocLocal(room), hashed)
-	k.LEAQ(k.AllocLocal(room), ranks)
+	features := k.pointer("features")
+	hashed, ranks := k.integer(k.LEAQ, k.AllocLocal(room)), k.integer(k.LEAQ, k.AllocLocal(room))
 	k.hashIDs(features, hashed)
 	k.rankAll(hashed, ranks)
 
@@ -75,11 +74,7 @@ func hashedRowRanks(ctx *build.Context) {
 // of partial ones. Its first and last shift change no bit that is used.
 func (k *kernel) hashIDs(features, hashed reg.Register) {
 	const first, second = 0xFF51AFD7ED558CCD, 0xC4CEB9FE1A85EC53
-	op := func(instruction func(...operand.Op), a, b operand.Op) reg.VecVirtual {
-		y := k.YMM()
-		instruction(a, b, y)
-		return y
-	}
+	op := k.ymm
 	firstLow, firstHigh, secondLow, secondHigh := k.all(first&0xFFFFFFFF), k.all(first>>32), k.all(second&0xFFFFFFFF), k.all(second>>32)
 	half, shift, r := operand.U8(32), k.XMM(), k.pointer("shift")
 	k.SUBQ(half, r)
@@ -87,8 +82,7 @@ func (k *kernel) hashIDs(features, hashed reg.Register) {
 	k.scan("hash", 8, func() {
 		var upper [2]reg.VecVirtual // the upper half of each hash, in the lower half of a lane
 		for i := range upper {
-			id := k.YMM()
-			k.VMOVDQU(k.at(features, 8).Offset(32*i), id)
+			id := k.loadIntegers(k.at(features, 8).Offset(32 * i))
 			k.VPSRLQ(half, id, id)
 			h := op(k.VPADDQ, op(k.VPMULUDQ, firstLow, id), op(k.VPSLLQ, half, op(k.VPMULUDQ, firstHigh, id)))
 			k.VPXOR(op(k.VPSRLQ, operand.U8(33), h), h, h)

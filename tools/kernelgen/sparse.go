@@ -215,14 +215,11 @@ func (k *kernel) loadScaled(places [8]operand.Mem) (weights, squares, scales reg
 			k.VBROADCASTF128(places[2*i+j], y[j])
 			k.VINSERTF128(operand.U8(1), places[2*i+j+4], y[j], y[j])
 		}
-		fronts[i], backs[i] = k.YMM(), k.YMM()
-		k.VUNPCKLPS(y[1], y[0], fronts[i])
-		k.VUNPCKHPS(y[1], y[0], backs[i])
+		fronts[i], backs[i] = k.op(k.VUNPCKLPS, y[0], y[1]), k.op(k.VUNPCKHPS, y[0], y[1])
 	}
-	weights, squares, scales = k.YMM(), k.YMM(), k.YMM()
-	k.VUNPCKLPD(fronts[1], fronts[0], weights)
-	k.VUNPCKHPD(fronts[1], fronts[0], squares)
-	k.VUNPCKLPD(backs[1], backs[0], scales)
+	weights = k.op(k.VUNPCKLPD, fronts[0], fronts[1])
+	squares = k.op(k.VUNPCKHPD, fronts[0], fronts[1])
+	scales = k.op(k.VUNPCKLPD, backs[0], backs[1])
 	return weights, squares, scales
 }
 
@@ -263,7 +260,7 @@ func scatterMultiple(ctx *build.Context, name, of string, squares bool) {
 	k.checked(index, func() {
 		here := k.at(values, 4)
 		for i := range 2 {
-			y := k.unary(k.VCVTPS2PD, here.Offset(16*i))
+			y := k.ymm(k.VCVTPS2PD, here.Offset(16*i))
 			if squares {
 				k.VMULPD(y, y, y)
 			}

@@ -52,15 +52,11 @@ func (k *kernel) group(table, starts reg.Register) (rows []reg.Register) {
 
 // addRows adds 4 rows, each times its ratio, to sums.
 func (k *kernel) addRows(sums, ratios reg.Register, rows []reg.Register) {
-	var each []reg.VecVirtual
-	for i := range 4 {
-		each = append(each, k.broadcastSingle(operand.Mem{Base: ratios, Disp: 4 * i}))
-	}
+	each := k.broadcastAll(k.VBROADCASTSS, ratios, 4, 4)
 	k.scan("sums", 8, func() {
 		var y []reg.VecVirtual
 		for i, row := range rows {
-			y = append(y, k.YMM())
-			k.mul(y[i], each[i], k.at(row, 4))
+			y = append(y, k.op(k.VMULPS, each[i], k.at(row, 4)))
 		}
 		k.add(y[0], y[0], y[1])
 		k.add(y[2], y[2], y[3])
@@ -219,8 +215,7 @@ func pack(c *build.Context) {
 	k.repeat("rows", func() {
 		k.VMOVUPS(zero, operand.Mem{Base: packed, Index: width, Scale: 4, Disp: -32}) // the last window may end before the padding does
 		k.eachWindow(k.rowAt(table, starts, 0), packed, func(field func(int) operand.Mem, inRow, inPacked operand.Mem) {
-			y := k.YMM()
-			k.VMOVDQU(field(windowPick), y)
+			y := k.loadIntegers(field(windowPick))
 			k.VPERMPS(inRow, y, y)
 			k.add(y, y, eta)
 			k.mul(y, y, field(windowScale))
@@ -239,8 +234,7 @@ func unpack(c *build.Context) {
 		count := k.broadcastSingle(operand.Mem{Base: counts})
 		k.mul(count, count, weight)
 		k.eachWindow(k.rowAt(table, starts, 0), packed, func(field func(int) operand.Mem, inRow, inPacked operand.Mem) {
-			y := k.YMM()
-			k.VMOVDQU(field(windowPlace), y)
+			y := k.loadIntegers(field(windowPlace))
 			k.VPERMPS(inPacked, y, y)
 			k.mul(y, y, count)
 			k.VANDPS(field(windowMask), y, y)
@@ -288,11 +282,7 @@ func sweep(c *build.Context) {
 		k.ADDQ(operand.U8(4), inverse)
 		k.ADDQ(operand.U32(size*vectors), own)
 		k.ADDQ(operand.U32(size*vectors), b)
-	}, func() {
-		to := k.pointer("largest")
-		k.VMOVUPS(change, operand.Mem{Base: to})
-		k.VMOVUPS(largest, operand.Mem{Base: to, Disp: size})
-	})
+	}, func() { k.storeAll(k.VMOVUPS, k.pointer("largest"), change, largest) })
 }
 
 func roundCounts(c *build.Context) {

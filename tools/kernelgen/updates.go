@@ -20,10 +20,8 @@ func updates(c *build.Context) {
 // gradient returns a register with g = sum*scale + l2*w, the mean gradient plus the L2 term. c holds the kernel's
 // constants, of which c[0] is scale and c[1] is l2.
 func (k *kernel) gradient(sum reg.Register, w reg.VecVirtual, c []reg.VecVirtual) reg.VecVirtual {
-	g, p := k.YMM(), k.YMM()
-	k.mul(g, c[0], k.at(sum, 4))
-	k.mul(p, c[1], w)
-	k.add(g, g, p)
+	g := k.op(k.VMULPS, c[0], k.at(sum, 4))
+	k.add(g, g, k.op(k.VMULPS, c[1], w))
 	return g
 }
 

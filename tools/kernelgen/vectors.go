@@ -40,8 +40,7 @@ func finite(ctx *build.Context) {
 	exponent, carry, bad := k.all(0x7f800000), k.all(1<<23), k.YMM()
 	k.VPXOR(bad, bad, bad)
 	k.loop(8, func() {
-		y := k.YMM()
-		k.VPAND(k.at(x, 4), exponent, y)
+		y := k.and(exponent, k.at(x, 4))
 		k.VPADDD(carry, y, y)
 		k.VPOR(y, bad, bad)
 	}, func() { k.returnBad(bad) })
@@ -86,9 +85,7 @@ func ascending(ctx *build.Context) {
 	one, bad, y := k.all(1), k.YMM(), k.YMM()
 	k.VPXOR(bad, bad, bad)
 	k.loop(8, func() {
-		here, next := k.YMM(), k.YMM()
-		k.VMOVDQU(k.at(x, 4), here)
-		k.VMOVDQU(k.at(x, 4).Offset(4), next)
+		here, next := k.loadIntegers(k.at(x, 4)), k.loadIntegers(k.at(x, 4).Offset(4))
 		k.VPSUBD(here, next, next)
 		k.VPSUBD(one, next, next) // the top bit says that it falls
 		k.VPOR(next, bad, bad)
@@ -125,9 +122,7 @@ func invert(ctx *build.Context) {
 	k := begin(ctx, "invertAVX2", "func(x *float32, n int)", "invertAVX2 is Invert.")
 	x, one := k.pointer("x"), k.all(math.Float32bits(1))
 	k.loop(8, func() {
-		v := k.YMM()
-		k.div(v, one, k.at(x, 4))
-		k.store(x, v)
+		k.store(x, k.op(k.VDIVPS, one, k.at(x, 4)))
 	}, nil)
 }
 
@@ -144,10 +139,7 @@ func dotSingles(ctx *build.Context) {
 			k.VMULPD(a, b, a)
 			k.VADDPD(a, sum, sum)
 		}
-	}, func() {
-		k.VMOVUPD(sums[0], operand.Mem{Base: lanes})
-		k.VMOVUPD(sums[1], operand.Mem{Base: lanes, Disp: 32})
-	})
+	}, func() { k.storeAll(k.VMOVUPD, lanes, sums...) })
 }
 
 // returnBad sets the result bad to the top bits of the lanes.
@@ -159,16 +151,11 @@ func (k *kernel) returnBad(lanes reg.VecVirtual) {
 
 // partialSums is a loop that sums 8 float64 at a time, which terms puts into a and b, and stores the 8 sums at lanes.
 func (k *kernel) partialSums(lanes reg.Register, terms func(a, b reg.VecVirtual)) {
-	low, high := k.YMM(), k.YMM()
-	k.VXORPD(low, low, low)
-	k.VXORPD(high, high, high)
+	sums := k.cleared(k.VXORPD, 2, k.YMM)
 	k.loop(8, func() {
 		a, b := k.YMM(), k.YMM()
 		terms(a, b)
-		k.VADDPD(a, low, low)
-		k.VADDPD(b, high, high)
-	}, func() {
-		k.VMOVUPD(low, operand.Mem{Base: lanes})
-		k.VMOVUPD(high, operand.Mem{Base: lanes, Disp: 32})
-	})
+		k.VADDPD(a, sums[0], sums[0])
+		k.VADDPD(b, sums[1], sums[1])
+	}, func() { k.storeAll(k.VMOVUPD, lanes, sums...) })
 }
