@@ -209,7 +209,7 @@ func (s *Session) explain(err error, in input, without []*parleyv1.NodeReport) e
 	switch {
 	case len(without) == 0 && (full || errors.Is(err, fs.ErrPermission)):
 		s.observer.Warn(fmt.Sprintf("the job reads the nodes' own %s, which may differ from that of this machine. "+
-			"That cannot be uploaded, because %w", path, err))
+			"That cannot be uploaded, because %v", path, err))
 		return nil
 	case !full:
 		return fmt.Errorf("cannot upload %s: %w", path, err)
