@@ -30,8 +30,10 @@ type Error struct {
 	err  error
 }
 
+// Error returns the message, without the code.
 func (e *Error) Error() string { return e.err.Error() }
 
+// Unwrap returns the error that has been given the code.
 func (e *Error) Unwrap() error { return e.err }
 
 // With gives an error an exit code. It returns nil for nil.
