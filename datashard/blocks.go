@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"parley/internal/plan"
+	"parley/internal/process/panics"
 )
 
 // shardsOfBlock returns how many shards are parsed and cached together as a block: the smallest power of two, up to
@@ -41,7 +42,7 @@ func (l *Loader) sizeCache(blockBytes int64) {
 	for _, s := range l.manifest.Splits {
 		holders[s.Holder] = true
 	}
-	text, limit := l.textBytes(), l.options.CacheBytes
+	text, limit := l.TextBytes(), l.options.CacheBytes
 	if l.transform != nil { // a parsed nonzero can be larger than the text of its cell
 		text = max(text, l.manifest.Rows*int64(l.transform.Features())*nonzeroBytes)
 	}
@@ -58,7 +59,8 @@ func (l *Loader) sizeCache(blockBytes int64) {
 	}
 }
 
-func (l *Loader) textBytes() (n int64) {
+// TextBytes returns the size of all files as uncompressed text.
+func (l *Loader) TextBytes() (n int64) {
 	for _, f := range l.manifest.Files {
 		n += f.Bytes
 	}
@@ -72,7 +74,7 @@ const generation = 10
 // blockKey hashes everything that the parsed rows depend on.
 func (l *Loader) blockKey() string {
 	m := l.manifest
-	key, err := keyOf(struct {
+	return panics.Must(keyOf(struct {
 		Generation      int
 		Data, Format    string
 		Columns         []string
@@ -85,11 +87,7 @@ func (l *Loader) blockKey() string {
 		Layout          []layoutKey
 		OfModel         bool `json:",omitempty"` // a trained model recodes labels differently from training
 	}{generation, m.SHA256, l.schema.format.name, l.schema.names, l.schema.hashed(), m.ZeroBased, l.source.Unlabeled, l.digest.Bytes(), l.shardsPerBlock,
-		l.schema.unpacked.Format, l.schema.unpacked.Weighted, l.schema.layout(m), l.source.Fitted != nil})
-	if err != nil { // these types always marshal
-		panic("datashard: block key: " + err.Error())
-	}
-	return key
+		l.schema.unpacked.Format, l.schema.unpacked.Weighted, l.schema.layout(m), l.source.Fitted != nil}))
 }
 
 // keyOf hashes some values to a BlockCache key.

@@ -51,6 +51,15 @@ func (l *Loader) Place(ctx context.Context, row int64) (file string, line int64,
 	return file, line, err
 }
 
+// ErrorAt returns an error about a row, which begins with its file and line.
+func (l *Loader) ErrorAt(ctx context.Context, row int64, reason string) error {
+	file, line, err := l.Place(ctx, row)
+	if err != nil {
+		return err
+	}
+	return param.Errorf(param.Invalid, "%s:%d: %s", file, line, reason)
+}
+
 // eachCells parses the wanted columns of consecutive shards. each finds the cells of a run in the parser's table.
 func (l *Loader) eachCells(ctx context.Context, shards []plan.Shard, want []int, each func(*rowParser, rowRun) error) error {
 	r := l.readers.Get().(*rowParser)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/storage/datafile"
 )
@@ -59,9 +60,7 @@ func (l *Listing) findDocuments(ctx context.Context) (found []fileLocation, root
 	}
 	if isURL.MatchString(path) {
 		objects, err := l.options.list(ctx, path)
-		for _, o := range objects {
-			found = append(found, locationOf(o, path))
-		}
+		found = buffer.Map(objects, func(o Object) fileLocation { return locationOf(o, path) })
 		return found, fixedDirectory(path), err
 	}
 	if err := l.options.Permit.Read(path); err != nil {
@@ -77,11 +76,8 @@ func (l *Listing) findDocuments(ctx context.Context) (found []fileLocation, root
 	if err != nil {
 		return nil, "", param.Errorf(param.Invalid, "%s: cannot be listed: %w", path, err)
 	}
-	for _, name := range names {
-		found = append(found, localFile(name))
-	}
 	l.unlisted = notes.warnings()
-	return found, filepath.ToSlash(path) + "/", nil
+	return buffer.Map(names, localFile), filepath.ToSlash(path) + "/", nil
 }
 
 // storedFiles returns the files of the listing, with their documents in place of groups.

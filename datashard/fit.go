@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -64,7 +65,7 @@ func (f *Fitter) MergedUnits() int {
 	switch {
 	case m.Folds != nil:
 	case f.rows.source.Spec.ValuesRecur():
-		fitting = mostBytes * int64(m.FitUnits()) / max(1, f.rows.textBytes())
+		fitting = mostBytes * int64(m.FitUnits()) / max(1, f.rows.TextBytes())
 	case int64(len(m.Kinds)) > 100*max(1, others):
 		fitting = mostCategories * int64(m.FitUnits()) / max(1, m.Rows*others)
 	}
@@ -176,10 +177,7 @@ func (f *Fitter) fitBlock(ctx context.Context, n int, fit *feature.Fit) ([]plan.
 	block, bad, err := f.rows.parseBlock(ctx, f.rows.shards(n), fit, new(batch.CSR))
 	if err == nil && !f.rows.schema.plan.NeedsFit() && !f.rows.shared {
 		f.rows.cache.put(n, block)
-		rows := make([]int64, len(bad))
-		for i, b := range bad {
-			rows[i] = b.Row
-		}
+		rows := buffer.Map(bad, func(b plan.BadRow) int64 { return b.Row })
 		f.rows.keepBlock(n, block, rows)
 	}
 	return bad, err

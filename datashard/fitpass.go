@@ -38,7 +38,7 @@ const fewRows, littleText = 1 << 16, 32 << 20
 // NewFitPass returns a pass whose units describe up to limit bad rows each.
 func NewFitPass(train, test *Fitter, limit int64) *FitPass {
 	p := &FitPass{Train: train, Test: test, limit: limit}
-	manyTerms := train.plan.TermsRecur() && train.rows.textBytes() > littleText
+	manyTerms := train.plan.TermsRecur() && train.rows.TextBytes() > littleText
 	if (train.plan.DropsSingles() || manyTerms) && train.rows.manifest.Rows > fewRows {
 		options := *train.rows.options
 		options.MemoryLimit = min(options.MemoryLimit, maxHeldMemory)

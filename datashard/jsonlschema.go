@@ -101,7 +101,7 @@ func (sc *Scanner) readFields(ctx context.Context) (*jsonFields, error) {
 // fieldsOf returns the fields of a schema that are selected, nil without a schema.
 func (l *Listing) fieldsOf(schema *jsonl.Schema) *jsonFields {
 	if l.source.Like != nil {
-		return l.likeFields()
+		return l.fieldsIn(l.source.Like)
 	}
 	if schema == nil {
 		return nil

@@ -7,12 +7,12 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/parse/cell"
+	"parley/internal/plan"
 	"parley/internal/rows/table"
 )
 
-// likeFields returns the jsonl fields of Source.Like, which replace those that the rows have.
-func (l *Listing) likeFields() *jsonFields {
-	like := l.source.Like
+// fieldsIn returns the jsonl fields of a manifest, which replace those that the rows have.
+func (l *Listing) fieldsIn(like *plan.Manifest) *jsonFields {
 	if !l.infersFields() {
 		return nil
 	}

@@ -134,12 +134,9 @@ func (l *Listing) checkFiles(m *plan.Manifest, splits []plan.Split) error {
 		}
 		f, want := &l.files[s.File], &m.Files[s.File]
 		if want.Stored != f.stored || filepath.Base(want.Path) != filepath.Base(f.path) {
-			return otherFile(f.path, f.stored, want.Path, want.Stored)
+			return param.Errorf(param.Corrupt, "%s has %d bytes, but %s has %d where it was scanned: "+
+				"give all nodes the same files", f.path, f.stored, filepath.Base(want.Path), want.Stored)
 		}
 	}
 	return nil
-}
-
-func otherFile(path string, size int64, scanned string, scannedSize int64) error {
-	return param.Errorf(param.Corrupt, "%s has %d bytes, but %s has %d where it was scanned: give all nodes the same files", path, size, filepath.Base(scanned), scannedSize)
 }

@@ -92,7 +92,7 @@ func (s *Schema) check(m *plan.Manifest) error {
 	first := int64(0)
 	for i, shard := range m.Shards {
 		if shard.ID != param.ShardID(i) || shard.FirstRow != first || shard.Rows < 1 || shard.Rows > m.Rows-first {
-			return s.source.malformedShard(i)
+			return param.Errorf(param.Invalid, "%s: the manifest's data shard %d is malformed", s.source.Path, i)
 		}
 		first += shard.Rows
 	}
@@ -100,10 +100,6 @@ func (s *Schema) check(m *plan.Manifest) error {
 		return param.Errorf(param.Invalid, "%s: the manifest is split by another column than the job", s.source.Path)
 	}
 	return nil
-}
-
-func (s *Source) malformedShard(i int) error {
-	return param.Errorf(param.Invalid, "%s: the manifest's data shard %d is malformed", s.Path, i)
 }
 
 // bindParsers checks the transform against the columns, and sets up the pool of parsers.

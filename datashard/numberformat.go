@@ -8,6 +8,7 @@ import (
 	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/parse/coltype"
+	"parley/internal/plan"
 	"parley/internal/rows/table"
 )
 
@@ -38,10 +39,7 @@ func (s *ScanResult) DetectLocale(ctx context.Context) error {
 	want, r := table.FirstColumns(len(s.schema.names)), s.schema.newRowParser(m)
 	profiles := make([]coltype.Profile, len(want))
 	rows := min(m.Rows, int64(localeRows(len(want))))
-	err := s.locator.runs(ctx, 0, rows, &r.buffer, func(run rowRun) error {
-		if err := r.cells(run, want); err != nil {
-			return err
-		}
+	err := s.locator.cells(ctx, r, []plan.Shard{{Rows: rows}}, want, func(r *rowParser, _ rowRun) error {
 		r.table.Expand()
 		for i := range profiles {
 			profiles[i].AddColumn(&r.table, i)

@@ -115,7 +115,7 @@ func (l *Loader) loadEach(ctx context.Context, shards []plan.Shard) iter.Seq2[*b
 	if l.parsesOnPeers() {
 		group = max(group, 2*l.options.Trainers())
 	}
-	fit := groupBytes * int64(len(l.manifest.Shards)) / max(1, l.textBytes())
+	fit := groupBytes * int64(len(l.manifest.Shards)) / max(1, l.TextBytes())
 	group = min(group, maxGroup, max(min(few, 2*runtime.GOMAXPROCS(0)), int(fit)))
 	return loadGroups(ctx, slices.Chunk(shards, group), l.loadOnce, l.parsesOnPeers())
 }

@@ -135,11 +135,7 @@ func (sc *Scanner) adoptManifest(ctx context.Context, m *plan.Manifest) error {
 		}
 		headers[i] = distinct[f.Header]
 	}
-	var fields *jsonFields
-	if sc.listing.infersFields() {
-		fields = &jsonFields{Names: m.Names[:max(0, len(m.Names)-len(sc.listing.keyNames))], Kinds: m.Kinds}
-	}
-	return sc.adopt(ctx, headers, fields)
+	return sc.adopt(ctx, headers, sc.listing.fieldsIn(m))
 }
 
 // adopt sets the schema from the header of each file. Equal headers must be the same pointer. fields is nil unless all

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"parley/datashard/lake"
+	"parley/internal/linalg/buffer"
 )
 
 // Selection is the files of a dataset that the caller has chosen, such as a segment of a stream. It has
@@ -26,9 +27,7 @@ func ListSelection(ctx context.Context, source Source, options Options, files Se
 	if err != nil {
 		return nil, err
 	}
-	for _, o := range files.Objects {
-		l.files = append(l.files, locationOf(o, files.Root))
-	}
+	l.files = buffer.Map(files.Objects, func(o Object) fileLocation { return locationOf(o, files.Root) })
 	if err := l.prepareSelection(ctx, files); err != nil {
 		closeLocations(l.files)
 		return nil, err

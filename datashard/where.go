@@ -8,10 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"parley/datashard/format/columnar"
 	"parley/datashard/format/csv"
 	"parley/datashard/format/jsonl"
 	"parley/datashard/lake/condition"
 	"parley/internal/job/compat"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -148,10 +150,7 @@ func (d *decoder) openFiltered(ctx context.Context, c columnSource, id plan.Spli
 	if d.listing.where == nil {
 		return d.openTable(ctx, c, id, size)
 	}
-	var names []string
-	for _, f := range c.Schema().Fields {
-		names = append(names, f.Name)
-	}
+	names := buffer.Map(c.Schema().Fields, func(f columnar.Field) string { return f.Name })
 	file := &d.listing.files[id.File]
 	return d.openTable(ctx, &filteredTable{columnSource: c, filter: d.newRowFilter(file, names), path: file.path}, id, size)
 }

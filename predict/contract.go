@@ -48,6 +48,8 @@ func (c *inputContract) FileColumns() []string { return c.fileColumns }
 // error says why the model is incompatible with the old one's clients. It must be called before m is used.
 func (m *Model) InheritContract(old *Model) error {
 	shared := min(len(m.names), len(old.names))
+	exposure, oldExposure := columnName(m.Job.Data.Exposure), columnName(old.Job.Data.Exposure)
+	offset, oldOffset := columnName(m.Job.Data.Offset), columnName(old.Job.Data.Offset)
 	switch {
 	case m.DescribeOutput() != old.DescribeOutput():
 		return fmt.Errorf("it predicts %s, but the served model predicts %s", m.DescribeOutput(), old.DescribeOutput())
@@ -55,10 +57,10 @@ func (m *Model) InheritContract(old *Model) error {
 		return fmt.Errorf("it has none of the served model's classes, such as %q", old.Classes[0])
 	case m.DescribeInput() != old.DescribeInput():
 		return fmt.Errorf("it expects %s, but the served model expects %s", m.DescribeInput(), old.DescribeInput())
-	case m.exposure() != old.exposure():
-		return fmt.Errorf("its exposure field is %q, but the served model's is %q", m.exposure(), old.exposure())
-	case m.offset() != old.offset():
-		return fmt.Errorf("its offset field is %q, but the served model's is %q", m.offset(), old.offset())
+	case exposure != oldExposure:
+		return fmt.Errorf("its exposure field is %q, but the served model's is %q", exposure, oldExposure)
+	case offset != oldOffset:
+		return fmt.Errorf("its offset field is %q, but the served model's is %q", offset, oldOffset)
 	case m.words != nil && !slices.EqualFunc(m.names[:shared], old.names[:shared], bytes.Equal):
 		return errors.New("its vocabulary has different word ids than the served model's")
 	}
@@ -69,20 +71,6 @@ func (m *Model) InheritContract(old *Model) error {
 	}
 	m.inputContract = old.inputContract
 	return nil
-}
-
-func (m *Model) exposure() string {
-	if e := m.Job.Data.Exposure; e != nil {
-		return e.Column
-	}
-	return ""
-}
-
-func (m *Model) offset() string {
-	if o := m.Job.Data.Offset; o != nil {
-		return o.Column
-	}
-	return ""
 }
 
 // check returns an error if an input of a new model would break the served model's clients: it is required although

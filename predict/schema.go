@@ -54,9 +54,7 @@ func newSchema(stored *artifact.Model, j *job.Job) (*Schema, error) {
 	if s.Sparse {
 		s.describeSparse(stored, j)
 	}
-	if j.Data.Offset != nil {
-		s.offset = j.Data.Offset.Column
-	}
+	s.offset = columnName(j.Data.Offset)
 	s.indexInputs()
 	s.inputContract = newInputContract(s.Inputs, s.columns, j.Data.Train.Columns)
 	s.pool.New = func() any { return newRows(s) }
@@ -140,4 +138,12 @@ func (s *Schema) Document() string {
 func isID(name []byte) bool {
 	digits, rest := decimal.CutDigits(name)
 	return len(digits) > 0 && len(rest) == 0
+}
+
+// columnName returns the name of an optional column, or "".
+func columnName(c *job.Column) string {
+	if c == nil {
+		return ""
+	}
+	return c.Column
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"parley/datashard/format/jsonl"
+	"parley/internal/linalg/buffer"
 	"parley/predict"
 	"parley/serve/decode"
 )
@@ -95,10 +96,7 @@ func tfMetadata(name string, v *version) object {
 func tfTensors(tensors ...tensor) object {
 	all, types := object{}, map[string]string{"FP64": "DT_DOUBLE", "BYTES": "DT_STRING"}
 	for _, t := range tensors {
-		var dimensions []object
-		for _, size := range t.Shape {
-			dimensions = append(dimensions, object{"size": strconv.Itoa(size), "name": ""})
-		}
+		dimensions := buffer.Map(t.Shape, func(n int) object { return object{"size": strconv.Itoa(n), "name": ""} })
 		all[t.Name] = object{"name": t.Name, "dtype": types[t.Datatype], "tensor_shape": object{"dim": dimensions, "unknown_rank": false}}
 	}
 	return all

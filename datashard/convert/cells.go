@@ -6,7 +6,6 @@ import (
 	"unicode/utf8"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/param"
 	"parley/internal/rows/table"
 )
 
@@ -66,11 +65,7 @@ func (c *conversion) eachCells(ctx context.Context, do func(b *table.Batch) erro
 		if row < 0 {
 			return do(b)
 		}
-		file, line, err := c.rows.Place(ctx, first+int64(row))
-		if err != nil {
-			return err
-		}
-		return param.Errorf(param.Invalid, "%s:%d: %s", file, line, reason)
+		return c.rows.ErrorAt(ctx, first+int64(row), reason)
 	})
 }
 

@@ -112,7 +112,5 @@ type conversion struct {
 func (c *conversion) begin(rows *datashard.Loader) {
 	c.rows, c.manifest = rows, rows.Manifest()
 	c.result.Unread = rows.Schema().Unread(c.manifest.Rows)
-	for _, f := range c.manifest.Files {
-		c.result.Bytes += f.Bytes
-	}
+	c.result.Bytes = rows.TextBytes()
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"parley/internal/param"
 	"parley/internal/rows/batch"
 )
 
@@ -39,7 +38,9 @@ func (c *conversion) features(ctx context.Context) error {
 		c.result.Rows += int64(rows.Rows())
 		return true, out.Sparse(rows)
 	}); err != nil {
-		abort(out)
+		if npz, ok := out.(*npzWriter); ok { // only this writer has temporary files
+			_ = npz.w.Abort()
+		}
 		return err
 	}
 	return out.Close()
@@ -105,16 +106,4 @@ func (c *conversion) usesFirst(ctx context.Context) (used bool, err error) {
 		return !used, nil
 	})
 	return used, err
-}
-
-// abort releases the temporary files of an unfinished writer.
-func abort(w rowWriter) {
-	if a, ok := w.(interface{ Abort() error }); ok {
-		_ = a.Abort() // temporary files: the error that led here says more
-	}
-}
-
-// tooWide is the error of a dense file of too many columns.
-func (c *conversion) tooWide() error {
-	return param.Errorf(param.Invalid, "%s: %d columns are too many for %s, which is a dense format (%d at most): write .svm, .arrow, .parquet or .npz", c.to.Name, c.manifest.Columns, c.to.Format, maxDense)
 }

@@ -9,6 +9,7 @@ import (
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/npz"
 	"parley/datashard/format/vw"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/decimal"
 	"parley/internal/rows/batch"
@@ -33,7 +34,9 @@ func (c *conversion) rowWriter(ctx context.Context) (rowWriter, error) {
 	switch c.to.Format {
 	case "csv", "tsv", "jsonl":
 		if c.manifest.Columns > maxDense {
-			return nil, c.tooWide()
+			return nil, param.Errorf(param.Invalid, "%s: %d columns are too many for %s, which is a dense format "+
+				"(%d at most): write .svm, .arrow, .parquet or .npz",
+				c.to.Name, c.manifest.Columns, c.to.Format, maxDense)
 		}
 		return newDense(c, weight, exposure), nil
 	case formatNPZ:
@@ -97,7 +100,6 @@ type vwWriter struct {
 	textBuffer
 	name   string
 	signed bool // 0 is written as -1
-	labels []float32
 }
 
 func (v *vwWriter) Sparse(rows *batch.CSR) error {
@@ -106,11 +108,7 @@ func (v *vwWriter) Sparse(rows *batch.CSR) error {
 	}
 	if v.signed {
 		signed := *rows
-		v.labels = v.labels[:0]
-		for _, label := range rows.Labels {
-			v.labels = append(v.labels, 2*label-1)
-		}
-		signed.Labels = v.labels
+		signed.Labels = buffer.Map(rows.Labels, func(label float32) float32 { return 2*label - 1 })
 		rows = &signed
 	}
 	for i := range rows.Rows() {
@@ -183,18 +181,15 @@ type npzWriter struct {
 	w       *npz.Writer
 	columns int64
 	weight  bool
-	ones    []float32
 }
 
 func (n *npzWriter) Sparse(rows *batch.CSR) error {
 	if n.weight && rows.Weights == nil { // vw shards whose weights are all 1 have none
 		filled := *rows
-		filled.Weights = append(n.ones[:0], slices.Repeat([]float32{1}, rows.Rows())...)
-		n.ones = filled.Weights
+		filled.Weights = slices.Repeat([]float32{1}, rows.Rows())
 		rows = &filled
 	}
 	return n.w.Add(rows)
 }
 
 func (n *npzWriter) Close() error { return n.w.Close(n.columns) }
-func (n *npzWriter) Abort() error { return n.w.Abort() }

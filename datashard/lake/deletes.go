@@ -158,15 +158,10 @@ func ReadVector(data []byte, whole bool) (*roaring64.Bitmap, error) {
 	if len(data) < 4 || binary.LittleEndian.Uint32(data) != vectorMagic {
 		return nil, param.Errorf(param.Invalid, "has a deletion vector of an unknown type")
 	}
-	return readBitmap(data[4:])
-}
-
-// readBitmap decodes a 64-bit Roaring bitmap in the portable format
-// (https://github.com/RoaringBitmap/RoaringFormatSpec). The library checks the containers only on
-// request, and a bitmap with invalid containers answers queries wrongly.
-func readBitmap(data []byte) (*roaring64.Bitmap, error) {
+	// The rest is a 64-bit Roaring bitmap in the portable format (https://github.com/RoaringBitmap/RoaringFormatSpec).
+	// The library checks the containers only on request, and a bitmap with invalid containers answers queries wrongly.
 	bitmap := roaring64.New()
-	_, err := bitmap.ReadPortableFrom(bytes.NewReader(data))
+	_, err := bitmap.ReadPortableFrom(bytes.NewReader(data[4:]))
 	if err == nil {
 		err = bitmap.Validate()
 	}

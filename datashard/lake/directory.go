@@ -57,9 +57,10 @@ func Read(ctx context.Context, f Directory, path string) (data []byte, name stri
 // readConcurrency is how many metadata files are read at once, to hide the latency of an object store.
 const readConcurrency = 16
 
-// ReadAll reads some files concurrently, and calls do with the content of each, in the order of paths.
-func ReadAll(ctx context.Context, f Directory, paths []string, do func(path string, data []byte, name string) error) error {
-	for some := range slices.Chunk(paths, readConcurrency) {
+// ReadAll reads some files concurrently, and calls do with the index and content of each, in the order of paths.
+func ReadAll(ctx context.Context, f Directory, paths []string, do func(i int, data []byte, name string) error) error {
+	for first := 0; first < len(paths); first += readConcurrency {
+		some := paths[first:min(first+readConcurrency, len(paths))]
 		data, names := make([][]byte, len(some)), make([]string, len(some))
 		errs := make([]error, len(some))
 		var all panics.WaitGroup
@@ -71,7 +72,7 @@ func ReadAll(ctx context.Context, f Directory, paths []string, do func(path stri
 			if errs[i] != nil {
 				return Missing(f.Name(), path, errs[i])
 			}
-			if err := do(path, data[i], names[i]); err != nil {
+			if err := do(first+i, data[i], names[i]); err != nil {
 				return err
 			}
 		}

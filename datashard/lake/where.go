@@ -86,8 +86,7 @@ func (c Scalar) bound(t Type) *table.Column {
 	if !c.There {
 		return nil
 	}
-	column := c.column(t, 1)
-	return &column
+	return new(c.column(t, 1))
 }
 
 // compared returns the columns that the condition names. read are those of them that the file has.

@@ -45,10 +45,7 @@ func (p Area) Run(ctx context.Context, command string) (file string, err error) 
 	var said bytes.Buffer
 	c := exec.CommandContext(ctx, "sh", "-c", command)
 	c.Stdout, c.Stderr, c.WaitDelay = out, &said, time.Second
-	err = c.Run()
-	if closed := out.Close(); err == nil {
-		err = closed
-	}
+	err = cmp.Or(c.Run(), out.Close())
 	switch {
 	case ctx.Err() != nil:
 		return "", context.Cause(ctx)

@@ -4,9 +4,9 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -139,16 +139,12 @@ func (p Area) Ensure(ctx context.Context, r store.Request) (folder string, m *Ma
 // keyOf names what is read of a store.
 func keyOf(r *store.Request) string {
 	text, _ := json.Marshal(SourceOf(r)) // plain values
-	sum := sha256.Sum256(text)
-	return hex.EncodeToString(sum[:])[:12]
+	return fmt.Sprintf("%x", sha256.Sum256(text))[:12]
 }
 
 // find returns the directory with a version of some rows, if it is there.
 func find(dir, key, version string) (string, *Manifest) {
-	folders, err := filepath.Glob(filepath.Join(dir, key+"-*"))
-	if err != nil {
-		return "", nil
-	}
+	folders, _ := filepath.Glob(filepath.Join(dir, key+"-*")) // a malformed pattern matches nothing
 	for _, folder := range slices.Backward(folders) {
 		if m, err := ReadManifest(folder); err == nil && m.Version == version {
 			return folder, m

@@ -20,6 +20,7 @@ import (
 	"parley/datashard/store"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
+	"parley/internal/process/clock"
 	"parley/internal/process/panics"
 	"parley/internal/rows/table"
 	"parley/internal/storage/checkpoint"
@@ -78,19 +79,10 @@ func Extract(ctx context.Context, t store.Table, dir string, tell Progress) (row
 	for part := range t.Parts() {
 		group.Go(func() error { return writePart(ctx, t, part, dir, &written) })
 	}
-	stop := make(chan struct{})
-	defer close(stop)
 	go func() {
-		ticker := time.NewTicker(progressEvery)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-stop:
-				return
-			case <-ticker.C:
-				if n := written.Load(); n > 0 {
-					tell(n)
-				}
+		for clock.Sleep(ctx, progressEvery) { // ctx ends with group.Wait
+			if n := written.Load(); n > 0 {
+				tell(n)
 			}
 		}
 	}()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -101,7 +102,7 @@ func (k *kafka) applyLimit(ctx context.Context, t *kafkaTopic, s *Segment, limit
 	if err != nil {
 		return err
 	}
-	reads := newPartitionReads(*s)
+	reads := buffer.Map(s.Ranges, newPartitionRead)
 	sampled := int64(len(sample.messages))
 	rows := min(limit.Rows, max(1, limit.Bytes*max(1, sampled)/(sample.size+1)))
 	shorten(s, rows)

@@ -34,12 +34,8 @@ func newPartitionRead(r Range) *partitionRead {
 	return &partitionRead{partition: r.Partition, next: r.From.At, end: r.To.At}
 }
 
-func newPartitionReads(s Segment) []*partitionRead {
-	return buffer.Map(s.Ranges, newPartitionRead)
-}
-
 func (k *kafka) Read(ctx context.Context, s Segment) (*Data, error) {
-	reads := newPartitionReads(s)
+	reads := buffer.Map(s.Ranges, newPartitionRead)
 	err := k.fetchAll(ctx, nil, s.State, reads...)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -24,10 +25,7 @@ func retry(ctx context.Context, timeout time.Duration, try func(context.Context)
 			last = err
 		}
 		if !clock.Sleep(bounded, pause) {
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-			return last
+			return cmp.Or(context.Cause(ctx), last)
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"parley/datashard/lake"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -74,9 +75,7 @@ func (d *directory) sparkBatches(ctx context.Context) (names []string, exists bo
 		if err != nil {
 			return nil, false, param.Errorf(param.Retryable, "%w", err)
 		}
-		for _, e := range entries {
-			names = append(names, e.Name())
-		}
+		names = buffer.Map(entries, fs.DirEntry.Name)
 	}
 	slices.SortFunc(names, func(a, b string) int { return int(batchOf(a) - batchOf(b)) })
 	for i, name := range slices.Backward(names) {

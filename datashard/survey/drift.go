@@ -48,10 +48,8 @@ func (d *jobDraft) driftsWith(period *Column) bool {
 		return false
 	}
 	labels := label.sample.numbers
-	for i := 0; label.sample.numbers == nil && i < len(label.sample.cells); i++ {
-		if labels = append(labels, 0); label.sample.cells[i] == label.Top[0].Text {
-			labels[i] = 1
-		}
+	if labels == nil {
+		labels = oneHot(label.sample.cells, label.Top[0].Text)
 	}
 	times, labels := standardized(period.sample.numbers), standardized(labels)
 	hasTrend := func(values []float64) bool {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"parley/internal/report/display"
 )
 
 // thousands writes a count with commas.
@@ -99,9 +101,5 @@ func short(s string, most int) string {
 		}
 		return r
 	}, s)
-	runes := []rune(s)
-	if len(runes) <= most {
-		return s
-	}
-	return string(runes[:most-1]) + "…"
+	return display.Shorten(s, most)
 }

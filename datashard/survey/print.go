@@ -80,10 +80,7 @@ func (s *Survey) printBad(b *strings.Builder) {
 }
 
 func (s *Survey) reasons() string {
-	var parts []string
-	for _, r := range s.Reasons {
-		parts = append(parts, fmt.Sprintf("%s %s", r.Code, thousands(r.Rows)))
-	}
+	parts := buffer.Map(s.Reasons, func(r BadRowCount) string { return r.Code + " " + thousands(r.Rows) })
 	return strings.Join(parts, ", ")
 }
 

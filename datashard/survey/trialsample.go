@@ -9,6 +9,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/table"
@@ -115,10 +116,7 @@ func (t *trialSample) column(name string) sampledColumn {
 	if c == nil {
 		return sampledColumn{}
 	}
-	cells := make([]string, len(t.rows))
-	for i, row := range t.rows {
-		cells[i] = t.survey.trials.cell(row, c.position)
-	}
+	cells := buffer.Map(t.rows, func(row int) string { return t.survey.trials.cell(row, c.position) })
 	return newSample(cells, c.reading)
 }
 

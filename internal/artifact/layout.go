@@ -7,16 +7,14 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/job/kind"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/objective"
 	"parley/internal/rows/batch"
 )
 
 // TensorsOf returns the tensors in the parameter file of a model with the given layout.
-func TensorsOf(l *kind.Layout) (tensors []Tensor) {
-	for _, t := range l.Stored() {
-		tensors = append(tensors, Tensor{Name: t.Name, DType: Float32, Shape: t.Shape})
-	}
-	return tensors
+func TensorsOf(l *kind.Layout) []Tensor {
+	return buffer.Map(l.Stored(), func(t kind.Tensor) Tensor { return Tensor{t.Name, Float32, t.Shape} })
 }
 
 // Sizes returns the dimensions of the model, from the shapes of its tensors.

@@ -22,6 +22,7 @@ import (
 	"slices"
 
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/conformal"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -271,11 +272,8 @@ func (m *Model) Params() (*TensorFile, error) {
 		if err != nil {
 			return nil, err
 		}
-		f := &TensorFile{path: path, sparse: mapped}
-		for _, t := range m.Tensors {
-			f.entries = append(f.entries, tensorEntry{Tensor: t})
-		}
-		return f, nil
+		entries := buffer.Map(m.Tensors, func(t Tensor) tensorEntry { return tensorEntry{Tensor: t} })
+		return &TensorFile{path: path, entries: entries, sparse: mapped}, nil
 	}
 	f, err := OpenTensors(path)
 	if errors.Is(err, fs.ErrNotExist) {

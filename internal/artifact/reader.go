@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -55,11 +56,7 @@ func (f *TensorFile) Close() error {
 
 // Tensors returns the file's tensors in the order of their data.
 func (f *TensorFile) Tensors() []Tensor {
-	tensors := make([]Tensor, len(f.entries))
-	for i, e := range f.entries {
-		tensors[i] = e.Tensor
-	}
-	return tensors
+	return buffer.Map(f.entries, func(e tensorEntry) Tensor { return e.Tensor })
 }
 
 // Float32 reads a whole tensor of type F32. A tensor that the file does not

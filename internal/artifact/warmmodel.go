@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"parley/internal/feature"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -31,9 +32,7 @@ func (m *Model) Earlier() (e *feature.WarmStartModel, err error) {
 		}
 	}
 	words, err := m.ColumnNames()
-	for _, word := range words {
-		e.Words = append(e.Words, string(word))
-	}
+	e.Words = buffer.Map(words, func(word []byte) string { return string(word) })
 	return e, err
 }
 

@@ -13,6 +13,7 @@ import (
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
+	"parley/internal/process/panics"
 	"parley/internal/rows/dictionary"
 )
 
@@ -24,10 +25,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // fingerprint is a hash of all that the meaning of a Fit depends on.
 func (p *Plan) fingerprint() uint64 {
-	text, err := json.Marshal([]any{p.config, p.sparse, p.names, p.terms, p.limits, p.unique, p.config.Rules, p.spec.Kinds, p.spec.Commas, p.spec.Target, p.spec.HoldsOut()})
-	if err != nil {
-		panic("feature: a recipe is not JSON") // Compile rejects NaN and infinity
-	}
+	// The plan always marshals, since Compile rejects NaN and infinity.
+	text := panics.Must(json.Marshal([]any{p.config, p.sparse, p.names, p.terms, p.limits, p.unique, p.config.Rules, p.spec.Kinds, p.spec.Commas, p.spec.Target, p.spec.HoldsOut()}))
 	return murmur3.Sum64(text)
 }
 

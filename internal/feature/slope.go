@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"parley/internal/job/compat"
+	"parley/internal/linalg"
 )
 
 // numberOf returns the position of the numeric feature of a column, or -1.
@@ -106,10 +107,7 @@ const denseCross, discreteRange = 10, 31
 // findProduct turns the continuous parts of cross i into numeric factors, if its combinations are too rare to learn.
 func (f *Fit) findProduct(t *Transform, i int) {
 	r, spec, d := &t.config, t.config.Features[i], &f.features[i].dictionary
-	var rows int64
-	for _, n := range d.counts {
-		rows += n
-	}
+	rows := linalg.Sum(d.counts)
 	if len(spec.Parts) < 2 || spec.Slope != "" || f.plan.warm.continues(i) || !d.full && rows >= denseCross*int64(len(d.counts)) {
 		return
 	}

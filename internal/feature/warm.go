@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/job/compat"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -105,11 +106,8 @@ func (f *featureSpec) columns() []string {
 	if len(f.Parts) == 0 {
 		return []string{f.Column}
 	}
-	names := make([]string, len(f.Parts))
-	for i, p := range f.Parts {
-		names[i] = cmp.Or(p.Column, p.Name) // bins have the name of their column
-	}
-	return names
+	// Bins have the name of their column.
+	return buffer.Map(f.Parts, func(p categorySource) string { return cmp.Or(p.Column, p.Name) })
 }
 
 // freeColumns returns the columns whose type would be inferred, with their entries of data.read. Text columns count

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/process/clock"
@@ -200,9 +201,7 @@ func (c *Client) isOwn(n *parleyv1.NodeReport) bool { return c.Own != nil && n.N
 
 func (c *Client) send(ctx context.Context, address string, holders []*parleyv1.NodeReport, data content) (*sender, error) {
 	h := c.headerOf(data)
-	for _, n := range holders {
-		h.Holders = append(h.Holders, n.Node)
-	}
+	h.Holders = buffer.Map(holders, (*parleyv1.NodeReport).GetNode)
 	conn, err := c.Network.Dial(address, rpc.Data)
 	if err != nil {
 		return nil, err

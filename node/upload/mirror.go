@@ -2,7 +2,6 @@ package upload
 
 import (
 	"context"
-	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -135,10 +134,7 @@ func (m *Mirror) fetch(ctx context.Context) error {
 		e = found[i]
 	}
 	// If the hosts' disks are too full for the pin, the transfer may still finish in time.
-	_ = m.remote.Write(ctx, pinFile, func(w io.Writer) error {
-		_, err := io.WriteString(w, e.Dir)
-		return err
-	})
+	_ = m.remote.Write(ctx, pinFile, checkpoint.Text(e.Dir))
 	err = checkpoint.Transfer(ctx, m.local, m.remote, e, func(missing int64) {
 		m.update(func(s *MirrorState) { *s = MirrorState{Last: s.Last, Next: e.Manifest, Total: Size(missing)} })
 	})

@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
+	"parley/internal/linalg/buffer"
 )
 
 // Table is a part of a Result, formatted for people. The terminal and the HTML report show the same tables.
@@ -111,10 +112,7 @@ func (r *Result) ConfusionTable() Table {
 	}
 	t.Header = append([]string{`actual \ predicted`}, r.Confusion.Labels...)
 	for i, counts := range r.Confusion.Counts {
-		row := []string{r.Confusion.Labels[i]}
-		for _, n := range counts {
-			row = append(row, count(n))
-		}
+		row := append([]string{r.Confusion.Labels[i]}, buffer.Map(counts, count)...)
 		t.Rows = append(t.Rows, row)
 	}
 	return t

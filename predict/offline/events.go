@@ -96,7 +96,7 @@ func (d *Dataset) ReadIDs(ctx context.Context, known *dictionary.Dictionary) (*d
 	ids := new(dictionary.Dictionary)
 	return ids, d.set.Cells(ctx, []int{column}, func(b *table.Batch, first int64) error {
 		if len(b.Bad) > 0 {
-			return d.errorAt(ctx, first+int64(b.Bad[0].Row), b.Bad[0].Reason)
+			return d.set.ErrorAt(ctx, first+int64(b.Bad[0].Row), b.Bad[0].Reason)
 		}
 		var id []byte
 		for row := range b.Rows {
@@ -104,10 +104,10 @@ func (d *Dataset) ReadIDs(ctx context.Context, known *dictionary.Dictionary) (*d
 			header := lines && ids.Len() == 0 && known.Find(id) < 0 && d.namesIDColumn(id)
 			switch {
 			case header && !slices.Contains(d.input.IDColumns, string(id)):
-				return d.errorAt(ctx, first+int64(row), "this is the header of a table: give the file the extension .csv or .tsv")
+				return d.set.ErrorAt(ctx, first+int64(row), "this is the header of a table: give the file the extension .csv or .tsv")
 			case header, lines && len(id) == 0:
 			case len(id) == 0:
-				return d.errorAt(ctx, first+int64(row), "the id is missing: fill it in, or remove the row")
+				return d.set.ErrorAt(ctx, first+int64(row), "the id is missing: fill it in, or remove the row")
 			default:
 				ids.Add(id)
 			}
@@ -134,12 +134,4 @@ func (d *Dataset) idColumn() (column int, lines bool, err error) {
 	}
 	return 0, false, param.Errorf(param.Invalid, "%s: has no column %s (the columns are %.200s): rename the column with the ids, "+
 		"or give a .txt file with one id per line", d.input.Path, table.Quote(d.input.IDColumns[0]), strings.Join(names, ", "))
-}
-
-func (d *Dataset) errorAt(ctx context.Context, row int64, reason string) error {
-	file, line, err := d.set.Place(ctx, row)
-	if err != nil {
-		return err
-	}
-	return param.Errorf(param.Invalid, "%s:%d: %s", file, line, reason)
 }

@@ -19,6 +19,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/feature"
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 	"parley/predict"
@@ -107,9 +108,7 @@ func Source(m *artifact.Model) (s datashard.Source, err error) {
 		if err != nil {
 			return s, err
 		}
-		for _, name := range names {
-			fitted.Words = append(fitted.Words, string(name))
-		}
+		fitted.Words = buffer.Map(names, func(name []byte) string { return string(name) })
 	}
 	return datashard.Source{Format: j.Data.Train.RowFormat(), Columns: j.Data.Train.Columns, Spec: feature.Spec{Hash: j.Data.Hash}, Fitted: fitted}, nil
 }

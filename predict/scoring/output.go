@@ -1,6 +1,7 @@
 package scoring
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -153,10 +154,7 @@ func (o *Output) owner(run string, attempt int) string {
 }
 
 func (o *Output) mark(ctx context.Context, run string, attempt int) error {
-	return o.writeAs(ctx, o.marker, func(w io.Writer) error {
-		_, err := io.WriteString(w, o.owner(run, attempt))
-		return err
-	})
+	return o.writeAs(ctx, o.marker, checkpoint.Text(o.owner(run, attempt)))
 }
 
 // checkOwner returns an error unless the marker file names this run. That stops a node that does not share the
@@ -170,12 +168,9 @@ func (o *Output) checkOwner(ctx context.Context, run string, attempt int) error 
 }
 
 func (o *Output) read(ctx context.Context, name string) ([]byte, error) {
-	r, err := o.store.Open(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close() // read only
-	return io.ReadAll(r)
+	var b bytes.Buffer
+	err := checkpoint.ReadFile(ctx, &b, o.store, name)
+	return b.Bytes(), err
 }
 
 // readPart reads a file of an attempt.

@@ -195,11 +195,7 @@ const maxChunkRows = 128 << 10
 func (s *scorer) chunkRows() int64 {
 	width := int64(16 * len(s.outputFields(false)))
 	if len(s.kept) > 0 {
-		text := int64(0)
-		for _, f := range s.data.Data().Manifest().Files {
-			text += f.Bytes
-		}
-		width += text / s.data.Rows
+		width += s.data.Data().TextBytes() / s.data.Rows
 	}
 	most := min(maxChunkRows, chunkBytes/width, max(8<<10, s.data.Rows/16))
 	rows := int64(1)

@@ -6,6 +6,8 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
+	"parley/internal/report/chart"
 	"parley/internal/report/display"
 	"parley/internal/report/explain"
 	"parley/internal/report/topics"
@@ -58,10 +60,7 @@ func (itemView) Read(m *artifact.Model, top int, _ bool) (Learned, error) {
 		return Learned{}, err
 	}
 	l := Learned{Recommender: s, Subject: "Items", Page: s.Parts()}
-	var facts []string
-	for _, f := range s.Facts() {
-		facts = append(facts, f.Name+": "+f.Value)
-	}
+	facts := buffer.Map(s.Facts(), func(f chart.Tile) string { return f.Name + ": " + f.Value })
 	table := l.newTable()
 	display.Fprintf(table, "\n%s\n\nmost popular items\n", strings.Join(facts, ", "))
 	header, rows := s.Table()

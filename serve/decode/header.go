@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"parley/datashard/format/csv"
+	"parley/internal/linalg/buffer"
 	"parley/predict"
 )
 
@@ -49,9 +50,7 @@ func (s *Sink) layoutOf(text []byte, comma byte, header Header) (layout, error) 
 	}
 	l := layout{comma: comma, width: first.width, records: text}
 	if trained := s.Model.FileColumns(); l.width == len(trained) { // a whole line, as in the training data
-		for _, name := range trained {
-			l.names = append(l.names, []byte(name))
-		}
+		l.names = buffer.Map(trained, func(name string) []byte { return []byte(name) })
 	}
 	return l, nil
 }

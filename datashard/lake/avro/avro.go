@@ -19,6 +19,7 @@ import (
 	"github.com/klauspost/compress/snappy"
 	"github.com/klauspost/compress/zstd"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -174,9 +175,7 @@ func (p *parser) schema(tree any, depth int) *schema {
 		s.kind = t
 	case []any:
 		s.kind = "union"
-		for _, branch := range t {
-			s.branches = append(s.branches, p.schema(branch, depth+1))
-		}
+		s.branches = buffer.Map(t, func(branch any) *schema { return p.schema(branch, depth+1) })
 	case map[string]any:
 		kind, _ := t["type"].(string)
 		name, _ := t["name"].(string)

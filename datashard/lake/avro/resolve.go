@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/stream/segment"
 )
 
@@ -107,10 +108,7 @@ func (s *schema) resolve(reader map[string][]segment.Field, prefix string) *sche
 		return s
 	}
 	resolved := *s
-	resolved.branches = nil
-	for _, branch := range s.branches {
-		resolved.branches = append(resolved.branches, branch.resolve(reader, prefix))
-	}
+	resolved.branches = buffer.Map(s.branches, func(branch *schema) *schema { return branch.resolve(reader, prefix) })
 	resolved.fields = slices.Clone(s.fields)
 	for i, f := range s.fields {
 		known := resolved.match(fields, f)

@@ -17,6 +17,7 @@ import (
 
 	"parley/datashard/lake"
 	"parley/datashard/store/rest"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 	"parley/internal/storage/datafile"
@@ -64,10 +65,7 @@ func Find(ctx context.Context, address, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	levels := strings.Split(name[:dot], ".")
-	for i := range levels {
-		levels[i] = url.PathEscape(levels[i])
-	}
+	levels := buffer.Map(strings.Split(name[:dot], "."), url.PathEscape)
 	request := "/v1/" + prefix + "namespaces/" + strings.Join(levels, separator) + "/tables/" + url.PathEscape(name[dot+1:])
 	var found struct {
 		Location string `json:"metadata-location"`

@@ -88,7 +88,7 @@ func (l *transactionLog) eachAction(ctx context.Context, paths []string, do func
 		}
 		return nil
 	}
-	return lake.ReadAll(ctx, l.folder, paths, func(_ string, text []byte, name string) error {
+	return lake.ReadAll(ctx, l.folder, paths, func(_ int, text []byte, name string) error {
 		return eachLine(text, name, func(a *action) error {
 			if a.Add != nil && !l.stats {
 				a.Add.Stats = ""
@@ -143,8 +143,7 @@ func (l *transactionLog) eachRecord(ctx context.Context, path string, do func(*a
 				Size: number64(add["size"]), ModificationTime: number64(add["modificationTime"])}
 			for name, value := range record(add["partitionValues"]) {
 				if a.Add.PartitionValues[name] = nil; value != nil {
-					value := text(value)
-					a.Add.PartitionValues[name] = &value
+					a.Add.PartitionValues[name] = new(text(value))
 				}
 			}
 		}

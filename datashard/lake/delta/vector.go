@@ -3,7 +3,6 @@ package delta
 import (
 	"context"
 	"encoding/binary"
-	"encoding/hex"
 	"fmt"
 	"strings"
 
@@ -67,8 +66,7 @@ func (v *deletionVector) fetch(ctx context.Context, folder lake.Directory) (data
 		if len(id) != 16 {
 			return nil, "", param.Errorf(param.Corrupt, "%s: the log of the Delta table has an invalid deletion vector name: %q", folder.Name(), v.PathOrInline)
 		}
-		text := hex.EncodeToString(id)
-		path = "deletion_vector_" + strings.Join([]string{text[:8], text[8:12], text[12:16], text[16:20], text[20:]}, "-") + ".bin"
+		path = fmt.Sprintf("deletion_vector_%x-%x-%x-%x-%x.bin", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
 		if before != "" {
 			path = before + "/" + path
 		}

@@ -22,17 +22,14 @@ type deleteIndex struct {
 	r          *snapshotReader
 }
 
-// positionDeleteFile deletes rows by data file and position.
-type positionDeleteFile struct {
+// A deleteFile is a file of deletes, which is read once, when a data file first needs it.
+type deleteFile[T any] struct {
 	*manifestEntry
-	read func() (map[string]*roaring64.Bitmap, error) // by the file of data
+	read func() (T, error)
 }
 
-// equalityDeleteFile deletes rows by value.
-type equalityDeleteFile struct {
-	*manifestEntry
-	read func() (*lake.EqualityDeletes, error)
-}
+type positionDeleteFile = deleteFile[map[string]*roaring64.Bitmap] // deletes rows by data file and position
+type equalityDeleteFile = deleteFile[*lake.EqualityDeletes]        // deletes rows by value
 
 func (r *snapshotReader) deletesOf(ctx context.Context) (*deleteIndex, error) {
 	d := &deleteIndex{vectors: map[string]*manifestEntry{}, r: r}

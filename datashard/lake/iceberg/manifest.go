@@ -118,15 +118,10 @@ func (r *snapshotReader) read(ctx context.Context, s *snapshot) error {
 
 // each calls do with the records of some Avro files in order; i is the position of the file.
 func (r *snapshotReader) each(ctx context.Context, paths []string, do func(i int, record avro.Record) error) error {
-	for i, path := range paths {
-		paths[i] = r.relative(path)
-	}
-	i := 0
-	return lake.ReadAll(ctx, r.folder, paths, func(_ string, data []byte, name string) error {
+	return lake.ReadAll(ctx, r.folder, buffer.Map(paths, r.relative), func(i int, data []byte, name string) error {
 		if err := avro.Each(data, r.isWanted, func(record avro.Record) error { return do(i, record) }); err != nil {
 			return param.Errorf(param.KindOf(err), "%s: %w", name, err)
 		}
-		i++
 		return nil
 	})
 }

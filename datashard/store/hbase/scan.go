@@ -21,6 +21,7 @@ import (
 	"parley/datashard/store"
 	"parley/datashard/store/protobuf"
 	"parley/datashard/store/rest"
+	"parley/internal/linalg/buffer"
 	"parley/internal/rows/table"
 )
 
@@ -250,10 +251,7 @@ func (r *rowDecoder) read(body io.Reader) error {
 		if tag != rowTag || size > maxFragmentBytes {
 			return r.t.server.Lost(protobuf.ErrDamaged)
 		}
-		if uint64(cap(r.buffer)) < size {
-			r.buffer = make([]byte, size)
-		}
-		r.buffer = r.buffer[:size]
+		r.buffer = buffer.Resize(r.buffer, int(size))
 		r.bytes += int(size)
 		if _, err := io.ReadFull(in, r.buffer); err != nil {
 			return r.t.server.Lost(err)

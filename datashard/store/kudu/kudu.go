@@ -318,9 +318,7 @@ func (t *Table) chooseSnapshotTime(ctx context.Context) error {
 
 // Schema implements [store.Table].
 func (t *Table) Schema() (s columnar.Schema) {
-	for i := range t.wanted {
-		s.Fields = append(s.Fields, t.columns[i].field)
-	}
+	s.Fields = buffer.Map(t.columns[:t.wanted], func(c column) columnar.Field { return c.field })
 	return s
 }
 

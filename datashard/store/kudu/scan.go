@@ -292,15 +292,13 @@ func (s *tabletScan) decodeResponse(a response) error {
 	}
 	s.cells = s.cells[:0]
 	for i, f := range columns {
-		c := columnBlock{size: t.columns[i].size}
-		for _, sidecar := range []struct {
-			field protowire.Number
-			to    *[]byte
-		}{{1, &c.data}, {2, &c.text}, {3, &c.valid}} {
-			if n := f.Number(sidecar.field); f.Has(sidecar.field) && n < uint64(len(a.sidecars)) {
-				*sidecar.to = a.sidecars[n]
+		sidecar := func(field protowire.Number) []byte {
+			if n := f.Number(field); f.Has(field) && n < uint64(len(a.sidecars)) {
+				return a.sidecars[n]
 			}
+			return nil
 		}
+		c := columnBlock{size: t.columns[i].size, data: sidecar(1), text: sidecar(2), valid: sidecar(3)}
 		if !c.complete(int(rows)) {
 			return protobuf.ErrDamaged
 		}

@@ -88,10 +88,7 @@ func (t *Table) open(ctx context.Context, in idRange, limit int64) (*mongo.Curso
 	if !in.from.IsZero() || !in.to.IsZero() {
 		o.SetHint(bson.D{{Key: "_id", Value: 1}})
 	}
-	filter := t.filter
-	if filter == nil {
-		filter = bson.D{}
-	}
+	filter := append(bson.D{}, t.filter...) // the driver rejects nil
 	return t.database.Collection(t.name).Find(ctx, filter, o)
 }
 

@@ -17,6 +17,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/store"
 	"parley/datashard/store/rest"
+	"parley/internal/linalg/buffer"
 	"parley/internal/rows/table"
 )
 
@@ -96,9 +97,7 @@ func (t *Table) choose(columns, wanted []string) (err error) {
 	if t.positions, err = store.Choose(t.server.Address, "select", columns, wanted); err != nil {
 		return err
 	}
-	for _, i := range t.positions {
-		t.columns = append(t.columns, columns[i])
-	}
+	t.columns = buffer.Gather(nil, columns, t.positions)
 	return nil
 }
 

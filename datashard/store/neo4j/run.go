@@ -100,7 +100,7 @@ func (r *resultDecoder) read() error {
 			found = true
 			return r.in.Decode(&r.faults)
 		}
-		return r.skip()
+		return r.in.Decode(new(json.RawMessage)) // skips the value
 	})
 	if err == nil && !found {
 		err = errNotNeo4j
@@ -130,12 +130,7 @@ func (r *resultDecoder) table(key string) error {
 			return r.stopped
 		})
 	}
-	return r.skip()
-}
-
-func (r *resultDecoder) skip() error {
-	var any json.RawMessage
-	return r.in.Decode(&any)
+	return r.in.Decode(new(json.RawMessage)) // skips the value
 }
 
 // object calls field for each key of an object. It must read the value.

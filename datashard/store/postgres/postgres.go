@@ -80,24 +80,19 @@ func Open(ctx context.Context, r store.Request) (_ store.Table, err error) {
 	return t, t.splitParts(ctx, &r)
 }
 
+// connect opens a connection. Its errors are messages for users, which never include the password.
 func (t *Table) connect(ctx context.Context) (*pgconn.PgConn, error) {
 	c, err := pgconn.ConnectConfig(ctx, t.config)
-	if err != nil {
-		return nil, t.refused(err)
-	}
-	return c, nil
-}
-
-// refused converts a failure to connect to a message for users, which never includes the password.
-func (t *Table) refused(err error) error {
 	var server *pgconn.PgError
 	switch {
+	case err == nil:
+		return c, nil
 	case !errors.As(err, &server):
-		return param.Errorf(param.Invalid, "%s: cannot connect: correct the host and port, or start the server (%w)", t.address, store.CauseOf(err))
+		return nil, param.Errorf(param.Invalid, "%s: cannot connect: correct the host and port, or start the server (%w)", t.address, store.CauseOf(err))
 	case strings.HasPrefix(server.Code, "28"):
-		return param.Errorf(param.Invalid, "%s: authentication failed for the user %s: give the password in PGPASSWORD or ~/.pgpass (%s)", t.address, t.config.User, server.Message)
+		return nil, param.Errorf(param.Invalid, "%s: authentication failed for the user %s: give the password in PGPASSWORD or ~/.pgpass (%s)", t.address, t.config.User, server.Message)
 	}
-	return param.Errorf(param.Invalid, "%s: %s", t.address, server.Message)
+	return nil, param.Errorf(param.Invalid, "%s: %s", t.address, server.Message)
 }
 
 // Codes of errors.
@@ -173,10 +168,7 @@ func (t *Table) find(ctx context.Context, r *store.Request) error {
 
 // choose keeps the selected columns, and notes that of order.
 func (t *Table) choose(r *store.Request) error {
-	var names []string
-	for i := range t.columns {
-		names = append(names, t.columns[i].field.Name)
-	}
+	names := buffer.Map(t.columns, func(c column) string { return c.field.Name })
 	if r.Order != "" {
 		i, err := store.Choose(t.address, "order", names, []string{r.Order})
 		if err != nil {
@@ -191,11 +183,7 @@ func (t *Table) choose(r *store.Request) error {
 	if err != nil {
 		return err
 	}
-	all := t.columns
-	t.columns = nil
-	for _, i := range chosen {
-		t.columns = append(t.columns, all[i])
-	}
+	t.columns = buffer.Gather(nil, t.columns, chosen)
 	return nil
 }
 

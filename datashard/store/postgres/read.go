@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"parley/datashard/store"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 )
@@ -76,10 +77,7 @@ const binaryFormat = 1
 // sql returns the query for the rows that meet a condition. The sort column is selected again as the last column. ORDER
 // BY refers to it by position, since its name could also mean the same column cast to text.
 func (t *Table) sql(condition string) string {
-	var columns []string
-	for i := range t.columns {
-		columns = append(columns, t.columns[i].sql())
-	}
+	columns := buffer.Map(t.columns, func(c column) string { return c.sql() })
 	if t.order == "" {
 		return "select " + strings.Join(columns, ", ") + t.rows(condition)
 	}

@@ -460,8 +460,5 @@ func (f *Collector) complete(m *plan.Manifest, s *feature.Summary) {
 	if l := s.Largest; l != nil {
 		m.Largest = &plan.FeatureValue{Value: l.Value, Column: l.Column, File: l.File, Line: l.Line}
 	}
-	m.Bad = nil
-	for _, b := range f.bad {
-		m.Bad = append(m.Bad, b.Row)
-	}
+	m.Bad = buffer.Map(f.bad, func(b plan.BadRow) int64 { return b.Row })
 }

@@ -54,13 +54,15 @@ func CallerOf(ctx context.Context) *Caller {
 // tokenConn is the connection of a token holder. It is closed when the token expires or is revoked.
 type tokenConn struct {
 	*secureConn
-	subject Subject
-	close   func()
+	subject  Subject
+	identity *Identity
 }
 
 // Close implements net.Conn.
 func (v *tokenConn) Close() error {
-	v.close()
+	v.identity.mu.Lock()
+	delete(v.identity.tokenConns, v)
+	v.identity.mu.Unlock()
 	return v.secureConn.Close()
 }
 
@@ -70,12 +72,7 @@ func (i *Identity) trackTokenConn(c *secureConn) net.Conn {
 	if who.Node != "" {
 		return c
 	}
-	v := &tokenConn{secureConn: c, subject: who}
-	v.close = func() {
-		i.mu.Lock()
-		defer i.mu.Unlock()
-		delete(i.tokenConns, v)
-	}
+	v := &tokenConn{secureConn: c, subject: who, identity: i}
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.tokenConns[v] = struct{}{}

@@ -1,6 +1,7 @@
 package pki
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"regexp"
@@ -62,7 +63,8 @@ func (a *Authority) createToken(c *Change) (t Token, issued TokenRecord, err err
 func (c *Change) checkToken() error {
 	switch {
 	case !slices.Contains(Kinds, c.Role):
-		return param.Errorf(param.Invalid, "unknown token role %q: the roles are %s", c.Role, kindList())
+		roles := strings.Join(buffer.Strings(Kinds), ", ")
+		return param.Errorf(param.Invalid, "unknown token role %q: the roles are %s", c.Role, roles)
 	case c.Name != "" && (len(c.Name) > maxTokenName || !tokenName.MatchString(c.Name)):
 		return param.Errorf(param.Invalid, "invalid token name %.70q: use up to 64 letters, digits and . _ @ -", c.Name)
 	case c.Time < 0:
@@ -78,17 +80,11 @@ func (c *Change) checkToken() error {
 	return nil
 }
 
-func kindList() string {
-	return strings.Join(buffer.Strings(Kinds), ", ")
-}
-
 func (a *Authority) addToken(c *Change, now time.Time) (Token, TokenRecord) {
 	t := newToken(c.Role, a.ring.Authorities[0].Certificate)
 	hash := sha256.Sum256(t.secret[:])
 	i := TokenRecord{Name: c.Name, Role: c.Role, Created: now.UTC().Truncate(time.Second), Nodes: c.Nodes, Hash: hash[:]}
-	if i.Name == "" {
-		i.Name = string(i.Role) + "-" + hex.EncodeToString(hash[:3])
-	}
+	i.Name = cmp.Or(i.Name, string(i.Role)+"-"+hex.EncodeToString(hash[:3]))
 	if c.Time > 0 {
 		i.Expires = now.Add(c.Time).UTC()
 	}

@@ -43,13 +43,7 @@ func (i *Identity) logRejection(from net.Addr, err error) {
 	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
 		return
 	}
-	i.mu.Lock()
-	often := time.Since(i.lastRejectionLog) < rejectionLogInterval
-	if !often {
-		i.lastRejectionLog = time.Now()
-	}
-	i.mu.Unlock()
-	if often {
+	if !i.isDue(&i.lastRejectionLog, rejectionLogInterval) {
 		return
 	}
 	why, plain, invalid := err.Error(), tls.RecordHeaderError{}, x509.CertificateInvalidError{}

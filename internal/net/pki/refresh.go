@@ -125,14 +125,8 @@ func (i *Identity) renewalDue() bool {
 // refreshForUnknownToken reports whether it has fetched a newer keyring. It is rate-limited, since unauthenticated
 // clients trigger it.
 func (i *Identity) refreshForUnknownToken(ctx context.Context) bool {
-	i.mu.Lock()
-	often := time.Since(i.lastKeyringRequest) < minRefreshInterval
-	if !often {
-		i.lastKeyringRequest = time.Now()
-	}
-	i.mu.Unlock()
 	before := i.Version()
-	if !often {
+	if i.isDue(&i.lastKeyringRequest, minRefreshInterval) {
 		i.refresh(ctx, true)
 	}
 	return i.Version() != before
@@ -203,4 +197,15 @@ func (i *Identity) fetchKeyring(ctx context.Context, address string) error {
 	}
 	i.adopt(&found.Newer.signedKeyring)
 	return nil
+}
+
+// isDue reports whether an interval has passed since the time in last, and if so, sets that to now.
+func (i *Identity) isDue(last *time.Time, interval time.Duration) bool {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if time.Since(*last) < interval {
+		return false
+	}
+	*last = time.Now()
+	return true
 }

@@ -99,7 +99,11 @@ func (a *Authority) store(files map[string]string) error {
 	if err := a.write(authorityFile, text); err != nil {
 		return err
 	}
-	return a.recordModTime()
+	info, err := os.Stat(filepath.Join(a.dir, authorityFile))
+	if err == nil {
+		a.modTime = info.ModTime() // so that reload does not read what was just written
+	}
+	return err
 }
 
 // write replaces a file atomically.
@@ -142,14 +146,6 @@ func (i *Identity) Files() (map[string][]byte, error) {
 		}
 	}
 	return files, nil
-}
-
-func (a *Authority) recordModTime() error {
-	info, err := os.Stat(filepath.Join(a.dir, authorityFile))
-	if err == nil {
-		a.modTime = info.ModTime()
-	}
-	return err
 }
 
 // Open reads the authority of a directory. The error is fs.ErrNotExist when there is no directory.

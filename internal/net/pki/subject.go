@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"parley/internal/linalg/buffer"
 )
 
 // caRole is the role of nodes that hold the CA key. Tokens are sent only to them.
@@ -50,17 +52,10 @@ func subjectOf(c *x509.Certificate) Subject {
 		if u.Host == tokenHost {
 			return Subject{token: path, id: query.Get("id")}
 		}
-		return Subject{Node: path, Roles: query["role"], Hosts: hostsOf(c)}
+		hosts := slices.Concat(c.DNSNames, buffer.Map(c.IPAddresses, net.IP.String))
+		return Subject{Node: path, Roles: query["role"], Hosts: hosts}
 	}
 	return Subject{Node: "certificate " + c.Subject.String(), Roles: slices.Clone(NodeRoles), foreign: true}
-}
-
-func hostsOf(c *x509.Certificate) []string {
-	hosts := slices.Clone(c.DNSNames)
-	for _, ip := range c.IPAddresses {
-		hosts = append(hosts, ip.String())
-	}
-	return hosts
 }
 
 // template is the certificate of a subject, without its key.

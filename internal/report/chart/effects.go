@@ -3,6 +3,8 @@ package chart
 import (
 	"math"
 	"strconv"
+
+	"parley/internal/report/display"
 )
 
 // Bin is a range of an axis, and how dense the data is there, in any unit.
@@ -93,6 +95,7 @@ func (h Heat) HTML() HTML {
 	for i := range len(h.Rows) * len(h.Columns) {
 		full = max(full, math.Abs(h.Value(i/len(h.Columns), i%len(h.Columns))))
 	}
+	const labelLength = 12
 	const left, bottom = left + 32, bottom - 26 // with room for names
 	var b builder
 	wide, high := float64(right-left)/float64(len(h.Columns)), float64(bottom-top)/float64(len(h.Rows))
@@ -105,24 +108,15 @@ func (h Heat) HTML() HTML {
 				signClass(x), left+float64(j)*wide, y, wide, high, math.Abs(x)/max(full, math.SmallestNonzeroFloat64), row, column, x)
 		}
 		if i%int(math.Ceil(9/high)) == 0 {
-			b.printf(`<text x="%d" y="%.1f" text-anchor="end">%s</text>`+"\n", left-4, y+high/2+3, shortened(row))
+			b.printf(`<text x="%d" y="%.1f" text-anchor="end">%s</text>`+"\n", left-4, y+high/2+3, display.Shorten(row, labelLength))
 		}
 	}
 	for j := 0; j < len(h.Columns); j += int(math.Ceil(14 / wide)) {
-		b.printf(`<text transform="translate(%.1f %d) rotate(-45)" text-anchor="end">%s</text>`+"\n", left+(float64(j)+0.5)*wide+3, bottom+9, shortened(h.Columns[j]))
+		b.printf(`<text transform="translate(%.1f %d) rotate(-45)" text-anchor="end">%s</text>`+"\n", left+(float64(j)+0.5)*wide+3, bottom+9, display.Shorten(h.Columns[j], labelLength))
 	}
 	b.printf(`<text class="name" x="%d" y="%d" text-anchor="middle">%s</text>`+"\n", (left+right)/2, height-3, h.X)
 	b.printf(`<text class="name" transform="translate(11 %d) rotate(-90)" text-anchor="middle">%s</text>`+"\n</svg>\n", (top+bottom)/2, h.Y)
 	size := strconv.FormatFloat(full, 'g', 3, 64)
 	b.legend([]string{"down to −" + size, "up to +" + size})
 	return b.html()
-}
-
-// shortened returns the beginning of a label that would not fit beside a map.
-func shortened(label string) string {
-	const most = 12
-	if runes := []rune(label); len(runes) > most {
-		return string(runes[:most-1]) + "…"
-	}
-	return label
 }

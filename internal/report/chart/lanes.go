@@ -42,7 +42,7 @@ func (c Lanes) HTML() HTML {
 	for _, lane := range c.Lanes {
 		b.printf(`<span title="%s">%[1]s</span><svg viewBox="0 0 1000 100" preserveAspectRatio="none" role="img" aria-label="Activity of %[1]s">`, lane.Name)
 		for kind, path := range c.paths(lane) {
-			b.printf(`<path class="k%d" d="%s"><title>%s</title></path>`, kind, path, c.Kinds[kind])
+			b.printf(`<path class="k%d" d="%s"><title>%s</title></path>`, kind, path.String(), c.Kinds[kind])
 		}
 		b.printf("</svg>\n")
 	}
@@ -65,7 +65,7 @@ func (c Lanes) HTML() HTML {
 }
 
 // paths returns the outline of each kind. The amounts of a slice are stacked to the full height.
-func (c Lanes) paths(lane Lane) []string {
+func (c Lanes) paths(lane Lane) []builder {
 	paths := make([]builder, len(c.Kinds))
 	for _, s := range lane.Slices {
 		total, below := 0.0, 0.0
@@ -79,9 +79,5 @@ func (c Lanes) paths(lane Lane) []string {
 			below += x
 		}
 	}
-	texts := make([]string, len(paths))
-	for i := range paths {
-		texts[i] = paths[i].String()
-	}
-	return texts
+	return paths
 }

@@ -6,6 +6,7 @@ package comparison
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -121,11 +122,9 @@ func jsonField(t reflect.Type, name string) (reflect.StructField, bool) {
 
 // Differing returns the settings that are not the same in all runs, in order.
 func Differing(runs []*Run) (keys []string) {
-	all := map[string]bool{}
+	all := map[string]json.RawMessage{}
 	for _, r := range runs {
-		for key := range r.Settings {
-			all[key] = true
-		}
+		maps.Copy(all, r.Settings)
 	}
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		same := !slices.ContainsFunc(runs, func(r *Run) bool { return !bytes.Equal(r.Settings[key], runs[0].Settings[key]) })
@@ -143,9 +142,7 @@ func settings(runs []*Run, key string) []string {
 	for i, r := range runs {
 		var items []json.RawMessage
 		json.Unmarshal(r.Settings[key], &items) // items stays empty if the value is not a list
-		for _, item := range items {
-			lists[i] = append(lists[i], string(item))
-		}
+		lists[i] = buffer.Map(items, func(item json.RawMessage) string { return string(item) })
 	}
 	everywhere := func(item string) bool {
 		return !slices.ContainsFunc(lists, func(l []string) bool { return !slices.Contains(l, item) })
@@ -157,9 +154,7 @@ func settings(runs []*Run, key string) []string {
 		case ok:
 			text[i] = strings.Trim(string(value), `"`)
 		}
-		if text[i] == "" {
-			text[i] = "-"
-		}
+		text[i] = cmp.Or(text[i], "-")
 	}
 	if key == "model.l2" {
 		markStandardized(runs, text)
@@ -210,16 +205,11 @@ func Table(runs []*Run) (rows []Row) {
 	}
 	for _, key := range slices.DeleteFunc(Differing(runs), isInternal) {
 		row := Row{Title: key}
-		for _, text := range settings(runs, key) {
-			row.Cells = append(row.Cells, Cell{Text: text})
-		}
+		row.Cells = buffer.Map(settings(runs, key), func(text string) Cell { return Cell{Text: text} })
 		rows = append(rows, row)
 	}
 	for _, set := range sets {
-		for _, name := range artifact.MetricOrder {
-			if !slices.ContainsFunc(runs, func(r *Run) bool { return has(r.metrics(set), name) }) {
-				continue
-			}
+		for _, name := range metricNames(runs, set) {
 			winners := (&group{runs: runs, set: set}).winners(name)
 			differ := slices.ContainsFunc(runs, func(r *Run) bool { return has(r.metrics(set), name) && !slices.Contains(winners, r) })
 			add(set+" "+name, func(r *Run) Cell {
@@ -283,9 +273,7 @@ func Metrics(m *artifact.Metrics) (of []string, rows []Row) {
 			continue
 		}
 		row := Row{Title: name}
-		for _, set := range of {
-			row.Cells = append(row.Cells, Cell{Text: value(metricsOf(m, set), name, 4)})
-		}
+		row.Cells = buffer.Map(of, func(set string) Cell { return Cell{Text: value(metricsOf(m, set), name, 4)} })
 		rows = append(rows, row)
 	}
 	return of, rows

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/report/chart"
 	"parley/internal/report/display"
 )
@@ -31,12 +32,9 @@ type Page struct {
 
 // HTML returns the body of the page.
 func (p Page) HTML(runs []*Run) chart.HTML {
-	var effective, alone []*Run
-	for _, r := range runs {
-		effective = append(effective, r.Effective())
-	}
+	var alone []*Run
 	var groups []*group
-	for _, g := range groupsOf(effective) {
+	for _, g := range groupsOf(buffer.Map(runs, (*Run).Effective)) {
 		if len(g.runs) > 1 || len(runs) == 1 {
 			groups = append(groups, g)
 		} else {
@@ -188,11 +186,8 @@ func (p Page) name(r *Run) chart.Cell {
 	return chart.Cell{Text: r.Name, Link: p.Link(r.Name), Choice: r.Name}
 }
 
-func cells(texts ...string) (list []chart.Cell) {
-	for _, text := range texts {
-		list = append(list, chart.Cell{Text: text})
-	}
-	return list
+func cells(texts ...string) []chart.Cell {
+	return buffer.Map(texts, func(text string) chart.Cell { return chart.Cell{Text: text} })
 }
 
 // number writes a metric with five decimals, or with five significant digits if it is far from 1.

@@ -7,7 +7,10 @@ import (
 	"strings"
 
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
+	"parley/internal/param"
 	"parley/internal/report/chart"
+	"parley/internal/report/display"
 )
 
 // line is one metric or setting with its value in each run. It is a row in the side-by-side table, and a column in the
@@ -18,11 +21,7 @@ type line struct {
 }
 
 func newLine(title string, runs []*Run, text func(*Run) string) line {
-	l := line{title: chart.Cell{Text: title}}
-	for _, r := range runs {
-		l.cells = append(l.cells, chart.Cell{Text: text(r)})
-	}
-	return l
+	return line{title: chart.Cell{Text: title}, cells: cells(buffer.Map(runs, text)...)}
 }
 
 // metricLines returns metrics of a set of rows. best has the runs to mark, by metric.
@@ -55,9 +54,7 @@ func settingLines(runs []*Run, width int) (lines []line) {
 					*text = strings.TrimSpace(fmt.Sprintf("%.4g %s", x, rest))
 				}
 			}
-			if runes := []rune(*text); len(runes) > width {
-				*text = string(runes[:width-1]) + "…"
-			}
+			*text = display.Shorten(*text, width)
 		}
 		lines = append(lines, l)
 	}
@@ -73,10 +70,7 @@ func figureLines(runs []*Run) (lines []line) {
 }
 
 func warningsOf(r *Run) string {
-	var codes []string
-	for _, w := range r.Report.Warnings {
-		codes = append(codes, w.Code)
-	}
+	codes := buffer.Map(r.Report.Warnings, func(w param.Warning) string { return w.Code })
 	if codes == nil {
 		return "-"
 	}
@@ -107,9 +101,7 @@ func (p Page) columns(runs []*Run, main string, best map[string][]*Run) chart.HT
 		first, last = last, nil
 	}
 	s := chart.Sheet{Label: "Runs side by side", Header: cells("run")}
-	for _, r := range runs {
-		s.Header = append(s.Header, p.name(r))
-	}
+	s.Header = append(s.Header, buffer.Map(runs, p.name)...)
 	for _, l := range slices.Concat(first, warningLines(runs), settingLines(runs, 400), last, figureLines(runs)) {
 		s.Rows = append(s.Rows, append([]chart.Cell{l.title}, l.cells...))
 	}

@@ -20,3 +20,11 @@ func Abbreviate(names []string, shown int) string {
 	}
 	return strings.Join(names, ", ")
 }
+
+// Shorten cuts a text to a number of characters, of which the last is then an ellipsis.
+func Shorten(text string, most int) string {
+	if runes := []rune(text); len(runes) > most {
+		return string(runes[:most-1]) + "…"
+	}
+	return text
+}

@@ -134,25 +134,17 @@ func (m *Model) list(t *feature.Transform) {
 }
 
 func (m *Model) spanAt(column uint32) *feature.Span {
-	if i := slices.IndexFunc(m.spans, func(s feature.Span) bool { return s.First == column }); i >= 0 {
-		return &m.spans[i]
-	}
-	return nil
+	return find(m.spans, func(s feature.Span) bool { return s.First == column })
 }
 
 // axisAt returns the first axis of a feature, or nil.
 func (m *Model) axisAt(column uint32) *basis.Axis {
-	if i := slices.IndexFunc(m.basis.Axes, func(a basis.Axis) bool { return a.First == column }); i >= 0 {
-		return &m.basis.Axes[i]
-	}
-	return nil
+	return find(m.basis.Axes, func(a basis.Axis) bool { return a.First == column })
 }
 
 func (m *Model) histogram(name, kind string) *drift.Column {
-	if i := slices.IndexFunc(m.drift.Columns, func(c drift.Column) bool { return c.Name == name && c.Type == kind }); i >= 0 {
-		return &m.drift.Columns[i]
-	}
-	return &drift.Column{}
+	column := find(m.drift.Columns, func(c drift.Column) bool { return c.Name == name && c.Type == kind })
+	return cmp.Or(column, &drift.Column{})
 }
 
 func (m *Model) weight(column uint32, k int) float64 {
@@ -287,4 +279,12 @@ func meanSize(values []float64, shares []float32) (mean float64) {
 		mean += float64(float64(share) * math.Abs(values[i]))
 	}
 	return mean
+}
+
+// find returns the first element that matches, or nil.
+func find[T any](list []T, matches func(T) bool) *T {
+	if i := slices.IndexFunc(list, matches); i >= 0 {
+		return &list[i]
+	}
+	return nil
 }

@@ -73,8 +73,8 @@ func Heaviest(m *artifact.Model, top int) ([]OutputWeights, error) {
 			}
 		}
 	}
-	if names == nil {
-		err = nameHashed(m, byColumn)
+	if names == nil && t.HashesNames() {
+		err = nameHashed(m, t, byColumn)
 	}
 	return outputs, err
 }

@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
+	"parley/internal/feature"
 	"parley/internal/param"
 )
 
@@ -24,11 +25,7 @@ func Baseline(m *artifact.Model) (*drift.Baseline, error) {
 
 // nameHashed names the weights of a hashed model. Each gets the names of up to three known features that hash to its
 // column.
-func nameHashed(m *artifact.Model, weights map[int64][]*Weight) error {
-	t, err := m.Transform()
-	if err != nil || !t.HashesNames() {
-		return err
-	}
+func nameHashed(m *artifact.Model, t *feature.Transform, weights map[int64][]*Weight) error {
 	baseline, err := Baseline(m)
 	if err != nil {
 		return err

@@ -79,3 +79,8 @@ func storeName(s Store) string {
 	}
 	return "the checkpoint location"
 }
+
+// Text returns a function for Store.Write that writes a fixed text.
+func Text(text string) func(io.Writer) error {
+	return func(w io.Writer) error { return write(w, []byte(text)) }
+}

@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"parley/internal/param"
+	"parley/internal/storage/diskspace"
 )
 
 type osFileSystem struct{}
@@ -20,12 +21,7 @@ func (osFileSystem) rename(from, to string) error { return os.Rename(from, to) }
 func (osFileSystem) remove(name string) error     { return os.Remove(name) }
 
 func (osFileSystem) syncDir(name string) error {
-	d, err := os.Open(name)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	err = d.Sync()
+	err := diskspace.Sync(name)
 	if errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOTSUP) {
 		return nil // some network file systems neither support nor need it
 	}

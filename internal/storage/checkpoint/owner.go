@@ -67,7 +67,7 @@ func Announce(ctx context.Context, s Store, id param.JobID, owner Owner) error {
 	if _, locks := s.(*dirStore); !locks {
 		return nil
 	}
-	return s.Write(ctx, ownerPrefix+string(id), func(w io.Writer) error { return writeAll(w, owner.text()) })
+	return s.Write(ctx, ownerPrefix+string(id), Text(owner.text()))
 }
 
 // jobOf returns the job in a name of Dir.

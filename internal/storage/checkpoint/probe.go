@@ -38,7 +38,7 @@ func Probe(ctx context.Context, s Store, token string, write bool) error {
 		return err
 	}
 	if write {
-		err = s.Write(ctx, name, func(w io.Writer) error { return writeAll(w, token) })
+		err = s.Write(ctx, name, Text(token))
 		if err != nil {
 			return param.Errorf(param.KindOf(err), "checkpoints cannot be written to %s: %w", storeName(s), err)
 		}
@@ -46,8 +46,6 @@ func Probe(ctx context.Context, s Store, token string, write bool) error {
 	}
 	return verifyProbe(ctx, s, name, token)
 }
-
-func writeAll(w io.Writer, text string) error { return write(w, []byte(text)) }
 
 // verifyProbe checks that a file has the expected content.
 func verifyProbe(ctx context.Context, s Store, name, token string) error {

@@ -19,10 +19,9 @@ import (
 
 func TestFolder(t *testing.T) {
 	s := Folder(filepath.Join(t.TempDir(), "new", "place"))
-	text := func(text string) func(io.Writer) error { return func(w io.Writer) error { return writeAll(w, text) } }
 	for name, content := range map[string]string{"b": "1", "a/c": "2", "a/b/d": "3", "ab": "4"} {
 		for range 2 { // the second replaces the first
-			if err := s.Write(t.Context(), name, text(content)); err != nil {
+			if err := s.Write(t.Context(), name, Text(content)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -51,7 +50,7 @@ func TestFolder(t *testing.T) {
 		t.Error(err)
 	}
 	for _, name := range []string{"", "..", "../x", "/x", "a//b", "a/../../x"} {
-		if err := s.Write(t.Context(), name, text("")); param.KindOf(err) != param.Invalid {
+		if err := s.Write(t.Context(), name, Text("")); param.KindOf(err) != param.Invalid {
 			t.Errorf("%q: %v", name, err)
 		}
 	}
@@ -70,7 +69,7 @@ func TestPrune(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"notes/manifest.json", "000000000001", Dir(job, 45) + "/manifest.json"} {
-		if err := s.Write(t.Context(), name, func(w io.Writer) error { return writeAll(w, "mine") }); err != nil {
+		if err := s.Write(t.Context(), name, Text("mine")); err != nil {
 			t.Fatal(err)
 		}
 	}

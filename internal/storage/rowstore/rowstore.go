@@ -10,6 +10,8 @@ package rowstore
 
 import (
 	"hash/crc32"
+	"maps"
+	"slices"
 	"sync"
 
 	"parley/internal/linalg/buffer"
@@ -64,13 +66,10 @@ func (s *Store) Close() {
 	s.file.close()
 }
 
-func (s *Store) residentItems() (items []*Item) {
+func (s *Store) residentItems() []*Item {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for item := range s.mu.resident {
-		items = append(items, item)
-	}
-	return items
+	return slices.Collect(maps.Keys(s.mu.resident))
 }
 
 // Put stores a value in memory or on disk. It returns nil if neither has room.

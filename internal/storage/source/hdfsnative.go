@@ -15,6 +15,7 @@ import (
 	"github.com/colinmarc/hdfs/v2"
 	"github.com/colinmarc/hdfs/v2/hadoopconf"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -193,10 +194,7 @@ func (h *nativeHDFS) pages(at location, prefix string, deep bool) listPager {
 		if err != nil {
 			return nil, false, h.explain(at, err)
 		}
-		for _, info := range all {
-			nodes = append(nodes, nodeOf(info))
-		}
-		return nodes, false, nil
+		return buffer.Map(all, nodeOf), false, nil
 	})
 }
 

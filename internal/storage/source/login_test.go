@@ -120,7 +120,7 @@ func TestGoogleTokensAreRenewed(t *testing.T) {
 	r := New(Options{Timeout: patient, Backoff: time.Millisecond})
 	defer r.Close()
 	r.buckets["gs"] = func() (listableStore, error) {
-		g, err := newGoogleStore(env(t, nil, "GOOGLE_APPLICATION_CREDENTIALS", file), r.watched())
+		g, err := newGoogleStore(env(t, nil, "GOOGLE_APPLICATION_CREDENTIALS", file), r.transport)
 		g.base = s.URL
 		return g, err
 	}

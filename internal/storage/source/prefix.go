@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -82,14 +83,7 @@ func (w *owningStream) Close() error {
 func (p *Prefix) List(ctx context.Context, prefix string) ([]string, error) {
 	at := p.object(prefix)
 	objects, err := p.remote.list(ctx, p.store, at, at.key, true, func(string) bool { return true })
-	if err != nil {
-		return nil, err
-	}
-	names := make([]string, len(objects))
-	for i, o := range objects {
-		names[i] = strings.TrimPrefix(o.Name, p.at.name)
-	}
-	return names, nil
+	return buffer.Map(objects, func(o Object) string { return strings.TrimPrefix(o.Name, p.at.name) }), err
 }
 
 // Remove removes an object. It is no error if there is none.

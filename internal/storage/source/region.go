@@ -8,10 +8,8 @@ import (
 
 // of returns the client for a bucket's region.
 func (s *s3Store) of(bucket string) *minio.Core {
-	s.elsewhere.Lock()
-	defer s.elsewhere.Unlock()
-	if c := s.elsewhere.clients[bucket]; c != nil {
-		return c
+	if c, ok := s.elsewhere.Load(bucket); ok {
+		return c.(*minio.Core)
 	}
 	return s.client
 }
@@ -24,12 +22,7 @@ func (s *s3Store) moved(at location, region string) error {
 	if err != nil {
 		return param.Errorf(param.Invalid, "%s: the bucket is in the region %q: %w", at.name, region, redact(err))
 	}
-	s.elsewhere.Lock()
-	defer s.elsewhere.Unlock()
-	if s.elsewhere.clients == nil {
-		s.elsewhere.clients = map[string]*minio.Core{}
-	}
-	s.elsewhere.clients[at.bucket] = c
+	s.elsewhere.Store(at.bucket, c)
 	return &transientError{now: true, err: param.Errorf(param.Invalid, "%s: the server reports that the bucket is in the region %s, but rejects requests for that region too: correct AWS_REGION or AWS_ENDPOINT_URL", at.name, region)}
 }
 

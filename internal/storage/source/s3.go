@@ -26,11 +26,8 @@ type s3Store struct {
 	// beganInOutage says that no credentials could be obtained at first.
 	beganInOutage bool
 	// elsewhere has the clients of buckets outside the configured region.
-	elsewhere struct {
-		sync.Mutex
-		clients map[string]*minio.Core
-	}
-	client *minio.Core // of all other buckets
+	elsewhere sync.Map    // from the name of a bucket to its *minio.Core
+	client    *minio.Core // of all other buckets
 }
 
 func newS3Store(getenv func(string) string, transport *IdleTimeoutTransport) (*s3Store, error) {
@@ -164,8 +161,11 @@ func quoted(tag string) string {
 }
 
 // explain turns an error of the client into one that is transient or final, and
-// says what to do.
+// says what to do. It returns nil for nil.
 func (s *s3Store) explain(at location, err error) error {
+	if err == nil {
+		return nil
+	}
 	var refusal minio.ErrorResponse
 	if !errors.As(err, &refusal) {
 		return classifyConnError(at.name, err)
@@ -207,7 +207,7 @@ func (s *s3Store) explainStatus(at location, r minio.ErrorResponse) error {
 
 // denied says that the credentials are not enough.
 func (s *s3Store) denied(at location, r minio.ErrorResponse) error {
-	source, _ := s.login.source()
+	source := s.login.current(false).source
 	pay := ""
 	if r.StatusCode == http.StatusForbidden && s.payer == "" {
 		pay = "; if it is a Requester Pays bucket, set AWS_REQUEST_PAYER=requester"

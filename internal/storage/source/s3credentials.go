@@ -37,13 +37,6 @@ func newAWSCredentials(getenv func(string) string, a awsAccount) *awsCredentials
 	return l
 }
 
-// source returns the origin of the credentials, for messages, and whether a reload may find others.
-func (l *awsCredentials) source() (name string, renewable bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.mu.account.source, l.mu.account.renewable
-}
-
 func (l *awsCredentials) failure() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -92,16 +85,16 @@ func (l *awsCredentials) Retrieve() (credentials.Value, error) { return l.Retrie
 
 // explainExpired handles rejected credentials. Renewable ones are reloaded, and an expired session is given time to be renewed.
 func (s *s3Store) explainExpired(at location, r minio.ErrorResponse) error {
-	source, renewable := s.login.source()
+	a := s.login.current(false)
 	switch {
-	case renewable && r.Code == expiredToken:
+	case a.renewable && r.Code == expiredToken:
 		s.options.Creds.Expire()
-		return &transientError{busy: true, err: param.Errorf(param.Retryable, "the session of %s has expired, and they have not been renewed yet (%d %s)", source, r.StatusCode, r.Code)}
-	case renewable: // they may just be wrong, so do not wait
+		return &transientError{busy: true, err: param.Errorf(param.Retryable, "the session of %s has expired, and they have not been renewed yet (%d %s)", a.source, r.StatusCode, r.Code)}
+	case a.renewable: // they may just be wrong, so do not wait
 		s.options.Creds.Expire()
 		return &transientError{now: true, err: s.denied(at, r)}
 	case r.Code == expiredToken:
-		return param.Errorf(param.Invalid, "%s: the session of %s has expired (%d %s): log in and restart this process, or use a profile, which is reloaded", at.name, source, r.StatusCode, r.Code)
+		return param.Errorf(param.Invalid, "%s: the session of %s has expired (%d %s): log in and restart this process, or use a profile, which is reloaded", at.name, a.source, r.StatusCode, r.Code)
 	}
 	return s.denied(at, r)
 }

@@ -24,35 +24,16 @@ func init() { // avoids an initialization cycle
 	hdfsLogin := "the user name comes from HADOOP_USER_NAME"
 	buckets = map[string]*schemeInfo{
 		"s3": {"bucket", "bucket", "key", "S3 credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or from AWS_PROFILE", s3utils.CheckValidBucketName,
-			func(r *Remote) (listableStore, error) {
-				return asBucket(newS3Store(r.options.Getenv, r.s3))
-			}},
+			func(r *Remote) (listableStore, error) { return newS3Store(r.options.Getenv, r.s3) }},
 		"gs": {"bucket", "bucket", "key", "Google credentials come from GOOGLE_APPLICATION_CREDENTIALS or from gcloud", named(googleName),
-			func(r *Remote) (listableStore, error) {
-				return asBucket(newGoogleStore(r.options.Getenv, r.watched()))
-			}},
+			func(r *Remote) (listableStore, error) { return newGoogleStore(r.options.Getenv, r.transport) }},
 		"az": {"container", "container", "path", "the account comes from AZURE_STORAGE_ACCOUNT, with AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN", named(azureName),
-			func(r *Remote) (listableStore, error) { return asBucket(newAzureStore(r.options.Getenv, r.watched())) }},
+			func(r *Remote) (listableStore, error) { return newAzureStore(r.options.Getenv, r.transport) }},
 		"webhdfs": {"namenode", "namenode:9870", "path", hdfsLogin, isHost,
-			func(r *Remote) (listableStore, error) { return newWebHDFS(r.options.Getenv, r.watched()), nil }},
+			func(r *Remote) (listableStore, error) { return newWebHDFS(r.options.Getenv, r.transport), nil }},
 		"hdfs": {"namenode", "namenode:8020", "path", hdfsLogin, isHost,
-			func(r *Remote) (listableStore, error) {
-				return asBucket(newNativeHDFS(r.options.Getenv, r.options.Timeout))
-			}},
+			func(r *Remote) (listableStore, error) { return newNativeHDFS(r.options.Getenv, r.options.Timeout) }},
 	}
-}
-
-// watched returns the shared transport with an idle timeout.
-func (r *Remote) watched() *stallTransport {
-	return &stallTransport{next: r.transport, patience: r.options.Timeout}
-}
-
-// asBucket avoids an interface that holds a nil pointer.
-func asBucket[B listableStore](b B, err error) (listableStore, error) {
-	if err != nil {
-		return nil, err
-	}
-	return b, nil
 }
 
 // These are the names that Google and Azure allow.

@@ -18,7 +18,6 @@ import (
 	"context"
 	"io"
 	"log/slog"
-	"net/http"
 	"os"
 	"sync"
 	"time"
@@ -80,23 +79,13 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	if o.Timeout <= 0 {
-		o.Timeout = 30 * time.Second
-	}
-	if o.Tries <= 0 {
-		o.Tries = 5
-	}
-	if o.Patience <= 0 {
-		o.Patience = 5 * time.Minute
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.Timeout = cmp.Or(o.Timeout, 30*time.Second)
+	o.Tries = cmp.Or(o.Tries, 5)
+	o.Patience = cmp.Or(o.Patience, 5*time.Minute)
+	o.Backoff = cmp.Or(o.Backoff, 500*time.Millisecond)
 	if o.Waits == nil {
 		o.Waits = func(string, time.Duration) {}
-	}
-	if o.Backoff <= 0 {
-		o.Backoff = 500 * time.Millisecond
 	}
 	if o.Getenv == nil {
 		o.Getenv = os.Getenv
@@ -107,7 +96,7 @@ func (o Options) withDefaults() Options {
 // Remote opens URLs. It is safe for concurrent use.
 type Remote struct {
 	options   Options
-	transport *http.Transport
+	transport *IdleTimeoutTransport
 	s3        *IdleTimeoutTransport // apart, since only S3 trusts AWS_CA_BUNDLE
 	web       *webStore
 	readAhead readAheadCache
@@ -116,8 +105,9 @@ type Remote struct {
 
 // New returns a Remote. It makes no request and reads no environment yet.
 func New(o Options) *Remote {
-	r := &Remote{options: o.withDefaults(), transport: newTransport(), buckets: map[string]func() (listableStore, error){}}
-	r.web = newWebStore(r.watched())
+	r := &Remote{options: o.withDefaults(), buckets: map[string]func() (listableStore, error){}}
+	r.transport = NewIdleTimeoutTransport(r.options.Timeout)
+	r.web = newWebStore(r.transport)
 	r.s3 = NewIdleTimeoutTransport(r.options.Timeout)
 	r.s3.limit = maxResponseBytes
 	for scheme, kind := range buckets {

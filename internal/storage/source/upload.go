@@ -134,12 +134,7 @@ func sum(p []byte) string {
 
 // retry makes a request until it succeeds.
 func (u *Upload) retry(do func() error) error {
-	return u.remote.retry(u.ctx, u.at.name, func() error {
-		if err := do(); err != nil {
-			return u.store.explain(u.at, err)
-		}
-		return nil
-	})
+	return u.remote.retry(u.ctx, u.at.name, func() error { return u.store.explain(u.at, do()) })
 }
 
 // Commit sends what is left and makes the object appear. If it fails, the upload is
@@ -217,10 +212,7 @@ func (u *Upload) forget() error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(u.ctx), u.remote.options.Timeout)
 	defer cancel()
 	return u.remote.retry(ctx, u.at.name, func() error {
-		if err := u.store.of(u.at.bucket).AbortMultipartUpload(ctx, u.at.bucket, u.at.key, id); err != nil {
-			return u.store.explain(u.at, err)
-		}
-		return nil
+		return u.store.explain(u.at, u.store.of(u.at.bucket).AbortMultipartUpload(ctx, u.at.bucket, u.at.key, id))
 	})
 }
 
@@ -231,10 +223,7 @@ func (r *Remote) Delete(ctx context.Context, url string) error {
 		return err
 	}
 	err = r.retry(ctx, at.name, func() error {
-		if err := s.of(at.bucket).RemoveObject(ctx, at.bucket, at.key, minio.RemoveObjectOptions{}); err != nil {
-			return s.explain(at, err)
-		}
-		return nil
+		return s.explain(at, s.of(at.bucket).RemoveObject(ctx, at.bucket, at.key, minio.RemoveObjectOptions{}))
 	})
 	if isMissing(err) {
 		return nil

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -42,7 +43,7 @@ type fileStatus struct {
 	FileID                   int64 `json:"fileId"`
 }
 
-func (s *fileStatus) node() hdfsNode {
+func (s fileStatus) node() hdfsNode {
 	return hdfsNode{name: s.PathSuffix, folder: s.Type == "DIRECTORY", size: s.Length, tag: hdfsTag(s.ModificationTime, s.FileID), modified: time.UnixMilli(s.ModificationTime)}
 }
 
@@ -108,9 +109,7 @@ func (w *webHDFS) pages(at location, prefix string, deep bool) listPager {
 		if err := w.read(ctx, at, w.url(at, folder, "LISTSTATUS_BATCH", url.Values{"startAfter": {after}}), asIs, &page); err != nil {
 			return nil, false, w.explain(at, err)
 		}
-		for _, s := range page.DirectoryListing.PartialListing.FileStatuses.FileStatus {
-			nodes = append(nodes, s.node())
-		}
+		nodes = buffer.Map(page.DirectoryListing.PartialListing.FileStatuses.FileStatus, fileStatus.node)
 		return nodes, page.DirectoryListing.RemainingEntries > 0, nil
 	})
 }
