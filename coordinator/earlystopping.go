@@ -5,7 +5,6 @@ import (
 	"math"
 	"strconv"
 
-	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/numeric/metric"
@@ -84,8 +83,7 @@ func (t *trainingWorkflow) scoreEpoch(sums map[plan.Set]*metric.Summary) {
 	}
 	j.score(stop, Score(x))
 	n := len(j.scores)
-	t.emit(Event{Kind: "evaluation", Code: artifact.CodeEpoch, Routine: true, Epoch: n, Set: set, Metrics: metrics,
-		Message: fmt.Sprintf("epoch %d, %s", n, describeMetrics(set, metrics))})
+	t.ranges.emitValidation(n, set, metrics)
 	t.units.reset()
 	if n < t.job.Run.Epochs && n-j.best < stop.Patience {
 		t.workers.unassignAll() // the next epoch begins on the ranges as they are

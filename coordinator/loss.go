@@ -40,6 +40,7 @@ type Step struct {
 	Fold         int
 	Weight, Done float64
 	Excess       float64
+	Validation   string
 }
 
 // acceptedLoss returns the mean loss to report for an epoch, counting from 0. A full-batch method also spends epochs on

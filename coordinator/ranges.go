@@ -23,6 +23,8 @@ type rangeSet struct {
 	epochs      int                   // the number of epochs that have been logged
 	replicas    []replica             // by range
 	view        param.ReplicaView     // the last view given to a replica
+
+	validation *Validation // the last one that was logged, or nil
 }
 
 func newRangeSet(d *jobContext, n int) *rangeSet {
@@ -173,6 +175,7 @@ func (r *rangeSet) emitEpochs(rounds param.Round) {
 		r.epochs++
 		r.emit(Event{Kind: "epoch", Routine: true, Epoch: r.epochs, Round: rounds * param.Round(r.epochs),
 			Message: fmt.Sprintf("epoch %d: %d rows, %s %.5g", r.epochs, rows, method.Loss, loss), Metrics: metrics})
+		r.emitValidations(r.epochs, first.Tallies[r.epochs-1].Step)
 	}
 }
 

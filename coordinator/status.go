@@ -35,6 +35,7 @@ type Status struct {
 	// without checkpoints. Interval is the time between checkpoints.
 	Unsaved     time.Duration
 	Interval    time.Duration
+	Validation  *Validation     `json:",omitempty"` // of the last epoch that was validated, or nil
 	Quarantined int64           // rows
 	Stream      json.RawMessage `json:",omitempty"` // of a stream job: artifact.Stream, with its last window and without offsets and rows
 }
@@ -93,6 +94,7 @@ func (m *Machine) describeRounds(s *Status, now time.Time) {
 			s.Loss = math.NaN()
 		}
 	}
+	s.Validation = m.ranges.validation
 	s.Method = m.job.Method().Title(m.job.Optimizer.Kind)
 	s.Pushed, s.Pulled = m.ranges.transferred()
 }

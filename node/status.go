@@ -58,9 +58,7 @@ func jobOfStatus(m *parleyv1.JobStatus) *httpapi.Job {
 	if m != nil {
 		j.Progress = m.Progress
 	}
-	if s := m.GetScore(); s != nil {
-		j.Score = &httpapi.Score{Set: s.GetSet(), Metric: s.GetMetric(), Value: s.GetValue()}
-	}
+	j.Score, j.Validation = scoreOf(m.GetScore()), scoreOf(m.GetValidation())
 	if until := m.GetKeptUntil(); until != 0 {
 		j.KeptUntil = time.UnixMilli(until).UTC()
 	}
@@ -85,4 +83,11 @@ func outcomeOf(m *parleyv1.WatchReply) *httpapi.JobOutcome {
 		return &httpapi.JobOutcome{Phase: string(coordinator.Stopped), Cause: o.GetFault().GetMessage()}
 	}
 	return &httpapi.JobOutcome{Phase: string(coordinator.Failed), Cause: o.GetFault().GetMessage()}
+}
+
+func scoreOf(s *parleyv1.JobScore) *httpapi.Score {
+	if s == nil {
+		return nil
+	}
+	return &httpapi.Score{Set: s.GetSet(), Metric: s.GetMetric(), Value: s.GetValue()}
 }

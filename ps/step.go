@@ -14,6 +14,12 @@ type ProgressReporter interface {
 	Progress(rows int64) optim.Progress
 }
 
+// ValidationReporter is a State whose method measures validation rows in the last round of each epoch.
+type ValidationReporter interface {
+	// Validation returns Step.Validation for the epoch that the last round has ended, or "".
+	Validation() string
+}
+
 // Step is the progress of a full-batch method in an epoch. It is only for display.
 type Step struct {
 	Known    bool // false for earlier epochs that a snapshot has left out
@@ -24,10 +30,12 @@ type Step struct {
 	// Excess is the convergence measure divided by its threshold, so the method converges when it falls to 1. It is 0
 	// if the step was not accepted or the method has no threshold.
 	Excess float64
+	// Validation is a JSON object with the metrics of each set of validation rows, or "".
+	Validation string `json:",omitempty"`
 }
 
-// Steps returns a Step for each of the Tallies, or none unless the state is a ProgressReporter. The caller must
-// not change them.
+// Steps returns a Step for each of the Tallies, or none unless the state is a ProgressReporter or reports a validation.
+// The caller must not change them.
 func (r *Range) Steps() []Step { return r.steps }
 
 // progress returns nil for a method that reports none.
@@ -41,7 +49,13 @@ func (r *Range) progress() *optim.Progress {
 // recordStep appends a Step if the round that was just applied has ended an epoch. before is the method's progress
 // before that round.
 func (r *Range) recordStep(before *optim.Progress) {
-	if before == nil || param.Round(r.version)%r.spec.PerTally != 0 {
+	if param.Round(r.version)%r.spec.PerTally != 0 {
+		return
+	}
+	if state, ok := r.solver().(ValidationReporter); ok && state.Validation() != "" {
+		r.appendStep(Step{Known: true, Accepted: true, Validation: state.Validation()})
+	}
+	if before == nil {
 		return
 	}
 	r.restoredProgress = optim.Progress{}
@@ -53,6 +67,11 @@ func (r *Range) recordStep(before *optim.Progress) {
 	if excess := now.Measure / now.Threshold; step.Accepted && excess > 0 && excess <= math.MaxFloat64 {
 		step.Excess = excess
 	}
+	r.appendStep(step)
+}
+
+// appendStep adds the step of the last epoch, after unknown ones for the earlier epochs that lack theirs.
+func (r *Range) appendStep(step Step) {
 	r.steps = append(append(r.steps, make([]Step, max(0, len(r.tallies)-1-len(r.steps)))...), step)
 }
 
@@ -66,12 +85,13 @@ type savedProgress struct {
 // saveProgress returns the JSON of a savedProgress, or nil.
 func (r *Range) saveProgress() json.RawMessage {
 	const mostSteps = 64
-	state, ok := r.solver().(ProgressReporter)
-	if !ok {
+	saved := savedProgress{Steps: r.steps[max(0, len(r.steps)-mostSteps):]}
+	if state, ok := r.solver().(ProgressReporter); ok {
+		saved.Current = cmp.Or(state.Progress(0), r.restoredProgress) // a snapshot has no rows of the next round
+	} else if len(r.steps) < max(1, len(r.tallies)) { // the last epoch has no step
 		return nil
 	}
-	current := cmp.Or(state.Progress(0), r.restoredProgress)                                  // a snapshot has no rows of the next round
-	text, _ := json.Marshal(savedProgress{r.steps[max(0, len(r.steps)-mostSteps):], current}) // nil if a number is not finite
+	text, _ := json.Marshal(saved) // nil if a number is not finite
 	return text
 }
 

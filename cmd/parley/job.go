@@ -117,7 +117,7 @@ func whyJob(j *parleyv1.JobStatus) {
 	}
 	display.Printf("restarts: %d\n\n", j.GetRestarts())
 	printJobWarning(j)
-	printEvents(j, func(e artifact.Event) bool { return e.Kind != artifact.EventEpoch })
+	printEvents(j, func(e artifact.Event) bool { return !e.OfEpoch() })
 }
 
 func printEvents(j *parleyv1.JobStatus, wanted func(artifact.Event) bool) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"parley/internal/artifact"
+	"parley/internal/job/kind"
 	"parley/internal/report/display"
 	"parley/node/access"
 	parleyv1 "parley/proto/parley/v1"
@@ -28,6 +29,7 @@ type progress struct {
 	drawing  sync.Mutex // guards drawn, since notes and warnings come from any goroutine
 	drawn    string     // the text of the last line, which is redrawn
 	epoch    time.Time  // when the last epoch line was printed
+	number   int        // the epoch of that line
 	rows     int64
 	at       time.Time
 	rate     float64
@@ -87,6 +89,11 @@ func (p *progress) Event(e artifact.Event) {
 		}
 		p.epoch, p.printed, p.subject = time.Now(), time.Now(), "training"
 		p.line("%s", strings.TrimSuffix(e.Message+", "+p.left, ", "))
+		p.number = *cmp.Or(e.Epoch, new(0))
+	case artifact.EventEvaluation:
+		if e.OfEpoch() && e.Epoch != nil && *e.Epoch == p.number {
+			p.line("%s", e.Message)
+		}
 	case artifact.EventFailure, artifact.EventRecovery, artifact.EventFenced, artifact.EventLeave, artifact.EventStop, artifact.EventRefit, artifact.EventPublish:
 		p.line("%s", e.Message)
 	case artifact.EventResume, artifact.EventQuarantine:
@@ -150,7 +157,7 @@ func (p *progress) printStatus(s *parleyv1.JobStatus, wait string) {
 	}
 	var details []string
 	if subject == "training" && s.GetRounds() > 0 {
-		details = append(details, cmp.Or(s.GetStage(), epochOf(s)))
+		details = append(details, cmp.Or(s.GetStage(), epochOf("epoch", s)))
 	}
 	if share := shareOf(s); share != nil {
 		details = append(details, fmt.Sprintf("%d%%", int(100**share)))
@@ -215,14 +222,16 @@ func (p *progress) draw(s *parleyv1.JobStatus, wait string) {
 	text := progressBar(shareOf(s)) + phaseOf(s)
 	trains := phaseOf(s) == "training"
 	if s.GetRounds() > 0 && trains {
-		text += "  " + epochOf(s)
-		if s.GetRows() > 0 && !math.IsNaN(s.GetLoss()) {
+		text += "  " + epochOf(kind.EpochName(s.GetKind()), s)
+		if v := s.GetValidation(); v != nil { // a line has no room for the training loss too
+			text += fmt.Sprintf("  %s %s %.4g", v.GetSet(), v.GetMetric(), v.GetValue())
+		} else if s.GetRows() > 0 && !math.IsNaN(s.GetLoss()) {
 			text += fmt.Sprintf("  %s %.4g", p.loss[strings.LastIndex(p.loss, " ")+1:], s.GetLoss())
 		}
 	}
 	if s.GetStage() != "" && (trains || s.GetActivity() == nil) && p.left == "" && wait == "" {
 		text += "  " + s.GetStage()
-	} else if p.rate > 0 && trains && wait == "" {
+	} else if p.rate > 0 && trains && wait == "" && s.GetValidation() == nil {
 		text += "  " + formatCount(p.rate) + " rows/s"
 	}
 	if p.left != "" {
@@ -262,11 +271,12 @@ func progressBar(share *float64) string {
 	return fmt.Sprintf("[%-*s] ", size, strings.Repeat("=", int(*share*size)))
 }
 
-func epochOf(s *parleyv1.JobStatus) string {
+// epochOf returns the number of the current epoch after its name, and their total if that is known.
+func epochOf(name string, s *parleyv1.JobStatus) string {
 	if s.GetConverges() {
-		return fmt.Sprintf("epoch %d", s.GetEpoch())
+		return fmt.Sprintf("%s %d", name, s.GetEpoch())
 	}
-	return fmt.Sprintf("epoch %d/%d", s.GetEpoch(), s.GetEpochs())
+	return fmt.Sprintf("%s %d/%d", name, s.GetEpoch(), s.GetEpochs())
 }
 
 // timeLeft describes the seconds that a job has left, or returns "" if they are unknown.

@@ -194,7 +194,8 @@ func decodeStep(m *parleyv1.Step) *coordinator.Step {
 	if m == nil {
 		return nil
 	}
-	return &coordinator.Step{Accepted: m.GetAccepted(), Fold: int(m.GetFold()), Weight: m.GetWeight(), Excess: m.GetExcess(), Done: m.GetDone()}
+	return &coordinator.Step{Accepted: m.GetAccepted(), Fold: int(m.GetFold()), Weight: m.GetWeight(),
+		Excess: m.GetExcess(), Done: m.GetDone(), Validation: m.GetValidation()}
 }
 
 // jobOf returns the job that a node's response is about.

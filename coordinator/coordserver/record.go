@@ -80,7 +80,8 @@ func (r *jobRecord) wasSubmittedAs(spec []byte) bool {
 	return bytes.Equal(specWithoutUploads(r.job), spec) || r.unpinned == digestOf(spec)
 }
 
-// keepEvents is the length of a job's event log beyond which further routine events are dropped.
+// keepEvents is the length of a job's event log beyond which further routine events are dropped. A job of trees keeps
+// them all: programs read its validation curve from them, and model.trees bounds their number.
 const keepEvents = 20000
 
 // keepStreamEvents bounds the events of all kinds of a stream job. Its status still has the latest ones.
@@ -101,7 +102,7 @@ func (r *jobRecord) appendEvents(events []coordinator.Event) {
 	now := time.Now().UTC()
 	for _, e := range events {
 		r.eventDigest().Add(lineOf(now, e), e.Routine)
-		if e.Routine && len(r.events) >= keepEvents {
+		if e.Routine && len(r.events) >= keepEvents && !r.job.Method().Validates {
 			continue
 		}
 		line := mustMarshal(lineOf(now, e))

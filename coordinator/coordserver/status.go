@@ -133,6 +133,9 @@ func (r *jobRecord) describe(config *Config, now time.Time, events bool) *parley
 	if r.job.Task != nil {
 		m.Task, m.Kind = r.job.Task.Kind, ""
 	}
+	if v := x.Validation; v != nil {
+		m.Validation = &parleyv1.JobScore{Set: string(v.Set), Metric: v.Metric, Value: v.Value}
+	}
 	if a := x.Activity; a != nil {
 		m.Activity = &parleyv1.Activity{Name: a.Name, Progress: a.Progress, Left: a.Left.Seconds(),
 			Elapsed: a.Elapsed.Seconds()}

@@ -54,7 +54,7 @@ const (
 	CodeFailed  EventCode = "failed"
 	CodeStopped EventCode = "stopped"
 
-	CodeEpoch EventCode = "epoch" // an evaluation for early stopping
+	CodeEpoch EventCode = "epoch" // the validation of an epoch
 	CodeFinal EventCode = "final" // the evaluation of the trained model
 
 	CodeColumn  EventCode = "column"  // a decision on the type of columns
@@ -86,7 +86,7 @@ type Event struct {
 	Workers []param.Worker `json:"workers,omitempty"`
 	Round   *param.Round   `json:"round,omitempty"`
 	Epoch   *int           `json:"epoch,omitempty"`
-	Set     string         `json:"set,omitempty"` // the rows that an evaluation measured: train, test or holdout
+	Set     string         `json:"set,omitempty"` // of an evaluation: train, test, holdout or validation
 	Metrics MetricValues   `json:"metrics,omitempty"`
 	// ModelSHA256 is the hash of the model of a saved event.
 	ModelSHA256 string   `json:"model_sha256,omitempty"`

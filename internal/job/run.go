@@ -28,10 +28,17 @@ type Run struct {
 	// Parse always sets Checkpoint. nil means no checkpoints.
 	Checkpoint *Checkpoint    `json:"checkpoint,omitempty" affects:"placement" jsonschema_description:"Checkpoint interval and location, or off."`
 	Stop       *EarlyStopping `json:"stop,omitempty" jsonschema_description:"Early stopping."`
+	Curve      string         `json:"curve,omitempty" affects:"placement" jsonschema:"enum=fast,enum=full,enum=off" jsonschema_description:"Validation metrics that gbdt reports after each iteration: fast (the default) leaves out those that need sorted scores, such as auc, full has all, and off none."`
 	Until      string         `json:"until,omitempty" jsonschema:"enum=forever,enum=now" jsonschema_description:"Trains on a stream: forever has no end, now ends at the offsets that the stream has at the start."`
 	// Publish is set exactly if Until is.
 	Publish *Publish `json:"publish,omitempty" jsonschema_description:"When a stream job publishes its model."`
 }
+
+// The values of Run.Curve, other than its default.
+const (
+	CurveFull = "full"
+	CurveOff  = "off"
+)
 
 // Checkpoint says when and where the state of a run is saved.
 type Checkpoint struct {

@@ -95,6 +95,9 @@ func (p *Plan) Penalized() param.Key {
 	return p.Bias() + param.Key(p.Layout.Weights)
 }
 
+// TrainRowsOf returns the number of rows of a shard that are learned from.
+func (p *Plan) TrainRowsOf(id param.ShardID) int64 { return p.kept[id] }
+
 func (p *Plan) keptRows(s Shard) int64 {
 	if e := p.Train.Expansion; e != nil {
 		return rowsWithout(e.FoldCounts, s.ID, p.trialFold())

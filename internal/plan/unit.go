@@ -22,7 +22,8 @@ const (
 	SetTrain   Set = "train"
 	SetHoldout Set = "holdout"
 	SetTest    Set = "test"
-	// SetValidation are the training rows that a trial is scored on. No report has them.
+	// SetValidation are the training rows that a trial is scored on, or that choose the number of trees.
+	// No report has them.
 	SetValidation Set = "validation"
 	// SetWeighted are the rows of StopSet, weighted by their classes. No report has them.
 	SetWeighted Set = "weighted"

@@ -229,7 +229,8 @@ func encodeStep(steps []ps.Step, epoch int) *parleyv1.Step {
 		return nil
 	}
 	s := steps[epoch]
-	return &parleyv1.Step{Accepted: s.Accepted, Fold: uint32(s.Fold), Weight: s.Weight, Excess: s.Excess, Done: s.Done}
+	return &parleyv1.Step{Accepted: s.Accepted, Fold: uint32(s.Fold), Weight: s.Weight, Excess: s.Excess, Done: s.Done,
+		Validation: s.Validation}
 }
 
 // receive handles the coordinator's orders until the session ends.

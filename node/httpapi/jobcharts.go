@@ -72,6 +72,8 @@ func (p *jobView) Ending() string {
 		return ""
 	case p.Method().Stochastic:
 		return "chosen automatically"
+	case p.Result.Trees != nil:
+		return fmt.Sprintf("validation stopped after %d", epochs)
 	case p.FullBatch():
 		return "converged"
 	case len(tried) > 0 && int(tried[len(tried)-1].X) > epochs:
@@ -92,6 +94,8 @@ func (p *jobView) lossCurves() (note string, series []chart.Series) {
 		note = "Each epoch draws new parameters, so the loss does not fall steadily."
 	} else if p.Method().LossHasPenalty {
 		note = "At the start of each epoch, with the penalty."
+	} else if p.Method().Validates {
+		note = "Trees fit their training rows better than new ones."
 	}
 	return note, []chart.Series{line("final fit", final[first:]), line("tuning, on part of the rows", search), line("first fit", final[:first])}
 }
@@ -104,7 +108,7 @@ func (p *jobView) Curves() chart.HTML {
 		if !slices.ContainsFunc(series, func(s chart.Series) bool { return len(s.Points) > 1 }) {
 			return
 		}
-		c := chart.XY{X: chart.Axis{Label: "epoch", Whole: true}, Y: y, Series: series}
+		c := chart.XY{X: chart.Axis{Label: p.Job.EpochName(), Whole: true}, Y: y, Series: series}
 		if points := series[0].Points; goal > 0 {
 			c.Reference = []chart.Point{{X: points[0].X, Y: goal}, {X: points[len(points)-1].X, Y: goal}}
 		}
@@ -122,7 +126,8 @@ func (p *jobView) Curves() chart.HTML {
 	add("Convergence", "Training has converged when this stays below the dashed line.", chart.Axis{Label: "stopping criterion ÷ tolerance", Log: true}, 1, line("", p.curve("tolerance_ratio")))
 	for _, name := range p.validationCurves() {
 		set, metric, _ := strings.Cut(name, ".")
-		add(fmt.Sprintf("%s on the %s rows", metric, rowNames[set]), "Measured after each epoch, for early stopping.", chart.Axis{Label: metric}, 0, line("", p.curve(name)))
+		add(fmt.Sprintf("%s on the %s rows", metric, rowNames[set]), "Measured after each "+p.Job.EpochName()+".",
+			chart.Axis{Label: metric}, 0, line("", p.curve(name)))
 	}
 	return chart.Grid(append(cards, p.throughput())...)
 }
@@ -145,22 +150,26 @@ func (p *jobView) timeAxis() chart.Axis {
 	return chart.Axis{Label: "time (" + unit + ")"}
 }
 
-// validationCurves returns the curves of the metric of early stopping, and of the main metric.
+// validationCurves returns the curves of the metric of early stopping, of the loss and of the main metric.
 func (p *jobView) validationCurves() (names []string) {
 	var spec struct {
 		Run struct{ Stop struct{ Metric string } }
 	}
 	json.Unmarshal(p.Job.Spec, &spec) // without it there is the main metric alone
-	for _, set := range []string{"holdout.", "test."} {
+	for _, set := range []string{"holdout.", "test.", "validation."} {
 		metrics := artifact.MetricValues{}
 		for name := range p.History.Curves {
 			if metric, ok := strings.CutPrefix(name, set); ok {
 				metrics[metric] = 0
 			}
 		}
-		names = append(names, set+spec.Run.Stop.Metric, set+report.MainMetric(metrics))
+		for _, metric := range []string{spec.Run.Stop.Metric, "logloss", "weighted_logloss", "excess_loss", report.MainMetric(metrics)} {
+			if !slices.Contains(names, set+metric) {
+				names = append(names, set+metric)
+			}
+		}
 	}
-	return slices.Compact(names)
+	return names
 }
 
 // timeUnit returns the unit in which a span of s seconds is drawn.

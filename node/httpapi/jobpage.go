@@ -162,7 +162,8 @@ func (p *jobView) Evaluation() []chart.HTML {
 }
 
 // rowNames are what the pages call the sets of rows.
-var rowNames = map[string]string{"train": "training", "holdout": "validation", "test": "test"}
+var rowNames = map[string]string{"train": "training", "holdout": "validation", "test": "test",
+	"validation": "cross-validation"}
 
 // Rows names the rows that the score is of.
 func (s *Score) Rows() string { return rowNames[s.Set] }

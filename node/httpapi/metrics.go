@@ -125,6 +125,10 @@ var (
 	awaitedDesc = prometheus.NewDesc("parley_job_awaited", "1 for each node or resource that the job is waiting for, as named in its status; absent for finished jobs.", []string{"parley_job", "owner"}, nil)
 	jobsDesc    = prometheus.NewDesc("parley_cluster_jobs", "Jobs known to the coordinator, by phase.", []string{"phase"}, nil)
 
+	validationDesc = prometheus.NewDesc("parley_job_validation",
+		"Main validation metric of the last epoch or tree that was validated; absent until there is one.",
+		[]string{"parley_job", "set", "metric"}, nil)
+
 	expectedDesc = prometheus.NewDesc("parley_cluster_coordinators_expected", "Coordinators that the Raft group should have.", nil, nil)
 	activeDesc   = prometheus.NewDesc("parley_cluster_coordinators_active", "Voters of the Raft group that the leader hears from, itself included.", nil, nil)
 )
@@ -216,6 +220,9 @@ func collectJobs(list []Job, out chan<- prometheus.Metric) {
 		in[j.Phase]++
 		for _, m := range jobMetrics {
 			out <- prometheus.MustNewConstMetric(m.desc, m.kind, m.value(j), j.ID)
+		}
+		if v := j.Validation; v != nil {
+			out <- prometheus.MustNewConstMetric(validationDesc, prometheus.GaugeValue, v.Value, j.ID, v.Set, v.Metric)
 		}
 		collectStream(j, out)
 		if j.Owner == "" || j.Over() {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/job/kind"
 )
 
 // Status is what the coordinator knows of the cluster.
@@ -68,7 +69,7 @@ type Traffic struct {
 
 // Score is the main metric of a job.
 type Score struct {
-	Set    string  `json:"set"` // test, holdout or train
+	Set    string  `json:"set"` // test, holdout, validation or train
 	Metric string  `json:"metric"`
 	Value  float64 `json:"value"`
 }
@@ -114,6 +115,8 @@ type Job struct {
 	Method string `json:"method,omitempty"` // the optimizer or training method, once it is chosen
 	Data   string `json:"data,omitempty"`   // where its rows are
 	Score  *Score `json:"score,omitempty"`  // of a job that is done
+	// Validation is the main metric of the last epoch that was validated.
+	Validation *Score `json:"validation,omitempty"`
 	// File is the job as the user gave it, where one job is asked for and the coordinator has it.
 	File string `json:"-"`
 	// History is report.History as JSON, where one job is asked for and the coordinator's release has it.
@@ -131,6 +134,9 @@ type Job struct {
 // phases lists the phases of a job, in order.
 var phases = []coordinator.Phase{coordinator.Queued, coordinator.Waiting, coordinator.Scanning, coordinator.Fitting, coordinator.Preparing, coordinator.Training,
 	coordinator.Recovering, coordinator.Evaluating, coordinator.Scoring, coordinator.Saving, coordinator.Done, coordinator.Failed, coordinator.Stopped}
+
+// EpochName is what pages call an epoch of the job.
+func (j *Job) EpochName() string { return kind.EpochName(j.Kind) }
 
 // Over reports whether the job has ended.
 func (j *Job) Over() bool {

@@ -134,3 +134,11 @@ func notConvex(name, zeros, use string) map[string]string {
 	return map[string]string{"newton": convex, "quasi_newton": convex, "lbfgs": convex,
 		"ftrl": fmt.Sprintf("derives weights from gradient sums, so %s with model.kind %s; use %s", zeros, name, use)}
 }
+
+// EpochName returns what people call an epoch of the kind with the given name.
+func EpochName(name string) string {
+	if Of(name).Method == "boosting" {
+		return "tree"
+	}
+	return "epoch"
+}

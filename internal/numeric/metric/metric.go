@@ -59,6 +59,8 @@ type Summary struct {
 	// ByCount says that sample weights are counts of identical rows. A classifier's row then counts that many times,
 	// also in Rows.
 	ByCount bool `json:"-"`
+	// SkipScores leaves Scores empty, which saves sorting the rows. There is then no auc, and no other threshold.
+	SkipScores bool `json:"-"`
 
 	Custom Custom `json:"custom,omitzero"`
 
@@ -164,6 +166,9 @@ func (s *Summary) addBinary(k Kind, margins, losses []float64, positive []bool, 
 		}
 	}
 	s.Weight += sumOf(weights, len(margins))
+	if s.SkipScores {
+		return
+	}
 	h := newHistogram(margins, positive, s.Bits)
 	if s.ByCount {
 		h.recount(margins, positive, weights, s.Bits)

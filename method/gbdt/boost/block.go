@@ -15,7 +15,7 @@ const maxBlockRows = 1 << 16
 type block struct {
 	rows       int
 	shards     []shardRows
-	validation bool // the rows are the validation set of run.stop, so no tree is fitted to them
+	validation bool // the rows are the holdout or the test rows, so no tree is fitted to them
 	onDisk     bool // some of its memory is a mapped file
 	// With data.group a block has no shards. Each row has an id instead, which is a hash of its position, and the first
 	// block of a worker's set has the groups of all its blocks.
@@ -28,6 +28,9 @@ type block struct {
 	// start, which need the statistics too.
 	pending     *pendingRows
 	provisional bool
+	// missing has a 1 for each validation row that lacks a number of which no training row lacks any, by feature. Such
+	// a feature has no bin for missing numbers, and giving it one would change the model.
+	missing map[int32][]uint8
 
 	labels, weights, exposure []float32     // weights and exposure are nil if the job has none
 	folds                     []uint8       // all 0 in a validation block
@@ -152,16 +155,49 @@ func (k *block) follow(t *blockTree, r *routes, s *scratch) {
 			default:
 				middle += int32(partition(rows, s.rows[:], t.wide[column-len(t.narrow)], table))
 			}
+			if k.missing != nil {
+				middle += k.moveMissing(t.order[middle:all.hi], r.tree, i, s)
+			}
 			left[bag], right[bag] = span{all.lo, middle}, span{middle, all.hi}
 		}
 		t.spans = append(t.spans, left, right)
 	}
 }
 
+// markMissing moves the missing cells of a feature to k.missing, for the rows that are being appended.
+func (k *block) markMissing(feature int, cells []uint32) {
+	for i, cell := range cells {
+		if cell != missingCell {
+			continue
+		}
+		if k.missing == nil {
+			k.missing = map[int32][]uint8{}
+		}
+		if k.missing[int32(feature)] == nil {
+			k.missing[int32(feature)] = make([]uint8, len(k.labels))
+		}
+		k.missing[int32(feature)][k.rows+i], cells[i] = 1, valueCell // the highest bin, which goes right
+	}
+}
+
+// moveMissing handles k.missing in split i of a finished tree, which has sent the given rows to the right. As in the
+// saved model, those with a missing number belong to the larger child. If that is the left one, it moves them to the
+// front, and returns their number.
+func (k *block) moveMissing(right []uint16, t *tree, i int, s *scratch) int32 {
+	missing := k.missing[t.splits[i].feature]
+	if missing == nil || t.counts[2*i+1] <= t.counts[2*i+2] {
+		return 0
+	}
+	return int32(partition(right, s.rows[:], missing, []uint32{0, 1}))
+}
+
 // finishStep adds the leaf values of a step's finished trees to the margins. leaves[i] lists the leaves of trees[i].
 func (k *block) finishStep(trees []routes, leaves [][]int, s *scratch) {
 	for i := range trees {
 		t, r := &k.trees[i], &trees[i]
+		if k.validation && r.fit > 0 { // only the saved model is measured
+			continue
+		}
 		if !k.begun {
 			k.reset(t, r.fit)
 		}

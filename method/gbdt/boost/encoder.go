@@ -14,11 +14,12 @@ import (
 // encoder converts rows to the codes of a layout. It is immutable.
 type encoder struct {
 	*layout
-	tallied []talliedFeature
-	direct  [][]digit    // for each column, the digits that do not have to wait for the statistics
-	targets []target     // indexed by the column of the input matrix
-	edges   []*edgeIndex // indexed by feature; nil for categorical features
-	absent  []uint32     // for each feature, the cell (see target) of a row that has no entry for it
+	tallied  []talliedFeature
+	direct   [][]digit    // for each column, the digits that do not have to wait for the statistics
+	targets  []target     // indexed by the column of the input matrix
+	edges    []*edgeIndex // indexed by feature; nil for categorical features
+	absent   []uint32     // for each feature, the cell (see target) of a row that has no entry for it
+	complete []int        // the features with binning.Complete
 }
 
 // talliedFeature is a feature that has statistics. Its cells (see target) are its categories.
@@ -63,8 +64,11 @@ func newEncoder(s *setup, columns int64) *encoder {
 		}
 		e.absent[i] = sortKey(0)
 		e.targets[f.First] = target{int32(i), valueCell}
-		if f.hasDefault() {
+		if f.hasDefault() || f.Complete {
 			e.targets[f.End-1] = target{int32(i), missingCell}
+		}
+		if f.Complete {
+			e.complete = append(e.complete, i)
 		}
 		e.edges[i] = newEdgeIndex(f.Edges, len(features))
 	}
@@ -136,6 +140,9 @@ func (e *encoder) encode(k *block, rows sourceRows, kept []int, memory []uint32)
 		for i := 0; n < len(own) && i < n; i++ {
 			own[i] = own[kept[i]]
 		}
+	}
+	for i := 0; k.validation && i < len(e.complete); i++ {
+		k.markMissing(e.complete[i], cells[e.complete[i]*stride:][:n])
 	}
 	for i, f := range e.tallied {
 		k.pending.categories[i].store(k.rows, cells[f.feature*stride:][:n])

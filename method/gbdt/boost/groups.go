@@ -51,7 +51,7 @@ func (x *groupIndex) all(yield func([]member) bool) {
 // loadGroups loads the rows of several workers in one pass over the data. tallies is as for newBlock.
 func (l *loader) loadGroups(ctx context.Context, into map[param.Worker]*workerRows, tallies bool) error {
 	j, sets := l.host.Plan().Job, []plan.Set{plan.SetTrain}
-	if j.Run.Stop != nil || j.Data.Test != nil { // a fault in the test data should not wait for the end of training
+	if measuresHeldRows(j) || j.Data.Test != nil { // a fault in the test data should not wait for the end of training
 		sets = append(sets, plan.StopSet(j))
 	}
 	workers, counted := slices.Collect(maps.Keys(into)), make([]int64, j.Run.Workers)
@@ -64,7 +64,7 @@ func (l *loader) loadGroups(ctx context.Context, into map[param.Worker]*workerRo
 		case rows.Set == plan.SetTrain:
 			counted[rows.Worker] += int64(rows.Rows())
 			return l.addMembers(training[rows.Worker], rows, tallies)
-		case j.Run.Stop != nil:
+		case measuresHeldRows(j):
 			return l.addMembers(validation[rows.Worker], rows, false)
 		}
 		return nil
@@ -75,6 +75,7 @@ func (l *loader) loadGroups(ctx context.Context, into map[param.Worker]*workerRo
 	return parallel.Try(ctx, len(workers), func(_ context.Context, i int) error {
 		w := workers[i]
 		*into[w] = workerRows{training: training[w].finish(), validation: validation[w].finish(), counted: counted[w]}
+		into[w].foldWeight = l.setup.foldWeight(into[w].training)
 		return nil
 	})
 }

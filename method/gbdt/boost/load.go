@@ -64,8 +64,9 @@ func (l *loader) learnStatistics(tallied *report) error {
 // workerRows are the rows of a worker.
 type workerRows struct {
 	training, validation []*block
-	counted              int64 // the number of training rows, including those of weight 0, which blocks leave out
-	unread               bool  // the worker owns groups, which are yet to be loaded with those of the other workers
+	counted              int64   // the number of training rows, including those of weight 0, which blocks leave out
+	foldWeight           float64 // see setup.foldWeight
+	unread               bool    // the worker owns groups, which are yet to be loaded with those of the other workers
 }
 
 func (l *loader) load(a trainer.Assignment) (*workerRows, error) {
@@ -73,49 +74,72 @@ func (l *loader) load(a trainer.Assignment) (*workerRows, error) {
 	if own.unread = j.Model.RowLoss().Ranks; own.unread {
 		return own, nil
 	}
-	var err error
-	own.training, own.counted, err = l.loadSet(a, plan.SetTrain)
-	if err == nil && j.Run.Stop != nil {
-		own.validation, _, err = l.loadSet(a, plan.StopSet(j))
+	passes := [][]plan.Set{{plan.SetTrain}}
+	switch held := plan.StopSet(j); {
+	case !measuresHeldRows(j):
+	case held == plan.SetHoldout && j.Model.ClassWeight == "": // the two sets have the same shards and weights
+		passes[0] = append(passes[0], held)
+	default:
+		passes = append(passes, []plan.Set{held})
 	}
-	return own, err
+	for _, sets := range passes {
+		if err := l.loadSets(a, own, sets); err != nil {
+			return nil, err
+		}
+	}
+	own.foldWeight = l.setup.foldWeight(own.training)
+	return own, nil
 }
 
-// loadSet loads the worker's share of a data set into blocks. count includes the rows of weight 0, which are dropped.
-func (l *loader) loadSet(a trainer.Assignment, set plan.Set) (blocks []*block, count int64, err error) {
-	read := l.newReader(a, set)
+// loadSets adds the worker's share of some sets to own, in one pass over the shards of the first.
+func (l *loader) loadSets(a trainer.Assignment, own *workerRows, sets []plan.Set) (err error) {
+	read, blocks := l.newReader(a, sets[0]), make([]*block, len(sets))
 	var memory []uint32
-	for _, shards := range l.blocksOf(a.Worker(), set) {
-		capacity := 0
-		for _, shard := range shards {
-			capacity += int(shard.Rows)
-		}
-		k, err := l.newBlock(set, capacity, set == plan.SetTrain && a.Round() == 0)
-		if err != nil {
-			return nil, 0, err
+	for _, shards := range l.blocksOf(a.Worker(), sets[0]) {
+		for i, set := range sets {
+			if blocks[i], err = l.newBlock(set, l.capacity(set, shards), set == plan.SetTrain && a.Round() == 0); err != nil {
+				return err
+			}
+			if set == plan.SetTrain {
+				own.training = append(own.training, blocks[i])
+			} else {
+				own.validation = append(own.validation, blocks[i])
+			}
 		}
 		for at, shard := range shards {
 			rows, belongs, err := read(shards[at:])
 			if err != nil {
-				return nil, 0, err
+				return err
 			}
-			kept := make([]int, 0, rows.Rows())
-			for i := range rows.Rows() {
-				if belongs(i) {
-					kept = append(kept, i)
+			for i, k := range blocks {
+				if i > 0 {
+					belongs = l.host.Plan().Members(sets[i], rows.FirstRow, rows.Folds)
+				}
+				kept := slices.DeleteFunc(buffer.Sequence[int](rows.Rows()), func(row int) bool { return !belongs(row) })
+				if !k.validation {
+					own.counted += int64(len(kept))
+				}
+				kept = slices.DeleteFunc(kept, func(row int) bool { return batch.Weight(rows.Weights, row) == 0 })
+				if len(kept) > 0 {
+					memory = l.encoder.encode(k, rows, kept, memory)
+					k.shards = append(k.shards, shardRows{shard.ID, k.rows, k.rows + len(kept)})
+					l.addRows(k, rows.CSR, kept)
 				}
 			}
-			count += int64(len(kept))
-			kept = slices.DeleteFunc(kept, func(i int) bool { return batch.Weight(rows.Weights, i) == 0 })
-			if len(kept) > 0 {
-				memory = l.encoder.encode(k, rows, kept, memory)
-				k.shards = append(k.shards, shardRows{shard.ID, k.rows, k.rows + len(kept)})
-				l.addRows(k, rows.CSR, kept)
-			}
 		}
-		blocks = append(blocks, k)
 	}
-	return blocks, count, nil
+	return nil
+}
+
+// capacity returns how many rows a block needs room for, to take the rows of a set from some shards.
+func (l *loader) capacity(set plan.Set, shards []plan.Shard) (rows int) {
+	for _, shard := range shards {
+		rows += int(shard.Rows)
+		if set == plan.SetHoldout {
+			rows -= int(l.host.Plan().TrainRowsOf(shard.ID))
+		}
+	}
+	return max(rows, cacheLine) // in a smaller block, the padding would distort the bytes per row
 }
 
 // codedRows is the size from which a table is read as coded blocks. It affects only speed, and tests lower it.
@@ -329,7 +353,8 @@ func (l *loader) carveCodes(k *block, a *arena, tallies bool) {
 	if p.Job.Model.RowLoss().Ranks {
 		k.ids = vector[uint32](a, 1)
 	}
-	if k.validation && p.Job.Data.Exposure != nil {
+	// Training rows need their exposure only for setup.foldWeight.
+	if p.Job.Data.Exposure != nil && (k.validation || slices.Max(s.Folds) > 0 && p.Job.Model.RowLoss().Name == "poisson") {
 		k.exposure = vector[float32](a, 1)
 	}
 }

@@ -2,18 +2,13 @@ package boost
 
 import (
 	"bytes"
-	"encoding/json"
 	"maps"
-	"math"
 	"slices"
 	"sync"
 
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
-	"parley/internal/numeric/metric"
-	"parley/internal/plan"
-	"parley/internal/plan/choice"
 	"parley/ps"
 )
 
@@ -27,6 +22,7 @@ type server struct {
 	histograms       map[nodeID][]int64 // the histogram of each leaf of the growing trees, over the range's columns
 	history          history            // only the first range keeps it
 	result           []float32          // what Result has returned since the last round, or nil
+	validation       string             // see Validation
 
 	free      [][]int64
 	allocated int64
@@ -209,43 +205,11 @@ func (s *server) totals(c contribution) (values []float64) {
 	for i := range totals {
 		values = append(values, totals[i].value())
 	}
-	if len(c.summaries) > 0 && len(values) > 0 {
-		total := mergeSummaries(c.summaries)
-		if total == nil {
-			return nil // trainers reject a report without values, which fails the job
-		}
-		values[0] = s.stopMetric(total)
+	s.validation = ""
+	if len(c.summaries) > 0 && len(values) > 0 && !s.validate(c.summaries, values) {
+		return nil // trainers reject a report without values, which fails the job
 	}
 	return values
-}
-
-// mergeSummaries returns the total of contribution.summaries, or nil if they are malformed.
-func mergeSummaries(summaries []byte) (total *metric.Summary) {
-	for d := json.NewDecoder(bytes.NewReader(summaries)); d.More(); {
-		part := new(metric.Summary)
-		if d.Decode(part) != nil || total != nil && total.Merge(part) != nil {
-			return nil
-		}
-		if total == nil {
-			total = part
-		}
-	}
-	return total
-}
-
-// stopMetric returns the metric of run.stop, negated if it is maximized, or NaN if it is undefined. It is rounded
-// to float32, since its last bits depend on how the rows are divided among workers.
-func (s *server) stopMetric(total *metric.Summary) float64 {
-	choice.ApplyThreshold(s.job, map[plan.Set]*metric.Summary{plan.StopSet(s.job): total})
-	x, ok := total.Metrics()[s.job.Run.Stop.Metric]
-	switch {
-	case !ok:
-		return math.NaN()
-	case s.job.Run.Stop.HigherIsBetter():
-		x = -x
-	}
-	fraction, exponent := math.Frexp(x)
-	return math.Ldexp(float64(float32(fraction)), exponent)
 }
 
 // Pack implements ps.PackedState.

@@ -3,7 +3,6 @@ package boost
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"math"
 	"runtime"
@@ -12,10 +11,7 @@ import (
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
-	"parley/internal/numeric/metric"
 	"parley/internal/param"
-	"parley/internal/plan"
-	"parley/internal/rows/batch"
 	"parley/method/gbdt"
 	"parley/trainer"
 )
@@ -364,49 +360,4 @@ func (w *workers) messages(message contribution, tallies [][]byte) [][]float32 {
 		parts[i], message = message.appendTo(w.buffers.Get(0)), contribution{}
 	}
 	return parts
-}
-
-// summaries returns the JSON metric.Summary of each worker's validation rows, concatenated. It returns nil unless the
-// job has run.stop and the round ends an iteration.
-func (w *workers) summaries(members []*workerRows) ([]byte, error) {
-	j := w.Plan.Job
-	if j.Run.Stop == nil || w.booster.phase != totaling || !w.booster.beginsIteration() {
-		return nil, nil
-	}
-	all, scores := make([]*metric.Summary, len(members)), make([]metric.Histogram, len(members))
-	inParallel(len(members), 10*int(w.Plan.TrainRows), func(i int, s *scratch) {
-		all[i] = w.host.NewSummary(plan.StopSet(j))
-		for _, k := range members[i].validation {
-			w.observe(all[i], k, s)
-		}
-		scores[i], all[i].Scores = all[i].Scores, metric.Histogram{}
-	})
-	// The counts of scores are most of the bytes. They are exact in any order, so the first summary has them for all.
-	if j.Run.Stop.Metric == "auc" || j.Model.Threshold != nil || j.Data.Downsampled() {
-		all[0].Scores = metric.Union(scores)
-	}
-	texts, errs := make([][]byte, len(members)), make([]error, len(members))
-	for i, sum := range all {
-		texts[i], errs[i] = json.Marshal(sum)
-	}
-	return slices.Concat(texts...), cmp.Or(errs...)
-}
-
-func (w *workers) observe(into *metric.Summary, k *block, s *scratch) {
-	if k.ids != nil {
-		k.groups.observe(into, s)
-		return
-	}
-	rows := &batch.CSR{Labels: k.labels[:k.rows], Weights: k.weights[:min(k.rows, len(k.weights))], Exposure: k.exposure[:min(k.rows, len(k.exposure))]}
-	outputs, correction := k.margins[0], 0.0
-	if plan.StopSet(w.Plan.Job) == plan.SetTest {
-		correction = float64(plan.Correction(w.Plan.Job))
-	}
-	s.memory = buffer.Resize(s.memory, k.rows*len(outputs))
-	for output, margins := range outputs {
-		for i, margin := range margins[:k.rows] {
-			s.memory[i*len(outputs)+output] = margin + correction
-		}
-	}
-	w.loader.null.Observe(into, rows, s.memory)
 }

@@ -1280,6 +1280,7 @@ type JobStatus struct {
 	Store         string    `protobuf:"bytes,61,opt,name=store,proto3" json:"store,omitempty"`                     // why the owner is blocked on a data store; empty if it is not
 	InRound       bool      `protobuf:"varint,62,opt,name=in_round,json=inRound,proto3" json:"in_round,omitempty"` // it only waits for its nodes to train or restore a round
 	File          string    `protobuf:"bytes,63,opt,name=file,proto3" json:"file,omitempty"`                       // as in SubmitRequest, where one job is asked for
+	Validation    *JobScore `protobuf:"bytes,64,opt,name=validation,proto3" json:"validation,omitempty"`           // of the last epoch that was validated
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1648,6 +1649,13 @@ func (x *JobStatus) GetFile() string {
 		return x.File
 	}
 	return ""
+}
+
+func (x *JobStatus) GetValidation() *JobScore {
+	if x != nil {
+		return x.Validation
+	}
+	return nil
 }
 
 // Activity is coordinator.JobActivity.
@@ -2978,7 +2986,8 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\fmemory_limit\x184 \x01(\x03R\vmemoryLimit\x122\n" +
 	"\tresources\x185 \x01(\v2\x14.parley.v1.ResourcesR\tresources\x12\x14\n" +
 	"\x05cause\x186 \x01(\tR\x05cause\x12\x18\n" +
-	"\adrained\x187 \x01(\bR\adrained\"\xf7\t\n" +
+	"\adrained\x187 \x01(\bR\adrained\"\xac\n" +
+	"\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -3032,7 +3041,10 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\bactivity\x18< \x01(\v2\x13.parley.v1.ActivityR\bactivity\x12\x14\n" +
 	"\x05store\x18= \x01(\tR\x05store\x12\x19\n" +
 	"\bin_round\x18> \x01(\bR\ainRound\x12\x12\n" +
-	"\x04file\x18? \x01(\tR\x04fileB\v\n" +
+	"\x04file\x18? \x01(\tR\x04file\x123\n" +
+	"\n" +
+	"validation\x18@ \x01(\v2\x13.parley.v1.JobScoreR\n" +
+	"validationB\v\n" +
 	"\t_progress\"z\n" +
 	"\bActivity\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
@@ -3204,48 +3216,49 @@ var file_parley_v1_cluster_proto_depIdxs = []int32{
 	19, // 10: parley.v1.JobStatus.timing:type_name -> parley.v1.Timing
 	18, // 11: parley.v1.JobStatus.score:type_name -> parley.v1.JobScore
 	17, // 12: parley.v1.JobStatus.activity:type_name -> parley.v1.Activity
-	20, // 13: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
-	44, // 14: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
-	36, // 15: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
-	0,  // 16: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
-	8,  // 17: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
-	10, // 18: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
-	13, // 19: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
-	21, // 20: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
-	23, // 21: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
-	25, // 22: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
-	5,  // 23: parley.v1.Jobs.Copying:input_type -> parley.v1.CopyingRequest
-	7,  // 24: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
-	3,  // 25: parley.v1.Jobs.UploadsInUse:input_type -> parley.v1.UploadsInUseRequest
-	27, // 26: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
-	29, // 27: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
-	31, // 28: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
-	32, // 29: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
-	34, // 30: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
-	37, // 31: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
-	39, // 32: parley.v1.Ranks.Attend:input_type -> parley.v1.AttendRequest
-	1,  // 33: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
-	9,  // 34: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
-	11, // 35: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
-	14, // 36: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
-	22, // 37: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
-	24, // 38: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
-	26, // 39: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
-	6,  // 40: parley.v1.Jobs.Copying:output_type -> parley.v1.CopyingReply
-	28, // 41: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
-	4,  // 42: parley.v1.Jobs.UploadsInUse:output_type -> parley.v1.UploadsInUseReply
-	28, // 43: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
-	30, // 44: parley.v1.Council.Step:output_type -> parley.v1.StepReply
-	28, // 45: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
-	33, // 46: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
-	35, // 47: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
-	38, // 48: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
-	40, // 49: parley.v1.Ranks.Attend:output_type -> parley.v1.AttendReply
-	33, // [33:50] is the sub-list for method output_type
-	16, // [16:33] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	18, // 13: parley.v1.JobStatus.validation:type_name -> parley.v1.JobScore
+	20, // 14: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
+	44, // 15: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
+	36, // 16: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
+	0,  // 17: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
+	8,  // 18: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
+	10, // 19: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
+	13, // 20: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
+	21, // 21: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
+	23, // 22: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
+	25, // 23: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
+	5,  // 24: parley.v1.Jobs.Copying:input_type -> parley.v1.CopyingRequest
+	7,  // 25: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
+	3,  // 26: parley.v1.Jobs.UploadsInUse:input_type -> parley.v1.UploadsInUseRequest
+	27, // 27: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
+	29, // 28: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
+	31, // 29: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
+	32, // 30: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
+	34, // 31: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
+	37, // 32: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
+	39, // 33: parley.v1.Ranks.Attend:input_type -> parley.v1.AttendRequest
+	1,  // 34: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
+	9,  // 35: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
+	11, // 36: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
+	14, // 37: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
+	22, // 38: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
+	24, // 39: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
+	26, // 40: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
+	6,  // 41: parley.v1.Jobs.Copying:output_type -> parley.v1.CopyingReply
+	28, // 42: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
+	4,  // 43: parley.v1.Jobs.UploadsInUse:output_type -> parley.v1.UploadsInUseReply
+	28, // 44: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
+	30, // 45: parley.v1.Council.Step:output_type -> parley.v1.StepReply
+	28, // 46: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
+	33, // 47: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
+	35, // 48: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
+	38, // 49: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
+	40, // 50: parley.v1.Ranks.Attend:output_type -> parley.v1.AttendReply
+	34, // [34:51] is the sub-list for method output_type
+	17, // [17:34] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_cluster_proto_init() }

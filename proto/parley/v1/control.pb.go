@@ -1298,6 +1298,7 @@ type Step struct {
 	Weight        float64                `protobuf:"fixed64,3,opt,name=weight,proto3" json:"weight,omitempty"`
 	Excess        float64                `protobuf:"fixed64,4,opt,name=excess,proto3" json:"excess,omitempty"`
 	Done          float64                `protobuf:"fixed64,5,opt,name=done,proto3" json:"done,omitempty"`
+	Validation    string                 `protobuf:"bytes,6,opt,name=validation,proto3" json:"validation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1365,6 +1366,13 @@ func (x *Step) GetDone() float64 {
 		return x.Done
 	}
 	return 0
+}
+
+func (x *Step) GetValidation() string {
+	if x != nil {
+		return x.Validation
+	}
+	return ""
 }
 
 type Scanned struct {
@@ -5723,13 +5731,16 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05Tally\x12\x12\n" +
 	"\x04rows\x18\x01 \x01(\x03R\x04rows\x12\x12\n" +
 	"\x04loss\x18\x02 \x01(\x01R\x04loss\x12#\n" +
-	"\x04step\x182 \x01(\v2\x0f.parley.v1.StepR\x04step\"z\n" +
+	"\x04step\x182 \x01(\v2\x0f.parley.v1.StepR\x04step\"\x9a\x01\n" +
 	"\x04Step\x12\x1a\n" +
 	"\baccepted\x18\x01 \x01(\bR\baccepted\x12\x12\n" +
 	"\x04fold\x18\x02 \x01(\rR\x04fold\x12\x16\n" +
 	"\x06weight\x18\x03 \x01(\x01R\x06weight\x12\x16\n" +
 	"\x06excess\x18\x04 \x01(\x01R\x06excess\x12\x12\n" +
-	"\x04done\x18\x05 \x01(\x01R\x04done\"\x97\x01\n" +
+	"\x04done\x18\x05 \x01(\x01R\x04done\x12\x1e\n" +
+	"\n" +
+	"validation\x18\x06 \x01(\tR\n" +
+	"validation\"\x97\x01\n" +
 	"\aScanned\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05train\x18\x02 \x01(\fR\x05train\x12\x12\n" +

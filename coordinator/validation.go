@@ -1,0 +1,48 @@
+package coordinator
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"parley/internal/artifact"
+	"parley/internal/plan"
+)
+
+// Validation is the main validation metric of an epoch: that of run.stop, or else that of the loss.
+type Validation struct {
+	Set    plan.Set
+	Metric string
+	Value  float64
+}
+
+// emitValidations logs the metrics that a method has measured itself in an epoch. step may be nil.
+func (r *rangeSet) emitValidations(epoch int, step *Step) {
+	var sets map[plan.Set]map[string]float64
+	if step == nil || json.Unmarshal([]byte(step.Validation), &sets) != nil {
+		return
+	}
+	// The user's own validation rows come last, so that the status shows them.
+	for _, set := range []plan.Set{plan.SetValidation, plan.StopSet(r.job)} {
+		if len(sets[set]) > 0 {
+			r.emitValidation(epoch, set, sets[set])
+		}
+	}
+}
+
+// emitValidation logs the metrics of some validation rows after an epoch, and keeps the main one for the status.
+func (r *rangeSet) emitValidation(epoch int, set plan.Set, metrics map[string]float64) {
+	r.emit(Event{Kind: "evaluation", Code: artifact.CodeEpoch, Routine: true, Epoch: epoch, Set: set, Metrics: metrics,
+		Message: fmt.Sprintf("epoch %d, %s", epoch, describeMetrics(set, metrics))})
+	var preferred []string
+	if stop := r.job.Run.Stop; stop != nil {
+		preferred = []string{"weighted_" + stop.Metric, stop.Metric}
+	}
+	for _, name := range slices.Concat(preferred, r.job.Model.RowLoss().Metrics, slices.Sorted(maps.Keys(metrics))) {
+		if value, ok := metrics[name]; ok {
+			r.validation = &Validation{set, name, value}
+			return
+		}
+	}
+}
