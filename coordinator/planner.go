@@ -209,5 +209,9 @@ func profileEvent(by param.NodeID, train, test *plan.Manifest) Event {
 	if train.Table != nil {
 		text += ", " + train.Table.String()
 	}
-	return Event{Kind: "profile", Node: by, Message: text, Tables: plan.TablesOf(train, test)}
+	e := Event{Kind: "profile", Node: by, Message: text, Tables: plan.TablesOf(train, test)}
+	if train.Features > 0 {
+		e.Metrics = map[string]float64{"features": float64(train.Features), "columns": float64(train.Columns)}
+	}
+	return e
 }

@@ -38,6 +38,8 @@ type FirstFit struct {
 type EpochChooser interface {
 	// ChosenEpochs returns that number from the figures of the trained model, or 0 if the job has fixed it.
 	ChosenEpochs(j *job.Job, measured []float64) int
+	// LimitWarnings warns if that number is the most that the job allows, which the second fit could not tell.
+	LimitWarnings(j *job.Job, measured []float64) []param.Warning
 }
 
 // endFirstFit begins the second fit when the first has been evaluated. measured is nil unless the kind is an
@@ -50,6 +52,7 @@ func (t *trainingWorkflow) endFirstFit(measured []float64) {
 		Warnings:  slices.Concat(t.data.unseenClasses(holdout), threshold.Warnings, selfcheck.AboutHoldout(t.data.train.Warnings))}
 	if chooser, ok := t.hooks.(EpochChooser); ok {
 		first.Refitted.Epochs = chooser.ChosenEpochs(j, measured)
+		first.Warnings = append(first.Warnings, chooser.LimitWarnings(j, measured)...)
 	} else if j.StopByEvaluation() != nil {
 		first.Refitted.Epochs = t.stopping.epochs()
 	}

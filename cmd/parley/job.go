@@ -13,6 +13,7 @@ import (
 	"parley/coordinator"
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/job/kind"
 	"parley/internal/report/display"
 	"parley/node"
 	"parley/node/access"
@@ -98,9 +99,14 @@ func statusOf(text func(j *parleyv1.JobStatus)) jobAction {
 
 func showJob(j *parleyv1.JobStatus) {
 	hideLimit := j.GetConverges() && terminalWidth() > 0
-	display.Printf("job       %s\nphase     %s\nepoch     %s\nround     %s\nrows      %d\nloss      %.5f (progressive, this epoch)\nrestarts  %d\nrunning   %.1f s\nwhy       %s\n\n",
-		j.GetJob(), j.GetPhase(), outOf(j.GetEpoch(), j.GetEpochs(), " of ", hideLimit),
-		outOf(j.GetRound(), j.GetRounds(), " of ", hideLimit), j.GetRows(), j.GetLoss(), j.GetRestarts(), j.GetSeconds(), waitReason(j))
+	epoch, loss := "epoch", "progressive, this epoch"
+	if name := kind.EpochName(j.GetKind()); name != epoch && terminalWidth() > 0 {
+		epoch, loss = name, "training rows"
+	}
+	display.Printf("job       %s\nphase     %s\n%-9s %s\nround     %s\nrows      %d\nloss      %.5f (%s)\nrestarts  %d\nrunning   %.1f s\nwhy       %s\n\n",
+		j.GetJob(), j.GetPhase(), epoch, outOf(j.GetEpoch(), j.GetEpochs(), " of ", hideLimit),
+		outOf(j.GetRound(), j.GetRounds(), " of ", hideLimit), j.GetRows(), j.GetLoss(), loss,
+		j.GetRestarts(), j.GetSeconds(), waitReason(j))
 	printJobWarning(j)
 	printEvents(j, func(artifact.Event) bool { return true })
 }

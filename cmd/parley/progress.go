@@ -74,7 +74,7 @@ func (p *progress) Event(e artifact.Event) {
 		if !p.live {
 			p.line("data: %s", e.Message)
 		} else if e.Kind == artifact.EventProfile {
-			p.line("The data has %s.", strings.Replace(e.Message, " columns", " encoded features", 1))
+			p.line("The data has %s.", sizeOfData(e))
 		} else if text := decisionSentence(e); text != "" {
 			p.line("%s", text)
 		}
@@ -108,6 +108,15 @@ func (p *progress) Event(e artifact.Event) {
 			p.line("%s", e.Message)
 		}
 	}
+}
+
+// sizeOfData rewords a profile event for a terminal. Its columns are those of the model, in which a category or a number
+// that may be missing takes several, so users would not recognize their number.
+func sizeOfData(e artifact.Event) string {
+	if n := int64(e.Metrics["features"]); n > 0 {
+		return strings.Replace(e.Message, fmt.Sprintf("%.0f columns", e.Metrics["columns"]), display.Plural(n, "feature"), 1)
+	}
+	return strings.Replace(e.Message, " columns", " encoded features", 1)
 }
 
 // longWait is the number of seconds after which a wait is reported.

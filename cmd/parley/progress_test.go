@@ -20,6 +20,8 @@ func TestTimeLeft(t *testing.T) {
 		"reading the data  (5 s)":                   {Phase: "profiling", Since: 5, Owner: "127.0.0.1:3-a864", Why: "reads the data"},
 		"[======      ] loading the rows  7s left": {Phase: "training", Rounds: 8, Progress: new(0.0),
 			Activity: &parleyv1.Activity{Name: "loading the rows", Progress: new(0.5), Left: 7}},
+		"training  tree 2/9  test rmse 0.25": {Phase: "training", Kind: "gbdt", Method: "boosting", Rounds: 8,
+			Epoch: 2, Epochs: 9, Validation: &parleyv1.JobScore{Set: "test", Metric: "rmse", Value: 0.25}},
 	} {
 		var out strings.Builder
 		(&progress{out: &out, live: true, embedded: true, loss: "loss"}).Status(s)
@@ -38,6 +40,20 @@ func TestProgressSaysWhyTrainersAreIdle(t *testing.T) {
 	if got := out.String(); got != message+"\n" {
 		t.Errorf("%q, want %q", got, message)
 	}
+}
+
+func TestEpochLineIsFollowedByItsValidation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		p := &progress{out: &out}
+		for epoch := 1; epoch <= 3; epoch++ {
+			p.Event(artifact.Event{Kind: artifact.EventEpoch, Epoch: &epoch, Message: "loss"})
+			p.Event(artifact.Event{Kind: artifact.EventEvaluation, Code: artifact.CodeEpoch, Epoch: &epoch, Message: "rmse"})
+		}
+		if out.String() != "loss\nrmse\n" {
+			t.Errorf("the lines are %q", &out)
+		}
+	})
 }
 
 func TestPlainProgress(t *testing.T) {

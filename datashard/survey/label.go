@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"unicode"
@@ -8,6 +9,7 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/coltype"
 )
@@ -123,6 +125,21 @@ func (s *Survey) SetLabel(name string) error {
 		names = append(names, c.Name)
 	}
 	return unknownLabel(s.Path, name, names)
+}
+
+// CheckReadings returns an error if data.read, for which --ignore is short, names a column that a table lacks.
+func (s *Survey) CheckReadings(read map[string]string) error {
+	if s.Sparse != nil || s.IsSample() && s.Format == "jsonl" { // other rows of jsonl may have more columns
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(read)) {
+		isRead := slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Name == name || c.vector == name })
+		if !isRead && !slices.ContainsFunc(s.Decisions, func(d coltype.Decision) bool { return d.Column == name }) {
+			return param.Errorf(param.Invalid, "%s: data.read.%s: no column %q; %s", job.Shown(s.Path), name, name,
+				feature.Suggest(name, buffer.Map(s.Columns, func(c Column) string { return c.Name })))
+		}
+	}
+	return nil
 }
 
 func unknownLabel(path, name string, names []string) error {

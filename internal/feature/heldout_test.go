@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"parley/internal/job"
+	"parley/internal/parse/cell"
 	"parley/internal/plan"
 )
 
@@ -23,4 +24,16 @@ func TestCountedRowsAreHeldOutInPart(t *testing.T) {
 		Counted: true, Rows: rows, Holdout: share, FitsTrainingRows: true}
 	same(t, slices.Sorted(slices.Values(d.transform(t, s).Names())), slices.Sorted(slices.Values(want)))
 	same(t, d.fit(t, s).AllRows().Summary().Rows, int64(rows))
+}
+
+func TestHeldOutDatesTellTheOrderOfDayAndMonth(t *testing.T) {
+	for held, want := range map[string]cell.Reading{"1/13/11": cell.MonthFirst, "13/1/11": cell.DayFirst} {
+		d := &data{columns: []string{"day"}}
+		for i := range int64(40) {
+			d.rows = append(d.rows, []string{map[bool]string{false: "1/2/11", true: held}[plan.HeldOut(i, 0.3, 0)]})
+		}
+		s := Spec{Rules: Rules, Features: []job.Feature{{Time: "day", Parts: []string{"weekday"}}},
+			Holdout: 0.3, FitsTrainingRows: true}
+		same(t, d.fit(t, s).Readings()["day"], want)
+	}
 }

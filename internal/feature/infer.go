@@ -134,6 +134,11 @@ func (f *Fit) reading(name string) cell.Reading {
 	}
 	// The job has set the type, so only the notation is inferred. Labels may be numbers or strings.
 	r := f.profiles[i].DecideWithoutLimits(cell.Undecided, coltype.CategoryStats{})
+	// Early training rows may have only dates such as 1/2/11. The other rows then tell the order of day and month, as
+	// they do for data.split.time.
+	if r == cell.AsIgnored && f.profiles[i].DayFirst > 0 && f.held != nil {
+		r = f.held.profiles[i].DateOrder()
+	}
 	switch {
 	case r.HasFormat() && (f.profileModes[i] == profileTimes) == r.IsTime():
 		return r

@@ -104,6 +104,8 @@ type Manifest struct {
 	Baseline json.RawMessage `json:",omitempty"`
 	// Fields are the features, by their columns, ascending; nil if they are unknown.
 	Fields []batch.Field `json:",omitempty"`
+	// Features is their number as users count them, whatever columns encode them, or 0. It is only for the log.
+	Features int `json:"-"`
 	// Layout is set only in the manifest of a stream's first rows, to which its features are fitted.
 	Layout segment.Layout `json:",omitzero"`
 	// Earlier is nil without a warm start.

@@ -118,7 +118,8 @@ func cluster() *fakeNode {
 	loss := 0.25
 	f := &fakeNode{job: Job{ID: "j-1", Name: "j", Phase: "training", Owner: "n2", Why: "contributes to the round: worker 0", Since: 1.5, Round: 30, Rounds: 120, Epoch: 1, Epochs: 4,
 		Rows: 480, Loss: &loss, Seconds: 3, Pushed: 1 << 20, Pulled: 1 << 21, Restarts: 1, Warning: "a warning <b>",
-		Left: 9, Progress: new(0.25), Kind: "logistic", Method: "adagrad", Data: "/data/clicks.csv", Unsaved: 40, Interval: 30, Quarantined: 7}}
+		Validation: &Score{Set: "holdout", Metric: "logloss", Value: 0.375},
+		Left:       9, Progress: new(0.25), Kind: "logistic", Method: "adagrad", Data: "/data/clicks.csv", Unsaved: 40, Interval: 30, Quarantined: 7}}
 	failed := Job{ID: "k-2", Name: "k", Phase: "failed", Cause: "data.train.path: no such file: /<none>"}
 	queued := Job{ID: "l-3", Name: "l", Phase: "queued", Place: 1, Owner: "queue", Why: "waits for the running job to end"}
 	f.status = Status{Coordinator: "n1", CoordinatorsExpected: 3, CoordinatorsActive: 2, Jobs: []Job{failed, f.job, queued}, Members: []Member{

@@ -72,7 +72,7 @@ func (p *jobView) Ending() string {
 		return ""
 	case p.Method().Stochastic:
 		return "chosen automatically"
-	case p.Result.Trees != nil:
+	case p.Method().Validates:
 		return fmt.Sprintf("validation stopped after %d", epochs)
 	case p.FullBatch():
 		return "converged"

@@ -52,6 +52,9 @@ func (r *run) draftJob(ctx context.Context, given *job.Job, overrides []string, 
 	}
 	report, stop := r.Observer.Drafting("sampling", FirstDraftLine)
 	s, err := r.profile(ctx, given, report)
+	if err == nil && r.DryRun { // a job that runs checks this itself
+		err = s.CheckReadings(given.Data.Read)
+	}
 	if err != nil {
 		stop()
 		return nil, err

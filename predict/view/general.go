@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
@@ -24,10 +25,11 @@ func (general) Words(j *job.Job, _ *artifact.Report) Words {
 
 func describeModel(j *job.Job) string {
 	m, name := &j.Model, j.Model.Kind
-	if m.Basis.Effects() != 0 && name == "linear" {
-		name = "additive"
-	} else if m.Basis.Effects() != 0 {
-		name += ", additive"
+	if j.Additive() || m.Basis.Effects() != 0 { // the kind linear would only confuse, whereas the others name the loss
+		name = strings.TrimPrefix(name+" gam", "linear ")
+		if m.Basis != nil && m.Basis.Effects() == 0 {
+			name += " without curves"
+		}
 	}
 	nouns := map[objective.LabelType]string{objective.TwoClasses: "binary classifier", objective.Classes: "multiclass classifier"}
 	text := fmt.Sprintf("a %s (%s)", cmp.Or(nouns[m.RowLoss().Labels], "regression model"), name)

@@ -21,7 +21,7 @@ func TestModelPages(t *testing.T) {
 		}
 	}
 	p.ok("train", "cars.csv", "--label", "y", "--model", "gam", "output=gam")
-	show("gam", `Metrics.*\(additive\).*class="thin"`)
+	show("gam", `Metrics.*\(gam\).*class="thin"`)
 	p.ok("train", "cars.csv", "--label", "y", "--model", "gbdt", "model.trees=10", "output=trees")
 	show("trees", `Metrics.*first fit.*>holdout<.*>train<.*512 rows of the training data.*SHAP summary.*Dependence on town.*&lt;b&gt;3`)
 	show("trees", `30 rows of new.csv.*Dependence on power`, "--data", "new.csv")

@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"parley/internal/artifact"
 )
 
 func (p *place) writeGenerated(name, header string, rows int, row func(i int, r *rand.Rand) string) {
@@ -188,4 +191,24 @@ func TestTreesLearnManySmallCategories(t *testing.T) {
 			t.Errorf("%s: %d trees have the rmse %g", split, *r.Trees, rmse)
 		}
 	}
+}
+
+func TestTreesReportTheirCurveAndTheirLimitThroughARefit(t *testing.T) {
+	p := treeJobPlace(t)
+	p.writeGenerated("rows.csv", "x,y", 200, func(i int, _ *rand.Rand) string { return fmt.Sprintf("%d,%d.5", i%50, i%50) })
+	r := p.trainReport("trees.yaml", "optimizer.rate=0.1", "data.holdout=0.2", "data.refit=true", "run.stop.patience=2")
+	var curve []float64
+	err := artifact.EachEvent(filepath.Join(p.dir, "out"), func(e artifact.Event) {
+		if e.Code == artifact.CodeEpoch && e.Set == "holdout" && *e.Epoch == len(curve)+1 {
+			curve = append(curve, e.Metrics["rmse"])
+		}
+	})
+	if err != nil || len(curve) != 3 || math.Abs(curve[2]-r.Metrics.Holdout["rmse"]) > 1e-5 {
+		t.Errorf("the curve is %v (%v), and the metrics are %v", curve, err, r.Metrics.Holdout)
+	}
+	if !strings.Contains(fmt.Sprint(r.Warnings), "the limit of 3 trees") {
+		t.Errorf("the warnings are %v", r.Warnings)
+	}
+	p.refused(exitUsage, `rows.csv: data.read.z: no column "z"`,
+		"train", "rows.csv", "--label", "y", "--ignore", "z", "--dry-run")
 }

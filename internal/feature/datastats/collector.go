@@ -183,6 +183,9 @@ func labelsOf(l *job.Label) []plan.Label {
 
 func setTransform(m *plan.Manifest, t *feature.Transform) (err error) {
 	m.Fields = t.Fields()
+	if spans := t.Spans(); len(spans) > 0 && int64(spans[len(spans)-1].End) == t.Columns() { // there are no terms of text
+		m.Features = len(spans)
+	}
 	if e := t.Events(); e != nil {
 		m.Users = int64(e.Users.Len())
 	}

@@ -82,7 +82,7 @@ func (p *Profile) DecideWithoutLimits(kind cell.Reading, names CategoryStats) ce
 	case nearly(p.Times, values):
 		return cell.AsTime
 	case nearly(max(p.DayFirst, p.MonthFirst)+p.Times, values):
-		return p.dateOrder()
+		return p.DateOrder()
 	case nearly(p.Numbers, values) && names.Recurring < fewStrays:
 		return cell.AsNumber
 	}
@@ -187,8 +187,8 @@ func (p *Profile) numberFormat() cell.Reading {
 	return cell.PointNumber
 }
 
-// dateOrder returns cell.DayFirst or cell.MonthFirst, or cell.AsIgnored if both fit equally well.
-func (p *Profile) dateOrder() cell.Reading {
+// DateOrder returns cell.DayFirst or cell.MonthFirst, or cell.AsIgnored if both fit equally well.
+func (p *Profile) DateOrder() cell.Reading {
 	switch {
 	case p.DayFirst > p.MonthFirst:
 		return cell.DayFirst
@@ -222,8 +222,8 @@ func (p *Profile) ofStrings() cell.Reading {
 		return r
 	case p.Times == values:
 		return cell.AsTime
-	case max(p.DayFirst, p.MonthFirst)+p.Times == values && p.dateOrder() != cell.AsIgnored:
-		return p.dateOrder()
+	case max(p.DayFirst, p.MonthFirst)+p.Times == values && p.DateOrder() != cell.AsIgnored:
+		return p.DateOrder()
 	}
 	return cell.AsCategory
 }
@@ -266,7 +266,7 @@ func (p *Profile) reorder(trained cell.Reading) cell.Reading {
 	if trained.OtherOrder() == cell.Undecided || other+p.Times < p.Values() || valid == other || nearly(valid, other) {
 		return trained
 	}
-	return p.dateOrder()
+	return p.DateOrder()
 }
 
 func (p *Profile) restyleNumbers(trained cell.Reading) cell.Reading {

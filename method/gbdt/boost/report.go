@@ -21,6 +21,7 @@ const (
 	newSplits
 	deepestShare // the share of the total gain from splits at the greatest depth that a tree's rounds allow
 	repeatedRows // 1 if the statistics show that model.init was fitted to many of the job's rows
+	reachedLimit // 1 if validation was still improving at the most trees that the job allows
 	figureCount
 )
 
@@ -31,6 +32,10 @@ func (b *booster) measure(forest *gbdt.Forest, repeats bool) []float64 {
 	}
 	figures[keptIterations] = float64(len(forest.Trees) / forest.Outputs)
 	figures[newIterations] = float64(len(b.kept()) / forest.Outputs)
+	// The patience may outlast a low limit, so the best iteration must also be among the last tenth.
+	if b.Stop.Patience > 0 && !b.done && b.iterations() == b.Trees && 10*b.stopper.result() > 9*b.Trees {
+		figures[reachedLimit] = 1
+	}
 	var gain, deepest float64
 	for _, t := range b.kept() {
 		figures[newSplits] += float64(len(t.splits))
@@ -60,6 +65,16 @@ func (Hooks) ChosenEpochs(j *job.Job, measured []float64) int {
 		return 0
 	}
 	return int(measured[newIterations])
+}
+
+// LimitWarnings implements coordinator.EpochChooser.
+func (Hooks) LimitWarnings(j *job.Job, measured []float64) []param.Warning {
+	if len(measured) != figureCount || measured[reachedLimit] == 0 || measured[newSplits] == 0 {
+		return nil
+	}
+	return []param.Warning{param.Warningf("not_converged", "validation was still improving at the limit of %d trees: "+
+		"raise optimizer.rate from %g or model.leaves from %d, or set a larger model.trees",
+		j.Model.Trees, j.Optimizer.Rate, j.Model.Leaves)}
 }
 
 // TrainingAdvice implements selfcheck.Adviser.
@@ -93,10 +108,10 @@ func (s *setup) categoryWarnings(spans []feature.Span) (all []param.Warning) {
 	return all
 }
 
-// Warnings returns those of rankingWarnings and growthWarnings, and warns if a warm start validates on rows that the
-// earlier model may know.
-func (Hooks) Warnings(r *selfcheck.Result) []param.Warning {
-	j, warnings := r.Plan.Job, slices.Concat(rankingWarnings(r), growthWarnings(r))
+// Warnings returns those of rankingWarnings, growthWarnings and LimitWarnings, and warns if a warm start validates on
+// rows that the earlier model may know.
+func (h Hooks) Warnings(r *selfcheck.Result) []param.Warning {
+	j, warnings := r.Plan.Job, slices.Concat(rankingWarnings(r), growthWarnings(r), h.LimitWarnings(r.Plan.Job, r.Measured))
 	validates := j.HoldsOut() || isAuto(j, "model.trees") && j.Run.Stop == nil
 	if validates && len(r.Measured) == figureCount && r.Measured[repeatedRows] > 0 {
 		// The sketch of the earlier rows tells more surely, in selfcheck.OfHoldout, but earlier releases stored none.
@@ -133,7 +148,7 @@ func rankingWarnings(r *selfcheck.Result) []param.Warning {
 	return nil
 }
 
-// growthWarnings warns if the trees have learned nothing, or if a limit on their number or depth held them back.
+// growthWarnings warns if the trees have learned nothing, or if the limit on their depth held them back.
 func growthWarnings(r *selfcheck.Result) []param.Warning {
 	// If the deepest splits still have this share of the gain, deeper ones would probably gain much too.
 	const largeShare = 0.03
@@ -148,9 +163,6 @@ func growthWarnings(r *selfcheck.Result) []param.Warning {
 	case none:
 		return []param.Warning{param.Warningf("no_trees", "no tree has found a split, so the model is %s: "+
 			"check that features and labels vary, or lower model.min_rows from %d", model, j.Model.MinRows)}
-	case auto && r.Fixed && (j.ChosenEpochs() == 0 || j.ChosenEpochs() == maxAutoTrees):
-		return []param.Warning{param.Warningf("not_converged", "validation was still improving at the limit of %d trees: "+
-			"raise optimizer.rate from %g or model.leaves from %d, or set a larger model.trees", j.Model.Trees, j.Optimizer.Rate, j.Model.Leaves)}
 	case !auto && !j.ValidatedTrees() && j.Model.Depth == 0 && len(r.Measured) == figureCount && r.Measured[deepestShare] > largeShare:
 		return []param.Warning{param.Warningf("shallow_trees", "%.1f%% of the gain is at the default limit of the depth, so deeper trees "+
 			"would learn faster: set model.depth to %d, or add trees", 100*r.Measured[deepestShare], min(j.Model.Leaves-1, 64))}
