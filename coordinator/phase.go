@@ -76,6 +76,7 @@ func (d *jobContext) fail(err error) {
 // StopError is the cause of the end of a job that was stopped on request.
 type StopError struct{ Reason string }
 
+// Error returns the reason, as the status of the job shows it.
 func (e StopError) Error() string { return "stopped: " + e.Reason }
 
 // stop ends the job on request.

@@ -61,6 +61,8 @@ the best job so far.`,
 	f.Uint64Var(&o.search.Seed, "seed", 1, "random seed of the search")
 	f.BoolVar(&o.train.Force, "force", false, "overwrite the output file if it exists")
 	f.BoolVar(&o.train.json, "json", false, "print only the result, as JSON")
+	f.BoolVar(&o.train.DryRun, "dry-run", false,
+		"validate the job and the ranges, and print the unmodified job as JSON, instead of tuning")
 	o.train.addNodeFlags(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := o.check(c); err != nil {
@@ -93,6 +95,8 @@ func (o *tuneOptions) run(ctx context.Context, args []string) error {
 	t, err := o.train.runner().Tune(ctx, o.train.request(args), o.search)
 	if err != nil {
 		return err
+	} else if o.train.DryRun {
+		return printJob(t.Job())
 	} else if !o.train.json {
 		return table.end(t.JobFile, t.Command)
 	}

@@ -38,7 +38,7 @@ func Given(overrides []string) (*Job, error) {
 // LoadDraft is Load for a text whose paths are relative to the working directory. It also returns a job file for the
 // output directory, which has the overrides and absolute paths, and no secrets.
 func LoadDraft(text []byte, overrides []string, detect func(url string) string) (j *Job, file []byte, err error) {
-	if j, err = load(draftName, text, overrides, detect); err != nil {
+	if j, err = LoadText(draftName, text, overrides, detect); err != nil {
 		return nil, nil, err
 	}
 	given, err := Given(overrides)
@@ -48,7 +48,7 @@ func LoadDraft(text []byte, overrides []string, detect func(url string) string) 
 	if file, err = Rewrite(text, slices.Concat(overrides, j.pathOverrides(given))); err != nil {
 		return nil, nil, err
 	}
-	again, err := load(filepath.Join(j.Output, draftName), file, nil, detect)
+	again, err := LoadText(filepath.Join(j.Output, draftName), file, nil, detect)
 	if err != nil || !bytes.Equal(again.Canonical(), j.Canonical()) {
 		return nil, nil, errors.Join(unreadable(draftName, "cannot be saved with these overrides; write a job file"), err)
 	}

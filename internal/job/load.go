@@ -40,11 +40,11 @@ func Load(path string, overrides []string, detect ...func(url string) string) (*
 	if err != nil {
 		return nil, withDataFileHint(path, err)
 	}
-	return load(path, text, overrides, detect...)
+	return LoadText(path, text, overrides, detect...)
 }
 
-// load is Load for the text of the file at path.
-func load(path string, text []byte, overrides []string, detect ...func(url string) string) (*Job, error) {
+// LoadText is Load for the text of the file at path.
+func LoadText(path string, text []byte, overrides []string, detect ...func(url string) string) (*Job, error) {
 	full, err := filepath.Abs(path)
 	if err != nil {
 		return nil, unreadable(path, "cannot determine its directory: "+err.Error())

@@ -19,6 +19,7 @@ import (
 // Config describes a search.
 type Config struct {
 	Path string // of the job file
+	Text []byte // unless it is nil, it stands for that file, which has not been written
 	// Args are key=FROM..TO or key=A,B,C for the keys to tune, and key=value for overrides of all trials.
 	Args   []string
 	Trials int    // number of trials after the baseline
@@ -118,7 +119,9 @@ func (t *Tuner) defaultSpace() error {
 // load reads the job with the fixed overrides, followed by the given ones.
 func (t *Tuner) load(overrides ...string) (*job.Job, error) {
 	all := slices.Concat(t.fixed, overrides)
-	if t.config.DetectFormat == nil {
+	if t.config.Text != nil {
+		return job.LoadText(t.config.Path, t.config.Text, all, t.config.DetectFormat)
+	} else if t.config.DetectFormat == nil {
 		return job.Load(t.config.Path, all)
 	}
 	return job.Load(t.config.Path, all, t.config.DetectFormat)

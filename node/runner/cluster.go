@@ -115,13 +115,11 @@ func (r *run) embed(j *job.Job) (e *node.Embedded, stop func(), err error) {
 		return nil, nil, exit.With(exit.Usage, err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	done := inBackground(func() {
 		if err := e.Run(ctx); err != nil {
 			r.warnf("embedded cluster: %v", err)
 		}
-	}()
+	})
 	starting, started := context.WithTimeout(ctx, time.Second) // the job itself waits for slower nodes
 	defer started()
 	e.AwaitNodes(starting)

@@ -21,7 +21,8 @@ import (
 func (s *submission) save(id string, outcome *parleyv1.Outcome, log *client.EventWriter) (*artifact.Report, error) {
 	foldsErr := s.folds.save(outcome, s.output.Dir) // the model is saved even if this fails
 	s.drafted.addWarnings(log.Job, outcome)
-	s.offerCheckpoints(log.Job, id)
+	withdraw := s.offerCheckpoints(log.Job, id)
+	defer withdraw()
 	report, err := s.cluster.Save(s.output, id, outcome, log, s.replaces)
 	if errors.Is(err, client.ErrUnsaved) && diskspace.IsFull(err) && !s.Cluster.standing() {
 		// The working directory comes first, since a scheduler may delete the temporary one when its job ends.
@@ -55,11 +56,11 @@ func trainedJob(output string) (j *job.Job) {
 	return j
 }
 
-// offerCheckpoints has all but the last checkpoint of a finished job give way to its model. A stream keeps them all,
-// since it may be rolled back.
-func (s *submission) offerCheckpoints(j *job.Job, id string) {
+// offerCheckpoints has all but the last checkpoint of a finished job give way to its model, until withdraw is
+// called. A stream keeps them all, since it may be rolled back.
+func (s *submission) offerCheckpoints(j *job.Job, id string) (withdraw func()) {
 	if j.IsStream() || j.Run.Checkpoint.Interval() == 0 {
-		return
+		return func() {}
 	}
 	var pruned atomic.Bool
 	diskspace.AddCache(j.Run.Checkpoint.To, func(int64) int64 {
@@ -72,6 +73,7 @@ func (s *submission) offerCheckpoints(j *job.Job, id string) {
 		})
 		return 1 // their size is unknown, and any number above 0 has the model written again
 	})
+	return func() { diskspace.RemoveCache(j.Run.Checkpoint.To) }
 }
 
 // recoveryHint explains how to get the results of a completed job after writing its output failed.

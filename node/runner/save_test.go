@@ -35,8 +35,14 @@ func TestOldCheckpointsGiveWayToTheModel(t *testing.T) {
 	if os.WriteFile(filepath.Join(small, "filler"), make([]byte, 256<<10), 0o644) == nil {
 		t.Fatal("the disk is not full")
 	}
-	(&submission{run: Runner{Observer: new(fixture)}.begin(Request{})}).offerCheckpoints(j, "j-1")
-	err := diskspace.Retry(small, func() error { return os.WriteFile(filepath.Join(small, "model"), []byte{1}, 0o644) })
+	s := &submission{run: Runner{Observer: new(fixture)}.begin(Request{})}
+	write := func() error { return os.WriteFile(filepath.Join(small, "model"), []byte{1}, 0o644) }
+	s.offerCheckpoints(j, "j-1")()
+	if diskspace.Retry(small, write) == nil {
+		t.Error("checkpoints have given way after the offer was withdrawn")
+	}
+	defer s.offerCheckpoints(j, "j-1")()
+	err := diskspace.Retry(small, write)
 	if left, _ := filepath.Glob(filepath.Join(small, "*", "manifest.json")); err != nil || len(left) != 1 {
 		t.Errorf("error %v, with the checkpoints %v", err, left)
 	}

@@ -31,7 +31,7 @@ type Search struct {
 // Tuned is the result of a search.
 type Tuned struct {
 	*tune.Tuner
-	JobFile string // has the best job
+	JobFile string // has the best job; empty with Request.DryRun, which runs no trial of the search
 	Command string // trains it
 }
 
@@ -59,6 +59,9 @@ func (r Runner) Tune(ctx context.Context, request Request, s Search) (*Tuned, er
 	}
 	if err != nil {
 		return nil, exit.With(exit.Usage, err)
+	}
+	if request.DryRun {
+		return &Tuned{Tuner: t}, nil
 	}
 	switch err := run.search(ctx, t, s.OnTrial); {
 	case errors.As(err, new(rejectedInput)):
@@ -103,7 +106,7 @@ func (r *tuning) checkOut() error {
 		return fmt.Errorf("--out %s: paths in a job are relative to its directory: name a file in %s", r.out,
 			access.ShortPath(dir))
 	}
-	if _, err := os.Stat(r.out); !errors.Is(err, fs.ErrNotExist) && !r.Force {
+	if _, err := os.Stat(r.out); !errors.Is(err, fs.ErrNotExist) && !r.Force && !r.DryRun {
 		return fmt.Errorf("%s already exists: overwrite it with --force, or name another file with --out", r.out)
 	}
 	return nil

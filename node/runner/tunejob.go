@@ -68,6 +68,10 @@ func (r *tuning) draftFor(ctx context.Context, path string, overrides []string) 
 	r.config.Args = slices.DeleteFunc(r.config.Args, func(arg string) bool {
 		return !search.IsSpace(arg) && (!strings.HasPrefix(arg, "model.") || strings.HasPrefix(arg, "model.init="))
 	})
+	if r.DryRun {
+		r.config.Text = j.text
+		return nil
+	}
 	return r.saveDraft(r.config.Path, j.text)
 }
 

@@ -58,6 +58,9 @@ var caches sync.Map
 // if it has them, and returns how many it has evicted.
 func AddCache(dir string, release func(bytes int64) int64) { caches.Store(dir, release) }
 
+// RemoveCache undoes AddCache.
+func RemoveCache(dir string) { caches.Delete(dir) }
+
 // reclaim asks the caches on this file system for some bytes, and reports whether they have evicted any.
 func (u Usage) reclaim(bytes int64) bool {
 	var evicted int64
