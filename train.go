@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"parley/internal/artifact"
 	"parley/node/access"
@@ -33,6 +34,9 @@ type Request struct {
 	Output    string   // the directory or URL of the results; by default that of the job, or runs/NAME for Data
 	Overrides []string // keys of the job, such as "run.epochs=10"; their paths are relative to the job file
 	Folds     int      // also cross-validate the job on so many folds, from 2 to 100
+
+	// TimeLimit ends the call after about so long with the best model so far, which a deadline of the context does not.
+	TimeLimit time.Duration
 
 	// Resume continues from the checkpoint in the output, does not train again if this job has finished there, and
 	// otherwise starts it.
@@ -130,6 +134,9 @@ func (r Request) check() error {
 }
 
 func (r Request) forRunner() runner.Request {
+	if r.TimeLimit != 0 {
+		r.Overrides = append([]string{"run.time_limit=" + r.TimeLimit.String()}, r.Overrides...)
+	}
 	return runner.Request{
 		Path: cmp.Or(r.JobFile, r.Data), Overrides: r.Overrides, Output: r.Output, Test: r.Test, Ignore: r.Ignore,
 		Draft: runner.Draft{Label: r.Label, Model: r.Model, Task: r.Task, AllRows: r.AllRows},

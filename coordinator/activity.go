@@ -181,6 +181,10 @@ func (m *Machine) describeActivity(s *Status, now time.Time) *JobActivity {
 	case progress == nil, name == "training" && s.Converges && *progress < earlyConvergence:
 		return &JobActivity{Name: name, Progress: progress, Elapsed: now.Sub(a.began)}
 	default:
-		return &JobActivity{Name: name, Progress: progress, Left: a.pace.until(now, 1), Elapsed: now.Sub(a.began)}
+		left := a.pace.until(now, 1)
+		if name == "training" {
+			left = m.flow.(*trainingWorkflow).leftOfJob(left)
+		}
+		return &JobActivity{Name: name, Progress: progress, Left: left, Elapsed: now.Sub(a.began)}
 	}
 }

@@ -23,6 +23,8 @@ type earlyStopping struct {
 	best   int         // the epoch with the best score, from 1; 0 while there is none
 	over   bool        // no more epochs are validated: the job ends with the model of epoch best
 	ended  param.Round // the round at which the method has converged; 0 until then
+
+	timeCut param.Round // the round at which run.time_limit ends training; 0 until that is near
 }
 
 // Score is a metric. In JSON it keeps all of its bits, and may be NaN or infinite.
@@ -41,11 +43,21 @@ func (s *Score) UnmarshalText(text []byte) error {
 }
 
 // active reports whether evaluations are per-epoch validations rather than the final evaluation.
-func (j *earlyStopping) active() bool { return j.data.plan.Job.StopByEvaluation() != nil && !j.over }
+func (j *earlyStopping) active() bool {
+	return j.data.plan.Job.StopByEvaluation() != nil && !j.over && !j.isCut()
+}
 
 // target returns the round up to which the workers train now: the end of the next epoch to validate, or the
 // end of the run.
 func (j *earlyStopping) target() param.Round {
+	if j.isCut() {
+		return j.cut()
+	}
+	return j.uncutTarget()
+}
+
+// uncutTarget is target for a job that nothing cuts short.
+func (j *earlyStopping) uncutTarget() param.Round {
 	p := j.data.plan
 	switch {
 	case j.ended > 0:
@@ -60,7 +72,7 @@ func (j *earlyStopping) target() param.Round {
 	return p.PerEpoch * param.Round(len(j.scores)+1)
 }
 
-// epochs returns how many epochs the model has learned at the target.
+// epochs returns how many whole epochs the model has learned at the target.
 func (j *earlyStopping) epochs() int { return int(j.target() / j.data.plan.PerEpoch) }
 
 // scoreEpoch records the validation score of an epoch, then starts the next epoch or keeps the best one.
@@ -85,7 +97,8 @@ func (t *trainingWorkflow) scoreEpoch(sums map[plan.Set]*metric.Summary) {
 	n := len(j.scores)
 	t.ranges.emitValidation(n, set, metrics)
 	t.units.reset()
-	if n < t.job.Run.Epochs && n-j.best < stop.Patience {
+	returns := t.limitStopping(n >= t.job.Run.Epochs || n-j.best >= stop.Patience)
+	if !returns {
 		t.workers.unassignAll() // the next epoch begins on the ranges as they are
 		t.enter(Training)
 		return

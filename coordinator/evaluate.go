@@ -50,8 +50,11 @@ func (t *trainingWorkflow) addEvaluation(set plan.Set, data *plan.Manifest) {
 
 // placeUnits distributes the units of an evaluation, and acts on its result when all are done.
 func (t *trainingWorkflow) placeUnits() {
-	read := t.units.distribute(t.placement.trainers(), func(list []plan.Unit) Order { return Order{Evaluate: list} })
 	settled := t.ranges.settledAt(t.stopping.target())
+	if !settled && t.stopping.timeCut > 0 { // workers that leave at a cut do not wait for its version
+		return
+	}
+	read := t.units.distribute(t.placement.trainers(), func(list []plan.Unit) Order { return Order{Evaluate: list} })
 	if !read && settled && !t.inTrial() && !t.stopping.active() && !t.job.Refits() {
 		t.model.saveAhead()
 	}
@@ -87,7 +90,11 @@ func (e EvaluateResponse) apply(m *Machine, from *member) {
 
 // save checks that every row was counted exactly once, and has the model written.
 func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
-	if !t.ranges.verifyRows(t.data.plan.TrainRows * int64(t.stopping.epochs())) {
+	rows := t.data.plan.TrainRows * int64(t.stopping.epochs())
+	if t.stopping.target()%t.data.plan.PerEpoch != 0 { // an epoch was cut short, so the ranges only have to agree
+		rows = max(rows, t.ranges.status[0].Rows)
+	}
+	if !t.ranges.verifyRows(rows) {
 		return
 	}
 	// The weight of a Completion summary counts tokens, not sample weights, so it may be 0.
@@ -108,8 +115,10 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 	}
 	t.emit(buffer.Map(t.model.threshold.Decisions, settingEvent)...)
 	_, chooses := t.hooks.(EpochChooser)
+	refits := t.job.Refits() && sums[plan.SetHoldout] != nil
+	t.refitSkipped = refits && t.skipsRefit(0)
 	switch {
-	case !t.job.Refits() || sums[plan.SetHoldout] == nil:
+	case !refits || t.refitSkipped:
 		t.model.save(t.stopping.epochs())
 	case chooses:
 		t.model.measureOnly = true

@@ -184,7 +184,9 @@ func (f *fixture) one(id param.NodeID) bool {
 		}
 	case o.Release != nil:
 		for _, a := range o.Release {
-			f.ended(id, a.Worker, WorkerEnded{Released: true})
+			if a.Until == 0 { // otherwise it goes on until the test lets it finish
+				f.ended(id, a.Worker, WorkerEnded{Released: true})
+			}
 		}
 	case o.Evaluate != nil:
 		for _, u := range o.Evaluate {

@@ -49,12 +49,12 @@ type Order struct {
 	Snapshot *SnapshotOrder
 	Commit   *CommitCheckpointOrder
 	Assign   []Assignment
-	Release  []Assignment
-	Fit      []plan.Unit // collect statistics of these rows; one FitResponse for each unit
-	Task     *TaskInput  // set with Fit if the units belong to a scoring task
-	Inputs   [][]byte    // set with Fit if the units are of plan.SetCategories or a plan.TuningRound: one for each
-	Evaluate []plan.Unit // measure the model on these rows; one EvaluateResponse for each unit
-	Poll     bool        // send the status of ranges and workers now
+	Release  []Assignment // each worker leaves before the round Until, or after its current round if that is 0
+	Fit      []plan.Unit  // collect statistics of these rows; one FitResponse for each unit
+	Task     *TaskInput   // set with Fit if the units belong to a scoring task
+	Inputs   [][]byte     // set with Fit if the units are of plan.SetCategories or a plan.TuningRound: one for each
+	Evaluate []plan.Unit  // measure the model on these rows; one EvaluateResponse for each unit
+	Poll     bool         // send the status of ranges and workers now
 	Save     *SaveModelOrder
 	End      *EndJobOrder
 	Stream   *StreamOrder

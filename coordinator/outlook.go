@@ -11,7 +11,7 @@ import (
 type Outlook struct {
 	// Left is the estimated remaining time, if the amount of work is known. Otherwise LeftAtMost is the time needed to
 	// reach run.epochs. That can be hundreds of times the real time, so only the API reports it. Both are 0 while
-	// unknown.
+	// unknown. They include the second fit of data.refit, and end at run.time_limit.
 	Left, LeftAtMost time.Duration `json:"-"`
 	// Progress is from 0 to 1, and nil if it is unknown.
 	Progress *float64 `json:",omitempty"`
@@ -57,6 +57,15 @@ func (p *pace) note(now time.Time, done float64) {
 	}
 }
 
+// secondsEach returns the time for one unit of work, or 0 if that is unknown.
+func (p *pace) secondsEach() float64 {
+	if len(p.marks) < 2 {
+		return 0
+	}
+	first, last := p.marks[0], p.marks[len(p.marks)-1]
+	return last.at.Sub(first.at).Seconds() / (last.done - first.done)
+}
+
 // until returns the time until an amount of work is done, or 0 if that is unknown.
 func (p *pace) until(now time.Time, total float64) time.Duration {
 	if len(p.marks) < 2 {
@@ -87,7 +96,7 @@ func (t *trainingWorkflow) work() (done, whole float64, limit bool) {
 	if t.job.Method().FullBatch() { // the rounds of an epoch differ much
 		at -= at % p.PerEpoch
 	}
-	if stop != nil && t.stopping.over || t.job.ChosenEpochs() > 0 {
+	if stop != nil && t.stopping.over || t.job.ChosenEpochs() > 0 || t.stopping.isCut() {
 		end = t.stopping.target()
 	}
 	return float64(at), float64(end), t.converges() && (stop == nil || !t.stopping.over && t.stopping.best+stop.Patience < t.job.Run.Epochs)
@@ -116,9 +125,9 @@ func (t *trainingWorkflow) describe(o *Status, now time.Time) {
 	switch {
 	case !t.working():
 	case limit:
-		o.LeftAtMost = t.pace.until(now, whole)
+		o.LeftAtMost = t.leftOfJob(t.pace.until(now, whole))
 	default:
-		o.Left = t.pace.until(now, whole)
+		o.Left = t.leftOfJob(t.pace.until(now, whole))
 	}
 }
 

@@ -27,6 +27,7 @@ type FirstFit struct {
 	Goal   *job.Threshold `json:",omitempty"`
 
 	Refitted  job.Refitted
+	CutTrial  int                    `json:",omitempty"` // as in job.Cut.Trial
 	Holdout   []byte                 // the metric.Summary of the held-out rows, in gob, since JSON has no NaN
 	Split     *plan.SplitSummary     `json:",omitempty"`
 	Intervals *conformal.Calibration `json:",omitempty"`
@@ -50,6 +51,7 @@ func (t *trainingWorkflow) endFirstFit(measured []float64) {
 		Decisions: slices.Concat(choice.Split(t.data.train.Folds), threshold.Decisions),
 		Refitted:  job.Refitted{Holdout: j.Data.Holdout, Fold: j.Data.Fold, Rows: t.data.plan.TrainRows, Threshold: threshold.Value},
 		Warnings:  slices.Concat(t.data.unseenClasses(holdout), threshold.Warnings, selfcheck.AboutHoldout(t.data.train.Warnings))}
+	first.CutTrial = t.cutSoFar().Trial
 	if chooser, ok := t.hooks.(EpochChooser); ok {
 		first.Refitted.Epochs = chooser.ChosenEpochs(j, measured)
 		first.Warnings = append(first.Warnings, chooser.LimitWarnings(j, measured)...)

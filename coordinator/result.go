@@ -38,6 +38,7 @@ type Result struct {
 	Chosen       []choice.Decision // the settings that were chosen automatically
 	Threshold    *float64          // of the model, nil without model.threshold
 	Warnings     []param.Warning
+	Overrides    []string // as in artifact.Report
 	ReadTime     time.Duration
 	TrainTime    time.Duration
 	EvaluateTime time.Duration
@@ -82,8 +83,8 @@ func (p *jobParts) modelResult() Result {
 func (t *trainingWorkflow) result() Result {
 	r := t.modelResult()
 	r.Epochs = t.stopping.epochs()
-	r.Rounds = r.Plan.PerEpoch * param.Round(r.Epochs)
-	r.Trained = max(0, float64(r.Epochs)-float64(t.checkpoints.from)/float64(r.Plan.PerEpoch))
+	r.Rounds = t.stopping.target()
+	r.Trained = max(0, float64(r.Rounds)-float64(t.checkpoints.from)) / float64(r.Plan.PerEpoch)
 	r.DataSHA256 = r.Train.SHA256
 	r.Rows, r.Quarantined = r.Plan.TrainRows, t.data.quarantined()
 	if e := r.Train.Expansion; e != nil {
@@ -106,6 +107,7 @@ func (t *trainingWorkflow) result() Result {
 		r.Chosen = slices.DeleteFunc(r.Chosen, func(d choice.Decision) bool { return d.Key == "data.split" })
 		r.Split, r.Chosen, r.Warnings = first.Split, append(r.Chosen, first.Decisions...), append(r.Warnings, first.Warnings...)
 	}
+	t.reportCut(&r)
 	return r
 }
 

@@ -32,7 +32,7 @@ func (e WorkerEnded) apply(m *Machine, from *member) {
 	if w == nil {
 		return
 	}
-	w.status.Spent = e.Spent
+	w.status.Spent, w.status.Round = e.Spent, e.Round
 	switch {
 	// Do not add e.Round to the message: the error names the earlier round in which the model diverged.
 	case param.KindOf(e.Err) == param.Diverged:
@@ -45,7 +45,8 @@ func (e WorkerEnded) apply(m *Machine, from *member) {
 		if err := m.workers.failed(w, e.Round, e.Err); err != nil {
 			m.fail(err)
 		}
-	case e.Released:
+	// A worker is also released at a cut. It is then finished, unless the cut was that of an earlier coordinator.
+	case e.Released && (w.state == releasing || e.Round < m.flow.progress().target):
 		m.workers.fence(w)
 		m.workers.sendFences([]*worker{w})
 	default:

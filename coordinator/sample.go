@@ -40,7 +40,9 @@ func (x *fitter) startTuningRound() {
 	// Each trainer reads the whole sample, and further trials would rarely be of use.
 	const maxUnits = 16
 	s, units := &x.fitting.sample, max(1, min(maxUnits, len(x.tuners())))
-	s.round = panics.Must(json.Marshal(plan.TuningRound{Units: units, Trials: s.trials})) // the trials were parsed as JSON
+	round := plan.TuningRound{Units: units, Trials: s.trials, Timed: x.hasTimeLimit(), Last: x.endsTuning()}
+	round.Cut, _ = x.job.CutOfFit()
+	s.round = panics.Must(json.Marshal(round)) // the trials were parsed as JSON
 	x.units.reset()
 	for number := range units {
 		x.units.push(plan.SetSample, number, 0)
@@ -113,7 +115,7 @@ func (x *fitter) finishSampling(found *plan.SampleStatistics, baseline []byte) {
 	train.Warnings = slices.Concat(train.Warnings, found.Warnings)
 	train.Expansion = found.Expansion
 	train.Baseline = nil
-	train.Additive, train.Prepared = found.Additive, found.Prepared
+	train.Additive, train.Prepared, train.CutTrial = found.Additive, found.Prepared, found.CutTrial
 	if len(baseline) > 0 {
 		train.Baseline = drift.WithRows(baseline, found.Rows)
 	}

@@ -17,6 +17,9 @@ type trainingWorkflow struct {
 	stopping earlyStopping
 	trials   trialSearch
 	pace     pace
+	clock    fitClock
+
+	refitSkipped bool // the job ends with its first fit, despite data.refit
 
 	seed *plan.Seed // initial weights from a checkpoint of a retired solver, or nil
 }
@@ -36,6 +39,7 @@ func (t *trainingWorkflow) advance() {
 	case Fitting:
 		t.fitter.advance()
 	default:
+		t.postponeMissedCut()
 		t.checkpoints.takePeriodic(t.stopping.target())
 		switch { // the job may have stopped
 		case t.phase == Training && t.workers.finished():
@@ -59,6 +63,7 @@ func (t *trainingWorkflow) tick() {
 	} else if done, _, _ := t.work(); done > 0 { // the first round includes the start-up
 		t.pace.note(t.now, done)
 	}
+	t.watchTimeLimit()
 }
 
 func (t *trainingWorkflow) handle(from *member, r Response) {

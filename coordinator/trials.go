@@ -1,6 +1,8 @@
 package coordinator
 
 import (
+	"cmp"
+	"math"
 	"slices"
 
 	"parley/internal/artifact"
@@ -22,10 +24,24 @@ type trialSearch struct {
 	logged   int // the number of candidates that have had an event
 }
 
-// step returns the state of the search after the given scores.
+// step returns the state of the search after the given scores. From a skippedTrial on, all trials count as failed,
+// so the search ends with the best of the earlier ones.
 func (t *trialSearch) step(scores []Score) choice.SearchStep {
 	values := buffer.Map(scores, func(x Score) float64 { return float64(x) })
-	return t.searcher.Search(t.open, values)
+	cut := slices.Index(scores, skippedTrial)
+	if cut < 0 {
+		return t.searcher.Search(t.open, values)
+	}
+	const mostTrials = 1000 // far more than any search asks for
+	failures := slices.Repeat([]float64{math.Inf(1)}, mostTrials)
+	step := t.searcher.Search(t.open, slices.Concat(values[:cut], failures))
+	step.Tried = t.searcher.Search(t.open, values[:cut]).Tried
+	for i := range step.Decisions {
+		if d := &step.Decisions[i]; d.Key == "run.epochs" || d.Key == "model.l2" {
+			d.Why = "the best so far, when the search was cut short"
+		}
+	}
+	return step
 }
 
 // scores returns the validation scores so far: one for each trial of a search, or else one for each epoch under
@@ -53,6 +69,9 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 		return nil
 	}
 	step := search.step(scores)
+	if cut, _ := t.job.CutOfFit(); cut == len(scores)+1 && step.Job.Run.Validation != nil {
+		return t.searchFrom(append(slices.Clip(scores), skippedTrial))
+	}
 	t.job, t.data.plan = step.Job, t.data.plan.For(step.Job)
 	t.ranges.resize(len(t.data.plan.Ranges))
 	t.workers.resize(t.job.Run.Workers)
@@ -75,10 +94,10 @@ func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
 	t, ok := m.flow.(*trainingWorkflow)
 	if !ok || t.trials.open == nil || m.job.Model.Kind == t.trials.open.Job.Model.Kind {
 		p := *m.data.plan
-		p.Job = m.withOwnRanges(m.job) // with the penalty that was found
+		p.Job = m.asSaved(m.job) // with the penalty that was found
 		return &p, false
 	}
-	p = m.data.plan.For(m.withOwnRanges(t.trials.searcher.SavedAs(t.trials.open, m.job)))
+	p = m.data.plan.For(m.asSaved(t.trials.searcher.SavedAs(t.trials.open, m.job)))
 	if trained := m.data.plan.Scaling; trained != nil {
 		s := *trained
 		s.Shape, p.Scaling = p.Scaling.Shape, &s
@@ -86,15 +105,15 @@ func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
 	return p, true
 }
 
-// withOwnRanges returns a job with the run.ranges that it had before they followed the cluster. The saved job, and so
-// its hash, must not depend on the number of servers.
-func (m *Machine) withOwnRanges(j *job.Job) *job.Job {
-	if m.planner.ownRanges == 0 {
-		return j
+// asSaved returns a job as its model stores it, which must depend neither on the cluster nor on the clock. It has the
+// run.ranges from before they followed the servers, and no data.refit if that was skipped.
+func (m *Machine) asSaved(j *job.Job) *job.Job {
+	saved := *j
+	saved.Run.Ranges, saved.Spent = cmp.Or(m.planner.ownRanges, j.Run.Ranges), 0
+	if t, ok := m.flow.(*trainingWorkflow); ok && t.refitSkipped {
+		saved.Data.Refit = false
 	}
-	own := *j
-	own.Run.Ranges = m.planner.ownRanges
-	return &own
+	return &saved
 }
 
 // nextTrial records a trial's score and starts the next run, with new ranges and newly prepared trainers.
@@ -103,6 +122,7 @@ func (t *trainingWorkflow) nextTrial(score Score) {
 	t.emit(t.searchFrom(append(slices.Clip(t.trials.scores), score))...)
 	t.units.reset()
 	t.ranges.epochs, t.stopping.ended = 0, 0
+	t.clock = fitClock{longestTrial: t.clock.longestTrial}
 	for i := range t.ranges.status {
 		t.ranges.status[i].Tallies, t.ranges.status[i].Version = nil, 0
 	}

@@ -132,8 +132,8 @@ func (t *fullBatchDriver) updateMembers() bool {
 	for id, r := range t.runs {
 		if r.ctx.Err() != nil { // nobody waits for its outcome
 			t.drop(id)
-		} else if r.release.Load() {
-			t.group.Member(id).Leaves = true
+		} else if m := t.group.Member(id); r.leaves(m.Round) {
+			m.Leaves = true
 		}
 	}
 	for _, m := range t.group.RemoveLeavers() {

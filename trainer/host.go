@@ -109,6 +109,7 @@ type activeWorker struct {
 	term    param.Term
 	cancel  context.CancelFunc
 	release atomic.Bool
+	leaveAt atomic.Uint64 // the round before which it leaves; 0 unless Release has named one
 	round   atomic.Uint64
 	ticks   atomic.Uint64
 	loaded  atomic.Int64 // see WorkerStatus.Loaded
@@ -190,17 +191,28 @@ func (h *Host) Assign(ctx context.Context, w param.Worker, term param.Term, star
 	h.group.Go(func() { h.work(ctx, w, r, batches, start, until) })
 }
 
-// Release asks a worker to stop at its next round boundary and to report so.
-func (h *Host) Release(w param.Worker, term param.Term) {
+// Release asks a worker to stop before the round until, and to report so. If until is 0 or has passed, it stops at its
+// next round boundary.
+func (h *Host) Release(w param.Worker, term param.Term, until param.Round) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if r := h.mu.workers[w]; r != nil && r.term == term {
+		if until > 0 {
+			r.leaveAt.Store(uint64(until))
+			return
+		}
 		r.release.Store(true)
 		if h.mu.driver != nil {
 			h.mu.driver.releasing.Store(true)
 			h.mu.driver.wake()
 		}
 	}
+}
+
+// leaves reports whether a worker has been asked to stop before a round.
+func (r *activeWorker) leaves(round param.Round) bool {
+	at := param.Round(r.leaveAt.Load())
+	return r.release.Load() || at > 0 && round >= at
 }
 
 // Revoke ends all workers of terms below the floor, without a report.

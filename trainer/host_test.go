@@ -152,13 +152,13 @@ func TestRelease(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *hostFixture) {
 		b.host.Assign(t.Context(), 0, 2, 1, b.plan.Rounds)
 		synctest.Wait()
-		b.host.Release(0, 1) // of an older term
-		b.host.Release(9, 2)
+		b.host.Release(0, 1, 0) // of an older term
+		b.host.Release(9, 2, 0)
 		b.answer(all)
 		if n := b.answer(pushes); n != 2 {
 			t.Fatalf("%d pushes", n)
 		}
-		b.host.Release(0, 2) // in the middle of round 2
+		b.host.Release(0, 2, 0) // in the middle of round 2
 		b.answer(pulls)
 		if b.told() != nil {
 			t.Error("left before its contributions were acknowledged")
@@ -166,6 +166,19 @@ func TestRelease(t *testing.T) {
 		b.answer(pushes)
 		got := b.told()
 		if len(got) != 1 || !got[0].Released || got[0].Err != nil || got[0].Round != 3 || got[0].Term != 2 {
+			t.Errorf("reports %+v", got)
+		}
+	}, "run.epochs=9")
+}
+
+func TestReleaseAtALaterRound(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *hostFixture) {
+		b.host.Assign(t.Context(), 0, 2, 1, b.plan.Rounds)
+		synctest.Wait()
+		b.host.Release(0, 2, 4)
+		for b.answer(all) > 0 {
+		}
+		if got := b.told(); len(got) != 1 || !got[0].Released || got[0].Round != 4 {
 			t.Errorf("reports %+v", got)
 		}
 	}, "run.epochs=9")

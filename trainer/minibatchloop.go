@@ -24,7 +24,7 @@ type minibatchLoop struct {
 // at a boundary.
 func (s *minibatchLoop) rounds(ctx context.Context) (released bool, err error) {
 	for s.worker.Round() < s.until {
-		if s.run.release.Load() {
+		if s.run.leaves(s.worker.Round()) {
 			return true, s.await(ctx, s.worker.Settled)
 		}
 		if err := s.awaitBlock(ctx); err != nil {

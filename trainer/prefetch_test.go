@@ -101,7 +101,7 @@ func TestErrorsOfTheNextBatch(t *testing.T) {
 				t.Fatalf("after %d loads: reports %+v", g.loads.Load(), got)
 			}
 			if released {
-				b.host.Release(0, 1)
+				b.host.Release(0, 1, 0)
 			}
 			b.answer(pulls)
 			b.answer(pushes)

@@ -39,6 +39,7 @@ func printReport(r *runner.Result, asJSON bool) error {
 // printResult prints the metrics, the location of the model, and suggested next commands.
 func printResult(out io.Writer, result *runner.Result) error {
 	j, r := new(*result.Job), result.Report
+	j.Data.Refit = r.Refit != nil // a time limit may have skipped it
 	if result.Trained != nil && terminalWidth() > 0 {
 		j.Model = result.Trained.Model
 	}

@@ -102,6 +102,8 @@ which parley resume continues.`,
 	f := c.Flags()
 	o.addDraftFlags(c)
 	f.StringVar(&o.Test, "test", "", "measure the model on this `file` in place of a holdout; short for data.test=FILE")
+	f.StringVar(&o.TimeLimit, "time-limit", "",
+		"end after this `duration`, such as 90s or 30m, with the best model so far; short for run.time_limit=DURATION")
 	o.clusterOptions.addFlags(c, "run the job")
 	f.BoolVar(&o.Resume, "resume", false, "continue from the output's checkpoint if there is one, succeed at once if this job has finished there, and otherwise start. It is the default with --cluster "+schedulerCluster)
 	f.StringVar(&o.Once, "once", "", "with --cluster: a `name` that makes the submission idempotent. Repeating "+

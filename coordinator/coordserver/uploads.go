@@ -34,5 +34,10 @@ func inheritUploads(own, earlier job.Uploads) job.Uploads {
 	return own
 }
 
-// specWithoutUploads returns the job as the user has written it. Its uploads depend on the machine and the moment.
-func specWithoutUploads(j *job.Job) []byte { return j.WithUploads(job.Uploads{}).Canonical() }
+// specWithoutUploads returns the job as the user has written it. Its uploads and the time that it has spent depend on
+// the machine and the moment.
+func specWithoutUploads(j *job.Job) []byte {
+	j = j.WithUploads(job.Uploads{})
+	j.Spent = 0
+	return j.Canonical()
+}

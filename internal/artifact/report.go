@@ -52,6 +52,8 @@ type Report struct {
 	// Stream is set for a stream job. Rows counts all rows that the model has learned from then, and Metrics.Train
 	// are their progressive metrics.
 	Stream *Stream `json:"stream,omitempty"`
+	// Overrides is set if run.time_limit has cut the job short. They train the same model without the limit.
+	Overrides []string `json:"time_limit_overrides,omitempty"`
 	// Candidates are the models among which validation has chosen the one of a drafted job.
 	Candidates []job.Candidate `json:"candidates,omitempty"`
 	// Decisions are the automatic choices of features (coltype.Decision) and of settings (choice.Decision).

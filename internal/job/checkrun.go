@@ -41,6 +41,7 @@ func (c *checker) train(j *Job) {
 		c.l1(j)
 	}
 	c.staleness(&j.Run)
+	c.timeLimit(j)
 	c.fullBatch(j)
 	if j.Run.Checkpoint != nil {
 		c.checkpoint(j.Run.Checkpoint)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"parley/internal/job/compat"
 	"parley/internal/param"
@@ -36,6 +37,8 @@ type Resolved struct {
 	Selection *Selection `json:"selection,omitempty" affects:"placement" jsonschema:"-"`
 	// IgnoredKeys are the derived settings to which the job file gives another value than they have.
 	IgnoredKeys []string `json:"ignored_keys,omitempty" affects:"placement" jsonschema:"-"`
+	// Spent is the part of run.time_limit that the command had used when it submitted the job.
+	Spent time.Duration `json:"spent,omitempty" affects:"placement" jsonschema:"-"`
 }
 
 // ResolvedData holds the derived settings of Data.

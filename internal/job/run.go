@@ -32,6 +32,9 @@ type Run struct {
 	Until      string         `json:"until,omitempty" jsonschema:"enum=forever,enum=now" jsonschema_description:"Trains on a stream: forever has no end, now ends at the offsets that the stream has at the start."`
 	// Publish is set exactly if Until is.
 	Publish *Publish `json:"publish,omitempty" jsonschema_description:"When a stream job publishes its model."`
+	// TimeLimit counts as placement, so that a job can be resumed with another limit. Cut has its effect on the model.
+	TimeLimit string `json:"time_limit,omitempty" affects:"placement" jsonschema:"minLength=1" jsonschema_description:"Wall-clock time for the whole command, such as 90s or 30m. The choice of the model and the training end early enough to save the best model so far."`
+	Cut       *Cut   `json:"cut,omitempty" jsonschema_description:"Ends the job where time_limit has ended an earlier run, to train the same model. That run's report has the values."`
 }
 
 // The values of Run.Curve, other than its default.

@@ -100,6 +100,8 @@ type Manifest struct {
 	Additive *AdditiveSearch `json:",omitempty"`
 	// Prepared is what the Prepare hook of another kind has found, in the encoding of that kind.
 	Prepared []byte `json:",omitempty"`
+	// CutTrial is as in SampleStatistics.
+	CutTrial int `json:",omitempty"`
 	// Baseline is a drift.Baseline as JSON. The fit begins it, and the sample completes it.
 	Baseline json.RawMessage `json:",omitempty"`
 	// Fields are the features, by their columns, ascending; nil if they are unknown.

@@ -209,13 +209,19 @@ type SampleStatistics struct {
 	// Unfinished says that tuning needs another TuningRound. Trial is then the result of the unit's trial, if it had one.
 	Unfinished bool            `json:",omitempty"`
 	Trial      json.RawMessage `json:",omitempty"`
+	// CutTrial is the trial, from 1, before which tuning was ended early, or 0.
+	CutTrial int `json:",omitempty"`
 }
 
 // TuningRound is the input of the units of SetSample, for a kind with kind.Kind.Tunes. Each unit runs another trial. A
-// single unit runs all that remain.
+// single unit runs all that remain, unless the round is Timed.
 type TuningRound struct {
 	Units  int
 	Trials []json.RawMessage // the results of the earlier rounds, in any order
+
+	Timed bool `json:",omitempty"` // the job has a time limit, which the coordinator checks between rounds
+	Last  bool `json:",omitempty"` // the time is up, so tuning ends with the trials that have run
+	Cut   int  `json:",omitempty"` // as in job.Cut.Trial
 }
 
 // TuningFunc runs one unit of a TuningRound. It is safe for concurrent use.

@@ -52,6 +52,9 @@ const defaultFraction = 0.2
 var errStream = errors.New("run.until: a stream has no validation rows to tune on: train it with each setting, " +
 	"with run.until=now and an output of its own, and compare the progressive metrics with parley runs")
 
+var errTimeLimit = errors.New("run.time_limit: trials that the clock cuts short cannot be compared: " +
+	"add run.time_limit=null, and bound the search with --trials")
+
 // New validates the job, the metric and the search space. It trains nothing.
 func New(config Config) (*Tuner, error) {
 	t := &Tuner{config: config, metric: config.Metric, folds: config.Folds, fraction: defaultFraction}
@@ -64,6 +67,9 @@ func New(config Config) (*Tuner, error) {
 	}
 	if err == nil && t.job.IsStream() {
 		err = errStream
+	}
+	if err == nil && t.job.Run.TimeLimit != "" {
+		err = errTimeLimit
 	}
 	if err == nil {
 		err = t.loadVariants()

@@ -239,6 +239,9 @@ func (s *networkSearch) bestPenalty(best candidate) candidate {
 		c.penalty += by
 		return s.try(c)
 	}
+	if math.IsInf(best.loss, 1) { // the search was cut before its first result
+		return best
+	}
 	var weaker candidate
 	stronger, rose := moved(best, 1), false
 	for ; stronger.beats(best, leastGain) && stronger.penalty < strongest; rose = true {

@@ -226,7 +226,7 @@ func (w *jobRunner) unprepared() error {
 func (w *jobRunner) release(m *parleyv1.Release) {
 	if h := w.trainer(); h != nil {
 		for _, x := range m.GetWorkers() {
-			h.Release(param.Worker(x.GetWorker()), param.Term(x.GetTerm()))
+			h.Release(param.Worker(x.GetWorker()), param.Term(x.GetTerm()), param.Round(x.GetUntil()))
 		}
 	}
 }

@@ -32,6 +32,7 @@ type chooser struct {
 	overrides []string
 	tuning    bool // the job is for Runner.Tune
 	local     bool // the trials run in this process, even if there is a cluster
+	limit     *choiceLimit
 
 	dir  string     // a temporary directory for the sample
 	pool *trialPool // nil before the first trial
@@ -48,29 +49,36 @@ func (c *chooser) improve(ctx context.Context, j *draftedJob) (*draftedJob, erro
 	if !c.draft.LeavesModelOpen() {
 		return c.chooseColumns(ctx, j)
 	}
-	chosen, err := c.choose(ctx, j.Job)
-	if chosen == nil || err != nil {
+	variant, chosen, err := c.choose(ctx, j.Job)
+	if err != nil || variant == nil && !c.limit.reached {
 		return j, err
+	} else if variant == nil {
+		return c.loadDraft(ctx, c.draft, slices.Concat(c.overrides, c.limit.overrides()))
 	}
-	if j, err = c.load(ctx, chosen.Chosen().Variant); err == nil {
+	if j, err = c.load(ctx, *variant, c.limit.overrides()...); err == nil {
 		j.Selection = chosen
 	}
 	return j, err
 }
 
-// choose returns the selection for the job of the draft, or nil if that job should be trained as it is.
-func (c *chooser) choose(ctx context.Context, j *job.Job) (*job.Selection, error) {
+// choose returns the variant to train, or nil for the job of the draft. The selection is nil unless validation has
+// chosen that variant.
+func (c *chooser) choose(ctx context.Context, j *job.Job) (*job.Variant, *job.Selection, error) {
+	j = new(*j)
+	j.Run.TimeLimit = "" // a job may be resumed with another limit
 	key := sha256.Sum256(append(j.Public().Canonical(), c.survey.SHA256...))
 	chosen := &job.Selection{Key: fmt.Sprintf("%.16x", key)}
 	if text, err := artifact.ReadJob(j.Output); err == nil && (c.Resume || c.Once != "") {
 		if earlier, err := job.Decode(text); err == nil && earlier.Selection != nil &&
-			earlier.Selection.Key == chosen.Key {
-			return earlier.Selection, nil // the trials would give the same result again
+			earlier.Selection.Key == chosen.Key && earlier.Run.GivenCut().Choice == c.limit.cut {
+			// The trials would give the same result again.
+			c.limit.steps, c.limit.reached = c.limit.cut, c.limit.cut > 0
+			return &earlier.Selection.Chosen().Variant, earlier.Selection, nil
 		}
 	}
 	space, sample := c.screen(c.draft.Variants, j)
 	if sample == nil {
-		return nil, nil
+		return nil, nil, nil
 	}
 	space.Tuned, space.GivenSplits = space.Tuned || c.tuning, c.sets("model.random_splits")
 	c.notef("Choosing the model by validation on %d of the training rows. --model skips this.", space.Rows)
@@ -79,14 +87,24 @@ func (c *chooser) choose(ctx context.Context, j *job.Job) (*job.Selection, error
 		return err
 	})
 	if err != nil {
-		return nil, err
-	} else if chosen.Candidates == nil {
+		return nil, nil, err
+	}
+	unfinished := func(x job.Candidate) bool { return x.Error == errOutOfTime.Error() }
+	chosen.Candidates = slices.DeleteFunc(chosen.Candidates, unfinished)
+	switch trees := c.untriedTrees(ctx, space, chosen); {
+	case trees != nil:
+		c.notef("The choice was cut short before it had validated trees. They usually win, so the model is gbdt.")
+		return trees, nil, nil
+	case chosen.Candidates == nil && c.limit.reached:
+		c.notef("The choice was cut short before its first result, so the model is the default for the label.")
+		return nil, nil, nil
+	case chosen.Candidates == nil:
 		c.notef("No candidate could be trained on these rows, so the model is the default for the label.")
-		return nil, nil
+		return nil, nil, nil
 	}
 	c.Observer.Chosen(chosen.Candidates)
 	c.explain(space)
-	return chosen, nil
+	return &chosen.Chosen().Variant, chosen, nil
 }
 
 // screen returns the variants of a job, and shows that it is looking for them.
@@ -112,6 +130,8 @@ func (c *chooser) onSample(ctx context.Context, sample []byte, search func() err
 	c.stop()
 	if ctx.Err() != nil {
 		return exit.With(exit.Interrupted, errors.New("interrupted while choosing the model: nothing was saved"))
+	} else if errors.Is(err, errOutOfTime) {
+		return nil
 	}
 	return err
 }
@@ -139,14 +159,15 @@ func (c *chooser) Accepts(ctx context.Context, v job.Variant) bool {
 	return err == nil && (v.Family != job.AdditiveFamily || j.draft.Family() == v.Family) // hashing rules out curves
 }
 
-// Train implements selection.Trainer.
-func (c *chooser) Train(ctx context.Context, trials []selection.Trial) ([]selection.Fit, error) {
+// trainAnywhere runs trials on the cluster, or else in this process.
+func (c *chooser) trainAnywhere(ctx context.Context, trials []selection.Trial) ([]selection.Fit, error) {
 	step := "trying " + selection.Name(trials[0].Variant)
 	c.report(step, 0)
 	results, err := c.trainAndValidate(ctx, trials)
 	// A cluster may refuse the sample, or fail for reasons of its own, and neither must change the choice. But
 	// without a connection the job itself would fail too, so the user should not wait for the trials first.
-	if err != nil && c.onCluster() && c.remote != nil && ctx.Err() == nil && exit.Code(err) != exit.Unreachable {
+	failed := err != nil && !errors.Is(err, errOutOfTime)
+	if failed && c.onCluster() && c.remote != nil && ctx.Err() == nil && exit.Code(err) != exit.Unreachable {
 		c.stop()
 		c.notef("The remaining trials run in this process, since one has failed on the cluster: %v", err)
 		c.report, c.stop = c.Observer.Drafting(step, NextDraftLine)
@@ -167,6 +188,7 @@ func (c *chooser) trialJob(ctx context.Context, t selection.Trial) (*job.Job, er
 	if err != nil {
 		return nil, err
 	}
+	j.Run.TimeLimit, j.Run.Cut = "", nil
 	j.Data.Train = job.Source{Path: filepath.Join(c.dir, sampleFile), Format: "csv"}
 	j.Data.Quality = &job.Quality{MaxBadRows: math.MaxInt32} // the job itself checks the quality, on all rows
 	return j.Job, nil
@@ -191,7 +213,7 @@ func (c *chooser) trainAndValidate(ctx context.Context, trials []selection.Trial
 	if c.pool == nil { // no trial has been valid so far
 		return results, nil
 	}
-	return results, c.pool.train(ctx, fits, func(i int) error {
+	done := func(i int) error {
 		j, err := fits[i].Job, fits[i].Err
 		switch {
 		case j == nil:
@@ -208,7 +230,8 @@ func (c *chooser) trainAndValidate(ctx context.Context, trials []selection.Trial
 				"data: %w", selection.Name(trials[i].Variant), err)
 		}
 		return ctx.Err()
-	})
+	}
+	return results, c.until(ctx, c.limit.time, func(ctx context.Context) error { return c.pool.train(ctx, fits, done) })
 }
 
 func (c *chooser) disconnect() {

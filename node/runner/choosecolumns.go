@@ -22,10 +22,11 @@ func (c *chooser) chooseColumns(ctx context.Context, named *draftedJob) (_ *draf
 		}
 	}
 	draft := named.draft.WithColumns(codes, titles)
-	if codes == nil && bytes.Equal(draft.Text, named.draft.Text) { // thousands of features take long to load
+	// Thousands of features take long to load.
+	if codes == nil && !c.limit.reached && bytes.Equal(draft.Text, named.draft.Text) {
 		return named, nil
 	}
-	return c.loadDraft(ctx, draft, c.overrides)
+	return c.loadDraft(ctx, draft, slices.Concat(c.overrides, c.limit.overrides()))
 }
 
 // tryColumns runs the trials with which the same command would begin without its model. So a column gets the same type

@@ -51,7 +51,11 @@ func (r *run) draftJob(ctx context.Context, given *job.Job, overrides []string, 
 		given.Data.Train = own.Data.Train // its format may be a second guess
 	}
 	report, stop := r.Observer.Drafting("sampling", FirstDraftLine)
-	s, err := r.profile(ctx, given, report)
+	var s *survey.Survey
+	err = r.withinLimit(ctx, given, "drafting the job", func(ctx context.Context) (err error) {
+		s, err = r.profile(ctx, given, report)
+		return err
+	})
 	if err == nil && r.DryRun { // a job that runs checks this itself
 		err = s.CheckReadings(given.Data.Read)
 	}
@@ -69,6 +73,7 @@ func (r *run) draftJob(ctx context.Context, given *job.Job, overrides []string, 
 		}
 		c := &chooser{run: r, survey: s, draft: j.draft, given: given, overrides: overrides, tuning: tuning}
 		c.local = r.Detach || r.Once != "" || r.DryRun // those do not wait for trials in the cluster's queue
+		c.limit = c.limitChoice(ctx, j.Job)
 		j, err = c.improve(ctx, j)
 	}
 	if err != nil {

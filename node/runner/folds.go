@@ -38,6 +38,9 @@ func (r *run) checkFolds(j *job.Job) error {
 	case j.IsStream():
 		return exit.Usagef("--folds does not apply to a stream, whose rows are all scored before they are learned " +
 			"from: omit it")
+	case j.Run.TimeLimit != "":
+		return exit.Usagef("--folds cannot be combined with a time limit, since folds that are cut short would not " +
+			"measure the saved model: omit it, or add run.time_limit=null")
 	case !j.Model.About().Supervised():
 		return exit.Usagef("--folds requires a model that predicts a label, which %s does not: "+
 			"set data.holdout instead", j.Model.Kind)

@@ -24,6 +24,7 @@ type Request struct {
 	Output    string   // replaces that of the job
 	Test      string   // data on which the model is measured in place of a holdout
 	Ignore    []string // columns that are no features
+	TimeLimit string   // as run.time_limit
 
 	Folds  int    // also cross-validate the job on so many folds
 	Resume bool   // continue from the output's checkpoint if it has one, and do nothing if the job has finished there
@@ -42,13 +43,16 @@ type Draft struct {
 	AllRows            bool // draft from all rows, even of large data
 }
 
-// allOverrides returns the overrides that Output, Test and Ignore stand for, followed by the others.
+// allOverrides returns the overrides that Output, Test, TimeLimit and Ignore stand for, followed by the others.
 func (r Request) allOverrides() (overrides []string) {
 	if r.Output != "" {
 		overrides = append(overrides, pathOverride("output", r.Output))
 	}
 	if r.Test != "" {
 		overrides = append(overrides, "data.holdout=null", "data.fold=null", pathOverride("data.test.path", r.Test))
+	}
+	if r.TimeLimit != "" {
+		overrides = append(overrides, "run.time_limit="+strconv.Quote(r.TimeLimit))
 	}
 	for _, column := range r.Ignore {
 		overrides = append(overrides, job.ReadOverride(column, "ignore"))

@@ -47,12 +47,13 @@ type Observer interface {
 type run struct {
 	Runner
 	Request
+	began   time.Time
 	storage *access.Storage
 	remote  *client.Client // it is kept for all jobs, because a launched cluster can be started only once
 }
 
 func (r Runner) begin(request Request) *run {
-	return &run{Runner: r, Request: request, storage: &access.Storage{Warn: r.Observer.Warn}}
+	return &run{Runner: r, Request: request, began: time.Now(), storage: &access.Storage{Warn: r.Observer.Warn}}
 }
 
 func (r *run) end() {

@@ -56,7 +56,7 @@ func (s *submission) train(ctx context.Context) (*Result, error) {
 			return nil, err
 		}
 	}
-	switch err := s.upload(ctx); {
+	switch err := s.withinLimit(ctx, s.job, "submitting the job", s.upload); {
 	case err != nil:
 		return nil, err
 	case s.Detach:

@@ -19,7 +19,7 @@ import (
 // submit submits the job and follows it. fresh says that its output did not exist before this request.
 func (s *submission) submit(ctx context.Context, fresh bool) (*Result, error) {
 	request := &parleyv1.SubmitRequest{Resume: s.continues, Restart: s.restarts, Copies: s.Cluster.exists()}
-	reply, err := s.cluster.SubmitAs(ctx, s.job, request)
+	reply, err := s.cluster.SubmitAs(ctx, s.timedJob(), request)
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func (s *submission) submitDetached(ctx context.Context) (*Result, error) {
 		claim = &parleyv1.Claim{} // matches no node
 	}
 	request := &parleyv1.SubmitRequest{Resume: s.continues, Restart: s.restarts, Claim: claim}
-	reply, err := s.cluster.SubmitAs(ctx, j, request)
+	reply, err := s.cluster.SubmitAs(ctx, s.timedJob(), request)
 	if err != nil {
 		if claim.GetFile() != "" {
 			client.Unclaim(ctx, j.Output, claim, options)
@@ -68,7 +68,7 @@ func (s *submission) submitDetached(ctx context.Context) (*Result, error) {
 // appended.
 func (s *submission) submitOnce(ctx context.Context) (*Result, error) {
 	for try, name := 1, s.Once; ; try, name, s.continues = try+1, fmt.Sprintf("%s.%d", s.Once, try+1), true {
-		reply, err := s.cluster.SubmitAs(ctx, s.job,
+		reply, err := s.cluster.SubmitAs(ctx, s.timedJob(),
 			&parleyv1.SubmitRequest{Run: name, Resume: s.continues, Restart: s.restarts && !s.continues, Copies: true})
 		if err != nil {
 			return nil, err

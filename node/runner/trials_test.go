@@ -138,3 +138,11 @@ func TestTuneOfData(t *testing.T) {
 	tuned = panics.Must(f.tune(Request{Path: "runs/rows", Overrides: r.Overrides}, ""))
 	f.equal("the best job of an output", tuned.JobFile, "runs/rows/job.best.yaml")
 }
+
+func TestDryRunOfTuningWritesNothing(t *testing.T) {
+	f := newFixture(t)
+	tuned, err := f.Tune(t.Context(), ofData("gbdt").dry(), Search{Trials: 1})
+	f.must(err)
+	f.equal("kind, trials and files", []any{tuned.Job().Model.Kind, len(tuned.Trials()), exists("runs")},
+		[]any{"gbdt", 0, false})
+}

@@ -104,13 +104,14 @@ var methods = []Method{
 	// quasi_newton is the default where the exact Hessian is too large. param.PathSettings aligns its ranges.
 	{Name: "quasi_newton", ValuesPerColumn: 0.5, Optimizer: true, Dense: true, Rounds: 5, Epochs: 500, Loss: "training loss", LossMetric: "loss"},
 	// model.inference selects it, in place of newton. All its parameters are in one range.
-	{Name: "irls", Optimizer: true, Unscaled: true, Rounds: 1, Epochs: 500, Workers: 4, Tolerance: 1e-6,
+	{Name: "irls", ModelAtEnd: true, Optimizer: true, Unscaled: true, Rounds: 1, Epochs: 500, Workers: 4, Tolerance: 1e-6,
 		AlignKeys: 2 * MaxInferenceColumns, Loss: "training loss", LossMetric: "loss"},
 
 	{Name: "additive", ValuesPerColumn: 1, SumsAllColumns: true, Optimizer: true, Rounds: 1, Tolerance: 1e-3,
 		AlignKeys: 1 << 30, Loss: "training loss", LossMetric: "loss"}, // it has one range
 	{Name: "boosting", Rounds: 1, Exact: true, Replay: 0.25, RawRows: true, ReadsOnce: true, Validates: true, Loss: "training loss", LossMetric: "loss"}, // see job.ResolvedRun.Rounds
-	{Name: "lanczos", ValuesPerColumn: 4, Rounds: 3, AlignColumns: 256, Loss: "largest residual", LossMetric: "residual", LossAtEnd: true, LossIsResidual: true},
+	{Name: "lanczos", ModelAtEnd: true, ValuesPerColumn: 4, Rounds: 3, AlignColumns: 256,
+		Loss: "largest residual", LossMetric: "residual", LossAtEnd: true, LossIsResidual: true},
 	{Name: "online_em", Loss: "log perplexity", LossMetric: "progressive_loss", StreamBatch: BatchGrowth{Min: 32, Divisor: 128}},
 	{Name: "als", Rounds: 3, RawRows: true, ReadsOnce: true, AlignColumns: 16, Loss: "training loss", LossMetric: "loss", LossHasPenalty: true},
 	{Name: "hals", ValuesPerColumn: 4, Rounds: 1, AlignColumns: 64, Loss: "training loss", LossMetric: "loss"},

@@ -22,6 +22,8 @@ type Method struct {
 	ReadsOnce bool
 	// Validates says that the method implements run.stop in its rounds.
 	Validates bool
+	// ModelAtEnd says that there is no model before the method has ended, so run.time_limit cannot cut it short.
+	ModelAtEnd bool
 	// StreamBatch keeps the first batches of a stream small, for a method that learns only between rounds.
 	StreamBatch BatchGrowth
 

@@ -84,7 +84,9 @@ func (Hooks) Shape(given *job.Job, train *plan.Manifest) (*job.Job, []choice.Dec
 const ndcg = "ndcg_at_10"
 
 func (o *outcome) describe(train *plan.Manifest) string {
-	if o.Cases < leastCases {
+	if train.CutTrial > 0 {
+		return fmt.Sprintf("the best so far, when the search was cut short after %d trials", train.CutTrial-1)
+	} else if o.Cases < leastCases {
 		return "the default, since too few users have events to validate on"
 	}
 	on := "random fifths of the training events"

@@ -31,6 +31,9 @@ type results map[trial]*metric.Ranking
 // errUnknown ends a replay of the search, at a trial that has not run.
 var errUnknown = errors.New("the trial has not run")
 
+// errCut ends the search for good, with its best point so far.
+var errCut = errors.New("the search is cut short")
+
 // runUnit is the plan.TuningFunc of a search.
 func (x *search) runUnit(ctx context.Context, round plan.TuningRound, unit int) (plan.SampleStatistics, error) {
 	return x.runUnitWith(round, unit, func(s *sample, o settings) (*metric.Ranking, error) { return s.validate(ctx, o) })
@@ -46,11 +49,14 @@ func (x *search) runUnitWith(round plan.TuningRound, unit int, run func(*sample,
 		}
 		known[r.Trial] = r.Ranking
 	}
-	chosen, err := x.choose(func(_ *search, t trial) (*metric.Ranking, error) {
+	chosen, err := x.choose(func(replay *search, t trial) (*metric.Ranking, error) {
 		switch {
+		case replay.count+1 == round.Cut, round.Last && known[t] == nil:
+			found.CutTrial = replay.count + 1
+			return nil, errCut
 		case known[t] != nil:
 			return known[t], nil
-		case round.Units == 1:
+		case round.Units == 1 && !round.Timed:
 			return run(x.sampleOf(t), t.Settings)
 		}
 		return nil, errUnknown

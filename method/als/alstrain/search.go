@@ -199,17 +199,24 @@ func (x search) choose(resultOf func(*search, trial) (*metric.Ranking, error)) (
 	thin, s, power := x.sample, x.whole, 0.25
 	x.resultOf = resultOf
 	x.optimize(thin, allMoves)
+	if x.err == errCut {
+		s = thin
+	}
 	if thin != s {
 		before, doublings := x.best.l2, linalg.Log(float64(thin.every/s.every))/math.Ln2
 		x.best.l2 += int(doublings)
 		x.optimize(s, l2Moves)
 		power = max(0, min(0.5, float64(x.best.l2-before)/4/doublings))
 	}
-	if x.err != nil {
+	if x.err != nil && x.err != errCut {
 		return nil, x.err
 	}
 	o := x.at(x.best)
 	best := x.trials[o]
 	o.L2 = rounded(o.L2 * linalg.Exp(float64(power*linalg.Log(float64(s.every)))))
-	return &outcome{o.Objective, o.Rank, x.count, s.every, best.Users, best.Metrics(), best.GainError()}, nil
+	found := &outcome{Objective: o.Objective, Rank: o.Rank, Trials: x.count, Every: s.every}
+	if best != nil { // a cut may precede the first trial on a sample
+		found.Cases, found.Metrics, found.GainError = best.Users, best.Metrics(), best.GainError()
+	}
+	return found, nil
 }

@@ -1,0 +1,132 @@
+package coordinator
+
+// This file ends training before its natural end, where run.cut or the time limit says, and reports where that was.
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"parley/internal/job"
+	"parley/internal/param"
+)
+
+// skippedTrial is the score of the trial at which a search was cut. No loss is -Inf, so the scores in a checkpoint
+// tell that too.
+var skippedTrial = Score(math.Inf(-1))
+
+// boundary returns the first round from r on at which training can end. Each row must have been learned from, and a
+// full-batch method has a model only between its epochs.
+func (j *earlyStopping) boundary(r param.Round) param.Round {
+	p := j.data.plan
+	if p.Job.Method().FullBatch() {
+		r += (p.PerEpoch - r%p.PerEpoch) % p.PerEpoch
+	}
+	return max(r, p.PerEpoch)
+}
+
+// cut returns the round at which the time limit or run.cut ends training, or 0. The model of that round is saved,
+// whatever the scores of the epochs are.
+func (j *earlyStopping) cut() param.Round {
+	fit := j.data.plan.Job
+	if _, round := fit.CutOfFit(); round > 0 && j.timeCut == 0 && fit.Run.Validation == nil {
+		return j.boundary(param.Round(round))
+	}
+	return j.timeCut
+}
+
+// isCut reports whether the target is the cut.
+func (j *earlyStopping) isCut() bool { return j.cut() > 0 && j.cut() <= j.uncutTarget() }
+
+// last returns the round at which training ends at the latest.
+func (j *earlyStopping) last() param.Round {
+	if j.active() {
+		return cmp.Or(j.cut(), j.data.plan.Rounds)
+	}
+	return j.target()
+}
+
+// cutAt has the workers end at an earlier round. They keep running until then, since a new assignment would have those
+// of a full-batch method load their rows again.
+func (t *trainingWorkflow) cutAt(round param.Round) {
+	t.stopping.timeCut = round
+	ends := map[param.NodeID][]Assignment{}
+	for _, w := range t.workers.all {
+		if w.hosted() {
+			ends[w.node] = append(ends[w.node], Assignment{Worker: w.id, Term: w.term, Until: round})
+		}
+	}
+	for _, x := range t.members {
+		if ends[x.Node] != nil {
+			t.send(x.Node, Order{Release: ends[x.Node]})
+		}
+	}
+}
+
+// furthestRound returns the latest round that any worker or range is known to have reached.
+func (t *trainingWorkflow) furthestRound() param.Round {
+	round := param.Round(t.ranges.newest())
+	for _, w := range t.workers.all {
+		round = max(round, w.status.Round)
+	}
+	return round
+}
+
+// postponeMissedCut moves a cut that some worker had passed when it got the order. All workers are assigned again,
+// since others may have ended at the old one.
+func (t *trainingWorkflow) postponeMissedCut() {
+	j := &t.stopping
+	if j.timeCut > 0 && (t.phase == Training || t.phase == Evaluating) && t.furthestRound() > j.timeCut {
+		j.timeCut = j.boundary(t.furthestRound())
+		t.workers.unassignAll()
+		t.units.reset()
+		t.enter(Training)
+	}
+}
+
+// cutSoFar returns the run.cut that repeats the job up to the end of the current fit.
+func (t *trainingWorkflow) cutSoFar() job.Cut {
+	c := job.Cut{Choice: t.job.Run.GivenCut().Choice}
+	c.Trial = cmp.Or(slices.Index(t.trials.scores, skippedTrial)+1, t.data.train.CutTrial)
+	if t.stopping.isCut() {
+		c.Round = int(t.stopping.cut())
+	}
+	if t.firstFit != nil {
+		return job.Cut{Choice: c.Choice, Trial: t.firstFit.CutTrial, RefitTrial: c.Trial, RefitRound: c.Round}
+	}
+	c.NoRefit = t.refitSkipped
+	return c
+}
+
+// reportCut adds the overrides and the warning of a job that was cut to its result.
+func (t *trainingWorkflow) reportCut(r *Result) {
+	c := t.cutSoFar()
+	if t.stopping.isCut() { // the advice of that warning is to allow more epochs
+		r.Warnings = slices.DeleteFunc(r.Warnings, func(w param.Warning) bool { return w.Code == "not_converged" })
+	}
+	if c == (job.Cut{}) || !t.hasTimeLimit() && t.job.Run.Cut != nil {
+		return
+	}
+	var effects []string
+	add := func(happened bool, effect string) {
+		if happened {
+			effects = append(effects, effect)
+		}
+	}
+	unit := "epochs"
+	if t.job.Model.About().VariableSize {
+		unit = "trees"
+	}
+	epochs := math.Round(10*float64(r.Rounds)/float64(r.Plan.PerEpoch)) / 10
+	add(c.Choice > 0, "shortened the choice of the model")
+	add(c.Trial+c.RefitTrial > 0, "shortened the search for hyperparameters")
+	add(c.Round > 0, fmt.Sprintf("ended training after %g %s", epochs, unit))
+	add(c.RefitRound > 0, fmt.Sprintf("ended the fit on all rows after %g %s", epochs, unit))
+	add(c.NoRefit, "skipped the fit on all rows (data.refit)")
+	r.Overrides = c.Overrides()
+	r.Warnings = append(r.Warnings, param.Warningf("time_limit", "the time limit has %s, so more time may give a "+
+		"better model. These overrides train the same model without the limit: %s",
+		strings.Join(effects, " and "), strings.Join(r.Overrides, " ")))
+}
