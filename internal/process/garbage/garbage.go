@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync/atomic"
+	"time"
 )
 
 // Most allocations live either for a whole job or very briefly. By default Go collects whenever the garbage equals
@@ -38,20 +39,25 @@ func Tune(limit int64) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
-	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
-	percent := 0
-	var tune func(*sentinel)
-	tune = func(s *sentinel) {
-		metrics.Read(heap)
-		allowed := cmp.Or(maxGarbage.Load(), byDefault)
-		want := garbagePercent(allowed, int64(heap[0].Value.Uint64()), int64(heap[1].Value.Uint64()))
-		if want != percent {
-			percent = want
-			debug.SetGCPercent(want)
-		}
-		runtime.SetFinalizer(s, tune)
+	retune(new(sentinel))
+}
+
+// retune sets the target, and has itself called after the next collection. If one is running already, the sentinel
+// survives it, and the percentage for a small heap would then apply to a large one. So the target is soon set again.
+func retune(s *sentinel) {
+	setTarget()
+	runtime.SetFinalizer(s, retune)
+	time.AfterFunc(200*time.Millisecond, setTarget)
+}
+
+func setTarget() {
+	now := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}, {Name: "/gc/gogc:percent"}}
+	metrics.Read(now)
+	allowed := cmp.Or(maxGarbage.Load(), byDefault)
+	want := garbagePercent(allowed, int64(now[0].Value.Uint64()), int64(now[1].Value.Uint64()))
+	if want != int(now[2].Value.Uint64()) {
+		debug.SetGCPercent(want)
 	}
-	tune(new(sentinel))
 }
 
 // garbagePercent returns the GOGC that allows garbage bytes of garbage on a heap of live bytes. pointers is how many of
