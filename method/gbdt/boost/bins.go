@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/linalg/parallel"
+	"parley/internal/numeric/metric"
 	"parley/internal/numeric/radix"
 	"parley/internal/plan/choice"
 	"parley/internal/rows/batch"
@@ -60,7 +61,6 @@ func spansOf(s *choice.Sample) []feature.Span {
 // binFeatures chooses the bins of each feature.
 func binFeatures(s *choice.Sample, spans []feature.Span, bins int, trainRows int64) []binning {
 	counts, nonzeros := countColumns(s.Rows, int(s.Columns), spans)
-	count := func(column uint32) int { return int(counts[column]) }
 	rows := weighing(s.Rows)
 	least, sampled := minCategoryRows, int64(s.Rows.Rows()) < trainRows
 	if sampled {
@@ -75,9 +75,13 @@ func binFeatures(s *choice.Sample, spans []feature.Span, bins int, trainRows int
 		b.Complete = span.Complete && s.Job.Run.Stop == nil
 		switch {
 		case b.Numeric:
-			distinct := countValues(nonzeros[i], rows)
+			repeats := int(counts[b.First]) - len(nonzeros[i])
+			distinct := countValues(nonzeros[i], rows-repeats)
+			if repeats > 0 {
+				distinct = without(distinct, nonzeros[i][0], -repeats)
+			}
 			if b.hasDefault() {
-				distinct = without(distinct, span.Imputed(), count(b.First+1))
+				distinct = without(distinct, span.Imputed(), int(counts[b.First+1]))
 			}
 			if sampled && len(distinct) > bins && bins >= leastBinsForOutliers {
 				b.Edges = withOutlierBins(edgesOf(distinct, bins-2), distinct)
@@ -87,14 +91,15 @@ func binFeatures(s *choice.Sample, spans []feature.Span, bins int, trainRows int
 		case span.Order != nil && len(span.Order) < maxBins:
 			b.Categories, b.Ordered = span.Order, true
 		default:
-			b.chooseCategories(count, least)
+			b.chooseCategories(counts, least)
 		}
 	})
 	return features
 }
 
 // countColumns returns the number of nonzeros in each column, and for each numeric span those of its first column. With
-// many categories that is much faster than transposing the rows, and all other trainers wait for it.
+// many categories that is much faster than transposing the rows, and all other trainers wait for it. It leaves out
+// the repeats of a span's first nonzero, so that a column that mostly has one value leaves little to sort.
 func countColumns(rows *batch.CSR, columns int, spans []feature.Span) (counts []uint32, nonzeros [][]float32) {
 	counts, nonzeros = make([]uint32, columns), make([][]float32, len(spans))
 	for _, column := range rows.Columns {
@@ -104,13 +109,17 @@ func countColumns(rows *batch.CSR, columns int, spans []feature.Span) (counts []
 	for i, span := range spans {
 		if span.Numeric || span.Product {
 			spanOf = append(spanOf, make([]int32, max(0, int(span.First)+1-len(spanOf)))...)
-			spanOf[span.First], nonzeros[i] = int32(i+1), make([]float32, 0, counts[span.First])
+			// Large allocations are aligned to pages. Without a skew, the ends of all lists would share a cache set.
+			skew := uint32(i % 64 * cacheLine / 4)
+			spanOf[span.First], nonzeros[i] = int32(i+1), make([]float32, skew, skew+counts[span.First])[skew:]
 		}
 	}
 	for at, column := range rows.Columns {
 		if int(column) < len(spanOf) && spanOf[column] > 0 {
 			own := &nonzeros[spanOf[column]-1]
-			*own = append(*own, rows.Values[at])
+			if x := rows.Values[at]; len(*own) == 0 || x != (*own)[0] {
+				*own = append(*own, x)
+			}
 		}
 	}
 	return counts, nonzeros
@@ -132,10 +141,10 @@ func weighing(rows *batch.CSR) int {
 const minCategoryRows = 3
 
 // chooseCategories gives the most frequent categories a bin each.
-func (b *binning) chooseCategories(count func(column uint32) int, least int) {
+func (b *binning) chooseCategories(counts []uint32, least int) {
 	var keys []uint64 // the complement of a category's count, so that the most frequent come first, and then the category
 	for category := range b.End - b.First {
-		if n := count(b.First + category); b.End-b.First < byteBins || n >= least {
+		if n := int(counts[b.First+category]); b.End-b.First < byteBins || n >= least {
 			keys = append(keys, uint64(^uint32(n))<<32|uint64(category))
 		}
 	}
@@ -169,12 +178,8 @@ func countValues(nonzeros []float32, rows int) (distinct []valueCount) {
 	return without(distinct, 0, len(keys)-rows)
 }
 
-// sortKey maps a float to an unsigned integer that sorts in the same order, by flipping the sign bit of positive
-// numbers and all bits of negative ones.
-func sortKey(x float32) uint32 {
-	bits := math.Float32bits(x + 0) // adding 0 turns -0 into +0, so that both get the same key
-	return bits ^ (uint32(int32(bits)>>31) | 1<<31)
-}
+// sortKey maps a float to an unsigned integer that sorts in the same order.
+func sortKey(x float32) uint32 { return metric.OrderedBits(float64(x), 32) }
 
 // without subtracts rows from the count of one value, and removes the values that have no rows left.
 func without(distinct []valueCount, value float32, rows int) []valueCount {

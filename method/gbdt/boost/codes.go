@@ -12,9 +12,10 @@ import (
 type codes struct {
 	words    []uint64
 	rowBytes int
-	slots    []slot     // those of the rowFormat
-	books    []codebook // for each bundle
-	wide     [][]uint16 // the two-byte columns
+	slots    []slot      // those of the rowFormat
+	books    []codebook  // for each bundle
+	wide     [][]uint16  // the two-byte columns
+	sparse   *sparseRows // nil unless most codes are the usual ones of their columns
 	// Partitioning rows by a split reads a whole cache line of words for one byte. So the columns that splits read most
 	// get a copy, as far as the memory allows.
 	narrow      []narrowColumn

@@ -5,13 +5,14 @@ import (
 	"math"
 	"math/bits"
 	"slices"
+	"sync"
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/coded"
 )
 
-// encoder converts rows to the codes of a layout. It is immutable.
+// encoder converts rows to the codes of a layout. It is safe for concurrent use.
 type encoder struct {
 	*layout
 	tallied  []talliedFeature
@@ -20,6 +21,9 @@ type encoder struct {
 	edges    []*edgeIndex // indexed by feature; nil for categorical features
 	absent   []uint32     // for each feature, the cell (see target) of a row that has no entry for it
 	complete []int        // the features with binning.Complete
+
+	findUsual sync.Once
+	usual     []uint8 // see sparseRows
 }
 
 // talliedFeature is a feature that has statistics. Its cells (see target) are its categories.
@@ -169,8 +173,7 @@ func (e *encoder) encode(k *block, rows sourceRows, kept []int, memory []uint32)
 // transpose converts sparse rows to dense cells by feature: cells[feature*stride+i] belongs to row kept[i].
 func (e *encoder) transpose(cells []uint32, stride int, rows *batch.CSR, kept []int) {
 	for feature, absent := range e.absent {
-		own := cells[feature*stride:][:len(kept)]
-		buffer.Fill(own, absent)
+		buffer.Fill(cells[feature*stride:][:len(kept)], absent)
 	}
 	for i, row := range kept {
 		columns, values, _ := rows.Known(row, len(e.targets))

@@ -73,6 +73,7 @@ func (s *scratch) build(l *layout, r *request, blocks []*block) []int64 {
 	if r.long {
 		s.long = buffer.Zeros(s.long, l.size())
 	}
+	blocks = s.addSparse(l, r, blocks)
 	s.words, s.wide = buffer.Resize(s.words, stripWords), s.wide[:0]
 	for s.firstWord = 0; s.firstWord+stripWords < l.singleWords(); s.firstWord += stripWords {
 		s.addStrip(l, r, blocks)

@@ -264,6 +264,10 @@ func (w *workers) catchUp(ctx context.Context, rows *workerRows) error {
 	inParallel(len(rows.training), work, func(i int, s *scratch) {
 		// Histograms take the blocks in the other direction, so each begins with those that are still in the page cache.
 		k := rows.training[len(rows.training)-1-i]
+		// A block has no totals before its first tree. Long bins must be emptied regularly, which addSparse does not do.
+		for fit := 0; k.totals == nil && !b.Long && fit < len(k.codes); fit++ {
+			k.codes[fit].sparse = w.loader.encoder.listUnusual(k, &k.codes[fit])
+		}
 		if !k.begun {
 			errs[i] = k.beginStep(b, w.deriver, s)
 		}
