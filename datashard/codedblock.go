@@ -44,6 +44,7 @@ func (l *Loader) LoadBlock(ctx context.Context, shards []plan.Shard) (*coded.Blo
 	r := l.readers.Get().(*rowParser)
 	defer l.readers.Put(r)
 	r.builder.Reset()
+	r.builder.ReadOnce = l.source.ReadOnce
 	for some := range slices.Chunk(shards, l.shardsPerRead(len(shards))) {
 		if err := l.locator.cells(ctx, r, some, r.applier.Want(), l.addFields); err != nil {
 			return nil, err

@@ -146,12 +146,19 @@ func (w *csvLines) appendColumns(lines [][]byte, columns []table.Column, start i
 
 // appendColumn appends a cell and a comma to the line of each row from start on.
 func (w *csvLines) appendColumn(lines [][]byte, c *table.Column, start int) {
-	for i := range lines {
+	plain := c.Kind == table.Number && c.Codes == nil && c.Missing == nil
+	var last []byte // the last cell that was formatted, which repeats of its number copy
+	for i, line := range lines {
 		values, at := c, start+i
+		if plain && i > 0 && math.Float64bits(c.Numbers[at]) == math.Float64bits(c.Numbers[at-1]) {
+			lines[i] = append(line, last...)
+			continue
+		}
 		if c.Codes != nil {
 			values, at = c.Values, int(c.Codes[at])
 		}
-		lines[i] = append(w.appendCell(lines[i], values, at), ',')
+		lines[i] = append(w.appendCell(line, values, at), ',')
+		last = lines[i][len(line):]
 	}
 }
 

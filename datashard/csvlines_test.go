@@ -62,6 +62,9 @@ func TestLinesOfNumbers(t *testing.T) {
 				if r.IntN(9) == 0 {
 					x = math.Round(x*1e6) / 1e6
 				}
+				if len(c.Numbers) > 0 && r.IntN(3) == 0 {
+					x = c.Numbers[len(c.Numbers)-1]
+				}
 				if c.Numbers = append(c.Numbers, x); i%5 == 0 {
 					c.Missing = append(c.Missing, r.IntN(4) == 0)
 				}

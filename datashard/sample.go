@@ -63,6 +63,7 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 // many short runs from all over the data, which quantiles need if the data is sorted.
 func (l *Loader) loadSample(ctx context.Context, size int64) iter.Seq2[*batch.CSR, error] {
 	const mostRuns, leastSpacing = 4096, 256 // the runs are limited, since each one reads a whole block
+	const groupCells = 1 << 18
 	m := l.manifest
 	width := max(1, m.Nonzeros/max(1, m.Rows))
 	if l.transform != nil {
@@ -72,13 +73,17 @@ func (l *Loader) loadSample(ctx context.Context, size int64) iter.Seq2[*batch.CS
 	if !l.source.ShortRuns || m.Rows <= size {
 		return l.loadEach(ctx, plan.SampleOrder(m))
 	}
-	return loadGroups(ctx, spreadRuns(m.Rows, 1+size/min(mostRuns, 1+m.Rows/leastSpacing)), l.LoadRun, l.shared)
+	length, group := 1+size/min(mostRuns, 1+m.Rows/leastSpacing), maxGroup
+	if !l.shared { // each run of a group has its own buffer
+		group = min(group, max(2*runtime.GOMAXPROCS(0), int(groupCells/(length*width))))
+	}
+	return loadGroups(ctx, spreadRuns(m.Rows, length, group), l.LoadRun, l.shared)
 }
 
 // spreadRuns divides the rows into runs of the given length, and yields them in groups. Each run starts about 0.618
 // (the golden ratio) of the dataset after the previous one, wrapping around. So any prefix of the runs is spread
 // evenly, without a fixed stride that periodic data could match.
-func spreadRuns(rows, length int64) iter.Seq[[]plan.Shard] {
+func spreadRuns(rows, length int64, groupRuns int) iter.Seq[[]plan.Shard] {
 	step, end := length, length // these become length times two consecutive Fibonacci numbers
 	for end < rows {
 		step, end = end, step+end
@@ -86,7 +91,7 @@ func spreadRuns(rows, length int64) iter.Seq[[]plan.Shard] {
 	return func(yield func([]plan.Shard) bool) {
 		for first, left := int64(0), rows; left > 0; {
 			var group []plan.Shard
-			for ; left > 0 && len(group) < maxGroup; first = (first + step) % end {
+			for ; left > 0 && len(group) < groupRuns; first = (first + step) % end {
 				if n := min(length, rows-first); n > 0 {
 					group, left = append(group, plan.Shard{FirstRow: first, Rows: n}), left-n
 				}

@@ -31,7 +31,7 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 	case o.Fit != nil:
 		f := &parleyv1.Fit{Job: id, Spec: spec(), Units: buffer.Map(o.Fit, rpc.Unit), Pass: r.pass,
 			Trainers: r.machine.Placement().TrainerAddresses()}
-		f.Merge, f.Results = len(f.Trainers) > 1, o.Inputs
+		f.Merge, f.Results = true, o.Inputs
 		if o.Task != nil {
 			f.State, f.Results = o.Task.State, o.Task.Results
 		}

@@ -39,6 +39,7 @@ type Applier struct {
 
 // prepare builds the lookup tables that all batches share.
 func (a *Applier) prepare() {
+	a.in.applies = true
 	a.slots.layOut(a.t.fitted)
 	if a.t.terms != nil {
 		a.encoder = a.t.terms.NewEncoder()

@@ -20,7 +20,7 @@ func (in *batchParser) dense(column int) *stats.Dense {
 		return nil
 	}
 	if r := in.binding.readings[column]; !n.probed && !r.IsTime() && !r.IsFormattedNumber() {
-		n.probed, n.dense = true, denseOf(&in.b.Columns[column], in.b.Rows)
+		n.probed, n.dense = true, denseOf(&in.b.Columns[column], in.b.Rows, in.applies)
 	}
 	if n.dense.Values == nil {
 		return nil
@@ -29,14 +29,14 @@ func (in *batchParser) dense(column int) *stats.Dense {
 }
 
 // denseOf returns the numbers of a dense column, or none. A repeat among the first few numbers suggests that there are
-// few distinct ones, which are faster to count first.
-func denseOf(c *table.Column, rows int) (d stats.Dense) {
+// few distinct ones, which a Fit is faster to count first. Such a column is dense only if repeats is set.
+func denseOf(c *table.Column, rows int, repeats bool) (d stats.Dense) {
 	const first = 12
 	if c.Kind != table.Number || c.Codes != nil || c.Missing != nil || rows < first {
 		return d
 	}
-	for i, x := range c.Numbers[:first] {
-		if slices.Contains(c.Numbers[:i], x) {
+	for i := 0; i < first && !repeats; i++ {
+		if slices.Contains(c.Numbers[:i], c.Numbers[i]) {
 			return d
 		}
 	}

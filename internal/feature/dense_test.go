@@ -15,12 +15,13 @@ import (
 	"parley/internal/rows/table"
 )
 
-// measurements returns numbers of which the first are distinct. Some of the others need special care.
+// measurements returns numbers of which the first are usually distinct. Some of the others need special care.
 func measurements(r *rand.Rand, rows int) []float64 {
 	numbers, odd := make([]float64, rows), []float64{0, math.Copysign(0, -1), 1.042, 7, -999, 1e30, 1e300, math.NaN()}
 	odd, share := odd[:1+r.IntN(len(odd))], []float64{0, 0.02, 1}[r.IntN(3)]
+	distinct := []int{0, 12, 12}[r.IntN(3)]
 	for i := range numbers {
-		if numbers[i] = r.NormFloat64(); i >= 12 && r.Float64() < share {
+		if numbers[i] = r.NormFloat64(); i >= distinct && r.Float64() < share {
 			numbers[i] = odd[r.IntN(len(odd))]
 		}
 	}

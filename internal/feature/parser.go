@@ -44,6 +44,7 @@ type batchParser struct {
 	b       *table.Batch
 	binding *columnBinding
 	bad     []bool // by row; what b.Bad says, for the inner loops
+	applies bool   // the parser is that of an Applier, which counts no numbers
 	numbers []numericCells
 	times   []datetimeCells
 	trend   numericCells // scratch for the current trend feature

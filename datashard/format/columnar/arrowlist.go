@@ -35,6 +35,9 @@ func arrowLists(a arrow.Array, kind ListKind) *listCursor {
 	}
 	lists, c := a.(array.ListLike), new(listCursor)
 	elements := columnCursor{vector: arrowVector(lists.ListValues())}
+	if kind.HasNumbers() { // growing by appending would copy the numbers several times
+		c.cells = make([]byte, 0, 8*min(maxValues, elements.vector.rows/max(1, a.Len()/listRows)))
+	}
 	c.next = func(dst []byte) ([]byte, bool, error) {
 		if lists.IsNull(int(c.end)) {
 			return dst, true, nil

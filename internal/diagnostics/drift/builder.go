@@ -10,6 +10,8 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/linalg"
+	"parley/internal/numeric/metric"
+	"parley/internal/numeric/radix"
 	"parley/internal/numeric/stats"
 	"parley/internal/rows/batch"
 )
@@ -210,10 +212,28 @@ func (s *sampledColumn) categories(whole bool) Column {
 	return c
 }
 
+// sortedNumbers is a few times faster than slices.Sort. A radix sort orders the numbers as float32, which leaves only
+// those to compare that round to the same.
+func sortedNumbers(numbers []float64) []float64 {
+	keys, sorted, first := make([]uint64, len(numbers)), make([]float64, len(numbers)), 0
+	for i, x := range numbers {
+		keys[i] = uint64(metric.OrderedBits(x, 32))<<32 | uint64(i)
+	}
+	new(radix.Sorter).Sort(keys, 32, 32)
+	for i, key := range keys {
+		sorted[i] = numbers[uint32(key)]
+		if i+1 == len(keys) || keys[i+1]>>32 != key>>32 {
+			slices.Sort(sorted[first : i+1])
+			first = i + 1
+		}
+	}
+	return sorted
+}
+
 // numberColumn bins numbers, together with a count of implicit zeros, at their deciles. A decile that is a frequent
 // value gets a bin of its own, so that a shift to either side of it shows.
 func numberColumn(numbers []float64, zeros int64) Column {
-	slices.Sort(numbers)
+	numbers = sortedNumbers(numbers)
 	c, n := Column{Type: "number"}, int64(len(numbers))+zeros
 	negative, _ := slices.BinarySearch(numbers, 0)
 	at := func(rank int64) float64 {

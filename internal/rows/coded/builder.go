@@ -27,8 +27,10 @@ func entryOf(column uint32, value float32) uint64 {
 // Builder makes blocks from batches of rows, and reuses its memory. The zero value is empty.
 type Builder struct {
 	// Rows gets the labels, weights and other nonzeros of the rows. Its offsets are needed only if it has nonzeros.
-	Rows   batch.CSR
-	fields []pendingField
+	Rows batch.CSR
+	// ReadOnce leaves the numbers of Cells without Columns dense, since coding them pays only over several passes.
+	ReadOnce bool
+	fields   []pendingField
 
 	distinct entrySet
 	sorter   radix.Sorter
@@ -145,7 +147,11 @@ const sparseRatio = 8
 // appendField appends the final form of a pending field, which may be no field or two.
 func (b *Builder) appendField(dst []Field, p *pendingField) []Field {
 	if len(p.index) == 0 {
-		switch limit := len(p.numbers) / sparseRatio; b.countDistinct(p.numbers, limit+1) {
+		limit := len(p.numbers) / sparseRatio
+		if b.ReadOnce {
+			limit = 0
+		}
+		switch b.countDistinct(p.numbers, limit+1) {
 		case 0:
 			return dst
 		case limit + 1:
