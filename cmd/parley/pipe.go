@@ -5,15 +5,18 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"math"
 	"os"
 	"os/signal"
 
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
+	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/parallel"
 	"parley/internal/report/display"
-	"parley/internal/rows/batch"
 	"parley/predict"
+	"parley/predict/offline"
 	"parley/predict/scoring"
 )
 
@@ -31,27 +34,36 @@ func pipeCommand() *cobra.Command {
 	return c
 }
 
-// pipeRequest is a line of JSON. An Arrow stream of Bytes bytes and Rows rows follows it.
+// pipeRequest is a line of JSON. An Arrow stream for each of Parts follows it. A large input takes several requests.
 type pipeRequest struct {
 	scoring.Options
-	Bytes, Rows int
-	Model       int    // the client's number for the model
-	Load        string // the model's directory, in the first request for it
-	Release     []int  // models that are no longer needed
-	Features    bool   // return the features instead of predictions
+	Parts    []struct{ Bytes, Rows int }
+	Rows     int64         // of the whole input
+	Notes    offline.Notes // those of the last response for this input
+	Model    int           // the client's number for the model
+	Load     string        // the model's directory, in the first request for it
+	Release  []int         // models that are no longer needed
+	Features bool          // return the features instead of predictions
 }
 
 // pipeResponse is a line of JSON. A request that fails gets null without a reason: the client can run the ordinary
 // command to get the error message.
 type pipeResponse struct {
-	Lines    string // as parley predict prints them
+	Parts    []pipePart
+	Notes    offline.Notes // of the input so far, like the warnings
 	Warnings []string
-	Features *batch.CSR
+}
+
+// pipePart is the result for one stream.
+type pipePart struct {
+	Lines    string   // as parley predict prints them
+	Features [][]byte // the memory of the values, columns and offsets of a batch.CSR
+	notes    offline.Notes
 }
 
 type pipeModel struct {
-	scorer *predict.Scorer
-	rows   datashard.MemoryReader
+	*predict.Model
+	readers []datashard.MemoryReader // one for each part of a request
 }
 
 // pipeModels are the loaded models by their numbers.
@@ -68,9 +80,12 @@ func (models pipeModels) serve(in *bufio.Reader, out *json.Encoder) error {
 		if err := json.Unmarshal(line, &r); err != nil {
 			return err
 		}
-		stream, err := io.ReadAll(io.LimitReader(in, int64(r.Bytes)))
-		if err != nil {
-			return err
+		streams := make([][]byte, len(r.Parts))
+		for i, part := range r.Parts {
+			streams[i] = make([]byte, part.Bytes)
+			if _, err := io.ReadFull(in, streams[i]); err != nil {
+				return err
+			}
 		}
 		for _, number := range r.Release {
 			delete(models, number)
@@ -80,28 +95,39 @@ func (models pipeModels) serve(in *bufio.Reader, out *json.Encoder) error {
 			if err != nil {
 				return err
 			}
-			models[r.Model] = &pipeModel{m.Scorer, datashard.MemoryReader{Transform: m.Transform()}}
+			models[r.Model] = &pipeModel{Model: m}
 		}
-		if err := out.Encode(models[r.Model].answer(&r, stream)); err != nil {
+		if err := out.Encode(models[r.Model].answer(&r, streams)); err != nil {
 			return err
 		}
 	}
 }
 
-func (m *pipeModel) answer(r *pipeRequest, stream []byte) *pipeResponse {
-	b, err := m.rows.Read(stream, r.Rows)
-	if err != nil {
+// answer scores the streams in parallel.
+func (m *pipeModel) answer(r *pipeRequest, streams [][]byte) *pipeResponse {
+	m.readers = buffer.Resize(m.readers, len(streams))
+	parts, errs := make([]pipePart, len(streams)), make([]error, len(streams))
+	parallel.Do(len(parts), math.MaxInt32, func(i int) { parts[i], errs[i] = m.score(r, i, streams[i]) })
+	if errors.Join(errs...) != nil {
 		return nil
 	}
-	if r.Features {
-		return &pipeResponse{Features: &b.Features}
+	for _, part := range parts {
+		r.Notes.Add(part.notes)
 	}
-	lines, warnings, err := scoring.BatchLines(m.scorer, m.rows.Transform, b, r.Options)
+	warnings := scoring.BatchWarnings(m.Model, r.Notes, r.Rows, r.Options)
+	return &pipeResponse{parts, r.Notes, buffer.Map(warnings, display.Escape)}
+}
+
+func (m *pipeModel) score(r *pipeRequest, part int, stream []byte) (pipePart, error) {
+	m.readers[part].Transform = m.Transform()
+	b, err := m.readers[part].Read(stream, r.Parts[part].Rows)
 	if err != nil {
-		return nil
+		return pipePart{}, err
 	}
-	for i := range warnings {
-		warnings[i] = display.Escape(warnings[i])
+	if f := &b.Features; r.Features {
+		arrays := [][]byte{buffer.View[byte](f.Values), buffer.View[byte](f.Columns), buffer.View[byte](f.Offsets)}
+		return pipePart{Features: arrays}, nil
 	}
-	return &pipeResponse{Lines: string(lines), Warnings: warnings}
+	lines, err := scoring.BatchLines(m.Model, b, r.Options)
+	return pipePart{Lines: string(lines), notes: offline.NotesOf(m.Stored, m.Transform(), b)}, err
 }

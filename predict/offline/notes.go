@@ -63,12 +63,8 @@ func NotesOf(m *artifact.Model, t *feature.Transform, b *Batch) Notes {
 	return n
 }
 
-// Dates in the other order of day and month are typos if at most one row in typoShare has one.
-const typoShare = 50
-
-// Merge adds the notes of the rows that follow to n. The error is Invalid if these are more than MaxBadRows bad rows,
-// or if their dates have another order than the model's.
-func (d *Dataset) Merge(n *Notes, next Notes) error {
+// Add adds the notes of the rows that follow.
+func (n *Notes) Add(next Notes) {
 	if n.Bad == 0 {
 		n.FirstBad = next.FirstBad
 	}
@@ -93,6 +89,15 @@ func (d *Dataset) Merge(n *Notes, next Notes) error {
 		}
 		n.Unseen[i] += count
 	}
+}
+
+// Dates in the other order of day and month are typos if at most one row in typoShare has one.
+const typoShare = 50
+
+// Merge adds the notes of the rows that follow to n. The error is Invalid if these are more than MaxBadRows bad rows,
+// or if their dates have another order than the model's.
+func (d *Dataset) Merge(n *Notes, next Notes) error {
+	n.Add(next)
 	switch {
 	case n.Swapped > max(1, d.Rows/typoShare):
 		return param.Errorf(param.Invalid, "%s. Since many dates are so, the others would be read with day and month "+

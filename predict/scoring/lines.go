@@ -8,24 +8,26 @@ import (
 	"slices"
 
 	"parley/datashard/format/jsonl"
-	"parley/internal/feature"
 	"parley/internal/plan"
 	"parley/internal/report/display"
 	"parley/predict"
 	"parley/predict/offline"
 )
 
-// BatchLines returns the Lines and the warnings of [Write] for one batch without bad rows. t is the model's transform.
-func BatchLines(model *predict.Scorer, t *feature.Transform, b *offline.Batch, o Options) ([]byte, []string, error) {
+// BatchLines returns the Lines of [Write] for one batch without bad rows.
+func BatchLines(model *predict.Model, b *offline.Batch, o Options) ([]byte, error) {
 	o.Format = Lines
 	_, undefined := predict.CheckValues(model.Stored, &b.Features)
-	if err := cmp.Or(o.Check(model), undefined); err != nil {
-		return nil, nil, err
+	if err := cmp.Or(o.Check(model.Scorer), undefined); err != nil {
+		return nil, err
 	}
-	s := &scorer{Options: o, model: &predict.Model{Scorer: model}}
-	notes := offline.NotesOf(model.Stored, t, b)
-	lines, err := s.appendLines(nil, b)
-	return lines, s.warnOfEmpty(notes.ValueWarnings(model.Stored, t), notes.Empty, int64(b.Features.Rows())), err
+	return (&scorer{Options: o, model: model}).appendLines(nil, b)
+}
+
+// BatchWarnings returns the warnings of [Write] for so many rows, none of them bad, given the sum of their notes.
+func BatchWarnings(model *predict.Model, notes offline.Notes, rows int64, o Options) []string {
+	s := &scorer{Options: o, model: model}
+	return s.warnOfEmpty(notes.ValueWarnings(model.Stored, model.Transform()), notes.Empty, rows)
 }
 
 // encodeLines scores the rows of a chunk as bare lines.

@@ -2,7 +2,7 @@
 
 import os
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -13,7 +13,7 @@ from ._errors import InputError
 from ._matrix import Matrix
 from ._predictor import MAX_BYTES, MAX_ROWS
 from ._scratch import StrPath
-from ._table import column_of, is_documents, is_table, size_of, table_of, write_table
+from ._table import column_of, is_documents, is_table, readable, size_of, slice_rows, table_of, write_table
 
 
 @dataclass
@@ -34,13 +34,26 @@ class Rows:
         else:
             write_table(to, self.data, self.durations)
 
-    def small_stream(self) -> bytes | None:
-        """Return an Arrow stream of one batch, or None if the rows are too large for the child process."""
-        if not 0 < len(self) <= MAX_ROWS or (len(self) > 1 and size_of(self.data) > MAX_BYTES):
-            return None
-        stream = pa.BufferOutputStream()
-        self.write(stream)
-        return bytes(stream.getvalue())
+    def parts(self) -> Iterator[tuple[int, bytes]]:
+        """Yield the rows for the child process, as Arrow streams of one batch with their numbers of rows."""
+        data = self.data if isinstance(self.data, Matrix) or len(self) == 1 else readable(self.data, self.durations)
+        for part in _divided(data, MAX_ROWS):
+            stream = pa.BufferOutputStream()
+            Rows(part, self.zero_based, self.durations).write(stream)
+            yield len(part), stream.getvalue()
+
+
+def _divided(data: pa.Table | Matrix, rows: int) -> Iterator[pa.Table | Matrix]:
+    """Yield parts of at most so many rows. Only a single row can exceed MAX_BYTES."""
+    if len(data) == 1:
+        yield data
+        return
+    for first in range(0, len(data), rows):
+        part = data.take(slice(first, first + rows)) if isinstance(data, Matrix) else slice_rows(data, first, rows)
+        if size_of(part) > MAX_BYTES:
+            yield from _divided(part, (len(part) + 1) // 2)
+        else:
+            yield part
 
 
 def source_of(rows: Rows | StrPath, scratch: Path) -> StrPath:

@@ -1,5 +1,6 @@
 """A trained model."""
 
+import base64
 import contextlib
 import functools
 import hashlib
@@ -390,8 +391,8 @@ class Model:
         """Return the features that the model computes from rows, as a SciPy CSR matrix."""
         rows = self._inputs.convert(rows)
         if response := self._ask(rows, Features=True):
-            parts = tuple(response["Features"][part] or [] for part in ("Values", "Columns", "Offsets"))
-            return scipy.sparse.csr_matrix(parts, (len(rows), self.info["columns"]), np.float32)
+            parts = [_sparse_matrix(part["Features"], self.info["columns"]) for part in response["Parts"]]
+            return parts[0] if len(parts) == 1 else scipy.sparse.vstack(parts, "csr")
         with self._on_disk() as scratch:
             source = source_of(rows, scratch)
             made = scratch / "rows.npz"
@@ -425,7 +426,7 @@ class Model:
         if response := self._ask(rows, Vectors=command == "transform", **options):
             for text in response["Warnings"] or []:
                 warn(text)
-            return str(response["Lines"]).encode()
+            return "".join(part["Lines"] for part in response["Parts"]).encode()
         if isinstance(rows, Rows) and len(rows) == 0:
             return b""
         if interval is not None:  # The command writes a table then, whose rows are like the lines of the child process.
@@ -440,8 +441,9 @@ class Model:
 
     def _ask(self, rows: Rows | StrPath, **options: object) -> Any:
         """Return the response of the child process, or None if the rows need the command."""
-        if isinstance(rows, Rows) and (stream := rows.small_stream()):
-            return predictor.ask(self, options, len(rows), stream)
+        if isinstance(rows, Rows):
+            with contextlib.suppress(pa.ArrowException):  # Some types of columns cannot be divided and joined.
+                return predictor.ask(self, options | {"Rows": len(rows)}, rows.parts())
         return None
 
     def _source(self, rows: Any, scratch: Path) -> StrPath:
@@ -449,6 +451,14 @@ class Model:
 
     def __repr__(self) -> str:
         return f"<parley.Model {self.kind}: {self.info['columns']} columns, SHA-256 {self.sha256[:12]}>"
+
+
+def _sparse_matrix(arrays: Sequence[str | None], columns: int) -> Any:
+    """Decode the features in a response of the child process."""
+    values, indices, offsets = (np.frombuffer(base64.b64decode(array or ""), np.int32).copy() for array in arrays)
+    return scipy.sparse.csr_matrix(
+        (values.view(np.float32), indices.view(np.uint32), offsets), (len(offsets) - 1, columns)
+    )
 
 
 def _table_from(scratch: Path, command: str, *arguments: StrPath) -> pa.Table:

@@ -1,4 +1,4 @@
-"""A child process that keeps models loaded, so that a few rows are predicted without starting the command.
+"""A child process that keeps models loaded, so that rows in memory are predicted without starting the command.
 
 The child is only a cache. Where it has no answer, because of a bad row or because it was killed, the caller runs the
 command, which also words the errors. cmd/parley/pipe.go is the other side.
@@ -11,15 +11,17 @@ import socket
 import subprocess
 import threading
 import weakref
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, Protocol
 
 from ._command import binary
 from ._scratch import StrPath, scratch_directory
 
-# Larger inputs go to the command, which uses all cores and does not keep other threads waiting.
+# Rows are sent in parts of at most this size, each of which the child must be able to read as a single batch.
 MAX_ROWS = 1024
 MAX_BYTES = 4 << 20
+# The child scores the parts of a request in parallel. Other threads wait for one request, not for a whole input.
+REQUEST_PARTS = min(4 * (os.cpu_count() or 1), 32)
 # A child that is silent for so long is replaced.
 TIMEOUT_SECONDS = 30
 
@@ -98,15 +100,27 @@ class Predictor:
         self._lock = threading.RLock()  # A signal handler may predict too.
         self.child: Child | None = None
 
-    def ask(self, model: Savable, options: Mapping[str, object], rows: int, stream: bytes) -> Any:
-        """Return the response for the rows of an Arrow stream, or None if the caller must run the command."""
+    def ask(self, model: Savable, options: Mapping[str, object], parts: Iterator[tuple[int, bytes]]) -> Any:
+        """Return the response for Arrow streams with their numbers of rows, or None if the command must run."""
+        results: list[Any] = []
+        response = None
+        while some := list(itertools.islice(parts, REQUEST_PARTS)):
+            sizes = [{"Rows": rows, "Bytes": len(stream)} for rows, stream in some]
+            request = {**options, "Parts": sizes, "Notes": response["Notes"] if response else None}
+            response = self._request(model, request, b"".join(stream for _, stream in some))
+            if response is None:
+                return None
+            results += response["Parts"]
+        return response and response | {"Parts": results}
+
+    def _request(self, model: Savable, request: dict[str, Any], streams: bytes) -> Any:
         with self._lock:
             # It is put back only after a whole exchange, so no caller can read the response to an interrupted one.
             child, self.child = self.child, None
             try:
                 if child is None or child.parent != os.getpid():  # A fork in C code runs no hooks.
                     child = Child()
-                response = child.ask(model, {**options, "Rows": rows, "Bytes": len(stream)}, stream)
+                response = child.ask(model, request, streams)
                 self.child = child
                 return response
             except OSError:

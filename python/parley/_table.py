@@ -15,7 +15,9 @@ from ._errors import InputError
 
 # The command holds one record batch in memory at a time.
 BATCH_ROWS = 65536
+BATCH_CELLS = 1 << 20
 STRINGS = (pa.string(), pa.large_string(), pa.string_view())
+STRING_VIEW = pa.string_view().id
 CONTENTS = {of.id: "text" for of in STRINGS} | {pa.float64().id: "numbers", pa.int64().id: "numbers"}
 CONTENTS[pa.bool_().id] = "bool"
 ARRAYS = (pa.Array, pa.ChunkedArray)
@@ -198,6 +200,23 @@ def take_rows(table: pa.Table, positions: Any) -> pa.Table:
     return pa.table(columns)
 
 
+def slice_rows(table: pa.Table, first: int, count: int) -> pa.Table:
+    """Return consecutive rows as one batch, without the texts of other rows, which dictionaries and views keep."""
+    part = table.slice(first, count)
+    for i, (name, of) in enumerate(zip(*fields_of(table), strict=True)):
+        if isinstance(of, pa.DictionaryType):
+            chunks = [_decoded(chunk) for chunk in part[i].chunks]
+            part = part.set_column(i, name, pa.chunked_array(chunks))
+        elif of.id == STRING_VIEW:
+            part = part.set_column(i, name, part[i].cast(pa.large_string()))
+    return part.combine_chunks()
+
+
+def _decoded(chunk: pa.DictionaryArray) -> pa.Array:
+    values = chunk.dictionary
+    return (values.cast(pa.large_string()) if values.type.id == STRING_VIEW else values).take(chunk.indices)
+
+
 def column_of(name: object, cells: Any) -> Any:
     """Return cells as an Arrow array, in which None, NaN and the NA of pandas are missing."""
     if isinstance(cells, ARRAYS):
@@ -236,7 +255,16 @@ def with_column(table: pa.Table, name: str, cells: Any) -> tuple[pa.Table, str]:
 
 
 def write_table(to: Path | pa.NativeFile, table: pa.Table, durations: bool = True) -> None:
-    """Write an Arrow stream. With `durations` these become numbers of days: the command does not read their type."""
+    """Write the `readable` form of a table as an Arrow stream."""
+    table, rows = readable(table, durations), BATCH_ROWS
+    while rows > 1024 and rows * table.num_columns > BATCH_CELLS:
+        rows //= 2
+    with opened(to) as file, pa.ipc.new_stream(file, table.schema) as writer:
+        writer.write_table(table, max_chunksize=rows)
+
+
+def readable(table: pa.Table, durations: bool) -> pa.Table:
+    """Convert categories to text. With `durations` these become days: the command does not read their type."""
     names, types = fields_of(table)
     columns = {}
     for i, of in enumerate(types):
@@ -247,8 +275,7 @@ def write_table(to: Path | pa.NativeFile, table: pa.Table, durations: bool = Tru
     if columns:
         arrays = [columns.get(i, column) for i, column in enumerate(table.columns)]
         table = pa.Table.from_arrays(arrays, names, metadata=table.schema.metadata)
-    with opened(to) as file, pa.ipc.new_stream(file, table.schema) as writer:
-        writer.write_table(table, max_chunksize=BATCH_ROWS)
+    return table
 
 
 def opened(to: Path | pa.NativeFile) -> Any:

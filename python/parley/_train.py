@@ -14,6 +14,8 @@ from ._scratch import StrPath, scratch_directory
 
 # The value of `cluster` for a program that a scheduler starts several times.
 SCHEDULER = "env://"
+# The command can keep the parsed rows of a file of this size in memory.
+UNCACHED_BYTES = 100 << 20
 
 
 class Run:
@@ -110,6 +112,8 @@ def train(
         if local and "train" in prepared.in_memory:
             # The user's cache would fill with copies of rows that no later job asks for.
             flags.append(f"--data-dir={scratch / 'cache'}")
+            if not _needs_cache(job, scratch):
+                flags.append("--cache-limit=0")
         if temporary:
             output = str(overrides["output"])
         else:
@@ -133,6 +137,13 @@ def _check_without_output(cluster: str | None, resume: bool | None) -> None:
             "env:// needs a secret: set an output that all ranks share, "
             "or give all ranks the same random text in PARLEY_SECRET"
         )
+
+
+def _needs_cache(job: StrPath | Mapping[str, Any], scratch: Path) -> bool:
+    """Report whether parsed rows are worth caching on disk. Trees keep their own copy of the rows."""
+    model = job.get("model") if isinstance(job, Mapping) else None
+    kind = model.get("kind") if isinstance(model, Mapping) else model
+    return kind != "gbdt" or (scratch / "train.arrow").stat().st_size > UNCACHED_BYTES
 
 
 def _host_list(hosts: str | Sequence[str]) -> str:

@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
 import pandas as pd
+import pyarrow as pa
 import pytest
 import scipy.sparse
 from numpy.testing import assert_array_equal, assert_equal
@@ -27,7 +28,7 @@ def outcome(method, rows):
 
 def assert_same_as_the_command(method, rows, *other_forms):
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("parley._inputs.MAX_ROWS", 0)
+        patch.setattr(predictor, "ask", lambda *_: None)
         wanted = outcome(method, rows)
     with pytest.MonkeyPatch.context() as patch:
         patch.delattr("parley._command.run")
@@ -67,6 +68,31 @@ def test_matrices(matrix):
     assert_same_as_the_command(LSI(data={"text": {"weight": "tfidf"}}).fit(X).transform, X)
     with pytest.raises(InputError, match="negative"):
         fitted.model_.transform(-X)
+
+
+@pytest.mark.filterwarnings("ignore::parley.ParleyWarning")
+def test_inputs_of_several_requests(homes, matrix, monkeypatch):
+    monkeypatch.setattr("parley._predictor.REQUEST_PARTS", 2)
+    X, y = homes
+    X = X.assign(zone=pd.Categorical(np.arange(600) % 3), age=pd.to_timedelta(np.arange(600), "h"))
+    fitted = Classifier().fit(X, np.digitize(y, [3, 5]))
+    rows = pd.concat([X, X.assign(city="Bodø")] * 3, ignore_index=True)[:3073]
+    table = pa.table(rows)
+    views = table.set_column(
+        table.column_names.index("city"), "city", pa.array(list(rows.city), pa.string_view(), from_pandas=True)
+    )
+    forms = rows.astype({"city": "category"}), pa.Table.from_batches(table.to_batches(100)), views
+    assert_same_as_the_command(fitted.predict_proba, rows, *forms)
+    assert_same_as_the_command(fitted.decision_function, rows)
+
+    monkeypatch.setattr("parley._inputs.MAX_BYTES", 1000)
+    counts = abs(matrix[0] * 3).round()
+    counts[::7] = 0
+    assert_same_as_the_command(LDA(2, passes=2).fit(counts).transform, counts, scipy.sparse.csr_array(counts))
+    rows.loc[3000, "size"] = 1e39
+    monkeypatch.setattr("parley._inputs.MAX_BYTES", 1 << 20)
+    with pytest.raises(InputError, match=r"3001: .*size"):
+        fitted.predict(rows)
 
 
 @pytest.fixture(scope="module")
