@@ -24,7 +24,7 @@ func (m *Model) Contributions(dst []Contribution, rows *batch.CSR, row, top int)
 // features, or nil if they have not been computed yet.
 func (m *Model) contributions(dst []Contribution, one *batch.CSR, effects []float32) (_ []Contribution, err error) {
 	if explainer, ok := m.model.(models.SHAPExplainer); ok {
-		dst, _, _ = explainer.SHAP(dst, one, m.parameters.all)
+		dst, _, _ = explainer.SHAP(dst, one, m.parameters.all, -1)
 		return dst, nil
 	}
 	if explainer, ok := m.model.(models.Explainer); ok && m.classifier == nil {

@@ -54,6 +54,7 @@ not found, or the rows cannot be read; 3 cluster unreachable.`,
 	c.Flags().BoolVar(&f.Probabilities, "probabilities", false, "print the probabilities of all classes instead of the label (softmax, mlp); in a table, add a column for each class")
 	c.Flags().BoolVar(&f.JSON, "json", false, "print one JSON object per line")
 	c.Flags().IntVar(&f.Explain, "explain", 0, "add the `N` features that contribute most to each prediction")
+	c.Flags().BoolVar(&f.SHAP, "shap", false, "write a table with the SHAP values of all features and classes (gbdt)")
 	c.Flags().Float64Var(&threshold, "threshold", 0, "predict the positive class of a binary classifier above this probability, or margin for hinge (default: model.threshold, if it was set)")
 	c.Flags().Float64Var(&interval, "interval", 0, "add the bounds of a prediction interval with this `coverage`, such as 0.9, to a regression")
 	c.RunE = func(c *cobra.Command, args []string) error {

@@ -102,7 +102,7 @@ func (f *scoreFlags) writesToPipe() bool {
 func (f *scoreFlags) chooseFormat() error {
 	name := strings.ToLower(path.Base(f.out))
 	named := job.FormatOf(name)
-	wantsTable := f.Format != "" || len(f.rows.Keep) > 0 || f.Explain > 0 || f.Interval != nil || f.Recommend != nil
+	wantsTable := f.Format != "" || len(f.rows.Keep) > 0 || f.Explain > 0 || f.SHAP || f.Interval != nil || f.Recommend != nil
 	if !slices.Contains(scoring.TableFormats, named) {
 		named = ""
 	}

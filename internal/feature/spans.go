@@ -15,6 +15,8 @@ import (
 type Span struct {
 	Name, Column string
 	First, End   uint32
+	// Inputs are the columns of the data that the feature is made of. A cross has several.
+	Inputs []string
 	// Numeric says that column First has a number. A second column marks those that are missing.
 	Numeric bool
 	// Complete says that no training row has a mark in that second column.
@@ -50,11 +52,15 @@ func (t *Transform) Spans() (spans []Span) {
 		if t.config.Read[f.Column] == cell.TimeOfDay {
 			s.Trend, s.Time = false, false
 		}
-		s.Complete = s.Numeric && b.Complete
-		s.Monotone = map[string]int{"increasing": 1, "decreasing": -1}[f.Monotone]
-		if f.Scale < 0 {
-			s.Monotone = -s.Monotone
+		s.Inputs = f.Numbers()
+		if f.Kind != category {
+			s.Inputs = []string{f.Column}
 		}
+		for _, part := range f.Parts {
+			s.Inputs = append(s.Inputs, cmp.Or(part.Column, part.Name)) // bins are named after their column
+		}
+		s.Complete = s.Numeric && b.Complete
+		s.Constrain(f.Monotone)
 		for j := 0; s.Time && j < len(t.fitted); j++ {
 			if g := &t.config.Features[j]; g.isClock() && g.Slope == "" && g.Parts[0].Column == f.Column && g.Parts[0].Time == "month" {
 				s.Months = t.fitted[j].byTimePart[1:13]
@@ -65,6 +71,14 @@ func (t *Transform) Spans() (spans []Span) {
 		}
 	}
 	return spans
+}
+
+// Constrain sets Monotone for an effect that is "increasing" or "decreasing" in the unit of the data.
+func (s *Span) Constrain(direction string) {
+	s.Monotone = map[string]int{"increasing": 1, "decreasing": -1}[direction]
+	if s.spec.Scale < 0 {
+		s.Monotone = -s.Monotone
+	}
 }
 
 // order returns Span.Order.

@@ -109,6 +109,7 @@ var foreignTreeKeys = []foreignKey{
 	{"extra_trees", "model.random_splits", "each node tries a few random thresholds"},
 	{"feature_fraction colsample_bytree colsample_bylevel colsample_bynode", "model.column_fraction", "features are drawn for each tree"},
 	{"lambda reg_lambda lambda_l2 l2_regularization l2_leaf_reg", "model.l2", ""},
+	{"monotone_constraints monotonic_cst", "model.monotone", "write {COLUMN: increasing}"},
 	{"monotone_constraints monotonic_cst", "data.features", "write {numeric: COLUMN, monotone: increasing} in that list"},
 	{"init_score base_margin", "data.offset", "it names a column"},
 	{"qid query query_column group_id", "data.group", "it names the column with the query"},

@@ -17,6 +17,8 @@ type TreeOptions struct {
 	RowFraction    float64 `json:"row_fraction,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1" jsonschema_description:"Fraction of the rows that each tree of gbdt is fitted to; 1 by default if model.trees is set."`
 	ColumnFraction float64 `json:"column_fraction,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1" jsonschema_description:"Fraction of the features that each tree of gbdt may split; 1 by default if model.trees is set."`
 	RandomSplits   bool    `json:"random_splits,omitempty" jsonschema:"default=false" jsonschema_description:"Whether each node of gbdt chooses its split among a few random thresholds of some random features, which overfits less."`
+	// Monotone has constraints by column. Unlike those in data.features, they leave the features to type inference.
+	Monotone map[string]string `json:"monotone,omitempty" jsonschema:"enum=increasing,enum=decreasing" jsonschema_description:"Monotone constraints of gbdt, by numeric column."`
 	// AutoKeys lists those of treeKeys that the job file leaves out. It stays in the completed job.
 	AutoKeys []string `json:"auto_keys,omitempty" jsonschema:"-"`
 }

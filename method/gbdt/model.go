@@ -103,9 +103,11 @@ func (m *Model) Probabilities(dst []float32, rows *batch.CSR, weights []float32)
 }
 
 // SHAP implements models.SHAPExplainer. With data.offset, the row's offset is reported as a separate contribution.
-func (m *Model) SHAP(dst []batch.Contribution, row *batch.CSR, weights []float32) (_ []batch.Contribution, output int, expected float64) {
+func (m *Model) SHAP(dst []batch.Contribution, row *batch.CSR, weights []float32, output int) (_ []batch.Contribution, _ int, expected float64) {
 	margins := m.Margins(row, weights)
-	output = linalg.Largest(margins)
+	if output < 0 {
+		output = linalg.Largest(margins)
+	}
 	expected = margins[output]
 	for i, value := range m.scorer.shapValues(row.Columns, row.Values, output) {
 		dst = append(dst, batch.Contribution{Column: m.scorer.Features[i].First, Value: float32(value)})

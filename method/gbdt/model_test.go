@@ -39,7 +39,7 @@ func TestOffsetAndExposure(t *testing.T) {
 	m, weights := compile(t, Model{Offset: true}, "poisson", []float32{0.5}, stump(-1, 1))
 	row := &batch.CSR{Labels: []float32{0}, Exposure: []float32{3}, Offsets: []uint32{0, 2}, Columns: []uint32{0, 1}, Values: []float32{7, -0.25}}
 	checkClose(t, "the prediction", m.Predict(nil, row, weights), 3*math.Exp(0.5+1-0.25))
-	parts, _, expected := m.SHAP(nil, row, weights)
+	parts, _, expected := m.SHAP(nil, row, weights, -1)
 	checkClose(t, "the contributions and the expected margin", []float32{parts[0].Value, parts[1].Value, float32(expected)}, 1.5, -0.25, math.Log(3))
 }
 
@@ -58,7 +58,7 @@ func TestSeveralClasses(t *testing.T) {
 	checkClose(t, "logloss and accuracy", linalg.Singles([]float64{sum.Metrics()["logloss"], sum.Metrics()["accuracy"]}),
 		(math.Log(left)-2+math.Log(right)-1)/2, 0.5)
 	row := &batch.CSR{Labels: []float32{0}, Offsets: []uint32{0, 1}, Columns: []uint32{0}, Values: []float32{1}}
-	if parts, output, expected := m.SHAP(nil, row, weights); output != 2 || math.Abs(float64(parts[0].Value)-3)+math.Abs(expected) > 1e-6 {
+	if parts, output, expected := m.SHAP(nil, row, weights, -1); output != 2 || math.Abs(float64(parts[0].Value)-3)+math.Abs(expected) > 1e-6 {
 		t.Errorf("class %d is explained by %v and the expected margin %g", output, parts, expected)
 	}
 }

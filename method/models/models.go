@@ -53,8 +53,10 @@ type Explainer interface {
 // SHAPExplainer is a model that attributes a margin to whole features, whether a row has them or not.
 type SHAPExplainer interface {
 	// SHAP appends the SHAP value of each feature of a single row to dst, identifying a feature by its first column. It
-	// explains the output with the largest margin. The values plus expected add up to that margin.
-	SHAP(dst []batch.Contribution, row *batch.CSR, weights []float32) (_ []batch.Contribution, output int, expected float64)
+	// explains the output wanted, or for -1 that with the largest margin. The values plus expected add up to that margin.
+	SHAP(dst []batch.Contribution, row *batch.CSR, weights []float32, wanted int) (_ []batch.Contribution, output int, expected float64)
+	// Outputs returns the number of margins of a row.
+	Outputs() int
 }
 
 // Rule is an update rule that serves the models of all kinds.

@@ -55,6 +55,9 @@ func (s *scorer) outputFields(errors bool) (all []columnar.Field) {
 	for k := 0; s.Probabilities && k < len(s.model.Classes); k++ {
 		all = append(all, field("probability_"+s.model.Classes[k], number))
 	}
+	for _, name := range s.shap {
+		all = append(all, field(name, number))
+	}
 	for k := range s.Explain {
 		all = append(all, field(fmt.Sprint("feature_", k+1), stringType), field(fmt.Sprint("contribution_", k+1), float32Type))
 	}
@@ -147,6 +150,11 @@ func (t *tableBuilder) addPrediction(scores *predict.Scores, row int) {
 }
 
 func (t *tableBuilder) addExplanation(ctx context.Context, b *offline.Batch, row int) (err error) {
+	if t.s.SHAP {
+		for _, x := range t.s.model.SHAPRow(&b.Features, row) {
+			t.number(x)
+		}
+	}
 	if t.s.Explain == 0 {
 		return nil
 	}

@@ -48,6 +48,7 @@ type Options struct {
 	Vectors       bool // the model must make vectors; otherwise it must not
 	Probabilities bool // of all classes
 	Explain       int  // the number of contributions for each row
+	SHAP          bool `json:",omitempty"` // whether to add the columns of predict.Model.SHAPNames
 	// Threshold replaces the decision threshold of a binary classifier. Lines of plain text then have the class.
 	Threshold *float64
 	// Interval is the coverage of the prediction intervals that are added to a regression.
@@ -153,6 +154,7 @@ type scorer struct {
 	Options
 	data   *offline.Dataset
 	model  *predict.Model // without a Schema, unless rows are explained
+	shap   []string       // the columns of Options.SHAP
 	kept   []keptColumn
 	chunks []offline.Unit
 }
@@ -172,9 +174,14 @@ func newScorer(d *offline.Dataset, model *predict.Scorer, o Options) (s *scorer,
 	} else if o.Format != Lines {
 		d.MaxBadRows = defaultMaxBadRows(d.Rows)
 	}
-	if o.Explain > 0 {
+	if o.Explain > 0 || o.SHAP {
 		if s.model, err = model.WithSchema(); err != nil {
 			return nil, err
+		}
+	}
+	if o.SHAP {
+		if s.shap = s.model.SHAPNames(); s.shap == nil {
+			return nil, param.Errorf(param.Invalid, "--shap requires a gbdt model, not %s: use --explain", model.Stored.Kind)
 		}
 	}
 	if s.kept, err = keptColumns(d, o.Format); err != nil {

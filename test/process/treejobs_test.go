@@ -52,8 +52,11 @@ func TestTreesAreMonotone(t *testing.T) {
 		return fmt.Sprintf("%d,%d,%.2f", x, z, float64(x)+9*math.Sin(float64(x+z))+r.NormFloat64())
 	})
 	p.writeGenerated("grid.csv", "x,z", 200, func(i int, _ *rand.Rand) string { return fmt.Sprintf("%d,%d", i%20, i/20) })
-	for _, loss := range []string{"mse", "quantile"} {
-		p.trainReport("trees.yaml", "model.loss="+loss, "model.leaves=30", "data.features=[{numeric: x, monotone: increasing}, {numeric: z}]")
+	for loss, constraint := range map[string]string{
+		"mse":      "model.monotone.x=increasing",
+		"quantile": "data.features=[{numeric: x, monotone: increasing}, {numeric: z}]",
+	} {
+		p.trainReport("trees.yaml", "model.loss="+loss, "model.leaves=30", constraint)
 		predictions := strings.NewReader(p.ok("predict", "out", "grid.csv"))
 		for z := range 10 {
 			curve := make([]float64, 20)

@@ -47,6 +47,16 @@ func TestTreesAreShownAndExplained(t *testing.T) {
 	if math.Abs(margin-math.Log(e.Prediction)) > 1e-6 || math.Abs(margin-float64(e.Value)) > 1e-6 {
 		t.Errorf("the contributions give the margin %v: %+v", margin, e)
 	}
+	p.write("one.jsonl", `{"user": {"age": null}, "code": 0, "town": "new", "class": "a", "years": 2, "base": 0.5}`)
+	var columns map[string]float32
+	if err := json.Unmarshal([]byte(p.ok("predict", "out", "one.jsonl", "--shap", "--json")), &columns); err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range e.Features {
+		if columns["shap_"+f.Feature] != f.Contribution || columns["expected"] != *e.Expected {
+			t.Errorf("--shap gives %v, but the server %+v", columns, f)
+		}
+	}
 	want := map[string]string{"user.age": "(missing)", "code": "", "town": "(unseen)", "class": "a", "base (offset)": ""}
 	if diff := cmp.Diff(want, categories); diff != "" {
 		t.Error(diff)

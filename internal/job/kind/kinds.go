@@ -38,7 +38,8 @@ var kinds = []Kind{
 
 	{Name: "gbdt", For: "boosted trees", Losses: append(withExplicitLosses("softmax", "logistic", "squared", "mse"), "lambdarank"), tensors: treeTensors,
 		Keys: map[string]string{"trees": Optional, "leaves": Optional, "depth": Optional, "min_rows": Optional, "bins": Optional,
-			"row_fraction": Optional, "column_fraction": Optional, "random_splits": Optional, "class_weight": Optional, "threshold": Optional},
+			"row_fraction": Optional, "column_fraction": Optional, "random_splits": Optional, "monotone": Optional,
+			"class_weight": Optional, "threshold": Optional},
 		Method: "boosting", TrainingKeys: []string{"model.l2", "optimizer.rate", "run.stop"}, Rates: map[string]float64{"adagrad": 0.1},
 		Dense: true, VariableSize: true, MeasuredRows: 1 << 16, ShortRuns: true, OrderOnly: true, Monotone: true,
 		FlatOutside: "trees", FrozenParts: "trees",

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
+	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/numeric/metric"
@@ -39,6 +41,9 @@ func (Hooks) Prepare(_ context.Context, sample *choice.Sample, found *plan.Sampl
 	spans := spansOf(sample)
 	if len(spans) == 0 {
 		return param.Errorf(param.Invalid, "has no features, which model.kind gbdt needs: list some in data.features")
+	}
+	if err := constrain(spans, sample.Job.Model.Monotone); err != nil {
+		return err
 	}
 	s := newSetup(p, sample.Rows, len(spans))
 	s.Features = binFeatures(sample, spans, s.Bins, s.Rows)
@@ -82,8 +87,24 @@ func (Hooks) Shape(given *job.Job, train *plan.Manifest) (*job.Job, []choice.Dec
 	return &j, decisions
 }
 
+// constrain applies model.monotone to the features. A constrained column must be in no other feature, such as a cross,
+// since splits on that could break the constraint.
+func constrain(spans []feature.Span, directions map[string]string) error {
+	for _, column := range slices.Sorted(maps.Keys(directions)) {
+		reads := func(s feature.Span) bool { return slices.Contains(s.Inputs, column) }
+		i := slices.IndexFunc(spans, reads)
+		if i < 0 || !spans[i].Numeric || slices.ContainsFunc(spans[i+1:], reads) {
+			return param.Errorf(param.Invalid, "model.monotone: %q must be a column of a table that is a numeric feature, "+
+				"and in no other feature: correct its name or type, or remove the constraint", column)
+		}
+		spans[i].Constrain(directions[column])
+	}
+	return nil
+}
+
 func hasMonotone(j *job.Job) bool {
-	return slices.ContainsFunc(j.Data.Features, func(f job.Feature) bool { return f.Monotone != "" })
+	return len(j.Model.Monotone) > 0 ||
+		slices.ContainsFunc(j.Data.Features, func(f job.Feature) bool { return f.Monotone != "" })
 }
 
 // complete fills in the keys that the job file leaves out, and returns these choices with their reasons. Comparisons of
@@ -141,7 +162,7 @@ func (Hooks) Check(p *plan.Plan) error {
 	case p.TrainRows > maxRows:
 		return fmt.Errorf("has %d training rows, but model.kind gbdt takes at most %d: select fewer with data.train.where", p.TrainRows, maxRows)
 	case p.Job.Model.Outputs > 0 && hasMonotone(p.Job):
-		return errors.New("the labels are several classes, for which data.features cannot be monotone: remove that option")
+		return errors.New("the labels are several classes, for which features cannot be monotone: remove that option")
 	case p.Train.AbsentClasses() != nil:
 		return fmt.Errorf("no row has the class %s of model.init, so new trees would unlearn it: add rows of all classes",
 			p.Train.Labels[p.Train.AbsentClasses()[0]].Quoted())
