@@ -14,6 +14,7 @@ from ._estimator import Estimator
 from ._evaluation import Evaluation
 from ._events import events_of, id_type
 from ._table import is_polars
+from ._unknown import explains_unknown
 
 
 def _in_cross_validation() -> bool:
@@ -22,6 +23,7 @@ def _in_cross_validation() -> bool:
     return any(name.startswith("sklearn.model_selection.") for name in modules)
 
 
+@explains_unknown
 @dataclass(repr=False, eq=False)
 class ALS(Estimator):
     """Recommends items from implicit feedback, by alternating least squares.

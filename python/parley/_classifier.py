@@ -1,7 +1,7 @@
 """The scikit-learn classifier."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -11,10 +11,13 @@ from sklearn.base import ClassifierMixin
 from sklearn.utils.metaestimators import available_if
 from sklearn.utils.multiclass import check_classification_targets
 
+from ._boosting import boosting_keys
 from ._errors import InputError, ParleyError
 from ._kinds import AUTO, CLASSIFIERS, GAM, check_kind, has_expression
 from ._matrix import Matrix, numbers_of
 from ._supervised import Supervised
+from ._unknown import checks_keywords, explains_unknown
+from ._validation import Validation
 
 # Labels that the binary keeps verbatim and never parses as numbers.
 PLAIN_NAME = re.compile(r"(?!(nan|inf|infinity)$)[^\W\d]\S*( \S+)*", re.IGNORECASE)
@@ -24,41 +27,60 @@ DRAFT_NAME = re.compile(r"(?!(nan|inf|infinity|na|n/a|null|none)$)([^\W\d]|[<>])
 ABOUT_CLASSES = ("threshold", "negative_rate", "class_weight")
 
 
+@explains_unknown
 @dataclass(repr=False, eq=False)
 class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
     """A binary or multiclass classifier.
 
     `kind` is logistic, softmax, hinge, or one with any loss, such as gbdt or fm. logistic becomes softmax if `y` has
     more than two classes. hinge is binary only. gam is an additive model, and auto is the model that
-    `parley train DATA --label COLUMN` chooses. docs/guides/python.md describes the other parameters.
+    `parley train DATA --label COLUMN` chooses. The default is gbdt if a parameter of trees is given, such as
+    `n_estimators`, and otherwise logistic. docs/guides/python.md describes the other parameters.
     """
 
-    kind: str = "logistic"
+    _default_kind = "logistic"
+
+    kind: str | None = None
     threshold: float | str | Mapping[str, float] | None = field(default=None, kw_only=True)
     class_weight: str | Mapping[Any, float] | None = field(default=None, kw_only=True)
     negative_rate: float | None = field(default=None, kw_only=True)
 
-    def fit(self, X: Any, y: Any = None, sample_weight: Any = None, *, weight: Any = None) -> "Classifier":
+    def fit(
+        self,
+        X: Any,
+        y: Any = None,
+        sample_weight: Any = None,
+        *,
+        weight: Any = None,
+        eval_set: Any = None,
+        eval_metric: str | Sequence[str] | None = None,
+        eval_sample_weight: Any = None,
+    ) -> "Classifier":
         """Train on a matrix, a table, documents or a path.
 
         `y` and `sample_weight` have one value per row, or name columns of X.
         `weight` is an alias of `sample_weight`.
+        `eval_set=[(X, y)]` has validation rows, which are measured but not trained on. The first `eval_metric` decides
+        early stopping.
         """
-        check_kind(self.kind, CLASSIFIERS)
+        check_kind(self._kind, CLASSIFIERS)
+        validation = Validation(eval_set, eval_metric, eval_sample_weight)
         keys, y = self._labelled(X, y, sample_weight, weight)
         keys |= {"model.threshold": self.threshold, "data.negative_rate": self.negative_rate}
         keys["model.class_weight"] = self.class_weight
-        kind = "logistic" if self.kind == GAM else self.kind
+        kind = "logistic" if self._kind == GAM else self._kind
         if y is None:
-            self._fit(keys, None, kind, self._loss(many=False))
+            self._fit(keys, None, kind, self._loss(many=False), validation)
             self.classes_: NDArray[Any] = np.sort(self._learned()) if kind == AUTO else self.model_.classes
             return self
         check_classification_targets(y)
         classes, codes = np.unique(y, return_inverse=True)
         if len(classes) < 2:
             raise InputError(f"y has {len(classes)} class, but a classifier needs at least two")
-        if len(classes) > 2 and self.kind == "hinge":
+        if len(classes) > 2 and self._kind == "hinge":
             raise InputError("Only binary classification is supported. Use OneVsRestClassifier with kind hinge")
+        if len(classes) > 2 and "model.monotone" in boosting_keys(self._tree_parameters(), self._columns()):
+            raise InputError(f"monotone_constraints needs two classes, but y has {len(classes)}: remove it")
         if self.class_weight == "balanced" and (weights := _sample_weights(keys)) is not None:
             totals = np.bincount(codes, weights)  # as in scikit-learn, whereas a job would count rows
             keys["model.class_weight"] = dict(zip(classes, totals.mean() / np.where(totals, totals, 1), strict=True))
@@ -66,7 +88,8 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         labels = _labels(classes, names=not isinstance(keys["data.train"], Matrix))
         if kind == AUTO and not isinstance(keys["data.train"], Matrix):
             labels = self._labels_for_draft(classes)
-        self._fit(keys, labels[codes], kind, self._loss(many=len(classes) > 2), dict(zip(classes, labels, strict=True)))
+        loss = self._loss(many=len(classes) > 2)
+        self._fit(keys, labels[codes], kind, loss, validation, dict(zip(classes, labels, strict=True)))
         if (learned := self._learned().tolist()) != labels[:: self._sign()].tolist():
             del self.run_
             raise ParleyError(f"the model has the classes {learned}, not {labels.tolist()}: some rows were skipped")
@@ -84,7 +107,7 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
     def _learned(self) -> NDArray[Any]:
         """Return the model's classes as the data names them. A draft may have mapped two names to 0 and 1."""
         mapped = self.model_.info["job"]["data"].get("label", {}).get("map")
-        if self.kind != AUTO or not mapped or "label" in (self.data or {}):
+        if self._kind != AUTO or not mapped or "label" in (self.data or {}):
             return self.model_.classes
         return np.array(sorted(mapped, key=mapped.get))
 
@@ -95,14 +118,20 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
 
     def _loss(self, many: bool) -> str | None:
         """Return model.loss if the job needs it. Without it, integer labels may be taken for a regression target."""
-        if has_expression(self.model, self.kind, ("logit",)):
+        if has_expression(self.model, self._kind, ("logit",)):
             return None
-        if self.kind in (*CLASSIFIERS, AUTO, GAM) or (self.model or {}).get("loss") in ("logistic", "softmax"):
+        if self._kind in (*CLASSIFIERS, AUTO, GAM) or (self.model or {}).get("loss") in ("logistic", "softmax"):
             return None
-        return "softmax" if many or self.kind == "mlp" else "logistic"
+        return "softmax" if many or self._kind == "mlp" else "logistic"
 
-    def predict(self, X: Any) -> NDArray[Any]:
-        """Return the class of each row."""
+    def predict(self, X: Any, *, pred_contrib: bool = False) -> NDArray[Any]:
+        """Return the class of each row.
+
+        With `pred_contrib`, trees return SHAP values instead: one for each column of X, and then the base value.
+        They add up to the log-odds of the second class. Of more than two classes, each has such a block of columns.
+        """
+        if pred_contrib:
+            return self._sign() * self._contributions(X)
         model, rows = self.model_, self._rows(X)
         if model.kind == "hinge":
             return np.asarray(self.classes_.take(model.predict(rows) == model.classes[1]))
@@ -116,12 +145,18 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         """The probability, or the margin of hinge, above which `predict` returns the second of two classes."""
         if len(self.classes_) != 2:
             raise AttributeError("only binary classifiers have a threshold")
-        default = 0.0 if self.kind == "hinge" else 0.5
+        default = 0.0 if self._kind == "hinge" else 0.5
         return default if self.model_.threshold is None else self.model_.threshold
 
     @available_if(lambda self: self.kind != "hinge")  # type: ignore[untyped-decorator]
-    def predict_proba(self, X: Any) -> NDArray[np.float64]:
-        """Return the probabilities of `classes_`, with the shape (rows, classes). hinge has none."""
+    @checks_keywords
+    def predict_proba(self, X: Any, *, pred_contrib: bool = False) -> NDArray[np.float64]:
+        """Return the probabilities of `classes_`, with the shape (rows, classes). hinge has none.
+
+        `pred_contrib` is as for `predict`.
+        """
+        if pred_contrib:
+            return self.predict(X, pred_contrib=True)
         probabilities = self.model_.predict_proba(self._rows(X))[:, :: self._sign()]
         # The model computes in float32, but scikit-learn's metrics expect a sum of 1 in float64.
         probabilities /= probabilities.sum(axis=1, keepdims=True)
@@ -159,7 +194,7 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
 
     def __sklearn_tags__(self) -> Any:
         tags = super().__sklearn_tags__()
-        tags.classifier_tags.multi_class = self.kind != "hinge"
+        tags.classifier_tags.multi_class = self._kind != "hinge"
         return tags
 
 

@@ -41,16 +41,19 @@ def run(
     scratch: Path | None = None,
     on_warning: Callable[[str], None] = warn,
     accept: int = 0,
+    cores: int | None = None,
 ) -> bytes:
     """Run the binary until it exits, and return its standard output.
 
     Its error becomes an exception, and its warnings go to `on_warning`. `scratch` is removed from both.
-    The exit code `accept` counts as success, and its error is dropped.
+    The exit code `accept` counts as success, and its error is dropped. `cores` limits the threads that compute.
     """
     output = Progress(progress)
     command = [binary(), *arguments]
     # On a pseudo-terminal the command would draw its bar too, but also reword and wrap its messages.
     env = os.environ | {"PARLEY_BAR": "1"} if progress and can_redraw() else None
+    if cores is not None:
+        env = {**(env or os.environ), "GOMAXPROCS": str(cores)}
     reader, writer = os.pipe()
     with open(reader, "rb"), open(writer, "wb") as stderr, tempfile.TemporaryFile() as stdout:
         child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr, env=env)

@@ -1,7 +1,12 @@
 """The exceptions and the warning of the package."""
 
 import inspect
+import re
 import warnings
+from types import FrameType
+
+# The packages whose functions fit or predict many times in one call.
+LOOPS = ("sklearn", "optuna", "hyperopt", "skopt", "shap")
 
 
 class ParleyError(Exception):
@@ -29,10 +34,28 @@ def error_of(code: int, text: str) -> ParleyError:
 
 
 def warn(text: str, code: str | None = None) -> None:
-    """Issue a warning that points at the line which called this package."""
+    """Issue a warning that points at the line which called this package. A search gets each kind only once."""
     frame, level = inspect.currentframe(), 1
     while frame and frame.f_globals.get("__package__") == __package__:
         frame, level = frame.f_back, level + 1
+    # Python's own filter does not see the repeats: counts and examples differ by fold, and scikit-learn resets it.
+    issued, subject = _issued_in_loop(frame), code or re.sub(r"\b\d+\b", "", text.partition(": ")[0])
+    if subject in issued:
+        return
     warning = ParleyWarning(text)
     warning.code = code
     warnings.warn(warning, stacklevel=level)
+    issued.add(subject)  # This is not reached if warnings are errors, so every fit of a search fails alike.
+
+
+def _issued_in_loop(frame: FrameType | None) -> set[str]:
+    """Return the subjects of the warnings so far in the outermost call of LOOPS, or in its worker of joblib."""
+    outermost = None
+    while frame:
+        package = str(frame.f_globals.get("__name__")).partition(".")[0]
+        if package in LOOPS or (outermost and package == "joblib"):
+            outermost = frame
+        frame = frame.f_back
+    # The set must end with that call. A frame has no weak references, so it is kept among the frame's variables.
+    issued: set[str] = outermost.f_locals.setdefault("_parley_warnings", set()) if outermost else set()
+    return issued

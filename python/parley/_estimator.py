@@ -4,6 +4,7 @@ import numbers
 import os
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Any, TypeVar
 
 import numpy as np
@@ -16,6 +17,7 @@ from sklearn.utils.validation import check_is_fitted, validate_data
 from ._errors import InputError, warn
 from ._job import Draft, flatten, nest
 from ._matrix import Matrix, plain_row, reject_masked
+from ._messages import naming
 from ._model import Model
 from ._scratch import StrPath
 from ._table import (
@@ -31,6 +33,7 @@ from ._table import (
 )
 from ._text import text_columns
 from ._train import SCHEDULER, train
+from ._unknown import advice_for
 
 Self = TypeVar("Self", bound="Estimator")
 
@@ -50,8 +53,10 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
     cluster: str | None = None
     hosts: str | Sequence[str] | None = None
     shared: StrPath | None = None
-    random_state: int | np.random.RandomState | None = None
-    verbose: bool = False
+    random_state: int | np.random.RandomState | np.random.Generator | None = None
+    time_limit: float | str | timedelta | None = None
+    n_jobs: int | None = None
+    verbose: bool | int = False
 
     @property
     def model_(self) -> Model:
@@ -69,6 +74,12 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
     def set_params(self: Self, **params: Any) -> Self:
         """Set parameters, or single job keys: `model__rank=4` sets `model.rank`, and keeps the rest of `model`."""
         sections = tuple(f"{name}__" for name in SECTIONS if hasattr(self, name))
+        known = self._get_param_names()
+        for name in params:
+            if name.partition("__")[0] not in known:
+                name = name.partition("__")[0]
+                advice = advice_for(name, known, known)
+                raise InputError(f"Invalid parameter {name!r} for estimator {type(self).__name__}: {advice}")
         super().set_params(**{name: value for name, value in params.items() if not name.startswith(sections)})
         for name, value in params.items():
             if name.startswith(sections):
@@ -114,20 +125,29 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
     def _job(self, own: Mapping[str, Any], **more: Any) -> dict[str, Any]:
         """Merge the job keys derived from parameters and data with those of the section dicts."""
         seed = self.random_state
-        if seed is not None and not isinstance(seed, numbers.Integral):
+        if isinstance(seed, np.random.Generator):
+            seed = int(seed.integers(2**31))
+        elif seed is not None and not isinstance(seed, numbers.Integral):
             seed = check_random_state(seed).randint(2**31)
-        keys = {key: value for key, value in {**own, "run.seed": seed}.items() if value is not None}
+        own = {**own, "run.seed": seed, "run.time_limit": _duration(self.time_limit)}
+        keys = {key: value for key, value in own.items() if value is not None}
         for key, value in flatten({"data": self.data, "model": self.model, "run": self.run, **more}):
             if value is None:
                 continue
             for other in keys:
                 if f"{key}.".startswith(f"{other}.") or other.startswith(f"{key}."):
-                    raise InputError(f"{key} is given twice: a parameter or an argument of fit already sets {other}")
+                    source = self._parameter_names().get(other, "a parameter or an argument of fit")
+                    raise InputError(f"{key} is given twice: {source} already sets {other}")
             keys[key] = value
         local = self.cluster is None and self.hosts is None
         if local and not any(key.startswith(("run.checkpoint", "run.stop")) for key in keys):
             keys["run.checkpoint"] = "off"  # A temporary output cannot be resumed.
         return keys
+
+    def _parameter_names(self) -> dict[str, str]:
+        """Return the parameter or argument that stands for each job key. Most are named like their keys."""
+        names = {f"{section}.{name}": name for section in ("data", "model", "run") for name in self._get_param_names()}
+        return names | {"run.seed": "random_state", "model.topics": "n_components", "data.text.field": "text"}
 
     def _detect_text(self, keys: dict[str, Any]) -> None:
         """Use a table's columns of documents as text, unless the job says what its features are."""
@@ -146,7 +166,15 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         if self.cluster == SCHEDULER:
             raise InputError("with env:// only rank 0 gets a model, so the others cannot be fitted: use parley.train")
         job = nest(keys) if task is None else Draft(nest(keys), task)
-        self.run_ = train(job, cluster=self.cluster, hosts=self.hosts, shared=self.shared, progress=bool(self.verbose))
+        progress = (self.verbose or 0) > 0  # LightGBM is silenced with -1.
+        # A key that the user has written into a section keeps its name.
+        written = [f"{key}." for key, _ in flatten({name: getattr(self, name, None) for name in SECTIONS})]
+        names = self._parameter_names()
+        names = {key: name for key, name in names.items() if not any(own.startswith(f"{key}.") for own in written)}
+        with naming(names):
+            self.run_ = train(
+                job, cluster=self.cluster, hosts=self.hosts, shared=self.shared, progress=progress, n_jobs=self.n_jobs
+            )
         for decision in self.run_.report.get("decisions") or []:
             if _is_surprising(decision, keys):
                 warn("column {column}: {as}: {why}".format_map(decision))
@@ -222,6 +250,12 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         if reset or names != list(self._contents):
             validate_data(self, table.select(names), reset=reset, skip_check_array=True)
         return names
+
+
+def _duration(limit: Any) -> Any:
+    """Return seconds or a timedelta as a job writes them. The job checks all other values."""
+    seconds = limit.total_seconds() if isinstance(limit, timedelta) else limit
+    return f"{float(seconds):.3f}s" if isinstance(seconds, numbers.Real) else seconds
 
 
 def _with_key(section: Any, path: Sequence[str], value: Any) -> Any:

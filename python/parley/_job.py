@@ -17,7 +17,14 @@ SOURCES = {"data", "data.train", "data.test"}
 # The values of these keys are paths, if they are strings.
 PATHS = re.compile(r"output|model\.init|run\.checkpoint\.to|data(\.stage|\.(train|test)(\.(path|labels|vocab))?)?")
 # The keys within these are names from the data, which may have any character.
-NAMED = {"data.label.map", "data.read", "data.quality.range", "data.quality.max_missing", "model.class_weight"}
+NAMED = {
+    "data.label.map",
+    "data.read",
+    "data.quality.range",
+    "data.quality.max_missing",
+    "model.class_weight",
+    "model.monotone",
+}
 
 
 class Replacement(dict[str, Any]):

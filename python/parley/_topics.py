@@ -16,10 +16,12 @@ from ._errors import InputError
 from ._estimator import Estimator
 from ._scratch import scratch_directory
 from ._table import collected, content_of, is_table, table_of
+from ._unknown import explains_unknown
 
 Self = TypeVar("Self", bound="TopicModel")
 
 
+@explains_unknown
 @dataclass(repr=False, eq=False)
 class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator):  # type: ignore[misc]
     """The base of LSI, LDA and NMF."""
@@ -85,6 +87,7 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
         return values
 
 
+@explains_unknown
 @dataclass(repr=False, eq=False, kw_only=True)
 class LSI(TopicModel):
     """Finds `n_components` topics by an exact truncated singular value decomposition.
@@ -114,6 +117,7 @@ class LSI(TopicModel):
         return {"kind": "lsi", "center": self.center or None}
 
 
+@explains_unknown
 @dataclass(repr=False, eq=False)
 class LDA(TopicModel):
     """Finds `n_components` topics by latent Dirichlet allocation, in documents or a matrix of term counts.
@@ -170,6 +174,7 @@ class LDA(TopicModel):
         return tags
 
 
+@explains_unknown
 @dataclass(repr=False, eq=False, kw_only=True)
 class NMF(TopicModel):
     """Factorizes X ≈ W·H into non-negative matrices, with `n_components` topics and the Frobenius loss.

@@ -1,14 +1,18 @@
 """Runs a job."""
 
+import contextlib
 import json
+import numbers
 import os
-from collections.abc import Iterable, Mapping, Sequence
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Literal, overload
 
 from . import _command
 from ._errors import InputError, ParleyError, warn
 from ._job import Job
+from ._messages import reworded
 from ._model import Model
 from ._scratch import StrPath, scratch_directory
 
@@ -65,6 +69,7 @@ def train(
     force: bool = False,
     resume: bool | None = None,
     progress: bool = True,
+    n_jobs: int | None = None,
     **overrides: Any,
 ) -> Run: ...
 def train(
@@ -76,6 +81,7 @@ def train(
     force: bool = False,
     resume: bool | None = None,
     progress: bool = True,
+    n_jobs: int | None = None,
     **overrides: Any,
 ) -> Run | None:
     """Run a job to completion, as `parley train` does.
@@ -90,12 +96,14 @@ def train(
         resume: Whether to continue from the output's checkpoint, or to return its result if the job has finished
             there. The default is True with "env://", and False otherwise.
         progress: Whether to show progress on standard error.
+        n_jobs: The most cores of this machine to train on. -1 means all, and -2 all but one.
         **overrides: Job keys. `run={"epochs": 3}` changes only that key, and None removes a key.
 
     `data.train` and `data.test` may be a table, or a tuple (X, y) of a matrix and its labels. Paths that are given
     in Python are relative to the working directory, and those in a job file to the file.
     """
-    with scratch_directory(shared) as scratch:
+    cores = _cores(n_jobs, local=not cluster and hosts is None)
+    with scratch_directory(shared) as scratch, _without_job_lines(scratch, job):
         temporary = isinstance(job, Mapping) and overrides.get("output", job.get("output")) is None
         if temporary:
             _check_without_output(cluster, resume)
@@ -122,10 +130,34 @@ def train(
         hidden = scratch if local else None
         printed: list[str] = []
         arguments = ["train", *flags, *prepared.arguments]
-        report = _command.run(*arguments, progress=progress, scratch=hidden, on_warning=printed.append)
+        report = _command.run(*arguments, progress=progress, scratch=hidden, on_warning=printed.append, cores=cores)
         run = Run(json.loads(report), output, temporary) if report or cluster != SCHEDULER else None
     _issue_warnings(run.warnings if run else [], printed, hidden)
     return run
+
+
+@contextlib.contextmanager
+def _without_job_lines(scratch: Path, job: object) -> Iterator[None]:
+    """Remove places such as job:13: from errors if the job is a dict, whose file the user has never seen."""
+    try:
+        yield
+    except ParleyError as error:
+        if isinstance(job, Mapping):
+            place = rf"(?<!\S)({re.escape(str(scratch))}/)?job(:\d+)+: |^({re.escape(str(scratch))}/)?job: "
+            error.args = (re.sub(place, "", str(error), flags=re.MULTILINE),)
+        raise
+
+
+def _cores(n_jobs: int | None, local: bool) -> int | None:
+    """Return the limit that n_jobs sets, or None. As in LightGBM, 0 is the default."""
+    if n_jobs is None or n_jobs in (0, -1):
+        return None
+    if not isinstance(n_jobs, numbers.Integral):
+        raise InputError(f"n_jobs must be an integer, such as 4, or -1 for all cores, not {n_jobs!r}")
+    if not local:
+        raise InputError('n_jobs limits the cores of this machine: on a cluster, use run={"max_trainers": N}')
+    available = os.cpu_count() or 1
+    return int(min(n_jobs, available) if n_jobs > 0 else max(1, available + 1 + n_jobs))
 
 
 def _check_without_output(cluster: str | None, resume: bool | None) -> None:
@@ -161,7 +193,7 @@ def _issue_warnings(reported: list[dict[str, str]], printed: list[str], scratch:
     """Issue the warnings of the report with their codes, and those that the command has only printed."""
     for warning in reported:
         warning["message"] = _command.strip_scratch(warning["message"], scratch)
-        warn(warning["message"], warning["code"])
+        warn(reworded(warning["message"]), warning["code"])
     for text in printed:
         if not any(warning["message"] in text for warning in reported):
             warn(text)

@@ -1,0 +1,45 @@
+"""Rewords the command's errors and warnings for an estimator, whose user has written parameters and no job."""
+
+import contextlib
+import re
+from collections.abc import Iterator, Mapping
+from contextvars import ContextVar
+
+from ._errors import ParleyError
+
+# What the command puts before an error in a key: the override of a drafted job, or the file with the rows in memory.
+OVERRIDE = re.compile(r"^override ([\w.]+)=(?:\{.*?\}|\[.*?\]|.*?): ", re.MULTILINE)
+SOURCE = re.compile(r"^data\.train: (?:train\.arrow: )?(?=(?:data|model)\.)", re.MULTILINE)
+KEY = re.compile(r"(?<![\w./\"])(?:data|model|optimizer|run)(?:\.\w+)+(?:\[\d+\][\w.]*)?")
+
+_names: ContextVar[Mapping[str, str] | None] = ContextVar("names", default=None)
+
+
+@contextlib.contextmanager
+def naming(names: Mapping[str, str]) -> Iterator[None]:
+    """Reword the messages of the job that runs within this block. `names` has the parameter of each job key."""
+    token = _names.set(names)
+    try:
+        yield
+    except ParleyError as error:
+        error.args = (reworded(str(error)),)
+        raise
+    finally:
+        _names.reset(token)
+
+
+def reworded(text: str) -> str:
+    """Within `naming`, replace job keys by their parameters. The key at fault stays too, for the job reference."""
+    names = _names.get()
+    if names is None:
+        return text
+
+    def rename(match: re.Match[str]) -> str:
+        key = match[0]
+        name = names.get(key.partition("[")[0])
+        if name is None or match.string.startswith("=", match.end()):  # The value of key=value is YAML, not Python.
+            return key
+        begins_line = match.start() == 0 or match.string[match.start() - 1] == "\n"
+        return f"{name} ({key})" if begins_line or "[" in key else name
+
+    return KEY.sub(rename, SOURCE.sub("", OVERRIDE.sub(r"\1: ", text)))
