@@ -103,7 +103,8 @@ func showJob(j *parleyv1.JobStatus) {
 	if name := kind.EpochName(j.GetKind()); name != epoch && terminalWidth() > 0 {
 		epoch, loss = name, "training rows"
 	}
-	display.Printf("job       %s\nphase     %s\n%-9s %s\nround     %s\nrows      %d\nloss      %.5f (%s)\nrestarts  %d\nrunning   %.1f s\nwhy       %s\n\n",
+	display.Printf("job       %s\nphase     %s\n%-9s %s\nround     %s\nrows      %d\nloss      %.5f (%s)\n"+
+		"restarts  %d\nrunning   %.1f s\nwhy       %s\n\n",
 		j.GetJob(), j.GetPhase(), epoch, outOf(j.GetEpoch(), j.GetEpochs(), " of ", hideLimit),
 		outOf(j.GetRound(), j.GetRounds(), " of ", hideLimit), j.GetRows(), j.GetLoss(), loss,
 		j.GetRestarts(), j.GetSeconds(), waitReason(j))

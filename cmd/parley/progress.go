@@ -114,7 +114,8 @@ func (p *progress) Event(e artifact.Event) {
 // that may be missing takes several, so users would not recognize their number.
 func sizeOfData(e artifact.Event) string {
 	if n := int64(e.Metrics["features"]); n > 0 {
-		return strings.Replace(e.Message, fmt.Sprintf("%.0f columns", e.Metrics["columns"]), display.Plural(n, "feature"), 1)
+		columns := fmt.Sprintf("%.0f columns", e.Metrics["columns"])
+		return strings.Replace(e.Message, columns, display.Plural(n, "feature"), 1)
 	}
 	return strings.Replace(e.Message, " columns", " encoded features", 1)
 }

@@ -48,7 +48,8 @@ func TestEpochLineIsFollowedByItsValidation(t *testing.T) {
 		p := &progress{out: &out}
 		for epoch := 1; epoch <= 3; epoch++ {
 			p.Event(artifact.Event{Kind: artifact.EventEpoch, Epoch: &epoch, Message: "loss"})
-			p.Event(artifact.Event{Kind: artifact.EventEvaluation, Code: artifact.CodeEpoch, Epoch: &epoch, Message: "rmse"})
+			p.Event(artifact.Event{Kind: artifact.EventEvaluation, Code: artifact.CodeEpoch,
+				Epoch: &epoch, Message: "rmse"})
 		}
 		if out.String() != "loss\nrmse\n" {
 			t.Errorf("the lines are %q", &out)

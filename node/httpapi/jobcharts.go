@@ -163,7 +163,8 @@ func (p *jobView) validationCurves() (names []string) {
 				metrics[metric] = 0
 			}
 		}
-		for _, metric := range []string{spec.Run.Stop.Metric, "logloss", "weighted_logloss", "excess_loss", report.MainMetric(metrics)} {
+		drawn := []string{spec.Run.Stop.Metric, "logloss", "weighted_logloss", "excess_loss", report.MainMetric(metrics)}
+		for _, metric := range drawn {
 			if !slices.Contains(names, set+metric) {
 				names = append(names, set+metric)
 			}

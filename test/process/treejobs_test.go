@@ -198,7 +198,9 @@ func TestTreesLearnManySmallCategories(t *testing.T) {
 
 func TestTreesReportTheirCurveAndTheirLimitThroughARefit(t *testing.T) {
 	p := treeJobPlace(t)
-	p.writeGenerated("rows.csv", "x,y", 200, func(i int, _ *rand.Rand) string { return fmt.Sprintf("%d,%d.5", i%50, i%50) })
+	p.writeGenerated("rows.csv", "x,y", 200, func(i int, _ *rand.Rand) string {
+		return fmt.Sprintf("%d,%d.5", i%50, i%50)
+	})
 	r := p.trainReport("trees.yaml", "optimizer.rate=0.1", "data.holdout=0.2", "data.refit=true", "run.stop.patience=2")
 	var curve []float64
 	err := artifact.EachEvent(filepath.Join(p.dir, "out"), func(e artifact.Event) {
@@ -212,6 +214,6 @@ func TestTreesReportTheirCurveAndTheirLimitThroughARefit(t *testing.T) {
 	if !strings.Contains(fmt.Sprint(r.Warnings), "the limit of 3 trees") {
 		t.Errorf("the warnings are %v", r.Warnings)
 	}
-	p.refused(exitUsage, `rows.csv: data.read.z: no column "z"`,
+	p.refused(exitUsage, `rows.csv: data.read.z: no column "z"; did you mean x? the columns are x, y`,
 		"train", "rows.csv", "--label", "y", "--ignore", "z", "--dry-run")
 }

@@ -97,7 +97,8 @@ func (l *loader) loadSets(a trainer.Assignment, own *workerRows, sets []plan.Set
 	var memory []uint32
 	for _, shards := range l.blocksOf(a.Worker(), sets[0]) {
 		for i, set := range sets {
-			if blocks[i], err = l.newBlock(set, l.capacity(set, shards), set == plan.SetTrain && a.Round() == 0); err != nil {
+			blocks[i], err = l.newBlock(set, l.capacity(set, shards), set == plan.SetTrain && a.Round() == 0)
+			if err != nil {
 				return err
 			}
 			if set == plan.SetTrain {

@@ -111,7 +111,8 @@ func (s *setup) categoryWarnings(spans []feature.Span) (all []param.Warning) {
 // Warnings returns those of rankingWarnings, growthWarnings and LimitWarnings, and warns if a warm start validates on
 // rows that the earlier model may know.
 func (h Hooks) Warnings(r *selfcheck.Result) []param.Warning {
-	j, warnings := r.Plan.Job, slices.Concat(rankingWarnings(r), growthWarnings(r), h.LimitWarnings(r.Plan.Job, r.Measured))
+	j := r.Plan.Job
+	warnings := slices.Concat(rankingWarnings(r), growthWarnings(r), h.LimitWarnings(j, r.Measured))
 	validates := j.HoldsOut() || isAuto(j, "model.trees") && j.Run.Stop == nil
 	if validates && len(r.Measured) == figureCount && r.Measured[repeatedRows] > 0 {
 		// The sketch of the earlier rows tells more surely, in selfcheck.OfHoldout, but earlier releases stored none.

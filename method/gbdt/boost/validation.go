@@ -88,7 +88,8 @@ func (w *workers) observe(into *metric.Summary, k *block, s *scratch) {
 		k.groups.observe(into, s)
 		return
 	}
-	rows := &batch.CSR{Labels: k.labels[:k.rows], Weights: k.weights[:min(k.rows, len(k.weights))], Exposure: k.exposure[:min(k.rows, len(k.exposure))]}
+	rows := &batch.CSR{Labels: k.labels[:k.rows], Weights: k.weights[:min(k.rows, len(k.weights))],
+		Exposure: k.exposure[:min(k.rows, len(k.exposure))]}
 	outputs, correction := k.margins[0], 0.0
 	if plan.StopSet(w.Plan.Job) == plan.SetTest {
 		correction = float64(plan.Correction(w.Plan.Job))
