@@ -24,7 +24,16 @@ func (j *earlyStopping) boundary(r param.Round) param.Round {
 	if p.Job.Method().FullBatch() {
 		r += (p.PerEpoch - r%p.PerEpoch) % p.PerEpoch
 	}
-	return max(r, p.PerEpoch)
+	return max(r, p.PerEpoch*param.Round(leastEpochs(p.Job)))
+}
+
+// leastEpochs returns the number of epochs after which a job has a model. A full-batch optimizer keeps a step only when
+// the next pass has shown that it lowers the loss.
+func leastEpochs(j *job.Job) int {
+	if j.Method().Optimizer {
+		return 2
+	}
+	return 1
 }
 
 // cut returns the round at which the time limit or run.cut ends training, or 0. The model of that round is saved,

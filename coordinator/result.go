@@ -118,6 +118,9 @@ func (t *trainingWorkflow) selfCheckInput() *selfcheck.Result {
 		Fixed:     t.trials.open == nil && epochs == j.Run.Epochs, UnseenClasses: t.data.plan.UnseenClasses(t.data.test) != nil}
 	for i := range min(epochs, len(first.Tallies)) {
 		_, loss := first.epoch(i)
+		if t.stopping.isCut() { // the last pass may have been a rejected step, or have left out a fold
+			loss = first.acceptedLoss(i)
+		}
 		r.Losses = append(r.Losses, loss)
 	}
 	return r

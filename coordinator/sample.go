@@ -1,9 +1,11 @@
 package coordinator
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
+	"time"
 
 	"parley/internal/diagnostics/drift"
 	"parley/internal/param"
@@ -40,7 +42,9 @@ func (x *fitter) startTuningRound() {
 	// Each trainer reads the whole sample, and further trials would rarely be of use.
 	const maxUnits = 16
 	s, units := &x.fitting.sample, max(1, min(maxUnits, len(x.tuners())))
-	round := plan.TuningRound{Units: units, Trials: s.trials, Timed: x.hasTimeLimit(), Last: x.endsTuning()}
+	round := plan.TuningRound{Units: units, Trials: s.trials, Timed: x.hasTimeLimit()}
+	round.Last = x.endsTuning(x.now.Sub(cmp.Or(s.began, x.started)))
+	s.began = x.now
 	round.Cut, _ = x.job.CutOfFit()
 	s.round = panics.Must(json.Marshal(round)) // the trials were parsed as JSON
 	x.units.reset()
@@ -66,6 +70,7 @@ type sampleResults struct {
 
 	round  []byte            // the current plan.TuningRound; nil unless the kind tunes its settings
 	trials []json.RawMessage // the results of all its rounds so far
+	began  time.Time         // of the current round
 }
 
 // sampleStatistics is an encoded plan.SampleStatistics, with the trainer that has sent it.

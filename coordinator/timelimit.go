@@ -52,11 +52,11 @@ func (t *trainingWorkflow) lacksModel() bool {
 	case t.phase == Evaluating || t.phase == Saving:
 		return false
 	}
-	return t.ranges.epochs == 0 || t.job.Method().ModelAtEnd
+	return t.ranges.epochs < leastEpochs(t.job) || t.job.Method().ModelAtEnd
 }
 
 func (t *trainingWorkflow) limitError() error {
-	if r := &t.job.Run; t.ranges.epochs > 0 {
+	if r := &t.job.Run; t.ranges.epochs > 0 && t.job.Method().ModelAtEnd {
 		return fmt.Errorf("run.time_limit: %s was enough for %d passes, but lsi and model.inference have no model "+
 			"before their last one: raise the limit, or for lsi lower model.passes", r.TimeLimit, t.ranges.epochs)
 	}
@@ -75,9 +75,10 @@ func (t *trainingWorkflow) limitSearch() {
 	}
 }
 
-// endsTuning reports whether the trainers should stop tuning on a sample, which leaves a third of the time for training.
-func (d *jobContext) endsTuning() bool {
-	return d.hasTimeLimit() && d.secondsLeft() <= d.submitted.Run.Limit().Seconds()/3
+// endsTuning reports whether the trainers should stop tuning on a sample. That leaves a third of the time for training,
+// even if the next round of trials, which cannot be interrupted, is as long as the last.
+func (d *jobContext) endsTuning(lastRound time.Duration) bool {
+	return d.hasTimeLimit() && d.secondsLeft() <= (d.submitted.Run.Limit()/3+lastRound).Seconds()
 }
 
 // orderDelay is the number of seconds by which a cut lies ahead of the workers. It covers the age of their last
@@ -113,8 +114,9 @@ func (t *trainingWorkflow) secondsToSave() float64 {
 
 // secondsToFinish estimates the time of the final evaluation and of saving, if training ended now.
 func (t *trainingWorkflow) secondsToFinish() float64 {
-	// These are the costs of predicting a row, relative to training on it. Trees predict with the result of each epoch.
-	const ofEpoch, ofAllTrees = 0.5, 0.1
+	// These are the costs of predicting a row, relative to training on it. Trees predict with the result of each epoch,
+	// which costs up to a tenth for small trees, and much less for large ones or where training waits for the network.
+	const ofEpoch, ofAllTrees = 0.5, 0.06
 	p, k := t.data.plan, t.job.Model.About()
 	rows := min(p.TrainRows, cmp.Or(k.MeasuredRows, p.TrainRows)) + p.HeldOut
 	if t.data.test != nil {
@@ -124,7 +126,9 @@ func (t *trainingWorkflow) secondsToFinish() float64 {
 	if k.VariableSize {
 		rounds += ofAllTrees * float64(t.ranges.version())
 	}
-	return rounds*t.clock.rounds.secondsEach()*float64(rows)/float64(p.TrainRows) + t.secondsToSave()
+	// The rows are read again, as in the phase Fitting. That phase may also have had a search, hence the bound.
+	reading := min(t.secondsIn(Fitting)/2, 0.03*t.submitted.Run.Limit().Seconds())
+	return reading + rounds*t.clock.rounds.secondsEach()*float64(rows)/float64(p.TrainRows) + t.secondsToSave()
 }
 
 // limitStopping decides whether early stopping returns to its best epoch now, which means training again from the

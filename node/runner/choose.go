@@ -44,6 +44,9 @@ type chooser struct {
 
 const sampleFile = "sample.csv"
 
+var errChoiceInterrupted = exit.With(exit.Interrupted,
+	errors.New("interrupted while choosing the model: nothing was saved"))
+
 // improve returns the job to train in place of the draft's own job j.
 func (c *chooser) improve(ctx context.Context, j *draftedJob) (*draftedJob, error) {
 	if !c.draft.LeavesModelOpen() {
@@ -76,13 +79,13 @@ func (c *chooser) choose(ctx context.Context, j *job.Job) (*job.Variant, *job.Se
 			return &earlier.Selection.Chosen().Variant, earlier.Selection, nil
 		}
 	}
-	space, sample := c.screen(c.draft.Variants, j)
+	space, sample, err := c.screen(ctx, c.draft.Variants, j)
 	if sample == nil {
-		return nil, nil, nil
+		return nil, nil, err
 	}
 	space.Tuned, space.GivenSplits = space.Tuned || c.tuning, c.sets("model.random_splits")
 	c.notef("Choosing the model by validation on %d of the training rows. --model skips this.", space.Rows)
-	err := c.onSample(ctx, sample, func() (err error) {
+	err = c.onSample(ctx, sample, func() (err error) {
 		chosen.Candidates, err = selection.Choose(ctx, space, c)
 		return err
 	})
@@ -107,11 +110,26 @@ func (c *chooser) choose(ctx context.Context, j *job.Job) (*job.Variant, *job.Se
 	return &chosen.Chosen().Variant, chosen, nil
 }
 
-// screen returns the variants of a job, and shows that it is looking for them.
-func (c *chooser) screen(variants func(*job.Job) (selection.Space, []byte), j *job.Job) (selection.Space, []byte) {
+// screen returns the variants of a job, and shows that it is looking for them. That cannot be cancelled, so after an
+// error it goes on in the background, and the draft must not be used again.
+func (c *chooser) screen(ctx context.Context, variants func(*job.Job) (selection.Space, []byte),
+	j *job.Job) (selection.Space, []byte, error) {
 	_, stop := c.Observer.Drafting("screening the features", FirstDraftLine/3)
 	defer stop()
-	return variants(j)
+	var space selection.Space
+	var sample []byte
+	err := c.withinLimit(ctx, c.given, "screening the features", func(ctx context.Context) error {
+		select {
+		case <-inBackground(func() { space, sample = variants(j) }):
+			return nil
+		case <-ctx.Done():
+			return errChoiceInterrupted
+		}
+	})
+	if err != nil {
+		return selection.Space{}, nil, err
+	}
+	return space, sample, nil
 }
 
 // onSample writes the sample to a file, and calls search, which runs the trials.
@@ -129,7 +147,7 @@ func (c *chooser) onSample(ctx context.Context, sample []byte, search func() err
 	err = search()
 	c.stop()
 	if ctx.Err() != nil {
-		return exit.With(exit.Interrupted, errors.New("interrupted while choosing the model: nothing was saved"))
+		return errChoiceInterrupted
 	} else if errors.Is(err, errOutOfTime) {
 		return nil
 	}

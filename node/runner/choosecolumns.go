@@ -50,12 +50,12 @@ func (c *chooser) tryColumns(ctx context.Context, named *job.Job) (codes, titles
 		return j.draft.RatingIDs(), nil, nil
 	}
 	open.draft = j.draft
-	space, sample := open.screen(j.draft.ColumnVariants, j.Job)
+	space, sample, err := c.screen(ctx, j.draft.ColumnVariants, j.Job)
 	if c.draft.Family() == job.TreeFamily { // trees have no words
 		space.Titles = nil
 	}
 	if sample == nil || space.Codes == nil && space.Titles == nil {
-		return nil, nil, nil
+		return nil, nil, err
 	}
 	c.notef("Choosing the types of %s by validation. data.read skips this.",
 		strings.Join(slices.Concat(space.Codes, space.Titles), ", "))

@@ -3,6 +3,7 @@ package runner
 // This file applies run.time_limit to what precedes the submission of a job. The coordinator gets the rest of the time.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/tune/selection"
+	"parley/node/client"
 	"parley/node/exit"
 )
 
@@ -70,9 +72,10 @@ func (c *chooser) limitChoice(ctx context.Context, j *job.Job) *choiceLimit {
 	if c.survey.IsSample() {
 		limit.time = j.Run.Limit() / 3
 	}
-	if c.Resume && !c.Force || c.Once != "" { // the checkpoints are of use only if the same job is chosen again
+	// Checkpoints are of use only if the same job is chosen again.
+	if (c.Resume || c.Once != "") && (!c.Force || client.Replaces(j.Output)) {
 		if earlier, err := c.jobOf(ctx, j.Output); err == nil {
-			return &choiceLimit{cut: earlier.Run.GivenCut().Choice}
+			return &choiceLimit{time: j.Run.Limit(), cut: cmp.Or(limit.cut, earlier.Run.GivenCut().Choice)}
 		}
 	}
 	return limit
@@ -100,16 +103,16 @@ func (l *choiceLimit) overrides() []string {
 }
 
 // untriedTrees returns the variant to train if a choice was cut before it had validated trees, and otherwise nil. On
-// tables that take so long trees usually win, and they can use whatever time is left. That does not hold for text, for
-// forecasts, or for very many columns or classes.
+// tables that take so long trees usually win, and they can use whatever time is left. That does not hold for text, or for
+// very many columns or classes. A forecast keeps an additive model, unless even that has taken too long.
 func (c *chooser) untriedTrees(ctx context.Context, space selection.Space, found *job.Selection) *job.Variant {
 	const leastRows, mostOutputs = 1000, 40
-	trees, words := job.Variant{Family: job.TreeFamily, Loss: space.Losses[0]}, space.Documents
+	trees, suited := job.Variant{Family: job.TreeFamily, Loss: space.Losses[0]}, space.Documents == nil
 	if best := found.Chosen(); best != nil {
-		trees.Codes, words = best.Codes, best.Words
+		trees.Codes, suited = best.Codes, best.Words == nil && !space.ByTime
 	}
 	tried := slices.ContainsFunc(found.Candidates, func(x job.Candidate) bool { return x.Family == job.TreeFamily })
-	suited := words == nil && !space.ByTime && !space.IsWide() && space.Outputs <= mostOutputs && space.Rows >= leastRows
+	suited = suited && !space.IsWide() && space.Outputs <= mostOutputs && space.Rows >= leastRows
 	if !c.limit.reached || tried || !suited || !c.Accepts(ctx, trees) {
 		return nil
 	}

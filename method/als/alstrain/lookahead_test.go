@@ -130,3 +130,27 @@ func TestOnlyNeededTrialsFailTheSearch(t *testing.T) {
 		t.Errorf("got %v for a trial that is needed", err)
 	}
 }
+
+// TestCutRepeatsTheEndOfTime: whichever trials several trainers have run ahead, the cut that they report gives a single
+// trainer the same outcome.
+func TestCutRepeatsTheEndOfTime(t *testing.T) {
+	x, run := twoSampleSearch(), landscape(1)
+	for round := (plan.TuningRound{Units: 3, Timed: true}); ; {
+		last, next := round, round
+		last.Last = true
+		ended, err := x.runUnitWith(last, 0, run)
+		again, _ := x.runUnitWith(plan.TuningRound{Units: 1, Cut: ended.CutTrial}, 0, run)
+		if err != nil || ended.Unfinished || !bytes.Equal(ended.Prepared, again.Prepared) {
+			t.Fatalf("cut at %d: %s (%v), repeated as %s", ended.CutTrial, ended.Prepared, err, again.Prepared)
+		}
+		if ended.CutTrial == 0 {
+			return
+		}
+		for unit := range round.Units {
+			if found, _ := x.runUnitWith(round, unit, run); found.Trial != nil {
+				next.Trials = append(next.Trials, found.Trial)
+			}
+		}
+		round = next
+	}
+}
