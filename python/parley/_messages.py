@@ -11,6 +11,8 @@ from ._errors import ParleyError
 OVERRIDE = re.compile(r"^override ([\w.]+)=(?:\{.*?\}|\[.*?\]|.*?): ", re.MULTILINE)
 SOURCE = re.compile(r"^data\.train: (?:train\.arrow: )?(?=(?:data|model)\.)", re.MULTILINE)
 KEY = re.compile(r"(?<![\w./\"])(?:data|model|optimizer|run)(?:\.\w+)+(?:\[\d+\][\w.]*)?")
+# A key that is followed by a value stays as it is, since that value is written in YAML and not in Python.
+VALUE = re.compile(r"=|: (true|false)\b")
 
 _names: ContextVar[Mapping[str, str] | None] = ContextVar("names", default=None)
 
@@ -37,7 +39,7 @@ def reworded(text: str) -> str:
     def rename(match: re.Match[str]) -> str:
         key = match[0]
         name = names.get(key.partition("[")[0])
-        if name is None or match.string.startswith("=", match.end()):  # The value of key=value is YAML, not Python.
+        if name is None or VALUE.match(match.string, match.end()):
             return key
         begins_line = match.start() == 0 or match.string[match.start() - 1] == "\n"
         return f"{name} ({key})" if begins_line or "[" in key else name

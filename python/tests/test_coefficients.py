@@ -7,7 +7,7 @@ from numpy.testing import assert_allclose, assert_array_equal
 from scipy.special import expit, softmax
 from sklearn.linear_model import LinearRegression
 
-from parley import Classifier, Regressor
+from parley import Classifier, ParleyWarning, Regressor
 
 EXACT = {"l2": 1e-9, "tolerance": 1e-7}
 
@@ -31,7 +31,8 @@ def test_listed_features_keep_the_order_of_the_columns(frame, matrix):
         {"numeric": "d", "transform": ["log", "standardize"]},
         {"numeric": "e", "scale": 10, "transform": ["standardize"]},
     ]
-    fitted = Regressor(features=features).fit(frame, matrix[1])
+    with pytest.warns(ParleyWarning, match="features leaves out the columns b, c:"):
+        fitted = Regressor(features=features).fit(frame, matrix[1])
     assert (fitted.coef_ != 0).tolist() == [True, True, False, False, True]
     assert_allclose(
         frame.assign(d=np.log(frame.d)) @ fitted.coef_ + fitted.intercept_, fitted.predict(frame), atol=1e-4
