@@ -13,7 +13,7 @@ from ._errors import InputError
 from ._matrix import Matrix
 from ._predictor import MAX_BYTES, MAX_ROWS
 from ._scratch import StrPath
-from ._table import column_of, is_documents, is_table, readable, size_of, slice_rows, table_of, write_table
+from ._table import column_of, content_of, is_documents, is_table, readable, size_of, slice_rows, table_of, write_table
 
 
 @dataclass
@@ -84,6 +84,13 @@ class Inputs:
         durations = self._info["job"]["data"]["train"].get("format") == "arrow"
         return Rows(self._matrix(rows) if self._sparse else self._table(rows), self._info["zero_based"], durations)
 
+    def lacks_column(self, rows: Rows) -> bool:
+        """Report whether an input is empty in all of many rows. Only the command warns of that."""
+        if len(rows) <= MAX_ROWS or isinstance(table := rows.data, Matrix):
+            return False
+        inputs = input_columns(self.recipe).union(self.texts)
+        return any(_is_empty(table[name]) for name in table.column_names if name in inputs)
+
     def _table(self, rows: Any) -> pa.Table:
         if is_table(rows):
             return table_of(rows)
@@ -103,6 +110,13 @@ class Inputs:
         if is_table(rows):
             raise InputError("the model's columns have no names: pass a matrix with the columns in training order")
         return _checked(Matrix.of(rows), self._info["columns"])
+
+
+def _is_empty(column: pa.ChunkedArray) -> bool:
+    """Report whether all cells are null, or all are NaN or blank. The first one usually decides it."""
+    if column.null_count or content_of(column) not in ("text", "numbers"):
+        return bool(column.null_count == len(column))
+    return all(str(cell).strip() in ("", "nan") for cell in column)
 
 
 def _width_of(recipe: Mapping[str, Any]) -> int:

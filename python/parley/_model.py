@@ -441,7 +441,7 @@ class Model:
 
     def _ask(self, rows: Rows | StrPath, **options: object) -> Any:
         """Return the response of the child process, or None if the rows need the command."""
-        if isinstance(rows, Rows):
+        if isinstance(rows, Rows) and not self._inputs.lacks_column(rows):
             with contextlib.suppress(pa.ArrowException):  # Some types of columns cannot be divided and joined.
                 return predictor.ask(self, options | {"Rows": len(rows)}, rows.parts())
         return None

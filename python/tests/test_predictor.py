@@ -84,6 +84,7 @@ def test_inputs_of_several_requests(homes, matrix, monkeypatch):
     forms = rows.astype({"city": "category"}), pa.Table.from_batches(table.to_batches(100)), views
     assert_same_as_the_command(fitted.predict_proba, rows, *forms)
     assert_same_as_the_command(fitted.decision_function, rows)
+    assert "empty in every row" in outcome(fitted.predict, rows.assign(size=np.nan))[1][0]
 
     monkeypatch.setattr("parley._inputs.MAX_BYTES", 1000)
     counts = abs(matrix[0] * 3).round()
