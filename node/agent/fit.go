@@ -29,7 +29,7 @@ func (w *jobData) fitUnits(j *job.Job, m *parleyv1.Fit) error {
 	w.early.noteFitted(m.GetUnits())
 	most := 1
 	// A single trainer would merge large dictionaries no faster than the coordinator does.
-	if m.GetMerge() && (len(m.GetTrainers()) > 1 || j.Data.Text == nil && j.Data.User == "") {
+	if m.GetMerge() && (len(m.GetTrainers()) > 1 || j.Data.Text == nil && !j.Model.About().IDsOnly) {
 		most = pass.Train.MergedUnits()
 	}
 	groups := groupUnits(m.GetUnits(), most, runtime.GOMAXPROCS(0))

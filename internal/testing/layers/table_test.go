@@ -88,6 +88,7 @@ var order = [][]string{
 // drivers own time, network and goroutines. All other packages are cores: they are
 // stepped or called, without sockets, clocks and chance.
 var drivers = below("internal/process/clock", "internal/net/duplex", "internal/net/pki", "internal/storage/permit", "internal/net/rpc", "internal/storage/source", "internal/storage/checkpoint", "internal/stream/versions",
+	"internal/process/garbage",
 	"ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "datashard/store", "datashard/stage", "datashard/stream", "datashard/lake/catalog", "node", "serve", "cmd")
 
 // wired are the packages that may know gRPC and its messages.
