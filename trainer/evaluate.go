@@ -79,6 +79,9 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 	var own, sample batch.CSR
 	measured := h.config.Plan.Measured(u, manifest)
 	runs := slices.ContainsFunc(measured, func(s plan.Shard) bool { return s.Rows < manifest.Shards[s.ID].Rows })
+	// Trees take as long for a few rows as for hundreds, so small shards are joined.
+	const smallShard = 2048
+	joined := h.config.Assemble != nil && len(measured) > 1 && measured[0].Rows < smallShard
 	for i, s := range measured {
 		rows, err := loadMeasured(ctx, shards, s, runs, &spare)
 		if err != nil {
@@ -89,7 +92,7 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 		if share > 0 {
 			collectRows(&sample, rows, s, func(i int) bool { return keep(i) && isSampled(rows.FirstRow+int64(i), share) })
 		}
-		if model.weights == nil || runs {
+		if model.weights == nil || runs || joined {
 			collectRows(&own, rows, s, keep)
 			if own.Rows() == 0 || len(own.Columns) < h.readColumns() && i+1 < len(measured) {
 				continue

@@ -112,8 +112,9 @@ type jobDraft struct {
 	goal   learningTask
 	text   []byte
 
-	task    Task         // what the user says that the labels are
-	variant *job.Variant // nil unless validation chooses among several drafts
+	task      Task         // what the user says that the labels are
+	wordPairs bool         // the variant has pairs of words
+	variant   *job.Variant // nil unless validation chooses among several drafts
 
 	events, ratings *eventLog // nil unless the model is als, or fm for ratings
 	groups          rowGroups

@@ -65,15 +65,19 @@ func (d *jobDraft) documents() {
 	// words of a new title would then grow with each word that the model does not know.
 	const smallTable, longText = 50_000, 8
 	isLong := func(c *Column) bool { return c.Texts == nil || c.Texts.Words > longText }
+	pairs := ""
+	if d.wordPairs {
+		pairs = ", ngrams: [1, 2]"
+	}
 	switch {
 	case len(d.texts) == 0:
 	case d.hasOnlyLists():
 		d.line("  text: {field: %s, analyzer: tags, min_df: %d, weight: binary}   # each item of a list is a feature",
 			d.textField(), d.minDF())
 	case d.variant != nil && d.choosesWords() && d.survey.Rows < smallTable && !slices.ContainsFunc(d.texts, isLong):
-		d.line("  text: {field: %s, min_df: 1, weight: binary}   # words become features", d.textField())
+		d.line("  text: {field: %s, min_df: 1, weight: binary%s}   # words become features", d.textField(), pairs)
 	default:
-		d.line("  text: {field: %s, min_df: %d, weight: tfidf}   # words become features", d.textField(), d.minDF())
+		d.line("  text: {field: %s, min_df: %d, weight: tfidf%s}   # words become features", d.textField(), d.minDF(), pairs)
 	}
 }
 
@@ -225,8 +229,8 @@ func (c *Column) longTail() bool {
 func (d *jobDraft) time(c *Column) (made, note string) {
 	span := c.Numbers.Max - c.Numbers.Min
 	parts := coltype.TimeFeatures(c.reading, int64(c.Numbers.Min), int64(c.Numbers.Max), c.Times.Clock)
-	if d.trees && span > 0 && !slices.Contains(parts, coltype.TrendPart) {
-		parts = append(parts, coltype.TrendPart)
+	if d.trees {
+		parts = coltype.TreeTimeFeatures(parts, int64(c.Numbers.Min), int64(c.Numbers.Max), true)
 	}
 	if c.reading != cell.Period && d.dayMatters(c) {
 		parts = append(parts, "day")

@@ -82,7 +82,7 @@ FEATURES: list[dict[str, Any]] = [
     {"numeric": [LONG, "single", "price", "betrag", "share", "code"]},
     {"numeric": QUOTED, "bins": 40},
     {"category": ["city", "shop_id", "Order", "size", "flag", "month"], "min_count": 2},
-    {"time": "at", "parts": ["hour", "weekday", "month", "day", "minute", "year", "trend"]},
+    {"time": "at", "parts": ["hour", "weekday", "week", "month", "day", "minute", "year", "trend"]},
     {"time": ["zoned", "written", "worded"], "parts": ["hour", "weekday", "trend"]},
     {"cross": ["city", "flag"]},
     {"cross": ["Order", "at.weekday", "size"], "min_count": 9},

@@ -12,22 +12,24 @@ import (
 
 // Report is report.json: the results, timings and warnings of a job.
 type Report struct {
-	Job             string             `json:"job"`    // the job's name
-	Parley          string             `json:"parley"` // the version of Parley
-	ModelSHA256     string             `json:"model_sha256"`
-	DataSHA256      string             `json:"data_sha256"`
-	TestSHA256      string             `json:"test_sha256,omitempty"` // the hash of data.test
-	PlanSHA256      string             `json:"plan_sha256"`
-	Tables          plan.TableVersions `json:"tables,omitempty"` // the versions of the tables that were read
-	Reproducible    bool               `json:"reproducible"`     // true with synchronous rounds (bsp)
-	Consistency     string             `json:"consistency"`      // bsp, ssp or asp
-	Kernels         string             `json:"kernels"`          // avx2 or portable
-	Rows            int64              `json:"rows"`             // the number of training rows in an epoch
-	Split           *plan.SplitSummary `json:"split,omitempty"`  // how data.split divided the rows
-	Refit           *job.Refitted      `json:"refit,omitempty"`  // the model was trained on all rows, and the holdout is that of a first fit
-	Columns         int64              `json:"columns"`
-	Epochs          int                `json:"epochs"`
-	Trees           *int               `json:"trees,omitempty"` // the boosting iterations that a model of trees has
+	Job          string             `json:"job"`    // the job's name
+	Parley       string             `json:"parley"` // the version of Parley
+	ModelSHA256  string             `json:"model_sha256"`
+	DataSHA256   string             `json:"data_sha256"`
+	TestSHA256   string             `json:"test_sha256,omitempty"` // the hash of data.test
+	PlanSHA256   string             `json:"plan_sha256"`
+	Tables       plan.TableVersions `json:"tables,omitempty"` // the versions of the tables that were read
+	Reproducible bool               `json:"reproducible"`     // true with synchronous rounds (bsp)
+	Consistency  string             `json:"consistency"`      // bsp, ssp or asp
+	Kernels      string             `json:"kernels"`          // avx2 or portable
+	Rows         int64              `json:"rows"`             // the number of training rows in an epoch
+	Split        *plan.SplitSummary `json:"split,omitempty"`  // how data.split divided the rows
+	Refit        *job.Refitted      `json:"refit,omitempty"`  // the model was trained on all rows, and the holdout is that of a first fit
+	Columns      int64              `json:"columns"`
+	Epochs       int                `json:"epochs"`
+	Trees        *int               `json:"trees,omitempty"` // the boosting iterations that a model of trees has
+	// LateGain is the share by which the last quarter of the trained trees has improved the metric of early stopping.
+	LateGain        float64            `json:"late_gain,omitempty"`
 	Rounds          uint64             `json:"rounds"`
 	Objective       float64            `json:"objective"`                // on the training data, with the penalty
 	Threshold       *float64           `json:"threshold,omitempty"`      // as in model.json

@@ -24,7 +24,7 @@ func TestCompileNamesTheKeyOfAFault(t *testing.T) {
 		{"unknown number", features(job.Feature{Category: "origin"}, job.Feature{Numeric: "altitude"}),
 			`data.features[1].numeric: no column "altitude"; the columns are date, delay, distance, origin, destination`},
 		{"unknown time", features(job.Feature{Time: "dates", Parts: []string{"hour"}}), `data.features[0].time: no column "dates"; did you mean date?`},
-		{"unknown part", features(job.Feature{Time: "date", Parts: []string{"second"}}), `data.features[0].parts[0]: unknown value "second"; use day, hour, minute, month, weekday, year`},
+		{"unknown part", features(job.Feature{Time: "date", Parts: []string{"second"}}), `data.features[0].parts[0]: unknown value "second"; use day, hour, minute, month, week, weekday, year`},
 		{"no parts", features(job.Feature{Time: "date"}), `data.features[0].parts: is missing`},
 		{"unknown in cross", features(job.Feature{Cross: []string{"origin", "hour"}}), `data.features[0].cross[1]: no column "hour"`},
 		{"unknown time in cross", features(job.Feature{Cross: []string{"origin", "dat.hour"}}), `data.features[0].cross[1]: no column "dat"; did you mean date?`},

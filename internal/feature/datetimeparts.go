@@ -11,15 +11,16 @@ import (
 )
 
 // clockParts are the datetime parts that an inferred column may get as features.
-var clockParts = [...]cell.TimePart{cell.Hour, cell.Weekday, cell.Month, cell.Day}
+var clockParts = [...]cell.TimePart{cell.Hour, cell.Weekday, cell.Month, cell.Day, cell.Week}
 
-// datetimePartCounts counts the hours, weekdays, months and days of a datetime column.
+// datetimePartCounts counts the clockParts of a datetime column.
 type datetimePartCounts struct {
 	counts  [len(clockParts)][maxClock]int64 // by part and value
 	without int64                            // rows without a datetime
 	seconds stats.IntRange                   // since 1970, on the local clock
 	days    stats.ExactMoments               // for the trend
 	labels  coltype.DailyLabels              // nil without compat.DayOfMonth
+	weeks   bool                             // the job has trees and compat.Weeks, and so counts the weeks
 }
 
 // addDailyLabels counts the labels of a batch by the dates of inferred column i, if it has some.
@@ -53,7 +54,9 @@ func (c *datetimePartCounts) add(in *batchParser, column int) {
 			c.seconds.Add(seconds, n)
 			c.days.Add(days(seconds), n, true)
 			for i, part := range clockParts {
-				c.counts[i][t.values[row].Part(part)] += n
+				if part != cell.Week || c.weeks {
+					c.counts[i][t.values[row].Part(part)] += n
+				}
 			}
 		}
 	}
@@ -74,8 +77,8 @@ func (c *datetimePartCounts) merge(d *datetimePartCounts) {
 // finish adds a feature for each informative part.
 func (c *datetimePartCounts) finish(t *Transform, name string, r cell.Reading, spec *Spec) {
 	parts := coltype.TimeFeatures(r, c.seconds.Min, c.seconds.Max, c.counts[0][0] < c.seconds.Count)
-	if spec.Trees && c.seconds.Min < c.seconds.Max && !slices.Contains(parts, coltype.TrendPart) {
-		parts = append(parts, coltype.TrendPart)
+	if spec.Trees {
+		parts = coltype.TreeTimeFeatures(parts, c.seconds.Min, c.seconds.Max, c.weeks)
 	}
 	// A stream is fitted to its first rows, which often span less than a week, so TimeFeatures leaves the weekday out.
 	// Later rows will have all weekdays, and hashing gives them columns without having seen them.
@@ -131,7 +134,7 @@ func (c *datetimePartCounts) code(codec *stats.Codec) {
 	}
 	for i, part := range clockParts {
 		// Jobs under older data rules (see labels) have no day of the month in their encoded statistics.
-		if part == cell.Day && c.labels == nil {
+		if part == cell.Day && c.labels == nil || part == cell.Week && !c.weeks {
 			continue
 		}
 		for value := range c.counts[i] {

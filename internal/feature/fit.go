@@ -137,6 +137,7 @@ func (p *Plan) newFit() *Fit {
 	}
 	for i := range f.auto {
 		f.auto[i].values, f.auto[i].reading = newAutoDictionary(p.config.Rules), p.config.Read[p.config.Auto[i]]
+		f.auto[i].times.weeks = p.spec.Trees && p.config.Rules.Has(compat.Weeks)
 		if p.config.Rules.Has(compat.DayOfMonth) && f.auto[i].reading.IsTime() {
 			f.auto[i].times.labels = coltype.DailyLabels{}
 		}

@@ -11,7 +11,8 @@ import (
 const maxCombinations = 1 << 14
 
 // clockRanges has the first and the last value of each part of a time.
-var clockRanges = map[string][2]int{"minute": {0, 59}, "hour": {0, 23}, "weekday": {0, 6}, "day": {1, 31}, "month": {1, 12}, "year": {1970, 2100}}
+var clockRanges = map[string][2]int{"minute": {0, 59}, "hour": {0, 23}, "weekday": {0, 6}, "day": {1, 31},
+	"week": {1, 53}, "month": {1, 12}, "year": {1970, 2100}}
 
 // HashesNames reports whether t hashes the features of named columns. t may be nil.
 func (t *Transform) HashesNames() bool { return t != nil && !t.sparse && t.config.HashBits > 0 }

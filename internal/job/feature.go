@@ -21,7 +21,7 @@ type Feature struct {
 	MinCount  int64    `json:"min_count,omitempty" jsonschema:"minimum=1,default=1" jsonschema_description:"Minimum number of rows for a category to get its own column; rarer categories share one."`
 	Reference Level    `json:"reference,omitempty" jsonschema:"minLength=1" jsonschema_description:"Reference level of a categorical feature, for model.inference; the most frequent category by default."`
 	Time      string   `json:"time,omitempty" jsonschema:"minLength=1" jsonschema_description:"Datetime feature: a column, a pattern, or a list of either."`
-	Parts     []string `json:"parts,omitempty" jsonschema:"minItems=1,enum=hour,enum=weekday,enum=month,enum=day,enum=minute,enum=year,enum=trend" jsonschema_description:"Datetime components, named COLUMN.PART; trend is numeric, the others are categorical."`
+	Parts     []string `json:"parts,omitempty" jsonschema:"minItems=1,enum=hour,enum=weekday,enum=week,enum=month,enum=day,enum=minute,enum=year,enum=trend" jsonschema_description:"Datetime components, named COLUMN.PART; trend is numeric, the others are categorical."`
 	Cross     []string `json:"cross,omitempty" jsonschema:"minItems=2,minLength=1" jsonschema_description:"Crossed feature: the interaction of categorical columns, bins or datetime components."`
 	Slope     bool     `json:"slope,omitempty" jsonschema_description:"Whether a crossed feature of a numeric column and categories has a slope for each category."`
 	Ignore    string   `json:"ignore,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column to exclude from the inferred features: a column, a pattern, or a list of either."`

@@ -27,6 +27,7 @@ type Variant struct {
 	// Words are the columns whose words are features. With WordsOnly, they are not categories too.
 	Words     []string `json:"words,omitempty"`
 	WordsOnly bool     `json:"words_only,omitempty"`
+	WordPairs bool     `json:"word_pairs,omitempty"` // pairs of adjacent words are features too
 	// Codes are the columns of integers that are categories.
 	Codes   []string   `json:"codes,omitempty"`
 	Crosses [][]string `json:"crosses,omitempty"`
@@ -45,6 +46,8 @@ type Candidate struct {
 	Rows          int     `json:"rows"` // the rows that it was validated on
 	Chosen        bool    `json:"chosen"`
 	Error         string  `json:"error,omitempty"`
+	// AtCeiling says that its trees were still improving at the end of the trial, so Settings has the most that it may get.
+	AtCeiling bool `json:"at_ceiling,omitempty"`
 }
 
 // Chosen returns the candidate that has won, or nil if s is nil.

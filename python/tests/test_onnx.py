@@ -17,7 +17,7 @@ FEATURES = [
     {"numeric": "size", "transform": ["log1p", "standardize"]},
     {"numeric": "count", "bins": 12},
     {"category": ["class", "code", "flag"], "min_count": 5},
-    {"time": "when", "parts": ["minute", "hour", "weekday", "day", "month", "year", "trend"]},
+    {"time": "when", "parts": ["minute", "hour", "weekday", "week", "day", "month", "year", "trend"]},
     {"cross": ["class", "flag", "count"]},
     {"cross": ["rooms", "code"], "min_count": 3},
     {"cross": ["size", "class"], "slope": True},

@@ -72,5 +72,6 @@ const (
 	Limits         DataBehavior = 7 // <1 is the number 1
 	DecimalStrings DataBehavior = 7 // strings of a typed file, such as 1.731, are numbers
 	PaddedCodes    DataBehavior = 7 // the categories 02138 and 2138 match, if the training data has only one of them
+	Weeks          DataBehavior = 7 // trees get the week of the year of an inferred datetime
 	VectorLengths  DataBehavior = 7 // a model knows the lengths of the vectors among its inferred features
 )

@@ -30,6 +30,9 @@ func (t Time) Part(name TimePart) int {
 		return int(t.day)
 	case Minute:
 		return int(t.minute)
+	case Week: // as in ISO 8601, a week belongs to the year of its Thursday
+		thursday := dayOf(int64(t.year), int64(t.month), int64(t.day)) + 3 - int64(t.weekday)
+		return int(thursday-dayOf(int64(UnixDay(thursday).year), 1, 1))/7 + 1
 	}
 	return int(t.year)
 }
@@ -45,11 +48,12 @@ const (
 	Day
 	Minute
 	Year
+	Week
 )
 
 // TimeParts maps the names that jobs use to the components. It must not be changed.
 var TimeParts = map[string]TimePart{
-	"hour": Hour, "weekday": Weekday, "month": Month, "day": Day, "minute": Minute, "year": Year,
+	"hour": Hour, "weekday": Weekday, "month": Month, "day": Day, "minute": Minute, "year": Year, "week": Week,
 }
 
 // SecondsPerDay ignores leap seconds, as Unix time does.

@@ -148,3 +148,12 @@ func TestReadTime(t *testing.T) {
 		}
 	}
 }
+
+func TestWeekIsThatOfISO8601(t *testing.T) {
+	for day := int64(-30_000); day < 50_000; day++ {
+		date := time.Unix(day*SecondsPerDay, 0).UTC()
+		if _, want := date.ISOWeek(); UnixDay(day).Part(Week) != want {
+			t.Fatalf("%v is in week %d, want %d", date, UnixDay(day).Part(Week), want)
+		}
+	}
+}

@@ -307,6 +307,18 @@ func TimeFeatures(r cell.Reading, first, last int64, clock bool) (parts []string
 	return parts
 }
 
+// TreeTimeFeatures adds to the result of TimeFeatures what only trees get: the trend for any range, since they do not
+// extrapolate it, and with weeks the week of the year, if the range repeats some.
+func TreeTimeFeatures(parts []string, first, last int64, weeks bool) []string {
+	if first < last && !slices.Contains(parts, TrendPart) {
+		return append(parts, TrendPart)
+	}
+	if weeks && slices.Contains(parts, "month") {
+		return append(parts, "week")
+	}
+	return parts
+}
+
 // ClockFeatures is TimeFeatures for times without a date. Their trend is the time itself, which tells the minutes of an
 // hour apart. Values far beyond 24:00 are durations, whose hour means nothing.
 func ClockFeatures(first, last int64) (parts []string) {

@@ -112,7 +112,7 @@ func hasMonotone(j *job.Job) bool {
 func (s *setup) complete(j *job.Job) []choice.Decision {
 	// The job gets one more parameter range for every rangeBins bins in a tree's histograms. With less work than that,
 	// a range is not worth its extra messages.
-	const rangeBins = 1 << 18
+	const rangeBins = 1 << 21
 	m := &j.Model
 	m.Trees, m.Leaves, m.MinRows, m.Bins = s.Trees, s.Leaves, int(s.MinRows), s.Bins
 	m.RowFraction, m.ColumnFraction, j.Optimizer.Rate = s.RowFraction, s.ColumnFraction, s.Rate

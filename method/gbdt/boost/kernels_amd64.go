@@ -92,6 +92,17 @@ func addAVX2(dst *int64, x *int64, y *int64, n int)
 //go:noescape
 func subtractAVX2(dst *int64, x *int64, y *int64, n int)
 
+// skipThresholdsAVX2 adds bins to left, four at a time, until one of four passes a gainTest. It returns the words added.
+//
+//go:noescape
+func skipThresholdsAVX2(bins *int64, left *int64, n int, test *float64) int
+
+// describeBinsAVX2 ORs the magnitudes of the gradients into four words of used, and the rest into four more.
+// The highest n/2 bits of its result say which bins are empty.
+//
+//go:noescape
+func describeBinsAVX2(bins *int64, n int, used *uint64) uint64
+
 // partitionAVX2 moves the rows whose codes go left to the front, and the others to right. It returns the number of the former.
 //
 //go:noescape

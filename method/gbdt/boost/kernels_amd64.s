@@ -1579,6 +1579,109 @@ loop:
 	VZEROUPPER
 	RET
 
+// func skipThresholdsAVX2(bins *int64, left *int64, n int, test *float64) int
+// Requires: AVX, AVX2
+TEXT ·skipThresholdsAVX2(SB), NOSPLIT, $0-40
+	MOVQ         n+16(FP), CX
+	MOVQ         bins+0(FP), DX
+	MOVQ         left+8(FP), BX
+	MOVQ         test+24(FP), AX
+	VBROADCASTSD (AX), Y0
+	VBROADCASTSD 8(AX), Y1
+	VBROADCASTSD 16(AX), Y2
+	VBROADCASTSD 24(AX), Y3
+	VBROADCASTSD 32(AX), Y4
+	VBROADCASTSD 40(AX), Y5
+	VBROADCASTSD 48(AX), Y6
+	VBROADCASTSD 56(AX), Y7
+	VMOVDQU      (BX), X8
+	XORQ         AX, AX
+
+loop:
+	VPADDQ      (DX)(AX*8), X8, X9
+	VPADDQ      16(DX)(AX*8), X9, X10
+	VPADDQ      32(DX)(AX*8), X10, X8
+	VINSERTI128 $0x01, X8, Y9, Y9
+	VPADDQ      48(DX)(AX*8), X8, X8
+	VINSERTI128 $0x01, X8, Y10, Y10
+	VPUNPCKLQDQ Y10, Y9, Y11
+	VPADDQ      Y6, Y11, Y11
+	VSUBPD      Y6, Y11, Y11
+	VMULPD      Y2, Y11, Y11
+	VPUNPCKHQDQ Y10, Y9, Y14
+	VPAND       Y7, Y14, Y14
+	VPADDQ      Y6, Y14, Y14
+	VSUBPD      Y6, Y14, Y14
+	VMULPD      Y3, Y14, Y14
+	VADDPD      Y4, Y14, Y14
+	VSUBPD      Y11, Y0, Y15
+	VSUBPD      Y14, Y1, Y16
+	VMULPD      Y11, Y11, Y11
+	VMULPD      Y16, Y11, Y11
+	VMULPD      Y15, Y15, Y15
+	VMULPD      Y14, Y15, Y15
+	VADDPD      Y15, Y11, Y11
+	VMULPD      Y14, Y5, Y14
+	VMULPD      Y16, Y14, Y14
+	VCMPPD      $0x1e, Y14, Y11, Y11
+	VTESTPD     Y11, Y11
+	JZ          next
+	VMOVDQU     (DX)(AX*8), X12
+	VINSERTI128 $0x01, 32(DX)(AX*8), Y12, Y12
+	VMOVDQU     16(DX)(AX*8), X13
+	VINSERTI128 $0x01, 48(DX)(AX*8), Y13, Y13
+	VPUNPCKLQDQ Y13, Y12, Y14
+	VPUNPCKHQDQ Y13, Y12, Y14
+	VPTEST      Y14, Y11
+	JNZ         found
+
+next:
+	VMOVDQU X8, (BX)
+	ADDQ    $0x08, AX
+	CMPQ    AX, CX
+	JLT     loop
+
+found:
+	MOVQ AX, ret+32(FP)
+	VZEROUPPER
+	RET
+
+// func describeBinsAVX2(bins *int64, n int, used *uint64) uint64
+// Requires: AVX, AVX2
+TEXT ·describeBinsAVX2(SB), NOSPLIT, $0-32
+	MOVQ   n+8(FP), CX
+	MOVQ   bins+0(FP), DX
+	MOVQ   used+16(FP), BX
+	VXORPS Y0, Y0, Y0
+	VXORPS Y1, Y1, Y1
+	VXORPS Y2, Y2, Y2
+	XORQ   SI, SI
+	XORQ   AX, AX
+
+loop:
+	VMOVDQU     (DX)(AX*8), X3
+	VINSERTI128 $0x01, 32(DX)(AX*8), Y3, Y3
+	VMOVDQU     16(DX)(AX*8), X4
+	VINSERTI128 $0x01, 48(DX)(AX*8), Y4, Y4
+	VPUNPCKLQDQ Y4, Y3, Y5
+	VPUNPCKHQDQ Y4, Y3, Y6
+	VPADDQ      Y5, Y5, Y7
+	VPXOR       Y7, Y5, Y5
+	VPOR        Y5, Y0, Y0
+	VPOR        Y6, Y1, Y1
+	VPCMPEQQ    Y2, Y6, Y5
+	VMOVMSKPD   Y5, DI
+	ORQ         DI, SI
+	RORQ        $0x04, SI
+	ADDQ        $0x08, AX
+	CMPQ        AX, CX
+	JLT         loop
+	VMOVUPS     Y0, (BX)
+	VMOVUPS     Y1, 32(BX)
+	MOVQ        SI, ret+24(FP)
+	VZEROUPPER
+	RET
+
 // func partitionAVX2(rows *uint16, right *uint16, n int, codes *uint8, goesLeft *uint32, shuffles *byte) int
 // Requires: AVX, POPCNT
 TEXT ·partitionAVX2(SB), NOSPLIT, $0-56

@@ -35,6 +35,14 @@ var kernelCases = map[string]func(r *rand.Rand, n int) any{
 		_, fixed := quantized(rows)
 		return fixed
 	},
+	"thresholds": func(r *rand.Rand, n int) any {
+		s, bins := randomNode(r, n)
+		return []any{s.searchOrdered(bins[:n], bins[n]), s.score, s.left}
+	},
+	"pack": func(r *rand.Rand, n int) any {
+		s, bins := randomNode(r, n)
+		return s.pack(nil, buffer.View[int64](bins))
+	},
 	"gather": func(r *rand.Rand, n int) any {
 		dst := make([]uint64, n)
 		gather(dst, generate(3*n, r.Uint64), generate(n, func() uint16 { return uint16(r.IntN(n)) }), 3)

@@ -19,6 +19,11 @@ const groupBins, packedPadding = 64, 16
 // groupHeader describes the bins of a group.
 type groupHeader struct {
 	present uint64 // bit i says that bin i is not empty
+	fieldSizes
+}
+
+// fieldSizes is a struct of its own because the compiler keeps only those with up to four fields in registers.
+type fieldSizes struct {
 	// The first field of a bin is its gradient, in two's complement.
 	gradientBytes uint8
 	// A long bin then has its Hessian and its rows. A short bin has only one more field, of hessianBytes, with the
@@ -29,7 +34,7 @@ type groupHeader struct {
 const groupHeaderBytes = 12
 
 func readGroupHeader(data []byte) groupHeader {
-	return groupHeader{binary.LittleEndian.Uint64(data), data[8], data[9], data[10], data[11]}
+	return groupHeader{binary.LittleEndian.Uint64(data), fieldSizes{data[8], data[9], data[10], data[11]}}
 }
 
 func (h groupHeader) write(dst []byte) {
@@ -77,15 +82,21 @@ func (f *scale) pack(dst []byte, histogram []int64) []byte {
 	return dst[:at+packedPadding]
 }
 
-func (f *scale) packShort(dst []byte, bins []sums) (h groupHeader) {
-	var present, gradients, packed uint64
-	for i := len(bins) - 1; i >= 0; i-- {
+// describe returns groupHeader.present, and the bits that any bin needs for its gradient and for its packed word.
+func describe(bins []sums) (present, gradients, packed uint64) {
+	i, present, gradients, packed := wideDescribe(bins)
+	for ; i < len(bins); i++ {
 		bin := bins[i]
 		gradients, packed = gradients|magnitude(bin.gradient), packed|bin.packed
-		present = 2*present + (bin.packed|-bin.packed)>>63
+		present |= (bin.packed | -bin.packed) >> 63 << (i & 63)
 	}
+	return present, gradients, packed
+}
+
+func (f *scale) packShort(dst []byte, bins []sums) (h groupHeader) {
+	present, gradients, packed := describe(bins)
 	shift := f.shift & 63
-	h = groupHeader{present: present, gradientBytes: bytesFor(gradients | 1), hessianBits: uint8(bits.Len64(packed & (1<<shift - 1)))}
+	h.present, h.gradientBytes, h.hessianBits = present, bytesFor(gradients|1), uint8(bits.Len64(packed&(1<<shift-1)))
 	gap := h.gap(f)
 	h.hessianBytes = bytesFor(packed - packed>>shift*gap)
 	second, step := int(h.gradientBytes&15), h.binBytes()
@@ -104,7 +115,8 @@ func packLong(dst []byte, bins []longBin) (h groupHeader) {
 		gradients, hessians, rows = gradients|magnitude(bin.gradient), hessians|uint64(bin.hessian), rows|uint64(bin.rows)
 		present = 2*present + uint64(-bin.rows)>>63
 	}
-	h = groupHeader{present: present, gradientBytes: bytesFor(gradients | 1), hessianBytes: bytesFor(hessians), rowBytes: bytesFor(rows)}
+	h.present, h.gradientBytes = present, bytesFor(gradients|1)
+	h.hessianBytes, h.rowBytes = bytesFor(hessians), bytesFor(rows)
 	second, third, step := int(h.gradientBytes), int(h.gradientBytes+h.hessianBytes), h.binBytes()
 	for at := 0; present != 0; at, present = at+step, present&(present-1) {
 		bin := bins[bits.TrailingZeros64(present)]

@@ -22,6 +22,7 @@ const (
 	deepestShare // the share of the total gain from splits at the greatest depth that a tree's rounds allow
 	repeatedRows // 1 if the statistics show that model.init was fitted to many of the job's rows
 	reachedLimit // 1 if validation was still improving at the most trees that the job allows
+	lateGain     // see artifact.Report.LateGain
 	figureCount
 )
 
@@ -35,6 +36,12 @@ func (b *booster) measure(forest *gbdt.Forest, repeats bool) []float64 {
 	// The patience may outlast a low limit, so the best iteration must also be among the last tenth.
 	if b.Stop.Patience > 0 && !b.done && b.iterations() == b.Trees && 10*b.stopper.result() > 9*b.Trees {
 		figures[reachedLimit] = 1
+	}
+	if scores := b.stopper.scores; len(scores) > 0 {
+		before := scores[len(scores)*3/4]
+		if gain := (before - scores[len(scores)-1]) / math.Abs(before); gain > 0 {
+			figures[lateGain] = min(gain, 1)
+		}
 	}
 	var gain, deepest float64
 	for _, t := range b.kept() {
@@ -52,10 +59,10 @@ func (b *booster) measure(forest *gbdt.Forest, repeats bool) []float64 {
 	return figures
 }
 
-// Report adds the number of trees.
+// Report adds the number of trees, and what the last ones have gained.
 func (Hooks) Report(r *artifact.Report, measured []float64, _ []byte) {
 	if len(measured) == figureCount {
-		r.Trees = new(int(measured[keptIterations]))
+		r.Trees, r.LateGain = new(int(measured[keptIterations])), measured[lateGain]
 	}
 }
 
@@ -149,7 +156,7 @@ func rankingWarnings(r *selfcheck.Result) []param.Warning {
 	return nil
 }
 
-// growthWarnings warns if the trees have learned nothing, or if the limit on their depth held them back.
+// growthWarnings warns if the trees have learned nothing, or if a limit on their number or depth held them back.
 func growthWarnings(r *selfcheck.Result) []param.Warning {
 	// If the deepest splits still have this share of the gain, deeper ones would probably gain much too.
 	const largeShare = 0.03
@@ -164,6 +171,11 @@ func growthWarnings(r *selfcheck.Result) []param.Warning {
 	case none:
 		return []param.Warning{param.Warningf("no_trees", "no tree has found a split, so the model is %s: "+
 			"check that features and labels vary, or lower model.min_rows from %d", model, j.Model.MinRows)}
+	case j.ValidatedTrees() && j.Selection.Chosen().AtCeiling && len(r.Measured) == figureCount &&
+		int(r.Measured[newIterations]) == j.Model.Trees:
+		return []param.Warning{param.Warningf("not_converged", "the choice has limited the job to %d trees, although "+
+			"its trial was still improving: for a model that may be better but takes longer, train the saved job.yaml "+
+			"with model.trees=%d", j.Model.Trees, 3*j.Model.Trees)}
 	case !auto && !j.ValidatedTrees() && j.Model.Depth == 0 && len(r.Measured) == figureCount && r.Measured[deepestShare] > largeShare:
 		return []param.Warning{param.Warningf("shallow_trees", "%.1f%% of the gain is at the default limit of the depth, so deeper trees "+
 			"would learn faster: set model.depth to %d, or add trees", 100*r.Measured[deepestShare], min(j.Model.Leaves-1, 64))}

@@ -1,7 +1,6 @@
 package boost
 
 import (
-	"math"
 	"slices"
 
 	"parley/internal/linalg"
@@ -96,10 +95,7 @@ const (
 
 // search returns the best split in the histograms of some columns.
 func (s *searcher) search(columns []column, histogram []sums, sample featureSample) (best candidate) {
-	s.total = sums{}
-	for _, bin := range firstOf(histogram, columns, sample) {
-		s.total = s.total.plus(bin)
-	}
+	s.total = totalOf(firstOf(histogram, columns, sample))
 	if s.rows(s.total) < 2*s.MinRows {
 		return best
 	}
@@ -116,9 +112,13 @@ func (s *searcher) search(columns []column, histogram []sums, sample featureSamp
 			// making the result depend on which features a range has.
 			floor := max(least, own+best.gain/2)
 			s.monotone, s.l2, s.score = d.monotone, s.L2, floor
-			x := candidate{split: s.searchFeature(d, s.binsOf(d, histogram[:c.size()]))}
+			found := s.searchFeature(d, s.binsOf(d, histogram[:c.size()]))
+			if s.score <= floor {
+				continue
+			}
+			x := candidate{split: found}
 			x.feature, x.gain, x.sides = int32(d.feature), s.score-own, [2]sums{s.left, s.total.minus(s.left)}
-			if s.score > floor && x.beats(&best) {
+			if x.beats(&best) {
 				best = x
 			}
 		}
@@ -169,69 +169,6 @@ func (s *searcher) searchFeature(d digit, bins []sums) (best split) {
 		best.below, best.defaultLeft = below, true
 	}
 	return best
-}
-
-// searchOrdered finds the best threshold of an ordered feature, given the sums that are on the left in any case. It
-// returns the number of leading bins that go left, or 0 if no threshold improves s.score.
-func (s *searcher) searchOrdered(bins []sums, left sums) uint16 {
-	cutoff, last := s.thresholdCutoff(bins)
-	below := 0
-	for i := 0; i < len(bins); i++ {
-		i, left = s.nextPromising(bins, i, left, cutoff, last)
-		if i < len(bins) && s.improves(left, s.MinRows) {
-			below = i + 1
-		}
-	}
-	// If empty bins follow the threshold, it moves to the middle of that gap, as a compromise for new rows.
-	next := below
-	for below > 0 && next < len(bins) && bins[next].packed == 0 {
-		next++
-	}
-	if next == len(bins) { // all regular bins go left, so the split separates only the default bin
-		return uint16(next)
-	}
-	return uint16((below + next) / 2)
-}
-
-// nextPromising adds the bins from first on to left, until a threshold may improve s.score. It returns that bin, or
-// else len(bins). cutoff and last are those of thresholdCutoff. The loop has no call, and tests for an empty bin last,
-// since that branch is often mispredicted in small nodes.
-func (s *searcher) nextPromising(bins []sums, first int, left sums, cutoff uint64, last int) (int, sums) {
-	mask := uint64(1)<<(s.shift&63) - 1
-	g, h := s.gradient(s.total), s.hessian(s.total)+s.l2+s.l2
-	gradientUnit, hessianUnit, l2, score := s.gradientUnit, s.hessianUnit, s.l2, s.score
-	for i := first; i < len(bins); i++ {
-		left = left.plus(bins[i])
-		if i < last && linalg.Mix(s.seed+uint64(i)) > cutoff {
-			continue
-		}
-		gl, hl := float64(float64(left.gradient)*gradientUnit), float64(float64(int64(left.packed&mask))*hessianUnit)+l2
-		gr, hr := g-gl, h-hl
-		// This tests gl²/hl + gr²/hr > score with the denominators multiplied out. Clamping a leaf's value only lowers
-		// its gain, so the test safely rejects most splits without a division.
-		if float64(gl*gl*hr)+float64(gr*gr*hl) > score*hl*hr && bins[i].packed != 0 {
-			return i, left
-		}
-	}
-	return len(bins), left
-}
-
-// thresholdCutoff returns the hash up to which the thresholds before the bin last are tried. last is the highest bin
-// with rows, whose threshold separates the missing values. It is 0 if all thresholds are tried.
-func (s *searcher) thresholdCutoff(bins []sums) (cutoff uint64, last int) {
-	// With random splits a node tries about so many thresholds. Successive trees then split at different places, and
-	// their sum is smoother (Geurts, Ernst and Wehenkel, "Extremely randomized trees", 2006).
-	const randomThresholds = 4
-	filled := uint64(0)
-	for i := 0; s.random && i < len(bins); i++ {
-		if bins[i].packed != 0 {
-			filled, last = filled+1, i
-		}
-	}
-	if filled <= 1+randomThresholds {
-		return 0, 0
-	}
-	return math.MaxUint64 / (filled - 1) * randomThresholds, last
 }
 
 // improves reports whether the split with the given left side satisfies the limits and the monotone constraint, and

@@ -111,7 +111,7 @@ func TestRandomSplits(t *testing.T) {
 			t.Fatalf("the split is %+v", got)
 		}
 	}
-	if skipped := thresholds[0]; skipped < nodes/4 || skipped > nodes/2 || len(thresholds) < bins/2 {
+	if skipped := thresholds[0]; skipped < nodes/4 || skipped > nodes/2 || len(thresholds) < bins/3 {
 		t.Errorf("the nodes by threshold are %v", thresholds)
 	}
 }

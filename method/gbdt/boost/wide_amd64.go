@@ -99,13 +99,32 @@ func wideSubtract(dst, x []int64) int {
 	return n
 }
 
-var lossKernels = [...]func(dst *float32, margins *float64, labels, weights, sums *float32, positive float32, n int){
-	squaredLoss: squaredAVX2, logisticLoss: logisticAVX2, poissonLoss: poissonAVX2}
-
 func wideDerive(f fusedLoss, dst []derivatives, margins []float64, labels, weights []float32, sums *laneSums) int {
 	n := leading(min(len(dst), len(margins), len(labels), len(weights)), lanes)
-	if n > 0 {
-		lossKernels[f.kind](&dst[0].gradient, &margins[0], &labels[0], &weights[0], &sums.loss[0], f.positive, n)
+	switch { // a call through a table would move sums to the heap
+	case n == 0:
+	case f.kind == squaredLoss:
+		squaredAVX2(&dst[0].gradient, &margins[0], &labels[0], &weights[0], &sums.loss[0], f.positive, n)
+	case f.kind == logisticLoss:
+		logisticAVX2(&dst[0].gradient, &margins[0], &labels[0], &weights[0], &sums.loss[0], f.positive, n)
+	case f.kind == poissonLoss:
+		poissonAVX2(&dst[0].gradient, &margins[0], &labels[0], &weights[0], &sums.loss[0], f.positive, n)
 	}
 	return n
+}
+
+// wideSkip adds leading bins to left, of which none passes the test, and returns their number.
+func wideSkip(bins []sums, left *sums, test *gainTest) int {
+	if n := leading(len(bins), 4); n > 0 {
+		return skipThresholdsAVX2(&bins[0].gradient, &left.gradient, 2*n, &test.g) / 2
+	}
+	return 0
+}
+
+func wideDescribe(bins []sums) (n int, present, gradients, packed uint64) {
+	var used [8]uint64
+	if n = leading(len(bins), 4); n > 0 {
+		present = ^describeBinsAVX2(&bins[0].gradient, 2*n, &used[0]) >> (groupBins - n)
+	}
+	return n, present, used[0] | used[1] | used[2] | used[3], used[4] | used[5] | used[6] | used[7]
 }

@@ -14,3 +14,7 @@ func wideDerive(fusedLoss, []derivatives, []float64, []float32, []float32, *lane
 func wideGatherFour([]wordChunk, int, []uint64, []uint16, int) int { return 0 }
 
 func prefetch([]uint64, []uint16, int) {}
+
+func wideSkip([]sums, *sums, *gainTest) int { return 0 }
+
+func wideDescribe([]sums) (n int, present, gradients, packed uint64) { return 0, 0, 0, 0 }

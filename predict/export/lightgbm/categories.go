@@ -127,6 +127,8 @@ func (e *exporter) timePartInput(name string, f feature.Fitted, rules *feature.C
 	switch part.Time {
 	case "year":
 		first, end = 1900, 2200
+	case "week":
+		about = "ISO week"
 	case "weekday":
 		about += " (Monday is 0)"
 	}

@@ -64,10 +64,15 @@ func (g *featureGraph) timePart(column string, part cell.TimePart) string {
 		return mod(div(seconds, 60), 60)
 	case cell.Hour:
 		return mod(div(seconds, 3600), 24)
-	case cell.Weekday: // Monday is 0, and 1970 began on a Thursday
-		return mod(g.op("Add", div(seconds, cell.SecondsPerDay), 3.0), 7)
 	}
-	quarterDays := affine(4, div(seconds, cell.SecondsPerDay), 4*daysTo1970+3.0)
+	days := div(seconds, cell.SecondsPerDay)
+	switch part {
+	case cell.Weekday: // Monday is 0, and 1970 began on a Thursday
+		return mod(g.op("Add", days, 3.0), 7)
+	case cell.Week: // it belongs to the year of its Thursday
+		days = g.op("Mul", div(g.op("Add", days, 3.0), 7), 7.0)
+	}
+	quarterDays := affine(4, days, 4*daysTo1970+3.0)
 	inCentury := affine(4, div(mod(quarterDays, daysIn400Years), 4), 3.0)
 	inYear := affine(5, div(mod(inCentury, daysIn4Years), 4), 2*daysIn5Months+2.0) // in fifths of days; March is month 2
 	switch part {
@@ -77,5 +82,12 @@ func (g *featureGraph) timePart(column string, part cell.TimePart) string {
 		return g.op("Add", mod(div(inYear, daysIn5Months), 12), 1.0)
 	}
 	year := affine(100, div(quarterDays, daysIn400Years), div(inCentury, daysIn4Years))
-	return g.op("Add", year, div(inYear, 12*daysIn5Months))
+	if year = g.op("Add", year, div(inYear, 12*daysIn5Months)); part == cell.Year {
+		return year
+	}
+	const marchToJanuary = 306 // days
+	before := g.op("Sub", year, 1.0)
+	leapDays := g.op("Add", g.op("Sub", div(before, 4), div(before, 100)), div(before, 400))
+	newYear := g.op("Sub", affine(365, before, leapDays), float64(daysTo1970-marchToJanuary))
+	return g.op("Add", div(g.op("Sub", days, newYear), 7), 1.0)
 }

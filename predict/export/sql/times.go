@@ -42,7 +42,8 @@ func dateFormats(r cell.Reading) []dateFormat {
 
 // timeParts are the expressions of the parts of a timestamp. The week begins on Monday, with 0.
 var timeParts = map[string]string{"hour": "extract(hour FROM %s)", "weekday": "extract(isodow FROM %s) - 1", "month": "extract(month FROM %s)",
-	"day": "extract(day FROM %s)", "minute": "extract(minute FROM %s)", "year": "extract(year FROM %s)"}
+	"day": "extract(day FROM %s)", "minute": "extract(minute FROM %s)", "year": "extract(year FROM %s)",
+	"week": "extract(week FROM %s)"}
 
 // timePart returns a part of a datetime column as a category.
 func (q *query) timePart(column, part string) term {
