@@ -11,7 +11,7 @@ func (d *jobDraft) treeModel() {
 	case loss == "linear":
 		loss = "mse"
 	}
-	if d.variant != nil && len(d.variant.Settings) > 2 { // more than the bins and the kind of splits
+	if d.variant != nil && len(d.variant.Settings) > 2 { // more than the size or the bins, and the kind of splits
 		d.line("# Gradient-boosted trees. Validation has chosen their number: if you change the job or the data, set it to auto.")
 	} else {
 		d.line("# Gradient-boosted trees. Validation chooses their number.")

@@ -16,10 +16,11 @@ import (
 const leastTrialRows, leastClassRows = 50, 10
 
 // HasVariants reports whether there is anything for validation to choose. That takes a table with features besides
-// text. A warm start has the features and the kind of its model.
+// text, or text that may have word pairs. A warm start has the features and the kind of its model.
 func (x *Draft) HasVariants() bool {
 	d := x.draft
-	return d.supervised() && d.survey.Sparse == nil && d.ratings == nil && d.hasFeature() && d.given.Model.Init == ""
+	return d.supervised() && d.survey.Sparse == nil && d.ratings == nil && d.given.Model.Init == "" &&
+		(d.hasFeature() || x.LeavesModelOpen() && d.phrases(namesOf(d.texts)) != nil)
 }
 
 // LeavesModelOpen reports whether the user's settings leave the model to validation, and not only the types of the
@@ -44,7 +45,8 @@ func (x *Draft) Variants(j *job.Job) (space selection.Space, sample []byte) {
 	return x.variants(j, true)
 }
 
-// ColumnVariants is Variants for selection.ChooseColumns. The sample is also nil if no column has a variant.
+// ColumnVariants is Variants for a model that the user has named. It has no crosses, and no sample if
+// there is nothing to try.
 func (x *Draft) ColumnVariants(j *job.Job) (space selection.Space, sample []byte) {
 	return x.variants(j, false)
 }
@@ -52,21 +54,21 @@ func (x *Draft) ColumnVariants(j *job.Job) (space selection.Space, sample []byte
 func (x *Draft) variants(j *job.Job, all bool) (space selection.Space, sample []byte) {
 	d, given, byTime := x.draft, x.draft.given, j.Data.Split.ByTime()
 	space = selection.Space{Losses: d.losses(byTime), Columns: len(d.inputs) + len(d.texts), ByTime: byTime,
-		Outputs: int(d.outputs()), IDGain: d.idGain(),
-		Tuned: given.Model.Trees != 0 || given.Optimizer.Rate != 0 || given.Run.Stop != nil || given.Model.ClassWeight != ""}
+		Outputs: int(d.outputs()), IDGain: d.idGain(), OnlyText: !d.hasFeature()}
 	defer func() { d.survey.trials = nil }() // training needs the memory
 	t := d.survey.trialSample(j, space.Outputs)
 	if space.Rows = len(t.rows); space.Rows < max(leastTrialRows, leastClassRows*space.Outputs) {
 		return space, nil
 	}
-	space.Doublings = bits.Len(uint(t.scale)) - 1
+	space.Scale, space.Doublings = t.scale, bits.Len(uint(t.scale))-1
 	if d.choosesWords() {
 		space.Documents = namesOf(d.texts)
 	}
-	if given.Data.Features == nil {
+	if given.Data.Features == nil && !space.OnlyText {
 		d.propose(&space, t, all)
 	}
-	if !all && space.Codes == nil && space.Titles == nil {
+	space.Phrases = d.phrases(slices.Concat(space.Documents, space.Titles))
+	if !all && space.Codes == nil && space.Titles == nil && !space.HasOpenSize() {
 		return space, nil
 	}
 	return space, t.csv()
@@ -75,6 +77,9 @@ func (x *Draft) variants(j *job.Job, all bool) (space selection.Space, sample []
 // With returns the draft of a variant, without its Settings.
 func (x *Draft) With(v job.Variant) *Draft {
 	d := *x.draft
+	if d.wordPairs = v.WordPairs; !d.hasFeature() { // a table of texts has no other variants
+		return d.finish()
+	}
 	d.variant, d.trees, d.curves = &v, v.Family == job.TreeFamily, v.Family == job.AdditiveFamily
 	if v.Loss != "" {
 		d.goal.kind, d.goal.why = strings.Replace(v.Loss, "mse", "linear", 1), "regression; validation has chosen the loss"
@@ -168,6 +173,24 @@ func (d *jobDraft) titles() []string {
 	})
 	slices.SortStableFunc(found, func(a, b *Column) int { return cmp.Compare(b.Distinct, a.Distinct) })
 	return namesOf(found[:min(mostTitles, len(found))])
+}
+
+// phrases returns those of some text columns whose pairs of words are worth a trial. On few rows hardly any pair recurs.
+// On much text, or with many classes, their weights would multiply the time and the memory of the job.
+func (d *jobDraft) phrases(texts []string) (found []string) {
+	const leastRows, leastWords, mostWeights = 1000, 2, 20e6
+	words := 0.0
+	for _, name := range texts {
+		if c := d.survey.column(name); c.Texts != nil {
+			if words += float64(c.Texts.Words * float64(c.Values)); c.Texts.Words >= leastWords && !c.isList() {
+				found = append(found, name)
+			}
+		}
+	}
+	if !d.choosesWords() || d.survey.Rows < leastRows || words*float64(d.outputs()) > mostWeights {
+		return nil
+	}
+	return found
 }
 
 func namesOf(columns []*Column) []string {

@@ -41,23 +41,26 @@ def run_catboost(directory: str, table: Table, frame: Any) -> dict[str, Any]:
 
 
 def run_parley(directory: str, table: Table, frame: Any) -> dict[str, Any]:
-    train, test = split(frame)
+    return train_parley(directory, table.kind, *split(frame))
+
+
+def train_parley(directory: str, kind: str, train: Any, test: Any) -> dict[str, Any]:
     tools.write(directory, train, test)
     run = f"{directory}/run"
     with tempfile.TemporaryDirectory() as os.environ["XDG_CACHE_HOME"]:
         seconds = timed(tools.PARLEY, "train", f"{directory}/train.csv", "--label", "y", "--force", f"output={run}")
-        flags = ["--probabilities"] if table.kind == "softmax" else []
+        flags = ["--probabilities"] if kind == "softmax" else []
         output = io.StringIO(tools.run("predict", run, f"{directory}/test.csv", *flags))
     with open(f"{run}/report.json") as f:
         report = json.load(f)
     predicted, classes = np.loadtxt(output), sorted(set(train.y))
-    if table.kind == "logistic":
+    if kind == "logistic":
         predicted = np.stack([1 - predicted, predicted], axis=1)
         classes.sort(key=lambda name: str(name) == report.get("positive_class"))
     return {
         "seconds": seconds,
-        "losses": list(row_losses(table.kind, test.y.to_numpy(), predicted, classes)),
-        "printed": report["metrics"]["holdout"]["rmse" if table.kind == "linear" else "logloss"],
+        "losses": list(row_losses(kind, test.y.to_numpy(), predicted, classes)),
+        "printed": report["metrics"]["holdout"]["rmse" if kind == "linear" else "logloss"],
         "chose": "".join(c["name"] for c in report.get("candidates", []) if c.get("chosen")),
     }
 

@@ -83,7 +83,6 @@ func (c *chooser) choose(ctx context.Context, j *job.Job) (*job.Variant, *job.Se
 	if sample == nil {
 		return nil, nil, err
 	}
-	space.Tuned, space.GivenSplits = space.Tuned || c.tuning, c.sets("model.random_splits")
 	c.notef("Choosing the model by validation on %d of the training rows. --model skips this.", space.Rows)
 	err = c.onSample(ctx, sample, func() (err error) {
 		chosen.Candidates, err = selection.Choose(ctx, space, c)
@@ -92,8 +91,7 @@ func (c *chooser) choose(ctx context.Context, j *job.Job) (*job.Variant, *job.Se
 	if err != nil {
 		return nil, nil, err
 	}
-	unfinished := func(x job.Candidate) bool { return x.Error == errOutOfTime.Error() }
-	chosen.Candidates = slices.DeleteFunc(chosen.Candidates, unfinished)
+	chosen.Candidates = slices.DeleteFunc(chosen.Candidates, wasCut)
 	switch trees := c.untriedTrees(ctx, space, chosen); {
 	case trees != nil:
 		c.notef("The choice was cut short before it had validated trees. They usually win, so the model is gbdt.")
@@ -109,6 +107,9 @@ func (c *chooser) choose(ctx context.Context, j *job.Job) (*job.Variant, *job.Se
 	c.explain(space)
 	return &chosen.Chosen().Variant, chosen, nil
 }
+
+// wasCut reports whether the time limit has kept a candidate from being validated.
+func wasCut(x job.Candidate) bool { return x.Error == errOutOfTime.Error() }
 
 // screen returns the variants of a job, and shows that it is looking for them. That cannot be cancelled, so after an
 // error it goes on in the background, and the draft must not be used again.
@@ -129,7 +130,16 @@ func (c *chooser) screen(ctx context.Context, variants func(*job.Job) (selection
 	if err != nil {
 		return selection.Space{}, nil, err
 	}
-	return space, sample, nil
+	return c.constrained(space), sample, nil
+}
+
+// constrained adds to a space what the user's settings say about trees.
+func (c *chooser) constrained(space selection.Space) selection.Space {
+	j := c.given
+	space.Tuned = c.tuning || c.sets("model.trees") || j.Model.Trees != 0 || j.Optimizer.Rate != 0 ||
+		j.Run.Stop != nil || j.Model.ClassWeight != ""
+	space.GivenSize, space.GivenSplits = j.Model.Leaves != 0 || j.Model.Depth != 0, c.sets("model.random_splits")
+	return space
 }
 
 // onSample writes the sample to a file, and calls search, which runs the trials.
@@ -272,6 +282,7 @@ func validate(ctx context.Context, j *job.Job, report *artifact.Report) (fit sel
 	}
 	defer rows.Close()
 	fit.Job, fit.Trees = model.Job, *cmp.Or(report.Trees, new(0))
+	fit.LateGain = report.LateGain
 	train := report.Metrics.Train
 	fit.TrainingLoss = cmp.Or(train["logloss"], train["rmse"]*train["rmse"])
 	fit.Rows, err = fold.Outcomes(ctx, rows)

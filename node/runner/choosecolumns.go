@@ -12,30 +12,52 @@ import (
 	"parley/internal/tune/selection"
 )
 
+// namedChoice is what validation has chosen for a model that the user has named.
+type namedChoice struct {
+	codes, titles []string
+	trees         []job.Candidate // nil unless larger trees have won
+}
+
 // chooseColumns returns the job of a model that the user has named, in which validation has chosen the types of the
-// columns.
-func (c *chooser) chooseColumns(ctx context.Context, named *draftedJob) (_ *draftedJob, err error) {
-	var codes, titles []string
-	if named.draft.HasOpenColumns() {
-		if codes, titles, err = c.tryColumns(ctx, named.Job); err != nil {
+// columns, and the size of trees.
+func (c *chooser) chooseColumns(ctx context.Context, named *draftedJob) (j *draftedJob, err error) {
+	var found namedChoice
+	if named.draft.HasOpenColumns() || c.mayEnlargeTrees(named.Job) {
+		if err = c.tryNamed(ctx, named.Job, &found); err != nil {
 			return nil, err
 		}
 	}
-	draft := named.draft.WithColumns(codes, titles)
+	if found.trees != nil {
+		chosen := &job.Selection{Candidates: slices.DeleteFunc(found.trees, wasCut)}
+		c.Observer.Chosen(chosen.Candidates)
+		if j, err = c.load(ctx, chosen.Chosen().Variant, c.limit.overrides()...); err == nil {
+			j.Selection = chosen
+		}
+		return j, err
+	}
+	draft := named.draft.WithColumns(found.codes, found.titles)
 	// Thousands of features take long to load.
-	if codes == nil && !c.limit.reached && bytes.Equal(draft.Text, named.draft.Text) {
+	if found.codes == nil && !c.limit.reached && bytes.Equal(draft.Text, named.draft.Text) {
 		return named, nil
 	}
 	return c.loadDraft(ctx, draft, slices.Concat(c.overrides, c.limit.overrides()))
 }
 
-// tryColumns runs the trials with which the same command would begin without its model. So a column gets the same type
-// whatever the model is, also if its loss cannot be compared row by row.
-func (c *chooser) tryColumns(ctx context.Context, named *job.Job) (codes, titles []string, err error) {
+// mayEnlargeTrees is a quick test of whether a named model has trees whose size is worth a trial. Trials are compared as
+// predictions of the mean, which rules out some losses.
+func (c *chooser) mayEnlargeTrees(named *job.Job) bool {
+	m, space := &named.Model, selection.Space{Rows: int(c.survey.Rows), Columns: len(c.survey.Columns), Outputs: 1}
+	return c.draft.Family() == job.TreeFamily && m.Quantile == 0 && m.Loss.Formula() == nil && !m.RowLoss().Ranks &&
+		c.constrained(space).HasOpenSize()
+}
+
+// tryNamed runs the trials with which the same command would begin without its model. So a column gets the same type
+// whatever the model is, also if its loss cannot be compared row by row. The trials of trees follow.
+func (c *chooser) tryNamed(ctx context.Context, named *job.Job, found *namedChoice) (err error) {
 	open := *c
 	open.overrides = withoutModel(c.overrides, named)
 	if open.given, err = job.Given(open.overrides); err != nil {
-		return nil, nil, err
+		return err
 	}
 	task := survey.Regression
 	if named.AutoLoss != "" || named.Model.OpenLoss != nil {
@@ -45,25 +67,32 @@ func (c *chooser) tryColumns(ctx context.Context, named *job.Job) (codes, titles
 	}
 	j, err := c.firstValid(ctx, c.survey, task, open.given, open.overrides)
 	if err != nil { // some keys of data suit only the named model
-		return nil, nil, nil
+		return nil
 	} else if !j.draft.HasVariants() {
-		return j.draft.RatingIDs(), nil, nil
+		found.codes = j.draft.RatingIDs()
+		return nil
 	}
 	open.draft = j.draft
 	space, sample, err := c.screen(ctx, j.draft.ColumnVariants, j.Job)
 	if c.draft.Family() == job.TreeFamily { // trees have no words
 		space.Titles = nil
 	}
-	if sample == nil || space.Codes == nil && space.Titles == nil {
-		return nil, nil, err
+	if sample != nil && (space.Codes != nil || space.Titles != nil) {
+		c.notef("Choosing the types of %s by validation. data.read skips this.",
+			strings.Join(slices.Concat(space.Codes, space.Titles), ", "))
+		err = open.onSample(ctx, sample, func() (err error) {
+			found.codes, found.titles, err = selection.ChooseColumns(ctx, space, &open)
+			return err
+		})
 	}
-	c.notef("Choosing the types of %s by validation. data.read skips this.",
-		strings.Join(slices.Concat(space.Codes, space.Titles), ", "))
-	err = open.onSample(ctx, sample, func() (err error) {
-		codes, titles, err = selection.ChooseColumns(ctx, space, &open)
+	if err != nil || sample == nil || c.limit.reached || !c.mayEnlargeTrees(named) || !space.HasOpenSize() {
+		return err
+	}
+	c.notef("Choosing the size of the trees by validation. model.leaves or model.trees skips this.")
+	return c.onSample(ctx, sample, func() (err error) {
+		found.trees, err = selection.ChooseTrees(ctx, space, found.codes, c)
 		return err
 	})
-	return codes, titles, err
 }
 
 // withoutModel returns the overrides that describe the data of a job. A ranking becomes a regression on the grades, in

@@ -17,6 +17,7 @@ type entry struct {
 	fits    []Fit
 	ahead   []Fit // those of the next folds, which extend has yet to accept
 	failure string
+	patient bool // its trees have a lower rate than those of other trials
 }
 
 // try validates a variant on the first fold. It returns nil if the variant is invalid, fails, or was tried before.
@@ -50,7 +51,7 @@ func (s *search) trainAhead(folds int, entries ...*entry) {
 	var owners []*entry
 	for _, e := range entries {
 		for fold := len(e.fits) + len(e.ahead); fold < folds; fold++ {
-			trials, owners = append(trials, Trial{e.Variant, fold}), append(owners, e)
+			trials, owners = append(trials, s.trial(e, fold)), append(owners, e)
 		}
 	}
 	if trials == nil || s.err != nil {
@@ -122,6 +123,8 @@ func (s *search) better(incumbent, challenger *entry) *entry {
 	d, limit := s.contest(incumbent, challenger), budget
 	if incumbent.Family == challenger.Family { // the race between the families matters most, and comes last
 		limit /= 4
+	} else if s.isLarge() {
+		limit = s.work + 2*budget
 	}
 	for d.isOpen() && d.folds < Folds && !s.ByTime && s.work < limit {
 		s.trainAhead(d.folds+1, incumbent, challenger)
@@ -136,6 +139,9 @@ func (s *search) better(incumbent, challenger *entry) *entry {
 	case toward == 0 && challenger.Loss == "mse" && incumbent.Loss != "mse": // so may this loss, whose forecasts cannot explode
 	case s.ByTime: // a single period can favor a model by chance, in a way that its own rows do not show
 		needed = max(1.5*needed, substantial+max(0, levelError(incumbent)-levelError(challenger))/d.loss)
+	case toward > 0 && s.isLarge() && incumbent.Words == nil:
+		// The job has half as many rows again as a trial. Trees gain more from those, so the doubt counts for them.
+		d.gain, needed = d.gain+min(needed, substantial), 0
 	case toward > 0:
 		needed = min(needed, substantial)
 	}
@@ -178,9 +184,12 @@ func levelError(e *entry) float64 {
 // contest is compare with a credit for what trees gain between a trial and the job, less what the other model gains.
 func (s *search) contest(a, b *entry) difference {
 	d := s.compare(a, b)
-	length := float64(min(max(a.fits[0].Trees, b.fits[0].Trees), s.trialTrees())) / float64(s.trialTrees())
+	length := max(s.lengthOf(a), s.lengthOf(b))
+	if !s.isLarge() || a.patient || b.patient { // the rate of its trials is closer to that of the job
+		length *= length
+	}
 	credit := float64(creditPerDoubling * float64(min(s.Doublings, creditedDoublings)))
-	credit += float64(creditOfLongest * length * length)
+	credit += float64(creditOfLongest * length)
 	credit -= s.linearCredit(a) + s.linearCredit(b)
 	d.gain += float64(credit * towardTrees(a, b))
 	return d

@@ -24,17 +24,21 @@ type Space struct {
 	Losses    []string   // the losses of a regression, the most plausible first; otherwise only ""
 	Documents []string   // columns of long texts, whose words the first candidate has
 	Titles    []string   // columns of short texts, which it takes for categories or leaves out
+	Phrases   []string   // those of the Documents and Titles for which pairs of words are affordable
 	Codes     []string   // columns of integers that behave like categories
 	Crosses   [][]string // combinations of categories, which may include Codes
 
-	Rows      int // of the sample that the trials use
-	Doublings int // how often the sample would have to double to be as large as the training data
+	Rows      int     // of the sample that the trials use
+	Doublings int     // how often the sample would have to double to be as large as the training data
+	Scale     float64 // the training rows for each row of the sample, of which Doublings is rounded down
 	Columns   int
 	Outputs   int  // the number of classes if there are more than two, and otherwise 1
+	OnlyText  bool // the Documents are the only features
 	ByTime    bool // validation is on the latest rows
 	// Tuned says that the user sets or tunes keys on which the number of trees depends, so a trial cannot fix it.
 	Tuned       bool
 	GivenSplits bool // the user has set model.random_splits
+	GivenSize   bool // the user has set model.leaves or model.depth
 	// MayBeOrdered says that some of the Codes may be times or counts. Greater values would be unknown categories,
 	// which validation on random rows hardly shows.
 	MayBeOrdered bool
@@ -51,10 +55,11 @@ type Trial struct {
 
 // Fit is the result of a Trial.
 type Fit struct {
-	Rows  []metric.Outcome // those of the fold, in the same order for all variants; with Space.ByTime, by time
-	Job   *job.Job         // with the defaults that were chosen from the data
-	Trees int
-	Error string // why the variant cannot be trained
+	Rows     []metric.Outcome // those of the fold, in the same order for all variants; with Space.ByTime, by time
+	Job      *job.Job         // with the defaults that were chosen from the data
+	Trees    int
+	LateGain float64 // as in the report
+	Error    string  // why the variant cannot be trained
 	// TrainingLoss is the log loss or the mean squared error of the other folds, or 0 if it is not known.
 	TrainingLoss float64
 }
@@ -102,15 +107,20 @@ func ChooseColumns(ctx context.Context, space Space, t Trainer) (codes, titles [
 // none if no variant can be trained.
 func Choose(ctx context.Context, space Space, t Trainer) ([]job.Candidate, error) {
 	s := newSearch(ctx, space, t)
-	additive := s.bestAdditive()
-	trees := s.bestTrees(additive)
+	var additive, trees *entry
+	if s.OnlyText {
+		additive = s.try(job.Variant{Family: job.LinearFamily, Words: s.Documents})
+	} else {
+		additive = s.bestAdditive()
+		trees = s.bestTrees(additive)
+	}
 	best := s.betterOnAllRows(additive, trees)
 	switch {
 	case best == nil:
 	case best == additive:
 		best = s.refineAdditive(best, trees)
-	case s.work < budget: // exact splits are better where the label has sharp steps and little noise
-		best = s.challenge(best, func(v *job.Variant) { v.Settings = s.trialSettings() })
+	case s.work < budget && !s.isLarge() && s.Doublings == 0:
+		best = s.challengeBySplits(best)
 	}
 	if best == nil {
 		return nil, s.err
@@ -189,6 +199,9 @@ func (s *search) refineAdditive(best, trees *entry) *entry {
 	if s.Titles != nil && slices.Contains(best.Words, s.Titles[0]) && s.work < budget {
 		best = s.challenge(best, func(v *job.Variant) { v.WordsOnly = true })
 	}
+	if slices.ContainsFunc(best.Words, func(column string) bool { return slices.Contains(s.Phrases, column) }) {
+		best = s.challenge(best, func(v *job.Variant) { v.WordPairs = true })
+	}
 	return best
 }
 
@@ -217,7 +230,7 @@ func (s *search) candidates(best *entry) (all []job.Candidate) {
 			c.StandardError = value * power * d.standardError
 		}
 		if e.Family == job.TreeFamily && e.failure == "" {
-			c.Settings = s.finalSettings(e)
+			c.Settings, c.AtCeiling = s.finalSettings(e)
 		}
 		all = append(all, c)
 	}
@@ -233,11 +246,13 @@ func Name(v job.Variant) string {
 		}
 	}
 	add(v.Loss != "", "%s", v.Loss)
+	add(leavesOf(v) != "", "%s leaves", leavesOf(v))
 	add(slices.Contains(v.Settings, randomSplits), "random splits")
 	add(v.Codes != nil, "codes as categories")
 	add(len(v.Crosses) == 1, "1 cross")
 	add(len(v.Crosses) > 1, "%d crosses", len(v.Crosses))
 	add(v.Words != nil && !v.WordsOnly, "words of %s", strings.Join(v.Words, " and "))
 	add(v.Words != nil && v.WordsOnly, "only the words of %s", strings.Join(v.Words, " and "))
+	add(v.WordPairs, "word pairs")
 	return strings.Join(parts, ", ")
 }

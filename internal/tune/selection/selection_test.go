@@ -1,8 +1,10 @@
 package selection
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -20,6 +22,7 @@ type simulated struct {
 	rows         int
 	signal       float64
 	errors       map[string]float64 // the size of the error by the variant's name; 1 for others, and negative for a failure
+	trees        int                // that a trial keeps, at most; 80 by default
 	levels       map[job.Family]float64
 	trainingLoss float64
 	refuse       job.Family
@@ -46,7 +49,17 @@ func (s *simulated) fit(v job.Variant, fold int) (Fit, error) {
 	} else if size < 0 {
 		return Fit{Error: "it diverges"}, s.err
 	}
-	fit := Fit{Job: new(job.Job), Trees: 80, TrainingLoss: s.trainingLoss}
+	j, err := job.Given(append([]string{"model.leaves=48"}, v.Settings...))
+	if err != nil {
+		return Fit{}, err
+	}
+	fit := Fit{Job: j, Trees: min(cmp.Or(s.trees, 80), j.Model.Trees), TrainingLoss: s.trainingLoss}
+	if s.trees > j.Model.Trees {
+		fit.LateGain = 0.1
+	}
+	if slow, listed := s.errors[fmt.Sprint(j.Model.Trees, " trees")]; listed {
+		size = slow
+	}
 	data, own := rand.New(rand.NewPCG(1, uint64(fold))), rand.New(rand.NewPCG(uint64(len(Name(v))), uint64(fold)))
 	for range s.rows / Folds {
 		mean := s.signal * data.NormFloat64()
@@ -73,11 +86,15 @@ func TestChoose(t *testing.T) {
 		"no trees allowed":      {Space{}, simulated{errors: sizes{trees: 0}, refuse: job.TreeFamily}, "gam"},
 		"useless documents":     {Space{Documents: []string{"d"}}, simulated{errors: sizes{"gam": 0, "gam, words of d": 0}}, "gam"},
 		"crosses":               {Space{Crosses: [][]string{{"a", "b"}}}, simulated{errors: sizes{trees + ", 1 cross": 0}}, trees + ", 1 cross"},
-		"noise on few rows":     {Space{Rows: 100}, simulated{signal: 1e-9, errors: sizes{"gam": 0.2}}, "constant"},
-		"few of many rows":      {Space{Rows: 100, Doublings: 1}, simulated{signal: 1e-9, errors: sizes{"gam": 0.2}, refuse: job.TreeFamily}, "gam"},
-		"noise on many rows":    {Space{}, simulated{signal: 1e-9, errors: sizes{"gam": 0.01}}, "gam"},
-		"better on later rows":  {Space{ByTime: true}, simulated{errors: sizes{trees: 0}}, trees},
-		"a large id":            {Space{Doublings: 6, IDGain: 0.05}, simulated{errors: sizes{"gam": 0, "gbdt": 0.05}}, "gam"},
+		"word pairs": {Space{Documents: []string{"d"}, Phrases: []string{"d"}, OnlyText: true},
+			simulated{errors: sizes{"linear, words of d, word pairs": 0}}, "linear, words of d, word pairs"},
+		"too many word pairs": {Space{Documents: []string{"d"}, OnlyText: true},
+			simulated{errors: sizes{"linear, words of d, word pairs": 0}}, "linear, words of d"},
+		"noise on few rows":    {Space{Rows: 100}, simulated{signal: 1e-9, errors: sizes{"gam": 0.2}}, "constant"},
+		"few of many rows":     {Space{Rows: 100, Doublings: 1}, simulated{signal: 1e-9, errors: sizes{"gam": 0.2}, refuse: job.TreeFamily}, "gam"},
+		"noise on many rows":   {Space{}, simulated{signal: 1e-9, errors: sizes{"gam": 0.01}}, "gam"},
+		"better on later rows": {Space{ByTime: true}, simulated{errors: sizes{trees: 0}}, trees},
+		"a large id":           {Space{Doublings: 6, IDGain: 0.05}, simulated{errors: sizes{"gam": 0, "gbdt": 0.05}}, "gam"},
 		"wide, with enough rows": {Space{Columns: 2000, Doublings: 4},
 			simulated{errors: sizes{"linear": 0.4, "gbdt": 0}, trainingLoss: 1.1}, "gbdt"},
 		"wide, with too few rows": {Space{Columns: 2000, Doublings: 4},

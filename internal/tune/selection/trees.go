@@ -1,77 +1,160 @@
 package selection
 
 import (
+	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"parley/internal/job"
 )
 
-const randomSplits = "model.random_splits=true"
+const randomSplits, leavesKey = "model.random_splits=true", "model.leaves="
 
-// Trials grow their trees at a higher learning rate than the chosen job, and so need fewer of them.
-const trialRate, finalRate, mostTrialTrees = 0.125, 0.05, 500
+// The sizes of trees that are tried besides the default for the rows of the sample.
+const largeTrees, largestTrees = 127, 255
 
-// trialKeys is the number of leading trialSettings that the chosen job does not keep.
-const trialKeys = 5
-
-// trialSettings make a trial a single fit that stops early, in place of the several fits that choose the number of
-// trees by default.
-func (s *search) trialSettings() []string {
-	settings := []string{fmt.Sprint("optimizer.rate=", trialRate), fmt.Sprint("model.trees=", s.trialTrees()),
-		"run.stop.patience=20", "model.row_fraction=0.8", "model.min_rows=5"}
-	if s.IsWide() { // most of the time and the memory would go into the histograms
-		settings = append(settings, "model.bins=63")
+// ChooseTrees runs only those trials of Choose that decide the size and the splits of trees. It returns no candidates
+// unless larger trees beat those of the default size.
+func ChooseTrees(ctx context.Context, space Space, codes []string, t Trainer) ([]job.Candidate, error) {
+	s := newSearch(ctx, space, t)
+	usual := s.try(s.firstTrees("", codes))
+	best := s.enlarge(usual)
+	if best == usual {
+		return nil, s.err
 	}
-	return settings
+	all := s.candidates(s.refineTrees(best))
+	return all, s.err
 }
+
+// HasOpenSize reports whether ChooseTrees is worth its trials.
+func (s Space) HasOpenSize() bool {
+	return s.isLarge() && !s.GivenSize && !s.Tuned && s.Outputs <= mostOutputs && s.Doublings <= mostDoublings
+}
+
+// mostOutputs limits the classes of trees, since each needs trees of its own.
+const mostOutputs = 40
 
 // bestTrees returns the best boosted trees, or nil. It starts from the choices of the best additive model, which may be
 // nil, and gives up early if trees are far behind that.
 func (s *search) bestTrees(additive *entry) *entry {
-	const mostOutputs = 40 // each class needs trees of its own, which takes too long with more classes
-	const leastRows = 150  // on smaller folds, early stopping finds gains even in noise
+	const leastRows = 150 // on smaller folds, early stopping finds gains even in noise
 	if (s.Outputs > mostOutputs || s.Rows < leastRows || s.IsTooWideForTrees()) && additive != nil {
 		return nil
 	}
-	first := job.Variant{Family: job.TreeFamily, Loss: s.Losses[0], Settings: s.trialSettings()}
-	if additive != nil {
-		first.Codes = additive.Codes
+	var best *entry
+	switch loss := s.Losses[0]; {
+	case additive == nil: // the user's settings allow only trees, so no trial has judged the codes
+		if best = s.try(s.firstTrees(loss, nil)); best != nil {
+			best = s.challengeByCodes(best)
+		}
+	case loss == "mse": // a logarithmic link can make a mildly skewed label additive, which trees have no need of
+		best = s.try(s.firstTrees(loss, additive.Codes))
+	default:
+		best = s.try(s.firstTrees(additive.Loss, additive.Codes))
 	}
-	// A logarithmic link can make the effects on a mildly skewed label additive, which trees have no need of.
-	if additive != nil && first.Loss != "mse" {
-		first.Loss = additive.Loss
+	if best == nil {
+		return nil
 	}
-	// Random splits reduce overfitting, so a sample would overrate what they do for much larger data.
-	if s.Doublings == 0 && !s.GivenSplits {
-		first.Settings = append(first.Settings, randomSplits)
+	// Settings seldom make up for more than these shares of the loss, unless a trial was too short. Trees have no words.
+	const reachOfCrosses, reach = 0.05, 0.3
+	within := func(share float64) bool { return additive == nil || s.contest(additive, best).gain > -share }
+	if !within(reachOfCrosses) && additive.Words != nil {
+		return best
 	}
-	best := s.try(first)
-	if best != nil && additive == nil { // the user's settings allow only trees, so no trial has judged the codes
-		best = s.challengeByCodes(best)
+	if within(reach) || s.isUnfinished(best) {
+		best = s.refineTrees(s.enlarge(best))
 	}
-	const reach = 0.05 // trees have no words, and crosses seldom make up for more than this share of the loss
-	if best != nil && (additive == nil || additive.Words == nil || s.contest(additive, best).gain > -reach) {
-		best = s.challenge(best, s.addCrosses)
+	best = s.challenge(best, s.addCrosses)
+	if s.isLarge() && !s.isUnfinished(best) && within(reach) && !within(-substantial) && s.Doublings <= mostDoublings {
+		// A high rate overfits outliers, which must not decide a close race with the additive model.
+		if again := (&entry{Variant: best.Variant, patient: true}); s.extend(again, 1) == "" {
+			*best = *again
+		}
 	}
 	return best
 }
 
-// finalSettings returns the keys with which the trees of an entry are trained on all rows. If the trials had about as
-// many rows, they have already validated the number of trees, and the job need not repeat that.
-func (s *search) finalSettings(e *entry) []string {
-	settings := slices.Clone(e.Settings[trialKeys:])
-	cutShort := s.trialTrees() < mostTrialTrees && 10*e.fits[0].Trees > 9*s.trialTrees()
-	if s.Doublings > 0 || s.Tuned || cutShort {
-		return settings
+// firstTrees returns the variant with which the trials of trees begin.
+func (s *search) firstTrees(loss string, codes []string) job.Variant {
+	v := job.Variant{Family: job.TreeFamily, Loss: loss, Codes: codes}
+	if s.IsWide() { // most of the time and the memory would go into the histograms
+		v.Settings = append(v.Settings, "model.bins=63")
 	}
-	trees := 0
-	for _, fit := range e.fits {
-		trees += fit.Trees
+	// Random splits reduce overfitting, so a sample would overrate what they do for much larger data.
+	if s.Doublings == 0 && !s.GivenSplits {
+		v.Settings = append(v.Settings, randomSplits)
 	}
-	// The best number of trees is about proportional to the rows, and inversely proportional to the learning rate.
-	trees = int(float64(trees) / float64(len(e.fits)) * (trialRate / finalRate * Folds / (Folds - 1)))
-	m := &e.fits[0].Job.Model
-	return append(settings, fmt.Sprint("model.trees=", max(1, trees)), fmt.Sprint("optimizer.rate=", finalRate),
-		fmt.Sprint("model.leaves=", m.Leaves), fmt.Sprint("model.min_rows=", m.MinRows), fmt.Sprint("model.row_fraction=", m.RowFraction))
+	return v
+}
+
+// enlarge returns an entry or a copy with larger trees. These are tried only if its own have gone on improving for
+// long, since trees that soon overfit are large enough.
+func (s *search) enlarge(usual *entry) *entry {
+	const leastRows, longTrial = 4000, 0.4
+	if usual == nil || s.GivenSize || s.IsWide() || s.Rows < leastRows || s.lengthOf(usual) < longTrial ||
+		!s.isLarge() && !s.isUnfinished(usual) {
+		return usual
+	}
+	sized := func(leaves int) *entry {
+		return s.vary(usual, func(v *job.Variant) { v.Settings = toggled(v.Settings, fmt.Sprint(leavesKey, leaves)) })
+	}
+	// Large trees gain more from the lower rate and the further rows of the job, so they need no clear lead.
+	large := sized(largeTrees)
+	if large == nil || s.compare(usual, large).gain <= 0 {
+		return usual
+	}
+	// The job can afford fewer of the largest trees, so these must be much better in a trial of the same length.
+	const promising, worthwhile = 0.2, 0.1
+	const growsAnyway = 1.5 // see finalLeaves
+	if s.compare(usual, large).gain < promising || !s.isUnfinished(large) || s.Columns > mostColumnsOfLargest ||
+		s.Scale > growsAnyway {
+		return large
+	}
+	if largest := sized(largestTrees); largest != nil && s.compare(large, largest).gain > worthwhile {
+		return largest
+	}
+	return large
+}
+
+// mostColumnsOfLargest keeps the histograms of all leaves of one of the largest trees within about 300 MB.
+const mostColumnsOfLargest = 300
+
+// refineTrees tries the other kind of splits and the squared loss, on a large sample.
+func (s *search) refineTrees(best *entry) *entry {
+	const shortTrial = 0.2 // the labels are mostly noise if trees end within this share of their trial
+	if !s.isLarge() || s.Doublings > mostDoublings || s.lengthOf(best) < shortTrial {
+		return best
+	}
+	if best = s.challengeBySplits(best); best.Loss != "" {
+		best = s.challenge(best, func(v *job.Variant) { v.Loss = "mse" })
+	}
+	return best
+}
+
+// challengeBySplits tries exact splits in place of random ones, or the other way round. Exact ones are better where the
+// label has sharp steps and little noise.
+func (s *search) challengeBySplits(best *entry) *entry {
+	if s.GivenSplits {
+		return best
+	}
+	return s.challenge(best, func(v *job.Variant) { v.Settings = toggled(v.Settings, randomSplits) })
+}
+
+// toggled returns a copy of some settings without a setting that they have, or with one that they lack.
+func toggled(settings []string, setting string) []string {
+	if i := slices.Index(settings, setting); i >= 0 {
+		return slices.Concat(settings[:i], settings[i+1:])
+	}
+	return append(slices.Clip(settings), setting)
+}
+
+// leavesOf returns model.leaves of a variant, or "" if it has the default.
+func leavesOf(v job.Variant) string {
+	for _, setting := range v.Settings {
+		if leaves, ok := strings.CutPrefix(setting, leavesKey); ok {
+			return leaves
+		}
+	}
+	return ""
 }

@@ -16,15 +16,6 @@ func (s Space) IsWide() bool {
 	return s.Columns > manyColumns && weights >= manyWeights && s.Rows*weights > muchWork
 }
 
-// trialTrees returns the most iterations of a trial of trees.
-func (s Space) trialTrees() int {
-	const mostWork = 10_000_000_000
-	if !s.IsWide() {
-		return mostTrialTrees
-	}
-	return max(1, min(mostTrialTrees, mostWork/s.iterationWork()))
-}
-
 // IsTooWideForTrees reports whether a trial of trees would be too short to mean anything, or their job would take
 // hours on one core.
 func (s Space) IsTooWideForTrees() bool {

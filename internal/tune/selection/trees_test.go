@@ -1,0 +1,53 @@
+package selection
+
+import (
+	"strings"
+	"testing"
+
+	"parley/internal/job"
+)
+
+func TestSizeAndNumberOfTrees(t *testing.T) {
+	type sizes = map[string]float64
+	const usual, large, largest = "gbdt, random splits", "gbdt, 127 leaves, random splits", "gbdt, 255 leaves, random splits"
+	const endless = 10_000
+	for name, c := range map[string]struct {
+		space    Space
+		trees    int
+		errors   sizes
+		want     string
+		settings string
+	}{
+		// 80 trees at five times the rate, on four fifths of the rows.
+		"larger trees":  {Space{}, 80, sizes{usual: 0.5, large: 0}, large, "trees=500 optimizer.rate=0.05 model.leaves=127"},
+		"more rows":     {Space{Scale: 1.5}, 80, sizes{usual: 0, large: 0.5}, usual, "trees=612 optimizer.rate=0.05 model.leaves=72"},
+		"a short trial": {Space{}, 20, sizes{usual: 0.5, large: 0}, usual, "trees=125 "},
+		"a given size":  {Space{GivenSize: true}, 80, sizes{usual: 0.5, large: 0}, usual, "model.leaves=48"},
+		"the ceiling":   {Space{}, endless, sizes{usual: 2, large: 0.7, largest: 0}, largest, "trees=615 optimizer.rate=0.1 "},
+		"exact splits":  {Space{}, 80, sizes{large: 0.6, "gbdt, 127 leaves": 0}, "gbdt, 127 leaves", "model.leaves=127"},
+		"classes":       {Space{Outputs: 5}, 80, sizes{large: 0}, large, "trees=200 optimizer.rate=0.125 "},
+		"larger data": {Space{Doublings: 2, Scale: 4}, endless, sizes{"gbdt, 127 leaves": 0}, "gbdt, 127 leaves",
+			"trees=800 optimizer.rate=0.15 model.leaves=255"},
+		"much larger data": {Space{Doublings: 9, Scale: 600}, 80, sizes{"gbdt": 0}, "gbdt", ""},
+		"a lower rate":     {Space{}, 24, sizes{"gam": 0.4, usual: 0.5, "480 trees": 0}, usual, "optimizer.rate=0.05 "},
+	} {
+		c.space.Losses, c.space.Rows, c.space.Outputs = []string{""}, 10_000, max(1, c.space.Outputs)
+		all, err := Choose(t.Context(), c.space, &simulated{rows: 10_000, signal: 2, trees: c.trees, errors: c.errors})
+		got := (&job.Selection{Candidates: all}).Chosen()
+		if err != nil || got.Name != c.want || !strings.Contains(strings.Join(got.Settings, " "), c.settings) ||
+			c.settings == "" && len(got.Settings) > 0 || got.AtCeiling != (c.trees == endless) {
+			t.Errorf("%s: %+v is chosen, want %s with %s (%v)", name, got, c.want, c.settings, err)
+		}
+	}
+}
+
+func TestNamedTreesChangeOnlyIfLargerOnesWin(t *testing.T) {
+	const large = "gbdt, 127 leaves, random splits"
+	for size, wins := range map[float64]bool{0: true, 2: false, -1: false} {
+		trainer := &simulated{rows: 10_000, errors: map[string]float64{large: size}}
+		all, err := ChooseTrees(t.Context(), Space{Rows: 10_000, Outputs: 1}, nil, trainer)
+		if got := (&job.Selection{Candidates: all}).Chosen(); err != nil || (got != nil) != wins || wins && got.Name != large {
+			t.Errorf("if larger trees have the error %v: %+v, %v", size, got, err)
+		}
+	}
+}
