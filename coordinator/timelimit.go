@@ -115,8 +115,8 @@ func (t *trainingWorkflow) secondsToSave() float64 {
 // secondsToFinish estimates the time of the final evaluation and of saving, if training ended now.
 func (t *trainingWorkflow) secondsToFinish() float64 {
 	// These are the costs of predicting a row, relative to training on it. Trees predict with the result of each epoch,
-	// which costs up to a tenth for small trees, and much less for large ones or where training waits for the network.
-	const ofEpoch, ofAllTrees = 0.5, 0.06
+	// which costs up to a tenth for small trees, and much less for large ones.
+	const ofEpoch, ofAllTrees = 0.5, 0.08
 	p, k := t.data.plan, t.job.Model.About()
 	rows := min(p.TrainRows, cmp.Or(k.MeasuredRows, p.TrainRows)) + p.HeldOut
 	if t.data.test != nil {
@@ -125,6 +125,10 @@ func (t *trainingWorkflow) secondsToFinish() float64 {
 	rounds := ofEpoch * float64(p.PerEpoch)
 	if k.VariableSize {
 		rounds += ofAllTrees * float64(t.ranges.version())
+	}
+	// An evaluation does not wait for servers. Only half of that time is left out, since they may share the cores.
+	if spent := t.workers.all[0].total(); spent.Total() > 0 {
+		rounds *= (1 + float64(spent.Read+spent.Compute)/float64(spent.Total())) / 2
 	}
 	// The rows are read again, as in the phase Fitting. That phase may also have had a search, hence the bound.
 	reading := min(t.secondsIn(Fitting)/2, 0.03*t.submitted.Run.Limit().Seconds())
