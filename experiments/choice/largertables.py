@@ -67,6 +67,7 @@ SETS = {
     },
     "tuning": {
         "pathways": Table("linear", uci("keggdirected")),
+        "protein": Table("linear", uci("protein")),
         "pol": Table("linear", pmlb("201_pol")),
         "census": Table("linear", pmlb("574_house_16H")),
         "connect4": Table("softmax", pmlb("connect_4", True)),
@@ -75,7 +76,7 @@ SETS = {
         "flights": Table("linear", r("nycflights13", "flights", "air_time", *AFTER_LANDING, "tailnum")),
     },
     "numeric": {
-        "protein": Table("linear", uci("protein")),
+        "runs": Table("linear", r("plyr", "baseball", "r", "id", "team", "lg")),
         "reactions": Table("linear", uci("keggundirected")),
         "letter": Table("softmax", pmlb("letter", True)),
         "shuttle": Table("softmax", pmlb("shuttle", True)),

@@ -43,8 +43,8 @@ func (c *chooser) chooseColumns(ctx context.Context, named *draftedJob) (j *draf
 	return c.loadDraft(ctx, draft, slices.Concat(c.overrides, c.limit.overrides()))
 }
 
-// mayEnlargeTrees is a quick test of whether a named model has trees whose size is worth a trial. Trials are compared as
-// predictions of the mean, which rules out some losses.
+// mayEnlargeTrees is a quick test of whether a named model has trees whose size is worth a trial. Trials are compared
+// as predictions of the mean, which rules out some losses.
 func (c *chooser) mayEnlargeTrees(named *job.Job) bool {
 	m, space := &named.Model, selection.Space{Rows: int(c.survey.Rows), Columns: len(c.survey.Columns), Outputs: 1}
 	return c.draft.Family() == job.TreeFamily && m.Quantile == 0 && m.Loss.Formula() == nil && !m.RowLoss().Ranks &&

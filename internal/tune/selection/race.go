@@ -215,6 +215,9 @@ func (s *search) compare(a, b *entry) difference {
 	d := difference{folds: min(len(a.fits), len(b.fits))}
 	var gains, weights []float64 // of each row or period
 	var loss float64
+	// Copies are no further evidence, so a row with hundreds of them must not decide a race.
+	const mostCopies = 5
+	copies := map[[3]float64]int{}
 	for fold := range d.folds {
 		rows, size := a.fits[fold].Rows, 1
 		if s.ByTime {
@@ -225,7 +228,13 @@ func (s *search) compare(a, b *entry) difference {
 				gains, weights = append(gains, 0), append(weights, 0)
 			}
 			own, weight := lossOf(&rows[i]), rows[i].Weight
-			gains[len(gains)-1] += float64(weight * (own - lossOf(&b.fits[fold].Rows[i])))
+			other := lossOf(&b.fits[fold].Rows[i])
+			if key := [3]float64{rows[i].Label, own, other}; s.ByCopies {
+				if copies[key]++; copies[key] > mostCopies {
+					continue
+				}
+			}
+			gains[len(gains)-1] += float64(weight * (own - other))
 			weights[len(weights)-1] += weight
 			loss += float64(weight * own)
 		}

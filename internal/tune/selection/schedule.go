@@ -21,6 +21,9 @@ func (s Space) isLarge() bool { return s.Rows >= largeSample && !s.IsWide() }
 
 const mostTrialTrees = 500
 
+// subsample is the share of the rows or the columns that a tree gets, if it does not get all.
+const subsample = 0.8
+
 // trialTrees returns the most iterations of a trial of trees.
 func (s Space) trialTrees() int {
 	const mostWork, ofLargeSample = 10_000_000_000, 160
@@ -63,7 +66,7 @@ func (s Space) damping(v job.Variant) float64 {
 func (s Space) trial(e *entry, fold int) Trial {
 	v := e.Variant
 	if v.Family == job.TreeFamily {
-		rowFraction := 0.8
+		rowFraction := subsample
 		if leavesOf(v) != "" { // large trees suit labels with little noise, for which every row counts
 			rowFraction = 1
 		}
@@ -86,7 +89,7 @@ func (s Space) isUnfinished(e *entry) bool { return s.lengthOf(e) > 0.9 && e.fit
 // limit the number of trees, although more might help.
 func (s Space) finalSettings(e *entry) (settings []string, atCeiling bool) {
 	m, enlarged := &e.fits[0].Job.Model, leavesOf(e.Variant) != ""
-	leaves := s.finalLeaves(m.Leaves)
+	leaves := s.finalLeaves(e)
 	if settings = slices.Clip(e.Settings); enlarged {
 		settings = toggled(settings, leavesKey+leavesOf(e.Variant))
 	}
@@ -97,7 +100,7 @@ func (s Space) finalSettings(e *entry) (settings []string, atCeiling bool) {
 		return settings, false
 	}
 	// The best distance is about proportional to the rows. Larger trees take up a part of that.
-	growth := max(1, s.Scale*math.Sqrt(float64(m.Leaves)/float64(leaves))) * Folds / (Folds - 1)
+	growth := max(1, s.Scale) * math.Sqrt(float64(m.Leaves)/float64(leaves)) * Folds / (Folds - 1)
 	if s.isUnfinished(e) && s.isLarge() {
 		const steep = 0.05 // a trial that ends with such a gain has gone half of the way at most
 		growth *= 1 + min(1, e.fits[0].LateGain/steep)
@@ -107,9 +110,15 @@ func (s Space) finalSettings(e *entry) (settings []string, atCeiling bool) {
 		kept += fit.Trees
 	}
 	trees, rate := s.finalSteps(e.Variant, leaves, growth*s.trialRate(e)*float64(kept)/float64(len(e.fits)))
+	// Subsampling averages out the variance of exact splits, unless there are too few columns to leave one out.
+	const fewColumns = 7
+	rowFraction := m.RowFraction
+	if s.hasOverfitted(e) && !m.RandomSplits && s.Columns > fewColumns {
+		rowFraction, settings = subsample, append(settings, fmt.Sprint("model.column_fraction=", subsample))
+	}
 	return append(settings, fmt.Sprint("model.trees=", trees), fmt.Sprint("optimizer.rate=", rate),
 		fmt.Sprint(leavesKey, leaves), fmt.Sprint("model.min_rows=", m.MinRows),
-		fmt.Sprint("model.row_fraction=", m.RowFraction)), s.isUnfinished(e)
+		fmt.Sprint("model.row_fraction=", rowFraction)), s.isUnfinished(e)
 }
 
 // fixesTrees reports whether the job takes its number of trees from the trials of an entry. Validating it again would
@@ -125,11 +134,20 @@ func (s Space) fixesTrees(e *entry) bool {
 }
 
 // finalLeaves returns the leaves of the job's trees. They grow with the rows, from those of the trial.
-func (s Space) finalLeaves(tried int) int {
+func (s Space) finalLeaves(e *entry) int {
+	tried, growth := e.fits[0].Job.Model.Leaves, max(1, s.Scale)
 	if s.GivenSize || !s.isLarge() || s.Columns > mostColumnsOfLargest {
 		return tried
 	}
-	return int(min(largestTrees, float64(tried)*max(1, s.Scale)))
+	if s.hasOverfitted(e) { // they have won even so, and the low rate of the job will favor them further
+		return largestTrees
+	}
+	return int(min(largestTrees, float64(tried)*growth))
+}
+
+// hasOverfitted reports whether an entry has large trees for one output, whose trial was ended by their variance.
+func (s Space) hasOverfitted(e *entry) bool {
+	return leavesOf(e.Variant) != "" && !s.isUnfinished(e) && s.Outputs == 1 && s.Doublings == 0
 }
 
 // finalSteps divides a distance into trees. A low rate gives the best model, and a higher one is taken if the trees

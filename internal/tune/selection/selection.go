@@ -34,6 +34,7 @@ type Space struct {
 	Columns   int
 	Outputs   int  // the number of classes if there are more than two, and otherwise 1
 	OnlyText  bool // the Documents are the only features
+	ByCopies  bool // the copies of a row are all in one fold
 	ByTime    bool // validation is on the latest rows
 	// Tuned says that the user sets or tunes keys on which the number of trees depends, so a trial cannot fix it.
 	Tuned       bool

@@ -171,3 +171,19 @@ func TestChooseColumns(t *testing.T) {
 		}
 	}
 }
+
+func TestCopiesOfOneRowDoNotDecide(t *testing.T) {
+	trainer := &simulated{rows: 5000, signal: 2, errors: map[string]float64{"gbdt": 0}}
+	a, _ := trainer.fit(job.Variant{Family: job.AdditiveFamily}, 0)
+	b, _ := trainer.fit(job.Variant{Family: job.TreeFamily}, 0)
+	for range 500 {
+		a.Rows = append(a.Rows, metric.Outcome{Kind: metric.Regression, Weight: 1})
+		b.Rows = append(b.Rows, metric.Outcome{Kind: metric.Regression, Weight: 1, Prediction: 3})
+	}
+	for _, copies := range []bool{false, true} {
+		s := search{Space: Space{ByCopies: copies}}
+		if d := s.compare(&entry{fits: []Fit{a}}, &entry{fits: []Fit{b}}); d.gain > 0 != copies {
+			t.Errorf("if the rows are copies (%t), the gain is %v", copies, d.gain)
+		}
+	}
+}

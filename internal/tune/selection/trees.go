@@ -56,7 +56,8 @@ func (s *search) bestTrees(additive *entry) *entry {
 	if best == nil {
 		return nil
 	}
-	// Settings seldom make up for more than these shares of the loss, unless a trial was too short. Trees have no words.
+	// Settings seldom make up for more than these shares of the loss, unless a trial was too short. Trees have no
+	// words.
 	const reachOfCrosses, reach = 0.05, 0.3
 	within := func(share float64) bool { return additive == nil || s.contest(additive, best).gain > -share }
 	if !within(reachOfCrosses) && additive.Words != nil {

@@ -18,13 +18,13 @@ func TestSizeAndNumberOfTrees(t *testing.T) {
 		want     string
 		settings string
 	}{
-		// 80 trees at five times the rate, on four fifths of the rows.
-		"larger trees":  {Space{}, 80, sizes{usual: 0.5, large: 0}, large, "trees=500 optimizer.rate=0.05 model.leaves=127"},
+		// 80 trees at five times the rate, on four fifths of the rows, make 500 of the same size.
+		"larger trees":  {Space{}, 80, sizes{usual: 0.5, large: 0}, large, "trees=352 optimizer.rate=0.05 model.leaves=255"},
 		"more rows":     {Space{Scale: 1.5}, 80, sizes{usual: 0, large: 0.5}, usual, "trees=612 optimizer.rate=0.05 model.leaves=72"},
 		"a short trial": {Space{}, 20, sizes{usual: 0.5, large: 0}, usual, "trees=125 "},
 		"a given size":  {Space{GivenSize: true}, 80, sizes{usual: 0.5, large: 0}, usual, "model.leaves=48"},
 		"the ceiling":   {Space{}, endless, sizes{usual: 2, large: 0.7, largest: 0}, largest, "trees=615 optimizer.rate=0.1 "},
-		"exact splits":  {Space{}, 80, sizes{large: 0.6, "gbdt, 127 leaves": 0}, "gbdt, 127 leaves", "model.leaves=127"},
+		"exact splits":  {Space{Columns: 9}, 80, sizes{large: 0.6, "gbdt, 127 leaves": 0}, "gbdt, 127 leaves", "column_fraction=0.8"},
 		"classes":       {Space{Outputs: 5}, 80, sizes{large: 0}, large, "trees=200 optimizer.rate=0.125 "},
 		"larger data": {Space{Doublings: 2, Scale: 4}, endless, sizes{"gbdt, 127 leaves": 0}, "gbdt, 127 leaves",
 			"trees=800 optimizer.rate=0.15 model.leaves=255"},

@@ -162,6 +162,10 @@ func (s *searcher) searchFeature(d digit, bins []sums) (best split) {
 	if !d.ordered {
 		return split{bins: s.searchCategories(bins)}
 	}
+	// A mostly constant feature usually has that value at one end, and in small nodes too few other rows for a child.
+	if len(bins) == 0 || s.rows(s.total)-max(s.rows(bins[0]), s.rows(bins[len(bins)-1])) < s.MinRows {
+		return best
+	}
 	best.below = s.searchOrdered(bins, sums{})
 	if rest.packed == 0 { // no row is in the default bin, so rows that fall into it later go to the larger child
 		best.defaultLeft = d.hasDefault && 2*s.rows(s.left) > s.rows(s.total)

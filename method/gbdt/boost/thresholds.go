@@ -50,7 +50,8 @@ func (t *gainTest) passes(left sums) bool {
 }
 
 // randomThresholds is the number of thresholds of a feature that a node tries with random splits. Successive trees then
-// split at different places, and their sum is smoother (Geurts, Ernst and Wehenkel, "Extremely randomized trees", 2006).
+// split at different places, and their sum is smoother (Geurts, Ernst and Wehenkel, "Extremely randomized trees",
+// 2006).
 const randomThresholds = 4
 
 // searchRandom is searchOrdered with random splits. It divides the thresholds between the node's lowest and highest
