@@ -41,6 +41,11 @@ func (o *TreeOptions) choosesEpochs() bool {
 	return o.Trees == 0 || slices.Contains(o.AutoKeys, "model.trees")
 }
 
+// FixesTrees reports whether the options set the number of the trees, and whether they set their size.
+func (o *TreeOptions) FixesTrees() (number, size bool) {
+	return o.Trees != 0, o.Leaves != 0 || o.Depth != 0
+}
+
 // ValidatedTrees reports whether model.trees is the number that the trials of a draft have found.
 func (j *Job) ValidatedTrees() bool {
 	chosen := j.Selection.Chosen()

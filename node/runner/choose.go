@@ -136,9 +136,10 @@ func (c *chooser) screen(ctx context.Context, variants func(*job.Job) (selection
 // constrained adds to a space what the user's settings say about trees.
 func (c *chooser) constrained(space selection.Space) selection.Space {
 	j := c.given
-	space.Tuned = c.tuning || c.sets("model.trees") || j.Model.Trees != 0 || j.Optimizer.Rate != 0 ||
-		j.Run.Stop != nil || j.Model.ClassWeight != ""
-	space.GivenSize, space.GivenSplits = j.Model.Leaves != 0 || j.Model.Depth != 0, c.sets("model.random_splits")
+	number, size := j.Model.FixesTrees()
+	space.Tuned = c.tuning || c.sets("model.trees") || number || j.Optimizer.Rate != 0 || j.Run.Stop != nil ||
+		j.Model.ClassWeight != ""
+	space.GivenSize, space.GivenSplits = size, c.sets("model.random_splits")
 	return space
 }
 

@@ -28,8 +28,9 @@ func skipThresholds(c *build.Context) {
 		"skipThresholdsAVX2 adds bins to left, four at a time, until one of four passes a gainTest. "+
 			"It returns the words added.")
 	bins, left, test := k.pointer("bins"), operand.Mem{Base: k.pointer("left")}, k.doubleConstants("test", 8)
-	g, h, gradientUnit, hessianUnit, l2, score := test[0], test[1], test[2], test[3], test[4], test[5]
-	rounder, mask, sum := test[6], test[7], k.XMM()
+	g, h, score, rounder, sum := test[0], test[1], test[5], test[6], k.XMM()
+	// AVX2 has too few registers for all constants.
+	gradientUnit, hessianUnit, l2, mask := k.spill(test[2]), k.spill(test[3]), k.spill(test[4]), k.spill(test[7])
 	mul := func(a, b operand.Op) reg.VecVirtual { return k.op(k.VMULPD, a, b) }
 	// AVX2 cannot convert integers of 64 bits. Those below 2⁵¹ can be added to the mantissa of rounder instead.
 	toFloat := func(x operand.Op) reg.VecVirtual { return k.op(k.VSUBPD, k.op(k.VPADDQ, x, rounder), rounder) }

@@ -83,11 +83,8 @@ func (s *scratch) addSparse(l *layout, r *request, blocks []*block) (others []*b
 		}
 	}
 	for column, code := range usual {
-		bins, rest := s.histogram[l.offsets[column]:l.offsets[column+1]], total
-		for _, bin := range bins {
-			rest = rest.minus(bin)
-		}
-		bins[code] = rest
+		bins := s.histogram[l.offsets[column]:l.offsets[column+1]]
+		bins[code] = total.minus(totalOf(bins))
 	}
 	return others
 }
