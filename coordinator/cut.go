@@ -83,16 +83,36 @@ func (t *trainingWorkflow) furthestRound() param.Round {
 	return round
 }
 
-// postponeMissedCut moves a cut that some worker had passed when it got the order. All workers are assigned again,
-// since others may have ended at the old one.
-func (t *trainingWorkflow) postponeMissedCut() {
-	j := &t.stopping
-	if j.timeCut > 0 && (t.phase == Training || t.phase == Evaluating) && t.furthestRound() > j.timeCut {
+// postponeCut moves a cut that some worker had passed when it got the order, or at which the model is much worse than it
+// has been. All workers are assigned again, since they may have ended at the old one.
+func (t *trainingWorkflow) postponeCut() {
+	switch j := &t.stopping; {
+	case j.timeCut == 0 || t.phase != Training && t.phase != Evaluating:
+		return
+	case t.furthestRound() > j.timeCut:
 		j.timeCut = j.boundary(t.furthestRound())
-		t.workers.unassignAll()
-		t.units.reset()
-		t.enter(Training)
+	case j.timeCut < j.uncutTarget() && t.ranges.settledAt(j.timeCut) && t.ranges.status[0].hasStartedOver():
+		j.timeCut = j.boundary(j.timeCut + 1)
+	default:
+		return
 	}
+	t.workers.unassignAll()
+	t.units.reset()
+	t.enter(Training)
+}
+
+// hasStartedOver reports whether a search for the L2 strength has begun another fit from scratch, which has yet to
+// regain most of what the earlier ones had gained. It need not regain all, since their paths end beyond the best strength.
+func (r RangeStatus) hasStartedOver() bool {
+	const most = 0.7
+	if !slices.ContainsFunc(r.Tallies, func(e EpochTotals) bool { return e.Step != nil && e.Step.Fold > 0 }) {
+		return false
+	}
+	first, gain := r.acceptedLoss(0), 0.0
+	for epoch := range r.Tallies {
+		gain = max(gain, first-r.acceptedLoss(epoch))
+	}
+	return first-r.lastLoss() < most*gain
 }
 
 // cutSoFar returns the run.cut that repeats the job up to the end of the current fit.

@@ -116,9 +116,12 @@ func (t *trainingWorkflow) selfCheckInput() *selfcheck.Result {
 	r := &selfcheck.Result{Plan: t.data.plan, Summaries: t.model.sums, Hooks: t.hooks, Measured: t.model.saved.Measured,
 		Exhausted: j.Method().Optimizer && epochs >= j.Run.Epochs,
 		Fixed:     t.trials.open == nil && epochs == j.Run.Epochs, UnseenClasses: t.data.plan.UnseenClasses(t.data.test) != nil}
+	if last := first.lastStep(); t.stopping.isCut() && last != nil && last.Fold > 0 {
+		return r // these losses leave out a fold, and so say nothing about that of all rows
+	}
 	for i := range min(epochs, len(first.Tallies)) {
 		_, loss := first.epoch(i)
-		if t.stopping.isCut() { // the last pass may have been a rejected step, or have left out a fold
+		if t.stopping.isCut() { // the last pass may have been a rejected step
 			loss = first.acceptedLoss(i)
 		}
 		r.Losses = append(r.Losses, loss)

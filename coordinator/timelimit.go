@@ -99,6 +99,11 @@ func (t *trainingWorkflow) limitRounds() {
 		ahead += param.Round(orderDelay / perRound)
 	}
 	next := t.stopping.boundary(ahead)
+	// The holdout metrics of the first fit must hold for the second. That is so only if it is complete, or lacks a few
+	// of its last trees.
+	if t.firstFit != nil && (!t.job.Model.About().VariableSize || 4*next < 3*t.stopping.last()) {
+		return
+	}
 	halfway := float64(next+t.stopping.boundary(next+1))/2 - float64(at)
 	if next < t.stopping.last() && perRound*halfway+t.secondsToFinish() >= t.secondsLeft() {
 		t.cutAt(next)
@@ -183,8 +188,11 @@ func (t *trainingWorkflow) secondsOfRefit(more float64) float64 {
 // skipsRefit reports whether the model of the first fit is saved despite data.refit. A complete fit of most rows is
 // better than a part of a fit of all rows, and the holdout metrics are true of it.
 func (t *trainingWorkflow) skipsRefit(more float64) bool {
-	return t.stopping.isCut() || t.job.Run.GivenCut().NoRefit ||
-		t.hasTimeLimit() && more+t.secondsOfRefit(more) > t.secondsLeft()
+	needed := t.secondsOfRefit(more)
+	if t.job.Method().Optimizer { // it may take more passes than the first fit, and cannot be cut
+		needed = float64(1.3 * needed)
+	}
+	return t.stopping.isCut() || t.job.Run.GivenCut().NoRefit || t.hasTimeLimit() && more+needed > t.secondsLeft()
 }
 
 // leftOfJob converts the time that the current fit has left to that of the whole job. Both are 0 if they are unknown.

@@ -138,3 +138,23 @@ func TestTimeLimitCutsSearch(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowRefitIsNotCut(t *testing.T) {
+	f := limited(t, "data.holdout=0.25", "data.refit=true", "run.epochs=10")
+	f.trainUntil(func() bool { return f.firstFit != nil })
+	f.submitted.Spent = 50 * time.Second
+	if r := f.endsBetween(70, 100); r.Epochs != 10 || r.Overrides != nil {
+		t.Errorf("the second fit has %d epochs, and the overrides %v", r.Epochs, r.Overrides)
+	}
+}
+
+func TestSearchThatHasStartedOver(t *testing.T) {
+	var r RangeStatus
+	var total EpochTotals
+	for i, loss := range []float64{0.69, 0.5, 0.3, 0.2, 0.69, 0.5, 0.3} { // two folds
+		total.Rows, total.Loss, total.Step = total.Rows+1, total.Loss+loss, &Step{Accepted: true, Fold: 1 + i/4}
+		if r.Tallies = append(r.Tallies, total); r.hasStartedOver() != (i == 4 || i == 5) {
+			t.Errorf("after %d epochs it has started over: %t", i+1, r.hasStartedOver())
+		}
+	}
+}

@@ -39,7 +39,7 @@ func (t *trainingWorkflow) advance() {
 	case Fitting:
 		t.fitter.advance()
 	default:
-		t.postponeMissedCut()
+		t.postponeCut()
 		t.checkpoints.takePeriodic(t.stopping.target())
 		switch { // the job may have stopped
 		case t.phase == Training && t.workers.finished():

@@ -62,7 +62,7 @@ func (r *Run) LimitTooShort(work string) error {
 func (c *checker) timeLimit(j *Job) {
 	switch r := &j.Run; {
 	case r.TimeLimit != "" && r.Limit() == 0:
-		c.fault("run.time_limit", "must be a positive duration with a unit, such as 90s, 30m or 1h30m, not %q",
+		c.fault("run.time_limit", "must be a positive duration in s, m or h, such as 90s, 30m or 1h30m, not %q",
 			shorten(r.TimeLimit))
 	case r.TimeLimit != "" && j.IsStream():
 		c.fault("run.time_limit", "does not apply to a stream, which publishes its model as it trains; remove it")

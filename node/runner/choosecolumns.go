@@ -89,10 +89,14 @@ func (c *chooser) tryNamed(ctx context.Context, named *job.Job, found *namedChoi
 		return err
 	}
 	c.notef("Choosing the size of the trees by validation. model.leaves or model.trees skips this.")
-	return c.onSample(ctx, sample, func() (err error) {
-		found.trees, err = selection.ChooseTrees(ctx, space, found.codes, c)
+	err = c.onSample(ctx, sample, func() (err error) {
+		found.trees, err = selection.ChooseTrees(ctx, space, string(named.Model.Loss), found.codes, c)
 		return err
 	})
+	if err == nil && found.trees == nil {
+		c.notef("The trees keep their default size.")
+	}
+	return err
 }
 
 // withoutModel returns the overrides that describe the data of a job. A ranking becomes a regression on the grades, in

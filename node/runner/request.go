@@ -131,6 +131,10 @@ func (d Draft) given(path string, overrides []string) (*job.Job, error) {
 	if err != nil {
 		return nil, exit.Reword(err, "override model.kind="+d.Model+":", "--model:")
 	}
+	if j.Run.TimeLimit != "" && j.Run.Limit() == 0 { // the job would say so only after its draft
+		return nil, exit.Usagef("run.time_limit: must be a positive duration in s, m or h, such as 30m, not %q",
+			j.Run.TimeLimit)
+	}
 	j.Data.Label = cmp.Or(j.Data.Label, new(job.Label))
 	j.Data.Label.Column = cmp.Or(j.Data.Label.Column, d.Label)
 	if d.Task != "" && j.Model.Kind != "" && !j.Model.About().OrderOnly {

@@ -1,6 +1,7 @@
 package selection
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -55,7 +56,7 @@ func (e *entry) slowdown() int {
 // damping returns the factor by which the steps of a variant's trees are shorter than their rate says. Small samples
 // can afford to ignore it.
 func (s Space) damping(v job.Variant) float64 {
-	if v.Loss == "poisson" && s.isLarge() {
+	if cmp.Or(v.Loss, s.namedLoss) == "poisson" && s.isLarge() {
 		return 2
 	}
 	return 1

@@ -46,6 +46,8 @@ type Space struct {
 	// IDGain is the share of the loss that ids explain on all rows, if they have too many values for trees. They hardly
 	// recur in the sample, so no trial shows it.
 	IDGain float64
+
+	namedLoss string // that of all variants in ChooseTrees
 }
 
 // Trial is a variant that is trained without one fold.

@@ -16,7 +16,9 @@ const largeTrees, largestTrees = 127, 255
 
 // ChooseTrees runs only those trials of Choose that decide the size and the splits of trees. It returns no candidates
 // unless larger trees beat those of the default size.
-func ChooseTrees(ctx context.Context, space Space, codes []string, t Trainer) ([]job.Candidate, error) {
+func ChooseTrees(ctx context.Context, space Space, loss string, codes []string,
+	t Trainer) ([]job.Candidate, error) {
+	space.namedLoss = loss
 	s := newSearch(ctx, space, t)
 	usual := s.try(s.firstTrees("", codes))
 	best := s.enlarge(usual)

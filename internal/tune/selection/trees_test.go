@@ -45,7 +45,7 @@ func TestNamedTreesChangeOnlyIfLargerOnesWin(t *testing.T) {
 	const large = "gbdt, 127 leaves, random splits"
 	for size, wins := range map[float64]bool{0: true, 2: false, -1: false} {
 		trainer := &simulated{rows: 10_000, errors: map[string]float64{large: size}}
-		all, err := ChooseTrees(t.Context(), Space{Rows: 10_000, Outputs: 1}, nil, trainer)
+		all, err := ChooseTrees(t.Context(), Space{Rows: 10_000, Outputs: 1}, "mse", nil, trainer)
 		if got := (&job.Selection{Candidates: all}).Chosen(); err != nil || (got != nil) != wins || wins && got.Name != large {
 			t.Errorf("if larger trees have the error %v: %+v, %v", size, got, err)
 		}

@@ -279,10 +279,10 @@ func (s *solver) accept(sums []float32, pass *passSums) {
 			linalg.Axpy(change, gradient, b.slot(slotGradient), -1)
 		}
 		copy(b.slot(slotGradient), gradient)
-		if next == startOver {
+		copy(b.slot(slotPoint), b.slot(slotTrial))
+		if next == startOver { // the accepted point stays the model until the next pass, in case the job ends here
 			copy(b.slot(slotTrial), b.slot(slotPrior))
 		}
-		copy(b.slot(slotPoint), b.slot(slotTrial))
 		s.changeStrength(b.penalized(), s.path.strength()-before)
 		s.setPseudoGradient(b.slot(slotWork), b) // the two-loop recursion starts from this vector
 	})
