@@ -46,7 +46,7 @@ type Candidate struct {
 	Rows          int     `json:"rows"` // the rows that it was validated on
 	Chosen        bool    `json:"chosen"`
 	Error         string  `json:"error,omitempty"`
-	// AtCeiling says that its trees were still improving at the end of the trial, so Settings has the most that it may get.
+	// AtCeiling says that its trial suggests more trees than Settings allow.
 	AtCeiling bool `json:"at_ceiling,omitempty"`
 }
 

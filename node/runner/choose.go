@@ -91,7 +91,6 @@ func (c *chooser) choose(ctx context.Context, j *job.Job) (*job.Variant, *job.Se
 	if err != nil {
 		return nil, nil, err
 	}
-	chosen.Candidates = slices.DeleteFunc(chosen.Candidates, wasCut)
 	switch trees := c.untriedTrees(ctx, space, chosen); {
 	case trees != nil:
 		c.notef("The choice was cut short before it had validated trees. They usually win, so the model is gbdt.")
@@ -107,9 +106,6 @@ func (c *chooser) choose(ctx context.Context, j *job.Job) (*job.Variant, *job.Se
 	c.explain(space)
 	return &chosen.Chosen().Variant, chosen, nil
 }
-
-// wasCut reports whether the time limit has kept a candidate from being validated.
-func wasCut(x job.Candidate) bool { return x.Error == errOutOfTime.Error() }
 
 // screen returns the variants of a job, and shows that it is looking for them. That cannot be cancelled, so after an
 // error it goes on in the background, and the draft must not be used again.

@@ -28,7 +28,7 @@ func (c *chooser) chooseColumns(ctx context.Context, named *draftedJob) (j *draf
 		}
 	}
 	if found.trees != nil {
-		chosen := &job.Selection{Candidates: slices.DeleteFunc(found.trees, wasCut)}
+		chosen := &job.Selection{Candidates: found.trees}
 		c.Observer.Chosen(chosen.Candidates)
 		if j, err = c.load(ctx, chosen.Chosen().Variant, c.limit.overrides()...); err == nil {
 			j.Selection = chosen

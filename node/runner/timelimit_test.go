@@ -46,7 +46,8 @@ func TestTimeLimitThatIsNotReachedOrRefused(t *testing.T) {
 	f.equal("hash", r.ModelSHA256, f.hash(ofJob().into("plain")))
 	f.equal("overrides", len(r.Overrides), 0)
 	f.refuses(ofJob("run.time_limit=1h").folded(2), "--folds cannot")
-	f.refuses(ofJob("run.time_limit=soon"), "with a unit")
+	f.refuses(ofJob("run.time_limit=soon"), "in s, m or h")
+	f.refuses(ofData("", "run.time_limit=1d"), "in s, m or h")
 	for _, request := range []Request{ofJob("run.time_limit=1ns").forced(), ofData("", "run.time_limit=1ns")} {
 		_, err := f.try(t.Context(), request)
 		f.failed(err, exit.Failed, "1ns is too short")

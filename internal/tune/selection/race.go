@@ -26,8 +26,10 @@ func (s *search) try(v job.Variant) *entry {
 		return nil
 	}
 	e := &entry{Variant: v}
-	s.entries = append(s.entries, e)
-	if e.failure = s.extend(e, 1); e.failure != "" {
+	if e.failure = s.extend(e, 1); s.err == nil { // an error of the Trainer says nothing about the variant
+		s.entries = append(s.entries, e)
+	}
+	if e.failure != "" {
 		return nil
 	}
 	return e

@@ -110,7 +110,9 @@ func (s Space) finalSettings(e *entry) (settings []string, atCeiling bool) {
 	for _, fit := range e.fits {
 		kept += fit.Trees
 	}
-	trees, rate := s.finalSteps(e.Variant, leaves, growth*s.trialRate(e)*float64(kept)/float64(len(e.fits)))
+	distance := growth * s.trialRate(e) * float64(kept) / float64(len(e.fits))
+	trees, rate := s.finalSteps(e.Variant, leaves, distance)
+	atCeiling = s.isUnfinished(e) || float64(trees+1)*rate < 0.9*distance
 	// Subsampling averages out the variance of exact splits, unless there are too few columns to leave one out.
 	const fewColumns = 7
 	rowFraction := m.RowFraction
@@ -119,7 +121,7 @@ func (s Space) finalSettings(e *entry) (settings []string, atCeiling bool) {
 	}
 	return append(settings, fmt.Sprint("model.trees=", trees), fmt.Sprint("optimizer.rate=", rate),
 		fmt.Sprint(leavesKey, leaves), fmt.Sprint("model.min_rows=", m.MinRows),
-		fmt.Sprint("model.row_fraction=", rowFraction)), s.isUnfinished(e)
+		fmt.Sprint("model.row_fraction=", rowFraction)), atCeiling
 }
 
 // fixesTrees reports whether the job takes its number of trees from the trials of an entry. Validating it again would

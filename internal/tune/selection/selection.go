@@ -30,7 +30,7 @@ type Space struct {
 
 	Rows      int     // of the sample that the trials use
 	Doublings int     // how often the sample would have to double to be as large as the training data
-	Scale     float64 // the training rows for each row of the sample, of which Doublings is rounded down
+	Scale     float64 // the training rows for each row of the sample; Doublings is its logarithm, rounded down
 	Columns   int
 	Outputs   int  // the number of classes if there are more than two, and otherwise 1
 	OnlyText  bool // the Documents are the only features
@@ -107,7 +107,7 @@ func ChooseColumns(ctx context.Context, space Space, t Trainer) (codes, titles [
 }
 
 // Choose returns a constant model and the candidates in the order of their trials, of which one is chosen. It returns
-// none if no variant can be trained.
+// none if no variant can be trained. With an error of the Trainer, it returns the result so far.
 func Choose(ctx context.Context, space Space, t Trainer) ([]job.Candidate, error) {
 	s := newSearch(ctx, space, t)
 	var additive, trees *entry

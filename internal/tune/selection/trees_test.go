@@ -28,6 +28,7 @@ func TestSizeAndNumberOfTrees(t *testing.T) {
 		"classes":       {Space{Outputs: 5}, 80, sizes{large: 0}, large, "trees=200 optimizer.rate=0.125 "},
 		"larger data": {Space{Doublings: 2, Scale: 4}, endless, sizes{"gbdt, 127 leaves": 0}, "gbdt, 127 leaves",
 			"trees=800 optimizer.rate=0.15 model.leaves=255"},
+		"too many rows":    {Space{Doublings: 4, Scale: 30}, 100, sizes{"gbdt, 127 leaves": 0}, "gbdt, 127 leaves", "trees=800 "},
 		"much larger data": {Space{Doublings: 9, Scale: 600}, 80, sizes{"gbdt": 0}, "gbdt", ""},
 		"a lower rate":     {Space{}, 24, sizes{"gam": 0.4, usual: 0.5, "480 trees": 0}, usual, "optimizer.rate=0.05 "},
 	} {
@@ -35,7 +36,7 @@ func TestSizeAndNumberOfTrees(t *testing.T) {
 		all, err := Choose(t.Context(), c.space, &simulated{rows: 10_000, signal: 2, trees: c.trees, errors: c.errors})
 		got := (&job.Selection{Candidates: all}).Chosen()
 		if err != nil || got.Name != c.want || !strings.Contains(strings.Join(got.Settings, " "), c.settings) ||
-			c.settings == "" && len(got.Settings) > 0 || got.AtCeiling != (c.trees == endless) {
+			c.settings == "" && len(got.Settings) > 0 || got.AtCeiling != (c.trees > 80) {
 			t.Errorf("%s: %+v is chosen, want %s with %s (%v)", name, got, c.want, c.settings, err)
 		}
 	}

@@ -174,7 +174,7 @@ func growthWarnings(r *selfcheck.Result) []param.Warning {
 	case j.ValidatedTrees() && j.Selection.Chosen().AtCeiling && len(r.Measured) == figureCount &&
 		int(r.Measured[newIterations]) == j.Model.Trees:
 		return []param.Warning{param.Warningf("not_converged", "the choice has limited the job to %d trees, although "+
-			"its trial was still improving: for a model that may be better but takes longer, train the saved job.yaml "+
+			"validation suggests more: for a model that may be better but takes longer, train the saved job.yaml "+
 			"with model.trees=%d", j.Model.Trees, 3*j.Model.Trees)}
 	case !auto && !j.ValidatedTrees() && j.Model.Depth == 0 && len(r.Measured) == figureCount && r.Measured[deepestShare] > largeShare:
 		return []param.Warning{param.Warningf("shallow_trees", "%.1f%% of the gain is at the default limit of the depth, so deeper trees "+
