@@ -1,9 +1,8 @@
-"""Rewords the command's errors and warnings for an estimator, whose user has written parameters and no job."""
+"""Rewords the command's errors for an estimator, whose user has written parameters and no job."""
 
 import contextlib
 import re
 from collections.abc import Iterator, Mapping
-from contextvars import ContextVar
 
 from ._errors import ParleyError
 
@@ -14,27 +13,19 @@ KEY = re.compile(r"(?<![\w./\"])(?:data|model|optimizer|run)(?:\.\w+)+(?:\[\d+\]
 # A key that is followed by a value stays as it is, since that value is written in YAML and not in Python.
 VALUE = re.compile(r"=|: (true|false)\b")
 
-_names: ContextVar[Mapping[str, str] | None] = ContextVar("names", default=None)
-
 
 @contextlib.contextmanager
 def naming(names: Mapping[str, str]) -> Iterator[None]:
-    """Reword the messages of the job that runs within this block. `names` has the parameter of each job key."""
-    token = _names.set(names)
+    """Reword the errors of the job that runs within this block. `names` has the parameter of each job key."""
     try:
         yield
     except ParleyError as error:
-        error.args = (reworded(str(error)),)
+        error.args = (_reworded(str(error), names),)
         raise
-    finally:
-        _names.reset(token)
 
 
-def reworded(text: str) -> str:
-    """Within `naming`, replace job keys by their parameters. The key at fault stays too, for the job reference."""
-    names = _names.get()
-    if names is None:
-        return text
+def _reworded(text: str, names: Mapping[str, str]) -> str:
+    """Replace job keys by their parameters. The key at fault stays too, for the job reference."""
 
     def rename(match: re.Match[str]) -> str:
         key = match[0]

@@ -12,7 +12,6 @@ from typing import Any, Literal, overload
 from . import _command
 from ._errors import InputError, ParleyError, warn
 from ._job import Job
-from ._messages import reworded
 from ._model import Model
 from ._scratch import StrPath, scratch_directory
 
@@ -193,7 +192,7 @@ def _issue_warnings(reported: list[dict[str, str]], printed: list[str], scratch:
     """Issue the warnings of the report with their codes, and those that the command has only printed."""
     for warning in reported:
         warning["message"] = _command.strip_scratch(warning["message"], scratch)
-        warn(reworded(warning["message"]), warning["code"])
+        warn(warning["message"], warning["code"])
     for text in printed:
         if not any(warning["message"] in text for warning in reported):
             warn(text)

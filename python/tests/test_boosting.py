@@ -101,7 +101,7 @@ def test_a_linear_model_is_measured_once(matrix):
 
 
 def test_limits_of_trees_and_time(matrix):
-    with pytest.warns(ParleyWarning, match="n_estimators"):
+    with pytest.warns(ParleyWarning, match="still improving"):
         model = Regressor(n_estimators=20, early_stopping_rounds=3, time_limit=600.0).fit(*matrix, eval_set=matrix)
     with pytest.raises(InputError, match=r"^time_limit"):
         model.set_params(time_limit=-1).fit(*matrix, eval_set=matrix)
