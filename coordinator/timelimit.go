@@ -70,7 +70,7 @@ func (t *trainingWorkflow) limitSearch() {
 	c := &t.clock
 	c.trialBegan = cmp.Or(c.trialBegan, t.now)
 	c.longestTrial = max(c.longestTrial, t.now.Sub(c.trialBegan).Seconds())
-	if t.secondsLeft() <= finalPerTrial*c.longestTrial+t.secondsToSave()+orderDelay {
+	if t.secondsLeft() <= float64(finalPerTrial*c.longestTrial)+t.secondsToSave()+orderDelay {
 		t.nextTrial(skippedTrial)
 	}
 }
@@ -105,7 +105,7 @@ func (t *trainingWorkflow) limitRounds() {
 		return
 	}
 	halfway := float64(next+t.stopping.boundary(next+1))/2 - float64(at)
-	if next < t.stopping.last() && perRound*halfway+t.secondsToFinish() >= t.secondsLeft() {
+	if next < t.stopping.last() && float64(perRound*halfway)+t.secondsToFinish() >= t.secondsLeft() {
 		t.cutAt(next)
 	}
 }
@@ -129,7 +129,7 @@ func (t *trainingWorkflow) secondsToFinish() float64 {
 	}
 	rounds := ofEpoch * float64(p.PerEpoch)
 	if k.VariableSize {
-		rounds += ofAllTrees * float64(t.ranges.version())
+		rounds += float64(ofAllTrees * float64(t.ranges.version()))
 	}
 	// An evaluation does not wait for servers. Only half of that time is left out, since they may share the cores.
 	if spent := t.workers.all[0].total(); spent.Total() > 0 {
@@ -159,7 +159,7 @@ func (t *trainingWorkflow) limitStopping(wanted bool) (returns bool) {
 	training, perRound := t.secondsIn(Training), t.clock.rounds.secondsEach()
 	wayBack := float64(repeated) * perRound * training / max(training+t.secondsIn(Evaluating), 1e-3)
 	spare := t.secondsLeft() - t.secondsToFinish() - wayBack
-	lastChance := spare <= float64(perEpoch)*perRound+orderDelay
+	lastChance := spare <= float64(float64(perEpoch)*perRound)+orderDelay
 	switch {
 	case spare < -t.secondsToSave() && wanted:
 		j.timeCut = at
