@@ -39,6 +39,8 @@ fi
 
 failed=0
 if [ -n "$checks" ]; then
+	# The checks must not find the wheel of an earlier run, which a fresh machine does not have.
+	"$venv/bin/pip" uninstall --quiet --quiet --yes parley
 	"$venv/bin/ruff" check . || failed=1
 	"$venv/bin/ruff" format --check . || failed=1
 	"$venv/bin/mypy" || failed=1
@@ -52,7 +54,7 @@ if [ -n "$checks" ]; then
 		MYPYPATH=experiments/sharding "$venv/bin/mypy" "experiments/$experiment" || failed=1
 	done
 	MYPYPATH=experiments/sharding:experiments/als "$venv/bin/mypy" experiments/speedup || failed=1
-	MYPYPATH=experiments/sharding:experiments/gam "$venv/bin/mypy" experiments/gbdt || failed=1
+	MYPYPATH=python:experiments/sharding:experiments/gam "$venv/bin/mypy" experiments/gbdt || failed=1
 	MYPYPATH=experiments/sharding:experiments/gam:experiments/gbdt "$venv/bin/mypy" experiments/choice || failed=1
 	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/linear/passes*.py || failed=1
 	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/topics --exclude '/(exact|lsi|other_tools)\.py$' || failed=1
