@@ -6,6 +6,7 @@
 package stats
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"maps"
@@ -188,6 +189,18 @@ func (c *Codec) Bytes(b []byte) []byte {
 	}
 	b, c.data = c.data[:n], c.data[n:]
 	return b
+}
+
+// Reuse stands in for coding a value whose encoding is known, and reports whether it could. An encoder appends these
+// bytes, and a decoder skips them if they come next. Empty bytes mean that no encoding is known.
+func (c *Codec) Reuse(encoded []byte) bool {
+	found := true
+	if c.decoding {
+		c.data, found = bytes.CutPrefix(c.data, encoded)
+	} else {
+		c.data = append(c.data, encoded...)
+	}
+	return found && len(encoded) > 0
 }
 
 // Text is Bytes for a string.

@@ -65,7 +65,11 @@ func (m *Mapping[T]) fillField(dst []T, field, first int) {
 		Lookup(dst, f, first, m.tables[field])
 		return
 	}
+	last, result := float32(0), m.Absent
 	for i, x := range f.Values[first:][:len(dst)] {
-		dst[i] = m.result(f.Columns[0], x)
+		if x != last {
+			last, result = x, m.result(f.Columns[0], x)
+		}
+		dst[i] = result
 	}
 }

@@ -39,6 +39,33 @@ func (c *column) code(codec *stats.Codec) {
 	codec.Require(len(c.digits) == 1 || len(c.digits) > 1 && stride <= byteBins)
 }
 
+// rangeColumns are the columns that a parameter range owns. Every task names them, so their encoding is kept.
+type rangeColumns struct {
+	list    []column
+	bins    int
+	encoded []byte
+}
+
+func newRangeColumns(list []column) rangeColumns {
+	r := rangeColumns{list: list, bins: offsetsOf(list)[len(list)]}
+	r.encoded = encode(r.code)
+	return r
+}
+
+// code leaves r as it is if it decodes the same columns.
+func (r *rangeColumns) code(c *stats.Codec) {
+	if c.Reuse(r.encoded) {
+		return
+	}
+	if c.Decoding() {
+		*r = rangeColumns{}
+	}
+	stats.CodeList(c, &r.list, func(x *column) { x.code(c) })
+	if c.Decoding() && !c.Failed() {
+		*r = newRangeColumns(r.list)
+	}
+}
+
 // layout assigns the features to columns. It affects speed and memory, but not the model.
 type layout struct {
 	columns []column
@@ -104,6 +131,15 @@ func (l *layout) divide(ranges int) []int {
 		firsts[i], _ = slices.BinarySearch(l.offsets, l.size()*i/ranges)
 	}
 	return firsts
+}
+
+// columnsOfRanges returns the columns that divide gives to each range.
+func (l *layout) columnsOfRanges(ranges int) (all []rangeColumns) {
+	firsts := l.divide(ranges)
+	for i := range ranges {
+		all = append(all, newRangeColumns(l.columns[firsts[i]:firsts[i+1]]))
+	}
+	return all
 }
 
 // route returns the column that a split tests, and appends the split's lookup table to dst. The table has one entry per

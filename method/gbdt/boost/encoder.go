@@ -224,6 +224,9 @@ func newEdgeIndex(edges []float32, features int) *edgeIndex {
 // search for all keys at once, without branches, which the CPU could not predict.
 func (x *edgeIndex) locate(bins, keys []uint32) []uint32 {
 	keys = keys[:len(bins)]
+	if usual, ok := usualKey(keys); ok {
+		return x.locateUnusual(bins, keys, usual)
+	}
 	below, first, shift := x.below, x.first, x.shift%32
 	for i, key := range keys { // separate from the next loop, or the compiler would use branches for min and max
 		bins[i] = min((max(key, first)-first)>>shift, uint32(len(below)-1))
@@ -237,6 +240,34 @@ func (x *edgeIndex) locate(bins, keys []uint32) []uint32 {
 			// The difference wraps around if the edge is below the key, and its high half is then a mask of ones.
 			bins[i] = bin + step&uint32((uint64(middles[bin])-uint64(keys[i]))>>32)
 		}
+	}
+	return bins
+}
+
+// usualKey returns a key that at least seven in eight of the first keys have, if it finds one.
+func usualKey(keys []uint32) (usual uint32, ok bool) {
+	const probed = 32
+	if len(keys) < probed {
+		return 0, false
+	}
+	others := 0
+	for _, key := range keys[:probed] {
+		if key != keys[0] {
+			others++
+		}
+	}
+	return keys[0], 8*others <= probed
+}
+
+// locateUnusual is locate for keys of which most are equal. It searches only for the others.
+func (x *edgeIndex) locateUnusual(bins, keys []uint32, usual uint32) []uint32 {
+	usualBin, _ := slices.BinarySearch(x.edges, usual)
+	for i, key := range keys {
+		bin := usualBin
+		if key != usual {
+			bin, _ = slices.BinarySearch(x.edges, key)
+		}
+		bins[i] = uint32(bin)
 	}
 	return bins
 }

@@ -24,8 +24,13 @@ func TestEdgeIndex(t *testing.T) {
 				bin, _ := slices.BinarySearch(edges, x)
 				keys, want = append(keys, sortKey(x)), append(want, uint32(bin))
 			}
-			if got := newEdgeIndex(edges, 1+len(edges)).locate(make([]uint32, len(keys)), keys); !slices.Equal(got, want) {
-				t.Errorf("wrong bins for %d edges of %d binary orders", n, orders)
+			for _, copies := range []int{0, 40} { // keys that begin with many equal ones take another path
+				at := r.IntN(len(keys))
+				keys = append(slices.Repeat(keys[at:at+1], copies), keys...)
+				want = append(slices.Repeat(want[at:at+1], copies), want...)
+				if got := newEdgeIndex(edges, 1+n).locate(make([]uint32, len(keys)), keys); !slices.Equal(got, want) {
+					t.Errorf("wrong bins for %d edges of %d binary orders, after %d copies", n, orders, copies)
+				}
 			}
 		}
 	}

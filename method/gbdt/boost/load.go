@@ -107,11 +107,13 @@ func (l *loader) loadSets(a trainer.Assignment, own *workerRows, sets []plan.Set
 				own.validation = append(own.validation, blocks[i])
 			}
 		}
-		for at, shard := range shards {
-			rows, belongs, err := read(shards[at:])
+		for len(shards) > 0 {
+			rows, belongs, err := read(shards)
 			if err != nil {
 				return err
 			}
+			taken := shards[:shardsBefore(shards, rows.FirstRow+int64(rows.Rows()))]
+			shards = shards[len(taken):]
 			for i, k := range blocks {
 				if i > 0 {
 					belongs = l.host.Plan().Members(sets[i], rows.FirstRow, rows.Folds)
@@ -123,13 +125,34 @@ func (l *loader) loadSets(a trainer.Assignment, own *workerRows, sets []plan.Set
 				kept = slices.DeleteFunc(kept, func(row int) bool { return batch.Weight(rows.Weights, row) == 0 })
 				if len(kept) > 0 {
 					memory = l.encoder.encode(k, rows, kept, memory)
-					k.shards = append(k.shards, shardRows{shard.ID, k.rows, k.rows + len(kept)})
+					k.addShards(taken, kept)
 					l.addRows(k, rows.CSR, kept)
 				}
 			}
 		}
 	}
 	return nil
+}
+
+// shardsBefore returns how many of some consecutive shards begin before a row, and at least 1.
+func shardsBefore(shards []plan.Shard, row int64) int {
+	n := 1
+	for n < len(shards) && shards[n].FirstRow < row {
+		n++
+	}
+	return n
+}
+
+// addShards records where the rows of some consecutive shards will be in the block. kept lists those that it gets.
+func (k *block) addShards(shards []plan.Shard, kept []int) {
+	begin := 0
+	for _, shard := range shards {
+		end, _ := slices.BinarySearch(kept, int(shard.FirstRow+shard.Rows-shards[0].FirstRow))
+		if end > begin {
+			k.shards = append(k.shards, shardRows{shard.ID, k.rows + begin, k.rows + end})
+		}
+		begin = end
+	}
 }
 
 // capacity returns how many rows a block needs room for, to take the rows of a set from some shards.
@@ -146,8 +169,8 @@ func (l *loader) capacity(set plan.Set, shards []plan.Shard) (rows int) {
 // codedRows is the size from which a table is read as coded blocks. It affects only speed, and tests lower it.
 var codedRows int64 = plan.CodedRows
 
-// shardReader returns the rows of the first of some consecutive shards, as trainer.Host.LoadSet does. It may read the
-// others ahead.
+// shardReader returns the rows of the first of some consecutive shards, as trainer.Host.LoadSet does. It may add those
+// of the next shards, since a few rows take nearly as long to encode as a hundred.
 type shardReader func(shards []plan.Shard) (rows sourceRows, belongs func(i int) bool, err error)
 
 // newReader returns a reader for a worker's shards of a set, which must be read in their order.
@@ -175,7 +198,9 @@ func (l *loader) newReader(a trainer.Assignment, set plan.Set) shardReader {
 			beginMappings(mappings, b)
 		}
 		rows := sourceRows{&spare.Rows, mappings, int(shards[0].FirstRow - targets.FirstRow)}
-		expander.Expand(rows.CSR, &targets, rows.first, rows.first+int(shards[0].Rows))
+		const joinedRows = 128
+		last := shards[shardsBefore(shards, targets.FirstRow+int64(min(rows.first+joinedRows, targets.Rows())))-1]
+		expander.Expand(rows.CSR, &targets, rows.first, int(last.FirstRow+last.Rows-targets.FirstRow))
 		return rows, p.Members(set, rows.FirstRow, rows.Folds), nil
 	}
 }

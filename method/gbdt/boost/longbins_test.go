@@ -37,7 +37,8 @@ func rootSplit(t *testing.T, rows []derivatives, words []uint64, copies int64, r
 	var all report
 	for i, firsts := 0, l.divide(ranges); i < ranges; i++ {
 		var received task
-		sent := task{phase: splitting, limits: b.limits, requests: b.requests, columns: l.columns[firsts[i]:firsts[i+1]]}
+		sent := task{phase: splitting, limits: b.limits, requests: b.requests,
+			columns: newRangeColumns(l.columns[firsts[i]:firsts[i+1]])}
 		sent.integers = sent.histogramWords()
 		if err := decode(encode(sent.code), received.code); err != nil {
 			t.Fatal(err)

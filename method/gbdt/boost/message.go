@@ -28,7 +28,7 @@ type task struct {
 	phase    phase
 	integers int // how many the range sums in this round
 	limits   limits
-	columns  []column // the columns that this range owns
+	columns  rangeColumns
 	requests []request
 }
 
@@ -37,7 +37,7 @@ const maxIntegers = 1 << 27
 
 // histogramWords returns the size in 64-bit words of one node's histogram over the task's columns.
 func (t *task) histogramWords() int {
-	return binWords(len(t.requests) > 0 && t.requests[0].long) * offsetsOf(t.columns)[len(t.columns)]
+	return binWords(len(t.requests) > 0 && t.requests[0].long) * t.columns.bins
 }
 
 // nodeID is a node of one of the trees that are growing.
@@ -99,7 +99,7 @@ func (t *task) code(c *stats.Codec) {
 		return
 	}
 	t.limits.code(c)
-	stats.CodeList(c, &t.columns, func(x *column) { x.code(c) })
+	t.columns.code(c)
 	stats.CodeList(c, &t.requests, func(r *request) {
 		codeFloats(c, &r.gradientUnit, &r.hessianUnit)
 		const longFlag = 64 // a shift is less than 64, so this bit of the same integer is free for r.long

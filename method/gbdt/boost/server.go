@@ -42,7 +42,7 @@ func (s *server) Accepts(p *ps.Push) bool {
 	if len(s.taskBytes) > 0 {
 		return bytes.Equal(c.task, s.taskBytes) && s.task.matches(&c)
 	}
-	var t task
+	t := task{columns: s.task.columns}
 	if decode(c.task, t.code) != nil || !s.hasParents(&t) || !t.matches(&c) {
 		return false
 	}
@@ -71,7 +71,7 @@ func (s *server) hasParents(t *task) bool {
 // matches reports whether a contribution has the integers and histograms that the task asks for.
 func (t *task) matches(c *contribution) bool {
 	packed, ok := c.histograms(len(t.requests))
-	bins := offsetsOf(t.columns)[len(t.columns)]
+	bins := t.columns.bins
 	return ok && (len(c.integers) == 0 || len(c.integers) == t.integers) &&
 		!slices.ContainsFunc(packed, func(data []byte) bool { return data != nil && !isPacked(data, bins) })
 }
@@ -180,9 +180,9 @@ func (s *server) search(t *task, pushed *contribution) []candidate {
 			}
 			search.limits, search.scale, search.leaf = t.limits, r.scale, l
 			if r.long {
-				candidates[firsts[i]+j] = search.searchLong(t.columns, buffer.View[longBin](histogram), r.sample)
+				candidates[firsts[i]+j] = search.searchLong(t.columns.list, buffer.View[longBin](histogram), r.sample)
 			} else {
-				candidates[firsts[i]+j] = search.search(t.columns, buffer.View[sums](histogram), r.sample)
+				candidates[firsts[i]+j] = search.search(t.columns.list, buffer.View[sums](histogram), r.sample)
 			}
 		}
 	})

@@ -24,8 +24,9 @@ type workers struct {
 	buffers trainer.BufferPool[float32]
 	rows    sync.Map // maps each trainer.Assignment to its *workerRows
 
-	starting sync.Mutex // guards loader until it is set
+	starting sync.Mutex // guards loader and columns until they are set
 	loader   *loader
+	columns  []rangeColumns // of each range
 	deriver  *deriver
 
 	booster *booster
@@ -73,7 +74,7 @@ func (w *workers) start(ctx context.Context) error {
 	if err := l.begin(h.prior); err != nil {
 		return fmt.Errorf("model.init: %w", err)
 	}
-	w.loader = l
+	w.loader, w.columns = l, l.encoder.columnsOfRanges(len(w.Plan.Ranges))
 	return nil
 }
 
@@ -117,7 +118,7 @@ func (w *workers) Resume(a trainer.Assignment) (err error) {
 		log = h.log[:w.Round]
 	}
 	a.Compute(func() { w.booster, err = replay(log) })
-	if err == nil && !setupOf(w.Plan.Train).continues(w.booster.setup) {
+	if err == nil && w.Round > 0 && !setupOf(w.Plan.Train).continues(w.booster.setup) {
 		w.booster = nil
 		return param.Errorf(param.Invalid, "the trees so far were trained with other bins or settings: train the job from scratch")
 	}
@@ -352,11 +353,10 @@ func (w *workers) contribution(first param.Worker, rows *workerRows, summaries [
 // messages returns the round's message for each range, still without histograms. The first range gets the fields of
 // message, and the others only their tasks. In a tallying round, each also gets its element of tallies.
 func (w *workers) messages(message contribution, tallies [][]byte) [][]float32 {
-	b, l := w.booster, w.loader.encoder.layout
-	parts := make([][]float32, len(w.Plan.Ranges))
-	t, firsts := task{phase: b.phase, limits: b.limits, requests: b.requests}, l.divide(len(parts))
+	b, parts := w.booster, make([][]float32, len(w.Plan.Ranges))
+	t := task{phase: b.phase, limits: b.limits, requests: b.requests}
 	for i := range parts {
-		t.columns = l.columns[firsts[i]:firsts[i+1]]
+		t.columns = w.columns[i]
 		t.integers = len(message.integers) + len(b.requests)*t.histogramWords()
 		if message.task = encode(t.code); tallies != nil {
 			message.summaries = tallies[i]
