@@ -32,6 +32,8 @@ def features_of(table: Table, frame: Any) -> Any:
         dates = pd.to_datetime(x.pop(table.date), utc=True)
         x["days"] = (dates - dates.min()).dt.days
         x["month"], x["day_of_year"], x["weekday"] = dates.dt.month, dates.dt.day_of_year, dates.dt.day_of_week
+        if dates.dt.hour.nunique() > 1:
+            x["hour"] = dates.dt.hour + dates.dt.minute / 60
     for column in [*table.codes.split(), *x.select_dtypes(exclude="number")]:
         x[column] = x[column].astype("string").fillna("").astype("category")
     return x

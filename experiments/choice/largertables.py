@@ -1,4 +1,4 @@
-"""Real tables of 15,000 to 370,000 rows, on which the default model is compared with large trees of LightGBM."""
+"""Real tables of 15,000 to 500,000 rows, on which the default model is compared with large trees of LightGBM."""
 
 import dataclasses
 from collections.abc import Callable
@@ -58,6 +58,22 @@ def uci(name: str) -> Callable[[], Any]:
     return load
 
 
+def public(name: str, label: str, *dropped: str, classes: bool = False) -> Callable[[], Any]:
+    """A table with its original columns. README.md names the sources."""
+
+    def load() -> Any:
+        frame = labelled(pd.read_csv(f"{DATA}/tables/{name}.csv.gz", na_values="?"), label, *dropped)
+        return frame.assign(y="c" + frame.y.astype(str).str.zfill(2)) if classes else frame
+
+    return load
+
+
+def two_cover_types() -> Any:
+    return public("covtype", "Cover_Type", classes=True)().query("y <= 'c02'")
+
+
+ZONES = ("Zone 1 Power Consumption", "Zone 2  Power Consumption", "Zone 3  Power Consumption")
+AFTER_STAY = ("reservation_status", "reservation_status_date")
 AFTER_LANDING = ("arr_time", "arr_delay", "time_hour")
 SETS = {
     "main": {
@@ -74,6 +90,10 @@ SETS = {
         "gems": Table("linear", r("ggplot2", "diamonds", "price")),
         "earnings": Table("linear", r("AER", "CPSSW8", "earnings")),
         "flights": Table("linear", r("nycflights13", "flights", "air_time", *AFTER_LANDING, "tailnum")),
+        "sgemm": Table("linear", public("sgemm", *(f"Run{i} (ms)" for i in range(1, 5)))),
+        "covtype": Table("logistic", two_cover_types),
+        "tetouan": Table("linear", public("tetouan", *ZONES), date="DateTime"),
+        "kingcounty": Table("linear", public("kingcounty", "price", "id", "date"), "zipcode"),
     },
     "numeric": {
         "runs": Table("linear", r("plyr", "baseball", "r", "id", "team", "lg")),
@@ -92,5 +112,19 @@ SETS = {
             "linear", r("causaldata", "restaurant_inspections", "inspection_score"), texts="business_name"
         ),
         "births": Table("linear", r("mosaicData", "Birthdays", "births", "year", "month", "day", "wday"), date="date"),
+    },
+    "more_numeric": {
+        "turbine": Table("linear", public("turbine", "TEY", "CO", "NOX")),
+        "skin": Table("logistic", public("skin", "y", classes=True)),
+        "electricity": Table("logistic", public("electricity", "class", classes=True)),
+        "avila": Table("softmax", public("avila", "class")),
+        "household": Table("linear", public("household", "Global_active_power", "index", "Date", "Time")),
+    },
+    "more_mixed": {
+        "airline": Table("logistic", public("airline", "Satisfaction", "ID")),
+        "hotel": Table("logistic", public("hotel", "is_canceled", *AFTER_STAY, classes=True), "agent company"),
+        "credit": Table("logistic", public("credit", "default_payment_next_month", "ID", classes=True), "EDUCATION"),
+        "traffic": Table("linear", public("traffic", "traffic_volume"), date="date_time"),
+        "rain": Table("logistic", public("weatherAUS", "RainTomorrow", "RISK_MM"), date="Date"),
     },
 }
