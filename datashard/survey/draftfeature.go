@@ -12,6 +12,7 @@ import (
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/rows/table"
+	"parley/internal/tune/selection"
 )
 
 // features writes data.features and data.text. Excluded columns appear as comments, with the reason.
@@ -232,7 +233,8 @@ func (d *jobDraft) time(c *Column) (made, note string) {
 	if d.trees {
 		parts = coltype.TreeTimeFeatures(parts, int64(c.Numbers.Min), int64(c.Numbers.Max), true)
 	}
-	if c.reading != cell.Period && d.dayMatters(c) {
+	holidays := d.variant != nil && d.variant.Days && c.years() >= selection.HolidayYears
+	if holidays || c.reading != cell.Period && d.dayMatters(c) {
 		parts = append(parts, "day")
 	}
 	if c.dateless {
@@ -249,6 +251,14 @@ func (d *jobDraft) time(c *Column) (made, note string) {
 		note += "; no month feature: it spans less than a year"
 	}
 	return fmt.Sprintf("{time: %s, parts: [%s]}", scalar(c.Name), strings.Join(parts, ", ")), note
+}
+
+// years returns the span of a column of dates, and 0 for any other.
+func (c *Column) years() float64 {
+	if c.Type != Time || c.reading == cell.Period {
+		return 0
+	}
+	return (c.Numbers.Max - c.Numbers.Min) / (364 * cell.SecondsPerDay) // that is the span of a whole year of dates
 }
 
 // dayMatters reports whether the sampled labels depend on the day of the month of a datetime column.

@@ -1,5 +1,10 @@
 package survey
 
+import (
+	"slices"
+	"strings"
+)
+
 // treeModel writes the model section of boosted trees.
 func (d *jobDraft) treeModel() {
 	loss := d.goal.kind
@@ -11,7 +16,8 @@ func (d *jobDraft) treeModel() {
 	case loss == "linear":
 		loss = "mse"
 	}
-	if d.variant != nil && len(d.variant.Settings) > 2 { // more than the size or the bins, and the kind of splits
+	setsTrees := func(setting string) bool { return strings.HasPrefix(setting, "model.trees=") }
+	if d.variant != nil && slices.ContainsFunc(d.variant.Settings, setsTrees) {
 		d.line("# Gradient-boosted trees. Validation has chosen their number: if you change the job or the data, set it to auto.")
 	} else {
 		d.line("# Gradient-boosted trees. Validation chooses their number.")

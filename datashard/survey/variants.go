@@ -66,6 +66,11 @@ func (x *Draft) variants(j *job.Job, all bool) (space selection.Space, sample []
 	}
 	if given.Data.Features == nil && !space.OnlyText {
 		d.propose(&space, t, all)
+		for _, c := range d.inputs {
+			if c.years() > space.Years && d.isFeature(c) {
+				space.Years = c.years()
+			}
+		}
 	}
 	space.Phrases = d.phrases(slices.Concat(space.Documents, space.Titles))
 	if !all && space.Codes == nil && space.Titles == nil && !space.HasOpenSize() {

@@ -80,3 +80,14 @@ func TestSampleHasOnlyTrainingRows(t *testing.T) {
 		}
 	}
 }
+
+func TestDaysAreTriedOnSeveralYears(t *testing.T) {
+	for years, want := range map[int]bool{2: false, 4: true} {
+		space, _ := variantsOf(t, "date,y", func(i int) string {
+			return fmt.Sprintf("%d-%02d-%02d,%d.5", 2001+i%years, 1+i/7%12, 1+i%27, i%101)
+		})
+		if (space.Years >= selection.HolidayYears) != want {
+			t.Errorf("%d years: Years is %v", years, space.Years)
+		}
+	}
+}

@@ -49,8 +49,8 @@ func (c *checker) train(j *Job) {
 	if j.Run.Stop != nil {
 		c.stop(j)
 	}
-	if j.Run.Curve != "" && !c.isBad("model.kind") && !j.Method().Validates {
-		c.idle("run.curve", "does nothing for model.kind %s, only for gbdt; run.stop validates each epoch", j.Model.Kind)
+	if j.Run.Curve != "" && !c.isBad("model.kind") && !j.Method().Validates && !j.PausesForCurve() {
+		c.idle("run.curve", "does nothing for this job, which validates each epoch with run.stop, and otherwise none")
 	}
 	if v := j.Run.Validation; v != nil && (v.Fold < 0 || v.Fold >= v.Folds) {
 		c.fault("run.validation", "there is no fold %d of %d", v.Fold, v.Folds)

@@ -28,7 +28,7 @@ type Run struct {
 	// Parse always sets Checkpoint. nil means no checkpoints.
 	Checkpoint *Checkpoint    `json:"checkpoint,omitempty" affects:"placement" jsonschema_description:"Checkpoint interval and location, or off."`
 	Stop       *EarlyStopping `json:"stop,omitempty" jsonschema_description:"Early stopping."`
-	Curve      string         `json:"curve,omitempty" affects:"placement" jsonschema:"enum=fast,enum=full,enum=off" jsonschema_description:"Validation metrics that gbdt reports after each iteration: fast (the default) leaves out those that need sorted scores, such as auc, full has all, and off none."`
+	Curve      string         `json:"curve,omitempty" affects:"placement" jsonschema:"enum=fast,enum=full,enum=off" jsonschema_description:"Validation during training. fast (the default) leaves out the slow metrics of gbdt, such as auc, and most epochs of other kinds. full measures all that it can, and off nothing."`
 	Until      string         `json:"until,omitempty" jsonschema:"enum=forever,enum=now" jsonschema_description:"Trains on a stream: forever has no end, now ends at the offsets that the stream has at the start."`
 	// Publish is set exactly if Until is.
 	Publish *Publish `json:"publish,omitempty" jsonschema_description:"When a stream job publishes its model."`
@@ -89,6 +89,13 @@ type EarlyStopping struct {
 	Metric   string  `json:"metric" jsonschema:"enum=logloss,enum=accuracy,enum=auc,enum=precision,enum=recall,enum=f1,enum=mse,enum=rmse,enum=mae,enum=r2,enum=ece,enum=hinge_loss,enum=poisson_deviance,enum=gamma_deviance,enum=tweedie_deviance,enum=pinball_loss,enum=d2,enum=perplexity,enum=loss,enum=ndcg_at_1,enum=ndcg_at_5,enum=ndcg_at_10" jsonschema_description:"Validation metric for early stopping; the default is logloss for logistic and softmax, hinge_loss for hinge, rmse for linear, poisson_deviance, gamma_deviance and tweedie_deviance for their kinds, pinball_loss for quantile and perplexity for lda; for fm, networks and gbdt it depends on the loss."`
 	Patience int     `json:"patience" jsonschema:"minimum=1,maximum=1000000,default=2" jsonschema_description:"Number of consecutive epochs without improvement after which training stops; for gbdt, of trees, 50 by default."`
 	MinDelta float64 `json:"min_delta" jsonschema:"minimum=0,default=0" jsonschema_description:"Minimum change of the metric that counts as an improvement."`
+}
+
+// PausesForCurve reports whether a job can have a validation curve by pausing its workers. Evaluating a topic model or
+// a recommender would take too long for that.
+func (j *Job) PausesForCurve() bool {
+	k, m := j.Model.About(), j.Method()
+	return k.Supervised() && !k.PartsOnWorkers && !m.Validates && !m.ModelAtEnd && j.Run.Stop == nil && !j.IsStream()
 }
 
 // StopByEvaluation returns run.stop if the model is evaluated for it after each epoch, and nil if the training method

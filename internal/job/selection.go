@@ -31,6 +31,7 @@ type Variant struct {
 	// Codes are the columns of integers that are categories.
 	Codes   []string   `json:"codes,omitempty"`
 	Crosses [][]string `json:"crosses,omitempty"`
+	Days    bool       `json:"days,omitempty"` // dates of several years also give the day of the month
 	// Settings are further keys of the job, written as overrides.
 	Settings []string `json:"settings,omitempty"`
 }

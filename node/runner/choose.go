@@ -91,8 +91,8 @@ func (c *chooser) choose(ctx context.Context, j *job.Job) (*job.Variant, *job.Se
 	if err != nil {
 		return nil, nil, err
 	}
-	switch trees := c.untriedTrees(ctx, space, chosen); {
-	case trees != nil:
+	switch trees := space.Untried(chosen); {
+	case trees != nil && c.limit.reached && c.Accepts(ctx, *trees):
 		c.notef("The choice was cut short before it had validated trees. They usually win, so the model is gbdt.")
 		return trees, nil, nil
 	case chosen.Candidates == nil && c.limit.reached:
@@ -214,6 +214,9 @@ func (c *chooser) trialJob(ctx context.Context, t selection.Trial) (*job.Job, er
 		return nil, err
 	}
 	j.Run.TimeLimit, j.Run.Cut = "", nil
+	if j.PausesForCurve() {
+		j.Run.Curve = job.CurveOff
+	}
 	j.Data.Train = job.Source{Path: filepath.Join(c.dir, sampleFile), Format: "csv"}
 	j.Data.Quality = &job.Quality{MaxBadRows: math.MaxInt32} // the job itself checks the quality, on all rows
 	return j.Job, nil
@@ -289,8 +292,7 @@ func validate(ctx context.Context, j *job.Job, report *artifact.Report) (fit sel
 // explain says why the candidate with the lowest loss may not have won.
 func (c *chooser) explain(space selection.Space) {
 	if space.ByTime {
-		c.notef("The values are those of the latest rows. One period can mislead, " +
-			"so coming closer to its level is not enough to win.")
+		c.notef("The values are those of the latest rows. One period can mislead, so trees must win clearly.")
 	}
 	switch {
 	case space.IsTooWideForTrees():

@@ -15,7 +15,7 @@ import (
 // namedChoice is what validation has chosen for a model that the user has named.
 type namedChoice struct {
 	codes, titles []string
-	trees         []job.Candidate // nil unless larger trees have won
+	trees         []job.Candidate // nil if they keep their defaults
 }
 
 // chooseColumns returns the job of a model that the user has named, in which validation has chosen the types of the

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"parley/internal/job"
@@ -100,21 +99,4 @@ func (l *choiceLimit) overrides() []string {
 		return nil
 	}
 	return []string{fmt.Sprint("run.cut.choice=", l.steps)}
-}
-
-// untriedTrees returns the variant to train if a choice was cut before it had validated trees, and otherwise nil. On
-// tables that take so long trees usually win, and they can use whatever time is left. That does not hold for text, or for
-// very many columns or classes. A forecast keeps an additive model, unless even that has taken too long.
-func (c *chooser) untriedTrees(ctx context.Context, space selection.Space, found *job.Selection) *job.Variant {
-	const leastRows, mostOutputs = 1000, 40
-	trees, suited := job.Variant{Family: job.TreeFamily, Loss: space.Losses[0]}, space.Documents == nil
-	if best := found.Chosen(); best != nil {
-		trees.Codes, suited = best.Codes, best.Words == nil && !space.ByTime
-	}
-	tried := slices.ContainsFunc(found.Candidates, func(x job.Candidate) bool { return x.Family == job.TreeFamily })
-	suited = suited && !space.IsWide() && space.Outputs <= mostOutputs && space.Rows >= leastRows
-	if !c.limit.reached || tried || !suited || !c.Accepts(ctx, trees) {
-		return nil
-	}
-	return &trees
 }

@@ -139,6 +139,9 @@ func (s *search) better(incumbent, challenger *entry) *entry {
 	switch toward := towardTrees(incumbent, challenger); {
 	case toward < 0: // an additive model may win by the level of later rows too, since only it follows a trend
 	case toward == 0 && challenger.Loss == "mse" && incumbent.Loss != "mse": // so may this loss, whose forecasts cannot explode
+	case s.ByTime && s.isLarge() && toward > 0 && 0 < s.Years && s.Years < 1:
+		// No model can learn the seasons yet, so keeping the last level, as trees do, is more than luck.
+		needed = max(needed, substantial)
 	case s.ByTime: // a single period can favor a model by chance, in a way that its own rows do not show
 		needed = max(1.5*needed, substantial+max(0, levelError(incumbent)-levelError(challenger))/d.loss)
 	case toward > 0 && s.isLarge() && incumbent.Words == nil:

@@ -22,6 +22,9 @@ func (s Space) isLarge() bool { return s.Rows >= largeSample && !s.IsWide() }
 
 const mostTrialTrees = 500
 
+// unstoppedTrees go about as far as the 100 trees at a rate of 0.1 that are the default of other tools.
+const unstoppedTrees = 48
+
 // subsample is the share of the rows or the columns that a tree gets, if it does not get all.
 const subsample = 0.8
 
@@ -71,9 +74,13 @@ func (s Space) trial(e *entry, fold int) Trial {
 		if leavesOf(v) != "" { // large trees suit labels with little noise, for which every row counts
 			rowFraction = 1
 		}
+		trees, stop := s.trialTrees(), fmt.Sprint("run.stop.patience=", 20*e.slowdown())
+		if s.unstopped {
+			trees, stop = unstoppedTrees, "run.stop=null"
+		}
 		v.Settings = append(slices.Clip(v.Settings), fmt.Sprint("optimizer.rate=", s.trialRate(e)),
-			fmt.Sprint("model.trees=", s.trialTrees()*e.slowdown()), fmt.Sprint("model.row_fraction=", rowFraction),
-			fmt.Sprint("run.stop.patience=", 20*e.slowdown()), "model.min_rows=5", "run.curve=off")
+			fmt.Sprint("model.trees=", trees*e.slowdown()), fmt.Sprint("model.row_fraction=", rowFraction),
+			stop, "model.min_rows=5", "run.curve=off")
 	}
 	return Trial{v, fold}
 }
@@ -106,6 +113,9 @@ func (s Space) finalSettings(e *entry) (settings []string, atCeiling bool) {
 		const steep = 0.05 // a trial that ends with such a gain has gone half of the way at most
 		growth *= 1 + min(1, e.fits[0].LateGain/steep)
 	}
+	if s.unstopped { // no trial has shown that more trees would help
+		growth = float64(Folds) / (Folds - 1)
+	}
 	kept := 0
 	for _, fit := range e.fits {
 		kept += fit.Trees
@@ -130,7 +140,7 @@ func (s Space) fixesTrees(e *entry) bool {
 	switch {
 	case s.Tuned, s.IsWide() && s.trialTrees() < mostTrialTrees && s.lengthOf(e) > 0.9:
 		return false
-	case s.Doublings == 0:
+	case s.Doublings == 0, s.unstopped:
 		return true
 	}
 	return s.isLarge() && s.Doublings <= mostDoublings && (s.isUnfinished(e) || leavesOf(e.Variant) != "")

@@ -31,6 +31,7 @@ type Space struct {
 	Rows      int     // of the sample that the trials use
 	Doublings int     // how often the sample would have to double to be as large as the training data
 	Scale     float64 // the training rows for each row of the sample; Doublings is its logarithm, rounded down
+	Years     float64 // the longest span of a column of dates, or 0
 	Columns   int
 	Outputs   int  // the number of classes if there are more than two, and otherwise 1
 	OnlyText  bool // the Documents are the only features
@@ -48,6 +49,7 @@ type Space struct {
 	IDGain float64
 
 	namedLoss string // that of all variants in ChooseTrees
+	unstopped bool   // trials of trees have a fixed length: see search.ignoreLevel
 }
 
 // Trial is a variant that is trained without one fold.
@@ -256,6 +258,7 @@ func Name(v job.Variant) string {
 	add(len(v.Crosses) > 1, "%d crosses", len(v.Crosses))
 	add(v.Words != nil && !v.WordsOnly, "words of %s", strings.Join(v.Words, " and "))
 	add(v.Words != nil && v.WordsOnly, "only the words of %s", strings.Join(v.Words, " and "))
+	add(v.Days, "days of the month")
 	add(v.WordPairs, "word pairs")
 	return strings.Join(parts, ", ")
 }

@@ -54,7 +54,9 @@ func (s *simulated) fit(v job.Variant, fold int) (Fit, error) {
 		return Fit{}, err
 	}
 	fit := Fit{Job: j, Trees: min(cmp.Or(s.trees, 80), j.Model.Trees), TrainingLoss: s.trainingLoss}
-	if s.trees > j.Model.Trees {
+	if j.Run.Stop == nil {
+		fit.Trees = j.Model.Trees
+	} else if s.trees > j.Model.Trees {
 		fit.LateGain = 0.1
 	}
 	if slow, listed := s.errors[fmt.Sprint(j.Model.Trees, " trees")]; listed {
@@ -102,6 +104,12 @@ func TestChoose(t *testing.T) {
 		"too wide for trees": {Space{Columns: 2000, Doublings: 9}, simulated{errors: sizes{"gbdt": 0}}, "linear"},
 		"a lucky level": {Space{ByTime: true},
 			simulated{errors: sizes{"gam": 0, trees: 0}, levels: map[job.Family]float64{job.AdditiveFamily: 2}}, "gam"},
+		"the level within a year": {Space{ByTime: true, Years: 0.8, Rows: 10_000},
+			simulated{errors: sizes{"gam": 0, trees: 0}, levels: map[job.Family]float64{job.AdditiveFamily: 2}}, trees},
+		"the level of several years": {Space{ByTime: true, Years: 2, Rows: 10_000},
+			simulated{errors: sizes{"gam": 0, trees: 0}, levels: map[job.Family]float64{job.AdditiveFamily: 2}}, "gam"},
+		"holidays": {Space{Years: 3, Rows: 10_000},
+			simulated{errors: sizes{trees: 0.5, trees + ", days of the month": 0}}, trees + ", days of the month"},
 		"changes build on each other": {Space{Losses: []string{"mse", "poisson"}, Titles: []string{"t"}},
 			simulated{errors: sizes{"gam, mse, words of t": 0.6, "gam, poisson, words of t": 0}}, "gam, poisson, words of t"},
 	} {
@@ -121,7 +129,11 @@ func TestChoose(t *testing.T) {
 		}
 		// 80 trees at 2.5 times the rate, on four fifths of the rows.
 		pinned := chosen.Family == job.TreeFamily && c.space.Doublings == 0
-		if slices.Contains(chosen.Settings, "model.trees=250") != pinned || strings.Contains(strings.Join(chosen.Settings, " "), "run.stop") {
+		number := "model.trees=250"
+		if c.space.isLarge() { // its trials have twice the rate
+			number = "model.trees=500"
+		}
+		if slices.Contains(chosen.Settings, number) != pinned || strings.Contains(strings.Join(chosen.Settings, " "), "run.stop") {
 			t.Errorf("%s: the settings are %v", name, chosen.Settings)
 		}
 	}

@@ -15,14 +15,15 @@ const randomSplits, leavesKey = "model.random_splits=true", "model.leaves="
 const largeTrees, largestTrees = 127, 255
 
 // ChooseTrees runs only those trials of Choose that decide the size and the splits of trees. It returns no candidates
-// unless larger trees beat those of the default size.
+// if the default size and early stopping are best.
 func ChooseTrees(ctx context.Context, space Space, loss string, codes []string,
 	t Trainer) ([]job.Candidate, error) {
 	space.namedLoss = loss
 	s := newSearch(ctx, space, t)
 	usual := s.try(s.firstTrees("", codes))
+	s.ignoreLevel(usual)
 	best := s.enlarge(usual)
-	if best == usual {
+	if best == usual && !s.unstopped {
 		return nil, s.err
 	}
 	all := s.candidates(s.refineTrees(best))
@@ -33,6 +34,9 @@ func ChooseTrees(ctx context.Context, space Space, loss string, codes []string,
 func (s Space) HasOpenSize() bool {
 	return s.isLarge() && !s.GivenSize && !s.Tuned && s.Outputs <= mostOutputs && s.Doublings <= mostDoublings
 }
+
+// HolidayYears is the span of dates from which the month and the day together can show holidays.
+const HolidayYears = 3
 
 // mostOutputs limits the classes of trees, since each needs trees of its own.
 const mostOutputs = 40
@@ -58,6 +62,7 @@ func (s *search) bestTrees(additive *entry) *entry {
 	if best == nil {
 		return nil
 	}
+	s.ignoreLevel(best)
 	// Settings seldom make up for more than these shares of the loss, unless a trial was too short. Trees have no
 	// words.
 	const reachOfCrosses, reach = 0.05, 0.3
@@ -69,6 +74,9 @@ func (s *search) bestTrees(additive *entry) *entry {
 		best = s.refineTrees(s.enlarge(best))
 	}
 	best = s.challenge(best, s.addCrosses)
+	if s.Years >= HolidayYears && s.isLarge() && within(reachOfCrosses) {
+		best = s.challenge(best, func(v *job.Variant) { v.Days = true })
+	}
 	if s.isLarge() && !s.isUnfinished(best) && within(reach) && !within(-substantial) && s.Doublings <= mostDoublings {
 		// A high rate overfits outliers, which must not decide a close race with the additive model.
 		if again := (&entry{Variant: best.Variant, patient: true}); s.extend(again, 1) == "" {
@@ -76,6 +84,40 @@ func (s *search) bestTrees(additive *entry) *entry {
 		}
 	}
 	return best
+}
+
+// ignoreLevel gives up early stopping for a forecast whose first trial has ended soon, because further trees would miss
+// the level of the latest rows. Trees that have hardly left the mean label are closer to it only by chance, and would
+// predict the next period badly. e may be nil, and otherwise gets the longer trial if that is so.
+func (s *search) ignoreLevel(e *entry) {
+	const largeShare = 0.25
+	if e == nil || !s.ByTime || s.Tuned || s.IsWide() || e.fits[0].Trees > unstoppedTrees/2 ||
+		!isRegression(&e.fits[0].Rows[0]) {
+		return
+	}
+	s.unstopped = true
+	longer := &entry{Variant: e.Variant}
+	if s.extend(longer, 1) == "" && levelError(longer) > largeShare*s.compare(longer, longer).loss {
+		*e = *longer
+	} else {
+		s.unstopped = false
+	}
+}
+
+// Untried returns the variant to train if a choice was cut before it had validated trees, and otherwise nil. On tables
+// that take so long trees usually win, and they can use whatever time is left. That does not hold for text, or for very
+// many columns or classes. A forecast keeps an additive model, unless even that has taken too long.
+func (s Space) Untried(found *job.Selection) *job.Variant {
+	const leastRows = 1000
+	trees, suited := job.Variant{Family: job.TreeFamily, Loss: s.Losses[0]}, s.Documents == nil
+	if best := found.Chosen(); best != nil {
+		trees.Codes, suited = best.Codes, best.Words == nil && !s.ByTime
+	}
+	tried := slices.ContainsFunc(found.Candidates, func(x job.Candidate) bool { return x.Family == job.TreeFamily })
+	if tried || !suited || s.IsWide() || s.Outputs > mostOutputs || s.Rows < leastRows {
+		return nil
+	}
+	return &trees
 }
 
 // firstTrees returns the variant with which the trials of trees begin.

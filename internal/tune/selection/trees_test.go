@@ -52,3 +52,19 @@ func TestNamedTreesChangeOnlyIfLargerOnesWin(t *testing.T) {
 		}
 	}
 }
+
+func TestForecastIsNotStoppedByItsLevel(t *testing.T) {
+	for level, want := range map[float64]string{0: "model.trees=12 ", 2: "model.trees=300 "} {
+		trainer := &simulated{rows: 10_000, signal: 9, trees: 2, errors: map[string]float64{"gam": 5},
+			levels: map[job.Family]float64{job.TreeFamily: level}}
+		space := Space{Losses: []string{""}, Rows: 10_000, Outputs: 1, ByTime: true}
+		all, err := Choose(t.Context(), space, trainer)
+		got := (&job.Selection{Candidates: all}).Chosen()
+		if err != nil || !strings.Contains(strings.Join(got.Settings, " "), want) {
+			t.Errorf("level %v: %+v is chosen, want %s (%v)", level, got, want, err)
+		}
+		if named, err := ChooseTrees(t.Context(), space, "mse", nil, trainer); err != nil || (named != nil) != (level > 0) {
+			t.Errorf("level %v: named trees have the candidates %+v (%v)", level, named, err)
+		}
+	}
+}
