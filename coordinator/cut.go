@@ -57,10 +57,9 @@ func (j *earlyStopping) last() param.Round {
 	return j.target()
 }
 
-// cutAt has the workers end at an earlier round. They keep running until then, since a new assignment would have those
+// releaseAt has the workers end at an earlier round. They keep running until then, since a new assignment would have those
 // of a full-batch method load their rows again.
-func (t *trainingWorkflow) cutAt(round param.Round) {
-	t.stopping.timeCut = round
+func (t *trainingWorkflow) releaseAt(round param.Round) {
 	ends := map[param.NodeID][]Assignment{}
 	for _, w := range t.workers.all {
 		if w.hosted() {
@@ -87,7 +86,7 @@ func (t *trainingWorkflow) furthestRound() param.Round {
 // has been. All workers are assigned again, since they may have ended at the old one.
 func (t *trainingWorkflow) postponeCut() {
 	switch j := &t.stopping; {
-	case j.timeCut == 0 || t.phase != Training && t.phase != Evaluating:
+	case j.timeCut == 0 || t.pause.round > 0 || t.phase != Training && t.phase != Evaluating:
 		return
 	case t.furthestRound() > j.timeCut:
 		j.timeCut = j.boundary(t.furthestRound())

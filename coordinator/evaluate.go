@@ -17,7 +17,7 @@ func (t *trainingWorkflow) startEvaluation() {
 	t.enter(Evaluating)
 	t.units.reset()
 	t.model.aheadSent = false
-	if !t.stopping.active() && !t.inTrial() {
+	if !t.validates() && !t.inTrial() {
 		t.addEvaluation(plan.SetTrain, t.data.plan.Train)
 	}
 	switch {
@@ -50,12 +50,12 @@ func (t *trainingWorkflow) addEvaluation(set plan.Set, data *plan.Manifest) {
 
 // placeUnits distributes the units of an evaluation, and acts on its result when all are done.
 func (t *trainingWorkflow) placeUnits() {
-	settled := t.ranges.settledAt(t.stopping.target())
-	if !settled && t.stopping.timeCut > 0 { // workers that leave at a cut do not wait for its version
+	settled := t.ranges.settledAt(t.nextHalt())
+	if !settled && (t.stopping.timeCut > 0 || t.pause.round > 0) { // released workers do not wait for the last version
 		return
 	}
 	read := t.units.distribute(t.placement.trainers(), func(list []plan.Unit) Order { return Order{Evaluate: list} })
-	if !read && settled && !t.inTrial() && !t.stopping.active() && !t.job.Refits() {
+	if !read && settled && !t.inTrial() && !t.validates() && !t.job.Refits() {
 		t.model.saveAhead()
 	}
 	if !read || !settled {
@@ -63,6 +63,8 @@ func (t *trainingWorkflow) placeUnits() {
 	}
 	sums, err := t.units.merge(&t.data)
 	switch {
+	case t.pause.round > 0:
+		t.reportPause(sums)
 	case err != nil:
 		t.fail(err)
 	case t.inTrial():

@@ -259,7 +259,7 @@ func (f *fixture) finish() {
 func (f *fixture) complete(id param.NodeID) {
 	var ranges []RangeStatus
 	for _, r := range f.ranges.of(id) {
-		ranges = append(ranges, RangeStatus{Range: r, Era: f.ranges.era, Version: param.Version(f.training().stopping.target()), Rows: f.Plan().TrainRows * int64(f.training().stopping.epochs())})
+		ranges = append(ranges, RangeStatus{Range: r, Era: f.ranges.era, Version: param.Version(f.training().nextHalt()), Rows: f.Plan().TrainRows * int64(f.training().stopping.epochs())})
 	}
 	f.Step(f.now, id, NodeProgress{Ranges: ranges})
 }

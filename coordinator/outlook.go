@@ -113,7 +113,7 @@ func (t *trainingWorkflow) describe(o *Status, now time.Time) {
 	o.Stage = t.stage()
 	done, whole, limit := t.work()
 	switch {
-	case t.phase == Evaluating && !t.stopping.active() && !t.inTrial():
+	case t.phase == Evaluating && !t.validates() && !t.inTrial():
 		o.Progress = new(1.0)
 	case whole > 0 && !limit:
 		o.Progress = new(min(1, done/whole))
@@ -154,5 +154,5 @@ func (t *trainingWorkflow) stage() string {
 
 // working reports whether the job is training or validating an epoch, which is what the method work measures.
 func (t *trainingWorkflow) working() bool {
-	return t.phase == Training || t.phase == Evaluating && t.stopping.active()
+	return t.phase == Training || t.phase == Evaluating && t.validates()
 }

@@ -33,7 +33,7 @@ func (e WorkerEnded) apply(m *Machine, from *member) {
 		return
 	}
 	w.status.Spent, w.status.Round = e.Spent, e.Round
-	switch {
+	switch p := m.flow.progress(); {
 	// Do not add e.Round to the message: the error names the earlier round in which the model diverged.
 	case param.KindOf(e.Err) == param.Diverged:
 		if m.job.Model.Loss.Formula() != nil {
@@ -45,8 +45,8 @@ func (e WorkerEnded) apply(m *Machine, from *member) {
 		if err := m.workers.failed(w, e.Round, e.Err); err != nil {
 			m.fail(err)
 		}
-	// A worker is also released at a cut. It is then finished, unless the cut was that of an earlier coordinator.
-	case e.Released && (w.state == releasing || e.Round < m.flow.progress().target):
+	// A worker is also released at a cut or a pause. It is then finished, unless that no longer applies.
+	case e.Released && (w.state == releasing || e.Round < p.target && (p.pause == 0 || e.Round != p.pause)):
 		m.workers.fence(w)
 		m.workers.sendFences([]*worker{w})
 	default:

@@ -85,20 +85,21 @@ func (d *jobContext) endsTuning(lastRound time.Duration) bool {
 // heartbeat, and the way of the order.
 const orderDelay = 0.75
 
+// reachableRound returns the first round at which an order that is sent now can end training.
+func (t *trainingWorkflow) reachableRound() param.Round {
+	ahead := t.furthestRound() + 1
+	if perRound := t.clock.rounds.secondsEach(); perRound > 0 {
+		ahead += param.Round(orderDelay / perRound)
+	}
+	return t.stopping.boundary(ahead)
+}
+
 // limitRounds cuts the training at the next possible round, once that ends closer to the limit than a later one.
 func (t *trainingWorkflow) limitRounds() {
-	at := param.Round(t.ranges.version())
-	if at > 0 { // the first round includes the start-up
-		t.clock.rounds.note(t.now, float64(at))
-	}
 	if t.secondsLeft() > t.submitted.Run.Limit().Seconds()/2 { // a slow start must not end the job
 		return
 	}
-	perRound, ahead := t.clock.rounds.secondsEach(), t.furthestRound()+1
-	if perRound > 0 {
-		ahead += param.Round(orderDelay / perRound)
-	}
-	next := t.stopping.boundary(ahead)
+	at, next, perRound := t.ranges.version(), t.reachableRound(), t.clock.rounds.secondsEach()
 	// The holdout metrics of the first fit must hold for the second. That is so only if it is complete, or lacks a few
 	// of its last trees.
 	if t.firstFit != nil && (!t.job.Model.About().VariableSize || 4*next < 3*t.stopping.last()) {
@@ -106,7 +107,8 @@ func (t *trainingWorkflow) limitRounds() {
 	}
 	halfway := float64(next+t.stopping.boundary(next+1))/2 - float64(at)
 	if next < t.stopping.last() && float64(perRound*halfway)+t.secondsToFinish() >= t.secondsLeft() {
-		t.cutAt(next)
+		t.stopping.timeCut = next
+		t.releaseAt(next)
 	}
 }
 

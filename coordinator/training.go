@@ -18,6 +18,7 @@ type trainingWorkflow struct {
 	trials   trialSearch
 	pace     pace
 	clock    fitClock
+	pause    curvePause
 
 	refitSkipped bool // the job ends with its first fit, despite data.refit
 
@@ -39,8 +40,9 @@ func (t *trainingWorkflow) advance() {
 	case Fitting:
 		t.fitter.advance()
 	default:
+		t.checkPause()
 		t.postponeCut()
-		t.checkpoints.takePeriodic(t.stopping.target())
+		t.checkpoints.takePeriodic(t.nextHalt())
 		switch { // the job may have stopped
 		case t.phase == Training && t.workers.finished():
 			t.startEvaluation()
@@ -52,7 +54,7 @@ func (t *trainingWorkflow) advance() {
 	}
 }
 
-func (t *trainingWorkflow) whileIdle() { t.checkpoints.takePeriodic(t.stopping.target()) }
+func (t *trainingWorkflow) whileIdle() { t.checkpoints.takePeriodic(t.nextHalt()) }
 
 func (t *trainingWorkflow) tick() {
 	if t.phase == Training {
@@ -63,7 +65,13 @@ func (t *trainingWorkflow) tick() {
 	} else if done, _, _ := t.work(); done > 0 { // the first round includes the start-up
 		t.pace.note(t.now, done)
 	}
+	if t.working() && t.ranges.version() > 0 {
+		t.clock.rounds.note(t.now, float64(t.ranges.version()))
+	}
 	t.watchTimeLimit()
+	if t.phase == Training {
+		t.schedulePause()
+	}
 }
 
 func (t *trainingWorkflow) handle(from *member, r Response) {
@@ -87,7 +95,7 @@ func (t *trainingWorkflow) handle(from *member, r Response) {
 	case WorkerEnded:
 		if r.Err != nil {
 			t.diverged(r.Err)
-		} else if r.Round < t.stopping.target() { // the method has converged, for all workers alike
+		} else if !r.Released && r.Round < t.stopping.target() { // the method has converged, for all workers alike
 			t.stopping.ended = r.Round
 		}
 	}
@@ -96,14 +104,14 @@ func (t *trainingWorkflow) handle(from *member, r Response) {
 func (t *trainingWorkflow) progress() progress {
 	p := progress{scores: t.scores(), continued: t.checkpoints.from > 0}
 	if len(t.ranges.status) > 0 {
-		p.target = t.stopping.target()
+		p.target, p.pause = t.stopping.target(), t.pause.round
 		p.learned = EpochTotals{Rows: t.ranges.status[0].Rows, Loss: t.ranges.status[0].Loss}
 	}
 	return p
 }
 
 func (t *trainingWorkflow) lose(param.NodeID) {}
-func (t *trainingWorkflow) rewind()           { t.model.sums = nil }
+func (t *trainingWorkflow) rewind()           { t.model.sums, t.pause.round = nil, 0 }
 func (t *trainingWorkflow) release() {
 	t.trials, t.fitter.fitting, t.firstFit = trialSearch{}, nil, nil
 }

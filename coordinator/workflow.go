@@ -48,6 +48,7 @@ type modelProducer interface{ result() Result }
 // progress is how far a workflow has come.
 type progress struct {
 	target      param.Round // workers stop before this round
+	pause       param.Round // an earlier round at which released workers wait, or 0
 	scores      []Score     // the validation scores that later decisions depend on
 	learned     EpochTotals // the rows learned from so far
 	continued   bool        // learned may include the rows of earlier runs

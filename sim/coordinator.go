@@ -237,6 +237,8 @@ func (w *World) countEvent(e coordinator.Event) {
 		w.Faults.Checkpoints++
 	case e.Code == artifact.CodeWorkersMoved:
 		w.Faults.Reshared++
+	case e.Code == artifact.CodeEpoch:
+		w.Faults.Pauses++
 	case e.Code == artifact.CodeRangeMoved:
 		w.Faults.Moves++
 	case e.Code == artifact.CodeReplicaLost:

@@ -17,12 +17,13 @@ import (
 // fullBatchDriver drives a trainer's workers under newton with conjugate gradients. It minimizes the sum over keys k of
 // (k+1)/2·(x-k)². Each worker's gradient has noise that depends on all pulled values.
 type fullBatchDriver struct {
-	node   *trainerNode
-	group  *trainer.FullBatchGroup
-	pulls  map[*exchange.Request]bool // that the round waits for
-	ranges *trainer.Partitioner
-	ticks  uint64
-	busy   map[param.Worker]time.Duration // as the workers report it; no simulated time passes for it
+	node     *trainerNode
+	group    *trainer.FullBatchGroup
+	pulls    map[*exchange.Request]bool // that the round waits for
+	ranges   *trainer.Partitioner
+	released []coordinator.Assignment // each worker leaves when it has reached Until
+	ticks    uint64
+	busy     map[param.Worker]time.Duration // as the workers report it; no simulated time passes for it
 }
 
 func newFullBatchDriver(t *trainerNode) *fullBatchDriver {
@@ -45,12 +46,10 @@ func (c *fullBatchDriver) assign(list []coordinator.Assignment) {
 }
 
 func (c *fullBatchDriver) release(list []coordinator.Assignment) {
-	for _, a := range list {
-		if m := c.group.Member(a.Worker); m != nil && m.Term == a.Term {
-			m.Leaves = true
-		}
+	c.released = append(c.released, list...)
+	if list[0].Until == 0 {
+		c.begin()
 	}
-	c.begin()
 }
 
 func (c *fullBatchDriver) revoke(floor param.Term) {
@@ -63,6 +62,11 @@ func (c *fullBatchDriver) revoke(floor param.Term) {
 }
 
 func (c *fullBatchDriver) begin() {
+	for _, a := range c.released {
+		if m := c.group.Member(a.Worker); m != nil && m.Term == a.Term && m.Round >= a.Until {
+			m.Leaves = true
+		}
+	}
 	for _, m := range c.group.RemoveLeavers() {
 		c.end(m, coordinator.WorkerEnded{Released: true})
 	}
@@ -181,7 +185,7 @@ func (c *fullBatchDriver) contribution(m *trainer.GroupMember, task param.FullBa
 	p := w.planned
 	rows := int64(0)
 	for _, id := range p.Pass(m.ID) {
-		rows += p.Train.Shards[id].Rows
+		rows += p.TrainRowsOf(id)
 	}
 	contribution := c.group.Contribution(gradient, []float64{loss, share})
 	contribution.Rows, contribution.Loss = rows, loss

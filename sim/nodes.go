@@ -143,7 +143,7 @@ func (t *trainerNode) execute(o coordinator.Order) {
 	case o.Release != nil:
 		for _, a := range o.Release {
 			if h := t.workers[a.Worker]; h != nil && h.worker.Term == a.Term {
-				h.release = true
+				h.release, h.leaveAt = true, a.Until
 			}
 		}
 	case o.Evaluate != nil:

@@ -242,3 +242,26 @@ func TestReplay(t *testing.T) {
 		t.Errorf("%+v, then %+v", first, second)
 	}
 }
+
+// TestPauses is TestSameBits for jobs that pause for their validation curve, while nodes of every role fail. The
+// undisturbed run is too quick for a pause.
+func TestPauses(t *testing.T) {
+	t.Parallel()
+	for name, overrides := range map[string][]string{
+		"mini-batch": {"run={epochs: 20, batch: 16, workers: 5, ranges: 3}"},
+		"full batch": {"optimizer={kind: newton}", "run={epochs: 24, workers: 7, ranges: 3}", "model.l2=0.001"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			j, m := small(t, append(overrides, "run.checkpoint.every=1s", "data.holdout=0.2", "run.curve=full")...)
+			total := sameBits(t, j, m, 100, func(j *job.Job, m *plan.Manifest, seed uint64) Config {
+				c := faulty(j, m, seed)
+				c.Kills, c.Stops, c.Span, c.OfficeKills = 2, 1, 12*time.Second, int(seed%2)
+				c.ServerKills, c.ServerJoins, c.Drains = int(seed/2%2), int(seed%2), int(seed/4%2)
+				return c
+			})
+			if total.Pauses == 0 || total.Rewinds == 0 || total.Coordinators == 0 {
+				t.Errorf("no pause, rollback or failover: %+v", total)
+			}
+		})
+	}
+}

@@ -19,6 +19,8 @@ type workerDriver struct {
 	keys    []uint32
 	last    bool // the current pull is the final one, after the last round
 	release bool
+	leaveAt param.Round // the first round at which a release applies
+	leaving bool        // it waits only for the acknowledgements of its pushes
 	until   param.Round
 	ticks   uint64
 }
@@ -33,8 +35,10 @@ func (h *workerDriver) begin() {
 	p := h.node.world.planned
 	ranges := trainer.NewPartitioner(p.Ranges)
 	switch {
-	case h.release && h.worker.Settled():
-		h.end(coordinator.WorkerEnded{Released: true})
+	case h.release && h.worker.Round() >= h.leaveAt:
+		if h.leaving = true; h.worker.Settled() {
+			h.end(coordinator.WorkerEnded{Released: true})
+		}
 	case h.worker.Round() >= h.until:
 		h.last, h.keys = true, nil
 		h.node.send(h, h.worker.Pull(ranges.None()))
@@ -158,7 +162,7 @@ func (h *workerDriver) receive(r *exchange.Request, a ps.PullResponse) {
 		h.end(coordinator.WorkerEnded{Err: a.Err})
 	case r.Push:
 		h.worker.Pushed(r.Range, r.Round)
-		if h.release && h.worker.Settled() && h.worker.Complete() {
+		if h.leaving {
 			h.begin()
 		}
 	default:

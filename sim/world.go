@@ -125,6 +125,7 @@ type FaultCounts struct {
 	Undone              int // pulls answered from a range's previous version
 	Refused             int // messages that were rejected by their term
 	Reshared, Partial   int // changes of the trainers' speeds; rounds that a trainer pushed for only some of its workers
+	Pauses              int // for the validation curve
 	Apart               int // combined pushes that were rejected, and resent by each worker
 }
 

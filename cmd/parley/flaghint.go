@@ -20,6 +20,9 @@ func jobKeyHint(c *cobra.Command, err error) string {
 	if name := unknown.GetSpecifiedName(); (name == "target" || name == "y") && c.Flag("label") != nil {
 		return "; did you mean --label?"
 	}
+	if unknown.GetSpecifiedName() == "time-limit" {
+		return "; only parley train has it"
+	}
 	hint := job.Suggest(unknown.GetSpecifiedName())
 	if hint == "" {
 		return ""

@@ -20,23 +20,24 @@ import (
 
 // progress shows a job's progress on standard error: a progress bar on a terminal, plain lines otherwise.
 type progress struct {
-	out      io.Writer
-	live     bool
-	embedded bool // the nodes are in this process, so joins are not reported
-	stream   bool // the job trains on a stream
-	resumes  bool // say whether the job continues from a checkpoint
-	width    int
-	drawing  sync.Mutex // guards drawn, since notes and warnings come from any goroutine
-	drawn    string     // the text of the last line, which is redrawn
-	epoch    time.Time  // when the last epoch line was printed
-	number   int        // the epoch of that line
-	rows     int64
-	at       time.Time
-	rate     float64
-	left     string    // the time left, as of the last status
-	subject  string    // the activity or wait of the last plain status line
-	printed  time.Time // when the last line of progress was printed, or else when the job was submitted
-	loss     string    // name of the loss in the status
+	out       io.Writer
+	live      bool
+	embedded  bool // the nodes are in this process, so joins are not reported
+	stream    bool // the job trains on a stream
+	resumes   bool // say whether the job continues from a checkpoint
+	width     int
+	drawing   sync.Mutex // guards drawn, since notes and warnings come from any goroutine
+	drawn     string     // the text of the last line, which is redrawn
+	epoch     time.Time  // when the last epoch line was printed
+	number    int        // the epoch of that line
+	validated time.Time  // when the last evaluation was reported
+	rows      int64
+	at        time.Time
+	rate      float64
+	left      string    // the time left, as of the last status
+	subject   string    // the activity or wait of the last plain status line
+	printed   time.Time // when the last line of progress was printed, or else when the job was submitted
+	loss      string    // name of the loss in the status
 }
 
 func newProgress(f *os.File) *progress {
@@ -91,7 +92,9 @@ func (p *progress) Event(e artifact.Event) {
 		p.line("%s", strings.TrimSuffix(e.Message+", "+p.left, ", "))
 		p.number = *cmp.Or(e.Epoch, new(0))
 	case artifact.EventEvaluation:
-		if e.OfEpoch() && e.Epoch != nil && *e.Epoch == p.number {
+		isRare := !p.live && time.Since(p.validated) >= epochLineInterval // some jobs validate only a few epochs
+		p.validated = time.Now()
+		if e.OfEpoch() && e.Epoch != nil && (*e.Epoch == p.number || isRare) {
 			p.line("%s", e.Message)
 		}
 	case artifact.EventFailure, artifact.EventRecovery, artifact.EventFenced, artifact.EventLeave, artifact.EventStop, artifact.EventRefit, artifact.EventPublish:

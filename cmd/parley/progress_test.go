@@ -51,7 +51,9 @@ func TestEpochLineIsFollowedByItsValidation(t *testing.T) {
 			p.Event(artifact.Event{Kind: artifact.EventEvaluation, Code: artifact.CodeEpoch,
 				Epoch: &epoch, Message: "rmse"})
 		}
-		if out.String() != "loss\nrmse\n" {
+		time.Sleep(2 * time.Second)
+		p.Event(artifact.Event{Kind: artifact.EventEvaluation, Code: artifact.CodeEpoch, Epoch: new(9), Message: "rare"})
+		if out.String() != "loss\nrmse\nrare\n" {
 			t.Errorf("the lines are %q", &out)
 		}
 	})

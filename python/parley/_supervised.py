@@ -82,8 +82,9 @@ class Supervised(Estimator):
     def evals_result_(self) -> dict[str, ByMetric]:
         """The metrics of `eval_set` or `holdout` after each iteration, as in `evals_result_["valid_0"]["auc"]`."""
         check_is_fitted(self)
-        curves = curves_of(self.run_.events(), getattr(self, "_eval_metrics", ()))
-        if not curves:  # Without early stopping, other kinds than trees are measured only at the end.
+        events = self.run_.events() if getattr(self, "_validates_each_epoch", True) else []
+        curves = curves_of(events, getattr(self, "_eval_metrics", ()))
+        if not curves:  # Without early stopping, other kinds than trees skip epochs, which a list cannot show.
             curves.update({name: [score] for name, score in self.best_score_.get("valid_0", {}).items()})
         return {"valid_0": curves} if curves else {}
 
@@ -311,11 +312,14 @@ class Supervised(Estimator):
     def _record_metrics(self, metrics: list[str], keys: Mapping[str, Any]) -> None:
         """Remember eval_metric. Only the result shows which metrics the model has, since the data decides its loss."""
         self._eval_metrics = metrics
+        self._validates_each_epoch = "trees" in self.run_.report or any(key.startswith("run.stop") for key in keys)
         measured = self.best_score_.get("valid_0", ())
         for name in metrics:
             if job_metric(name) not in measured:
                 warn(f"eval_metric: {name} is not defined for this model and these rows: use {', '.join(measured)}")
-            elif not has_trees(keys) and name not in curves_of(self.run_.events(), metrics):
+            elif not has_trees(keys) and not (
+                self._validates_each_epoch and name in curves_of(self.run_.events(), metrics)
+            ):
                 warn(f'eval_metric: only the final model has {name}, in best_score_: for a curve, set kind="gbdt"')
 
     def _warn_of_unlisted(self, keys: Mapping[str, Any]) -> None:
