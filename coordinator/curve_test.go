@@ -9,7 +9,8 @@ import (
 
 // beforePause returns a job whose workers have just been ordered to pause, and the round of the pause.
 func beforePause(t *testing.T, overrides ...string) (*fixture, param.Round) {
-	f := start(t, parse(t, append([]string{"run.epochs=50", "data.holdout=0.1"}, overrides...)...), 2, 2)
+	keys := []string{"run.epochs=50", "data.holdout=0.1", "run.checkpoint=off"}
+	f := start(t, parse(t, append(keys, overrides...)...), 2, 2)
 	f.trainUntil(func() bool { return f.training().pause.round > 0 })
 	return f, f.training().pause.round
 }
