@@ -54,7 +54,8 @@ func (x *Draft) ColumnVariants(j *job.Job) (space selection.Space, sample []byte
 func (x *Draft) variants(j *job.Job, all bool) (space selection.Space, sample []byte) {
 	d, given, byTime := x.draft, x.draft.given, j.Data.Split.ByTime()
 	space = selection.Space{Losses: d.losses(byTime), Columns: len(d.inputs) + len(d.texts), ByTime: byTime,
-		Outputs: int(d.outputs()), IDGain: d.idGain(), OnlyText: !d.hasFeature(), ByCopies: d.copies != nil}
+		Outputs: int(d.outputs()), IDGain: d.idGain(), OnlyText: !d.hasFeature(),
+		ByCopies: d.copies != nil || j.Data.Split != nil && j.Data.Split.Copies != nil}
 	defer func() { d.survey.trials = nil }() // training needs the memory
 	t := d.survey.trialSample(j, space.Outputs)
 	if space.Rows = len(t.rows); space.Rows < max(leastTrialRows, leastClassRows*space.Outputs) {
