@@ -70,7 +70,7 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         keys["model.class_weight"] = self.class_weight
         kind = "logistic" if self._kind == GAM else self._kind
         if y is None:
-            self._fit(keys, None, kind, self._loss(many=False), validation)
+            self._fit(keys, None, kind, self._loss(many=False, metrics=validation.metrics), validation)
             self.classes_: NDArray[Any] = np.sort(self._learned()) if kind == AUTO else self.model_.classes
             return self
         check_classification_targets(y)
@@ -88,7 +88,7 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         labels = _labels(classes, names=not isinstance(keys["data.train"], Matrix))
         if kind == AUTO and not isinstance(keys["data.train"], Matrix):
             labels = self._labels_for_draft(classes)
-        loss = self._loss(many=len(classes) > 2)
+        loss = self._loss(many=len(classes) > 2, metrics=validation.metrics)
         self._fit(keys, labels[codes], kind, loss, validation, dict(zip(classes, labels, strict=True)))
         if (learned := self._learned().tolist()) != labels[:: self._sign()].tolist():
             del self.run_
@@ -116,13 +116,15 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         learned = self._learned().tolist() if self.kind == AUTO else []
         return -1 if len(learned) == 2 and learned[0] > learned[1] else 1
 
-    def _loss(self, many: bool) -> str | None:
+    def _loss(self, many: bool, metrics: Sequence[str]) -> str | None:
         """Return model.loss if the job needs it. Without it, integer labels may be taken for a regression target."""
         if has_expression(self.model, self._kind, ("logit",)):
             return None
         if self._kind in (*CLASSIFIERS, AUTO, GAM) or (self.model or {}).get("loss") in ("logistic", "softmax"):
             return None
-        return "softmax" if many or self._kind == "mlp" else "logistic"
+        # softmax has no auc, and averages the other three over both classes.
+        needs_positive_class = any(name in ("auc", "precision", "recall", "f1") for name in metrics)
+        return "softmax" if many or (self._kind == "mlp" and not needs_positive_class) else "logistic"
 
     def predict(self, X: Any, *, pred_contrib: bool = False) -> NDArray[Any]:
         """Return the class of each row.

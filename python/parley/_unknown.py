@@ -67,7 +67,7 @@ COUNTERPARTS = (
     ("init_score base_margin", "offset", "give the constructor offset, the name of a column of X"),
     ("init_model warm_start", "model", 'use model={"init": PATH}, with the path given to model_.save'),
     ("raw_score output_margin", "class_weight", "use decision_function"),
-    ("raw_score output_margin", "trees", "use predict(X, pred_contrib=True).sum(axis=1)"),
+    ("raw_score output_margin", "trees", "use predict, or its logarithm for poisson, gamma and tweedie"),
     ("pred_leaf", "trees", "use lightgbm.Booster(model_str=estimator.model_.to_lightgbm())"),
     ("num_threads nthread thread_count", "n_jobs", ""),
     ("seed random_seed", "random_state", ""),

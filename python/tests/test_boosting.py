@@ -100,6 +100,14 @@ def test_a_linear_model_is_measured_once(matrix):
     assert model.evals_result_["valid_0"]["error"] == pytest.approx([1 - model.score(X[200:], y[200:])])
 
 
+def test_a_binary_network_stops_by_auc(matrix):
+    X, y = matrix[0], matrix[1] > 0
+    model = Classifier("mlp", early_stopping_rounds=3)
+    model.fit(X[:200], y[:200], eval_set=(X[200:], y[200:]), eval_metric="auc")
+    want = roc_auc_score(y[200:], model.predict_proba(X[200:])[:, 1])
+    assert max(model.evals_result_["valid_0"]["auc"]) == pytest.approx(want, abs=1e-3)
+
+
 def test_limits_of_trees_and_time(matrix):
     with pytest.warns(ParleyWarning, match="still improving"):
         model = Regressor(n_estimators=20, early_stopping_rounds=3, time_limit=600.0).fit(*matrix, eval_set=matrix)
