@@ -61,6 +61,9 @@ func (t *trainingWorkflow) schedulePause() {
 	round := t.reachableRound()
 	round += (p.PerEpoch - round%p.PerEpoch) % p.PerEpoch
 	trained := t.now.Sub(since).Seconds() + float64(perRound*float64(round-t.furthestRound()))
+	if c.since.IsZero() && !t.converges() { // the first point matters most, so the whole fit may pay for it
+		trained = perRound * float64(t.stopping.target())
+	}
 	due := t.job.Run.Curve == job.CurveFull || trained >= trainingPerPause*(cost+restartSeconds)
 	if due && round < t.stopping.target() {
 		c.round, c.terms = round, buffer.Map(t.workers.all, func(w *worker) param.Term { return w.term })

@@ -30,7 +30,7 @@ type progress struct {
 	drawn     string     // the text of the last line, which is redrawn
 	epoch     time.Time  // when the last epoch line was printed
 	number    int        // the epoch of that line
-	validated time.Time  // when the last evaluation was reported
+	validated int        // the last epoch that was validated
 	rows      int64
 	at        time.Time
 	rate      float64
@@ -92,11 +92,13 @@ func (p *progress) Event(e artifact.Event) {
 		p.line("%s", strings.TrimSuffix(e.Message+", "+p.left, ", "))
 		p.number = *cmp.Or(e.Epoch, new(0))
 	case artifact.EventEvaluation:
-		isRare := !p.live && time.Since(p.validated) >= epochLineInterval // some jobs validate only a few epochs
-		p.validated = time.Now()
-		if e.OfEpoch() && e.Epoch != nil && (*e.Epoch == p.number || isRare) {
+		if !e.OfEpoch() || e.Epoch == nil || p.live {
+			return
+		}
+		if *e.Epoch == p.number || *e.Epoch > p.validated+1 { // some jobs validate only a few epochs
 			p.line("%s", e.Message)
 		}
+		p.validated = *e.Epoch
 	case artifact.EventFailure, artifact.EventRecovery, artifact.EventFenced, artifact.EventLeave, artifact.EventStop, artifact.EventRefit, artifact.EventPublish:
 		p.line("%s", e.Message)
 	case artifact.EventResume, artifact.EventQuarantine:

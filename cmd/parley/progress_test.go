@@ -51,7 +51,6 @@ func TestEpochLineIsFollowedByItsValidation(t *testing.T) {
 			p.Event(artifact.Event{Kind: artifact.EventEvaluation, Code: artifact.CodeEpoch,
 				Epoch: &epoch, Message: "rmse"})
 		}
-		time.Sleep(2 * time.Second)
 		p.Event(artifact.Event{Kind: artifact.EventEvaluation, Code: artifact.CodeEpoch, Epoch: new(9), Message: "rare"})
 		if out.String() != "loss\nrmse\nrare\n" {
 			t.Errorf("the lines are %q", &out)
