@@ -1,8 +1,9 @@
 package coordinator
 
-// This file has the validation curve of a job that would otherwise be evaluated only at its end. Now and then its workers
-// pause after an epoch, and the validation rows are evaluated. When that happens depends on the clock, but the model does
-// not: the workers go on as they would after a move. So a pause is never stored, and anything that disturbs it ends it.
+// This file has the validation curve of a job that would otherwise be evaluated only at its end. Now and then its
+// workers pause after an epoch, and the validation rows are evaluated. When that happens depends on the clock, but the
+// model does not: the workers go on as they would after a move. So a pause is never stored, and anything that disturbs
+// it ends it.
 
 import (
 	"slices"

@@ -57,8 +57,8 @@ func (j *earlyStopping) last() param.Round {
 	return j.target()
 }
 
-// releaseAt has the workers end at an earlier round. They keep running until then, since a new assignment would have those
-// of a full-batch method load their rows again.
+// releaseAt has the workers end at an earlier round. They keep running until then, since a new assignment would have
+// those of a full-batch method load their rows again.
 func (t *trainingWorkflow) releaseAt(round param.Round) {
 	ends := map[param.NodeID][]Assignment{}
 	for _, w := range t.workers.all {

@@ -70,7 +70,8 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         keys["model.class_weight"] = self.class_weight
         kind = "logistic" if self._kind == GAM else self._kind
         if y is None:
-            self._fit(keys, None, kind, self._loss(many=False, metrics=validation.metrics), validation)
+            binary = [name for name in validation.metrics if name == "auc"]  # The files may have more classes.
+            self._fit(keys, None, kind, self._loss(many=False, metrics=binary), validation)
             self.classes_: NDArray[Any] = np.sort(self._learned()) if kind == AUTO else self.model_.classes
             return self
         check_classification_targets(y)
