@@ -123,7 +123,7 @@ SETS = {
     "more_mixed": {
         "airline": Table("logistic", public("airline", "Satisfaction", "ID")),
         "hotel": Table("logistic", public("hotel", "is_canceled", *AFTER_STAY, classes=True), "agent company"),
-        "credit": Table("logistic", public("credit", "default_payment_next_month", "ID", classes=True), "EDUCATION"),
+        "cards": Table("logistic", public("credit", "default_payment_next_month", "ID", classes=True), "EDUCATION"),
         "traffic": Table("linear", public("traffic", "traffic_volume"), date="date_time"),
         "rain": Table("logistic", public("weatherAUS", "RainTomorrow", "RISK_MM"), date="Date"),
     },
