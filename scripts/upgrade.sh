@@ -3,10 +3,10 @@
 # stream run: with the coordinator first, with it last, and with a Raft group. Fails if a job is lost, or mixes the
 # releases.
 #
-#   scripts/upgrade.sh [COMMIT|BINARY]      the earlier release; by default 607495f, which is 0.4.0
+#   scripts/upgrade.sh [COMMIT|BINARY]      the earlier release; by default 4066534c, which is 0.5.0
 set -euo pipefail
 
-from=${1:-607495f}
+from=${1:-4066534c}
 if [ -f "$from" ]; then
 	from=$(realpath "$from")
 fi
