@@ -66,6 +66,10 @@ absolute weights. It shows a topic's share of the training data, or for lsi its 
 of a corpus, as u_mass and npmi averaged over pairs of terms. On a terminal the terms come first,
 with their signs only; --json and piped output also have their weights.
 
+For lsi, --json and a terminal also have explained: the topic's share of the squared norm of the
+training rows, or with model.center of their variance. A terminal adds the running sum. A model that
+was updated with model.init has neither.
+
 With --html it also writes a topic browser: one file that works offline, with a map of the topics,
 their terms by relevance and, with --corpus, excerpts of example documents.
 
@@ -179,8 +183,12 @@ func printTopics(out io.Writer, topics []explain.Topic, coherence bool) error {
 
 // showTopics prints a table for a terminal of some width. Terms that do not fit continue on the next line.
 func showTopics(out io.Writer, width int, topics []explain.Topic, coherence bool) {
-	const numberWidth, sizeWidth, coherenceWidth = 7, 11, 17 // with the gaps between the columns
+	const numberWidth, sizeWidth, explainedWidth, coherenceWidth = 7, 11, 23, 17 // with the gaps between the columns
 	head, room := []string{"topic", "terms", "share"}, width-numberWidth-sizeWidth
+	explained, cumulative := topics[0].Triplet != nil && topics[0].Explained != nil, 0.0
+	if explained {
+		head, room = append(head, "explained", "cumulative"), room-explainedWidth
+	}
 	if coherence {
 		head, room = append(head, "u_mass", "npmi"), room-coherenceWidth
 	}
@@ -192,6 +200,10 @@ func showTopics(out io.Writer, width int, topics []explain.Topic, coherence bool
 			head[2], row[2] = "sigma", fmt.Sprintf("%.4g", t.SingularValue)
 		} else {
 			row[2] = fmt.Sprintf("%.2f%%", 100**t.Share)
+		}
+		if explained {
+			cumulative += *t.Explained
+			row = append(row, fmt.Sprintf("%.2f%%", 100**t.Explained), fmt.Sprintf("%.2f%%", 100*cumulative))
 		}
 		if c := t.Coherence; c != nil {
 			row = append(row, fmt.Sprintf("%.3f", c.UMass), fmt.Sprintf("%.3f", c.NPMI))

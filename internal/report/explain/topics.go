@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job/kind"
+	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
@@ -26,6 +27,9 @@ type Topic struct {
 type Triplet struct {
 	SingularValue float32 `json:"singular_value"`
 	Residual      float32 `json:"residual"` // ‖Aᵀu - σv‖/σ₁
+	// Explained is σ²/‖A‖², the topic's share of the squared norm of the training rows, or with model.center of their
+	// variance. It is nil in all topics of a model whose ‖A‖² is unknown.
+	Explained *float64 `json:"explained,omitempty"`
 }
 
 // Coherence tells how much the terms of a topic go together in documents: the mean
@@ -92,7 +96,10 @@ func Topics(m *artifact.Model, top int) ([]Topic, error) {
 		}
 	}
 	if m.Layout().Tensor("singular_values") != nil {
-		return topics, setTriplets(topics, file)
+		if err := setTriplets(topics, file); err != nil {
+			return nil, err
+		}
+		return topics, setExplained(topics, m)
 	}
 	return topics, setShares(topics, sums, file)
 }
@@ -120,7 +127,26 @@ func setTriplets(topics []Topic, file *artifact.TensorFile) error {
 		return err
 	}
 	for k := range topics {
-		topics[k].Triplet = &Triplet{values[k], residuals[k]}
+		topics[k].Triplet = &Triplet{SingularValue: values[k], Residual: residuals[k]}
+	}
+	return nil
+}
+
+// setExplained divides the training metric explained, which is Σσ²/‖A‖², among the topics. It skips an updated model,
+// whose metric is that of the new rows alone, while its singular values include the earlier rows.
+func setExplained(topics []Topic, m *artifact.Model) error {
+	j, err := m.MadeBy()
+	if err != nil {
+		return err
+	}
+	squares := make([]float64, len(topics))
+	for k, t := range topics {
+		squares[k] = float64(t.SingularValue) * float64(t.SingularValue)
+	}
+	if total, sum := m.Metrics.Train["explained"], linalg.Sum(squares); j.Model.Init == "" && total > 0 && sum > 0 {
+		for k, square := range squares {
+			topics[k].Explained = new(total * square / sum)
+		}
 	}
 	return nil
 }

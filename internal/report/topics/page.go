@@ -31,10 +31,30 @@ type Page struct {
 	Topics     []Topic `json:"topics"`
 	Terms      []Term  `json:"terms"`   // only those that the page shows
 	Salient    []int   `json:"salient"` // indexes into Terms, the most salient first
+	// Scree is nil unless the model is lsi.
+	Scree *Scree `json:"scree,omitempty"`
 	// Documents is the number of rows that AddDocuments has seen.
 	Documents int64 `json:"documents"`
 
 	termName func(column int) string
+}
+
+// Scree is the data of a scree plot, with an element for each topic.
+type Scree struct {
+	Centered  bool      `json:"centered"`            // the shares are of the variance, and not of the squared norm
+	Values    []number  `json:"values"`              // the singular values
+	Explained []float64 `json:"explained,omitempty"` // as in explain.Triplet
+}
+
+func newScree(topics []explain.Topic, centered bool) *Scree {
+	s := &Scree{Centered: centered}
+	for _, t := range topics {
+		s.Values = append(s.Values, number(t.SingularValue))
+		if t.Explained != nil {
+			s.Explained = append(s.Explained, *t.Explained)
+		}
+	}
+	return s
 }
 
 // Topic is a topic on the page.
@@ -95,6 +115,9 @@ func New(m *artifact.Model, topics []explain.Topic) (*Page, error) {
 	t := &termTable{shares: sharesOf(topics), terms: int(m.Columns), signed: topics[0].Triplet != nil,
 		read: func(dst []float32, topic int) error { return file.ReadFloat32(dst, tensor, int64(topic)*m.Columns) }}
 	p := &Page{Name: j.Name, Kind: m.Kind, termName: func(column int) string { return m.FeatureName(names, int64(column)) }}
+	if t.signed {
+		p.Scree = newScree(topics, j.Model.Center)
+	}
 	return p, p.compute(t, maxPairs)
 }
 

@@ -137,6 +137,48 @@ function press(down) {
   };
 }
 
+// ---- the scree plot
+
+const { scree } = page;
+const runningSums = [];
+for (const share of scree?.explained ?? []) runningSums.push(share + (runningSums.at(-1) ?? 0));
+
+const screeLabel = (k) => `Topic ${k}: σ = ${scree.values[k]}` +
+  (scree.explained ? `, explains ${percent(scree.explained[k])}, cumulative ${percent(runningSums[k])}` : "");
+
+// roundStep returns the least number of the form 1, 2 or 5 times a power of ten that is at least x.
+const roundStep = (x) => [1, 2, 5, 10].map((m) => m * 10 ** Math.floor(Math.log10(x))).find((step) => step >= x);
+
+function screeNote() {
+  if (!scree.explained) return "Bars are the singular values. The share of the data that they explain is unknown, as it is after an update.";
+  const enough = runningSums.findIndex((sum) => sum >= 0.95) + 1;
+  return `Bars are each topic's share of the ${scree.centered ? "variance" : "squared norm"} of the training data (left axis). ` +
+    `The line is their running sum (right axis), which ${enough ? `reaches 95% with ${count(enough, "topic")} and ` : ""}ends at ${percent(runningSums.at(-1))}.`;
+}
+
+function drawScree() {
+  if (!scree) return;
+  const { width, height } = $("scree").getBoundingClientRect(), side = 52, top = 10, bottom = height - 22, ticks = 5;
+  const bars = scree.explained ?? scree.values, pitch = Math.max(width - 2 * side, 1) / bars.length;
+  const axisEnd = (values) => ticks * roundStep(Math.fround(Math.max(...values, 1e-30)) / ticks);
+  const barEnd = axisEnd(bars), sumEnd = axisEnd(runningSums);
+  const x = (k) => side + (k + 0.5) * pitch, y = (part) => bottom - part * (bottom - top);
+  const tick = (v) => (scree.explained ? `${Number((100 * v).toPrecision(3))}%` : v.toLocaleString("en", { notation: "compact" }));
+  const grid = Array.from({ length: ticks + 1 }, (_, i) => i / ticks).flatMap((part) => [
+    svg("line", { x1: side, x2: width - side, y1: y(part), y2: y(part) }),
+    svg("text", { x: side - 6, y: y(part), "text-anchor": "end" }, tick(part * barEnd)),
+    scree.explained ? svg("text", { x: width - side + 6, y: y(part), class: "sum" }, tick(part * sumEnd)) : ""]);
+  const labelEvery = roundStep(Math.max(1, 36 / pitch));
+  const columns = bars.map((value, k) => svg("g", { class: k === state.topic ? "selected" : "", onclick: () => selectTopic(k) },
+    svg("title", {}, screeLabel(k)),
+    svg("rect", { x: x(k - 0.5), width: pitch, y: top, height: bottom - top, class: "column" }),
+    svg("rect", { x: x(k - 0.4), width: 0.8 * pitch, y: y(value / barEnd), height: bottom - y(value / barEnd) }),
+    k % labelEvery ? "" : svg("text", { x: x(k), y: bottom + 12, "text-anchor": "middle" }, k)));
+  $("scree").replaceChildren(...grid, ...columns, svg("polyline", { points: runningSums.map((sum, k) => [x(k), y(sum / sumEnd)]).join(" ") }));
+  $("scree-value").textContent = state.topic === null ? "" : screeLabel(state.topic);
+  $("scree-note").textContent = screeNote();
+}
+
 // ---- terms
 
 function termRow(entry, largest) {
@@ -223,6 +265,7 @@ function selectTopic(k) {
   markSelectedRow();
   drawTerms();
   drawMap();
+  drawScree();
   drawExamples();
 }
 
@@ -296,3 +339,5 @@ state.center = extent.map((e) => e.middle);
 if (topics.length === 1) state.topic = 0;
 redraw();
 new ResizeObserver(drawMap).observe($("map"));
+$("scree-card").hidden = !scree;
+new ResizeObserver(drawScree).observe($("scree"));
