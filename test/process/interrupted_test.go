@@ -13,6 +13,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/process/panics"
@@ -24,6 +27,7 @@ type uninterrupted struct {
 	Rows       int64
 	Objective  float64
 	Metrics    struct{ Train map[string]float64 }
+	Values     []float64 // the singular values of lsi, which are stored from release 0.5.0 on
 }
 
 // TestInterruptedJobs finishes the jobs that each release has left behind: see testdata/interrupted/generate.py. A job
@@ -55,6 +59,11 @@ func TestInterruptedJobs(t *testing.T) {
 			if got.Rows != want.Rows || !(ratio <= 1.01 && (ratio >= 0.99 || searchesAgain)) {
 				t.Errorf("%d rows and the objective %v, but the earlier release has %+v", got.Rows, got.Objective, want)
 			}
+			if want.Values != nil {
+				if diff := cmp.Diff(want.Values, p.singularValues("out"), cmpopts.EquateApprox(1e-4, 0)); diff != "" {
+					t.Errorf("the singular values differ (-earlier +now):\n%s", diff)
+				}
+			}
 			round := want.Checkpoint
 			if name == "adagrad-large" && (release == "617e3c4" || release == "dfe018b") { // which had another order of rows
 				round -= round % (int64(got.Rounds) / int64(got.Epochs))
@@ -65,6 +74,21 @@ func TestInterruptedJobs(t *testing.T) {
 			}
 		})
 	}
+}
+
+// singularValues returns those of the lsi model in an output directory.
+func (p *place) singularValues(output string) (values []float64) {
+	p.t.Helper()
+	var topics []struct {
+		Value float64 `json:"singular_value"`
+	}
+	if err := json.Unmarshal([]byte(p.ok("topics", output, "--json")), &topics); err != nil {
+		p.t.Fatal(err)
+	}
+	for _, topic := range topics {
+		values = append(values, topic.Value)
+	}
+	return values
 }
 
 // TestResumeEarlierDraft: --resume keeps the draft and the rules of an earlier release, unless the command differs.
@@ -162,13 +186,17 @@ func finishInterrupted(p *place, name string) string {
 	switch name {
 	case "stream", "stream-lda":
 		p.ok("train", "job.yaml")
-	case "coordinator", "coordinator-large", "raft":
-		jobs, _ := filepath.Glob(p.path("node/coordinator/job-*"))
+	case "coordinator", "coordinator-large", "raft", "unshared":
+		home := p.dir
+		if name == "unshared" {
+			home = p.path("remote")
+		}
+		jobs, _ := filepath.Glob(home + "/node/coordinator/job-*")
 		if len(jobs) != 1 {
 			p.t.Fatalf("the coordinator has the jobs %v", jobs)
 		}
-		c := parley(p.t, "agent", "--bind", "127.0.0.1:0", "--data-dir", p.path("node"))
-		c.Dir = p.dir
+		c := parley(p.t, "agent", "--bind", "127.0.0.1:0", "--data-dir", home+"/node")
+		c.Dir = home
 		id, cluster := filepath.Base(jobs[0]), startAgentCommand(p.t, c).Bind
 		p.ok("wait", id, "--cluster", cluster)
 		p.ok("job", "fetch", id, "out", "--force", "--cluster", cluster) // release 0.1.0 left that to the client
@@ -185,6 +213,7 @@ func TestInterruptedJobThatChanged(t *testing.T) {
 		{"3337e27", "table.csv", "-0.73,", "-0.74,"},
 		{"3337e27", "out/job.json", `"l2":0.001`, `"l2":0.002`},
 		{"607495f", "table.csv", "-0.73,", "-0.74,"},
+		{"4066534c", "table.csv", "-0.73,", "-0.74,"},
 		{"617e3c4", "table.csv", "Oslo", "Bern"},
 		{"617e3c4", "out/job.json", `"epochs":8`, `"epochs":9`},
 	} {

@@ -2,7 +2,12 @@ package process
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"parley/internal/artifact"
 )
 
 // The models in testdata/3337e27 and their predictions are those of release 0.3.0, with transform 5. It read the rent
@@ -20,8 +25,57 @@ func TestModelsOfTransform6PredictAsBefore(t *testing.T) {
 	checkStoredPredictions(t, "607495f", "trees", "linear", "additive")
 }
 
+// The models in testdata/4066534c are those of release 0.5.0, with transform 7: see generate.py there. They read months,
+// durations, limits, and codes that have lost their zeros. The PCA has indicators of missing cells.
+func TestModelsOfTransform7PredictAsBefore(t *testing.T) {
+	t.Parallel()
+	checkStoredPredictions(t, "4066534c", "trees", "linear", "additive", "fm", "network")
+	checkStoredOutputs(t, "transform", "4066534c", "lsi", "pca", "lda", "nmf")
+}
+
+// TestBackupOfEarlierRelease restores a backup of release 0.5.0, and fetches its job with the model and the typed events.
+func TestBackupOfEarlierRelease(t *testing.T) {
+	t.Parallel()
+	const stored = "testdata/4066534c/"
+	p := newPlace(t)
+	p.write("backup.tar", readFile(t, stored+"backup.tar"))
+	p.write("new.csv", readFile(t, stored+"new.csv"))
+	p.ok("restore", "backup.tar", "--data-dir", "restored")
+	jobs, _ := filepath.Glob(p.path("restored/coordinator/linear-*"))
+	if len(jobs) != 1 {
+		t.Fatalf("the backup has the jobs %v", jobs)
+	}
+	p.ok("job", "fetch", filepath.Base(jobs[0]), "out", "--cluster", startNode(t, "--data-dir", p.path("restored")).Bind)
+	if got, want := p.ok("predict", "out", "new.csv"), readFile(t, stored+"linear.txt"); got != want {
+		t.Errorf("the model predicts\n%s\nwant\n%s", got, want)
+	}
+	want := map[string]string{"month": "time", "saved": p.report("out").ModelSHA256, "end": "done"}
+	for _, output := range []string{stored, p.path("out")} {
+		got := map[string]string{}
+		err := artifact.EachEvent(output, func(e artifact.Event) {
+			switch {
+			case e.Code == artifact.CodeColumn && strings.Contains(e.Decision.Subject, "month"):
+				got["month"] = e.Decision.Value
+			case e.Kind == artifact.EventSaved:
+				got["saved"] = e.ModelSHA256
+			case e.Kind == artifact.EventEnd:
+				got["end"] = string(e.Code)
+			}
+		})
+		if diff := cmp.Diff(want, got); err != nil || diff != "" {
+			t.Errorf("the events of %s: %v\n%s", output, err, diff)
+		}
+	}
+}
+
 // checkStoredPredictions compares today's predictions for new.csv with those of the release that trained the models.
 func checkStoredPredictions(t *testing.T, release string, models ...string) {
+	t.Helper()
+	checkStoredOutputs(t, "predict", release, models...)
+}
+
+// checkStoredOutputs does the same for any command that takes a model and rows.
+func checkStoredOutputs(t *testing.T, command, release string, models ...string) {
 	t.Helper()
 	dir, err := filepath.Abs(filepath.Join("testdata", release))
 	if err != nil {
@@ -29,7 +83,7 @@ func checkStoredPredictions(t *testing.T, release string, models ...string) {
 	}
 	for _, name := range models {
 		model := filepath.Join(dir, name)
-		if got, want := newPlace(t).ok("predict", model, filepath.Join(dir, "new.csv")), readFile(t, model+".txt"); got != want {
+		if got, want := newPlace(t).ok(command, model, filepath.Join(dir, "new.csv")), readFile(t, model+".txt"); got != want {
 			t.Errorf("%s predicts\n%s\nwant\n%s", name, got, want)
 		}
 	}

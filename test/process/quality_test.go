@@ -37,7 +37,7 @@ func TestQuality(t *testing.T) {
 		set, sections, metric := cells[0], cells[1], cells[2]
 		p.write("job.yaml", fmt.Sprintf("{data: {%s}, %s, output: out%d}", sets[set], sections, i))
 		if *releases != "" {
-			copy(cells[3:], bestOfReleases(p, metric))
+			copy(cells[3:], bestOfReleases(p, metric, cells[3], cells[4]))
 		}
 		best, err := strconv.ParseFloat(cells[3], 64)
 		if err != nil {
@@ -121,17 +121,22 @@ func reportedTestLoss(report []byte, metric string) float64 {
 	return math.NaN()
 }
 
-// bestOfReleases returns the lowest loss of job.yaml, and the release that has it.
-func bestOfReleases(p *place, metric string) (cells []string) {
+// bestOfReleases returns the lowest loss of job.yaml, and the release that has it. The recorded loss counts too, unless
+// its release is among the binaries, so a new release can be added without the binaries of the earlier ones.
+func bestOfReleases(p *place, metric, recorded, release string) (cells []string) {
 	best := math.Inf(1)
+	if loss, _ := strconv.ParseFloat(recorded, 64); loss > 0 && !strings.Contains(*releases, "parley-"+release) {
+		best, cells = loss, []string{recorded, release}
+	}
 	for binary := range strings.SplitSeq(*releases, ",") {
 		scratch := p.t.TempDir()
 		c := exec.Command(binary, "train", p.path("job.yaml"), "--json", "output="+filepath.Join(scratch, "out"))
 		c.Env = append(os.Environ(), "XDG_CACHE_HOME="+scratch)
 		report, _ := c.Output() // a release that lacks the kind or a key has no report
-		if loss := reportedTestLoss(report, metric); loss < best {
+		rounded := fmt.Sprintf("%.6g", reportedTestLoss(report, metric))
+		if loss, _ := strconv.ParseFloat(rounded, 64); loss < best {
 			best = loss
-			cells = []string{fmt.Sprintf("%.6g", loss), strings.TrimPrefix(filepath.Base(binary), "parley-")}
+			cells = []string{rounded, strings.TrimPrefix(filepath.Base(binary), "parley-")}
 		}
 	}
 	if cells == nil {

@@ -21,7 +21,7 @@ from typing import Any
 
 HERE = Path(__file__).resolve().parent
 CWD = "/proc/self/cwd/"
-RELEASES = ["617e3c4", "dfe018b", "225cd29", "3337e27", "607495f"]
+RELEASES = ["617e3c4", "dfe018b", "225cd29", "3337e27", "607495f", "4066534c"]
 
 Job = dict[str, Any]
 
@@ -37,6 +37,7 @@ def job(data: Job, model: Job, optimizer: str = "", **run: Any) -> Job:
 
 
 DOCUMENTS = {"train": {"path": CWD + "documents.csv"}, "text": {"field": "text", "max_terms": 40}}
+MORE_TERMS = DOCUMENTS | {"text": {"field": "text", "max_terms": 72}}
 ITEMS = table("price") | {"features": [{"category": "city"}, {"category": "item"}]}
 CURVE = table("visits", "large.csv") | {"features": [{"numeric": "a"}]}
 PARQUET = table("sold", "table.parquet")
@@ -79,6 +80,12 @@ CASES: dict[str, tuple[int, Job]] = {
     "quasi_newton-search": (4, job(PARQUET, {"kind": "logistic"}, "quasi_newton")),
     "gbdt-parquet": (4, job(PARQUET, {"kind": "gbdt", "trees": 12, "leaves": 6})),
     "coordinator-large": (4, job(LONG_IDS, LOGISTIC, "adagrad", **STEPS)),
+    "lsi-centered": (5, job(DOCUMENTS, {"kind": "lsi", "topics": 5, "center": True})),
+    "lsi-update": (5, job(DOCUMENTS, {"kind": "lsi", "topics": 5, "init": CWD + "earlier/model"})),
+    # More than 64 topics take two passes to measure, and this job is interrupted within them.
+    "lsi-measuring": (5, job(MORE_TERMS, {"kind": "lsi", "topics": 66})),
+    # The node has another working directory than the command, so it stores the data and the checkpoints itself.
+    "unshared": (5, job(table("sold", holdout=0.2), LOGISTIC, "adagrad", **STEPS)),
     "stream": (2, job(table("sold", hash={"bits": 5}) | STREAM, LOGISTIC, until="now")),
     "stream-lda": (2, job(DOCUMENTS | STREAM, {"kind": "lda", "topics": 5}, until="now")),
     "coordinator": (0, job(table("sold", holdout=0.2), LOGISTIC, "adagrad", **STEPS)),
@@ -98,12 +105,20 @@ def prepare(folder: Path, spec: Job) -> None:
     (folder / "ids.csv").write_text(f"id,{header}\n{ids}")
     shutil.copy(HERE / "table.parquet", folder)
     (folder / "job.yaml").write_text(json.dumps({"name": "job", "output": CWD + "out", **spec}))
+    if "init" in spec["model"]:
+        lines = (folder / "documents.csv").read_text().splitlines(keepends=True)
+        (folder / "half.csv").write_text("".join(lines[::2]))
+        data = spec["data"] | {"train": {"path": CWD + "half.csv"}}
+        model = {key: value for key, value in spec["model"].items() if key != "init"}
+        (folder / "earlier.yaml").write_text(json.dumps({"data": data, "model": model, "output": CWD + "earlier"}))
+        run(folder, "train", "earlier.yaml")
 
 
-def run(folder: Path, *args: str) -> None:
+def run(folder: Path, *args: str) -> str:
     done = subprocess.run([BINARY, *args], cwd=folder, capture_output=True, text=True, timeout=600, check=False)
     if done.returncode != 0:
         raise RuntimeError(f"{folder.name}: {done.stderr}")
+    return done.stdout
 
 
 def start(folder: Path, *args: str) -> "subprocess.Popen[bytes]":
@@ -117,7 +132,9 @@ def start_training(folder: Path, slow: int) -> "subprocess.Popen[bytes]":
 def start_cluster(folder: Path, slow: int) -> "subprocess.Popen[bytes]":
     group = ["--coordinators", "1"] if folder.name == "raft" else []
     flags = ["--bind", "127.0.0.1:0", "--data-dir", CWD + "node", "--cache-limit", "0", "--chaos", f"slow={slow}x"]
-    agent = start(folder, "agent", *flags, *group)
+    home = folder / "remote" if folder.name == "unshared" else folder
+    home.mkdir(exist_ok=True)
+    agent = start(home, "agent", *flags, *group)
     try:
         assert agent.stdout
         run(folder, "train", "job.yaml", "--detach", "--cluster", json.loads(agent.stdout.readline())["bind"])
@@ -129,20 +146,23 @@ def start_cluster(folder: Path, slow: int) -> "subprocess.Popen[bytes]":
 
 def checkpointed(folder: Path) -> int:
     """Returns the round of the last complete checkpoint."""
-    return max((int(m.parent.name.split("-")[0]) for m in folder.glob("out/checkpoints/*/manifest.json")), default=0)
+    store = "remote/node/upload-store/checkpoints/*" if folder.name == "unshared" else "out/checkpoints"
+    return max((int(m.parent.name.split("-")[0]) for m in folder.glob(store + "/*/manifest.json")), default=0)
 
 
 def finished(folder: Path) -> bool:
-    return (folder / "out/model").exists() or any(folder.glob("node/coordinator/*/outcome.bin"))
+    outcome = "node/coordinator/*/outcome.bin"
+    return any(any(folder.glob(pattern)) for pattern in ["out/model", outcome, "remote/" + outcome])
 
 
 def interrupt(folder: Path, spec: Job, rounds: int, begin: Callable[[Path, int], "subprocess.Popen[bytes]"]) -> int:
     """Kills a job after a fifth of its rounds, and returns the round of its checkpoint. Checkpoints are at least a
     second apart, so the job is slowed down until it has one in time."""
+    least = rounds - 5 if folder.name == "lsi-measuring" else rounds / 5  # a pass of lsi has three rounds
     for slow in [30, 100, 300, 1000, 1000, 1000]:
         prepare(folder, spec)
         process, deadline = begin(folder, slow), time.monotonic() + 600
-        while process.poll() is None and not finished(folder) and 5 * checkpointed(folder) < rounds:
+        while process.poll() is None and not finished(folder) and checkpointed(folder) < least:
             if time.monotonic() > deadline:
                 break
             time.sleep(0.1)
@@ -172,17 +192,22 @@ def make(folder: Path, spec: Job) -> None:
         (folder / "in/1.csv").write_text(header + "".join(reversed(rows)))
     run(folder, "train", "job.yaml")
     report = json.loads((folder / "out/report.json").read_text())
+    if spec["model"]["kind"] == "lsi":
+        values = [topic["singular_value"] for topic in json.loads(run(folder, "topics", "out", "--json"))]
     if "until" not in spec["run"]:
         at = interrupt(folder, spec, report["rounds"], start_cluster if folder.name in CLUSTERS else start_training)
-        files = files_of(folder, "out", "node/coordinator", "node/council")
+        files = files_of(folder, "out", "node/coordinator", "node/council", "earlier/model")
+        files |= files_of(folder, "remote/node/coordinator", "remote/node/upload-store")
     print(f"{folder.name}: round {at} of {report['rounds']}", flush=True)
     result = {"checkpoint": at} | {key: report.get(key) for key in ["rows", "objective", "metrics"]}
+    if spec["model"]["kind"] == "lsi":
+        result["values"] = values
     with zipfile.ZipFile(HERE / COMMIT / f"{folder.name}.zip", "w", zipfile.ZIP_DEFLATED) as archive:
         for path, content in (files | {"result.json": json.dumps(result).encode()}).items():
             archive.writestr(path, content)
 
 
-CLUSTERS = ["coordinator", "coordinator-large", "raft"]
+CLUSTERS = ["coordinator", "coordinator-large", "raft", "unshared"]
 COMMIT, BINARY = sys.argv[1], str(Path(sys.argv[2]).resolve())
 (HERE / COMMIT).mkdir(exist_ok=True)
 names = sys.argv[3:] or [name for name, (first, _) in CASES.items() if first <= RELEASES.index(COMMIT)]
