@@ -226,7 +226,7 @@ func missingLabelsHint(rows job.Source) string {
 
 // singleClassHint says what to do where all rows have one label.
 func singleClassHint(rows job.Source) string {
-	if (rows.Format == "uci-bow" || rows.Format == "idx") && rows.Labels == "" {
+	if job.HasLabelFile(rows.Format) && rows.Labels == "" {
 		return "that is the default without a label file; set data.train.labels"
 	}
 	return "add rows of another class"

@@ -86,7 +86,7 @@ func (l *Loader) blockKey() string {
 		Weighted        bool
 		Layout          []layoutKey
 		OfModel         bool `json:",omitempty"` // a trained model recodes labels differently from training
-	}{generation, m.SHA256, l.schema.format.name, l.schema.names, l.schema.hashed(), m.ZeroBased, l.source.Unlabeled, l.digest.Bytes(), l.shardsPerBlock,
+	}{generation, m.SHA256, l.schema.format.name, l.schema.names, l.schema.hashed(), l.schema.zeroBased(m), l.source.Unlabeled, l.digest.Bytes(), l.shardsPerBlock,
 		l.schema.unpacked.Format, l.schema.unpacked.Weighted, l.schema.layout(m), l.source.Fitted != nil}))
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"parley/datashard/format/bow"
 	"parley/internal/feature"
+	"parley/internal/job"
 	"parley/internal/rows/table"
 )
 
@@ -33,7 +34,7 @@ func (d *decoder) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 		}, nil
 	}
 	path := cmp.Or(d.source.Classes, d.source.Labels)
-	if d.listing.stored.name != "uci-bow" {
+	if !job.HasVocabFile(d.listing.stored.name) {
 		return nil, nil
 	}
 	err := d.openSidecar(ctx, path, func(r io.Reader, name string) (err error) {

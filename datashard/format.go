@@ -41,7 +41,8 @@ var formats = map[string]*formatSpec{
 	"arrow":   {name: "arrow", columnar: columnar.OpenArrow},
 	"parquet": {name: "parquet", columnar: columnar.OpenParquet},
 
-	"documents": {name: "documents"}, // see documents.go
+	"matrix-market": {name: "matrix-market", sparse: true, rows: libsvmRows, unpack: unpackMatrix},
+	"documents":     {name: "documents"}, // see documents.go
 }
 
 // typedFormat is that of the decoded rows of Parquet and Arrow tables: see typed.go.

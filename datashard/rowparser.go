@@ -9,6 +9,7 @@ import (
 	"parley/datashard/format/vw"
 	"parley/internal/feature"
 	"parley/internal/job/compat"
+	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/coded"
@@ -59,8 +60,11 @@ func (s *Source) newCSVParser() csv.Parser {
 // bind prepares the parser to produce features with a transform, which may be nil.
 func (r *rowParser) bind(t *feature.Transform) (err error) {
 	r.libsvm.Base = libsvm.OneBased
-	if r.manifest.ZeroBased {
+	if r.schema.zeroBased(r.manifest) {
 		r.libsvm.Base = libsvm.ZeroBased
+	} else if r.manifest.ZeroBased && r.libsvm.HashBits > 0 {
+		return param.Errorf(param.Invalid, "%s: numbers its columns from 1, but the model hashes ids that begin at 0: "+
+			"write the rows as libsvm, with the ids of the training data", r.schema.source.Path)
 	}
 	if t == nil {
 		return nil

@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -82,7 +83,7 @@ func (s *Schema) Sparse() bool { return s.format.sparse }
 
 // LacksLabelFile reports whether the format has its labels in a separate file, and the source names none.
 func (s *Schema) LacksLabelFile() bool {
-	return s.source.Labels == "" && (s.listing.stored.name == "uci-bow" || s.listing.stored.name == "idx")
+	return s.source.Labels == "" && job.HasLabelFile(s.listing.stored.name)
 }
 
 // Types returns the Arrow or Parquet type of each column by name. A type is empty if the files disagree.

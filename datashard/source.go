@@ -31,7 +31,7 @@ type Source struct {
 	Select []string
 	// Columns are the names of the columns of csv and tsv files without a header.
 	Columns []string
-	// Labels and Vocab are the optional label and vocabulary files of uci-bow and idx.
+	// Labels and Vocab are the optional label and vocabulary files of uci-bow, matrix-market and idx.
 	Labels, Vocab string
 	// Classes is the training data's label file, which defines the classes. Empty means Labels.
 	Classes string

@@ -71,7 +71,7 @@ func (s *Schema) describeSparse(stored *artifact.Model, j *job.Job) {
 	}
 	if j.Data.Hash != nil {
 		s.hashBits = j.Data.Hash.Bits
-	} else if j.Data.Train.Format == "uci-bow" && s.names != nil {
+	} else if job.HasVocabFile(j.Data.Train.Format) && s.names != nil {
 		s.Inputs = append(s.Inputs, feature.Input{Name: TextField, Type: "text", Optional: true})
 		s.words = make(map[string]int, len(s.names))
 		for i, name := range s.names {

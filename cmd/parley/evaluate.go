@@ -89,7 +89,7 @@ func (f *evaluateFlags) register(c *cobra.Command) {
 	rowFlags(c, &f.rows)
 	f.task.add(c)
 	flags := c.Flags()
-	flags.StringVar(&f.rows.Labels, "labels", "", "label file of idx or uci-bow data")
+	flags.StringVar(&f.rows.Labels, "labels", "", "label file of idx, uci-bow or matrix-market data")
 	flags.StringSliceVar(&f.By, "by", nil, "also give the metrics for each value of these columns (comma-separated, or repeated)")
 	flags.StringVar(&f.against, "against", "", "compare with this model on the same rows, with confidence intervals")
 	flags.Float64Var(&f.threshold, "threshold", 0, "predict the positive class above this probability, or margin for hinge (default: the model's)")

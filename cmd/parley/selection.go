@@ -35,8 +35,8 @@ func storeFlags(c *cobra.Command, r *access.StoreRequest, version, asOf *string)
 
 func selectionFlags(c *cobra.Command, o *tableSelection) {
 	f := c.Flags()
-	f.StringVar(&o.labels, "labels", "", "label file of uci-bow or idx data")
-	f.StringVar(&o.vocab, "vocab", "", "vocabulary file of uci-bow data")
+	f.StringVar(&o.labels, "labels", "", "label file of uci-bow, matrix-market or idx data")
+	f.StringVar(&o.vocab, "vocab", "", "vocabulary file of uci-bow or matrix-market data")
 	f.StringVar(&o.asOf, "as_of", "", "alias of --as-of") // the spelling of the job key
 	_ = f.MarkHidden("as_of")                             // the flag exists
 	f.StringSliceVar(&o.store.Select, "select", nil, "columns to read, separated by commas (default: all)")
@@ -65,7 +65,7 @@ func rowFlags(c *cobra.Command, rows *predictRows) {
 }
 
 func vocabFlag(c *cobra.Command, rows *predictRows) {
-	c.Flags().StringVar(&rows.Vocab, "vocab", "", "vocabulary file of uci-bow data, if its words or their order differ from the training data")
+	c.Flags().StringVar(&rows.Vocab, "vocab", "", "vocabulary file of uci-bow or matrix-market data, if its words or their order differ from the training data")
 }
 
 func formatFlags(c *cobra.Command, rows *predictRows) {

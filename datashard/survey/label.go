@@ -150,7 +150,7 @@ const givenLabel = "set by --label"
 
 // labelled reports whether sparse rows have labels.
 func (s *Survey) labelled() bool {
-	if (s.Format == "uci-bow" || s.Format == "idx") && s.source.Labels == "" {
+	if job.HasLabelFile(s.Format) && s.source.Labels == "" {
 		return false
 	}
 	return s.Sparse.Labels.Values > 0

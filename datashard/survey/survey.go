@@ -223,7 +223,7 @@ func open(source datashard.Source,
 	asTable := bare
 	asTable.Fitted, asTable.ShowTypes, asTable.GivenRead = &datashard.FittedInput{}, true, source.GivenRead
 	switch source.Format {
-	case "libsvm", "vw", "uci-bow", "idx":
+	case "libsvm", "vw", "uci-bow", job.MatrixMarket, "idx":
 		return with(bare)
 	}
 	d, err := with(asTable)

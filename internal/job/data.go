@@ -36,10 +36,10 @@ type Data struct {
 // Source is a dataset: a file, a directory, a glob or a URL.
 type Source struct {
 	Path    string   `json:"path,omitempty" jsonschema:"minLength=1" jsonschema_description:"File, directory or glob, relative to the job file; or a URL of http, https, s3, gs, az, hdfs, webhdfs or a database. Files ending in .gz, .zst and .bz2 are decompressed."`
-	Format  string   `json:"format" jsonschema:"enum=libsvm,enum=vw,enum=csv,enum=tsv,enum=jsonl,enum=text,enum=documents,enum=uci-bow,enum=arrow,enum=parquet,enum=idx,enum=avro" jsonschema_description:"File format; inferred from the file name or contents by default, otherwise libsvm."`
+	Format  string   `json:"format" jsonschema:"enum=libsvm,enum=vw,enum=csv,enum=tsv,enum=jsonl,enum=text,enum=documents,enum=uci-bow,enum=matrix-market,enum=arrow,enum=parquet,enum=idx,enum=avro" jsonschema_description:"File format; inferred from the file name or contents by default, otherwise libsvm."`
 	Columns []string `json:"columns,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column names for csv and tsv files without a header."`
-	Labels  string   `json:"labels,omitempty" jsonschema:"minLength=1" jsonschema_description:"Label file, for uci-bow and idx."`
-	Vocab   string   `json:"vocab,omitempty" jsonschema:"minLength=1" jsonschema_description:"Vocabulary file, for uci-bow."`
+	Labels  string   `json:"labels,omitempty" jsonschema:"minLength=1" jsonschema_description:"Label file, for uci-bow, matrix-market and idx."`
+	Vocab   string   `json:"vocab,omitempty" jsonschema:"minLength=1" jsonschema_description:"Vocabulary file, for uci-bow and matrix-market."`
 	Catalog string   `json:"catalog,omitempty" jsonschema:"minLength=1" jsonschema_description:"URL of the REST catalog of an Iceberg table, in place of a path."`
 	// Without Version, a job keeps the version that it began with.
 	Version TableVersion `json:"version,omitempty" jsonschema:"minLength=1" jsonschema_description:"Version of a Delta table, or snapshot id, branch or tag of an Iceberg table; the latest by default."`
@@ -58,9 +58,9 @@ type Hash struct {
 	Bits int `json:"bits" jsonschema:"required,minimum=1,maximum=32" jsonschema_description:"Hash size: there are 2^bits features."`
 }
 
-// Label selects the label column and maps its values. uci-bow and idx have a label file instead, and take only Map.
+// Label selects the label column and maps its values. Formats with a label file take only Map.
 type Label struct {
-	Column string             `json:"column,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column name; not for uci-bow and idx, whose labels are in a separate file."`
+	Column string             `json:"column,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column name; not for uci-bow, matrix-market and idx, whose labels are in a separate file."`
 	Above  *float64           `json:"above,omitempty" jsonschema_description:"Threshold for binary labels: 1 above it, otherwise 0; cannot be used with map."`
 	Map    map[string]float64 `json:"map,omitempty" jsonschema_description:"Maps column values to labels; * matches all other values."`
 }

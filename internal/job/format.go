@@ -14,22 +14,32 @@ import (
 // Documents is the format in which each file is one row.
 const Documents = "documents"
 
+// MatrixMarket is the format of scipy.io.mmwrite and of gensim's corpora.
+const MatrixMarket = "matrix-market"
+
 // Formats by what their rows are made of.
 var (
 	columnFormats    = []string{"csv", "tsv", "jsonl", "arrow", "parquet", Documents} // named cells
-	numberFormats    = []string{"libsvm", "uci-bow", "idx"}                           // numbered values
-	textFormats      = slices.Concat(columnFormats, []string{"text", "uci-bow"})
-	hashFormats      = slices.Concat(columnFormats, []string{"libsvm", "vw", "text", "uci-bow"})
-	labelFileFormats = []string{"uci-bow", "idx"} // labels in a file of their own
+	numberFormats    = []string{"libsvm", "uci-bow", MatrixMarket, "idx"}             // numbered values
+	textFormats      = slices.Concat(columnFormats, []string{"text", "uci-bow", MatrixMarket})
+	hashFormats      = slices.Concat(columnFormats, []string{"libsvm", "vw", "text", "uci-bow", MatrixMarket})
+	labelFileFormats = []string{"uci-bow", MatrixMarket, "idx"} // labels in a file of their own
+	vocabFileFormats = []string{"uci-bow", MatrixMarket}        // column names in a file of their own
 	labelFormats     = slices.Concat(columnFormats, labelFileFormats)
 	tokenFormats     = slices.Concat(columnFormats, []string{"text"}) // documents that need tokenization
 )
+
+// HasLabelFile reports whether the labels of a format are in a separate file.
+func HasLabelFile(format string) bool { return slices.Contains(labelFileFormats, format) }
+
+// HasVocabFile reports whether a separate file may name the columns of a format.
+func HasVocabFile(format string) bool { return slices.Contains(vocabFileFormats, format) }
 
 // formatOfSuffix maps file extensions to formats. Others, such as .txt and .dat, are ambiguous.
 var formatOfSuffix = map[string]string{
 	".svm": "libsvm", ".libsvm": "libsvm", ".vw": "vw", ".csv": "csv", ".tsv": "tsv",
 	".jsonl": "jsonl", ".ndjson": "jsonl", ".arrow": "arrow", ".feather": "arrow", ".ipc": "arrow",
-	".parquet": "parquet", ".pq": "parquet", ".json": "jsonl",
+	".parquet": "parquet", ".pq": "parquet", ".json": "jsonl", ".mm": MatrixMarket, ".mtx": MatrixMarket,
 }
 
 // FormatOf infers the format from the name of a file, glob or URL: from its extension before .gz, .zst or .bz2, or from
@@ -170,7 +180,7 @@ var (
 	}
 	sourceKeyFormats = []formatRule{
 		{"columns", []string{"csv", "tsv"}}, {"catalog", []string{"parquet"}}, {"version", []string{"parquet"}},
-		{"as_of", []string{"parquet"}}, {"where", columnFormats}, {"select", columnFormats}, {"labels", labelFileFormats}, {"vocab", []string{"uci-bow"}},
+		{"as_of", []string{"parquet"}}, {"where", columnFormats}, {"select", columnFormats}, {"labels", labelFileFormats}, {"vocab", vocabFileFormats},
 	}
 	textKeyFormats = []formatRule{
 		{"field", columnFormats}, {"label", columnFormats}, {"max_terms", tokenFormats},

@@ -29,7 +29,7 @@ import (
 type Input struct {
 	Path   string
 	Format string // empty: from the extension of Path, else that of the training data
-	Vocab  string // vocabulary file of uci-bow data; empty: the one next to Path, if any
+	Vocab  string // vocabulary file of uci-bow or matrix-market data; empty: the one next to Path, if any
 	Where  string // row filter for formats with columns, as in datashard.Source
 	// Version and AsOf choose a version of a Delta or Iceberg table, as in datashard.Source.
 	Version, AsOf string
@@ -42,7 +42,7 @@ type Input struct {
 	Keep    []string // distinct columns whose raw values each Batch has
 
 	Evaluation bool   // as in datashard.Source
-	Labels     string // label file of idx or uci-bow data
+	Labels     string // label file of idx, uci-bow or matrix-market data
 
 	// IDColumns is set for a list of ids, which only ReadIDs can read. They are in the first of these that a table has.
 	IDColumns []string `json:",omitempty"`
@@ -102,7 +102,7 @@ func Source(m *artifact.Model) (s datashard.Source, err error) {
 	if err != nil {
 		return s, err
 	}
-	fitted := &datashard.FittedInput{Transform: transform, ZeroBased: m.ZeroBased, Columns: m.Columns, Bags: j.Data.Train.Format == "uci-bow" && j.Data.Hash == nil}
+	fitted := &datashard.FittedInput{Transform: transform, ZeroBased: m.ZeroBased, Columns: m.Columns, Bags: job.HasVocabFile(j.Data.Train.Format) && j.Data.Hash == nil}
 	if fitted.Bags {
 		names, err := m.ColumnNames()
 		if err != nil {
@@ -149,8 +149,8 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 		s.Format = "" // detected from the objects
 	}
 	s.Format, s.FormatByName = cmp.Or(known, s.Format), known == ""
-	if in.Vocab != "" && s.Format != "uci-bow" {
-		return s, param.Errorf(param.Invalid, "--vocab applies only to uci-bow data, but %s is %s", in.Path, s.Format)
+	if in.Vocab != "" && !job.HasVocabFile(s.Format) {
+		return s, param.Errorf(param.Invalid, "--vocab applies only to uci-bow and matrix-market data, but %s is %s", in.Path, s.Format)
 	}
 	if in.Vocab == "" && s.Format == "uci-bow" && s.Fitted.Words != nil {
 		s.Vocab = vocabBeside(in.Path)
@@ -169,8 +169,8 @@ func takesDocuments(m *artifact.Model) bool {
 
 // addLabels makes a source for evaluation read its labels as the training data did.
 func (in Input) addLabels(s *datashard.Source, m *artifact.Model) error {
-	if in.Labels != "" && s.Format != "uci-bow" && s.Format != "idx" {
-		return param.Errorf(param.Invalid, "--labels applies only to idx and uci-bow data, but %s is %s", in.Path, s.Format)
+	if in.Labels != "" && !job.HasLabelFile(s.Format) {
+		return param.Errorf(param.Invalid, "--labels applies only to idx, uci-bow and matrix-market data, but %s is %s", in.Path, s.Format)
 	}
 	if s.Evaluation = in.Evaluation; !in.Evaluation || !in.Labeled {
 		return nil

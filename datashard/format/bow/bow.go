@@ -1,6 +1,7 @@
-// Package bow converts the UCI bag-of-words format (docs/formats/uci-bow.md) to libsvm text, in
-// which a row is a document and a column is a word. datashard calls Convert with open files, and
-// keeps the text. One document is in memory at a time. Calls are independent of each other.
+// Package bow converts the UCI bag-of-words format (docs/formats/uci-bow.md) and Matrix Market files
+// (docs/formats/matrix-market.md) to libsvm text, in which a row is a document and a column is a word. datashard calls
+// Convert or OpenMatrix with open files, and keeps the text. One document is in memory at a time, besides a bounded
+// number of a matrix's entries while they are sorted. Calls are independent of each other.
 package bow
 
 import (
@@ -71,6 +72,7 @@ type converter struct {
 
 	document  uint64 // the number of the current document, from 1
 	bag       []wordCount
+	pairs     []byte // the text of a matrix's current row, which has no bag
 	ascending bool   // whether the words in bag are in ascending order
 	read      uint64 // the number of word counts read so far
 }
@@ -174,7 +176,8 @@ func (c *converter) row() error {
 			c.out = strconv.AppendUint(append(c.out, ':'), e.times, 10)
 		}
 	}
-	c.out = append(c.out, '\n')
+	c.out = append(append(c.out, c.pairs...), '\n')
+	c.pairs = c.pairs[:0]
 	c.document, c.bag, c.ascending = c.document+1, c.bag[:0], true
 	if len(c.out) >= flushBytes {
 		return c.flush()

@@ -16,7 +16,7 @@ var isWhole = regexp.MustCompile(`^[0-9]+$`)
 // explainHeader returns why a line of the header is not a valid number.
 func explainHeader(line []byte, what string) string {
 	if isBinary(line) {
-		return binary
+		return notText
 	}
 	if reason := explainWhole("number of "+what, string(line)); reason != "" {
 		return reason + " (the first three lines are the numbers of documents, words and counts)"
@@ -27,7 +27,7 @@ func explainHeader(line []byte, what string) string {
 // explain returns why a line is not a valid word count. It runs at most once, so it favours clear messages over speed.
 func (c *converter) explain(line []byte) string {
 	if isBinary(line) {
-		return binary
+		return notText
 	}
 	tokens := strings.FieldsFunc(string(line), func(r rune) bool { return r == ' ' || r == '\t' })
 	if len(tokens) != 3 {
@@ -78,7 +78,7 @@ func explainLabel(token string) string {
 	return fmt.Sprintf("label %s is outside the range of 32-bit floats", table.Quote(token))
 }
 
-const binary = "is binary data, not a UCI bag of words: give a docword.txt, and if it is compressed, keep the suffix of its name"
+const notText = "is binary data, not a UCI bag of words: give a docword.txt, and if it is compressed, keep the suffix of its name"
 
 // isBinary reports whether a line has bytes that do not occur in text.
 func isBinary(line []byte) bool {

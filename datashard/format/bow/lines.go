@@ -15,9 +15,10 @@ const maxLine = 1 << 20
 
 // lineReader reads a file by lines.
 type lineReader struct {
-	r      *bufio.Reader
-	name   string
-	number int64 // the number of the last line read, from 1
+	r            *bufio.Reader
+	name         string
+	number       int64 // the number of the last line read, from 1
+	unterminated bool  // the last line read has no newline
 }
 
 func newLineReader(r io.Reader, name string) *lineReader {
@@ -32,6 +33,7 @@ func (l *lineReader) next() ([]byte, error) {
 		return nil, io.EOF
 	}
 	l.number++
+	l.unterminated = err == io.EOF
 	switch {
 	case errors.Is(err, bufio.ErrBufferFull):
 		return nil, l.errorf("is longer than %d bytes: is it the right file?", maxLine)

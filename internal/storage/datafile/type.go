@@ -32,8 +32,12 @@ const (
 	webPage = "a web page"
 
 	byPandas = "convert it to csv or Parquet, for example with pandas"
+	bySciPy  = `convert it to Matrix Market, with scipy.io.mmwrite("rows.mtx", scipy.sparse.load_npz(FILE))`
 	unpack   = "decompress it, or recompress it as .gz, .zst or .bz2"
 )
+
+// zipNameOffset is where the name of the first entry of a zip archive begins.
+const zipNameOffset = 30
 
 // types are tried in order. Letters alone may also begin a text, so binary bytes must follow.
 var types = []Type{
@@ -58,6 +62,11 @@ var types = []Type{
 	}},
 	{Name: "an OpenDocument file", advice: "save its sheet as csv (UTF-8)", matches: func(head []byte) bool {
 		return zipped(head) && bytes.Contains(head, []byte("application/vnd.oasis.opendocument"))
+	}},
+	// Only the first array's name is sure to be within the head. It depends on the layout: CSR or CSC, COO, or DIA.
+	{Name: "a sparse matrix of SciPy", advice: bySciPy, matches: func(head []byte) bool {
+		return zipped(head) && len(head) > zipNameOffset &&
+			starts("indices.npy", "row.npy", "coords.npy", "offsets.npy")(head[zipNameOffset:])
 	}},
 	{Name: "a NumPy archive", advice: "convert its arrays to csv or Parquet, for example with pandas", matches: func(head []byte) bool {
 		return zipped(head) && bytes.Contains(head, []byte(".npy"))
@@ -107,6 +116,9 @@ func TypeOf(head []byte) *Type {
 func FormatOf(head []byte) string {
 	if t := TypeOf(head); t != nil {
 		return t.Format
+	}
+	if starts("%%MatrixMarket ")(head) {
+		return "matrix-market"
 	}
 	if looksLikeJSON(head) {
 		return "jsonl"
