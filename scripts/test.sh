@@ -21,6 +21,11 @@ fi
 has_cgo=$(go env CGO_ENABLED) || exit
 export CGO_ENABLED=0
 
+# The compiler, the linker and vet are faster with less garbage collection. Unlike a compiler flag, this keeps the keys of
+# the build cache, so the packages of README's first command are reused. A -toolexec in GOFLAGS comes later, and wins.
+GOFLAGS="'-toolexec=env GOGC=400 GOMEMLIMIT=2GiB' $(go env GOFLAGS)"
+export GOFLAGS
+
 # --all runs each test once. The packages that are not named here have the race detector if they are concurrent.
 # The tests of these packages depend on real time. They run one package at a time, so that they always find a free core.
 real_time=(. ./node/... ./serve/... ./ps/ps... ./internal/net/{duplex,pki,rpc})
@@ -106,10 +111,17 @@ go_test() {
 	go test -v -vet=off -timeout 25m "$@" | awk -v results="$work/results" -f "$root/scripts/test-results.awk"
 }
 
+# The race detector needs a build of its own. That is faster without debug information, and without optimizing the large
+# clients in which tests spend little time.
 race_test() {
+	local pattern flags=(-gcflags=all=-dwarf=false)
+	for pattern in go.mongodb.org github.com/{aws,colinmarc,jackc,miekg,minio/minio-go,twmb/franz-go/pkg/kmsg}; do
+		flags+=("-gcflags=$pattern/...=-N -l -dwarf=false")
+	done
 	if [ "$has_cgo" = 1 ]; then
 		# By default each process sleeps for a second before it exits.
-		GORACE=atexit_sleep_ms=0 CGO_ENABLED=1 go_test -race "$@"
+		# The flags are in GOFLAGS, so that the tests of processes build the command from the same packages.
+		GOFLAGS="$GOFLAGS$(printf " '%s'" "${flags[@]}")" GORACE=atexit_sleep_ms=0 CGO_ENABLED=1 go_test -race "$@"
 	else
 		echo "skipped: the race detector, which needs a C compiler. The tests run without it."
 		go_test "$@"

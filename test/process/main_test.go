@@ -27,6 +27,9 @@ var (
 func TestMain(m *testing.M) { os.Exit(runTests(m)) }
 
 func runTests(m *testing.M) int {
+	if err := selectQuickTests(); err != nil {
+		panic(err)
+	}
 	dir := panics.Must(os.MkdirTemp("", "parley-test"))
 	defer os.RemoveAll(dir)
 	os.Setenv("XDG_CACHE_HOME", filepath.Join(dir, "cache")) // commands keep parsed rows there
