@@ -33,6 +33,9 @@ func leastEpochs(j *job.Job) int {
 	if j.Method().Optimizer {
 		return 2
 	}
+	if j.Method().FinishesOnRequest {
+		return j.Model.PassesToVectors()
+	}
 	return 1
 }
 
@@ -40,6 +43,9 @@ func leastEpochs(j *job.Job) int {
 // whatever the scores of the epochs are.
 func (j *earlyStopping) cut() param.Round {
 	fit := j.data.plan.Job
+	if fit.Method().FinishesOnRequest { // such a method carries out a cut itself, in further rounds
+		return 0
+	}
 	if _, round := fit.CutOfFit(); round > 0 && j.timeCut == 0 && fit.Run.Validation == nil {
 		return j.boundary(param.Round(round))
 	}
@@ -116,7 +122,7 @@ func (r RangeStatus) hasStartedOver() bool {
 
 // cutSoFar returns the run.cut that repeats the job up to the end of the current fit.
 func (t *trainingWorkflow) cutSoFar() job.Cut {
-	c := job.Cut{Choice: t.job.Run.GivenCut().Choice}
+	c := job.Cut{Choice: t.job.Run.GivenCut().Choice, Round: int(t.ranges.status[0].outcome().Cut)}
 	c.Trial = cmp.Or(slices.Index(t.trials.scores, skippedTrial)+1, t.data.train.CutTrial)
 	if t.stopping.isCut() {
 		c.Round = int(t.stopping.cut())

@@ -1,6 +1,10 @@
 package coordinator
 
-import "math"
+import (
+	"math"
+
+	"parley/internal/param"
+)
 
 // runningLoss is the mean progressive loss of the current epoch, or of the one that has just ended.
 func (r RangeStatus) runningLoss() float64 {
@@ -41,6 +45,7 @@ type Step struct {
 	Weight, Done float64
 	Excess       float64
 	Validation   string
+	Outcome      param.Outcome
 }
 
 // acceptedLoss returns the mean loss to report for an epoch, counting from 0. A full-batch method also spends epochs on
@@ -64,6 +69,14 @@ func (r RangeStatus) lastStep() *Step {
 		return nil
 	}
 	return r.Tallies[len(r.Tallies)-1].Step
+}
+
+// outcome returns what the method has said about its result, if anything.
+func (r RangeStatus) outcome() param.Outcome {
+	if s := r.lastStep(); s != nil {
+		return s.Outcome
+	}
+	return param.Outcome{}
 }
 
 // excess returns the ratio of an epoch's convergence measure to the tolerance, or 0 if it has no such measure. A ratio

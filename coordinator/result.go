@@ -114,8 +114,9 @@ func (t *trainingWorkflow) result() Result {
 func (t *trainingWorkflow) selfCheckInput() *selfcheck.Result {
 	j, epochs, first := t.job, t.stopping.epochs(), t.ranges.status[0]
 	r := &selfcheck.Result{Plan: t.data.plan, Summaries: t.model.sums, Hooks: t.hooks, Measured: t.model.saved.Measured,
-		Exhausted: j.Method().Optimizer && epochs >= j.Run.Epochs,
-		Fixed:     t.trials.open == nil && epochs == j.Run.Epochs, UnseenClasses: t.data.plan.UnseenClasses(t.data.test) != nil}
+		NotConverged: first.outcome().NotConverged,
+		Exhausted:    j.Method().Optimizer && epochs >= j.Run.Epochs,
+		Fixed:        t.trials.open == nil && epochs == j.Run.Epochs, UnseenClasses: t.data.plan.UnseenClasses(t.data.test) != nil}
 	if last := first.lastStep(); t.stopping.isCut() && last != nil && last.Fold > 0 {
 		return r // these losses leave out a fold, and so say nothing about that of all rows
 	}

@@ -36,6 +36,8 @@ func (t *trainingWorkflow) watchTimeLimit() {
 		t.fail(t.limitError())
 	case t.inTrial() && t.phase == Training:
 		t.limitSearch()
+	case t.job.Method().FinishesOnRequest:
+		t.askToFinish()
 	case !t.inTrial() && t.working() && !t.job.Method().ModelAtEnd:
 		t.limitRounds()
 	}
@@ -57,8 +59,12 @@ func (t *trainingWorkflow) lacksModel() bool {
 
 func (t *trainingWorkflow) limitError() error {
 	if r := &t.job.Run; t.ranges.epochs > 0 && t.job.Method().ModelAtEnd {
-		return fmt.Errorf("run.time_limit: %s was enough for %d passes, but lsi and model.inference have no model "+
-			"before their last one: raise the limit, or for lsi lower model.passes", r.TimeLimit, t.ranges.epochs)
+		return fmt.Errorf("run.time_limit: %s was enough for %d passes, but model.inference has no model "+
+			"before its last one: raise the limit", r.TimeLimit, t.ranges.epochs)
+	}
+	if t.ranges.epochs > 0 && t.job.Method().FinishesOnRequest {
+		return fmt.Errorf("run.time_limit: %s was enough for %d passes, but it takes %d to find a vector for each topic: "+
+			"raise the limit or model.block, or lower model.topics", t.job.Run.TimeLimit, t.ranges.epochs, leastEpochs(t.job))
 	}
 	return t.submitted.Run.LimitTooShort("the job was " + string(t.phase))
 }
@@ -109,6 +115,18 @@ func (t *trainingWorkflow) limitRounds() {
 	if next < t.stopping.last() && float64(perRound*halfway)+t.secondsToFinish() >= t.secondsLeft() {
 		t.stopping.timeCut = next
 		t.releaseAt(next)
+	}
+}
+
+// askToFinish tells a method with kind.Method.FinishesOnRequest to finish, once the time left is just enough for that.
+// The request is repeated until the method has ended, since a worker may move to a trainer that has not had it.
+func (t *trainingWorkflow) askToFinish() {
+	if t.phase != Training || t.secondsLeft() > t.submitted.Run.Limit().Seconds()/2 { // a slow start must not end the job
+		return
+	}
+	rounds := t.job.Model.FinishingWork() * float64(t.data.plan.PerEpoch)
+	if float64(rounds*t.clock.rounds.secondsEach())+t.secondsToFinish() >= t.secondsLeft() {
+		t.releaseAt(t.reachableRound())
 	}
 }
 
@@ -194,7 +212,8 @@ func (t *trainingWorkflow) skipsRefit(more float64) bool {
 	if t.job.Method().Optimizer { // it may take more passes than the first fit, and cannot be cut
 		needed = float64(1.3 * needed)
 	}
-	return t.stopping.isCut() || t.job.Run.GivenCut().NoRefit || t.hasTimeLimit() && more+needed > t.secondsLeft()
+	cut := t.stopping.isCut() || t.ranges.status[0].outcome().Cut > 0
+	return cut || t.job.Run.GivenCut().NoRefit || t.hasTimeLimit() && more+needed > t.secondsLeft()
 }
 
 // leftOfJob converts the time that the current fit has left to that of the whole job. Both are 0 if they are unknown.

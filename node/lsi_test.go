@@ -91,3 +91,29 @@ func TestLSITooManyTopics(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+// TestLSITimeLimit: a job that the limit cuts short saves its vectors with warnings, and its overrides repeat it.
+func TestLSITimeLimit(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for the time limit")
+	}
+	// The largest singular values of this difference matrix are so close that they take thousands of passes.
+	b := new(strings.Builder)
+	for i := range 40000 {
+		fmt.Fprintf(b, "0 %d:1 %d:-1\n", i+1, i+2)
+	}
+	path := filepath.Join(t.TempDir(), "differences.svm")
+	if err := os.WriteFile(path, []byte(b.String()), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	const model = "model={kind: lsi, topics: 3, tolerance: 1e-9, passes: 9000}"
+	r := embedded(t, 1, 2, path, model, "run={time_limit: 6s}")
+	if len(r.Warnings) != 2 || r.Warnings[0].Code != "not_converged" || r.Warnings[1].Code != "time_limit" ||
+		!(r.Topics[2].SingularValue > 1.5 && r.Topics[0].SingularValue <= 2) {
+		t.Fatalf("warnings %v, topics %+v", r.Warnings, r.Topics)
+	}
+	again := embedded(t, 2, 1, path, append([]string{model, "run={}"}, r.Overrides...)...)
+	if again.ModelSHA256 != r.ModelSHA256 {
+		t.Errorf("%v give another model, after %d passes and not %d", r.Overrides, again.Epochs, r.Epochs)
+	}
+}

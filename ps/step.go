@@ -20,7 +20,13 @@ type ValidationReporter interface {
 	Validation() string
 }
 
-// Step is the progress of a full-batch method in an epoch. It is only for display.
+// OutcomeReporter is a State that judges its own result.
+type OutcomeReporter interface {
+	// Outcome returns the zero value until the method has ended.
+	Outcome() param.Outcome
+}
+
+// Step is the progress of a full-batch method in an epoch. It never affects training.
 type Step struct {
 	Known    bool // false for earlier epochs that a snapshot has left out
 	Accepted bool // the epoch's loss is that of a point which the method has accepted
@@ -31,10 +37,11 @@ type Step struct {
 	// if the step was not accepted or the method has no threshold.
 	Excess float64
 	// Validation is a JSON object with the metrics of each set of validation rows, or "".
-	Validation string `json:",omitempty"`
+	Validation string        `json:",omitempty"`
+	Outcome    param.Outcome `json:",omitzero"` // only in the last epoch
 }
 
-// Steps returns a Step for each of the Tallies, or none unless the state is a ProgressReporter or reports a validation.
+// Steps returns a Step for each of the Tallies, or none unless the state reports progress, a validation or an outcome.
 // The caller must not change them.
 func (r *Range) Steps() []Step { return r.steps }
 
@@ -54,6 +61,9 @@ func (r *Range) recordStep(before *optim.Progress) {
 	}
 	if state, ok := r.solver().(ValidationReporter); ok && state.Validation() != "" {
 		r.appendStep(Step{Known: true, Accepted: true, Validation: state.Validation()})
+	}
+	if state, ok := r.solver().(OutcomeReporter); ok && state.Outcome() != (param.Outcome{}) {
+		r.appendStep(Step{Known: true, Accepted: true, Outcome: state.Outcome()})
 	}
 	if before == nil {
 		return

@@ -79,6 +79,8 @@ type WorkerStatus struct {
 
 // Host runs the workers and evaluations of one job on one trainer.
 type Host struct {
+	askedToFinish atomic.Bool
+
 	config   Config
 	held     ShardLoader // the training data as it is, for rows that are held out
 	raw      ShardLoader // the training data with class weights, but not standardized
@@ -192,8 +194,12 @@ func (h *Host) Assign(ctx context.Context, w param.Worker, term param.Term, star
 }
 
 // Release asks a worker to stop before the round until, and to report so. If until is 0 or has passed, it stops at its
-// next round boundary.
+// next round boundary. Under a method with kind.Method.FinishesOnRequest, an until above 0 only sets AskedToFinish.
 func (h *Host) Release(w param.Worker, term param.Term, until param.Round) {
+	if until > 0 && h.Plan().Job.Method().FinishesOnRequest {
+		h.askedToFinish.Store(true)
+		return
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if r := h.mu.workers[w]; r != nil && r.term == term {
@@ -208,6 +214,9 @@ func (h *Host) Release(w param.Worker, term param.Term, until param.Round) {
 		}
 	}
 }
+
+// AskedToFinish reports whether the time limit of the job is near; see Release.
+func (h *Host) AskedToFinish() bool { return h.askedToFinish.Load() }
 
 // leaves reports whether a worker has been asked to stop before a round.
 func (r *activeWorker) leaves(round param.Round) bool {

@@ -30,9 +30,6 @@ func printReport(r *runner.Result, asJSON bool) error {
 	}
 	display.Println(display.JSON(text))
 	printWarnings(r.Report.Warnings)
-	for _, warning := range topicWarnings(r.Job, r.Report) {
-		printWarning(warning)
-	}
 	return nil
 }
 
@@ -147,24 +144,6 @@ func printAccuracy(out io.Writer, j *job.Job, r *artifact.Report) {
 		largest = max(largest, t.Residual)
 	}
 	display.Fprintf(out, "\nlargest residual ‖Aᵀu - σv‖/σ₁: %.2g, tolerance %.2g\n", largest, j.Model.Tolerance)
-	for _, warning := range topicWarnings(j, r) {
-		display.Fprintln(out, warning)
-	}
-}
-
-// topicWarnings returns a warning if the passes ran out before convergence.
-func topicWarnings(j *job.Job, r *artifact.Report) []string {
-	above := 0
-	for _, t := range r.Topics {
-		if t.Triplet != nil && t.Residual > j.Model.Tolerance {
-			above++
-		}
-	}
-	if above == 0 || r.Epochs < j.Model.Passes {
-		return nil
-	}
-	return []string{fmt.Sprintf("%d of %d singular triplets have not converged to the tolerance after %d passes: raise model.passes or model.tolerance",
-		above, len(r.Topics), r.Epochs)}
 }
 
 // printMetrics prints a table with a column for each set of rows.

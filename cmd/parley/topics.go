@@ -108,6 +108,13 @@ func (f *topicsFlags) run(c *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
+	warning, err := explain.AccuracyWarning(m, topics)
+	if err != nil {
+		return err
+	}
+	if warning != "" {
+		defer printWarning(warning) // after the table, which may fill the screen
+	}
 	analyze := func() error {
 		if f.page != "" {
 			return writeTopicPage(c.Context(), f.page, m, topics, f.corpus)

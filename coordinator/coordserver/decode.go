@@ -195,7 +195,8 @@ func decodeStep(m *parleyv1.Step) *coordinator.Step {
 		return nil
 	}
 	return &coordinator.Step{Accepted: m.GetAccepted(), Fold: int(m.GetFold()), Weight: m.GetWeight(),
-		Excess: m.GetExcess(), Done: m.GetDone(), Validation: m.GetValidation()}
+		Excess: m.GetExcess(), Done: m.GetDone(), Validation: m.GetValidation(),
+		Outcome: param.Outcome{Cut: param.Round(m.GetCut()), NotConverged: m.GetNotConverged()}}
 }
 
 // jobOf returns the job that a node's response is about.

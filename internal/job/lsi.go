@@ -12,10 +12,17 @@ func (o *LSIOptions) Panel() int { return ceilDiv(o.Block, 16) * 16 }
 // MeasuredTogether is the number of topics whose residuals lsi computes in one pass, at the end of training.
 const MeasuredTogether = 64
 
-// LeastPasses returns the minimum number of passes of lsi: a first one, enough to find a vector for each topic, and
-// those that compute the residuals and the mean.
-func (m *Model) LeastPasses() int {
-	passes := 1 + ceilDiv(m.Topics, m.Panel()) + ceilDiv(m.Topics, MeasuredTogether)
+// LeastPasses returns the minimum number of passes of lsi, including those that compute the residuals.
+func (m *Model) LeastPasses() int { return m.PassesToVectors() + ceilDiv(m.Topics, MeasuredTogether) }
+
+// FinishingWork estimates how long lsi takes to finish on request, in ordinary passes. It completes the current pass,
+// and then multiplies the vectors of all topics, which costs half as much again in the evaluation.
+func (m *Model) FinishingWork() float64 { return 1 + 1.5*float64(m.Topics)/float64(m.Panel()) }
+
+// PassesToVectors returns the number of passes after which lsi has a vector for each topic: one for the mean, a first
+// one, and one for each block of topics.
+func (m *Model) PassesToVectors() int {
+	passes := 1 + ceilDiv(m.Topics, m.Panel())
 	if m.Center {
 		passes++
 	}

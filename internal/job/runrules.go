@@ -22,6 +22,9 @@ func (j *Job) MayHaveCounts() bool {
 		!j.Model.RowLoss().Ranks
 }
 
+// WeightsSVD reports whether the sample weights count in the matrix that lsi decomposes.
+func (j *Job) WeightsSVD() bool { return j.Run.Rules >= 9 }
+
 // HasRawUnits reports whether the parameters are those of raw rows, whatever the method and the penalty.
 func (j *Job) HasRawUnits() bool { return j.Run.Rules < 2 }
 

@@ -125,7 +125,7 @@ func TestGramRow(t *testing.T) {
 		for i := range rows.Len() {
 			y, lo, hi := drawMatrix(rng, width), offsets[i], offsets[i+1]
 			wantY := slices.Clone(y)
-			rows.AddGramRow(sum, y, i, matrix)
+			rows.AddGramRow(sum, y, i, matrix, 1)
 			portably(func() {
 				AddRows(wantY, index[lo:hi], values[lo:hi], matrix)
 				wantY = Doubles(Singles(wantY))
@@ -208,7 +208,7 @@ func BenchmarkGramRow100k(b *testing.B) {
 	matrix, sum := Singles(drawMatrix(rng, d*n)), make([]float64, d*n)
 	for b.Loop() {
 		for i := range rows.Len() {
-			rows.AddGramRow(sum, make([]float64, n), i, matrix)
+			rows.AddGramRow(sum, make([]float64, n), i, matrix, 1)
 		}
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/nonzeros, "ns/nonzero")

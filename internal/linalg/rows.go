@@ -49,21 +49,21 @@ func (r Rows) AddProduct(sums []float64, lo, hi int, matrix []float32, width int
 	}
 }
 
-// AddGramRow adds xᵀ·x·matrix to sum for row i, x. Both matrices are as wide as y:
+// AddGramRow adds weight·xᵀ·x·matrix to sum for row i, x. Both matrices are as wide as y:
 //
-//	y = float32(y + x·matrix), as in AddProduct
+//	y = weight·float32(y + x·matrix) in float32, with the product as in AddProduct
 //	sum += xᵀ·y, as in ScatterRows
-func (r Rows) AddGramRow(sum, y []float64, i int, matrix []float32) {
+func (r Rows) AddGramRow(sum, y []float64, i int, matrix []float32, weight float32) {
 	if r.columns*len(y) > min(len(matrix), len(sum)) {
 		panic(badLength)
 	}
 	lo, hi := r.offsets[i], r.offsets[i+1]
-	if wideGramRow(sum, y, r.index[lo:], r.values[lo:hi], matrix) {
+	if weight == 1 && wideGramRow(sum, y, r.index[lo:], r.values[lo:hi], matrix) {
 		return
 	}
 	r.AddProduct(y, i, i+1, matrix, len(y))
 	for k, x := range y {
-		y[k] = float64(float32(x))
+		y[k] = float64(float32(weight * float32(x)))
 	}
 	ScatterRows(sum, r.index[lo:hi], r.values[lo:hi], y)
 }

@@ -82,7 +82,7 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 				length = m.distance(rows, i, weights)
 			}
 		}
-		into.AddProjected(length, linalg.Dot(y[:k], y[:k]))
+		into.AddProjected(length, linalg.Dot(y[:k], y[:k]), batch.Weight(rows.Weights, i))
 	}
 }
 

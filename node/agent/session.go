@@ -230,7 +230,7 @@ func encodeStep(steps []ps.Step, epoch int) *parleyv1.Step {
 	}
 	s := steps[epoch]
 	return &parleyv1.Step{Accepted: s.Accepted, Fold: uint32(s.Fold), Weight: s.Weight, Excess: s.Excess, Done: s.Done,
-		Validation: s.Validation}
+		Validation: s.Validation, Cut: uint64(s.Outcome.Cut), NotConverged: s.Outcome.NotConverged}
 }
 
 // receive handles the coordinator's orders until the session ends.

@@ -27,6 +27,8 @@ type Result struct {
 	Losses []float64
 	// Exhausted says that a method that ends by itself has used all of run.epochs.
 	Exhausted bool
+	// NotConverged is the message of a method that has found its own result short of the tolerance, or "".
+	NotConverged string
 	// Fixed says that the number of epochs was not chosen by early stopping.
 	Fixed bool
 	// UnseenClasses says that some test rows have classes that the training data lacks, which inflates the test loss.

@@ -111,7 +111,7 @@ var methods = []Method{
 	{Name: "additive", ValuesPerColumn: 1, SumsAllColumns: true, Optimizer: true, Rounds: 1, Tolerance: 1e-3,
 		AlignKeys: 1 << 30, Loss: "training loss", LossMetric: "loss"}, // it has one range
 	{Name: "boosting", Rounds: 1, Exact: true, Replay: 0.25, RawRows: true, ReadsOnce: true, Validates: true, Loss: "training loss", LossMetric: "loss"}, // see job.ResolvedRun.Rounds
-	{Name: "lanczos", ModelAtEnd: true, ValuesPerColumn: 4, Rounds: 3, AlignColumns: 256,
+	{Name: "lanczos", FinishesOnRequest: true, ValuesPerColumn: 4, Rounds: 3, AlignColumns: 256,
 		Loss: "largest residual", LossMetric: "residual", LossAtEnd: true, LossIsResidual: true},
 	{Name: "online_em", Loss: "log perplexity", LossMetric: "progressive_loss", StreamBatch: BatchGrowth{Min: 32, Divisor: 128}},
 	{Name: "als", Rounds: 3, RawRows: true, ReadsOnce: true, AlignColumns: 16, Loss: "training loss", LossMetric: "loss", LossHasPenalty: true},

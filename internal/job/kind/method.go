@@ -24,6 +24,9 @@ type Method struct {
 	Validates bool
 	// ModelAtEnd says that there is no model before the method has ended, so run.time_limit cannot cut it short.
 	ModelAtEnd bool
+	// FinishesOnRequest says that the method needs a few more passes to turn its state into a model. So run.time_limit
+	// does not stop its workers, but asks it to finish.
+	FinishesOnRequest bool
 	// StreamBatch keeps the first batches of a stream small, for a method that learns only between rounds.
 	StreamBatch BatchGrowth
 

@@ -251,9 +251,9 @@ func errorsOf(means []float64, labels, weights []float32) *Summary {
 
 // AddProjected adds a row by its squared norm and that of its projection.
 // Its loss is the difference: the square of the error of its reconstruction.
-func (s *Summary) AddProjected(length, projected float64) {
+func (s *Summary) AddProjected(length, projected, weight float64) {
 	rest := max(length-projected, 0)
-	s.addOrRecord(Outcome{Kind: Projection, Weight: 1, Loss: rest, Size: length, Residual: rest})
+	s.addOrRecord(Outcome{Kind: Projection, Weight: weight, Loss: rest, Size: length, Residual: rest})
 }
 
 // AddReconstructed adds a row by its squared norm and its squared reconstruction error. Its

@@ -1,7 +1,6 @@
 package lanczos
 
 import (
-	"parley/internal/linalg"
 	"parley/internal/rows/batch"
 	"parley/internal/storage/record"
 	"parley/trainer"
@@ -15,20 +14,20 @@ import (
 // Both differences are taken in float64. Subtracting n·μ·μᵀP from the float32 products on the ranges would be simpler,
 // but loses all digits of a column whose mean is thousands of times its standard deviation.
 type centering struct {
-	mean  []float32 // the column means μ; without model.center all three fields are empty
+	mean  []float64 // the column means μ; without model.center all three fields are empty
 	shift []float64 // -μᵀP
 	total []float64 // -1ᵀY of the rows so far
 }
 
 // newCentering returns the centering for a panel of n columns.
-func newCentering(mean, panel []float32, n int) centering {
+func newCentering(mean []float64, panel []float32, n int) centering {
 	if len(mean) == 0 {
 		return centering{}
 	}
 	c := centering{mean, make([]float64, n), make([]float64, n)}
 	for i, m := range mean {
 		for j, x := range panel[i*n : (i+1)*n] {
-			c.shift[j] -= float64(float64(m) * float64(x))
+			c.shift[j] -= float64(m * float64(x))
 		}
 	}
 	return c
@@ -43,22 +42,26 @@ func (c centering) observe(y []float32) {
 	}
 }
 
-// sumColumns returns a worker's contribution to stageMean: the sums of the columns, and the number of rows.
+// sumColumns returns a worker's contribution to stageMean: the weighted sums of the columns, and the total weight.
 func (p *hostWorkers) sumColumns(a trainer.Assignment) (*trainer.Contribution, error) {
-	sums := make([]float64, p.rows())
+	sums, total := make([]float64, p.rows()), 0.0
 	c := &trainer.Contribution{Scalars: len(sums) + 1}
 	err := p.EachShard(a, func(rows *batch.CSR, trains func(i int) bool) {
 		for i := range rows.Rows() {
 			if trains(i) {
 				index, values, _ := rows.Known(i, int(p.Plan.Train.Columns))
-				linalg.ScatterAxpy(sums, index, values, 1)
+				weight := rowWeight(p.Plan, rows, i)
+				for j, column := range index {
+					sums[column] += float64(weight * float64(values[j]))
+				}
+				total += weight
 				c.Rows++
 			}
 		}
 	})
 	for _, span := range p.Plan.Ranges {
 		own := sums[int(span.Lo)/p.Plan.Width : int(span.Hi)/p.Plan.Width]
-		c.Parts = append(c.Parts, record.Fields{own, &c.Rows}.Append(nil))
+		c.Parts = append(c.Parts, record.Fields{own, &total}.Append(nil))
 	}
 	return c, err
 }
@@ -66,19 +69,19 @@ func (p *hostWorkers) sumColumns(a trainer.Assignment) (*trainer.Contribution, e
 // setMean computes the column means from the totals of sumColumns. In an update (see update.go), the totals are
 // followed by the diagonal of D, and the mean is over both the earlier and the new rows.
 func (t *rangeState) setMean(totals []float64) {
-	k, rows, earlierRows := t.method.Topics, totals[t.rows], 0.0
+	k, rows, earlierRows := t.method.Topics, max(totals[t.rows], tiny), 0.0
 	if t.method.Update {
 		earlierRows = totals[len(totals)-1]
 	}
 	for i, sum := range totals[:t.columns] {
-		t.mean[i] = float32(sum / rows)
+		t.mean[i] = sum / rows
 		if t.method.Update {
 			earlier := &t.earlier[i*(k+1)+k]
-			t.mean[i] = float32((sum + float64(earlierRows*float64(*earlier))) / (rows + earlierRows))
-			*earlier -= t.mean[i]
+			t.mean[i] = (sum + float64(earlierRows*float64(*earlier))) / (rows + earlierRows)
+			*earlier = float32(float64(*earlier) - t.mean[i])
 		}
 	}
 	if 0 <= t.values && t.values < t.rows {
-		t.mean[t.values] = float32(rows + earlierRows)
+		t.mean[t.values] = rows + earlierRows
 	}
 }

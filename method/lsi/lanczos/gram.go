@@ -21,6 +21,7 @@ type gramMultiplier struct {
 	shards  []param.ShardID // the shards that are not cached
 	rows    linalg.Rows     // the training rows of the cached shards
 	columns linalg.Rows     // the same, transposed
+	weights []float32       // the sample weights of those rows
 	found   []float32       // A·P of the cached shards
 	center  centering       // of the current product
 }
@@ -69,16 +70,52 @@ func (g *gramMultiplier) add(to, rows *batch.CSR) {
 	for i := range rows.Rows() {
 		if lo, hi := rows.Offsets[i], rows.Offsets[i+1]; trains(i) {
 			to.Columns, to.Values = append(to.Columns, rows.Columns[lo:hi]...), append(to.Values, rows.Values[lo:hi]...)
+			g.weights = append(g.weights, float32(rowWeight(g.plan, rows, i)))
 			to.Labels, to.Offsets = append(to.Labels, 0), append(to.Offsets, uint32(len(to.Columns)))
 		}
 	}
 }
 
-// multiply computes AᵀA·P for a panel P of n columns. It stores the result in parts, one per range, whose rows have
-// width columns, starting at column from. A·P is rounded to float32, and sums are in float64. A is centered unless mean
-// is empty. The buffers in sums must be zeros, and are again afterwards. It returns the number of training rows.
-func (g *gramMultiplier) multiply(a trainer.Assignment, mean, panel []float32, n int, parts [][]float32, from, width int,
+// rowWeight returns the sample weight of a row. The row counts that many times in AᵀA and in the mean.
+func rowWeight(p *plan.Plan, rows *batch.CSR, i int) float64 {
+	if !p.Job.WeightsSVD() {
+		return 1
+	}
+	return batch.Weight(rows.Weights, i)
+}
+
+// stripe is where a product is stored: in n of the width columns of the parts, starting at column from.
+type stripe struct {
+	parts          [][]float32 // one for each range
+	from, n, width int
+	words          int // 1 for float32 elements, and 2 for float64
+}
+
+// rows returns the number of rows of a part.
+func (s stripe) rows(part int) int { return len(s.parts[part]) / s.width / s.words }
+
+// store sets some rows of a part, starting at row first.
+func (s stripe) store(part, first int, sums []float64) {
+	n := s.n
+	if n == s.width { // the rows are contiguous
+		n = len(sums)
+	}
+	for row := range slices.Chunk(sums, n) {
+		if to := s.parts[part][(first*s.width+s.from)*s.words:]; s.words == 1 {
+			linalg.Round(to[:n], row)
+		} else {
+			linalg.AppendWords(to[:0], row)
+		}
+		first++
+	}
+}
+
+// multiply computes AᵀA·P for a panel P, and stores it in a stripe of as many columns. A·P is rounded to float32, and
+// sums are in float64. A is centered unless mean is empty. The buffers in sums must be zeros, and are again afterwards.
+// It returns the number of training rows.
+func (g *gramMultiplier) multiply(a trainer.Assignment, mean []float64, panel []float32, into stripe,
 	sums *trainer.BufferPool[float64]) (rows int64, err error) {
+	n := into.n
 	g.center = newCentering(mean, panel, n)
 	var sum []float64 // the product of the shards that are not cached
 	if len(g.shards) > 0 {
@@ -90,7 +127,7 @@ func (g *gramMultiplier) multiply(a trainer.Assignment, mean, panel []float32, n
 	}
 	a.Compute(func() {
 		g.found = g.appendProduct(g.found[:0], g.rows, panel, n)
-		g.gather(parts, from, width, n, sum)
+		g.gather(into, sum)
 	})
 	return rows + int64(g.rows.Len()), nil
 }
@@ -111,7 +148,7 @@ func (g *gramMultiplier) scatter(a trainer.Assignment, panel []float32, n int, s
 				if trains(i) {
 					clear(y)
 					copy(y, g.center.shift)
-					matrix.AddGramRow(sum, y, i, panel)
+					matrix.AddGramRow(sum, y, i, panel, float32(rowWeight(g.plan, rows, i)))
 					linalg.AddScaled(g.center.total, y[:len(g.center.total)], -1)
 					learned++
 				}
@@ -131,7 +168,7 @@ func (b *sumBuffer) rows(n, lo, end int) (sums []float64, hi int) {
 	return sums, hi
 }
 
-// appendProduct appends A·P for some rows and a panel of n columns.
+// appendProduct appends A·P for the cached rows and a panel of n columns, with each row times its weight.
 func (g *gramMultiplier) appendProduct(dst []float32, rows linalg.Rows, panel []float32, n int) []float32 {
 	at := len(dst)
 	dst = slices.Grow(dst, rows.Len()*n)[:at+rows.Len()*n]
@@ -147,23 +184,27 @@ func (g *gramMultiplier) appendProduct(dst []float32, rows linalg.Rows, panel []
 			lo = hi
 		}
 	})
+	for i, weight := range g.weights {
+		if weight != 1 {
+			linalg.Scale(dst[at+i*n:][:n], weight)
+		}
+	}
 	g.center.observe(dst[at:])
 	return dst
 }
 
-// gather stores Aᵀ·found + sum in n columns of the parts, starting at column from. It clears sum, a few rows at
-// a time while they are in the CPU cache.
-func (g *gramMultiplier) gather(parts [][]float32, from, width, n int, sum []float64) {
-	ends, rows := make([]int, len(parts)), 0
-	for i, part := range parts {
-		rows += len(part) / width
+// gather stores Aᵀ·found + sum. It clears sum, a few rows at a time while they are in the CPU cache.
+func (g *gramMultiplier) gather(into stripe, sum []float64) {
+	ends, rows, n := make([]int, len(into.parts)), 0, into.n
+	for i := range ends {
+		rows += into.rows(i)
 		ends[i] = rows
 	}
 	parallelRows(rows, func(lo, end int) {
 		var memory sumBuffer
 		for lo < end {
 			i := sort.SearchInts(ends, lo+1)
-			first := ends[i] - len(parts[i])/width
+			first := ends[i] - into.rows(i)
 			hi := min(end, ends[i], lo+max(1, len(memory)/n))
 			var sums []float64
 			if sum != nil {
@@ -179,13 +220,7 @@ func (g *gramMultiplier) gather(parts [][]float32, from, width, n int, sum []flo
 					linalg.AddMul(sums[:(last-lo)*n], g.center.mean[lo:last], 1, 1, g.center.total, n)
 				}
 			}
-			if part := parts[i][(lo-first)*width:]; n == width {
-				linalg.Round(part[:len(sums)], sums)
-			} else {
-				for row := range hi - lo {
-					linalg.Round(part[row*width+from:][:n], sums[row*n:(row+1)*n])
-				}
-			}
+			into.store(i, lo-first, sums)
 			clear(sums)
 			lo = hi
 		}

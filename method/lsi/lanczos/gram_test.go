@@ -43,6 +43,7 @@ func (a assignment) Load(id param.ShardID, _ *batch.RowBuffer) (*batch.CSR, erro
 	s := a.plan.Train.Shards[id]
 	c := &batch.CSR{FirstRow: s.FirstRow, Offsets: []uint32{0}, Labels: make([]float32, s.Rows)}
 	for row := s.FirstRow; row < s.FirstRow+s.Rows; row++ {
+		c.Weights = append(c.Weights, float32(1+row%3)/2)
 		columns, values := rowAt(row)
 		c.Columns, c.Values = append(c.Columns, columns...), append(c.Values, values...)
 		c.Offsets = append(c.Offsets, uint32(len(c.Columns)))
@@ -65,7 +66,7 @@ func TestGram(t *testing.T) {
 	t.Run("centered", func(t *testing.T) { testGram(t, 3) })
 }
 
-func testGram(t *testing.T, center float32) {
+func testGram(t *testing.T, center float64) {
 	p := planOf(t, 700)
 	a := assignment{plan: p}
 	const width, from, n = 5, 1, 3
@@ -74,9 +75,9 @@ func testGram(t *testing.T, center float32) {
 	for i := range panel {
 		panel[i] = float32(math.Sin(float64(i)))
 	}
-	var mean []float32
+	var mean []float64
 	if center != 0 {
-		mean = append(slices.Repeat([]float32{center}, all-2), 0, 0)
+		mean = append(slices.Repeat([]float64{center}, all-2), 0, 0)
 	}
 	want, learned := make([]float64, all*n), int64(0)
 	for row := range p.Train.Rows {
@@ -86,7 +87,7 @@ func testGram(t *testing.T, center float32) {
 		learned++
 		columns, values := rowAt(row)
 		for c, m := range mean {
-			columns, values = append(columns, uint32(c)), append(values, -m)
+			columns, values = append(columns, uint32(c)), append(values, float32(-m))
 		}
 		for k := range n {
 			y := 0.0
@@ -94,7 +95,7 @@ func testGram(t *testing.T, center float32) {
 				y += float64(values[j]) * float64(panel[int(c)*n+k])
 			}
 			for j, c := range columns {
-				want[int(c)*n+k] += float64(values[j]) * y
+				want[int(c)*n+k] += float64(values[j]) * y * float64(1+row%3) / 2
 			}
 		}
 	}
@@ -109,7 +110,7 @@ func testGram(t *testing.T, center float32) {
 			t.Errorf("%d bytes: %d shards are listed and %d are not", most, listed, len(g.shards))
 		}
 		parts := [][]float32{make([]float32, 16*width), make([]float32, (all-16)*width)}
-		rows, err := g.multiply(a, mean, panel, n, parts, from, width, new(trainer.BufferPool[float64]))
+		rows, err := g.multiply(a, mean, panel, stripe{parts, from, n, width, 1}, new(trainer.BufferPool[float64]))
 		if err != nil || rows != learned {
 			t.Errorf("%d rows of %d, %v", rows, learned, err)
 		}

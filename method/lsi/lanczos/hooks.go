@@ -32,5 +32,10 @@ func (h Hooks) Report(r *artifact.Report, measured []float64, terms []byte) {
 	}
 }
 
-// Warnings returns none: the residuals in the report say how accurate the model is.
-func (Hooks) Warnings(*selfcheck.Result) []param.Warning { return nil }
+// Warnings passes on the verdict of the last passes.
+func (Hooks) Warnings(r *selfcheck.Result) []param.Warning {
+	if r.NotConverged == "" {
+		return nil
+	}
+	return []param.Warning{param.Warningf("not_converged", "%s", r.NotConverged)}
+}

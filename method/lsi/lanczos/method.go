@@ -18,8 +18,9 @@ import (
 // ForJob returns the method with the settings of a job. The error is Invalid.
 func ForJob(j *job.Job) (*Lanczos, error) {
 	m := &j.Model
+	_, cut := j.CutOfFit()
 	return New(Lanczos{Topics: m.Topics, Block: m.Panel(), Tolerance: m.Tolerance, Passes: m.Passes,
-		Together: job.MeasuredTogether, Seed: j.Run.Seed, Center: m.Center, Update: m.Init != ""})
+		Together: job.MeasuredTogether, Seed: j.Run.Seed, Center: m.Center, Update: m.Init != "", Cut: cut})
 }
 
 // Server returns the part of the method that runs on parameter servers, which is l itself for every range.
@@ -29,7 +30,7 @@ func (l *Lanczos) Server(param.Span) ps.Method { return l }
 func (l *Lanczos) Worker(h *trainer.Host) trainer.FullBatch {
 	p := &hostWorkers{DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}, host: h, solver: l}
 	if l.Center {
-		p.mean = make([]float32, p.rows())
+		p.mean = make([]float64, p.rows())
 	}
 	return p
 }

@@ -14,11 +14,12 @@ import (
 // ps.DenseState, because worker 0 gets messages of its own, and panels are too large to copy. Row i of its matrices
 // belongs to the keys from i·stride up to (i+1)·stride. Its attachment to a pull has:
 //
-//	always:        position.header
+//	always:        position.fields
 //	in phase 0:    the range's rows of the mean, if any, and of the panel
 //	for worker 0:  the length of the partial sums and the sums, if any, and from the first range forWorker0
 //
-// In phase 0 all workers push AᵀA·P. In the other phases worker 0 pushes Lanczos.answer, and the others push nothing.
+// In phase 0 all workers push AᵀA·P, followed by hostWorkers.appendTotals. In the other phases worker 0 pushes
+// Lanczos.answer, and the others push nothing.
 type rangeState struct {
 	method  *Lanczos
 	rows    int // the number of rows of the range's matrices
@@ -32,13 +33,13 @@ type rangeState struct {
 	work    []float32 // W, which is rows × Block, or rows × Topics in stageMeasure
 	release func()    // releases the contribution whose memory work uses, or is nil
 	vectors []float32 // the Ritz vectors X, rows × Topics
-	// With Center, mean has the mean of each row's data column. The row of the singular values has the number of
-	// documents instead.
-	mean        []float32
+	// With Center, mean has the mean of each row's data column. The row of the singular values has the total weight
+	// of the documents instead.
+	mean        []float64
 	earlier     []float32 // with Update: the earlier model's parameters, rows × stride; E in update.go
 	measured    []singularValue
 	solverState workerState // worker 0's state, which only the first range keeps
-	decision    decision    // what worker 0 decided in phase 2
+	decision    decision    // what worker 0 decided in this round
 	pushed      []float64   // the rest of worker 0's contribution to the round
 
 	// Reused buffers.
@@ -56,20 +57,24 @@ type rangeState struct {
 // workerState is what worker 0 needs from earlier rounds. The first range stores it, so that the worker can move to
 // another trainer at any time.
 type workerState struct {
-	h        []float64 // the coefficients H of phase 1: Basis × Block, of which m rows are in use
-	r        []float64 // the Cholesky factor R of phase 1
-	t        []float64 // T = VᵀAᵀAV: Basis × Basis, of which m rows and columns are in use
-	largest  float64   // the largest diagonal element of T
-	progress convergenceProgress
+	h         []float64 // the coefficients H of phase 1: capacity × Block, of which m rows are in use
+	r         []float64 // the Cholesky factor R of phase 1
+	t         []float64 // T = VᵀAᵀAV: capacity × capacity, of which m rows and columns are in use
+	empty     []bool    // which columns of the panel are empty; every range keeps this
+	smallness float64   // see shape.rank
+	control
+
+	// These follow from T, without the panel's columns.
+	largest float64 // its largest diagonal element that is not locked
+	vectors int     // the number of columns of V that are not empty
 }
 
-// sent returns the fields that worker 0 pulls in a phase, if n elements of H are in use. When convergence is checked, T
-// follows them.
-func (s *workerState) sent(phase, n int) record.Fields {
-	if phase == 1 {
-		return record.Fields{&s.largest}
+// sent returns the fields that worker 0 pulls in a phase. When convergence is checked, T follows them.
+func (s *workerState) sent(p position, phase int) record.Fields {
+	if p.stage == stageIterate && phase == 2 {
+		return record.Fields{s.fields(), &s.largest, &s.vectors, s.empty, s.r, s.h[:p.m*len(s.empty)]}
 	}
-	return record.Fields{&s.largest, s.r, s.h[:n], s.progress.fields()}
+	return record.Fields{s.fields(), &s.smallness}
 }
 
 // panelAttachment is the response to pulls of one version.
@@ -89,7 +94,7 @@ func (l *Lanczos) NewState(spec ps.Spec) ps.State {
 	ps.AdviseHugePages(t.basis)
 	t.measured = make([]singularValue, l.Topics)
 	if l.Center {
-		t.stage, t.mean = stageMean, make([]float32, t.rows)
+		t.stage, t.mean = stageMean, make([]float64, t.rows)
 	}
 	if l.Update {
 		t.earlier = make([]float32, spec.Span.Len())
@@ -98,8 +103,28 @@ func (l *Lanczos) NewState(spec ps.Spec) ps.State {
 		t.solverState = workerState{h: make([]float64, l.Basis*l.Block), r: make([]float64, l.Block*l.Block),
 			t: make([]float64, l.Basis*l.Basis)}
 	}
+	t.solverState.empty = make([]bool, l.Block)
 	t.attachments[0] = t.attachment(nil)
 	return t
+}
+
+// capacity returns the most columns that V may have.
+func (t *rangeState) capacity() int { return t.method.Basis + t.extra }
+
+// enlarge raises position.extra, and makes room for the further columns.
+func (t *rangeState) enlarge(extra int) {
+	if extra == t.extra {
+		return
+	}
+	s, old, n := &t.solverState, t.capacity(), t.method.Basis+extra
+	t.extra, t.basis = extra, slices.Concat(t.basis, make([]float32, t.rows*(n-old)))
+	if t.first {
+		larger := make([]float64, n*n)
+		for i := range old {
+			copy(larger[i*n:], s.t[i*old:][:old])
+		}
+		s.t, s.h = larger, append(s.h, make([]float64, (n-old)*t.method.Block)...)
+	}
 }
 
 // block returns rows lo to hi-1 of a block of the basis.
@@ -112,26 +137,33 @@ func (t *rangeState) block(i, lo, hi int) []float32 {
 func (t *rangeState) initialPanel() []float32 {
 	b := t.method.Block
 	panel := make([]float32, t.rows*b)
-	for i := range t.columns * b {
-		z := linalg.Mix(linalg.Mix(t.method.Seed) ^ uint64(t.lowest*b+i))
-		panel[i] = float32(int32(z>>32)) * 0x1p-31
+	for column := range b {
+		t.randomize(panel, column)
 	}
 	return panel
 }
 
+// randomize sets a column of a block to a random direction, which depends only on the seed and the round.
+func (t *rangeState) randomize(block []float32, column int) {
+	b, seed := t.method.Block, linalg.Mix(t.method.Seed+uint64(t.version)<<40)
+	for i := column; i < t.columns*b; i += b {
+		block[i] = float32(int32(linalg.Mix(seed^uint64(t.lowest*b+i))>>32)) * 0x1p-31
+	}
+}
+
 // attachment returns the attachment of the current version. It reuses the memory of sums.
 func (t *rangeState) attachment(sums []float32) (attachment panelAttachment) {
-	attachment.head = t.header().Append(nil)
+	attachment.head = t.position.fields().Append(nil)
 	if t.stage == stageDone {
 		return attachment
 	}
 	if t.phase() == 0 {
-		attachment.head, attachment.panel = append(attachment.head, t.mean...), t.panel()
+		attachment.head, attachment.panel = linalg.AppendWords(attachment.head, t.mean), t.panel()
 	}
 	if t.method.terms(t.position, t.phase()) > 0 {
 		parts := t.parts(attachment.panel)
 		attachment.sums = record.Fields{new(len(parts)), parts}.Append(sums[:0])
-		if t.first && t.stage == stageIterate && t.phase() > 0 {
+		if t.first && t.phase() > 0 {
 			attachment.sums = t.forWorker0().Append(attachment.sums)
 		}
 	}
@@ -163,13 +195,16 @@ func (t *rangeState) nextVectors() []float32 {
 
 // forWorker0 returns the part of the workerState that worker 0 needs in this round.
 func (t *rangeState) forWorker0() record.Fields {
-	s, n := &t.solverState, t.method.Basis
-	s.largest = 0
-	for i := range t.m {
-		s.largest = max(s.largest, s.t[i*n+i])
+	s, n := &t.solverState, t.capacity()
+	s.largest, s.vectors = 0, t.locked
+	for i := t.locked; i < t.m; i++ {
+		if x := s.t[i*n+i]; x > 0 {
+			s.largest = max(s.largest, x)
+			s.vectors++
+		}
 	}
-	fields := s.sent(t.phase(), t.m*t.method.Block)
-	if t.phase() == 2 && t.method.checkIsDue(t.m, int(t.version)/PhaseRounds, s.progress.next) {
+	fields := s.sent(t.position, t.phase())
+	if t.stage == stageIterate && t.phase() == 2 && t.method.checkIsDue(t.position, int(t.version)/PhaseRounds, &s.control) {
 		for i := range t.m {
 			fields = append(fields, s.t[i*n:][:t.m])
 		}
@@ -195,18 +230,18 @@ func (t *rangeState) Accepts(p *ps.Push) bool {
 	case t.stage == stageDone:
 		return len(p.Change) == 0
 	case t.phase() == 0 && t.stage == stageMean:
-		return len(p.Change) == 2*(t.rows+1+t.method.terms(t.position, 0))
+		return len(p.Change) == 2*(t.rows+2+t.method.terms(t.position, 0))
 	case t.phase() == 0:
-		return len(p.Change) == t.rows*t.method.width(t.position)+2*t.method.terms(t.position, 0)
+		return len(p.Change) == t.rows*t.method.width(t.position)*t.productWords()+2*(1+t.method.terms(t.position, 0))
 	case p.Worker > 0 || t.method.terms(t.position, t.phase()) == 0:
 		return len(p.Change) == 0
 	}
 	return t.decodeAnswer(p.Change)
 }
 
-// Floats returns the products of phase 0. Contributions to the other phases are all float64s.
+// Floats returns the products of phase 0 in the first cycle. Other contributions are all float64s.
 func (t *rangeState) Floats(p *ps.Push) []float32 {
-	if t.phase() == 0 && t.stage != stageDone {
+	if t.phase() == 0 && t.stage != stageDone && !t.precise {
 		return p.Change[:t.rows*t.method.width(t.position)]
 	}
 	return nil
@@ -214,12 +249,9 @@ func (t *rangeState) Floats(p *ps.Push) []float32 {
 
 // decodeAnswer sets decision and pushed from worker 0's contribution, and reports whether that is well formed.
 func (t *rangeState) decodeAnswer(words []float32) bool {
-	var err error
-	if t.stage == stageIterate && t.phase() == 2 {
-		words, err = t.decision.fields().Cut(words)
-	}
+	words, err := t.decision.fields().Cut(words)
 	t.pushed = linalg.FromWords(t.pushed[:0], words)
-	return err == nil && len(words) == 2*t.answerLength() && linalg.FiniteScalar(t.decision.progress.residual) &&
+	return err == nil && len(words) == 2*t.answerLength() && linalg.FiniteScalar(t.decision.control.progress.residual) &&
 		!slices.ContainsFunc(t.pushed, func(x float64) bool { return !linalg.FiniteScalar(x) })
 }
 
@@ -227,16 +259,22 @@ func (t *rangeState) decodeAnswer(words []float32) bool {
 func (t *rangeState) answerLength() int {
 	b, k, m := t.method.Block, t.method.Topics, t.m
 	n := 2*m*b + b*b
-	switch {
+	switch d := &t.decision; {
+	case t.stage == stageMeasure && t.phase() == 1:
+		return 4 * k
+	case t.stage == stageMeasure && d.action == accept:
+		return 0
+	case t.stage == stageMeasure && (d.action == refine || d.action == relock) && 0 <= d.locked && d.locked <= k:
+		return (2*k + 1) * k
 	case t.stage == stageMeasure:
-		return []int{0, 4 * k, m * m}[t.phase()]
 	case t.phase() == 1:
 		return t.near*b + 2*b*b
-	case t.decision.action == extend:
+	case d.extra < t.extra || d.extra > maxExtraColumns:
+	case d.action == extend:
 		return n
-	case t.decision.action == restart:
-		return n + (m+1)*t.method.restartSize()
-	case t.decision.action == finish:
+	case d.action == restart:
+		return n + (m+1)*t.method.restartSize(t.position)
+	case d.action == finish:
 		return n + (m+1)*k
 	}
 	return -1
@@ -245,21 +283,53 @@ func (t *rangeState) answerLength() int {
 // add takes the sum of a round's contributions.
 func (t *rangeState) add(p *ps.Push) {
 	defer p.Release()
-	product := t.Floats(p)
-	if t.method.Update && len(product) > 0 {
-		t.addEarlierProduct(product, linalg.FromWords(nil, p.Change[len(product):]))
-	}
 	switch {
+	case t.stage == stageDone:
 	case t.phase() > 0:
-		t.decodeAnswer(p.Change) // Accepts has already checked that it decodes
+		if len(p.Change) > 0 && t.decodeAnswer(p.Change) && t.first {
+			t.solverState.control = t.decision.control
+		}
 	case t.stage == stageMean:
 		t.setMean(linalg.FromWords(nil, p.Change))
 	case t.stage == stageMeasure:
-		t.storeProduct(product)
-	case t.stage == stageIterate: // W takes over the memory of the contribution
+		t.storeProduct(t.roundedProduct(p.Change))
+	default: // W takes over the memory of the contribution
 		t.releaseWork()
-		t.work, t.release, p.Done = product, p.Done, nil
+		t.work, t.release, p.Done = t.roundedProduct(p.Change), p.Done, nil
+		for column, empty := range t.solverState.empty {
+			if empty {
+				t.randomize(t.work, column)
+			}
+		}
 	}
+}
+
+// roundedProduct returns AᵀA·P in float32, from the sum of the contributions to phase 0, which it may overwrite.
+func (t *rangeState) roundedProduct(words []float32) []float32 {
+	n := t.method.width(t.position)
+	rounded, totals := words[:t.rows*n], linalg.FromWords(nil, words[t.rows*n*t.productWords():])
+	t.solverState.smallness = max(t.solverState.smallness, totals[0])
+	if t.precise {
+		rounded = make([]float32, t.rows*n)
+	} else if !t.method.Update {
+		return rounded
+	}
+	earlier := t.earlierCoefficients(totals[1:])
+	t.leaves(func(s *leafScratch, lo, hi int) {
+		if hi = min(hi, t.columns); lo >= hi {
+			return
+		}
+		if t.precise {
+			s.w = linalg.FromWords(s.w[:0], words[2*lo*n:2*hi*n])
+		} else {
+			s.w = linalg.AppendDoubles(s.w[:0], words[lo*n:hi*n])
+		}
+		if stride := t.method.stride(); t.method.Update {
+			linalg.AddMul(s.w, t.earlier[lo*stride:hi*stride], stride, stride, earlier, n)
+		}
+		linalg.Round(rounded[lo*n:hi*n], s.w)
+	})
+	return rounded
 }
 
 // storeProduct takes the next columns of W.
@@ -331,7 +401,7 @@ func (t *rangeState) Weights(dst []float32) []float32 {
 			dst = append(dst, residuals...)
 		}
 		if t.method.Center {
-			dst = append(dst, t.mean[row])
+			dst = append(dst, float32(t.mean[row]))
 		}
 	}
 	return dst

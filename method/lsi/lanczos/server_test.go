@@ -55,27 +55,28 @@ func newFactorization(t testing.TB, together int) *factorization {
 }
 
 // pull returns the head of a range's answer and what is behind it.
-func (f *factorization) pull(r *ps.Range, w param.Worker, round param.Round) (head []float64, rest []float32) {
+func (f *factorization) pull(r *ps.Range, w param.Worker, round param.Round) (at position, rest []float32) {
 	f.t.Helper()
 	answers := r.Pull(ps.Pull{Worker: w, Term: 1, Round: round}, 1)
 	if len(answers) != 1 || answers[0].Err != nil {
 		f.t.Fatalf("worker %d, round %d: %+v", w, round, answers)
 	}
-	return linalg.FromWords(nil, answers[0].Values[:8]), answers[0].Values[8:]
+	rest = must(at.fields().Cut(answers[0].Values))
+	return at, rest
 }
 
 // contribute returns what a worker pushes to each range; over says that there is
 // nothing left to do.
 func (f *factorization) contribute(w param.Worker, round param.Round) (parts [2][]float32, over bool) {
 	f.t.Helper()
-	var head []float64
+	var at position
 	var rest [2][]float32
 	for i, r := range f.ranges {
-		head, rest[i] = f.pull(r, w, round)
+		at, rest[i] = f.pull(r, w, round)
 	}
-	at, phase := position{stage(head[1]), int(head[2]), int(head[3])}, round%PhaseRounds
+	phase := round % PhaseRounds
 	switch {
-	case head[0] != 0:
+	case at.stage == stageDone:
 		return parts, true
 	case phase == 0:
 		width := f.method.width(at)
@@ -92,9 +93,9 @@ func (f *factorization) contribute(w param.Worker, round param.Round) (parts [2]
 				}
 			}
 		}
-		parts[0], parts[1] = linalg.Singles(sum[:256*width]), linalg.Singles(sum[256*width:])
+		parts[0], parts[1] = append(linalg.Singles(sum[:256*width]), 0, 0), append(linalg.Singles(sum[256*width:]), 0, 0)
 	case w == 0:
-		answer, _, err := f.method.answer(at, round, rest[:])
+		answer, _, err := f.method.answer(at, round, rest[:], shape{40, 300}, false)
 		if err != nil {
 			f.t.Fatal(err)
 		}
@@ -267,8 +268,8 @@ func TestLayout(t *testing.T) {
 		}
 		return r
 	})
-	if got, want := layout.Sum32(), uint32(0x2306c494); got != want && runtime.GOARCH == "amd64" { // elsewhere the test's own sums may be fused
-		t.Errorf("the states have the checksum %#x, and those of version 0.2.0 have %#x", got, want)
+	if got, want := layout.Sum32(), uint32(0xc8ae18b6); got != want && runtime.GOARCH == "amd64" { // elsewhere the test's own sums may be fused
+		t.Errorf("the states have the checksum %#x, and those of version 0.6.0 have %#x", got, want)
 	}
 }
 

@@ -4,13 +4,25 @@ import (
 	"errors"
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/storage/record"
 	"parley/ps"
 )
 
-// memory lists the state besides the matrices. docs/formats/range.md describes snapshots and handovers.
+// memory lists the state that has no place in the slots. docs/formats/range.md describes snapshots and handovers.
+// It ends with extra, on which the sizes of the other fields depend.
 func (t *rangeState) memory() record.Fields {
-	fields := t.position.fields()
+	s, extraBasis := &t.solverState, make([]float32, t.rows*t.extra)
+	if t.basis != nil {
+		extraBasis = t.basis[t.rows*t.method.Basis:]
+	}
+	return record.Fields{t.shortMemory(), &t.locked, &t.precise, &t.illConditioned, s.empty, &s.smallness, s.fields(),
+		t.mean, extraBasis, &t.extra}
+}
+
+// shortMemory is the start of memory, and all that the checkpoints of releases up to 0.5.0 have.
+func (t *rangeState) shortMemory() record.Fields {
+	fields := record.Fields{&t.stage, &t.m, &t.near}
 	for i := range t.measured {
 		fields = append(fields, &t.measured[i].Value, &t.measured[i].Residual)
 	}
@@ -23,26 +35,43 @@ func (t *rangeState) memory() record.Fields {
 func (t *rangeState) Save(s *ps.Snapshot) {
 	s.Offsets = nil
 	s.State = make([]float32, t.rows*t.method.stride()*t.method.Slots())
-	rest := s.State
-	for _, matrix := range [][]float32{t.earlier, t.mean, t.vectors, t.basis, t.work} {
+	rest, basis := s.State, t.basis[:min(len(t.basis), t.rows*t.method.Basis)]
+	for _, matrix := range [][]float32{t.earlier, linalg.Singles(t.mean), t.vectors, basis, t.work} {
 		rest = rest[copy(rest[:len(matrix)], matrix):]
 	}
 	s.Memory = t.memory().Append(nil)
 }
 
+var errPosition = errors.New("its stage or the size of its basis is invalid")
+
+func (t *rangeState) loadMemory(words []float32) error {
+	if short := t.shortMemory(); len(words) <= 2*short.Len() {
+		return short.Decode(words)
+	}
+	var extra int
+	err := record.Fields{&extra}.Decode(words[len(words)-2:])
+	if err != nil || extra < 0 || extra > maxExtraColumns {
+		return errPosition
+	}
+	t.enlarge(extra)
+	return t.memory().Decode(words)
+}
+
 func (t *rangeState) Load(s *ps.Snapshot) error {
 	l := t.method
-	if err := t.memory().Decode(s.Memory); err != nil {
+	state := s.State[copy(t.earlier, s.State):]
+	linalg.AppendDoubles(t.mean[:0], state[:len(t.mean)]) // a shortMemory lacks the mean in float64
+	state = state[len(t.mean):]
+	if err := t.loadMemory(s.Memory); err != nil {
 		return err
 	}
 	nearFits := t.near <= t.m || t.stage != stageIterate && t.near <= l.Topics
-	if t.stage < stageIterate || t.stage > stageMean || min(t.m, t.near) < 0 || t.m > l.Basis || !nearFits {
-		return errors.New("its stage or the size of its basis is invalid")
+	sizesFit := min(t.m, t.near, t.locked) >= 0 && t.m <= t.capacity() && t.locked <= l.Topics
+	if t.stage < stageIterate || t.stage > stageMean || !sizesFit || !nearFits {
+		return errPosition
 	}
-	state := s.State[copy(t.earlier, s.State):]
-	state = state[copy(t.mean, state):]
 	if t.stage == stageIterate || t.stage == stageMean {
-		n := copy(t.basis, state)
+		n := copy(t.basis[:t.rows*l.Basis], state)
 		t.work = slices.Clone(state[n:][:t.rows*l.Block])
 	} else {
 		t.basis, t.vectors = nil, slices.Clone(state[:t.rows*l.Topics])

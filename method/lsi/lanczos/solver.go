@@ -1,9 +1,6 @@
 package lanczos
 
 import (
-	"math"
-	"slices"
-
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/storage/record"
@@ -26,20 +23,27 @@ import (
 // In exact arithmetic W is orthogonal to all of V except N: the last two blocks or, in the first epoch after a restart,
 // all of V. So H' is small, and float32 is enough for its products.
 //
-// W is orthonormalized by the factors S and S' of two Gram matrices (CholeskyQR2; Yamamoto, Nakatsukasa, Yanagisawa,
-// Fukaya, 2015). The last epochs measure the result: they multiply the Ritz vectors X, a few at a time, and compute
-// their singular values and residuals. Rounding to float32 can mix large components into small ones. If a
-// residual exceeds the tolerance, X is refined by Rayleigh-Ritz and measured again.
+// W is orthonormalized by the factors S and S' of two Gram matrices (orthogonal.go). A column of W that depends on the
+// others leaves an empty column in V, and in the next epoch a random direction takes the place of its product.
+//
+// The iteration ends by estimated residuals (iterate.go). The next epochs measure the result: they multiply the Ritz
+// vectors X, a few at a time. Only these products decide whether the job has converged (verdict.go).
+//
+// Iterating and measuring make one cycle, which is enough for most text. It is not if the values span a wider range
+// than float32 resolves, or if one occurs more often than a block has columns. Then the converged vectors are locked:
+// they become the first columns of V, and are projected out of every product. The next cycle starts from new random
+// directions, and finds the remaining values at their own scale.
 type Lanczos struct {
 	Topics    int     // the number of singular values and vectors wanted
 	Block     int     // the number of columns in a panel
-	Basis     int     // the most columns that V may have
-	Tolerance float64 // the largest accepted residual ‖Aᵀu - σv‖/σ₁ of a singular triplet
+	Basis     int     // the most columns that V may have, unless convergence is slow
+	Tolerance float64 // the largest accepted residual ‖Aᵀu - σv‖/σ₁ of a singular triplet; see also ownScale
 	Passes    int     // the most passes over the rows, including those that measure the result
 	Together  int     // the columns of X measured per pass; all at once could dominate the memory
 	Seed      uint64  // the seed of the random first panel
 	Center    bool    // center A, after an extra pass that finds its mean; see centering
 	Update    bool    // A also includes the rows of an earlier model; see update.go
+	Cut       int     // unless 0, the round from which the method finishes as soon as it can (run.cut.round)
 }
 
 // PhaseRounds is the number of rounds in an epoch. A round's phase is its number modulo PhaseRounds.
@@ -58,34 +62,73 @@ const (
 type position struct {
 	stage stage
 	// In stageIterate, V has m columns, of which the last near form N. In stageMeasure, near is the number of columns
-	// of X that have been multiplied so far, and m is Topics if X is to be refined and otherwise 0.
+	// of X that have been multiplied so far, and m is Topics if X is to be examined and otherwise 0.
 	m, near int
+	locked  int // the number of leading columns of V that are locked
+	extra   int // the number of columns that V may have beyond Basis; see extraColumns
+	// precise is set after the first cycle. Workers then push float64, since beside large locked values their products
+	// are much larger than the sum. N is then all of V.
+	precise bool
+	// illConditioned says that phase 1 has left W far from orthonormal, so that phase 2 must compute in float64.
+	illConditioned bool
 }
 
-func (p *position) fields() record.Fields { return record.Fields{&p.stage, &p.m, &p.near} }
-
-// header returns the fields at the start of an attachment. The first is redundant: it says whether the stage is
-// stageDone.
-func (p *position) header() record.Fields {
-	return record.Fields{new(p.stage == stageDone), p.fields()}
+func (p *position) fields() record.Fields {
+	return record.Fields{&p.stage, &p.m, &p.near, &p.locked, &p.extra, &p.precise, &p.illConditioned}
 }
 
-// action is what worker 0 decides in phase 2.
+// productWords returns the number of float32 words in which a worker pushes an element of its product.
+func (p *position) productWords() int {
+	if p.precise {
+		return 2
+	}
+	return 1
+}
+
+// action is what worker 0 tells the ranges to do.
 type action int
 
 const (
 	extend  action = iota // the next panel joins the basis
 	restart               // the best Ritz vectors become the basis, and the panel joins them
 	finish                // the Ritz vectors are measured
+	examine               // the ranges sum the products of all pairs of measured vectors
+	refine                // X is improved, and measured again
+	relock                // X is improved, and a new cycle begins with its first columns locked
+	accept                // X is the result
 )
 
-// decision is the start of worker 0's contribution in phase 2.
+// decision is the start of worker 0's contribution in phases 1 and 2.
 type decision struct {
-	action   action
-	progress convergenceProgress
+	action         action
+	illConditioned bool // see position
+	locked         int  // for relock
+	extra          int  // in phase 2 of stageIterate: the new position.extra
+	control        control
 }
 
-func (d *decision) fields() record.Fields { return record.Fields{&d.action, d.progress.fields()} }
+func (d *decision) fields() record.Fields {
+	return record.Fields{&d.action, &d.illConditioned, &d.locked, &d.extra, d.control.fields()}
+}
+
+// control is what worker 0 remembers of its own decisions.
+type control struct {
+	progress convergenceProgress
+	reported float64  // the largest estimate of ‖Aᵀu - σv‖/σ₁ at the last check, for display
+	stalls   int      // the checks of this cycle that found no progress, at the level of rounding errors
+	complete int      // the number of leading topics among which the last cycle cannot have missed a value
+	refined  bool     // X has been refined in this cycle
+	best     int      // the most leading topics that any cycle has left both complete and converged
+	failures int      // the consecutive cycles that have not raised best
+	cut      int      // the round in which the method was asked to finish early, or 0
+	verified int      // the number of leading topics of the result that are complete and converged
+	obstacle obstacle // why the others are not
+}
+
+func (c *control) fields() record.Fields {
+	return record.Fields{c.progress.fields(), &c.reported, &c.stalls, &c.complete, &c.refined, &c.best, &c.failures,
+		&c.cut, &c.verified, &c.obstacle}
+}
 
 // leafRows is the number of rows of the basis that are summed as one leaf of a linalg.TreeSum. Ranges start at
 // multiples of it, so that sums do not depend on how the rows are divided among ranges.
@@ -106,7 +149,7 @@ func New(l Lanczos) (*Lanczos, error) {
 	case l.Passes < MinPasses:
 		return nil, param.Errorf(param.Invalid, "model.passes %d: must be at least %d", l.Passes, MinPasses)
 	}
-	l.Basis = (2*l.Topics + 4*l.Block) / l.Block * l.Block // a larger basis would not save any passes
+	l.Basis = (2*l.Topics + 4*l.Block) / l.Block * l.Block // a larger basis would not save any passes on text
 	return &l, nil
 }
 
@@ -158,15 +201,17 @@ func (l *Lanczos) terms(p position, phase int) int {
 	case p.stage == stageIterate:
 		return []int{0, (p.near + b) * b, (p.m + b) * b}[phase]
 	case p.stage == stageMeasure && p.near >= l.Topics:
-		return []int{0, 4 * l.Topics, 2 * p.m * p.m}[phase]
+		return []int{0, 4 * l.Topics, 3 * p.m * p.m}[phase]
 	}
 	return 0
 }
 
 // answer returns worker 0's contribution in phases 1 and 2, from the ranges' attachments without their headers. In
-// phase 2 it also returns the largest residual of a wanted triplet. The error is Invalid.
-func (l *Lanczos) answer(p position, round param.Round, attachments [][]float32) (answer record.Fields, residual float64, err error) {
-	b, phase := l.Block, int(round)%PhaseRounds
+// phase 2 it also returns the largest estimated residual. hurry asks the method to finish as soon as it has a vector
+// for each topic. The error is Invalid.
+func (l *Lanczos) answer(p position, round param.Round, attachments [][]float32, size shape, hurry bool) (
+	answer record.Fields, residual float64, err error) {
+	b, epoch, phase := l.Block, int(round)/PhaseRounds, int(round)%PhaseRounds
 	if p.stage == stageMean && phase == 2 {
 		return nil, 1, nil
 	}
@@ -174,256 +219,34 @@ func (l *Lanczos) answer(p position, round param.Round, attachments [][]float32)
 		return nil, 0, nil
 	}
 	totals, rest, err := mergeSums(l.terms(p, phase), attachments)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, 0, err
-	case p.stage == stageMeasure && phase == 1:
-		return record.Fields{totals}, 0, nil
-	case p.stage == stageMeasure:
-		z, err := l.rayleighRitz(totals)
-		return record.Fields{z}, 0, err
 	}
-	state := workerState{r: make([]float64, b*b), h: make([]float64, p.m*b)}
-	rest, err = state.sent(phase, p.m*b).Cut(rest)
+	state := &workerState{r: make([]float64, b*b), h: make([]float64, p.m*b), empty: make([]bool, b)}
+	rest, err = state.sent(p, phase).Cut(rest)
 	if err != nil {
 		return nil, 0, param.Errorf(param.Invalid, "range 0: %w", err)
 	}
-	h, g := totals[:len(totals)-b*b], totals[len(totals)-b*b:]
-	if phase == 1 {
-		r, s, _ := l.factor(h, g, state.largest)
-		return record.Fields{h, s, r}, 0, nil
-	}
 	state.t = linalg.FromWords(nil, rest)
-	return l.decide(p.m, int(round)/PhaseRounds, h, g, state)
-}
-
-// factor returns R with RᵀR = WᵀW after the projection W ← W - V·h, its inverse S, and its rank. g is WᵀW before the
-// projection.
-func (l *Lanczos) factor(h, g []float64, largest float64) (r, s []float64, rank int) {
-	b := l.Block
-	rest := slices.Clone(g)
-	linalg.AddMulTransposed(rest, negated(h), b, b, h, b)
-	return linalg.Cholesky(rest, b, float64(largest*noise)*float64(largest*noise))
-}
-
-// noise is the rounding error of AᵀA·P relative to the largest eigenvalue. A direction of W that is smaller than that
-// counts as linearly dependent.
-const noise = 1e-9
-
-// convergenceProgress is the result of worker 0's last convergence check. Eigendecompositions are expensive,
-// so checks are scheduled for when convergence may be near.
-type convergenceProgress struct {
-	epoch    int     // the epoch of the last check, or 0
-	residual float64 // the largest residual at the last check, or 1
-	next     int     // the epoch of the next check, or 0
-}
-
-func (p *convergenceProgress) fields() record.Fields {
-	return record.Fields{&p.epoch, &p.residual, &p.next}
-}
-
-// checkIsDue reports whether worker 0 checks for convergence in phase 2 of an epoch, with m columns in
-// the basis and the next check scheduled for epoch next.
-func (l *Lanczos) checkIsDue(m, epoch, next int) bool {
-	due := next > 0 && epoch >= next
-	return m > 0 && (due || m+l.Block > l.Basis || l.last(epoch))
-}
-
-// last reports whether the iteration must end with this epoch, because all remaining passes are needed for measuring.
-func (l *Lanczos) last(epoch int) bool { return epoch+1+l.measuring() >= l.Passes }
-
-// longestSkip bounds the epochs between convergence checks. Restarts also check.
-const longestSkip = 32
-
-// afterCheck schedules the next check, by extrapolating the residual geometrically to the tolerance. Convergence tends
-// to accelerate, so if many epochs are predicted it skips only about a quarter of them.
-func (p convergenceProgress) afterCheck(epoch int, residual, tolerance float64) convergenceProgress {
-	next := convergenceProgress{epoch, residual, epoch + longestSkip}
-	if p.epoch > 0 && residual < p.residual && residual > 0 {
-		slope := linalg.Log(p.residual/residual) / float64(epoch-p.epoch)
-		left := linalg.Log(residual/tolerance) / slope
-		next.next = epoch + int(min(max(1, math.Ceil(min(left, 2+float64(left*0.25)))), longestSkip))
+	var d decision
+	var matrices record.Fields
+	switch n := len(totals) - b*b; {
+	case p.stage == stageMeasure && phase == 1:
+		d, matrices = l.judgeVectors(totals, epoch, &state.control), record.Fields{totals}
+	case p.stage == stageMeasure:
+		d, matrices, err = l.judgeSubspace(p, totals, epoch, state, size)
+	case phase == 1:
+		r, s, illConditioned := firstFactor(totals[:n], totals[n:], b)
+		d.illConditioned, matrices = illConditioned, record.Fields{totals[:n], s, r}
+	default:
+		d, matrices, err = l.decide(p, epoch, totals[:n], totals[n:], state, size)
+		residual = state.reported
 	}
-	return next
-}
-
-// decide returns worker 0's contribution in phase 2: a decision, H', S' and the panel's columns of T = VᵀAᵀAV. For
-// restart and finish, the eigenvectors of T and their eigenvalues follow. h and g are H' and G' (see Lanczos).
-func (l *Lanczos) decide(m, epoch int, h, g []float64, state workerState) (answer record.Fields, residual float64, err error) {
-	b := l.Block
-	// Undo the scaling of phase 1, so that columns which are only rounding errors can be recognized.
-	columns, half, whole := make([]float64, m*b), make([]float64, b*b), make([]float64, b*b)
-	linalg.AddMul(columns, h, b, b, state.r, b)
-	linalg.AddMul(half, g, b, b, state.r, b)
-	linalg.AddMulTransposed(whole, state.r, b, b, half, b)
-	r, s, rank := l.factor(columns, whole, state.largest)
-	second := make([]float64, b*b)
-	linalg.AddMul(second, state.r, b, b, s, b)
-	linalg.AddScaled(columns, state.h, 1)
-	if m > 0 {
-		symmetrize(columns[(m-b)*b:], b)
+	// hurry depends on the clock, so a worker that repeats this round may see another value. It therefore takes effect
+	// only in the next round, as the first range has stored it, and all ranges get the same decision.
+	if phase == 1 && state.cut == 0 && (hurry || l.Cut > 0 && int(round) >= l.Cut) {
+		state.cut = int(round)
 	}
-	d := decision{extend, state.progress}
-	var ritz []float64
-	switch {
-	case m == 0 && rank == 0:
-		err = l.tooManyTopics(0)
-	case m == 0:
-		d.progress.residual = 1
-	case l.checkIsDue(m, epoch, d.progress.next):
-		l.grow(state.t, m, m, columns)
-		d.action, ritz, residual, err = l.checkConvergence(state.t, r, m, l.last(epoch) || rank == 0)
-		d.progress = d.progress.afterCheck(epoch, residual, l.Tolerance)
-	case rank == 0: // the Krylov space is exhausted
-		d.progress.next = epoch + 1
-	}
-	return record.Fields{d.fields(), h, second, columns, ritz}, d.progress.residual, err
-}
-
-// checkConvergence computes the eigendecomposition of the m×m matrix T, and chooses the next action, which is always
-// finish if end is set. ritz has the eigenvectors that the action needs, followed by their eigenvalues.
-func (l *Lanczos) checkConvergence(t, r []float64, m int, end bool) (next action, ritz []float64, residual float64, err error) {
-	full := m+l.Block > l.Basis
-	rows := l.Block // residuals need only the last rows of the eigenvectors
-	if full || end {
-		rows = m
-	}
-	spectrum := linalg.NewSpectrum(t, m)
-	values, vectors := spectrum.Eigen(rows)
-	residual = l.residual(values, vectors[(rows-l.Block)*m:], r, m)
-	end = end || residual <= l.Tolerance && m >= l.Topics
-	next, n := restart, l.restartSize()
-	switch {
-	case end && (m < l.Topics || !(values[l.Topics-1] > float64(values[0]*zeroEigenvalue))):
-		return finish, nil, 0, l.tooManyTopics(positive(values))
-	case end:
-		next, n = finish, l.Topics
-	case !full:
-		return extend, nil, residual, nil
-	}
-	if rows < m {
-		_, vectors = spectrum.Eigen(m)
-	}
-	for i := range m {
-		ritz = append(ritz, vectors[i*m:][:n]...)
-	}
-	return next, append(ritz, values[:n]...), residual, nil
-}
-
-// grow sets the last block of columns of the m×m matrix T, and mirrors it to the last rows. width is the row stride.
-func (l *Lanczos) grow(t []float64, width, m int, columns []float64) {
-	b := l.Block
-	for i := range m {
-		for j := range b {
-			t[i*width+m-b+j], t[(m-b+j)*width+i] = columns[i*b+j], columns[i*b+j]
-		}
-	}
-}
-
-// symmetrize removes the asymmetry that rounding has caused.
-func symmetrize(a []float64, n int) {
-	for i := range n {
-		for j := range i {
-			mean := float64((a[i*n+j] + a[j*n+i]) * 0.5)
-			a[i*n+j], a[j*n+i] = mean, mean
-		}
-	}
-}
-
-// zeroEigenvalue is the ratio to the largest eigenvalue of AᵀA below which an eigenvalue counts as 0.
-const zeroEigenvalue = 1e-12
-
-func positive(values []float64) (n int) {
-	for n < len(values) && values[n] > float64(values[0]*zeroEigenvalue) {
-		n++
-	}
-	return n
-}
-
-func (l *Lanczos) tooManyTopics(rank int) error {
-	return param.Errorf(param.Invalid, "model.topics %d: the data has only %d nonzero singular values: set it to %d or less", l.Topics, rank, max(rank, 1))
-}
-
-// restartSize returns the number of Ritz vectors that a restart keeps. More of them speed up convergence, but
-// make restarts more frequent.
-func (l *Lanczos) restartSize() int {
-	return min(l.Basis-l.Block, l.Topics+(l.Basis-l.Topics)/4) / l.Block * l.Block
-}
-
-// residual returns the largest ‖Aᵀu - σv‖/σ₁ among the wanted triplets. By the Lanczos relation it equals ‖R·y‖/(σ·σ₁),
-// where y is the last block of the triplet's eigenvector of T, so it needs no pass over the data.
-func (l *Lanczos) residual(values, ends, r []float64, m int) (largest float64) {
-	if m < l.Topics {
-		return 1
-	}
-	b := l.Block
-	product := make([]float64, b*m)
-	linalg.AddMul(product, r, b, b, ends, m)
-	for i := range l.Topics {
-		square := 0.0
-		for j := range b {
-			square += float64(product[j*m+i] * product[j*m+i])
-		}
-		scale := float64(max(values[i], 0) * values[0])
-		if !(scale > 0) {
-			return 1
-		}
-		largest = max(largest, math.Sqrt(square/scale))
-	}
-	return largest
-}
-
-// rayleighRitz returns the matrix Z for which the columns of X·Z are orthonormal and those of A·X·Z are orthogonal, in
-// descending order of length. totals has XᵀW followed by XᵀX.
-func (l *Lanczos) rayleighRitz(totals []float64) ([]float64, error) {
-	k := l.Topics
-	a, g := totals[:k*k], totals[k*k:]
-	_, s, rank := linalg.Cholesky(g, k, 0)
-	if rank < k {
-		return nil, l.tooManyTopics(rank)
-	}
-	half, c, z := make([]float64, k*k), make([]float64, k*k), make([]float64, k*k)
-	linalg.AddMul(half, a, k, k, s, k)
-	linalg.AddMulTransposed(c, s, k, k, half, k)
-	symmetrize(c, k)
-	_, vectors := linalg.NewSpectrum(c, k).Eigen(k)
-	linalg.AddMul(z, s, k, k, vectors, k)
-	return z, nil
-}
-
-// improves reports whether to refine X after measuring it. That requires that X misses the tolerance, that the previous
-// refinement, if any, has halved the residual, and that enough passes are left.
-func (l *Lanczos) improves(epoch int, before, now []singularValue) bool {
-	worst := func(x []singularValue) (r float64) {
-		for _, t := range x {
-			r = max(r, t.Residual)
-		}
-		return r
-	}
-	last, r := worst(before), worst(now)
-	return r > l.Tolerance && (last == 0 || r < float64(last*0.5)) && epoch+l.measuring() < l.Passes
-}
-
-// singularValue is a singular value with the residual ‖Aᵀu - σv‖/σ₁ of its vectors.
-type singularValue struct{ Value, Residual float64 }
-
-// measured computes the singular values and residuals from the sums of x², x·w, w² and x³ over each column x of X and w
-// of W. signs has -1 for each vector whose sum of cubes is negative, and otherwise 1. Multiplying by it makes the
-// heaviest terms positive.
-func (l *Lanczos) measured(totals []float64) (triplets []singularValue, signs []float32) {
-	k := l.Topics
-	signs = slices.Repeat([]float32{1}, k)
-	xx, xw, ww, cubes := totals[:k], totals[k:2*k], totals[2*k:3*k], totals[3*k:]
-	theta := func(i int) float64 { return max(xw[i]/xx[i], 0) }
-	first := math.Sqrt(theta(0))
-	for i := range k {
-		value := math.Sqrt(theta(i))
-		// For a unit vector x with the Rayleigh quotient θ, the squared residual ‖w - θx‖² equals ‖w‖² - θ².
-		square := max(ww[i]/xx[i]-float64(theta(i)*theta(i)), 0)
-		triplets = append(triplets, singularValue{value, math.Sqrt(square) / float64(value*first)})
-		if cubes[i] < 0 {
-			signs[i] = -1
-		}
-	}
-	return triplets, signs
+	d.control = state.control
+	return record.Fields{d.fields(), matrices}, residual, err
 }

@@ -36,11 +36,17 @@ func (t *rangeState) project() {
 		clear(t.solverState.h)
 		copy(t.solverState.h[far*b:], h)
 	}
-	negative := negated(h)
+	t.illConditioned = t.decision.illConditioned
+	t.subtractPrecisely(far/b, h, s)
+}
+
+// subtractPrecisely replaces W by (W - N·h)·s in float64, where N has the blocks of V from first on.
+func (t *rangeState) subtractPrecisely(first int, h, s []float64) {
+	b, negative := t.method.Block, negated(h)
 	t.leaves(func(x *leafScratch, lo, hi int) {
 		x.w = linalg.AppendDoubles(x.w[:0], t.work[lo*b:hi*b])
-		for i := range t.near / b {
-			linalg.AddMul(x.w, t.block(far/b+i, lo, hi), b, b, negative[i*b*b:(i+1)*b*b], b)
+		for i := range t.m/b - first {
+			linalg.AddMul(x.w, t.block(first+i, lo, hi), b, b, negative[i*b*b:(i+1)*b*b], b)
 		}
 		x.scale(t.work[lo*b:hi*b], s, b)
 	})
@@ -51,10 +57,6 @@ func (x *leafScratch) scale(rows []float32, s []float64, b int) {
 	x.product = buffer.Zeros(x.product, len(x.w))
 	linalg.AddMul(x.product, x.w, b, b, s, b)
 	linalg.Round(rows, x.product)
-}
-
-func negated(x []float64) []float64 {
-	return buffer.Map(x, func(v float64) float64 { return -v })
 }
 
 // leaves calls f with the bounds of each leaf of the rows, on all cores.
@@ -71,9 +73,9 @@ func (t *rangeState) applyDecision() {
 	action, rest := t.decision.action, t.pushed
 	h, s, columns := rest[:m*b], rest[m*b:(m+b)*b], rest[(m+b)*b:(2*m+b)*b]
 	rest = rest[(2*m+b)*b:]
+	t.enlarge(t.decision.extra)
 	if t.first {
-		t.solverState.progress = t.decision.progress
-		t.method.grow(t.solverState.t, t.method.Basis, m, columns)
+		t.method.grow(t.solverState.t, t.capacity(), m, columns)
 	}
 	if action == finish {
 		t.vectors = make([]float32, t.rows*t.method.Topics)
@@ -82,19 +84,29 @@ func (t *rangeState) applyDecision() {
 				copy(t.vectors[(lo+r)*t.method.Topics+column:(lo+r+1)*t.method.Topics], part[r*b:(r+1)*b])
 			}
 		})
-		t.position = position{stage: stageMeasure}
+		t.stage, t.m, t.near = stageMeasure, 0, 0
 		t.basis = nil
 		t.releaseWork()
 		return
 	}
-	t.subtract(h, s)
+	if t.illConditioned {
+		t.subtractPrecisely(0, h, s)
+	} else {
+		t.subtract(h, s)
+	}
+	empty := t.solverState.empty
 	if action == restart {
 		t.restart(rest)
+	} else if !slices.Contains(empty, false) { // the next panel replaces a wholly empty one
+		t.m -= b
 	}
 	copy(t.block(t.m/b, 0, t.rows), t.work)
+	for j := range empty {
+		empty[j] = s[j*b+j] == 0
+	}
 	t.m += b
 	t.near = min(t.m, 2*b)
-	if action == restart {
+	if action == restart || t.precise || t.illConditioned || slices.Contains(empty, true) {
 		t.near = t.m
 	}
 }
@@ -142,50 +154,75 @@ func (t *rangeState) combine(y []float64, n int, put func(lo, hi, column int, pa
 
 // restart replaces the basis by the Ritz vectors, and T by their eigenvalues.
 func (t *rangeState) restart(rest []float64) {
-	n, b, basis := t.method.restartSize(), t.method.Block, t.method.Basis
+	n, b := t.method.restartSize(t.position), t.method.Block
 	t.combine(rest, n, func(lo, hi, column int, part []float32) { copy(t.block(column/b, lo, hi), part) })
-	if t.first {
-		clear(t.solverState.t)
-		for i, v := range rest[t.m*n:] {
-			t.solverState.t[i*basis+i] = v
-		}
-	}
+	t.setEigenvalues(rest[t.m*n:])
 	t.m = n
 }
 
-// measure handles phases 1 and 2 of stageMeasure. In phase 1 it stores the singular values and residuals of X, and
-// normalizes the signs of X if it is final. In phase 2 it refines X, or ends the method.
-func (t *rangeState) measure() {
-	switch {
-	case t.phase() == 1:
-	case t.m == 0:
-		t.stage = stageDone
-		t.releaseWork()
-		return
-	default:
-		t.improve()
-		return
-	}
-	before := t.measured
-	var signs []float32
-	t.measured, signs = t.method.measured(t.pushed)
-	if t.method.improves(int(t.version)/PhaseRounds, before, t.measured) {
-		t.m = t.method.Topics
-		return
-	}
-	for row := range slices.Chunk(t.vectors, t.method.Topics) {
-		linalg.Multiply(row, row, signs)
+// setEigenvalues makes T a diagonal matrix.
+func (t *rangeState) setEigenvalues(values []float64) {
+	if t.first {
+		clear(t.solverState.t)
+		for i, v := range values {
+			t.solverState.t[i*t.capacity()+i] = v
+		}
 	}
 }
 
-// improve replaces X by X·Z, for the Z of Lanczos.rayleighRitz.
-func (t *rangeState) improve() {
+// measure handles phases 1 and 2 of stageMeasure. In phase 1 it stores the singular values and residuals of X, and
+// normalizes its signs. In phase 2 it ends the method, or improves X.
+func (t *rangeState) measure() {
+	switch k := t.method.Topics; {
+	case t.phase() == 1:
+		var signs []float32
+		t.measured, signs = t.method.measured(t.pushed)
+		for row := range slices.Chunk(t.vectors, k) {
+			linalg.Multiply(row, row, signs)
+		}
+		if t.decision.action == examine {
+			t.m = k
+			for row := range slices.Chunk(t.work, k) {
+				linalg.Multiply(row, row, signs)
+			}
+		}
+	case t.m == 0 || t.decision.action == accept:
+		t.stage = stageDone
+		t.releaseWork()
+	default:
+		t.improve(t.pushed[:k*k], t.pushed[k*k:2*k*k])
+		t.m, t.near = 0, 0
+		if t.decision.action == relock {
+			t.beginCycle(t.pushed[2*k*k:][:t.decision.locked])
+		}
+	}
+}
+
+// improve replaces X by X·ofX + W·ofW.
+func (t *rangeState) improve(ofX, ofW []float64) {
 	k := t.method.Topics
-	t.leaves(func(_ *leafScratch, lo, hi int) {
+	t.leaves(func(s *leafScratch, lo, hi int) {
 		x := t.vectors[lo*k : hi*k]
-		better := make([]float64, len(x))
-		linalg.AddMul(better, x, k, k, t.pushed, k)
-		linalg.Round(x, better)
+		s.product = buffer.Zeros(s.product, len(x))
+		linalg.AddMul(s.product, x, k, k, ofX, k)
+		linalg.AddMul(s.product, t.work[lo*k:hi*k], k, k, ofW, k)
+		linalg.Round(x, s.product)
 	})
-	t.m, t.near = 0, 0
+}
+
+// beginCycle locks the first columns of X, which have the given eigenvalues. The new basis ends with an empty panel, so
+// the next epoch continues it with random directions.
+func (t *rangeState) beginCycle(values []float64) {
+	l, b, n := t.method, t.method.Block, len(values)
+	t.releaseWork()
+	t.basis = make([]float32, t.rows*t.capacity())
+	for row := range t.rows {
+		for from := 0; from < n; from += b {
+			copy(t.block(from/b, row, row+1), t.vectors[row*l.Topics:][from:n])
+		}
+	}
+	m := (n+b-1)/b*b + b
+	t.vectors, t.position = nil, position{stage: stageIterate, m: m, near: m, locked: n, extra: t.extra, precise: true}
+	t.solverState.empty = slices.Repeat([]bool{true}, b)
+	t.setEigenvalues(values)
 }

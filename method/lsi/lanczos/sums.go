@@ -11,10 +11,11 @@ import (
 )
 
 // leavesPerTask is the number of adjacent leaves that one goroutine adds up, and maxPendingSums the number of these
-// sums that are in memory at the same time.
+// sums that are in memory at the same time. There are fewer if they would have more than maxPendingTerms elements.
 const (
-	leavesPerTask  = 4
-	maxPendingSums = 32
+	leavesPerTask   = 4
+	maxPendingSums  = 32
+	maxPendingTerms = 4 << 20
 )
 
 // parts returns the range's partial sums (linalg.TreeSum.Append). They are valid until the next call.
@@ -22,8 +23,9 @@ func (t *rangeState) parts(panel []float32) []float64 {
 	terms := t.method.terms(t.position, t.phase())
 	t.tree.Reset(terms)
 	first, end := t.lowest/leafRows, (t.lowest+t.rows+leafRows-1)/leafRows
-	for from := first / leavesPerTask; from*leavesPerTask < end; from += maxPendingSums {
-		n := min(maxPendingSums, (end+leavesPerTask-1)/leavesPerTask-from)
+	pending := min(maxPendingSums, max(2, maxPendingTerms/terms))
+	for from := first / leavesPerTask; from*leavesPerTask < end; from += pending {
+		n := min(pending, (end+leavesPerTask-1)/leavesPerTask-from)
 		parallel.Do(n, n*leavesPerTask*leafRows*terms/8, func(i int) {
 			s := t.leaf()
 			defer t.scratch.Put(s)
@@ -54,12 +56,12 @@ func (t *rangeState) addTerms(s *leafScratch, panel []float32, lo, hi int) {
 		return
 	}
 	if t.stage == stageMeasure {
-		t.addMeasured(terms, lo, hi)
+		t.addMeasured(s, lo, hi)
 		return
 	}
 	s.w = linalg.AppendDoubles(s.w[:0], t.work[lo*b:hi*b])
-	if t.phase() == 1 {
-		for i := (t.m - t.near) / b; i < t.m/b; i++ {
+	if t.phase() == 1 || t.illConditioned { // the terms are those of the last blocks, and of W
+		for i := t.m/b - (len(terms)/square - 1); i < t.m/b; i++ {
 			linalg.AddMulTransposed(terms[:square], t.block(i, lo, hi), b, b, s.w, b)
 			terms = terms[square:]
 		}
@@ -76,13 +78,16 @@ func (t *rangeState) addTerms(s *leafScratch, panel []float32, lo, hi int) {
 }
 
 // addMeasured adds the share of rows lo to hi-1 in the sums of stageMeasure. In phase 1 those are x², x·w, w² and x³
-// for each column of X, and in phase 2 they are XᵀW and XᵀX.
-func (t *rangeState) addMeasured(terms []float64, lo, hi int) {
-	k := t.method.Topics
+// for each column of X, and in phase 2 they are XᵀX, XᵀW and WᵀW.
+func (t *rangeState) addMeasured(s *leafScratch, lo, hi int) {
+	k, terms := t.method.Topics, s.terms
 	if t.phase() == 2 {
 		x := t.vectors[lo*k : hi*k]
-		linalg.AddMulTransposed(terms[:k*k], x, k, k, linalg.Doubles(t.work[lo*k:hi*k]), k)
-		linalg.AddMulTransposed(terms[k*k:], x, k, k, linalg.Doubles(x), k)
+		s.w = linalg.AppendDoubles(s.w[:0], x)
+		linalg.AddMulTransposed(terms[:k*k], x, k, k, s.w, k)
+		s.w = linalg.AppendDoubles(s.w[:0], t.work[lo*k:hi*k])
+		linalg.AddMulTransposed(terms[k*k:2*k*k], x, k, k, s.w, k)
+		linalg.AddMulTransposed(terms[2*k*k:], s.w, k, k, s.w, k)
 		return
 	}
 	xx, xw, ww, cubes := terms[:k], terms[k:2*k], terms[2*k:3*k], terms[3*k:4*k]

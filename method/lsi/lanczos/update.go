@@ -1,10 +1,6 @@
 package lanczos
 
-import (
-	"parley/internal/linalg"
-	"parley/internal/param"
-	"parley/trainer"
-)
+import "parley/internal/linalg"
 
 // An update (model.init) appends the earlier model's Σ·Vᵀ to the rows A, so it decomposes AᵀA + E·D·Eᵀ with E = V and D
 // = Σ². With centering, E has one more column, the earlier mean minus the new one, whose element of D is the number of
@@ -34,31 +30,15 @@ func (t *rangeState) addEarlierTerms(s *leafScratch, panel []float32, lo, hi int
 	}
 }
 
-// addEarlierProduct adds E·D·EᵀP to AᵀA·P. It overwrites the totals of addEarlierTerms.
-func (t *rangeState) addEarlierProduct(product []float32, totals []float64) {
+// earlierCoefficients turns the totals of addEarlierTerms into D·EᵀP, whose product with E is added to AᵀA·P.
+func (t *rangeState) earlierCoefficients(totals []float64) []float64 {
+	if !t.method.Update {
+		return nil
+	}
 	stride, n := t.method.stride(), t.method.width(t.position)
 	diagonal, projected := totals[:stride], totals[stride:]
 	for i := range projected {
 		projected[i] *= diagonal[i/n]
 	}
-	t.leaves(func(s *leafScratch, lo, hi int) {
-		if hi = min(hi, t.columns); lo < hi {
-			s.w = linalg.AppendDoubles(s.w[:0], product[lo*n:hi*n])
-			linalg.AddMul(s.w, t.earlier[lo*stride:hi*stride], stride, stride, projected, n)
-			linalg.Round(product[lo*n:hi*n], s.w)
-		}
-	})
-}
-
-// appendEarlierTotals appends the totals of addEarlierTerms to the parts of worker 0, and zeros to those of others.
-func (p *hostWorkers) appendEarlierTotals(c *trainer.Contribution, w param.Worker) (err error) {
-	totals := make([]float64, p.solver.terms(p.position, 0))
-	if w == 0 && p.solver.Update {
-		totals, _, err = mergeSums(len(totals), p.attachments)
-	}
-	for i, part := range c.Parts {
-		c.Parts[i] = linalg.AppendWords(part, totals)
-	}
-	c.Scalars += len(totals)
-	return err
+	return projected
 }

@@ -18,7 +18,7 @@ type hostWorkers struct {
 	host        *trainer.Host
 	solver      *Lanczos
 	panel       []float32   // the panel of phase 0, stored stripe by stripe; see sumsAtOnce
-	mean        []float32   // with Center, the mean of the data column of each row of the panel
+	mean        []float64   // with Center, the mean of the data column of each row of the panel
 	attachments [][]float32 // each range's attachment, without the header and the panel
 	sums        trainer.BufferPool[float64]
 	parts       trainer.BufferPool[float32]
@@ -28,7 +28,7 @@ type hostWorkers struct {
 func (p *hostWorkers) Read(front *trainer.Worker) (done bool, err error) {
 	p.attachments = p.attachments[:0]
 	for id, span := range p.Plan.Ranges {
-		rest, err := p.header().Cut(front.Attachment(param.RangeID(id)))
+		rest, err := p.fields().Cut(front.Attachment(param.RangeID(id)))
 		if err != nil {
 			return false, param.Errorf(param.Invalid, "range %d: the response lacks the Lanczos stage", id)
 		}
@@ -38,9 +38,9 @@ func (p *hostWorkers) Read(front *trainer.Worker) (done bool, err error) {
 		}
 		first, rows, width := int(span.Lo)/p.Plan.Width, span.Len()/p.Plan.Width, p.solver.width(p.position)
 		if p.solver.Center {
-			rest = rest[copy(p.mean[first:first+rows], rest):]
+			rest, err = record.Fields{p.mean[first : first+rows]}.Cut(rest)
 		}
-		if len(rest) < rows*width || len(rest) > rows*width && !p.solver.Update {
+		if err != nil || len(rest) < rows*width || len(rest) > rows*width && !p.solver.Update {
 			return false, param.Errorf(param.Invalid, "range %d: the response has %d values for a panel of %d rows and %d columns",
 				id, len(rest), rows, width)
 		}
@@ -91,14 +91,15 @@ const sumsAtOnce = 2 << 20
 
 // WorkerBytes implements trainer.WorkerSizer: a worker has float64 sums for a stripe, and its product with the panel.
 func (p *hostWorkers) WorkerBytes() int64 {
-	return 8*int64(max(sumsAtOnce, p.rows()*p.solver.Block)) + 4*int64(p.rows()*p.solver.widestPanel())
+	return 8*int64(max(sumsAtOnce, p.rows()*p.solver.Block)) + 4*int64(p.rows()*p.solver.widestPanel()*p.productWords())
 }
 
 // RoundBytes implements trainer.MemoryEstimator for the widest panel, so that a job is refused at its start and not in
 // its last passes. The panel is in the responses, split by range, joined, and in each contribution.
 func (p *hostWorkers) RoundBytes(workers, concurrent int) int64 {
 	panel := 4 * int64(p.rows()*p.solver.widestPanel())
-	return panel*(3+trainer.PartialSums(workers, concurrent)) + 8*int64(concurrent*p.rows()*p.solver.Block)
+	sums := trainer.PartialSums(workers, concurrent) * int64(p.productWords())
+	return panel*(3+sums) + 8*int64(concurrent*p.rows()*p.solver.Block)
 }
 
 // rows returns the number of rows in a panel.
@@ -146,13 +147,16 @@ func (p *hostWorkers) Contribute(a trainer.Assignment) (_ *trainer.Contribution,
 		if err != nil {
 			return nil, err
 		}
-		return c, p.appendEarlierTotals(c, a.Worker())
+		return c, p.appendTotals(c, a)
 	case a.Worker() > 0:
 		return &trainer.Contribution{Parts: make([][]float32, len(p.Plan.Ranges))}, nil
 	}
 	var answer record.Fields
 	var residual float64
-	a.Compute(func() { answer, residual, err = p.solver.answer(p.position, p.Round, p.attachments) })
+	size := shape{p.Plan.TrainRows, p.Plan.Train.Columns}
+	a.Compute(func() {
+		answer, residual, err = p.solver.answer(p.position, p.Round, p.attachments, size, p.host.AskedToFinish())
+	})
 	return &trainer.Contribution{
 		Parts:   slices.Repeat([][]float32{answer.Append(nil)}, len(p.Plan.Ranges)),
 		Scalars: answer.Len(),
@@ -166,7 +170,10 @@ func (p *hostWorkers) multiply(a trainer.Assignment) (c *trainer.Contribution, e
 	width, all := p.solver.width(p.position), p.rows()
 	c = &trainer.Contribution{Pool: &p.parts}
 	for _, span := range p.Plan.Ranges {
-		c.Parts = append(c.Parts, p.parts.Get(span.Len()/p.Plan.Width*width))
+		c.Parts = append(c.Parts, p.parts.Get(span.Len()/p.Plan.Width*width*p.productWords()))
+	}
+	if p.precise {
+		c.Scalars = all * width // at least as many as any part has
 	}
 	g, assigned := p.grams.Load(a)
 	if !assigned {
@@ -174,8 +181,26 @@ func (p *hostWorkers) multiply(a trainer.Assignment) (c *trainer.Contribution, e
 	}
 	p.stripes(func(from, to int) {
 		if err == nil {
-			c.Rows, err = g.(*gramMultiplier).multiply(a, p.mean, p.panel[from*all:to*all], to-from, c.Parts, from, width, &p.sums)
+			into := stripe{c.Parts, from, to - from, width, p.productWords()}
+			c.Rows, err = g.(*gramMultiplier).multiply(a, p.mean, p.panel[from*all:to*all], into, &p.sums)
 		}
 	})
 	return c, err
+}
+
+// appendTotals appends two things to each part of a contribution to phase 0. The first is the worker's smallness, once
+// in each later cycle. The second are the totals of addEarlierTerms, from worker 0. Otherwise both are zeros.
+func (p *hostWorkers) appendTotals(c *trainer.Contribution, a trainer.Assignment) (err error) {
+	smallness, totals := 0.0, make([]float64, p.solver.terms(p.position, 0))
+	switch {
+	case p.solver.Update && a.Worker() == 0:
+		totals, _, err = mergeSums(len(totals), p.attachments)
+	case !p.solver.Update && p.precise && p.stage == stageMeasure && p.near == 0:
+		smallness, err = p.smallness(a)
+	}
+	for i, part := range c.Parts {
+		c.Parts[i] = record.Fields{&smallness, totals}.Append(part)
+	}
+	c.Scalars += 1 + len(totals)
+	return err
 }

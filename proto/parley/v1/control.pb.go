@@ -1299,6 +1299,8 @@ type Step struct {
 	Excess        float64                `protobuf:"fixed64,4,opt,name=excess,proto3" json:"excess,omitempty"`
 	Done          float64                `protobuf:"fixed64,5,opt,name=done,proto3" json:"done,omitempty"`
 	Validation    string                 `protobuf:"bytes,6,opt,name=validation,proto3" json:"validation,omitempty"`
+	Cut           uint64                 `protobuf:"varint,7,opt,name=cut,proto3" json:"cut,omitempty"`
+	NotConverged  string                 `protobuf:"bytes,8,opt,name=not_converged,json=notConverged,proto3" json:"not_converged,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1371,6 +1373,20 @@ func (x *Step) GetDone() float64 {
 func (x *Step) GetValidation() string {
 	if x != nil {
 		return x.Validation
+	}
+	return ""
+}
+
+func (x *Step) GetCut() uint64 {
+	if x != nil {
+		return x.Cut
+	}
+	return 0
+}
+
+func (x *Step) GetNotConverged() string {
+	if x != nil {
+		return x.NotConverged
 	}
 	return ""
 }
@@ -5731,7 +5747,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05Tally\x12\x12\n" +
 	"\x04rows\x18\x01 \x01(\x03R\x04rows\x12\x12\n" +
 	"\x04loss\x18\x02 \x01(\x01R\x04loss\x12#\n" +
-	"\x04step\x182 \x01(\v2\x0f.parley.v1.StepR\x04step\"\x9a\x01\n" +
+	"\x04step\x182 \x01(\v2\x0f.parley.v1.StepR\x04step\"\xd1\x01\n" +
 	"\x04Step\x12\x1a\n" +
 	"\baccepted\x18\x01 \x01(\bR\baccepted\x12\x12\n" +
 	"\x04fold\x18\x02 \x01(\rR\x04fold\x12\x16\n" +
@@ -5740,7 +5756,9 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04done\x18\x05 \x01(\x01R\x04done\x12\x1e\n" +
 	"\n" +
 	"validation\x18\x06 \x01(\tR\n" +
-	"validation\"\x97\x01\n" +
+	"validation\x12\x10\n" +
+	"\x03cut\x18\a \x01(\x04R\x03cut\x12#\n" +
+	"\rnot_converged\x18\b \x01(\tR\fnotConverged\"\x97\x01\n" +
 	"\aScanned\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05train\x18\x02 \x01(\fR\x05train\x12\x12\n" +

@@ -1,0 +1,83 @@
+package lanczos
+
+import (
+	"math"
+
+	"parley/internal/linalg"
+	"parley/internal/rows/batch"
+	"parley/trainer"
+)
+
+// This file tells singular values that are 0 from those that are merely too small to compute. A job is refused for the
+// first kind only. In doubt it saves its model, with a warning.
+
+// shape is the size of the data matrix.
+type shape struct{ rows, columns int64 }
+
+// rank returns the number of nonzero eigenvalues among the descending values, or the number of all if that is in doubt.
+// smallness is the sum of hostWorkers.smallness over the workers.
+//
+// The rest counts as 0 if rounding the data to float32 explains it, and a wide gap separates it from the others. It must
+// also be far below the entries of every row and column. Otherwise a huge one may merely hide the others.
+func (s shape) rank(values []float64, smallness float64) int {
+	// This is about the norm of a matrix of independent rounding errors, relative to the Frobenius norm of the data.
+	noise := rounding * (1/math.Sqrt(float64(s.rows)) + 1/math.Sqrt(float64(s.columns)))
+	n := countFrom(values, max(noise*noise*linalg.Sum(values), underflow))
+	if n == len(values) {
+		return n
+	}
+	const wideGap, farBelow = 1e4, 1e3 // ratios of squares
+	rest := max(values[n], -values[len(values)-1], underflow)
+	if n > 0 && values[n-1] < wideGap*rest || farBelow*rest*smallness > 1 {
+		return len(values)
+	}
+	return n
+}
+
+// magnitude is the geometric mean of some nonzero numbers, by their binary exponents. A few huge ones hardly move it.
+type magnitude struct{ exponents, count int }
+
+func (m *magnitude) add(x float64) {
+	if x != 0 {
+		_, exponent := math.Frexp(x)
+		m.exponents += exponent
+		m.count++
+	}
+}
+
+// inverseSquare returns 1 over the squared mean, or 0 if there are no numbers.
+func (m magnitude) inverseSquare() float64 {
+	if m.count == 0 {
+		return 0
+	}
+	return math.Ldexp(1, -2*m.exponents/m.count)
+}
+
+// smallness returns 1/x² for the smallest magnitude x of any row or column of a worker's data. Unlike a minimum, this
+// can be summed over the workers.
+func (p *hostWorkers) smallness(a trainer.Assignment) (largest float64, err error) {
+	columns := make([]magnitude, p.rows())
+	err = p.EachShard(a, func(rows *batch.CSR, trains func(i int) bool) {
+		for i := range rows.Rows() {
+			if !trains(i) {
+				continue
+			}
+			var row magnitude
+			scale := math.Sqrt(rowWeight(p.Plan, rows, i))
+			index, values, _ := rows.Known(i, int(p.Plan.Train.Columns))
+			for j, column := range index {
+				x := float64(values[j])
+				row.add(scale * x)
+				if p.solver.Center {
+					x -= p.mean[column]
+				}
+				columns[column].add(scale * x)
+			}
+			largest = max(largest, row.inverseSquare())
+		}
+	})
+	for _, column := range columns {
+		largest = max(largest, column.inverseSquare())
+	}
+	return largest, err
+}

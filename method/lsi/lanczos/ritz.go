@@ -1,0 +1,159 @@
+package lanczos
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"parley/internal/linalg"
+)
+
+// ritzPairs are the approximate eigenvalues and eigenvectors of AᵀA that the basis contains. The locked columns are
+// such vectors already. The others come from the part of T that belongs to the active columns: those that are neither
+// locked nor empty.
+type ritzPairs struct {
+	m         int
+	locked    []float64 // the eigenvalues of the locked columns
+	active    []int     // the indices of the active columns
+	spectrum  *linalg.Spectrum
+	values    []float64 // the eigenvalues of the active part, in descending order
+	vectors   []float64 // the last rows of its eigenvectors, or all of them
+	residuals []float64 // ‖AᵀA·x - θ·x‖ for each of the values θ and its vector x
+}
+
+// newRitzPairs decomposes T. r is the b×b factor of the next panel. whole says that the vectors will surely be needed.
+func newRitzPairs(p position, t, r []float64, b int, whole bool) *ritzPairs {
+	s := &ritzPairs{m: p.m}
+	for i := range p.m {
+		if i < p.locked {
+			s.locked = append(s.locked, t[i*p.m+i])
+		} else if t[i*p.m+i] > 0 {
+			s.active = append(s.active, i)
+		}
+	}
+	n := len(s.active)
+	if n == 0 {
+		return s
+	}
+	part := t[:0]
+	for _, i := range s.active {
+		for _, j := range s.active {
+			part = append(part, t[i*p.m+j])
+		}
+	}
+	rows := min(b, n)
+	if whole {
+		rows = n
+	}
+	s.spectrum = linalg.NewSpectrum(part, n)
+	s.values, s.vectors = s.spectrum.Eigen(rows)
+	// By the Lanczos relation a residual is ‖R·y‖, where y has the eigenvector's elements for the last block.
+	ends := make([]float64, b*n)
+	for row, i := range s.active[n-rows:] {
+		if i >= p.m-b {
+			copy(ends[(i-p.m+b)*n:], s.vectors[row*n:][:n])
+		}
+	}
+	s.residuals = make([]float64, n)
+	for i, x := range product(r, ends, n) {
+		s.residuals[i%n] += float64(x * x)
+	}
+	for i := range n {
+		s.values[i], s.residuals[i] = max(s.values[i], tiny), math.Sqrt(s.residuals[i])
+	}
+	return s
+}
+
+// ritzPair identifies a pair by its index among the locked pairs followed by the active ones.
+type ritzPair struct {
+	index int
+	value float64
+}
+
+// all returns the locked pairs followed by the active ones.
+func (s *ritzPairs) all() (pairs []ritzPair) {
+	for i, value := range slices.Concat(s.locked, s.values) {
+		pairs = append(pairs, ritzPair{i, value})
+	}
+	return pairs
+}
+
+// descending returns all pairs, with the largest value first.
+func (s *ritzPairs) descending() []ritzPair {
+	pairs := s.all()
+	slices.SortStableFunc(pairs, func(a, b ritzPair) int { return cmp.Compare(b.value, a.value) })
+	return pairs
+}
+
+// combination returns the m×n matrix Y for which V·Y has the vectors of the first n pairs, followed by a row with their
+// values. If there are fewer pairs, the last columns are 0.
+func (s *ritzPairs) combination(pairs []ritzPair, n int) []float64 {
+	size := len(s.active)
+	if len(s.vectors) < size*size {
+		_, s.vectors = s.spectrum.Eigen(size)
+	}
+	y := make([]float64, (s.m+1)*n)
+	for column, pair := range pairs[:min(n, len(pairs))] {
+		y[s.m*n+column] = pair.value
+		if pair.index < len(s.locked) {
+			y[pair.index*n+column] = 1
+			continue
+		}
+		for row, i := range s.active {
+			y[i*n+column] = s.vectors[row*size+pair.index-len(s.locked)]
+		}
+	}
+	return y
+}
+
+// countFrom returns how many of the values are at least least.
+func countFrom(values []float64, least float64) (n int) {
+	for _, value := range values {
+		if value >= least {
+			n++
+		}
+	}
+	return n
+}
+
+// reach is the largest ratio of singular values that one cycle resolves. The rounding errors of a float32 basis are
+// relative to its largest eigenvalue, so beside a smaller one they grow with the square of this ratio.
+const reach = 500
+
+// goal returns how many of the active pairs must converge in this cycle, and how many leading topics are then complete,
+// so that no larger value can be missing. last is the eigenvalue of the last topic.
+func (l *Lanczos) goal(p position, s *ritzPairs, last float64) (needed, complete int) {
+	needed, complete = min(countFrom(s.values, last), l.Topics), l.Topics
+	if slices.Contains(s.locked, last) { // only a converged value below it shows that none will rise above it
+		needed = min(needed+1, len(s.values))
+	}
+	endAt := func(n int) {
+		needed, complete = n, min(complete, n+countFrom(s.locked, s.values[n-1]))
+	}
+	if needed > 0 && s.values[0] > reach*reach*last {
+		endAt(countFrom(s.values, s.values[0]/(ownScale*ownScale)))
+	}
+	if kept := l.restartSize(p) - p.locked; needed > kept {
+		endAt(kept)
+	}
+	// A Krylov space has at most Block copies of an eigenvalue, except by chance. So if it has about that many, others
+	// may be missing. That matters only if they would displace clearly smaller values.
+	copies, clearly := max(2, l.Block-l.Block/8), float64(last*(1+max(5e-5, l.Tolerance)))
+	for i, n := 0, needed; i < n && i+copies <= len(s.values) && s.values[i] > clearly; i++ {
+		if s.equal(i, i+copies-1) {
+			end := i + copies
+			for end < n && s.equal(i, end) {
+				end++
+			}
+			endAt(min(end, n))
+		}
+	}
+	return needed, complete
+}
+
+// equal reports whether the active values i and j, with i < j, are too close to be told apart at their residuals and
+// at the rounding errors of the cycle.
+func (s *ritzPairs) equal(i, j int) bool {
+	uncertain := float64(50*slices.Max(s.residuals[i:j+1])) + float64(rounding*s.values[0])
+	return s.values[i]-s.values[j] <= min(uncertain+float64(1e-6*s.values[j]), 2e-3*s.values[j])
+}
