@@ -68,6 +68,6 @@ func onlyNonnegative(shards ShardLoader, manifest *plan.Manifest, kind string) S
 			row, files = row-files[0].Rows, files[1:]
 		}
 		return nil, param.Errorf(param.Invalid, "%s: row %d has the negative value %g in feature %d, but model.kind %s needs values of 0 or more: "+
-			"correct the data; in a table, numeric columns must be listed in data.features without standardize", files[0].Path, row+1, value, column+1, kind)
+			"correct the data, or use lsi", files[0].Path, row+1, value, column+1, kind)
 	}}
 }

@@ -16,13 +16,14 @@ func (o *trainOptions) addDraftFlags(c *cobra.Command) {
 	f, kinds := c.Flags(), kind.Names(kind.All)
 	f.Var((*labelFlag)(&o.Draft.Label), "label", "with DATA: the `column` to predict")
 	f.StringVar(&o.Draft.Model, "model", "", "with DATA: the `kind` of model: "+strings.Join(kinds, ", ")+
-		", or gam for an additive model (default: for a table, validation chooses between gam and gbdt)")
+		", pca for principal components, or gam for an additive model "+
+		"(default: for a table, validation chooses between gam and gbdt)")
 	f.StringVar(&o.Draft.Task, "task", "", "with DATA: whether the labels are for classification, regression or "+
 		"ranking, which needs data.group (default: guessed from the labels)")
 	f.BoolVar(&o.Draft.AllRows, "all-rows", false, "with DATA: "+allRowsUsage)
 	f.StringArrayVar(&o.Ignore, "ignore", nil,
 		"leave this `column` out of the features; short for data.read.COLUMN=ignore, and may be repeated")
-	completeFlag(c, "model", oneOf(kinds...))
+	completeFlag(c, "model", oneOf(append(kinds, "pca")...))
 	completeFlag(c, "task", oneOf("classification", "regression", "ranking"))
 	completeFlag(c, "ignore", cobra.NoFileCompletions)
 }

@@ -66,8 +66,11 @@ func (d *jobDraft) prepare() error {
 		return param.Errorf(param.Invalid, "%s: no column can be the label (numeric or categorical, with at least two distinct values), so no job can train on the data: add one", name)
 	}
 	d.assign()
-	if !d.supervised() && s.Sparse == nil && len(d.texts) == 0 && d.given.Data.Features == nil {
-		return param.Errorf(param.Invalid, "%s has no column of text to find topics in: name one with data.text=COLUMN, or list numeric ones in data.features", name)
+	if !d.supervised() && s.Sparse == nil {
+		d.chooseMatrix()
+	}
+	if !d.supervised() && s.Sparse == nil && len(d.texts) == 0 && d.matrix == nil {
+		return param.Errorf(param.Invalid, "%s has no column of text to find topics in, and none of numbers: name one with data.text=COLUMN, or list categorical ones in data.features", name)
 	}
 	if d.supervised() && s.Sparse == nil && len(d.texts) == 0 && !d.hasFeature() {
 		return param.Errorf(param.Invalid, "%s: no column other than the label %s can be a feature, so no job can train on the data: add some",
@@ -120,6 +123,8 @@ type jobDraft struct {
 	groups          rowGroups
 	copies          *rowCopies // nil unless the rows are split by them
 	mayFactorize    bool       // the user's settings allow the kind fm
+
+	matrix *tableMatrix // nil unless a job without labels decomposes other columns than text
 
 	exposure, weight *Column   // nil for none
 	counted          bool      // the weights are counts

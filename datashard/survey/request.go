@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"math"
 	"os"
 	"slices"
 	"strings"
@@ -219,24 +218,6 @@ func (d *jobDraft) inferredFeatures() {
 	}
 }
 
-// unsupervised writes the text columns and the model of a job without labels.
-func (d *jobDraft) unsupervised() {
-	if len(d.texts) > 0 && d.survey.Format != "text" { // its lines are the documents
-		d.line("  text: {field: %s}   # stop words, and very rare and very common terms, are left out", d.textField())
-	}
-	d.line("model: {kind: %s, topics: %d}   # more topics are more specific", d.given.Model.Kind, d.topics())
-}
-
-// topics is the rule of thumb for clusters, sqrt(rows / 2), up to the default of model.topics.
-func (d *jobDraft) topics() int64 {
-	s := d.survey
-	n := min(max(int64(math.Sqrt(float64(s.Rows)/2)), 2), 100)
-	if s.Sparse != nil {
-		return min(n, s.Sparse.Used)
-	}
-	return n
-}
-
 // checkBadRows rejects data with so many bad rows that they are more likely misread than dirty.
 func (d *jobDraft) checkBadRows() error {
 	s := d.survey
@@ -260,7 +241,7 @@ func (d *jobDraft) notes() (notes []string) {
 		return append(notes, d.events.notes(&d.given.Data)...)
 	}
 	if !d.supervised() {
-		return notes
+		return append(notes, d.matrixNotes()...)
 	}
 	guessed := (d.given.Model.Kind == "" || d.trees) && d.given.Model.Loss == "" && d.task == ""
 	switch unsure := guessed && d.survey.Label.Values.mayBeClassCode() && d.exposure == nil; {

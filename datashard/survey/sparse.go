@@ -36,6 +36,7 @@ type sparseAccumulator struct {
 	seen           []uint64 // bit set of columns
 	labels, perRow *columnAccumulator
 	text           []byte
+	sketch         *sparseSketch
 }
 
 // profileSparse profiles sparse rows unit by unit. Fit first finds a unit's bad rows, which are quarantined so that the
@@ -48,6 +49,8 @@ func (s *Survey) profileSparse(ctx context.Context, d *datashard.Scanner, loader
 	}
 	room := newBudget()
 	sums := sparseAccumulator{labels: newColumnAccumulator("label", room), perRow: newColumnAccumulator("nonzeros", room)}
+	s.sketch = new(sparseSketch)
+	sums.sketch = s.sketch
 	sums.out.Least, sums.out.Most = math.Inf(1), math.Inf(-1)
 	bad := badRows{reasons: map[string]int64{}}
 	for n := range m.FitUnits() {
@@ -88,6 +91,7 @@ func (s *sparseAccumulator) add(rows *batch.CSR, m *plan.Manifest) {
 		}
 		from, to := rows.Offsets[i], rows.Offsets[i+1]
 		s.rows++
+		s.sketch.add(rows.Columns[from:to], rows.Values[from:to])
 		s.text = appendLabel(s.text[:0], rows.Labels[i], m.Classes)
 		s.labels.add(s.text)
 		s.text = strconv.AppendUint(s.text[:0], uint64(to-from), 10)

@@ -57,6 +57,7 @@ type Survey struct {
 	folders int            // the number of trailing Columns that are partition keys
 	sampled []int64        // the position in the dataset of each row of the columns' samples
 	hashed  *hashSampler
+	sketch  *sparseSketch     // nil unless the rows are sparse
 	trials  *reservoirSampler // a larger sample of whole cells; it has no rows without Profiler.Trials
 
 	positions map[string]int // of the Columns, by name

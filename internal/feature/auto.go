@@ -148,7 +148,7 @@ func (f *Fit) finishAuto(t *Transform) error {
 		a, name := &f.auto[i], f.plan.config.Auto[i]
 		r := cell.AsCategory
 		switch {
-		case f.whyNotForTrees(name) != "":
+		case f.whyNotForTrees(name) != "", f.whyNotCounts(name) != "":
 			r = cell.AsIgnored
 		case t.config.Rules.Has(compat.TypeInference):
 			r = f.reading(name)
@@ -201,6 +201,8 @@ func (a *inferredColumnStats) finish(t *Transform, name string, r cell.Reading, 
 			b.set(a.moments, true, t.config.Rules)
 		}
 		t.config.Features = append(t.config.Features, featureSpec{Kind: numeric, Column: name, Scale: 1, Standardize: true})
+	case p.spec.Decomposition != nil && a.countBooleans(): // Decomposition.finish fits it
+		t.config.Features = append(t.config.Features, featureSpec{Kind: numeric, Column: name, Scale: 1, Binary: true})
 	case t.config.HashBits == 0 && a.values.full && t.config.Rules.Has(compat.IDNames) && coltype.IsIDName(name, t.config.Rules):
 		return nil // the id column gets no feature, and Fit.Dropped warns of that
 	case t.config.HashBits == 0 && a.values.full:

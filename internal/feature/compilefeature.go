@@ -84,6 +84,9 @@ func (c *planCompiler) readings() {
 		if !auto.Has(name) && c.repeatsFeatures(name, reading) {
 			continue
 		}
+		if reading == cell.AsNumber && c.spec.Decomposition != nil && r.isNumeric(name) {
+			continue // a draft lists the column because of this entry
+		}
 		numericLabel := reading == cell.AsNumber && r.Label != nil && r.Label.Column == name
 		numericTime := reading == cell.AsTime && r.Rules.Has(compat.NumericTimes) && r.isNumeric(name)
 		if !reading.HasFormat() && !auto.Has(name) && !numericLabel && !numericTime {

@@ -100,7 +100,8 @@ type featureSpec struct {
 	Slope string `json:"slope,omitempty"`
 	// Factors name further numeric columns by which the number of Slope is multiplied.
 	Factors []string `json:"factors,omitempty"`
-	// Binary says that the numbers of the training data were 0 and 1, so false and true are read as these.
+	// Binary says that false and true are read as 0 and 1. It is set if the training data had only these numbers, and
+	// for the listed features of a Decomposition.
 	Binary bool `json:"binary,omitempty"`
 	// Trend says that the column has datetimes, which are clamped to a range around the training data.
 	Trend bool `json:"trend,omitempty"`

@@ -94,7 +94,7 @@ func (c *datetimePartCounts) finish(t *Transform, name string, r cell.Reading, s
 	for _, part := range parts {
 		if part != coltype.TrendPart {
 			t.addClock(c, name, part)
-		} else if t.config.Rules.Has(compat.NumericTimes) {
+		} else if t.config.Rules.Has(compat.NumericTimes) && !spec.Decomposition.isNonnegative() {
 			b := fittedFeature{Indicator: c.without > 0}
 			b.set(c.days, true, t.config.Rules)
 			t.config.Features, t.fitted = append(t.config.Features, trendOf(name)), append(t.fitted, b)

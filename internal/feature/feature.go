@@ -77,6 +77,8 @@ type Spec struct {
 	Inference bool
 	// Trees says that the model uses only the order of numbers, and takes no text.
 	Trees bool `json:",omitempty"`
+	// Decomposition is nil unless the model factorizes the matrix of the features.
+	Decomposition *Decomposition `json:",omitempty"`
 	// KeepsSingles says that the default min_count of inferred columns is 1.
 	KeepsSingles bool `json:",omitempty"`
 	// Earlier is the packed WarmStartModel, or empty. Words and ZeroBased say how the columns of sparse rows are named
@@ -156,6 +158,7 @@ func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
 		c.readings()
 		c.assumeTimes()
 	}
+	c.decomposition()
 	c.warmStart()
 	c.plan.continueLexicon()
 	if err := c.err(); err != nil {

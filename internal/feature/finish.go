@@ -117,6 +117,9 @@ func (f *Fit) finishFeatures(t *Transform) error {
 	if f.plan.spec.Trees {
 		return f.finishForTrees(t)
 	}
+	if d := f.plan.spec.Decomposition; d != nil {
+		d.finish(t, f)
+	}
 	f.shareIndicators(t)
 	return nil
 }

@@ -120,8 +120,9 @@ func (f *Fit) Revised(t *Transform) []coltype.Decision {
 		}
 		if b := notes[name]; b != nil {
 			b.revise(&d, numbers[name], &f.profiles[i], uses[name] == 1)
+			f.plan.spec.Decomposition.explain(&d, numbers[name], &f.profiles[i])
 		}
-		if why := f.whyNotForTrees(name); why != "" || tooMany[name] {
+		if why := cmp.Or(f.whyNotForTrees(name), f.whyNotCounts(name)); why != "" || tooMany[name] {
 			d.As, d.Why = cell.AsIgnored, cmp.Or(why, whyTooMany(name))
 		}
 		if d.Why != coltype.WhyPlain || d.Missing > 0 {

@@ -189,6 +189,9 @@ func (f *Fit) categoryStatsOf(column, auto int) coltype.CategoryStats {
 	n.RowNumbers = f.profiles[column].Fractions+f.profiles[column].Others == 0 && f.numbersRows(column)
 	n.IDName = f.plan.config.Rules.Has(compat.IDNames) && coltype.IsIDName(f.plan.names[column], f.plan.config.Rules)
 	n.CodeName = f.plan.config.Rules.Has(compat.CodeNames) && coltype.IsCodeName(f.plan.names[column])
+	if f.plan.spec.Decomposition.mayCountTerm(&f.auto[auto].moments) {
+		n.IDName, n.CodeName = false, false
+	}
 	n.RatioName = f.profiles[column].Clocks > 0 && coltype.IsRatioName(f.plan.names[column])
 	n.DurationName = f.profiles[column].Durations > 0 && coltype.IsDurationName(f.plan.names[column])
 	return n
@@ -265,6 +268,8 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 		// Leave out the notes on outliers and on text. These models keep outliers, and Revised reports text columns.
 		if f.plan.spec.Trees || f.events != nil {
 			profile.Magnitudes, names.Words = stats.MagnitudeHistogram{}, 0
+		} else if f.plan.spec.Decomposition != nil {
+			profile.Magnitudes = stats.MagnitudeHistogram{}
 		}
 		if d := profile.Decision(name, f.plan.spec.Kinds[name], r, names); d != nil {
 			d.Doubt = r == cell.AsNumber && f.profiles[i].Strays() > 0 && f.plan.auto.Has(name)

@@ -50,7 +50,7 @@ func (b *fittedFeature) standIn(x float64) float64 {
 
 // finishInfinities lets the model learn an effect of its own for each infinity that the training data has. Trees get a
 // number beyond all others, which they can split off. In other models such a number would bend the slope of the finite
-// ones, so they get the mean and a feature that marks the rows, as for missing values.
+// ones, so they get the mean and a feature that marks the rows, as for missing values. A Decomposition gets neither.
 func (f *Fit) finishInfinities(t *Transform) {
 	for i, spec := range slices.Clone(t.config.Features) {
 		for _, sign := range []int{-1, 1} {
@@ -60,7 +60,7 @@ func (f *Fit) finishInfinities(t *Transform) {
 			b, end := &t.fitted[i], bit(float64(sign)*spec.Scale > 0)
 			ends := []float64{b.standIn(-1), b.standIn(1)}
 			switch seen := f.profiles[f.plan.index.Of(spec.Column)].Infinite[max(0, sign)] > 0; {
-			case b.Range == nil:
+			case b.Range == nil, f.plan.spec.Decomposition != nil:
 			case f.plan.spec.Trees:
 				// The stand-in lies this many times the range beyond the training data, so that finite numbers in new
 				// rows do not reach it either.

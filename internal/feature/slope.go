@@ -176,7 +176,8 @@ func (f *Fit) centerSlopes(t *Transform, i int) {
 		}
 		zero, unit := t.fitted[at].units(&r.Features[at])
 		mean, deviation, center := zero+own.Mean/unit, own.Deviation/unit, 0.0
-		if spec.isProduct() && len(spec.Factors) == 1 || len(spec.Factors) == 0 && r.categoryOf(spec.Parts) >= 0 {
+		hasMainEffects := spec.isProduct() && len(spec.Factors) == 1 || len(spec.Factors) == 0 && r.categoryOf(spec.Parts) >= 0
+		if hasMainEffects && !f.plan.spec.Decomposition.isNonnegative() {
 			center = mean
 		} else if len(spec.Factors) > 0 {
 			center = zero

@@ -141,6 +141,9 @@ func (n *numericCells) readBooleans(in *batchParser, column int) {
 func (f *Fit) markBinary(t *Transform) {
 	for i := range t.config.Features {
 		spec := &t.config.Features[i]
+		if spec.Binary && f.plan.spec.Decomposition != nil { // it has read booleans in the fit already
+			continue
+		}
 		if at := f.plan.index.Of(spec.Column); at >= 0 && f.columns[at].least == 0 && f.columns[at].most == 1 {
 			spec.Binary = t.config.Rules.Has(compat.BooleanDigits) && f.profiles[at].Fractions+f.profiles[at].Others == 0
 		}

@@ -4,7 +4,12 @@ package job
 type LSIOptions struct {
 	Block  int  `json:"block,omitempty" jsonschema:"minimum=1,maximum=256" jsonschema_description:"Block size: vectors multiplied per pass over the data, for lsi, rounded up to a multiple of 16; 16 by default."`
 	Center bool `json:"center,omitempty" jsonschema_description:"Whether lsi subtracts the mean of each column, which makes it a principal component analysis (PCA); false by default."`
+	// Standardize is nil unless the job sets it.
+	Standardize *bool `json:"standardize,omitempty" jsonschema_description:"Whether lsi standardizes all numeric columns of a table, or only those whose transform says so. By default it standardizes them unless data.features lists them."`
 }
+
+// PCAKind is the model.kind that is a principal component analysis with model.center.
+const PCAKind = "lsi"
 
 // Panel returns the number of vectors that a pass multiplies: Block, rounded up to the 16 that the kernel takes at once.
 func (o *LSIOptions) Panel() int { return ceilDiv(o.Block, 16) * 16 }

@@ -20,6 +20,9 @@ func enumFault(value string, allowed []string) string {
 	if strings.EqualFold(value, "gam") && slices.Equal(allowed, kind.Names(kind.All)) {
 		return "gam is an option of the linear kinds; use a kind such as logistic or linear, and set model.gam=true"
 	}
+	if strings.EqualFold(value, "pca") && slices.Equal(allowed, kind.Names(kind.All)) {
+		return "pca is an option of lsi; use that kind, and set model.center=true"
+	}
 	// Only data.read allows d/m/y.
 	if strings.EqualFold(value, "text") && slices.Contains(allowed, "d/m/y") {
 		return "text is not a column type; to make features of the words of a column, set data.text.field=COLUMN"

@@ -227,3 +227,17 @@ func TestRequests(t *testing.T) {
 	f.equal("the overrides", additive.expand(ranking.expand(nil)), []string{"model.loss=lambdarank", "model.gam=true"})
 	f.equal("the flags", []Draft{ranking, additive}, []Draft{{Model: "gbdt"}, {}})
 }
+
+func TestDraftedPCAAndItsUpdate(t *testing.T) {
+	f := newFixture(t)
+	f.write("points.csv", "x,y,z\n1,20,3\n2,10,5\n4,40,4\n3,70,9\n")
+	f.write("more.csv", "x,y,z,w\n5,30,,1\n2,50,,2\n")
+	m := f.train(Request{Path: "points.csv", Draft: Draft{Model: "pca"}, Output: "first"}).Job.Model
+	f.equal("the model", []any{m.Kind, m.Topics, m.Center, m.Standardize}, []any{"lsi", 3, true, new(true)})
+
+	update := Request{Path: "more.csv", Draft: Draft{Model: "pca"}, Overrides: []string{"model.init=first"}}
+	second := f.train(update).Job
+	f.equal("the update", []any{second.Model.Topics, len(second.Data.Features)}, []any{3, 3})
+	update.Overrides = append(update.Overrides, "model.standardize=false")
+	f.refuses(update.forced(), "an update keeps the units")
+}

@@ -97,12 +97,14 @@ func (d Draft) isData(path string, overrides []string) bool {
 	return err != nil && (likely || looksLikeRows(datafile.Head(path)))
 }
 
-// expand turns the values of flags that stand for keys into overrides: gam is an option of the linear kinds, and
-// ranking is a loss of trees.
+// expand turns the values of flags that stand for keys into overrides: gam is an option of the linear kinds, pca is
+// one of lsi, and ranking is a loss of trees.
 func (d *Draft) expand(overrides []string) []string {
 	switch d.Model {
 	case "gam":
 		d.Model, overrides = "", append(overrides, "model.gam=true")
+	case "pca":
+		d.Model, overrides = job.PCAKind, append([]string{"model.center=true"}, overrides...)
 	case "lambdarank":
 		d.Model, d.Task = "gbdt", "ranking"
 	}

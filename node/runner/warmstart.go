@@ -45,8 +45,8 @@ type inheritance struct {
 	columns   []string // the columns that the model reads; nil if its rows are sparse
 }
 
-// inherit returns the inheritance of a command line. It is empty unless model.init is a model with labels, of the kind
-// that the user expects.
+// inherit returns the inheritance of a command line. It is empty unless model.init is a model with labels or topics,
+// of the kind that the user expects.
 func (r *run) inherit(ctx context.Context, given *job.Job, task survey.Task) (in inheritance, err error) {
 	if given.Model.Init == "" {
 		return in, nil
@@ -61,8 +61,14 @@ func (r *run) inherit(ctx context.Context, given *job.Job, task survey.Task) (in
 	}
 	defer done()
 	earlier, err := m.MadeBy()
-	if err != nil || !earlier.Model.About().Supervised() || given.Model.Kind != "" && given.Model.Kind != m.Kind {
+	if err != nil || given.Model.Kind != "" && given.Model.Kind != m.Kind {
 		return in, err // the job reports another kind
+	}
+	if !earlier.Model.About().Supervised() {
+		if findsTopics(given) {
+			in.addMatrix(earlier, given)
+		}
+		return in, nil
 	}
 	if task != "" && earlier.Model.RowLoss().Labels.AreClasses() != (task == survey.Classification) {
 		return in, exit.Usagef("model.init: %s is not a model for %s: use another model, or another task",
@@ -103,6 +109,34 @@ func (in *inheritance) addModel(m *job.Model) {
 	if m.About().OrderOnly || m.Loss.Formula() != nil { // the other kinds imply their loss, or take the model's
 		in.add("model.loss", m.Loss)
 	}
+}
+
+// addMatrix adds the size of a topic model, and the columns that it has decomposed.
+func (in *inheritance) addMatrix(earlier, given *job.Job) {
+	in.add("model.topics", earlier.Model.Topics)
+	in.add("model.center", earlier.Model.Center)
+	switch d := &earlier.Data; {
+	case d.Text == nil && given.Data.Features == nil:
+		in.add("data.features", singleColumns(d.Features))
+		in.add("data.read", d.Read)
+		in.add("data.missing", d.Missing)
+	case d.Text != nil && given.Data.Features != nil: // beside listed features, the draft might not choose the text
+		in.add("data.text.field", d.Text.Field)
+	}
+}
+
+// singleColumns returns an item for each column of some features, since a job file cannot spell a list of columns as a
+// stored job does.
+func singleColumns(features []job.Feature) (items []job.Feature) {
+	for _, f := range features {
+		if f.Columns() == nil {
+			items = append(items, f)
+		}
+		for _, column := range f.Columns() {
+			items = append(items, f.Of(column))
+		}
+	}
+	return items
 }
 
 func (in *inheritance) addData(d, given *job.Data) {

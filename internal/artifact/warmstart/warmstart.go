@@ -87,6 +87,10 @@ func adopt(m *artifact.Model, j *job.Job) error {
 	if err := j.CheckCurves(&earlier.Model); err != nil {
 		return err
 	}
+	if is := j.Model.Standardize; is != nil && !reflect.DeepEqual(is, earlier.Model.Standardize) {
+		return param.Errorf(param.Invalid, "%s was not trained with model.standardize=%t, and an update keeps the units of its columns: remove the key, or use another model", name, *is)
+	}
+	j.Model.Standardize = earlier.Model.Standardize
 	j.ContinueModel(&earlier.Model)
 	if j.Model.OpenLoss != nil {
 		j.SetLoss(string(earlier.Model.Loss), earlier.Model.ExpectedLabel)

@@ -85,6 +85,13 @@ func Compile(s feature.Spec, names []string, sparse, hashed bool) (*feature.Plan
 // UsualLabel returns the column that is taken for the label because of its name, or "" if
 // there is none or the job names the label.
 func UsualLabel(s feature.Spec, names []string) string {
+	if name := namedLikeLabel(s, names); !needsNoLabel(s, name) {
+		return name
+	}
+	return ""
+}
+
+func namedLikeLabel(s feature.Spec, names []string) string {
 	if s.Label != nil || s.User != "" || s.Text != nil && s.Text.Label != "" {
 		return ""
 	}
@@ -370,7 +377,7 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	final.Lexicon, final.Languages = nil, f.languages
 	final.Read, _ = f.Readings()
 	final.Warnings = slices.Concat(final.Warnings, f.total().MissingCodes(), f.total().AmbiguousNumbers(f.spec.Read),
-		f.total().UnreadNotations(f.spec.Read))
+		f.total().UnreadNotations(f.spec.Read), undecomposedLabel(f.spec, m))
 	if final.Decisions, err = encode(f.Decisions()); err != nil {
 		return nil, err
 	}

@@ -21,6 +21,7 @@ func SpecFor(j *job.Job) feature.Spec {
 	s := SpecOf(&j.Data)
 	s.Target, s.Inference, s.Trees = targetOf(j), j.Model.Inference, j.Model.About().OrderOnly
 	s.FitsTrainingRows = !j.FitsHeldOutRows()
+	s.Decomposition = feature.DecompositionOf(j)
 	return s
 }
 

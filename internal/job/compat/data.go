@@ -74,4 +74,6 @@ const (
 	PaddedCodes    DataBehavior = 7 // the categories 02138 and 2138 match, if the training data has only one of them
 	Weeks          DataBehavior = 7 // trees get the week of the year of an inferred datetime
 	VectorLengths  DataBehavior = 7 // a model knows the lengths of the vectors among its inferred features
+
+	Decompositions DataBehavior = 8 // topic models get the numbers of a table without indicators, shifts or replaced outliers
 )
