@@ -43,6 +43,8 @@ class Model:
     # What ALS knows about its events, and its model does not: the types of users and items, and of the frame.
     _id_types = (pa.string(), pa.string())
     _polars = False
+    # The names of the columns, if an estimator has passed a table as a matrix.
+    _column_names: Sequence[str] | None = None
 
     def __init__(self, path: StrPath) -> None:
         if "://" in os.fspath(path):
@@ -291,6 +293,8 @@ class Model:
         the topic browser. `corpus` adds each topic's coherence, and example documents to the browser.
         """
         flags = ["--json", f"--top={top}"]
+        if terms is None and "vocabulary.txt" not in self._files:
+            terms = self._column_names
         if html is not None:
             flags.append(f"--html={Path(html).expanduser()}")
         with self._on_disk() as scratch:

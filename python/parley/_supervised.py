@@ -3,7 +3,6 @@
 import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from fnmatch import fnmatchcase
 from typing import Any, ClassVar
 
 import numpy as np
@@ -22,7 +21,6 @@ from ._importance import Importances
 from ._job import nest
 from ._kinds import AUTO, GAM
 from ._labels import checked_labels
-from ._lists import vector_columns
 from ._matrix import Matrix, column_names, numbers_of
 from ._model import Model
 from ._shap import contributions
@@ -377,16 +375,6 @@ class Supervised(Estimator):
             "run.epochs": self.epochs,
             "run.tolerance": self.tolerance,
         }
-
-    def _detect_vectors(self, keys: dict[str, Any]) -> None:
-        """Name a table's vectors, which a job would leave out of its inferred features. A draft finds them itself."""
-        features = keys.get("data.features") or []
-        if not self._contents or "model.kind" not in keys or any("ignore" not in feature for feature in features):
-            return
-        ignored = [str(pattern) for feature in features for pattern in np.atleast_1d(feature["ignore"])]
-        names = [name for name in self._contents if not any(fnmatchcase(name, pattern) for pattern in ignored)]
-        if vectors := vector_columns(keys["data.train"], names):
-            keys["data.read"] = {**dict.fromkeys(vectors, "number"), **keys.get("data.read", {})}
 
     def _list_features(self, keys: dict[str, Any]) -> None:
         """Set data.features where its default does not suit an estimator."""

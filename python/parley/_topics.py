@@ -4,19 +4,25 @@ import copy
 import math
 import os
 from dataclasses import KW_ONLY, dataclass
+from pathlib import Path
 from typing import Any, TypeVar
 
 import numpy as np
+import pyarrow as pa
 from numpy.typing import NDArray
 from sklearn.base import ClassNamePrefixFeaturesOutMixin, TransformerMixin
 from sklearn.utils.validation import check_array, check_is_fitted, check_non_negative
 
 from ._completion import complete
-from ._errors import InputError
+from ._errors import InputError, warn
 from ._estimator import Estimator
+from ._inputs import input_columns
+from ._lists import vector_columns
+from ._model import Model
 from ._scratch import scratch_directory
 from ._table import collected, content_of, is_table, table_of
 from ._unknown import explains_unknown
+from ._variance import Variance, shifts_and_scales, variance_of, warn_of_rounding
 
 Self = TypeVar("Self", bound="TopicModel")
 
@@ -34,13 +40,19 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
     def fit(self: Self, X: Any, y: Any = None) -> Self:
         """Find the topics of a matrix, a table, documents or a path. `y` is ignored."""
         X = table_of(X) if is_table(X) else X
-        # The command would standardize the columns of a table, which gives another decomposition.
-        numbers = is_table(X) and all(content_of(column) == "numbers" for column in X.columns)
+        numbers = is_table(X) and self._is_matrix(X)
         section = {"topics": self.n_components, "tolerance": self.tolerance, "passes": self.passes} | self._section()
         own = {f"model.{key}": value for key, value in section.items()}
         keys = self._job(self._begin(X, as_matrix=numbers) | own)
         self._detect_text(keys)
+        if "data.text.field" not in keys:
+            self._list_numbers(keys)
+            self._detect_vectors(keys)
+        if keys["model.kind"] == "lsi" and "model.init" not in keys and (self._contents or "data.train.path" in keys):
+            keys.setdefault("model.standardize", False)
         self._train(keys)
+        if numbers:
+            self.model_._column_names = X.column_names
         return self
 
     def partial_fit(self: Self, X: Any, y: Any = None) -> Self:
@@ -80,6 +92,43 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
     def _tensor(self, name: str) -> NDArray[np.float64]:
         return self.model_._arrays[name].astype(float)
 
+    def _combine(self, X: Any) -> NDArray[np.float64]:
+        """Return the sums of the topics, weighted by the rows of X."""
+        components, vectors = self.components_, check_array(X, accept_sparse=True)
+        if vectors.shape[1] != len(components):
+            raise InputError(f"X has {vectors.shape[1]} columns, but the model has {len(components)} topics")
+        return np.asarray(vectors @ components)
+
+    def _is_matrix(self, table: pa.Table) -> bool:
+        """Report whether a table is passed as a matrix, so that nothing is guessed from the names of its columns."""
+        contents, model = set(map(content_of, table.columns)), self.model or {}
+        if not contents <= {"numbers", "bool"}:
+            return False
+        if earlier := self._earlier():
+            return not earlier.takes_tables
+        names_columns = (self.data or {}).keys() & {"features", "read", "missing"} or ("bool" in contents and self.data)
+        return not (names_columns or model.get("standardize") or any(column.null_count for column in table.columns))
+
+    def _list_numbers(self, keys: dict[str, Any]) -> None:
+        """List the columns of a table without categories, so that none is taken for a label or a code by its name."""
+        if not self._contents or self.data:
+            return
+        earlier = self._earlier()
+        if "model.init" in keys and not (earlier and earlier.info["job"]["data"].get("features")):
+            return  # An update keeps the features that were inferred for its model.
+        known = input_columns(earlier._inputs.recipe) if earlier else set()  # They stay, even if they are empty now.
+        vectors = vector_columns(keys["data.train"], self._contents)
+        if all(of in ("numbers", "bool", None) or name in vectors for name, of in self._contents.items()):
+            names = [name for name, of in self._contents.items() if of or name in known]
+            if empty := sorted(self._contents.keys() - names):
+                warn(f"the model leaves out the columns whose values are all missing: {', '.join(empty)}")
+            keys["data.features"] = [{"numeric": names}]
+
+    def _earlier(self) -> Model | None:
+        """Return the model of `model.init`, if that is a local directory."""
+        init = (self.model or {}).get("init")
+        return Model(init) if init and Path(init).expanduser().is_dir() else None
+
     def _matrix(self, X: Any, reset: bool, allow_nan: bool = False) -> Any:
         values = super()._matrix(X, reset, allow_nan)
         if self.__sklearn_tags__().input_tags.positive_only:
@@ -98,10 +147,49 @@ class LSI(TopicModel):
 
     center: bool = False
 
+    def fit(self, X: Any, y: Any = None) -> "LSI":
+        """Find the topics of a matrix, a table, documents or a path. `y` is ignored."""
+        X = collected(X)
+        super().fit(X)
+        self._variance: Variance | None = None
+        # The data of a path may not fit in memory, so it is read only on demand.
+        self._path = X if isinstance(X, str | os.PathLike) else None
+        if self._path is None:
+            rows = self._rows(X)
+            self._variance = variance_of(self.run_, rows)
+            if self.center and isinstance(rows, np.ndarray):
+                warn_of_rounding(rows)
+        return self
+
+    def partial_fit(self, X: Any, y: Any = None) -> "LSI":
+        """Update the topics with new rows, without forgetting the earlier ones. The first call is `fit`."""
+        X = collected(X)
+        earlier = self._known_variance() if self.center and self.__sklearn_is_fitted__() else None
+        super().partial_fit(X)
+        if earlier is not None and self._path is None:
+            self._variance = variance_of(self.run_, self._rows(X), earlier)
+        return self
+
+    def inverse_transform(self, X: Any) -> NDArray[np.float64]:
+        """Return the rows that topic vectors X stand for, with the shape (rows, terms) and in the units of the data."""
+        return self._combine(X) * shifts_and_scales(self.model_)[1] + self.mean_
+
+    @property
+    def explained_variance_(self) -> NDArray[np.float64]:
+        """The variance of the training rows along each topic, as in PCA with `center`, and else in TruncatedSVD."""
+        return self._required_variance().of_topics.copy()
+
+    @property
+    def explained_variance_ratio_(self) -> NDArray[np.float64]:
+        """`explained_variance_` as shares of the total variance of the columns."""
+        variance = self._required_variance()
+        return variance.of_topics / variance.total
+
     @property
     def mean_(self) -> NDArray[np.float64]:
         """What is subtracted from each column: its mean with `center`, and otherwise 0."""
-        return self.model_._arrays.get("mean", np.zeros(self.model_.info["columns"])).astype(float)
+        shifts, scales = shifts_and_scales(self.model_)
+        return shifts + scales * self.model_._arrays.get("mean", 0.0)
 
     @property
     def components_(self) -> NDArray[np.float64]:
@@ -115,6 +203,20 @@ class LSI(TopicModel):
 
     def _section(self) -> dict[str, Any]:
         return {"kind": "lsi", "center": self.center or None}
+
+    def _known_variance(self) -> Variance | None:
+        check_is_fitted(self)
+        if getattr(self, "_variance", None) is None:  # Pickles of earlier releases lack both attributes.
+            self._variance = variance_of(self.run_, getattr(self, "_path", None))
+        return self._variance
+
+    def _required_variance(self) -> Variance:
+        if (variance := self._known_variance()) is None:
+            raise AttributeError(
+                "the explained variance is unknown, since it needs exactly the rows that the model was trained on: "
+                "fit on all rows at once, or use transform(X).var(axis=0)"
+            )
+        return variance
 
 
 @explains_unknown
@@ -202,10 +304,7 @@ class NMF(TopicModel):
 
     def inverse_transform(self, X: Any) -> NDArray[np.float64]:
         """Return X·H for topic vectors X, with the shape (rows, terms)."""
-        components, vectors = self.components_, check_array(X, accept_sparse=True)
-        if vectors.shape[1] != len(components):
-            raise InputError(f"X has {vectors.shape[1]} columns, but the model has {len(components)} topics")
-        return np.asarray(vectors @ components)
+        return self._combine(X)
 
     @property
     def components_(self) -> NDArray[np.float64]:

@@ -1,0 +1,119 @@
+"""The variance that the topics of LSI explain, by the definitions of scikit-learn, and the units of its columns."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+import scipy.sparse
+from numpy.typing import NDArray
+from sklearn.utils.sparsefuncs import mean_variance_axis
+
+from ._errors import ParleyError, warn
+from ._matrix import BATCH_VALUES
+from ._model import Model
+from ._train import Run
+
+
+@dataclass
+class Variance:
+    """The variance of the training rows along each topic, and its sum over all columns."""
+
+    rows: int
+    of_topics: NDArray[np.float64]
+    total: float
+
+
+class Moments:
+    """The mean of each column of a matrix that arrives in parts, and the sum of the squared deviations from it."""
+
+    def __init__(self) -> None:
+        self.rows = 0
+        self.mean: Any = 0.0
+        self.squares: Any = 0.0
+
+    def add(self, part: Any) -> None:
+        """Add the rows of an array or a CSR matrix."""
+        mean, variance = mean_variance_axis(part, 0) if scipy.sparse.issparse(part) else (part.mean(0), part.var(0))
+        rows, step = part.shape[0], mean - self.mean
+        share = rows / (self.rows + rows)
+        self.squares += rows * variance + self.rows * share * step**2
+        self.mean += share * step
+        self.rows += rows
+
+
+def variance_of(run: Run, rows: Any, earlier: Variance | None = None) -> Variance | None:
+    """Return the variance of a job's training rows, or None if the arguments do not determine it.
+
+    `rows` may be None. `earlier` is the variance before an update of a centered model.
+    """
+    section = run.model.info["job"]["model"]
+    if section.get("init") and earlier is None:
+        return None
+    squares = run.model._arrays["singular_values"].astype(float) ** 2
+    if section.get("center") and earlier is None:
+        count = int(run.model._arrays["rows"][0])
+        of_topics = squares / (count - 1)
+        return Variance(count, of_topics, of_topics.sum() / run.metrics["train"]["explained"])
+    columns, topics = Moments(), Moments()
+    components = np.ascontiguousarray(run.model._arrays["components"].T, float)
+    for part in _features(run.model, rows):
+        columns.add(part)
+        topics.add(part @ components)
+    count = columns.rows
+    if count != run.report["rows"] or run.model.info["job"]["data"].get("holdout"):
+        return None
+    if earlier is None:
+        # Only the training rows give the singular values, and the file of a path may have changed.
+        same = np.isclose((topics.squares + count * topics.mean**2).sum(), squares.sum(), rtol=1e-3, atol=0)
+        return Variance(count, topics.squares / count, columns.squares.sum() / count) if same else None
+    # The mean of all rows lies between those of the earlier and the new ones, so the earlier mean is not needed.
+    step, both = columns.mean - run.model._arrays["mean"], earlier.rows + count
+    total = earlier.total * (earlier.rows - 1) + columns.squares.sum() + step @ step * count * both / earlier.rows
+    return Variance(both, squares / (both - 1), total / (both - 1))
+
+
+def _features(model: Model, rows: Any) -> Iterator[Any]:
+    """Yield the features of rows in parts, as float64. There are none if some rows are bad, or cannot be read."""
+    if rows is None:
+        return
+    data = model.info["job"]["data"]
+    if model.takes_tables or not hasattr(rows, "shape") or data.keys() & {"text", "hash"} or data.get("scale", 1) != 1:
+        try:
+            rows = model.features(rows)
+        except ParleyError:
+            return
+    step = max(1, BATCH_VALUES * rows.shape[0] // max(rows.size, 16 * rows.shape[0], 1))
+    for first in range(0, rows.shape[0], step):
+        part = rows[first : first + step].astype(float)
+        if scipy.sparse.issparse(part):
+            part.sum_duplicates()
+        yield part
+
+
+def shifts_and_scales(model: Model) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
+    """Return what standardization subtracts from each column of a model, and what it then divides it by."""
+    shifts, scales = np.zeros(model.info["columns"]), np.ones(model.info["columns"])
+    transform, column = model._transform, 0
+    if transform["recipe"].get("hash_bits"):
+        return shifts, scales
+    for feature, fitted in zip(transform["recipe"].get("features", []), transform.get("blocks") or [], strict=True):
+        if feature.get("standardize"):
+            shifts[column], scales[column] = fitted.get("mean", 0), fitted["deviation"]
+        if feature["kind"] == "category":
+            column += len(fitted.get("values", [])) // max(1, len(feature.get("parts", [])))
+        else:
+            column += 1 + len(fitted.get("edges", []))
+        column += bool(fitted.get("indicator") or fitted.get("other"))
+    return shifts, scales
+
+
+def warn_of_rounding(matrix: NDArray[Any]) -> None:
+    """Warn of a column whose values are so close together, for their size, that float32 can hardly tell them apart."""
+    if matrix.dtype.kind not in "iuf" or np.can_cast(matrix.dtype, np.float32):
+        return
+    least, most = matrix.min(axis=0).astype(float), matrix.max(axis=0).astype(float)
+    for j in np.flatnonzero((most - least < 2.0**-16 * abs(least)) & (most - least > 2.0**-42 * abs(least))):
+        if (matrix[:, j].astype(np.float32) != matrix[:, j]).any():
+            warn(f"column {j} of X varies too little around {least[j]:g} for 32-bit floats: subtract its mean first")
+            return
