@@ -101,3 +101,10 @@ def test_warnings_of_the_job_are_issued(frame, estimator):
     with pytest.warns(ParleyWarning) as issued:
         estimator(2).fit("rows.csv")
     assert "missing_value_code" in [warning.message.code for warning in issued]
+
+
+@pytest.mark.parametrize("estimator", [LSI, NMF])
+def test_too_few_passes_give_a_warning(estimator):
+    with pytest.warns(ParleyWarning) as issued:
+        estimator(5, passes=3).fit(np.random.default_rng(0).random((300, 200)))
+    assert [warning.message.code for warning in issued] == ["not_converged"]
