@@ -127,7 +127,7 @@ func (h *fileHeader) position(path string, head []byte) string {
 func (d *decoder) readColumns(f *textFile, h *fileHeader, head []byte, separator byte) error {
 	switch format := d.listing.formatOfRows(&h.Unpacked); {
 	case format.name == "text":
-		h.Names = []string{"text"}
+		h.Names = []string{cmp.Or(d.source.LineColumn, "text")}
 	case format.name == "jsonl":
 		return d.readFirstFields(f, h, head)
 	case format.quotes:

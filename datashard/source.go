@@ -44,6 +44,8 @@ type Source struct {
 	InOrder bool `json:"-"`
 	// Fitted, if not nil, has a trained model's preprocessing, which is applied instead of fitting Spec.
 	Fitted *FittedInput
+	// LineColumn names the only column of the format text. It is "text" by default.
+	LineColumn string `json:",omitempty"`
 	// Like is set for a segment of a stream: it is the manifest of the stream's head, the first rows, to which the
 	// features were fitted. Spec must be that of the stream's job. Scan then returns a final manifest with the head's
 	// features, and nothing is fitted.

@@ -23,11 +23,12 @@ type Search struct {
 	norm  float64
 	top   int
 	found []Neighbour
+	floor float64 // the cosine to beat: that of the last of top rows, or -Inf while there are fewer
 }
 
 // NewSearch returns a search that keeps the top most similar rows. The query must not be all zeros.
 func NewSearch(query []float64, top int) *Search {
-	return &Search{query: query, norm: math.Sqrt(linalg.Dot(query, query)), top: top, found: []Neighbour{}}
+	return &Search{query: query, norm: math.Sqrt(linalg.Dot(query, query)), top: top, found: []Neighbour{}, floor: math.Inf(-1)}
 }
 
 // Add compares the vectors of the next rows with the query. Vectors of all zeros are skipped.
@@ -35,18 +36,26 @@ func (s *Search) Add(vectors []float64) {
 	for k := len(s.query); len(vectors) >= k; vectors = vectors[k:] {
 		v := vectors[:k]
 		if norm := math.Sqrt(linalg.Dot(v, v)); norm > 0 {
-			s.put(Neighbour{Row: s.Rows + 1, Cosine: linalg.Dot(s.query, v) / float64(norm*s.norm)})
+			s.offer(candidate{s.Rows + 1, v, norm})
 		}
 		s.Rows++
 	}
 }
 
-func (s *Search) put(n Neighbour) {
+// offer keeps a row if it is among the best so far. Rows must come in ascending order.
+func (s *Search) offer(c candidate) {
+	n := Neighbour{Row: c.row, Cosine: linalg.Dot(s.query, c.vector) / float64(c.norm*s.norm)}
+	if n.Cosine <= s.floor {
+		return
+	}
 	at, _ := slices.BinarySearchFunc(s.found, n, func(a, b Neighbour) int {
 		return cmp.Or(cmp.Compare(b.Cosine, a.Cosine), cmp.Compare(a.Row, b.Row))
 	})
 	if at < s.top {
 		s.found = slices.Insert(s.found[:min(len(s.found), s.top-1)], at, n)
+	}
+	if len(s.found) == s.top {
+		s.floor = s.found[s.top-1].Cosine
 	}
 }
 

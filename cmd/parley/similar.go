@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -12,9 +13,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/datashard"
 	"parley/internal/linalg/buffer"
 	"parley/internal/report/display"
 	"parley/internal/report/explain"
+	"parley/node/access"
 	"parley/node/exit"
 	"parley/predict"
 	"parley/predict/corpus"
@@ -27,12 +30,14 @@ type similarOptions struct {
 	data   dataOptions
 	top    int
 	asJSON bool
+
+	queries, queriesFormat string
 }
 
 func similarCommand() *cobra.Command {
 	var o similarOptions
 	c := &cobra.Command{
-		Use:   "similar MODEL CORPUS QUERY",
+		Use:   "similar MODEL CORPUS [QUERY]",
 		Short: "Find the documents of a corpus that are most similar to a query",
 		Long: `Similar ranks the documents of CORPUS by their cosine similarity to QUERY in topic space. It prints
 the number of each document, counted from 1, and its similarity, highest first. QUERY is a text, the
@@ -41,23 +46,44 @@ name of a text file, or - for standard input. Documents without known terms are 
 and each document's path, title and beginning. For a folder of documents, --json has each path, and
 --keep path adds it to the lines of a pipe.
 
+With --queries in place of QUERY, each row of a dataset is a query: a text, a sparse row or a row of
+a table. Each line then has the number of the query, that of the document, and their similarity. The
+dataset may be CORPUS, and a document then also finds itself. Queries without known terms get no
+lines, and are counted in a warning.
+
 The vectors of the corpus are cached, so further queries are fast until the model or the corpus changes.
 
 Exit codes: 0 success; 1 the model is corrupt; 2 usage error, model not found, or the corpus or
 query cannot be read.`,
 		Example: `  parley similar runs/news articles.jsonl 'shuttle launch delayed'
   parley similar runs/news articles.jsonl letter.txt --top 3 --keep id,title
+  parley similar runs/news articles.jsonl --queries articles.jsonl > neighbors.tsv
   echo 'hockey playoffs' | parley similar runs/news articles.jsonl - --json`,
-		Args:              exactArgs("MODEL", "CORPUS", "QUERY"),
+		Args:              o.checkArgs,
 		ValidArgsFunction: completeArgs(directories, anyFile, anyFile),
 	}
 	rowFlags(c, &o.rows)
 	keepFlag(c, &o.rows)
 	o.data.addLimitFlag(c, "corpus vectors and parsed rows")
-	c.Flags().IntVar(&o.top, "top", 10, "number of documents")
+	c.Flags().IntVar(&o.top, "top", 10, "number of documents for each query")
+	c.Flags().StringVar(&o.queries, "queries", "", "search for each row of the dataset at `PATH`, or - for standard input")
+	c.Flags().StringVar(&o.queriesFormat, "queries-format", "", "data format of --queries, such as text for a query on each line (default: detected, else as for --format)")
+	completeFlag(c, "queries-format", oneOf(datashard.Formats()...))
 	c.Flags().BoolVar(&o.asJSON, "json", false, "print a JSON array with an object for each document")
 	c.RunE = o.run
 	return c
+}
+
+func (o *similarOptions) checkArgs(c *cobra.Command, args []string) error {
+	switch {
+	case o.queries != "" && len(args) == 3:
+		return exit.Usagef("give either QUERY or --queries, not both")
+	case o.queries != "":
+		return exactArgs("MODEL", "CORPUS")(c, args)
+	case o.queriesFormat != "":
+		return exit.Usagef("--queries-format needs --queries")
+	}
+	return exactArgs("MODEL", "CORPUS", "QUERY")(c, args)
 }
 
 func (o *similarOptions) run(c *cobra.Command, args []string) error {
@@ -71,15 +97,21 @@ func (o *similarOptions) run(c *cobra.Command, args []string) error {
 		return exit.Usagef("%v", err)
 	}
 	o.rows.setPath(c, args[1])
+	if o.queries != "" {
+		return o.runQueries(c, args[0])
+	}
 	text, err := queryText(args[2], c.InOrStdin())
 	if err != nil {
 		return err
 	}
-	return withInput(c, &o.rows.Path, &o.rows.store, func() error { return o.search(c.Context(), args[0], text) })
+	return o.withCorpus(c, args[0], func(m *predict.Model, documents *corpus.Corpus) error {
+		return o.search(c.Context(), m, documents, text)
+	})
 }
 
 // similarDocument is a document that was found, with its kept columns.
 type similarDocument struct {
+	Query int64 `json:"query,omitempty"` // from 1, with --queries
 	predict.Neighbour
 	names  []string
 	values []string // as JSON
@@ -87,7 +119,8 @@ type similarDocument struct {
 
 // MarshalJSON adds the kept columns to the fields of the neighbor.
 func (d similarDocument) MarshalJSON() ([]byte, error) {
-	text, err := json.Marshal(d.Neighbour)
+	type fields similarDocument // without this method
+	text, err := json.Marshal(fields(d))
 	for i := 0; err == nil && i < len(d.names); i++ {
 		name, _ := json.Marshal(d.names[i]) // marshaling a string never fails
 		text = fmt.Appendf(text[:len(text)-1], ",%s:%s}", name, d.values[i])
@@ -106,8 +139,14 @@ func queryText(query string, in io.Reader) (string, error) {
 		if text, err = io.ReadAll(io.LimitReader(in, 1<<24)); err != nil {
 			return "", err
 		}
+		if err := checkSingleQuery(access.StdinName, text); err != nil {
+			return "", err
+		}
 	} else if info, err := os.Stat(query); err == nil && info.Mode().IsRegular() {
 		if text, err = os.ReadFile(query); err != nil {
+			return "", err
+		}
+		if err := checkSingleQuery(query, text); err != nil {
 			return "", err
 		}
 	} else if fileName.MatchString(query) {
@@ -122,8 +161,9 @@ func queryText(query string, in io.Reader) (string, error) {
 	return line, nil
 }
 
-func (o *similarOptions) search(ctx context.Context, model, query string) error {
-	stored, done, err := storage.OpenModel(ctx, model)
+// withCorpus calls f with the model and the corpus.
+func (o *similarOptions) withCorpus(c *cobra.Command, model string, f func(*predict.Model, *corpus.Corpus) error) error {
+	stored, done, err := storage.OpenModel(c.Context(), model)
 	if err != nil {
 		return err
 	}
@@ -135,23 +175,34 @@ func (o *similarOptions) search(ctx context.Context, model, query string) error 
 	if err != nil {
 		return err
 	}
+	return withInput(c, &o.rows.Path, &o.rows.store, func() error {
+		return o.rows.read(func(r offline.Reader, in offline.Input) error {
+			documents := &corpus.Corpus{Reader: r, Input: in, Model: m.Scorer, Cache: o.data.Open(false, printWarning)}
+			defer documents.Close()
+			return f(m, documents)
+		})
+	})
+}
+
+func (o *similarOptions) search(ctx context.Context, m *predict.Model, documents *corpus.Corpus, query string) error {
 	vector, err := queryVector(m, query)
 	if err != nil {
 		return err
 	}
-	return o.rows.read(func(r offline.Reader, in offline.Input) error {
-		documents := &corpus.Corpus{Reader: r, Input: in, Model: m.Scorer, Cache: o.data.Open(false, printWarning)}
-		defer documents.Close()
-		found, err := documents.Search(ctx, vector, o.top)
-		if err != nil {
-			return err
-		}
-		return o.print(ctx, documents, found, m.Document())
-	})
+	found, err := documents.Search(ctx, vector, o.top)
+	if err != nil {
+		return err
+	}
+	out := bufio.NewWriter(os.Stdout)
+	printObjects := func(objects []similarDocument) error { return printJSON(out, objects) }
+	return o.print(ctx, out, documents, corpus.Matches{Found: found}, m.Document(), printObjects)
 }
 
-func (o *similarOptions) print(ctx context.Context, documents *corpus.Corpus, found []predict.Neighbour, textColumn string) error {
+// print writes matches, with --json by printObjects, and flushes out. The matches of a single query have no Queries.
+func (o *similarOptions) print(ctx context.Context, out *bufio.Writer, documents *corpus.Corpus, matches corpus.Matches,
+	textColumn string, printObjects func([]similarDocument) error) error {
 	const captionBytes = 256
+	found := matches.Found
 	rows := buffer.Map(found, func(n predict.Neighbour) int64 { return n.Row - 1 })
 	kept, err := documents.Kept(ctx, rows, o.asJSON)
 	names := o.rows.Keep
@@ -164,24 +215,38 @@ func (o *similarOptions) print(ctx context.Context, documents *corpus.Corpus, fo
 	case o.asJSON:
 		objects := make([]similarDocument, len(found))
 		for i, n := range found {
-			objects[i] = similarDocument{n, names, kept[i]}
+			objects[i] = similarDocument{Neighbour: n, names: names, values: kept[i]}
 		}
-		return printJSON(os.Stdout, objects)
+		for i, query := range matches.Queries {
+			objects[i].Query = query
+		}
+		if err := printObjects(objects); err != nil {
+			return err
+		}
 	case terminalWidth() > 0:
 		captions, err := documents.Beginnings(ctx, rows, captionBytes, "path", "title", textColumn)
-		if err == nil {
-			showSimilar(os.Stdout, terminalWidth(), found, o.rows.Keep, kept, captions)
+		if err != nil {
+			return err
 		}
-		return err
+		showSimilar(out, terminalWidth(), matches, o.rows.Keep, kept, captions)
+	default:
+		printSimilar(out, matches, kept)
 	}
-	for i, n := range found {
-		display.Printf("%d\t%.6f", n.Row, n.Cosine)
+	return out.Flush()
+}
+
+// printSimilar prints tab-separated lines.
+func printSimilar(out io.Writer, matches corpus.Matches, kept [][]string) {
+	for i, n := range matches.Found {
+		if matches.Queries != nil {
+			display.Fprintf(out, "%d\t", matches.Queries[i])
+		}
+		display.Fprintf(out, "%d\t%.6f", n.Row, n.Cosine)
 		for _, value := range kept[i] {
-			display.Printf("\t%s", value)
+			display.Fprintf(out, "\t%s", value)
 		}
-		display.Println()
+		display.Fprintln(out)
 	}
-	return nil
 }
 
 // addPaths appends each document's path, as JSON, to its kept cells, if the corpus has one file per document. It
@@ -195,16 +260,22 @@ func addPaths(ctx context.Context, documents *corpus.Corpus, rows []int64, names
 	paths, err := documents.Beginnings(ctx, rows, pathBytes, "path")
 	for i, cells := range paths {
 		path, _ := json.Marshal(strings.Join(cells, "")) // marshaling a string never fails
-		kept[i] = append(kept[i], string(path))
+		kept[i] = append(slices.Clip(kept[i]), string(path))
 	}
 	return append(slices.Clip(names), "path"), err
 }
 
 // showSimilar prints a table for a terminal of some width.
-func showSimilar(out io.Writer, width int, found []predict.Neighbour, names []string, kept, captions [][]string) {
+func showSimilar(out io.Writer, width int, matches corpus.Matches, names []string, kept, captions [][]string) {
 	rows := [][]string{slices.Concat([]string{"row", "cosine"}, names, []string{"document"})}
-	for i, n := range found {
+	for i, n := range matches.Found {
 		rows = append(rows, slices.Concat([]string{fmt.Sprint(n.Row), fmt.Sprintf("%.3f", n.Cosine)}, kept[i], captions[i]))
+	}
+	if matches.Queries != nil {
+		rows[0] = slices.Insert(rows[0], 0, "query")
+	}
+	for i, query := range matches.Queries {
+		rows[i+1] = slices.Insert(rows[i+1], 0, fmt.Sprint(query))
 	}
 	showTable(out, width, rows)
 }
@@ -212,7 +283,7 @@ func showSimilar(out io.Writer, width int, found []predict.Neighbour, names []st
 // queryVector returns the vector of a text.
 func queryVector(m *predict.Model, query string) ([]float64, error) {
 	if m.Document() == "" {
-		return nil, exit.Usagef("%s has no vocabulary, so it cannot vectorize a query: train on text, or on a bag of words with its vocabulary", m.Stored.Dir())
+		return nil, exit.Usagef("%s has no vocabulary, so it cannot vectorize a query: give rows with --queries, or train on text, or on a bag of words with its vocabulary", m.Stored.Dir())
 	}
 	rows := m.Rows()
 	defer rows.Release()

@@ -3,6 +3,8 @@ package als
 import (
 	"math"
 	"slices"
+
+	"parley/internal/linalg"
 )
 
 // quantized has the panels of an Index rounded to 8 bits. A single query is limited by memory bandwidth, so it
@@ -38,6 +40,6 @@ func (q *quantized) filter(s *selection) (excludes func(panel int) bool) {
 		var estimates [panelSize]float32
 		mulCodes(&estimates, s.Vector, q.codes[panel*size:][:size])
 		least := float32(float64(s.floor)/float64(q.steps[panel]) - slack)
-		return s.floor > underflow && firstAtLeast(estimates[:], least) == panelSize
+		return s.floor > underflow && linalg.FirstAtLeast(estimates[:], least) == panelSize
 	}
 }

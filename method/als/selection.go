@@ -3,6 +3,8 @@ package als
 import (
 	"math"
 	"slices"
+
+	"parley/internal/linalg"
 )
 
 // selection collects the k best items of a query.
@@ -29,26 +31,11 @@ func (s *selection) excludes(norm float32) bool {
 
 // offer adds those of the items that the user has not seen and whose scores are among the best so far.
 func (s *selection) offer(items []Scored, scores []float32) {
-	for i := firstAtLeast(scores, s.floor); i < len(scores); i += 1 + firstAtLeast(scores[i+1:], s.floor) {
+	for i := linalg.FirstAtLeast(scores, s.floor); i < len(scores); i += 1 + linalg.FirstAtLeast(scores[i+1:], s.floor) {
 		if item := items[i].Item; !contains(s.Seen, item) {
 			s.add(Scored{item, scores[i]})
 		}
 	}
-}
-
-// firstAtLeast returns the index of the first score that is at least floor, or len(scores) if there is none.
-func firstAtLeast(scores []float32, floor float32) (i int) {
-	for ; i+8 <= len(scores); i += 8 {
-		s := scores[i : i+8 : i+8]
-		if !(s[0] < floor && s[1] < floor && s[2] < floor && s[3] < floor &&
-			s[4] < floor && s[5] < floor && s[6] < floor && s[7] < floor) {
-			break
-		}
-	}
-	for i < len(scores) && scores[i] < floor {
-		i++
-	}
-	return i
 }
 
 func (s *selection) add(item Scored) {

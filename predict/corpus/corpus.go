@@ -19,7 +19,7 @@ import (
 // version is part of all keys. It must be raised when the layout of an entry, or a model's vectors, change.
 const version = 1
 
-// Corpus is a dataset as a topic model reads it. The caller sets the exported fields, and searches it once.
+// Corpus is a dataset as a topic model reads it. The caller sets the exported fields, and does not change them afterwards.
 type Corpus struct {
 	Reader offline.Reader
 	Input  offline.Input
@@ -30,6 +30,7 @@ type Corpus struct {
 	filesKey string           // cache key from the model and the file stamps; empty if they are not trusted
 	rowsKey  string           // cache key from the model and the hash of the rows
 	data     *offline.Dataset // nil until it is needed
+	warned   bool             // the warnings about the rows have been given
 }
 
 // summary is cached when all rows have been read without an error.
@@ -48,8 +49,11 @@ func (c *Corpus) key(data string) string {
 }
 
 // identify sets filesKey and rowsKey. It reads the data to hash its rows, unless the cache already has that hash for
-// the current stamps of the files.
+// the current stamps of the files. Later calls keep the keys, so that all passes see the same rows.
 func (c *Corpus) identify(ctx context.Context) error {
+	if c.rowsKey != "" || c.data != nil {
+		return nil
+	}
 	stamp, changed := c.Input.Stamp(ctx, c.Model.Stored)
 	if c.Cache.Trusts(changed) {
 		c.filesKey = c.key(stamp)
@@ -88,7 +92,7 @@ func (c *Corpus) Close() {
 }
 
 // Vectors calls f with the vectors of consecutive documents, in order. They are valid during the call. Documents
-// without known terms have zeros.
+// without known terms have zeros. f may call the methods of c.
 func (c *Corpus) Vectors(ctx context.Context, f func(vectors []float64)) error {
 	if err := c.identify(ctx); err != nil {
 		return err
@@ -102,7 +106,10 @@ func (c *Corpus) vectors(ctx context.Context, f func([]float64), skip func(block
 	var blocks int
 	known := json.Unmarshal(c.Cache.Load(c.rowsKey, "summary", nil), &s) == nil
 	if known {
-		blocks = c.loadVectors(f, skip)
+		blocks = c.loadVectors(ctx, f, skip)
+	}
+	if err := context.Cause(ctx); err != nil {
+		return err
 	}
 	if !known || int64(blocks)*offline.BatchRows < s.Rows {
 		notes, err := c.computeVectors(ctx, blocks, f)
@@ -115,21 +122,24 @@ func (c *Corpus) vectors(ctx context.Context, f func([]float64), skip func(block
 			c.Cache.Store(c.rowsKey, "summary", text)
 		}
 	}
-	for _, message := range s.Warnings {
-		c.Reader.Warn(message)
+	if !c.warned {
+		for _, message := range s.Warnings {
+			c.Reader.Warn(message)
+		}
 	}
+	c.warned = true
 	return nil
 }
 
 // loadVectors passes the cached blocks to f, up to the first one that is missing, and returns their number.
-func (c *Corpus) loadVectors(f func([]float64), skip func(block int) bool) (blocks int) {
+func (c *Corpus) loadVectors(ctx context.Context, f func([]float64), skip func(block int) bool) (blocks int) {
 	var entry []byte
 	for ; ; blocks++ {
 		if skip(blocks) {
 			continue
 		}
 		entry = c.Cache.Load(c.rowsKey, fmt.Sprint("vectors-", blocks), entry)
-		if entry == nil {
+		if entry == nil || ctx.Err() != nil {
 			return blocks
 		}
 		f(buffer.View[float64](entry))

@@ -1,6 +1,7 @@
 package corpus
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -117,6 +118,44 @@ func TestSketches(t *testing.T) {
 			if diff := cmp.Diff(want.Found(), must(open().Search(t.Context(), query, top))); diff != "" {
 				t.Errorf("mean %v: %s", mean, diff)
 			}
+		}
+	}
+}
+
+// TestSearchAll: a corpus that is searched for itself in several passes gives the results of single queries.
+func TestSearchAll(t *testing.T) {
+	const top = 100
+	m, path := must(predict.Open("../../model/testdata/news")), filepath.Join(t.TempDir(), "corpus.txt")
+	if err := os.WriteFile(path, []byte(strings.Repeat("moon\nxyzzy\nice moon\ngoal team orbit\n", 520)), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for _, cache := range []*shardcache.Cache{nil, must(shardcache.Open(t.TempDir(), 1<<30, time.Now))} {
+		var warnings []string
+		c := &Corpus{Input: offline.Input{Path: path}, Model: m.Scorer, Cache: cache}
+		c.Reader.Warn = func(text string) { warnings = append(warnings, text) }
+		defer c.Close()
+		got, passes := map[int64][]predict.Neighbour{}, 0
+		err := c.SearchAll(t.Context(), c, top, func(m Matches) error {
+			for i, query := range m.Queries {
+				got[query] = append(got[query], m.Found[i])
+			}
+			passes++
+			return nil
+		})
+		if err != nil || passes != 2 || len(got) != 3*520 || len(warnings) != 1 || !strings.HasPrefix(warnings[0], "520 of 2080") {
+			t.Fatalf("%v; %d passes, %d queries, warnings %q", err, passes, len(got), warnings)
+		}
+		var all []float64
+		if err := c.Vectors(t.Context(), func(v []float64) { all = append(all, v...) }); err != nil {
+			t.Fatal(err)
+		}
+		for _, query := range []int{1, 1024, 1025, 1748, 1749, 2079, 2080} {
+			if diff := cmp.Diff(must(c.Search(t.Context(), all[(query-1)*m.Dim:][:m.Dim], top)), got[int64(query)]); diff != "" {
+				t.Errorf("query %d: %s", query, diff)
+			}
+		}
+		if err := c.SearchAll(t.Context(), c, top, func(Matches) error { return os.ErrClosed }); !errors.Is(err, os.ErrClosed) {
+			t.Errorf("a failed write gives %v", err)
 		}
 	}
 }

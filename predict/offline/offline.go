@@ -37,6 +37,7 @@ type Input struct {
 	// data if HasColumns is set, even when it is empty.
 	Columns    []string
 	HasColumns bool
+	LineColumn string `json:",omitempty"` // as in datashard.Source
 
 	Labeled bool     // labels and weights are read as in training; otherwise they are optional and ignored
 	Keep    []string // distinct columns whose raw values each Batch has
@@ -141,7 +142,7 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 		return s, err
 	}
 	s.Path, s.Vocab, s.Where, s.Unlabeled, s.Keep = in.Path, in.Vocab, in.Where, !in.Labeled, in.Keep
-	s.Version, s.AsOf = job.TableVersion(in.Version), in.AsOf
+	s.Version, s.AsOf, s.LineColumn = job.TableVersion(in.Version), in.AsOf, in.LineColumn
 	known := cmp.Or(in.Format, job.FormatAt(in.Path)) // which does not list the objects below a URL
 	if in.Format == "" && !in.HasColumns && takesDocuments(m) && job.HoldsDocumentsWith(in.Path, "text") {
 		known = job.Documents
