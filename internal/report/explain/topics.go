@@ -139,7 +139,7 @@ func setExplained(topics []Topic, m *artifact.Model) error {
 	if err != nil {
 		return err
 	}
-	if j.Data.Weight != nil && j.Run.Rules < 9 { // the solver ignored the weights, and took rows of weight 0 for zeros
+	if j.Data.Weight != nil && !j.WeightsSVD() { // the solver ignored the weights, and took rows of weight 0 for zeros
 		return nil
 	}
 	squares := make([]float64, len(topics))
