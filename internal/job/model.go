@@ -26,7 +26,7 @@ type Model struct {
 	ALSOptions
 	Tolerance float64 `json:"tolerance,omitempty" jsonschema:"exclusiveMinimum=0,exclusiveMaximum=1" jsonschema_description:"Convergence tolerance. For lsi: the residual ‖Aᵀu - σv‖/σ₁ of each singular triplet, 1e-6 by default. For nmf: the relative decrease of the objective in a pass, 1e-5 by default. For lda: that of the held-out perplexity, 0.001 by default unless model.passes or run.stop is set. For als: that of the objective, 0.001 by default unless model.passes is set."`
 	LSIOptions
-	Passes      int         `json:"passes,omitempty" jsonschema:"minimum=1,maximum=1000000" jsonschema_description:"Maximum number of passes over the data; by default 200 for lsi, 100 for lda, 500 for nmf and 50 for als."`
+	Passes      int         `json:"passes,omitempty" jsonschema:"minimum=1,maximum=1000000" jsonschema_description:"Maximum number of passes over the data; by default 1000 for lsi, 100 for lda, 500 for nmf and 50 for als."`
 	MultiClass  string      `json:"multi_class,omitempty" jsonschema:"enum=multinomial,enum=ovr" jsonschema_description:"Multiclass strategy of softmax: multinomial (the default) or ovr (one-vs-rest logistic regression)."`
 	ClassWeight ClassWeight `json:"class_weight,omitempty" jsonschema:"enum=balanced" jsonschema_description:"Corrects class imbalance, for classifiers: balanced weights rows in inverse proportion to their class frequency, and a mapping such as {0: 1, 1: 5} gives each class its weight; none by default."`
 	// Threshold is nil for a probability of 0.5, or a margin of 0. It does not affect the parameters.

@@ -66,7 +66,8 @@ func (r *run) keepEarlierRules(ctx context.Context, j *job.Job) {
 		return
 	}
 	_ = artifact.EachEvent(j.Output, func(e artifact.Event) { pinned = e.Tables.Pin(pinned) }) // there may be none
-	if pinned.SameSettings(earlier) {
+	if pinned.WithDefaultsOf(earlier).SameSettings(earlier) {
+		*j = *j.WithDefaultsOf(earlier)
 		j.Run.Rules, j.Data.Rules = earlier.Run.Rules, earlier.Data.Rules
 	}
 }
@@ -108,7 +109,7 @@ func (r *run) finishedReport(ctx context.Context, j *job.Job) (report *artifact.
 		return nil, false, another("another job")
 	}
 	trainMoved, testMoved := followMove(&earlier.Data.Train, &j.Data.Train), followMove(earlier.Data.Test, j.Data.Test)
-	if !tables.Pin(j).SameSettings(earlier) || saved != model.SHA256() {
+	if !tables.Pin(j).WithDefaultsOf(earlier).SameSettings(earlier) || saved != model.SHA256() {
 		return nil, false, another("another job")
 	}
 	j = new(*j)

@@ -76,6 +76,19 @@ func TestInterruptedJobs(t *testing.T) {
 	}
 }
 
+// TestResumeEarlierDefault: a job file that leaves model.passes open is still the job that 0.5.0 has begun.
+func TestResumeEarlierDefault(t *testing.T) {
+	longTest(t)
+	p := placeInterrupted(t, "4066534c", "lsi")
+	p.write("job.yaml", "{data: {train: {path: /proc/self/cwd/documents.csv}, text: {field: text, max_terms: 40}}, "+
+		"model: {kind: lsi, topics: 5}, output: /proc/self/cwd/out}")
+	for _, want := range []string{"from the checkpoint of round", "has already finished"} {
+		if o := p.run("train", "job.yaml", "--resume"); o.code != exitDone || !strings.Contains(o.stderr, want) {
+			t.Errorf("want %q: %+v", want, o)
+		}
+	}
+}
+
 // singularValues returns those of the lsi model in an output directory.
 func (p *place) singularValues(output string) (values []float64) {
 	p.t.Helper()

@@ -53,7 +53,7 @@ var kinds = []Kind{
 		Space: []string{"model.rank=8..256", "model.l2=1..1000", "model.alpha=0.1..100"}},
 
 	{Name: "lsi", For: "topics", Component: "topic", Dense: true, Method: "lanczos", tensors: topicTensors,
-		Keys:    map[string]string{"topics": "100", "tolerance": "1e-6", "block": "16", "passes": "200", "center": Optional, "standardize": Optional},
+		Keys:    map[string]string{"topics": "100", "tolerance": "1e-6", "block": "16", "passes": "1000", "center": Optional, "standardize": Optional},
 		Workers: 4}, // few, since each sends a block of dense vectors in every pass
 
 	{Name: "lda", For: "topics", Component: "topic", Dense: true, Method: "online_em", tensors: dirichletTensors,

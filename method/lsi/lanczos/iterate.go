@@ -100,7 +100,8 @@ func (l *Lanczos) estimate(p position, epoch int, s *ritzPairs, c *control) (end
 		}
 	}
 	stalled := onlyRounding && c.progress.epoch > 0 && worst > 0.9*c.progress.residual
-	c.complete, c.progress = complete, c.progress.afterCheck(epoch, worst, tolerance)
+	c.complete = max(complete, min(c.best, p.locked)) // what earlier cycles have shown still holds
+	c.progress = c.progress.afterCheck(epoch, worst, tolerance)
 	if stalled {
 		c.stalls++
 		c.progress.next = epoch + 2
