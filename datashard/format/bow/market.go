@@ -157,7 +157,7 @@ func (m *Matrix) readEntries(add func(row, column uint64, value float64) error) 
 			err = add(m.row, m.column, value)
 		}
 		if err == nil && value*m.mirror != 0 && m.row != m.column {
-			err = add(m.column, m.row, value*m.mirror)
+			err = add(m.column, m.row, float64(value*m.mirror))
 		}
 		if err != nil {
 			return err
