@@ -44,6 +44,9 @@ func (j *Job) SparseCounts() bool {
 // of a range's state that were added later.
 func (j *Job) MayHaveShortState() bool { return j.Run.Rules < 3 }
 
+// HasRoughTopics reports whether the job's saved nmf model finds a row's topic weights by coordinate descent alone.
+func (j *Job) HasRoughTopics() bool { return j.Run.Rules < 9 }
+
 // Renewed returns the job under this release's training rules. A job is renewed once its features are fitted.
 func (j *Job) Renewed() *Job {
 	if j.Run.Rules == RunRules {

@@ -80,6 +80,8 @@ type Settings struct {
 	Units   objective.Units // of a custom loss
 	// MaxGradient clips the gradient of each row; 0 for no bound.
 	MaxGradient float64
+	// RoughTopics is job.Job.HasRoughTopics of a saved model.
+	RoughTopics bool
 	// Rule is nil if the model takes no local steps.
 	Rule Rule
 }
@@ -100,7 +102,7 @@ var constructors = map[string]func(s *Settings) (trainer.Model, error){
 	"gbdt":      newTrees,
 	"lsi":       func(s *Settings) (trainer.Model, error) { return lsi.New(s.Model.Topics, s.Model.Center) },
 	"lda":       func(s *Settings) (trainer.Model, error) { return lda.New(s.Model.Topics), nil },
-	"nmf":       func(s *Settings) (trainer.Model, error) { return nmf.New(s.Model.Topics, s.Model.L1, s.Model.L2), nil },
+	"nmf":       newNMF,
 }
 
 // New returns a model of the kind that s.Model names. A network from New can only predict; to train it, mlp.New must
@@ -122,6 +124,10 @@ func New(s Settings) (trainer.Model, error) {
 
 func newLinear(s *Settings) (trainer.Model, error) {
 	return linear.New(s.Model.ObjectiveIn(s.Units, s.Labels), s.Rule), nil
+}
+
+func newNMF(s *Settings) (trainer.Model, error) {
+	return nmf.New(s.Model.Topics, s.Model.L1, s.Model.L2, !s.RoughTopics), nil
 }
 
 func newSoftmax(s *Settings) (trainer.Model, error) {

@@ -17,15 +17,24 @@ import (
 
 // Model evaluates and transforms. It is safe for concurrent use.
 type Model struct {
-	topics int
-	l1, l2 float64
-	mu     sync.Mutex
-	of     *float32  // identifies the weights for which gram is cached; they must not change
-	gram   []float64 // H·Hᵀ
+	topics  int
+	l1, l2  float64
+	refines bool
+	mu      sync.Mutex
+	of      *float32         // identifies the weights for which gram is cached; they must not change
+	gram    []float64        // H·Hᵀ
+	exact   func() []float64 // returns the same from ExactGram, which few models need
 }
 
-// New returns a model with the given number of topics, and the job's penalties l1 and l2.
-func New(topics int, l1, l2 float64) *Model { return &Model{topics: topics, l1: l1, l2: l2} }
+// New returns a model with the given number of topics, and the job's penalties l1 and l2. Without refines it
+// never uses an ExactSolver, which preserves the predictions of models from before release 0.6.0.
+func New(topics int, l1, l2 float64, refines bool) *Model {
+	return &Model{topics: topics, l1: l1, l2: l2, refines: refines}
+}
+
+// CloseFit is the share of the data's squared norm below which a squared error is too small for coordinate descent and
+// float32 sums. Their errors are about 1e-7 of that norm, which is then the default tolerance of 1e-5.
+const CloseFit = 0.01
 
 // AddGram adds AᵀA to gram, for a row-major matrix A with k columns.
 func AddGram(gram []float64, a []float32, k int) {
@@ -43,6 +52,8 @@ func AddGram(gram []float64, a []float32, k int) {
 type solver struct {
 	weights     []float32
 	gram        []float64
+	exact       func() []float64 // nil unless the model refines
+	refiner     ExactSolver
 	terms       int
 	l1, l2      float64
 	b, w, slack []float64 // for a document x: b = H·x, its row w of W, and slack = b - gram·w
@@ -56,8 +67,12 @@ func (m *Model) solver(weights []float32) *solver {
 	if m.of != &weights[0] {
 		m.of, m.gram = &weights[0], make([]float64, k*k)
 		AddGram(m.gram, weights[:terms*k], k)
+		if m.refines {
+			m.exact = sync.OnceValue(func() []float64 { return ExactGram(weights[:terms*k], k) })
+		}
 	}
-	return &solver{weights: weights, gram: m.gram, terms: terms, l1: float64(m.l1 * float64(terms)), l2: float64(m.l2 * float64(terms)),
+	return &solver{weights: weights, gram: m.gram, exact: m.exact, terms: terms,
+		l1: float64(m.l1 * float64(terms)), l2: float64(m.l2 * float64(terms)),
 		b: make([]float64, k), w: make([]float64, k), slack: make([]float64, k)}
 }
 
@@ -70,7 +85,8 @@ func (s *solver) solve(rows *batch.CSR, i int) (unknown int) {
 	clear(s.w)
 	linalg.AddRows(s.b, index, values, s.weights)
 	copy(s.slack, s.b)
-	for range sweeps {
+	converged := false
+	for sweep := 0; sweep < sweeps && !converged; sweep++ {
 		change, largest := 0.0, 0.0
 		for k, old := range s.w {
 			row := s.gram[k*len(s.w):][:len(s.w)]
@@ -84,11 +100,26 @@ func (s *solver) solve(rows *batch.CSR, i int) (unknown int) {
 			}
 			largest = max(largest, s.w[k])
 		}
-		if change <= tolerance*largest {
-			break
-		}
+		converged = change <= tolerance*largest
+	}
+	explained := linalg.Dot(s.w, s.b) + linalg.Dot(s.w, s.slack)
+	if s.exact != nil && (!converged || explained > (1-CloseFit)*linalg.SumSquares(values)) {
+		s.refine()
 	}
 	return unknown
+}
+
+// refine makes s.w and s.slack exact.
+func (s *solver) refine() {
+	gram, k := s.exact(), len(s.w)
+	for i, b := range s.b {
+		s.slack[i] = b - s.l1
+	}
+	s.refiner.Gram, s.refiner.L2 = gram, s.l2
+	s.refiner.Solve(s.w, s.slack)
+	for i, b := range s.b {
+		s.slack[i] = b - linalg.Dot(gram[i*k:][:k], s.w)
+	}
 }
 
 // Evaluate adds the squared norm and the squared reconstruction error of each row for which keep is true to a summary.

@@ -5,6 +5,9 @@
 // each range updates its columns of H. W is never stored. For n rows and m columns the objective is
 //
 //	½‖X - WH‖² + m·(l1·‖W‖₁ + l2/2·‖W‖²) + n·(l1·‖H‖₁ + l2/2·‖H‖²)
+//
+// Workers compute the loss as the difference between ½‖X‖² and what the topics explain. If these are nearly equal, as
+// with a huge row or column, float32 cannot tell whether it still falls. The job then goes on in float64: see stage.
 package hals
 
 import (
@@ -50,7 +53,10 @@ type sums struct {
 	norms   []float64 // the squared norms of the rows of H; only worker 0 contributes them
 	weight  float64   // the total sample weight
 	loss    float64
+	squares float64 // ½‖X‖², which is the loss without topics
 	penalty float64 // the penalty of H per unit of sample weight; only from worker 0
+	// In the stage exact, these are the weighted count of the nonzeros of X, and the sum of their binary exponents.
+	nonzeros, exponents float64
 }
 
 func newSums(k int) sums {
@@ -58,16 +64,28 @@ func newSums(k int) sums {
 }
 
 func (s *sums) fields() record.Fields {
-	return record.Fields{s.gram, s.totals, s.norms, &s.weight, &s.loss, &s.penalty}
+	return record.Fields{s.gram, s.totals, s.norms, &s.weight, &s.loss, &s.penalty, &s.squares, &s.nonzeros, &s.exponents}
 }
 
 // progress is the solver's state other than H. It is the same on all ranges.
 type progress struct {
 	objective float64 // the objective measured in the last round
-	done      bool
+	stage     stage
 }
 
-func (p *progress) fields() record.Fields { return record.Fields{&p.objective, &p.done} }
+// stage says how the next round computes. Checkpoints store its value.
+type stage int
+
+const (
+	fast  stage = iota // by coordinate descent in float32
+	done               // training has ended
+	exact              // by nmf.ExactSolver in float64
+	// The values after exact count the exact rounds in a row that have hardly changed the objective. A single one may be
+	// chance, since XᵀW is still rounded to float32.
+	lastExact = exact + 2
+)
+
+func (p *progress) fields() record.Fields { return record.Fields{&p.objective, &p.stage} }
 
 // Server returns the part of the method that runs on parameter servers, which is m itself for every range.
 func (m Method) Server(param.Span) ps.Method { return m }

@@ -17,8 +17,8 @@ func TestLayout(t *testing.T) {
 	m.Job.Model.Topics = 1
 	r := ps.NewRange(ps.Spec{Span: param.Span{Hi: 3}, Width: 1, Workers: 1, PerTally: 1, Method: m})
 	for round := range param.Round(2) {
-		// XᵀW, and then WᵀW, the column sum of W, the squared norm of H, weight, loss and penalty.
-		change := linalg.AppendWords([]float32{4, 8, 0}, []float64{2, 7, 1, 10, 3, 0.5})
+		// XᵀW, and then WᵀW, the column sum of W, the squared norm of H, weight, loss, penalty, ½‖X‖² and two counts.
+		change := linalg.AppendWords([]float32{4, 8, 0}, []float64{2, 7, 1, 10, 3, 0.5, 20, 0, 0})
 		if _, err := r.Push(ps.Push{Round: round, Change: change}); err != nil {
 			t.Fatal(err)
 		}

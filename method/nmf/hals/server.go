@@ -9,6 +9,7 @@ import (
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
 	"parley/internal/storage/record"
+	"parley/method/nmf"
 	"parley/ps"
 	"parley/ps/optim"
 )
@@ -17,6 +18,7 @@ import (
 type solver struct {
 	Method
 	progress
+	first   param.Key // of the range
 	columns int       // the number of terms in the range
 	h       []float32 // their columns of H; in the last range the column sums of W follow
 	sums    sums
@@ -27,16 +29,39 @@ type solver struct {
 // NewState implements ps.FullBatch. H starts with random numbers.
 func (m Method) NewState(spec ps.Spec) ps.State {
 	n := int(min(spec.Span.Hi, m.Tail) - spec.Span.Lo)
-	s := &solver{Method: m, columns: n / m.topics(), h: make([]float32, spec.Span.Len()), sums: newSums(m.topics())}
+	s := &solver{Method: m, first: spec.Span.Lo, columns: n / m.topics(), h: make([]float32, spec.Span.Len()),
+		sums: newSums(m.topics())}
 	s.prior = m.newPrior(len(s.h))
 	s.hessian = make([]float64, len(s.sums.gram))
 	if m.Job.Model.Init == "" { // in a warm start, new terms start at 0
-		first := linalg.Mix(m.Job.Run.Seed) + uint64(spec.Span.Lo)
 		for i := range s.columns * m.topics() {
-			s.h[i] = float32(linalg.Mix(first+uint64(i))>>40+1) * 0x1p-24
+			s.randomize(i, 0)
 		}
 	}
 	return &ps.DenseState{Solver: s}
+}
+
+// randomize sets s.h[i] to a number in (0, 1] that depends only on the seed, its key and the round.
+func (s *solver) randomize(i int, round param.Round) {
+	first := linalg.Mix(s.Job.Run.Seed+uint64(round)<<32) + uint64(s.first)
+	s.h[i] = float32(linalg.Mix(first+uint64(i))>>40+1) * 0x1p-24
+}
+
+// restartUnused draws the topics that no row uses anew, and reports whether there were any. They would otherwise stay 0
+// for good, as happens when one column dwarfs the others. It leaves those that l1 may have removed, and it gives up
+// after some rounds, since the data may not need all topics.
+func (s *solver) restartUnused(round param.Round) (restarted bool) {
+	const rounds = 30
+	l1, _ := s.penalties(round)
+	if l1 > 0 || s.updates() || int(round) >= min(rounds, s.Job.Run.Epochs/2) || s.stage == fast && !s.balances(round) {
+		return false
+	}
+	for topic, total := range s.sums.totals {
+		for column := 0; total == 0 && column < s.columns; column++ {
+			s.randomize(column*s.topics()+topic, round+1)
+		}
+	}
+	return slices.Contains(s.sums.totals, 0)
 }
 
 func (s *solver) Weights() []float32                    { return s.h }
@@ -72,6 +97,10 @@ func (s *solver) Step(round param.Round, xtw []float32) {
 		x, b := make([]float32, k*topicmath.Lanes), make([]float32, k*topicmath.Lanes)
 		for ; first < end; first += topicmath.Lanes {
 			lo, hi := first*k, min(first+topicmath.Lanes, end)*k
+			if s.stage >= exact {
+				s.solveExactly(s.h[lo:hi], xtw[lo:hi], scales, float64(l1*weight))
+				continue
+			}
 			toLanes(x, s.h[lo:hi], k, 0)
 			toLanes(b, xtw[lo:hi], k, float32(l1*weight))
 			nnls.Solve(x, b, 0.01, 10)
@@ -83,8 +112,57 @@ func (s *solver) Step(round param.Round, xtw []float32) {
 		tail[i] = float32(s.sums.totals[i]) / scales[i]
 	}
 	objective := s.sums.loss + float64(weight*s.sums.penalty)
-	s.done = round > 0 && !s.balances(round-1) && s.objective-objective <= s.Job.Model.Tolerance*objective
+	restarted := s.restartUnused(round)
+	if !restarted {
+		s.stage = s.nextStage(round, objective)
+	}
 	s.objective = objective
+}
+
+// solveExactly updates some columns of H in float64, and multiplies each by scales.
+func (s *solver) solveExactly(h, xtw, scales []float32, l1 float64) {
+	nnls := nmf.ExactSolver{Gram: s.hessian}
+	for k := len(scales); len(h) > 0; h, xtw = h[k:], xtw[k:] {
+		x, b := linalg.Doubles(h[:k]), slices.Repeat([]float64{-l1}, k)
+		linalg.AddScaled(b, linalg.Doubles(xtw[:k]), 1)
+		nnls.Solve(x, b)
+		linalg.Multiply(h[:k], linalg.Singles(x), scales)
+	}
+}
+
+// nextStage returns the stage after a round that has measured the given objective.
+func (s *solver) nextStage(round param.Round, objective float64) stage {
+	fall, negligible := s.objective-objective, s.Job.Model.Tolerance*objective
+	switch {
+	case round == 0 || s.balances(round-1):
+		return fast
+	case s.stage >= exact:
+		if math.Abs(fall) > s.exactThreshold(objective) {
+			return exact
+		} else if s.stage < lastExact {
+			return s.stage + 1
+		}
+		return done
+	// Exact steps never raise the objective, so a rise shows that coordinate descent has failed.
+	case objective < nmf.CloseFit*s.sums.squares || fall < -negligible:
+		return exact
+	case fall <= negligible:
+		return done
+	}
+	return fast
+}
+
+// exactThreshold returns the change of the objective that is negligible in the stage exact.
+func (s *solver) exactThreshold(objective float64) float64 {
+	// A loss that tends to 0 keeps falling by the same share, so its change is compared with the size of the data
+	// instead. That takes the geometric mean of the values, which a huge row or column hardly moves.
+	exponent := 2 * s.sums.exponents / max(s.sums.nonzeros, math.SmallestNonzeroFloat64)
+	if perfect := 1e-4 * math.Ldexp(s.sums.nonzeros, int(exponent)); objective <= perfect {
+		return s.Job.Model.Tolerance * perfect
+	}
+	// Beside a huge column, a round may gain only the share objective/squares of what is left.
+	const crawling = 1e-5
+	return s.Job.Model.Tolerance * objective * min(1, objective/(crawling*s.sums.squares))
 }
 
 // Progress implements ps.ProgressReporter.
@@ -93,12 +171,14 @@ func (s *solver) Progress(int64) optim.Progress {
 }
 
 // scales returns a multiplier for each row of H. In the first rounds it equalizes that topic's L2 penalties in W and H,
-// which minimizes their sum: m·‖w‖²/s² = n·s²·‖h‖² gives a fourth root. Later it is 1.
+// which minimizes their sum: m·‖w‖²/s² = n·s²·‖h‖² gives a fourth root. Later it is 1, except in the stage exact,
+// where the topic of a huge row would take thousands of rounds to find that scale.
 func (s *solver) scales(round param.Round) []float32 {
 	k := s.topics()
 	scales := slices.Repeat([]float32{1}, k)
+	balances := s.balances(round) || s.stage >= exact && s.Job.Model.L1 == 0 && !s.updates()
 	for i, norm := range s.sums.norms {
-		if own := s.sums.gram[i*k+i]; s.balances(round) && own > 0 && norm > 0 {
+		if own := s.sums.gram[i*k+i]; balances && own > 0 && norm > 0 {
 			scales[i] = float32(math.Sqrt(math.Sqrt(float64(s.Tail) / float64(k) * own / (s.sums.weight * norm))))
 		}
 	}

@@ -17,6 +17,7 @@ import (
 type workers struct {
 	Method
 	trainer.DenseWorkers
+	progress
 	h      []float32 // all parameters, followed by padding for SIMD loads
 	gram   []float64 // H·Hᵀ
 	prior  prior
@@ -36,14 +37,13 @@ func (w *workers) RoundBytes(workers, concurrent int) int64 {
 // WorkerBytes implements trainer.WorkerSizer: a worker has a table and a contribution.
 func (w *workers) WorkerBytes() int64 { return 2 * 4 * int64(w.Plan.Keys) }
 
-func (w *workers) Read(front *trainer.Worker) (done bool, err error) {
+func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
 	if w.h == nil {
 		w.h = make([]float32, int(w.Plan.Keys)+topicmath.Padded(1))
 		w.prior = w.newPrior(int(w.Plan.Keys))
 	}
-	var p progress
 	for id, span := range w.Plan.Ranges {
-		fields := p.fields()
+		fields := w.progress.fields()
 		if w.updates() {
 			fields = record.Fields{fields, w.prior.hessian, w.prior.h[span.Lo:span.Hi]}
 		}
@@ -52,11 +52,15 @@ func (w *workers) Read(front *trainer.Worker) (done bool, err error) {
 		}
 	}
 	k := w.topics()
-	w.gram = make([]float64, k*k)
-	nmf.AddGram(w.gram, w.h[:w.Tail], k)
+	if w.stage >= exact {
+		w.gram = nmf.ExactGram(w.h[:w.Tail], k)
+	} else {
+		w.gram = make([]float64, k*k)
+		nmf.AddGram(w.gram, w.h[:w.Tail], k)
+	}
 	_, l2 := w.penalties(w.Round)
 	w.solver = topicmath.NewLeastSquares(w.gram, k, l2*float64(w.Plan.Train.Columns))
-	return p.done, nil
+	return w.stage == done, nil
 }
 
 // pass is one worker's work in a round. It solves for topicmath.Lanes rows at a time.
@@ -70,6 +74,8 @@ type pass struct {
 	weights []float32 // the sample weights of the pending rows
 	b, x    []float32 // the pending rows' X·Hᵀ - l1 and their W, one row per SIMD lane
 	rows, w []float32
+	exactB  [topicmath.Lanes][]float64 // b in the stage exact
+	refiner nmf.ExactSolver
 }
 
 func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
@@ -79,6 +85,7 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 	p.out = &trainer.Contribution{Scalars: p.fields().Len(), Pool: &w.parts}
 	p.l1, p.l2 = w.penalties(w.Round)
 	p.l1, p.l2 = p.l1*float64(w.Plan.Train.Columns), p.l2*float64(w.Plan.Train.Columns)
+	p.refiner = nmf.ExactSolver{Gram: w.gram, L2: p.l2}
 	if err := w.EachShard(a, p.add); err != nil {
 		return nil, err
 	}
@@ -109,9 +116,13 @@ func (p *pass) add(rows *batch.CSR, trains func(i int) bool) {
 		for j, x := range p.w[:k] {
 			p.b[j*topicmath.Lanes+lane] = x - float32(p.l1)
 		}
+		if p.stage >= exact {
+			p.gatherExactly(lane, index, values, weight)
+		}
 		p.weights = append(p.weights, float32(weight))
 		p.weight += weight
-		p.loss += float64(weight / 2 * linalg.SumSquares(values))
+		squares := float64(weight / 2 * linalg.SumSquares(values))
+		p.loss, p.squares = p.loss+squares, p.squares+squares
 		p.out.Rows++
 		if len(p.weights) == topicmath.Lanes {
 			p.solve()
@@ -120,6 +131,34 @@ func (p *pass) add(rows *batch.CSR, trains func(i int) bool) {
 			p.flush()
 		}
 	}
+}
+
+// gatherExactly sets a lane's exactB, and counts the row's nonzeros.
+func (p *pass) gatherExactly(lane int, index []uint32, values []float32, weight float64) {
+	p.exactB[lane] = slices.Repeat([]float64{-p.l1}, p.topics())
+	linalg.AddRows(p.exactB[lane], index, values, p.h[:p.Tail])
+	for _, x := range values {
+		if _, exponent := math.Frexp(float64(x)); x != 0 {
+			p.nonzeros, p.exponents = p.nonzeros+weight, p.exponents+float64(weight*float64(exponent))
+		}
+	}
+}
+
+// addExactly improves a lane's row of W in float64, and adds it to the sums.
+func (p *pass) addExactly(lane int, weight float64) {
+	k := p.topics()
+	x := make([]float64, k)
+	for j := range x {
+		x[j] = float64(p.x[j*topicmath.Lanes+lane])
+	}
+	p.refiner.Solve(x, p.exactB[lane])
+	for j := range x {
+		p.w[j] = float32(weight * x[j])
+		linalg.AddScaled(p.sums.gram[j*k:][:k], x, weight*x[j])
+	}
+	linalg.AddScaled(p.totals, x, weight)
+	p.loss -= float64(weight * linalg.Dot(x, p.exactB[lane]))
+	p.terms[lane].Scatter(p.table, p.w)
 }
 
 // solve finds the rows of W for the pending documents, and adds them to the sums.
@@ -131,6 +170,10 @@ func (p *pass) solve() {
 	clear(p.w)
 	for lane, weight := range p.weights {
 		p.terms[lane].Prefetch(p.table, k, len(p.terms[lane].Counts))
+		if p.stage >= exact {
+			p.addExactly(lane, float64(weight))
+			continue
+		}
 		root := float32(math.Sqrt(float64(weight)))
 		for j := range k {
 			x := p.x[j*topicmath.Lanes+lane]
