@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
 
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/selfcheck"
@@ -132,9 +133,21 @@ func (Hooks) Measure(m *artifact.Model) (measured []float64, text []byte, err er
 // score of 1, and so a squared norm of 1.
 const minNorm = 0.5
 
-// Warnings warns if the vectors have shrunk to 0, or if the model is no better than recommending the most popular
-// items. It compares the two on the test or holdout set, or else on the validation events of the search.
+// mostRise is the factor by which the saved model's loss may exceed that of a pass. In exact arithmetic it never does,
+// except for the first pass, whose loss lacks a part of the penalty.
+const mostRise = 1.02
+
+// Warnings warns if training has not converged, if the vectors have shrunk to 0, or if the model is no better than
+// recommending the most popular items. It compares the two on the test or holdout set, or else on the validation events
+// of the search.
 func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
+	if j := r.Plan.Job; r.Fixed && j.Model.Tolerance > 0 {
+		all = append(all, param.Warningf("not_converged", "als has used all of its %d passes, and may not have reached model.tolerance %v: "+
+			"raise model.passes, or set model.confidence to log if some events have very large weights", j.Run.Epochs, j.Model.Tolerance))
+	} else if train := r.Summaries[plan.SetTrain]; len(r.Losses) > 1 && train.MeanLoss() > mostRise*slices.Min(r.Losses[1:]) {
+		all = append(all, param.Warningf("not_converged", "the saved model has the loss %.4g, although an earlier pass had %.4g, since rounding errors "+
+			"grow with the largest confidence: set model.confidence to log, or lower model.alpha", train.MeanLoss(), slices.Min(r.Losses[1:])))
+	}
 	if len(r.Measured) > 0 && r.Measured[0] < minNorm {
 		all = append(all, param.Warningf("vectors_near_zero", "model.l2 %g has shrunk all vectors nearly to 0, so the recommendations "+
 			"are not personalized: lower model.l2, or train on more events", r.Plan.Job.Model.L2))

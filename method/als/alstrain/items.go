@@ -144,7 +144,8 @@ func (s *itemSolver) eachBlock(part func(lo, hi int)) {
 // the identity in that basis.
 func (s *itemSolver) beginEpoch(gradients []float32) {
 	s.start.epoch++
-	converged := s.Tolerance > 0 && s.start.epoch > 2 && s.loss-s.sums.loss <= s.Tolerance*s.sums.loss
+	// A loss that has clearly risen is no sign of convergence, but of users that were solved too roughly.
+	converged := s.Tolerance > 0 && s.start.epoch > 2 && math.Abs(s.loss-s.sums.loss) <= s.Tolerance*s.sums.loss
 	s.last, s.loss = converged || s.start.epoch == s.Epochs-1, s.sums.loss
 	s.eachBlock(func(lo, hi int) { copy(s.start.vectors[lo:hi], s.vectors[lo:hi]) })
 

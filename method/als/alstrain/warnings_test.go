@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"parley/internal/diagnostics/selfcheck"
+	"parley/internal/job"
 	"parley/internal/numeric/metric"
 	"parley/internal/plan"
 )
@@ -15,6 +16,39 @@ func TestGainWithinNoiseWarns(t *testing.T) {
 		r := &selfcheck.Result{Plan: &plan.Plan{Train: new(plan.Manifest)}, Summaries: map[plan.Set]*metric.Summary{plan.SetHoldout: {Ranking: ranking}}}
 		if got := (Hooks{}).Warnings(r); len(got) != want {
 			t.Errorf("a gain of %v has the warnings %v", gain, got)
+		}
+	}
+}
+
+func TestNotConvergedWarns(t *testing.T) {
+	for name, c := range map[string]struct {
+		allPasses        bool
+		tolerance, saved float64
+		warnings         int
+	}{
+		"converged":            {false, 0.001, 2, 0},
+		"out of passes":        {true, 0.001, 2, 1},
+		"the passes asked for": {true, 0, 2, 0},
+		"saved model worse":    {false, 0.001, 2.2, 1},
+	} {
+		r := &selfcheck.Result{Plan: &plan.Plan{Job: new(job.Job), Train: new(plan.Manifest)}, Fixed: c.allPasses,
+			Losses: []float64{1, 3, 2}, Summaries: map[plan.Set]*metric.Summary{plan.SetTrain: {Rows: 1, Weight: 1, Loss: c.saved}}}
+		r.Plan.Job.Model.Tolerance = c.tolerance
+		if got := (Hooks{}).Warnings(r); len(got) != c.warnings {
+			t.Errorf("%s: the warnings are %v", name, got)
+		}
+	}
+}
+
+func TestRisingLossIsNotConvergence(t *testing.T) {
+	for loss, want := range map[float64]bool{90: false, 99.99: true, 100.01: true, 110: false} {
+		o := settings{Rank: 1, Epochs: 50, Tolerance: 0.001}
+		o.L2 = 1
+		s := newItemSolver(o, 0, 1)
+		s.start.epoch, s.loss, s.sums = 5, 100, &sums{users: square{1}, items: square{1}, loss: loss}
+		s.beginEpoch(make([]float32, o.width()))
+		if s.last != want {
+			t.Errorf("from the loss 100 to %v, convergence is %t", loss, s.last)
 		}
 	}
 }
