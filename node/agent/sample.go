@@ -138,6 +138,7 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 	}
 	if !j.IsStream() && scaled {
 		s.Frequent = sample.Frequent()
+		s.IllConditioned = selfcheck.Conditioning(shaped, train, sample, s)
 	}
 	s.Optimum = selfcheck.Optimum(shaped, sample, s)
 	drawn := &choice.Sample{Sample: sample, Job: shaped, Train: train, Transform: d.Transform(), MaxRows: datashard.SampleRows, Resample: draw}

@@ -1,7 +1,7 @@
 // Package selfcheck checks a job's result, and warns where the model is likely to be poor: not
 // converged, worse than the null model, or miscalibrated. docs/reference/warnings.md lists the codes.
 //
-// A trainer calls OfSample and Optimum before training, for what the rows alone show. The coordinator
+// A trainer calls OfSample, Conditioning and Optimum before training, for what the rows alone show. The coordinator
 // calls OfResult after the last evaluation. All functions are pure.
 package selfcheck
 
@@ -104,7 +104,9 @@ func notConverged(r *Result, train *metric.Summary) *param.Warning {
 	if j.EpochsSelectOptimizer() {
 		advice += ", with optimizer.kind set to " + j.Optimizer.Kind
 	}
-	switch {
+	switch ill := illConditioned(r); {
+	case ill != nil:
+		return ill
 	case r.Exhausted && j.Run.Tolerance == 0:
 		return warning("not_converged", "%s has used all of its %d epochs without converging: %s", j.Optimizer.Kind, j.Run.Epochs, advice)
 	case r.Exhausted:

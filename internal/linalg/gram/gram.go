@@ -166,7 +166,8 @@ func (s *Sum) unpack(block, triangle []float64) {
 	}
 }
 
-// MeanSquare returns the mean of the squares of a row's nonzero values, counting the 1 of its bias as one of them.
+// MeanSquare returns the mean of the squares of a row's nonzero values, counting the 1 of its bias as one of them. It
+// scales the damping of Newton's method, and is bounded so that a huge row cannot make all steps vanish.
 func MeanSquare(values []float32) float64 {
-	return (linalg.SumSquares(values) + 1) / float64(len(values)+1)
+	return min(1<<20, (linalg.SumSquares(values)+1)/float64(len(values)+1))
 }

@@ -29,6 +29,9 @@ const (
 	thoroughKeys = 256
 	// The default tolerances of newton. With the exact Hessian it is tighter, since more precision costs few passes.
 	exactTolerance, iterativeTolerance = 1e-3, 1e-2
+	// strictTolerance is the default of newton and quasi_newton on ill-conditioned rows, where a step may gain only a
+	// tiny share of what is left.
+	strictTolerance = 1e-6
 	// Up to smallPassWork operations in a pass, hundreds of passes take about a second.
 	smallPassWork = 3e6
 	// The default limit on newton's passes is totalWork operations divided by those of one pass, clamped to [minPasses,
@@ -197,6 +200,12 @@ func (x *Problem) converge(j *job.Job) {
 	j.Run.Epochs, j.Run.Tolerance = int(max(minPasses, min(maxPasses, totalWork/x.PassWork()))), iterativeTolerance
 	if j.Run.Solver.Exact {
 		j.Run.Tolerance = exactTolerance
+	}
+	if c := x.IllConditioned; c != nil {
+		j.Run.Tolerance = strictTolerance
+		if c.ExceedsPrecision(j.Run.Solver.Exact) { // the job will warn in any case, so it should not crawl for long
+			j.Run.Epochs = int(max(minPasses, min(maxPasses, totalWork/100/x.PassWork())))
+		}
 	}
 }
 

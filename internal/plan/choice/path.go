@@ -28,6 +28,9 @@ func (x *Problem) lbfgs(j *job.Job, p *plan.Plan) (decisions []Decision) {
 func (x *Problem) followPath(j *job.Job, p *plan.Plan) {
 	const blocks, minBlockColumns, maxBlockKeys = 1024, 256, 1 << 22
 	s := &param.PathSettings{Columns: p.Train.Columns, Outputs: p.Width, History: 8, AllKeys: !p.Train.Sparse && !p.Hashed() && !p.Wide()}
+	if x.IllConditioned != nil && j.Run.Tolerance == 0 {
+		j.Run.Tolerance = strictTolerance
+	}
 	s.Tolerance, s.Dense = j.Run.Tolerance, x.Dense
 	s.BlockColumns = max(1, min(max(minBlockColumns, int(s.Columns/blocks)), maxBlockKeys/s.Outputs))
 	if x.keys > 1<<17 { // with so many parameters, a long L-BFGS history would cost more than a pass over the rows

@@ -64,6 +64,8 @@ type Statistics struct {
 	// Optimum is an upper bound on the loss of a converged linear model, as a share of the null model's loss. It is 0
 	// if unknown. Package selfcheck sets it.
 	Optimum float64 `json:",omitempty"`
+	// IllConditioned is nil unless CheckConditioning or CheckLargest has found something.
+	IllConditioned *IllConditioning `json:",omitempty"`
 }
 
 // Sample holds some rows of a dataset, and what is known about their columns.

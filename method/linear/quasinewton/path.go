@@ -157,6 +157,9 @@ func (p *path) stoppingRule() (measure, threshold float64) {
 	// have moved, costs Tolerance² of the gain. Both the decrease that the gradient predicts and the last one that was
 	// observed must be that small, since either alone underestimates what is left when columns are correlated.
 	gain := max(p.gain, p.noise(p.objective))
+	if p.Dispersion == 0 { // fitting one huge label gains so much that the errors of all others would look negligible
+		gain = min(gain, 1000*p.objective)
+	}
 	measure = max(p.decrement, p.decreases[0])
 	// Along directions that hardly change any prediction, the gradient may shrink too slowly to get there. The fit then
 	// ends when a full window of steps has gained less than flatShare of the gain.
