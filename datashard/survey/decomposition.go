@@ -166,6 +166,8 @@ func (d *jobDraft) matrixNotes() (notes []string) {
 		note("The columns are centered, and not standardized, since the rows are sparse.")
 	case m.Init != "":
 		note("The columns are standardized only if those of model.init are.")
+	case d.standardizes() && d.given.Data.Weight != nil:
+		note("The columns are standardized by their unweighted deviations. To keep their units, add model.standardize=false.")
 	case d.standardizes():
 		note("The columns are standardized, so each counts the same. To keep their units, add model.standardize=false.")
 	case !d.choosesMatrix():

@@ -25,7 +25,8 @@ func ReadVocabulary(r io.Reader, name string, words int64) ([]string, error) {
 		case isBinary(line):
 			return nil, in.errorf("is binary data, not text: give one word per line, in UTF-8")
 		case int64(len(list)) >= words:
-			return nil, in.errorf("has more words than the documents, which have %d: give the matching vocabulary", words)
+			return nil, in.errorf("has more words than the documents, which have %d: give the matching vocabulary, "+
+				"with one word per line. gensim records the number of all words only if it is given id2word", words)
 		}
 		word := string(line)
 		if first, ok := lineOf[word]; ok {

@@ -21,7 +21,8 @@ func TestReadVocabulary(t *testing.T) {
 		{"\xEF\xBB\xBFä", 1, []string{"ä"}, ""},
 		{"", 0, nil, ""},
 		{"a\nb\n", 3, nil, "v: has 2 words, but the documents have 3: give the matching vocabulary"},
-		{"a\nb\n", 1, nil, "v:2: has more words than the documents, which have 1: give the matching vocabulary"},
+		{"a\nb\n", 1, nil, "v:2: has more words than the documents, which have 1: give the matching vocabulary, " +
+			"with one word per line. gensim records the number of all words only if it is given id2word"},
 		{"a\n\nb\n", 3, nil, "v:2: is blank: write one word per line"},
 		{"a\nb\na\n", 3, nil, `v:3: word "a" is repeated (also in line 1): words must be unique`},
 		{"a\nb\x00\n", 2, nil, "v:2: is binary data, not text: give one word per line, in UTF-8"},

@@ -8,8 +8,9 @@ import (
 	"parley/internal/artifact"
 )
 
-// AccuracyWarning returns a warning if the stored residuals of an lsi model show that it has not converged, and
-// otherwise "". topics is the result of Topics. Releases up to 0.5.0 saved such models without a warning.
+// AccuracyWarning returns a warning if the stored residuals of an lsi model show that it has not converged, or if
+// its sample weights were ignored, and otherwise "". topics is the result of Topics.
+// Releases up to 0.5.0 saved such models without a warning.
 func AccuracyWarning(m *artifact.Model, topics []Topic) (string, error) {
 	if topics[0].Triplet == nil {
 		return "", nil
@@ -17,6 +18,9 @@ func AccuracyWarning(m *artifact.Model, topics []Topic) (string, error) {
 	j, err := m.MadeBy()
 	if err != nil {
 		return "", err
+	}
+	if j.Data.Weight != nil && !j.WeightsSVD() {
+		return "the release that trained this model ignored data.weight: train it again", nil
 	}
 	file, err := m.Params()
 	if err != nil {
