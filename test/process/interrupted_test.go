@@ -81,7 +81,7 @@ func TestResumeEarlierDefault(t *testing.T) {
 	longTest(t)
 	p := placeInterrupted(t, "4066534c", "lsi")
 	p.write("job.yaml", "{data: {train: {path: /proc/self/cwd/documents.csv}, text: {field: text, max_terms: 40}}, "+
-		"model: {kind: lsi, topics: 5}, output: /proc/self/cwd/out}")
+		"model: {kind: lsi, topics: 5}, run: {ranges: 2}, output: /proc/self/cwd/out}")
 	for _, want := range []string{"from the checkpoint of round", "has already finished"} {
 		if o := p.run("train", "job.yaml", "--resume"); o.code != exitDone || !strings.Contains(o.stderr, want) {
 			t.Errorf("want %q: %+v", want, o)
