@@ -25,9 +25,10 @@ func DecodeTransform(text []byte) (*DecodedTransform, error) {
 	if text == nil {
 		return &DecodedTransform{}, nil
 	}
-	t := new(feature.Transform)
-	if err := t.UnmarshalJSON(text); err != nil { // json.Unmarshal would add two passes over the large text
+	t, err := feature.Decode(text)
+	if err != nil {
 		return nil, fmt.Errorf("features: %w", err)
 	}
+	t.BuildIndexes()
 	return &DecodedTransform{t, xxh3.Hash128(text), len(text) >= plan.LargeTransform}, nil
 }

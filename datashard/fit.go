@@ -77,7 +77,7 @@ func (f *Fitter) MergedUnits() int {
 func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64, detach bool) (encoded []byte, bad []plan.BadRow, err error) {
 	var keep func([]byte)
 	if f.key != "" {
-		key, _ := keyOf([]any{f.key, units, limit, detach}) // these types always marshal
+		key, _ := keyOf([]any{f.key, units, limit, detach, feature.PartitionLayout}) // these types always marshal
 		encoded, keep = f.rows.options.recall(key, time.Time{})
 	}
 	if encoded != nil {

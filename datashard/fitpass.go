@@ -39,7 +39,7 @@ const fewRows, littleText = 1 << 16, 32 << 20
 func NewFitPass(train, test *Fitter, limit int64) *FitPass {
 	p := &FitPass{Train: train, Test: test, limit: limit}
 	manyTerms := train.plan.TermsRecur() && train.rows.TextBytes() > littleText
-	if (train.plan.DropsSingles() || manyTerms) && train.rows.manifest.Rows > fewRows {
+	if (train.plan.HasPartitions() || manyTerms) && train.rows.manifest.Rows > fewRows {
 		options := *train.rows.options
 		options.MemoryLimit = min(options.MemoryLimit, maxHeldMemory)
 		p.spooler = newSpooler(options, 0)

@@ -2,7 +2,6 @@ package datashard
 
 import (
 	"context"
-	"encoding/json"
 
 	"parley/internal/feature"
 	"parley/internal/job/compat"
@@ -66,8 +65,11 @@ func (s *ScanResult) isDelimited() bool {
 // another notation are rejected.
 func (s *ScanResult) detectNumberFormat(ctx context.Context) error {
 	m := s.Manifest
-	t := new(feature.Transform)
-	if !s.isDelimited() || json.Unmarshal(m.Transform, t) != nil {
+	if !s.isDelimited() {
+		return nil
+	}
+	t, err := feature.Decode(m.Transform)
+	if err != nil {
 		return nil // Scanner.Loader reports a malformed transform
 	}
 	var names []string
@@ -83,7 +85,7 @@ func (s *ScanResult) detectNumberFormat(ctx context.Context) error {
 	}
 	r := s.schema.newRowParser(m)
 	var notes []string
-	err := s.locator.runs(ctx, 0, m.Shards[0].Rows, &r.buffer, func(run rowRun) error {
+	err = s.locator.runs(ctx, 0, m.Shards[0].Rows, &r.buffer, func(run rowRun) error {
 		if run.first > 0 {
 			return nil
 		}
@@ -98,6 +100,6 @@ func (s *ScanResult) detectNumberFormat(ctx context.Context) error {
 	m.Warnings = append(m.Warnings, param.Warning{Code: NumberFormatWarning,
 		Message: "the format of these columns differs from the training data, and was detected from the input: " +
 			nameList(notes)})
-	m.Transform, err = json.Marshal(t)
+	m.Transform, err = t.MarshalJSON()
 	return err
 }

@@ -145,10 +145,7 @@ func (s *Source) transform() *feature.Transform {
 	} else if s.Like != nil {
 		saved = s.Like.Transform
 	}
-	t := new(feature.Transform)
-	if saved == nil || t.UnmarshalUnindexed(saved) != nil {
-		return nil
-	}
+	t, _ := feature.Decode(saved)
 	return t
 }
 

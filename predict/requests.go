@@ -27,8 +27,7 @@ const (
 
 func newRequestSchema(e *feature.Events) *Schema {
 	user := feature.Input{Name: e.User, Type: "category"}
-	const examples = 20
-	for i := range min(examples, e.Users.Len()) {
+	for i := range min(feature.KnownExamples, e.Users.Len()) {
 		user.Known = append(user.Known, string(e.Users.Key(i)))
 	}
 	s := &Schema{events: e, Inputs: []feature.Input{user,

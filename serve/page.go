@@ -71,13 +71,12 @@ func (s *Server) catalog() any {
 }
 
 func (w *reloadingModel) info() *modelInfo {
-	const examples = 20
 	v := w.current.Load()
 	a := &modelInfo{Kind: v.Stored.Kind, Version: v.number, Since: v.since, SHA256: v.Stored.SHA256(), Answers: v.DescribeOutput(), Classes: v.Classes,
 		Order: v.Order(), Signatures: v.signatures(), Refused: w.rejected.Load()}
 	baseline := baselineOf(v.Stored)
 	for _, in := range v.Inputs {
-		a.Inputs = append(a.Inputs, inputInfo{in, in.Known[:min(examples, len(in.Known))], typicalValue(in, baseline[in.Name])})
+		a.Inputs = append(a.Inputs, inputInfo{in, in.Known, typicalValue(in, baseline[in.Name])})
 	}
 	return a
 }

@@ -62,9 +62,9 @@ func ModelFiles(k *kind.Kind, train *plan.Manifest) map[string][]byte {
 // vocabulary returns the names of the columns as the text of a vocabulary file, and their number. They come from the
 // transform, unless the rows are sparse and keep their columns.
 func vocabulary(train *plan.Manifest) (text []byte, names int64) {
-	t := new(feature.Transform)
+	t, err := feature.Decode(train.Transform)
 	keepsNames := train.Transform == nil || train.Sparse && !train.Hashed
-	if keepsNames || t.UnmarshalUnindexed(train.Transform) != nil || t.KeepsColumns() {
+	if keepsNames || err != nil || t.KeepsColumns() {
 		words := train.Names
 		if train.Earlier != nil {
 			words = slices.Concat(words, train.Earlier.Words)

@@ -56,10 +56,11 @@ func (m *Model) Transform() (*feature.Transform, error) {
 	if text == nil || err != nil {
 		return nil, err
 	}
-	t := &feature.Transform{}
-	if err := t.UnmarshalJSON(text); err != nil {
+	t, err := feature.Decode(text)
+	if err != nil {
 		return nil, fmt.Errorf("%s: %s: %w", m.Dir(), TransformFile, err)
 	}
+	t.BuildIndexes()
 	return t, nil
 }
 

@@ -169,7 +169,7 @@ func (f *Fit) eachAuto(visit func(i int)) {
 	const nanosecondsPerCategory = 30
 	categories := 0
 	for i := range f.auto {
-		categories += len(f.auto[i].values.counts)
+		categories += f.auto[i].values.named()
 	}
 	parallel.Do(len(f.auto), categories*nanosecondsPerCategory, visit)
 }
@@ -256,8 +256,7 @@ func (a *inferredColumnStats) categoryStats() coltype.CategoryStats {
 
 func (d *categoryCounts) describe(dst *coltype.CategoryStats) {
 	dst.Merge(d.singles)
-	for id, rows := range d.counts {
-		name := d.names.Key(id)
+	for name, rows := range d.all {
 		dst.Add(name, int64(len(name)), rows)
 	}
 }

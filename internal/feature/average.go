@@ -2,7 +2,6 @@ package feature
 
 import (
 	"maps"
-	"slices"
 	"strings"
 	"sync"
 
@@ -49,9 +48,9 @@ func newAverages(b *fittedFeature, f *featureSpec) *Averages {
 	// Each bit mask below subsets marks some parts as unseen. Without slopes, the mask of all parts is left out,
 	// because the bias already holds the mean of all combinations (see OneHot).
 	subsets := 1<<parts - int(bit(f.Slope == ""))
-	for cell := range len(b.Values) / parts {
+	for cell := range b.Values.len() / parts {
 		for unseen := 1; unseen < subsets; unseen++ {
-			pattern := slices.Clone(b.Values[cell*parts:][:parts])
+			pattern := b.Values.combination(cell, parts)
 			for j, value := range pattern {
 				v.Known[j][value] = true
 				if unseen>>j&1 == 1 {

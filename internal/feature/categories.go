@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg/buffer"
+	"parley/internal/numeric/stats"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/rows/dictionary"
@@ -13,17 +14,83 @@ import (
 // categoryCounts counts how often each category occurs. Once it exceeds its limit of distinct values or of bytes, it is
 // full and drops all counts, so that the result does not depend on the order of the rows.
 type categoryCounts struct {
-	limit  int
-	room   int64 // bytes that are left
-	full   bool
-	names  dictionary.Dictionary
-	counts []int64 // by id in names
+	limit int
+	room  int64 // bytes that are left
+	full  bool
+	names dictionary.Dictionary
+	byID  []int64 // the counts of names
+	// runs have further categories: those of the partitions that trainers have merged and sorted. No rows are counted
+	// after these have arrived. To read the categories in both places, use all or sorted.
+	runs   []dictionary.Run
+	inRuns int // the number of their categories
 	// singles describes further categories, which occur once and whose names were dropped (CategoryReducer).
 	singles coltype.CategoryStats
 }
 
 // distinct returns the number of categories, including the singles.
-func (d *categoryCounts) distinct() int { return len(d.counts) + int(d.singles.Distinct) }
+func (d *categoryCounts) distinct() int { return d.named() + int(d.singles.Distinct) }
+
+// named returns the number of categories without the singles.
+func (d *categoryCounts) named() int { return len(d.byID) + d.inRuns }
+
+// namedRows returns the sum of their counts.
+func (d *categoryCounts) namedRows() (rows int64) {
+	for _, n := range d.all {
+		rows += n
+	}
+	return rows
+}
+
+// all yields the named categories and their counts, in no particular order. A name is valid until the next one.
+func (d *categoryCounts) all(yield func(name []byte, count int64) bool) {
+	for id, n := range d.byID {
+		if !yield(d.names.Key(id), n) {
+			return
+		}
+	}
+	for _, run := range d.runs {
+		for name, n := range run.All {
+			if !yield(name, n) {
+				return
+			}
+		}
+	}
+}
+
+// allRuns returns the named categories as runs, which later changes of d do not affect.
+func (d *categoryCounts) allRuns() []dictionary.Run {
+	return append(slices.Clip(d.runs), d.names.Run(buffer.Sequence[uint64](len(d.byID)), d.byID))
+}
+
+// sorted returns a reader of the named categories in bytewise order.
+func (d *categoryCounts) sorted() *dictionary.Merger { return dictionary.NewMerger(d.allRuns()) }
+
+// mostFrequent returns up to top of the eligible categories with their counts, in the order of stats.MostFrequent.
+func (d *categoryCounts) mostFrequent(top int, eligible func(name []byte) bool) (names []string, counts []int64) {
+	var candidates dictionary.List
+	truncate := func() {
+		before := counts
+		names, counts = nil, nil
+		for _, id := range stats.MostFrequent(len(before), top, func(id int) int64 { return before[id] }, candidates.Key) {
+			names, counts = append(names, string(candidates.Key(id))), append(counts, before[id])
+		}
+		candidates = dictionary.ListOf(names)
+	}
+	for name, n := range d.all {
+		last := len(names) - 1
+		beaten := len(names) == top && (n < counts[last] || n == counts[last] && string(name) > names[last])
+		if beaten || !eligible(name) {
+			continue
+		}
+		candidates.Append(name)
+		counts = append(counts, n)
+		if len(counts) == 8*top {
+			truncate()
+		}
+	}
+	truncate()
+	return names, counts
+}
 
 func newCategoryCounts(limit int) categoryCounts {
 	return categoryCounts{limit: limit, room: math.MaxInt64}
@@ -35,14 +102,14 @@ func (d *categoryCounts) add(name []byte, n int64) {
 		return
 	}
 	if id := d.id(name); !d.full {
-		d.counts[id] += n
+		d.byID[id] += n
 	}
 }
 
 // id returns the id of a name, which is added if it is new. That may make d full.
 func (d *categoryCounts) id(name []byte) int {
 	id := d.names.Add(name)
-	if id == len(d.counts) {
+	if id == len(d.byID) {
 		d.admit(name)
 	}
 	return id
@@ -55,10 +122,10 @@ func (d *categoryCounts) admit(name []byte) bool {
 		d.forget()
 		return false
 	}
-	if len(d.counts) == cap(d.counts) {
-		d.counts = dictionary.Grow(d.counts, 1)
+	if len(d.byID) == cap(d.byID) {
+		d.byID = dictionary.Grow(d.byID, 1)
 	}
-	d.counts = append(d.counts, 0)
+	d.byID = append(d.byID, 0)
 	return true
 }
 
@@ -83,7 +150,7 @@ func (d *categoryCounts) addColumn(in *batchParser, column int, filter cellFilte
 	chosen := cells.countedRows(column, rows, filter)
 	keys, first := cells.categoryKeys(column, chosen)
 	cells.ids = d.names.AddAll(cells.ids, keys)
-	for id := len(d.counts); id < d.names.Len(); id++ {
+	for id := len(d.byID); id < d.names.Len(); id++ {
 		if !d.admit(d.names.Key(id)) {
 			return
 		}
@@ -92,7 +159,7 @@ func (d *categoryCounts) addColumn(in *batchParser, column int, filter cellFilte
 		if first != nil {
 			at = int(first[at])
 		}
-		d.counts[cells.ids[at]] += rows.of(int(row))
+		d.byID[cells.ids[at]] += rows.of(int(row))
 	}
 }
 
@@ -156,56 +223,66 @@ func (d *categoryCounts) forget() {
 	*d = categoryCounts{limit: d.limit, full: true}
 }
 
-// merge adds the counts of e, which must not be used afterwards.
+// merge adds the counts of e, which must not be used afterwards. Neither may have runs.
 func (d *categoryCounts) merge(e *categoryCounts) {
 	if d.full || e.full {
 		d.forget()
 		return
 	}
 	for i, id := range d.names.Merge(&e.names) {
-		if int(id) == len(d.counts) && !d.admit(e.names.Key(i)) {
+		if int(id) == len(d.byID) && !d.admit(e.names.Key(i)) {
 			return
 		}
-		d.counts[id] += e.counts[i]
+		d.byID[id] += e.byID[i]
 	}
 }
 
-// mergeFew is merge for an e that is much smaller than d. It looks up the categories of d in e, and so spares building
-// the hash table of d, which a dictionary made of merged partitions does not have yet.
+// mergeFew is merge for a d that may have runs, and an e that rarely shares a category with it. Only then does it build a
+// hash table of the runs.
 func (d *categoryCounts) mergeFew(e *categoryCounts) {
 	if e.full {
 		d.forget()
 	}
-	shared := make([]bool, len(e.counts))
+	if !d.overlaps(e) {
+		for name, n := range e.all {
+			d.addNew(name, n)
+		}
+		return
+	}
+	for _, run := range d.runs {
+		for name, n := range run.All {
+			d.names.Append(name)
+			d.byID = append(d.byID, n)
+		}
+	}
+	d.runs, d.inRuns = nil, 0
+	d.merge(e)
+}
+
+// overlaps reports whether d has a category of e, which has no runs.
+func (d *categoryCounts) overlaps(e *categoryCounts) bool {
 	var inE [256]uint8 // 1 for the bytes that e's categories have; numbers have few, which rules out most lookups
-	for i := range e.counts {
-		for _, c := range e.names.Key(i) {
+	for name := range e.all {
+		for _, c := range name {
 			inE[c] = 1
 		}
 	}
-	for id := range d.counts {
+	for name := range d.all {
 		possible := uint8(1)
-		for _, c := range d.names.Key(id) {
+		for _, c := range name {
 			possible &= inE[c]
 		}
-		if possible == 0 {
-			continue
-		}
-		if i := e.names.Find(d.names.Key(id)); i >= 0 {
-			d.counts[id], shared[i] = d.counts[id]+e.counts[i], true
+		if possible == 1 && e.names.Find(name) >= 0 {
+			return true
 		}
 	}
-	for i, count := range e.counts {
-		if !shared[i] {
-			d.addNew(e.names.Key(i), count)
-		}
-	}
+	return false
 }
 
 // addNew is add for a category that d does not have, and that therefore need not be looked up.
 func (d *categoryCounts) addNew(name []byte, count int64) {
 	if !d.full && d.admit(name) {
 		d.names.Append(name)
-		d.counts[len(d.counts)-1] = count
+		d.byID[len(d.byID)-1] = count
 	}
 }

@@ -120,7 +120,7 @@ func (f *Fit) code(c *stats.Codec) {
 
 // splits reports whether all keys are valid combinations with the given number of parts.
 func (d *categoryCounts) splits(parts int) bool {
-	for id := range d.counts {
+	for id := range d.byID {
 		name, ok := d.names.Key(id), true
 		for range parts {
 			if _, name, ok = cutPart(name); !ok {
@@ -171,7 +171,7 @@ func (l *labelStats) code(c *stats.Codec) {
 
 func (d *categoryCounts) code(c *stats.Codec) {
 	d.full = c.Flag(d.full)
-	n := c.Len(len(d.counts), 2)
+	n := c.Len(len(d.byID), 2)
 	if c.Decoding() {
 		d.decodeEntries(c, n)
 		return
@@ -179,13 +179,13 @@ func (d *categoryCounts) code(c *stats.Codec) {
 	c.Reserve(d.names.Bytes() + 4*n)
 	for _, id := range d.names.Sorted() {
 		c.Bytes(d.names.Key(int(id)))
-		c.Count(d.counts[id])
+		c.Count(d.byID[id])
 	}
 }
 
 func (d *categoryCounts) decodeEntries(c *stats.Codec, n int) {
-	d.counts = make([]int64, 0, min(n, d.limit))
-	d.names.List = dictionary.NewList(cap(d.counts), 8*cap(d.counts))
+	d.byID = make([]int64, 0, min(n, d.limit))
+	d.names.List = dictionary.NewList(cap(d.byID), 8*cap(d.byID))
 	for id := range n {
 		name := c.Bytes(nil)
 		ascending := id == 0 || string(name) > string(d.names.Key(id-1))
@@ -194,7 +194,7 @@ func (d *categoryCounts) decodeEntries(c *stats.Codec, n int) {
 			return
 		}
 		d.names.Append(name)
-		d.counts[id] = c.Count(0)
+		d.byID[id] = c.Count(0)
 	}
 }
 

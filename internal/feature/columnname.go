@@ -76,10 +76,16 @@ func (b *fittedFeature) eachName(f *featureSpec, all []fittedFeature, visit func
 			visit([]byte(name + " " + b.binName(bin)))
 		}
 	case category:
-		text, parts := []byte(name+"="), len(f.Parts)
-		for j := 0; j < len(b.Values); j += parts {
-			text = append(text[:len(name)+1], joined(f.Parts, b.Values[j:j+parts], all)...)
+		text, part := []byte(name+"="), 0
+		for value := range b.Values.all {
+			text = appendPartName(text, &f.Parts[part], value, all)
+			part++
+			if part < len(f.Parts) {
+				text = append(text, cross...)
+				continue
+			}
 			visit(text)
+			text, part = text[:len(name)+1], 0
 		}
 	}
 	switch {
@@ -107,19 +113,12 @@ func (b *fittedFeature) binName(bin int) string {
 	return name + " [" + string(cell.AppendNumber(nil, b.Edges[bin])) + "," + string(cell.AppendNumber(nil, b.Edges[bin+1])) + end
 }
 
-// joined returns the name of a combination.
-func joined(parts []categorySource, names []string, all []fittedFeature) string {
-	text := ""
-	for i, name := range names {
-		if i > 0 {
-			text += cross
+// appendPartName appends the name of a value in one part of a feature.
+func appendPartName(text []byte, p *categorySource, value []byte, all []fittedFeature) []byte {
+	if p.Bins != nil {
+		if bin, err := strconv.Atoi(string(value)); err == nil && bin >= 0 && bin < all[*p.Bins].bins() {
+			return append(text, all[*p.Bins].binName(bin)...)
 		}
-		if bins := parts[i].Bins; bins != nil && name != missing {
-			if bin, err := strconv.Atoi(name); err == nil && bin >= 0 && bin < all[*bins].bins() {
-				name = all[*bins].binName(bin)
-			}
-		}
-		text += name
 	}
-	return text
+	return append(text, value...)
 }

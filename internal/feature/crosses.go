@@ -99,8 +99,7 @@ func (d *categoryCounts) mapBinned(parts []categorySource, replace func(feature 
 	out := newCategoryCounts(d.limit)
 	out.full = d.full
 	var key, value []byte
-	for id, n := range d.counts {
-		rest := d.names.Key(id)
+	for rest, n := range d.all {
 		key = key[:0]
 		for _, part := range parts {
 			value, rest, _ = cutPart(rest)

@@ -97,8 +97,8 @@ func (d *Decomposition) fitNumbers(b *fittedFeature, spec *featureSpec, m *stats
 // reports whether they are.
 func (a *inferredColumnStats) countBooleans() bool {
 	var m stats.ExactMoments
-	for id, rows := range a.values.counts {
-		switch name := a.values.names.Key(id); string(cell.Normalize(name)) {
+	for name, rows := range a.values.all {
+		switch string(cell.Normalize(name)) {
 		case missing:
 			m.Missing += rows
 		case "false":

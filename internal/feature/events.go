@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"parley/internal/job/compat"
-	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -62,13 +61,12 @@ func (c *planCompiler) events() {
 }
 
 // setIDs gives t the dictionaries of its events.
-func (t *Transform) setIDs(users, items []string) error {
+func (t *Transform) setIDs(users, items *categoryList) error {
 	r := &t.config
-	if t.sparse || r.Item == "" || len(users) == 0 || len(items) == 0 ||
-		!buffer.Ascending(users) || !buffer.Ascending(items) {
+	if t.sparse || r.Item == "" || users.len() == 0 || items.len() == 0 || !users.ascends(1) || !items.ascends(1) {
 		return param.Errorf(param.Corrupt, "the ids of users and items are missing or not sorted")
 	}
-	e := &Events{User: r.User, Item: r.Item, Weight: r.Weight, Users: dictionary.Of(users), Items: dictionary.Of(items), rules: r.Rules}
+	e := &Events{User: r.User, Item: r.Item, Weight: r.Weight, Users: users.list().Index(), Items: items.list().Index(), rules: r.Rules}
 	e.weights, e.weightKeys = r.WeightMap, coltype.NewSpellings(sortedKeys(r.WeightMap))
 	e.users, e.items = newIDIndex(e.Users), newIDIndex(e.Items)
 	t.events = e

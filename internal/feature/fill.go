@@ -143,7 +143,7 @@ func (a *Applier) fillCategorical(in *batchParser, i int, columns []uint32) {
 	}
 	rest := noColumn
 	if b.Other {
-		rest = b.base + uint32(len(b.Values)/len(f.Parts))
+		rest = b.base + uint32(b.Values.len()/len(f.Parts))
 	}
 	if f.isPlain() {
 		a.fillCategories(in, b, a.binding.parts[i][0], columns, rest)
@@ -185,13 +185,13 @@ func (a *Applier) lookUp(index categoryIndex, base uint32, key []byte, rest uint
 
 // lookUpCanonical is lookUp for a category that the index lacks in this spelling.
 func (a *Applier) lookUpCanonical(index categoryIndex, base uint32, key []byte, rest uint32) uint32 {
-	if len(index.byCanonical) == 0 {
+	if index.respelled == nil {
 		return rest
 	}
 	if usual := appendCanonical(a.key[:0], key); usual != nil {
 		a.key = usual
-		if id, ok := index.byCanonical[string(usual)]; ok {
-			return base + id
+		if id := index.findCanonical(usual); id >= 0 {
+			return base + uint32(id)
 		}
 	}
 	return rest

@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/rows/dictionary"
 )
 
 // Finish returns the fitted Transform. An Invalid error names the feature that cannot be built, and says why.
@@ -174,41 +175,45 @@ func (f *Fit) finishCategories(t *Transform, i int) error {
 
 // isEmpty reports whether there are only missing values.
 func (d *categoryCounts) isEmpty() bool {
-	return !d.full && (len(d.counts) == 0 || len(d.counts) == 1 && string(d.names.Key(0)) == missing)
+	for name := range d.all {
+		if string(name) != missing {
+			return false
+		}
+	}
+	return !d.full
 }
 
 // choose gives a column to each category that occurs at least minCount times.
 func (b *fittedFeature) choose(d *categoryCounts, parts int, minCount int64) {
-	kept := make([]uint64, 0, len(d.counts))
 	var frequent []byte
-	most := int64(0)
+	most := int64(-1)
 	b.Other = b.Other || d.singles.Distinct > 0
-	for id, n := range d.counts {
+	for name, n := range d.all {
 		if n < minCount {
 			b.Other = true
-			continue
-		}
-		name := d.names.Key(id)
-		kept = append(kept, uint64(id))
-		if n > most || n == most && string(name) < string(frequent) {
-			frequent, most = name, n
+		} else if n > most || n == most && string(name) < string(frequent) {
+			frequent, most = append(frequent[:0], name...), n
 		}
 	}
-	if parts == 1 {
-		b.Values = d.names.SortedStrings(kept)
-		at, _ := slices.BinarySearch(b.Values, string(frequent))
-		b.frequent = min(at+1, len(b.Values))
+	if most < 0 {
 		return
 	}
-	combinations := make([][]string, len(kept))
-	for i, id := range kept {
-		combinations[i] = cutName(d.names.Key(int(id)), parts)
+	if parts == 1 {
+		b.Values, b.frequent = frequentCategories(d, minCount), 1
+		for name, n := range d.all {
+			b.frequent += int(bit(n >= minCount && string(name) < string(frequent)))
+		}
+		return
+	}
+	var combinations [][]string
+	for name, n := range d.all {
+		if n >= minCount {
+			combinations = append(dictionary.Grow(combinations, 1), cutName(name, parts))
+		}
 	}
 	slices.SortFunc(combinations, slices.Compare)
-	if len(combinations) > 0 {
-		at, _ := slices.BinarySearchFunc(combinations, cutName(frequent, parts), slices.Compare)
-		b.Values, b.frequent = slices.Concat(combinations...), at+1
-	}
+	at, _ := slices.BinarySearchFunc(combinations, cutName(frequent, parts), slices.Compare)
+	b.Values, b.frequent = categoriesOf(slices.Concat(combinations...)), at+1
 }
 
 // cutName returns the parts of a combination.

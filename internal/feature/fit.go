@@ -272,7 +272,7 @@ func (f *Fit) addCategories(in *batchParser, i int) {
 			d.add(key, in.counts.of(row))
 		}
 	}
-	if !f.features[i].coarse && f.binding.withBins(i) && len(d.counts) > maxFine {
+	if !f.features[i].coarse && f.binding.withBins(i) && len(d.byID) > maxFine {
 		f.features[i].coarsen(parts)
 	}
 }

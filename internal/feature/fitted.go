@@ -38,6 +38,10 @@ func (f Fitted) IsBinned() bool { return f.Kind == binned }
 // indicator and the column of other categories come last.
 func (f Fitted) Span() (first, columns int) { return int(f.base), int(f.width(f.featureSpec)) }
 
+// Categories returns a copy of the sorted categories that have a column. A combination of a cross takes one entry for
+// each part.
+func (f Fitted) Categories() []string { return f.Values.strings() }
+
 // NumericOf returns the numeric feature of a column that Numbers lists.
 func NumericOf(all []Fitted, column string) Fitted {
 	return all[slices.IndexFunc(all, func(f Fitted) bool { return f.IsNumeric() && !f.Trend && f.Column == column })]
@@ -67,7 +71,7 @@ func Spellings(name string) []string {
 }
 
 // Category returns the category that a cell's text means in one part of an unhashed feature, in the spelling that
-// Values uses.
+// Categories uses.
 func (f Fitted) Category(part int, text string, rules *CellRules) string {
 	x, isNumber := rules.Read[f.Parts[part].Column].Number([]byte(text))
 	if slices.Contains(rules.Markers, text) || isNumber && slices.Contains(rules.Codes, x) && !cell.IsPadded([]byte(text)) {
@@ -78,9 +82,8 @@ func (f Fitted) Category(part int, text string, rules *CellRules) string {
 	}
 	switch {
 	case f.isPlain():
-		at, ok := f.index().byCanonical[string(appendCanonical(nil, []byte(text)))]
-		if ok && f.index().names.Find([]byte(text)) < 0 {
-			return f.Values[at]
+		if at := f.index().find([]byte(text)); at >= 0 {
+			return f.Values.at(at)
 		}
 	case rules.Version.Has(compat.LowerCaseBooleans):
 		text = string(cell.Normalize([]byte(text)))
@@ -93,17 +96,25 @@ func (f Fitted) Category(part int, text string, rules *CellRules) string {
 	return text
 }
 
-// ByCanonical returns the positions in Values of booleans and numbers, which match in any spelling. Its
+// ByCanonical returns the positions in Categories of booleans and numbers, which match in any spelling. Its
 // keys are true, false and numbers. Those with leading zeros match only as they are.
-func (f Fitted) ByCanonical() map[string]uint32 { return f.index().byCanonical }
+func (f Fitted) ByCanonical() map[string]uint32 {
+	index, all := f.index(), map[string]uint32{}
+	for _, key := range slices.Concat(f.Categories(), sortedKeys(index.respelled)) {
+		if at := index.findCanonical([]byte(key)); at >= 0 {
+			all[key] = uint32(at)
+		}
+	}
+	return all
+}
 
 // Aliases returns pairs (alias, known) for one part of a feature: a spelling that the training data lacks, such as 1 or
 // 2138, and the one that it has instead, such as true or 02138. Of a plain feature it returns only codes.
 func (f Fitted) Aliases(part int) (pairs [][2]string) {
 	if f.isPlain() {
-		for _, alias := range sortedKeys(codeAliases(f.Values, 1)) {
-			if at, ok := f.index().byCanonical[alias]; ok {
-				pairs = append(pairs, [2]string{alias, f.Values[at]})
+		for _, alias := range sortedKeys(codeAliases(f.Values, 0, 1)) {
+			if at := f.index().findCanonical([]byte(alias)); at >= 0 {
+				pairs = append(pairs, [2]string{alias, f.Values.at(at)})
 			}
 		}
 	} else if f.aliases != nil {

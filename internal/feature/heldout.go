@@ -117,8 +117,8 @@ func (a *inferredColumnStats) describeBoth(train, held *inferredColumnStats) {
 	}
 	a.values.singles = held.values.singles
 	for _, d := range []*categoryCounts{&train.values, &held.values} {
-		for id, n := range d.counts {
-			a.values.add(d.names.Key(id), n)
+		for name, n := range d.all {
+			a.values.add(name, n)
 		}
 	}
 }

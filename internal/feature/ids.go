@@ -111,7 +111,7 @@ func (s *idSet) code(c *stats.Codec) {
 }
 
 // sorted returns the ids in bytewise order.
-func (s *idSet) sorted() []string {
+func (s *idSet) sorted() *categoryList {
 	var all dictionary.Dictionary
 	for i := range s.others.Len() {
 		all.Append(s.others.Key(i))
@@ -123,7 +123,11 @@ func (s *idSet) sorted() []string {
 			all.Append(id)
 		}
 	}
-	return all.SortedStrings(buffer.Sequence[uint64](all.Len()))
+	sorted := dictionary.NewList(all.Len(), all.Bytes())
+	for _, id := range all.Sorted() {
+		sorted.Append(all.Key(int(id)))
+	}
+	return categoriesIn(sorted)
 }
 
 // idIndex finds the positions of ids in a dictionary. It is immutable.

@@ -21,9 +21,12 @@ type Input struct {
 	Rare bool `json:"-"`
 	// Exposure says that the column has the exposure and nothing else.
 	Exposure bool `json:"-"`
-	// Known lists, sorted, the categories that have a column of their own. The caller must not change it.
+	// Known lists the first KnownExamples of the sorted categories that have a column of their own.
 	Known []string `json:"-"`
 }
+
+// KnownExamples is the most categories that an Input lists.
+const KnownExamples = 20
 
 // Inputs returns the columns that BindUnlabeled looks for, in the order of the features. Optional ones
 // follow, and the exposure is the last of them. There are none where rows are sparse.
@@ -52,7 +55,7 @@ func (t *Transform) Inputs() (inputs []Input) {
 			if p.Time != "" {
 				in.Type = "time"
 			} else if len(f.Parts) == 1 {
-				in.Known = t.fitted[i].Values
+				in.Known = t.fitted[i].Values.first(KnownExamples)
 			}
 			add(in)
 		}

@@ -7,12 +7,16 @@ import (
 	"io"
 	"math"
 	"slices"
+	"sync/atomic"
 	"unicode/utf8"
+	"weak"
+
+	"github.com/zeebo/xxh3"
 
 	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
-	"parley/internal/rows/dictionary"
+	"parley/internal/plan"
 	"parley/internal/text"
 )
 
@@ -23,8 +27,8 @@ type transformHead struct {
 	Recipe  featureConfig     `json:"recipe"`
 	Blocks  []fittedFeature   `json:"blocks,omitempty"`
 	Classes binarySafeStrings `json:"classes,omitempty"`
-	Users   binarySafeStrings `json:"users,omitempty"`
-	Items   binarySafeStrings `json:"items,omitempty"`
+	Users   *categoryList     `json:"users,omitzero"`
+	Items   *categoryList     `json:"items,omitzero"`
 }
 
 // transformJSON is the saved form of a Transform. Package json does not get to see the terms if that can be
@@ -47,9 +51,6 @@ type base64String struct {
 
 // MarshalJSON writes the names so that UnmarshalJSON gives them back byte by byte.
 func (v binarySafeStrings) MarshalJSON() ([]byte, error) {
-	if len(v) > 0 && !slices.ContainsFunc(v, func(name string) bool { return !utf8.ValidString(name) }) {
-		return json.Marshal([]string(v)) // without an allocation for each of millions
-	}
 	out := make([]any, len(v))
 	for i, name := range v {
 		out[i] = name
@@ -62,12 +63,6 @@ func (v binarySafeStrings) MarshalJSON() ([]byte, error) {
 
 // UnmarshalJSON reads what MarshalJSON wrote.
 func (v *binarySafeStrings) UnmarshalJSON(data []byte) error {
-	if len(data) > 2 && data[0] == '[' { // in one allocation: millions of small ones would slow down every garbage collection
-		if names := dictionary.ParseJSON(data[1:len(data)-1], bytes.Count(data, []byte(`","`))+1); names.Len() > 0 {
-			*v = names.Strings()
-			return nil
-		}
-	}
 	if !bytes.Contains(data, []byte("{")) { // all are text
 		return json.Unmarshal(data, (*[]string)(v))
 	}
@@ -92,9 +87,9 @@ func (v *binarySafeStrings) UnmarshalJSON(data []byte) error {
 
 // MarshalJSON writes t. Floats come back with the same bits.
 func (t *Transform) MarshalJSON() ([]byte, error) {
-	var users, items []string
+	var users, items *categoryList
 	if t.events != nil {
-		users, items = t.events.Users.Strings(), t.events.Items.Strings()
+		users, items = categoriesIn(t.events.Users.List), categoriesIn(t.events.Items.List)
 	}
 	head, err := marshalHead(transformHead{t.config.Rules, t.sparse, t.config, t.fitted, t.classes, users, items})
 	if err != nil {
@@ -123,16 +118,42 @@ func cutTerms(data []byte) (*text.Vectorizer, []byte) {
 
 // UnmarshalJSON is the inverse of MarshalJSON. Its error is Corrupt if the Transform is inconsistent.
 func (t *Transform) UnmarshalJSON(data []byte) error {
-	if err := t.UnmarshalUnindexed(data); err != nil {
+	if err := t.decode(data); err != nil {
 		return err
 	}
-	t.buildIndexes()
+	t.BuildIndexes()
 	return nil
 }
 
-// UnmarshalUnindexed is UnmarshalJSON for callers that look up no categories. It leaves their indexes to be built on
-// first use.
-func (t *Transform) UnmarshalUnindexed(data []byte) error {
+// lastDecoded is the large Transform that Decode has made most recently, for as long as something else refers to it.
+var lastDecoded atomic.Pointer[decodedTransform]
+
+type decodedTransform struct {
+	digest    xxh3.Uint128 // of the JSON
+	transform weak.Pointer[Transform]
+}
+
+// Decode is UnmarshalJSON for data that will not change. It leaves long lists of categories there until they are looked
+// up, or until BuildIndexes. Callers that decode the same large text one after the other share the result, as a model and
+// the readers of its input do.
+func Decode(data []byte) (*Transform, error) {
+	digest := xxh3.Hash128(data)
+	if last := lastDecoded.Load(); last != nil && last.digest == digest {
+		if t := last.transform.Value(); t != nil {
+			return t, nil
+		}
+	}
+	t := new(Transform)
+	if err := t.decode(data); err != nil {
+		return nil, err
+	}
+	if len(data) >= plan.LargeTransform {
+		lastDecoded.Store(&decodedTransform{digest, weak.Make(t)})
+	}
+	return t, nil
+}
+
+func (t *Transform) decode(data []byte) error {
 	terms, data := cutTerms(data)
 	lists, short := cutLongLists(data)
 	j, err := decodeTransform(short, terms)
@@ -255,7 +276,7 @@ func (f *featureSpec) checkNumeric() error {
 
 func (b *fittedFeature) checkNumeric(f *featureSpec) error {
 	switch {
-	case len(b.Values) > 0 || b.Other:
+	case b.Values.len() > 0 || b.Other:
 		return fmt.Errorf("a numeric feature has categories")
 	case cell.TooLarge(b.Mean) || cell.TooLarge(b.Far) || b.Far < 0 || !(b.Deviation >= 0) ||
 		f.Kind == numeric && !(b.Deviation > 0) || cell.TooLarge(b.Deviation):
@@ -302,21 +323,18 @@ func (b *fittedFeature) checkValues(f *featureSpec, hashed bool) error {
 	switch {
 	case (b.Centers != nil || f.Factors != nil) && (len(b.Centers) != len(f.Factors)+1 || !(b.Deviation > 0)):
 		return fmt.Errorf("centers %v and deviation %v", b.Centers, b.Deviation)
-	case f.isProduct() && (len(b.Values) > 0 || !b.Other):
+	case f.isProduct() && (b.Values.len() > 0 || !b.Other):
 		return fmt.Errorf("a product has one column")
 	case len(b.Edges) > 0 || b.Indicator:
 		return fmt.Errorf("a categorical feature has bins or an indicator")
-	case len(b.Values)%n != 0:
-		return fmt.Errorf("%d categories of %d parts each", len(b.Values), n)
-	case b.Reference < 0 || b.Reference > len(b.Values)/n:
+	case b.Values.len()%n != 0:
+		return fmt.Errorf("%d categories of %d parts each", b.Values.len(), n)
+	case b.Reference < 0 || b.Reference > b.Values.len()/n:
 		return fmt.Errorf("there is no category %d for the reference level", b.Reference)
-	case hashed && (len(b.Values) > 0 || b.Other) && !f.isProduct():
+	case hashed && (b.Values.len() > 0 || b.Other) && !f.isProduct():
 		return fmt.Errorf("a hashed feature has categories")
-	}
-	for i := n; i < len(b.Values); i += n {
-		if slices.Compare(b.Values[i-n:i], b.Values[i:i+n]) >= 0 {
-			return fmt.Errorf("categories are not sorted")
-		}
+	case !b.Values.ascends(n):
+		return fmt.Errorf("categories are not sorted")
 	}
 	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"parley/internal/linalg/parallel"
-	"parley/internal/rows/dictionary"
 )
 
 // Package json scans the text of a value twice more when a type encodes or decodes itself. For millions of categories
@@ -29,11 +28,11 @@ func placeholder(i int) (name, text string) {
 func marshalHead(head transformHead) ([]byte, error) {
 	short := head
 	short.Blocks = slices.Clone(head.Blocks)
-	var lists [][]string
+	var lists []*categoryList
 	for i, b := range head.Blocks {
-		if len(b.Values) >= longList {
+		if b.Values.len() >= longList {
 			name, _ := placeholder(len(lists))
-			short.Blocks[i].Values, lists = []string{name}, append(lists, b.Values)
+			short.Blocks[i].Values, lists = categoriesOf([]string{name}), append(lists, b.Values)
 		}
 	}
 	rest, err := json.Marshal(short)
@@ -41,9 +40,10 @@ func marshalHead(head transformHead) ([]byte, error) {
 		return rest, err
 	}
 	// The lists are measured first, so that each can be written straight to its place.
-	sizes, plain, work := make([]int, len(lists)), make([]bool, len(lists)), len(lists)*longList*20
-	parallel.Do(len(lists), work, func(i int) { sizes[i], plain[i] = listSize(lists[i]) })
-	total := len(rest)
+	sizes, work := make([]int, len(lists)), len(lists)*longList*20
+	parallel.Do(len(lists), work, func(i int) { sizes[i] = lists[i].jsonSize() })
+	const tailBytes = 32 // so that MarshalJSON appends the number of columns without a copy
+	total := len(rest) + tailBytes
 	for _, size := range sizes {
 		total += size
 	}
@@ -57,36 +57,8 @@ func marshalHead(head transformHead) ([]byte, error) {
 		whole = append(whole, before...)
 		places[i], whole, rest = whole[len(whole):], whole[:len(whole)+size], after
 	}
-	parallel.Do(len(lists), work, func(i int) {
-		text := appendName(places[i], lists[i][0], plain[i])
-		for _, name := range lists[i][1:] {
-			text = appendName(append(text, ','), name, plain[i])
-		}
-	})
+	parallel.Do(len(lists), work, func(i int) { lists[i].appendJSON(places[i]) })
 	return append(whole, rest...), nil
-}
-
-// listSize returns the length of the JSON of some categories, with commas between them, and whether none
-// of them needs an escape.
-func listSize(names []string) (size int, plain bool) {
-	size, plain = len(names)-1, true
-	for _, name := range names {
-		if dictionary.IsPlain([]byte(name)) {
-			size += len(name) + len(`""`)
-		} else {
-			size, plain = size+len(appendName(nil, name, false)), false
-		}
-	}
-	return size, plain
-}
-
-// appendName appends the JSON of one element of binarySafeStrings. plain says that it is known to need no escape.
-func appendName(text []byte, name string, plain bool) []byte {
-	if plain || dictionary.IsPlain([]byte(name)) {
-		return append(append(append(text, '"'), name...), '"')
-	}
-	list, _ := binarySafeStrings{name}.MarshalJSON() // every string has a JSON form
-	return append(text, list[1:len(list)-1]...)
 }
 
 // listEnd returns the position of the first quote that a closing bracket follows, or -1. It looks for the bracket, which
@@ -105,8 +77,9 @@ func listEnd(text []byte) int {
 }
 
 // cutLongLists parses the long lists of categories in the JSON of a Transform, and returns them and the JSON with their
-// placeholders. It only guesses where they are, so the caller must confirm that by restoreLongLists.
-func cutLongLists(data []byte) (lists [][]string, short []byte) {
+// placeholders. The lists refer to data.
+// It only guesses where they are, so the caller must confirm that by restoreLongLists.
+func cutLongLists(data []byte) (lists []*categoryList, short []byte) {
 	var spans [][2]int
 	for at := 0; ; {
 		start := bytes.Index(data[at:], []byte(valuesKey+`"`))
@@ -122,15 +95,11 @@ func cutLongLists(data []byte) (lists [][]string, short []byte) {
 			spans = append(spans, [2]int{start, at})
 		}
 	}
-	parsed := make([][]string, len(spans))
-	parallel.Do(len(spans), len(data), func(i int) {
-		text := data[spans[i][0]:spans[i][1]]
-		names := dictionary.ParseJSON(text, bytes.Count(text, []byte(`"`))/2)
-		parsed[i] = names.FrozenStrings()
-	})
+	parsed := make([]*categoryList, len(spans))
+	parallel.Do(len(spans), len(data), func(i int) { parsed[i] = parseCategories(data[spans[i][0]:spans[i][1]]) })
 	at := 0
 	for i, names := range parsed {
-		if len(names) > 0 {
+		if names != nil {
 			_, text := placeholder(len(lists))
 			lists, short, at = append(lists, names), append(append(short, data[at:spans[i][0]]...), text...), spans[i][1]
 		}
@@ -142,10 +111,10 @@ func cutLongLists(data []byte) (lists [][]string, short []byte) {
 }
 
 // restoreLongLists replaces the placeholders by their lists, and reports whether there was exactly one for each.
-func restoreLongLists(blocks []fittedFeature, lists [][]string) bool {
+func restoreLongLists(blocks []fittedFeature, lists []*categoryList) bool {
 	for i, list := range lists {
 		name, _ := placeholder(i)
-		holds := func(b fittedFeature) bool { return len(b.Values) == 1 && b.Values[0] == name }
+		holds := func(b fittedFeature) bool { return b.Values.len() == 1 && b.Values.at(0) == name }
 		at := slices.IndexFunc(blocks, holds)
 		if at < 0 || slices.ContainsFunc(blocks[at+1:], holds) {
 			return false

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"parley/internal/process/panics"
 )
 
 // Long lists of categories have the JSON that package json gives them, whatever they and their neighbors contain.
@@ -24,7 +26,8 @@ func TestLongListsHaveOrdinaryJSON(t *testing.T) {
 	} {
 		var head transformHead
 		for _, list := range lists {
-			head.Blocks = append(head.Blocks, fittedFeature{Values: list})
+			head.Blocks = append(head.Blocks, fittedFeature{Values: categoriesOf(list)})
+			same(t, string(panics.Must(json.Marshal(categoriesOf(list)))), string(panics.Must(json.Marshal(list))))
 		}
 		want, _ := json.Marshal(head)
 		if got, err := marshalHead(head); err != nil || string(got) != string(want) {
@@ -37,7 +40,7 @@ func TestLongListsHaveOrdinaryJSON(t *testing.T) {
 			t.Errorf("%s: %d lists were cut, restored: %v", name, len(cut), restored)
 		}
 		for i := 0; restored && i < len(lists); i++ {
-			if !slices.Equal(j.Blocks[i].Values, lists[i]) {
+			if !slices.Equal(j.Blocks[i].Values.strings(), lists[i]) {
 				t.Errorf("%s: list %d has changed", name, i)
 			}
 		}

@@ -72,7 +72,7 @@ func (f *featureStats) merge(g *featureStats, parts []categorySource, bins bool)
 		g.coarsen(parts)
 	}
 	f.dictionary.merge(&g.dictionary)
-	if bins && !f.coarse && len(f.dictionary.counts) > maxFine {
+	if bins && !f.coarse && len(f.dictionary.byID) > maxFine {
 		f.coarsen(parts)
 	}
 }

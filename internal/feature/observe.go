@@ -3,7 +3,6 @@ package feature
 import (
 	"parley/internal/job/compat"
 	"parley/internal/linalg/parallel"
-	"parley/internal/numeric/stats"
 	"parley/internal/parse/cell"
 )
 
@@ -179,9 +178,9 @@ func (a *Applier) observeCategories(v *InputValues) {
 			v.text = append(v.text, cell.BooleanDigit(cell.Normalize(a.in.category(v.column, row)))...)
 		case b == nil:
 			v.text = append(v.text, cell.Normalize(a.in.category(v.column, row))...)
-		case int64(columns[row]-b.base) < int64(len(b.Values)):
+		case int64(columns[row]-b.base) < int64(b.Values.len()):
 			state = KnownValue
-			v.text = append(v.text, b.Values[columns[row]-b.base]...)
+			v.text = append(v.text, b.Values.list().Key(int(columns[row]-b.base))...)
 		default:
 			v.text = append(v.text, a.in.category(v.column, row)...)
 		}
@@ -207,7 +206,7 @@ func (f *Fit) Frequencies(t *Transform, top, longest int) (all []Frequencies) {
 		if !ok || in.Type != "category" {
 			continue
 		}
-		if d := counts[t.config.Features[i].name()]; d != nil && len(d.counts) > 0 {
+		if d := counts[t.config.Features[i].name()]; d != nil && d.named() > 0 {
 			all, columns = append(all, Frequencies{Name: in.Name}), append(columns, d)
 		}
 	}
@@ -219,18 +218,13 @@ func (f *Fit) Frequencies(t *Transform, top, longest int) (all []Frequencies) {
 
 func (d *categoryCounts) frequencies(name string, top, longest int) Frequencies {
 	out := Frequencies{Name: name, Rows: d.singles.Distinct}
-	for id, n := range d.counts {
+	for value, n := range d.all {
 		out.Rows += n
-		if string(d.names.Key(id)) == missing {
+		if string(value) == missing {
 			out.Missing = n
 		}
 	}
-	eligibleCount := func(id int) int64 {
-		key := d.names.Key(id)
-		return d.counts[id] * int64(bit(len(key) <= longest && string(key) != missing))
-	}
-	for _, id := range stats.MostFrequent(len(d.counts), top, eligibleCount, d.names.Key) {
-		out.Values, out.Counts = append(out.Values, string(d.names.Key(id))), append(out.Counts, d.counts[id])
-	}
+	eligible := func(value []byte) bool { return len(value) <= longest && string(value) != missing }
+	out.Values, out.Counts = d.mostFrequent(top, eligible)
 	return out
 }

@@ -15,11 +15,15 @@ import (
 
 // A column of ids has millions of values, and most of them occur once. One node would take longer to merge their counts
 // than the whole cluster takes to read the rows. So the counts of categories are divided into partitions by a hash
-// of the value, and trainers merge a partition each. They also drop the values that occur once, which get no column.
-// Only a summary of those reaches the final Fit, which gives the same Transform and the same warnings as with all values.
+// of the value, and trainers merge and sort a partition each. They also drop the values that occur once, unless these
+// get a column. Only a summary of those reaches the final Fit, which gives the same Transform and the same warnings as
+// with all values. It keeps the sorted partitions as they have arrived, and reads them in sequence.
 
 // CategoryPartitions is the number of partitions, and so the most cores that can merge them.
 const CategoryPartitions = 32
+
+// PartitionLayout is the version of the encoding of partitions, for the keys of caches.
+const PartitionLayout = 2
 
 // namedValues is how many of a column's values each partition keeps by name at least, if it has as many. Where too few
 // recur, it adds those that occur once, in the order of their names. That is enough for the most frequent values that the
@@ -28,14 +32,16 @@ const namedValues, namedBytes = 1024, 128
 
 // partitionSection has the counts of one column or feature in a partition. An encoded partition is a sequence of sections.
 type partitionSection struct {
-	source partitionSource
-	held   bool            // the counts are of held-out rows
-	names  dictionary.Keys // adjacent in their text
-	counts []int64
-	terms  []byte // a marshaled text.Counter; a section that has one has nothing else
+	source       partitionSource
+	held         bool            // the counts are of held-out rows
+	keepsSingles bool            // values that occur in a single training row get a column
+	names        dictionary.Keys // adjacent in their text
+	counts       []int64
+	terms        []byte // a marshaled text.Counter; a section that has one has nothing else
 
-	// The following are only set in a merged partition.
-	kept, dropped coltype.CategoryStats // of the values in names, and of the others
+	// The following are only set in a merged partition, which has a run in place of names and counts.
+	run           dictionary.Run
+	kept, dropped coltype.CategoryStats // of the values in the run, and of the others
 	full          bool                  // the column has more values than a dictionary may have
 
 	sizes []byte // scratch for code
@@ -63,6 +69,7 @@ func (s *partitionSection) reset(source partitionSource, held bool) {
 func (s *partitionSection) code(c *stats.Codec) {
 	s.source = partitionSource{c.Text(s.source.name), c.Flag(s.source.listed)}
 	s.held, s.full, s.terms = c.Flag(s.held), c.Flag(s.full), c.Bytes(s.terms)
+	s.keepsSingles, s.run = c.Flag(s.keepsSingles), c.Bytes(s.run)
 	for _, x := range []*coltype.CategoryStats{&s.kept, &s.dropped} {
 		c.Counts(&x.Distinct, &x.Recurring, &x.Bytes, &x.Words)
 	}
@@ -116,9 +123,8 @@ func (s *partitionSection) each(partition []byte, visit func(*partitionSection) 
 	return nil
 }
 
-// DropsSingles reports whether there are categories that get no column if they occur once, so that a CategoryReducer
-// may merge their counts.
-func (p *Plan) DropsSingles() bool { return len(p.partitioned()) > 0 }
+// HasPartitions reports whether there are categories whose counts a CategoryReducer may merge.
+func (p *Plan) HasPartitions() bool { return len(p.partitioned()) > 0 }
 
 // partitioned returns the positions of the inferred columns and of the features whose counts go into partitions.
 func (p *Plan) partitioned() map[partitionSource]int {
@@ -126,18 +132,26 @@ func (p *Plan) partitioned() map[partitionSource]int {
 	if p.spec.Earlier != "" || p.spec.Stream {
 		return nil
 	}
-	for i := 0; i < len(r.Auto) && p.autoMinCount() > 1; i++ {
+	for i := range r.Auto {
 		all[partitionSource{name: r.Auto[i]}] = i
 	}
 	for i := range r.Features {
 		// The combinations of a cross with bins or numbers are merged into fewer later, so even single ones count.
 		f := &r.Features[i]
 		final := f.isPlain() || len(f.Parts) > 1 && f.Slope == "" && !slices.ContainsFunc(f.Parts, r.mayMultiply)
-		if f.Kind == category && final && !r.withBins(i) && f.MinCount > 1 && r.HashBits == 0 {
+		if f.Kind == category && final && !r.withBins(i) && r.HashBits == 0 {
 			all[partitionSource{name: f.identity(), listed: true}] = i
 		}
 	}
 	return all
+}
+
+// minCountAt returns the min_count of a source, given its position.
+func (p *Plan) minCountAt(source partitionSource, i int) int64 {
+	if source.listed {
+		return p.config.Features[i].MinCount
+	}
+	return p.autoMinCount()
 }
 
 // countsAt returns the counts of a source, given its position.
@@ -154,7 +168,7 @@ type detachMemory struct {
 	encoded  [CategoryPartitions][]byte
 }
 
-// DetachCategories removes the categories and the terms from f, as far as DropsSingles and TermsRecur allow, and returns
+// DetachCategories removes the categories and the terms from f, as far as HasPartitions and TermsRecur allow, and returns
 // them in CategoryPartitions encoded partitions. These are valid until another Fit reuses f.
 func (f *Fit) DetachCategories() [][]byte {
 	if f.detaching == nil {
@@ -168,8 +182,8 @@ func (f *Fit) DetachCategories() [][]byte {
 	byName := func(a, b partitionSource) int { return cmp.Compare(a.name, b.name) }
 	for _, source := range slices.SortedFunc(maps.Keys(positions), byName) {
 		for side := f; side != nil; side = side.held {
-			if d := side.countsAt(source, positions[source]); len(d.counts) > 0 {
-				m.detach(d, source, side != f)
+			if d := side.countsAt(source, positions[source]); len(d.byID) > 0 {
+				m.detach(d, source, side != f, f.plan.minCountAt(source, positions[source]) <= 1)
 			}
 		}
 	}
@@ -177,11 +191,12 @@ func (f *Fit) DetachCategories() [][]byte {
 }
 
 // detach moves the counts of a source into the partitions.
-func (m *detachMemory) detach(d *categoryCounts, source partitionSource, held bool) {
+func (m *detachMemory) detach(d *categoryCounts, source partitionSource, held, keepsSingles bool) {
 	for p := range m.sections {
 		m.sections[p].reset(source, held)
+		m.sections[p].keepsSingles = keepsSingles
 	}
-	for id, count := range d.counts {
+	for id, count := range d.byID {
 		name := d.names.Key(id)
 		m.sections[dictionary.Hash(name)%CategoryPartitions].add(name, count)
 	}
@@ -192,7 +207,7 @@ func (m *detachMemory) detach(d *categoryCounts, source partitionSource, held bo
 			m.encoded[p] = c.Encoded()
 		}
 	}
-	d.room, d.counts = d.room+int64(d.names.Bytes()), d.counts[:0]
+	d.room, d.byID = d.room+int64(d.names.Bytes()), d.byID[:0]
 	d.names.Reset()
 }
 
@@ -201,7 +216,7 @@ func (m *detachMemory) detach(d *categoryCounts, source partitionSource, held bo
 func (f *Fit) Reuse(old *Fit) {
 	f.in, f.some, f.detaching = old.in, old.some, old.detaching
 	reuse := func(d, old *categoryCounts) {
-		d.names, d.counts = old.names, old.counts[:0]
+		d.names, d.byID = old.names, old.byID[:0]
 		if d.names.Len() > 0 {
 			d.names.Reset()
 		}
@@ -235,38 +250,31 @@ func (f *Fit) AttachCategories(partition []byte) error {
 			return errDamaged
 		}
 		if s.source.listed {
-			side.features[i].dictionary.extend(s, nil)
-			return nil
+			return side.features[i].dictionary.extend(s)
 		}
 		a := &side.auto[i]
 		described := a.categoryStats()
 		described.Merge(s.kept)
 		described.Merge(s.dropped)
 		a.described = &described
-		if a.values.extend(s, a.numbers); a.values.full {
+		err := a.values.extend(s)
+		if a.values.full {
 			a.described = nil
 		}
-		return nil
+		return err
 	})
 }
 
-// extend adds the values of a section, none of which d has. It leaves room for the categories in later, which may be
-// nil, since d would double its memory to take them.
-func (d *categoryCounts) extend(s *partitionSection, later *categoryCounts) {
-	if len(d.counts) == 0 && !d.full { // the other partitions have about as many
-		const expected = CategoryPartitions * 17 / 16
-		values, size := expected*len(s.counts), expected*int64(len(s.names.Text))
-		if later != nil {
-			values, size = values+len(later.counts), size+int64(later.names.Bytes())
-		}
-		d.names.Reserve(values, int(min(size, d.room)))
-		d.counts = make([]int64, 0, values)
+// extend adds the values of a merged section, none of which d has.
+func (d *categoryCounts) extend(s *partitionSection) error {
+	values, size, ok := s.run.Measure()
+	if !ok || len(s.counts) > 0 {
+		return errDamaged
 	}
-	for id, count := range s.counts {
-		d.addNew(s.names.Key(id), count)
-	}
+	d.runs, d.inRuns = append(d.runs, slices.Clone(s.run)), d.inRuns+values
 	d.singles.Merge(s.dropped)
-	if d.room -= s.dropped.Bytes; s.full || d.full || d.room < 0 || d.distinct() > d.limit {
+	if d.room -= size + s.dropped.Bytes; s.full || d.full || d.room < 0 || d.distinct() > d.limit {
 		d.forget()
 	}
+	return nil
 }

@@ -2,9 +2,11 @@ package feature
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"parley/internal/numeric/stats"
+	"parley/internal/rows/dictionary"
 )
 
 // A partition with far more than its share of a dictionary's limit stops growing, and makes that dictionary full.
@@ -25,23 +27,37 @@ func TestReducerIsBounded(t *testing.T) {
 	}
 	d := newAutoDictionary(Rules)
 	merged, _ := r.Finish()
-	err := s.each(merged, func(s *partitionSection) error {
-		d.extend(s, nil)
-		return nil
-	})
+	err := s.each(merged, d.extend)
 	if n := r.columns[0].names.Len(); err != nil || !d.full || n > 2*share+each {
 		t.Errorf("%d values are kept, full: %t (%v)", n, d.full, err)
 	}
 }
 
 func TestMergeFew(t *testing.T) {
-	d, e := newCategoryCounts(10), newCategoryCounts(10)
-	d.addNew([]byte("a"), 1)
-	d.addNew([]byte("b"), 2)
-	e.add([]byte("c"), 4)
-	e.add([]byte("b"), 8)
-	d.mergeFew(&e)
-	if got := fmt.Sprint(d.names.Strings(), d.counts); got != "[a b c] [1 10 4]" {
-		t.Error(got)
+	for second, want := range map[string]string{"b": "[b c a] [10 4 1]", "d": "[d c b a] [8 4 2 1]"} {
+		d, e := newCategoryCounts(10), newCategoryCounts(10)
+		names := dictionary.ListOf([]string{"a", "b"})
+		if err := d.extend(&partitionSection{run: names.Run([]uint64{0, 1}, []int64{1, 2})}); err != nil {
+			t.Fatal(err)
+		}
+		e.add([]byte("c"), 4)
+		e.add([]byte(second), 8)
+		d.mergeFew(&e)
+		same(t, fmt.Sprint(d.mostFrequent(10, func([]byte) bool { return true })), want)
+	}
+}
+
+func TestMostFrequentEqualsASort(t *testing.T) {
+	d, counts := newCategoryCounts(maxCategories), map[string]int64{}
+	for i := range 2000 {
+		name := fmt.Sprint(i * 7919 % 2003)
+		counts[name] = int64(1 + i%37)
+		d.add([]byte(name), counts[name])
+	}
+	want := sortedKeys(counts)
+	slices.SortStableFunc(want, func(a, b string) int { return int(counts[b] - counts[a]) })
+	for _, top := range []int{1, 10, 100} {
+		got, _ := d.mostFrequent(top, func([]byte) bool { return true })
+		same(t, got, want[:top])
 	}
 }

@@ -3,7 +3,6 @@ package feature
 import (
 	"slices"
 
-	"parley/internal/numeric/stats"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -27,13 +26,9 @@ func (f *Fit) UnreadNotations(given map[string]cell.Reading) (all []param.Warnin
 
 // sample returns the most frequent categories, sorted. Partitions keep these by name (see namedValues), so the sample
 // does not depend on how the categories were counted.
-func (d *categoryCounts) sample() (names []string) {
-	count := func(id int) int64 { return d.counts[id] }
-	for _, id := range stats.MostFrequent(len(d.counts), namedValues/2, count, d.names.Key) {
-		if name := string(d.names.Key(id)); name != missing {
-			names = append(names, name)
-		}
-	}
+func (d *categoryCounts) sample() []string {
+	names, _ := d.mostFrequent(namedValues/2, func([]byte) bool { return true })
+	names = slices.DeleteFunc(names, func(name string) bool { return name == missing })
 	slices.Sort(names)
 	return names
 }

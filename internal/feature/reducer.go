@@ -14,6 +14,8 @@ type reducedColumn struct {
 	counts [4][]int64                     // by side and id; shorter if the side lacks the last values
 	sizes  [4]struct{ values, bytes int } // of the distinct values of each side
 	ids    []int32                        // scratch for add
+
+	keepsSingles bool // as in the sections of the training rows
 }
 
 // isFull reports whether a side has so many values in this partition that its whole dictionary is over its limits. The
@@ -54,12 +56,12 @@ func (r *CategoryReducer) Add(partition []byte, test bool) error {
 }
 
 // Finish returns the merged partitions for AttachCategories. They lack most values that occur in a single row of both
-// datasets together.
+// datasets together, unless these get a column.
 func (r *CategoryReducer) Finish() (train, test []byte) {
 	sets, s := [2]*stats.Codec{encodeTerms(r.terms[0]), encodeTerms(r.terms[1])}, &r.section
 	for _, column := range r.columns {
 		for side := range column.counts {
-			if column.section(s, side); len(s.counts) > 0 || s.full {
+			if column.section(s, side); len(s.run) > 0 || s.full {
 				s.code(sets[side/2])
 			}
 		}
@@ -70,6 +72,9 @@ func (r *CategoryReducer) Finish() (train, test []byte) {
 func (c *reducedColumn) add(s *partitionSection, side int) {
 	if c.isFull(side) {
 		return
+	}
+	if side == 0 {
+		c.keepsSingles = s.keepsSingles
 	}
 	c.ids = c.names.AddAll(c.ids, &s.names)
 	counts := dictionary.Grow(c.counts[side], c.names.Len()-len(c.counts[side]))[:c.names.Len()]
@@ -99,8 +104,28 @@ func (c *reducedColumn) section(s *partitionSection, side int) {
 	if s.full = c.isFull(side); s.full {
 		return
 	}
+	counts, drops := c.counts[side], c.drops(side)
+	kept := make([]uint64, 0, len(counts))
+	for id, n := range counts {
+		if name := c.names.Key(id); drops[id] == 1 {
+			s.dropped.Add(name, int64(len(name)), 1)
+		} else if n > 0 {
+			kept = append(kept, uint64(id))
+			if !c.source.listed { // only the inference of types needs the description
+				s.kept.Add(name, int64(len(name)), n)
+			}
+		}
+	}
+	s.run = c.names.Run(kept, counts)
+}
+
+// drops returns 1 for each value of a side that is replaced by a summary, and 0 for the others.
+func (c *reducedColumn) drops(side int) []int64 {
 	counts, recurring := c.counts[side], 0
-	drops := make([]int64, len(counts)) // 1 for the values that may be dropped
+	drops := make([]int64, len(counts))
+	if side == 0 && c.keepsSingles {
+		return drops
+	}
 	for id, n := range counts {
 		name := c.names.Key(id)
 		recurring += int(bit(n > 1 && len(name) <= namedBytes))
@@ -113,12 +138,5 @@ func (c *reducedColumn) section(s *partitionSection, side int) {
 	for _, id := range stats.MostFrequent(len(counts), singles, func(id int) int64 { return drops[id] }, c.names.Key) {
 		drops[id] = 0
 	}
-	for id, n := range counts {
-		if name := c.names.Key(id); drops[id] == 1 {
-			s.dropped.Add(name, int64(len(name)), 1)
-		} else if n > 0 {
-			s.add(name, n)
-			s.kept.Add(name, int64(len(name)), n)
-		}
-	}
+	return drops
 }

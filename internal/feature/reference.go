@@ -23,7 +23,7 @@ func (t *Transform) setReferences(paths []string) error {
 		column := (&Applier{}).lookUp(b.index(), b.base, []byte(f.ReferenceLevel), noColumn)
 		if column == noColumn {
 			return param.Errorf(param.Invalid, "%s: the reference level %q is not a category of %s, or is rarer than min_count: use one of %s",
-				paths[i], f.ReferenceLevel, f.name(), listOf(b.Values))
+				paths[i], f.ReferenceLevel, f.name(), listOf(b.Values.strings()))
 		}
 		b.Reference = int(column-b.base) + 1
 	}
@@ -61,7 +61,7 @@ func (t *Transform) Roles(columns int64) string {
 		case f.Kind == category && len(f.Parts) > 1:
 			t.cellRoles(own, i)
 		case f.Kind == category:
-			if at := slices.Index(b.Values, missing); at >= 0 {
+			if at := slices.Index(b.Values.strings(), missing); at >= 0 {
 				own[at] = param.Optional
 			}
 			own[cmp.Or(b.Reference, len(own))-1] = param.Reference
@@ -80,23 +80,23 @@ func (t *Transform) cellRoles(roles []byte, i int) {
 	if b.Reference == 0 {
 		return
 	}
-	levels := slices.Clone(b.Values[(b.Reference-1)*len(parts):][:len(parts)])
+	levels := b.Values.combination(b.Reference-1, len(parts))
 	for k := range t.fitted {
 		main, f := &t.fitted[k], &t.config.Features[k]
 		for j, p := range parts {
 			if p.Bins != nil && *p.Bins == k {
 				levels[j] = "0"
 			} else if len(f.Parts) == 1 && f.Parts[0].Name == p.Name && p.Bins == nil && main.Reference > 0 {
-				levels[j] = main.Values[main.Reference-1]
+				levels[j] = main.Values.at(main.Reference - 1)
 				if t.config.Rules.Has(compat.CenteredSlopes) {
 					levels[j] = string(cell.Normalize([]byte(levels[j])))
 				}
 			}
 		}
 	}
-	for text := range len(b.Values) / len(parts) {
+	for text := range b.Values.len() / len(parts) {
 		roles[text] = param.Optional
-		values := b.Values[text*len(parts):][:len(parts)]
+		values := b.Values.combination(text, len(parts))
 		for j, value := range values {
 			if value == levels[j] {
 				roles[text] = param.Baseline
@@ -118,7 +118,7 @@ func (t *Transform) eachMainEffect(i int, visit func(main *fittedFeature, catego
 	at, parts := t.config.categoryOf(f.Parts), len(f.Parts)
 	main, spec := &t.fitted[at], &t.config.Features[at]
 	for category := range main.categories(spec) {
-		key := f.keyFrom(spec, main.Values[category*parts:][:parts])
+		key := f.keyFrom(spec, main.Values.combination(category, parts))
 		if parts == 1 {
 			key = string(cell.Normalize([]byte(key)))
 		}

@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"parley/internal/job/compat"
-	"parley/internal/linalg"
 )
 
 // numberOf returns the position of the numeric feature of a column, or -1.
@@ -107,8 +106,7 @@ const denseCross, discreteRange = 10, 31
 // findProduct turns the continuous parts of cross i into numeric factors, if its combinations are too rare to learn.
 func (f *Fit) findProduct(t *Transform, i int) {
 	r, spec, d := &t.config, t.config.Features[i], &f.features[i].dictionary
-	rows := linalg.Sum(d.counts)
-	if len(spec.Parts) < 2 || spec.Slope != "" || f.plan.warm.continues(i) || !d.full && rows >= denseCross*int64(len(d.counts)) {
+	if len(spec.Parts) < 2 || spec.Slope != "" || f.plan.warm.continues(i) || !d.full && d.namedRows() >= denseCross*int64(d.named()) {
 		return
 	}
 	var numbers []string
@@ -140,8 +138,8 @@ func (f *Fit) countsOf(t *Transform, i int) *categoryCounts {
 		return d
 	}
 	out := newCategoryCounts(maxCategories)
-	for id, n := range d.counts {
-		out.add([]byte(to.keyFrom(from, cutName(d.names.Key(id), len(from.Parts)))), n)
+	for name, n := range d.all {
+		out.add([]byte(to.keyFrom(from, cutName(name, len(from.Parts)))), n)
 	}
 	return &out
 }

@@ -91,8 +91,8 @@ func (b *fittedFeature) order(f *featureSpec) (columns []uint32) {
 	if len(f.Parts) != 1 || f.Parts[0].Time == "" {
 		return columns
 	}
-	numbers := make([]int, len(b.Values))
-	for i, name := range b.Values {
+	numbers := make([]int, b.Values.len())
+	for i, name := range b.Values.strings() {
 		if n, err := strconv.Atoi(name); err == nil {
 			columns = append(columns, uint32(i))
 			numbers[i] = n

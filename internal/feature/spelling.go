@@ -9,6 +9,7 @@ import (
 	"parley/internal/job/compat"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/decimal"
+	"parley/internal/rows/dictionary"
 	"parley/internal/rows/table"
 )
 
@@ -47,37 +48,37 @@ var booleanAliases = map[string]string{"true": "1", "1": "true", "false": "0", "
 // aliasBooleans lets an index find booleans in the spelling that the training data lacks.
 func (x categoryIndex) aliasBooleans() {
 	for name, alias := range booleanAliases {
-		_, known := x.byCanonical[name]
-		if at, ok := x.byCanonical[alias]; ok && !known {
-			x.byCanonical[name] = at
+		if at := x.findCanonical([]byte(alias)); at >= 0 && x.findCanonical([]byte(name)) < 0 {
+			x.respelled[name] = at
 		}
 	}
 }
 
 // aliasCodes lets an index find the codes among its names with their leading zeros lost or restored.
-func (x categoryIndex) aliasCodes(names []string) {
-	for alias, name := range codeAliases(names, 1) {
-		if _, known := x.byCanonical[alias]; !known {
-			x.byCanonical[alias] = uint32(x.names.Find([]byte(name)))
+func (x *categoryIndex) aliasCodes(values *categoryList) {
+	for alias, name := range codeAliases(values, 0, 1) {
+		if x.findCanonical([]byte(alias)) < 0 {
+			x.respelled = with(x.respelled, alias, x.names.Find([]byte(name)))
 		}
 	}
 }
 
-// codeAliases maps another spelling to each code of digits among every step-th name: 2138 to 02138, since spreadsheets
+// codeAliases maps another spelling to each code of digits in one part of a feature: 2138 to 02138, since spreadsheets
 // and pandas drop the zeros, or 02138 to 2138, if the training data has lost them. Codes have one length, so there are
 // no aliases if some have leading zeros and others are shorter: their zeros then mean something.
-func codeAliases(names []string, step int) (aliases map[string]string) {
+func codeAliases(values *categoryList, part, parts int) (aliases map[string]string) {
 	const longestCode = 15    // digits that a float64 keeps
 	const mostCodes = 1 << 17 // millions of ids would make every trainer wait for their aliases
-	if len(names) > mostCodes*step {
+	if values.len()-part > mostCodes*parts {
 		return nil
 	}
+	names := values.strings()
 	isCode := func(name string) bool {
 		_, digits := cell.Digits([]byte(name), 0, len(name))
 		return digits && name != "" && len(name) <= longestCode
 	}
 	shortest, longest, padded := longestCode, 0, false
-	for i := 0; i < len(names); i += step {
+	for i := part; i < len(names); i += parts {
 		if name := names[i]; isCode(name) {
 			shortest, longest = min(shortest, len(name)), max(longest, len(name))
 			padded = padded || cell.IsPadded([]byte(name))
@@ -86,7 +87,7 @@ func codeAliases(names []string, step int) (aliases map[string]string) {
 	if padded == (shortest < longest) || longest == 0 {
 		return nil
 	}
-	for i := 0; i < len(names); i += step {
+	for i := part; i < len(names); i += parts {
 		switch name := names[i]; {
 		case !isCode(name):
 		case padded && name[0] == '0':
@@ -102,22 +103,23 @@ func codeAliases(names []string, step int) (aliases map[string]string) {
 func (b *fittedFeature) aliasPartsOfCross(f *featureSpec, rules compat.DataRules) {
 	parts := len(f.Parts)
 	b.aliases = make([]map[string]string, parts)
-	for j := range min(parts, len(b.Values)) {
+	for j := range min(parts, b.Values.len()) {
 		if p := f.Parts[j]; rules.Has(compat.PaddedCodes) && p.Time == "" && p.Bins == nil {
-			b.aliases[j] = codeAliases(b.Values[j:], parts)
+			b.aliases[j] = codeAliases(b.Values, j, parts)
 		}
 	}
-	for i, value := range b.Values {
-		if alias, ok := booleanAliases[value]; ok {
-			b.aliases[i%parts] = with(b.aliases[i%parts], alias, value)
+	names := b.Values.list()
+	for i := range names.Len() {
+		if alias, ok := booleanAliases[string(names.Key(i))]; ok {
+			b.aliases[i%parts] = with(b.aliases[i%parts], alias, string(names.Key(i)))
 		}
 	}
-	for i, value := range b.Values {
-		delete(b.aliases[i%parts], value)
+	for i := range names.Len() {
+		delete(b.aliases[i%parts], string(names.Key(i)))
 	}
 }
 
-// appendCanonical is cell.AppendCanonical, but keeps a code with leading zeros, which byCanonical may have as an alias.
+// appendCanonical is cell.AppendCanonical, but keeps a code with leading zeros, which an index may have as an alias.
 func appendCanonical(dst, name []byte) []byte {
 	if cell.IsPadded(name) {
 		return append(dst, name...)
@@ -150,22 +152,55 @@ func (f *Fit) markBinary(t *Transform) {
 	}
 }
 
-// indexByCanonical maps the canonical spellings of booleans and numbers to their positions in names. It omits spellings
-// that several names share, since the data then distinguishes 3 from 3.0.
-func indexByCanonical(names []string) map[string]uint32 {
-	found, shared := map[string]uint32{}, []string(nil)
-	var text, key []byte
-	for i, name := range names {
-		text = append(text[:0], name...)
-		if key = cell.AppendCanonical(key[:0], text); key != nil {
-			if _, twice := found[string(key)]; twice {
-				shared = append(shared, string(key))
-			}
-			found[string(key)] = uint32(i)
+// respellingsOf returns categoryIndex.respelled, without aliases. Names that are canonical already need no entry, so
+// millions of numeric ids need none. A spelling that several names share gets -1, since the data then distinguishes 3
+// from 3.0.
+func respellingsOf(names *dictionary.Frozen) (found map[string]int) {
+	var memory [canonicalBytes]byte
+	for i := range names.Len() {
+		key := cell.AppendCanonical(memory[:0], names.Key(i))
+		if key != nil && found == nil {
+			found = map[string]int{}
+		}
+		if key == nil || string(key) == string(names.Key(i)) {
+			continue
+		}
+		if _, twice := found[string(key)]; twice || names.Find(key) >= 0 && isCanonical(key) {
+			found[string(key)] = -1
+		} else {
+			found[string(key)] = i
 		}
 	}
-	for _, key := range shared {
-		delete(found, key)
-	}
 	return found
+}
+
+// canonicalBytes is enough for nearly all canonical spellings.
+const canonicalBytes = 32
+
+// isCanonical reports whether a name is a boolean or a number in its canonical spelling.
+func isCanonical(name []byte) bool {
+	var memory [canonicalBytes]byte
+	return len(name) > 0 && string(cell.AppendCanonical(memory[:0], name)) == string(name)
+}
+
+// findCanonical returns the position of the category that a result of appendCanonical means, or -1.
+func (x categoryIndex) findCanonical(key []byte) int {
+	if x.respelled == nil {
+		return -1
+	}
+	if at, ok := x.respelled[string(key)]; ok {
+		return at
+	}
+	if at := x.names.Find(key); at >= 0 && isCanonical(key) {
+		return at
+	}
+	return -1
+}
+
+// find returns the position of a category in any of its spellings, or -1.
+func (x categoryIndex) find(name []byte) int {
+	if at := x.names.Find(name); at >= 0 {
+		return at
+	}
+	return x.findCanonical(appendCanonical(nil, name))
 }

@@ -55,10 +55,9 @@ type fittedFeature struct {
 	// Edges are the bounds of bins, ascending.
 	Edges []float64 `json:"edges,omitempty"`
 	// Values are the sorted categories that have a column. For a cross, each combination takes one consecutive entry
-	// per part. The elements must not be assigned (see dictionary.List.FrozenStrings). Other says that all remaining
-	// categories share one column.
-	Values binarySafeStrings `json:"values,omitempty"`
-	Other  bool              `json:"other,omitempty"`
+	// per part. Other says that all remaining categories share one column.
+	Values *categoryList `json:"values,omitzero"`
+	Other  bool          `json:"other,omitempty"`
 	// Reference is the position of the reference level among the categories, from 1, under model.inference.
 	Reference int `json:"reference,omitempty"`
 
@@ -73,8 +72,10 @@ type fittedFeature struct {
 
 // categoryIndex finds the position of a category among those of a feature.
 type categoryIndex struct {
-	names       *dictionary.Dictionary
-	byCanonical map[string]uint32 // see indexByCanonical
+	names *dictionary.Frozen
+	// respelled has the positions of booleans and numbers by their canonical spellings and aliases, as far as names does
+	// not give the same answer (see findCanonical). It is nil if the categories match only as they are written.
+	respelled map[string]int
 }
 
 // index returns the index of the feature's categories. It is built on first use, since all trainers wait while the
@@ -103,7 +104,7 @@ func (b *fittedFeature) binOf(x float64) int {
 }
 
 // categories returns the number of categories that have a column of their own.
-func (b *fittedFeature) categories(f *featureSpec) int { return len(b.Values) / max(1, len(f.Parts)) }
+func (b *fittedFeature) categories(f *featureSpec) int { return b.Values.len() / max(1, len(f.Parts)) }
 
 // width returns the number of columns.
 func (b *fittedFeature) width(f *featureSpec) int64 {
@@ -178,8 +179,8 @@ func (t *Transform) layOut(paths []string) error {
 	return nil
 }
 
-// buildIndexes builds the indexes of all features now, on several cores, so that the first rows do not wait for them.
-func (t *Transform) buildIndexes() {
+// BuildIndexes builds the indexes of all features now, on several cores, so that the first rows do not wait for them.
+func (t *Transform) BuildIndexes() {
 	parallel.Do(len(t.fitted), t.categoryWork(), func(i int) { t.fitted[i].index() })
 }
 
@@ -193,7 +194,7 @@ func (t *Transform) prepareLookups(i int) {
 	b.buildIndex = sync.OnceValue(func() categoryIndex {
 		index := categoryIndex{names: dictionaryOf(values, parts)}
 		if rules.Has(compat.CanonicalCategories) && plain {
-			index.byCanonical = indexByCanonical(values)
+			index.respelled = respellingsOf(index.names)
 		}
 		if rules.Has(compat.BooleanDigits) {
 			index.aliasBooleans()
@@ -209,21 +210,22 @@ func (t *Transform) prepareLookups(i int) {
 	}
 }
 
-// dictionaryOf indexes distinct categories, each of which takes parts entries of names.
-func dictionaryOf(names []string, parts int) *dictionary.Dictionary {
+// dictionaryOf indexes distinct categories, each of which takes parts entries of values.
+func dictionaryOf(values *categoryList, parts int) *dictionary.Frozen {
+	names := values.list()
 	if parts == 1 {
-		return dictionary.Of(names)
+		return names.Freeze()
 	}
-	index := new(dictionary.Dictionary)
+	keys := dictionary.NewList(names.Len()/parts, names.Bytes()+names.Len())
 	var key []byte
-	for combination := range slices.Chunk(names, parts) {
+	for first := 0; first < names.Len(); first += parts {
 		key = key[:0]
-		for _, name := range combination {
-			key = appendPart(key, []byte(name))
+		for j := range parts {
+			key = appendPart(key, names.Key(first+j))
 		}
-		index.Add(key)
+		keys.Append(key)
 	}
-	return index
+	return keys.Freeze()
 }
 
 // indexOf returns the positions of names; the last one of a name that is repeated.
@@ -254,7 +256,7 @@ func (b *fittedFeature) column(key string, parts int) uint32 {
 		return b.base + uint32(i)
 	}
 	if b.Other {
-		return b.base + uint32(len(b.Values)/parts)
+		return b.base + uint32(b.Values.len()/parts)
 	}
 	return noColumn
 }

@@ -103,40 +103,49 @@ func (f *Fit) whyNotForTrees(name string) string {
 // plus one with a count of 0, which makes the feature get a column for (other).
 func (p *Plan) limited(d *categoryCounts, minCount int64) *categoryCounts {
 	most := p.maxTreeCategories()
-	if !p.spec.Trees || len(d.counts) <= most {
+	if !p.spec.Trees || d.named() <= most {
 		return d
 	}
-	frequent := slices.DeleteFunc(slices.Clone(d.counts), func(n int64) bool { return n < minCount })
+	frequent := d.countsFrom(minCount)
 	if len(frequent) <= most {
 		return d
 	}
 	slices.Sort(frequent)
 	least, top := frequent[len(frequent)-most-1], newCategoryCounts(maxCategories)
-	var ties []uint64 // the categories with the count least, of which the first by name fill the remaining places
-	for id, n := range d.counts {
+	for name, n := range d.all {
 		if n > least {
-			top.addNew(d.names.Key(id), n)
-		} else if n == least {
-			ties = append(ties, uint64(id))
+			top.addNew(name, n)
 		}
 	}
-	names, places := d.names.SortedStrings(ties), most-len(top.counts)
-	for _, name := range names[:places] {
-		top.addNew([]byte(name), least)
+	// Of the categories with the count least, the first by name fill the remaining places, and the next gets the 0.
+	for m := d.sorted(); m.Valid() && top.named() <= most; m.Next() {
+		if m.Count() == least {
+			top.addNew(m.Key(), least*int64(bit(top.named() < most)))
+		}
 	}
-	top.addNew([]byte(names[places]), 0)
 	return &top
+}
+
+// countsFrom returns the counts that are at least minCount.
+func (d *categoryCounts) countsFrom(minCount int64) []int64 {
+	counts := make([]int64, 0, d.named())
+	for _, n := range d.all {
+		if n >= minCount {
+			counts = append(counts, n)
+		}
+	}
+	return counts
 }
 
 // exceedsTrees reports whether over 1% of the rows have a recurring category that is not among the most frequent.
 func (d *categoryCounts) exceedsTrees(most int, minCount int64) bool {
 	const recurring = 3
-	if d == nil || len(d.counts) <= most {
+	if d == nil || d.named() <= most {
 		return false
 	}
-	frequent := slices.DeleteFunc(slices.Clone(d.counts), func(n int64) bool { return n < max(recurring, minCount) })
+	frequent := d.countsFrom(max(recurring, minCount))
 	slices.Sort(frequent)
-	return 100*linalg.Sum(frequent[:max(0, len(frequent)-most)]) > d.singles.Distinct+linalg.Sum(d.counts)
+	return 100*linalg.Sum(frequent[:max(0, len(frequent)-most)]) > d.singles.Distinct+d.namedRows()
 }
 
 // NewCategories returns the columns of s, relative to First, whose categories a warm start has added. before is the

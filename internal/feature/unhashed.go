@@ -37,15 +37,17 @@ func (t *Transform) Unhashed(known map[string][]string, keep func(column uint32)
 			}
 			continue
 		}
+		var kept []string
 		for _, values := range t.combinations(f.Parts, known) {
 			for j, value := range values {
 				name = h.appendValue(name, j, []byte(value))
 			}
 			if column := h.column(name); keep(column) {
-				b.Values = append(b.Values, values...)
+				kept = append(kept, values...)
 				columns = append(columns, column)
 			}
 		}
+		b.Values = categoriesOf(kept)
 	}
 	return u, columns
 }

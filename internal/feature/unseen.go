@@ -36,8 +36,8 @@ func (t *Transform) NewUnseen() *UnseenCounter {
 		return u
 	}
 	for i := range t.fitted {
-		if b, f := &t.fitted[i], &t.config.Features[i]; f.isPlain() && len(b.Values) > 0 {
-			u.Columns = append(u.Columns, CountedColumn{Name: f.name(), first: b.base, end: b.base + uint32(len(b.Values))})
+		if b, f := &t.fitted[i], &t.config.Features[i]; f.isPlain() && b.Values.len() > 0 {
+			u.Columns = append(u.Columns, CountedColumn{Name: f.name(), first: b.base, end: b.base + uint32(b.Values.len())})
 		} else if b.Range != nil && t.config.HashBits == 0 {
 			const far = 0.2
 			low, high := b.bounds(f, far)
@@ -121,38 +121,36 @@ func (n *unseenCategoryStats) notable(share float64) bool {
 }
 
 // unseenCategoriesOf counts the test rows whose category is known neither from training nor to the earlier model of a
-// warm start, which b includes. A count that is not notable may be too high.
-func unseenCategoriesOf(b *fittedFeature, train, test *categoryCounts) (n unseenCategoryStats) {
+// warm start, which b then includes. A count that is not notable may be too high.
+func unseenCategoriesOf(b *fittedFeature, warm bool, train, test *categoryCounts) (n unseenCategoryStats) {
 	n.trained, n.once = train.singles.Distinct, train.singles.Distinct
-	n.rows, n.unseen = test.singles.Distinct, test.singles.Distinct // they occur once, so not in training
-	for _, rows := range train.counts {
+	n.rows, n.unseen = test.singles.Distinct+test.namedRows(), test.singles.Distinct // singles do not occur in training
+	for _, rows := range train.all {
 		n.trained += rows
 		n.once += int64(bit(rows == 1))
 	}
-	// The test data has fewer categories, so a hash table of these is smaller.
-	seen := make([]bool, len(test.counts))
-	for id := range train.counts {
-		if i := test.names.Find(train.names.Key(id)); i >= 0 {
-			seen[i] = true
-		}
-	}
 	bound := n
-	for i, rows := range test.counts {
-		bound.rows += rows
-		bound.unseen += rows * int64(bit(!seen[i]))
-	}
+	test.eachAbsentFrom(train, bound.add)
 	if !bound.notable(0) { // this spares building the index of b, which can only lower the count
 		return bound
 	}
-	for i, rows := range test.counts {
-		name := test.names.Key(i)
-		_, alike := b.index().byCanonical[string(appendCanonical(nil, name))]
-		n.rows += rows
-		if !seen[i] && !alike && b.index().names.Find(name) < 0 {
+	test.eachAbsentFrom(train, func(name []byte, rows int64) {
+		mayBeKnown := warm || appendCanonical(nil, name) != nil
+		if !mayBeKnown || b.index().find(name) < 0 {
 			n.add(name, rows)
 		}
-	}
+	})
 	return n
+}
+
+// eachAbsentFrom calls visit with the categories of d that e lacks.
+func (d *categoryCounts) eachAbsentFrom(e *categoryCounts, visit func(name []byte, rows int64)) {
+	others := e.sorted()
+	for m := d.sorted(); m.Valid(); m.Next() {
+		if !others.SkipTo(m.Key()) {
+			visit(m.Key(), m.Count())
+		}
+	}
 }
 
 // UnseenIn warns of categories that the training data lacks, and that surprisingly many rows of test have, or of the
@@ -172,7 +170,8 @@ func (f *Fit) UnseenIn(t *Transform, test *Fit) []param.Warning {
 		if !spec.isPlain() {
 			continue
 		}
-		if n := unseenCategoriesOf(&t.fitted[i], trained[spec.name()], tested[spec.name()]); n.notable(share) {
+		n := unseenCategoriesOf(&t.fitted[i], f.plan.spec.Earlier != "", trained[spec.name()], tested[spec.name()])
+		if n.notable(share) {
 			parts = append(parts, fmt.Sprintf("%s in %d of %d rows (such as %s)", spec.name(), n.unseen, n.rows, table.Quote(n.example)))
 		}
 	}

@@ -223,20 +223,15 @@ func (f *Fit) continueNumbers(i int) fittedFeature {
 func (f *Fit) continueCategories(t *Transform, i int, d *categoryCounts) {
 	was, spec, b := f.plan.warm.fitted[i], &t.config.Features[i], &t.fitted[i]
 	parts, fresh := len(spec.Parts), newCategoryCounts(maxCategories)
-	for k, n := range d.counts {
-		name := d.names.Key(k)
-		known := was.index().names.Find(name) >= 0
-		if usual := appendCanonical(nil, name); !known && usual != nil {
-			_, known = was.index().byCanonical[string(usual)]
-		}
-		if !known {
+	for name, n := range d.all {
+		if was.index().find(name) < 0 {
 			fresh.add(name, n)
 		}
 	}
 	b.choose(&fresh, parts, spec.MinCount)
-	all := slices.Collect(slices.Chunk(slices.Concat(was.Values, b.Values), parts))
+	all := slices.Collect(slices.Chunk(slices.Concat(was.Values.strings(), b.Values.strings()), parts))
 	slices.SortFunc(all, slices.Compare)
-	b.Values = slices.Concat(all...)
+	b.Values = categoriesOf(slices.Concat(all...))
 	b.Other = b.Other || was.Other
 }
 

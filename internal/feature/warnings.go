@@ -62,8 +62,8 @@ func (d *categoryCounts) similar() []string {
 		return nil
 	}
 	seen := map[string]string{}
-	for _, id := range d.names.Sorted() {
-		name := string(d.names.Key(int(id)))
+	for m := d.sorted(); m.Valid(); m.Next() {
+		name := string(m.Key())
 		key := string(cell.Normalize([]byte(strings.ToLower(strings.TrimSpace(name)))))
 		if first, ok := seen[key]; ok {
 			return []string{table.Quote(first), table.Quote(name)}
@@ -78,7 +78,7 @@ func (d *categoryCounts) similar() []string {
 // categories into (other), the threshold is three quarters.
 func (d *categoryCounts) manyUnique(minCount int64) bool {
 	once, rows := d.singles.Distinct, d.singles.Distinct
-	for _, n := range d.counts {
+	for _, n := range d.all {
 		once += int64(bit(n == 1))
 		rows += n
 	}

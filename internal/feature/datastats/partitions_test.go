@@ -102,6 +102,8 @@ func TestReducedCategoriesGiveTheSameManifest(t *testing.T) {
 		"listed": {Rules: feature.Rules, Holdout: 0.1, FitsTrainingRows: true, Features: []job.Feature{
 			{Category: "rare", MinCount: 2}, {Category: "few"}, {Cross: []string{"few", "rare"}, MinCount: 2}}},
 		"min_count": {Rules: feature.Rules, MinCount: 1},
+		"listed with singles": {Rules: feature.Rules, Holdout: 0.3, FitsTrainingRows: true, Inference: true,
+			Features: []job.Feature{{Category: "rare"}, {Category: "fresh"}, {Cross: []string{"few", "rare"}}}},
 	} {
 		trainData, testData := scanned(t, trainText, spec), scanned(t, testText, spec)
 		finish := func(pass *datashard.FitPass) (results []any, reduced int) {
@@ -128,7 +130,7 @@ func TestReducedCategoriesGiveTheSameManifest(t *testing.T) {
 		if !reflect.DeepEqual(want, got) {
 			t.Errorf("%s: (-plain +reduced)\n%.3000s", name, cmp.Diff(want, got))
 		}
-		if (reduced > rows) != (name != "min_count") {
+		if reduced <= rows {
 			t.Errorf("%s: the trainers have dropped %d bytes", name, reduced)
 		}
 	}

@@ -1,7 +1,8 @@
 // Package dictionary numbers distinct byte strings: the terms of internal/text and the categories of
 // internal/feature. A Dictionary is a hash table with open addressing over one array of bytes. Unlike
 // a map it has no pointers for the garbage collector to follow, and finding a key of up to 8 bytes
-// touches one cache line.
+// touches one cache line. Two forms take less memory: a Frozen finds keys but takes no new ones, and a Run
+// has sorted keys with counts, which are only read in sequence.
 //
 // Several goroutines may read a Dictionary at once, unless it was filled by Append.
 package dictionary

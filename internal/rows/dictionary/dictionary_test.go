@@ -93,8 +93,8 @@ func TestMergeAndSort(t *testing.T) {
 	}
 }
 
-// TestSortedStrings compares with a comparison sort, for alphabets of every size.
-func TestSortedStrings(t *testing.T) {
+// TestRunIsSorted compares with a comparison sort, for alphabets of every size.
+func TestRunIsSorted(t *testing.T) {
 	r := rand.New(rand.NewPCG(2, 2))
 	for letters := 1; letters <= 256; letters++ {
 		alphabet := r.Perm(256)[:letters]
@@ -109,11 +109,15 @@ func TestSortedStrings(t *testing.T) {
 			for range r.IntN(14) {
 				key = append(key, byte(alphabet[r.IntN(letters)]))
 			}
-			if l.Append(key); id%5 > 0 {
+			if l.Append(key); id%5 > 0 && !slices.Contains(want, string(key)) {
 				ids, want = append(ids, uint64(id)), append(want, string(key))
 			}
 		}
-		if slices.Sort(want); !slices.Equal(l.SortedStrings(ids), want) {
+		var got []string
+		for key := range l.Run(ids, make([]int64, l.Len())).All {
+			got = append(got, string(key))
+		}
+		if slices.Sort(want); !slices.Equal(got, want) {
 			t.Errorf("keys of %d distinct bytes are out of order", letters)
 		}
 	}

@@ -41,13 +41,26 @@ func AppendJSON(b, s []byte) []byte {
 // ParseJSON parses about n JSON strings with commas between them. It returns none for anything else.
 func ParseJSON(list []byte, n int) List {
 	all := NewList(n, max(0, len(list)+1-3*n))
+	valid := EachJSON(list, func(s []byte) bool {
+		all.Append(s)
+		return true
+	})
+	if !valid {
+		return List{}
+	}
+	return all
+}
+
+// EachJSON yields JSON strings that have commas between them, and reports whether it has reached their end. It stops at
+// anything else. A string without escapes is a part of list.
+func EachJSON(list []byte, yield func(s []byte) bool) bool {
 	for {
 		s, size := parseString(list)
-		if size == 0 || size < len(list) && list[size] != ',' {
-			return List{}
+		if size == 0 || size < len(list) && list[size] != ',' || !yield(s) {
+			return false
 		}
-		if all.Append(s); size == len(list) {
-			return all
+		if size == len(list) {
+			return true
 		}
 		list = list[size+1:]
 	}

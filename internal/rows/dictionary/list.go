@@ -3,7 +3,6 @@ package dictionary
 import (
 	"runtime"
 	"slices"
-	"unsafe"
 )
 
 // List is a list of byte strings without pointers. A string costs its bytes and 8 more. The zero value is empty.
@@ -68,30 +67,6 @@ func (l *List) Strings() []string {
 	all, keys, begin := string(l.arena), make([]string, len(l.ends)), uint64(0)
 	for i, end := range l.ends {
 		keys[i], begin = all[begin:end], end
-	}
-	return keys
-}
-
-// FrozenStrings is Strings for a result whose elements are never assigned. The garbage collector does not scan it,
-// which for a million strings saves about 50 ms in every collection.
-func (l *List) FrozenStrings() []string { return freeze(l.Len(), l.Bytes(), l.Key) }
-
-// freeze returns copies of n keys with the given total length. The slice and the bytes of its strings share one
-// allocation without pointers, so a reference to either keeps both alive. A string from elsewhere must not be stored in
-// the slice, since the garbage collector would not see it there.
-func freeze(n, bytes int, key func(i int) []byte) []string {
-	if n == 0 {
-		return nil
-	}
-	const wordBytes = 8
-	headerBytes := n * int(unsafe.Sizeof(""))
-	memory := make([]uint64, (headerBytes+bytes)/wordBytes+1) // of words, so that it is aligned
-	start := unsafe.Pointer(unsafe.SliceData(memory))
-	keys, text := unsafe.Slice((*string)(start), n), unsafe.Slice((*byte)(unsafe.Add(start, headerBytes)), bytes)
-	for i := range keys {
-		if size := copy(text, key(i)); size > 0 {
-			keys[i], text = unsafe.String(&text[0], size), text[size:]
-		}
 	}
 	return keys
 }

@@ -26,17 +26,6 @@ func (l *List) Sorted() []uint32 {
 	return ids
 }
 
-// SortedStrings returns the keys of some ids in bytewise order, and overwrites the ids. As with FrozenStrings, the caller
-// must not assign to the result.
-func (l *List) SortedStrings(ids []uint64) []string {
-	size := 0
-	for _, id := range ids {
-		size += len(l.Key(int(id)))
-	}
-	newKeySorter(l).sort(ids, 0)
-	return freeze(len(ids), size, func(i int) []byte { return l.Key(int(uint32(ids[i]))) })
-}
-
 // keySorter is a radix sort, since comparing two keys of a large List costs four cache misses. It reads the next bytes of
 // each key as a number of 32 bits, whose base is the number of distinct bytes in the list. Ids are made of few distinct
 // bytes, so that number covers 7 to 9 of them, and one step puts nearly all in order.

@@ -74,15 +74,16 @@ func indexOf(names []string) func(string) uint32 {
 // categoryInput lists the categories of a column, and then their other spellings and types, since a model does not know
 // whether a data frame has 3 or "3".
 func (e *exporter) categoryInput(name string, f feature.Fitted, rules *feature.CellRules) input {
-	l, find := newLevels(), indexOf(f.Values)
-	for _, value := range f.Values {
+	known := f.Categories()
+	l, find := newLevels(), indexOf(known)
+	for _, value := range known {
 		l.add(value, find(value))
 	}
-	missing, unseen := find(feature.MissingCategory), uint32(len(f.Values))
+	missing, unseen := find(feature.MissingCategory), uint32(len(known))
 	if missing != unseen {
 		l.add(otherCategory, unseen)
 	}
-	values := slices.Clone(f.Values)
+	values := slices.Clone(known)
 	for _, alias := range f.Aliases(0) {
 		values = append(values, alias[0])
 	}
@@ -101,9 +102,9 @@ func (e *exporter) categoryInput(name string, f feature.Fitted, rules *feature.C
 			break
 		}
 	}
-	if i := slices.IndexFunc(f.Values, misreadByPandas.MatchString); i >= 0 {
+	if i := slices.IndexFunc(known, misreadByPandas.MatchString); i >= 0 {
 		e.note("by default, pandas reads the category %q of %s as a missing value or a number: read the column "+
-			"with dtype=str and keep_default_na=False, as in docs/guides/models.md", f.Values[i], name)
+			"with dtype=str and keep_default_na=False, as in docs/guides/models.md", known[i], name)
 	}
 	return e.levelsInput(l, name, missing)
 }
@@ -122,7 +123,7 @@ func literalOf(category string) string {
 // timePartInput returns the categorical input for a part of a datetime, such as the hour. It also lists the values that
 // training has not seen, so that they are not taken for missing ones.
 func (e *exporter) timePartInput(name string, f feature.Fitted, rules *feature.CellRules) input {
-	l, find, part := newLevels(), indexOf(f.Values), f.Parts[0]
+	l, find, part := newLevels(), indexOf(f.Categories()), f.Parts[0]
 	first, end, about := 0, 60, part.Time
 	switch part.Time {
 	case "year":
@@ -135,7 +136,7 @@ func (e *exporter) timePartInput(name string, f feature.Fitted, rules *feature.C
 	for n := first; n < end; n++ {
 		l.add(n, find(strconv.Itoa(n)))
 	}
-	for _, value := range f.Values {
+	for _, value := range f.Categories() {
 		if n, err := strconv.Atoi(value); err == nil {
 			l.add(n, find(value))
 		}
@@ -152,5 +153,5 @@ func (e *exporter) crossInput(name string, f feature.Fitted, columns []string) i
 		l.add(strings.TrimPrefix(column, f.Name()+"="), uint32(i))
 	}
 	e.note("pass %s as a category: its parts joined as in %s, with %s for a missing one", name, l.values[0], feature.MissingCategory)
-	return e.levelsInput(l, name, uint32(len(f.Values)/len(f.Parts)))
+	return e.levelsInput(l, name, uint32(len(f.Categories())/len(f.Parts)))
 }

@@ -15,7 +15,7 @@ import (
 // category returns the position of a row's category in the feature's table of weights. The table has the known
 // categories, then the partly unseen combinations of feature.Averages, and then one position for all others.
 func (g *featureGraph) category(f feature.Fitted) (position string, err error) {
-	combinations := slices.Collect(slices.Chunk([]string(f.Values), len(f.Parts)))
+	combinations := slices.Collect(slices.Chunk(f.Categories(), len(f.Parts)))
 	known := combinations
 	for _, pattern := range f.Averages().Patterns() {
 		combinations = append(combinations, strings.SplitN(pattern, feature.PartSeparator, len(f.Parts)))
@@ -99,7 +99,7 @@ func (g *featureGraph) idByText(f feature.Fitted, part int, values numbering[str
 // hasEmptyCategory reports whether some feature tells the empty string of a column from a missing value.
 func (g *featureGraph) hasEmptyCategory(column string) bool {
 	for _, f := range g.all {
-		for i, value := range f.Values {
+		for i, value := range f.Categories() {
 			if value == "" && f.Parts[i%len(f.Parts)].Column == column {
 				return true
 			}

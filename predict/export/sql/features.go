@@ -181,7 +181,7 @@ func search(x term, edges []float64, first, last int) term {
 func (q *query) category(f feature.Fitted, all []feature.Fitted) term {
 	var entries []entry
 	known := make([][]string, len(f.Parts))
-	for values := range slices.Chunk([]string(f.Values), len(f.Parts)) {
+	for values := range slices.Chunk(f.Categories(), len(f.Parts)) {
 		for i, value := range values {
 			known[i] = append(known[i], value)
 		}

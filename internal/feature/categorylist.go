@@ -1,0 +1,221 @@
+package feature
+
+import (
+	"bytes"
+	"iter"
+	"sync"
+
+	"parley/internal/rows/dictionary"
+)
+
+// categoryList has the categories of a fitted feature. At first it only refers to where they already are: the sorted runs
+// of a fit, or the JSON of a Transform. It copies them when one is first needed by its position. So a process that only
+// passes millions of categories on, as the coordinator does, has no further copy of them.
+//
+// A nil list is empty. A list is safe for concurrent use.
+type categoryList struct {
+	n, bytes  int  // the number of names, and their total length
+	ascending bool // the names are known to be distinct and sorted
+	load      sync.Once
+	loaded    dictionary.List
+	mu        struct {
+		sync.Mutex
+		source iter.Seq[[]byte] // nil once the names are loaded, so that it can be freed
+	}
+	jsonBytes int // the total length of the names in JSON, or 0 if that is not known
+}
+
+// categoriesOf returns a list of copies of the names.
+func categoriesOf(names []string) *categoryList { return categoriesIn(dictionary.ListOf(names)) }
+
+// categoriesIn returns a list that shares the memory of the names.
+func categoriesIn(names dictionary.List) *categoryList {
+	return &categoryList{n: names.Len(), bytes: names.Bytes(), loaded: names}
+}
+
+// parseCategories returns a list that refers to JSON strings with commas between them, or nil for any other text.
+func parseCategories(text []byte) *categoryList {
+	l := &categoryList{ascending: true}
+	var previous []byte
+	valid := dictionary.EachJSON(text, func(name []byte) bool {
+		l.ascending = l.ascending && (l.n == 0 || string(previous) < string(name))
+		l.n, l.bytes, previous = l.n+1, l.bytes+len(name), name
+		return true
+	})
+	if !valid {
+		return nil
+	}
+	l.mu.source = func(yield func([]byte) bool) { dictionary.EachJSON(text, yield) }
+	return l
+}
+
+// frequentCategories returns a list that refers to the categories of d that occur at least minCount times.
+func frequentCategories(d *categoryCounts, minCount int64) *categoryList {
+	l, runs := &categoryList{ascending: true}, d.allRuns()
+	for name, n := range d.all {
+		if n >= minCount {
+			l.n, l.bytes, l.jsonBytes = l.n+1, l.bytes+len(name), l.jsonBytes+jsonSize(name)
+		}
+	}
+	l.mu.source = func(yield func([]byte) bool) {
+		for m := dictionary.NewMerger(runs); m.Valid(); m.Next() {
+			if m.Count() >= minCount && !yield(m.Key()) {
+				return
+			}
+		}
+	}
+	return l
+}
+
+func (l *categoryList) len() int {
+	if l == nil {
+		return 0
+	}
+	return l.n
+}
+
+// all yields the names in order, without loading them. A name is valid until the next one.
+func (l *categoryList) all(yield func(name []byte) bool) {
+	if l == nil {
+		return
+	}
+	if source := l.source(); source != nil {
+		source(yield)
+		return
+	}
+	for i := 0; i < l.n && yield(l.loaded.Key(i)); i++ {
+	}
+}
+
+func (l *categoryList) source() iter.Seq[[]byte] {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.mu.source
+}
+
+// first returns up to n names, without loading the others.
+func (l *categoryList) first(n int) (names []string) {
+	for name := range l.all {
+		if len(names) == n {
+			break
+		}
+		names = append(names, string(name))
+	}
+	return names
+}
+
+// list loads the names, and returns them. The caller must not change them.
+func (l *categoryList) list() *dictionary.List {
+	if l == nil {
+		return new(dictionary.List)
+	}
+	l.load.Do(func() {
+		source := l.source()
+		if source == nil {
+			return
+		}
+		l.loaded = dictionary.NewList(l.n, l.bytes)
+		for name := range source {
+			l.loaded.Append(name)
+		}
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.mu.source = nil
+	})
+	return &l.loaded
+}
+
+func (l *categoryList) at(i int) string { return string(l.list().Key(i)) }
+
+func (l *categoryList) strings() []string { return l.list().Strings() }
+
+// combination returns the names of category i of a feature with so many parts.
+func (l *categoryList) combination(i, parts int) []string {
+	names := make([]string, parts)
+	for j := range names {
+		names[j] = l.at(i*parts + j)
+	}
+	return names
+}
+
+// ascends reports whether the categories of a feature with so many parts are distinct and sorted.
+func (l *categoryList) ascends(parts int) bool {
+	if l == nil || l.ascending {
+		return true
+	}
+	names := l.list()
+	for first := parts; first < l.n; first += parts {
+		i := first // the first part that differs from the previous category, or the last one
+		for i < first+parts-1 && string(names.Key(i-parts)) == string(names.Key(i)) {
+			i++
+		}
+		if string(names.Key(i-parts)) >= string(names.Key(i)) {
+			return false
+		}
+	}
+	return true
+}
+
+// IsZero makes package json leave out an empty list.
+func (l *categoryList) IsZero() bool { return l.len() == 0 }
+
+// MarshalJSON writes the names as binarySafeStrings does.
+func (l *categoryList) MarshalJSON() ([]byte, error) {
+	text := append(make([]byte, 0, l.bytes+l.n*len(`"",`)+len("[]")), '[')
+	return append(l.appendJSON(text), ']'), nil
+}
+
+// UnmarshalJSON reads what MarshalJSON wrote.
+func (l *categoryList) UnmarshalJSON(data []byte) (err error) {
+	var list dictionary.List
+	if len(data) > 2 && data[0] == '[' { // this spares an allocation for each name
+		list = dictionary.ParseJSON(data[1:len(data)-1], bytes.Count(data, []byte(`","`))+1)
+	}
+	if list.Len() == 0 {
+		var names binarySafeStrings
+		err = names.UnmarshalJSON(data)
+		list = dictionary.ListOf(names)
+	}
+	l.n, l.bytes, l.loaded = list.Len(), list.Bytes(), list
+	return err
+}
+
+// appendJSON appends the JSON of the names, with commas between them.
+func (l *categoryList) appendJSON(text []byte) []byte {
+	begin, plain := len(text), l.jsonBytes == l.bytes+l.n*len(`""`)
+	for name := range l.all {
+		if len(text) > begin {
+			text = append(text, ',')
+		}
+		if plain || dictionary.IsPlain(name) {
+			text = append(append(append(text, '"'), name...), '"')
+		} else {
+			text = append(text, escapedJSON(name)...)
+		}
+	}
+	return text
+}
+
+// jsonSize returns how many bytes appendJSON appends for a list that is not empty.
+func (l *categoryList) jsonSize() int {
+	size := l.jsonBytes
+	if size == 0 {
+		for name := range l.all {
+			size += jsonSize(name)
+		}
+	}
+	return size + l.n - 1
+}
+
+func jsonSize(name []byte) int {
+	if dictionary.IsPlain(name) {
+		return len(name) + len(`""`)
+	}
+	return len(escapedJSON(name))
+}
+
+// escapedJSON returns the JSON of one element of binarySafeStrings.
+func escapedJSON(name []byte) []byte {
+	list, _ := binarySafeStrings{string(name)}.MarshalJSON() // every string has a JSON form
+	return list[1 : len(list)-1]
+}

@@ -1,0 +1,79 @@
+package feature
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/internal/parse/cell"
+	"parley/internal/process/panics"
+)
+
+// An index finds what a map of all canonical spellings would, although it has entries for few of them.
+func TestCanonicalSpellingsEqualAMap(t *testing.T) {
+	all := []string{"", "x", "3", "3.0", "+3", "03", "0", "-0", "1e3", "1000", "0.10", "0.1", "true", "True", "FALSE",
+		"9007199254740993", "9007199254740992", "1e999", "1e21"}
+	g := rand.New(rand.NewPCG(1, 1))
+	for range 300 {
+		names := slices.DeleteFunc(slices.Clone(all), func(string) bool { return g.IntN(3) > 0 })
+		meanings := map[string][]int{}
+		for i, name := range names {
+			if key := cell.AppendCanonical(nil, []byte(name)); key != nil {
+				meanings[string(key)] = append(meanings[string(key)], i)
+			}
+		}
+		index := categoryIndex{names: dictionaryOf(categoriesOf(names), 1)}
+		index.respelled = respellingsOf(index.names)
+		for _, name := range all {
+			key, want := appendCanonical(nil, []byte(name)), -1
+			if at := meanings[string(key)]; len(at) == 1 {
+				want = at[0]
+			}
+			if got := index.findCanonical(key); got != want {
+				t.Fatalf("%q is at %d among %q, want %d", name, got, names, want)
+			}
+		}
+	}
+}
+
+// idTransform returns the JSON of a Transform with n numeric ids of 7 digits.
+func idTransform(n int) []byte {
+	d := newCategoryCounts(maxCategories)
+	for i := range n {
+		d.addNew(fmt.Append(nil, 1_000_000+i), 1)
+	}
+	t := &Transform{fitted: make([]fittedFeature, 1), columns: int64(n)}
+	t.config = featureConfig{Rules: Rules, Features: []featureSpec{categorySpec("id", "", 1)}}
+	t.fitted[0].choose(&d, 1, 1)
+	return panics.Must(t.MarshalJSON())
+}
+
+func TestMemoryOfManyCategories(t *testing.T) {
+	const n = 500_000
+	bytesEach := func(do func()) uint64 {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		do()
+		runtime.ReadMemStats(&after)
+		return (after.TotalAlloc - before.TotalAlloc) / n
+	}
+	text, names := idTransform(n), 0
+	var decoded *Transform
+	listing := bytesEach(func() {
+		decoded = panics.Must(Decode(text))
+		decoded.EachName(func([]byte) { names++ })
+	})
+	if indexing := bytesEach(decoded.BuildIndexes); listing > 1 || indexing > 24 || names != n {
+		t.Errorf("each of %d categories takes %d bytes to list, and %d to index", names, listing, indexing)
+	}
+	same(t, decoded.fitted[0].index().find([]byte("1234567.0")), 234567)
+	if panics.Must(Decode(slices.Clone(text))) != decoded {
+		t.Error("the same text is decoded twice")
+	}
+	if _, err := Decode([]byte(strings.Replace(string(text), "1234567", "1234566", 1))); err == nil {
+		t.Error("a repeated category is accepted")
+	}
+}
