@@ -233,7 +233,7 @@ func singleClassHint(rows job.Source) string {
 }
 
 // maxTransform bounds the size in bytes of a job's dictionaries of categories and terms. They must fit into a single
-// message: each trainer gets them in one order, and the order to save the model contains their names twice.
+// message: each trainer gets them in one order, and each server of a warm start gets their names.
 const maxTransform = 500_000_000
 
 // checkTransform fails a job before training if its dictionaries are too large to be saved with the model.

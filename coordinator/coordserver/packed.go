@@ -47,7 +47,7 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 		}),
 		packedFiles: sync.OnceValue(func() []byte { return packFiles(maps.Clone(files()), transform()) }),
 		vocabulary: sync.OnceValue(func() []byte {
-			if names, ok := files()[artifact.VocabularyFile]; ok {
+			if names := report.Vocabulary(train); names != nil {
 				return rpc.Pack(names)
 			}
 			return nil
@@ -84,7 +84,7 @@ func packFiles(files map[string][]byte, transform []byte) []byte {
 	return rpc.PackFiles(files)
 }
 
-// packAheadLocked makes the model's files for a large transform during training, to speed up saving.
+// packAheadLocked hashes the plan of a large transform and makes the model's files during training, to speed up saving.
 func (s *Server) packAheadLocked(r *jobRecord) {
 	if p := r.machine.Plan(); p != nil && len(p.Train.Transform) >= plan.LargeTransform && !s.mu.stopped {
 		packed := r.final()

@@ -41,7 +41,8 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 	return artifact.ModelDescription{Model: m, Scaling: p.Scaling, Sparsely: p.SparseSave()}
 }
 
-// ModelFiles returns the other files of a model by name: the feature transform and the vocabulary.
+// ModelFiles returns the other files of a model by name: the feature transform, the baseline for drift and the vocabulary
+// of sparse rows. artifact.Save derives the vocabulary of a table from the transform.
 func ModelFiles(k *kind.Kind, train *plan.Manifest) map[string][]byte {
 	if k.IDsOnly { // user and item ids get no vocabulary file, which would be slow to build
 		return map[string][]byte{artifact.TransformFile: train.Transform}
@@ -53,27 +54,29 @@ func ModelFiles(k *kind.Kind, train *plan.Manifest) map[string][]byte {
 	if train.Transform != nil {
 		files[artifact.TransformFile] = train.Transform
 	}
-	if text, names := vocabulary(train); (train.Sparse || train.Transform != nil) && names == train.Columns {
+	if text := sparseVocabulary(train); text != nil {
 		files[artifact.VocabularyFile] = text
 	}
 	return files
 }
 
-// vocabulary returns the names of the columns as the text of a vocabulary file, and their number. They come from the
-// transform, unless the rows are sparse and keep their columns.
-func vocabulary(train *plan.Manifest) (text []byte, names int64) {
-	t, err := feature.Decode(train.Transform)
-	keepsNames := train.Transform == nil || train.Sparse && !train.Hashed
-	if keepsNames || err != nil || t.KeepsColumns() {
-		words := train.Names
-		if train.Earlier != nil {
-			words = slices.Concat(words, train.Earlier.Words)
-		}
-		return artifact.Vocabulary(words), int64(len(words))
+// Vocabulary returns the text of the model's vocabulary file, or nil if it has none.
+func Vocabulary(train *plan.Manifest) []byte {
+	if train.Sparse {
+		return sparseVocabulary(train)
 	}
-	size := 0
-	t.EachName(func(name []byte) { size, names = size+len(name)+1, names+1 })
-	text = make([]byte, 0, size)
-	t.EachName(func(name []byte) { text = artifact.AppendName(text, name) })
-	return text, names
+	t, _ := feature.Decode(train.Transform) // trainers report a malformed transform
+	return artifact.VocabularyOf(t)
+}
+
+// sparseVocabulary returns the vocabulary file of sparse rows that have a word for each column, or else nil.
+func sparseVocabulary(train *plan.Manifest) []byte {
+	words := train.Names
+	if train.Earlier != nil {
+		words = slices.Concat(words, train.Earlier.Words)
+	}
+	if !train.Sparse || int64(len(words)) != train.Columns {
+		return nil
+	}
+	return artifact.Vocabulary(words)
 }

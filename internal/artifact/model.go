@@ -27,7 +27,6 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/scaling"
-	"parley/internal/rows/dictionary"
 )
 
 // Names within an output directory.
@@ -319,32 +318,6 @@ func (m *Model) Read(name string) ([]byte, error) {
 
 // maxFile limits the size of a model's auxiliary files, in bytes.
 const maxFile = 2 << 30
-
-// Vocabulary returns the content of a vocabulary file, with one column name per line. Line breaks in a name are written
-// as \n and \r, so that line j names column j.
-func Vocabulary(names []string) []byte {
-	text := []byte{}
-	for _, name := range names {
-		text = AppendName(text, name)
-	}
-	return text
-}
-
-// AppendName appends the line of a vocabulary file with a name, whose own line breaks are escaped.
-func AppendName[T string | []byte](text []byte, name T) []byte {
-	text = dictionary.Grow(text, len(name)+1)
-	for i := range len(name) {
-		switch c := name[i]; c {
-		case '\n':
-			text = append(text, `\n`...)
-		case '\r':
-			text = append(text, `\r`...)
-		default:
-			text = append(text, c)
-		}
-	}
-	return append(text, '\n')
-}
 
 // labels describes the labels for messages.
 func (m *Model) labels() string {

@@ -1,6 +1,7 @@
 package artifact
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
@@ -13,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/job/kind"
 	"parley/internal/param"
 	"parley/internal/process/panics"
 	"parley/internal/storage/diskspace"
@@ -21,6 +23,8 @@ import (
 // Save writes a model to output/model atomically, and returns it with its hashes set. fill writes the values of
 // m.Tensors in order, and files are further files by name. An existing model is rejected with param.Invalid, or
 // replaced with force. After an error the output directory is unchanged.
+//
+// If files has a transform that names all columns, it needs no VocabularyFile: Save writes that one name at a time.
 func Save(output string, m *Model, files map[string][]byte, fill func(*Writer) error, force bool) (*Model, error) {
 	return SaveAhead(output, m, files, fill, force, nil)
 }
@@ -154,11 +158,20 @@ func (m *Model) writeFiles(dir string, files map[string][]byte, fill parameterFi
 	for i, name := range names {
 		hashing.Go(func() { hashes[i] = hexSHA256(files[name]) })
 	}
+	var vocabularyHash string
+	var vocabularyErr error
+	if columns := m.Columns; files[VocabularyFile] == nil && !kind.Of(m.Kind).IDsOnly {
+		hashing.Go(func() { vocabularyHash, vocabularyErr = writeVocabulary(dir, files[TransformFile], columns) })
+	}
 	err := fill(m, dir)
 	for i := 0; i < len(names) && err == nil; i++ {
 		err = writeNew(filepath.Join(dir, names[i]), files[names[i]])
 	}
 	hashing.Wait()
+	err = cmp.Or(err, vocabularyErr)
+	if vocabularyHash != "" {
+		names, hashes = append(names, VocabularyFile), append(hashes, vocabularyHash)
+	}
 	for i := 0; i < len(names) && err == nil; i++ {
 		m.Files[names[i]] = hashes[i]
 	}

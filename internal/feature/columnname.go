@@ -47,6 +47,11 @@ func (t *Transform) Names() []string {
 	return names.Strings()
 }
 
+// NamesAllColumns reports whether Names has one for each column, as it does for a table without hashing. t may be nil.
+func (t *Transform) NamesAllColumns() bool {
+	return t != nil && !t.sparse && t.events == nil && t.config.HashBits == 0
+}
+
 // EachName calls visit with each of Names, without making millions of strings. A name is valid during the call.
 func (t *Transform) EachName(visit func(name []byte)) {
 	if t.config.HashBits > 0 {

@@ -85,7 +85,11 @@ func finite(x float64) *float64 {
 
 // AddFiles adds the table and the covariances to the files of a model. t is its transform, or nil. It changes f.
 func AddFiles(files map[string][]byte, f *Fit, j *job.Job, m artifact.ModelDescription, t *feature.Transform) (err error) {
-	names := columnNames(m.Model, files[artifact.VocabularyFile])
+	vocabulary := files[artifact.VocabularyFile]
+	if vocabulary == nil {
+		vocabulary = artifact.VocabularyOf(t)
+	}
+	names := columnNames(m.Model, vocabulary)
 	units := t.Units(names)
 	f.toData(m, units)
 	n := len(f.Estimates)

@@ -1,0 +1,75 @@
+package artifact
+
+import (
+	"bufio"
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"parley/internal/feature"
+	"parley/internal/rows/dictionary"
+)
+
+// Vocabulary returns the content of a vocabulary file, with one column name per line. Line breaks in a name are written
+// as \n and \r, so that line j names column j.
+func Vocabulary(names []string) []byte {
+	text := []byte{}
+	for _, name := range names {
+		text = AppendName(text, name)
+	}
+	return text
+}
+
+// AppendName appends the line of a vocabulary file with a name, whose own line breaks are escaped.
+func AppendName[T string | []byte](text []byte, name T) []byte {
+	text = dictionary.Grow(text, len(name)+1)
+	for i := range len(name) {
+		switch c := name[i]; c {
+		case '\n':
+			text = append(text, `\n`...)
+		case '\r':
+			text = append(text, `\r`...)
+		default:
+			text = append(text, c)
+		}
+	}
+	return append(text, '\n')
+}
+
+// VocabularyOf returns the vocabulary file of a transform that names all columns, or else nil. t may be nil.
+func VocabularyOf(t *feature.Transform) (text []byte) {
+	if t.NamesAllColumns() {
+		t.EachName(func(name []byte) { text = AppendName(text, name) })
+	}
+	return text
+}
+
+// writeVocabulary writes what VocabularyOf would return to a model's directory, without holding it in memory. It returns
+// the file's SHA-256, or "" if the model gets none.
+func writeVocabulary(dir string, transform []byte, columns int64) (hash string, err error) {
+	if transform == nil {
+		return "", nil
+	}
+	t, err := feature.Decode(transform)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", TransformFile, err)
+	}
+	if !t.NamesAllColumns() || t.Columns() != columns {
+		return "", nil
+	}
+	file, err := os.OpenFile(filepath.Join(dir, VocabularyFile), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	if err != nil {
+		return "", err
+	}
+	sum := sha256.New()
+	out := bufio.NewWriterSize(io.MultiWriter(file, sum), 256<<10)
+	t.EachName(func(name []byte) {
+		_, _ = out.Write(AppendName(out.AvailableBuffer(), name)) // Flush returns the first error
+	})
+	err = cmp.Or(out.Flush(), file.Close())
+	return hex.EncodeToString(sum.Sum(nil)), err
+}
