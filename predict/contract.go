@@ -47,7 +47,7 @@ func (c *inputContract) FileColumns() []string { return c.fileColumns }
 // InheritContract prepares a model to replace another one, so that positional values keep their meaning. The
 // error says why the model is incompatible with the old one's clients. It must be called before m is used.
 func (m *Model) InheritContract(old *Model) error {
-	shared := min(len(m.names), len(old.names))
+	shared := min(m.names.Len(), old.names.Len())
 	exposure, oldExposure := columnName(m.Job.Data.Exposure), columnName(old.Job.Data.Exposure)
 	offset, oldOffset := columnName(m.Job.Data.Offset), columnName(old.Job.Data.Offset)
 	switch {
@@ -61,7 +61,7 @@ func (m *Model) InheritContract(old *Model) error {
 		return fmt.Errorf("its exposure field is %q, but the served model's is %q", exposure, oldExposure)
 	case offset != oldOffset:
 		return fmt.Errorf("its offset field is %q, but the served model's is %q", offset, oldOffset)
-	case m.words != nil && !slices.EqualFunc(m.names[:shared], old.names[:shared], bytes.Equal):
+	case m.words != nil && !slices.EqualFunc(m.names.List()[:shared], old.names.List()[:shared], bytes.Equal):
 		return errors.New("its vocabulary has different word ids than the served model's")
 	}
 	for _, in := range m.Inputs {

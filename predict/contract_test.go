@@ -1,11 +1,11 @@
 package predict
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 	"testing"
 
+	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/parse/cell"
 )
@@ -30,7 +30,7 @@ func TestIncompatible(t *testing.T) {
 		"has a different format":    func(m *Model) { m.Inputs[0].Written = cell.CommaNumber },
 		"its exposure":              func(m *Model) { m.Job.Data.Exposure = &job.Column{Column: "years"} },
 		"it expects feature ids":    func(m *Model) { m.Sparse = true },
-		"different word ids":        func(m *Model) { m.words, m.names = map[string]int{}, bytes.Fields([]byte("a b")) },
+		"different word ids":        func(m *Model) { m.words, m.names = map[string]int{}, artifact.NamesIn([]byte("a\nb")) },
 	} {
 		if err := homes(t, change).InheritContract(homes(t, unchanged)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)

@@ -30,10 +30,10 @@ type Schema struct {
 	index     map[string]int     // the index in Inputs of each name
 	within    map[string][]int   // the inputs nested in a field: user.age is nested in user
 	columns   int
-	offset    string         // the field of data.offset, which must not be missing
-	names     [][]byte       // the names of the columns, or nil if they have none
-	words     map[string]int // the ids of the words of a bag of words
-	firstID   int            // the feature id of the first column
+	offset    string          // the field of data.offset, which must not be missing
+	names     *artifact.Names // the names of the columns, or nil if they have none
+	words     map[string]int  // the ids of the words of a bag of words
+	firstID   int             // the feature id of the first column
 	hashBits  int
 	vw        bool
 	pool      sync.Pool // holds released RowEncoders
@@ -73,8 +73,8 @@ func (s *Schema) describeSparse(stored *artifact.Model, j *job.Job) {
 		s.hashBits = j.Data.Hash.Bits
 	} else if job.HasVocabFile(j.Data.Train.Format) && s.names != nil {
 		s.Inputs = append(s.Inputs, feature.Input{Name: TextField, Type: "text", Optional: true})
-		s.words = make(map[string]int, len(s.names))
-		for i, name := range s.names {
+		s.words = make(map[string]int, s.names.Len())
+		for i, name := range s.names.List() {
 			s.words[string(name)] = s.firstID + i
 		}
 	}

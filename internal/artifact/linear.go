@@ -165,24 +165,24 @@ func (m *Model) Classes() []string {
 
 // ColumnNames returns the names of the columns as the vocabulary has them, nil where
 // columns have no names. The error is param.Corrupt where the file was changed.
-func (m *Model) ColumnNames() ([][]byte, error) {
+func (m *Model) ColumnNames() (*Names, error) {
 	text, err := m.vocabulary()
 	if text == nil || err != nil {
 		return nil, err
 	}
-	names := lines(text)
-	if int64(len(names)) != m.Columns {
-		return nil, param.Errorf(param.Corrupt, "%s: %d names for %d columns", filepath.Join(m.dir, VocabularyFile), len(names), m.Columns)
+	names := NamesIn(text)
+	if int64(names.Len()) != m.Columns {
+		return nil, param.Errorf(param.Corrupt, "%s: %d names for %d columns", filepath.Join(m.dir, VocabularyFile), names.Len(), m.Columns)
 	}
 	return names, nil
 }
 
 // FeatureName returns the name of a column, given the result of ColumnNames. If that is nil, it returns the column's
 // feature id.
-func (m *Model) FeatureName(names [][]byte, column int64) string {
+func (m *Model) FeatureName(names *Names, column int64) string {
 	switch {
 	case names != nil:
-		return string(names[column])
+		return string(names.At(int(column)))
 	case m.ZeroBased:
 		return strconv.FormatInt(column, 10)
 	}

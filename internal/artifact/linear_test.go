@@ -126,7 +126,7 @@ func TestColumnNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff([][]byte{[]byte("a"), []byte(`b\n`), {}}, names); diff != "" || m.FeatureName(names, 1) != `b\n` {
+	if diff := cmp.Diff([][]byte{[]byte("a"), []byte(`b\n`), {}}, names.List()); diff != "" || m.FeatureName(names, 1) != `b\n` {
 		t.Error(diff)
 	}
 	for zeroBased, want := range map[bool]string{false: "3", true: "2"} {

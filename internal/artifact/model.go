@@ -202,7 +202,12 @@ func readBounded(name string, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	defer file.Close()
-	text, err := io.ReadAll(io.LimitReader(file, limit+1))
+	var content bytes.Buffer
+	if info, err := file.Stat(); err == nil { // growing the buffer would take twice the memory
+		content.Grow(int(min(info.Size(), limit)) + bytes.MinRead)
+	}
+	_, err = content.ReadFrom(io.LimitReader(file, limit+1))
+	text := content.Bytes()
 	if err == nil && int64(len(text)) > limit {
 		err = param.Errorf(param.Corrupt, "%s: larger than %d bytes", name, limit)
 	}

@@ -19,3 +19,17 @@ func TestSaveDerivesTheVocabulary(t *testing.T) {
 		t.Errorf("the vocabularies are %q and %q", written, inMemory)
 	}
 }
+
+func TestNamesAreTheLines(t *testing.T) {
+	for _, text := range []string{"", "\n", "a", "a\n", "a\n\nbc", "\na\n\n"} {
+		names, want := NamesIn([]byte(text)), lines([]byte(text))
+		if names.Len() != len(want) {
+			t.Fatalf("%q has %d names", text, names.Len())
+		}
+		for i := range want {
+			if string(names.At(i)) != string(want[i]) {
+				t.Errorf("name %d of %q is %q", i, text, names.At(i))
+			}
+		}
+	}
+}

@@ -32,7 +32,7 @@ func (m *Model) Earlier() (e *feature.WarmStartModel, err error) {
 		}
 	}
 	words, err := m.ColumnNames()
-	e.Words = buffer.Map(words, func(word []byte) string { return string(word) })
+	e.Words = buffer.Map(words.List(), func(word []byte) string { return string(word) })
 	return e, err
 }
 

@@ -29,7 +29,7 @@ func must[T any](value T, err error) T {
 
 // writeDocuments writes six blocks of documents, to a file whose size does not depend on the seed.
 func writeDocuments(t *testing.T, path string, m *predict.Model, seed uint64) {
-	words, random := must(m.Stored.ColumnNames()), rand.New(rand.NewPCG(seed, 0))
+	words, random := must(m.Stored.ColumnNames()).List(), rand.New(rand.NewPCG(seed, 0))
 	var text strings.Builder
 	for row := range 5*offline.BatchRows + 500 {
 		fmt.Fprintf(&text, `{"id": %d, "text": "%30s %30s"}`+"\n", row+1, words[random.IntN(len(words))], words[random.IntN(len(words))])

@@ -131,8 +131,8 @@ func (s *sparseSample) name(m *subject) error {
 	for _, column := range s.features {
 		name := strconv.FormatUint(uint64(column), 10)
 		switch {
-		case int(column) < len(words):
-			name = string(words[column])
+		case int(column) < words.Len():
+			name = string(words.At(int(column)))
 		case m.Job.Data.Hash != nil || m.data.Data().Manifest().Hashed:
 			name = "hashed column " + name
 		case !m.Stored.ZeroBased:

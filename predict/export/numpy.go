@@ -55,7 +55,7 @@ func numpy(w io.Writer, m *artifact.Model) error {
 	for _, t := range []struct {
 		name  string
 		texts [][]byte
-	}{{"label_names", labels}, {"names", names}} {
+	}{{"label_names", labels}, {"names", names.List()}} {
 		if t.texts == nil {
 			continue
 		}

@@ -109,7 +109,7 @@ func Source(m *artifact.Model) (s datashard.Source, err error) {
 		if err != nil {
 			return s, err
 		}
-		fitted.Words = buffer.Map(names, func(name []byte) string { return string(name) })
+		fitted.Words = buffer.Map(names.List(), func(name []byte) string { return string(name) })
 	}
 	return datashard.Source{Format: j.Data.Train.RowFormat(), Columns: j.Data.Train.Columns, Spec: feature.Spec{Hash: j.Data.Hash}, Fitted: fitted}, nil
 }

@@ -82,7 +82,7 @@ func (m *Model) mostImportant(rows *batch.CSR, output int) []dependence {
 }
 
 // readValues sets the numbers and categories of d.
-func (m *Model) readValues(d *dependence, rows *batch.CSR, names [][]byte) {
+func (m *Model) readValues(d *dependence, rows *batch.CSR, names *artifact.Names) {
 	for row := range rows.Rows() {
 		columns, values, _ := rows.Known(row, int(m.Stored.Columns))
 		value, category := ValueOf(m.Stored, names, d.Span, columns, values)
@@ -97,7 +97,7 @@ func (m *Model) readValues(d *dependence, rows *batch.CSR, names [][]byte) {
 }
 
 // ValueOf returns a sparse row's value or category in a feature. names are those of the model's columns.
-func ValueOf(m *artifact.Model, names [][]byte, span *feature.Span, columns []uint32, values []float32) (value float32, category string) {
+func ValueOf(m *artifact.Model, names *artifact.Names, span *feature.Span, columns []uint32, values []float32) (value float32, category string) {
 	numeric := span.Numeric || span.Product
 	last, _ := slices.BinarySearch(columns, span.End)
 	last--

@@ -27,7 +27,7 @@ type Model struct {
 	basis   *basis.Locator
 	keys    []float32
 	outputs int
-	names   [][]byte
+	names   *artifact.Names
 	spans   []feature.Span
 	drift   *drift.Baseline
 	// heaviest are the largest weights of a linear model that has columns without an Effect, such as terms.
@@ -100,8 +100,9 @@ func (m *Model) unhash(t *feature.Transform) {
 		return slices.ContainsFunc(weights(column), func(w float32) bool { return w != 0 })
 	})
 	m.spans, m.keys = plain.Spans(), nil
-	for i, name := range plain.Names() {
-		m.names, m.keys = append(m.names, []byte(name)), append(m.keys, weights(columns[i])...)
+	m.names = artifact.NamesIn(artifact.Vocabulary(plain.Names()))
+	for _, column := range columns[:m.names.Len()] {
+		m.keys = append(m.keys, weights(column)...)
 	}
 }
 
