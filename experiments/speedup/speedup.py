@@ -10,12 +10,10 @@ from pathlib import Path
 
 sys.path.extend(str(Path(__file__).resolve().parents[1] / name) for name in ("sharding", "als"))
 
-import clock
 import distributed_lightgbm
 import estimate
 import results
 from cluster import Failed
-from data import Dataset
 from shapes import ConfinedCluster, Shape
 from workloads import WORKLOADS
 
@@ -57,18 +55,6 @@ def report(options: Options) -> None:
     options.results.with_name("speedup.svg").write_text(measured.chart())
 
 
-def by_clock(options: Options) -> None:
-    for kind in options.kinds:
-        path = data_of(options, kind)
-        options.work.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=options.work) as directory:
-            work, files = Path(directory), [f for f in path.iterdir() if f.is_file()] if path.is_dir() else [path]
-            job = WORKLOADS[kind].job(Path(Dataset("", files, 0).link(work / "data")))
-            experiment = clock.Experiment(options.parley, work, job, options.set, options.cores, options.slow_after)
-            for name in options.scenarios:
-                print(f"{kind}, {name}: {clock.SCENARIOS[name](experiment)}", flush=True)
-
-
 def absolute(text: str) -> Path:
     return Path(text).resolve()
 
@@ -92,26 +78,21 @@ def parse_options() -> Options:
     commands = parser.add_subparsers()
     estimated = commands.add_parser("measure", help="estimate jobs, and append them to the results")
     reported = commands.add_parser("report", help="print the table of the results, and write speedup.svg beside them")
-    timed = commands.add_parser("clock", help="time jobs on containers with quotas")
     rival = commands.add_parser("lightgbm", help="estimate distributed LightGBM on the data of a job of boosted trees")
-    for command, run in (estimated, measure), (reported, report), (timed, by_clock), (rival, measure_lightgbm):
+    for command, run in (estimated, measure), (reported, report), (rival, measure_lightgbm):
         command.set_defaults(run=run)
-    for command in estimated, timed, rival:
+    for command in estimated, rival:
         add = command.add_argument
         add("kinds", nargs="+", choices=WORKLOADS, metavar="KIND", help=", ".join(WORKLOADS))
         add("--work", type=absolute, default="work", help="the directory for generated data and temporary files")
         add("--data-path", type=kind_and_path, action="append", default=[], metavar="KIND=PATH", help="existing data")
         add("--scale", type=float, default=1, help="the share of the rows to generate")
-    for command in estimated, timed:
-        add = command.add_argument
-        add("--parley", type=program, default="parley", help="the binary")
-        add("--set", action="append", default=[], metavar="KEY=VALUE", help="override a key of the jobs")
+    add = estimated.add_argument
+    add("--parley", type=program, default="parley", help="the binary")
+    add("--set", action="append", default=[], metavar="KEY=VALUE", help="override a key of the jobs")
     for command in estimated, reported:
         command.add_argument("--results", type=absolute, default=HERE / "results.tsv")
     estimated.add_argument("--shapes", nargs="+", default=[results.BASELINE, "16-cores", "16-nodes"])
-    timed.add_argument("--scenarios", nargs="+", choices=clock.SCENARIOS, default=list(clock.SCENARIOS))
-    timed.add_argument("--cores", type=float, default=1.6, help="of all nodes together")
-    timed.add_argument("--slow-after", type=int, default=5, help="the passes before a node is slowed")
     rival.add_argument("--nodes", type=int, default=16)
     options = parser.parse_args()
     if not options.check and "run" not in options:
@@ -121,7 +102,7 @@ def parse_options() -> Options:
 
 def main() -> None:
     options = parse_options()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that nodes and containers are removed
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that nodes are removed
     try:
         if options.check:
             estimate.check()
