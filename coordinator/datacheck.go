@@ -107,10 +107,17 @@ func checkSize(hooks kind.Hooks, p *plan.Plan) error {
 			return param.Errorf(param.Invalid, "%s: %w", p.Train.Files[0].Path, err)
 		}
 	}
+	mostDense := param.Key(plan.MaxDenseKeys)
+	if p.Job.Model.About().InParts {
+		mostDense = plan.MaxTopicKeys
+	}
 	switch m, columns := &p.Job.Model, p.Train.Columns; {
-	case m.About().Dense && p.Bias() > p.MaxTopicKeys():
+	case m.About().InParts && columns > plan.MaxTopicColumns:
+		return param.Errorf(param.Invalid, "%s: there are %d columns, but the limit of model.kind %s is %d: use fewer (data.hash.bits, data.text.max_terms)",
+			p.Train.Files[0].Path, columns, m.Kind, plan.MaxTopicColumns)
+	case m.About().Dense && p.Bias() > mostDense:
 		return param.Errorf(param.Invalid, "%s: model.%ss %d of %d columns would be %d parameters, but the limit is %d: use fewer columns (data.hash.bits, data.text.max_terms)",
-			p.Train.Files[0].Path, m.About().Component, m.Topics, columns, p.Bias(), p.MaxTopicKeys())
+			p.Train.Files[0].Path, m.About().Component, m.Topics, columns, p.Bias(), mostDense)
 	case p.Wide() && m.L2 > 0 && !p.Job.Method().FullBatch() && p.Job.Optimizer.Kind != "ftrl" && p.Job.Run.Consistency != "bsp":
 		return param.Errorf(param.Invalid, "%s: with run.consistency %s, model.l2 changes all of the model's %d parameters in each round: use bsp, or remove model.l2",
 			p.Train.Files[0].Path, p.Job.Run.Consistency, p.Keys)

@@ -50,7 +50,7 @@ type Scorer struct {
 	quoted, quotedNames []string // Classes and ClassNames in JSON
 }
 
-// NewScorer reads the parameters of a model, or maps those of a large one. The caller has verified its hashes.
+// NewScorer reads the parameters of a model, unless it is large. The caller has verified its hashes.
 func NewScorer(stored *artifact.Model) (*Scorer, error) {
 	j, err := stored.MadeBy()
 	if err != nil {
@@ -66,6 +66,9 @@ func NewScorer(stored *artifact.Model) (*Scorer, error) {
 		return nil, err
 	}
 	if s.parameters, err = openParameters(stored); err != nil {
+		return nil, err
+	}
+	if s.model, err = s.parameters.adapt(s.model); err != nil {
 		return nil, err
 	}
 	if stored.TellsClasses() {

@@ -30,7 +30,7 @@ func (h *Host) Evaluate(ctx context.Context, units []plan.Unit) error {
 		return h.evaluateGroups(ctx, model, units)
 	}
 	group, ctx := panics.WithContext(ctx)
-	group.SetLimit(h.evaluationsAtOnce())
+	group.SetLimit(h.evaluationsAtOnce(model))
 	for _, u := range units {
 		group.Go(func() error {
 			sum, err := h.evaluate(ctx, u, model)
@@ -43,14 +43,16 @@ func (h *Host) Evaluate(ctx context.Context, units []plan.Unit) error {
 	return group.Wait()
 }
 
-// maxWholeModelKeys is the largest model that a trainer reads whole if it has the choice.
+// maxWholeModelKeys is the largest model without topics that a trainer reads whole if it has the choice.
 const maxWholeModelKeys = 1 << 24
 
 // readsPerShard reports whether evaluations read only the parameters that each shard needs.
 func (h *Host) readsPerShard() bool {
 	p := h.config.Plan
-	_, finishes := h.config.Model.(Finisher)
-	return p.Keys > maxWholeModelKeys && !finishes && h.config.Assemble == nil && !p.Whole && (!p.Job.Method().FullBatch() || p.MaySaveSparse())
+	if h.inParts() {
+		return !h.holdsTopics()
+	}
+	return p.Keys > maxWholeModelKeys && h.config.Assemble == nil && !p.Whole && (!p.Job.Method().FullBatch() || p.MaySaveSparse())
 }
 
 // Small shards are collected up to readBatchNonzeros before their parameters are read, to save round trips.
@@ -99,11 +101,12 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 			}
 			rows, keep = &own, func(int) bool { return true }
 		}
-		weights, err := h.weightsFor(ctx, model, u.Set, rows)
+		err = h.withWeights(ctx, model, u.Set, rows, func(rows *batch.CSR, weights []float32) {
+			h.measure(model, u.Set, rows, keep, weights, sum)
+		})
 		if err != nil {
 			return nil, err
 		}
-		h.measure(model, u.Set, rows, keep, weights, sum)
 		scores, sum.Scores = append(scores, sum.Scores), metric.Histogram{}
 		own.Reset()
 	}
@@ -136,6 +139,25 @@ func collectRows(dst, rows *batch.CSR, s plan.Shard, keep func(i int) bool) {
 	}
 }
 
+// withWeights calls use with rows and the result of weightsFor. A topic model that was not read whole takes the rows
+// in batches.
+func (h *Host) withWeights(ctx context.Context, model evaluationModel, set plan.Set, rows *batch.CSR, use func(*batch.CSR, []float32)) error {
+	if model.weights != nil || !h.inParts() {
+		weights, err := h.weightsFor(ctx, model, set, rows)
+		if err == nil {
+			use(rows, weights)
+		}
+		return err
+	}
+	return rows.OwnParts(h.config.Plan.Train.Columns, h.topicBatchColumns(), func(part *batch.CSR) error {
+		weights, err := h.readUsedWeights(ctx, part, model)
+		if err == nil {
+			use(part, weights)
+		}
+		return err
+	})
+}
+
 // weightsFor returns the parameters with which to evaluate rows of a set. If the model was not read whole, it fetches
 // only those that the rows use, and renumbers the rows' columns to match.
 func (h *Host) weightsFor(ctx context.Context, model evaluationModel, set plan.Set, rows *batch.CSR) ([]float32, error) {
@@ -145,7 +167,8 @@ func (h *Host) weightsFor(ctx context.Context, model evaluationModel, set plan.S
 	case model.weights != nil:
 		return model.weights, nil
 	}
-	weights, err := h.readUsedWeights(ctx, rows, model.conversion)
+	rows.Own(h.config.Plan.Train.Columns)
+	weights, err := h.readUsedWeights(ctx, rows, model)
 	if err == nil && set == plan.SetTest {
 		plan.Correct(weights, h.config.Plan.Layout, plan.Correction(h.config.Plan.Job))
 	}

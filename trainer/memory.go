@@ -20,6 +20,8 @@ type MemoryGuard interface {
 type Footprint interface {
 	// Room returns the bytes that these leave for the host's rounds.
 	Room() int64
+	// Spares reports whether the host may now take so many bytes that it could do without.
+	Spares(bytes int64) bool
 	// Admit checks that they fit together with a round of so many bytes and keys, and with an evaluation of so many
 	// bytes. Otherwise it acts like MemoryGuard.Require. advice says how to shrink a round.
 	Admit(round, keys, evaluation int64, advice string) error
@@ -65,9 +67,12 @@ func (h *Host) atOnce(bytes int64) int {
 const readKeyBytes = 2 * 4
 
 // evaluationsAtOnce returns how many units are evaluated at a time.
-func (h *Host) evaluationsAtOnce() int {
-	if !h.readsPerShard() {
+func (h *Host) evaluationsAtOnce(model evaluationModel) int {
+	switch {
+	case model.weights != nil:
 		return h.atOnce(0)
+	case h.inParts():
+		return h.atOnce(h.topicBatchBytes())
 	}
 	return h.atOnce(readKeyBytes * int64(h.readColumns()*h.config.Plan.Width))
 }

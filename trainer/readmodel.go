@@ -20,6 +20,7 @@ type evaluationModel struct {
 	weights    []float32           // of all keys; nil if they are read as rows need them
 	corrected  func() []float32    // weights, corrected for data.negative_rate as those of the saved model are
 	conversion *scaling.Conversion // to the original units, for parameters that are read on demand; may be nil
+	finish     func([]float32)     // does the work of a Finisher for parameters that are read on demand; may be nil
 	centers    *scaling.RowScaler
 }
 
@@ -32,6 +33,9 @@ func (h *Host) readModel(ctx context.Context, perShard bool, reader int) (e eval
 		e.conversion, e.centers = p.Scaling.ToRaw(), scaling.Centering(p.Scaling.Kept)
 	}
 	if perShard {
+		if err := h.sumColumns(ctx, &e); err != nil {
+			return e, err
+		}
 		return e, h.observe(ctx, e.conversion)
 	}
 	if h.config.Assemble != nil {
@@ -53,18 +57,26 @@ func (h *Host) readModel(ctx context.Context, perShard bool, reader int) (e eval
 	return e, nil
 }
 
-// evaluationBytes returns the memory that it takes to read the whole model, or 0 if evaluations do not.
+// evaluationBytes returns the least memory with which the model can be evaluated, or 0 if that depends on the rows.
 func (h *Host) evaluationBytes() int64 {
-	const keysInTransit = 1 << 24
-	if h.readsPerShard() {
+	switch {
+	case h.inParts():
+		return min(h.wholeModelBytes(), h.topicBatchBytes())
+	case h.readsPerShard():
 		return 0
 	}
+	return h.wholeModelBytes()
+}
+
+// wholeModelBytes returns the memory that it takes to read the whole model.
+func (h *Host) wholeModelBytes() int64 {
+	const keysInTransit = 1 << 24
 	return 4 * int64(h.config.Plan.Keys+min(h.config.Plan.Keys, keysInTransit))
 }
 
 // readWeights reads all parameters, and converts them to those of the saved model.
 func (h *Host) readWeights(ctx context.Context, e *evaluationModel, reader int) (err error) {
-	if err := h.memory.require(h.evaluationBytes(), "the model that it evaluates", "make the model smaller"); err != nil {
+	if err := h.memory.require(h.wholeModelBytes(), "the model that it evaluates", "make the model smaller"); err != nil {
 		return err
 	}
 	if e.weights, err = h.config.ReadWeights(ctx, reader); err != nil {
@@ -74,7 +86,7 @@ func (h *Host) readWeights(ctx context.Context, e *evaluationModel, reader int) 
 		e.conversion.All(e.weights)
 	}
 	if f, ok := h.config.Model.(Finisher); ok {
-		f.Finish(e.weights)
+		FinishAll(f, e.weights, h.config.Plan.Layout.Tail)
 	}
 	return nil
 }
@@ -149,6 +161,9 @@ func (h *Host) values(ctx context.Context, columns []uint32) ([]float32, error) 
 	columns = append(slices.Clone(columns), uint32(p.Train.Columns))
 	var needed *ColumnPartition
 	if p.Job.Method().FullBatch() {
+		for i := 1; i*p.Width < p.Layout.Tail; i++ { // the tail may be wider than a column
+			columns = append(columns, uint32(p.Train.Columns)+uint32(i))
+		}
 		needed = h.ranges.Keys(columns, p.Width)
 	} else {
 		needed = h.ranges.Partition(columns)
@@ -167,11 +182,13 @@ func (h *Host) values(ctx context.Context, columns []uint32) ([]float32, error) 
 	return weights, nil
 }
 
-// readUsedWeights renumbers rows to the columns that they use, and returns the parameters of those.
-func (h *Host) readUsedWeights(ctx context.Context, rows *batch.CSR, c *scaling.Conversion) ([]float32, error) {
-	p := h.config.Plan
-	rows.Own(p.Train.Columns)
+// readUsedWeights returns the parameters for rows that batch.CSR.Own has renumbered.
+func (h *Host) readUsedWeights(ctx context.Context, rows *batch.CSR, model evaluationModel) ([]float32, error) {
+	p, c := h.config.Plan, model.conversion
 	weights, err := h.values(ctx, rows.Names)
+	if err == nil && model.finish != nil {
+		model.finish(weights)
+	}
 	if err != nil || c == nil {
 		return weights, err
 	}

@@ -55,12 +55,13 @@ func (s *Scorer) Add(ctx context.Context, shards []*batch.CSR, into *metric.Summ
 			}
 			rows, own = own, new(batch.CSR)
 		}
-		weights, err := s.host.weightsFor(ctx, s.model, s.set, rows)
+		err := s.host.withWeights(ctx, s.model, s.set, rows, func(rows *batch.CSR, weights []float32) {
+			if rows.Rows() > 0 {
+				s.host.config.Model.Evaluate(rows, all, weights, into)
+			}
+		})
 		if err != nil {
 			return err
-		}
-		if rows.Rows() > 0 {
-			s.host.config.Model.Evaluate(rows, all, weights, into)
 		}
 	}
 	return nil

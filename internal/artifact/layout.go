@@ -1,7 +1,6 @@
 package artifact
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -103,56 +102,77 @@ func (m *Model) checkLabels(l objective.Loss) error {
 
 // Keys returns all parameters in the order of their keys, as trainers have them.
 func (m *Model) Keys() ([]float32, error) {
-	file, err := m.Params()
+	const pieceValues = 200_000 // large enough for efficient reads even if a piece takes hundreds of them
+	r, err := m.openKeys(pieceValues)
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
-	l := m.Layout()
+	defer r.file.Close()
+	l := r.layout
 	keys := make([]float32, l.Keys())
-	columns, tail := keys[:len(keys)-l.Tail], keys[len(keys)-l.Tail:]
-	for _, t := range l.Stored() {
-		if t.Width == 0 {
-			err = errors.Join(err, file.ReadFloat32(tail[t.First:t.First+t.Elements()], t.Name, 0))
-		} else {
-			err = errors.Join(err, readColumns(file, columns, l.Width, &t))
+	for first := 0; first < int(l.Columns); first += r.step {
+		end := min(first+r.step, int(l.Columns))
+		if err := r.readColumns(keys[first*l.Width:end*l.Width], first); err != nil {
+			return nil, err
 		}
 	}
-	return keys, err
+	return keys, r.readTail(keys[l.TailKey():])
 }
 
-// readColumns reads tensor t from the file into its place in columns, which holds width parameters for each column.
-func readColumns(file *TensorFile, columns []float32, width int, t *kind.Tensor) error {
+// keyReader reads parameters in the order of their keys. It reads in pieces, so that no second copy is in memory.
+type keyReader struct {
+	file   *TensorFile
+	layout *kind.Layout
+	step   int       // the columns of a piece
+	piece  []float32 // in the order of the file
+}
+
+// openKeys returns a reader for pieces of about so many values. The caller closes its file.
+func (m *Model) openKeys(values int) (*keyReader, error) {
+	file, err := m.Params()
+	l := m.Layout()
+	return &keyReader{file: file, layout: l, step: max(1, min(int(l.Columns), values/max(1, l.Width)))}, err
+}
+
+// readTail reads the parameters behind the last column.
+func (r *keyReader) readTail(tail []float32) (err error) {
+	for _, t := range r.layout.Stored() {
+		if t.Width == 0 && err == nil {
+			err = r.file.ReadFloat32(tail[t.First:][:t.Elements()], t.Name, 0)
+		}
+	}
+	return err
+}
+
+// readColumns fills columns with the parameters of whole columns, from first on.
+func (r *keyReader) readColumns(columns []float32, first int) (err error) {
+	for _, t := range r.layout.Stored() {
+		if t.Width > 0 && err == nil {
+			err = r.readTensor(columns, int64(first), &t)
+		}
+	}
+	return err
+}
+
+// readTensor is readColumns for the parameters of one tensor.
+func (r *keyReader) readTensor(columns []float32, first int64, t *kind.Tensor) error {
+	width := r.layout.Width
 	if t.Width == width && !t.Across {
-		return file.ReadFloat32(columns, t.Name, 0)
+		return r.file.ReadFloat32(columns, t.Name, first*int64(width))
 	}
-	// The tensor is read in pieces, so that no second copy of it is in memory.
-	all := len(columns) / width
-	const pieceValues = 200_000 // large enough for efficient reads even if a piece takes hundreds of them
-	size := max(1, min(all, pieceValues/t.Width))
-	runs, keys := 1, t.Width // the file goes through all columns runs times, with keys parameters of each column every time
-	if t.Across {
-		runs, keys = t.Width, 1
+	n := len(columns) / width
+	r.piece = slices.Grow(r.piece[:0], n*t.Width)[:n*t.Width]
+	if !t.Across {
+		err := r.file.ReadFloat32(r.piece, t.Name, first*int64(t.Width))
+		scatter(columns, width, t.First, r.piece, t.Width)
+		return err
 	}
-	piece := make([]float32, size*t.Width)
-	for at := 0; at < all; at += size {
-		n := min(size, all-at) * keys
-		for run := range runs {
-			if err := file.ReadFloat32(piece[run*n:][:n], t.Name, int64((run*all+at)*keys)); err != nil {
-				return err
-			}
-		}
-		if !t.Across {
-			scatter(columns[at*width:], width, t.First, piece[:n], keys)
-			continue
-		}
-		for i := range n {
-			column := columns[(at+i)*width+t.First:][:runs]
-			for run := range column {
-				column[run] = piece[run*n+i]
-			}
+	for row := range t.Width {
+		if err := r.file.ReadFloat32(r.piece[row*n:][:n], t.Name, int64(row)*r.layout.Columns+first); err != nil {
+			return err
 		}
 	}
+	transpose(columns[t.First:], width, r.piece, n)
 	return nil
 }
 

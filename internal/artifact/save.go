@@ -180,7 +180,7 @@ func (m *Model) writeFiles(dir string, files map[string][]byte, fill parameterFi
 
 // writeParams writes the parameter file and returns its SHA-256.
 func writeParams(path string, tensors []Tensor, fill func(*Writer) error) (string, error) {
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return "", err
 	}
@@ -189,6 +189,7 @@ func writeParams(path string, tensors []Tensor, fill func(*Writer) error) (strin
 	if err != nil {
 		return "", err
 	}
+	w.file = file
 	if err := fill(w); err != nil {
 		return "", err
 	}

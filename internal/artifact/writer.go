@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"os"
 	"strings"
 
 	"parley/internal/linalg/buffer"
@@ -23,6 +24,7 @@ const pieceBytes = 64 << 10
 // uses it at a time.
 type Writer struct {
 	dst     io.Writer
+	file    *os.File // the file behind dst, which Transposed needs; may be nil
 	sum     hash.Hash
 	tensors []Tensor
 	current int   // index into tensors

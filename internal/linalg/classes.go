@@ -140,20 +140,6 @@ func Exclude(margins []float64, classes []int) {
 	}
 }
 
-// Transpose sets dst to the transpose of a matrix of so many rows, both
-// row-major. They must not overlap.
-func Transpose(dst, src []float32, rows int) {
-	if len(dst) != len(src) || rows < 1 || len(src)%rows != 0 {
-		panic(badLength)
-	}
-	columns := len(src) / rows
-	for i := range rows {
-		for j, v := range src[i*columns : (i+1)*columns] {
-			dst[j*rows+i] = v
-		}
-	}
-}
-
 // ScatterRowsSquares adds a sparse row's curvatures to a dense sum:
 //
 //	sum[index[j]*K+k] += curvatures[k] * float64(values[j])²

@@ -49,14 +49,6 @@ func TestSoftmax(t *testing.T) {
 	}
 }
 
-func TestTranspose(t *testing.T) {
-	dst := make([]float32, 6)
-	Transpose(dst, []float32{1, 2, 3, 4, 5, 6}, 2)
-	if want := []float32{1, 4, 2, 5, 3, 6}; !slices.Equal(dst, want) {
-		t.Errorf("%v, want %v", dst, want)
-	}
-}
-
 // TestScatterRowsAdaGradByClass: many classes at once get the bits of one class at a time, which no SIMD kernel takes.
 func TestScatterRowsAdaGradByClass(t *testing.T) {
 	const classes = 21

@@ -130,6 +130,8 @@ func (p *Plan) cutKeys() []Range {
 	n, method := p.Job.Run.Ranges, p.Job.Method()
 	if method.Dense { // a contribution has two numbers per key, and a range's part must fit into one message
 		n = max(n, p.leastRanges(p.Keys, 2))
+	} else if method.FullBatch() && p.Job.Model.About().InParts && p.Bias() > MaxDenseKeys { // one range could not hold it
+		n = max(n, p.leastRanges(p.Keys, 1))
 	}
 	switch {
 	case p.Job.Run.Solver != nil && p.Job.Run.Solver.Exact:

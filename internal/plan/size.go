@@ -13,10 +13,19 @@ const (
 	MaxColumns = param.MaxColumns
 	// MaxKeys bounds the parameters of the columns.
 	MaxKeys = 1 << 40
-	// MaxDenseKeys bounds the parameters of a model that needs memory for all of them, and of a dense file.
+	// MaxDenseKeys bounds the parameters of a model that needs memory for all of them, and of a dense file. Topic
+	// models have limits of their own.
 	MaxDenseKeys = 1 << 28
 	// MaxSmallKeys is the size up to which a model's file is dense, and is read and not mapped.
 	MaxSmallKeys = 1 << 24
+	// MaxTopicKeys bounds the parameters of the terms of a topic model. All of them count, so they fill the most ranges
+	// that a round should have to contact.
+	MaxTopicKeys = rangeKeys * mostWideRanges
+	// MaxTopicColumns bounds the terms of a topic model, since some steps hold a number for each.
+	MaxTopicColumns = 1 << 30
+	// MaxHeldKeys bounds the parameters of a topic model that a process has in memory together, since the kernels
+	// address them with 32 bits.
+	MaxHeldKeys = 1 << 31
 )
 
 const (
@@ -27,14 +36,6 @@ const (
 	// has two messages for each range and worker.
 	wideRangeKeys, mostWideRanges = 1 << 31, 2048
 )
-
-// MaxTopicKeys bounds the parameters of the terms of a topic model. With sparse counts only its file is dense.
-func (p *Plan) MaxTopicKeys() param.Key {
-	if p.Job.SparseCounts() {
-		return 4 * MaxDenseKeys
-	}
-	return MaxDenseKeys
-}
 
 // MaxKeys returns how many parameters the model may have.
 func (p *Plan) MaxKeys() param.Key { return MaxKeys + param.Key(p.Layout.Tail) }

@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/numeric/metric"
 	"parley/internal/rows/batch"
+	"parley/trainer"
 )
 
 // counted returns parameters as the servers have them, with random counts.
@@ -27,7 +28,7 @@ func TestUnfinishUndoesFinish(t *testing.T) {
 	const terms, topics = 30, 3
 	m, counts := New(topics), counted(terms, topics)
 	saved := slices.Clone(counts)
-	m.Finish(saved)
+	trainer.FinishAll(m, saved, TailSize(m.topics))
 	sum := float32(0)
 	for term := range terms {
 		sum += saved[term*topics+1]
@@ -67,7 +68,7 @@ func BenchmarkTransform(b *testing.B) {
 	for _, topics := range []int{50, 200, 1000} {
 		b.Run(strconv.Itoa(topics), func(b *testing.B) {
 			m, weights := New(topics), counted(8000, topics)
-			m.Finish(weights)
+			trainer.FinishAll(m, weights, TailSize(topics))
 			rows := &batch.CSR{Labels: []float32{0}, Offsets: []uint32{0, 80}}
 			for i := range uint32(80) {
 				rows.Columns, rows.Values = append(rows.Columns, 100*i), append(rows.Values, float32(1+i%3))

@@ -1,6 +1,11 @@
 package lda
 
-import "parley/internal/job/kind"
+import (
+	"slices"
+
+	"parley/internal/job/kind"
+	"parley/trainer"
+)
 
 // Tail is a view of the parameters that follow the last term's, or of a contribution to them.
 type Tail struct {
@@ -44,25 +49,34 @@ func TailOf(parameters []float32, topics int) Tail {
 	return Tail{Alpha: t[:topics], Totals: t[topics : 2*topics], Eta: &t[2*topics], Progress: (*[kind.TrainingState]float32)(t[2*topics+1:])}
 }
 
-// Finish converts the servers' counts to the probabilities of a saved model, in place. It adds eta to each count, and
-// normalizes each topic to sum to 1.
-func (m *Model) Finish(parameters []float32) {
-	tail, counts := TailOf(parameters, m.topics), parameters[:len(parameters)-TailSize(m.topics)]
-	sums, eta := make([]float64, m.topics), float64(*tail.Eta)
-	for at := 0; at < len(counts); at += m.topics {
-		for k, n := range counts[at : at+m.topics] {
-			sums[k] += float64(n)
+// Finish implements trainer.Finisher. It converts the servers' counts to the probabilities of a saved model: it adds eta
+// to each count, and normalizes each topic to sum to 1.
+func (m *Model) Finish(tail []float32, scan trainer.ColumnScan) (convert func(counts []float32), err error) {
+	sums, terms := make([]float64, m.topics), 0
+	err = scan(func(counts []float32) {
+		for term := range slices.Chunk(counts, m.topics) {
+			for k, n := range term {
+				sums[k] += float64(n)
+			}
+			terms++
 		}
+	})
+	if err != nil {
+		return nil, err
 	}
+	t := TailOf(tail, m.topics)
+	scales, eta := make([]float64, m.topics), float64(*t.Eta)
 	for k, n := range sums {
-		tail.Totals[k], sums[k] = float32(n), 1/(n+float64(float64(len(counts)/m.topics)*eta))
+		t.Totals[k], scales[k] = float32(n), 1/(n+float64(float64(terms)*eta))
 	}
-	for at := 0; at < len(counts); at += m.topics {
-		for k, by := range sums {
-			counts[at+k] = float32((float64(counts[at+k]) + eta) * by)
+	clear(t.Progress[:])
+	return func(counts []float32) {
+		for term := range slices.Chunk(counts, m.topics) {
+			for k, by := range scales {
+				term[k] = float32((float64(term[k]) + eta) * by)
+			}
 		}
-	}
-	clear(tail.Progress[:])
+	}, nil
 }
 
 // Unfinish is the inverse of Finish, for the parameters of some whole terms of a saved model. It needs the model's tail

@@ -19,6 +19,7 @@ import (
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
+	"parley/trainer"
 )
 
 // MaxTopics is the largest supported number of topics, K.
@@ -27,11 +28,12 @@ const MaxTopics = 2000
 // Model evaluates and transforms. It holds no parameters, and is safe for concurrent use.
 type Model struct {
 	topics int
-	stride int // the number of parameters per column
+	stride int        // the number of parameters per column
+	summed *centering // from WithSums, or nil
 	mu     struct {
 		sync.Mutex
 		of     *float32 // identifies the weights for which center is cached; they must not change
-		center []float64
+		center *centering
 	}
 }
 
@@ -47,20 +49,42 @@ func New(topics int, centered bool) (*Model, error) {
 	return m, nil
 }
 
-// center returns Vᵀ·μ followed by ‖μ‖², or nil if the model is not centered.
-func (m *Model) center(weights []float32) []float64 {
+// centering is what a centered model needs to know of all its columns.
+type centering struct {
+	sums []float64 // Vᵀ·μ, followed by ‖μ‖²
+	mean []float32 // μ
+}
+
+// add takes the parameters of the next columns.
+func (c *centering) add(columns []float32) {
+	for column := range slices.Chunk(columns, len(c.sums)) {
+		mean := column[len(column)-1]
+		for i, v := range column {
+			c.sums[i] += float64(float64(v) * float64(mean))
+		}
+		c.mean = append(c.mean, mean)
+	}
+}
+
+// WithSums implements trainer.ColumnSummer. Only a centered model has such sums.
+func (m *Model) WithSums(scan trainer.ColumnScan) (trainer.Model, error) {
 	if m.stride == m.topics {
-		return nil
+		return m, nil
+	}
+	c := &centering{sums: make([]float64, m.stride)}
+	return &Model{topics: m.topics, stride: m.stride, summed: c}, scan(c.add)
+}
+
+// center returns nil if the model is not centered.
+func (m *Model) center(weights []float32) *centering {
+	if m.stride == m.topics || m.summed != nil {
+		return m.summed
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.mu.of != &weights[0] {
-		m.mu.of, m.mu.center = &weights[0], make([]float64, m.stride)
-		for column := range slices.Chunk(weights[:len(weights)-2*m.stride], m.stride) {
-			for i, v := range column {
-				m.mu.center[i] += float64(float64(v) * float64(column[m.topics]))
-			}
-		}
+		m.mu.of, m.mu.center = &weights[0], &centering{sums: make([]float64, m.stride)}
+		m.mu.center.add(weights[:len(weights)-2*m.stride])
 	}
 	return m.mu.center
 }
@@ -77,21 +101,28 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 		into.Unknown += int64(unknown)
 		length := linalg.SumSquares(rows.Values[rows.Offsets[i]:rows.Offsets[i+1]])
 		if center != nil { // ‖x - μ‖² = ‖x‖² - ‖μ‖² - 2·μᵀ(x - μ)
-			length -= center[k] + float64(2*y[k])
-			if length < 1e-6*center[k] { // cancellation has left too few digits, so compute it directly
-				length = m.distance(rows, i, weights)
+			length -= center.sums[k] + float64(2*y[k])
+			if length < 1e-6*center.sums[k] { // cancellation has left too few digits, so compute it directly
+				length = center.distance(rows, i, m.summed != nil)
 			}
 		}
 		into.AddProjected(length, linalg.Dot(y[:k], y[:k]), batch.Weight(rows.Weights, i))
 	}
 }
 
-// distance returns ‖x - μ‖² of a row, by a sum over all columns.
-func (m *Model) distance(rows *batch.CSR, i int, weights []float32) (sum float64) {
+// distance returns ‖x - μ‖² of a row, by a sum over all columns. renumbered says that rows.Names has the rows' columns.
+func (c *centering) distance(rows *batch.CSR, i int, renumbered bool) (sum float64) {
 	next, end := rows.Offsets[i], rows.Offsets[i+1]
-	for column := range len(weights)/m.stride - 2 {
-		d := float64(weights[column*m.stride+m.topics])
-		if next < end && int(rows.Columns[next]) == column {
+	isNext := func(column int) bool {
+		at := int(rows.Columns[next])
+		if renumbered {
+			return at < len(rows.Names) && int(rows.Names[at]) == column
+		}
+		return at == column
+	}
+	for column, mean := range c.mean {
+		d := float64(mean)
+		if next < end && isNext(column) {
 			d -= float64(rows.Values[next])
 			next++
 		}
@@ -117,13 +148,15 @@ func (m *Model) Transform(dst []float64, rows *batch.CSR, weights []float32) []f
 
 // transform sets y to Vᵀ·x for row i. In a centered model it sets y to Vᵀ·(x - μ), followed by μᵀ(x - μ). It returns
 // the number of the row's nonzeros in unknown columns.
-func (m *Model) transform(y []float64, rows *batch.CSR, i int, weights []float32, center []float64) (unknown int) {
+func (m *Model) transform(y []float64, rows *batch.CSR, i int, weights []float32, center *centering) (unknown int) {
 	index, values, unknown := rows.Known(i, len(weights)/m.stride-2)
 	clear(y)
 	linalg.PrefetchRows(weights, index, m.stride)
 	linalg.AddRows(y, index, values, weights)
-	for j, x := range center {
-		y[j] -= x
+	if center != nil {
+		for j, x := range center.sums {
+			y[j] -= x
+		}
 	}
 	return unknown
 }

@@ -9,10 +9,15 @@ import (
 // ExactGram returns AᵀA in float64 arithmetic, for a row-major matrix A with k columns.
 func ExactGram(a []float32, k int) []float64 {
 	gram := make([]float64, k*k)
+	addExactGram(gram, a, k)
+	return gram
+}
+
+// addExactGram adds ExactGram to gram. Its chunks divide trainer.ScanAlignment, so a scan gives the same bits.
+func addExactGram(gram []float64, a []float32, k int) {
 	for some := range slices.Chunk(a, 64*k) {
 		linalg.AddMulTransposed(gram, some, k, k, linalg.Doubles(some), k)
 	}
-	return gram
 }
 
 // ExactSolver minimizes ½·xᵀ(Gram + L2·I)x - bᵀx over x ≥ 0 in float64. It is an active set method: a sweep of coordinate

@@ -6,6 +6,7 @@
 package nmf
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 
@@ -13,6 +14,7 @@ import (
 	"parley/internal/linalg/gemm"
 	"parley/internal/numeric/metric"
 	"parley/internal/rows/batch"
+	"parley/trainer"
 )
 
 // Model evaluates and transforms. It is safe for concurrent use.
@@ -20,6 +22,7 @@ type Model struct {
 	topics  int
 	l1, l2  float64
 	refines bool
+	terms   int // the number of all terms if gram is from WithSums, and otherwise 0
 	mu      sync.Mutex
 	of      *float32         // identifies the weights for which gram is cached; they must not change
 	gram    []float64        // H·Hᵀ
@@ -38,7 +41,7 @@ const CloseFit = 0.01
 
 // AddGram adds AᵀA to gram, for a row-major matrix A with k columns.
 func AddGram(gram []float64, a []float32, k int) {
-	const rows = 1024 // only this many rows are summed in float32, to limit rounding errors
+	const rows = trainer.ScanAlignment // only this many rows are summed in float32, to limit rounding errors
 	product := make([]float32, k*k)
 	for some := range slices.Chunk(a, rows*k) {
 		gemm.Float32(gemm.Transposed, gemm.AsIs, k, k, len(some)/k, some, k, some, k, product, k)
@@ -46,6 +49,23 @@ func AddGram(gram []float64, a []float32, k int) {
 			gram[i] += float64(x)
 		}
 	}
+}
+
+// WithSums implements trainer.ColumnSummer. The sums are H·Hᵀ and the number of terms, which scales the penalties.
+func (m *Model) WithSums(scan trainer.ColumnScan) (trainer.Model, error) {
+	summed := New(m.topics, m.l1, m.l2, m.refines)
+	summed.gram = make([]float64, m.topics*m.topics)
+	exact := make([]float64, len(summed.gram)) // summed now, since a scan on demand could not report its error
+	if m.refines {
+		summed.exact = func() []float64 { return exact }
+	}
+	return summed, scan(func(columns []float32) {
+		if m.refines {
+			addExactGram(exact, columns, m.topics)
+		}
+		AddGram(summed.gram, columns, m.topics)
+		summed.terms += len(columns) / m.topics
+	})
 }
 
 // solver finds rows of W.
@@ -64,15 +84,16 @@ func (m *Model) solver(weights []float32) *solver {
 	terms := len(weights)/k - 1
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.of != &weights[0] {
+	if m.terms == 0 && m.of != &weights[0] {
 		m.of, m.gram = &weights[0], make([]float64, k*k)
 		AddGram(m.gram, weights[:terms*k], k)
 		if m.refines {
 			m.exact = sync.OnceValue(func() []float64 { return ExactGram(weights[:terms*k], k) })
 		}
 	}
+	all := float64(cmp.Or(m.terms, terms))
 	return &solver{weights: weights, gram: m.gram, exact: m.exact, terms: terms,
-		l1: float64(m.l1 * float64(terms)), l2: float64(m.l2 * float64(terms)),
+		l1: float64(m.l1 * all), l2: float64(m.l2 * all),
 		b: make([]float64, k), w: make([]float64, k), slack: make([]float64, k)}
 }
 

@@ -19,12 +19,15 @@ type footprint struct {
 	plan   *plan.Plan
 	usable int64 // the bytes that the process has for the job
 	ranges int64 // the bytes of the process's ranges, once they have all columns of the data
-	saving int64 // the bytes of the copy from which the process saves the model
+	saving int64 // the bytes of the buffers through which the process saves the model
 	hosts  int64 // how many trainers of the process have workers
 }
 
 // otherBytes is a generous allowance for the program, and for the dictionaries and buffered rows of a typical job.
 const otherBytes = 200e6
+
+// savingBytes is the memory for saving a transposed model of any size: the pieces that are read ahead, and a tile.
+const savingBytes = 48 << 20
 
 // newFootprint returns the footprint of the job that an order prepares.
 func newFootprint(memory *trainerMemory, p *plan.Plan, m *parleyv1.Prepare) (*footprint, error) {
@@ -36,7 +39,7 @@ func newFootprint(memory *trainerMemory, p *plan.Plan, m *parleyv1.Prepare) (*fo
 	used, _ := p.UsedKeys()
 	dense := !p.MaySaveSparse() || !p.Wide() && 2*used > int64(p.Keys)
 	if (node.Embedded || node.ModelFiles != nil) && dense && isTransposed(p.Layout) {
-		f.saving = 4 * int64(p.Keys)
+		f.saving = min(4*int64(p.Keys), savingBytes)
 	}
 	own := &parleyv1.Create{Spec: m.GetSpec(), PerTally: uint64(p.PerEpoch), Penalized: uint64(p.Penalized()),
 		Wide: p.Wide(), Keys: uint64(p.Keys), Layers: rpc.Numbers[uint64](p.Layers)}
@@ -58,6 +61,14 @@ func newFootprint(memory *trainerMemory, p *plan.Plan, m *parleyv1.Prepare) (*fo
 
 // Room implements trainer.Footprint.
 func (f *footprint) Room() int64 { return (f.usable - f.ranges) / f.hosts }
+
+// Spares implements trainer.Footprint. It leaves half of the room to rows and dictionaries, and also measures what is
+// free, since other jobs may share the node.
+func (f *footprint) Spares(bytes int64) bool {
+	all := bytes*f.hosts + f.saving
+	all += all / 4 // for the garbage that reading leaves
+	return bytes <= f.Room()/2 && f.memory.agent.config.Ranges.UsageFor(all).Free() >= all
+}
 
 // Admit implements trainer.Footprint.
 func (f *footprint) Admit(round, keys, evaluation int64, advice string) error {
@@ -85,6 +96,8 @@ func (f *footprint) Admit(round, keys, evaluation int64, advice string) error {
 	}
 	if max(round, ending) <= f.usable {
 		remedies += ", or divide the parameters among more machines"
+	} else if advice == "" { // the size of a round is only a guess: see newFootprint
+		remedies += ", or divide the parameters among more machines, each with room for a round"
 	}
 	return f.memory.outOfMemory(what, remedies)
 }

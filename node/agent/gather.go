@@ -17,7 +17,7 @@ import (
 )
 
 // parameterWriter gathers the parameters of a job from its servers and writes them to the parameter file.
-// They are streamed unless the file stores them in a different order.
+// They are streamed, once for each tensor and for each sum over them.
 type parameterWriter struct {
 	job       *job.Job
 	described artifact.ModelDescription
@@ -27,10 +27,11 @@ type parameterWriter struct {
 	client   *psclient.Client
 	ranges   int
 	layout   *kind.Layout
-	tail     []float32        // the parameters after those of the columns, such as the bias
-	all      []float32        // all columns' parameters, if they must be in memory at once; else nil
-	finisher trainer.Finisher // nil for most kinds
-	measured []float64        // by the Assemble hook
+	tail     []float32               // the parameters after those of the columns, such as the bias
+	all      []float32               // all columns' parameters, if they were made from a linear model; else nil
+	finisher trainer.Finisher        // nil for most kinds
+	finish   func(columns []float32) // the conversion that finisher has returned, or nil
+	measured []float64               // by the Assemble hook
 
 	correction float32 // added to the output bias: see plan.Correction
 
@@ -51,6 +52,9 @@ func (g *parameterWriter) write(ctx context.Context, to *artifact.Writer) error 
 	if err := g.read(ctx); err != nil {
 		return err
 	}
+	if err := g.beginFinish(ctx); err != nil {
+		return err
+	}
 	if err := g.prepare(ctx); err != nil {
 		return err
 	}
@@ -61,6 +65,20 @@ func (g *parameterWriter) write(ctx context.Context, to *artifact.Writer) error 
 		}
 	}
 	return nil
+}
+
+// beginFinish has the finisher, if any, go over the columns and convert the tail. Later passes get converted columns.
+func (g *parameterWriter) beginFinish(ctx context.Context) (err error) {
+	if g.finisher == nil {
+		return nil
+	}
+	g.finish, err = g.finisher.Finish(g.tail, func(visit func([]float32)) error {
+		return g.columns(ctx, func(_ uint32, columns []float32) error {
+			visit(columns)
+			return nil
+		})
+	})
+	return err
 }
 
 // prepare goes over the columns once if the penalty or the conversion needs them, and converts
@@ -139,6 +157,14 @@ func (g *parameterWriter) writeTensor(ctx context.Context, to *artifact.Writer, 
 	if t.Width == 0 {
 		return to.Float32(g.tail[t.First : t.First+t.Elements()])
 	}
+	if t.Across && t.Elements() > 0 {
+		return to.Transposed(func(add func([]float32) error) error { return g.tensorColumns(ctx, t, add) })
+	}
+	return g.tensorColumns(ctx, t, to.Float32)
+}
+
+// tensorColumns passes the values of a tensor to write, column by column.
+func (g *parameterWriter) tensorColumns(ctx context.Context, t *kind.Tensor, write func([]float32) error) error {
 	var values []float32
 	return g.columns(ctx, func(first uint32, columns []float32) error {
 		if g.conversion != nil {
@@ -150,27 +176,8 @@ func (g *parameterWriter) writeTensor(ctx context.Context, to *artifact.Writer, 
 			values = artifact.Gather(values[:0], columns, g.layout.Width, t.First, t.Width)
 		}
 		defer g.progress.add(len(values), int(g.layout.Keys()))
-		if t.Across { // all columns are here
-			return writeTransposed(to, values, t.Width)
-		}
-		return to.Float32(values)
+		return write(values)
 	})
-}
-
-// writeTransposed writes columns, which has width parameters for each column, as width rows. It transposes 16
-// parameters of each column at a time, which is one cache line.
-func writeTransposed(to *artifact.Writer, columns []float32, width int) error {
-	const lineKeys = 16
-	n := len(columns) / width
-	some, rows := []float32(nil), make([]float32, n*min(lineKeys, width))
-	for first := 0; first < width; first += lineKeys {
-		some = artifact.Gather(some[:0], columns, width, first, min(lineKeys, width-first))
-		linalg.Transpose(rows[:len(some)], some, n)
-		if err := to.Float32(rows[:len(some)]); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // isTransposed reports whether a model's file has its parameters in another order than the servers.
@@ -178,9 +185,9 @@ func isTransposed(layout *kind.Layout) bool {
 	return slices.ContainsFunc(layout.Tensors, func(t kind.Tensor) bool { return t.Across })
 }
 
-// read reads the tail, and the columns if all of them are needed at a time.
+// read reads the tail, and all columns if the servers have a linear model that must be converted.
 func (g *parameterWriter) read(ctx context.Context) error {
-	if !g.described.Linear && !isTransposed(g.layout) {
+	if !g.described.Linear {
 		return g.readTail(ctx)
 	}
 	if err := g.require(4 * int64(g.layout.Keys())); err != nil {
@@ -190,19 +197,14 @@ func (g *parameterWriter) read(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if g.described.Linear {
-		outputs := scaling.ShapeOf(g.layout, nil, false).Outputs
-		if len(all) != int(g.layout.Columns+1)*outputs {
-			return g.sizeMismatch(len(all))
-		}
-		g.norm.Add(all[:len(all)-outputs]) // the penalty is that of the linear model
-		all = method.HooksOf(g.job).(linearEmbedder).FromLinear(g.job, g.described.Sizes().Layers, all)
-	}
-	if uint64(len(all)) != g.layout.Keys() {
+	outputs := scaling.ShapeOf(g.layout, nil, false).Outputs
+	if len(all) != int(g.layout.Columns+1)*outputs {
 		return g.sizeMismatch(len(all))
 	}
-	if g.finisher != nil {
-		g.finisher.Finish(all)
+	g.norm.Add(all[:len(all)-outputs]) // the penalty is that of the linear model
+	all = method.HooksOf(g.job).(linearEmbedder).FromLinear(g.job, g.described.Sizes().Layers, all)
+	if uint64(len(all)) != g.layout.Keys() {
+		return g.sizeMismatch(len(all))
 	}
 	end := g.layout.TailKey()
 	g.all, g.tail = all[:end:end], all[end:]
@@ -255,17 +257,30 @@ func (g *parameterWriter) columns(ctx context.Context, each func(first uint32, c
 	width, left := g.layout.Width, int(g.layout.TailKey())
 	var part []float32 // of a column
 	next := uint32(0)
+	pass := func(columns []float32) error {
+		if g.finish != nil {
+			g.finish(columns)
+		}
+		first := next
+		next += uint32(len(columns) / width)
+		return each(first, columns)
+	}
 	err := g.client.Ranges(ctx, param.RangeID(g.ranges), func(piece []float32) error {
 		piece = piece[:min(left, len(piece))] // what follows is the tail
 		left -= len(piece)
 		if len(part) > 0 {
-			piece = append(part, piece...)
+			n := min(width-len(part), len(piece))
+			part, piece = append(part, piece[:n]...), piece[n:]
+			if len(part) < width {
+				return nil
+			}
+			if err := pass(part); err != nil {
+				return err
+			}
 		}
 		whole := len(piece) / width * width
-		part = append([]float32(nil), piece[whole:]...)
-		first := next
-		next += uint32(whole / width)
-		return each(first, piece[:whole])
+		part = append(part[:0], piece[whole:]...)
+		return pass(piece[:whole])
 	})
 	if err == nil && left+len(part) > 0 {
 		err = g.sizeMismatch(int(g.layout.Keys()) - left)

@@ -72,8 +72,11 @@ type Kind struct {
 	Component string
 	// EmptyVector describes the vector of a row without known features, if that is not 0.
 	EmptyVector string
-	// Dense says that the model is used as a whole, so it is never stored sparsely or mapped.
+	// Dense says that all parameters of the model are in use, so it is never stored sparsely or mapped.
 	Dense bool
+	// InParts says that a Dense model may be larger than the memory, as topic models may. Rows are then evaluated and
+	// transformed in parts, each with the parameters of its own columns.
+	InParts bool
 	// VariableSize says that the model's size is known only after training, as with trees. The kind's Assemble hook
 	// then encodes the whole model in the tail, whose length is ModelSizes.Words.
 	VariableSize bool

@@ -52,16 +52,16 @@ var kinds = []Kind{
 		TrainingKeys: []string{"model.l2", "run.epochs"}, Workers: 4, Dense: true, Metrics: []string{"ndcg_at_10", "recall_at_10", "coverage"},
 		Space: []string{"model.rank=8..256", "model.l2=1..1000", "model.alpha=0.1..100"}},
 
-	{Name: "lsi", For: "topics", Component: "topic", Dense: true, Method: "lanczos", tensors: topicTensors,
+	{Name: "lsi", For: "topics", Component: "topic", Dense: true, InParts: true, Method: "lanczos", tensors: topicTensors,
 		Keys:    map[string]string{"topics": "100", "tolerance": "1e-6", "block": "16", "passes": "1000", "center": Optional, "standardize": Optional},
 		Workers: 4}, // few, since each sends a block of dense vectors in every pass
 
-	{Name: "lda", For: "topics", Component: "topic", Dense: true, Method: "online_em", tensors: dirichletTensors,
+	{Name: "lda", For: "topics", Component: "topic", Dense: true, InParts: true, Method: "online_em", tensors: dirichletTensors,
 		Keys:         map[string]string{"topics": "100", "alpha": Optional, "eta": Optional, "tolerance": Optional, "passes": "100"},
 		TrainingKeys: []string{"run.batch", "run.stop"}, Workers: 4, Streams: true, OwnTail: true,
 		Values: TermCounts, Metrics: []string{"perplexity"}, MeasuredRows: 512, EmptyVector: "equal shares"},
 
-	{Name: "nmf", For: "topics", Component: "topic", Dense: true, Method: "hals", tensors: factorizationTensors,
+	{Name: "nmf", For: "topics", Component: "topic", Dense: true, InParts: true, Method: "hals", tensors: factorizationTensors,
 		Keys:         map[string]string{"topics": "100", "tolerance": "1e-5", "passes": "500"},
 		TrainingKeys: []string{"model.l1", "model.l2"}, Workers: 4,
 		Values: Nonnegative, Metrics: []string{"explained"}},

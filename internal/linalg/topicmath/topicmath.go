@@ -27,10 +27,15 @@ type Terms struct {
 // Set sets the terms to the nonzeros of a sparse row, for tables with rows of the given width. It pads them to a
 // multiple of 4 with counts of 0.
 func (t *Terms) Set(index []uint32, values []float32, width int) {
-	t.starts, t.Counts, t.last = t.starts[:0], append(t.Counts[:0], values...), 0
+	t.starts, t.Counts = t.starts[:0], append(t.Counts[:0], values...)
+	largest := uint32(0)
 	for _, i := range index {
-		t.starts, t.last = append(t.starts, i*uint32(width)), max(t.last, i*uint32(width))
+		t.starts, largest = append(t.starts, i*uint32(width)), max(largest, i)
 	}
+	if uint64(largest)*uint64(width) >= 1<<32 {
+		panic("topicmath: a table has more than 2^32 elements")
+	}
+	t.last = largest * uint32(width)
 	for len(t.starts)%4 != 0 {
 		t.starts, t.Counts = append(t.starts, t.last), append(t.Counts, 0)
 	}

@@ -376,33 +376,47 @@ func (t *rangeState) Apply(sum *ps.Push) {
 // phase returns the phase of the current round.
 func (t *rangeState) phase() int { return int(t.version % PhaseRounds) }
 
-// Read has nothing to do: pulls name no parameters.
-func (t *rangeState) Read([]float32, []uint32, bool) {}
+// Read sets dst to some of the Weights, for evaluations. Pulls name no parameters, so the version is the current one.
+func (t *rangeState) Read(dst []float32, offsets []uint32, _ bool) {
+	var row []float32
+	first, stride := 0, t.method.stride() // first is the offset of row
+	for i, offset := range offsets {
+		if int(offset) >= first+len(row) {
+			first = int(offset) / stride * stride
+			row = t.appendRow(row[:0], first/stride)
+		}
+		dst[i] = row[int(offset)-first]
+	}
+}
 
 // Weights are X, followed by a row of singular values and a row of residuals. The mean, if any, is a further column.
 // They are 0 until X is found.
 func (t *rangeState) Weights(dst []float32) []float32 {
-	k, n := t.method.Topics, t.rows*t.method.stride()
-	if t.vectors == nil {
-		return append(dst, make([]float32, n)...)
-	}
-	var values, residuals []float32
-	for _, x := range t.measured {
-		values, residuals = append(values, float32(x.Value)), append(residuals, float32(x.Residual))
-	}
-	dst = slices.Grow(dst, n)
+	dst = slices.Grow(dst, t.rows*t.method.stride())
 	for row := range t.rows {
-		switch {
-		case row < t.columns:
-			dst = append(dst, t.vectors[row*k:][:k]...)
-		case row == t.values:
-			dst = append(dst, values...)
-		default:
-			dst = append(dst, residuals...)
+		dst = t.appendRow(dst, row)
+	}
+	return dst
+}
+
+// appendRow appends one row of the Weights.
+func (t *rangeState) appendRow(dst []float32, row int) []float32 {
+	switch k := t.method.Topics; {
+	case t.vectors == nil:
+		return append(dst, make([]float32, t.method.stride())...)
+	case row < t.columns:
+		dst = append(dst, t.vectors[row*k:][:k]...)
+	case row == t.values:
+		for _, x := range t.measured {
+			dst = append(dst, float32(x.Value))
 		}
-		if t.method.Center {
-			dst = append(dst, float32(t.mean[row]))
+	default:
+		for _, x := range t.measured {
+			dst = append(dst, float32(x.Residual))
 		}
+	}
+	if t.method.Center {
+		dst = append(dst, float32(t.mean[row]))
 	}
 	return dst
 }

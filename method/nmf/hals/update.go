@@ -2,6 +2,7 @@ package hals
 
 import (
 	"bytes"
+	"fmt"
 	"math"
 	"path/filepath"
 
@@ -10,6 +11,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/gemm"
 	"parley/internal/param"
+	"parley/internal/plan"
 	"parley/method/nmf"
 	"parley/method/topic"
 )
@@ -49,6 +51,15 @@ const hessianFile = "hessian.safetensors"
 
 // Hooks are the kind.Hooks of nmf.
 type Hooks struct{ topic.Hooks }
+
+// Check also rejects a model that a trainer cannot address, since each has all of H.
+func (h Hooks) Check(p *plan.Plan) error {
+	if p.Bias() > plan.MaxHeldKeys {
+		return fmt.Errorf("model.topics %d of %d columns would be %d parameters, but the limit is %d: "+
+			"use fewer columns (data.hash.bits, data.text.max_terms)", p.Job.Model.Topics, p.Train.Columns, p.Bias(), int64(plan.MaxHeldKeys))
+	}
+	return h.Hooks.Check(p)
+}
 
 // Finish adds the Hessian to a model's files.
 func (Hooks) Finish(files map[string][]byte, j *job.Job, _ artifact.ModelDescription, result func(param.RangeID) ([]float32, error)) error {

@@ -1,0 +1,48 @@
+package trainer
+
+// ColumnScan passes the parameters of all columns of a model to visit, in order and in runs of whole columns. A run is
+// valid only during the call. It lets a model sum over parameters that are not in memory together.
+type ColumnScan func(visit func(columns []float32)) error
+
+// ScanAlignment divides the number of columns in each run of ScanColumns, except the last. Models may round their
+// sums after so many columns, so it is part of their arithmetic.
+const ScanAlignment = 1024
+
+// ScanColumns returns the ColumnScan of a model with so many columns of a width. read returns the parameters of the
+// columns that it is given, which others may follow.
+func ScanColumns(columns int64, width int, read func(columns []uint32) ([]float32, error)) ColumnScan {
+	const runKeys = 1 << 16 // narrow columns come in longer runs, which saves round trips
+	step := int64(ScanAlignment * max(1, runKeys/ScanAlignment/width))
+	return func(visit func([]float32)) error {
+		for first := int64(0); first < columns; first += step {
+			run := make([]uint32, min(step, columns-first))
+			for i := range run {
+				run[i] = uint32(first) + uint32(i)
+			}
+			weights, err := read(run)
+			if err != nil {
+				return err
+			}
+			visit(weights[:len(run)*width])
+		}
+		return nil
+	}
+}
+
+// ColumnSummer is a Model whose result for a row also depends on sums over the columns that the row lacks.
+type ColumnSummer interface {
+	// WithSums returns a model that has these sums. It takes rows that are renumbered by batch.CSR.Own, with the
+	// parameters of their columns and the tail, and gives the same bits as this model does with all parameters. scan
+	// must be from ScanColumns.
+	WithSums(scan ColumnScan) (Model, error)
+}
+
+// FinishAll converts all parameters of the servers to those of the saved model. The last tail of them belong to no column.
+func FinishAll(f Finisher, parameters []float32, tail int) {
+	columns := parameters[:len(parameters)-tail]
+	convert, _ := f.Finish(parameters[len(columns):], func(visit func([]float32)) error {
+		visit(columns)
+		return nil // so Finish cannot fail
+	})
+	convert(columns)
+}
