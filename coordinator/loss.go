@@ -45,7 +45,7 @@ type Step struct {
 	Weight, Done float64
 	Excess       float64
 	Validation   string
-	Outcome      param.Outcome
+	param.Outcome
 }
 
 // acceptedLoss returns the mean loss to report for an epoch, counting from 0. A full-batch method also spends epochs on
