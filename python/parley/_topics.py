@@ -150,6 +150,8 @@ class LSI(TopicModel):
     def fit(self, X: Any, y: Any = None) -> "LSI":
         """Find the topics of a matrix, a table, documents or a path. `y` is ignored."""
         X = collected(X)
+        if isinstance(X, np.ndarray) and (self.model or {}).get("standardize"):
+            raise InputError("standardize needs a table: pass a DataFrame, or put a StandardScaler before LSI")
         super().fit(X)
         self._variance: Variance | None = None
         # The data of a path may not fit in memory, so it is read only on demand.

@@ -72,6 +72,11 @@ def test_standardized_columns_get_their_units_back(frame):
     assert_allclose(rebuilt[:, 2:], frame.iloc[:, 1:].astype(float), atol=1e-3)
 
 
+def test_an_array_is_not_standardized():
+    with pytest.raises(ValueError, match="pass a DataFrame"):
+        LSI(center=True, model={"standardize": True}).fit(np.eye(5))
+
+
 def test_variance_after_updates(frame):
     frame, fitted = frame.sort_values("a"), LSI(4, center=True)
     for part in (frame[:50], frame[50:130], frame[130:]):
