@@ -94,3 +94,16 @@ func TestTinyTolerance(t *testing.T) {
 		t.Errorf("%d passes", r.passes)
 	}
 }
+
+// All copies of a value are found, although the smaller values converge before rounding errors bring out further ones.
+func TestRepeatedValue(t *testing.T) {
+	g := seeded(5)
+	a := filled(400, 400, func(_, _ int) float64 { return 0 })
+	for i := range 400 {
+		a.Set(i, i, 0.5*g.Float64())
+		if i < 100 { // 50 copies each of 1 and 0.9
+			a.Set(i, i, 1-0.1*float64(i/50))
+		}
+	}
+	svdJob{topics: 24, matrix: a, overrides: []string{"model.tolerance=1e-3"}}.compare(t)
+}
