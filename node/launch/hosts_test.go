@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -93,11 +94,15 @@ func TestHostsFromStartToLoss(t *testing.T) {
 	wantMembers(t, cl, a.node, b.node, c.hosts[2].node)
 
 	b.link.Load().call(t.Context(), request{Action: endAction})
-	awaitWarning("the connection to b has ended: the job continues on the other hosts (its node has exited)")
+	awaitWarning("the connection to b has ended: the job continues on the other hosts")
+	// If the login is slow, another host tells first that the node is gone.
+	same(t, "reasons for the loss", warned("(its node has exited)")+warned("(a does not reach it either)"), 1)
 	same(t, "losses while the first host runs", len(loss), 0)
 	a.link.Load().call(t.Context(), request{Action: endAction})
 	eventually(t, "the first host is lost", func() bool { return len(loss) == 1 })
-	wantUnreachable(t, <-loss, "cannot continue without the first host: its node has exited")
+	if err := <-loss; !strings.HasSuffix(err.Error(), "cannot continue without the first host: c does not reach it either") {
+		wantUnreachable(t, err, "cannot continue without the first host: its node has exited")
+	}
 	same(t, "offline without the first host", c.offline(), false)
 	c.Close(t.Context(), Ending{})
 	same(t, "directories after Close", entries(s.DataDir), nil)
