@@ -239,19 +239,17 @@ func singleClassHint(rows job.Source) string {
 	return "add rows of another class"
 }
 
-// maxTransform bounds the size in bytes of a job's dictionaries of categories and terms. They must fit into a single
-// message: each trainer gets them in one order, and each server of a warm start gets their names.
-const maxTransform = 500_000_000
+// maxWholeTransform bounds the size in bytes of the dictionaries of the jobs that send them in a single message. Each server
+// of a warm start gets the names of all columns, and each checkpoint of a stream contains its transform.
+const maxWholeTransform = 500_000_000
 
-// checkTransform fails a job before training if its dictionaries are too large to be saved with the model.
+// checkTransform fails such a job before training if its dictionaries are too large.
 func checkTransform(j *job.Job, train *plan.Manifest) error {
-	if len(train.Transform) <= maxTransform {
+	size := len(train.Transform) + train.Lists.JSONBytes()
+	if size <= maxWholeTransform || j.Model.Init == "" && !j.IsStream() {
 		return nil
 	}
-	if j.Model.About().IDsOnly {
-		return param.Errorf(param.Invalid, "%s: the ids of %d users and %d items take %d MB, and the limit is %d MB: use shorter ids, or leave out inactive users",
-			train.Files[0].Path, train.Users, train.Columns, len(train.Transform)/1e6, maxTransform/1_000_000)
-	}
-	return param.Errorf(param.Invalid, "%s: the dictionaries of categories and terms take %d MB for %d columns, and the limit is %d MB: hash the features (data.hash.bits), or keep fewer of them (data.features[].min_count, data.text.max_terms)",
-		train.Files[0].Path, len(train.Transform)/1e6, train.Columns, maxTransform/1_000_000)
+	return param.Errorf(param.Invalid, "%s: the dictionaries take %d MB for %d columns, and for a warm start or a stream the limit is %d MB: "+
+		"hash the features (data.hash.bits), or keep fewer of them (data.features[].min_count, data.text.max_terms)",
+		train.Files[0].Path, size/1e6, train.Columns, maxWholeTransform/1_000_000)
 }

@@ -85,10 +85,14 @@ func TestRepeatsWithProgress(t *testing.T) {
 	f.done()
 }
 
-// TestTransformLimit: dictionaries that could not be saved are rejected before training.
+// TestTransformLimit: only jobs that send their dictionaries whole are rejected for their size.
 func TestTransformLimit(t *testing.T) {
 	f := start(t, parse(t), 1, 1)
-	f.manifest.Transform = make([]byte, maxTransform+1) // which is never touched
+	f.manifest.Transform = make([]byte, maxWholeTransform+1) // which is never touched
+	if err := checkTransform(f.job, f.manifest); err != nil {
+		t.Error(err)
+	}
+	f.job.Model.Init = "earlier"
 	f.settle()
 	f.failed("the limit is 500 MB", "data.hash.bits")
 }

@@ -26,7 +26,7 @@ func (x *fitter) startSampling(train, test *plan.Manifest) {
 	} else {
 		x.units.push(plan.SetSample, 0, 0)
 	}
-	if len(train.Transform) < plan.LargeTransform {
+	if !train.HasLargeTransform() {
 		return
 	}
 	x.advance()

@@ -1,6 +1,7 @@
 package datashard
 
 import (
+	"encoding/json"
 	"fmt"
 
 	"github.com/zeebo/xxh3"
@@ -20,15 +21,20 @@ type DecodedTransform struct {
 // Transform returns the transform, or nil.
 func (t *DecodedTransform) Transform() *feature.Transform { return t.transform }
 
-// DecodeTransform decodes the Transform of a manifest, which may be nil.
-func DecodeTransform(text []byte) (*DecodedTransform, error) {
-	if text == nil {
+// DecodeTransform decodes the Transform of a manifest, which may have none.
+func DecodeTransform(m *plan.Manifest) (*DecodedTransform, error) {
+	if m.Transform == nil {
 		return &DecodedTransform{}, nil
 	}
-	t, err := feature.Decode(text)
+	t, err := feature.DecodeParts(m.Transform, m.Lists)
 	if err != nil {
 		return nil, fmt.Errorf("features: %w", err)
 	}
 	t.BuildIndexes()
-	return &DecodedTransform{t, xxh3.Hash128(text), len(text) >= plan.LargeTransform}, nil
+	digest := xxh3.New()
+	_, _ = digest.Write(m.Transform) // a hash takes all bytes
+	if m.Lists != nil {
+		err = json.NewEncoder(digest).Encode(m.Lists) // which has the hashes of the parts
+	}
+	return &DecodedTransform{t, digest.Sum128(), m.HasLargeTransform()}, err
 }

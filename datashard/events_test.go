@@ -20,7 +20,7 @@ func eventSpec() feature.Spec {
 
 // eventsText lists rows as user/item/weight, with ? for an unknown id.
 func eventsText(t *testing.T, m *plan.Manifest, rows *batch.CSR) string {
-	decoded, err := DecodeTransform(m.Transform)
+	decoded, err := DecodeTransform(m)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -42,7 +42,7 @@ type Loader struct {
 // manifest is malformed. The content of the files is checked when it is read.
 func (sc *Scanner) Loader(ctx context.Context, m *plan.Manifest, t *DecodedTransform) (_ *Loader, err error) {
 	if t == nil {
-		t, err = DecodeTransform(m.Transform)
+		t, err = DecodeTransform(m)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", sc.source.Path, err)
 		}

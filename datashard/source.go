@@ -11,6 +11,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/table"
+	"parley/internal/storage/scratch"
 )
 
 // Source describes a dataset: its location, its format, and the features to extract from it.
@@ -70,6 +71,7 @@ type Source struct {
 // FittedInput describes the input that a model was trained on, so that new data is read the same way.
 type FittedInput struct {
 	Transform json.RawMessage // as in plan.Manifest
+	Memory    *scratch.Region `json:"-"` // the owner of Transform
 	ZeroBased bool
 	Columns   int64
 	// Bags says that the training data was a bag of words, with one column per word id. Words is its vocabulary, or

@@ -32,6 +32,7 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/storage/permit"
+	"parley/internal/storage/scratch"
 	"parley/method"
 	"parley/node/agent"
 	"parley/node/mlflow"
@@ -284,13 +285,14 @@ func (n *Node) assemble() {
 	if n.raft != nil {
 		group, share = n.members.Group, n.raft.ReplicateModel
 	}
-	var modelFiles func(param.JobID) (map[string][]byte, error)
+	var modelFiles func(param.JobID) (map[string][]byte, any, error)
 	if n.hasRole(Coordinator) {
-		modelFiles = func(id param.JobID) (map[string][]byte, error) { return n.coord.ModelFiles(id) }
+		modelFiles = func(id param.JobID) (map[string][]byte, any, error) { return n.coord.ModelFiles(id) }
 	}
 	n.agent = agent.New(agent.Config{ModelFiles: modelFiles, Certificate: certificate, Share: share, Node: n.name, Label: n.config.Label, Roles: n.config.Roles, Bind: n.address, Version: n.config.Version, Cores: usableCores(),
 		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.reason, Memory: memory, Resources: n.resources.Load, Counters: countersOf(interfaceOf(n.listener.Addr())), Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.config.Network, Ranges: ranges, Library: library, Embedded: n.config.Library != nil, Logger: logger,
 		Uploads: n.uploads, Unattended: n.config.Unattended, Replaced: n.members.Replaced, Coordinator: func() string { bind, _ := n.members.Coordinator(); return bind }})
+	scratch.SetDirectory(n.config.DataDir)
 	n.agent.Models().Spares = n.config.SpareDirs
 	if n.hasRole(Coordinator) {
 		var vanished func(string) bool

@@ -54,14 +54,15 @@ var methodRoles = map[string][]string{
 
 	parleyv1.Models_Fetch_FullMethodName: {Coordinator, Server, Trainer, admin, submit}, // mayFetch restricts trainers
 
-	parleyv1.Ranks_Attend_FullMethodName:        {Trainer},
-	parleyv1.Control_Session_FullMethodName:     {Coordinator, Server, Trainer},
-	parleyv1.Parameters_Read_FullMethodName:     {Coordinator, Server, Trainer}, // the coordinator's node writes models
-	parleyv1.Handover_Adopt_FullMethodName:      {Server},
-	parleyv1.Handover_WriteBlock_FullMethodName: {Coordinator},
-	parleyv1.Rows_Get_FullMethodName:            {Trainer},
-	parleyv1.Rows_GetPart_FullMethodName:        {Coordinator, Server}, // whichever writes the model
-	rpc.ExchangeMethod:                          {Trainer, Server},     // servers update replicas
+	parleyv1.Ranks_Attend_FullMethodName:          {Trainer},
+	parleyv1.Control_Session_FullMethodName:       {Coordinator, Server, Trainer},
+	parleyv1.Control_GetDictionary_FullMethodName: {Trainer},
+	parleyv1.Parameters_Read_FullMethodName:       {Coordinator, Server, Trainer}, // the coordinator's node writes models
+	parleyv1.Handover_Adopt_FullMethodName:        {Server},
+	parleyv1.Handover_WriteBlock_FullMethodName:   {Coordinator},
+	parleyv1.Rows_Get_FullMethodName:              {Trainer},
+	parleyv1.Rows_GetPart_FullMethodName:          {Coordinator, Server}, // whichever writes the model
+	rpc.ExchangeMethod:                            {Trainer, Server},     // servers update replicas
 }
 
 // guard returns the Authorizer that checks each call against methodRoles, or nil in a cluster without TLS.

@@ -87,7 +87,7 @@ func (r *RowEncoder) setRequest(name []byte, c Cell) {
 }
 
 // findID returns the index of an id, or -1. It counts unknown ids.
-func (r *RowEncoder) findID(ids *dictionary.Dictionary, input int, c Cell) int {
+func (r *RowEncoder) findID(ids *dictionary.Frozen, input int, c Cell) int {
 	if c.Missing || len(c.Text) == 0 {
 		return -1
 	}
@@ -103,7 +103,7 @@ func (r *RowEncoder) findID(ids *dictionary.Dictionary, input int, c Cell) int {
 
 // findNumber returns the index of an id that is another spelling of a whole number, or -1. Whether a client writes the
 // number 3 as 3 or as 3.0 depends on its encoding, and on whether its column has a missing value.
-func findNumber(ids *dictionary.Dictionary, text []byte) int {
+func findNumber(ids *dictionary.Frozen, text []byte) int {
 	const exact = 1 << 53 // from here on, different ids round to the same number
 	x, ok := decimal.Float64(text)
 	if !ok || x != math.Trunc(x) || math.Abs(x) >= exact {

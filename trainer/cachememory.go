@@ -7,6 +7,7 @@ import (
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/storage/rowstore"
+	"parley/internal/storage/scratch"
 )
 
 // CacheMemory returns size zeroed bytes for data that a training method derives from its rows. If the node is short of
@@ -44,7 +45,7 @@ func CacheMemoryLeaving[T any](c *Config, owner *T, size int, headroom int64, wh
 	if PinMemory(owner, size, headroom, limit) {
 		return make([]byte, size), false, nil
 	}
-	memory, release, err := mapTemporary(c.TempDir, size)
+	memory, release, err := scratch.Map(c.TempDir, size)
 	if err != nil {
 		return nil, false, param.Errorf(param.Full, "%s do not fit into memory, and cannot be kept on disk: %w: "+
 			"free space in the node's data directory, or add memory or trainers", what, err)

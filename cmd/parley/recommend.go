@@ -109,7 +109,7 @@ func (f *recommendFlags) checkFlags(c *cobra.Command) error {
 
 // listedIDs returns the ids that are given in place of a file, or nil if the value names data. Only known ids count, so
 // that a misspelled file name is not taken for a new user.
-func listedIDs(flag, value string, m *recommend.Model, known *dictionary.Dictionary) ([]string, error) {
+func listedIDs(flag, value string, m *recommend.Model, known *dictionary.Frozen) ([]string, error) {
 	if _, err := os.Stat(value); err == nil || value == "" || value == "-" {
 		return nil, nil
 	}

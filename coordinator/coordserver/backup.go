@@ -35,7 +35,7 @@ func (s *Server) Backup(_ *parleyv1.BackupRequest, stream grpc.ServerStreamingSe
 	for _, r := range jobs {
 		files, err := s.store.filesOf(r.id)
 		if err == nil {
-			err = sendFiles(string(r.id), files, stream.Send)
+			err = s.store.sendJob(string(r.id), files, stream.Send)
 		}
 		if err != nil {
 			return err
@@ -85,7 +85,7 @@ func (s *Server) Stored(send func(*parleyv1.FetchReply) error) error {
 		}
 		files, err := readJobDir(filepath.Join(s.store.dir, entry.Name()))
 		if err == nil {
-			err = sendFiles(entry.Name(), files, send)
+			err = s.store.sendJob(entry.Name(), files, send)
 		}
 		if err != nil {
 			return err
@@ -94,7 +94,7 @@ func (s *Server) Stored(send func(*parleyv1.FetchReply) error) error {
 	return nil
 }
 
-// readJobDir reads the files of a job, including incomplete ones.
+// readJobDir reads the files of a job, including incomplete ones, but not the parts of its dictionaries.
 func readJobDir(dir string) (map[string][]byte, error) {
 	for {
 		entries, err := os.ReadDir(dir)
@@ -106,7 +106,7 @@ func readJobDir(dir string) (map[string][]byte, error) {
 		}
 		files := map[string][]byte{}
 		for _, e := range entries {
-			if strings.HasPrefix(e.Name(), ".") { // a temporary file
+			if strings.HasPrefix(e.Name(), ".") || isPartFile(e.Name()) { // the former are temporary files
 				continue
 			}
 			if files[e.Name()], err = os.ReadFile(filepath.Join(dir, e.Name())); err != nil {
@@ -117,6 +117,21 @@ func readJobDir(dir string) (map[string][]byte, error) {
 			return files, err
 		}
 	}
+}
+
+// sendJob sends the given files of a job, and then the parts of its dictionaries. These never change, so they need no lock,
+// and are read one at a time.
+func (st *jobStore) sendJob(job string, files map[string][]byte, send func(*parleyv1.FetchReply) error) error {
+	if err := sendFiles(job, files, send); err != nil {
+		return err
+	}
+	return eachPartFile(filepath.Join(st.dir, job), func(path string) error {
+		data, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		return sendFiles(job, map[string][]byte{filepath.Base(path): data}, send)
+	})
 }
 
 func sendFiles(job string, files map[string][]byte, send func(*parleyv1.FetchReply) error) error {

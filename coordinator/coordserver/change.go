@@ -85,6 +85,9 @@ func (c StoreChange) Apply(dir string) error {
 			return err
 		}
 	}
+	if c.Ends() {
+		return eachPartFile(dir, os.Remove)
+	}
 	return nil
 }
 

@@ -150,12 +150,9 @@ func decodeProbed(m *parleyv1.Probed) coordinator.ProbeStorageResponse {
 	return p
 }
 
-// unpackManifest returns a packed manifest with its transform, or nil if it is none.
+// unpackManifest returns a packed manifest, or nil if it is none.
 func unpackManifest(packed []byte) *plan.Manifest {
-	m, transform, err := rpc.UnpackManifest(packed)
-	if err == nil && transform != nil {
-		m.Transform, err = rpc.Decompress(transform)
-	}
+	m, err := rpc.UnpackManifest(packed)
 	if err != nil {
 		return nil
 	}

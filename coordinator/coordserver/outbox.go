@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/coordinator"
+	"parley/internal/rows/dictionary"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -16,7 +17,8 @@ import (
 type outgoingOrder struct {
 	to      *session
 	message *parleyv1.CoordinatorMessage
-	fill    func() // completes the message, without the lock; nil if it is complete
+	fill    func()           // completes the message, without the lock; nil if it is complete
+	packed  *packedManifests // from which fill takes the manifests, if the message has any
 }
 
 // postLocked sends an order when it is complete, and after all earlier ones of its job.
@@ -51,7 +53,7 @@ func (s *Server) flush(r *jobRecord) {
 			}
 		}
 		if p := o.message.GetPrepare(); p != nil {
-			s.keepManifestsLocked(r, [2][]byte{p.GetTrain(), p.GetTest()})
+			s.keepManifestsLocked(r, [2][]byte{p.GetTrain(), p.GetTest()}, o.packed.parts())
 		}
 		o.to.out.Put(o.message)
 	}
@@ -59,9 +61,9 @@ func (s *Server) flush(r *jobRecord) {
 }
 
 // keepManifestsLocked schedules the packed manifests of a Prepare order to be persisted, unless they are unchanged.
-func (s *Server) keepManifestsLocked(r *jobRecord, packed [2][]byte) {
+func (s *Server) keepManifestsLocked(r *jobRecord, packed [2][]byte, parts []*dictionary.Part) {
 	if !r.over && s.mu.jobs.has(r) && !slices.EqualFunc(r.manifests[:], packed[:], bytes.Equal) {
-		r.manifests, r.written.manifests = packed, false
+		r.manifests, r.parts, r.written.manifests = packed, parts, false
 		s.markDirtyLocked(r)
 		r.packDue = true
 	}
@@ -121,7 +123,7 @@ func (s *Server) releaseOrdersLocked(r *jobRecord, n int) {
 			obsolete := r.over && o.End == nil && r.job.IsStream()
 			if x := s.mu.nodes.byNode[o.To]; x != nil && !obsolete {
 				m, fill := r.encode(o)
-				s.postLocked(r, outgoingOrder{x, m, fill})
+				s.postLocked(r, outgoingOrder{x, m, fill, r.packed})
 			}
 		}
 	})

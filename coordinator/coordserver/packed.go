@@ -6,17 +6,18 @@ import (
 	"sync"
 
 	"parley/coordinator/report"
-	"parley/internal/artifact"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/dictionary"
 )
 
 // packedManifests caches the large, serialized parts of orders that derive from a job's manifests. Each is
 // computed by its first call, which must not hold the lock.
 type packedManifests struct {
-	of          *plan.Manifest // the training data
-	transform   func() []byte  // its Transform, compressed; nil if that is small
+	of          *plan.Manifest            // the training data
+	transform   func() []*dictionary.Part // rpc.SplitTransform of its Transform
+	parts       func() []*dictionary.Part // all that the packed manifests name
 	manifests   func() (train, test []byte)
 	files       func() map[string][]byte // the model's files other than model.json and the parameters; they must not be changed
 	packedFiles func() []byte            // the same for another node
@@ -32,20 +33,23 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 	if r.packed != nil && r.packed.of == train {
 		return r.packed
 	}
-	transform, about := r.compressedTransform(train), r.job.Model.About()
+	transform, about := r.splitTransform(train), r.job.Model.About()
 	files := sync.OnceValue(func() map[string][]byte { return report.ModelFiles(about, train) })
+	inParts := func(m plan.Manifest) *plan.Manifest {
+		if transform() != nil && bytes.Equal(m.Transform, train.Transform) {
+			m.Transform, m.TransformParts = nil, transform()
+		}
+		return &m
+	}
 	r.packed = &packedManifests{of: train, transform: transform, files: files,
+		parts: sync.OnceValue(func() []*dictionary.Part { return inParts(*train).Parts() }),
 		manifests: sync.OnceValues(func() ([]byte, []byte) {
-			switch packed := rpc.PackManifest(train, transform()); {
-			case test == nil:
-				return packed, nil
-			case !bytes.Equal(test.Transform, train.Transform):
-				return packed, rpc.Pack(test)
-			default:
-				return packed, rpc.PackManifest(test, transform())
+			if test == nil {
+				return rpc.PackManifest(inParts(*train)), nil
 			}
+			return rpc.PackManifest(inParts(*train)), rpc.PackManifest(inParts(*test))
 		}),
-		packedFiles: sync.OnceValue(func() []byte { return packFiles(maps.Clone(files()), transform()) }),
+		packedFiles: sync.OnceValue(func() []byte { return packFiles(maps.Clone(files())) }),
 		vocabulary: sync.OnceValue(func() []byte {
 			if names := report.Vocabulary(train); names != nil {
 				return rpc.Pack(names)
@@ -56,37 +60,30 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 	return r.packed
 }
 
-// compressedTransform returns a function that compresses train.Transform once, or returns nil if it is small. It reuses
+// splitTransform returns a function that cuts train.Transform into parts once, or returns nil if it stays whole. It reuses
 // the cached function for the same transform, which the manifests before and after sampling have in common.
-func (r *jobRecord) compressedTransform(train *plan.Manifest) func() []byte {
+func (r *jobRecord) splitTransform(train *plan.Manifest) func() []*dictionary.Part {
 	text := train.Transform
-	if len(text) < plan.LargeTransform {
-		return func() []byte { return nil }
+	if len(text) == 0 || r.job.IsStream() { // the checkpoints of a stream contain the packed manifest
+		return func() []*dictionary.Part { return nil }
 	}
 	if p := r.packed; p != nil && len(p.of.Transform) == len(text) && &p.of.Transform[0] == &text[0] {
 		return p.transform
 	}
-	compress := rpc.CompressSorted
-	if r.job.IsStream() { // its checkpoints store the result, and their format has plain zstd
-		compress = rpc.Compress
-	}
-	return sync.OnceValue(func() []byte { return compress(text) })
+	return sync.OnceValue(func() []*dictionary.Part { return rpc.SplitTransform(text) })
 }
 
-// packFiles packs the further files of a model, of which the transform may be compressed already.
-func packFiles(files map[string][]byte, transform []byte) []byte {
+// packFiles packs the further files of a model.
+func packFiles(files map[string][]byte) []byte {
 	for name, text := range files {
-		files[name] = transform
-		if name != artifact.TransformFile || transform == nil {
-			files[name] = rpc.Compress(text)
-		}
+		files[name] = rpc.Compress(text)
 	}
 	return rpc.PackFiles(files)
 }
 
 // packAheadLocked hashes the plan of a large transform and makes the model's files during training, to speed up saving.
 func (s *Server) packAheadLocked(r *jobRecord) {
-	if p := r.machine.Plan(); p != nil && len(p.Train.Transform) >= plan.LargeTransform && !s.mu.stopped {
+	if p := r.machine.Plan(); p != nil && p.Train.HasLargeTransform() && !s.mu.stopped {
 		packed := r.final()
 		s.tasks.Go(func() {
 			err := s.catch(r.id, func() {
@@ -109,8 +106,8 @@ func (r *jobRecord) final() *packedManifests {
 
 // ModelFiles returns the files of a running job's model, other than model.json and the parameters. The coordinator's own
 // node gets them here rather than with its order to save, which spares compressing and copying a large vocabulary. The
-// caller may change the map, but not the contents.
-func (s *Server) ModelFiles(id param.JobID) (map[string][]byte, error) {
+// caller may change the map, but not the contents, which are valid while owner is reachable.
+func (s *Server) ModelFiles(id param.JobID) (files map[string][]byte, owner any, err error) {
 	var packed *packedManifests
 	s.mu.Lock()
 	if r := s.mu.jobs.byID[id]; r != nil && !r.over && r.machine.Manifest() != nil {
@@ -118,7 +115,7 @@ func (s *Server) ModelFiles(id param.JobID) (map[string][]byte, error) {
 	}
 	s.mu.Unlock()
 	if packed == nil {
-		return nil, param.Errorf(param.NotOwner, "job %s is not running on this coordinator", id)
+		return nil, nil, param.Errorf(param.NotOwner, "job %s is not running on this coordinator", id)
 	}
-	return maps.Clone(packed.files()), nil
+	return maps.Clone(packed.files()), packed, nil
 }

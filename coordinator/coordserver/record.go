@@ -16,6 +16,7 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/dictionary"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -27,11 +28,12 @@ type jobRecord struct {
 	hooks     kind.Hooks
 	machine   *coordinator.Machine
 	version   string
-	spec      []byte           // canonical JSON; nil if it was lost with the stored state
-	packed    *packedManifests // nil before an order has needed it
-	packDue   bool             // packAheadLocked has not run for the latest manifests
-	manifests [2][]byte        // of the training and the test data, packed, to be persisted
-	outbox    []outgoingOrder  // orders that wait for the first of them to be completed
+	spec      []byte             // canonical JSON; nil if it was lost with the stored state
+	packed    *packedManifests   // nil before an order has needed it
+	packDue   bool               // packAheadLocked has not run for the latest manifests
+	manifests [2][]byte          // of the training and the test data, packed, to be persisted
+	parts     []*dictionary.Part // that those name
+	outbox    []outgoingOrder    // orders that wait for the first of them to be completed
 
 	submitted time.Time
 	ended     time.Time // zero until it is over
@@ -193,7 +195,7 @@ func (r *jobRecord) end(outcome *parleyv1.Outcome) {
 		r.delivery = nil
 	}
 	r.over, r.ended = true, time.Now()
-	r.packed, r.manifests = nil, [2][]byte{}
+	r.packed, r.manifests, r.parts = nil, [2][]byte{}, nil
 	r.wakeWatchers()
 }
 

@@ -109,6 +109,10 @@ func (s *Server) loadJob(dir string, r *jobRecord) (begin func(time.Time), err e
 	if j.Data.Test != nil && test == nil {
 		train = nil
 	}
+	if err := loadDictionaries(dir, train, test); err != nil {
+		s.config.Logger.Warn("cannot read the stored dictionaries of a job, so it fits them again", "job", x.ID, "error", err)
+		train = nil
+	}
 	return func(now time.Time) {
 		r.machine = coordinator.Recover(x.ID, j, r.hooks, s.config.Limits, now, x.State, train, test)
 		r.written.manifests = r.machine.Manifest() != nil

@@ -71,11 +71,7 @@ func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 	defer x.out.Close()
 	broke := make(chan error, 2) // one of the sender, one of the receiver
 	go func() {
-		var last rpc.LastTransform
-		broke <- x.out.Each(ctx, func(m *parleyv1.CoordinatorMessage) error {
-			last.Omit(m) // only nodes with these training rules get manifests, and all of those restore the transform
-			return s.large.send(ctx, stream, m)
-		})
+		broke <- x.out.Each(ctx, func(m *parleyv1.CoordinatorMessage) error { return s.large.send(ctx, stream, m) })
 	}()
 	go func() { broke <- s.receive(stream, x) }()
 	select {

@@ -11,6 +11,7 @@ import (
 	"parley/coordinator"
 	"parley/internal/param"
 	"parley/internal/process/clock"
+	"parley/internal/rows/dictionary"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -44,8 +45,9 @@ type jobStateFile struct {
 // pendingWrite is the unwritten state of a job, captured under the lock.
 type pendingWrite struct {
 	job         param.JobID
-	state       []byte // nil if unchanged
-	train, test []byte // nil if unchanged or not known yet
+	state       []byte             // nil if unchanged
+	train, test []byte             // nil if unchanged or not known yet
+	parts       []*dictionary.Part // that train and test name
 	events      [][]byte
 	at          int64 // the offset of the events in their file
 	outcome     *parleyv1.Outcome
@@ -111,6 +113,9 @@ func (s *Server) writeAll(urgent bool) (failed error) {
 	for _, p := range list {
 		s.store.writing.Lock()
 		c, err := p.change()
+		if err == nil { // first, so that a stored manifest always has its parts
+			err = s.store.commitParts(p.job, p.parts, commit)
+		}
 		if err == nil {
 			err = s.store.commit(c, commit)
 		}
@@ -217,7 +222,7 @@ func (r *jobRecord) nextWrite(binding bool) (p pendingWrite, changed bool) {
 		p.state, r.written.state = state, state
 	}
 	if !r.written.manifests && r.machine.Manifest() != nil && r.manifests[0] != nil {
-		p.train, p.test = r.manifests[0], r.manifests[1]
+		p.train, p.test, p.parts = r.manifests[0], r.manifests[1], r.parts
 		r.written.manifests = true
 	}
 	r.written.delivered = delivered

@@ -42,17 +42,18 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 }
 
 // ModelFiles returns the other files of a model by name: the feature transform, the baseline for drift and the vocabulary
-// of sparse rows. artifact.Save derives the vocabulary of a table from the transform.
+// of sparse rows. artifact.Save derives the vocabulary of a table from the transform. The files are valid while
+// train is reachable.
 func ModelFiles(k *kind.Kind, train *plan.Manifest) map[string][]byte {
 	if k.IDsOnly { // user and item ids get no vocabulary file, which would be slow to build
-		return map[string][]byte{artifact.TransformFile: train.Transform}
+		return map[string][]byte{artifact.TransformFile: train.WholeTransform()}
 	}
 	files := map[string][]byte{}
 	if train.Baseline != nil {
 		files[artifact.BaselineFile] = train.Baseline
 	}
 	if train.Transform != nil {
-		files[artifact.TransformFile] = train.Transform
+		files[artifact.TransformFile] = train.WholeTransform()
 	}
 	if text := sparseVocabulary(train); text != nil {
 		files[artifact.VocabularyFile] = text
@@ -65,7 +66,7 @@ func Vocabulary(train *plan.Manifest) []byte {
 	if train.Sparse {
 		return sparseVocabulary(train)
 	}
-	t, _ := feature.Decode(train.Transform) // trainers report a malformed transform
+	t, _ := feature.DecodeParts(train.Transform, train.Lists) // trainers report a malformed transform
 	return artifact.VocabularyOf(t)
 }
 

@@ -51,7 +51,7 @@ func newRowFormat(j *job.Job, head *plan.Manifest) (*rowFormat, error) {
 		f.drift = drift.NewCounter(baseline, head.Columns)
 	}
 	var err error
-	f.transform, err = datashard.DecodeTransform(head.Transform)
+	f.transform, err = datashard.DecodeTransform(head)
 	if err != nil {
 		return nil, err
 	}

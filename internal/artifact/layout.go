@@ -2,6 +2,7 @@ package artifact
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 
 	"parley/internal/feature"
@@ -51,7 +52,8 @@ func (m *Model) Fields() ([]batch.Field, error) {
 
 // Transform returns the feature transform that turns raw rows into the model's columns, or nil if rows need none.
 func (m *Model) Transform() (*feature.Transform, error) {
-	text, err := m.Read(TransformFile)
+	text, memory, err := m.ReadLarge(TransformFile)
+	defer runtime.KeepAlive(memory)
 	if text == nil || err != nil {
 		return nil, err
 	}

@@ -27,6 +27,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/scaling"
+	"parley/internal/storage/scratch"
 )
 
 // Names within an output directory.
@@ -320,6 +321,33 @@ func (m *Model) Read(name string) ([]byte, error) {
 	}
 	return text, err
 }
+
+// ReadLarge is Read for a file that may be too large for the heap. The text is valid while the Region is reachable. It is a
+// copy, since a mapping of the file itself would crash the process if someone overwrote the model.
+func (m *Model) ReadLarge(name string) ([]byte, *scratch.Region, error) {
+	path := filepath.Join(m.dir, name)
+	info, err := os.Stat(path)
+	if m.Files[name] == "" || err != nil || !info.Mode().IsRegular() {
+		text, err := m.Read(name)
+		return text, nil, err
+	}
+	if info.Size() > maxLargeFile {
+		return nil, nil, param.Errorf(param.Corrupt, "%s is larger than %d bytes", path, int64(maxLargeFile))
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer file.Close()
+	text, memory := scratch.Make[byte](int(info.Size()))
+	if _, err := io.ReadFull(file, text); err != nil {
+		return nil, nil, fmt.Errorf("read %s: %w", path, err)
+	}
+	return text, memory, nil
+}
+
+// maxLargeFile is maxFile for ReadLarge. It allows 256 bytes for each of feature.MaxColumns categories.
+const maxLargeFile = 64 << 30
 
 // maxFile limits the size of a model's auxiliary files, in bytes.
 const maxFile = 2 << 30

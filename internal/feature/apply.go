@@ -74,7 +74,7 @@ func (a *Applier) Apply(dst *batch.CSR, b *table.Batch) {
 	in := &a.in
 	in.begin(b, &a.binding)
 	if a.t.events != nil {
-		a.t.events.appendRows(dst, in)
+		a.t.Events().appendRows(dst, in)
 		return
 	}
 	a.checkRows(in)

@@ -21,7 +21,7 @@ type categoryCounts struct {
 	byID  []int64 // the counts of names
 	// runs have further categories: those of the partitions that trainers have merged and sorted. No rows are counted
 	// after these have arrived. To read the categories in both places, use all or sorted.
-	runs   []dictionary.Run
+	runs   []dictionary.StoredRun
 	inRuns int // the number of their categories
 	// singles describes further categories, which occur once and whose names were dropped (CategoryReducer).
 	singles coltype.CategoryStats
@@ -58,12 +58,33 @@ func (d *categoryCounts) all(yield func(name []byte, count int64) bool) {
 }
 
 // allRuns returns the named categories as runs, which later changes of d do not affect.
-func (d *categoryCounts) allRuns() []dictionary.Run {
-	return append(slices.Clip(d.runs), d.names.Run(buffer.Sequence[uint64](len(d.byID)), d.byID))
+func (d *categoryCounts) allRuns() []dictionary.StoredRun {
+	return append(slices.Clip(d.runs), dictionary.StoredRun{Run: d.names.Run(buffer.Sequence[uint64](len(d.byID)), d.byID)})
 }
 
 // sorted returns a reader of the named categories in bytewise order.
-func (d *categoryCounts) sorted() *dictionary.Merger { return dictionary.NewMerger(d.allRuns()) }
+func (d *categoryCounts) sorted() *dictionary.Merger { return dictionary.MergeStored(d.allRuns()) }
+
+// byPartition returns the named categories as runs, for each of the CategoryPartitions.
+func (d *categoryCounts) byPartition() (runs [CategoryPartitions][]dictionary.StoredRun) {
+	var names [CategoryPartitions]dictionary.List
+	var counts [CategoryPartitions][]int64
+	for id, n := range d.byID {
+		p := partitionOf(d.names.Key(id))
+		names[p].Append(d.names.Key(id))
+		counts[p] = append(counts[p], n)
+	}
+	for p := range runs {
+		runs[p] = append(runs[p], dictionary.StoredRun{Run: names[p].Run(buffer.Sequence[uint64](len(counts[p])), counts[p])})
+	}
+	for _, run := range d.runs {
+		for first := range run.All { // its other keys are in the same partition
+			runs[partitionOf(first)] = append(runs[partitionOf(first)], run)
+			break
+		}
+	}
+	return runs
+}
 
 // mostFrequent returns up to top of the eligible categories with their counts, in the order of stats.MostFrequent.
 func (d *categoryCounts) mostFrequent(top int, eligible func(name []byte) bool) (names []string, counts []int64) {

@@ -3,9 +3,11 @@ package feature
 import (
 	"bytes"
 	"iter"
+	"runtime"
 	"sync"
 
 	"parley/internal/rows/dictionary"
+	"parley/internal/storage/scratch"
 )
 
 // categoryList has the categories of a fitted feature. At first it only refers to where they already are: the sorted runs
@@ -22,7 +24,8 @@ type categoryList struct {
 		sync.Mutex
 		source iter.Seq[[]byte] // nil once the names are loaded, so that it can be freed
 	}
-	jsonBytes int // the total length of the names in JSON, or 0 if that is not known
+	merged    *dictionary.Merged // the runs that the names come from, or nil
+	reference string             // if not empty, the list has no names, and this dictionary.Reference stands for it in JSON
 }
 
 // categoriesOf returns a list of copies of the names.
@@ -34,7 +37,8 @@ func categoriesIn(names dictionary.List) *categoryList {
 }
 
 // parseCategories returns a list that refers to JSON strings with commas between them, or nil for any other text.
-func parseCategories(text []byte) *categoryList {
+// memory is the owner of text.
+func parseCategories(text []byte, memory *scratch.Region) *categoryList {
 	l := &categoryList{ascending: true}
 	var previous []byte
 	valid := dictionary.EachJSON(text, func(name []byte) bool {
@@ -45,25 +49,17 @@ func parseCategories(text []byte) *categoryList {
 	if !valid {
 		return nil
 	}
-	l.mu.source = func(yield func([]byte) bool) { dictionary.EachJSON(text, yield) }
+	l.mu.source = func(yield func([]byte) bool) {
+		dictionary.EachJSON(text, yield)
+		runtime.KeepAlive(memory)
+	}
 	return l
 }
 
-// frequentCategories returns a list that refers to the categories of d that occur at least minCount times.
-func frequentCategories(d *categoryCounts, minCount int64) *categoryList {
-	l, runs := &categoryList{ascending: true}, d.allRuns()
-	for name, n := range d.all {
-		if n >= minCount {
-			l.n, l.bytes, l.jsonBytes = l.n+1, l.bytes+len(name), l.jsonBytes+jsonSize(name)
-		}
-	}
-	l.mu.source = func(yield func([]byte) bool) {
-		for m := dictionary.NewMerger(runs); m.Valid(); m.Next() {
-			if m.Count() >= minCount && !yield(m.Key()) {
-				return
-			}
-		}
-	}
+// mergedCategories returns a list that refers to sorted runs.
+func mergedCategories(list *dictionary.Merged) *categoryList {
+	l := &categoryList{n: list.Names, bytes: list.Bytes, ascending: true, merged: list}
+	l.mu.source = list.All
 	return l
 }
 
@@ -114,7 +110,7 @@ func (l *categoryList) list() *dictionary.List {
 		if source == nil {
 			return
 		}
-		l.loaded = dictionary.NewList(l.n, l.bytes)
+		l.loaded = dictionary.NewScratchList(l.n, l.bytes)
 		for name := range source {
 			l.loaded.Append(name)
 		}
@@ -157,16 +153,23 @@ func (l *categoryList) ascends(parts int) bool {
 }
 
 // IsZero makes package json leave out an empty list.
-func (l *categoryList) IsZero() bool { return l.len() == 0 }
+func (l *categoryList) IsZero() bool { return l == nil || l.n == 0 && l.reference == "" }
 
 // MarshalJSON writes the names as binarySafeStrings does.
 func (l *categoryList) MarshalJSON() ([]byte, error) {
-	text := append(make([]byte, 0, l.bytes+l.n*len(`"",`)+len("[]")), '[')
-	return append(l.appendJSON(text), ']'), nil
+	if l.reference != "" {
+		return []byte(l.reference), nil
+	}
+	names := l.measured()
+	return names.AppendJSON(make([]byte, 0, names.JSONSize())), nil
 }
 
 // UnmarshalJSON reads what MarshalJSON wrote.
 func (l *categoryList) UnmarshalJSON(data []byte) (err error) {
+	if bytes.HasPrefix(data, []byte(dictionary.ReferencePrefix)) {
+		l.reference = string(data)
+		return nil
+	}
 	var list dictionary.List
 	if len(data) > 2 && data[0] == '[' { // this spares an allocation for each name
 		list = dictionary.ParseJSON(data[1:len(data)-1], bytes.Count(data, []byte(`","`))+1)
@@ -180,42 +183,15 @@ func (l *categoryList) UnmarshalJSON(data []byte) (err error) {
 	return err
 }
 
-// appendJSON appends the JSON of the names, with commas between them.
-func (l *categoryList) appendJSON(text []byte) []byte {
-	begin, plain := len(text), l.jsonBytes == l.bytes+l.n*len(`""`)
+// measured returns the names with their sizes.
+func (l *categoryList) measured() dictionary.Names {
+	names := dictionary.Names{All: l.all}
+	if l.merged != nil {
+		names.Totals = l.merged.Totals
+		return names
+	}
 	for name := range l.all {
-		if len(text) > begin {
-			text = append(text, ',')
-		}
-		if plain || dictionary.IsPlain(name) {
-			text = append(append(append(text, '"'), name...), '"')
-		} else {
-			text = append(text, escapedJSON(name)...)
-		}
+		names.Add(name)
 	}
-	return text
-}
-
-// jsonSize returns how many bytes appendJSON appends for a list that is not empty.
-func (l *categoryList) jsonSize() int {
-	size := l.jsonBytes
-	if size == 0 {
-		for name := range l.all {
-			size += jsonSize(name)
-		}
-	}
-	return size + l.n - 1
-}
-
-func jsonSize(name []byte) int {
-	if dictionary.IsPlain(name) {
-		return len(name) + len(`""`)
-	}
-	return len(escapedJSON(name))
-}
-
-// escapedJSON returns the JSON of one element of binarySafeStrings.
-func escapedJSON(name []byte) []byte {
-	list, _ := binarySafeStrings{string(name)}.MarshalJSON() // every string has a JSON form
-	return list[1 : len(list)-1]
+	return names
 }

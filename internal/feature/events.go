@@ -2,6 +2,7 @@ package feature
 
 import (
 	"fmt"
+	"sync"
 
 	"parley/internal/job/compat"
 	"parley/internal/param"
@@ -18,12 +19,14 @@ type Events struct {
 	// User, Item and Weight are column names. Weight is empty if all weights are 1.
 	User, Item, Weight string
 	// Users and Items have the ids of the training data in bytewise order, with those of held-out rows.
-	Users, Items *dictionary.Dictionary
+	Users, Items *dictionary.Frozen
 
-	users, items idIndex
-	rules        compat.DataRules
-	weights      map[string]float64 // data.weight.map
-	weightKeys   *coltype.Spellings
+	userIDs, itemIDs *categoryList
+	index            sync.Once // makes the dictionaries and indexes of these lists
+	users, items     idIndex
+	rules            compat.DataRules
+	weights          map[string]float64 // data.weight.map
+	weightKeys       *coltype.Spellings
 }
 
 // ID returns the id that a cell means, as Users and Items would have it. pandas writes 17 as 17.0 once a column has a gap.
@@ -43,7 +46,24 @@ func idOf(text []byte, rules compat.DataRules) []byte {
 }
 
 // Events returns the columns and ids of events, or nil for other rows. The caller must not change them.
-func (t *Transform) Events() *Events { return t.events }
+func (t *Transform) Events() *Events {
+	e := t.events
+	if e != nil {
+		e.index.Do(func() {
+			e.Users, e.Items = e.userIDs.list().Freeze(), e.itemIDs.list().Freeze()
+			e.users, e.items = newIDIndex(e.Users), newIDIndex(e.Items)
+		})
+	}
+	return e
+}
+
+// Users returns the number of users, or 0 if the rows are no events. Unlike Events, it does not load their ids.
+func (t *Transform) Users() int {
+	if t.events == nil {
+		return 0
+	}
+	return t.events.userIDs.len()
+}
 
 // hasEvents reports whether the rows are events.
 func (r *featureConfig) hasEvents() bool { return r.User != "" }
@@ -66,9 +86,8 @@ func (t *Transform) setIDs(users, items *categoryList) error {
 	if t.sparse || r.Item == "" || users.len() == 0 || items.len() == 0 || !users.ascends(1) || !items.ascends(1) {
 		return param.Errorf(param.Corrupt, "the ids of users and items are missing or not sorted")
 	}
-	e := &Events{User: r.User, Item: r.Item, Weight: r.Weight, Users: users.list().Index(), Items: items.list().Index(), rules: r.Rules}
+	e := &Events{User: r.User, Item: r.Item, Weight: r.Weight, userIDs: users, itemIDs: items, rules: r.Rules}
 	e.weights, e.weightKeys = r.WeightMap, coltype.NewSpellings(sortedKeys(r.WeightMap))
-	e.users, e.items = newIDIndex(e.Users), newIDIndex(e.Items)
 	t.events = e
 	return nil
 }
@@ -85,6 +104,15 @@ func (in *batchParser) readIDs(ids *idCells, column int, role string) {
 
 // eventStats has the ids of some events.
 type eventStats struct{ users, items idSet }
+
+var userSource, itemSource = partitionSource{name: "user", ids: true}, partitionSource{name: "item", ids: true}
+
+func (e *eventStats) of(source partitionSource) *idSet {
+	if source == userSource {
+		return &e.users
+	}
+	return &e.items
+}
 
 // appendRows appends the events of a batch. A bad row, and one of weight 0, has neither user nor item.
 func (e *Events) appendRows(dst *batch.CSR, in *batchParser) {

@@ -231,7 +231,7 @@ func (a *Applier) valueOf(in *batchParser, i, j, row int) []byte {
 	bins := a.binding.Features[i].Parts[j].Bins
 	if bins == nil {
 		value := a.binding.partValue(in, i, j, row)
-		if aliases := a.t.fitted[i].aliases; aliases != nil && aliases[j][string(value)] != "" {
+		if aliases := a.t.fitted[i].index().aliases; aliases != nil && aliases[j][string(value)] != "" {
 			in.scratch = append(in.scratch[:0], aliases[j][string(value)]...)
 			return in.scratch
 		}

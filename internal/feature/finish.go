@@ -6,7 +6,6 @@ import (
 
 	"parley/internal/job/compat"
 	"parley/internal/param"
-	"parley/internal/rows/dictionary"
 )
 
 // Finish returns the fitted Transform. An Invalid error names the feature that cannot be built, and says why.
@@ -181,39 +180,6 @@ func (d *categoryCounts) isEmpty() bool {
 		}
 	}
 	return !d.full
-}
-
-// choose gives a column to each category that occurs at least minCount times.
-func (b *fittedFeature) choose(d *categoryCounts, parts int, minCount int64) {
-	var frequent []byte
-	most := int64(-1)
-	b.Other = b.Other || d.singles.Distinct > 0
-	for name, n := range d.all {
-		if n < minCount {
-			b.Other = true
-		} else if n > most || n == most && string(name) < string(frequent) {
-			frequent, most = append(frequent[:0], name...), n
-		}
-	}
-	if most < 0 {
-		return
-	}
-	if parts == 1 {
-		b.Values, b.frequent = frequentCategories(d, minCount), 1
-		for name, n := range d.all {
-			b.frequent += int(bit(n >= minCount && string(name) < string(frequent)))
-		}
-		return
-	}
-	var combinations [][]string
-	for name, n := range d.all {
-		if n >= minCount {
-			combinations = append(dictionary.Grow(combinations, 1), cutName(name, parts))
-		}
-	}
-	slices.SortFunc(combinations, slices.Compare)
-	at, _ := slices.BinarySearchFunc(combinations, cutName(frequent, parts), slices.Compare)
-	b.Values, b.frequent = categoriesOf(slices.Concat(combinations...)), at+1
 }
 
 // cutName returns the parts of a combination.

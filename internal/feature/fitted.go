@@ -90,8 +90,8 @@ func (f Fitted) Category(part int, text string, rules *CellRules) string {
 	case rules.Version.Has(compat.CanonicalCategories):
 		text = string(cell.TrimPointZero([]byte(text)))
 	}
-	if f.aliases != nil && f.aliases[part][text] != "" {
-		return f.aliases[part][text]
+	if aliases := f.index().aliases; aliases != nil && aliases[part][text] != "" {
+		return aliases[part][text]
 	}
 	return text
 }
@@ -117,9 +117,9 @@ func (f Fitted) Aliases(part int) (pairs [][2]string) {
 				pairs = append(pairs, [2]string{alias, f.Values.at(at)})
 			}
 		}
-	} else if f.aliases != nil {
-		for _, alias := range sortedKeys(f.aliases[part]) {
-			pairs = append(pairs, [2]string{alias, f.aliases[part][alias]})
+	} else if aliases := f.index().aliases; aliases != nil {
+		for _, alias := range sortedKeys(aliases[part]) {
+			pairs = append(pairs, [2]string{alias, aliases[part][alias]})
 		}
 	}
 	return pairs

@@ -2,6 +2,7 @@ package feature
 
 import (
 	"math/bits"
+	"slices"
 	"strconv"
 
 	"parley/internal/job/compat"
@@ -10,6 +11,7 @@ import (
 	"parley/internal/rows/batch"
 	"parley/internal/rows/dictionary"
 	"parley/internal/rows/table"
+	"parley/internal/storage/scratch"
 )
 
 // A small id is the usual spelling of an integer from 0 to below smallIDs. Most logs have only these. They index a
@@ -38,6 +40,8 @@ type idCells struct {
 	rows   []int           // of the others
 	found  []int32         // by row, see idIndex.find
 	text   []byte
+	keys   dictionary.Keys // the others
+	ofKeys []int32         // their positions
 }
 
 func (ids *idCells) set(c *table.Column, rows int, rules compat.DataRules) {
@@ -68,6 +72,16 @@ func (ids *idCells) set(c *table.Column, rows int, rules compat.DataRules) {
 type idSet struct {
 	small  []uint64 // a bitmap
 	others dictionary.Dictionary
+	runs   []dictionary.StoredRun // in place of others, if trainers have merged and sorted those
+}
+
+// extend adds a merged partition.
+func (s *idSet) extend(run dictionary.StoredRun) error {
+	if _, _, ok := run.Measure(); !ok || s.others.Len() > 0 {
+		return errDamaged
+	}
+	s.runs = append(s.runs, run)
+	return nil
 }
 
 // add adds the ids of the rows that are not bad.
@@ -112,42 +126,51 @@ func (s *idSet) code(c *stats.Codec) {
 
 // sorted returns the ids in bytewise order.
 func (s *idSet) sorted() *categoryList {
-	var all dictionary.Dictionary
-	for i := range s.others.Len() {
-		all.Append(s.others.Key(i))
+	list := &dictionary.Merged{Runs: slices.Clip(s.runs)}
+	add := func(ids *dictionary.List) {
+		if n := ids.Len(); n > 0 {
+			list.Runs = append(list.Runs, ids.Run(buffer.Sequence[uint64](n), make([]int64, n)).Store())
+		}
 	}
+	add(&s.others.List)
+	const runIDs = 1 << 19 // bounds the memory for sorting
+	var some dictionary.List
 	var id []byte
 	for i, word := range s.small {
 		for ; word != 0; word &= word - 1 {
 			id = strconv.AppendInt(id[:0], int64(64*i+bits.TrailingZeros64(word)), 10)
-			all.Append(id)
+			some.Append(id)
+		}
+		if some.Len() >= runIDs || i == len(s.small)-1 {
+			add(&some)
+			some.Reset()
 		}
 	}
-	sorted := dictionary.NewList(all.Len(), all.Bytes())
-	for _, id := range all.Sorted() {
-		sorted.Append(all.Key(int(id)))
+	for _, run := range list.Runs {
+		list.Merge(totalsOf(run, 0))
 	}
-	return categoriesIn(sorted)
+	return mergedCategories(list)
 }
 
 // idIndex finds the positions of ids in a dictionary. It is immutable.
 type idIndex struct {
-	all   *dictionary.Dictionary
-	small []int32 // 1 more than the position, by the value of a small id
+	all    *dictionary.Frozen
+	small  []int32         // 1 more than the position, by the value of a small id
+	memory *scratch.Region // of small
 }
 
-func newIDIndex(all *dictionary.Dictionary) idIndex {
+func newIDIndex(all *dictionary.Frozen) idIndex {
 	largest := int32(-1)
 	for i := range all.Len() {
 		largest = max(largest, smallID(all.Key(i)))
 	}
-	small := make([]int32, largest+1)
+	small, memory := scratch.Make[int32](int(largest + 1))
 	for i := range all.Len() {
 		if n := smallID(all.Key(i)); n >= 0 {
 			small[n] = int32(i + 1)
 		}
 	}
-	return idIndex{all, small}
+	return idIndex{all, small, memory}
 }
 
 // find returns for each row the position of its id, or else its batch.UnknownID.
@@ -161,9 +184,10 @@ func (x *idIndex) find(ids *idCells) []int32 {
 			ids.found[row] = int32(batch.UnknownID(ids.text))
 		}
 	}
-	x.all.Prefetch(0, len(ids.rows), ids.others.Key)
+	ids.others.SetKeys(&ids.keys)
+	ids.ofKeys = x.all.FindAll(ids.ofKeys, &ids.keys)
 	for i, row := range ids.rows {
-		ids.found[row] = int32(x.all.Find(ids.others.Key(i)))
+		ids.found[row] = ids.ofKeys[i]
 		if ids.found[row] < 0 {
 			ids.found[row] = int32(batch.UnknownID(ids.others.Key(i)))
 		}

@@ -4,19 +4,20 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"hash/maphash"
 	"io"
 	"math"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"unicode/utf8"
 	"weak"
 
-	"github.com/zeebo/xxh3"
-
 	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/plan"
+	"parley/internal/storage/scratch"
 	"parley/internal/text"
 )
 
@@ -85,13 +86,17 @@ func (v *binarySafeStrings) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// MarshalJSON writes t. Floats come back with the same bits.
-func (t *Transform) MarshalJSON() ([]byte, error) {
-	var users, items *categoryList
+func (t *Transform) head() *transformHead {
+	h := &transformHead{Version: t.config.Rules, Sparse: t.sparse, Recipe: t.config, Blocks: t.fitted, Classes: t.classes}
 	if t.events != nil {
-		users, items = categoriesIn(t.events.Users.List), categoriesIn(t.events.Items.List)
+		h.Users, h.Items = t.events.userIDs, t.events.itemIDs
 	}
-	head, err := marshalHead(transformHead{t.config.Rules, t.sparse, t.config, t.fitted, t.classes, users, items})
+	return h
+}
+
+// marshalWith returns the JSON of t, given its head.
+func (t *Transform) marshalWith(h *transformHead) ([]byte, error) {
+	head, err := json.Marshal(h)
 	if err != nil {
 		return nil, err
 	}
@@ -118,9 +123,11 @@ func cutTerms(data []byte) (*text.Vectorizer, []byte) {
 
 // UnmarshalJSON is the inverse of MarshalJSON. Its error is Corrupt if the Transform is inconsistent.
 func (t *Transform) UnmarshalJSON(data []byte) error {
-	if err := t.decode(data); err != nil {
+	read, err := decode(data)
+	if err != nil {
 		return err
 	}
+	*t = *read
 	t.BuildIndexes()
 	return nil
 }
@@ -128,8 +135,10 @@ func (t *Transform) UnmarshalJSON(data []byte) error {
 // lastDecoded is the large Transform that Decode has made most recently, for as long as something else refers to it.
 var lastDecoded atomic.Pointer[decodedTransform]
 
+var digestSeeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
+
 type decodedTransform struct {
-	digest    xxh3.Uint128 // of the JSON
+	digest    [2]uint64 // of the JSON
 	transform weak.Pointer[Transform]
 }
 
@@ -137,14 +146,14 @@ type decodedTransform struct {
 // up, or until BuildIndexes. Callers that decode the same large text one after the other share the result, as a model and
 // the readers of its input do.
 func Decode(data []byte) (*Transform, error) {
-	digest := xxh3.Hash128(data)
+	digest := [2]uint64{maphash.Bytes(digestSeeds[0], data), maphash.Bytes(digestSeeds[1], data)}
 	if last := lastDecoded.Load(); last != nil && last.digest == digest {
 		if t := last.transform.Value(); t != nil {
 			return t, nil
 		}
 	}
-	t := new(Transform)
-	if err := t.decode(data); err != nil {
+	t, err := decode(data)
+	if err != nil {
 		return nil, err
 	}
 	if len(data) >= plan.LargeTransform {
@@ -153,32 +162,38 @@ func Decode(data []byte) (*Transform, error) {
 	return t, nil
 }
 
-func (t *Transform) decode(data []byte) error {
-	terms, data := cutTerms(data)
-	lists, short := cutLongLists(data)
-	j, err := decodeTransform(short, terms)
-	if lists != nil && (err != nil || !restoreLongLists(j.Blocks, lists)) {
-		j, err = decodeTransform(data, terms)
+func decode(data []byte) (*Transform, error) {
+	memory := scratch.RegionOf(data)
+	defer runtime.KeepAlive(memory)
+	lists, short := cutLongLists(data, memory) // first, since cutTerms copies what it leaves
+	terms, short := cutTerms(short)
+	j, err := decodeTransform(short, terms, lists)
+	if lists != nil && err != nil {
+		j, err = decodeTransform(data, nil, nil)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
+	return j.transform()
+}
+
+// transform validates j, and returns the Transform that it describes.
+func (j *transformJSON) transform() (*Transform, error) {
 	read := Transform{config: j.Recipe, sparse: j.Sparse, fitted: j.Blocks, classes: j.Classes, terms: j.Terms, columns: j.Columns}
 	read.config.Rules = j.Version
 	if read.config.hasEvents() {
 		if err := read.setIDs(j.Users, j.Items); err != nil {
-			return fmt.Errorf("read features: %w", err)
+			return nil, fmt.Errorf("read features: %w", err)
 		}
 	}
 	if err := read.check(j.Version); err != nil {
-		return param.Errorf(param.Corrupt, "read features: %v", err)
+		return nil, param.Errorf(param.Corrupt, "read features: %v", err)
 	}
-	*t = read
-	return nil
+	return &read, nil
 }
 
-// decodeTransform parses the JSON of a Transform. terms are those that were cut from it, or nil.
-func decodeTransform(data []byte, terms *text.Vectorizer) (j transformJSON, err error) {
+// decodeTransform parses the JSON of a Transform. terms and lists are those that were cut from it, or nil.
+func decodeTransform(data []byte, terms *text.Vectorizer, lists []*categoryList) (j transformJSON, err error) {
 	j.Terms = terms
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()
@@ -187,6 +202,9 @@ func decodeTransform(data []byte, terms *text.Vectorizer) (j transformJSON, err 
 	}
 	if _, err := d.Token(); err != io.EOF {
 		return j, param.Errorf(param.Corrupt, "read features: unexpected data after the end")
+	}
+	if !j.attach(lists) {
+		return j, param.Errorf(param.Corrupt, "read features: the lists of categories are incomplete")
 	}
 	return j, nil
 }

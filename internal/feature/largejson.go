@@ -2,63 +2,121 @@ package feature
 
 import (
 	"bytes"
-	"encoding/json"
 	"slices"
-	"strconv"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
+	"parley/internal/plan"
+	"parley/internal/rows/dictionary"
+	"parley/internal/storage/scratch"
 )
 
 // Package json scans the text of a value twice more when a type encodes or decodes itself. For millions of categories
-// that takes longer than a pass of training. So long lists of categories are replaced by placeholders before it sees
-// them, and are written and parsed here, on several cores.
+// that takes longer than a pass of training. So long lists of categories are replaced by references before it sees
+// them, and are written and parsed on several cores. In the manifest of a job they are not written out at all.
 
 // longList is the number of categories from which a list is replaced.
 const longList = 1 << 12
 
-const valuesKey = `"values":[`
-
-// placeholder returns the single category that stands for long list i, and its JSON.
-func placeholder(i int) (name, text string) {
-	number := strconv.Itoa(i)
-	return "\x00list " + number, `"\u0000list ` + number + `"`
+// lists returns the fields of h that hold categories or ids, in the order of their JSON.
+func (h *transformHead) lists() (fields []**categoryList) {
+	for i := range h.Blocks {
+		fields = append(fields, &h.Blocks[i].Values)
+	}
+	return append(fields, &h.Users, &h.Items)
 }
 
-// marshalHead returns the JSON of a transformHead.
-func marshalHead(head transformHead) ([]byte, error) {
-	short := head
-	short.Blocks = slices.Clone(head.Blocks)
-	var lists []*categoryList
-	for i, b := range head.Blocks {
-		if b.Values.len() >= longList {
-			name, _ := placeholder(len(lists))
-			short.Blocks[i].Values, lists = categoriesOf([]string{name}), append(lists, b.Values)
+// detach replaces the chosen lists by references, and returns them.
+func (h *transformHead) detach(chosen func(*categoryList) bool) (lists []*categoryList) {
+	h.Blocks = slices.Clone(h.Blocks)
+	for _, field := range h.lists() {
+		if l := *field; chosen(l) {
+			*field = &categoryList{reference: dictionary.Reference(len(lists))}
+			lists = append(lists, l)
 		}
 	}
-	rest, err := json.Marshal(short)
+	return lists
+}
+
+// attach is the inverse of detach. It reports whether there was exactly one reference to each list, and no other.
+func (h *transformHead) attach(lists []*categoryList) bool {
+	next := 0
+	for _, field := range h.lists() {
+		if *field == nil || (*field).reference == "" {
+			continue
+		}
+		if next == len(lists) || (*field).reference != dictionary.Reference(next) {
+			return false
+		}
+		*field = lists[next]
+		next++
+	}
+	return next == len(lists)
+}
+
+func (l *categoryList) isLong() bool { return l.len() >= longList }
+
+// MarshalJSON writes t. Floats come back with the same bits.
+func (t *Transform) MarshalJSON() ([]byte, error) {
+	head := t.head()
+	lists := buffer.Map(head.detach((*categoryList).isLong), (*categoryList).measured)
+	text, err := t.marshalWith(head)
 	if err != nil || len(lists) == 0 {
-		return rest, err
+		return text, err
 	}
-	// The lists are measured first, so that each can be written straight to its place.
-	sizes, work := make([]int, len(lists)), len(lists)*longList*20
-	parallel.Do(len(lists), work, func(i int) { sizes[i] = lists[i].jsonSize() })
-	const tailBytes = 32 // so that MarshalJSON appends the number of columns without a copy
-	total := len(rest) + tailBytes
-	for _, size := range sizes {
-		total += size
+	whole := make([]byte, dictionary.ExpandedSize(text, lists))
+	dictionary.Expand(whole, text, lists)
+	return whole, nil
+}
+
+// MarshalParts is MarshalJSON for a Transform that has just been fitted, but leaves long lists in the parts in which they
+// were sorted. The Lists are nil if that would save little. DecodeParts reads the result.
+func (t *Transform) MarshalParts() ([]byte, *dictionary.Lists, error) {
+	head, size := t.head(), 0
+	var lists []*dictionary.Merged
+	for _, l := range head.detach(func(l *categoryList) bool { return l.isLong() && l.merged != nil }) {
+		lists, size = append(lists, l.merged), size+l.merged.JSONBytes
 	}
-	whole, places := make([]byte, 0, total), make([][]byte, len(lists))
-	for i, size := range sizes {
-		_, text := placeholder(i)
-		before, after, _ := bytes.Cut(rest, []byte(text))
-		if bytes.Count(rest, []byte(text)) != 1 { // the data has a category or a column of that name
-			return json.Marshal(head)
+	if size < plan.LargeTransform {
+		text, err := t.MarshalJSON()
+		return text, nil, err
+	}
+	text, err := t.marshalWith(head)
+	return text, dictionary.NewLists(lists), err
+}
+
+// DecodeParts is Decode for a result of MarshalParts.
+func DecodeParts(text []byte, lists *dictionary.Lists) (*Transform, error) {
+	if lists == nil {
+		return Decode(text)
+	}
+	merged, err := lists.Open()
+	if err != nil {
+		return nil, err
+	}
+	terms, text := cutTerms(text)
+	j, err := decodeTransform(text, terms, buffer.Map(merged, mergedCategories))
+	if err != nil {
+		return nil, err
+	}
+	return j.transform()
+}
+
+// listStart returns the position of the first name in a list of categories or ids, or -1.
+func listStart(text []byte) int {
+	const opening = `s":["`
+	for at := 0; ; {
+		next := bytes.Index(text[at:], []byte(opening))
+		if next < 0 {
+			return -1
 		}
-		whole = append(whole, before...)
-		places[i], whole, rest = whole[len(whole):], whole[:len(whole)+size], after
+		at += next + len(opening) - 1
+		for _, key := range []string{`"values":[`, `"users":[`, `"items":[`} {
+			if bytes.HasSuffix(text[:at], []byte(key)) {
+				return at
+			}
+		}
 	}
-	parallel.Do(len(lists), work, func(i int) { lists[i].appendJSON(places[i]) })
-	return append(whole, rest...), nil
 }
 
 // listEnd returns the position of the first quote that a closing bracket follows, or -1. It looks for the bracket, which
@@ -77,16 +135,16 @@ func listEnd(text []byte) int {
 }
 
 // cutLongLists parses the long lists of categories in the JSON of a Transform, and returns them and the JSON with their
-// placeholders. The lists refer to data.
-// It only guesses where they are, so the caller must confirm that by restoreLongLists.
-func cutLongLists(data []byte) (lists []*categoryList, short []byte) {
+// references. The lists refer to data, whose owner is memory.
+// It only guesses where they are, so the caller must confirm that by attach.
+func cutLongLists(data []byte, memory *scratch.Region) (lists []*categoryList, short []byte) {
 	var spans [][2]int
 	for at := 0; ; {
-		start := bytes.Index(data[at:], []byte(valuesKey+`"`))
+		start := listStart(data[at:])
 		if start < 0 {
 			break
 		}
-		start += at + len(valuesKey)
+		start += at
 		length := listEnd(data[start:])
 		if length < 0 {
 			break
@@ -96,30 +154,16 @@ func cutLongLists(data []byte) (lists []*categoryList, short []byte) {
 		}
 	}
 	parsed := make([]*categoryList, len(spans))
-	parallel.Do(len(spans), len(data), func(i int) { parsed[i] = parseCategories(data[spans[i][0]:spans[i][1]]) })
+	parallel.Do(len(spans), len(data), func(i int) { parsed[i] = parseCategories(data[spans[i][0]:spans[i][1]], memory) })
 	at := 0
 	for i, names := range parsed {
 		if names != nil {
-			_, text := placeholder(len(lists))
-			lists, short, at = append(lists, names), append(append(short, data[at:spans[i][0]]...), text...), spans[i][1]
+			short = append(append(short, data[at:spans[i][0]-len("[")]...), dictionary.Reference(len(lists))...)
+			lists, at = append(lists, names), spans[i][1]+len("]")
 		}
 	}
 	if at == 0 {
 		return nil, data
 	}
 	return lists, append(short, data[at:]...)
-}
-
-// restoreLongLists replaces the placeholders by their lists, and reports whether there was exactly one for each.
-func restoreLongLists(blocks []fittedFeature, lists []*categoryList) bool {
-	for i, list := range lists {
-		name, _ := placeholder(i)
-		holds := func(b fittedFeature) bool { return b.Values.len() == 1 && b.Values.at(0) == name }
-		at := slices.IndexFunc(blocks, holds)
-		if at < 0 || slices.ContainsFunc(blocks[at+1:], holds) {
-			return false
-		}
-		blocks[at].Values = list
-	}
-	return true
 }

@@ -17,13 +17,16 @@ import (
 // than the whole cluster takes to read the rows. So the counts of categories are divided into partitions by a hash
 // of the value, and trainers merge and sort a partition each. They also drop the values that occur once, unless these
 // get a column. Only a summary of those reaches the final Fit, which gives the same Transform and the same warnings as
-// with all values. It keeps the sorted partitions as they have arrived, and reads them in sequence.
+// with all values. It keeps the sorted partitions as they have arrived, and reads them in sequence. Those of the training
+// rows become the parts of the job's dictionaries.
 
 // CategoryPartitions is the number of partitions, and so the most cores that can merge them.
 const CategoryPartitions = 32
 
+func partitionOf(name []byte) int { return int(dictionary.Hash(name) % CategoryPartitions) }
+
 // PartitionLayout is the version of the encoding of partitions, for the keys of caches.
-const PartitionLayout = 2
+const PartitionLayout = 3
 
 // namedValues is how many of a column's values each partition keeps by name at least, if it has as many. Where too few
 // recur, it adds those that occur once, in the order of their names. That is enough for the most frequent values that the
@@ -40,17 +43,18 @@ type partitionSection struct {
 	terms        []byte // a marshaled text.Counter; a section that has one has nothing else
 
 	// The following are only set in a merged partition, which has a run in place of names and counts.
-	run           dictionary.Run
+	run           dictionary.StoredRun
+	runBytes      int64                 // its length. The run itself is not encoded with the section (see mergedPartition)
 	kept, dropped coltype.CategoryStats // of the values in the run, and of the others
 	full          bool                  // the column has more values than a dictionary may have
 
 	sizes []byte // scratch for code
 }
 
-// partitionSource names what is counted: an inferred column, or a feature that the job lists.
+// partitionSource names what is counted: an inferred column, a feature that the job lists, or the ids of events.
 type partitionSource struct {
-	name   string
-	listed bool
+	name        string
+	listed, ids bool
 }
 
 func (s *partitionSection) add(name []byte, count int64) {
@@ -67,9 +71,9 @@ func (s *partitionSection) reset(source partitionSource, held bool) {
 
 // code encodes or decodes the section. The names are one text, and their lengths and counts are pairs of uvarints.
 func (s *partitionSection) code(c *stats.Codec) {
-	s.source = partitionSource{c.Text(s.source.name), c.Flag(s.source.listed)}
+	s.source = partitionSource{c.Text(s.source.name), c.Flag(s.source.listed), c.Flag(s.source.ids)}
 	s.held, s.full, s.terms = c.Flag(s.held), c.Flag(s.full), c.Bytes(s.terms)
-	s.keepsSingles, s.run = c.Flag(s.keepsSingles), c.Bytes(s.run)
+	s.keepsSingles, s.runBytes = c.Flag(s.keepsSingles), c.Count(s.runBytes)
 	for _, x := range []*coltype.CategoryStats{&s.kept, &s.dropped} {
 		c.Counts(&x.Distinct, &x.Recurring, &x.Bytes, &x.Words)
 	}
@@ -124,7 +128,7 @@ func (s *partitionSection) each(partition []byte, visit func(*partitionSection) 
 }
 
 // HasPartitions reports whether there are categories whose counts a CategoryReducer may merge.
-func (p *Plan) HasPartitions() bool { return len(p.partitioned()) > 0 }
+func (p *Plan) HasPartitions() bool { return len(p.partitioned()) > 0 || p.config.hasEvents() }
 
 // partitioned returns the positions of the inferred columns and of the features whose counts go into partitions.
 func (p *Plan) partitioned() map[partitionSource]int {
@@ -187,6 +191,11 @@ func (f *Fit) DetachCategories() [][]byte {
 			}
 		}
 	}
+	for side := f; side != nil && f.events != nil; side = side.held { // the ids of held-out rows belong to the model too
+		for _, source := range []partitionSource{userSource, itemSource} {
+			m.detachIDs(&side.events.of(source).others, source)
+		}
+	}
 	return m.encoded[:]
 }
 
@@ -198,7 +207,7 @@ func (m *detachMemory) detach(d *categoryCounts, source partitionSource, held, k
 	}
 	for id, count := range d.byID {
 		name := d.names.Key(id)
-		m.sections[dictionary.Hash(name)%CategoryPartitions].add(name, count)
+		m.sections[partitionOf(name)].add(name, count)
 	}
 	for p := range m.sections {
 		if len(m.sections[p].counts) > 0 {
@@ -209,6 +218,13 @@ func (m *detachMemory) detach(d *categoryCounts, source partitionSource, held, k
 	}
 	d.room, d.byID = d.room+int64(d.names.Bytes()), d.byID[:0]
 	d.names.Reset()
+}
+
+// detachIDs moves ids into the partitions, as categories that occur once.
+func (m *detachMemory) detachIDs(ids *dictionary.Dictionary, source partitionSource) {
+	d := categoryCounts{names: *ids, byID: slices.Repeat([]int64{1}, ids.Len())}
+	m.detach(&d, source, false, true)
+	*ids = d.names
 }
 
 // Reuse gives a new Fit the memory of another one of the same Plan, which must not be used afterwards. Growing the
@@ -237,9 +253,12 @@ func (f *Fit) Reuse(old *Fit) {
 func (f *Fit) AttachCategories(partition []byte) error {
 	f.all = nil
 	positions := f.plan.partitioned()
-	return new(partitionSection).each(partition, func(s *partitionSection) error {
+	return eachMerged(partition, func(s *partitionSection) error {
 		if len(s.terms) > 0 {
 			return f.attachTerms(s.terms)
+		}
+		if s.source.ids && f.events != nil {
+			return f.events.of(s.source).extend(s.run)
 		}
 		side := f
 		i, known := positions[s.source]
@@ -271,7 +290,7 @@ func (d *categoryCounts) extend(s *partitionSection) error {
 	if !ok || len(s.counts) > 0 {
 		return errDamaged
 	}
-	d.runs, d.inRuns = append(d.runs, slices.Clone(s.run)), d.inRuns+values
+	d.runs, d.inRuns = append(d.runs, s.run), d.inRuns+values
 	d.singles.Merge(s.dropped)
 	if d.room -= size + s.dropped.Bytes; s.full || d.full || d.room < 0 || d.distinct() > d.limit {
 		d.forget()

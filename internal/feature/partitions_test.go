@@ -27,7 +27,7 @@ func TestReducerIsBounded(t *testing.T) {
 	}
 	d := newAutoDictionary(Rules)
 	merged, _ := r.Finish()
-	err := s.each(merged, d.extend)
+	err := eachMerged(merged, d.extend)
 	if n := r.columns[0].names.Len(); err != nil || !d.full || n > 2*share+each {
 		t.Errorf("%d values are kept, full: %t (%v)", n, d.full, err)
 	}
@@ -37,7 +37,7 @@ func TestMergeFew(t *testing.T) {
 	for second, want := range map[string]string{"b": "[b c a] [10 4 1]", "d": "[d c b a] [8 4 2 1]"} {
 		d, e := newCategoryCounts(10), newCategoryCounts(10)
 		names := dictionary.ListOf([]string{"a", "b"})
-		if err := d.extend(&partitionSection{run: names.Run([]uint64{0, 1}, []int64{1, 2})}); err != nil {
+		if err := d.extend(&partitionSection{run: names.Run([]uint64{0, 1}, []int64{1, 2}).Store()}); err != nil {
 			t.Fatal(err)
 		}
 		e.add([]byte("c"), 4)

@@ -1,6 +1,10 @@
 package feature
 
 import (
+	"cmp"
+	"slices"
+
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/rows/dictionary"
 	"parley/internal/text"
@@ -22,6 +26,9 @@ type reducedColumn struct {
 // hash gives all partitions nearly the same number, so twice their share is certain enough. Bytes vary more.
 func (c *reducedColumn) isFull(side int) bool {
 	size := c.sizes[side]
+	if c.source.ids {
+		return false
+	}
 	if c.source.listed {
 		return size.values > 2*maxCategories/CategoryPartitions
 	}
@@ -58,15 +65,60 @@ func (r *CategoryReducer) Add(partition []byte, test bool) error {
 // Finish returns the merged partitions for AttachCategories. They lack most values that occur in a single row of both
 // datasets together, unless these get a column.
 func (r *CategoryReducer) Finish() (train, test []byte) {
-	sets, s := [2]*stats.Codec{encodeTerms(r.terms[0]), encodeTerms(r.terms[1])}, &r.section
+	// The sources arrive in any order, but the same data should give the same parts, whose hashes are in the keys of caches.
+	slices.SortFunc(r.columns, func(a, b *reducedColumn) int {
+		return cmp.Or(cmp.Compare(a.source.name, b.source.name), cmp.Compare(bit(a.source.listed), bit(b.source.listed)))
+	})
+	return r.finishSet(0), r.finishSet(1)
+}
+
+// finishSet encodes the mergedPartition of the training data (0) or of the test data (1).
+func (r *CategoryReducer) finishSet(set int) []byte {
+	var merged mergedPartition
+	sections, s := encodeTerms(r.terms[set]), &r.section
 	for _, column := range r.columns {
-		for side := range column.counts {
-			if column.section(s, side); len(s.run) > 0 || s.full {
-				s.code(sets[side/2])
+		for held := range merged.runs {
+			if column.section(s, 2*set+held); s.runBytes > 0 || s.full {
+				s.code(sections)
+				merged.runs[held] = append(merged.runs[held], s.run.Run...)
 			}
 		}
 	}
-	return sets[0].Encoded(), sets[1].Encoded()
+	merged.sections = sections.Encoded()
+	c := stats.NewEncoder(nil)
+	merged.code(c)
+	return c.Encoded()
+}
+
+// mergedPartition is the result of a CategoryReducer for one dataset.
+type mergedPartition struct {
+	sections []byte
+	// runs has the runs of the sections one after the other: those of the training rows, and those of the held-out rows.
+	// They are kept apart because all trainers will fetch the former.
+	runs [2][]byte
+}
+
+func (m *mergedPartition) code(c *stats.Codec) {
+	m.sections, m.runs[0], m.runs[1] = c.Bytes(m.sections), c.Bytes(m.runs[0]), c.Bytes(m.runs[1])
+}
+
+// eachMerged calls visit with each section of an encoded mergedPartition. Their runs are in new parts, and stay valid.
+func eachMerged(encoded []byte, visit func(*partitionSection) error) error {
+	var merged mergedPartition
+	c := stats.NewDecoder(encoded)
+	if merged.code(c); !c.Complete() {
+		return errDamaged
+	}
+	parts, offsets := buffer.Map(merged.runs[:], dictionary.NewPart), [2]int{}
+	return new(partitionSection).each(merged.sections, func(s *partitionSection) error {
+		run, ok := parts[bit(s.held)].RunAt(offsets[bit(s.held)], int(s.runBytes))
+		if !ok {
+			return errDamaged
+		}
+		s.run = run
+		offsets[bit(s.held)] += len(run.Run)
+		return visit(s)
+	})
 }
 
 func (c *reducedColumn) add(s *partitionSection, side int) {
@@ -111,12 +163,13 @@ func (c *reducedColumn) section(s *partitionSection, side int) {
 			s.dropped.Add(name, int64(len(name)), 1)
 		} else if n > 0 {
 			kept = append(kept, uint64(id))
-			if !c.source.listed { // only the inference of types needs the description
+			if !c.source.listed && !c.source.ids { // only the inference of types needs the description
 				s.kept.Add(name, int64(len(name)), n)
 			}
 		}
 	}
-	s.run = c.names.Run(kept, counts)
+	s.run.Run = c.names.Run(kept, counts)
+	s.runBytes = int64(len(s.run.Run))
 }
 
 // drops returns 1 for each value of a side that is replaced by a summary, and 0 for the others.

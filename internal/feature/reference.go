@@ -16,7 +16,7 @@ import (
 func (t *Transform) setReferences(paths []string) error {
 	for i := range t.fitted {
 		b, f := &t.fitted[i], &t.config.Features[i]
-		b.Reference = b.frequent
+		b.Reference = b.mostFrequent()
 		if f.ReferenceLevel == "" {
 			continue
 		}

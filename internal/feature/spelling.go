@@ -99,24 +99,25 @@ func codeAliases(values *categoryList, part, parts int) (aliases map[string]stri
 	return aliases
 }
 
-// aliasPartsOfCross sets the aliases of the booleans and the codes in each part of a crossed feature.
-func (b *fittedFeature) aliasPartsOfCross(f *featureSpec, rules compat.DataRules) {
+// aliasesOfCross returns the aliases of the booleans and the codes in each part of a crossed feature.
+func aliasesOfCross(values *categoryList, f *featureSpec, rules compat.DataRules) []map[string]string {
 	parts := len(f.Parts)
-	b.aliases = make([]map[string]string, parts)
-	for j := range min(parts, b.Values.len()) {
+	aliases := make([]map[string]string, parts)
+	for j := range min(parts, values.len()) {
 		if p := f.Parts[j]; rules.Has(compat.PaddedCodes) && p.Time == "" && p.Bins == nil {
-			b.aliases[j] = codeAliases(b.Values, j, parts)
+			aliases[j] = codeAliases(values, j, parts)
 		}
 	}
-	names := b.Values.list()
+	names := values.list()
 	for i := range names.Len() {
 		if alias, ok := booleanAliases[string(names.Key(i))]; ok {
-			b.aliases[i%parts] = with(b.aliases[i%parts], alias, string(names.Key(i)))
+			aliases[i%parts] = with(aliases[i%parts], alias, string(names.Key(i)))
 		}
 	}
 	for i := range names.Len() {
-		delete(b.aliases[i%parts], string(names.Key(i)))
+		delete(aliases[i%parts], string(names.Key(i)))
 	}
+	return aliases
 }
 
 // appendCanonical is cell.AppendCanonical, but keeps a code with leading zeros, which an index may have as an alias.

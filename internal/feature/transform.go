@@ -61,13 +61,11 @@ type fittedFeature struct {
 	// Reference is the position of the reference level among the categories, from 1, under model.inference.
 	Reference int `json:"reference,omitempty"`
 
-	frequent   int                  // during a fit: the position of the most frequent category, from 1
+	counts     *categoryCounts      // from which Values were chosen; nil in a decoded Transform
 	base       uint32               // first column
 	buildIndex func() categoryIndex // builds on the first call; nil for numeric and hashed features
 	byTimePart []uint32             // the column of each value of a datetime part
-	// aliases has, for each part of a cross, the known values by their spellings that the training data lacks.
-	aliases  []map[string]string
-	averages func() *Averages // computes them once; nil if the feature has none
+	averages   func() *Averages     // computes them once; nil if the feature has none
 }
 
 // categoryIndex finds the position of a category among those of a feature.
@@ -76,6 +74,8 @@ type categoryIndex struct {
 	// respelled has the positions of booleans and numbers by their canonical spellings and aliases, as far as names does
 	// not give the same answer (see findCanonical). It is nil if the categories match only as they are written.
 	respelled map[string]int
+	// aliases has, for each part of a cross, the known values by their spellings that the training data lacks.
+	aliases []map[string]string
 }
 
 // index returns the index of the feature's categories. It is built on first use, since all trainers wait while the
@@ -135,7 +135,7 @@ func (t *Transform) layOut(paths []string) error {
 		return nil
 	}
 	if t.events != nil {
-		t.columns = int64(t.events.Items.Len())
+		t.columns = int64(t.events.itemIDs.len())
 		return nil
 	}
 	total, categorical := int64(0), []int(nil)
@@ -182,6 +182,7 @@ func (t *Transform) layOut(paths []string) error {
 // BuildIndexes builds the indexes of all features now, on several cores, so that the first rows do not wait for them.
 func (t *Transform) BuildIndexes() {
 	parallel.Do(len(t.fitted), t.categoryWork(), func(i int) { t.fitted[i].index() })
+	t.Events()
 }
 
 // categoryWork estimates the nanoseconds that it takes to hash or sort all categories, for parallel.Do.
@@ -190,7 +191,7 @@ func (t *Transform) categoryWork() int { return 100 * int(t.firstTerm) }
 // prepareLookups sets up how the categories of feature i are found.
 func (t *Transform) prepareLookups(i int) {
 	b, f, rules := &t.fitted[i], &t.config.Features[i], t.config.Rules
-	values, parts, plain := b.Values, len(f.Parts), f.isPlain()
+	spec, values, parts, plain := *f, b.Values, len(f.Parts), f.isPlain()
 	b.buildIndex = sync.OnceValue(func() categoryIndex {
 		index := categoryIndex{names: dictionaryOf(values, parts)}
 		if rules.Has(compat.CanonicalCategories) && plain {
@@ -202,12 +203,13 @@ func (t *Transform) prepareLookups(i int) {
 		if rules.Has(compat.PaddedCodes) && plain {
 			index.aliasCodes(values)
 		}
+		if rules.Has(compat.BooleanDigits) && spec.isCross() {
+			index.aliases = aliasesOfCross(values, &spec, rules)
+		}
+		index.names.ExpectLookups()
 		return index
 	})
 	b.byTimePart = b.columnsOf(f)
-	if rules.Has(compat.BooleanDigits) && f.isCross() {
-		b.aliasPartsOfCross(f, rules)
-	}
 }
 
 // dictionaryOf indexes distinct categories, each of which takes parts entries of values.
@@ -216,7 +218,7 @@ func dictionaryOf(values *categoryList, parts int) *dictionary.Frozen {
 	if parts == 1 {
 		return names.Freeze()
 	}
-	keys := dictionary.NewList(names.Len()/parts, names.Bytes()+names.Len())
+	keys := dictionary.NewScratchList(names.Len()/parts, names.Bytes()+names.Len())
 	var key []byte
 	for first := 0; first < names.Len(); first += parts {
 		key = key[:0]

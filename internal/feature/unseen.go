@@ -9,6 +9,7 @@ import (
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
+	"parley/internal/rows/dictionary"
 	"parley/internal/rows/table"
 )
 
@@ -143,12 +144,16 @@ func unseenCategoriesOf(b *fittedFeature, warm bool, train, test *categoryCounts
 	return n
 }
 
-// eachAbsentFrom calls visit with the categories of d that e lacks.
+// eachAbsentFrom calls visit with the categories of d that e lacks, in no particular order. It compares partition with
+// partition, which is several times faster than merging them all.
 func (d *categoryCounts) eachAbsentFrom(e *categoryCounts, visit func(name []byte, rows int64)) {
-	others := e.sorted()
-	for m := d.sorted(); m.Valid(); m.Next() {
-		if !others.SkipTo(m.Key()) {
-			visit(m.Key(), m.Count())
+	ofE := e.byPartition()
+	for p, runs := range d.byPartition() {
+		others := dictionary.MergeStored(ofE[p])
+		for m := dictionary.MergeStored(runs); m.Valid(); m.Next() {
+			if !others.SkipTo(m.Key()) {
+				visit(m.Key(), m.Count())
+			}
 		}
 	}
 }

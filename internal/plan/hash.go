@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"hash"
+	"runtime"
 	"slices"
 	"sync"
 	"unicode/utf8"
@@ -44,7 +45,8 @@ func (d *dataHash) state(m *Manifest) hash.Hash {
 		d.hash.Write(text[:len(text)-1]) // without }
 		if len(m.Transform) > 0 {
 			d.hash.Write([]byte(`,"Transform":`))
-			writeString(d.hash, m.Transform)
+			writeString(d.hash, m.WholeTransform())
+			runtime.KeepAlive(m)
 		}
 	})
 	return panics.Must(d.hash.Clone()) // SHA-256 can be cloned

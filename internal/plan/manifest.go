@@ -18,6 +18,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan/scaling"
 	"parley/internal/rows/batch"
+	"parley/internal/rows/dictionary"
 	"parley/internal/stream/outlier"
 	"parley/internal/stream/segment"
 )
@@ -90,6 +91,10 @@ type Manifest struct {
 	// Transform is the fitted feature.Transform that makes rows of the raw data, as
 	// JSON; nil where the raw data is rows already.
 	Transform json.RawMessage `json:",omitempty"`
+	// Lists are the long lists of categories and ids that Transform only refers to, or nil.
+	Lists *dictionary.Lists `json:",omitempty"`
+	// TransformParts replace a large Transform in a packed manifest (rpc.SplitTransform).
+	TransformParts []*dictionary.Part `json:",omitempty"`
 	// Unsampled says that Statistics are still to be computed. They are nil for jobs that train on
 	// the rows as they are.
 	Unsampled  bool                `json:",omitempty"`
@@ -254,11 +259,6 @@ type Shard struct {
 	FirstRow int64
 	Rows     int64
 }
-
-// LargeTransform is the size in bytes from which the Transform of a manifest is slow to decode and to apply. It is then
-// packed separately. Idle trainers get an empty order during sampling, so that they decode it in the meantime, and can
-// parse their part of the sample.
-const LargeTransform = 1 << 20
 
 // ShardRows returns the shard size for a dataset: a power of two from 16 to 1024. All but small datasets get over a
 // thousand shards, so that a worker's share resembles the dataset even if that is sorted.

@@ -19,7 +19,7 @@ func involved(p *plan.Plan, direction []float64, share float64) (names []string)
 	train, t := p.Train, new(feature.Transform)
 	direction = slices.Clone(direction[:train.Columns])
 	all := train.Names
-	if t.UnmarshalJSON(train.Transform) == nil && !t.KeepsColumns() {
+	if t.UnmarshalJSON(train.WholeTransform()) == nil && !t.KeepsColumns() {
 		all = t.Names()
 		for _, f := range t.Fitted() {
 			if first, n := f.Span(); f.Reference > 0 && n > 2 {

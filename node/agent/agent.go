@@ -73,7 +73,7 @@ type Config struct {
 	// Deliver writes the results of a job that is over to its output, if its claim is there.
 	Deliver func(ctx context.Context, m *parleyv1.Deliver) (found bool, err error)
 	// ModelFiles is coordserver.Server.ModelFiles of this node's coordinator. It is nil on other nodes.
-	ModelFiles func(job param.JobID) (map[string][]byte, error)
+	ModelFiles func(job param.JobID) (files map[string][]byte, owner any, err error)
 	// Share has the other coordinators copy a model that this node has just written. It is nil without a Raft group.
 	Share func(ctx context.Context, job param.JobID)
 	// Coordinator returns the address of the coordinator to register with, empty
@@ -239,7 +239,7 @@ func (a *Agent) session(ctx context.Context, address string) error {
 	defer a.inSession.Store(false)
 	s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{
 		Node: string(a.config.Node), Label: a.config.Label, Roles: roles, Bind: a.config.Bind, Version: a.config.Version, Cores: a.config.Cores, Counters: a.config.Counters(),
-		Protocol: protocol.Version, Rules: job.RunRules, Pieces: true, KeepsTransform: true, Holds: a.adoptedBy(s)}}})
+		Protocol: protocol.Version, Rules: job.RunRules, Pieces: true, Holds: a.adoptedBy(s)}}})
 	s.group.Go(func() { cancel(s.out.Each(ctx, s.sendOne)) })
 	s.group.Go(func() { cancel(s.heartbeats(ctx, address)) })
 	return s.receive(ctx, address)

@@ -40,6 +40,9 @@ type jobData struct {
 	early     earlyParsing
 	task      taskState
 	peers     peerSet
+	fetching  sync.Mutex // held while parts are fetched, since the order to prepare may come before that has ended
+	relaying  sync.Once  // sets parts
+	parts     *partRelay
 	fitPasses sync.Map // of *datashard.FitPass, by the key of fitPass
 	peerTasks sync.Map // of *peerTask, by the key of await
 	// decodeTicks increases while a split is being decoded, here or on a trainer that this one waits for. It is added
@@ -306,10 +309,10 @@ func wrap(name string, err error) error {
 // are fitted by then.
 func (w *jobData) loader(d *datashard.Scanner, packed []byte) (*datashard.Loader, *plan.Manifest, error) {
 	w.endFitting()
-	m, compressed, err := rpc.UnpackManifest(packed)
+	m, err := rpc.UnpackManifest(packed)
 	var t *datashard.DecodedTransform
-	if err == nil && compressed != nil {
-		t, err = w.agent.config.Library.decode(compressed)
+	if err == nil && len(m.Parts()) > 0 {
+		t, err = w.decodeTransform(m)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("manifest: %w", err)

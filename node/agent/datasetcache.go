@@ -2,11 +2,15 @@ package agent
 
 import (
 	"crypto/sha256"
+	"encoding/json"
 	"sync"
 	"weak"
 
 	"parley/datashard"
 	"parley/internal/net/rpc"
+	"parley/internal/plan"
+	"parley/internal/process/panics"
+	"parley/internal/rows/dictionary"
 )
 
 // DatasetCache shares open datasets between the agents of one process, so that an embedded cluster with
@@ -64,19 +68,19 @@ func (l *DatasetCache) acquire(name string, open func() (*datashard.Scanner, err
 	return d, nil
 }
 
-// decode returns a transform, given its compressed JSON.
-func (l *DatasetCache) decode(compressed []byte) (*datashard.DecodedTransform, error) {
-	digest := sha256.Sum256(compressed)
+// decode returns the transform of an unpacked manifest, given its parts. It does not keep the text in m.
+func (l *DatasetCache) decode(m *plan.Manifest, parts []*dictionary.Part) (*datashard.DecodedTransform, error) {
+	whole := &plan.Manifest{Transform: m.Transform, Lists: m.Lists, TransformParts: m.TransformParts}
+	digest := sha256.Sum256(panics.Must(json.Marshal(whole))) // it was parsed as JSON
 	l.last.Lock()
 	defer l.last.Unlock()
 	if t := l.last.transform.Value(); t != nil && digest == l.last.digest {
 		return t, nil
 	}
-	text, err := rpc.Decompress(compressed)
-	if err != nil {
+	if err := rpc.JoinParts(whole, parts); err != nil {
 		return nil, err
 	}
-	t, err := datashard.DecodeTransform(text)
+	t, err := datashard.DecodeTransform(whole)
 	l.last.digest, l.last.transform = digest, weak.Make(t)
 	return t, err
 }

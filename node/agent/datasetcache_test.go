@@ -6,6 +6,8 @@ import (
 
 	"parley/datashard"
 	"parley/internal/net/rpc"
+	"parley/internal/plan"
+	"parley/internal/rows/dictionary"
 )
 
 // TestDecodeOnce: a transform that is in use is not decoded again, and another one is not taken for it.
@@ -13,7 +15,8 @@ func TestDecodeOnce(t *testing.T) {
 	cache := NewDatasetCache()
 	decode := func(columns int) *datashard.DecodedTransform {
 		text := fmt.Appendf(nil, `{"version":1,"sparse":true,"recipe":{},"columns":%d}`, columns)
-		decoded, err := cache.decode(rpc.Compress(text))
+		parts := []*dictionary.Part{dictionary.NewPart(rpc.Compress(text))}
+		decoded, err := cache.decode(&plan.Manifest{TransformParts: parts}, parts)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -53,10 +53,12 @@ func (p *peerSet) update(addresses []string, pass string) {
 	}
 }
 
-func (p *peerSet) count() int {
+func (p *peerSet) count() int { return len(p.list()) }
+
+func (p *peerSet) list() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.addresses)
+	return p.addresses
 }
 
 func (p *peerSet) pass() string {
@@ -194,7 +196,7 @@ func (a *Agent) enterFor(m *parleyv1.GetRowsRequest) (*jobRunner, error) {
 	return w, nil
 }
 
-// Rows gives other trainers the rows that this one has decoded, or their categories. It is an rpc.RowsFunc.
+// Rows gives other trainers the rows that this one has decoded, their categories, or dictionaries. It is an rpc.RowsFunc.
 func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]byte) (_ *parleyv1.GetRowsReply, err error) {
 	w, err := a.enterFor(m)
 	if err != nil {
@@ -213,6 +215,8 @@ func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]
 		return w.serveRows(ctx, p.GetSplit(), r, buffer)
 	case *parleyv1.GetRowsRequest_Categories:
 		return w.data.serveCategories(ctx, want.Categories, buffer)
+	case *parleyv1.GetRowsRequest_Dictionary:
+		return w.data.serveDictionary(ctx, want.Dictionary, buffer)
 	}
 	return nil, param.Errorf(param.Invalid, "unknown request for rows: install the same version on all nodes")
 }
@@ -255,6 +259,11 @@ func (w *jobData) await(ctx context.Context, key any, run func() error) (done bo
 			task.err = w.group.Do(run)
 		})
 	}
+	return task.wait(ctx)
+}
+
+// wait reports whether the task has succeeded within decodingWait.
+func (task *peerTask) wait(ctx context.Context) (done bool, err error) {
 	select {
 	case <-task.done:
 		return task.err == nil, task.err

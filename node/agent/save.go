@@ -133,7 +133,7 @@ func (w *jobRunner) beginSave(m *parleyv1.Save) (g *parameterWriter, files map[s
 	g.progress = new(saveProgress)
 	w.saved.Store(g.progress)
 	if own := w.agent.config.ModelFiles; own != nil && len(m.GetFiles()) == 0 {
-		files, err = own(w.id)
+		files, w.filesOwner, err = own(w.id)
 	} else {
 		files, err = rpc.UnpackFiles(m.GetFiles())
 	}

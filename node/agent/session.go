@@ -236,7 +236,6 @@ func encodeStep(steps []ps.Step, epoch int) *parleyv1.Step {
 // receive handles the coordinator's orders until the session ends.
 func (s *session) receive(ctx context.Context, address string) error {
 	var pieces rpc.Reassembler
-	var last rpc.LastTransform
 	for {
 		m, err := s.stream.Recv()
 		if p := m.GetPiece(); p != nil {
@@ -251,7 +250,6 @@ func (s *session) receive(ctx context.Context, address string) error {
 				return sessionEndError(ctx, address, err)
 			}
 		}
-		last.Restore(m)
 		s.handle(m)
 	}
 }

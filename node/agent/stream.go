@@ -59,10 +59,7 @@ func (w *jobRunner) openFeed(j *job.Job) (*feed.Feed, error) {
 
 // openStream opens the source of a stream job, and returns the manifest of its head.
 func (w *jobRunner) openStream(j *job.Job, packed []byte) (*plan.Manifest, error) {
-	head, transform, err := rpc.UnpackManifest(packed)
-	if err == nil && transform != nil {
-		head.Transform, err = rpc.Decompress(transform)
-	}
+	head, err := rpc.UnpackManifest(packed)
 	if err != nil {
 		return nil, fmt.Errorf("manifest: %w", err)
 	}

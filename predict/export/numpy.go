@@ -86,7 +86,7 @@ func numpyFactors(w io.Writer, stored *artifact.Model) error {
 	return writeArrays(w, append(users, items...))
 }
 
-func factorArrays(name string, ids *dictionary.Dictionary, factors []float32) ([]npz.Array, error) {
+func factorArrays(name string, ids *dictionary.Frozen, factors []float32) ([]npz.Array, error) {
 	texts := make([][]byte, ids.Len())
 	for i := range texts {
 		texts[i] = ids.Key(i)

@@ -88,7 +88,7 @@ func (in Input) idSource() datashard.Source {
 
 // ReadIDs returns the distinct ids of a dataset with Input.IDColumns, in the order of their first rows. The first line of
 // a text is a header if it names one of these columns, and is none of the known ids.
-func (d *Dataset) ReadIDs(ctx context.Context, known *dictionary.Dictionary) (*dictionary.Dictionary, error) {
+func (d *Dataset) ReadIDs(ctx context.Context, known *dictionary.Frozen) (*dictionary.Dictionary, error) {
 	column, lines, err := d.idColumn()
 	if err != nil {
 		return nil, err

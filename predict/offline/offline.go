@@ -99,11 +99,11 @@ func Source(m *artifact.Model) (s datashard.Source, err error) {
 	if err != nil {
 		return s, err
 	}
-	transform, err := m.Read(artifact.TransformFile)
+	transform, memory, err := m.ReadLarge(artifact.TransformFile)
 	if err != nil {
 		return s, err
 	}
-	fitted := &datashard.FittedInput{Transform: transform, ZeroBased: m.ZeroBased, Columns: m.Columns, Bags: job.HasVocabFile(j.Data.Train.Format) && j.Data.Hash == nil}
+	fitted := &datashard.FittedInput{Transform: transform, Memory: memory, ZeroBased: m.ZeroBased, Columns: m.Columns, Bags: job.HasVocabFile(j.Data.Train.Format) && j.Data.Hash == nil}
 	if fitted.Bags {
 		names, err := m.ColumnNames()
 		if err != nil {

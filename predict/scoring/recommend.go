@@ -49,11 +49,17 @@ func (o *Recommend) candidates(m *recommend.Model) (items []uint32) {
 	return items
 }
 
+// idList is the users of a model, or those of the input.
+type idList interface {
+	Len() int
+	Key(i int) []byte
+}
+
 // recommender is the producer of recommendations. Its input rows are users.
 type recommender struct {
 	Options
 	model   *recommend.Model
-	users   *dictionary.Dictionary
+	users   idList
 	history offline.Events     // with Recommend.History
 	similar []recommend.Scored // with Recommend.Like
 }
@@ -65,10 +71,11 @@ func newRecommender(ctx context.Context, d *offline.Dataset, m *recommend.Model,
 		r.users = dictionary.Of([]string{""})
 		r.similar, err = r.model.Like(o.Recommend.Like, o.Recommend.Top)
 	case o.Recommend.Users != nil:
-		r.users = new(dictionary.Dictionary)
+		listed := new(dictionary.Dictionary)
 		for _, id := range o.Recommend.Users {
-			r.users.Add([]byte(id))
+			listed.Add([]byte(id))
 		}
+		r.users = listed
 	case d != nil && o.Recommend.History:
 		err = r.readHistory(ctx, d)
 	case d != nil:

@@ -172,7 +172,7 @@ func Unfitted(s feature.Spec, p *feature.Plan, m *plan.Manifest) (err error) {
 			m.Labels = nil
 		}
 	}
-	return setTransform(m, t)
+	return setTransform(m, &s, t)
 }
 
 // labelsOf returns the labels that data.label.above or data.label.map can give, without counts.
@@ -188,15 +188,17 @@ func labelsOf(l *job.Label) []plan.Label {
 	return buffer.Map(slices.Compact(values), func(v float32) plan.Label { return plan.Label{Value: v} })
 }
 
-func setTransform(m *plan.Manifest, t *feature.Transform) (err error) {
+func setTransform(m *plan.Manifest, s *feature.Spec, t *feature.Transform) (err error) {
 	m.Fields = t.Fields()
 	if spans := t.Spans(); len(spans) > 0 && int64(spans[len(spans)-1].End) == t.Columns() { // there are no terms of text
 		m.Features = len(spans)
 	}
-	if e := t.Events(); e != nil {
-		m.Users = int64(e.Users.Len())
+	m.Users = int64(t.Users())
+	if s.Stream { // its checkpoints contain the manifest, and have no place for parts
+		m.Transform, err = t.MarshalJSON()
+	} else {
+		m.Transform, m.Lists, err = t.MarshalParts()
 	}
-	m.Transform, err = t.MarshalJSON() // json.Marshal would parse a large vocabulary once more
 	m.Columns = max(m.Columns, t.Columns())
 	return err
 }
@@ -412,7 +414,7 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	if m.Unsampled { // the sample completes it
 		final.Baseline = drift.OfFit(f.total(), t).Encode()
 	}
-	return &final, setTransform(&final, t)
+	return &final, setTransform(&final, &f.spec, t)
 }
 
 // encode returns decisions as a manifest has them, each as JSON.
@@ -449,7 +451,7 @@ func (f *Collector) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
 	final := *m
 	f.complete(&final, &summary)
 	f.recode(&final, like.LabelCodes, like.LabelOffset)
-	final.Transform = like.Transform
+	final.Transform, final.Lists = like.Transform, like.Lists
 	for _, w := range f.total().MissingCodes() {
 		if !slices.ContainsFunc(like.Warnings, func(told param.Warning) bool { return told.Code == w.Code }) {
 			final.Warnings = append(slices.Clip(final.Warnings), param.Warning{Code: w.Code, Message: "in the test data, " + w.Message})

@@ -101,6 +101,7 @@ func TestReducedCategoriesGiveTheSameManifest(t *testing.T) {
 		"trees":     {Rules: feature.Rules, Trees: true, MinCount: 2},
 		"listed": {Rules: feature.Rules, Holdout: 0.1, FitsTrainingRows: true, Features: []job.Feature{
 			{Category: "rare", MinCount: 2}, {Category: "few"}, {Cross: []string{"few", "rare"}, MinCount: 2}}},
+		"events":    {Rules: feature.Rules, Holdout: 0.2, FitsTrainingRows: true, User: "fresh", Item: "rare", Quality: &job.Quality{MaxBadRows: 1}},
 		"min_count": {Rules: feature.Rules, MinCount: 1},
 		"listed with singles": {Rules: feature.Rules, Holdout: 0.3, FitsTrainingRows: true, Inference: true,
 			Features: []job.Feature{{Category: "rare"}, {Category: "fresh"}, {Cross: []string{"few", "rare"}}}},
@@ -120,6 +121,10 @@ func TestReducedCategoriesGiveTheSameManifest(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
+			if final.Lists == nil && len(final.Transform) >= plan.LargeTransform {
+				t.Errorf("%s: the dictionaries are not in parts", name)
+			}
+			final.Transform, final.Lists = slices.Clone(final.WholeTransform()), nil
 			if test != nil {
 				return []any{final, train.UnseenIn(test)}, reduced
 			}

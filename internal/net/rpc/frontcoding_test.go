@@ -2,13 +2,16 @@ package rpc
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
 
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 )
 
@@ -53,20 +56,37 @@ func TestCompressSorted(t *testing.T) {
 	}
 }
 
-func BenchmarkCompressSorted(b *testing.B) {
-	text := sortedIDs(10, 128000)
-	for name, compress := range map[string]func([]byte) []byte{"zstd": Compress, "front coding": CompressSorted} {
-		packed := compress(text)
-		b.Run(name, func(b *testing.B) {
-			for b.Loop() {
-				compress(text)
-			}
-			b.ReportMetric(float64(len(packed)), "bytes")
-		})
-		b.Run(name+" back", func(b *testing.B) {
-			for b.Loop() {
-				_, _ = Decompress(packed)
-			}
-		})
+// CompressSorted writes the format as versions 0.4.0 and 0.5.0 do.
+func CompressSorted(text []byte) []byte {
+	chunks := slices.Collect(slices.Chunk(text, frontCodedChunk))
+	encoder := newPacker(min(maxPackerCores, runtime.GOMAXPROCS(0), 1+len(chunks)))
+	parallel.Do(len(chunks), len(text), func(i int) {
+		if slices.ContainsFunc(chunks[i], isPrefixLength) {
+			chunks[i] = nil
+			return
+		}
+		scratch := codedChunks.Get().(*[frontCodedChunk + 1]byte)
+		defer codedChunks.Put(scratch)
+		chunks[i] = encoder.EncodeAll(appendFrontCoded(scratch[:0], chunks[i]), nil)
+	})
+	parts := [][]byte{binary.AppendUvarint([]byte(frontCodedMagic), uint64(len(text)))}
+	for _, frame := range chunks {
+		if frame == nil {
+			return Compress(text)
+		}
+		parts = append(parts, binary.AppendUvarint(nil, uint64(len(frame))), frame)
 	}
+	return slices.Concat(parts...)
+}
+
+func appendFrontCoded(coded, text []byte) []byte {
+	var previous []byte
+	for s := range bytes.SplitSeq(text, []byte(stringSeparator)) {
+		shared := 0
+		for most := min(len(s), len(previous), maxSharedPrefix); shared < most && s[shared] == previous[shared]; {
+			shared++
+		}
+		coded, previous = append(append(coded, byte(shared)), s[shared:]...), s
+	}
+	return coded
 }

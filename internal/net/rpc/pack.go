@@ -48,7 +48,7 @@ func Compress(data []byte) []byte {
 	return out.Bytes()
 }
 
-// Decompress is the inverse of Compress and CompressSorted. The error is Invalid.
+// Decompress is the inverse of Compress, and also reads front-coded text. The error is Invalid.
 func Decompress(frame []byte) ([]byte, error) {
 	if rest, isFrontCoded := bytes.CutPrefix(frame, []byte(frontCodedMagic)); isFrontCoded {
 		return decompressSorted(rest)

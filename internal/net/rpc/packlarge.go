@@ -7,9 +7,11 @@ import (
 	"maps"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/process/panics"
+	"parley/internal/rows/dictionary"
 )
 
 // manifestMagic begins a manifest with a separate transform. It is the header of a skippable zstd frame of 4
@@ -20,17 +22,54 @@ const manifestMagic = "\x50\x2a\x4d\x18\x04\x00\x00\x00"
 // transformKey is a zstd frame of one raw block.
 const transformKey = "\x28\xb5\x2f\xfd\x20\x0d\x69\x00\x00" + `{"Transform":`
 
-// PackManifest is Pack for a manifest whose transform may take hundreds of megabytes. transform is nil,
-// or what Compress or CompressSorted has made of m.Transform.
-func PackManifest(m *plan.Manifest, transform []byte) []byte {
-	if transform == nil {
+// partsMagic begins a manifest that names parts, and is followed by the result of Pack. Versions that know no parts thus
+// reject the manifest, and do not take it for one without a transform.
+const partsMagic = "parley manifest with parts 1\n"
+
+// SplitTransform cuts the JSON of a large transform into compressed parts. It returns nil for a small one.
+func SplitTransform(text []byte) []*dictionary.Part {
+	if len(text) < plan.LargeTransform {
+		return nil
+	}
+	const mostParts = 32
+	chunks := slices.Collect(slices.Chunk(text, max(plan.LargeTransform, len(text)/mostParts+1)))
+	return buffer.Map(chunks, func(chunk []byte) *dictionary.Part { return dictionary.NewPart(Compress(chunk)) })
+}
+
+// JoinParts completes an unpacked manifest, given the parts of m.PartNames.
+func JoinParts(m *plan.Manifest, parts []*dictionary.Part) error {
+	for _, p := range parts[:len(m.TransformParts)] {
+		chunk, err := Decompress(p.Bytes())
+		if err != nil {
+			return err
+		}
+		if m.Transform == nil { // no later chunk is longer
+			m.Transform = make([]byte, 0, len(m.TransformParts)*len(chunk))
+		}
+		m.Transform = append(m.Transform, chunk...)
+	}
+	if m.Lists != nil {
+		m.Lists.Parts = parts[len(m.TransformParts):]
+	}
+	m.TransformParts = nil
+	_, err := m.Lists.Open()
+	return err
+}
+
+// PackManifest is Pack for a manifest, without the content of its parts. A large Transform gets a frame of its own, so
+// that package json does not scan it.
+func PackManifest(m *plan.Manifest) []byte {
+	if len(m.Parts()) > 0 {
+		return append([]byte(partsMagic), Pack(m)...)
+	}
+	if !m.HasLargeTransform() {
 		return Pack(m)
 	}
 	others := *m
 	others.Transform = nil
 	text := panics.Must(json.Marshal(&others))
 	text[0] = ',' // in place of {
-	return joinManifest(transform, Compress(text))
+	return joinManifest(Compress(m.Transform), Compress(text))
 }
 
 // joinManifest returns a packed manifest, given the frames of its transform and of its other members.
@@ -50,23 +89,25 @@ func cutManifest(data []byte) (transform, others []byte, ok bool) {
 	return rest[begin:end], rest[end:], true
 }
 
-// UnpackManifest is the inverse of PackManifest. If transform is not nil, m lacks its Transform, which the
-// caller gets by Decompress unless it has it already. The error is Invalid.
-func UnpackManifest(data []byte) (m *plan.Manifest, transform []byte, err error) {
-	m = &plan.Manifest{}
+// UnpackManifest is the inverse of PackManifest. A result that names parts needs JoinParts. The error is Invalid.
+func UnpackManifest(data []byte) (*plan.Manifest, error) {
+	m := &plan.Manifest{}
 	if !bytes.HasPrefix(data, []byte(manifestMagic)) {
-		return m, nil, Unpack(data, m)
+		return m, Unpack(bytes.TrimPrefix(data, []byte(partsMagic)), m)
 	}
 	transform, others, _ := cutManifest(data)
 	if len(transform) == 0 {
-		return nil, nil, errTruncated
+		return nil, errTruncated
 	}
 	text, err := Decompress(others)
+	if err == nil {
+		m.Transform, err = Decompress(transform)
+	}
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	copy(text, "{")
-	return m, transform, unpackError(json.Unmarshal(text, m))
+	return m, unpackError(json.Unmarshal(text, m))
 }
 
 var errTruncated = param.Errorf(param.Invalid, "decode compressed message field: the data ends too early")

@@ -13,23 +13,19 @@ import (
 // TestPackManifest: a separate transform comes back, also for a node that reads the manifest as plain JSON.
 func TestPackManifest(t *testing.T) {
 	want := plan.Manifest{Rows: 3, Names: []string{"a"}, Transform: fmt.Appendf(nil, `{"terms":"%s"}`, bytes.Repeat([]byte("x"), largeBytes))}
-	if got, transform, err := UnpackManifest(PackManifest(&want, nil)); err != nil || transform != nil || !reflect.DeepEqual(*got, want) {
-		t.Errorf("the manifest differs; error %v", err)
-	}
-	data := PackManifest(&want, Compress(want.Transform))
-	got, transform, err := UnpackManifest(data)
-	if err != nil || got.Transform != nil {
-		t.Fatalf("the transform is not separate; error %v", err)
-	}
-	if got.Transform, err = Decompress(transform); err != nil || !reflect.DeepEqual(*got, want) {
-		t.Errorf("the manifest with a separate transform differs; error %v", err)
+	data := PackManifest(&want)
+	_, others, _ := cutManifest(data)
+	for form, packed := range map[string][]byte{"plain": Pack(&want), "separate": data, "front coded": joinManifest(CompressSorted(want.Transform), others)} {
+		if got, err := UnpackManifest(packed); err != nil || !reflect.DeepEqual(*got, want) {
+			t.Errorf("%s: the manifest differs; error %v", form, err)
+		}
 	}
 	var plain plan.Manifest
 	if err := Unpack(data, &plain); err != nil || !reflect.DeepEqual(plain, want) {
 		t.Errorf("the manifest differs as plain JSON; error %v", err)
 	}
 	for n := range data {
-		if _, _, err := UnpackManifest(data[:n]); param.KindOf(err) != param.Invalid {
+		if _, err := UnpackManifest(data[:n]); param.KindOf(err) != param.Invalid {
 			t.Fatalf("cut to %d of %d bytes: %v", n, len(data), err)
 		}
 	}

@@ -4,6 +4,9 @@
 // touches one cache line. Two forms take less memory: a Frozen finds keys but takes no new ones, and a Run
 // has sorted keys with counts, which are only read in sequence.
 //
+// Large dictionaries are stored and sent as Parts that hold Runs. Lists says which of them make up each sorted list of a
+// feature transform (docs/adr/0061-dictionaries-in-parts.md).
+//
 // Several goroutines may read a Dictionary at once, unless it was filled by Append.
 package dictionary
 

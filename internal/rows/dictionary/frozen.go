@@ -4,6 +4,7 @@ import (
 	"math/bits"
 
 	"parley/internal/linalg/buffer"
+	"parley/internal/storage/scratch"
 )
 
 // Frozen finds the strings of a List that no longer changes. It is safe for concurrent use.
@@ -17,6 +18,7 @@ type Frozen struct {
 	// hash, which rule out most other keys without reading them.
 	slots  []uint32
 	idMask uint32
+	table  *scratch.Region // of slots
 }
 
 // shortList is the most keys that get the faster table of a Dictionary, which then takes 4 MiB.
@@ -32,7 +34,8 @@ func (l *List) Freeze() *Frozen {
 
 func (l *List) freezeLong() *Frozen {
 	n := l.Len()
-	f := &Frozen{List: *l, slots: make([]uint32, n+n/2+1), idMask: 1<<bits.Len(uint(n)) - 1}
+	f := &Frozen{List: *l, idMask: 1<<bits.Len(uint(n)) - 1}
+	f.slots, f.table = scratch.Make[uint32](n + n/2 + 1)
 	var memory [prefetchGroup]search
 	for first := 0; first < n; first += prefetchGroup {
 		group := memory[:min(prefetchGroup, n-first)]
@@ -48,6 +51,15 @@ func (l *List) freezeLong() *Frozen {
 		}
 	}
 	return f
+}
+
+// ExpectLookups says that from now on the keys are looked up, and hardly read in sequence.
+func (f *Frozen) ExpectLookups() {
+	f.table.AdviseRandom()
+	if f.memory != nil {
+		f.memory[0].AdviseRandom()
+		f.memory[1].AdviseRandom()
+	}
 }
 
 // search is the next slot to examine for a key, and the bits of its hash that its own slot has.

@@ -1,6 +1,7 @@
 package dictionary
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"slices"
 	"unicode/utf8"
@@ -36,6 +37,14 @@ func AppendJSON(b, s []byte) []byte {
 	}
 	text, _ := json.Marshal(string(s)) // every string has a JSON form
 	return append(Grow(b, len(text)+1), text...)
+}
+
+// appendName appends the JSON of a name: a string, or an object with its bytes in base64 if they are not valid UTF-8.
+func appendName(b, name []byte) []byte {
+	if !utf8.Valid(name) {
+		return append(base64.StdEncoding.AppendEncode(append(b, `{"base64":"`...), name), `"}`...)
+	}
+	return AppendJSON(b, name)
 }
 
 // ParseJSON parses about n JSON strings with commas between them. It returns none for anything else.

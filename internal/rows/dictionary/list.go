@@ -3,16 +3,30 @@ package dictionary
 import (
 	"runtime"
 	"slices"
+
+	"parley/internal/storage/scratch"
 )
 
 // List is a list of byte strings without pointers. A string costs its bytes and 8 more. The zero value is empty.
 type List struct {
 	ends  []uint64
 	arena []byte // string i is arena[ends[i-1]:ends[i]]
+
+	memory *[2]*scratch.Region // of ends and arena, if they come from NewScratchList
 }
 
 // NewList returns an empty List with room for n strings of so many bytes in all.
-func NewList(n, bytes int) List { return List{make([]uint64, 0, n), make([]byte, 0, bytes)} }
+func NewList(n, bytes int) List {
+	return List{ends: make([]uint64, 0, n), arena: make([]byte, 0, bytes)}
+}
+
+// NewScratchList is NewList for strings that may be too many for the heap. Its keys are valid only while the List or a
+// copy of it is reachable.
+func NewScratchList(n, bytes int) List {
+	ends, ofEnds := scratch.Make[uint64](n)
+	arena, ofArena := scratch.Make[byte](bytes)
+	return List{ends[:0], arena[:0], &[2]*scratch.Region{ofEnds, ofArena}}
+}
 
 // ListOf returns a List of strings.
 func ListOf(keys []string) List {
@@ -71,9 +85,19 @@ func (l *List) Strings() []string {
 	return keys
 }
 
+// SetKeys makes dst refer to the strings, which must take less than 4 GiB.
+func (l *List) SetKeys(dst *Keys) {
+	dst.Text, dst.Start, dst.End = l.arena, dst.Start[:0], dst.End[:0]
+	begin := uint32(0)
+	for _, end := range l.ends {
+		dst.Start, dst.End = append(dst.Start, begin), append(dst.End, uint32(end))
+		begin = uint32(end)
+	}
+}
+
 // Index returns a Dictionary of the strings, which must be distinct. It shares their memory.
 func (l *List) Index() *Dictionary {
-	d := &Dictionary{List: List{slices.Clip(l.ends), slices.Clip(l.arena)}}
+	d := &Dictionary{List: List{slices.Clip(l.ends), slices.Clip(l.arena), l.memory}}
 	d.index(1)
 	return d
 }

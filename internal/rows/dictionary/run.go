@@ -95,6 +95,7 @@ type Merger struct {
 	// winners is a tournament tree with its root at 1. A node has the input with the least key among its leaves, and
 	// the leaf of input i is at len(inputs)+i.
 	winners []int32
+	owners  []StoredRun // they keep the memory of the inputs mapped
 }
 
 type mergeInput struct {
@@ -115,7 +116,7 @@ func (in *mergeInput) advance() {
 // NewMerger returns a Merger that is at the least key of one or more runs.
 func NewMerger(runs []Run) *Merger {
 	n := len(runs)
-	m := &Merger{make([]mergeInput, n), make([]int32, 2*n)}
+	m := &Merger{inputs: make([]mergeInput, n), winners: make([]int32, 2*n)}
 	for i, r := range runs {
 		m.inputs[i].run, m.winners[n+i] = r, int32(i)
 		m.inputs[i].advance()

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"sync"
 	"sync/atomic"
+
+	"parley/internal/storage/scratch"
 )
 
 // Budget decides how much memory the stores of a process may take. It has no fixed size, since the dictionaries and
@@ -46,6 +48,8 @@ func (b *Budget) Observe(used, limit int64) (evicted bool) {
 		return false
 	}
 	physical := float64(min(limit, cmp.Or(b.physical.Load(), limit)))
+	// Dictionaries in files need room in the page cache: they are read at random, and the rows in sequence.
+	physical -= min(float64(scratch.FileBytes()), physical/3)
 	excess := used - int64(fillShare*physical)
 	b.mu.Lock()
 	allowed := b.mu.taken - excess

@@ -25,7 +25,7 @@ var order = [][]string{
 
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
 	{"internal/process/garbage", "internal/process/panics", "internal/linalg/buffer", "internal/process/clock", "internal/testing/samebits", "internal/job/compat", "internal/storage/claim", "internal/storage/diskspace"},
-	{"internal/process/simd", "internal/storage/filelock"},
+	{"internal/process/simd", "internal/storage/filelock", "internal/storage/scratch"},
 	{"internal/param", "internal/numeric/basis", "internal/report/display", "internal/storage/checksum", "internal/parse/decimal", "internal/numeric/radix", "internal/storage/rowstore", "internal/parse/zone", "internal/tune/search", "internal/linalg/parallel", "internal/testing/fieldtest", "internal/testing/fuzztest", "internal/testing/eventqueue"},
 	{"internal/storage/datafile", "internal/diagnostics/require", "internal/report/chart", "internal/stream/segment", "internal/rows/dictionary", "internal/net/protocol"},
 	{"internal/linalg"},
@@ -88,7 +88,7 @@ var order = [][]string{
 // drivers own time, network and goroutines. All other packages are cores: they are
 // stepped or called, without sockets, clocks and chance.
 var drivers = below("internal/process/clock", "internal/net/duplex", "internal/net/pki", "internal/storage/permit", "internal/net/rpc", "internal/storage/source", "internal/storage/checkpoint", "internal/stream/versions",
-	"internal/process/garbage",
+	"internal/process/garbage", "internal/storage/scratch",
 	"ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "datashard/store", "datashard/stage", "datashard/stream", "datashard/lake/catalog", "node", "serve", "cmd")
 
 // wired are the packages that may know gRPC and its messages.
@@ -175,7 +175,7 @@ var dependencies = []dependency{
 	{"github.com/invopop/jsonschema", below("internal/job"), "the schema of the job file from its types"},
 	{"github.com/klauspost/compress", below("datashard", "internal/net/rpc", "internal/storage/checkpoint", "internal/storage/source"), "zstd, and a faster gzip"},
 	{"github.com/google/renameio", below("node/access", "node/runner", "internal/artifact", "internal/storage/checkpoint", "coordinator/coordserver", "node/launch", "cmd/parley"), "files that are replaced in one step"},
-	{"github.com/zeebo/xxh3", below("datashard", "internal/net/wire", "internal/feature", "internal/feature/datastats", "node/agent", "node/upload", "node/launch"), "hashes rows, key lists, orders and uploads at memory speed"},
+	{"github.com/zeebo/xxh3", below("datashard", "internal/net/wire", "internal/feature/datastats", "node/agent", "node/upload", "node/launch"), "hashes rows, key lists, orders and uploads at memory speed"},
 	{"golang.org/x/text", below("internal/text", "internal/feature", "internal/feature/datastats", "datashard", "cmd/parley"), "Unicode normalization, Windows-1252 and display widths"},
 	{"github.com/blevesearch/snowballstem", below("internal/text"), "stemmers"},
 	{"github.com/zoomio/stopwords", below("internal/text/lexicon"), "stop word lists, which prediction must not link"},
@@ -203,7 +203,7 @@ var dependencies = []dependency{
 	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
 	{"golang.org/x/net", below("internal/net/duplex"), "http2/hpack, the heads of a gRPC call"},
 	{"golang.org/x/sync", not(but(below("proto", "internal"), below("internal/process/panics"))), "groups of goroutines that end together"},
-	{"golang.org/x/sys", below("node/launch", "internal/storage/rowstore", "internal/artifact", "internal/process/simd"), "renames that exchange, early writeback, passing open files, and what the processor can do"},
+	{"golang.org/x/sys", below("node/launch", "internal/storage/rowstore", "internal/storage/scratch", "internal/artifact", "internal/process/simd"), "renames that exchange, early writeback, passing open files, and what the processor can do"},
 }
 
 // testDependencies may be imported by tests of any package, beside what the

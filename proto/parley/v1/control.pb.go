@@ -411,21 +411,20 @@ func (*AgentMessage_Piece) isAgentMessage_Body() {}
 func (*AgentMessage_Stream) isAgentMessage_Body() {}
 
 type Hello struct {
-	state          protoimpl.MessageState `protogen:"open.v1"`
-	Node           string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	Label          string                 `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
-	Roles          []string               `protobuf:"bytes,3,rep,name=roles,proto3" json:"roles,omitempty"`
-	Bind           string                 `protobuf:"bytes,4,opt,name=bind,proto3" json:"bind,omitempty"` // where the node can be dialled
-	Version        string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
-	Holds          []*Holding             `protobuf:"bytes,6,rep,name=holds,proto3" json:"holds,omitempty"`        // work of an earlier session
-	Protocol       uint32                 `protobuf:"varint,7,opt,name=protocol,proto3" json:"protocol,omitempty"` // that the node speaks; 0: an old build
-	Pieces         bool                   `protobuf:"varint,8,opt,name=pieces,proto3" json:"pieces,omitempty"`     // it understands Piece
-	Rules          uint32                 `protobuf:"varint,9,opt,name=rules,proto3" json:"rules,omitempty"`       // its job.RunRules; 0: a release up to 0.2.1
-	Cores          float64                `protobuf:"fixed64,20,opt,name=cores,proto3" json:"cores,omitempty"`     // that it may use, a fraction under a CPU quota; 0: unknown
-	Counters       *Counters              `protobuf:"bytes,21,opt,name=counters,proto3" json:"counters,omitempty"`
-	KeepsTransform bool                   `protobuf:"varint,22,opt,name=keeps_transform,json=keepsTransform,proto3" json:"keeps_transform,omitempty"` // its orders may omit a repeated transform: see rpc.LastTransform
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Label         string                 `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
+	Roles         []string               `protobuf:"bytes,3,rep,name=roles,proto3" json:"roles,omitempty"`
+	Bind          string                 `protobuf:"bytes,4,opt,name=bind,proto3" json:"bind,omitempty"` // where the node can be dialled
+	Version       string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
+	Holds         []*Holding             `protobuf:"bytes,6,rep,name=holds,proto3" json:"holds,omitempty"`        // work of an earlier session
+	Protocol      uint32                 `protobuf:"varint,7,opt,name=protocol,proto3" json:"protocol,omitempty"` // that the node speaks; 0: an old build
+	Pieces        bool                   `protobuf:"varint,8,opt,name=pieces,proto3" json:"pieces,omitempty"`     // it understands Piece
+	Rules         uint32                 `protobuf:"varint,9,opt,name=rules,proto3" json:"rules,omitempty"`       // its job.RunRules; 0: a release up to 0.2.1
+	Cores         float64                `protobuf:"fixed64,20,opt,name=cores,proto3" json:"cores,omitempty"`     // that it may use, a fraction under a CPU quota; 0: unknown
+	Counters      *Counters              `protobuf:"bytes,21,opt,name=counters,proto3" json:"counters,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Hello) Reset() {
@@ -533,13 +532,6 @@ func (x *Hello) GetCounters() *Counters {
 		return x.Counters
 	}
 	return nil
-}
-
-func (x *Hello) GetKeepsTransform() bool {
-	if x != nil {
-		return x.KeepsTransform
-	}
-	return false
 }
 
 // Piece is a part of the encoding of a large message. The pieces of a message follow each other.
@@ -5632,7 +5624,7 @@ var File_parley_v1_control_proto protoreflect.FileDescriptor
 
 const file_parley_v1_control_proto_rawDesc = "" +
 	"\n" +
-	"\x17parley/v1/control.proto\x12\tparley.v1\x1a\x14parley/v1/data.proto\"\x8a\b\n" +
+	"\x17parley/v1/control.proto\x12\tparley.v1\x1a\x14parley/v1/data.proto\x1a\x14parley/v1/rows.proto\"\x8a\b\n" +
 	"\fAgentMessage\x12(\n" +
 	"\x05hello\x18\x01 \x01(\v2\x10.parley.v1.HelloH\x00R\x05hello\x124\n" +
 	"\theartbeat\x18\x02 \x01(\v2\x14.parley.v1.HeartbeatH\x00R\theartbeat\x12.\n" +
@@ -5657,7 +5649,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\bpromoted\x18\x13 \x01(\v2\x13.parley.v1.PromotedH\x00R\bpromoted\x12(\n" +
 	"\x05piece\x18\x14 \x01(\v2\x10.parley.v1.PieceH\x00R\x05piece\x121\n" +
 	"\x06stream\x18( \x01(\v2\x17.parley.v1.StreamReportH\x00R\x06streamB\x06\n" +
-	"\x04body\"\xd9\x02\n" +
+	"\x04body\"\xb6\x02\n" +
 	"\x05Hello\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x14\n" +
@@ -5669,8 +5661,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x06pieces\x18\b \x01(\bR\x06pieces\x12\x14\n" +
 	"\x05rules\x18\t \x01(\rR\x05rules\x12\x14\n" +
 	"\x05cores\x18\x14 \x01(\x01R\x05cores\x12/\n" +
-	"\bcounters\x18\x15 \x01(\v2\x13.parley.v1.CountersR\bcounters\x12'\n" +
-	"\x0fkeeps_transform\x18\x16 \x01(\bR\x0ekeepsTransform\"/\n" +
+	"\bcounters\x18\x15 \x01(\v2\x13.parley.v1.CountersR\bcountersJ\x04\b\x16\x10\x17\"/\n" +
 	"\x05Piece\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\bR\x04last\"\x94\x01\n" +
@@ -6097,9 +6088,10 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\fStreamReport\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06report\x18\x02 \x01(\fR\x06report\x12&\n" +
-	"\x05fault\x18\x03 \x01(\v2\x10.parley.v1.FaultR\x05fault2P\n" +
+	"\x05fault\x18\x03 \x01(\v2\x10.parley.v1.FaultR\x05fault2\x95\x01\n" +
 	"\aControl\x12E\n" +
-	"\aSession\x12\x17.parley.v1.AgentMessage\x1a\x1d.parley.v1.CoordinatorMessage(\x010\x01B!Z\x1fparley/proto/parley/v1;parleyv1b\x06proto3"
+	"\aSession\x12\x17.parley.v1.AgentMessage\x1a\x1d.parley.v1.CoordinatorMessage(\x010\x01\x12C\n" +
+	"\rGetDictionary\x12\x19.parley.v1.GetRowsRequest\x1a\x17.parley.v1.GetRowsReplyB!Z\x1fparley/proto/parley/v1;parleyv1b\x06proto3"
 
 var (
 	file_parley_v1_control_proto_rawDescOnce sync.Once
@@ -6184,6 +6176,8 @@ var file_parley_v1_control_proto_goTypes = []any{
 	(*Spent)(nil),              // 66: parley.v1.Spent
 	(*Fault)(nil),              // 67: parley.v1.Fault
 	(*Claim)(nil),              // 68: parley.v1.Claim
+	(*GetRowsRequest)(nil),     // 69: parley.v1.GetRowsRequest
+	(*GetRowsReply)(nil),       // 70: parley.v1.GetRowsReply
 }
 var file_parley_v1_control_proto_depIdxs = []int32{
 	1,   // 0: parley.v1.AgentMessage.hello:type_name -> parley.v1.Hello
@@ -6287,9 +6281,11 @@ var file_parley_v1_control_proto_depIdxs = []int32{
 	67,  // 98: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
 	67,  // 99: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
 	0,   // 100: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
-	33,  // 101: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
-	101, // [101:102] is the sub-list for method output_type
-	100, // [100:101] is the sub-list for method input_type
+	69,  // 101: parley.v1.Control.GetDictionary:input_type -> parley.v1.GetRowsRequest
+	33,  // 102: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
+	70,  // 103: parley.v1.Control.GetDictionary:output_type -> parley.v1.GetRowsReply
+	102, // [102:104] is the sub-list for method output_type
+	100, // [100:102] is the sub-list for method input_type
 	100, // [100:100] is the sub-list for extension type_name
 	100, // [100:100] is the sub-list for extension extendee
 	0,   // [0:100] is the sub-list for field type_name
@@ -6301,6 +6297,7 @@ func file_parley_v1_control_proto_init() {
 		return
 	}
 	file_parley_v1_data_proto_init()
+	file_parley_v1_rows_proto_init()
 	file_parley_v1_control_proto_msgTypes[0].OneofWrappers = []any{
 		(*AgentMessage_Hello)(nil),
 		(*AgentMessage_Heartbeat)(nil),

@@ -21,7 +21,8 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Control_Session_FullMethodName = "/parley.v1.Control/Session"
+	Control_Session_FullMethodName       = "/parley.v1.Control/Session"
+	Control_GetDictionary_FullMethodName = "/parley.v1.Control/GetDictionary"
 )
 
 // ControlClient is the client API for Control service.
@@ -31,6 +32,8 @@ type ControlClient interface {
 	// Session is an agent's membership: the lease lives as long as heartbeats come
 	// in both directions.
 	Session(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[AgentMessage, CoordinatorMessage], error)
+	// GetDictionary answers a request for DictionaryBytes.
+	GetDictionary(ctx context.Context, in *GetRowsRequest, opts ...grpc.CallOption) (*GetRowsReply, error)
 }
 
 type controlClient struct {
@@ -54,6 +57,16 @@ func (c *controlClient) Session(ctx context.Context, opts ...grpc.CallOption) (g
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Control_SessionClient = grpc.BidiStreamingClient[AgentMessage, CoordinatorMessage]
 
+func (c *controlClient) GetDictionary(ctx context.Context, in *GetRowsRequest, opts ...grpc.CallOption) (*GetRowsReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetRowsReply)
+	err := c.cc.Invoke(ctx, Control_GetDictionary_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ControlServer is the server API for Control service.
 // All implementations must embed UnimplementedControlServer
 // for forward compatibility.
@@ -61,6 +74,8 @@ type ControlServer interface {
 	// Session is an agent's membership: the lease lives as long as heartbeats come
 	// in both directions.
 	Session(grpc.BidiStreamingServer[AgentMessage, CoordinatorMessage]) error
+	// GetDictionary answers a request for DictionaryBytes.
+	GetDictionary(context.Context, *GetRowsRequest) (*GetRowsReply, error)
 	mustEmbedUnimplementedControlServer()
 }
 
@@ -73,6 +88,9 @@ type UnimplementedControlServer struct{}
 
 func (UnimplementedControlServer) Session(grpc.BidiStreamingServer[AgentMessage, CoordinatorMessage]) error {
 	return status.Error(codes.Unimplemented, "method Session not implemented")
+}
+func (UnimplementedControlServer) GetDictionary(context.Context, *GetRowsRequest) (*GetRowsReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetDictionary not implemented")
 }
 func (UnimplementedControlServer) mustEmbedUnimplementedControlServer() {}
 func (UnimplementedControlServer) testEmbeddedByValue()                 {}
@@ -102,13 +120,36 @@ func _Control_Session_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Control_SessionServer = grpc.BidiStreamingServer[AgentMessage, CoordinatorMessage]
 
+func _Control_GetDictionary_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetRowsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).GetDictionary(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_GetDictionary_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).GetDictionary(ctx, req.(*GetRowsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Control_ServiceDesc is the grpc.ServiceDesc for Control service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
 var Control_ServiceDesc = grpc.ServiceDesc{
 	ServiceName: "parley.v1.Control",
 	HandlerType: (*ControlServer)(nil),
-	Methods:     []grpc.MethodDesc{},
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "GetDictionary",
+			Handler:    _Control_GetDictionary_Handler,
+		},
+	},
 	Streams: []grpc.StreamDesc{
 		{
 			StreamName:    "Session",

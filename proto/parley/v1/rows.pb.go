@@ -34,6 +34,7 @@ type GetRowsRequest struct {
 	//	*GetRowsRequest_Run
 	//	*GetRowsRequest_Categories
 	//	*GetRowsRequest_Model
+	//	*GetRowsRequest_Dictionary
 	Want          isGetRowsRequest_Want `protobuf_oneof:"want"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -135,6 +136,15 @@ func (x *GetRowsRequest) GetModel() *ModelBytes {
 	return nil
 }
 
+func (x *GetRowsRequest) GetDictionary() *DictionaryBytes {
+	if x != nil {
+		if x, ok := x.Want.(*GetRowsRequest_Dictionary); ok {
+			return x.Dictionary
+		}
+	}
+	return nil
+}
+
 type isGetRowsRequest_Want interface {
 	isGetRowsRequest_Want()
 }
@@ -159,6 +169,10 @@ type GetRowsRequest_Model struct {
 	Model *ModelBytes `protobuf:"bytes,20,opt,name=model,proto3,oneof"` // only for GetPart
 }
 
+type GetRowsRequest_Dictionary struct {
+	Dictionary *DictionaryBytes `protobuf:"bytes,21,opt,name=dictionary,proto3,oneof"`
+}
+
 func (*GetRowsRequest_Raw) isGetRowsRequest_Want() {}
 
 func (*GetRowsRequest_Shard) isGetRowsRequest_Want() {}
@@ -168,6 +182,8 @@ func (*GetRowsRequest_Run) isGetRowsRequest_Want() {}
 func (*GetRowsRequest_Categories) isGetRowsRequest_Want() {}
 
 func (*GetRowsRequest_Model) isGetRowsRequest_Want() {}
+
+func (*GetRowsRequest_Dictionary) isGetRowsRequest_Want() {}
 
 // RowSplit is a plan.SplitID in one of the job's datasets.
 type RowSplit struct {
@@ -453,6 +469,67 @@ func (x *CategoryPartition) GetPartition() uint32 {
 	return 0
 }
 
+// DictionaryBytes asks for a piece of a dictionary.Part, from an offset on.
+type DictionaryBytes struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Sha256        string                 `protobuf:"bytes,1,opt,name=sha256,proto3" json:"sha256,omitempty"`
+	Size          uint64                 `protobuf:"varint,2,opt,name=size,proto3" json:"size,omitempty"` // of the whole part
+	From          uint64                 `protobuf:"varint,3,opt,name=from,proto3" json:"from,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DictionaryBytes) Reset() {
+	*x = DictionaryBytes{}
+	mi := &file_parley_v1_rows_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DictionaryBytes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DictionaryBytes) ProtoMessage() {}
+
+func (x *DictionaryBytes) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_rows_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DictionaryBytes.ProtoReflect.Descriptor instead.
+func (*DictionaryBytes) Descriptor() ([]byte, []int) {
+	return file_parley_v1_rows_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *DictionaryBytes) GetSha256() string {
+	if x != nil {
+		return x.Sha256
+	}
+	return ""
+}
+
+func (x *DictionaryBytes) GetSize() uint64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *DictionaryBytes) GetFrom() uint64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
 // ModelBytes asks for the bytes [from, to) of a worker's part of a model.
 type ModelBytes struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -465,7 +542,7 @@ type ModelBytes struct {
 
 func (x *ModelBytes) Reset() {
 	*x = ModelBytes{}
-	mi := &file_parley_v1_rows_proto_msgTypes[5]
+	mi := &file_parley_v1_rows_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -477,7 +554,7 @@ func (x *ModelBytes) String() string {
 func (*ModelBytes) ProtoMessage() {}
 
 func (x *ModelBytes) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_rows_proto_msgTypes[5]
+	mi := &file_parley_v1_rows_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -490,7 +567,7 @@ func (x *ModelBytes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ModelBytes.ProtoReflect.Descriptor instead.
 func (*ModelBytes) Descriptor() ([]byte, []int) {
-	return file_parley_v1_rows_proto_rawDescGZIP(), []int{5}
+	return file_parley_v1_rows_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ModelBytes) GetWorker() uint32 {
@@ -530,7 +607,7 @@ type GetRowsReply struct {
 
 func (x *GetRowsReply) Reset() {
 	*x = GetRowsReply{}
-	mi := &file_parley_v1_rows_proto_msgTypes[6]
+	mi := &file_parley_v1_rows_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -542,7 +619,7 @@ func (x *GetRowsReply) String() string {
 func (*GetRowsReply) ProtoMessage() {}
 
 func (x *GetRowsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_rows_proto_msgTypes[6]
+	mi := &file_parley_v1_rows_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -555,7 +632,7 @@ func (x *GetRowsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRowsReply.ProtoReflect.Descriptor instead.
 func (*GetRowsReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_rows_proto_rawDescGZIP(), []int{6}
+	return file_parley_v1_rows_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetRowsReply) GetDecoding() bool {
@@ -611,7 +688,7 @@ var File_parley_v1_rows_proto protoreflect.FileDescriptor
 
 const file_parley_v1_rows_proto_rawDesc = "" +
 	"\n" +
-	"\x14parley/v1/rows.proto\x12\tparley.v1\"\xb5\x02\n" +
+	"\x14parley/v1/rows.proto\x12\tparley.v1\"\xf3\x02\n" +
 	"\x0eGetRowsRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04pass\x18\x02 \x01(\tR\x04pass\x12&\n" +
@@ -621,7 +698,10 @@ const file_parley_v1_rows_proto_rawDesc = "" +
 	"\n" +
 	"categories\x18\x13 \x01(\v2\x1c.parley.v1.CategoryPartitionH\x00R\n" +
 	"categories\x12-\n" +
-	"\x05model\x18\x14 \x01(\v2\x15.parley.v1.ModelBytesH\x00R\x05modelB\x06\n" +
+	"\x05model\x18\x14 \x01(\v2\x15.parley.v1.ModelBytesH\x00R\x05model\x12<\n" +
+	"\n" +
+	"dictionary\x18\x15 \x01(\v2\x1a.parley.v1.DictionaryBytesH\x00R\n" +
+	"dictionaryB\x06\n" +
 	"\x04wantJ\x04\b\x03\x10\x10\"\x93\x01\n" +
 	"\bRowSplit\x12\x12\n" +
 	"\x04test\x18\x01 \x01(\bR\x04test\x12\x12\n" +
@@ -644,7 +724,11 @@ const file_parley_v1_rows_proto_rawDesc = "" +
 	"\x11CategoryPartition\x12\x19\n" +
 	"\bfit_pass\x18\x01 \x01(\tR\afitPass\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x1c\n" +
-	"\tpartition\x18\x03 \x01(\rR\tpartition\"H\n" +
+	"\tpartition\x18\x03 \x01(\rR\tpartition\"Q\n" +
+	"\x0fDictionaryBytes\x12\x16\n" +
+	"\x06sha256\x18\x01 \x01(\tR\x06sha256\x12\x12\n" +
+	"\x04size\x18\x02 \x01(\x04R\x04size\x12\x12\n" +
+	"\x04from\x18\x03 \x01(\x04R\x04from\"H\n" +
 	"\n" +
 	"ModelBytes\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\rR\x06worker\x12\x12\n" +
@@ -674,33 +758,35 @@ func file_parley_v1_rows_proto_rawDescGZIP() []byte {
 	return file_parley_v1_rows_proto_rawDescData
 }
 
-var file_parley_v1_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_parley_v1_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_parley_v1_rows_proto_goTypes = []any{
 	(*GetRowsRequest)(nil),    // 0: parley.v1.GetRowsRequest
 	(*RowSplit)(nil),          // 1: parley.v1.RowSplit
 	(*RawRows)(nil),           // 2: parley.v1.RawRows
 	(*ParsedRows)(nil),        // 3: parley.v1.ParsedRows
 	(*CategoryPartition)(nil), // 4: parley.v1.CategoryPartition
-	(*ModelBytes)(nil),        // 5: parley.v1.ModelBytes
-	(*GetRowsReply)(nil),      // 6: parley.v1.GetRowsReply
+	(*DictionaryBytes)(nil),   // 5: parley.v1.DictionaryBytes
+	(*ModelBytes)(nil),        // 6: parley.v1.ModelBytes
+	(*GetRowsReply)(nil),      // 7: parley.v1.GetRowsReply
 }
 var file_parley_v1_rows_proto_depIdxs = []int32{
-	2, // 0: parley.v1.GetRowsRequest.raw:type_name -> parley.v1.RawRows
-	3, // 1: parley.v1.GetRowsRequest.shard:type_name -> parley.v1.ParsedRows
-	3, // 2: parley.v1.GetRowsRequest.run:type_name -> parley.v1.ParsedRows
-	4, // 3: parley.v1.GetRowsRequest.categories:type_name -> parley.v1.CategoryPartition
-	5, // 4: parley.v1.GetRowsRequest.model:type_name -> parley.v1.ModelBytes
-	1, // 5: parley.v1.RawRows.split:type_name -> parley.v1.RowSplit
-	1, // 6: parley.v1.ParsedRows.split:type_name -> parley.v1.RowSplit
-	0, // 7: parley.v1.Rows.Get:input_type -> parley.v1.GetRowsRequest
-	0, // 8: parley.v1.Rows.GetPart:input_type -> parley.v1.GetRowsRequest
-	6, // 9: parley.v1.Rows.Get:output_type -> parley.v1.GetRowsReply
-	6, // 10: parley.v1.Rows.GetPart:output_type -> parley.v1.GetRowsReply
-	9, // [9:11] is the sub-list for method output_type
-	7, // [7:9] is the sub-list for method input_type
-	7, // [7:7] is the sub-list for extension type_name
-	7, // [7:7] is the sub-list for extension extendee
-	0, // [0:7] is the sub-list for field type_name
+	2,  // 0: parley.v1.GetRowsRequest.raw:type_name -> parley.v1.RawRows
+	3,  // 1: parley.v1.GetRowsRequest.shard:type_name -> parley.v1.ParsedRows
+	3,  // 2: parley.v1.GetRowsRequest.run:type_name -> parley.v1.ParsedRows
+	4,  // 3: parley.v1.GetRowsRequest.categories:type_name -> parley.v1.CategoryPartition
+	6,  // 4: parley.v1.GetRowsRequest.model:type_name -> parley.v1.ModelBytes
+	5,  // 5: parley.v1.GetRowsRequest.dictionary:type_name -> parley.v1.DictionaryBytes
+	1,  // 6: parley.v1.RawRows.split:type_name -> parley.v1.RowSplit
+	1,  // 7: parley.v1.ParsedRows.split:type_name -> parley.v1.RowSplit
+	0,  // 8: parley.v1.Rows.Get:input_type -> parley.v1.GetRowsRequest
+	0,  // 9: parley.v1.Rows.GetPart:input_type -> parley.v1.GetRowsRequest
+	7,  // 10: parley.v1.Rows.Get:output_type -> parley.v1.GetRowsReply
+	7,  // 11: parley.v1.Rows.GetPart:output_type -> parley.v1.GetRowsReply
+	10, // [10:12] is the sub-list for method output_type
+	8,  // [8:10] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_rows_proto_init() }
@@ -714,6 +800,7 @@ func file_parley_v1_rows_proto_init() {
 		(*GetRowsRequest_Run)(nil),
 		(*GetRowsRequest_Categories)(nil),
 		(*GetRowsRequest_Model)(nil),
+		(*GetRowsRequest_Dictionary)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -721,7 +808,7 @@ func file_parley_v1_rows_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_rows_proto_rawDesc), len(file_parley_v1_rows_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

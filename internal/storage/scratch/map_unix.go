@@ -1,6 +1,6 @@
 //go:build unix
 
-package trainer
+package scratch
 
 import (
 	"cmp"
@@ -8,19 +8,21 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"golang.org/x/sys/unix"
+
 	"parley/internal/storage/diskspace"
 )
 
-// mappedBytes is the size of all files of mapTemporary in this process.
+// mappedBytes is the size of all files of Map in this process.
 var mappedBytes atomic.Int64
 
-// mapTemporary returns memory that the system may move to a file in dir. The file has no name, so it ends with release or
+// Map returns memory that the system may move to a file in dir. The file has no name, so it ends with release or
 // with the process. Caches on its disk give way to it, and it leaves room for the job's results.
-func mapTemporary(dir string, size int) (memory []byte, release func(), err error) {
+func Map(dir string, size int) (memory []byte, release func(), err error) {
 	if err := diskspace.Claim(cmp.Or(dir, os.TempDir()), mappedBytes.Load(), int64(size)); err != nil {
 		return nil, nil, err
 	}
-	f, err := os.CreateTemp(dir, "rows-")
+	f, err := os.CreateTemp(dir, "scratch-")
 	if err != nil {
 		return nil, nil, err
 	}
@@ -43,3 +45,5 @@ func mapTemporary(dir string, size int) (memory []byte, release func(), err erro
 		mappedBytes.Add(-int64(size))
 	}, nil
 }
+
+func adviseRandom(memory []byte) { _ = unix.Madvise(memory, unix.MADV_RANDOM) } // it is only a hint

@@ -1,0 +1,12 @@
+//go:build !unix
+
+package scratch
+
+import "errors"
+
+// Map is not supported on this system.
+func Map(string, int) (memory []byte, release func(), err error) {
+	return nil, nil, errors.ErrUnsupported
+}
+
+func adviseRandom([]byte) {}

@@ -1,0 +1,95 @@
+// Package scratch allocates large arrays in temporary files that are mapped into memory. The system keeps them in its
+// page cache while it has room, and reads them from disk otherwise, so they cannot make a process run out of memory.
+//
+// [Make] decides between the heap and a file, and the garbage collector frees its arrays. Dictionaries use that. [Map] is
+// for callers that decide for themselves. All functions are safe for concurrent use.
+package scratch
+
+import (
+	"runtime"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unsafe"
+	"weak"
+)
+
+// Region owns the memory of an array from Make. The garbage collector does not see slices of a mapped file, so whoever
+// keeps such a slice must keep its Region too. The Region of a small array is nil.
+type Region struct {
+	mapped []byte // nil if the array is on the heap
+}
+
+const (
+	// smallBytes is the size up to which an array is not worth a file.
+	smallBytes = 64 << 10
+	// unmapDelay is how long memory stays mapped after its Region was collected. That covers a slice that is still being
+	// read after the last use of its owner, such as the result of a final lookup.
+	unmapDelay = time.Minute
+)
+
+// HeapLimit returns how many bytes the arrays of Make may take on the heap together. Tests replace it.
+var HeapLimit = func() int64 { return min(256<<20, debug.SetMemoryLimit(-1)/16) }
+
+var (
+	directory            atomic.Value // a string
+	heapBytes, fileBytes atomic.Int64 // of the arrays of Make that have not been collected
+	regions              sync.Map     // of weak.Pointer[Region], by the address of the mapped memory
+)
+
+// SetDirectory says where Make creates its files. The default is the system's directory for temporary files.
+func SetDirectory(dir string) { directory.Store(dir) }
+
+// FileBytes returns the size of the arrays of Make that are in files.
+func FileBytes() int64 { return fileBytes.Load() }
+
+// Make returns n zeros. They are on the heap up to HeapLimit, and also if no file can be created, as on a read-only disk.
+func Make[T byte | int32 | uint32 | uint64](n int) ([]T, *Region) {
+	size := int64(n) * int64(unsafe.Sizeof(T(0)))
+	if size <= smallBytes {
+		return make([]T, n), nil
+	}
+	r := new(Region)
+	if heapBytes.Add(size) > HeapLimit() && r.mapFile(size) {
+		heapBytes.Add(-size)
+		return unsafe.Slice((*T)(unsafe.Pointer(&r.mapped[0])), n), r
+	}
+	runtime.AddCleanup(r, func(size int64) { heapBytes.Add(-size) }, size)
+	return make([]T, n), r
+}
+
+// mapFile gives r its memory, and reports whether that was possible.
+func (r *Region) mapFile(size int64) bool {
+	dir, _ := directory.Load().(string)
+	memory, release, err := Map(dir, int(size))
+	if err != nil {
+		return false
+	}
+	r.mapped = memory
+	regions.Store(&memory[0], weak.Make(r))
+	fileBytes.Add(size)
+	runtime.AddCleanup(r, func(address *byte) {
+		regions.Delete(address)
+		fileBytes.Add(-size)
+		time.AfterFunc(unmapDelay, release)
+	}, &memory[0])
+	return true
+}
+
+// RegionOf returns the Region of a slice that begins where an array in a file does, and nil for other slices. With it, a
+// function can keep a text without knowing where that came from.
+func RegionOf(text []byte) *Region {
+	if r, ok := regions.Load(unsafe.SliceData(text)); ok {
+		return r.(weak.Pointer[Region]).Value()
+	}
+	return nil
+}
+
+// AdviseRandom tells the system that the array will be read at random positions. When memory is short, reading ahead would
+// evict many pages for each one that is needed.
+func (r *Region) AdviseRandom() {
+	if r != nil && r.mapped != nil {
+		adviseRandom(r.mapped)
+	}
+}

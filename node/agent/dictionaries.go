@@ -1,0 +1,64 @@
+package agent
+
+import (
+	"context"
+	"errors"
+
+	"parley/datashard"
+	"parley/internal/net/rpc"
+	"parley/internal/plan"
+	"parley/internal/rows/dictionary"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// decodeTransform fetches the parts that an unpacked manifest names, and returns its transform.
+func (w *jobData) decodeTransform(m *plan.Manifest) (*datashard.DecodedTransform, error) {
+	w.fetching.Lock()
+	defer w.fetching.Unlock()
+	parts, err := w.relay().fetch(w.ctx, m.PartNames(), w.peers.list())
+	if err != nil {
+		return nil, err
+	}
+	return w.agent.config.Library.decode(m, parts)
+}
+
+// relay returns the job's partRelay.
+func (w *jobData) relay() *partRelay {
+	w.relaying.Do(func() {
+		start := func(task func(context.Context)) { w.group.Go(func() { task(w.ctx) }) }
+		w.parts = &partRelay{self: w.agent.config.Bind, ask: w.askForPiece, start: start}
+	})
+	return w.parts
+}
+
+// askForPiece implements partRelay.ask.
+func (w *jobData) askForPiece(ctx context.Context, address string, name dictionary.PartName, from uint64) ([]byte, error) {
+	want := &parleyv1.DictionaryBytes{Sha256: name.SHA256, Size: uint64(name.Size), From: from}
+	request := &parleyv1.GetRowsRequest{Job: string(w.id), Pass: w.peers.pass(), Want: &parleyv1.GetRowsRequest_Dictionary{Dictionary: want}}
+	if address != "" {
+		reply, err := w.askPeer(ctx, address, request, new([]byte))
+		return reply.GetData(), err
+	}
+	address = w.agent.config.Coordinator()
+	if address == "" {
+		return nil, errors.New("no node with the role coordinator is known")
+	}
+	conn, err := w.agent.dialer.dial(address, rpc.Data)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	reply, err := parleyv1.NewControlClient(conn).GetDictionary(ctx, request)
+	return reply.GetData(), wrap("the coordinator at "+address, err)
+}
+
+// serveDictionary responds to a request of askForPiece.
+func (w *jobData) serveDictionary(ctx context.Context, m *parleyv1.DictionaryBytes, buffer *[]byte) (*parleyv1.GetRowsReply, error) {
+	part, err := w.relay().await(ctx, dictionary.PartName{SHA256: m.GetSha256(), Size: int(m.GetSize())})
+	if part == nil {
+		return &parleyv1.GetRowsReply{Decoding: true}, err
+	}
+	*buffer = part.AppendPiece((*buffer)[:0], m.GetFrom())
+	return &parleyv1.GetRowsReply{Data: *buffer}, nil
+}

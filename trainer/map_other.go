@@ -1,9 +1,0 @@
-//go:build !unix
-
-package trainer
-
-import "errors"
-
-func mapTemporary(string, int) (memory []byte, release func(), err error) {
-	return nil, nil, errors.ErrUnsupported
-}
