@@ -267,6 +267,9 @@ func (t *fullBatchDriver) handle(r exchange.Reply) (complete, changed bool) {
 // contribute computes the members' contributions on all cores, and pushes their sum. If one fails, the others repeat
 // the round without it.
 func (t *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember) {
+	if method, ok := t.method().(ChunkPuller); ok && !t.pullChunks(ctx, method, present) {
+		return
+	}
 	compute := t.computeMembers
 	if _, ok := t.method().(TeamContributor); ok {
 		compute = t.computeTeams
@@ -300,7 +303,7 @@ func (t *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember
 // computeTeams adds the contribution of each team to the group, and reports whether all have succeeded.
 func (t *fullBatchDriver) computeTeams(present []*GroupMember) bool {
 	for _, team := range t.group.Teams(t.host.config.Plan.Job.Method().Exact) {
-		runs := buffer.Map(team, func(m *GroupMember) Assignment { return t.runs[m.ID] })
+		runs := t.assignments(team)
 		x, err := t.method().(TeamContributor).ContributeTeam(runs)
 		for _, m := range present {
 			t.runs[m.ID].ticks.Add(1)
