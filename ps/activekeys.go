@@ -134,8 +134,8 @@ func (h *activeKeys) spread(values []float32) []float32 {
 	return all
 }
 
-// unionKeys merges two ascending lists, and returns the position of each one's elements in the result.
-func unionKeys(a, b []uint32) (both []uint32, places [2][]uint32) {
+// UnionKeys merges two ascending lists, and returns the position of each one's elements in the result.
+func UnionKeys(a, b []uint32) (both []uint32, places [2][]uint32) {
 	both = make([]uint32, len(a)+len(b))
 	left, right := make([]uint32, len(a)), make([]uint32, len(b))
 	i, j, n := 0, 0, 0
@@ -158,7 +158,7 @@ func unionKeys(a, b []uint32) (both []uint32, places [2][]uint32) {
 type keyUnion struct {
 	terms  [2][]uint32 // the keys of the left and of the right team
 	both   []uint32
-	places [2][]uint32 // as unionKeys returns them
+	places [2][]uint32 // as UnionKeys returns them
 	spare  []float32   // memory for the sum, or nil while that is in use
 	used   bool        // the current round has needed this union
 }
@@ -168,7 +168,7 @@ type keyUnion struct {
 func (u *keyUnion) add(left, right *Push, slots int) (change []float32, done func()) {
 	if !slices.Equal(u.terms[0], left.Offsets) || !slices.Equal(u.terms[1], right.Offsets) {
 		u.terms = [2][]uint32{slices.Clone(left.Offsets), slices.Clone(right.Offsets)}
-		u.both, u.places = unionKeys(left.Offsets, right.Offsets)
+		u.both, u.places = UnionKeys(left.Offsets, right.Offsets)
 	}
 	n := len(u.both)
 	change = append(append(u.spare[:0], make([]float32, n*slots)...), left.Change[len(left.Offsets)*slots:]...)

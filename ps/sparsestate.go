@@ -97,7 +97,7 @@ func (t *solverState) admit(offsets []uint32) {
 		return
 	}
 	weights := t.state[:t.n]
-	keys, places := unionKeys(t.keys, offsets)
+	keys, places := UnionKeys(t.keys, offsets)
 	t.allocate(keys)
 	for i, at := range places[0] {
 		t.state[at], t.state[t.n+int(at)] = weights[i], weights[i]

@@ -9,6 +9,8 @@ import (
 // Contribution is what a team of workers gives to a round of a full-batch method.
 type Contribution struct {
 	Parts [][]float32 // by range: float32s, followed by scalars
+	// Offsets, unless it is nil, lists the columns of each part in place of the pulled ones. It is for a TeamContributor.
+	Offsets [][]uint32
 	// Scalars is the number of float64s at the end of each part (linalg.AppendWords). A part that is too short for that
 	// many consists entirely of float64s.
 	Scalars int
@@ -57,6 +59,9 @@ func (c *Contribution) join(right *Contribution) *Contribution {
 // seal completes the Parts for pushing, and returns their keys. pulled are the keys of the round.
 func (c *Contribution) seal(pulled *ColumnPartition) (keys *ColumnPartition) {
 	keys = pulled
+	if c.Offsets != nil {
+		keys = &ColumnPartition{offsets: c.Offsets}
+	}
 	if c.sparse != nil {
 		keys = c.sparse.moveTo(c)
 	}

@@ -60,6 +60,8 @@ func (h *Host) readModel(ctx context.Context, perShard bool, reader int) (e eval
 // evaluationBytes returns the least memory with which the model can be evaluated, or 0 if that depends on the rows.
 func (h *Host) evaluationBytes() int64 {
 	switch {
+	case h.config.Plan.Job.Model.About().PartsOnWorkers: // a few copies of one range, since the rest can be on disk
+		return 2 * readKeyBytes * int64(h.config.Plan.Ranges[0].Len())
 	case h.inParts():
 		return min(h.wholeModelBytes(), h.topicBatchBytes())
 	case h.readsPerShard():
@@ -100,21 +102,26 @@ func (c *Config) ReadWeights(ctx context.Context, reader int) ([]float32, error)
 	weights, ranges := make([]float32, c.Plan.Keys), c.Plan.Ranges
 	first := int(linalg.Mix(uint64(reader)) % uint64(len(ranges)))
 	for i := range ranges {
-		id, read := (first+i)%len(ranges), 0
-		dst := weights[ranges[id].Lo:ranges[id].Hi]
-		err := c.Servers.Range(ctx, param.RangeID(id), func(piece []float32) error {
-			copy(dst[min(read, len(dst)):], piece)
-			read += len(piece)
-			return nil
-		})
-		if err != nil {
+		id := (first + i) % len(ranges)
+		if err := c.ReadRange(ctx, weights[ranges[id].Lo:ranges[id].Hi], param.RangeID(id)); err != nil {
 			return nil, fmt.Errorf("read the model: %w", err)
-		}
-		if read != len(dst) {
-			return nil, param.Errorf(param.Invalid, "range %d of the model has %d parameters, not %d", id, read, len(dst))
 		}
 	}
 	return weights, nil
+}
+
+// ReadRange fills dst with the weights of a range at the end of training.
+func (c *Config) ReadRange(ctx context.Context, dst []float32, id param.RangeID) error {
+	read := 0
+	err := c.Servers.Range(ctx, id, func(piece []float32) error {
+		copy(dst[min(read, len(dst)):], piece)
+		read += len(piece)
+		return nil
+	})
+	if err == nil && read != len(dst) {
+		return param.Errorf(param.Invalid, "range %d of the model has %d parameters, not %d", id, read, len(dst))
+	}
+	return err
 }
 
 // assemble reads a model of variable size.

@@ -85,15 +85,6 @@ func (f *TensorFile) ReadFloat32(dst []float32, name string, from int64) error {
 	})
 }
 
-// Uint32 reads a whole tensor of type U32. A tensor that is absent or has another type gives param.Corrupt.
-func (f *TensorFile) Uint32(name string) ([]uint32, error) {
-	e, err := f.find(name, Uint32)
-	if err != nil {
-		return nil, err
-	}
-	return f.uint32s(name, 0, int(e.Elements()))
-}
-
 // uint32s returns n elements of a tensor of type U32, from the given one on.
 func (f *TensorFile) uint32s(name string, from int64, n int) ([]uint32, error) {
 	values := make([]uint32, n)

@@ -25,18 +25,34 @@ import (
 // replaced with force. After an error the output directory is unchanged.
 //
 // If files has a transform that names all columns, it needs no VocabularyFile: Save writes that one name at a time.
-func Save(output string, m *Model, files map[string][]byte, fill func(*Writer) error, force bool) (*Model, error) {
-	return SaveAhead(output, m, files, fill, force, nil)
+func Save(output string, m *Model, files map[string][]byte, fill func(*Writer) error, force bool, further ...TensorStream) (*Model, error) {
+	return save(output, m, files, force, nil, writeStreams(append([]TensorStream{{ParamsFile, m.Tensors, fill}}, further...)...))
+}
+
+// TensorStream is a safetensors file of a model that is written while its values arrive.
+type TensorStream struct {
+	Name    string
+	Tensors []Tensor
+	Fill    func(*Writer) error
 }
 
 // SaveAhead is Save for a model whose description is not complete yet. When all files but model.json are on the disk, it
 // calls final, unless that is nil, and takes its result in place of m. Both must have the same tensors.
 func SaveAhead(output string, m *Model, files map[string][]byte, fill func(*Writer) error, force bool, final func() (*Model, error)) (*Model, error) {
-	return save(output, m, files, force, final, func(saved *Model, dir string) error {
-		sum, err := writeParams(filepath.Join(dir, ParamsFile), saved.Tensors, fill)
-		saved.Sparse, saved.Files = nil, map[string]string{ParamsFile: sum}
-		return err
-	})
+	return save(output, m, files, force, final, writeStreams(TensorStream{ParamsFile, m.Tensors, fill}))
+}
+
+// writeStreams writes the files of a dense model, one after the other.
+func writeStreams(streams ...TensorStream) parameterFiles {
+	return func(saved *Model, dir string) (err error) {
+		saved.Sparse, saved.Files = nil, map[string]string{}
+		for _, s := range streams {
+			if saved.Files[s.Name], err = writeParams(filepath.Join(dir, s.Name), s.Tensors, s.Fill); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 }
 
 // parameterFiles writes the parameters of a model to a directory, and sets its Files to their hashes.

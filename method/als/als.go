@@ -5,16 +5,18 @@
 // Training saves the item factors as the model's parameters, and the users as Data. Package predict/recommend opens the
 // result as a Model. Users and items are indexes here; the feature transform maps their ids to these.
 //
-// All types are safe for concurrent use.
+// All types but IndexBuilder are safe for concurrent use.
 package als
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 
 	"parley/internal/artifact"
@@ -44,43 +46,44 @@ func (d *Data) Users() int { return len(d.Offsets) - 1 }
 
 func (d *Data) seenBy(user int) []uint32 { return d.Seen[d.Offsets[user]:d.Offsets[user+1]] }
 
-// AddFiles adds the extra files of a model to files, for artifact.Save. pairs is the length of Seen. It returns a
-// zeroed Data for the caller to fill. Its slices are the memory of those files, which are most of a model, and are thus
-// neither copied nor held twice.
-func AddFiles(files map[string][]byte, o Objective, users, rank, pairs int) (*Data, error) {
-	objective, err := json.Marshal(o)
-	if err != nil {
-		return nil, err
-	}
-	var header bytes.Buffer
-	_, err = artifact.NewWriter(&header, []artifact.Tensor{
+// AddFiles adds the objective to the files of a model, and returns the file of its users. The caller sets its Fill,
+// which writes UserFactors, Offsets and Seen. pairs is the length of Seen.
+func AddFiles(files map[string][]byte, o Objective, users, rank, pairs int) (_ artifact.TensorStream, err error) {
+	files[objectiveFile], err = json.Marshal(o)
+	return artifact.TensorStream{Name: usersFile, Tensors: []artifact.Tensor{
 		{Name: "factors", DType: artifact.Float32, Shape: []int64{int64(users), int64(rank)}},
 		{Name: "offsets", DType: artifact.Uint32, Shape: []int64{int64(users) + 1}},
 		{Name: "seen", DType: artifact.Uint32, Shape: []int64{int64(pairs)}},
-	})
-	if err != nil {
-		return nil, err
-	}
-	file := make([]byte, header.Len()+4*(users*rank+users+1+pairs))
-	copy(file, header.Bytes())
-	files[usersFile], files[objectiveFile] = file, objective
-	factors, indexes := file[header.Len():][:4*users*rank], buffer.View[uint32](file[header.Len()+4*users*rank:])
-	return &Data{o, buffer.View[float32](factors), indexes[:users+1], indexes[users+1:]}, nil
+	}}, err
 }
 
-// Model is a saved model in memory.
+// Model is a saved model. Its factors and seen items are valid only while it is reachable.
 type Model struct {
 	Data
 	Rank        int
 	ItemFactors []float32 // [items, rank]
 	Popularity  []float32 // for each item, the fraction of the users who have an event with it
+
+	copies *artifact.DiskCopies // nil if the model is on the heap
 }
 
-// Open reads a saved model. It validates sizes and indexes, but not the files' hashes. Any error is a param.Corrupt.
-func Open(stored *artifact.Model) (*Model, error) {
+// Open reads a saved model. It validates sizes and indexes, but not the files' hashes. limit is the memory that the
+// process may use, or 0. If the model and an index would take over half of it, they are kept in temporary files. The
+// error is param.Full if that fails, and otherwise param.Corrupt.
+func Open(stored *artifact.Model, limit int64) (*Model, error) {
 	m := &Model{Rank: stored.Sizes().Factors}
+	size, _ := stored.Bytes() // reading reports a missing file
+	size += 4 * stored.Columns * int64(m.Rank)
+	if limit > 0 && size > limit/2 {
+		m.copies = &artifact.DiskCopies{Dir: os.TempDir()}
+	}
 	err := cmp.Or(m.readItems(stored), m.readUsers(stored), m.readObjective(stored))
-	if err == nil {
+	switch full := param.KindOf(err) == param.Full; {
+	case full && size <= limit: // it is worth trying without the disk
+		return Open(stored, 0)
+	case full:
+		return nil, fmt.Errorf("%s is too large for the memory, and %w", stored.Dir(), err)
+	case err == nil:
 		err = m.check(int(stored.Columns))
 	}
 	if err != nil {
@@ -102,7 +105,15 @@ func (m *Model) readItems(stored *artifact.Model) error {
 		return err
 	}
 	defer file.Close() // the error does not matter, since the file was only read
-	m.ItemFactors, err = file.Float32("factors")
+	return readTensor(&m.ItemFactors, file, "factors", artifact.Float32, m.copies)
+}
+
+func readTensor[T float32 | uint32](dst *[]T, file *artifact.TensorFile, name string, kind artifact.DType, copies *artifact.DiskCopies) error {
+	data, err := file.Data(name, kind, copies)
+	*dst = buffer.View[T](data)
+	if err != nil && copies != nil && param.KindOf(err) != param.Corrupt {
+		return param.Errorf(param.Full, "copying it to a temporary file failed: %w: set TMPDIR to a disk with room for the model", err)
+	}
 	return err
 }
 
@@ -112,14 +123,9 @@ func (m *Model) readUsers(stored *artifact.Model) error {
 		return err
 	}
 	defer file.Close() // the error does not matter, since the file was only read
-	if m.UserFactors, err = file.Float32("factors"); err != nil {
-		return err
-	}
-	if m.Offsets, err = file.Uint32("offsets"); err != nil {
-		return err
-	}
-	m.Seen, err = file.Uint32("seen")
-	return err
+	return cmp.Or(readTensor(&m.UserFactors, file, "factors", artifact.Float32, m.copies),
+		readTensor(&m.Offsets, file, "offsets", artifact.Uint32, m.copies),
+		readTensor(&m.Seen, file, "seen", artifact.Uint32, m.copies))
 }
 
 func (m *Model) readObjective(stored *artifact.Model) error {
@@ -150,6 +156,30 @@ func (m *Model) check(items int) error {
 		}
 	}
 	return nil
+}
+
+// Item returns the factors of an item.
+func (m *Model) Item(item uint32) []float32 { return m.ItemFactors[int(item)*m.Rank:][:m.Rank] }
+
+// Index returns an index of some candidates, as IndexBuilder.Add takes them. It is on disk if the model is.
+func (m *Model) Index(candidates []uint32, vector func(item uint32) []float32) *Index {
+	defer runtime.KeepAlive(m)
+	b := IndexBuilder{Rank: m.Rank, Keep: slices.Clone[[]float32]}
+	if m.copies != nil {
+		copies := &artifact.DiskCopies{Dir: m.copies.Dir}
+		b.Keep = func(panels []float32) []float32 {
+			data, err := copies.Add(4*int64(len(panels)), func(w io.Writer) error {
+				_, err := w.Write(buffer.View[byte](panels))
+				return err
+			})
+			if err != nil { // the heap may still have room for the rest
+				return slices.Clone(panels)
+			}
+			return buffer.View[float32](data)
+		}
+	}
+	b.Add(0, m.Popularity, candidates, vector)
+	return b.Finish()
 }
 
 // User returns the query for a user's recommendations. The index -1 stands for an unknown user, whose query returns the

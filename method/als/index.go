@@ -2,10 +2,12 @@ package als
 
 import (
 	"math"
+	"runtime"
 	"slices"
 	"sync/atomic"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/gemm"
 )
 
@@ -53,36 +55,74 @@ const panelSize = 64
 // skips most of a long tail of items with small norms.
 type Index struct {
 	rank    int
-	items   int       // the number of items in the model, including those that are not candidates
-	norms   []Scored  // the candidate items with their norms, in descending order
-	panels  []float32 // their factors in the same order, as a [rank, panelSize] matrix for each panel
-	popular []Scored  // the candidates, by descending popularity
+	items   int      // the number of items in the model, including those that are not candidates
+	panels  []panel  // by descending norm of their first items
+	popular []Scored // the candidates, by descending popularity
+	owner   any      // keeps the memory of the panels valid
 
 	quantized atomic.Pointer[quantized] // nil before PrepareSingles
 }
 
-// NewIndex returns an index that recommends only the given distinct candidates, or any item if candidates is nil.
-// factors has the shape [items, rank].
+type panel struct {
+	norms   []Scored  // up to panelSize candidates with their norms, in descending order
+	factors []float32 // their factors, as a [rank, panelSize] matrix
+}
+
+// NewIndex returns an index on the heap that recommends only the given distinct candidates, or any item if candidates
+// is nil. factors has the shape [items, rank].
 func NewIndex(factors []float32, rank int, popularity []float32, candidates []uint32) *Index {
-	x := &Index{rank: rank, items: len(popularity)}
+	b := IndexBuilder{Rank: rank, Keep: slices.Clone[[]float32]}
+	b.Add(0, popularity, candidates, func(item uint32) []float32 { return factors[int(item)*rank:][:rank] })
+	return b.Finish()
+}
+
+// IndexBuilder builds an Index from runs of items. Their lengths and order change no result.
+type IndexBuilder struct {
+	Rank int
+	// Keep returns a lasting copy of some panels. The index refers to Keep, and thus to whatever owns the copies.
+	Keep func(panels []float32) []float32
+
+	index Index
+}
+
+// Add adds the run of items from first on that has the given popularity. candidates, unless it is nil, lists the distinct
+// ones that may be recommended. vector returns an item's factors, which need to be valid only until its next call. Both
+// count the items from first.
+func (b *IndexBuilder) Add(first uint32, popularity []float32, candidates []uint32, vector func(item uint32) []float32) {
+	const keptFloats = 1 << 20 // per call of Keep
+	x, size := &b.index, b.Rank*panelSize
+	x.items += len(popularity)
 	if candidates == nil {
-		for item := range uint32(x.items) {
-			candidates = append(candidates, item)
+		candidates = buffer.Sequence[uint32](len(popularity))
+	}
+	norms := make([]Scored, len(candidates))
+	for i, item := range candidates {
+		norms[i] = Scored{first + item, Norm(vector(item))}
+		x.popular = append(x.popular, Scored{first + item, popularity[item]})
+	}
+	slices.SortFunc(norms, compareScored)
+	var factors []float32
+	for some := range slices.Chunk(norms, (1+keptFloats/size)*panelSize) {
+		factors = append(factors[:0], make([]float32, (len(some)+panelSize-1)/panelSize*size)...)
+		for i, s := range some {
+			column := factors[i/panelSize*size+i%panelSize:]
+			for j, y := range vector(s.Item - first) {
+				column[j*panelSize] = y
+			}
+		}
+		kept := b.Keep(factors)
+		for items := range slices.Chunk(some, panelSize) {
+			x.panels, kept = append(x.panels, panel{items, kept[:size]}), kept[size:]
 		}
 	}
-	for _, item := range candidates {
-		x.norms = append(x.norms, Scored{item, Norm(factors[int(item)*rank:][:rank])})
-		x.popular = append(x.popular, Scored{item, popularity[item]})
-	}
-	slices.SortFunc(x.norms, compareScored)
+}
+
+// Finish returns the index, once all items have been added.
+func (b *IndexBuilder) Finish() *Index {
+	x := &b.index
+	x.rank, x.owner = b.Rank, b.Keep
+	slices.SortFunc(x.panels, func(a, b panel) int { return compareScored(a.norms[0], b.norms[0]) })
 	slices.SortFunc(x.popular, compareScored)
-	x.panels = make([]float32, (len(candidates)+panelSize)*rank)
-	for i, s := range x.norms {
-		column := x.panels[(i-i%panelSize)*rank+i%panelSize:]
-		for j, y := range factors[int(s.Item)*rank:][:rank] {
-			column[j*panelSize] = y
-		}
-	}
 	return x
 }
 
@@ -100,7 +140,8 @@ func Norm(x []float32) float32 { return float32(math.Sqrt(linalg.DotSingles(x, x
 // Top returns up to k ≥ 1 items for each query, the best first. Ties go to the lower item. A result does not depend on
 // the other queries, but many at once are faster. It runs on one core.
 func (x *Index) Top(queries []Query, k int) [][]Scored {
-	k = min(k, len(x.norms))
+	defer runtime.KeepAlive(x.owner)
+	k = min(k, len(x.popular))
 	results := make([][]Scored, len(queries))
 	var group []*selection
 	for i, q := range queries {
@@ -141,8 +182,8 @@ func (x *Index) search(active []*selection) {
 	if q := x.quantized.Load(); q != nil && len(active) == 1 {
 		skips = q.filter(active[0])
 	}
-	for first := 0; first < len(x.norms) && len(active) > 0; first += panelSize {
-		items := x.norms[first:min(first+panelSize, len(x.norms))]
+	for at := 0; at < len(x.panels) && len(active) > 0; at++ {
+		items := x.panels[at].norms
 		for i := len(active) - 1; i >= 0; i-- {
 			if last := len(active) - 1; active[i].excludes(items[0].Score) {
 				active[i] = active[last]
@@ -150,13 +191,13 @@ func (x *Index) search(active []*selection) {
 				copy(vectors[i*rank:][:rank], vectors[last*rank:])
 			}
 		}
-		if skips(first / panelSize) {
+		if skips(at) {
 			continue
 		}
 		for lo := 0; lo < len(active); lo += panelSize {
 			rows := active[lo:min(lo+panelSize, len(active))]
 			gemm.Float32(gemm.AsIs, gemm.AsIs, len(rows), panelSize, rank,
-				vectors[lo*rank:], rank, x.panels[first*rank:], panelSize, scores, panelSize)
+				vectors[lo*rank:], rank, x.panels[at].factors, panelSize, scores, panelSize)
 			for i, s := range rows {
 				s.offer(items, scores[i*panelSize:][:len(items)])
 			}

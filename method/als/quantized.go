@@ -15,11 +15,11 @@ type quantized struct {
 	steps []float32 // each panel's quantization step: a factor is within step/2 of code·step
 }
 
-func quantize(panels []float32, rank int) *quantized {
-	q := &quantized{codes: make([]int8, 0, len(panels))}
-	for panel := range slices.Chunk(panels, panelSize*rank) {
-		step := max(slices.Max(panel), -slices.Min(panel), underflow) / math.MaxInt8
-		for _, y := range panel {
+func quantize(panels []panel, rank int) *quantized {
+	q := &quantized{codes: make([]int8, 0, len(panels)*panelSize*rank)}
+	for _, p := range panels {
+		step := max(slices.Max(p.factors), -slices.Min(p.factors), underflow) / math.MaxInt8
+		for _, y := range p.factors {
 			q.codes = append(q.codes, int8(math.RoundToEven(float64(y/step))))
 		}
 		q.steps = append(q.steps, step)

@@ -1,10 +1,13 @@
 package als
 
 import (
+	"cmp"
 	"encoding/json"
 	"math"
 	"math/rand/v2"
+	"path/filepath"
 	"reflect"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -63,39 +66,68 @@ func TestSolveEqualsADenseSolve(t *testing.T) {
 	}
 }
 
-func saveAndOpen(t *testing.T, m *Model) (*Model, error) {
+func saveAndOpen(t *testing.T, m *Model, limit int64) (*Model, error) {
 	files := map[string][]byte{}
-	d, err := AddFiles(files, m.Objective, m.Users(), len(m.UserFactors)/max(1, m.Users()), len(m.Seen))
+	users, err := AddFiles(files, m.Objective, m.Users(), len(m.UserFactors)/max(1, m.Users()), len(m.Seen))
 	if err != nil {
 		t.Fatal(err)
 	}
-	copy(d.UserFactors, m.UserFactors)
-	copy(d.Offsets, m.Offsets)
-	copy(d.Seen, m.Seen)
+	users.Fill = func(w *artifact.Writer) error {
+		return cmp.Or(w.Float32(m.UserFactors), w.Uint32(m.Offsets), w.Uint32(m.Seen))
+	}
 	shape := []int64{int64(len(m.ItemFactors) / m.Rank), int64(m.Rank)}
 	stored := &artifact.Model{Kind: "als", Job: json.RawMessage("{}"), Columns: shape[0],
 		Tensors: []artifact.Tensor{{Name: "factors", DType: artifact.Float32, Shape: shape}}}
-	stored, err = artifact.Save(t.TempDir(), stored, files, func(w *artifact.Writer) error { return w.Float32(m.ItemFactors) }, false)
+	stored, err = artifact.Save(t.TempDir(), stored, files, func(w *artifact.Writer) error { return w.Float32(m.ItemFactors) }, false, users)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Open(stored)
+	return Open(stored, limit)
 }
 
 func TestSavedModelOpens(t *testing.T) {
 	want := &Model{Rank: 2, ItemFactors: []float32{1, 2, 3, 4, 5, 6}, Popularity: []float32{0.5, 0.25, 0.75}, Data: Data{
 		Objective: Objective{L2: 3, Alpha: 0.5, Confidence: Log}, UserFactors: []float32{7, 8, 0, 0, 9, 10, 11, 12},
 		Offsets: []uint32{0, 1, 1, 3, 6}, Seen: []uint32{2, 0, 2, 0, 1, 2}}}
-	got, err := saveAndOpen(t, want)
+	got, err := saveAndOpen(t, want, 0)
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Fatalf("got %+v, %v", got, err)
 	}
 	if q, unknown := got.User(2), got.User(-1); !reflect.DeepEqual(q, Query{[]float32{9, 10}, []uint32{0, 2}}) || !unknown.IsCold() {
 		t.Errorf("the queries are %v and %v", q, unknown)
 	}
+	onDisk, err := saveAndOpen(t, want, 1)
+	if err != nil || onDisk.copies == nil || !reflect.DeepEqual(onDisk.Data, want.Data) {
+		t.Fatalf("without memory: got %+v, %v", onDisk, err)
+	}
+	index, queries := onDisk.Index(nil, onDisk.Item), []Query{got.User(0)}
+	runtime.GC() // the index must outlive the model
+	if top := index.Top(queries, 3)[0]; !slices.Equal(top, []Scored{{1, 53}, {0, 23}}) {
+		t.Errorf("without memory, the top items are %v", top)
+	}
+	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "missing"))
+	if _, err := saveAndOpen(t, want, 1); param.KindOf(err) != param.Full && runtime.GOOS != "windows" {
+		t.Errorf("without memory and disk, the error is %v", err)
+	}
 	want.Seen[5] = 3
-	if _, err := saveAndOpen(t, want); param.KindOf(err) != param.Corrupt {
+	if _, err := saveAndOpen(t, want, 0); param.KindOf(err) != param.Corrupt {
 		t.Errorf("a model with an item out of range opens with the error %v", err)
+	}
+}
+
+func TestIndexOfRunsInAnyOrder(t *testing.T) {
+	const items, rank, run = 1000, 3, 200
+	r := rand.New(rand.NewPCG(1, 2))
+	factors, b := randomFactors(r, items, rank, 1), IndexBuilder{Rank: rank, Keep: slices.Clone[[]float32]}
+	for _, i := range r.Perm(items / run) {
+		b.Add(uint32(i*run), make([]float32, run), nil, func(item uint32) []float32 { return factors[(i*run+int(item))*rank:][:rank] })
+	}
+	x, all := b.Finish(), randomItems(r, items, 1)
+	for range 10 {
+		q := Query{Vector: []float32{r.Float32(), 1, -r.Float32()}}
+		if got, want := x.Top([]Query{q}, 10)[0], sortAll(factors, nil, all, q, 10); !slices.Equal(got, want) {
+			t.Fatalf("got %v, want %v", got, want)
+		}
 	}
 }
 

@@ -73,6 +73,9 @@ func (f *footprint) Spares(bytes int64) bool {
 // Admit implements trainer.Footprint.
 func (f *footprint) Admit(round, keys, evaluation int64, advice string) error {
 	kept := f.roundOnServers(keys) // its buffers outlast the training
+	if f.plan.Job.Model.About().PartsOnWorkers && !f.memory.agent.config.Embedded {
+		kept = min(round, 3*f.ranges) // a server receives about as much as a trainer pushes, and adds it up in new memory
+	}
 	round = round*f.hosts + kept
 	// Up to half of an evaluation is for parameters in transit, which the hosts do not all have at once.
 	ending := evaluation*(f.hosts+1)/2 + f.saving + kept

@@ -41,6 +41,8 @@ type parameterWriter struct {
 	norm    linalg.Norms // of the values that the penalty is on, in the order of the keys
 	l1, l2  float64
 	factors *scaling.Penalty
+
+	further []artifact.TensorStream // the files that are written after the parameters
 }
 
 // penalty returns the regularization term of the objective.

@@ -50,8 +50,8 @@ type (
 	workerModeler interface {
 		// WorkerModel returns the model of a trainer, for a kind that does not predict rows.
 		WorkerModel(*plan.Plan) trainer.WorkerModel
-		// Gather adds files to a model before it is written, from the part of each worker.
-		Gather(files map[string][]byte, j *job.Job, parts []io.Reader) error
+		// Gather adds files to a model before it is written, and returns one more that is made from the workers' parts.
+		Gather(files map[string][]byte, j *job.Job, parts []io.Reader) (artifact.TensorStream, error)
 	}
 	converter interface {
 		// Conversion returns what converts the servers' parameters to the saved ones, for a kind where the two differ.

@@ -148,7 +148,11 @@ func (w *jobRunner) completionSteps(ctx context.Context, m *parleyv1.Save, g *pa
 		steps = append(steps, func() error { return h.Finish(files, g.job, g.described, result) })
 	}
 	if h, ok := hooks.(workerModeler); ok {
-		steps = append(steps, func() error { return h.Gather(files, g.job, w.agent.partsOf(ctx, m)) })
+		steps = append(steps, func() error {
+			stream, err := h.Gather(files, g.job, w.agent.partsOf(ctx, m))
+			g.further = append(g.further, stream)
+			return err
+		})
 	}
 	if h, ok := hooks.(assembler); ok {
 		steps = append(steps, func() error { return g.assemble(ctx, h) })
@@ -178,7 +182,7 @@ func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output str
 	}
 	model, err := artifact.Save(output, g.described.Model, files,
 		// Overwrite an existing model, since a restarted coordinator repeats the order.
-		func(to *artifact.Writer) error { return g.write(ctx, to) }, true)
+		func(to *artifact.Writer) error { return g.write(ctx, to) }, true, g.further...)
 	return model, g, err
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"runtime"
 	"unicode/utf8"
 
 	"parley/datashard/format/npz"
@@ -74,6 +75,7 @@ func numpyFactors(w io.Writer, stored *artifact.Model) error {
 	if err != nil {
 		return err
 	}
+	defer runtime.KeepAlive(m)
 	userFactors, itemFactors := m.Factors()
 	users, err := factorArrays("user", m.Users, userFactors)
 	if err != nil {
@@ -93,7 +95,10 @@ func factorArrays(name string, ids *dictionary.Frozen, factors []float32) ([]npz
 	}
 	names, err := textArray(name+"_ids", texts)
 	matrix := npz.Array{Name: name + "_factors", Kind: "<f4", Shape: npz.Shape(int64(len(texts)), int64(len(factors)/len(texts))),
-		Data: func(w io.Writer) error { return binary.Write(w, binary.LittleEndian, factors) }}
+		Data: func(w io.Writer) error {
+			_, err := w.Write(buffer.View[byte](factors))
+			return err
+		}}
 	return []npz.Array{names, matrix}, err
 }
 

@@ -8,6 +8,8 @@ package recommend
 import (
 	"cmp"
 	"math"
+	"runtime"
+	"runtime/debug"
 	"slices"
 	"sync"
 
@@ -20,7 +22,7 @@ import (
 	"parley/method/als"
 )
 
-// Model is an als model in memory.
+// Model is an opened als model.
 type Model struct {
 	*feature.Events
 	saved      *als.Model
@@ -31,9 +33,10 @@ type Model struct {
 	solver func() *als.Solver
 }
 
-// Open reads a model. It does not compare hashes.
+// Open reads a model. It does not compare hashes. A model that is large for the memory limit of the Go runtime is kept
+// in temporary files.
 func Open(stored *artifact.Model) (*Model, error) {
-	saved, err := als.Open(stored)
+	saved, err := als.Open(stored, debug.SetMemoryLimit(-1))
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +57,7 @@ func Open(stored *artifact.Model) (*Model, error) {
 func (m *Model) Among(candidates []uint32) *Model {
 	limited, s := *m, m.saved
 	limited.candidates = candidates
-	limited.index = sync.OnceValue(func() *als.Index { return als.NewIndex(s.ItemFactors, s.Rank, s.Popularity, candidates) })
+	limited.index = sync.OnceValue(func() *als.Index { return s.Index(candidates, s.Item) })
 	return &limited
 }
 
@@ -71,9 +74,11 @@ func (m *Model) IncludingSeen(include bool) *Model {
 func (m *Model) Prepare() {
 	m.index().PrepareSingles()
 	m.solver()
+	runtime.KeepAlive(m)
 }
 
-// Factors returns the matrices [users, rank] and [items, rank]. The caller must not change them.
+// Factors returns the matrices [users, rank] and [items, rank]. The caller must not change them, and they are valid only
+// while m is reachable.
 func (m *Model) Factors() (users, items []float32) { return m.saved.UserFactors, m.saved.ItemFactors }
 
 // Request is a user with some events.
@@ -95,6 +100,7 @@ type Scored = als.Scored
 // the user had in training (but see IncludingSeen). The user's factors are solved from the events if any has a known item
 // (fold-in), and are otherwise the stored ones. cold counts the requests with neither, which get the most popular items.
 func (m *Model) Recommend(requests []Request, top int) (lists [][]Scored, cold int) {
+	defer runtime.KeepAlive(m)
 	queries := make([]als.Query, len(requests))
 	for i, r := range requests {
 		queries[i] = m.filtered(m.query(r))
@@ -147,6 +153,7 @@ func sumByItem(events []Event) (items []uint32, weights []float32) {
 
 // Evaluate returns how well the stored users' recommendations predict the events of requests.
 func (m *Model) Evaluate(requests []Request) *metric.Ranking {
+	defer runtime.KeepAlive(m)
 	cases := make([]als.Case, len(requests))
 	for i, r := range requests {
 		cases[i].Query = m.filtered(m.saved.User(r.User))
@@ -174,15 +181,18 @@ func (m *Model) Like(id []byte, top int) ([]Scored, error) {
 
 // similar is Like for several items. The list is nil for an item whose factors are 0.
 func (m *Model) similar(items []Scored, top int) [][]Scored {
-	rank, directions := m.saved.Rank, slices.Clone(m.saved.ItemFactors)
-	for row := range slices.Chunk(directions, rank) {
+	defer runtime.KeepAlive(m)
+	row := make([]float32, m.saved.Rank)
+	direction := func(item uint32) []float32 {
 		const tiny = 1e-30 // whose reciprocal is still finite
+		copy(row, m.saved.Item(item))
 		linalg.Scale(row, 1/max(als.Norm(row), tiny))
+		return row
 	}
-	index := als.NewIndex(directions, rank, m.saved.Popularity, m.candidates)
+	index := m.saved.Index(m.candidates, direction)
 	lists := make([][]Scored, len(items))
 	for i, s := range items {
-		q := als.Query{Vector: directions[int(s.Item)*rank:][:rank], Seen: []uint32{s.Item}}
+		q := als.Query{Vector: direction(s.Item), Seen: []uint32{s.Item}}
 		if !q.IsCold() {
 			lists[i] = index.Top([]als.Query{q}, top)[0]
 		}

@@ -3,8 +3,8 @@
 // Worker w owns the users whose index is w modulo the number of workers. Its trainer caches their events (group), and
 // in the first round of each epoch solves their vectors from scratch, given the item vectors. The parameter ranges own
 // the item vectors (itemSolver), and improve them by conjugate gradients. In each further round of the epoch, the
-// workers compute one Hessian-vector product for that. The hyperparameter search runs the same steps in memory, on a
-// sample of the users.
+// workers compute one Hessian-vector product for that. A trainer pulls and pushes only the items that its users have
+// (itemSet). The hyperparameter search runs the same steps in memory, on a sample of the users.
 //
 // An event is one row of the data. A pair is a user and an item, with all their events added up. X and Y are the
 // matrices of the user and item vectors. For SIMD, vectors are padded with zeros to a multiple of lanes, and the padded
@@ -69,5 +69,7 @@ func (m Method) Bytes(s ps.Spec) int64 {
 // NewState returns the state of a range.
 func (m Method) NewState(s ps.Spec) ps.State {
 	rank := m.Job.Model.Rank
-	return &ps.DenseState{Solver: newItemSolver(settingsOf(m.Job), int(s.Span.Lo)/rank, s.Span.Len()/rank)}
+	first := int(s.Span.Lo) / rank
+	items := newItemSolver(settingsOf(m.Job), first, s.Span.Len()/rank)
+	return &state{DenseState: ps.DenseState{Solver: items}, items: items, first: first}
 }

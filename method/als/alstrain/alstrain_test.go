@@ -4,14 +4,12 @@ import (
 	"context"
 	"math"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 
 	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/job"
 	"parley/internal/linalg"
-	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -21,24 +19,18 @@ import (
 
 const testUsers, testItems = 90, 21
 
-// rig has a log with three tastes and heavy-tailed weights. It is the data, the one range and the memory of its hosts.
+// rig has a log with three tastes and heavy-tailed weights.
 type rig struct {
 	trainer.ShardLoader
-	trainer.ServerClient
-	trainer.MemoryGuard
 	config trainer.Config
 	rows   batch.CSR
 	sums   [testUsers][testItems]float32
-	items  *itemSolver
-	limit  int64
 }
 
 func (r *rig) EachRun(_ context.Context, _ batch.KeySet, add func(batch.Selection)) error {
 	add(batch.Selection{CSR: &r.rows})
 	return nil
 }
-func (r *rig) Result(context.Context, param.RangeID) ([]float32, error) { return r.items.Result(), nil }
-func (r *rig) Limit() int64                                             { return r.limit }
 
 func check(t *testing.T, err error) {
 	t.Helper()
@@ -60,15 +52,8 @@ func newRig(t *testing.T, model string) *rig {
 	j, err := job.Parse("job.yaml", []byte(text), nil)
 	check(t, err)
 	m := &plan.Manifest{Rows: events, Users: testUsers, Columns: testItems, Shards: []plan.Shard{{Rows: events}}}
-	r.config = trainer.Config{Plan: plan.New(j, m), Train: r, Servers: r, Memory: r, TempDir: t.TempDir()}
-	r.items = newItemSolver(settingsOf(j), 0, testItems)
+	r.config = trainer.Config{Plan: plan.New(j, m), Train: r}
 	return r
-}
-
-func (r *rig) newTrainer() *workers {
-	config := r.config
-	config.Model = Hooks{}.WorkerModel(config.Plan)
-	return newWorkers(trainer.NewHost(config))
 }
 
 type assignment struct {
@@ -79,36 +64,6 @@ type assignment struct {
 func (a assignment) Worker() param.Worker   { return a.id }
 func (assignment) Context() context.Context { return context.Background() }
 func (assignment) Compute(f func())         { f() }
-
-func (r *rig) contribute(t *testing.T, w *workers, round param.Round, ids ...param.Worker) []float32 {
-	front := trainer.NewWorker(0, 1, round, trainer.NewPartitioner(w.Plan.Ranges), 1)
-	front.Pull(w.Keys(round))
-	front.Pulled(0, round, slices.Concat(r.items.Attachment()...))
-	_, err := w.Read(front)
-	check(t, err)
-	var team []trainer.Assignment
-	for _, id := range ids {
-		team = append(team, assignment{id: id})
-	}
-	c, err := w.ContributeTeam(team)
-	check(t, err)
-	return c.Parts[0]
-}
-
-// train runs all rounds on one trainer, and restores the range from a checkpoint after each.
-func (r *rig) train(t *testing.T, see func(round param.Round, sum []float32, floats int)) {
-	w := r.newTrainer()
-	for round := param.Round(0); !r.items.done; round++ {
-		sum := r.contribute(t, w, round, 0, 1, 2)
-		floats, scalars := r.items.Sums(round)
-		see(round, sum, floats)
-		check(t, scalars.Decode(sum[floats:]))
-		r.items.Step(round, sum[:floats])
-		saved := r.items.Memory().Append(nil)
-		r.items = newItemSolver(r.items.settings, 0, testItems)
-		check(t, r.items.Memory().Decode(saved))
-	}
-}
 
 // solveExactly solves n rows of one side by Cholesky, and returns them with the loss by its definition.
 func solveExactly(o settings, other []float32, n int, weight func(own, other int) float32) (own []float32, loss float64) {
@@ -137,28 +92,15 @@ func TestExactStepsGainNothingMore(t *testing.T) {
 	for _, model := range []string{"rank: 1, l2: 1, alpha: 1, confidence: binary", "rank: 5, l2: 2, alpha: 3, confidence: log",
 		"rank: 3, l2: 1e-9, alpha: 1", "rank: 40, l2: 5, alpha: 40", "rank: 8, l2: 1e6, alpha: 1"} {
 		r := newRig(t, model+", passes: 20")
-		r.train(t, func(param.Round, []float32, int) {})
-		o := r.items.settings
-		users, loss := solveExactly(o, r.items.Weights(), testUsers, func(u, i int) float32 { return r.sums[u][i] })
+		c := startCluster(t, r.config).train()
+		o, tallies := c.workers.settings, c.ranges[0].Tallies()
+		reported := tallies[19].Loss - tallies[18].Loss
+		users, loss := solveExactly(o, c.ranges[0].Weights(nil), testUsers, func(u, i int) float32 { return r.sums[u][i] })
 		_, next := solveExactly(o, users, testItems, func(i, u int) float32 { return r.sums[u][i] })
-		if !(loss < 1.002*next && math.Abs(r.items.loss/loss-1) < trainingTolerance) {
-			t.Errorf("%s: the loss is %g, was reported as %g, and an exact step gives %g", model, loss, r.items.loss, next)
+		if !(loss < 1.002*next && math.Abs(reported/loss-1) < trainingTolerance) {
+			t.Errorf("%s: the loss is %g, was reported as %g, and an exact step gives %g", model, loss, reported, next)
 		}
 	}
-}
-
-// In any round, each worker alone on a new trainer without memory contributes its part of what the team does.
-func TestSuccessorsContributeTheSame(t *testing.T) {
-	r := newRig(t, "rank: 5, l2: 2, alpha: 3, passes: 2")
-	r.train(t, func(round param.Round, want []float32, floats int) {
-		r.limit = 1
-		got := r.contribute(t, r.newTrainer(), round, 0)
-		linalg.AddMixed(got, r.contribute(t, r.newTrainer(), round, 1), floats)
-		linalg.AddMixed(got, r.contribute(t, r.newTrainer(), round, 2), floats)
-		if !slices.Equal(buffer.View[uint32](got), buffer.View[uint32](want)) {
-			t.Errorf("round %d differs", round)
-		}
-	})
 }
 
 func TestSearch(t *testing.T) {

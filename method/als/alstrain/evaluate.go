@@ -1,11 +1,13 @@
 package alstrain
 
 import (
+	"cmp"
 	"context"
 	"runtime"
 	"slices"
 	"sync"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
@@ -19,6 +21,7 @@ import (
 type evaluation struct {
 	*whitenedItems
 	config    *trainer.Config
+	memory    *arena                    // of the vectors and the index
 	index     *als.Index                // nil unless the job has data.holdout or data.test (it never has both)
 	testPairs map[param.Worker][]uint64 // each pair is the user's position in its group << 32 | the item
 }
@@ -36,10 +39,11 @@ func (c *cache) EvaluateWorkers(ctx context.Context, h *trainer.Host, workers []
 	if err := c.loadLocked(ctx, h.Config(), workers); err != nil {
 		return err
 	}
-	e, err := c.newEvaluation(ctx, h.Config(), workers)
+	e, err := c.newEvaluationLocked(ctx, h.Config(), workers)
 	if err != nil {
 		return err
 	}
+	defer runtime.KeepAlive(e.memory)
 	for _, w := range workers {
 		g := c.groups[w]
 		delete(c.groups, w)
@@ -54,22 +58,39 @@ func (c *cache) EvaluateWorkers(ctx context.Context, h *trainer.Host, workers []
 	return nil
 }
 
-func (o settings) newEvaluation(ctx context.Context, config *trainer.Config, workers []param.Worker) (*evaluation, error) {
-	p := config.Plan
-	factors, err := config.ReadWeights(ctx, int(workers[0]))
-	if err != nil {
-		return nil, err
+// newEvaluationLocked reads the final items, one range at a time. It keeps the vectors of the workers' items, and an
+// index of all items if there are events to rank. The index is on disk if memory is short.
+func (c *cache) newEvaluationLocked(ctx context.Context, config *trainer.Config, workers []param.Worker) (e *evaluation, err error) {
+	p, set := config.Plan, c.itemsOf(buffer.Map(workers, func(w param.Worker) *group { return c.groups[w] }))
+	e = &evaluation{config: config, memory: &arena{config: config}}
+	vectors := allocate[float32](e.memory, set.size*c.width())
+	if e.memory.err != nil {
+		return nil, e.memory.err
 	}
-	vectors := restride(factors, o.Rank, o.width())
-	e := &evaluation{whitenedItems: whiten(o, vectors, vectors), config: config}
-	if p.HeldOut == 0 && config.Held == nil {
-		return e, nil
+	ranks := p.HeldOut > 0 || config.Held != nil
+	index := als.IndexBuilder{Rank: c.Rank, Keep: func(panels []float32) []float32 {
+		return append(allocate[float32](e.memory, len(panels))[:0], panels...)
+	}}
+	var factors []float32
+	e.whitenedItems, err = c.scanItems(vectors, p, workers[0], set, func(id param.RangeID) ([]float32, error) {
+		factors = slices.Grow(factors[:0], p.Ranges[id].Len())[:p.Ranges[id].Len()]
+		if err := config.ReadRange(ctx, factors, id); err != nil {
+			return nil, err
+		}
+		if ranks {
+			start, err := c.fetchStart(ctx, config, id)
+			if err != nil {
+				return nil, err
+			}
+			first, _ := c.itemsIn(p.Ranges[id])
+			index.Add(uint32(first), start.popularity, nil, func(i uint32) []float32 { return row(factors, int(i), c.Rank) })
+		}
+		return restride(factors, c.Rank, c.width()), e.memory.err
+	})
+	if err != nil || !ranks {
+		return e, err
 	}
-	start, err := o.fetchStart(ctx, config)
-	if err != nil {
-		return nil, err
-	}
-	e.index = als.NewIndex(factors, o.Rank, start.popularity, nil)
+	e.index = index.Finish()
 	if config.Held != nil {
 		err = e.readTest(ctx, workers)
 	}
@@ -117,7 +138,8 @@ func (e *evaluation) evaluate(ctx context.Context, h *trainer.Host, g *group) (m
 		}
 		e.finishUsers(g, finalTolerance)
 	}
-	return summaries, newExport(g), context.Cause(ctx)
+	x, err := newExport(g)
+	return summaries, x, cmp.Or(err, context.Cause(ctx))
 }
 
 // finishUsers solves a group's users, converts them from the whitened basis to that of the saved model, and returns

@@ -2,28 +2,39 @@ package alstrain
 
 import (
 	"bufio"
-	"context"
+	"cmp"
 	"io"
 	"runtime"
+	"slices"
 
+	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
-	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/method/als"
 )
 
-// export is a worker's part of the saved model. Its sections are the number of users, the offsets into their lists of
-// seen items, those lists, and the padded user vectors, all as little-endian 32-bit words.
+// export is a worker's part of the saved model, in the order in which the model's file needs it. Its sections are the
+// numbers of users and pairs, the padded user vectors, each user's number of seen items, and the lists of those items,
+// each preceded by its length. All are little-endian 32-bit words.
 type export struct {
 	sections [][]byte
-	memory   []*arena
+	memory   *arena
 }
 
-func newExport(g *group) *export {
-	h := &g.train
-	return &export{[][]byte{buffer.View[byte]([]uint32{uint32(g.users())}), buffer.View[byte](h.offsets), buffer.View[byte](h.items), buffer.View[byte](g.vectors)},
-		[]*arena{h.memory, g.memory}}
+func newExport(g *group) (*export, error) {
+	users, pairs := g.users(), len(g.train.items)
+	words := allocate[uint32](g.memory, 2*users+pairs)
+	if g.memory.err != nil {
+		return nil, g.memory.err
+	}
+	words = words[:users]
+	for u := range users {
+		words[u] = uint32(len(g.train.itemsOf(u)))
+		words = append(append(words, words[u]), g.train.itemsOf(u)...)
+	}
+	sizes := []uint32{uint32(users), uint32(pairs)}
+	return &export{[][]byte{buffer.View[byte](sizes), buffer.View[byte](g.vectors), buffer.View[byte](words)}, g.memory}, nil
 }
 
 // ReadPart implements trainer.WorkerModel.
@@ -42,59 +53,55 @@ func (c *cache) ReadPart(dst []byte, w param.Worker, offset int64) (int, error) 
 	return 0, nil
 }
 
-// partReader reads an export, and keeps its first error.
-type partReader struct {
-	*bufio.Reader
-	offsets []uint32
-	err     error
+// exportReader reads the exports of all workers. After its first error it returns zeros.
+type exportReader struct {
+	parts []*bufio.Reader
+	words []uint32
+	err   error
 }
 
-func (r *partReader) read(words []uint32) []uint32 {
+// read returns the next n words of the export that has a user. They are valid until the next call.
+func (r *exportReader) read(user, n int) []uint32 {
+	r.words = slices.Grow(r.words[:0], n)[:n]
 	if r.err == nil {
-		_, r.err = io.ReadFull(r, buffer.View[byte](words))
+		_, r.err = io.ReadFull(r.parts[user%len(r.parts)], buffer.View[byte](r.words))
 	}
-	return words
+	if r.err != nil {
+		clear(r.words)
+	}
+	return r.words
 }
 
-// Gather reads the exports of all workers in parallel, interleaves their users into index order, and adds the resulting
-// files to a model's files.
-func (Hooks) Gather(files map[string][]byte, j *job.Job, parts []io.Reader) error {
-	o, readers := settingsOf(j), make([]partReader, len(parts))
-	err := eachPart(readers, func(w int, r *partReader) {
-		r.Reader = bufio.NewReaderSize(parts[w], 1<<20)
-		users := r.read(make([]uint32, 1))[0]
-		r.offsets = r.read(make([]uint32, users+1))
-	})
-	if err != nil {
-		return err
-	}
+// Gather adds the objective to a model's files, and returns the file of the users. That is written while the exports of
+// the workers are read, and interleaves their users into index order.
+func (Hooks) Gather(files map[string][]byte, j *job.Job, parts []io.Reader) (artifact.TensorStream, error) {
+	const bufferBytes, pieceWords = 16 << 20, 1 << 16
+	o, r := settingsOf(j), new(exportReader)
 	var users, pairs int
-	for _, r := range readers {
-		users, pairs = users+len(r.offsets)-1, pairs+int(r.offsets[len(r.offsets)-1])
+	for w, part := range parts {
+		r.parts = append(r.parts, bufio.NewReaderSize(part, min(1<<20, bufferBytes/len(parts))))
+		sizes := r.read(w, 2)
+		users, pairs = users+int(sizes[0]), pairs+int(sizes[1])
 	}
-	d, err := als.AddFiles(files, o.Objective, users, o.Rank, pairs)
-	if err != nil {
-		return err
-	}
-	for u := range users {
-		r, at := &readers[u%len(parts)], u/len(parts)
-		d.Offsets[u+1] = d.Offsets[u] + r.offsets[at+1] - r.offsets[at]
-	}
-	return eachPart(readers, func(w int, r *partReader) {
-		for u := w; u < users; u += len(parts) {
-			r.read(d.Seen[d.Offsets[u]:d.Offsets[u+1]])
+	// tensor writes the words of each user, in large pieces.
+	tensor := func(write func([]uint32) error, piece []uint32, of func(user int) []uint32) {
+		for u := 0; u < users && r.err == nil; u++ {
+			piece = append(piece, of(u)...)
+			if len(piece) >= pieceWords || u == users-1 {
+				r.err, piece = cmp.Or(r.err, write(piece)), piece[:0]
+			}
 		}
-		vector := make([]uint32, o.width())
-		for u := w; u < users; u += len(parts) {
-			copy(row(d.UserFactors, u, o.Rank), buffer.View[float32](r.read(vector)))
-		}
-	})
-}
-
-// eachPart calls read with the reader of each worker, in parallel, and returns the first error of a reader.
-func eachPart(readers []partReader, read func(w int, r *partReader)) error {
-	return parallel.Try(context.Background(), len(readers), func(_ context.Context, w int) error { // the readers have a context
-		read(w, &readers[w])
-		return readers[w].err
-	})
+	}
+	stream, err := als.AddFiles(files, o.Objective, users, o.Rank, pairs)
+	stream.Fill = func(to *artifact.Writer) error {
+		floats, offset := func(words []uint32) error { return to.Float32(buffer.View[float32](words)) }, []uint32{0}
+		tensor(floats, nil, func(u int) []uint32 { return r.read(u, o.width())[:o.Rank] })
+		tensor(to.Uint32, []uint32{0}, func(u int) []uint32 {
+			offset[0] += r.read(u, 1)[0]
+			return offset
+		})
+		tensor(to.Uint32, nil, func(u int) []uint32 { return r.read(u, int(r.read(u, 1)[0])) })
+		return r.err
+	}
+	return stream, cmp.Or(r.err, err)
 }

@@ -23,7 +23,10 @@ type arena struct {
 // allocate returns a zeroed slice of n elements. If it fails, it returns nil and records the error in a.err.
 func allocate[T any](a *arena, n int) []T {
 	var zero T
-	memory, _, err := trainer.CacheMemory(a.config, a, n*int(unsafe.Sizeof(zero)), "the events")
+	// Pushes must be on the heap, both here and on the servers, so this leaves room for twice those of a worker.
+	p := a.config.Plan
+	round := 2 * 4 * int64(p.Width) * min(p.Train.Columns, p.TrainRows/int64(p.Job.Run.Workers))
+	memory, _, err := trainer.CacheMemoryLeaving(a.config, a, n*int(unsafe.Sizeof(zero)), round, "the events and vectors")
 	a.err = cmp.Or(a.err, err)
 	ps.AdviseHugePages(buffer.View[float32](memory))
 	return buffer.View[T](memory)
@@ -37,6 +40,7 @@ type group struct {
 
 	// The remaining fields are for training. prepare allocates them.
 	memory, tileMemory *arena
+	itemBits           []uint64  // the items of train and held, as the words of an itemSet
 	extra              []float32 // for each training pair, its confidence minus 1
 	tiles              []tile    // the training pairs again, with one tile for each chunk of items
 	vectors            []float32
@@ -57,6 +61,7 @@ type tile struct {
 // chunking divides the items into chunks whose vectors fit in the CPU cache. Popular items share chunks, so that one
 // read of a user's vector serves several pairs. It affects only speed, since each item's sum keeps its order.
 type chunking struct {
+	width  int
 	chunks [][]uint32
 	places []struct{ chunk, position uint32 } // each item's chunk, and its position there
 }
@@ -65,7 +70,7 @@ func newChunking(events []int64, width int) *chunking {
 	// A chunk has at most 128 KiB of vectors. It also ends once it has half of one core's share of the events, so that
 	// the popular items do not all fall to one goroutine.
 	const chunkFloats = 1 << 15
-	c := &chunking{places: make([]struct{ chunk, position uint32 }, len(events))}
+	c := &chunking{width: width, places: make([]struct{ chunk, position uint32 }, len(events))}
 	order, share := byFrequency(events), linalg.Sum(events)/int64(2*runtime.GOMAXPROCS(0))
 	for len(order) > 0 {
 		n := 0
@@ -108,6 +113,7 @@ func (o settings) setExtra(dst, weights []float32) error {
 // prepare allocates the user vectors, computes the confidences, and sorts the training pairs into tiles.
 func (g *group) prepare(config *trainer.Config, o settings, c *chunking) error {
 	g.memory, g.tileMemory = &arena{config: config}, &arena{config: config}
+	g.itemBits = itemBits(len(c.places), g.train.items, g.held.items)
 	n := len(g.train.items)
 	g.vectors, g.extra = allocate[float32](g.memory, g.users()*o.width()), allocate[float32](g.memory, n)
 	all := tile{allocate[uint32](g.tileMemory, n), allocate[uint32](g.tileMemory, n), allocate[float32](g.tileMemory, n)}
@@ -138,15 +144,25 @@ func (g *group) prepare(config *trainer.Config, o settings, c *chunking) error {
 	return nil
 }
 
-// sumProducts sums addItemProducts over a team's groups for all items, and stores each item's result in dst(item). It
-// works on one chunk of items at a time, so that no group needs a matrix of all items.
-func (c *chunking) sumProducts(dst func(item int) []float32, team []*group, vectors []float32, target float32) {
-	width := len(vectors) / len(c.places)
+// sumProducts sums addItemProducts over a team's groups, given the vectors of a set that includes their items. It stores
+// each item's result in dst(item), which may be nil. It works on one chunk of items at a time, so that no group needs a
+// matrix of its own.
+func (c *chunking) sumProducts(dst func(item uint32) []float32, team []*group, set *itemSet, vectors []float32, target float32) {
+	width := c.width
 	parallel.Do(len(c.chunks), len(vectors)+width*len(team[0].extra), func(i int) {
 		items := c.chunks[i]
+		if !slices.ContainsFunc(items, set.has) {
+			return
+		}
 		p := borrow(len(items) * width)
 		defer blockPool.Put(p)
-		linalg.Table{Data: vectors, Width: width}.Gather(*p, items)
+		rows := make([]uint32, len(items)) // no pair reads the vector of an item outside the set, so any row will do
+		for j, item := range items {
+			if set.has(item) {
+				rows[j] = uint32(set.row(item))
+			}
+		}
+		linalg.Table{Data: vectors, Width: width}.Gather(*p, rows)
 		sum := sumOver(team, func(g *group) *[]float32 {
 			q := borrow(len(*p))
 			clear(*q)
@@ -159,7 +175,7 @@ func (c *chunking) sumProducts(dst func(item int) []float32, team []*group, vect
 		})
 		defer blockPool.Put(sum)
 		for j, item := range items {
-			copy(dst(int(item)), row(*sum, j, width))
+			copy(dst(item), row(*sum, j, width))
 		}
 	})
 }
@@ -174,11 +190,11 @@ func sumOver[T any](team []*group, of func(*group) T, add func(left, right T) T)
 	return sum
 }
 
-// popularity returns, for each item, how many of the group's users have a training event with it.
-func (g *group) popularity(items int) []float32 {
-	counts := make([]float32, items)
+// popularity returns, for each item of a set, how many of the group's users have a training event with it.
+func (g *group) popularity(set *itemSet) []float32 {
+	counts := make([]float32, set.size)
 	for _, item := range g.train.items {
-		counts[item]++
+		counts[set.row(item)]++
 	}
 	return counts
 }

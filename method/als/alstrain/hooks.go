@@ -123,10 +123,20 @@ func (Hooks) WorkerModel(p *plan.Plan) trainer.WorkerModel {
 }
 
 // Measure returns the sum of the squared norms of the item vectors. Balancing gives the user vectors the same sum, so
-// by the Cauchy-Schwarz inequality it bounds every score.
+// by the Cauchy-Schwarz inequality it bounds every score. It stops adding once it has reached minNorm.
 func (Hooks) Measure(m *artifact.Model) (measured []float64, text []byte, err error) {
-	items, err := m.Keys()
-	return []float64{linalg.SumSquares(items)}, nil, err
+	file, err := m.Params()
+	if err != nil {
+		return nil, nil, err
+	}
+	defer file.Close() // the error does not matter, since the file was only read
+	sum, piece := 0.0, make([]float32, 1<<14)
+	for at, n := int64(0), m.Tensors[0].Elements(); at < n && err == nil && sum < minNorm; at += int64(len(piece)) {
+		piece = piece[:min(int64(len(piece)), n-at)]
+		err = file.ReadFloat32(piece, m.Tensors[0].Name, at)
+		sum += linalg.SumSquares(piece)
+	}
+	return []float64{sum}, nil, err
 }
 
 // minNorm is the result of Measure below which the vectors count as shrunk to 0. Fitting even a single event takes a

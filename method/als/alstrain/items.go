@@ -28,6 +28,9 @@ func (s *sums) fields() record.Fields {
 	return record.Fields{[]float64(s.users), []float64(s.items), &s.loss}
 }
 
+// sumWords returns the length of the sums in a push.
+func (o settings) sumWords() int { return 2 * (2*o.Rank*o.Rank + 1) }
+
 func (s *sums) add(other *sums) *sums {
 	linalg.AddScaled(s.users, other.users, 1)
 	linalg.AddScaled(s.items, other.items, 1)
@@ -35,7 +38,7 @@ func (s *sums) add(other *sums) *sums {
 	return s
 }
 
-// progress is the solver's state that a range sends to the trainers after its vectors. It is the same on all ranges.
+// progress is the solver's state that a range sends to the trainers in each round. It is the same on all ranges.
 type progress struct {
 	done bool
 	// userBasis converts user vectors from the basis of whitenedItems to one in which XᵀX + l2·I is the identity. That
@@ -55,7 +58,7 @@ type epochStart struct {
 
 func (e *epochStart) fields() record.Fields { return record.Fields{&e.epoch, e.vectors, e.popularity} }
 
-// itemSolver improves the vectors of some items. It implements ps.Solver and ps.ResultState.
+// itemSolver improves the vectors of some items. It implements ps.Solver.
 type itemSolver struct {
 	settings
 	progress
@@ -92,8 +95,6 @@ func newItemSolver(o settings, first, n int) *itemSolver {
 }
 
 func (s *itemSolver) Weights() []float32 { return restride(s.vectors, s.width(), s.Rank) }
-
-func (s *itemSolver) Result() []float32 { return s.start.fields().Append(nil) }
 
 func (s *itemSolver) Memory() record.Fields {
 	return record.Fields{s.progress.fields(), s.start.fields(), &s.step, &s.last, &s.loss,

@@ -22,6 +22,12 @@ func (a square) times(b square) square {
 	return c
 }
 
+// add adds b to a, and returns a.
+func (a square) add(b square) square {
+	linalg.AddScaled(a, b, 1)
+	return a
+}
+
 func (a square) transposed() square {
 	t, k := make(square, len(a)), a.size()
 	for i := range k {
@@ -141,32 +147,43 @@ func gramOf(n, rank int, vectors func(lo, hi int) []float32) square {
 	const mostParts = 32
 	size, width := blockRows*(1+n/blockRows/mostParts), padded(rank)
 	parts := make([]square, (n+size-1)/size)
-	parallel.Spans(n, size, 16*n*width, func(first, end int) {
-		sum, product, doubles := make(square, rank*rank), make([]float32, rank*rank), make([]float64, 1024)
-		for lo := first; lo < end; lo += blockRows {
-			x := vectors(lo, min(end, lo+blockRows))
-			for i := 0; i < rank; i += stripe { // the matrix is symmetric, so a stripe of rows starts at the diagonal
-				gemm.Float32(gemm.Transposed, gemm.AsIs, min(stripe, rank-i), rank-i, len(x)/width, x[i:], width, x[i:], width, product[i*rank+i:], rank)
-			}
-			for i := 0; i < len(sum); i += len(doubles) {
-				some := product[i:min(len(sum), i+len(doubles))]
-				linalg.AddScaled(sum[i:i+len(some)], linalg.AppendDoubles(doubles[:0], some), 1)
-			}
-		}
-		parts[first/size] = sum
-	})
+	parallel.Spans(n, size, 16*n*width, func(first, end int) { parts[first/size] = blockGram(first, end, rank, vectors) })
 	sum := make(square, rank*rank)
 	parallel.Spans(len(sum), 16*rank, len(parts)*len(sum), func(lo, hi int) {
 		for _, part := range parts {
 			linalg.AddScaled(sum[lo:hi], part[lo:hi], 1)
 		}
 	})
-	for i := stripe; i < rank; i++ {
-		for j := range i {
-			sum[i*rank+j] = sum[j*rank+i]
+	return sum.mirror()
+}
+
+// blockGram is gramOf for the vectors from first up to end, on one core. The result still needs mirror.
+func blockGram(first, end, rank int, vectors func(lo, hi int) []float32) square {
+	sum, memory, doubles := make(square, rank*rank), borrow(rank*rank), make([]float64, 1024)
+	defer blockPool.Put(memory)
+	product, width := *memory, padded(rank)
+	clear(product)
+	for lo := first; lo < end; lo += blockRows {
+		x := vectors(lo, min(end, lo+blockRows))
+		for i := 0; i < rank; i += stripe { // the matrix is symmetric, so a stripe of rows starts at the diagonal
+			gemm.Float32(gemm.Transposed, gemm.AsIs, min(stripe, rank-i), rank-i, len(x)/width, x[i:], width, x[i:], width, product[i*rank+i:], rank)
+		}
+		for i := 0; i < len(sum); i += len(doubles) {
+			some := product[i:min(len(sum), i+len(doubles))]
+			linalg.AddScaled(sum[i:i+len(some)], linalg.AppendDoubles(doubles[:0], some), 1)
 		}
 	}
 	return sum
+}
+
+// mirror fills in the part of the lower triangle that blockGram skips, and returns a.
+func (a square) mirror() square {
+	for i, k := stripe, a.size(); i < k; i++ {
+		for j := range i {
+			a[i*k+j] = a[j*k+i]
+		}
+	}
+	return a
 }
 
 // restride returns a copy of vectors in which each has the length to instead of from, truncated or padded with zeros.

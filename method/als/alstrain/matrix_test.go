@@ -21,7 +21,8 @@ func TestWhiteningEqualsWholeProducts(t *testing.T) {
 		}
 		o := settings{Rank: rank}
 		o.L2 = 3
-		y := whiten(o, make([]float32, len(factors)/rank*o.width()), restride(factors, rank, o.width()))
+		vectors := restride(factors, rank, o.width())
+		y := whiten(o, o.subtreeGram(vectors).mirror(), nil, vectors, vectors)
 
 		gram, want := make([]float32, rank*rank), make([]float32, n*rank)
 		gemm.Float32(gemm.Transposed, gemm.AsIs, rank, rank, n, factors, rank, factors, rank, gram, rank)

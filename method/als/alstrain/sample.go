@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/process/panics"
@@ -114,8 +115,8 @@ func (s *sample) validate(ctx context.Context, o settings) (*metric.Ranking, err
 		var index *als.Index
 		var indexing panics.WaitGroup // indexing runs on one core, so the others solve the users meanwhile
 		weights := items.Weights()
-		indexing.Go(func() { index = als.NewIndex(weights, o.Rank, g.popularity(len(s.events)), nil) })
-		whiten(o, items.vectors, items.vectors).finishUsers(g, trainingTolerance/10)
+		indexing.Go(func() { index = als.NewIndex(weights, o.Rank, g.popularity(everyItem(len(s.events))), nil) })
+		items.whitened(items.vectors).finishUsers(g, trainingTolerance/10)
 		indexing.Wait()
 		// Users without training events get the popular items under any settings, so they cannot tell settings apart.
 		cases := slices.DeleteFunc(o.heldCases(g), func(c als.Case) bool { return len(c.Seen) == 0 })
@@ -129,20 +130,29 @@ func (s *sample) validate(ctx context.Context, o settings) (*metric.Ranking, err
 	return total, context.Cause(ctx)
 }
 
+func everyItem(items int) *itemSet {
+	return newItemSet(items, &group{itemBits: itemBits(items, buffer.Sequence[uint32](items))})
+}
+
+// whitened whitens the vectors of a solver that has all items, and keeps them in dst.
+func (s *itemSolver) whitened(dst []float32) *whitenedItems {
+	return whiten(s.settings, s.subtreeGram(s.vectors).mirror(), everyItem(len(s.start.popularity)), dst, s.vectors)
+}
+
 // fit trains a model in memory, by the same rounds as a job with one worker and one range.
 func fit(ctx context.Context, o settings, g *group, chunks *chunking) *itemSolver {
 	items := newItemSolver(o, 0, len(chunks.places))
 	pulled, pushed := make([]float32, len(items.vectors)), make([]float32, len(items.vectors))
-	dst := func(item int) []float32 { return row(pushed, item, o.width()) }
+	all, dst := everyItem(len(chunks.places)), func(item uint32) []float32 { return row(pushed, int(item), o.width()) }
 	for round := param.Round(0); !items.done && ctx.Err() == nil; round++ {
 		if items.step == 1 {
 			transform(g.vectors, g.vectors, items.userBasis)
 		}
 		if items.step == 0 {
-			items.sums = whiten(o, pulled, items.vectors).solveUsers(g, trainingTolerance)
-			chunks.sumProducts(dst, []*group{g}, pulled, 1)
+			items.sums = items.whitened(pulled).solveUsers(g, trainingTolerance)
+			chunks.sumProducts(dst, []*group{g}, all, pulled, 1)
 		} else {
-			chunks.sumProducts(dst, []*group{g}, items.directions, 0)
+			chunks.sumProducts(dst, []*group{g}, all, items.directions, 0)
 		}
 		items.Step(round, pushed)
 	}

@@ -7,8 +7,6 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 
@@ -17,6 +15,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -83,7 +82,6 @@ func everyRow(int) bool { return true }
 type cluster struct {
 	trainer.ServerClient
 	t       *testing.T
-	log     *eventLog
 	workers *workers
 	ranges  []*ps.Range
 }
@@ -98,14 +96,23 @@ func parseJob(t *testing.T, model string, overrides ...string) *job.Job {
 // newCluster starts a job. test is its data.test, or nil.
 func newCluster(t *testing.T, j *job.Job, train, test *eventLog) *cluster {
 	j, _ = Hooks{}.Shape(j, train.manifest)
-	c, p, m := &cluster{t: t, log: train}, plan.New(j, train.manifest), Method{Job: j}
-	config := trainer.Config{Plan: p, Train: train, Servers: c, Model: Hooks{}.WorkerModel(p)}
+	config := trainer.Config{Plan: plan.New(j, train.manifest), Train: train}
 	if test != nil {
 		config.Test, config.Held = test, test.manifest
 	}
-	c.workers = m.Worker(trainer.NewHost(config)).(*workers)
+	return startCluster(t, config)
+}
+
+func (c *cluster) newTrainer(config trainer.Config) *workers {
+	config.Servers, config.Model = c, Hooks{}.WorkerModel(config.Plan)
+	return newWorkers(trainer.NewHost(config))
+}
+
+func startCluster(t *testing.T, config trainer.Config) *cluster {
+	c, p, j := &cluster{t: t}, config.Plan, config.Plan.Job
+	c.workers = c.newTrainer(config)
 	for id, r := range p.Ranges {
-		spec := ps.Spec{ID: param.RangeID(id), Span: r.Span, Width: r.Width, Workers: j.Run.Workers, PerTally: p.PerEpoch, Method: m.Server(r.Span)}
+		spec := ps.Spec{ID: param.RangeID(id), Span: r.Span, Width: r.Width, Workers: j.Run.Workers, PerTally: p.PerEpoch, Method: Method{Job: j}}
 		check(t, spec.Validate())
 		c.ranges = append(c.ranges, ps.NewRange(spec))
 	}
@@ -131,7 +138,7 @@ func (c *cluster) items() *mat.Dense {
 // users returns those of the epoch in the basis of the model, after the epoch's first round.
 func (c *cluster) users() *mat.Dense {
 	w, workers := c.workers, c.workers.Plan.Job.Run.Workers
-	users := mat.NewDense(int(c.log.manifest.Users), w.Rank, nil)
+	users := mat.NewDense(int(w.Plan.Train.Users), w.Rank, nil)
 	for id, g := range w.groups {
 		own := product(matrixOf(g.vectors, w.Rank), mat.NewDense(w.Rank, w.Rank, w.items.basis).T())
 		for u := range g.users() {
@@ -141,32 +148,51 @@ func (c *cluster) users() *mat.Dense {
 	return users
 }
 
-// round runs the next round, unless the fit has ended. It reports whether it has.
-func (c *cluster) round() (done bool) {
-	w, round := c.workers, param.Round(c.ranges[0].Version())
-	front := trainer.NewWorker(0, 1, round, trainer.NewPartitioner(w.Plan.Ranges), 1)
-	for id, pull := range front.Pull(w.Keys(round)) {
-		response := c.ranges[id].Pull(ps.Pull{Term: 1, Round: round, Offsets: pull.Offsets}, 0)[0]
+// contribute returns a team's push to each range, or nil if the fit has ended.
+func (c *cluster) contribute(w *workers, round param.Round, ids ...int) (pushes []ps.Push) {
+	pull := func(id param.RangeID, offsets []uint32) []float32 {
+		response := c.ranges[id].Pull(ps.Pull{Term: 1, Round: round, Offsets: offsets}, 0)[0]
 		check(c.t, response.Err)
-		front.Pulled(param.RangeID(id), round, response.Values)
+		return response.Values
+	}
+	front := trainer.NewWorker(0, 1, round, trainer.NewPartitioner(w.Plan.Ranges), 1)
+	for _, request := range front.Pull(w.Keys(round)) {
+		front.Pulled(request.Range, round, pull(request.Range, request.Offsets))
 	}
 	done, err := w.Read(front)
 	check(c.t, err)
 	if done {
-		return true
+		return nil
 	}
-	var team []trainer.Assignment
-	for id := range w.Plan.Job.Run.Workers {
-		team = append(team, assignment{id: param.Worker(id)})
+	team := buffer.Map(ids, func(id int) trainer.Assignment { return assignment{id: param.Worker(id)} })
+	_, err = w.Select([][]trainer.Assignment{team})
+	check(c.t, err)
+	chunks, err := w.Chunks(team[0])
+	check(c.t, err)
+	for _, chunk := range chunks {
+		copy(chunk.Dst, pull(chunk.Range, chunk.Offsets))
 	}
 	sum, err := w.ContributeTeam(team)
 	check(c.t, err)
-	for id, r := range c.ranges {
-		_, err := r.Push(ps.Push{Term: 1, Others: slices.Repeat([]param.Term{1}, len(team)-1), Round: round,
-			Offsets: []uint32{}, Change: sum.Parts[id], Rows: sum.Rows, Loss: sum.Loss})
+	for id, part := range sum.Parts {
+		pushes = append(pushes, ps.Push{Worker: team[0].Worker(), Term: 1, Others: slices.Repeat([]param.Term{1}, len(team)-1), Round: round,
+			Offsets: sum.Offsets[id], Change: part, Rows: sum.Rows, Loss: sum.Loss})
+	}
+	return pushes
+}
+
+func (c *cluster) push(pushes []ps.Push) {
+	for id, p := range pushes {
+		_, err := c.ranges[id].Push(p)
 		check(c.t, err)
 	}
-	return false
+}
+
+// round runs the next round, unless the fit has ended. It reports whether it has.
+func (c *cluster) round() (done bool) {
+	pushes := c.contribute(c.workers, param.Round(c.ranges[0].Version()), buffer.Sequence[int](c.workers.Plan.Job.Run.Workers)...)
+	c.push(pushes)
+	return pushes == nil
 }
 
 func (c *cluster) train() *cluster {
@@ -302,24 +328,16 @@ func (c *cluster) finish() (map[plan.Set]*metric.Summary, *als.Data) {
 		}
 		parts = append(parts, part)
 	}
-	files := map[string][]byte{}
-	check(c.t, Hooks{}.Gather(files, w.Plan.Job, parts))
-	return total, readUsers(c.t, files["users.safetensors"])
-}
-
-func readUsers(t *testing.T, content []byte) *als.Data {
-	path, d := filepath.Join(t.TempDir(), "users"), new(als.Data)
-	check(t, os.WriteFile(path, content, 0o600))
-	file, err := artifact.OpenTensors(path)
-	check(t, err)
-	defer file.Close()
-	d.UserFactors, err = file.Float32("factors")
-	check(t, err)
-	d.Offsets, err = file.Uint32("offsets")
-	check(t, err)
-	d.Seen, err = file.Uint32("seen")
-	check(t, err)
-	return d
+	files, items := map[string][]byte{}, linalg.Singles(c.items().RawMatrix().Data)
+	users, err := Hooks{}.Gather(files, w.Plan.Job, parts)
+	check(c.t, err)
+	stored := &artifact.Model{Kind: "als", Job: []byte("{}"), Columns: w.Plan.Train.Columns,
+		Tensors: []artifact.Tensor{{Name: "factors", DType: artifact.Float32, Shape: []int64{w.Plan.Train.Columns, int64(w.Rank)}}}}
+	stored, err = artifact.Save(c.t.TempDir(), stored, files, func(to *artifact.Writer) error { return to.Float32(items) }, false, users)
+	check(c.t, err)
+	saved, err := als.Open(stored, 0)
+	check(c.t, err)
+	return total, &saved.Data
 }
 
 // itemsWithEvents returns the columns in which a row is not 0.

@@ -19,15 +19,15 @@ const (
 // steps, and no product with a dense matrix.
 type whitenedItems struct {
 	settings
-	vectors []float32
-	gram    square // YᵀY before whitening
+	set     *itemSet
+	vectors []float32 // of the items of set
+	gram    square    // YᵀY of all items, before whitening
 	basis   square
 }
 
-// whiten converts the vectors of all items to the whitened basis, and keeps them in dst, which may be vectors itself.
-func whiten(o settings, dst, vectors []float32) *whitenedItems {
-	y, width := &whitenedItems{settings: o, vectors: dst}, o.width()
-	y.gram = gramOf(len(vectors)/width, o.Rank, func(lo, hi int) []float32 { return vectors[lo*width : hi*width] })
+// whiten converts the vectors of a set to the whitened basis, and keeps them in dst, which may be vectors itself.
+func whiten(o settings, gram square, set *itemSet, dst, vectors []float32) *whitenedItems {
+	y := &whitenedItems{settings: o, set: set, vectors: dst, gram: gram}
 	_, y.basis = y.gram.factor(o.L2)
 	transform(dst, vectors, y.basis)
 	return y
@@ -39,9 +39,10 @@ func (y *whitenedItems) solveUsers(g *group, tolerance float64) *sums {
 	width, losses, result := y.width(), make([]float64, g.users()/blockRows+1), newSums(y.Rank)
 	result.users = gramOf(g.users(), y.Rank, func(lo, hi int) []float32 {
 		s, loss := y.newUserSolver(tolerance), 0.0
+		var rows []uint32
 		for u := lo; u < hi; u++ {
 			from, to := g.train.offsets[u], g.train.offsets[u+1]
-			loss += s.solve(row(g.vectors, u, width), g.train.items[from:to], g.extra[from:to])
+			loss += s.solve(row(g.vectors, u, width), y.set.rows(&rows, g.train.items[from:to]), g.extra[from:to])
 		}
 		losses[lo/blockRows] = loss
 		return g.vectors[lo*width : hi*width]
@@ -70,6 +71,9 @@ func (y *whitenedItems) newUserSolver(tolerance float64) *userSolver {
 // solve sets x to the vector of a user whose items have the confidences 1 + extra, and returns the user's loss.
 func (s *userSolver) solve(x []float32, items []uint32, extra []float32) (loss float64) {
 	clear(x)
+	if len(items) == 0 {
+		return 0
+	}
 	width, n := len(x), padded(len(items))
 	s.scores, s.changes = slices.Grow(s.scores[:0], n)[:n], slices.Grow(s.changes[:0], n)[:n]
 	clear(s.scores)

@@ -1,7 +1,6 @@
 package alstrain
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -60,39 +59,54 @@ func (c *cache) loadLocked(ctx context.Context, config *trainer.Config, workers 
 // itemsIn returns the first item of a range, and the one after its last.
 func (o settings) itemsIn(r plan.Range) (lo, hi int) { return int(r.Lo) / o.Rank, int(r.Hi) / o.Rank }
 
-// fetchStart fetches the epochStart of every range, and concatenates them. The result's epoch is -1 if the ranges are
-// in different epochs.
-func (o settings) fetchStart(ctx context.Context, config *trainer.Config) (*epochStart, error) {
-	items, width := int(config.Plan.Train.Columns), o.width()
-	all := &epochStart{vectors: make([]float32, items*width), popularity: make([]float32, items)}
-	for id, r := range config.Plan.Ranges {
-		lo, hi := o.itemsIn(r)
-		part := epochStart{vectors: all.vectors[lo*width : hi*width], popularity: all.popularity[lo:hi]}
-		words, err := config.Servers.Result(ctx, param.RangeID(id))
-		if err == nil {
-			err = part.fields().Decode(words)
-		}
+// fetchStart fetches the epochStart of a range.
+func (o settings) fetchStart(ctx context.Context, config *trainer.Config, id param.RangeID) (*epochStart, error) {
+	lo, hi := o.itemsIn(config.Plan.Ranges[id])
+	start := &epochStart{vectors: make([]float32, (hi-lo)*o.width()), popularity: make([]float32, hi-lo)}
+	words, err := config.Servers.Result(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	return start, start.fields().Decode(words)
+}
+
+// rangesFor returns all ranges, beginning with one that depends on the worker, so that trainers ask different servers.
+func rangesFor(p *plan.Plan, w param.Worker) []param.RangeID {
+	n := len(p.Ranges)
+	first := int(w) * n / p.Job.Run.Workers
+	return buffer.Map(buffer.Sequence[int](n), func(i int) param.RangeID { return param.RangeID((first + i) % n) })
+}
+
+// scanItems calls read for the vectors of one range at a time, and returns those of a set, whitened in dst.
+func (o settings) scanItems(dst []float32, p *plan.Plan, reader param.Worker, set *itemSet, read func(param.RangeID) ([]float32, error)) (*whitenedItems, error) {
+	shares, width := make([][]float32, len(p.Ranges)), o.width()
+	for _, id := range rangesFor(p, reader) {
+		vectors, err := read(id)
 		if err != nil {
 			return nil, fmt.Errorf("read the items of range %d: %w", id, err)
 		}
-		if id > 0 && part.epoch != all.epoch {
-			part.epoch = -1
-		}
-		all.epoch = part.epoch
+		lo, hi := o.itemsIn(p.Ranges[id])
+		offsets, first := set.within(lo, hi)
+		linalg.Table{Data: vectors, Width: width}.Gather(dst[first*width:][:len(offsets)*width], offsets)
+		shares[id] = o.gramShare(lo, vectors)
 	}
-	return all, nil
+	gram, err := o.joinShares(p, shares)
+	return whiten(o, gram, set, dst, dst), err
 }
 
-// workers is the trainer's side of the method, shared by all workers on one trainer. It implements trainer.FullBatch
-// and trainer.TeamContributor.
+// workers is the trainer's side of the method, shared by all workers on one trainer. It implements trainer.FullBatch,
+// trainer.TeamContributor and trainer.ChunkPuller.
 type workers struct {
 	trainer.DenseWorkers
 	*cache
 	progress
-	host   *trainer.Host
-	pulled []float32
-	// items are this epoch's whitened items. They are nil after its first round, unless a worker that has moved here
-	// needs them.
+	host    *trainer.Host
+	present []*group  // the groups of the workers in this round
+	set     *itemSet  // their items
+	pulled  []float32 // a row for each item of set
+	memory  *arena    // of pulled
+	// These are only for the first round of an epoch. items is nil until a team has whitened pulled.
+	gram    square
 	items   *whitenedItems
 	buffers trainer.BufferPool[float32]
 }
@@ -102,35 +116,94 @@ func newWorkers(h *trainer.Host) *workers {
 	return &workers{DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}, cache: c, host: h, progress: progress{userBasis: make(square, c.Rank*c.Rank)}}
 }
 
-// RoundBytes implements trainer.MemoryEstimator. A round needs four float32 matrices of all items: the responses to the
-// pull, their copies for each range, the joined copy, and the contribution.
-func (w *workers) RoundBytes(_, _ int) int64 { return 4 * 4 * w.Plan.Train.Columns * int64(w.width()) }
-
-// Resume implements trainer.TeamContributor. It has nothing to do, since a group is rebuilt when it first contributes.
+// Resume implements trainer.TeamContributor. It has nothing to do, since a group is rebuilt in its first round.
 func (w *workers) Resume(trainer.Assignment) error { return nil }
 
 // Read implements trainer.FullBatch.
 func (w *workers) Read(front *trainer.Worker) (done bool, err error) {
-	if w.pulled == nil {
-		w.pulled = make([]float32, int(w.Plan.Train.Columns)*w.width())
-	}
-	errs := make([]error, len(w.Plan.Ranges))
-	parallel.Do(len(errs), len(w.pulled), func(id int) {
-		state := &w.progress
-		if id > 0 { // all ranges send the same
-			state = &progress{userBasis: make(square, len(w.userBasis))}
+	shares := make([][]float32, len(w.Plan.Ranges))
+	for id := range shares {
+		if shares[id], err = w.fields().Cut(front.Attachment(param.RangeID(id))); err != nil {
+			return false, param.Errorf(param.Invalid, "range %d: %w", id, err)
 		}
-		lo, hi := w.itemsIn(w.Plan.Ranges[id])
-		errs[id] = front.DecodeAttachment(param.RangeID(id), w.pulled[lo*w.width():hi*w.width()], state.fields())
-	})
-	if err := cmp.Or(errs...); err != nil {
-		return false, err
 	}
 	w.items = nil
 	if w.Round%roundsPerEpoch == 0 && !w.done {
-		w.items = whiten(w.settings, w.pulled, w.pulled)
+		w.gram, err = w.joinShares(w.Plan, shares)
 	}
-	return w.done, nil
+	return w.done, err
+}
+
+// Select implements trainer.ChunkPuller. A round needs a matrix of the trainer's items, and one of each team's.
+func (w *workers) Select(teams [][]trainer.Assignment) (bytes int64, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	teams[0][0].Compute(func() { err = w.updateLocked(slices.Concat(teams...)) })
+	if err != nil {
+		return 0, err
+	}
+	w.present = w.teamLocked(slices.Concat(teams...))
+	w.set = w.itemsOf(w.present)
+	rows := w.set.size
+	for _, team := range teams {
+		rows += w.itemsOf(w.teamLocked(team)).size
+	}
+	return 4 * int64(rows*w.width()+len(teams)*len(w.Plan.Ranges)*w.sumWords()), nil
+}
+
+// pullFloats bounds the size of a response.
+const pullFloats = 1 << 18
+
+// Chunks implements trainer.ChunkPuller.
+func (w *workers) Chunks(first trainer.Assignment) (chunks []trainer.Chunk, err error) {
+	width := w.width()
+	if cap(w.pulled) < w.set.size*width {
+		w.memory = &arena{config: w.host.Config()}
+		w.pulled = allocate[float32](w.memory, w.set.size*width)
+		if w.memory.err != nil {
+			return nil, w.memory.err
+		}
+	}
+	w.pulled = w.pulled[:w.set.size*width]
+	if w.Round%roundsPerEpoch > 0 {
+		first.Compute(func() { err = w.catchUp(first) })
+	}
+	for _, id := range rangesFor(w.Plan, first.Worker()) {
+		offsets, at := w.set.within(w.itemsIn(w.Plan.Ranges[id]))
+		for some := range slices.Chunk(offsets, max(1, pullFloats/width)) {
+			chunks = append(chunks, trainer.Chunk{Range: id, Offsets: some, Dst: w.pulled[at*width:][:len(some)*width]})
+			at += len(some)
+		}
+	}
+	return chunks, err
+}
+
+// catchUp solves the users of the groups that were not on this trainer in the epoch's first round, from the item
+// vectors of the epoch's start. It overwrites pulled.
+func (w *workers) catchUp(first trainer.Assignment) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	missed := slices.DeleteFunc(slices.Clone(w.present), func(g *group) bool { return g.solved == w.epoch()+1 })
+	if len(missed) == 0 {
+		return nil
+	}
+	items, err := w.scanItems(w.pulled, w.Plan, first.Worker(), w.set, func(id param.RangeID) ([]float32, error) {
+		start, err := w.fetchStart(first.Context(), w.host.Config(), id)
+		if err != nil {
+			return nil, err
+		}
+		if start.epoch != w.epoch() {
+			return nil, param.Errorf(param.Stale, "the server has left the epoch of round %d", w.Round)
+		}
+		return start.vectors, nil
+	})
+	if err != nil {
+		return err
+	}
+	for _, g := range missed {
+		w.solve(items, g)
+	}
+	return nil
 }
 
 // Contribute implements trainer.FullBatch.
@@ -143,56 +216,65 @@ func (w *workers) ContributeTeam(members []trainer.Assignment) (c *trainer.Contr
 	members[0].Compute(func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		var team []*group
-		team, err = w.teamLocked(members)
+		team := w.teamLocked(members)
 		switch {
-		case err != nil:
+		case slices.Contains(team, nil):
+			err = param.Errorf(param.Stale, "a worker of round %d has been evaluated meanwhile", w.Round)
 		case w.Round%roundsPerEpoch == 0:
 			c = w.gradients(team)
 		default:
-			c, err = w.products(members[0].Context(), team)
+			c = w.products(team)
 		}
 	})
 	return c, err
 }
 
-// teamLocked returns the groups of a team's members. It also drops the groups of workers that have left this trainer,
-// and loads those of all that have arrived, so that one pass over the data serves them all.
-func (w *workers) teamLocked(members []trainer.Assignment) (team []*group, err error) {
+func (c *cache) teamLocked(members []trainer.Assignment) []*group {
+	return buffer.Map(members, func(a trainer.Assignment) *group { return c.groups[a.Worker()] })
+}
+
+func (c *cache) itemsOf(groups []*group) *itemSet {
+	return newItemSet(len(c.chunking.places), groups...)
+}
+
+// updateLocked drops the groups of workers that have left this trainer. It loads those of the members, and of all
+// other workers that have arrived, so that one pass over the data serves them all.
+func (w *workers) updateLocked(members []trainer.Assignment) error {
 	hosted := buffer.Map(members, func(a trainer.Assignment) param.Worker { return a.Worker() })
 	for _, s := range w.host.Status() {
 		hosted = append(hosted, s.Worker)
 	}
 	maps.DeleteFunc(w.groups, func(id param.Worker, _ *group) bool { return !slices.Contains(hosted, id) })
-	err = w.loadLocked(members[0].Context(), w.host.Config(), hosted)
-	team = buffer.Map(members, func(a trainer.Assignment) *group { return w.groups[a.Worker()] })
-	return team, err
+	return w.loadLocked(members[0].Context(), w.host.Config(), hosted)
 }
 
 func (w *workers) epoch() int { return int(w.Round / roundsPerEpoch) }
 
-func (w *workers) solve(g *group) *sums {
+func (w *workers) solve(items *whitenedItems, g *group) *sums {
 	g.solved, g.rotated = w.epoch()+1, false
-	return w.items.solveUsers(g, trainingTolerance)
+	return items.solveUsers(g, trainingTolerance)
 }
 
 // gradients solves the team's users, and returns the contribution to an epoch's first round: the events' part of the
 // items' gradients, the Gram matrices and the loss.
 func (w *workers) gradients(team []*group) *trainer.Contribution {
-	total := sumOver(team, w.solve, (*sums).add)
+	if w.items == nil {
+		w.items = whiten(w.settings, w.gram, w.set, w.pulled, w.pulled)
+	}
+	total := sumOver(team, func(g *group) *sums { return w.solve(w.items, g) }, (*sums).add)
 	c := w.contribution(team, 1)
 	c.Loss = total.loss
 	if w.Round == 0 {
 		// Omit the penalty of the initial vectors, whose length is arbitrary.
 		c.Loss -= float64(w.L2 * total.items.trace())
-		counts := sumOver(team, func(g *group) []float32 { return g.popularity(int(w.Plan.Train.Columns)) },
+		own := w.itemsOf(team)
+		counts := sumOver(team, func(g *group) []float32 { return g.popularity(own) },
 			func(left, right []float32) []float32 {
 				linalg.AddTo(left, right)
 				return left
 			})
-		for id, r := range w.Plan.Ranges {
-			lo, hi := w.itemsIn(r)
-			c.Parts[id] = append(c.Parts[id], counts[lo:hi]...)
+		for id, offsets := range c.Offsets {
+			c.Parts[id], counts = append(c.Parts[id], counts[:len(offsets)]...), counts[len(offsets):]
 		}
 	}
 	c.Append(total.fields().Append(nil))
@@ -202,48 +284,39 @@ func (w *workers) gradients(team []*group) *trainer.Contribution {
 	return c
 }
 
-// products returns the Hessian-vector products for a later round of an epoch. A group that was not on this trainer in
-// the epoch's first round solves its users now, from the item vectors of the epoch's start.
-func (w *workers) products(ctx context.Context, team []*group) (*trainer.Contribution, error) {
+// products returns the Hessian-vector products for a later round of an epoch.
+func (w *workers) products(team []*group) *trainer.Contribution {
 	for _, g := range team {
-		missed := g.solved != w.epoch()+1
-		if missed && w.items == nil {
-			start, err := w.fetchStart(ctx, w.host.Config())
-			if err != nil {
-				return nil, err
-			}
-			if start.epoch != w.epoch() {
-				return nil, param.Errorf(param.Stale, "the servers have left the epoch of round %d", w.Round)
-			}
-			w.items = whiten(w.settings, start.vectors, start.vectors)
-		}
-		if missed {
-			w.solve(g)
-		}
 		if !g.rotated {
 			transform(g.vectors, g.vectors, w.userBasis)
 			g.rotated = true
 		}
 	}
-	return w.contribution(team, 0), nil
+	return w.contribution(team, 0)
 }
 
-// contribution runs sumProducts on the pulled vectors, and returns the result as one part for each range.
+// contribution runs sumProducts on the pulled vectors, and returns the team's items as one part for each range.
 func (w *workers) contribution(team []*group, target float32) *trainer.Contribution {
-	c, width := new(trainer.Contribution), w.width()
+	c, width, own := new(trainer.Contribution), w.width(), w.itemsOf(team)
 	var firsts []int
 	for _, r := range w.Plan.Ranges {
-		lo, hi := w.itemsIn(r)
-		c.Parts, firsts = append(c.Parts, w.buffers.Get((hi-lo)*width)), append(firsts, lo)
+		offsets, first := own.within(w.itemsIn(r))
+		c.Offsets, firsts = append(c.Offsets, offsets), append(firsts, first)
+		part := w.buffers.Get(len(offsets)*(width+1) + w.sumWords()) // with room for what gradients appends
+		c.Parts = append(c.Parts, part[:len(offsets)*width])
 	}
 	c.Refs = exchange.NewRefs(len(c.Parts), func() {
-		for _, part := range c.Parts {
+		for _, part := range slices.Backward(c.Parts) { // so that each range gets its buffer again
 			w.buffers.Put(part)
 		}
 	})
-	w.chunking.sumProducts(func(item int) []float32 {
-		next, _ := slices.BinarySearch(firsts, item+1)
-		return row(c.Parts[next-1], item-firsts[next-1], width)
-	}, team, w.pulled, target)
+	w.chunking.sumProducts(func(item uint32) []float32 {
+		if !own.has(item) {
+			return nil
+		}
+		at := own.row(item)
+		next, _ := slices.BinarySearch(firsts, at+1)
+		return row(c.Parts[next-1], at-firsts[next-1], width)
+	}, team, w.set, w.pulled, target)
 	return c
 }

@@ -1,0 +1,49 @@
+package artifact
+
+import (
+	"io"
+	"os"
+	"runtime"
+
+	"parley/internal/storage/diskspace"
+)
+
+// DiskCopies owns read-only memory that is mapped from temporary files, for the parts of a model that the heap has no
+// room for. Unlike a mapping of the model's own files, it cannot be overwritten while it is in use. The memory is valid
+// only while the DiskCopies is reachable.
+type DiskCopies struct{ Dir string }
+
+// Add returns the bytes that write writes, which must be size bytes.
+func (c *DiskCopies) Add(size int64, write func(io.Writer) error) ([]byte, error) {
+	if err := diskspace.Claim(c.Dir, 0, size); err != nil || size == 0 {
+		return nil, err
+	}
+	file, err := os.CreateTemp(c.Dir, "parley-model-*")
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()         // the mapping keeps the contents
+	_ = os.Remove(file.Name()) // the file is usable in any case
+	if err := write(file); err != nil {
+		return nil, err
+	}
+	memory, err := mapMemory(file, size)
+	if err == nil {
+		runtime.AddCleanup(c, unmapMemory, memory)
+	}
+	return memory, err
+}
+
+// Data returns the bytes of a whole tensor, in copies or, if that is nil, on the heap. A tensor that is absent or has
+// another type gives param.Corrupt.
+func (f *TensorFile) Data(name string, kind DType, copies *DiskCopies) ([]byte, error) {
+	e, err := f.find(name, kind)
+	if err != nil {
+		return nil, err
+	}
+	if copies != nil {
+		return copies.Add(e.Bytes(), func(w io.Writer) error { return f.CopyData(w, e.Tensor) })
+	}
+	data := make([]byte, e.Bytes())
+	return data, f.readAt(data, e, 0)
+}
