@@ -10,7 +10,7 @@ type Limits struct {
 	Stall      time.Duration // how long a worker may make no progress although its node lives; the time doubles after each time
 	Tries      int           // transient failures of a unit, or of a worker in one round, at which the job fails
 	Checkpoint time.Duration // how long a job that is to stop waits for its last checkpoint
-	Move       time.Duration // how long the move of a range may take
+	Move       time.Duration // how long the move of a range may take, not counting its transfer or a computation
 	Takeover   time.Duration // how long a coordinator that was restarted waits for the nodes to register
 	// Return replaces Takeover if replicas can stand in for all absent nodes, so that no rollback is needed.
 	Return time.Duration

@@ -153,7 +153,8 @@ type NodeProgress struct {
 	Ranges  []RangeStatus
 	Store   string // why the node waits for a store of data, "" if it does not
 	Err     error  // why the node has given up its work on the job, such as a lack of memory
-	// Computing says that a range, replica or worker is in a computation, which orders cannot interrupt.
+	// Computing says that a range, replica or worker is in a computation, which orders cannot interrupt, or that a moving
+	// range is being sent, which has a timeout of its own.
 	Computing bool
 	Saved     float64 // the share of the parameters that the node has written to the model
 }

@@ -30,7 +30,7 @@ func (p *heartbeatTracker) beat(now time.Time) {
 // acknowledge answers a heartbeat. With the sequence 0 it only shows that the coordinator is there.
 func (x *session) acknowledge(now time.Time, sequence uint64) {
 	x.acked = now
-	ack := &parleyv1.HeartbeatAck{Sequence: sequence, DrainDelayed: x.drainDelayed}
+	ack := &parleyv1.HeartbeatAck{Sequence: sequence, DrainDelayed: x.drainDelayed, UnderLoad: x.underLoad()}
 	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: ack}})
 }
 
@@ -43,6 +43,9 @@ func (s *Server) leaseOf(x *session) time.Duration {
 	}
 	if !x.member.Server {
 		return s.config.Lease
+	}
+	if x.underLoad() {
+		return max(s.config.ServerLease, loadedLease)
 	}
 	return min(s.config.ServerLease, time.Second+4*x.heartbeat.gap)
 }
@@ -127,6 +130,7 @@ func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
 	x.acknowledge(now, h.GetSequence())
 	x.idle, x.noWorkers = h.GetIdle(), len(h.GetWorkers()) == 0
 	x.member.Counters = decodeCounters(now, h.GetCounters())
+	x.load.note(x.member, h.GetRanges())
 	x.outOfMemory = nil
 	x.ends, x.late = h.GetCertificateEnds(), h.GetCertificateLate()
 	x.memory, x.memoryLimit, x.resources = h.GetMemory(), h.GetMemoryLimit(), h.GetResources()

@@ -28,6 +28,7 @@ type session struct {
 	roles          []string
 	heartbeat      heartbeatTracker
 	overload       overloadMeter
+	load           loadMeter
 	acked          time.Time   // the time of the last acknowledgement
 	messagePending atomic.Bool // a received message has not been handled yet
 	store          string      // as in parleyv1.Heartbeat

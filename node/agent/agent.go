@@ -89,6 +89,7 @@ const (
 	heartbeatEvery = 250 * time.Millisecond
 	idleEvery      = 900 * time.Millisecond // between two heartbeats of a node without work
 	coordinatorAge = 4 * time.Second        // without an acknowledgement the coordinator is lost
+	loadedAge      = 15 * time.Second       // replaces coordinatorAge under load, when acknowledgements queue on a full link
 	retryEvery     = 50 * time.Millisecond
 	refusedEvery   = 5 * time.Second  // after a rejection, such as of a build that the coordinator does not work with
 	drainTimeout   = 30 * time.Second // limit of Drain, not counting time in which a computation delays the moves

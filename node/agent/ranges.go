@@ -2,13 +2,10 @@ package agent
 
 import (
 	"context"
-	"errors"
-	"io"
-	"math"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/semaphore"
-	"google.golang.org/grpc"
 
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
@@ -20,7 +17,6 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 	"parley/ps/optim"
-	"parley/ps/psserver"
 )
 
 // jobRanges is a parameter server's work for one job. It creates, restores, moves and replicates the job's ranges.
@@ -32,6 +28,7 @@ type jobRanges struct {
 	era      uint64     // of those that were made last
 
 	transfers *semaphore.Weighted // of new replicas
+	moving    atomic.Int32        // the transfers that a move waits for. The coordinator's timeouts pause meanwhile
 	mu        sync.Mutex
 	replicas  replicaClients
 }
@@ -133,164 +130,6 @@ func specsOf(m *parleyv1.Create) ([]ps.Spec, error) {
 
 // modes are the modes of a range by run.consistency.
 var modes = map[string]ps.ConsistencyMode{"bsp": ps.BSP, "ssp": ps.SSP, "asp": ps.ASP}
-
-// yield hands a range over to another server.
-func (w *jobRanges) yield(m *parleyv1.Yield) {
-	w.group.Go(func() {
-		id := param.RangeID(m.GetRange())
-		err := w.handOver(m)
-		if err != nil {
-			w.agent.config.Ranges.CancelMove(w.id, id)
-		} else {
-			w.agent.config.Ranges.Forget(w.id, id)
-			w.cancelReplication(id)
-		}
-		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Yielded{Yielded: &parleyv1.Yielded{Job: string(w.id),
-			Range: m.GetRange(), Fault: rpc.Fault(err)}}})
-	})
-}
-
-// handOverPiece is the number of bytes in one message of a handover.
-const handOverPiece = 1 << 20
-
-func (w *jobRanges) handOver(m *parleyv1.Yield) error {
-	conn, err := w.agent.dialer.data(m.GetTo())
-	if err != nil {
-		return err
-	}
-	stream, err := parleyv1.NewHandoverClient(conn).Adopt(w.ctx)
-	if err != nil {
-		return rpc.FromError(err)
-	}
-	y, err := w.agent.config.Ranges.Yield(w.id, param.RangeID(m.GetRange()))
-	if err != nil {
-		return err
-	}
-	return w.sendRange(stream, y, m.GetSpec(), &parleyv1.AdoptPiece{})
-}
-
-// sendRange sends the whole state of a range to another server. The first piece says whether it is a replica.
-func (w *jobRanges) sendRange(stream grpc.ClientStreamingClient[parleyv1.AdoptPiece, parleyv1.AdoptReply],
-	y *psserver.RangeTransfer, job []byte, first *parleyv1.AdoptPiece) error {
-	header, sections := y.Handover.Encode()
-	initial, _ := y.Spec.Initial.(randomInitializer)
-	first.Header = header
-	first.Create = &parleyv1.Create{Job: string(w.id), Spec: job, Era: uint64(y.Era),
-		PerTally: uint64(y.Spec.PerTally), Penalized: uint64(y.Spec.Penalized), Layers: initial.layers, Pass: y.Pass, Wide: y.Spec.Wide,
-		Ranges: []*parleyv1.Range{{Range: uint32(y.Spec.ID), Lo: uint64(y.Spec.Span.Lo), Hi: uint64(y.Spec.Span.Hi),
-			Dense: y.Spec.Dense, Width: uint32(y.Spec.Width)}}}
-	if y.Spec.Penalty != nil {
-		first.Create.Penalty = rpc.Pack(y.Spec.Penalty)
-	}
-	// After io.EOF, CloseAndRecv returns the actual error.
-	if err := sendSections(stream, first, sections); err != nil && !errors.Is(err, io.EOF) {
-		return rpc.FromError(err)
-	}
-	_, err := stream.CloseAndRecv()
-	return rpc.FromError(err)
-}
-
-func sendSections(stream grpc.ClientStreamingClient[parleyv1.AdoptPiece, parleyv1.AdoptReply], first *parleyv1.AdoptPiece, sections []ps.Section) error {
-	if err := stream.Send(first); err != nil {
-		return err
-	}
-	for _, s := range sections {
-		data := s.Data
-		for first := true; first || len(data) > 0; first = false {
-			n := min(handOverPiece, len(data))
-			if err := stream.Send(&parleyv1.AdoptPiece{Section: s.Name, Data: data[:n]}); err != nil {
-				return err
-			}
-			data = data[n:]
-		}
-	}
-	return nil
-}
-
-// HandoverService receives ranges and replicas from other servers, and writes blocks of models.
-type HandoverService struct {
-	parleyv1.UnimplementedHandoverServer
-	ranges *psserver.Server
-	agent  *Agent
-}
-
-// Adopt takes in a range.
-func (h *HandoverService) Adopt(stream grpc.ClientStreamingServer[parleyv1.AdoptPiece, parleyv1.AdoptReply]) (err error) {
-	first, err := stream.Recv()
-	if err != nil {
-		return err
-	}
-	defer h.agent.recoverCall(stream.Context(), first.GetCreate().GetJob(), &err)
-	specs, err := rangeSpecs(first.GetCreate())
-	if err != nil {
-		return err
-	}
-	if len(specs) != 1 {
-		return param.Errorf(param.Invalid, "a handover of %d ranges", len(specs))
-	}
-	id := param.JobID(first.GetCreate().GetJob())
-	sections, err := receiveSections(stream, sizeOf(specs[0]), func(received int64) error {
-		// Building the range takes memory in addition to the received data.
-		return h.ranges.CheckMemory(id, max(received, specs[0].Bytes()))
-	})
-	if err != nil {
-		return err
-	}
-	state, err := ps.DecodeHandover(first.GetHeader(), sections...)
-	if err != nil {
-		return err
-	}
-	r, err := ps.Adopt(specs[0], state)
-	if err != nil {
-		return err
-	}
-	h.ranges.Protect(id, first.GetCreate().GetPass())
-	if era := int(first.GetCreate().GetEra()); first.GetCopy() {
-		err = h.ranges.AdoptReplica(id, param.ReplicaView(first.GetView()), era, r)
-	} else {
-		err = h.ranges.Adopt(id, era, r)
-	}
-	if err != nil {
-		return err
-	}
-	return stream.SendAndClose(&parleyv1.AdoptReply{})
-}
-
-// sizeOf returns an upper bound on the bytes of a range that is handed over: the state of its keys, the data to
-// reconstruct its previous version, and one contribution from each worker. The state of a full-batch method need not
-// follow its keys, as with the histograms and the log of boosted trees, so only the node's memory bounds it.
-func sizeOf(s ps.Spec) int {
-	if s.FullBatch() != nil {
-		return math.MaxInt
-	}
-	return 1<<20 + s.Span.Len()*(4*s.Slots()+8)*(2+s.Workers)
-}
-
-// receiveSections reads up to limit bytes, as long as fits accepts their number.
-func receiveSections(stream grpc.ClientStreamingServer[parleyv1.AdoptPiece, parleyv1.AdoptReply], limit int,
-	fits func(received int64) error) (sections []ps.Section, err error) {
-	for received := 0; ; {
-		m, err := stream.Recv()
-		if errors.Is(err, io.EOF) {
-			return sections, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		received += len(m.GetData()) + len(m.GetSection())
-		if received > limit {
-			return nil, param.Errorf(param.Invalid, "the received range exceeds its maximum size")
-		}
-		if err := fits(int64(received)); err != nil {
-			return nil, err
-		}
-		if n := len(sections); n == 0 || sections[n-1].Name != m.GetSection() {
-			sections = append(sections, ps.Section{Name: m.GetSection()})
-		}
-		last := &sections[len(sections)-1]
-		last.Data = append(last.Data, m.GetData()...)
-	}
-}
 
 func (w *jobRanges) fence(m *parleyv1.FenceOrder) {
 	answer := &parleyv1.Fenced{Job: string(w.id)}

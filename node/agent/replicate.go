@@ -96,19 +96,20 @@ func (w *jobRanges) startReplication(ctx context.Context, m *parleyv1.CopyOrder,
 		}
 		defer w.transfers.Release(1)
 	}
-	conn, err := w.agent.dialer.data(m.GetTo())
-	if err != nil {
-		return err
-	}
 	id, held := param.RangeID(m.GetRange()), w.agent.config.Ranges
 	y, frozen, err := held.BeginReplica(ctx, w.id, id, psserver.ReplicaOptions{Whole: m.GetWhole()})
 	if err != nil {
 		return err
 	}
 	y.Handover.Snapshot = frozen.Snapshot()
-	stream, err := parleyv1.NewHandoverClient(conn).Adopt(ctx)
+	stream, err := w.openTransfer(ctx, m.GetTo())
 	if err != nil {
-		return rpc.FromError(err)
+		return err
+	}
+	defer stream.stop()
+	if m.GetWhole() {
+		w.moving.Add(1)
+		defer w.moving.Add(-1)
 	}
 	if err := w.sendRange(stream, y, m.GetSpec(), &parleyv1.AdoptPiece{Copy: true, View: m.GetView()}); err != nil {
 		return err

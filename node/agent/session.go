@@ -31,7 +31,8 @@ type session struct {
 	poll    chan struct{} // capacity 1: a heartbeat is due now
 	group   sync.WaitGroup
 	closed  atomic.Bool
-	mu      sync.Mutex // guards acked and unacked
+	loaded  atomic.Bool // as UnderLoad in the last parleyv1.HeartbeatAck
+	mu      sync.Mutex  // guards acked and unacked
 	acked   time.Time
 	unacked []unackedRejection // rejections that the coordinator has not acknowledged
 	told    map[jobEra]int     // used only by heartbeats: tallies that were sent
@@ -114,7 +115,7 @@ func (s *session) checkLease(now time.Time, passed time.Duration, address string
 	if passed > 2*heartbeatEvery {
 		s.acked = s.acked.Add(passed - heartbeatEvery) // this process was stopped or overloaded, not the coordinator
 	}
-	if silent := now.Sub(s.acked); silent > coordinatorAge {
+	if silent := now.Sub(s.acked); silent > loadedAge || silent > coordinatorAge && !s.loaded.Load() {
 		return param.Errorf(param.Retryable, "the coordinator has not answered for %v", silent.Round(time.Millisecond))
 	}
 	if s.agent.config.Replaced(address) {
@@ -191,7 +192,7 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 			h.Saved[string(w.id)] = p.share()
 		}
 		host := w.trainer()
-		if host != nil && host.Computing() {
+		if host != nil && host.Computing() || w.ranges.moving.Load() > 0 {
 			h.Computing = append(h.Computing, string(w.id))
 		}
 		for _, x := range w.status() {
@@ -262,6 +263,7 @@ func (s *session) handle(m *parleyv1.CoordinatorMessage) {
 		s.agent.register.Do(func() { close(s.agent.registered) })
 	case *parleyv1.CoordinatorMessage_Ack:
 		s.acknowledge(b.Ack.GetSequence())
+		s.loaded.Store(b.Ack.GetUnderLoad())
 		s.agent.drainDelayed.Store(b.Ack.GetDrainDelayed())
 	case *parleyv1.CoordinatorMessage_Poll:
 		s.beatNow()

@@ -676,7 +676,7 @@ type Heartbeat struct {
 	CertificateEnds int64                  `protobuf:"varint,8,opt,name=certificate_ends,json=certificateEnds,proto3" json:"certificate_ends,omitempty"`                                  // seconds since 1970; 0: the cluster has no keys
 	CertificateLate bool                   `protobuf:"varint,9,opt,name=certificate_late,json=certificateLate,proto3" json:"certificate_late,omitempty"`                                  // it should have been renewed by now
 	Failed          map[string]*Fault      `protobuf:"bytes,10,rep,name=failed,proto3" json:"failed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by job: why the node has given up its work on it
-	Computing       []string               `protobuf:"bytes,11,rep,name=computing,proto3" json:"computing,omitempty"`                                                                     // jobs for which a range, replica or worker is computing now
+	Computing       []string               `protobuf:"bytes,11,rep,name=computing,proto3" json:"computing,omitempty"`                                                                     // jobs for which a range, replica or worker is computing now, or a range is being sent
 	Resources       *Resources             `protobuf:"bytes,50,opt,name=resources,proto3" json:"resources,omitempty"`                                                                     // unset until they are measured
 	Counters        *Counters              `protobuf:"bytes,51,opt,name=counters,proto3" json:"counters,omitempty"`
 	Saved           map[string]float64     `protobuf:"bytes,52,rep,name=saved,proto3" json:"saved,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"` // by job: the share of its parameters that the node has written to the model
@@ -3670,6 +3670,7 @@ type HeartbeatAck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Sequence      uint64                 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	DrainDelayed  bool                   `protobuf:"varint,2,opt,name=drain_delayed,json=drainDelayed,proto3" json:"drain_delayed,omitempty"` // the node's work cannot move until a computation has ended
+	UnderLoad     bool                   `protobuf:"varint,3,opt,name=under_load,json=underLoad,proto3" json:"under_load,omitempty"`          // the node has a longer lease, so it should also wait longer for the coordinator
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3714,6 +3715,13 @@ func (x *HeartbeatAck) GetSequence() uint64 {
 func (x *HeartbeatAck) GetDrainDelayed() bool {
 	if x != nil {
 		return x.DrainDelayed
+	}
+	return false
+}
+
+func (x *HeartbeatAck) GetUnderLoad() bool {
+	if x != nil {
+		return x.UnderLoad
 	}
 	return false
 }
@@ -5933,10 +5941,12 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1a\n" +
 	"\bprotocol\x18\x03 \x01(\rR\bprotocol\x12\x16\n" +
-	"\x06pieces\x18\x04 \x01(\bR\x06pieces\"O\n" +
+	"\x06pieces\x18\x04 \x01(\bR\x06pieces\"n\n" +
 	"\fHeartbeatAck\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12#\n" +
-	"\rdrain_delayed\x18\x02 \x01(\bR\fdrainDelayed\"\x98\x01\n" +
+	"\rdrain_delayed\x18\x02 \x01(\bR\fdrainDelayed\x12\x1d\n" +
+	"\n" +
+	"under_load\x18\x03 \x01(\bR\tunderLoad\"\x98\x01\n" +
 	"\x04Scan\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\fR\x04spec\x12+\n" +
