@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 
 	"parley/internal/feature"
@@ -46,7 +47,10 @@ func (x *fitter) add(from *member, r FitResponse) {
 	case set.IsSample():
 		x.sampled(set, from, r.Fit)
 	case set == plan.SetCategories:
-		merge("data.train", func() error { return datastats.AddReduced(f.train, f.test, r.Fit) })
+		merge("data.train", func() error {
+			defer runtime.KeepAlive(r.Memory)
+			return datastats.AddReduced(f.train, f.test, r.Fit)
+		})
 	case set == plan.SetSplit:
 		merge("data.train", func() error { return f.search.Add(r.Fit) })
 	case set == plan.SetTest:

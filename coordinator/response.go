@@ -7,6 +7,7 @@ import (
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/storage/scratch"
 )
 
 // Response is a message from a node to the machine: the result of an Order, or the status of the node's
@@ -78,6 +79,7 @@ type FitResponse struct {
 	Bad    []plan.BadRow
 	Cached bool // the trainer had some of this job's results in its cache, so its time says nothing about its speed
 	Err    error
+	Memory *scratch.Region // the owner of Fit, if that is a merged partition of the categories
 }
 
 // WorkerEnded says that a trainer no longer runs a worker: it was released at the end of a

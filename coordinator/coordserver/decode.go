@@ -9,6 +9,7 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/storage/scratch"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -173,6 +174,7 @@ func decodeFitted(m *parleyv1.Fitted) (coordinator.FitResponse, error) {
 	if f.Err != nil {
 		return f, nil
 	}
+	f.Memory = scratch.RegionOf(f.Fit)
 	f.Merged = buffer.Map(m.GetMerged(), rpc.FromUnit)
 	return f, rpc.Unpack(m.GetBad(), &f.Bad)
 }

@@ -13,14 +13,21 @@ import (
 
 func (s *Server) receive(stream parleyv1.Control_SessionServer, x *session) error {
 	var pieces rpc.Reassembler
+	var attached rpc.Attachment
 	for {
 		m, err := stream.Recv()
 		if err != nil {
 			return err
 		}
 		x.messagePending.Store(true)
-		if p := m.GetPiece(); p != nil {
+		switch p := m.GetPiece(); {
+		case p.GetAttachment() > 0:
+			err = attached.Add(p)
+			x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: &parleyv1.HeartbeatAck{Attachment: true}}})
+		case p != nil:
 			err = pieces.Add(p, m)
+		default:
+			err = attached.Restore(m)
 		}
 		if err == nil {
 			err = s.handle(x, m)

@@ -22,7 +22,7 @@ type categoryCounts struct {
 	// runs have further categories: those of the partitions that trainers have merged and sorted. No rows are counted
 	// after these have arrived. To read the categories in both places, use all or sorted.
 	runs   []dictionary.StoredRun
-	inRuns int // the number of their categories
+	inRuns dictionary.Tally
 	// singles describes further categories, which occur once and whose names were dropped (CategoryReducer).
 	singles coltype.CategoryStats
 }
@@ -31,14 +31,35 @@ type categoryCounts struct {
 func (d *categoryCounts) distinct() int { return d.named() + int(d.singles.Distinct) }
 
 // named returns the number of categories without the singles.
-func (d *categoryCounts) named() int { return len(d.byID) + d.inRuns }
+func (d *categoryCounts) named() int { return len(d.byID) + d.inRuns.Keys }
 
 // namedRows returns the sum of their counts.
-func (d *categoryCounts) namedRows() (rows int64) {
-	for _, n := range d.all {
-		rows += n
+func (d *categoryCounts) namedRows() int64 { return d.tally().Rows - d.singles.Distinct }
+
+// tally sums up all categories, including the singles.
+func (d *categoryCounts) tally() dictionary.Tally {
+	t, singles := d.inRuns, d.singles.Distinct
+	t.Merge(dictionary.Tally{Keys: int(singles), Bytes: d.singles.Bytes, Rows: singles, Once: singles})
+	for id, n := range d.byID {
+		t.Add(d.names.Key(id), n)
 	}
-	return rows
+	return t
+}
+
+// rowsOf returns the count of a named category, or 0.
+func (d *categoryCounts) rowsOf(name []byte) int64 {
+	for id, n := range d.byID {
+		if string(d.names.Key(id)) == string(name) {
+			return n
+		}
+	}
+	for _, run := range d.runs {
+		m := dictionary.MergeStored([]dictionary.StoredRun{run})
+		if m.Valid() && partitionOf(m.Key()) == partitionOf(name) && m.SkipTo(name) {
+			return m.Count()
+		}
+	}
+	return 0
 }
 
 // all yields the named categories and their counts, in no particular order. A name is valid until the next one.
@@ -276,7 +297,7 @@ func (d *categoryCounts) mergeFew(e *categoryCounts) {
 			d.byID = append(d.byID, n)
 		}
 	}
-	d.runs, d.inRuns = nil, 0
+	d.runs, d.inRuns = nil, dictionary.Tally{}
 	d.merge(e)
 }
 

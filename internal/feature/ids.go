@@ -77,7 +77,7 @@ type idSet struct {
 
 // extend adds a merged partition.
 func (s *idSet) extend(run dictionary.StoredRun) error {
-	if _, _, ok := run.Measure(); !ok || s.others.Len() > 0 {
+	if _, ok := run.Measure(); !ok || s.others.Len() > 0 {
 		return errDamaged
 	}
 	s.runs = append(s.runs, run)

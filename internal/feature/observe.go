@@ -217,13 +217,7 @@ func (f *Fit) Frequencies(t *Transform, top, longest int) (all []Frequencies) {
 }
 
 func (d *categoryCounts) frequencies(name string, top, longest int) Frequencies {
-	out := Frequencies{Name: name, Rows: d.singles.Distinct}
-	for value, n := range d.all {
-		out.Rows += n
-		if string(value) == missing {
-			out.Missing = n
-		}
-	}
+	out := Frequencies{Name: name, Rows: d.tally().Rows, Missing: d.rowsOf([]byte(missing))}
 	eligible := func(value []byte) bool { return len(value) <= longest && string(value) != missing }
 	out.Values, out.Counts = d.mostFrequent(top, eligible)
 	return out

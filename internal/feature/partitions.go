@@ -249,13 +249,14 @@ func (f *Fit) Reuse(old *Fit) {
 	}
 }
 
-// AttachCategories adds a merged partition to f, which must not have any other counts of that partition.
+// AttachCategories adds a merged partition to f, which must not have any other counts of that partition. It keeps no
+// reference to the bytes.
 func (f *Fit) AttachCategories(partition []byte) error {
 	f.all = nil
 	positions := f.plan.partitioned()
 	return eachMerged(partition, func(s *partitionSection) error {
 		if len(s.terms) > 0 {
-			return f.attachTerms(s.terms)
+			return f.attachTerms(slices.Clone(s.terms))
 		}
 		if s.source.ids && f.events != nil {
 			return f.events.of(s.source).extend(s.run)
@@ -286,13 +287,14 @@ func (f *Fit) AttachCategories(partition []byte) error {
 
 // extend adds the values of a merged section, none of which d has.
 func (d *categoryCounts) extend(s *partitionSection) error {
-	values, size, ok := s.run.Measure()
+	tally, ok := s.run.Measure()
 	if !ok || len(s.counts) > 0 {
 		return errDamaged
 	}
-	d.runs, d.inRuns = append(d.runs, s.run), d.inRuns+values
+	d.runs = append(d.runs, s.run)
+	d.inRuns.Merge(tally)
 	d.singles.Merge(s.dropped)
-	if d.room -= size + s.dropped.Bytes; s.full || d.full || d.room < 0 || d.distinct() > d.limit {
+	if d.room -= tally.Bytes + s.dropped.Bytes; s.full || d.full || d.room < 0 || d.distinct() > d.limit {
 		d.forget()
 	}
 	return nil

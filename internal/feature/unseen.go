@@ -124,12 +124,9 @@ func (n *unseenCategoryStats) notable(share float64) bool {
 // unseenCategoriesOf counts the test rows whose category is known neither from training nor to the earlier model of a
 // warm start, which b then includes. A count that is not notable may be too high.
 func unseenCategoriesOf(b *fittedFeature, warm bool, train, test *categoryCounts) (n unseenCategoryStats) {
-	n.trained, n.once = train.singles.Distinct, train.singles.Distinct
-	n.rows, n.unseen = test.singles.Distinct+test.namedRows(), test.singles.Distinct // singles do not occur in training
-	for _, rows := range train.all {
-		n.trained += rows
-		n.once += int64(bit(rows == 1))
-	}
+	trained := train.tally()
+	n.trained, n.once = trained.Rows, trained.Once
+	n.rows, n.unseen = test.tally().Rows, test.singles.Distinct // singles do not occur in training
 	bound := n
 	test.eachAbsentFrom(train, bound.add)
 	if !bound.notable(0) { // this spares building the index of b, which can only lower the count

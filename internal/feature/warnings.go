@@ -77,11 +77,8 @@ func (d *categoryCounts) similar() []string {
 // manyUnique reports whether over a quarter of the rows have a category that occurs only once. If min_count merges such
 // categories into (other), the threshold is three quarters.
 func (d *categoryCounts) manyUnique(minCount int64) bool {
-	once, rows := d.singles.Distinct, d.singles.Distinct
-	for _, n := range d.all {
-		once += int64(bit(n == 1))
-		rows += n
-	}
+	tally := d.tally()
+	once, rows := tally.Once, tally.Rows
 	return once > coltype.MinValues && (4*once > 3*rows || minCount < 2 && 4*once > rows)
 }
 

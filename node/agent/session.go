@@ -29,6 +29,7 @@ type session struct {
 	stream  grpc.BidiStreamingClient[parleyv1.AgentMessage, parleyv1.CoordinatorMessage]
 	out     *rpc.Queue[*parleyv1.AgentMessage]
 	poll    chan struct{} // capacity 1: a heartbeat is due now
+	window  chan struct{} // has an element for each piece of an attachment that is not acknowledged
 	group   sync.WaitGroup
 	closed  atomic.Bool
 	loaded  atomic.Bool // as UnderLoad in the last parleyv1.HeartbeatAck
@@ -52,7 +53,7 @@ type jobEra struct {
 
 func newSession(a *Agent, stream grpc.BidiStreamingClient[parleyv1.AgentMessage, parleyv1.CoordinatorMessage]) *session {
 	return &session{agent: a, stream: stream, out: rpc.NewQueue[*parleyv1.AgentMessage](), poll: make(chan struct{}, 1),
-		told: map[jobEra]int{}, acked: time.Now()}
+		window: make(chan struct{}, rpc.AttachmentWindow), told: map[jobEra]int{}, acked: time.Now()}
 }
 
 // close ends the session. Jobs keep running until the next coordinator adopts or ends them.
@@ -66,9 +67,20 @@ func (s *session) close(cancel context.CancelCauseFunc) {
 }
 
 func (s *session) sendOne(m *parleyv1.AgentMessage) error {
-	return rpc.SendPieces(m, s.stream.Send, func(p *parleyv1.Piece) error {
+	sendPiece := func(p *parleyv1.Piece) error {
 		return s.stream.Send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Piece{Piece: p}})
-	})
+	}
+	for _, p := range rpc.Detach(m) {
+		select {
+		case s.window <- struct{}{}:
+		case <-s.stream.Context().Done():
+			return context.Cause(s.stream.Context())
+		}
+		if err := sendPiece(p); err != nil {
+			return err
+		}
+	}
+	return rpc.SendPieces(m, s.stream.Send, sendPiece)
 }
 
 // heartbeats tells the coordinator that the node lives and how far its work is,
@@ -263,6 +275,10 @@ func (s *session) handle(m *parleyv1.CoordinatorMessage) {
 		s.agent.register.Do(func() { close(s.agent.registered) })
 	case *parleyv1.CoordinatorMessage_Ack:
 		s.acknowledge(b.Ack.GetSequence())
+		if b.Ack.GetAttachment() {
+			<-s.window
+			return
+		}
 		s.loaded.Store(b.Ack.GetUnderLoad())
 		s.agent.drainDelayed.Store(b.Ack.GetDrainDelayed())
 	case *parleyv1.CoordinatorMessage_Poll:

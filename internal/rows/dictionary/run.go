@@ -36,14 +36,34 @@ func (l *List) Run(ids []uint64, counts []int64) (r Run) {
 	return r
 }
 
-// Measure returns the number of keys and their total length, and reports whether r is well formed and in order. A Run
-// from another process must pass this check, since readers stop silently at a malformed entry.
-func (r Run) Measure() (keys int, size int64, ok bool) {
+// Tally sums up keys with counts.
+type Tally struct {
+	Keys        int
+	Bytes, Rows int64 // the sums of their lengths and of their counts
+	Once        int64 // the keys whose count is 1
+}
+
+// Add counts a key.
+func (t *Tally) Add(key []byte, count int64) {
+	t.Keys, t.Bytes, t.Rows = t.Keys+1, t.Bytes+int64(len(key)), t.Rows+count
+	if count == 1 {
+		t.Once++
+	}
+}
+
+// Merge adds the sums of other keys.
+func (t *Tally) Merge(u Tally) {
+	*t = Tally{t.Keys + u.Keys, t.Bytes + u.Bytes, t.Rows + u.Rows, t.Once + u.Once}
+}
+
+// Measure sums r up, and reports whether it is well formed and in order. A Run from another process must pass this check,
+// since readers stop silently at a malformed entry.
+func (r Run) Measure() (t Tally, ok bool) {
 	c := cursor{run: r}
 	for c.next() {
-		keys, size = keys+1, size+int64(len(c.key))
+		t.Add(c.key, c.count)
 	}
-	return keys, size, c.at == len(r)
+	return t, c.at == len(r)
 }
 
 // All yields the keys and their counts. A key is valid until the next one.

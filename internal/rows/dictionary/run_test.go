@@ -36,7 +36,7 @@ func TestMergedRunsEqualASortedMap(t *testing.T) {
 		runs := make([]Run, parts)
 		for i := range runs {
 			runs[i] = list.Run(ids[i], counts)
-			if n, _, ok := runs[i].Measure(); !ok || n != len(ids[i]) {
+			if n, ok := runs[i].Measure(); !ok || n.Keys != len(ids[i]) {
 				t.Fatalf("a run of %d keys has %d, valid: %t", len(ids[i]), n, ok)
 			}
 		}
@@ -65,7 +65,7 @@ func TestMalformedRuns(t *testing.T) {
 		"cut head": b + "\x00\x80", "cut suffix": b + "\x00\x02\x01c", "long prefix": b + "\x02\x01\x01c",
 		"repeated": b + b, "repeated as a prefix": b + "\x01\x00\x01", "descending": b + "\x00\x01\x01a",
 	} {
-		if _, _, ok := Run(r).Measure(); ok {
+		if _, ok := Run(r).Measure(); ok {
 			t.Errorf("%s: the run is accepted", name)
 		}
 	}

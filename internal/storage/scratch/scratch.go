@@ -16,9 +16,9 @@ import (
 )
 
 // Region owns the memory of an array from Make. The garbage collector does not see slices of a mapped file, so whoever
-// keeps such a slice must keep its Region too. The Region of a small array is nil.
+// keeps such a slice must keep its Region too. The Region of an array on the heap is nil.
 type Region struct {
-	mapped []byte // nil if the array is on the heap
+	mapped []byte
 }
 
 const (
@@ -55,8 +55,9 @@ func Make[T byte | int32 | uint32 | uint64](n int) ([]T, *Region) {
 		heapBytes.Add(-size)
 		return unsafe.Slice((*T)(unsafe.Pointer(&r.mapped[0])), n), r
 	}
-	runtime.AddCleanup(r, func(size int64) { heapBytes.Add(-size) }, size)
-	return make([]T, n), r
+	array := make([]T, n)
+	runtime.AddCleanup(&array[0], func(size int64) { heapBytes.Add(-size) }, size)
+	return array, nil
 }
 
 // mapFile gives r its memory, and reports whether that was possible.
@@ -89,7 +90,7 @@ func RegionOf(text []byte) *Region {
 // AdviseRandom tells the system that the array will be read at random positions. When memory is short, reading ahead would
 // evict many pages for each one that is needed.
 func (r *Region) AdviseRandom() {
-	if r != nil && r.mapped != nil {
+	if r != nil {
 		adviseRandom(r.mapped)
 	}
 }

@@ -13,7 +13,7 @@ func TestArraysMoveToFilesAtTheLimit(t *testing.T) {
 	dir := t.TempDir()
 	HeapLimit = func() int64 { return size }
 	SetDirectory(dir)
-	first, onHeap := Make[byte](size)
+	first, _ := Make[byte](size)
 	second, inFile := Make[byte](size)
 	second[size-1]++
 	if RegionOf(first) != nil || RegionOf(second) != inFile || FileBytes() != size || second[size-1] != 1 {
@@ -26,7 +26,7 @@ func TestArraysMoveToFilesAtTheLimit(t *testing.T) {
 	if third, _ := Make[uint64](size); len(third) != size || FileBytes() != size {
 		t.Error("the heap does not stand in for a missing directory")
 	}
-	runtime.KeepAlive(onHeap)
+	runtime.KeepAlive(first)
 	runtime.KeepAlive(inFile)
 	for deadline := time.Now().Add(time.Minute); FileBytes()+heapBytes.Load() > 0; runtime.GC() {
 		if time.Now().After(deadline) {

@@ -539,6 +539,7 @@ type Piece struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Data          []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
 	Last          bool                   `protobuf:"varint,2,opt,name=last,proto3" json:"last,omitempty"`
+	Attachment    uint64                 `protobuf:"varint,3,opt,name=attachment,proto3" json:"attachment,omitempty"` // if not 0, this is a piece of an rpc.Attachment of so many bytes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -585,6 +586,13 @@ func (x *Piece) GetLast() bool {
 		return x.Last
 	}
 	return false
+}
+
+func (x *Piece) GetAttachment() uint64 {
+	if x != nil {
+		return x.Attachment
+	}
+	return 0
 }
 
 // Holding is what a node has of a job.
@@ -3671,6 +3679,7 @@ type HeartbeatAck struct {
 	Sequence      uint64                 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	DrainDelayed  bool                   `protobuf:"varint,2,opt,name=drain_delayed,json=drainDelayed,proto3" json:"drain_delayed,omitempty"` // the node's work cannot move until a computation has ended
 	UnderLoad     bool                   `protobuf:"varint,3,opt,name=under_load,json=underLoad,proto3" json:"under_load,omitempty"`          // the node has a longer lease, so it should also wait longer for the coordinator
+	Attachment    bool                   `protobuf:"varint,4,opt,name=attachment,proto3" json:"attachment,omitempty"`                         // it only acknowledges a piece of an attachment
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3722,6 +3731,13 @@ func (x *HeartbeatAck) GetDrainDelayed() bool {
 func (x *HeartbeatAck) GetUnderLoad() bool {
 	if x != nil {
 		return x.UnderLoad
+	}
+	return false
+}
+
+func (x *HeartbeatAck) GetAttachment() bool {
+	if x != nil {
+		return x.Attachment
 	}
 	return false
 }
@@ -5669,10 +5685,13 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x06pieces\x18\b \x01(\bR\x06pieces\x12\x14\n" +
 	"\x05rules\x18\t \x01(\rR\x05rules\x12\x14\n" +
 	"\x05cores\x18\x14 \x01(\x01R\x05cores\x12/\n" +
-	"\bcounters\x18\x15 \x01(\v2\x13.parley.v1.CountersR\bcountersJ\x04\b\x16\x10\x17\"/\n" +
+	"\bcounters\x18\x15 \x01(\v2\x13.parley.v1.CountersR\bcountersJ\x04\b\x16\x10\x17\"O\n" +
 	"\x05Piece\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x12\n" +
-	"\x04last\x18\x02 \x01(\bR\x04last\"\x94\x01\n" +
+	"\x04last\x18\x02 \x01(\bR\x04last\x12\x1e\n" +
+	"\n" +
+	"attachment\x18\x03 \x01(\x04R\n" +
+	"attachment\"\x94\x01\n" +
 	"\aHolding\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03era\x18\x02 \x01(\x04R\x03era\x12\x16\n" +
@@ -5941,12 +5960,15 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1a\n" +
 	"\bprotocol\x18\x03 \x01(\rR\bprotocol\x12\x16\n" +
-	"\x06pieces\x18\x04 \x01(\bR\x06pieces\"n\n" +
+	"\x06pieces\x18\x04 \x01(\bR\x06pieces\"\x8e\x01\n" +
 	"\fHeartbeatAck\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12#\n" +
 	"\rdrain_delayed\x18\x02 \x01(\bR\fdrainDelayed\x12\x1d\n" +
 	"\n" +
-	"under_load\x18\x03 \x01(\bR\tunderLoad\"\x98\x01\n" +
+	"under_load\x18\x03 \x01(\bR\tunderLoad\x12\x1e\n" +
+	"\n" +
+	"attachment\x18\x04 \x01(\bR\n" +
+	"attachment\"\x98\x01\n" +
 	"\x04Scan\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\fR\x04spec\x12+\n" +
