@@ -59,7 +59,7 @@ var constructors = map[string]func(Settings) (Method, error){
 	"stagewise": newStagewise,
 	"irls":      func(s Settings) (Method, error) { return irls.New(s.Job, int(s.Penalized)) },
 	"additive":  func(s Settings) (Method, error) { return gam.New(s.Job), nil },
-	"lanczos":   func(s Settings) (Method, error) { return lanczos.ForJob(s.Job) },
+	"lanczos":   func(s Settings) (Method, error) { return lanczos.ForJob(s.Job, s.Penalized) },
 	"online_em": func(s Settings) (Method, error) {
 		return onlineem.Method{Job: s.Job, PerEpoch: int64(s.PerEpoch), Tail: s.Penalized}, nil
 	},

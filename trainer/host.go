@@ -194,12 +194,8 @@ func (h *Host) Assign(ctx context.Context, w param.Worker, term param.Term, star
 }
 
 // Release asks a worker to stop before the round until, and to report so. If until is 0 or has passed, it stops at its
-// next round boundary. Under a method with kind.Method.FinishesOnRequest, an until above 0 only sets AskedToFinish.
+// next round boundary.
 func (h *Host) Release(w param.Worker, term param.Term, until param.Round) {
-	if until > 0 && h.Plan().Job.Method().FinishesOnRequest {
-		h.askedToFinish.Store(true)
-		return
-	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if r := h.mu.workers[w]; r != nil && r.term == term {
@@ -215,7 +211,10 @@ func (h *Host) Release(w param.Worker, term param.Term, until param.Round) {
 	}
 }
 
-// AskedToFinish reports whether the time limit of the job is near; see Release.
+// AskToFinish tells a method with kind.Method.FinishesOnRequest that the time limit of the job is near.
+func (h *Host) AskToFinish() { h.askedToFinish.Store(true) }
+
+// AskedToFinish reports whether AskToFinish has been called.
 func (h *Host) AskedToFinish() bool { return h.askedToFinish.Load() }
 
 // leaves reports whether a worker has been asked to stop before a round.

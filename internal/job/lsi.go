@@ -14,7 +14,7 @@ const PCAKind = "lsi"
 // Panel returns the number of vectors that a pass multiplies: Block, rounded up to the 16 that the kernel takes at once.
 func (o *LSIOptions) Panel() int { return ceilDiv(o.Block, 16) * 16 }
 
-// MeasuredTogether is the number of topics whose residuals lsi computes in one pass, at the end of training.
+// MeasuredTogether is the most topics whose residuals lsi computes in one pass, at the end of training.
 const MeasuredTogether = 64
 
 // LeastPasses returns the minimum number of passes of lsi, including those that compute the residuals.

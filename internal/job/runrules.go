@@ -47,6 +47,10 @@ func (j *Job) MayHaveShortState() bool { return j.Run.Rules < 3 }
 // HasRoughTopics reports whether the job's saved nmf model finds a row's topic weights by coordinate descent alone.
 func (j *Job) HasRoughTopics() bool { return j.Run.Rules < 9 }
 
+// HasUndividedPasses reports whether the job's rounds are counted as for a small vocabulary, whatever its size: a pass
+// of nmf is one round, and lsi leaves one pass for every MeasuredTogether topics.
+func (j *Job) HasUndividedPasses() bool { return j.Run.Rules < 9 }
+
 // Renewed returns the job under this release's training rules. A job is renewed once its features are fitted.
 func (j *Job) Renewed() *Job {
 	if j.Run.Rules == RunRules {

@@ -224,9 +224,15 @@ func (w *jobRunner) unprepared() error {
 	return param.Errorf(param.NotOwner, "job %s was not prepared on this node", w.id)
 }
 
+// release stops workers. An order that names a last round comes from the time limit. A method that has no model at an
+// arbitrary round is then asked to finish, and its workers go on until it has.
 func (w *jobRunner) release(m *parleyv1.Release) {
 	if h := w.trainer(); h != nil {
 		for _, x := range m.GetWorkers() {
+			if x.GetUntil() > 0 && h.Plan().Job.Method().FinishesOnRequest {
+				h.AskToFinish()
+				continue
+			}
 			h.Release(param.Worker(x.GetWorker()), param.Term(x.GetTerm()), param.Round(x.GetUntil()))
 		}
 	}

@@ -104,6 +104,9 @@ func Ranges(hooks kind.Hooks, p *plan.Plan, servers, cores int) int {
 	if j.FollowsPath() {
 		keys, _ := p.UsedKeys()
 		least = int(1 + keys/messageKeys)
+	} else if n := len(p.Ranges); j.Method().FullBatch() && j.Model.About().InParts && n > j.Run.Ranges && servers > 0 {
+		// The size of the model has decided the ranges. A server with one more than the others would run out of memory first.
+		least = (n + servers - 1) / servers * servers
 	}
 	return max(j.Run.Ranges, least, min(servers, maxAutoRanges, int(p.Keys/rangeKeys)))
 }

@@ -1,6 +1,7 @@
 package lanczos
 
 import (
+	"parley/internal/linalg"
 	"parley/internal/rows/batch"
 	"parley/internal/storage/record"
 	"parley/trainer"
@@ -51,9 +52,7 @@ func (p *hostWorkers) sumColumns(a trainer.Assignment) (*trainer.Contribution, e
 			if trains(i) {
 				index, values, _ := rows.Known(i, int(p.Plan.Train.Columns))
 				weight := rowWeight(p.Plan, rows, i)
-				for j, column := range index {
-					sums[column] += float64(weight * float64(values[j]))
-				}
+				linalg.ScatterAxpy(sums, index, values, weight)
 				total += weight
 				c.Rows++
 			}

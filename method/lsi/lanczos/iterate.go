@@ -139,11 +139,14 @@ const (
 // extraColumns returns by how much the basis is enlarged. That happens once a job has taken clearly more passes than
 // text would. The usual cause is a cluster of close values, which hardly converges until a restart can keep all of it.
 func (l *Lanczos) extraColumns(epoch int, size shape) int {
-	if epoch < 30+2*l.Basis/l.Block {
+	if epoch < l.amplePasses() {
 		return 0
 	}
 	return int(min(maxExtraColumns, maxExtraFloats/size.columns)) / l.Block * l.Block
 }
+
+// amplePasses returns clearly more passes than the iteration takes on text.
+func (l *Lanczos) amplePasses() int { return 30 + 2*l.Basis/l.Block }
 
 // last reports whether the iteration must end with this epoch, because all remaining passes are needed for measuring.
 func (l *Lanczos) last(epoch int) bool { return epoch+1+l.measuring() >= l.Passes }

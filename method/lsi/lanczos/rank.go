@@ -54,8 +54,11 @@ func (m magnitude) inverseSquare() float64 {
 }
 
 // smallness returns 1/x² for the smallest magnitude x of any row or column of a worker's data. Unlike a minimum, this
-// can be summed over the workers.
+// can be summed over the workers. Only the first call for a worker reads its rows.
 func (p *hostWorkers) smallness(a trainer.Assignment) (largest float64, err error) {
+	if known, ok := p.smallnesses.Load(a.Worker()); ok {
+		return known.(float64), nil
+	}
 	columns := make([]magnitude, p.rows())
 	err = p.EachShard(a, func(rows *batch.CSR, trains func(i int) bool) {
 		for i := range rows.Rows() {
@@ -78,6 +81,9 @@ func (p *hostWorkers) smallness(a trainer.Assignment) (largest float64, err erro
 	})
 	for _, column := range columns {
 		largest = max(largest, column.inverseSquare())
+	}
+	if err == nil {
+		p.smallnesses.Store(a.Worker(), largest)
 	}
 	return largest, err
 }

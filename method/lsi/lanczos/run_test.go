@@ -77,7 +77,7 @@ func (s svdJob) plan() (*plan.Plan, []*batch.CSR) {
 
 func (s svdJob) run(t testing.TB) (result svdResult, err error) {
 	p, shards := s.plan()
-	l := must(ForJob(p.Job))
+	l := must(ForJob(p.Job, p.Bias()))
 	l.Update = s.earlier != nil
 	host := trainer.NewHost(trainer.Config{Plan: p})
 	defer host.Close()
@@ -108,8 +108,8 @@ func (s svdJob) run(t testing.TB) (result svdResult, err error) {
 		if result.passes > l.Passes {
 			t.Fatal("the method has not ended after its last pass")
 		}
-		if round == s.hurryAt {
-			host.Release(0, 1, round)
+		if round > 0 && round == s.hurryAt {
+			host.AskToFinish()
 		}
 		for _, w := range workers {
 			c, err := method.Contribute(w)

@@ -77,10 +77,13 @@ func (p *position) fields() record.Fields {
 	return record.Fields{&p.stage, &p.m, &p.near, &p.locked, &p.extra, &p.precise, &p.illConditioned}
 }
 
+// preciseWords is the number of float32 words of a float64.
+const preciseWords = 2
+
 // productWords returns the number of float32 words in which a worker pushes an element of its product.
 func (p *position) productWords() int {
 	if p.precise {
-		return 2
+		return preciseWords
 	}
 	return 1
 }

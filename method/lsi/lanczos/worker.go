@@ -23,6 +23,7 @@ type hostWorkers struct {
 	sums        trainer.BufferPool[float64]
 	parts       trainer.BufferPool[float32]
 	grams       sync.Map // of trainer.Assignment to *gramMultiplier
+	smallnesses sync.Map // of param.Worker to its result of smallness
 }
 
 func (p *hostWorkers) Read(front *trainer.Worker) (done bool, err error) {
@@ -91,14 +92,15 @@ const sumsAtOnce = 2 << 20
 
 // WorkerBytes implements trainer.WorkerSizer: a worker has float64 sums for a stripe, and its product with the panel.
 func (p *hostWorkers) WorkerBytes() int64 {
-	return 8*int64(max(sumsAtOnce, p.rows()*p.solver.Block)) + 4*int64(p.rows()*p.solver.widestPanel()*p.productWords())
+	return 8*int64(max(sumsAtOnce, p.rows()*p.solver.Block)) + 4*int64(p.rows()*p.solver.widestPanel()*preciseWords)
 }
 
-// RoundBytes implements trainer.MemoryEstimator for the widest panel, so that a job is refused at its start and not in
-// its last passes. The panel is in the responses, split by range, joined, and in each contribution.
+// RoundBytes implements trainer.MemoryEstimator for the widest panel and for the float64 products of later cycles, so
+// that a job is refused at its start and not in its last passes. The panel is in the responses, split by range, joined,
+// and in each contribution.
 func (p *hostWorkers) RoundBytes(workers, concurrent int) int64 {
 	panel := 4 * int64(p.rows()*p.solver.widestPanel())
-	sums := trainer.PartialSums(workers, concurrent) * int64(p.productWords())
+	sums := trainer.PartialSums(workers, concurrent) * preciseWords
 	return panel*(3+sums) + 8*int64(concurrent*p.rows()*p.solver.Block)
 }
 
@@ -188,8 +190,9 @@ func (p *hostWorkers) multiply(a trainer.Assignment) (c *trainer.Contribution, e
 	return c, err
 }
 
-// appendTotals appends two things to each part of a contribution to phase 0. The first is the worker's smallness, once
-// in each later cycle. The second are the totals of addEarlierTerms, from worker 0. Otherwise both are zeros.
+// appendTotals appends two things to each part of a contribution to phase 0. The first is the worker's smallness, when
+// a later cycle begins to measure. The second are the totals of addEarlierTerms, from worker 0.
+// Otherwise both are zeros.
 func (p *hostWorkers) appendTotals(c *trainer.Contribution, a trainer.Assignment) (err error) {
 	smallness, totals := 0.0, make([]float64, p.solver.terms(p.position, 0))
 	switch {
