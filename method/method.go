@@ -66,7 +66,9 @@ var constructors = map[string]func(Settings) (Method, error){
 	"quasi_newton": newQuasiNewton,
 	"boosting":     func(s Settings) (Method, error) { return boost.Method{Job: s.Job}, nil },
 	"als":          func(s Settings) (Method, error) { return alstrain.Method{Job: s.Job}, nil },
-	"hals":         func(s Settings) (Method, error) { return hals.Method{Job: s.Job, Tail: s.Penalized}, nil },
+	"hals": func(s Settings) (Method, error) {
+		return hals.Method{Job: s.Job, Tail: s.Penalized, ChunkCount: int(s.PerEpoch)}, nil
+	},
 }
 
 // New returns the training method of a job. The error is param.Invalid.

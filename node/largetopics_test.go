@@ -36,7 +36,7 @@ func scatteredDocuments(t *testing.T, terms, common int) (string, *batch.CSR) {
 }
 
 // largeTopicModels come with the memory of a trainer that has room for their rounds, and cannot spare it for the whole
-// model. A round of nmf has the whole model, so that one stays below the size from which allocations are checked.
+// model. This nmf is a single chunk, so it stays below the size from which allocations are checked.
 var largeTopicModels = []struct {
 	model         string
 	terms, common int
@@ -103,7 +103,7 @@ func TestLimitsOfTopicModels(t *testing.T) {
 		want  string
 	}{
 		{"{kind: lda, topics: 2000}", 9e6, "the limit is 17179869184"},
-		{"{kind: nmf, topics: 2000}", 2e6, "the limit is 2147483648"},
+		{"{kind: nmf, topics: 2000}", 2e6, "among more machines"},
 		{"{kind: lsi, topics: 100}", 4e6, "among more machines"},
 	} {
 		train, _ := scatteredDocuments(t, x.terms, 0)

@@ -25,6 +25,15 @@ type Solver interface {
 	Step(round param.Round, floats []float32)
 }
 
+// ChunkedSolver is a Solver whose parameters are too many for an attachment. Workers pull them a chunk at a time.
+type ChunkedSolver interface {
+	Solver
+	// Chunk returns the whole response to a pull of one offset in a round, in pieces. previous is as for a State.
+	Chunk(offset uint32, round param.Round, previous bool) [][]float32
+	// Previous returns the solver's own slice from which Chunk reads the previous version. It moves with the range.
+	Previous() []float32
+}
+
 // DenseMethod implements Method for a FullBatch whose ranges are a DenseState.
 type DenseMethod struct{}
 
@@ -101,10 +110,18 @@ func (s *DenseState) Load(from *Snapshot) error {
 }
 
 // Undo implements State.
-func (s *DenseState) Undo() []float32 { return slices.Clone(s.previous) }
+func (s *DenseState) Undo() []float32 { return slices.Concat(s.previousChunks(), s.previous) }
 
 // LoadUndo implements State.
 func (s *DenseState) LoadUndo(values []float32) bool {
-	s.previous = slices.Clone(values)
-	return len(values) == totalLen(s.Solver.Attachment())
+	n := copy(s.previousChunks(), values)
+	s.previous = slices.Clone(values[n:])
+	return len(values) == len(s.previousChunks())+totalLen(s.Solver.Attachment())
+}
+
+func (s *DenseState) previousChunks() []float32 {
+	if solver, ok := s.Solver.(ChunkedSolver); ok {
+		return solver.Previous()
+	}
+	return nil
 }

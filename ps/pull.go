@@ -115,6 +115,12 @@ func (r *Range) read(p *Pull) []float32 {
 	if state, ok := stateOf(r.parameters).(PackedState); ok {
 		return state.Pack(p.Offsets, before, p.allocate)
 	}
+	if solver, ok := r.solver().(ChunkedSolver); ok && len(p.Offsets) == 1 {
+		pieces := solver.Chunk(p.Offsets[0], p.Round, before)
+		values := p.allocate(totalLen(pieces))
+		copyPieces(values, pieces)
+		return values
+	}
 	n := len(p.Offsets) * r.spec.Width * r.spec.Pulled()
 	var attachment [][]float32
 	if state := stateOf(r.parameters); state != nil {

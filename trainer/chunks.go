@@ -1,6 +1,7 @@
 package trainer
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -9,9 +10,9 @@ import (
 	"parley/internal/param"
 )
 
-// ChunkPuller is a TeamContributor that pulls the columns of its own rows after Read, in chunks. Only a few chunks are
+// ChunkPuller is a FullBatch that pulls the columns of its own rows after Read, in chunks. Only a few chunks are
 // in transit at a time, so neither the trainer nor a server holds a second copy of them. Its ranges are a
-// ps.PackedState.
+// ps.PackedState, or have a ps.ChunkedSolver.
 type ChunkPuller interface {
 	// Select finds the columns that the round's teams need, and returns the memory for pulling and pushing them.
 	Select(teams [][]Assignment) (bytes int64, err error)
@@ -24,6 +25,8 @@ type Chunk struct {
 	Range   param.RangeID
 	Offsets []uint32  // must never change, since requests share them
 	Dst     []float32 // receives the response
+	// Then, unless it is nil, computes with this chunk and those before it. Later pulls wait for it, and so may reuse Dst.
+	Then func()
 }
 
 const chunksInTransit = 8
@@ -32,16 +35,23 @@ const chunksInTransit = 8
 func (t *fullBatchDriver) pullChunks(ctx context.Context, method ChunkPuller, present []*GroupMember) bool {
 	runs := buffer.Map(present, func(m *GroupMember) *activeWorker { return t.runs[m.ID] })
 	chunks, err := t.selectChunks(method, runs)
-	for _, r := range runs {
-		r.ticks.Add(1)
-		r.clock.lap(reading)
-		r.waiting.Store(true)
-		defer r.waiting.Store(false)
-		defer r.clock.lap(pulling)
+	enter := func(ended timePhase, waiting bool) {
+		for _, r := range runs {
+			r.ticks.Add(1)
+			r.clock.lap(ended)
+			r.waiting.Store(waiting)
+		}
 	}
-	complete := false
-	if err == nil {
-		complete, err = t.receiveChunks(ctx, chunks)
+	complete := err == nil
+	for ended := reading; complete && len(chunks) > 0; ended = computing {
+		n := cmp.Or(1+slices.IndexFunc(chunks, func(c Chunk) bool { return c.Then != nil }), len(chunks))
+		enter(ended, true)
+		complete, err = t.receiveChunks(ctx, chunks[:n])
+		enter(pulling, false)
+		if then := chunks[n-1].Then; complete && then != nil {
+			t.host.compute(then)
+		}
+		chunks = chunks[n:]
 	}
 	if err != nil && !slices.ContainsFunc(runs, func(r *activeWorker) bool { return r.ctx.Err() != nil }) {
 		t.end(present[0], Outcome{Err: err})

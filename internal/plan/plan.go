@@ -169,7 +169,11 @@ func cut(n param.Key, ranges int, leaf uint64, like Range) []Range {
 // largest shards; a round in which no worker has rows left is an empty one.
 func (p *Plan) perEpoch() param.Round {
 	if method := p.Job.Method(); method.FullBatch() {
-		return param.Round(max(method.Rounds, p.Job.Run.Rounds))
+		rounds := max(method.Rounds, p.Job.Run.Rounds)
+		if method.ChunkKeys > 0 && !p.Job.HasUndividedPasses() {
+			rounds = max(rounds, (int(p.Bias())+method.ChunkKeys-1)/method.ChunkKeys)
+		}
+		return param.Round(rounds)
 	}
 	batch := int64(p.Job.Run.Batch)
 	return param.Round(max(1, (p.mostRows()+batch-1)/batch))

@@ -115,7 +115,8 @@ var methods = []Method{
 		Loss: "largest residual", LossMetric: "residual", LossAtEnd: true, LossIsResidual: true},
 	{Name: "online_em", Loss: "log perplexity", LossMetric: "progressive_loss", StreamBatch: BatchGrowth{Min: 32, Divisor: 128}},
 	{Name: "als", Rounds: 3, RawRows: true, ReadsOnce: true, AlignColumns: 16, Loss: "training loss", LossMetric: "loss", LossHasPenalty: true},
-	{Name: "hals", ValuesPerColumn: 4, Rounds: 1, AlignColumns: 64, Loss: "training loss", LossMetric: "loss"},
+	// A chunk takes 42 MB, and holds the default 100 topics of 100,000 terms.
+	{Name: "hals", ValuesPerColumn: 4, Rounds: 1, ChunkKeys: 10 << 20, AlignColumns: 64, Loss: "training loss", LossMetric: "loss"},
 }
 
 // optimizer completes the entry of a full-batch optimizer. Its epochs have one round for the

@@ -8,6 +8,8 @@ type Method struct {
 	// Rounds is the number of rounds in an epoch of a full-batch method. It is 0 for a
 	// mini-batch method, whose rounds follow from the rows and run.batch.
 	Rounds int
+	// ChunkKeys, unless it is 0, gives an epoch one round for every so many parameters.
+	ChunkKeys int
 	// Optimizer marks a full-batch method that optimizer.kind selects. It stops at convergence, so run.epochs is a limit.
 	Optimizer bool
 	// SelfTuning marks an Optimizer that chooses the regularization strength itself.

@@ -14,23 +14,27 @@ import (
 	"parley/ps/optim"
 )
 
-// solver updates a range's columns of H. It implements ps.Solver.
+// solver updates a range's columns of H. It implements ps.ChunkedSolver.
 type solver struct {
 	Method
 	progress
-	first   param.Key // of the range
-	columns int       // the number of terms in the range
-	h       []float32 // their columns of H; in the last range the column sums of W follow
+	span    param.Span // of the range
+	columns int        // the number of terms in the range
+	h       []float32  // their columns of H; in the last range the column sums of W follow
+	// spare collects XᵀW during a pass. From the last round of a pass until the next round is applied, it has the
+	// previous H, for a worker that repeats that last round.
+	spare   []float32
+	words   []float32 // collects the encoded sums
 	sums    sums
 	prior   prior
-	hessian []float64 // the last round's WᵀW + n·l2·I, which is saved for later updates
+	hessian []float64 // the last pass's WᵀW + n·l2·I, which is saved for later updates
 }
 
 // NewState implements ps.FullBatch. H starts with random numbers.
 func (m Method) NewState(spec ps.Spec) ps.State {
 	n := int(min(spec.Span.Hi, m.Tail) - spec.Span.Lo)
-	s := &solver{Method: m, first: spec.Span.Lo, columns: n / m.topics(), h: make([]float32, spec.Span.Len()),
-		sums: newSums(m.topics())}
+	s := &solver{Method: m, span: spec.Span, columns: n / m.topics(), h: make([]float32, spec.Span.Len()),
+		spare: make([]float32, n), words: m.zeroSums(), sums: newSums(m.topics())}
 	s.prior = m.newPrior(len(s.h))
 	s.hessian = make([]float64, len(s.sums.gram))
 	if m.Job.Model.Init == "" { // in a warm start, new terms start at 0
@@ -41,37 +45,67 @@ func (m Method) NewState(spec ps.Spec) ps.State {
 	return &ps.DenseState{Solver: s}
 }
 
-// randomize sets s.h[i] to a number in (0, 1] that depends only on the seed, its key and the round.
-func (s *solver) randomize(i int, round param.Round) {
-	first := linalg.Mix(s.Job.Run.Seed+uint64(round)<<32) + uint64(s.first)
+// randomize sets s.h[i] to a number in (0, 1] that depends only on the seed, its key and the pass.
+func (s *solver) randomize(i int, pass int) {
+	first := linalg.Mix(s.Job.Run.Seed+uint64(pass)<<32) + uint64(s.span.Lo)
 	s.h[i] = float32(linalg.Mix(first+uint64(i))>>40+1) * 0x1p-24
 }
 
 // restartUnused draws the topics that no row uses anew, and reports whether there were any. They would otherwise stay 0
 // for good, as happens when one column dwarfs the others. It leaves those that l1 may have removed, and it gives up
-// after some rounds, since the data may not need all topics.
-func (s *solver) restartUnused(round param.Round) (restarted bool) {
-	const rounds = 30
-	l1, _ := s.penalties(round)
-	if l1 > 0 || s.updates() || int(round) >= min(rounds, s.Job.Run.Epochs/2) || s.stage == fast && !s.balances(round) {
+// after some passes, since the data may not need all topics.
+func (s *solver) restartUnused(pass int) (restarted bool) {
+	const passes = 30
+	l1, _ := s.penalties(pass)
+	if l1 > 0 || s.updates() || pass >= min(passes, s.Job.Run.Epochs/2) || s.stage == fast && !s.balances(pass) {
 		return false
 	}
 	for topic, total := range s.sums.totals {
 		for column := 0; total == 0 && column < s.columns; column++ {
-			s.randomize(column*s.topics()+topic, round+1)
+			s.randomize(column*s.topics()+topic, pass+1)
 		}
 	}
 	return slices.Contains(s.sums.totals, 0)
 }
 
-func (s *solver) Weights() []float32                    { return s.h }
-func (s *solver) Memory() record.Fields                 { return record.Fields{s.pulled(), s.hessian} }
-func (s *solver) Attachment() [][]float32               { return [][]float32{s.h, s.pulled().Append(nil)} }
-func (s *solver) Sums(param.Round) (int, record.Fields) { return len(s.h), s.sums.fields() }
+func (s *solver) Weights() []float32  { return s.h }
+func (s *solver) Previous() []float32 { return s.spare }
 
-// pulled returns the fields that workers pull after H.
-func (s *solver) pulled() record.Fields {
-	return record.Fields{s.progress.fields(), s.prior.hessian, s.prior.h}
+func (s *solver) Memory() record.Fields {
+	fields := record.Fields{s.progress.fields(), s.prior.hessian, s.prior.h, s.hessian}
+	if s.ChunkCount > 1 { // a checkpoint may be in the middle of a pass
+		fields = append(fields, s.spare, s.words)
+	}
+	return fields
+}
+
+// Attachment has the progress. In an update, the last range adds what the prior has beside H₀.
+func (s *solver) Attachment() [][]float32 {
+	fields := s.progress.fields()
+	if s.updates() && s.span.Hi > s.Tail {
+		fields = append(fields, s.prior.hessian, s.prior.h[len(s.spare):])
+	}
+	return [][]float32{fields.Append(nil)}
+}
+
+func (s *solver) Chunk(offset uint32, round param.Round, previous bool) (blocks [][]float32) {
+	h, what := s.h, int(offset)%blockTerms
+	if _, chunk := s.position(round); previous && chunk == s.ChunkCount-1 {
+		h = s.spare
+	}
+	for lo, hi := range s.blocks(int(offset) - what) {
+		if what == pullPrior && s.updates() {
+			blocks = append(blocks, linalg.Singles(s.prior.h[lo:hi]))
+		} else {
+			blocks = append(blocks, h[lo:hi])
+		}
+	}
+	return blocks
+}
+
+func (s *solver) Sums(round param.Round) (int, record.Fields) {
+	_, chunk := s.position(round)
+	return s.keysBelow(chunk, s.span.Hi) - s.keysBelow(chunk, s.span.Lo), record.Fields{s.shareOf(s.words, chunk)}
 }
 
 // Result implements ps.ResultState.
@@ -83,26 +117,41 @@ func (s *solver) SetPrior(hessian []float32) {
 	copy(s.prior.h, linalg.Doubles(s.h))
 }
 
-// Step updates H from XᵀW, and ends training if the objective has stopped falling.
+// Step stores a chunk of XᵀW, and after the last one updates H.
 func (s *solver) Step(round param.Round, xtw []float32) {
+	pass, chunk := s.position(round)
+	for lo, hi := range s.blocks(s.firstBlock(chunk, s.span)) {
+		xtw = xtw[copy(s.spare[lo:hi], xtw):]
+	}
+	if chunk == s.ChunkCount-1 {
+		_ = s.sums.fields().Decode(s.words) // they have the right length, and are all float64s
+		s.update(pass)
+	}
+}
+
+// update computes H from XᵀW, and ends training if the objective has stopped falling.
+func (s *solver) update(pass int) {
 	k, weight := s.topics(), s.sums.weight
-	l1, l2 := s.penalties(round)
+	l1, l2 := s.penalties(pass)
 	nnls := topicmath.NewLeastSquares(s.sums.gram, k, l2*weight)
 	copy(s.hessian, s.sums.gram)
 	for i := 0; i < len(s.hessian); i += k + 1 {
 		s.hessian[i] += float64(l2 * weight)
 	}
-	scales := s.scales(round)
+	scales := s.scales(pass)
 	parallel.Spans(s.columns, 8*topicmath.Lanes, len(s.h)*k, func(first, end int) {
 		x, b := make([]float32, k*topicmath.Lanes), make([]float32, k*topicmath.Lanes)
+		var xtw []float32
 		for ; first < end; first += topicmath.Lanes {
 			lo, hi := first*k, min(first+topicmath.Lanes, end)*k
+			xtw = append(xtw[:0], s.spare[lo:hi]...)
+			copy(s.spare[lo:hi], s.h[lo:hi])
 			if s.stage >= exact {
-				s.solveExactly(s.h[lo:hi], xtw[lo:hi], scales, float64(l1*weight))
+				s.solveExactly(s.h[lo:hi], xtw, scales, float64(l1*weight))
 				continue
 			}
 			toLanes(x, s.h[lo:hi], k, 0)
-			toLanes(b, xtw[lo:hi], k, float32(l1*weight))
+			toLanes(b, xtw, k, float32(l1*weight))
 			nnls.Solve(x, b, 0.01, 10)
 			fromLanes(s.h[lo:hi], x, scales)
 		}
@@ -112,9 +161,9 @@ func (s *solver) Step(round param.Round, xtw []float32) {
 		tail[i] = float32(s.sums.totals[i]) / scales[i]
 	}
 	objective := s.sums.loss + float64(weight*s.sums.penalty)
-	restarted := s.restartUnused(round)
+	restarted := s.restartUnused(pass)
 	if !restarted {
-		s.stage = s.nextStage(round, objective)
+		s.stage = s.nextStage(pass, objective)
 	}
 	s.objective = objective
 }
@@ -130,11 +179,11 @@ func (s *solver) solveExactly(h, xtw, scales []float32, l1 float64) {
 	}
 }
 
-// nextStage returns the stage after a round that has measured the given objective.
-func (s *solver) nextStage(round param.Round, objective float64) stage {
+// nextStage returns the stage after a pass that has measured the given objective.
+func (s *solver) nextStage(pass int, objective float64) stage {
 	fall, negligible := s.objective-objective, s.Job.Model.Tolerance*objective
 	switch {
-	case round == 0 || s.balances(round-1):
+	case pass == 0 || s.balances(pass-1):
 		return fast
 	case s.stage >= exact:
 		if math.Abs(fall) > s.exactThreshold(objective) {
@@ -160,7 +209,7 @@ func (s *solver) exactThreshold(objective float64) float64 {
 	if perfect := 1e-4 * math.Ldexp(s.sums.nonzeros, int(exponent)); objective <= perfect {
 		return s.Job.Model.Tolerance * perfect
 	}
-	// Beside a huge column, a round may gain only the share objective/squares of what is left.
+	// Beside a huge column, a pass may gain only the share objective/squares of what is left.
 	const crawling = 1e-5
 	return s.Job.Model.Tolerance * objective * min(1, objective/(crawling*s.sums.squares))
 }
@@ -170,13 +219,13 @@ func (s *solver) Progress(int64) optim.Progress {
 	return optim.Progress{Objective: s.objective, Threshold: s.Job.Model.Tolerance * s.objective}
 }
 
-// scales returns a multiplier for each row of H. In the first rounds it equalizes that topic's L2 penalties in W and H,
+// scales returns a multiplier for each row of H. In the first passes it equalizes that topic's L2 penalties in W and H,
 // which minimizes their sum: m·‖w‖²/s² = n·s²·‖h‖² gives a fourth root. Later it is 1, except in the stage exact,
-// where the topic of a huge row would take thousands of rounds to find that scale.
-func (s *solver) scales(round param.Round) []float32 {
+// where the topic of a huge row would take thousands of passes to find that scale.
+func (s *solver) scales(pass int) []float32 {
 	k := s.topics()
 	scales := slices.Repeat([]float32{1}, k)
-	balances := s.balances(round) || s.stage >= exact && s.Job.Model.L1 == 0 && !s.updates()
+	balances := s.balances(pass) || s.stage >= exact && s.Job.Model.L1 == 0 && !s.updates()
 	for i, norm := range s.sums.norms {
 		if own := s.sums.gram[i*k+i]; balances && own > 0 && norm > 0 {
 			scales[i] = float32(math.Sqrt(math.Sqrt(float64(s.Tail) / float64(k) * own / (s.sums.weight * norm))))

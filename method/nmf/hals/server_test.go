@@ -10,7 +10,7 @@ import (
 
 // twoTopics returns the solver of a single term.
 func twoTopics() *solver {
-	m := Method{Job: new(job.Job), Tail: 2}
+	m := Method{Job: new(job.Job), Tail: 2, ChunkCount: 1}
 	m.Job.Model.Topics, m.Job.Model.Tolerance, m.Job.Run.Epochs = 2, 1e-5, 500
 	return m.NewState(ps.Spec{Span: param.Span{Hi: 4}}).(*ps.DenseState).Solver.(*solver)
 }
@@ -41,7 +41,8 @@ func TestUnusedTopicIsRestarted(t *testing.T) {
 	for round, want := range map[param.Round]bool{1: true, 100: false} {
 		s := twoTopics()
 		s.sums.gram[0], s.sums.totals[0], s.sums.weight = 2, 1, 1
-		s.Step(round, []float32{6, 0, 0, 0})
+		s.words = s.sums.fields().Append(nil)
+		s.Step(round, []float32{6, 0})
 		if s.h[0] != 3 || s.h[1] > 0 != want {
 			t.Errorf("after round %d, H is %v", round, s.h[:2])
 		}

@@ -2,7 +2,6 @@ package hals
 
 import (
 	"bytes"
-	"fmt"
 	"math"
 	"path/filepath"
 
@@ -11,7 +10,6 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/gemm"
 	"parley/internal/param"
-	"parley/internal/plan"
 	"parley/method/nmf"
 	"parley/method/topic"
 )
@@ -32,17 +30,42 @@ func (m Method) newPrior(keys int) prior {
 	return prior{make([]float64, m.topics()*m.topics()), make([]float64, keys)}
 }
 
-// addPrior adds the prior to a pass's sums, as if the earlier documents had been read. p.table must have been flushed.
-func (p *pass) addPrior() {
-	k, h := p.topics(), linalg.Singles(p.prior.h[:p.Tail])
-	gemm.Float32(gemm.AsIs, gemm.AsIs, len(h)/k, k, k, h, k, linalg.Singles(p.prior.hessian), k, p.table, k)
-	p.flush()
+// pulledPrior is what a trainer has of the prior. Only worker 0 uses it.
+type pulledPrior struct {
+	hessian, totals []float64 // G, and the earlier column sums of W
+	h, difference   []float32 // the tables of one chunk of H₀, and of H₀ - H
+	moved           []float64 // (H - H₀)·(H - H₀)ᵀ
+}
+
+func (m Method) newPulledPrior() pulledPrior {
+	if !m.updates() {
+		return pulledPrior{}
+	}
+	k := m.topics()
+	return pulledPrior{hessian: make([]float64, k*k), totals: make([]float64, k), moved: make([]float64, k*k),
+		h: make([]float32, m.keysBelow(0, m.Tail))}
+}
+
+// addMoved adds a chunk of H to p.moved. p.h must have the same chunk.
+func (p *pulledPrior) addMoved(h []float32, k int) {
+	p.difference = append(p.difference[:0], p.h[:len(h)]...)
+	linalg.SubFrom(p.difference, h)
+	nmf.AddGram(p.moved, p.difference, k)
+}
+
+// addPriorSums adds the prior to a pass's sums, as if the earlier documents had been read.
+func (p *contribution) addPriorSums() {
 	linalg.AddScaled(p.sums.gram, p.prior.hessian, 1)
-	linalg.AddScaled(p.totals, p.prior.h[p.Tail:], 1)
-	linalg.SubFrom(h, p.h[:p.Tail])
-	moved := make([]float64, k*k)
-	nmf.AddGram(moved, h, k)
-	p.loss += float64(linalg.Dot(moved, p.prior.hessian) / 2)
+	linalg.AddScaled(p.totals, p.prior.totals, 1)
+	p.loss += float64(linalg.Dot(p.prior.moved, p.prior.hessian) / 2)
+}
+
+// addPriorChunk does the same for the round's chunk of XᵀW. p.table must have been flushed.
+func (p *contribution) addPriorChunk() {
+	k := p.topics()
+	terms := p.keysBelow(p.chunk, p.Tail) / k
+	gemm.Float32(gemm.AsIs, gemm.AsIs, terms, k, k, p.prior.h, k, linalg.Singles(p.prior.hessian), k, p.table, k)
+	p.flush()
 }
 
 // hessianFile is the model's file for the Hessian G of prior. It is separate from the parameters, so that earlier
@@ -51,15 +74,6 @@ const hessianFile = "hessian.safetensors"
 
 // Hooks are the kind.Hooks of nmf.
 type Hooks struct{ topic.Hooks }
-
-// Check also rejects a model that a trainer cannot address, since each has all of H.
-func (h Hooks) Check(p *plan.Plan) error {
-	if p.Bias() > plan.MaxHeldKeys {
-		return fmt.Errorf("model.topics %d of %d columns would be %d parameters, but the limit is %d: "+
-			"use fewer columns (data.hash.bits, data.text.max_terms)", p.Job.Model.Topics, p.Train.Columns, p.Bias(), int64(plan.MaxHeldKeys))
-	}
-	return h.Hooks.Check(p)
-}
 
 // Finish adds the Hessian to a model's files.
 func (Hooks) Finish(files map[string][]byte, j *job.Job, _ artifact.ModelDescription, result func(param.RangeID) ([]float32, error)) error {

@@ -1,242 +1,182 @@
 package hals
 
 import (
+	"context"
 	"math"
 	"slices"
+	"sync"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
-	"parley/internal/rows/batch"
 	"parley/internal/storage/record"
 	"parley/method/nmf"
 	"parley/trainer"
 )
 
-// workers is the trainer's side of the method, shared by all workers on one trainer. It implements trainer.FullBatch.
+// workers is the trainer's side of the method, shared by all workers on one trainer. It implements trainer.FullBatch
+// and trainer.ChunkPuller.
 type workers struct {
 	Method
 	trainer.DenseWorkers
 	progress
-	h      []float32 // all parameters, followed by padding for SIMD loads
-	gram   []float64 // H·Hᵀ
-	prior  prior
-	solver *topicmath.LeastSquares
-	parts  trainer.BufferPool[float32]
-	tables trainer.BufferPool[float32] // of zeros
+	config    *trainer.Config
+	documents sync.Map // of trainer.Assignment to *documents
+	parts     trainer.BufferPool[float32]
+	tables    trainer.BufferPool[float32] // of zeros
+
+	pass, chunk int          // of the round
+	firstRange  int          // pulls begin here, so that the trainers do not all wait for the same servers
+	unsolved    []*documents // of the round's workers that lack W
+
+	h       []float32    // the table of the chunk of H that was pulled last, followed by padding for SIMD loads
+	gram    []float64    // H·Hᵀ
+	sizeOfH linalg.Norms // only for worker 0
+	prior   pulledPrior
+	solver  *topicmath.LeastSquares
 }
 
-// RoundBytes implements trainer.MemoryEstimator. H is in memory three times: in the responses, split by range, and
-// joined. Each running worker also has a table and a contribution of that size, and one partial sum may wait on each
-// level of the reduction tree.
+// RoundBytes implements trainer.MemoryEstimator. A chunk is in the responses, in h, and in the contributions that wait
+// at the node's ranges. Each running worker has a table and a contribution, and one partial sum may wait on each level
+// of the reduction tree. Every worker keeps its WᵀW, and the solver takes about three more matrices of that size.
 func (w *workers) RoundBytes(workers, concurrent int) int64 {
-	sums := trainer.PartialSums(workers, concurrent)
-	return 4 * int64(w.Plan.Keys) * (3*w.pulledWords() + int64(concurrent) + sums)
+	tables := int64(2 + concurrent)
+	if w.updates() {
+		tables += 2 // H₀, and its difference from H
+	}
+	contributions := 1 + trainer.PartialSums(workers, concurrent)
+	return tables*w.tableBytes() + contributions*w.contributionBytes() + int64(3+workers+concurrent)*w.gramBytes()
 }
 
-// WorkerBytes implements trainer.WorkerSizer: a worker has a table and a contribution.
-func (w *workers) WorkerBytes() int64 { return 2 * 4 * int64(w.Plan.Keys) }
+// WorkerBytes implements trainer.WorkerSizer.
+func (w *workers) WorkerBytes() int64 { return w.tableBytes() + w.contributionBytes() }
+
+// tableBytes returns the size of the first chunk, which is the largest.
+func (w *workers) tableBytes() int64 { return 4 * int64(w.keysBelow(0, w.Tail)) }
+
+func (w *workers) contributionBytes() int64 {
+	return w.tableBytes() + w.gramBytes()*int64(len(w.Plan.Ranges))/int64(w.ChunkCount)
+}
+
+func (w *workers) Prepare(a trainer.Assignment) error {
+	d, err := w.newDocuments(a)
+	if err == nil {
+		w.documents.Store(a, d)
+		context.AfterFunc(a.Context(), func() { w.documents.Delete(a) })
+	}
+	return err
+}
+
+// documentsOf fails if the assignment has ended.
+func (w *workers) documentsOf(a trainer.Assignment) (*documents, error) {
+	if d, assigned := w.documents.Load(a); assigned {
+		return d.(*documents), nil
+	}
+	return nil, context.Cause(a.Context())
+}
 
 func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
 	if w.h == nil {
-		w.h = make([]float32, int(w.Plan.Keys)+topicmath.Padded(1))
-		w.prior = w.newPrior(int(w.Plan.Keys))
+		w.h = make([]float32, w.keysBelow(0, w.Tail)+topicmath.Padded(1))
+		w.prior = w.newPulledPrior()
 	}
-	for id, span := range w.Plan.Ranges {
-		fields := w.progress.fields()
-		if w.updates() {
-			fields = record.Fields{fields, w.prior.hessian, w.prior.h[span.Lo:span.Hi]}
+	w.pass, w.chunk = w.position(w.Round)
+	last := param.RangeID(len(w.Plan.Ranges) - 1)
+	err = front.DecodeAttachment(last, nil, record.Fields{w.progress.fields(), w.prior.hessian, w.prior.totals})
+	return w.stage == done, err
+}
+
+// Select finds the workers that have to solve for W: all in the first round of a pass, and later those that have moved.
+// RoundBytes has counted their memory.
+func (w *workers) Select(teams [][]trainer.Assignment) (bytes int64, err error) {
+	w.unsolved = nil
+	for _, a := range slices.Concat(teams...) {
+		d, err := w.documentsOf(a)
+		if err == nil && w.stage >= exact && len(d.exact) < len(d.vectors) {
+			d.exact, err = allocate[float64](w.config, d, len(d.vectors), 8)
 		}
-		if err := front.DecodeAttachment(param.RangeID(id), w.h[span.Lo:span.Hi], fields); err != nil {
-			return false, err
+		if err != nil {
+			return 0, err
+		}
+		if w.chunk == 0 || d.solved != w.pass {
+			d.solved, w.unsolved = -1, append(w.unsolved, d)
 		}
 	}
-	k := w.topics()
+	return 0, nil
+}
+
+// Chunks returns the pulls of a scan of H, if a worker needs one. It goes backwards, so that h is left with the first
+// chunk. In an update, worker 0 also needs H₀ beside each chunk of H, and then for the chunk that it pushes.
+func (w *workers) Chunks(first trainer.Assignment) (pulls []trainer.Chunk, err error) {
+	leads := first.Worker() == 0
+	w.firstRange = int(first.Worker()) * len(w.Plan.Ranges) / w.Job.Run.Workers
+	for chunk := w.ChunkCount - 1; chunk >= 0 && len(w.unsolved) > 0; chunk-- {
+		pulls = w.appendPulls(pulls, w.h, chunk, pullH)
+		if leads && w.updates() {
+			pulls = w.appendPulls(pulls, w.prior.h, chunk, pullPrior)
+		}
+		pulls[len(pulls)-1].Then = func() { w.scan(chunk, leads) }
+	}
+	if leads && w.updates() && w.chunk > 0 {
+		pulls = w.appendPulls(pulls, w.prior.h, w.chunk, pullPrior)
+	}
+	return pulls, nil
+}
+
+// appendPulls appends the pulls that fill the table of a chunk. what is pullH or pullPrior.
+func (w *workers) appendPulls(pulls []trainer.Chunk, table []float32, chunk, what int) []trainer.Chunk {
+	for i := range w.Plan.Ranges {
+		id := (w.firstRange + i) % len(w.Plan.Ranges)
+		span := w.Plan.Ranges[id].Span
+		if part := w.partOf(table, chunk, span); len(part) > 0 {
+			offset := uint32(w.firstBlock(chunk, span) + what)
+			pulls = append(pulls, trainer.Chunk{Range: param.RangeID(id), Offsets: []uint32{offset}, Dst: part})
+		}
+	}
+	return pulls
+}
+
+// scan adds the chunk in w.h to the sums over all terms. leads says that worker 0 is in the round.
+func (w *workers) scan(chunk int, leads bool) {
+	k, h := w.topics(), w.h[:w.keysBelow(chunk, w.Tail)]
+	if chunk == w.ChunkCount-1 {
+		w.gram, w.sizeOfH = make([]float64, k*k), linalg.Norms{}
+		clear(w.prior.moved)
+	}
 	if w.stage >= exact {
-		w.gram = nmf.ExactGram(w.h[:w.Tail], k)
+		linalg.AddScaled(w.gram, nmf.ExactGram(h, k), 1)
 	} else {
-		w.gram = make([]float64, k*k)
-		nmf.AddGram(w.gram, w.h[:w.Tail], k)
+		nmf.AddGram(w.gram, h, k)
 	}
-	_, l2 := w.penalties(w.Round)
-	w.solver = topicmath.NewLeastSquares(w.gram, k, l2*float64(w.Plan.Train.Columns))
-	return w.stage == done, nil
-}
-
-// pass is one worker's work in a round. It solves for topicmath.Lanes rows at a time.
-type pass struct {
-	*workers
-	sums
-	l1, l2  float64 // the penalties of W, multiplied by the number of terms
-	out     *trainer.Contribution
-	table   []float32 // the sum XᵀW over the rows since the last flush
-	terms   [topicmath.Lanes]topicmath.Terms
-	weights []float32 // the sample weights of the pending rows
-	b, x    []float32 // the pending rows' X·Hᵀ - l1 and their W, one row per SIMD lane
-	rows, w []float32
-	exactB  [topicmath.Lanes][]float64 // b in the stage exact
-	refiner nmf.ExactSolver
-}
-
-func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
-	k := w.topics()
-	p := &pass{workers: w, sums: newSums(k), table: w.tables.Get(len(w.h)), w: make([]float32, topicmath.Padded(k)),
-		b: make([]float32, k*topicmath.Lanes), x: make([]float32, k*topicmath.Lanes)}
-	p.out = &trainer.Contribution{Scalars: p.fields().Len(), Pool: &w.parts}
-	p.l1, p.l2 = w.penalties(w.Round)
-	p.l1, p.l2 = p.l1*float64(w.Plan.Train.Columns), p.l2*float64(w.Plan.Train.Columns)
-	p.refiner = nmf.ExactSolver{Gram: w.gram, L2: p.l2}
-	if err := w.EachShard(a, p.add); err != nil {
-		return nil, err
+	l1, l2 := w.penalties(w.pass)
+	if leads && (l1 != 0 || l2 != 0) {
+		w.sizeOfH.Add(h)
 	}
-	a.Compute(func() { p.finish(a.Worker()) })
-	w.tables.Put(p.table)
-	for _, part := range p.out.Parts {
-		p.fields().Append(part[:len(part)-2*p.out.Scalars])
+	if leads && w.updates() {
+		w.prior.addMoved(h, k)
 	}
-	return p.out, nil
-}
-
-// flushRows is the number of rows after which the float32 table is flushed, which limits its rounding errors.
-const flushRows = 1 << 16
-
-func (p *pass) add(rows *batch.CSR, trains func(i int) bool) {
-	k := p.topics()
-	for i := range rows.Rows() {
-		if !trains(i) {
-			continue
-		}
-		index, values, _ := rows.Known(i, int(p.Plan.Train.Columns))
-		lane, weight := len(p.weights), batch.Weight(rows.Weights, i)
-		terms := &p.terms[lane]
-		terms.Set(index, values, k)
-		terms.Prefetch(p.h, k, len(index))
-		clear(p.w)
-		terms.Gather(p.w, p.h)
-		for j, x := range p.w[:k] {
-			p.b[j*topicmath.Lanes+lane] = x - float32(p.l1)
-		}
-		if p.stage >= exact {
-			p.gatherExactly(lane, index, values, weight)
-		}
-		p.weights = append(p.weights, float32(weight))
-		p.weight += weight
-		squares := float64(weight / 2 * linalg.SumSquares(values))
-		p.loss, p.squares = p.loss+squares, p.squares+squares
-		p.out.Rows++
-		if len(p.weights) == topicmath.Lanes {
-			p.solve()
-		}
-		if p.out.Rows%flushRows == 0 {
-			p.flush()
-		}
-	}
-}
-
-// gatherExactly sets a lane's exactB, and counts the row's nonzeros.
-func (p *pass) gatherExactly(lane int, index []uint32, values []float32, weight float64) {
-	p.exactB[lane] = slices.Repeat([]float64{-p.l1}, p.topics())
-	linalg.AddRows(p.exactB[lane], index, values, p.h[:p.Tail])
-	for _, x := range values {
-		if _, exponent := math.Frexp(float64(x)); x != 0 {
-			p.nonzeros, p.exponents = p.nonzeros+weight, p.exponents+float64(weight*float64(exponent))
-		}
-	}
-}
-
-// addExactly improves a lane's row of W in float64, and adds it to the sums.
-func (p *pass) addExactly(lane int, weight float64) {
-	k := p.topics()
-	x := make([]float64, k)
-	for j := range x {
-		x[j] = float64(p.x[j*topicmath.Lanes+lane])
-	}
-	p.refiner.Solve(x, p.exactB[lane])
-	for j := range x {
-		p.w[j] = float32(weight * x[j])
-		linalg.AddScaled(p.sums.gram[j*k:][:k], x, weight*x[j])
-	}
-	linalg.AddScaled(p.totals, x, weight)
-	p.loss -= float64(weight * linalg.Dot(x, p.exactB[lane]))
-	p.terms[lane].Scatter(p.table, p.w)
-}
-
-// solve finds the rows of W for the pending documents, and adds them to the sums.
-func (p *pass) solve() {
-	k := p.topics()
-	clear(p.x)
-	p.solver.Solve(p.x, p.b, 0.001, 100)
-	p.rows = p.rows[:0]
-	clear(p.w)
-	for lane, weight := range p.weights {
-		p.terms[lane].Prefetch(p.table, k, len(p.terms[lane].Counts))
-		if p.stage >= exact {
-			p.addExactly(lane, float64(weight))
-			continue
-		}
-		root := float32(math.Sqrt(float64(weight)))
-		for j := range k {
-			x := p.x[j*topicmath.Lanes+lane]
-			p.w[j] = weight * x
-			p.rows = append(p.rows, root*x)
-			p.totals[j] += float64(p.w[j])
-			p.loss -= float64(float64(p.w[j]) * float64(p.b[j*topicmath.Lanes+lane]))
-		}
-		p.terms[lane].Scatter(p.table, p.w)
-	}
-	nmf.AddGram(p.sums.gram, p.rows, k)
-	p.weights = p.weights[:0]
-	clear(p.b)
-}
-
-// flush adds the table to the contribution's parts, one per range, and clears it.
-func (p *pass) flush() {
-	const cachedFloats = 1 << 12 // so many are read and then cleared together, while they are in the CPU cache
-	first := p.out.Parts == nil
-	for i, span := range p.Plan.Ranges {
-		if first {
-			p.out.Parts = append(p.out.Parts, p.parts.Get(span.Len()+2*p.out.Scalars))
-		}
-		part := p.out.Parts[i]
-		for some := range slices.Chunk(p.table[span.Lo:span.Hi], cachedFloats) {
-			if first {
-				copy(part, some)
-			} else {
-				linalg.AddTo(part[:len(some)], some)
-			}
-			clear(some)
-			part = part[len(some):]
-		}
-	}
-	clear(p.table[p.Plan.Keys:])
-}
-
-// finish completes the contribution, except for encoding its scalars.
-func (p *pass) finish(worker param.Worker) {
-	if len(p.weights) > 0 {
-		p.solve()
-	}
-	p.flush()
-	k := p.topics()
-	for i, g := range p.workers.gram {
-		if i/k == i%k {
-			g += float64(p.l2)
-		}
-		p.loss += float64(g / 2 * p.sums.gram[i])
-	}
-	p.out.Loss = p.loss
-	if worker > 0 {
+	if chunk == 0 {
+		w.solver = topicmath.NewLeastSquares(w.gram, k, l2*float64(w.Plan.Train.Columns))
 		return
 	}
-	if p.updates() {
-		p.addPrior()
+	parallel.Do(len(w.unsolved), math.MaxInt32, func(i int) { w.gather(w.unsolved[i], chunk) })
+}
+
+// gather adds the chunk in w.h to a worker's X·Hᵀ.
+func (w *workers) gather(d *documents, chunk int) {
+	k := w.topics()
+	for i := 0; chunk == w.ChunkCount-1 && i < len(d.vectors)/topicmath.Padded(k); i++ {
+		clear(vectorOf(d.vectors, i, k)) // one at a time, since a long clear cannot be preempted
+		clear(vectorOf(d.exact, i, k))
 	}
-	for i := range k {
-		p.norms[i] = p.workers.gram[i*k+i]
-	}
-	if l1, l2 := p.penalties(p.Round); l1 != 0 || l2 != 0 {
-		var norms linalg.Norms
-		norms.Add(p.h[:p.Tail])
-		p.penalty = float64(l1*norms.Absolutes) + float64(l2/2*norms.Squares)
-	}
+	var terms topicmath.Terms
+	d.each(chunk, func(document int, row sparseRow) {
+		terms.Set(row.index, row.values, k)
+		terms.Prefetch(w.h, k, len(row.index))
+		terms.Gather(vectorOf(d.vectors, document, k), w.h)
+		if w.stage >= exact {
+			linalg.AddRows(vectorOf(d.exact, document, k)[:k], row.index, row.values, w.h[:len(w.h)/k*k])
+		}
+	})
 }
