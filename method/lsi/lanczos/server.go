@@ -117,7 +117,9 @@ func (t *rangeState) enlarge(extra int) {
 		return
 	}
 	s, old, n := &t.solverState, t.capacity(), t.method.Basis+extra
-	t.extra, t.basis = extra, slices.Concat(t.basis, make([]float32, t.rows*(n-old)))
+	basis := make([]float32, t.rows*n)
+	copyInSteps(basis, t.basis)
+	t.extra, t.basis = extra, basis
 	if t.first {
 		larger := make([]float64, n*n)
 		for i := range old {
@@ -392,7 +394,7 @@ func (t *rangeState) Read(dst []float32, offsets []uint32, _ bool) {
 // Weights are X, followed by a row of singular values and a row of residuals. The mean, if any, is a further column.
 // They are 0 until X is found.
 func (t *rangeState) Weights(dst []float32) []float32 {
-	dst = slices.Grow(dst, t.rows*t.method.stride())
+	dst = append(make([]float32, 0, len(dst)+t.rows*t.method.stride()), dst...) // make can be preempted
 	for row := range t.rows {
 		dst = t.appendRow(dst, row)
 	}

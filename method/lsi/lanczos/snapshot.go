@@ -2,6 +2,7 @@ package lanczos
 
 import (
 	"errors"
+	"runtime"
 	"slices"
 
 	"parley/internal/linalg"
@@ -37,9 +38,21 @@ func (t *rangeState) Save(s *ps.Snapshot) {
 	s.State = make([]float32, t.rows*t.method.stride()*t.method.Slots())
 	rest, basis := s.State, t.basis[:min(len(t.basis), t.rows*t.method.Basis)]
 	for _, matrix := range [][]float32{t.earlier, linalg.Singles(t.mean), t.vectors, basis, t.work} {
-		rest = rest[copy(rest[:len(matrix)], matrix):]
+		rest = rest[copyInSteps(rest[:len(matrix)], matrix):]
 	}
 	s.Memory = t.memory().Append(nil)
+}
+
+// copyInSteps is copy for a basis. Go cannot preempt a copy, so a garbage collection that begins during a long one stops
+// all other goroutines until it ends, and the node would miss its heartbeats.
+func copyInSteps(dst, src []float32) (n int) {
+	for step := range slices.Chunk(src[:min(len(src), len(dst))], 1<<20) {
+		if n > 0 {
+			runtime.Gosched()
+		}
+		n += copy(dst[n:], step)
+	}
+	return n
 }
 
 var errPosition = errors.New("its stage or the size of its basis is invalid")
@@ -71,7 +84,7 @@ func (t *rangeState) Load(s *ps.Snapshot) error {
 		return errPosition
 	}
 	if t.stage == stageIterate || t.stage == stageMean {
-		n := copy(t.basis[:t.rows*l.Basis], state)
+		n := copyInSteps(t.basis[:t.rows*l.Basis], state)
 		t.work = slices.Clone(state[n:][:t.rows*l.Block])
 	} else {
 		t.basis, t.vectors = nil, slices.Clone(state[:t.rows*l.Topics])

@@ -110,8 +110,8 @@ func (p *hostWorkers) rows() int { return int(p.Plan.Keys) / p.Plan.Width }
 // setPanelRows copies the rows of a range into the panel, starting at row first.
 func (p *hostWorkers) setPanelRows(rows []float32, first int) {
 	width, all := p.solver.width(p.position), p.rows()
-	if first == 0 {
-		p.panel = slices.Grow(p.panel[:0], all*width)[:all*width]
+	if len(p.panel) < all*width {
+		p.panel = make([]float32, all*width) // slices.Grow would clear it in one step: see copyInSteps
 	}
 	p.stripes(func(from, to int) {
 		n := to - from
