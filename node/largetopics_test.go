@@ -43,9 +43,9 @@ var largeTopicModels = []struct {
 	used, limit   int64
 }{
 	{"{kind: lda, topics: 101, passes: 2}", 12_000, 0, 1, 8e6},
-	{"{kind: lsi, topics: 130}", 2500, 0, 10e6, 16e6},
-	{"{kind: lsi, topics: 130, center: true}", 2500, 0, 10e6, 16e6},
-	{"{kind: lsi, topics: 130, center: true}", 2500, 50_000, 10e6, 16e6}, // rows are so near the mean that norms cancel
+	{"{kind: lsi, topics: 130, passes: 60}", 2500, 0, 10e6, 16e6},
+	{"{kind: lsi, topics: 130, passes: 60, center: true}", 2500, 0, 10e6, 16e6},
+	{"{kind: lsi, topics: 130, passes: 60, center: true}", 2500, 50_000, 10e6, 16e6}, // rows are so near the mean that norms cancel
 	{"{kind: nmf, topics: 5, passes: 4, l1: 1e-6, l2: 1e-5}", 2500, 0, 1, 40e3},
 }
 
