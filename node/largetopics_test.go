@@ -113,3 +113,25 @@ func TestLimitsOfTopicModels(t *testing.T) {
 		}
 	}
 }
+
+// TestNMFInChunks gives a small model the rounds of a large one, which may change it only by rounding.
+func TestNMFInChunks(t *testing.T) {
+	c := startCluster(t, rpc.NewInProcess(), "coordinator,ps", "trainer", "trainer")
+	train, _ := scatteredDocuments(t, 1000, 0)
+	run := func(chunks int) []float32 {
+		j := jobOf(t, train, "model={kind: nmf, topics: 3, passes: 3}", "run={workers: 3, ranges: 3}")
+		j.Run.Rounds = chunks
+		keys, err := c.trainAndFetch(j).Stored.Keys()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return keys
+	}
+	whole, chunked := run(1), run(4)
+	if !slices.EqualFunc(whole, chunked, func(x, y float32) bool { return max(x-y, y-x) <= 1e-3*(1+x) }) {
+		t.Error("the parameters differ by more than rounding")
+	}
+	if slices.Equal(whole, chunked) {
+		t.Error("the job has not used chunks")
+	}
+}
