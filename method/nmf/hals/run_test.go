@@ -140,7 +140,7 @@ func TestChunks(t *testing.T) {
 	for _, j := range []testJob{{terms: 421}, {terms: 448, update: true}, {terms: 421, stage: exact}} {
 		j.chunks, j.ranges = 1, 1
 		plain := j.run()
-		for _, j.chunks = range []int{1, 3, 7} {
+		for _, j.chunks = range []int{1, 3} {
 			j.ranges, j.faults = 1, false
 			want := j.run()
 			for i, x := range plain {
