@@ -19,7 +19,7 @@ from ._train import Run
 class Variance:
     """The variance of the training rows along each topic, and its sum over all columns."""
 
-    rows: int
+    rows: float  # their total weight
     of_topics: NDArray[np.float64]
     total: float
 
@@ -52,16 +52,18 @@ def variance_of(run: Run, rows: Any, earlier: Variance | None = None) -> Varianc
         return None
     squares = run.model._arrays["singular_values"].astype(float) ** 2
     if section.get("center") and earlier is None:
-        count = int(run.model._arrays["rows"][0])
-        of_topics = squares / (count - 1)
-        return Variance(count, of_topics, of_topics.sum() / run.metrics["train"]["explained"])
+        weight = float(run.model._arrays["rows"][0])
+        # The mean uses up one row. If the weights are too small to be counts, that is a row of average weight.
+        divisor = weight - min(1, weight / max(2, run.report["rows"]))
+        return Variance(weight, squares / divisor, squares.sum() / divisor / run.metrics["train"]["explained"])
     columns, topics = Moments(), Moments()
     components = np.ascontiguousarray(run.model._arrays["components"].T, float)
     for part in _features(run.model, rows):
         columns.add(part)
         topics.add(part @ components)
     count = columns.rows
-    if count != run.report["rows"] or run.model.info["job"]["data"].get("holdout"):
+    data = run.model.info["job"]["data"]
+    if count != run.report["rows"] or data.get("holdout") or data.get("weight"):  # These moments are not weighted.
         return None
     if earlier is None:
         # Only the training rows give the singular values, and the file of a path may have changed.

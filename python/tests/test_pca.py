@@ -113,3 +113,14 @@ def test_too_few_passes_give_a_warning(estimator):
     with pytest.warns(ParleyWarning) as issued:
         estimator(5, passes=3).fit(np.random.default_rng(0).random((300, 200)))
     assert [warning.message.code for warning in issued] == ["not_converged"]
+
+
+@pytest.mark.parametrize("total", [1, 2.9, 400.9])
+def test_fractional_weights(frame, total):
+    weights = np.resize([0.5, 1.5], 200) * total / 200
+    fitted = LSI(2, center=True, data={"weight": "w"}).fit(frame.assign(w=weights))
+    rows = max(total, 200)
+    covariance = np.cov(frame.to_numpy(float).T, aweights=weights, ddof=0) * rows / (rows - 1)
+    variances = np.linalg.eigvalsh(covariance)[::-1]
+    assert_allclose(fitted.explained_variance_, variances[:2], rtol=1e-4)
+    assert_allclose(fitted.explained_variance_ratio_, variances[:2] / variances.sum(), rtol=1e-4)
