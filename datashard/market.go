@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"parley/datashard/format/bow"
 	"parley/internal/job"
@@ -64,7 +65,7 @@ func (s *sortedRuns) close() {
 }
 
 // zeroBased reports whether the first column has the id 0 in the text of the rows. The manifest may have that from a
-// model or from the training data, but a matrix numbers its columns from 1 in any case.
+// model or from the training data, but the formats that give positions instead of ids count from 1 in any case.
 func (s *Schema) zeroBased(m *plan.Manifest) bool {
-	return m.ZeroBased && s.listing.stored.name != job.MatrixMarket
+	return m.ZeroBased && !slices.Contains([]string{job.MatrixMarket, "uci-bow", "idx"}, s.listing.stored.name)
 }

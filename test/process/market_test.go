@@ -92,8 +92,12 @@ func TestMatrixForZeroBasedModel(t *testing.T) {
 	if m := p.report("out").Metrics; !cmp.Equal(m.Train["explained"], m.Test["explained"], cmpopts.EquateApprox(1e-6, 0)) {
 		t.Errorf("the metrics are %+v", m)
 	}
-	if got, want := p.ok("transform", "out", "x.mtx"), p.ok("transform", "out", "x.svm"); got != want {
-		t.Errorf("the vectors are\n%s\nwant\n%s", got, want)
+	p.write("docword.x.txt", "3\n3\n4\n1 1 2\n1 2 1\n2 2 3\n3 3 1\n")
+	p.write("x-idx2-ubyte", "\x00\x00\x08\x02\x00\x00\x00\x03\x00\x00\x00\x03"+"\x02\x01\x00\x00\x03\x00\x00\x00\x01")
+	for format, file := range map[string]string{"matrix-market": "x.mtx", "uci-bow": "docword.x.txt", "idx": "x-idx2-ubyte"} {
+		if got, want := p.ok("transform", "out", file, "--format", format), p.ok("transform", "out", "x.svm"); got != want {
+			t.Errorf("the vectors of %s are\n%s\nwant\n%s", file, got, want)
+		}
 	}
 	if o := p.run("train", "job.yaml", "data.hash.bits=4", "output=hashed"); !strings.Contains(o.stderr, "ids that begin at 0") {
 		t.Errorf("with hashing: %+v", o)
