@@ -58,3 +58,20 @@ func TestConditioning(t *testing.T) {
 		}
 	}
 }
+
+// The signal between the two columns is too weak to show in the first 8,192 rows that are examined.
+func TestWeakSignalBetweenTwins(t *testing.T) {
+	r, rows := rand.New(rand.NewPCG(1, 2)), &batch.CSR{Offsets: []uint32{0}}
+	for range 100_000 {
+		x, difference := float32(r.NormFloat64()), float32(r.NormFloat64())
+		rows.Labels = append(rows.Labels, 0.018*difference+float32(r.NormFloat64()))
+		rows.Columns, rows.Values = append(rows.Columns, 0, 1), append(rows.Values, x, x+1e-3*difference)
+		rows.Offsets = append(rows.Offsets, uint32(len(rows.Values)))
+	}
+	sample := &scaling.Sample{Rows: rows, Columns: 2, Raw: true}
+	s := scaling.Measure(sample)
+	s.Frequent = sample.Frequent()
+	if scaling.CheckConditioning(parsed(t, "model.l2=0"), sample, s) == nil {
+		t.Error("the signal was missed")
+	}
+}

@@ -110,11 +110,21 @@ func outlierRatios(sample *Sample, s *Statistics) (ratios []float64) {
 
 // collinearRatio regresses the label on the numeric columns, with the penalty l2. It returns the largest Ratio of a column
 // that predicts the label significantly, given the columns before it. Copies that only add noise thus do not count.
-func collinearRatio(sample *Sample, s *Statistics, l2 float64) (ratio float64) {
-	const leastChiSquared, dependent = 12, 1e-14
+func collinearRatio(sample *Sample, s *Statistics, l2 float64) float64 {
 	columns := numericColumns(sample, s)
 	n := len(columns) + 2
 	rows := min(sample.Rows.Rows(), max(2*n, min(1<<13, 1<<27/(n*n)))) // the work is rows·n²/2
+	ratio, largest := regressLabel(sample, s, columns, l2, rows)
+	if ratio < leastCollinearRatio && largest >= leastCollinearRatio && rows < sample.Rows.Rows() {
+		ratio, _ = regressLabel(sample, s, columns, l2, min(sample.Rows.Rows(), 16*rows)) // a weak signal needs more rows
+	}
+	return ratio
+}
+
+// regressLabel is collinearRatio for a number of rows. largest also counts the columns that are not significant.
+func regressLabel(sample *Sample, s *Statistics, columns []uint32, l2 float64, rows int) (ratio, largest float64) {
+	const leastChiSquared, dependent = 12, 1e-14
+	n := len(columns) + 2
 	matrix, diagonal := centeredGram(sample, s, columns, rows), make([]float64, n)
 	for i := 1; i < n-1; i++ {
 		matrix[i][i] += float64(l2 * float64(rows))
@@ -129,8 +139,11 @@ func collinearRatio(sample *Sample, s *Statistics, l2 float64) (ratio float64) {
 		if label[i]*label[i] > leastChiSquared*noise {
 			ratio = max(ratio, diagonal[i]/(row[i]*row[i]))
 		}
+		if row[i] > 0 {
+			largest = max(largest, diagonal[i]/(row[i]*row[i]))
+		}
 	}
-	return ratio
+	return ratio, largest
 }
 
 // numericColumns returns the frequent columns that have a value other than 1 in a tenth of the rows.
