@@ -58,7 +58,19 @@ func (h *Host) readsPerShard() bool {
 // Small shards are collected up to readBatchNonzeros before their parameters are read, to save round trips.
 const readBatchNonzeros = 1 << 16
 
-// readColumns returns how many columns an evaluation reads at a time, which is fewer if each has many parameters.
+// partKeys bounds the parameters that an evaluation reads at a time, except those of topics. It does not follow the
+// memory, since some metrics are summed part by part.
+const partKeys = 1 << 22
+
+// partColumns returns how many distinct columns an evaluation reads at a time.
+func (h *Host) partColumns() int {
+	if h.inParts() {
+		return h.topicBatchColumns()
+	}
+	return max(1, partKeys/h.config.Plan.Width)
+}
+
+// readColumns returns how many nonzeros an evaluation collects, which is fewer if a column has many parameters.
 func (h *Host) readColumns() int {
 	const mostKeys = 1 << 25
 	return max(1, min(readBatchNonzeros, mostKeys/h.config.Plan.Width))
@@ -139,40 +151,33 @@ func collectRows(dst, rows *batch.CSR, s plan.Shard, keep func(i int) bool) {
 	}
 }
 
-// withWeights calls use with rows and the result of weightsFor. A topic model that was not read whole takes the rows
-// in batches.
+// withWeights calls use with rows of a set, and the parameters with which to evaluate them. If the model was not read
+// whole, it takes the rows in parts, fetches only the parameters that each uses, and renumbers its columns to match.
 func (h *Host) withWeights(ctx context.Context, model evaluationModel, set plan.Set, rows *batch.CSR, use func(*batch.CSR, []float32)) error {
-	if model.weights != nil || !h.inParts() {
-		weights, err := h.weightsFor(ctx, model, set, rows)
-		if err == nil {
-			use(rows, weights)
-		}
-		return err
+	p := h.config.Plan
+	if model.weights != nil {
+		use(rows, model.weightsFor(set))
+		return nil
 	}
-	return rows.OwnParts(h.config.Plan.Train.Columns, h.topicBatchColumns(), func(part *batch.CSR) error {
+	return rows.OwnParts(p.Train.Columns, h.partColumns(), func(part *batch.CSR) error {
 		weights, err := h.readUsedWeights(ctx, part, model)
-		if err == nil {
-			use(part, weights)
+		if err != nil {
+			return err
 		}
-		return err
+		if set == plan.SetTest {
+			plan.Correct(weights, p.Layout, plan.Correction(p.Job))
+		}
+		use(part, weights)
+		return nil
 	})
 }
 
-// weightsFor returns the parameters with which to evaluate rows of a set. If the model was not read whole, it fetches
-// only those that the rows use, and renumbers the rows' columns to match.
-func (h *Host) weightsFor(ctx context.Context, model evaluationModel, set plan.Set, rows *batch.CSR) ([]float32, error) {
-	switch {
-	case model.weights != nil && set == plan.SetTest:
-		return model.corrected(), nil
-	case model.weights != nil:
-		return model.weights, nil
+// weightsFor returns the parameters of a model that was read whole, for rows of a set.
+func (e *evaluationModel) weightsFor(set plan.Set) []float32 {
+	if set == plan.SetTest {
+		return e.corrected()
 	}
-	rows.Own(h.config.Plan.Train.Columns)
-	weights, err := h.readUsedWeights(ctx, rows, model)
-	if err == nil && set == plan.SetTest {
-		plan.Correct(weights, h.config.Plan.Layout, plan.Correction(h.config.Plan.Job))
-	}
-	return weights, err
+	return e.weights
 }
 
 // dataOf returns the data that has the rows of a set, in their own units.

@@ -27,10 +27,7 @@ func (h *Host) evaluatesBlocks(u plan.Unit, model evaluationModel) bool {
 
 // evaluateBlocks is evaluate for a model that takes coded blocks.
 func (h *Host) evaluateBlocks(ctx context.Context, u plan.Unit, model evaluationModel) (*metric.Summary, error) {
-	weights, err := h.weightsFor(ctx, model, u.Set, nil)
-	if err != nil {
-		return nil, err
-	}
+	weights := model.weightsFor(u.Set)
 	sum := h.NewSummary(u.Set)
 	var scores []metric.Histogram // of each block
 	manifest, _ := h.dataOf(u.Set)

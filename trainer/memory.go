@@ -74,7 +74,7 @@ func (h *Host) evaluationsAtOnce(model evaluationModel) int {
 	case h.inParts():
 		return h.atOnce(h.topicBatchBytes())
 	}
-	return h.atOnce(readKeyBytes * int64(h.readColumns()*h.config.Plan.Width))
+	return h.atOnce(h.evaluationBytes())
 }
 
 // memoryBudget asks a host's MemoryGuard before the large allocations of its rounds. Their buffers are reused,
@@ -147,7 +147,11 @@ func (h *Host) maxBatchKeys() int64 {
 
 // admitBatch checks the memory for a batch with so many parameters, and adapts the number of batches at a time to it.
 func (h *Host) admitBatch(bytes int64, keys int) error {
-	largest, err := h.requireRound(bytes, int64(keys), "the %d parameters of a batch", "lower run.batch")
+	advice := "lower run.batch"
+	if fits := h.memory.room / 3; 0 < fits && fits < bytes { // fewer rows share fewer columns, and the servers need room too
+		advice += fmt.Sprintf(" to %d", max(1, int64(h.config.Plan.Job.Run.Batch)*fits/bytes/2))
+	}
+	largest, err := h.requireRound(bytes, int64(keys), "the %d parameters of a batch", advice)
 	if err == nil && largest > 0 {
 		h.blocks.setLimit(h.blockLimit(largest))
 	}

@@ -57,7 +57,7 @@ func (h *Host) readModel(ctx context.Context, perShard bool, reader int) (e eval
 	return e, nil
 }
 
-// evaluationBytes returns the least memory with which the model can be evaluated, or 0 if that depends on the rows.
+// evaluationBytes returns the least memory with which the model can be evaluated.
 func (h *Host) evaluationBytes() int64 {
 	switch {
 	case h.config.Plan.Job.Model.About().PartsOnWorkers: // a few copies of one range, since the rest can be on disk
@@ -65,7 +65,7 @@ func (h *Host) evaluationBytes() int64 {
 	case h.inParts():
 		return min(h.wholeModelBytes(), h.topicBatchBytes())
 	case h.readsPerShard():
-		return 0
+		return readKeyBytes * int64(min(h.readColumns(), h.partColumns())*h.config.Plan.Width)
 	}
 	return h.wholeModelBytes()
 }
@@ -143,7 +143,7 @@ func (h *Host) observe(ctx context.Context, c *scaling.Conversion) error {
 	if c == nil {
 		return nil
 	}
-	most := uint32(h.readColumns())
+	most := uint32(max(1, min(h.readColumns(), h.partColumns())))
 	for _, span := range c.Needs() {
 		for first := span.First; first < span.End; first += min(most, span.End-first) {
 			columns := make([]uint32, min(most, span.End-first))

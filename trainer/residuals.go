@@ -32,12 +32,13 @@ func (h *Host) addResiduals(ctx context.Context, sum *metric.Summary, model eval
 	if rows.Rows() == 0 {
 		return nil
 	}
-	weights, err := h.weightsFor(ctx, model, set, rows)
+	var outcomes []metric.Outcome
+	err := h.withWeights(ctx, model, set, rows, func(rows *batch.CSR, weights []float32) {
+		model.Evaluate(rows, func(int) bool { return true }, weights, metric.NewRecorder(&outcomes))
+	})
 	if err != nil {
 		return err
 	}
-	var outcomes []metric.Outcome
-	model.Evaluate(rows, func(int) bool { return true }, weights, metric.NewRecorder(&outcomes))
 	for _, o := range outcomes {
 		row := conformal.Row{Prediction: float32(o.Prediction), Label: float32(o.Label), Count: 1}
 		if sum.ByCount {
