@@ -66,6 +66,8 @@ type Summary struct {
 
 	// Ranking is that of a model that recommends, which has no other metrics.
 	Ranking *Ranking `json:"ranking,omitempty"`
+	// LargestWeight is the largest confidence in the loss of a model that recommends.
+	LargestWeight float64 `json:"-"`
 	// Groups has the metrics of Grades.
 	Groups GroupSums `json:"groups,omitzero"`
 
@@ -324,6 +326,7 @@ func (s *Summary) Merge(o *Summary) error {
 		s.Kind, s.Shape = o.Kind, o.Shape
 	}
 	s.add(o)
+	s.LargestWeight = max(s.LargestWeight, o.LargestWeight)
 	s.Groups.Merge(&o.Groups)
 	s.TruePositive += o.TruePositive
 	s.FalsePositive += o.FalsePositive

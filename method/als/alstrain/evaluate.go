@@ -123,6 +123,9 @@ func (e *evaluation) readTest(ctx context.Context, wanted []param.Worker) error 
 func (e *evaluation) evaluate(ctx context.Context, h *trainer.Host, g *group) (map[plan.Set]*metric.Summary, *export, error) {
 	train := h.NewSummary(plan.SetTrain)
 	train.Rows, train.Weight, train.Loss = g.rows, float64(g.rows), e.finishUsers(g, finalTolerance)
+	if len(g.extra) > 0 {
+		train.LargestWeight = 1 + float64(slices.Max(g.extra))
+	}
 	summaries := map[plan.Set]*metric.Summary{plan.SetTrain: train}
 	if e.index != nil {
 		set, cases := plan.SetHoldout, e.heldCases

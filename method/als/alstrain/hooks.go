@@ -147,6 +147,10 @@ const minNorm = 0.5
 // except for the first pass, whose loss lacks a part of the penalty.
 const mostRise = 1.02
 
+// exactConfidence is the largest confidence to which float32 can still add that of a pair without events. Above it,
+// rounding errors can stall the training, which then seems to have converged.
+const exactConfidence = 1 << 24
+
 // Warnings warns if training has not converged, if the vectors have shrunk to 0, or if the model is no better than
 // recommending the most popular items. It compares the two on the test or holdout set, or else on the validation events
 // of the search.
@@ -157,6 +161,9 @@ func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
 	} else if train := r.Summaries[plan.SetTrain]; len(r.Losses) > 1 && train.MeanLoss() > mostRise*slices.Min(r.Losses[1:]) {
 		all = append(all, param.Warningf("not_converged", "the saved model has the loss %.4g, although an earlier pass had %.4g, since rounding errors "+
 			"grow with the largest confidence: set model.confidence to log, or lower model.alpha", train.MeanLoss(), slices.Min(r.Losses[1:])))
+	} else if train != nil && train.LargestWeight > exactConfidence {
+		all = append(all, param.Warningf("not_converged", "a user and an item have the confidence %.3g, and above %.3g rounding errors can end "+
+			"the training short of its optimum: set model.confidence to log, or lower model.alpha", train.LargestWeight, float64(exactConfidence)))
 	}
 	if len(r.Measured) > 0 && r.Measured[0] < minNorm {
 		all = append(all, param.Warningf("vectors_near_zero", "model.l2 %g has shrunk all vectors nearly to 0, so the recommendations "+

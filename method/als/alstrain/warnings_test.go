@@ -40,6 +40,18 @@ func TestNotConvergedWarns(t *testing.T) {
 	}
 }
 
+func TestHugeConfidenceWarns(t *testing.T) {
+	for weight, want := range map[float32]int{1e7: 0, 1e8: 1} {
+		log := newEventLog(2, 60, 16, 400)
+		log.events[0] = event{user: 1, weight: weight}
+		c := newCluster(t, parseJob(t, "rank: 4, l2: 2, alpha: 1, passes: 1"), log, nil).train()
+		summaries, _ := c.finish()
+		if got := (Hooks{}).Warnings(&selfcheck.Result{Plan: c.workers.Plan, Summaries: summaries}); len(got) != want {
+			t.Errorf("a weight of %g has the warnings %v", weight, got)
+		}
+	}
+}
+
 func TestRisingLossIsNotConvergence(t *testing.T) {
 	for loss, want := range map[float64]bool{90: false, 99.99: true, 100.01: true, 110: false} {
 		o := settings{Rank: 1, Epochs: 50, Tolerance: 0.001}

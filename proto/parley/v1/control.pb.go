@@ -2729,6 +2729,7 @@ type Summary struct {
 	Residuals     []byte                 `protobuf:"bytes,45,opt,name=residuals,proto3" json:"residuals,omitempty"`                                                                             // packed []conformal.Row
 	Groups        []byte                 `protobuf:"bytes,46,opt,name=groups,proto3" json:"groups,omitempty"`                                                                                   // packed metric.GroupSums
 	Custom        []byte                 `protobuf:"bytes,47,opt,name=custom,proto3" json:"custom,omitempty"`                                                                                   // packed metric.Custom
+	LargestWeight float64                `protobuf:"fixed64,48,opt,name=largest_weight,json=largestWeight,proto3" json:"largest_weight,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2992,6 +2993,13 @@ func (x *Summary) GetCustom() []byte {
 		return x.Custom
 	}
 	return nil
+}
+
+func (x *Summary) GetLargestWeight() float64 {
+	if x != nil {
+		return x.LargestWeight
+	}
+	return 0
 }
 
 type Saved struct {
@@ -5875,7 +5883,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12#\n" +
 	"\x04unit\x18\x02 \x01(\v2\x0f.parley.v1.UnitR\x04unit\x12,\n" +
 	"\asummary\x18\x03 \x01(\v2\x12.parley.v1.SummaryR\asummary\x12&\n" +
-	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\x83\b\n" +
+	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\xaa\b\n" +
 	"\aSummary\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04bits\x18\x02 \x01(\x05R\x04bits\x12\x12\n" +
@@ -5911,7 +5919,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\aranking\x18, \x01(\fR\aranking\x12\x1c\n" +
 	"\tresiduals\x18- \x01(\fR\tresiduals\x12\x16\n" +
 	"\x06groups\x18. \x01(\fR\x06groups\x12\x16\n" +
-	"\x06custom\x18/ \x01(\fR\x06custom\x1a<\n" +
+	"\x06custom\x18/ \x01(\fR\x06custom\x12%\n" +
+	"\x0elargest_weight\x180 \x01(\x01R\rlargestWeight\x1a<\n" +
 	"\x0eConfusionEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xbb\x01\n" +
