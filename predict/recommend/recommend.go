@@ -33,10 +33,12 @@ type Model struct {
 	solver func() *als.Solver
 }
 
-// Open reads a model. It does not compare hashes. A model that is large for the memory limit of the Go runtime is kept
-// in temporary files.
+// MemoryLimit is like the variable of package predict. A model that is large for it is kept in temporary files.
+var MemoryLimit = func() int64 { return debug.SetMemoryLimit(-1) }
+
+// Open reads a model. It does not compare hashes.
 func Open(stored *artifact.Model) (*Model, error) {
-	saved, err := als.Open(stored, debug.SetMemoryLimit(-1))
+	saved, err := als.Open(stored, MemoryLimit())
 	if err != nil {
 		return nil, err
 	}
