@@ -17,6 +17,7 @@ import (
 // arena owns allocations that may be mapped from a temporary file. They stay valid only while the arena is reachable.
 type arena struct {
 	config *trainer.Config
+	onDisk bool  // some allocation is mapped from a file
 	err    error // the error of the first allocation that failed
 }
 
@@ -26,8 +27,8 @@ func allocate[T any](a *arena, n int) []T {
 	// Pushes must be on the heap, both here and on the servers, so this leaves room for twice those of a worker.
 	p := a.config.Plan
 	round := 2 * 4 * int64(p.Width) * min(p.Train.Columns, p.TrainRows/int64(p.Job.Run.Workers))
-	memory, _, err := trainer.CacheMemoryLeaving(a.config, a, n*int(unsafe.Sizeof(zero)), round, "the events and vectors")
-	a.err = cmp.Or(a.err, err)
+	memory, onDisk, err := trainer.CacheMemoryLeaving(a.config, a, n*int(unsafe.Sizeof(zero)), round, "the events and vectors")
+	a.onDisk, a.err = a.onDisk || onDisk, cmp.Or(a.err, err)
 	ps.AdviseHugePages(buffer.View[float32](memory))
 	return buffer.View[T](memory)
 }

@@ -148,6 +148,15 @@ func (w *workers) Select(teams [][]trainer.Assignment) (bytes int64, err error) 
 	for _, team := range teams {
 		rows += w.itemsOf(w.teamLocked(team)).size
 	}
+	// Users on disk are read once for each chunk of items. So the more items there are, the more of the users must fit
+	// into the page cache.
+	users := 0
+	for _, g := range w.present {
+		if g.memory.onDisk {
+			users += g.users()
+		}
+	}
+	rows += min(users, 2*w.set.size)
 	return 4 * int64(rows*w.width()+len(teams)*len(w.Plan.Ranges)*w.sumWords()), nil
 }
 
