@@ -11,6 +11,7 @@ import (
 // takePeriodic begins a checkpoint if one is due, at a version no later than target. If the job was asked to stop and
 // its final checkpoint has ended, it stops the job.
 func (b *checkpointer) takePeriodic(target param.Round) {
+	b.dropUnreachable(target)
 	if b.ranges.moving == nil && b.running == nil && !b.ends {
 		due := b.phase == Training && (b.now.Sub(b.last) >= b.interval() || b.urgent())
 		if b.off == "" && !b.inTrial() && (b.stopReason != "" || due) {
@@ -77,7 +78,9 @@ func (b *checkpointer) abort(err error) {
 	if n := b.newest(); n != nil {
 		last = fmt.Sprintf("the last good one is from round %d", n.Version)
 	}
-	b.emit(Event{Kind: "failure", Round: param.Round(b.running.Version), Message: fmt.Sprintf("checkpoint: %v; the job continues, %s", err, last)})
+	if b.failure == nil {
+		b.emit(Event{Kind: "failure", Round: param.Round(b.running.Version), Message: fmt.Sprintf("checkpoint: %v; the job continues, %s", err, last)})
+	}
 	b.last, b.failed = b.now, err.Error()
 	b.settled()
 }
@@ -163,7 +166,7 @@ func (m *Machine) RequestCheckpoint(now time.Time) {
 // CheckpointPending reports whether a requested checkpoint is still outstanding.
 func (m *Machine) CheckpointPending() bool { return m.checkpoints.pending() }
 
-// Stop ends the job on request. If the job trains, it first makes a last checkpoint, for
+// Stop ends the job on request. If the job has trained, it first makes a last checkpoint, for
 // which it waits up to StopTimeout. A second call ends the job at once.
 func (m *Machine) Stop(now time.Time, reason string) {
 	m.now = now
@@ -171,7 +174,7 @@ func (m *Machine) Stop(now time.Time, reason string) {
 		return
 	}
 	b := m.checkpoints
-	if b.stopReason == "" && b.off == "" && !m.inTrial() && m.takeover == nil && (m.phase == Training || m.phase == Evaluating) {
+	if b.stopReason == "" && b.off == "" && !m.inTrial() && m.takeover == nil && (m.phase == Training || m.phase == Evaluating || b.atRest()) {
 		b.stopReason, b.asked = reason, now
 	} else {
 		m.stop(reason)

@@ -45,6 +45,8 @@ type checkpointer struct {
 	stopReason string    // why the job ends with the next checkpoint; empty while it goes on
 	asked      time.Time // when the job was asked to stop
 	ends       bool      // the job can stop now: its last checkpoint is complete, or has failed
+
+	failure *deferredFailure // nil unless the job fails after its next checkpoint
 }
 
 // pendingCheckpoint is a checkpoint that is being written.

@@ -8,6 +8,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/job/kind"
 	"parley/internal/param"
+	"parley/internal/plan"
 )
 
 // jobContext is what all parts of a Machine share: the job and its data, its phase, its member nodes, the current time
@@ -22,6 +23,7 @@ type jobContext struct {
 	data        jobData
 	limits      Limits
 	otherLoad   func(param.NodeID) NodeLoad // the load of other jobs on a node
+	checkSaver  func(*plan.Plan) error      // see SetSaverCheck; may be nil
 	incarnation int                         // the number of coordinators that the job has had before this one
 	lifecycle
 
@@ -77,6 +79,10 @@ func (d *jobContext) errorAt(node param.NodeID, err error) error {
 // SetOtherLoad sets the function that returns a node's load from other jobs, so that placement can prefer
 // lightly loaded nodes. Call it before any other method.
 func (d *jobContext) SetOtherLoad(others func(param.NodeID) NodeLoad) { d.otherLoad = others }
+
+// SetSaverCheck sets the function that refuses a plan whose model the coordinator's node could never save. It may be
+// nil. Call it before any other method.
+func (d *jobContext) SetSaverCheck(check func(*plan.Plan) error) { d.checkSaver = check }
 
 func (d *jobContext) otherWorkers(node param.NodeID) int { return d.otherLoad(node).Workers }
 

@@ -97,7 +97,7 @@ func (t *trainingWorkflow) scoreEpoch(sums map[plan.Set]*metric.Summary) {
 	n := len(j.scores)
 	t.ranges.emitValidation(n, set, metrics)
 	t.units.reset()
-	returns := t.limitStopping(n >= t.job.Run.Epochs || n-j.best >= stop.Patience)
+	returns := t.limitStopping(j.exhausted())
 	if !returns {
 		t.workers.unassignAll() // the next epoch begins on the ranges as they are
 		t.enter(Training)
@@ -160,4 +160,22 @@ func (j *earlyStopping) restore(scores []Score, v param.Version) {
 			j.score(p.Job.Run.Stop, x)
 		}
 	}
+}
+
+// resume is restore for a job that begins at version v. If the scores had already ended the validation, and v is not
+// beyond the best epoch, the later epochs are not trained again.
+func (j *earlyStopping) resume(scores []Score, v param.Version) {
+	p := j.data.plan
+	j.restore(scores, param.Version(p.Rounds))
+	j.over = j.exhausted() && param.Round(v) <= p.PerEpoch*param.Round(j.best)
+	if !j.over {
+		j.restore(scores, v)
+	}
+}
+
+// exhausted reports whether the epochs or the patience are used up.
+func (j *earlyStopping) exhausted() bool {
+	run := &j.data.plan.Job.Run
+	return j.best > 0 && j.data.plan.Job.StopByEvaluation() != nil &&
+		(len(j.scores) >= run.Epochs || len(j.scores)-j.best >= run.Stop.Patience)
 }

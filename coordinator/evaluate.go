@@ -66,7 +66,7 @@ func (t *trainingWorkflow) placeUnits() {
 	case t.pause.round > 0:
 		t.reportPause(sums)
 	case err != nil:
-		t.fail(err)
+		t.checkpoints.failAfterCheckpoint(err)
 	case t.inTrial():
 		t.nextTrial(Score(sums[plan.SetValidation].ExcessLoss()))
 	case t.stopping.active():
@@ -82,7 +82,7 @@ func (e EvaluateResponse) apply(m *Machine, from *member) {
 	case m.phase != Evaluating || u == nil:
 	case e.Err != nil:
 		if err := m.units.failed(u, fmt.Errorf("evaluate the %s data: %w", u.Set, e.Err)); err != nil {
-			m.fail(err)
+			m.checkpoints.failAfterCheckpoint(err)
 		}
 	default:
 		u.address = from.Bind

@@ -66,7 +66,7 @@ func (m *Machine) NoteOutOfMemory(now time.Time, node param.NodeID) {
 	}
 	m.recovery.outOfMemory++
 	if m.recovery.outOfMemory == maxOutOfMemory {
-		m.fail(fmt.Errorf("%d nodes ran out of memory while working on job %s, their largest job; the last one was %s: add nodes or use nodes with more memory, and continue with parley job resume %s", maxOutOfMemory, m.id, node, m.id))
+		m.checkpoints.failAfterCheckpoint(fmt.Errorf("%d nodes ran out of memory while working on job %s, their largest job; the last one was %s: add nodes or use nodes with more memory, and continue with parley job resume %s", maxOutOfMemory, m.id, node, m.id))
 	}
 }
 

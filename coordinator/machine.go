@@ -122,6 +122,8 @@ func (m *Machine) runSteps() bool {
 	case m.over() || m.phase == Queued:
 	case m.takeover != nil:
 		steps = []func(){m.reconcile}
+	case m.checkpoints.failure != nil:
+		steps = []func(){m.finishFailure}
 	case m.idle && m.idler != nil:
 		steps = []func(){m.idler.whileIdle}
 	case m.phase == Preparing:

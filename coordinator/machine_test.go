@@ -108,6 +108,7 @@ func TestLastTrainerDies(t *testing.T) {
 					return
 				}
 				f.pass(5*time.Minute + time.Second)
+				f.snapped(nil)
 				f.failed("trainer")
 			})
 		}
@@ -228,6 +229,12 @@ func TestStop(t *testing.T) {
 				f.to(p)
 			}
 			f.Stop(f.now, "enough")
+			if p == Saving { // the second request does not wait for the checkpoint
+				if f.checkpoints.running == nil {
+					t.Error("the trained model gets no checkpoint")
+				}
+				f.Stop(f.now, "enough")
+			}
 			f.route()
 			over, err := f.Ended()
 			if !over || f.Phase() != Stopped || !strings.Contains(err.Error(), "enough") {
@@ -465,10 +472,10 @@ func TestUnitFails(t *testing.T) {
 	for range 3 {
 		fail(f, errFlaky)
 	}
-	f.failed("evaluate", errFlaky.Error())
+	f.failedWithCheckpoint("evaluate", errFlaky.Error())
 	f = at(t, Evaluating)
 	fail(f, param.Errorf(param.Corrupt, "the file changed"))
-	f.failed("the file changed")
+	f.failedWithCheckpoint("the file changed")
 }
 
 // TestUnitOnce: a unit counts once, for who holds it under its term.
@@ -597,8 +604,9 @@ func TestDivergedAtTheEnd(t *testing.T) {
 func TestSaveFails(t *testing.T) {
 	f := at(t, Saving)
 	f.Step(f.now, "t1", SaveModelResponse{}) // who asked you?
+	f.rules[f.ranges.servers[0]].inbox = nil
 	f.Step(f.now, f.ranges.servers[0], SaveModelResponse{Err: errFlaky})
-	f.failed("write the model", errFlaky.Error())
+	f.failedWithCheckpoint("write the model", errFlaky.Error())
 }
 
 // A trainer that does not deliver its part of the model costs an evaluation, but not forever.
@@ -618,7 +626,7 @@ func TestSaveLosesPart(t *testing.T) {
 		f.run(Saving)
 	}
 	lose()
-	f.failed("write the model", "no part")
+	f.failedWithCheckpoint("write the model", "no part")
 }
 
 // TestSavesAtHome: the coordinator's own node writes the model, and while it is away the

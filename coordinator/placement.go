@@ -115,7 +115,7 @@ func (p *Placement) checkTrainers() {
 	}
 	waited := since(&p.trainerless, needed && !p.members.any(able), p.now)
 	if waited > p.limits.Trainer && (!p.isEndless() || p.members.any(isTrainer)) {
-		p.fail(fmt.Errorf("no trainer has been available for %v%s", p.limits.Trainer, p.upgradeHint()))
+		p.checkpoints.failAfterCheckpoint(fmt.Errorf("no trainer has been available for %v%s", p.limits.Trainer, p.upgradeHint()))
 	}
 }
 

@@ -98,6 +98,12 @@ func (x *planner) planFor(train, test *plan.Manifest, like *plan.Plan, profile E
 		return false
 	}
 	x.data = jobData{train: train, test: test, plan: x.complete(made)}
+	if x.checkSaver != nil {
+		if err := x.checkSaver(x.data.plan); err != nil {
+			x.fail(err)
+			return false
+		}
+	}
 	x.emit(profile)
 	if test != nil && test.Filtered > 0 {
 		x.remark("data.test.where excludes %d rows, and keeps %d", test.Filtered, test.Rows)

@@ -66,8 +66,12 @@ func isTransient(err error) bool {
 
 // apply records a heartbeat, and logs completed epochs and the end of a stall.
 func (p NodeProgress) apply(m *Machine, from *member) {
-	if p.Err != nil {
+	if param.KindOf(p.Err) == param.Full {
+		m.checkpoints.failAfterCheckpoint(p.Err)
+	} else if p.Err != nil { // after a panic, the node's ranges cannot be trusted
 		m.fail(p.Err)
+	}
+	if m.over() {
 		return
 	}
 	from.store, from.saved = p.Store, p.Saved

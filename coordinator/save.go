@@ -114,7 +114,7 @@ func (s SaveModelResponse) apply(m *Machine, from *member) {
 		m.logf("failure", from.Node, "write the model: %v; the model is evaluated again", s.Err)
 		m.flow.handle(from, s)
 	case s.Err != nil:
-		m.fail(m.errorAt(from.Node, fmt.Errorf("write the model: %w", s.Err)))
+		m.checkpoints.failAfterCheckpoint(m.errorAt(from.Node, fmt.Errorf("write the model: %w", s.Err)))
 	case m.model.measureOnly:
 		m.flow.handle(from, s)
 	default:

@@ -48,7 +48,7 @@ func (t *trainingWorkflow) advance() {
 			t.startEvaluation()
 		case t.phase == Training:
 			t.placement.placeWorkers()
-		case t.phase == Evaluating:
+		case t.phase == Evaluating && !t.awaitsLastCheckpoint():
 			t.placeUnits()
 		}
 	}
@@ -136,6 +136,7 @@ func (t *trainingWorkflow) reload(s PersistentState, data jobData) takeoverMode 
 	t.openSearch(s.Scores) // the last coordinator has logged its decisions
 	t.planner.keepRanges(len(s.Servers))
 	t.stopping.restore(s.Scores, param.Version(t.data.plan.Rounds))
+	t.stopping.over = t.stopping.exhausted() && !t.hasTimeLimit() // a time limit may have had the job go on
 	return adoptWork
 }
 
@@ -215,6 +216,9 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 			}
 			continue
 		}
+		if t.stopping.over && param.Round(f.Version) > t.stopping.target() { // the job had returned to its best epoch
+			continue
+		}
 		t.emit(t.searchFrom(f.Scores)...)
 		if f.Ranges > 0 && f.Ranges != len(t.data.plan.Ranges) { // the earlier checkpoints are of a run on another cluster
 			t.planner.keepRanges(f.Ranges)
@@ -222,7 +226,10 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 			b.done = nil
 		}
 		b.done = append(b.done, f.Checkpoint)
-		t.stopping.restore(f.Scores, f.Version)
+		t.stopping.resume(f.Scores, f.Version)
+		if t.stopping.over {
+			b.done = slices.DeleteFunc(b.done, func(c Checkpoint) bool { return c.Version > f.Version })
+		}
 		t.ranges.epochs, _ = t.data.plan.Position(param.Round(f.Version)) // earlier epochs are logged already
 	}
 	switch {

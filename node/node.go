@@ -300,7 +300,7 @@ func (n *Node) assemble() {
 			vanished = tcp.Vanished
 		}
 		n.coord = coordserver.New(coordserver.Config{Node: n.name, Label: n.config.Label, Version: n.config.Version, Leader: n.members.Coordinator,
-			Hooks: method.HooksOf,
+			Hooks: method.HooksOf, CheckSaver: n.agent.CheckSaver,
 			Lease: coordserver.DefaultLease, ServerLease: coordserver.DefaultServerLease, Limits: n.config.Limits, Room: n.config.Room, Keep: n.config.Keep, Resources: n.resources.Load, Outputs: n.outputs(), Dir: n.config.JobsDir, Group: group, Vanished: vanished, Observe: n.track, Logger: logger})
 	}
 	if n.raft != nil {

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"parley/internal/net/rpc"
@@ -111,4 +112,44 @@ func TestOutOfMemory(t *testing.T) {
 			t.Errorf("the small job has suffered: %q", w.told("failure"))
 		}
 	}
+}
+
+// TestResumeAfterFailedEvaluation: a node that has no memory for the evaluation, nor for a copy of all its ranges,
+// still writes a checkpoint of the last round.
+func TestResumeAfterFailedEvaluation(t *testing.T) {
+	var used atomic.Int64
+	c := &testCluster{t: t, network: &gatedNetwork{Network: rpc.NewInProcess()}}
+	c.memory = func() (int64, int64) { return used.Load(), 1000e6 }
+	c.start("coordinator", "ps,trainer")
+	wide := distinctRows(t)
+	keys := []string{"model={kind: fm, loss: logistic, rank: 7, l2: 0.001}", "optimizer=adagrad",
+		"run={batch: 40, epochs: 1, workers: 1, ranges: 8}"}
+	want, _ := c.report(jobOf(t, wide, keys...), nil)
+	j := jobOf(t, wide, keys...)
+	o, _ := c.follow(j, func() { used.Store(896e6) })
+	if !strings.Contains(o.GetFault().GetMessage(), "that it evaluates") || o.GetCheckpoint() != want.Rounds {
+		t.Fatalf("the job ends with %v", o)
+	}
+	used.Store(0)
+	cl := c.connect()
+	id, err := cl.Submit(t.Context(), j, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := &recordingWatcher{}
+	o, err = cl.Follow(t.Context(), id, w)
+	if err != nil || !strings.Contains(string(o.GetReport()), want.ModelSHA256) || len(w.told("epoch")) > 0 {
+		t.Errorf("the resumed job has the epochs %q, and ends with %v, %v", w.told("epoch"), o, err)
+	}
+}
+
+// TestEvaluationInParts: a trainer evaluates a shard whose parameters do not fit into its memory together.
+func TestEvaluationInParts(t *testing.T) {
+	c := &testCluster{t: t, network: &gatedNetwork{Network: rpc.NewInProcess()}}
+	c.start("coordinator", "ps")
+	c.memory = func() (used, limit int64) { return 860e6, 1000e6 }
+	c.add("small", "trainer")
+	few := writeRows(t, strings.Repeat("0 1:1 2:1\n1 1:1 120000:1\n", 10))
+	c.report(jobOf(t, few, "data.test.path="+distinctRows(t), "model={kind: fm, loss: logistic, rank: 143, l2: 0}",
+		"optimizer=sgd", "run={epochs: 1}"), nil)
 }

@@ -24,6 +24,8 @@ type usage struct {
 // since a file system may take long to respond.
 func (n *Node) measureResources(ctx context.Context) {
 	device := interfaceOf(n.listener.Addr())
+	size, free, _ := n.disk() // a job may arrive before the first rates are known
+	n.resources.Store(&parleyv1.Resources{Disk: size, DiskFree: free})
 	before, at := measureUsage(device), time.Now()
 	for wait := resourceInterval / 8; ; wait = resourceInterval {
 		if !clock.Sleep(ctx, wait) {

@@ -60,6 +60,7 @@ func (s *Server) resumeAfterPauseLocked(now time.Time) {
 		if !r.over {
 			s.guardLocked(r, func() { r.machine = r.machine.Restart(now) })
 			r.machine.SetOtherLoad(s.otherLoadLocked(r))
+			r.machine.SetSaverCheck(s.config.CheckSaver)
 			r.tasks = nil
 			s.markDirtyLocked(r)
 		}

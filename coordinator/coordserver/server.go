@@ -23,6 +23,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/job/kind"
 	"parley/internal/param"
+	"parley/internal/plan"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -48,6 +49,8 @@ type Config struct {
 	// Resources returns the node's latest measurements, or nil, without blocking. Their disk is that of the models.
 	// It may be nil.
 	Resources func() *parleyv1.Resources
+	// CheckSaver is the function for coordinator.Machine.SetSaverCheck. It must not block.
+	CheckSaver func(*plan.Plan) error
 	// Keep says how long ended jobs are retained; the zero value is DefaultRetention.
 	Keep RetentionPolicy
 	// Outputs are the directories and URLs below which confined jobs may write. If empty, such jobs are rejected.
@@ -254,6 +257,7 @@ func (s *Server) addLocked(r *jobRecord) {
 	s.use.Do(func() { close(s.used) })
 	s.mu.jobs.add(r)
 	r.machine.SetOtherLoad(s.otherLoadLocked(r))
+	r.machine.SetSaverCheck(s.config.CheckSaver)
 	if s.config.Observe != nil && r.spec != nil {
 		s.config.Observe(JobLog{s, r, s.mu.lead.term})
 	}

@@ -173,15 +173,10 @@ func (r *jobRecord) diskSpaceWarning(config *Config) string {
 	if config.Resources == nil || r.over || p == nil {
 		return ""
 	}
-	const perKey = 4 // bytes of a parameter
-	keys := int64(p.Keys)
-	if p.MaySaveSparse() {
-		keys, _ = p.UsedKeys()
-	}
 	node := config.Resources()
-	if free := node.GetDiskFree(); node.GetDisk() > 0 && free < perKey*keys {
+	if free := node.GetDiskFree(); node.GetDisk() > 0 && free < p.SavedBytes() {
 		return fmt.Sprintf("the model needs %.1f MB, but the data directory of the coordinator's node has only %.1f MB "+
-			"free: free some space before the job saves it", float64(perKey*keys)/1e6, float64(free)/1e6)
+			"free: free some space before the job saves it", float64(p.SavedBytes())/1e6, float64(free)/1e6)
 	}
 	return ""
 }

@@ -54,6 +54,15 @@ func (p *Plan) MaySaveSparse() bool {
 	return p.Wide() || zeros && p.Bias() > MaxSmallKeys
 }
 
+// SavedBytes estimates the size of the saved parameters.
+func (p *Plan) SavedBytes() int64 {
+	keys := int64(p.Keys)
+	if p.MaySaveSparse() {
+		keys, _ = p.UsedKeys()
+	}
+	return 4 * keys
+}
+
 // SparseSave says how a model is saved in the sparse format.
 type SparseSave struct {
 	Wide bool // if false, the sparse format is used only if it halves the model's size

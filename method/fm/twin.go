@@ -27,6 +27,9 @@ func (Hooks) SavedAs(p *plan.Plan, linear *job.Job) *job.Job {
 	return &j
 }
 
+// EmbedsByColumn says that FromLinear also converts any run of columns by itself.
+func (Hooks) EmbedsByColumn() {}
+
 // FromLinear returns the parameters of an fm with the weights and biases of a linear model, and factors of 0.
 func (Hooks) FromLinear(j *job.Job, _ plan.Layers, linear []float32) []float32 {
 	width, weights := j.Model.FactorWidth()

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -219,8 +220,40 @@ func (w *jobStorage) snapshot(m *parleyv1.Snapshot) {
 				c.wrote(id, text, err)
 			})
 		})
-	if err != nil || passed {
+	if param.KindOf(err) == param.Full && w.hasReached(param.Version(c.name.GetVersion())) {
+		w.group.Go(func() { c.writeInTurn(store, m.GetRanges(), err) })
+	} else if err != nil || passed {
 		c.finish(err, passed)
+	}
+}
+
+// hasReached reports whether all of the job's ranges on this node are at a version.
+func (w *jobStorage) hasReached(version param.Version) bool {
+	for _, r := range w.agent.config.Ranges.Status() {
+		if r.Job == w.id && r.Version != version {
+			return false
+		}
+	}
+	return true
+}
+
+// writeInTurn copies and writes one range at a time, for a node that has no memory for all copies. That works only
+// while no rounds run, as after the last one. Otherwise the checkpoint fails with the error full.
+func (c *snapshotWriter) writeInTurn(store checkpoint.Store, ranges []uint32, full error) {
+	w := c.storage
+	for _, id := range ranges {
+		frozen := make(chan *ps.FrozenRange, 1) // the range is at the version, so it is copied at once or never
+		_, err := w.agent.config.Ranges.Snapshot(w.id, c.since([]uint32{id}), param.Version(c.name.GetVersion()),
+			func(_ param.RangeID, f *ps.FrozenRange) { frozen <- f })
+		if len(frozen) == 0 {
+			c.finish(cmp.Or(err, full), false)
+			return
+		}
+		text, err := c.part(store, param.RangeID(id), <-frozen)
+		c.wrote(param.RangeID(id), text, err)
+		if err != nil {
+			return
+		}
 	}
 }
 

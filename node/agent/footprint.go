@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"parley/internal/net/rpc"
+	"parley/internal/param"
 	"parley/internal/plan"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
@@ -19,6 +20,7 @@ type footprint struct {
 	plan   *plan.Plan
 	usable int64 // the bytes that the process has for the job
 	ranges int64 // the bytes of the process's ranges, once they have all columns of the data
+	own    int64 // their number
 	saving int64 // the bytes of the buffers through which the process saves the model
 	hosts  int64 // how many trainers of the process have workers
 }
@@ -28,6 +30,36 @@ const otherBytes = 200e6
 
 // savingBytes is the memory for saving a transposed model of any size: the pieces that are read ahead, and a tile.
 const savingBytes = 48 << 20
+
+// connectionBytes bounds the pooled buffers that large batches leave with the connections of a node.
+const connectionBytes = 32 << 20
+
+// programBytes is the least memory of a process, beside that of its jobs.
+const programBytes = 30e6
+
+// CheckSaver returns an error if this node is too small to save the model of a plan, even with nothing else on it. For
+// a disk that is merely full the job warns, and waits when it saves.
+func (a *Agent) CheckSaver(p *plan.Plan) error {
+	bytes, disk := p.SavedBytes(), a.config.Resources().GetDisk()
+	if p.Job.Model.About().VariableSize || bytes <= negligibleBytes {
+		return nil
+	}
+	dense := !p.MaySaveSparse() || p.Job.Model.L1 == 0 // otherwise most parameters may end at 0
+	if dense && 0 < disk && disk < bytes && len(a.models.Spares) == 0 {
+		remedy := "give the coordinator a --data-dir"
+		if a.config.Embedded {
+			remedy = "set TMPDIR to a directory"
+		}
+		return param.Errorf(param.Full, "the model takes %d MB, but is saved in %s, on a disk of %d MB: %s on a larger disk",
+			bytes/1e6, a.config.DataDir, disk/1e6, remedy)
+	}
+	_, limit := a.config.Memory()
+	if need := programBytes + min(bytes, savingBytes); 0 < limit && limit < need && !a.config.Embedded {
+		return param.Errorf(param.Full, "the coordinator %s needs about %d MB of memory to save the model, but has %d MB: "+
+			"give it %d MB", a.config.Node, need/1e6, limit/1e6, 2*need/1e6)
+	}
+	return nil
+}
 
 // newFootprint returns the footprint of the job that an order prepares.
 func newFootprint(memory *trainerMemory, p *plan.Plan, m *parleyv1.Prepare) (*footprint, error) {
@@ -50,7 +82,7 @@ func newFootprint(memory *trainerMemory, p *plan.Plan, m *parleyv1.Prepare) (*fo
 		}
 	}
 	specs, err := specsOf(own)
-	f.ranges = grownBytes(specs, float64(used)/float64(p.Keys))
+	f.ranges, f.own = grownBytes(specs, float64(used)/float64(p.Keys)), int64(len(specs))
 	if err == nil && node.Embedded && f.ranges > f.usable {
 		// Such a job is refused before it begins, like one whose ranges a server refuses. The size of a round is not
 		// known yet, so the remedies assume that it takes as much as the ranges, and a quarter of the parameters.
@@ -77,6 +109,9 @@ func (f *footprint) Admit(round, keys, evaluation int64, advice string) error {
 		kept = min(round, 3*f.ranges) // a server receives about as much as a trainer pushes, and adds it up in new memory
 	}
 	round = round*f.hosts + kept
+	if kept > 0 && !f.memory.agent.config.Embedded {
+		round += min(round/2, connectionBytes)
+	}
 	// Up to half of an evaluation is for parameters in transit, which the hosts do not all have at once.
 	ending := evaluation*(f.hosts+1)/2 + f.saving + kept
 	need := f.ranges + max(round, ending)
@@ -97,12 +132,25 @@ func (f *footprint) Admit(round, keys, evaluation int64, advice string) error {
 	if f.ranges+ending-kept <= f.usable {
 		remedies += ", or " + advice
 	}
-	if max(round, ending) <= f.usable {
-		remedies += ", or divide the parameters among more machines"
+	// On more machines, ranges should get half of what is left, since a checkpoint may copy them.
+	if room := f.usable - programBytes - (max(round, ending)-kept)/f.hosts; room > 0 && f.own > 0 {
+		remedies += ", or " + moreMachines((f.ranges+kept)/f.own, int64(len(f.plan.Ranges)), room/2)
 	} else if advice == "" { // the size of a round is only a guess: see newFootprint
 		remedies += ", or divide the parameters among more machines, each with room for a round"
+	} else if f.ranges+ending-kept > f.usable {
+		remedies += ", or add machines and also " + advice
 	}
 	return f.memory.outOfMemory(what, remedies)
+}
+
+// moreMachines says how many machines hold a number of ranges of one size, if each has so many bytes of room for them.
+func moreMachines(rangeBytes, ranges, room int64) string {
+	const remedy = "divide the parameters among more machines (%d like this one%s)"
+	if each := room / max(1, rangeBytes); each > 0 {
+		return fmt.Sprintf(remedy, (ranges+each-1)/each, "")
+	}
+	machines := 1 + rangeBytes*ranges/max(1, room)
+	return fmt.Sprintf(remedy, machines, fmt.Sprintf(", with run.ranges=%d", machines))
 }
 
 // roundOnServers returns the memory that the process's ranges need for a synchronous round of sparse batches with so
@@ -120,6 +168,9 @@ func (f *footprint) roundOnServers(keys int64) int64 {
 	waiting := 5 * touched
 	if j.Run.Workers <= ps.FewWorkers {
 		waiting = (int64(j.Run.Workers) - f.hosts) * keys // each host has counted one
+	}
+	if !f.memory.agent.config.Embedded { // responses and pushes are also in the buffers of the network
+		waiting += int64(min(j.Run.Workers, ps.FewWorkers)) * keys
 	}
 	return int64(float64(touched+waiting) * min(keyBytes, float64(f.ranges)/float64(used)))
 }

@@ -29,6 +29,7 @@ type parameterWriter struct {
 	layout   *kind.Layout
 	tail     []float32               // the parameters after those of the columns, such as the bias
 	all      []float32               // all columns' parameters, if they were made from a linear model; else nil
+	embedder columnEmbedder          // converts the columns of a linear model while they are read; else nil
 	finisher trainer.Finisher        // nil for most kinds
 	finish   func(columns []float32) // the conversion that finisher has returned, or nil
 	measured []float64               // by the Assemble hook
@@ -187,10 +188,21 @@ func isTransposed(layout *kind.Layout) bool {
 	return slices.ContainsFunc(layout.Tensors, func(t kind.Tensor) bool { return t.Across })
 }
 
-// read reads the tail, and all columns if the servers have a linear model that must be converted.
+// read reads the tail, and all columns if the servers have a linear model that must be converted as a whole.
 func (g *parameterWriter) read(ctx context.Context) error {
 	if !g.described.Linear {
-		return g.readTail(ctx)
+		return g.readTail(ctx, g.layout.Tail)
+	}
+	outputs := g.linearWidth()
+	if h, ok := method.HooksOf(g.job).(columnEmbedder); ok {
+		if err := g.readTail(ctx, outputs); err != nil {
+			return err
+		}
+		g.embedder, g.tail = h, h.FromLinear(g.job, nil, g.tail)
+		return g.storedColumns(ctx, outputs, func(columns []float32) error {
+			g.norm.Add(columns)
+			return nil
+		})
 	}
 	if err := g.require(4 * int64(g.layout.Keys())); err != nil {
 		return err
@@ -199,7 +211,6 @@ func (g *parameterWriter) read(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	outputs := scaling.ShapeOf(g.layout, nil, false).Outputs
 	if len(all) != int(g.layout.Columns+1)*outputs {
 		return g.sizeMismatch(len(all))
 	}
@@ -212,6 +223,9 @@ func (g *parameterWriter) read(ctx context.Context) error {
 	g.all, g.tail = all[:end:end], all[end:]
 	return nil
 }
+
+// linearWidth returns the parameters of a column in a linear model.
+func (g *parameterWriter) linearWidth() int { return scaling.ShapeOf(g.layout, nil, false).Outputs }
 
 // assemble reads the tail of a model of variable size, and gives its tensors their shapes.
 func (g *parameterWriter) assemble(ctx context.Context, h assembler) error {
@@ -230,8 +244,7 @@ func (g *parameterWriter) assemble(ctx context.Context, h assembler) error {
 }
 
 // readTail reads the last ranges, until it has the whole tail.
-func (g *parameterWriter) readTail(ctx context.Context) error {
-	size := g.layout.Tail
+func (g *parameterWriter) readTail(ctx context.Context, size int) error {
 	for id := g.ranges - 1; len(g.tail) < size; id-- {
 		if id < 0 {
 			return g.sizeMismatch(len(g.tail))
@@ -256,9 +269,7 @@ func (g *parameterWriter) columns(ctx context.Context, each func(first uint32, c
 	if g.all != nil {
 		return each(0, g.all)
 	}
-	width, left := g.layout.Width, int(g.layout.TailKey())
-	var part []float32 // of a column
-	next := uint32(0)
+	width, next := g.layout.Width, uint32(0)
 	pass := func(columns []float32) error {
 		if g.finish != nil {
 			g.finish(columns)
@@ -267,6 +278,24 @@ func (g *parameterWriter) columns(ctx context.Context, each func(first uint32, c
 		next += uint32(len(columns) / width)
 		return each(first, columns)
 	}
+	if g.embedder == nil {
+		return g.storedColumns(ctx, width, pass)
+	}
+	const runKeys = 1 << 18
+	return g.storedColumns(ctx, g.linearWidth(), func(linear []float32) error {
+		for some := range slices.Chunk(linear, max(1, runKeys/width)*g.linearWidth()) {
+			if err := pass(g.embedder.FromLinear(g.job, nil, some)); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// storedColumns calls pass with consecutive runs of whole columns as the servers have them, with the given width.
+func (g *parameterWriter) storedColumns(ctx context.Context, width int, pass func(columns []float32) error) error {
+	left := int(g.layout.Columns) * width
+	var part []float32 // of a column
 	err := g.client.Ranges(ctx, param.RangeID(g.ranges), func(piece []float32) error {
 		piece = piece[:min(left, len(piece))] // what follows is the tail
 		left -= len(piece)

@@ -62,6 +62,11 @@ type (
 		// when the hyperparameter search has found the linear model to be best.
 		FromLinear(j *job.Job, layers plan.Layers, linear []float32) []float32
 	}
+	columnEmbedder interface {
+		linearEmbedder
+		// EmbedsByColumn marks a FromLinear that takes any run of columns, so that the model need not be in memory.
+		EmbedsByColumn()
+	}
 	assembler interface {
 		// Assemble returns the tail of a model of variable size, from what the first range holds (ps.ResultState).
 		// measured is as that of Measure.

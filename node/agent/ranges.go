@@ -2,6 +2,8 @@ package agent
 
 import (
 	"context"
+	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -65,7 +67,7 @@ func (w *jobRanges) makeRanges(m *parleyv1.Create) error {
 			return err
 		}
 	} else {
-		release, err := w.reserveNew(specs, float64(m.GetUsed())/float64(max(1, m.GetKeys())))
+		release, err := w.reserveNew(specs, m)
 		if err != nil {
 			return err
 		}
@@ -161,13 +163,20 @@ func (w *jobRanges) ensureMemory(bytes int64) error {
 	return server.CheckMemory(w.id, bytes)
 }
 
-// reserveNew reserves memory for ranges that start without a checkpoint. used is the fraction of all keys that the data
-// is known to use. It also fails if there would be no memory for the ranges to grow to that fraction.
-func (w *jobRanges) reserveNew(specs []ps.Spec, used float64) (release func(), err error) {
+// reserveNew reserves memory for ranges that start without a checkpoint. It also fails if there would be no memory for
+// the ranges to grow to the fraction of all keys that the data is known to use.
+func (w *jobRanges) reserveNew(specs []ps.Spec, m *parleyv1.Create) (release func(), err error) {
+	used := float64(m.GetUsed()) / float64(max(1, m.GetKeys()))
 	if w.agent.config.Embedded { // the trainers check the footprint of the whole process, and can say what it needs
 		used = 0
 	}
 	if err := w.ensureMemory(grownBytes(specs, used)); err != nil {
+		_, limit := w.agent.config.Memory()
+		room := limit / 3 // the rest is for a checkpoint's copy, and for a trainer
+		if param.KindOf(err) == param.Full && grownBytes(specs, used) > room {
+			ranges := math.Round(float64(m.GetKeys()) / float64(specs[0].Span.Len()))
+			err = fmt.Errorf("%w. To keep the model, %s", err, moreMachines(grownBytes(specs[:1], used), int64(ranges), room))
+		}
 		return nil, err
 	}
 	return w.agent.config.Ranges.Reserve(w.ctx, w.id, grownBytes(specs, 0))

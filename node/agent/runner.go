@@ -51,28 +51,37 @@ type jobRunner struct {
 }
 
 func newJobRunner(ctx context.Context, a *Agent, id param.JobID) *jobRunner {
-	scope := &jobScope{agent: a, id: id}
-	scope.ctx, scope.cancel = context.WithCancelCause(ctx)
+	// The storage has a scope of its own, so that a job whose work has failed here can still write a checkpoint.
+	scope, lasting := newJobScope(ctx, a, id), newJobScope(ctx, a, id)
 	w := &jobRunner{jobScope: scope, held: map[param.Worker]param.Term{}, orders: rpc.NewQueue[func()]()}
 	w.memory = &trainerMemory{jobScope: scope}
 	w.data = &jobData{jobScope: scope, memory: w.memory}
-	w.storage = &jobStorage{jobScope: scope, wrote: map[param.RangeID]lastWrittenPart{}}
+	w.storage = &jobStorage{jobScope: lasting, wrote: map[param.RangeID]lastWrittenPart{}}
 	w.ranges = &jobRanges{jobScope: scope, storage: w.storage, transfers: semaphore.NewWeighted(replicaTransfers)}
 	w.group.OnPanic = func(p *panics.Panic) { w.fail(a.logPanic(id, p)) }
+	lasting.group.OnPanic = w.group.OnPanic
 	w.group.Go(w.orderLoop)
 	return w
 }
 
 func (w *jobRunner) orderLoop() {
-	_ = w.orders.Each(w.ctx, func(execute func()) error {
+	_ = w.orders.Each(w.storage.ctx, func(execute func()) error {
 		execute()
 		return nil
 	})
 }
 
+// stop cancels the job's work, and drops its ranges.
+func (w *jobRunner) stop(reason string) {
+	w.end(reason)
+	w.storage.end(reason)
+	w.agent.config.Ranges.Drop(w.id, reason)
+}
+
 // wait returns when everything has stopped.
 func (w *jobRunner) wait() {
 	w.group.Wait()
+	w.storage.group.Wait()
 	if h := w.trainer(); h != nil {
 		h.Close()
 	}

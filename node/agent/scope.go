@@ -25,12 +25,17 @@ type jobScope struct {
 	failure  atomic.Pointer[error] // heartbeats report it until the coordinator ends the job
 }
 
-// stop cancels the job's work, and drops its ranges.
-func (w *jobScope) stop(reason string) {
+func newJobScope(ctx context.Context, a *Agent, id param.JobID) *jobScope {
+	scope := &jobScope{agent: a, id: id}
+	scope.ctx, scope.cancel = context.WithCancelCause(ctx)
+	return scope
+}
+
+// end cancels the work of a job that is over.
+func (w *jobScope) end(reason string) {
 	w.stopping.Lock()
 	w.cancel(param.Errorf(param.Stale, "job %s is over: %s", w.id, reason))
 	w.stopping.Unlock()
-	w.agent.config.Ranges.Drop(w.id, reason)
 }
 
 // enter adds the caller to the group, unless the work has been stopped.

@@ -340,8 +340,13 @@ func (s *session) order(m *parleyv1.CoordinatorMessage) {
 // begun when the session ends is dropped, like one still in transit: the next coordinator does not expect it.
 func (s *session) enqueue(m interface{ GetJob() string }, execute func(*jobRunner)) {
 	w := s.agent.runner(m.GetJob())
+	ctx := w.ctx
+	switch m.(type) {
+	case *parleyv1.Snapshot, *parleyv1.Commit: // these are executed even after a failure
+		ctx = w.storage.ctx
+	}
 	w.orders.Put(func() {
-		if w.ctx.Err() == nil && !s.closed.Load() {
+		if ctx.Err() == nil && !s.closed.Load() {
 			execute(w)
 		}
 	})

@@ -73,7 +73,11 @@ func (m *trainerMemory) check() time.Duration {
 	}
 	u := a.config.Ranges.UsageFor(0)
 	if u.Free() < 0 && a.largestJob(u) == m.id {
-		m.outOfMemory(u.String(), moreMemory+"lower run.batch, or make the model smaller "+psserver.SizeKeys)
+		advice := moreMemory
+		if u.Jobs[m.id] > u.Limit/10 {
+			advice += "divide the parameters among more machines, or "
+		}
+		m.outOfMemory(u.String(), advice+"lower run.batch, or make the model smaller "+psserver.SizeKeys)
 	}
 	return min(max(time.Duration(min(u.Free(), fillRate))*time.Second/fillRate, minWatchInterval), maxWatchInterval)
 }

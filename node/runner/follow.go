@@ -37,6 +37,9 @@ func (s *submission) follow(ctx context.Context, id string) (*Result, error) {
 		return nil, exit.Failuref("job %s: %s; continue with %s", id, message, s.howToResume())
 	case s.resumes() && outcome.GetNoCheckpoint():
 		return nil, exit.Usagef("%s, with --resume=false", message) // a redraft would not help
+	case outcome.GetFault() != nil && outcome.GetHasCheckpoint() && !s.job.IsStream() && outcome.GetFault().GetKind() != int32(param.Diverged):
+		return nil, describeFault(id, outcome, fmt.Errorf("%s. After fixing this, continue from the checkpoint of round %d with %s",
+			message, outcome.GetCheckpoint(), s.howToResume()))
 	case outcome.GetFault() != nil:
 		return nil, failure(id, outcome)
 	}

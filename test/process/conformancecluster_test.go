@@ -93,7 +93,26 @@ func TestCaseThroughFaults(t *testing.T) {
 		}
 		c.requireEvent(artifact.EventResume, "from the checkpoint", rounds)
 		c.requireEvent(artifact.EventAssignment, "moved from node", rounds)
+		c.checkFailedSave(rounds)
 	})
+}
+
+// checkFailedSave checks that a job whose model cannot be written resumes after its last round.
+func (c *caseCluster) checkFailedSave(rounds uint64) {
+	models := filepath.Join(c.nodes[0].dir, "jobs")
+	succeed(c.t, os.RemoveAll(models))
+	succeed(c.t, os.WriteFile(models, nil, 0o644))
+	c.submit("unsaved", false)
+	if o := c.follow(); o.GetFault() == nil || o.GetCheckpoint() != rounds {
+		c.t.Fatalf("the job has the checkpoint of round %d, want %d\n%s", o.GetCheckpoint(), rounds, c.log())
+	}
+	succeed(c.t, os.Remove(models))
+	c.submit("unsaved", true)
+	c.checkModel()
+	trained := slices.ContainsFunc(c.events, func(e artifact.Event) bool { return e.Kind == artifact.EventEpoch })
+	if trained || !strings.Contains(c.log(), fmt.Sprintf("from the checkpoint of round %d\n", rounds)) {
+		c.t.Errorf("the resumed job has trained\n%s", c.log())
+	}
 }
 
 // caseCluster is a coordinator with servers and trainers in this process. It runs one job at a time.
@@ -111,6 +130,7 @@ type caseCluster struct {
 type caseNode struct {
 	*node.Node
 	role string
+	dir  string
 	kill func() // breaks its connections, and waits for its end
 }
 
@@ -128,15 +148,16 @@ func startCaseCluster(t *testing.T, dir string, network rpc.Network, roles ...st
 }
 
 func (c *caseCluster) add(role string) *caseNode {
+	dir := c.t.TempDir()
 	n, err := node.New(node.Config{
-		Network: c.gate, Bind: "127.0.0.1:0", Peer: c.address, Roles: []string{role}, DataDir: c.t.TempDir(),
+		Network: c.gate, Bind: "127.0.0.1:0", Peer: c.address, Roles: []string{role}, DataDir: dir,
 		Version: "test", Limits: coordinator.DefaultLimits, Logger: slog.New(slog.DiscardHandler),
 	})
 	succeed(c.t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { _ = n.Run(ctx) }) // fails when it is killed
-	added := &caseNode{n, role, sync.OnceFunc(func() {
+	added := &caseNode{n, role, dir, sync.OnceFunc(func() {
 		n.Close()
 		cancel()
 		running.Wait()

@@ -42,3 +42,16 @@ func TestModelBeyondTheDataDirectory(t *testing.T) {
 	s.runAll(exitDone, "", "train", "net.yaml", "--data-dir", small)
 	s.ok("predict", "out", "rows.svm")
 }
+
+// TestDiskSmallerThanTheModel: a coordinator without a trainer refuses a model that it could never save.
+func TestDiskSmallerThanTheModel(t *testing.T) {
+	t.Parallel()
+	p, small := newPlace(t), t.TempDir()
+	smallDisk(t, small, "2m")
+	node := startNode(t, "--roles", "coordinator", "--data-dir", small)
+	startNode(t, "--roles", "trainer,ps", "--join", node.Bind)
+	o := p.run("train", "job.yaml", "data.hash.bits=20", "--cluster", node.Bind)
+	if o.code != exitUsage || !strings.Contains(o.stderr, "--data-dir on a larger disk") {
+		t.Errorf("%+v", o)
+	}
+}

@@ -47,7 +47,7 @@ type Searcher interface {
 }
 
 // MaxEmbeddedKeys bounds the parameters of a model that is built from its linear Baseline, when a search has chosen
-// that. The whole model is in one node's memory while it is saved.
+// that. A network is whole in one node's memory while it is saved.
 const MaxEmbeddedKeys = 1 << 26
 
 // Baseline returns the default job of the linear kind on the rows of another kind's plan, without those

@@ -1,0 +1,82 @@
+package coordinator
+
+// This file keeps the training of a job whose evaluation or saving fails, so that resuming it repeats no round.
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"parley/internal/param"
+)
+
+// deferredFailure is an error that ends a job once its parameters are in a checkpoint.
+type deferredFailure struct {
+	cause error
+	since time.Time
+	tries int // checkpoints begun since then
+}
+
+// atRest reports whether the ranges wait at a version that a checkpoint could keep.
+func (b *checkpointer) atRest() bool {
+	return (b.phase == Evaluating || b.phase == Saving) && b.off == "" && !b.inTrial() && !b.job.IsStream()
+}
+
+// has reports whether a complete checkpoint includes all rounds before the given one.
+func (b *checkpointer) has(round param.Round) bool {
+	return b.newest() != nil && b.newest().Version >= param.Version(round)
+}
+
+// dropUnreachable abandons a pending checkpoint beyond the last round, since the method has converged before it.
+func (b *checkpointer) dropUnreachable(last param.Round) {
+	if b.atRest() && b.running != nil && b.running.Version > param.Version(last) {
+		b.running = nil
+	}
+}
+
+// failAfterCheckpoint is fail for an error that leaves the parameters intact. Only the first error counts.
+func (b *checkpointer) failAfterCheckpoint(err error) {
+	switch {
+	case b.failure != nil:
+	case b.atRest():
+		b.failure = &deferredFailure{cause: err, since: b.now}
+		b.logf("failure", "", "%s has failed: the job ends with a checkpoint, from which it can be resumed", b.phase)
+	default:
+		b.fail(err)
+	}
+}
+
+// finishFailure is the only step of a job with a deferredFailure. It tries the checkpoint several times, since the
+// memory or the disk space of the failed work may take a moment to be freed.
+func (m *Machine) finishFailure() {
+	const pause = time.Second
+	b, f, p := m.checkpoints, m.checkpoints.failure, m.flow.progress()
+	last := max(cmp.Or(p.pause, p.target), param.Round(m.ranges.newest()))
+	b.dropUnreachable(last)
+	switch {
+	case b.has(last) || !b.atRest() || m.now.Sub(f.since) > writeFactor*m.limits.Checkpoint:
+		m.fail(f.cause)
+	case b.running != nil || m.ranges.moving != nil:
+	case f.tries >= m.limits.Tries:
+		m.fail(fmt.Errorf("%w; the last checkpoint has failed too: %s", f.cause, cmp.Or(b.failed, "it was interrupted")))
+	case f.tries == 0 || m.now.Sub(b.last) >= pause:
+		f.tries++
+		b.beginAt(param.Version(last))
+	}
+}
+
+// awaitsLastCheckpoint has a long job write a checkpoint before its final evaluation, and reports whether that is in
+// progress. This also covers a process that the system kills. It is done only if it adds little to the job's time, and
+// not beside the evaluation, which may need the same memory.
+func (t *trainingWorkflow) awaitsLastCheckpoint() bool {
+	const leastSeconds, mostShare = 60, 0.02
+	b, last, trained := t.checkpoints, t.stopping.target(), t.secondsIn(Training)
+	cheap := b.newest() != nil && b.failed == "" && trained >= max(leastSeconds, b.took.Seconds()/mostShare)
+	if !cheap || !b.atRest() || t.validates() || t.hasTimeLimit() || b.has(last) {
+		return false
+	}
+	if b.running == nil && t.ranges.moving == nil {
+		b.beginAt(param.Version(last))
+	}
+	return true
+}
