@@ -1,11 +1,13 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"math/bits"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -13,6 +15,8 @@ import (
 
 	"parley/internal/net/rpc"
 	"parley/internal/param"
+	"parley/internal/rows/batch"
+	"parley/predict"
 )
 
 // distinctRows writes 4,000 rows of 30 features, no two of which are the same.
@@ -123,7 +127,7 @@ func TestResumeAfterFailedEvaluation(t *testing.T) {
 	c.start("coordinator", "ps,trainer")
 	wide := distinctRows(t)
 	keys := []string{"model={kind: fm, loss: logistic, rank: 7, l2: 0.001}", "optimizer=adagrad",
-		"run={batch: 40, epochs: 1, workers: 1, ranges: 8}"}
+		"run={batch: 64, epochs: 1, workers: 1, ranges: 8}"}
 	want, _ := c.report(jobOf(t, wide, keys...), nil)
 	j := jobOf(t, wide, keys...)
 	o, _ := c.follow(j, func() { used.Store(896e6) })
@@ -150,6 +154,23 @@ func TestEvaluationInParts(t *testing.T) {
 	c.memory = func() (used, limit int64) { return 860e6, 1000e6 }
 	c.add("small", "trainer")
 	few := writeRows(t, strings.Repeat("0 1:1 2:1\n1 1:1 120000:1\n", 10))
-	c.report(jobOf(t, few, "data.test.path="+distinctRows(t), "model={kind: fm, loss: logistic, rank: 143, l2: 0}",
-		"optimizer=sgd", "run={epochs: 1}"), nil)
+	whole := c.trainAndFetch(jobOf(t, few, "data.test.path="+distinctRows(t), "model={kind: fm, loss: logistic, rank: 143, l2: 0}",
+		"optimizer=sgd", "run={epochs: 1}"))
+
+	rows := new(batch.CSR)
+	for i := range 4 {
+		_, some := scatteredDocuments(t, 120_000-i, 0)
+		rows.Add(some, func(int) bool { return true })
+	}
+	defer func(before func() int64) { predict.MemoryLimit = before }(predict.MemoryLimit)
+	predict.MemoryLimit = func() int64 { return 1000 }
+	inParts, err := predict.NewScorer(whole.Stored)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got, want predict.Scores
+	err = errors.Join(whole.Score(&want, rows, false), inParts.Score(&got, rows, false))
+	if err != nil || len(got.Numbers) != rows.Rows() || !slices.Equal(got.Numbers, want.Numbers) {
+		t.Errorf("the predictions in little memory differ, error %v", err)
+	}
 }

@@ -22,18 +22,27 @@ var MemoryLimit = func() int64 { return debug.SetMemoryLimit(-1) }
 type parameters struct {
 	all     []float32            // in the order of their keys
 	mapped  *artifact.Mapped     // the files of a large model
-	copied  *artifact.ColumnFile // of a topic model that the memory has no room for
+	copied  *artifact.ColumnFile // of a transposed model that the memory has no room for
+	inParts bool                 // memory is short, so batches are scored in parts
 	columns int64
 	width   int
 }
 
 func openParameters(stored *artifact.Model) (p parameters, err error) {
 	p.columns, p.width = stored.Columns, stored.Layout().Width
+	p.inParts = !p.fitsInto(0.5)
 	if stored.IsLarge() {
+		// If a column's parameters are far apart, each row would read a mapping that does not fit again from the disk.
+		apart := slices.ContainsFunc(stored.Layout().Tensors, func(t kind.Tensor) bool { return t.Across && t.Width > 1 })
+		if apart && stored.Sparse == nil && !p.fitsInto(0.8) {
+			if p.copied, err = stored.CopyColumns(os.TempDir()); err == nil { // otherwise the mapping has to do
+				return p, nil
+			}
+		}
 		p.mapped, err = stored.Map()
 		return p, err
 	}
-	if kind.Of(stored.Kind).InParts && !p.fitsInto(0.5) {
+	if kind.Of(stored.Kind).InParts && p.inParts {
 		if p.copied, err = stored.CopyColumns(os.TempDir()); err == nil {
 			return p, nil
 		}
@@ -76,8 +85,8 @@ type gathered struct {
 var gatheredPool = sync.Pool{New: func() any { return new(gathered) }}
 
 // with calls use with the parameters that the rows need, and with rows whose column numbers index those parameters.
-// Both are valid until use returns. The error is param.Corrupt if the model's files have been changed. With a topic
-// model, use may be called several times, for consecutive parts of the rows.
+// Both are valid until use returns. The error is param.Corrupt if the model's files have been changed. If memory is
+// short, use may be called several times, for consecutive parts of the rows.
 func (p *parameters) with(rows *batch.CSR, use func(rows *batch.CSR, weights []float32)) error {
 	if p.mapped == nil && p.copied == nil {
 		use(rows, p.all)
@@ -85,8 +94,8 @@ func (p *parameters) with(rows *batch.CSR, use func(rows *batch.CSR, weights []f
 	}
 	g := gatheredPool.Get().(*gathered)
 	defer gatheredPool.Put(g)
-	if p.copied != nil {
-		const partKeys = 1 << 20 // few, since every core has a part
+	const partKeys = 1 << 20 // few, since every core has a part
+	if p.inParts && len(rows.Columns)*p.width > partKeys {
 		return rows.OwnParts(p.columns, partKeys/p.width, func(part *batch.CSR) error {
 			err := p.gather(g, part.Names)
 			if err == nil {

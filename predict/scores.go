@@ -33,7 +33,7 @@ type Scores struct {
 
 // classify sets the class of each row by comparing its margin with the decision threshold.
 func (s *Scores) classify() {
-	for row := range s.Numbers {
+	for row := len(s.Classes); row < len(s.Numbers); row++ {
 		s.Classes = append(s.Classes, s.side(row))
 	}
 }
