@@ -127,7 +127,7 @@ func TestResumeAfterFailedEvaluation(t *testing.T) {
 	c.start("coordinator", "ps,trainer")
 	wide := distinctRows(t)
 	keys := []string{"model={kind: fm, loss: logistic, rank: 7, l2: 0.001}", "optimizer=adagrad",
-		"run={batch: 64, epochs: 1, workers: 1, ranges: 8}"}
+		"run={batch: 40, epochs: 1, workers: 1, ranges: 8}"}
 	want, _ := c.report(jobOf(t, wide, keys...), nil)
 	j := jobOf(t, wide, keys...)
 	o, _ := c.follow(j, func() { used.Store(896e6) })

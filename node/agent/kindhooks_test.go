@@ -29,7 +29,7 @@ type allHooks interface {
 	selfStarter
 	learnerMaker
 	converter
-	linearEmbedder
+	columnEmbedder
 	report.Describer
 	assembler
 	finisher
