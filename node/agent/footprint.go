@@ -109,7 +109,7 @@ func (f *footprint) Admit(round, keys, evaluation int64, advice string) error {
 		kept = min(round, 3*f.ranges) // a server receives about as much as a trainer pushes, and adds it up in new memory
 	}
 	round = round*f.hosts + kept
-	if kept > 0 && !f.memory.agent.config.Embedded {
+	if f.roundOnServers(keys) > 0 && !f.memory.agent.config.Embedded {
 		round += min(round/2, connectionBytes)
 	}
 	// Up to half of an evaluation is for parameters in transit, which the hosts do not all have at once.

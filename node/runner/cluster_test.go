@@ -83,7 +83,7 @@ func TestFailures(t *testing.T) {
 
 	f.afterAnEpoch(func() { f.write("blocked/report.json/file", "") })
 	_, err = f.try(t.Context(), ofJob("run.checkpoint=off").into("blocked"))
-	f.failed(err, exit.Failed, "The job has no checkpoint")
+	f.failed(err, exit.Failed, "The model and the report are in ")
 	f.useCluster()
 	f.afterAnEpoch(func() { f.write("remote/report.json/file", "") })
 	_, err = f.try(t.Context(), ofJob().into("remote"))
