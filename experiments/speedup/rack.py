@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Trains on a scale model of a cluster, and says what each machine needed. README.md describes the method.
 
-Write the arguments of parley train after --. It needs root, cgroup v1, ip and tc.
+Write the arguments of parley train after --, or with --tune those of parley tune. It needs root, cgroup v1, ip and tc.
 """
 
 import argparse
@@ -134,7 +134,7 @@ def apart(o: Options, limits: list[Limits]) -> float:
     """Returns the mean processor time of the job when each machine trains it by itself."""
     with rack(limits) as machines:
         for m in machines:
-            m.start([o.parley, "train", *o.job, f"output={m.work}/out"], subprocess.DEVNULL, subprocess.DEVNULL)
+            m.start([o.parley, o.verb, *o.job, f"output={m.work}/out"], subprocess.DEVNULL, subprocess.DEVNULL)
         if any(m.process.wait() for m in machines):
             sys.exit("error: the job failed")
         return sum(m.seconds() for m in machines) / len(machines)
@@ -188,8 +188,8 @@ def train(o: Options) -> int:
     with rack(roles + node_limits(o)) as machines:
         client, *agents = machines
         start_agents(o, agents)
-        command = [o.parley, "train", *o.job, f"output={client.work}/out", "--cluster", f"{agents[0].address}:{PORT}"]
-        client.start(command, subprocess.DEVNULL, subprocess.PIPE)
+        command = [o.parley, o.verb, *o.job, f"output={client.work}/out", "--cluster", f"{agents[0].address}:{PORT}"]
+        client.start(command, sys.stdout if o.verb == "tune" else subprocess.DEVNULL, subprocess.PIPE)
         seconds, code = follow(o, client, agents), client.process.wait()
         processor, killed = sum(m.seconds() for m in machines), sum(m.killed for m in machines)
         print(f"exit {code}: {seconds:.0f} s, processor {processor:.0f} s, {killed} killed")
@@ -215,6 +215,7 @@ def parse_options() -> Options:
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
     add("parley", help="the binary")
+    add("--tune", dest="verb", action="store_const", const="tune", default="train", help="run parley tune")
     add("--nodes", type=int, default=8)
     add("--gb", type=numbers, default=[2], help="the memory of a node in GiB; the nodes take turns at a list, as 2,1")
     add("--share", type=numbers, default=[0], help="a node's share of a core, or such a list")
