@@ -199,6 +199,7 @@ def train(o: Options) -> int:
         if (path := client.directory / "out/report.json").exists():
             report = json.loads(path.read_text())
             print(json.dumps({key: report.get(key) for key in ("model_sha256", "restarts", "metrics")}))
+            print(report.get("utilization", {}).get("summary", "The nodes were not measured."))
         return code
 
 
