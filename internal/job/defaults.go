@@ -148,6 +148,10 @@ func (d *decoder) defaultRun(j *Job) {
 		r.Checkpoint = newWithDefaults[Checkpoint]()
 	}
 	r.Checkpoint.Every = canonicalInterval(r.Checkpoint.Every)
+	j.FixedInterval = d.given("run.checkpoint.every") && r.Checkpoint.Every == defaultInterval
+	if d.derived["run.rules"] != "" { // the canonical JSON of a job has all keys, whether its author gave them or not
+		j.FixedInterval = j.FixedInterval && d.derived["fixed_interval"] == "true"
+	}
 	if metrics := j.Model.RowLoss().Metrics; r.Stop != nil && metrics != nil && !d.given("run.stop.metric") {
 		r.Stop.Metric = metrics[0]
 	}

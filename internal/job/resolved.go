@@ -25,6 +25,8 @@ type Resolved struct {
 	AutoTopics  *AutoTopics `json:"auto_topics,omitempty" jsonschema:"-"`
 	// AutoRanges says that run.ranges is the default, which may grow with the number of servers.
 	AutoRanges bool `json:"auto_ranges,omitempty" jsonschema:"-"`
+	// FixedInterval says that the job file sets run.checkpoint.every to its default value: see IntervalAdapts.
+	FixedInterval bool `json:"fixed_interval,omitempty" affects:"placement" jsonschema:"-"`
 	// Task is what the job does instead of training, nil for a job that trains.
 	Task *Task `json:"task,omitempty" jsonschema:"-"`
 	// AutoHash says that data.hash is the default of a stream. It is dropped if all features are numeric.
@@ -118,7 +120,7 @@ func isDerived(path string, value *yamlNode) bool {
 		return value.shape == mapping
 	}
 	return slices.Contains([]string{"auto_workers", "auto_ranges", "auto_topics", "data.text.limits_from", "data.text.auto_limits",
-		"data.text.min_terms", "run.rules", "model.raw_penalty", "optimizer.damping", "ignored_keys"}, path)
+		"data.text.min_terms", "run.rules", "model.raw_penalty", "optimizer.damping", "ignored_keys", "fixed_interval"}, path)
 }
 
 // ignoredKeys returns the keys of d.derived whose values differ from those in the canonical JSON of the job.

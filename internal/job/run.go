@@ -50,9 +50,10 @@ type Checkpoint struct {
 	To    string `json:"to,omitempty" jsonschema:"minLength=1" jsonschema_description:"Directory shared by all servers, relative to the job file, or an s3:// URL; defaults to checkpoints in the output."`
 }
 
-// The bounds of Checkpoint.Every, and its word for no checkpoints.
+// The bounds of Checkpoint.Every, its default, and its word for no checkpoints.
 const (
 	minInterval, maxInterval = time.Second, 24 * time.Hour
+	defaultInterval          = "30s"
 	off                      = "off"
 )
 
@@ -62,6 +63,12 @@ func (c *Checkpoint) Interval() time.Duration {
 		return 0
 	}
 	return panics.Must(time.ParseDuration(c.Every))
+}
+
+// IntervalAdapts reports whether the user has left the checkpoint interval open, so that it may grow with the cost of a
+// checkpoint.
+func (j *Job) IntervalAdapts() bool {
+	return j.Run.Checkpoint != nil && j.Run.Checkpoint.Every == defaultInterval && !j.FixedInterval
 }
 
 // formatDuration returns the shortest notation of a duration, such as 1m for 1m0s.

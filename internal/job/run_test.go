@@ -102,6 +102,16 @@ func TestInterval(t *testing.T) {
 	}
 }
 
+func TestIntervalAdapts(t *testing.T) {
+	for override, want := range map[string]bool{"run.checkpoint.keep=2": true, "run.checkpoint.every=30s": false,
+		"run.checkpoint={every: 30s}": false, "run.checkpoint.every=1m": false, "run.checkpoint=off": false} {
+		j, err := Decode(parsed(t, minimal, override).Canonical())
+		if err != nil || j.IntervalAdapts() != want {
+			t.Errorf("%s: want %t; error %v", override, want, err)
+		}
+	}
+}
+
 // TestLoadMovesPlaces wants absolute folders, and URLs as they are.
 func TestLoadMovesPlaces(t *testing.T) {
 	dir := t.TempDir()

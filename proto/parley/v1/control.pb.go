@@ -688,8 +688,10 @@ type Heartbeat struct {
 	Resources       *Resources             `protobuf:"bytes,50,opt,name=resources,proto3" json:"resources,omitempty"`                                                                     // unset until they are measured
 	Counters        *Counters              `protobuf:"bytes,51,opt,name=counters,proto3" json:"counters,omitempty"`
 	Saved           map[string]float64     `protobuf:"bytes,52,rep,name=saved,proto3" json:"saved,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"` // by job: the share of its parameters that the node has written to the model
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// By address, for those of HeartbeatAck.silent: the nanoseconds since this node last received a byte from there.
+	Heard         map[string]int64 `protobuf:"bytes,53,rep,name=heard,proto3" json:"heard,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Heartbeat) Reset() {
@@ -816,6 +818,13 @@ func (x *Heartbeat) GetCounters() *Counters {
 func (x *Heartbeat) GetSaved() map[string]float64 {
 	if x != nil {
 		return x.Saved
+	}
+	return nil
+}
+
+func (x *Heartbeat) GetHeard() map[string]int64 {
+	if x != nil {
+		return x.Heard
 	}
 	return nil
 }
@@ -3688,6 +3697,7 @@ type HeartbeatAck struct {
 	DrainDelayed  bool                   `protobuf:"varint,2,opt,name=drain_delayed,json=drainDelayed,proto3" json:"drain_delayed,omitempty"` // the node's work cannot move until a computation has ended
 	UnderLoad     bool                   `protobuf:"varint,3,opt,name=under_load,json=underLoad,proto3" json:"under_load,omitempty"`          // the node has a longer lease, so it should also wait longer for the coordinator
 	Attachment    bool                   `protobuf:"varint,4,opt,name=attachment,proto3" json:"attachment,omitempty"`                         // it only acknowledges a piece of an attachment
+	Silent        []string               `protobuf:"bytes,5,rep,name=silent,proto3" json:"silent,omitempty"`                                  // the addresses of nodes whose heartbeats are late: see Heartbeat.heard
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3748,6 +3758,13 @@ func (x *HeartbeatAck) GetAttachment() bool {
 		return x.Attachment
 	}
 	return false
+}
+
+func (x *HeartbeatAck) GetSilent() []string {
+	if x != nil {
+		return x.Silent
+	}
+	return nil
 }
 
 // Scan asks a trainer for the manifests of a job's data.
@@ -5705,7 +5722,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03era\x18\x02 \x01(\x04R\x03era\x12\x16\n" +
 	"\x06ranges\x18\x03 \x03(\rR\x06ranges\x12\x1a\n" +
 	"\bprepared\x18\x04 \x01(\bR\bprepared\x121\n" +
-	"\aworkers\x18\x05 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\"\xc0\x05\n" +
+	"\aworkers\x18\x05 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\"\xb1\x06\n" +
 	"\tHeartbeat\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x121\n" +
 	"\aworkers\x18\x02 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\x12.\n" +
@@ -5721,14 +5738,19 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\tcomputing\x18\v \x03(\tR\tcomputing\x122\n" +
 	"\tresources\x182 \x01(\v2\x14.parley.v1.ResourcesR\tresources\x12/\n" +
 	"\bcounters\x183 \x01(\v2\x13.parley.v1.CountersR\bcounters\x125\n" +
-	"\x05saved\x184 \x03(\v2\x1f.parley.v1.Heartbeat.SavedEntryR\x05saved\x1aK\n" +
+	"\x05saved\x184 \x03(\v2\x1f.parley.v1.Heartbeat.SavedEntryR\x05saved\x125\n" +
+	"\x05heard\x185 \x03(\v2\x1f.parley.v1.Heartbeat.HeardEntryR\x05heard\x1aK\n" +
 	"\vFailedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
 	"\x05value\x18\x02 \x01(\v2\x10.parley.v1.FaultR\x05value:\x028\x01\x1a8\n" +
 	"\n" +
 	"SavedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\x89\x01\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\x1a8\n" +
+	"\n" +
+	"HeardEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x89\x01\n" +
 	"\bCounters\x12\x18\n" +
 	"\aprocess\x18\x01 \x01(\x06R\aprocess\x12\x10\n" +
 	"\x03cpu\x18\x02 \x01(\x03R\x03cpu\x12\x12\n" +
@@ -5969,7 +5991,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1a\n" +
 	"\bprotocol\x18\x03 \x01(\rR\bprotocol\x12\x16\n" +
-	"\x06pieces\x18\x04 \x01(\bR\x06pieces\"\x8e\x01\n" +
+	"\x06pieces\x18\x04 \x01(\bR\x06pieces\"\xa6\x01\n" +
 	"\fHeartbeatAck\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12#\n" +
 	"\rdrain_delayed\x18\x02 \x01(\bR\fdrainDelayed\x12\x1d\n" +
@@ -5977,7 +5999,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"under_load\x18\x03 \x01(\bR\tunderLoad\x12\x1e\n" +
 	"\n" +
 	"attachment\x18\x04 \x01(\bR\n" +
-	"attachment\"\x98\x01\n" +
+	"attachment\x12\x16\n" +
+	"\x06silent\x18\x05 \x03(\tR\x06silent\"\x98\x01\n" +
 	"\x04Scan\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\fR\x04spec\x12+\n" +
@@ -6146,7 +6169,7 @@ func file_parley_v1_control_proto_rawDescGZIP() []byte {
 	return file_parley_v1_control_proto_rawDescData
 }
 
-var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
+var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 67)
 var file_parley_v1_control_proto_goTypes = []any{
 	(*AgentMessage)(nil),       // 0: parley.v1.AgentMessage
 	(*Hello)(nil),              // 1: parley.v1.Hello
@@ -6212,13 +6235,14 @@ var file_parley_v1_control_proto_goTypes = []any{
 	(*StreamReport)(nil),       // 61: parley.v1.StreamReport
 	nil,                        // 62: parley.v1.Heartbeat.FailedEntry
 	nil,                        // 63: parley.v1.Heartbeat.SavedEntry
-	nil,                        // 64: parley.v1.Snapped.PartsEntry
-	nil,                        // 65: parley.v1.Summary.ConfusionEntry
-	(*Spent)(nil),              // 66: parley.v1.Spent
-	(*Fault)(nil),              // 67: parley.v1.Fault
-	(*Claim)(nil),              // 68: parley.v1.Claim
-	(*GetRowsRequest)(nil),     // 69: parley.v1.GetRowsRequest
-	(*GetRowsReply)(nil),       // 70: parley.v1.GetRowsReply
+	nil,                        // 64: parley.v1.Heartbeat.HeardEntry
+	nil,                        // 65: parley.v1.Snapped.PartsEntry
+	nil,                        // 66: parley.v1.Summary.ConfusionEntry
+	(*Spent)(nil),              // 67: parley.v1.Spent
+	(*Fault)(nil),              // 68: parley.v1.Fault
+	(*Claim)(nil),              // 69: parley.v1.Claim
+	(*GetRowsRequest)(nil),     // 70: parley.v1.GetRowsRequest
+	(*GetRowsReply)(nil),       // 71: parley.v1.GetRowsReply
 }
 var file_parley_v1_control_proto_depIdxs = []int32{
 	1,   // 0: parley.v1.AgentMessage.hello:type_name -> parley.v1.Hello
@@ -6251,85 +6275,86 @@ var file_parley_v1_control_proto_depIdxs = []int32{
 	6,   // 27: parley.v1.Heartbeat.resources:type_name -> parley.v1.Resources
 	5,   // 28: parley.v1.Heartbeat.counters:type_name -> parley.v1.Counters
 	63,  // 29: parley.v1.Heartbeat.saved:type_name -> parley.v1.Heartbeat.SavedEntry
-	66,  // 30: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
-	9,   // 31: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
-	10,  // 32: parley.v1.Tally.step:type_name -> parley.v1.Step
-	67,  // 33: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
-	28,  // 34: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
-	67,  // 35: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
-	28,  // 36: parley.v1.Fitted.merged:type_name -> parley.v1.Unit
-	67,  // 37: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
-	67,  // 38: parley.v1.Created.fault:type_name -> parley.v1.Fault
-	16,  // 39: parley.v1.Probed.found:type_name -> parley.v1.Found
-	67,  // 40: parley.v1.Probed.fault:type_name -> parley.v1.Fault
-	17,  // 41: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
-	67,  // 42: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
-	67,  // 43: parley.v1.Copied.fault:type_name -> parley.v1.Fault
-	67,  // 44: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
-	17,  // 45: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
-	64,  // 46: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
-	67,  // 47: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
-	17,  // 48: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
-	67,  // 49: parley.v1.Committed.fault:type_name -> parley.v1.Fault
-	67,  // 50: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
-	26,  // 51: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
-	67,  // 52: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
-	67,  // 53: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
-	66,  // 54: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
-	28,  // 55: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
-	30,  // 56: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
-	67,  // 57: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
-	65,  // 58: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
-	67,  // 59: parley.v1.Saved.fault:type_name -> parley.v1.Fault
-	34,  // 60: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
-	35,  // 61: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
-	36,  // 62: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
-	39,  // 63: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
-	40,  // 64: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
-	50,  // 65: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
-	51,  // 66: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
-	53,  // 67: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
-	54,  // 68: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
-	55,  // 69: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
-	57,  // 70: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
-	56,  // 71: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
-	38,  // 72: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
-	41,  // 73: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
-	42,  // 74: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
-	43,  // 75: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
-	46,  // 76: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
-	47,  // 77: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
-	48,  // 78: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
-	58,  // 79: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
-	59,  // 80: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
-	44,  // 81: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
-	45,  // 82: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
-	2,   // 83: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
-	60,  // 84: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
-	37,  // 85: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
-	37,  // 86: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
-	28,  // 87: parley.v1.Fit.units:type_name -> parley.v1.Unit
-	49,  // 88: parley.v1.Create.ranges:type_name -> parley.v1.Range
-	17,  // 89: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
-	17,  // 90: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
-	17,  // 91: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
-	26,  // 92: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
-	52,  // 93: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
-	52,  // 94: parley.v1.Release.workers:type_name -> parley.v1.Assignment
-	28,  // 95: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
-	68,  // 96: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
-	55,  // 97: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
-	67,  // 98: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
-	67,  // 99: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
-	0,   // 100: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
-	69,  // 101: parley.v1.Control.GetDictionary:input_type -> parley.v1.GetRowsRequest
-	33,  // 102: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
-	70,  // 103: parley.v1.Control.GetDictionary:output_type -> parley.v1.GetRowsReply
-	102, // [102:104] is the sub-list for method output_type
-	100, // [100:102] is the sub-list for method input_type
-	100, // [100:100] is the sub-list for extension type_name
-	100, // [100:100] is the sub-list for extension extendee
-	0,   // [0:100] is the sub-list for field type_name
+	64,  // 30: parley.v1.Heartbeat.heard:type_name -> parley.v1.Heartbeat.HeardEntry
+	67,  // 31: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
+	9,   // 32: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
+	10,  // 33: parley.v1.Tally.step:type_name -> parley.v1.Step
+	68,  // 34: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
+	28,  // 35: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
+	68,  // 36: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
+	28,  // 37: parley.v1.Fitted.merged:type_name -> parley.v1.Unit
+	68,  // 38: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
+	68,  // 39: parley.v1.Created.fault:type_name -> parley.v1.Fault
+	16,  // 40: parley.v1.Probed.found:type_name -> parley.v1.Found
+	68,  // 41: parley.v1.Probed.fault:type_name -> parley.v1.Fault
+	17,  // 42: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
+	68,  // 43: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
+	68,  // 44: parley.v1.Copied.fault:type_name -> parley.v1.Fault
+	68,  // 45: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
+	17,  // 46: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
+	65,  // 47: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
+	68,  // 48: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
+	17,  // 49: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
+	68,  // 50: parley.v1.Committed.fault:type_name -> parley.v1.Fault
+	68,  // 51: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
+	26,  // 52: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
+	68,  // 53: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
+	68,  // 54: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
+	67,  // 55: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
+	28,  // 56: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
+	30,  // 57: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
+	68,  // 58: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
+	66,  // 59: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
+	68,  // 60: parley.v1.Saved.fault:type_name -> parley.v1.Fault
+	34,  // 61: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
+	35,  // 62: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
+	36,  // 63: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
+	39,  // 64: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
+	40,  // 65: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
+	50,  // 66: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
+	51,  // 67: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
+	53,  // 68: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
+	54,  // 69: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
+	55,  // 70: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
+	57,  // 71: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
+	56,  // 72: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
+	38,  // 73: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
+	41,  // 74: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
+	42,  // 75: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
+	43,  // 76: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
+	46,  // 77: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
+	47,  // 78: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
+	48,  // 79: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
+	58,  // 80: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
+	59,  // 81: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
+	44,  // 82: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
+	45,  // 83: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
+	2,   // 84: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
+	60,  // 85: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
+	37,  // 86: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
+	37,  // 87: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
+	28,  // 88: parley.v1.Fit.units:type_name -> parley.v1.Unit
+	49,  // 89: parley.v1.Create.ranges:type_name -> parley.v1.Range
+	17,  // 90: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
+	17,  // 91: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
+	17,  // 92: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
+	26,  // 93: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
+	52,  // 94: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
+	52,  // 95: parley.v1.Release.workers:type_name -> parley.v1.Assignment
+	28,  // 96: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
+	69,  // 97: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
+	55,  // 98: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
+	68,  // 99: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
+	68,  // 100: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
+	0,   // 101: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
+	70,  // 102: parley.v1.Control.GetDictionary:input_type -> parley.v1.GetRowsRequest
+	33,  // 103: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
+	71,  // 104: parley.v1.Control.GetDictionary:output_type -> parley.v1.GetRowsReply
+	103, // [103:105] is the sub-list for method output_type
+	101, // [101:103] is the sub-list for method input_type
+	101, // [101:101] is the sub-list for extension type_name
+	101, // [101:101] is the sub-list for extension extendee
+	0,   // [0:101] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_control_proto_init() }
@@ -6396,7 +6421,7 @@ func file_parley_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_control_proto_rawDesc), len(file_parley_v1_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   66,
+			NumMessages:   67,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
