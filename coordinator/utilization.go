@@ -17,6 +17,9 @@ type Counters struct {
 	CPU            time.Duration
 	Sent, Received int64         // bytes of the network interface
 	MachineIdle    time.Duration // summed over all cores of the machine; 0 if it is unknown
+	// Uptime is when they were read, by the node's clock; 0 if it is unknown. Rates are taken from it, since heartbeats
+	// arrive late and in bunches on a busy link.
+	Uptime time.Duration
 }
 
 // workPhases are the phases in which nodes work on a job. phaseSeconds has a number of seconds for each of them.

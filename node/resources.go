@@ -54,6 +54,9 @@ func (u usage) ratesSince(before usage, d time.Duration) *parleyv1.Resources {
 // would not do, since PIDs repeat across containers.
 var processID = rand.Uint64() | 1
 
+// processStart is the origin of the time that counters carry.
+var processStart = time.Now()
+
 // countersOf returns the function that reads the counters for a heartbeat, which takes a system call and two files in
 // /proc. It leaves out the bytes on loopback, since those are of all processes of the machine.
 func countersOf(device string) func() *parleyv1.Counters {
@@ -66,7 +69,7 @@ func countersOf(device string) func() *parleyv1.Counters {
 			return nil
 		}
 		return &parleyv1.Counters{Process: processID, Cpu: int64(u.cpu), Sent: max(0, u.sent), Received: max(0, u.received),
-			MachineIdle: int64(machineIdle())}
+			MachineIdle: int64(machineIdle()), Uptime: int64(time.Since(processStart))}
 	}
 }
 

@@ -74,7 +74,7 @@ func decodeFenced(m *parleyv1.Fenced) coordinator.FenceResponse {
 
 func decodeCounters(now time.Time, c *parleyv1.Counters) coordinator.Counters {
 	return coordinator.Counters{Process: c.GetProcess(), At: now, CPU: time.Duration(c.GetCpu()), Sent: c.GetSent(), Received: c.GetReceived(),
-		MachineIdle: time.Duration(c.GetMachineIdle())}
+		MachineIdle: time.Duration(c.GetMachineIdle()), Uptime: time.Duration(c.GetUptime())}
 }
 
 // decodeHeartbeat splits a heartbeat by job.

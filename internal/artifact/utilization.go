@@ -9,6 +9,8 @@ type Utilization struct {
 	Summary   string      `json:"summary"`        // what limited the job and what to do about it, as a sentence
 	Phases    []PhaseLoad `json:"phases"`
 	ByNode    []NodeUse   `json:"by_node"`
+	// BusiestLink is nil if no link has been measured, as on loopback.
+	BusiestLink *LinkUse `json:"busiest_link,omitempty"`
 }
 
 // Load is the average use of cores and nodes over a span of time. Nodes that are only coordinators are left out.
@@ -34,4 +36,22 @@ type NodeUse struct {
 	// Sent and Received are bytes of its network interface. They are 0 on loopback, which all processes share.
 	Sent     int64 `json:"sent,omitempty"`
 	Received int64 `json:"received,omitempty"`
+
+	*TimeShares // nil in releases up to 0.5.0
+}
+
+// TimeShares divides a node's time into three shares, which add up to 1.
+type TimeShares struct {
+	Computing    float64 `json:"computing"`    // its cores were busy
+	Transferring float64 `json:"transferring"` // they were idle while its link sent or received
+	Waiting      float64 `json:"waiting"`      // the rest: for other nodes, for storage, or for a core
+}
+
+// LinkUse is the traffic of a node's network interface in one direction.
+type LinkUse struct {
+	Node      string  `json:"node"`
+	Direction string  `json:"direction"` // sent or received
+	Bytes     int64   `json:"bytes"`
+	Ratio     float64 `json:"ratio_to_mean"` // Bytes over the mean of the trainers and servers in that direction
+	PeakRate  int64   `json:"peak_bytes_per_second"`
 }

@@ -837,6 +837,7 @@ type Counters struct {
 	Sent          int64                  `protobuf:"varint,3,opt,name=sent,proto3" json:"sent,omitempty"`        // bytes of the node's network interface; 0 on loopback
 	Received      int64                  `protobuf:"varint,4,opt,name=received,proto3" json:"received,omitempty"`
 	MachineIdle   int64                  `protobuf:"varint,5,opt,name=machine_idle,json=machineIdle,proto3" json:"machine_idle,omitempty"` // nanoseconds for which the cores of the whole machine were idle, summed; 0 if unknown
+	Uptime        int64                  `protobuf:"varint,6,opt,name=uptime,proto3" json:"uptime,omitempty"`                              // nanoseconds of the node's clock at which they were read; 0 in releases up to 0.5.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -902,6 +903,13 @@ func (x *Counters) GetReceived() int64 {
 func (x *Counters) GetMachineIdle() int64 {
 	if x != nil {
 		return x.MachineIdle
+	}
+	return 0
+}
+
+func (x *Counters) GetUptime() int64 {
+	if x != nil {
+		return x.Uptime
 	}
 	return 0
 }
@@ -5750,13 +5758,14 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\n" +
 	"HeardEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x89\x01\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xa1\x01\n" +
 	"\bCounters\x12\x18\n" +
 	"\aprocess\x18\x01 \x01(\x06R\aprocess\x12\x10\n" +
 	"\x03cpu\x18\x02 \x01(\x03R\x03cpu\x12\x12\n" +
 	"\x04sent\x18\x03 \x01(\x03R\x04sent\x12\x1a\n" +
 	"\breceived\x18\x04 \x01(\x03R\breceived\x12!\n" +
-	"\fmachine_idle\x18\x05 \x01(\x03R\vmachineIdle\"\xb4\x01\n" +
+	"\fmachine_idle\x18\x05 \x01(\x03R\vmachineIdle\x12\x16\n" +
+	"\x06uptime\x18\x06 \x01(\x03R\x06uptime\"\xb4\x01\n" +
 	"\tResources\x12\x10\n" +
 	"\x03cpu\x18\x01 \x01(\x01R\x03cpu\x12\x14\n" +
 	"\x05cores\x18\x02 \x01(\rR\x05cores\x12\x12\n" +
