@@ -85,8 +85,9 @@ func (p *Placement) DrainDelayed(node param.NodeID) bool {
 	return p.Busy(node) && (p.ranges.moving != nil || p.workers.any(fencing)) && !p.idleFor(heartbeats)
 }
 
-// NodeLoad is the amount of work on a node. Workers includes work units.
-type NodeLoad struct{ Workers, Ranges int }
+// NodeLoad is the amount of work on a node. Workers includes work units, and Reservations counts the jobs with
+// NodeLimits that have chosen the node.
+type NodeLoad struct{ Workers, Ranges, Reservations int }
 
 // Loads returns what each node has to do for the job. It leaves out nodes that have nothing.
 func (p *Placement) Loads() map[param.NodeID]NodeLoad {
@@ -103,14 +104,8 @@ func (p *Placement) Loads() map[param.NodeID]NodeLoad {
 	for node, n := range count(p.ranges.servers) {
 		loads[node] = NodeLoad{Workers: loads[node].Workers, Ranges: n}
 	}
-	if p.phase != Preparing || p.bounds == (NodeLimits{}) {
-		return loads
-	}
-	for _, x := range p.members {
-		if probedForStorage(x) || askedToPrepare(x) { // it is about to get work
-			l := loads[x.Node]
-			loads[x.Node] = NodeLoad{Workers: max(l.Workers, 1), Ranges: max(l.Ranges, 1)}
-		}
+	for _, node := range slices.Concat(p.reserved.trainers, p.reserved.servers) {
+		loads[node] = NodeLoad{Workers: loads[node].Workers, Ranges: loads[node].Ranges, Reservations: 1}
 	}
 	return loads
 }

@@ -100,6 +100,9 @@ func (m *Machine) isIdle() bool {
 // advance runs all steps of the phase. Every input ends with it, unless it changes nothing for an idle job.
 func (m *Machine) advance() {
 	m.idle, m.tried = false, m.now
+	if m.takeover == nil && m.phase != Queued {
+		m.placement.reserve()
+	}
 	m.try()
 }
 

@@ -21,6 +21,7 @@ type Placement struct {
 	speeds                  speedMeter
 	idleReported            bool
 	bounds                  NodeLimits
+	reserved                reservation
 	trainerless, serverless time.Time // since when the job has lacked a node of that role; zero if it does not
 }
 
@@ -68,10 +69,11 @@ func (p *Placement) measureSpeeds(target param.Round) {
 
 // serverPool returns the nodes that may hold ranges.
 func (p *Placement) serverPool() []param.NodeID {
-	nodes := p.members.filter(func(x *member) bool {
+	ready := func(x *member) bool {
 		return x.Server && !x.draining && (p.checkpoints.off != "" || x.storage == storageVisible)
-	})
-	return limitNodes(p.bounds.Servers, nodes, count(p.ranges.servers), p.otherRanges)
+	}
+	limit := p.limitWhileWaiting(p.bounds.Servers, p.reserved.servers, ready)
+	return limitNodes(limit, p.members.filter(ready), count(p.ranges.servers), p.serverRank)
 }
 
 // servers returns the number of servers that the job may use, before their access to checkpoints is known, and about how
@@ -88,16 +90,18 @@ func (p *Placement) servers() (n, cores int) {
 // trainers returns the nodes that can host workers now. Draining nodes are left out, unless all trainers are draining:
 // then they keep working until the pending checkpoint is written.
 func (p *Placement) trainers() []param.NodeID {
-	nodes := p.members.filter(func(x *member) bool { return x.trainer == prepared && !x.draining })
+	ready := func(x *member) bool { return x.trainer == prepared && !x.draining }
+	nodes := p.members.filter(ready)
 	if len(nodes) == 0 && p.checkpoints.pending() {
 		nodes = p.members.filter(func(x *member) bool { return x.trainer == prepared })
 	}
-	return limitNodes(p.bounds.Trainers, nodes, p.loads(), p.otherWorkers)
+	limit := p.limitWhileWaiting(p.bounds.Trainers, p.reserved.trainers, ready)
+	return limitNodes(limit, nodes, p.loads(), p.trainerRank)
 }
 
 // readers returns the trainers that scan and fit.
 func (p *Placement) readers() []param.NodeID {
-	return limitNodes(p.bounds.Trainers, p.members.filter(isTrainer), p.loads(), p.otherWorkers)
+	return limitNodes(p.bounds.Trainers, p.members.filter(isTrainer), p.loads(), p.trainerRank)
 }
 
 // TrainerAddresses returns the addresses of the trainers that may be asked for rows.
@@ -142,8 +146,8 @@ func since(began *time.Time, lasts bool, now time.Time) time.Duration {
 }
 
 // limitNodes returns at most bound of the nodes, in their order; 0 means all. It prefers those that hold the most work,
-// so that little moves, then those with the least load from other jobs, then the first by name.
-func limitNodes(bound int, nodes []param.NodeID, held map[param.NodeID]int, others func(param.NodeID) int) []param.NodeID {
+// so that little moves, then those of the lowest rank, then the first by name.
+func limitNodes(bound int, nodes []param.NodeID, held map[param.NodeID]int, rank func(param.NodeID) int) []param.NodeID {
 	if bound == 0 || len(nodes) <= bound {
 		return nodes
 	}
@@ -156,7 +160,7 @@ func limitNodes(bound int, nodes []param.NodeID, held map[param.NodeID]int, othe
 	}
 	beside := make(map[param.NodeID]int, len(kept))
 	for _, n := range kept {
-		beside[n] = others(n)
+		beside[n] = rank(n)
 	}
 	slices.SortFunc(kept, func(a, b param.NodeID) int {
 		return cmp.Or(cmp.Compare(held[b], held[a]), cmp.Compare(beside[a], beside[b]), cmp.Compare(a, b))
@@ -166,37 +170,39 @@ func limitNodes(bound int, nodes []param.NodeID, held map[param.NodeID]int, othe
 }
 
 // selectNodes returns the nodes to probe or prepare next. fresh matches the nodes that have not been asked yet, and
-// engaged those that have. If bound is positive, it returns only enough to have that many engaged, plus one hot spare
-// after the phase Preparing. It prefers the nodes with the least load from other jobs.
-func (p *Placement) selectNodes(bound int, fresh, engaged func(*member) bool, others func(param.NodeID) int) (list []*member) {
+// engaged those that have. If bound is positive, it returns the reserved ones, and only enough others to have that many
+// engaged, plus one hot spare after the phase Preparing. It prefers the nodes of the lowest rank.
+func (p *Placement) selectNodes(bound int, reserved []param.NodeID, fresh, engaged func(*member) bool,
+	rank func(param.NodeID) int) (list []*member) {
 	missing := bound
 	if p.phase != Preparing {
 		missing++
 	}
+	var others []*member
 	for _, x := range p.members {
-		if !x.draining && engaged(x) {
+		switch {
+		case x.draining:
+		case engaged(x):
 			missing--
-		}
-	}
-	if bound > 0 && missing <= 0 {
-		return nil
-	}
-	for _, x := range p.members {
-		if !x.draining && fresh(x) {
+		case fresh(x) && (bound == 0 || slices.Contains(reserved, x.Node)):
 			list = append(list, x)
+			missing--
+		case fresh(x):
+			others = append(others, x)
 		}
 	}
-	if bound == 0 || len(list) <= missing {
+	if missing <= 0 {
 		return list
 	}
-	load := make(map[*member]int, len(list))
-	for _, x := range list {
-		load[x] = others(x.Node)
+	load := make(map[*member]int, len(others))
+	for _, x := range others {
+		load[x] = rank(x.Node)
 	}
-	slices.SortFunc(list, func(a, b *member) int {
-		return cmp.Or(cmp.Compare(load[a], load[b]), cmp.Compare(rendezvousWeight(p.id, a.Node), rendezvousWeight(p.id, b.Node)), cmp.Compare(a.Node, b.Node))
+	slices.SortFunc(others, func(a, b *member) int {
+		return cmp.Or(cmp.Compare(load[a], load[b]),
+			cmp.Compare(rendezvousWeight(p.id, a.Node), rendezvousWeight(p.id, b.Node)), cmp.Compare(a.Node, b.Node))
 	})
-	return list[:missing]
+	return append(list, others[:min(missing, len(others))]...)
 }
 
 // probedForStorage and askedToPrepare report whether a node was sent the respective order, and has not failed it.
@@ -207,10 +213,12 @@ func askedToPrepare(x *member) bool { return x.trainer == asked || x.trainer == 
 
 // wantedServers returns the servers to probe.
 func (p *Placement) wantedServers() []*member {
-	return p.selectNodes(p.bounds.Servers, func(x *member) bool { return x.Server && x.storage == storageUnknown }, probedForStorage, p.otherRanges)
+	fresh := func(x *member) bool { return x.Server && x.storage == storageUnknown }
+	return p.selectNodes(p.bounds.Servers, p.reserved.servers, fresh, probedForStorage, p.serverRank)
 }
 
 // wantedTrainers returns the trainers to prepare.
 func (p *Placement) wantedTrainers() []*member {
-	return p.selectNodes(p.bounds.Trainers, func(x *member) bool { return x.Trainer && x.trainer == unasked }, askedToPrepare, p.otherWorkers)
+	fresh := func(x *member) bool { return x.Trainer && x.trainer == unasked }
+	return p.selectNodes(p.bounds.Trainers, p.reserved.trainers, fresh, askedToPrepare, p.trainerRank)
 }

@@ -102,11 +102,11 @@ func TestScaleKeepsTheFullest(t *testing.T) {
 func TestScaleBeforeTraining(t *testing.T) {
 	f := newFixture(t, parse(t), manifest(200, 1, 2))
 	f.Scale(f.now, 1, 1)
-	for _, name := range []string{"s2", "s1"} {
-		f.join(name, false, true)
-	}
 	for _, name := range []string{"t2", "t1"} {
 		f.join(name, true, false)
+	}
+	for _, name := range []string{"s2", "s1"} {
+		f.join(name, false, true)
 	}
 	f.run(Training)
 	f.settle()
@@ -202,11 +202,11 @@ func TestBounds(t *testing.T) {
 	f.SetOtherLoad(func(n param.NodeID) NodeLoad {
 		return map[param.NodeID]NodeLoad{"s1": {Ranges: 3}, "s2": {Workers: 9}, "t1": {Workers: 1}}[n]
 	})
+	f.join("t1", true, false)
+	f.join("t2", true, false)
 	for _, s := range []string{"s1", "s2", "s3"} {
 		f.join(s, false, true)
 	}
-	f.join("t1", true, false)
-	f.join("t2", true, false)
 	f.run(Training)
 	f.settle()
 	want := map[param.NodeID]int{"s2": 3, "s3": 3, "t2": 4}
@@ -221,7 +221,7 @@ func TestBounds(t *testing.T) {
 	if diff := cmp.Diff(want, f.spread()); diff != "" {
 		t.Errorf("others have moved: -want +got\n%s", diff)
 	}
-	if got := f.Placement().Loads()["s3"]; got != (NodeLoad{Ranges: 3}) {
+	if got := f.Placement().Loads()["s3"]; got != (NodeLoad{Ranges: 3, Reservations: 1}) {
 		t.Errorf("load %+v", got)
 	}
 	f.Stop(f.now, "enough")

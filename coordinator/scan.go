@@ -43,7 +43,7 @@ func (c *dataScan) advance(p *Placement) {
 	if c.phase != Scanning || c.shared == nil {
 		c.enter(Scanning)
 	}
-	trainers := c.members.filter(couldTrain)
+	trainers := limitNodes(p.bounds.Trainers, c.members.filter(couldTrain), nil, p.trainerRank)
 	if c.shared != nil {
 		trainers = p.readers()
 		if !c.units.distribute(trainers, fitOrder) {

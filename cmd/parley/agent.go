@@ -91,7 +91,7 @@ cluster to join has a different label.`,
 	f.StringSliceVar(&o.dataRoots, "data-roots", nil, "directories and URL prefixes that jobs may read on this node, such as /data,s3://bucket/rows,postgres://host/db (default: everything this user can read)")
 	f.StringSliceVar(&o.outputs, "outputs", nil, "directories and s3:// prefixes that jobs may write to on this node. Relative outputs of jobs submitted over HTTP go to the coordinator's first entry (default: everything this user can write; for jobs submitted over HTTP, the outputs subdirectory of --data-dir)")
 	f.IntVar(&o.coordinators, "coordinators", 0, "size of the coordinators' Raft group, for high availability: if the leader fails, another coordinator takes over. Give every coordinator the same odd number, such as 3, at its first start; it stays in its group from then on (default: a single coordinator)")
-	f.IntVar(&o.queue.Jobs, "max-jobs", coordserver.DefaultQueueLimits.Jobs, "maximum number of concurrent jobs on a coordinator, without endless streams; further jobs are queued")
+	f.IntVar(&o.queue.Jobs, "max-jobs", coordserver.DefaultQueueLimits.Jobs, "maximum number of concurrent jobs on a coordinator, without endless streams; further jobs are queued. Without this flag, a job that is limited to a part of the nodes counts as that fraction of a job")
 	f.IntVar(&o.queue.Streams, "max-streams", 0, "maximum number of concurrent jobs with run.until: forever (default: as --max-jobs)")
 	f.IntVar(&o.queue.Queued, "max-queued", coordserver.DefaultQueueLimits.Queued, "maximum number of queued jobs per token; further jobs are rejected")
 	o.keepModels, o.keepFor = sizeValue(coordserver.DefaultRetention.Models), durationValue(coordserver.DefaultRetention.For)
@@ -112,6 +112,7 @@ cluster to join has a different label.`,
 		if o.dataRoots != nil && !f.Changed("max-uploads") {
 			o.maxUploads = 0
 		}
+		o.queue.ByShare = !f.Changed("max-jobs")
 		o.completeAddresses(c.Context(), f.Changed("bind"))
 		return runAgent(untilHangup(c.Context()), o)
 	}

@@ -34,14 +34,16 @@ func (s *Server) loadExcludingLocked(r *jobRecord, node param.NodeID) coordinato
 		delete(l.changed, other)
 	}
 	all, own := l.all[node], l.of[r][node]
-	return coordinator.NodeLoad{Workers: all.Workers - own.Workers, Ranges: all.Ranges - own.Ranges}
+	return coordinator.NodeLoad{Workers: all.Workers - own.Workers, Ranges: all.Ranges - own.Ranges,
+		Reservations: all.Reservations - own.Reservations}
 }
 
 // add adds the loads of a job to the sums, or with the sign -1 takes them out.
 func (l *loadTracker) add(job map[param.NodeID]coordinator.NodeLoad, sign int) {
 	for node, x := range job {
 		sum := l.all[node]
-		l.all[node] = coordinator.NodeLoad{Workers: sum.Workers + sign*x.Workers, Ranges: sum.Ranges + sign*x.Ranges}
+		l.all[node] = coordinator.NodeLoad{Workers: sum.Workers + sign*x.Workers, Ranges: sum.Ranges + sign*x.Ranges,
+			Reservations: sum.Reservations + sign*x.Reservations}
 		if l.all[node] == (coordinator.NodeLoad{}) {
 			delete(l.all, node)
 		}

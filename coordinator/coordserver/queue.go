@@ -18,10 +18,13 @@ type QueueLimits struct {
 	Jobs    int // running jobs, at least 1; they share the nodes' cores and memory
 	Streams int // running endless streams, in addition; 0 means as many as Jobs
 	Queued  int // queued jobs per token; further ones are rejected
+	// ByShare counts a job that is limited to a part of the nodes as that fraction of one of the Jobs. An average node
+	// then has as many jobs as if each used all nodes.
+	ByShare bool
 }
 
 // DefaultQueueLimits applies unless the agent's flags say otherwise.
-var DefaultQueueLimits = QueueLimits{Jobs: 4, Queued: 100}
+var DefaultQueueLimits = QueueLimits{Jobs: 4, Queued: 100, ByShare: true}
 
 // pool is a class of jobs with a limit and a queue of its own. An endless stream never frees its slot, so it must not
 // take one that other jobs wait for.
@@ -64,12 +67,34 @@ func (t *jobTable) count(p pool) (running, queued int) {
 	return running, queued
 }
 
+func (t *jobTable) hasQueued(p pool) bool {
+	_, queued := t.count(p)
+	return queued > 0
+}
+
+// hasRoom reports whether a further job of a pool may run.
+func (t *jobTable) hasRoom(limits QueueLimits, p pool) bool {
+	slots, _ := limits.slots(p)
+	free := float64(slots)
+	for _, r := range t.active {
+		switch {
+		case poolOf(r.job) != p || r.queued() || r.over:
+		case limits.ByShare && p == finiteJobs:
+			free -= r.machine.Placement().Share()
+		default:
+			free--
+		}
+	}
+	const rounding = 1e-9 // three thirds fill a slot
+	return free > rounding
+}
+
 // admit reports whether a job that a token submits now has to wait, and rejects it when the
 // token has no place left in the queue. owner is "" in a cluster without authentication.
 func (t *jobTable) admit(limits QueueLimits, owner string, p pool) (waits bool, err error) {
 	running, queued := t.count(p)
-	slots, flag := limits.slots(p)
-	if running < slots && queued == 0 {
+	_, flag := limits.slots(p)
+	if queued == 0 && t.hasRoom(limits, p) {
 		return false, nil
 	}
 	own := 0
@@ -92,8 +117,7 @@ func (t *jobTable) admit(limits QueueLimits, owner string, p pool) (waits bool, 
 // startLocked starts the first jobs of the queue, as many as there is room for.
 func (s *Server) startLocked(now time.Time) {
 	for p := range pools {
-		slots, _ := s.config.Room.slots(p)
-		for running, queued := s.mu.jobs.count(p); queued > 0 && running < slots; running, queued = s.mu.jobs.count(p) {
+		for s.mu.jobs.hasQueued(p) && s.mu.jobs.hasRoom(s.config.Room, p) {
 			r := s.mu.jobs.queue(s.nowLocked(), p)[0]
 			s.guardLocked(r, func() { r.machine.Start(now) })
 			s.mu.jobs.noteStart(r)

@@ -172,3 +172,31 @@ func TestEndIsWrittenFirst(t *testing.T) {
 		t.Error("the node was not told the end")
 	}
 }
+
+// By default, a job on one of eight nodes takes an eighth of a slot. A limit that the operator has set counts jobs.
+func TestJobsOnPartsOfTheCluster(t *testing.T) {
+	for room, want := range map[QueueLimits]int{DefaultQueueLimits: 32, {Jobs: 9, Queued: 100}: 9} {
+		inBubble(t, func(t *testing.T, w *world) {
+			w.server.config.Room = room
+			var nodes []*agent
+			for i := range 8 {
+				nodes = append(nodes, w.connect(fmt.Sprint("n", i), "trainer", "ps").lives())
+				defer nodes[i].cancel()
+			}
+			j := testJob(t)
+			j.Run.MaxServers, j.Run.MaxTrainers = 1, 1
+			for i := range 34 {
+				if _, err := w.jobs().Submit(t.Context(), &parleyv1.SubmitRequest{Spec: j.Canonical()}); err != nil {
+					t.Fatal(err)
+				}
+				synctest.Wait()
+				if i == 7 && slices.ContainsFunc(nodes, func(a *agent) bool { return len(a.orders(isScan)) != 1 }) {
+					t.Error("eight jobs have not begun on eight nodes")
+				}
+			}
+			if got := slices.Index(w.places(), 1); got != want {
+				t.Errorf("%+v: %d jobs run, want %d", room, got, want)
+			}
+		})
+	}
+}

@@ -1,0 +1,82 @@
+package coordinator
+
+import (
+	"cmp"
+	"slices"
+
+	"parley/internal/param"
+)
+
+// reservation lists the nodes that a job with NodeLimits has chosen. The job prefers them in all its phases, so that the
+// trainers that have parsed its rows also train on them, next to its ranges. Other such jobs avoid them, also at moments
+// when they have no work. That is only a preference: jobs share nodes when no others are left.
+type reservation struct {
+	trainers, servers []param.NodeID // sorted; nil if the job has no limit for the role
+	share             float64        // see Placement.Share; 0 before the job has started
+}
+
+// reserve brings the reservation up to date with the limits, the members, and where the work is.
+func (p *Placement) reserve() {
+	if p.bounds == (NodeLimits{}) {
+		return
+	}
+	if p.phase == Waiting { // nothing ties it to the nodes that were there first
+		p.reserved = reservation{}
+	}
+	choose := func(bound int, role func(*member) bool, held map[param.NodeID]int,
+		rank func(param.NodeID) int) (chosen []param.NodeID, share float64) {
+		all := p.members.filter(func(x *member) bool { return role(x) && !x.draining })
+		if bound == 0 || len(all) == 0 {
+			return nil, 1
+		}
+		return limitNodes(bound, all, held, rank), min(1, float64(bound)/float64(len(all)))
+	}
+	r, couldServe := &p.reserved, func(x *member) bool { return x.Server && x.storage != storageInvisible }
+	var ofTrainers, ofServers float64
+	r.trainers, ofTrainers = choose(p.bounds.Trainers, couldTrain, p.loads(), p.trainerRank)
+	r.servers, ofServers = choose(p.bounds.Servers, couldServe, count(p.ranges.servers), p.serverRank)
+	r.share = max(ofTrainers, ofServers)
+}
+
+// Share returns the fraction of the trainers or of the servers that the job may use, whichever is larger.
+func (p *Placement) Share() float64 { return cmp.Or(p.reserved.share, 1) }
+
+// In a rank, the reservation of another job outweighs whether a node is a spare, and that outweighs any load.
+const reservedRank, unpreparedRank = 1 << 21, 1 << 20
+
+// trainerRank orders the trainers by how much the job prefers them. The lowest rank comes first.
+func (p *Placement) trainerRank(node param.NodeID) int {
+	if _, own := slices.BinarySearch(p.reserved.trainers, node); own {
+		return -1
+	}
+	others := p.otherLoad(node)
+	rank := others.Reservations*reservedRank + others.Workers
+	if p.members.find(node).trainer != prepared {
+		rank += unpreparedRank
+	}
+	return rank
+}
+
+// serverRank is trainerRank for servers. Those that are also the job's trainers come first.
+func (p *Placement) serverRank(node param.NodeID) int {
+	if _, trains := slices.BinarySearch(p.reserved.trainers, node); trains {
+		return -1
+	}
+	others := p.otherLoad(node)
+	rank := others.Reservations*reservedRank + others.Ranges
+	if p.members.find(node).storage != storageVisible {
+		rank += unpreparedRank
+	}
+	return rank
+}
+
+// limitWhileWaiting returns how many of the ready nodes may have work. It keeps a place for each reserved one that is not
+// ready yet. The spare would take that place otherwise, although it may be busy with another job.
+func (p *Placement) limitWhileWaiting(bound int, reserved []param.NodeID, ready func(*member) bool) int {
+	for _, node := range reserved {
+		if x := p.members.find(node); x != nil && !ready(x) && bound > 1 {
+			bound--
+		}
+	}
+	return bound
+}
