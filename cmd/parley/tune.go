@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 
@@ -38,6 +39,9 @@ cross-validation (--folds). data.test is not used. The first trial is the unmodi
 baseline. The search uses the results of earlier trials to choose the next one (Bayesian
 optimization), and the same seed tries the same settings. The data is parsed only once.
 
+On a cluster, folds and trials run side by side, each on a part of the nodes. A list of values
+needs nothing for that. For ranges, set --batch to the number of nodes, and allow more trials.
+
 Exit codes: 0 success; 1 all trials failed, or a fault such as a full disk ended the search; 2 usage
 error, or an invalid job file or invalid data; 3 cluster unreachable; 130 interrupted, after writing
 the best job so far.`,
@@ -55,6 +59,8 @@ the best job so far.`,
 	f.StringVar(&o.train.Test, "test", "",
 		"have the best job measure its model on this `file`, which no trial sees; short for data.test=FILE")
 	f.IntVar(&o.search.Trials, "trials", 20, "number of trials besides the unmodified job")
+	f.IntVar(&o.search.Batch, "batch", 1, "number of trials that the Bayesian optimization proposes at a time, "+
+		"so that a cluster can run them side by side")
 	f.IntVar(&o.search.Folds, "folds", 0, "number of cross-validation folds; 1 for a single validation split (default: 5 below 10,000 rows, else 1)")
 	f.StringVar(&o.search.Metric, "metric", "", "validation metric to optimize (default: that of the loss, such as logloss or rmse)")
 	f.StringVar(&o.search.Out, "out", "", "output file for the best job, in the directory of the job file (default: JOB.best.yaml)")
@@ -80,6 +86,8 @@ func (o *tuneOptions) check(c *cobra.Command) error {
 	switch {
 	case o.search.Trials < 1 || o.search.Trials > 10_000:
 		return errors.New("--trials must be between 1 and 10000")
+	case o.search.Batch < 1 || o.search.Batch > tune.MaxBatch:
+		return fmt.Errorf("--batch must be between 1 and %d", tune.MaxBatch)
 	case o.search.Folds < 0 || o.search.Folds > 100:
 		return errors.New("--folds must be between 1 and 100")
 	}

@@ -46,6 +46,9 @@ func IsRepeatable(err error) bool {
 	return kind == param.Diverged || kind == param.Invalid && !param.IsSystemFault(err)
 }
 
+// MaxBatch is the most trials that are planned at one time, since all their jobs are loaded.
+const MaxBatch = 64
+
 // Run trains the baseline and then the trials, and calls onTrial after each. A trial whose failure IsRepeatable is
 // recorded, and the search continues. Run returns an error after any other failure, if the baseline fails, or if ctx is
 // cancelled; the trials completed by then remain available.
@@ -59,10 +62,10 @@ func (t *Tuner) Run(ctx context.Context, train TrainFunc, onTrial func(*Trial)) 
 	if err := r.evaluateBaseline(ctx); err != nil {
 		return err
 	}
-	const mostAhead = 16 // bounds the jobs that are loaded at one time
 	s := search.New(t.dimensions, t.config.Trials, t.config.Seed)
+	s.SetBatch(t.config.Batch)
 	for left := t.config.Trials; left > 0; {
-		batch := s.NextBatch(min(left, mostAhead))
+		batch := s.NextBatch(min(left, MaxBatch))
 		if batch == nil {
 			break
 		}

@@ -23,6 +23,7 @@ type Config struct {
 	// Args are key=FROM..TO or key=A,B,C for the keys to tune, and key=value for overrides of all trials.
 	Args   []string
 	Trials int    // number of trials after the baseline
+	Batch  int    // as in search.Search.SetBatch, up to MaxBatch; 0 is 1
 	Folds  int    // cross-validation folds; 1 is a single validation split, and 0 decides by the number of rows
 	Metric string // empty for the metric of the job's loss, or one that all trials share
 	Seed   uint64

@@ -214,3 +214,9 @@ func exists(name string) bool {
 	_, err := os.Stat(name)
 	return err == nil
 }
+
+// nopWatcher ignores the progress of a job.
+type nopWatcher struct{}
+
+func (nopWatcher) Event(artifact.Event)       {}
+func (nopWatcher) Status(*parleyv1.JobStatus) {}

@@ -61,7 +61,12 @@ func (s *submission) crossValidate(ctx context.Context) (err error) {
 	}
 	const awaited = "cross-validation: fit %d of %d"
 	s.notef(awaited, 1, s.Folds)
-	pool := &trialPool{cluster: s.cluster, keepsModels: true}
+	pool, err := newTrialPool(s.cluster)
+	if err != nil {
+		return err
+	}
+	defer pool.close()
+	pool.keepsModels = true
 	return pool.train(ctx, fits, func(fold int) error {
 		switch err := s.addFold(ctx, fits[fold]); {
 		case ctx.Err() != nil:

@@ -1,179 +1,194 @@
 package runner
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
-	"math"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
-	"time"
 
-	"parley/internal/artifact"
 	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
-	"parley/internal/net/rpc"
 	"parley/internal/process/panics"
 	"parley/internal/tune"
-	"parley/node"
-	"parley/node/client"
 	"parley/node/exit"
-	parleyv1 "parley/proto/parley/v1"
 )
 
 // trialPool trains variants of one job on one cluster, which parses and uploads their data only once. It runs the
-// trials of a choice, of cross-validation and of tuning.
+// trials of a choice, of cross-validation and of tuning. They start in their order as places become free, each on a part
+// of the nodes. No result depends on that, since a trial that fails on a part is repeated alone on the whole cluster.
 type trialPool struct {
 	cluster     *connection
 	warm        *warmstart.Model // nil unless the jobs have yet to get their model.init
 	keepsModels bool             // each model is in the output of its job while its fit is reported
+	room        trialRoom
 
-	width int // how many trials may run side by side; 0 until one has shown their size
+	dir      string // has the outputs of the trials
+	outputs  int    // how many were named
+	trials   map[*tune.Fit]*trial
+	expected []*tune.Fit // see expect
+	running  panics.WaitGroup
+	changed  chan struct{} // says that some trial has ended or has a new status
 }
 
-// Trials run side by side only while they are small. A large one keeps all cores busy by itself, and several might not
-// fit into memory.
-const (
-	smallTrialSeconds = 10
-	smallTrialRows    = 1_000_000
-	memoryPerTrial    = 2 << 30
-	mostTrials        = 4 // a coordinator queues further jobs by default
-)
+// newTrialPool returns a pool, which the caller closes before the connection.
+func newTrialPool(cluster *connection) (*trialPool, error) {
+	p := &trialPool{cluster: cluster, trials: map[*tune.Fit]*trial{}, changed: make(chan struct{}, 1)}
+	if !p.isRemote() {
+		p.room.useProcess()
+	}
+	var err error
+	p.dir, err = os.MkdirTemp("", "parley-trials-")
+	return p, err
+}
 
-// startTrials connects to a cluster for variants of the job j, as run.connect does. The caller closes that connection.
+// startTrials connects to a cluster for variants of the job j, as run.connect does. The caller calls disconnect.
 func (r *run) startTrials(ctx context.Context, j *job.Job, local bool) (p *trialPool, err error) {
-	p = new(trialPool)
-	if p.warm, err = r.applyWarmStart(ctx, j); err != nil {
+	warm, err := r.applyWarmStart(ctx, j)
+	if err != nil {
 		return nil, err
 	}
-	if p.cluster, err = r.connect(ctx, j, local); err != nil {
+	cluster, err := r.connect(ctx, j, local)
+	if err != nil {
 		return nil, err
 	}
-	if err := p.cluster.prepare(ctx, new(*j)); err != nil { // or each trial would fail for it
-		p.cluster.close()
+	if err = cluster.prepare(ctx, new(*j)); err == nil { // or each trial would fail for it
+		p, err = newTrialPool(cluster)
+	}
+	if err != nil {
+		cluster.close()
 		return nil, err
 	}
+	p.warm = warm
 	return p, nil
 }
 
-// train is a tune.TrainFunc. Its results do not depend on how many trials run side by side, since one that fails
-// beside others is repeated alone.
-func (p *trialPool) train(ctx context.Context, fits []*tune.Fit, done func(i int) error) error {
-	dir, err := os.MkdirTemp("", "parley-trials-")
-	if err != nil {
-		return err
+// close stops the trials that still run, and removes all outputs.
+func (p *trialPool) close() {
+	defer os.RemoveAll(p.dir)
+	for f := range p.trials {
+		p.abandon(f)
 	}
-	defer os.RemoveAll(dir)
-	for next := 0; next < len(fits); {
-		end := min(len(fits), next+max(1, p.width))
-		group := slices.DeleteFunc(slices.Clone(fits[next:end]), func(f *tune.Fit) bool { return f.Err != nil })
-		for i, f := range group {
-			f.Job.Output = filepath.Join(dir, strconv.Itoa(i))
-			f.Job.Run.Checkpoint = &job.Checkpoint{Every: "off", Keep: 1, To: job.DefaultCheckpoints(f.Job.Output)}
+	p.running.Wait()
+}
+
+// disconnect closes the pool and its connection.
+func (p *trialPool) disconnect() {
+	defer p.cluster.close()
+	p.close()
+}
+
+func (p *trialPool) isRemote() bool { return p.cluster.uploads != nil }
+
+// assumeSmall lets the first trials on a cluster run side by side, where one would have to show their size otherwise.
+func (p *trialPool) assumeSmall(ctx context.Context) {
+	if p.isRemote() {
+		status, _ := p.cluster.Status(ctx, "") // the first trial reports a cluster that does not answer
+		p.room.useMembers(status.GetMembers())
+		p.room.need = 1
+	}
+}
+
+// expect names the fits that later calls of train will probably ask for, the most urgent first. They run on nodes that
+// would be idle otherwise. Those of an earlier call that are not among them are stopped.
+func (p *trialPool) expect(fits []*tune.Fit) {
+	for _, f := range p.expected {
+		if t := p.trials[f]; t != nil && t.isRunning() && !slices.Contains(fits, f) {
+			p.abandon(f)
 		}
-		p.trainTogether(ctx, group...)
-		for _, f := range group {
-			if f.Err != nil && len(group) > 1 && ctx.Err() == nil && exit.Code(f.Err) != exit.Unreachable {
-				if p.trainTogether(ctx, f); f.Err == nil {
-					p.width = 1
-				}
-			}
-			p.adapt(ctx, f)
+	}
+	p.expected = fits
+}
+
+// train is a tune.TrainFunc. On a cluster, further trials start while done runs, which is then in another goroutine.
+func (p *trialPool) train(ctx context.Context, fits []*tune.Fit, done func(i int) error) error {
+	isNeeded := func(f *tune.Fit) bool { return slices.Contains(fits, f) }
+	p.expected = slices.DeleteFunc(slices.Clone(p.expected), isNeeded)
+	for i, f := range fits {
+		output := ""
+		if f.Err == nil {
+			p.finish(ctx, fits[i:])
+			output = f.Job.Output
 		}
-		for ; next < end; next++ {
-			if err := done(next); err != nil {
-				return err
-			}
+		p.abandon(f)
+		later, reported := p.trialsOf(fits[i+1:]), make(chan struct{})
+		var err error
+		report := func() {
+			defer close(reported)
+			err = done(i)
+		}
+		if p.isRemote() {
+			var reporting panics.WaitGroup
+			reporting.Go(report)
+			p.runUntil(ctx, later, reported)
+			reporting.Wait()
+		} else { // the nodes would compete with it for the cores and the memory
+			report()
+		}
+		if os.RemoveAll(output); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// adapt sets the width after the first trial that succeeds, and lowers it for good after a large one.
-func (p *trialPool) adapt(ctx context.Context, f *tune.Fit) {
-	switch {
-	case f.Err != nil:
-	case f.Seconds > smallTrialSeconds || f.Report.Rows > smallTrialRows:
-		p.width = 1
-	case checkRereadable(f.Job.Data.Train.Path) != nil: // the jobs would stage a database or a command in one place
-		p.width = 1
-	case p.width == 0:
-		p.width = max(1, min(mostTrials, p.capacity(ctx)))
+// finish gets the result of the first fit, and starts others meanwhile.
+func (p *trialPool) finish(ctx context.Context, fits []*tune.Fit) {
+	f, needed := fits[0], p.trialsOf(fits)
+	t := needed[0]
+	if p.runUntil(ctx, needed, t.ended); t.needsRepeat() && ctx.Err() == nil {
+		p.expect(nil)
+		p.running.Wait()
+		delete(p.trials, f)
+		t = p.trialsOf(fits[:1])[0]
+		p.start(ctx, t, p.room.trainers)
+		p.runUntil(ctx, nil, t.ended)
+		p.room.alone = p.room.alone || t.result.Err == nil
+	}
+	if ctx.Err() != nil {
+		for _, other := range p.trials {
+			if other.isStarted() {
+				other.stop(nil)
+			}
+		}
+		p.running.Wait()
+	}
+	f.Job, f.Report, f.Err, f.Seconds = t.job, t.result.Report, t.result.Err, t.result.Seconds
+	if !t.isStarted() {
+		f.Err = exit.With(exit.Interrupted, ctx.Err())
+	} else if f.Err == nil {
+		p.room.learn(f, t.features.Load())
 	}
 }
 
-// capacity returns the number of small trials for which the trainers have a core and the memory.
-func (p *trialPool) capacity(ctx context.Context) (trials int) {
-	room := func(cores int, memory int64) int {
-		return max(1, int(min(int64(cores), cmp.Or(memory, math.MaxInt64)/memoryPerTrial)))
-	}
-	if p.cluster.uploads == nil { // the nodes share this process
-		return room(runtime.GOMAXPROCS(0), node.MemoryLimit())
-	}
-	status, _ := p.cluster.Status(ctx, "") // the next trial reports a cluster that does not answer
-	for _, m := range status.GetMembers() {
-		if slices.Contains(m.GetRoles(), node.Trainer) {
-			trials += room(int(m.GetResources().GetCores()), m.GetMemoryLimit())
+// trialsOf returns the trials of those fits that have no error, and adds the missing ones.
+func (p *trialPool) trialsOf(fits []*tune.Fit) (trials []*trial) {
+	wake := func() {
+		select {
+		case p.changed <- struct{}{}:
+		default:
 		}
+	}
+	for _, f := range fits {
+		if f.Err != nil {
+			continue
+		}
+		if p.trials[f] == nil {
+			p.outputs++
+			j := new(*f.Job)
+			j.Output = filepath.Join(p.dir, strconv.Itoa(p.outputs))
+			j.Run.Checkpoint = &job.Checkpoint{Every: "off", Keep: 1, To: job.DefaultCheckpoints(j.Output)}
+			p.trials[f] = &trial{job: j, changed: wake, ended: make(chan struct{})}
+		}
+		trials = append(trials, p.trials[f])
 	}
 	return trials
 }
 
-// trainTogether trains fits at the same time, and sets their results. Each needs a client of its own.
-func (p *trialPool) trainTogether(ctx context.Context, fits ...*tune.Fit) {
-	var running panics.WaitGroup
-	for i, f := range fits {
-		j, cl := new(*f.Job), p.cluster.Client
-		if f.Err = p.warm.Apply(j); f.Err == nil {
-			f.Err = p.cluster.prepare(ctx, j)
-		}
-		if f.Err == nil && i < len(fits)-1 { // the shared client is free once the last job is prepared
-			if cl, f.Err = cl.Clone(); f.Err == nil {
-				defer cl.Close()
-			}
-		}
-		if f.Err == nil {
-			running.Go(func() {
-				began := time.Now()
-				f.Report, f.Err = p.trainOne(ctx, cl, j)
-				f.Seconds = time.Since(began).Seconds()
-			})
-		}
+// abandon forgets the trial of a fit, and stops it if it still runs.
+func (p *trialPool) abandon(f *tune.Fit) {
+	if t := p.trials[f]; t != nil && t.isStarted() {
+		t.stop(errAbandoned)
 	}
-	running.Wait()
+	delete(p.trials, f)
 }
-
-// trainOne trains a job without showing its progress. The error has the kind of the job's fault, for tune.IsRepeatable.
-func (p *trialPool) trainOne(ctx context.Context, cl *client.Client, j *job.Job) (*artifact.Report, error) {
-	id, err := cl.Submit(ctx, j, false)
-	if err != nil {
-		return nil, err
-	}
-	outcome, err := followOrStop(ctx, cl, id, nopWatcher{}, func() {})
-	if err != nil {
-		return nil, exit.With(exit.Failed, err)
-	}
-	if outcome.GetFault() != nil {
-		return nil, describeFault(id, outcome, rpc.FromFault(outcome.GetFault()))
-	}
-	var report artifact.Report
-	if err := json.Unmarshal(outcome.GetReport(), &report); err != nil {
-		return nil, exit.Failuref("report of job %s: %w", id, err)
-	}
-	if p.keepsModels {
-		if _, err := cl.Fetch(ctx, id, outcome.GetModel(), j.Output, true); err != nil {
-			// The job was valid, even if the error calls its output invalid, so the kind of that error is dropped.
-			return nil, exit.Failuref("model of job %s: %v", id, err)
-		}
-	}
-	return &report, cl.Remove(ctx, id)
-}
-
-// nopWatcher ignores the progress of a job.
-type nopWatcher struct{}
-
-func (nopWatcher) Event(artifact.Event)       {}
-func (nopWatcher) Status(*parleyv1.JobStatus) {}

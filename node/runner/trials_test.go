@@ -7,11 +7,14 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"time"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/internal/process/panics"
 	"parley/internal/tune"
+	"parley/node/client"
 	"parley/node/exit"
 )
 
@@ -41,27 +44,35 @@ func TestFoldsAreTheJobsWithEachHoldout(t *testing.T) {
 	f.failed(f.cancelAt("fit 2 of 3", ofJob().folded(3).into("cut")), exit.Interrupted, "after 1 of 3 folds")
 }
 
-func TestTrialsRunSideBySideWithTheSameResults(t *testing.T) {
-	f := newFixture(t)
+// usePool returns a pool on a cluster of two trainers, and a client of that.
+func (f *fixture) usePool() (*trialPool, *client.Client) {
 	cl := f.useCluster()
 	run := f.begin(Request{})
-	defer run.end()
-	pool := panics.Must(run.startTrials(t.Context(), f.load(), false))
-	defer pool.cluster.close()
+	f.t.Cleanup(run.end)
+	pool := panics.Must(run.startTrials(f.t.Context(), f.load(), false))
+	f.t.Cleanup(pool.disconnect)
 	pool.keepsModels = true
-	results := func(width int) (all []string) {
-		pool.width = width
-		fits := []*tune.Fit{{Job: f.load("model.l2=1")}, {Job: f.load("data.label=absent")},
-			{Job: f.load("model.l2=2")},
-			{Err: errors.New("left out")}, {Job: f.load("model.l2=3")}}
+	pool.assumeSmall(f.t.Context())
+	pool.room.large = true // one trial on each node, whatever cores it has
+	return pool, cl
+}
+
+// fit returns a quick fit, and endless one that runs until it is stopped.
+func (f *fixture) fit(overrides ...string) *tune.Fit { return &tune.Fit{Job: f.load(overrides...)} }
+func (f *fixture) endless() *tune.Fit                { return f.fit("optimizer.kind=sgd", "run.epochs=100000") }
+
+func TestTrialsRunSideBySideWithTheSameResults(t *testing.T) {
+	f := newFixture(t)
+	pool, cl := f.usePool()
+	results := func(alone bool) (all []string) {
+		pool.room.alone = alone
+		fits := []*tune.Fit{f.fit("model.l2=1"), f.fit("data.label=absent"), f.fit("model.l2=2"),
+			{Err: errors.New("left out")}, f.fit("model.l2=3")}
 		f.must(pool.train(t.Context(), fits, func(i int) error {
 			f.equal("the order", i, len(all))
-			if i == 0 {
-				f.equal("the third is trained with the first", fits[2].Report != nil, width == 3)
-			}
 			if fit := fits[i]; fit.Err != nil {
 				f.equal("the failure is repeatable", tune.IsRepeatable(fit.Err), i == 1)
-				all = append(all, fit.Err.Error())
+				all = append(all, "failed")
 			} else {
 				f.equal("the kept model", panics.Must(artifact.Open(fit.Job.Output)).SHA256(), fit.Report.ModelSHA256)
 				all = append(all, fit.Report.ModelSHA256)
@@ -70,20 +81,87 @@ func TestTrialsRunSideBySideWithTheSameResults(t *testing.T) {
 		}))
 		return all
 	}
-	f.equal("the results", results(3), results(1))
-	// Only the failed trial stays on the cluster. It has run beside others, again alone, and at the width 1.
-	f.equal("the jobs on the cluster", len(panics.Must(cl.Status(t.Context(), "")).GetJobs()), 3)
+	f.equal("the results", results(false), results(true))
+	var limits []int // only the failed trials stay on the cluster
+	for _, j := range panics.Must(cl.Status(t.Context(), "")).GetJobs() {
+		spec := panics.Must(cl.Status(t.Context(), j.GetJob())).GetJobs()[0].GetSpec()
+		limits = append(limits, panics.Must(job.Decode(spec)).Run.MaxTrainers)
+	}
+	f.equal("run.max_trainers", limits, []int{1, 0})
+}
 
+func TestTrialsDoNotWaitForTheSlowest(t *testing.T) {
+	f := newFixture(t)
+	pool, cl := f.usePool()
+	fits := []*tune.Fit{f.fit(), f.endless(), f.fit("model.l2=2"), f.fit("model.l2=3")}
+	last, enough := pool.trialsOf(fits)[3], errors.New("enough")
+	f.equal("the error", pool.train(t.Context(), fits, func(int) error {
+		select {
+		case <-last.ended:
+		case <-time.After(time.Minute):
+			t.Error("the last trial has not run beside the second, and the report of the first")
+		}
+		return enough
+	}), enough)
+	pool.close()
+	f.equal("the jobs that are left", len(panics.Must(cl.Status(t.Context(), "")).GetJobs()), 0)
+}
+
+func TestExpectedTrialsRunEarlyAndOnlyOnce(t *testing.T) {
+	f := newFixture(t)
+	pool, _ := f.usePool()
+	early, needless, ignore := f.fit("model.l2=2"), f.endless(), func(int) error { return nil }
+	pool.expect([]*tune.Fit{early, needless})
+	trials := pool.trialsOf(pool.expected)
+	f.must(pool.train(t.Context(), []*tune.Fit{f.fit()}, ignore))
+	f.equal("it has started", trials[0].isStarted(), true)
+	f.must(pool.train(t.Context(), []*tune.Fit{early}, ignore))
+	f.equal("its result is used", early.Report == trials[0].result.Report && early.Report != nil, true)
+	f.must(pool.train(t.Context(), []*tune.Fit{f.fit()}, ignore))
+	pool.expect(nil)
+	pool.running.Wait()
+	f.equal("the other is stopped", errors.Is(trials[1].result.Err, errAbandoned), true)
+}
+
+func TestTrialThatFailsOnAPartIsRepeatedAlone(t *testing.T) {
+	f := newFixture(t)
+	pool, _ := f.usePool()
+	fits := []*tune.Fit{f.fit(), f.fit("model.l2=2"), f.fit("model.l2=3")}
+	failed := pool.trialsOf(fits)[1]
+	failed.stop, failed.shared, failed.result.Err = func(error) {}, true, param.Errorf(param.Full, "out of memory")
+	close(failed.ended)
+	last := pool.trialsOf(fits)[2]
+	f.must(pool.train(t.Context(), fits, func(i int) error { return fits[i].Err }))
+	f.equal("the trainers of the next trial", last.trainers, 2)
+}
+
+func TestTrialRoom(t *testing.T) {
 	for name, c := range map[string]struct {
-		seconds float64
-		rows    int64
-		path    string
-	}{"small": {1, 100, "rows.csv"}, "slow": {11, 100, "rows.csv"}, "long": {1, 2e6, "rows.csv"}, "staged": {1, 100,
-		"exec:x"}} {
-		fit := &tune.Fit{Job: f.load(), Seconds: c.seconds, Report: &artifact.Report{Rows: c.rows}}
-		fit.Job.Data.Train.Path, pool.width = c.path, 0
-		pool.adapt(t.Context(), fit)
-		f.equal(name+" trials run side by side", pool.width > 1, name == "small")
+		trainers       int
+		seconds        float64
+		rows, features int64
+		path           string
+		places         int
+	}{
+		"small":              {1, 1, 100, 10, "rows.csv", 4},
+		"slow":               {1, 11, 100, 10, "rows.csv", 1},
+		"long":               {1, 1, 2e6, 10, "rows.csv", 1},
+		"small on a cluster": {8, 1, 100, 10, "rows.csv", 32},
+		"slow on a cluster":  {8, 11, 100, 10, "rows.csv", 8},
+		"long on a cluster":  {8, 11, 30e6, 10, "rows.csv", 4},
+		"wide on a cluster":  {8, 1, 1e6, 8000, "rows.csv", 2},
+		"huge on a cluster":  {8, 11, 1e9, 10, "rows.csv", 1},
+		"staged":             {8, 1, 100, 10, "exec:x", 1},
+	} {
+		room := trialRoom{trainers: c.trainers, cores: 16, memory: 16 << 30}
+		if room.places() != 1 {
+			t.Errorf("%s: the first trial does not run alone", name)
+		}
+		fit := &tune.Fit{Job: new(job.Job), Seconds: c.seconds, Report: &artifact.Report{Rows: c.rows}}
+		fit.Job.Data.Train.Path = c.path
+		if room.learn(fit, c.features); room.places() != c.places {
+			t.Errorf("%s: %d places, want %d", name, room.places(), c.places)
+		}
 	}
 }
 
@@ -121,6 +199,15 @@ func TestTune(t *testing.T) {
 	}})
 	f.failed(err, exit.Interrupted, "after 1 trials")
 	f.equal("the best job so far", panics.Must(job.Load("cut.yaml", nil)).Model.L2, 5.0)
+}
+
+func TestTuneProposesBatches(t *testing.T) {
+	f := newFixture(t)
+	last := func(batch int) string {
+		search := Search{Trials: 4, Folds: 1, Batch: batch, OnTrial: func(*tune.Tuner, *tune.Trial) {}}
+		return panics.Must(f.Tune(t.Context(), ofJob("model.l2=1e-3..10").forced(), search)).Trials()[4].Values[0]
+	}
+	f.equal("the last trial has learned from the others", last(1) != last(4), true)
 }
 
 func TestTuneOfData(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 // Search describes a search for the best settings of a job. The request's overrides hold the ranges to search.
 type Search struct {
 	Trials, Folds int    // as in tune.Config
+	Batch         int    // as in tune.Config
 	Metric        string // as in tune.Config
 	Seed          uint64
 	Out           string // the file for the best job; empty for JOB.best.yaml
@@ -48,7 +49,7 @@ type tuning struct {
 func (r Runner) Tune(ctx context.Context, request Request, s Search) (*Tuned, error) {
 	run := &tuning{run: r.begin(request), out: s.Out}
 	defer run.end()
-	run.config = tune.Config{Trials: s.Trials, Folds: s.Folds, Metric: s.Metric, Seed: s.Seed,
+	run.config = tune.Config{Trials: s.Trials, Batch: s.Batch, Folds: s.Folds, Metric: s.Metric, Seed: s.Seed,
 		DetectFormat: run.storage.FormatDetector(ctx)}
 	if err := run.findJob(ctx, request.Path, request.allOverrides()); err != nil {
 		return nil, err
@@ -79,7 +80,7 @@ func (r *tuning) search(ctx context.Context, t *tune.Tuner, onTrial func(*tune.T
 	if err != nil {
 		return err
 	}
-	defer pool.cluster.close()
+	defer pool.disconnect()
 	train := func(ctx context.Context, fits []*tune.Fit, done func(int) error) error {
 		return pool.train(ctx, fits, func(i int) error {
 			if f := fits[i]; f.Err == nil {

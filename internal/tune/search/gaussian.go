@@ -13,6 +13,7 @@ import (
 // gaussianProcess is a Gaussian process fitted to the trials.
 type gaussianProcess struct {
 	at           [][]float64
+	losses       []float64 // at those points
 	lengthScales []float64 // length scale of each coordinate
 	noise        float64   // variance of the observation noise
 	factor       mat.Cholesky
@@ -98,6 +99,7 @@ func normalizeLosses(tried []trial) []float64 {
 // solve computes the weights for the losses, and returns their log marginal likelihood up to a constant.
 func (p *gaussianProcess) solve(losses []float64) (likelihood float64, ok bool) {
 	n := len(p.at)
+	p.losses = losses
 	covariance := mat.NewSymDense(n, nil)
 	for i := range n {
 		for j := range i + 1 {
@@ -119,6 +121,17 @@ func (p *gaussianProcess) solve(losses []float64) (likelihood float64, ok bool) 
 		p.best = min(p.best, mean)
 	}
 	return -mat.Dot(y, p.weight)/2 - p.factor.LogDet()/2, true
+}
+
+// believing returns the process that has also observed its own prediction at a point, or nil if there is none. It expects
+// little further improvement near that point. This is the "kriging believer" of Ginsbourger, Le Riche and Carraro.
+func (p *gaussianProcess) believing(at []float64) *gaussianProcess {
+	mean, _ := p.posterior(at)
+	next := &gaussianProcess{at: append(slices.Clip(p.at), at), lengthScales: p.lengthScales, noise: p.noise}
+	if _, ok := next.solve(append(slices.Clip(p.losses), mean)); !ok {
+		return nil
+	}
+	return next
 }
 
 // kernel is the Matérn 5/2 kernel.

@@ -8,10 +8,11 @@ import (
 	"strings"
 )
 
-// Search proposes the settings of one trial after another.
+// Search proposes the settings of one batch of trials after another.
 type Search struct {
 	dimensions []Dimension
 	trials     int
+	batch      int // see SetBatch
 	random     *rand.Rand
 	tried      []trial
 	seen       map[string]bool
@@ -25,8 +26,13 @@ type trial struct {
 
 // New returns a search with a budget of the given number of trials.
 func New(dimensions []Dimension, trials int, seed uint64) *Search {
-	return &Search{dimensions: dimensions, trials: trials, random: rand.New(rand.NewPCG(seed, 0)), seen: map[string]bool{}}
+	return &Search{dimensions: dimensions, trials: trials, batch: 1, random: rand.New(rand.NewPCG(seed, 0)),
+		seen: map[string]bool{}}
 }
+
+// SetBatch sets how many settings the Gaussian process proposes before it sees their losses. Larger batches can run side
+// by side, but find less in the same number of trials, since their trials do not learn from each other.
+func (s *Search) SetBatch(size int) { s.batch = max(1, size) }
 
 // Settings are a value for each dimension.
 type Settings struct {
@@ -37,31 +43,40 @@ type Settings struct {
 // Observe records the loss of settings, or NaN if their trial failed.
 func (s *Search) Observe(x Settings, loss float64) { s.tried = append(s.tried, trial{x.at, loss}) }
 
-// Next returns settings that it has not returned before. ok is false if the space is exhausted.
-func (s *Search) Next() (x Settings, ok bool) {
-	switch {
+// NextBatch returns settings that it has not returned before, up to a limit, or none if the space is exhausted. They do
+// not depend on each other's losses, so they can be tried side by side. Observe all of them before the next call.
+func (s *Search) NextBatch(limit int) (batch []Settings) {
+	var process *gaussianProcess
+	switch initial := s.initialTrials() - len(s.tried); {
 	case s.coversGrid():
+	case initial > 0:
+		limit = min(limit, initial)
+	default:
+		limit, process = min(limit, s.batch), s.fit()
+	}
+	for range limit {
+		x, ok := s.next(process)
+		if !ok {
+			break
+		}
+		if batch = append(batch, x); process != nil {
+			process = process.believing(s.coordinates(x.at))
+		}
+	}
+	return batch
+}
+
+// next returns new settings: the most promising ones if there is a process that knows of any.
+func (s *Search) next(process *gaussianProcess) (x Settings, ok bool) {
+	if s.coversGrid() {
 		return s.nextOnGrid()
-	case len(s.tried) >= s.initialTrials():
-		if x, ok = s.bestCandidate(); ok && s.isNew(x) {
+	}
+	if process != nil {
+		if x, ok = s.bestCandidate(process); ok && s.isNew(x) {
 			return x, true
 		}
 	}
 	return s.nextQuasiRandom()
-}
-
-// NextBatch returns as many of the next settings as do not depend on each other's losses, up to a limit. So they can
-// be tried side by side, and are the same as if each were observed before the next is asked for.
-func (s *Search) NextBatch(limit int) (batch []Settings) {
-	if !s.coversGrid() {
-		limit = min(limit, max(1, s.initialTrials()-len(s.tried)))
-	}
-	for range limit {
-		if x, ok := s.Next(); ok {
-			batch = append(batch, x)
-		}
-	}
-	return batch
 }
 
 // coversGrid reports whether the trials suffice for all settings.
@@ -78,8 +93,12 @@ func (s *Search) gridSize() int {
 	return n
 }
 
-// initialTrials returns the number of quasi-random trials before the Gaussian process is used.
-func (s *Search) initialTrials() int { return max(3, min(2+2*len(s.dimensions), s.trials/2)) }
+// initialTrials returns the number of quasi-random trials before the Gaussian process is used. They fill whole
+// batches.
+func (s *Search) initialTrials() int {
+	least := max(3, min(2+2*len(s.dimensions), s.trials/2))
+	return (least + s.batch - 1) / s.batch * s.batch
+}
 
 func (s *Search) settings(at []float64) Settings {
 	x := Settings{at: at}
@@ -150,11 +169,7 @@ func (s *Search) quasiRandomPoint(n int) []float64 {
 const candidates = 1000
 
 // bestCandidate returns the candidate with the highest expected improvement.
-func (s *Search) bestCandidate() (best Settings, ok bool) {
-	f := s.fit()
-	if f == nil {
-		return best, false
-	}
+func (s *Search) bestCandidate(f *gaussianProcess) (best Settings, ok bool) {
 	top := slices.MinFunc(s.tried, func(a, b trial) int {
 		// cmp.Compare puts NaN first. Negating and swapping its arguments keeps the order of numbers, and puts NaN last.
 		return cmp.Compare(-b.loss, -a.loss)

@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -44,15 +45,13 @@ func seeds(n uint64) uint64 {
 func run(t *testing.T, s *Search, trials int, loss func(values []string) float64) float64 {
 	t.Helper()
 	best := math.Inf(1)
-	for range trials {
-		x, ok := s.Next()
-		if !ok {
-			break
-		}
-		y := loss(x.Values)
-		s.Observe(x, y)
-		if y < best {
-			best = y
+	for batch := s.NextBatch(trials); batch != nil; batch = s.NextBatch(trials) {
+		for _, x := range batch {
+			y := loss(x.Values)
+			s.Observe(x, y)
+			if trials--; y < best {
+				best = y
+			}
 		}
 	}
 	return best
@@ -113,10 +112,10 @@ func TestAllSettingsOfASmallSpace(t *testing.T) {
 	s := New(dimensions(t, "a=1,2", "b=x,y,z", "epochs=1..2"), 12, 1)
 	seen := map[string]bool{}
 	n := 0
-	for x, ok := s.Next(); ok; x, ok = s.Next() {
-		seen[x.name()], n = true, n+1
-		s.Observe(x, 1)
-	}
+	run(t, s, 100, func(values []string) float64 {
+		seen[strings.Join(values, " ")], n = true, n+1
+		return 1
+	})
 	if n != 12 || len(seen) != 12 {
 		t.Errorf("%d settings, %d different ones, want 12", n, len(seen))
 	}
@@ -173,27 +172,33 @@ func TestParseDimension(t *testing.T) {
 	}
 }
 
-// Batches must not change which settings a search tries, or its result would depend on the number of cores.
-func TestBatchesHaveTheSettingsOfSingleSteps(t *testing.T) {
-	for text, firstBatch := range map[string]int{"x=0.1..0.9": 4, "x=1,2,3,4,5,6,7": 7} {
-		d, err := ParseDimension(text, func(string) bool { return false })
-		if err != nil {
-			t.Fatal(err)
-		}
-		single, batched := New([]Dimension{d}, 12, 1), New([]Dimension{d}, 12, 1)
-		for tried := 0; tried < 7; {
-			batch := batched.NextBatch(12)
-			if len(batch) == 0 || tried == 0 && len(batch) != firstBatch {
-				t.Fatalf("%s: a batch of %d after %d trials", text, len(batch), tried)
-			}
+func TestBatchSizes(t *testing.T) {
+	for size, want := range map[int][]int{0: {4, 1, 1, 1, 1, 1, 1}, 3: {6, 3, 1}, 8: {8, 2}} {
+		const trials = 10
+		s := New(dimensions(t, "x=0..1"), trials, 1)
+		s.SetBatch(size)
+		var sizes []int
+		for left := trials; left > 0; left -= sizes[len(sizes)-1] {
+			batch := s.NextBatch(left)
 			for _, x := range batch {
-				if want, _ := single.Next(); want.name() != x.name() {
-					t.Fatalf("%s: trial %d has %v, want %v", text, tried, x.Values, want.Values)
-				}
-				single.Observe(x, x.at[0]*(x.at[0]-0.6))
-				batched.Observe(x, x.at[0]*(x.at[0]-0.6))
-				tried++
+				s.Observe(x, math.Abs(x.at[0]-0.3))
 			}
+			sizes = append(sizes, len(batch))
 		}
+		if !cmp.Equal(sizes, want) {
+			t.Errorf("the size %d gives the batches %v, want %v", size, sizes, want)
+		}
+	}
+}
+
+// Otherwise all settings of a batch would be next to the most promising point.
+func TestBelievedPointPromisesLess(t *testing.T) {
+	s := New(dimensions(t, "x=0..1"), 16, 1)
+	run(t, s, 4, func(v []string) float64 { return math.Abs(number(t, v[0]) - 0.3) })
+	p := s.fit()
+	x, _ := s.bestCandidate(p)
+	at := s.coordinates(x.at)
+	if before, after := p.expectedImprovement(at), p.believing(at).expectedImprovement(at); !(after < 0.8*before) {
+		t.Errorf("the expected improvement is %g, and was %g", after, before)
 	}
 }

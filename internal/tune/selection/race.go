@@ -60,7 +60,8 @@ func (s *search) trainAhead(folds int, entries ...*entry) {
 		return
 	}
 	var fits []Fit
-	fits, s.err = s.train(trials)
+	s.asked = append(s.asked, trials...)
+	fits, s.err = s.train(trials, s.likely(entries))
 	for i, fit := range fits {
 		owners[i].ahead = append(owners[i].ahead, fit)
 	}

@@ -73,24 +73,29 @@ type Fit struct {
 type Trainer interface {
 	// Accepts reports whether a variant is a valid job with the user's overrides.
 	Accepts(ctx context.Context, v job.Variant) bool
-	// Train returns a fit for each trial, and may run them side by side. An error ends the search.
-	Train(ctx context.Context, trials []Trial) ([]Fit, error)
+	// Train returns a fit for each trial, and may run them side by side. An error ends the search. Later calls
+	// will probably ask for the likely trials, which may be started early, and in their order.
+	Train(ctx context.Context, trials, likely []Trial) ([]Fit, error)
 }
 
 // search is the state of one call of Choose.
 type search struct {
 	Space
-	train   func(trials []Trial) ([]Fit, error)
+	train   func(trials, likely []Trial) ([]Fit, error)
 	accepts func(job.Variant) bool
 	entries []*entry
 	work    int   // the work of all fits so far: see workOf
 	err     error // the first error of the Trainer, after which nothing is trained
+
+	asked       []Trial       // all so far
+	expected    []job.Variant // those that will probably be tried
+	onlyColumns bool          // it is the search of ChooseColumns
 }
 
 func newSearch(ctx context.Context, space Space, t Trainer) *search {
 	s := &search{Space: space}
 	s.accepts = func(v job.Variant) bool { return t.Accepts(ctx, v) }
-	s.train = func(trials []Trial) ([]Fit, error) { return t.Train(ctx, trials) }
+	s.train = func(trials, likely []Trial) ([]Fit, error) { return t.Train(ctx, trials, likely) }
 	return s
 }
 
@@ -98,6 +103,7 @@ func newSearch(ctx context.Context, space Space, t Trainer) *search {
 // categories, and the titles whose words are features.
 func ChooseColumns(ctx context.Context, space Space, t Trainer) (codes, titles []string, err error) {
 	s := newSearch(ctx, space, t)
+	s.onlyColumns = true
 	best := s.bestColumns()
 	if best == nil {
 		return nil, nil, s.err
@@ -164,6 +170,7 @@ func (s *search) bestColumns() *entry {
 	if linear := (job.Variant{Family: job.LinearFamily}); s.IsWide() && s.accepts(linear) || !s.accepts(first) {
 		first.Family = job.LinearFamily
 	}
+	s.expectColumns(first)
 	best := s.try(first)
 	if best == nil {
 		return nil

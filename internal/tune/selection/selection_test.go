@@ -27,11 +27,13 @@ type simulated struct {
 	trainingLoss float64
 	refuse       job.Family
 	err          error
+	calls        [][2][]Trial // the arguments of Train
 }
 
 func (s *simulated) Accepts(_ context.Context, v job.Variant) bool { return v.Family != s.refuse }
 
-func (s *simulated) Train(_ context.Context, trials []Trial) (fits []Fit, err error) {
+func (s *simulated) Train(_ context.Context, trials, likely []Trial) (fits []Fit, err error) {
+	s.calls = append(s.calls, [2][]Trial{trials, likely})
 	for _, trial := range trials {
 		fit, err := s.fit(trial.Variant, trial.Fold)
 		if err != nil {
@@ -196,6 +198,30 @@ func TestCopiesOfOneRowDoNotDecide(t *testing.T) {
 		s := search{Space: Space{ByCopies: copies}}
 		if d := s.compare(&entry{fits: []Fit{a}}, &entry{fits: []Fit{b}}); d.gain > 0 != copies {
 			t.Errorf("if the rows are copies (%t), the gain is %v", copies, d.gain)
+		}
+	}
+}
+
+// The first call announces the trials of a typical search, so that a cluster can run them all at once.
+func TestLaterTrialsAreAnnounced(t *testing.T) {
+	space := Space{Rows: 10_000, Doublings: 6, Outputs: 1, Losses: []string{"mse", "poisson"}, Codes: []string{"c"},
+		Crosses: [][]string{{"a", "b"}}}
+	trainer := &simulated{rows: space.Rows, signal: 2, errors: map[string]float64{"gam, mse, codes as categories": 0}}
+	if _, err := Choose(t.Context(), space, trainer); err != nil || len(trainer.calls) < 5 {
+		t.Fatalf("%d calls: %v", len(trainer.calls), err)
+	}
+	var asked []Trial
+	for i, call := range trainer.calls {
+		for _, trial := range call[0] {
+			if i > 0 && trial.Fold == 0 && !slices.ContainsFunc(trainer.calls[0][1], trial.Equal) {
+				t.Errorf("%s was not announced", Name(trial.Variant))
+			}
+		}
+		asked = append(asked, call[0]...)
+		for _, trial := range call[1] {
+			if slices.ContainsFunc(asked, trial.Equal) {
+				t.Errorf("%s is announced after it was asked for", Name(trial.Variant))
+			}
 		}
 	}
 }

@@ -20,7 +20,7 @@ func ChooseTrees(ctx context.Context, space Space, loss string, codes []string,
 	t Trainer) ([]job.Candidate, error) {
 	space.namedLoss = loss
 	s := newSearch(ctx, space, t)
-	usual := s.try(s.firstTrees("", codes))
+	usual := s.tryTrees(s.firstTrees("", codes), nil)
 	s.ignoreLevel(usual)
 	best := s.enlarge(usual)
 	if best == usual && !s.unstopped {
@@ -41,23 +41,34 @@ const HolidayYears = 3
 // mostOutputs limits the classes of trees, since each needs trees of its own.
 const mostOutputs = 40
 
+// rulesOutTrees reports whether trees get a trial only if no additive model can be trained.
+func (s Space) rulesOutTrees() bool {
+	const leastRows = 150 // on smaller folds, early stopping finds gains even in noise
+	return s.Outputs > mostOutputs || s.Rows < leastRows || s.IsTooWideForTrees()
+}
+
+// tryTrees is try for the first trees. additive is their rival, or nil.
+func (s *search) tryTrees(first job.Variant, additive *job.Variant) *entry {
+	s.expected = s.treeVariants(first, additive)
+	return s.try(first)
+}
+
 // bestTrees returns the best boosted trees, or nil. It starts from the choices of the best additive model, which may be
 // nil, and gives up early if trees are far behind that.
 func (s *search) bestTrees(additive *entry) *entry {
-	const leastRows = 150 // on smaller folds, early stopping finds gains even in noise
-	if (s.Outputs > mostOutputs || s.Rows < leastRows || s.IsTooWideForTrees()) && additive != nil {
+	if s.rulesOutTrees() && additive != nil {
 		return nil
 	}
 	var best *entry
 	switch loss := s.Losses[0]; {
 	case additive == nil: // the user's settings allow only trees, so no trial has judged the codes
-		if best = s.try(s.firstTrees(loss, nil)); best != nil {
+		if best = s.tryTrees(s.firstTrees(loss, nil), nil); best != nil {
 			best = s.challengeByCodes(best)
 		}
 	case loss == "mse": // a logarithmic link can make a mildly skewed label additive, which trees have no need of
-		best = s.try(s.firstTrees(loss, additive.Codes))
+		best = s.tryTrees(s.firstTrees(loss, additive.Codes), &additive.Variant)
 	default:
-		best = s.try(s.firstTrees(additive.Loss, additive.Codes))
+		best = s.tryTrees(s.firstTrees(additive.Loss, additive.Codes), &additive.Variant)
 	}
 	if best == nil {
 		return nil

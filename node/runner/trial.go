@@ -1,0 +1,102 @@
+package runner
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"parley/coordinator"
+	"parley/internal/artifact"
+	"parley/internal/job"
+	"parley/internal/net/rpc"
+	"parley/internal/tune"
+	"parley/node/client"
+	"parley/node/exit"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// trial is one attempt to train a fit. It is also the client.Watcher of its job.
+type trial struct {
+	job      *job.Job
+	id       string
+	trainers int                     // how many the pool has given it
+	shared   bool                    // it has not had the whole cluster to itself
+	stop     context.CancelCauseFunc // nil until it is started
+	changed  func()                  // wakes the pool
+
+	status   atomic.Pointer[parleyv1.JobStatus] // the latest one
+	features atomic.Int64                       // of a row, as in the event of the profile
+
+	ended  chan struct{} // closed when result is final
+	result tune.Fit
+}
+
+// errAbandoned stops a trial whose result is no longer needed.
+var errAbandoned = errors.New("the trial is not needed")
+
+func (t *trial) isStarted() bool { return t.stop != nil }
+
+func (t *trial) isRunning() bool {
+	select {
+	case <-t.ended:
+		return false
+	default:
+		return t.isStarted()
+	}
+}
+
+func (t *trial) isQueued() bool {
+	return t.isRunning() && t.status.Load().GetPhase() == string(coordinator.Queued)
+}
+
+// needsRepeat reports whether the trial has failed, but might succeed with the whole cluster to itself.
+func (t *trial) needsRepeat() bool {
+	if !t.shared || t.isRunning() {
+		return false
+	}
+	err := t.result.Err
+	return err != nil && !tune.IsRepeatable(err) && exit.Code(err) != exit.Unreachable
+}
+
+// Event implements client.Watcher.
+func (t *trial) Event(e artifact.Event) {
+	if e.Kind == artifact.EventProfile {
+		t.features.Store(int64(e.Metrics["features"]))
+	}
+}
+
+// Status implements client.Watcher.
+func (t *trial) Status(s *parleyv1.JobStatus) {
+	t.status.Store(s)
+	t.changed()
+}
+
+// follow waits for the job of the trial, and fetches its model if keep is set. The error has the kind of the job's fault,
+// for tune.IsRepeatable.
+func (t *trial) follow(ctx context.Context, cl *client.Client, keep bool) (*artifact.Report, error) {
+	began := time.Now()
+	defer func() { t.result.Seconds = time.Since(began).Seconds() }()
+	outcome, err := followOrStop(ctx, cl, t.id, t, func() {})
+	switch {
+	case err != nil:
+		return nil, exit.With(exit.Failed, err)
+	case errors.Is(context.Cause(ctx), errAbandoned):
+		return nil, errors.Join(errAbandoned, cl.Remove(context.WithoutCancel(ctx), t.id))
+	case outcome.GetFault() != nil:
+		return nil, describeFault(t.id, outcome, rpc.FromFault(outcome.GetFault()))
+	}
+	var report artifact.Report
+	if err := json.Unmarshal(outcome.GetReport(), &report); err != nil {
+		return nil, exit.Failuref("report of job %s: %w", t.id, err)
+	}
+	if keep {
+		_, err = cl.Fetch(ctx, t.id, outcome.GetModel(), t.job.Output, true)
+	}
+	if err != nil && ctx.Err() == nil {
+		// The job was valid, even if the error calls its output invalid, so the kind of that error is dropped.
+		return nil, exit.Failuref("model of job %s: %v", t.id, err)
+	}
+	return &report, errors.Join(err, cl.Remove(context.WithoutCancel(ctx), t.id))
+}

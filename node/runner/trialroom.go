@@ -1,0 +1,92 @@
+package runner
+
+import (
+	"cmp"
+	"math"
+	"runtime"
+	"slices"
+
+	"parley/internal/tune"
+	"parley/node"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// trialRoom knows how many trials fit into a cluster at one time. This process counts as a cluster of one trainer.
+type trialRoom struct {
+	trainers, servers int
+	cores             int   // of the trainer that has the fewest
+	memory            int64 // of the trainer that has the least
+
+	need  int64 // the estimated memory of the largest trial so far; 0 until one has shown its size
+	large bool  // a trial has been too large to share a node
+	alone bool  // each trial gets the whole cluster
+}
+
+// Trials share a node only while they are small. A large one keeps all its cores busy, and several might not fit into
+// its memory.
+const (
+	smallTrialSeconds = 10
+	smallTrialRows    = 1_000_000
+	memoryPerTrial    = 2 << 30
+	mostTrialsPerNode = 4 // a coordinator queues further jobs by default
+)
+
+// useProcess makes the room that of nodes within this process.
+func (r *trialRoom) useProcess() {
+	r.trainers, r.cores, r.memory = 1, runtime.GOMAXPROCS(0), cmp.Or(node.MemoryLimit(), math.MaxInt64)
+}
+
+// useMembers makes the room that of a cluster.
+func (r *trialRoom) useMembers(members []*parleyv1.MemberStatus) {
+	r.trainers, r.servers, r.cores, r.memory = 0, 0, math.MaxInt, math.MaxInt64
+	for _, m := range members {
+		if slices.Contains(m.GetRoles(), node.Server) {
+			r.servers++
+		}
+		if slices.Contains(m.GetRoles(), node.Trainer) {
+			r.trainers++
+			r.cores = min(r.cores, int(m.GetResources().GetCores()))
+			r.memory = min(r.memory, cmp.Or(m.GetMemoryLimit(), math.MaxInt64))
+		}
+	}
+}
+
+// learn notes the size of a trial that has succeeded. features is their number in a row, or 0 for sparse rows.
+//
+// The estimate of the memory can be rough. Rows that do not fit are kept on disk, and a trial whose parameters do not
+// fit is repeated on the whole cluster.
+func (r *trialRoom) learn(f *tune.Fit, features int64) {
+	const leastRowBytes, featureBytes, columnBytes = 1024, 8, 64
+	rows := f.Report.Rows
+	r.need = max(r.need, 1+rows*max(leastRowBytes, features*featureBytes)+f.Report.Columns*columnBytes)
+	r.large = r.large || f.Seconds > smallTrialSeconds || rows > smallTrialRows
+	if checkRereadable(f.Job.Data.Train.Path) != nil { // the jobs would stage a database or a command in one place
+		r.alone = true
+	}
+}
+
+// leastTrainers returns how many trainers a trial needs for its memory.
+func (r *trialRoom) leastTrainers() int {
+	if r.alone || r.need == 0 || r.trainers == 0 {
+		return max(1, r.trainers)
+	}
+	return int(min(int64(r.trainers), (r.need-1)/r.memory+1))
+}
+
+// places returns how many trials may run at one time.
+func (r *trialRoom) places() int {
+	if r.alone || r.need == 0 || r.trainers == 0 {
+		return 1
+	} else if r.large || r.leastTrainers() > 1 {
+		return r.trainers / r.leastTrainers()
+	}
+	return r.trainers * max(1, min(mostTrialsPerNode, r.cores, int(min(math.MaxInt32, r.memory/memoryPerTrial))))
+}
+
+// limits returns run.max_servers and run.max_trainers of a job that gets some of the trainers, and the same share of the
+// servers. Lower limits of the job itself stay.
+func (r *trialRoom) limits(t *trial, trainers int) (maxServers, maxTrainers int) {
+	own := &t.job.Run
+	servers := max(1, own.Replicas, r.servers*trainers/r.trainers)
+	return min(servers, cmp.Or(own.MaxServers, servers)), min(trainers, cmp.Or(own.MaxTrainers, trainers))
+}
