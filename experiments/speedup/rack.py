@@ -22,6 +22,7 @@ from typing import IO
 MBITS_PER_CORE = 500
 PERIOD = 20_000  # of a processor quota, in microseconds
 SLOWDOWN = 5
+SIGNALS = {"kill": signal.SIGKILL, "freeze": signal.SIGSTOP, "drain": signal.SIGTERM}
 PORT = 7700
 
 Options = argparse.Namespace
@@ -155,15 +156,15 @@ def start_agents(o: Options, agents: list[Machine]) -> None:
 def follow(o: Options, client: Machine, agents: list[Machine]) -> float:
     """Prints the command's log, causes the faults when it has their text, and returns the job's seconds."""
     began = time.monotonic()
-    faults = {(kind, number, text) for kind in ("kill", "slow") for number, text in getattr(o, kind)}
+    faults = {(kind, number, text) for kind in (*SIGNALS, "slow") for number, text in getattr(o, kind)}
 
     def echo() -> None:
         for line in client.process.stderr or ():
             print(f"{time.monotonic() - began:6.0f} {line}", end="", file=sys.stderr, flush=True)
             for kind, number, text in [fault for fault in faults if fault[2] in line]:
                 faults.remove((kind, number, text))
-                if kind == "kill":
-                    agents[number].process.kill()
+                if kind in SIGNALS:
+                    agents[number].process.send_signal(SIGNALS[kind])
                 else:
                     agents[number].set_share((agents[number].limits.share or 1) / SLOWDOWN)
 
@@ -223,7 +224,9 @@ def parse_options() -> Options:
     add("--mbits", type=float, default=0, help=f"the speed of each link; by default {MBITS_PER_CORE} times the share")
     for role in "coordinator", "command":
         add(f"--{role}-gb", type=float, help="by default that of the largest node")
-    for kind, what in ("kill", "kill node N"), ("slow", f"divide the share of node N by {SLOWDOWN}"):
+    faults = {kind: f"send {number.name} to node N" for kind, number in SIGNALS.items()}
+    faults["slow"] = f"divide the share of node N by {SLOWDOWN}"
+    for kind, what in faults.items():
         when = f"{what} when the command logs TEXT; 0 is the coordinator"
         add(f"--{kind}", type=node_and_text, action="append", default=[], metavar="N:TEXT", help=when)
     add("--restart", action="store_true", help="start a killed node again, with its directory")
@@ -232,7 +235,7 @@ def parse_options() -> Options:
     add("--ceiling", action="store_true", help="print the speed-up of independent copies of the job, one on each node")
     cut = sys.argv.index("--") if "--" in sys.argv else len(sys.argv)
     o = parser.parse_args(sys.argv[1:cut], Options(job=sys.argv[cut + 1 :]))
-    if not o.job or any(not 0 <= number <= o.nodes for number, _ in o.kill + o.slow):
+    if not o.job or any(not 0 <= number <= o.nodes for kind in faults for number, _ in getattr(o, kind)):
         parser.error("give a job after --, and name only nodes from 0 to --nodes")
     return o
 
