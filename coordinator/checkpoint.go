@@ -23,16 +23,20 @@ func (b *checkpointer) takePeriodic(target param.Round) {
 	}
 }
 
-// interval returns the pause between two checkpoints. Copying a large model between the nodes takes processor time and
-// bandwidth from the rounds. So the default pause grows until such checkpoints are in progress for only a tenth of the
-// time. Any other interval is the user's choice, and is kept.
+// interval returns the pause between two checkpoints. Copying and writing a large model takes processor time and
+// bandwidth from the rounds. So the default pause grows until checkpoints are in progress for only a twentieth of the
+// time. An interval that the user has set is kept.
 func (b *checkpointer) interval() time.Duration {
-	const defaultPause, longestPause = 30 * time.Second, 10 * time.Minute
+	const costFactor = 19
 	every := b.job.Run.Checkpoint.Interval()
-	if every != defaultPause || !b.onNodes() {
+	if !b.job.IntervalAdapts() {
 		return every
 	}
-	return min(max(every, 9*b.took), longestPause)
+	longestPause := 10 * time.Minute
+	if !b.onNodes() { // a job that adds nothing to an object store for 10 minutes counts as gone there
+		longestPause = 4 * time.Minute
+	}
+	return min(max(every, costFactor*b.took), longestPause)
 }
 
 // begin starts a checkpoint at a version that no range has reached yet, and at most until.

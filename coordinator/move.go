@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"parley/internal/artifact"
@@ -16,7 +17,9 @@ func (m *Machine) moveRanges() {
 	if busy || m.flow.progress().holdsRanges || !m.ranges.ready() || m.now.Before(m.ranges.pausedUntil) {
 		return
 	}
-	if pool := m.placement.serverPool(); len(pool) > 0 && m.ranges.balance(pool) {
+	pool := m.placement.serverPool()
+	mustMove := slices.ContainsFunc(m.ranges.servers, func(node param.NodeID) bool { return !slices.Contains(pool, node) })
+	if len(pool) > 0 && (mustMove || !m.now.Before(m.ranges.balanceAfter)) && m.ranges.balance(pool) {
 		m.checkpoints.running = nil // the checkpoint is retried after the move
 	}
 }
@@ -89,17 +92,48 @@ const maxUnevenKeys = 1 << 23
 func (r *rangeSet) placeOn(servers []param.NodeID) []param.NodeID {
 	by := placer{job: r.id, others: r.otherRanges}
 	if p := r.data.plan; p != nil && p.Keys*param.Key(r.job.Run.Replicas) <= maxUnevenKeys {
-		by.capacity = r.members.capacityOf
+		by.capacity = r.capacities(servers)
 	}
 	return by.place(servers, r.servers)
 }
 
-// moveBackoff is the pause after a move that failed.
-const moveBackoff = time.Second
+// slowServer is the relative speed below which a server gets fewer ranges. Speeds are measured on workers, and a range
+// that moves adds to the link of its new server, so a smaller difference is not worth it.
+const slowServer = 1.0 / 3
+
+// capacities returns the capacity of each server for ranges. Serving ranges slows a node's workers down, and would slow
+// any other node as much. So a server is compared only with those that have at least as many ranges.
+func (r *rangeSet) capacities(servers []param.NodeID) func(param.NodeID) capacity {
+	held, fastest := count(r.servers), map[int]float64{} // by the number of ranges
+	for _, node := range servers {
+		fastest[held[node]] = max(fastest[held[node]], r.members.capacityOf(node).speed)
+	}
+	return func(node param.NodeID) capacity {
+		c, peer := r.members.capacityOf(node), 0.0
+		for ranges, speed := range fastest {
+			if ranges >= held[node] {
+				peer = max(peer, speed)
+			}
+		}
+		if c.speed /= peer; c.speed >= slowServer {
+			c.speed = 1
+		}
+		return c
+	}
+}
+
+const (
+	// moveBackoff is the pause after a move that failed.
+	moveBackoff = time.Second
+	// Rounds wait while a range moves. So after a failure, moves that only even out the load pause for failedMoveFactor
+	// times as long as it took, and cannot keep a job from training by failing again and again.
+	failedMoveFactor = 9
+)
 
 // abortMove ends a move that failed: the range is where it was.
 func (r *rangeSet) abortMove(v *rangeMove, why error) {
 	r.moving, r.pausedUntil = nil, r.now.Add(moveBackoff)
+	r.balanceAfter = r.now.Add(failedMoveFactor * r.now.Sub(v.began))
 	r.logf("failure", v.to, "range %d stays on node %s: %v", v.id, v.from, why)
 }
 

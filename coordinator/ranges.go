@@ -12,17 +12,18 @@ import (
 // them between servers.
 type rangeSet struct {
 	*jobContext
-	servers     []param.NodeID        // the node that each range is on, or was on last
-	status      []RangeStatus         // as last reported
-	era         int                   // counts how often the ranges were recreated; reports of earlier eras are ignored
-	floor       param.Term            // the lowest valid term of a worker since the last rollback
-	asked       bool                  // the servers of this era are chosen, and told to make their ranges
-	made        map[param.NodeID]bool // the servers that have made them
-	moving      *rangeMove            // nil while no range moves
-	pausedUntil time.Time             // the end of the backoff after a failed move or replication
-	epochs      int                   // the number of epochs that have been logged
-	replicas    []replica             // by range
-	view        param.ReplicaView     // the last view given to a replica
+	servers      []param.NodeID        // the node that each range is on, or was on last
+	status       []RangeStatus         // as last reported
+	era          int                   // counts how often the ranges were recreated; reports of earlier eras are ignored
+	floor        param.Term            // the lowest valid term of a worker since the last rollback
+	asked        bool                  // the servers of this era are chosen, and told to make their ranges
+	made         map[param.NodeID]bool // the servers that have made them
+	moving       *rangeMove            // nil while no range moves
+	pausedUntil  time.Time             // the end of the backoff after a failed move or replication
+	balanceAfter time.Time             // until then, a range moves only if its server is to have none
+	epochs       int                   // the number of epochs that have been logged
+	replicas     []replica             // by range
+	view         param.ReplicaView     // the last view given to a replica
 
 	validation *Validation // the last one that was logged, or nil
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/internal/param"
+	"parley/internal/plan"
 )
 
 // contextOf is a jobContext with servers of these names.
@@ -63,5 +64,33 @@ func TestRangesBalance(t *testing.T) {
 	}
 	if len(r.of("a")) != 2 || len(r.of("b")) != 2 || !r.ready() {
 		t.Errorf("a has %v, b %v, ready %v", r.of("a"), r.of("b"), r.ready())
+	}
+}
+
+// A range leaves a server that is far slower than others with as many ranges, but not one that its own load slows down.
+func TestRangesFollowOnlyRealSlowness(t *testing.T) {
+	servers := []param.NodeID{"a", "b", "c", "d"}
+	for name, c := range map[string]struct {
+		ranges int
+		speed  float64 // of the server of range 0
+		moves  bool
+	}{
+		"the only holder":  {1, 0.1, false},
+		"a little slower":  {4, 0.4, false},
+		"slower with many": {16, 0.5, false},
+		"far slower":       {4, 0.2, true},
+	} {
+		r := newRangeSet(contextOf(t, servers...), c.ranges)
+		r.data.plan = &plan.Plan{Keys: 1000}
+		r.begin(servers, nil, isServer)
+		r.members.find(r.servers[0]).speed = c.speed
+		if r.balance(servers) != c.moves {
+			t.Errorf("%s: the move is %+v", name, r.moving)
+		}
+		if c.moves {
+			if r.arrived(r.moving, servers); r.balance(servers) {
+				t.Errorf("%s: a second move: %+v", name, r.moving)
+			}
+		}
 	}
 }

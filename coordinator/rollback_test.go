@@ -116,28 +116,29 @@ func TestLostHolder(t *testing.T) {
 	}
 }
 
-// TestSlowCopiesLengthenTheDefaultPause: a checkpoint takes about 10 s, and the next is due after 30 s, or after 90.
+// TestSlowCopiesLengthenTheDefaultPause: a checkpoint takes about 10 s, and the next is due after 30 s, or after 190.
 func TestSlowCopiesLengthenTheDefaultPause(t *testing.T) {
 	byDefault := parse(t, "run.checkpoint.every=null").Run.Checkpoint.Every
 	for _, c := range []struct {
 		store, every string
-		waits        bool
-	}{{"on the nodes", byDefault, true}, {"on the nodes", "29s", false}, {"", byDefault, false}} {
+		given, waits bool
+	}{{"on the nodes", byDefault, false, true}, {"on the nodes", "29s", false, false}, {"", byDefault, false, true},
+		{"on the nodes", byDefault, true, false}} {
 		f := running(t)
 		f.job.Uploads.Checkpoints = c.store
 		f.reach(3)
 		f.pass(11 * time.Second)
 		f.checkpoints.running.reached = f.now.Add(-10 * time.Second)
 		f.snapped(nil)
-		f.job.Run.Checkpoint.Every = c.every
+		f.job.Run.Checkpoint.Every, f.job.FixedInterval = c.every, c.given
 		f.reach(5)
 		dueAfter := func(pause time.Duration) bool {
 			f.checkpoints.last = f.now.Add(-pause)
 			f.pass(time.Second)
 			return f.checkpoints.running != nil
 		}
-		if early, late := dueAfter(time.Minute), dueAfter(2*time.Minute); early == c.waits || !late {
-			t.Errorf("%+v: due after a minute: %v; after two: %v", c, early, late)
+		if early, late := dueAfter(3*time.Minute), dueAfter(4*time.Minute); early == c.waits || !late {
+			t.Errorf("%+v: due after three minutes: %v; after four: %v", c, early, late)
 		}
 	}
 }
@@ -594,6 +595,20 @@ func TestMoveFails(t *testing.T) {
 	f.settle()
 	if f.Placement().Busy("s2") {
 		t.Error("s2 is still busy")
+	}
+}
+
+// TestFailedMoveLeavesTimeForRounds: a move that only evens out the load waits the longer, the longer it took to fail.
+func TestFailedMoveLeavesTimeForRounds(t *testing.T) {
+	f := running(t, "run.ranges=4")
+	f.ranges.abortMove(&rangeMove{from: "s1", to: "s2", began: f.now.Add(-time.Second)}, errFlaky)
+	f.join("s3", false, true)
+	for seconds := 1; seconds <= failedMoveFactor+1; seconds++ {
+		f.pass(time.Second)
+		f.settle()
+		if moved := len(f.ranges.of("s3")) > 0; moved != (seconds >= failedMoveFactor) {
+			t.Fatalf("after %d s, a range has moved: %t", seconds, moved)
+		}
 	}
 }
 

@@ -246,6 +246,9 @@ func (s *serverNode) takeSnapshots() {
 	}
 }
 
+// lostReplies is the share of moves that succeed without their sender learning of it.
+const lostReplies = 0.1
+
 // yield hands a range over, in the middle of whatever round it is in.
 func (s *serverNode) yield(o *coordinator.MoveRangeOrder) {
 	w, r := s.world, s.ranges[o.Range]
@@ -279,6 +282,9 @@ func (s *serverNode) yield(o *coordinator.MoveRangeOrder) {
 			}
 			to.replace(o.Range, adopted)
 			to.era = era
+			if w.Mishap(lostReplies, "replies to moves that were lost") { // both servers now have the range
+				err = param.Errorf(param.Retryable, "the connection broke")
+			}
 		}
 		if err != nil && s.era == era {
 			s.ranges[o.Range] = r

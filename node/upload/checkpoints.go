@@ -24,6 +24,9 @@ type Checkpoints struct {
 	client   *Client
 	dir      string           // in each node's Store
 	progress func(bytes Size) // is told of each piece that is read, and of each file that is sent
+	// writing has an element while a file is written. One at a time leaves the rounds all cores but one. It also competes
+	// for the link as a single connection, where the rounds have one for each node.
+	writing chan struct{}
 
 	mu     sync.Mutex // held while the nodes are asked, so that an older listing never replaces a newer one
 	nodes  []*parleyv1.NodeReport
@@ -35,7 +38,7 @@ const listingAge = 5 * time.Minute
 
 // Checkpoints returns the store that job.Uploads.Checkpoints names.
 func (c *Client) Checkpoints(name string) *Checkpoints {
-	return &Checkpoints{client: c, dir: checkpointsDir + name, progress: func(Size) {}}
+	return &Checkpoints{client: c, dir: checkpointsDir + name, progress: func(Size) {}, writing: make(chan struct{}, 1)}
 }
 
 // String names the store in messages.

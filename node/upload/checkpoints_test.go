@@ -260,3 +260,18 @@ func TestServersDiscardNoUploads(t *testing.T) {
 		t.Errorf("got %v, want a denial", err)
 	}
 }
+
+// A node writes one file at a time, which leaves most of its link and its cores to the rounds.
+func TestFilesAreWrittenInTurn(t *testing.T) {
+	c := newCluster(t, 3)
+	s := c.storeOf(0)
+	c.expect(s.Write(c.Context(), "first", func(io.Writer) error {
+		ctx, cancel := context.WithTimeout(c.Context(), 100*time.Millisecond)
+		defer cancel()
+		_ = s.Write(ctx, "second", func(io.Writer) error {
+			t.Error("the second file is written during the first")
+			return nil
+		})
+		return nil
+	}), "")
+}

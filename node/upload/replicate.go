@@ -18,6 +18,12 @@ import (
 // Write implements checkpoint.Store, and calls write several times. It succeeds if at least one node has stored the
 // file, since that is better than no checkpoint. Repair reports a second copy that is missing.
 func (s *Checkpoints) Write(ctx context.Context, name string, write func(io.Writer) error) error {
+	select {
+	case s.writing <- struct{}{}:
+		defer func() { <-s.writing }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 	nodes, err := s.listing(ctx, listingAge)
 	if err != nil {
 		return err
