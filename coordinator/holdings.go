@@ -85,6 +85,14 @@ func (p *Placement) DrainDelayed(node param.NodeID) bool {
 	return p.Busy(node) && (p.ranges.moving != nil || p.workers.any(fencing)) && !p.idleFor(heartbeats)
 }
 
+// NoteBusy says that a node is at work although its heartbeats do not arrive. If it has a part in the job, that pauses
+// the timeouts within a round, as a long computation does.
+func (m *Machine) NoteBusy(now time.Time, node param.NodeID) {
+	if m.Placement().Busy(node) {
+		m.computed = now
+	}
+}
+
 // NodeLoad is the amount of work on a node. Workers includes work units, and Reservations counts the jobs with
 // NodeLimits that have chosen the node.
 type NodeLoad struct{ Workers, Ranges, Reservations int }

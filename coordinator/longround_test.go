@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"parley/internal/param"
 )
 
 // TestLongRoundPausesTimeouts: nothing times out while a node computes, and the timeouts run again afterwards.
@@ -43,5 +45,22 @@ func TestLongRoundPausesTimeouts(t *testing.T) {
 				t.Error("nothing times out after the computation")
 			}
 		})
+	}
+}
+
+// A server whose heartbeats are stuck behind the range that it sends is not lost while others hear it.
+func TestBusyNodePausesTimeouts(t *testing.T) {
+	for node, lost := range map[param.NodeID]bool{"s2": false, "of another job": true} {
+		f := at(t, Training)
+		f.tell(99)
+		f.Drain(f.now, "s2")
+		f.route()
+		for range 50 {
+			f.NoteBusy(f.now, node)
+			f.pass(time.Second)
+		}
+		if slices.Contains(f.kinds(), "failure") != lost {
+			t.Errorf("while %s is busy, the events are %v", node, f.kinds())
+		}
 	}
 }

@@ -194,6 +194,14 @@ func (g *gossipMembership) Replaced(address string) bool {
 	return g.hadGroup() && replacedIn(g.cluster.Members(), leader, address)
 }
 
+// superseded implements agent.Config.Superseded: the coordinator was restarted, or its Raft group has another leader.
+// That gossip merely misses it means nothing, since probes are lost on a saturated link too.
+func (n *Node) superseded(address, name string) bool {
+	restarted := func(m *parleyv1.Member) bool { return m.GetBind() == address && m.GetNode() != name }
+	leader, _ := n.members.Coordinator()
+	return slices.ContainsFunc(n.members.Members(), restarted) || len(n.members.Group()) > 0 && leader != "" && leader != address
+}
+
 // replacedIn reports whether leader is known and differs from address. It returns false unless address is among the
 // members, because a gossip view that lacks it may be stale, and name an earlier leader.
 func replacedIn(members []gossip.Member, leader, address string) bool {

@@ -124,6 +124,7 @@ type Gossip struct {
 
 // Node is one member of a cluster, with the services of its roles.
 type Node struct {
+	hearing   *rpc.Hearing
 	config    Config
 	permit    *permit.Policy // what jobs may touch here
 	name      param.NodeID
@@ -171,11 +172,18 @@ func New(config Config) (*Node, error) {
 	if config.Keys != nil {
 		config.Network = Secure(config.Keys)
 	}
+	hearing := new(rpc.Hearing)
+	if tcp, ok := config.Network.(rpc.TCP); ok {
+		tcp.Hearing = hearing
+		config.Network = tcp
+	}
 	listener, err := config.Network.Listen(config.Bind)
 	if err != nil {
 		return nil, err
 	}
 	n := &Node{config: config, permit: allowed, listener: listener, address: advertised(config, listener.Addr())}
+	n.hearing = hearing
+	hearing.SetAddress(n.address)
 	n.name = nameOf(n.address, config.Name)
 	if n.members, err = n.makeMembers(); err != nil {
 		listener.Close()
@@ -291,7 +299,7 @@ func (n *Node) assemble() {
 	}
 	n.agent = agent.New(agent.Config{ModelFiles: modelFiles, Certificate: certificate, Share: share, Node: n.name, Label: n.config.Label, Roles: n.config.Roles, Bind: n.address, Version: n.config.Version, Cores: usableCores(),
 		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.reason, Memory: memory, Resources: n.resources.Load, Counters: countersOf(interfaceOf(n.listener.Addr())), Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.config.Network, Ranges: ranges, Library: library, Embedded: n.config.Library != nil, Logger: logger,
-		Uploads: n.uploads, Unattended: n.config.Unattended, Replaced: n.members.Replaced, Coordinator: func() string { bind, _ := n.members.Coordinator(); return bind }})
+		Hearing: n.hearing, Uploads: n.uploads, Unattended: n.config.Unattended, Replaced: n.members.Replaced, Superseded: n.superseded, Coordinator: func() string { bind, _ := n.members.Coordinator(); return bind }})
 	scratch.SetDirectory(n.config.DataDir)
 	n.agent.Models().Spares = n.config.SpareDirs
 	if n.hasRole(Coordinator) {

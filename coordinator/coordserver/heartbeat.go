@@ -28,24 +28,24 @@ func (p *heartbeatTracker) beat(now time.Time) {
 }
 
 // acknowledge answers a heartbeat. With the sequence 0 it only shows that the coordinator is there.
-func (x *session) acknowledge(now time.Time, sequence uint64) {
+func (x *session) acknowledge(now time.Time, sequence uint64, silent []string) {
 	x.acked = now
-	ack := &parleyv1.HeartbeatAck{Sequence: sequence, DrainDelayed: x.drainDelayed, UnderLoad: x.underLoad()}
+	ack := &parleyv1.HeartbeatAck{Sequence: sequence, DrainDelayed: x.drainDelayed, UnderLoad: x.underLoad(), Silent: silent}
 	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: ack}})
 }
 
-// leaseOf returns how long a node may be silent before it counts as failed. Two kinds of node get the longer
-// ServerLease. An idle node sends heartbeats less often, and nothing waits for it. A trainer without workers delays no
-// round, and dropping it would waste the data that it has decoded.
+// leaseOf returns how long a node may be silent before it counts as failed. Without load, two kinds of node get the
+// longer ServerLease. An idle node sends heartbeats less often, and nothing waits for it. A trainer without workers
+// delays no round, and dropping it would waste the data that it has decoded.
 func (s *Server) leaseOf(x *session) time.Duration {
+	if x.underLoad() {
+		return max(s.config.ServerLease, loadedLease)
+	}
 	if x.idle || x.noWorkers && !x.member.Server {
 		return s.config.ServerLease
 	}
 	if !x.member.Server {
 		return s.config.Lease
-	}
-	if x.underLoad() {
-		return max(s.config.ServerLease, loadedLease)
 	}
 	return min(s.config.ServerLease, time.Second+4*x.heartbeat.gap)
 }
@@ -117,20 +117,23 @@ func (s *Server) leaseExpiredLocked(now time.Time, x *session) bool {
 		return false
 	}
 	silent := now.Sub(x.heartbeat.last)
-	if silent > s.mu.nodes.expired.extend(x.member.Node, s.leaseOf(x)) {
+	outlasts := func(lease time.Duration) bool {
+		lease = s.mu.nodes.expired.extend(x.member.Node, lease)
+		return silent > lease && !x.witnessed(now, lease)
+	}
+	if outlasts(s.leaseOf(x)) {
 		return !s.mu.nodes.overloadExcuses(now, silent)
 	}
 	has := func(m *coordinator.Machine) bool { return m.Placement().Serves(x.member.Node) }
 	needs := func(m *coordinator.Machine) bool { return !m.Placement().CanFailOver(x.member.Node) }
-	return silent > s.mu.nodes.expired.extend(x.member.Node, replicatedLease) && s.anyJobLocked(has) && !s.anyJobLocked(needs)
+	return outlasts(replicatedLease) && s.anyJobLocked(has) && !s.anyJobLocked(needs)
 }
 
-// noteHeartbeat acknowledges a heartbeat, and keeps what it says of the node.
+// noteHeartbeat keeps what a heartbeat says of the node.
 func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
-	x.acknowledge(now, h.GetSequence())
 	x.idle, x.noWorkers = h.GetIdle(), len(h.GetWorkers()) == 0
 	x.member.Counters = decodeCounters(now, h.GetCounters())
-	x.load.note(x.member, h.GetRanges())
+	x.load.note(x.member, h)
 	x.outOfMemory = nil
 	x.ends, x.late = h.GetCertificateEnds(), h.GetCertificateLate()
 	x.memory, x.memoryLimit, x.resources = h.GetMemory(), h.GetMemoryLimit(), h.GetResources()
@@ -144,7 +147,7 @@ func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
 func (t *sessionTable) ackDelayed(now time.Time) {
 	for _, x := range t.byNode {
 		if now.Sub(x.acked) > silentFor/2 && (x.messagePending.Load() || x.heartbeat.last.After(x.acked)) {
-			x.acknowledge(now, 0)
+			x.acknowledge(now, 0, t.silentAddresses())
 		}
 	}
 }

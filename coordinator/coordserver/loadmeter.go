@@ -13,7 +13,7 @@ import (
 // milliseconds cause no such bursts, however busy they keep it.
 type loadMeter struct {
 	since    coordinator.Counters // at the start of the current window
-	versions uint64               // the sum over the node's ranges
+	versions uint64               // the sum over the node's ranges, and of the rounds of its workers
 	loaded   time.Time            // the end of the last window with load
 }
 
@@ -22,17 +22,22 @@ const (
 	// less, or if its link has carried loadedRate bytes per second. That is remembered for loadMemory.
 	loadWindow, loadMemory = time.Second, time.Minute
 	loadedCPU, loadedRate  = 0.5, 256 << 10
-	// loadedLease is the lease of a server under load. A rollback of long rounds costs far more than this wait.
+	// loadedLease is the lease of a node under load. A rollback of long rounds, or reading a trainer's rows again, costs
+	// far more than this wait.
 	loadedLease = 13 * time.Second
 )
 
 // note takes a heartbeat, whose counters the member has already.
-func (l *loadMeter) note(m coordinator.Member, ranges []*parleyv1.RangeStatus) {
+func (l *loadMeter) note(m coordinator.Member, h *parleyv1.Heartbeat) {
 	now, versions := m.Counters, uint64(0)
-	for _, r := range ranges {
+	for _, r := range h.GetRanges() {
 		versions += r.GetVersion()
 	}
-	if versions != l.versions || l.since.At.IsZero() {
+	for _, w := range h.GetWorkers() {
+		versions += w.GetRound()
+	}
+	// What a mere trainer does before it has workers says nothing about its rounds.
+	if versions != l.versions || l.since.At.IsZero() || !m.Server && len(h.GetWorkers()) == 0 {
 		l.since, l.versions = now, versions
 	}
 	window := now.At.Sub(l.since.At)
@@ -47,7 +52,7 @@ func (l *loadMeter) note(m coordinator.Member, ranges []*parleyv1.RangeStatus) {
 	l.since = now
 }
 
-// underLoad reports whether the node was a server under load when it was last heard.
+// underLoad reports whether the node was under load when it was last heard.
 func (x *session) underLoad() bool {
-	return x.member.Server && !x.idle && x.heartbeat.last.Sub(x.load.loaded) <= loadMemory
+	return !x.idle && x.heartbeat.last.Sub(x.load.loaded) <= loadMemory
 }

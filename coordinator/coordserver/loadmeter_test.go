@@ -7,6 +7,32 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
+// A trainer has the longer lease if its rounds are long and busy, but not for what it has done before it had workers.
+func TestLeaseOfTrainerUnderLoad(t *testing.T) {
+	const beat = 250 * time.Millisecond
+	for name, c := range map[string]struct {
+		reading, rounds int64 // heartbeats without workers; rounds for each heartbeat
+		loaded          bool
+	}{"long rounds": {loaded: true}, "short rounds": {rounds: 1}, "after reading": {reading: 20, rounds: 1}} {
+		inBubble(t, func(t *testing.T, w *world) {
+			a := w.connect("a", "trainer")
+			defer a.cancel()
+			for i := range int64(40) {
+				h := &parleyv1.Heartbeat{Counters: &parleyv1.Counters{Cpu: i * int64(beat)}}
+				if i >= c.reading {
+					h.Workers = []*parleyv1.WorkerStatus{{Round: uint64(i * c.rounds)}}
+				}
+				a.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Heartbeat{Heartbeat: h}})
+				w.pass(beat)
+			}
+			w.pass(DefaultLease)
+			if kept := len(w.members()) == 1; kept != c.loaded {
+				t.Errorf("%s: it is a member after the usual lease: %t", name, kept)
+			}
+		})
+	}
+}
+
 // A server with long, busy rounds may be silent for longer than others, but a frozen one is noticed within 15 s.
 func TestLeaseUnderLoad(t *testing.T) {
 	const beat = 250 * time.Millisecond

@@ -22,6 +22,7 @@ type sessionTable struct {
 	coming  []*session // new sessions that have not been announced to the jobs
 	came    time.Time  // when new sessions were last announced
 	expired expiredLeases
+	silent  []*session            // as of the last tick: see findSilent
 	sought  map[param.NodeID]bool // absent nodes whose addresses are being probed
 
 	lost        []lostNode // oldest first

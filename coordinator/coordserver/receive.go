@@ -68,7 +68,9 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 	switch r := s.mu.jobs.byID[id]; {
 	case m.GetPiece() != nil || err != nil:
 	case m.GetHeartbeat() != nil:
+		x.acknowledge(now, m.GetHeartbeat().GetSequence(), s.mu.nodes.silentAddresses())
 		x.noteHeartbeat(now, m.GetHeartbeat())
+		s.mu.nodes.noteHeard(now, m.GetHeartbeat().GetHeard())
 		for _, active := range s.mu.jobs.active { // an idle node's heartbeat mentions no job
 			active.machine.Measure(x.member)
 		}

@@ -156,6 +156,8 @@ func (s *Server) tick(at time.Time) {
 			s.endSessionLocked(x, param.Errorf(param.Stale, "lease expired: no heartbeat for %v", now.Sub(x.heartbeat.last).Round(10*time.Millisecond)))
 		}
 	}
+	s.mu.nodes.findSilent(now)
+	s.excuseSilentLocked(now)
 	s.mu.nodes.ackDelayed(now)
 	s.mu.jobs.retire()
 	s.announceJoinsLocked(now)

@@ -30,6 +30,7 @@ type session struct {
 	overload       overloadMeter
 	load           loadMeter
 	acked          time.Time   // the time of the last acknowledgement
+	heardAt        time.Time   // when another node last received a byte from it, if it was asked
 	messagePending atomic.Bool // a received message has not been handled yet
 	store          string      // as in parleyv1.Heartbeat
 	out            *rpc.Queue[*parleyv1.CoordinatorMessage]

@@ -43,6 +43,7 @@ type Config struct {
 	Cores   float64 // that the node may use
 	DataDir string  // for models and temporary files
 	Network rpc.Network
+	Hearing *rpc.Hearing // of Network; may be nil
 	Ranges  *psserver.Server
 	Library *DatasetCache // shared by the agents of a process
 	// Embedded says that all trainers are in this process, so there is no point in sharing a scan.
@@ -81,7 +82,9 @@ type Config struct {
 	Coordinator func() string
 	// Replaced reports whether another coordinator has taken over as leader from the one at address.
 	Replaced func(address string) bool
-	Logger   *slog.Logger
+	// Superseded reports whether the silent coordinator with an address and a name seems to have a successor.
+	Superseded func(address, name string) bool
+	Logger     *slog.Logger
 }
 
 // The intervals of a session. coordinatorAge exceeds the coordinator's lease, so that the coordinator acts first.
@@ -221,7 +224,7 @@ func (a *Agent) Run(ctx context.Context) error {
 // session registers with the coordinator at address and serves it until the
 // session ends.
 func (a *Agent) session(ctx context.Context, address string) error {
-	conn, err := a.dialer.dial(address, rpc.Control)
+	conn, err := a.dialer.dial(address, rpc.Session)
 	if err != nil {
 		return err
 	}
@@ -236,6 +239,11 @@ func (a *Agent) session(ctx context.Context, address string) error {
 		return err
 	}
 	s := newSession(a, stream)
+	defer func(began time.Time) {
+		if time.Since(began) > coordinatorAge { // the connection may be dead, and would take a minute to find that out
+			a.dialer.drop(address, rpc.Session)
+		}
+	}(time.Now())
 	defer s.close(cancel)
 	defer a.inSession.Store(false)
 	s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{

@@ -34,6 +34,17 @@ func (d *dialer) dial(address string, class rpc.Class) (rpc.Conn, error) {
 	return c, err
 }
 
+// drop closes a connection, so that the next call of dial makes a new one.
+func (d *dialer) drop(address string, class rpc.Class) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	t := dialTarget{address, class}
+	if c := d.conns[t]; c != nil {
+		c.Close()
+		delete(d.conns, t)
+	}
+}
+
 func (d *dialer) close() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

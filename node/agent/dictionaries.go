@@ -47,9 +47,11 @@ func (w *jobData) askForPiece(ctx context.Context, address string, name dictiona
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
-	defer cancel()
-	reply, err := parleyv1.NewControlClient(conn).GetDictionary(ctx, request)
+	var reply *parleyv1.GetRowsReply
+	err = callPeer(ctx, w.agent.config.Hearing.Silence, address, nil, func(ctx context.Context) (err error) {
+		reply, err = parleyv1.NewControlClient(conn).GetDictionary(ctx, request)
+		return err
+	})
 	return reply.GetData(), wrap("the coordinator at "+address, err)
 }
 

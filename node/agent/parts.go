@@ -31,15 +31,17 @@ func (a *Agent) partsOf(ctx context.Context, m *parleyv1.Save) (parts []io.Reade
 
 // Read implements io.Reader. A failure is param.NotOwner, for which the coordinator has the parts made again.
 func (p *remotePart) Read(dst []byte) (int, error) {
-	ctx, cancel := context.WithTimeout(p.ctx, peerTimeout)
-	defer cancel()
 	var reply *parleyv1.GetRowsReply
 	address := p.order.GetTrainers()[p.worker]
 	conn, err := p.agent.dialer.dial(address, rpc.Data)
 	if err == nil {
 		want := &parleyv1.ModelBytes{Worker: uint32(p.worker), From: p.offset, To: p.offset + int64(len(dst))}
-		reply, err = rpc.GetPart(ctx, conn, &parleyv1.GetRowsRequest{Job: p.order.GetJob(), Pass: p.order.GetPass(),
-			Want: &parleyv1.GetRowsRequest_Model{Model: want}}, &p.buffer)
+		request := &parleyv1.GetRowsRequest{Job: p.order.GetJob(), Pass: p.order.GetPass(),
+			Want: &parleyv1.GetRowsRequest_Model{Model: want}}
+		err = callPeer(p.ctx, p.agent.config.Hearing.Silence, address, nil, func(ctx context.Context) (err error) {
+			reply, err = rpc.GetPart(ctx, conn, request, &p.buffer)
+			return err
+		})
 	}
 	if err != nil {
 		return 0, param.Errorf(param.NotOwner, "read the part of worker %d from the trainer at %s: %v", p.worker, address, err)

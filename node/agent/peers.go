@@ -17,12 +17,8 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-const (
-	// peerTimeout bounds one request for rows. It is below the time after which a worker counts as stuck.
-	peerTimeout = 10 * time.Second
-	// peerBackoff is for how long a trainer that failed to respond is not asked again.
-	peerBackoff = 30 * time.Second
-)
+// peerBackoff is for how long a trainer that failed to respond is not asked again.
+const peerBackoff = 30 * time.Second
 
 // peerSet is what a trainer knows of the job's other trainers. It is safe for concurrent use.
 type peerSet struct {
@@ -170,9 +166,11 @@ func (w *jobData) askPeer(ctx context.Context, address string, request *parleyv1
 	}
 	request.Job, request.Pass = string(w.id), w.peers.pass()
 	for {
-		attempt, cancel := context.WithTimeout(ctx, peerTimeout)
-		reply, err := rpc.GetRows(attempt, conn, request, buffer)
-		cancel()
+		var reply *parleyv1.GetRowsReply
+		err := callPeer(ctx, w.agent.config.Hearing.Silence, address, &w.decodeTicks, func(ctx context.Context) (err error) {
+			reply, err = rpc.GetRows(ctx, conn, request, buffer)
+			return err
+		})
 		if err != nil || reply.GetDecoding() {
 			w.decodeTicks.Add(1)
 		}

@@ -25,18 +25,21 @@ type session struct {
 		used, limit int64
 		measured    time.Time
 	}
-	agent   *Agent
-	stream  grpc.BidiStreamingClient[parleyv1.AgentMessage, parleyv1.CoordinatorMessage]
-	out     *rpc.Queue[*parleyv1.AgentMessage]
-	poll    chan struct{} // capacity 1: a heartbeat is due now
-	window  chan struct{} // has an element for each piece of an attachment that is not acknowledged
-	group   sync.WaitGroup
-	closed  atomic.Bool
-	loaded  atomic.Bool // as UnderLoad in the last parleyv1.HeartbeatAck
-	mu      sync.Mutex  // guards acked and unacked
-	acked   time.Time
-	unacked []unackedRejection // rejections that the coordinator has not acknowledged
-	told    map[jobEra]int     // used only by heartbeats: tallies that were sent
+	agent       *Agent
+	stream      grpc.BidiStreamingClient[parleyv1.AgentMessage, parleyv1.CoordinatorMessage]
+	out         *rpc.Queue[*parleyv1.AgentMessage]
+	poll        chan struct{} // capacity 1: a heartbeat is due now
+	window      chan struct{} // has an element for each piece of an attachment that is not acknowledged
+	group       sync.WaitGroup
+	closed      atomic.Bool
+	loaded      atomic.Bool // as UnderLoad in the last parleyv1.HeartbeatAck
+	mu          sync.Mutex  // guards coordinator, acked, silent and unacked
+	coordinator string      // its name, once it has welcomed the node
+	acked       time.Time
+	silent      []string           // as in the last parleyv1.HeartbeatAck
+	unacked     []unackedRejection // rejections that the coordinator has not acknowledged
+	told        map[jobEra]int     // used only by heartbeats: tallies that were sent
+	traffic     trafficMeter       // used only by heartbeats
 }
 
 // unackedRejection is a worker rejection that was sent before the heartbeat with this sequence number.
@@ -119,26 +122,6 @@ func (s *session) heartbeats(ctx context.Context, address string) error {
 // beatNow has a heartbeat sent at once.
 func (s *session) beatNow() { clock.Wake(s.poll) }
 
-// checkLease ends the session if the coordinator is silent or replaced, or if the node is idle and gossip names another one.
-func (s *session) checkLease(now time.Time, passed time.Duration, address string) error {
-	working := len(s.agent.runners()) > 0
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if passed > 2*heartbeatEvery {
-		s.acked = s.acked.Add(passed - heartbeatEvery) // this process was stopped or overloaded, not the coordinator
-	}
-	if silent := now.Sub(s.acked); silent > loadedAge || silent > coordinatorAge && !s.loaded.Load() {
-		return param.Errorf(param.Retryable, "the coordinator has not answered for %v", silent.Round(time.Millisecond))
-	}
-	if s.agent.config.Replaced(address) {
-		return param.Errorf(param.NotOwner, "another coordinator is now the leader")
-	}
-	if a := s.agent.config.Coordinator(); !working && a != "" && a != address {
-		return param.Errorf(param.NotOwner, "the coordinator is at %s now", a)
-	}
-	return nil
-}
-
 // sendRejections sends the queued reports of rejected workers. Each is kept until the following heartbeat is
 // acknowledged, so that it can be resent if this session turns out to have been dead.
 func (s *session) sendRejections(sequence uint64) {
@@ -181,7 +164,8 @@ const maxReportedMissing = 32
 func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 	config := &s.agent.config
 	h := &parleyv1.Heartbeat{Sequence: sequence, Idle: idle, Ranges: s.rangeStatus(),
-		Counters: config.Counters(), Resources: config.Resources(), Store: config.Store()}
+		Counters: config.Counters(), Resources: config.Resources(), Store: config.Store(), Heard: s.heard()}
+	s.traffic.note(time.Now(), h.Counters)
 	if time.Since(s.memory.measured) >= memoryEvery {
 		s.memory.used, s.memory.limit = config.Memory()
 		s.memory.measured = time.Now()
@@ -271,6 +255,9 @@ func (s *session) handle(m *parleyv1.CoordinatorMessage) {
 	switch b := m.GetBody().(type) {
 	case *parleyv1.CoordinatorMessage_Welcome:
 		s.agent.config.Logger.Info("registered", "coordinator", b.Welcome.GetNode())
+		s.mu.Lock()
+		s.coordinator = b.Welcome.GetNode()
+		s.mu.Unlock()
 		s.agent.inSession.Store(true)
 		s.agent.register.Do(func() { close(s.agent.registered) })
 	case *parleyv1.CoordinatorMessage_Ack:
@@ -279,6 +266,9 @@ func (s *session) handle(m *parleyv1.CoordinatorMessage) {
 			<-s.window
 			return
 		}
+		s.mu.Lock()
+		s.silent = b.Ack.GetSilent()
+		s.mu.Unlock()
 		s.loaded.Store(b.Ack.GetUnderLoad())
 		s.agent.drainDelayed.Store(b.Ack.GetDrainDelayed())
 	case *parleyv1.CoordinatorMessage_Poll:

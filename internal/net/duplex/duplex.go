@@ -47,9 +47,10 @@ const (
 
 	// handshakeTimeout bounds Open and Accept.
 	handshakeTimeout = 2 * time.Second
-	// An idle connection is pinged after pingAfter, and closed after another pingTimeout.
+	// An idle connection is pinged after pingAfter, and closed after another pingTimeout. That is long, because the ping
+	// may wait behind a frame on a saturated link. Leases notice a vanished node much sooner.
 	pingAfter   = 10 * time.Second
-	pingTimeout = 10 * time.Second
+	pingTimeout = 50 * time.Second
 	// linger is how long a server waits for its peer to close, so that the trailers are not lost.
 	linger = time.Second
 )
@@ -72,6 +73,7 @@ type Stream struct {
 	in     *bufio.Reader
 	server bool
 	path   string // of the call
+	caller string // see Caller
 	hpack  headerCodec
 
 	ctx    context.Context // its cause is why the stream ended
@@ -152,6 +154,9 @@ func (s *Stream) Context() context.Context { return s.ctx }
 
 // Path is the method that was called.
 func (s *Stream) Path() string { return s.path }
+
+// Caller is the address that the client has given as its own, or empty. Nothing verifies it.
+func (s *Stream) Caller() string { return s.caller }
 
 // Close closes the connection and waits for the stream's goroutines.
 func (s *Stream) Close() {

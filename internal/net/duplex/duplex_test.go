@@ -70,7 +70,7 @@ func TestNothingAfterTheEnd(t *testing.T) {
 	said = append(appendFrameHeader(said, len(block), frameHeaders, flagEnd|flagEndHeaders, callStreamID), block...)
 	f := request(wire.NewSender(), 0, 1)
 	for range 1000 {
-		c, err := Open(t.Context(), &scriptedConn{said: bytes.NewReader(said)}, path)
+		c, err := Open(t.Context(), &scriptedConn{said: bytes.NewReader(said)}, path, "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -212,15 +212,15 @@ func TestSilence(t *testing.T) {
 					kinded(t, drain(s))
 					s.Close()
 				}()
-				c, err := Open(t.Context(), near, path)
+				c, err := Open(t.Context(), near, path, "")
 				if err != nil {
 					t.Fatal(err)
 				}
 				began := time.Now()
-				time.AfterFunc(time.Minute, func() { c.fail(io.EOF) })
+				time.AfterFunc(2*time.Minute, func() { c.fail(io.EOF) })
 				err = drain(c)
 				took := time.Since(began)
-				if alive != (err == io.EOF) || !alive && (param.KindOf(err) != param.Retryable || took > 3*pingAfter) {
+				if alive != (err == io.EOF) || !alive && (param.KindOf(err) != param.Retryable || took > 2*pingAfter+pingTimeout) {
 					t.Errorf("%v after %v", err, took)
 				}
 				c.Close()
@@ -236,7 +236,7 @@ func recorded(t testing.TB) []byte {
 	conn := &scriptedConn{said: bytes.NewReader(said)}
 	s := newStream(conn, false)
 	s.mu.credit, s.mu.all = window, window
-	block := s.hpack.request("here", path)
+	block := s.hpack.request("here", path, "")
 	conn.got.Write(appendHello([]byte(preface)))
 	conn.got.Write(append(appendFrameHeader(nil, len(block), frameHeaders, flagEndHeaders, callStreamID), block...))
 	sender := wire.NewSender()
@@ -331,7 +331,7 @@ func TestContext(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	time.AfterFunc(50*time.Millisecond, cancel)
-	if _, err := Open(ctx, conn, path); !errors.Is(err, context.Canceled) {
+	if _, err := Open(ctx, conn, path, ""); !errors.Is(err, context.Canceled) {
 		t.Errorf("opened: %v", err)
 	}
 }

@@ -15,6 +15,8 @@ import (
 
 const (
 	contentType = "application/grpc+parley"
+	// callerHeader has the address at which the client's node listens.
+	callerHeader = "parley-caller"
 	// maxHeaderBytes bounds header blocks and control frames.
 	maxHeaderBytes = 64 << 10
 	// maxStatusText bounds the text of a status, so that all of it fits in a frame.
@@ -44,8 +46,9 @@ func (h *headerCodec) encode(fields ...string) []byte {
 	return h.encoded.Bytes()
 }
 
-func (h *headerCodec) request(authority, path string) []byte {
-	return h.encode(":method", "POST", ":scheme", "http", ":path", path, ":authority", authority, "content-type", contentType, "te", "trailers")
+func (h *headerCodec) request(authority, path, caller string) []byte {
+	return h.encode(":method", "POST", ":scheme", "http", ":path", path, ":authority", authority,
+		"content-type", contentType, "te", "trailers", callerHeader, caller)
 }
 
 func (h *headerCodec) response() []byte {
@@ -119,7 +122,7 @@ func (s *Stream) readHeaderBlock(f frameHeader) ([]byte, error) {
 // handleRequestHeaders handles a client's headers or trailers.
 func (s *Stream) handleRequestHeaders(f frameHeader, heads map[string]string) error {
 	if !s.headersSeen {
-		s.headersSeen, s.path = true, heads[":path"]
+		s.headersSeen, s.path, s.caller = true, heads[":path"], heads[callerHeader]
 		if s.path == "" || !strings.HasPrefix(heads["content-type"], "application/grpc") {
 			return param.Errorf(param.Invalid, "request for %q has content type %q: expected gRPC", s.path, heads["content-type"])
 		}

@@ -151,7 +151,7 @@ func dial(t testing.TB, addr string) *Stream {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := Open(ctx, conn, path)
+	s, err := Open(ctx, conn, path, "")
 	if err != nil {
 		t.Fatal(err)
 	}

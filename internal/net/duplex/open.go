@@ -9,12 +9,13 @@ import (
 )
 
 // Open starts a call of the method at path on a new connection, which the stream then owns. It returns once the
-// server's HTTP/2 settings have arrived. The stream ends with ctx.
-func Open(ctx context.Context, conn net.Conn, path string) (*Stream, error) {
+// server's HTTP/2 settings have arrived. The stream ends with ctx. caller, which may be empty, is for the server's
+// Stream.Caller.
+func Open(ctx context.Context, conn net.Conn, path, caller string) (*Stream, error) {
 	s := newStream(conn, false)
 	stop := context.AfterFunc(ctx, func() { s.fail(ctx.Err()) })
 	context.AfterFunc(s.ctx, func() { stop() })
-	block := s.hpack.request(conn.RemoteAddr().String(), path)
+	block := s.hpack.request(conn.RemoteAddr().String(), path, caller)
 	b := appendHello([]byte(preface))
 	b = append(appendFrameHeader(b, len(block), frameHeaders, flagEndHeaders, callStreamID), block...)
 	return s, s.handshake(b, func() bool { return s.mu.greeted })

@@ -23,6 +23,10 @@ const Version = 3
 // wait equally long for a Raft group to regain its quorum.
 const OrphanAge = 2 * time.Minute
 
+// MaxSilence is how long a session may be without a message while its node exchanges data with other nodes. Heartbeats
+// and their acknowledgements can be stuck for many seconds on a saturated link.
+const MaxSilence = time.Minute
+
 // Build identifies the release and the protocol version that a node runs.
 type Build struct {
 	Node    string

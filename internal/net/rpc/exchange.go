@@ -42,7 +42,7 @@ func (c *tcpConn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method s
 	if c.life.Err() != nil {
 		return nil, errConnClosed
 	}
-	conn, err := c.network.connect(ctx, c.addr)
+	conn, err := c.network.connect(ctx, c.addr, Data)
 	if err != nil {
 		return nil, status.Error(codes.Unavailable, err.Error())
 	}
@@ -52,7 +52,7 @@ func (c *tcpConn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method s
 			return nil, Error(err)
 		}
 	}
-	s, err := duplex.Open(ctx, conn, method)
+	s, err := duplex.Open(ctx, conn, method, c.network.Hearing.address())
 	if err != nil {
 		return nil, Error(err)
 	}
@@ -129,6 +129,7 @@ type exchangeAcceptor struct {
 	credentials.TransportCredentials
 	intercept interceptors
 	security  Security  // nil for plain text
+	hearing   *Hearing  // may be nil
 	exchanger Exchanger // nil without the service
 
 	mu struct {
@@ -139,8 +140,9 @@ type exchangeAcceptor struct {
 	group sync.WaitGroup // Add only under the lock while not closed
 }
 
-func newExchangeAcceptor(in interceptors, security Security) *exchangeAcceptor {
-	e := &exchangeAcceptor{TransportCredentials: insecure.NewCredentials(), intercept: in, security: security}
+func newExchangeAcceptor(in interceptors, network TCP) *exchangeAcceptor {
+	e := &exchangeAcceptor{TransportCredentials: insecure.NewCredentials(), intercept: in,
+		security: network.Security, hearing: network.Hearing}
 	e.mu.open = map[net.Conn]struct{}{}
 	return e
 }
@@ -153,15 +155,18 @@ func (e *exchangeAcceptor) Clone() credentials.TransportCredentials { return e }
 // The connection is made to linger here and not by the listener, because gRPC sets socket options only on a
 // *net.TCPConn.
 func (e *exchangeAcceptor) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	socket := conn
+	limitUnsent(socket)
 	conn = lingering(conn)
-	accepted, info, err := e.accept(conn)
+	accepted, info, err := e.accept(conn, socket)
 	if err != nil && !errors.Is(err, credentials.ErrConnDispatched) {
 		_ = conn.Close() // before gRPC closes the plain connection
 	}
 	return accepted, info, err
 }
 
-func (e *exchangeAcceptor) accept(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+// accept is ServerHandshake for conn, which wraps socket.
+func (e *exchangeAcceptor) accept(conn, socket net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	if e.security != nil {
 		secured, err := e.security.Server(conn)
 		if err != nil {
@@ -188,6 +193,7 @@ func (e *exchangeAcceptor) accept(conn net.Conn) (net.Conn, credentials.AuthInfo
 		e.leave(conn)
 		return nil, nil, err
 	}
+	e.hearing.add(s.Caller(), socket)
 	go func() {
 		defer e.leave(conn)
 		s.Finish(endOf(e.serve(s, conn)))

@@ -24,19 +24,18 @@ import (
 type Class int
 
 const (
-	// Control is for small messages that must not wait: heartbeats, leases,
-	// assignments, status.
+	// Control is for small messages that must not wait, such as status and Raft.
 	Control Class = iota
 	// Data is for parameters, contributions and snapshots.
 	Data
+	// Session is for a node's heartbeats and orders. Losing that connection means losing the node, so it outlasts
+	// protocol.MaxSilence. Its user decides when the peer is gone, and then closes it.
+	Session
 )
 
-// String returns "control" or "data".
+// String returns "control", "data" or "session".
 func (c Class) String() string {
-	if c == Data {
-		return "data"
-	}
-	return "control"
+	return [...]string{Control: "control", Data: "data", Session: "session"}[c]
 }
 
 const (

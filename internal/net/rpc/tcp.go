@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
 
+	"parley/internal/net/protocol"
 	"parley/internal/net/wire"
 )
 
@@ -32,6 +33,8 @@ type TCP struct {
 	Callee func(server net.Conn, method string) error
 	// Tunnel, if set, opens the connections of a client in place of TCP.
 	Tunnel func(ctx context.Context, addr string) (net.Conn, error)
+	// Hearing, if set, watches the connections for Data.
+	Hearing *Hearing
 }
 
 // Security authenticates and encrypts new connections.
@@ -68,9 +71,12 @@ const (
 
 	// A client pings an idle connection after pingAfter, gRPC's minimum. Heartbeats detect failures sooner; this only
 	// closes connections to vanished machines eventually.
-	pingAfter   = 10 * time.Second
-	pingTimeout = 10 * time.Second
+	pingAfter = 10 * time.Second
 )
+
+// pingTimeouts has, by Class, how long a ping may be unanswered. gRPC also closes a connection whose data the peer's
+// kernel has not acknowledged for that long, which happens to a healthy one on a saturated link.
+var pingTimeouts = [...]time.Duration{Control: 10 * time.Second, Data: 20 * time.Second, Session: protocol.MaxSilence}
 
 // Listen takes a TCP address.
 func (t TCP) Listen(addr string) (Listener, error) {
@@ -81,7 +87,7 @@ func (t TCP) Listen(addr string) (Listener, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", addr, err)
 	}
-	return &tcpListener{lis: lis, security: t.Security}, nil
+	return &tcpListener{lis: lis, network: t}, nil
 }
 
 // Vanished reports whether the process at addr is gone: a connection is refused or times out. A process that is only
@@ -129,14 +135,14 @@ func (t TCP) dialOptions(class Class) []grpc.DialOption {
 			Backoff:           backoff.Config{BaseDelay: redialFirst, Multiplier: 1.6, Jitter: 0.2, MaxDelay: redialMax},
 			MinConnectTimeout: connectTimeout,
 		}),
-		grpc.WithContextDialer(t.connect),
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingAfter, Timeout: pingTimeout}),
+		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return t.connect(ctx, addr, class) }),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingAfter, Timeout: pingTimeouts[class]}),
 	}
 }
 
 // connect dials addr and, with Security, performs the TLS handshake. Each step is limited to connectTimeout, since gRPC
 // would otherwise wait up to 20 s for an unreachable host.
-func (t TCP) connect(ctx context.Context, addr string) (net.Conn, error) {
+func (t TCP) connect(ctx context.Context, addr string, class Class) (net.Conn, error) {
 	dial := t.Tunnel
 	if dial == nil {
 		dial = func(ctx context.Context, addr string) (net.Conn, error) {
@@ -144,8 +150,15 @@ func (t TCP) connect(ctx context.Context, addr string) (net.Conn, error) {
 		}
 	}
 	conn, err := dial(ctx, addr)
-	if err != nil || t.Security == nil {
-		return conn, err
+	if err != nil {
+		return nil, err
+	}
+	if class == Data {
+		limitUnsent(conn)
+		t.Hearing.add(addr, conn)
+	}
+	if t.Security == nil {
+		return conn, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
@@ -158,10 +171,10 @@ func (t TCP) connect(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 type tcpListener struct {
-	lis      net.Listener
-	security Security // nil for plain text
-	once     sync.Once
-	err      error
+	lis     net.Listener
+	network TCP
+	once    sync.Once
+	err     error
 }
 
 func (l *tcpListener) Addr() string { return l.lis.Addr().String() }
@@ -171,11 +184,11 @@ func (l *tcpListener) Close() error {
 	return l.err
 }
 
-// engine makes a grpc.Server. Connections of both classes arrive at the same
-// port, so it has the windows of Data. Its buffers are small, since a coordinator has a connection for each node of its
-// cluster. Pulls and pushes do not go through them.
+// engine makes a grpc.Server. Connections of all classes arrive at the same
+// port, so it has the windows of Data and the timeout of Session. Its buffers are small, since a coordinator has a
+// connection for each node of its cluster. Pulls and pushes do not go through them.
 func (l *tcpListener) engine(in interceptors) serverEngine {
-	x := newExchangeAcceptor(in, l.security)
+	x := newExchangeAcceptor(in, l.network)
 	return &tcpEngine{lis: l.lis, exchanges: x, Server: grpc.NewServer(
 		grpc.Creds(x),
 		grpc.UnaryInterceptor(in.unary), grpc.StreamInterceptor(in.stream),
@@ -186,7 +199,7 @@ func (l *tcpListener) engine(in interceptors) serverEngine {
 		grpc.WaitForHandlers(true),
 		grpc.ConnectionTimeout(connectTimeout),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: pingAfter / 2, PermitWithoutStream: true}),
-		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 2 * pingAfter, Timeout: pingTimeout}),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 2 * pingAfter, Timeout: pingTimeouts[Session]}),
 	)}
 }
 

@@ -1,0 +1,72 @@
+package coordserver
+
+// This file keeps a node whose heartbeats are stuck on a saturated link, as long as other nodes receive its data. The
+// coordinator names the silent nodes in its acknowledgements, and each node responds with when it last heard them.
+
+import (
+	"slices"
+	"time"
+
+	"parley/internal/linalg/buffer"
+	"parley/internal/net/protocol"
+)
+
+const (
+	// askAfter is the silence of a working node after which the others are asked about it. It is two heartbeats, which
+	// leaves time for their responses within the shortest lease.
+	askAfter = 500 * time.Millisecond
+	// maxSilentNamed bounds the nodes that an acknowledgement names, since all may be late at once.
+	maxSilentNamed = 64
+	// heardFor is the longest that a byte counts as a sign of life. It is shorter than loadedLease, because the kernel
+	// of a suspended process takes some seconds to send what is left in its sockets.
+	heardFor = 5 * time.Second
+)
+
+// findSilent notes the nodes about which the others are asked until the next tick: those that have been silent longest.
+func (t *sessionTable) findSilent(now time.Time) {
+	t.silent = t.filter(func(x *session) bool {
+		return !x.idle && now.Sub(x.heartbeat.last) > askAfter && !x.messagePending.Load()
+	})
+	slices.SortFunc(t.silent, func(a, b *session) int { return a.heartbeat.last.Compare(b.heartbeat.last) })
+	t.silent = slices.DeleteFunc(t.silent[:min(len(t.silent), maxSilentNamed)], t.isSuperseded)
+}
+
+// isSuperseded reports whether a node has been restarted at its address. What others hear from there is its successor.
+func (t *sessionTable) isSuperseded(x *session) bool {
+	for _, y := range t.byNode {
+		if y.member.Bind == x.member.Bind && y.heartbeat.last.After(x.heartbeat.last) {
+			return true
+		}
+	}
+	return false
+}
+
+func (t *sessionTable) silentAddresses() []string {
+	return buffer.Map(t.silent, func(x *session) string { return x.member.Bind })
+}
+
+// noteHeard takes what a heartbeat says about the silent nodes: parleyv1.Heartbeat.Heard.
+func (t *sessionTable) noteHeard(now time.Time, heard map[string]int64) {
+	for _, x := range t.silent {
+		ago, ok := heard[x.member.Bind]
+		if at := now.Add(-time.Duration(ago)); ok && ago >= 0 && at.After(x.heardAt) {
+			x.heardAt = at
+		}
+	}
+}
+
+// witnessed reports whether another node has heard this one so recently that it outlasts a lease.
+func (x *session) witnessed(now time.Time, lease time.Duration) bool {
+	return now.Sub(x.heardAt) <= min(lease, heardFor) && now.Sub(x.heartbeat.last) <= protocol.MaxSilence
+}
+
+// excuseSilentLocked pauses the timeouts of the jobs on nodes that others hear, since these cannot report their progress.
+func (s *Server) excuseSilentLocked(now time.Time) {
+	for _, x := range s.mu.nodes.silent {
+		if x.heardAt.Sub(x.heartbeat.last) > askAfter && x.witnessed(now, heardFor) {
+			for _, r := range s.mu.jobs.active {
+				s.guardLocked(r, func() { r.machine.NoteBusy(now, x.member.Node) })
+			}
+		}
+	}
+}
