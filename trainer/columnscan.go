@@ -44,5 +44,5 @@ func FinishAll(f Finisher, parameters []float32, tail int) {
 		visit(columns)
 		return nil // so Finish cannot fail
 	})
-	convert(columns)
+	convert(0, columns)
 }

@@ -30,6 +30,13 @@ func fullColumnSet(n int) columnSet {
 	return s
 }
 
+// addRun adds the positions from first up to end to a set that is being made.
+func (s columnSet) addRun(first, end int) {
+	for at := first; at < end; at++ {
+		s[at/64] |= 1 << (at % 64)
+	}
+}
+
 func (s columnSet) count() (n int) {
 	for _, word := range s {
 		n += bits.OnesCount64(word)

@@ -27,6 +27,8 @@ type Config struct {
 	Pulled int // floats per parameter of what workers pull
 	// Evaluator, if not nil, computes the metrics in place of Model.
 	Evaluator Model
+	// Finisher is nil unless the model needs one. A Model that is a Finisher is its own.
+	Finisher Finisher
 	// Assemble builds the parameters of a variable-size model (a Compiler), such as boosted trees, from the result of
 	// the first range (ps.ResultState). It is nil for other models.
 	Assemble func(result []float32) (tail []float32, measured []float64, err error)

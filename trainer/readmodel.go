@@ -84,11 +84,12 @@ func (h *Host) readWeights(ctx context.Context, e *evaluationModel, reader int) 
 	if e.weights, err = h.config.ReadWeights(ctx, reader); err != nil {
 		return err
 	}
+	own, _ := h.config.Model.(Finisher)
+	if f := cmp.Or(own, h.config.Finisher); f != nil {
+		FinishAll(f, e.weights, h.config.Plan.Layout.Tail)
+	}
 	if e.conversion != nil {
 		e.conversion.All(e.weights)
-	}
-	if f, ok := h.config.Model.(Finisher); ok {
-		FinishAll(f, e.weights, h.config.Plan.Layout.Tail)
 	}
 	return nil
 }

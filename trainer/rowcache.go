@@ -16,13 +16,15 @@ import (
 type hostRowCache struct {
 	host    *Host
 	exact   bool                             // workers list only the columns that they use, even if that is nearly all
-	pulled  []uint32                         // those that the host pulls, and then the bias; nil if it pulls all
+	pulled  []uint32                         // those that the host pulls, and then the tail; nil if it pulls all
 	places  *batch.ColumnIndex               // numbers those columns; nil if it pulls all
 	current map[param.Worker]*workerRowCache // the workers that these columns are for
 	widest  int                              // the largest number of columns of one worker
 	buffers sync.Pool                        // of *readBuffers
 	// readsBlocks says that passes take the coded blocks of the host as they are, and not their sparse rows.
 	readsBlocks bool
+	always      []uint32 // columns that every worker has, whatever its rows
+	tail        int      // how many columns the keys after those of the data fill; every worker has them all
 	mu          struct {
 		sync.Mutex
 		workers  map[param.Worker]*workerRowCache // all that have been read
@@ -42,7 +44,7 @@ func skipsUnusedColumns(p *plan.Plan) bool {
 func nearlyAll(used int, p *plan.Plan) bool { return int64(used) >= p.Train.Columns/16*15 }
 
 func newHostRowCache(h *Host, exact bool) *hostRowCache {
-	a := &hostRowCache{host: h, exact: exact}
+	a := &hostRowCache{host: h, exact: exact, tail: 1}
 	a.buffers.New = func() any { return new(readBuffers) }
 	a.mu.workers = map[param.Worker]*workerRowCache{}
 	return a
@@ -58,21 +60,25 @@ func (a *hostRowCache) keepsShards() bool {
 
 // read stores a worker's rows, and records their columns.
 func (a *hostRowCache) read(of Assignment) error {
-	w := of.Worker()
-	o := &workerRowCache{shards: a.host.config.Plan.Pass(w)}
+	o := &workerRowCache{shards: a.host.config.Plan.Pass(of.Worker())}
 	r := a.newReader(of, o)
 	defer r.close()
 	if err := r.prepare(); err != nil {
 		o.free()
 		return err
 	}
+	a.add(of.Worker(), o)
+	return nil
+}
+
+// add records a worker that has been prepared.
+func (a *hostRowCache) add(w param.Worker, o *workerRowCache) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if old := a.mu.workers[w]; old != nil {
 		a.mu.replaced = append(a.mu.replaced, old)
 	}
 	a.mu.workers[w] = o
-	return nil
 }
 
 // forgetDepartedLocked frees the rows of the workers that have left the host, or that were read again.
@@ -101,14 +107,17 @@ func (a *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 	a.current = maps.Clone(a.mu.workers)
 	p, workers := a.host.config.Plan, slices.Collect(maps.Values(a.mu.workers))
 	a.places, a.pulled = nil, nil
-	pulled := int(p.Train.Columns) + 1
+	pulled := int(p.Train.Columns) + a.tail
 	if !slices.ContainsFunc(workers, func(o *workerRowCache) bool { return o.columns == nil }) {
 		places := batch.NewColumnIndex(p.Train.Columns)
 		for _, o := range workers {
 			places.Mark(o.columns.decode())
 		}
 		if columns := places.Number(); !nearlyAll(len(columns), p) {
-			a.places, a.pulled = places, append(columns, uint32(p.Train.Columns))
+			a.places, a.pulled = places, columns
+			for i := range a.tail {
+				a.pulled = append(a.pulled, uint32(p.Train.Columns)+uint32(i))
+			}
 			pulled = len(a.pulled)
 		}
 	}
@@ -118,7 +127,8 @@ func (a *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 		if o.columns == nil {
 			o.within = fullColumnSet(pulled)
 		} else {
-			o.within = a.setOf(append(o.columns.decode(), uint32(p.Train.Columns)))
+			o.within = a.setOf(o.columns.decode())
+			o.within.addRun(pulled-a.tail, pulled)
 		}
 	})
 	a.widest = 0
@@ -137,7 +147,7 @@ func (a *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 // setOf returns the set of some pulled columns, among which may be the bias. It overwrites the list.
 func (a *hostRowCache) setOf(columns []uint32) columnSet {
 	if a.places == nil {
-		return newColumnSet(int(a.host.config.Plan.Train.Columns)+1, columns)
+		return newColumnSet(int(a.host.config.Plan.Train.Columns)+a.tail, columns)
 	}
 	return newColumnSet(len(a.pulled), a.places.Of(columns[:0], columns))
 }

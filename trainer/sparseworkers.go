@@ -18,8 +18,11 @@ import (
 // cache, and the sum of a team has the union of its members' columns. So a worker costs little besides its rows, and a
 // job can have many (docs/adr/0051-blocks-and-shares.md).
 type SparseWorkers struct {
-	Plan    *plan.Plan
-	Model   Model
+	Plan  *plan.Plan
+	Model Model
+	// ExtraOf, unless it is nil, takes the place of ExtraPart.
+	ExtraOf func(param.Span) (from, to int)
+
 	rows    *hostRowCache
 	none    *ColumnPartition
 	sums    sizedPool[float64] // its buffers are all zeros
@@ -42,6 +45,18 @@ func NewSparseWorkers(h *Host, exact bool) *SparseWorkers {
 
 // UseBlocks makes passes read coded blocks, if the host has them. They must then use SparsePass.EachBlock.
 func (w *SparseWorkers) UseBlocks() { w.rows.readsBlocks = w.rows.host.HasBlocks() }
+
+// Include gives every worker some columns, even if its rows lack them, and all keys after those of the columns instead
+// of only the biases. It must precede Prepare.
+func (w *SparseWorkers) Include(columns []uint32) {
+	w.rows.always, w.rows.tail = columns, w.Plan.Layout.Tail/w.Plan.Width
+}
+
+// PrepareColumns replaces Prepare for a worker whose rows the method keeps in a form of its own. It takes all columns of
+// the worker in ascending order, with those of Include. Its passes cannot read rows from a SparsePass.
+func (w *SparseWorkers) PrepareColumns(a Assignment, columns []uint32) {
+	w.rows.add(a.Worker(), &workerRowCache{columns: newColumnList(columns)})
+}
 
 // Prepare implements FullBatch.
 func (w *SparseWorkers) Prepare(a Assignment) error { return w.rows.read(a) }
@@ -125,11 +140,16 @@ func (p *SparsePass) EachBlock(add func(b *coded.Block)) error {
 			add(&b)
 		})
 	}
+	return p.EachCodedBlock(func(_, placed *coded.Block) { add(placed) })
+}
+
+// EachCodedBlock is like EachBlock after SparseWorkers.UseBlocks, but also gives each block with its original columns.
+func (p *SparsePass) EachCodedBlock(add func(original, placed *coded.Block)) error {
 	r := p.workers.rows.newReader(p.of, p.rows)
 	defer r.close()
 	return r.host.EachBlock(p.of, func(i int, b *coded.Block) {
-		b = r.placeBlock(i, b)
-		p.of.Compute(func() { add(b) })
+		placed := r.placeBlock(i, b)
+		p.of.Compute(func() { add(b, placed) })
 	})
 }
 
@@ -219,6 +239,9 @@ func (s *sparseSums) moveTo(c *Contribution) *ColumnPartition {
 	}
 	for i, scalars := range c.Parts {
 		from, to := ExtraPart(len(s.extra), w.Plan.Ranges[i].Span, w.Plan.Keys)
+		if w.ExtraOf != nil && len(s.extra) > 0 {
+			from, to = w.ExtraOf(w.Plan.Ranges[i].Span)
+		}
 		extra := s.extra[from:to]
 		lo, hi := last.keys.at[i], last.keys.at[i+1]
 		part := w.parts.Get((hi-lo)*s.slots + len(scalars) + 2*len(extra))[:0]

@@ -58,7 +58,7 @@ func (h *Host) finisher(ctx context.Context, f Finisher, scan ColumnScan) (func(
 	convert, err := f.Finish(tail, scan)
 	return func(weights []float32) {
 		n := len(weights) - len(tail)
-		convert(weights[:n])
+		convert(0, weights[:n]) // all terms of a topic model are converted alike
 		copy(weights[n:], tail)
 	}, err
 }

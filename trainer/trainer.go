@@ -70,12 +70,16 @@ type SelfStopper interface {
 	Stopped(state []float32) bool
 }
 
-// Finisher is a Model whose parameters on the servers must be converted before it can predict, such as LDA's counts to
+// Finisher converts the parameters on the servers of a model that cannot predict with them, such as LDA's counts to
 // probabilities.
 type Finisher interface {
 	// Finish converts the servers' tail to that of the saved model, in place, and returns a function that does the same
-	// for any whole columns. That is safe for concurrent use. The error is that of scan.
-	Finish(tail []float32, scan ColumnScan) (convert func(columns []float32), err error)
+	// for whole columns from first on. That is safe for concurrent use. The error is that of scan.
+	Finish(tail []float32, scan ColumnScan) (convert func(first uint32, columns []float32), err error)
+}
+
+// Unfinisher is a Finisher whose conversion a warm start must undo.
+type Unfinisher interface {
 	// Unfinish is the inverse of Finish, in place, for the parameters of some whole columns of a saved model. tail is
 	// the model's parameters after the last column, and all is its total number of columns.
 	Unfinish(columns, tail []float32, all int64)

@@ -19,7 +19,7 @@ type workerRowCache struct {
 	// keeps, it has only a placeList for each block.
 	items      []*rowstore.Item
 	columns    columnList  // nil if the worker has all, which are then their own places
-	within     columnSet   // its columns and the bias, among those that the host pulls
+	within     columnSet   // its columns and the tail, among those that the host pulls
 	curvatures [][]float64 // the first shards' second derivatives for Hessian products; empty if unknown
 	scratch    []float64
 	selections []columnSelection // for tasks of param.Blocks; nil until they are needed
@@ -93,6 +93,7 @@ func (r *workerReader) prepare() (err error) {
 	if skipsUnusedColumns(p) {
 		r.index = newWorkerIndex(p)
 		mark = r.index.Mark
+		mark(r.always)
 	}
 	if r.readsBlocks {
 		err = r.host.EachBlock(r.of, func(_ int, b *coded.Block) {

@@ -41,7 +41,10 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		p := &parleyv1.Prepare{Job: id, Spec: spec(), Ranges: o.Prepare.Servers, Pass: r.pass,
 			Trainers: r.machine.Placement().TrainerAddresses()}
 		packed := r.final()
-		m.Body, fill = &parleyv1.CoordinatorMessage_Prepare{Prepare: p}, func() { p.Train, p.Test = packed.manifests() }
+		m.Body, fill = &parleyv1.CoordinatorMessage_Prepare{Prepare: p}, func() {
+			p.Train, p.Test = packed.manifests()
+			packed.stored() // cache it now, since it will be needed under the lock
+		}
 	case o.Create != nil:
 		c := r.create(o.Create)
 		if seed := r.machine.Seed(); seed != nil && c.From == nil {
@@ -161,11 +164,15 @@ func (r *jobRecord) create(o *coordinator.CreateRangesOrder) *parleyv1.Create {
 // fillCreate returns a function that packs the large fields of an order without the lock, or nil.
 func (r *jobRecord) fillCreate(c *parleyv1.Create) func() {
 	p, columns := r.machine.Plan(), r.columns(c)
-	if !p.Job.HasPenaltyFactors() {
+	starts := p.Job.Method().HasTerms && c.GetFrom() == nil
+	if !p.Job.HasPenaltyFactors() && !starts {
 		return columns
 	}
 	return func() {
-		if penalty := p.Scaling.Penalty(p.Keys); penalty != nil {
+		if starts {
+			spans := buffer.Map(c.GetRanges(), func(r *parleyv1.Range) param.Span { return p.Ranges[r.GetRange()].Span })
+			c.Seed = rpc.Pack(plan.Seed{Weights: p.Train.Additive.Start.Within(spans)})
+		} else if penalty := p.Scaling.Penalty(p.Keys); penalty != nil {
 			c.Penalty = rpc.Pack(penalty)
 		}
 		if columns != nil {

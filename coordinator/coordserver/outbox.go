@@ -53,7 +53,7 @@ func (s *Server) flush(r *jobRecord) {
 			}
 		}
 		if p := o.message.GetPrepare(); p != nil {
-			s.keepManifestsLocked(r, [2][]byte{p.GetTrain(), p.GetTest()}, o.packed.parts())
+			s.keepManifestsLocked(r, [2][]byte{o.packed.stored(), p.GetTest()}, o.packed.parts())
 		}
 		o.to.out.Put(o.message)
 	}

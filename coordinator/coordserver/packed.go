@@ -19,6 +19,7 @@ type packedManifests struct {
 	transform   func() []*dictionary.Part // rpc.SplitTransform of its Transform
 	parts       func() []*dictionary.Part // all that the packed manifests name
 	manifests   func() (train, test []byte)
+	stored      func() []byte            // the training manifest with its starting point, which no node needs whole
 	files       func() map[string][]byte // the model's files other than model.json and the parameters; they must not be changed
 	packedFiles func() []byte            // the same for another node
 	vocabulary  func() []byte            // the vocabulary file alone; returns nil if the columns have no names
@@ -41,13 +42,20 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 		}
 		return &m
 	}
-	r.packed = &packedManifests{of: train, transform: transform, files: files,
+	manifests := sync.OnceValues(func() ([]byte, []byte) {
+		if test == nil {
+			return rpc.PackManifest(inParts(*train.WithoutStart())), nil
+		}
+		return rpc.PackManifest(inParts(*train.WithoutStart())), rpc.PackManifest(inParts(*test))
+	})
+	r.packed = &packedManifests{of: train, transform: transform, files: files, manifests: manifests,
 		parts: sync.OnceValue(func() []*dictionary.Part { return inParts(*train).Parts() }),
-		manifests: sync.OnceValues(func() ([]byte, []byte) {
-			if test == nil {
-				return rpc.PackManifest(inParts(*train)), nil
+		stored: sync.OnceValue(func() []byte {
+			if train.WithoutStart() != train {
+				return rpc.PackManifest(inParts(*train))
 			}
-			return rpc.PackManifest(inParts(*train)), rpc.PackManifest(inParts(*test))
+			packed, _ := manifests()
+			return packed
 		}),
 		packedFiles: sync.OnceValue(func() []byte { return packFiles(maps.Clone(files())) }),
 		vocabulary: sync.OnceValue(func() []byte {

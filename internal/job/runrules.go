@@ -68,10 +68,12 @@ func (j *Job) Renewed() *Job {
 }
 
 // HasRetiredSolver reports whether a completed job was trained by a solver that this release does not have: the first
-// lbfgs, or newton without settings or with an undamped Hessian. Only the weights of its checkpoints are of use.
+// lbfgs, newton without settings or with an undamped Hessian, or that of additive models with one range. At most the
+// weights of its checkpoints are of use.
 func (j *Job) HasRetiredSolver() bool {
 	s := j.Run.Solver
-	return j.Method().Name == "lbfgs" || j.Method().Name == "newton" && (s == nil || s.Exact && !s.Damped)
+	return j.Method().Name == "lbfgs" || j.Method().Name == "newton" && (s == nil || s.Exact && !s.Damped) ||
+		j.Method().HasTerms && j.Run.Rules < 10
 }
 
 // Continuing returns the job with which j resumes from a checkpoint. It has the settings of completed, the checkpoint's

@@ -5,9 +5,11 @@ import (
 	"parley/internal/plan/scaling"
 )
 
-// Seed names a checkpoint that was written by a solver that this release no longer has. A resumed job starts from its
-// weights.
+// Seed has the weights that new ranges start from. It lists them, or it names a checkpoint that was written by a solver
+// that this release no longer has.
 type Seed struct {
+	Weights SparseWeights `json:",omitempty"` // if there is no Dir
+
 	Dir      string           // within the checkpoint location
 	Leaf     uint64           // the checkpoint's ranges begin at multiples of this number of keys
 	From, To *scaling.Scaling // the units of its weights and of the job's; nil for raw units

@@ -138,6 +138,8 @@ func (p *Plan) cutKeys() []Range {
 		return cut(p.Keys, 1, 1, Range{Width: 1, Dense: true})
 	case p.Job.FollowsPath():
 		return cut(p.Keys, n, uint64(p.Job.Run.Solver.Path.BlockKeys()), Range{Width: 1, Dense: true})
+	case method.HasTerms:
+		return p.cutAtBlocks(n)
 	case method.FullBatch():
 		return cut(p.Keys, n, method.Alignment(p.Width), Range{Width: 1, Dense: method.Dense})
 	case p.Layers.ClipsSums(p.Job):

@@ -238,8 +238,9 @@ func SampleOrder(m *Manifest) []Shard {
 // AdditiveSearch is what the search of an additive model has found in the sample.
 type AdditiveSearch struct {
 	Basis *basis.Basis
-	// Start has the parameters that fit the sample, as package method/gam encodes them.
-	Start []byte `json:",omitempty"`
+	// Start has the parameters that fit the sample, from which training starts. Only the coordinator's manifest has
+	// them, and each server gets its part in a Seed.
+	Start SparseWeights `json:",omitempty"`
 	// Summary says what was chosen, and why.
 	Summary string
 	// Backtest has the errors of a regression's forecast, if it has one.

@@ -1,8 +1,6 @@
 package gam
 
 import (
-	"slices"
-
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/basis"
@@ -22,20 +20,25 @@ type fieldPass struct {
 }
 
 // addCoded adds the rows of a coded block to the sums. The columns with ordinary weights are multiplied for the whole
-// block, and the terms for one chunk of rows at a time.
-func (p *pass) addCoded(b *coded.Block) {
+// block, and the terms for one chunk of rows at a time. b has the worker's places in place of the original's columns.
+func (p *pass) addCoded(original, b *coded.Block) {
 	if p.coded == nil {
 		p.coded = &fieldPass{locator: additive.NewBlockLocator(p.Locator, true)}
 	}
 	f, n := p.coded, b.Rows()
-	plain := slices.DeleteFunc(slices.Clone(b.Fields), func(f coded.Field) bool { return p.curved[f.Columns[0]] })
+	var plain []coded.Field
+	for i, field := range original.Fields {
+		if !p.curved[field.Columns[0]] {
+			plain = append(plain, b.Fields[i])
+		}
+	}
 	f.margins, f.hessians = buffer.Zeros(f.margins, n*p.outputs), buffer.Resize(f.hessians, n*p.outputs)
 	for k := range p.outputs {
 		f.multiplier.AddMargins(f.margins[k*n:][:n], plain, coded.Vector[float32]{Data: p.point[k*p.each:], Stride: 1})
 	}
 	f.trains = buffer.Resize(f.trains, n)
 	p.trained += int64(p.Plan.TrainingParts(f.trains, &b.CSR, 0, false))
-	f.locator.EachChunk(b, func(first, end int, places [][]basis.Place) {
+	f.locator.EachChunk(original, func(first, end int, places [][]basis.Place) {
 		p.margins = p.margins[:0]
 		for k := range p.outputs {
 			p.margins = append(p.margins, f.margins[k*n:][first:end]...)
@@ -52,7 +55,7 @@ func (p *pass) addCoded(b *coded.Block) {
 			return coded.Vector[float64]{Data: p.output(all, k), Stride: 1}
 		}
 		f.multiplier.AddSums(own(p.gradient), none, plain, f.margins[k*n:][:n])
-		if p.sends.hessians {
+		if p.measures() {
 			f.multiplier.AddSums(none, own(p.diagonal), plain, f.hessians[k*n:][:n])
 		}
 	}

@@ -1,8 +1,8 @@
 package gam
 
 import (
-	"math"
 	"slices"
+	"sync"
 	"testing"
 
 	"parley/internal/job"
@@ -19,7 +19,6 @@ import (
 	"parley/method/gam/additive"
 	"parley/method/linear"
 	"parley/method/softmax"
-	"parley/ps"
 	"parley/trainer"
 )
 
@@ -59,9 +58,9 @@ func testWorkers(t *testing.T, outputs int) (*workers, *additive.Model) {
 	}
 	p := &plan.Plan{Job: &job.Job{Data: job.Data{Holdout: 0.2}}, Train: &plan.Manifest{Rows: 1 << 20},
 		Scaling: &scaling.Scaling{LabelScale: 1}}
-	w := &workers{Method: Method{layout: newLayout(b, outputs, false)}, DenseWorkers: trainer.DenseWorkers{Plan: p}}
-	w.cells, w.point = make([][]float64, outputs*len(b.Terms)), linalg.Singles(noise(2, w.parameters()))
-	w.beginRound()
+	w := &workers{Method: Method{layout: newLayout(b, outputs, false)}, SparseWorkers: &trainer.SparseWorkers{Plan: p}}
+	w.cells, w.cellsOnce = make([][]float64, outputs*len(b.Terms)), new(sync.Once)
+	w.pulled = linalg.Singles(noise(2, w.parameters()))
 	if outputs == 1 {
 		loss := objective.Of("poisson").New(objective.Settings{})
 		w.single = loss
@@ -80,67 +79,32 @@ func TestCodedBlockEqualsSparseRows(t *testing.T) {
 	for _, outputs := range []int{1, 3} {
 		w, model := testWorkers(t, outputs)
 		b, rows := testBlock(outputs)
-		p, trains := &pass{workers: w, cellGradients: make([][]float64, len(w.cells))}, w.Plan.Members(plan.SetTrain, 0, nil)
+		p, trains := &pass{workers: w}, w.Plan.Members(plan.SetTrain, 0, nil)
+		begin := func() { p.begin(w.pulled, []int{0, 2}, make([]float64, 2*len(w.pulled))) }
 		sums := func() []float64 {
-			return append(linalg.Doubles(p.contribution(0).Parts[0][:w.floats(0)]), p.loss, p.weight)
+			_, n := w.linksOf(param.Span{Hi: param.Key(len(w.pulled))})
+			links := make([]float64, n)
+			p.end(links)
+			return slices.Concat(p.sums, links, []float64{p.loss, p.weight})
 		}
-		p.begin()
-		p.addCoded(b)
+		begin()
+		p.addCoded(b, b)
 		got, d := sums(), new(design)
 		d.add(w.Locator, w.curved, rows, trains)
 		if item := store.PutOnDisk(d); item != nil { // it is nil if temporary files are in memory
 			d = rowstore.Get(item, new(rowstore.Buffer[design]))
 		}
-		p.begin()
+		begin()
 		p.margins = make([]float64, d.rows()*outputs)
 		p.add(d)
 		same(t, "the sums of a pass", got, sums())
 
 		ofBlock, ofRows := metric.NewSummary(0), metric.NewSummary(0)
-		model.EvaluateBlock(b, trains, w.point, ofBlock)
-		model.Evaluate(rows, trains, w.point, ofRows)
+		model.EvaluateBlock(b, trains, w.pulled, ofBlock)
+		model.Evaluate(rows, trains, w.pulled, ofRows)
 		for name, want := range ofRows.Metrics() {
 			same(t, name, []float64{ofBlock.Metrics()[name]}, []float64{want})
 		}
-	}
-}
-
-// TestStagedMethod: it takes the usual steps two rounds later, even if it is restored in every round.
-func TestStagedMethod(t *testing.T) {
-	b, _ := testBlock(1)
-	var results [][]float32
-	for _, staged := range []bool{false, true} {
-		w, _ := testWorkers(t, 1)
-		w.staged = staged
-		p, state := &pass{workers: w, cellGradients: make([][]float64, len(w.cells))}, w.NewState(ps.Spec{})
-		for ; w.Round < w.firstStep()+param.Round(4); w.Round++ {
-			w.beginRound()
-			p.begin()
-			p.addCoded(b)
-			state.Apply(&ps.Push{Round: w.Round, Change: p.contribution(0).Parts[0]})
-			w.point = state.Attachment(0, false)[0]
-			var saved ps.Snapshot
-			state.Save(&saved)
-			state = w.NewState(ps.Spec{})
-			if err := state.Load(&saved); err != nil {
-				t.Fatal(err)
-			}
-		}
-		results = append(results, state.Weights(nil))
-	}
-	if !slices.Equal(results[0], results[1]) {
-		t.Errorf("the staged method ends at %g, and the other at %g", results[1], results[0])
-	}
-}
-
-func TestStartRoundTrip(t *testing.T) {
-	for _, point := range [][]float32{{0, 0, 0, 0}, {0, 0, 0, -2}, {0, 1, 0, math.Pi}, {1, 2, 3, 4}} {
-		if got := []float32{9, 9, 9, 9}; !decodeStart(got, encodeStart(point)) || !slices.Equal(got, point) {
-			t.Errorf("%g is decoded as %g", point, got)
-		}
-	}
-	if decodeStart(make([]float32, 3), encodeStart([]float32{0, 0, 0, 1})) || decodeStart(make([]float32, 3), nil) {
-		t.Error("a point of another length is accepted")
 	}
 }
 

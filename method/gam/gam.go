@@ -3,8 +3,10 @@
 //
 // Search runs once, on one trainer, over a bounded sample. It chooses knots, pairs and penalties, which make up a
 // basis.Basis, and fits the sample by backfitting. Starting from that fit, Method then minimizes the same convex
-// objective over all rows. Each round is one pass: workers push the gradient at a point, and the single parameter range
-// takes a step of L-BFGS, preconditioned by the Hessians of the terms.
+// objective over all rows. An epoch has one pass, in which workers push the gradient at a point, and one step of
+// L-BFGS, which is preconditioned by the Hessians of the terms. The ranges divide the columns and the terms. They do not
+// talk to each other: each attaches its part of the sums over all keys to its responses, and worker 0 pushes the totals
+// back to all of them.
 //
 // Terms used throughout the package:
 //
@@ -20,96 +22,104 @@ package gam
 
 import (
 	"fmt"
+	"slices"
 
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/plan"
 	"parley/internal/storage/record"
 	"parley/ps"
 	"parley/trainer"
 )
 
+// These are the rounds of an epoch, in order.
+const (
+	roundPass = iota // workers evaluate the trial point, and the ranges accept or reject it
+	roundStep        // worker 0 relays the ranges' dot products, from which they find the next trial point
+	rounds
+)
+
 // Method is the training method of a job whose basis has penalties.
 type Method struct {
-	ps.DenseMethod
+	ps.SparseMethod
 	*layout
 	tolerance float64
-	staged    bool // see sectionsOf
+	warm      bool // the penalties pull towards the starting point, and not towards 0
 }
 
 // New returns the method of a job.
 func New(j *job.Job) Method {
 	b := j.Model.Basis
 	l := newLayout(b, len(b.Slopes), j.Model.RawPenalty)
-	return Method{layout: l, tolerance: j.Run.Tolerance, staged: int(b.Columns)*l.outputs > unstagedWeights}
+	return Method{layout: l, tolerance: j.Run.Tolerance, warm: j.Model.Init != ""}
 }
 
-// totals are the float64 values at the end of a contribution, after its sections.
-type totals struct{ loss, weight float64 }
-
-func (t *totals) fields() record.Fields { return record.Fields{&t.loss, &t.weight} }
-
-// hessians returns the number of floats in one output's Hessians: a diagonal element for each parameter, followed by
-// the four off-diagonal entries of each effect's stencil.
-func (l *layout) hessians() int { return l.each + 4*l.Effects() }
-
-// sections says which vectors the contributions to a round have. They come in this order. Only worker 0 sends the
-// starting point, and the others send zeros in its place.
-type sections struct{ gradient, start, hessians bool }
-
-// sectionsOf returns the sections of a round. The first step needs all three. If they are too large for one message,
-// the method is staged: each of them gets a round of its own, at the same point.
-func (m Method) sectionsOf(round param.Round) sections {
-	return sections{gradient: round >= m.firstStep(), start: round == 0, hessians: round == m.firstStep()/2}
+// totals are the scalars of a pass, which every range gets. In the first pass, the off-diagonal entries of the Hessians
+// of its terms follow them (see layout.linksOf).
+type totals struct {
+	loss, weight float64
+	penalty      float64 // of the trial point; worker 0 relays it
 }
 
-// firstStep returns the round after which the point first moves.
-func (m Method) firstStep() param.Round {
-	if m.staged {
+func (t *totals) fields() record.Fields { return record.Fields{&t.loss, &t.weight, &t.penalty} }
+
+// sumsPerKey returns the number of floats that a pass pushes for each key: the gradient, and in the first pass also the
+// diagonal of the Hessian.
+func sumsPerKey(round param.Round) int {
+	if round == 0 {
 		return 2
 	}
-	return 0
+	return 1
 }
 
-// ends returns where each section ends in a contribution to a round. Those that it lacks are empty.
-func (m Method) ends(round param.Round) (gradient, start, hessians int) {
-	s := m.sectionsOf(round)
-	if s.gradient {
-		gradient = m.parameters()
+// relayed returns the number of sums over all keys that a round needs: the penalty, or the products.
+func relayed(round param.Round) int {
+	if round%rounds == roundPass {
+		return 1
 	}
-	if s.start {
-		start = m.parameters()
-	}
-	if s.hessians {
-		hessians = m.outputs * m.hessians()
-	}
-	return gradient, gradient + start, gradient + start + hessians
+	return productCount
 }
 
-// floats returns the number of float32 values in a contribution to the given round.
-func (m Method) floats(round param.Round) int {
-	_, _, end := m.ends(round)
-	return end
+// Slots implements ps.Method.
+func (m Method) Slots() int {
+	if m.warm {
+		return slotPrior + 1
+	}
+	return slotPrior
 }
 
-// Server returns the part of the method that runs on the parameter server, which is m itself.
+// Pulled implements ps.Method. Workers need only the trial point.
+func (m Method) Pulled() int { return 1 }
+
+// Server returns the part of the method that runs on a parameter server, which is m itself.
 func (m Method) Server(param.Span) ps.Method { return m }
 
 // Worker returns the part of the method that runs on a trainer.
 func (m Method) Worker(h *trainer.Host) trainer.FullBatch { return newWorkers(m, h) }
 
-// Bytes implements ps.FullBatch. Most of the memory is for the band factorizations of the terms' Hessians.
-func (m Method) Bytes(ps.Spec) int64 {
-	n := (8+2*history)*m.parameters() + m.outputs*m.hessians()
-	for _, s := range m.shapes {
-		n += m.outputs * s.size * (s.band + 1)
+// NewState implements ps.FullBatch.
+func (m Method) NewState(spec ps.Spec) ps.State {
+	return ps.NewSparseState(spec, newOptimizer(m, spec.Span), false)
+}
+
+// Bytes implements ps.FullBatch. It counts the Hessians of the range's terms and their band factorizations.
+func (m Method) Bytes(spec ps.Spec) int64 {
+	from, to := m.linksOf(spec.Span)
+	n := to - from
+	for term, s := range m.shapes {
+		if first := m.firstKey(term); spec.Span.Lo <= first && first < spec.Span.Hi && s.band > 0 {
+			n += m.outputs * s.size * (s.band + 1)
+		}
 	}
 	return 8 * int64(n)
 }
 
 // Check implements ps.FullBatch.
 func (m Method) Check(spec ps.Spec) error {
-	if spec.Span.Lo != 0 || spec.Span.Len() != m.parameters() {
-		return fmt.Errorf("parameters %v are not all %d of the additive model", spec.Span, m.parameters())
+	blocks := plan.AdditiveBlocks(m.Basis, m.outputs)
+	begins := slices.ContainsFunc(blocks, func(b plan.AdditiveBlock) bool { return b.Lo == spec.Span.Lo })
+	if !begins || !slices.ContainsFunc(blocks, func(b plan.AdditiveBlock) bool { return b.Hi == spec.Span.Hi }) {
+		return fmt.Errorf("parameters %v are not whole blocks of the additive model", spec.Span)
 	}
 	return nil
 }

@@ -1,19 +1,15 @@
 package gam
 
 import (
-	"encoding/binary"
-	"hash/crc32"
 	"math"
-	"runtime"
 	"slices"
 	"testing"
 
 	"parley/internal/linalg"
 	"parley/internal/numeric/basis"
 	"parley/internal/numeric/objective"
-	"parley/internal/param"
 	"parley/internal/rows/batch"
-	"parley/ps"
+	"parley/trainer"
 )
 
 // testLayout has a number with missing values, a plain number and three categories, with their curves and two pairs.
@@ -121,6 +117,39 @@ func TestAlgebra(t *testing.T) {
 	}
 }
 
+// finished returns the keys of the saved model for the parameters of training.
+func finished(l *layout, all []float64) []float32 {
+	keys := make([]float32, len(all))
+	transpose(keys, linalg.Singles(all), l.each)
+	trainer.FinishAll(l, keys, (l.each-l.columns)*l.outputs)
+	return keys
+}
+
+// TestFinishInRuns: the outputs are purified like those of the search, however the columns are divided into runs.
+func TestFinishInRuns(t *testing.T) {
+	const outputs = 2
+	l := newLayout(testLayout().Basis, outputs, false)
+	l.Axes[2].Trend = true
+	all, keys, want := noise(4, l.parameters()), make([]float32, l.parameters()), make([]float64, l.parameters())
+	transpose(keys, linalg.Singles(all), l.each)
+	runs := slices.Collect(slices.Chunk(keys[:l.columns*outputs], 2*outputs))
+	convert, err := l.Finish(keys[l.columns*outputs:], func(visit func([]float32)) error {
+		for _, run := range runs {
+			visit(run)
+		}
+		return nil
+	})
+	check(t, err)
+	for i, run := range runs {
+		convert(uint32(2*i), run)
+	}
+	for k := range outputs {
+		l.finishOutput(l.output(all, k))
+	}
+	transpose(want, all, l.each)
+	same(t, "the keys", linalg.Doubles(keys), want)
+}
+
 // TestFinish: the saved model has the margins of training, and a pair has no main effects.
 func TestFinish(t *testing.T) {
 	l := testLayout()
@@ -138,7 +167,7 @@ func TestFinish(t *testing.T) {
 		}
 		s.addTo(want, d, 0, s.toCells(nil, effects))
 	}
-	keys := linalg.Doubles(l.finish(w))
+	keys := linalg.Doubles(finished(l, w))
 	got := slices.Repeat(keys[l.each-1:], 200)
 	for c, x := range matrix(l, rows) {
 		linalg.AddScaled(got, x, keys[c])
@@ -151,43 +180,6 @@ func TestMakeMonotone(t *testing.T) {
 	w := []float64{3, 1, 2, 0, 9}
 	makeMonotone(&basis.Axis{Knots: []float32{1, 2, 3, 4}, Shares: []float32{0.1, 0.3, 0.1, 0.3, 0.2}, Monotone: -1}, w)
 	same(t, "the curve, and its value for missing numbers", w, []float64{3, 1.25, 1.25, 0, 9})
-}
-
-// TestResume: a state that is saved and loaded in every round takes the same steps, down to the optimum.
-func TestResume(t *testing.T) {
-	m := Method{layout: testLayout(), tolerance: 1e-9}
-	n, goal := m.parameters(), noise(5, m.parameters())
-	goal[1] = 0
-	push := func(s ps.State, round param.Round) {
-		point, change, loss := s.Attachment(0, false)[0], make([]float32, m.floats(round)), 0.0
-		for i, x := range goal {
-			off := float64(point[i]) - x
-			if change[i], loss = float32(10*off), loss+5*off*off; round == 0 {
-				change[2*n+i] = 10
-			}
-		}
-		s.Apply(&ps.Push{Round: round, Change: linalg.AppendWords(change, []float64{loss, 1})})
-	}
-	layout := crc32.NewIEEE()
-	steady, resumed := m.NewState(ps.Spec{}), m.NewState(ps.Spec{})
-	for round := param.Round(0); round < 200 && steady.Attachment(0, false)[1][0] == 0; round++ {
-		var saved ps.Snapshot
-		push(steady, round)
-		push(resumed, round)
-		resumed.Save(&saved)
-		binary.Write(layout, binary.LittleEndian, slices.Concat(saved.State, saved.Memory, resumed.Undo()))
-		resumed = m.NewState(ps.Spec{})
-		resumed.Load(&saved)
-	}
-	if got, want := layout.Sum32(), uint32(0x8fc429b); got != want && runtime.GOARCH == "amd64" { // elsewhere the test's own sums may be fused
-		t.Errorf("the states have the checksum %#x, and those of version 0.2.0 have %#x", got, want)
-	}
-	if !slices.Equal(steady.Weights(nil), resumed.Weights(nil)) {
-		t.Error("the resumed state has other weights")
-	}
-	if g := steady.(*ps.DenseState).Solver.(*optimizer).gradient; steady.Attachment(0, false)[1][0] == 0 || linalg.Dot(g, g) > 1e-5 {
-		t.Errorf("no end at the optimum: the gradient is %v", g)
-	}
 }
 
 // TestHugeMargin: a step that overshoots must not look like a gain.

@@ -7,6 +7,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
+	"parley/trainer"
 )
 
 // Hooks are the kind.Hooks of a linear model kind whose job asks for curves.
@@ -39,6 +40,14 @@ func (Hooks) Prepare(ctx context.Context, s *choice.Sample, found *plan.SampleSt
 
 // StartsItself reports whether the job is trained by Method, which gets its starting point from Prepare.
 func (Hooks) StartsItself(j *job.Job) bool { return j.Model.Basis.HasPenalties() }
+
+// Conversion returns what purifies the terms of a trained model, or nil if it has none.
+func (Hooks) Conversion(j *job.Job) trainer.Finisher {
+	if !j.Model.Basis.HasTerms() {
+		return nil
+	}
+	return New(j).layout
+}
 
 // Defaults completes a job with the terms and penalties that Prepare has found. Without any, it is a plain linear job.
 func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {

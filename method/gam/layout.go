@@ -1,18 +1,18 @@
 package gam
 
 import (
-	"slices"
-
-	"parley/internal/linalg"
 	"parley/internal/numeric/basis"
+	"parley/internal/param"
 )
 
-// layout describes the parameter vector during training. Each output's parameters are contiguous: a weight for each
-// column, the effects of the terms, and the bias. The weight of a curve's column is the slope of its line, and the
-// curve's effects are what it adds to that line. A layout is immutable.
+// layout describes the parameter vector of the search and of a pass. Each output's parameters are contiguous: a weight
+// for each column, and then the tail, which has the effects of the terms and the bias. The weight of a curve's column is
+// the slope of its line, and the curve's effects are what it adds to that line. The keys of the ranges and of the saved
+// model have the same order, but their outputs are interleaved. A layout is immutable.
 type layout struct {
 	*basis.Locator
 	outputs int
+	columns int // the number of columns with a weight: all, except in the result of narrowed
 	each    int // the number of parameters of each output
 	shapes  []*shape
 	lines   []line // the line of each curve; the curves are the first terms
@@ -22,7 +22,8 @@ type layout struct {
 // newLayout returns the layout of a basis. With raw, slopes are per unit of their columns instead of per standard
 // deviation.
 func newLayout(b *basis.Basis, outputs int, raw bool) *layout {
-	l := &layout{Locator: basis.NewLocator(b), outputs: outputs, each: int(b.Columns) + b.Effects() + 1, curved: make([]bool, b.Columns)}
+	l := &layout{Locator: basis.NewLocator(b), outputs: outputs, columns: int(b.Columns), curved: make([]bool, b.Columns)}
+	l.each = l.columns + b.Effects() + 1
 	for _, t := range b.Terms {
 		l.shapes = append(l.shapes, newShape(b, t.Axes))
 		if a := &b.Axes[t.Axes[0]]; len(t.Axes) == 1 && !a.Forecast {
@@ -33,105 +34,65 @@ func newLayout(b *basis.Basis, outputs int, raw bool) *layout {
 	return l
 }
 
+// narrowed returns the layout of a worker, which has only so many parameters since it lacks some columns.
+func (l *layout) narrowed(parameters int) *layout {
+	own := *l
+	own.each = parameters / l.outputs
+	own.columns -= l.each - own.each
+	return &own
+}
+
 func (l *layout) parameters() int { return l.outputs * l.each }
 
 // output returns the part of the parameter vector all that belongs to output k.
 func (l *layout) output(all []float64, k int) []float64 { return all[k*l.each:][:l.each] }
 
 // effects returns the part of one output's parameters w that belongs to a term.
-func (l *layout) effects(w []float64, term int) []float64 {
-	return w[int(l.Columns)+l.First(term):][:l.shapes[term].size]
+func (l *layout) effects(w []float64, term int) []float64 { return l.inTail(w[l.columns:], term) }
+
+// inTail is effects for the tail alone.
+func (l *layout) inTail(tail []float64, term int) []float64 {
+	return tail[l.First(term):][:l.shapes[term].size]
+}
+
+// firstKey returns the first key of a term's effects.
+func (l *layout) firstKey(term int) param.Key {
+	return param.Key((int(l.Columns) + l.First(term)) * l.outputs)
 }
 
 // axis returns the axis of a curve.
 func (l *layout) axis(curve int) *basis.Axis { return &l.Axes[l.shapes[curve].inner] }
 
-// finish converts the parameters of training to those of the saved model, in which the outputs are interleaved. It
-// overwrites all.
-func (l *layout) finish(all []float64) []float32 {
-	keys := make([]float32, len(all))
-	for k := range l.outputs {
-		w := l.output(all, k)
-		l.finishOutput(w)
-		for i, x := range w {
-			keys[i*l.outputs+k] = float32(x)
-		}
+// slopeColumns returns the column of each curve, whose weight is its slope.
+func (l *layout) slopeColumns() (columns []uint32) {
+	for curve := range l.lines {
+		columns = append(columns, l.axis(curve).First)
 	}
-	return keys
+	return columns
 }
 
-// finishOutput makes the terms interpretable without changing any margin ("purification"). It moves the main effects of
-// each pair to its two features, adds each curve's line to the curve unless it is a trend, and moves each curve's mean
-// to the bias.
-func (l *layout) finishOutput(w []float64) {
-	for term := len(l.lines); term < len(l.shapes) && !l.axis(term).Forecast; term++ {
-		s, effects := l.shapes[term], l.effects(w, term)
-		l.addToFeature(w, s.outer, takeMeans(effects, s.width, 1, l.pairShares(s.inner)))
-		l.addToFeature(w, s.inner, takeMeans(effects, 1, s.width, l.pairShares(s.outer)))
+// links returns the off-diagonal entries of a stencil that a term's Hessian can have.
+func (s *shape) links() []int {
+	switch len(s.numeric) {
+	case 0:
+		return nil
+	case 1:
+		return []int{s.along()}
 	}
-	bias := &w[len(w)-1]
-	for curve, line := range l.lines {
-		a, effects := l.axis(curve), l.effects(w, curve)
-		if slope := w[a.First]; a.Trend {
-			w[a.First] = slope / line.scale
-			*bias -= float64(w[a.First] * line.center)
-		} else {
-			linalg.AddScaled(effects, line.values, slope)
-			w[a.First] = 0
-		}
-		makeMonotone(a, effects)
-		*bias += takeMeans(effects, len(effects), 1, a.Shares)[0]
-	}
+	return []int{1, 2, 3, 4}
 }
 
-// pairShares returns the weights of an axis's nodes under which a pair is centered. Those of a number are the shares of
-// the rows. All categories count equally, as they do in their main effect. An unseen category, which gets
-// nothing from pairs, then behaves like their average.
-func (l *layout) pairShares(axis int) []float32 {
-	a := &l.Axes[axis]
-	if a.Numeric() {
-		return a.Shares
-	}
-	shares := slices.Repeat([]float32{1 / float32(a.End-a.First)}, a.Nodes())
-	// The last node stands for all remaining categories.
-	shares[a.Nodes()-1] *= float32(int(a.End-a.First) - a.Nodes() + 1)
-	return shares
-}
-
-// takeMeans centers each row or each column of a table, and returns the means, which are weighted by shares. lines and
-// elements are strides: element j of line i is table[i*lines+j*elements].
-func takeMeans(table []float64, lines, elements int, shares []float32) []float64 {
-	means := make([]float64, len(table)/len(shares))
-	for i := range means {
-		for j, share := range shares {
-			means[i] += float64(float64(share) * table[i*lines+j*elements])
+// linksOf returns which of the Hessians' off-diagonal entries belong to the terms within a span of keys. They are
+// ordered by term, output, node and shape.links.
+func (l *layout) linksOf(keys param.Span) (from, to int) {
+	for term, s := range l.shapes {
+		first, n := l.firstKey(term), l.outputs*s.size*len(s.links())
+		if first < keys.Lo {
+			from += n
 		}
-		for j := range shares {
-			table[i*lines+j*elements] -= means[i]
+		if first < keys.Hi {
+			to += n
 		}
 	}
-	return means
-}
-
-// addToFeature adds a main effect, given by its values at the nodes of a pair's axis, to the curve or the weights of
-// that axis's feature. This is exact, since the curve's knots include the pair's.
-func (l *layout) addToFeature(w []float64, axis int, values []float64) {
-	a := &l.Axes[axis]
-	if !a.Numeric() {
-		for level := range a.End - a.First {
-			w[a.First+level] += values[l.PlaceOfEntry(axis, a.First+level, 1).Node()]
-		}
-		return
-	}
-	curve := slices.IndexFunc(l.shapes, func(s *shape) bool { return l.Axes[s.inner].First == a.First })
-	fine, effects := l.axis(curve), l.effects(w, curve)
-	for j, x := range fine.Knots {
-		p := a.PlaceOf(x)
-		if effects[j] += values[p.Node()]; p.Next() > 0 {
-			effects[j] += float64(p.Next() * (values[p.Node()+1] - values[p.Node()]))
-		}
-	}
-	if fine.Nodes() > len(fine.Knots) {
-		effects[len(fine.Knots)] += values[len(a.Knots)]
-	}
+	return from, to
 }

@@ -17,11 +17,9 @@ import (
 )
 
 const (
-	// maxWeights and maxEffects limit the linear weights and the effects of all outputs together, so that a round's
-	// parameters fit in one message.
+	// maxWeights and maxEffects limit the linear weights and the effects of all outputs together, since a trainer
+	// holds the whole model to evaluate it, and all effects in each pass.
 	maxWeights, maxEffects = 14_000_000, 1 << 19
-	// A model of more than unstagedWeights is staged (see Method.sectionsOf).
-	unstagedWeights = 1 << 22
 	// maxSearched limits the weights that the search fits, and so its time and the size of the starting point. If a model
 	// has more, the search leaves out the columns that the sample lacks.
 	maxSearched = 1 << 21
@@ -125,14 +123,11 @@ func Search(ctx context.Context, s *Sample) (*plan.AdditiveSearch, error) {
 
 // exceededLimit says why the data is too large for an additive model, or returns "" if it is not.
 func (s *Sample) exceededLimit() string {
-	width, most := s.Plan.Width, int64(maxWeights)
+	width := s.Plan.Width
 	weights := s.Plan.Train.Columns * int64(width)
-	if s.Plan.Job.Run.Stop != nil { // it would take the first rounds of a staged method for a lack of progress
-		most = unstagedWeights
-	}
-	if weights > most || width > maxOutputs {
+	if weights > maxWeights || width > maxOutputs {
 		return fmt.Sprintf("an additive model has at most %d classes and %d weights, and this one would have %d and %d",
-			maxOutputs, most, width, weights)
+			maxOutputs, maxWeights, width, weights)
 	}
 	if weights <= maxSearched {
 		return ""

@@ -1,7 +1,6 @@
 package gam
 
 import (
-	"encoding/binary"
 	"fmt"
 	"math"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/basis"
+	"parley/internal/param"
 	"parley/internal/plan"
 )
 
@@ -51,37 +51,24 @@ func (s *search) result() *plan.AdditiveSearch {
 	l.setImportance(finished, f.design, s.plan.Scaling.LabelScale)
 	found := &plan.AdditiveSearch{Basis: b, Summary: s.summary(len(l.lines), len(pairs))}
 	s.setForecasts(found, l, all, finished)
-	found.Start = encodeStart(linalg.Singles(all))
+	found.Start = l.encodeStart(all)
 	return found
 }
 
-// encodeStart returns the bytes of a starting point: all its values, or if that is shorter, the position and the value
-// of each nonzero. The length tells the two forms apart.
-func encodeStart(point []float32) (data []byte) {
-	for i, x := range point {
-		if bits := math.Float32bits(x); bits != 0 {
-			data = binary.LittleEndian.AppendUint64(data, uint64(i)<<32|uint64(bits))
+// encodeStart returns the parameters of training as the starting point of the ranges. It leaves out the columns whose
+// weights are all 0.
+func (l *layout) encodeStart(all []float64) plan.SparseWeights {
+	var e plan.WeightEncoder
+	for i := range l.each {
+		keep := i >= l.columns
+		for k := 0; k < l.outputs && !keep; k++ {
+			keep = all[k*l.each+i] != 0
+		}
+		for k := 0; k < l.outputs && keep; k++ {
+			e.Add(param.Key(i*l.outputs+k), float32(all[k*l.each+i]))
 		}
 	}
-	if len(data) == 0 || len(data) >= 4*len(point) {
-		data, _ = binary.Append(nil, binary.LittleEndian, point) // cannot fail for a []float32
-	}
-	return data
-}
-
-// decodeStart is the inverse of encodeStart. It reports whether the data suits the length of the point.
-func decodeStart(point []float32, data []byte) bool {
-	if _, err := binary.Decode(data, binary.LittleEndian, point); err == nil {
-		return true
-	}
-	clear(point)
-	for pair := range slices.Chunk(data, 8) {
-		if len(pair) < 8 || int(binary.LittleEndian.Uint32(pair[4:])) >= len(point) {
-			return false
-		}
-		point[binary.LittleEndian.Uint32(pair[4:])] = math.Float32frombits(binary.LittleEndian.Uint32(pair))
-	}
-	return len(data) > 0
+	return e.Weights
 }
 
 func (s *search) summary(curves, pairs int) string {

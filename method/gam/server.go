@@ -2,10 +2,8 @@ package gam
 
 import (
 	"math"
-	"slices"
 
 	"parley/internal/linalg"
-	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/storage/record"
 	"parley/ps"
@@ -21,117 +19,142 @@ const (
 	maxBacktracks = 8
 )
 
-// optimizer is L-BFGS, preconditioned by the Hessians of the terms. It implements ps.Solver.
+// A range stores several floats for each key, called slots. One slot of all keys forms a vector.
+const (
+	slotTrial     = iota // the point that the next pass evaluates
+	slotPoint            // the last accepted point, which is the model
+	slotGradient         // the gradient of the objective there
+	slotDirection        // the trial point is the accepted one plus a multiple of this vector
+	slotDiagonal         // the diagonal of the loss's Hessian at the starting point
+	slotHistory          // the first of the L-BFGS pairs s, y, which are indexed by iteration modulo history
+
+	slotPrior = slotHistory + 2*history // the starting point, which only a warm start keeps
+)
+
+// optimizer is one range's part of L-BFGS, preconditioned by the Hessians of the terms. It implements ps.SparseSolver.
+// All ranges get the same totals, so they make the same decisions.
 type optimizer struct {
 	Method
-	objective  float64         // the objective at the best point so far
-	stepLength float64         // the trial point is the best point plus this multiple of the direction
+	vectors
+	objective  float64         // the objective at the accepted point
+	weight     float64         // the total weight of the training rows
+	slope      float64         // the derivative of the objective along the direction
+	stepLength float64         // the trial point is the accepted point plus this multiple of the direction
 	backtracks int             // the rejected trials since the last accepted step
 	iterations int             // the number of accepted steps
 	gains      [window]float64 // what the most recent steps decreased the objective by
 	done       bool
-
-	best, gradient, direction []float64
-	trial                     []float64          // the point that the next round evaluates
-	steps, changes            [history][]float64 // the L-BFGS pairs s and y, indexed by iteration modulo history
-	hessians                  []float64
-
-	totals  totals    // the loss and weight of the current round
-	factors []factor  // the cached factorization of each term's Hessian, by output and term
-	rounded []float32 // caches trial for Attachment, which every trainer pulls
+	shown      optim.Progress // the reported progress, which ps expects to change only in an epoch's last round
 }
 
-// NewState implements ps.FullBatch.
-func (m Method) NewState(ps.Spec) ps.State {
-	vector := func() []float64 { return make([]float64, m.parameters()) }
-	s := &optimizer{Method: m, best: vector(), gradient: vector(), direction: vector(), trial: vector(),
-		hessians: make([]float64, m.outputs*m.hessians()), factors: make([]factor, m.outputs*len(m.shapes))}
-	for i := range history {
-		s.steps[i], s.changes[i] = vector(), vector()
-	}
-	return &ps.DenseState{Solver: s}
+func newOptimizer(m Method, span param.Span) *optimizer {
+	from, to := m.linksOf(span)
+	return &optimizer{Method: m, vectors: vectors{method: m, span: span, links: make([]float64, to-from)}}
 }
-
-func (s *optimizer) Weights() []float32 { return s.finish(slices.Clone(s.best)) }
 
 func (s *optimizer) Memory() record.Fields {
-	s.rounded = nil // the caller may load another trial point
-	fields := record.Fields{&s.objective, &s.stepLength, &s.backtracks, &s.iterations, s.gains[:],
-		s.best, s.gradient, s.direction, s.hessians, s.trial, &s.done}
-	for i := range history {
-		fields = append(fields, s.steps[i], s.changes[i])
-	}
-	return fields
+	return record.Fields{&s.objective, &s.weight, &s.slope, &s.stepLength, &s.backtracks, &s.iterations, s.gains[:],
+		&s.done, &s.shown.Objective, &s.shown.Measure, &s.shown.Threshold, s.links}
 }
 
-// Attachment is the trial point, followed by 1 if training has ended and otherwise by 0.
-func (s *optimizer) Attachment() [][]float32 {
-	if s.rounded == nil {
-		s.rounded = linalg.Singles(s.trial)
+// Penalty is 0, since the method has no common L2 strength.
+func (s *optimizer) Penalty() float64 { return 0 }
+
+func (s *optimizer) Progress(int64) optim.Progress { return s.shown }
+
+func (s *optimizer) Sums(round param.Round) ps.SumLayout {
+	if round%rounds != roundPass {
+		return ps.SumLayout{Scalars: relayed(round)}
 	}
-	if s.done {
-		return [][]float32{s.rounded, {1}}
+	sums := ps.SumLayout{PerKey: sumsPerKey(round), Scalars: new(totals).fields().Len()}
+	if round == 0 {
+		sums.Scalars += len(s.links)
 	}
-	return [][]float32{s.rounded, {0}}
+	return sums
 }
 
-func (s *optimizer) Sums(round param.Round) (int, record.Fields) {
-	return s.floats(round), s.totals.fields()
+// Attachment says whether training has ended. The range's part of the sums that the round relays follows, as encoded by
+// linalg.TreeSum.Append.
+func (s *optimizer) Attachment(v param.Version) []float32 {
+	add := func(*segment, []float64) {}
+	switch passes := v%rounds == roundPass; {
+	case s.done:
+	case passes && (v > 0 || !s.warm): // a warm start begins at its prior, which has no penalty
+		add = func(p *segment, sums []float64) {
+			_, penalty := p.penalize()
+			sums[0] += penalty
+		}
+	case !passes && s.backtracks == 0:
+		add = s.addProducts
+	}
+	return record.Fields{&s.done, s.sum(relayed(param.Round(v)), add)}.Append(nil)
 }
 
-// Step takes the loss and the gradient at the trial point, and chooses the next one.
-func (s *optimizer) Step(round param.Round, sums []float32) {
-	gradientEnd, startEnd, _ := s.ends(round)
-	copy(s.trial, linalg.Doubles(sums[gradientEnd:startEnd]))
-	copy(s.hessians, linalg.Doubles(sums[startEnd:]))
-	s.rounded = nil
-	if round < s.firstStep() {
-		copy(s.best, s.trial)
-		s.objective = s.totals.loss + s.penalize(s.gradient, s.trial) // the first step overwrites the gradient
+func (s *optimizer) Step(round param.Round, sums, scalars []float32) {
+	if round%rounds == roundPass {
+		s.evaluate(round == 0, sums, scalars)
 		return
 	}
-	gradient := linalg.Doubles(sums[:gradientEnd])
-	objective := s.totals.loss + s.penalize(gradient, s.trial)
-	if first := round == s.firstStep(); first || objective < s.objective {
-		s.accept(objective, gradient, first)
-		converged := s.iterations >= window && linalg.Sum(s.gains[:]) < s.tolerance*s.Unit*s.totals.weight
-		s.done = converged || !(linalg.Dot(s.gradient, s.direction) < 0)
+	if !s.done && s.backtracks == 0 {
+		s.setDirection(productsOf(linalg.FromWords(nil, scalars)))
+		s.done = !(s.slope < 0)
+	}
+	if !s.done {
+		s.eachSegment(s.setTrial)
+	}
+	s.shown = optim.Progress{Objective: s.objective, Measure: linalg.Sum(s.gains[:]), Threshold: s.threshold()}
+}
+
+// threshold returns the gain of the last few steps below which training ends.
+func (s *optimizer) threshold() float64 { return s.tolerance * s.Unit * s.weight }
+
+// evaluate takes the sums of a pass, and accepts the trial point or shortens the step.
+func (s *optimizer) evaluate(first bool, sums, scalars []float32) {
+	var t totals
+	links, _ := t.fields().Cut(scalars) // cannot fail, since Sums has fixed the length
+	if first {
+		copy(s.Slot(slotDiagonal), sums[s.Keys:])
+		linalg.FromWords(s.links[:0], links)
+	}
+	if first && s.warm {
+		copy(s.Slot(slotPrior), s.Slot(slotTrial))
+	}
+	s.weight = t.weight
+	if objective := t.loss + t.penalty; first || objective < s.objective {
+		s.accept(objective, sums[:s.Keys], first)
+		s.done = s.iterations >= window && linalg.Sum(s.gains[:]) < s.threshold()
 	} else {
 		s.backtrack(objective)
 		s.done = s.backtracks > maxBacktracks
 	}
-	s.setTrial()
 }
 
-// Progress implements ps.ProgressReporter. Row weights have the mean 1, so the number of rows stands in for their sum.
-func (s *optimizer) Progress(rows int64) optim.Progress {
-	return optim.Progress{Objective: s.objective, Measure: linalg.Sum(s.gains[:]), Threshold: s.tolerance * s.Unit * float64(rows)}
-}
-
-// accept makes the trial point the best one, and finds the direction from there.
-func (s *optimizer) accept(objective float64, gradient []float64, first bool) {
-	if n := s.iterations; !first {
-		step, change := s.steps[n%history], s.changes[n%history]
-		for i := range step {
-			step[i], change[i] = s.trial[i]-s.best[i], gradient[i]-s.gradient[i]
-		}
-		s.gains[n%window] = s.objective - objective
-		s.iterations++
-	}
-	copy(s.best, s.trial)
-	copy(s.gradient, gradient)
-	s.objective, s.stepLength, s.backtracks = objective, 1, 0
-	s.setDirection()
+// accept makes the trial point the accepted one, given the gradient of the loss there, which it overwrites.
+func (s *optimizer) accept(objective float64, gradient []float32, first bool) {
+	s.eachSegment(func(p *segment) {
+		sum, _ := p.penalize()
+		linalg.AddScaled(sum, p.load(gradient), 1)
+		p.store(gradient, sum)
+	})
 	// The preconditioner treats the terms as independent, so each would correct the whole error by itself. Without
 	// history to make up for that, shorten the first step.
-	if first {
-		s.stepLength = 1 / math.Sqrt(float64(1+len(s.shapes)+len(s.Groups)))
+	s.stepLength = 1 / math.Sqrt(float64(1+len(s.shapes)+len(s.Groups)))
+	if !first {
+		s.gains[s.iterations%window] = s.objective - objective
+		s.iterations++
+		s.stepLength = 1
+		step, change := s.pair(0)
+		linalg.Axpy(step, s.Slot(slotTrial), s.Slot(slotPoint), -1)
+		linalg.Axpy(change, gradient, s.Slot(slotGradient), -1)
 	}
+	copy(s.Slot(slotPoint), s.Slot(slotTrial))
+	copy(s.Slot(slotGradient), gradient)
+	s.objective, s.backtracks = objective, 0
 }
 
 // backtrack moves the step to the minimum of a parabola fitted along the direction.
 func (s *optimizer) backtrack(objective float64) {
-	expected := -float64(linalg.Dot(s.gradient, s.direction) * s.stepLength)
+	expected := -float64(s.slope * s.stepLength)
 	share := expected / (2 * (objective - s.objective + expected))
 	if !(share > 0.1) {
 		share = 0.1
@@ -140,134 +163,17 @@ func (s *optimizer) backtrack(objective float64) {
 	s.backtracks++
 }
 
-// setTrial takes the step, enforces monotone constraints, and rounds the point to float32 as workers get it.
-func (s *optimizer) setTrial() {
-	point := s.trial
-	copy(point, s.best)
-	linalg.AddScaled(point, s.direction, s.stepLength)
-	for curve := range s.lines {
-		makeMonotone(s.axis(curve), s.effects(point, curve)) // a model with monotone curves has only one output
+// setTrial takes the step, and enforces monotone constraints.
+func (s *optimizer) setTrial(p *segment) {
+	point, trial := p.load(s.Slot(slotPoint)), p.load(s.Slot(slotPoint))
+	linalg.AddScaled(trial, p.load(s.Slot(slotDirection)), s.stepLength)
+	if p.shape != nil && p.term < len(s.lines) {
+		makeMonotone(s.axis(p.term), trial)
 	}
-	for i, x := range point {
-		point[i] = float64(float32(x))
-		if !linalg.FiniteScalar(point[i]) {
-			point[i] = s.best[i]
+	for i, x := range trial {
+		if !(math.Abs(x) <= math.MaxFloat32) {
+			trial[i] = point[i]
 		}
 	}
-}
-
-// setDirection is the two-loop recursion of L-BFGS.
-func (s *optimizer) setDirection() {
-	d, n := s.direction, s.iterations
-	for i, g := range s.gradient {
-		d[i] = -g
-	}
-	var used []int
-	var alphas, curvatures [history]float64
-	for back := 1; back <= min(n, history); back++ {
-		i := (n - back) % history
-		curvatures[i] = linalg.Dot(s.steps[i], s.changes[i])
-		if curvatures[i] > 0 {
-			alphas[i] = linalg.Dot(s.steps[i], d) / curvatures[i]
-			used = append(used, i)
-			linalg.AddScaled(d, s.changes[i], -alphas[i])
-		}
-	}
-	s.precondition(d)
-	if len(used) > 0 {
-		solved := slices.Clone(s.changes[used[0]])
-		s.precondition(solved)
-		scale := curvatures[used[0]] / linalg.Dot(solved, s.changes[used[0]])
-		for i := range d {
-			d[i] *= scale
-		}
-	}
-	for _, i := range slices.Backward(used) {
-		linalg.AddScaled(d, s.steps[i], alphas[i]-linalg.Dot(s.changes[i], d)/curvatures[i])
-	}
-}
-
-// eachWeight calls visit for each column that has an ordinary weight or a slope, with its penalty strength in output k.
-func (l *layout) eachWeight(k int, visit func(column uint32, penalty float64)) {
-	for _, g := range l.Groups {
-		for c := g.First; c < g.End; c++ {
-			if !l.curved[c] {
-				visit(c, float64(g.Penalties[k]))
-			}
-		}
-	}
-	for curve := range l.lines {
-		visit(l.axis(curve).First, float64(l.Slopes[k]))
-	}
-}
-
-// penalize returns the penalty at a point, and adds the penalty's gradient to gradient. It zeroes the gradient of fixed
-// groups and of terms with the penalty 0, which must not change.
-func (l *layout) penalize(gradient, point []float64) (penalty float64) {
-	for k := range l.outputs {
-		g, w := l.output(gradient, k), l.output(point, k)
-		l.eachWeight(k, func(c uint32, strength float64) {
-			pull := float64(strength * w[c])
-			g[c] += pull
-			penalty += float64(pull * w[c])
-		})
-		for _, group := range l.Groups {
-			if group.Fixed {
-				clear(g[group.First:group.End])
-			}
-		}
-		for term, s := range l.shapes {
-			strength := float64(l.Terms[term].Penalties[k])
-			if strength == 0 {
-				clear(l.effects(g, term))
-				continue
-			}
-			pull := make([]float64, s.size)
-			s.times(pull, s.prior, l.effects(w, term))
-			linalg.AddScaled(l.effects(g, term), pull, strength)
-			penalty += float64(strength * linalg.Dot(pull, l.effects(w, term)))
-		}
-	}
-	return penalty / 2
-}
-
-// precondition multiplies x by the inverse of a block-diagonal approximation of the Hessian at the starting point. Each
-// term is a block, and each weight is a block of its own.
-func (s *optimizer) precondition(x []float64) {
-	for k := range s.outputs {
-		own, packed := s.output(x, k), s.hessians[k*s.layout.hessians():][:s.layout.hessians()]
-		parallel.Do(len(s.shapes), 10*s.Effects(), func(term int) {
-			shape := s.shapes[term]
-			f, strength := &s.factors[k*len(s.shapes)+term], float64(s.Terms[term].Penalties[k])
-			if f.shape == nil || shape.monotone != 0 {
-				s.factorize(f, packed, term, strength)
-			}
-			if strength > 0 {
-				f.solve(s.effects(own, term))
-			}
-		})
-		s.eachWeight(k, func(c uint32, strength float64) { own[c] /= packed[c] + strength })
-		own[s.each-1] /= packed[s.each-1] + 1e-30
-	}
-}
-
-// factorize factorizes a term's penalized Hessian into f. packed has the Hessians of one output, in the format of
-// layout.hessians. For a curve, it also fills in the diagonal element of the slope in packed.
-func (s *optimizer) factorize(f *factor, packed []float64, term int, strength float64) {
-	shape := s.shapes[term]
-	f.shape = shape
-	if strength == 0 && term >= len(s.lines) {
-		return
-	}
-	hessian := make([]stencil, shape.size)
-	for node := range hessian {
-		hessian[node][0] = s.effects(packed, term)[node]
-		copy(hessian[node][1:], packed[s.each+4*(s.First(term)+node):])
-	}
-	if term < len(s.lines) {
-		product := make([]float64, shape.size)
-		shape.times(product, hessian, s.lines[term].values)
-		packed[s.axis(term).First] = linalg.Dot(product, s.lines[term].values)
-	}
-	f.factorize(shape, hessian, shape.prior, strength, shape.ties(&s.Axes[shape.inner], s.effects(s.best, term)))
+	p.store(s.Slot(slotTrial), trial)
 }

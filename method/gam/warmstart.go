@@ -20,7 +20,7 @@ import (
 const biasPenalty = 10
 
 // Continue is Search for a warm start from the model e. t is the job's transform. The starting point of the result is
-// the earlier model.
+// the earlier model, towards which the ranges' penalties then pull.
 func Continue(ctx context.Context, s *Sample, e *feature.WarmStartModel,
 	t *feature.Transform) (*plan.AdditiveSearch, error) {
 	if e.Additive == nil {
@@ -38,7 +38,7 @@ func Continue(ctx context.Context, s *Sample, e *feature.WarmStartModel,
 	search.setPenalties(c, prior)
 	summary := fmt.Sprintf("the %d curves of model.init and its pairs, with penalties towards them that are chosen on "+
 		"%d rows", len(p.lines), p.rows())
-	return &plan.AdditiveSearch{Basis: c.Basis, Start: encodeStart(linalg.Singles(prior)), Summary: summary}, ctx.Err()
+	return &plan.AdditiveSearch{Basis: c.Basis, Start: p.encodeStart(prior), Summary: summary}, ctx.Err()
 }
 
 // correct fits a correction to the earlier model, whose parameters are prior.
@@ -128,18 +128,4 @@ func (s *search) setPenalties(c *carried, prior []float64) {
 		}
 	}
 	f.setImportance(corrected, f.design, f.scaling.LabelScale)
-}
-
-// recenter returns what must be added to the penalty of a point so that it pulls towards prior instead of 0, and adds
-// its gradient to gradient. One worker adds this to its contribution, so the server need not know of a warm start.
-func (l *layout) recenter(gradient, point, prior []float64) (extra float64) {
-	change, usual := slices.Clone(point), make([]float64, len(point))
-	linalg.AddScaled(change, prior, -1)
-	extra = l.penalize(gradient, change) - l.penalize(usual, point)
-	linalg.AddScaled(gradient, usual, -1)
-	for bias := l.each - 1; bias < len(point); bias += l.each {
-		gradient[bias] += float64(biasPenalty * change[bias])
-		extra += float64(biasPenalty / 2 * change[bias] * change[bias])
-	}
-	return extra
 }

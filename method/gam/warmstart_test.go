@@ -1,7 +1,6 @@
 package gam
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -53,7 +52,7 @@ func TestCarriedModelPredictsTheSame(t *testing.T) {
 	model.Basis = c.Basis
 	units := &scaling.Scaling{Rest: 1, LabelCenter: 3, LabelScale: 2,
 		Shape: scaling.ShapeOf(model.Layout(7, 1, nil), nil, false)}
-	carriedKeys := l.finish(c.point(l, units))
+	carriedKeys := finished(l, c.point(l, units))
 	units.ToRaw().All(carriedKeys)
 	same(t, "predictions", predictions(c.Basis, carriedKeys, rows), want)
 }
@@ -66,25 +65,5 @@ func TestExtendKnotsKeepsTheEnds(t *testing.T) {
 	knots := extendKnots(a, []float32{-5, 300})
 	if len(knots) != len(a.Knots) || knots[0] != -5 || knots[2] != 1 || knots[len(knots)-3] != 254 {
 		t.Errorf("%d knots: %v", len(knots), knots)
-	}
-}
-
-// With recenter, the penalty is least at the prior, and its gradient is that of finite differences.
-func TestRecenter(t *testing.T) {
-	l := testLayout()
-	prior, point := noise(6, l.each), noise(7, l.each)
-	penalty := func(point []float64) (float64, []float64) {
-		gradient := make([]float64, l.each)
-		return l.recenter(gradient, point, prior) + l.penalize(gradient, point), gradient
-	}
-	value, gradient := penalty(prior)
-	same(t, "at the prior", append(gradient, value), make([]float64, l.each+1))
-	value, gradient = penalty(point)
-	for i := range point {
-		const step = 1e-7
-		moved := slices.Clone(point)
-		moved[i] += step
-		next, _ := penalty(moved)
-		same(t, "gradient", gradient[i:i+1], []float64{(next - value) / step})
 	}
 }

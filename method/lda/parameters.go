@@ -51,7 +51,7 @@ func TailOf(parameters []float32, topics int) Tail {
 
 // Finish implements trainer.Finisher. It converts the servers' counts to the probabilities of a saved model: it adds eta
 // to each count, and normalizes each topic to sum to 1.
-func (m *Model) Finish(tail []float32, scan trainer.ColumnScan) (convert func(counts []float32), err error) {
+func (m *Model) Finish(tail []float32, scan trainer.ColumnScan) (convert func(uint32, []float32), err error) {
 	sums, terms := make([]float64, m.topics), 0
 	err = scan(func(counts []float32) {
 		for term := range slices.Chunk(counts, m.topics) {
@@ -70,7 +70,7 @@ func (m *Model) Finish(tail []float32, scan trainer.ColumnScan) (convert func(co
 		t.Totals[k], scales[k] = float32(n), 1/(n+float64(float64(terms)*eta))
 	}
 	clear(t.Progress[:])
-	return func(counts []float32) {
+	return func(_ uint32, counts []float32) {
 		for term := range slices.Chunk(counts, m.topics) {
 			for k, by := range scales {
 				term[k] = float32((float64(term[k]) + eta) * by)

@@ -31,7 +31,7 @@ type parameterWriter struct {
 	all      []float32               // all columns' parameters, if they were made from a linear model; else nil
 	embedder columnEmbedder          // converts the columns of a linear model while they are read; else nil
 	finisher trainer.Finisher        // nil for most kinds
-	finish   func(columns []float32) // the conversion that finisher has returned, or nil
+	finish   func(uint32, []float32) // the conversion that finisher has returned, or nil
 	measured []float64               // by the Assemble hook
 
 	correction float32 // added to the output bias: see plan.Correction
@@ -272,7 +272,7 @@ func (g *parameterWriter) columns(ctx context.Context, each func(first uint32, c
 	width, next := g.layout.Width, uint32(0)
 	pass := func(columns []float32) error {
 		if g.finish != nil {
-			g.finish(columns)
+			g.finish(next, columns)
 		}
 		first := next
 		next += uint32(len(columns) / width)

@@ -40,7 +40,7 @@ type (
 		Prior(earlier *artifact.Model) ([]float32, error)
 	}
 	selfStarter interface {
-		// StartsItself reports whether the workers of a warm start send the servers the earlier model's parameters.
+		// StartsItself reports whether the ranges of a warm start get the earlier model's parameters in a plan.Seed.
 		StartsItself(*job.Job) bool
 	}
 	learnerMaker interface {

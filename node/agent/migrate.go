@@ -38,8 +38,8 @@ func migrateSnapshot(s *ps.Snapshot, spec ps.Spec, version param.Version) {
 	}
 }
 
-// applySeed sets new ranges to the weights of a retired solver's checkpoint. Each server reads all of them, as every
-// trainer of such a job does.
+// applySeed sets new ranges to the weights in an order, or to those of a retired solver's checkpoint. Each server reads
+// all of such a checkpoint's weights, as every trainer of its job does.
 func (w *jobRanges) applySeed(m *parleyv1.Create, ranges []*ps.Range) error {
 	if len(m.GetSeed()) == 0 || len(ranges) == 0 {
 		return nil
@@ -47,6 +47,18 @@ func (w *jobRanges) applySeed(m *parleyv1.Create, ranges []*ps.Range) error {
 	var seed plan.Seed
 	if err := rpc.Unpack(m.GetSeed(), &seed); err != nil {
 		return err
+	}
+	if seed.Dir == "" {
+		for _, r := range ranges {
+			offsets, weights, err := seed.Weights.Decode(r.Spec().Span)
+			if err == nil {
+				err = r.SetColumns(offsets, weights)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
 	}
 	store, err := w.storage.openStore(m.GetSpec())
 	if err != nil {

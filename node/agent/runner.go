@@ -169,6 +169,7 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 		return err
 	}
 	config.Evaluator, config.TempDir = models.Evaluator(config.Plan), w.agent.config.DataDir
+	config.Finisher = conversionOf(j)
 	if h, ok := method.HooksOf(j).(assembler); ok {
 		config.Assemble = h.Assemble
 	}

@@ -19,14 +19,15 @@ type warmStart struct {
 	*artifact.WarmStart
 	layout     *kind.Layout
 	conversion *scaling.Conversion // nil for a job that trains on raw rows
-	finisher   trainer.Finisher    // nil for most kinds
+	finisher   trainer.Unfinisher  // nil for most kinds
 	tail       []float32           // of the earlier model, for the finisher
 	prior      []float32           // see priorReader
 	correction float32             // that the job will add to the output bias: see plan.Correction
 }
 
 func newWarmStart(b *artifact.WarmStart, to artifact.ModelDescription, j *job.Job) (*warmStart, error) {
-	w := &warmStart{WarmStart: b, layout: to.Layout(), finisher: conversionOf(j), correction: plan.Correction(j)}
+	w := &warmStart{WarmStart: b, layout: to.Layout(), correction: plan.Correction(j)}
+	w.finisher, _ = conversionOf(j).(trainer.Unfinisher)
 	if w.finisher != nil {
 		w.tail = make([]float32, w.layout.Tail)
 		if err := b.Set(w.tail, w.layout.TailKey()); err != nil {

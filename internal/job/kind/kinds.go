@@ -108,8 +108,8 @@ var methods = []Method{
 	{Name: "irls", ModelAtEnd: true, Optimizer: true, Unscaled: true, Rounds: 1, Epochs: 500, Workers: 4, Tolerance: 1e-6,
 		AlignKeys: 2 * MaxInferenceColumns, Loss: "training loss", LossMetric: "loss"},
 
-	{Name: "additive", ValuesPerColumn: 1, SumsAllColumns: true, Optimizer: true, Rounds: 1, Tolerance: 1e-3,
-		AlignKeys: 1 << 30, Loss: "training loss", LossMetric: "loss"}, // it has one range
+	{Name: "additive", ValuesPerColumn: 1, HasTerms: true, Optimizer: true, Dense: true, Rounds: 2, Tolerance: 1e-3,
+		Loss: "training loss", LossMetric: "loss"},
 	{Name: "boosting", Rounds: 1, Exact: true, Replay: 0.25, RawRows: true, ReadsOnce: true, Validates: true, Loss: "training loss", LossMetric: "loss"}, // see job.ResolvedRun.Rounds
 	{Name: "lanczos", FinishesOnRequest: true, ValuesPerColumn: 4, Rounds: 3, AlignColumns: 256,
 		Loss: "largest residual", LossMetric: "residual", LossAtEnd: true, LossIsResidual: true},

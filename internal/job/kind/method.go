@@ -41,8 +41,9 @@ type Method struct {
 	// by default. A worker's sums cost time for each column of the model, so it must have at least this many nonzeros
 	// for each.
 	ValuesPerColumn float64
-	// SumsAllColumns says that each worker sums over all columns of the data, and not only over those in its rows.
-	SumsAllColumns bool
+	// HasTerms marks the method of additive models. Each of its workers sums over the effects of all terms, and its
+	// ranges are cut by plan.AdditiveBlocks and start from the result of the search.
+	HasTerms bool
 	// Exact says that the sums of a full-batch method are the same in any order. A trainer computes one for all of its
 	// consecutive workers, so further workers cost nothing, and the method gets many by default.
 	Exact bool

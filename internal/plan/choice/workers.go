@@ -62,10 +62,9 @@ func blocksFor(method *kind.Method, p *plan.Plan) (workers int) {
 	if s := p.Train.Statistics; s != nil {
 		columns = float64(NewProblem(p).Used)
 	}
-	if method.SumsAllColumns && p.Train.Rows >= plan.CodedRows {
-		// Summing all columns must stay a small part of a worker's work.
-		const denseCost = 4
-		columns = denseCost * float64(p.Train.Columns)
+	if method.HasTerms {
+		const effectCost = 4 // an effect has up to so many sums, and summing them must stay a small part of a worker's work
+		columns += float64(effectCost * p.Job.Model.Basis.Effects())
 	}
 	for n := firstWorkers; n <= maxBlocks && p.TrainRows >= int64(n)*minWorkerRows; n *= 2 {
 		if values/float64(n) >= max(blockValues*float64(max(1, n/maxAutoWorkers)), perColumn*columns) {
