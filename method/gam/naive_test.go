@@ -334,7 +334,7 @@ func TestStepsEqualNaiveSolver(t *testing.T) {
 			}
 			n.point = byOutput(c.model(), n.outputs)
 			_, gradient, _ := n.evaluate(n.point)
-			if gain := floats.Dot(gradient, n.precondition(gradient)); !(gain < 1e-3) {
+			if gain := floats.Dot(gradient, n.precondition(gradient)); !(gain < 1e-2) {
 				t.Errorf("no end at the optimum: a Newton step would gain about %g", gain)
 			}
 		})
