@@ -41,6 +41,8 @@ func fill(v reflect.Value, last *int) {
 		for _, f := range reflect.VisibleFields(v.Type()) {
 			if f.IsExported() && !f.Anonymous {
 				fill(v.FieldByIndex(f.Index), last)
+			} else if f.IsExported() && f.Type.Kind() == reflect.Pointer { // the fields that it promotes follow
+				v.FieldByIndex(f.Index).Set(reflect.New(f.Type.Elem()))
 			}
 		}
 	case v.Kind() == reflect.Pointer:
@@ -132,7 +134,11 @@ func collect(all map[string][]string, path string, v reflect.Value, there bool) 
 	case kind == reflect.Struct:
 		for _, f := range reflect.VisibleFields(v.Type()) {
 			if f.IsExported() && !f.Anonymous {
-				collect(all, strings.TrimPrefix(path+"."+f.Name, "."), v.FieldByIndex(f.Index), there)
+				field, err := v.FieldByIndexErr(f.Index)
+				if err != nil { // it belongs to an embedded pointer that is nil
+					field = reflect.Zero(f.Type)
+				}
+				collect(all, strings.TrimPrefix(path+"."+f.Name, "."), field, there && err == nil)
 			}
 		}
 	case kind == reflect.Slice && !isBytes(v.Type()) && v.Len() == 0:
