@@ -161,7 +161,7 @@ func (m *Machine) workedSince(then time.Time) bool {
 	}
 	return m.wait.owner == "coordinator" || m.members.any(func(x *member) bool {
 		p := m.processes[x.Counters.Process]
-		return p != nil && p.rate >= busyCores && !p.Counters.At.Before(then)
+		return p != nil && p.rate.busy >= busyCores && !p.Counters.At.Before(then)
 	})
 }
 

@@ -5,118 +5,209 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/artifact"
 	"parley/internal/param"
 )
 
 const (
-	minDiagnosed = 3   // seconds; in a shorter job, heartbeats are too rare to tell the phases apart
-	nearlyBusy   = 0.8 // the share of its time or cores from which a node counts as fully used
-	// clearLead is by how much a node's busy fraction must exceed that of the other trainers to be named the
-	// bottleneck.
+	minDiagnosed = 3 // seconds; in a shorter job, heartbeats are too rare to tell the phases apart
+	// The processors limit a job whose trainers are nearlyBusy, or halfBusy if no delay takes majorDelay of its time.
+	nearlyBusy, halfBusy, majorDelay = 0.8, 0.5, 0.25
+	// minorDelay is the share of a job's time from which a delay is mentioned after the limit.
+	minorDelay = 0.1
+	// clearLead is by how much a node's busy fraction must exceed that of the other trainers for them to wait for it.
 	clearLead = 0.25
 	// slowSpeed is the measured speed up to which a node is named the bottleneck, although its share was reduced.
 	slowSpeed = 0.5
 )
 
-// phaseAdvice says what a user can do about a phase that leaves cores idle.
-var phaseAdvice = map[Phase]string{
-	Scanning:   "store the data as Parquet or as more files, on fast storage",
-	Fitting:    "parts of it run on one node, so faster cores help more than further nodes",
-	Preparing:  "check the speed of the storage that has the data and the checkpoints",
-	Training:   "the job has too few workers or too little work in a round, so use fewer nodes or cores, or see run.workers and run.batch",
-	Recovering: "the job's events name the failures, and run.replicas: 2 avoids rollbacks",
-	Scoring:    "store the data as Parquet or as more files, and check the speed of the output's storage",
-	Evaluating: "evaluate fewer rows, or use fewer nodes or cores",
-	Saving:     "one node writes the model, so give the coordinator a faster disk and link",
+const otherProcesses = "Other processes"
+
+var trainingPhase = slices.Index(workPhases[:], Training)
+
+// diagnosis finds what has limited a job's speed. It divides the time for which the trainers' cores were idle among
+// its causes, and names the largest. Nodes that are only parameter servers are expected to be idle for most of a round.
+type diagnosis struct {
+	jobParts
+	all    []processUse
+	clock  phaseSeconds
+	splits [len(workPhases)][]timeSplit // for each of all
+	link   *artifact.LinkUse            // the busiest one
+	rounds map[param.NodeID]roundShares // of the nodes that have workers
 }
 
-// bottleneck diagnoses what has limited a job's speed, and returns LimitedBy and Summary of artifact.Utilization. It
-// looks at the phase in which the trainers left the most CPU time unused. Nodes that are only parameter servers do not
-// count, because they are expected to be idle for most of a round.
-func bottleneck(all []processUse, clock phaseSeconds, workers []WorkerTiming) (limitedBy, summary string) {
-	var idle, contended, available phaseSeconds
-	for _, p := range all {
-		for i, present := range p.present {
-			if p.Trainer {
-				available[i] += float64(present * p.Cores)
-				idle[i] += float64(present * p.Cores * (1 - p.share(i)))
-				contended[i] += p.contended[i]
-			}
-		}
-	}
-	if clock.in(allPhases) < minDiagnosed || available.in(allPhases) == 0 {
-		return "", "The job has not run long enough to tell what limits it."
-	}
-	if busy := 1 - idle.in(allPhases)/available.in(allPhases); busy >= nearlyBusy {
-		return "", fmt.Sprintf("The trainers were %.0f%% busy: more or faster cores would shorten the job.", 100*busy)
-	}
-	i := slices.Index(idle[:], slices.Max(idle[:]))
-	phase, unused := workPhases[i], idle[i]/available[i]
-	hasRounds := phase == Training && len(all) > 1 // between processes
-	computing, transferring := roundShares(all, i, workers)
-	node, busy, others := busiestNode(all, i, computing)
-	slowest := slices.MinFunc(all, func(a, b processUse) int { return cmp.Compare(a.speed, b.speed) })
-	switch {
-	case slowest.speed <= slowSpeed: // The rows that it had to hand over would otherwise count against the network.
-		return "node", fmt.Sprintf("Node %s limited the job: its cores worked at about %.0f%% of the speed of the others, which took over some of its rows; "+
-			"give it less other work, or remove it.", slowest.Node, 100*slowest.speed)
-	case hasRounds && busy >= nearlyBusy && busy-others >= clearLead:
-		return "node", fmt.Sprintf("Node %s limited the job: in training it worked %.0f%% of the time and the other trainers %.0f%%; "+
-			"give it more cores or less other work, or remove it.", node, 100*busy, 100*others)
-	case contended[i] >= idle[i]/2: // A node without a core also responds late, so this comes before the network.
-		return "node", fmt.Sprintf("Other processes limited the job: in the %s phase they had %.0f%% of the trainers' cores; "+
-			"run fewer programs or nodes on each machine.", phase, 100*contended[i]/available[i])
-	case hasRounds && transferring >= unused/2: // transfers explain most of the idle time
-		return "network", fmt.Sprintf("The network limited the job: in training the trainers were %.0f%% idle, and waited up to %.0f%% of the time "+
-			"for rows, pulls and pushes; use faster links, more servers or fewer trainers.", 100*unused, 100*transferring)
-	}
-	advice, threads := phaseAdvice[phase], 0.0
-	for _, p := range all {
-		threads += p.threads(i)
-	}
-	if threads < nearlyBusy { // serial work would have kept one thread running
-		advice = "often no node computed at all, so check the network, the storage and other programs on these machines"
-		if len(all) == 1 {
-			advice = "often the process did not compute at all, so check the storage and other programs on this machine"
-		}
-	}
-	return "phase", fmt.Sprintf("The %s phase limited the job: it took %.0f%% of the time and left %.0f%% of the trainers' cores idle; %s.",
-		phase, 100*clock[i]/clock.in(allPhases), 100*unused, advice)
+// roundShares are the largest fractions of its time that any worker of a node has spent on some steps. They are not
+// means, because one worker may compute or transfer on behalf of all workers of its node.
+type roundShares struct{ computing, exchanging float64 }
+
+// delay is the time that a job has lost to one cause.
+type delay struct {
+	limitedBy string // as in artifact.Utilization
+	subject   string // with which its sentence begins
+	seconds   float64
+	explain   func() string // gives the evidence and the advice
 }
 
-// threads returns how many threads of a process ran in a phase on average. One thread can use up a quota below one core.
-func (p *processUse) threads(phase int) float64 { return float64(p.share(phase) * max(1, p.Cores)) }
-
-// roundShares returns two fractions of a worker's time: for each node, the largest that one of its workers spent
-// computing, and over all workers, the largest spent waiting for the network. It takes maxima, not means, because one
-// worker may compute or transfer on behalf of all workers of its node.
-func roundShares(all []processUse, phase int, workers []WorkerTiming) (computing map[param.NodeID]float64, transferring float64) {
-	// A worker's read time includes both parsing rows and fetching them from other trainers. Parsing cannot exceed the
-	// node's CPU time, so the read time beyond that counts as fetching.
-	running := map[param.NodeID]float64{}
-	for _, p := range all {
-		running[p.Node] = p.threads(phase)
-	}
-	computing = map[param.NodeID]float64{}
+func (m *Machine) newDiagnosis(all []processUse, clock phaseSeconds, workers []WorkerTiming) *diagnosis {
+	d := &diagnosis{jobParts: m.jobParts, all: all, clock: clock, link: busiestLink(all),
+		rounds: map[param.NodeID]roundShares{}}
+	var computing phaseSeconds // the least that the busiest node has computed, as a share
 	for _, w := range workers {
 		if s, total := w.Spent, w.Spent.Total().Seconds(); total > 0 {
-			computing[w.Node] = max(computing[w.Node], s.Compute.Seconds()/total)
-			fetching := max(0, s.Read.Seconds()/total-running[w.Node])
-			transferring = max(transferring, fetching+(s.Pull+s.Push).Seconds()/total)
+			r := d.rounds[w.Node]
+			r.computing = max(r.computing, s.Compute.Seconds()/total)
+			r.exchanging = max(r.exchanging, (s.Push+s.Pull).Seconds()/total)
+			d.rounds[w.Node], computing[trainingPhase] = r, max(computing[trainingPhase], r.computing)
 		}
 	}
-	return computing, transferring
+	for phase := range d.splits {
+		d.splits[phase] = splitTime(all, func(p *processUse) usage { return p.phases[phase] }, computing[phase])
+	}
+	return d
 }
 
-// busiestNode returns the busiest node of a phase, how busy it was, and the mean of the other nodes that
-// have workers. Without such nodes, the mean is 1. A node also counts as busy while its workers compute, because one
-// that loses its cores to other programs is slow with little processor time of its own.
-func busiestNode(all []processUse, phase int, computing map[param.NodeID]float64) (node param.NodeID, busy, others float64) {
-	load := func(p processUse) float64 { return max(p.share(phase), computing[p.Node]) }
-	top := slices.MaxFunc(all, func(a, b processUse) int { return cmp.Compare(load(a), load(b)) })
+// bottleneck returns LimitedBy and Summary of artifact.Utilization.
+func (d *diagnosis) bottleneck() (limitedBy, summary string) {
+	total := d.clock.in(allPhases)
+	idle, _, measured := d.idleCores(allPhases)
+	if total < minDiagnosed || !measured {
+		return "", "The job has not run long enough to tell what limits it."
+	}
+	delays := d.delays()
+	slowest := slices.MinFunc(d.all, func(a, b processUse) int { return cmp.Compare(a.speed, b.speed) })
+	top, busy := delays[0], 1-idle
+	// The rows that a slow node has handed over count against the network. But slow links also make a node late at
+	// reading, so against the network only the speed of its passes is evidence. Where all machines are
+	// overloaded, it is chance which node was slowest.
+	isSlow := slowest.speed <= slowSpeed && top.subject != otherProcesses &&
+		(slowest.timedPasses || top.limitedBy != "network")
+	switch {
+	case busy < nearlyBusy && isSlow:
+		return "node", fmt.Sprintf("Node %s limited the job: its cores worked at about %.0f%% of the speed of the others, "+
+			"which took over some of its rows; give it less other work, or remove it.", slowest.Node, 100*slowest.speed)
+	case busy >= nearlyBusy || busy >= halfBusy && top.seconds < majorDelay*total:
+		summary = fmt.Sprintf("The processors limited the job: the trainers were %.0f%% busy; "+
+			"more or faster cores would shorten it.", 100*busy)
+	default:
+		limitedBy, summary, delays = top.limitedBy, top.subject+" limited the job: "+top.explain()+".", delays[1:]
+	}
+	if next := delays[0]; next.seconds >= minorDelay*total {
+		summary += fmt.Sprintf(" %s cost another %.0f%% of the time.", next.subject, 100*next.seconds/total)
+	}
+	return limitedBy, summary
+}
+
+// idleCores returns the share of the trainers' cores that was idle in a phase, and the part of that share which other
+// programs had. measured is false if there was no trainer.
+func (d *diagnosis) idleCores(phase int) (idle, contended float64, measured bool) {
+	var cores float64
+	for _, p := range d.all {
+		if u := p.in(phase); p.Trainer {
+			cores += float64(u.present * p.Cores)
+			idle += float64(u.present * p.Cores * (1 - p.share(phase)))
+			contended += u.contended
+		}
+	}
+	if cores == 0 {
+		return 0, 0, false
+	}
+	return idle / cores, contended / cores, true
+}
+
+// delays divides the trainers' idle time among a slow node, the links, round trips, other programs and the phases
+// themselves. The longest delay comes first.
+func (d *diagnosis) delays() (list []delay) {
+	var node, links, trips, programs phaseSeconds
+	slow, slowBusy, others := d.busiestNode(trainingPhase)
+	isSlow := slowBusy >= nearlyBusy && slowBusy-others >= clearLead
+	for phase, seconds := range d.clock {
+		idle, contended, _ := d.idleCores(phase)
+		left := idle
+		take := func(share float64) float64 {
+			share = max(0, min(share, left))
+			left -= share
+			return float64(share * seconds)
+		}
+		if top, busy, others := d.busiestNode(phase); isSlow && top == slow && busy-others >= clearLead {
+			node[phase] = take(busy - others)
+		}
+		// A node that waits for a core responds late, and the steady traffic of short rounds then resembles a full link.
+		if contended >= idle/2 && !d.job.Method().FullBatch() {
+			programs[phase] = take(contended)
+		}
+		links[phase] = take(d.transferring(phase))
+		if contended >= idle/2 {
+			programs[phase] += take(contended)
+		}
+		if phase == trainingPhase {
+			trips[phase] = take(d.exchanging() - links[phase]/max(seconds, 1e-9))
+		}
+		list = append(list, delay{"phase", fmt.Sprintf("The %s phase", workPhases[phase]), float64(left * seconds),
+			func() string { return d.explainPhase(phase, idle) }})
+	}
+	list = append(list,
+		delay{"node", "Node " + string(slow), node.in(allPhases), func() string {
+			return fmt.Sprintf("in training it worked %.0f%% of the time and the other trainers %.0f%%; "+
+				"give it more cores or less other work, or remove it", 100*slowBusy, 100*others)
+		}},
+		delay{"node", otherProcesses, programs.in(allPhases), func() string {
+			phase := programs.largest()
+			_, contended, _ := d.idleCores(phase)
+			return fmt.Sprintf("in the %s phase they had %.0f%% of the trainers' cores; "+
+				"run fewer programs or nodes on each machine", workPhases[phase], 100*contended)
+		}},
+		delay{"network", "The network", links.in(allPhases) + trips.in(allPhases), func() string {
+			if trips.in(allPhases) > links.in(allPhases) {
+				return d.explainRoundTrips()
+			}
+			return d.explainLinks(links)
+		}})
+	slices.SortStableFunc(list, func(a, b delay) int { return cmp.Compare(b.seconds, a.seconds) })
+	return list
+}
+
+// largest returns the index of the phase with the most seconds.
+func (s phaseSeconds) largest() int { return slices.Index(s[:], slices.Max(s[:])) }
+
+// transferring returns the largest share of a phase that any node has spent transferring. The other nodes wait for
+// that link. The link of a single process carries nothing that is exchanged between nodes.
+func (d *diagnosis) transferring(phase int) (share float64) {
+	if len(d.all) == 1 || d.clock[phase] == 0 || d.link == nil {
+		return 0
+	}
+	for _, s := range d.splits[phase] {
+		share = max(share, s.transferring/d.clock[phase])
+	}
+	return share
+}
+
+// exchanging returns the share of a round that pushes and pulls take on the trainer where they take least. On the
+// others they include waiting, since a full-batch method acknowledges a push only when all trainers have sent theirs.
+func (d *diagnosis) exchanging() float64 {
+	if len(d.all) == 1 || len(d.rounds) == 0 {
+		return 0
+	}
+	least := 1.0
+	for _, r := range d.rounds {
+		least = min(least, r.exchanging)
+	}
+	return least
+}
+
+// busiestNode returns the busiest node of a phase, how busy it was, and the mean of the other trainers, which is 1 if
+// there are none. In training, only trainers with workers count. They are then also busy while their workers compute,
+// because one that loses its cores to other programs is slow with little processor time of its own.
+func (d *diagnosis) busiestNode(phase int) (node param.NodeID, busy, others float64) {
+	load := func(p processUse) float64 {
+		if phase == trainingPhase {
+			return max(p.share(phase), d.rounds[p.Node].computing)
+		}
+		return p.share(phase)
+	}
+	top := slices.MaxFunc(d.all, func(a, b processUse) int { return cmp.Compare(load(a), load(b)) })
 	sum, count := 0.0, 0.0
-	for _, p := range all {
-		if _, hosts := computing[p.Node]; hosts && p.Node != top.Node {
+	for _, p := range d.all {
+		if _, hosts := d.rounds[p.Node]; p.Trainer && p.Node != top.Node && (hosts || phase != trainingPhase) {
 			sum, count = sum+load(p), count+1
 		}
 	}

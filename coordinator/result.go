@@ -133,7 +133,11 @@ func (t *trainingWorkflow) selfCheckInput() *selfcheck.Result {
 // ReleaseData frees the memory of an ended job. Its status remains, but not its Result or manifests.
 func (m *Machine) ReleaseData() {
 	last := m.Status(m.now)
-	m.finished.slices = m.Timeline(m.now).Slices
+	timeline := m.Timeline(m.now)
+	m.finished.slices, m.finished.lanes = timeline.Slices, timeline.Lanes
+	for _, p := range m.processes {
+		p.course = usageCourse{}
+	}
 	m.finished.status = &last
 	m.timeline = timelineRecorder{}
 	m.data.forget()

@@ -47,6 +47,7 @@ type PersistentState struct {
 	Times  map[Phase]time.Time
 	Timing *Timing     `json:",omitempty"` // set once the job is over, like the fields below
 	Slices []TimeSlice `json:",omitempty"`
+	Lanes  Lanes       `json:",omitzero"`
 	Last   *Status     `json:",omitempty"`
 	Loss   uint64      `json:",omitempty"` // the bits of Last.Loss, since JSON has no infinity
 }
@@ -63,6 +64,7 @@ type finishedJob struct {
 	timing *Timing
 	status *Status
 	slices []TimeSlice
+	lanes  Lanes
 }
 
 // NodeInventory lists the ranges and workers that a node still has from an earlier session. Nodes report it
@@ -92,7 +94,8 @@ func (m *Machine) State() PersistentState {
 	if m.over() { // while the job runs, these change too often to persist
 		timing, last := m.Timing(), m.Status(m.now)
 		s.Timing, s.Last, s.Loss = &timing, &last, math.Float64bits(last.Loss)
-		s.Slices = m.Timeline(m.now).Slices
+		timeline := m.Timeline(m.now)
+		s.Slices, s.Lanes = timeline.Slices, timeline.Lanes
 	}
 	return s
 }
@@ -183,7 +186,7 @@ func Ended(id param.JobID, j *job.Job, limits Limits, s PersistentState) *Machin
 	m.enter(s.Phase)
 	m.times = s.Times
 	m.recovery.restarts = s.Restarts
-	m.finished = finishedJob{s.Timing, s.Last, s.Slices}
+	m.finished = finishedJob{s.Timing, s.Last, s.Slices, s.Lanes}
 	m.started = cmp.Or(s.Started, s.Times[Waiting])
 	if s.Last != nil {
 		s.Last.Loss = math.Float64frombits(s.Loss)

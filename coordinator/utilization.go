@@ -27,83 +27,123 @@ var workPhases = [...]Phase{Scanning, Fitting, Preparing, Training, Recovering, 
 
 type phaseSeconds [len(workPhases)]float64
 
-// processUse has the processor time of a process by phase.
+// processUse has what a process has used during a job.
 type processUse struct {
-	Member                      // its first node, with the roles of all its nodes and the last counters
-	clock          phaseSeconds // the job's time in each phase, as of these counters
-	rate           float64      // mean number of busy cores between the last two readings; NaN before
-	present, busy  phaseSeconds // the time as a member, and the processor time
-	sent, received int64
-	speed          float64 // as in capacity, if its share was reduced and it has not recovered since; otherwise 1
-	// Cores are contended if the process has not used them, but its machine had no idle ones either: other programs
-	// had them. contendedRate is their mean number between the last two readings.
-	contendedRate float64
-	contended     phaseSeconds
+	Member              // its first node, with the roles of all its nodes and the last counters
+	read   time.Time    // when these counters were read, by the coordinator's clock
+	clock  phaseSeconds // the job's time in each phase, as of then
+	rate   usage        // per second, between the last two readings; zero before
+	phases [len(workPhases)]usage
+	course usageCourse
+	link   linkMeter
+	speed  float64 // as in capacity, if its share was reduced and it has not recovered since; otherwise 1
+	// obtained is the most cores that it has recently kept busy. A process may well get its cores on a full machine,
+	// for example under a small quota, so only those beyond these can count as contended.
+	obtained float64
+	// timedPasses says that the speed is that of training, and not only that of reading the data.
+	timedPasses bool
 }
 
 // minReadingGap is the least time between two readings of a process. Closer ones would give a meaningless rate.
 const minReadingGap = 100 * time.Millisecond
 
-// Measure records the counters of a member's heartbeat. Stream jobs are not measured: their source sets their pace.
+// obtainedFor is the time in which processUse.obtained falls from all cores to none.
+const obtainedFor = time.Minute
+
+// Measure records the counters of a member's heartbeat.
 func (m *Machine) Measure(x Member) {
 	c := x.Counters
-	if c.Process == 0 || m.over() || m.job.IsStream() || m.members.find(x.Node) == nil {
+	if c.Process == 0 || m.over() || m.members.find(x.Node) == nil {
 		return
 	}
-	p, clock := m.processes[c.Process], m.phaseClock(c.At)
+	p := m.processes[c.Process]
 	if p == nil {
 		x.Cores = cmp.Or(x.Cores, 1)
-		m.processes[c.Process] = &processUse{Member: x, clock: clock, rate: math.NaN()}
+		m.processes[c.Process] = &processUse{Member: x, read: c.At, clock: m.phaseClock(c.At), link: linkMeter{since: c}}
 		return
 	}
 	p.Trainer, p.Server = p.Trainer || x.Trainer, p.Server || x.Server
-	last := p.Counters
-	if gap := c.At.Sub(last.At); gap >= minReadingGap && c.CPU >= last.CPU {
-		if clock != p.clock { // else the job was waiting
-			p.sent, p.received = p.sent+max(0, c.Sent-last.Sent), p.received+max(0, c.Received-last.Received)
-		}
-		p.Counters, p.rate = c, (c.CPU-last.CPU).Seconds()/gap.Seconds()
-		if last.MachineIdle > 0 && c.MachineIdle >= last.MachineIdle {
-			p.contendedRate = max(0, p.Cores-p.rate-(c.MachineIdle-last.MachineIdle).Seconds()/gap.Seconds())
-		}
-		p.advance(clock)
+	last, gap := p.Counters, c.timeSince(p.Counters)
+	if gap < minReadingGap || c.CPU < last.CPU {
+		return
 	}
+	// A late heartbeat counts for the time at which it was sent. The margin lets a node catch up whose clock is slow.
+	read := p.read.Add(gap + gap/20)
+	if read.After(c.At) {
+		read = c.At
+	}
+	clock := m.phaseClock(read)
+	if clock != p.clock { // else the job was waiting
+		for i, bytes := range c.bytesSince(last) {
+			p.link.bytes[i] += bytes
+		}
+	}
+	p.link.notePeak(c)
+	p.Counters, p.rate = c, p.rateUntil(c)
+	p.obtained = max(p.rate.busy, p.obtained-p.Cores*gap.Seconds()/obtainedFor.Seconds())
+	m.advanceUse(p, read)
 }
 
-// advance adds the time since the last reading to the phases in which it was spent, at the current rate.
-func (p *processUse) advance(clock phaseSeconds) {
+// rateUntil returns the usage per second from the last reading to the next one.
+func (p *processUse) rateUntil(c Counters) usage {
+	last, seconds, moved := p.Counters, c.timeSince(p.Counters).Seconds(), c.bytesSince(p.Counters)
+	rate := usage{present: 1, busy: (c.CPU - last.CPU).Seconds() / seconds}
+	if last.MachineIdle > 0 && c.MachineIdle >= last.MachineIdle {
+		available := rate.busy + (c.MachineIdle-last.MachineIdle).Seconds()/seconds
+		rate.contended = max(0, p.Cores-max(available, p.obtained))
+	}
+	idle, bytes := max(0, 1-rate.busy/p.Cores), float64(max(moved[0], moved[1]))/seconds
+	rate.bytes = min(bytes, idle*max(bytes, p.link.speed()))
+	return rate
+}
+
+// advanceUse adds the time since a process's last reading to the phases and to its course, at its current rate.
+func (m *Machine) advanceUse(p *processUse, now time.Time) {
+	clock := m.phaseClock(now)
 	for i := range clock {
-		passed := max(0, clock[i]-p.clock[i])
-		p.present[i] += passed
-		p.busy[i] += float64(passed * p.rate)
-		p.contended[i] += float64(passed * p.contendedRate)
+		p.phases[i].add(p.rate, max(0, clock[i]-p.clock[i]))
 	}
-	p.clock = clock
+	if m.phase != Queued {
+		p.course.add(p.rate, elapsed(m.begun(), p.read), elapsed(m.begun(), now))
+	}
+	p.read, p.clock = now, clock
 }
 
-// measuredProcesses returns copies of the processes, by name. Those that are still members are taken to have been as busy
-// since their last heartbeat as before it.
-func (m *Machine) measuredProcesses(clock phaseSeconds) (all []processUse) {
+// measuredProcesses returns copies of the processes, by name, and the time up to which they are measured. Those that
+// are still members are taken to have been as busy since their last heartbeat as before it.
+func (m *Machine) measuredProcesses() (all []processUse, now time.Time) {
+	now = m.now // the time of the last step, which may precede the last reading
+	for _, p := range m.processes {
+		if p.read.After(now) {
+			now = p.read
+		}
+	}
+	if m.over() {
+		now = m.times[m.phase]
+	}
 	live := map[uint64]bool{}
 	for _, x := range m.members {
 		live[x.Counters.Process] = true
 	}
 	for id, original := range m.processes {
 		p := *original
-		p.speed = 1
+		p.speed, p.course.intervals = 1, slices.Clone(p.course.intervals)
 		if x := m.members.find(p.Node); x != nil && x.speed > 0 {
-			p.speed = max(x.speed, x.latestSpeed)
+			p.speed, p.timedPasses = max(x.speed, x.latestSpeed), x.latestSpeed > 0
 		}
-		if live[id] && !math.IsNaN(p.rate) {
-			p.rate = min(p.rate, p.Cores)
-			p.advance(clock)
+		if live[id] {
+			p.rate.busy = min(p.rate.busy, p.Cores)
+			m.advanceUse(&p, now)
 		}
-		if p.present != (phaseSeconds{}) {
+		if m.limits.Local {
+			p.Node = "local"
+		}
+		if p.in(allPhases).present > 0 {
 			all = append(all, p)
 		}
 	}
 	slices.SortFunc(all, func(a, b processUse) int { return cmp.Compare(a.Node, b.Node) })
-	return all
+	return all, now
 }
 
 // allPhases stands for the index of a phase where all are meant.
@@ -119,17 +159,31 @@ func (s phaseSeconds) in(phase int) (sum float64) {
 	return sum
 }
 
+// in returns the usage in the phase with an index in workPhases, or in allPhases.
+func (p *processUse) in(phase int) (sum usage) {
+	for i, u := range p.phases {
+		if phase == i || phase == allPhases {
+			sum.add(u, 1)
+		}
+	}
+	return sum
+}
+
 // share returns the share of its cores that the process has kept busy in a phase.
 func (p *processUse) share(phase int) float64 {
-	return min(1, p.busy.in(phase)/max(p.present.in(phase)*p.Cores, 1e-9))
+	u := p.in(phase)
+	return min(1, u.busy/max(u.present*p.Cores, 1e-9))
 }
+
+// works reports whether the process does more than coordinate.
+func (p *processUse) works() bool { return p.Trainer || p.Server }
 
 // loadOf returns the mean load of the trainers and servers in a phase that has lasted so many seconds.
 func loadOf(all []processUse, phase int, seconds float64) artifact.Load {
 	var l artifact.Load
 	for _, p := range all {
-		if p.Trainer || p.Server {
-			present := p.present.in(phase) / seconds
+		if p.works() {
+			present := p.in(phase).present / seconds
 			busy := float64(present * p.share(phase))
 			l.Nodes += present
 			l.Cores += float64(present * p.Cores)
@@ -149,19 +203,14 @@ func rounded(x float64) float64 {
 	return math.Round(x*1000) / 1000
 }
 
-// utilization returns how busy the nodes have been under this coordinator, or nil if none has been measured.
+// utilization returns how busy the nodes have been under this coordinator, or nil if none has been measured. Stream
+// jobs have none: their source sets their pace.
 func (m *Machine) utilization(workers []WorkerTiming) *artifact.Utilization {
-	now := m.now // the time of the last step, which may precede the last reading
-	for _, p := range m.processes {
-		if p.Counters.At.After(now) {
-			now = p.Counters.At
-		}
-	}
-	clock := m.phaseClock(now)
-	all := m.measuredProcesses(clock)
-	if len(all) == 0 {
+	all, now := m.measuredProcesses()
+	if len(all) == 0 || m.job.IsStream() {
 		return nil
 	}
+	clock := m.phaseClock(now)
 	u := &artifact.Utilization{Load: loadOf(all, allPhases, clock.in(allPhases))}
 	if m.incarnation > 0 {
 		u.From = rounded(elapsed(m.begun(), m.created).Seconds())
@@ -171,12 +220,16 @@ func (m *Machine) utilization(workers []WorkerTiming) *artifact.Utilization {
 			u.Phases = append(u.Phases, artifact.PhaseLoad{Phase: string(workPhases[i]), Load: loadOf(all, i, seconds)})
 		}
 	}
-	for _, p := range all {
-		if m.limits.Local {
-			p.Node = "local"
+	d := m.newDiagnosis(all, clock, workers)
+	for i, p := range all {
+		var sum timeSplit
+		for _, splits := range d.splits {
+			sum.add(splits[i])
 		}
-		u.ByNode = append(u.ByNode, artifact.NodeUse{Node: string(p.Node), Cores: rounded(p.Cores), Busy: rounded(p.share(allPhases)), Sent: p.sent, Received: p.received})
+		u.ByNode = append(u.ByNode, artifact.NodeUse{Node: string(p.Node), Cores: rounded(p.Cores),
+			Busy: rounded(p.share(allPhases)), Sent: p.link.bytes[0], Received: p.link.bytes[1], TimeShares: sum.shares()})
 	}
-	u.LimitedBy, u.Summary = bottleneck(all, clock, workers)
+	u.BusiestLink = d.link
+	u.LimitedBy, u.Summary = d.bottleneck()
 	return u
 }

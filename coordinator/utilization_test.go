@@ -18,6 +18,7 @@ type loadScript struct {
 	nodes []Member // n0, n1 and so on
 	// idleCores is the number of idle cores on each node's machine. The nodes do not know it while it is 0.
 	idleCores float64
+	sending   []int64 // the bytes per second of the first nodes; the others send 1,000
 }
 
 // newLoadScript has trainers of two cores, each with a process of its own.
@@ -37,14 +38,18 @@ func (s *loadScript) add(x Member, process uint64) {
 	s.Measure(x)
 }
 
-// spend enters a phase for some seconds, in which the nodes keep the given cores busy and each sends 1,000 bytes a second.
+// spend enters a phase for some seconds, in which the nodes keep the given cores busy.
 func (s *loadScript) spend(phase Phase, seconds int, cores ...float64) {
 	s.enter(phase)
 	for range 4 * seconds {
 		s.now = s.now.Add(time.Second / 4)
 		for i, busy := range cores {
 			c := &s.nodes[i].Counters
-			c.At, c.CPU, c.Sent = s.now, c.CPU+time.Duration(busy*float64(time.Second/4)), c.Sent+250
+			rate := int64(1000)
+			if i < len(s.sending) {
+				rate = s.sending[i]
+			}
+			c.At, c.CPU, c.Sent = s.now, c.CPU+time.Duration(busy*float64(time.Second/4)), c.Sent+rate/4
 			c.MachineIdle += time.Duration(s.idleCores * float64(time.Second/4))
 			s.Measure(s.nodes[i])
 		}
@@ -72,12 +77,12 @@ func TestBottleneck(t *testing.T) {
 	}{
 		"all trainers busy":      {1, 20, []float64{2, 1.9, 2, 0.1}, workersWith(computes, computes, computes), "", "95% busy"},
 		"too short":              {1, 1, []float64{2, 0, 0, 0}, nil, "", "not run long enough"},
-		"serial phase":           {10, 10, []float64{2, 2, 2, 0}, workersWith(computes, computes, computes), "phase", "The fitting phase limited the job: it took 50% of the time and left 67%"},
+		"serial phase":           {10, 10, []float64{2, 2, 2, 0}, workersWith(computes, computes, computes), "phase", "The fitting phase limited the job: it took 50% of the time and left 67% of the trainers' cores idle; node n0 worked 100%"},
 		"slow trainer":           {1, 10, []float64{0.4, 2, 0.4, 0}, workersWith(waits, computes, waits), "node", "Node n1 "},
 		"trainer without a core": {1, 10, []float64{0.4, 0.4, 0.4, 0}, workersWith(waits, waits, computes), "node", "Node n2 "},
 		"slow server":            {1, 10, []float64{0.6, 0.6, 0.6, 2}, workersWith(sends, sends, sends), "node", "Node n3 "},
-		"slow links":             {1, 10, []float64{0.6, 0.6, 0.6, 0.2}, workersWith(sends, sends, sends), "network", "70% idle, and waited up to 60%"},
-		"rows on a slow link":    {1, 10, []float64{0.1, 0.1, 0.1, 0}, reads, "network", "up to 70%"},
+		"round trips":            {1, 10, []float64{0.6, 0.6, 0.6, 0.2}, workersWith(sends, sends, sends), "network", "at least 60% of the time on the round trips"},
+		"rows on a slow link":    {1, 10, []float64{0.1, 0.1, 0.1, 0}, reads, "network", "sent 1.0 times the mean, at up to 16 Mbit/s; use faster links"},
 		"parsing on one core":    {1, 10, []float64{1, 1, 1, 0}, reads, "phase", "The training phase"},
 		"nobody computes":        {1, 10, []float64{0.1, 0.1, 0.1, 0}, workersWith(waits, waits, waits), "phase", "no node computed"},
 		"one worker":             {1, 10, []float64{2, 0, 0, 0}, workersWith(computes), "phase", "run.workers"},
@@ -86,6 +91,9 @@ func TestBottleneck(t *testing.T) {
 		s := newLoadScript(t, 3)
 		s.add(Member{Server: true, Cores: 2}, 9)
 		s.spend(Fitting, c.fitting, 2, 0, 0, 0)
+		if name == "rows on a slow link" {
+			s.sending = []int64{2e6, 2e6, 2e6, 2e6}
+		}
 		s.spend(Training, c.training, c.cores...)
 		if u := s.utilization(c.workers); u.LimitedBy != c.limitedBy || !strings.Contains(u.Summary, c.says) {
 			t.Errorf("%s: limited by %q: %s", name, u.LimitedBy, u.Summary)
@@ -98,6 +106,10 @@ func TestSlowedNode(t *testing.T) {
 	s, sends := newLoadScript(t, 3), [3]time.Duration{3, 6, 1}
 	s.spend(Training, 10, 1, 0.4, 1)
 	s.members.find("n1").speed = 0.2
+	if u := s.utilization(workersWith(sends, sends, sends)); u.LimitedBy != "network" {
+		t.Errorf("n1 was only late at reading, but: %s", u.Summary)
+	}
+	s.members.find("n1").latestSpeed = 0.2
 	if u := s.utilization(workersWith(sends, sends, sends)); u.LimitedBy != "node" || !strings.Contains(u.Summary, "Node n1 ") {
 		t.Errorf("limited by %q: %s", u.LimitedBy, u.Summary)
 	}
@@ -120,6 +132,9 @@ func TestOverloadedMachines(t *testing.T) {
 	} {
 		s := newLoadScript(t, c.trainers)
 		s.idleCores = c.idleCores
+		if c.idleCores == 0.2 { // on overloaded machines, some node is always found slow
+			s.members[0].speed, s.members[0].latestSpeed = 0.2, 0.2
+		}
 		s.spend(Training, 10, []float64{0.4, 0.4, 0.4}[:c.trainers]...)
 		if u := s.utilization(workersWith(sends, sends, sends)[:c.trainers]); !strings.Contains(u.Summary, c.says) {
 			t.Errorf("%d trainers, %g idle cores: %s", c.trainers, c.idleCores, u.Summary)
@@ -144,14 +159,22 @@ func TestUtilization(t *testing.T) {
 	s.now = s.now.Add(time.Second)
 	s.enter(Done)
 	s.now = s.now.Add(time.Hour)
+	shares := func(computing, transferring, waiting float64) *artifact.TimeShares {
+		return &artifact.TimeShares{Computing: computing, Transferring: transferring, Waiting: waiting}
+	}
 	want := &artifact.Utilization{
 		Load: artifact.Load{Seconds: 10, BusyCores: 2.4, Cores: 3, BusyNodes: 1.5, Nodes: 1.8},
 		Phases: []artifact.PhaseLoad{
 			{Phase: "training", Load: artifact.Load{Seconds: 8, BusyCores: 2.75, Cores: 3.25, BusyNodes: 1.75, Nodes: 2}},
 			{Phase: "evaluating", Load: artifact.Load{Seconds: 2, BusyCores: 1, Cores: 2, BusyNodes: 0.5, Nodes: 1}}},
-		ByNode: []artifact.NodeUse{{Node: "n0", Cores: 2, Busy: 0.9, Sent: 9000}, {Node: "n1", Cores: 2, Busy: 0.5, Sent: 4000},
-			{Node: "n2", Cores: 8, Busy: 0.5, Sent: 9000}, {Node: "n3", Cores: 0.5, Busy: 1, Sent: 3000}},
-		Summary: "The trainers were 80% busy: more or faster cores would shorten the job.",
+		ByNode: []artifact.NodeUse{
+			{Node: "n0", Cores: 2, Busy: 0.9, Sent: 9000, TimeShares: shares(0.9, 0, 0.1)},
+			{Node: "n1", Cores: 2, Busy: 0.5, Sent: 4000, TimeShares: shares(0.5, 0, 0.5)},
+			{Node: "n2", Cores: 8, Busy: 0.5, Sent: 9000, TimeShares: shares(0.5, 0, 0.5)},
+			{Node: "n3", Cores: 0.5, Busy: 1, Sent: 3000, TimeShares: shares(1, 0, 0)}},
+		BusiestLink: &artifact.LinkUse{Node: "n0", Direction: "sent", Bytes: 9000, Ratio: 1.688, PeakRate: 1000},
+		Summary: "The processors limited the job: the trainers were 80% busy; more or faster cores would shorten it. " +
+			"The training phase cost another 12% of the time.",
 	}
 	if diff := cmp.Diff(want, s.Timing().Utilization); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

@@ -58,6 +58,7 @@ func jobOfStatus(m *parleyv1.JobStatus) *httpapi.Job {
 	if m != nil {
 		j.Progress = m.Progress
 	}
+	j.Utilization = m.GetTiming().GetUtilization()
 	j.Score, j.Validation = scoreOf(m.GetScore()), scoreOf(m.GetValidation())
 	if until := m.GetKeptUntil(); until != 0 {
 		j.KeptUntil = time.UnixMilli(until).UTC()

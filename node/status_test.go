@@ -25,8 +25,12 @@ func TestStatusArrives(t *testing.T) {
 			"Jobs.Activity": "only commands that follow a job show it",
 			"Jobs.Store":    "the same", "Jobs.InRound": "the same",
 			"Jobs.DeliveryFailed": "the same", "Members.Resources.DiskFree": "see below", "Lost.Resources.DiskFree": "the same"},
-		Other: map[string]string{"Jobs.Submitted": "milliseconds since 1970", "Jobs.KeptUntil": "milliseconds since 1970", "Members.Disk.Used": "see below", "Lost.Disk.Used": "the same"},
+		Other: map[string]string{"Jobs.Utilization": "see below",
+			"Jobs.Submitted": "milliseconds since 1970", "Jobs.KeptUntil": "milliseconds since 1970", "Members.Disk.Used": "see below", "Lost.Disk.Used": "the same"},
 	}.Check(t, m, StatusOf(m))
+	if got, want := string(StatusOf(m).Jobs[0].Utilization), string(m.Jobs[0].Timing.Utilization); got != want {
+		t.Errorf("utilization %q, want %q", got, want)
+	}
 	if got, want := StatusOf(m).Members[0].Disk.Free(), m.Members[0].Resources.DiskFree; got != float64(want) {
 		t.Errorf("%v bytes are free, want %d", got, want)
 	}

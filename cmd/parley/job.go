@@ -36,8 +36,9 @@ led to this.
 
 Exit codes: 0 success; 2 usage error, or unknown job; 3 cluster unreachable.`, anyPhase, statusOf(whyJob)),
 		jobSubcommand("profile ID", "Show a job's time breakdown per worker, and any straggler", `Profile prints each worker's average time per round, split by activity, and the straggler: the
-worker that the others wait for most. It then prints how busy the nodes were in each phase, and what
-limited the job. It works on running and finished jobs. docs/reference/metrics.md explains the columns.
+worker that the others wait for most. It then prints how busy the nodes were in each phase, how long
+each one computed, transferred and waited, the busiest link, and what limited the job.
+It works on running and finished jobs. docs/reference/metrics.md explains the columns.
 
 Exit codes: 0 success; 2 usage error, or unknown job; 3 cluster unreachable.`, anyPhase, profileJob),
 		jobSubcommand("stop ID", "Stop a job after a final checkpoint, from which parley resume continues", `Stop stops a job after a final checkpoint, and waits until the job has ended. Running it a second

@@ -113,7 +113,8 @@ func printProfile(out io.Writer, id string, t coordinator.Timing) error {
 	return err
 }
 
-// printUtilization prints how busy the nodes were in each phase, how busy each node was, and what limited the job.
+// printUtilization prints how busy the nodes were in each phase, how each node's time was divided, the busiest
+// link, and what limited the job.
 func printUtilization(out io.Writer, u *artifact.Utilization) error {
 	display.Fprintf(out, "\nprocessor use from second %.0f of the job, including other jobs on these nodes\n\n", u.From)
 	w := newNumberTable(out, 3)
@@ -121,9 +122,17 @@ func printUtilization(out io.Writer, u *artifact.Utilization) error {
 	for _, p := range append(u.Phases, artifact.PhaseLoad{Phase: "all", Load: u.Load}) {
 		display.Fprintf(w, "%s\t%.1f\t%.1f of %.1f\t%.1f of %.1f\t\n", p.Phase, p.Seconds, p.BusyCores, p.Cores, p.BusyNodes, p.Nodes)
 	}
-	display.Fprintf(w, "\nNODE\tCORES\tBUSY\t\n")
+	display.Fprintf(w, "\nNODE\tCORES\tBUSY\tCOMPUTING\tTRANSFERRING\tWAITING\t\n")
 	for _, n := range u.ByNode {
-		display.Fprintf(w, "%s\t%g\t%.0f%%\t\n", n.Node, n.Cores, 100*n.Busy)
+		shares := display.Raw("-\t-\t-") // an earlier release has measured the job
+		if s := n.TimeShares; s != nil {
+			shares = display.Raw(fmt.Sprintf("%.0f%%\t%.0f%%\t%.0f%%", 100*s.Computing, 100*s.Transferring, 100*s.Waiting))
+		}
+		display.Fprintf(w, "%s\t%g\t%.0f%%\t%s\t\n", n.Node, n.Cores, 100*n.Busy, shares)
+	}
+	if l := u.BusiestLink; l != nil {
+		display.Fprintf(w, "\nbusiest link: node %s %s %.1f MB, %.1f times the mean, at up to %.1f MB/s\n",
+			l.Node, l.Direction, float64(l.Bytes)/1e6, l.Ratio, float64(l.PeakRate)/1e6)
 	}
 	display.Fprintf(w, "\n%s\n", u.Summary)
 	return w.Flush()

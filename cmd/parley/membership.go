@@ -203,7 +203,7 @@ func (m *membership) printJoinInstructions(out io.Writer, terminal bool, address
 	display.Fprintf(out, `
 This cluster uses TLS and authentication. To add a node, run this on its machine, replacing HOST with that machine's address%s:
   %s=%s parley agent --bind %s --join %s%s
-That node has all roles. Add --roles trainer unless the cluster needs more parameter servers.
+That node has all roles. Keep at least --roles trainer,ps, so that its link takes a share of the parameter traffic.
 Commands need the admin token:
   %s=@%s parley status --cluster %s
 

@@ -185,6 +185,23 @@ func TestSubmitRefused(t *testing.T) {
 
 // TestForgotten: jobs that are over are remembered for a time, as long as their models have room,
 // and all that are not over.
+// TestUtilizationInTheList: the list of jobs has it for a job that has not ended, and for the latest others.
+func TestUtilizationInTheList(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		w.submit()
+		for range latestMeasured + 1 {
+			if _, err := w.jobs().Stop(t.Context(), &parleyv1.StopRequest{Job: w.submit()}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for i, j := range w.status("").GetJobs() {
+			if has := j.GetTiming() != nil; has != (i != 1) {
+				t.Errorf("job %d in the phase %s has its timing: %t", i, j.GetPhase(), has)
+			}
+		}
+	})
+}
+
 func TestForgotten(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		w.server.config.Keep = RetentionPolicy{Models: 100, For: 10 * time.Minute}

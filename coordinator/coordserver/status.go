@@ -81,6 +81,10 @@ func (s *Server) Watch(r *parleyv1.WatchRequest, stream grpc.ServerStreamingServ
 // omitted.
 const statusEvents = 40
 
+// The list of all jobs has the utilization of those that have not ended, and of the latestMeasured ones that were
+// submitted last. That of all retained jobs would make the list, and the metrics, grow with jobs times nodes.
+const latestMeasured = 10
+
 // Status returns the members, and one job or all.
 func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1.StatusReply, error) {
 	s.mu.Lock()
@@ -100,8 +104,14 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 			s.guardLocked(rec, func() { reply.Jobs[0].History = rec.history(now) })
 		}
 	} else {
-		for _, rec := range s.mu.jobs.all {
-			reply.Jobs = append(reply.Jobs, s.statusLocked(rec, now, false))
+		for i, rec := range s.mu.jobs.all {
+			status := s.statusLocked(rec, now, false)
+			if !rec.over || i >= len(s.mu.jobs.all)-latestMeasured {
+				s.guardLocked(rec, func() {
+					status.Timing = encodeTiming(coordinator.Timing{Utilization: rec.machine.Timing().Utilization})
+				})
+			}
+			reply.Jobs = append(reply.Jobs, status)
 		}
 	}
 	s.mu.jobs.addQueuePositions(s.nowLocked(), reply.GetJobs()...)

@@ -120,6 +120,9 @@ func cluster() *fakeNode {
 		Rows: 480, Loss: &loss, Seconds: 3, Pushed: 1 << 20, Pulled: 1 << 21, Restarts: 1, Warning: "a warning <b>",
 		Validation: &Score{Set: "holdout", Metric: "logloss", Value: 0.375},
 		Left:       9, Progress: new(0.25), Kind: "logistic", Method: "adagrad", Data: "/data/clicks.csv", Unsaved: 40, Interval: 30, Quarantined: 7}}
+	f.job.Utilization = json.RawMessage(`{"by_node": [{"node": "n1", "busy": 0.5},
+		{"node": "n2", "computing": 0.5, "transferring": 0.375, "waiting": 0.125}],
+		"busiest_link": {"node": "n2", "direction": "sent", "bytes": 900, "ratio_to_mean": 1.5, "peak_bytes_per_second": 70}}`)
 	failed := Job{ID: "k-2", Name: "k", Phase: "failed", Cause: "data.train.path: no such file: /<none>"}
 	queued := Job{ID: "l-3", Name: "l", Phase: "queued", Place: 1, Owner: "queue", Why: "waits for the running job to end"}
 	f.status = Status{Coordinator: "n1", CoordinatorsExpected: 3, CoordinatorsActive: 2, Jobs: []Job{failed, f.job, queued}, Members: []Member{

@@ -1,10 +1,8 @@
 package httpapi
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,7 +11,6 @@ import (
 	"parley/coordinator/report"
 	"parley/internal/artifact"
 	"parley/internal/job/kind"
-	"parley/internal/param"
 	"parley/internal/report/chart"
 )
 
@@ -186,39 +183,6 @@ func timeUnit(s float64) (name string, seconds float64) {
 	return "h", 3600
 }
 
-// Timeline returns the chart of the job's phases, and of what its nodes have done.
-func (p *jobView) Timeline() chart.HTML {
-	unit, size := timeUnit(p.Job.Seconds)
-	t, at := p.History.Timeline, func(d time.Duration) float64 { return min(d.Seconds(), p.Job.Seconds) / size }
-	c := chart.Lanes{End: p.Job.Seconds / size, Unit: unit, Title: "phase", Kinds: coordinator.Activities[:]}
-	for i, phase := range t.Phases {
-		if c.Spans = append(c.Spans, chart.Span{From: at(phase.At), To: c.End, Name: string(phase.Phase)}); i > 0 {
-			c.Spans[i-1].To = c.Spans[i].From
-		}
-	}
-	lanes := map[param.NodeID][]chart.Slice{}
-	for _, s := range t.Slices {
-		for node, activity := range s.Nodes {
-			slice := chart.Slice{From: at(s.From), To: at(s.To)}
-			for _, x := range activity {
-				slice.Amounts = append(slice.Amounts, float64(x))
-			}
-			lanes[node] = append(lanes[node], slice)
-		}
-	}
-	for _, node := range slices.Sorted(maps.Keys(lanes)) {
-		c.Lanes = append(c.Lanes, chart.Lane{Name: string(node), Slices: lanes[node]})
-	}
-	if len(t.Slices) < 3 { // too few to show a course over time
-		c.Lanes = nil
-	}
-	var note chart.HTML
-	if len(c.Lanes) == coordinator.TimelineNodes {
-		note = chart.Text(fmt.Sprintf("The %d nodes that wait least.", len(c.Lanes)))
-	}
-	return chart.Card("Timeline", c.HTML(), note)
-}
-
 // completeSlices returns the slices of the timeline that are of training. The last one is left out, since
 // it may be shorter than the time between two heartbeats, or reach into the evaluation.
 func (p *jobView) completeSlices() []coordinator.TimeSlice {
@@ -265,85 +229,4 @@ func (p *jobView) throughput() chart.HTML {
 		return ""
 	}
 	return chart.Card("Throughput", chart.XY{X: p.timeAxis(), Y: chart.Axis{Label: "rows per second", Max: 1}, Series: []chart.Series{{Points: points}}}.HTML())
-}
-
-// stepAdvice says why a step of a round takes long.
-var stepAdvice = map[string]string{
-	"read":    "reading rows: the data is remote or parsed again, or workers outnumber cores",
-	"compute": "computing: the model or batch is large, or the processor is slow or busy",
-	"push":    "pushing updates: the network or the servers are slow, or the batch is small",
-	"wait":    "waiting for other workers and for the servers: workers may outnumber cores",
-	"pull":    "pulling parameters: there are many, or the network is slow",
-}
-
-// Diagnosis says who is slow and why, or "" before the first round.
-func (p *jobView) Diagnosis() string {
-	if p.keepsUp() {
-		return "Training is not the bottleneck: it has kept up with the rows that were read from the stream."
-	}
-	if s := p.History.Timing.Straggler(); s != nil && s.Excess != "" {
-		return fmt.Sprintf("Worker %d on node %s is the straggler: the others spend %s of each round waiting for it. Its extra time goes into %s.", s.Worker, s.Node, percent(s.Share), stepAdvice[s.Excess])
-	}
-	var sum coordinator.Activity
-	for _, w := range p.History.Timing.Workers {
-		sum = sum.Plus(coordinator.ActivityOf(w.Spent))
-	}
-	if sum.Total() == 0 {
-		return ""
-	}
-	largest := slices.Index(sum[:], slices.Max(sum[:]))
-	return fmt.Sprintf("No worker holds up the others. %s of the time goes into %s.", percent(float64(sum[largest])/float64(sum.Total())), stepAdvice[coordinator.Activities[largest]])
-}
-
-// keepsUp reports whether a stream job is limited by its source. The breakdown of a round's time then says nothing
-// about a bottleneck.
-func (p *jobView) keepsUp() bool {
-	s := p.Job.StreamState()
-	if s == nil {
-		return false
-	}
-	var busiest time.Duration
-	for _, w := range p.History.Timing.Workers {
-		busiest = max(busiest, w.Spent.Total())
-	}
-	const backlog = 10_000 // rows; a smaller backlog clears almost at once
-	return p.Job.isIdleStream() || s.Pending < backlog && busiest.Seconds() < p.Job.Seconds/10
-}
-
-// jobNode is a node that works on a job, or has.
-type jobNode struct {
-	Node            string
-	Workers, Ranges int
-	Shares          []float64 // of the steps of a round; nil without rounds
-	Straggler       bool
-}
-
-// nodesOf returns the nodes of a job, those that wait least first.
-func nodesOf(id string, timing coordinator.Timing, members []Member) (list []jobNode) {
-	nodes, sums := map[param.NodeID]jobNode{}, map[param.NodeID]coordinator.Activity{}
-	for _, w := range timing.Workers {
-		if w.Node != "" {
-			nodes[w.Node], sums[w.Node] = jobNode{Workers: nodes[w.Node].Workers + 1}, sums[w.Node].Plus(coordinator.ActivityOf(w.Spent))
-		}
-	}
-	ofJob := func(held []string) int {
-		return len(slices.DeleteFunc(slices.Clone(held), func(h string) bool { return !strings.HasPrefix(h, id+"/") }))
-	}
-	for _, m := range members {
-		node := param.NodeID(m.Node)
-		if n := (jobNode{Workers: cmp.Or(nodes[node].Workers, ofJob(m.Workers)), Ranges: ofJob(m.Ranges)}); n.Workers+n.Ranges > 0 {
-			sum := sums[node] // a node without timings is listed too
-			nodes[node], sums[node] = n, sum
-		}
-	}
-	straggler := timing.Straggler()
-	for _, node := range coordinator.ByWaiting(sums) {
-		n, sum := nodes[node], sums[node]
-		n.Node, n.Straggler = string(node), straggler != nil && straggler.Excess != "" && straggler.Node == node
-		for step := 0; step < len(stepAdvice) && sum.Total() > 0; step++ {
-			n.Shares = append(n.Shares, float64(sum[step])/float64(sum.Total()))
-		}
-		list = append(list, n)
-	}
-	return list
 }

@@ -225,6 +225,7 @@ func collectJobs(list []Job, out chan<- prometheus.Metric) {
 			out <- prometheus.MustNewConstMetric(validationDesc, prometheus.GaugeValue, v.Value, j.ID, v.Set, v.Metric)
 		}
 		collectStream(j, out)
+		collectUtilization(j, out)
 		if j.Owner == "" || j.Over() {
 			continue
 		}

@@ -126,17 +126,23 @@ func TestJobCharts(t *testing.T) {
 		h.Add(artifact.Event{Kind: "epoch", Epoch: &i, Metrics: artifact.MetricValues{"loss": 1 / float64(i), "tolerance_ratio": math.Pow10(9 - i)}}, true)
 		h.Add(artifact.Event{Kind: "checkpoint", Message: fmt.Sprint("checkpoint at round ", i)}, false)
 		at := time.Duration(i) * time.Second / 3
-		h.Timeline.Slices = append(h.Timeline.Slices, coordinator.TimeSlice{From: at - time.Second/3, To: at, Rows: 100, Nodes: map[param.NodeID]coordinator.Activity{"n1": {1: 1, 3: 9}, "n2": {1: 10}}})
+		h.Timeline.Slices = append(h.Timeline.Slices, coordinator.TimeSlice{From: at - time.Second/3, To: at, Rows: 100})
 	}
+	h.Timeline.Lanes = coordinator.Lanes{Step: time.Second, Omitted: 3, Nodes: []coordinator.Lane{
+		{Node: "n1", First: 1, Percents: [][2]int{{10, 30}, {10, 0}}}, {Node: "n2", Percents: [][2]int{{100, 0}}}}}
 	h.Timeline.Phases = []coordinator.PhaseStart{{Phase: "profiling"}, {Phase: "training", At: time.Second}}
 	h.Timing.Workers = []coordinator.WorkerTiming{{Node: "n1", Spent: param.WorkerTime{Rounds: 9, Compute: time.Second, Wait: 9 * time.Second}},
 		{Worker: 1, Node: "n2", Spent: param.WorkerTime{Rounds: 9, Compute: 10 * time.Second}}}
 	load := artifact.Load{Seconds: 3, BusyCores: 2.2, Cores: 4, BusyNodes: 1.1, Nodes: 2}
 	h.Timing.Utilization = &artifact.Utilization{Load: load, From: 7, Summary: "Node n2 limited the job.",
-		Phases: []artifact.PhaseLoad{{Phase: "training", Load: load}}, ByNode: []artifact.NodeUse{{Node: "n2", Cores: 2, Busy: 0.97, Sent: 5e6}}}
+		Phases: []artifact.PhaseLoad{{Phase: "training", Load: load}}, ByNode: []artifact.NodeUse{{Node: "n2", Cores: 2, Busy: 0.97, Sent: 5e6},
+			{Node: "n1", Cores: 2, TimeShares: &artifact.TimeShares{Computing: 0.11, Transferring: 0.22, Waiting: 0.67}}},
+		BusiestLink: &artifact.LinkUse{Node: "n2", Direction: "sent", Bytes: 5e6, Ratio: 2, PeakRate: 3e6}}
 	f.job.History, _ = json.Marshal(h)
 	text := ask(f.handler(), "GET", "/jobs/j-1", "").Body.String()
 	checkText(t, text, "Node n2 limited the job.", "2.2 of 4.0", "1.1 of 2.0", "97%", "took over after 7")
+	checkText(t, text, `11%</td><td class="number">22%</td><td class="number">67%`, "The 2 of 5 nodes",
+		"<code>n2</code> sent 5 MB, 2.0 times the mean, at up to 3 MB/s", `d="M333 90V60H667V90z"><title>transferring`)
 	checkText(t, text, "<figcaption>Training loss", "<figcaption>Convergence", ">1e8</text>", "last accepted step", "!Progressive loss", "300 per second", "<figcaption>Throughput",
 		"Worker 1 on node n2 is the straggler: the others spend 90% of each round waiting for it. Its extra time goes into computing", `Activity of n1`, `title="training: 2 s"`, "9 ×", "!round 1<", "!NaN")
 	if n := strings.Count(text, "<figure>"); n != 4 {

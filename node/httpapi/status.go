@@ -119,6 +119,8 @@ type Job struct {
 	Validation *Score `json:"validation,omitempty"`
 	// File is the job as the user gave it, where one job is asked for and the coordinator has it.
 	File string `json:"-"`
+	// Utilization is artifact.Utilization as JSON. In a list, only the jobs that run and the latest others have it.
+	Utilization json.RawMessage `json:"-"`
 	// History is report.History as JSON, where one job is asked for and the coordinator's release has it.
 	History   json.RawMessage `json:"-"`
 	Submitted time.Time       `json:"submitted"`

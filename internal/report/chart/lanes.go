@@ -6,7 +6,7 @@ type Lanes struct {
 	Unit  string  // of the axis
 	Title string  // of the spans
 	Spans []Span
-	Kinds []string // of activities, up to 6; the fourth is drawn as idle
+	Kinds []string // of activities, up to 3; the third is drawn as idle
 	Lanes []Lane
 }
 
@@ -28,13 +28,20 @@ type Slice struct {
 	Amounts  []float64
 }
 
+// More than fewLanes lanes are drawn thin, so that they can be compared without scrolling.
+const fewLanes = 16
+
 // HTML draws the timeline, or returns nothing without spans.
 func (c Lanes) HTML() HTML {
 	if len(c.Spans) == 0 || !(c.End > 0) {
 		return ""
 	}
 	var b builder
-	b.printf(`<div class="lanes"><span>%s</span><div class="spans">`, c.Title)
+	class := "lanes"
+	if len(c.Lanes) > fewLanes {
+		class = "lanes thin"
+	}
+	b.printf(`<div class="%s"><span>%s</span><div class="spans">`, class, c.Title)
 	for _, s := range c.Spans {
 		b.printf(`<span style="--from:%.4f;--share:%.4f" title="%s: %.3g %s"><b>%[3]s</b></span>`, s.From/c.End, (s.To-s.From)/c.End, s.Name, s.To-s.From, c.Unit)
 	}

@@ -1,0 +1,105 @@
+package coordinator
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/internal/param"
+)
+
+// phaseAdvice says what a user can do about a phase that leaves cores idle.
+var phaseAdvice = map[Phase]string{
+	Scanning:   "store the data as Parquet or as more files, on fast storage",
+	Fitting:    "parts of it run on one node, so faster cores help more than further nodes",
+	Preparing:  "check the speed of the storage that has the data and the checkpoints",
+	Training:   "the job has too few workers or too little work in a round, so use fewer nodes or cores, or raise run.workers",
+	Recovering: "the job's events name the failures, and run.replicas: 2 avoids rollbacks",
+	Scoring:    "store the data as Parquet or as more files, and check the speed of the output's storage",
+	Evaluating: "evaluate fewer rows, or use fewer nodes or cores",
+	Saving:     "one node writes the model, so give the coordinator a faster disk and link",
+}
+
+// The advice is about the busiest link alone if it carries unevenLink times the mean and its node's ranges can be spread,
+// or else overloadedLink times the mean.
+const unevenLink, overloadedLink = 1.5, 2.5
+
+// explainPhase describes a phase that has left a share of the trainers' cores idle, for want of parallel work.
+func (d *diagnosis) explainPhase(phase int, idle float64) string {
+	advice, threads := phaseAdvice[workPhases[phase]], 0.0
+	for _, p := range d.all { // one thread can use up a quota below one core
+		threads += float64(p.share(phase) * max(1, p.Cores))
+	}
+	switch {
+	case threads < nearlyBusy && len(d.all) == 1: // serial work would have kept one thread running
+		advice = "often the process did not compute at all, so check the storage and other programs on this machine"
+	case threads < nearlyBusy:
+		advice = "often no node computed at all, so check the network, the storage and other programs on these machines"
+	case phase == trainingPhase && !d.job.Method().FullBatch():
+		advice += " or run.batch"
+	}
+	if node, busy, others := d.busiestNode(phase); busy >= nearlyBusy && busy-others >= clearLead {
+		advice = fmt.Sprintf("node %s worked %.0f%% of that time; %s", node, 100*busy, advice)
+	}
+	return fmt.Sprintf("it took %.0f%% of the time and left %.0f%% of the trainers' cores idle; %s",
+		100*d.clock[phase]/d.clock.in(allPhases), 100*idle, advice)
+}
+
+// explainRoundTrips describes rounds that are slow although the links carry little.
+func (d *diagnosis) explainRoundTrips() string {
+	advice := "use fewer nodes, or nodes that are closer to each other"
+	if !d.job.Method().FullBatch() {
+		advice = "raise run.batch for fewer rounds, or " + advice
+	}
+	return fmt.Sprintf("in training every trainer spent at least %.0f%% of the time on the round trips of pulls and pushes; %s",
+		100*d.exchanging(), advice)
+}
+
+// explainLinks describes links that have held up the job for some seconds of each phase.
+func (d *diagnosis) explainLinks(seconds phaseSeconds) string {
+	phase, l := seconds.largest(), d.link
+	text := fmt.Sprintf("transfers held it up for %.0f%% of the time, most of all in the %s phase, "+
+		"and the busiest node, %s, %s %.1f times the mean, at up to %.0f Mbit/s",
+		100*seconds.in(allPhases)/d.clock.in(allPhases), workPhases[phase], l.Node, l.Direction, l.Ratio,
+		float64(l.PeakRate)*8/1e6)
+	advice := "use faster links"
+	if spread := d.spreadRanges(param.NodeID(l.Node)); spread != "" && l.Ratio >= unevenLink && phase == trainingPhase {
+		advice = spread
+	} else if l.Ratio >= overloadedLink {
+		advice = "give that node a faster link"
+	}
+	switch {
+	case workPhases[phase] == Scanning || workPhases[phase] == Scoring:
+		advice += ", or keep the data in compressed files on the nodes' own disks"
+	case phase == trainingPhase && !d.job.Method().FullBatch():
+		advice += ", or raise run.batch for fewer rounds"
+	}
+	return text + "; " + advice
+}
+
+// spreadRanges says how to spread a node's parameters over more servers, or returns "" if that is not possible.
+func (d *diagnosis) spreadRanges(node param.NodeID) string {
+	var servers, trainers int
+	for _, p := range d.all {
+		if p.Server {
+			servers++
+		}
+		if p.Trainer {
+			trainers++
+		}
+	}
+	holders := slices.Compact(slices.Sorted(slices.Values(d.ranges.servers)))
+	ranges, limit, method := len(d.ranges.servers), d.placement.bounds.Servers, d.job.Method()
+	divisible := method.Name != "irls" // that method has all parameters in one range
+	switch {
+	case !slices.Contains(holders, node) || len(holders) >= trainers:
+	case limit > 0 && limit <= len(holders):
+		return "raise the job's limit on servers (run.max_servers)"
+	case servers <= len(holders) && (ranges > servers || divisible && method.FullBatch() && d.job.AutoRanges):
+		return "give the trainers the role ps too, so that they share the parameters"
+	case servers <= len(holders) && divisible:
+		return fmt.Sprintf("give the trainers the role ps too, and set run.ranges to %d", trainers)
+	case ranges < min(servers, trainers) && divisible:
+		return fmt.Sprintf("set run.ranges to %d, so that more servers share the parameters", min(servers, trainers))
+	}
+	return ""
+}

@@ -1,0 +1,99 @@
+package coordinator
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"parley/internal/param"
+)
+
+// Lanes says how the nodes have divided their time in each interval of a job, over all its phases.
+type Lanes struct {
+	Step    time.Duration // the length of an interval; the first one begins with the job
+	Nodes   []Lane        // by name
+	Omitted int           `json:",omitempty"` // the nodes beyond maxLanes, which are those that have waited most
+}
+
+// Lane has the intervals in which a node was a member.
+type Lane struct {
+	Node     param.NodeID
+	First    int      `json:",omitempty"` // the number of its first interval
+	Percents [][2]int // computing and transferring, as in artifact.TimeShares; the rest is waiting
+}
+
+// The bounds of Lanes. There are enough lanes for 64 nodes and their coordinators.
+const maxLanes, maxIntervals = 70, 64
+
+// usageCourse is the usage of a process over the time of a job. Its intervals double in length when the job outgrows them.
+type usageCourse struct {
+	merges    int
+	intervals []usage
+}
+
+func (c *usageCourse) step() time.Duration { return firstSlice << c.merges }
+
+// cover merges intervals until maxIntervals of them reach to a time of the job.
+func (c *usageCourse) cover(end time.Duration) {
+	for ; end/maxIntervals > c.step(); c.merges++ {
+		merged := make([]usage, (len(c.intervals)+1)/2)
+		for i, u := range c.intervals {
+			merged[i/2].add(u, 1)
+		}
+		c.intervals = merged
+	}
+}
+
+// add spreads the usage between two times of the job over the intervals. rate is per second.
+func (c *usageCourse) add(rate usage, from, to time.Duration) {
+	c.cover(to)
+	for step := c.step(); from < to && from/step < maxIntervals; {
+		i := int(from / step)
+		for len(c.intervals) <= i {
+			c.intervals = append(c.intervals, usage{})
+		}
+		end := min(to, time.Duration(i+1)*step)
+		c.intervals[i].add(rate, (end - from).Seconds())
+		from = end
+	}
+}
+
+// at returns the usage in an interval.
+func (c *usageCourse) at(interval int) usage {
+	if interval >= len(c.intervals) {
+		return usage{}
+	}
+	return c.intervals[interval]
+}
+
+// lanes returns the lanes of the processes that this coordinator has measured.
+func (m *Machine) lanes() (l Lanes) {
+	all, now := m.measuredProcesses()
+	for i := range all {
+		all[i].course.cover(elapsed(m.begun(), now))
+		l.Step, l.Nodes = all[i].course.step(), append(l.Nodes, Lane{Node: all[i].Node})
+	}
+	working := map[param.NodeID]float64{} // seconds
+	for interval := range maxIntervals {
+		for i, split := range splitTime(all, func(p *processUse) usage { return p.course.at(interval) }, 0) {
+			lane := &l.Nodes[i]
+			if split.present == 0 {
+				continue
+			}
+			if lane.Percents == nil {
+				lane.First = interval
+			}
+			percent := func(seconds float64) int { return int(math.Round(100 * seconds / split.present)) }
+			computing := percent(split.computing)
+			lane.Percents = append(lane.Percents, [2]int{computing, min(percent(split.transferring), 100-computing)})
+			working[lane.Node] += split.computing + split.transferring
+		}
+	}
+	if len(l.Nodes) > maxLanes {
+		slices.SortStableFunc(l.Nodes, func(a, b Lane) int { return cmp.Compare(working[b.Node], working[a.Node]) })
+		l.Nodes, l.Omitted = slices.Clone(l.Nodes[:maxLanes]), len(l.Nodes)-maxLanes
+		slices.SortFunc(l.Nodes, func(a, b Lane) int { return cmp.Compare(a.Node, b.Node) })
+	}
+	return l
+}

@@ -1,0 +1,139 @@
+package coordinator
+
+import (
+	"time"
+
+	"parley/internal/artifact"
+)
+
+// usage is what a process has used in a span of time: a phase, or an interval of the timeline.
+type usage struct {
+	present float64 // seconds as a member of the job
+	busy    float64 // seconds of processor time
+	// contended has the core seconds that the process has not used, while its machine had no idle cores either: other
+	// programs had them.
+	contended float64
+	// bytes are those of the link's busier direction, without those that it has carried while the cores were busy.
+	bytes float64
+}
+
+// add adds o, multiplied by a factor.
+func (u *usage) add(o usage, factor float64) {
+	u.present += float64(factor * o.present)
+	u.busy += float64(factor * o.busy)
+	u.contended += float64(factor * o.contended)
+	u.bytes += float64(factor * o.bytes)
+}
+
+// linkMeter measures the traffic of a process's network interface. Its arrays are indexed like directions.
+type linkMeter struct {
+	bytes [2]int64   // while the job was at work
+	peak  [2]float64 // the most bytes per second in a window
+	since Counters   // at the start of the current window
+}
+
+var directions = [2]string{"sent", "received"}
+
+const (
+	// peakWindow spans two heartbeats. In a shorter one, the burst that a rate limiter allows would pass for its rate.
+	peakWindow = 450 * time.Millisecond
+	// No interface reports the speed that a network really allows, so a link is taken to be as fast as its peak. One
+	// that has carried little would then always seem busy. It is therefore taken to carry at least minLinkSpeed bytes
+	// per second, and at least the peak of the job's fastest link divided by maxLinkSpread.
+	minLinkSpeed, maxLinkSpread = 500e3, 10
+)
+
+// bytesSince returns the bytes in each direction since an earlier reading.
+func (c Counters) bytesSince(last Counters) [2]int64 {
+	return [2]int64{max(0, c.Sent-last.Sent), max(0, c.Received-last.Received)}
+}
+
+// timeSince returns the time since an earlier reading, by the node's clock if it has sent that.
+func (c Counters) timeSince(last Counters) time.Duration {
+	if c.Uptime == 0 {
+		return c.At.Sub(last.At)
+	}
+	return c.Uptime - last.Uptime
+}
+
+// notePeak closes the current window if it is long enough.
+func (l *linkMeter) notePeak(c Counters) {
+	if window := c.timeSince(l.since); window >= peakWindow {
+		for i, bytes := range c.bytesSince(l.since) {
+			l.peak[i] = max(l.peak[i], float64(bytes)/window.Seconds())
+		}
+		l.since = c
+	}
+}
+
+// speed returns the bytes per second that the link has been seen to carry, but at least minLinkSpeed.
+func (l *linkMeter) speed() float64 { return max(l.peak[0], l.peak[1], minLinkSpeed) }
+
+// timeSplit divides the seconds that a process was a member in a span of time. The rest of them is waiting.
+type timeSplit struct{ present, computing, transferring float64 }
+
+// add adds the seconds of another span.
+func (t *timeSplit) add(o timeSplit) {
+	t.present += o.present
+	t.computing += o.computing
+	t.transferring += o.transferring
+}
+
+// shares returns the three shares, which add up to 1 although they are rounded.
+func (t timeSplit) shares() *artifact.TimeShares {
+	computing := rounded(t.computing / t.present)
+	transferring := min(rounded(t.transferring/t.present), rounded(1-computing))
+	return &artifact.TimeShares{Computing: computing, Transferring: transferring,
+		Waiting: rounded(max(0, 1-computing-transferring))}
+}
+
+// splitTime divides the time of each process in one span, whose usage it gets from a function.
+//
+// A process computes by the share of its cores that it keeps busy. It transfers for as long as its link needs for the
+// bytes that computing has not hidden. On a fast network, a steady flow of small messages is its own peak, and would
+// seem to fill the link. But while the busiest node computes, the others wait for it and not for the network, so
+// transferring is limited to the rest of the span. That node is known to have computed for at least minBusiest of it.
+func splitTime(all []processUse, usageOf func(*processUse) usage, minBusiest float64) []timeSplit {
+	splits := make([]timeSplit, len(all))
+	var length, busiest, fastest float64
+	for i := range all {
+		u := usageOf(&all[i])
+		splits[i] = timeSplit{present: u.present, computing: min(u.present, u.busy/all[i].Cores)}
+		length, busiest = max(length, u.present), max(busiest, splits[i].computing)
+		fastest = max(fastest, all[i].link.speed())
+	}
+	exposed := length - max(busiest, float64(minBusiest*length))
+	for i := range all {
+		s, speed := &splits[i], max(all[i].link.speed(), fastest/maxLinkSpread)
+		s.transferring = min(usageOf(&all[i]).bytes/speed, s.present-s.computing, exposed)
+	}
+	return splits
+}
+
+// busiestLink returns the link and direction with the most bytes, or nil if no trainer or server has moved any.
+func busiestLink(all []processUse) *artifact.LinkUse {
+	var top *processUse
+	var direction int
+	var sums [2]float64
+	nodes := 0.0
+	for i := range all {
+		p := &all[i]
+		for d, bytes := range p.link.bytes {
+			if top == nil || bytes > top.link.bytes[direction] {
+				top, direction = p, d
+			}
+			if p.works() {
+				sums[d] += float64(bytes)
+			}
+		}
+		if p.works() {
+			nodes++
+		}
+	}
+	if sums[direction] == 0 {
+		return nil
+	}
+	bytes := top.link.bytes[direction]
+	return &artifact.LinkUse{Node: string(top.Node), Direction: directions[direction], Bytes: bytes,
+		Ratio: rounded(float64(bytes) * nodes / sums[direction]), PeakRate: int64(top.link.peak[direction])}
+}
