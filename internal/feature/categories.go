@@ -110,24 +110,35 @@ func (d *categoryCounts) byPartition() (runs [CategoryPartitions][]dictionary.St
 // mostFrequent returns up to top of the eligible categories with their counts, in the order of stats.MostFrequent.
 func (d *categoryCounts) mostFrequent(top int, eligible func(name []byte) bool) (names []string, counts []int64) {
 	var candidates dictionary.List
+	least := int64(0) // the count of the last name, once there are enough
 	truncate := func() {
 		before := counts
 		names, counts = nil, nil
 		for _, id := range stats.MostFrequent(len(before), top, func(id int) int64 { return before[id] }, candidates.Key) {
 			names, counts = append(names, string(candidates.Key(id))), append(counts, before[id])
 		}
-		candidates = dictionary.ListOf(names)
+		if candidates = dictionary.ListOf(names); len(names) == top {
+			least = counts[top-1]
+		}
 	}
-	for name, n := range d.all {
+	offer := func(name []byte, n int64) {
 		last := len(names) - 1
 		beaten := len(names) == top && (n < counts[last] || n == counts[last] && string(name) > names[last])
 		if beaten || !eligible(name) {
-			continue
+			return
 		}
 		candidates.Append(name)
 		counts = append(counts, n)
-		if len(counts) == 8*top {
+		if len(counts) == 4*top {
 			truncate()
+		}
+	}
+	for id, n := range d.byID {
+		offer(d.names.Key(id), n)
+	}
+	for _, run := range d.runs {
+		for name, n := range run.AtLeast(&least) {
+			offer(name, n)
 		}
 	}
 	truncate()

@@ -3,7 +3,10 @@ package dictionary
 import (
 	"bytes"
 	"encoding/binary"
+	"iter"
 	"math"
+	"math/bits"
+	"slices"
 )
 
 // Run has distinct keys in bytewise order, each with a count. It is read in sequence and in place, so it takes as little
@@ -73,6 +76,15 @@ func (r Run) All(yield func(key []byte, count int64) bool) {
 	}
 }
 
+// AtLeast is like All, but skips the keys whose count is below *least, which the caller may raise as it goes.
+func (r Run) AtLeast(least *int64) iter.Seq2[[]byte, int64] {
+	return func(yield func([]byte, int64) bool) {
+		c := cursor{run: r}
+		for c.next() && (c.count < *least || yield(c.key, c.count)) {
+		}
+	}
+}
+
 // cursor reads a Run.
 type cursor struct {
 	run   Run
@@ -103,8 +115,12 @@ func (c *cursor) next() bool {
 	if c.at > 0 && (size == 0 || shared < before && rest[0] <= c.key[shared]) { // the keys do not ascend
 		return false
 	}
-	c.key = c.key[:shared]
-	c.key = append(c.key, rest[:size]...)
+	if end := shared + size; size <= 16 && len(rest) >= 16 && int(shared)+16 <= cap(c.key) { // a move of fixed size needs no call
+		*(*[16]byte)(c.key[shared : shared+16]) = [16]byte(rest)
+		c.key = c.key[:end]
+	} else {
+		c.key = append(slices.Grow(c.key[:shared], int(size)+16), rest[:size]...)
+	}
 	c.count, c.at = int64(head[2]), len(c.run)-len(rest)+int(size)
 	return true
 }
@@ -112,70 +128,83 @@ func (c *cursor) next() bool {
 // Merger reads Runs that have no key in common as one sorted sequence. It is not safe for concurrent use.
 type Merger struct {
 	inputs []mergeInput
-	// winners is a tournament tree with its root at 1. A node has the input with the least key among its leaves, and
-	// the leaf of input i is at len(inputs)+i.
-	winners []int32
-	owners  []StoredRun // they keep the memory of the inputs mapped
+	// losers is a tournament tree with its root at 1, in which the leaf of input i is at len(inputs)+i. A node has the input
+	// that has lost the match there, and element 0 has the winner: the input with the least key.
+	losers []contender
+	owners []StoredRun // they keep the memory of the inputs mapped
 }
 
 type mergeInput struct {
 	cursor
-	prefix uint64 // the first bytes of the key, which decide most comparisons
-	done   bool
+	done bool
 }
 
-func (in *mergeInput) advance() {
-	in.done, in.prefix = !in.next(), math.MaxUint64
-	if !in.done {
-		var first [8]byte
-		copy(first[:], in.key)
-		in.prefix = binary.BigEndian.Uint64(first[:])
+// contender is an input with the first bytes of its key, which decide most matches without reading the input.
+type contender struct {
+	prefix uint64
+	input  int
+}
+
+// advance moves an input to its next key.
+func (m *Merger) advance(input int) contender {
+	in := &m.inputs[input]
+	if in.done = !in.next(); in.done {
+		return contender{math.MaxUint64, input}
 	}
+	unused := 8 * uint(8-min(8, len(in.key))) // cursor.next leaves room for eight bytes
+	return contender{binary.BigEndian.Uint64(in.key[:8]) >> unused << unused, input}
 }
 
 // NewMerger returns a Merger that is at the least key of one or more runs.
 func NewMerger(runs []Run) *Merger {
 	n := len(runs)
-	m := &Merger{inputs: make([]mergeInput, n), winners: make([]int32, 2*n)}
+	m, winners := &Merger{inputs: make([]mergeInput, n), losers: make([]contender, n)}, make([]contender, 2*n)
 	for i, r := range runs {
-		m.inputs[i].run, m.winners[n+i] = r, int32(i)
-		m.inputs[i].advance()
+		m.inputs[i].run = r
+		winners[n+i] = m.advance(i)
 	}
 	for node := n - 1; node > 0; node-- {
-		m.winners[node] = m.lesser(m.winners[2*node], m.winners[2*node+1])
+		a, b := winners[2*node], winners[2*node+1]
+		if b.prefix < a.prefix || b.prefix == a.prefix && m.winsTie(b.input, a.input) {
+			a, b = b, a
+		}
+		winners[node], m.losers[node] = a, b
 	}
+	m.losers[0] = winners[1]
 	return m
 }
 
-// lesser returns the one of two inputs whose key comes first.
-func (m *Merger) lesser(i, j int32) int32 {
+// winsTie reports whether the key of input i comes before that of input j, which has the same prefix.
+func (m *Merger) winsTie(i, j int) bool {
 	a, b := &m.inputs[i], &m.inputs[j]
-	if a.prefix == b.prefix && (a.done || !b.done && bytes.Compare(b.key, a.key) < 0) {
-		return j
-	}
-	if b.prefix < a.prefix {
-		i = j
-	}
-	return i
+	return b.done || !a.done && bytes.Compare(a.key, b.key) < 0
 }
 
 // Valid reports whether m is at a key, and not past the last one.
-func (m *Merger) Valid() bool { return !m.inputs[m.winners[1]].done }
+func (m *Merger) Valid() bool { return !m.inputs[m.losers[0].input].done }
 
 // Key returns the current key, which is valid until Next.
-func (m *Merger) Key() []byte { return m.inputs[m.winners[1]].key }
+func (m *Merger) Key() []byte { return m.inputs[m.losers[0].input].key }
 
 // Count returns the count of the current key.
-func (m *Merger) Count() int64 { return m.inputs[m.winners[1]].count }
+func (m *Merger) Count() int64 { return m.inputs[m.losers[0].input].count }
 
 // Next moves to the next key.
 func (m *Merger) Next() {
-	winner := m.winners[1]
-	m.inputs[winner].advance()
-	for node := len(m.inputs) + int(winner); node > 1; node /= 2 {
-		winner = m.lesser(winner, m.winners[node^1])
-		m.winners[node/2] = winner
+	losers := m.losers
+	winner := m.advance(losers[0].input)
+	for node := (len(losers) + winner.input) / 2; node > 0; node /= 2 {
+		other := losers[node]
+		// The result of a match cannot be predicted, so the contenders are swapped by a mask instead of a branch.
+		_, loses := bits.Sub64(other.prefix, winner.prefix, 0)
+		if other.prefix == winner.prefix && m.winsTie(other.input, winner.input) {
+			loses = 1
+		}
+		prefixes, inputs := (other.prefix^winner.prefix)&-loses, (other.input^winner.input)&-int(loses)
+		losers[node] = contender{other.prefix ^ prefixes, other.input ^ inputs}
+		winner = contender{winner.prefix ^ prefixes, winner.input ^ inputs}
 	}
+	losers[0] = winner
 }
 
 // SkipTo moves forward to the first key that is not less than key, and reports whether they are equal.
