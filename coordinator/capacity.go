@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"cmp"
+	"math/bits"
 	"slices"
 
 	"parley/internal/param"
@@ -33,27 +34,52 @@ func (ms memberList) capacityOf(node param.NodeID) capacity {
 // sharesOf divides units among nodes so that the last one finishes as early as possible. A node that would only delay
 // the others gets none. Where nodes would do equally well, those with fewer units come first, and then the earlier ones.
 //
-// If teams is set, the shares are multiples of the largest power of two that leaves no further node idle and takes at
-// most 5% longer. A trainer sends one sum for each aligned group of workers (param.WorkerTeam), so such shares need
-// fewer messages.
-func sharesOf(nodes []capacity, units int, teams bool) []int {
-	const maxDelay = 1.05
-	shares := deal(nodes, units, 1)
-	finest, idle := makespan(nodes, shares), countOf(shares, 0)
-	for grain := 2; teams && units > 0 && units%grain == 0; grain *= 2 {
+// A trainer sends one sum for each aligned group of its workers (param.WorkerTeam), which takes as long as computing
+// teamCost workers. Shares that are multiples of a power of two have fewer teams, so they may be faster although they are
+// less even. They never leave a further node idle. teamCost is 0 if the units have no teams.
+func sharesOf(nodes []capacity, units int, teamCost float64) []int {
+	best := deal(nodes, units, 1)
+	least, idle := timeWithTeams(nodes, best, teamCost), countOf(best, 0)
+	for grain := 2; teamCost > 0 && units > 0 && units%grain == 0; grain *= 2 {
 		coarse := deal(nodes, units, grain)
-		if makespan(nodes, coarse) > maxDelay*finest || countOf(coarse, 0) > idle {
+		if countOf(coarse, 0) > idle {
 			break
 		}
-		shares = coarse
+		if took := timeWithTeams(nodes, coarse, teamCost); took < least || areEqual(nodes) && sendsTooMuch(best, units, teamCost) {
+			best, least = coarse, took
+		}
 	}
-	return shares
+	return best
+}
+
+// timeWithTeams returns when the last node has computed its share and sent its sums. A share has a team for each bit
+// of its size. A node's link is taken to follow its cores, but not their speed.
+func timeWithTeams(nodes []capacity, shares []int, teamCost float64) (longest float64) {
+	for i, c := range nodes {
+		longest = max(longest, c.time(shares[i])+teamCost*float64(bits.OnesCount(uint(shares[i])))/c.cores)
+	}
+	return longest
+}
+
+func areEqual(nodes []capacity) bool {
+	return !slices.ContainsFunc(nodes, func(c capacity) bool { return c != nodes[0] })
+}
+
+// sendsTooMuch reports whether equal nodes would move more bytes with these shares than the next power of two of nodes, each
+// of which pulls and pushes once. That does not matter while a team's bytes take a tiny part of a node's time.
+func sendsTooMuch(shares []int, units int, teamCost float64) bool {
+	const negligible = 0.02
+	messages := len(shares)
+	for _, share := range shares {
+		messages += bits.OnesCount(uint(share))
+	}
+	return messages > 2<<bits.Len(uint(len(shares)-1)) && teamCost > negligible*float64(units)/float64(len(shares))
 }
 
 // deal gives out grain units at a time, each time to the node that would finish them first.
 func deal(nodes []capacity, units, grain int) []int {
 	shares := make([]int, len(nodes))
-	if !slices.ContainsFunc(nodes, func(c capacity) bool { return c != nodes[0] }) { // the usual case needs no search
+	if areEqual(nodes) { // the usual case needs no search
 		for i := range shares {
 			shares[i] = (units/grain + len(nodes) - 1 - i) / len(nodes) * grain
 		}

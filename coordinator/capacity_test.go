@@ -1,7 +1,10 @@
 package coordinator
 
 import (
+	"fmt"
+	"maps"
 	"math"
+	"math/bits"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -31,8 +34,8 @@ func TestSharesFinishEarliest(t *testing.T) {
 		for i := range nodes {
 			nodes[i] = capacity{cores: []float64{0.1, 0.45, 1, 1, 4}[g.IntN(5)], speed: []float64{1, 1, 0.2}[g.IntN(3)]}
 		}
-		for teams, slack := range map[bool]float64{false: 1, true: 1.05} {
-			shares, sum := sharesOf(nodes, units, teams), 0
+		for teamCost, slack := range map[float64]float64{0: 1, 0.001: 1.05} {
+			shares, sum := sharesOf(nodes, units, teamCost), 0
 			for _, n := range shares {
 				sum += n
 			}
@@ -57,15 +60,59 @@ func TestShares(t *testing.T) {
 		want  []int
 	}{
 		{"shares follow the quotas", withCores(0.8, 0.4, 0.2, 0.2), 16, []int{8, 4, 2, 2}},
-		{"a node that cannot help gets nothing", withCores(0.45, 0.45, 0.45, 0.05), 16, []int{6, 6, 4, 0}},
+		{"a node that cannot help gets nothing", withCores(0.45, 0.45, 0.45, 0.05), 16, []int{6, 5, 5, 0}},
 		{"a worker uses one core", withCores(16, 16, 8, 8), 4, []int{1, 1, 1, 1}},
-		{"large teams cost no time", withCores(1, 1, 1), 64, []int{22, 22, 20}},
+		{"large teams save more time than they cost", withCores(1, 1, 1, 1, 1, 1), 64, []int{12, 12, 12, 12, 8, 8}},
 		{"large teams leave no node idle", withCores(1, 1, 1), 4, []int{2, 1, 1}},
 	} {
-		if got := sharesOf(c.nodes, c.units, true); !slices.Equal(got, c.want) {
+		if got := sharesOf(c.nodes, c.units, 0.5); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", c.why, got, c.want)
 		}
 	}
+}
+
+// TestSharesBoundTheBytes places workers as a job does, and counts the pulls and pushes of a method with dense sums.
+func TestSharesBoundTheBytes(t *testing.T) {
+	for _, workers := range []int{64, 128, 1024} {
+		for _, teamCost := range []float64{1, 5, 50} {
+			for n := 2; n <= 64; n++ {
+				var nodes []param.NodeID
+				for i := range n {
+					nodes = append(nodes, param.NodeID(fmt.Sprintf("n%02d", i)))
+				}
+				by := placer{job: "j", teams: true, teamCost: teamCost * float64(workers) / 64}
+				placed := by.place(nodes, make([]param.NodeID, workers))
+				if again := by.place(nodes, placed); !slices.Equal(again, placed) {
+					t.Fatalf("%d workers on %d nodes move at once", workers, n)
+				}
+				sent, total := panelsOf(placed), 0.0
+				for _, panels := range sent {
+					total += panels
+				}
+				// Every node is also a server, for an equal part of each panel.
+				busiest := (slices.Max(slices.Collect(maps.Values(sent))) + total/float64(n)) / (2 * total / float64(n))
+				if power := 1 << bits.Len(uint(n-1)); total > float64(2*power) || busiest > 1.4 {
+					t.Errorf("%d workers on %d nodes, teams of cost %g: %g panels, and %.2f times the mean on one node",
+						workers, n, teamCost, total, busiest)
+				}
+			}
+		}
+	}
+}
+
+// panelsOf returns how many times each trainer pulls or pushes the model in a pass.
+func panelsOf(placed []param.NodeID) map[param.NodeID]float64 {
+	panels := map[param.NodeID]float64{}
+	for first := 0; first < len(placed); {
+		node, size := placed[first], 1
+		for n := 2; first+n <= len(placed) && placed[first+n-1] == node; n++ {
+			if (param.WorkerTeam{First: param.Worker(first), Size: n}).Valid(len(placed)) {
+				size = n
+			}
+		}
+		panels[node], first = max(1, panels[node])+1, first+size
+	}
+	return panels
 }
 
 // meteredJob has 16 workers on four trainers, and reports passes to a speedMeter.

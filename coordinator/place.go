@@ -24,7 +24,8 @@ type placer struct {
 	// capacity is nil if all nodes are equal. Otherwise each gets the share with which the last one finishes earliest.
 	capacity func(param.NodeID) capacity
 	// teams keeps consecutive workers on the same node, because a trainer sends one sum for each param.WorkerTeam.
-	teams bool
+	teams    bool
+	teamCost float64 // as for sharesOf
 }
 
 func (p placer) place(nodes, previous []param.NodeID) []param.NodeID {
@@ -105,10 +106,14 @@ func (p placer) quotas(nodes, previous []param.NodeID) []*nodeQuota {
 		}
 	}
 	slices.SortFunc(quotas, func(a, b *nodeQuota) int {
-		return cmp.Or(-cmp.Compare(a.held, b.held), cmp.Compare(a.others, b.others), cmp.Compare(a.weight, b.weight), cmp.Compare(a.node, b.node))
+		byWeight := cmp.Compare(a.weight, b.weight)
+		if p.teams && len(previous) >= len(nodes) { // the larger shares come first in the runs, so that all are aligned
+			byWeight = 0
+		}
+		return cmp.Or(-cmp.Compare(a.held, b.held), cmp.Compare(a.others, b.others), byWeight, cmp.Compare(a.node, b.node))
 	})
 	capacities := buffer.Map(quotas, func(q *nodeQuota) capacity { return q.capacity })
-	for i, size := range sharesOf(capacities, len(previous), p.teams) {
+	for i, size := range sharesOf(capacities, len(previous), p.teamCost) {
 		quotas[i].size = size
 	}
 	return quotas

@@ -155,6 +155,7 @@ func (x *planner) partition(minTerm param.Term) {
 	x.ranges.era, x.ranges.floor = before.era, before.floor
 	x.ranges.view = max(before.view, param.ReplicaView(x.incarnation*viewsPerIncarnation)) // an earlier coordinator's replicas may remain
 	*x.workers = *newWorkerSet(x.jobContext, x.ranges, x.job.Run.Workers, minTerm)
+	x.workers.teamCost = choice.TeamCost(x.data.plan)
 }
 
 // recordL2 copies the L2 strength that the method has selected into the job, for the saved model.

@@ -2,8 +2,10 @@ package coordinator
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -55,7 +57,11 @@ func (c *dataScan) advance(p *Placement) {
 }
 
 // share has all trainers scan the units of listings.
-func (c *dataScan) share(train, test *plan.Manifest) {
+func (c *dataScan) share(train, test *plan.Manifest, readers []param.NodeID) {
+	capacities := buffer.Map(readers, c.members.capacityOf)
+	if len(readers) > 1 && areEqual(capacities) {
+		train.Splits = joinParts(train, len(readers)*int(math.Ceil(capacities[0].cores)))
+	}
 	share := func(set plan.Set, listing *plan.Manifest) *SharedScan {
 		if listing == nil {
 			return nil
@@ -67,6 +73,33 @@ func (c *dataScan) share(train, test *plan.Manifest) {
 	}
 	c.scanner = ""
 	c.shared = &ScanOrder{Train: share(plan.SetScanTrain, train), Test: share(plan.SetScanTest, test)}
+}
+
+// joinParts returns the splits of a listing, with fewer parts of the files that are divided by rows if so many equal cores
+// would finish those sooner. The trainer that has listed the files knows no others, and has chosen parts of a fixed size.
+// If the cores cannot share these evenly, some wait, and later have to fetch rows for their workers.
+func joinParts(listing *plan.Manifest, cores int) []plan.Split {
+	const partCost = 0.04 // of its file, since each part decodes the dictionaries of its row group again
+	most := 1
+	for _, s := range listing.Splits {
+		if most = max(most, s.Parts); !s.ByRows {
+			return listing.Splits
+		}
+	}
+	best, least := listing.Splits, math.Inf(1)
+	for parts := 1; parts <= most; parts++ {
+		var splits []plan.Split
+		for _, s := range listing.Splits {
+			if s.Parts = (s.Parts*parts + most - 1) / most; s.Part < s.Parts {
+				splits = append(splits, s)
+			}
+		}
+		turns := (len(splits) + cores - 1) / cores
+		if took := float64(turns) * (1/float64(parts) + partCost); took < least {
+			best, least = splits, took
+		}
+	}
+	return best
 }
 
 // SharesScan reports whether the data has been listed, and its manifests are not yet assembled.
@@ -96,7 +129,7 @@ func (s ScanResponse) apply(m *Machine, from *member) {
 	m.units.reset()
 	m.scan.shared = nil
 	if s.Listed {
-		m.scan.share(s.Train, s.Test)
+		m.scan.share(s.Train, s.Test, m.placement.readers())
 	} else {
 		m.flow.handle(from, s)
 	}

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -65,4 +66,25 @@ func TestMalformedListing(t *testing.T) {
 	m.Splits[1].File = 2
 	f.Step(f.now, f.scan.scanner, ScanResponse{Train: m, Listed: true})
 	f.failed("malformed listing")
+}
+
+func TestJoinedPartsAreSharedEvenly(t *testing.T) {
+	for _, c := range []struct {
+		files, cores int
+		byRows       bool
+		want         int // parts of each file
+	}{{4, 8, true, 2}, {12, 8, true, 2}, {8, 8, true, 1}, {4, 3, true, 3}, {4, 128, true, 5}, {4, 8, false, 5}} {
+		listing, want := new(plan.Manifest), []plan.Split(nil)
+		for file := range c.files {
+			for part := range 5 {
+				listing.Splits = append(listing.Splits, plan.Split{SplitID: plan.SplitID{File: file, Part: part, Parts: 5, ByRows: c.byRows}})
+				if part < c.want {
+					want = append(want, plan.Split{SplitID: plan.SplitID{File: file, Part: part, Parts: c.want, ByRows: c.byRows}})
+				}
+			}
+		}
+		if got := joinParts(listing, c.cores); !reflect.DeepEqual(got, want) {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
 }

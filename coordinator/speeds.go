@@ -190,7 +190,7 @@ func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]flo
 			suspect, recovery = node, factor
 		}
 	}
-	shares, loading := sharesOf(capacities, len(s.workers.all), true), 0.0
+	shares, loading := sharesOf(capacities, len(s.workers.all), s.workers.teamCost), 0.0
 	passesOfMove := movePasses + float64(s.data.plan.Job.Method().Replay*float64(passesDone))
 	for i, c := range capacities {
 		loading = max(loading, passesOfMove*c.time(max(0, shares[i]-held[i])))

@@ -25,7 +25,7 @@ func (j *noisyJob) step(factors ...float64) {
 	for _, node := range j.nodes {
 		capacities = append(capacities, j.members.capacityOf(node))
 	}
-	j.shares = sharesOf(capacities, len(j.workers.all), true)
+	j.shares = sharesOf(capacities, len(j.workers.all), j.workers.teamCost)
 	rest, moved := j.workers.all, false
 	for i, share := range j.shares {
 		j.drift[i] = j.memory*j.drift[i] + math.Sqrt(1-j.memory*j.memory)*j.spread*j.random.NormFloat64()

@@ -59,9 +59,10 @@ func (w *worker) total() param.WorkerTime {
 // new term.
 type workerSet struct {
 	*jobContext
-	ranges  *rangeSet // whose servers reject what workers send under earlier terms
-	all     []*worker
-	minTerm param.Term // this coordinator gives out no term below
+	ranges   *rangeSet // whose servers reject what workers send under earlier terms
+	all      []*worker
+	minTerm  param.Term // this coordinator gives out no term below
+	teamCost float64    // see choice.TeamCost
 }
 
 // newWorkerSet returns n unassigned workers.

@@ -1,6 +1,8 @@
 package choice
 
 import (
+	"math"
+
 	"parley/internal/job/kind"
 	"parley/internal/plan"
 )
@@ -47,8 +49,9 @@ func nonzerosOf(p *plan.Plan) float64 {
 }
 
 // A method with kind.Method.ValuesPerColumn gets a worker for every blockValues values, which take several milliseconds
-// in each pass. Beyond maxAutoWorkers their number doubles only when the data grows fourfold, up to maxBlocks.
-const blockValues, maxBlocks = 1 << 20, 256
+// in each pass. Beyond maxAutoWorkers their number doubles only when the data grows fourfold, up to maxBlocks,
+// which is one for each core of 64 large machines.
+const blockValues, maxBlocks = 1 << 20, 1024
 
 // blocksFor returns the default number of workers for a method with kind.Method.ValuesPerColumn or Exact: as many as the
 // rows can keep busy, so that any cluster can share them evenly. It must not depend on the cluster, since it determines
@@ -74,9 +77,26 @@ func blocksFor(method *kind.Method, p *plan.Plan) (workers int) {
 	return workers
 }
 
+// TeamCost returns how many workers a core computes in the time in which it sends the sums of one team (param.WorkerTeam)
+// over its part of an ordinary link. It is 0 if a trainer sends as much for any set of workers.
+func TeamCost(p *plan.Plan) float64 {
+	// At 0.5 Gbit/s for each core, a float32 takes 64 ns. A core multiplies a nonzero by a parameter in about 4 ns.
+	const valuesPerFloat = 16
+	if method := p.Job.Method(); !method.FullBatch() || method.Exact {
+		return 0
+	}
+	columns := float64(p.Train.Columns)
+	if s := p.Train.Statistics; s != nil { // the columns in use grow with about the square root of the rows (Heaps' law)
+		const sampleRows = 1 << 17
+		columns = min(columns, float64(s.Used)*math.Sqrt(max(1, float64(p.TrainRows)/sampleRows)))
+	}
+	values := float64(p.TrainRows) * (nonzerosOf(p) + rowValues)
+	return valuesPerFloat * max(1, columns) * float64(p.Job.Run.Workers) / max(1, values)
+}
+
 // By default a range has at least rangeKeys parameters, so that its work is worth its messages. There are at most
 // maxAutoRanges, since each trainer sends several messages to each range in every pass.
-const rangeKeys, maxAutoRanges = 1 << 14, 32
+const rangeKeys, maxAutoRanges = 1 << 14, 256
 
 // messageKeys bounds the parameters of a range of quasi_newton, so that a message with three floats for each fits into
 // the pooled buffers of a connection.
