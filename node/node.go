@@ -26,6 +26,7 @@ import (
 	"parley/coordinator"
 	"parley/coordinator/coordserver"
 	"parley/datashard"
+	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/net/pki"
 	"parley/internal/net/protocol"
@@ -293,9 +294,9 @@ func (n *Node) assemble() {
 	if n.raft != nil {
 		group, share = n.members.Group, n.raft.ReplicateModel
 	}
-	var modelFiles func(param.JobID) (map[string][]byte, any, error)
+	var modelFiles func(param.JobID) (*artifact.Prepared, error)
 	if n.hasRole(Coordinator) {
-		modelFiles = func(id param.JobID) (map[string][]byte, any, error) { return n.coord.ModelFiles(id) }
+		modelFiles = func(id param.JobID) (*artifact.Prepared, error) { return n.coord.ModelFiles(id) }
 	}
 	n.agent = agent.New(agent.Config{ModelFiles: modelFiles, Certificate: certificate, Share: share, Node: n.name, Label: n.config.Label, Roles: n.config.Roles, Bind: n.address, Version: n.config.Version, Cores: usableCores(),
 		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.reason, Memory: memory, Resources: n.resources.Load, Counters: countersOf(interfaceOf(n.listener.Addr())), Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.config.Network, Ranges: ranges, Library: library, Embedded: n.config.Library != nil, Logger: logger,

@@ -51,7 +51,7 @@ func (r *Range) mustWait(round param.Round) bool {
 // Pull asks for the state of some columns. The response has the given ticket. It is returned now, or by the Push that
 // creates the version. Each retry gets a response of its own, but the oldest ones may be superseded.
 //
-// In ssp the response waits for version Round-Staleness, in asp it does not wait.
+// In ssp the response waits for version Round-Staleness, in asp it does not wait. If Range.isPast, the response is empty.
 //
 // Errors in responses: Stale for an older term or a version that is gone; Invalid
 // for malformed columns or a version that the worker cannot need yet.
@@ -59,6 +59,9 @@ func (r *Range) Pull(p Pull, ticket PullTicket) (answers []PullResponse) {
 	answers, err := r.admit(p.Worker, p.Term)
 	if err == nil && !p.Checked {
 		err = r.checkOffsets(p.Worker, p.Offsets)
+	}
+	if err == nil && r.isPast(&p) {
+		return append(answers, PullResponse{Ticket: ticket})
 	}
 	if err == nil {
 		err = r.checkPull(&p)
@@ -72,12 +75,23 @@ func (r *Range) Pull(p Pull, ticket PullTicket) (answers []PullResponse) {
 	return append(answers, r.respond(&p, ticket))
 }
 
-// checkPull rejects a pull of an unavailable version. A worker may be one round ahead of its contributions. In bsp it
-// may also pull the previous version, because its predecessor may have failed after pushing to only some ranges.
+// isPast reports whether a pull is for a pass that all ranges have completed. A worker can repeat a pass to which its
+// predecessor has contributed already, while worker 0 goes on without it. Worker 0 has pulled the pass's result from
+// every range before it pushed to this one, so no range needs the contribution.
+func (r *Range) isPast(p *Pull) bool {
+	return r.spec.Relays && p.Worker > 0 && p.Round+1 < param.Round(r.version)
+}
+
+// checkPull rejects a pull of an unavailable version. A worker may be one round ahead of its contributions, and also
+// skips the rounds that are only for worker 0. In bsp it may pull the previous version, because its predecessor may
+// have failed after pushing to only some ranges.
 func (r *Range) checkPull(p *Pull) error {
 	version, furthest := param.Round(r.version), param.Round(r.version)+1
 	if r.async != nil {
 		furthest = r.next(p.Worker) + 1
+	}
+	for p.Worker > 0 && r.spec.isRelay(furthest) {
+		furthest++
 	}
 	switch {
 	case p.Round > furthest:

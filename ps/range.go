@@ -47,6 +47,7 @@ type Spec struct {
 	Penalty   *scaling.Penalty // the factors of l2 and l1; nil for none
 	PerTally  param.Round      // the number of rounds in an epoch; a LossTally is recorded after each
 	Method    Method
+	Relays    bool            // as in kind.Method: only worker 0 contributes to the rounds after the first of an epoch
 	Dense     bool            // rounds update most keys
 	Wide      bool            // the model is too large to allocate memory for keys that are not in use
 	Initial   Initializer     // the initial weights under an update rule; nil for zeros
@@ -98,6 +99,8 @@ func (s Spec) Validate() error {
 		return s.errorf(param.Invalid, "the tally interval must be at least 1 round")
 	case rule == nil && fullBatch == nil:
 		return s.errorf(param.Invalid, "%T is neither an update rule nor a full-batch method", s.Method)
+	case fullBatch == nil && s.Relays:
+		return s.errorf(param.Invalid, "only a full-batch method has rounds that relay sums")
 	case fullBatch != nil && s.Mode != BSP:
 		return s.errorf(param.Invalid, "a full-batch method needs synchronous rounds, not mode %d", s.Mode)
 	case s.Admission.bounded() && (s.Mode != BSP || s.Dense || rule == nil || !rule.Lazy()):
@@ -116,6 +119,9 @@ func (s Spec) Validate() error {
 func (s Spec) errorf(kind param.ErrorKind, format string, args ...any) error {
 	return param.Errorf(kind, "range %d: %w", s.ID, fmt.Errorf(format, args...))
 }
+
+// isRelay reports whether worker 0 is the only one that contributes to a round.
+func (s Spec) isRelay(round param.Round) bool { return s.Relays && round%s.PerTally != 0 }
 
 // Slots returns the number of floats stored for each key.
 func (s Spec) Slots() int { return s.Method.Slots() }
@@ -287,6 +293,9 @@ func (r *Range) Total() LossTally { return r.total }
 func (r *Range) Missing() []param.Worker {
 	if r.async != nil {
 		return r.async.slowest()
+	}
+	if r.spec.isRelay(param.Round(r.version)) {
+		return []param.Worker{0}
 	}
 	return r.round.missing()
 }

@@ -59,12 +59,17 @@ func (g *roundCollector) acceptTeam(p *Push) (complete bool) {
 	}
 	p, complete = g.teams.Add(p.team(), p, g.join)
 	if complete {
-		if g.replicating {
-			g.lastSum = p.clone()
-		}
-		g.add(p)
+		g.addTotal(p)
 	}
 	return complete
+}
+
+// addTotal takes the sum of all contributions to a round of a full-batch method.
+func (g *roundCollector) addTotal(p *Push) {
+	if g.replicating {
+		g.lastSum = p.clone()
+	}
+	g.add(p)
 }
 
 // join returns the sum of the contributions of two teams. One of them may be empty.
@@ -184,8 +189,9 @@ func (r *Range) accept(p *Push) (advanced bool) {
 		r.logUpdate(p)
 		return r.applyAsync(p)
 	}
-	complete := r.round.accept(p)
-	if !complete {
+	if r.spec.isRelay(p.Round) {
+		r.round.addTotal(p)
+	} else if !r.round.accept(p) {
 		return false
 	}
 	switch {
@@ -295,6 +301,8 @@ func (r *Range) checkRound(p *Push) error {
 	switch {
 	case r.async == nil && ahead > 0:
 		return r.spec.errorf(param.Invalid, "worker %d contributes to round %d at version %d", p.Worker, p.Round, r.version)
+	case r.spec.isRelay(p.Round) && (p.Worker > 0 || len(p.Others) > 0):
+		return r.spec.errorf(param.Invalid, "only worker 0 may contribute to round %d, which relays sums", p.Round)
 	case r.async != nil && p.Round > r.next(p.Worker):
 		return r.spec.errorf(param.Invalid, "worker %d contributes to round %d before round %d", p.Worker, p.Round, r.next(p.Worker))
 	case r.spec.Mode == SSP && ahead > r.spec.Staleness:

@@ -29,7 +29,7 @@ type fullBatchDriver struct {
 func newFullBatchDriver(t *trainerNode) *fullBatchDriver {
 	w := t.world
 	ranges := trainer.NewPartitioner(w.planned.Ranges)
-	return &fullBatchDriver{node: t, ranges: ranges, busy: map[param.Worker]time.Duration{}, group: trainer.NewFullBatchGroup(w.config.Job.Run.Workers, ranges, w.program().Pulled())}
+	return &fullBatchDriver{node: t, ranges: ranges, busy: map[param.Worker]time.Duration{}, group: trainer.NewFullBatchGroup(w.planned, ranges, w.program().Pulled())}
 }
 
 func (w *World) program() optim.FullBatch {
@@ -110,6 +110,8 @@ func (c *fullBatchDriver) receive(r *exchange.Request, a ps.PullResponse) {
 		if c.group.HasLeavers() {
 			c.begin()
 		}
+	case c.group.SkipPast(r, a.Values):
+		c.begin()
 	case c.group.Pulled(r, a.Values):
 		c.compute()
 	}
@@ -158,9 +160,6 @@ func (c *fullBatchDriver) contribution(m *trainer.GroupMember, task param.FullBa
 		off = 1
 	}
 	if m.Round%2 == 1 {
-		if m.ID > 0 {
-			return c.group.Contribution(nil, nil)
-		}
 		totals = append([]float64{totals[0] + off}, totals[1:]...)
 		return c.group.Contribution(nil, totals)
 	}

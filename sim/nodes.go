@@ -24,7 +24,7 @@ func (w *World) spec(id param.RangeID) ps.Spec {
 	p := w.planned
 	spec := ps.Spec{ID: id, Span: p.Ranges[id].Span, Width: p.Ranges[id].Width, Workers: w.config.Job.Run.Workers, Penalized: p.Bias(), PerTally: p.PerEpoch}
 	if w.config.Job.Method().FullBatch() {
-		spec.Method = ps.OptimizerMethod{FullBatch: w.program()}
+		spec.Method, spec.Relays = ps.OptimizerMethod{FullBatch: w.program()}, true
 	} else {
 		spec.Method = w.rule()
 	}

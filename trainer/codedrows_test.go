@@ -105,7 +105,7 @@ func TestBlocksLeaveWithTheirWorker(t *testing.T) {
 	h := newHost(Config{Plan: p, Train: &syntheticBlocks{plan: p, blockRows: 1 << 14}}, budget.NewStore(t.TempDir()))
 	defer h.Close()
 	a, driver := &activeWorker{host: h, worker: 3, ctx: t.Context()}, &fullBatchDriver{host: h}
-	driver.group, h.mu.driver, h.mu.workers[3] = NewFullBatchGroup(8, h.ranges, 1), driver, a
+	driver.group, h.mu.driver, h.mu.workers[3] = NewFullBatchGroup(p, h.ranges, 1), driver, a
 	if err := h.EachBlock(a, func(int, *coded.Block) {}); err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,10 @@
 package trainer
 
 import (
+	"math"
+
 	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
 	"parley/internal/net/exchange"
 	"parley/internal/param"
 )
@@ -9,6 +12,10 @@ import (
 // Contribution is what a team of workers gives to a round of a full-batch method.
 type Contribution struct {
 	Parts [][]float32 // by range: float32s, followed by scalars
+	// Deferred, unless it is nil, computes the part for a range, whose element of Parts is empty until then. A trainer
+	// can thus send the sums for one range while it computes those for the next. It is called once for each range, and
+	// for one range at a time. cores limits how many workers' parts it may compute, and so hold, at the same time.
+	Deferred func(id, cores int) []float32
 	// Offsets, unless it is nil, lists the columns of each part in place of the pulled ones. It is for a TeamContributor.
 	Offsets [][]uint32
 	// Scalars is the number of float64s at the end of each part (linalg.AppendWords). A part that is too short for that
@@ -37,23 +44,47 @@ func (c *Contribution) join(right *Contribution) *Contribution {
 	if c.sparse != nil {
 		c.sparse.add(right.sparse)
 	}
-	for i, x := range right.Parts {
-		switch {
-		case len(c.Parts[i]) == 0:
-			c.Parts[i] = x
-		case len(x) > 0:
-			floats := max(0, len(x)-2*c.Scalars)
-			addFloats(c.Parts[i][:floats], x[:floats])
-			linalg.AddMixed(c.Parts[i][floats:], x[floats:], 0)
-			if right.Pool != nil {
-				right.Pool.Put(x)
-			}
+	if c.Deferred == nil && right.Deferred == nil {
+		for i, x := range right.Parts {
+			c.Parts[i] = right.addTo(c.Parts[i], x, c.Scalars)
+		}
+	} else {
+		sides := [2]func(id, cores int) []float32{c.parts(), right.parts()}
+		c.Deferred = func(id, cores int) []float32 {
+			var parts [2][]float32
+			work := min(1, cores-1) * math.MaxInt32 // without work, both sides run on this goroutine
+			parallel.Do(len(sides), work, func(i int) { parts[i] = sides[i](id, (cores+1)/2) })
+			return right.addTo(parts[0], parts[1], c.Scalars)
 		}
 	}
 	c.Rows += right.Rows
 	c.Loss += right.Loss
 	c.team = c.team.Join(right.team)
 	return c
+}
+
+// parts returns the function that gives the part for a range.
+func (c *Contribution) parts() func(id, cores int) []float32 {
+	if c.Deferred != nil {
+		return c.Deferred
+	}
+	return func(id, _ int) []float32 { return c.Parts[id] }
+}
+
+// addTo adds one of the contribution's parts to a sum, which ends with so many scalars, and returns that sum.
+func (c *Contribution) addTo(sum, part []float32, scalars int) []float32 {
+	if len(sum) == 0 {
+		return part
+	}
+	if len(part) > 0 {
+		floats := max(0, len(part)-2*scalars)
+		addFloats(sum[:floats], part[:floats])
+		linalg.AddMixed(sum[floats:], part[floats:], 0)
+		if c.Pool != nil {
+			c.Pool.Put(part)
+		}
+	}
+	return sum
 }
 
 // seal completes the Parts for pushing, and returns their keys. pulled are the keys of the round.

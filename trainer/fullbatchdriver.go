@@ -40,7 +40,7 @@ type pendingMember struct {
 func (h *Host) joinLocked(m GroupMember, r *activeWorker) {
 	t := h.mu.driver
 	if t == nil {
-		t = &fullBatchDriver{host: h, group: NewFullBatchGroup(h.config.Plan.Job.Run.Workers, h.ranges, h.config.Pulled),
+		t = &fullBatchDriver{host: h, group: NewFullBatchGroup(h.config.Plan, h.ranges, h.config.Pulled),
 			runs: map[param.Worker]*activeWorker{}, readers: make(chan struct{}, readersPerCore*runtime.GOMAXPROCS(0)),
 			replies: make(chan exchange.Reply, 2*len(h.config.Plan.Ranges)), wakeup: make(chan struct{}, 1)}
 		t.method = sync.OnceValue(func() FullBatch { return h.config.FullBatch(h) })
@@ -120,6 +120,9 @@ func (t *fullBatchDriver) read(first *activeWorker) (over bool, err error) {
 		}
 	}
 	t.host.compute(func() { over, err = t.method().Read(t.group.Front()) })
+	if round := t.group.Front().Round(); over && round%t.group.stride != 0 { // the other workers would wait forever
+		return false, param.Errorf(param.Invalid, "the training method has ended within an epoch, in round %d", round)
+	}
 	return over, err
 }
 
@@ -216,17 +219,18 @@ func (t *fullBatchDriver) pull(ctx context.Context) bool {
 		}
 		return false
 	}
-	for _, m := range present {
-		r := t.runs[m.ID]
-		r.round.Store(uint64(m.Round))
+	for id, r := range t.runs { // the members that are ahead of this round go on waiting after it
+		r.round.Store(uint64(t.group.Member(id).Round))
 		r.waiting.Store(true)
-		defer r.waiting.Store(false)
+	}
+	for _, m := range present {
+		defer t.runs[m.ID].waiting.Store(false)
 	}
 	for {
 		select {
 		case r := <-t.replies:
-			for _, m := range present {
-				t.runs[m.ID].clock.lap(t.group.awaits())
+			for _, member := range t.runs {
+				member.clock.lap(t.group.awaits())
 			}
 			if complete, changed := t.handle(r); complete || changed {
 				return complete
@@ -239,8 +243,14 @@ func (t *fullBatchDriver) pull(ctx context.Context) bool {
 
 // handle takes a reply. It reports whether the round's pulls are complete, and whether the group has changed.
 func (t *fullBatchDriver) handle(r exchange.Reply) (complete, changed bool) {
+	if r.Done != nil {
+		defer r.Done()
+	}
 	err := r.Err
 	if err == nil && !r.Request.Push {
+		if t.group.SkipPast(r.Request, r.Values) {
+			return false, true
+		}
 		err = t.host.checkPullLength(&r)
 	}
 	switch {
@@ -257,11 +267,7 @@ func (t *fullBatchDriver) handle(r exchange.Reply) (complete, changed bool) {
 		t.group.Pushed(r.Request)
 		return false, t.group.HasLeavers()
 	}
-	complete = t.group.Pulled(r.Request, r.Values)
-	if r.Done != nil {
-		r.Done()
-	}
-	return complete, false
+	return t.group.Pulled(r.Request, r.Values), false
 }
 
 // contribute computes the members' contributions on all cores, and pushes their sum. If one fails, the others repeat
@@ -282,19 +288,25 @@ func (t *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember
 	if !compute(present) {
 		return
 	}
+	requests := t.group.Push()
+	for len(requests) > 1 && t.group.Complete(requests[0]) {
+		t.host.send(ctx, requests[:1], t.replies)
+		requests = requests[1:]
+		runtime.Gosched() // with a single core, the push would otherwise wait until this goroutine is preempted
+	}
+	for _, r := range requests {
+		t.group.Complete(r)
+	}
 	for _, r := range runs { // waiting for the other members counts as computing time
 		r.clock.lap(computing)
 	}
-	requests := t.group.Push()
 	busy := runs[0].clock.read().Sub(began)
 	t.host.send(ctx, requests, t.replies)
 	for i, r := range runs {
 		if r.computed += busy; round%t.host.config.Plan.PerEpoch == 0 {
 			r.busy.Store(int64(r.computed))
 		}
-		if present[i].Round > round {
-			r.clock.rounds.Add(1)
-		}
+		r.clock.rounds.Add(uint64(present[i].Round - round))
 		r.round.Store(uint64(present[i].Round))
 		r.clock.lap(pushing)
 	}

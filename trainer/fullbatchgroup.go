@@ -1,28 +1,33 @@
 package trainer
 
 import (
+	"runtime"
 	"slices"
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/net/exchange"
 	"parley/internal/param"
+	"parley/internal/plan"
 )
 
 // FullBatchGroup is the state machine of a trainer's workers under a full-batch method. They go through each
 // round together: the first one pulls for all, their contributions are added along the tree of param.WorkerTeam,
 // and each team pushes once. A range accepts or rejects a team's contribution as a whole. After a rejection
-// each member repeats the round alone, and the ranges ignore duplicates.
+// each member repeats the round alone, and the ranges ignore duplicates. Under a method with kind.Method.Relays, all
+// members but worker 0 go from one pass straight to the next.
 //
 // A FullBatchGroup has no goroutines and is not safe for concurrent use. Requests may be retried any number
 // of times.
 type FullBatchGroup struct {
 	workers  int            // of the job
+	stride   param.Round    // workers other than 0 take part only in the rounds that are multiples of it
 	members  []*GroupMember // by ID
 	present  []*GroupMember // that are in the round, by ID
 	front    *Worker        // pulls for all members
 	sum      *param.TreeSum[*Contribution]
-	unmerged []*Contribution     // finished sums, and contributions of members that push alone
-	pushes   []*exchange.Request // not acknowledged
+	unmerged []*Contribution                     // finished sums, and contributions of members that push alone
+	pushes   []*exchange.Request                 // not acknowledged
+	deferred map[*exchange.Request]*Contribution // the pushes whose values Complete has yet to compute
 }
 
 // GroupMember is a worker in a FullBatchGroup, under one term.
@@ -35,14 +40,28 @@ type GroupMember struct {
 	alone  bool        // it must push separately, since its team's contribution was rejected
 }
 
-// NewFullBatchGroup returns an empty group. workers is the job's total, and pulled the floats per pulled parameter.
-func NewFullBatchGroup(workers int, ranges *Partitioner, pulled int) *FullBatchGroup {
-	return &FullBatchGroup{workers: workers, front: NewWorker(0, 0, 0, ranges, pulled)}
+// NewFullBatchGroup returns an empty group. pulled is the number of floats per pulled parameter.
+func NewFullBatchGroup(p *plan.Plan, ranges *Partitioner, pulled int) *FullBatchGroup {
+	c := &FullBatchGroup{workers: p.Job.Run.Workers, stride: 1, front: NewWorker(0, 0, 0, ranges, pulled),
+		deferred: map[*exchange.Request]*Contribution{}}
+	if p.Job.Method().Relays {
+		c.stride = p.PerEpoch
+	}
+	return c
+}
+
+// advance moves a member to the first round from the given one on in which it takes part.
+func (c *FullBatchGroup) advance(m *GroupMember, round param.Round) {
+	m.Round, m.alone = round, false
+	for m.ID > 0 && m.Round%c.stride != 0 && !m.ended() {
+		m.Round++
+	}
 }
 
 // Join adds a member, or replaces the one with its ID. The caller must then restart the round with Begin.
 func (c *FullBatchGroup) Join(m GroupMember) {
 	c.Drop(m.ID)
+	c.advance(&m, m.Round)
 	c.members = append(c.members, &m)
 	slices.SortFunc(c.members, func(a, b *GroupMember) int { return int(a.ID) - int(b.ID) })
 }
@@ -115,6 +134,19 @@ func (c *FullBatchGroup) Present() (members []*GroupMember, ended bool) {
 // Front returns the worker that holds the pulled values.
 func (c *FullBatchGroup) Front() *Worker { return c.front }
 
+// SkipPast takes a range's response before Pulled does. An empty one to a method that relays says that all ranges have
+// completed the round. The members then leave it out, and SkipPast returns true: the caller must call Begin again.
+func (c *FullBatchGroup) SkipPast(r *exchange.Request, values []float32) bool {
+	if c.stride == 1 || len(values) > 0 || len(c.present) == 0 || c.front.pulls[r.Range] != r || c.present[0].ended() {
+		return false
+	}
+	for _, m := range c.present {
+		c.advance(m, m.Round+1)
+	}
+	c.present = c.present[:0]
+	return true
+}
+
 // Pulled takes a range's response, and reports whether all ranges have responded. That also acknowledges all pushes of
 // earlier rounds.
 func (c *FullBatchGroup) Pulled(r *exchange.Request, values []float32) (complete bool) {
@@ -174,7 +206,8 @@ func (c *FullBatchGroup) AddTeam(team []*GroupMember, x *Contribution) {
 }
 
 // Push returns the pushes to be sent: one of each team to each range. The members that have contributed go on to the next
-// round. The others are still in this one, for which the caller must call Begin again.
+// round. The others are still in this one, for which the caller must call Begin again. If contributions may be
+// Deferred, the caller must call Complete for each push before it sends that.
 func (c *FullBatchGroup) Push() (requests []*exchange.Request) {
 	for _, x := range append(c.unmerged, c.sum.Parts()...) {
 		at := slices.IndexFunc(c.present, func(m *GroupMember) bool { return m.ID == x.team.First })
@@ -184,15 +217,33 @@ func (c *FullBatchGroup) Push() (requests []*exchange.Request) {
 				Offsets: cut.offsets[i], Change: part, Refs: x.Refs, Rows: x.Rows, Loss: x.Loss}
 			r.Others = buffer.Map(team[1:], func(m *GroupMember) param.Term { return m.Term })
 			requests = append(requests, r)
+			if x.Deferred != nil {
+				c.deferred[r] = x
+			}
 		}
 		for _, m := range team {
-			m.Round++
-			m.alone = false
+			c.advance(m, m.Round+1)
 		}
+	}
+	if len(c.deferred) > 0 { // each trainer begins with another range, so that all servers receive all the time
+		ranges := len(c.front.pulls)
+		behind := func(r *exchange.Request) int { return (int(r.Range) + int(c.front.ID)*ranges/c.workers) % ranges }
+		slices.SortStableFunc(requests, func(a, b *exchange.Request) int { return behind(a) - behind(b) })
 	}
 	c.present = c.present[:0]
 	c.pushes = append(c.pushes, requests...)
 	return requests
+}
+
+// Complete computes the values of a push if they were deferred, and reports whether they were.
+func (c *FullBatchGroup) Complete(r *exchange.Request) bool {
+	x := c.deferred[r]
+	if x != nil {
+		delete(c.deferred, r)
+		x.Parts[r.Range] = x.Deferred(int(r.Range), runtime.GOMAXPROCS(0))
+		r.Change = x.Parts[r.Range]
+	}
+	return x != nil
 }
 
 // Pushed takes a range's acknowledgement.

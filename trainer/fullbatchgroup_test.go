@@ -4,19 +4,27 @@ import (
 	"slices"
 	"testing"
 
+	"parley/internal/job"
 	"parley/internal/net/exchange"
 	"parley/internal/param"
+	"parley/internal/plan"
 )
 
 // crewOf is a crew of the given workers of five, which has pulled round 3 and
 // contributed: a worker w the scalar 1<<w.
 func crewOf(t *testing.T, workers ...param.Worker) (c *FullBatchGroup, pushes []*exchange.Request) {
 	t.Helper()
-	c = NewFullBatchGroup(5, ranges, 1)
+	c = NewFullBatchGroup(groupPlan("irls"), ranges, 1)
 	for _, w := range workers {
 		c.Join(GroupMember{ID: w, Term: param.Term(10 + w), Round: 3, Until: 9})
 	}
 	return c, contributeAll(t, c)
+}
+
+// groupPlan returns the plan of a job with five workers, and five rounds in an epoch.
+func groupPlan(optimizer string) *plan.Plan {
+	j := &job.Job{Model: job.Model{Kind: "logistic"}, Optimizer: job.Optimizer{Kind: optimizer}, Run: job.Run{Workers: 5}}
+	return &plan.Plan{Job: j, PerEpoch: 5}
 }
 
 func begin(c *FullBatchGroup) []*exchange.Request {
@@ -130,6 +138,71 @@ func TestLimitLoneMembers(t *testing.T) {
 	for limit, want := range map[int]int{1: 3, 2: 5, 3: 6} {
 		if got := len(limitLoneMembers(present, limit)); got != want {
 			t.Errorf("with %d lone members: %d members, want %d", limit, got, want)
+		}
+	}
+}
+
+func TestOnlyWorkerZeroRelays(t *testing.T) {
+	c := NewFullBatchGroup(groupPlan("quasi_newton"), ranges, 1)
+	c.Join(GroupMember{ID: 0, Round: 5, Until: 12})
+	c.Join(GroupMember{ID: 1, Round: 3, Until: 12}) // its predecessor has contributed to the pass in round 0
+	for round := param.Round(5); round < 12; round++ {
+		want := param.WorkerTeam{Size: 1}
+		if round%5 == 0 {
+			want.Size = 2
+		}
+		if pushes := contributeAll(t, c); pushes[0].Round != round || !slices.Equal(firsts(pushes), []param.WorkerTeam{want}) {
+			t.Fatalf("round %d: teams %v push in round %d", round, firsts(pushes), pushes[0].Round)
+		}
+	}
+	if pulls := begin(c); pulls[0].Round != 12 || c.Member(1).Round != 12 {
+		t.Errorf("the workers end in rounds %d and %d, not in 12", pulls[0].Round, c.Member(1).Round)
+	}
+}
+
+func TestMembersSkipAPassThatIsComplete(t *testing.T) {
+	c := NewFullBatchGroup(groupPlan("quasi_newton"), ranges, 1)
+	c.Join(GroupMember{ID: 2, Round: 5, Until: 20})
+	c.Join(GroupMember{ID: 3, Round: 5, Until: 20})
+	pulls := begin(c)
+	if c.SkipPast(pulls[0], []float32{1}) || !c.SkipPast(pulls[1], nil) || c.SkipPast(pulls[2], nil) {
+		t.Fatal("only the first empty response may skip the pass")
+	}
+	if pulls = begin(c); pulls[0].Round != 10 || c.Member(3).Round != 10 {
+		t.Errorf("the members are in rounds %d and %d, not in 10", pulls[0].Round, c.Member(3).Round)
+	}
+}
+
+// The sums are chosen so that another order of the additions would round differently.
+func TestDeferredPartsHaveTheSameSums(t *testing.T) {
+	sums := func(deferred ...param.Worker) (all [][]float32) {
+		c := NewFullBatchGroup(groupPlan("irls"), ranges, 1)
+		for w := range param.Worker(5) {
+			c.Join(GroupMember{ID: w, Until: 1})
+		}
+		begin(c)
+		present, _ := c.Present()
+		for _, m := range present {
+			part := func(id, _ int) []float32 { return []float32{[]float32{1e8, 3, -1e8, 5, 7}[m.ID], float32(id)} }
+			x := &Contribution{Parts: [][]float32{part(0, 1), part(1, 1), part(2, 1)}}
+			if slices.Contains(deferred, m.ID) {
+				x = &Contribution{Parts: make([][]float32, 3), Deferred: part}
+			}
+			c.Add(m, x)
+		}
+		all = make([][]float32, 3)
+		for _, r := range c.Push() {
+			if c.Complete(r) != (deferred != nil) {
+				t.Errorf("deferred %v: the push to range %d is of the wrong kind", deferred, r.Range)
+			}
+			all[r.Range] = r.Change
+		}
+		return all
+	}
+	want := [][]float32{{15, 0}, {15, 5}, {15, 10}}
+	for _, deferred := range [][]param.Worker{nil, {0}, {3}, {1, 4}, {0, 1, 2, 3, 4}} {
+		if got := sums(deferred...); !slices.EqualFunc(got, want, slices.Equal) {
+			t.Errorf("deferred %v: %v, want %v", deferred, got, want)
 		}
 	}
 }

@@ -29,9 +29,9 @@ type Config struct {
 	Evaluator Model
 	// Finisher is nil unless the model needs one. A Model that is a Finisher is its own.
 	Finisher Finisher
-	// Assemble builds the parameters of a variable-size model (a Compiler), such as boosted trees, from the result of
-	// the first range (ps.ResultState). It is nil for other models.
-	Assemble func(result []float32) (tail []float32, measured []float64, err error)
+	// Assemble builds the parameters of a variable-size model (a Compiler), such as boosted trees, from the results of
+	// its ranges (ps.ResultState). It is nil for other models.
+	Assemble func(result func(param.RangeID) ([]float32, error), ranges int) (tail []float32, measured []float64, err error)
 	// TempDir is for caches that do not fit into memory.
 	TempDir string
 	// OwnState turns what a worker has pulled into the state that Model learns from, and returns its floats per

@@ -107,7 +107,7 @@ func (p *optimizerWorkers) Contribute(a Assignment) (*Contribution, error) {
 	case p.gathers:
 		return p.learn(a)
 	}
-	return p.Relay(a, p.totals), nil
+	return p.Relay(p.totals), nil
 }
 
 // learn is a pass over a worker's rows for the current task.

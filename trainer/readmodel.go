@@ -126,12 +126,9 @@ func (c *Config) ReadRange(ctx context.Context, dst []float32, id param.RangeID)
 }
 
 // assemble reads a model of variable size.
-func (h *Host) assemble(ctx context.Context, e *evaluationModel) error {
-	result, err := h.config.Servers.Result(ctx, 0)
-	if err != nil {
-		return fmt.Errorf("read the model: %w", err)
-	}
-	if e.weights, _, err = h.config.Assemble(result); err != nil {
+func (h *Host) assemble(ctx context.Context, e *evaluationModel) (err error) {
+	result := func(id param.RangeID) ([]float32, error) { return h.config.Servers.Result(ctx, id) }
+	if e.weights, _, err = h.config.Assemble(result, len(h.config.Plan.Ranges)); err != nil {
 		return err
 	}
 	e.Model, err = e.Model.(Compiler).Compile(e.weights)

@@ -76,11 +76,8 @@ func (w *SparseWorkers) Partition(pass bool) *ColumnPartition {
 // WorkerBytes implements WorkerSizer.
 func (w *SparseWorkers) WorkerBytes() int64 { return w.rows.workerBytes() }
 
-// Relay returns the contribution that carries totals to every range. All workers know them, so only the first pushes them.
-func (w *SparseWorkers) Relay(a Assignment, totals []float64) *Contribution {
-	if a.Worker() != 0 {
-		totals = nil
-	}
+// Relay returns the contribution that carries totals to every range. It is for worker 0: see kind.Method.Relays.
+func (w *SparseWorkers) Relay(totals []float64) *Contribution {
 	return &Contribution{Parts: w.none.parts(nil, nil, totals), Scalars: len(totals)}
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"parley/coordinator/report"
+	"parley/internal/artifact"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -19,10 +20,11 @@ type packedManifests struct {
 	transform   func() []*dictionary.Part // rpc.SplitTransform of its Transform
 	parts       func() []*dictionary.Part // all that the packed manifests name
 	manifests   func() (train, test []byte)
-	stored      func() []byte            // the training manifest with its starting point, which no node needs whole
-	files       func() map[string][]byte // the model's files other than model.json and the parameters; they must not be changed
-	packedFiles func() []byte            // the same for another node
-	vocabulary  func() []byte            // the vocabulary file alone; returns nil if the columns have no names
+	stored      func() []byte                      // the training manifest with its starting point, which no node needs whole
+	files       func() map[string][]byte           // the model's files other than model.json and the parameters; they must not be changed
+	prepared    func() (*artifact.Prepared, error) // the same for the coordinator's own node
+	packedFiles func() []byte                      // the same for another node
+	vocabulary  func() []byte                      // the vocabulary file alone; returns nil if the columns have no names
 }
 
 // packedOf returns the training and test manifests in the serialized form that orders carry. It caches the result for
@@ -56,6 +58,9 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 			}
 			packed, _ := manifests()
 			return packed
+		}),
+		prepared: sync.OnceValues(func() (*artifact.Prepared, error) {
+			return artifact.Prepare(files(), about, train.Columns, train)
 		}),
 		packedFiles: sync.OnceValue(func() []byte { return packFiles(maps.Clone(files())) }),
 		vocabulary: sync.OnceValue(func() []byte {
@@ -96,7 +101,9 @@ func (s *Server) packAheadLocked(r *jobRecord) {
 		s.tasks.Go(func() {
 			err := s.catch(r.id, func() {
 				p.Hash()
-				packed.files()
+				if !p.Job.Refits() { // the model of a first fit is rarely saved
+					_, _ = packed.prepared() // saving reports the error
+				}
 			})
 			if err != nil {
 				s.mu.Lock()
@@ -113,9 +120,8 @@ func (r *jobRecord) final() *packedManifests {
 }
 
 // ModelFiles returns the files of a running job's model, other than model.json and the parameters. The coordinator's own
-// node gets them here rather than with its order to save, which spares compressing and copying a large vocabulary. The
-// caller may change the map, but not the contents, which are valid while owner is reachable.
-func (s *Server) ModelFiles(id param.JobID) (files map[string][]byte, owner any, err error) {
+// node gets them here rather than with its order to save, which spares compressing and copying a large vocabulary.
+func (s *Server) ModelFiles(id param.JobID) (*artifact.Prepared, error) {
 	var packed *packedManifests
 	s.mu.Lock()
 	if r := s.mu.jobs.byID[id]; r != nil && !r.over && r.machine.Manifest() != nil {
@@ -123,7 +129,7 @@ func (s *Server) ModelFiles(id param.JobID) (files map[string][]byte, owner any,
 	}
 	s.mu.Unlock()
 	if packed == nil {
-		return nil, nil, param.Errorf(param.NotOwner, "job %s is not running on this coordinator", id)
+		return nil, param.Errorf(param.NotOwner, "job %s is not running on this coordinator", id)
 	}
-	return maps.Clone(packed.files()), packed, nil
+	return packed.prepared()
 }

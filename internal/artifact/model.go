@@ -110,8 +110,9 @@ type Model struct {
 
 	Files map[string]string `json:"files"` // SHA-256 by name of every other file; set by Save
 
-	dir     string
-	changed error // for Verify: model.json does not match its own hash
+	dir      string
+	prepared *Prepared // of a model that is about to be saved; may be nil
+	changed  error     // for Verify: model.json does not match its own hash
 }
 
 // Dir returns the directory that the model was opened from or saved to.

@@ -61,6 +61,7 @@ type parameterFiles func(saved *Model, dir string) error
 func save(output string, m *Model, files map[string][]byte, force bool, final func() (*Model, error), fill parameterFiles) (*Model, error) {
 	saved := *m
 	saved.dir = filepath.Join(output, ModelDir)
+	defer func() { saved.prepared = nil }() // only now may the memory of the files be freed
 	err := writeAtomically(output, force, func(dir string) error {
 		err := saved.writeFiles(dir, files, fill)
 		if err == nil && final != nil {
@@ -172,7 +173,7 @@ func (m *Model) writeFiles(dir string, files map[string][]byte, fill parameterFi
 	hashes := make([]string, len(names))
 	var hashing panics.WaitGroup
 	for i, name := range names {
-		hashing.Go(func() { hashes[i] = hexSHA256(files[name]) })
+		hashing.Go(func() { hashes[i] = m.prepared.hashOf(name, files[name]) })
 	}
 	var vocabularyHash string
 	var vocabularyErr error

@@ -48,18 +48,27 @@ func VocabularyOf(t *feature.Transform) (text []byte) {
 	return text
 }
 
-// writeVocabulary writes what VocabularyOf would return to a model's directory, without holding it in memory. It returns
-// the file's SHA-256, or "" if the model gets none.
-func writeVocabulary(dir string, transform []byte, columns int64) (hash string, err error) {
+// namingTransform decodes a transform, and returns it if it has a name for each of a model's columns.
+func namingTransform(transform []byte, columns int64) (*feature.Transform, error) {
 	if transform == nil {
-		return "", nil
+		return nil, nil
 	}
 	t, err := feature.Decode(transform)
 	if err != nil {
-		return "", fmt.Errorf("%s: %w", TransformFile, err)
+		return nil, fmt.Errorf("%s: %w", TransformFile, err)
 	}
 	if !t.NamesAllColumns() || t.Columns() != columns {
-		return "", nil
+		return nil, nil
+	}
+	return t, nil
+}
+
+// writeVocabulary writes what VocabularyOf would return to a model's directory, without holding it in memory. It returns
+// the file's SHA-256, or "" if the model gets none.
+func writeVocabulary(dir string, transform []byte, columns int64) (hash string, err error) {
+	t, err := namingTransform(transform, columns)
+	if t == nil {
+		return "", err
 	}
 	file, err := os.OpenFile(filepath.Join(dir, VocabularyFile), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {

@@ -36,7 +36,7 @@ func newCluster(t *testing.T, p *plan.Plan, rows trainer.ShardLoader) *cluster {
 	c, j := &cluster{plan: p, rows: rows}, p.Job
 	for id, r := range p.Ranges {
 		spec := ps.Spec{ID: param.RangeID(id), Span: r.Span, Width: r.Width, Workers: j.Run.Workers, PerTally: p.PerEpoch,
-			Penalized: p.Penalized(), Dense: r.Dense, Method: New(j).Server(r.Span)}
+			Penalized: p.Penalized(), Dense: r.Dense, Relays: true, Method: New(j).Server(r.Span)}
 		check(t, spec.Validate())
 		c.ranges = append(c.ranges, ps.NewRange(spec))
 		offsets, weights, err := p.Train.Additive.Start.Within([]param.Span{r.Span}).Decode(r.Span)

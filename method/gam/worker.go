@@ -90,7 +90,7 @@ func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
 
 func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
 	if w.round%rounds != roundPass {
-		return w.Relay(a, w.relay), nil
+		return w.Relay(w.relay), nil
 	}
 	p, own := w.passes.Get().(*pass), w.Begin(a, w.pulled)
 	defer w.passes.Put(p)

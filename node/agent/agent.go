@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc"
 	"parley/datashard"
 
+	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
@@ -74,7 +75,7 @@ type Config struct {
 	// Deliver writes the results of a job that is over to its output, if its claim is there.
 	Deliver func(ctx context.Context, m *parleyv1.Deliver) (found bool, err error)
 	// ModelFiles is coordserver.Server.ModelFiles of this node's coordinator. It is nil on other nodes.
-	ModelFiles func(job param.JobID) (files map[string][]byte, owner any, err error)
+	ModelFiles func(job param.JobID) (*artifact.Prepared, error)
 	// Share has the other coordinators copy a model that this node has just written. It is nil without a Raft group.
 	Share func(ctx context.Context, job param.JobID)
 	// Coordinator returns the address of the coordinator to register with, empty

@@ -228,12 +228,13 @@ func (g *parameterWriter) read(ctx context.Context) error {
 func (g *parameterWriter) linearWidth() int { return scaling.ShapeOf(g.layout, nil, false).Outputs }
 
 // assemble reads the tail of a model of variable size, and gives its tensors their shapes.
-func (g *parameterWriter) assemble(ctx context.Context, h assembler) error {
-	result, err := g.client.Result(ctx, 0)
-	if err != nil {
-		return err
+func (g *parameterWriter) assemble(ctx context.Context) (err error) {
+	h, ok := method.HooksOf(g.job).(assembler)
+	if !ok {
+		return nil
 	}
-	if g.tail, g.measured, err = h.Assemble(result); err != nil {
+	result := func(id param.RangeID) ([]float32, error) { return g.client.Result(ctx, id) }
+	if g.tail, g.measured, err = h.Assemble(result, g.ranges); err != nil {
 		return err
 	}
 	sizes := g.described.Sizes()

@@ -68,9 +68,9 @@ type (
 		EmbedsByColumn()
 	}
 	assembler interface {
-		// Assemble returns the tail of a model of variable size, from what the first range holds (ps.ResultState).
+		// Assemble returns the tail of a model of variable size, from what its ranges hold (ps.ResultState).
 		// measured is as that of Measure.
-		Assemble(result []float32) (tail []float32, measured []float64, err error)
+		Assemble(result func(param.RangeID) ([]float32, error), ranges int) (tail []float32, measured []float64, err error)
 	}
 	finisher interface {
 		// Finish adds files to a model before it is written. result fetches what a range holds beside its parameters.

@@ -30,15 +30,14 @@ type jobRunner struct {
 	*jobScope
 	orders *rpc.Queue[func()] // unbounded, but short: the coordinator waits for responses
 
-	memory     *trainerMemory
-	data       *jobData
-	ranges     *jobRanges
-	storage    *jobStorage
-	stream     streamState
-	writing    sync.Mutex         // held by a save, so that a cancelled one has cleaned up before the next begins
-	filesOwner any                // keeps the files of Config.ModelFiles valid; guarded by writing
-	ahead      *earlySave         // the last save, while it waits for its final order; only the order loop uses it
-	saving     context.CancelFunc // ends the last save; only the order loop uses it
+	memory  *trainerMemory
+	data    *jobData
+	ranges  *jobRanges
+	storage *jobStorage
+	stream  streamState
+	writing sync.Mutex         // held by a save, so that a cancelled one has cleaned up before the next begins
+	ahead   *earlySave         // the last save, while it waits for its final order; only the order loop uses it
+	saving  context.CancelFunc // ends the last save; only the order loop uses it
 
 	saved atomic.Pointer[saveProgress] // of the last save, if any
 

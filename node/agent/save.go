@@ -132,8 +132,14 @@ func (w *jobRunner) beginSave(m *parleyv1.Save) (g *parameterWriter, files map[s
 	}
 	g.progress = new(saveProgress)
 	w.saved.Store(g.progress)
+	if g.described.MeasureOnly {
+		return g, map[string][]byte{}, nil
+	}
 	if own := w.agent.config.ModelFiles; own != nil && len(m.GetFiles()) == 0 {
-		files, w.filesOwner, err = own(w.id)
+		var prepared *artifact.Prepared
+		if prepared, err = own(w.id); err == nil {
+			files = prepared.For(g.described.Model)
+		}
 	} else {
 		files, err = rpc.UnpackFiles(m.GetFiles())
 	}
@@ -154,9 +160,6 @@ func (w *jobRunner) completionSteps(ctx context.Context, m *parleyv1.Save, g *pa
 			return err
 		})
 	}
-	if h, ok := hooks.(assembler); ok {
-		steps = append(steps, func() error { return g.assemble(ctx, h) })
-	}
 	return steps
 }
 
@@ -170,6 +173,9 @@ func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output str
 		if err := step(); err != nil {
 			return nil, nil, err
 		}
+	}
+	if err := g.assemble(ctx); err != nil {
+		return nil, nil, err
 	}
 	if g.described.MeasureOnly {
 		return nil, g, nil

@@ -49,7 +49,7 @@ func (e *earlySave) wait(ctx context.Context) (*parleyv1.Save, error) {
 // ahead, and after any error. The caller then writes it with the final order, and reports the error if it persists.
 func (w *jobRunner) writeAhead(ctx context.Context, e *earlySave, output string) (*artifact.Model, *parameterWriter) {
 	g, files, err := w.beginSave(e.first)
-	if err != nil || g.described.Sparsely != nil || len(w.completionSteps(ctx, e.first, g, files)) > 0 {
+	if err != nil || g.described.Sparsely != nil || len(w.completionSteps(ctx, e.first, g, files)) > 0 || g.assemble(ctx) != nil {
 		return nil, nil
 	}
 	var final *parameterWriter
@@ -64,7 +64,7 @@ func (w *jobRunner) writeAhead(ctx context.Context, e *earlySave, output string)
 		if final.penalized() != g.penalized() { // the method has chosen the penalty since
 			return nil, errors.New("the norm of the parameters is missing")
 		}
-		final.norm = g.norm
+		final.norm, final.measured, final.described.Tensors = g.norm, g.measured, g.described.Tensors
 		return final.described.Model, nil
 	}
 	model, _ := artifact.SaveAhead(output, g.described.Model, files, func(to *artifact.Writer) error { return g.write(ctx, to) }, true, describe)

@@ -103,15 +103,15 @@ var methods = []Method{
 	optimizer(Method{Name: "gibbs", Epochs: 10_000, Stochastic: true, SelfTuning: true, AlignColumns: 16}),
 	optimizer(Method{Name: "stagewise", Epochs: 500, Tolerance: 1e-6, SelfTuning: true, AlignColumns: 16}),
 	// quasi_newton is the default where the exact Hessian is too large. param.PathSettings aligns its ranges.
-	{Name: "quasi_newton", ValuesPerColumn: 0.5, Optimizer: true, Dense: true, Rounds: 5, Epochs: 500, Loss: "training loss", LossMetric: "loss"},
+	{Name: "quasi_newton", ValuesPerColumn: 0.5, Optimizer: true, Dense: true, Rounds: 5, Relays: true, Epochs: 500, Loss: "training loss", LossMetric: "loss"},
 	// model.inference selects it, in place of newton. All its parameters are in one range.
 	{Name: "irls", ModelAtEnd: true, Optimizer: true, Unscaled: true, Rounds: 1, Epochs: 500, Workers: 4, Tolerance: 1e-6,
 		AlignKeys: 2 * MaxInferenceColumns, Loss: "training loss", LossMetric: "loss"},
 
-	{Name: "additive", ValuesPerColumn: 1, HasTerms: true, Optimizer: true, Dense: true, Rounds: 2, Tolerance: 1e-3,
+	{Name: "additive", ValuesPerColumn: 1, HasTerms: true, Optimizer: true, Dense: true, Rounds: 2, Relays: true, Tolerance: 1e-3,
 		Loss: "training loss", LossMetric: "loss"},
 	{Name: "boosting", Rounds: 1, Exact: true, Replay: 0.25, RawRows: true, ReadsOnce: true, Validates: true, Loss: "training loss", LossMetric: "loss"}, // see job.ResolvedRun.Rounds
-	{Name: "lanczos", FinishesOnRequest: true, ValuesPerColumn: 4, Rounds: 3, AlignColumns: 256,
+	{Name: "lanczos", FinishesOnRequest: true, ValuesPerColumn: 4, Rounds: 3, Relays: true, AlignColumns: 256,
 		Loss: "largest residual", LossMetric: "residual", LossAtEnd: true, LossIsResidual: true},
 	{Name: "online_em", Loss: "log perplexity", LossMetric: "progressive_loss", StreamBatch: BatchGrowth{Min: 32, Divisor: 128}},
 	{Name: "als", Rounds: 3, RawRows: true, ReadsOnce: true, AlignColumns: 16, Loss: "training loss", LossMetric: "loss", LossHasPenalty: true},
@@ -123,7 +123,7 @@ var methods = []Method{
 // gradient and one for the step. It has few workers, since each sends a whole gradient in each pass.
 func optimizer(m Method) Method {
 	m.Optimizer, m.Dense = true, true
-	m.Rounds, m.Workers = 2, 4
+	m.Rounds, m.Relays, m.Workers = 2, true, 4
 	m.Loss, m.LossMetric = "training loss", "loss"
 	return m
 }

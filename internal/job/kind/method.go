@@ -8,6 +8,9 @@ type Method struct {
 	// Rounds is the number of rounds in an epoch of a full-batch method. It is 0 for a
 	// mini-batch method, whose rounds follow from the rows and run.batch.
 	Rounds int
+	// Relays says that only the first round of an epoch is a pass over the rows. In the others, worker 0 alone relays sums
+	// between the ranges, and the other workers wait for the next epoch. Such a method ends only between epochs.
+	Relays bool
 	// ChunkKeys, unless it is 0, gives an epoch one round for every so many parameters.
 	ChunkKeys int
 	// Optimizer marks a full-batch method that optimizer.kind selects. It stops at convergence, so run.epochs is a limit.

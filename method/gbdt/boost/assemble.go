@@ -7,14 +7,14 @@ import (
 	"parley/method/gbdt"
 )
 
-// Assemble replays the log that the first range returned as its result. It returns the model's parameters (the encoded
+// Assemble replays the log that the ranges return as their results. It returns the model's parameters (the encoded
 // trees, followed by the biases) and the figures that Report and Warnings need.
-func (Hooks) Assemble(result []float32) (tail []float32, measured []float64, err error) {
-	h, err := parseHistory(result)
+func (Hooks) Assemble(result resultReader, ranges int) (tail []float32, measured []float64, err error) {
+	h, tallies, err := readTraining(result, ranges)
 	if err != nil {
 		return nil, nil, err
 	}
-	b, err := replay(h.log)
+	b, err := replay(h.log, tallies)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -30,7 +30,8 @@ type booster struct {
 }
 
 // replay rebuilds a booster from a log, whose first entry is the setup and whose others are the reports of the rounds.
-func replay(log [][]byte) (*booster, error) {
+// tallies complete the report on the tallying round, unless it has them itself, as in the logs of earlier releases.
+func replay(log [][]byte, tallies []tally) (*booster, error) {
 	b := &booster{setup: new(setup), phase: totaling}
 	if len(log) == 0 || json.Unmarshal(log[0], b.setup) != nil {
 		return nil, errMalformed
@@ -44,6 +45,9 @@ func replay(log [][]byte) (*booster, error) {
 		var r report
 		if err := decode(entry, r.code); err != nil {
 			return nil, err
+		}
+		if b.phase == tallying && len(r.tallies) == 0 {
+			r.tallies = tallies
 		}
 		if err := b.advance(&r, entry); err != nil {
 			return nil, err

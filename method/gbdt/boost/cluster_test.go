@@ -68,7 +68,9 @@ func (c *cluster) Send(_ context.Context, requests []*exchange.Request, reply fu
 	}
 }
 
-func (c *cluster) Result(_ context.Context, id param.RangeID) ([]float32, error) {
+func (c *cluster) Result(_ context.Context, id param.RangeID) ([]float32, error) { return c.result(id) }
+
+func (c *cluster) result(id param.RangeID) ([]float32, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.ranges[id].Result(), nil
@@ -135,12 +137,12 @@ func (c *cluster) train(t *testing.T) *trained {
 
 func (c *cluster) assemble(t *testing.T) *trained {
 	t.Helper()
-	tail, measured, err := Hooks{}.Assemble(c.ranges[0].Result())
+	tail, measured, err := Hooks{}.Assemble(c.result, len(c.ranges))
 	check(t, err)
 	model, err := c.newModel().Compile(tail)
 	check(t, err)
-	h, err := parseHistory(c.ranges[0].Result())
-	b, replayErr := replay(h.log)
+	h, tallies, err := readTraining(c.result, len(c.ranges))
+	b, replayErr := replay(h.log, tallies)
 	check(t, cmp.Or(err, replayErr))
 	return &trained{model.(*gbdt.Model), tail, measured, b}
 }

@@ -3,7 +3,9 @@ package boost
 import (
 	"cmp"
 	"slices"
+	"sort"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 )
 
@@ -44,6 +46,7 @@ type rangeColumns struct {
 	list    []column
 	bins    int
 	encoded []byte
+	numbers []int // of the columns in the layout; only trainers know them
 }
 
 func newRangeColumns(list []column) rangeColumns {
@@ -123,23 +126,34 @@ func offsetsOf(columns []column) []int {
 // size returns the number of bins in a node's histogram.
 func (l *layout) size() int { return l.offsets[len(l.columns)] }
 
-// divide shares the columns among parameter ranges, so that each gets about equally many bins. Range i owns the columns
-// from result[i] up to result[i+1].
-func (l *layout) divide(ranges int) []int {
-	firsts := make([]int, ranges+1)
-	for i := range firsts {
-		firsts[i], _ = slices.BinarySearch(l.offsets, l.size()*i/ranges)
+// columnsOfRanges shares the columns among parameter ranges, so that each gets about equally many bins. dealt is
+// setup.Dealt.
+//
+// The bytes of a packed histogram follow its bins that have rows. Few bins of a rare category have any, and nearly all
+// of a number or a statistic. The columns are ordered by size, which keeps each sort together, so dealing them out gives
+// all ranges a similar mix.
+func (l *layout) columnsOfRanges(ranges int, dealt bool) (all []rangeColumns) {
+	owners := dealLargestFirst(buffer.Map(l.columns, column.size), ranges)
+	for c := 0; c < len(owners) && !dealt; c++ {
+		owners[c] = sort.Search(ranges-1, func(i int) bool { return l.offsets[c] < l.size()*(i+1)/ranges })
 	}
-	return firsts
-}
-
-// columnsOfRanges returns the columns that divide gives to each range.
-func (l *layout) columnsOfRanges(ranges int) (all []rangeColumns) {
-	firsts := l.divide(ranges)
 	for i := range ranges {
-		all = append(all, newRangeColumns(l.columns[firsts[i]:firsts[i+1]]))
+		numbers := slices.DeleteFunc(buffer.Sequence[int](len(owners)), func(c int) bool { return owners[c] != i })
+		all = append(all, newRangeColumns(buffer.Map(numbers, func(c int) column { return l.columns[c] })))
+		all[i].numbers = numbers
 	}
 	return all
+}
+
+// dealLargestFirst returns the owner of each of some sizes. The largest one that is left goes to the owner with the least.
+func dealLargestFirst(sizes []int, owners int) []int {
+	order, loads, dealt := buffer.Sequence[int](len(sizes)), make([]int, owners), make([]int, len(sizes))
+	slices.SortStableFunc(order, func(a, b int) int { return sizes[b] - sizes[a] })
+	for _, i := range order {
+		dealt[i] = slices.Index(loads, slices.Min(loads))
+		loads[dealt[i]] += sizes[i]
+	}
+	return dealt
 }
 
 // route returns the column that a split tests, and appends the split's lookup table to dst. The table has one entry per

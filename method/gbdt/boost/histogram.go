@@ -40,6 +40,7 @@ type scratch struct {
 	histogram []sums
 	bundled   bundleSums
 	long      []longBin
+	ofRange   []int64 // the bins of one range
 	packed    []byte
 	gathered  int
 	floating  [chunkRows]derivatives
@@ -206,13 +207,13 @@ func cutPieces(requests []request, blocks []*block) (pieces []piece, total int) 
 
 // buildHistograms builds the histograms of a round's requests. It appends each range's columns of them to that range's
 // message in parts, in packed form.
-func buildHistograms(parts [][]float32, l *layout, requests []request, blocks []*block) {
+func buildHistograms(parts [][]float32, l *layout, ranges []rangeColumns, requests []request, blocks []*block) {
 	pieces, rows := cutPieces(requests, blocks)
 	nodes := make([]pieceSum, len(requests))
 	for _, p := range pieces {
 		nodes[p.request].missing++
 	}
-	firsts, appending := l.divide(len(parts)), make([]sync.Mutex, len(parts))
+	appending := make([]sync.Mutex, len(parts))
 	inParallel(len(pieces), rows*len(l.columns)/2+2*len(pieces)*l.size(), func(i int, s *scratch) {
 		p := pieces[i]
 		r := &requests[p.request]
@@ -226,8 +227,15 @@ func buildHistograms(parts [][]float32, l *layout, requests []request, blocks []
 			}
 		}
 		for j := range parts {
-			s.packed = binary.LittleEndian.AppendUint32(s.packed[:0], uint32(p.request))
-			s.packed = r.pack(s.packed, built[words*l.offsets[firsts[j]]:words*l.offsets[firsts[j+1]]])
+			own := built
+			if len(parts) > 1 {
+				s.ofRange = s.ofRange[:0]
+				for _, c := range ranges[j].numbers {
+					s.ofRange = append(s.ofRange, built[words*l.offsets[c]:words*l.offsets[c+1]]...)
+				}
+				own = s.ofRange
+			}
+			s.packed = r.pack(binary.LittleEndian.AppendUint32(s.packed[:0], uint32(p.request)), own)
 			appending[j].Lock()
 			parts[j] = appendSection(parts[j], s.packed)
 			appending[j].Unlock()

@@ -46,7 +46,7 @@ func (Hooks) Prepare(_ context.Context, sample *choice.Sample, found *plan.Sampl
 		return err
 	}
 	s := newSetup(p, sample.Rows, len(spans))
-	s.Features = binFeatures(sample, spans, s.Bins, s.Rows)
+	s.Features, s.Dealt = binFeatures(sample, spans, s.Bins, s.Rows), true
 	if sample.Job.Data.Rules.Has(compat.CategoryStatistics) {
 		null, err := models.ForPlan(p, nil)
 		if err != nil {

@@ -35,10 +35,9 @@ func rootSplit(t *testing.T, rows []derivatives, words []uint64, copies int64, r
 		histogram[i] *= copies // which is exactly what adding the pushes does
 	}
 	var all report
-	for i, firsts := 0, l.divide(ranges); i < ranges; i++ {
+	for i, columns := range l.columnsOfRanges(ranges, false) {
 		var received task
-		sent := task{phase: splitting, limits: b.limits, requests: b.requests,
-			columns: newRangeColumns(l.columns[firsts[i]:firsts[i+1]])}
+		sent := task{phase: splitting, limits: b.limits, requests: b.requests, columns: columns}
 		sent.integers = sent.histogramWords()
 		if err := decode(encode(sent.code), received.code); err != nil {
 			t.Fatal(err)

@@ -63,8 +63,8 @@ type report struct {
 	candidates []candidate // the best split of each requested node, in the order of the requests
 	values     []float64   // the sums of a totaling round, or a result for each leaf in a renewing or searching round
 	tallies    []tally     // the totals of a tallying round
-	// edges has the bin edges of each statistic. Trainers choose them from the tallies, and add them to that round's
-	// entry in the log, so that Assemble need not choose them again.
+	// edges has the bin edges of each statistic. Trainers choose them from the tallies. They are that round's entry in the
+	// log, so that Assemble need not choose them again, while the tallies stay on the ranges that have summed them.
 	edges [][]float32
 }
 
@@ -133,7 +133,7 @@ func (r *report) code(c *stats.Codec) {
 		stats.CodeInts(c, &x.sides[0].gradient, &x.sides[1].gradient)
 		stats.CodeInts(c, &x.sides[0].packed, &x.sides[1].packed)
 	})
-	if len(r.tallies) > 0 || c.Decoding() && !c.Complete() { // other reports end here
+	if len(r.tallies)+len(r.edges) > 0 || c.Decoding() && !c.Complete() { // other reports end here
 		stats.CodeList(c, &r.tallies, func(t *tally) { t.code(c) })
 		stats.CodeList(c, &r.edges, func(edges *[]float32) {
 			stats.CodeList(c, edges, func(x *float32) { *x = float32(c.Float(float64(*x))) })

@@ -21,6 +21,7 @@ type server struct {
 	report, previous []byte             // the encoded reports of the last round and of the one before
 	histograms       map[nodeID][]int64 // the histogram of each leaf of the growing trees, over the range's columns
 	history          history            // only the first range keeps it
+	tallied          []byte             // the report on the tallying round, which has the tallies of the range's features
 	result           []float32          // what Result has returned since the last round, or nil
 	validation       string             // see Validation
 
@@ -141,6 +142,9 @@ func (s *server) Apply(sum *ps.Push) {
 		s.allocated += int64(len(c.entry))
 	}
 	s.previous, s.report, s.result = s.report, r.encode(), nil
+	if len(r.tallies) > 0 {
+		s.tallied, s.allocated = s.report, s.allocated+int64(len(s.report))
+	}
 }
 
 var searchers = sync.Pool{New: func() any { return new(searcher) }}

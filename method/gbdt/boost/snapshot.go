@@ -3,17 +3,18 @@ package boost
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
+	"fmt"
 	"maps"
 	"slices"
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 	"parley/ps"
 )
 
-// history is everything needed to rebuild a booster and the model.
+// history is everything needed to rebuild a booster and the model, but for the tallies of categories.
 type history struct {
 	prior []byte   // in a warm start, the encoded trees and biases of the earlier model
 	log   [][]byte // the setup, followed by the merged report of each round
@@ -24,33 +25,58 @@ func (h *history) code(c *stats.Codec) {
 	stats.CodeList(c, &h.log, func(entry *[]byte) { *entry = c.Bytes(*entry) })
 }
 
-// parseHistory reads the Result of the first range.
-func parseHistory(result []float32) (h history, err error) {
-	data, _, _ := cutSection(result)
-	err = decode(data, h.code)
-	return h, err
+// resultReader returns the Result of a range.
+type resultReader = func(param.RangeID) ([]float32, error)
+
+// readHistory reads the history from the first range. It also returns that range's report on the tallying round.
+func readHistory(read resultReader, id param.RangeID) (h history, tallied []byte, err error) {
+	result, err := read(id)
+	if err != nil {
+		return h, nil, fmt.Errorf("read the trees from range %d: %w", id, err)
+	}
+	data, rest, _ := cutSection(result)
+	tallied, _, _ = cutSection(rest)
+	return h, tallied, decode(data, h.code)
 }
 
-// Result implements ps.ResultState, and returns the encoded history. Trainers send a round's merged report only with
-// the next round, so the range appends its own last report instead. At the end of an epoch the two are equal, since
+// readTraining reads the history, and the tallies from all ranges if the job has some. They are read at the same time,
+// since all trainers may be asking for them, and would otherwise wait for one server after the other.
+func readTraining(read resultReader, ranges int) (h history, tallies []tally, err error) {
+	reports := make([]report, ranges)
+	group := panics.NewGroup()
+	for id := range reports {
+		group.Go(func() error {
+			own, tallied, err := readHistory(read, param.RangeID(id))
+			if id == 0 {
+				h = own
+			}
+			if err != nil || len(tallied) == 0 {
+				return err
+			}
+			return decode(tallied, reports[id].code)
+		})
+	}
+	err = group.Wait()
+	for id := 1; id < ranges && err == nil; id++ {
+		err = reports[0].merge(&reports[id])
+	}
+	return h, reports[0].tallies, err
+}
+
+// Result implements ps.ResultState. It returns a section with the encoded history, which is empty except on the first
+// range, and one with the range's report on the tallying round. Trainers send a round's merged report only with
+// the next round, so the first range appends its own last report instead. At the end of an epoch the two are equal, since
 // only the first range reports on a totaling round.
 //
-// It includes the tallies, and all trainers ask for it at the same time, so they share one copy.
+// All trainers ask for it at the same time, so they share one copy.
 func (s *server) Result() []float32 {
-	if s.result != nil {
-		return s.result
+	if s.result == nil {
+		h := s.history
+		if s.first {
+			h.log = append(slices.Clip(h.log), s.report)
+		}
+		s.result = appendSection(appendSection(nil, encode(h.code)), s.tallied)
 	}
-	h := history{s.history.prior, append(slices.Clip(s.history.log), s.report)}
-	most := len(h.prior) + 2*binary.MaxVarintLen64
-	for _, entry := range h.log {
-		most += len(entry) + binary.MaxVarintLen64
-	}
-	words := appendZeros(nil, most)
-	data, _, _ := cutSection(words)
-	c := stats.NewEncoder(data[:0])
-	h.code(c)
-	buffer.View[uint64](words)[0] = uint64(len(c.Encoded()))
-	s.result = words[:sectionWords(len(c.Encoded()))]
 	return s.result
 }
 
@@ -72,6 +98,9 @@ func (s *server) code(c *stats.Codec) {
 			copy(buffer.View[byte](s.histograms[*id]), data)
 		}
 	})
+	if len(s.tallied) > 0 || c.Decoding() && !c.Complete() {
+		s.tallied = c.Bytes(s.tallied)
+	}
 }
 
 // Save implements ps.State.
@@ -83,7 +112,12 @@ func (s *server) Save(to *ps.Snapshot) {
 func (s *server) Load(from *ps.Snapshot) error {
 	data, _, _ := cutSection(from.Memory)
 	s.allocated, s.result = int64(len(data)), nil
-	return decode(bytes.Clone(data), s.code)
+	err := decode(bytes.Clone(data), s.code)
+	// Up to release 0.5.0 the tallies went into the log, one round after the ranges had reported them.
+	if last := new(report); err == nil && decode(s.report, last.code) == nil && len(last.tallies) > 0 {
+		s.tallied = s.report
+	}
+	return err
 }
 
 // Undo implements ps.State.

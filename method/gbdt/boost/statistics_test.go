@@ -313,7 +313,7 @@ func FuzzTallies(f *testing.F) {
 		}
 		_, left.Change, _ = s.Join(&left, &right)
 		s.Apply(&left)
-		b, err := replay([][]byte{p.plan.Train.Prepared, s.report})
+		b, err := replay([][]byte{p.plan.Train.Prepared, s.report}, nil)
 		if err == nil {
 			l := &loader{setup: b.setup, forest: new(gbdt.Forest), encoder: newEncoder(b.setup, p.plan.Train.Columns)}
 			err = l.learnStatistics(&b.tallied)

@@ -3,6 +3,7 @@ package boost
 import (
 	"encoding/binary"
 	"math"
+	"math/bits"
 	"slices"
 	"sync"
 
@@ -117,22 +118,40 @@ func (b *tallyBuffers) fill(t *tally, count func(sums []int64)) {
 // addTally adds the stored sums to dense ones, each times the factor for its place in a cell, and reports whether they
 // are well-formed.
 func addTally[Sum int64 | float32, Factor int64 | float64](sums []Sum, t *tally, factors []Factor) bool {
-	for data := t.data; len(data) > 0; sums = sums[len(factors):] {
-		gap, n := binary.Uvarint(data)
-		if n <= 0 || gap >= uint64(t.cells) || int(gap)*len(factors) >= len(sums) {
+	data, width := t.data, len(factors)
+	for at, cell := 0, 0; at < len(data); cell++ {
+		gap, end := readUvarint(data, at)
+		if cell += int(min(gap, uint64(t.cells))); end < 0 || (cell+1)*width > len(sums) {
 			return false
 		}
-		sums, data = sums[int(gap)*len(factors):], data[n:]
+		own := sums[cell*width:][:width]
 		for j, factor := range factors {
-			x, n := binary.Uvarint(data)
-			if n <= 0 {
+			var x uint64
+			if x, end = readUvarint(data, end); end < 0 {
 				return false
 			}
-			sums[j] += Sum(Factor(int64(x>>1)^-int64(x&1)) * factor)
-			data = data[n:]
+			own[j] += Sum(Factor(int64(x>>1)^-int64(x&1)) * factor)
 		}
+		at = end
 	}
 	return true
+}
+
+// readUvarint returns the uvarint at a position and its end, which is -1 if it is malformed. Nearly all have one to four
+// bytes, in no order that a processor could predict, so these are decoded without branches.
+func readUvarint(data []byte, at int) (x uint64, end int) {
+	if at+4 <= len(data) {
+		word := binary.LittleEndian.Uint32(data[at:])
+		if stops := ^word & 0x80808080; stops != 0 {
+			word &= stops ^ (stops - 1)
+			return uint64(word&0x7f | word>>1&0x3f80 | word>>2&0x1fc000 | word>>3&0xfe00000), at + 1 + bits.TrailingZeros32(stops)>>3
+		}
+	}
+	x, n := binary.Uvarint(data[at:])
+	if n <= 0 {
+		return 0, -1
+	}
+	return x, at + n
 }
 
 // emptyTally returns the tally of feature s.Statistics.Features[i] over no rows.
@@ -150,7 +169,7 @@ func (s *setup) tallyWords() (n int) {
 	return n
 }
 
-// tallyBlocks returns the encoded tallies of the rows of some blocks for each range, which take turns at the features.
+// tallyBlocks returns the encoded tallies of the rows of some blocks for each range. The ranges share the features.
 func (s *setup) tallyBlocks(blocks []*block, rows, ranges int) [][]byte {
 	tallies := make([]tally, len(s.Statistics.Features))
 	var buffers tallyBuffers
@@ -166,10 +185,10 @@ func (s *setup) tallyBlocks(blocks []*block, rows, ranges int) [][]byte {
 		tallies[i] = t
 	})
 	encoded := make([][]byte, ranges)
-	for i := range tallies {
-		c := stats.NewEncoder(encoded[i%ranges])
+	for i, owner := range dealLargestFirst(buffer.Map(tallies, func(t tally) int { return t.cells }), ranges) {
+		c := stats.NewEncoder(encoded[owner])
 		tallies[i].code(c)
-		encoded[i%ranges] = c.Encoded()
+		encoded[owner] = c.Encoded()
 	}
 	return encoded
 }

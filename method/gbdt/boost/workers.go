@@ -24,13 +24,13 @@ type workers struct {
 	buffers trainer.BufferPool[float32]
 	rows    sync.Map // maps each trainer.Assignment to its *workerRows
 
-	starting sync.Mutex // guards loader and columns until they are set
+	starting sync.Mutex // guards loader until it is set
 	loader   *loader
-	columns  []rangeColumns // of each range
 	deriver  *deriver
 
 	booster *booster
-	routes  []routes // one for each tree of the step that the blocks are working on
+	columns []rangeColumns // of each range, as the booster's setup divides them
+	routes  []routes       // one for each tree of the step that the blocks are working on
 }
 
 func newWorkers(h *trainer.Host) *workers {
@@ -67,14 +67,14 @@ func (w *workers) start(ctx context.Context) error {
 	var h history
 	var err error
 	if w.Plan.Job.Model.Init != "" {
-		if h, err = w.history(ctx); err != nil {
+		if h, _, err = readHistory(w.results(ctx), 0); err != nil {
 			return err
 		}
 	}
 	if err := l.begin(h.prior); err != nil {
 		return fmt.Errorf("model.init: %w", err)
 	}
-	w.loader, w.columns = l, l.encoder.columnsOfRanges(len(w.Plan.Ranges))
+	w.loader = l
 	return nil
 }
 
@@ -93,12 +93,8 @@ func (w *workers) requireForTrees(s *setup) error {
 	return memory.Require(splitBytes*trees*leaves, purpose, "use model.kind softmax, or lower model.trees or model.leaves")
 }
 
-func (w *workers) history(ctx context.Context) (history, error) {
-	result, err := w.host.Config().Servers.Result(ctx, 0)
-	if err != nil {
-		return history{}, fmt.Errorf("read the trees so far: %w", err)
-	}
-	return parseHistory(result)
+func (w *workers) results(ctx context.Context) resultReader {
+	return func(id param.RangeID) ([]float32, error) { return w.host.Config().Servers.Result(ctx, id) }
 }
 
 // Resume implements trainer.TeamContributor. It replays the log unless the booster is in this round or the one before.
@@ -107,9 +103,10 @@ func (w *workers) Resume(a trainer.Assignment) (err error) {
 		return nil
 	}
 	log := [][]byte{w.Plan.Train.Prepared}
+	var tallies []tally
 	if w.Round > 0 {
-		h, err := w.history(a.Context())
-		if err != nil {
+		var h history
+		if h, tallies, err = readTraining(w.results(a.Context()), len(w.Plan.Ranges)); err != nil {
 			return err
 		}
 		if param.Round(len(h.log)) <= w.Round {
@@ -117,12 +114,16 @@ func (w *workers) Resume(a trainer.Assignment) (err error) {
 		}
 		log = h.log[:w.Round]
 	}
-	a.Compute(func() { w.booster, err = replay(log) })
-	if err == nil && w.Round > 0 && !setupOf(w.Plan.Train).continues(w.booster.setup) {
+	a.Compute(func() { w.booster, err = replay(log, tallies) })
+	if err != nil {
+		return err
+	}
+	w.columns = w.loader.encoder.columnsOfRanges(len(w.Plan.Ranges), w.booster.Dealt)
+	if w.Round > 0 && !setupOf(w.Plan.Train).continues(w.booster.setup) {
 		w.booster = nil
 		return param.Errorf(param.Invalid, "the trees so far were trained with other bins or settings: train the job from scratch")
 	}
-	return err
+	return nil
 }
 
 // Read implements trainer.FullBatch.
@@ -140,9 +141,12 @@ func (w *workers) Read(front *trainer.Worker) (done bool, err error) {
 			return false, fmt.Errorf("range %d: %w", i, err)
 		}
 	}
-	entry := reports[0].encode()
-	if len(reports[0].tallies) > 0 { // they are slices of the responses, whose memory is reused
-		_ = decode(entry, reports[0].code)
+	var entry []byte // that of a tallying round has the bin edges, which are not known yet
+	if len(reports[0].tallies) == 0 {
+		entry = reports[0].encode()
+	}
+	for i, t := range reports[0].tallies { // they are slices of the responses, whose memory is reused
+		reports[0].tallies[i].data = slices.Clone(t.data)
 	}
 	err = w.booster.advance(&reports[0], entry)
 	return w.booster.done, err
@@ -313,7 +317,7 @@ func (w *workers) contribution(first param.Worker, rows *workerRows, summaries [
 	if first == 0 {
 		message.entry = b.entry
 		if b.round == 1 && b.Statistics != nil {
-			message.entry = (&report{tallies: b.tallied.tallies, edges: w.loader.statistics.Load().edges}).encode()
+			message.entry = (&report{edges: w.loader.statistics.Load().edges}).encode()
 		}
 	}
 	switch b.phase {
@@ -345,7 +349,7 @@ func (w *workers) contribution(first param.Worker, rows *workerRows, summaries [
 	}
 	c.Parts, c.Pool = w.messages(message, tallies), &w.buffers
 	if b.phase == splitting {
-		buildHistograms(c.Parts, w.loader.encoder.layout, b.requests, rows.training)
+		buildHistograms(c.Parts, w.loader.encoder.layout, w.columns, b.requests, rows.training)
 	}
 	return c
 }

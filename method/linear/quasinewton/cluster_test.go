@@ -36,7 +36,7 @@ func newCluster(t *testing.T, p *plan.Plan, rows trainer.ShardLoader) *cluster {
 	c, penalty, j := &cluster{plan: p, rows: rows}, p.Scaling.Penalty(p.Keys), *p.Job
 	j.Model.L1 = penalty.L1(j.Model.L1)
 	for id, r := range p.Ranges {
-		spec := ps.Spec{ID: param.RangeID(id), Span: r.Span, Width: r.Width, Workers: j.Run.Workers, PerTally: p.PerEpoch,
+		spec := ps.Spec{ID: param.RangeID(id), Span: r.Span, Width: r.Width, Workers: j.Run.Workers, PerTally: p.PerEpoch, Relays: true,
 			Penalized: p.Penalized(), Penalty: penalty, Dense: r.Dense, Method: New(&j).Server(r.Span)}
 		check(t, spec.Validate())
 		c.ranges = append(c.ranges, ps.NewRange(spec))

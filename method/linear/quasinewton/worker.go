@@ -83,10 +83,8 @@ func (w *workers) addShares(attachment func(param.RangeID) []float32) error {
 
 func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
 	if !w.passes {
-		c := w.Relay(a, w.totals)
-		if last := len(c.Parts) - 1; a.Worker() == 0 {
-			c.Parts[last] = append(c.Parts[last], w.gram...)
-		}
+		c, last := w.Relay(w.totals), len(w.Plan.Ranges)-1
+		c.Parts[last] = append(c.Parts[last], w.gram...)
 		return c, nil
 	}
 	own := w.Begin(a, w.weights)

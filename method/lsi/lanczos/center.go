@@ -43,10 +43,11 @@ func (c centering) observe(y []float32) {
 	}
 }
 
-// sumColumns returns a worker's contribution to stageMean: the weighted sums of the columns, and the total weight.
-func (p *hostWorkers) sumColumns(a trainer.Assignment) (*trainer.Contribution, error) {
+// sumColumns returns a worker's contribution to stageMean: the weighted sums of the columns, the total weight, and
+// the totals.
+func (p *hostWorkers) sumColumns(a trainer.Assignment, totals []float32) (*trainer.Contribution, error) {
 	sums, total := make([]float64, p.rows()), 0.0
-	c := &trainer.Contribution{Scalars: len(sums) + 1}
+	c := &trainer.Contribution{Scalars: len(sums) + 1 + len(totals)/2}
 	err := p.EachShard(a, func(rows *batch.CSR, trains func(i int) bool) {
 		for i := range rows.Rows() {
 			if trains(i) {
@@ -60,7 +61,7 @@ func (p *hostWorkers) sumColumns(a trainer.Assignment) (*trainer.Contribution, e
 	})
 	for _, span := range p.Plan.Ranges {
 		own := sums[int(span.Lo)/p.Plan.Width : int(span.Hi)/p.Plan.Width]
-		c.Parts = append(c.Parts, record.Fields{own, &total}.Append(nil))
+		c.Parts = append(c.Parts, append(record.Fields{own, &total}.Append(nil), totals...))
 	}
 	return c, err
 }

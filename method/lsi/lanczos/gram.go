@@ -2,7 +2,6 @@ package lanczos
 
 import (
 	"slices"
-	"sort"
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
@@ -22,8 +21,7 @@ type gramMultiplier struct {
 	rows    linalg.Rows     // the training rows of the cached shards
 	columns linalg.Rows     // the same, transposed
 	weights []float32       // the sample weights of those rows
-	found   []float32       // A·P of the cached shards
-	center  centering       // of the current product
+	found   []float32       // the memory of halfProduct.found, for all stripes of a panel
 }
 
 // cachedRowBytes is the unit of memory for cached rows (see cacheLimit). Their transpose takes as much again.
@@ -84,24 +82,20 @@ func rowWeight(p *plan.Plan, rows *batch.CSR, i int) float64 {
 	return batch.Weight(rows.Weights, i)
 }
 
-// stripe is where a product is stored: in n of the width columns of the parts, starting at column from.
+// stripe is where some rows of a product are stored: in a part with width columns, of which it fills some.
 type stripe struct {
-	parts          [][]float32 // one for each range
-	from, n, width int
-	words          int // 1 for float32 elements, and 2 for float64
+	part  []float32
+	width int
+	words int // 1 for float32 elements, and 2 for float64
 }
 
-// rows returns the number of rows of a part.
-func (s stripe) rows(part int) int { return len(s.parts[part]) / s.width / s.words }
-
-// store sets some rows of a part, starting at row first.
-func (s stripe) store(part, first int, sums []float64) {
-	n := s.n
+// store sets n columns of some rows, starting at row first and column from.
+func (s stripe) store(first, from, n int, sums []float64) {
 	if n == s.width { // the rows are contiguous
 		n = len(sums)
 	}
 	for row := range slices.Chunk(sums, n) {
-		if to := s.parts[part][(first*s.width+s.from)*s.words:]; s.words == 1 {
+		if to := s.part[(first*s.width+from)*s.words:]; s.words == 1 {
 			linalg.Round(to[:n], row)
 		} else {
 			linalg.AppendWords(to[:0], row)
@@ -110,52 +104,62 @@ func (s stripe) store(part, first int, sums []float64) {
 	}
 }
 
-// multiply computes AᵀA·P for a panel P, and stores it in a stripe of as many columns. A·P is rounded to float32, and
-// sums are in float64. A is centered unless mean is empty. The buffers in sums must be zeros, and are again afterwards.
-// It returns the number of training rows.
-func (g *gramMultiplier) multiply(a trainer.Assignment, mean []float64, panel []float32, into stripe,
-	sums *trainer.BufferPool[float64]) (rows int64, err error) {
-	n := into.n
-	g.center = newCentering(mean, panel, n)
-	var sum []float64 // the product of the shards that are not cached
-	if len(g.shards) > 0 {
-		sum = sums.Get(len(panel))
-		if rows, err = g.scatter(a, panel, n, sum); err != nil {
-			return 0, err
-		}
-		defer sums.Put(sum) // gather clears it
-	}
-	a.Compute(func() {
-		g.found = g.appendProduct(g.found[:0], g.rows, panel, n)
-		g.gather(into, sum)
-	})
-	return rows + int64(g.rows.Len()), nil
+// halfProduct is a product AᵀA·P in which the cached rows have yet to be multiplied by Aᵀ. P has the n columns of a panel
+// that start at column from. A·P is rounded to float32, and sums are in float64.
+type halfProduct struct {
+	*gramMultiplier
+	from, n int
+	center  centering
+	learned int64     // the number of training rows
+	found   []float32 // A·P of the cached rows
+	sum     []float64 // AᵀA·P of the other rows; nil if there are none
 }
 
-// scatter adds AᵀA·P of the shards that are not cached to sum.
-func (g *gramMultiplier) scatter(a trainer.Assignment, panel []float32, n int, sum []float64) (learned int64, err error) {
+// begin returns the halfProduct for n columns of a panel. The stripes of a panel must come in order, and are valid until
+// the next panel begins. A is centered unless mean is empty. The buffers in sums must be zeros.
+func (g *gramMultiplier) begin(a trainer.Assignment, mean []float64, panel []float32, from, n int,
+	sums *trainer.BufferPool[float64]) (*halfProduct, error) {
+	x := &halfProduct{gramMultiplier: g, from: from, n: n, center: newCentering(mean, panel, n), learned: int64(g.rows.Len())}
+	if len(g.shards) > 0 {
+		x.sum = sums.Get(len(panel))
+		if err := x.scatter(a, panel); err != nil {
+			return nil, err
+		}
+	}
+	if from == 0 || x.sum != nil { // a product with other rows is finished before the next stripe begins
+		g.found = g.found[:0]
+	}
+	at, size := len(g.found), g.rows.Len()*n
+	g.found = slices.Grow(g.found, size)[:at+size]
+	x.found = g.found[at:]
+	a.Compute(func() { x.multiplyCached(panel) })
+	return x, nil
+}
+
+// scatter adds AᵀA·P of the shards that are not cached to x.sum.
+func (x *halfProduct) scatter(a trainer.Assignment, panel []float32) error {
 	var spare batch.RowBuffer
-	y := make([]float64, n)
-	for _, id := range g.shards {
+	y := make([]float64, x.n)
+	for _, id := range x.shards {
 		rows, err := a.Load(id, &spare)
 		if err != nil {
-			return 0, err
+			return err
 		}
 		a.Compute(func() {
 			matrix := linalg.NewRows(rows.Offsets, rows.Columns, rows.Values)
-			trains := g.plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
+			trains := x.plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
 			for i := range rows.Rows() {
 				if trains(i) {
 					clear(y)
-					copy(y, g.center.shift)
-					matrix.AddGramRow(sum, y, i, panel, float32(rowWeight(g.plan, rows, i)))
-					linalg.AddScaled(g.center.total, y[:len(g.center.total)], -1)
-					learned++
+					copy(y, x.center.shift)
+					matrix.AddGramRow(x.sum, y, i, panel, float32(rowWeight(x.plan, rows, i)))
+					linalg.AddScaled(x.center.total, y[:len(x.center.total)], -1)
+					x.learned++
 				}
 			}
 		})
 	}
-	return learned, nil
+	return nil
 }
 
 // sumBuffer holds the float64 sums of a few rows, which stay in the CPU cache until they are rounded.
@@ -168,60 +172,55 @@ func (b *sumBuffer) rows(n, lo, end int) (sums []float64, hi int) {
 	return sums, hi
 }
 
-// appendProduct appends A·P for the cached rows and a panel of n columns, with each row times its weight.
-func (g *gramMultiplier) appendProduct(dst []float32, rows linalg.Rows, panel []float32, n int) []float32 {
-	at := len(dst)
-	dst = slices.Grow(dst, rows.Len()*n)[:at+rows.Len()*n]
-	parallelRows(rows.Len(), func(lo, end int) {
+// multiplyCached sets x.found to A·P for the cached rows, with each row times its weight.
+func (x *halfProduct) multiplyCached(panel []float32) {
+	n := x.n
+	parallelRows(x.rows.Len(), func(lo, end int) {
 		var memory sumBuffer
 		for lo < end {
 			sums, hi := memory.rows(n, lo, end)
-			for i := 0; i < len(sums) && g.center.shift != nil; i += n {
-				copy(sums[i:], g.center.shift)
+			for i := 0; i < len(sums) && x.center.shift != nil; i += n {
+				copy(sums[i:], x.center.shift)
 			}
-			rows.AddProduct(sums, lo, hi, panel, n)
-			linalg.Round(dst[at+lo*n:at+hi*n], sums)
+			x.rows.AddProduct(sums, lo, hi, panel, n)
+			linalg.Round(x.found[lo*n:hi*n], sums)
 			lo = hi
 		}
 	})
-	for i, weight := range g.weights {
+	for i, weight := range x.weights {
 		if weight != 1 {
-			linalg.Scale(dst[at+i*n:][:n], weight)
+			linalg.Scale(x.found[i*n:][:n], weight)
 		}
 	}
-	g.center.observe(dst[at:])
-	return dst
+	x.center.observe(x.found)
 }
 
-// gather stores Aᵀ·found + sum. It clears sum, a few rows at a time while they are in the CPU cache.
-func (g *gramMultiplier) gather(into stripe, sum []float64) {
-	ends, rows, n := make([]int, len(into.parts)), 0, into.n
-	for i := range ends {
-		rows += into.rows(i)
-		ends[i] = rows
-	}
-	parallelRows(rows, func(lo, end int) {
+// finish stores the rows of Aᵀ·found + sum from first on, as many as into has. It clears those of x.sum, a few at a time
+// while they are in the CPU cache.
+func (x *halfProduct) finish(into stripe, first int) {
+	n := x.n
+	parallelRows(len(into.part)/into.width/into.words, func(lo, end int) {
 		var memory sumBuffer
-		for lo < end {
-			i := sort.SearchInts(ends, lo+1)
-			first := ends[i] - into.rows(i)
-			hi := min(end, ends[i], lo+max(1, len(memory)/n))
+		for lo, end = first+lo, first+end; lo < end; {
+			hi := min(end, lo+max(1, len(memory)/n))
 			var sums []float64
-			if sum != nil {
-				sums = sum[lo*n : hi*n]
+			if x.sum != nil {
+				sums = x.sum[lo*n : hi*n]
 			} else {
 				sums, _ = memory.rows(n, lo, hi)
 			}
-			if last := min(hi, int(g.plan.Train.Columns)); lo < last {
-				if g.rows.Len() > 0 {
-					g.columns.AddProduct(sums[:(last-lo)*n], lo, last, g.found, n)
+			if last := min(hi, int(x.plan.Train.Columns)); lo < last {
+				if x.rows.Len() > 0 {
+					x.columns.AddProduct(sums[:(last-lo)*n], lo, last, x.found, n)
 				}
-				if g.center.mean != nil {
-					linalg.AddMul(sums[:(last-lo)*n], g.center.mean[lo:last], 1, 1, g.center.total, n)
+				if x.center.mean != nil {
+					linalg.AddMul(sums[:(last-lo)*n], x.center.mean[lo:last], 1, 1, x.center.total, n)
 				}
 			}
-			into.store(i, lo-first, sums)
-			clear(sums)
+			into.store(lo-first, x.from, n, sums)
+			if x.sum != nil {
+				clear(sums)
+			}
 			lo = hi
 		}
 	})

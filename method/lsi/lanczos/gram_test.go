@@ -110,10 +110,12 @@ func testGram(t *testing.T, center float64) {
 			t.Errorf("%d bytes: %d shards are listed and %d are not", most, listed, len(g.shards))
 		}
 		parts := [][]float32{make([]float32, 16*width), make([]float32, (all-16)*width)}
-		rows, err := g.multiply(a, mean, panel, stripe{parts, from, n, width, 1}, new(trainer.BufferPool[float64]))
-		if err != nil || rows != learned {
-			t.Errorf("%d rows of %d, %v", rows, learned, err)
+		x, err := g.begin(a, mean, panel, from, n, new(trainer.BufferPool[float64]))
+		if err != nil || x.learned != learned {
+			t.Fatalf("%+v: not %d rows, %v", x, learned, err)
 		}
+		x.finish(stripe{parts[1], width, 1}, 16)
+		x.finish(stripe{parts[0], width, 1}, 0)
 		if first == nil {
 			first = parts
 		}

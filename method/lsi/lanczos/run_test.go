@@ -90,7 +90,7 @@ func (s svdJob) run(t testing.TB) (result svdResult, err error) {
 	var ranges []*ps.Range
 	for id, r := range p.Ranges {
 		ranges = append(ranges, ps.NewRange(ps.Spec{ID: param.RangeID(id), Span: r.Span, Width: 1, Workers: len(workers),
-			Penalized: param.Key(tail), PerTally: PhaseRounds, Method: l}))
+			Penalized: param.Key(tail), PerTally: PhaseRounds, Method: l, Relays: true}))
 		if l.Update {
 			ranges[id].SetWeights(s.earlier[r.Lo:r.Hi])
 		}
@@ -112,11 +112,17 @@ func (s svdJob) run(t testing.TB) (result svdResult, err error) {
 			host.AskToFinish()
 		}
 		for _, w := range workers {
+			if w.id > 0 && round%PhaseRounds > 0 {
+				break
+			}
 			c, err := method.Contribute(w)
 			if err != nil {
 				return result, err
 			}
 			for id := range ranges {
+				if c.Deferred != nil {
+					c.Parts[id] = c.Deferred(id, 1)
+				}
 				if s.between != nil {
 					ranges[id] = s.between(ranges[id])
 				}

@@ -18,8 +18,8 @@ import (
 //	in phase 0:    the range's rows of the mean, if any, and of the panel
 //	for worker 0:  the length of the partial sums and the sums, if any, and from the first range forWorker0
 //
-// In phase 0 all workers push AᵀA·P, followed by hostWorkers.appendTotals. In the other phases worker 0 pushes
-// Lanczos.answer, and the others push nothing.
+// In phase 0 all workers push AᵀA·P, followed by hostWorkers.totals. The other phases are only for worker 0, which
+// pushes Lanczos.answer.
 type rangeState struct {
 	method  *Lanczos
 	rows    int // the number of rows of the range's matrices

@@ -2,6 +2,7 @@ package lanczos
 
 import (
 	"context"
+	"math"
 	"runtime"
 	"slices"
 	"sync"
@@ -62,8 +63,8 @@ func (p *hostWorkers) Prepare(a trainer.Assignment) error {
 	return err
 }
 
-// cacheLimit returns how many bytes of its rows a worker may cache. A trainer spends cachedRowBytes for each core if all
-// its rows then fit, as they often do on a cluster. Caching only some of them is not worth that much memory.
+// cacheLimit returns how many bytes of its rows a worker may cache. A trainer spends cachedRowBytes for each core, or on a
+// cluster a sixteenth of its memory, if all its rows then fit. Caching only some of them is not worth that much memory.
 func (p *hostWorkers) cacheLimit(a trainer.Assignment) (int64, error) {
 	shards := p.Plan.Pass(a.Worker())
 	if len(shards) == 0 {
@@ -75,6 +76,9 @@ func (p *hostWorkers) cacheLimit(a trainer.Assignment) (int64, error) {
 	}
 	room := cachedRowBytes * int64(runtime.GOMAXPROCS(0))
 	if memory := p.host.Config().Memory; memory != nil && memory.Limit() > 0 {
+		if len(p.host.Status()) < p.Plan.Job.Run.Workers { // only cached rows let a trainer send while it computes
+			room = math.MaxInt64
+		}
 		room = min(room, memory.Limit()/16)
 	}
 	switch share := room / int64(max(1, len(p.host.Status()))); {
@@ -139,19 +143,14 @@ func (p *hostWorkers) stripes(f func(from, to int)) {
 }
 
 func (p *hostWorkers) Contribute(a trainer.Assignment) (_ *trainer.Contribution, err error) {
-	switch {
-	case p.Round%PhaseRounds == 0:
-		pass := p.multiply
-		if p.stage == stageMean {
-			pass = p.sumColumns
-		}
-		c, err := pass(a)
+	if p.Round%PhaseRounds == 0 {
+		totals, err := p.totals(a)
 		if err != nil {
 			return nil, err
+		} else if p.stage == stageMean {
+			return p.sumColumns(a, totals)
 		}
-		return c, p.appendTotals(c, a)
-	case a.Worker() > 0:
-		return &trainer.Contribution{Parts: make([][]float32, len(p.Plan.Ranges))}, nil
+		return p.multiply(a, totals)
 	}
 	var answer record.Fields
 	var residual float64
@@ -167,33 +166,61 @@ func (p *hostWorkers) Contribute(a trainer.Assignment) (_ *trainer.Contribution,
 	}, err
 }
 
-// multiply returns AᵀA·P of the worker's rows.
-func (p *hostWorkers) multiply(a trainer.Assignment) (c *trainer.Contribution, err error) {
-	width, all := p.solver.width(p.position), p.rows()
-	c = &trainer.Contribution{Pool: &p.parts}
-	for _, span := range p.Plan.Ranges {
-		c.Parts = append(c.Parts, p.parts.Get(span.Len()/p.Plan.Width*width*p.productWords()))
-	}
-	if p.precise {
-		c.Scalars = all * width // at least as many as any part has
-	}
-	g, assigned := p.grams.Load(a)
+// multiply returns AᵀA·P of the worker's rows, with the totals at the end of each part. If all its rows are cached, it
+// computes only A·P now, and defers the product with Aᵀ, of which each range gets other rows.
+func (p *hostWorkers) multiply(a trainer.Assignment, totals []float32) (c *trainer.Contribution, err error) {
+	found, assigned := p.grams.Load(a)
 	if !assigned {
 		return nil, context.Cause(a.Context())
 	}
-	p.stripes(func(from, to int) {
-		if err == nil {
-			into := stripe{c.Parts, from, to - from, width, p.productWords()}
-			c.Rows, err = g.(*gramMultiplier).multiply(a, p.mean, p.panel[from*all:to*all], into, &p.sums)
+	g, width, all := found.(*gramMultiplier), p.solver.width(p.position), p.rows()
+	c = &trainer.Contribution{Pool: &p.parts, Parts: make([][]float32, len(p.Plan.Ranges)), Scalars: len(totals) / 2}
+	if p.precise {
+		c.Scalars += all * width // at least as many as any part has
+	}
+	store := func(id int, part []float32, x *halfProduct) []float32 {
+		span := p.Plan.Ranges[id]
+		size := span.Len() / p.Plan.Width * width * p.productWords()
+		if part == nil {
+			part = p.parts.Get(size + len(totals))
+			copy(part[size:], totals)
 		}
+		a.Compute(func() { x.finish(stripe{part[:size], width, p.productWords()}, int(span.Lo)/p.Plan.Width) })
+		return part
+	}
+	var halves []*halfProduct
+	p.stripes(func(from, to int) {
+		if err != nil {
+			return
+		}
+		var x *halfProduct
+		if x, err = g.begin(a, p.mean, p.panel[from*all:to*all], from, to-from, &p.sums); err != nil {
+			return
+		}
+		if c.Rows = x.learned; x.sum == nil {
+			halves = append(halves, x)
+			return
+		}
+		for id, part := range c.Parts {
+			c.Parts[id] = store(id, part, x)
+		}
+		p.sums.Put(x.sum) // finish has cleared it
 	})
+	if halves != nil {
+		c.Deferred = func(id, _ int) (part []float32) {
+			for _, x := range halves {
+				part = store(id, part, x)
+			}
+			return part
+		}
+	}
 	return c, err
 }
 
-// appendTotals appends two things to each part of a contribution to phase 0. The first is the worker's smallness, when
-// a later cycle begins to measure. The second are the totals of addEarlierTerms, from worker 0.
+// totals returns the words of two things that end each part of a contribution to phase 0. The first is the worker's
+// smallness, when a later cycle begins to measure. The second are the totals of addEarlierTerms, from worker 0.
 // Otherwise both are zeros.
-func (p *hostWorkers) appendTotals(c *trainer.Contribution, a trainer.Assignment) (err error) {
+func (p *hostWorkers) totals(a trainer.Assignment) (words []float32, err error) {
 	smallness, totals := 0.0, make([]float64, p.solver.terms(p.position, 0))
 	switch {
 	case p.solver.Update && a.Worker() == 0:
@@ -201,9 +228,5 @@ func (p *hostWorkers) appendTotals(c *trainer.Contribution, a trainer.Assignment
 	case !p.solver.Update && p.precise && p.stage == stageMeasure && p.near == 0:
 		smallness, err = p.smallness(a)
 	}
-	for i, part := range c.Parts {
-		c.Parts[i] = record.Fields{&smallness, totals}.Append(part)
-	}
-	c.Scalars += 1 + len(totals)
-	return err
+	return record.Fields{&smallness, totals}.Append(nil), err
 }
