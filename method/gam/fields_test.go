@@ -112,7 +112,7 @@ func TestCompactKeepsTheRowsOfEachColumn(t *testing.T) {
 	rows := &batch.CSR{Labels: []float32{0, 0}, Offsets: []uint32{0, 2, 4},
 		Columns: []uint32{70, 199, 99, 101}, Values: []float32{1, 2, 3, 4}}
 	all, x := indexColumns(rows, 203), indexColumns(rows, 203)
-	kept, groups := x.compact([]basis.Group{{First: 2, End: 100}, {First: 101, End: 200}}, true)
+	kept, groups := x.compact([]basis.Group{{First: 2, End: 100}, {First: 101, End: 200}})
 	for i, g := range groups {
 		want := [][3]uint32{{2, 99, largeGroup + 2}, {101, 199, largeGroup + 1}}[i]
 		if want != [3]uint32{kept[g.First], kept[g.End-1], g.End - g.First} {

@@ -8,9 +8,9 @@ import (
 	"parley/internal/numeric/basis"
 )
 
-// compact renumbers the columns of the index, and returns their former numbers and the renumbered groups. With drop, it
+// compact renumbers the columns of the index, and returns their former numbers and the renumbered groups. It
 // leaves out the empty columns of groups, whose weights would stay 0, but a large group stays large.
-func (x *columnIndex) compact(groups []basis.Group, drop bool) (kept []uint32, renumbered []basis.Group) {
+func (x *columnIndex) compact(groups []basis.Group) (kept []uint32, renumbered []basis.Group) {
 	var offsets []uint32
 	next := uint32(0)
 	advance := func(end uint32, all bool) uint32 {
@@ -24,7 +24,7 @@ func (x *columnIndex) compact(groups []basis.Group, drop bool) (kept []uint32, r
 	for _, g := range groups {
 		first := advance(g.First, true)
 		advance(min(g.End, g.First+largeGroup), true)
-		renumbered = append(renumbered, basis.Group{First: first, End: advance(g.End, !drop)})
+		renumbered = append(renumbered, basis.Group{First: first, End: advance(g.End, false)})
 	}
 	x.offsets = append(offsets, x.offsets[next])
 	return kept, renumbered
@@ -49,10 +49,10 @@ type entry struct {
 }
 
 // oneHot returns each row's entry in a group. It returns nil if a row has several nonzeros there. It also does if most
-// rows have none, or if the columns have few rows each, since the group is then solved faster by column.
+// rows have none, since the group is then solved faster by column.
 func (x *columnIndex) oneHot(g *basis.Group, rows int) []entry {
-	nonzeros, columns := int(x.offsets[g.End]-x.offsets[g.First]), int(g.End-g.First)
-	if nonzeros > rows || 2*nonzeros <= rows || 8*columns > rows {
+	nonzeros := int(x.offsets[g.End] - x.offsets[g.First])
+	if nonzeros > rows || 2*nonzeros <= rows {
 		return nil
 	}
 	entries := make([]entry, rows)
@@ -137,7 +137,8 @@ func (s *solver) descendByRow(d *descent, entries []entry) {
 			c[1] += float64(float64(x*x) * hessians[i])
 		}
 	})
-	steps := make([]float64, len(d.w))
+	s.solution = buffer.Resize(s.solution, len(d.w))
+	steps := s.solution
 	for c := range steps {
 		steps[c] = d.solve(c, sums[2*c], sums[2*c+1])
 	}

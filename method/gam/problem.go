@@ -20,8 +20,8 @@ const (
 	// maxWeights and maxEffects limit the linear weights and the effects of all outputs together, since a trainer
 	// holds the whole model to evaluate it, and all effects in each pass.
 	maxWeights, maxEffects = 14_000_000, 1 << 19
-	// maxSearched limits the weights that the search fits, and so its time and the size of the starting point. If a model
-	// has more, the search leaves out the columns that the sample lacks.
+	// maxSearched limits the weights that the search fits, and so its time and the size of the starting point. It leaves
+	// out the columns that the sample lacks.
 	maxSearched = 1 << 21
 	// maxOutputs limits the classes, and maxPenalties the terms of all classes together. The job stores a penalty for
 	// each, and must stay below its size limit.
@@ -213,12 +213,12 @@ func (s *Sample) folds(rows *batch.CSR) (folds []uint8) {
 // setGroups prepares what the solver needs for the groups.
 func (p *problem) setGroups() {
 	p.byColumn = indexColumns(&p.plain, int(p.Columns))
-	p.searched, p.searchedGroups = p.byColumn.compact(p.Groups, int(p.Columns)*p.outputs > maxSearched)
+	p.groupOrder, p.pooled = p.byColumn.coarseToFine(p.Groups), p.l2 == 0 && needsPooling(p.Groups)
+	p.searched, p.searchedGroups = p.byColumn.compact(p.Groups)
 	p.oneHots = make([][]entry, len(p.Groups))
 	parallel.Do(len(p.Groups), len(p.byColumn.rows), func(i int) {
 		p.oneHots[i] = p.byColumn.oneHot(&p.searchedGroups[i], p.rows())
 	})
-	p.groupOrder, p.pooled = p.byColumn.coarseToFine(p.searchedGroups), p.l2 == 0 && needsPooling(p.Groups)
 }
 
 func (p *problem) setLineColumns() {

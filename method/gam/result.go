@@ -47,9 +47,14 @@ func (s *search) result() *plan.AdditiveSearch {
 	for i, a := range axes { // renumber the rows' places in place, since the search no longer needs its own axes
 		f.places[i] = f.places[a]
 	}
+	found := &plan.AdditiveSearch{Basis: b, Summary: s.summary(len(l.lines), len(pairs))}
+	if len(f.times) == 0 { // no forecast needs the parameters in both forms, which saves a copy of a large model
+		found.Start = l.encodeStart(all)
+		l.setImportance(all, f.design, s.plan.Scaling.LabelScale)
+		return found
+	}
 	finished := slices.Clone(all)
 	l.setImportance(finished, f.design, s.plan.Scaling.LabelScale)
-	found := &plan.AdditiveSearch{Basis: b, Summary: s.summary(len(l.lines), len(pairs))}
 	s.setForecasts(found, l, all, finished)
 	found.Start = l.encodeStart(all)
 	return found
