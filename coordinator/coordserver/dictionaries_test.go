@@ -123,3 +123,19 @@ func TestJobWithADamagedPartStartsOver(t *testing.T) {
 		}
 	})
 }
+
+// A restarted coordinator needs the starting point to create the ranges again, but no node needs all of it.
+func TestStartingPointIsStoredButNotSent(t *testing.T) {
+	var start plan.WeightEncoder
+	start.Add(1, 0.5)
+	train := testManifest()
+	train.Additive = &plan.AdditiveSearch{Start: start.Weights}
+	packed := (&jobRecord{job: testJob(t)}).packedOf(train, nil)
+	sent, _ := packed.manifests()
+	if got := unpackManifest(sent).Additive.Start; got != nil {
+		t.Errorf("the nodes get the starting point %v", got)
+	}
+	if got := unpackManifest(packed.stored()).Additive.Start; !bytes.Equal(got, start.Weights) {
+		t.Errorf("the stored starting point is %v", got)
+	}
+}

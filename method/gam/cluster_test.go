@@ -26,6 +26,8 @@ type cluster struct {
 	trainer.ServerClient
 	plan *plan.Plan
 	rows trainer.ShardLoader
+	// storesNothing makes the trainers load their rows again in each pass.
+	storesNothing bool
 
 	mu     sync.Mutex
 	ranges []*ps.Range
@@ -82,6 +84,9 @@ func (c *cluster) run(t *testing.T, trainers int, until param.Round) (converged 
 		hosts[i] = trainer.NewHost(trainer.Config{Plan: p, Train: c.rows, Model: model, Servers: c, Pulled: m.Pulled(),
 			FullBatch: m.Worker, Report: func(o trainer.Outcome) { outcomes <- o }})
 		defer hosts[i].Close()
+		if c.storesNothing {
+			hosts[i].Store().Close()
+		}
 	}
 	for w := range p.Job.Run.Workers {
 		hosts[w*trainers/p.Job.Run.Workers].Assign(t.Context(), param.Worker(w), 1, start, until)

@@ -352,6 +352,7 @@ func TestSameBitsOnAnyCluster(t *testing.T) {
 				t.Fatalf("%d blocks are in %d ranges, not %d", blocks, len(p.Ranges), ranges)
 			}
 			c := newCluster(t, p, v.shards())
+			c.storesNothing = ranges == 2
 			for round := param.Round(1); round < last && ranges%3 == 0; round++ {
 				c.restart(t)
 				c.run(t, 1+int(round%4), round)
