@@ -65,6 +65,6 @@ func (c *Column) asLabel() *Column {
 	for row, text := range c.sample.cells {
 		c.sample.cells[row] = cmp.Or(c.classes.of[text], text)
 	}
-	c.classes = nil
+	c.classes, c.sample.distinct = nil, distinctValues(c.sample.cells)
 	return c
 }

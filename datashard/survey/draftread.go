@@ -3,6 +3,7 @@ package survey
 import (
 	"slices"
 	"strings"
+	"sync"
 
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -57,21 +58,31 @@ func (d *jobDraft) unreadNotations() (notes []string) {
 	return notes
 }
 
-// sampledValues returns up to a few thousand distinct values from all over the sampled rows, sorted.
+// sampledValues returns up to a few thousand distinct values from all over the sampled rows, sorted. The caller must
+// not change them.
 func (c *Column) sampledValues() []string {
-	const most = 4000
-	var values []string
-	for row := 0; row < len(c.sample.cells); row += 1 + len(c.sample.cells)/most {
-		text := c.sample.cells[row]
-		if end := strings.LastIndexAny(text, "|,;"); len(text) == shownBytes && end > 0 { // the sample has cut its last item
-			text = text[:end]
-		}
-		if text != "" {
-			values = append(values, text)
-		}
+	if c.sample.distinct == nil { // it has no sample
+		return nil
 	}
-	slices.Sort(values)
-	return slices.Compact(values)
+	return c.sample.distinct()
+}
+
+// distinctValues returns a function that finds the sampledValues of some cells once.
+func distinctValues(cells []string) func() []string {
+	return sync.OnceValue(func() (values []string) {
+		const most = 4000
+		for row := 0; row < len(cells); row += 1 + len(cells)/most {
+			text := cells[row]
+			if end := strings.LastIndexAny(text, "|,;"); len(text) == shownBytes && end > 0 {
+				text = text[:end] // the sample has cut its last item
+			}
+			if text != "" {
+				values = append(values, text)
+			}
+		}
+		slices.Sort(values)
+		return slices.Compact(values)
+	})
 }
 
 // hasOnlyLists reports whether all text columns have lists, and the user has left it open how they are split.

@@ -129,10 +129,12 @@ func shuffled(n int) []int {
 type sampledColumn struct {
 	cells   []string
 	numbers []float64 // of numbers and times, else nil; NaN is missing
+	// distinct is Column.sampledValues, which each variant of a draft asks for again.
+	distinct func() []string
 }
 
 func newSample(cells []string, r cell.Reading) sampledColumn {
-	s := sampledColumn{cells: cells}
+	s := sampledColumn{cells: cells, distinct: distinctValues(cells)}
 	if !r.IsNumber() && !r.IsTime() {
 		return s
 	}
