@@ -29,6 +29,7 @@ type trial struct {
 	status   atomic.Pointer[parleyv1.JobStatus] // the latest one
 	features atomic.Int64                       // of a row, as in the event of the profile
 
+	began  time.Time     // when it left the coordinator's queue
 	ended  chan struct{} // closed when result is final
 	result tune.Fit
 }
@@ -69,15 +70,17 @@ func (t *trial) Event(e artifact.Event) {
 
 // Status implements client.Watcher.
 func (t *trial) Status(s *parleyv1.JobStatus) {
-	t.status.Store(s)
+	if t.status.Store(s); t.isQueued() {
+		t.began = time.Now()
+	}
 	t.changed()
 }
 
 // follow waits for the job of the trial, and fetches its model if keep is set. The error has the kind of the job's fault,
 // for tune.IsRepeatable.
 func (t *trial) follow(ctx context.Context, cl *client.Client, keep bool) (*artifact.Report, error) {
-	began := time.Now()
-	defer func() { t.result.Seconds = time.Since(began).Seconds() }()
+	t.began = time.Now()
+	defer func() { t.result.Seconds = time.Since(t.began).Seconds() }()
 	outcome, err := followOrStop(ctx, cl, t.id, t, func() {})
 	switch {
 	case err != nil:
