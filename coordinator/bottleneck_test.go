@@ -91,6 +91,7 @@ func TestRecordedRacks(t *testing.T) {
 		mbits                 float64 // of the links, if they were filled
 	}{
 		{"links", "network", "; use faster links.", 10},
+		{"links-lsi", "network", "; use faster links.", 20},
 		{"processors", "", "The processors limited the job", 0},
 		{"slow", "node", "Node n2 limited the job", 0},
 	} {

@@ -39,7 +39,7 @@ func (c Lanes) HTML() HTML {
 	var b builder
 	class := "lanes"
 	if len(c.Lanes) > fewLanes {
-		class = "lanes thin"
+		class = "lanes many"
 	}
 	b.printf(`<div class="%s"><span>%s</span><div class="spans">`, class, c.Title)
 	for _, s := range c.Spans {
