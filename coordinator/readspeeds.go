@@ -24,9 +24,11 @@ type readShare struct {
 }
 
 const (
-	// Files differ in cost and storage varies, so a trainer only counts as slow if it takes lateFactor times as long as
-	// expected, and minLateSeconds longer.
-	lateFactor, minLateSeconds = 1.5, 1.0
+	// Files differ in cost, storage varies, and rows from other trainers wait for a link. So a trainer only counts as slow
+	// if it takes lateFactor times as long as expected, and minLateSeconds longer.
+	lateFactor, minLateSeconds = 2.0, 1.0
+	// A slow trainer gets its whole share back once it takes less than recoveredFactor times as long.
+	recoveredFactor = 1.5
 	// minReadSpeed limits the harm of a wrong measurement. The trainer usually keeps some work, and is measured again.
 	minReadSpeed = 0.2
 )
@@ -75,7 +77,7 @@ func (m *readMeter) adopt() {
 		// A small share takes longer than its size says, which does no harm while the others are still at work.
 		limit := max(due, usual)
 		switch late := s.seconds >= lateFactor*limit && s.seconds-limit >= minLateSeconds; {
-		case speed*lateFactor > 1:
+		case speed*recoveredFactor > 1:
 			x.speed = 0
 		case late && speed < before && (!hadSlow || x.speed > 0):
 			x.speed = speed

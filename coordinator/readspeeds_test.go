@@ -44,7 +44,7 @@ func TestSharesFollowReadingSpeed(t *testing.T) {
 		"recovered":               {[][4]float64{slow, equal}, 16},
 		"partly recovered":        {[][4]float64{slow, {1, 1, 1, 2}}, 9},
 		"extremely slow":          {[][4]float64{{1, 1, 1, 100}}, 4},
-		"a little slow":           {[][4]float64{{1, 1, 1, 1.4}}, 16},
+		"a little slow":           {[][4]float64{{1, 1, 1, 1.8}}, 16},
 		"a brief pause":           {[][4]float64{{0.01, 0.01, 0.01, 0.06}}, 16},
 		"waits for a slow holder": {[][4]float64{{3, 1, 1, 1}, {3, 1, 1, 2}}, 19},
 		"one is very fast":        {[][4]float64{{0.01, 1, 1, 1}}, 16},
