@@ -28,17 +28,15 @@ type SparseSolver interface {
 	Attachment(v param.Version) []float32
 }
 
-// Forwarder is a SparseSolver that passes a large vector on to worker 0 in some rounds, at the end of its attachment.
+// Forwarder is a SparseSolver that passes a large vector on to worker 0 in a round that relays sums, at the end of its attachment.
 type Forwarder interface {
 	// Forwarded returns the variable that holds the vector, and is empty in other rounds. Checkpoints store it after Memory.
 	Forwarded() *[]float32
-	// WithoutForwarded returns the part of an attachment that the other workers get.
-	WithoutForwarded(attachment []float32) []float32
 }
 
 // SumLayout describes the contributions to a round of a SparseSolver.
 type SumLayout struct {
-	PerKey  int  // float32s for each listed key; 0 if only worker 0 contributes
+	PerKey  int  // float32s for each listed key; 0 in a round that relays sums
 	Scalars int  // float64s that follow them
 	AllKeys bool // every key of the range must be listed
 }
@@ -195,22 +193,15 @@ func (t *solverState) LoadUndo(values []float32) bool {
 	return n == len(t.old) && len(values[n:])%2 == 0
 }
 
-func (t *solverState) Attachment(w param.Worker, previous bool) [][]float32 {
-	words := t.attachments[0]
+func (t *solverState) Attachment(_ param.Worker, previous bool) [][]float32 {
 	if previous {
-		words = t.attachments[1]
+		return [][]float32{t.attachments[1]}
 	}
-	if f, ok := t.solver.(Forwarder); ok && w != 0 {
-		words = f.WithoutForwarded(words)
-	}
-	return [][]float32{words}
+	return [][]float32{t.attachments[0]}
 }
 
 func (t *solverState) Accepts(p *Push) bool {
 	layout := t.solver.Sums(p.Round)
-	if layout.PerKey == 0 && p.Worker != 0 {
-		layout.Scalars = 0
-	}
 	switch {
 	case len(p.Change) != len(p.Offsets)*layout.PerKey+2*layout.Scalars:
 		return false

@@ -61,12 +61,6 @@ func (s *solver) Memory() record.Fields {
 // Forwarded implements ps.Forwarder.
 func (s *solver) Forwarded() *[]float32 { return &s.gramPart }
 
-// WithoutForwarded implements ps.Forwarder.
-func (s *solver) WithoutForwarded(attachment []float32) []float32 {
-	own, _ := decodeShare(attachment) // the worker reports a malformed one
-	return attachment[:len(attachment)-len(own.gram)]
-}
-
 // awaitedGram returns the size of the Gram matrix if this range gets it in the current round, and otherwise 0.
 func (s *solver) awaitedGram() int {
 	if s.head == nil || len(s.gramPart) == 0 {

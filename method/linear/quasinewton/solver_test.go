@@ -294,7 +294,7 @@ func TestMalformedSharesAreRejected(t *testing.T) {
 	}
 }
 
-// A range that is saved or moves right after a pass still forwards its part of the Gram matrix, and only to worker 0.
+// A range that is saved or moves right after a pass still forwards its part of the Gram matrix.
 func TestGramSurvivesSnapshots(t *testing.T) {
 	f := newFit(t, generate(2000, 2, 1), "run.ranges=3")
 	f.step(0)
@@ -305,11 +305,9 @@ func TestGramSurvivesSnapshots(t *testing.T) {
 		restored := f.method.NewState(spec)
 		snapshot.Offsets = nil // all keys
 		check(t, restored.Load(snapshot))
-		for worker := range param.Worker(2) {
-			got, err := decodeShare(restored.Attachment(worker, false)[0])
-			check(t, err)
-			gram = append(gram, got.gram...)
-		}
+		got, err := decodeShare(restored.Attachment(0, false)[0])
+		check(t, err)
+		gram = append(gram, got.gram...)
 	}
 	f.step(1)
 	want := f.solvers[len(f.solvers)-1].head.gram

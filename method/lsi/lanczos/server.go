@@ -235,7 +235,7 @@ func (t *rangeState) Accepts(p *ps.Push) bool {
 		return len(p.Change) == 2*(t.rows+2+t.method.terms(t.position, 0))
 	case t.phase() == 0:
 		return len(p.Change) == t.rows*t.method.width(t.position)*t.productWords()+2*(1+t.method.terms(t.position, 0))
-	case p.Worker > 0 || t.method.terms(t.position, t.phase()) == 0:
+	case t.method.terms(t.position, t.phase()) == 0:
 		return len(p.Change) == 0
 	}
 	return t.decodeAnswer(p.Change)
