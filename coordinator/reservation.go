@@ -7,9 +7,9 @@ import (
 	"parley/internal/param"
 )
 
-// reservation lists the nodes that a job with NodeLimits has chosen. The job prefers them in all its phases, so that the
-// trainers that have parsed its rows also train on them, next to its ranges. Other such jobs avoid them, also at moments
-// when they have no work. That is only a preference: jobs share nodes when no others are left.
+// reservation lists the nodes that a job with NodeLimits has chosen. The job prefers them in all its phases, so that
+// the trainers that have parsed its rows also train on them, next to its ranges. Other such jobs avoid them, also at
+// moments when they have no work. That is only a preference: jobs share nodes when no others are left.
 type reservation struct {
 	trainers, servers []param.NodeID // sorted; nil if the job has no limit for the role
 	share             float64        // see Placement.Share; 0 before the job has started
@@ -70,8 +70,8 @@ func (p *Placement) serverRank(node param.NodeID) int {
 	return rank
 }
 
-// limitWhileWaiting returns how many of the ready nodes may have work. It keeps a place for each reserved one that is not
-// ready yet. The spare would take that place otherwise, although it may be busy with another job.
+// limitWhileWaiting returns how many of the ready nodes may have work. It keeps a place for each reserved one that is
+// not ready yet. The spare would take that place otherwise, although it may be busy with another job.
 func (p *Placement) limitWhileWaiting(bound int, reserved []param.NodeID, ready func(*member) bool) int {
 	for _, node := range reserved {
 		if x := p.members.find(node); x != nil && !ready(x) && bound > 1 {

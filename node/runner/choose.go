@@ -10,9 +10,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/klauspost/compress/zstd"
+
 	"parley/datashard/survey"
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/process/panics"
 	"parley/internal/tune/selection"
 	"parley/node/exit"
 )
@@ -136,6 +139,12 @@ func (c *chooser) constrained(space selection.Space) selection.Space {
 
 // onSample writes the sample to a file, and calls search, which runs the trials.
 func (c *chooser) onSample(ctx context.Context, sample []byte, search func() error) (err error) {
+	// A node reads an uploaded text over the network in each pass, but a compressed one only once. It recognizes that
+	// by its first bytes.
+	if c.onCluster() {
+		fast := zstd.WithEncoderLevel(zstd.SpeedFastest)
+		sample = panics.Must(zstd.NewWriter(nil, fast, zstd.WithEncoderConcurrency(1))).EncodeAll(sample, nil)
+	}
 	if c.dir, err = os.MkdirTemp("", "parley-sample-"); err == nil {
 		defer os.RemoveAll(c.dir)
 		err = os.WriteFile(filepath.Join(c.dir, sampleFile), sample, 0o600)

@@ -76,8 +76,8 @@ func (t *trial) Status(s *parleyv1.JobStatus) {
 	t.changed()
 }
 
-// follow waits for the job of the trial, and fetches its model if keep is set. The error has the kind of the job's fault,
-// for tune.IsRepeatable.
+// follow waits for the job of the trial, and fetches its model if keep is set. The error has the kind of the job's
+// fault, for tune.IsRepeatable.
 func (t *trial) follow(ctx context.Context, cl *client.Client, keep bool) (*artifact.Report, error) {
 	t.began = time.Now()
 	defer func() { t.result.Seconds = time.Since(t.began).Seconds() }()

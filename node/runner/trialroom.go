@@ -83,8 +83,8 @@ func (r *trialRoom) places() int {
 	return r.trainers * max(1, min(mostTrialsPerNode, r.cores, int(min(math.MaxInt32, r.memory/memoryPerTrial))))
 }
 
-// limits returns run.max_servers and run.max_trainers of a job that gets some of the trainers, and the same share of the
-// servers. Lower limits of the job itself stay.
+// limits returns run.max_servers and run.max_trainers of a job that gets some of the trainers, and the same share of
+// the servers. Lower limits of the job itself stay.
 func (r *trialRoom) limits(t *trial, trainers int) (maxServers, maxTrainers int) {
 	own := &t.job.Run
 	servers := max(1, own.Replicas, r.servers*trainers/r.trainers)

@@ -15,13 +15,15 @@ import (
 )
 
 // trialPool trains variants of one job on one cluster, which parses and uploads their data only once. It runs the
-// trials of a choice, of cross-validation and of tuning. They start in their order as places become free, each on a part
-// of the nodes. No result depends on that, since a trial that fails on a part is repeated alone on the whole cluster.
+// trials of a choice, of cross-validation and of tuning. They start in their order as places become free, each on a
+// part of the nodes. No result depends on that, since a trial that fails on a part is repeated alone on the whole
+// cluster.
 type trialPool struct {
 	cluster     *connection
 	warm        *warmstart.Model // nil unless the jobs have yet to get their model.init
 	keepsModels bool             // each model is in the output of its job while its fit is reported
 	room        trialRoom
+	narrow      bool // see assumeSmall
 
 	dir      string // has the outputs of the trials
 	outputs  int    // how many were named
@@ -80,12 +82,13 @@ func (p *trialPool) disconnect() {
 
 func (p *trialPool) isRemote() bool { return p.cluster.uploads != nil }
 
-// assumeSmall lets the first trials on a cluster run side by side, where one would have to show their size otherwise.
+// assumeSmall says that the trials on a cluster are those of a sample. None has to run alone first to show its size,
+// and none gets more nodes than it needs for its memory, since they would mostly wait for the network.
 func (p *trialPool) assumeSmall(ctx context.Context) {
 	if p.isRemote() {
 		status, _ := p.cluster.Status(ctx, "") // the first trial reports a cluster that does not answer
 		p.room.useMembers(status.GetMembers())
-		p.room.need = 1
+		p.room.need, p.narrow = 1, true
 	}
 }
 

@@ -53,6 +53,7 @@ func (f *fixture) usePool() (*trialPool, *client.Client) {
 	f.t.Cleanup(pool.disconnect)
 	pool.keepsModels = true
 	pool.assumeSmall(f.t.Context())
+	pool.narrow = false
 	pool.room.large = true // one trial on each node, whatever cores it has
 	return pool, cl
 }
@@ -133,6 +134,21 @@ func TestTrialThatFailsOnAPartIsRepeatedAlone(t *testing.T) {
 	last := pool.trialsOf(fits)[2]
 	f.must(pool.train(t.Context(), fits, func(i int) error { return fits[i].Err }))
 	f.equal("the trainers of the next trial", last.trainers, 2)
+}
+
+func TestTrialsDivideTheFreeNodes(t *testing.T) {
+	f := newFixture(t)
+	pool, _ := f.usePool()
+	for _, c := range []struct {
+		narrow       bool
+		trials, want int
+	}{{false, 1, 2}, {false, 2, 1}, {true, 1, 1}} {
+		pool.narrow = c.narrow
+		fits := []*tune.Fit{f.fit(), f.fit()}[:c.trials]
+		first := pool.trialsOf(fits)[0]
+		f.must(pool.train(t.Context(), fits, func(i int) error { return fits[i].Err }))
+		f.equal(fmt.Sprint("the trainers of ", c), first.trainers, c.want)
+	}
 }
 
 func TestTrialRoom(t *testing.T) {

@@ -42,8 +42,8 @@ func (p *trialPool) active() (trials []*trial) {
 // startNext starts the first waiting trial if it has a place, and reports whether it did. The free trainers are divided
 // among all trials that can start now.
 //
-// Nothing starts while a trial is in the coordinator's queue, so that the jobs of others find at most one ahead of them.
-// Nothing starts after a trial that has to be repeated, since it might fail likewise.
+// Nothing starts while a trial is in the coordinator's queue, so that the jobs of others find at most one ahead of
+// them. Nothing starts after a trial that has to be repeated, since it might fail likewise.
 func (p *trialPool) startNext(ctx context.Context, needed []*trial) bool {
 	all, active := slices.Concat(needed, p.trialsOf(p.expected)), p.active()
 	next := slices.IndexFunc(all, func(t *trial) bool { return !t.isStarted() })
@@ -61,9 +61,12 @@ func (p *trialPool) startNext(ctx context.Context, needed []*trial) bool {
 	if places <= 0 || next >= len(needed) && (free < least || !p.isRemote()) {
 		return false
 	}
-	waiting := len(slices.DeleteFunc(slices.Clone(all[next:]), (*trial).isStarted))
-	sharing := min(waiting, places)
-	p.start(ctx, all[next], max(least, (free+sharing-1)/sharing))
+	trainers := least
+	if !p.narrow {
+		sharing := min(places, len(slices.DeleteFunc(slices.Clone(all[next:]), (*trial).isStarted)))
+		trainers = max(least, (free+sharing-1)/sharing)
+	}
+	p.start(ctx, all[next], trainers)
 	if all[next].isQueued() {
 		p.widen(ctx, true)
 	}
@@ -71,9 +74,13 @@ func (p *trialPool) startNext(ctx context.Context, needed []*trial) bool {
 }
 
 // widen gives idle trainers to the trials that run. limited says that the coordinator has just refused to run another.
-// The new trainers have to read the data first, so that pays only if a trial gets twice as many, and is not nearly done.
+// The new trainers have to read the data first, so that pays only if a trial gets twice as many, and is not nearly
+// done.
 func (p *trialPool) widen(ctx context.Context, limited bool) {
 	const leastSeconds = 60
+	if p.narrow {
+		return
+	}
 	active, running, free := p.active(), 0, p.room.trainers
 	for _, t := range active {
 		if !t.isQueued() {

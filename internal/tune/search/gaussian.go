@@ -123,8 +123,9 @@ func (p *gaussianProcess) solve(losses []float64) (likelihood float64, ok bool) 
 	return -mat.Dot(y, p.weight)/2 - p.factor.LogDet()/2, true
 }
 
-// believing returns the process that has also observed its own prediction at a point, or nil if there is none. It expects
-// little further improvement near that point. This is the "kriging believer" of Ginsbourger, Le Riche and Carraro.
+// believing returns the process that has also observed its own prediction at a point, or nil if there is none. It
+// expects little further improvement near that point. This is the "kriging believer" of Ginsbourger, Le Riche and
+// Carraro.
 func (p *gaussianProcess) believing(at []float64) *gaussianProcess {
 	mean, _ := p.posterior(at)
 	next := &gaussianProcess{at: append(slices.Clip(p.at), at), lengthScales: p.lengthScales, noise: p.noise}

@@ -30,8 +30,8 @@ func New(dimensions []Dimension, trials int, seed uint64) *Search {
 		seen: map[string]bool{}}
 }
 
-// SetBatch sets how many settings the Gaussian process proposes before it sees their losses. Larger batches can run side
-// by side, but find less in the same number of trials, since their trials do not learn from each other.
+// SetBatch sets how many settings the Gaussian process proposes before it sees their losses. Larger batches can run
+// side by side, but find less in the same number of trials, since their trials do not learn from each other.
 func (s *Search) SetBatch(size int) { s.batch = max(1, size) }
 
 // Settings are a value for each dimension.
@@ -139,8 +139,8 @@ func (s *Search) nextOnGrid() (Settings, bool) {
 	return x, s.isNew(x)
 }
 
-// nextQuasiRandom returns the next unused point of a low-discrepancy sequence, in which each coordinate advances by a fixed
-// irrational step.
+// nextQuasiRandom returns the next unused point of a low-discrepancy sequence, in which each coordinate advances by a
+// fixed irrational step.
 func (s *Search) nextQuasiRandom() (Settings, bool) {
 	const attempts = 1000
 	for i := range attempts {
@@ -171,7 +171,8 @@ const candidates = 1000
 // bestCandidate returns the candidate with the highest expected improvement.
 func (s *Search) bestCandidate(f *gaussianProcess) (best Settings, ok bool) {
 	top := slices.MinFunc(s.tried, func(a, b trial) int {
-		// cmp.Compare puts NaN first. Negating and swapping its arguments keeps the order of numbers, and puts NaN last.
+		// cmp.Compare puts NaN first. Negating and swapping its arguments keeps the order of numbers, and puts NaN
+		// last.
 		return cmp.Compare(-b.loss, -a.loss)
 	})
 	most := math.Inf(-1)

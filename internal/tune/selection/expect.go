@@ -55,8 +55,8 @@ func (s *search) treeVariants(first job.Variant, additive *job.Variant) []job.Va
 	return variants
 }
 
-// likely returns the trials that may follow those that were asked for, the most urgent first. The entries in a close race
-// may need all their folds.
+// likely returns the trials that may follow those that were asked for, the most urgent first. The entries in a close
+// race may need all their folds.
 func (s *search) likely(racing []*entry) (trials []Trial) {
 	add := func(t Trial) {
 		if !slices.ContainsFunc(s.asked, t.Equal) && !slices.ContainsFunc(trials, t.Equal) {
