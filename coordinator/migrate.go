@@ -101,7 +101,7 @@ func (t *trainingWorkflow) keepWeights(earlier *plan.Plan, f FoundCheckpoint) {
 	case t.job.Model.Init != "":
 		from = "model.init"
 	// The search was repeated, and may have chosen other terms. Its own fit is only a few passes from the optimum.
-	case earlier.Job.Method().HasTerms:
+	case earlier.Job.Method().HasTerms, p.Job.Method().HasTerms:
 		from = "its fit to the sample"
 	// If L2 is still to be chosen, weights trained on all rows would leak into the validation folds.
 	case p.Wide(), t.submitted.Open != nil && t.submitted.Open.L2:

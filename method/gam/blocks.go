@@ -23,8 +23,8 @@ type vectors struct {
 	firstLeaf int // the number of blocks in the ranges before this one
 }
 
-// block has the stored keys of one of plan.AdditiveBlocks, at the positions lo to hi of a range's vectors. Sums over all
-// keys add the blocks in a fixed binary tree, so that their rounding does not depend on where the ranges are cut.
+// block has the stored keys of one of plan.AdditiveBlocks, at the positions lo to hi of a range's vectors. Sums over
+// all keys add the blocks in a fixed binary tree, so that their rounding does not depend on where the ranges are cut.
 type block struct {
 	lo, hi int
 	runs   []penaltyRun // of a block whose keys are independent; a later one overrides an earlier one
@@ -84,10 +84,11 @@ func (v *vectors) find(key param.Key) int {
 // runsOf returns the penalties of the groups and the slopes within a block of columns.
 func (v *vectors) runsOf(keys param.Span) (runs []penaltyRun) {
 	m, start := v.method, v.find(keys.Lo)
+	place := func(key param.Key) int { return (v.find(key) - start) / m.outputs }
 	add := func(first, end uint32, strengths []float32, fixed bool) {
 		width := param.Key(m.outputs)
 		if lo, hi := max(keys.Lo, param.Key(first)*width), min(keys.Hi, param.Key(end)*width); lo < hi {
-			runs = append(runs, penaltyRun{(v.find(lo) - start) / m.outputs, (v.find(hi) - start) / m.outputs, strengths, fixed})
+			runs = append(runs, penaltyRun{place(lo), place(hi), strengths, fixed})
 		}
 	}
 	for _, g := range m.Groups {
@@ -126,8 +127,8 @@ func (v *vectors) sum(n int, add func(p *segment, sums []float64)) []float64 {
 // segmentMemory holds the temporary vectors of segments.
 var segmentMemory = sync.Pool{New: func() any { return new([][]float64) }}
 
-// segment is the keys of a block that belong to output k. The solver computes with float64 copies of them, since a term's
-// Hessian can be too ill-conditioned for float32.
+// segment is the keys of a block that belong to output k. The solver computes with float64 copies of them, since a
+// term's Hessian can be too ill-conditioned for float32.
 type segment struct {
 	vectors *vectors
 	*block

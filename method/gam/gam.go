@@ -4,9 +4,9 @@
 // Search runs once, on one trainer, over a bounded sample. It chooses knots, pairs and penalties, which make up a
 // basis.Basis, and fits the sample by backfitting. Starting from that fit, Method then minimizes the same convex
 // objective over all rows. An epoch has one pass, in which workers push the gradient at a point, and one step of
-// L-BFGS, which is preconditioned by the Hessians of the terms. The ranges divide the columns and the terms. They do not
-// talk to each other: each attaches its part of the sums over all keys to its responses, and worker 0 pushes the totals
-// back to all of them.
+// L-BFGS, which is preconditioned by the Hessians of the terms. The ranges divide the columns and the terms. They do
+// not talk to each other: each attaches its part of the sums over all keys to its responses, and worker 0 pushes the
+// totals back to all of them.
 //
 // Terms used throughout the package:
 //

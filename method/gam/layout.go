@@ -6,9 +6,9 @@ import (
 )
 
 // layout describes the parameter vector of the search and of a pass. Each output's parameters are contiguous: a weight
-// for each column, and then the tail, which has the effects of the terms and the bias. The weight of a curve's column is
-// the slope of its line, and the curve's effects are what it adds to that line. The keys of the ranges and of the saved
-// model have the same order, but their outputs are interleaved. A layout is immutable.
+// for each column, and then the tail, which has the effects of the terms and the bias. The weight of a curve's column
+// is the slope of its line, and the curve's effects are what it adds to that line. The keys of the ranges and of the
+// saved model have the same order, but their outputs are interleaved. A layout is immutable.
 type layout struct {
 	*basis.Locator
 	outputs int
@@ -22,8 +22,8 @@ type layout struct {
 // newLayout returns the layout of a basis. With raw, slopes are per unit of their columns instead of per standard
 // deviation.
 func newLayout(b *basis.Basis, outputs int, raw bool) *layout {
-	l := &layout{Locator: basis.NewLocator(b), outputs: outputs, columns: int(b.Columns), curved: make([]bool, b.Columns)}
-	l.each = l.columns + b.Effects() + 1
+	l := &layout{Locator: basis.NewLocator(b), outputs: outputs, columns: int(b.Columns)}
+	l.each, l.curved = l.columns+b.Effects()+1, make([]bool, b.Columns)
 	for _, t := range b.Terms {
 		l.shapes = append(l.shapes, newShape(b, t.Axes))
 		if a := &b.Axes[t.Axes[0]]; len(t.Axes) == 1 && !a.Forecast {

@@ -112,7 +112,8 @@ func (v variant) plan(t *testing.T, ranges int) (*plan.Plan, []float64) {
 		train.Labels = append(train.Labels, plan.Label{Value: float32(k)})
 	}
 	for id := range param.ShardID(testShards) {
-		train.Shards = append(train.Shards, plan.Shard{ID: id, FirstRow: int64(id) * testShardRows, Rows: testShardRows})
+		first := int64(id) * testShardRows
+		train.Shards = append(train.Shards, plan.Shard{ID: id, FirstRow: first, Rows: testShardRows})
 	}
 	p := plan.New(j, train)
 	p.Scaling = &scaling.Scaling{Rest: 1, LabelScale: 1, Weight: 1}
@@ -197,7 +198,8 @@ func (n *naive) evaluate(point []float64) (objective float64, gradient []float64
 			g[i] = n.ridge(k, i) * x[i]
 		}
 		for term, s := range n.shapes {
-			mat.NewVecDense(s.size, n.effects(g, term)).MulVec(n.termPenalty(k, term), mat.NewVecDense(s.size, n.effects(x, term)))
+			pull := mat.NewVecDense(s.size, n.effects(g, term))
+			pull.MulVec(n.termPenalty(k, term), mat.NewVecDense(s.size, n.effects(x, term)))
 		}
 	}
 	objective = floats.Dot(gradient, off) / 2

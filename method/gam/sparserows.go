@@ -78,7 +78,8 @@ func (d *design) renumbered(index *batch.ColumnIndex) *design {
 }
 
 // load returns the rows of the first few of some shards, with their original columns.
-func (w *workers) load(a trainer.Assignment, shards []param.ShardID, spare *batch.RowBuffer) (storedDesign, *design, error) {
+func (w *workers) load(a trainer.Assignment, shards []param.ShardID,
+	spare *batch.RowBuffer) (storedDesign, *design, error) {
 	s, d := storedDesign{}, new(design)
 	for n := 0; n < len(shards) && d.rows() < blockRows; n++ {
 		rows, err := a.Load(shards[n], spare)
