@@ -13,8 +13,9 @@ const (
 	minDiagnosed = 3 // seconds; in a shorter job, heartbeats are too rare to tell the phases apart
 	// The processors limit a job whose trainers are nearlyBusy, or halfBusy if no delay takes majorDelay of its time.
 	nearlyBusy, halfBusy, majorDelay = 0.8, 0.5, 0.25
-	// minorDelay is the share of a job's time from which a delay is mentioned after the limit.
-	minorDelay = 0.1
+	// minorDelay is the share of a job's time from which a delay is mentioned after the limit. The network needs
+	// minorTransfers, because the time of transfers is overestimated on links that were never full.
+	minorDelay, minorTransfers = 0.1, 0.2
 	// clearLead is by how much a node's busy fraction must exceed that of the other trainers for them to wait for it.
 	clearLead = 0.25
 	// slowSpeed is the measured speed up to which a node is named the bottleneck, although its share was reduced.
@@ -91,8 +92,9 @@ func (d *diagnosis) bottleneck() (limitedBy, summary string) {
 	default:
 		limitedBy, summary, delays = top.limitedBy, top.subject+" limited the job: "+top.explain()+".", delays[1:]
 	}
-	if next := delays[0]; next.seconds >= minorDelay*total {
-		summary += fmt.Sprintf(" %s cost another %.0f%% of the time.", next.subject, 100*next.seconds/total)
+	next := delays[0]
+	if share := next.seconds / total; share >= minorTransfers || share >= minorDelay && next.limitedBy != "network" {
+		summary += fmt.Sprintf(" %s cost another %.0f%% of the time.", next.subject, 100*share)
 	}
 	return limitedBy, summary
 }
@@ -183,15 +185,18 @@ func (d *diagnosis) transferring(phase int) (share float64) {
 
 // exchanging returns the share of a round that pushes and pulls take on the trainer where they take least. On the
 // others they include waiting, since a full-batch method acknowledges a push only when all trainers have sent theirs.
+// The processor time that a node uses beside its workers' computing goes into messages and ranges, and is left out.
 func (d *diagnosis) exchanging() float64 {
-	if len(d.all) == 1 || len(d.rounds) == 0 {
+	least, found := 1.0, false
+	for _, p := range d.all {
+		if r, hosts := d.rounds[p.Node]; hosts {
+			least, found = min(least, r.exchanging-max(0, p.share(trainingPhase)-r.computing)), true
+		}
+	}
+	if len(d.all) == 1 || !found {
 		return 0
 	}
-	least := 1.0
-	for _, r := range d.rounds {
-		least = min(least, r.exchanging)
-	}
-	return least
+	return max(0, least)
 }
 
 // busiestNode returns the busiest node of a phase, how busy it was, and the mean of the other trainers, which is 1 if

@@ -94,17 +94,22 @@ func TestRecordedRacks(t *testing.T) {
 		{"links-lsi", "network", "; use faster links.", 20},
 		{"processors", "", "The processors limited the job", 0},
 		{"slow", "node", "Node n2 limited the job", 0},
+		{"unequal", "", "The processors limited the job", 0}, // the small node gets no workers, and holds up nobody
+		{"one-link", "network", "; set run.ranges to 4, so that", 100},
+		{"processors-lsi", "", "The processors limited the job", 0},
 	} {
 		u := replay(t, c.name)
-		t.Logf("%s: %s %+v", c.name, u.Summary, u.BusiestLink)
+		t.Logf("%s: %s", c.name, u.Summary)
 		if u.LimitedBy != c.limitedBy || !strings.Contains(u.Summary, c.says) {
 			t.Errorf("%s: limited by %q: %s", c.name, u.LimitedBy, u.Summary)
+		}
+		if c.limitedBy == "" && strings.Contains(u.Summary, "network") {
+			t.Errorf("%s has fast links, but: %s", c.name, u.Summary)
 		}
 		if peak := float64(u.BusiestLink.PeakRate) * 8 / 1e6; c.mbits > 0 && (peak < 0.9*c.mbits || peak > 1.3*c.mbits) {
 			t.Errorf("%s: links of %g Mbit/s have reached %.1f", c.name, c.mbits, peak)
 		}
 		for _, n := range u.ByNode {
-			t.Logf("   %s %+v %d %d", n.Node, n.TimeShares, n.Sent, n.Received)
 			if math.Abs(n.Computing+n.Transferring+n.Waiting-1) > 1e-9 || min(n.Computing, n.Transferring, n.Waiting) < 0 {
 				t.Errorf("%s: node %s has the shares %+v", c.name, n.Node, n.TimeShares)
 			}
