@@ -7,6 +7,7 @@ import (
 	"context"
 	"slices"
 
+	"parley/coordinator"
 	"parley/node/client"
 )
 
@@ -90,7 +91,8 @@ func (p *trialPool) widen(ctx context.Context, limited bool) {
 	part := p.room.trainers / max(1, running)
 	for _, t := range active {
 		s := t.status.Load()
-		if part >= 2*t.trainers && (limited || free > 0 && cmp.Or(s.GetLeft(), s.GetSeconds()) > leastSeconds) {
+		isLong := s.GetPhase() == string(coordinator.Training) && cmp.Or(s.GetLeft(), s.GetSeconds()) > leastSeconds
+		if part >= 2*t.trainers && (limited || free > 0 && isLong) {
 			t.trainers = part
 			servers, trainers := p.room.limits(t, part)
 			_ = p.cluster.Scale(ctx, t.id, servers, trainers) // it may have ended, and otherwise only takes longer
@@ -105,8 +107,8 @@ func (p *trialPool) start(ctx context.Context, t *trial, trainers int) {
 	for _, other := range p.active() {
 		t.shared, other.shared = true, true
 	}
+	cl, err := p.submit(ctx, t) // its uploads are pinned for as long as this context lasts, and other trials need them
 	ctx, t.stop = context.WithCancelCause(ctx)
-	cl, err := p.submit(ctx, t)
 	if err != nil {
 		t.result.Err = err
 		close(t.ended)
