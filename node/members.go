@@ -199,7 +199,8 @@ func (g *gossipMembership) Replaced(address string) bool {
 func (n *Node) superseded(address, name string) bool {
 	restarted := func(m *parleyv1.Member) bool { return m.GetBind() == address && m.GetNode() != name }
 	leader, _ := n.members.Coordinator()
-	return slices.ContainsFunc(n.members.Members(), restarted) || len(n.members.Group()) > 0 && leader != "" && leader != address
+	deposed := len(n.members.Group()) > 0 && leader != "" && leader != address
+	return deposed || slices.ContainsFunc(n.members.Members(), restarted)
 }
 
 // replacedIn reports whether leader is known and differs from address. It returns false unless address is among the

@@ -60,7 +60,7 @@ func (x *session) witnessed(now time.Time, lease time.Duration) bool {
 	return now.Sub(x.heardAt) <= min(lease, heardFor) && now.Sub(x.heartbeat.last) <= protocol.MaxSilence
 }
 
-// excuseSilentLocked pauses the timeouts of the jobs on nodes that others hear, since these cannot report their progress.
+// excuseSilentLocked pauses the timeouts of the jobs on nodes that others hear, which cannot report progress.
 func (s *Server) excuseSilentLocked(now time.Time) {
 	for _, x := range s.mu.nodes.silent {
 		if x.heardAt.Sub(x.heartbeat.last) > askAfter && x.witnessed(now, heardFor) {

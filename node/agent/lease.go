@@ -30,7 +30,8 @@ func (m *trafficMeter) note(now time.Time, c *parleyv1.Counters) {
 	m.bytes, m.measured = bytes, now
 }
 
-// checkLease ends the session if the coordinator is silent or replaced, or if the node is idle and gossip names another one.
+// checkLease ends the session if the coordinator is silent or replaced, or if the node is idle and gossip names
+// another one.
 func (s *session) checkLease(now time.Time, passed time.Duration, address string) error {
 	working := len(s.agent.runners()) > 0
 	s.mu.Lock()
@@ -39,7 +40,8 @@ func (s *session) checkLease(now time.Time, passed time.Duration, address string
 		s.acked = s.acked.Add(passed - heartbeatEvery) // this process was stopped or overloaded, not the coordinator
 	}
 	if s.isTooLong(now, address) {
-		return param.Errorf(param.Retryable, "the coordinator has not answered for %v", now.Sub(s.acked).Round(time.Millisecond))
+		silence := now.Sub(s.acked).Round(time.Millisecond)
+		return param.Errorf(param.Retryable, "the coordinator has not answered for %v", silence)
 	}
 	if s.agent.config.Replaced(address) {
 		return param.Errorf(param.NotOwner, "another coordinator is now the leader")
@@ -50,8 +52,9 @@ func (s *session) checkLease(now time.Time, passed time.Duration, address string
 	return nil
 }
 
-// isTooLong reports whether the coordinator has been silent for too long. Ending the session costs the node its place in
-// its jobs, so the wait begins anew while its link is busy, unless another coordinator waits for it. The caller holds s.mu.
+// isTooLong reports whether the coordinator has been silent for too long. Ending the session costs the node its place
+// in its jobs, so the wait begins anew while its link is busy, unless another coordinator waits for it. The caller
+// holds s.mu.
 func (s *session) isTooLong(now time.Time, address string) bool {
 	limit := coordinatorAge
 	if s.loaded.Load() {
@@ -61,7 +64,8 @@ func (s *session) isTooLong(now time.Time, address string) bool {
 	if silence <= limit {
 		return false
 	}
-	return silence > protocol.MaxSilence || now.Sub(s.traffic.busy) > limit || s.agent.config.Superseded(address, s.coordinator)
+	quiet := now.Sub(s.traffic.busy) > limit
+	return quiet || silence > protocol.MaxSilence || s.agent.config.Superseded(address, s.coordinator)
 }
 
 // heard returns parleyv1.Heartbeat.Heard.
