@@ -34,25 +34,31 @@ func (s *search) expectColumns(first job.Variant) {
 	}
 }
 
-// treeVariants guesses the variants from the first trees on. additive is their rival, or nil.
+// treeVariants returns the first trees, and the crosses that follow them. additive is their rival, or nil.
 func (s *search) treeVariants(first job.Variant, additive *job.Variant) []job.Variant {
-	crossed, larger, otherSplits := first, first, first
-	s.addCrosses(&crossed)
-	larger.Settings = toggled(first.Settings, fmt.Sprint(leavesKey, largeTrees))
-	otherSplits.Settings = toggled(first.Settings, randomSplits)
-	variants := []job.Variant{first}
+	variants := []job.Variant{first, first}
 	if additive != nil {
-		crossedAdditive := *additive
-		s.addCrosses(&crossedAdditive)
-		variants = append(variants, crossed, crossedAdditive)
+		variants = append(variants, *additive)
 	}
-	if s.isLarge() && !s.GivenSize {
-		variants = append(variants, larger)
-	}
-	if s.Doublings <= mostDoublings && !s.GivenSplits {
-		variants = append(variants, otherSplits)
+	for i := range variants[1:] {
+		s.addCrosses(&variants[1+i])
 	}
 	return variants
+}
+
+// expectTrees guesses the trials that follow the first trees. Other sizes and splits are tried less often, so they are
+// not expected any earlier: each job also takes some of the coordinator's time.
+func (s *search) expectTrees(first job.Variant, additive *job.Variant) {
+	larger, otherSplits := first, first
+	larger.Settings = toggled(first.Settings, fmt.Sprint(leavesKey, largeTrees))
+	otherSplits.Settings = toggled(first.Settings, randomSplits)
+	s.expected = s.treeVariants(first, additive)
+	if s.isLarge() && !s.GivenSize {
+		s.expected = append(s.expected, larger)
+	}
+	if s.Doublings <= mostDoublings && !s.GivenSplits {
+		s.expected = append(s.expected, otherSplits)
+	}
 }
 
 // likely returns the trials that may follow those that were asked for, the most urgent first. The entries in a close

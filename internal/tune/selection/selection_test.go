@@ -202,7 +202,7 @@ func TestCopiesOfOneRowDoNotDecide(t *testing.T) {
 	}
 }
 
-// The first call announces the trials of a typical search, so that a cluster can run them all at once.
+// The trials of a typical search are announced before they are asked for, so that a cluster can run them early.
 func TestLaterTrialsAreAnnounced(t *testing.T) {
 	space := Space{Rows: 10_000, Doublings: 6, Outputs: 1, Losses: []string{"mse", "poisson"}, Codes: []string{"c"},
 		Crosses: [][]string{{"a", "b"}}}
@@ -213,7 +213,7 @@ func TestLaterTrialsAreAnnounced(t *testing.T) {
 	var asked []Trial
 	for i, call := range trainer.calls {
 		for _, trial := range call[0] {
-			if i > 0 && trial.Fold == 0 && !slices.ContainsFunc(trainer.calls[0][1], trial.Equal) {
+			if i > 0 && trial.Fold == 0 && !slices.ContainsFunc(trainer.calls[i-1][1], trial.Equal) {
 				t.Errorf("%s was not announced", Name(trial.Variant))
 			}
 		}

@@ -49,7 +49,7 @@ func (s Space) rulesOutTrees() bool {
 
 // tryTrees is try for the first trees. additive is their rival, or nil.
 func (s *search) tryTrees(first job.Variant, additive *job.Variant) *entry {
-	s.expected = s.treeVariants(first, additive)
+	s.expectTrees(first, additive)
 	return s.try(first)
 }
 
