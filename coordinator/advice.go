@@ -12,15 +12,15 @@ var phaseAdvice = map[Phase]string{
 	Scanning:   "store the data as Parquet or as more files, on fast storage",
 	Fitting:    "parts of it run on one node, so faster cores help more than further nodes",
 	Preparing:  "check the speed of the storage that has the data and the checkpoints",
-	Training:   "the job has too few workers or too little work in a round, so use fewer nodes or cores, or raise run.workers",
+	Training:   "the job has too few workers or too short rounds, so use fewer nodes or cores, or raise run.workers",
 	Recovering: "the job's events name the failures, and run.replicas: 2 avoids rollbacks",
 	Scoring:    "store the data as Parquet or as more files, and check the speed of the output's storage",
 	Evaluating: "evaluate fewer rows, or use fewer nodes or cores",
 	Saving:     "one node writes the model, so give the coordinator a faster disk and link",
 }
 
-// The advice is about the busiest link alone if it carries unevenLink times the mean and its node's ranges can be spread,
-// or else overloadedLink times the mean.
+// The advice is about the busiest link alone if it carries unevenLink times the mean and its node's ranges can be
+// spread, or else overloadedLink times the mean.
 const unevenLink, overloadedLink = 1.5, 2.5
 
 // explainPhase describes a phase that has left a share of the trainers' cores idle, for want of parallel work.
@@ -50,8 +50,8 @@ func (d *diagnosis) explainRoundTrips() string {
 	if !d.job.Method().FullBatch() {
 		advice = "raise run.batch for fewer rounds, or " + advice
 	}
-	return fmt.Sprintf("in training every trainer spent at least %.0f%% of the time on the round trips of pulls and pushes; %s",
-		100*d.exchanging(), advice)
+	return fmt.Sprintf("in training every trainer spent at least %.0f%% of the time "+
+		"on the round trips of pulls and pushes; %s", 100*d.exchanging(), advice)
 }
 
 // explainLinks describes links that have held up the job for some seconds of each phase.

@@ -26,7 +26,8 @@ type Lane struct {
 // The bounds of Lanes. There are enough lanes for 64 nodes and their coordinators.
 const maxLanes, maxIntervals = 70, 64
 
-// usageCourse is the usage of a process over the time of a job. Its intervals double in length when the job outgrows them.
+// usageCourse is the usage of a process over the time of a job. Its intervals double in length when the job
+// outgrows them.
 type usageCourse struct {
 	merges    int
 	intervals []usage

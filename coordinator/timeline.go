@@ -27,8 +27,8 @@ type TimeSlice struct {
 	Loss     float64       `json:",omitempty"` // the sum over these rows; 0 for streams, trials and full-batch methods
 }
 
-// When there are maxSlices slices, neighbours are merged in pairs, and later slices are twice as long. firstSlice is the
-// initial length, which spans two heartbeats.
+// When there are maxSlices slices, neighbours are merged in pairs, and later slices are twice as long. firstSlice is
+// the initial length, which spans two heartbeats.
 const maxSlices, firstSlice = 48, 500 * time.Millisecond
 
 // timelineRecorder cuts the running time of a job into slices.
