@@ -7,6 +7,7 @@ Write the arguments of parley train after --, or with --tune those of parley tun
 import argparse
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -17,7 +18,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import IO
+from typing import IO, Any
 
 MBITS_PER_CORE = 500
 PERIOD = 20_000  # of a processor quota, in microseconds
@@ -88,7 +89,7 @@ class Machine:
             for space, device in (self.switch, self.port), (self.name, "eth0"):
                 run(f"tc -n {space} qdisc add dev {device} root tbf rate {mbits}mbit burst 128k latency 100ms")
 
-    def start(self, command: list[str], stdout: Output, stderr: Output) -> None:
+    def start(self, command: list[str], stdout: Output, stderr: Output | None) -> None:
         """Runs a command that sees this machine's directory, and no other's, in place of the work directory."""
         self.started = command, stdout, stderr
         steps = [f"echo $$ > '{group}/cgroup.procs'" for group in self.groups.values()]
@@ -183,8 +184,16 @@ def follow(o: Options, client: Machine, agents: list[Machine]) -> float:
     return time.monotonic() - began
 
 
-def train(o: Options) -> int:
-    """Runs the job, prints its costs, and returns the command's exit code."""
+@dataclass(frozen=True)
+class Outcome:
+    code: int
+    seconds: float
+    link_bytes: list[int]  # for each trainer, the larger of what it has sent and received
+    report: dict[str, Any]  # empty if the job has failed
+
+
+def train(o: Options, keep: Path | None = None) -> Outcome:
+    """Runs the job, and prints its costs. If keep is given, the job's output is copied there."""
     roles = [Limits(gb or max(o.gb), max(o.share), o.mbits) for gb in (o.command_gb, o.coordinator_gb)]
     with rack(roles + node_limits(o)) as machines:
         client, *agents = machines
@@ -197,11 +206,14 @@ def train(o: Options) -> int:
         for name, some in ("largest node", agents[1:]), ("coordinator", agents[:1]), ("command", [client]):
             memory, link = max(m.peak for m in some) / 1e9, max(m.link_bytes() for m in some) / 1e9
             print(f"{name}: {memory:.2f} GB, {max(m.seconds() for m in some):.0f} s, link {link:.2f} GB")
+        report = {}
         if (path := client.directory / "out/report.json").exists():
             report = json.loads(path.read_text())
-            print(json.dumps({key: report.get(key) for key in ("model_sha256", "restarts", "metrics")}))
+            print(json.dumps({key: report.get(key) for key in ("model_sha256", "restarts", "bytes", "metrics")}))
             print(report.get("utilization", {}).get("summary", "The nodes were not measured."))
-        return code
+            if keep:
+                shutil.copytree(path.parent, keep)
+        return Outcome(code, seconds, [m.link_bytes() for m in agents[1:]], report)
 
 
 def numbers(text: str) -> list[float]:
@@ -213,7 +225,7 @@ def node_and_text(text: str) -> tuple[int, str]:
     return int(number), rest
 
 
-def parse_options() -> Options:
+def parse_options(arguments: list[str]) -> Options:
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
     add("parley", help="the binary")
@@ -233,22 +245,22 @@ def parse_options() -> Options:
     add("--logs", type=Path, help="a directory for the nodes' logs")
     add("--seconds", type=float, default=600, help="the time limit")
     add("--ceiling", action="store_true", help="print the speed-up of independent copies of the job, one on each node")
-    cut = sys.argv.index("--") if "--" in sys.argv else len(sys.argv)
-    o = parser.parse_args(sys.argv[1:cut], Options(job=sys.argv[cut + 1 :]))
+    cut = arguments.index("--") if "--" in arguments else len(arguments)
+    o = parser.parse_args(arguments[:cut], Options(job=arguments[cut + 1 :]))
     if not o.job or any(not 0 <= number <= o.nodes for kind in faults for number, _ in getattr(o, kind)):
         parser.error("give a job after --, and name only nodes from 0 to --nodes")
     return o
 
 
 def main() -> None:
-    o = parse_options()
+    o = parse_options(sys.argv[1:])
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the machines are removed
     if o.logs:
         o.logs.mkdir(parents=True, exist_ok=True)
     if o.ceiling:
         print(f"{o.nodes * apart(o, [Limits(max(o.gb))]) / apart(o, node_limits(o)):.1f}")
     else:
-        sys.exit(train(o) != 0)
+        sys.exit(train(o).code != 0)
 
 
 if __name__ == "__main__":

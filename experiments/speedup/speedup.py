@@ -1,20 +1,23 @@
 #!/usr/bin/env python3
-"""Measures how much faster default jobs get on many cores and nodes. README.md describes the method."""
+"""Measures how much faster default jobs get on a cluster. README.md describes the method."""
 
 import argparse
+import json
+import os
 import shutil
 import signal
+import subprocess
 import sys
 import tempfile
 from pathlib import Path
+from typing import Any
 
 sys.path.extend(str(Path(__file__).resolve().parents[1] / name) for name in ("sharding", "als"))
 
 import distributed_lightgbm
-import estimate
+import rack
 import results
 from cluster import Failed
-from shapes import ConfinedCluster, Shape
 from workloads import WORKLOADS
 
 Options = argparse.Namespace
@@ -29,30 +32,59 @@ def data_of(options: Options, kind: str) -> Path:
     return WORKLOADS[kind].generate(options.work, max(1, round(WORKLOADS[kind].rows * options.scale)))
 
 
+def train_alone(parley: Path, job: list[str]) -> tuple[float, dict[str, Any]]:
+    """Trains in one process with an empty cache, and returns the processor seconds and the report."""
+    with tempfile.TemporaryDirectory() as directory:
+        environment = dict(os.environ, GOMAXPROCS="1", XDG_CACHE_HOME=directory)
+        command, before = [str(parley), "train", *job, f"output={directory}/out"], os.times()
+        done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            raise Failed(f"{parley} has failed:\n{done.stderr}")
+        after = os.times()
+        seconds = after.children_user + after.children_system - before.children_user - before.children_system
+        return seconds, json.loads(Path(directory, "out/report.json").read_text())
+
+
+def train_on_rack(options: Options, job: list[str], keep: Path | None = None) -> rack.Outcome:
+    shape = [f"--nodes={options.nodes}", f"--share={options.share}", "--seconds=3600"]
+    outcome = rack.train(rack.parse_options([str(options.parley), *shape, "--", *job]), keep)
+    if outcome.code != 0:
+        raise Failed(f"the job has failed on the rack, with exit code {outcome.code}")
+    return outcome
+
+
 def measure(options: Options) -> None:
-    shapes = {name: Shape.parse(name) for name in options.shapes}
-    jobs = {kind: WORKLOADS[kind].job(data_of(options, kind)) for kind in options.kinds}
-    options.work.mkdir(parents=True, exist_ok=True)
-    for kind, job in jobs.items():
-        for name, shape in shapes.items():
-            with ConfinedCluster(options.parley, options.work) as cluster:
-                results.append(options.results, kind, name, cluster.measure(job, shape, options.set))
-
-
-def measure_lightgbm(options: Options) -> None:
     for kind in options.kinds:
-        job = WORKLOADS[kind].job(data_of(options, kind))
-        if job["model"]["kind"] != "gbdt":
-            raise Failed(f"{kind} is no job of boosted trees")
         with tempfile.TemporaryDirectory() as directory:
-            result = distributed_lightgbm.measure(job, options.nodes, Path(directory))
-        print(f"{kind}, LightGBM on {options.nodes} nodes: {result}", flush=True)
+            job = WORKLOADS[kind].arguments(data_of(options, kind), Path(directory))
+            baseline, earlier = train_alone(options.baseline, job)
+            own, alone = train_alone(options.parley, job)
+            for name, seconds, each in ("baseline", baseline, earlier), ("one process", own, alone):
+                print(f"{kind}, {name}: {seconds:.1f} processor seconds, {each['metrics']}", flush=True)
+            outcome = train_on_rack(options, job)
+        if outcome.report["model_sha256"] != alone["model_sha256"]:
+            raise Failed(f"{kind} has another hash on the rack than in one process")
+        times = baseline / options.share, own / options.share, outcome.seconds
+        moved = sum(outcome.report["bytes"].values())
+        results.append(options.results, results.Result(kind, *times, moved / 1e6, max(outcome.link_bytes) / 1e6))
+
+
+def compare_with_lightgbm(options: Options) -> None:
+    workload, path = WORKLOADS[options.kind], data_of(options, options.kind)
+    with tempfile.TemporaryDirectory() as directory:
+        outcome = train_on_rack(options, workload.arguments(path, Path(directory)), Path(directory, "out"))
+        command = [options.parley, "evaluate", Path(directory, "out"), options.test, "--json"]
+        loss = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)["metrics"]["logloss"]
+        link = max(outcome.link_bytes) / 1e6
+        print(f"Parley: {outcome.seconds:.0f} s, {link:.0f} MB on the busiest link, test loss {loss:.4f}", flush=True)
+        limits = [rack.Limits(2, options.share)] * options.nodes
+        print("LightGBM:", distributed_lightgbm.measure(workload, path, options.test, limits, Path(directory)))
 
 
 def report(options: Options) -> None:
-    measured = results.Results.read(options.results)
-    print(measured.table())
-    options.results.with_name("speedup.svg").write_text(measured.chart())
+    measured = results.read(options.results)
+    print(results.table(measured))
+    options.results.with_name("speedup.svg").write_text(results.chart(measured))
 
 
 def absolute(text: str) -> Path:
@@ -74,40 +106,34 @@ def kind_and_path(text: str) -> tuple[str, Path]:
 
 def parse_options() -> Options:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--check", action="store_true", help="try the estimate on programs whose time is known")
-    commands = parser.add_subparsers()
-    estimated = commands.add_parser("measure", help="estimate jobs, and append them to the results")
+    commands = parser.add_subparsers(required=True)
+    measured = commands.add_parser("measure", help="run jobs in one process and on the rack, and append the results")
     reported = commands.add_parser("report", help="print the table of the results, and write speedup.svg beside them")
-    rival = commands.add_parser("lightgbm", help="estimate distributed LightGBM on the data of a job of boosted trees")
-    for command, run in (estimated, measure), (reported, report), (rival, measure_lightgbm):
+    rival = commands.add_parser("lightgbm", help="run boosted trees on the rack, with Parley and with LightGBM")
+    for command, run in (measured, measure), (reported, report), (rival, compare_with_lightgbm):
         command.set_defaults(run=run)
-    for command in estimated, rival:
+    measured.add_argument("kinds", nargs="+", choices=WORKLOADS, metavar="KIND", help=", ".join(WORKLOADS))
+    measured.add_argument("--baseline", type=program, required=True, help="the binary of an earlier release")
+    rival.add_argument("kind", choices=[kind for kind in WORKLOADS if kind.startswith("gbdt")])
+    rival.add_argument("--test", type=absolute, required=True, help="a Parquet file with other rows of the same table")
+    for command in measured, rival:
         add = command.add_argument
-        add("kinds", nargs="+", choices=WORKLOADS, metavar="KIND", help=", ".join(WORKLOADS))
-        add("--work", type=absolute, default="work", help="the directory for generated data and temporary files")
+        add("--parley", type=program, default="parley", help="the binary")
+        add("--nodes", type=int, default=8)
+        add("--share", type=float, default=0.1, help="a node's share of a core")
+        add("--work", type=absolute, default="work", help="the directory for generated data")
         add("--data-path", type=kind_and_path, action="append", default=[], metavar="KIND=PATH", help="existing data")
         add("--scale", type=float, default=1, help="the share of the rows to generate")
-    add = estimated.add_argument
-    add("--parley", type=program, default="parley", help="the binary")
-    add("--set", action="append", default=[], metavar="KEY=VALUE", help="override a key of the jobs")
-    for command in estimated, reported:
+    for command in measured, reported:
         command.add_argument("--results", type=absolute, default=HERE / "results.tsv")
-    estimated.add_argument("--shapes", nargs="+", default=[results.BASELINE, "16-cores", "16-nodes"])
-    rival.add_argument("--nodes", type=int, default=16)
-    options = parser.parse_args()
-    if not options.check and "run" not in options:
-        parser.error("give a command, or --check")
-    return options
+    return parser.parse_args()
 
 
 def main() -> None:
     options = parse_options()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that nodes are removed
     try:
-        if options.check:
-            estimate.check()
-        if "run" in options:
-            options.run(options)
+        options.run(options)
     except (Failed, FileNotFoundError) as error:
         sys.exit(f"error: {error}")
 

@@ -1,5 +1,6 @@
 """The jobs that are measured, and their data. Generated files are written once, and reused by later runs."""
 
+import json
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
@@ -9,7 +10,6 @@ import numpy as np
 import pyarrow as pa
 
 import data
-from cluster import Failed, Job
 
 TERMS, TOPICS, TOPICS_OF_DOCUMENT = 200_003, 200, 4  # TERMS is prime
 DOCUMENTS_OF_FILE = 25_000
@@ -74,24 +74,22 @@ def events(root: Path, rows: int) -> Path:
     return logs.generated(rows, users=max(100, rows // 40), items=max(1, rows // 20_000) * 100)
 
 
-def flights(root: Path, rows: int) -> Path:
-    raise Failed("the flights are not generated: give --data-path gam=DIRECTORY, with flights-train.csv.gz in it")
-
-
 @dataclass(frozen=True)
 class Workload:
     generate: Callable[[Path, int], Path]
     rows: int
     data: dict[str, Any]  # the keys beside train
-    model: dict[str, Any]
+    model: dict[str, Any]  # empty if Parley drafts the job and chooses the model
 
-    def job(self, path: Path) -> Job:
-        if self.generate is flights and path.is_dir():
-            path /= "flights-train.csv.gz"
+    def arguments(self, path: Path, directory: Path) -> list[str]:
+        """Returns the arguments of parley train for the data at path. A job file is written into the directory."""
+        if not self.model:
+            return [str(path), "--label", self.data["label"]]
         train = {"path": str(path)}
         if self.generate is documents:  # else each file of a directory would be one document
             train["format"] = "text"
-        return {"data": {"train": train} | self.data, "model": self.model}
+        (directory / "job.yaml").write_text(json.dumps({"data": {"train": train} | self.data, "model": self.model}))
+        return [str(directory / "job.yaml")]
 
 
 WORKLOADS = {
@@ -100,10 +98,9 @@ WORKLOADS = {
     "lda": Workload(documents, 400_000, {}, {"kind": "lda", "topics": 100}),
     "nmf": Workload(documents, 400_000, {}, {"kind": "nmf", "topics": 100}),
     "als": Workload(events, 20_000_000, {"user": "user", "item": "item"}, {"kind": "als"}),
-    "gam": Workload(flights, 0, {"label": {"column": "delay", "above": 15}}, {"kind": "logistic", "gam": True}),
+    "default": Workload(clicks, 4_000_000, {"label": "label"}, {}),
     "gbdt-clicks": Workload(clicks, 4_000_000, {"label": "label"}, {"kind": "gbdt", "trees": 30}),
     "gbdt-numbers": Workload(numbers, 5_000_000, {"label": "y"}, {"kind": "gbdt", "trees": 30}),
     "logistic-625k": Workload(clicks, 625_000, {"label": "label"}, {"kind": "logistic"}),
     "logistic-12m": Workload(clicks, 12_000_000, {"label": "label"}, {"kind": "logistic"}),
-    "gbdt-12m": Workload(clicks, 12_000_000, {"label": "label"}, {"kind": "gbdt", "trees": 30}),
 }
