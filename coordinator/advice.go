@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/job/kind"
 	"parley/internal/param"
 )
 
@@ -89,7 +90,7 @@ func (d *diagnosis) spreadRanges(node param.NodeID) string {
 	}
 	holders := slices.Compact(slices.Sorted(slices.Values(d.ranges.servers)))
 	ranges, limit, method := len(d.ranges.servers), d.placement.bounds.Servers, d.job.Method()
-	divisible := method.Name != "irls" // that method has all parameters in one range
+	divisible := method.AlignKeys < kind.MaxInferenceColumns // else one range holds the method's largest model
 	switch {
 	case !slices.Contains(holders, node) || len(holders) >= trainers:
 	case limit > 0 && limit <= len(holders):
