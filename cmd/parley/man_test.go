@@ -29,7 +29,7 @@ func TestManPages(t *testing.T) {
 	agent := readFile(t, filepath.Join(dir, "parley-agent.1"))
 	for _, want := range []string{
 		"parley\\-agent \\- Run a cluster node until it is stopped\n",
-		".TP\n\\fB\\-\\-max\\-jobs\\fP=4\nmaximum number of concurrent jobs on a coordinator, without endless streams; further jobs are queued\n",
+		".TP\n\\fB\\-\\-max\\-jobs\\fP=4\nmaximum number of concurrent jobs on a coordinator, without endless streams; further jobs are queued. ",
 		".EX\n{\"ready\":true,",
 		".TP\n\\fB2\\fP\nusage error, address or data directory already in use, or the cluster to join has a different label\n",
 		".SH SEE ALSO\n\\fBparley(1)\\fP\n",

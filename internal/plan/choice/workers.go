@@ -115,8 +115,10 @@ func Ranges(hooks kind.Hooks, p *plan.Plan, servers, cores int) int {
 	}
 	if j.SparseCounts() {
 		// A range of lda updates its sparse counts on one core, so all cores should get the same number of them. The
-		// tail has a further, tiny range, which keeps no core busy.
-		servers = max(1, servers, cores)
+		// tail has a further, tiny range, which keeps no core busy. Each worker pulls from every range in every round,
+		// so beyond mostCores only further servers add ranges.
+		const mostCores = 31
+		servers = max(1, servers, min(cores, mostCores))
 		servers = (max(1, j.Run.Ranges-1)+servers-1)/servers*servers + 1
 	}
 	least := 0
