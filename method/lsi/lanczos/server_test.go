@@ -43,7 +43,7 @@ func newFactorization(t testing.TB, together int) *factorization {
 		f.parts[i%2] = append(f.parts[i%2], row)
 	}
 	k := param.Key(3)
-	spec := ps.Spec{Width: 1, Workers: 2, Penalized: 300 * k, PerTally: PhaseRounds, Method: method}
+	spec := ps.Spec{Width: 1, Workers: 2, Penalized: 300 * k, PerTally: PhaseRounds, Relays: true, Method: method}
 	for id, span := range []param.Span{{Lo: 0, Hi: 256 * k}, {Lo: 256 * k, Hi: 302 * k}} {
 		spec.ID, spec.Span = param.RangeID(id), span
 		if err := spec.Validate(); err != nil {
@@ -118,6 +118,9 @@ func (f *factorization) run(between func(r *ps.Range) *ps.Range) (weights []floa
 			for i, r := range f.ranges {
 				r = between(r)
 				f.ranges[i] = r
+				if w > 0 && round%PhaseRounds > 0 { // only worker 0 relays sums
+					continue
+				}
 				if _, err := r.Push(ps.Push{Worker: w, Term: 1, Round: round, Change: slices.Clone(parts[i]), Rows: 1}); err != nil {
 					f.t.Fatalf("worker %d, round %d: %v", w, round, err)
 				}
