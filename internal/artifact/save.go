@@ -172,6 +172,7 @@ func (m *Model) writeFiles(dir string, files map[string][]byte, fill parameterFi
 	names := slices.Collect(maps.Keys(files))
 	hashes := make([]string, len(names))
 	var hashing panics.WaitGroup
+	defer hashing.Wait() // even after a panic, nothing may read the files once the caller has released them
 	for i, name := range names {
 		hashing.Go(func() { hashes[i] = m.prepared.hashOf(name, files[name]) })
 	}
