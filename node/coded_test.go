@@ -71,6 +71,7 @@ func TestCodedBlocksGiveOneModel(t *testing.T) {
 		t.Errorf("the holdout loss is %g, and that of the true model %g", loss, bestLoss)
 	}
 	c := startCluster(t, rpc.NewInProcess(), "coordinator,ps", "trainer", "trainer", "trainer")
+	c.calm = 20 // the job has few passes, and each trainer sends about two messages in each
 	got := train(c, "parts", func() { c.kill("2") })
 	if got.ModelSHA256 != want.ModelSHA256 || !reflect.DeepEqual(got.Metrics, want.Metrics) {
 		t.Errorf("the model %s has %v, want %s with %v", got.ModelSHA256, got.Metrics, want.ModelSHA256, want.Metrics)

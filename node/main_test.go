@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -92,6 +93,7 @@ type testCluster struct {
 	room    coordserver.QueueLimits
 	keys    *pki.Authority             // nil for a cluster without TLS
 	memory  func() (used, limit int64) // of each node; nil for that of the process
+	calm    int                        // the messages of pulls and pushes before a job is disturbed; 0 for 100
 	nodes   map[string]*runningNode
 }
 
@@ -278,7 +280,7 @@ func (c *testCluster) follow(j *job.Job, do func()) (*parleyv1.Outcome, *recordi
 	defer cl.Close()
 	g := c.network.(*gatedNetwork)
 	if do != nil {
-		g.set(100, do)
+		g.set(cmp.Or(c.calm, 100), do)
 	}
 	id, err := cl.Submit(ctx, j, false)
 	if err != nil {
