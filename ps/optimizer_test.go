@@ -21,7 +21,7 @@ func programSpecs(t testing.TB, kind string, workers int) []Spec {
 	if err != nil {
 		t.Fatal(err)
 	}
-	spec := Spec{Width: 1, Workers: workers, Penalized: quadraticKeys - 1, PerTally: 2, Method: OptimizerMethod{FullBatch: p}}
+	spec := Spec{Width: 1, Workers: workers, Penalized: quadraticKeys - 1, PerTally: 2, Relays: true, Method: OptimizerMethod{FullBatch: p}}
 	if kind == "newton, whole" {
 		spec.Span.Hi = quadraticKeys
 		spec.Method = OptimizerMethod{FullBatch: p.On(0, quadraticKeys)}
@@ -42,9 +42,7 @@ func contribution(w param.Worker, workers int, round param.Round, task param.Ful
 func contributionOf(has func(w param.Worker, k int) bool, w param.Worker, workers int, round param.Round, task param.FullBatchTask, span param.Span, x []float32, totals []float64) Push {
 	p := Push{Worker: w, Term: 1, Round: round}
 	if round%2 == 1 {
-		if w == 0 {
-			p.Change = linalg.AppendWords(nil, totals)
-		}
+		p.Change = linalg.AppendWords(nil, totals)
 		return p
 	}
 	loss := 0.0
@@ -124,6 +122,9 @@ func minimiseWith(t testing.TB, kind string, workers int, between func(r *Range)
 		}
 		totals := slices.Clone(sum.Total())
 		for w := range param.Worker(workers) {
+			if w > 0 && round%2 == 1 { // only worker 0 relays the totals
+				break
+			}
 			for i, r := range ranges {
 				ranges[i] = between(r)
 				mustPush(t, ranges[i], contribution(w, workers, round, task, r.spec.Span, x, totals))
@@ -290,7 +291,6 @@ func TestProgramRefuses(t *testing.T) {
 	mustPush(t, r, two(0, 0, 1, 2))
 	mustPush(t, r, two(1, 0, 2, 5))
 	mustPush(t, r, Push{Worker: 0, Term: 1, Round: 1, Change: linalg.AppendWords(nil, make([]float64, spec.Method.(OptimizerMethod).Terms()))})
-	mustPush(t, r, Push{Worker: 1, Term: 1, Round: 1})
 	if _, err := r.Push(two(0, 2, 1, 4)); err == nil {
 		t.Error("a key that the first round did not have is taken")
 	}
