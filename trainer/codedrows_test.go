@@ -109,12 +109,17 @@ func TestBlocksLeaveWithTheirWorker(t *testing.T) {
 	if err := h.EachBlock(a, func(int, *coded.Block) {}); err != nil {
 		t.Fatal(err)
 	}
-	for _, returns := range []bool{true, false} {
-		driver.group.Join(GroupMember{ID: 3})
-		driver.drop(3)
-		if driver.releaseDropped(); (budget.Taken() > 0) != returns {
-			t.Errorf("the worker is assigned again: %t, and %d bytes are stored", returns, budget.Taken())
+	for _, c := range []struct {
+		returns, kept bool
+		round         param.Round // that the others compute after the worker has left before round 5
+	}{{true, true, 5}, {false, true, 4}, {false, false, 5}} {
+		if !c.returns {
+			delete(h.mu.workers, 3)
 		}
-		delete(h.mu.workers, 3)
+		driver.group.Join(GroupMember{ID: 3})
+		driver.drop(GroupMember{ID: 3, Round: 5})
+		if driver.releaseDropped(c.round); (budget.Taken() > 0) != c.kept {
+			t.Errorf("%+v: %d bytes are stored", c, budget.Taken())
+		}
 	}
 }

@@ -24,7 +24,7 @@ type fullBatchDriver struct {
 	wakeup  chan struct{}   // capacity 1: updateMembers has something to do
 	readers chan struct{}   // a semaphore that limits the concurrent calls of Prepare
 	joins   []pendingMember // guarded by the host's lock
-	dropped []param.Worker  // since the last call of releaseDropped
+	dropped []GroupMember   // those whose blocks releaseDropped has not yet judged
 	// releasing says that a member has been asked to leave since the last call of updateMembers.
 	releasing atomic.Bool
 }
@@ -106,7 +106,7 @@ func (t *fullBatchDriver) work(ctx context.Context) {
 				t.end(m, Outcome{})
 			}
 		default:
-			t.releaseDropped()
+			t.releaseDropped(present[0].Round)
 			t.contribute(ctx, present)
 		}
 	}
@@ -134,7 +134,7 @@ func (t *fullBatchDriver) updateMembers() bool {
 	t.releasing.Store(false)
 	for id, r := range t.runs {
 		if r.ctx.Err() != nil { // nobody waits for its outcome
-			t.drop(id)
+			t.drop(GroupMember{ID: id})
 		} else if m := t.group.Member(id); r.leaves(m.Round) {
 			m.Leaves = true
 		}
@@ -171,27 +171,28 @@ func (t *fullBatchDriver) join() bool {
 	}
 }
 
-func (t *fullBatchDriver) drop(w param.Worker) {
-	t.group.Drop(w)
-	delete(t.runs, w)
-	t.dropped = append(t.dropped, w)
+func (t *fullBatchDriver) drop(m GroupMember) {
+	t.group.Drop(m.ID)
+	delete(t.runs, m.ID)
+	t.dropped = append(t.dropped, m)
 }
 
-// releaseDropped frees the coded blocks of the workers that training goes on without. That cannot be done as they are
+// releaseDropped frees the coded blocks of the workers that a round goes on without. That cannot be done as they are
 // dropped, since a worker may return at once under a new term, and the evaluation reads the blocks of finished ones.
-func (t *fullBatchDriver) releaseDropped() {
-	for _, w := range t.dropped {
-		if !t.host.isMember(w) {
-			t.host.coded.release(w)
+// Those may finish before worker 0 has relayed the last rounds of the epoch.
+func (t *fullBatchDriver) releaseDropped(round param.Round) {
+	t.dropped = slices.DeleteFunc(t.dropped, func(m GroupMember) bool {
+		if m.Round <= round && !t.host.isMember(m.ID) {
+			t.host.coded.release(m.ID)
 		}
-	}
-	t.dropped = nil
+		return m.Round <= round
+	})
 }
 
 // end removes a member and reports its outcome.
 func (t *fullBatchDriver) end(m *GroupMember, o Outcome) {
 	r := t.runs[m.ID]
-	t.drop(m.ID)
+	t.drop(*m)
 	o.Worker, o.Term, o.Round = m.ID, m.Term, m.Round
 	t.host.finish(r, o)
 }
