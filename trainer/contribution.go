@@ -96,12 +96,44 @@ func (c *Contribution) seal(pulled *ColumnPartition) (keys *ColumnPartition) {
 	if c.sparse != nil {
 		keys = c.sparse.moveTo(c)
 	}
+	c.countReferences()
+	return keys
+}
+
+// countReferences replaces the Pool by Refs that return the Parts to it.
+func (c *Contribution) countReferences() {
 	if pool, parts := c.Pool, c.Parts; pool != nil {
+		c.Pool = nil
 		c.Refs = exchange.NewRefs(len(parts), func() {
 			for _, part := range parts {
 				pool.Put(part)
 			}
 		})
 	}
-	return keys
+}
+
+// pieceWords is the least that is sent ahead at a time. Smaller pieces would cost more in system calls than they gain.
+const pieceWords = 8 << 10
+
+// SenderAhead lets a TeamContributor that only appends to its Parts send while it computes. It returns a function to call
+// when the part for a range has grown, which reports whether it has sent something. Calls for one range must not
+// overlap with each other, or with changes of that part. c must have a Pool and no keys.
+//
+// The result is nil if nothing would be gained. That includes a host with several teams, whose pieces would displace
+// each other.
+func (h *Host) SenderAhead(team []Assignment, c *Contribution) func(id int) bool {
+	if !h.config.Networked || len(team) < h.hosted() {
+		return nil
+	}
+	c.countReferences()
+	sent := make([]int, len(c.Parts))
+	return func(id int) bool {
+		if len(c.Parts[id])-sent[id] < pieceWords {
+			return false
+		}
+		sent[id] = len(c.Parts[id])
+		piece := &exchange.Request{Push: true, Ahead: true, Range: param.RangeID(id), Change: c.Parts[id], Refs: c.Refs}
+		h.config.Servers.Send(team[0].Context(), []*exchange.Request{piece}, func(exchange.Reply) {})
+		return true
+	}
 }

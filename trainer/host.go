@@ -38,6 +38,7 @@ type Config struct {
 	// parameter. It is nil if they are the same.
 	OwnState  func(pulled []float32) ([]float32, int)
 	Servers   ServerClient
+	Networked bool        // the servers are in other processes, so sending takes time
 	Memory    MemoryGuard // nil: there is no limit
 	Footprint Footprint   // nil: the host is alone in its process
 	// FullBatch returns the worker half of a full-batch method. Only such jobs need it.

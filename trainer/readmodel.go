@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/scaling"
@@ -94,19 +95,25 @@ func (h *Host) readWeights(ctx context.Context, e *evaluationModel, reader int) 
 	return nil
 }
 
-// ReadWeights returns the weights of all keys at the end of training. It reads one range at a time, since all of a large
-// model at once can starve the heartbeats of trainer and server.
+// ReadWeights returns the weights of all keys at the end of training. It reads a few ranges at a time, which keeps its
+// link busy while one server is serving other trainers. All of a large model at once could starve the heartbeats.
 //
 // reader is any number that differs between the trainers, and selects the range to begin with. If all began with the
 // same one, they would wait for one server at a time.
 func (c *Config) ReadWeights(ctx context.Context, reader int) ([]float32, error) {
+	const rangesAtOnce = 3
 	weights, ranges := make([]float32, c.Plan.Keys), c.Plan.Ranges
 	first := int(linalg.Mix(uint64(reader)) % uint64(len(ranges)))
-	for i := range ranges {
+	atOnce := 1 // a server copies what is read, which would only cost memory in one process
+	if c.Networked {
+		atOnce = rangesAtOnce
+	}
+	err := parallel.TryAtOnce(ctx, len(ranges), atOnce, func(ctx context.Context, i int) error {
 		id := (first + i) % len(ranges)
-		if err := c.ReadRange(ctx, weights[ranges[id].Lo:ranges[id].Hi], param.RangeID(id)); err != nil {
-			return nil, fmt.Errorf("read the model: %w", err)
-		}
+		return c.ReadRange(ctx, weights[ranges[id].Lo:ranges[id].Hi], param.RangeID(id))
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read the model: %w", err)
 	}
 	return weights, nil
 }

@@ -178,7 +178,7 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	}
 	client := psclient.New(psclient.Config{Job: w.id, Pass: m.GetPass(), Servers: m.GetRanges(), Encoding: encoding,
 		Dial: w.agent.dialer.data, Logger: w.agent.config.Logger})
-	config.Servers = client
+	config.Servers, config.Networked = client, !w.agent.config.Embedded
 	w.setHost(newHost(config), client)
 	return nil
 }

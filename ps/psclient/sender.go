@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/net/exchange"
 	"parley/internal/net/wire"
+	"parley/internal/param"
 )
 
 const (
@@ -23,10 +24,17 @@ type frameSender struct {
 	stream grpc.ClientStream
 	frame  wire.Frame
 	bytes  int // an upper bound on the size of frame
+	ahead  map[param.RangeID]sentAhead
+}
+
+// sentAhead says how many values of an unfinished push the stream has sent.
+type sentAhead struct {
+	push   *exchange.Refs // identifies it
+	values int
 }
 
 func newFrameSender(l *serverLink, s grpc.ClientStream) *frameSender {
-	return &frameSender{link: l, stream: s, frame: wire.Frame{Sender: wire.NewSender()}}
+	return &frameSender{link: l, stream: s, frame: wire.Frame{Sender: wire.NewSender()}, ahead: map[param.RangeID]sentAhead{}}
 }
 
 // send sends the requests of the given ids, several in one frame as long as they
@@ -43,6 +51,7 @@ func (o *frameSender) send(ctx context.Context, ids []uint64) error {
 			o.link.fail(id, err)
 			continue
 		}
+		o.skipSent(&r, p.request.Refs)
 		if r.Push && !o.link.reserve(id, p, r.Bound()) {
 			if err := o.flush(); err != nil {
 				return err
@@ -62,13 +71,25 @@ func (o *frameSender) send(ctx context.Context, ids []uint64) error {
 	return o.flush()
 }
 
+// skipSent removes the values of a push that the stream has sent ahead. It does so only once, so a push that has to be
+// repeated is sent as a whole.
+func (o *frameSender) skipSent(r *wire.Request, push *exchange.Refs) {
+	if sent, ok := o.ahead[r.Range]; ok && sent.push == push {
+		r.Skipped, r.Values = sent.values, r.Values[sent.values:]
+		delete(o.ahead, r.Range)
+	}
+	if r.Ahead {
+		o.ahead[r.Range] = sentAhead{push, r.Skipped + len(r.Values)}
+	}
+}
+
 func (o *frameSender) encode(id uint64, r *exchange.Request) wire.Request {
 	encoding := o.link.client.config.Encoding
 	if !r.Push {
 		encoding = encoding.Pulled()
 	}
 	return wire.Request{ID: id, Job: o.link.client.job, Range: r.Range, Worker: r.Worker, Term: r.Term, Others: r.Others, Round: r.Round, Push: r.Push,
-		Encoding: encoding, Offsets: r.Offsets, Values: r.Change, Rows: r.Rows, Loss: r.Loss}
+		Ahead: r.Ahead, Encoding: encoding, Offsets: r.Offsets, Values: r.Change, Rows: r.Rows, Loss: r.Loss}
 }
 
 // flush sends the frame, if there is anything in it.
@@ -96,6 +117,9 @@ func (l *serverLink) lookup(id uint64) (p *pendingRequest, whole bool, done func
 	p = l.mu.pending[id]
 	if p == nil {
 		return nil, false, nil
+	}
+	if p.request.Ahead { // it awaits no reply
+		delete(l.mu.pending, id)
 	}
 	return p, p.sendKeys, p.request.Refs.Retain()
 }

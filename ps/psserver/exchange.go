@@ -108,26 +108,28 @@ type rangeRequest struct {
 	r wire.Request
 }
 
-// admit returns the range that a request addresses, and resolves the request's key list. If either fails, it replies to
-// the request and returns nil.
+// admit returns the range that a request addresses, and resolves the request's key list and earlier pieces. If that
+// fails, it replies to the request and returns nil. It also returns nil for a piece, which is only kept.
 func (s *Server) admit(receiver *wire.Receiver, r *wire.Request, out *replyQueue) *hostedRange {
 	refuse := responseTarget{out: out, id: r.ID, hold: r.Hold()}.reject
 	h, err := s.authorizedRange(r.Job, r.Range)
-	if err != nil {
-		refuse(err)
-		return nil
+	unknown := false
+	if err == nil {
+		unknown, err = receiver.Keys(r, h.columns)
 	}
-	unknown, err := receiver.Keys(r, h.columns)
 	switch {
-	case unknown:
+	case err != nil:
+		receiver.Forget(r)
+		refuse(err)
+	case unknown || !receiver.Join(r):
 		r.Hold().Release()
 		out.put(wire.Reply{ID: r.ID, Unknown: true})
-		return nil
-	case err != nil:
-		refuse(err)
-		return nil
+	case r.Ahead:
+		r.Hold().Release()
+	default:
+		return h
 	}
-	return h
+	return nil
 }
 
 // handle steps a range with one request, within the server's memory.

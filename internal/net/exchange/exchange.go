@@ -16,6 +16,9 @@ type Request struct {
 	Push    bool
 	Offsets []uint32 // column indices, relative to the start of the range
 	Change  []float32
+	// Ahead marks the beginning of a push without Offsets, whose rest is still being computed. It gets no reply, and
+	// only saves time: the later requests with the same Refs have all of its Change again, but need not send that.
+	Ahead bool
 	// Refs, unless it is nil, counts the users of Change, which is reused after the last. The sender holds a
 	// reference until the reply.
 	Refs *Refs

@@ -12,10 +12,14 @@ import (
 type Receiver struct {
 	jobs  []param.JobID
 	lists keyListCache
+	// pieces has the values that came ahead of the next push to each range, in memory of Floats.
+	pieces map[pieceTarget][]float32
 }
 
 // NewReceiver returns the receiver of a new stream. Close ends it.
-func NewReceiver() *Receiver { return &Receiver{lists: newCache()} }
+func NewReceiver() *Receiver {
+	return &Receiver{lists: newCache(), pieces: map[pieceTarget][]float32{}}
+}
 
 // Close releases the cached key lists. Those that requests still hold stay valid.
 func (v *Receiver) Close() { v.lists.clear() }
@@ -102,13 +106,16 @@ func (v *Receiver) Request(f *Frame, r *Request) error {
 	le := binary.LittleEndian
 	*r = Request{ID: le.Uint64(b[0:]), Term: param.Term(le.Uint64(b[8:])), Round: param.Round(le.Uint64(b[16:])),
 		Range: param.RangeID(le.Uint32(b[28:])), Worker: param.Worker(le.Uint32(b[32:])),
-		Push: b[36] != 0, Encoding: Encoding(b[37]), Rows: int64(le.Uint64(b[64:])), Loss: math.Float64frombits(le.Uint64(b[72:])),
+		Push: b[36] != requestPull, Ahead: b[36] == requestPiece, Encoding: Encoding(b[37]), Rows: int64(le.Uint64(b[64:])), Loss: math.Float64frombits(le.Uint64(b[72:])),
 		keys: packedKeys{form: b[38], name: keyListID{hash: le.Uint64(b[56:]), count: le.Uint32(b[40:])}}}
 	job := le.Uint32(b[24:])
-	if int64(job) >= int64(len(v.jobs)) || b[36] > 1 || r.Encoding >= encodings || r.keys.form >= forms {
+	if int64(job) >= int64(len(v.jobs)) || b[36] > requestPiece || r.Encoding >= encodings || r.keys.form >= forms {
 		return param.Errorf(param.Invalid, "request %d has job %d of %d, kind %d, encoding %d, index form %d", r.ID, job, len(v.jobs), b[36], b[37], b[38])
 	}
 	r.Job = v.jobs[job]
+	if r.Push && r.keys.form == formNone {
+		r.Skipped = int(min(r.keys.name.hash, MaxMessage))
+	}
 	if n := le.Uint32(b[52:]); n > 0 {
 		terms, err := f.next(8 * int(n))
 		if err != nil {

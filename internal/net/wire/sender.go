@@ -20,6 +20,13 @@ const (
 	forms
 )
 
+// The kinds of requests.
+const (
+	requestPull = iota
+	requestPush
+	requestPiece
+)
+
 // plainKeys is the length up to which lists are not cached: it would save little and cost memory on both sides.
 const plainKeys = 32
 
@@ -153,8 +160,13 @@ func (s *Sender) request(h []byte, r *Request) ([]byte, error) {
 	le.PutUint32(b[24:], s.jobs[r.Job])
 	le.PutUint32(b[28:], uint32(r.Range))
 	le.PutUint32(b[32:], uint32(r.Worker))
-	if r.Push {
-		b[36] = 1
+	if r.Ahead {
+		b[36] = requestPiece
+	} else if r.Push {
+		b[36] = requestPush
+	}
+	if form == formNone {
+		named.hash = uint64(r.Skipped)
 	}
 	b[37], b[38] = byte(r.Encoding), form
 	le.PutUint32(b[40:], uint32(len(r.Offsets)))

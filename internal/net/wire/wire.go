@@ -54,6 +54,10 @@ type Request struct {
 	// Values are what a push contributes. Where each key has several floats (slots), the first of all keys come
 	// first, then the second of all keys, and so on.
 	Values []float32
+	// Ahead says that the values are only a piece of a push, which the receiver keeps. Skipped is the number of values
+	// that precede Values and were sent in such pieces. Both are only for pushes without keys. See Receiver.Join.
+	Ahead   bool
+	Skipped int
 	// Done, unless it is nil, is called at most once, when Values are not read any more. Within a process they
 	// are then lent to the receiver, which must not change them.
 	Done ReleaseFunc
@@ -76,8 +80,8 @@ type Reply struct {
 	// Home takes Values back when they have been sent: &Buffers if they came from Floats
 	// and nobody else uses them, a ReleaseFunc, or nil.
 	Home BufferOwner
-	// Unknown says that the request named a key list that the server does not have
-	// (any more): it is to be sent again with the list.
+	// Unknown says that the request refers to a key list or to earlier pieces that the server does not have. It must be
+	// sent again as a whole.
 	Unknown bool
 	Refused error // of a kind of package param
 	hold    *BufferRef

@@ -172,8 +172,9 @@ type piece struct {
 const diskBytes = 64 << 20
 
 // cutPieces divides the work on a round's histograms into pieces, and also returns the total number of rows to add. The
-// largest pieces come first, so that the cores finish at about the same time.
-func cutPieces(requests []request, blocks []*block) (pieces []piece, total int) {
+// largest pieces come first, so that the cores finish at about the same time. If histograms are sent as they are built,
+// the small pieces precede even those: they have most of the bytes, which then travel while the large ones are built.
+func cutPieces(requests []request, blocks []*block, sendsAhead bool) (pieces []piece, total int) {
 	rows, bytes := make([]int, len(requests)), 0
 	for _, k := range blocks {
 		const treeBytes = 10 // a row's derivatives, and its place in the order
@@ -202,13 +203,20 @@ func cutPieces(requests []request, blocks []*block) (pieces []piece, total int) 
 		}
 		return b.rows - a.rows
 	})
+	if sendsAhead && !onDisk {
+		if small := slices.IndexFunc(pieces, func(p piece) bool { return p.rows*len(pieces) < total }); small > 0 {
+			slices.Reverse(pieces[small:])
+			pieces = slices.Concat(pieces[small:], pieces[:small])
+		}
+	}
 	return pieces, total
 }
 
 // buildHistograms builds the histograms of a round's requests. It appends each range's columns of them to that range's
-// message in parts, in packed form.
-func buildHistograms(parts [][]float32, l *layout, ranges []rangeColumns, requests []request, blocks []*block) {
-	pieces, rows := cutPieces(requests, blocks)
+// message in parts, in packed form. sendAhead is the result of trainer.Host.SenderAhead.
+func buildHistograms(parts [][]float32, l *layout, ranges []rangeColumns, requests []request, blocks []*block,
+	sendAhead func(id int) bool) {
+	pieces, rows := cutPieces(requests, blocks, sendAhead != nil)
 	nodes := make([]pieceSum, len(requests))
 	for _, p := range pieces {
 		nodes[p.request].missing++
@@ -226,6 +234,7 @@ func buildHistograms(parts [][]float32, l *layout, ranges []rangeColumns, reques
 				clear(built[words*l.offsets[c] : words*l.offsets[c+1]])
 			}
 		}
+		sent := false
 		for j := range parts {
 			own := built
 			if len(parts) > 1 {
@@ -238,7 +247,11 @@ func buildHistograms(parts [][]float32, l *layout, ranges []rangeColumns, reques
 			s.packed = r.pack(binary.LittleEndian.AppendUint32(s.packed[:0], uint32(p.request)), own)
 			appending[j].Lock()
 			parts[j] = appendSection(parts[j], s.packed)
+			sent = sendAhead != nil && sendAhead(j) || sent
 			appending[j].Unlock()
+		}
+		if sent {
+			runtime.Gosched() // while all cores are busy, the pieces would otherwise wait until a goroutine is preempted
 		}
 	})
 }

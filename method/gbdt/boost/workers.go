@@ -180,7 +180,7 @@ func (w *workers) ContributeTeam(team []trainer.Assignment) (c *trainer.Contribu
 			return
 		}
 		if summaries, err = w.summaries(members); err == nil {
-			c = w.contribution(team[0].Worker(), &all, summaries)
+			c = w.contribution(team, &all, summaries)
 		}
 	})
 	return c, err
@@ -310,10 +310,10 @@ func (w *workers) finishStep(blocks []*block, step, work int) {
 	})
 }
 
-// contribution returns what the given rows add to the current round. They belong to a team that begins with the worker
-// first, and catchUp must have been called for them.
-func (w *workers) contribution(first param.Worker, rows *workerRows, summaries []byte) *trainer.Contribution {
+// contribution returns what the rows of a team add to the current round. catchUp must have been called for them.
+func (w *workers) contribution(team []trainer.Assignment, rows *workerRows, summaries []byte) *trainer.Contribution {
 	b, c, message := w.booster, new(trainer.Contribution), contribution{summaries: summaries}
+	first := team[0].Worker()
 	if first == 0 {
 		message.entry = b.entry
 		if b.round == 1 && b.Statistics != nil {
@@ -349,7 +349,7 @@ func (w *workers) contribution(first param.Worker, rows *workerRows, summaries [
 	}
 	c.Parts, c.Pool = w.messages(message, tallies), &w.buffers
 	if b.phase == splitting {
-		buildHistograms(c.Parts, w.loader.encoder.layout, w.columns, b.requests, rows.training)
+		buildHistograms(c.Parts, w.loader.encoder.layout, w.columns, b.requests, rows.training, w.host.SenderAhead(team, c))
 	}
 	return c
 }
