@@ -25,6 +25,8 @@ type ExtentRequest struct {
 	Shard    param.ShardID
 	// Wanted, unless empty, asks for these rows of the run that begins with Shard. ShardKey is then its Loader.runKey.
 	Wanted batch.KeySet
+	// Runs, unless empty, asks for these short runs of a sample instead. ShardKey is then the runKey of the first.
+	Runs []plan.Shard
 }
 
 // Extent is the response to an ExtentRequest. It starts at the first requested row and has at least one row, but may

@@ -61,6 +61,8 @@ func (sc *Scanner) parseForPeer(ctx context.Context, r ExtentRequest, buffer *[]
 	}
 	if r.Wanted != "" {
 		return l.serveSelection(ctx, r, buffer)
+	} else if r.Runs != nil {
+		return l.serveRuns(ctx, r, buffer)
 	}
 	if l.shardKey(l.manifest.Shards[id]) != key {
 		return nil

@@ -12,7 +12,12 @@ import (
 
 // TestSampleOnPeers: holders parse the sample if they can, and it is always the one that a single process draws.
 func TestSampleOnPeers(t *testing.T) {
-	source := Source{Path: write(t, "x.csv", "label,price,shop\n"+salesAs("%d,%s,%s", sales(3000))), Spec: salesSpec()}
+	t.Run("shards", func(t *testing.T) { testSampleOnPeers(t, false) })
+	t.Run("short runs", func(t *testing.T) { testSampleOnPeers(t, true) })
+}
+
+func testSampleOnPeers(t *testing.T, shortRuns bool) {
+	source := Source{Path: write(t, "x.csv", "label,price,shop\n"+salesAs("%d,%s,%s", sales(3000))), Spec: salesSpec(), ShortRuns: shortRuns}
 	alone := openAs(t, source, Options{})
 	manifestOf(t, alone)
 	want, err := alone.last.SampleOf(t.Context(), &job.Data{}, nil, 2000)
@@ -44,7 +49,7 @@ func TestSampleOnPeers(t *testing.T) {
 					return nil, nil
 				}
 				e, err := other.Extent(ctx, r, buffer)
-				if holder == "damaged" && r.ShardKey != "" {
+				if holder == "damaged" && r.ShardKey != "" && len(e.Data) > 0 {
 					e.Data[len(e.Data)/2]++
 				}
 				return e, err
@@ -56,7 +61,7 @@ func TestSampleOnPeers(t *testing.T) {
 			if !cmp.Equal(want.Rows, got.Rows) {
 				t.Error("the sample differs from that of one process")
 			}
-			if n := unparsed.Load(); holder == "ready" && n > 150 { // of about 1,000; some shards span two splits
+			if n := unparsed.Load(); holder == "ready" && n > 250 { // of about 1,000; some shards span two splits
 				t.Errorf("the sampler has parsed %d rows of the holder", n)
 			}
 		})

@@ -63,7 +63,8 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 // many short runs from all over the data, which quantiles need if the data is sorted.
 func (l *Loader) loadSample(ctx context.Context, size int64) iter.Seq2[*batch.CSR, error] {
 	const mostRuns, leastSpacing = 4096, 256 // the runs are limited, since each one reads a whole block
-	const groupCells = 1 << 18
+	// Runs are loaded in a few large groups, since each group reads most blocks. One would take too much memory.
+	const groups = 4
 	m := l.manifest
 	width := max(1, m.Nonzeros/max(1, m.Rows))
 	if l.transform != nil {
@@ -73,34 +74,8 @@ func (l *Loader) loadSample(ctx context.Context, size int64) iter.Seq2[*batch.CS
 	if !l.source.ShortRuns || m.Rows <= size {
 		return l.loadEach(ctx, plan.SampleOrder(m))
 	}
-	length, group := 1+size/min(mostRuns, 1+m.Rows/leastSpacing), maxGroup
-	if !l.shared { // each run of a group has its own buffer
-		group = min(group, max(2*runtime.GOMAXPROCS(0), int(groupCells/(length*width))))
-	}
-	return loadGroups(ctx, spreadRuns(m.Rows, length, group), l.LoadRun, l.shared)
-}
-
-// spreadRuns divides the rows into runs of the given length, and yields them in groups. Each run starts about 0.618
-// (the golden ratio) of the dataset after the previous one, wrapping around. So any prefix of the runs is spread
-// evenly, without a fixed stride that periodic data could match.
-func spreadRuns(rows, length int64, groupRuns int) iter.Seq[[]plan.Shard] {
-	step, end := length, length // these become length times two consecutive Fibonacci numbers
-	for end < rows {
-		step, end = end, step+end
-	}
-	return func(yield func([]plan.Shard) bool) {
-		for first, left := int64(0), rows; left > 0; {
-			var group []plan.Shard
-			for ; left > 0 && len(group) < groupRuns; first = (first + step) % end {
-				if n := min(length, rows-first); n > 0 {
-					group, left = append(group, plan.Shard{FirstRow: first, Rows: n}), left-n
-				}
-			}
-			if !yield(group) {
-				return
-			}
-		}
-	}
+	length := 1 + size/min(mostRuns, 1+m.Rows/leastSpacing)
+	return l.loadRuns(ctx, spreadRuns(m.Rows, length, int(1+size/length/groups)))
 }
 
 // isTraining reports whether row i of a shard is among those that are not held out.
@@ -122,22 +97,13 @@ func (l *Loader) loadEach(ctx context.Context, shards []plan.Shard) iter.Seq2[*b
 	}
 	fit := groupBytes * int64(len(l.manifest.Shards)) / max(1, l.TextBytes())
 	group = min(group, maxGroup, max(min(few, 2*runtime.GOMAXPROCS(0)), int(fit)))
-	return loadGroups(ctx, slices.Chunk(shards, group), l.loadOnce, l.parsesOnPeers())
-}
-
-const maxGroup, rowWork = 64, 100
-
-// loadGroups is loadEach for groups of up to maxGroup shards or runs, each of which is loaded in parallel. If
-// overlap is set, a whole group is requested at once, even by one core, so that it waits for other trainers only once.
-func loadGroups(ctx context.Context, groups iter.Seq[[]plan.Shard],
-	load func(context.Context, plan.Shard, *batch.RowBuffer) (*batch.CSR, error), overlap bool) iter.Seq2[*batch.CSR, error] {
 	return func(yield func(*batch.CSR, error) bool) {
 		var rows [maxGroup]*batch.CSR
 		var spare [maxGroup]batch.RowBuffer
 		var errs [maxGroup]error
-		for some := range groups {
-			one := func(i int) { rows[i], errs[i] = load(ctx, some[i], &spare[i]) }
-			if overlap {
+		for some := range slices.Chunk(shards, group) {
+			one := func(i int) { rows[i], errs[i] = l.loadOnce(ctx, some[i], &spare[i]) }
+			if l.parsesOnPeers() { // even a single core requests the whole group at once, and so waits only once
 				var group panics.WaitGroup
 				for i := range some {
 					group.Go(func() { one(i) })
@@ -154,6 +120,8 @@ func loadGroups(ctx context.Context, groups iter.Seq[[]plan.Shard],
 		}
 	}
 }
+
+const maxGroup, rowWork = 64, 100
 
 func (l *Loader) loadOnce(ctx context.Context, s plan.Shard, spare *batch.RowBuffer) (*batch.CSR, error) {
 	if !l.shared && l.ExpectsBlocks() {

@@ -50,3 +50,28 @@ func TestSampleOfSortedRows(t *testing.T) {
 		last = row
 	}
 }
+
+// TestRunsComeInTheirOwnOrder: runs are loaded in the order of their rows, but yielded as they were asked for.
+func TestRunsComeInTheirOwnOrder(t *testing.T) {
+	const rows = 5000
+	var text strings.Builder
+	for i := range rows {
+		fmt.Fprintf(&text, "%d,%d.5\n", i, i)
+	}
+	j, err := job.Parse("job.yaml", []byte("{data: {train: x.csv, label: y}, model: gbdt, output: o}"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := openAs(t, Source{Path: write(t, "x.csv", "y,x\n"+text.String()), Spec: datastats.SpecFor(j)}, Options{})
+	manifestOf(t, d)
+	want := slices.Concat(slices.Collect(spreadRuns(rows, 7, 100))...)
+	for got, err := range d.last.loadRuns(t.Context(), spreadRuns(rows, 7, 100)) {
+		if err != nil || got.FirstRow != want[0].FirstRow || int64(got.Rows()) != want[0].Rows || got.Labels[0] != float32(got.FirstRow) {
+			t.Fatalf("the run %+v has come as %+v: %v", want[0], got, err)
+		}
+		want = want[1:]
+	}
+	if len(want) > 0 {
+		t.Errorf("%d runs are missing", len(want))
+	}
+}

@@ -127,6 +127,9 @@ func encodeExtentRequest(test bool, r datashard.ExtentRequest) *parleyv1.GetRows
 		return &parleyv1.GetRowsRequest{Want: &parleyv1.GetRowsRequest_Raw{Raw: raw}}
 	}
 	parsed := &parleyv1.ParsedRows{Split: split, Shard: uint32(r.Shard), Key: r.ShardKey, Wanted: string(r.Wanted)}
+	for _, run := range r.Runs {
+		parsed.Spans = append(parsed.Spans, run.FirstRow, run.Rows)
+	}
 	if r.Wanted == "" {
 		return &parleyv1.GetRowsRequest{Want: &parleyv1.GetRowsRequest_Shard{Shard: parsed}}
 	}
@@ -210,6 +213,9 @@ func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]
 		p := cmp.Or(m.GetShard(), m.GetRun())
 		r := datashard.ExtentRequest{Shard: param.ShardID(p.GetShard()), ShardKey: p.GetKey()}
 		r.Wanted = batch.KeySet(m.GetRun().GetWanted())
+		for spans := p.GetSpans(); len(spans) >= 2; spans = spans[2:] {
+			r.Runs = append(r.Runs, plan.Shard{FirstRow: spans[0], Rows: spans[1]})
+		}
 		return w.serveRows(ctx, p.GetSplit(), r, buffer)
 	case *parleyv1.GetRowsRequest_Categories:
 		return w.data.serveCategories(ctx, want.Categories, buffer)

@@ -345,7 +345,8 @@ type ParsedRows struct {
 	Split         *RowSplit              `protobuf:"bytes,1,opt,name=split,proto3" json:"split,omitempty"`
 	Shard         uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
 	Key           string                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
-	Wanted        string                 `protobuf:"bytes,4,opt,name=wanted,proto3" json:"wanted,omitempty"` // of a run
+	Wanted        string                 `protobuf:"bytes,4,opt,name=wanted,proto3" json:"wanted,omitempty"`       // of a run
+	Spans         []int64                `protobuf:"varint,5,rep,packed,name=spans,proto3" json:"spans,omitempty"` // in place of shard and wanted: the first row and the number of rows of several short runs
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -406,6 +407,13 @@ func (x *ParsedRows) GetWanted() string {
 		return x.Wanted
 	}
 	return ""
+}
+
+func (x *ParsedRows) GetSpans() []int64 {
+	if x != nil {
+		return x.Spans
+	}
+	return nil
 }
 
 // CategoryPartition asks for a partition of the categories that a trainer has counted.
@@ -714,13 +722,14 @@ const file_parley_v1_rows_proto_rawDesc = "" +
 	"\x05split\x18\x01 \x01(\v2\x13.parley.v1.RowSplitR\x05split\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x03R\x04from\x12\x0e\n" +
 	"\x02to\x18\x03 \x01(\x03R\x02to\x12\x12\n" +
-	"\x04line\x18\x04 \x01(\x03R\x04line\"w\n" +
+	"\x04line\x18\x04 \x01(\x03R\x04line\"\x8d\x01\n" +
 	"\n" +
 	"ParsedRows\x12)\n" +
 	"\x05split\x18\x01 \x01(\v2\x13.parley.v1.RowSplitR\x05split\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\tR\x03key\x12\x16\n" +
-	"\x06wanted\x18\x04 \x01(\tR\x06wanted\"d\n" +
+	"\x06wanted\x18\x04 \x01(\tR\x06wanted\x12\x14\n" +
+	"\x05spans\x18\x05 \x03(\x03R\x05spans\"d\n" +
 	"\x11CategoryPartition\x12\x19\n" +
 	"\bfit_pass\x18\x01 \x01(\tR\afitPass\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x1c\n" +

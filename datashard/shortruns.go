@@ -1,0 +1,136 @@
+package datashard
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"iter"
+	"runtime"
+	"slices"
+
+	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/parallel"
+	"parley/internal/plan"
+	"parley/internal/rows/batch"
+)
+
+// This file loads a sample of thousands of short runs (Source.ShortRuns). A run is far shorter than a decoded block, and
+// not worth a request of its own, so neighboring runs are loaded together.
+
+// spreadRuns divides the rows into runs of the given length, and yields them in groups. Each run starts about 0.618
+// (the golden ratio) of the dataset after the previous one, wrapping around. So any prefix of the runs is spread
+// evenly, without a fixed stride that periodic data could match.
+func spreadRuns(rows, length int64, groupRuns int) iter.Seq[[]plan.Shard] {
+	step, end := length, length // these become length times two consecutive Fibonacci numbers
+	for end < rows {
+		step, end = end, step+end
+	}
+	return func(yield func([]plan.Shard) bool) {
+		for first, left := int64(0), rows; left > 0; {
+			var group []plan.Shard
+			for ; left > 0 && len(group) < groupRuns; first = (first + step) % end {
+				if n := min(length, rows-first); n > 0 {
+					group, left = append(group, plan.Shard{FirstRow: first, Rows: n}), left-n
+				}
+			}
+			if !yield(group) {
+				return
+			}
+		}
+	}
+}
+
+// runsTogether is the most runs that are loaded by one call or request.
+const runsTogether = 16
+
+// loadRuns yields the rows of some groups of runs, in their order. They are valid until the next ones.
+func (l *Loader) loadRuns(ctx context.Context, groups iter.Seq[[]plan.Shard]) iter.Seq2[*batch.CSR, error] {
+	calls := runtime.GOMAXPROCS(0)
+	if l.shared { // keep the other trainers busy
+		calls += min(2*l.options.Trainers(), maxGroup)
+	}
+	return func(yield func(*batch.CSR, error) bool) {
+		var spare []batch.RowBuffer
+		for runs := range groups {
+			spare = append(spare, make([]batch.RowBuffer, max(0, len(runs)-len(spare)))...)
+			rows, errs, neighbors := make([]*batch.CSR, len(runs)), make([]error, len(runs)), l.neighbors(runs)
+			err := parallel.TryAtOnce(ctx, len(neighbors), calls, func(ctx context.Context, n int) error {
+				files, err := l.parseRunsOnPeer(ctx, buffer.Map(neighbors[n], func(i int) plan.Shard { return runs[i] }))
+				for at, i := range neighbors[n] {
+					if at < len(files) {
+						rows[i] = l.decodeSelection(&spare[i], &Extent{Data: files[at], Rows: runs[i].Rows}, runs[i], l.runKey(runs[i])).CSR
+					}
+					if rows[i] == nil && err == nil {
+						rows[i], errs[i] = l.LoadRun(ctx, runs[i], &spare[i])
+					}
+				}
+				return err
+			})
+			for i := range runs {
+				if !yield(rows[i], cmp.Or(err, errs[i])) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// neighbors divides the indexes of some runs into lists of up to runsTogether, which follow each other in one split. Any
+// few consecutive lists are far apart, so that they have different holders.
+func (l *Loader) neighbors(runs []plan.Shard) (lists [][]int) {
+	order := buffer.Sequence[int](len(runs))
+	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(runs[a].FirstRow, runs[b].FirstRow) })
+	for len(order) > 0 {
+		split, from := l.locator.splitOf(runs[order[0]].FirstRow)
+		n, end := 1, runs[order[0]].FirstRow-from+split.Rows
+		for n < min(runsTogether, len(order)) && runs[order[n]].FirstRow < end {
+			n++
+		}
+		lists, order = append(lists, order[:n]), order[n:]
+	}
+	slices.SortFunc(lists, func(a, b []int) int { return a[0] - b[0] }) // the runs came in such an order
+	return lists
+}
+
+// parseRunsOnPeer has the holder of some runs parse them, and returns the result of appendSelection for each. It returns
+// none if this trainer must parse them itself.
+func (l *Loader) parseRunsOnPeer(ctx context.Context, runs []plan.Shard) (files [][]byte, err error) {
+	split, _ := l.locator.splitOf(runs[0].FirstRow)
+	if !l.parsesOnPeers() || l.locator.store.Decoded(split.SplitID) {
+		return nil, nil
+	}
+	e, err := l.options.Peers(ctx, split.Holder, ExtentRequest{Split: split.SplitID, ShardKey: l.runKey(runs[0]), Runs: runs}, new([]byte))
+	if e == nil || err != nil {
+		return nil, err
+	}
+	for data := e.Data; len(data) >= 4; {
+		size := min(len(data)-4, int(binary.LittleEndian.Uint32(data)))
+		files, data = append(files, data[4:][:size]), data[4+size:]
+	}
+	return files, nil
+}
+
+// serveRuns answers the request of parseRunsOnPeer. It leaves out the runs from the first one on that has an error or
+// does not fit into the reply, and all of them if this loader has another runKey.
+func (l *Loader) serveRuns(ctx context.Context, r ExtentRequest, reply *[]byte) *Extent {
+	isInvalid := func(run plan.Shard) bool {
+		return run.FirstRow < 0 || run.Rows < 1 || run.Rows > min(SampleRows, l.manifest.Rows-run.FirstRow)
+	}
+	if slices.ContainsFunc(r.Runs, isInvalid) || l.runKey(r.Runs[0]) != r.ShardKey {
+		return nil
+	}
+	l.parsing <- struct{}{}
+	defer func() { <-l.parsing }()
+	var spare batch.RowBuffer
+	*reply = (*reply)[:0]
+	for _, run := range r.Runs {
+		rows, err := l.LoadRun(ctx, run, &spare)
+		if err != nil || int64(len(*reply))+rows.Bytes() > extentBytes {
+			break
+		}
+		at := len(*reply)
+		*reply = appendSelection(append(*reply, 0, 0, 0, 0), batch.Selection{CSR: rows}, run, l.runKey(run))
+		binary.LittleEndian.PutUint32((*reply)[at:], uint32(len(*reply)-at-4))
+	}
+	return &Extent{Data: *reply}
+}
