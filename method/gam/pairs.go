@@ -124,18 +124,57 @@ func (f *fit) effectSizes() map[uint32]float64 {
 	return sizes
 }
 
+// pairsAtOnce is the number of pairs whose tables are filled in one pass. Consecutive rows often fall into the same cell
+// of a table, where each addition waits for the previous one. Those of different tables overlap.
+const pairsAtOnce = 4
+
+// sumBins returns a table for each of up to pairsAtOnce pairs, with the sums of the rows by the bins of its features.
+func sumBins(pairs []*pair, rows [][2]float64) (tables [pairsAtOnce][][2]float64) {
+	var outer, inner [pairsAtOnce][]uint8
+	var widths [pairsAtOnce]int
+	for k := range tables {
+		p := pairs[k%len(pairs)]
+		tables[k], outer[k], inner[k], widths[k] = make([][2]float64, p.a.count*p.b.count), p.a.bins, p.b.bins, p.b.count
+	}
+	var cells [pairsAtOnce][batchRows]uint16
+	for first := 0; first < len(rows); first += batchRows {
+		some := rows[first:min(first+batchRows, len(rows))]
+		for k := range cells {
+			numberCells(cells[k][:len(some)], outer[k][first:], inner[k][first:], widths[k])
+		}
+		addToFour(&tables, &cells, some)
+	}
+	return tables
+}
+
+// numberCells and addToFour are not inlined, so that their variables stay in registers.
+//
+//go:noinline
+func numberCells(cells []uint16, outer, inner []uint8, width int) {
+	outer, inner = outer[:len(cells)], inner[:len(cells)]
+	for i := range cells {
+		cells[i] = uint16(outer[i])*uint16(width) + uint16(inner[i])
+	}
+}
+
+//go:noinline
+func addToFour(tables *[pairsAtOnce][][2]float64, cells *[pairsAtOnce][batchRows]uint16, rows [][2]float64) {
+	t0, t1, t2, t3 := tables[0], tables[1], tables[2], tables[3]
+	for i := range rows[:min(len(rows), batchRows)] {
+		g, h := rows[i][0], rows[i][1]
+		a, b, c, d := &t0[cells[0][i]], &t1[cells[1][i]], &t2[cells[2][i]], &t3[cells[3][i]]
+		a[0], a[1] = a[0]+g, a[1]+h
+		b[0], b[1] = b[0]+g, b[1]+h
+		c[0], c[1] = c[0]+g, c[1]+h
+		d[0], d[1] = d[0]+g, d[1]+h
+	}
+}
+
 // promise estimates the log Bayes factor in favor of adding the pair, from the rows' gradients and Hessians summed in a
 // table of its features' bins (Lou, Caruana, Gehrke and Hooker, 2013). It also tries coarser tables, which reveal weak
 // but smooth effects, and returns the best result.
-func (p *pair) promise(rows [][2]float64, dispersion float64) (best float64) {
+func (p *pair) promise(sums [][2]float64, dispersion float64) (best float64) {
 	a, b := *p.a, *p.b
-	sums := make([][2]float64, a.count*b.count)
-	outer, inner, width := a.bins[:len(rows)], b.bins[:len(rows)], b.count
-	for i := range rows {
-		c := &sums[int(outer[i])*width+int(inner[i])]
-		c[0] += rows[i][0]
-		c[1] += rows[i][1]
-	}
 	for {
 		cells, total := sums[:a.count*b.count], 0.0
 		for _, c := range cells {
@@ -204,9 +243,12 @@ func (f *fit) screen(pairs []*pair, each int) (all []proposal) {
 			}
 		}
 		own := make([]proposal, len(pairs))
-		parallel.Do(len(pairs), len(pairs)*len(rows), func(i int) {
-			if !slices.ContainsFunc(o.terms, func(t *term) bool { return t.pair == pairs[i] }) {
-				own[i] = proposal{i, k, pairs[i].promise(rows, o.dispersion)}
+		parallel.Spans(len(pairs), pairsAtOnce, len(pairs)*len(rows), func(lo, hi int) {
+			tables := sumBins(pairs[lo:hi], rows)
+			for i := lo; i < hi; i++ {
+				if !slices.ContainsFunc(o.terms, func(t *term) bool { return t.pair == pairs[i] }) {
+					own[i] = proposal{i, k, pairs[i].promise(tables[i-lo], o.dispersion)}
+				}
 			}
 		})
 		own = slices.DeleteFunc(own, func(x proposal) bool { return !(x.promise > 1) })
