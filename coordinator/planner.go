@@ -218,7 +218,7 @@ func profileEvent(by param.NodeID, train, test *plan.Manifest) Event {
 	}
 	e := Event{Kind: "profile", Node: by, Message: text, Tables: plan.TablesOf(train, test)}
 	if train.Features > 0 {
-		e.Metrics = map[string]float64{"features": float64(train.Features), "columns": float64(train.Columns)}
+		e.Metrics = map[string]float64{"rows": float64(train.Rows), "features": float64(train.Features), "columns": float64(train.Columns)}
 	}
 	return e
 }

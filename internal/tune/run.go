@@ -24,8 +24,9 @@ type Fit struct {
 }
 
 // TrainFunc trains those fits that have no error yet, perhaps several at a time, and may change the outputs of their
-// jobs. It calls done for every fit in their order, and stops at the first error of done.
-type TrainFunc func(ctx context.Context, fits []*Fit, done func(i int) error) error
+// jobs. It calls done for every fit in their order, and stops at the first error of done. later are fits that later calls
+// will ask for, which it may begin on idle nodes.
+type TrainFunc func(ctx context.Context, fits, later []*Fit, done func(i int) error) error
 
 // run is the state of one call of Tuner.Run.
 type run struct {
@@ -36,6 +37,9 @@ type run struct {
 
 	fits   []*Fit   // the folds that are trained next
 	owners []*Trial // the trial of each of them
+	// early has the first fold of each trial of the first batch until it is planned, by the trial's values. These do not
+	// depend on the baseline, so they may begin beside it.
+	early map[string]*Fit
 }
 
 // IsRepeatable reports whether a job has failed because of its settings or its data, as it would on any machine. Only
@@ -58,41 +62,60 @@ func (t *Tuner) Run(ctx context.Context, train TrainFunc, onTrial func(*Trial)) 
 		return err
 	}
 	defer os.RemoveAll(output)
-	r := &run{Tuner: t, train: train, onTrial: onTrial, output: output}
-	if err := r.evaluateBaseline(ctx); err != nil {
-		return err
-	}
+	r := &run{Tuner: t, train: train, onTrial: onTrial, output: output, early: map[string]*Fit{}}
 	s := search.New(t.dimensions, t.config.Trials, t.config.Seed)
 	s.SetBatch(t.config.Batch)
-	for left := t.config.Trials; left > 0; {
-		batch := s.NextBatch(min(left, MaxBatch))
-		if batch == nil {
-			break
-		}
+	left := t.config.Trials
+	batch := s.NextBatch(min(left, MaxBatch))
+	var later []*Fit
+	for _, x := range batch {
+		later = r.appendEarly(later, x.Values)
+	}
+	if err := r.evaluateBaseline(ctx, later); err != nil {
+		return err
+	}
+	for len(batch) > 0 {
 		trials := make([]*Trial, len(batch))
 		for i, x := range batch {
 			trials[i] = r.plan(x.Values)
 		}
-		if err := r.trainPlanned(ctx); err != nil {
+		if err := r.trainPlanned(ctx, nil); err != nil {
 			return err
 		}
 		for i, x := range batch {
 			s.Observe(x, t.loss(trials[i]))
 		}
-		left -= len(batch)
+		if left -= len(batch); left == 0 {
+			break
+		}
+		batch = s.NextBatch(min(left, MaxBatch))
 	}
 	return nil
 }
 
+// appendEarly appends the first fold of a trial with the given values, unless that is invalid or in early already.
+func (r *run) appendEarly(fits []*Fit, values []string) []*Fit {
+	trial := &Trial{Values: slices.Clone(values)}
+	j, err := r.foldJob(trial, 0)
+	if err != nil || r.early[trial.key()] != nil {
+		return fits
+	}
+	r.early[trial.key()] = &Fit{Job: j}
+	return append(fits, r.early[trial.key()])
+}
+
+// key identifies the values of a trial.
+func (t *Trial) key() string { return fmt.Sprintf("%q", t.Values) }
+
 // evaluateBaseline runs the trial of the job as it is. Its first fold may decide the number of folds.
-func (r *run) evaluateBaseline(ctx context.Context) error {
+func (r *run) evaluateBaseline(ctx context.Context, later []*Fit) error {
 	baseline := new(Trial)
 	r.planFolds(baseline, 0, 1)
-	if err := r.trainPlanned(ctx); err != nil {
+	if err := r.trainPlanned(ctx, later); err != nil {
 		return err
 	}
 	r.planFolds(baseline, 1, r.folds)
-	return r.trainPlanned(ctx)
+	return r.trainPlanned(ctx, nil)
 }
 
 // plan adds the folds of a trial with the given values to those that are trained next. If an earlier trial differs
@@ -112,7 +135,12 @@ func (r *run) plan(values []string) *Trial {
 func (r *run) planFolds(trial *Trial, from, to int) {
 	for fold := from; fold < to; fold++ {
 		j, err := r.foldJob(trial, fold)
-		r.fits, r.owners = append(r.fits, &Fit{Job: j, Err: err}), append(r.owners, trial)
+		fit := &Fit{Job: j, Err: err}
+		if early := r.early[trial.key()]; early != nil && fold == 0 {
+			fit = early
+			delete(r.early, trial.key())
+		}
+		r.fits, r.owners = append(r.fits, fit), append(r.owners, trial)
 	}
 }
 
@@ -120,10 +148,10 @@ func (r *run) planFolds(trial *Trial, from, to int) {
 var errNeedless = errors.New("an earlier fold has failed")
 
 // trainPlanned trains the planned folds, and records each trial after its last one. An error ends the search.
-func (r *run) trainPlanned(ctx context.Context) error {
+func (r *run) trainPlanned(ctx context.Context, later []*Fit) error {
 	fits, owners := r.fits, r.owners
 	r.fits, r.owners = nil, nil
-	return r.train(ctx, fits, func(i int) error {
+	return r.train(ctx, fits, later, func(i int) error {
 		fit, trial := fits[i], owners[i]
 		switch {
 		case math.IsNaN(trial.sum):

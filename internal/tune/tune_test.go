@@ -28,7 +28,7 @@ func newTuner(t *testing.T, config Config) (*Tuner, error) {
 
 // inTurn returns a TrainFunc that trains one job after the other.
 func inTurn(train func(context.Context, *job.Job) (*artifact.Report, error)) TrainFunc {
-	return func(ctx context.Context, fits []*Fit, done func(int) error) error {
+	return func(ctx context.Context, fits, _ []*Fit, done func(int) error) error {
 		for i, f := range fits {
 			if f.Err == nil {
 				f.Report, f.Err = train(ctx, f.Job)
@@ -211,5 +211,27 @@ func TestTrialsShareTheirMetric(t *testing.T) {
 		if err != nil || tuner.Metric() != want || *tuner.Best().Value != 1 {
 			t.Errorf("%s: the best %s is %v: %v", args, tuner.Metric(), *tuner.Best().Value, err)
 		}
+	}
+}
+
+func TestTrialsThatMayBeginEarlyAreAskedForLater(t *testing.T) {
+	tuner, err := newTuner(t, Config{Args: []string{"model.l2=1,2,16"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	announced, asked := map[*Fit]bool{}, 0
+	train := func(ctx context.Context, fits, later []*Fit, done func(int) error) error {
+		for _, f := range fits {
+			if asked++; announced[f] != (f.Job.Data.Fold == 0 && f.Job.Model.L2 != 8) {
+				t.Errorf("fold %d with l2 %v was announced: %t", f.Job.Data.Fold, f.Job.Model.L2, announced[f])
+			}
+		}
+		for _, f := range later {
+			announced[f] = true
+		}
+		return scored(100)(ctx, fits, nil, done)
+	}
+	if err := tuner.Run(t.Context(), train, func(*Trial) {}); err != nil || len(announced) != 3 || asked != 4*5 {
+		t.Errorf("%d fits were announced, and %d trained: %v", len(announced), asked, err)
 	}
 }

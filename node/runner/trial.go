@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,11 +24,12 @@ type trial struct {
 	id       string
 	trainers int                     // how many the pool has given it
 	shared   bool                    // it has not had the whole cluster to itself
+	thin     bool                    // it is spread over all nodes, and leaves room for another trial on each
 	stop     context.CancelCauseFunc // nil until it is started
 	changed  func()                  // wakes the pool
 
 	status   atomic.Pointer[parleyv1.JobStatus] // the latest one
-	features atomic.Int64                       // of a row, as in the event of the profile
+	profiled atomic.Pointer[trialSize]          // from the event of the profile; nil until then, and for sparse rows
 
 	began  time.Time     // when it left the coordinator's queue
 	ended  chan struct{} // closed when result is final
@@ -63,10 +65,14 @@ func (t *trial) needsRepeat() bool {
 
 // Event implements client.Watcher.
 func (t *trial) Event(e artifact.Event) {
-	if e.Kind == artifact.EventProfile {
-		t.features.Store(int64(e.Metrics["features"]))
+	if m := e.Metrics; e.Kind == artifact.EventProfile && m != nil {
+		t.profiled.Store(&trialSize{int64(m["rows"]), int64(m["features"]), int64(m["columns"])})
+		t.changed()
 	}
 }
+
+// size returns what is known of the trial's data.
+func (t *trial) size() trialSize { return *cmp.Or(t.profiled.Load(), new(trialSize)) }
 
 // Status implements client.Watcher.
 func (t *trial) Status(s *parleyv1.JobStatus) {

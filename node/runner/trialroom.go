@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"slices"
 
+	"parley/internal/job"
 	"parley/internal/tune"
 	"parley/node"
 	parleyv1 "parley/proto/parley/v1"
@@ -17,9 +18,10 @@ type trialRoom struct {
 	cores             int   // of the trainer that has the fewest
 	memory            int64 // of the trainer that has the least
 
-	need  int64 // the estimated memory of the largest trial so far; 0 until one has shown its size
-	large bool  // a trial has been too large to share a node
-	alone bool  // each trial gets the whole cluster
+	need    int64 // the estimated memory of the largest trial so far; 0 until one has shown its size
+	large   bool  // a trial has been too large to share a node
+	untimed bool  // no trial has ended yet, so they may be large
+	alone   bool  // each trial gets the whole cluster
 }
 
 // Trials share a node only while they are small. A large one keeps all its cores busy, and several might not fit into
@@ -51,17 +53,32 @@ func (r *trialRoom) useMembers(members []*parleyv1.MemberStatus) {
 	}
 }
 
-// learn notes the size of a trial that has succeeded. features is their number in a row, or 0 for sparse rows.
-//
-// The estimate of the memory can be rough. Rows that do not fit are kept on disk, and a trial whose parameters do not
-// fit is repeated on the whole cluster.
-func (r *trialRoom) learn(f *tune.Fit, features int64) {
+// trialSize is the size of a trial's data. features is their number in a row, or 0 for sparse rows.
+type trialSize struct{ rows, features, columns int64 }
+
+// bytes estimates the memory of a trial, which can be rough. Rows that do not fit are kept on disk, and a trial whose
+// parameters do not fit is repeated on the whole cluster.
+func (s trialSize) bytes() int64 {
 	const leastRowBytes, featureBytes, columnBytes = 1024, 8, 64
+	return 1 + s.rows*max(leastRowBytes, s.features*featureBytes) + s.columns*columnBytes
+}
+
+// learn notes the size of a trial that has succeeded.
+func (r *trialRoom) learn(f *tune.Fit, features int64) {
 	rows := f.Report.Rows
-	r.need = max(r.need, 1+rows*max(leastRowBytes, features*featureBytes)+f.Report.Columns*columnBytes)
+	r.need, r.untimed = max(r.need, trialSize{rows, features, f.Report.Columns}.bytes()), false
 	r.large = r.large || f.Seconds > smallTrialSeconds || rows > smallTrialRows
-	if checkRereadable(f.Job.Data.Train.Path) != nil { // the jobs would stage a database or a command in one place
-		r.alone = true
+	r.alone = r.alone || isStaged(f.Job)
+}
+
+// isStaged reports whether a job stages a database or a command. Several such jobs would do that in one place.
+func isStaged(j *job.Job) bool { return checkRereadable(j.Data.Train.Path) != nil }
+
+// learnEarly notes the size of the first trial while it runs on all nodes, if that leaves room for another trial on each.
+// Its rounds are then mostly waits, during which the others can use the processors.
+func (r *trialRoom) learnEarly(t *trial) {
+	if size := t.size(); r.need == 0 && r.trainers > 1 && size.rows > 0 && 2*size.bytes() <= r.memory && !isStaged(t.job) {
+		r.need, r.untimed, t.thin = size.bytes(), true, true
 	}
 }
 
@@ -77,7 +94,7 @@ func (r *trialRoom) leastTrainers() int {
 func (r *trialRoom) places() int {
 	if r.alone || r.need == 0 || r.trainers == 0 {
 		return 1
-	} else if r.large || r.leastTrainers() > 1 {
+	} else if r.large || r.untimed || r.leastTrainers() > 1 {
 		return r.trainers / r.leastTrainers()
 	}
 	return r.trainers * max(1, min(mostTrialsPerNode, r.cores, int(min(math.MaxInt32, r.memory/memoryPerTrial))))

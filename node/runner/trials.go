@@ -103,7 +103,8 @@ func (p *trialPool) expect(fits []*tune.Fit) {
 	p.expected = fits
 }
 
-// train is a tune.TrainFunc. On a cluster, further trials start while done runs, which is then in another goroutine.
+// train trains fits as a tune.TrainFunc does. On a cluster, further trials start while done runs, which is then in
+// another goroutine.
 func (p *trialPool) train(ctx context.Context, fits []*tune.Fit, done func(i int) error) error {
 	isNeeded := func(f *tune.Fit) bool { return slices.Contains(fits, f) }
 	p.expected = slices.DeleteFunc(slices.Clone(p.expected), isNeeded)
@@ -160,7 +161,7 @@ func (p *trialPool) finish(ctx context.Context, fits []*tune.Fit) {
 	if !t.isStarted() {
 		f.Err = exit.With(exit.Interrupted, ctx.Err())
 	} else if f.Err == nil {
-		p.room.learn(f, t.features.Load())
+		p.room.learn(f, t.size().features)
 	}
 }
 

@@ -124,6 +124,24 @@ func TestExpectedTrialsRunEarlyAndOnlyOnce(t *testing.T) {
 	f.equal("the other is stopped", errors.Is(trials[1].result.Err, errAbandoned), true)
 }
 
+func TestTrialsBeginBesideTheFirstOnceItsSizeIsKnown(t *testing.T) {
+	f := newFixture(t)
+	pool, _ := f.usePool()
+	pool.room.need, pool.room.large = 0, false
+	first := f.endless()
+	pool.expect([]*tune.Fit{f.fit("model.l2=2"), f.fit("model.l2=3")})
+	beside := pool.trialsOf(pool.expected)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	pool.runUntil(ctx, pool.trialsOf([]*tune.Fit{first}), beside[1].ended)
+	f.must(ctx.Err())
+	f.equal("the trainers of each trial", []int{pool.trials[first].trainers, beside[0].trainers, beside[1].trainers}, []int{2, 1, 1})
+
+	small := trialRoom{trainers: 2, memory: 2*pool.room.need - 1}
+	small.learnEarly(pool.trials[first])
+	f.equal("the places on nodes without room for two", small.places(), 1)
+}
+
 func TestTrialThatFailsOnAPartIsRepeatedAlone(t *testing.T) {
 	f := newFixture(t)
 	pool, _ := f.usePool()

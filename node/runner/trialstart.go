@@ -19,6 +19,9 @@ func (p *trialPool) runUntil(ctx context.Context, needed []*trial, closed <-chan
 			return
 		default:
 		}
+		if len(needed) > 0 && len(p.expected) > 0 {
+			p.room.learnEarly(needed[0])
+		}
 		for p.startNext(ctx, needed) {
 		}
 		p.widen(ctx, false)
@@ -54,6 +57,9 @@ func (p *trialPool) startNext(ctx context.Context, needed []*trial) bool {
 	}
 	free, places, least := p.room.trainers, p.room.places(), p.room.leastTrainers()
 	for _, t := range active {
+		if t.thin {
+			continue
+		}
 		free -= t.trainers
 		if slices.Contains(needed, t) { // an expected trial never keeps a needed one waiting
 			places--
@@ -84,7 +90,7 @@ func (p *trialPool) widen(ctx context.Context, limited bool) {
 	}
 	active, running, free := p.active(), 0, p.room.trainers
 	for _, t := range active {
-		if !t.isQueued() {
+		if !t.isQueued() && !t.thin {
 			running, free = running+1, free-t.trainers
 		}
 	}

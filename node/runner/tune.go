@@ -81,7 +81,10 @@ func (r *tuning) search(ctx context.Context, t *tune.Tuner, onTrial func(*tune.T
 		return err
 	}
 	defer pool.disconnect()
-	train := func(ctx context.Context, fits []*tune.Fit, done func(int) error) error {
+	train := func(ctx context.Context, fits, later []*tune.Fit, done func(int) error) error {
+		if later != nil {
+			pool.expect(later)
+		}
 		return pool.train(ctx, fits, func(i int) error {
 			if f := fits[i]; f.Err == nil {
 				for _, w := range r.seen.Warnings(f.Job, datastats.DecisionsOf(f.Report.Decisions)) {
