@@ -169,7 +169,9 @@ func runAgent(ctx context.Context, o agentOptions) error {
 		return err
 	}
 	defer release()
-	if !slices.Contains(o.roles, "trainer") {
+	if slices.Contains(o.roles, "trainer") {
+		garbage.Allow(garbage.ForTrainers(node.MemoryLimit()))
+	} else {
 		garbage.Allow(garbage.ForServers)
 	}
 	node.AwaitName(ctx, o.advertise, nil, logger)

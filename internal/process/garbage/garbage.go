@@ -21,6 +21,10 @@ const (
 	minGCPercent = 10        // minimum GOGC
 )
 
+// ForTrainers returns the bytes of garbage for a trainer's node that may use limit bytes. Its messages and dictionaries
+// leave more garbage than one process does, and it can spare a sixteenth of its memory.
+func ForTrainers(limit int64) int64 { return max(byDefault, min(limit/16, 4*byDefault)) }
+
 var maxGarbage atomic.Int64 // 0 for byDefault
 
 // Allow sets the bytes of garbage until restore is called. It has an effect only in a process that has called Tune.
