@@ -47,9 +47,18 @@ func (j *earlyStopping) cut() param.Round {
 		return 0
 	}
 	if _, round := fit.CutOfFit(); round > 0 && j.timeCut == 0 && fit.Run.Validation == nil {
-		return j.boundary(param.Round(round))
+		return j.boundary(param.Round(round) * j.cutUnit())
 	}
 	return j.timeCut
+}
+
+// cutUnit returns the rounds for which run.cut.round counts one. For an additive model it counts passes, which earlier
+// releases made in one round each.
+func (j *earlyStopping) cutUnit() param.Round {
+	if p := j.data.plan; p.Job.Method().HasTerms {
+		return p.PerEpoch
+	}
+	return 1
 }
 
 // isCut reports whether the target is the cut.
@@ -125,7 +134,7 @@ func (t *trainingWorkflow) cutSoFar() job.Cut {
 	c := job.Cut{Choice: t.job.Run.GivenCut().Choice, Round: int(t.ranges.status[0].outcome().Cut)}
 	c.Trial = cmp.Or(slices.Index(t.trials.scores, skippedTrial)+1, t.data.train.CutTrial)
 	if t.stopping.isCut() {
-		c.Round = int(t.stopping.cut())
+		c.Round = int(t.stopping.cut() / t.stopping.cutUnit())
 	}
 	if t.firstFit != nil {
 		return job.Cut{Choice: c.Choice, Trial: t.firstFit.CutTrial, RefitTrial: c.Trial, RefitRound: c.Round}

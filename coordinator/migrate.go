@@ -3,6 +3,7 @@ package coordinator
 import (
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -100,7 +101,10 @@ func (t *trainingWorkflow) keepWeights(earlier *plan.Plan, f FoundCheckpoint) {
 	// The solver treats its initial weights as the prior, so they must be those of model.init.
 	case t.job.Model.Init != "":
 		from = "model.init"
-	// The search was repeated, and may have chosen other terms. Its own fit is only a few passes from the optimum.
+	// Up to round 2, the earlier solver of additive models may still have been receiving its starting point.
+	case p.Job.Method().HasTerms && f.Version > 2 && reflect.DeepEqual(earlier.Job.Model.Basis, p.Job.Model.Basis):
+		t.seed = &plan.Seed{Dir: f.Dir, Leaf: 1, Outputs: len(p.Job.Model.Basis.Slopes)}
+	// The search was repeated, and has chosen other terms. Its own fit is only a few passes from the optimum.
 	case earlier.Job.Method().HasTerms, p.Job.Method().HasTerms:
 		from = "its fit to the sample"
 	// If L2 is still to be chosen, weights trained on all rows would leak into the validation folds.

@@ -164,7 +164,7 @@ func (r *jobRecord) create(o *coordinator.CreateRangesOrder) *parleyv1.Create {
 // fillCreate returns a function that packs the large fields of an order without the lock, or nil.
 func (r *jobRecord) fillCreate(c *parleyv1.Create) func() {
 	p, columns := r.machine.Plan(), r.columns(c)
-	starts := p.Job.Method().HasTerms && c.GetFrom() == nil
+	starts := p.Job.Method().HasTerms && c.GetFrom() == nil && r.machine.Seed() == nil
 	if !p.Job.HasPenaltyFactors() && !starts {
 		return columns
 	}

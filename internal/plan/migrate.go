@@ -13,6 +13,7 @@ type Seed struct {
 	Dir      string           // within the checkpoint location
 	Leaf     uint64           // the checkpoint's ranges begin at multiples of this number of keys
 	From, To *scaling.Scaling // the units of its weights and of the job's; nil for raw units
+	Outputs  int              `json:",omitempty"` // of an additive model; 0 for a linear one
 }
 
 // Ranges returns the keys of the checkpoint's parts, which do not store them.

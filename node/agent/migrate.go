@@ -3,6 +3,7 @@ package agent
 import (
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -74,7 +75,7 @@ func (w *jobRanges) applySeed(m *parleyv1.Create, ranges []*ps.Range) error {
 		if err != nil {
 			return err
 		}
-		if !copyModel(weights[r.Lo:r.Hi], s) {
+		if !copyModel(weights[r.Lo:r.Hi], s, seed.Outputs) {
 			return param.Errorf(param.Corrupt, "%s does not have the parameters %v", parts[i].File, r.Span)
 		}
 	}
@@ -87,9 +88,26 @@ func (w *jobRanges) applySeed(m *parleyv1.Create, ranges []*ps.Range) error {
 	return nil
 }
 
+// copyAdditive is copyModel for the solver of additive models up to release 0.5.0. Its memory has seven scalars, and then
+// the point as float64s, one output after the other. In the keys of a range, the outputs are interleaved.
+func copyAdditive(dst []float32, s *ps.Snapshot, outputs int) bool {
+	const scalars = 7
+	if len(s.State) != len(dst) || len(s.Memory) < 2*(scalars+len(dst)) {
+		return false
+	}
+	each := len(dst) / outputs
+	for i, x := range linalg.FromWords(nil, s.Memory[2*scalars:][:2*len(dst)]) {
+		dst[i%each*outputs+i/each] = float32(x)
+	}
+	return true
+}
+
 // copyModel copies the last accepted point of a full-batch optimizer, which is the second slot of its snapshot. It
-// reports whether the snapshot fits dst.
-func copyModel(dst []float32, s *ps.Snapshot) bool {
+// reports whether the snapshot fits dst. outputs is as in plan.Seed.
+func copyModel(dst []float32, s *ps.Snapshot, outputs int) bool {
+	if outputs > 0 {
+		return copyAdditive(dst, s, outputs)
+	}
 	n := len(s.Offsets)
 	if s.Offsets == nil {
 		n = len(dst)
