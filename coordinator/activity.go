@@ -141,7 +141,9 @@ func (m *Machine) measureActivity() {
 		*a = activityMeter{name: name, began: m.now, alive: m.now, pass: a.pass}
 	}
 	if progress != nil {
-		a.pace.note(m.now, *progress)
+		if *progress > 0 || m.phase != Training { // the first epoch includes the start-up
+			a.pace.note(m.now, *progress)
+		}
 		if *progress != a.share {
 			a.share, a.alive = *progress, m.now
 		}
