@@ -141,7 +141,7 @@ func (m *Machine) measureActivity() {
 		*a = activityMeter{name: name, began: m.now, alive: m.now, pass: a.pass}
 	}
 	if progress != nil {
-		if *progress > 0 || m.phase != Training { // the first epoch includes the start-up
+		if *progress > 0 || name != "training" { // the first epoch includes the start-up
 			a.pace.note(m.now, *progress)
 		}
 		if *progress != a.share {

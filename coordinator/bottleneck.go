@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"parley/internal/artifact"
 	"parley/internal/param"
@@ -35,6 +36,8 @@ type diagnosis struct {
 	splits [len(workPhases)][]timeSplit // for each of all
 	link   *artifact.LinkUse            // the busiest one
 	rounds map[param.NodeID]roundShares // of the nodes that have workers
+
+	stalled time.Duration // as in recoveryStats
 }
 
 // roundShares are the largest fractions of its time that any worker of a node has spent on some steps. They are not
@@ -51,7 +54,7 @@ type delay struct {
 
 func (m *Machine) newDiagnosis(all []processUse, clock phaseSeconds, workers []WorkerTiming) *diagnosis {
 	d := &diagnosis{jobParts: m.jobParts, all: all, clock: clock, link: busiestLink(all),
-		rounds: map[param.NodeID]roundShares{}}
+		rounds: map[param.NodeID]roundShares{}, stalled: m.recovery.stalled}
 	var computing phaseSeconds // the least that the busiest node has computed, as a share
 	for _, w := range workers {
 		if s, total := w.Spent, w.Spent.Total().Seconds(); total > 0 {
@@ -116,10 +119,10 @@ func (d *diagnosis) idleCores(phase int) (idle, contended float64, measured bool
 	return idle / cores, contended / cores, true
 }
 
-// delays divides the trainers' idle time among a slow node, the links, round trips, other programs and the phases
-// themselves. The longest delay comes first.
+// delays divides the trainers' idle time among failures, a slow node, the links, round trips, other programs and the
+// phases themselves. The longest delay comes first.
 func (d *diagnosis) delays() (list []delay) {
-	var node, links, trips, programs phaseSeconds
+	var failures, node, links, trips, programs phaseSeconds
 	slow, slowBusy, others := d.busiestNode(trainingPhase)
 	isSlow := slowBusy >= nearlyBusy && slowBusy-others >= clearLead
 	for phase, seconds := range d.clock {
@@ -129,6 +132,9 @@ func (d *diagnosis) delays() (list []delay) {
 			share = max(0, min(share, left))
 			left -= share
 			return float64(share * seconds)
+		}
+		if phase == trainingPhase {
+			failures[phase] = take(d.stalled.Seconds() / max(seconds, 1e-9))
 		}
 		if top, busy, others := d.busiestNode(phase); isSlow && top == slow && busy-others >= clearLead {
 			node[phase] = take(busy - others)
@@ -148,6 +154,10 @@ func (d *diagnosis) delays() (list []delay) {
 			func() string { return d.explainPhase(phase, idle) }})
 	}
 	list = append(list,
+		delay{"node", "Failures", failures.in(allPhases), func() string {
+			return fmt.Sprintf("training waited for lost nodes or repeated rounds for %.0f s; %s",
+				d.stalled.Seconds(), phaseAdvice[Recovering])
+		}},
 		delay{"node", "Node " + string(slow), node.in(allPhases), func() string {
 			return fmt.Sprintf("in training it worked %.0f%% of the time and the other trainers %.0f%%; "+
 				"give it more cores or less other work, or remove it", 100*slowBusy, 100*others)

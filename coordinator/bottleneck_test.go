@@ -27,7 +27,7 @@ func fullBatchJob(t *testing.T) *job.Job {
 
 // replay gives a machine the heartbeats that a coordinator has received during a job on experiments/speedup/rack.py.
 // testdata/rack/README.md has the commands, and the format.
-func replay(t *testing.T, name string) *artifact.Utilization {
+func replay(t *testing.T, name string, edits ...func(*Machine)) *artifact.Utilization {
 	t.Helper()
 	file, err := os.Open("testdata/rack/" + name + ".txt.gz")
 	if err != nil {
@@ -81,7 +81,26 @@ func replay(t *testing.T, name string) *artifact.Utilization {
 			workers = append(workers, WorkerTiming{Node: x.Node, Spent: s})
 		}
 	}
+	for _, edit := range edits {
+		edit(m)
+	}
 	return m.utilization(workers)
+}
+
+// TestFailuresAreNamed: the wait for a silent node counts too, and is not blamed on the links or the job's settings.
+func TestFailuresAreNamed(t *testing.T) {
+	u := replay(t, "links", func(m *Machine) {
+		at := func(seconds int64) time.Time { return time.Unix(100+seconds, 0) }
+		m.recovery.ends(at(10), 7, 99)
+		m.recovery.ends(at(22), 7, 99)
+		m.recovery.lose(at(23))
+		m.recovery.needs(8)
+		m.recovery.ends(at(30), 0, 99)
+		m.recovery.ends(at(410), 8, 99)
+	})
+	if !strings.HasPrefix(u.Summary, "Failures limited the job") || !strings.Contains(u.Summary, "for 400 s") {
+		t.Error(u.Summary)
+	}
 }
 
 // TestRecordedRacks: the summary names the limit that each rack was built with.

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -34,6 +35,12 @@ type recoveryStats struct {
 	again       int           // restarts of the whole cluster without a newer checkpoint
 	refusals    int           // rejected fences since training last resumed
 
+	// stalled is the time that failures have cost training. It counts from advanced, when the version last changed to
+	// seen, since a silent node is only noticed after its lease.
+	stalled  time.Duration
+	advanced time.Time
+	seen     param.Version
+
 	rollbacks, takeovers RetryCounter
 	steps                map[string]RetryCounter // by the name from Placement.stepOf
 }
@@ -55,10 +62,15 @@ func (r *recoveryStats) needs(v param.Version) { r.until = max(r.until, v) }
 
 // ends reports whether a stall has just ended, and its duration. last is the final version.
 func (r *recoveryStats) ends(now time.Time, version, last param.Version) (took time.Duration, ended bool) {
+	if r.lost.IsZero() && version != r.seen {
+		r.seen, r.advanced = version, now
+	}
 	if r.lost.IsZero() || version < min(r.until, last) {
 		return 0, false
 	}
 	took = now.Sub(r.lost)
+	r.stalled += now.Sub(cmp.Or(r.advanced, r.lost))
+	r.seen, r.advanced = version, now
 	r.lost, r.until, r.refusals = time.Time{}, 0, 0
 	return took, true
 }

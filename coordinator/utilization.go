@@ -16,7 +16,7 @@ type Counters struct {
 	At             time.Time // when they arrived
 	CPU            time.Duration
 	Sent, Received int64         // bytes of the network interface
-	MachineIdle    time.Duration // summed over all cores of the machine; 0 if it is unknown
+	MachineIdle    time.Duration // summed over the cores that it may use; 0 if it is unknown
 	// Uptime is when they were read, by the node's clock; 0 if it is unknown. Rates are taken from it, since heartbeats
 	// arrive late and in bunches on a busy link.
 	Uptime time.Duration

@@ -1,13 +1,14 @@
 package node
 
 import (
-	"fmt"
 	"net"
 	"os"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // interfaceOf returns the name of the network interface that has the host of an address, or "" if none has.
@@ -38,15 +39,39 @@ func processorTime() time.Duration {
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
 }
 
-// machineIdle returns the summed idle time of the machine's cores, or 0 if it is unknown.
-func machineIdle() time.Duration { return idleIn(readKernelFile("/proc/stat")) }
+// machineIdle returns the summed idle time of the cores on which the process may run, or 0 if it is unknown.
+func machineIdle() time.Duration {
+	var allowed unix.CPUSet
+	_ = unix.SchedGetaffinity(0, &allowed) // without it, all cores count
+	return idleIn(readKernelFile("/proc/stat"), &allowed)
+}
 
-// idleIn returns the idle time in the text of /proc/stat, including that of cores that waited for storage.
-func idleIn(text string) time.Duration {
+// idleIn returns the idle time of some cores in the text of /proc/stat, including the time that they waited for storage.
+// It returns that of the whole machine if the text lacks one of them, as it does where it was cut off.
+func idleIn(text string, cores *unix.CPUSet) time.Duration {
 	const tick = 10 * time.Millisecond
-	var user, nice, system, idle, iowait time.Duration
-	_, _ = fmt.Sscanf(text, "cpu %d %d %d %d %d", &user, &nice, &system, &idle, &iowait) // what is missing stays 0
-	return (idle + iowait) * tick
+	var all, own time.Duration
+	found := 0
+	for line := range strings.Lines(text) { // cpu or cpuN, and the ticks of user, nice, system, idle, iowait and more
+		if !strings.HasPrefix(line, "cpu") {
+			break
+		}
+		fields := strings.Fields(line)
+		if len(fields) < 7 { // the sixth may have been cut off
+			break
+		}
+		idle, _ := strconv.ParseInt(fields[4], 10, 64)
+		iowait, _ := strconv.ParseInt(fields[5], 10, 64)
+		if core, err := strconv.Atoi(fields[0][len("cpu"):]); err != nil {
+			all = time.Duration(idle+iowait) * tick
+		} else if cores.IsSet(core) {
+			own, found = own+time.Duration(idle+iowait)*tick, found+1
+		}
+	}
+	if found == 0 || found < cores.Count() {
+		return all
+	}
+	return own
 }
 
 func measureUsage(device string) usage {

@@ -203,7 +203,7 @@ var dependencies = []dependency{
 	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
 	{"golang.org/x/net", below("internal/net/duplex"), "http2/hpack, the heads of a gRPC call"},
 	{"golang.org/x/sync", not(but(below("proto", "internal"), below("internal/process/panics"))), "groups of goroutines that end together"},
-	{"golang.org/x/sys", below("node/launch", "internal/storage/rowstore", "internal/storage/scratch", "internal/artifact", "internal/process/simd", "internal/net/rpc"), "renames that exchange, early writeback, passing open files, TCP options, and what the processor can do"},
+	{"golang.org/x/sys", below("node", "internal/storage/rowstore", "internal/storage/scratch", "internal/artifact", "internal/process/simd", "internal/net/rpc"), "renames that exchange, early writeback, passing open files, TCP options, and what the processor can do"},
 }
 
 // testDependencies may be imported by tests of any package, beside what the

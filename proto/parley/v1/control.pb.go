@@ -836,7 +836,7 @@ type Counters struct {
 	Cpu           int64                  `protobuf:"varint,2,opt,name=cpu,proto3" json:"cpu,omitempty"`          // nanoseconds
 	Sent          int64                  `protobuf:"varint,3,opt,name=sent,proto3" json:"sent,omitempty"`        // bytes of the node's network interface; 0 on loopback
 	Received      int64                  `protobuf:"varint,4,opt,name=received,proto3" json:"received,omitempty"`
-	MachineIdle   int64                  `protobuf:"varint,5,opt,name=machine_idle,json=machineIdle,proto3" json:"machine_idle,omitempty"` // nanoseconds for which the cores of the whole machine were idle, summed; 0 if unknown
+	MachineIdle   int64                  `protobuf:"varint,5,opt,name=machine_idle,json=machineIdle,proto3" json:"machine_idle,omitempty"` // nanoseconds for which the cores that the process may use were idle, summed; 0 if unknown
 	Uptime        int64                  `protobuf:"varint,6,opt,name=uptime,proto3" json:"uptime,omitempty"`                              // nanoseconds of the node's clock at which they were read; 0 in releases up to 0.5.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
