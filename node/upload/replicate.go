@@ -109,7 +109,8 @@ func machinesOf(nodes []*parleyv1.NodeReport) map[string]bool {
 }
 
 // byPreference orders nodes as the holders of a file: this node, the coordinator's (see Client.AtCoordinator), the
-// servers, and the trainers. Among equals, a hash spreads the files.
+// servers, and the trainers. Each server prefers the one whose name follows its own, so that all receive as much as they
+// send. A hash would give some of them three copies, and stall the rounds on their links. It spreads all other files.
 func (s *Checkpoints) byPreference(nodes []*parleyv1.NodeReport, name string) []*parleyv1.NodeReport {
 	rank := func(n *parleyv1.NodeReport) int {
 		switch {
@@ -122,9 +123,16 @@ func (s *Checkpoints) byPreference(nodes []*parleyv1.NodeReport, name string) []
 		}
 		return 3
 	}
-	return slices.SortedFunc(slices.Values(nodes), func(a, b *parleyv1.NodeReport) int {
-		return cmp.Or(rank(a)-rank(b), cmp.Compare(xxh3.HashString(name+a.Node), xxh3.HashString(name+b.Node)))
+	ring := slices.SortedFunc(slices.Values(nodes), func(a, b *parleyv1.NodeReport) int { return cmp.Compare(a.Node, b.Node) })
+	own := slices.IndexFunc(ring, s.client.isOwn)
+	ring = slices.Concat(ring[own+1:], ring[:own+1])
+	slices.SortStableFunc(ring, func(a, b *parleyv1.NodeReport) int {
+		if rank(a) != rank(b) || own >= 0 && slices.Contains(a.Roles, server) && slices.Contains(b.Roles, server) {
+			return rank(a) - rank(b)
+		}
+		return cmp.Compare(xxh3.HashString(name+a.Node), xxh3.HashString(name+b.Node))
 	})
+	return ring
 }
 
 // storeOn stores a file on one node. The first call completes data with its size and hash.

@@ -114,7 +114,7 @@ func TestClaims(t *testing.T) {
 		"items":      func(b []byte) { binary.LittleEndian.PutUint32(b[8:], 1<<31) },
 		"names":      func(b []byte) { binary.LittleEndian.PutUint16(b[12:], 1<<15) },
 		"job":        func(b []byte) { binary.LittleEndian.PutUint32(b[item+24:], 1) },
-		"kind":       func(b []byte) { b[item+36] = 2 },
+		"kind":       func(b []byte) { b[item+36] = 3 },
 		"encoding":   func(b []byte) { b[item+37] = 9 },
 		"form":       func(b []byte) { b[item+38] = forms },
 		"keys":       func(b []byte) { binary.LittleEndian.PutUint32(b[item+40:], 1<<32-1) },
