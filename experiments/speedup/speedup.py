@@ -2,6 +2,7 @@
 """Measures how much faster default jobs get on a cluster. README.md describes the method."""
 
 import argparse
+import importlib.util
 import json
 import os
 import shutil
@@ -15,6 +16,7 @@ from typing import Any
 sys.path.extend(str(Path(__file__).resolve().parents[1] / name) for name in ("sharding", "als"))
 
 import distributed_lightgbm
+import mllib
 import rack
 import results
 from cluster import Failed
@@ -69,16 +71,43 @@ def measure(options: Options) -> None:
         results.append(options.results, results.Result(kind, *times, moved / 1e6, max(outcome.link_bytes) / 1e6))
 
 
+def test_loss(options: Options, output: Path) -> float:
+    command = [options.parley, "evaluate", output, options.test, "--json"]
+    return float(json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)["metrics"]["logloss"])
+
+
 def compare_with_lightgbm(options: Options) -> None:
     workload, path = WORKLOADS[options.kind], data_of(options, options.kind)
     with tempfile.TemporaryDirectory() as directory:
         outcome = train_on_rack(options, workload.arguments(path, Path(directory)), Path(directory, "out"))
-        command = [options.parley, "evaluate", Path(directory, "out"), options.test, "--json"]
-        loss = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)["metrics"]["logloss"]
-        link = max(outcome.link_bytes) / 1e6
+        loss, link = test_loss(options, Path(directory, "out")), max(outcome.link_bytes) / 1e6
         print(f"Parley: {outcome.seconds:.0f} s, {link:.0f} MB on the busiest link, test loss {loss:.4f}", flush=True)
         limits = [rack.Limits(2, options.share)] * options.nodes
         print("LightGBM:", distributed_lightgbm.measure(workload, path, options.test, limits, Path(directory)))
+
+
+def compare_with_spark(options: Options) -> None:
+    workload = WORKLOADS[options.kind]
+    if options.kind != "lsi" and not options.test:
+        raise Failed(f"{options.kind} needs --test")
+    if not importlib.util.find_spec("pyspark") or not shutil.which("java"):
+        raise Failed("this command needs pyspark and Java")
+    path = data_of(options, options.kind)
+    order = workload.data | workload.model | {"path": str(path), "test": str(options.test)}
+    order |= {key: getattr(options, key) for key in ("bits", "l2", "iterations", "topics", "terms", "tolerance")}
+    with tempfile.TemporaryDirectory() as directory:
+        job, output = workload.arguments(path, Path(directory)), Path(directory, "out")
+        if options.kind == "lsi":
+            job += [f"model.topics={options.topics}", f"data.text.max_terms={options.terms}"]
+        outcome = train_on_rack(options, job, output)
+        if options.kind == "lsi":
+            values = [topic["singular_value"] for topic in outcome.report["topics"]]
+            quality = mllib.spectrum(values, outcome.report["rows"], outcome.report["columns"])
+        else:
+            quality = f"test loss {test_loss(options, output):.4f}"
+    link = max(outcome.link_bytes) / 1e6
+    print(f"Parley: {outcome.seconds:.0f} s, {link:.0f} MB on the busiest link, {quality}", flush=True)
+    print("Spark:", mllib.measure(order, options.nodes, options.share))
 
 
 def report(options: Options) -> None:
@@ -110,13 +139,23 @@ def parse_options() -> Options:
     measured = commands.add_parser("measure", help="run jobs in one process and on the rack, and append the results")
     reported = commands.add_parser("report", help="print the table of the results, and write speedup.svg beside them")
     rival = commands.add_parser("lightgbm", help="run boosted trees on the rack, with Parley and with LightGBM")
+    spark = commands.add_parser("spark", help="run logistic or lsi on the rack, with Parley and with Spark MLlib")
     for command, run in (measured, measure), (reported, report), (rival, compare_with_lightgbm):
         command.set_defaults(run=run)
+    spark.set_defaults(run=compare_with_spark)
     measured.add_argument("kinds", nargs="+", choices=WORKLOADS, metavar="KIND", help=", ".join(WORKLOADS))
     measured.add_argument("--baseline", type=program, required=True, help="the binary of an earlier release")
     rival.add_argument("kind", choices=[kind for kind in WORKLOADS if kind.startswith("gbdt")])
     rival.add_argument("--test", type=absolute, required=True, help="a Parquet file with other rows of the same table")
-    for command in measured, rival:
+    spark.add_argument("kind", choices=[kind for kind in WORKLOADS if kind.startswith(("logistic", "lsi"))])
+    spark.add_argument("--test", type=absolute, help="logistic: a Parquet file with other rows of the same table")
+    spark.add_argument("--bits", type=int, default=19, help="logistic: Spark hashes into 2 to this power of columns")
+    spark.add_argument("--l2", type=float, default=6e-5, help="logistic: Spark's regParam")
+    spark.add_argument("--iterations", type=int, default=30, help="logistic: Spark's maxIter")
+    spark.add_argument("--topics", type=int, default=100, help="lsi: the singular values, for both")
+    spark.add_argument("--terms", type=int, default=100_000, help="lsi: the most terms, for both")
+    spark.add_argument("--tolerance", type=float, default=1e-6, help="lsi: that of Spark's ARPACK")
+    for command in measured, rival, spark:
         add = command.add_argument
         add("--parley", type=program, default="parley", help="the binary")
         add("--nodes", type=int, default=8)
