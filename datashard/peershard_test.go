@@ -12,11 +12,12 @@ import (
 
 // TestSampleOnPeers: holders parse the sample if they can, and it is always the one that a single process draws.
 func TestSampleOnPeers(t *testing.T) {
-	t.Run("shards", func(t *testing.T) { testSampleOnPeers(t, false) })
-	t.Run("short runs", func(t *testing.T) { testSampleOnPeers(t, true) })
+	t.Run("shards", func(t *testing.T) { testSampleOnPeers(t, false, 150) })
+	t.Run("short runs", func(t *testing.T) { testSampleOnPeers(t, true, 250) })
 }
 
-func testSampleOnPeers(t *testing.T, shortRuns bool) {
+// The sampler parses the shards or runs that span two splits itself. mostUnparsed bounds their rows on the holder.
+func testSampleOnPeers(t *testing.T, shortRuns bool, mostUnparsed int64) {
 	source := Source{Path: write(t, "x.csv", "label,price,shop\n"+salesAs("%d,%s,%s", sales(3000))), Spec: salesSpec(), ShortRuns: shortRuns}
 	alone := openAs(t, source, Options{})
 	manifestOf(t, alone)
@@ -61,7 +62,7 @@ func testSampleOnPeers(t *testing.T, shortRuns bool) {
 			if !cmp.Equal(want.Rows, got.Rows) {
 				t.Error("the sample differs from that of one process")
 			}
-			if n := unparsed.Load(); holder == "ready" && n > 250 { // of about 1,000; some shards span two splits
+			if n := unparsed.Load(); holder == "ready" && n > mostUnparsed { // of about 1,000
 				t.Errorf("the sampler has parsed %d rows of the holder", n)
 			}
 		})

@@ -25,20 +25,27 @@ func TestSpreadRuns(t *testing.T) {
 	}
 }
 
-// TestSampleOfSortedRows: the sample of trees covers the training rows without large gaps, and has no others.
-func TestSampleOfSortedRows(t *testing.T) {
-	const rows, training, size, maxGap = 40_000, 32_000, 500, 600
+// numberedRows returns the loader and the job of trees on rows whose labels are their numbers. keys are further ones of data.
+func numberedRows(t *testing.T, rows int, keys string) (*Loader, *job.Job) {
+	t.Helper()
 	var text strings.Builder
 	for i := range rows {
 		fmt.Fprintf(&text, "%d,%d.5\n", i, i)
 	}
-	j, err := job.Parse("job.yaml", []byte("{data: {train: x.csv, label: y, holdout: 0.2, split: {time: x}}, model: gbdt, output: o}"), nil)
+	j, err := job.Parse("job.yaml", []byte("{data: {train: x.csv, label: y"+keys+"}, model: gbdt, output: o}"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	d := openAs(t, Source{Path: write(t, "x.csv", "y,x\n"+text.String()), Spec: datastats.SpecFor(j), ShortRuns: true}, Options{})
 	manifestOf(t, d)
-	s, err := d.last.SampleOf(t.Context(), &j.Data, nil, size)
+	return d.last, j
+}
+
+// TestSampleOfSortedRows: the sample of trees covers the training rows without large gaps, and has no others.
+func TestSampleOfSortedRows(t *testing.T) {
+	const rows, training, size, maxGap = 40_000, 32_000, 500, 600
+	l, j := numberedRows(t, rows, ", holdout: 0.2, split: {time: x}")
+	s, err := l.SampleOf(t.Context(), &j.Data, nil, size)
 	if err != nil || s.Rows.Rows() > 2*size {
 		t.Fatal("the sample is too large, or has failed:", err)
 	}
@@ -54,18 +61,9 @@ func TestSampleOfSortedRows(t *testing.T) {
 // TestRunsComeInTheirOwnOrder: runs are loaded in the order of their rows, but yielded as they were asked for.
 func TestRunsComeInTheirOwnOrder(t *testing.T) {
 	const rows = 5000
-	var text strings.Builder
-	for i := range rows {
-		fmt.Fprintf(&text, "%d,%d.5\n", i, i)
-	}
-	j, err := job.Parse("job.yaml", []byte("{data: {train: x.csv, label: y}, model: gbdt, output: o}"), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	d := openAs(t, Source{Path: write(t, "x.csv", "y,x\n"+text.String()), Spec: datastats.SpecFor(j)}, Options{})
-	manifestOf(t, d)
+	l, _ := numberedRows(t, rows, "")
 	want := slices.Concat(slices.Collect(spreadRuns(rows, 7, 100))...)
-	for got, err := range d.last.loadRuns(t.Context(), spreadRuns(rows, 7, 100)) {
+	for got, err := range l.loadRuns(t.Context(), spreadRuns(rows, 7, 100)) {
 		if err != nil || got.FirstRow != want[0].FirstRow || int64(got.Rows()) != want[0].Rows || got.Labels[0] != float32(got.FirstRow) {
 			t.Fatalf("the run %+v has come as %+v: %v", want[0], got, err)
 		}

@@ -69,7 +69,7 @@ func TestInterruptedJobs(t *testing.T) {
 				round -= round % (int64(got.Rounds) / int64(got.Epochs))
 			}
 			kept := regexp.MustCompile(fmt.Sprintf(`(from|to) the (checkpoint|weights) of round %d\b`, round)).MatchString(log)
-			if name == "additive" && release != "4066534c" && !kept { // its search may choose other terms today
+			if name == "additive" && (release == "225cd29" || release == "3337e27") { // today's search chooses other terms
 				kept = strings.Contains(log, "today's solver starts from its fit to the sample")
 			}
 			if kept == searchesAgain || strings.Contains(log, "cannot be used") {
