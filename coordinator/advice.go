@@ -31,6 +31,8 @@ func (d *diagnosis) explainPhase(phase int, idle float64) string {
 		threads += float64(p.share(phase) * max(1, p.Cores))
 	}
 	switch {
+	case d.placement.bounds.Gathered && (phase == trainingPhase || workPhases[phase] == Evaluating):
+		advice = "the job is too small to gain from several nodes, so it has used one, and only faster cores would shorten it"
 	case threads < nearlyBusy && len(d.all) == 1: // serial work would have kept one thread running
 		advice = "often the process did not compute at all, so check the storage and other programs on this machine"
 	case threads < nearlyBusy:
@@ -89,7 +91,7 @@ func (d *diagnosis) spreadRanges(node param.NodeID) string {
 		}
 	}
 	holders := slices.Compact(slices.Sorted(slices.Values(d.ranges.servers)))
-	ranges, limit, method := len(d.ranges.servers), d.placement.bounds.Servers, d.job.Method()
+	ranges, limit, method := len(d.ranges.servers), d.placement.bounds.ungathered().Servers, d.job.Method()
 	divisible := method.AlignKeys < kind.MaxInferenceColumns // else one range holds the method's largest model
 	switch {
 	case !slices.Contains(holders, node) || len(holders) >= trainers:

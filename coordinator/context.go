@@ -30,6 +30,8 @@ type jobContext struct {
 	now      time.Time // the time of the current input
 	members  memberList
 	computed time.Time // when a node last reported a computation in progress
+	// firstReader has drawn the sample, or else scanned the first split. Of a small data set it has most rows already.
+	firstReader param.NodeID
 
 	orders []Order          // since the last TakeOutput
 	events []Event          // since the last TakeOutput

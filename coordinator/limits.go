@@ -16,6 +16,8 @@ type Limits struct {
 	Return time.Duration
 	// Local is set if all nodes run in one process. Errors then omit the node's name, which would not help the user.
 	Local bool
+	// Gather lets a job take only one node if more would slow it down.
+	Gather bool
 }
 
 // DefaultLimits are those of a cluster.

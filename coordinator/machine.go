@@ -38,7 +38,7 @@ func New(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.T
 	m.idler, _ = m.flow.(idler)
 	m.recovery.flow = m.flow
 	m.timeline = timelineRecorder{jobParts: parts}
-	m.placement.bounds = NodeLimits{j.Run.MaxServers, j.Run.MaxTrainers}
+	m.placement.bounds = NodeLimits{Servers: j.Run.MaxServers, Trainers: j.Run.MaxTrainers}
 	if j.Run.Checkpoint.Interval() == 0 {
 		m.checkpoints.off = "run.checkpoint is off"
 	}

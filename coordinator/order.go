@@ -29,8 +29,9 @@ type Member struct {
 	Cores   float64 // that it may use, a fraction under a CPU quota; 0 stands for 1
 	Home    bool    // this is the coordinator's own node
 	// OtherRules says that the node runs a release with another job.RunRules than the coordinator's. It gets no work.
-	OtherRules bool
-	Counters   Counters // as of its last heartbeat
+	OtherRules  bool
+	Counters    Counters // as of its last heartbeat
+	MemoryLimit int64    // in bytes; 0 if it is unknown
 }
 
 // Order tells a node what to do. Exactly one of its fields is set, beside To and Ranges.

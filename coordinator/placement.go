@@ -20,6 +20,7 @@ type Placement struct {
 
 	speeds                  speedMeter
 	idleReported            bool
+	gatherReported          bool
 	bounds                  NodeLimits
 	reserved                reservation
 	trainerless, serverless time.Time // since when the job has lacked a node of that role; zero if it does not

@@ -118,7 +118,7 @@ func (t *trainingWorkflow) nextFit() *fitState {
 	// These belong to the job as a whole.
 	f.checkpoints.off, f.checkpoints.resume = t.checkpoints.off, t.checkpoints.resume
 	f.placement.bounds, f.placement.idleReported = t.placement.bounds, t.placement.idleReported
-	f.placement.reserved = t.placement.reserved
+	f.placement.reserved, f.placement.gatherReported = t.placement.reserved, t.placement.gatherReported
 	f.recovery.flow, f.recovery.restarts, f.recovery.repeated = t, t.recovery.restarts, t.recovery.repeated
 	return f
 }

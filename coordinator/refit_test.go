@@ -70,7 +70,7 @@ func TestRefitKeepsOnlyTheStateOfTheJob(t *testing.T) {
 	f.to(Evaluating)
 	f.recovery.restarts, f.ranges.pausedUntil = 3, f.now.Add(time.Hour)
 	f.run(Scanning)
-	if f.placement.bounds != (NodeLimits{1, 0}) || f.Status(f.now).Restarts != 3 || !f.ranges.pausedUntil.IsZero() {
+	if f.placement.bounds != (NodeLimits{Servers: 1}) || f.Status(f.now).Restarts != 3 || !f.ranges.pausedUntil.IsZero() {
 		t.Errorf("limits %v, %d restarts, paused until %v", f.placement.bounds, f.recovery.restarts, f.ranges.pausedUntil)
 	}
 }

@@ -41,8 +41,9 @@ func (p *Placement) reserve() {
 // Share returns the fraction of the trainers or of the servers that the job may use, whichever is larger.
 func (p *Placement) Share() float64 { return cmp.Or(p.reserved.share, 1) }
 
-// In a rank, the reservation of another job outweighs whether a node is a spare, and that outweighs any load.
-const reservedRank, unpreparedRank = 1 << 21, 1 << 20
+// In a rank, being a poor host outweighs the reservations of other jobs. These outweigh whether a node is a spare, that
+// outweighs whether it has the rows of a gathered job, and that outweighs any load.
+const poorHostRank, reservedRank, unpreparedRank, rowlessRank = 1 << 30, 1 << 21, 1 << 20, 1 << 19
 
 // trainerRank orders the trainers by how much the job prefers them. The lowest rank comes first.
 func (p *Placement) trainerRank(node param.NodeID) int {
@@ -51,6 +52,11 @@ func (p *Placement) trainerRank(node param.NodeID) int {
 	}
 	others := p.otherLoad(node)
 	rank := others.Reservations*reservedRank + others.Workers
+	if p.isPoorHost(node) {
+		rank += poorHostRank
+	} else if p.bounds.Gathered && node != p.firstReader {
+		rank += rowlessRank
+	}
 	if p.members.find(node).trainer != prepared {
 		rank += unpreparedRank
 	}

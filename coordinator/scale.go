@@ -12,6 +12,8 @@ import (
 type NodeLimits struct {
 	Servers  int `json:",omitempty"`
 	Trainers int `json:",omitempty"`
+	// Gathered says that the user has set no limits, and the job has chosen one node because that is fastest.
+	Gathered bool `json:",omitempty"`
 }
 
 // Scale limits the number of servers and trainers; 0 keeps a limit unchanged. Ranges and workers move as when nodes
@@ -21,7 +23,8 @@ func (m *Machine) Scale(now time.Time, servers, trainers int) {
 	if m.over() {
 		return
 	}
-	next := NodeLimits{cmp.Or(servers, m.placement.bounds.Servers), cmp.Or(trainers, m.placement.bounds.Trainers)}
+	given := m.placement.bounds.ungathered()
+	next := NodeLimits{Servers: cmp.Or(servers, given.Servers), Trainers: cmp.Or(trainers, given.Trainers)}
 	if next == m.placement.bounds {
 		return
 	}

@@ -157,7 +157,7 @@ func TestScaleOfWhatIsOver(t *testing.T) {
 	f.finish()
 	f.done()
 	f.scale(1, 1)
-	if f.placement.bounds != (NodeLimits{9, 9}) {
+	if f.placement.bounds != (NodeLimits{Servers: 9, Trainers: 9}) {
 		t.Errorf("bounds %+v", f.placement.bounds)
 	}
 }

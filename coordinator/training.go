@@ -173,11 +173,19 @@ func (t *trainingWorkflow) prepare(train, test *plan.Manifest, like *plan.Plan) 
 	if t.planner.planFor(train, test, like, profileEvent(t.scan.scanner, train, test)) {
 		t.emit(t.openSearch(nil)...)
 		if t.trials.open == nil {
-			t.planner.followServers(t.placement.servers())
+			t.fitToCluster()
 		}
 		t.placement.reviewSpeeds()
 		t.planner.partition(t.workers.minTerm)
 		t.enter(Preparing)
+	}
+}
+
+// fitToCluster chooses the nodes and the ranges of the current plan.
+func (t *trainingWorkflow) fitToCluster() {
+	if len(t.members) > 0 { // a coordinator that takes the job over has none yet, and keeps the earlier choice
+		t.placement.gather()
+		t.planner.followServers(t.placement.servers())
 	}
 }
 

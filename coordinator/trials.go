@@ -72,7 +72,8 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 	if cut, _ := t.job.CutOfFit(); cut == len(scores)+1 && step.Job.Run.Validation != nil {
 		return t.searchFrom(append(slices.Clip(scores), skippedTrial))
 	}
-	t.job, t.data.plan = step.Job, t.data.plan.For(step.Job)
+	t.job, t.data.plan, t.planner.ownRanges = step.Job, t.data.plan.For(step.Job), 0
+	t.fitToCluster()
 	t.ranges.resize(len(t.data.plan.Ranges))
 	t.workers.resize(t.job.Run.Workers)
 	for _, text := range step.Tried[search.logged:] {

@@ -181,6 +181,9 @@ func (us *workUnitSet) held(u plan.Unit, by param.NodeID) *workUnit {
 func (us *workUnitSet) finish(u *workUnit) {
 	us.release(u)
 	u.done = true
+	if u.Number == 0 && (u.Set == plan.SetScanTrain || u.Set == plan.SetSample) {
+		us.firstReader = u.node
+	}
 	if us.meter != nil && us.on(u.node) == 0 {
 		if us.meter.finish(u.node); us.allDone() {
 			us.meter.adopt()

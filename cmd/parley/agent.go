@@ -32,17 +32,17 @@ import (
 // agentOptions are the flags of parley agent.
 type agentOptions struct {
 	memberOptions
-	gossip, mlflow     string
-	chaos              []string
-	dataRoots, outputs []string
-	pprof, exec        bool
-	stageLimit         float64
-	coordinators       int
-	log                slog.Level
-	queue              coordserver.QueueLimits
-	keepModels         sizeValue
-	maxUploads         sizeValue
-	keepFor            durationValue
+	gossip, mlflow        string
+	chaos                 []string
+	dataRoots, outputs    []string
+	pprof, exec, allNodes bool
+	stageLimit            float64
+	coordinators          int
+	log                   slog.Level
+	queue                 coordserver.QueueLimits
+	keepModels            sizeValue
+	maxUploads            sizeValue
+	keepFor               durationValue
 }
 
 // defaultLabel is the default cluster name.
@@ -99,6 +99,7 @@ cluster to join has a different label.`,
 	f.Var(&o.keepFor, "keep-for", "retention period of a finished job and its model")
 	o.maxUploads = upload.DefaultLimit
 	f.Var(&o.maxUploads, "max-uploads", "total size of the files that clients may upload to this trainer; above it, unused ones are evicted. 0 turns uploads off, and is the default with --data-roots")
+	f.BoolVar(&o.allNodes, "all-nodes", false, "spread every job over all nodes, even one that is faster on a single node, as for tests and experiments; give it to every coordinator")
 	f.StringVar(&o.mlflow, "mlflow", "", "log jobs to the MLflow tracking server at this `URL`; give it to every coordinator")
 	f.BoolVar(&o.pprof, "pprof", false, "serve Go profiles of this process under /debug/pprof/ on the --http address")
 	f.StringVar(&o.label, "label", defaultLabel, "name of the cluster; nodes with a different label are rejected")
@@ -188,11 +189,13 @@ func runAgent(ctx context.Context, o agentOptions) error {
 	if m != nil {
 		identity = m.identity
 	}
+	limits := coordinator.DefaultLimits
+	limits.Gather = !o.allNodes
 	n, err := node.New(node.Config{
 		Network: rpc.TCP{}, Keys: identity, Bind: o.bind, Roles: o.roles, Label: o.label,
 		DataDir: o.data.DataDir, JobsDir: filepath.Join(o.data.DataDir, node.CoordinatorDir), Coordinators: o.coordinators,
 		Version: version, Blocks: o.data.Blocks(true, printWarning), Exec: o.exec, StageLimit: int64(o.stageLimit * (1 << 30)),
-		Limits: coordinator.DefaultLimits, Room: o.queue, MaxUploads: int64(o.maxUploads),
+		Limits: limits, Room: o.queue, MaxUploads: int64(o.maxUploads),
 		Keep:     coordserver.RetentionPolicy{Models: int64(o.keepModels), For: time.Duration(o.keepFor)},
 		Insecure: o.insecure, HTTP: o.http, Pprof: o.pprof, DataRoots: o.dataRoots, Outputs: o.outputs, Secrets: secrets,
 		Tracker: tracker, Gossip: &node.Gossip{Bind: o.gossip, Advertise: o.advertise, Join: o.join}, Logger: logger,

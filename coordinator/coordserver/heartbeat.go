@@ -132,12 +132,12 @@ func (s *Server) leaseExpiredLocked(now time.Time, x *session) bool {
 // noteHeartbeat keeps what a heartbeat says of the node.
 func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
 	x.idle, x.noWorkers = h.GetIdle(), len(h.GetWorkers()) == 0
-	x.member.Counters = decodeCounters(now, h.GetCounters())
+	x.member.Counters, x.member.MemoryLimit = decodeCounters(now, h.GetCounters()), h.GetMemoryLimit()
 	x.load.note(x.member, h)
 	x.outOfMemory = nil
 	x.ends, x.late = h.GetCertificateEnds(), h.GetCertificateLate()
-	x.memory, x.memoryLimit, x.resources = h.GetMemory(), h.GetMemoryLimit(), h.GetResources()
-	if used, limit := x.memory, x.memoryLimit; limit > 0 && used > limit/10*9 {
+	x.memory, x.resources = h.GetMemory(), h.GetResources()
+	if used, limit := x.memory, x.member.MemoryLimit; limit > 0 && used > limit/10*9 {
 		x.outOfMemory = fmt.Errorf("it had used %.1f of %.1f GB of memory, so the system has probably killed it", float64(used)/1e9, float64(limit)/1e9)
 	}
 }

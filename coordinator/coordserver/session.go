@@ -36,18 +36,18 @@ type session struct {
 	out            *rpc.Queue[*parleyv1.CoordinatorMessage]
 	cancel         context.CancelCauseFunc
 
-	idle                bool  // it had no work at its last heartbeat
-	noWorkers           bool  // it had no workers at its last heartbeat
-	outOfMemory         error // set if it was near its memory limit at its last heartbeat
-	ends                int64 // when its certificate expires; late is set if the renewal is overdue
-	late                bool
-	version             string // of Parley
-	memory, memoryLimit int64  // as in parleyv1.Heartbeat
-	resources           *parleyv1.Resources
-	draining            bool                                      // it wants to leave
-	drainDelayed        bool                                      // as in parleyv1.HeartbeatAck
-	drainStored         bool                                      // writing its drain to the roster was attempted
-	held                map[param.JobID]coordinator.NodeInventory // its state of the jobs that are being taken over
+	idle         bool  // it had no work at its last heartbeat
+	noWorkers    bool  // it had no workers at its last heartbeat
+	outOfMemory  error // set if it was near its memory limit at its last heartbeat
+	ends         int64 // when its certificate expires; late is set if the renewal is overdue
+	late         bool
+	version      string // of Parley
+	memory       int64  // as in parleyv1.Heartbeat
+	resources    *parleyv1.Resources
+	draining     bool                                      // it wants to leave
+	drainDelayed bool                                      // as in parleyv1.HeartbeatAck
+	drainStored  bool                                      // writing its drain to the roster was attempted
+	held         map[param.JobID]coordinator.NodeInventory // its state of the jobs that are being taken over
 }
 
 // Session serves one agent.

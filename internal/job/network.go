@@ -45,7 +45,13 @@ func (o *NetworkOptions) applyDefaults(d *decoder, j *Job) {
 	case !j.IsStream() && !d.given("run.epochs"):
 		d.defaultNetworkEpochs(j)
 	}
+	j.AutoRounds = !j.IsStream() && !d.givenAny(roundKeys...)
 }
+
+// roundKeys are the keys that determine a network's rounds, or whose effect depends on the number of rounds. A warm start
+// needs the small default rate.
+var roundKeys = []string{"run.batch", "run.workers", "run.wire", "run.consistency", "optimizer", "model.init", "model.weight_decay",
+	"model.min_count", "model.ttl"}
 
 // defaultNetworkEpochs leaves the number of epochs to early stopping, or else to a Search.
 func (d *decoder) defaultNetworkEpochs(j *Job) {

@@ -23,6 +23,8 @@ type Resolved struct {
 	// AutoWorkers says that run.workers is the default for small data, and grows with larger data.
 	AutoWorkers bool        `json:"auto_workers,omitempty" jsonschema:"-"`
 	AutoTopics  *AutoTopics `json:"auto_topics,omitempty" jsonschema:"-"`
+	// AutoRounds says that the job of a network sets nothing that determines its rounds, so that they may grow with the data.
+	AutoRounds bool `json:"auto_rounds,omitempty" jsonschema:"-"`
 	// AutoRanges says that run.ranges is the default, which may grow with the number of servers.
 	AutoRanges bool `json:"auto_ranges,omitempty" jsonschema:"-"`
 	// FixedInterval says that the job file sets run.checkpoint.every to its default value: see IntervalAdapts.
@@ -119,7 +121,7 @@ func isDerived(path string, value *yamlNode) bool {
 	if path == "run.solver" { // solver: lbfgs is scikit-learn's parameter, and gets a suggestion
 		return value.shape == mapping
 	}
-	return slices.Contains([]string{"auto_workers", "auto_ranges", "auto_topics", "data.text.limits_from", "data.text.auto_limits",
+	return slices.Contains([]string{"auto_workers", "auto_ranges", "auto_rounds", "auto_topics", "data.text.limits_from", "data.text.auto_limits",
 		"data.text.min_terms", "run.rules", "model.raw_penalty", "optimizer.damping", "ignored_keys", "fixed_interval"}, path)
 }
 

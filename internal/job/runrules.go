@@ -5,7 +5,7 @@ import "parley/internal/job/kind"
 // RunRules is the version of this release's training rules: its arithmetic, its division of the work, and the messages
 // of a job. Raise it when any of these changes, and keep no code for the earlier version. Nodes of different versions
 // then never work on the same job, and interrupted jobs are migrated (docs/adr/0050-one-implementation.md).
-const RunRules = 10
+const RunRules = 11
 
 // Run.Rules never selects an algorithm. The methods below say only what the checkpoints of earlier versions mean: which
 // rows and features their parameters belong to, and in which units and layout they are stored. Version 1 is written as 0.
@@ -51,6 +51,10 @@ func (j *Job) HasRoughTopics() bool { return j.Run.Rules < 9 }
 // of nmf is one round, and lsi leaves one pass for every MeasuredTogether topics.
 func (j *Job) HasUndividedPasses() bool { return j.Run.Rules < 9 }
 
+// HasEvenRanges reports whether the ranges of a mini-batch method have equal sizes, and the tail of a network has one
+// range. Otherwise they follow the traffic.
+func (j *Job) HasEvenRanges() bool { return j.Run.Rules < 11 || j.IsStream() }
+
 // Renewed returns the job under this release's training rules. A job is renewed once its features are fitted.
 func (j *Job) Renewed() *Job {
 	if j.Run.Rules == RunRules {
@@ -95,6 +99,6 @@ func (j *Job) MayComplete(completed *Job) bool {
 		return completed.Run.Validation == nil // a search may end with another kind, and may choose any of the rest
 	}
 	samePenalty := m.L1 == c.L1 && (m.L2 == c.L2 || m.L2 == 0)
-	sameSteps := j.Open != nil || j.AutoTopics != nil || j.Optimizer == completed.Optimizer && j.Run.Epochs == completed.Run.Epochs
+	sameSteps := j.Open != nil || j.AutoTopics != nil || j.AutoRounds || j.Optimizer == completed.Optimizer && j.Run.Epochs == completed.Run.Epochs
 	return samePenalty && sameSteps
 }

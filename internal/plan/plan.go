@@ -35,16 +35,6 @@ type Plan struct {
 	firstPermutation func() []param.ShardID
 }
 
-// Range is a part of the keys, which one server holds as a whole.
-type Range struct {
-	param.Span
-	Width int  // keys that go together, in messages and on the server: those of a column, or one
-	Dense bool // each round updates all of its keys
-}
-
-// Columns returns how many there are in the range.
-func (r Range) Columns() int { return r.Len() / r.Width }
-
 // New makes the plan of a job over a dataset.
 func New(j *job.Job, train *Manifest) *Plan { return newPlan(j, train.Expanded(), new(dataHash), nil) }
 
@@ -123,47 +113,6 @@ func (p *Plan) Trains(row int64) bool { return p.isTraining(row) && !p.inFold(ro
 
 func (p *Plan) isTraining(row int64) bool {
 	return !HeldOut(row, p.Job.Data.Holdout, p.Job.Data.Fold) && !p.Train.IsBad(row)
-}
-
-// cutKeys divides the keys into ranges: as a full-batch method aligns them, or at whole columns.
-func (p *Plan) cutKeys() []Range {
-	n, method := p.Job.Run.Ranges, p.Job.Method()
-	if method.Dense { // a contribution has two numbers per key, and a range's part must fit into one message
-		n = max(n, p.leastRanges(p.Keys, 2))
-	} else if method.FullBatch() && p.Job.Model.About().InParts && p.Bias() > MaxDenseKeys { // one range could not hold it
-		n = max(n, p.leastRanges(p.Keys, 1))
-	}
-	switch {
-	case p.Job.Run.Solver != nil && p.Job.Run.Solver.Exact:
-		return cut(p.Keys, 1, 1, Range{Width: 1, Dense: true})
-	case p.Job.FollowsPath():
-		return cut(p.Keys, n, uint64(p.Job.Run.Solver.Path.BlockKeys()), Range{Width: 1, Dense: true})
-	case method.HasTerms:
-		return p.cutAtBlocks(n)
-	case method.FullBatch():
-		return cut(p.Keys, n, method.Alignment(p.Width), Range{Width: 1, Dense: method.Dense})
-	case p.Layers.ClipsSums(p.Job):
-		return cut(p.Keys, 1, 1, Range{Width: 1, Dense: true})
-	case p.Whole:
-		return cut(p.Keys, n, 1, Range{Width: 1, Dense: true})
-	case p.Job.Model.About().OwnTail:
-		columns := cut(p.Bias(), max(1, n-1, p.leastRanges(p.Bias(), 1)), uint64(p.Width), Range{Width: p.Width})
-		return append(columns, Range{Span: param.Span{Lo: p.Bias(), Hi: p.Keys}, Width: 1, Dense: true})
-	}
-	return cut(p.Keys, max(n, p.leastRanges(p.Keys, 1)), uint64(p.Width), Range{Width: p.Width})
-}
-
-// cut divides n keys into nearly equal ranges that start at multiples of leaf. like has their other fields.
-func cut(n param.Key, ranges int, leaf uint64, like Range) []Range {
-	leaves := (uint64(n) + leaf - 1) / leaf
-	count := min(uint64(ranges), leaves)
-	spans := make([]Range, count)
-	for i := range spans {
-		spans[i] = like
-		spans[i].Lo = param.Key(uint64(i) * leaves / count * leaf)
-		spans[i].Hi = min(n, param.Key(uint64(i+1)*leaves/count*leaf))
-	}
-	return spans
 }
 
 // perEpoch returns the rounds that an epoch needs for the worker with the most

@@ -32,7 +32,7 @@ const (
 	// These are relative changes of the validation loss.
 	noticeable    = 0.001 // the smallest change that counts
 	slightOverfit = 0.003 // overfitting this small cannot hide an important interaction
-	nearLinear    = 0.005 // how much worse than the linear model AdaGrad without factors may be
+	nearLinear    = 0.005 // how much worse than the linear model AdaGrad may be, so factors that gain less may only catch up
 	largeGain     = 0.03  // a gain this large makes the better tuning of stagewise worthwhile
 
 	advice = "; set optimizer.kind to stagewise for a slower, more thorough search for interactions"
@@ -61,6 +61,7 @@ type factorSearch struct {
 	plan              *plan.Plan
 	problem           *choice.Problem
 	scores            []float64 // the scores that the procedure has not consumed yet
+	linear            float64   // the result of linearLoss; 0 before its first call
 }
 
 // Search implements choice.Searcher.
@@ -75,30 +76,56 @@ func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 
 // choose returns the final job, which trains on all rows. The result is meaningful only if no trial is pending.
 func (s *factorSearch) choose() (*job.Job, []choice.Decision) {
-	without, with := s.compare(precisions[0])
+	without, with := s.compare(precisions[0], 1)
 	switch gain := 1 - with/without; {
-	// The factors must be clearly worse: equal losses may only mean that they have not moved yet.
-	case gain < -noticeable && s.onlyOverfits():
-		j, more := linearTwin(s.plan, nil)
-		const why = "factors do not lower the validation loss in short trials, so the saved fm has factors of 0"
-		return j, append([]choice.Decision{choice.Decide("model", "linear", why+advice)}, more...)
+	case gain < -noticeable:
+		if s.onlyOverfits() {
+			return s.withoutFactors()
+		}
 	case gain > noticeable && gain < largeGain && s.adagradSuffices(without, with):
-		j := s.adagrad(precisions[0])
+		j := s.adagrad(precisions[0], 1)
 		return j, []choice.Decision{
 			choice.Decide("optimizer.kind", j.Optimizer.Kind, "it beats the linear model on a validation split"+advice),
 			choice.Decide("run.epochs", j.Run.Epochs, "as in that trial"),
 			choice.Decide("model.l2", j.Model.L2, "as in that trial (in standardized units)"),
 		}
+	case gain < nearLinear && s.gainsTooLittle(gain, with):
+		return s.withoutFactors()
 	}
 	j := *s.plan.Job
 	j.Search = nil
 	return defaultStagewise(&j, s.plan)
 }
 
+// withoutFactors returns the job of the linear model.
+func (s *factorSearch) withoutFactors() (*job.Job, []choice.Decision) {
+	j, more := linearTwin(s.plan, nil)
+	const why = "factors do not clearly lower the validation loss in short trials, so the saved fm has factors of 0"
+	return j, append([]choice.Decision{choice.Decide("model", "linear", why+advice)}, more...)
+}
+
+// gainsTooLittle reports whether factors that have hardly changed the loss stay useless when they train twice as long.
+// They must have had an effect in one of the two trials: equal losses may only mean that they have not moved yet.
+func (s *factorSearch) gainsTooLittle(gain, with float64) bool {
+	laterWithout, later := s.compare(precisions[0], 2)
+	laterGain := 1 - later/laterWithout
+	moved := max(math.Abs(gain), math.Abs(laterGain)) > noticeable
+	return moved && laterGain < nearLinear && 1-min(with, later)/s.linearLoss() <= noticeable
+}
+
+// linearLoss returns the validation loss of the linear model, whose trial runs only once.
+func (s *factorSearch) linearLoss() float64 {
+	if s.linear == 0 {
+		twin, _ := linearTwin(s.plan, &job.TrialFold{Folds: param.Parts})
+		s.linear = s.score("a linear model", twin)
+	}
+	return s.linear
+}
+
 // onlyOverfits reports whether the factors are useless: a stronger penalty ends their overfitting, but reveals no gain.
 func (s *factorSearch) onlyOverfits() bool {
 	for _, precision := range precisions[1:] {
-		without, with := s.compare(precision)
+		without, with := s.compare(precision, 1)
 		if gain := 1 - with/without; gain > -slightOverfit || math.IsNaN(gain) {
 			return gain <= 0
 		}
@@ -108,8 +135,8 @@ func (s *factorSearch) onlyOverfits() bool {
 
 // compare returns the validation losses of AdaGrad without and with factors. Comparing with a converged linear model
 // instead would let AdaGrad's own optimization error hide weak interactions.
-func (s *factorSearch) compare(precision float64) (without, with float64) {
-	j := s.adagrad(precision)
+func (s *factorSearch) compare(precision float64, length int) (without, with float64) {
+	j := s.adagrad(precision, length)
 	j.Run.Validation = &job.TrialFold{Folds: param.Parts}
 	control := *j
 	// Factors that start at 0 have no gradient, and stay 0.
@@ -126,8 +153,7 @@ func (s *factorSearch) adagradSuffices(without, with float64) bool {
 	if hasTrend || s.plan.Job.Model.RowLoss().Labels != objective.TwoClasses {
 		return false
 	}
-	twin, _ := linearTwin(s.plan, &job.TrialFold{Folds: param.Parts})
-	linear := s.score("a linear model", twin)
+	linear := s.linearLoss()
 	return 1-with/linear > noticeable && without/linear-1 < nearLinear
 }
 
@@ -147,12 +173,13 @@ func (s *factorSearch) score(name string, trial *job.Job) float64 {
 	return loss
 }
 
-// adagrad returns the job of a trial: a few epochs of AdaGrad with the given penalty (see precisions).
-func (s *factorSearch) adagrad(precision float64) *job.Job {
+// adagrad returns the job of a trial: a few epochs of AdaGrad with the given penalty (see precisions). length
+// multiplies the epochs.
+func (s *factorSearch) adagrad(precision float64, length int) *job.Job {
 	const softmaxRate, softmaxDamping = 2, 3
 	j, x := *s.plan.Job, s.problem
 	j.Search, j.Model.Adaptive = nil, !j.Model.Adapts()
-	j.Run.Epochs = min(maxTrialEpochs, int(math.Ceil(trialSteps/x.TrainRows)))
+	j.Run.Epochs = length * min(maxTrialEpochs, int(math.Ceil(trialSteps/x.TrainRows)))
 	j.Run.Batch = max(1, min(largeBatch, int(x.TrainRows)*j.Run.Epochs/(j.Run.Workers*trialRounds)))
 	j.Model.L2 = precision / (x.TrainRows * x.Effective)
 	j.Optimizer = job.Optimizer{Kind: "adagrad", Rate: job.AdaptiveRate}

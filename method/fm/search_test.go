@@ -40,19 +40,23 @@ func TestSearch(t *testing.T) {
 	for _, c := range []struct {
 		name, loss string
 		trend      bool
-		scores     []float64 // without and with factors for each penalty, then of the linear model
+		scores     []float64 // without and with factors for each penalty or length, and once of the linear model
 		want       string
 	}{
 		{"overfitting", "logistic", false, []float64{100, 101, 100, 100.1}, "quasi_newton"},
 		{"much overfitting", "poisson", false, []float64{100, 104, 100, 101, 100, 100.1}, "quasi_newton"},
 		{"endless overfitting", "squared", false, []float64{100, 104, 100, 103, 100, 102, 100, 101}, "stagewise"},
 		{"a hidden gain", "softmax", false, []float64{100, 101, 102, 101.9}, "stagewise"},
-		{"factors that do not move", "logistic", false, []float64{100, 100.01}, "stagewise"},
+		{"factors that do not move", "logistic", false, []float64{100, 100.01, 100, 100.01}, "stagewise"},
+		{"factors that overfit later", "logistic", false, []float64{100, 100.01, 99.9, 100.2, 99.8}, "quasi_newton"},
+		{"factors that gain later", "logistic", false, []float64{100, 100.01, 100, 99}, "stagewise"},
+		{"factors that beat the linear model later", "logistic", false, []float64{100, 100.01, 100, 99.6, 99.9}, "stagewise"},
 		{"divergence", "tweedie", false, []float64{100, math.Inf(1)}, "stagewise"},
 		{"later divergence", "gamma", false, []float64{100, 104, 100, math.Inf(1)}, "stagewise"},
 		{"a small gain", "logistic", false, []float64{100, 99, 99.9}, "adagrad"},
 		{"a large gain", "logistic", false, []float64{100, 90}, "stagewise"},
-		{"a better linear model", "logistic", false, []float64{100, 99.8, 99.7}, "stagewise"},
+		{"a better linear model", "logistic", false, []float64{100, 99.8, 99.7, 99.9, 99.9}, "quasi_newton"},
+		{"a much better linear model", "logistic", false, []float64{100, 99, 98}, "stagewise"},
 		{"a wrong penalty", "logistic", false, []float64{100, 98, 99}, "stagewise"},
 		{"a trend", "logistic", true, []float64{100, 99}, "stagewise"},
 		{"a regression", "squared", false, []float64{100, 99}, "stagewise"},

@@ -4,13 +4,14 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 )
 
 // PackedBytes implements trainer.PackedLearner. It estimates the memory of two tables and the copies of the messages.
-func (*Learner) PackedBytes(words int) int64 { return 4 * 8 * int64(words) }
+func (*Learner) PackedBytes(words int) int64 { return 4 * 20 * int64(words) }
 
 // LearnPacked implements trainer.PackedLearner, and is Learn for sparse counts. The last range holds the Tail, which is
 // dense and has a second slot for evidence, moves and WeightSums.
@@ -26,7 +27,7 @@ func (l *Learner) LearnPacked(b *batch.Block, offsets [][]uint32, pulled [][]flo
 	defer func() { l.memories <- x }()
 	x.terms = x.terms[:0]
 	for id, rows := range pulled[:last] {
-		if !x.locate(rows, len(offsets[id])) {
+		if !x.locate(buffer.View[byte](rows), len(offsets[id])) {
 			return nil, 0, param.Errorf(param.Invalid, "range %d: the counts of %d terms are malformed", id, len(offsets[id]))
 		}
 	}
@@ -82,7 +83,7 @@ func (l *Learner) drawSparse(x *sparseBatch, columns []uint32) {
 		rows.AppendDense(row, topicmath.Rounding{Scale: 1})
 	}
 	for i := range x.terms {
-		x.terms[i].counts = rows.Next()
+		x.terms[i].counts = topicmath.AppendCompact(nil, rows.Next(), l.topics)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/rows/batch"
 )
@@ -30,25 +31,34 @@ func zipfBlock(documents, terms int) *batch.Block {
 	return b
 }
 
+// padded returns the words of a response with the given rows.
+func padded(rows []byte) []float32 {
+	words := make([]float32, (len(rows)+3)/4)
+	copy(buffer.View[byte](words), rows)
+	return words
+}
+
 func TestSparseAndDenseCountsLearnTheSame(t *testing.T) {
 	const terms, topics = 300, 40
 	l := NewLearner(&job.Job{Model: job.Model{Topics: topics}, Run: job.Run{Epochs: 1, Batch: 60, Workers: 1}}, 60, terms, 1)
 	l.heldShare = 0.2
 	b, dense := zipfBlock(60, terms), counted(terms, topics)
 	copy(TailOf(dense, topics).Totals, slices.Repeat([]float32{3000}, topics))
-	var rows topicmath.SparseRows
+	var compact []byte
 	for row := range slices.Chunk(dense[:terms*topics], topics) {
-		start := len(rows)
+		var rows topicmath.SparseRows
 		rows.AppendDense(row, topicmath.Rounding{Scale: 1, Least: 5})
-		topicmath.Expand(row, rows.At(uint32(start)))
+		start := len(compact)
+		compact = topicmath.AppendCompact(compact, rows.Next(), topics)
+		topicmath.CompactRow(compact[start:]).Expand(row)
 	}
-	pulled := [][]float32{rows, slices.Concat(dense[terms*topics:], make([]float32, TailSize(topics)))}
+	pulled := [][]float32{padded(compact), slices.Concat(dense[terms*topics:], make([]float32, TailSize(topics)))}
 	parts, loss, err := l.LearnPacked(b, [][]uint32{b.Columns[:terms], nil}, pulled, func(n int) []float32 { return make([]float32, n) })
 	want, wantLoss := l.Learn(b, dense)
 	if err != nil || loss != wantLoss || loss == 0 {
 		t.Fatalf("held-out loss %v, want %v: %v", loss, wantLoss, err)
 	}
-	rows = parts[0]
+	rows := topicmath.SparseRows(parts[0])
 	tokens, difference := float64(linalg.Sum(want[:terms*topics])), 0.0
 	for row := range slices.Chunk(want[:terms*topics], topics) {
 		topicmath.AddEntries(row, rows.Next(), -1)
@@ -64,11 +74,11 @@ func TestSparseAndDenseCountsLearnTheSame(t *testing.T) {
 func TestMalformedPullsAreRejected(t *testing.T) {
 	const topics = 8
 	l := NewLearner(&job.Job{Model: job.Model{Topics: topics}, Run: job.Run{Epochs: 1, Batch: 1, Workers: 1}}, 1, 1, 1)
-	b, beyond := zipfBlock(1, 1), math.Float32frombits(math.Float32bits(1)|topics)
-	for _, rows := range [][]float32{{}, {2, 1}, {1, 1, 0}, {1, beyond}, {6, 1, 1, 1, 1, 1, beyond}} {
+	b := zipfBlock(1, 1)
+	for _, rows := range [][]byte{{}, {2, 0, 127, 3}, {0, 0, 0, 0, 0}, {1, 0, 127, 0, 248}, {1, 0, 127, 3, 248}} {
 		tail := make([]float32, 2*TailSize(topics))
 		TailOf(tail[:TailSize(topics)], topics).Totals[0] = 1
-		if _, _, err := l.LearnPacked(b, [][]uint32{{0}, nil}, [][]float32{rows, tail}, func(n int) []float32 { return make([]float32, n) }); err == nil {
+		if _, _, err := l.LearnPacked(b, [][]uint32{{0}, nil}, [][]float32{padded(rows), tail}, func(n int) []float32 { return make([]float32, n) }); err == nil {
 			t.Errorf("%v is accepted", rows)
 		}
 	}

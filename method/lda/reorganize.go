@@ -97,11 +97,13 @@ func termOverlaps(terms []batchTerm, scale []float32) *overlaps {
 	o := newOverlaps(len(scale))
 	var topics []uint32
 	var probabilities []float32
+	counts := make([]float32, len(scale))
 	for _, t := range terms {
+		t.counts.Expand(counts) // the caller has checked the topics
 		topics, probabilities = topics[:0], probabilities[:0]
-		for _, entry := range t.counts {
-			if k, n := topicmath.SplitEntry(entry); n*scale[k] >= topProbability {
-				topics, probabilities = append(topics, k), append(probabilities, n*scale[k])
+		for k, n := range counts {
+			if n*scale[k] >= topProbability {
+				topics, probabilities = append(topics, uint32(k)), append(probabilities, n*scale[k])
 			}
 		}
 		o.add(topics, probabilities)

@@ -31,15 +31,15 @@ type sparseBatch struct {
 	index, rows []uint32
 	values      []float32
 	denseTerms  int
-	others      [][]float32 // the pulled counts of its other terms
+	others      []topicmath.CompactRow // the pulled counts of its other terms
 	givenRows   []uint32
 }
 
 type batchTerm struct {
-	counts []float32 // the entries of the term's pulled counts
-	row    uint32    // the term's dense row in table, or none
-	last   uint32    // the index of the term's latest occurrence, or none
-	tokens float32   // the term's tokens in the batch, weighted by their documents
+	counts topicmath.CompactRow // as they were pulled
+	row    uint32               // the term's dense row in table, or none
+	last   uint32               // the index of the term's latest occurrence, or none
+	tokens float32              // the term's tokens in the batch, weighted by their documents
 }
 
 type occurrence struct{ start, previous uint32 }
@@ -48,15 +48,15 @@ const none = math.MaxUint32
 
 // locate adds the terms of a range, whose pulled counts stay where they are. It reports whether rows has
 // exactly one row for each of them.
-func (x *sparseBatch) locate(rows topicmath.SparseRows, terms int) bool {
+func (x *sparseBatch) locate(rows []byte, terms int) bool {
 	for range terms {
-		entries, ok := rows.Cut(x.topics)
+		counts, rest, ok := topicmath.CutCompact(rows, x.topics)
 		if !ok {
 			return false
 		}
-		x.terms = append(x.terms, batchTerm{counts: entries, row: none, last: none})
+		x.terms, rows = append(x.terms, batchTerm{counts: counts, row: none, last: none}), rest
 	}
-	return len(rows) == 0
+	return len(rows) < 4 // the padding to whole words
 }
 
 // begin fills the dense rows, once all terms have been located.
@@ -78,7 +78,7 @@ func (x *sparseBatch) begin(b *batch.Block) {
 		// A term gets a dense row if expanding it for each further document would cost more than one. rowCost is the
 		// fixed cost of an expansion, measured in sparse entries.
 		const rowCost = 24
-		if t := &x.terms[i]; int(documents[i]-1)*(len(t.counts)+rowCost) > x.topics {
+		if t := &x.terms[i]; int(documents[i]-1)*(t.counts.Entries()+rowCost) > x.topics {
 			t.row = x.denseRows
 			x.denseRows++
 		}
@@ -94,10 +94,8 @@ func (x *sparseBatch) begin(b *batch.Block) {
 }
 
 // setRow sets a row of the table to a term's pulled counts.
-func (x *sparseBatch) setRow(row uint32, counts []float32) {
-	dense := x.rowOf(x.table, row)
-	clear(dense)
-	if !topicmath.Expand(dense, counts) {
+func (x *sparseBatch) setRow(row uint32, counts topicmath.CompactRow) {
+	if !counts.Expand(x.rowOf(x.table, row)) {
 		x.malformed = true
 	}
 }
@@ -117,7 +115,7 @@ func (x *sparseBatch) expand(index []uint32, values []float32) []uint32 {
 		if row == none {
 			at, row = n-1-len(x.others), x.denseRows+uint32(len(x.others))
 			x.others = append(x.others, x.terms[term].counts)
-			topicmath.Prefetch(x.terms[term].counts)
+			x.terms[term].counts.Prefetch()
 		} else {
 			x.denseTerms++
 		}

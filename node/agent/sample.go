@@ -137,7 +137,8 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 		s.WeakTrends = scaling.WeakTrends(sample, train.Fields, labels == objective.Classes)
 	}
 	if !j.IsStream() && scaled {
-		s.Frequent = sample.Frequent()
+		counts := sample.Counts()
+		s.Frequent, s.Traffic = sample.Frequent(counts), sample.Traffic(counts)
 		s.IllConditioned = selfcheck.Conditioning(shaped, train, sample, s)
 	}
 	s.Optimum = selfcheck.Optimum(shaped, sample, s)

@@ -51,9 +51,13 @@ func skipIfShort(t *testing.T) {
 	}
 }
 
-// parley is a command of ours, not started yet. What it starts ends with the test.
+// parley is a command of ours, not started yet. What it starts ends with the test. The jobs of the tests are tiny,
+// so an agent is told to spread them all the same, unless args has --all-nodes=false.
 func parley(t testing.TB, args ...string) *exec.Cmd {
 	t.Helper()
+	if len(args) > 0 && args[0] == "agent" {
+		args = append([]string{"agent", "--all-nodes"}, args[1:]...)
+	}
 	c := exec.Command(parleyBinary(), args...)
 	// The race detector has a process that succeeds sleep for a second before it ends.
 	c.Env = append(os.Environ(), "GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE"))

@@ -21,6 +21,7 @@ func topics(c *build.Context) {
 	sweep(c)
 	roundCounts(c)
 	expandEntries(c)
+	expandCodes(c)
 }
 
 // repeat runs the body as often as a parameter says, which is above 0, and returns.
@@ -359,5 +360,43 @@ func expandEntries(c *build.Context) {
 	result := k.GP32()
 	k.KMOVW(skipped, result)
 	k.Store(result, k.ReturnIndex(0))
+	k.finish()
+}
+
+// expandCodes writes the kernel that decodes a compact row with a bitmap, 16 topics at a time.
+func expandCodes(c *build.Context) {
+	k := begin(c, "expandCodesAVX512", "func(row *float32, bitmap, codes *byte, n int, c *[2]uint32)",
+		"expandCodesAVX512 is expandCodes for n topics. c has the bits of the count of code 0, and those of the scale.")
+	row, bitmap, codes, constants := k.pointer("row"), k.pointer("bitmap"), k.pointer("codes"), k.pointer("c")
+	least, scale := k.ZMM(), k.ZMM()
+	k.VPBROADCASTD(operand.Mem{Base: constants}, least)
+	k.VPBROADCASTD(operand.Mem{Base: constants, Disp: 4}, scale)
+	k.scan("loop", 16, func() {
+		left, lanes, bits, taken := k.GP64(), k.GP64(), k.GP64(), k.GP64()
+		inRow, present, loaded := k.K(), k.K(), k.K()
+		k.MOVQ(k.count, left)
+		k.SUBQ(k.index, left)
+		k.MOVQ(operand.U32(16), lanes)
+		k.CMPQ(left, lanes)
+		k.CMOVQGT(lanes, left)
+		k.MOVQ(operand.U32(0xFFFF), lanes)
+		k.MOVWQZX(operand.Mem{Base: bitmap}, bits)
+		k.BZHIQ(left, bits, bits)
+		k.KMOVW(bits.As32(), present)
+		k.BZHIQ(left, lanes, left)
+		k.KMOVW(left.As32(), inRow)
+		k.POPCNTQ(bits, taken)
+		k.BZHIQ(taken, lanes, lanes)
+		k.KMOVW(lanes.As32(), loaded)
+		counts := k.ZMM()
+		k.VPMOVZXBD_Z(operand.Mem{Base: codes}, loaded, counts)
+		k.VPSLLD(operand.U8(20), counts, counts)
+		k.VPADDD(least, counts, counts)
+		k.VMULPS(scale, counts, counts)
+		k.VEXPANDPS_Z(counts, present, counts)
+		k.VMOVUPS(counts, inRow, k.at(row, 4))
+		k.ADDQ(taken, codes)
+		k.ADDQ(operand.U8(2), bitmap)
+	})
 	k.finish()
 }

@@ -49,7 +49,7 @@ func TestConditioning(t *testing.T) {
 		j, sample := parsed(t, c.keys), &scaling.Sample{Rows: rows, Columns: 3, Raw: true}
 		train := &plan.Manifest{Rows: 2000, Columns: 3, Shards: plan.Shards{{Rows: 2000}}, Largest: &plan.FeatureValue{Value: c.largest}}
 		s := scaling.Measure(sample)
-		s.Frequent = sample.Frequent()
+		s.Frequent = sample.Frequent(sample.Counts())
 		s.IllConditioned = Conditioning(j, train, sample, s)
 		train.Statistics, j.Run.Solver = s, new(param.NewtonSettings)
 		w := notConverged(&Result{Plan: &plan.Plan{Job: j, Train: train}}, nil)
@@ -70,7 +70,7 @@ func TestWeakSignalBetweenTwins(t *testing.T) {
 	}
 	sample := &scaling.Sample{Rows: rows, Columns: 2, Raw: true}
 	s := scaling.Measure(sample)
-	s.Frequent = sample.Frequent()
+	s.Frequent = sample.Frequent(sample.Counts())
 	if scaling.CheckConditioning(parsed(t, "model.l2=0"), sample, s) == nil {
 		t.Error("the signal was missed")
 	}

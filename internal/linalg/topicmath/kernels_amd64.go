@@ -56,3 +56,8 @@ func roundSIMD(entries *float32, counts *float32, topics *uint32, n int, c *floa
 //
 //go:noescape
 func expandAVX512(row *float32, entries *float32, n int, c *[2]uint32) (skipped uint32)
+
+// expandCodesAVX512 is expandCodes for n topics. c has the bits of the count of code 0, and those of the scale.
+//
+//go:noescape
+func expandCodesAVX512(row *float32, bitmap *byte, codes *byte, n int, c *[2]uint32)

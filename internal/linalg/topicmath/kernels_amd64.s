@@ -593,3 +593,44 @@ loop:
 	MOVL        AX, skipped+32(FP)
 	VZEROUPPER
 	RET
+
+// func expandCodesAVX512(row *float32, bitmap *byte, codes *byte, n int, c *[2]uint32)
+// Requires: AVX, AVX512F, BMI2, CMOV, POPCNT
+TEXT ·expandCodesAVX512(SB), NOSPLIT, $0-40
+	MOVQ         n+24(FP), CX
+	MOVQ         row+0(FP), DX
+	MOVQ         bitmap+8(FP), BX
+	MOVQ         codes+16(FP), SI
+	MOVQ         c+32(FP), AX
+	VPBROADCASTD (AX), Z0
+	VPBROADCASTD 4(AX), Z1
+	XORQ         AX, AX
+
+loop:
+	MOVQ        CX, DI
+	SUBQ        AX, DI
+	MOVQ        $0x00000010, R8
+	CMPQ        DI, R8
+	CMOVQGT     R8, DI
+	MOVQ        $0x0000ffff, R8
+	MOVWQZX     (BX), R9
+	BZHIQ       DI, R9, R9
+	KMOVW       R9, K2
+	BZHIQ       DI, R8, DI
+	KMOVW       DI, K1
+	POPCNTQ     R9, DI
+	BZHIQ       DI, R8, R8
+	KMOVW       R8, K3
+	VPMOVZXBD.Z (SI), K3, Z2
+	VPSLLD      $0x14, Z2, Z2
+	VPADDD      Z0, Z2, Z2
+	VMULPS      Z1, Z2, Z2
+	VEXPANDPS.Z Z2, K2, Z2
+	VMOVUPS     Z2, K1, (DX)(AX*4)
+	ADDQ        DI, SI
+	ADDQ        $0x02, BX
+	ADDQ        $0x10, AX
+	CMPQ        AX, CX
+	JLT         loop
+	VZEROUPPER
+	RET

@@ -36,13 +36,6 @@ func (r *SparseRows) Next() []float32 {
 // At returns the entries of the row that starts at a position.
 func (r SparseRows) At(start uint32) []float32 { return r[start+1:][:int(r[start])] }
 
-// Prefetch starts to load the entries of a row into the cache.
-func Prefetch(entries []float32) {
-	if start := uint32(0); wide && len(entries) > 0 {
-		prefetchSIMD(&entries[0], &start, len(entries), 1)
-	}
-}
-
 // Append adds a row.
 func (r *SparseRows) Append(entries []float32) {
 	*r = append(append(*r, float32(len(entries))), entries...)

@@ -49,14 +49,14 @@ func Of(hooks kind.Hooks, p *plan.Plan) (*job.Job, []Decision) {
 	if p.Job.IsStream() {
 		return stream(p)
 	}
-	if p.Job.Open == nil && !p.Job.AutoWorkers && p.Job.AutoTopics == nil && !p.Job.NeedsPath() {
+	if p.Job.Open == nil && !p.Job.AutoWorkers && !p.Job.AutoRounds && p.Job.AutoTopics == nil && !p.Job.NeedsPath() {
 		return p.Job, nil
 	}
 	j := *p.Job
 	if j.AutoWorkers {
 		j.Run.Workers = max(j.Run.Workers, generalWorkers(p))
 	}
-	j.Open, j.AutoWorkers = nil, false
+	j.Open, j.AutoWorkers, j.AutoRounds = nil, false, false
 	complete, decisions := chooseMethod(hooks, &j, p)
 	if p.Job.AutoWorkers {
 		complete.Run.Workers = max(complete.Run.Workers, blocksFor(complete.Method(), p))

@@ -103,12 +103,21 @@ const rangeKeys, maxAutoRanges = 1 << 14, 256
 const messageKeys = 1 << 22
 
 // Ranges returns run.ranges for a job that has left it unset, given the cluster's number of servers and their total
-// cores. The job's other defaults must be filled in. The trained model does not depend on the result. Only methods that
-// send large parts of the model in every round gain from more ranges than the default.
+// cores. The job's other defaults must be filled in. The trained model does not depend on the result.
 func Ranges(hooks kind.Hooks, p *plan.Plan, servers, cores int) int {
 	j := p.Job
-	if j.Run.Wire == "int8" || !j.Method().FullBatch() && !j.SparseCounts() {
+	if j.Run.Wire == "int8" {
 		return j.Run.Ranges
+	}
+	if !j.Method().FullBatch() && !j.SparseCounts() {
+		// Each worker sends two messages to every range in every round, so a range must have a part of each batch that is
+		// worth them. With as many servers as workers, no link carries more than that of a trainer.
+		const leastBatchKeys = 1 << 11
+		n := min(servers, maxAutoRanges, j.Run.Workers, int(p.BatchKeys()/leastBatchKeys))
+		if n == servers && n > 0 { // so that all servers get the same number
+			n *= (j.Run.Ranges + n - 1) / n
+		}
+		return max(j.Run.Ranges, n)
 	}
 	if h, ok := hooks.(RangeLimiter); ok {
 		return max(j.Run.Ranges, min(servers, maxAutoRanges, h.MostRanges(p)))

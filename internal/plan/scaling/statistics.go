@@ -59,6 +59,7 @@ type Statistics struct {
 	WeakTrends []uint32 `json:",omitempty"`
 	// Frequent are the columns that occur in the most rows, the most frequent first.
 	Frequent []uint32 `json:",omitempty"`
+	Traffic  *Traffic `json:",omitempty"`
 	// Precision is the L2 penalty that a pilot run on the sample has chosen: see choice.Pilot.
 	Precision float64 `json:",omitempty"`
 	// Optimum is an upper bound on the loss of a converged linear model, as a share of the null model's loss. It is 0
@@ -115,15 +116,9 @@ func (s *Sample) Places() []uint32 {
 	return s.places
 }
 
-// Frequent returns up to 1,024 columns that the most rows have, the most frequent first. Of a dense table it returns
-// as many as a row has, and a few more, unless that exceeds the length of the longest usual embeddings.
-func (s *Sample) Frequent() []uint32 {
-	const leastRows, mostDense = 8, 4300
-	used, most := s.Used(), 1024
-	if n := len(s.Rows.Columns)/max(1, s.Rows.Rows()) + 64; s.Dense && n <= mostDense {
-		most = max(most, n)
-	}
-	counts := make([]uint32, len(used)+1)
+// Counts returns the number of rows that have each column of Used.
+func (s *Sample) Counts() []uint32 {
+	counts := make([]uint32, len(s.Used())+1)
 	var places []uint32
 	for some := range slices.Chunk(s.Rows.Columns, 1<<12) { // Places would allocate half the size of the sample
 		places = s.index.Of(places[:0], some)
@@ -131,8 +126,20 @@ func (s *Sample) Frequent() []uint32 {
 			counts[place]++
 		}
 	}
-	places = places[:0]
-	for place, n := range counts[:len(used)] {
+	return counts[:len(counts)-1]
+}
+
+// Frequent returns up to 1,024 columns that the most rows have, the most frequent first. Of a dense table it returns
+// as many as a row has, and a few more, unless that exceeds the length of the longest usual embeddings. counts are those
+// of Counts.
+func (s *Sample) Frequent(counts []uint32) []uint32 {
+	const leastRows, mostDense = 8, 4300
+	used, most := s.Used(), 1024
+	if n := len(s.Rows.Columns)/max(1, s.Rows.Rows()) + 64; s.Dense && n <= mostDense {
+		most = max(most, n)
+	}
+	var places []uint32
+	for place, n := range counts {
 		if n >= leastRows {
 			places = append(places, uint32(place))
 		}

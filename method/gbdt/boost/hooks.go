@@ -156,6 +156,20 @@ func (Hooks) MostRanges(p *plan.Plan) int {
 	return min(len(l.columns), l.size()*s.Leaves/serverBins)
 }
 
+// EpochCost implements choice.CostEstimator. A tree has a histogram for each leaf, and a row counts in about three of them,
+// since only the smaller child of a split gets its own.
+func (Hooks) EpochCost(p *plan.Plan, senderRows int64) choice.EpochCost {
+	const perRow, valueNanos, binNanos, binBytes = 3, 1, 10, 6
+	s := setupOf(p.Train)
+	if s == nil {
+		return choice.EpochCost{}
+	}
+	l, trees := s.layout(), float64(max(1, p.Job.Model.Outputs))
+	values, bins := perRow*float64(len(l.columns)), float64(l.size()*s.Leaves)
+	return choice.EpochCost{Nanos: trees * (float64(p.TrainRows)*values*valueNanos + min(bins, float64(p.TrainRows)*values)*binNanos),
+		Bytes: trees * min(bins, float64(senderRows)*values) * binBytes}
+}
+
 // Check rejects data that trees cannot be trained on.
 func (Hooks) Check(p *plan.Plan) error {
 	switch {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
 	"parley/method/lda"
@@ -24,7 +25,7 @@ type sparseMethod struct {
 func (sparseMethod) Slots() int  { return 1 }
 func (sparseMethod) Pulled() int { return 1 }
 
-func (sparseMethod) Bytes(spec ps.Spec) int64 { return 3 * 4 * int64(spec.Columns()) }
+func (sparseMethod) Bytes(spec ps.Spec) int64 { return 6 * 4 * int64(spec.Columns()) }
 
 func (m sparseMethod) Check(spec ps.Spec) error {
 	if topics := m.method.Job.Model.Topics; spec.Width != topics || topics > topicmath.MaxTopics {
@@ -48,6 +49,21 @@ func (m sparseMethod) NewState(spec ps.Spec) ps.State {
 type table struct {
 	rows   topicmath.SparseRows
 	starts []uint32 // where each row starts, followed by the end of the last
+	// compact has the rows that have been pulled, since most are pulled by several workers. compactEnds says where that of
+	// each term ends, and is 0 for the others.
+	compact     []byte
+	compactEnds []uint32
+}
+
+// compactRow returns a term's counts as workers pull them.
+func (t *table) compactRow(term uint32, topics int) []byte {
+	entries := t.entries(term)
+	if t.compactEnds[term] == 0 {
+		t.compact = topicmath.AppendCompact(t.compact, entries, topics)
+		t.compactEnds[term] = uint32(len(t.compact))
+	}
+	end := int(t.compactEnds[term])
+	return t.compact[end-topicmath.CompactSize(len(entries), topics) : end]
 }
 
 func (t *table) entries(term uint32) []float32 { return t.rows[t.starts[term]+1 : t.starts[term+1]] }
@@ -91,15 +107,18 @@ func (c *counts) version(previous bool) *table {
 	return &c.current
 }
 
+// Pack returns a topicmath.CompactRow for each term, padded with zeros to whole words.
 func (c *counts) Pack(offsets []uint32, previous bool, allocate func(int) []float32) []float32 {
-	t, words := c.version(previous), uint32(0)
+	t, size := c.version(previous), 0
 	for _, term := range offsets {
-		words += t.starts[term+1] - t.starts[term]
+		size += len(t.compactRow(term, c.topics))
 	}
-	packed := allocate(int(words))[:0]
+	packed := allocate((size + 3) / 4)
+	rows := buffer.View[byte](packed)
 	for _, term := range offsets {
-		packed = append(packed, t.rows[t.starts[term]:t.starts[term+1]]...)
+		rows = rows[copy(rows, t.compactRow(term, c.topics)):]
 	}
+	clear(rows)
 	return packed
 }
 
@@ -158,7 +177,8 @@ func (c *counts) Apply(p *ps.Push) {
 	rate := c.method.rate(int64(p.Round))
 	kept, gained := float32(1-rate), float32(rate*float64(c.method.PerEpoch))
 	c.current, c.previous = c.previous, c.current
-	c.current.rows = c.current.rows[:0]
+	c.current.rows, c.current.compact = c.current.rows[:0], c.current.compact[:0]
+	clear(c.current.compactEnds)
 	pushed := pushedRows{p.Offsets, p.Change}
 	var moves lda.Moves
 	if _, reorganizes := lda.Schedule(c.method.Job, c.method.PerEpoch, int64(p.Round)); reorganizes {
@@ -240,6 +260,7 @@ func (c *counts) load(t *table, words topicmath.SparseRows) (rest []float32, ok 
 		return nil, false
 	}
 	t.rows, t.starts = slices.Clone(words[:len(words)-len(rest)]), make([]uint32, c.terms+1)
+	t.compact, t.compactEnds = nil, make([]uint32, c.terms)
 	for term := range c.terms {
 		t.starts[term+1] = t.starts[term] + 1 + uint32(len(words.Next()))
 	}
@@ -266,7 +287,7 @@ func (c *counts) LoadUndo(values []float32) bool {
 }
 
 func (c *counts) Bytes() int64 {
-	return 4 * int64(cap(c.current.rows)+cap(c.previous.rows)+cap(c.earlier.rows))
+	return 4*int64(cap(c.current.rows)+cap(c.previous.rows)+cap(c.earlier.rows)) + int64(cap(c.current.compact)+cap(c.previous.compact))
 }
 
 func (*counts) Attachment(param.Worker, bool) [][]float32 { return nil }

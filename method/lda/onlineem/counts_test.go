@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
 	"parley/ps"
@@ -89,12 +90,12 @@ func TestMovedRangeAndReplicaHaveTheSameBits(t *testing.T) {
 		pull := ps.Pull{Round: param.Round(4 + i), Offsets: []uint32{1, 4, 5}}
 		versions[i] = primary.Pull(pull, 0)[0].Values
 		for _, r := range []*ps.Range{replica, moved} {
-			if got := r.Pull(pull, 0)[0].Values; !slices.Equal(got, versions[i]) || r.Digest(nil) != primary.Digest(nil) {
+			if got := r.Pull(pull, 0)[0].Values; !slices.Equal(buffer.View[byte](got), buffer.View[byte](versions[i])) || r.Digest(nil) != primary.Digest(nil) {
 				t.Errorf("version %d is %v, want %v", pull.Round, got, versions[i])
 			}
 		}
 	}
-	if slices.Equal(versions[0], versions[1]) {
+	if slices.Equal(buffer.View[byte](versions[0]), buffer.View[byte](versions[1])) {
 		t.Error("the previous version equals the current one")
 	}
 }

@@ -23,6 +23,16 @@ func (Hooks) Learner(p *plan.Plan, _ trainer.Model) trainer.Model {
 // Conversion returns the conversion between the counts on the servers and the probabilities of a saved model.
 func (Hooks) Conversion(j *job.Job) trainer.Finisher { return lda.New(j.Model.Topics) }
 
+// EpochCost implements choice.CostEstimator. The distinct terms of a batch grow with about the power 3/4 of its documents.
+func (Hooks) EpochCost(p *plan.Plan, _ int64) choice.EpochCost {
+	const valueNanos, topicNanos, termBytes, mostEntries = 150, 1, 20, 50
+	j, topics := p.Job, float64(p.Job.Model.Topics)
+	root := math.Sqrt(float64(j.Run.Batch))
+	terms := min(float64(p.Train.Columns), 2*choice.Values(p)/float64(max(1, p.TrainRows))*root*math.Sqrt(root))
+	return choice.EpochCost{Nanos: choice.Values(p) * (valueNanos + topics*topicNanos),
+		Bytes: float64(p.PerEpoch) * terms * (termBytes + min(topics, mostEntries))}
+}
+
 // By default a pass has topicRounds rounds. It has fewer if a round would have under leastRoundRows rows, and more if a
 // worker's batch would exceed mostTopicBatchRows. With few workers or a large corpus a batch may be larger, since its
 // network cost grows only with its distinct terms.

@@ -101,7 +101,7 @@ func (r *reference) newCluster(t *testing.T, overrides ...string) *cluster {
 	sample := &scaling.Sample{Rows: r.rows(0, len(r.labels)), Columns: train.Columns, Labels: train.LabelValues(), Raw: true,
 		Power: j.Model.VariancePower(), Quantile: j.Model.Quantile}
 	train.Statistics = scaling.Measure(sample)
-	train.Statistics.Frequent = sample.Frequent()
+	train.Statistics.Frequent = sample.Frequent(sample.Counts())
 	large := *train
 	large.Rows, large.Shards = 1e6, plan.Shards{{Rows: 1e6}}
 	if j, _ = choice.Of(nil, plan.New(j, &large)); !j.FollowsPath() {

@@ -76,7 +76,7 @@ func newFit(t *testing.T, rows *batch.CSR, overrides ...string) *fit {
 	}
 	sample := &scaling.Sample{Rows: rows, Columns: allColumns, Labels: train.LabelValues()}
 	train.Statistics = scaling.Measure(sample)
-	train.Statistics.Frequent = sample.Frequent()
+	train.Statistics.Frequent = sample.Frequent(sample.Counts())
 	j, _ = choice.Of(nil, plan.New(j, train))
 	if !j.FollowsPath() || j.Method().Rounds != rounds {
 		t.Fatalf("the job has the method %+v", j.Method())

@@ -93,7 +93,7 @@ func (r *rareColumns) newCluster(t *testing.T, model string) *cluster {
 	rows, _ := r.Load(t.Context(), 0, nil)
 	sample := &scaling.Sample{Rows: rows, Columns: r.Columns, Labels: train.LabelValues(), Raw: true}
 	train.Statistics = scaling.Measure(sample)
-	train.Statistics.Frequent = sample.Frequent()
+	train.Statistics.Frequent = sample.Frequent(sample.Counts())
 	j, _ = choice.Of(nil, plan.New(j, train))
 	return newCluster(t, plan.New(j, train), r)
 }

@@ -7,6 +7,7 @@ import (
 	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/plan/choice"
 	"parley/method/topic"
 )
 
@@ -38,4 +39,13 @@ func (Hooks) Warnings(r *selfcheck.Result) []param.Warning {
 		return nil
 	}
 	return []param.Warning{param.Warningf("not_converged", "%s", r.NotConverged)}
+}
+
+// EpochCost implements choice.CostEstimator. A pass pulls and pushes a panel with all terms, and the servers orthogonalize
+// it against a basis of about twice the topics.
+func (Hooks) EpochCost(p *plan.Plan, _ int64) choice.EpochCost {
+	const valueNanos, basisNanos = 0.5, 0.3
+	m, terms := &p.Job.Model, float64(p.Train.Columns)
+	panel := float64(m.Panel())
+	return choice.EpochCost{Nanos: panel * (choice.Values(p)*valueNanos + terms*float64(2*m.Topics+3*m.Panel())*basisNanos), Bytes: 2 * 4 * panel * terms}
 }

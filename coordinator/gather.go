@@ -1,0 +1,71 @@
+package coordinator
+
+import (
+	"cmp"
+
+	"parley/internal/param"
+	"parley/internal/plan/choice"
+)
+
+// gather limits the job to one node if its current plan would be slower on several, and lifts that limit otherwise.
+// Limits that the user has set stay. It must be called while the job has no ranges.
+func (p *Placement) gather() {
+	if !p.limits.Gather || p.job.Run.Replicas > 1 || p.bounds != (NodeLimits{}) && !p.bounds.Gathered {
+		return
+	}
+	var nodes choice.Nodes
+	for _, x := range p.members {
+		if x.Trainer && !x.draining {
+			nodes.Trainers++
+			nodes.Cores += cmp.Or(x.Cores, 1)
+		}
+	}
+	was, best := p.bounds, p.bestHost()
+	if best != nil {
+		nodes.BestCores, nodes.BestMemory = cmp.Or(best.Cores, 1), best.MemoryLimit
+	}
+	if p.bounds = (NodeLimits{}); best != nil && nodes.Trainers > 1 && choice.PrefersOneNode(p.hooks, p.data.plan, nodes) {
+		p.bounds = NodeLimits{Servers: 1, Trainers: 1, Gathered: true}
+	}
+	if p.bounds == was {
+		return
+	}
+	p.reserved = reservation{}
+	p.reserve()
+	if p.bounds.Gathered && !p.gatherReported {
+		p.gatherReported = true
+		p.logf("balance", "", "the job trains on 1 of %d nodes, since more would take longer to send its parameters than they save: "+
+			"set run.max_trainers to %[1]d to use all", nodes.Trainers)
+	}
+}
+
+// bestHost returns the node with the most cores, and then the most memory, among those that can run a job alone, or nil.
+func (p *Placement) bestHost() (best *member) {
+	for _, x := range p.members {
+		if x.Trainer && x.Server && !x.draining && (best == nil ||
+			cmp.Or(cmp.Compare(x.Cores, best.Cores), cmp.Compare(x.MemoryLimit, best.MemoryLimit)) > 0) {
+			best = x
+		}
+	}
+	return best
+}
+
+// isPoorHost reports whether a gathered job should avoid a node, because it lacks a role or is clearly smaller than the
+// one for which gather has decided.
+func (p *Placement) isPoorHost(node param.NodeID) bool {
+	const leastShare = 0.75
+	if !p.bounds.Gathered {
+		return false
+	}
+	x, best := p.members.find(node), p.bestHost()
+	return best != nil && (!x.Trainer || !x.Server || x.Cores < leastShare*best.Cores ||
+		float64(x.MemoryLimit) < leastShare*float64(best.MemoryLimit))
+}
+
+// ungathered returns the limits that the user has set.
+func (b NodeLimits) ungathered() NodeLimits {
+	if b.Gathered {
+		return NodeLimits{}
+	}
+	return b
+}

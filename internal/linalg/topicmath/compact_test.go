@@ -1,0 +1,76 @@
+package topicmath
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+func TestCompactRowsKeepTheCounts(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	for _, topics := range []int{1, 2, 7, 8, 9, 63, 64, 65, 100, 256, 257, 1000, MaxTopics} {
+		var encoded []byte
+		var want [][]float32
+		for i := range 60 {
+			entries := []int{0, 1, topics, rng.IntN(topics + 1), rng.IntN(topics/8 + 2)}[i%5]
+			dense, unit := make([]float32, topics), math.Exp(40*rng.Float64()-15)
+			for _, k := range rng.Perm(topics)[:min(entries, topics)] {
+				dense[k] = float32(unit * math.Exp(20*rng.Float64()))
+			}
+			var rows SparseRows
+			rows.AppendDense(slices.Clone(dense), Rounding{Scale: 1})
+			encoded, want = AppendCompact(encoded, rows.Next(), topics), append(want, dense)
+		}
+		var bias, counts float64
+		for _, dense := range want {
+			row, rest, ok := CutCompact(encoded, topics)
+			got := slices.Repeat([]float32{-1}, topics)
+			if encoded = rest; !ok || !row.Expand(got) {
+				t.Fatalf("%d topics: a row is rejected", topics)
+			}
+			portable, was := make([]float32, topics), scatters
+			scatters = false
+			row.Expand(portable)
+			if scatters = was; !slices.Equal(got, portable) {
+				t.Fatalf("%d topics: %v, but portably %v", topics, got, portable)
+			}
+			for k, n := range dense {
+				if math.Abs(float64(got[k]-n)) > 0.063*float64(n) {
+					t.Fatalf("%d topics: the count %v of topic %d has become %v", topics, n, k, got[k])
+				} else if n > 0 {
+					bias, counts = bias+float64(got[k]/n-1), counts+1
+				}
+			}
+		}
+		if len(encoded) > 0 || math.Abs(bias/counts) > 0.002+0.1/math.Sqrt(counts) {
+			t.Errorf("%d topics: %d bytes are left, and the mean error is %v", topics, len(encoded), bias/counts)
+		}
+	}
+}
+
+func TestTinyCountsStayTinyAndPositive(t *testing.T) {
+	var rows SparseRows
+	rows.AppendDense([]float32{1e-8, 0, 1e6}, Rounding{Scale: 1})
+	got := make([]float32, 3)
+	if !CompactRow(AppendCompact(nil, rows.Next(), 3)).Expand(got) || !(got[0] > 0 && got[0] < 1e-3) || got[1] != 0 {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestMalformedCompactRows(t *testing.T) {
+	const topics = 20 // a bitmap has 3 bytes
+	for name, row := range map[string][]byte{
+		"no head":           {1, 0},
+		"too many entries":  append([]byte{21, 0, 127}, make([]byte, 24)...),
+		"truncated":         {2, 0, 127, 1, 2, 248},
+		"a topic beyond":    {1, 0, 127, 20, 248},
+		"too many bits":     {3, 0, 127, 15, 0, 0, 248, 248, 248},
+		"too few bits":      {3, 0, 127, 3, 0, 0, 248, 248, 248},
+		"a bit of topic 20": {3, 0, 127, 3, 0, 16, 248, 248, 248},
+	} {
+		if r, _, ok := CutCompact(row, topics); ok && r.Expand(make([]float32, topics)) {
+			t.Errorf("%s: %v is accepted", name, row)
+		}
+	}
+}

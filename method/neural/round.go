@@ -1,0 +1,47 @@
+package neural
+
+import (
+	"fmt"
+	"math"
+
+	"parley/internal/job"
+	"parley/internal/job/kind"
+	"parley/internal/plan"
+	"parley/internal/plan/choice"
+)
+
+const (
+	// An epoch keeps at least leastRounds rounds, below which it would learn less than with small batches.
+	leastRounds = 240
+	// A batch grows to at most mostGrowth times the kind's default. Computing then takes longer than sending.
+	mostGrowth = 16
+)
+
+// Defaults gives a network on large data larger batches, unless the job says anything about its rounds. Every round sends
+// the dense layers, so with the usual small batches a cluster would spend most of its time on sending them.
+func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
+	batch := min(mostGrowth*j.Run.Batch, int(p.TrainRows/int64(leastRounds*j.Run.Workers)))
+	if !p.Job.AutoRounds || j.Search != nil || p.TrainRows <= kind.FewNetworkRows || batch <= j.Run.Batch {
+		return choice.Linear(j, p)
+	}
+	// With k times the batch, Adam follows the same path at √k times the rate (Malladi et al., NeurIPS 2022). The cooldown
+	// removes the noise of the larger last steps.
+	j.Optimizer.Rate *= math.Round(10*math.Sqrt(float64(batch)/float64(j.Run.Batch))) / 10
+	j.Run.Batch, j.Optimizer.Schedule = batch, "cooldown"
+	all := []choice.Decision{
+		choice.Decide("run.batch", batch, fmt.Sprintf("rounds of %d rows suit %d training rows", batch*j.Run.Workers, p.TrainRows)),
+		choice.Decide("optimizer.rate", j.Optimizer.Rate, "it grows with the square root of the batch size"),
+		choice.Decide("optimizer.schedule", "cooldown", "a learning rate that decays to 0 removes the noise of the last batches"),
+	}
+	return j, append(all, halveTraffic(j)...)
+}
+
+// halveTraffic has the embeddings of a classifier sent as bf16. Their traffic grows with the rows, whatever the batch size.
+// The servers keep float32, and the rounding is far below the noise of class labels. A regression may have less noise.
+func halveTraffic(j *job.Job) []choice.Decision {
+	if j.Model.Dim == 0 || !j.Model.RowLoss().Labels.AreClasses() {
+		return nil
+	}
+	j.Run.Wire = "bf16"
+	return []choice.Decision{choice.Decide("run.wire", j.Run.Wire, "it halves the traffic of the embeddings")}
+}
