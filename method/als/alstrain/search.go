@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/plan"
 	"parley/method/als"
@@ -27,11 +28,15 @@ func (p point) plus(q point) point {
 
 var confidences = []string{als.Log, als.Binary, als.Linear}
 
-// These are the moves of the pattern search. The second move of a pair is tried only if the first does not help.
+// axis has two opposite moves of the pattern search.
+type axis [2]point
+
 var (
-	l2Moves  = [][2]point{{{l2: 2}, {l2: -2}}, {{l2: 1}, {l2: -1}}}
-	allMoves = [][2]point{l2Moves[0], {{alpha: 2}, {alpha: -2}}, {{confidence: 1}, {confidence: 2}}, l2Moves[1],
-		{{alpha: 1, l2: -1}, {alpha: -1, l2: 1}}, {{rank: -1}, {rank: -2, l2: -4}}}
+	l2Axis, fineL2Axis = axis{{l2: 2}, {l2: -2}}, axis{{l2: 1}, {l2: -1}}
+	alphaAxis          = axis{{alpha: 2}, {alpha: -2}}
+	ridgeAxis          = axis{{alpha: 1, l2: -1}, {alpha: -1, l2: 1}}
+	confidenceAxis     = axis{{confidence: 1}, {confidence: 2}}
+	lowerRanks = axis{{rank: -1}, {rank: -2, l2: -4}} // a low rank regularizes as a penalty does
 )
 
 const (
@@ -70,8 +75,7 @@ type search struct {
 	// so this is the scale at which it suppresses noise.
 	noise float64
 
-	// resultOf runs a trial on the current sample, or finds its result in another way.
-	resultOf func(x *search, t trial) (*metric.Ranking, error)
+	resultsOf trialRunner
 
 	best   point
 	trials map[settings]*metric.Ranking // the results on the current sample, so that no trial is repeated
@@ -79,6 +83,10 @@ type search struct {
 	count  int                          // the number of trials, on all samples
 	err    error
 }
+
+// trialRunner runs trials that do not depend on each other, or finds their results in another way. With an error it
+// returns those of the trials before the one that has failed.
+type trialRunner func(x *search, trials []trial) ([]*metric.Ranking, error)
 
 // trial identifies one fit of a search.
 type trial struct {
@@ -135,57 +143,117 @@ func rounded(x float64) float64 {
 	return x
 }
 
-// score returns the summed NDCG of a point, or 0 after an error.
-func (x *search) score(p point) float64 {
-	o := x.at(p)
-	if x.trials[o] == nil && x.err == nil {
-		scaled := o
+// poll runs one step of the search: the trials of a center and of its moves that have not run yet. It returns these points.
+func (x *search) poll(center point, axes ...axis) []point {
+	points := []point{center}
+	for _, a := range axes {
+		points = append(points, center.plus(a[0]), center.plus(a[1]))
+	}
+	var fresh []settings
+	for _, p := range points {
+		if o := x.at(p); x.trials[o] == nil && !slices.Contains(fresh, o) {
+			fresh = append(fresh, o)
+		}
+	}
+	if len(fresh) == 0 || x.err != nil {
+		return points
+	}
+	var results []*metric.Ranking
+	results, x.err = x.resultsOf(x, buffer.Map(fresh, func(o settings) trial {
 		// The job's l2 is meant for all users, so scale it to the sample by the default power of choose.
 		if x.given.L2 > 0 {
-			scaled.L2 /= math.Sqrt(math.Sqrt(float64(x.every)))
+			o.L2 /= math.Sqrt(math.Sqrt(float64(x.every)))
 		}
-		x.trials[o], x.err = x.resultOf(x, trial{x.every, scaled})
-		x.count, x.spent = x.count+1, x.spent+max(originRank, o.Rank)
+		return trial{x.every, o}
+	}))
+	for i, result := range results {
+		x.trials[fresh[i]] = result
+		x.count, x.spent = x.count+1, x.spent+max(originRank, fresh[i].Rank)
 	}
-	if x.err != nil {
-		return 0
-	}
-	return x.trials[o].Model.NDCG
+	return points
 }
 
-// try applies a move to the best point if that raises the NDCG by more than the fraction gain, and reports whether it
-// did.
-func (x *search) try(move point, gain float64) bool {
-	better := x.score(x.best.plus(move)) > (1+gain)*x.score(x.best)
-	if better {
-		x.best = x.best.plus(move)
+// score returns the summed NDCG of a point, or 0 if its trial has not run or has too few users to tell.
+func (x *search) score(p point) float64 {
+	if result := x.trials[x.at(p)]; result != nil && result.Users >= leastCases {
+		return result.Model.NDCG
 	}
-	return better
+	return 0
 }
 
-// climb repeats a move as long as it improves the NDCG, and reports whether it moved at all.
-func (x *search) climb(move point) (moved bool) {
-	for x.spent < rankBudget && x.try(move, leastGain) {
-		moved = true
+// bestOf returns the point with the highest score if that exceeds the score of than by more than the fraction gain, and
+// otherwise than.
+func (x *search) bestOf(than point, gain float64, points ...point) point {
+	best, least := than, (1+gain)*x.score(than)
+	for _, p := range points {
+		if score := x.score(p); score > least {
+			best, least = p, score
+		}
 	}
-	return moved
+	return best
 }
 
-// optimize continues the search on a sample. It tries all moves until none helps, then doubles the rank if that helps,
-// and repeats. Most trials thus run at a low rank, where they are cheap.
-func (x *search) optimize(s *sample, moves [][2]point) {
-	x.sample, x.trials, x.spent = s, map[settings]*metric.Ranking{}, 0
-	x.score(x.best)
-	for more := x.err == nil && x.trials[x.at(x.best)].Users >= leastCases; more; {
-		for i, idle := 0, 0; idle < len(moves); i++ {
-			idle++
-			if pair := moves[i%len(moves)]; x.climb(pair[0]) || x.climb(pair[1]) {
-				idle = 1
+// climb moves along some axes until no move improves the NDCG. Each step tries all moves of a center. The next center
+// combines the moves that have helped, so the axes do not wait for each other. If that was a bad guess, the search returns to
+// the best point. The moves of once are tried only in the first step.
+func (x *search) climb(once []axis, axes ...axis) {
+	for center := x.best; x.spent < rankBudget; once = nil {
+		before, all := x.best, slices.Concat(axes, once)
+		if x.best = x.bestOf(before, leastGain, x.poll(center, all...)...); x.best == before {
+			if center == before {
+				return
+			}
+			center = before
+			continue
+		}
+		next := center
+		for _, a := range all {
+			switch x.bestOf(center, leastGain, center.plus(a[0]), center.plus(a[1])) {
+			case center:
+			case center.plus(a[0]):
+				next = next.plus(a[0])
+			default:
+				next = next.plus(a[1])
 			}
 		}
-		more = x.at(x.best.plus(point{rank: 1})) != x.at(x.best) &&
-			(x.try(point{rank: 1}, leastRankGain) || x.try(point{rank: 1, l2: 1}, leastRankGain))
+		center = next
 	}
+}
+
+// refine tries the moves of some axes and twice the rank in one step, and follows the axis that has helped most. It repeats
+// that for as long as the rank changes. Most trials thus run at a low rank, where they are cheap.
+func (x *search) refine(axes ...axis) {
+	for {
+		if x.spent >= rankBudget {
+			axes = nil
+		}
+		// A higher rank may need a stronger penalty, the more so the further the current one has fallen below the origin.
+		center, higher := x.best, axis{{rank: 1}, {rank: 1, l2: max(1, -x.best.l2/2)}}
+		if x.at(center.plus(higher[0])) == x.at(center) { // the rank is given, or at its limit
+			higher = axis{}
+		}
+		near := x.poll(center, append(slices.Clip(axes), higher)...)[:1+2*len(axes)]
+		if x.best = x.bestOf(center, leastRankGain, center.plus(higher[0]), center.plus(higher[1])); x.best != center {
+			continue
+		}
+		if x.best = x.bestOf(center, leastGain, near...); x.best == center {
+			return
+		}
+		if x.best.rank == center.rank {
+			x.climb(nil, axes[(slices.Index(near, x.best)-1)/2])
+			return
+		}
+		x.climb(nil, l2Axis, alphaAxis)
+	}
+}
+
+// use continues the search on a sample.
+func (x *search) use(s *sample) { x.sample, x.trials, x.spent = s, map[settings]*metric.Ranking{}, 0 }
+
+// optimize searches all settings on the current sample.
+func (x *search) optimize() {
+	x.climb([]axis{confidenceAxis}, l2Axis, alphaAxis)
+	x.refine(fineL2Axis, ridgeAxis, confidenceAxis, lowerRanks)
 }
 
 // choose searches all settings on a thinned sample, and then refines l2 and the rank on the whole sample.
@@ -194,18 +262,20 @@ func (x *search) optimize(s *sample, moves [][2]point) {
 // effective rank, and 0 where the rank itself does. Comparing the two samples estimates it; with only one sample it is
 // taken as 0.25. l2 is then extrapolated to all users.
 //
-// choose works on a copy of the search, which can therefore be repeated. It gets the results of trials from resultOf.
-func (x search) choose(resultOf func(*search, trial) (*metric.Ranking, error)) (*outcome, error) {
+// choose works on a copy of the search, which can therefore be repeated. It gets the results of trials from resultsOf.
+func (x search) choose(resultsOf trialRunner) (*outcome, error) {
 	thin, s, power := x.sample, x.whole, 0.25
-	x.resultOf = resultOf
-	x.optimize(thin, allMoves)
+	x.resultsOf = resultsOf
+	x.use(thin)
+	x.optimize()
 	if x.err == errCut {
 		s = thin
 	}
 	if thin != s {
 		before, doublings := x.best.l2, linalg.Log(float64(thin.every/s.every))/math.Ln2
 		x.best.l2 += int(doublings)
-		x.optimize(s, l2Moves)
+		x.use(s)
+		x.refine(l2Axis, fineL2Axis)
 		power = max(0, min(0.5, float64(x.best.l2-before)/4/doublings))
 	}
 	if x.err != nil && x.err != errCut {

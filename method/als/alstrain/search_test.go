@@ -73,9 +73,22 @@ func TestTrialRanksTheHeldOutPairs(t *testing.T) {
 	}
 }
 
-// runTrials returns a search.resultOf that runs each trial.
-func runTrials(t *testing.T) func(*search, trial) (*metric.Ranking, error) {
-	return func(x *search, next trial) (*metric.Ranking, error) { return x.validate(t.Context(), next.Settings) }
+// inTurn returns a trialRunner that runs one trial after the other.
+func inTurn(run func(*sample, settings) (*metric.Ranking, error)) trialRunner {
+	return func(x *search, trials []trial) (results []*metric.Ranking, err error) {
+		for _, next := range trials {
+			result, err := run(x.sample, next.Settings)
+			if err != nil {
+				return results, err
+			}
+			results = append(results, result)
+		}
+		return results, nil
+	}
+}
+
+func runTrials(t *testing.T) trialRunner {
+	return inTurn(func(s *sample, o settings) (*metric.Ranking, error) { return s.validate(t.Context(), o) })
 }
 
 // gridSearch returns the search of a log of 400 users and 100 items, with 1,600 pairs whose weights are 1 and 3.
@@ -111,12 +124,12 @@ func TestGridOfTheSearch(t *testing.T) {
 func TestMovesNeedAGain(t *testing.T) {
 	x := gridSearch(settings{})
 	x.trials = map[settings]*metric.Ranking{}
-	for l2, ndcg := range []float64{100, 110, 110.2, 110.25, 200} {
-		trial := new(metric.Ranking)
+	for l2, ndcg := range []float64{90, 100, 110, 110.2, 110.25, 200} {
+		trial := &metric.Ranking{Users: leastCases}
 		trial.Model.NDCG = ndcg
-		x.trials[x.at(point{l2: l2})] = trial
+		x.trials[x.at(point{l2: l2 - 1})] = trial
 	}
-	if moved := x.climb(point{l2: 1}); !moved || x.best != (point{l2: 2}) {
+	if x.climb(nil, fineL2Axis); x.best != (point{l2: 2}) {
 		t.Errorf("the search climbs to %+v", x.best)
 	}
 }
@@ -156,8 +169,9 @@ func TestSearchEndsAtALocalOptimum(t *testing.T) {
 	s := sampleOf(t, newEventLog(6, 100, 60, 1200))
 	s.folds = s.folds[:1]
 	x := newSearch(s, settings{Epochs: 4})
-	x.resultOf = runTrials(t)
-	x.optimize(s, allMoves)
+	x.resultsOf = runTrials(t)
+	x.use(s)
+	x.optimize()
 	check(t, x.err)
 	best := x.score(x.best)
 	if origin := x.score(point{}); best < 1.03*origin {
@@ -167,6 +181,7 @@ func TestSearchEndsAtALocalOptimum(t *testing.T) {
 		t.Error("the search has not tried twice the best rank")
 	}
 	for _, move := range []point{{l2: 1}, {l2: -1}, {l2: 2}, {l2: -2}, {alpha: 2}, {alpha: -2}, {confidence: 1}, {confidence: 2}, {rank: -1}} {
+		x.poll(x.best.plus(move))
 		if score := x.score(x.best.plus(move)); score > 1.001*best {
 			t.Errorf("the move %+v raises the score from %g to %g", move, best, score)
 		}

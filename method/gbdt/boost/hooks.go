@@ -159,7 +159,7 @@ func (Hooks) MostRanges(p *plan.Plan) int {
 // EpochCost implements choice.CostEstimator. A tree has a histogram for each leaf, and a row counts in about three of them,
 // since only the smaller child of a split gets its own.
 func (Hooks) EpochCost(p *plan.Plan, senderRows int64) choice.EpochCost {
-	const perRow, valueNanos, binNanos, binBytes = 3, 1, 10, 6
+	const perRow, valueNanos, binNanos, binBytes = 3, 2, 10, 6
 	s := setupOf(p.Train)
 	if s == nil {
 		return choice.EpochCost{}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"math"
 	"math/rand/v2"
-	"slices"
 	"testing"
 
 	"parley/internal/numeric/metric"
@@ -57,21 +56,21 @@ func twoSampleSearch() *search {
 // sequentially returns the outcome of a search that runs one trial after the other, and those trials.
 func sequentially(t *testing.T, x *search, run trialFunc) ([]byte, map[trial]bool) {
 	trials := map[trial]bool{}
-	found, err := x.choose(func(x *search, next trial) (*metric.Ranking, error) {
-		trials[next] = true
-		return run(x.sample, next.Settings)
-	})
+	found, err := x.choose(inTurn(func(s *sample, o settings) (*metric.Ranking, error) {
+		trials[trial{s.every, o}] = true
+		return run(s, o)
+	}))
 	check(t, err)
 	encoded, err := json.Marshal(found)
 	check(t, err)
 	return encoded, trials
 }
 
-func TestLookaheadChoosesTheSameInFewerRounds(t *testing.T) {
-	for seed := range uint64(3) {
+func TestTrainersChooseTheSameInFewerRounds(t *testing.T) {
+	for seed := range uint64(20) {
 		x, run := twoSampleSearch(), landscape(seed)
 		want, trials := sequentially(t, x, run)
-		for units, leastSpeedup := range map[int]float64{1: 0, 2: 1.3, 8: 2.2} {
+		for units, leastSpeedup := range map[int]float64{1: 0, 2: 1.5, 8: 3} {
 			got, rounds, err := tuneInRounds(x, units, run)
 			check(t, err)
 			if !bytes.Equal(got, want) {
@@ -84,54 +83,22 @@ func TestLookaheadChoosesTheSameInFewerRounds(t *testing.T) {
 	}
 }
 
-// A round is as long as its slowest trial, so the trials that are most likely are not always the best ones to run.
-func TestRoundsWeighTheCostOfTrials(t *testing.T) {
-	for name, c := range map[string]struct {
-		ranks, asked []int // of the likely trials, of which the first is needed
-		want         []int
-	}{
-		"a slow trial would hold up the others": {[]int{32, 256, 32, 32}, []int{100, 90, 20, 60}, []int{0, 3, 2}},
-		"slow trials are worth the wait":        {[]int{32, 32, 64, 64}, []int{100, 10, 80, 90}, []int{0, 3, 2}},
-		"the needed trial is slow anyway":       {[]int{256, 32, 32, 256}, []int{100, 60, 90, 20}, []int{0, 3, 2}},
-	} {
-		var likely, want []trial
-		asked := map[trial]int{}
-		for i, rank := range c.ranks {
-			likely = append(likely, trial{1, settings{Rank: rank, Seed: uint64(i)}})
-			asked[likely[i]] = c.asked[i]
-		}
-		for _, i := range c.want {
-			want = append(want, likely[i])
-		}
-		if got := gridSearch(settings{}).roundOf(likely, asked, 3); !slices.Equal(got, want) {
-			t.Errorf("%s: got %v, want %v", name, got, want)
-		}
-	}
-}
-
-func TestOnlyNeededTrialsFailTheSearch(t *testing.T) {
-	x, run, broken := twoSampleSearch(), landscape(1), errors.New("broken")
-	want, needed := sequentially(t, x, run)
-	failures := 0
-	failing := func(fails func(trial) bool) trialFunc {
-		return func(s *sample, o settings) (*metric.Ranking, error) {
-			if fails(trial{s.every, o}) {
-				failures++
+func TestFailedTrialFailsTheSearch(t *testing.T) {
+	run, broken := landscape(1), errors.New("broken")
+	for _, units := range []int{1, 3} {
+		_, _, err := tuneInRounds(twoSampleSearch(), units, func(s *sample, o settings) (*metric.Ranking, error) {
+			if s.every == 1 {
 				return nil, broken
 			}
 			return run(s, o)
+		})
+		if !errors.Is(err, broken) {
+			t.Errorf("%d units: got %v", units, err)
 		}
-	}
-	got, _, err := tuneInRounds(x, 3, failing(func(next trial) bool { return !needed[next] }))
-	if err != nil || !bytes.Equal(got, want) || failures == 0 {
-		t.Errorf("after %d failures of other trials, got %s and %v, want %s", failures, got, err, want)
-	}
-	if _, _, err := tuneInRounds(x, 3, failing(func(next trial) bool { return next.Every == 1 })); !errors.Is(err, broken) {
-		t.Errorf("got %v for a trial that is needed", err)
 	}
 }
 
-// TestCutRepeatsTheEndOfTime: whichever trials several trainers have run ahead, the cut that they report gives a single
+// TestCutRepeatsTheEndOfTime: whichever trials of a step several trainers have run, the cut that they report gives a single
 // trainer the same outcome.
 func TestCutRepeatsTheEndOfTime(t *testing.T) {
 	x, run := twoSampleSearch(), landscape(1)

@@ -1,0 +1,101 @@
+package alstrain
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"parley/internal/numeric/metric"
+	"parley/internal/plan"
+)
+
+// The trials of a step of the search do not depend on each other, so in a round of tuning each trainer runs one of them.
+// Every round replays the search from its start, with the results so far. The search thus sees the same results in the same
+// order on any number of trainers.
+
+// trialResult is a plan.SampleStatistics.Trial.
+type trialResult struct {
+	Trial   trial
+	Ranking *metric.Ranking
+}
+
+// results are those of the trials that have run.
+type results map[trial]*metric.Ranking
+
+// errUnknown ends a replay of the search, at a trial that has not run.
+var errUnknown = errors.New("the trial has not run")
+
+// errCut ends the search for good, with its best point so far.
+var errCut = errors.New("the search is cut short")
+
+// runUnit is the plan.TuningFunc of a search.
+func (x *search) runUnit(ctx context.Context, round plan.TuningRound, unit int) (plan.SampleStatistics, error) {
+	return x.runUnitWith(round, unit, func(s *sample, o settings) (*metric.Ranking, error) { return s.validate(ctx, o) })
+}
+
+// runUnitWith is runUnit with the function that runs a trial.
+func (x *search) runUnitWith(round plan.TuningRound, unit int, run func(*sample, settings) (*metric.Ranking, error)) (found plan.SampleStatistics, err error) {
+	known := results{}
+	for _, encoded := range round.Trials {
+		var r trialResult
+		if err := json.Unmarshal(encoded, &r); err != nil {
+			return found, fmt.Errorf("the result of a trial: %w", err)
+		}
+		known[r.Trial] = r.Ranking
+	}
+	var missing []trial // of the step at which the replay has ended
+	chosen, err := x.choose(func(replay *search, step []trial) (rankings []*metric.Ranking, err error) {
+		for i, t := range step {
+			ranking := known[t]
+			if number := replay.count + i + 1; number == round.Cut || round.Last && ranking == nil {
+				if len(missing) > 0 {
+					break
+				}
+				found.CutTrial = number
+				return rankings, errCut
+			}
+			if ranking == nil && round.Units == 1 && !round.Timed {
+				if ranking, err = run(x.sampleOf(t), t.Settings); err != nil {
+					return nil, err
+				}
+			}
+			if rankings = append(rankings, ranking); ranking == nil {
+				missing = append(missing, t)
+			}
+		}
+		if len(missing) > 0 {
+			return nil, errUnknown
+		}
+		return rankings, nil
+	})
+	if err == nil {
+		found.Prepared, err = json.Marshal(chosen)
+	}
+	if !errors.Is(err, errUnknown) {
+		return found, err
+	}
+
+	found.Unfinished = true
+	if round.Units > 1 { // a round is as long as its slowest trial, so the slow ones go together
+		slices.SortStableFunc(missing, func(a, b trial) int { return cmp.Compare(b.Settings.Rank, a.Settings.Rank) })
+	}
+	if unit >= len(missing) {
+		return found, nil
+	}
+	ranking, err := run(x.sampleOf(missing[unit]), missing[unit].Settings)
+	if err == nil {
+		found.Trial, err = json.Marshal(trialResult{missing[unit], ranking})
+	}
+	return found, err
+}
+
+// sampleOf returns the sample that a trial runs on. The search must be at its start.
+func (x *search) sampleOf(t trial) *sample {
+	if t.Every == x.whole.every {
+		return x.whole
+	}
+	return x.sample
+}
