@@ -14,8 +14,8 @@ import (
 // worker that moves is fenced on every server before its new trainer hears of it, so
 // nobody acts on an assignment it no longer holds.
 func (c *workerSet) place(trainers []param.NodeID) {
-	by := placer{job: c.id, others: c.otherWorkers, capacity: c.members.capacityOf, teams: c.job.Method().FullBatch(),
-		teamCost: c.teamCost}
+	by := placer{job: c.id, others: c.otherWorkers, capacity: c.members.capacityOf,
+		teams: c.job.Method().FullBatch() || c.job.Run.Consecutive, teamCost: c.teamCost}
 	homes := c.homes()
 	var fenced []*worker
 	for i, node := range by.place(trainers, homes) {

@@ -106,7 +106,7 @@ func (l *Listing) partsOf(p *fileLocation, wanted int, exceedsShare bool) (parts
 // Each part then reads the headers of the pages before it, which in a remote file would take a request each. Vectors
 // cannot be skipped at all. And under older rules, the hash of a long integer depends on the rows that are read with it.
 func (l *Listing) dividesRowGroups(p *fileLocation, c *columnar.File, parts int) bool {
-	if p.object != nil || !l.source.InOrder || !l.rules().Has(compat.BinaryNumbers) {
+	if p.object != nil || !l.source.InOrder && !l.source.ByRuns || !l.rules().Has(compat.BinaryNumbers) {
 		return false
 	}
 	hasVectors := slices.ContainsFunc(c.Schema().Fields, func(f columnar.Field) bool { return f.List.HasNumbers() })

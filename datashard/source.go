@@ -43,6 +43,8 @@ type Source struct {
 	ReadOnce, ShortRuns bool
 	// InOrder says that training will probably read long runs of rows, as full-batch methods do, and not single shards.
 	InOrder bool `json:"-"`
+	// ByRuns says that each trainer will probably train on a run of consecutive rows, though not in their order.
+	ByRuns bool `json:"-"`
 	// Fitted, if not nil, has a trained model's preprocessing, which is applied instead of fitting Spec.
 	Fitted *FittedInput
 	// LineColumn names the only column of the format text. It is "text" by default.

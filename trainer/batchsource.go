@@ -91,6 +91,13 @@ func (f *batchSource) eachWindow(step int64, each func(n int, from, to int64) er
 	}
 	size := int64(f.plan.Job.Run.Batch)
 	from, to := step*size, (step+1)*size
+	if f.plan.Job.Run.Consecutive { // every round must have rows of all workers, since they differ if the data is sorted
+		rows, steps := int64(0), int64(f.plan.PerEpoch)
+		for _, window := range f.windows {
+			rows += window.Rows
+		}
+		from, to = step*rows/steps, (step+1)*rows/steps
+	}
 	for n, window := range f.windows {
 		if to <= 0 {
 			return nil

@@ -106,6 +106,28 @@ func TestFeed(t *testing.T) {
 	}
 }
 
+// With consecutive shards each worker has other rows if the data is sorted, so every round needs its share of each.
+func TestConsecutiveBatchesLastTheEpoch(t *testing.T) {
+	j := *planOf(t, 70_001, "run.batch=100", "run.workers=3", "data.holdout=0.1").Job
+	j.Run.Consecutive = true
+	p := planOf(t, 70_001).For(&j)
+	for w := range param.Worker(3) {
+		rows, f := reference(p, 0, w), newBatchSource(p, syntheticShards{plan: p}, w)
+		share := len(rows) / int(p.PerEpoch)
+		for round := range p.PerEpoch {
+			b, err := built(t.Context(), f, round)
+			if err != nil || b.Rows() < share || b.Rows() > min(share+1, j.Run.Batch, len(rows)) {
+				t.Fatalf("worker %d has %d rows in round %d, want about %d: %v", w, b.Rows(), round, share, err)
+			}
+			checkBlock(t, p, b, rows[:b.Rows()])
+			rows = rows[b.Rows():]
+		}
+		if len(rows) > 0 {
+			t.Errorf("worker %d has %d rows left", w, len(rows))
+		}
+	}
+}
+
 // TestFeedAnywhere: what a round's batch is does not depend on the rounds that
 // were asked for before, so a worker may be started anywhere.
 func TestFeedAnywhere(t *testing.T) {

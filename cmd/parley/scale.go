@@ -25,8 +25,9 @@ nor rolls back, and the final model is the same. The nodes that already hold the
 the job keep it, and take over the ranges and workers of the others.
 
 A job starts on all nodes of the cluster, up to run.max_servers and run.max_trainers, and also uses
-nodes that join later. A value above the number of nodes means all nodes. A flag that is omitted or
-0 leaves its limit unchanged.
+nodes that join later. Without these keys, a small job that is faster on one node takes only that,
+until it is scaled. A value above the number of nodes means all nodes. A flag that is omitted or 0
+leaves its limit unchanged.
 
 Exit codes: 0 success; 2 usage error, or the job is unknown or has ended; 3 cluster unreachable.`,
 		Example: `  parley job scale a9a-3f07c2 --servers 1 --trainers 4 --cluster 127.0.0.1:7700

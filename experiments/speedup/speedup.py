@@ -99,6 +99,7 @@ def compare_with_spark(options: Options) -> None:
         job, output = workload.arguments(path, Path(directory)), Path(directory, "out")
         if options.kind == "lsi":
             job += [f"model.topics={options.topics}", f"data.text.max_terms={options.terms}"]
+            job += ["data.text.min_df=2", "data.text.max_df=0.5"]  # as in mllib.lsi
         outcome = train_on_rack(options, job, output)
         if options.kind == "lsi":
             values = [topic["singular_value"] for topic in outcome.report["topics"]]
@@ -154,7 +155,7 @@ def parse_options() -> Options:
     spark.add_argument("--iterations", type=int, default=30, help="logistic: Spark's maxIter")
     spark.add_argument("--topics", type=int, default=100, help="lsi: the singular values, for both")
     spark.add_argument("--terms", type=int, default=100_000, help="lsi: the most terms, for both")
-    spark.add_argument("--tolerance", type=float, default=1e-6, help="lsi: that of Spark's ARPACK")
+    spark.add_argument("--tolerance", type=float, default=1e-3, help="lsi: that of Spark's ARPACK")
     for command in measured, rival, spark:
         add = command.add_argument
         add("--parley", type=program, default="parley", help="the binary")

@@ -64,6 +64,8 @@ type ResolvedRun struct {
 	Validation *TrialFold `json:"validation,omitempty" jsonschema:"-"`
 	// Rounds replaces kind.Method.Rounds, for a method whose rounds follow from the job and the data.
 	Rounds int `json:"rounds,omitempty" jsonschema:"-"`
+	// Consecutive says that each worker of a mini-batch method gets a run of consecutive shards instead of random ones.
+	Consecutive bool `json:"consecutive,omitempty" jsonschema:"-"`
 	// Solver configures newton.
 	Solver *param.NewtonSettings `json:"solver,omitempty" jsonschema:"-"`
 	// Rules is the version of the training rules that the job began with: see RunRules.
@@ -122,7 +124,7 @@ func isDerived(path string, value *yamlNode) bool {
 		return value.shape == mapping
 	}
 	return slices.Contains([]string{"auto_workers", "auto_ranges", "auto_rounds", "auto_topics", "data.text.limits_from", "data.text.auto_limits",
-		"data.text.min_terms", "run.rules", "model.raw_penalty", "optimizer.damping", "ignored_keys", "fixed_interval"}, path)
+		"data.text.min_terms", "run.rules", "run.consecutive", "model.raw_penalty", "optimizer.damping", "ignored_keys", "fixed_interval"}, path)
 }
 
 // ignoredKeys returns the keys of d.derived whose values differ from those in the canonical JSON of the job.

@@ -49,7 +49,12 @@ func (p *Plan) For(j *job.Job) *Plan {
 
 func newPlan(j *job.Job, train *Manifest, data *dataHash, kept []int64) *Plan {
 	p := &Plan{Job: j, Train: train, data: data, kept: kept, Layers: LayersFor(j, train)}
-	p.firstPermutation = sync.OnceValue(func() []param.ShardID { return p.permutation(0) })
+	p.firstPermutation = sync.OnceValue(func() []param.ShardID {
+		if j.Run.Consecutive {
+			return p.consecutiveOrder()
+		}
+		return p.permutation(0)
+	})
 	m := &j.Model
 	p.Layout = m.Layout(train.Columns, max(1, len(train.Labels)), p.Layers)
 	p.Width = p.Layout.Width
@@ -171,6 +176,40 @@ func (p *Plan) shardsOf(epoch int, w param.Worker) (own []param.ShardID) {
 		g.shuffle(len(own), func(i, j int) { own[i], own[j] = own[j], own[i] })
 	}
 	return own
+}
+
+// consecutiveOrder returns an order of the shards in which taking turns gives each worker a consecutive run of them, in
+// random order.
+func (p *Plan) consecutiveOrder() []param.ShardID {
+	order, workers := make([]param.ShardID, len(p.Train.Shards)), p.Job.Run.Workers
+	for w := range workers {
+		first, end := p.consecutiveRun(w)
+		own := buffer.Sequence[int](end - first)
+		g := newGenerator(p.Job.Run.Seed, forShards, 0, uint64(w))
+		g.shuffle(len(own), func(i, j int) { own[i], own[j] = own[j], own[i] })
+		for turn, i := range own {
+			order[turn*workers+w] = param.ShardID(first + i)
+		}
+	}
+	return order
+}
+
+// consecutiveRun returns the bounds of a worker's shards under job.ResolvedRun.Consecutive.
+func (p *Plan) consecutiveRun(w int) (first, end int) {
+	each, more := len(p.kept)/p.Job.Run.Workers, len(p.kept)%p.Job.Run.Workers
+	return w*each + min(w, more), (w+1)*each + min(w+1, more)
+}
+
+// HasEvenRuns reports whether consecutive runs of shards would give all workers nearly the same number of training rows.
+// They would not if the latest rows are held out, for example.
+func (p *Plan) HasEvenRuns() bool {
+	const leastShare = 0.9
+	rows := make([]int64, p.Job.Run.Workers)
+	for w := range rows {
+		first, end := p.consecutiveRun(w)
+		rows[w] = linalg.Sum(p.kept[first:end])
+	}
+	return float64(slices.Min(rows)) >= leastShare*float64(slices.Max(rows))
 }
 
 func (p *Plan) permutation(epoch int) []param.ShardID {

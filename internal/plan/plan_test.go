@@ -337,3 +337,33 @@ func TestFitUnitsHaveEachShardOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestConsecutiveShards(t *testing.T) {
+	for _, workers := range []int{1, 4, 7, 64} {
+		j := newJob(workers, 256, 0.2)
+		j.Run.Consecutive = true
+		p := New(j, manifest(300_001))
+		for epoch := range 2 {
+			next := param.ShardID(0)
+			for w := range param.Worker(workers) {
+				own := p.shardsOf(epoch, w)
+				if slices.IsSorted(own) {
+					t.Errorf("%d workers: worker %d has its shards in the order of the data", workers, w)
+				}
+				for _, id := range slices.Sorted(slices.Values(own)) {
+					if next++; id != next-1 {
+						t.Fatalf("%d workers: worker %d has shard %d in place of %d", workers, w, id, next-1)
+					}
+				}
+			}
+			if int(next) != len(p.Train.Shards) {
+				t.Errorf("%d workers have %d of %d shards", workers, next, len(p.Train.Shards))
+			}
+		}
+		even := p.HasEvenRuns()
+		clear(p.kept[len(p.kept)*4/5:])
+		if !even || p.HasEvenRuns() != (workers == 1) {
+			t.Errorf("%d workers: even runs: %v, and %v without the last fifth", workers, even, p.HasEvenRuns())
+		}
+	}
+}

@@ -66,7 +66,7 @@ func (s *networkSearch) likelihoodRatio(x *choice.Problem, loss, other float64) 
 // needs two hidden units for each output to represent it.
 func (Hooks) SavedAs(network *plan.Plan, linear *job.Job) *job.Job {
 	j := *network.Job
-	j.Search, j.Data, j.Model.L2 = nil, linear.Data, linear.Model.L2
+	j.Search, j.AutoRounds, j.Data, j.Model.L2 = nil, false, linear.Data, linear.Model.L2
 	if l := j.Model.Layers; j.Model.Dim == 0 {
 		j.Model.Layers = []int{l[0], max(l[1], 2*l[2]), l[2]}
 	}

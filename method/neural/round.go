@@ -28,17 +28,19 @@ func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 	// removes the noise of the larger last steps.
 	j.Optimizer.Rate *= math.Round(10*math.Sqrt(float64(batch)/float64(j.Run.Batch))) / 10
 	j.Run.Batch, j.Optimizer.Schedule = batch, "cooldown"
-	all := []choice.Decision{
+	return j, append([]choice.Decision{
 		choice.Decide("run.batch", batch, fmt.Sprintf("rounds of %d rows suit %d training rows", batch*j.Run.Workers, p.TrainRows)),
 		choice.Decide("optimizer.rate", j.Optimizer.Rate, "it grows with the square root of the batch size"),
 		choice.Decide("optimizer.schedule", "cooldown", "a learning rate that decays to 0 removes the noise of the last batches"),
-	}
-	return j, append(all, halveTraffic(j)...)
+	}, saveTraffic(j, p)...)
 }
 
-// halveTraffic has the embeddings of a classifier sent as bf16. Their traffic grows with the rows, whatever the batch size.
-// The servers keep float32, and the rounding is far below the noise of class labels. A regression may have less noise.
-func halveTraffic(j *job.Job) []choice.Decision {
+// saveTraffic lowers the traffic that grows with the rows whatever the batch size: that of the rows and of the embeddings.
+func saveTraffic(j *job.Job, p *plan.Plan) []choice.Decision {
+	// A round averages the gradients of all workers, so it does not matter which of them has which rows, even if these are
+	// sorted. With consecutive rows, a trainer keeps those that it has decoded.
+	j.Run.Consecutive = p.For(j).HasEvenRuns()
+	// The servers keep float32, and the rounding to bf16 is far below the noise of class labels. A regression may have less noise.
 	if j.Model.Dim == 0 || !j.Model.RowLoss().Labels.AreClasses() {
 		return nil
 	}

@@ -30,9 +30,11 @@ func TestRoundsGrowWithTheData(t *testing.T) {
 		{480_000, []string{epoch, "optimizer.kind=adam"}, 32, 0.001, "f32"},
 	} {
 		m := labelled(0, c.rows/2, c.rows/2)
+		m.Shards = plan.CutShards(c.rows)
 		j, _ := choice.Of(Hooks{}, plan.New(shaped(t, m, c.overrides...), m))
 		grown := c.rate != 0.001
-		if j.Run.Batch != c.batch || math.Abs(j.Optimizer.Rate-c.rate) > 1e-9 || j.Run.Wire != c.wire || grown != (j.Optimizer.Schedule == "cooldown") {
+		if j.Run.Batch != c.batch || math.Abs(j.Optimizer.Rate-c.rate) > 1e-9 || j.Run.Wire != c.wire || grown != (j.Optimizer.Schedule == "cooldown") ||
+			grown != j.Run.Consecutive {
 			t.Errorf("%d rows with %v: batch %d, %+v, wire %s", c.rows, c.overrides, j.Run.Batch, j.Optimizer, j.Run.Wire)
 		}
 		if err := j.Validate(); err != nil || j.AutoRounds {

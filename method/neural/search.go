@@ -17,7 +17,11 @@ import (
 func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 	s := &networkSearch{job: *p.Job, open: *p.Job.Search, rows: p.TrainRows, keys: p.Keys, split: p.Train.Folds, scores: scores}
 	s.job.Search, s.fixedFolds = nil, p.Train.HasFolds()
+	s.job.AutoRounds = false
 	decisions := s.setSteps()
+	if p.Job.AutoRounds && s.rows > kind.FewNetworkRows {
+		decisions = append(decisions, saveTraffic(&s.job, p)...)
+	}
 	best := s.first()
 	s.singleRows = s.rows
 	// If each row stands for several observations (counted rows), train for at least as many epochs as equal one epoch

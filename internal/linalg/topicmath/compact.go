@@ -10,8 +10,8 @@ import (
 )
 
 // A CompactRow has a term's counts with one byte for each, which takes about a third of the bytes of its entries. Workers
-// pull such rows. A count keeps three bits of its mantissa, so it is off by at most 6%, and by 2.5% on average. That is
-// far below the noise of a mini-batch. docs/formats/wire.md has the layout.
+// pull such rows. A count keeps three bits of its mantissa, so it is off by about 3%, without bias. That is
+// below the noise of a mini-batch. docs/formats/wire.md has the layout.
 type CompactRow []byte
 
 // The code of a count is made of its exponent, relative to that of the row's largest count, and of codeBits bits of its
@@ -50,12 +50,11 @@ func listedSize(topics int) int {
 
 // AppendCompact appends the compact row of some entries, whose topics must ascend.
 func AppendCompact(dst []byte, entries []float32, topics int) []byte {
-	const half = 1 << (codeShift - 1) // added to round to the nearest
 	words, largest := buffer.View[uint32](entries), uint32(0)
 	for _, word := range words {
 		largest = max(largest, word)
 	}
-	at, exponent, size := len(dst), (largest+half)>>23, topicsSize(len(words), topics)
+	at, exponent, size := len(dst), (largest+1<<codeShift-1)>>23, topicsSize(len(words), topics)
 	const slack = 8 // the bitmap is written a word at a time, before the codes
 	dst = slices.Grow(dst, compactHead+size+len(words)+slack)[:at+compactHead+size+len(words)]
 	binary.LittleEndian.PutUint16(dst[at:], uint16(len(words)))
@@ -81,9 +80,11 @@ func AppendCompact(dst []byte, entries []float32, topics int) []byte {
 		}
 	}
 	// Subtracting offset from the bits of a count leaves its code in the upper bits. A tiny count gets the code 0.
-	offset, codes := (int(exponent)-topExponent)<<23-half, dst[len(dst)-len(words):]
+	// The rounding is stochastic, with a hash of the count as its noise. EM often changes a count by less than half a step in
+	// each round, so with rounding to the nearest it would stall.
+	offset, codes := (int(exponent)-topExponent)<<23, dst[len(dst)-len(words):]
 	for i, word := range words[:len(codes)] {
-		codes[i] = byte(max(0, (int(word)-offset)>>codeShift))
+		codes[i] = byte(max(0, (int(word)+int(word*noiseStep>>(32-codeShift))-offset)>>codeShift))
 	}
 	return dst
 }

@@ -36,16 +36,31 @@ func TestCompactRowsKeepTheCounts(t *testing.T) {
 				t.Fatalf("%d topics: %v, but portably %v", topics, got, portable)
 			}
 			for k, n := range dense {
-				if math.Abs(float64(got[k]-n)) > 0.063*float64(n) {
+				if math.Abs(float64(got[k]-n)) > 0.126*float64(n) {
 					t.Fatalf("%d topics: the count %v of topic %d has become %v", topics, n, k, got[k])
 				} else if n > 0 {
 					bias, counts = bias+float64(got[k]/n-1), counts+1
 				}
 			}
 		}
-		if len(encoded) > 0 || math.Abs(bias/counts) > 0.002+0.1/math.Sqrt(counts) {
+		if len(encoded) > 0 || math.Abs(bias/counts) > 0.15/math.Sqrt(counts) {
 			t.Errorf("%d topics: %d bytes are left, and the mean error is %v", topics, len(encoded), bias/counts)
 		}
+	}
+}
+
+// Rounding to the nearest would give all these counts the same code.
+func TestCloseCountsKeepTheirMean(t *testing.T) {
+	const draws = 10_000
+	mean, got := 0.0, make([]float32, 1)
+	for i := range draws {
+		var rows SparseRows
+		rows.AppendDense([]float32{1.01 + 0.04*float32(i)/draws}, Rounding{Scale: 1})
+		CompactRow(AppendCompact(nil, rows.Next(), 1)).Expand(got)
+		mean += float64(got[0]) / draws
+	}
+	if math.Abs(mean-1.03) > 0.005 {
+		t.Errorf("counts with the mean 1.03 have become %v", mean)
 	}
 }
 

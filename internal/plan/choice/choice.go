@@ -56,7 +56,8 @@ func Of(hooks kind.Hooks, p *plan.Plan) (*job.Job, []Decision) {
 	if j.AutoWorkers {
 		j.Run.Workers = max(j.Run.Workers, generalWorkers(p))
 	}
-	j.Open, j.AutoWorkers, j.AutoRounds = nil, false, false
+	j.Open, j.AutoWorkers = nil, false
+	j.AutoRounds = j.AutoRounds && j.Search != nil // a search chooses the rounds later
 	complete, decisions := chooseMethod(hooks, &j, p)
 	if p.Job.AutoWorkers {
 		complete.Run.Workers = max(complete.Run.Workers, blocksFor(complete.Method(), p))

@@ -45,7 +45,7 @@ type Nodes struct {
 // The job's defaults must be filled in.
 func PrefersOneNode(hooks kind.Hooks, p *plan.Plan, n Nodes) bool {
 	values, workers := Values(p), float64(p.Job.Run.Workers)
-	if values > mostGatheredValues || keyBytes*float64(p.Keys)+valueBytes*values > float64(n.BestMemory)/2 {
+	if values > mostGatheredValues || float64(keyBytes*p.Keys)+float64(valueBytes*values) > float64(n.BestMemory)/2 {
 		return false
 	}
 	trainers, senders := min(float64(n.Trainers), workers), workers
@@ -56,9 +56,9 @@ func PrefersOneNode(hooks kind.Hooks, p *plan.Plan, n Nodes) bool {
 	// Nodes with a fraction of a core have slower links too, so only the ratios of the cores matter.
 	cores, remote := n.Cores/float64(n.Trainers), 1-1/float64(n.Trainers)
 	alone := cost.Nanos / min(n.BestCores, workers*min(1, n.BestCores))
-	spread := cost.Nanos/min(trainers*cores, workers*min(1, cores)) + cost.Bytes*senders/trainers*remote*nanosPerByte/cores +
-		float64(p.PerEpoch)*roundNanos
-	return alone < spread
+	computing := cost.Nanos / min(trainers*cores, workers*min(1, cores))
+	sending := cost.Bytes * senders / trainers * remote * nanosPerByte / cores
+	return alone < computing+sending+float64(p.PerEpoch*roundNanos)
 }
 
 // Values estimates the nonzeros of the training rows, plus the fixed cost of each row in that unit. Only placement may
@@ -79,20 +79,21 @@ func epochCost(hooks kind.Hooks, p *plan.Plan, senderRows int64) EpochCost {
 	// that is pulled, pushed and updated.
 	const perValue, perFactor, perWeight, perKey = 3, 0.3, 0.15, 2
 	j, rows, width := p.Job, float64(p.TrainRows), float64(p.Width)
-	c := EpochCost{Nanos: Values(p)*(perValue+perFactor*width) + rows*float64(p.Layout.Tail)*perWeight}
+	c := EpochCost{Nanos: float64(Values(p)*(perValue+float64(perFactor*width))) + float64(rows*float64(p.Layout.Tail)*perWeight)}
 	if !j.Method().FullBatch() {
 		keys, floats := float64(p.PerEpoch)*p.BatchKeys(), 2.0
 		if j.TakesLocalSteps() { // these pull and push accumulators too
 			floats = 4
 		}
-		return EpochCost{c.Nanos + keys*float64(j.Run.Workers)*perKey, 4 * floats * keys}
+		return EpochCost{c.Nanos + float64(keys*float64(j.Run.Workers)*perKey), float64(4 * floats * keys)}
 	}
 	// A pass pulls the parameters, and pushes a gradient and its curvature.
-	c.Bytes = 4 * 3 * (float64(p.Keys) - (float64(p.Train.Columns)-p.ColumnsIn(senderRows))*width)
+	absent := float64((float64(p.Train.Columns) - p.ColumnsIn(senderRows)) * width)
+	c.Bytes = float64(4 * 3 * (float64(p.Keys) - absent))
 	if s := j.Run.Solver; s != nil && s.Exact { // half of the Hessian, to which each pair of a row's values adds
 		perRow := nonzerosOf(p) * width
-		c.Nanos += rows * perRow * perRow * perWeight / 2
-		c.Bytes += 4 * float64(p.Keys) * float64(p.Keys) / 2
+		c.Nanos += float64(rows * perRow * perRow * perWeight / 2)
+		c.Bytes += float64(4 * p.Keys * p.Keys / 2)
 	}
 	return c
 }

@@ -166,7 +166,8 @@ func (Hooks) EpochCost(p *plan.Plan, senderRows int64) choice.EpochCost {
 	}
 	l, trees := s.layout(), float64(max(1, p.Job.Model.Outputs))
 	values, bins := perRow*float64(len(l.columns)), float64(l.size()*s.Leaves)
-	return choice.EpochCost{Nanos: trees * (float64(p.TrainRows)*values*valueNanos + min(bins, float64(p.TrainRows)*values)*binNanos),
+	all := float64(p.TrainRows) * values
+	return choice.EpochCost{Nanos: trees * (float64(all*valueNanos) + float64(min(bins, all)*binNanos)),
 		Bytes: trees * min(bins, float64(senderRows)*values) * binBytes}
 }
 

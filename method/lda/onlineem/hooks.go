@@ -29,7 +29,7 @@ func (Hooks) EpochCost(p *plan.Plan, _ int64) choice.EpochCost {
 	j, topics := p.Job, float64(p.Job.Model.Topics)
 	root := math.Sqrt(float64(j.Run.Batch))
 	terms := min(float64(p.Train.Columns), 2*choice.Values(p)/float64(max(1, p.TrainRows))*root*math.Sqrt(root))
-	return choice.EpochCost{Nanos: choice.Values(p) * (valueNanos + topics*topicNanos),
+	return choice.EpochCost{Nanos: choice.Values(p) * (valueNanos + float64(topics*topicNanos)),
 		Bytes: float64(p.PerEpoch) * terms * (termBytes + min(topics, mostEntries))}
 }
 

@@ -47,5 +47,6 @@ func (Hooks) EpochCost(p *plan.Plan, _ int64) choice.EpochCost {
 	const valueNanos, basisNanos = 0.5, 0.3
 	m, terms := &p.Job.Model, float64(p.Train.Columns)
 	panel := float64(m.Panel())
-	return choice.EpochCost{Nanos: panel * (choice.Values(p)*valueNanos + terms*float64(2*m.Topics+3*m.Panel())*basisNanos), Bytes: 2 * 4 * panel * terms}
+	basis := terms * float64(2*m.Topics+3*m.Panel())
+	return choice.EpochCost{Nanos: panel * (float64(choice.Values(p)*valueNanos) + float64(basis*basisNanos)), Bytes: 2 * 4 * panel * terms}
 }
