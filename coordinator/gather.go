@@ -27,12 +27,11 @@ func (p *Placement) gather() {
 	if p.bounds = (NodeLimits{}); best != nil && nodes.Trainers > 1 && choice.PrefersOneNode(p.hooks, p.data.plan, nodes) {
 		p.bounds = NodeLimits{Servers: 1, Trainers: 1, Gathered: true}
 	}
-	if p.bounds == was {
-		return
+	if p.bounds != was {
+		p.reserved = reservation{}
+		p.reserve()
 	}
-	p.reserved = reservation{}
-	p.reserve()
-	if p.bounds.Gathered && !p.gatherReported {
+	if p.bounds.Gathered && !p.gatherReported && !p.inTrial() {
 		p.gatherReported = true
 		p.logf("balance", "", "the job trains on 1 of %d nodes, since more would take longer to send its parameters than they save: "+
 			"set run.max_trainers to %[1]d to use all", nodes.Trainers)

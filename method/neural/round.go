@@ -17,31 +17,44 @@ const (
 	mostGrowth = 16
 )
 
-// Defaults gives a network on large data larger batches, unless the job says anything about its rounds. Every round sends
-// the dense layers, so with the usual small batches a cluster would spend most of its time on sending them.
+// Defaults chooses the rounds of a network that has no search. A search calls saveTraffic itself.
 func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
-	batch := min(mostGrowth*j.Run.Batch, int(p.TrainRows/int64(leastRounds*j.Run.Workers)))
-	if !p.Job.AutoRounds || j.Search != nil || p.TrainRows <= kind.FewNetworkRows || batch <= j.Run.Batch {
-		return choice.Linear(j, p)
+	if j.Search != nil || p.TrainRows <= kind.FewNetworkRows {
+		return j, nil
+	}
+	var all []choice.Decision
+	if p.Job.AutoRounds {
+		all = growBatch(j, p.TrainRows)
+	}
+	return j, append(all, saveTraffic(j, p)...)
+}
+
+// growBatch gives a network larger batches. Every round sends the dense layers, so with the usual small batches a cluster
+// would spend most of its time on sending them.
+func growBatch(j *job.Job, rows int64) []choice.Decision {
+	batch := min(mostGrowth*j.Run.Batch, int(rows/int64(leastRounds*j.Run.Workers)))
+	if batch <= j.Run.Batch {
+		return nil
 	}
 	// With k times the batch, Adam follows the same path at √k times the rate (Malladi et al., NeurIPS 2022). The cooldown
-	// removes the noise of the larger last steps.
-	j.Optimizer.Rate *= math.Round(10*math.Sqrt(float64(batch)/float64(j.Run.Batch))) / 10
+	// removes the noise of the larger last steps. The rate is rounded, so that a job with the printed value is the same.
+	j.Optimizer.Rate = math.Round(1e4*j.Optimizer.Rate*math.Sqrt(float64(batch)/float64(j.Run.Batch))) / 1e4
 	j.Run.Batch, j.Optimizer.Schedule = batch, "cooldown"
-	return j, append([]choice.Decision{
-		choice.Decide("run.batch", batch, fmt.Sprintf("rounds of %d rows suit %d training rows", batch*j.Run.Workers, p.TrainRows)),
+	return []choice.Decision{
+		choice.Decide("run.batch", batch, fmt.Sprintf("rounds of %d rows suit %d training rows", batch*j.Run.Workers, rows)),
 		choice.Decide("optimizer.rate", j.Optimizer.Rate, "it grows with the square root of the batch size"),
 		choice.Decide("optimizer.schedule", "cooldown", "a learning rate that decays to 0 removes the noise of the last batches"),
-	}, saveTraffic(j, p)...)
+	}
 }
 
 // saveTraffic lowers the traffic that grows with the rows whatever the batch size: that of the rows and of the embeddings.
 func saveTraffic(j *job.Job, p *plan.Plan) []choice.Decision {
-	// A round averages the gradients of all workers, so it does not matter which of them has which rows, even if these are
-	// sorted. With consecutive rows, a trainer keeps those that it has decoded.
-	j.Run.Consecutive = p.For(j).HasEvenRuns()
+	// If a round only averages the gradients of all workers, it does not matter which of them has which rows, even if these
+	// are sorted. With consecutive rows, a trainer keeps those that it has decoded.
+	averages := j.Run.Consistency == "bsp" && j.Optimizer.ClipNorm == 0 && j.Model.MinCount <= 1
+	j.Run.Consecutive = averages && p.For(j).HasEvenRuns()
 	// The servers keep float32, and the rounding to bf16 is far below the noise of class labels. A regression may have less noise.
-	if j.Model.Dim == 0 || !j.Model.RowLoss().Labels.AreClasses() {
+	if !p.Job.AutoRounds || j.Model.Dim == 0 || !j.Model.RowLoss().Labels.AreClasses() {
 		return nil
 	}
 	j.Run.Wire = "bf16"

@@ -1,7 +1,6 @@
 package neural
 
 import (
-	"math"
 	"testing"
 
 	"parley/internal/plan"
@@ -33,12 +32,23 @@ func TestRoundsGrowWithTheData(t *testing.T) {
 		m.Shards = plan.CutShards(c.rows)
 		j, _ := choice.Of(Hooks{}, plan.New(shaped(t, m, c.overrides...), m))
 		grown := c.rate != 0.001
-		if j.Run.Batch != c.batch || math.Abs(j.Optimizer.Rate-c.rate) > 1e-9 || j.Run.Wire != c.wire || grown != (j.Optimizer.Schedule == "cooldown") ||
-			grown != j.Run.Consecutive {
+		if j.Run.Batch != c.batch || j.Optimizer.Rate != c.rate || j.Run.Wire != c.wire || grown != (j.Optimizer.Schedule == "cooldown") ||
+			j.Run.Consecutive != (c.rows > 200_000) {
 			t.Errorf("%d rows with %v: batch %d, %+v, wire %s", c.rows, c.overrides, j.Run.Batch, j.Optimizer, j.Run.Wire)
 		}
 		if err := j.Validate(); err != nil || j.AutoRounds {
 			t.Errorf("%d rows with %v: the job is not complete: %v", c.rows, c.overrides, err)
+		}
+	}
+}
+
+// These settings treat each worker's batch by itself, so it must be a random sample even if the data is sorted.
+func TestSomeJobsKeepRandomShards(t *testing.T) {
+	m := labelled(0, 240_000, 240_000)
+	m.Shards = plan.CutShards(m.Rows)
+	for _, key := range []string{"run.consistency=ssp", "optimizer.clip_norm=1", "model.min_count=2"} {
+		if j, _ := choice.Of(Hooks{}, plan.New(shaped(t, m, "model.kind=wide_deep", "run.epochs=1", key), m)); j.Run.Consecutive {
+			t.Errorf("with %s, workers get consecutive shards", key)
 		}
 	}
 }

@@ -19,7 +19,7 @@ func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 	s.job.Search, s.fixedFolds = nil, p.Train.HasFolds()
 	s.job.AutoRounds = false
 	decisions := s.setSteps()
-	if p.Job.AutoRounds && s.rows > kind.FewNetworkRows {
+	if s.rows > kind.FewNetworkRows {
 		decisions = append(decisions, saveTraffic(&s.job, p)...)
 	}
 	best := s.first()

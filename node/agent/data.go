@@ -153,7 +153,7 @@ func trainingSource(j *job.Job, source job.Source) datashard.Source {
 	s := stage.DatasetSource(source, &j.Data)
 	s.Spec = datastats.SpecFor(j)
 	s.ReadOnce, s.ShortRuns = j.Method().ReadsOnce, j.Model.About().ShortRuns
-	s.InOrder, s.ByRuns = readsInOrder(j) && j.Data.Text == nil, j.AutoRounds && j.Data.Text == nil
+	s.InOrder, s.ByRuns = readsInOrder(j) && j.Data.Text == nil, j.Model.About().Gradients && j.Data.Text == nil
 	return s
 }
 

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -76,11 +77,21 @@ func TestLargeNetworkOnSortedRows(t *testing.T) {
 	p.ok("train", "job.yaml", "output=alone")
 	p.ok("train", "job.yaml", "output=spread", "run.max_trainers=3", "--cluster", gatheringCluster(t).address())
 	alone, spread := p.report("alone"), p.report("spread")
+	printed := []string{"train", "job.yaml", "output=printed"}
+	for _, raw := range alone.Decisions {
+		var d struct {
+			Key   string
+			Value any
+		}
+		if json.Unmarshal(raw, &d) == nil && (strings.HasPrefix(d.Key, "run.") || strings.HasPrefix(d.Key, "optimizer.")) {
+			printed = append(printed, fmt.Sprintf("%s=%v", d.Key, d.Value))
+		}
+	}
+	if p.ok(printed...); !slices.Contains(printed, "run.wire=bf16") || p.report("printed").ModelSHA256 != alone.ModelSHA256 {
+		t.Errorf("%v does not repeat the model, or lacks the rounds of large data", printed)
+	}
 	const best = 0.5004 // the entropy of one in five
 	if loss := alone.Metrics.Holdout["logloss"]; loss > best+0.015 || alone.ModelSHA256 != spread.ModelSHA256 {
 		t.Errorf("log loss %v, want about %v; hashes %s and %s", loss, best, alone.ModelSHA256, spread.ModelSHA256)
-	}
-	if decisions := fmt.Sprintf("%s", alone.Decisions); !strings.Contains(decisions, "bf16") {
-		t.Errorf("the job has not got the rounds of large data: %s", decisions)
 	}
 }

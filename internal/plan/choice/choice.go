@@ -49,7 +49,8 @@ func Of(hooks kind.Hooks, p *plan.Plan) (*job.Job, []Decision) {
 	if p.Job.IsStream() {
 		return stream(p)
 	}
-	if p.Job.Open == nil && !p.Job.AutoWorkers && !p.Job.AutoRounds && p.Job.AutoTopics == nil && !p.Job.NeedsPath() {
+	isNetwork := p.Job.Model.About().Gradients // whose division of the rows is always chosen
+	if p.Job.Open == nil && !p.Job.AutoWorkers && !isNetwork && p.Job.AutoTopics == nil && !p.Job.NeedsPath() {
 		return p.Job, nil
 	}
 	j := *p.Job

@@ -67,6 +67,24 @@ func TestSparseCountsFollowTheDenseOnes(t *testing.T) {
 	}
 }
 
+func TestPullsHaveTheCountsOfTheirVersion(t *testing.T) {
+	r, got := newRange(t, true), make([]float32, topics)
+	for round := range param.Round(6) {
+		want, offsets := r.Weights(nil), []uint32{uint32(round % 3), 3, 5}
+		rows := buffer.View[byte](r.Pull(ps.Pull{Round: round, Offsets: offsets}, 0)[0].Values)
+		for _, term := range offsets {
+			row, rest, ok := topicmath.CutCompact(rows, topics)
+			counts := want[term*topics:][:topics]
+			if rows = rest; !ok || !row.Expand(got) || !slices.EqualFunc(got, counts, func(a, b float32) bool { return max(a-b, b-a) <= b/8 }) {
+				t.Fatalf("round %d: term %d is pulled as %v, want about %v", round, term, got, counts)
+			}
+		}
+		for w := range param.Worker(workers) {
+			push(t, r, w)
+		}
+	}
+}
+
 func TestMovedRangeAndReplicaHaveTheSameBits(t *testing.T) {
 	primary, replica, moved := newRange(t, true), newRange(t, true), newRange(t, true)
 	primary.SetReplicating(true)
