@@ -23,6 +23,7 @@ type allHooks interface {
 	core.EpochChooser
 	choice.Defaulter
 	choice.RangeLimiter
+	choice.CostEstimator
 	choice.Searcher
 	initializer
 	priorReader
