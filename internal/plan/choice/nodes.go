@@ -53,6 +53,7 @@ func PrefersOneNode(hooks kind.Hooks, p *plan.Plan, n Nodes) bool {
 		senders = trainers
 	}
 	cost := epochCost(hooks, p, 1+p.TrainRows/int64(senders))
+	cost.Nanos += float64(values * loadNanos(p))
 	// Nodes with a fraction of a core have slower links too, so only the ratios of the cores matter.
 	cores, remote := n.Cores/float64(n.Trainers), 1-1/float64(n.Trainers)
 	alone := cost.Nanos / min(n.BestCores, workers*min(1, n.BestCores))
@@ -61,12 +62,33 @@ func PrefersOneNode(hooks kind.Hooks, p *plan.Plan, n Nodes) bool {
 	return alone < computing+sending+float64(p.PerEpoch*roundNanos)
 }
 
+// loadNanos returns an epoch's share of the time that it takes to parse a value.
+func loadNanos(p *plan.Plan) float64 {
+	const ofTable, ofText, mostEpochs = 30, 300, 20 // few methods need more epochs, whatever their limit
+	epochs := float64(min(p.Job.Run.Epochs, mostEpochs))
+	if isRawText(p) {
+		return ofText / epochs
+	}
+	return ofTable / epochs
+}
+
+func isRawText(p *plan.Plan) bool { return p.Job.Data.Text != nil && !p.Train.Sparse }
+
 // Values estimates the nonzeros of the training rows, plus the fixed cost of each row in that unit. Only placement may
 // depend on it, since some formats count their nonzeros and others do not.
 func Values(p *plan.Plan) float64 {
-	nonzeros := nonzerosOf(p)
-	if p.Train.Statistics == nil && p.Train.Nonzeros > 0 {
-		nonzeros = float64(p.Train.Nonzeros) / float64(p.Train.Rows)
+	const bytesPerTerm = 9 // of raw text, for each distinct term of a document
+	nonzeros, rows := nonzerosOf(p), float64(max(1, p.Train.Rows))
+	switch {
+	case p.Train.Statistics != nil:
+	case p.Train.Nonzeros > 0:
+		nonzeros = float64(p.Train.Nonzeros) / rows
+	case isRawText(p):
+		stored := int64(0)
+		for _, f := range p.Train.Files {
+			stored += f.Stored
+		}
+		nonzeros = max(nonzeros, float64(stored)/bytesPerTerm/rows) // a compressed file has more
 	}
 	return float64(p.TrainRows) * (nonzeros + rowValues)
 }
@@ -84,6 +106,9 @@ func epochCost(hooks kind.Hooks, p *plan.Plan, senderRows int64) EpochCost {
 		keys, floats := float64(p.PerEpoch)*p.BatchKeys(), 2.0
 		if j.TakesLocalSteps() { // these pull and push accumulators too
 			floats = 4
+		}
+		if j.Run.Wire != "f32" {
+			floats /= 2
 		}
 		return EpochCost{c.Nanos + float64(keys*float64(j.Run.Workers)*perKey), float64(4 * floats * keys)}
 	}

@@ -36,7 +36,7 @@ var (
 	alphaAxis          = axis{{alpha: 2}, {alpha: -2}}
 	ridgeAxis          = axis{{alpha: 1, l2: -1}, {alpha: -1, l2: 1}}
 	confidenceAxis     = axis{{confidence: 1}, {confidence: 2}}
-	lowerRanks = axis{{rank: -1}, {rank: -2, l2: -4}} // a low rank regularizes as a penalty does
+	lowerRanks         = axis{{rank: -1}, {rank: -2, l2: -4}} // a low rank regularizes as a penalty does
 )
 
 const (

@@ -157,9 +157,9 @@ func (Hooks) MostRanges(p *plan.Plan) int {
 }
 
 // EpochCost implements choice.CostEstimator. A tree has a histogram for each leaf, and a row counts in about three of them,
-// since only the smaller child of a split gets its own.
+// since only the smaller child of a split gets its own. The constants include the trees of the validation folds.
 func (Hooks) EpochCost(p *plan.Plan, senderRows int64) choice.EpochCost {
-	const perRow, valueNanos, binNanos, binBytes = 3, 2, 10, 6
+	const perRow, valueNanos, binNanos, binBytes = 3, 4, 20, 4
 	s := setupOf(p.Train)
 	if s == nil {
 		return choice.EpochCost{}

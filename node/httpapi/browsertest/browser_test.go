@@ -61,7 +61,7 @@ func start(t *testing.T, binary string, roles string, join ...string) *agent {
 // startWith starts an agent with some flags.
 func startWith(t *testing.T, binary string, args ...string) *agent {
 	t.Helper()
-	return startProcess(t, exec.Command(binary, append([]string{"agent", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"}, args...)...))
+	return startProcess(t, exec.Command(binary, append([]string{"agent", "--all-nodes", "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"}, args...)...))
 }
 
 // startProcess starts a command, and waits for the line that says that it is ready.
