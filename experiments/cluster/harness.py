@@ -68,7 +68,7 @@ class Cluster:
         if not self.keys and "coordinator" in services:
             self.take_keys()
         nodes = [s for s in services if not s.startswith("link-")]
-        while not set(nodes) <= set(self.members()):
+        while nodes and not set(nodes) <= set(self.members()):  # links start before the coordinator
             expect(time.monotonic() < began + READY_WITHIN, "%s are not members after %d s" % (services, READY_WITHIN))
             time.sleep(0.1)
         return time.monotonic() - began
