@@ -75,7 +75,7 @@ func (s *servedOverTCP) move(from int) error {
 // The range also moves between the pieces of a push, sometimes there and back before the trainers hear of it.
 func TestPushesInPiecesGiveTheSameTrees(t *testing.T) {
 	p := newProblem(t, recipe{loss: "mse", features: "xnw", rows: 20_000,
-		keys: "model.trees=3 model.leaves=40 model.bins=4000 model.min_rows=2 run.workers=4 run.ranges=1"})
+		keys: "model.trees=6 model.leaves=40 model.bins=4000 model.min_rows=2 run.workers=4 run.ranges=1"})
 	want, c := p.newCluster(t).train(t), p.newCluster(t)
 	s := serveOverTCP(t, c.ranges[0])
 	dial := func(address string) (grpc.ClientConnInterface, error) {
@@ -116,7 +116,10 @@ func TestPushesInPiecesGiveTheSameTrees(t *testing.T) {
 	}
 	got, _, err := Hooks{}.Assemble(func(id param.RangeID) ([]float32, error) { return client.Result(ctx, id) }, 1)
 	check(t, err)
-	if !slices.Equal(buffer.View[uint32](got), buffer.View[uint32](want.tail)) || pieces.Load() < 30 {
-		t.Errorf("the trees differ, or %d pieces are too few to tell", pieces.Load())
+	if !slices.Equal(buffer.View[uint32](got), buffer.View[uint32](want.tail)) {
+		t.Error("the trees differ")
+	}
+	if pieces.Load() < 30 { // their number depends on timing, and is usually far higher
+		t.Errorf("%d pieces are too few to tell", pieces.Load())
 	}
 }
