@@ -10,7 +10,7 @@ import (
 // gather limits the job to one node if its current plan would be slower on several, and lifts that limit otherwise.
 // Limits that the user has set stay. It must be called while the job has no ranges.
 func (p *Placement) gather() {
-	if !p.limits.Gather || p.job.Run.Replicas > 1 || p.bounds != (NodeLimits{}) && !p.bounds.Gathered {
+	if !p.limits.Gather || p.job.Run.Replicas > 1 || p.bounds.ungathered() != (NodeLimits{}) {
 		return
 	}
 	var nodes choice.Nodes
@@ -24,7 +24,8 @@ func (p *Placement) gather() {
 	if best != nil {
 		nodes.BestCores, nodes.BestMemory = cmp.Or(best.Cores, 1), best.MemoryLimit
 	}
-	if p.bounds = (NodeLimits{}); best != nil && nodes.Trainers > 1 && choice.PrefersOneNode(p.hooks, p.data.plan, nodes) {
+	p.bounds = NodeLimits{}
+	if best != nil && nodes.Trainers > 1 && choice.PrefersOneNode(p.hooks, p.data.plan, nodes) {
 		p.bounds = NodeLimits{Servers: 1, Trainers: 1, Gathered: true}
 	}
 	if p.bounds != was {

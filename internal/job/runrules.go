@@ -99,6 +99,7 @@ func (j *Job) MayComplete(completed *Job) bool {
 		return completed.Run.Validation == nil // a search may end with another kind, and may choose any of the rest
 	}
 	samePenalty := m.L1 == c.L1 && (m.L2 == c.L2 || m.L2 == 0)
-	sameSteps := j.Open != nil || j.AutoTopics != nil || j.AutoRounds || j.Optimizer == completed.Optimizer && j.Run.Epochs == completed.Run.Epochs
+	sameOptimizer := j.AutoRounds || j.Optimizer == completed.Optimizer
+	sameSteps := j.Open != nil || j.AutoTopics != nil || sameOptimizer && j.Run.Epochs == completed.Run.Epochs
 	return samePenalty && sameSteps
 }

@@ -183,7 +183,7 @@ func (p *Plan) shardsOf(epoch int, w param.Worker) (own []param.ShardID) {
 func (p *Plan) consecutiveOrder() []param.ShardID {
 	order, workers := make([]param.ShardID, len(p.Train.Shards)), p.Job.Run.Workers
 	for w := range workers {
-		first, end := p.consecutiveRun(w)
+		first, end := p.consecutiveRun(w, workers)
 		own := buffer.Sequence[int](end - first)
 		g := newGenerator(p.Job.Run.Seed, forShards, 0, uint64(w))
 		g.shuffle(len(own), func(i, j int) { own[i], own[j] = own[j], own[i] })
@@ -195,18 +195,18 @@ func (p *Plan) consecutiveOrder() []param.ShardID {
 }
 
 // consecutiveRun returns the bounds of a worker's shards under job.ResolvedRun.Consecutive.
-func (p *Plan) consecutiveRun(w int) (first, end int) {
-	each, more := len(p.kept)/p.Job.Run.Workers, len(p.kept)%p.Job.Run.Workers
+func (p *Plan) consecutiveRun(w, workers int) (first, end int) {
+	each, more := len(p.kept)/workers, len(p.kept)%workers
 	return w*each + min(w, more), (w+1)*each + min(w+1, more)
 }
 
-// HasEvenRuns reports whether consecutive runs of shards would give all workers nearly the same number of training rows.
+// HasEvenRuns reports whether consecutive runs of shards would give so many workers nearly the same number of training rows.
 // They would not if the latest rows are held out, for example.
-func (p *Plan) HasEvenRuns() bool {
+func (p *Plan) HasEvenRuns(workers int) bool {
 	const leastShare = 0.9
-	rows := make([]int64, p.Job.Run.Workers)
+	rows := make([]int64, workers)
 	for w := range rows {
-		first, end := p.consecutiveRun(w)
+		first, end := p.consecutiveRun(w, workers)
 		rows[w] = linalg.Sum(p.kept[first:end])
 	}
 	return float64(slices.Min(rows)) >= leastShare*float64(slices.Max(rows))

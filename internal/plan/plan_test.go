@@ -360,10 +360,10 @@ func TestConsecutiveShards(t *testing.T) {
 				t.Errorf("%d workers have %d of %d shards", workers, next, len(p.Train.Shards))
 			}
 		}
-		even := p.HasEvenRuns()
+		even := p.HasEvenRuns(workers)
 		clear(p.kept[len(p.kept)*4/5:])
-		if !even || p.HasEvenRuns() != (workers == 1) {
-			t.Errorf("%d workers: even runs: %v, and %v without the last fifth", workers, even, p.HasEvenRuns())
+		if !even || p.HasEvenRuns(workers) != (workers == 1) {
+			t.Errorf("%d workers: even runs: %v, and %v without the last fifth", workers, even, p.HasEvenRuns(workers))
 		}
 	}
 }

@@ -52,7 +52,7 @@ func saveTraffic(j *job.Job, p *plan.Plan) []choice.Decision {
 	// If a round only averages the gradients of all workers, it does not matter which of them has which rows, even if these
 	// are sorted. With consecutive rows, a trainer keeps those that it has decoded.
 	averages := j.Run.Consistency == "bsp" && j.Optimizer.ClipNorm == 0 && j.Model.MinCount <= 1
-	j.Run.Consecutive = averages && p.For(j).HasEvenRuns()
+	j.Run.Consecutive = averages && p.HasEvenRuns(j.Run.Workers)
 	// The servers keep float32, and the rounding to bf16 is far below the noise of class labels. A regression may have less noise.
 	if !p.Job.AutoRounds || j.Model.Dim == 0 || !j.Model.RowLoss().Labels.AreClasses() {
 		return nil

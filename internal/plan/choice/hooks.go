@@ -58,7 +58,6 @@ func Baseline(p *plan.Plan, v *job.TrialFold) (*job.Job, []Decision) {
 	if m.Loss.Formula() != nil {
 		j.Model.Loss = m.Loss
 	}
-	j.AutoRounds = false
 	j.Search, j.Open, j.Run.Validation = nil, &job.AutoSettings{Rules: job.OpenRules, L2: true}, v
 	return Of(nil, p.For(&j))
 }
