@@ -25,6 +25,8 @@ type jobContext struct {
 	otherLoad   func(param.NodeID) NodeLoad // the load of other jobs on a node
 	checkSaver  func(*plan.Plan) error      // see SetSaverCheck; may be nil
 	incarnation int                         // the number of coordinators that the job has had before this one
+	// quarantineLogged says that the bad rows are in the events, where a job that starts over must not repeat them.
+	quarantineLogged bool
 	lifecycle
 
 	now      time.Time // the time of the current input

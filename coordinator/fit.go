@@ -206,6 +206,7 @@ func (x *fitter) finishFitting(f *featureFit) {
 		if f.test != nil {
 			x.quarantine(f.test)
 		}
+		x.quarantineLogged = true
 		x.planJob(train, test)
 	})
 }
@@ -230,7 +231,7 @@ const quarantineRows = 4096
 // quarantine logs the quarantined rows.
 func (x *fitter) quarantine(f *datastats.Collector) {
 	all := f.Bad()
-	for at := 0; at < len(all); at += quarantineRows {
+	for at := 0; at < len(all) && !x.quarantineLogged; at += quarantineRows {
 		rows := all[at:min(at+quarantineRows, len(all))]
 		text := fmt.Sprintf("%d bad rows of the %s data are quarantined", len(all), rows[0].Set)
 		if len(rows) < len(all) {

@@ -41,14 +41,6 @@ func (p *Placement) Holdings() map[param.NodeID]NodeAssignment {
 	return all
 }
 
-// Size returns how many parameters the job has if a node works for it, and else 0.
-func (p *Placement) Size(node param.NodeID) param.Key {
-	if h := p.Holdings()[node]; len(h.Workers)+len(h.Ranges) == 0 {
-		return 0
-	}
-	return p.data.plan.Keys
-}
-
 // Serves reports whether a node has a range of the job, and the job is not over.
 func (p *Placement) Serves(node param.NodeID) bool {
 	return !p.over() && slices.Contains(p.ranges.servers, node)

@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -50,23 +49,6 @@ func (m *Machine) Leave(now time.Time, node param.NodeID, reason string) {
 	}
 	if m.phase != Training || x.trainer != unasked || x.storage != storageUnknown || len(m.orders)+len(m.events) > 0 { // else it had no work
 		m.advance()
-	}
-}
-
-// maxOutOfMemory is how many nodes may run out of memory with a job as their largest one before that job fails.
-const maxOutOfMemory = 2
-
-// NoteOutOfMemory records that a node ran out of memory while this job was its largest. Call it before
-// Leave. A job that has exhausted the memory of several nodes fails, so that it does not take down the
-// others.
-func (m *Machine) NoteOutOfMemory(now time.Time, node param.NodeID) {
-	m.now = now
-	if m.placement.Size(node) == 0 {
-		return
-	}
-	m.recovery.outOfMemory++
-	if m.recovery.outOfMemory == maxOutOfMemory {
-		m.checkpoints.failAfterCheckpoint(fmt.Errorf("%d nodes ran out of memory while working on job %s, their largest job; the last one was %s: add nodes or use nodes with more memory, and continue with parley job resume %s", maxOutOfMemory, m.id, node, m.id))
 	}
 }
 

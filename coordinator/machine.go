@@ -50,7 +50,7 @@ func New(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.T
 func (m *Machine) Step(now time.Time, node param.NodeID, a Response) {
 	m.now = now
 	from := m.members.find(node)
-	if from == nil || m.over() {
+	if from == nil || m.over() || m.phase == Queued { // a queued job may still hear of its last run
 		return
 	}
 	if _, held := a.(NodeInventory); m.takeover != nil && !held {

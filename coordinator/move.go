@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -85,7 +86,7 @@ func (r *rangeSet) balance(over []param.NodeID) bool {
 }
 
 // maxUnevenKeys is the largest number of parameters, including replicas, for which faster servers get more ranges.
-// Larger models are spread evenly, because they need the memory of all servers.
+// Larger models are spread in proportion to the memory of the servers, because they may need all of it.
 const maxUnevenKeys = 1 << 23
 
 // placeOn returns the server of each range.
@@ -93,6 +94,10 @@ func (r *rangeSet) placeOn(servers []param.NodeID) []param.NodeID {
 	by := placer{job: r.id, others: r.otherRanges}
 	if p := r.data.plan; p != nil && p.Keys*param.Key(r.job.Run.Replicas) <= maxUnevenKeys {
 		by.capacity = r.capacities(servers)
+	} else if !slices.ContainsFunc(servers, func(node param.NodeID) bool { return r.members.find(node).Memory == 0 }) {
+		by.capacity = func(node param.NodeID) capacity { // rounded, since machines of one type differ a little
+			return capacity{cores: 1, speed: math.Exp2(math.Round(math.Log2(float64(r.members.find(node).Memory))))}
+		}
 	}
 	return by.place(servers, r.servers)
 }

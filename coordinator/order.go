@@ -31,7 +31,8 @@ type Member struct {
 	// OtherRules says that the node runs a release with another job.RunRules than the coordinator's. It gets no work.
 	OtherRules  bool
 	Counters    Counters // as of its last heartbeat
-	MemoryLimit int64    // in bytes; 0 if it is unknown
+	MemoryLimit int64    // the bytes that it could use at its last heartbeat; 0 if that is unknown
+	Memory      int64    // the same if no other program used any, which does not change
 }
 
 // Order tells a node what to do. Exactly one of its fields is set, beside To and Ranges.

@@ -25,15 +25,14 @@ type recovery struct {
 // recoveryStats counts a job's failures and repeated rounds, and measures how long training stalls after a
 // failure.
 type recoveryStats struct {
-	repeated    param.Version // rounds repeated because of rollbacks
-	from        param.Version // the version before the current rollback; 0 once it is added to repeated
-	restarts    int           // losses of nodes with work, and of workers that made no progress
-	lost        time.Time     // when a failure stalled training; zero while it runs
-	until       param.Version // training has resumed when this version exists
-	outOfMemory int           // nodes that were lost while they worked on the job and had no memory left
-	outlived    param.Version // the version of the newest checkpoint at the last restart of the whole cluster
-	again       int           // restarts of the whole cluster without a newer checkpoint
-	refusals    int           // rejected fences since training last resumed
+	repeated param.Version // rounds repeated because of rollbacks
+	from     param.Version // the version before the current rollback; 0 once it is added to repeated
+	restarts int           // losses of nodes with work, and of workers that made no progress
+	lost     time.Time     // when a failure stalled training; zero while it runs
+	until    param.Version // training has resumed when this version exists
+	outlived param.Version // the version of the newest checkpoint at the last restart of the whole cluster
+	again    int           // restarts of the whole cluster without a newer checkpoint
+	refusals int           // rejected fences since training last resumed
 
 	// stalled is the time that failures have cost training. It counts from advanced, when the version last changed to
 	// seen, since a silent node is only noticed after its lease.
@@ -78,7 +77,7 @@ func (r *recoveryStats) ends(now time.Time, version, last param.Version) (took t
 // forgive resets the failure counters of a stream job that has caught up with its source. Such a job makes no progress
 // for lack of rows, so unrelated failures would otherwise add up until they fail it.
 func (r *recoveryStats) forgive() {
-	r.again, r.outOfMemory = 0, 0
+	r.again = 0
 	r.rollbacks, r.takeovers, r.steps = RetryCounter{}, RetryCounter{}, nil
 }
 

@@ -626,19 +626,3 @@ func TestMoveHangs(t *testing.T) {
 	f.finish()
 	f.done()
 }
-
-// TestStarved: a job goes on when a node has died of it for want of memory, and ends before it kills
-// the others too.
-func TestStarved(t *testing.T) {
-	f := running(t)
-	f.join("s3", false, true)
-	f.join("s4", false, true)
-	f.settle()
-	f.run(Training)
-	f.NoteOutOfMemory(f.now, "nobody")
-	f.NoteOutOfMemory(f.now, "s1")
-	f.leave("s1")
-	f.run(Training)
-	f.NoteOutOfMemory(f.now, "s2")
-	f.failed("ran out of memory", "the last one was s2")
-}

@@ -35,6 +35,7 @@ type PersistentState struct {
 	Scores             []Score
 	Trial              bool      `json:",omitempty"` // the job is in a trial of its search
 	FirstFit           *FirstFit `json:",omitempty"` // the job is in the second fit of data.refit
+	Quarantined        bool      `json:",omitempty"` // the bad rows have been logged
 	Restarts           int
 	Repeated           param.Version `json:",omitempty"` // rounds
 	Incarnation        int           // how many coordinators the job has had before
@@ -81,7 +82,7 @@ type NodeInventory struct {
 func (m *Machine) State() PersistentState {
 	r, b, c := m.ranges, m.checkpoints, m.recovery
 	s := PersistentState{
-		Phase: m.phase, Incarnation: m.incarnation, Started: m.started, Times: m.times,
+		Phase: m.phase, Incarnation: m.incarnation, Quarantined: m.quarantineLogged, Started: m.started, Times: m.times,
 		Trainers: m.placement.trainers(), Bounds: m.placement.bounds,
 		Era: r.era, Servers: r.servers, Copies: r.replicaStates(), Epochs: r.epochs,
 		Checkpoints: b.done, Off: b.off, Stop: b.stopReason, Resume: b.resume, From: b.from,
@@ -117,7 +118,7 @@ func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, no
 	m := New(id, j, hooks, limits, now)
 	m.started = cmp.Or(s.Started, s.Times[Waiting])
 	m.placement.bounds = s.Bounds
-	m.incarnation = s.Incarnation + 1
+	m.incarnation, m.quarantineLogged = s.Incarnation+1, s.Quarantined
 	b := m.checkpoints
 	b.resume, b.from = s.Resume, s.From
 	b.stopReason, b.asked = s.Stop, now

@@ -1,30 +1,27 @@
 package datashard
 
 import (
-	"errors"
 	"io"
 	"os"
-	"path/filepath"
 	"sort"
 	"sync"
 
-	"parley/internal/storage/diskspace"
+	"parley/internal/storage/scratch"
 )
 
-// spillFile is an unnamed temporary file that spools share. With one file per spool, a table of
+// spillFile is a scratch file that spools share. With one file per spool, a table of
 // thousands of files would exceed the limit on file descriptors. It is removed when its last text
 // is closed.
 type spillFile struct {
 	sync.Mutex
-	file  *os.File // open while texts > 0
-	size  int64
+	file  *scratch.File // open while texts > 0
 	texts int
 }
 
 // spilledText is one text in a spillFile. Its extents are interleaved with those of other texts.
 type spilledText struct {
 	spill   *spillFile
-	file    *os.File
+	file    *scratch.File
 	size    int64
 	extents []spillExtent
 	closed  bool
@@ -38,14 +35,11 @@ func (s *spillFile) add(dir string) (*spilledText, error) {
 	s.Lock()
 	defer s.Unlock()
 	if s.texts == 0 {
-		file, err := os.CreateTemp(dir, "parley-spool-*")
+		file, err := scratch.Create(dir, 0)
 		if err != nil {
 			return nil, err
 		}
-		if err := os.Remove(file.Name()); err != nil {
-			return nil, errors.Join(err, file.Close())
-		}
-		s.file, s.size = file, 0
+		s.file = file
 	}
 	s.texts++
 	return &spilledText{spill: s, file: s.file}, nil
@@ -53,12 +47,8 @@ func (s *spillFile) add(dir string) (*spilledText, error) {
 
 // Write implements io.Writer.
 func (t *spilledText) Write(p []byte) (int, error) {
-	t.spill.Lock()
-	at := t.spill.size
-	t.spill.size += int64(len(p))
-	t.spill.Unlock()
-	dir := filepath.Dir(t.file.Name())
-	if err := diskspace.Claim(dir, at, int64(len(p))); err != nil {
+	at, err := t.file.Grow(int64(len(p)))
+	if err != nil {
 		return 0, err
 	}
 	if n := len(t.extents); n == 0 || t.extents[n-1].at+t.size-t.extents[n-1].from != at {

@@ -13,6 +13,7 @@ import (
 	"parley/datashard"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
+	"parley/internal/storage/scratch"
 	"parley/node/agent"
 )
 
@@ -32,7 +33,7 @@ type Embedded struct {
 // temporary files live in a temporary directory that Run removes; blocks, which may
 // be nil, keeps parsed rows.
 func NewEmbedded(servers, trainers int, version string, blocks datashard.BlockCache, logger *slog.Logger) (*Embedded, error) {
-	dir, err := os.MkdirTemp("", "parley-")
+	dir, err := os.MkdirTemp(scratch.TempDir(), "parley-")
 	if err != nil {
 		return nil, err
 	}

@@ -24,6 +24,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/net/pki"
 	"parley/internal/net/rpc"
+	"parley/internal/process/memory"
 	"parley/node/agent"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
@@ -141,7 +142,7 @@ func (c *testCluster) add(name, roles string) {
 	limits := coordinator.DefaultLimits
 	limits.Release = time.Second
 	n, err := New(Config{Network: c.network, Keys: identityOf(c.t, c.keys), Bind: "127.0.0.1:0", Roles: strings.Split(roles, ","), DataDir: c.t.TempDir(), Version: "test",
-		Limits: limits, Room: c.room, Peer: c.address, HTTP: c.http, Library: c.library, memory: c.memory, Logger: slog.New(slog.DiscardHandler)})
+		Limits: limits, Room: c.room, Peer: c.address, HTTP: c.http, Library: c.library, Memory: guardOf(c.memory), Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -342,4 +343,15 @@ func classes(t testing.TB, rows int) string {
 		t.Fatal(err)
 	}
 	return path
+}
+
+// guardOf returns the guard of a node whose memory is made up, or nil for nil.
+func guardOf(measure func() (used, limit int64)) *memory.Guard {
+	if measure == nil {
+		return nil
+	}
+	return memory.NewGuard(func() (r memory.Reading) {
+		r.Used, r.Limit = measure()
+		return r
+	})
 }

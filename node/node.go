@@ -32,6 +32,8 @@ import (
 	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
+	"parley/internal/process/memory"
+	"parley/internal/storage/diskspace"
 	"parley/internal/storage/permit"
 	"parley/internal/storage/scratch"
 	"parley/method"
@@ -111,8 +113,8 @@ type Config struct {
 	SpareDirs []func() (string, error)
 	Ranks     parleyv1.RanksServer // nil unless the node is rank 0 of a cluster that a scheduler has started
 	Logger    *slog.Logger
-
-	memory func() (used, limit int64) // for tests; nil measures the process
+	// Memory guards the node's memory; nil for memory.Process. Tests and experiments set one that measures otherwise.
+	Memory *memory.Guard
 }
 
 // Gossip says how a node finds others.
@@ -140,6 +142,7 @@ type Node struct {
 	remote    *Remote
 	uploads   *upload.Client
 	resources atomic.Pointer[parleyv1.Resources] // the latest measurements
+	running   runningNote                        // as last written; only measureResources uses it
 }
 
 // membership is a node's view of the other nodes.
@@ -279,9 +282,9 @@ func (n *Node) assemble() {
 	logger := n.config.Logger.With("node", n.name)
 	ranges := psserver.New()
 	library := cmp.Or(n.config.Library, agent.NewDatasetCache())
-	busy, memory := new(storeWaitTracker), n.config.memory
-	if memory == nil {
-		memory = measureMemory
+	busy, guard, limit := new(storeWaitTracker), memory.Process, memory.Limit()
+	if n.config.Memory != nil {
+		guard, limit = n.config.Memory, n.config.Memory.Measure().Limit
 	}
 	n.remote = NewRemote(logger, busy.recordWait)
 	n.uploads = n.newUploads()
@@ -299,7 +302,8 @@ func (n *Node) assemble() {
 		modelFiles = func(id param.JobID) (*artifact.Prepared, error) { return n.coord.ModelFiles(id) }
 	}
 	n.agent = agent.New(agent.Config{ModelFiles: modelFiles, Certificate: certificate, Share: share, Node: n.name, Label: n.config.Label, Roles: n.config.Roles, Bind: n.address, Version: n.config.Version, Cores: usableCores(),
-		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.reason, Memory: memory, Resources: n.resources.Load, Counters: countersOf(interfaceOf(n.listener.Addr())), Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.config.Network, Ranges: ranges, Library: library, Embedded: n.config.Library != nil, Logger: logger,
+		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.reason, Memory: guard, Resources: n.resources.Load, Counters: countersOf(interfaceOf(n.listener.Addr())), Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.config.Network, Ranges: ranges, Library: library, Embedded: n.config.Library != nil, Logger: logger,
+		MemoryLimit: limit, Predecessor: predecessorIn(n.config.DataDir),
 		Hearing: n.hearing, Uploads: n.uploads, Unattended: n.config.Unattended, Replaced: n.members.Replaced, Superseded: n.superseded, Coordinator: func() string { bind, _ := n.members.Coordinator(); return bind }})
 	scratch.SetDirectory(n.config.DataDir)
 	n.agent.Models().Spares = n.config.SpareDirs
@@ -308,8 +312,11 @@ func (n *Node) assemble() {
 		if tcp, ok := n.config.Network.(rpc.TCP); ok {
 			vanished = tcp.Vanished
 		}
+		if n.hasRole(Trainer) || n.config.Library != nil { // the agent accounts for the same jobs
+			guard = nil
+		}
 		n.coord = coordserver.New(coordserver.Config{Node: n.name, Label: n.config.Label, Version: n.config.Version, Leader: n.members.Coordinator,
-			Hooks: method.HooksOf, CheckSaver: n.agent.CheckSaver,
+			Hooks: method.HooksOf, CheckSaver: n.agent.CheckSaver, Memory: guard,
 			Lease: coordserver.DefaultLease, ServerLease: coordserver.DefaultServerLease, Limits: n.config.Limits, Room: n.config.Room, Keep: n.config.Keep, Resources: n.resources.Load, Outputs: n.outputs(), Dir: n.config.JobsDir, Group: group, Vanished: vanished, Observe: n.track, Logger: logger})
 	}
 	if n.raft != nil {
@@ -394,6 +401,13 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	if t := n.config.Tracker; t != nil {
 		group.Go(func() error { t.Run(ctx); return nil })
+	}
+	if n.coord != nil && n.config.JobsDir != "" {
+		models := filepath.Join(n.config.DataDir, ModelsDir)
+		diskspace.AddCopies(models, func(bytes int64) int64 {
+			return n.agent.Models().Evict(bytes, func(id param.JobID) string { return coordserver.DeliveredTo(n.config.JobsDir, id) })
+		})
+		defer diskspace.RemoveCache(models)
 	}
 	defer n.remote.Close()
 	return group.Wait()

@@ -4,10 +4,11 @@ import (
 	"sync"
 
 	"parley/datashard/format/columnar"
+	"parley/internal/process/memory"
 )
 
 // Version is Parley's version, as recorded in reports and models and exchanged between agents.
 const Version = "0.6.0"
 
 // Any program that can run a node reads Parquet within its memory limit, also before the node starts.
-func init() { columnar.MemoryLimit = sync.OnceValue(MemoryLimit) }
+func init() { columnar.MemoryLimit = sync.OnceValue(memory.Limit) }

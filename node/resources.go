@@ -1,13 +1,19 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"runtime"
+	"slices"
 	"time"
 
 	"parley/internal/process/clock"
 	"parley/internal/storage/diskspace"
+	"parley/node/upload"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -24,6 +30,9 @@ type usage struct {
 // since a file system may take long to respond.
 func (n *Node) measureResources(ctx context.Context) {
 	device := interfaceOf(n.listener.Addr())
+	n.noteRunning()
+	defer os.Remove(filepath.Join(n.config.DataDir, runningFile))
+	var stored storedFiles
 	size, free, _ := n.disk() // a job may arrive before the first rates are known
 	n.resources.Store(&parleyv1.Resources{Disk: size, DiskFree: free})
 	before, at := measureUsage(device), time.Now()
@@ -35,8 +44,46 @@ func (n *Node) measureResources(ctx context.Context) {
 		r := now.ratesSince(before, time.Since(at))
 		before, at = now, time.Now()
 		r.Disk, r.DiskFree, _ = n.disk() // both are 0 if it is unknown
+		r.Stored = stored.measure(n.config.DataDir, r.DiskFree)
 		n.resources.Store(r)
+		n.noteRunning()
 	}
+}
+
+// storedFiles measures parleyv1.Resources.Stored. That visits every file, so it is repeated only when the free space has
+// changed, and for at most a hundredth of the time.
+type storedFiles struct {
+	largest map[string]int64
+	free    int64
+	next    time.Time
+}
+
+func (s *storedFiles) measure(dataDir string, free int64) map[string]int64 {
+	const most = 16 // since each heartbeat carries them
+	began := time.Now()
+	if free == s.free || began.Before(s.next) {
+		return s.largest
+	}
+	sizes := map[string]int64{}
+	for _, dir := range []string{ModelsDir, UploadsDir, filepath.Join(UploadsDir, upload.CheckpointsDir)} {
+		entries, _ := os.ReadDir(filepath.Join(dataDir, dir)) // it may not exist yet
+		for _, e := range entries {
+			name := e.Name()
+			if dir == UploadsDir {
+				if e.IsDir() {
+					continue
+				}
+				name, _ = upload.NameInJob(name)
+			}
+			sizes[name] += diskspace.Below(filepath.Join(dataDir, dir, e.Name()))
+		}
+	}
+	names := slices.SortedFunc(maps.Keys(sizes), func(a, b string) int { return cmp.Compare(sizes[b], sizes[a]) })
+	s.largest, s.free, s.next = map[string]int64{}, free, time.Now().Add(100*time.Since(began))
+	for _, name := range names[:min(most, len(names))] {
+		s.largest[name] = sizes[name]
+	}
+	return s.largest
 }
 
 func (u usage) ratesSince(before usage, d time.Duration) *parleyv1.Resources {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"parley/internal/process/kernelfile"
 )
 
 // interfaceOf returns the name of the network interface that has the host of an address, or "" if none has.
@@ -43,7 +45,7 @@ func processorTime() time.Duration {
 func machineIdle() time.Duration {
 	var allowed unix.CPUSet
 	_ = unix.SchedGetaffinity(0, &allowed) // without it, all cores count
-	return idleIn(readKernelFile("/proc/stat"), &allowed)
+	return idleIn(kernelfile.Read("/proc/stat"), &allowed)
 }
 
 // idleIn returns the idle time of some cores in the text of /proc/stat, including the time that they waited for storage.

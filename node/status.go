@@ -33,7 +33,8 @@ func memberOf(x *parleyv1.MemberStatus) httpapi.Member {
 		Workers: append([]string{}, x.GetWorkers()...), Ranges: append([]string{}, x.GetRanges()...), Copies: x.GetCopies(),
 		CertificateEnds: x.GetCertificateEnds(), CertificateLate: x.GetCertificateLate(), Version: x.GetVersion(), Cause: x.GetCause(), Drained: x.GetDrained(),
 		Memory: usageOf(float64(x.GetMemory()), float64(x.GetMemoryLimit())), CPU: usageOf(r.GetCpu(), float64(r.GetCores())),
-		Disk: usageOf(float64(r.GetDisk()-r.GetDiskFree()), float64(r.GetDisk()))}
+		Disk:      usageOf(float64(r.GetDisk()-r.GetDiskFree()), float64(r.GetDisk())),
+		JobMemory: x.GetJobMemory(), JobDisk: x.GetJobDisk()}
 	if r != nil && r.Sent != nil && linalg.FiniteScalar(r.GetSent()+r.GetReceived()) {
 		m.Network = &httpapi.Traffic{Sent: math.Round(r.GetSent()), Received: math.Round(r.GetReceived())}
 	}
@@ -62,6 +63,9 @@ func jobOfStatus(m *parleyv1.JobStatus) *httpapi.Job {
 	j.Score, j.Validation = scoreOf(m.GetScore()), scoreOf(m.GetValidation())
 	if until := m.GetKeptUntil(); until != 0 {
 		j.KeptUntil = time.UnixMilli(until).UTC()
+	}
+	if ended := m.GetEnded(); ended != 0 {
+		j.Ended = time.UnixMilli(ended)
 	}
 	if loss := m.GetLoss(); j.Rows > 0 && linalg.FiniteScalar(loss) {
 		j.Loss = &loss

@@ -24,8 +24,9 @@ func TestStatusArrives(t *testing.T) {
 			"Jobs.KeptUntil": "it arrives as a time, see below", "Jobs.Delivering": "parley wait alone asks for it",
 			"Jobs.Activity": "only commands that follow a job show it",
 			"Jobs.Store":    "the same", "Jobs.InRound": "the same",
+			"Jobs.Ended": "it arrives as a time", "Members.Resources.Stored": "it arrives by job, as JobDisk", "Lost.Resources.Stored": "the same",
 			"Jobs.DeliveryFailed": "the same", "Members.Resources.DiskFree": "see below", "Lost.Resources.DiskFree": "the same"},
-		Other: map[string]string{"Jobs.Utilization": "see below",
+		Other: map[string]string{"Jobs.Utilization": "see below", "Jobs.Ended": "milliseconds since 1970",
 			"Jobs.Submitted": "milliseconds since 1970", "Jobs.KeptUntil": "milliseconds since 1970", "Members.Disk.Used": "see below", "Lost.Disk.Used": "the same"},
 	}.Check(t, m, StatusOf(m))
 	if got, want := string(StatusOf(m).Jobs[0].Utilization), string(m.Jobs[0].Timing.Utilization); got != want {

@@ -2,7 +2,6 @@ package predict
 
 import (
 	"fmt"
-	"os"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -35,7 +34,7 @@ func openParameters(stored *artifact.Model) (p parameters, err error) {
 		// If a column's parameters are far apart, each row would read a mapping that does not fit again from the disk.
 		apart := slices.ContainsFunc(stored.Layout().Tensors, func(t kind.Tensor) bool { return t.Across && t.Width > 1 })
 		if apart && stored.Sparse == nil && !p.fitsInto(0.8) {
-			if p.copied, err = stored.CopyColumns(os.TempDir()); err == nil { // otherwise the mapping has to do
+			if p.copied, err = stored.CopyColumns(""); err == nil { // otherwise the mapping has to do
 				return p, nil
 			}
 		}
@@ -43,7 +42,7 @@ func openParameters(stored *artifact.Model) (p parameters, err error) {
 		return p, err
 	}
 	if kind.Of(stored.Kind).InParts && p.inParts {
-		if p.copied, err = stored.CopyColumns(os.TempDir()); err == nil {
+		if p.copied, err = stored.CopyColumns(""); err == nil {
 			return p, nil
 		}
 		if !p.fitsInto(1) { // otherwise it is worth trying without the disk

@@ -46,7 +46,7 @@ if [ -n "$checks" ]; then
 	"$venv/bin/mypy" || failed=1
 	"$venv/bin/mypy" examples/machines || failed=1
 	# One at a time, because their scripts have the same names.
-	for experiment in text/compare.py networks/wide_deep.py evaluation gam glm pipeline sharding streams tracking \
+	for experiment in text/compare.py networks/wide_deep.py evaluation gam glm pipeline sharding streams team tracking \
 		validation; do
 		"$venv/bin/mypy" "experiments/$experiment" || failed=1
 	done

@@ -152,7 +152,7 @@ func newHost(config Config, store *rowstore.Store) *Host {
 		h.memory.room = config.Footprint.Room()
 	}
 	// Assume the largest possible batch until admitBatch has seen a real one.
-	h.blocks = &blockPool{limit: h.blockLimit(h.batchBytes(h.maxBatchKeys()))}
+	h.blocks = &blockPool{limit: h.blockLimit(h.batchBytes(h.maxBatchKeys(), config.Plan.Job.Run.Batch))}
 	h.raw, h.config.Train = h.forTraining(config.Train)
 	h.unseen = config.Plan.UnseenClasses(config.Held) != nil
 	h.group.OnPanic = config.OnPanic

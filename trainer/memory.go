@@ -126,7 +126,20 @@ const (
 	batchBytesPerCore = 96 << 20
 )
 
-func (h *Host) batchBytes(keys int64) int64 { return batchCopies * 4 * keys * int64(h.config.Pulled) }
+// ActivationSizer is a Learner that keeps intermediate results for each row of a batch, such as a neural network.
+type ActivationSizer interface {
+	// ActivationBytes returns their memory for so many rows.
+	ActivationBytes(rows int) int64
+}
+
+// batchBytes returns the memory for learning from a batch with so many parameters and rows.
+func (h *Host) batchBytes(keys int64, rows int) int64 {
+	bytes := batchCopies * 4 * keys * int64(h.config.Pulled)
+	if model, ok := h.config.Model.(ActivationSizer); ok {
+		bytes += model.ActivationBytes(rows)
+	}
+	return bytes
+}
 
 // blockLimit returns how many batches of a size the host works on at a time. That is at least one for each core, unless
 // they would take more than a third of the host's memory.

@@ -22,7 +22,9 @@ import (
 	"parley/internal/net/pki"
 	"parley/internal/net/rpc"
 	"parley/internal/process/garbage"
+	"parley/internal/process/memory"
 	"parley/internal/report/display"
+	"parley/internal/storage/scratch"
 	"parley/node"
 	"parley/node/access"
 	"parley/node/exit"
@@ -93,9 +95,10 @@ cluster to join has a different label.`,
 	f.IntVar(&o.coordinators, "coordinators", 0, "size of the coordinators' Raft group, for high availability: if the leader fails, another coordinator takes over. Give every coordinator the same odd number, such as 3, at its first start; it stays in its group from then on (default: a single coordinator)")
 	f.IntVar(&o.queue.Jobs, "max-jobs", coordserver.DefaultQueueLimits.Jobs, "maximum number of concurrent jobs on a coordinator, without endless streams; further jobs are queued. Without this flag, a job that is limited to a part of the nodes counts as that fraction of a job")
 	f.IntVar(&o.queue.Streams, "max-streams", 0, "maximum number of concurrent jobs with run.until: forever (default: as --max-jobs)")
+	f.IntVar(&o.queue.PerToken, "max-jobs-per-token", 0, "maximum number of running jobs of one token, including streams; further ones are queued. Without authentication, all jobs count as those of one token (default: no limit)")
 	f.IntVar(&o.queue.Queued, "max-queued", coordserver.DefaultQueueLimits.Queued, "maximum number of queued jobs per token; further jobs are rejected")
 	o.keepModels, o.keepFor = sizeValue(coordserver.DefaultRetention.Models), durationValue(coordserver.DefaultRetention.For)
-	f.Var(&o.keepModels, "keep-models", "total size of the models retained for parley job fetch; above it, the oldest jobs are removed")
+	f.Var(&o.keepModels, "keep-models", "total size of the models retained for parley job fetch; above it, the oldest jobs are removed, except those whose model has not reached their output")
 	f.Var(&o.keepFor, "keep-for", "retention period of a finished job and its model")
 	o.maxUploads = upload.DefaultLimit
 	f.Var(&o.maxUploads, "max-uploads", "total size of the files that clients may upload to this trainer; above it, unused ones are evicted. 0 turns uploads off, and is the default with --data-roots")
@@ -140,6 +143,8 @@ func (o *agentOptions) check() error {
 		return fmt.Errorf("--max-jobs is %d: it must be at least 1, or all jobs would stay queued", o.queue.Jobs)
 	case o.queue.Streams < 0:
 		return fmt.Errorf("--max-streams is %d: it must be at least 1, or omitted", o.queue.Streams)
+	case o.queue.PerToken < 0:
+		return fmt.Errorf("--max-jobs-per-token is %d: it must be at least 1, or omitted", o.queue.PerToken)
 	case o.queue.Queued < 0:
 		return fmt.Errorf("--max-queued is %d: it must be 0 (no queue) or more", o.queue.Queued)
 	case o.keepFor <= 0:
@@ -171,7 +176,7 @@ func runAgent(ctx context.Context, o agentOptions) error {
 	}
 	defer release()
 	if slices.Contains(o.roles, "trainer") {
-		garbage.Allow(garbage.ForTrainers(node.MemoryLimit()))
+		garbage.Allow(garbage.ForTrainers(memory.Limit()))
 	} else {
 		garbage.Allow(garbage.ForServers)
 	}
@@ -191,7 +196,9 @@ func runAgent(ctx context.Context, o agentOptions) error {
 	}
 	limits := coordinator.DefaultLimits
 	limits.Gather = !o.allNodes
+	guard, faults := blindGuard(o.chaos)
 	n, err := node.New(node.Config{
+		Memory:  guard,
 		Network: rpc.TCP{}, Keys: identity, Bind: o.bind, Roles: o.roles, Label: o.label,
 		DataDir: o.data.DataDir, JobsDir: filepath.Join(o.data.DataDir, node.CoordinatorDir), Coordinators: o.coordinators,
 		Version: version, Blocks: o.data.Blocks(true, printWarning), Exec: o.exec, StageLimit: int64(o.stageLimit * (1 << 30)),
@@ -206,7 +213,7 @@ func runAgent(ctx context.Context, o agentOptions) error {
 	if err != nil {
 		return err
 	}
-	if err := slowDownAgent(n, o.chaos); err != nil {
+	if err := slowDownAgent(n, faults); err != nil {
 		n.Close()
 		return exit.With(exit.Usage, err)
 	}
@@ -276,7 +283,7 @@ func announce(ctx context.Context, n *node.Node, within time.Duration) error {
 func defaultDataDir(bind string) (dir string, end func(), err error) {
 	port := bind[strings.LastIndexByte(bind, ':')+1:]
 	if port == "0" || port == "" {
-		dir, err = os.MkdirTemp("", "parley-agent-")
+		dir, err = os.MkdirTemp(scratch.TempDir(), "parley-agent-")
 		return dir, func() { os.RemoveAll(dir) }, err
 	}
 	cache, err := os.UserCacheDir()

@@ -2,11 +2,13 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/process/memory"
 	"parley/node"
 )
 
@@ -28,6 +30,16 @@ func slowDown(e *node.Embedded, faults []string) error {
 		}
 	}
 	return nil
+}
+
+// blindGuard returns a guard that knows no memory limit if the faults include "blind", and otherwise nil. That switches
+// all of an agent's estimates off. It also returns the other faults.
+func blindGuard(faults []string) (*memory.Guard, []string) {
+	i := slices.Index(faults, "blind")
+	if i < 0 {
+		return nil, faults
+	}
+	return memory.NewGuard(func() memory.Reading { return memory.Reading{} }), slices.Delete(faults, i, i+1)
 }
 
 // slowDownAgent injects the faults into an agent: slow=3x, or throttle=FILE.

@@ -21,6 +21,7 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/process/clock"
 	"parley/internal/report/display"
+	"parley/internal/storage/scratch"
 	"parley/node"
 	"parley/node/access"
 	"parley/node/client"
@@ -105,7 +106,7 @@ const (
 
 // dev starts the agents one at a time. The first is the gossip seed of all others.
 func dev(ctx context.Context, o devOptions) error {
-	dir, err := os.MkdirTemp("", "parley-dev-")
+	dir, err := os.MkdirTemp(scratch.TempDir(), "parley-dev-")
 	if err != nil {
 		return err
 	}

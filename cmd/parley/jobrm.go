@@ -15,9 +15,10 @@ func removeCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{Use: "rm ID...", Short: "Remove finished jobs and their retained models from the cluster",
 		Args: atLeastOneArg("job IDs, as listed by parley jobs"), ValidArgsFunction: completeJobs(hasEnded),
-		Long: `Rm removes finished jobs from the cluster and deletes the models that it retains for them. Output
-directories and checkpoints are not touched. The cluster also removes old jobs automatically: see
---keep-for and --keep-models of parley agent.
+		Long: `Rm removes finished jobs from the cluster and deletes the models that it retains for them. If the
+nodes hold a job's checkpoints, for lack of shared storage, those are deleted too, and the job cannot
+be resumed. Output directories and checkpoints in shared storage are not touched. The cluster also
+removes old jobs automatically: see --keep-for and --keep-models of parley agent.
 
 Exit codes: 0 success; 2 usage error, or a job is unknown or still running (the jobs before it are
 removed); 3 cluster unreachable.`,

@@ -12,9 +12,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/report/display"
+	"parley/internal/storage/diskspace"
 	"parley/node"
 	"parley/node/client"
+	"parley/node/httpapi"
 	"parley/node/runner"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -31,6 +34,9 @@ func statusCommand() *cobra.Command {
   ROUND      the rounds completed on all servers
   RESTARTS   how often the loss of a node or worker moved work or caused a rollback to a checkpoint
   WHY        what the job is waiting for and its time left, or why it ended; see parley job why ID
+
+A last table has the memory and the disk of each node, with the jobs' shares. Those of the memory are
+estimates. Those of the disk are the largest models, checkpoints and uploads.
 
 Exit codes: 0 success; 2 usage error; 3 cluster unreachable.`,
 		Example: `  parley status --cluster 127.0.0.1:7700
@@ -87,6 +93,9 @@ func printStatus(out io.Writer, s *parleyv1.StatusReply) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
+	if err := printRoom(out, node.StatusOf(&parleyv1.StatusReply{Members: s.GetMembers()}).Members); err != nil {
+		return err
+	}
 	if err := checkGroup(s); err != nil {
 		display.Fprintf(out, "\nwarning: %v\n", err)
 	}
@@ -104,6 +113,27 @@ func printStatus(out io.Writer, s *parleyv1.StatusReply) error {
 		return err
 	}
 	return nil
+}
+
+// printRoom prints the memory and the disk of each node, with the shares of the jobs. Its lines are indented and come after
+// the other tables, whose rows scripts find by their first word.
+func printRoom(out io.Writer, members []httpapi.Member) error {
+	w := newTable(out)
+	display.Fprintf(w, "\n  ADDRESS\tRESOURCE\tUSED\tBY JOB\n")
+	for _, m := range members {
+		line := func(what string, u *httpapi.Usage, byJob map[string]int64) {
+			if u != nil {
+				shares := buffer.Map(httpapi.Uses(byJob), func(x httpapi.JobUse) string {
+					return fmt.Sprintf("%s: %v", x.Job, diskspace.Size(x.Bytes))
+				})
+				display.Fprintf(w, "  %s\t%s\t%v of %v\t%s\n", m.Bind, what, diskspace.Size(u.Used), diskspace.Size(u.Limit),
+					cmp.Or(strings.Join(shares, ", "), "-"))
+			}
+		}
+		line("memory", m.Memory, m.JobMemory)
+		line("disk", m.Disk, m.JobDisk)
+	}
+	return w.Flush()
 }
 
 // printJobWarning prints the warning of a running job, if any.

@@ -13,6 +13,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/process/memory"
 	"parley/internal/report/display"
 	"parley/node"
 	"parley/node/access"
@@ -118,7 +119,7 @@ which parley resume continues.`,
 			return exit.With(exit.Usage, err)
 		}
 		o.Resume = o.Resume || o.cluster == schedulerCluster && !f.Changed("resume")
-		go exitBeforeKill()
+		memory.Process.OnFatal = exitBeforeKill
 		return o.print(o.runner().Train(c.Context(), o.request(args)))
 	}
 	o.addMonitor(c)

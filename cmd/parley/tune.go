@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/process/memory"
 	"parley/internal/tune"
 	"parley/node/exit"
 	"parley/node/runner"
@@ -74,7 +75,7 @@ the best job so far.`,
 		if err := o.check(c); err != nil {
 			return exit.With(exit.Usage, err)
 		}
-		go exitBeforeKill()
+		memory.Process.OnFatal = exitBeforeKill
 		return o.run(c.Context(), args)
 	}
 	o.train.addMonitor(c)

@@ -12,6 +12,7 @@ import (
 	"github.com/google/renameio/v2"
 
 	"parley/internal/param"
+	"parley/internal/storage/diskspace"
 )
 
 // StoreChange is an update of the files in a job's directory of the job store. Applying it is idempotent.
@@ -86,6 +87,11 @@ func (c StoreChange) Apply(dir string) error {
 		}
 	}
 	if c.Ends() {
+		for _, name := range []string{trainFile, testFile} { // they may have dictionaries, and only a running job needs them
+			if err := os.Remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+				return err
+			}
+		}
 		return eachPartFile(dir, os.Remove)
 	}
 	return nil
@@ -147,14 +153,14 @@ func ApplyEntry(dir string, entry []byte) (c StoreChange, err error) {
 	if err := json.Unmarshal(entry, &c); err != nil {
 		return c, param.Errorf(param.Invalid, "this version of Parley cannot read a Raft log entry: %w", err)
 	}
-	return c, c.Apply(dir)
+	return c, diskspace.Retry(dir, func() error { return c.Apply(dir) })
 }
 
 // commit persists a change, through the Raft group if there is one.
 func (st *jobStore) commit(c StoreChange, commit CommitFunc) error {
 	for _, piece := range c.split(pieceBytes) {
 		if !st.replicated {
-			if err := piece.Apply(st.dir); err != nil {
+			if err := diskspace.Retry(st.dir, func() error { return piece.Apply(st.dir) }); err != nil {
 				return err
 			}
 			continue

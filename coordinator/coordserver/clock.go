@@ -58,11 +58,7 @@ func (s *Server) resumeAfterPauseLocked(now time.Time) {
 	s.mu.nodes.disconnect("the coordinator was paused: register again")
 	for _, r := range s.mu.jobs.active {
 		if !r.over {
-			s.guardLocked(r, func() { r.machine = r.machine.Restart(now) })
-			r.machine.SetOtherLoad(s.otherLoadLocked(r))
-			r.machine.SetSaverCheck(s.config.CheckSaver)
-			r.tasks = nil
-			s.markDirtyLocked(r)
+			s.guardLocked(r, func() { s.setMachineLocked(r, r.machine.Restart(now)) })
 		}
 	}
 }

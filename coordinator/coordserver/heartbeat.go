@@ -136,7 +136,7 @@ func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
 	x.load.note(x.member, h)
 	x.outOfMemory = nil
 	x.ends, x.late = h.GetCertificateEnds(), h.GetCertificateLate()
-	x.memory, x.resources = h.GetMemory(), h.GetResources()
+	x.memory, x.jobMemory, x.resources = h.GetMemory(), h.GetJobMemory(), h.GetResources()
 	if used, limit := x.memory, x.member.MemoryLimit; limit > 0 && used > limit/10*9 {
 		x.outOfMemory = fmt.Errorf("it had used %.1f of %.1f GB of memory, so the system has probably killed it", float64(used)/1e9, float64(limit)/1e9)
 	}

@@ -67,6 +67,7 @@ func (s *Server) abortLocked(r *jobRecord, cause error) {
 	} else {
 		r.end(&parleyv1.Outcome{Fault: &parleyv1.Fault{Message: cause.Error()}, NoCheckpoint: new(false)})
 		r.appendEvents([]coordinator.Event{{Kind: "end", Code: artifact.CodeFailed, Message: cause.Error()}})
+		s.noteEndLocked(r)
 		s.config.Logger.Error("job ended", "job", r.id, "phase", coordinator.Failed, "cause", cause)
 	}
 	r.machine = r.endedMachine(last)

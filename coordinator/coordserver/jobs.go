@@ -50,24 +50,24 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 		return nil, err
 	}
 	now := s.nowLocked()
-	if rec := s.mu.jobs.ofRun(r.GetRun()); rec != nil {
+	user, owner := ownerOf(r.GetUser(), by)
+	if rec := s.mu.jobs.ofRun(r.GetRun(), owner, j); rec != nil {
 		if !rec.wasSubmittedAs(specWithoutUploads(j)) {
 			return nil, param.Errorf(param.Invalid, "run %q was already submitted with a different job, %s: use another run id", rec.run, rec.id)
 		}
 		return &parleyv1.SubmitReply{Job: string(rec.id), Known: true}, nil
 	}
-	user, owner := ownerOf(r.GetUser(), by)
-	if err := s.mu.jobs.checkResume(r, j); err != nil {
-		return nil, err
-	}
-	waits, err := s.mu.jobs.admit(s.config.Room, owner, poolOf(j))
-	if err != nil {
+	if err := s.mu.jobs.checkResume(r, owner, j); err != nil {
 		return nil, err
 	}
 	rec := newRecord(s.mu.jobs.newID(j.Name), j, s.config, s.mu.jobs.nextSubmission(), now)
 	rec.run, rec.delivery = r.GetRun(), deliveryOf(r, j)
 	rec.user, rec.owner = user, owner
-	beside := s.mu.jobs.withOutput(j.Output)
+	waits, err := s.admitLocked(now, rec)
+	if err != nil {
+		return nil, err
+	}
+	beside := s.mu.jobs.withOutput(owner, j)
 	s.config.Logger.Info("job submitted", "job", rec.id, "by", cmp.Or(rec.owner, rec.user))
 	if r.GetResume() {
 		rec.machine.Resume()

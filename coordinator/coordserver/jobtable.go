@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"slices"
+	"strings"
 	"time"
 
 	"parley/internal/job"
@@ -54,10 +55,21 @@ func (t *jobTable) retire() {
 	t.active = slices.DeleteFunc(t.active, func(r *jobRecord) bool { return !r.active() })
 }
 
-// withOutput returns a job that is not over and writes to an output, "" if there is none.
-func (t *jobTable) withOutput(output string) param.JobID {
+// sharesOutput reports whether a token's new job has the same output as this one. The machines of different tokens may
+// have equal paths on separate disks, as containers of one image do. So these are the same only if the nodes see them,
+// which they do not if they have had to hold the checkpoints or the results.
+func (r *jobRecord) sharesOutput(owner string, j *job.Job) bool {
+	seen := func(j *job.Job) bool {
+		return strings.Contains(j.Output, "://") || j.IsStream() ||
+			j.Uploads.Checkpoints+j.Uploads.Results == "" && (j.Uploads.Inputs == nil || j.Run.Checkpoint.Interval() > 0)
+	}
+	return r.job.Output == j.Output && (r.owner == owner || seen(r.job) && seen(j))
+}
+
+// withOutput returns a job that is not over and has the same output as a new one, "" if there is none.
+func (t *jobTable) withOutput(owner string, j *job.Job) param.JobID {
 	for _, r := range t.active {
-		if !r.over && r.job.Output == output {
+		if !r.over && r.sharesOutput(owner, j) {
 			return r.id
 		}
 	}
@@ -65,15 +77,18 @@ func (t *jobTable) withOutput(output string) param.JobID {
 }
 
 // checkResume rejects a job that would run twice, or share its output with a stream.
-func (t *jobTable) checkResume(r *parleyv1.SubmitRequest, j *job.Job) error {
+func (t *jobTable) checkResume(r *parleyv1.SubmitRequest, owner string, j *job.Job) error {
 	if err := j.CheckTrains(); err != nil && (r.GetResume() || r.GetClaim() != nil) {
 		return err
 	}
 	for _, other := range t.active {
-		if !other.over && other.job.Output == j.Output && (j.IsStream() || other.job.IsStream()) {
+		if other.over || !other.sharesOutput(owner, j) {
+			continue
+		}
+		if j.IsStream() || other.job.IsStream() {
 			return param.Errorf(param.Invalid, "job %s has this output and has not ended (%s), and a stream job cannot share its output: stop it with parley job stop %[1]s, or choose another output", other.id, other.machine.Phase())
 		}
-		if o := other.job; r.GetResume() && !other.over && o.Name == j.Name && o.Output == j.Output && o.Run.Checkpoint.To == j.Run.Checkpoint.To {
+		if o := other.job; r.GetResume() && o.Name == j.Name && o.Run.Checkpoint.To == j.Run.Checkpoint.To {
 			return param.Errorf(param.Invalid, "job %s has this output and has not ended (%s), so there is nothing to resume: parley wait %[1]s waits for it, and parley job fetch %[1]s DIR then copies its results",
 				other.id, other.machine.Phase())
 		}
@@ -81,10 +96,10 @@ func (t *jobTable) checkResume(r *parleyv1.SubmitRequest, j *job.Job) error {
 	return nil
 }
 
-// ofRun returns the job with a client's run ID, or nil.
-func (t *jobTable) ofRun(run string) *jobRecord {
-	for _, rec := range t.byID {
-		if run != "" && rec.run == run {
+// ofRun returns the job with a client's run ID, or nil. Each token has its own IDs, except for jobs with the same output.
+func (t *jobTable) ofRun(run, owner string, j *job.Job) *jobRecord {
+	for _, rec := range t.all {
+		if run != "" && rec.run == run && (rec.owner == owner || rec.sharesOutput(owner, j)) {
 			return rec
 		}
 	}

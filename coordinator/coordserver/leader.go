@@ -42,7 +42,7 @@ func (s *Server) Lead(commit CommitFunc) {
 	s.mu.lead.standby = true
 	s.mu.nodes.disconnect("another coordinator is now the leader")
 	s.mu.nodes.leaving, s.mu.nodes.coming = nil, nil
-	s.mu.forgotten, s.mu.unwritten = nil, nil
+	s.mu.forgotten, s.mu.unwritten, s.mu.dropped, s.mu.ended = nil, nil, nil, nil
 	s.mu.jobs = newJobTable()
 	s.mu.loads = newLoadTracker()
 }

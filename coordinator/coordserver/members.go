@@ -68,7 +68,8 @@ func qualify[T param.Worker | param.RangeID](id param.JobID, numbers []T) []stri
 
 func (x *session) status(now time.Time) *parleyv1.MemberStatus {
 	return &parleyv1.MemberStatus{Node: string(x.member.Node), Bind: x.member.Bind, Roles: x.roles, Silent: now.Sub(x.heartbeat.last).Seconds(),
-		CertificateEnds: x.ends, CertificateLate: x.late, Version: x.version, Memory: x.memory, MemoryLimit: x.member.MemoryLimit, Resources: x.resources}
+		CertificateEnds: x.ends, CertificateLate: x.late, Version: x.version, Memory: x.memory, MemoryLimit: x.member.MemoryLimit, Resources: x.resources,
+		JobMemory: x.jobMemory}
 }
 
 // probeAbsentLocked tries to connect to the nodes that a takeover waits for, with one attempt at a time for each. A

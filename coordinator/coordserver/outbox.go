@@ -75,6 +75,9 @@ func (s *Server) dispatchLocked(r *jobRecord) {
 }
 
 func (s *Server) takeOutputLocked(r *jobRecord) {
+	if shortage := r.machine.Shortage(); shortage != nil && !r.over {
+		s.retryShortageLocked(r, shortage)
+	}
 	orders, events := r.machine.TakeOutput()
 	r.appendEvents(events)
 	if slices.ContainsFunc(orders, coordinator.Order.EndsFirstFit) {
@@ -89,6 +92,7 @@ func (s *Server) takeOutputLocked(r *jobRecord) {
 	}
 	if over, _ := r.machine.Ended(); over && !r.over {
 		r.finish(s.config)
+		s.noteEndLocked(r)
 		s.startLocked(s.nowLocked())
 	}
 	if r.packDue && !r.over && r.machine.Phase() != coordinator.Preparing { // until then, nodes wait for the coordinator

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"runtime"
-	"slices"
 	"testing"
 	"time"
 
@@ -82,32 +81,6 @@ func TestSlowAnswer(t *testing.T) {
 		}
 		if got := w.status(id).GetJobs()[0]; len(got.GetCause()) < 3<<20 {
 			t.Errorf("the job is %s, with a cause of %d bytes", got.GetPhase(), len(got.GetCause()))
-		}
-	})
-}
-
-// TestStarvedByLargest: of the jobs on nodes that die for lack of memory, only the largest one is blamed.
-func TestStarvedByLargest(t *testing.T) {
-	inBubble(t, func(t *testing.T, w *world) {
-		held := func(m *parleyv1.CoordinatorMessage) bool { return m.GetScan() != nil || m.GetAssign() != nil }
-		trainer := w.connect("t", "trainer").lives().works(held)
-		servers := []*agent{w.connect("s1", "ps").lives().works(), w.connect("s2", "ps").lives().works()}
-		var ids []string
-		for _, columns := range []int64{9, 9000, 90} {
-			train := testManifest()
-			train.Columns = columns
-			ids = append(ids, w.submit())
-			trainer.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Scanned{Scanned: &parleyv1.Scanned{Job: ids[len(ids)-1], Train: rpc.Pack(train)}}})
-			w.pass(time.Second)
-		}
-		for _, s := range servers {
-			s.beats()
-			s.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Heartbeat{Heartbeat: &parleyv1.Heartbeat{Memory: 99, MemoryLimit: 100}}})
-			w.pass(10 * time.Second)
-		}
-		failed := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return w.status(id).GetJobs()[0].GetPhase() != "failed" })
-		if !slices.Equal(failed, ids[1:2]) {
-			t.Errorf("of %v, %v have failed", ids, failed)
 		}
 	})
 }

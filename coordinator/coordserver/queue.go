@@ -15,9 +15,10 @@ import (
 
 // QueueLimits caps the number of running and queued jobs.
 type QueueLimits struct {
-	Jobs    int // running jobs, at least 1; they share the nodes' cores and memory
-	Streams int // running endless streams, in addition; 0 means as many as Jobs
-	Queued  int // queued jobs per token; further ones are rejected
+	Jobs     int // running jobs, at least 1; they share the nodes' cores and memory
+	Streams  int // running endless streams, in addition; 0 means as many as Jobs
+	Queued   int // queued jobs per token; further ones are rejected
+	PerToken int // running jobs and streams per token; 0 means any number
 	// ByShare counts a job that is limited to a part of the nodes as that fraction of one of the Jobs. An average node
 	// then has as many jobs as if each used all nodes.
 	ByShare bool
@@ -52,6 +53,16 @@ func (l QueueLimits) slots(p pool) (n int, flag string) {
 }
 
 func (r *jobRecord) queued() bool { return r.machine.Phase() == coordinator.Queued }
+
+func (r *jobRecord) running() bool { return !r.over && !r.queued() }
+
+// runningOf returns how many jobs of a token run.
+func (t *jobTable) runningOf(owner string) (n int) {
+	for _, r := range t.active {
+		n += one(r.running() && r.owner == owner)
+	}
+	return n
+}
 
 // count returns how many jobs of a pool run and how many wait in the queue.
 func (t *jobTable) count(p pool) (running, queued int) {
@@ -89,12 +100,14 @@ func (t *jobTable) hasRoom(limits QueueLimits, p pool) bool {
 	return free > rounding
 }
 
-// admit reports whether a job that a token submits now has to wait, and rejects it when the
-// token has no place left in the queue. owner is "" in a cluster without authentication.
-func (t *jobTable) admit(limits QueueLimits, owner string, p pool) (waits bool, err error) {
-	running, queued := t.count(p)
+// admitLocked reports whether a new job has to wait, and rejects it when its token has no place left in the queue. Its
+// owner is "" in a cluster without authentication.
+func (s *Server) admitLocked(now time.Time, next *jobRecord) (waits bool, err error) {
+	s.startLocked(now) // those that wait come first
+	t, limits, owner, p := &s.mu.jobs, s.config.Room, next.owner, poolOf(next.job)
+	running, _ := t.count(p)
 	_, flag := limits.slots(p)
-	if queued == 0 && t.hasRoom(limits, p) {
+	if t.hasRoom(limits, p) && s.startRulesLocked().obstacle(next) == "" {
 		return false, nil
 	}
 	own := 0
@@ -118,7 +131,13 @@ func (t *jobTable) admit(limits QueueLimits, owner string, p pool) (waits bool, 
 func (s *Server) startLocked(now time.Time) {
 	for p := range pools {
 		for s.mu.jobs.hasQueued(p) && s.mu.jobs.hasRoom(s.config.Room, p) {
-			r := s.mu.jobs.queue(s.nowLocked(), p)[0]
+			queue, rules := s.mu.jobs.queue(s.nowLocked(), p), s.startRulesLocked()
+			first := slices.IndexFunc(queue, func(r *jobRecord) bool { return rules.obstacle(r) == "" })
+			if first < 0 {
+				break
+			}
+			r := queue[first]
+			r.sharing.Rivals, r.sharing.Reason = nil, ""
 			s.guardLocked(r, func() { r.machine.Start(now) })
 			s.mu.jobs.noteStart(r)
 			s.dispatchLocked(r)
@@ -186,21 +205,23 @@ func (t *jobTable) queue(now time.Time, p pool) (queue []*jobRecord) {
 	return queue
 }
 
-// addQueuePositions completes the statuses of queued jobs with their places in the queue.
-func (t *jobTable) addQueuePositions(now time.Time, jobs ...*parleyv1.JobStatus) {
+// addPositions completes the statuses of queued jobs with their places in the queue.
+func (q startRules) addPositions(jobs ...*parleyv1.JobStatus) {
 	if !slices.ContainsFunc(jobs, func(m *parleyv1.JobStatus) bool { return m.GetPhase() == string(coordinator.Queued) }) {
 		return
 	}
+	t := q.jobs
 	for p := range pools {
 		places := map[param.JobID]int{}
-		for i, r := range t.queue(now, p) {
+		for i, r := range t.queue(q.now, p) {
 			places[r.id] = i + 1
 		}
 		running, _ := t.count(p)
 		for _, m := range jobs {
 			if place := places[param.JobID(m.GetJob())]; place > 0 {
 				m.Place = uint32(place)
-				m.Owner, m.Why, m.Since = "queue", describeQueue(p, running, place), m.GetSeconds()
+				why := q.obstacle(t.byID[param.JobID(m.GetJob())])
+				m.Owner, m.Why, m.Since = "queue", cmp.Or(why, describeQueue(p, running, place)), m.GetSeconds()
 			}
 		}
 	}

@@ -60,6 +60,11 @@ type jobRecord struct {
 	orders  []coordinator.Order   // not sent yet: see mustPersistFirstLocked
 	writing bool                  // the state that orders wait for is being written
 
+	sharing     sharing
+	archived    bool // see archive
+	notices     int  // how many of the last recent events are not in the log
+	unconfirmed int  // the writes that are under way
+
 	setAside string // as in StoreChange
 	unpinned string // the digest of spec before pin changed it, if the job has a run
 }
@@ -131,7 +136,9 @@ func (r *jobRecord) wakeWatchers() {
 func (r *jobRecord) notice(e coordinator.Event) {
 	now := time.Now().UTC()
 	r.recent = append(r.recent, mustMarshal(lineOf(now, e)))
-	r.eventDigest().Add(lineOf(now, e), false)
+	if r.notices++; !r.archived || r.digest != nil {
+		r.eventDigest().Add(lineOf(now, e), false)
+	}
 }
 
 // watchBytes bounds the events of one message of Watch, unless it is a single one.
@@ -194,7 +201,7 @@ func (r *jobRecord) end(outcome *parleyv1.Outcome) {
 	if r.delivery != nil && r.delivery.Client && outcome.GetFault() != nil { // there are no results to wait for
 		r.delivery = nil
 	}
-	r.over, r.ended = true, time.Now()
+	r.over, r.ended, r.sharing = true, time.Now(), sharing{}
 	r.packed, r.manifests, r.parts = nil, [2][]byte{}, nil
 	r.wakeWatchers()
 }

@@ -42,8 +42,14 @@ func (s *Server) load() (jobs []recoveredJob) {
 		id, now := param.JobID(e.Name()), time.Now()
 		r := recoveredJob{jobRecord: newRecord(id, placeholderJob(id), s.config, now, now)}
 		r.spec = nil
-		panicked := s.catch(id, func() { r.begin, r.err = s.loadJob(dir, r.jobRecord) })
-		r.err = cmp.Or(panicked, r.err)
+		panicked := s.catch(id, func() {
+			if r.begin, r.err = s.loadJob(dir, r.jobRecord); r.err == nil && r.over {
+				r.archive()
+			}
+		})
+		if r.err = cmp.Or(panicked, r.err); !r.archived {
+			r.loadEvents(dir)
+		}
 		jobs = append(jobs, r)
 	}
 	slices.SortFunc(jobs, func(a, b recoveredJob) int { return a.submitted.Compare(b.submitted) })
@@ -72,14 +78,19 @@ func (s *Server) recoverJobsLocked(jobs []recoveredJob) {
 			d.until = s.nowLocked().Add(s.config.Limits.Takeover)
 		}
 		s.addLocked(r.jobRecord)
-		s.markDirtyLocked(r.jobRecord) // its incarnation has changed
+		if r.over && !r.archived {
+			s.mu.ended = append(s.mu.ended, r.jobRecord)
+		}
+	}
+	for i := range s.mu.nodes.lost {
+		if l := &s.mu.nodes.lost[i]; l.Leader {
+			l.Leader, l.suspects = false, s.suspectsLocked(nil)
+		}
 	}
 }
 
-// loadJob fills a record with as much as can be read, and returns recoveredJob.begin.
+// loadJob fills a record with as much as can be read, except for its events, and returns recoveredJob.begin.
 func (s *Server) loadJob(dir string, r *jobRecord) (begin func(time.Time), err error) {
-	events, _ := os.ReadFile(filepath.Join(dir, eventsFile)) // a job can do without them
-	r.loadEvents(events)
 	x, err := r.loadState(dir)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", stateFile, err)
@@ -142,20 +153,21 @@ func (r *jobRecord) loadState(dir string) (x jobStateFile, err error) {
 	j, err := job.Decode(x.Spec)
 	if err == nil {
 		r.job, r.spec, r.unpinned = j, x.Spec, x.Unpinned
-		r.delivery, j.Origin.Text = x.Delivery, x.File
+		r.delivery, r.sharing, j.Origin.Text = x.Delivery, x.Sharing, x.File
 	}
 	return x, err
 }
 
 // loadEvents parses the stored events, without a torn last line.
-func (r *jobRecord) loadEvents(text []byte) {
+func (r *jobRecord) loadEvents(dir string) {
+	text, _ := os.ReadFile(filepath.Join(dir, eventsFile)) // a job can do without them
 	for line := range bytes.Lines(text) {
 		if line, whole := bytes.CutSuffix(line, []byte("\n")); whole && json.Valid(line) {
-			r.events = append(r.events, bytes.Clone(line))
+			r.events = append(r.events, line)
 			r.written.bytes += int64(len(line)) + 1
 		}
 	}
-	r.recent = slices.Clone(r.events[max(0, len(r.events)-statusEvents):])
+	r.recent = recentOf(r.events)
 	r.written.events = len(r.events)
 	if r.written.bytes != int64(len(text)) { // the file is written anew, without what is damaged
 		r.written.events, r.written.bytes = 0, 0

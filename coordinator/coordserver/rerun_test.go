@@ -21,7 +21,7 @@ func TestRunIsKnownAfterItsTableIsPinned(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := s.mu.jobs.ofRun("nightly")
+	r := s.mu.jobs.ofRun("nightly", "", nil)
 	r.pin(coordinator.ScanResponse{Train: &plan.Manifest{Table: &plan.TableVersion{Kind: "postgres", Staged: "/staged", Format: "libsvm"}}})
 	s.markDirtyLocked(r)
 	j.Run.Seed++

@@ -1,10 +1,11 @@
 package coordserver
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
-	"parley/internal/param"
+	"parley/internal/storage/diskspace"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -17,10 +18,20 @@ type RetentionPolicy struct {
 // DefaultRetention applies unless the agent's flags say otherwise.
 var DefaultRetention = RetentionPolicy{Models: 50 << 30, For: 30 * 24 * time.Hour}
 
-// maxRetainedJobs bounds the number of ended jobs that are kept.
+// maxRetainedJobs bounds the number of ended jobs that are kept, apart from those with an only copy.
 const maxRetainedJobs = 10_000
 
-// expireJobsLocked drops ended jobs that are beyond the limits, the oldest first.
+// hasOnlyModel reports whether the job is done, and its model has not reached its output.
+func (r *jobRecord) hasOnlyModel() bool {
+	return r.over && r.bytes > 0 && r.delivery != nil && !r.delivery.Done && r.outcome.GetFault() == nil
+}
+
+// hasOnlyCheckpoint reports whether the job has ended early, and only the nodes have its work.
+func (r *jobRecord) hasOnlyCheckpoint() bool {
+	return r.outcome.GetFault() != nil && r.outcome.GetHasCheckpoint() && r.job.Uploads.Checkpoints != ""
+}
+
+// expireJobsLocked drops ended jobs that are beyond the limits, the oldest first. Only age removes an only copy.
 func (s *Server) expireJobsLocked(now time.Time) {
 	ended, bytes := 0, int64(0)
 	for _, r := range s.mu.jobs.byID {
@@ -30,7 +41,7 @@ func (s *Server) expireJobsLocked(now time.Time) {
 	}
 	keep := s.config.Keep
 	for _, r := range slices.Clone(s.mu.jobs.all) {
-		fits := ended <= maxRetainedJobs && (r.bytes == 0 || bytes <= keep.Models)
+		fits := ended <= maxRetainedJobs && (r.bytes == 0 || bytes <= keep.Models) || r.hasOnlyModel() || r.hasOnlyCheckpoint()
 		if !r.over || r.delivery.pending() || fits && now.Sub(r.ended) < keep.For {
 			continue
 		}
@@ -39,32 +50,91 @@ func (s *Server) expireJobsLocked(now time.Time) {
 	}
 }
 
-// removeLocked deletes a job, and its model on the nodes.
+// removeLocked deletes a job, and its model and checkpoints on the nodes.
 func (s *Server) removeLocked(r *jobRecord) {
 	s.releaseOrdersLocked(r, len(r.orders))
 	s.mu.jobs.remove(r)
-	s.mu.forgotten = append(s.mu.forgotten, r.id)
+	forget := &parleyv1.Forget{Job: string(r.id)}
+	if r.outcome.GetFault() != nil { // a job that is done has removed them itself
+		forget.Checkpoints = r.job.Uploads.Checkpoints
+	}
+	s.mu.forgotten = append(s.mu.forgotten, forget)
 	if !s.replicated() {
-		s.mu.nodes.dropModels(r.id)
+		s.dropFilesLocked(forget)
 	}
 	s.markDirtyLocked(r)
 }
 
-// removed drops a job's model once the Raft group has committed its removal, or schedules a retry. Before that, the
+// removed drops a job's files once the Raft group has committed its removal, or schedules a retry. Before that, the
 // next leader might still have the job.
-func (s *Server) removed(id param.JobID, term int, err error) {
+func (s *Server) removed(forget *parleyv1.Forget, term int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case err == nil:
-		s.mu.nodes.dropModels(id)
+		s.dropFilesLocked(forget)
 	case s.mu.lead.term == term:
-		s.mu.forgotten = append(s.mu.forgotten, id)
+		s.mu.forgotten = append(s.mu.forgotten, forget)
 	}
 }
 
-func (t *sessionTable) dropModels(id param.JobID) {
-	for _, x := range t.byNode {
-		x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Forget{Forget: &parleyv1.Forget{Job: string(id)}}})
+// maxDropped is how many removals of checkpoints are remembered for the nodes that are away.
+const maxDropped = 100
+
+func (s *Server) dropFilesLocked(forget *parleyv1.Forget) {
+	if forget.GetCheckpoints() != "" {
+		s.mu.dropped = append(s.mu.dropped[max(0, len(s.mu.dropped)-maxDropped+1):], forget)
 	}
+	s.sendForgetLocked(forget, s.mu.nodes.filter(every)...)
+}
+
+// sendForgetLocked has nodes drop the files of a removed job. A job that is resumed shares its checkpoints with the
+// earlier one, so they stay while another job may need them.
+func (s *Server) sendForgetLocked(forget *parleyv1.Forget, nodes ...*session) {
+	needs := func(r *jobRecord) bool {
+		return r.job.Uploads.Checkpoints == forget.GetCheckpoints() && (!r.over || r.outcome.GetFault() != nil)
+	}
+	if forget.GetCheckpoints() != "" && slices.ContainsFunc(s.mu.jobs.all, needs) {
+		forget = &parleyv1.Forget{Job: forget.GetJob()}
+	}
+	for _, x := range nodes {
+		x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Forget{Forget: forget}})
+	}
+}
+
+// storedByJob divides the files that nodes report among the jobs. What several jobs share, such as an upload, counts for
+// the latest one.
+func (t *jobTable) storedByJob(members []*parleyv1.MemberStatus) {
+	owners := map[string]string{}
+	for _, r := range t.all {
+		for _, name := range append(r.job.Uploads.Names(), string(r.id)) {
+			owners[name] = string(r.id)
+		}
+	}
+	for _, m := range members {
+		m.JobDisk = map[string]int64{}
+		for name, bytes := range m.GetResources().GetStored() {
+			if id := owners[name]; id != "" {
+				m.JobDisk[id] += bytes
+			}
+		}
+	}
+}
+
+// onlyModelsHint says what takes the space on the coordinator's disk and cannot give way, or returns "".
+func (t *jobTable) onlyModelsHint() string {
+	var largest *jobRecord
+	var bytes int64
+	for _, r := range t.all {
+		if r.hasOnlyModel() {
+			if bytes += r.bytes; largest == nil || r.bytes > largest.bytes {
+				largest = r
+			}
+		}
+	}
+	if largest == nil {
+		return ""
+	}
+	return fmt.Sprintf(". Models that have no other copy take %v there. The largest has %v: parley job fetch %s DIR "+
+		"copies it, and parley job rm %[3]s then frees its space", diskspace.Size(bytes), diskspace.Size(largest.bytes), largest.id)
 }

@@ -18,9 +18,11 @@ const rosterSuffix = ".nodes"
 
 // lostNode is a session that has ended, or an entry of the roster.
 type lostNode struct {
-	Status *parleyv1.MemberStatus
-	Heard  time.Time `json:",omitzero"` // zero for a member
-	due    time.Time // it is not reported as lost before this time
+	Status   *parleyv1.MemberStatus
+	Heard    time.Time `json:",omitzero"`  // zero for a member
+	Leader   bool      `json:",omitempty"` // it has written the roster
+	due      time.Time // it is not reported as lost before this time
+	suspects []suspect // the jobs to blame if it turns out to have died
 }
 
 // Status lists up to maxLost lost nodes, each for lostFor.
@@ -35,11 +37,12 @@ func (t *sessionTable) rosterChanged(x *session) {
 	t.wakeStore()
 }
 
-func (t *sessionTable) noteLost(now time.Time, x *session, cause error) {
+func (t *sessionTable) noteLost(now time.Time, x *session, cause error) *lostNode {
 	t.rosterChanged(x)
 	l := lostNode{Status: x.status(now), Heard: time.Now().Add(x.heartbeat.last.Sub(now))}
 	l.Status.Cause, l.Status.Drained = cause.Error(), x.draining
 	t.lost = append(t.lost[max(0, len(t.lost)-maxLost+1):], l)
+	return &t.lost[len(t.lost)-1]
 }
 
 // recentlyLost returns the nodes that were lost recently and have not come back, the latest first.
@@ -66,7 +69,7 @@ func (s *Server) writeRoster() {
 	roster := slices.Clone(s.mu.nodes.lost)
 	for _, x := range s.mu.nodes.filter(every) {
 		m := &parleyv1.MemberStatus{Node: string(x.member.Node), Bind: x.member.Bind, Roles: x.roles, Version: x.version, Drained: x.draining}
-		roster = append(roster, lostNode{Status: m})
+		roster = append(roster, lostNode{Status: m, Leader: x.member.Home})
 	}
 	commit := s.mu.lead.commit
 	leaving := slices.Clone(s.mu.nodes.leaving)

@@ -24,6 +24,7 @@ import (
 	"parley/internal/job/kind"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/process/memory"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -51,6 +52,8 @@ type Config struct {
 	Resources func() *parleyv1.Resources
 	// CheckSaver is the function for coordinator.Machine.SetSaverCheck. It must not block.
 	CheckSaver func(*plan.Plan) error
+	// Memory, unless it is nil, stops a job that fills the memory of the coordinator's process.
+	Memory *memory.Guard
 	// Keep says how long ended jobs are retained; the zero value is DefaultRetention.
 	Keep RetentionPolicy
 	// Outputs are the directories and URLs below which confined jobs may write. If empty, such jobs are rejected.
@@ -86,6 +89,7 @@ type Server struct {
 	used   chan struct{}  // closed with the first job
 	use    sync.Once
 	large  sendLimiter
+	memory memoryHolder
 	mu     struct {
 		sync.Mutex
 		nodes     sessionTable
@@ -93,11 +97,13 @@ type Server struct {
 		loads     *loadTracker // of the active jobs
 		lead      leadership
 		clock     pausableClock
-		unwritten []*jobRecord    // jobs that have to be persisted
-		forgotten []param.JobID   // jobs whose directories have to be removed
-		swept     time.Time       // when old jobs were last removed
-		stopped   bool            // no more tasks are started
-		running   context.Context // of Run
+		unwritten []*jobRecord       // jobs that have to be persisted
+		forgotten []*parleyv1.Forget // jobs whose directories have to be removed
+		dropped   []*parleyv1.Forget // the latest removed jobs with checkpoints on the nodes
+		ended     []*jobRecord       // jobs that are over, and not archived yet
+		swept     time.Time          // when old jobs were last removed
+		stopped   bool               // no more tasks are started
+		running   context.Context    // of Run
 	}
 }
 
@@ -108,7 +114,7 @@ func New(config Config) *Server {
 	s.store = jobStore{dir: config.Dir, replicated: s.replicated(), changed: make(chan struct{}, 1)}
 	s.mu.nodes = sessionTable{byNode: map[param.NodeID]*session{}, sought: map[param.NodeID]bool{}, expired: expiredLeases{},
 		wakeStore: s.store.wake}
-	s.mu.jobs = newJobTable()
+	s.memory.server, s.mu.jobs = s, newJobTable()
 	s.mu.loads = newLoadTracker()
 	s.mu.running = context.Background()
 	s.mu.lead = leadership{leader: config.Leader, standby: s.replicated()}
@@ -128,6 +134,9 @@ func (s *Server) Run(ctx context.Context) error {
 	defer keeping.Wait()
 	keeping.Go(func() { s.runStore(ctx.Done()) })
 	defer s.stopTasks()
+	if s.config.Memory != nil {
+		defer s.config.Memory.Watch(&s.memory)()
+	}
 	ticker := time.NewTicker(tickEvery)
 	defer ticker.Stop()
 	for {
@@ -164,6 +173,7 @@ func (s *Server) tick(at time.Time) {
 	for _, r := range s.mu.jobs.active {
 		s.guardLocked(r, func() {
 			r.machine.Tick(now)
+			s.reviewSharingLocked(r)
 			s.dispatchLocked(r)
 			s.probeAbsentLocked(r)
 			s.deliverLocked(now, r)
@@ -171,6 +181,10 @@ func (s *Server) tick(at time.Time) {
 	}
 	s.startLocked(now)
 	s.releaseLocked()
+	s.archiveEndedLocked(at)
+	if s.config.Memory != nil {
+		s.memory.updateLocked()
+	}
 	if at.Sub(s.mu.swept) >= time.Minute {
 		s.mu.swept = at
 		s.expireJobsLocked(at)
@@ -202,25 +216,18 @@ func (s *Server) endSessionLocked(x *session, cause error) {
 		s.resumeAfterPauseLocked(now)
 		return
 	}
+	suspects := s.suspectsLocked(x)
 	if x.outOfMemory != nil {
 		cause = fmt.Errorf("%w; %w", cause, x.outOfMemory)
-		s.blameOutOfMemoryLocked(now, x.member.Node)
 	}
-	s.mu.nodes.noteLost(now, x, cause)
+	lost := s.mu.nodes.noteLost(now, x, cause)
 	for _, r := range s.mu.jobs.active {
 		s.stepLocked(r, func() { r.machine.Leave(now, x.member.Node, cause.Error()) })
 	}
-}
-
-// blameOutOfMemoryLocked blames the largest job of a node that has died for lack of memory.
-func (s *Server) blameOutOfMemoryLocked(now time.Time, node param.NodeID) {
-	sizes := make([]int64, len(s.mu.jobs.active))
-	for i, r := range s.mu.jobs.active {
-		s.guardLocked(r, func() { sizes[i] = int64(r.machine.Placement().Size(node)) })
-	}
-	if len(sizes) > 0 {
-		r := s.mu.jobs.active[slices.Index(sizes, slices.Max(sizes))]
-		s.guardLocked(r, func() { r.machine.NoteOutOfMemory(now, node) })
+	if x.outOfMemory != nil && !x.draining {
+		s.blameLocked(x, suspects, true)
+	} else {
+		lost.suspects = suspects
 	}
 }
 
@@ -258,8 +265,9 @@ func (s *Server) stopTasks() {
 func (s *Server) addLocked(r *jobRecord) {
 	s.use.Do(func() { close(s.used) })
 	s.mu.jobs.add(r)
-	r.machine.SetOtherLoad(s.otherLoadLocked(r))
-	r.machine.SetSaverCheck(s.config.CheckSaver)
+	if !r.archived {
+		s.setMachineLocked(r, r.machine)
+	}
 	if s.config.Observe != nil && r.spec != nil {
 		s.config.Observe(JobLog{s, r, s.mu.lead.term})
 	}

@@ -41,8 +41,9 @@ type session struct {
 	outOfMemory  error // set if it was near its memory limit at its last heartbeat
 	ends         int64 // when its certificate expires; late is set if the renewal is overdue
 	late         bool
-	version      string // of Parley
-	memory       int64  // as in parleyv1.Heartbeat
+	version      string           // of Parley
+	memory       int64            // as in parleyv1.Heartbeat
+	jobMemory    map[string]int64 // likewise
 	resources    *parleyv1.Resources
 	draining     bool                                      // it wants to leave
 	drainDelayed bool                                      // as in parleyv1.HeartbeatAck
@@ -153,7 +154,8 @@ func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*s
 	x := &session{build: protocol.Of(hello), version: hello.GetVersion(), roles: hello.GetRoles(), cancel: cancel}
 	x.member = coordinator.Member{Node: param.NodeID(hello.GetNode()), Bind: hello.GetBind(),
 		Trainer: slices.Contains(x.roles, "trainer"), Server: slices.Contains(x.roles, "ps"),
-		Home: hello.GetNode() == string(s.config.Node), OtherRules: hello.GetRules() != job.RunRules}
+		Home: hello.GetNode() == string(s.config.Node), OtherRules: hello.GetRules() != job.RunRules,
+		Memory: max(0, hello.GetMemoryLimit())}
 	if cores := hello.GetCores(); cores > 0 && cores <= math.MaxInt32 { // not NaN, which would upset the placement
 		x.member.Cores = cores
 	}
@@ -178,7 +180,17 @@ func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*s
 	if old := s.mu.nodes.byNode[x.member.Node]; old != nil {
 		s.endSessionLocked(old, param.Errorf(param.Stale, "the node has reconnected"))
 	}
+	// A predecessor that has died a moment ago may still have its session.
+	if old := s.mu.nodes.byNode[param.NodeID(hello.GetPredecessor().GetNode())]; old != nil && old.member.Bind == x.member.Bind {
+		s.endSessionLocked(old, errors.New("it has been restarted"))
+	}
 	s.mu.nodes.byNode[x.member.Node] = x
+	for _, forget := range s.mu.dropped {
+		s.sendForgetLocked(forget, x)
+	}
+	if death := hello.GetPredecessor(); death != nil {
+		s.predecessorDiedLocked(x, death.GetNode(), death.GetOutOfMemory())
+	}
 	s.mu.nodes.rosterChanged(x)
 	s.config.Logger.Info("node joined", "member", x.member.Node, "bind", x.member.Bind, "roles", x.roles)
 	x.held = s.reconcileHoldingsLocked(x, hello.GetHolds())
@@ -228,7 +240,11 @@ func (x *session) disown(job string) {
 
 // join tells a job of members.
 func (r *jobRecord) join(now time.Time, nodes []*session) {
-	r.machine.Join(now, buffer.Map(nodes, func(x *session) coordinator.Member { return x.member })...)
+	r.machine.Join(now, buffer.Map(nodes, func(x *session) coordinator.Member {
+		member := x.member
+		member.Trainer, member.Server = member.Trainer && r.mayUse(x), member.Server && r.mayUse(x)
+		return member
+	})...)
 	for _, x := range nodes {
 		if x.draining {
 			r.machine.Drain(now, x.member.Node)

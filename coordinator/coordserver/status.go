@@ -29,16 +29,19 @@ func (s *Server) nextWatchReply(job string, told int) (*parleyv1.WatchReply, <-c
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	rec, err := s.findLocked(job)
+	if err == nil {
+		rec, err = s.wholeLocked(rec)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
 	reply := &parleyv1.WatchReply{Status: s.statusLocked(rec, s.nowLocked(), false)}
 	sure := committedState{len(rec.events), rec.over}
-	s.mu.jobs.addQueuePositions(s.nowLocked(), reply.GetStatus())
+	s.startRulesLocked().addPositions(reply.GetStatus())
 	if s.replicated() {
 		reply.Group, sure = s.config.Group(), rec.committed
 	}
-	reply.Events = rec.eventBatch(told, sure.events)
+	reply.Events = rec.eventBatch(min(told, sure.events), sure.events)
 	if told+len(reply.GetEvents()) < sure.events {
 		return reply, nil, nil
 	}
@@ -96,6 +99,9 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 	reply := &parleyv1.StatusReply{Coordinator: string(s.config.Node)}
 	if r.GetJob() != "" {
 		rec, err := s.findLocked(r.GetJob())
+		if err == nil {
+			rec, err = s.wholeLocked(rec)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -114,8 +120,11 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 			reply.Jobs = append(reply.Jobs, status)
 		}
 	}
-	s.mu.jobs.addQueuePositions(s.nowLocked(), reply.GetJobs()...)
+	s.startRulesLocked().addPositions(reply.GetJobs()...)
 	reply.Members, reply.Lost = s.membersLocked(now), s.mu.nodes.recentlyLost()
+	if r.GetJob() == "" {
+		s.mu.jobs.storedByJob(reply.Members)
+	}
 	return reply, nil
 }
 
@@ -127,6 +136,9 @@ func (s *Server) statusLocked(r *jobRecord, now time.Time, events bool) *parleyv
 	if !ok {
 		m.Cause = r.outcome.GetFault().GetMessage()
 		_ = s.catch(r.id, describe) // the job is aborted already
+	}
+	if m.GetPhase() == string(coordinator.Saving) && m.GetStore() != "" { // it waits for room on the disk
+		m.Why += s.mu.jobs.onlyModelsHint()
 	}
 	return m
 }
@@ -156,7 +168,7 @@ func (r *jobRecord) describe(config *Config, now time.Time, events bool) *parley
 	}
 	if r.over {
 		r.delivery.describe(m, job.Shown(r.job.Output))
-		m.KeptUntil = r.ended.Add(config.Keep.For).UnixMilli()
+		m.Ended, m.KeptUntil = r.ended.UnixMilli(), r.ended.Add(config.Keep.For).UnixMilli()
 	}
 	// Until the end is committed, the next leader could continue the job.
 	if config.Group != nil && r.over && !r.committed.over {
@@ -242,7 +254,7 @@ func dataOf(j *job.Job) string {
 }
 
 // JobLog reads the events and the outcome of a job from within the coordinator's process. Unlike Watch, it
-// still works after the job was removed. It is safe for concurrent use.
+// still works after the job was removed, unless it was archived before. It is safe for concurrent use.
 type JobLog struct {
 	server *Server
 	record *jobRecord
@@ -254,7 +266,7 @@ func (l JobLog) ID() param.JobID { return l.record.id }
 
 // Read returns the job's status with its job file, its events from number from on, and its outcome if it has
 // ended. In a Raft group these are the committed ones. It returns nil once this coordinator has lost its
-// leadership: the next leader observes the job anew.
+// leadership, since the next leader observes the job anew, and when the job's files are gone.
 func (l JobLog) Read(from int) *parleyv1.WatchReply {
 	s, r := l.server, l.record
 	s.mu.Lock()
@@ -262,11 +274,15 @@ func (l JobLog) Read(from int) *parleyv1.WatchReply {
 	if s.mu.lead.term != l.term {
 		return nil
 	}
+	r, err := s.wholeLocked(r)
+	if err != nil {
+		return nil
+	}
 	sure := committedState{len(r.events), r.over}
 	if s.replicated() && s.mu.jobs.has(r) {
 		sure = r.committed
 	}
-	reply := &parleyv1.WatchReply{Status: s.statusLocked(r, s.nowLocked(), true), Events: r.events[from:max(from, sure.events)]}
+	reply := &parleyv1.WatchReply{Status: s.statusLocked(r, s.nowLocked(), true), Events: r.events[min(from, sure.events):sure.events]}
 	if sure.over {
 		reply.Outcome = r.outcome
 	}

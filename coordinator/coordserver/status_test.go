@@ -32,7 +32,7 @@ func TestStatusArrives(t *testing.T) {
 		Renamed: map[string]string{"Version": "Round", "Elapsed": "Seconds"},
 		Left: map[string]string{"Left": "a job that is over has none", "LeftAtMost": "the same", "Stage": "the same",
 			"Activity": "the same"},
-		Other: map[string]string{"Job": "the record", "Name": "the job file", "Task": "the job file", "Events": "the record", "Spec": "the record", "Report": "the outcome", "User": "the record", "Submitted": "the record", "KeptUntil": "the record", "Delivering": "the record", "Undelivered": "the record", "DeliveryFailed": "the record",
+		Other: map[string]string{"Job": "the record", "Name": "the job file", "Task": "the job file", "Events": "the record", "Spec": "the record", "Report": "the outcome", "User": "the record", "Submitted": "the record", "KeptUntil": "the record", "Ended": "the record", "Delivering": "the record", "Undelivered": "the record", "DeliveryFailed": "the record",
 			"Kind": "the job file", "Data": "the job file", "Score": "the outcome", "History": "the record", "File": "the record",
 			"Left": "a job that runs", "LeftAtMost": "a job that runs", "Stage": "a job that runs",
 			"Activity": "a job that runs",

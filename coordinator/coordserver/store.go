@@ -40,6 +40,7 @@ type jobStateFile struct {
 	State     coordinator.PersistentState
 	Delivery  *resultDelivery `json:",omitempty"`
 	Unpinned  string          `json:",omitempty"` // as in jobRecord
+	Sharing   sharing         `json:",omitzero"`
 }
 
 // pendingWrite is the unwritten state of a job, captured under the lock.
@@ -55,7 +56,7 @@ type pendingWrite struct {
 	orders      int            // the number of orders that may be sent after the write
 	record      *jobRecord
 	delivered   bool
-	gone        bool
+	gone        *parleyv1.Forget // set if the job is removed
 }
 
 // jobStore persists the state of jobs. State that is lost in a crash is reported again by the nodes or
@@ -125,10 +126,10 @@ func (s *Server) writeAll(urgent bool) (failed error) {
 			s.config.Logger.Error("cannot persist the state of a job, will retry: a coordinator restart before then loses it", "error", err)
 		}
 		switch {
-		case !p.gone:
+		case p.gone == nil:
 			s.finishWrite(p, err)
 		case s.replicated():
-			s.removed(p.job, term, err)
+			s.removed(p.gone, term, err)
 		}
 	}
 	return failed
@@ -162,11 +163,12 @@ func (s *Server) takeWritesLocked(urgent bool) (list []pendingWrite) {
 			if binds {
 				p.orders, r.writing = len(r.orders), true
 			}
+			r.unconfirmed++
 			list = append(list, p)
 		}
 	}
-	for _, id := range s.mu.forgotten {
-		list = append(list, pendingWrite{job: id, gone: true})
+	for _, forget := range s.mu.forgotten {
+		list = append(list, pendingWrite{job: param.JobID(forget.GetJob()), gone: forget})
 	}
 	s.mu.forgotten = nil
 	return list
@@ -182,6 +184,7 @@ func (s *Server) finishWrite(p pendingWrite, err error) {
 	defer s.mu.Unlock()
 	r := p.record
 	r.writing = false
+	r.unconfirmed--
 	if !s.mu.jobs.has(r) { // it was removed, or another coordinator leads by now
 		return
 	}
@@ -190,7 +193,7 @@ func (s *Server) finishWrite(p pendingWrite, err error) {
 		r.wakeWatchers()
 	}
 	if err != nil {
-		r.written = writtenState{again: time.Now().Add(rewriteAfter)}
+		r.written = writtenState{outcome: r.archived, again: time.Now().Add(rewriteAfter), failed: true}
 		s.markDirtyLocked(r)
 		time.AfterFunc(rewriteAfter, s.store.wake)
 	}
@@ -207,7 +210,7 @@ func (s *Server) finishWrite(p pendingWrite, err error) {
 // list could be stale.
 func (r *jobRecord) nextWrite(binding bool) (p pendingWrite, changed bool) {
 	delivered := r.delivery.result()
-	if r.written.outcome && delivered == r.written.delivered {
+	if r.written.outcome && delivered == r.written.delivered && !r.written.failed {
 		return p, false // it is over, and all is written
 	}
 	p.job, p.record = r.id, r
@@ -217,7 +220,7 @@ func (r *jobRecord) nextWrite(binding bool) (p pendingWrite, changed bool) {
 	}
 	state := mustMarshal(jobStateFile{ID: r.id, Run: r.run, User: r.user, Owner: r.owner, Pass: r.pass, Spec: r.spec, SpecLost: r.spec == nil,
 		Unpinned: r.unpinned, Submitted: r.submitted, Ended: r.ended, Bytes: r.bytes, State: now, Delivery: r.delivery,
-		File: r.job.Origin.Text})
+		File: r.job.Origin.Text, Sharing: r.sharing})
 	if !bytes.Equal(state, r.written.state) {
 		p.state, r.written.state = state, state
 	}
@@ -225,7 +228,7 @@ func (r *jobRecord) nextWrite(binding bool) (p pendingWrite, changed bool) {
 		p.train, p.test, p.parts = r.manifests[0], r.manifests[1], r.parts
 		r.written.manifests = true
 	}
-	r.written.delivered = delivered
+	r.written.delivered, r.written.failed = delivered, false
 	p.delivered = delivered.Done
 	p.events, p.at = r.events[r.written.events:], r.written.bytes
 	for _, line := range p.events {
@@ -243,6 +246,7 @@ func (r *jobRecord) nextWrite(binding bool) (p pendingWrite, changed bool) {
 type writtenState struct {
 	state              []byte
 	manifests, outcome bool
+	failed             bool // the last write has failed
 	delivered          deliveryResult
 	events             int
 	bytes              int64     // of the events
@@ -257,7 +261,7 @@ type committedState struct {
 }
 
 func (p pendingWrite) change() (StoreChange, error) {
-	c := StoreChange{Job: string(p.job), Remove: p.gone}
+	c := StoreChange{Job: string(p.job), Remove: p.gone != nil}
 	if len(p.events) > 0 {
 		c.Files = append(c.Files, FileWrite{Name: eventsFile, At: p.at, Data: append(bytes.Join(p.events, []byte("\n")), '\n')})
 	}

@@ -9,15 +9,18 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// UploadsInUse lists the uploads of the jobs that are queued or running, which trainers must not evict.
+// UploadsInUse lists the uploads of the jobs that are queued or running, which trainers must not evict, and the
+// checkpoints from which ended jobs can be resumed.
 func (s *Server) UploadsInUse(ctx context.Context, _ *parleyv1.UploadsInUseRequest) (*parleyv1.UploadsInUseReply, error) {
 	s.awaitRecovery(ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	reply := new(parleyv1.UploadsInUseReply)
-	for _, r := range s.mu.jobs.active {
+	for _, r := range s.mu.jobs.all {
 		if !r.over {
 			reply.Names = append(reply.Names, r.job.Uploads.Names()...)
+		} else if r.hasOnlyCheckpoint() {
+			reply.Names = append(reply.Names, r.job.Uploads.Checkpoints)
 		}
 	}
 	return reply, cmp.Or(ctx.Err(), s.mu.lead.check())

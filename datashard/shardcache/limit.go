@@ -3,6 +3,9 @@ package shardcache
 import (
 	"math"
 	"time"
+
+	"parley/internal/process/memory"
+	"parley/internal/storage/diskspace"
 )
 
 // FollowDisk is the limit of a cache that takes up to half of the space that would be free without it.
@@ -26,7 +29,7 @@ func (c *Cache) updateLimit() {
 	}
 	switch {
 	case err == nil && limit == FollowDisk:
-		limit = min((held+disk.Free)/2, held+disk.Spare())
+		limit = min(defaultLimit(disk, held), held+disk.Spare())
 	case err == nil:
 		limit = min(limit, held+disk.Spare())
 	case limit == FollowDisk:
@@ -36,6 +39,19 @@ func (c *Cache) updateLimit() {
 		limit = min(limit, held)
 	}
 	c.limit.Store(max(0, limit))
+}
+
+// defaultLimit returns the limit that FollowDisk stands for, for a cache that holds so many bytes.
+//
+// A kubelet evicts pods at once when less than 15% of a disk is free, so the cache leaves a sixth, and takes only a
+// two-hundredth of a disk that is fuller than that. The files of a tmpfs count as memory of the process, so there the
+// cache takes a twentieth of the memory.
+func defaultLimit(disk diskspace.Usage, held int64) int64 {
+	limit := min((held+disk.Free)/2, max(held+disk.Free-disk.Size/6, disk.Size/200))
+	if disk.InMemory && memory.Limit() > 0 {
+		limit = min(limit, memory.Limit()/20)
+	}
+	return limit
 }
 
 // couldHold reports whether the limit allows so many bytes, if all else is evicted.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"parley/datashard"
+	"parley/internal/storage/scratch"
 )
 
 // plainName returns the name that a file had before it was compressed.
@@ -35,11 +36,10 @@ func (d *directory) textOf(file datashard.Object) (datashard.Object, error) {
 	if !isCompressed(file.Name()) {
 		return borrowed{file}, nil
 	}
-	temp, err := os.CreateTemp(d.Options.TempDir, "parley-text-")
+	temp, err := scratch.Create(d.Options.TempDir, 0)
 	if err != nil {
 		return nil, err
 	}
-	_ = os.Remove(temp.Name()) // it lasts until it is closed
 	size, err := decompress(temp, file, path.Ext(file.Name()))
 	if failed := new(os.PathError); errors.As(err, &failed) {
 		return nil, errors.Join(err, temp.Close())
@@ -47,7 +47,7 @@ func (d *directory) textOf(file datashard.Object) (datashard.Object, error) {
 	if err != nil {
 		size = 0
 	}
-	return localFile{newSection(file.Name(), temp, size), temp}, nil
+	return localFile{newSection(file.Name(), temp, size), temp.File}, nil
 }
 
 // textSize returns the size of the text of a compressed file.

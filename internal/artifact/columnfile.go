@@ -2,10 +2,9 @@ package artifact
 
 import (
 	"fmt"
-	"os"
 
 	"parley/internal/linalg/buffer"
-	"parley/internal/storage/diskspace"
+	"parley/internal/storage/scratch"
 )
 
 // ColumnFile is a temporary copy of a model's parameters in which those of each column are adjacent. The file of a topic
@@ -14,21 +13,17 @@ import (
 type ColumnFile struct {
 	// Tail has the parameters behind the last column, in the order of their keys.
 	Tail  []float32
-	file  *os.File
+	file  *scratch.File
 	width int
 }
 
-// CopyColumns makes a ColumnFile in a directory, in bounded memory.
+// CopyColumns makes a ColumnFile in a directory, or in scratch.TempDir for "", in bounded memory.
 func (m *Model) CopyColumns(dir string) (*ColumnFile, error) {
 	l := m.Layout()
-	if err := diskspace.Claim(dir, 0, 4*int64(l.TailKey())); err != nil {
-		return nil, err
-	}
-	file, err := os.CreateTemp(dir, "parley-model-*")
+	file, err := scratch.Create(dir, 4*int64(l.TailKey()))
 	if err != nil {
 		return nil, err
 	}
-	_ = os.Remove(file.Name()) // the file is usable in any case
 	c := &ColumnFile{Tail: make([]float32, l.Tail), file: file, width: l.Width}
 	if err := c.fill(m); err != nil {
 		file.Close()

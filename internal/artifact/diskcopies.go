@@ -2,10 +2,9 @@ package artifact
 
 import (
 	"io"
-	"os"
 	"runtime"
 
-	"parley/internal/storage/diskspace"
+	"parley/internal/storage/scratch"
 )
 
 // DiskCopies owns read-only memory that is mapped from temporary files, for the parts of a model that the heap has no
@@ -15,19 +14,18 @@ type DiskCopies struct{ Dir string }
 
 // Add returns the bytes that write writes, which must be size bytes.
 func (c *DiskCopies) Add(size int64, write func(io.Writer) error) ([]byte, error) {
-	if err := diskspace.Claim(c.Dir, 0, size); err != nil || size == 0 {
-		return nil, err
+	if size == 0 {
+		return nil, nil
 	}
-	file, err := os.CreateTemp(c.Dir, "parley-model-*")
+	file, err := scratch.Create(c.Dir, size)
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()         // the mapping keeps the contents
-	_ = os.Remove(file.Name()) // the file is usable in any case
+	defer file.Close() // the mapping keeps the contents
 	if err := write(file); err != nil {
 		return nil, err
 	}
-	memory, err := mapMemory(file, size)
+	memory, err := mapMemory(file.File, size)
 	if err == nil {
 		runtime.AddCleanup(c, unmapMemory, memory)
 	}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
@@ -17,6 +16,7 @@ import (
 	"syscall"
 
 	"parley/internal/param"
+	"parley/internal/storage/scratch"
 )
 
 // mappedFile is a safetensors file that is mapped into memory. It may be renamed or deleted meanwhile, except on NFS.
@@ -64,11 +64,10 @@ func (m *Model) isOfStream() bool {
 
 // useLocalCopy switches to a temporary copy without a name. If there is no room for one, the original stays in use.
 func (f *TensorFile) useLocalCopy() {
-	local, err := os.CreateTemp("", "parley-model-*")
+	local, err := scratch.Create("", f.info.Size())
 	if err != nil {
 		return
 	}
-	os.Remove(local.Name())
 	_, copyErr := io.CopyN(local, io.NewSectionReader(f.file, 0, f.info.Size()), f.info.Size())
 	info, err := local.Stat()
 	if copyErr != nil || err != nil {
@@ -76,7 +75,7 @@ func (f *TensorFile) useLocalCopy() {
 		return
 	}
 	f.file.Close() // read only
-	f.file, f.info = local, info
+	f.file, f.info = local.File, info
 }
 
 func (f *mappedFile) close() error {

@@ -1,6 +1,7 @@
 package param
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -53,6 +54,23 @@ type Error struct {
 	Err  error
 	// System says that IsSystemFault held on the node that has sent the error, of which only the text has arrived.
 	System bool
+	// Shortage is set if the error says that a job is out of memory.
+	Shortage *Shortage
+}
+
+// Shortage says where a job has lacked memory.
+type Shortage struct {
+	Node NodeID
+	// Rivals are the jobs without which it might have fitted. If there are none, the node is too small for it.
+	Rivals []JobID
+}
+
+// ShortageOf returns the Shortage in err's chain, or nil.
+func ShortageOf(err error) *Shortage {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return cmp.Or(e.Shortage, ShortageOf(e.Err))
+	}
+	return nil
 }
 
 // Error returns the message of the wrapped error, without the kind.

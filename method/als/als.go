@@ -14,7 +14,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -75,7 +74,7 @@ func Open(stored *artifact.Model, limit int64) (*Model, error) {
 	size, _ := stored.Bytes() // reading reports a missing file
 	size += 4 * stored.Columns * int64(m.Rank)
 	if limit > 0 && size > limit/2 {
-		m.copies = &artifact.DiskCopies{Dir: os.TempDir()}
+		m.copies = new(artifact.DiskCopies)
 	}
 	err := cmp.Or(m.readItems(stored), m.readUsers(stored), m.readObjective(stored))
 	switch full := param.KindOf(err) == param.Full; {

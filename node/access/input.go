@@ -17,6 +17,7 @@ import (
 	"parley/datashard/store"
 	"parley/internal/job"
 	"parley/internal/storage/datafile"
+	"parley/internal/storage/scratch"
 	"parley/node/exit"
 )
 
@@ -80,7 +81,7 @@ func (in *Input) open(ctx context.Context, stdin io.Reader, r *StoreRequest) (er
 		defer f.Close() // read only
 		in.Name, from = path, f
 	}
-	if in.Dir, err = os.MkdirTemp("", "parley-input-"); err == nil {
+	if in.Dir, err = os.MkdirTemp(scratch.TempDir(), "parley-input-"); err == nil {
 		in.Path, err = copyWithin(ctx, filepath.Join(in.Dir, filepath.Base(in.Name)), from)
 	}
 	if err != nil {
@@ -102,7 +103,7 @@ func (in *Input) locate(ctx context.Context, r *StoreRequest) error {
 
 // fetch writes the rows of a database to temporary files.
 func (in *Input) fetch(ctx context.Context, r store.Request) (err error) {
-	if in.Dir, err = os.MkdirTemp("", "parley-input-"); err != nil {
+	if in.Dir, err = os.MkdirTemp(scratch.TempDir(), "parley-input-"); err != nil {
 		return err
 	}
 	r.URL, r.Parts = in.Path, runtime.NumCPU()
@@ -127,7 +128,7 @@ func (in *Input) fetch(ctx context.Context, r store.Request) (err error) {
 
 // run writes the output of a command to a file.
 func (in *Input) run(ctx context.Context, command string) (err error) {
-	if in.Dir, err = os.MkdirTemp("", "parley-input-"); err != nil {
+	if in.Dir, err = os.MkdirTemp(scratch.TempDir(), "parley-input-"); err != nil {
 		return err
 	}
 	in.Name = in.Path

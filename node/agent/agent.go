@@ -19,6 +19,7 @@ import (
 
 	"google.golang.org/grpc"
 	"parley/datashard"
+	"parley/internal/process/memory"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
@@ -55,8 +56,10 @@ type Config struct {
 	Store    func() string        // why the node waits for a store behind a URL, "" if it does not
 	// StageLimit bounds the rows of stores that are kept beside those of a job, in bytes.
 	StageLimit int64
-	// Memory returns the bytes that the node uses, and its limit, which is 0 if it is unknown.
-	Memory func() (used, limit int64)
+	Memory     *memory.Guard
+	// MemoryLimit and Predecessor are as in parleyv1.Hello.
+	MemoryLimit int64
+	Predecessor *parleyv1.Death
 	// Resources returns the node's latest measurements without blocking, or nil if there are none.
 	Resources func() *parleyv1.Resources
 	// Counters reads the process's CPU and network counters, or returns nil if it cannot.
@@ -116,10 +119,9 @@ type Agent struct {
 	drained    sync.Once
 	registered chan struct{} // closed with the first session
 	register   sync.Once
-	diskFull   atomic.Bool  // the last attempt to write a model found the disk full
-	delivering sync.Mutex   // held while results are written to an output
-	freedBy    atomic.Int64 // Unix time in ns by which the last out-of-memory job should be freed
-	inSession  atomic.Bool  // a coordinator has welcomed this node and is there
+	diskFull   atomic.Bool // the last attempt to write a model found the disk full
+	delivering sync.Mutex  // held while results are written to an output
+	inSession  atomic.Bool // a coordinator has welcomed this node and is there
 
 	fallbacks    atomic.Int64 // see Fallbacks
 	drainDelayed atomic.Bool  // as in the last parleyv1.HeartbeatAck
@@ -143,7 +145,7 @@ func New(config Config) *Agent {
 	a.mu.jobs = map[param.JobID]*jobRunner{}
 	a.group.OnPanic = func(p *panics.Panic) { _ = a.logPanic("", p) } // only logged: the job has already ended
 	config.Ranges.OnPanic = a.rangePanicked
-	config.Ranges.LimitMemory(config.Node, config.Memory)
+	config.Ranges.LimitMemory(config.Node, config.Memory, a.failRanges)
 	return a
 }
 
@@ -197,6 +199,7 @@ func (a *Agent) Models() *ModelService { return a.models }
 func (a *Agent) Run(ctx context.Context) error {
 	defer a.dialer.close()
 	a.ctx = ctx
+	defer a.config.Memory.Watch(a)()
 	defer a.dropAll("the node is shutting down")
 	var last string // what was logged last, to say it once
 	began := time.Now()
@@ -249,7 +252,8 @@ func (a *Agent) session(ctx context.Context, address string) error {
 	defer a.inSession.Store(false)
 	s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{
 		Node: string(a.config.Node), Label: a.config.Label, Roles: roles, Bind: a.config.Bind, Version: a.config.Version, Cores: a.config.Cores, Counters: a.config.Counters(),
-		Protocol: protocol.Version, Rules: job.RunRules, Pieces: true, Holds: a.adoptedBy(s)}}})
+		Protocol: protocol.Version, Rules: job.RunRules, Pieces: true, Holds: a.adoptedBy(s),
+		MemoryLimit: a.config.MemoryLimit, Predecessor: a.config.Predecessor}}})
 	s.group.Go(func() { cancel(s.out.Each(ctx, s.sendOne)) })
 	s.group.Go(func() { cancel(s.heartbeats(ctx, address)) })
 	return s.receive(ctx, address)

@@ -28,6 +28,7 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/process/memory"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/psserver"
 )
@@ -127,7 +128,7 @@ func inBubble(t *testing.T, f func(t *testing.T, w *world)) {
 			Store: func() string { return "" }, Replaced: func(string) bool { return false },
 			Resources: func() *parleyv1.Resources { return nil }, Counters: func() *parleyv1.Counters { return nil },
 			Model:  func(_ context.Context, dir, _ string) (string, func(), error) { return dir, func() {}, nil },
-			Ranges: w.ranges, Library: NewDatasetCache(), Memory: func() (used, limit int64) { return w.used.Load(), 1 << 30 }, Coordinator: func() string { return "c:1" }, Logger: slog.New(slog.DiscardHandler)})
+			Ranges: w.ranges, Library: NewDatasetCache(), Memory: memory.NewGuard(func() memory.Reading { return memory.Reading{Used: w.used.Load(), Limit: 1 << 30} }), Coordinator: func() string { return "c:1" }, Logger: slog.New(slog.DiscardHandler)})
 		ctx, cancel := context.WithCancel(context.Background())
 		var group sync.WaitGroup
 		group.Go(func() { server.Run(ctx) })

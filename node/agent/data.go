@@ -64,7 +64,6 @@ func (w *jobData) close() {
 
 // open lists the data of a job, once.
 func (w *jobData) open(j *job.Job) error {
-	w.memory.watch()
 	w.opening.Lock()
 	defer w.opening.Unlock()
 	train, test := w.train, w.test

@@ -7,9 +7,9 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/process/memory"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
-	"parley/ps/psserver"
 )
 
 // footprint estimates the memory that a job needs in a trainer's process, in all roles that the process has. Checks of
@@ -41,7 +41,7 @@ const programBytes = 30e6
 // a disk that is merely full the job warns, and waits when it saves.
 func (a *Agent) CheckSaver(p *plan.Plan) error {
 	bytes, disk := p.SavedBytes(), a.config.Resources().GetDisk()
-	if p.Job.Model.About().VariableSize || bytes <= negligibleBytes {
+	if p.Job.Model.About().VariableSize || bytes <= memory.Negligible {
 		return nil
 	}
 	dense := !p.MaySaveSparse() || p.Job.Model.L1 == 0 // otherwise most parameters may end at 0
@@ -53,7 +53,7 @@ func (a *Agent) CheckSaver(p *plan.Plan) error {
 		return param.Errorf(param.Full, "the model takes %d MB, but is saved in %s, on a disk of %d MB: %s on a larger disk",
 			bytes/1e6, a.config.DataDir, disk/1e6, remedy)
 	}
-	_, limit := a.config.Memory()
+	limit := a.config.Memory.Measure().Limit
 	if need := programBytes + min(bytes, savingBytes); 0 < limit && limit < need && !a.config.Embedded {
 		return param.Errorf(param.Full, "the coordinator %s needs about %d MB of memory to save the model, but has %d MB: "+
 			"give it %d MB", a.config.Node, need/1e6, limit/1e6, 2*need/1e6)
@@ -62,9 +62,9 @@ func (a *Agent) CheckSaver(p *plan.Plan) error {
 }
 
 // newFootprint returns the footprint of the job that an order prepares.
-func newFootprint(memory *trainerMemory, p *plan.Plan, m *parleyv1.Prepare) (*footprint, error) {
-	node := &memory.agent.config
-	f := &footprint{memory: memory, plan: p, usable: psserver.MemoryUsage{Limit: memory.Limit()}.Free(), hosts: 1}
+func newFootprint(guard *trainerMemory, p *plan.Plan, m *parleyv1.Prepare) (*footprint, error) {
+	node := &guard.agent.config
+	f := &footprint{memory: guard, plan: p, usable: memory.Reading{Limit: guard.Limit()}.Free(), hosts: 1}
 	if node.Embedded {
 		f.hosts = int64(max(1, min(len(m.GetTrainers()), p.Job.Run.Workers)))
 	}
@@ -99,7 +99,7 @@ func (f *footprint) Room() int64 { return (f.usable - f.ranges) / f.hosts }
 func (f *footprint) Spares(bytes int64) bool {
 	all := bytes*f.hosts + f.saving
 	all += all / 4 // for the garbage that reading leaves
-	return bytes <= f.Room()/2 && f.memory.agent.config.Ranges.UsageFor(all).Free() >= all
+	return bytes <= f.Room()/2 && f.memory.agent.config.Memory.UsageFor(all).Free() >= all
 }
 
 // Admit implements trainer.Footprint.
@@ -115,8 +115,8 @@ func (f *footprint) Admit(round, keys, evaluation int64, advice string) error {
 	// Up to half of an evaluation is for parameters in transit, which the hosts do not all have at once.
 	ending := evaluation*(f.hosts+1)/2 + f.saving + kept
 	need := f.ranges + max(round, ending)
-	if need <= max(f.usable, negligibleBytes) {
-		return nil
+	if need <= max(f.usable, memory.Negligible) {
+		return f.promise(f.ranges + round)
 	}
 	// Fewer columns shrink everything in proportion, except a round that has only some of them. So either the rest must
 	// fit beside today's round, or a round with all remaining columns must fit.
@@ -140,7 +140,17 @@ func (f *footprint) Admit(round, keys, evaluation int64, advice string) error {
 	} else if f.ranges+ending-kept > f.usable {
 		remedies += ", or add machines and also " + advice
 	}
-	return f.memory.outOfMemory(what, remedies)
+	return f.memory.outOfMemory(memory.Usage{}, need, what, remedies) // other jobs make no difference
+}
+
+// promise sets aside the memory that the job needs while it trains.
+func (f *footprint) promise(bytes int64) error {
+	u, ok := f.memory.agent.config.Memory.Promise(f.memory.id, bytes)
+	if ok {
+		return nil
+	}
+	what := fmt.Sprintf("it needs about %s of %s, and other jobs need the rest", memory.Megabytes(bytes), memory.Megabytes(u.Limit))
+	return f.memory.outOfMemory(u, 0, what, moreMemory+"run fewer jobs at a time")
 }
 
 // moreMachines says how many machines hold a number of ranges of one size, if each has so many bytes of room for them.

@@ -20,6 +20,7 @@ func (a *Agent) runner(id string) *jobRunner {
 	if w == nil {
 		w = newJobRunner(a.ctx, a, param.JobID(id))
 		a.mu.jobs[w.id] = w
+		a.config.Memory.Wake()
 	}
 	return w
 }
@@ -108,6 +109,7 @@ func (a *Agent) drop(id param.JobID, reason string, end *parleyv1.End) {
 			w.storage.markDone(end.GetDonePlan())
 		}
 		w.wait()
+		a.config.Memory.Ended(id)
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/process/memory"
 	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/psserver"
@@ -50,7 +51,7 @@ func TestSubstitutes(t *testing.T) {
 
 // TestRowsNeedThePass: a trainer of another job gets no rows.
 func TestRowsNeedThePass(t *testing.T) {
-	a := New(Config{Ranges: psserver.New()})
+	a := New(Config{Memory: memory.Process, Ranges: psserver.New()})
 	a.ctx = t.Context()
 	a.runner("j").data.peers.update(nil, "secret")
 	for pass, want := range map[string]string{"": "job j does not run on this node", "other": "job j does not run on this node", "secret": "job j was not prepared on this node"} {
@@ -80,7 +81,7 @@ func TestFallbacksAreCounted(t *testing.T) {
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Run(t.Context()) })
 	t.Cleanup(serving.Wait)
-	a := New(Config{Ranges: psserver.New(), Bind: "self:1", Network: network, Logger: logger})
+	a := New(Config{Memory: memory.Process, Ranges: psserver.New(), Bind: "self:1", Network: network, Logger: logger})
 	a.ctx = t.Context()
 	w := a.runner("j")
 	w.data.peers.update(nil, "secret")

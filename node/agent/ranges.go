@@ -172,8 +172,7 @@ func (w *jobRanges) reserveNew(specs []ps.Spec, m *parleyv1.Create) (release fun
 		used = 0
 	}
 	if err := w.ensureMemory(grownBytes(specs, used)); err != nil {
-		_, limit := w.agent.config.Memory()
-		room := limit / 3 // the rest is for a checkpoint's copy, and for a trainer
+		room := w.agent.config.Memory.Measure().Limit / 3 // the rest is for a checkpoint's copy, and for a trainer
 		if param.KindOf(err) == param.Full && grownBytes(specs, used) > room {
 			ranges := math.Round(float64(m.GetKeys()) / float64(specs[0].Span.Len()))
 			err = fmt.Errorf("%w. To keep the model, %s", err, moreMachines(grownBytes(specs[:1], used), int64(ranges), room))

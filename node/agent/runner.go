@@ -39,7 +39,8 @@ type jobRunner struct {
 	ahead   *earlySave         // the last save, while it waits for its final order; only the order loop uses it
 	saving  context.CancelFunc // ends the last save; only the order loop uses it
 
-	saved atomic.Pointer[saveProgress] // of the last save, if any
+	saved  atomic.Pointer[saveProgress] // of the last save, if any
+	steady atomic.Bool                  // as memory.Steady
 
 	mu      sync.Mutex
 	host    *trainer.Host               // nil before the job was prepared here
@@ -141,7 +142,6 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	if err != nil {
 		return err
 	}
-	w.memory.watch()
 	config := trainer.Config{Report: w.report, Now: time.Now, Memory: w.memory, OnPanic: w.group.OnPanic, Slow: w.agent.delay(w.ctx)}
 	var train *plan.Manifest
 	if j.IsStream() {

@@ -4,14 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 	"time"
-
-	"google.golang.org/grpc"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
@@ -19,6 +14,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/process/clock"
+	"parley/internal/process/memory"
 	"parley/internal/storage/diskspace"
 	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
@@ -210,8 +206,8 @@ func (a *Agent) parametersOf(id param.JobID, m *parleyv1.Save) (*parameterWriter
 	g := &parameterWriter{job: j, described: described, client: client, ranges: len(m.GetRanges()), layout: model.Layout(),
 		scaling: described.Scaling, finisher: conversionOf(j), correction: plan.Correction(j)}
 	g.require = func(bytes int64) error {
-		if u := a.config.Ranges.UsageFor(bytes); bytes > max(u.Free(), negligibleBytes) {
-			return param.Errorf(param.Full, "node %s needs %d MB more to save the model, and %v: "+
+		if u := a.config.Memory.UsageFor(bytes); bytes > max(u.Free(), memory.Negligible) {
+			return u.Errorf(a.config.Node, id, bytes, "node %s needs %d MB more to save the model, and %v: "+
 				"give it more memory, and resume the job", a.config.Node, bytes/1e6, u)
 		}
 		return nil
@@ -223,120 +219,4 @@ func (a *Agent) parametersOf(id param.JobID, m *parleyv1.Save) (*parameterWriter
 		g.l1, g.l2 = g.factors.L1(j.Model.L1), j.Model.L2
 	}
 	return g, nil
-}
-
-// ModelsDir is the directory, in a node's data directory, with a model directory for each job.
-const ModelsDir = "jobs"
-
-func modelDir(dataDir string) string { return filepath.Join(dataDir, ModelsDir) }
-
-// ModelService serves the model directories of this node. It is safe for concurrent use.
-type ModelService struct {
-	parleyv1.UnimplementedModelsServer
-	// Spares return directories for models that do not fit in the data directory, in the order of preference. They are
-	// set before the node runs.
-	Spares []func() (string, error)
-
-	dir   string
-	moved sync.Map // the directories of the models that are in a spare one, by job ID
-}
-
-// writeElsewhere writes the model of a job to the first spare directory that takes it. If none does, it returns full,
-// which is the error of the data directory.
-func (m *ModelService) writeElsewhere(id string, full error, write func(dir string) error) error {
-	for _, spare := range m.Spares {
-		parent, err := spare()
-		if err != nil {
-			continue
-		}
-		dir := filepath.Join(modelDir(parent), id)
-		if err = diskspace.Retry(dir, func() error { return write(dir) }); !diskspace.IsFull(err) {
-			m.moved.Store(id, dir)
-			return err
-		}
-	}
-	return full
-}
-
-// Of returns the directory of a job's model.
-func (m *ModelService) Of(id string) (string, error) {
-	if id == "" || filepath.Base(id) != id || id == "." || id == ".." {
-		return "", param.Errorf(param.Invalid, "invalid job ID %q", id)
-	}
-	if dir, ok := m.moved.Load(id); ok {
-		return dir.(string), nil
-	}
-	return filepath.Join(m.dir, id), nil
-}
-
-// Has reports whether the model of a job is here.
-func (m *ModelService) Has(id string) bool {
-	dir, err := m.Of(id)
-	if err == nil {
-		_, err = os.Stat(filepath.Join(dir, artifact.ModelDir, artifact.ModelFile))
-	}
-	return err == nil
-}
-
-// Forget removes the model of a job, if it is here. Whoever copies it meanwhile gets an error. A large model takes a
-// while, so callers do not wait for it.
-func (a *Agent) Forget(id string) {
-	dir, err := a.models.Of(id)
-	if err != nil {
-		return
-	}
-	if err := os.RemoveAll(dir); err != nil {
-		a.config.Logger.Error("cannot delete the model of a removed job", "job", id, "error", err)
-	}
-}
-
-// fetchPiece is the number of bytes in one message of Fetch.
-const fetchPiece = 1 << 20
-
-// Fetch streams the files of a job's model; model.json comes last, so that a
-// copy that has it is whole.
-func (m *ModelService) Fetch(r *parleyv1.FetchRequest, stream grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
-	id := r.GetJob()
-	dir, err := m.Of(id)
-	if err != nil {
-		return err
-	}
-	model, err := artifact.Open(dir)
-	if err != nil {
-		return param.Errorf(param.NotOwner, "the model of job %s is not on this node: %w", id, err)
-	}
-	for _, name := range model.FileNames() {
-		if err := sendFile(stream, filepath.Join(model.Dir(), name)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func sendFile(stream grpc.ServerStreamingServer[parleyv1.FetchReply], path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return err
-	}
-	name := filepath.Base(path)
-	buffer := make([]byte, fetchPiece)
-	for {
-		n, err := f.Read(buffer)
-		if n > 0 {
-			if err := stream.Send(&parleyv1.FetchReply{Name: name, Data: buffer[:n], Size: info.Size()}); err != nil {
-				return err
-			}
-		}
-		if err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-	}
 }

@@ -79,9 +79,10 @@ func (a *Agent) logPanic(id param.JobID, p *panics.Panic) error {
 		a.config.Node, p.Value)
 }
 
-// rangePanicked fails a job whose range has panicked, unless the job has ended meanwhile.
-func (a *Agent) rangePanicked(id param.JobID, p *panics.Panic) {
-	err := a.logPanic(id, p)
+func (a *Agent) rangePanicked(id param.JobID, p *panics.Panic) { a.failRanges(id, a.logPanic(id, p)) }
+
+// failRanges fails a job for an error of its ranges, unless the job has ended meanwhile.
+func (a *Agent) failRanges(id param.JobID, err error) {
 	if slices.Contains(a.config.Ranges.Jobs(), id) {
 		a.runner(string(id)).fail(err)
 	}

@@ -20,11 +20,6 @@ import (
 
 // session is one registration with a coordinator.
 type session struct {
-	// memory is the last measurement for a heartbeat.
-	memory struct {
-		used, limit int64
-		measured    time.Time
-	}
 	agent       *Agent
 	stream      grpc.BidiStreamingClient[parleyv1.AgentMessage, parleyv1.CoordinatorMessage]
 	out         *rpc.Queue[*parleyv1.AgentMessage]
@@ -155,9 +150,6 @@ func (s *session) requeueUnacked() {
 	}
 }
 
-// memoryEvery is how often heartbeats measure the node's memory, which takes reading several files.
-const memoryEvery = 900 * time.Millisecond
-
 // maxReportedMissing bounds the workers that a heartbeat lists as missing from a round. They are only displayed.
 const maxReportedMissing = 32
 
@@ -166,11 +158,11 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 	h := &parleyv1.Heartbeat{Sequence: sequence, Idle: idle, Ranges: s.rangeStatus(),
 		Counters: config.Counters(), Resources: config.Resources(), Store: config.Store(), Heard: s.heard()}
 	s.traffic.note(time.Now(), h.Counters)
-	if time.Since(s.memory.measured) >= memoryEvery {
-		s.memory.used, s.memory.limit = config.Memory()
-		s.memory.measured = time.Now()
+	used, shares := config.Memory.Latest()
+	h.Memory, h.MemoryLimit, h.JobMemory = used.Used, used.Limit, map[string]int64{}
+	for id, share := range shares {
+		h.JobMemory[string(id)] = share.Bytes()
 	}
-	h.Memory, h.MemoryLimit = s.memory.used, s.memory.limit
 	if config.Certificate != nil {
 		ends, late := config.Certificate()
 		h.CertificateEnds, h.CertificateLate = ends.Unix(), late
@@ -191,7 +183,9 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 		if host != nil && host.Computing() || w.ranges.moving.Load() > 0 {
 			h.Computing = append(h.Computing, string(w.id))
 		}
-		for _, x := range w.status() {
+		workers := w.status()
+		w.noteRounds(workers)
+		for _, x := range workers {
 			h.Workers = append(h.Workers, &parleyv1.WorkerStatus{Job: string(w.id), Worker: uint32(x.Worker), Term: uint64(x.Term),
 				Round: uint64(x.Round), Waiting: x.Waiting, Ticks: x.Ticks, Spent: rpc.Spent(x.Spent),
 				Busy: int64(x.Busy), Loaded: x.Loaded})
@@ -258,6 +252,7 @@ func (s *session) handle(m *parleyv1.CoordinatorMessage) {
 		s.mu.Lock()
 		s.coordinator = b.Welcome.GetNode()
 		s.mu.Unlock()
+		s.agent.config.Predecessor = nil // it has been reported; only the goroutine of Run uses it
 		s.agent.inSession.Store(true)
 		s.agent.register.Do(func() { close(s.agent.registered) })
 	case *parleyv1.CoordinatorMessage_Ack:
@@ -276,7 +271,10 @@ func (s *session) handle(m *parleyv1.CoordinatorMessage) {
 	case *parleyv1.CoordinatorMessage_End:
 		s.agent.drop(param.JobID(b.End.GetJob()), b.End.GetReason(), b.End)
 	case *parleyv1.CoordinatorMessage_Forget:
-		s.agent.group.Go(func() { s.agent.Forget(b.Forget.GetJob()) })
+		s.agent.group.Go(func() {
+			s.agent.Forget(b.Forget.GetJob())
+			s.agent.forgetCheckpoints(b.Forget.GetCheckpoints())
+		})
 	case *parleyv1.CoordinatorMessage_Deliver:
 		s.deliver(b.Deliver)
 	case *parleyv1.CoordinatorMessage_Drained:
@@ -334,6 +332,10 @@ func (s *session) enqueue(m interface{ GetJob() string }, execute func(*jobRunne
 	switch m.(type) {
 	case *parleyv1.Snapshot, *parleyv1.Commit: // these are executed even after a failure
 		ctx = w.storage.ctx
+	case *parleyv1.Scan, *parleyv1.Fit, *parleyv1.Prepare, *parleyv1.Create, *parleyv1.Assign, *parleyv1.Evaluate, *parleyv1.Save:
+		w.steady.Store(false)
+	case *parleyv1.FenceOrder, *parleyv1.StreamOrder: // for a node without workers; see noteRounds for the others
+		w.steady.Store(true)
 	}
 	w.orders.Put(func() {
 		if ctx.Err() == nil && !s.closed.Load() {

@@ -21,6 +21,8 @@ import (
 
 	"parley/coordinator/coordserver"
 	"parley/internal/artifact"
+	"parley/internal/param"
+	"parley/internal/storage/scratch"
 	"parley/node"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
@@ -71,8 +73,14 @@ func Write(ctx context.Context, cl *client.Client, to io.Writer, o Options) erro
 	if err != nil {
 		return err
 	}
+	delivered := map[string]bool{} // the models of these may have given way on a full disk
+	for _, j := range s.GetJobs() {
+		delivered[j.GetJob()] = j.GetUndelivered() == "" && j.GetEnded() != 0
+	}
 	for _, id := range slices.Sorted(maps.Keys(models)) {
-		if err := addModel(ctx, cl, w, id, models[id]); err != nil {
+		if err := addModel(ctx, cl, w, id, models[id]); param.KindOf(err) == param.Invalid && delivered[id] {
+			o.Warn(err.Error())
+		} else if err != nil {
 			return fmt.Errorf("the model of job %s: %w", id, err)
 		}
 	}
@@ -111,7 +119,7 @@ func addData(w *tar.Writer, name string, data []byte) error {
 
 // addModel adds the model of a job, which it downloads to a temporary directory first.
 func addModel(ctx context.Context, cl *client.Client, w *tar.Writer, id, at string) error {
-	dir, err := os.MkdirTemp("", "parley-backup-")
+	dir, err := os.MkdirTemp(scratch.TempDir(), "parley-backup-")
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/param"
 	"parley/internal/storage/diskspace"
+	"parley/internal/storage/scratch"
 	"parley/internal/storage/source"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -34,7 +35,7 @@ func OpenOutput(ctx context.Context, output string, force bool, options source.O
 	o := &Output{url: strings.TrimRight(output, "/"), remote: source.New(options)}
 	err := o.probe(ctx, force)
 	if err == nil {
-		o.Dir, err = os.MkdirTemp("", "parley-output-")
+		o.Dir, err = os.MkdirTemp(scratch.TempDir(), "parley-output-")
 	}
 	if err != nil {
 		o.remote.Close()

@@ -213,11 +213,20 @@ func (c Config) collectCluster(ctx context.Context, out chan<- prometheus.Metric
 	collectJobs(s.Jobs, out)
 }
 
+// seriesAge is how long an ended job keeps its series, unless it is the latest of its name.
+const seriesAge = time.Hour
+
 func collectJobs(list []Job, out chan<- prometheus.Metric) {
-	in := map[string]int{}
+	in, latest := map[string]int{}, map[string]string{}
+	for i := range list { // in the order of submission
+		latest[list[i].Name] = list[i].ID
+	}
 	for i := range list {
 		j := &list[i]
 		in[j.Phase]++
+		if !j.Ended.IsZero() && time.Since(j.Ended) > seriesAge && latest[j.Name] != j.ID {
+			continue
+		}
 		for _, m := range jobMetrics {
 			out <- prometheus.MustNewConstMetric(m.desc, m.kind, m.value(j), j.ID)
 		}

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -134,6 +135,29 @@ func (m *Member) Jobs() (ids []string) {
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
+}
+
+// JobUse is what a job has of a node's memory or disk.
+type JobUse struct {
+	Job   string
+	Bytes float64
+}
+
+// Uses sorts Member.JobMemory or Member.JobDisk, the largest first. It leaves out the jobs with less than 0.1 MB.
+func Uses(byJob map[string]int64) (uses []JobUse) {
+	for _, id := range slices.Sorted(maps.Keys(byJob)) {
+		if byJob[id] >= 1e5 {
+			uses = append(uses, JobUse{id, float64(byJob[id])})
+		}
+	}
+	slices.SortStableFunc(uses, func(a, b JobUse) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	return uses
+}
+
+// Largest returns the first few of Uses, for a row of the table.
+func (nodeRow) Largest(byJob map[string]int64) []JobUse {
+	uses := Uses(byJob)
+	return uses[:min(len(uses), 3)]
 }
 
 // Spare returns how many more coordinators may fail before the Raft group loses its quorum.

@@ -50,6 +50,10 @@ type Member struct {
 	CPU     *Usage   `json:"cpu,omitempty"`    // cores of the process
 	Disk    *Usage   `json:"disk,omitempty"`   // bytes of the data directory's file system
 	Network *Traffic `json:"network,omitempty"`
+	// JobMemory has the estimated bytes of each job that the node works on. JobDisk has those of the models, checkpoints
+	// and uploads that it keeps, for the jobs with the largest ones.
+	JobMemory map[string]int64 `json:"job_memory,omitempty"`
+	JobDisk   map[string]int64 `json:"job_disk,omitempty"`
 	// Of a lost node: why its session has ended, and whether it has left on request.
 	Cause   string `json:"cause,omitempty"`
 	Drained bool   `json:"drained,omitempty"`
@@ -124,6 +128,7 @@ type Job struct {
 	// History is report.History as JSON, where one job is asked for and the coordinator's release has it.
 	History   json.RawMessage `json:"-"`
 	Submitted time.Time       `json:"submitted"`
+	Ended     time.Time       `json:"-"` // zero if the job is not over, or the coordinator does not say
 	// KeptUntil is when the cluster deletes a finished job and its copy of the model.
 	KeptUntil time.Time `json:"kept_until,omitzero"`
 	// These are set only if a single job is requested: the last lines of events.jsonl without epoch events, the job

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/storage/scratch"
 	"parley/node"
 )
 
@@ -138,7 +139,7 @@ func TestSpareDirectoriesAreMadeOnDemand(t *testing.T) {
 	parent := t.TempDir()
 	t.Setenv("TMPDIR", parent)
 	t.Setenv("HOME", filepath.Join(parent, "missing"))
-	same(t, "the user's temporary directory", tempDir(), parent)
+	same(t, "the user's temporary directory", scratch.TempDir(), parent)
 	dirs, remove := spareDirs()
 	_, err := dirs[2]()
 	wantError(t, err, "missing")

@@ -10,19 +10,17 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"parley/internal/param"
-	"parley/internal/storage/diskspace"
 	"parley/internal/storage/filelock"
+	"parley/internal/storage/scratch"
 	"parley/node"
 )
 
-// newScratch creates a member's data directory in parent, or else in that of tempDir. If the process
+// newScratch creates a member's data directory in parent, or else in scratch.TempDir. If the process
 // is killed before it calls remove, a watchdog removes the directory. If that is killed too, the next member on this
 // machine does.
 func newScratch(parent string) (dir string, remove func(), err error) {
-	parent = cmp.Or(parent, tempDir())
+	parent = cmp.Or(parent, scratch.TempDir())
 	host, _ := os.Hostname() // machines that share parent may not see each other's locks
 	prefix := "parley-member-" + host + "-"
 	removeAbandoned(parent, prefix)
@@ -43,21 +41,6 @@ func newScratch(parent string) (dir string, remove func(), err error) {
 		os.RemoveAll(dir)
 		dismiss()
 	}, nil
-}
-
-// tempDir returns the system's temporary directory. If that is /tmp and takes memory, it prefers one on a disk, since
-// uploads may be large. TMPDIR=/tmp does not count as the user's choice, because Slurm sets it.
-func tempDir() string {
-	if os.TempDir() != "/tmp" {
-		return os.TempDir()
-	}
-	for _, dir := range []string{"/tmp", "/var/tmp", os.Getenv("HOME")} {
-		usage, _ := diskspace.Of(dir) // what cannot be measured is taken for a disk
-		if !usage.InMemory && unix.Access(dir, unix.W_OK) == nil {
-			return dir
-		}
-	}
-	return os.TempDir()
 }
 
 // spareDirs returns functions that each create a directory, on their first call, for a model that does not fit in a

@@ -8,6 +8,7 @@ import (
 	"parley/coordinator/coordserver"
 	"parley/internal/param"
 	"parley/internal/process/clock"
+	"parley/internal/storage/diskspace"
 	"parley/node/client"
 	"parley/node/raftgroup"
 	parleyv1 "parley/proto/parley/v1"
@@ -40,10 +41,14 @@ func (h *Host) syncModels(ctx context.Context) {
 
 // copyModels copies the models that are not here, and reports whether it could.
 func (h *Host) copyModels(ctx context.Context) (all bool) {
-	lacks := func(id param.JobID) bool { return !h.agent.Models().Has(string(id)) }
+	models := h.agent.Models()
+	lacks := func(id param.JobID) bool { return !models.Has(string(id)) && models.EvictedTo(string(id)) == "" }
 	all = true
 	for id, at := range coordserver.Models(h.config.JobsDir, lacks) {
-		if err := h.copyModel(ctx, id, at); err != nil && ctx.Err() == nil {
+		err := h.copyModel(ctx, id, at)
+		if output := coordserver.DeliveredTo(h.config.JobsDir, id); output != "" && (param.KindOf(err) == param.Invalid || diskspace.IsFull(err)) {
+			models.MarkEvicted(string(id), output) // it has given way on the other coordinator, or has to here
+		} else if err != nil && ctx.Err() == nil {
 			h.config.Logger.Warn("cannot replicate a model to this coordinator; retrying", "job", id, "error", err)
 			all = false
 		}

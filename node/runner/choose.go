@@ -16,6 +16,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/process/panics"
+	"parley/internal/storage/scratch"
 	"parley/internal/tune/selection"
 	"parley/node/exit"
 )
@@ -145,7 +146,7 @@ func (c *chooser) onSample(ctx context.Context, sample []byte, search func() err
 		fast := zstd.WithEncoderLevel(zstd.SpeedFastest)
 		sample = panics.Must(zstd.NewWriter(nil, fast, zstd.WithEncoderConcurrency(1))).EncodeAll(sample, nil)
 	}
-	if c.dir, err = os.MkdirTemp("", "parley-sample-"); err == nil {
+	if c.dir, err = os.MkdirTemp(scratch.TempDir(), "parley-sample-"); err == nil {
 		defer os.RemoveAll(c.dir)
 		err = os.WriteFile(filepath.Join(c.dir, sampleFile), sample, 0o600)
 	}

@@ -64,6 +64,9 @@ func (r *run) connect(ctx context.Context, j *job.Job, local bool) (c *connectio
 		if c.Client, err = r.remoteClient(ctx); err != nil {
 			return nil, err
 		}
+		if r.memory != nil { // from here on it only follows, and must not stop a job for the memory of its caller
+			r.memory.stop()
+		}
 		c.uploads = upload.NewSession(c.Uploads(), r.Observer)
 		c.close = func() { c.uploads.Close(ctx) }
 	}

@@ -13,6 +13,7 @@ import (
 	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/storage/scratch"
 	"parley/internal/tune"
 	"parley/node/access"
 	"parley/node/exit"
@@ -52,7 +53,7 @@ func (r *run) checkFolds(j *job.Job) error {
 
 // crossValidate trains and measures the job on each of its folds.
 func (s *submission) crossValidate(ctx context.Context) (err error) {
-	if s.folds.dir, err = os.MkdirTemp("", "parley-folds-"); err != nil {
+	if s.folds.dir, err = os.MkdirTemp(scratch.TempDir(), "parley-folds-"); err != nil {
 		return err
 	}
 	fits := make([]*tune.Fit, s.Folds)

@@ -49,6 +49,7 @@ type run struct {
 	Request
 	began   time.Time
 	storage *access.Storage
+	memory  *callMemory    // nil if the call is not watched
 	remote  *client.Client // it is kept for all jobs, because a launched cluster can be started only once
 }
 
@@ -78,9 +79,11 @@ type Result struct {
 
 // Train trains the job of a request, and writes its results to its output. Cancelling ctx stops the job after a final
 // checkpoint.
-func (r Runner) Train(ctx context.Context, request Request) (*Result, error) {
+func (r Runner) Train(ctx context.Context, request Request) (_ *Result, err error) {
 	run := r.begin(request)
 	defer run.end()
+	ctx, end := run.watchMemory(ctx)
+	defer end(&err)
 	overrides := request.allOverrides()
 	if request.Draft.isData(request.Path, overrides) {
 		return run.trainOnData(ctx, request.Path, overrides)

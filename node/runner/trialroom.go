@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"parley/internal/job"
+	"parley/internal/process/memory"
 	"parley/internal/tune"
 	"parley/node"
 	parleyv1 "parley/proto/parley/v1"
@@ -35,7 +36,7 @@ const (
 
 // useProcess makes the room that of nodes within this process.
 func (r *trialRoom) useProcess() {
-	r.trainers, r.cores, r.memory = 1, runtime.GOMAXPROCS(0), cmp.Or(node.MemoryLimit(), math.MaxInt64)
+	r.trainers, r.cores, r.memory = 1, runtime.GOMAXPROCS(0), cmp.Or(memory.Limit(), math.MaxInt64)
 }
 
 // useMembers makes the room that of a cluster.

@@ -10,6 +10,7 @@ import (
 	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
 	"parley/internal/process/panics"
+	"parley/internal/storage/scratch"
 	"parley/internal/tune"
 	"parley/node/exit"
 )
@@ -40,7 +41,7 @@ func newTrialPool(cluster *connection) (*trialPool, error) {
 		p.room.useProcess()
 	}
 	var err error
-	p.dir, err = os.MkdirTemp("", "parley-trials-")
+	p.dir, err = os.MkdirTemp(scratch.TempDir(), "parley-trials-")
 	return p, err
 }
 

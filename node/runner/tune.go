@@ -46,9 +46,11 @@ type tuning struct {
 
 // Tune searches for the best settings of a job, and writes the job with them to a file. request.Path may also be the
 // output of a drafted job.
-func (r Runner) Tune(ctx context.Context, request Request, s Search) (*Tuned, error) {
+func (r Runner) Tune(ctx context.Context, request Request, s Search) (_ *Tuned, err error) {
 	run := &tuning{run: r.begin(request), out: s.Out}
 	defer run.end()
+	ctx, end := run.watchMemory(ctx)
+	defer end(&err)
 	run.config = tune.Config{Trials: s.Trials, Batch: s.Batch, Folds: s.Folds, Metric: s.Metric, Seed: s.Seed,
 		DetectFormat: run.storage.FormatDetector(ctx)}
 	if err := run.findJob(ctx, request.Path, request.allOverrides()); err != nil {

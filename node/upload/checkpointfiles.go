@@ -6,7 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"parley/internal/net/pki"
@@ -16,17 +18,18 @@ import (
 )
 
 const (
-	// checkpointsDir has a directory for each job.Uploads.Checkpoints, with the files that this node holds of it. They
-	// are never evicted.
-	checkpointsDir = "checkpoints/"
-	// checkpointAge is how long a node keeps the checkpoints of a failed or stopped job.
+	// CheckpointsDir has a directory for each job.Uploads.Checkpoints, with the files that this node holds of it. They
+	// are never evicted, but are removed with their job.
+	CheckpointsDir = "checkpoints/"
+	// checkpointAge is how long a node keeps checkpoints whose job the coordinator does not know, as after it has lost its
+	// data directory.
 	checkpointAge = 30 * 24 * time.Hour
 )
 
 // checkpointName matches such a directory, or a file in it. No element begins with a dot, so none leads out of it.
 var checkpointName = regexp.MustCompile(`^checkpoints/([0-9a-f]{32}-[0-9a-f]{32})(/[^./\\][^/\\]*){0,2}$`)
 
-func isCheckpoint(name string) bool { return strings.HasPrefix(name, checkpointsDir) }
+func isCheckpoint(name string) bool { return strings.HasPrefix(name, CheckpointsDir) }
 
 // authorizeCall is Authorize for the name in a request, which may also be that of a checkpoint's file. A node that is
 // only a trainer holds what servers send it, but may not ask for checkpoints, just as it may not fetch models.
@@ -59,13 +62,17 @@ func (s *Store) filesBelow(dir string) map[string]*parleyv1.HeldFile {
 	return files
 }
 
-// expireCheckpoints removes the checkpoints that are older than checkpointAge, except for the directory inUse.
-func (s *Store) expireCheckpoints(inUse string) {
-	entries, _ := os.ReadDir(s.path(checkpointsDir)) // the directory may not exist yet
+// expireCheckpoints removes the checkpoints that are older than checkpointAge, except for the directory inUse and those of
+// the jobs that the coordinator retains.
+func (s *Store) expireCheckpoints(ctx context.Context, inUse string) {
+	entries, _ := os.ReadDir(s.path(CheckpointsDir)) // the directory may not exist yet
+	ask := sync.OnceValues(func() (usage, error) { return s.askUsage(ctx) })
 	for _, e := range entries {
 		info, err := e.Info()
-		if dir := checkpointsDir + e.Name(); err == nil && dir != inUse && time.Since(info.ModTime()) > checkpointAge {
-			os.RemoveAll(s.path(dir))
+		if dir := CheckpointsDir + e.Name(); err == nil && dir != inUse && time.Since(info.ModTime()) > checkpointAge {
+			if u, err := ask(); err == nil && !slices.Contains(u.names, e.Name()) {
+				os.RemoveAll(s.path(dir))
+			}
 		}
 	}
 }
@@ -80,7 +87,7 @@ func (s *Store) createCheckpointFile(ctx context.Context, h *parleyv1.PutHeader)
 		return s.createTemp()
 	}
 	held := int64(0)
-	for _, f := range s.filesBelow(checkpointsDir) {
+	for _, f := range s.filesBelow(CheckpointsDir) {
 		held += f.Size
 	}
 	if h.Size >= s.config.Limit-held {

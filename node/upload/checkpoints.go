@@ -38,7 +38,7 @@ const listingAge = 5 * time.Minute
 
 // Checkpoints returns the store that job.Uploads.Checkpoints names.
 func (c *Client) Checkpoints(name string) *Checkpoints {
-	return &Checkpoints{client: c, dir: checkpointsDir + name, progress: func(Size) {}, writing: make(chan struct{}, 1)}
+	return &Checkpoints{client: c, dir: CheckpointsDir + name, progress: func(Size) {}, writing: make(chan struct{}, 1)}
 }
 
 // String names the store in messages.

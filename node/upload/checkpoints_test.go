@@ -234,7 +234,7 @@ func TestCheckpointsOfClientsAreLimited(t *testing.T) {
 
 func TestAccessToCheckpoints(t *testing.T) {
 	ann := &pki.Caller{Name: "ann"}
-	dir := checkpointsDir + namespace(ann) + digest("out")
+	dir := CheckpointsDir + namespace(ann) + digest("out")
 	for _, c := range []struct {
 		by      *pki.Caller
 		name    string
@@ -245,7 +245,7 @@ func TestAccessToCheckpoints(t *testing.T) {
 		{&pki.Caller{Node: true, Roles: []string{trainer}}, dir, false},
 		{&pki.Caller{Name: "bob"}, dir, false},
 		{ann, dir + "/../other", false},
-		{ann, checkpointsDir, false},
+		{ann, CheckpointsDir, false},
 	} {
 		if err := authorizeCall(pki.With(t.Context(), c.by), c.name); (err == nil) != c.allowed {
 			t.Errorf("%+v, %s: %v", c.by, c.name, err)

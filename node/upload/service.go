@@ -107,7 +107,7 @@ func (s *Service) report(ctx context.Context, r *parleyv1.SurveyRequest) *parley
 	case r.GetUpload() != nil:
 		s.reportUpload(ctx, n, r.GetUpload())
 	case isCheckpoint(r.GetCheckpoints()):
-		s.Store.expireCheckpoints(r.GetCheckpoints())
+		s.Store.expireCheckpoints(ctx, r.GetCheckpoints())
 		n.Has, n.Files = s.Store.holdsCheckpoints(), s.Store.filesBelow(r.GetCheckpoints())
 	}
 	return n

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -125,7 +126,7 @@ func (s *Store) askUsage(ctx context.Context) (usage, error) {
 // unusedLocked reports whether an upload may be removed. One that was used after the coordinator was asked must stay,
 // since it may belong to a job that was submitted since.
 func (s *Store) unusedLocked(f fs.FileInfo, u usage) bool {
-	listed, _ := nameInJob(f.Name())
+	listed, _ := NameInJob(f.Name())
 	return s.mu.pins[f.Name()] == 0 && f.ModTime().Before(u.asked) && !slices.Contains(u.names, listed)
 }
 
@@ -151,8 +152,15 @@ func (s *Store) findRoom(ctx context.Context, size int64, doLocked func(victims 
 	if err != nil {
 		return err
 	}
-	return try(u)
+	if err = try(u); errors.Is(err, errDiskTooFull) { // caches and delivered models have to give way too
+		total, _, _ := s.config.Disk()
+		_ = diskspace.Claim(s.config.Dir, 0, size+min(total/20, maxDiskReserve)) // try reports what is still missing
+		return try(u)
+	}
+	return err
 }
+
+var errDiskTooFull = errors.New("its disk is too full")
 
 func (s *Store) victimsLocked(size int64, u usage) (victims []string, err error) {
 	files := s.listLocked()
@@ -174,7 +182,7 @@ func (s *Store) victimsLocked(size int64, u usage) (victims []string, err error)
 		disk = free - unwritten - min(total/20, maxDiskReserve)
 	}
 	for _, f := range files {
-		_, isResult := nameInJob(f.Name())
+		_, isResult := NameInJob(f.Name())
 		awaitsDownload := isResult && time.Since(f.ModTime()) < downloadTime
 		if size > min(quota, disk) && s.unusedLocked(f, u) && !awaitsDownload {
 			victims = append(victims, f.Name())
@@ -186,7 +194,7 @@ func (s *Store) victimsLocked(size int64, u usage) (victims []string, err error)
 		return nil, param.Errorf(param.Full, "%v do not fit into its --max-uploads of %v, of which %v are in use",
 			Size(size), Size(s.config.Limit), Size(s.config.Limit-quota))
 	case size > disk:
-		return nil, param.Errorf(param.Full, "its disk is too full, with space for %v of the %v %s",
+		return nil, param.Errorf(param.Full, "%w, with space for %v of the %v %s", errDiskTooFull,
 			Size(max(disk, 0)), Size(size), s.place())
 	}
 	return victims, nil
@@ -201,7 +209,7 @@ func (s *Store) discard(ctx context.Context, name string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, f := range s.listLocked() {
-		if listed, _ := nameInJob(f.Name()); listed == name && s.unusedLocked(f, u) {
+		if listed, _ := NameInJob(f.Name()); listed == name && s.unusedLocked(f, u) {
 			err = errors.Join(err, os.Remove(s.path(f.Name())))
 		}
 	}
@@ -282,7 +290,12 @@ func (s *Service) explainFull(err error) error {
 
 // place ends a message about a full disk.
 func (s *Store) place() string {
-	return "in " + s.config.Dir + " (choose another place with --data-dir)"
+	place := "in " + s.config.Dir + " (choose another place with --data-dir)"
+	if held := diskspace.Below(s.path(CheckpointsDir)); held >= 1e6 {
+		place += fmt.Sprintf(". Checkpoints that have no other copy take %v there: parley status shows their jobs, and "+
+			"parley job rm ID frees those of a stopped job", Size(held))
+	}
+	return place
 }
 
 func (s *Service) noRoom(why error) error {

@@ -35,9 +35,9 @@ const sharedStorage = "use shared storage that all nodes see, or a URL"
 // validName matches NAMESPACE-HASH, the name of an input, and NAMESPACE-RUN.FILE, that of a result.
 var validName = regexp.MustCompile(`^[0-9a-f]{32}-[0-9a-f]{32}(\.[0-9a-f]{32})?$`)
 
-// nameInJob returns the name under which a job lists an upload: the full name of an input, or the NAMESPACE-RUN that
+// NameInJob returns the name under which a job lists an upload: the full name of an input, or the NAMESPACE-RUN that
 // all files of a result share.
-func nameInJob(name string) (listed string, isResult bool) {
+func NameInJob(name string) (listed string, isResult bool) {
 	listed, _, isResult = strings.Cut(name, ".")
 	return listed, isResult
 }

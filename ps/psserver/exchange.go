@@ -138,11 +138,11 @@ func (s *Server) handle(x *rangeRequest, out *replyQueue) {
 		s.serveRequest(x, out)
 		return
 	}
-	if err := s.CheckMemory(x.h.job, x.h.pendingKeyBytes.Load()*int64(len(x.r.Offsets))); err != nil {
-		s.evict(x.h.job, err)
-	}
+	s.admitPush(x)
 	buffers := growthPerValue * int64(len(x.r.Values))
-	s.noteGrowth(max(buffers, s.serveRequest(x, out)))
+	if grown := s.serveRequest(x, out); s.memory != nil {
+		s.memory.Grew(max(buffers, grown))
+	}
 }
 
 // serveRequest passes one request to its range, and returns the number of bytes by which the range has grown. A push

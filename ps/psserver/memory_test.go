@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/net/wire"
 	"parley/internal/param"
+	"parley/internal/process/memory"
 	"parley/method/linear/newton"
 	"parley/ps"
 )
@@ -24,13 +26,31 @@ type limitedServer struct {
 	stream *stream
 	base   atomic.Int64
 	rounds map[param.JobID]param.Round
+	reads  atomic.Bool // a job without ranges reads its data
+	full   sync.Map    // why jobs were evicted
 }
 
 func newLimited(t *testing.T) *limitedServer {
 	l := &limitedServer{Server: New(), t: t, rounds: map[param.JobID]param.Round{}}
-	l.LimitMemory("s1", func() (used, limit int64) { return l.base.Load(), 20e6 })
+	guard := memory.NewGuard(func() memory.Reading { return memory.Reading{Used: l.base.Load(), Limit: 20e6} })
+	l.LimitMemory("s1", guard, func(job param.JobID, err error) { l.full.LoadOrStore(job, err) })
+	t.Cleanup(guard.Watch(l))
 	l.stream = open(t, serve(t, rpc.NewInProcess(), l.Server))
 	return l
+}
+
+func (l *limitedServer) Holdings() (all []memory.Holding) {
+	for job, bytes := range l.Bytes() {
+		all = append(all, memory.Holding{Job: job, Parameters: bytes, Activity: memory.Steady})
+	}
+	if l.reads.Load() {
+		all = append(all, memory.Holding{Job: "reads", Activity: memory.Growing})
+	}
+	return all
+}
+
+func (l *limitedServer) StopForMemory(job param.JobID, u memory.Usage) {
+	l.StopGrowth(job, l.OutOfMemory(u, job, 0))
 }
 
 // create gives a job one range for one worker. It is sparse if it has more than 4 million keys.
@@ -42,7 +62,7 @@ func (l *limitedServer) create(job param.JobID, keys param.Key, width int) {
 	}
 }
 
-// push contributes to columns of a width that the job's earlier rounds have not had, and returns the refusal.
+// push contributes to columns of a width that the job's earlier rounds have not had, and returns why it is refused.
 func (l *limitedServer) push(job param.JobID, columns, width int) error {
 	r := &wire.Request{Job: job, Term: 1, Round: l.rounds[job], Push: true, Values: make([]float32, columns*width), Rows: 1}
 	for i := range columns {
@@ -50,7 +70,11 @@ func (l *limitedServer) push(job param.JobID, columns, width int) error {
 	}
 	l.rounds[job]++
 	l.stream.send(r)
-	return l.stream.next().Refused
+	refused := l.stream.next().Refused
+	if why, evicted := l.full.Load(job); evicted && param.KindOf(refused) == param.NotOwner {
+		return why.(error)
+	}
+	return refused
 }
 
 func wantShortage(t *testing.T, err error, words ...string) {
@@ -79,7 +103,11 @@ func TestEviction(t *testing.T) {
 			err = l.push("growing", 50_000/width, width)
 		}
 		wantShortage(t, err, "job growing is out of memory on parameter server s1", "take 8 MB", "other jobs take 10 MB", "18 MB of 20 MB", "data.hash.bits")
-		l.Fence("growing", []param.RangeID{0}, nil, nil, func(_ []param.Round, err error) { wantShortage(t, err) })
+		l.Fence("growing", []param.RangeID{0}, nil, nil, func(_ []param.Round, err error) {
+			if err == nil || !strings.Contains(err.Error(), "out of memory") {
+				t.Errorf("a fence ends with %v", err)
+			}
+		})
 		if err := l.push("steady", 10_000, 1); err != nil {
 			t.Errorf("the other job: %v", err)
 		}
@@ -98,11 +126,13 @@ func TestEvictionOfOne(t *testing.T) {
 	l.create("small", 200_000, 1)
 	pushes := func(job param.JobID) (err error) {
 		for i := 0; i < 2 && err == nil; i++ {
-			l.memory.growth.Store(0)
+			l.memory.Wake()
 			err = l.push(job, 1, 1)
 		}
 		return err
 	}
+	l.base.Store(l.memory.UsageFor(0).Used)
+	pushes("small")
 	l.base.Store(18.5e6)
 	if small, medium := pushes("small"), pushes("medium"); small != nil || medium != nil {
 		t.Fatalf("small: %v; medium: %v", small, medium)
@@ -113,6 +143,7 @@ func TestEvictionOfOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantShortage(t, pushes("medium"), "job medium")
+	l.reads.Store(true)
 	l.base.Store(30e6)
 	if err := pushes("small"); err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 
 	"parley/internal/net/wire"
 	"parley/internal/param"
+	"parley/internal/process/memory"
 	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
@@ -31,7 +32,9 @@ type Server struct {
 	ticket atomic.Uint64
 	// hasFullBatch says that the server has had a full-batch range, where a small request can start a long computation.
 	hasFullBatch atomic.Bool
-	memory       memoryGuard
+	node         param.NodeID  // this field and the next two are set by LimitMemory
+	memory       *memory.Guard // nil: there is no limit
+	onFull       func(param.JobID, error)
 	mu           struct {
 		sync.Mutex
 		jobs    map[param.JobID]map[param.RangeID]*hostedRange
@@ -62,7 +65,8 @@ type hostedRange struct {
 	moving         atomic.Bool  // the range is on its way to another server
 	isReplica      atomic.Bool  // this is a replica, which gets its updates from the primary
 
-	bytes, pendingKeyBytes atomic.Int64 // last read from ps.Range
+	bytes, pendingKeyBytes atomic.Int64          // last read from ps.Range
+	full                   atomic.Pointer[error] // see StopGrowth
 
 	progress struct {
 		sync.Mutex
@@ -107,7 +111,9 @@ func (s *Server) Create(job param.JobID, era int, ranges []*ps.Range) error {
 	s.mu.jobs[job], s.mu.eras[job] = made, era
 	delete(s.mu.evicted, job)
 	s.mu.Unlock()
-	s.memory.growth.Store(0) // the next push checks the memory
+	if s.memory != nil {
+		s.memory.Wake()
+	}
 	for _, h := range old {
 		h.retire(param.Errorf(param.NotOwner, "the ranges of job %s were recreated", job))
 	}

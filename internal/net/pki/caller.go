@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	"parley/internal/process/clock"
 )
 
 // Caller is an authenticated client: a node, or the holder of a token.
@@ -126,7 +127,13 @@ func (i *Identity) Caller(ctx context.Context, conn net.Conn) (*Caller, error) {
 	if !is {
 		return nil, param.Errorf(param.Denied, "the connection is not encrypted")
 	}
-	return i.authenticate(ctx, func() *TokenRecord { return i.token(v.subject) })
+	find := func() *TokenRecord { return i.token(v.subject) }
+	caller, err := i.authenticate(ctx, find)
+	// The CA has issued a certificate for this token, so it may only be too new for a node that has refreshed a moment ago.
+	if err != nil && !i.Keeps() && find() == nil && clock.Sleep(ctx, minRefreshInterval) {
+		return i.authenticate(ctx, find)
+	}
+	return caller, err
 }
 
 // Holder authenticates a token and returns its holder.

@@ -94,6 +94,7 @@ func (i *Identity) handleRequest(r *credentialRequest, node *Subject) credential
 	case r.Change != nil && t.Role != Admin:
 		return errorResponse(param.Errorf(param.Denied, "permission denied for the %s token %q: managing credentials and tokens requires an admin token", t.Role, t.Name))
 	case r.Change != nil:
+		defer i.reread() // so that this node accepts a new token at once
 		return o.apply(r.Change, t.Name, i.logger())
 	case t.Role == Join && r.Node == "":
 		return errorResponse(param.Errorf(param.Invalid, "a join token is only for nodes: commands need the token in admin.token, or one from parley token create"))

@@ -81,9 +81,12 @@ func withKind(k param.ErrorKind, cause error) error {
 	if !ok {
 		w = kinds[param.Unknown]
 	}
-	info := &errdetails.ErrorInfo{Domain: domain, Reason: w.reason}
+	info := &errdetails.ErrorInfo{Domain: domain, Reason: w.reason, Metadata: map[string]string{}}
 	if param.IsSystemFault(cause) {
-		info.Metadata = map[string]string{"system": "true"}
+		info.Metadata["system"] = "true"
+	}
+	if shortage := encodeShortage(cause); shortage != "" {
+		info.Metadata["shortage"] = shortage
 	}
 	st, err := status.New(w.code, cause.Error()).WithDetails(info)
 	if err != nil { // cannot be: the details marshal and the code is not OK
@@ -121,7 +124,8 @@ func errorOf(st *status.Status) error {
 		}
 		for k, w := range kinds {
 			if w.reason == info.Reason {
-				return &param.Error{Kind: k, Err: &callError{st}, System: info.Metadata["system"] != ""}
+				return &param.Error{Kind: k, Err: &callError{st}, System: info.Metadata["system"] != "",
+					Shortage: decodeShortage(info.Metadata["shortage"])}
 			}
 		}
 	}

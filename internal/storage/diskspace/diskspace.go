@@ -1,5 +1,5 @@
 // Package diskspace decides who gets the room on a disk. Outputs, such as models and checkpoints, come first, scratch
-// files second, and caches last.
+// files second, then copies of delivered models, and caches last.
 //
 // A cache stays within Usage.Spare, and registers with AddCache. A scratch file calls Claim before it grows, and an
 // output is written through Retry or NewWriter. These evict from the caches of their disk when it is short of space.
@@ -50,21 +50,28 @@ func (u Usage) Spare() int64 { return u.Free - u.reserve() }
 // IsFull reports whether an error says that a disk is full or a quota is used up.
 func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 
-// caches maps directories to their release functions. It is global because all nodes and jobs of a process share its
-// disks.
-var caches sync.Map
+// caches and copies map directories to their release functions. They are global because all nodes and jobs of a process
+// share its disks.
+var caches, copies sync.Map
 
 // AddCache registers the cache in a directory, in place of an earlier one there. release evicts at least so many bytes
 // if it has them, and returns how many it has evicted.
 func AddCache(dir string, release func(bytes int64) int64) { caches.Store(dir, release) }
 
-// RemoveCache undoes AddCache.
-func RemoveCache(dir string) { caches.Delete(dir) }
+// AddCopies is AddCache for files that users may still ask for, although they have them elsewhere. They give way after
+// all caches, and only to what could not be written otherwise.
+func AddCopies(dir string, release func(bytes int64) int64) { copies.Store(dir, release) }
 
-// reclaim asks the caches on this file system for some bytes, and reports whether they have evicted any.
-func (u Usage) reclaim(bytes int64) bool {
+// RemoveCache undoes AddCache and AddCopies.
+func RemoveCache(dir string) {
+	caches.Delete(dir)
+	copies.Delete(dir)
+}
+
+// reclaim asks the caches or copies on this file system for some bytes, and reports whether they have evicted any.
+func (u Usage) reclaim(from *sync.Map, bytes int64) bool {
 	var evicted int64
-	for dir, release := range caches.Range {
+	for dir, release := range from.Range {
 		if cache, err := measure(dir.(string)); err == nil && cache.device == u.device && evicted < bytes {
 			evicted += release.(func(int64) int64)(bytes - evicted)
 		}
@@ -72,17 +79,26 @@ func (u Usage) reclaim(bytes int64) bool {
 	return evicted > 0
 }
 
-// Claim checks that scratch files in dir, which have held bytes, may grow by more bytes. Caches give way to them. The
-// error has the sizes, and satisfies IsFull.
+// MakeSpare has the caches on the disk of dir give way until Spare is at least so many bytes, as far as they can.
+func MakeSpare(dir string, bytes int64) (Usage, error) {
+	u, err := Of(dir)
+	if err == nil && u.Spare() < bytes && u.reclaim(&caches, bytes-u.Spare()+u.reserve()/8) { // the surplus makes this rare
+		return Of(dir)
+	}
+	return u, err
+}
+
+// Claim checks that scratch files in dir, which have held bytes, may grow by more bytes. Caches and copies give way to
+// them. The error has the sizes, and satisfies IsFull.
 //
 // A job cannot run without these files, so they may use a part of the reserve: they leave only an eighth of their own
 // size if that is less. A small job thus still runs on a disk that is nearly full.
 func Claim(dir string, held, more int64) error {
-	u, err := Of(dir)
-	if err == nil && u.Spare() < more && u.reclaim(more-u.Spare()+u.reserve()/8) { // the surplus makes evictions rare
+	u, err := MakeSpare(dir, more)
+	keep := min(u.reserve(), (held+more)/8)
+	if err == nil && u.Free-more < keep && u.reclaim(&copies, keep+more-u.Free) {
 		u, err = Of(dir)
 	}
-	keep := min(u.reserve(), (held+more)/8)
 	if err != nil || u.Free-more >= keep {
 		return nil
 	}
@@ -94,7 +110,7 @@ func Claim(dir string, held, more int64) error {
 // it calls write again. The final error of a full disk has the sizes.
 func Retry(path string, write func() error) error {
 	// The size of the output is unknown, so the evictions grow quickly.
-	for bytes := int64(1 << 30); ; bytes = min(4*bytes, 1<<50) {
+	for bytes := int64(0); ; {
 		err := write()
 		if !IsFull(err) {
 			return err
@@ -103,7 +119,8 @@ func Retry(path string, write func() error) error {
 		if unknown != nil {
 			return err
 		}
-		if !u.reclaim(bytes) {
+		bytes = min(max(4*bytes, min(u.Size/16+1, 1<<30)), 1<<50)
+		if !u.reclaim(&caches, max(bytes, 1<<30)) && !u.reclaim(&copies, bytes) {
 			return fmt.Errorf("%w (%v of %v are free)", err, Size(u.Free), Size(u.Size))
 		}
 	}
@@ -142,6 +159,19 @@ func (w *sparingWriter) writePiece(p []byte) (int, error) {
 		err = io.ErrShortWrite
 	}
 	return n, err
+}
+
+// Below returns the bytes of a file, or of those in a directory and below it. It leaves out what it cannot read.
+func Below(path string) (bytes int64) {
+	_ = filepath.WalkDir(path, func(_ string, e fs.DirEntry, err error) error {
+		if err == nil && !e.IsDir() {
+			if info, err := e.Info(); err == nil {
+				bytes += info.Size()
+			}
+		}
+		return nil
+	})
+	return bytes
 }
 
 // Size is a number of bytes, for messages.

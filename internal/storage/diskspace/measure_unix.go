@@ -12,7 +12,7 @@ func measure(path string) (Usage, error) {
 	var file syscall.Stat_t
 	err := cmp.Or(syscall.Statfs(path, &system), syscall.Stat(path, &file))
 	const tmpfs = 0x01021994 // TMPFS_MAGIC of Linux
-	block := int64(system.Bsize)
+	block := blockBytes(&system)
 	return Usage{Size: int64(system.Blocks) * block, Free: int64(system.Bavail) * block,
 		InMemory: system.Type == tmpfs, device: uint64(file.Dev)}, err
 }

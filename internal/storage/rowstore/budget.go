@@ -2,6 +2,7 @@ package rowstore
 
 import (
 	"cmp"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 
@@ -48,6 +49,8 @@ func (b *Budget) Observe(used, limit int64) (evicted bool) {
 		return false
 	}
 	physical := float64(min(limit, cmp.Or(b.physical.Load(), limit)))
+	// A Go program bounds its heap by GOMEMLIMIT. The command sets that to nine tenths of its limit.
+	physical = min(physical, float64(debug.SetMemoryLimit(-1))/0.9)
 	// Dictionaries in files need room in the page cache: they are read at random, and the rows in sequence.
 	physical -= min(float64(scratch.FileBytes()), physical/3)
 	excess := used - int64(fillShare*physical)
@@ -78,6 +81,13 @@ func (b *Budget) Taken() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.mu.taken
+}
+
+// Evictable returns the part of Taken that can move to disk.
+func (b *Budget) Evictable() int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.mu.taken - b.mu.pinned
 }
 
 func (b *Budget) reserve(bytes int64) bool {

@@ -1,39 +1,38 @@
 package rowstore
 
 import (
-	"os"
+	"cmp"
 	"sync"
 	"sync/atomic"
 
 	"parley/internal/storage/diskspace"
+	"parley/internal/storage/scratch"
 )
 
-// spillFile is the temporary file of a store. It is created when it is first needed, and has no name, so that a killed
-// process leaves nothing behind.
+// spillFile is the scratch file of a store, which is created when it is first needed. Its items can be made again, so it
+// takes only the spare room of its disk.
 type spillFile struct {
 	dir      string
 	create   sync.Once
-	file     atomic.Pointer[os.File] // nil before it is created, or if that has failed
-	size     atomic.Int64
-	full     atomic.Bool  // a write has failed, or the file has given way, so no more writes are tried
-	claiming atomic.Int32 // the calls that are asking other caches to give way
+	file     atomic.Pointer[scratch.File] // nil before it is created, or if that has failed
+	full     atomic.Bool                  // a write has failed, or the file has given way, so no more writes are tried
+	claiming atomic.Int32                 // the calls that are asking other caches to give way
 }
 
 // allocate returns the offset at which so many bytes may be written, if the disk has room.
 func (f *spillFile) allocate(size int64) (offset int64, ok bool) {
 	f.create.Do(f.open)
-	if f.file.Load() == nil || f.full.Load() {
+	file := f.file.Load()
+	if file == nil || f.full.Load() {
 		return 0, false
 	}
 	f.claiming.Add(1)
 	defer f.claiming.Add(-1)
-	if diskspace.Claim(f.dir, f.size.Load(), size) != nil {
+	if disk, err := diskspace.MakeSpare(f.dir, size); err == nil && disk.Spare() < size {
 		return 0, false
 	}
-	if disk, err := diskspace.Of(f.dir); err == nil && disk.Spare() < size {
-		return 0, false
-	}
-	return f.size.Add(size) - size, true
+	offset, err := file.Grow(size)
+	return offset, err == nil
 }
 
 // openFiles has the open spillFiles of the process as its keys.
@@ -62,20 +61,14 @@ func giveWay(dir string, bytes int64) (freed int64) {
 
 // open creates the file, unless it would be in memory, where it would take what the budget has just refused.
 func (f *spillFile) open() {
-	if f.dir == "" {
-		f.dir = os.TempDir()
-		if os.Getenv("TMPDIR") == "" && isInMemory(f.dir) {
-			f.dir = "/var/tmp" // where systems whose /tmp is in memory keep large temporary files
-		}
-	}
-	if isInMemory(f.dir) {
+	f.dir = cmp.Or(f.dir, scratch.TempDir())
+	if disk, _ := diskspace.Of(f.dir); disk.InMemory {
 		return
 	}
-	file, err := os.CreateTemp(f.dir, "parley-rows-*")
+	file, err := scratch.Create(f.dir, 0)
 	if err != nil {
 		return
 	}
-	_ = os.Remove(file.Name()) // the file is usable in any case
 	f.file.Store(file)
 	openFiles.Store(f, true)
 	dir := f.dir

@@ -2,12 +2,6 @@ package rowstore
 
 import "golang.org/x/sys/unix"
 
-// isInMemory reports whether the files of a directory take memory instead of disk space.
-func isInMemory(dir string) bool {
-	var stat unix.Statfs_t
-	return unix.Statfs(dir, &stat) == nil && stat.Type == unix.TMPFS_MAGIC
-}
-
 // prefetch starts to read a part of the file into the page cache.
 func (f *spillFile) prefetch(offset, size int64) {
 	f.advise(func(fd int) error { return unix.Fadvise(fd, offset, size, unix.FADV_WILLNEED) })

@@ -31,7 +31,7 @@ func sampleOf(n int) *sample {
 
 // filled returns 100 items of a process whose limit has room for 72.
 func filled(t *testing.T, dir string) (b *Budget, s *Store, items []*Item) {
-	if isInMemory(dir) {
+	if disk, _ := diskspace.Of(dir); disk.InMemory {
 		t.Skip("the temporary directory is in memory, where a store writes nothing")
 	}
 	b = new(Budget)

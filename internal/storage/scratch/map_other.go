@@ -10,3 +10,5 @@ func Map(string, int) (memory []byte, release func(), err error) {
 }
 
 func adviseRandom([]byte) {}
+
+func isWritable(string) bool { return false }

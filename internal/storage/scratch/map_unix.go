@@ -3,31 +3,18 @@
 package scratch
 
 import (
-	"cmp"
-	"os"
-	"sync/atomic"
 	"syscall"
 
 	"golang.org/x/sys/unix"
-
-	"parley/internal/storage/diskspace"
 )
 
-// mappedBytes is the size of all files of Map in this process.
-var mappedBytes atomic.Int64
-
-// Map returns memory that the system may move to a file in dir. The file has no name, so it ends with release or
-// with the process. Caches on its disk give way to it, and it leaves room for the job's results.
+// Map returns memory that the system may move to a File in dir, which ends with release or with the process.
 func Map(dir string, size int) (memory []byte, release func(), err error) {
-	if err := diskspace.Claim(cmp.Or(dir, os.TempDir()), mappedBytes.Load(), int64(size)); err != nil {
-		return nil, nil, err
-	}
-	f, err := os.CreateTemp(dir, "scratch-")
+	f, err := Create(dir, int64(size))
 	if err != nil {
 		return nil, nil, err
 	}
 	defer f.Close()
-	err = os.Remove(f.Name())
 	zeros := make([]byte, 1<<16)
 	for at := 0; at < size && err == nil; at += len(zeros) { // a full disk must be an error here, and not a signal later
 		_, err = f.Write(zeros)
@@ -47,3 +34,5 @@ func Map(dir string, size int) (memory []byte, release func(), err error) {
 }
 
 func adviseRandom(memory []byte) { _ = unix.Madvise(memory, unix.MADV_RANDOM) } // it is only a hint
+
+func isWritable(dir string) bool { return unix.Access(dir, unix.W_OK) == nil }

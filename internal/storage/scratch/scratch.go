@@ -1,5 +1,6 @@
-// Package scratch allocates large arrays in temporary files that are mapped into memory. The system keeps them in its
-// page cache while it has room, and reads them from disk otherwise, so they cannot make a process run out of memory.
+// Package scratch keeps what does not fit into memory in temporary files, of the type [File]. Large arrays are mapped from
+// them. The system keeps those in its page cache while it has room, and reads them from disk otherwise, so they cannot
+// make a process run out of memory.
 //
 // [Make] decides between the heap and a file, and the garbage collector frees its arrays. Dictionaries use that. [Map] is
 // for callers that decide for themselves. All functions are safe for concurrent use.
@@ -38,7 +39,7 @@ var (
 	regions              sync.Map     // of weak.Pointer[Region], by the address of the mapped memory
 )
 
-// SetDirectory says where Make creates its files. The default is the system's directory for temporary files.
+// SetDirectory says where Make creates its files. The default is TempDir.
 func SetDirectory(dir string) { directory.Store(dir) }
 
 // FileBytes returns the size of the arrays of Make that are in files.

@@ -52,6 +52,8 @@ func fill(v reflect.Value, last *int) {
 		v.Set(reflect.MakeSlice(v.Type(), 2, 2))
 		fill(v.Index(0), last)
 		fill(v.Index(1), last)
+	case v.Type() == reflect.TypeFor[map[string]int64]():
+		v.Set(reflect.ValueOf(map[string]int64{"key": int64(*last)}))
 	case v.Kind() == reflect.String:
 		v.SetString(fmt.Sprint(*last))
 	case v.Kind() == reflect.Bool:

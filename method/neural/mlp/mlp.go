@@ -37,6 +37,22 @@ func (m *Model) Learn(b *batch.Block, state []float32) (gradient []float32, loss
 	return state, g.run(b, state)
 }
 
+// ActivationBytes implements trainer.ActivationSizer. For each row and unit, a graph keeps the values before and after the
+// activation function, and the gradients of both. Dropout adds a value and its gradient.
+func (m *Model) ActivationBytes(rows int) (bytes int64) {
+	s := m.Settings()
+	for i := range s.Layers.Count() {
+		floats := 2
+		if s.Activated(i) && s.Dropout > 0 {
+			floats = 6
+		} else if s.Activated(i) {
+			floats = 4
+		}
+		bytes += 4 * int64(floats*s.Layers[i+1]) * int64(rows)
+	}
+	return bytes
+}
+
 // graph takes an idle graph, or builds a new one if there is none.
 func (m *Model) graph() *graph {
 	m.mu.Lock()

@@ -1088,8 +1088,10 @@ type MemberStatus struct {
 	Memory          int64                  `protobuf:"varint,51,opt,name=memory,proto3" json:"memory,omitempty"` // as in Heartbeat
 	MemoryLimit     int64                  `protobuf:"varint,52,opt,name=memory_limit,json=memoryLimit,proto3" json:"memory_limit,omitempty"`
 	Resources       *Resources             `protobuf:"bytes,53,opt,name=resources,proto3" json:"resources,omitempty"`
-	Cause           string                 `protobuf:"bytes,54,opt,name=cause,proto3" json:"cause,omitempty"`      // why a lost node's session has ended
-	Drained         bool                   `protobuf:"varint,55,opt,name=drained,proto3" json:"drained,omitempty"` // it has left on request
+	Cause           string                 `protobuf:"bytes,54,opt,name=cause,proto3" json:"cause,omitempty"`                                                                                                     // why a lost node's session has ended
+	Drained         bool                   `protobuf:"varint,55,opt,name=drained,proto3" json:"drained,omitempty"`                                                                                                // it has left on request
+	JobMemory       map[string]int64       `protobuf:"bytes,56,rep,name=job_memory,json=jobMemory,proto3" json:"job_memory,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // as in Heartbeat
+	JobDisk         map[string]int64       `protobuf:"bytes,57,rep,name=job_disk,json=jobDisk,proto3" json:"job_disk,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`       // by job: the bytes of its model, checkpoints and uploads
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1229,6 +1231,20 @@ func (x *MemberStatus) GetDrained() bool {
 	return false
 }
 
+func (x *MemberStatus) GetJobMemory() map[string]int64 {
+	if x != nil {
+		return x.JobMemory
+	}
+	return nil
+}
+
+func (x *MemberStatus) GetJobDisk() map[string]int64 {
+	if x != nil {
+		return x.JobDisk
+	}
+	return nil
+}
+
 type JobStatus struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Job            string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
@@ -1281,6 +1297,7 @@ type JobStatus struct {
 	InRound       bool      `protobuf:"varint,62,opt,name=in_round,json=inRound,proto3" json:"in_round,omitempty"` // it only waits for its nodes to train or restore a round
 	File          string    `protobuf:"bytes,63,opt,name=file,proto3" json:"file,omitempty"`                       // as in SubmitRequest, where one job is asked for
 	Validation    *JobScore `protobuf:"bytes,64,opt,name=validation,proto3" json:"validation,omitempty"`           // of the last epoch that was validated
+	Ended         int64     `protobuf:"varint,65,opt,name=ended,proto3" json:"ended,omitempty"`                    // when, in milliseconds since 1970; 0: not yet over, or a release up to 0.5.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1656,6 +1673,13 @@ func (x *JobStatus) GetValidation() *JobScore {
 		return x.Validation
 	}
 	return nil
+}
+
+func (x *JobStatus) GetEnded() int64 {
+	if x != nil {
+		return x.Ended
+	}
+	return 0
 }
 
 // Activity is coordinator.JobActivity.
@@ -2970,7 +2994,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x15coordinators_expected\x18\x04 \x01(\rR\x14coordinatorsExpected\x12/\n" +
 	"\x13coordinators_active\x18\x05 \x01(\rR\x12coordinatorsActive\x12+\n" +
 	"\x04lost\x182 \x03(\v2\x17.parley.v1.MemberStatusR\x04lost\x12@\n" +
-	"\fcoordinators\x183 \x03(\v2\x1c.parley.v1.CoordinatorStatusR\fcoordinators\"\xbd\x03\n" +
+	"\fcoordinators\x183 \x03(\v2\x1c.parley.v1.CoordinatorStatusR\fcoordinators\"\xbf\x05\n" +
 	"\fMemberStatus\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04bind\x18\x02 \x01(\tR\x04bind\x12\x14\n" +
@@ -2986,7 +3010,16 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\fmemory_limit\x184 \x01(\x03R\vmemoryLimit\x122\n" +
 	"\tresources\x185 \x01(\v2\x14.parley.v1.ResourcesR\tresources\x12\x14\n" +
 	"\x05cause\x186 \x01(\tR\x05cause\x12\x18\n" +
-	"\adrained\x187 \x01(\bR\adrained\"\xac\n" +
+	"\adrained\x187 \x01(\bR\adrained\x12E\n" +
+	"\n" +
+	"job_memory\x188 \x03(\v2&.parley.v1.MemberStatus.JobMemoryEntryR\tjobMemory\x12?\n" +
+	"\bjob_disk\x189 \x03(\v2$.parley.v1.MemberStatus.JobDiskEntryR\ajobDisk\x1a<\n" +
+	"\x0eJobMemoryEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a:\n" +
+	"\fJobDiskEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xc2\n" +
 	"\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
@@ -3044,7 +3077,8 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x04file\x18? \x01(\tR\x04file\x123\n" +
 	"\n" +
 	"validation\x18@ \x01(\v2\x13.parley.v1.JobScoreR\n" +
-	"validationB\v\n" +
+	"validation\x12\x14\n" +
+	"\x05ended\x18A \x01(\x03R\x05endedB\v\n" +
 	"\t_progress\"z\n" +
 	"\bActivity\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
@@ -3154,7 +3188,7 @@ func file_parley_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_parley_v1_cluster_proto_rawDescData
 }
 
-var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_parley_v1_cluster_proto_goTypes = []any{
 	(*DescribeRequest)(nil),     // 0: parley.v1.DescribeRequest
 	(*DescribeReply)(nil),       // 1: parley.v1.DescribeReply
@@ -3197,68 +3231,72 @@ var file_parley_v1_cluster_proto_goTypes = []any{
 	(*DismissReply)(nil),        // 38: parley.v1.DismissReply
 	(*AttendRequest)(nil),       // 39: parley.v1.AttendRequest
 	(*AttendReply)(nil),         // 40: parley.v1.AttendReply
-	(*Claim)(nil),               // 41: parley.v1.Claim
-	(*Fault)(nil),               // 42: parley.v1.Fault
-	(*Resources)(nil),           // 43: parley.v1.Resources
-	(*Spent)(nil),               // 44: parley.v1.Spent
+	nil,                         // 41: parley.v1.MemberStatus.JobMemoryEntry
+	nil,                         // 42: parley.v1.MemberStatus.JobDiskEntry
+	(*Claim)(nil),               // 43: parley.v1.Claim
+	(*Fault)(nil),               // 44: parley.v1.Fault
+	(*Resources)(nil),           // 45: parley.v1.Resources
+	(*Spent)(nil),               // 46: parley.v1.Spent
 }
 var file_parley_v1_cluster_proto_depIdxs = []int32{
 	2,  // 0: parley.v1.DescribeReply.members:type_name -> parley.v1.Member
-	41, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
+	43, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
 	16, // 2: parley.v1.WatchReply.status:type_name -> parley.v1.JobStatus
 	12, // 3: parley.v1.WatchReply.outcome:type_name -> parley.v1.Outcome
-	42, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
+	44, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
 	15, // 5: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
 	16, // 6: parley.v1.StatusReply.jobs:type_name -> parley.v1.JobStatus
 	15, // 7: parley.v1.StatusReply.lost:type_name -> parley.v1.MemberStatus
 	36, // 8: parley.v1.StatusReply.coordinators:type_name -> parley.v1.CoordinatorStatus
-	43, // 9: parley.v1.MemberStatus.resources:type_name -> parley.v1.Resources
-	19, // 10: parley.v1.JobStatus.timing:type_name -> parley.v1.Timing
-	18, // 11: parley.v1.JobStatus.score:type_name -> parley.v1.JobScore
-	17, // 12: parley.v1.JobStatus.activity:type_name -> parley.v1.Activity
-	18, // 13: parley.v1.JobStatus.validation:type_name -> parley.v1.JobScore
-	20, // 14: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
-	44, // 15: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
-	36, // 16: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
-	0,  // 17: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
-	8,  // 18: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
-	10, // 19: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
-	13, // 20: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
-	21, // 21: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
-	23, // 22: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
-	25, // 23: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
-	5,  // 24: parley.v1.Jobs.Copying:input_type -> parley.v1.CopyingRequest
-	7,  // 25: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
-	3,  // 26: parley.v1.Jobs.UploadsInUse:input_type -> parley.v1.UploadsInUseRequest
-	27, // 27: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
-	29, // 28: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
-	31, // 29: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
-	32, // 30: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
-	34, // 31: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
-	37, // 32: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
-	39, // 33: parley.v1.Ranks.Attend:input_type -> parley.v1.AttendRequest
-	1,  // 34: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
-	9,  // 35: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
-	11, // 36: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
-	14, // 37: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
-	22, // 38: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
-	24, // 39: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
-	26, // 40: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
-	6,  // 41: parley.v1.Jobs.Copying:output_type -> parley.v1.CopyingReply
-	28, // 42: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
-	4,  // 43: parley.v1.Jobs.UploadsInUse:output_type -> parley.v1.UploadsInUseReply
-	28, // 44: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
-	30, // 45: parley.v1.Council.Step:output_type -> parley.v1.StepReply
-	28, // 46: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
-	33, // 47: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
-	35, // 48: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
-	38, // 49: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
-	40, // 50: parley.v1.Ranks.Attend:output_type -> parley.v1.AttendReply
-	34, // [34:51] is the sub-list for method output_type
-	17, // [17:34] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	45, // 9: parley.v1.MemberStatus.resources:type_name -> parley.v1.Resources
+	41, // 10: parley.v1.MemberStatus.job_memory:type_name -> parley.v1.MemberStatus.JobMemoryEntry
+	42, // 11: parley.v1.MemberStatus.job_disk:type_name -> parley.v1.MemberStatus.JobDiskEntry
+	19, // 12: parley.v1.JobStatus.timing:type_name -> parley.v1.Timing
+	18, // 13: parley.v1.JobStatus.score:type_name -> parley.v1.JobScore
+	17, // 14: parley.v1.JobStatus.activity:type_name -> parley.v1.Activity
+	18, // 15: parley.v1.JobStatus.validation:type_name -> parley.v1.JobScore
+	20, // 16: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
+	46, // 17: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
+	36, // 18: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
+	0,  // 19: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
+	8,  // 20: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
+	10, // 21: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
+	13, // 22: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
+	21, // 23: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
+	23, // 24: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
+	25, // 25: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
+	5,  // 26: parley.v1.Jobs.Copying:input_type -> parley.v1.CopyingRequest
+	7,  // 27: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
+	3,  // 28: parley.v1.Jobs.UploadsInUse:input_type -> parley.v1.UploadsInUseRequest
+	27, // 29: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
+	29, // 30: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
+	31, // 31: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
+	32, // 32: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
+	34, // 33: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
+	37, // 34: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
+	39, // 35: parley.v1.Ranks.Attend:input_type -> parley.v1.AttendRequest
+	1,  // 36: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
+	9,  // 37: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
+	11, // 38: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
+	14, // 39: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
+	22, // 40: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
+	24, // 41: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
+	26, // 42: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
+	6,  // 43: parley.v1.Jobs.Copying:output_type -> parley.v1.CopyingReply
+	28, // 44: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
+	4,  // 45: parley.v1.Jobs.UploadsInUse:output_type -> parley.v1.UploadsInUseReply
+	28, // 46: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
+	30, // 47: parley.v1.Council.Step:output_type -> parley.v1.StepReply
+	28, // 48: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
+	33, // 49: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
+	35, // 50: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
+	38, // 51: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
+	40, // 52: parley.v1.Ranks.Attend:output_type -> parley.v1.AttendReply
+	36, // [36:53] is the sub-list for method output_type
+	19, // [19:36] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_cluster_proto_init() }
@@ -3277,7 +3315,7 @@ func file_parley_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_cluster_proto_rawDesc), len(file_parley_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   41,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

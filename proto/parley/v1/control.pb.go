@@ -423,6 +423,8 @@ type Hello struct {
 	Rules         uint32                 `protobuf:"varint,9,opt,name=rules,proto3" json:"rules,omitempty"`       // its job.RunRules; 0: a release up to 0.2.1
 	Cores         float64                `protobuf:"fixed64,20,opt,name=cores,proto3" json:"cores,omitempty"`     // that it may use, a fraction under a CPU quota; 0: unknown
 	Counters      *Counters              `protobuf:"bytes,21,opt,name=counters,proto3" json:"counters,omitempty"`
+	MemoryLimit   int64                  `protobuf:"varint,23,opt,name=memory_limit,json=memoryLimit,proto3" json:"memory_limit,omitempty"` // bytes that the node may use if no other program uses any; 0: unknown
+	Predecessor   *Death                 `protobuf:"bytes,24,opt,name=predecessor,proto3" json:"predecessor,omitempty"`                     // unset unless this is the first session of a node whose predecessor has died
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -534,6 +536,73 @@ func (x *Hello) GetCounters() *Counters {
 	return nil
 }
 
+func (x *Hello) GetMemoryLimit() int64 {
+	if x != nil {
+		return x.MemoryLimit
+	}
+	return 0
+}
+
+func (x *Hello) GetPredecessor() *Death {
+	if x != nil {
+		return x.Predecessor
+	}
+	return nil
+}
+
+// Death says that the last process with a node's data directory has died while its machine went on.
+type Death struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	OutOfMemory   bool                   `protobuf:"varint,2,opt,name=out_of_memory,json=outOfMemory,proto3" json:"out_of_memory,omitempty"` // the kernel has killed a process for lack of memory at that time
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Death) Reset() {
+	*x = Death{}
+	mi := &file_parley_v1_control_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Death) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Death) ProtoMessage() {}
+
+func (x *Death) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_control_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Death.ProtoReflect.Descriptor instead.
+func (*Death) Descriptor() ([]byte, []int) {
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Death) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *Death) GetOutOfMemory() bool {
+	if x != nil {
+		return x.OutOfMemory
+	}
+	return false
+}
+
 // Piece is a part of the encoding of a large message. The pieces of a message follow each other.
 type Piece struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -546,7 +615,7 @@ type Piece struct {
 
 func (x *Piece) Reset() {
 	*x = Piece{}
-	mi := &file_parley_v1_control_proto_msgTypes[2]
+	mi := &file_parley_v1_control_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -558,7 +627,7 @@ func (x *Piece) String() string {
 func (*Piece) ProtoMessage() {}
 
 func (x *Piece) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[2]
+	mi := &file_parley_v1_control_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -571,7 +640,7 @@ func (x *Piece) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Piece.ProtoReflect.Descriptor instead.
 func (*Piece) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{2}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Piece) GetData() []byte {
@@ -609,7 +678,7 @@ type Holding struct {
 
 func (x *Holding) Reset() {
 	*x = Holding{}
-	mi := &file_parley_v1_control_proto_msgTypes[3]
+	mi := &file_parley_v1_control_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -621,7 +690,7 @@ func (x *Holding) String() string {
 func (*Holding) ProtoMessage() {}
 
 func (x *Holding) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[3]
+	mi := &file_parley_v1_control_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -634,7 +703,7 @@ func (x *Holding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holding.ProtoReflect.Descriptor instead.
 func (*Holding) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{3}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Holding) GetJob() string {
@@ -690,13 +759,14 @@ type Heartbeat struct {
 	Saved           map[string]float64     `protobuf:"bytes,52,rep,name=saved,proto3" json:"saved,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"` // by job: the share of its parameters that the node has written to the model
 	// By address, for those of HeartbeatAck.silent: the nanoseconds since this node last received a byte from there.
 	Heard         map[string]int64 `protobuf:"bytes,53,rep,name=heard,proto3" json:"heard,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	JobMemory     map[string]int64 `protobuf:"bytes,54,rep,name=job_memory,json=jobMemory,proto3" json:"job_memory,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // by job, also shortly after its end: its estimated share of memory
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_parley_v1_control_proto_msgTypes[4]
+	mi := &file_parley_v1_control_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -708,7 +778,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[4]
+	mi := &file_parley_v1_control_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -721,7 +791,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{4}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Heartbeat) GetSequence() uint64 {
@@ -829,6 +899,13 @@ func (x *Heartbeat) GetHeard() map[string]int64 {
 	return nil
 }
 
+func (x *Heartbeat) GetJobMemory() map[string]int64 {
+	if x != nil {
+		return x.JobMemory
+	}
+	return nil
+}
+
 // Counters are what the process of a node has used since it started. They are unset where that is unknown.
 type Counters struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -844,7 +921,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_parley_v1_control_proto_msgTypes[5]
+	mi := &file_parley_v1_control_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -856,7 +933,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[5]
+	mi := &file_parley_v1_control_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -869,7 +946,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{5}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Counters) GetProcess() uint64 {
@@ -916,20 +993,22 @@ func (x *Counters) GetUptime() int64 {
 
 // Resources is what a node has used in the last seconds. A capacity of 0 is unknown, and so is its use.
 type Resources struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Cpu           float64                `protobuf:"fixed64,1,opt,name=cpu,proto3" json:"cpu,omitempty"`    // cores that the process keeps busy
-	Cores         uint32                 `protobuf:"varint,2,opt,name=cores,proto3" json:"cores,omitempty"` // that it may use
-	Disk          int64                  `protobuf:"varint,3,opt,name=disk,proto3" json:"disk,omitempty"`   // bytes of the data directory's file system
-	DiskFree      int64                  `protobuf:"varint,4,opt,name=disk_free,json=diskFree,proto3" json:"disk_free,omitempty"`
-	Sent          *float64               `protobuf:"fixed64,5,opt,name=sent,proto3,oneof" json:"sent,omitempty"` // bytes per second, of the node's network interface
-	Received      *float64               `protobuf:"fixed64,6,opt,name=received,proto3,oneof" json:"received,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Cpu      float64                `protobuf:"fixed64,1,opt,name=cpu,proto3" json:"cpu,omitempty"`    // cores that the process keeps busy
+	Cores    uint32                 `protobuf:"varint,2,opt,name=cores,proto3" json:"cores,omitempty"` // that it may use
+	Disk     int64                  `protobuf:"varint,3,opt,name=disk,proto3" json:"disk,omitempty"`   // bytes of the data directory's file system
+	DiskFree int64                  `protobuf:"varint,4,opt,name=disk_free,json=diskFree,proto3" json:"disk_free,omitempty"`
+	Sent     *float64               `protobuf:"fixed64,5,opt,name=sent,proto3,oneof" json:"sent,omitempty"` // bytes per second, of the node's network interface
+	Received *float64               `protobuf:"fixed64,6,opt,name=received,proto3,oneof" json:"received,omitempty"`
+	// The bytes of the largest files that the node keeps for jobs: models by job, and uploads and checkpoints by their names.
+	Stored        map[string]int64 `protobuf:"bytes,7,rep,name=stored,proto3" json:"stored,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Resources) Reset() {
 	*x = Resources{}
-	mi := &file_parley_v1_control_proto_msgTypes[6]
+	mi := &file_parley_v1_control_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -941,7 +1020,7 @@ func (x *Resources) String() string {
 func (*Resources) ProtoMessage() {}
 
 func (x *Resources) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[6]
+	mi := &file_parley_v1_control_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -954,7 +1033,7 @@ func (x *Resources) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resources.ProtoReflect.Descriptor instead.
 func (*Resources) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{6}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Resources) GetCpu() float64 {
@@ -999,6 +1078,13 @@ func (x *Resources) GetReceived() float64 {
 	return 0
 }
 
+func (x *Resources) GetStored() map[string]int64 {
+	if x != nil {
+		return x.Stored
+	}
+	return nil
+}
+
 type WorkerStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
@@ -1016,7 +1102,7 @@ type WorkerStatus struct {
 
 func (x *WorkerStatus) Reset() {
 	*x = WorkerStatus{}
-	mi := &file_parley_v1_control_proto_msgTypes[7]
+	mi := &file_parley_v1_control_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1028,7 +1114,7 @@ func (x *WorkerStatus) String() string {
 func (*WorkerStatus) ProtoMessage() {}
 
 func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[7]
+	mi := &file_parley_v1_control_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1041,7 +1127,7 @@ func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerStatus.ProtoReflect.Descriptor instead.
 func (*WorkerStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{7}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *WorkerStatus) GetJob() string {
@@ -1128,7 +1214,7 @@ type RangeStatus struct {
 
 func (x *RangeStatus) Reset() {
 	*x = RangeStatus{}
-	mi := &file_parley_v1_control_proto_msgTypes[8]
+	mi := &file_parley_v1_control_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1140,7 +1226,7 @@ func (x *RangeStatus) String() string {
 func (*RangeStatus) ProtoMessage() {}
 
 func (x *RangeStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[8]
+	mi := &file_parley_v1_control_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1153,7 +1239,7 @@ func (x *RangeStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RangeStatus.ProtoReflect.Descriptor instead.
 func (*RangeStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{8}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RangeStatus) GetJob() string {
@@ -1258,7 +1344,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_parley_v1_control_proto_msgTypes[9]
+	mi := &file_parley_v1_control_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1270,7 +1356,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[9]
+	mi := &file_parley_v1_control_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1283,7 +1369,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{9}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Tally) GetRows() int64 {
@@ -1324,7 +1410,7 @@ type Step struct {
 
 func (x *Step) Reset() {
 	*x = Step{}
-	mi := &file_parley_v1_control_proto_msgTypes[10]
+	mi := &file_parley_v1_control_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1336,7 +1422,7 @@ func (x *Step) String() string {
 func (*Step) ProtoMessage() {}
 
 func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[10]
+	mi := &file_parley_v1_control_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1349,7 +1435,7 @@ func (x *Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Step.ProtoReflect.Descriptor instead.
 func (*Step) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{10}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Step) GetAccepted() bool {
@@ -1422,7 +1508,7 @@ type Scanned struct {
 
 func (x *Scanned) Reset() {
 	*x = Scanned{}
-	mi := &file_parley_v1_control_proto_msgTypes[11]
+	mi := &file_parley_v1_control_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1434,7 +1520,7 @@ func (x *Scanned) String() string {
 func (*Scanned) ProtoMessage() {}
 
 func (x *Scanned) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[11]
+	mi := &file_parley_v1_control_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1447,7 +1533,7 @@ func (x *Scanned) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scanned.ProtoReflect.Descriptor instead.
 func (*Scanned) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{11}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Scanned) GetJob() string {
@@ -1508,7 +1594,7 @@ type Fitted struct {
 
 func (x *Fitted) Reset() {
 	*x = Fitted{}
-	mi := &file_parley_v1_control_proto_msgTypes[12]
+	mi := &file_parley_v1_control_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1520,7 +1606,7 @@ func (x *Fitted) String() string {
 func (*Fitted) ProtoMessage() {}
 
 func (x *Fitted) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[12]
+	mi := &file_parley_v1_control_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1533,7 +1619,7 @@ func (x *Fitted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fitted.ProtoReflect.Descriptor instead.
 func (*Fitted) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{12}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Fitted) GetJob() string {
@@ -1595,7 +1681,7 @@ type Prepared struct {
 
 func (x *Prepared) Reset() {
 	*x = Prepared{}
-	mi := &file_parley_v1_control_proto_msgTypes[13]
+	mi := &file_parley_v1_control_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1607,7 +1693,7 @@ func (x *Prepared) String() string {
 func (*Prepared) ProtoMessage() {}
 
 func (x *Prepared) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[13]
+	mi := &file_parley_v1_control_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1620,7 +1706,7 @@ func (x *Prepared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prepared.ProtoReflect.Descriptor instead.
 func (*Prepared) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{13}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Prepared) GetJob() string {
@@ -1648,7 +1734,7 @@ type Created struct {
 
 func (x *Created) Reset() {
 	*x = Created{}
-	mi := &file_parley_v1_control_proto_msgTypes[14]
+	mi := &file_parley_v1_control_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1660,7 +1746,7 @@ func (x *Created) String() string {
 func (*Created) ProtoMessage() {}
 
 func (x *Created) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[14]
+	mi := &file_parley_v1_control_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1673,7 +1759,7 @@ func (x *Created) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Created.ProtoReflect.Descriptor instead.
 func (*Created) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{14}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Created) GetJob() string {
@@ -1711,7 +1797,7 @@ type Probed struct {
 
 func (x *Probed) Reset() {
 	*x = Probed{}
-	mi := &file_parley_v1_control_proto_msgTypes[15]
+	mi := &file_parley_v1_control_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1723,7 +1809,7 @@ func (x *Probed) String() string {
 func (*Probed) ProtoMessage() {}
 
 func (x *Probed) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[15]
+	mi := &file_parley_v1_control_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1736,7 +1822,7 @@ func (x *Probed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Probed.ProtoReflect.Descriptor instead.
 func (*Probed) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{15}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Probed) GetJob() string {
@@ -1793,7 +1879,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_parley_v1_control_proto_msgTypes[16]
+	mi := &file_parley_v1_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1805,7 +1891,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[16]
+	mi := &file_parley_v1_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1818,7 +1904,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{16}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Found) GetName() *CheckpointName {
@@ -1894,7 +1980,7 @@ type CheckpointName struct {
 
 func (x *CheckpointName) Reset() {
 	*x = CheckpointName{}
-	mi := &file_parley_v1_control_proto_msgTypes[17]
+	mi := &file_parley_v1_control_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1906,7 +1992,7 @@ func (x *CheckpointName) String() string {
 func (*CheckpointName) ProtoMessage() {}
 
 func (x *CheckpointName) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[17]
+	mi := &file_parley_v1_control_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1919,7 +2005,7 @@ func (x *CheckpointName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointName.ProtoReflect.Descriptor instead.
 func (*CheckpointName) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{17}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CheckpointName) GetDir() string {
@@ -1948,7 +2034,7 @@ type Yielded struct {
 
 func (x *Yielded) Reset() {
 	*x = Yielded{}
-	mi := &file_parley_v1_control_proto_msgTypes[18]
+	mi := &file_parley_v1_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1960,7 +2046,7 @@ func (x *Yielded) String() string {
 func (*Yielded) ProtoMessage() {}
 
 func (x *Yielded) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[18]
+	mi := &file_parley_v1_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1973,7 +2059,7 @@ func (x *Yielded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Yielded.ProtoReflect.Descriptor instead.
 func (*Yielded) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{18}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Yielded) GetJob() string {
@@ -2010,7 +2096,7 @@ type Copied struct {
 
 func (x *Copied) Reset() {
 	*x = Copied{}
-	mi := &file_parley_v1_control_proto_msgTypes[19]
+	mi := &file_parley_v1_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2022,7 +2108,7 @@ func (x *Copied) String() string {
 func (*Copied) ProtoMessage() {}
 
 func (x *Copied) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[19]
+	mi := &file_parley_v1_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2035,7 +2121,7 @@ func (x *Copied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copied.ProtoReflect.Descriptor instead.
 func (*Copied) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{19}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Copied) GetJob() string {
@@ -2077,7 +2163,7 @@ type Promoted struct {
 
 func (x *Promoted) Reset() {
 	*x = Promoted{}
-	mi := &file_parley_v1_control_proto_msgTypes[20]
+	mi := &file_parley_v1_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2089,7 +2175,7 @@ func (x *Promoted) String() string {
 func (*Promoted) ProtoMessage() {}
 
 func (x *Promoted) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[20]
+	mi := &file_parley_v1_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2102,7 +2188,7 @@ func (x *Promoted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promoted.ProtoReflect.Descriptor instead.
 func (*Promoted) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{20}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Promoted) GetJob() string {
@@ -2132,7 +2218,7 @@ type Snapped struct {
 
 func (x *Snapped) Reset() {
 	*x = Snapped{}
-	mi := &file_parley_v1_control_proto_msgTypes[21]
+	mi := &file_parley_v1_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2144,7 +2230,7 @@ func (x *Snapped) String() string {
 func (*Snapped) ProtoMessage() {}
 
 func (x *Snapped) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[21]
+	mi := &file_parley_v1_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2157,7 +2243,7 @@ func (x *Snapped) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapped.ProtoReflect.Descriptor instead.
 func (*Snapped) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{21}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Snapped) GetJob() string {
@@ -2208,7 +2294,7 @@ type Committed struct {
 
 func (x *Committed) Reset() {
 	*x = Committed{}
-	mi := &file_parley_v1_control_proto_msgTypes[22]
+	mi := &file_parley_v1_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2220,7 +2306,7 @@ func (x *Committed) String() string {
 func (*Committed) ProtoMessage() {}
 
 func (x *Committed) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[22]
+	mi := &file_parley_v1_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2233,7 +2319,7 @@ func (x *Committed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Committed.ProtoReflect.Descriptor instead.
 func (*Committed) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{22}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Committed) GetJob() string {
@@ -2283,7 +2369,7 @@ type Delivered struct {
 
 func (x *Delivered) Reset() {
 	*x = Delivered{}
-	mi := &file_parley_v1_control_proto_msgTypes[23]
+	mi := &file_parley_v1_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2295,7 +2381,7 @@ func (x *Delivered) String() string {
 func (*Delivered) ProtoMessage() {}
 
 func (x *Delivered) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[23]
+	mi := &file_parley_v1_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2308,7 +2394,7 @@ func (x *Delivered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivered.ProtoReflect.Descriptor instead.
 func (*Delivered) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{23}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Delivered) GetJob() string {
@@ -2342,7 +2428,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_parley_v1_control_proto_msgTypes[24]
+	mi := &file_parley_v1_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2354,7 +2440,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[24]
+	mi := &file_parley_v1_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2367,7 +2453,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{24}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{25}
 }
 
 type Fenced struct {
@@ -2381,7 +2467,7 @@ type Fenced struct {
 
 func (x *Fenced) Reset() {
 	*x = Fenced{}
-	mi := &file_parley_v1_control_proto_msgTypes[25]
+	mi := &file_parley_v1_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2393,7 +2479,7 @@ func (x *Fenced) String() string {
 func (*Fenced) ProtoMessage() {}
 
 func (x *Fenced) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[25]
+	mi := &file_parley_v1_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2406,7 +2492,7 @@ func (x *Fenced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fenced.ProtoReflect.Descriptor instead.
 func (*Fenced) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{25}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Fenced) GetJob() string {
@@ -2441,7 +2527,7 @@ type Fence struct {
 
 func (x *Fence) Reset() {
 	*x = Fence{}
-	mi := &file_parley_v1_control_proto_msgTypes[26]
+	mi := &file_parley_v1_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2453,7 +2539,7 @@ func (x *Fence) String() string {
 func (*Fence) ProtoMessage() {}
 
 func (x *Fence) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[26]
+	mi := &file_parley_v1_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2466,7 +2552,7 @@ func (x *Fence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fence.ProtoReflect.Descriptor instead.
 func (*Fence) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{26}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Fence) GetWorker() uint32 {
@@ -2505,7 +2591,7 @@ type WorkerEnd struct {
 
 func (x *WorkerEnd) Reset() {
 	*x = WorkerEnd{}
-	mi := &file_parley_v1_control_proto_msgTypes[27]
+	mi := &file_parley_v1_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2517,7 +2603,7 @@ func (x *WorkerEnd) String() string {
 func (*WorkerEnd) ProtoMessage() {}
 
 func (x *WorkerEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[27]
+	mi := &file_parley_v1_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2530,7 +2616,7 @@ func (x *WorkerEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerEnd.ProtoReflect.Descriptor instead.
 func (*WorkerEnd) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{27}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *WorkerEnd) GetJob() string {
@@ -2593,7 +2679,7 @@ type Unit struct {
 
 func (x *Unit) Reset() {
 	*x = Unit{}
-	mi := &file_parley_v1_control_proto_msgTypes[28]
+	mi := &file_parley_v1_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2605,7 +2691,7 @@ func (x *Unit) String() string {
 func (*Unit) ProtoMessage() {}
 
 func (x *Unit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[28]
+	mi := &file_parley_v1_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2618,7 +2704,7 @@ func (x *Unit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unit.ProtoReflect.Descriptor instead.
 func (*Unit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{28}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Unit) GetSet() string {
@@ -2654,7 +2740,7 @@ type Evaluated struct {
 
 func (x *Evaluated) Reset() {
 	*x = Evaluated{}
-	mi := &file_parley_v1_control_proto_msgTypes[29]
+	mi := &file_parley_v1_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2666,7 +2752,7 @@ func (x *Evaluated) String() string {
 func (*Evaluated) ProtoMessage() {}
 
 func (x *Evaluated) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[29]
+	mi := &file_parley_v1_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2679,7 +2765,7 @@ func (x *Evaluated) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evaluated.ProtoReflect.Descriptor instead.
 func (*Evaluated) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{29}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Evaluated) GetJob() string {
@@ -2753,7 +2839,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_v1_control_proto_msgTypes[30]
+	mi := &file_parley_v1_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2765,7 +2851,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[30]
+	mi := &file_parley_v1_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2778,7 +2864,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{30}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Summary) GetKind() string {
@@ -3034,7 +3120,7 @@ type Saved struct {
 
 func (x *Saved) Reset() {
 	*x = Saved{}
-	mi := &file_parley_v1_control_proto_msgTypes[31]
+	mi := &file_parley_v1_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3046,7 +3132,7 @@ func (x *Saved) String() string {
 func (*Saved) ProtoMessage() {}
 
 func (x *Saved) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[31]
+	mi := &file_parley_v1_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3059,7 +3145,7 @@ func (x *Saved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Saved.ProtoReflect.Descriptor instead.
 func (*Saved) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{31}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Saved) GetJob() string {
@@ -3124,7 +3210,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_parley_v1_control_proto_msgTypes[32]
+	mi := &file_parley_v1_control_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3136,7 +3222,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[32]
+	mi := &file_parley_v1_control_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3149,7 +3235,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{32}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Refused) GetJob() string {
@@ -3217,7 +3303,7 @@ type CoordinatorMessage struct {
 
 func (x *CoordinatorMessage) Reset() {
 	*x = CoordinatorMessage{}
-	mi := &file_parley_v1_control_proto_msgTypes[33]
+	mi := &file_parley_v1_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3229,7 +3315,7 @@ func (x *CoordinatorMessage) String() string {
 func (*CoordinatorMessage) ProtoMessage() {}
 
 func (x *CoordinatorMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[33]
+	mi := &file_parley_v1_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3242,7 +3328,7 @@ func (x *CoordinatorMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorMessage.ProtoReflect.Descriptor instead.
 func (*CoordinatorMessage) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{33}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CoordinatorMessage) GetBody() isCoordinatorMessage_Body {
@@ -3643,7 +3729,7 @@ type Welcome struct {
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_parley_v1_control_proto_msgTypes[34]
+	mi := &file_parley_v1_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3655,7 +3741,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[34]
+	mi := &file_parley_v1_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3668,7 +3754,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{34}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Welcome) GetNode() string {
@@ -3712,7 +3798,7 @@ type HeartbeatAck struct {
 
 func (x *HeartbeatAck) Reset() {
 	*x = HeartbeatAck{}
-	mi := &file_parley_v1_control_proto_msgTypes[35]
+	mi := &file_parley_v1_control_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3724,7 +3810,7 @@ func (x *HeartbeatAck) String() string {
 func (*HeartbeatAck) ProtoMessage() {}
 
 func (x *HeartbeatAck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[35]
+	mi := &file_parley_v1_control_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3737,7 +3823,7 @@ func (x *HeartbeatAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatAck.ProtoReflect.Descriptor instead.
 func (*HeartbeatAck) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{35}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *HeartbeatAck) GetSequence() uint64 {
@@ -3790,7 +3876,7 @@ type Scan struct {
 
 func (x *Scan) Reset() {
 	*x = Scan{}
-	mi := &file_parley_v1_control_proto_msgTypes[36]
+	mi := &file_parley_v1_control_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3802,7 +3888,7 @@ func (x *Scan) String() string {
 func (*Scan) ProtoMessage() {}
 
 func (x *Scan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[36]
+	mi := &file_parley_v1_control_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3815,7 +3901,7 @@ func (x *Scan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scan.ProtoReflect.Descriptor instead.
 func (*Scan) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{36}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Scan) GetJob() string {
@@ -3864,7 +3950,7 @@ type SharedScan struct {
 
 func (x *SharedScan) Reset() {
 	*x = SharedScan{}
-	mi := &file_parley_v1_control_proto_msgTypes[37]
+	mi := &file_parley_v1_control_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3876,7 +3962,7 @@ func (x *SharedScan) String() string {
 func (*SharedScan) ProtoMessage() {}
 
 func (x *SharedScan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[37]
+	mi := &file_parley_v1_control_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3889,7 +3975,7 @@ func (x *SharedScan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedScan.ProtoReflect.Descriptor instead.
 func (*SharedScan) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{37}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SharedScan) GetListing() []byte {
@@ -3925,7 +4011,7 @@ type Fit struct {
 
 func (x *Fit) Reset() {
 	*x = Fit{}
-	mi := &file_parley_v1_control_proto_msgTypes[38]
+	mi := &file_parley_v1_control_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3937,7 +4023,7 @@ func (x *Fit) String() string {
 func (*Fit) ProtoMessage() {}
 
 func (x *Fit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[38]
+	mi := &file_parley_v1_control_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3950,7 +4036,7 @@ func (x *Fit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fit.ProtoReflect.Descriptor instead.
 func (*Fit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{38}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Fit) GetJob() string {
@@ -4039,7 +4125,7 @@ type Prepare struct {
 
 func (x *Prepare) Reset() {
 	*x = Prepare{}
-	mi := &file_parley_v1_control_proto_msgTypes[39]
+	mi := &file_parley_v1_control_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4051,7 +4137,7 @@ func (x *Prepare) String() string {
 func (*Prepare) ProtoMessage() {}
 
 func (x *Prepare) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[39]
+	mi := &file_parley_v1_control_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4064,7 +4150,7 @@ func (x *Prepare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prepare.ProtoReflect.Descriptor instead.
 func (*Prepare) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{39}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Prepare) GetJob() string {
@@ -4143,7 +4229,7 @@ type Create struct {
 
 func (x *Create) Reset() {
 	*x = Create{}
-	mi := &file_parley_v1_control_proto_msgTypes[40]
+	mi := &file_parley_v1_control_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4155,7 +4241,7 @@ func (x *Create) String() string {
 func (*Create) ProtoMessage() {}
 
 func (x *Create) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[40]
+	mi := &file_parley_v1_control_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4168,7 +4254,7 @@ func (x *Create) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Create.ProtoReflect.Descriptor instead.
 func (*Create) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{40}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Create) GetJob() string {
@@ -4304,7 +4390,7 @@ type Probe struct {
 
 func (x *Probe) Reset() {
 	*x = Probe{}
-	mi := &file_parley_v1_control_proto_msgTypes[41]
+	mi := &file_parley_v1_control_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4316,7 +4402,7 @@ func (x *Probe) String() string {
 func (*Probe) ProtoMessage() {}
 
 func (x *Probe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[41]
+	mi := &file_parley_v1_control_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4329,7 +4415,7 @@ func (x *Probe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Probe.ProtoReflect.Descriptor instead.
 func (*Probe) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{41}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Probe) GetJob() string {
@@ -4379,7 +4465,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_parley_v1_control_proto_msgTypes[42]
+	mi := &file_parley_v1_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4391,7 +4477,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[42]
+	mi := &file_parley_v1_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4404,7 +4490,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{42}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Route) GetJob() string {
@@ -4441,7 +4527,7 @@ type Yield struct {
 
 func (x *Yield) Reset() {
 	*x = Yield{}
-	mi := &file_parley_v1_control_proto_msgTypes[43]
+	mi := &file_parley_v1_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4453,7 +4539,7 @@ func (x *Yield) String() string {
 func (*Yield) ProtoMessage() {}
 
 func (x *Yield) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[43]
+	mi := &file_parley_v1_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4466,7 +4552,7 @@ func (x *Yield) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Yield.ProtoReflect.Descriptor instead.
 func (*Yield) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{43}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Yield) GetJob() string {
@@ -4515,7 +4601,7 @@ type CopyOrder struct {
 
 func (x *CopyOrder) Reset() {
 	*x = CopyOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[44]
+	mi := &file_parley_v1_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4527,7 +4613,7 @@ func (x *CopyOrder) String() string {
 func (*CopyOrder) ProtoMessage() {}
 
 func (x *CopyOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[44]
+	mi := &file_parley_v1_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4540,7 +4626,7 @@ func (x *CopyOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyOrder.ProtoReflect.Descriptor instead.
 func (*CopyOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{44}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *CopyOrder) GetJob() string {
@@ -4618,7 +4704,7 @@ type Promote struct {
 
 func (x *Promote) Reset() {
 	*x = Promote{}
-	mi := &file_parley_v1_control_proto_msgTypes[45]
+	mi := &file_parley_v1_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4630,7 +4716,7 @@ func (x *Promote) String() string {
 func (*Promote) ProtoMessage() {}
 
 func (x *Promote) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[45]
+	mi := &file_parley_v1_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4643,7 +4729,7 @@ func (x *Promote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promote.ProtoReflect.Descriptor instead.
 func (*Promote) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{45}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Promote) GetJob() string {
@@ -4680,7 +4766,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_parley_v1_control_proto_msgTypes[46]
+	mi := &file_parley_v1_control_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4692,7 +4778,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[46]
+	mi := &file_parley_v1_control_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4705,7 +4791,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{46}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Snapshot) GetJob() string {
@@ -4749,7 +4835,7 @@ type Commit struct {
 
 func (x *Commit) Reset() {
 	*x = Commit{}
-	mi := &file_parley_v1_control_proto_msgTypes[47]
+	mi := &file_parley_v1_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4761,7 +4847,7 @@ func (x *Commit) String() string {
 func (*Commit) ProtoMessage() {}
 
 func (x *Commit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[47]
+	mi := &file_parley_v1_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4774,7 +4860,7 @@ func (x *Commit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Commit.ProtoReflect.Descriptor instead.
 func (*Commit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{47}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Commit) GetJob() string {
@@ -4814,7 +4900,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_parley_v1_control_proto_msgTypes[48]
+	mi := &file_parley_v1_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4826,7 +4912,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[48]
+	mi := &file_parley_v1_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4839,7 +4925,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{48}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{49}
 }
 
 type Range struct {
@@ -4855,7 +4941,7 @@ type Range struct {
 
 func (x *Range) Reset() {
 	*x = Range{}
-	mi := &file_parley_v1_control_proto_msgTypes[49]
+	mi := &file_parley_v1_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4867,7 +4953,7 @@ func (x *Range) String() string {
 func (*Range) ProtoMessage() {}
 
 func (x *Range) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[49]
+	mi := &file_parley_v1_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4880,7 +4966,7 @@ func (x *Range) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Range.ProtoReflect.Descriptor instead.
 func (*Range) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{49}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Range) GetRange() uint32 {
@@ -4929,7 +5015,7 @@ type FenceOrder struct {
 
 func (x *FenceOrder) Reset() {
 	*x = FenceOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[50]
+	mi := &file_parley_v1_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4941,7 +5027,7 @@ func (x *FenceOrder) String() string {
 func (*FenceOrder) ProtoMessage() {}
 
 func (x *FenceOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[50]
+	mi := &file_parley_v1_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4954,7 +5040,7 @@ func (x *FenceOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceOrder.ProtoReflect.Descriptor instead.
 func (*FenceOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{50}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *FenceOrder) GetJob() string {
@@ -4988,7 +5074,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_parley_v1_control_proto_msgTypes[51]
+	mi := &file_parley_v1_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5000,7 +5086,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[51]
+	mi := &file_parley_v1_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5013,7 +5099,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{51}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Assign) GetJob() string {
@@ -5042,7 +5128,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_parley_v1_control_proto_msgTypes[52]
+	mi := &file_parley_v1_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5054,7 +5140,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[52]
+	mi := &file_parley_v1_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5067,7 +5153,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{52}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Assignment) GetWorker() uint32 {
@@ -5108,7 +5194,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_parley_v1_control_proto_msgTypes[53]
+	mi := &file_parley_v1_control_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5120,7 +5206,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[53]
+	mi := &file_parley_v1_control_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5133,7 +5219,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{53}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Release) GetJob() string {
@@ -5160,7 +5246,7 @@ type Evaluate struct {
 
 func (x *Evaluate) Reset() {
 	*x = Evaluate{}
-	mi := &file_parley_v1_control_proto_msgTypes[54]
+	mi := &file_parley_v1_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5172,7 +5258,7 @@ func (x *Evaluate) String() string {
 func (*Evaluate) ProtoMessage() {}
 
 func (x *Evaluate) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[54]
+	mi := &file_parley_v1_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5185,7 +5271,7 @@ func (x *Evaluate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evaluate.ProtoReflect.Descriptor instead.
 func (*Evaluate) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{54}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Evaluate) GetJob() string {
@@ -5219,7 +5305,7 @@ type Save struct {
 
 func (x *Save) Reset() {
 	*x = Save{}
-	mi := &file_parley_v1_control_proto_msgTypes[55]
+	mi := &file_parley_v1_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5231,7 +5317,7 @@ func (x *Save) String() string {
 func (*Save) ProtoMessage() {}
 
 func (x *Save) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[55]
+	mi := &file_parley_v1_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5244,7 +5330,7 @@ func (x *Save) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Save.ProtoReflect.Descriptor instead.
 func (*Save) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{55}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Save) GetJob() string {
@@ -5312,7 +5398,7 @@ type Poll struct {
 
 func (x *Poll) Reset() {
 	*x = Poll{}
-	mi := &file_parley_v1_control_proto_msgTypes[56]
+	mi := &file_parley_v1_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5324,7 +5410,7 @@ func (x *Poll) String() string {
 func (*Poll) ProtoMessage() {}
 
 func (x *Poll) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[56]
+	mi := &file_parley_v1_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5337,7 +5423,7 @@ func (x *Poll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Poll.ProtoReflect.Descriptor instead.
 func (*Poll) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{56}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{57}
 }
 
 type End struct {
@@ -5353,7 +5439,7 @@ type End struct {
 
 func (x *End) Reset() {
 	*x = End{}
-	mi := &file_parley_v1_control_proto_msgTypes[57]
+	mi := &file_parley_v1_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5365,7 +5451,7 @@ func (x *End) String() string {
 func (*End) ProtoMessage() {}
 
 func (x *End) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[57]
+	mi := &file_parley_v1_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5378,7 +5464,7 @@ func (x *End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use End.ProtoReflect.Descriptor instead.
 func (*End) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{57}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *End) GetJob() string {
@@ -5416,17 +5502,18 @@ func (x *End) GetAgain() bool {
 	return false
 }
 
-// Forget removes the model that the node keeps of a job, if it has it.
+// Forget removes what the node keeps of a job, if it has it.
 type Forget struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`                 // whose model is removed; may be empty
+	Checkpoints   string                 `protobuf:"bytes,2,opt,name=checkpoints,proto3" json:"checkpoints,omitempty"` // job.Uploads.Checkpoints, unless another job needs them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_parley_v1_control_proto_msgTypes[58]
+	mi := &file_parley_v1_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5438,7 +5525,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[58]
+	mi := &file_parley_v1_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5451,12 +5538,19 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{58}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Forget) GetJob() string {
 	if x != nil {
 		return x.Job
+	}
+	return ""
+}
+
+func (x *Forget) GetCheckpoints() string {
+	if x != nil {
+		return x.Checkpoints
 	}
 	return ""
 }
@@ -5477,7 +5571,7 @@ type Deliver struct {
 
 func (x *Deliver) Reset() {
 	*x = Deliver{}
-	mi := &file_parley_v1_control_proto_msgTypes[59]
+	mi := &file_parley_v1_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5489,7 +5583,7 @@ func (x *Deliver) String() string {
 func (*Deliver) ProtoMessage() {}
 
 func (x *Deliver) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[59]
+	mi := &file_parley_v1_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5502,7 +5596,7 @@ func (x *Deliver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deliver.ProtoReflect.Descriptor instead.
 func (*Deliver) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{59}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Deliver) GetJob() string {
@@ -5560,7 +5654,7 @@ type StreamOrder struct {
 
 func (x *StreamOrder) Reset() {
 	*x = StreamOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[60]
+	mi := &file_parley_v1_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5572,7 +5666,7 @@ func (x *StreamOrder) String() string {
 func (*StreamOrder) ProtoMessage() {}
 
 func (x *StreamOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[60]
+	mi := &file_parley_v1_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5585,7 +5679,7 @@ func (x *StreamOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamOrder.ProtoReflect.Descriptor instead.
 func (*StreamOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{60}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *StreamOrder) GetJob() string {
@@ -5628,7 +5722,7 @@ type StreamReport struct {
 
 func (x *StreamReport) Reset() {
 	*x = StreamReport{}
-	mi := &file_parley_v1_control_proto_msgTypes[61]
+	mi := &file_parley_v1_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5640,7 +5734,7 @@ func (x *StreamReport) String() string {
 func (*StreamReport) ProtoMessage() {}
 
 func (x *StreamReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[61]
+	mi := &file_parley_v1_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5653,7 +5747,7 @@ func (x *StreamReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamReport.ProtoReflect.Descriptor instead.
 func (*StreamReport) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{61}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *StreamReport) GetJob() string {
@@ -5706,7 +5800,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\bpromoted\x18\x13 \x01(\v2\x13.parley.v1.PromotedH\x00R\bpromoted\x12(\n" +
 	"\x05piece\x18\x14 \x01(\v2\x10.parley.v1.PieceH\x00R\x05piece\x121\n" +
 	"\x06stream\x18( \x01(\v2\x17.parley.v1.StreamReportH\x00R\x06streamB\x06\n" +
-	"\x04body\"\xb6\x02\n" +
+	"\x04body\"\x8d\x03\n" +
 	"\x05Hello\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x14\n" +
@@ -5718,7 +5812,12 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x06pieces\x18\b \x01(\bR\x06pieces\x12\x14\n" +
 	"\x05rules\x18\t \x01(\rR\x05rules\x12\x14\n" +
 	"\x05cores\x18\x14 \x01(\x01R\x05cores\x12/\n" +
-	"\bcounters\x18\x15 \x01(\v2\x13.parley.v1.CountersR\bcountersJ\x04\b\x16\x10\x17\"O\n" +
+	"\bcounters\x18\x15 \x01(\v2\x13.parley.v1.CountersR\bcounters\x12!\n" +
+	"\fmemory_limit\x18\x17 \x01(\x03R\vmemoryLimit\x122\n" +
+	"\vpredecessor\x18\x18 \x01(\v2\x10.parley.v1.DeathR\vpredecessorJ\x04\b\x16\x10\x17\"?\n" +
+	"\x05Death\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\"\n" +
+	"\rout_of_memory\x18\x02 \x01(\bR\voutOfMemory\"O\n" +
 	"\x05Piece\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\bR\x04last\x12\x1e\n" +
@@ -5730,7 +5829,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03era\x18\x02 \x01(\x04R\x03era\x12\x16\n" +
 	"\x06ranges\x18\x03 \x03(\rR\x06ranges\x12\x1a\n" +
 	"\bprepared\x18\x04 \x01(\bR\bprepared\x121\n" +
-	"\aworkers\x18\x05 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\"\xb1\x06\n" +
+	"\aworkers\x18\x05 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\"\xb3\a\n" +
 	"\tHeartbeat\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x121\n" +
 	"\aworkers\x18\x02 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\x12.\n" +
@@ -5747,7 +5846,9 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\tresources\x182 \x01(\v2\x14.parley.v1.ResourcesR\tresources\x12/\n" +
 	"\bcounters\x183 \x01(\v2\x13.parley.v1.CountersR\bcounters\x125\n" +
 	"\x05saved\x184 \x03(\v2\x1f.parley.v1.Heartbeat.SavedEntryR\x05saved\x125\n" +
-	"\x05heard\x185 \x03(\v2\x1f.parley.v1.Heartbeat.HeardEntryR\x05heard\x1aK\n" +
+	"\x05heard\x185 \x03(\v2\x1f.parley.v1.Heartbeat.HeardEntryR\x05heard\x12B\n" +
+	"\n" +
+	"job_memory\x186 \x03(\v2#.parley.v1.Heartbeat.JobMemoryEntryR\tjobMemory\x1aK\n" +
 	"\vFailedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
 	"\x05value\x18\x02 \x01(\v2\x10.parley.v1.FaultR\x05value:\x028\x01\x1a8\n" +
@@ -5758,6 +5859,9 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\n" +
 	"HeardEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a<\n" +
+	"\x0eJobMemoryEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xa1\x01\n" +
 	"\bCounters\x12\x18\n" +
 	"\aprocess\x18\x01 \x01(\x06R\aprocess\x12\x10\n" +
@@ -5765,14 +5869,18 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04sent\x18\x03 \x01(\x03R\x04sent\x12\x1a\n" +
 	"\breceived\x18\x04 \x01(\x03R\breceived\x12!\n" +
 	"\fmachine_idle\x18\x05 \x01(\x03R\vmachineIdle\x12\x16\n" +
-	"\x06uptime\x18\x06 \x01(\x03R\x06uptime\"\xb4\x01\n" +
+	"\x06uptime\x18\x06 \x01(\x03R\x06uptime\"\xa9\x02\n" +
 	"\tResources\x12\x10\n" +
 	"\x03cpu\x18\x01 \x01(\x01R\x03cpu\x12\x14\n" +
 	"\x05cores\x18\x02 \x01(\rR\x05cores\x12\x12\n" +
 	"\x04disk\x18\x03 \x01(\x03R\x04disk\x12\x1b\n" +
 	"\tdisk_free\x18\x04 \x01(\x03R\bdiskFree\x12\x17\n" +
 	"\x04sent\x18\x05 \x01(\x01H\x00R\x04sent\x88\x01\x01\x12\x1f\n" +
-	"\breceived\x18\x06 \x01(\x01H\x01R\breceived\x88\x01\x01B\a\n" +
+	"\breceived\x18\x06 \x01(\x01H\x01R\breceived\x88\x01\x01\x128\n" +
+	"\x06stored\x18\a \x03(\v2 .parley.v1.Resources.StoredEntryR\x06stored\x1a9\n" +
+	"\vStoredEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01B\a\n" +
 	"\x05_sentB\v\n" +
 	"\t_received\"\xe6\x01\n" +
 	"\fWorkerStatus\x12\x10\n" +
@@ -6143,9 +6251,10 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
 	"\bdisowned\x18\x03 \x01(\bR\bdisowned\x12\x1b\n" +
 	"\tdone_plan\x18\x04 \x01(\tR\bdonePlan\x12\x14\n" +
-	"\x05again\x18\x05 \x01(\bR\x05again\"\x1a\n" +
+	"\x05again\x18\x05 \x01(\bR\x05again\"<\n" +
 	"\x06Forget\x12\x10\n" +
-	"\x03job\x18\x01 \x01(\tR\x03job\"\x9b\x01\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12 \n" +
+	"\vcheckpoints\x18\x02 \x01(\tR\vcheckpoints\"\x9b\x01\n" +
 	"\aDeliver\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06output\x18\x02 \x01(\tR\x06output\x12&\n" +
@@ -6178,192 +6287,198 @@ func file_parley_v1_control_proto_rawDescGZIP() []byte {
 	return file_parley_v1_control_proto_rawDescData
 }
 
-var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 67)
+var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
 var file_parley_v1_control_proto_goTypes = []any{
 	(*AgentMessage)(nil),       // 0: parley.v1.AgentMessage
 	(*Hello)(nil),              // 1: parley.v1.Hello
-	(*Piece)(nil),              // 2: parley.v1.Piece
-	(*Holding)(nil),            // 3: parley.v1.Holding
-	(*Heartbeat)(nil),          // 4: parley.v1.Heartbeat
-	(*Counters)(nil),           // 5: parley.v1.Counters
-	(*Resources)(nil),          // 6: parley.v1.Resources
-	(*WorkerStatus)(nil),       // 7: parley.v1.WorkerStatus
-	(*RangeStatus)(nil),        // 8: parley.v1.RangeStatus
-	(*Tally)(nil),              // 9: parley.v1.Tally
-	(*Step)(nil),               // 10: parley.v1.Step
-	(*Scanned)(nil),            // 11: parley.v1.Scanned
-	(*Fitted)(nil),             // 12: parley.v1.Fitted
-	(*Prepared)(nil),           // 13: parley.v1.Prepared
-	(*Created)(nil),            // 14: parley.v1.Created
-	(*Probed)(nil),             // 15: parley.v1.Probed
-	(*Found)(nil),              // 16: parley.v1.Found
-	(*CheckpointName)(nil),     // 17: parley.v1.CheckpointName
-	(*Yielded)(nil),            // 18: parley.v1.Yielded
-	(*Copied)(nil),             // 19: parley.v1.Copied
-	(*Promoted)(nil),           // 20: parley.v1.Promoted
-	(*Snapped)(nil),            // 21: parley.v1.Snapped
-	(*Committed)(nil),          // 22: parley.v1.Committed
-	(*Delivered)(nil),          // 23: parley.v1.Delivered
-	(*Drain)(nil),              // 24: parley.v1.Drain
-	(*Fenced)(nil),             // 25: parley.v1.Fenced
-	(*Fence)(nil),              // 26: parley.v1.Fence
-	(*WorkerEnd)(nil),          // 27: parley.v1.WorkerEnd
-	(*Unit)(nil),               // 28: parley.v1.Unit
-	(*Evaluated)(nil),          // 29: parley.v1.Evaluated
-	(*Summary)(nil),            // 30: parley.v1.Summary
-	(*Saved)(nil),              // 31: parley.v1.Saved
-	(*Refused)(nil),            // 32: parley.v1.Refused
-	(*CoordinatorMessage)(nil), // 33: parley.v1.CoordinatorMessage
-	(*Welcome)(nil),            // 34: parley.v1.Welcome
-	(*HeartbeatAck)(nil),       // 35: parley.v1.HeartbeatAck
-	(*Scan)(nil),               // 36: parley.v1.Scan
-	(*SharedScan)(nil),         // 37: parley.v1.SharedScan
-	(*Fit)(nil),                // 38: parley.v1.Fit
-	(*Prepare)(nil),            // 39: parley.v1.Prepare
-	(*Create)(nil),             // 40: parley.v1.Create
-	(*Probe)(nil),              // 41: parley.v1.Probe
-	(*Route)(nil),              // 42: parley.v1.Route
-	(*Yield)(nil),              // 43: parley.v1.Yield
-	(*CopyOrder)(nil),          // 44: parley.v1.CopyOrder
-	(*Promote)(nil),            // 45: parley.v1.Promote
-	(*Snapshot)(nil),           // 46: parley.v1.Snapshot
-	(*Commit)(nil),             // 47: parley.v1.Commit
-	(*Drained)(nil),            // 48: parley.v1.Drained
-	(*Range)(nil),              // 49: parley.v1.Range
-	(*FenceOrder)(nil),         // 50: parley.v1.FenceOrder
-	(*Assign)(nil),             // 51: parley.v1.Assign
-	(*Assignment)(nil),         // 52: parley.v1.Assignment
-	(*Release)(nil),            // 53: parley.v1.Release
-	(*Evaluate)(nil),           // 54: parley.v1.Evaluate
-	(*Save)(nil),               // 55: parley.v1.Save
-	(*Poll)(nil),               // 56: parley.v1.Poll
-	(*End)(nil),                // 57: parley.v1.End
-	(*Forget)(nil),             // 58: parley.v1.Forget
-	(*Deliver)(nil),            // 59: parley.v1.Deliver
-	(*StreamOrder)(nil),        // 60: parley.v1.StreamOrder
-	(*StreamReport)(nil),       // 61: parley.v1.StreamReport
-	nil,                        // 62: parley.v1.Heartbeat.FailedEntry
-	nil,                        // 63: parley.v1.Heartbeat.SavedEntry
-	nil,                        // 64: parley.v1.Heartbeat.HeardEntry
-	nil,                        // 65: parley.v1.Snapped.PartsEntry
-	nil,                        // 66: parley.v1.Summary.ConfusionEntry
-	(*Spent)(nil),              // 67: parley.v1.Spent
-	(*Fault)(nil),              // 68: parley.v1.Fault
-	(*Claim)(nil),              // 69: parley.v1.Claim
-	(*GetRowsRequest)(nil),     // 70: parley.v1.GetRowsRequest
-	(*GetRowsReply)(nil),       // 71: parley.v1.GetRowsReply
+	(*Death)(nil),              // 2: parley.v1.Death
+	(*Piece)(nil),              // 3: parley.v1.Piece
+	(*Holding)(nil),            // 4: parley.v1.Holding
+	(*Heartbeat)(nil),          // 5: parley.v1.Heartbeat
+	(*Counters)(nil),           // 6: parley.v1.Counters
+	(*Resources)(nil),          // 7: parley.v1.Resources
+	(*WorkerStatus)(nil),       // 8: parley.v1.WorkerStatus
+	(*RangeStatus)(nil),        // 9: parley.v1.RangeStatus
+	(*Tally)(nil),              // 10: parley.v1.Tally
+	(*Step)(nil),               // 11: parley.v1.Step
+	(*Scanned)(nil),            // 12: parley.v1.Scanned
+	(*Fitted)(nil),             // 13: parley.v1.Fitted
+	(*Prepared)(nil),           // 14: parley.v1.Prepared
+	(*Created)(nil),            // 15: parley.v1.Created
+	(*Probed)(nil),             // 16: parley.v1.Probed
+	(*Found)(nil),              // 17: parley.v1.Found
+	(*CheckpointName)(nil),     // 18: parley.v1.CheckpointName
+	(*Yielded)(nil),            // 19: parley.v1.Yielded
+	(*Copied)(nil),             // 20: parley.v1.Copied
+	(*Promoted)(nil),           // 21: parley.v1.Promoted
+	(*Snapped)(nil),            // 22: parley.v1.Snapped
+	(*Committed)(nil),          // 23: parley.v1.Committed
+	(*Delivered)(nil),          // 24: parley.v1.Delivered
+	(*Drain)(nil),              // 25: parley.v1.Drain
+	(*Fenced)(nil),             // 26: parley.v1.Fenced
+	(*Fence)(nil),              // 27: parley.v1.Fence
+	(*WorkerEnd)(nil),          // 28: parley.v1.WorkerEnd
+	(*Unit)(nil),               // 29: parley.v1.Unit
+	(*Evaluated)(nil),          // 30: parley.v1.Evaluated
+	(*Summary)(nil),            // 31: parley.v1.Summary
+	(*Saved)(nil),              // 32: parley.v1.Saved
+	(*Refused)(nil),            // 33: parley.v1.Refused
+	(*CoordinatorMessage)(nil), // 34: parley.v1.CoordinatorMessage
+	(*Welcome)(nil),            // 35: parley.v1.Welcome
+	(*HeartbeatAck)(nil),       // 36: parley.v1.HeartbeatAck
+	(*Scan)(nil),               // 37: parley.v1.Scan
+	(*SharedScan)(nil),         // 38: parley.v1.SharedScan
+	(*Fit)(nil),                // 39: parley.v1.Fit
+	(*Prepare)(nil),            // 40: parley.v1.Prepare
+	(*Create)(nil),             // 41: parley.v1.Create
+	(*Probe)(nil),              // 42: parley.v1.Probe
+	(*Route)(nil),              // 43: parley.v1.Route
+	(*Yield)(nil),              // 44: parley.v1.Yield
+	(*CopyOrder)(nil),          // 45: parley.v1.CopyOrder
+	(*Promote)(nil),            // 46: parley.v1.Promote
+	(*Snapshot)(nil),           // 47: parley.v1.Snapshot
+	(*Commit)(nil),             // 48: parley.v1.Commit
+	(*Drained)(nil),            // 49: parley.v1.Drained
+	(*Range)(nil),              // 50: parley.v1.Range
+	(*FenceOrder)(nil),         // 51: parley.v1.FenceOrder
+	(*Assign)(nil),             // 52: parley.v1.Assign
+	(*Assignment)(nil),         // 53: parley.v1.Assignment
+	(*Release)(nil),            // 54: parley.v1.Release
+	(*Evaluate)(nil),           // 55: parley.v1.Evaluate
+	(*Save)(nil),               // 56: parley.v1.Save
+	(*Poll)(nil),               // 57: parley.v1.Poll
+	(*End)(nil),                // 58: parley.v1.End
+	(*Forget)(nil),             // 59: parley.v1.Forget
+	(*Deliver)(nil),            // 60: parley.v1.Deliver
+	(*StreamOrder)(nil),        // 61: parley.v1.StreamOrder
+	(*StreamReport)(nil),       // 62: parley.v1.StreamReport
+	nil,                        // 63: parley.v1.Heartbeat.FailedEntry
+	nil,                        // 64: parley.v1.Heartbeat.SavedEntry
+	nil,                        // 65: parley.v1.Heartbeat.HeardEntry
+	nil,                        // 66: parley.v1.Heartbeat.JobMemoryEntry
+	nil,                        // 67: parley.v1.Resources.StoredEntry
+	nil,                        // 68: parley.v1.Snapped.PartsEntry
+	nil,                        // 69: parley.v1.Summary.ConfusionEntry
+	(*Spent)(nil),              // 70: parley.v1.Spent
+	(*Fault)(nil),              // 71: parley.v1.Fault
+	(*Claim)(nil),              // 72: parley.v1.Claim
+	(*GetRowsRequest)(nil),     // 73: parley.v1.GetRowsRequest
+	(*GetRowsReply)(nil),       // 74: parley.v1.GetRowsReply
 }
 var file_parley_v1_control_proto_depIdxs = []int32{
 	1,   // 0: parley.v1.AgentMessage.hello:type_name -> parley.v1.Hello
-	4,   // 1: parley.v1.AgentMessage.heartbeat:type_name -> parley.v1.Heartbeat
-	11,  // 2: parley.v1.AgentMessage.scanned:type_name -> parley.v1.Scanned
-	13,  // 3: parley.v1.AgentMessage.prepared:type_name -> parley.v1.Prepared
-	14,  // 4: parley.v1.AgentMessage.created:type_name -> parley.v1.Created
-	25,  // 5: parley.v1.AgentMessage.fenced:type_name -> parley.v1.Fenced
-	27,  // 6: parley.v1.AgentMessage.worker_end:type_name -> parley.v1.WorkerEnd
-	29,  // 7: parley.v1.AgentMessage.evaluated:type_name -> parley.v1.Evaluated
-	31,  // 8: parley.v1.AgentMessage.saved:type_name -> parley.v1.Saved
-	32,  // 9: parley.v1.AgentMessage.refused:type_name -> parley.v1.Refused
-	12,  // 10: parley.v1.AgentMessage.fitted:type_name -> parley.v1.Fitted
-	15,  // 11: parley.v1.AgentMessage.probed:type_name -> parley.v1.Probed
-	18,  // 12: parley.v1.AgentMessage.yielded:type_name -> parley.v1.Yielded
-	21,  // 13: parley.v1.AgentMessage.snapped:type_name -> parley.v1.Snapped
-	22,  // 14: parley.v1.AgentMessage.committed:type_name -> parley.v1.Committed
-	24,  // 15: parley.v1.AgentMessage.drain:type_name -> parley.v1.Drain
-	23,  // 16: parley.v1.AgentMessage.delivered:type_name -> parley.v1.Delivered
-	19,  // 17: parley.v1.AgentMessage.copied:type_name -> parley.v1.Copied
-	20,  // 18: parley.v1.AgentMessage.promoted:type_name -> parley.v1.Promoted
-	2,   // 19: parley.v1.AgentMessage.piece:type_name -> parley.v1.Piece
-	61,  // 20: parley.v1.AgentMessage.stream:type_name -> parley.v1.StreamReport
-	3,   // 21: parley.v1.Hello.holds:type_name -> parley.v1.Holding
-	5,   // 22: parley.v1.Hello.counters:type_name -> parley.v1.Counters
-	7,   // 23: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
-	7,   // 24: parley.v1.Heartbeat.workers:type_name -> parley.v1.WorkerStatus
-	8,   // 25: parley.v1.Heartbeat.ranges:type_name -> parley.v1.RangeStatus
-	62,  // 26: parley.v1.Heartbeat.failed:type_name -> parley.v1.Heartbeat.FailedEntry
-	6,   // 27: parley.v1.Heartbeat.resources:type_name -> parley.v1.Resources
-	5,   // 28: parley.v1.Heartbeat.counters:type_name -> parley.v1.Counters
-	63,  // 29: parley.v1.Heartbeat.saved:type_name -> parley.v1.Heartbeat.SavedEntry
-	64,  // 30: parley.v1.Heartbeat.heard:type_name -> parley.v1.Heartbeat.HeardEntry
-	67,  // 31: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
-	9,   // 32: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
-	10,  // 33: parley.v1.Tally.step:type_name -> parley.v1.Step
-	68,  // 34: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
-	28,  // 35: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
-	68,  // 36: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
-	28,  // 37: parley.v1.Fitted.merged:type_name -> parley.v1.Unit
-	68,  // 38: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
-	68,  // 39: parley.v1.Created.fault:type_name -> parley.v1.Fault
-	16,  // 40: parley.v1.Probed.found:type_name -> parley.v1.Found
-	68,  // 41: parley.v1.Probed.fault:type_name -> parley.v1.Fault
-	17,  // 42: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
-	68,  // 43: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
-	68,  // 44: parley.v1.Copied.fault:type_name -> parley.v1.Fault
-	68,  // 45: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
-	17,  // 46: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
-	65,  // 47: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
-	68,  // 48: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
-	17,  // 49: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
-	68,  // 50: parley.v1.Committed.fault:type_name -> parley.v1.Fault
-	68,  // 51: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
-	26,  // 52: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
-	68,  // 53: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
-	68,  // 54: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
-	67,  // 55: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
-	28,  // 56: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
-	30,  // 57: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
-	68,  // 58: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
-	66,  // 59: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
-	68,  // 60: parley.v1.Saved.fault:type_name -> parley.v1.Fault
-	34,  // 61: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
-	35,  // 62: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
-	36,  // 63: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
-	39,  // 64: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
-	40,  // 65: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
-	50,  // 66: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
-	51,  // 67: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
-	53,  // 68: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
-	54,  // 69: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
-	55,  // 70: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
-	57,  // 71: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
-	56,  // 72: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
-	38,  // 73: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
-	41,  // 74: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
-	42,  // 75: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
-	43,  // 76: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
-	46,  // 77: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
-	47,  // 78: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
-	48,  // 79: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
-	58,  // 80: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
-	59,  // 81: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
-	44,  // 82: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
-	45,  // 83: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
-	2,   // 84: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
-	60,  // 85: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
-	37,  // 86: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
-	37,  // 87: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
-	28,  // 88: parley.v1.Fit.units:type_name -> parley.v1.Unit
-	49,  // 89: parley.v1.Create.ranges:type_name -> parley.v1.Range
-	17,  // 90: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
-	17,  // 91: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
-	17,  // 92: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
-	26,  // 93: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
-	52,  // 94: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
-	52,  // 95: parley.v1.Release.workers:type_name -> parley.v1.Assignment
-	28,  // 96: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
-	69,  // 97: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
-	55,  // 98: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
-	68,  // 99: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
-	68,  // 100: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
-	0,   // 101: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
-	70,  // 102: parley.v1.Control.GetDictionary:input_type -> parley.v1.GetRowsRequest
-	33,  // 103: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
-	71,  // 104: parley.v1.Control.GetDictionary:output_type -> parley.v1.GetRowsReply
-	103, // [103:105] is the sub-list for method output_type
-	101, // [101:103] is the sub-list for method input_type
-	101, // [101:101] is the sub-list for extension type_name
-	101, // [101:101] is the sub-list for extension extendee
-	0,   // [0:101] is the sub-list for field type_name
+	5,   // 1: parley.v1.AgentMessage.heartbeat:type_name -> parley.v1.Heartbeat
+	12,  // 2: parley.v1.AgentMessage.scanned:type_name -> parley.v1.Scanned
+	14,  // 3: parley.v1.AgentMessage.prepared:type_name -> parley.v1.Prepared
+	15,  // 4: parley.v1.AgentMessage.created:type_name -> parley.v1.Created
+	26,  // 5: parley.v1.AgentMessage.fenced:type_name -> parley.v1.Fenced
+	28,  // 6: parley.v1.AgentMessage.worker_end:type_name -> parley.v1.WorkerEnd
+	30,  // 7: parley.v1.AgentMessage.evaluated:type_name -> parley.v1.Evaluated
+	32,  // 8: parley.v1.AgentMessage.saved:type_name -> parley.v1.Saved
+	33,  // 9: parley.v1.AgentMessage.refused:type_name -> parley.v1.Refused
+	13,  // 10: parley.v1.AgentMessage.fitted:type_name -> parley.v1.Fitted
+	16,  // 11: parley.v1.AgentMessage.probed:type_name -> parley.v1.Probed
+	19,  // 12: parley.v1.AgentMessage.yielded:type_name -> parley.v1.Yielded
+	22,  // 13: parley.v1.AgentMessage.snapped:type_name -> parley.v1.Snapped
+	23,  // 14: parley.v1.AgentMessage.committed:type_name -> parley.v1.Committed
+	25,  // 15: parley.v1.AgentMessage.drain:type_name -> parley.v1.Drain
+	24,  // 16: parley.v1.AgentMessage.delivered:type_name -> parley.v1.Delivered
+	20,  // 17: parley.v1.AgentMessage.copied:type_name -> parley.v1.Copied
+	21,  // 18: parley.v1.AgentMessage.promoted:type_name -> parley.v1.Promoted
+	3,   // 19: parley.v1.AgentMessage.piece:type_name -> parley.v1.Piece
+	62,  // 20: parley.v1.AgentMessage.stream:type_name -> parley.v1.StreamReport
+	4,   // 21: parley.v1.Hello.holds:type_name -> parley.v1.Holding
+	6,   // 22: parley.v1.Hello.counters:type_name -> parley.v1.Counters
+	2,   // 23: parley.v1.Hello.predecessor:type_name -> parley.v1.Death
+	8,   // 24: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
+	8,   // 25: parley.v1.Heartbeat.workers:type_name -> parley.v1.WorkerStatus
+	9,   // 26: parley.v1.Heartbeat.ranges:type_name -> parley.v1.RangeStatus
+	63,  // 27: parley.v1.Heartbeat.failed:type_name -> parley.v1.Heartbeat.FailedEntry
+	7,   // 28: parley.v1.Heartbeat.resources:type_name -> parley.v1.Resources
+	6,   // 29: parley.v1.Heartbeat.counters:type_name -> parley.v1.Counters
+	64,  // 30: parley.v1.Heartbeat.saved:type_name -> parley.v1.Heartbeat.SavedEntry
+	65,  // 31: parley.v1.Heartbeat.heard:type_name -> parley.v1.Heartbeat.HeardEntry
+	66,  // 32: parley.v1.Heartbeat.job_memory:type_name -> parley.v1.Heartbeat.JobMemoryEntry
+	67,  // 33: parley.v1.Resources.stored:type_name -> parley.v1.Resources.StoredEntry
+	70,  // 34: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
+	10,  // 35: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
+	11,  // 36: parley.v1.Tally.step:type_name -> parley.v1.Step
+	71,  // 37: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
+	29,  // 38: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
+	71,  // 39: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
+	29,  // 40: parley.v1.Fitted.merged:type_name -> parley.v1.Unit
+	71,  // 41: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
+	71,  // 42: parley.v1.Created.fault:type_name -> parley.v1.Fault
+	17,  // 43: parley.v1.Probed.found:type_name -> parley.v1.Found
+	71,  // 44: parley.v1.Probed.fault:type_name -> parley.v1.Fault
+	18,  // 45: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
+	71,  // 46: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
+	71,  // 47: parley.v1.Copied.fault:type_name -> parley.v1.Fault
+	71,  // 48: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
+	18,  // 49: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
+	68,  // 50: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
+	71,  // 51: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
+	18,  // 52: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
+	71,  // 53: parley.v1.Committed.fault:type_name -> parley.v1.Fault
+	71,  // 54: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
+	27,  // 55: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
+	71,  // 56: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
+	71,  // 57: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
+	70,  // 58: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
+	29,  // 59: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
+	31,  // 60: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
+	71,  // 61: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
+	69,  // 62: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
+	71,  // 63: parley.v1.Saved.fault:type_name -> parley.v1.Fault
+	35,  // 64: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
+	36,  // 65: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
+	37,  // 66: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
+	40,  // 67: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
+	41,  // 68: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
+	51,  // 69: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
+	52,  // 70: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
+	54,  // 71: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
+	55,  // 72: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
+	56,  // 73: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
+	58,  // 74: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
+	57,  // 75: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
+	39,  // 76: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
+	42,  // 77: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
+	43,  // 78: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
+	44,  // 79: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
+	47,  // 80: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
+	48,  // 81: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
+	49,  // 82: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
+	59,  // 83: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
+	60,  // 84: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
+	45,  // 85: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
+	46,  // 86: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
+	3,   // 87: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
+	61,  // 88: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
+	38,  // 89: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
+	38,  // 90: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
+	29,  // 91: parley.v1.Fit.units:type_name -> parley.v1.Unit
+	50,  // 92: parley.v1.Create.ranges:type_name -> parley.v1.Range
+	18,  // 93: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
+	18,  // 94: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
+	18,  // 95: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
+	27,  // 96: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
+	53,  // 97: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
+	53,  // 98: parley.v1.Release.workers:type_name -> parley.v1.Assignment
+	29,  // 99: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
+	72,  // 100: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
+	56,  // 101: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
+	71,  // 102: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
+	71,  // 103: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
+	0,   // 104: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
+	73,  // 105: parley.v1.Control.GetDictionary:input_type -> parley.v1.GetRowsRequest
+	34,  // 106: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
+	74,  // 107: parley.v1.Control.GetDictionary:output_type -> parley.v1.GetRowsReply
+	106, // [106:108] is the sub-list for method output_type
+	104, // [104:106] is the sub-list for method input_type
+	104, // [104:104] is the sub-list for extension type_name
+	104, // [104:104] is the sub-list for extension extendee
+	0,   // [0:104] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_control_proto_init() }
@@ -6396,8 +6511,8 @@ func file_parley_v1_control_proto_init() {
 		(*AgentMessage_Piece)(nil),
 		(*AgentMessage_Stream)(nil),
 	}
-	file_parley_v1_control_proto_msgTypes[6].OneofWrappers = []any{}
-	file_parley_v1_control_proto_msgTypes[33].OneofWrappers = []any{
+	file_parley_v1_control_proto_msgTypes[7].OneofWrappers = []any{}
+	file_parley_v1_control_proto_msgTypes[34].OneofWrappers = []any{
 		(*CoordinatorMessage_Welcome)(nil),
 		(*CoordinatorMessage_Ack)(nil),
 		(*CoordinatorMessage_Scan)(nil),
@@ -6430,7 +6545,7 @@ func file_parley_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_control_proto_rawDesc), len(file_parley_v1_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   67,
+			NumMessages:   70,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -29,7 +29,8 @@ type Fault struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          int32                  `protobuf:"varint,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Message       string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	System        bool                   `protobuf:"varint,3,opt,name=system,proto3" json:"system,omitempty"` // param.IsSystemFault
+	System        bool                   `protobuf:"varint,3,opt,name=system,proto3" json:"system,omitempty"`    // param.IsSystemFault
+	Shortage      string                 `protobuf:"bytes,4,opt,name=shortage,proto3" json:"shortage,omitempty"` // JSON of param.Shortage, if a job is out of memory
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -83,6 +84,13 @@ func (x *Fault) GetSystem() bool {
 		return x.System
 	}
 	return false
+}
+
+func (x *Fault) GetShortage() string {
+	if x != nil {
+		return x.Shortage
+	}
+	return ""
 }
 
 // Spent is internal/param.WorkerTime, in nanoseconds.
@@ -400,11 +408,12 @@ var File_parley_v1_data_proto protoreflect.FileDescriptor
 
 const file_parley_v1_data_proto_rawDesc = "" +
 	"\n" +
-	"\x14parley/v1/data.proto\x12\tparley.v1\"M\n" +
+	"\x14parley/v1/data.proto\x12\tparley.v1\"i\n" +
 	"\x05Fault\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\x05R\x04kind\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
-	"\x06system\x18\x03 \x01(\bR\x06system\"\x89\x01\n" +
+	"\x06system\x18\x03 \x01(\bR\x06system\x12\x1a\n" +
+	"\bshortage\x18\x04 \x01(\tR\bshortage\"\x89\x01\n" +
 	"\x05Spent\x12\x16\n" +
 	"\x06rounds\x18\x01 \x01(\x04R\x06rounds\x12\x12\n" +
 	"\x04read\x18\x02 \x01(\x03R\x04read\x12\x18\n" +

@@ -1,4 +1,4 @@
-package node
+package memory
 
 import (
 	"runtime"
@@ -10,7 +10,7 @@ func TestMemory(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("it is told on Linux alone")
 	}
-	if used, limit := measureMemory(); used < 1<<20 || limit <= used {
-		t.Errorf("uses %d of %d bytes", used, limit)
+	if r := Measure(); r.Used < 1<<20 || r.Limit <= r.Used || Limit() < r.Limit {
+		t.Errorf("%#v, and the limit is %d", r, Limit())
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package kernelfile
 
 import (
 	"os"
@@ -7,16 +7,16 @@ import (
 )
 
 // A file that stays open is read from its start each time, and one that was missing is found later.
-func TestReadKernelFile(t *testing.T) {
+func TestRead(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "memory.max")
-	if got := readKernelFile(path); got != "" {
+	if got := Read(path); got != "" {
 		t.Errorf("a missing file has %q", got)
 	}
 	for _, want := range []string{"1048576\n", "max\n"} {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if got := readKernelFile(path); got != want {
+		if got := Read(path); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -10,10 +10,11 @@ import (
 	"parley/internal/param"
 )
 
-// TestFullTrainer: when memory fills up gradually, the largest job fails and heartbeats say so. The next one has
+// TestFullTrainer: when memory fills up gradually, the job that grows fails and heartbeats say so. The next one has
 // time for that memory to be freed.
 func TestFullTrainer(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
+		const freeingTime = 3 * time.Second
 		failed := func() (jobs []string, last error) {
 			s := w.session()
 			w.coord.mu.Lock()
@@ -24,11 +25,8 @@ func TestFullTrainer(t *testing.T) {
 			return jobs, last
 		}
 		large, small := w.agent.runner("large"), w.agent.runner("small")
-		if err := large.memory.Require(100e6, "a test", "do less"); err != nil {
-			t.Fatal(err)
-		}
-		large.memory.watch()
-		small.memory.watch()
+		small.steady.Store(true)
+		w.pass(time.Second)
 		w.used.Store(960e6)
 		w.pass(time.Second)
 		if jobs, err := failed(); len(jobs) > 0 {

@@ -1,0 +1,51 @@
+package coordserver
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"parley/coordinator"
+	"parley/internal/param"
+	"parley/internal/process/memory"
+)
+
+// memoryHolder lets Config.Memory stop a job that fills the coordinator's process, as its dictionaries may.
+type memoryHolder struct {
+	server   *Server
+	holdings atomic.Value // the result of Holdings, which must not wait for the server's lock
+}
+
+// Holdings implements memory.Holder, with the jobs as of the last tick.
+func (h *memoryHolder) Holdings() []memory.Holding {
+	holdings, _ := h.holdings.Load().([]memory.Holding)
+	return holdings
+}
+
+func (h *memoryHolder) updateLocked() {
+	s := h.server
+	var holdings []memory.Holding
+	for _, r := range s.mu.jobs.active {
+		if r.running() && r.machine.Phase() == coordinator.Training {
+			holdings = append(holdings, memory.Holding{Job: r.id, Activity: memory.Steady})
+		} else if r.running() {
+			holdings = append(holdings, memory.Holding{Job: r.id, Activity: memory.Growing})
+		}
+	}
+	if before := h.Holdings(); !slices.Equal(before, holdings) {
+		h.holdings.Store(holdings)
+		s.config.Memory.Wake()
+	}
+}
+
+// StopForMemory implements memory.Holder.
+func (h *memoryHolder) StopForMemory(id param.JobID, u memory.Usage) {
+	s := h.server
+	err := u.Errorf(s.config.Node, id, 0, "job %s is out of memory on the coordinator %s: it takes about %s, and %v: "+
+		"give the coordinator more memory, or keep fewer columns (data.hash.bits, data.min_count, data.text.max_terms)",
+		id, s.config.Node, memory.Megabytes(u.Jobs[id].Bytes()), u)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r := s.mu.jobs.byID[id]; r != nil && r.running() {
+		s.stepLocked(r, func() { r.machine.Fail(s.nowLocked(), err) })
+	}
+}

@@ -1,0 +1,64 @@
+package coordinator
+
+// This file has what the driver needs to keep jobs from harming each other. It decides, since a Machine knows only one job.
+
+import (
+	"slices"
+	"time"
+
+	"parley/internal/param"
+)
+
+// Shortage returns where the job has lacked memory, if it has failed for that and was not about to stop anyway.
+func (m *Machine) Shortage() *param.Shortage {
+	if m.phase != Failed || m.checkpoints.stopReason != "" {
+		return nil
+	}
+	return param.ShortageOf(m.cause)
+}
+
+// Fail ends the job with an error of the driver. A job that has finished training first writes a checkpoint.
+func (m *Machine) Fail(now time.Time, err error) {
+	m.now = now
+	if !m.over() {
+		m.checkpoints.failAfterCheckpoint(err)
+		m.advance()
+	}
+}
+
+// Requeue returns the machine of the same job in the queue, from where it continues with its last checkpoint. m may be
+// running or have just failed, and is of no use afterwards. The new machine has no members yet. Its output has m's
+// pending events, one with the reason, and the orders that end the work on m's members.
+func (m *Machine) Requeue(now time.Time, reason string) *Machine {
+	m.phase = Queued // the state of an ended job would lack what is needed to continue
+	s := m.State()
+	m.phase = Stopped // so that its background tasks have no effect
+	s.Started, s.Times = time.Time{}, map[Phase]time.Time{Queued: now}
+	s.Resume = s.Resume || len(s.Checkpoints) > 0 && !m.job.IsStream() // a stream always continues
+	s.Bounds = s.Bounds.ungathered()
+	next := Recover(m.id, m.submitted, m.hooks, m.limits, now, s, nil, nil)
+	next.events = slices.DeleteFunc(m.events, func(e Event) bool { return e.Kind == "end" })
+	next.logf("failure", "", "the job returns to the queue: %s", reason)
+	for _, x := range m.members {
+		next.send(x.Node, Order{End: &EndJobOrder{Reason: "it returns to the queue", Again: true}})
+	}
+	return next
+}
+
+// Position returns the last round that the job has reached, and the one from which it would continue if it were
+// interrupted now.
+func (m *Machine) Position() (reached, saved param.Version) {
+	if c := m.checkpoints.newest(); c != nil {
+		saved = c.Version
+	}
+	if m.takeover != nil {
+		return m.reached(m.takeover), saved
+	}
+	return max(m.ranges.newest(), m.recovery.from), saved
+}
+
+// AwaitsRows reports whether the job is a stream that has learned from all rows that have arrived.
+func (m *Machine) AwaitsRows() bool {
+	s, ok := m.flow.(*streamWorkflow)
+	return ok && m.phase == Training && m.takeover == nil && s.step == nil && len(s.pending()) == 0
+}
