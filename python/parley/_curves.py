@@ -30,9 +30,8 @@ class ByMetric(dict[str, Any]):
     """A dict with Parley's names of metrics as its keys, in which LightGBM's names can be looked up too."""
 
     def __missing__(self, name: str) -> Any:
-        for own in (METRICS.get(name, name), f"weighted_{METRICS.get(name, name)}"):
-            if own in self:
-                return self[own]
+        if (own := METRICS.get(name, name)) in self:
+            return self[own]
         raise KeyError(f"{name} was not measured, only {', '.join(self)}: see eval_metric of fit")
 
 

@@ -24,11 +24,12 @@ import (
 type validationSums struct {
 	// Summaries are those of the holdout or the test rows. With run.stop each worker has its own, so that the order of
 	// the additions does not depend on the teams.
-	Summaries []*metric.Summary `json:",omitempty"`
+	// Weighted are the same with class weights, if early stopping uses those (see plan.Plan.WeighsStop).
+	Summaries, Weighted []*metric.Summary `json:",omitempty"`
 	// FoldWeight divides the summed loss of the validation folds (see totalLoss) to give its mean.
 	FoldWeight float64 `json:",omitempty"`
-	// Weighted says that the rows of Summaries have class weights, and Overflow that a sum was not finite.
-	Weighted, Overflow bool `json:",omitempty"`
+	// Overflow says that a sum was not finite.
+	Overflow bool `json:",omitempty"`
 }
 
 // measuresHeldRows reports whether a job measures its holdout or its test rows after each iteration.
@@ -50,12 +51,14 @@ func (w *workers) summaries(members []*workerRows) ([]byte, error) {
 	if b.phase != totaling || !b.beginsIteration() {
 		return nil, nil
 	}
-	sums := validationSums{Weighted: w.Plan.WeighsStop()}
+	var sums validationSums
 	for _, own := range members {
 		sums.FoldWeight += own.foldWeight / cmp.Or(b.LossUnit, 1)
 	}
-	if measuresHeldRows(j) {
-		sums.Summaries = w.summarize(members)
+	if w.Plan.WeighsStop() {
+		sums.Summaries, sums.Weighted = w.summarize(members, w.Plan.ClassWeights()), w.summarize(members, nil)
+	} else if measuresHeldRows(j) {
+		sums.Summaries = w.summarize(members, nil)
 	}
 	text, err := json.Marshal(sums)
 	if err != nil && j.Run.Stop == nil { // the curve gets a gap, which is no reason to fail
@@ -64,15 +67,16 @@ func (w *workers) summaries(members []*workerRows) ([]byte, error) {
 	return text, err
 }
 
-// summarize returns validationSums.Summaries.
-func (w *workers) summarize(members []*workerRows) []*metric.Summary {
+// summarize returns the summaries of the validation rows. classWeights, unless nil, are those that the rows were loaded
+// with, and are divided out of their weights.
+func (w *workers) summarize(members []*workerRows, classWeights []float32) []*metric.Summary {
 	j := w.Plan.Job
 	all, scores := make([]*metric.Summary, len(members)), make([]metric.Histogram, len(members))
 	inParallel(len(members), 10*int(w.Plan.TrainRows), func(i int, s *scratch) {
 		all[i] = w.host.NewSummary(plan.StopSet(j))
 		all[i].SkipScores = !sortsScores(j)
 		for _, k := range members[i].validation {
-			w.observe(all[i], k, s)
+			w.observe(all[i], k, classWeights, s)
 		}
 		scores[i], all[i].Scores = all[i].Scores, metric.Histogram{}
 	})
@@ -83,13 +87,21 @@ func (w *workers) summarize(members []*workerRows) []*metric.Summary {
 	return all
 }
 
-func (w *workers) observe(into *metric.Summary, k *block, s *scratch) {
+func (w *workers) observe(into *metric.Summary, k *block, classWeights []float32, s *scratch) {
 	if k.ids != nil {
 		k.groups.observe(into, s)
 		return
 	}
 	rows := &batch.CSR{Labels: k.labels[:k.rows], Weights: k.weights[:min(k.rows, len(k.weights))],
 		Exposure: k.exposure[:min(k.rows, len(k.exposure))]}
+	if classWeights != nil {
+		rows.Weights = slices.Clone(rows.Weights)
+		labels := w.Plan.Train.LabelValues()
+		for i, label := range rows.Labels {
+			class, _ := slices.BinarySearch(labels, label) // blocks have no rows of other classes
+			rows.Weights[i] /= classWeights[class]
+		}
+	}
 	outputs, correction := k.margins[0], 0.0
 	if plan.StopSet(w.Plan.Job) == plan.SetTest {
 		correction = float64(plan.Correction(w.Plan.Job))
@@ -143,7 +155,7 @@ func (s *server) validate(encoded []byte, totals []float64) bool {
 		if err := d.Decode(&part); err != nil || part.Overflow {
 			return err == nil
 		}
-		all.Summaries, all.Weighted = append(all.Summaries, part.Summaries...), part.Weighted
+		all.Summaries, all.Weighted = append(all.Summaries, part.Summaries...), append(all.Weighted, part.Weighted...)
 		all.FoldWeight += part.FoldWeight
 	}
 	sets := map[plan.Set]map[string]float64{}
@@ -157,11 +169,17 @@ func (s *server) validate(encoded []byte, totals []float64) bool {
 		}
 		metrics := heldMetrics(s.job, total)
 		if stop := s.job.Run.Stop; stop != nil {
-			totals[totalLoss] = stopScore(stop, metrics)
-			if value, ok := metrics[stop.Metric]; ok && all.Weighted {
-				metrics["weighted_"+stop.Metric] = value
-				delete(metrics, stop.Metric)
+			deciding := metrics
+			if len(all.Weighted) > 0 {
+				if total = mergeSummaries(all.Weighted); total == nil {
+					return false
+				}
+				deciding = heldMetrics(s.job, total)
+				if value, ok := deciding[stop.Metric]; ok {
+					metrics["weighted_"+stop.Metric] = value
+				}
 			}
+			totals[totalLoss] = stopScore(stop, deciding)
 		}
 		sets[plan.StopSet(s.job)] = metrics
 	}

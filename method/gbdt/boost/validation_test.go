@@ -39,7 +39,9 @@ func TestCurveHasTheMetricsOfShorterModels(t *testing.T) {
 		{loss: "mse", features: "abm", weighted: true},
 		{loss: "logistic", features: "akh"},
 		{loss: "logistic", features: "ak", keys: "model.class_weight=balanced"},
+		{loss: "logistic", features: "ak", keys: "model.class_weight=balanced run.stop.patience=9"},
 		{loss: "softmax", features: "ac"},
+		{loss: "softmax", features: "ac", keys: "model.class_weight=balanced run.stop.patience=9"},
 		{loss: "poisson", features: "ad", exposed: true},
 	} {
 		c := withGaps(t, x, fmt.Sprint("run.curve=full model.trees=", trees)).newCluster(t)
