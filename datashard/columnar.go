@@ -34,7 +34,7 @@ func (d *decoder) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 	}
 	if id.ByRows {
 		first := func(part int) int64 { return c.Rows() * int64(part) / int64(id.Parts) }
-		c.Only([]columnar.Run{{From: first(id.Part), To: first(id.Part + 1)}})
+		c.OnlyPart(columnar.Run{From: first(id.Part), To: first(id.Part + 1)})
 	} else if id.Parts > 1 && (c.Schema().Sparse || !c.Restrict(id.Part, id.Parts)) {
 		return nil, errUndivided
 	}

@@ -21,6 +21,7 @@ type pageReader struct {
 	skips   bool // nothing is read ahead, since most pages are not needed or memory is short
 
 	pageAt, dictionaryAt int64 // the offsets of the last page and of the dictionary, which is 0 if there is none
+	headerSize           int64 // of the last header; the next is probably as long
 
 	*pageBuffers                // nil while nothing is decoded
 	windowAt     int64          // where window begins
@@ -141,13 +142,14 @@ func (p *pageReader) read() (*format.PageHeader, []byte, error) {
 // header decodes the header at p.at and returns its length. Most are short; what
 // makes some long is the statistics of texts.
 func (p *pageReader) header() (*format.PageHeader, int64, error) {
-	for _, most := range []int64{256, 32 << 10, 16 << 20} {
+	for _, most := range []int64{p.headerSize + headerBytes, 32 << 10, 16 << 20} {
 		b, err := p.fetch(p.at, min(most, p.end-p.at))
 		if err != nil {
 			return nil, 0, err
 		}
 		if n := skipStruct(b, 0, 0); n > 0 {
 			header := new(format.PageHeader)
+			p.headerSize = int64(n)
 			return header, int64(n), decodeThrift(b[:n], header)
 		}
 	}

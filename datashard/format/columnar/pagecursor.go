@@ -27,8 +27,9 @@ func pageBudget() int {
 // pageCursor is a cursor over the pages of a column that is not nested.
 type pageCursor struct {
 	columnCursor
-	pages  *pageReader
-	values func(parquetValues) valueAccessors
+	pages   *pageReader
+	offsets *format.OffsetIndex // nil until jump needs it
+	values  func(parquetValues) valueAccessors
 	// dictionary is the dictionary from which vector.values was built, so that further pages can reuse it. It is nil if
 	// the last page had none.
 	dictionary *parquetValues

@@ -12,6 +12,7 @@ const (
 	parquetMagic          = "PAR1"
 	parquetEncryptedMagic = "PARE"
 	readBufferSize        = 256 << 10
+	headerBytes           = 256 // enough for most page headers
 )
 
 // parquetSource reads the row groups of a Parquet file in order, and of each the

@@ -26,6 +26,9 @@ type (
 	parquetChunk struct {
 		File string           `thrift:"1,optional"` // another file that has the pages
 		Meta parquetChunkMeta `thrift:"3,optional"`
+		// The place of the offset index, which lists the first row and the position of each data page.
+		IndexAt   int64 `thrift:"4,optional"`
+		IndexSize int32 `thrift:"5,optional"`
 	}
 	parquetChunkMeta struct {
 		Codec          format.CompressionCodec `thrift:"4,required"`

@@ -14,8 +14,15 @@ import (
 type Run struct{ From, To int64 }
 
 // Only limits NextTable to some runs of rows, which must ascend without overlap. It must be called before the first
-// read. Parquet's row groups and pages between the runs are not fetched, but an Arrow file is read up to the last run.
-func (f *File) Only(runs []Run) { f.src = &runSource{rowSource: f.src, f: f, runs: runs} }
+// read. Parquet's row groups and pages between the runs are not decoded, and they are fetched only where that saves
+// many requests. An Arrow file is read up to the last run.
+func (f *File) Only(runs []Run) {
+	f.src = &runSource{rowSource: f.src, f: f, runs: runs, ahead: 8 << 20}
+}
+
+// OnlyPart is Only for one of the parts into which readers divide a file. Of earlier pages it fetches only the headers,
+// since the readers together would otherwise fetch the file many times.
+func (f *File) OnlyPart(part Run) { f.src = &runSource{rowSource: f.src, f: f, runs: []Run{part}} }
 
 // Position returns the position in the file of the row after those that were read last.
 func (f *File) Position() int64 { return f.next }
@@ -25,6 +32,7 @@ type runSource struct {
 	rowSource
 	f       *File
 	runs    []Run // those that have not been passed yet
+	ahead   int64 // the most bytes of a column that are fetched at once to reach a run
 	skipped bool  // rows were skipped since the last call of cursors
 }
 
@@ -48,16 +56,16 @@ func (s *runSource) left() (int, error) {
 func (s *runSource) cursors(want []int) ([]*columnCursor, error) {
 	if p, ok := s.rowSource.(*parquetSource); ok && s.skipped {
 		s.skipped = false
-		if err := p.skipPages(want); err != nil {
+		if err := p.skipPages(want, s.runs[0].To-s.f.next, s.ahead); err != nil {
 			return nil, err
 		}
 	}
 	return s.rowSource.cursors(want)
 }
 
-// skipPages moves columns to the pages that have the current row. Nested columns are left to listCursor.seek, since the
-// headers of their pages do not count rows.
-func (s *parquetSource) skipPages(want []int) error {
+// skipPages moves columns to the pages that have the current row, at which a run of some length begins. Nested columns
+// are left to listCursor.seek, since the headers of their pages do not count rows.
+func (s *parquetSource) skipPages(want []int, length, ahead int64) error {
 	const concurrent = 16 // on a remote file, each page costs the latency of a request
 	var flat []*pageCursor
 	for _, i := range slices.Compact(slices.Sorted(slices.Values(want))) {
@@ -74,29 +82,65 @@ func (s *parquetSource) skipPages(want []int) error {
 	}
 	group := panics.NewGroup()
 	group.SetLimit(concurrent)
+	ahead = min(ahead, int64(s.pageBytes/max(1, len(want))/2))
 	for _, c := range flat {
 		group.Go(func() error {
-			c.skipPages(s.row)
+			in := *s.f.in // its error is not safe for concurrent use
+			c.pages.in = &in
+			if ahead > 0 && c.pageEnd <= s.row {
+				c.jump(&s.meta.RowGroups[s.group].Columns[c.pages.column.leaf], s.row, s.row+length, ahead)
+			}
+			c.walk(s.row, s.row+length, ahead)
+			c.pages.in = s.f.in
 			return nil
 		})
 	}
 	return group.Wait()
 }
 
-// skipPages passes the dictionary and the data pages that end before a row, and reads only their headers. It stops at
-// anything unusual, which seek then decodes or reports.
-func (c *pageCursor) skipPages(row int64) {
+// jump moves to the page that has a row by the offset index of the chunk, and fetches the pages up to the row to in one
+// read of at most ahead bytes. It does nothing if the index is absent or does not fit the chunk.
+func (c *pageCursor) jump(chunk *parquetChunk, row, to, ahead int64) {
 	p := c.pages
-	buffer := make([]byte, 256)
-	for c.pageEnd < row && p.at < p.end {
-		n, _ := p.in.r.ReadAt(buffer[:min(int64(len(buffer)), p.end-p.at)], p.at)
-		var h format.PageHeader
-		size := skipStruct(buffer[:n], 0, 0)
-		if size <= 0 && n == len(buffer) && n < readBufferSize { // the statistics of long texts make a header long
-			buffer = make([]byte, 4*n)
-			continue
+	if c.offsets == nil {
+		c.offsets = new(format.OffsetIndex)
+		b, err := p.in.bytes(chunk.IndexAt, min(int64(chunk.IndexSize), ahead))
+		if err != nil || skipStruct(b, 0, 0) < 0 || decodeThrift(b, c.offsets) != nil {
+			c.offsets.Reset()
 		}
-		if size <= 0 || decodeThrift(buffer[:size], &h) != nil {
+	}
+	pages := c.offsets.PageLocations
+	n := len(pages) - 1
+	if n < 0 || pages[0].FirstRowIndex != 0 || pages[n].Offset+int64(pages[n].CompressedPageSize) != p.end {
+		return
+	}
+	if start := chunk.Meta.start(); start < pages[0].Offset {
+		p.dictionaryAt = start
+	}
+	end := p.at
+	for _, page := range pages {
+		if first := page.FirstRowIndex; c.pageEnd <= first && first <= row && p.at <= page.Offset && page.Offset < p.end {
+			p.at, c.pageEnd = page.Offset, first
+		}
+		if page.FirstRowIndex < to {
+			end = page.Offset + int64(page.CompressedPageSize) + headerBytes
+		}
+	}
+	p.prefetch(min(end-p.at, ahead))
+}
+
+// walk passes the dictionary and the data pages that end before a row, by their headers. Small pages cost less than a
+// request for each header, so it fetches them all if at most ahead bytes seem to be left up to the row to. It stops at
+// anything unusual, which seek then decodes or reports.
+func (c *pageCursor) walk(row, to, ahead int64) {
+	const smallChunk = 1 << 20
+	p := c.pages
+	if c.pageEnd <= row && p.end-p.at <= min(smallChunk, ahead) {
+		p.prefetch(smallChunk)
+	}
+	for c.pageEnd < row && p.at < p.end {
+		h, size, err := p.header()
+		if err != nil {
 			return
 		}
 		rows := int64(cmp.Or(h.DataPageHeader.V.NumValues, h.DataPageHeaderV2.V.NumValues))
@@ -107,7 +151,19 @@ func (c *pageCursor) skipPages(row int64) {
 		if isDictionary {
 			p.dictionaryAt = p.at
 		}
-		p.at += int64(size) + int64(h.CompressedPageSize)
-		c.pageEnd += rows
+		size += int64(h.CompressedPageSize)
+		p.at, c.pageEnd = p.at+size, c.pageEnd+rows
+		if pages := (to-c.pageEnd)/max(1, rows) + 2; !isDictionary && size < readBufferSize && pages <= ahead/size {
+			p.prefetch(pages * size)
+		}
+	}
+}
+
+// prefetch reads the next n bytes of the chunk, unless it has the next header already.
+func (p *pageReader) prefetch(n int64) {
+	n = min(n, p.end-p.at)
+	headerEnd := p.at + min(n, p.headerSize+headerBytes)
+	if n > 0 && (p.pageBuffers == nil || p.at < p.windowAt || headerEnd > p.windowAt+int64(len(p.window))) {
+		_, _ = p.fetch(p.at, n) // the read of the page reports an error that lasts
 	}
 }
