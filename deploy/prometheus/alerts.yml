@@ -49,7 +49,7 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "a job has failed within the last 15 minutes"}
       - alert: ParleyJobStuck
-        expr: parley_job_waiting_seconds > 300
+        expr: parley_job_waiting_seconds > 300 unless ignoring (owner) parley_job_awaited{owner="queue"}
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.parley_job }} has waited for the same nodes for {{ $value | humanizeDuration }}"}
       - alert: ParleyJobRestarts

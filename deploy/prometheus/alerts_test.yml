@@ -95,7 +95,10 @@ tests:
       - {series: 'parley_cluster_jobs{phase="failed"}', values: '2x6 3x200'}
       - {series: 'parley_cluster_jobs{phase="done"}', values: '2x6 3x200'}
       - {series: 'parley_job_waiting_seconds{parley_job="a"}', values: '0+10x40'}
+      - {series: 'parley_job_awaited{parley_job="a",owner="ps-1"}', values: '1x40'}
       - {series: 'parley_job_waiting_seconds{parley_job="b"}', values: '0 1 0 1x40'}
+      - {series: 'parley_job_waiting_seconds{parley_job="queued"}', values: '0+10x400'}
+      - {series: 'parley_job_awaited{parley_job="queued",owner="queue"}', values: '1x400'}
       - {series: 'parley_job_restarts_total{parley_job="a"}', values: '0x5 1 2 3 4 5x40'}
       - {series: 'parley_job_restarts_total{parley_job="b"}', values: '0x5 1x40'}
       - {series: 'parley_job_checkpoint_age_seconds{parley_job="a"}', values: '0+10x40'}
