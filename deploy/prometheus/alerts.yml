@@ -52,6 +52,10 @@ groups:
         expr: parley_job_waiting_seconds > 300 unless ignoring (owner) parley_job_awaited{owner="queue"}
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.parley_job }} has waited for the same nodes for {{ $value | humanizeDuration }}"}
+      - alert: ParleyJobQueued
+        expr: parley_job_waiting_seconds > 3600 and ignoring (owner) parley_job_awaited{owner="queue"}
+        labels: {severity: info}
+        annotations: {summary: "{{ $labels.parley_job }} has been in the queue for {{ $value | humanizeDuration }}"}
       - alert: ParleyJobRestarts
         expr: increase(parley_job_restarts_total[10m]) > 3
         labels: {severity: warning}

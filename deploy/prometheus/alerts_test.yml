@@ -94,8 +94,8 @@ tests:
     input_series:
       - {series: 'parley_cluster_jobs{phase="failed"}', values: '2x6 3x200'}
       - {series: 'parley_cluster_jobs{phase="done"}', values: '2x6 3x200'}
-      - {series: 'parley_job_waiting_seconds{parley_job="a"}', values: '0+10x40'}
-      - {series: 'parley_job_awaited{parley_job="a",owner="ps-1"}', values: '1x40'}
+      - {series: 'parley_job_waiting_seconds{parley_job="a"}', values: '0+10x400'}
+      - {series: 'parley_job_awaited{parley_job="a",owner="ps-1"}', values: '1x400'}
       - {series: 'parley_job_waiting_seconds{parley_job="b"}', values: '0 1 0 1x40'}
       - {series: 'parley_job_waiting_seconds{parley_job="queued"}', values: '0+10x400'}
       - {series: 'parley_job_awaited{parley_job="queued",owner="queue"}', values: '1x400'}
@@ -121,6 +121,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, parley_job: a}
             exp_annotations: {summary: "a has waited for the same nodes for 5m 10s"}
+      - {alertname: ParleyJobQueued, eval_time: 3600s}
+      - alertname: ParleyJobQueued
+        eval_time: 3610s
+        exp_alerts:
+          - exp_labels: {severity: info, parley_job: queued}
+            exp_annotations: {summary: "queued has been in the queue for 1h 0m 10s"}
       - {alertname: ParleyJobRestarts, eval_time: 50s}
       - alertname: ParleyJobRestarts
         eval_time: 5m
