@@ -140,7 +140,7 @@ configure() {
 		edit "$file" "s|newName: .*|newName: ${PARLEY_IMAGE%:*}|; s|newTag: .*|newTag: \"${PARLEY_IMAGE##*:}\"|"
 	done
 	for file in "$manifests"/{server,trainer,indexed/train}.yaml; do
-		edit "$file" 's|requests: \{cpu: .*|requests: {cpu: 50m, memory: 128Mi}|; s|limits: \{|&cpu: 200m, |'
+		edit "$file" 's|requests: \{cpu: [^,]*, memory: [^,]*|requests: {cpu: 50m, memory: 128Mi|; s|limits: \{|&cpu: 200m, |'
 	done
 }
 

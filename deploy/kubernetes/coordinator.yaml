@@ -17,7 +17,7 @@ spec:
         - name: parley
           args: [--roles=coordinator, --keep-models=10GiB]
           resources:
-            requests: {cpu: 100m, memory: 256Mi}
+            requests: {cpu: 100m, memory: 256Mi, ephemeral-storage: 1Gi}
             limits: {memory: 1Gi}
   volumeClaimTemplates:
     - metadata:

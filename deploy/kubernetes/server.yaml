@@ -25,7 +25,8 @@ spec:
         - name: parley
           args: [--roles=ps]
           resources:
-            requests: {cpu: 500m, memory: 1Gi}
+            # The storage is for checkpoints that have no shared location: twice the memory limit.
+            requests: {cpu: 500m, memory: 1Gi, ephemeral-storage: 4Gi}
             limits: {memory: 2Gi}
       volumes:
         - name: data

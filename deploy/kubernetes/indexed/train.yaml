@@ -52,7 +52,8 @@ spec:
           envFrom:
             - secretRef: {name: parley-store, optional: true} # object store credentials
           resources:
-            requests: {cpu: 500m, memory: 1Gi}
+            # The storage is for the row cache, checkpoints that have no shared location, and the model.
+            requests: {cpu: 500m, memory: 1Gi, ephemeral-storage: 12Gi}
             limits: {memory: 2Gi}
           securityContext:
             allowPrivilegeEscalation: false

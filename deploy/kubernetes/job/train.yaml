@@ -40,7 +40,7 @@ spec:
           envFrom:
             - secretRef: {name: parley-store, optional: true}
           resources:
-            requests: {cpu: 100m, memory: 128Mi}
+            requests: {cpu: 100m, memory: 128Mi, ephemeral-storage: 2Gi}
             limits: {memory: 512Mi}
           securityContext:
             allowPrivilegeEscalation: false

@@ -20,7 +20,7 @@ spec:
       image: busybox:1.37
       command: [sleep, infinity]
       resources:
-        requests: {cpu: 10m, memory: 16Mi}
+        requests: {cpu: 10m, memory: 16Mi, ephemeral-storage: 16Mi}
         limits: {memory: 256Mi}
       securityContext:
         allowPrivilegeEscalation: false

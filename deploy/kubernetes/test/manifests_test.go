@@ -210,7 +210,7 @@ func TestPods(t *testing.T) {
 // The agent sees the free space of the machine's disk, and not the limit of its volume, at which the pod is evicted.
 func TestTrainersStayWithinTheirVolume(t *testing.T) {
 	pod := podsOf(build(t, ".."))["Deployment parley-trainer"].Spec
-	need := int64(5) // GiB, for temporary files
+	need := int64(10) // GiB, for checkpoints
 	for _, flag := range []string{"--cache-limit=%d", "--stage-limit=%d", "--max-uploads=%dGiB"} {
 		var limit int64
 		for _, arg := range pod.Containers[0].Args {
@@ -218,6 +218,9 @@ func TestTrainersStayWithinTheirVolume(t *testing.T) {
 		}
 		if limit == 0 {
 			t.Errorf("the trainers lack %q, whose default does not depend on their volume", flag)
+		}
+		if request := pod.Containers[0].Resources.Requests.StorageEphemeral(); request.Value() <= limit<<30 {
+			t.Errorf("the trainers request %v of storage, which %q alone may fill", request, flag)
 		}
 		need += limit
 	}
@@ -275,6 +278,9 @@ func checkPod(t *testing.T, name string, pod core.PodSpec) {
 		}
 		if c.Resources.Requests.Cpu().IsZero() || c.Resources.Limits.Memory().IsZero() {
 			t.Errorf("%s requests no processor time or has no limit of memory", name)
+		}
+		if c.Resources.Requests.StorageEphemeral().IsZero() {
+			t.Errorf("%s requests no ephemeral storage, so it is among the first to be evicted from a full disk", name)
 		}
 		for _, m := range c.VolumeMounts {
 			if !volumes[m.Name] {
