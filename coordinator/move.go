@@ -2,7 +2,7 @@ package coordinator
 
 import (
 	"fmt"
-	"math"
+	"math/bits"
 	"slices"
 	"time"
 
@@ -95,8 +95,8 @@ func (r *rangeSet) placeOn(servers []param.NodeID) []param.NodeID {
 	if p := r.data.plan; p != nil && p.Keys*param.Key(r.job.Run.Replicas) <= maxUnevenKeys {
 		by.capacity = r.capacities(servers)
 	} else if !slices.ContainsFunc(servers, func(node param.NodeID) bool { return r.members.find(node).Memory == 0 }) {
-		by.capacity = func(node param.NodeID) capacity { // rounded, since machines of one type differ a little
-			return capacity{cores: 1, speed: math.Exp2(math.Round(math.Log2(float64(r.members.find(node).Memory))))}
+		by.capacity = func(node param.NodeID) capacity { // to the nearest power of two, since machines of one type differ a little
+			return capacity{cores: 1, speed: float64(uint64(1) << bits.Len64(uint64(r.members.find(node).Memory/10*7)))}
 		}
 	}
 	return by.place(servers, r.servers)

@@ -174,3 +174,49 @@ func TestEvaluationInParts(t *testing.T) {
 		t.Errorf("the predictions in little memory differ, error %v", err)
 	}
 }
+
+// TestJobsThatFitOnlyApart: of three jobs that are promised over half of a node each, two wait, and all get their hash.
+func TestJobsThatFitOnlyApart(t *testing.T) {
+	skipIfShort(t)
+	wide := distinctRows(t)
+	keys := []string{"model={kind: fm, loss: logistic, rank: 15, l2: 0}", "optimizer=adagrad",
+		"run={batch: 4000, epochs: 10, workers: 1}"}
+	c := &testCluster{t: t, network: &gatedNetwork{Network: rpc.NewInProcess()}}
+	c.memory = func() (used, limit int64) { return 1e6, 160e6 }
+	c.start("coordinator", "ps,trainer")
+	want, _ := c.report(jobOf(t, wide, keys...), nil)
+	cl, requeued := c.connect(), 0
+	var ids []string
+	for range 3 {
+		id, err := cl.Submit(t.Context(), jobOf(t, wide, keys...), false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ids = append(ids, id)
+	}
+	for _, id := range ids {
+		w := &recordingWatcher{}
+		o, err := cl.Follow(t.Context(), id, w)
+		if err != nil || !strings.Contains(string(o.GetReport()), want.ModelSHA256) {
+			t.Errorf("job %s ends with %v, %v", id, o.GetFault(), err)
+		}
+		requeued += strings.Count(fmt.Sprint(w.told("failure")), "returns to the queue")
+	}
+	if requeued == 0 {
+		t.Error("no job has waited")
+	}
+}
+
+// TestActivations: the values of a network's hidden units count for a batch, although its parameters are few.
+func TestActivations(t *testing.T) {
+	c := &testCluster{t: t, network: &gatedNetwork{Network: rpc.NewInProcess()}}
+	c.memory = func() (used, limit int64) { return 1e6, 100e6 }
+	c.start("coordinator", "ps,trainer")
+	keys := []string{"model={kind: mlp, hidden: [2000]}", "optimizer={rate: 0.001}"}
+	rows := dataset(t, 4000)
+	o, _ := c.follow(jobOf(t, rows, append(keys, "run={batch: 4000, epochs: 1, workers: 1}")...), nil)
+	if !strings.Contains(o.GetFault().GetMessage(), "lower run.batch to") {
+		t.Errorf("the job ends with %v", o.GetFault())
+	}
+	c.report(jobOf(t, rows, append(keys, "run={batch: 400, epochs: 1, workers: 1}")...), nil)
+}

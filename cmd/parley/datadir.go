@@ -22,7 +22,7 @@ func (o *dataOptions) addFlags(c *cobra.Command, dir string) {
 
 func (o *dataOptions) addLimitFlag(c *cobra.Command, content string) {
 	c.Flags().Float64Var(&o.Limit, "cache-limit", 0, "size limit in GiB of the cache of "+content+
-		", which evicts the least recently used rows; 0 disables the cache (default: half of the disk's free space)")
+		", which evicts the least recently used rows; 0 disables the cache (default: half of the disk's free space, as far as a sixth of the disk stays free)")
 	o.Limit, o.hasLimit = access.DefaultCacheLimit, func() bool { return c.Flags().Changed("cache-limit") }
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/process/memory"
 	"parley/internal/storage/diskspace"
 )
 
@@ -49,4 +50,16 @@ func TestRelease(t *testing.T) {
 	at.Time = at.Add(releasePause)
 	put(t, c, key("a"), 2, rows)
 	want(t, c, key("a"), 2, rows)
+}
+
+func TestDefaultLimit(t *testing.T) {
+	for free, want := range map[int64]int64{1200: 600, 360: 160, 205: 6, 60: 6} {
+		if got := defaultLimit(diskspace.Usage{Size: 1200, Free: free}, 0); got != want {
+			t.Errorf("with %d of 1200 bytes free, the limit is %d, want %d", free, got, want)
+		}
+	}
+	tmpfs := diskspace.Usage{Size: 1 << 50, Free: 1 << 50, InMemory: true}
+	if got := defaultLimit(tmpfs, 0); memory.Limit() > 0 && got > memory.Limit()/10 {
+		t.Errorf("on a tmpfs, the limit is %d of %d bytes of memory", got, memory.Limit())
+	}
 }

@@ -268,6 +268,9 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 			bad.add(plan.BadRow{Row: first + int64(r.Row), Code: r.Code, Reason: r.Reason})
 		}
 		for i, c := range columns {
+			if ctx.Err() != nil { // a wide table may be cancelled for its memory, which grows with each column
+				return context.Cause(ctx)
+			}
 			c.addCells(&b.Columns[i], skip)
 			if p.observe != nil {
 				p.observe(c.name, &b.Columns[i], first, skip)
@@ -293,6 +296,9 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 	s.setBad(&bad)
 	s.sampled = sampled.rows
 	for i, c := range columns {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
 		s.Columns = append(s.Columns, c.finish())
 		s.Columns[i].sample = newSample(sampled.column(i), c.reading)
 		s.Columns[i].position, s.Columns[i].reading = i, c.reading

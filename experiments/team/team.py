@@ -32,7 +32,7 @@ SMALL = {
 # These fit only on the largest node, and not together.
 MEDIUM = {"medium": NETWORK + "model: {kind: mlp, hidden: [2200, 2200]}"}
 TOO_LARGE = {
-    "parameters": NETWORK + "model: {kind: mlp, hidden: [9000, 9000]}",
+    "parameters": NETWORK + "model: {kind: mlp, hidden: [5500, 5500]}",
     "activations": "data: {train: long.csv, label: y}\nmodel: {kind: mlp, hidden: [4096, 512]}\n"
     "optimizer: {rate: 0.001}\nrun: {epochs: 1, batch: 32768, workers: 1}",
 }
@@ -111,17 +111,18 @@ class Soak:
         """Runs a job, and says what became of it. A fault begins with WRONG."""
         r, cluster, output = random.Random(f"{self.seed} {number}"), self.cluster, f"out-{number}"
         token, draw = r.choice(self.tokens), r.random()
+        keys = [f"output={output}", *r.choice([[], ["run.max_trainers=3"]])]  # half of the jobs use all nodes
         if draw < 0.1:
-            done = cluster.run("train", f"{r.choice(list(TOO_LARGE))}.yaml", f"output={output}", token=token)
+            done = cluster.run("train", f"{r.choice(list(TOO_LARGE))}.yaml", *keys, token=token)
             refused = done.returncode != 0 and "out of memory" in done.stderr.splitlines()[-1]
             return "too large, and failed" if refused else f"WRONG: {done.stderr[-500:]}"
         if draw < 0.14:
-            return self.stop(cluster.submit("endless.yaml", f"output={output}", token=token), token, r.random() < 0.1)
+            return self.stop(cluster.submit("endless.yaml", *keys, token=token), token, r.random() < 0.1)
         name = "medium" if draw < 0.16 else r.choice(list(SMALL))
         if draw > 0.98:
-            self.only_models[cluster.submit(f"{name}.yaml", f"output={output}", token=token)] = name
+            self.only_models[cluster.submit(f"{name}.yaml", *keys, token=token)] = name
             return "detached, and kept by the cluster"
-        done = cluster.run("train", f"{name}.yaml", f"output={output}", token=token)
+        done = cluster.run("train", f"{name}.yaml", *keys, token=token)
         if done.returncode != 0 or take_hash(cluster.home / output) != self.hashes[name]:
             return f"WRONG: {name}: {done.stderr[-500:]}"
         return "local hash after returning to the queue" if "returns to the queue" in done.stderr else "local hash"

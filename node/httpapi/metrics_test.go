@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 )
 
@@ -147,4 +149,18 @@ func TestScrapes(t *testing.T) {
 			t.Errorf("still %s after %v", late, scrapeAge)
 		}
 	})
+}
+
+func TestSeriesOfEndedJobs(t *testing.T) {
+	old, recent := time.Now().Add(-61*time.Minute), time.Now().Add(-59*time.Minute)
+	jobs := []Job{{ID: "replaced", Name: "a", Ended: old}, {ID: "recent", Name: "a", Ended: recent}, {ID: "running", Name: "a"},
+		{ID: "latest", Name: "a", Ended: old}, {ID: "only", Name: "b", Ended: old}}
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(collector(func(out chan<- prometheus.Metric) { collectJobs(jobs, out) }))
+	families, err := registry.Gather()
+	for _, j := range jobs {
+		if has := strings.Contains(fmt.Sprint(families), `"`+j.ID+`"`); err != nil || has != (j.ID != "replaced") {
+			t.Errorf("job %s has series: %t, error %v", j.ID, has, err)
+		}
+	}
 }

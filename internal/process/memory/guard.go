@@ -9,6 +9,7 @@
 package memory
 
 import (
+	"cmp"
 	"context"
 	"runtime"
 	"runtime/debug"
@@ -49,6 +50,7 @@ type Guard struct {
 	OnFatal func(Reading)
 
 	measure   func() Reading
+	paces     bool          // measure is that of the real process: see pacer
 	holders   sync.Map      // its keys are the Holders
 	wake      chan struct{} // has the watcher check at once
 	allowance atomic.Int64  // the bytes that ranges may grow by until the next check
@@ -76,6 +78,8 @@ type Guard struct {
 
 // Process is the Guard of this process.
 var Process = NewGuard(Measure)
+
+func init() { Process.paces = true }
 
 // NewGuard returns a Guard of the memory that measure describes.
 func NewGuard(measure func() Reading) *Guard {
@@ -116,6 +120,8 @@ func (g *Guard) Wake() {
 func (g *Guard) watch(ctx context.Context, group *sync.WaitGroup) {
 	timer := time.NewTimer(maxInterval)
 	defer timer.Stop()
+	var collector pacer
+	defer collector.restore()
 	for before := int64(0); ; {
 		select {
 		case <-ctx.Done():
@@ -126,6 +132,9 @@ func (g *Guard) watch(ctx context.Context, group *sync.WaitGroup) {
 		u, working := g.usage()
 		if !working {
 			continue
+		}
+		if g.paces {
+			collector.follow(u.Fatal)
 		}
 		if u.untilFatal() <= 0 && u.Used > before { // there is no time left to wait for the collector
 			if g.OnFatal != nil {
@@ -142,6 +151,26 @@ func (g *Guard) watch(ctx context.Context, group *sync.WaitGroup) {
 		before = u.Used
 		room := min(u.Free(), u.untilFatal(), fillRate)
 		timer.Reset(max(time.Duration(max(0, room))*time.Second/fillRate, minInterval))
+	}
+}
+
+// pacer lowers the soft memory limit of the Go runtime while a process is watched. The runtime knows neither the limit of
+// the cgroup nor what others use of it, and its garbage would fill the headroom faster than a forced collection frees it.
+type pacer struct{ original, current int64 }
+
+func (p *pacer) follow(fatal int64) {
+	const least = 64 << 20 // below this, the collector would never pause
+	soft := max(fatal/10*9, least)
+	if fatal == 0 || max(soft-p.current, p.current-soft) < soft/50 { // a change briefly stops all goroutines
+		return
+	}
+	p.original, p.current = cmp.Or(p.original, debug.SetMemoryLimit(-1)), soft
+	debug.SetMemoryLimit(min(p.original, soft))
+}
+
+func (p *pacer) restore() {
+	if p.original != 0 {
+		debug.SetMemoryLimit(p.original)
 	}
 }
 

@@ -2,6 +2,7 @@ package diskspace
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -77,5 +78,29 @@ func TestCheckpointLeavesRoom(t *testing.T) {
 	}
 	if written, _ := os.ReadFile(f.Name()); !bytes.Equal(written, data[:n]) {
 		t.Error("the file has other bytes")
+	}
+}
+
+func TestCopiesGiveWayLast(t *testing.T) {
+	dir, isCached := cachedDisk(t)
+	models, asked := filepath.Join(dir, "models"), int64(0)
+	if err := os.WriteFile(models, make([]byte, 200<<10), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	AddCopies(models, func(bytes int64) int64 {
+		if asked = bytes; os.Remove(models) != nil {
+			return 0
+		}
+		return 200 << 10
+	})
+	defer RemoveCache(models)
+	write := func(size int) error {
+		return Retry(dir, func() error { return os.WriteFile(filepath.Join(dir, "new"), make([]byte, size), 0o644) })
+	}
+	if err := errors.Join(Claim(dir, 0, 600<<10), write(800<<10)); err != nil || isCached() || asked != 0 {
+		t.Errorf("what fits without the cache: error %v, cached %t, %d bytes of copies asked for", err, isCached(), asked)
+	}
+	if err := write(900 << 10); err != nil || asked == 0 || asked > 100<<10 {
+		t.Errorf("what fits without the copies: error %v, %d bytes asked for", err, asked)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"syscall"
@@ -145,5 +146,14 @@ func TestItemsAreNotKeptInSwap(t *testing.T) {
 	b.SetPhysicalLimit(50_000)
 	if !b.Observe(72_000, 100_000) || b.Taken() != 36_000 || present(t, items) != 100 {
 		t.Errorf("%d bytes in memory, and %d items", b.Taken(), present(t, items))
+	}
+}
+
+func TestBudgetHeedsTheLimitOfTheRuntime(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(9 << 30))
+	b := new(Budget)
+	b.Observe(0, 100<<30)
+	if b.reserve(8<<30) || !b.reserve(7<<30) {
+		t.Errorf("with a GOMEMLIMIT of 9 GiB, rows may take %d bytes", b.mu.allowed)
 	}
 }
