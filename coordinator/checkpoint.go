@@ -201,8 +201,14 @@ func (m *Machine) StopTimeout() time.Duration { return m.checkpoints.stopTimeout
 // same plan. It is called before anything else.
 func (m *Machine) Resume() { m.checkpoints.resume = true }
 
-// Newest returns the last complete checkpoint, nil for none.
-func (m *Machine) Newest() *Checkpoint { return m.checkpoints.newest() }
+// Newest returns the last complete checkpoint, nil for none. Until a requeued job has looked for its checkpoints again,
+// only the version is known.
+func (m *Machine) Newest() *Checkpoint {
+	if b := m.checkpoints; b.newest() == nil && b.from > 0 && !b.probeWritten {
+		return &Checkpoint{Version: b.from}
+	}
+	return m.checkpoints.newest()
+}
 
 // stopTimeout returns how long a stopping job waits for its final checkpoint. The checkpoint of a wide model
 // (plan.Plan.Wide) can take gigabytes, so it gets one more second for every 4 million parameters in use. One

@@ -36,6 +36,9 @@ func (m *Machine) Requeue(now time.Time, reason string) *Machine {
 	s.Started, s.Times = time.Time{}, map[Phase]time.Time{Queued: now}
 	s.Resume = s.Resume || len(s.Checkpoints) > 0 && !m.job.IsStream() // a stream always continues
 	s.Bounds = s.Bounds.ungathered()
+	if c := m.Newest(); c != nil {
+		s.From = c.Version
+	}
 	next := Recover(m.id, m.submitted, m.hooks, m.limits, now, s, nil, nil)
 	next.events = slices.DeleteFunc(m.events, func(e Event) bool { return e.Kind == "end" })
 	next.logf("failure", "", "the job returns to the queue: %s", reason)

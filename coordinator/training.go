@@ -255,6 +255,7 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 			ErrNoCheckpoint, t.job.Run.Checkpoint.To))
 		return
 	default:
+		b.from = 0
 		t.emit(Event{Kind: "resume", Message: "there is no checkpoint yet: the job starts from scratch"})
 		return
 	}

@@ -119,7 +119,7 @@ which parley resume continues.`,
 			return exit.With(exit.Usage, err)
 		}
 		o.Resume = o.Resume || o.cluster == schedulerCluster && !f.Changed("resume")
-		memory.Process.OnFatal = exitBeforeKill
+		memory.Process.OnFatal(exitBeforeKill)
 		return o.print(o.runner().Train(c.Context(), o.request(args)))
 	}
 	o.addMonitor(c)

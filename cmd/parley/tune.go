@@ -75,7 +75,7 @@ the best job so far.`,
 		if err := o.check(c); err != nil {
 			return exit.With(exit.Usage, err)
 		}
-		memory.Process.OnFatal = exitBeforeKill
+		memory.Process.OnFatal(exitBeforeKill)
 		return o.run(c.Context(), args)
 	}
 	o.train.addMonitor(c)

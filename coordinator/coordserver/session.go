@@ -36,10 +36,11 @@ type session struct {
 	out            *rpc.Queue[*parleyv1.CoordinatorMessage]
 	cancel         context.CancelCauseFunc
 
-	idle         bool  // it had no work at its last heartbeat
-	noWorkers    bool  // it had no workers at its last heartbeat
-	outOfMemory  error // set if it was near its memory limit at its last heartbeat
-	ends         int64 // when its certificate expires; late is set if the renewal is overdue
+	idle         bool      // it had no work at its last heartbeat
+	noWorkers    bool      // it had no workers at its last heartbeat
+	outOfMemory  error     // set if it was near its memory limit at its last heartbeat
+	shortage     time.Time // when a job was last out of memory there
+	ends         int64     // when its certificate expires; late is set if the renewal is overdue
 	late         bool
 	version      string           // of Parley
 	memory       int64            // as in parleyv1.Heartbeat

@@ -66,6 +66,9 @@ func (s *Server) setMachineLocked(r *jobRecord, m *coordinator.Machine) {
 func (s *Server) retryShortageLocked(r *jobRecord, shortage *param.Shortage) {
 	_, cause := r.machine.Ended()
 	node, x := s.mu.nodes.byNode[shortage.Node], &r.sharing
+	if node != nil {
+		node.shortage = s.nowLocked()
+	}
 	switch {
 	// A job that has had the cluster to itself several times is too large, whatever the nodes estimate.
 	case len(shortage.Rivals) > 0 && x.Shortages < 3*maxShortages:

@@ -247,3 +247,16 @@ func TestMaxJobsPerToken(t *testing.T) {
 		x.expect("a2 a3", "")
 	})
 }
+
+// TestDeathAfterAShortage: a node may be killed before it has freed the memory of the job that it has stopped.
+func TestDeathAfterAShortage(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		s := &supervised{world: w, node: w.host("n0", "n:1", 1e9, nil)}
+		w.submit()
+		for range 2 {
+			s.node.lacks(w.submit())
+			s.die(true, true)
+		}
+		w.wantPhases("training failed failed")
+	})
+}

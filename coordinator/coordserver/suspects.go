@@ -38,6 +38,9 @@ const (
 // suspectsLocked returns the jobs that may be the reason for the loss of a node, before they learn of it. For nil, that is
 // the previous coordinator, which had a part in all.
 func (s *Server) suspectsLocked(x *session) (all []suspect) {
+	if x != nil && s.nowLocked().Sub(x.shortage) < sameIncident { // the job that it has just stopped was the reason
+		return nil
+	}
 	for _, r := range s.mu.jobs.active {
 		s.guardLocked(r, func() {
 			if !r.running() || r.machine.AwaitsRows() {

@@ -45,16 +45,13 @@ type Holder interface {
 
 // Guard watches the memory of a process.
 type Guard struct {
-	// OnFatal, unless it is nil, is called when the process still grows just before the system would kill it. It is set
-	// before the Guard is used.
-	OnFatal func(Reading)
-
 	measure   func() Reading
 	paces     bool          // measure is that of the real process: see pacer
 	holders   sync.Map      // its keys are the Holders
 	wake      chan struct{} // has the watcher check at once
 	allowance atomic.Int64  // the bytes that ranges may grow by until the next check
-	relieving sync.Mutex    // held by relieve
+	onFatal   atomic.Pointer[func(Reading)]
+	relieving sync.Mutex // held by relieve
 	reserving struct {
 		sync.Mutex
 		bytes    int64
@@ -87,6 +84,9 @@ func NewGuard(measure func() Reading) *Guard {
 	g.reserving.released, g.mu.entries = make(chan struct{}), map[param.JobID]*entry{}
 	return g
 }
+
+// OnFatal has f called when the process still grows just before the system would kill it.
+func (g *Guard) OnFatal(f func(Reading)) { g.onFatal.Store(&f) }
 
 // Watch adds a holder until stop is called. One goroutine watches for all holders.
 func (g *Guard) Watch(h Holder) (stop func()) {
@@ -137,8 +137,8 @@ func (g *Guard) watch(ctx context.Context, group *sync.WaitGroup) {
 			collector.follow(u.Fatal)
 		}
 		if u.untilFatal() <= 0 && u.Used > before { // there is no time left to wait for the collector
-			if g.OnFatal != nil {
-				g.OnFatal(u.Reading)
+			if f := g.onFatal.Load(); f != nil {
+				(*f)(u.Reading)
 			}
 			g.stopVictim(u, false)
 		}
@@ -177,14 +177,17 @@ func (p *pacer) restore() {
 // Measure returns the memory of the process.
 func (g *Guard) Measure() Reading { return g.measure() }
 
-// Latest returns a Reading that is about a second old at most, and the jobs' shares as of the last check. It is for
-// heartbeats, since measuring takes several files.
+// Latest returns a Reading that is about a second old at most, and the jobs' shares. It is for heartbeats,
+// since measuring takes several files.
 func (g *Guard) Latest() (Reading, map[param.JobID]Share) {
 	g.mu.Lock()
-	defer g.mu.Unlock()
-	if time.Since(g.mu.measured) > maxInterval*9/10 {
-		g.mu.latest, g.mu.measured = g.measure(), time.Now()
+	stale := time.Since(g.mu.measured) > maxInterval*9/10
+	g.mu.Unlock()
+	if stale {
+		g.usage()
 	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	return g.mu.latest, g.mu.shares()
 }
 

@@ -28,7 +28,7 @@ func inProcess(t *testing.T, test func(p *process)) {
 		p := &process{t: t, jobs: map[param.JobID]Holding{}}
 		p.used.Store(50e6)
 		p.Guard = NewGuard(func() Reading { return Reading{Used: p.used.Load(), Limit: 1000e6, Fatal: 1000e6} })
-		p.OnFatal = func(r Reading) { p.fatal.Store(r.Used) }
+		p.OnFatal(func(r Reading) { p.fatal.Store(r.Used) })
 		defer p.Watch(p)()
 		test(p)
 	})

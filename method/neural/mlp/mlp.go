@@ -38,9 +38,11 @@ func (m *Model) Learn(b *batch.Block, state []float32) (gradient []float32, loss
 }
 
 // ActivationBytes implements trainer.ActivationSizer. For each row and unit, a graph keeps the values before and after the
-// activation function, and the gradients of both. Dropout adds a value and its gradient.
+// activation function, and the gradients of both. Dropout adds a value and its gradient. It also has the
+// gradients of the later layers' weights.
 func (m *Model) ActivationBytes(rows int) (bytes int64) {
 	s := m.Settings()
+	bytes = 4 * int64(s.Layers.Tail())
 	for i := range s.Layers.Count() {
 		floats := 2
 		if s.Activated(i) && s.Dropout > 0 {
