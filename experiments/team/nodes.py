@@ -36,7 +36,7 @@ class Node:
             options = ["-m", "0", "-O", "^has_journal", "-i", "4096"]
             subprocess.run(["mkfs.ext4", *options, image, f"{disk}M"], check=True, capture_output=True)
             subprocess.run(["mount", "-o", "loop", image, self.directory], check=True)
-            cluster.stack.callback(subprocess.run, ["umount", self.directory], check=False)
+            cluster.stack.callback(lambda: subprocess.run(["umount", self.directory], check=False))
         self.start()
         cluster.stack.callback(self.kill)
         if self.bind.endswith(":0"):
@@ -44,7 +44,7 @@ class Node:
 
     def start(self) -> None:
         script = f'echo $$ > {self.group}/cgroup.procs && mount -t tmpfs -o ro tmpfs {self.cluster.home} && exec "$@"'
-        agent = [self.cluster.parley, "agent", "--bind", self.bind, "--http", self.http, *self.flags]
+        agent = [str(self.cluster.parley), "agent", "--bind", self.bind, "--http", self.http, *self.flags]
         with self.directory.with_suffix(".log").open("a") as log:
             self.process = subprocess.Popen(
                 ["unshare", "--mount", "sh", "-c", script, "-", *agent],

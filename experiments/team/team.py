@@ -195,7 +195,9 @@ def retained(cluster: Cluster, o: Options) -> bool:
     listed = len(json.loads(cluster.run("status", "--json").stdout)["jobs"])
     events = cluster.run("job", "events", f"{job}-1").stdout.count("\n")
     time.sleep(1)
-    print(f"{listed} jobs: ready after {seconds:.1f} s with {memory:.0f} MB, and {node.megabytes():.0f} MB after listing")
+    print(
+        f"{listed} jobs: ready after {seconds:.1f} s with {memory:.0f} MB, and {node.megabytes():.0f} MB after listing"
+    )
     print(f"the events of one of them have {events} lines")
     return listed == o.jobs and events > 2000
 
@@ -207,7 +209,9 @@ def main() -> None:
     parser.add_argument("--jobs", type=int, help="by default 2,000 for soak, and 10,000 for retained")
     parser.add_argument("--nodes", type=int, default=2, help="for killer")
     parser.add_argument("--seed", type=int, default=1, help="for soak")
-    parser.add_argument("--work", type=Path, help="a new directory that keeps the nodes' logs; by default a temporary one")
+    parser.add_argument(
+        "--work", type=Path, help="a new directory that keeps the nodes' logs; by default a temporary one"
+    )
     o = parser.parse_args()
     o.jobs = o.jobs or (2000 if o.experiment == "soak" else 10_000)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the nodes are removed
