@@ -29,7 +29,7 @@ func runsCommand() *cobra.Command {
 		Short: "Compare the settings, metrics and training time of finished runs",
 		Long: `Runs compares the output directories of finished jobs, one column per run. It prints the settings
 that differ (except paths and names), the metrics, the time and the model's SHA-256. A + marks the
-best value of each metric. Long lists are reduced to the items that differ and truncated to fit;
+best value of each metric. Lists of names are reduced to the items that differ and truncated to fit;
 --json shows them in full.
 
 --html also writes a page that groups the runs by their data, ranks each group and overlays the

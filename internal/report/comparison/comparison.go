@@ -136,7 +136,7 @@ func Differing(runs []*Run) (keys []string) {
 }
 
 // settings formats the value of a setting for each run. For a list, such as data.features, it leaves out the items that
-// all runs have.
+// all runs have. A list of numbers, such as model.hidden, stays whole, since their places matter.
 func settings(runs []*Run, key string) []string {
 	text, lists := make([]string, len(runs)), make([][]string, len(runs))
 	for i, r := range runs {
@@ -145,7 +145,8 @@ func settings(runs []*Run, key string) []string {
 		lists[i] = buffer.Map(items, func(item json.RawMessage) string { return string(item) })
 	}
 	everywhere := func(item string) bool {
-		return !slices.ContainsFunc(lists, func(l []string) bool { return !slices.Contains(l, item) })
+		isNumber := json.Unmarshal([]byte(item), new(float64)) == nil
+		return !isNumber && !slices.ContainsFunc(lists, func(l []string) bool { return !slices.Contains(l, item) })
 	}
 	for i, r := range runs {
 		switch value, ok := r.Settings[key]; {

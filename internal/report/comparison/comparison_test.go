@@ -33,6 +33,15 @@ func TestTableHidesInternalFields(t *testing.T) {
 	}
 }
 
+func TestTableShortensListsOfNamesOnly(t *testing.T) {
+	a := newRun(t, `{"data": {"ignore": ["id", "1"]}, "model": {"hidden": [64, 64]}}`)
+	b := newRun(t, `{"data": {"ignore": ["1", "zip"]}, "model": {"hidden": [64]}}`)
+	want := []Row{{"data.ignore", []Cell{{Text: `"id"`}, {Text: `"zip"`}}}, {"model.hidden", []Cell{{Text: "64 64"}, {Text: "64"}}}}
+	if diff := cmp.Diff(want, settingRows(a, b)); diff != "" {
+		t.Error(diff)
+	}
+}
+
 func newRun(t *testing.T, spec string, decisions ...string) *Run {
 	t.Helper()
 	report := &artifact.Report{}
