@@ -38,7 +38,7 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 		}
 		labels := new(labelCounts)
 		labels.merge(&all.Labels, func(l plan.Label) (int, int64) { return splits[l.File].File, splits[l.File].Line + l.Line })
-		m.Labels, m.MoreLabels, m.Least = labels.sorted(), labels.more, labels.least
+		m.Labels, m.MoreLabels, m.Least = labels.sorted(), labels.More, labels.Least
 	}
 	return sc.finish(ctx, m)
 }

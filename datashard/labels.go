@@ -2,7 +2,6 @@ package datashard
 
 import (
 	"cmp"
-	"encoding/json"
 	"math"
 	"slices"
 
@@ -11,55 +10,56 @@ import (
 )
 
 // labelCounts counts distinct labels in order of first occurrence, unless there are too many
-// (param.TooManyLabels). -0 and 0 are one label, 0.
+// (param.TooManyLabels). -0 and 0 are one label, 0. The exported fields are enough to merge them.
 type labelCounts struct {
-	labels     []plan.Label
-	index      map[float32]int // index into labels, built beyond maxLinearSearch
+	Labels []plan.Label `json:",omitempty"`
+	More   bool         `json:",omitempty"` // there were too many; Labels is empty
+	Least  *plan.Label  `json:",omitempty"` // the smallest label at its first occurrence; nil without labels
+
+	index      map[float32]int // index into Labels, built beyond maxLinearSearch
 	fractional bool            // some label is not an integer
-	more       bool            // there were too many; labels is empty
 	last       int             // the index of the previous label, which often repeats
-	least      *plan.Label     // the smallest label at its first occurrence; nil without labels
 }
 
 // maxLinearSearch is the number of labels up to which looking at each is as fast as a map.
 const maxLinearSearch = 16
 
-func (t *labelCounts) reset() { *t = labelCounts{labels: t.labels[:0]} }
+func (t *labelCounts) reset() { *t = labelCounts{Labels: t.Labels[:0]} }
 
 // add counts rows of a label, the first of which is at a line of a file.
 func (t *labelCounts) add(value float32, rows int64, file int, line int64) {
-	if t.least == nil || value < t.least.Value {
-		t.least = &plan.Label{Value: value + 0, File: file, Line: line}
+	if t.Least == nil || value < t.Least.Value {
+		t.Least = &plan.Label{Value: value + 0, File: file, Line: line}
 	}
-	if t.more {
+	if t.More {
 		return
 	}
-	if t.last >= len(t.labels) || t.labels[t.last].Value != value {
+	if t.last >= len(t.Labels) || t.Labels[t.last].Value != value {
 		t.last = t.find(value)
 	}
 	if t.last >= 0 {
-		t.labels[t.last].Rows += rows
+		t.Labels[t.last].Rows += rows
 		return
 	}
-	t.last = len(t.labels)
-	t.labels = append(t.labels, plan.Label{Value: value + 0, Rows: rows, File: file, Line: line})
+	t.last = len(t.Labels)
+	t.Labels = append(t.Labels, plan.Label{Value: value + 0, Rows: rows, File: file, Line: line})
 	t.fractional = t.fractional || float64(value) != math.Trunc(float64(value))
 	if t.index != nil {
 		t.index[value+0] = t.last
 	}
-	if param.TooManyLabels(len(t.labels), !t.fractional) {
-		t.labels, t.index, t.more, t.last = t.labels[:0], nil, true, 0
+	if param.TooManyLabels(len(t.Labels), !t.fractional) {
+		t.Labels, t.index, t.More, t.last = t.Labels[:0], nil, true, 0
 	}
 }
 
 // find returns the index of a label, or -1.
 func (t *labelCounts) find(value float32) int {
-	if len(t.labels) <= maxLinearSearch {
-		return slices.IndexFunc(t.labels, func(l plan.Label) bool { return l.Value == value })
+	if len(t.Labels) <= maxLinearSearch {
+		return slices.IndexFunc(t.Labels, func(l plan.Label) bool { return l.Value == value })
 	}
 	if t.index == nil {
-		t.index = make(map[float32]int, 2*len(t.labels))
-		for i, l := range t.labels {
+		t.index = make(map[float32]int, 2*len(t.Labels))
+		for i, l := range t.Labels {
 			t.index[l.Value] = i
 		}
 	}
@@ -71,48 +71,28 @@ func (t *labelCounts) find(value float32) int {
 
 // merge adds the labels of the rows that follow. locate translates the File and Line of each.
 func (t *labelCounts) merge(u *labelCounts, locate func(plan.Label) (file int, line int64)) {
-	for _, l := range u.labels {
+	for _, l := range u.Labels {
 		file, line := locate(l)
 		t.add(l.Value, l.Rows, file, line)
 	}
-	if l := u.least; u.more && (t.least == nil || l.Value < t.least.Value) {
+	if l := u.Least; u.More && (t.Least == nil || l.Value < t.Least.Value) {
 		file, line := locate(*l)
-		t.least = &plan.Label{Value: l.Value, File: file, Line: line}
+		t.Least = &plan.Label{Value: l.Value, File: file, Line: line}
 	}
-	if u.more {
-		t.labels, t.index, t.more = nil, nil, true
+	if u.More {
+		t.Labels, t.index, t.More = nil, nil, true
 	}
 }
 
 // within reports whether the file index of every label is below files.
 func (t *labelCounts) within(files int) bool {
 	outside := func(l plan.Label) bool { return l.File < 0 || l.File >= files }
-	return !slices.ContainsFunc(t.labels, outside) && (!t.more || t.least != nil && !outside(*t.least))
-}
-
-// encodedLabels is the JSON of labelCounts, which is enough to merge them.
-type encodedLabels struct {
-	Labels []plan.Label `json:",omitempty"`
-	More   bool         `json:",omitempty"`
-	Least  *plan.Label  `json:",omitempty"`
-}
-
-// MarshalJSON implements json.Marshaler.
-func (t labelCounts) MarshalJSON() ([]byte, error) {
-	return json.Marshal(encodedLabels{t.labels, t.more, t.least})
-}
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (t *labelCounts) UnmarshalJSON(text []byte) error {
-	var e encodedLabels
-	err := json.Unmarshal(text, &e)
-	*t = labelCounts{labels: e.Labels, more: e.More, least: e.Least}
-	return err
+	return !slices.ContainsFunc(t.Labels, outside) && (!t.More || t.Least != nil && !outside(*t.Least))
 }
 
 // sorted returns the labels in ascending order.
 func (t *labelCounts) sorted() []plan.Label {
-	labels := slices.Clone(t.labels)
+	labels := slices.Clone(t.Labels)
 	slices.SortFunc(labels, func(a, b plan.Label) int { return cmp.Compare(a.Value, b.Value) })
 	return labels
 }
