@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/datashard/lake/condition"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 )
@@ -20,10 +21,9 @@ type ColumnStats struct {
 // Where restricts the table to the rows that match a condition, and prunes the data files that
 // cannot have such rows.
 func (t *Table) Where(text string) error {
-	columns := make([]condition.Column, len(t.Columns))
-	for i, c := range t.Columns {
-		columns[i] = condition.Column{Name: c.Name, Kind: c.Type.compared()}
-	}
+	columns := buffer.Map(t.Columns, func(c Column) condition.Column {
+		return condition.Column{Name: c.Name, Kind: c.Type.compared()}
+	})
 	where, err := condition.Parse(text, columns)
 	if err != nil {
 		return param.Errorf(param.Invalid, "where: %w", err)

@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/rows/batch"
 )
 
@@ -67,14 +68,9 @@ func data(kind arrow.DataType, length int, buffer []byte, children ...arrow.Arra
 	return array.NewData(kind, length, []*memory.Buffer{nil, memory.NewBufferBytes(buffer)}, children, 0, 0)
 }
 
-// word32 is the element type of columns: 4 bytes in native byte order, which is little-endian
+// bytesOf returns the memory of a column: 4 bytes an element in native byte order, which is little-endian
 // wherever Parley runs.
-type word32 interface{ ~uint32 | ~float32 }
-
-// bytesOf returns the memory of a column.
-func bytesOf[T word32](s []T) []byte {
-	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(s))), 4*len(s))
-}
+func bytesOf[T ~uint32 | ~float32](s []T) []byte { return buffer.View[byte](s) }
 
 // floatsOf returns memory as a column of floats.
 func floatsOf(s []uint32) []float32 {

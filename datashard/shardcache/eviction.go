@@ -170,11 +170,9 @@ func (c *Cache) excess(size int64) int64 {
 func (c *Cache) leastRecent() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	keys := slices.Collect(maps.Keys(c.mu.datasets))
-	slices.SortFunc(keys, func(a, b string) int {
+	return slices.SortedFunc(maps.Keys(c.mu.datasets), func(a, b string) int {
 		return cmp.Or(c.mu.datasets[a].used.Compare(c.mu.datasets[b].used), cmp.Compare(a, b))
 	})
-	return keys
 }
 
 // evict removes a dataset. What cannot be removed stays counted.

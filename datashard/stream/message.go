@@ -212,13 +212,7 @@ func (m *messageCodec) trim(value []byte) []byte {
 		value = value[5:]
 	}
 	value = bytes.TrimPrefix(value, []byte("\xEF\xBB\xBF"))
-	for len(value) > 0 && (value[0] == '\n' || value[0] == '\r') {
-		value = value[1:]
-	}
-	for n := len(value); n > 0 && (value[n-1] == '\n' || value[n-1] == '\r'); n-- {
-		value = value[:n-1]
-	}
-	return value
+	return bytes.Trim(value, "\r\n")
 }
 
 // check says why a message would not be exactly one row, or would change how other rows are read. All other

@@ -110,21 +110,19 @@ func (s *Survey) SetLabel(name string) error {
 	if s.Sparse != nil {
 		return param.Errorf(param.Invalid, "%s: rows of format %s have no named columns: remove --label, or set the format if this is a table", job.Shown(s.Path), s.Format)
 	}
-	var names []string
-	for i := range s.Columns {
-		c := &s.Columns[i]
-		if c.Name == name && !c.canBeLabelWith(param.MaxLabels) {
-			return param.Errorf(param.Invalid, "%s: column %s (%s, %s) cannot be the label: choose one with at least two distinct numbers, or with 2 to %d classes",
-				job.Shown(s.Path), quoted(name), c.Type, plural(c.Distinct, "distinct value"), param.MaxLabels)
-		}
-		if c.Name == name {
-			s.Label = &Label{Column: name, Why: givenLabel, Values: c.asLabel()}
-			s.findLeaks()
-			return nil
-		}
-		names = append(names, c.Name)
+	names := buffer.Map(s.Columns, func(c Column) string { return c.Name })
+	i := slices.Index(names, name)
+	if i < 0 {
+		return unknownLabel(s.Path, name, names)
 	}
-	return unknownLabel(s.Path, name, names)
+	c := &s.Columns[i]
+	if !c.canBeLabelWith(param.MaxLabels) {
+		return param.Errorf(param.Invalid, "%s: column %s (%s, %s) cannot be the label: choose one with at least two distinct numbers, or with 2 to %d classes",
+			job.Shown(s.Path), quoted(name), c.Type, plural(c.Distinct, "distinct value"), param.MaxLabels)
+	}
+	s.Label = &Label{Column: name, Why: givenLabel, Values: c.asLabel()}
+	s.findLeaks()
+	return nil
 }
 
 // CheckReadings returns an error if data.read, for which --ignore is short, names a column that a table lacks.

@@ -51,8 +51,7 @@ func (d *jobDraft) sampledMatrix() (columns [][]float64) {
 	}
 	for _, c := range categories {
 		for _, v := range c.Top {
-			indicator := map[string]float64{v.Text: 1}
-			columns = append(columns, buffer.Map(c.sample.cells, func(text string) float64 { return indicator[text] }))
+			columns = append(columns, oneHot(c.sample.cells, v.Text))
 		}
 	}
 	return columns

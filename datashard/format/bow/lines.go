@@ -43,13 +43,8 @@ func (l *lineReader) next() ([]byte, error) {
 	if l.number == 1 {
 		line = bytes.TrimPrefix(line, []byte("\xEF\xBB\xBF"))
 	}
-	if n := len(line); n > 0 && line[n-1] == '\n' {
-		line = line[:n-1]
-	}
-	if n := len(line); n > 0 && line[n-1] == '\r' {
-		line = line[:n-1]
-	}
-	return line, nil
+	line = bytes.TrimSuffix(line, []byte("\n"))
+	return bytes.TrimSuffix(line, []byte("\r")), nil
 }
 
 // nextFull returns the next line that is not blank, without blanks around it.

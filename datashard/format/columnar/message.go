@@ -153,10 +153,7 @@ type limitedAllocator struct {
 }
 
 func newLimitedAllocator(size int64) *limitedAllocator {
-	if size > math.MaxInt64/128 {
-		size = math.MaxInt64 / 128
-	}
-	size = 512<<20 + 64*size
+	size = 512<<20 + 64*min(size, math.MaxInt64/128)
 	return &limitedAllocator{size: size, left: size}
 }
 

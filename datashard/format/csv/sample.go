@@ -1,6 +1,7 @@
 package csv
 
 import (
+	"slices"
 	"strconv"
 
 	"parley/internal/param"
@@ -76,12 +77,7 @@ func (r headSample) empty(i int) bool {
 
 // blank reports that no row has anything in column i.
 func (r headSample) blank(i int) bool {
-	for _, row := range r {
-		if i < len(row) && len(row[i].text) > 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(r, func(row sampledRow) bool { return i < len(row) && len(row[i].text) > 0 })
 }
 
 // distinct reports whether all rows have different values in column i.

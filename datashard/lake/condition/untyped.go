@@ -87,9 +87,7 @@ type matchedColumn struct {
 // Matcher returns the Matcher for a file that calls the columns by these names.
 func (u *Untyped) Matcher(names []string, n Notation) *Matcher {
 	m := &Matcher{root: u.root, missing: n.Missing}
-	for _, name := range names {
-		m.columns = append(m.columns, matchedColumn{name, n.Read[name], n.NoNull})
-	}
+	m.columns = buffer.Map(names, func(name string) matchedColumn { return matchedColumn{name, n.Read[name], n.NoNull} })
 	u.root.outcome(func(n *exprNode) outcomeSet {
 		if n.kind == compare && n.literal.kind == Text {
 			m.columns[n.column].spelled = false
