@@ -206,10 +206,7 @@ func (f *featureSpec) prepare(in *batchParser, column int, out []float64) []floa
 			continue
 		}
 		if state == present {
-			x := float64(n.values[row] * f.Scale)
-			for _, step := range f.Logs {
-				x = logarithm(step, x)
-			}
+			x := f.Logarithms(float64(n.values[row] * f.Scale))
 			if math.Abs(x) <= math.MaxFloat32 {
 				out[row] = x
 				continue

@@ -170,9 +170,7 @@ func (f *featureSpec) prepareValues(in *batchParser, column int, out []float64) 
 		if state == absent && !f.Refuse {
 			continue
 		}
-		for _, step := range f.Logs {
-			out[i] = logarithm(step, out[i])
-		}
+		out[i] = f.Logarithms(out[i])
 		if !(math.Abs(out[i]) <= math.MaxFloat32) {
 			return out[:0]
 		}

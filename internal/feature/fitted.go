@@ -48,7 +48,7 @@ func NumericOf(all []Fitted, column string) Fitted {
 }
 
 // Logarithms applies those of the feature to a scaled number. The result is NaN or -Inf outside their domain.
-func (f Fitted) Logarithms(x float64) float64 {
+func (f *featureSpec) Logarithms(x float64) float64 {
 	for _, step := range f.Logs {
 		x = logarithm(step, x)
 	}

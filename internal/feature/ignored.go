@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"parley/internal/job/compat"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -205,11 +206,10 @@ func whyTooMany(column string) string {
 }
 
 // Dropped warns of each column that is ignored because it has too many categories.
-func (f *Fit) Dropped() (all []param.Warning) {
-	for _, name := range f.tooMany() {
-		all = append(all, param.Warning{Code: "too_many_categories", Message: "column " + name + " is ignored, since " + cmp.Or(f.whyNotForTrees(name), whyTooMany(name))})
-	}
-	return all
+func (f *Fit) Dropped() []param.Warning {
+	return buffer.Map(f.tooMany(), func(name string) param.Warning {
+		return param.Warning{Code: "too_many_categories", Message: "column " + name + " is ignored, since " + cmp.Or(f.whyNotForTrees(name), whyTooMany(name))}
+	})
 }
 
 // Grouped arranges decisions for display. Columns that are ignored for the same reason become one decision.

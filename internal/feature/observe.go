@@ -4,6 +4,7 @@ import (
 	"parley/internal/job/compat"
 	"parley/internal/linalg/parallel"
 	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
 )
 
 // ForEvaluation tells the Applier that its rows measure a trained model. Labels are read as in ForTraining, and rows
@@ -70,13 +71,13 @@ func (v *InputValues) Reset() {
 
 // NewInputValues returns values without rows for each input that features are made of.
 func (a *Applier) NewInputValues() (all []InputValues) {
-	columns, features := indexOf(a.binding.names), a.t.dictionaryFeatures()
+	columns, features := table.NewIndex(a.binding.names), a.t.dictionaryFeatures()
 	for _, in := range a.t.Inputs() {
 		if in.Optional {
 			continue
 		}
 		v := InputValues{Name: in.Name, Type: in.Type, Vector: a.t.WholeVector(in.Name),
-			column: int(columns[in.Name]), feature: -1, ends: []int{0}}
+			column: columns[in.Name], feature: -1, ends: []int{0}}
 		if i, ok := features[in.Name]; ok && in.Type == "category" {
 			v.feature, v.Dictionary = i, true
 		}

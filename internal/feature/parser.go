@@ -90,6 +90,8 @@ func (in *batchParser) begin(b *table.Batch, of *columnBinding) {
 		c := cells.column(i)
 		if c.Missing != nil {
 			c.Missing = c.Missing[:cells.b.Rows]
+		} else if len(of.Missing) > 0 || len(of.codes) > 0 {
+			c.Missing = make([]bool, cells.b.Rows)
 		}
 		if len(of.Missing) > 0 {
 			cells.markMissing(i)
@@ -106,9 +108,6 @@ func (in *batchParser) begin(b *table.Batch, of *columnBinding) {
 // markMissing marks the cells as missing whose text data.missing lists.
 func (in *batchParser) markMissing(column int) {
 	c := in.column(column)
-	if c.Missing == nil {
-		c.Missing = make([]bool, in.b.Rows)
-	}
 	for row := range in.b.Rows {
 		c.Missing[row] = c.Missing[row] || slices.Contains(in.binding.Missing, string(in.cell(column, row)))
 	}
@@ -237,9 +236,6 @@ func (in *batchParser) numberAdvice(column int, text []byte) string {
 // markMissingValues marks the cells as missing that equal a number of data.missing. 099 is a code, and not 99.
 func (in *batchParser) markMissingValues(column int) {
 	c, r := in.column(column), in.binding.readings[column]
-	if c.Missing == nil {
-		c.Missing = make([]bool, in.b.Rows)
-	}
 	typed := c.Kind == table.Number && !r.IsFormattedNumber()
 	for row := range in.b.Rows {
 		var x float64

@@ -113,7 +113,7 @@ func (t *Transform) hasValidClasses() bool {
 		return false
 	}
 	if r.LabelCodes {
-		return slices.IsSortedFunc(t.classes, compareCodes) && len(indexOf(t.classes)) == len(t.classes)
+		return slices.IsSortedFunc(t.classes, compareCodes) && len(table.NewIndex(t.classes)) == len(t.classes)
 	}
 	return r.Label != nil && r.Label.named() && buffer.Ascending(t.classes)
 }

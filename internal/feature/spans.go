@@ -122,7 +122,7 @@ func (s *Span) Raw(value float32) float64 {
 
 // Value is the inverse of Raw.
 func (s *Span) Value(raw float64) float32 {
-	x := Fitted{s.spec, s.fitted}.Logarithms(float64(raw * s.spec.Scale))
+	x := s.spec.Logarithms(float64(raw * s.spec.Scale))
 	return float32(s.fitted.value(s.spec, x))
 }
 

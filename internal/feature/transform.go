@@ -230,15 +230,6 @@ func dictionaryOf(values *categoryList, parts int) *dictionary.Frozen {
 	return keys.Freeze()
 }
 
-// indexOf returns the positions of names; the last one of a name that is repeated.
-func indexOf(names []string) map[string]uint32 {
-	index := make(map[string]uint32, len(names))
-	for i, name := range names {
-		index[name] = uint32(i)
-	}
-	return index
-}
-
 // columnsOf returns the column of each value of a datetime part, which saves lookups by name. It is nil for other
 // features.
 func (b *fittedFeature) columnsOf(f *featureSpec) []uint32 {

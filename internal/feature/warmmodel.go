@@ -11,6 +11,7 @@ import (
 	"parley/internal/diagnostics/related"
 	"parley/internal/numeric/basis"
 	"parley/internal/param"
+	"parley/internal/rows/table"
 )
 
 // WarmStartModel describes the columns and labels of the model that a warm start continues (model.init).
@@ -89,14 +90,14 @@ func (e *WarmStartModel) Place(words []string, zeroBased bool) (column func(uint
 		}
 		return func(c uint32) uint32 { return c }, nil
 	}
-	index := indexOf(words)
+	index := table.NewIndex(words)
 	for _, word := range e.Words {
-		if _, ok := index[word]; !ok {
-			index[word] = uint32(len(words) + len(lacking))
+		if !index.Has(word) {
+			index[word] = len(words) + len(lacking)
 			lacking = append(lacking, word)
 		}
 	}
-	return func(c uint32) uint32 { return index[e.Words[min(int(c), len(e.Words)-1)]] }, lacking
+	return func(c uint32) uint32 { return uint32(index[e.Words[min(int(c), len(e.Words)-1)]]) }, lacking
 }
 
 // Classes returns the earlier model's classes if they include all of names, so that each class keeps its number.
@@ -105,9 +106,9 @@ func (e *WarmStartModel) Classes(names []string) []string {
 	if e == nil || names == nil {
 		return names
 	}
-	known := indexOf(e.LabelNames)
+	known := table.NewIndex(e.LabelNames)
 	for _, name := range names {
-		if _, ok := known[name]; !ok {
+		if !known.Has(name) {
 			return names
 		}
 	}

@@ -41,11 +41,10 @@ func targetOf(j *job.Job) feature.LabelUse {
 	return feature.ForClasses
 }
 
-func manifestLabels(labels []feature.Label) (all []plan.Label) {
-	for _, l := range labels {
-		all = append(all, plan.Label{Value: l.Value, Name: l.Name, Rows: l.Rows, File: l.File, Line: l.Line})
-	}
-	return all
+func manifestLabels(labels []feature.Label) []plan.Label {
+	return buffer.Map(labels, func(l feature.Label) plan.Label {
+		return plan.Label{Value: l.Value, Name: l.Name, Rows: l.Rows, File: l.File, Line: l.Line}
+	})
 }
 
 // recode updates the labels in a manifest to match the Transform's label coding: as class codes, or relative to an
