@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"parley/internal/linalg/buffer"
 )
 
 // alternative records that the text of a fault ends with ", or " and the advice to set another key, so that pruneAdvice
@@ -15,11 +17,8 @@ type alternative struct {
 }
 
 // setting returns an override for each value of a key.
-func setting(key string, values ...string) (overrides []string) {
-	for _, value := range values {
-		overrides = append(overrides, key+"="+value)
-	}
-	return overrides
+func setting(key string, values ...string) []string {
+	return buffer.Map(values, func(value string) string { return key + "=" + value })
 }
 
 // faultOr is fault for a text that ends with an alternative.

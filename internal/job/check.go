@@ -233,18 +233,13 @@ func (c *checker) quality(q *Quality) {
 	const path = "data.quality.range"
 	for _, column := range slices.Sorted(maps.Keys(q.Range)) {
 		p := join(path, printable(column))
-		if pair := q.Range[column]; len(pair) == 2 && pair[0] > pair[1] && !c.itemsAreBad(p, 2) {
+		if pair := q.Range[column]; len(pair) == 2 && pair[0] > pair[1] && !c.pairIsBad(p) {
 			c.fault(p, "must be a minimum and a maximum, such as [0, 1], not [%v, %v]", pair[0], pair[1])
 		}
 	}
 }
 
-// itemsAreBad reports whether one of the first n items of a list was rejected.
-func (c *checker) itemsAreBad(path string, n int) bool {
-	for i := range n {
-		if c.isBad(itemOf(path, i)) {
-			return true
-		}
-	}
-	return false
+// pairIsBad reports whether one of the two items of a list was rejected.
+func (c *checker) pairIsBad(path string) bool {
+	return c.isBad(itemOf(path, 0)) || c.isBad(itemOf(path, 1))
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/report/display"
 )
@@ -54,13 +55,7 @@ func Idle(err error) (keys []string) {
 type Faults []Fault
 
 // Error returns one line per fault.
-func (f Faults) Error() string {
-	lines := make([]string, len(f))
-	for i := range f {
-		lines[i] = f[i].String()
-	}
-	return display.Join(lines)
-}
+func (f Faults) Error() string { return display.Join(buffer.Map(f, Fault.String)) }
 
 // invalid returns the faults as an error, or nil.
 func (f Faults) invalid() error {
@@ -161,10 +156,7 @@ func (r *faultCollector) err() error {
 		return cmp.Or(cmp.Compare(a.at.override, b.at.override),
 			cmp.Compare(a.at.line, b.at.line), cmp.Compare(a.at.column, b.at.column))
 	})
-	var all Faults
-	for _, f := range r.faults {
-		all = append(all, f.fault)
-	}
+	all := Faults(buffer.Map(r.faults, func(f positionedFault) Fault { return f.fault }))
 	if r.more > 0 {
 		all = append(all, Fault{Where: printable(r.name), Text: fmt.Sprintf("and %d more errors", r.more)})
 	}

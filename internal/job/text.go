@@ -46,7 +46,7 @@ func (c *checker) text(d *Data) {
 	}
 	c.distinct(path+".field", t.Field)
 	c.wordKeys(t)
-	if n := t.NGrams; len(n) == 2 && n[0] > n[1] && !c.itemsAreBad(path+".ngrams", 2) {
+	if n := t.NGrams; len(n) == 2 && n[0] > n[1] && !c.pairIsBad(path+".ngrams") {
 		c.fault(path+".ngrams", "must be the minimum and the maximum number of words, such as [1, 2], not [%d, %d]", n[0], n[1])
 	}
 	c.frequencies(t)

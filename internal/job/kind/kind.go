@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/objective"
 )
 
@@ -192,7 +193,7 @@ func (k *Kind) IsConvex() bool { return k.Supervised() && k.Method == "" && k.Re
 
 // Guide says in one sentence what each kind is for.
 func Guide() string {
-	var uses, parts []string
+	var uses []string
 	names := map[string][]string{}
 	for _, k := range kinds {
 		if names[k.For] == nil {
@@ -200,9 +201,7 @@ func Guide() string {
 		}
 		names[k.For] = append(names[k.For], k.Name)
 	}
-	for _, use := range uses {
-		parts = append(parts, strings.Join(names[use], " or ")+" for "+use)
-	}
+	parts := buffer.Map(uses, func(use string) string { return strings.Join(names[use], " or ") + " for " + use })
 	last := len(parts) - 1
 	return strings.Join(parts[:last], ", ") + " or " + parts[last] + "."
 }
