@@ -118,7 +118,7 @@ func (m *Model) Keys() ([]float32, error) {
 			return nil, err
 		}
 	}
-	return keys, r.readTail(keys[l.TailKey():])
+	return keys, r.file.readTail(keys[l.TailKey():], l)
 }
 
 // keyReader reads parameters in the order of their keys. It reads in pieces, so that no second copy is in memory.
@@ -137,10 +137,10 @@ func (m *Model) openKeys(values int) (*keyReader, error) {
 }
 
 // readTail reads the parameters behind the last column.
-func (r *keyReader) readTail(tail []float32) (err error) {
-	for _, t := range r.layout.Stored() {
+func (f *TensorFile) readTail(tail []float32, l *kind.Layout) (err error) {
+	for _, t := range l.Stored() {
 		if t.Width == 0 && err == nil {
-			err = r.file.ReadFloat32(tail[t.First:][:t.Elements()], t.Name, 0)
+			err = f.ReadFloat32(tail[t.First:][:t.Elements()], t.Name, 0)
 		}
 	}
 	return err

@@ -52,10 +52,8 @@ func (m *Model) Map() (_ *Mapped, err error) {
 		err = p.mapParts(m, root.TensorFile)
 	}
 	p.Tail = make([]float32, p.layout.Tail)
-	for _, t := range p.layout.Stored() {
-		if t.Width == 0 && err == nil {
-			err = root.ReadFloat32(p.Tail[t.First:][:t.Elements()], t.Name, 0)
-		}
+	if err == nil {
+		err = root.readTail(p.Tail, p.layout)
 	}
 	if err != nil {
 		p.Close()

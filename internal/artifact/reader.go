@@ -1,11 +1,10 @@
 package artifact
 
 import (
-	"encoding/binary"
 	"fmt"
 	"io"
-	"math"
 	"os"
+	"slices"
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
@@ -73,30 +72,13 @@ func (f *TensorFile) Float32(name string) ([]float32, error) {
 // ReadFloat32 fills dst with the elements of a tensor of type F32 from the
 // given one on. Elements beyond the tensor's end give param.Invalid.
 func (f *TensorFile) ReadFloat32(dst []float32, name string, from int64) error {
-	e, err := f.find(name, Float32)
-	if err != nil {
-		return err
-	}
-	return f.read(e, from, int64(len(dst)), func(at int64, p []byte) {
-		values := dst[at-from:][:len(p)/4]
-		for i := range values {
-			values[i] = math.Float32frombits(binary.LittleEndian.Uint32(p[4*i : 4*i+4 : 4*i+4]))
-		}
-	})
+	return f.read(buffer.View[byte](dst), name, Float32, from)
 }
 
 // uint32s returns n elements of a tensor of type U32, from the given one on.
 func (f *TensorFile) uint32s(name string, from int64, n int) ([]uint32, error) {
 	values := make([]uint32, n)
-	e, err := f.find(name, Uint32)
-	if err != nil {
-		return values, err
-	}
-	return values, f.read(e, from, int64(n), func(at int64, p []byte) {
-		for i := range len(p) / 4 {
-			values[at-from+int64(i)] = binary.LittleEndian.Uint32(p[4*i:])
-		}
-	})
+	return values, f.read(buffer.View[byte](values), name, Uint32, from)
 }
 
 // CopyData writes the data of a tensor as the file has it: little-endian, row-major.
@@ -140,20 +122,21 @@ func (f *TensorFile) find(name string, kind DType) (tensorEntry, error) {
 	return tensorEntry{}, param.Errorf(param.Corrupt, "%s: there is no tensor %q", f.path, name)
 }
 
-// read reads n elements of a tensor in pieces, and calls decode with each piece and the index of its first element.
-func (f *TensorFile) read(e tensorEntry, from, n int64, decode func(at int64, p []byte)) error {
-	if from < 0 || from > e.Elements() || n > e.Elements()-from {
+// read fills dst with the elements of a tensor from the given one on. As Writer does, it relies on a little-endian
+// processor, which has numbers in memory as they are in the file.
+func (f *TensorFile) read(dst []byte, name string, kind DType, from int64) error {
+	e, err := f.find(name, kind)
+	if err != nil {
+		return err
+	}
+	if n := int64(len(dst)) / kind.Size(); from < 0 || from > e.Elements() || n > e.Elements()-from {
 		return param.Errorf(param.Invalid, "%s: tensor %s has no elements [%d, %d)", f.path, e.Tensor, from, from+n)
 	}
-	size := e.DType.Size()
-	buffer := make([]byte, min(pieceBytes, n*size))
-	for at, end := from, from+n; at < end; {
-		p := buffer[:min(int64(len(buffer)), (end-at)*size)]
-		if err := f.readAt(p, e, at); err != nil {
+	for piece := range slices.Chunk(dst, pieceBytes) {
+		if err := f.readAt(piece, e, from); err != nil {
 			return err
 		}
-		decode(at, p)
-		at += int64(len(p)) / size
+		from += pieceBytes / kind.Size()
 	}
 	return nil
 }

@@ -296,10 +296,10 @@ func (f *TensorFile) Float64(name string) ([]float64, error) {
 		return nil, err
 	}
 	values := make([]float64, e.Elements())
-	err = f.read(e, 0, e.Elements(), func(at int64, p []byte) {
-		for i := range len(p) / 8 {
-			values[at+int64(i)] = math.Float64frombits(binary.LittleEndian.Uint64(p[8*i:]))
-		}
-	})
+	data := make([]byte, e.Bytes())
+	err = f.read(data, name, Float64, 0)
+	for i := range values {
+		values[i] = math.Float64frombits(binary.LittleEndian.Uint64(data[8*i:]))
+	}
 	return values, err
 }
