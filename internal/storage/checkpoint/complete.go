@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -70,12 +71,9 @@ func listStore(ctx context.Context, s Store) (*storeListing, error) {
 		if !below || strings.Contains(file, "/") || !dirs.MatchString(dir) {
 			continue // not ours
 		}
-		if c.files[dir] == nil {
-			c.dirs = append(c.dirs, dir)
-		}
 		c.files[dir] = append(c.files[dir], name)
 	}
-	slices.Sort(c.dirs)
+	c.dirs = slices.Sorted(maps.Keys(c.files))
 	for _, dir := range c.dirs {
 		if err := c.add(ctx, s, dir); err != nil {
 			return nil, err

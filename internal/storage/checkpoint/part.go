@@ -90,12 +90,15 @@ func WritePart(ctx context.Context, s Store, dir string, id param.RangeID, heade
 	}
 	// The checksums come first, since the file name contains the overall one.
 	p := Part{Range: id, Bytes: int64(len(start)) + sumSize}
-	sums := partChecksums{whole: crc32.Checksum(start[:len(start)-sumSize], castagnoli)}
+	var sums []byte
 	for _, section := range sections {
-		sums.add(section.Data)
+		for block := range slices.Chunk(section.Data, blockSize) {
+			sums = binary.LittleEndian.AppendUint32(sums, crc32.Checksum(block, castagnoli))
+		}
 		p.Bytes += sectionExtent{Bytes: int64(len(section.Data))}.size()
 	}
-	p.CRC32C = sums.whole
+	p.CRC32C = crc32.Update(crc32.Checksum(start[:len(start)-sumSize], castagnoli), castagnoli, sums)
+	sums = binary.LittleEndian.AppendUint32(sums, p.CRC32C)
 	p.File = fmt.Sprintf("%05d-%08x.part", id, p.CRC32C)
 	err = s.Write(ctx, dir+"/"+p.File, func(w io.Writer) error { return writePart(w, start, sections, sums) })
 	if err != nil {
@@ -128,40 +131,23 @@ func encodeHead(dir string, id param.RangeID, header any, sections []Section) ([
 	return binary.LittleEndian.AppendUint32(start, crc32.Checksum(start, castagnoli)), nil
 }
 
-type partChecksums struct {
-	blocks []uint32 // of all sections' blocks
-	whole  uint32   // of the bytes up to the end of the head, and of blocks
-}
-
-func (s *partChecksums) add(data []byte) {
-	var sum [sumSize]byte
-	for block := range slices.Chunk(data, blockSize) {
-		s.blocks = append(s.blocks, crc32.Checksum(block, castagnoli))
-		binary.LittleEndian.PutUint32(sum[:], s.blocks[len(s.blocks)-1])
-		s.whole = crc32.Update(s.whole, castagnoli, sum[:])
-	}
-}
-
-func writePart(w io.Writer, start []byte, sections []Section, sums partChecksums) error {
+// writePart writes start and the sections. sums has the checksum of each block, and then the overall one.
+func writePart(w io.Writer, start []byte, sections []Section, sums []byte) error {
 	if err := write(w, start); err != nil {
 		return err
 	}
-	next := 0
-	var sum [sumSize]byte
 	for _, section := range sections {
 		for block := range slices.Chunk(section.Data, blockSize) {
-			binary.LittleEndian.PutUint32(sum[:], sums.blocks[next])
-			next++
 			if err := write(w, block); err != nil {
 				return err
 			}
-			if err := write(w, sum[:]); err != nil {
+			if err := write(w, sums[:sumSize]); err != nil {
 				return err
 			}
+			sums = sums[sumSize:]
 		}
 	}
-	binary.LittleEndian.PutUint32(sum[:], sums.whole)
-	return write(w, sum[:])
+	return write(w, sums)
 }
 
 // write turns a silent short write into an error.

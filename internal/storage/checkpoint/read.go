@@ -76,19 +76,14 @@ func (r *partReader) fill(p []byte) error {
 	return nil
 }
 
-// damaged returns the error for a checksum mismatch in the bytes [from, r.pos).
-func (r *partReader) damaged(from int64, what string) error {
-	return param.Errorf(param.Corrupt, "%s: bytes %d to %d (%s) are corrupt: their checksum does not match; use an older checkpoint", r.name, from, r.pos, what)
-}
-
-// verify reads a checksum, which is not a part of the sum, and compares it.
+// verify reads a checksum, which is not a part of the sum, and compares it with that of the bytes since from.
 func (r *partReader) verify(want uint32, from int64, what string) error {
 	var sum [sumSize]byte
 	if err := r.fill(sum[:]); err != nil {
 		return err
 	}
 	if binary.LittleEndian.Uint32(sum[:]) != want {
-		return r.damaged(from, what)
+		return param.Errorf(param.Corrupt, "%s: bytes %d to %d (%s) are corrupt: their checksum does not match; use an older checkpoint", r.name, from, r.pos, what)
 	}
 	return nil
 }
@@ -155,10 +150,8 @@ func (r *partReader) section(e sectionExtent) (Section, error) {
 		if err := r.fill(block); err != nil {
 			return Section{}, err
 		}
-		var sum [sumSize]byte
 		want := crc32.Checksum(block, castagnoli)
-		binary.LittleEndian.PutUint32(sum[:], want)
-		r.sum = crc32.Update(r.sum, castagnoli, sum[:])
+		r.sum = crc32.Update(r.sum, castagnoli, binary.LittleEndian.AppendUint32(nil, want))
 		if err := r.verify(want, from, "section "+e.Name); err != nil {
 			return Section{}, err
 		}
