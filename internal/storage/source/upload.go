@@ -142,20 +142,19 @@ func (u *Upload) retry(do func() error) error {
 // may have been lost, and the object may be there. Only the first call does
 // anything; others return what it did.
 func (u *Upload) Commit() error {
-	if errors.Is(u.err, errCommitted) {
+	switch {
+	case errors.Is(u.err, errCommitted):
 		return nil
+	case u.err != nil: // a write has failed, or the upload was aborted
+	case u.id == "":
+		u.err = u.whole()
+	default:
+		if u.err = u.send(); u.err == nil {
+			u.err = u.complete()
+		}
 	}
 	if u.err != nil {
 		u.forget() // err says more
-		return u.err
-	}
-	if u.id == "" {
-		u.err = u.whole()
-	} else if u.err = u.send(); u.err == nil {
-		u.err = u.complete()
-	}
-	if u.err != nil {
-		u.forget()
 		return u.err
 	}
 	u.err, u.part = errCommitted, nil
