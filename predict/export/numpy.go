@@ -45,12 +45,10 @@ func numpy(w io.Writer, m *artifact.Model) error {
 		return err
 	}
 	if n := len(m.Labels); n > 0 {
-		arrays = append(arrays, npz.Array{Name: "labels", Kind: "<f4", Shape: npz.Shape(int64(n)),
-			Data: func(w io.Writer) error { return binary.Write(w, binary.LittleEndian, m.Labels) }})
+		arrays = append(arrays, numberArray("labels", "<f4", n, m.Labels))
 	}
 	if m.LabelOffset != 0 && !m.IsLinear() {
-		arrays = append(arrays, npz.Array{Name: "label_offset", Kind: "<f8", Shape: npz.Shape(1),
-			Data: func(w io.Writer) error { return binary.Write(w, binary.LittleEndian, m.LabelOffset) }})
+		arrays = append(arrays, numberArray("label_offset", "<f8", 1, m.LabelOffset))
 	}
 	labels := buffer.Map(m.LabelNames, func(name string) []byte { return []byte(name) })
 	for _, t := range []struct {
@@ -114,22 +112,24 @@ func writeArrays(w io.Writer, arrays []npz.Array) error {
 
 // withCenters folds a linear model's centers and label offset into a bias of float64. Other models get an array.
 func withCenters(arrays []npz.Array, m *artifact.Model) ([]npz.Array, error) {
-	array := func(name, kind string, n int, values any) npz.Array {
-		return npz.Array{Name: name, Kind: kind, Shape: npz.Shape(int64(n)), Data: func(w io.Writer) error { return binary.Write(w, binary.LittleEndian, values) }}
-	}
 	switch centers := m.DenseCenters(); {
 	case centers == nil && (m.LabelOffset == 0 || !m.IsLinear()):
 		return arrays, nil
 	case !m.IsLinear():
-		return append(arrays, array("centers", "<f4", len(centers), centers)), nil
+		return append(arrays, numberArray("centers", "<f4", len(centers), centers)), nil
 	}
 	l, err := m.Linear()
 	if err != nil {
 		return nil, err
 	}
 	defer l.Close()
-	arrays[0] = array("bias", "<f8", len(l.Bias), l.Bias)
+	arrays[0] = numberArray("bias", "<f8", len(l.Bias), l.Bias)
 	return arrays, nil
+}
+
+// numberArray is an array of n numbers. values is a slice of them, or a single one.
+func numberArray(name, kind string, n int, values any) npz.Array {
+	return npz.Array{Name: name, Kind: kind, Shape: npz.Shape(int64(n)), Data: func(w io.Writer) error { return binary.Write(w, binary.LittleEndian, values) }}
 }
 
 // textArray is an array of text: UTF-32, every element filled up with zeros to the
