@@ -99,7 +99,7 @@ func (m *Model) RowHessianSize() int { return 1 }
 func (m *Model) RowHessians(rowHessians []float64, rows *batch.CSR, point []float32) {
 	for i := range rows.Labels {
 		margin, _ := marginOf(rows, i, point)
-		rowHessians[i] = m.smooth.Hessian(margin, rows.Labels[i]) * batch.Weight(rows.Weights, i)
+		rowHessians[i] = objective.Hessian(m.smooth, margin, rows.Labels[i]) * batch.Weight(rows.Weights, i)
 	}
 }
 

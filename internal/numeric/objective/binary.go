@@ -19,10 +19,6 @@ func (l logistic) Gradient(margin float64, label float32) (loss, gradient float6
 	return linalg.Logistic(margin, label == l.positive)
 }
 
-func (logistic) Hessian(margin float64, _ float32) float64 {
-	return bernoulliVariance(linalg.Sigmoid(margin))
-}
-
 func (l logistic) Derivatives(margin float64, label float32) (loss, gradient, hessian float64) {
 	return linalg.LogisticDerivatives(margin, label == l.positive)
 }
@@ -95,8 +91,6 @@ func (h hinge) Gradient(margin float64, label float32) (loss, gradient float64) 
 	}
 	return 1 - z, -y
 }
-
-func (hinge) Hessian(float64, float32) float64 { return 0 }
 
 func (h hinge) Derivatives(margin float64, label float32) (loss, gradient, hessian float64) {
 	loss, gradient = h.Gradient(margin, label)

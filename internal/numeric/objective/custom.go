@@ -88,11 +88,6 @@ func (c *custom) Gradient(margin float64, label float32) (loss, gradient float64
 	return loss, gradient
 }
 
-func (c *custom) Hessian(margin float64, label float32) float64 {
-	_, _, hessian := c.Derivatives(margin, label)
-	return hessian
-}
-
 func (c *custom) Derivatives(margin float64, label float32) (loss, gradient, hessian float64) {
 	loss, gradient, hessian = c.second().At(margin, c.label(label))
 	return c.repair(margin, label, loss, gradient, hessian)
@@ -234,9 +229,4 @@ func (s spline) Derivatives(margin float64, label float32) (loss, gradient, hess
 func (s spline) Gradient(margin float64, label float32) (loss, gradient float64) {
 	loss, gradient, _ = s.Derivatives(margin, label)
 	return loss, gradient
-}
-
-func (s spline) Hessian(margin float64, label float32) float64 {
-	_, _, hessian := s.Derivatives(margin, label)
-	return hessian
 }

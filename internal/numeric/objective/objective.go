@@ -49,9 +49,7 @@ func (l Loss) New(s Settings) *Objective {
 type Function interface {
 	// Gradient returns the loss of a row and its gradient.
 	Gradient(margin float64, label float32) (loss, gradient float64)
-	// Hessian returns the Hessian of a row.
-	Hessian(margin float64, label float32) float64
-	// Derivatives returns the results of Gradient and Hessian, at less cost.
+	// Derivatives returns the results of Gradient, and the Hessian.
 	Derivatives(margin float64, label float32) (loss, gradient, hessian float64)
 	// NullMargin returns the margin of the null model, which has no features.
 	NullMargin(LabelStatistics) float64
@@ -77,6 +75,15 @@ func (o *Objective) Derive(gradients, hessians, margins []float64, labels, weigh
 		sum += float64(loss * weight)
 	}
 	return sum
+}
+
+// Hessian returns the Hessian of a row, as Derivatives does.
+func Hessian(f Function, margin float64, label float32) float64 {
+	if _, ok := f.(logistic); ok { // the loss would take a logarithm
+		return bernoulliVariance(linalg.Sigmoid(margin))
+	}
+	_, _, hessian := f.Derivatives(margin, label)
+	return hessian
 }
 
 // DeriveAll sets the unweighted losses and Hessians of rows, and replaces their margins by the gradients. It may round

@@ -24,7 +24,6 @@ func (s squared) HalfDeviance(margin float64, label float32) (loss, gradient, he
 	return s.Derivatives(margin, label)
 }
 
-func (squared) Hessian(float64, float32) float64             { return 1 }
 func (squared) HessianFromGradient(float64, float32) float64 { return 1 }
 func (squared) HessianBound(float64) float64                 { return 1 }
 func (squared) Information(float64) float64                  { return 1 }
@@ -62,11 +61,6 @@ func (p pinball) Derivatives(margin float64, label float32) (loss, gradient, hes
 func (p pinball) Gradient(margin float64, label float32) (loss, gradient float64) {
 	loss, gradient, _ = p.Derivatives(margin, label)
 	return loss, gradient
-}
-
-func (p pinball) Hessian(margin float64, label float32) float64 {
-	_, _, hessian := p.Derivatives(margin, label)
-	return hessian
 }
 
 func (pinball) NullMargin(s LabelStatistics) float64 { return s.Quantile }

@@ -27,11 +27,6 @@ func (t tweedie) Gradient(margin float64, label float32) (loss, gradient float64
 	return loss, gradient
 }
 
-func (t tweedie) Hessian(margin float64, label float32) float64 {
-	_, _, hessian := t.Derivatives(margin, label)
-	return hessian
-}
-
 func (t tweedie) Information(margin float64) float64 {
 	return linalg.Exp(float64((2 - t.power) * margin))
 }
@@ -101,8 +96,6 @@ func (poisson) Gradient(margin float64, label float32) (loss, gradient float64) 
 	mean := linalg.Exp(margin)
 	return mean - float64(float64(label)*margin), mean - float64(label)
 }
-
-func (poisson) Hessian(margin float64, _ float32) float64 { return linalg.Exp(margin) }
 
 func (poisson) HessianFromGradient(gradient float64, label float32) float64 {
 	return gradient + float64(label)
