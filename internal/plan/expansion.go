@@ -54,8 +54,7 @@ func (e *Expansion) Copies(m *Manifest, rows *batch.CSR) (copies []Copy) {
 
 // Shuffle puts copies in a random order.
 func Shuffle(copies []Copy, seed int64) {
-	g := newGenerator(forRows, uint64(seed))
-	g.shuffle(len(copies), func(i, j int) { copies[i], copies[j] = copies[j], copies[i] })
+	shuffle(newGenerator(forRows, uint64(seed)), copies)
 }
 
 // Sample draws each single training row of some rows with a probability.

@@ -114,10 +114,8 @@ func (p *Plan) keptRows(s Shard) int64 {
 
 // Trains reports whether the row at a position of the training data is learned
 // from: it is neither held out, nor bad, nor a validation row. It is not for jobs with data.split: see Members.
-func (p *Plan) Trains(row int64) bool { return p.isTraining(row) && !p.inFold(row) }
-
-func (p *Plan) isTraining(row int64) bool {
-	return !HeldOut(row, p.Job.Data.Holdout, p.Job.Data.Fold) && !p.Train.IsBad(row)
+func (p *Plan) Trains(row int64) bool {
+	return !HeldOut(row, p.Job.Data.Holdout, p.Job.Data.Fold) && !p.Train.IsBad(row) && !p.inFold(row)
 }
 
 // perEpoch returns the rounds that an epoch needs for the worker with the most
@@ -141,8 +139,7 @@ func (p *Plan) mostRows() int64 {
 	each := (len(p.kept) + workers - 1) / workers
 	largest := slices.Clone(p.kept)
 	slices.SortFunc(largest, func(a, b int64) int { return int(b - a) })
-	most := linalg.Sum(largest[:each])
-	return most
+	return linalg.Sum(largest[:each])
 }
 
 // Position returns the epoch of a round and the round's number within it.
@@ -172,8 +169,7 @@ func (p *Plan) shardsOf(epoch int, w param.Worker) (own []param.ShardID) {
 		own = append(own, order[i])
 	}
 	if !redealt && epoch > 0 {
-		g := newGenerator(p.Job.Run.Seed, forShards, uint64(epoch), uint64(w))
-		g.shuffle(len(own), func(i, j int) { own[i], own[j] = own[j], own[i] })
+		shuffle(newGenerator(p.Job.Run.Seed, forShards, uint64(epoch), uint64(w)), own)
 	}
 	return own
 }
@@ -185,8 +181,7 @@ func (p *Plan) consecutiveOrder() []param.ShardID {
 	for w := range workers {
 		first, end := p.consecutiveRun(w, workers)
 		own := buffer.Sequence[int](end - first)
-		g := newGenerator(p.Job.Run.Seed, forShards, 0, uint64(w))
-		g.shuffle(len(own), func(i, j int) { own[i], own[j] = own[j], own[i] })
+		shuffle(newGenerator(p.Job.Run.Seed, forShards, 0, uint64(w)), own)
 		for turn, i := range own {
 			order[turn*workers+w] = param.ShardID(first + i)
 		}
@@ -213,12 +208,8 @@ func (p *Plan) HasEvenRuns(workers int) bool {
 }
 
 func (p *Plan) permutation(epoch int) []param.ShardID {
-	order := make([]param.ShardID, len(p.Train.Shards))
-	for i := range order {
-		order[i] = param.ShardID(i)
-	}
-	g := newGenerator(p.Job.Run.Seed, forShards, uint64(epoch))
-	g.shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+	order := buffer.Sequence[param.ShardID](len(p.Train.Shards))
+	shuffle(newGenerator(p.Job.Run.Seed, forShards, uint64(epoch)), order)
 	return order
 }
 

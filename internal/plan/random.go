@@ -31,11 +31,13 @@ func (g *splitMix64) below(n int) int {
 	return int(g.next() % uint64(n))
 }
 
-// shuffle permutes n elements (Fisher and Yates).
-func (g *splitMix64) shuffle(n int, swap func(i, j int)) {
-	for i := n - 1; i > 0; i-- {
-		swap(i, g.below(i+1))
+// shuffle permutes x (Fisher and Yates), and returns the rest of the stream.
+func shuffle[T any](g splitMix64, x []T) splitMix64 {
+	for i := len(x) - 1; i > 0; i-- {
+		j := g.below(i + 1)
+		x[i], x[j] = x[j], x[i]
 	}
+	return g
 }
 
 // Purposes keep the streams of one seed apart.

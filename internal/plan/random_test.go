@@ -39,8 +39,8 @@ func TestShuffleUniform(t *testing.T) {
 	const runs = 20000
 	var at [5][5]int
 	for run := range uint64(runs) {
-		x, g := [5]int{0, 1, 2, 3, 4}, newGenerator(run)
-		g.shuffle(len(x), func(i, j int) { x[i], x[j] = x[j], x[i] })
+		x := [5]int{0, 1, 2, 3, 4}
+		shuffle(newGenerator(run), x[:])
 		for place, element := range x {
 			at[element][place]++
 		}

@@ -84,8 +84,7 @@ func (p *Plan) ForStep(s Step) (*Plan, []Shard) {
 	for i := range all {
 		all[i] = Shard{FirstRow: int64(i) * size, Rows: min(size, s.Rows-int64(i)*size)}
 	}
-	g := newGenerator(p.Job.Run.Seed, forShards, uint64(s.Segment), uint64(s.Rows))
-	g.shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	shuffle(newGenerator(p.Job.Run.Seed, forShards, uint64(s.Segment), uint64(s.Rows)), all)
 	places := all[s.First : s.First+s.Shards]
 
 	step, j, train := *p, *p.Job, *p.Train

@@ -230,8 +230,8 @@ type TuningFunc func(ctx context.Context, round TuningRound, unit int) (SampleSt
 // SampleOrder returns the data shards in the order in which they join a sample: at random, so that
 // sorted data is represented, and the same for every seed.
 func SampleOrder(m *Manifest) []Shard {
-	shards, g := slices.Clone(m.Shards), newGenerator(forSamples)
-	g.shuffle(len(shards), func(i, j int) { shards[i], shards[j] = shards[j], shards[i] })
+	shards := slices.Clone(m.Shards)
+	shuffle(newGenerator(forSamples), shards)
 	return shards
 }
 

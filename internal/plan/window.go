@@ -86,7 +86,7 @@ func stratify(shards []param.ShardID, count int, g splitMix64, add func(window i
 	windows := buffer.Sequence[int](count)
 	slices.Sort(shards)
 	for stratum := range slices.Chunk(shards, count) {
-		g.shuffle(count, func(i, j int) { windows[i], windows[j] = windows[j], windows[i] })
+		g = shuffle(g, windows)
 		for i, id := range stratum {
 			add(windows[i], id)
 		}
@@ -111,7 +111,6 @@ func (p *Plan) Order(epoch int, w param.Worker, n int, window ShuffleWindow, loa
 			}
 		}
 	}
-	g := newGenerator(p.Job.Run.Seed, forRows, uint64(epoch), uint64(w), uint64(n))
-	g.shuffle(len(rows), func(i, j int) { rows[i], rows[j] = rows[j], rows[i] })
+	shuffle(newGenerator(p.Job.Run.Seed, forRows, uint64(epoch), uint64(w), uint64(n)), rows)
 	return rows
 }
