@@ -4,6 +4,7 @@ import (
 	"math"
 	"sort"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -16,6 +17,12 @@ type Range struct {
 
 // Columns returns how many there are in the range.
 func (r Range) Columns() int { return r.Len() / r.Width }
+
+// RangesFor returns all ranges, beginning with one that depends on the worker, so that trainers ask different servers.
+func (p *Plan) RangesFor(w param.Worker) []param.RangeID {
+	all, first := buffer.Sequence[param.RangeID](len(p.Ranges)), int(w)*len(p.Ranges)/p.Job.Run.Workers
+	return append(all[first:], all[:first]...)
+}
 
 // cutKeys divides the keys into ranges: as a full-batch method aligns them, or at whole columns.
 func (p *Plan) cutKeys() []Range {

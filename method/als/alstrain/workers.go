@@ -70,17 +70,10 @@ func (o settings) fetchStart(ctx context.Context, config *trainer.Config, id par
 	return start, start.fields().Decode(words)
 }
 
-// rangesFor returns all ranges, beginning with one that depends on the worker, so that trainers ask different servers.
-func rangesFor(p *plan.Plan, w param.Worker) []param.RangeID {
-	n := len(p.Ranges)
-	first := int(w) * n / p.Job.Run.Workers
-	return buffer.Map(buffer.Sequence[int](n), func(i int) param.RangeID { return param.RangeID((first + i) % n) })
-}
-
 // scanItems calls read for the vectors of one range at a time, and returns those of a set, whitened in dst.
 func (o settings) scanItems(dst []float32, p *plan.Plan, reader param.Worker, set *itemSet, read func(param.RangeID) ([]float32, error)) (*whitenedItems, error) {
 	shares, width := make([][]float32, len(p.Ranges)), o.width()
-	for _, id := range rangesFor(p, reader) {
+	for _, id := range p.RangesFor(reader) {
 		vectors, err := read(id)
 		if err != nil {
 			return nil, fmt.Errorf("read the items of range %d: %w", id, err)
@@ -177,7 +170,7 @@ func (w *workers) Chunks(first trainer.Assignment) (chunks []trainer.Chunk, err 
 	if w.Round%roundsPerEpoch > 0 {
 		first.Compute(func() { err = w.catchUp(first) })
 	}
-	for _, id := range rangesFor(w.Plan, first.Worker()) {
+	for _, id := range w.Plan.RangesFor(first.Worker()) {
 		offsets, at := w.set.within(w.itemsIn(w.Plan.Ranges[id]))
 		for some := range slices.Chunk(offsets, max(1, pullFloats/width)) {
 			chunks = append(chunks, trainer.Chunk{Range: id, Offsets: some, Dst: w.pulled[at*width:][:len(some)*width]})

@@ -26,9 +26,9 @@ type workers struct {
 	parts     trainer.BufferPool[float32]
 	tables    trainer.BufferPool[float32] // of zeros
 
-	pass, chunk int          // of the round
-	firstRange  int          // pulls begin here, so that the trainers do not all wait for the same servers
-	unsolved    []*documents // of the round's workers that lack W
+	pass, chunk int             // of the round
+	ranges      []param.RangeID // in the order of the pulls, so that the trainers do not all wait for the same servers
+	unsolved    []*documents    // of the round's workers that lack W
 
 	h       []float32    // the table of the chunk of H that was pulled last, followed by padding for SIMD loads
 	gram    []float64    // H·Hᵀ
@@ -110,7 +110,7 @@ func (w *workers) Select(teams [][]trainer.Assignment) (bytes int64, err error) 
 // chunk. In an update, worker 0 also needs H₀ beside each chunk of H, and then for the chunk that it pushes.
 func (w *workers) Chunks(first trainer.Assignment) (pulls []trainer.Chunk, err error) {
 	leads := first.Worker() == 0
-	w.firstRange = int(first.Worker()) * len(w.Plan.Ranges) / w.Job.Run.Workers
+	w.ranges = w.Plan.RangesFor(first.Worker())
 	for chunk := w.ChunkCount - 1; chunk >= 0 && len(w.unsolved) > 0; chunk-- {
 		pulls = w.appendPulls(pulls, w.h, chunk, pullH)
 		if leads && w.updates() {
@@ -126,12 +126,11 @@ func (w *workers) Chunks(first trainer.Assignment) (pulls []trainer.Chunk, err e
 
 // appendPulls appends the pulls that fill the table of a chunk. what is pullH or pullPrior.
 func (w *workers) appendPulls(pulls []trainer.Chunk, table []float32, chunk, what int) []trainer.Chunk {
-	for i := range w.Plan.Ranges {
-		id := (w.firstRange + i) % len(w.Plan.Ranges)
+	for _, id := range w.ranges {
 		span := w.Plan.Ranges[id].Span
 		if part := w.partOf(table, chunk, span); len(part) > 0 {
 			offset := uint32(w.firstBlock(chunk, span) + what)
-			pulls = append(pulls, trainer.Chunk{Range: param.RangeID(id), Offsets: []uint32{offset}, Dst: part})
+			pulls = append(pulls, trainer.Chunk{Range: id, Offsets: []uint32{offset}, Dst: part})
 		}
 	}
 	return pulls
