@@ -253,8 +253,7 @@ func (g *GLM) conjugate(totals []float64) {
 
 // Progress reports how far training has come.
 func (g *GLM) Progress() optim.Progress {
-	p := g.newton.Progress()
-	p.Fold = g.fold()
+	p := optim.Progress{Objective: g.objective, Weight: g.weight, Fold: g.fold(), Auxiliary: optim.Auxiliary(g.Task())}
 	if p.Fold > 0 || g.Smoothing > 0 { // more models or stages follow
 		return p
 	}

@@ -32,11 +32,11 @@ func (s *lineSearch) accepts(objective, change, gradientNorm float64) bool {
 
 func (s *lineSearch) roundingError() float64 { return float64(flatTolerance * math.Abs(s.objective)) }
 
-// shorten reduces the step after a rejected trial point, by quadratic interpolation.
-func (s *lineSearch) shorten(objective, change float64) {
-	factor := shrinkMin
-	if rise := objective - s.objective - change; rise > 0 && rise <= math.MaxFloat64 {
-		factor = min(shrinkMax, max(shrinkMin, -change/(2*rise)))
+// Shortening returns the factor by which a rejected step shrinks: to the minimum of the parabola with the observed
+// change of the objective and the linear one that the initial slope predicts, but to between 0.1 and 0.5 of its length.
+func Shortening(observed, linear float64) float64 {
+	if rise := observed - linear; rise > 0 && rise <= math.MaxFloat64 {
+		return min(shrinkMax, max(shrinkMin, -linear/(2*rise)))
 	}
-	s.stepLength *= factor
+	return shrinkMin
 }

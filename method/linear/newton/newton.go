@@ -179,7 +179,7 @@ func (m *newton) accept(objective, gradientNorm float64) {
 
 // backtrack shortens the step after a rejected trial point, or gives up.
 func (m *newton) backtrack(value float64) {
-	m.shorten(value, m.linearChange())
+	m.stepLength *= Shortening(value-m.objective, m.linearChange())
 	m.backtracks++
 	if m.backtracks >= maxBacktracks {
 		m.end()
@@ -244,8 +244,4 @@ func (m *newton) startLineSearch() {
 	}
 	m.stepLength, m.backtracks = 1, 0
 	m.setTrialPoint()
-}
-
-func (m *newton) Progress() optim.Progress {
-	return optim.Progress{Objective: m.objective, Weight: m.weight, Auxiliary: optim.Auxiliary(m.Task())}
 }

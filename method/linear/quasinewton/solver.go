@@ -6,6 +6,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/storage/record"
+	"parley/method/linear/newton"
 	"parley/ps"
 	"parley/ps/optim"
 	"parley/trainer"
@@ -237,14 +238,10 @@ func (s *solver) evaluate(sums, scalars []float32) {
 	s.accept(sums[:s.Keys], pass)
 }
 
-// backtrack shortens a rejected step to the minimum of the parabola with the observed change and initial slope, but to
-// between 0.1 and 0.5 of its length. After maxBacktracks tries, or once the changes are as small as rounding errors,
+// backtrack shortens a rejected step. After maxBacktracks tries, or once the changes are as small as rounding errors,
 // the line search fails and the L-BFGS history is dropped.
 func (s *solver) backtrack(change, slope float64) {
-	factor := 0.1
-	if rise := change - slope; rise > 0 && rise <= math.MaxFloat64 {
-		factor = min(0.5, max(factor, -slope/(2*rise)))
-	}
+	factor := newton.Shortening(change, slope)
 	s.stepLength *= factor
 	s.reach *= factor
 	s.backtracks++
