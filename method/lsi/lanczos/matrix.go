@@ -40,14 +40,9 @@ func transposedProduct(a, b []float64, n int) []float64 {
 // inBasis returns zᵀ·a·z, which is the square matrix a in the basis of the n columns of z.
 func inBasis(a, z []float64, n int) []float64 { return transposedProduct(z, product(a, z, n), n) }
 
-// mirror copies the upper triangle of an n×n matrix to the lower one, and returns the matrix.
+// mirror returns the symmetric matrix that has the upper triangle of an n×n matrix.
 func mirror(a []float64, n int) []float64 {
-	for i := range n {
-		for j := range i {
-			a[i*n+j] = a[j*n+i]
-		}
-	}
-	return a
+	return linalg.Symmetric(n, func(i, j int) float64 { return a[j*n+i] })
 }
 
 // symmetrize removes the asymmetry that rounding has caused.

@@ -93,6 +93,7 @@ func (l *Lanczos) NewState(spec ps.Spec) ps.State {
 	t.basis = make([]float32, t.rows*l.Basis)
 	ps.AdviseHugePages(t.basis)
 	t.measured = make([]singularValue, l.Topics)
+	t.scratch.New = func() any { return new(leafScratch) }
 	if l.Center {
 		t.stage, t.mean = stageMean, make([]float64, t.rows)
 	}

@@ -19,14 +19,6 @@ type leafScratch struct {
 	tree       linalg.TreeSum
 }
 
-// leaf returns scratch memory, which the caller puts back into the pool.
-func (t *rangeState) leaf() *leafScratch {
-	if s, _ := t.scratch.Get().(*leafScratch); s != nil {
-		return s
-	}
-	return new(leafScratch)
-}
-
 // project replaces W by (W - N·H)·S.
 func (t *rangeState) project() {
 	b, far := t.method.Block, t.m-t.near
@@ -62,7 +54,7 @@ func (x *leafScratch) scale(rows []float32, s []float64, b int) {
 // leaves calls f with the bounds of each leaf of the rows, on all cores.
 func (t *rangeState) leaves(f func(s *leafScratch, lo, hi int)) {
 	parallel.Spans(t.rows, leafRows, t.rows*t.method.Block*t.method.Block, func(lo, hi int) {
-		s := t.leaf()
+		s := t.scratch.Get().(*leafScratch)
 		defer t.scratch.Put(s)
 		f(s, lo, hi)
 	})
@@ -138,9 +130,8 @@ func (t *rangeState) combine(y []float64, n int, put func(lo, hi, column int, pa
 	}
 	t.leaves(func(s *leafScratch, lo, hi int) {
 		size := (hi - lo) * b
-		s.singles = slices.Grow(s.singles[:0], parts*size)
-		leaf := s.singles[:parts*size]
-		clear(leaf)
+		s.singles = buffer.Zeros(s.singles, parts*size)
+		leaf := s.singles
 		for part := range parts {
 			for i := range t.m / b {
 				linalg.AddMulSingles(leaf[part*size:(part+1)*size], t.block(i, lo, hi), b, weights[(part*t.m+i*b)*b:][:b*b], b)

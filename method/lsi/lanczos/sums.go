@@ -1,8 +1,6 @@
 package lanczos
 
 import (
-	"slices"
-
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
@@ -27,7 +25,7 @@ func (t *rangeState) parts(panel []float32) []float64 {
 	for from := first / leavesPerTask; from*leavesPerTask < end; from += pending {
 		n := min(pending, (end+leavesPerTask-1)/leavesPerTask-from)
 		parallel.Do(n, n*leavesPerTask*leafRows*terms/8, func(i int) {
-			s := t.leaf()
+			s := t.scratch.Get().(*leafScratch)
 			defer t.scratch.Put(s)
 			s.tree.Reset(terms)
 			for leaf := max(first, (from+i)*leavesPerTask); leaf < min(end, (from+i+1)*leavesPerTask); leaf++ {
@@ -66,11 +64,10 @@ func (t *rangeState) addTerms(s *leafScratch, panel []float32, lo, hi int) {
 			terms = terms[square:]
 		}
 	} else {
-		s.singles = slices.Grow(s.singles[:0], square)
-		product := s.singles[:square]
+		s.singles = buffer.Resize(s.singles, square)
 		for i := range t.m / b {
-			linalg.MulTransposedSingles(product, t.block(i, lo, hi), b, t.work[lo*b:hi*b], b)
-			linalg.AppendDoubles(terms[:0], product)
+			linalg.MulTransposedSingles(s.singles, t.block(i, lo, hi), b, t.work[lo*b:hi*b], b)
+			linalg.AppendDoubles(terms[:0], s.singles)
 			terms = terms[square:]
 		}
 	}

@@ -157,7 +157,7 @@ func newSubspace(xx, xw, ww []float64, k int) *subspace {
 	s := &subspace{k: k}
 	_, orthonormal, _ := linalg.Cholesky(xx, k, 0)
 	// Of xᵢ·wⱼ and xⱼ·wᵢ, the one with the shorter w has the smaller rounding error, and is in the upper triangle.
-	s.values, s.z = gradedEigen(mirror(slices.Clone(xw), k), orthonormal, k)
+	s.values, s.z = gradedEigen(mirror(xw, k), orthonormal, k)
 	within := inBasis(xw, s.z, k)
 	s.inside, s.gram = product(s.z, within, k), inBasis(ww, s.z, k)
 	linalg.AddMulTransposed(s.gram, negated(within), k, k, within, k)
