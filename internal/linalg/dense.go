@@ -114,3 +114,13 @@ func SumSquares(x []float32) float64 {
 
 // square returns x² exactly: the product has 48 significant bits, and a float64 holds 53.
 func square(x float32) float64 { return float64(float64(x) * float64(x)) }
+
+// Transpose sets dst to the transpose of a matrix with so many columns.
+func Transpose[T any](dst, matrix []T, columns int) {
+	rows := len(matrix) / columns
+	for i := range rows {
+		for j, x := range matrix[i*columns:][:columns] {
+			dst[j*rows+i] = x
+		}
+	}
+}

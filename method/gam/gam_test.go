@@ -120,7 +120,7 @@ func TestAlgebra(t *testing.T) {
 // finished returns the keys of the saved model for the parameters of training.
 func finished(l *layout, all []float64) []float32 {
 	keys := make([]float32, len(all))
-	transpose(keys, linalg.Singles(all), l.each)
+	linalg.Transpose(keys, linalg.Singles(all), l.each)
 	trainer.FinishAll(l, keys, (l.each-l.columns)*l.outputs)
 	return keys
 }
@@ -131,7 +131,7 @@ func TestFinishInRuns(t *testing.T) {
 	l := newLayout(testLayout().Basis, outputs, false)
 	l.Axes[2].Trend = true
 	all, keys, want := noise(4, l.parameters()), make([]float32, l.parameters()), make([]float64, l.parameters())
-	transpose(keys, linalg.Singles(all), l.each)
+	linalg.Transpose(keys, linalg.Singles(all), l.each)
 	runs := slices.Collect(slices.Chunk(keys[:l.columns*outputs], 2*outputs))
 	convert, err := l.Finish(keys[l.columns*outputs:], func(visit func([]float32)) error {
 		for _, run := range runs {
@@ -146,7 +146,7 @@ func TestFinishInRuns(t *testing.T) {
 	for k := range outputs {
 		l.finishOutput(l.output(all, k))
 	}
-	transpose(want, all, l.each)
+	linalg.Transpose(want, all, l.each)
 	same(t, "the keys", linalg.Doubles(keys), want)
 }
 

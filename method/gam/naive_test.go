@@ -315,7 +315,7 @@ func (n *naive) step() (passes int) {
 // byOutput returns the keys of a model in the order of a layout.
 func byOutput(keys []float32, outputs int) []float64 {
 	all := make([]float64, len(keys))
-	transpose(all, linalg.Doubles(keys), outputs)
+	linalg.Transpose(all, linalg.Doubles(keys), outputs)
 	return all
 }
 

@@ -34,7 +34,7 @@ func (p *pass) begin(point []float32, slopes []int, sums []float64) {
 	p.layout, p.slopes, p.point = p.Method.narrowed(len(point)), slopes, point
 	if p.outputs > 1 {
 		p.separated = buffer.Resize(p.separated, len(point))
-		transpose(p.separated, point, p.outputs)
+		linalg.Transpose(p.separated, point, p.outputs)
 		p.point = p.separated
 	}
 	p.cellsOnce.Do(p.setCells)
@@ -48,16 +48,6 @@ func (p *pass) begin(point []float32, slopes []int, sums []float64) {
 		p.cellGradients[i] = buffer.Zeros(p.cellGradients[i], len(cells))
 		if s := p.shapes[i%len(p.shapes)]; p.measures() && cells != nil {
 			p.moments[i] = make([]float64, s.size*s.momentsSize())
-		}
-	}
-}
-
-// transpose sets dst to the transpose of a matrix with so many columns.
-func transpose[T any](dst, matrix []T, columns int) {
-	rows := len(matrix) / columns
-	for i := range rows {
-		for j, x := range matrix[i*columns:][:columns] {
-			dst[j*rows+i] = x
 		}
 	}
 }
@@ -183,7 +173,7 @@ func (p *pass) end(links []float64) {
 	if p.outputs > 1 {
 		for vector := range slices.Chunk(p.sums, p.parameters()) {
 			p.unmixed = append(p.unmixed[:0], vector...)
-			transpose(vector, p.unmixed, p.each)
+			linalg.Transpose(vector, p.unmixed, p.each)
 		}
 	}
 }

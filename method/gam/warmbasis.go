@@ -159,11 +159,9 @@ func (c *carried) point(l *layout, s *scaling.Scaling) []float64 {
 	copy(keys[len(keys)-n:], e.Bias)
 	s.FromRaw(centers).All(keys)
 	all := make([]float64, len(keys))
+	linalg.Transpose(all, linalg.Doubles(keys), n)
 	for k := range n {
 		w := l.output(all, k)
-		for i := range w {
-			w[i] = float64(keys[i*n+k])
-		}
 		for curve, line := range l.lines { // only a trend has a weight
 			slope := &w[l.axis(curve).First]
 			w[len(w)-1] += float64(*slope * line.center)

@@ -29,12 +29,8 @@ func (a square) add(b square) square {
 }
 
 func (a square) transposed() square {
-	t, k := make(square, len(a)), a.size()
-	for i := range k {
-		for j, x := range row(a, i, k) {
-			t[j*k+i] = x
-		}
-	}
+	t := make(square, len(a))
+	linalg.Transpose(t, a, a.size())
 	return t
 }
 
