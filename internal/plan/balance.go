@@ -9,6 +9,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/job/kind"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -27,11 +28,8 @@ func (p *Plan) ClassWeights() []float32 {
 	if m.ClassWeight != job.Balanced || m.OneAgainstRest() {
 		return nil
 	}
-	var weights []float32
-	for _, share := range sharesOf(p.Train) {
-		weights = append(weights, float32(1/(float64(len(p.Train.Labels))*share)))
-	}
-	return weights
+	classes := float64(len(p.Train.Labels))
+	return buffer.Map(sharesOf(p.Train), func(share float64) float32 { return float32(1 / (classes * share)) })
 }
 
 // WeighsStop reports whether early stopping uses the loss with class weights, which is what training minimizes. The
@@ -83,16 +81,13 @@ func (p *Plan) classNamed(name string) int {
 	})
 }
 
-func (p *Plan) withMeanOne(given []float64) (weights []float32) {
+func (p *Plan) withMeanOne(given []float64) []float32 {
 	shares := sharesOf(p.Train)
 	if s := p.Train.Statistics; s != nil && len(s.Classes) == len(shares) {
 		shares = s.Shares(p.Train.LabelRows())
 	}
 	mean := linalg.Dot(shares, given)
-	for _, w := range given {
-		weights = append(weights, float32(w/mean))
-	}
-	return weights
+	return buffer.Map(given, func(w float64) float32 { return float32(w / mean) })
 }
 
 // ClassShares returns the class frequencies of a one-vs-rest model with balanced class weights, and else nil.
@@ -103,12 +98,9 @@ func ClassShares(m *job.Model, train *Manifest) []float64 {
 	return sharesOf(train)
 }
 
-func sharesOf(m *Manifest) (shares []float64) {
+func sharesOf(m *Manifest) []float64 {
 	rows := linalg.Sum(m.LabelRows())
-	for _, n := range m.LabelRows() {
-		shares = append(shares, float64(n)/float64(rows))
-	}
-	return shares
+	return buffer.Map(m.LabelRows(), func(n int64) float64 { return float64(n) / float64(rows) })
 }
 
 // Correction returns what is added to the output bias of a trained model, so that its probabilities are those

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 )
@@ -135,9 +136,7 @@ func (p *Plan) Members(set Set, first int64, folds []uint8) func(i int) bool {
 func (p *Plan) TrainingParts(dst []uint8, rows *batch.CSR, first int, withParts bool) (members int) {
 	switch position, seed := rows.FirstRow+int64(first), partsSeed(p.Job.Run.Seed); {
 	case !withParts:
-		for i := range dst {
-			dst[i] = 1
-		}
+		buffer.Fill(dst, 1)
 	case p.Train.HasFolds():
 		for i := range dst {
 			dst[i] = uint8(p.Part(rows, first+i))

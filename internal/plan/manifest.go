@@ -15,6 +15,7 @@ import (
 	"slices"
 
 	"parley/internal/job/compat"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan/scaling"
 	"parley/internal/rows/batch"
@@ -212,20 +213,13 @@ func (m *Manifest) NameLabels() {
 
 // LabelValues returns the values of the distinct labels, ascending.
 func (m *Manifest) LabelValues() []float32 {
-	var values []float32
-	for _, l := range m.Labels {
-		values = append(values, l.Value)
-	}
-	return values
+	return buffer.Map(m.Labels, func(l Label) float32 { return l.Value })
 }
 
 // LabelRows returns how many rows have each distinct label, without those that are kept out of
 // training. A label that only such rows have counts once.
-func (m *Manifest) LabelRows() (rows []int64) {
-	for _, l := range m.Labels {
-		rows = append(rows, max(l.Rows-l.Held, min(l.Rows, 1)))
-	}
-	return rows
+func (m *Manifest) LabelRows() []int64 {
+	return buffer.Map(m.Labels, func(l Label) int64 { return max(l.Rows-l.Held, min(l.Rows, 1)) })
 }
 
 // LabelNames returns the names of the classes, or nil if labels are numbers.

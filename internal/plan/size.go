@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -79,11 +80,8 @@ func (p *Plan) SparseSave() *SparseSave {
 	}
 	const blockKeys, mostBlocks = 1 << 22, 4096
 	_, used := p.UsedKeys()
-	s := &SparseSave{Wide: p.Wide(), Blocks: int(min(mostBlocks, 1+used/blockKeys))}
-	for _, r := range p.Ranges {
-		s.Ends = append(s.Ends, r.Hi)
-	}
-	return s
+	ends := buffer.Map(p.Ranges, func(r Range) param.Key { return r.Hi })
+	return &SparseSave{Wide: p.Wide(), Blocks: int(min(mostBlocks, 1+used/blockKeys)), Ends: ends}
 }
 
 // Hashed reports whether the columns are hashes, so that those in use are evenly spread over the ranges.

@@ -92,9 +92,7 @@ func Open(stored *artifact.Model, limit int64) (*Model, error) {
 	for _, item := range m.Seen {
 		counts[item]++
 	}
-	for _, n := range counts {
-		m.Popularity = append(m.Popularity, float32(float64(n)/float64(m.Users())))
-	}
+	m.Popularity = buffer.Map(counts, func(n uint32) float32 { return float32(float64(n) / float64(m.Users())) })
 	return m, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 )
 
@@ -134,10 +135,7 @@ func (p *problem) newFit(fold uint8) *fit {
 // clone returns a copy that shares only the scratch and what is never modified.
 func (f *fit) clone() *fit {
 	c := *f
-	c.outputs, c.exps = nil, nil
-	for _, e := range f.exps {
-		c.exps = append(c.exps, slices.Clone(e))
-	}
+	c.outputs, c.exps = nil, buffer.Map(f.exps, slices.Clone)
 	for _, from := range f.outputs {
 		o := *from
 		o.margins, o.columns, o.lines.w, o.groups, o.terms = slices.Clone(o.margins), slices.Clone(o.columns), slices.Clone(o.lines.w), slices.Clone(o.groups), nil

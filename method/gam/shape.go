@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/basis"
 )
 
@@ -167,8 +168,7 @@ type factor struct {
 // node i.
 func (f *factor) factorize(s *shape, hessian, prior []stencil, penalty float64, tied []bool) {
 	n, offsets := s.band+1, s.offsets()
-	f.shape, f.rows = s, slices.Grow(f.rows[:0], (s.size+n)*n)[:(s.size+n)*n]
-	clear(f.rows)
+	f.shape, f.rows = s, buffer.Zeros(f.rows, (s.size+n)*n)
 	ridge, stiff := 0.0, 0.0
 	for i := range hessian {
 		ridge += float64(1e-10 * hessian[i][0]) // keeps the matrix definite if a node has no rows and no prior

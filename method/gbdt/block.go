@@ -4,6 +4,8 @@ import (
 	"math/bits"
 	"slices"
 	"sync"
+
+	"parley/internal/linalg/buffer"
 )
 
 const blockRows = 512
@@ -70,9 +72,7 @@ func newBlockScorer(f *Forest, e *encoder) *blockScorer {
 	}
 	s.blocks.New = func() any {
 		b := &block{byCode: make([]rowSet, e.codes()), sets: make([]rowSet, allRows+leaves)}
-		for i := range b.sets[allRows] {
-			b.sets[allRows][i] = 1<<64 - 1
-		}
+		buffer.Fill(b.sets[allRows][:], 1<<64-1)
 		return b
 	}
 	return s

@@ -1,6 +1,10 @@
 package gbdt
 
-import "slices"
+import (
+	"slices"
+
+	"parley/internal/linalg/buffer"
+)
 
 // walker finds the leaves of a single row. It descends all trees together, a level at a time and without branches, so
 // that their cache misses overlap.
@@ -46,9 +50,7 @@ func newWalker(f *Forest, e *encoder) *walker {
 		w.steps = append(w.steps, s)
 		return int32(len(w.steps) - 1)
 	}
-	for _, t := range f.Trees {
-		w.roots = append(w.roots, add(t, &t[0]))
-	}
+	w.roots = buffer.Map(f.Trees, func(t Tree) int32 { return add(t, &t[0]) })
 	return w
 }
 

@@ -42,10 +42,8 @@ func (s *solver) combination(parameters []int) func(column int) []float64 {
 		t.Factor(singularShare)
 		return t
 	})
-	return func(column int) (x []float64) {
-		for _, i := range parameters {
-			x = append(x, s.matrices[hessian].at(i, column))
-		}
+	return func(column int) []float64 {
+		x := buffer.Map(parameters, func(i int) float64 { return s.matrices[hessian].at(i, column) })
 		factor().Forward(x)
 		factor().Backward(x)
 		return x

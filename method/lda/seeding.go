@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/rows/batch"
 )
 
@@ -36,9 +37,7 @@ func (l *Learner) startsAtRandom(tail Tail) bool {
 	if slices.Max(tail.Totals) > 0 {
 		return false
 	}
-	for k := range RandomTopics(l.topics) {
-		tail.Totals[k] = float32(l.terms)
-	}
+	buffer.Fill(tail.Totals[:RandomTopics(l.topics)], float32(l.terms))
 	return true
 }
 

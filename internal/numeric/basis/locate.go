@@ -1,6 +1,9 @@
 package basis
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // Place is a row's position on an axis, for linear interpolation. The upper 8 bits hold a node, and the lower 24 the
 // weight of the next node, in units of 2⁻²⁴. The weights of both nodes are thus exact float32s that add up to 1.
@@ -52,10 +55,7 @@ func NewLocator(b *Basis) *Locator {
 	l := &Locator{Basis: b, nodes: make([][]uint8, len(b.Axes))}
 	for i := range b.Axes {
 		if a := &b.Axes[i]; !a.Numeric() {
-			l.nodes[i] = make([]uint8, a.End-a.First)
-			for level := range l.nodes[i] {
-				l.nodes[i][level] = uint8(len(a.Levels))
-			}
+			l.nodes[i] = slices.Repeat([]uint8{uint8(len(a.Levels))}, int(a.End-a.First))
 			for node, level := range a.Levels {
 				l.nodes[i][level] = uint8(node)
 			}

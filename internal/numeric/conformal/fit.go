@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"parley/internal/linalg/buffer"
 )
 
 // SampleRows is about the most rows that are worth sampling. With so many, the coverage of a 90% interval has a standard
@@ -104,10 +106,8 @@ func (c *Calibration) newBin(rows []point, before point) Bin {
 }
 
 // residuals returns the normalized residuals of rows in ascending order.
-func (c *Calibration) residuals(rows []point) (sorted []float64) {
-	for _, r := range rows {
-		sorted = append(sorted, (r.label-r.prediction)/c.scale(r.prediction))
-	}
+func (c *Calibration) residuals(rows []point) []float64 {
+	sorted := buffer.Map(rows, func(r point) float64 { return (r.label - r.prediction) / c.scale(r.prediction) })
 	slices.Sort(sorted)
 	return sorted
 }

@@ -3,6 +3,7 @@ package scaling
 import (
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/objective"
 	"parley/internal/rows/batch"
 )
@@ -47,10 +48,7 @@ func Centering(centers []Center) *RowScaler {
 	if len(centers) == 0 {
 		return nil
 	}
-	columns := make([]Column, len(centers))
-	for i, c := range centers {
-		columns[i] = Column{Column: c.Column, Center: c.Value, Scale: 1}
-	}
+	columns := buffer.Map(centers, func(c Center) Column { return Column{Column: c.Column, Center: c.Value, Scale: 1} })
 	return newRows(columns, 1)
 }
 
@@ -60,9 +58,7 @@ func newRows(columns []Column, rest float64) *RowScaler {
 		r.tabled = min(maxTabled, columns[len(columns)-1].Column+1)
 	}
 	r.pages, r.inverses = make([]uint16, r.tabled/pageColumns+1), make([][pageColumns]float64, 1)
-	for i := range pageColumns {
-		r.inverses[0][i] = 1 / rest
-	}
+	buffer.Fill(r.inverses[0][:], 1/rest)
 	for _, c := range columns {
 		if c.Column < r.tabled {
 			page := &r.pages[c.Column/pageColumns]

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/feature"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/numeric/metric"
 	"parley/internal/numeric/radix"
@@ -149,9 +150,7 @@ func (b *binning) chooseCategories(counts []uint32, least int) {
 		}
 	}
 	new(radix.Sorter).Sort(keys, 32, 32)
-	for _, key := range keys[:min(len(keys), maxBins-1)] {
-		b.Categories = append(b.Categories, uint32(key))
-	}
+	b.Categories = buffer.Map(keys[:min(len(keys), maxBins-1)], func(key uint64) uint32 { return uint32(key) })
 }
 
 type valueCount struct {

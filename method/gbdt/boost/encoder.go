@@ -51,9 +51,7 @@ func newEncoder(s *setup, columns int64) *encoder {
 	e.arrange(s.chooseBundles(e.layout))
 	isTallied := func(feature int) bool { return s.Statistics != nil && slices.Contains(s.Statistics.Features, feature) }
 	waits := func(d digit) bool { return d.feature >= len(features) || isTallied(d.feature) }
-	for _, c := range e.columns {
-		e.direct = append(e.direct, slices.DeleteFunc(slices.Clone(c.digits), waits))
-	}
+	e.direct = buffer.Map(e.columns, func(c column) []digit { return slices.DeleteFunc(slices.Clone(c.digits), waits) })
 	for i, f := range features {
 		e.absent[i] = uint32(len(f.Categories))
 		if isTallied(i) {
@@ -201,11 +199,7 @@ type edgeIndex struct {
 // features share the cache.
 func newEdgeIndex(edges []float32, features int) *edgeIndex {
 	intervalsPerEdge := max(8, min(64, 4096/features)) // an upper bound
-	x := new(edgeIndex)
-	for _, edge := range edges {
-		x.edges = append(x.edges, sortKey(edge))
-	}
-	x.edges = append(x.edges, valueCell)
+	x := &edgeIndex{edges: append(buffer.Map(edges, sortKey), valueCell)}
 	x.first = x.edges[0]
 	width := x.edges[max(0, len(edges)-1)] - x.first
 	x.shift = uint32(bits.Len32(width / uint32(intervalsPerEdge*len(x.edges))))

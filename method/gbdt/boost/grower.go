@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 )
 
 // tree is a decision tree whose splits compare bins. Node 0 is the root, and split i creates the nodes 2i+1 and 2i+2.
@@ -70,10 +71,7 @@ func newGrower(s *setup, iteration int, previous *tree) *grower {
 	g.nodes = append(make([]node, 0, 2*s.Leaves), node{leaf: leaf{lo: -s.MaxValue, hi: s.MaxValue}})
 	g.sample = sampleFeatures(linalg.Mix(g.seed), len(s.Features), s.ColumnFraction)
 	if n := len(previous.splits); n == s.Leaves-1 {
-		gains := make([]float64, n)
-		for i := range gains {
-			gains[i] = previous.splits[i].gain
-		}
+		gains := buffer.Map(previous.splits, func(x nodeSplit) float64 { return x.gain })
 		slices.Sort(gains)
 		g.usual = gains[n/5]
 	}

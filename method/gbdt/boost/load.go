@@ -54,9 +54,7 @@ func (l *loader) learnStatistics(tallied *report) error {
 		return err
 	}
 	t.chooseBins(tallied.edges)
-	for _, tables := range t.bins {
-		t.books = append(t.books, l.encoder.newCodebooks(tables))
-	}
+	t.books = buffer.Map(t.bins, l.encoder.newCodebooks)
 	l.statistics.Store(t)
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/radix"
 	"parley/internal/numeric/stats"
 )
@@ -214,10 +215,7 @@ func (s *searcher) searchCategories(bins []sums) (set []uint16) {
 	s.l2 += s.Smoothing
 	for range 2 {
 		if n := s.searchPrefix(bins, s.keys[:min(maxSetSize, (len(s.keys)+1)/2)]); n > 0 {
-			set = make([]uint16, n)
-			for i := range set {
-				set[i] = uint16(s.keys[i])
-			}
+			set = buffer.Map(s.keys[:n], func(key uint64) uint16 { return uint16(key) })
 		}
 		slices.Reverse(s.keys)
 	}

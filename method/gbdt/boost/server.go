@@ -127,9 +127,7 @@ func (s *server) Apply(sum *ps.Push) {
 	case tallying:
 		r.tallies = mergeTallies(c.summaries)
 	case searching:
-		for _, leaf := range buffer.View[slopes](c.integers) {
-			r.values = append(r.values, leaf.minimum())
-		}
+		r.values = buffer.Map(buffer.View[slopes](c.integers), func(leaf slopes) float64 { return leaf.minimum() })
 	case renewing:
 		r.values = quantiles(buffer.View[residualHistogram](c.integers), s.job.Model.Quantile)
 	case totaling:

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/method/gbdt"
@@ -274,10 +275,7 @@ func (t *statistics) save(forest *gbdt.Forest) (numbers []int32) {
 			}
 		})
 	}
-	order := make([]int, len(all))
-	for i := range order {
-		order[i] = i
-	}
+	order := buffer.Sequence[int](len(all))
 	slices.SortStableFunc(order, func(a, b int) int { return int(all[a].Feature - all[b].Feature) })
 	numbers, forest.Statistics = make([]int32, 1+len(all)), nil
 	for _, i := range order {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -21,10 +22,7 @@ func meanOf(x []float64) float64 { return linalg.Sum(x) / float64(len(x)) }
 func (s *solver) refresh(sums, gram []float32) {
 	// A variance gets this share of the squared mean added, so that a nearly constant column does not take huge steps.
 	const leastVariance = 0.01
-	scales := make([]float32, s.Outputs)
-	for k, curvature := range s.curvature {
-		scales[k] = float32(1 / max(curvature*s.weight, 1e-30))
-	}
+	scales := buffer.Map(s.curvature, func(curvature float64) float32 { return float32(1 / max(curvature*s.weight, 1e-30)) })
 	s.each(func(b block) {
 		means, variances := b.slot(slotMean), b.slot(slotVariance)
 		repeat(variances, scales)

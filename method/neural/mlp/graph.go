@@ -94,9 +94,7 @@ func newGraph(s *neural.Settings, e *neural.Embedding) *graph {
 	}
 	loss := g.apply(g.lossOf(), x)
 	gradients := panics.Must(gorgonia.Grad(loss, append(weights, biases...)...))
-	for _, n := range gradients {
-		g.gradients = append(g.gradients, g.values[n])
-	}
+	g.gradients = buffer.Map(gradients, func(n *gorgonia.Node) *tensorView { return g.values[n] })
 	return g
 }
 
