@@ -153,7 +153,6 @@ func (m *Model) Observe(into *metric.Summary, rows *batch.CSR, margins []float64
 		best := linalg.Largest(row)
 		loss := objective.CrossEntropy(row, class)
 		seen.Add(rows, i, class, best, loss, row)
-		seen.Logs = append(seen.Logs, loss)
 	}
 	into.AddClasses(seen)
 }

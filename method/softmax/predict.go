@@ -30,10 +30,9 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 func (m *Model) PredictClasses(dst []int, rows *batch.CSR, weights []float32) []int {
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)
-	margins := s.margins
 	for i := range rows.Rows() {
-		m.margins(margins, rows, i, weights)
-		dst = append(dst, linalg.Largest(margins))
+		m.margins(s.margins, rows, i, weights)
+		dst = append(dst, linalg.Largest(s.margins))
 	}
 	return dst
 }
@@ -43,11 +42,10 @@ func (m *Model) PredictClasses(dst []int, rows *batch.CSR, weights []float32) []
 func (m *Model) Probabilities(dst []float32, rows *batch.CSR, weights []float32) []float32 {
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)
-	margins := s.margins
 	for i := range rows.Rows() {
-		m.margins(margins, rows, i, weights)
-		m.loss.Probabilities(margins)
-		dst = linalg.AppendSingles(dst, margins)
+		m.margins(s.margins, rows, i, weights)
+		m.loss.Probabilities(s.margins)
+		dst = linalg.AppendSingles(dst, s.margins)
 	}
 	return dst
 }
