@@ -58,39 +58,36 @@ func (c *tcpConn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method s
 	}
 	stop := context.AfterFunc(c.life, s.Close)
 	context.AfterFunc(s.Context(), func() { stop() })
-	return &exchangeClientStream{s: s, ctx: ctx}, nil
+	return &exchangeStream{s: s, ctx: ctx}, nil
 }
 
-// exchangeClientStream is a duplex.Stream as a grpc.ClientStream.
-type exchangeClientStream struct {
+// exchangeStream is a duplex.Stream as a grpc.ClientStream or a grpc.ServerStream.
+type exchangeStream struct {
 	noReplyMetadata
 	s   *duplex.Stream
 	ctx context.Context
 }
 
-func (c *exchangeClientStream) Context() context.Context { return c.ctx }
+func (c *exchangeStream) Context() context.Context { return c.ctx }
 
-func (c *exchangeClientStream) CloseSend() error {
+func (c *exchangeStream) CloseSend() error {
 	c.s.CloseSend()
 	return nil
 }
 
-func (c *exchangeClientStream) SendMsg(m any) error { return sendFrame(c.s, m) }
-func (c *exchangeClientStream) RecvMsg(m any) error { return receiveFrame(c.s, m) }
-
-func sendFrame(s *duplex.Stream, m any) error {
+func (c *exchangeStream) SendMsg(m any) error {
 	if f, ok := m.(*wire.Frame); ok {
-		return s.Send(f)
+		return c.s.Send(f)
 	}
 	return notFrame(m)
 }
 
-func receiveFrame(s *duplex.Stream, m any) error {
+func (c *exchangeStream) RecvMsg(m any) error {
 	f, ok := m.(*wire.Frame)
 	if !ok {
 		return notFrame(m)
 	}
-	err := s.Receive(f)
+	err := c.s.Receive(f)
 	if err == nil {
 		return nil
 	}
@@ -243,16 +240,5 @@ func (e *exchangeAcceptor) serve(s *duplex.Stream, conn net.Conn) error {
 	}
 	info := &grpc.StreamServerInfo{FullMethod: ExchangeMethod, IsClientStream: true, IsServerStream: true}
 	ctx := peer.NewContext(s.Context(), &peer.Peer{Addr: conn.RemoteAddr(), AuthInfo: connAuthInfo{conn: conn}})
-	return e.intercept.stream(e.exchanger, &exchangeServerStream{s: s, ctx: ctx}, info, exchangeService.Streams[0].Handler)
+	return e.intercept.stream(e.exchanger, &exchangeStream{s: s, ctx: ctx}, info, exchangeService.Streams[0].Handler)
 }
-
-// exchangeServerStream is a duplex.Stream as a grpc.ServerStream.
-type exchangeServerStream struct {
-	noReplyMetadata
-	s   *duplex.Stream
-	ctx context.Context
-}
-
-func (x *exchangeServerStream) Context() context.Context { return x.ctx }
-func (x *exchangeServerStream) SendMsg(m any) error      { return sendFrame(x.s, m) }
-func (x *exchangeServerStream) RecvMsg(m any) error      { return receiveFrame(x.s, m) }
