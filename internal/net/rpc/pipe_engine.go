@@ -17,16 +17,17 @@ type pipeEngine struct {
 	in      interceptors
 	methods map[string]pipeMethod // by full name; complete before serve, then read only
 
-	serving chan struct{} // closed by serve; calls wait for it
-	refused chan struct{} // closed when no call is taken any more
+	starting      context.Context // ends with serve; calls wait for that
+	started       context.CancelFunc
+	admitting     context.Context // ends, under the lock, when no call is taken any more
+	stopAdmitting context.CancelFunc
 	// life is the parent of all handler contexts; kill ends it and breaks the calls.
 	life context.Context
 	die  context.CancelFunc
 
 	mu struct {
 		sync.Mutex
-		refused, serving bool
-		open             sync.WaitGroup // handlers; Add only under the lock while not refused
+		open sync.WaitGroup // handlers; Add only under the lock while admitting
 	}
 }
 
@@ -38,12 +39,11 @@ type pipeMethod struct {
 }
 
 func newPipeEngine(addr string) *pipeEngine {
-	life, die := context.WithCancel(context.Background())
-	return &pipeEngine{
-		addr: addr, methods: map[string]pipeMethod{},
-		serving: make(chan struct{}), refused: make(chan struct{}),
-		life: life, die: die,
-	}
+	e := &pipeEngine{addr: addr, methods: map[string]pipeMethod{}}
+	e.starting, e.started = context.WithCancel(context.Background())
+	e.admitting, e.stopAdmitting = context.WithCancel(context.Background())
+	e.life, e.die = context.WithCancel(context.Background())
+	return e
 }
 
 // RegisterService implements grpc.ServiceRegistrar; like a grpc.Server it panics
@@ -66,23 +66,15 @@ func (e *pipeEngine) RegisterService(desc *grpc.ServiceDesc, impl any) {
 
 // serve lets calls in until the engine rejects them.
 func (e *pipeEngine) serve() error {
-	e.mu.Lock()
-	if !e.mu.serving {
-		e.mu.serving = true
-		close(e.serving)
-	}
-	e.mu.Unlock()
-	<-e.refused
+	e.started()
+	<-e.admitting.Done()
 	return nil
 }
 
 func (e *pipeEngine) refuse() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if !e.mu.refused {
-		e.mu.refused = true
-		close(e.refused)
-	}
+	e.stopAdmitting()
 }
 
 func (e *pipeEngine) stop() {
@@ -100,14 +92,14 @@ func (e *pipeEngine) kill() {
 // call. After a success the caller must call leave.
 func (e *pipeEngine) admit(ctx context.Context) error {
 	select {
-	case <-e.serving:
-	case <-e.refused:
+	case <-e.starting.Done():
+	case <-e.admitting.Done():
 	case <-ctx.Done():
 		return status.FromContextError(ctx.Err()).Err()
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.mu.refused {
+	if e.admitting.Err() != nil {
 		return e.unavailable()
 	}
 	e.mu.open.Add(1)

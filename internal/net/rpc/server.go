@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -36,8 +35,8 @@ type ServerConfig struct {
 type Server struct {
 	cfg    ServerConfig
 	engine serverEngine
-	once   sync.Once
-	killed chan struct{}
+	life   context.Context // ends with Kill
+	die    context.CancelFunc
 }
 
 // NewServer returns a server that serves nothing until Run. It registers the
@@ -47,7 +46,8 @@ func NewServer(cfg ServerConfig) *Server {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	cfg.Grace = cmp.Or(cfg.Grace, StopGrace)
-	s := &Server{cfg: cfg, killed: make(chan struct{})}
+	s := &Server{cfg: cfg}
+	s.life, s.die = context.WithCancel(context.Background())
 	s.engine = cfg.Listener.engine(serverInterceptors(cfg.Logger, cfg.Guard))
 	for _, register := range cfg.Services {
 		register(s.engine)
@@ -69,7 +69,7 @@ func (s *Server) Run(ctx context.Context) error {
 	case <-ctx.Done():
 		drained = start(s.engine.stop)
 		await(s.cfg.Grace, drained)
-	case <-s.killed:
+	case <-s.life.Done():
 	case <-served:
 	}
 	quiet := await(StopGrace, start(s.engine.kill)) &&
@@ -84,7 +84,7 @@ func (s *Server) outcome(quiet bool, err *error) error {
 	switch {
 	case !quiet:
 		return fmt.Errorf("stop serving on %s: a handler still runs %v after its context has ended", s.Addr(), StopGrace)
-	case s.isKilled():
+	case s.life.Err() != nil:
 		return ErrKilled
 	case *err != nil:
 		return fmt.Errorf("serve on %s: %w", s.Addr(), *err)
@@ -94,17 +94,8 @@ func (s *Server) outcome(quiet bool, err *error) error {
 
 // Kill simulates a crash: it breaks all streams and closes the listener. It does not wait; Run does.
 func (s *Server) Kill() {
-	s.once.Do(func() { close(s.killed) })
+	s.die()
 	_ = s.cfg.Listener.Close()
-}
-
-func (s *Server) isKilled() bool {
-	select {
-	case <-s.killed:
-		return true
-	default:
-		return false
-	}
 }
 
 // await waits for done, at most d, and reports whether it came.

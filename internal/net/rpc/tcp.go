@@ -87,7 +87,7 @@ func (t TCP) Listen(addr string) (Listener, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", addr, err)
 	}
-	return &tcpListener{lis: lis, network: t}, nil
+	return &tcpListener{lis: lis, network: t, close: sync.OnceValue(lis.Close)}, nil
 }
 
 // Vanished reports whether the process at addr is gone: a connection is refused or times out. A process that is only
@@ -173,16 +173,12 @@ func (t TCP) connect(ctx context.Context, addr string, class Class) (net.Conn, e
 type tcpListener struct {
 	lis     net.Listener
 	network TCP
-	once    sync.Once
-	err     error
+	close   func() error // closes lis, once
 }
 
 func (l *tcpListener) Addr() string { return l.lis.Addr().String() }
 
-func (l *tcpListener) Close() error {
-	l.once.Do(func() { l.err = l.lis.Close() })
-	return l.err
-}
+func (l *tcpListener) Close() error { return l.close() }
 
 // engine makes a grpc.Server. Connections of all classes arrive at the same
 // port, so it has the windows of Data and the timeout of Session. Its buffers are small, since a coordinator has a
