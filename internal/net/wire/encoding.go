@@ -1,9 +1,12 @@
 package wire
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
+	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -46,13 +49,8 @@ func (e Encoding) Pulled() Encoding {
 // ParseEncoding returns the encoding of a name: f32 (also ""), f16, bf16 or int8.
 // The error is Invalid.
 func ParseEncoding(name string) (Encoding, error) {
-	for e, n := range encodingNames {
-		if n == name {
-			return Encoding(e), nil
-		}
-	}
-	if name == "" {
-		return F32, nil
+	if e := slices.Index(encodingNames[:], cmp.Or(name, "f32")); e >= 0 {
+		return Encoding(e), nil
 	}
 	return F32, param.Errorf(param.Invalid, "unknown wire encoding %q: use f32, f16, bf16 or int8", name)
 }
@@ -96,10 +94,11 @@ func (e Encoding) Round(dst, src []float32) {
 }
 
 // encode sets dst, of Size(len(src)) bytes, to the values.
+// Hosts are little-endian, as the wire, and allow unaligned access.
 func (e Encoding) encode(dst []byte, src []float32) {
 	switch e {
 	case F16, BF16:
-		e.narrow(byteHalves(dst[:2*len(src)]), src)
+		e.narrow(buffer.View[uint16](dst[:2*len(src)]), src)
 	case Int8:
 		for len(src) > 0 {
 			n := min(block, len(src))
@@ -111,7 +110,7 @@ func (e Encoding) encode(dst []byte, src []float32) {
 			dst, src = dst[4+n:], src[n:]
 		}
 	default:
-		copy(dst, floatBytes(src))
+		copy(dst, buffer.View[byte](src))
 	}
 }
 
@@ -119,7 +118,7 @@ func (e Encoding) encode(dst []byte, src []float32) {
 func (e Encoding) decode(dst []float32, src []byte) {
 	switch e {
 	case F16, BF16:
-		e.widen(dst, byteHalves(src[:2*len(dst)]))
+		e.widen(dst, buffer.View[uint16](src[:2*len(dst)]))
 	case Int8:
 		for len(dst) > 0 {
 			n := min(block, len(dst))
@@ -130,7 +129,7 @@ func (e Encoding) decode(dst []float32, src []byte) {
 			dst, src = dst[n:], src[4+n:]
 		}
 	default:
-		copy(floatBytes(dst), src)
+		copy(buffer.View[byte](dst), src)
 	}
 }
 

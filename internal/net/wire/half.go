@@ -65,8 +65,3 @@ func finitePrefix(halves []uint16, inf uint16) (n int) {
 	}
 	return n
 }
-
-// byteHalves returns b as 16-bit values. Hosts are little-endian, and allow unaligned access.
-func byteHalves(b []byte) []uint16 {
-	return unsafe.Slice((*uint16)(unsafe.Pointer(unsafe.SliceData(b))), len(b)/2)
-}

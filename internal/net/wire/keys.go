@@ -139,7 +139,3 @@ func (l *keyList) release() {
 	l.keys, l.buf = nil, nil
 	lists.Put(l)
 }
-
-func listBytes(keys []uint32) []byte {
-	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(keys))), 4*len(keys))
-}

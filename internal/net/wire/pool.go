@@ -103,16 +103,6 @@ func owned(f []float32) *[]byte {
 	return b
 }
 
-// floatBytes returns the memory of floats. Hosts are little-endian, as the wire.
-func floatBytes(f []float32) []byte {
-	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(f))), 4*len(f))
-}
-
-// byteFloats is the inverse of floatBytes. b must be aligned to 4 bytes.
-func byteFloats(b []byte) []float32 {
-	return unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(b))), len(b)/4)
-}
-
 // BufferRef keeps the memory of one received request or reply alive: a part of a frame, and what was
 // unpacked from it.
 type BufferRef struct {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"unsafe"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -151,7 +152,7 @@ func (f *Frame) values(e Encoding, n int) ([]float32, *BufferRef, error) {
 		return nil, h, nil
 	}
 	if e == F32 && uintptr(unsafe.Pointer(unsafe.SliceData(b)))%4 == 0 {
-		return byteFloats(b), h, nil
+		return buffer.View[float32](b), h, nil
 	}
 	h.values = Floats(n)
 	e.decode(h.values, b)
@@ -191,13 +192,12 @@ func (v *Receiver) Keys(r *Request, limit int64) (unknown bool, err error) {
 		return false, err
 	}
 	r.retain(l)
-	if k.form != formKept {
-		if k.form == formPlain {
-			l.release()
-		}
-		return false, nil
+	switch k.form {
+	case formPlain:
+		l.release()
+	case formKept:
+		v.lists.add(k.name, l)
 	}
-	v.lists.add(k.name, l)
 	return false, nil
 }
 

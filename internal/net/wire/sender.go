@@ -6,6 +6,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/storage/checksum"
 )
@@ -214,7 +215,7 @@ func (s *Sender) form(r *Request) (byte, keyListID) {
 	case n <= plainKeys:
 		return formPlain, keyListID{}
 	}
-	named := keyListID{hash: xxh3.Hash(listBytes(keys)), count: uint32(n)}
+	named := keyListID{hash: xxh3.Hash(buffer.View[byte](keys)), count: uint32(n)}
 	if _, known := s.lists.find(named); known && !r.Whole {
 		return formNamed, named
 	}
