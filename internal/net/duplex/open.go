@@ -37,10 +37,7 @@ func (s *Stream) handshake(hello []byte, done func() bool) error {
 		err = connError(err)
 	}
 	for err == nil && !done() {
-		var f frameHeader
-		if f, err = s.readFrameHeader(); err == nil {
-			err = s.handle(f)
-		}
+		err = s.handleNext()
 	}
 	if err == nil {
 		err = s.flush(nil)
@@ -71,20 +68,13 @@ func Sort(conn net.Conn) (ours bool, others net.Conn, err error) {
 	if bytes.Equal(b, opening) {
 		return true, nil, nil
 	}
-	return false, &prefixedConn{conn, b}, nil
+	return false, &prefixedConn{conn, io.MultiReader(bytes.NewReader(b), conn)}, nil
 }
 
 // prefixedConn is a connection that first replays bytes which were already read from it.
 type prefixedConn struct {
 	net.Conn
-	read []byte
+	reader io.Reader
 }
 
-func (c *prefixedConn) Read(p []byte) (int, error) {
-	if len(c.read) == 0 {
-		return c.Conn.Read(p)
-	}
-	n := copy(p, c.read)
-	c.read = c.read[n:]
-	return n, nil
-}
+func (c *prefixedConn) Read(p []byte) (int, error) { return c.reader.Read(p) }

@@ -54,18 +54,18 @@ func (s *Stream) grantLocked(n int) {
 // read reads frames until the stream ends, and returns why.
 func (s *Stream) read() error {
 	for {
-		f, err := s.readFrameHeader()
-		if err != nil {
-			return err
-		}
-		if err := s.handle(f); err != nil {
+		if err := s.handleNext(); err != nil {
 			return err
 		}
 	}
 }
 
-// handle reads and handles a frame's payload. An error ends the connection.
-func (s *Stream) handle(f frameHeader) error {
+// handleNext reads and handles a frame. An error ends the connection.
+func (s *Stream) handleNext() error {
+	f, err := s.readFrameHeader()
+	if err != nil {
+		return err
+	}
 	switch f.kind {
 	case frameData:
 		return s.data(f)
@@ -96,7 +96,7 @@ func (s *Stream) handle(f frameHeader) error {
 		}
 		return err // a graceful GOAWAY lets the stream continue
 	}
-	_, err := s.payload(f) // other frame types are ignored
+	_, err = s.payload(f) // other frame types are ignored
 	return err
 }
 
