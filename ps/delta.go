@@ -1,7 +1,5 @@
 package ps
 
-import "math/bits"
-
 // dirtyColumns is a bitmap of the columns written since the last full snapshot. A delta checkpoint stores
 // only these.
 type dirtyColumns struct {
@@ -46,13 +44,7 @@ func (c *dirtyColumns) size(t *sparseParameters) int {
 
 // offsets returns the columns, ascending.
 func (c *dirtyColumns) offsets() []uint32 {
-	all := make([]uint32, 0, c.count)
-	for w, word := range c.words {
-		for ; word != 0; word &= word - 1 {
-			all = append(all, uint32(64*w+bits.TrailingZeros64(word)))
-		}
-	}
-	return all
+	return appendSetBits(make([]uint32, 0, c.count), c.words, 0)
 }
 
 // freezeDelta sets the offsets of s to the dirty columns. It returns a view of them, or copies them and returns nil.

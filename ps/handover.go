@@ -81,16 +81,11 @@ func (g *roundCollector) handOver(h *Handover) {
 }
 
 // held returns the contributions that are not in the parameters' sum, by worker.
-func (g *roundCollector) held() (pushes []*Push) {
+func (g *roundCollector) held() []*Push {
 	if g.teams != nil {
 		return g.teams.Parts()
 	}
-	for _, p := range g.waiting {
-		if p != nil {
-			pushes = append(pushes, p)
-		}
-	}
-	return pushes
+	return slices.DeleteFunc(slices.Clone(g.waiting), func(p *Push) bool { return p == nil })
 }
 
 // Adopt returns the range that was handed over. The handover's pushes belong to

@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/internal/storage/checksum"
 	"parley/method/fm/gibbs"
 	"parley/method/fm/stagewise"
 	"parley/method/linear/newton"
@@ -64,7 +65,7 @@ const layoutRows, layoutKeys, layoutWidth = 60, 12, 3
 func layoutChecksum(t *testing.T, method OptimizerMethod, kind string, moves bool) uint32 {
 	r := NewRange(Spec{Span: param.Span{Hi: layoutKeys}, Width: 1, Workers: 1, Penalized: layoutKeys - layoutWidth, PerTally: 2, Method: method})
 	all := sequence(nil, 0, layoutKeys)
-	var sum runningChecksum
+	var sum uint32
 	for round := range param.Round(2000) {
 		pulled := r.Pull(Pull{Round: round, Offsets: all}, 1)[0].Values
 		attachment := linalg.FromWords(nil, pulled[layoutKeys*method.Pulled():])
@@ -73,7 +74,7 @@ func layoutChecksum(t *testing.T, method OptimizerMethod, kind string, moves boo
 		push := Push{Round: round}
 		switch {
 		case task == param.Over:
-			return sum.sum
+			return sum
 		case round%2 == 1:
 			totals := linalg.NewTreeSum(method.Terms())
 			if err := totals.Merge(attachment[2:]); err != nil {
@@ -85,10 +86,10 @@ func layoutChecksum(t *testing.T, method OptimizerMethod, kind string, moves boo
 		}
 		mustPush(t, r, push)
 		h, p := r.Handover(), r.progress()
-		sum.floats(h.Snapshot.State)
-		sum.floats(h.Snapshot.Memory)
-		sum.floats(h.Undo.Values)
-		sum.floats(linalg.Singles([]float64{r.L2(), p.Objective, p.Measure, p.Threshold, p.Weight, p.Done, float64(p.Fold)}))
+		sum = checksum.Update(sum, bytesOf(h.Snapshot.State))
+		sum = checksum.Update(sum, bytesOf(h.Snapshot.Memory))
+		sum = checksum.Update(sum, bytesOf(h.Undo.Values))
+		sum = checksum.Update(sum, bytesOf(linalg.Singles([]float64{r.L2(), p.Objective, p.Measure, p.Threshold, p.Weight, p.Done, float64(p.Fold)})))
 		if moves {
 			var err error
 			if r, err = Adopt(r.spec, h); err != nil {

@@ -33,19 +33,12 @@ func (s Spec) FullBytes() int64 {
 
 // Bytes returns the memory that the range has now.
 func (r *Range) Bytes() int64 {
-	grown := int64(0)
-	switch t := r.parameters.(type) {
-	case *sparseParameters:
-		grown = sparseBytes(t.rowStore)
-		if t.admission != nil {
-			grown += sparseBytes(t.admission.seen)
-		}
-	case *asyncParameters:
-		grown = sparseBytes(t.rowStore)
-	case *fullBatchParameters:
-		if state, ok := t.state.(growingState); ok {
-			grown = state.Bytes()
-		}
+	grown := sparseBytes(rowsOf(r.parameters))
+	if t, ok := r.parameters.(*sparseParameters); ok && t.admission != nil {
+		grown += t.admission.seen.bytes()
+	}
+	if state, ok := stateOf(r.parameters).(growingState); ok {
+		grown += state.Bytes()
 	}
 	return r.spec.Bytes() + grown
 }
