@@ -90,7 +90,7 @@ func (d *diagnosis) spreadRanges(node param.NodeID) string {
 			trainers++
 		}
 	}
-	holders := slices.Compact(slices.Sorted(slices.Values(d.ranges.servers)))
+	holders := d.ranges.nodes()
 	ranges, limit, method := len(d.ranges.servers), d.placement.bounds.ungathered().Servers, d.job.Method()
 	divisible := method.AlignKeys < kind.MaxInferenceColumns // else one range holds the method's largest model
 	switch {

@@ -44,10 +44,10 @@ func (c *workerSet) insteadOf(node param.NodeID, w *worker, trainers []param.Nod
 
 // otherThan returns the trainer with the fewest workers that is not the given one.
 func (c *workerSet) otherThan(node param.NodeID, trainers []param.NodeID) param.NodeID {
-	best, least := param.NodeID(""), 0
+	best, load := param.NodeID(""), count(c.homes())
 	for _, n := range trainers {
-		if load := c.on(n); n != node && (best == "" || load < least) {
-			best, least = n, load
+		if n != node && (best == "" || load[n] < load[best]) {
+			best = n
 		}
 	}
 	return best

@@ -110,16 +110,6 @@ func (c *workerSet) homes() []param.NodeID {
 	return buffer.Map(c.all, (*worker).home)
 }
 
-// on returns how many workers are on a node, or on their way there.
-func (c *workerSet) on(node param.NodeID) (n int) {
-	for _, w := range c.all {
-		if w.home() == node {
-			n++
-		}
-	}
-	return n
-}
-
 func (c *workerSet) unassignAll() {
 	for _, w := range c.all {
 		w.unassign()

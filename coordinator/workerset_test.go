@@ -61,3 +61,6 @@ func TestCrewRestart(t *testing.T) {
 		t.Errorf("floor %d above term %d, workers %+v", floor, highest, c.all[0])
 	}
 }
+
+// on returns how many workers are on a node, or on their way there.
+func (c *workerSet) on(node param.NodeID) int { return count(c.homes())[node] }
