@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/exchange"
 	"parley/internal/param"
 	"parley/ps"
@@ -187,11 +188,7 @@ func keysOf(w param.Worker, r param.Round, keys uint32) (out []uint32) {
 // digest hashes all pulled values. Mixing it into each contribution mimics a real gradient, which depends on all
 // parameters of the batch, whichever range they are in.
 func digest(state []float32) uint64 {
-	words := make([]uint64, len(state))
-	for i, v := range state {
-		words[i] = uint64(math.Float32bits(v))
-	}
-	return hash(words...)
+	return hash(buffer.Map(state, func(v float32) uint64 { return uint64(math.Float32bits(v)) })...)
 }
 
 // learn returns a worker's simulated change to one slot of a key's state. It depends on every bit of the pulled state,

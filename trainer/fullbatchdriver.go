@@ -281,10 +281,7 @@ func (t *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember
 	if _, ok := t.method().(TeamContributor); ok {
 		compute = t.computeTeams
 	}
-	round, runs := present[0].Round, make([]*activeWorker, len(present))
-	for i, m := range present {
-		runs[i] = t.runs[m.ID]
-	}
+	round, runs := present[0].Round, buffer.Map(present, func(m *GroupMember) *activeWorker { return t.runs[m.ID] })
 	began := runs[0].clock.read()
 	if !compute(present) {
 		return

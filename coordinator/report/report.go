@@ -129,9 +129,7 @@ func evaluation(x coordinator.Result, set plan.Set) *artifact.Evaluation {
 	default:
 		return nil
 	}
-	for _, l := range x.Train.Labels {
-		e.Confusion.Labels = append(e.Confusion.Labels, l.Text())
-	}
+	e.Confusion.Labels = buffer.Map(x.Train.Labels, plan.Label.Text)
 	if _, finite := x.Metrics[set]["ece"]; !finite { // JSON has no NaN
 		return e
 	}
