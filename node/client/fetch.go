@@ -101,37 +101,27 @@ func (c *Client) open(ctx context.Context, node string, r *parleyv1.FetchRequest
 }
 
 // receive writes the files that come in pieces.
-func receive(recv func() (*parleyv1.FetchReply, error), create func(string) (io.WriteCloser, error)) (err error) {
-	var file io.WriteCloser
-	name := ""
-	finish := func() {
-		if file != nil {
-			err = errors.Join(err, file.Close())
+func receive(recv func() (*parleyv1.FetchReply, error), create func(string) (io.WriteCloser, error)) error {
+	next := func() (*parleyv1.FetchReply, error) { // nil after the last piece
+		m, err := recv()
+		if errors.Is(err, io.EOF) {
+			return nil, nil
 		}
+		return m, err
 	}
-	defer func() { finish() }()
-	for {
-		m, rerr := recv()
-		if errors.Is(rerr, io.EOF) {
-			return nil
+	m, err := next()
+	for m != nil && err == nil {
+		name := m.GetName()
+		file, refused := create(name)
+		if refused != nil {
+			return refused
 		}
-		if rerr != nil {
-			return rerr
-		}
-		if file == nil || m.GetName() != name {
-			finish()
-			if err != nil {
-				file = nil
-				return err
+		for m != nil && err == nil && m.GetName() == name {
+			if _, err = file.Write(m.GetData()); err == nil {
+				m, err = next()
 			}
-			if file, err = create(m.GetName()); err != nil {
-				file = nil
-				return err
-			}
-			name = m.GetName()
 		}
-		if _, err := file.Write(m.GetData()); err != nil {
-			return err
-		}
+		err = errors.Join(err, file.Close())
 	}
+	return err
 }
