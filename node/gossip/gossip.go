@@ -13,6 +13,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -84,7 +85,7 @@ func New(cfg Config) (*Cluster, error) {
 }
 
 // Addr is the address that this node advertises for gossip, with the actual port.
-func (c *Cluster) Addr() string { return c.transport.advertised() }
+func (c *Cluster) Addr() string { return c.transport.addr.String() }
 
 // Members returns the live members, this node included while it runs, sorted by
 // name. Callers must not change them.
@@ -131,7 +132,7 @@ func (c *Cluster) start() (*memberlist.Memberlist, error) {
 	}
 	mc := c.cfg.tuned()
 	mc.Transport, mc.Keyring = c.transport, c.keys
-	mc.Logger = newLog(c.cfg.Logger, c.transport.ctx)
+	mc.Logger = log.New(newLogWriter(c.cfg.Logger, c.transport.ctx), "", 0)
 	mc.Delegate, mc.Events, mc.Conflict = (*metaDelegate)(c), c.members, &conflictLogger{log: c.cfg.Logger}
 	list, err := memberlist.Create(mc)
 	if err != nil {

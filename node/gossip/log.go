@@ -3,7 +3,6 @@ package gossip
 import (
 	"context"
 	"fmt"
-	"log"
 	"log/slog"
 	"net"
 	"regexp"
@@ -44,16 +43,10 @@ type repeatCount struct {
 	times int
 }
 
-// newLog returns the logger to give to memberlist. Once stopping ends, nothing
+// newLogWriter returns the output for memberlist's logger. Once stopping ends, nothing
 // is worth more than Debug: sends fail because the sockets are closed.
-func newLog(to *slog.Logger, stopping context.Context) *log.Logger {
-	w := newLogWriter(to)
-	w.stopping = stopping
-	return log.New(w, "", 0)
-}
-
-func newLogWriter(to *slog.Logger) *logWriter {
-	w := &logWriter{log: to, now: time.Now, stopping: context.Background()}
+func newLogWriter(to *slog.Logger, stopping context.Context) *logWriter {
+	w := &logWriter{log: to, now: time.Now, stopping: stopping}
 	w.mu.said = map[string]*repeatCount{}
 	w.mu.strangers = map[string]bool{}
 	return w

@@ -10,7 +10,7 @@ import (
 func TestLogLevels(t *testing.T) {
 	t.Parallel()
 	var log logLines
-	w := newLogWriter(log.logger())
+	w := newLogWriter(log.logger(), t.Context())
 	now := time.Unix(0, 0)
 	w.now = func() time.Time { return now }
 	say := func(s string) { fmt.Fprintln(w, s) }
@@ -44,7 +44,7 @@ func TestLogLevels(t *testing.T) {
 func TestLabelWarningOnce(t *testing.T) {
 	t.Parallel()
 	var log logLines
-	w := newLogWriter(log.logger())
+	w := newLogWriter(log.logger(), t.Context())
 	for port := range 50 {
 		fmt.Fprintf(w, "[ERR] memberlist: discarding stream with unacceptable label %q: from=10.0.0.7:%d\n", "other", 4000+port)
 	}

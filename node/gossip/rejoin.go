@@ -19,7 +19,7 @@ func (c *Cluster) rejoin(ctx context.Context, list *memberlist.Memberlist) {
 	complained := false
 	for {
 		missing := c.missingSeeds(c.cfg.Seeds(ctx))
-		joined, err := c.join(list, missing)
+		joined, err := list.Join(missing) // the transport ends it when the node is shut down
 		c.asked.Store(true)
 		if ctx.Err() != nil {
 			return
@@ -49,13 +49,4 @@ func (c *Cluster) missingSeeds(seeds []string) []string {
 		known = append(known, m.Gossip)
 	}
 	return slices.DeleteFunc(slices.Clone(seeds), func(s string) bool { return slices.Contains(known, s) })
-}
-
-// join exchanges states with each seed that answers and counts them. The
-// transport ends it when the node is shut down.
-func (c *Cluster) join(list *memberlist.Memberlist, seeds []string) (int, error) {
-	if len(seeds) == 0 {
-		return 0, nil
-	}
-	return list.Join(seeds)
 }

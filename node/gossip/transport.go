@@ -90,8 +90,6 @@ func bindError(err error, ip netip.Addr, port int, proto string) error {
 	return fmt.Errorf("listen on %s (%s): %w", addr, proto, err)
 }
 
-func (t *transport) advertised() string { return t.addr.String() }
-
 func (t *transport) run() {
 	t.wg.Go(t.accept)
 	t.wg.Go(t.receive)
