@@ -22,8 +22,8 @@ var errPeerSilent = param.Errorf(param.Retryable, "no response for %v", peerTime
 // callPeer runs a request to the node at an address. On a saturated link the response may take long, and asking again
 // would only add to the load. So the request goes on while bytes arrive from there. progress counts the seconds for
 // which it has done so, and may be nil.
-func callPeer(ctx context.Context, silence func(address string) (time.Duration, bool), address string,
-	progress *atomic.Uint64, call func(context.Context) error) error {
+func callPeer[Reply any](ctx context.Context, silence func(address string) (time.Duration, bool), address string,
+	progress *atomic.Uint64, call func(context.Context) (Reply, error)) (Reply, error) {
 	ctx, stop := context.WithTimeout(ctx, slowPeerTimeout)
 	defer stop()
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -37,9 +37,9 @@ func callPeer(ctx context.Context, silence func(address string) (time.Duration, 
 			}
 		}
 	}()
-	err := call(ctx)
+	reply, err := call(ctx)
 	if err != nil && context.Cause(ctx) == errPeerSilent {
-		return errPeerSilent
+		return reply, errPeerSilent
 	}
-	return err
+	return reply, err
 }

@@ -26,9 +26,9 @@ func TestCallPeer(t *testing.T) {
 			began := time.Now()
 			silence := func(string) (time.Duration, bool) { return max(0, time.Since(began)-c.bytes), c.bytes > 0 }
 			var progress atomic.Uint64
-			err := callPeer(t.Context(), silence, "peer:1", &progress, func(ctx context.Context) error {
+			_, err := callPeer(t.Context(), silence, "peer:1", &progress, func(ctx context.Context) (any, error) {
 				clock.Sleep(ctx, c.takes)
-				return ctx.Err()
+				return nil, ctx.Err()
 			})
 			if took := time.Since(began); !errors.Is(err, c.want) || took != c.ends || (progress.Load() > 0) != (c.bytes > 0) {
 				t.Errorf("%s: error %v after %v, with progress %d", name, err, took, progress.Load())

@@ -41,7 +41,6 @@ type jobData struct {
 	task      taskState
 	peers     peerSet
 	fetching  sync.Mutex // held while parts are fetched, since the order to prepare may come before that has ended
-	relaying  sync.Once  // sets parts
 	parts     *partRelay
 	fitPasses sync.Map // of *datashard.FitPass, by the key of fitPass
 	peerTasks sync.Map // of *peerTask, by the key of await

@@ -15,20 +15,11 @@ import (
 func (w *jobData) decodeTransform(m *plan.Manifest) (*datashard.DecodedTransform, error) {
 	w.fetching.Lock()
 	defer w.fetching.Unlock()
-	parts, err := w.relay().fetch(w.ctx, m.PartNames(), w.peers.list())
+	parts, err := w.parts.fetch(w.ctx, m.PartNames(), w.peers.list())
 	if err != nil {
 		return nil, err
 	}
 	return w.agent.config.Library.decode(m, parts)
-}
-
-// relay returns the job's partRelay.
-func (w *jobData) relay() *partRelay {
-	w.relaying.Do(func() {
-		start := func(task func(context.Context)) { w.group.Go(func() { task(w.ctx) }) }
-		w.parts = &partRelay{self: w.agent.config.Bind, ask: w.askForPiece, start: start}
-	})
-	return w.parts
 }
 
 // askForPiece implements partRelay.ask.
@@ -47,17 +38,15 @@ func (w *jobData) askForPiece(ctx context.Context, address string, name dictiona
 	if err != nil {
 		return nil, err
 	}
-	var reply *parleyv1.GetRowsReply
-	err = callPeer(ctx, w.agent.config.Hearing.Silence, address, nil, func(ctx context.Context) (err error) {
-		reply, err = parleyv1.NewControlClient(conn).GetDictionary(ctx, request)
-		return err
+	reply, err := callPeer(ctx, w.agent.config.Hearing.Silence, address, nil, func(ctx context.Context) (*parleyv1.GetRowsReply, error) {
+		return parleyv1.NewControlClient(conn).GetDictionary(ctx, request)
 	})
 	return reply.GetData(), wrap("the coordinator at "+address, err)
 }
 
 // serveDictionary responds to a request of askForPiece.
 func (w *jobData) serveDictionary(ctx context.Context, m *parleyv1.DictionaryBytes, buffer *[]byte) (*parleyv1.GetRowsReply, error) {
-	part, err := w.relay().await(ctx, dictionary.PartName{SHA256: m.GetSha256(), Size: int(m.GetSize())})
+	part, err := w.parts.await(ctx, dictionary.PartName{SHA256: m.GetSha256(), Size: int(m.GetSize())})
 	if part == nil {
 		return &parleyv1.GetRowsReply{Decoding: true}, err
 	}

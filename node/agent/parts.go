@@ -38,9 +38,8 @@ func (p *remotePart) Read(dst []byte) (int, error) {
 		want := &parleyv1.ModelBytes{Worker: uint32(p.worker), From: p.offset, To: p.offset + int64(len(dst))}
 		request := &parleyv1.GetRowsRequest{Job: p.order.GetJob(), Pass: p.order.GetPass(),
 			Want: &parleyv1.GetRowsRequest_Model{Model: want}}
-		err = callPeer(p.ctx, p.agent.config.Hearing.Silence, address, nil, func(ctx context.Context) (err error) {
-			reply, err = rpc.GetPart(ctx, conn, request, &p.buffer)
-			return err
+		reply, err = callPeer(p.ctx, p.agent.config.Hearing.Silence, address, nil, func(ctx context.Context) (*parleyv1.GetRowsReply, error) {
+			return rpc.GetPart(ctx, conn, request, &p.buffer)
 		})
 	}
 	if err != nil {

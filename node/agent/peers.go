@@ -169,10 +169,8 @@ func (w *jobData) askPeer(ctx context.Context, address string, request *parleyv1
 	}
 	request.Job, request.Pass = string(w.id), w.peers.pass()
 	for {
-		var reply *parleyv1.GetRowsReply
-		err := callPeer(ctx, w.agent.config.Hearing.Silence, address, &w.decodeTicks, func(ctx context.Context) (err error) {
-			reply, err = rpc.GetRows(ctx, conn, request, buffer)
-			return err
+		reply, err := callPeer(ctx, w.agent.config.Hearing.Silence, address, &w.decodeTicks, func(ctx context.Context) (*parleyv1.GetRowsReply, error) {
+			return rpc.GetRows(ctx, conn, request, buffer)
 		})
 		if err != nil || reply.GetDecoding() {
 			w.decodeTicks.Add(1)

@@ -56,6 +56,8 @@ func newJobRunner(ctx context.Context, a *Agent, id param.JobID) *jobRunner {
 	w := &jobRunner{jobScope: scope, held: map[param.Worker]param.Term{}, orders: rpc.NewQueue[func()]()}
 	w.memory = &trainerMemory{jobScope: scope}
 	w.data = &jobData{jobScope: scope, memory: w.memory}
+	start := func(task func(context.Context)) { w.group.Go(func() { task(w.ctx) }) }
+	w.data.parts = &partRelay{self: a.config.Bind, ask: w.data.askForPiece, start: start}
 	w.storage = &jobStorage{jobScope: lasting, wrote: map[param.RangeID]lastWrittenPart{}}
 	w.ranges = &jobRanges{jobScope: scope, storage: w.storage, transfers: semaphore.NewWeighted(replicaTransfers)}
 	w.group.OnPanic = func(p *panics.Panic) { w.fail(a.logPanic(id, p)) }

@@ -49,18 +49,16 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 			model, g = w.writeAhead(ctx, early, dir)
 			m, err = early.wait(ctx)
 		}
-		write := func() (err error) {
+		writeTo := func(dir string) (err error) {
 			model, g, err = w.writeModel(ctx, m, dir)
 			return err
 		}
+		write := func() error { return writeTo(dir) }
 		if model == nil && err == nil {
 			err = diskspace.Retry(dir, write)
 		}
 		if diskspace.IsFull(err) {
-			err = w.agent.models.writeElsewhere(string(w.id), err, func(spare string) (err error) {
-				model, g, err = w.writeModel(ctx, m, spare)
-				return err
-			})
+			err = w.agent.models.writeElsewhere(string(w.id), err, writeTo)
 		}
 		// The checkpoints of a launch give way to its model. Other machines have their second copies.
 		if held := w.storage.onNodes(); held != nil && w.agent.config.Unattended && diskspace.IsFull(err) {
