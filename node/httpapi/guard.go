@@ -93,8 +93,5 @@ func writeProblem(w http.ResponseWriter, code int, detail string, faults job.Fau
 		}
 		p["faults"] = list
 	}
-	text := panics.Must(json.Marshal(p))
-	w.Header().Set("Content-Type", "application/problem+json")
-	w.WriteHeader(code)
-	w.Write(text)
+	respond(w, code, "application/problem+json", panics.Must(json.Marshal(p)))
 }

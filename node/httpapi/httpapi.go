@@ -244,15 +244,16 @@ func idOf(q *http.Request) (string, error) {
 }
 
 func writeText(w http.ResponseWriter, code int, text string) {
-	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	w.WriteHeader(code)
-	w.Write([]byte(text + "\n"))
+	respond(w, code, "text/plain; charset=utf-8", []byte(text+"\n"))
 }
 
-// writeJSON ignores write errors, which mean that the client has disconnected.
 func writeJSON(w http.ResponseWriter, code int, v any) {
-	text := panics.Must(json.Marshal(v))
-	w.Header().Set("Content-Type", "application/json")
+	respond(w, code, "application/json", panics.Must(json.Marshal(v)))
+}
+
+// respond ignores write errors, which mean that the client has disconnected.
+func respond(w http.ResponseWriter, code int, contentType string, body []byte) {
+	w.Header().Set("Content-Type", contentType)
 	w.WriteHeader(code)
-	w.Write(text)
+	w.Write(body)
 }

@@ -95,7 +95,5 @@ func show(w http.ResponseWriter, code int, name string, data any) {
 		problem(w, http.StatusInternalServerError, "page: "+err.Error())
 		return
 	}
-	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.WriteHeader(code)
-	w.Write(b.Bytes())
+	respond(w, code, "text/html; charset=utf-8", b.Bytes())
 }

@@ -12,7 +12,6 @@ import (
 // on which a deferrable Airflow sensor keeps waiting.
 func (a *api) result(w http.ResponseWriter, q *http.Request, found *Job) {
 	if !found.Over() {
-		w.Header().Set("Cache-Control", "no-store")
 		problem(w, http.StatusNotFound, fmt.Sprintf("job %s is %s, and has no result yet: ask again later", found.ID, found.Phase))
 		return
 	}
