@@ -18,13 +18,16 @@ func StatusOf(m *parleyv1.StatusReply) *httpapi.Status {
 		CoordinatorsExpected: int(m.GetCoordinatorsExpected()), CoordinatorsActive: int(m.GetCoordinatorsActive())}
 	s.Members = append(s.Members, buffer.Map(m.GetMembers(), memberOf)...)
 	s.Lost = buffer.Map(m.GetLost(), memberOf)
-	for _, c := range m.GetCoordinators() {
-		s.Coordinators = append(s.Coordinators, httpapi.Coordinator{ID: c.GetId(), Address: c.GetAddress(), Leader: c.GetLeader(), Alive: c.GetAlive()})
-	}
+	s.Coordinators = buffer.Map(m.GetCoordinators(), CoordinatorOf)
 	for _, j := range m.GetJobs() {
 		s.Jobs = append(s.Jobs, *jobOfStatus(j))
 	}
 	return s
+}
+
+// CoordinatorOf converts the status of a member of the Raft group to its JSON form.
+func CoordinatorOf(c *parleyv1.CoordinatorStatus) httpapi.Coordinator {
+	return httpapi.Coordinator{ID: c.GetId(), Address: c.GetAddress(), Leader: c.GetLeader(), Alive: c.GetAlive()}
 }
 
 func memberOf(x *parleyv1.MemberStatus) httpapi.Member {

@@ -11,6 +11,7 @@ import (
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/report/display"
+	"parley/node"
 	"parley/node/client"
 	"parley/node/exit"
 	parleyv1 "parley/proto/parley/v1"
@@ -68,7 +69,7 @@ func listCoordinators(ctx context.Context, cl *client.Client, asJSON, check bool
 		return err
 	}
 	if asJSON {
-		err = printJSON(os.Stdout, orEmpty(buffer.Map(list, coordinatorOf)))
+		err = printJSON(os.Stdout, orEmpty(buffer.Map(list, node.CoordinatorOf)))
 	} else {
 		err = printCoordinators(os.Stdout, list)
 	}
@@ -92,18 +93,6 @@ func checkGroup(s *parleyv1.StatusReply) error {
 	}
 	return fmt.Errorf("only %d of %d coordinators are active in the Raft group: start the missing ones. A coordinator that has lost its data directory can join after parley coordinators --remove has removed its old ID",
 		s.GetCoordinatorsActive(), s.GetCoordinatorsExpected())
-}
-
-// coordinatorInfo is a member of the Raft group in the output of --json.
-type coordinatorInfo struct {
-	ID      string `json:"id"`
-	Address string `json:"address"`
-	Leader  bool   `json:"leader"`
-	Alive   bool   `json:"alive"`
-}
-
-func coordinatorOf(m *parleyv1.CoordinatorStatus) coordinatorInfo {
-	return coordinatorInfo{m.GetId(), m.GetAddress(), m.GetLeader(), m.GetAlive()}
 }
 
 func printCoordinators(out io.Writer, list []*parleyv1.CoordinatorStatus) error {

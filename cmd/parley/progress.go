@@ -288,10 +288,7 @@ func progressBar(share *float64) string {
 
 // epochOf returns the number of the current epoch after its name, and their total if that is known.
 func epochOf(name string, s *parleyv1.JobStatus) string {
-	if s.GetConverges() {
-		return fmt.Sprintf("%s %d", name, s.GetEpoch())
-	}
-	return fmt.Sprintf("%s %d/%d", name, s.GetEpoch(), s.GetEpochs())
+	return name + " " + outOf(s.GetEpoch(), s.GetEpochs(), "/", s.GetConverges())
 }
 
 // timeLeft describes the seconds that a job has left, or returns "" if they are unknown.
