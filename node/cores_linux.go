@@ -15,7 +15,8 @@ func cpuQuota() float64 {
 	return leastQuota("/sys/fs/cgroup", string(groups))
 }
 
-// leastQuota returns the lowest CPU quota among some cgroups and their ancestors. See leastLimit for the paths.
+// leastQuota returns the lowest CPU quota among some cgroups and their ancestors. In a container their paths differ
+// from the host's, and the root is the container's cgroup.
 func leastQuota(root, groups string) float64 {
 	least := math.Inf(1)
 	for line := range strings.Lines(groups) { // NUMBER:CONTROLLERS:PATH

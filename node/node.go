@@ -231,8 +231,7 @@ func validate(c *Config) error {
 }
 
 func unspecified(host string) bool {
-	ip := net.ParseIP(host)
-	return host == "" || ip != nil && ip.IsUnspecified()
+	return host == "" || net.ParseIP(host).IsUnspecified()
 }
 
 // checkAddress requires host:port, and a loopback host unless insecure is set.

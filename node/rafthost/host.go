@@ -138,11 +138,8 @@ func (h *Host) LiveAddress(id raftgroup.ID) string {
 // AddressOf returns a coordinator's current or last known address, or "".
 func (h *Host) AddressOf(id raftgroup.ID) string { return cmp.Or(h.LiveAddress(id), h.Addresses()[id]) }
 
-// PeerAddresses returns the addresses of the other members. It is nil without a group.
+// PeerAddresses returns the addresses of the other members.
 func (h *Host) PeerAddresses() []string {
-	if h == nil {
-		return nil
-	}
 	return slices.Sorted(maps.Values(h.Addresses()))
 }
 

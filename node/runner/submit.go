@@ -106,8 +106,7 @@ func (s *submission) warnUnseen(reply *parleyv1.SubmitReply) {
 		} else if path == s.job.Output {
 			effect = "the results stay on the cluster: download them with parley job fetch " + reply.GetJob() + " DIR"
 		}
-		s.Observer.Warn("the coordinator does not see " + path + " of this machine. Unless the other nodes do, " +
-			"" + effect)
+		s.Observer.Warn("the coordinator does not see " + path + " of this machine. Unless the other nodes do, " + effect)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
+	"parley/internal/process/clock"
 	"parley/internal/process/panics"
 	"parley/internal/storage/scratch"
 	"parley/internal/tune"
@@ -168,12 +169,7 @@ func (p *trialPool) finish(ctx context.Context, fits []*tune.Fit) {
 
 // trialsOf returns the trials of those fits that have no error, and adds the missing ones.
 func (p *trialPool) trialsOf(fits []*tune.Fit) (trials []*trial) {
-	wake := func() {
-		select {
-		case p.changed <- struct{}{}:
-		default:
-		}
-	}
+	wake := func() { clock.Wake(p.changed) }
 	for _, f := range fits {
 		if f.Err != nil {
 			continue
