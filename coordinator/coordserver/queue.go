@@ -56,31 +56,26 @@ func (r *jobRecord) queued() bool { return r.machine.Phase() == coordinator.Queu
 
 func (r *jobRecord) running() bool { return !r.over && !r.queued() }
 
-// runningOf returns how many jobs of a token run.
-func (t *jobTable) runningOf(owner string) (n int) {
+// count returns the number of active jobs for which a condition holds.
+func (t *jobTable) count(holds func(*jobRecord) bool) (n int) {
 	for _, r := range t.active {
-		n += one(r.running() && r.owner == owner)
+		n += one(holds(r))
 	}
 	return n
 }
 
-// count returns how many jobs of a pool run and how many wait in the queue.
-func (t *jobTable) count(p pool) (running, queued int) {
-	for _, r := range t.active {
-		switch {
-		case poolOf(r.job) != p:
-		case r.queued():
-			queued++
-		case !r.over:
-			running++
-		}
-	}
-	return running, queued
+// runningOf returns how many jobs of a token run.
+func (t *jobTable) runningOf(owner string) int {
+	return t.count(func(r *jobRecord) bool { return r.running() && r.owner == owner })
+}
+
+// runningIn returns how many jobs of a pool run.
+func (t *jobTable) runningIn(p pool) int {
+	return t.count(func(r *jobRecord) bool { return r.running() && poolOf(r.job) == p })
 }
 
 func (t *jobTable) hasQueued(p pool) bool {
-	_, queued := t.count(p)
-	return queued > 0
+	return slices.ContainsFunc(t.active, func(r *jobRecord) bool { return r.queued() && poolOf(r.job) == p })
 }
 
 // hasRoom reports whether a further job of a pool may run.
@@ -105,17 +100,11 @@ func (t *jobTable) hasRoom(limits QueueLimits, p pool) bool {
 func (s *Server) admitLocked(now time.Time, next *jobRecord) (waits bool, err error) {
 	s.startLocked(now) // those that wait come first
 	t, limits, owner, p := &s.mu.jobs, s.config.Room, next.owner, poolOf(next.job)
-	running, _ := t.count(p)
 	_, flag := limits.slots(p)
 	if t.hasRoom(limits, p) && s.startRulesLocked().obstacle(next) == "" {
 		return false, nil
 	}
-	own := 0
-	for _, r := range t.active {
-		if r.queued() && r.owner == owner && poolOf(r.job) == p {
-			own++
-		}
-	}
+	own := t.count(func(r *jobRecord) bool { return r.queued() && r.owner == owner && poolOf(r.job) == p })
 	if own < limits.Queued {
 		return true, nil
 	}
@@ -124,7 +113,7 @@ func (s *Server) admitLocked(now time.Time, next *jobRecord) (waits bool, err er
 		full = fmt.Sprintf("%d queued for the token %s, which is the limit per token", own, owner)
 	}
 	return true, param.Errorf(param.Full, "the job queue is full: %s, and %s: submit the job again when one has ended, stop one (parley status lists them), or start the coordinator with larger %s or --max-queued",
-		display.Plural(running, "job")+" running", full, flag)
+		display.Plural(t.runningIn(p), "job")+" running", full, flag)
 }
 
 // startLocked starts the first jobs of the queue, as many as there is room for.
@@ -216,7 +205,7 @@ func (q startRules) addPositions(jobs ...*parleyv1.JobStatus) {
 		for i, r := range t.queue(q.now, p) {
 			places[r.id] = i + 1
 		}
-		running, _ := t.count(p)
+		running := t.runningIn(p)
 		for _, m := range jobs {
 			if place := places[param.JobID(m.GetJob())]; place > 0 {
 				m.Place = uint32(place)
