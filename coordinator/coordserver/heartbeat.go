@@ -17,10 +17,6 @@ type heartbeatTracker struct {
 	gap  time.Duration // a decaying maximum of the time between messages
 }
 
-func newHeartbeatTracker(now time.Time) heartbeatTracker {
-	return heartbeatTracker{last: now, gap: time.Second}
-}
-
 // beat records a message from the node.
 func (p *heartbeatTracker) beat(now time.Time) {
 	p.gap = max(now.Sub(p.last), p.gap-p.gap/16)

@@ -101,7 +101,7 @@ func TestPanicFailsOneJob(t *testing.T) {
 		}),
 		"load": broken(locked(func(s *Server, r *jobRecord) {
 			s.mu.loads.changed[r] = true
-			s.otherLoadLocked(nil)("n")
+			s.loadExcludingLocked(nil, "n")
 		})),
 		"report": func(w *world, n *agent, id string) {
 			w.withRecord(id, func(r *jobRecord) {

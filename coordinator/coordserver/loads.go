@@ -49,8 +49,3 @@ func (l *loadTracker) add(job map[param.NodeID]coordinator.NodeLoad, sign int) {
 		}
 	}
 }
-
-// otherLoadLocked returns the function for Machine.SetOtherLoad, which must be called with the lock.
-func (s *Server) otherLoadLocked(r *jobRecord) func(param.NodeID) coordinator.NodeLoad {
-	return func(node param.NodeID) coordinator.NodeLoad { return s.loadExcludingLocked(r, node) }
-}

@@ -21,8 +21,7 @@ type packedManifests struct {
 	parts       func() []*dictionary.Part // all that the packed manifests name
 	manifests   func() (train, test []byte)
 	stored      func() []byte                      // the training manifest with its starting point, which no node needs whole
-	files       func() map[string][]byte           // the model's files other than model.json and the parameters; they must not be changed
-	prepared    func() (*artifact.Prepared, error) // the same for the coordinator's own node
+	prepared    func() (*artifact.Prepared, error) // the files of ModelFiles, for the coordinator's own node
 	packedFiles func() []byte                      // the same for another node
 	vocabulary  func() []byte                      // the vocabulary file alone; returns nil if the columns have no names
 }
@@ -37,6 +36,7 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 		return r.packed
 	}
 	transform, about := r.splitTransform(train), r.job.Model.About()
+	// These are the model's files other than model.json and the parameters. They must not be changed.
 	files := sync.OnceValue(func() map[string][]byte { return report.ModelFiles(about, train) })
 	inParts := func(m plan.Manifest) *plan.Manifest {
 		if transform() != nil && bytes.Equal(m.Transform, train.Transform) {
@@ -50,7 +50,7 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 		}
 		return rpc.PackManifest(inParts(*train.WithoutStart())), rpc.PackManifest(inParts(*test))
 	})
-	r.packed = &packedManifests{of: train, transform: transform, files: files, manifests: manifests,
+	r.packed = &packedManifests{of: train, transform: transform, manifests: manifests,
 		parts: sync.OnceValue(func() []*dictionary.Part { return inParts(*train).Parts() }),
 		stored: sync.OnceValue(func() []byte {
 			if train.WithoutStart() != train {

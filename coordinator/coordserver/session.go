@@ -177,7 +177,7 @@ func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*s
 		Node: string(s.config.Node), Version: s.config.Version, Protocol: protocol.Version, Pieces: true}}})
 	now := s.nowLocked()
 	x.member.Counters = decodeCounters(now, hello.GetCounters())
-	x.heartbeat, x.acked = newHeartbeatTracker(now), now
+	x.heartbeat, x.acked = heartbeatTracker{last: now, gap: time.Second}, now
 	if old := s.mu.nodes.byNode[x.member.Node]; old != nil {
 		s.endSessionLocked(old, param.Errorf(param.Stale, "the node has reconnected"))
 	}

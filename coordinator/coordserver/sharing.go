@@ -57,7 +57,7 @@ func (s *Server) requeueLocked(r *jobRecord, reason string) {
 // setMachineLocked gives a job another machine.
 func (s *Server) setMachineLocked(r *jobRecord, m *coordinator.Machine) {
 	r.machine, r.tasks = m, nil
-	m.SetOtherLoad(s.otherLoadLocked(r))
+	m.SetOtherLoad(func(node param.NodeID) coordinator.NodeLoad { return s.loadExcludingLocked(r, node) })
 	m.SetSaverCheck(s.config.CheckSaver)
 	s.markDirtyLocked(r)
 }
