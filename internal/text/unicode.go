@@ -1,6 +1,7 @@
 package text
 
 import (
+	"bytes"
 	"sort"
 	"sync"
 	"unicode/utf8"
@@ -92,30 +93,12 @@ func lower(c rune) rune {
 // sigma returns the lower case of the capital sigma at doc[i:i+2], by Unicode's Final_Sigma rule: ς if a cased letter
 // precedes it and none follows, and otherwise σ. The rule ignores the tokenizer's word boundaries.
 func (t *charClassTable) sigma(doc []byte, i int) rune {
-	if !t.casedBefore(doc[:i]) || t.casedAfter(doc[i+2:]) {
+	ignorable := func(c rune) bool { return t.of(c)&kindIgnorable != 0 }
+	// At either end of doc these are utf8.RuneError, which is not cased.
+	before, _ := utf8.DecodeLastRune(bytes.TrimRightFunc(doc[:i], ignorable))
+	after, _ := utf8.DecodeRune(bytes.TrimLeftFunc(doc[i+2:], ignorable))
+	if t.of(before)&kindCased == 0 || t.of(after)&kindCased != 0 {
 		return 'σ'
 	}
 	return 'ς'
-}
-
-func (t *charClassTable) casedBefore(doc []byte) bool {
-	for len(doc) > 0 {
-		c, size := utf8.DecodeLastRune(doc)
-		if kind := t.of(c); kind&kindIgnorable == 0 {
-			return kind&kindCased != 0
-		}
-		doc = doc[:len(doc)-size]
-	}
-	return false
-}
-
-func (t *charClassTable) casedAfter(doc []byte) bool {
-	for len(doc) > 0 {
-		c, size := utf8.DecodeRune(doc)
-		if kind := t.of(c); kind&kindIgnorable == 0 {
-			return kind&kindCased != 0
-		}
-		doc = doc[size:]
-	}
-	return false
 }
