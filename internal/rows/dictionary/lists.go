@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"sync"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/storage/scratch"
@@ -103,10 +104,7 @@ func (s *Lists) Whole(text []byte) []byte {
 		panic(err)
 	}
 	s.expand.Do(func() {
-		names := make([]Names, len(lists))
-		for i, l := range lists {
-			names[i] = Names{l.Totals, l.All}
-		}
+		names := buffer.Map(lists, func(l *Merged) Names { return Names{l.Totals, l.All} })
 		s.whole, s.memory = scratch.Make[byte](ExpandedSize(text, names))
 		Expand(s.whole, text, names)
 	})

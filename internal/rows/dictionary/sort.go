@@ -19,11 +19,7 @@ const (
 func (l *List) Sorted() []uint32 {
 	entries := buffer.Sequence[uint64](l.Len())
 	newKeySorter(l).sort(entries, 0)
-	ids := make([]uint32, len(entries))
-	for i, e := range entries {
-		ids[i] = uint32(e)
-	}
-	return ids
+	return buffer.Map(entries, func(e uint64) uint32 { return uint32(e) })
 }
 
 // keySorter is a radix sort, since comparing two keys of a large List costs four cache misses. It reads the next bytes of

@@ -34,7 +34,7 @@ func (c *Column) Expand() {
 	case Time:
 		c.Times = buffer.Gather(c.Times, v.Times, codes)
 	}
-	c.Missing, c.Plain = gatherFlags(c.Missing, v.Missing, codes), gatherFlags(c.Plain, v.Plain, codes)
+	c.Missing, c.Plain = pick(c.Missing, v.Missing, codes), pick(c.Plain, v.Plain, codes)
 }
 
 // Expand expands all columns.
@@ -42,13 +42,6 @@ func (b *Batch) Expand() {
 	for i := range b.Columns {
 		b.Columns[i].Expand()
 	}
-}
-
-func gatherFlags(dst, flags []bool, codes []uint16) []bool {
-	if flags == nil {
-		return nil
-	}
-	return buffer.Gather(dst, flags, codes)
 }
 
 // dropUnused removes the values that no row of a dictionary-encoded column has.

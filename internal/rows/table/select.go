@@ -38,7 +38,7 @@ func (c *Column) Select(src *Column, rows []int) {
 }
 
 // pick returns the values of some rows in the memory of dst, or nil if there are no values.
-func pick[T any](dst, values []T, rows []int) []T {
+func pick[T any, Row int | uint16](dst, values []T, rows []Row) []T {
 	if len(values) == 0 {
 		return nil
 	}

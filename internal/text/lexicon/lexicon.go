@@ -14,6 +14,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/text"
 )
@@ -81,7 +82,7 @@ func withStopWords(t Options, detected []string) *text.Lexicon {
 	if t.Supervised && t.Rules.Has(compat.ShortStopLists) {
 		listed = functionWords
 	}
-	words, keep := text.Words(t.Stop.Words), respelled(l, text.Words(t.Stop.Keep))
+	words, keep := text.Words(t.Stop.Words), buffer.Map(text.Words(t.Stop.Keep), l.Respell)
 	switch language := t.Stop.Language; {
 	case language == "english" || language == "auto" && detected == nil: // exactly the list of scikit-learn
 		words = append(words, text.EnglishStopWords()...)
@@ -90,7 +91,7 @@ func withStopWords(t Options, detected []string) *text.Lexicon {
 	default:
 		words = append(words, listed(language)...)
 	}
-	words = slices.DeleteFunc(respelled(l, words), func(word string) bool { return slices.Contains(keep, word) })
+	words = slices.DeleteFunc(buffer.Map(words, l.Respell), func(word string) bool { return slices.Contains(keep, word) })
 	slices.Sort(words)
 	l.Stop = slices.Compact(words)
 	if t.Phrases {
@@ -99,18 +100,10 @@ func withStopWords(t Options, detected []string) *text.Lexicon {
 	return l
 }
 
-// respelled changes words to the spelling that the lexicon gives them in documents, and returns them.
-func respelled(l *text.Lexicon, words []string) []string {
-	for i, word := range words {
-		words[i] = l.Respell(word)
-	}
-	return words
-}
-
 // stopOtherForms adds the words with the stem of one of the job's own stop words.
 func stopOtherForms(l *text.Lexicon, t Options, counts *text.Counter) {
-	stems, keep := map[string]bool{}, respelled(l, text.Words(t.Stop.Keep))
-	for _, word := range respelled(l, text.Words(t.Stop.Words)) {
+	stems, keep := map[string]bool{}, buffer.Map(text.Words(t.Stop.Keep), l.Respell)
+	for _, word := range buffer.Map(text.Words(t.Stop.Words), l.Respell) {
 		if !slices.Contains(keep, word) {
 			stems[l.Stem(word)] = true
 		}
@@ -141,9 +134,7 @@ func addForms(l *text.Lexicon, counts *text.Counter) {
 	}
 	maps.DeleteFunc(totals, func(stem string, _ uint64) bool { return forms[stem] == stem })
 	l.Stems = mostFrequent(totals)
-	for _, stem := range l.Stems {
-		l.Forms = append(l.Forms, forms[stem])
-	}
+	l.Forms = buffer.Map(l.Stems, func(stem string) string { return forms[stem] })
 }
 
 // phrases returns the pairs of words with a high normalized pointwise mutual information,
