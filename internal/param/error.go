@@ -86,9 +86,6 @@ func Errorf(k ErrorKind, format string, args ...any) error {
 
 // KindOf returns the kind of the outermost Error in err's chain, or Unknown.
 func KindOf(err error) ErrorKind {
-	if err == nil {
-		return Unknown // avoids allocating e
-	}
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Kind
 	}

@@ -49,9 +49,7 @@ func (p *Profile) DecideWithoutLimits(kind cell.Reading, names CategoryStats) ce
 	}
 	values := p.Values()
 	switch {
-	case kind.WhyUnsupported() != "":
-		return cell.AsIgnored
-	case values == 0:
+	case kind.WhyUnsupported() != "", values == 0:
 		return cell.AsIgnored
 	case p.HasDurations(names.DurationName) && p.isOnlyDurations(names):
 		return cell.Duration
