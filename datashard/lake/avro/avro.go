@@ -27,6 +27,18 @@ import (
 // []any for arrays, or Record. Fields without a field-id are left out.
 type Record map[int]any
 
+// Text returns a field of text or bytes, or "" if the record has no such value.
+func (r Record) Text(id int) string {
+	text, _ := r[id].(string)
+	return text
+}
+
+// Int returns an integer field, or 0 if the record has no such value.
+func (r Record) Int(id int) int64 {
+	n, _ := r[id].(int64)
+	return n
+}
+
 const magic = "Obj\x01"
 
 // maxBlock bounds what a block becomes when it is unpacked. Writers make blocks of some 64 kB.

@@ -35,26 +35,24 @@ func (r *snapshotReader) deletesOf(ctx context.Context) (*deleteIndex, error) {
 	d := &deleteIndex{vectors: map[string]*manifestEntry{}, r: r}
 	for i := range r.deletes {
 		f := &r.deletes[i]
-		format, _ := f.Record[fileFormat].(string)
-		if f.content() == positionalFile && format == "PUFFIN" {
-			of, _ := f.Record[fileReferenced].(string)
-			of = r.relative(of)
+		if f.Int(fileContent) == positionalFile && f.Text(fileFormat) == "PUFFIN" {
+			of := r.relative(f.Text(fileReferenced))
 			if other := d.vectors[of]; other != nil {
 				return nil, param.Errorf(param.Corrupt, "%s: the Iceberg table has two deletion vectors for %s: repair it with the tool that writes it", r.metadata.folder, of)
 			}
 			d.vectors[of] = f
 			continue
 		}
-		if err := f.check(r.metadata.folder, "parquet"); err != nil {
+		if err := f.check(r.metadata.folder); err != nil {
 			return nil, err
 		}
-		switch f.content() {
+		switch f.Int(fileContent) {
 		case positionalFile:
 			d.positional = append(d.positional, &positionDeleteFile{f, sync.OnceValues(func() (map[string]*roaring64.Bitmap, error) { return r.positions(ctx, f) })})
 		case equalityFile:
 			d.equality = append(d.equality, &equalityDeleteFile{f, sync.OnceValues(func() (*lake.EqualityDeletes, error) { return r.equal(ctx, f) })})
 		default:
-			return nil, param.Errorf(param.Invalid, "%s: the Iceberg table has delete files of the unknown type %d: export its rows as Parquet with the tool that writes the table", r.metadata.folder, f.content())
+			return nil, param.Errorf(param.Invalid, "%s: the Iceberg table has delete files of the unknown type %d: export its rows as Parquet with the tool that writes the table", r.metadata.folder, f.Int(fileContent))
 		}
 	}
 	return d, nil
@@ -66,7 +64,7 @@ func (d *deleteIndex) of(data *manifestEntry) func(context.Context) (lake.Delete
 	var at []*positionDeleteFile
 	if vector == nil { // a deletion vector replaces all position delete files
 		for _, p := range d.positional {
-			of, _ := p.Record[fileReferenced].(string)
+			of := p.Text(fileReferenced)
 			if p.sequence >= data.sequence && p.spec == data.spec && p.partition == data.partition && (of == "" || d.r.relative(of) == data.path) {
 				at = append(at, p)
 			}
@@ -111,9 +109,7 @@ func (d *deleteIndex) of(data *manifestEntry) func(context.Context) (lake.Delete
 
 // vector reads a deletion vector from its Puffin file. The manifest says where it is there.
 func (r *snapshotReader) vector(ctx context.Context, f *manifestEntry) (*roaring64.Bitmap, error) {
-	at, _ := f.Record[fileOffset].(int64)
-	size, _ := f.Record[fileSize].(int64)
-	data, name, err := lake.ReadRange(ctx, r.folder, f.path, at, size, "the table metadata")
+	data, name, err := lake.ReadRange(ctx, r.folder, f.path, f.Int(fileOffset), f.Int(fileSize), "the table metadata")
 	if err != nil {
 		return nil, err
 	}

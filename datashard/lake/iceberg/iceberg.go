@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"parley/datashard/lake"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -86,10 +87,9 @@ func (m *metadata) asOf(at int64) int64 {
 
 // list names the snapshots with their times, for messages.
 func (m *metadata) list() string {
-	var all []string
-	for _, s := range m.Snapshots {
-		all = append(all, strconv.FormatInt(s.ID, 10)+" ("+time.UnixMilli(s.Time).UTC().Format("2006-01-02T15:04:05.000Z")+")")
-	}
+	all := buffer.Map(m.Snapshots, func(s snapshot) string {
+		return strconv.FormatInt(s.ID, 10) + " (" + time.UnixMilli(s.Time).UTC().Format("2006-01-02T15:04:05.000Z") + ")"
+	})
 	return cmp.Or(lake.Nearest(all), "none")
 }
 

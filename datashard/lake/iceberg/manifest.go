@@ -94,10 +94,7 @@ func (r *snapshotReader) read(ctx context.Context, s *snapshot) error {
 			return err
 		}
 	}
-	paths := make([]string, len(manifests))
-	for i, m := range manifests {
-		paths[i], _ = m[manifestPath].(string)
-	}
+	paths := buffer.Map(manifests, func(m avro.Record) string { return m.Text(manifestPath) })
 	if err := r.each(ctx, paths, func(i int, entry avro.Record) error { return r.addEntry(manifests[i], entry) }); err != nil {
 		return err
 	}
@@ -129,17 +126,14 @@ func (r *snapshotReader) each(ctx context.Context, paths []string, do func(i int
 // addEntry notes a file that an entry of a manifest names.
 func (r *snapshotReader) addEntry(manifest, entry avro.Record) error {
 	record, ok := entry[entryFile].(avro.Record)
-	if status, _ := entry[entryStatus].(int64); status == statusDeleted || !ok {
+	if entry.Int(entryStatus) == statusDeleted || !ok {
 		return nil
 	}
-	spec, _ := manifest[manifestSpec].(int64)
-	f := manifestEntry{Record: record, spec: int(spec)}
+	f := manifestEntry{Record: record, path: r.relative(record.Text(filePath)), spec: int(manifest.Int(manifestSpec))}
 	if f.sequence, ok = entry[entrySequence].(int64); !ok { // it is inherited from the manifest
-		f.sequence, _ = manifest[manifestSequence].(int64)
+		f.sequence = manifest.Int(manifestSequence)
 	}
-	path, _ := record[filePath].(string)
-	f.path = r.relative(path)
-	if key, _ := record[fileKey].(string); key != "" {
+	if record.Text(fileKey) != "" {
 		return param.Errorf(param.Invalid, "the file %s is encrypted: write the rows of the table without encryption", f.path)
 	}
 	values, _ := record[filePartition].(avro.Record)
@@ -151,7 +145,7 @@ func (r *snapshotReader) addEntry(manifest, entry avro.Record) error {
 		}
 		f.partition += fmt.Sprintf("%d=%#v;", by.ID, value)
 	}
-	if f.content() == dataFile {
+	if f.Int(fileContent) == dataFile {
 		r.data = append(r.data, f)
 	} else {
 		r.deletes = append(r.deletes, f)
@@ -159,14 +153,9 @@ func (r *snapshotReader) addEntry(manifest, entry avro.Record) error {
 	return nil
 }
 
-func (f *manifestEntry) content() int64 {
-	n, _ := f.Record[fileContent].(int64)
-	return n
-}
-
-// check rejects a file that is not of the format wanted.
-func (f *manifestEntry) check(folder, want string) error {
-	if format, _ := f.Record[fileFormat].(string); !strings.EqualFold(format, want) {
+// check rejects a file that is not in the Parquet format.
+func (f *manifestEntry) check(folder string) error {
+	if format := f.Text(fileFormat); !strings.EqualFold(format, "parquet") {
 		return param.Errorf(param.Invalid, "%s: the Iceberg table has the file %s in the format %s, and only Parquet is supported: rewrite the table with write.format.default=parquet", folder, f.path, strings.ToUpper(format))
 	}
 	return nil
@@ -176,7 +165,7 @@ func (f *manifestEntry) check(folder, want string) error {
 // lacks, as files imported from Hive do.
 func (r *snapshotReader) part(f *manifestEntry) (lake.DataFile, error) {
 	p := lake.DataFile{Path: f.path, Fallback: map[int]lake.Scalar{}}
-	if err := f.check(r.metadata.folder, "parquet"); err != nil {
+	if err := f.check(r.metadata.folder); err != nil {
 		return p, err
 	}
 	if r.bounds {
