@@ -78,26 +78,19 @@ func (e *EqualityDeletes) key(dst []byte, columns []table.Column, row int) []byt
 	return dst
 }
 
-// deleteKeyColumn is a column that equality deletes compare.
-type deleteKeyColumn struct {
-	field int // its position in the file; if -1, all rows have the value cell
-	cell  Scalar
-	of    Type
-}
-
-// findKeys sets r.keys to the compared columns of all equality deletes, concatenated in order.
+// findKeys sets r.tested to the compared columns of all equality deletes, concatenated in order.
 func (r *RowReader) findKeys() {
 	for _, e := range r.deletes.Equal {
 		for i, at := range e.fields(r.file) {
 			c := e.columns[i]
-			k := deleteKeyColumn{at, c.Default, c.Type}
+			k := testedColumn{at, c.Default, c.Type}
 			if column := slices.IndexFunc(r.table.Columns, func(t Column) bool { return t.ID == c.ID && t.Name == c.Name }); column >= 0 {
 				k.cell = r.cellOf(column) // which may be the value of a partition
 			}
 			if raw, err := hex.DecodeString(k.cell.Text); err == nil && c.Type == Bytes { // compare raw bytes, not hex
 				k.cell.Text = string(raw)
 			}
-			r.keys = append(r.keys, k)
+			r.tested = append(r.tested, k)
 		}
 	}
 }
@@ -108,15 +101,14 @@ func (r *RowReader) remaining(read []table.Column) bool {
 	if r.deletes.At == nil && len(r.deletes.Equal) == 0 && r.table.where == nil {
 		return false
 	}
-	var keys []table.Column
-	for _, k := range r.keys {
+	var tested []table.Column
+	for _, k := range r.tested {
 		if k.field < 0 {
-			keys = append(keys, k.cell.column(k.of, r.read.Rows))
+			tested = append(tested, k.cell.column(k.of, r.read.Rows))
 		} else {
-			keys, read = append(keys, read[0]), read[1:]
+			tested, read = append(tested, read[0]), read[1:]
 		}
 	}
-	compared := r.compared(read)
 	r.keep = r.keep[:0]
 	var key []byte
 rows:
@@ -124,14 +116,14 @@ rows:
 		if r.deletes.At != nil && r.deletes.At.Contains(uint64(r.next)+uint64(row)) {
 			continue
 		}
-		cells := keys
+		cells := tested
 		for _, e := range r.deletes.Equal {
 			if key = e.key(key[:0], cells, row); e.rows[string(key)] {
 				continue rows
 			}
 			cells = cells[len(e.columns):]
 		}
-		if r.table.where != nil && !r.table.where.Holds(compared, row) {
+		if r.table.where != nil && !r.table.where.Holds(cells, row) {
 			continue
 		}
 		r.keep = append(r.keep, row)

@@ -18,20 +18,20 @@ type RowReader struct {
 	part    *DataFile
 	file    *columnar.File
 	on      File
-	from    []fieldOrigin // parallel to schema.Fields
+	from    []int // for each column of the table, its field in the file, or -1
 	schema  columnar.Schema
 	deletes Deletes
-	keys    []deleteKeyColumn
-	where   []int       // fields that the condition looks at, -1 for columns that the file lacks
-	next    int64       // position in the file of the first row of read
-	read    table.Batch // of the file
+	tested  []testedColumn // those of all equality deletes in order, and then those of the condition
+	next    int64          // position in the file of the first row of read
+	read    table.Batch    // of the file
 	keep    []int
 }
 
-// fieldOrigin is where a field of a RowReader comes from.
-type fieldOrigin struct {
-	column int // of the table
-	field  int // of the file, -1 for none
+// testedColumn is a column that equality deletes or the condition compare.
+type testedColumn struct {
+	field int // its position in the file; if -1, all rows have the value cell
+	cell  Scalar
+	of    Type
 }
 
 // Open opens a part of a table. The caller closes it. A part without a path has no rows.
@@ -57,8 +57,7 @@ func (t *Table) Open(ctx context.Context, folder Directory, part *DataFile) (*Ro
 	r.findKeys()
 	if t.where != nil {
 		for _, column := range t.where.Columns {
-			at := slices.IndexFunc(r.from, func(o fieldOrigin) bool { return o.column == column })
-			r.where = append(r.where, r.from[at].field)
+			r.tested = append(r.tested, testedColumn{r.from[column], r.cellOf(column), t.Columns[column].Type})
 		}
 	}
 	return r, nil
@@ -100,7 +99,7 @@ func (r *RowReader) findColumns(fields []columnar.Field) {
 		} else if field.Unsupported { // the column was added later, and may have lists in other files
 			field.List = columnar.NullLists
 		}
-		r.from, r.schema.Fields = append(r.from, fieldOrigin{i, at}), append(r.schema.Fields, field)
+		r.from, r.schema.Fields = append(r.from, at), append(r.schema.Fields, field)
 	}
 }
 
@@ -131,7 +130,7 @@ func (r *RowReader) ShowTypes() {
 
 // ReadLists is columnar.File.ReadLists.
 func (r *RowReader) ReadLists(field int) {
-	if at := r.from[field].field; at >= 0 {
+	if at := r.from[field]; at >= 0 {
 		r.file.ReadLists(at)
 	}
 }
@@ -163,21 +162,16 @@ func (r *RowReader) NextTable(dst *table.Batch, want []int) error {
 	if r.file == nil {
 		return io.EOF
 	}
-	var fields []int // to read from the file, those of the keys at the end
+	var fields []int // to read from the file, the tested ones at the end
 	for _, i := range want {
-		if at := r.from[i].field; at >= 0 {
+		if at := r.from[i]; at >= 0 {
 			fields = append(fields, at)
 		}
 	}
 	own := len(fields)
-	for _, k := range r.keys {
+	for _, k := range r.tested {
 		if k.field >= 0 {
 			fields = append(fields, k.field)
-		}
-	}
-	for _, at := range r.where {
-		if at >= 0 {
-			fields = append(fields, at)
 		}
 	}
 	for {
@@ -198,16 +192,15 @@ func (r *RowReader) NextTable(dst *table.Batch, want []int) error {
 		}
 		column := 0
 		for _, i := range want {
-			of := r.from[i].column
-			if r.from[i].field < 0 {
-				dst.Columns = append(dst.Columns, r.cellOf(of).column(r.table.Columns[of].Type, dst.Rows))
+			if r.from[i] < 0 {
+				dst.Columns = append(dst.Columns, r.cellOf(i).column(r.table.Columns[i].Type, dst.Rows))
 				continue
 			}
 			c := r.read.Columns[column]
 			if column++; kept {
 				c.Select(&c, r.keep)
 			}
-			fit(&c, r.table.Columns[of].Type, dst.Rows)
+			fit(&c, r.table.Columns[i].Type, dst.Rows)
 			dst.Columns = append(dst.Columns, c)
 		}
 		return nil

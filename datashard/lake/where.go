@@ -88,16 +88,3 @@ func (c Scalar) bound(t Type) *table.Column {
 	}
 	return new(c.column(t, 1))
 }
-
-// compared returns the columns that the condition names. read are those of them that the file has.
-func (r *RowReader) compared(read []table.Column) (all []table.Column) {
-	for i, at := range r.where {
-		if at >= 0 {
-			all, read = append(all, read[0]), read[1:]
-			continue
-		}
-		column := r.table.where.Columns[i]
-		all = append(all, r.cellOf(column).column(r.table.Columns[column].Type, r.read.Rows))
-	}
-	return all
-}

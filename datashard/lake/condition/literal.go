@@ -56,7 +56,7 @@ func (l *literal) sign(c *table.Column, row int) outcomeSet {
 	default:
 		order = l.ofTime(string(c.Cell(row)))
 	}
-	return [...]outcomeSet{less, equal, greater}[order+1]
+	return signOf(order)
 }
 
 // ofNumber compares a number given as text with the literal. Rounding to floats preserves order, so the exact
