@@ -18,12 +18,8 @@ func (k *kafka) Latest(ctx context.Context) (Position, error) {
 }
 
 // Seek returns the position at which a job begins. A time is compared with the timestamps of the messages.
-func (k *kafka) Seek(ctx context.Context, start segment.Start) (p Position, err error) {
-	err = retry(ctx, k.Timeout, func(ctx context.Context) (err error) {
-		p, err = k.seek(ctx, start)
-		return err
-	})
-	return p, err
+func (k *kafka) Seek(ctx context.Context, start segment.Start) (Position, error) {
+	return retryValue(ctx, k.Timeout, func(ctx context.Context) (Position, error) { return k.seek(ctx, start) })
 }
 
 func (k *kafka) seek(ctx context.Context, start segment.Start) (Position, error) {

@@ -69,12 +69,8 @@ func (k *kinesis) Close() error {
 }
 
 // call sends a request until it succeeds or the timeout has passed.
-func (k *kinesis) call(ctx context.Context, operation string, in kinesisRequest) (out kinesisResponse, err error) {
-	err = retry(ctx, k.Timeout, func(ctx context.Context) (err error) {
-		out, err = k.send(ctx, operation, in)
-		return err
-	})
-	return out, err
+func (k *kinesis) call(ctx context.Context, operation string, in kinesisRequest) (kinesisResponse, error) {
+	return retryValue(ctx, k.Timeout, func(ctx context.Context) (kinesisResponse, error) { return k.send(ctx, operation, in) })
 }
 
 // describeLocked returns the state of the stream, and checks that it is the one that a position is of.

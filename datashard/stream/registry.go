@@ -186,12 +186,9 @@ func (r *registry) withReferences(ctx context.Context, entry registryEntry, seen
 }
 
 // get waits out a rate limit or a brief outage, since a failure would repeat all requests of the segment.
-func (r *registry) get(ctx context.Context, path string) (entry registryEntry, err error) {
-	err = retry(ctx, r.timeout, func(context.Context) (err error) { // the transport has a timeout
-		entry, err = r.getOnce(ctx, path)
-		return err
-	})
-	return entry, err
+func (r *registry) get(ctx context.Context, path string) (registryEntry, error) {
+	// The transport has a timeout, so a try takes the outer context.
+	return retryValue(ctx, r.timeout, func(context.Context) (registryEntry, error) { return r.getOnce(ctx, path) })
 }
 
 func (r *registry) getOnce(ctx context.Context, path string) (entry registryEntry, err error) {

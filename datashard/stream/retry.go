@@ -29,3 +29,12 @@ func retry(ctx context.Context, timeout time.Duration, try func(context.Context)
 		}
 	}
 }
+
+// retryValue is retry for a function with a result. It returns that of the last try.
+func retryValue[T any](ctx context.Context, timeout time.Duration, try func(context.Context) (T, error)) (result T, err error) {
+	err = retry(ctx, timeout, func(ctx context.Context) (err error) {
+		result, err = try(ctx)
+		return err
+	})
+	return result, err
+}

@@ -128,10 +128,7 @@ func (t *Table) tables(ctx context.Context) string {
 	if _, err := t.getJSON(ctx, "/", &list); err != nil {
 		return "not available"
 	}
-	var names []string
-	for _, x := range list.Table {
-		names = append(names, x.Name)
-	}
+	names := buffer.Map(list.Table, func(x struct{ Name string }) string { return x.Name })
 	slices.Sort(names)
 	return store.List(names)
 }

@@ -305,13 +305,11 @@ func (t *Table) chooseSnapshotTime(ctx context.Context) error {
 			return err
 		}
 		a, _, err := c.call(ctx, serverClock, nil, nil)
-		if err == nil {
-			t.time = max(t.time, a.fields.Number(1))
-		}
 		c.close()
 		if err != nil {
 			return err
 		}
+		t.time = max(t.time, a.fields.Number(1))
 	}
 	return nil
 }
