@@ -384,13 +384,12 @@ type learningTask struct {
 // guessTask guesses the model kind from the label.
 func (s *Survey) guessTask() learningTask {
 	c := s.Label.Values
-	numbers := c.Type == Integer || c.Type == Number
 	switch {
 	case s.Format == "idx" && c.Type == Integer && 2 < c.Distinct && c.Distinct <= param.FewLabels && !c.About:
 		return learningTask{kind: "softmax", why: "each label is a class", about: fmt.Sprintf("%s to %s", plainNumber(c.Numbers.Min), plainNumber(c.Numbers.Max))}
-	case c.Distinct == 2 && !c.About && numbers:
+	case c.Distinct == 2 && !c.About && c.isNumeric():
 		return learningTask{kind: "logistic", why: "binary classification; the larger value is the positive class", about: balance(c)}
-	case numbers:
+	case c.isNumeric():
 		n := c.Numbers
 		g := learningTask{kind: "linear", why: "regression: the label is numeric", above: n.Quartiles[2]}
 		if g.above >= n.Max {
@@ -408,7 +407,7 @@ func (s *Survey) guessTask() learningTask {
 	case c.Distinct == 2:
 		positive := c.Top[1] // the rarer one
 		for _, v := range c.Top {
-			if slices.Contains(positives, strings.ToLower(v.Text)) {
+			if v.isPositive() {
 				positive = v
 			}
 		}
@@ -429,6 +428,8 @@ func (s *Survey) guessTask() learningTask {
 // positives are the usual names of the positive class, beginning with "yes" in several languages.
 var positives = []string{"yes", "ja", "oui", "si", "sí", "sì", "sim", "tak", "да", "是",
 	"true", "y", "t", "positive", "pos", "malignant", "spam", "good"}
+
+func (v ValueCount) isPositive() bool { return slices.Contains(positives, strings.ToLower(v.Text)) }
 
 // oneOf returns the label map for the most frequent class versus the rest.
 func oneOf(c *Column) string { return fmt.Sprintf("map: {%s: 1, \"*\": 0}", quoted(c.Top[0].Text)) }
@@ -475,10 +476,7 @@ func nameOf(p string) string {
 		base = strings.TrimSuffix(base, path.Ext(base))
 	}
 	base = strings.Trim(notName.ReplaceAllString(base, "-"), "-._")
-	if base == "" {
-		return "job"
-	}
-	return base[:min(len(base), 64)]
+	return cmp.Or(base[:min(len(base), 64)], "job")
 }
 
 var (

@@ -83,8 +83,7 @@ func (e *eventLog) guessID(role **Column, names []string) {
 }
 
 func (c *Column) isYesOrNo() bool {
-	tells := func(v ValueCount) bool { return slices.Contains(positives, strings.ToLower(v.Text)) }
-	return c.Distinct == 2 && (c.isNumeric() && c.Numbers.Min <= 0 || slices.ContainsFunc(c.Top, tells))
+	return c.Distinct == 2 && (c.isNumeric() && c.Numbers.Min <= 0 || slices.ContainsFunc(c.Top, ValueCount.isPositive))
 }
 
 // isLikely reports whether the table looks like user-item interactions or ratings: users and items both recur, and no

@@ -94,8 +94,7 @@ func (s *Survey) queryFile() string {
 // be the relevant one.
 func (d *jobDraft) ranksClicks() bool {
 	c := d.survey.Label.Values
-	isPositive := func(v ValueCount) bool { return slices.Contains(positives, strings.ToLower(v.Text)) }
-	return ranks(d.given) && c.Numbers == nil && c.Distinct == 2 && isPositive(c.Top[0]) != isPositive(c.Top[1])
+	return ranks(d.given) && c.Numbers == nil && c.Distinct == 2 && c.Top[0].isPositive() != c.Top[1].isPositive()
 }
 
 // asRanking adds the settings that a ranking implies, so that a draft guesses no others.

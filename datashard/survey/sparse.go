@@ -32,7 +32,6 @@ type SparseStats struct {
 // sparseAccumulator accumulates the statistics of sparse rows.
 type sparseAccumulator struct {
 	out            SparseStats
-	rows           int64
 	seen           []uint64 // bit set of columns
 	labels, perRow *columnAccumulator
 	text           []byte
@@ -52,7 +51,6 @@ func (s *Survey) profileSparse(ctx context.Context, d *datashard.Scanner, loader
 	s.sketch = new(sparseSketch)
 	sums.sketch = s.sketch
 	sums.out.Least, sums.out.Most = math.Inf(1), math.Inf(-1)
-	bad := badRows{reasons: map[string]int64{}}
 	for n := range m.FitUnits() {
 		unit := plan.Unit{Number: n}
 		part, err := fitter.Fit(ctx, unit, math.MaxInt64)
@@ -62,7 +60,7 @@ func (s *Survey) profileSparse(ctx context.Context, d *datashard.Scanner, loader
 		if len(part.Bad) > 0 {
 			with := *m
 			for _, b := range part.Bad {
-				bad.add(b)
+				s.addBad(b)
 				with.Bad = append(with.Bad, b.Row)
 			}
 			loader, err = d.Loader(ctx, &with, nil)
@@ -79,7 +77,6 @@ func (s *Survey) profileSparse(ctx context.Context, d *datashard.Scanner, loader
 			sums.add(rows, m)
 		}
 	}
-	s.setBad(&bad)
 	s.Sparse = sums.finish(m)
 	return nil
 }
@@ -90,7 +87,6 @@ func (s *sparseAccumulator) add(rows *batch.CSR, m *plan.Manifest) {
 			continue
 		}
 		from, to := rows.Offsets[i], rows.Offsets[i+1]
-		s.rows++
 		s.sketch.add(rows.Columns[from:to], rows.Values[from:to])
 		s.text = appendLabel(s.text[:0], rows.Labels[i], m.Classes)
 		s.labels.add(s.text)
@@ -139,7 +135,7 @@ func (s *sparseAccumulator) finish(m *plan.Manifest) *SparseStats {
 		out.Least, out.Most = 0, 0
 	}
 	if n := out.PerRow.Numbers; n != nil {
-		out.MinRow, out.MeanRow, out.MaxRow = int64(n.Min), float64(out.Nonzeros)/float64(s.rows), int64(n.Max)
+		out.MinRow, out.MeanRow, out.MaxRow = int64(n.Min), float64(out.Nonzeros)/float64(s.sketch.rows), int64(n.Max)
 		out.Density = out.MeanRow / float64(max(1, out.Columns))
 	}
 	return &out

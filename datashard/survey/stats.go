@@ -107,19 +107,14 @@ func quantiles(values []stats.ValueCount, levels ...float64) []float64 {
 	return buffer.Map(levels, func(p float64) float64 { return stat.Quantile(p, stat.Empirical, xs, weights) })
 }
 
-// writeTime formats a date, with the time of day if clock is set.
-func writeTime(seconds float64, clock bool) string {
-	t := time.Unix(int64(math.Floor(seconds)), 0).UTC()
-	if !clock {
-		return t.Format(time.DateOnly)
-	}
-	return t.Format("2006-01-02 15:04")
-}
-
 // writeTime formats a value of a datetime column as precisely as its others.
 func (c *Column) writeTime(seconds float64) string {
 	if c.dateless {
 		return fmt.Sprintf("%02d:%02d", int(seconds)/3600, int(seconds)/60%60)
 	}
-	return writeTime(seconds, c.Times.Clock)
+	t := time.Unix(int64(math.Floor(seconds)), 0).UTC()
+	if !c.Times.Clock {
+		return t.Format(time.DateOnly)
+	}
+	return t.Format("2006-01-02 15:04")
 }

@@ -188,6 +188,7 @@ func (p Profiler) profileRows(ctx context.Context, source datashard.Source, d *d
 	if err != nil {
 		return nil, err
 	}
+	slices.SortFunc(s.Reasons, func(a, b BadRowCount) int { return cmp.Or(cmp.Compare(b.Rows, a.Rows), cmp.Compare(a.Code, b.Code)) })
 	s.markLists(d.Schema())
 	s.extrapolate()
 	return s, nil
@@ -256,7 +257,6 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 			columns[i].wide = &wide
 		}
 	}
-	bad := badRows{reasons: map[string]int64{}}
 	var skip []bool
 	sampled := newSampler(len(names))
 	s.trials, s.hashed = s.newTrialSampler(len(names)), newHashSampler(len(names))
@@ -265,7 +265,7 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 		skip = buffer.Zeros(skip, b.Rows)
 		for _, r := range b.Bad {
 			skip[r.Row] = true
-			bad.add(plan.BadRow{Row: first + int64(r.Row), Code: r.Code, Reason: r.Reason})
+			s.addBad(plan.BadRow{Row: first + int64(r.Row), Code: r.Code, Reason: r.Reason})
 		}
 		for i, c := range columns {
 			if ctx.Err() != nil { // a wide table may be cancelled for its memory, which grows with each column
@@ -287,13 +287,12 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 	if err != nil {
 		return err
 	}
-	for i := range bad.first {
-		p := &bad.first[i]
+	for i := range s.Places {
+		p := &s.Places[i]
 		if p.File, p.Line, err = d.Place(ctx, p.Row); err != nil {
 			return err
 		}
 	}
-	s.setBad(&bad)
 	s.sampled = sampled.rows
 	for i, c := range columns {
 		if ctx.Err() != nil {
@@ -314,26 +313,15 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 	return nil
 }
 
-// badRows counts bad rows.
-type badRows struct {
-	rows    int64
-	reasons map[string]int64
-	first   []BadRow
-}
-
-func (b *badRows) add(r plan.BadRow) {
-	b.rows++
-	b.reasons[r.Code]++
-	if len(b.first) < shownPlaces {
-		b.first = append(b.first, BadRow{Row: r.Row, File: r.File, Line: r.Line, Code: r.Code, Reason: r.Reason})
+// addBad counts a bad row, and lists it if it is among the first.
+func (s *Survey) addBad(r plan.BadRow) {
+	s.BadRows++
+	if i := slices.IndexFunc(s.Reasons, func(c BadRowCount) bool { return c.Code == r.Code }); i >= 0 {
+		s.Reasons[i].Rows++
+	} else {
+		s.Reasons = append(s.Reasons, BadRowCount{r.Code, 1})
 	}
-}
-
-func (s *Survey) setBad(b *badRows) {
-	s.BadRows = b.rows
-	for code, rows := range b.reasons {
-		s.Reasons = append(s.Reasons, BadRowCount{code, rows})
+	if len(s.Places) < shownPlaces {
+		s.Places = append(s.Places, BadRow{Row: r.Row, File: r.File, Line: r.Line, Code: r.Code, Reason: r.Reason})
 	}
-	slices.SortFunc(s.Reasons, func(a, b BadRowCount) int { return cmp.Or(cmp.Compare(b.Rows, a.Rows), cmp.Compare(a.Code, b.Code)) })
-	s.Places = append(s.Places, b.first...)
 }

@@ -35,10 +35,7 @@ type trialSample struct {
 // trialSample returns the sampled rows that a job does not hold out, so that its holdout score stays that of new rows
 // whatever is chosen. Counted rows become single ones.
 func (s *Survey) trialSample(j *job.Job, outputs int) *trialSample {
-	t, data := &trialSample{survey: s}, &j.Data
-	for row := range s.trials.rows {
-		t.rows = append(t.rows, row)
-	}
+	t, data := &trialSample{survey: s, rows: buffer.Sequence[int](len(s.trials.rows))}, &j.Data
 	if data.Split != nil {
 		t.followSplit(data)
 	}
