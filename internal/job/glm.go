@@ -123,7 +123,6 @@ func (c *checker) inference(j *Job) {
 	if !m.Inference || c.isBad("model.inference") {
 		return
 	}
-	_, tolerance := c.at["run.tolerance"]
 	for _, k := range []struct {
 		path string
 		used bool
@@ -131,7 +130,7 @@ func (c *checker) inference(j *Job) {
 	}{
 		{"run.until", j.IsStream(), "which needs several passes over all rows"},
 		{"optimizer.kind", j.Optimizer.Kind != "newton" && !j.Additive(), "which trains by newton"},
-		{"run.tolerance", tolerance, "which converges to a small fraction of a standard error"},
+		{"run.tolerance", c.given("run.tolerance"), "which converges to a small fraction of a standard error"},
 		{"model.loss.expression", m.Loss.Formula() != nil, "which needs a likelihood"},
 		{"model.l1", m.L1 != 0, "since selected coefficients have no valid standard errors"},
 		{"model.penalize_bias", m.PenalizeBias, "whose bias is never regularized"},

@@ -71,10 +71,7 @@ func typeOfKey(t reflect.Type, key string) reflect.Type {
 	if !ok {
 		return nil
 	}
-	f, ok := findKey(fieldsOf(s), key)
-	if !ok {
-		return nil
-	}
+	f, _ := findKey(fieldsOf(s), key) // an unknown key has no type
 	return f.typ
 }
 

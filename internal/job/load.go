@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"io/fs"
@@ -125,10 +126,7 @@ func defaultName(path string) string {
 	if folder := filepath.Base(filepath.Dir(path)); base == "job" && cleanName(folder) != "" {
 		base = folder
 	}
-	if name := cleanName(base); name != "" {
-		return name
-	}
-	return "job"
+	return cmp.Or(cleanName(base), "job")
 }
 
 var notInNames = regexp.MustCompile(`[^\w.-]`)

@@ -12,10 +12,8 @@ import (
 // IsWhole reports whether the key at a path takes an integer.
 func IsWhole(path string) bool {
 	t := typeAt(path)
-	if t != nil && t.Kind() == reflect.Pointer { // a key is a pointer if 0 must differ from unset
-		t = t.Elem()
-	}
-	return t != nil && (t.Kind() == reflect.Int || t.Kind() == reflect.Uint64 || t.Kind() == reflect.Int64)
+	// A key is a pointer if 0 must differ from unset.
+	return t != nil && slices.Contains([]reflect.Kind{reflect.Int, reflect.Uint64, reflect.Int64}, derefType(t).Kind())
 }
 
 // Rewrite applies overrides, each key.path=value, to the text of a job file, and keeps its comments. The value null

@@ -64,12 +64,15 @@ func (s Start) MarshalJSON() ([]byte, error) {
 }
 
 // UnmarshalJSON reads what MarshalJSON writes.
-func (s *Start) UnmarshalJSON(text []byte) error {
+func (s *Start) UnmarshalJSON(text []byte) error { return unmarshalObjectOrString((*string)(s), text) }
+
+// unmarshalObjectOrString sets dst to the text of a JSON object, or to the value of a JSON string.
+func unmarshalObjectOrString(dst *string, text []byte) error {
 	if text[0] == '{' {
-		*s = Start(text)
+		*dst = string(text)
 		return nil
 	}
-	return json.Unmarshal(text, (*string)(s))
+	return json.Unmarshal(text, dst)
 }
 
 func (c *checker) streamStart(j *Job) {

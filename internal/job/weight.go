@@ -48,11 +48,7 @@ func (w ClassWeight) MarshalJSON() ([]byte, error) {
 
 // UnmarshalJSON reads what MarshalJSON writes.
 func (w *ClassWeight) UnmarshalJSON(text []byte) error {
-	if text[0] == '{' {
-		*w = ClassWeight(text)
-		return nil
-	}
-	return json.Unmarshal(text, (*string)(w))
+	return unmarshalObjectOrString((*string)(w), text)
 }
 
 // classWeightBounds keep the products with sample weights within the range of float32.

@@ -174,8 +174,7 @@ func (r *faultCollector) reportSyntaxError(text []byte, at textPosition, err err
 // byteAt returns a byte of text by its line and column, or 0.
 func byteAt(text []byte, line, column int) byte {
 	for ; line > 1; line-- {
-		_, rest, _ := bytes.Cut(text, []byte("\n"))
-		text = rest
+		_, text, _ = bytes.Cut(text, []byte("\n"))
 	}
 	if column < 1 || column > len(text) {
 		return 0
