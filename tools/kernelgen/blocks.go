@@ -27,8 +27,7 @@ func mulTransposedTile(c *build.Context) {
 	k.loop(1, func() {
 		row := k.apply(k.VMOVUPS, operand.Mem{Base: b})
 		for i := range acc {
-			y := k.ZMM()
-			k.VMULPS_BCST(operand.Mem{Base: a, Disp: 4 * i}, row, y)
+			y := k.apply(k.VMULPS_BCST, operand.Mem{Base: a, Disp: 4 * i}, row)
 			k.VADDPS(y, acc[i], acc[i])
 		}
 		k.ADDQ(m, a)
@@ -65,9 +64,8 @@ func mulTransposedStrip(c *build.Context) {
 
 // addSingles multiplies low and high by the float32 at the address at, and adds the products to acc[0] and acc[1].
 func (k *kernel) addSingles(acc []reg.VecVirtual, at operand.Mem, low, high reg.VecVirtual) {
-	x, y := k.YMM(), k.YMM()
-	k.VBROADCASTSS(at, x)
-	k.VMULPS(low, x, y)
+	x := k.broadcastSingle(at)
+	y := k.ymm(k.VMULPS, low, x)
 	k.VADDPS(y, acc[0], acc[0])
 	k.VMULPS(high, x, x)
 	k.VADDPS(x, acc[1], acc[1])
@@ -80,15 +78,13 @@ func addMulTile(c *build.Context) {
 	m, width := k.byteStrides()
 	var tile []reg.VecVirtual
 	for range blockTile {
-		y := k.apply(k.VMOVUPS, operand.Mem{Base: h})
+		tile = append(tile, k.apply(k.VMOVUPS, operand.Mem{Base: h}))
 		k.ADDQ(width, h)
-		tile = append(tile, y)
 	}
 	k.loop(1, func() {
 		sum := k.zeros(1, k.ZMM)[0]
 		for i := range tile {
-			y := k.ZMM()
-			k.VMULPS_BCST(operand.Mem{Base: a, Disp: 4 * i}, tile[i], y)
+			y := k.apply(k.VMULPS_BCST, operand.Mem{Base: a, Disp: 4 * i}, tile[i])
 			k.VADDPS(y, sum, sum)
 		}
 		k.VADDPS(operand.Mem{Base: b}, sum, sum)

@@ -39,8 +39,7 @@ func (k *cellKernel) words(cells ...int) reg.VecVirtual {
 func (k *cellKernel) each8(x byte) operand.Mem { return k.each32(uint32(x) * 0x01010101) }
 
 func (k *cellKernel) each64(x uint64) operand.Mem {
-	r, y := k.GP64(), k.YMM()
-	k.MOVQ(operand.U64(x), r)
+	r, y := k.integer(k.MOVQ, operand.U64(x)), k.YMM()
 	k.VMOVQ(r, y.AsX())
 	k.VPBROADCASTQ(y.AsX(), y)
 	return k.spill(y)
@@ -68,9 +67,8 @@ func murmurs(ctx *build.Context) {
 	points, highBits, small, true4, false4 := k.each8('.'), k.each8(0x80), k.each8(0x20), k.each32(0x65757274), k.each32(0x736C6166)
 	zero, oneBlock, twoBlocks := k.each32(0), k.each32(31), k.each32(63)
 	k.loop(8, func() {
-		a, b, low, high := k.words(0, 1, 4, 5), k.words(2, 3, 6, 7), k.YMM(), k.YMM()
-		k.VSHUFPS(operand.U8(0x88), b, a, low)
-		k.VSHUFPS(operand.U8(0xDD), b, a, high)
+		a, b := k.words(0, 1, 4, 5), k.words(2, 3, 6, 7)
+		low, high := k.ymm(k.VSHUFPS, operand.U8(0x88), b, a), k.ymm(k.VSHUFPS, operand.U8(0xDD), b, a)
 		start := k.loadIntegers(k.at(k.starts, 4))
 		size := k.op(k.VPSUBD, k.loadIntegers(k.at(k.ends, 4)), start)
 		bits := k.op(k.VPSLLD, size, operand.U8(3))
@@ -173,8 +171,7 @@ func setStates(k *cellKernel, states reg.Register, integer, name reg.VecVirtual)
 	k.SHRL(operand.U8(1), unparsed)
 	k.ANDL(operand.U32(0x01010101), unparsed)
 	for i, lanes := range []reg.VecVirtual{name, integer} {
-		bytes := k.GP32()
-		k.VMOVMSKPD(lanes, bytes)
+		bytes := k.extend(k.VMOVMSKPD, lanes).As32()
 		k.IMUL3L(operand.U32(0x00204081), bytes, bytes) // bit i goes to byte i
 		k.ANDL(unparsed, bytes)
 		for range 1 + 2*i {
@@ -191,21 +188,16 @@ func separators(ctx *build.Context) {
 	bitmap, odd, text, c := k.pointer("bitmap"), k.pointer("odd"), k.pointer("text"), k.constants(2)
 	kept, least := k.all(^uint32(0x22222222)), k.all(0x01010101)
 	k.loop(32, func() {
-		bytes, y, other, bits := k.YMM(), k.YMM(), k.YMM(), k.GP32()
-		k.VMOVDQU(k.at(text, 1), bytes)
-		k.VPCMPEQB(bytes, c[0], y)
-		k.VPCMPEQB(bytes, c[1], other)
-		k.VPOR(other, y, y)
-		k.VPMOVMSKB(y, bits)
-		k.MOVL(bits, operand.Mem{Base: bitmap})
+		bytes := k.loadIntegers(k.at(text, 1))
+		y := k.op(k.VPCMPEQB, c[0], bytes)
+		k.VPOR(k.op(k.VPCMPEQB, c[1], bytes), y, y)
+		k.MOVL(k.extend(k.VPMOVMSKB, y).As32(), operand.Mem{Base: bitmap})
 		k.ADDQ(operand.U8(4), bitmap)
 		k.VPAND(kept, bytes, bytes) // an unusual byte is now 0 or negative
 		k.VPMINSB(bytes, least, least)
 	}, func() {
-		bits := k.GP32()
 		k.VPCMPGTB(least, k.all(0x01010101), least)
-		k.VPMOVMSKB(least, bits)
-		k.MOVL(bits, operand.Mem{Base: odd})
+		k.MOVL(k.extend(k.VPMOVMSKB, least).As32(), operand.Mem{Base: odd})
 	})
 
 	k = begin(ctx, "fillCellsAVX2", "func(starts, ends *uint32, missing *bool, before, after *uint32, n int)",

@@ -18,9 +18,8 @@ func addMean(ctx *build.Context) {
 		"addMeanAVX2 is AddMean.")
 	dst, src, change, touched := k.pointer("dst"), k.pointer("src"), k.pointer("change"), k.pointer("touched")
 	k.loop(8, func() {
-		v, m := k.load(change), k.YMM()
-		k.VCVTDQ2PS(k.at(touched, 4), m)
-		k.div(v, v, m)
+		v := k.load(change)
+		k.div(v, v, k.ymm(k.VCVTDQ2PS, k.at(touched, 4)))
 		k.add(v, v, k.at(src, 4))
 		k.keep(v, k.untouched(touched), src)
 		k.store(dst, v)

@@ -144,8 +144,7 @@ func (k *eventKernel) factors(dots reg.VecVirtual, events int) (factors []reg.Ve
 	}
 	move(k.at(k.pointer("weights"), 4), weights)
 	if k.scatter {
-		target := k.XMM()
-		k.VBROADCASTSS(k.stacked("target"), target)
+		target := k.xmm(k.VBROADCASTSS, k.stacked("target"))
 		k.sub(dots, dots, target)
 		k.mul(dots, dots, weights)
 		k.sub(dots, dots, target)
@@ -155,8 +154,7 @@ func (k *eventKernel) factors(dots reg.VecVirtual, events int) (factors []reg.Ve
 	}
 	k.VMOVUPS(dots, stored)
 	for j := range events {
-		factors = append(factors, k.vector())
-		k.VBROADCASTSS(stored.Offset(4*j), factors[j])
+		factors = append(factors, into(k.vector(), k.VBROADCASTSS, stored.Offset(4*j)))
 	}
 	return factors
 }

@@ -26,8 +26,7 @@ func addCurvature(c *build.Context) {
 	scales := k.doubleConstants("scales", 3)
 	low, high := k.pair(turned)
 	add := func(i int, y, x operand.Op) {
-		to, sum := operand.Mem{Base: sums, Disp: 32 * i}, k.YMM()
-		k.VMULPD(y, x, sum)
+		to, sum := operand.Mem{Base: sums, Disp: 32 * i}, k.ymm(k.VMULPD, y, x)
 		k.VADDPD(to, sum, sum)
 		k.VMOVUPD(sum, to)
 	}
@@ -78,8 +77,7 @@ func factorsSGD(c *build.Context) {
 	sum := k.loadSingles(operand.Mem{Base: sums})
 	k.loop(1, func() {
 		x, at := k.broadcastSingle(k.at(k.values, 4)), k.here(parameters)
-		v, step, d := k.YMM(), k.YMM(), k.YMM()
-		k.VMOVUPS(operand.Mem{Base: at}, v)
+		v, step, d := k.loadSingles(operand.Mem{Base: at}), k.YMM(), k.YMM()
 		k.mul(step, scale, x)
 		k.slope(d, step, sum, v, x)
 		k.sub(v, v, d)
@@ -96,8 +94,7 @@ func factorsAdaGrad(c *build.Context) {
 	k.loop(1, func() {
 		x, at := k.broadcastSingle(k.at(k.values, 4)), k.here(parameters)
 		apart := k.here(squares)
-		v, g, s := k.YMM(), k.YMM(), k.YMM()
-		k.VMOVUPS(operand.Mem{Base: at}, v)
+		v, g, s := k.loadSingles(operand.Mem{Base: at}), k.YMM(), k.YMM()
 		k.mul(s, gradient, x)
 		k.slope(g, s, sum, v, x)
 		k.mul(s, g, g)

@@ -48,8 +48,7 @@ func featureMarks(ctx *build.Context) {
 	rest := k.firstLanes(k.count)
 	k.VMOVDQU8_Z(operand.Mem{Base: text}, rest, bytes)
 	collect(k.apply(k.VPMOVZXBD, bytes), rest)
-	k.Store(k.index, k.ReturnIndex(0))
-	k.finish()
+	k.finishWith(k.index)
 }
 
 // laneParser is the state of the kernel that parses 8 features at a time, one in each 64-bit lane. A run of
@@ -115,8 +114,7 @@ func markedFeatures(ctx *build.Context) {
 	k.TZCNTL(taken.As32(), taken.As32())
 	k.ADDQ(taken, k.index)
 	k.Label("end")
-	k.Store(k.index, k.ReturnIndex(0))
-	k.finish()
+	k.finishWith(k.index)
 }
 
 // require marks the features as invalid for which the unsigned comparison of a with b fails.
@@ -209,10 +207,8 @@ func hashedRow(ctx *build.Context) {
 		"hashedRowAVX512 is appendHashed for up to 64 features. It returns 0 unless two of them have the same column.")
 	features, hashed, bits := k.pointer("features"), k.AllocLocal(64*hashedRegisters), k.AllocLocal(64*hashedRegisters)
 	shift, first, second := k.apply(k.VPBROADCASTQ, k.pointer("shift")), k.quads(0xFF51AFD7ED558CCD), k.quads(0xC4CEB9FE1A85EC53)
-	hashedAt, bitsAt, left := k.GP64(), k.GP64(), k.GP64()
-	k.LEAQ(hashed, hashedAt)
-	k.LEAQ(bits, bitsAt)
-	k.MOVQ(k.count, left)
+	hashedAt, bitsAt := k.integer(k.LEAQ, hashed), k.integer(k.LEAQ, bits)
+	left := k.integer(k.MOVQ, k.count)
 	k.XORQ(k.index, k.index)
 	k.Label("hash")
 	some := k.ZMM()
@@ -265,13 +261,9 @@ func (k *kernel) scatterByRank(hashed, bits reg.Register, registers int) {
 	for lanes := 8; lanes > 0; lanes /= 2 {
 		k.VPADDD(k.apply(k.VALIGND, operand.U8(uint8(lanes)), sum, sum), sum, sum)
 	}
-	// The ranks of distinct columns add up to n(n-1)/2, and equal ones share the lower rank.
-	total, want := k.GP64(), k.GP64()
+	total := k.GP64()
 	k.VMOVD(sum.AsX(), total.As32())
-	k.LEAQ(operand.Mem{Base: k.count, Disp: -1}, want)
-	k.IMULQ(k.count, want)
-	k.SHRQ(operand.U8(1), want)
+	want := k.rankSum()
 	k.SUBQ(total, want)
-	k.Store(want, k.ReturnIndex(0))
-	k.finish()
+	k.finishWith(want)
 }

@@ -33,8 +33,7 @@ func features(ctx *build.Context) {
 
 	k.Label("loop")
 	p.stopUnlessRoom()
-	window := k.YMM()
-	k.VPADDB(operand.Mem{Base: p.at}, toLeast, window)
+	window := k.op(k.VPADDB, toLeast, operand.Mem{Base: p.at})
 	k.VPCMPGTB(nine, window, window)
 	k.VPMOVMSKB(window, p.others.As32())
 	k.XORQ(p.end, p.end)

@@ -20,11 +20,8 @@ func treeSplits(c *build.Context) {
 	const head = 5
 	k.loop(head, func() {
 		lo, hi, middle, plane := set(sets, 0), set(sets, 1), set(sets, 2), set(sets, 3)
-		count, halves := k.GP32(), []reg.VecVirtual{k.YMM(), k.YMM()}
-		k.MOVL(k.at(program, 4).Offset(4*(head-1)), count)
-		for _, y := range halves {
-			k.VPXOR(y, y, y)
-		}
+		count := k.loadUint32(k.at(program, 4).Offset(4 * (head - 1))).As32()
+		halves := []reg.VecVirtual{k.zeroIntegers(), k.zeroIntegers()}
 		k.Label("union")
 		rows := set(byCode, head)
 		for h, y := range halves {
@@ -54,8 +51,7 @@ func treeLeaves(c *build.Context) {
 	}
 	k.loop(8, func() {
 		for row := 0; row < 8; row += 2 {
-			pair := k.XMM()
-			k.VMOVSD(value(row), pair)
+			pair := k.xmm(k.VMOVSD, value(row))
 			k.VMOVHPD(value(row+1), pair, pair)
 			k.VADDPD(k.at(sums, 8).Offset(8*row), pair, pair)
 			k.VMOVUPD(pair, k.at(sums, 8).Offset(8*row))

@@ -71,8 +71,7 @@ func (k *kernel) vector(wide bool) reg.VecVirtual {
 }
 
 func (t *tile) loadMask() {
-	lanes := t.vector(t.wide)
-	t.VMOVUPS(operand.Mem{Base: t.pointer("mask")}, lanes)
+	lanes := into(t.vector(t.wide), t.VMOVUPS, operand.Mem{Base: t.pointer("mask")})
 	if t.mask = lanes; t.wide {
 		t.mask = t.K()
 		t.VPTESTMD(lanes, lanes, t.mask)
@@ -137,11 +136,9 @@ func (t *tile) step(a [tileRows]operand.Mem, b reg.Register) {
 	}
 	t.loadRow(row, operand.Mem{Base: b})
 	for i, sums := range t.sums {
-		x := t.vector(t.wide)
-		t.VBROADCASTSS(a[i], x)
+		x := into(t.vector(t.wide), t.VBROADCASTSS, a[i])
 		for j, sum := range sums {
-			product := t.vector(t.wide)
-			t.VMULPS(x, row[j], product)
+			product := into(t.vector(t.wide), t.VMULPS, x, row[j])
 			t.VADDPS(product, sum, sum)
 		}
 	}

@@ -64,10 +64,8 @@ func (k *kernel) doubleConstants(name string, n int) []reg.VecVirtual {
 
 // scalar broadcasts a parameter, a float64, to a register of 512 bits if wide is set, and otherwise of 256.
 func (k *kernel) scalar(name string, wide bool) reg.VecVirtual {
-	x, y := k.XMM(), k.vector(wide)
-	k.Load(k.Param(name), x)
-	k.VBROADCASTSD(x, y)
-	return y
+	x := k.Load(k.Param(name), k.XMM())
+	return into(k.vector(wide), k.VBROADCASTSD, x)
 }
 
 // loop emits a loop that runs body for the indices 0, step, 2·step, … below n. It then emits end, unless that is nil,
@@ -105,6 +103,12 @@ func (k *kernel) countDown(counter operand.Op, label string) {
 func (k *kernel) finish() {
 	k.VZEROUPPER()
 	k.RET()
+}
+
+// finishWith is finish for a function with one result.
+func (k *kernel) finishWith(result reg.Register) {
+	k.Store(result, k.ReturnIndex(0))
+	k.finish()
 }
 
 // strides returns the bytes between rows of a matrix, from a parameter that counts
@@ -169,6 +173,13 @@ func (k *kernel) cleared(xor func(...operand.Op), n int, of func() reg.VecVirtua
 	return acc
 }
 
+// zeroIntegers returns a 256-bit register of zeros, for integer instructions.
+func (k *kernel) zeroIntegers() reg.VecVirtual {
+	y := k.YMM()
+	k.VPXOR(y, y, y)
+	return y
+}
+
 // storeAll writes registers one after another to an array.
 func (k *kernel) storeAll(move func(...operand.Op), array reg.Register, registers ...reg.VecVirtual) {
 	for i, y := range registers {
@@ -196,8 +207,7 @@ func (k *kernel) all(bits uint32) reg.VecVirtual {
 
 // untouched returns a mask of the current 8 keys whose touch counts, in the array at p, are 0.
 func (k *kernel) untouched(p reg.Register) reg.VecVirtual {
-	y := k.YMM()
-	k.VPXOR(y, y, y)
+	y := k.zeroIntegers()
 	k.VPCMPEQD(k.at(p, 4), y, y)
 	return y
 }
@@ -207,11 +217,20 @@ func (k *kernel) keep(y, mask reg.VecVirtual, old reg.Register) {
 	k.VBLENDVPS(mask, k.at(old, 4), y, y)
 }
 
-// ymm returns a new 256-bit register with the result of an instruction, whose operands are in the assembler's order.
+// into emits an instruction whose result goes to dst, and returns dst. The operands are in the assembler's order.
+func into(dst reg.VecVirtual, instruction func(...operand.Op), operands ...operand.Op) reg.VecVirtual {
+	instruction(append(operands, dst)...)
+	return dst
+}
+
+// ymm returns a new 256-bit register with the result of an instruction.
 func (k *kernel) ymm(instruction func(...operand.Op), operands ...operand.Op) reg.VecVirtual {
-	y := k.YMM()
-	instruction(append(operands, y)...)
-	return y
+	return into(k.YMM(), instruction, operands...)
+}
+
+// xmm is ymm for 128 bits.
+func (k *kernel) xmm(instruction func(...operand.Op), operands ...operand.Op) reg.VecVirtual {
+	return into(k.XMM(), instruction, operands...)
 }
 
 // op returns a new register with a op b, for an instruction whose operands are b, a and the result.

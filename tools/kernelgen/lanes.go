@@ -21,9 +21,7 @@ func (k *kernel) words(bits uint32) reg.VecVirtual { return k.quads(uint64(bits)
 
 // apply returns a new 512-bit register with the result of an instruction.
 func (k *kernel) apply(instruction func(...operand.Op), operands ...operand.Op) reg.VecVirtual {
-	z := k.ZMM()
-	instruction(append(operands, z)...)
-	return z
+	return into(k.ZMM(), instruction, operands...)
 }
 
 // firstLanes returns a mask of the lanes below n, which is at most 255.

@@ -58,8 +58,7 @@ func mulRows(c *build.Context, columns int, wide bool) {
 	k.ADDQ(k.stacked("step"), bounds)
 	k.countDown(k.count, "row")
 	k.Label("end")
-	k.Store(k.count, k.Return("left"))
-	k.finish()
+	k.finishWith(k.count)
 }
 
 // floatVectors are the registers and instructions for a fixed number of float32s.
@@ -90,8 +89,7 @@ func (v floatVectors) zeros() []reg.VecVirtual {
 
 // addMultiple adds a number times a row to the sums.
 func (v floatVectors) addMultiple(sums []reg.VecVirtual, number, row operand.Mem) {
-	x := v.register()
-	v.spread(number, x)
+	x := into(v.register(), v.spread, number)
 	for i, sum := range sums {
 		y := v.register()
 		v.mul(row.Offset(i*int(y.Size())), x, y)
@@ -131,17 +129,14 @@ var rowMoves = []rowMove{
 		v.move(v.zeros()[0], table)
 	}},
 	{"addToRowsAVX2", "Table.Add", func(v floatVectors, table, packed operand.Mem) {
-		x := v.register()
-		v.move(table, x)
+		x := into(v.register(), v.move, table)
 		v.add(packed, x, x)
 		v.move(x, table)
 	}},
 }
 
 func (v floatVectors) copy(dst, src operand.Mem) {
-	x := v.register()
-	v.move(src, x)
-	v.move(x, dst)
+	v.move(into(v.register(), v.move, src), dst)
 }
 
 // rowsAhead is how many rows ahead the table is prefetched.
@@ -181,8 +176,7 @@ func (m rowMove) write(c *build.Context) {
 	}
 	k.countUp(k.index, k.count, "row")
 	k.Label("end")
-	k.Store(k.index, k.Return("taken"))
-	k.finish()
+	k.finishWith(k.index)
 }
 
 // ahead returns the index of a later element, or the current index near the end.

@@ -51,17 +51,12 @@ func (p *panel) register() reg.VecVirtual { return p.vector(p.wide) }
 func (p *panel) broadcast(m operand.Mem) reg.VecVirtual {
 	y := p.register()
 	if p.single && p.wide {
-		p.VCVTPS2PD_BCST(m, y)
-		return y
+		return into(y, p.VCVTPS2PD_BCST, m)
 	}
 	if !p.single {
-		p.VBROADCASTSD(m, y)
-		return y
+		return into(y, p.VBROADCASTSD, m)
 	}
-	x := p.XMM()
-	p.VBROADCASTSS(m, x)
-	p.VCVTPS2PD(x, y)
-	return y
+	return into(y, p.VCVTPS2PD, p.xmm(p.VBROADCASTSS, m))
 }
 
 // mulTransposed writes a kernel of linalg.AddMulTransposed that handles the given number of columns of a.
@@ -139,8 +134,7 @@ func (p *panel) bytes() int { return vectorBytes(p.wide) }
 // loadDoubles loads n float64s at an address to as many registers as they fill.
 func (k *panel) loadDoubles(at reg.Register, n int) (y []reg.VecVirtual) {
 	for i := range 8 * n / k.bytes() {
-		y = append(y, k.register())
-		k.VMOVUPD(operand.Mem{Base: at, Disp: k.bytes() * i}, y[i])
+		y = append(y, into(k.register(), k.VMOVUPD, operand.Mem{Base: at, Disp: k.bytes() * i}))
 	}
 	return y
 }
@@ -225,8 +219,7 @@ func (k *row) offset(index reg.Register) reg.Register {
 func (k *row) gather(acc []reg.VecVirtual, from operand.Mem) {
 	x := k.broadcast(k.at(k.values, 4))
 	for i := range acc {
-		y := k.register()
-		k.VCVTPS2PD(from.Offset(k.bytes()/2*i), y)
+		y := into(k.register(), k.VCVTPS2PD, from.Offset(k.bytes()/2*i))
 		k.VMULPD(x, y, y)
 		k.VADDPD(y, acc[i], acc[i])
 	}
@@ -236,8 +229,7 @@ func (k *row) gather(acc []reg.VecVirtual, from operand.Mem) {
 func (k *row) scatter(to operand.Mem, y []reg.VecVirtual) {
 	x := k.broadcast(k.at(k.values, 4))
 	for i := range y {
-		z, place := k.register(), to.Offset(k.bytes()*i)
-		k.VMULPD(x, y[i], z)
+		z, place := into(k.register(), k.VMULPD, x, y[i]), to.Offset(k.bytes()*i)
 		k.VADDPD(place, z, z)
 		k.VMOVUPD(z, place)
 	}
@@ -254,8 +246,8 @@ func addRows(c *build.Context, columns int, wide bool) {
 	sums, matrix, offsets, last := k.pointer("sums"), k.pointer("matrix"), k.pointer("offsets"), k.GP64()
 	k.stride = k.strides("stride", 4)
 	k.MOVL(operand.Mem{Base: offsets}, k.index.As32())
-	prefetched := k.GP64() // the nonzeros before this one have another prefetchDistance after them
-	k.MOVL(operand.Mem{Base: offsets, Index: k.count, Scale: 4}, prefetched.As32())
+	// The nonzeros before this one have another prefetchDistance after them.
+	prefetched := k.loadUint32(operand.Mem{Base: offsets, Index: k.count, Scale: 4})
 	k.SUBQ(operand.U8(prefetchDistance), prefetched)
 	k.Label("row")
 	k.MOVL(operand.Mem{Base: offsets, Disp: 4}, last.As32())
@@ -350,10 +342,9 @@ func turnRows(c *build.Context, wide bool) {
 	k.loop(2, func() {
 		cosine, sine := k.broadcast(k.at(turns, 8)), k.broadcast(k.at(turns, 8).Offset(8))
 		for i, y := range lower {
-			x, a, b := k.register(), k.register(), k.register()
-			k.VMOVUPD(operand.Mem{Base: row, Disp: above + k.bytes()*i}, x)
-			k.VMULPD(x, sine, a)
-			k.VMULPD(y, cosine, b)
+			x := into(k.register(), k.VMOVUPD, operand.Mem{Base: row, Disp: above + k.bytes()*i})
+			a := into(k.register(), k.VMULPD, x, sine)
+			b := into(k.register(), k.VMULPD, y, cosine)
 			k.VADDPD(b, a, a)
 			k.VMOVUPD(a, operand.Mem{Base: row, Disp: k.bytes() * i})
 			k.VMULPD(x, cosine, x)
@@ -373,8 +364,7 @@ func reflectRows(c *build.Context, wide bool) {
 		sums = append(sums, k.register())
 		k.VXORPD(sums[i], sums[i], sums[i])
 		if wide { // only AVX-512 has enough registers to hold the scales too
-			scale = append(scale, k.register())
-			k.VMOVUPD(operand.Mem{Base: scales, Disp: k.bytes() * i}, scale[i])
+			scale = append(scale, into(k.register(), k.VMOVUPD, operand.Mem{Base: scales, Disp: k.bytes() * i}))
 		}
 	}
 	k.loop(1, func() {
@@ -403,9 +393,8 @@ func reduceRow(c *build.Context, wide bool) {
 	sums := k.cleared(k.VXORPD, 8*8/k.bytes(), k.register)
 	k.loop(8, func() {
 		for i, sum := range sums {
-			y, z := k.register(), k.register()
-			k.VMULPD(k.at(w, 8).Offset(k.bytes()*i), a, y)
-			k.VMULPD(k.at(v, 8).Offset(k.bytes()*i), b, z)
+			y := into(k.register(), k.VMULPD, k.at(w, 8).Offset(k.bytes()*i), a)
+			z := into(k.register(), k.VMULPD, k.at(v, 8).Offset(k.bytes()*i), b)
 			k.VADDPD(k.at(row, 8).Offset(k.bytes()*i), y, y)
 			k.VADDPD(z, y, y)
 			k.VMOVUPD(y, k.at(row, 8).Offset(k.bytes()*i))
@@ -430,8 +419,7 @@ func doubles(c *build.Context) {
 	to, from := k.pointer("dst"), k.pointer("x")
 	k.loop(8, func() {
 		for i := range 2 {
-			y := k.XMM()
-			k.VCVTPD2PSY(k.at(from, 8).Offset(32*i), y)
+			y := k.xmm(k.VCVTPD2PSY, k.at(from, 8).Offset(32*i))
 			k.VMOVUPS(y, k.at(to, 4).Offset(16*i))
 		}
 	}, nil)

@@ -24,9 +24,7 @@ func (k *kernel) rankAll(keys, ranks reg.Register) {
 	key, greater, other := k.YMM(), k.YMM(), k.GP64()
 	k.scan("loop", 8*rankedRegisters, func() {
 		for i := range own {
-			own[i], less[i] = k.YMM(), k.YMM()
-			k.VMOVDQU(k.at(keys, 4).Offset(32*i), own[i])
-			k.VPXOR(less[i], less[i], less[i])
+			own[i], less[i] = k.loadIntegers(k.at(keys, 4).Offset(32*i)), k.zeroIntegers()
 		}
 		k.XORQ(other, other)
 		k.Label("others")
@@ -52,11 +50,7 @@ func hashedRowRanks(ctx *build.Context) {
 	k.hashIDs(features, hashed)
 	k.rankAll(hashed, ranks)
 
-	// The ranks of distinct columns add up to n(n-1)/2, and equal ones share the lower rank.
-	columns, values, twice, rank, word := k.pointer("columns"), k.pointer("values"), k.GP64(), k.GP64(), k.GP32()
-	k.LEAQ(operand.Mem{Base: k.count, Disp: -1}, twice)
-	k.IMULQ(k.count, twice)
-	k.SHRQ(operand.U8(1), twice)
+	columns, values, twice, rank, word := k.pointer("columns"), k.pointer("values"), k.rankSum(), k.GP64(), k.GP32()
 	k.XORQ(k.index, k.index)
 	k.Label("scatter")
 	k.MOVL(k.at(ranks, 4), rank.As32())
@@ -66,8 +60,15 @@ func hashedRowRanks(ctx *build.Context) {
 	k.MOVL(word, operand.Mem{Base: values, Index: rank, Scale: 4})
 	k.SUBQ(rank, twice)
 	k.countUp(k.index, k.count, "scatter")
-	k.Store(twice, k.ReturnIndex(0))
-	k.finish()
+	k.finishWith(twice)
+}
+
+// rankSum returns n(n-1)/2, the sum of the ranks of n distinct columns. Equal columns share the lower rank.
+func (k *kernel) rankSum() reg.GPVirtual {
+	sum := k.integer(k.LEAQ, operand.Mem{Base: k.count, Disp: -1})
+	k.IMULQ(k.count, sum)
+	k.SHRQ(operand.U8(1), sum)
+	return sum
 }
 
 // hashIDs writes the columns of features. AVX2 multiplies only 32 bits by 32, so each product of libsvm.Hash is a sum

@@ -30,11 +30,9 @@ func (k *kernel) limit() reg.VecVirtual {
 
 // check jumps to the label end unless all columns are within the limit.
 func (k *kernel) check(columns, limit reg.VecVirtual) {
-	within, all := k.YMM(), k.GP32()
-	k.VPMINUD(columns, limit, within)
+	within := k.op(k.VPMINUD, limit, columns)
 	k.VPCMPEQD(columns, within, within)
-	k.VMOVMSKPS(within, all)
-	k.CMPL(all, operand.U32(255))
+	k.CMPL(k.extend(k.VMOVMSKPS, within).As32(), operand.U32(255))
 	k.JNE(operand.LabelRef("end"))
 }
 
@@ -46,8 +44,7 @@ func (k *kernel) checked(index reg.Register, body func()) {
 		body()
 	})
 	k.Label("end")
-	k.Store(k.index, k.ReturnIndex(0))
-	k.finish()
+	k.finishWith(k.index)
 }
 
 // wholeRow is like the method checked, but handles any number of nonzeros. body gets the address of 8 columns, and
@@ -107,11 +104,10 @@ func (k *kernel) element(array reg.Register, size int, columns operand.Mem, lane
 
 // gather returns the first float32 of the elements of 4 columns.
 func (k *kernel) gather(array reg.Register, size int, columns operand.Mem) reg.VecVirtual {
-	x := k.XMM()
-	k.VMOVSS(k.element(array, size, columns, 0), x)
+	x := k.xmm(k.VMOVSS, k.element(array, size, columns, 0))
 	for lane := 1; lane < 4; lane++ {
-		other := k.XMM() // a broadcast and a blend leave the shuffle unit to the conversions
-		k.VBROADCASTSS(k.element(array, size, columns, lane), other)
+		// A broadcast and a blend leave the shuffle unit to the conversions.
+		other := k.xmm(k.VBROADCASTSS, k.element(array, size, columns, lane))
 		k.VBLENDPS(operand.U8(1<<lane), other, x, x)
 	}
 	return x
@@ -131,9 +127,8 @@ func gatherDot(ctx *build.Context, name, of string, size int) {
 	k := begin(ctx, name, "func(weights *float32, index *uint32, values *float32, n int, last uint32) (taken int, sum float64)",
 		name+" is "+of+", if it has taken all nonzeros.")
 	weights, index, values := k.pointer("weights"), k.pointer("index"), k.pointer("values")
-	low, high := k.YMM(), k.YMM()
-	k.VXORPD(low, low, low)
-	k.VXORPD(high, high, high)
+	sums := k.cleared(k.VXORPD, 2, k.YMM)
+	low, high := sums[0], sums[1]
 	if size == scaledSize { // the rows that follow pass once, and must not evict the weights
 		for line := range 3 {
 			k.PREFETCHNTA(operand.Mem{Base: index, Disp: 512 + 64*line})
@@ -141,7 +136,7 @@ func gatherDot(ctx *build.Context, name, of string, size int) {
 		}
 	}
 	k.wholeRow(index, values, func(columns operand.Mem, values, mask reg.VecVirtual) {
-		for i, sum := range []reg.VecVirtual{low, high} {
+		for i, sum := range sums {
 			x, y := k.YMM(), k.YMM()
 			k.VCVTPS2PD(k.gather(weights, size, columns.Offset(16*i)), x)
 			k.VCVTPS2PD(k.half(values, i), y)
@@ -154,8 +149,7 @@ func gatherDot(ctx *build.Context, name, of string, size int) {
 		}
 	})
 	k.VADDPD(high, low, low)
-	sum := k.XMM()
-	k.VADDPD(k.half(low, 1), low.AsX(), sum)
+	sum := into(k.XMM(), k.VADDPD, k.half(low, 1), low.AsX())
 	k.VHADDPD(sum, sum, sum)
 	k.VZEROUPPER()
 	k.Store(sum, k.ReturnIndex(1))
@@ -272,9 +266,8 @@ func scatterMultiple(ctx *build.Context, name, of string, squares bool) {
 					if lane == 1 {
 						k.VPERMILPD(operand.U8(1), pair, pair)
 					}
-					place, sum := operand.Mem{Base: dst, Index: k.column(index, 4*i+2*half+lane), Scale: 8}, k.XMM()
-					k.VADDSD(place, pair, sum)
-					k.VMOVSD(sum, place)
+					place := operand.Mem{Base: dst, Index: k.column(index, 4*i+2*half+lane), Scale: 8}
+					k.VMOVSD(k.xmm(k.VADDSD, place, pair), place)
 				}
 			}
 		}

@@ -139,9 +139,8 @@ func blend(c *build.Context) {
 	k := begin(c, "blendSIMD", "func(dst, x, y *float32, n int, c *[3]float32)", "blendSIMD is Blend. c has a, b and the least value that is kept.")
 	dst, x, y, by := k.pointer("dst"), k.pointer("x"), k.pointer("y"), k.constants(3)
 	k.loop(8, func() {
-		sum, other := k.YMM(), k.YMM()
-		k.mul(sum, by[0], k.at(x, 4))
-		k.mul(other, by[1], k.at(y, 4))
+		sum := k.op(k.VMULPS, by[0], k.at(x, 4))
+		other := k.op(k.VMULPS, by[1], k.at(y, 4))
 		k.add(sum, sum, other)
 		k.VCMPPS(operand.U8(0x15), by[2], sum, other) // not less than
 		k.VANDPS(other, sum, sum)
@@ -256,8 +255,7 @@ func sweep(c *build.Context) {
 	y := k.zeros(3, k.YMM)
 	zero, change, largest, magnitude := y[0], y[1], y[2], k.all(1<<31-1)
 	k.repeat("rows", func() {
-		sums, other := k.zeros(vectors, k.YMM), k.GP64()
-		k.MOVQ(x, other)
+		sums, other := k.zeros(vectors, k.YMM), k.integer(k.MOVQ, x)
 		k.scan("row", 1, func() {
 			g := k.broadcastSingle(k.at(gram, 4))
 			for i, sum := range sums {
@@ -268,8 +266,7 @@ func sweep(c *build.Context) {
 		})
 		by := k.broadcastSingle(operand.Mem{Base: inverse})
 		for i, sum := range sums {
-			y, old := k.YMM(), operand.Mem{Base: own, Disp: size * i}
-			k.VMOVUPS(operand.Mem{Base: b, Disp: size * i}, y)
+			y, old := k.loadSingles(operand.Mem{Base: b, Disp: size * i}), operand.Mem{Base: own, Disp: size * i}
 			k.sub(y, y, sum)
 			k.mul(y, y, by)
 			k.VMAXPS(zero, y, y)
@@ -294,8 +291,7 @@ func roundCounts(c *build.Context) {
 	scale, least, noise, cleared := by[0], by[1], by[2], by[3]
 	one, mask, step, eight, past := k.all(math.Float32bits(1)), k.all(topicMask), k.all(8*noiseStep%(1<<32)), k.all(8), k.YMM()
 	k.VPADDD(operand.Mem{Base: tables}, noise, noise)
-	lanes, kept := k.YMM(), k.GP64()
-	k.VMOVDQU(operand.Mem{Base: tables, Disp: topicsTable}, lanes)
+	lanes, kept := k.loadIntegers(operand.Mem{Base: tables, Disp: topicsTable}), k.GP64()
 	k.VMOVQ(k.count, past.AsX())
 	k.VPBROADCASTD(past.AsX(), past)
 	k.VPSUBD(past, lanes, past) // negative in the lanes before the end
@@ -329,6 +325,17 @@ func roundCounts(c *build.Context) {
 	}, func() { k.Store(kept, k.ReturnIndex(0)) })
 }
 
+// nextSixteen returns how many elements are left, but at most 16, and a register with a bit for each of 16 lanes.
+func (k *kernel) nextSixteen() (left, lanes reg.GPVirtual) {
+	left = k.integer(k.MOVQ, k.count)
+	k.SUBQ(k.index, left)
+	lanes = k.integer(k.MOVQ, operand.U32(16))
+	k.CMPQ(left, lanes)
+	k.CMOVQGT(lanes, left)
+	k.MOVQ(operand.U32(0xFFFF), lanes)
+	return left, lanes
+}
+
 // expandEntries writes the kernel that scatters sparse entries into a dense row, 16 at a time.
 func expandEntries(c *build.Context) {
 	k := begin(c, "expandAVX512", "func(row, entries *float32, n int, c *[2]uint32) (skipped uint32)",
@@ -339,13 +346,8 @@ func expandEntries(c *build.Context) {
 	k.VPBROADCASTD(operand.Mem{Base: constants, Disp: 4}, length)
 	k.KXORW(skipped, skipped, skipped)
 	k.scan("loop", 16, func() {
-		left, lanes, present, valid := k.GP64(), k.GP64(), k.K(), k.K()
-		k.MOVQ(k.count, left)
-		k.SUBQ(k.index, left)
-		k.MOVQ(operand.U32(16), lanes)
-		k.CMPQ(left, lanes)
-		k.CMOVQGT(lanes, left)
-		k.MOVQ(operand.U32(0xFFFF), lanes)
+		left, lanes := k.nextSixteen()
+		present, valid := k.K(), k.K()
 		k.BZHIQ(left, lanes, lanes)
 		k.KMOVW(lanes.As32(), present)
 		counts, topics := k.ZMM(), k.ZMM()
@@ -357,10 +359,7 @@ func expandEntries(c *build.Context) {
 		k.KORW(present, skipped, skipped)
 		k.VPSCATTERDD(counts, valid, operand.Mem{Base: row, Index: topics, Scale: 4})
 	})
-	result := k.GP32()
-	k.KMOVW(skipped, result)
-	k.Store(result, k.ReturnIndex(0))
-	k.finish()
+	k.finishWith(k.extend(k.KMOVW, skipped).As32())
 }
 
 // expandCodes writes the kernel that decodes a compact row with a bitmap, 16 topics at a time.
@@ -368,18 +367,11 @@ func expandCodes(c *build.Context) {
 	k := begin(c, "expandCodesAVX512", "func(row *float32, bitmap, codes *byte, n int, c *[2]uint32)",
 		"expandCodesAVX512 is expandCodes for n topics. c has the bits of the count of code 0, and those of the scale.")
 	row, bitmap, codes, constants := k.pointer("row"), k.pointer("bitmap"), k.pointer("codes"), k.pointer("c")
-	least, scale := k.ZMM(), k.ZMM()
-	k.VPBROADCASTD(operand.Mem{Base: constants}, least)
-	k.VPBROADCASTD(operand.Mem{Base: constants, Disp: 4}, scale)
+	least := k.apply(k.VPBROADCASTD, operand.Mem{Base: constants})
+	scale := k.apply(k.VPBROADCASTD, operand.Mem{Base: constants, Disp: 4})
 	k.scan("loop", 16, func() {
-		left, lanes, bits, taken := k.GP64(), k.GP64(), k.GP64(), k.GP64()
-		inRow, present, loaded := k.K(), k.K(), k.K()
-		k.MOVQ(k.count, left)
-		k.SUBQ(k.index, left)
-		k.MOVQ(operand.U32(16), lanes)
-		k.CMPQ(left, lanes)
-		k.CMOVQGT(lanes, left)
-		k.MOVQ(operand.U32(0xFFFF), lanes)
+		left, lanes := k.nextSixteen()
+		bits, taken, inRow, present, loaded := k.GP64(), k.GP64(), k.K(), k.K(), k.K()
 		k.MOVWQZX(operand.Mem{Base: bitmap}, bits)
 		k.BZHIQ(left, bits, bits)
 		k.KMOVW(bits.As32(), present)

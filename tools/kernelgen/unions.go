@@ -15,10 +15,9 @@ func unions(c *build.Context) {
 // takeLanes returns the row of a table of 256 permutations that the low byte of mask selects. It advances a pointer to
 // float32s by the number of bits in that byte, and drops the byte from mask.
 func (k *kernel) takeLanes(table, mask, pointer reg.Register) reg.VecVirtual {
-	low, lanes := k.GP64(), k.YMM()
-	k.MOVQ(mask, low)
+	low := k.integer(k.MOVQ, mask)
 	k.ANDQ(operand.U32(0xFF), low)
-	k.VPMOVSXBD(operand.Mem{Base: table, Index: low, Scale: 8}, lanes)
+	lanes := k.ymm(k.VPMOVSXBD, operand.Mem{Base: table, Index: low, Scale: 8})
 	k.POPCNTQ(low, low)
 	k.LEAQ(operand.Mem{Base: pointer, Index: low, Scale: 4}, pointer)
 	k.SHRQ(operand.U8(8), mask)
@@ -63,8 +62,7 @@ func gatherMembers(ctx *build.Context) {
 		"gatherMembersAVX2 copies the values of the members of n words. It writes up to 8 numbers behind them.")
 	dst, src, set, table := k.pointer("dst"), k.pointer("src"), k.pointer("set"), k.pointer("table")
 	k.loop(1, func() {
-		mask, to := k.GP64(), k.GP64()
-		k.MOVQ(k.at(set, 8), mask)
+		mask, to := k.integer(k.MOVQ, k.at(set, 8)), k.GP64()
 		for part := range 8 {
 			k.MOVQ(dst, to)
 			x := k.takeLanes(table, mask, dst)

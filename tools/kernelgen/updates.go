@@ -60,8 +60,7 @@ func momentum(ctx *build.Context, name string, nesterov bool) {
 		k.add(b, b, g)
 		d := b
 		if nesterov {
-			d = k.YMM()
-			k.mul(d, c[4], b)
+			d = k.op(k.VMULPS, c[4], b)
 			k.add(d, g, d)
 		}
 		step := k.op(k.VMULPS, c[3], d)

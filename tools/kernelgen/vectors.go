@@ -37,8 +37,7 @@ func finite(ctx *build.Context) {
 	k := begin(ctx, "finiteSIMD", "func(x *float32, n int) (bad uint32)",
 		"finiteSIMD returns 0 if, and only if, all of x are finite.")
 	x := k.pointer("x")
-	exponent, carry, bad := k.all(0x7f800000), k.all(1<<23), k.YMM()
-	k.VPXOR(bad, bad, bad)
+	exponent, carry, bad := k.all(0x7f800000), k.all(1<<23), k.zeroIntegers()
 	k.loop(8, func() {
 		y := k.and(exponent, k.at(x, 4))
 		k.VPADDD(carry, y, y)
@@ -65,9 +64,7 @@ func beginSum(ctx *build.Context) {
 	k := begin(ctx, "beginSumAVX2", "func(dst, x *float32, n int) (bad uint32)",
 		"beginSumAVX2 is dst[i] = 0 + x[i], and returns 0 if, and only if, all of x are finite.")
 	dst, x := k.pointer("dst"), k.pointer("x")
-	exponent, carry, bad, zero := k.all(0x7f800000), k.all(1<<23), k.YMM(), k.YMM()
-	k.VPXOR(bad, bad, bad)
-	k.VPXOR(zero, zero, zero)
+	exponent, carry, bad, zero := k.all(0x7f800000), k.all(1<<23), k.zeroIntegers(), k.zeroIntegers()
 	k.loop(8, func() {
 		v, y := k.load(x), k.YMM()
 		k.VPAND(v, exponent, y)
@@ -82,8 +79,7 @@ func ascending(ctx *build.Context) {
 	k := begin(ctx, "ascendingAVX2", "func(x *uint32, n int) (bad uint32)",
 		"ascendingAVX2 returns 0 if, and only if, each of x is below 2^30 and below the next one, of which there must be one more.")
 	x := k.pointer("x")
-	one, bad, y := k.all(1), k.YMM(), k.YMM()
-	k.VPXOR(bad, bad, bad)
+	one, bad, y := k.all(1), k.zeroIntegers(), k.YMM()
 	k.loop(8, func() {
 		here, next := k.loadIntegers(k.at(x, 4)), k.loadIntegers(k.at(x, 4).Offset(4))
 		k.VPSUBD(here, next, next)
@@ -133,9 +129,8 @@ func dotSingles(ctx *build.Context) {
 	sums := []reg.VecVirtual{k.all(0), k.all(0)}
 	k.loop(8, func() {
 		for half, sum := range sums {
-			a, b := k.YMM(), k.YMM()
-			k.VCVTPS2PD(k.at(x, 4).Offset(16*half), a)
-			k.VCVTPS2PD(k.at(y, 4).Offset(16*half), b)
+			a := k.ymm(k.VCVTPS2PD, k.at(x, 4).Offset(16*half))
+			b := k.ymm(k.VCVTPS2PD, k.at(y, 4).Offset(16*half))
 			k.VMULPD(a, b, a)
 			k.VADDPD(a, sum, sum)
 		}
@@ -144,9 +139,7 @@ func dotSingles(ctx *build.Context) {
 
 // returnBad sets the result bad to the top bits of the lanes.
 func (k *kernel) returnBad(lanes reg.VecVirtual) {
-	r := k.GP32()
-	k.VMOVMSKPS(lanes, r)
-	k.Store(r, k.Return("bad"))
+	k.Store(k.extend(k.VMOVMSKPS, lanes).As32(), k.Return("bad"))
 }
 
 // partialSums is a loop that sums 8 float64 at a time, which terms puts into a and b, and stores the 8 sums at lanes.
