@@ -23,6 +23,7 @@ package gemm
 import (
 	"sync"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 )
 
@@ -66,22 +67,8 @@ const (
 	packedFloats = 1 << 18
 )
 
-// pool keeps the memory of panels.
-type pool struct{ sync.Pool }
-
-func (p *pool) get(n int) *[]float32 {
-	s, _ := p.Get().(*[]float32)
-	if s == nil {
-		s = new([]float32)
-	}
-	if cap(*s) < n {
-		*s = make([]float32, n)
-	}
-	*s = (*s)[:n]
-	return s
-}
-
-var panelPool pool
+// panelPool keeps the memory of panels.
+var panelPool = sync.Pool{New: func() any { return new([]float32) }}
 
 // check panics unless a matrix is within its slice.
 func check(op Op, rows, columns, stride, length int) {
@@ -119,8 +106,9 @@ func multiply(kernel *kernel, opA, opB Op, m, n, k int, a []float32, lda int, b 
 func (k *kernel) multiplyTransposed(all block) {
 	panel := taskColumns * all.depth
 	most := taskColumns * min(ceilDiv(all.columns, taskColumns), max(1, packedFloats/panel))
-	packed := panelPool.get(most * all.depth)
+	packed := panelPool.Get().(*[]float32)
 	defer panelPool.Put(packed)
+	*packed = buffer.Resize(*packed, most*all.depth)
 	for from := 0; from < all.columns; from += most {
 		some := all
 		some.columns, some.b, some.bStep, some.c = min(most, all.columns-from), *packed, taskColumns, all.c[from:]
