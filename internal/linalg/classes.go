@@ -64,19 +64,15 @@ func ScatterRowsSGD(weights []float32, index []uint32, values, gradients []float
 //	squares[index[j]*K+k] += g * g
 //	weights[index[j]*K+k] -= rate * g / (sqrt(squares[index[j]*K+k]) + epsilon)
 func ScatterRowsAdaGrad(weights, squares []float32, index []uint32, values, gradients []float32, rate, epsilon float32) {
-	if len(index) != len(values) || len(weights) != len(squares) {
-		panic(badLength)
-	}
+	checkLength(len(index), len(values))
+	checkLength(len(weights), len(squares))
 	ignored := buffer.View[uint32](gradients) // with All, the kernel reads its counts of contributions without effect
 	for j, i := range index {
 		x := values[j]
 		w, squares := rowOf(weights, i, len(gradients)), rowOf(squares, i, len(gradients))
 		slots, step := [2][]float32{w, squares}, AdaGradStep{GradientScale{Scale: x, All: true}, rate, epsilon}
 		for k := wideAdaGrad(slots, slots, gradients, ignored, step); k < len(gradients); k++ {
-			g := float32(gradients[k] * x)
-			s := squares[k] + float32(g*g)
-			squares[k] = s
-			w[k] -= float32(rate*g) / (sqrt(s) + epsilon)
+			adaGradKey(&w[k], &squares[k], float32(gradients[k]*x), rate, epsilon)
 		}
 	}
 }

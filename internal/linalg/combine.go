@@ -6,9 +6,8 @@ import "math"
 //
 //	dst[i] = a[i] + b[i]
 func Add(dst, a, b []float32) {
-	if len(dst) != len(a) || len(dst) != len(b) {
-		panic(badLength)
-	}
+	checkLength(len(dst), len(a))
+	checkLength(len(dst), len(b))
 	for i := wideAdd(dst, a, b); i < len(dst); i++ {
 		dst[i] = a[i] + b[i]
 	}
@@ -47,9 +46,8 @@ func Shrink(w []float32, touched []uint32, amount float64, shares []float64) {
 //
 //	w[i] = w[i] / (1 + amount*shares[touched[i]]/(sqrt(squares[i])+epsilon))
 func ShrinkAdaGrad(w, squares []float32, touched []uint32, amount, epsilon float64, shares []float64) {
-	if len(w) != len(squares) || len(w) != len(touched) {
-		panic(badLength)
-	}
+	checkLength(len(w), len(squares))
+	checkLength(len(w), len(touched))
 	for i := wideShrinkAdaGrad(w, squares, touched, amount, epsilon, shares); i < len(w); i++ {
 		if s := squares[i]; s > 0 {
 			step := float64(amount*share(shares, touched[i])) / (math.Sqrt(float64(s)) + epsilon)

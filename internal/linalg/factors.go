@@ -11,9 +11,8 @@ package linalg
 //	sums[k]    += values[j] * factor k of index[j]
 //	squares[k] += (values[j] * factor k of index[j])²
 func FactorSums(sums, squares []float32, index []uint32, values, parameters []float32) (linear float64) {
-	if len(index) != len(values) || len(sums) != len(squares) {
-		panic(badLength)
-	}
+	checkLength(len(index), len(values))
+	checkLength(len(sums), len(squares))
 	clear(sums)
 	clear(squares)
 	width := 1 + len(sums)
@@ -76,9 +75,8 @@ func FactorsSGD(parameters []float32, index []uint32, values, sums []float32, gr
 //	square of the key += g * g
 //	key               -= rate * g / (sqrt(square of the key) + epsilon)
 func FactorsAdaGrad(parameters, squares []float32, index []uint32, values, sums []float32, gradient, rate, epsilon float32) {
-	if len(index) != len(values) || len(parameters) != len(squares) {
-		panic(badLength)
-	}
+	checkLength(len(index), len(values))
+	checkLength(len(parameters), len(squares))
 	width := 1 + len(sums)
 	done := wideFactorsAdaGrad(parameters, squares, index, values, sums, gradient, rate, epsilon)
 	for j, i := range index {
@@ -123,9 +121,8 @@ func adaGradKey(w, square *float32, g, rate, epsilon float32) {
 //	sum of the weight of index[j]   += gradient * values[j]
 //	sum of the factor k of index[j] += (gradient * values[j]) * (sums[k] - factor k * values[j])
 func FactorsGradient(sum, parameters []float32, index []uint32, values, sums []float32, gradient float32) {
-	if len(index) != len(values) || len(parameters) != len(sum) {
-		panic(badLength)
-	}
+	checkLength(len(index), len(values))
+	checkLength(len(parameters), len(sum))
 	width := 1 + len(sums)
 	for j, i := range index {
 		x := values[j]

@@ -66,9 +66,8 @@ func ReLU(dst, x []float32) {
 
 // ReLUGradient sets dst to dy where y is above 0, and to 0 elsewhere.
 func ReLUGradient(dst, dy, y []float32) {
-	if len(dst) != len(y) || len(dy) != len(y) {
-		panic(badLength)
-	}
+	checkLength(len(dst), len(y))
+	checkLength(len(dy), len(y))
 	for i := wideReLUGradient(dst, dy, y); i < len(y); i++ {
 		bits := math.Float32bits(dy[i]) // as an integer it is chosen without a branch, which no processor would predict
 		if !(y[i] > 0) {

@@ -58,8 +58,7 @@ func invert(work, a []float64, n int) {
 		for j, x := range row(best) {
 			pivot[j], row(best)[j] = x, pivot[j]
 		}
-		by := pivot[i]
-		by = cmp.Or(by, 1e-300)
+		by := cmp.Or(pivot[i], 1e-300)
 		for j := range pivot {
 			pivot[j] /= by
 		}

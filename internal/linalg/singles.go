@@ -14,9 +14,8 @@ func DotSingles(x, y []float32) float64 {
 //
 //	dst[i] = y[i] + scale*x[i]
 func Axpy(dst, y, x []float32, scale float32) {
-	if len(dst) != len(y) || len(dst) != len(x) {
-		panic(badLength)
-	}
+	checkLength(len(dst), len(y))
+	checkLength(len(dst), len(x))
 	for i := wideAxpy(dst, y, x, scale); i < len(dst); i++ {
 		dst[i] = y[i] + float32(scale*x[i])
 	}
@@ -24,9 +23,8 @@ func Axpy(dst, y, x []float32, scale float32) {
 
 // Multiply sets dst, which may be a or b, to their elementwise product.
 func Multiply(dst, a, b []float32) {
-	if len(dst) != len(a) || len(dst) != len(b) {
-		panic(badLength)
-	}
+	checkLength(len(dst), len(a))
+	checkLength(len(dst), len(b))
 	for i := wideMultiply(dst, a, b); i < len(dst); i++ {
 		dst[i] = a[i] * b[i]
 	}

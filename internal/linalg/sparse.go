@@ -60,14 +60,10 @@ func ScatterSGD(weights []float32, index []uint32, values []float32, gradient, r
 //
 // The columns of index must differ from one another.
 func ScatterAdaGrad(weights, squares []float32, index []uint32, values []float32, gradient, rate, epsilon float32) {
-	if len(index) != len(values) || len(weights) != len(squares) {
-		panic(badLength)
-	}
+	checkLength(len(index), len(values))
+	checkLength(len(weights), len(squares))
 	for j, i := range index {
-		g := gradient * values[j]
-		s := squares[i] + float32(g*g)
-		squares[i] = s
-		weights[i] -= float32(rate*g) / (sqrt(s) + epsilon)
+		adaGradKey(&weights[i], &squares[i], gradient*values[j], rate, epsilon)
 	}
 }
 
