@@ -77,6 +77,18 @@ func TestFootprint(t *testing.T) {
 	c.report(jobOf(t, wide, append(keys, fmt.Sprint("data.hash=", bits.Len(uint(columns))-1))...), nil)
 }
 
+// TestFootprintOfLayers: fewer columns would not help a network whose hidden layers are too large.
+func TestFootprintOfLayers(t *testing.T) {
+	c := &testCluster{t: t, network: &gatedNetwork{Network: rpc.NewInProcess()}}
+	c.memory = func() (used, limit int64) { return 1e6, 80e6 }
+	c.start("coordinator", "ps", "trainer")
+	o, _ := c.follow(jobOf(t, dataset(t, 300), "model={kind: mlp, hidden: [1500, 1500]}", "optimizer={kind: adam, rate: 0.001}",
+		"run={epochs: 1, workers: 1}"), nil)
+	if message := o.GetFault().GetMessage(); !strings.Contains(message, "or use smaller hidden layers (model.hidden") {
+		t.Errorf("the job ends with %q", message)
+	}
+}
+
 func TestTreesOnAnyWorkersAndOnDisk(t *testing.T) {
 	rows, hashes := dataset(t, 3000), map[string]bool{}
 	for run, limit := range map[string]int64{"run={workers: 1, ranges: 1}": 1 << 30, "run={workers: 5, ranges: 3}": 500_000} {

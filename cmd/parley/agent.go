@@ -144,7 +144,7 @@ func (o *agentOptions) check() error {
 	case o.queue.Streams < 0:
 		return fmt.Errorf("--max-streams is %d: it must be at least 1, or omitted", o.queue.Streams)
 	case o.queue.PerToken < 0:
-		return fmt.Errorf("--max-jobs-per-token is %d: it must be at least 1, or omitted", o.queue.PerToken)
+		return fmt.Errorf("--max-jobs-per-token is %d: it must be 0 (no limit) or more", o.queue.PerToken)
 	case o.queue.Queued < 0:
 		return fmt.Errorf("--max-queued is %d: it must be 0 (no queue) or more", o.queue.Queued)
 	case o.keepFor <= 0:

@@ -149,15 +149,15 @@ func (q startRules) obstacle(r *jobRecord) string {
 	x, soloist, most := &r.sharing, q.soloist, q.perToken
 	switch rivals := q.present(x.Rivals...); {
 	case soloist != nil && soloist != r && soloist.sharing.Suspect:
-		return fmt.Sprintf("waits while job %s runs alone, since nodes have died and it may be the reason", soloist.id)
+		return fmt.Sprintf("it waits while job %s runs alone, since nodes have died and it may be the reason", soloist.id)
 	case len(rivals) > 0 && !x.Suspect:
-		return fmt.Sprintf("waits for memory until %s %s ended: %s", listJobs(rivals), hasOrHave(rivals), x.Reason)
+		return fmt.Sprintf("it waits for memory until %s %s ended: %s", listJobs(rivals), hasOrHave(rivals), x.Reason)
 	case soloist != nil && soloist != r:
-		return fmt.Sprintf("waits behind job %s, which has lacked memory beside other jobs", soloist.id)
+		return fmt.Sprintf("it waits behind job %s, which has lacked memory beside other jobs", soloist.id)
 	case x.Reason != "" && (q.now.Sub(x.requeued) < requeuePause || len(rivals)+len(q.present(r.id)) > 0):
-		return "starts again in a moment: " + x.Reason
+		return "it starts again in a moment: " + x.Reason
 	case most > 0 && q.jobs.runningOf(r.owner) >= most:
-		return fmt.Sprintf("waits for a job of its token to end, which may run %d at a time (--max-jobs-per-token)", most)
+		return fmt.Sprintf("it waits for a job of its token to end, which may run %d at a time (--max-jobs-per-token)", most)
 	}
 	return ""
 }

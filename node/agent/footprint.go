@@ -124,7 +124,7 @@ func (f *footprint) Admit(round, keys, evaluation int64, advice string) error {
 	wholeRound := float64(round) * max(1, float64(used)/float64(max(1, keys)))
 	share := max(float64(f.usable-round)/float64(max(1, f.ranges+ending)),
 		float64(f.usable)/(float64(f.ranges)+max(wholeRound, float64(ending))))
-	what := fmt.Sprintf("%d columns with %d parameters each need about %d MB (%d for the parameters and the "+
+	what := fmt.Sprintf("%d columns of %d parameters need about %d MB in all (%d for the parameters and the "+
 		"optimizer's state, and either %d for a round or %d to evaluate and save), but only %d MB are usable",
 		f.plan.Train.Columns, f.plan.Width, need/1e6, f.ranges/1e6, round/1e6, ending/1e6, f.usable/1e6)
 	enough := (need + need/3 + otherBytes) / 1e6 // with the headroom, and a margin for the errors of the estimate
@@ -196,6 +196,8 @@ func (f *footprint) smallerModel(share float64) string {
 	switch {
 	case p.Job.Model.About().IDsOnly:
 		return fmt.Sprintf("lower model.rank to %.0f", max(1, margin*share*float64(p.Width)))
+	case p.Layers.Count() > 1 && float64(p.Layers.Tail()) > share*float64(p.Keys): // the later layers alone are too large
+		return "use smaller hidden layers (model.hidden or model.layers)"
 	case p.Hashed() || p.Train.Sparse && p.Job.Data.Text == nil:
 		key = "data.hash.bits"
 	case p.Train.Sparse:

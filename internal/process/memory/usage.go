@@ -10,7 +10,7 @@ import (
 
 // SizeKeys lists the job keys that determine the size of a model, for errors that know nothing of the job.
 const SizeKeys = "(data.text.max_terms, data.min_count, data.hash.bits, " +
-	"model.topics, model.rank, model.dim, model.min_count, model.leaves, model.bins)"
+	"model.topics, model.rank, model.dim, model.hidden, model.min_count, model.leaves, model.bins)"
 
 const (
 	// maxHeadroom caps the headroom: the tenth of the limit that is kept free for growth between two checks.
