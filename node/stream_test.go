@@ -238,6 +238,7 @@ func TestStreamForever(t *testing.T) {
 		return
 	}
 	synctest.Test(t, func(t *testing.T) {
+		memory.Process = memory.NewGuard(memory.Measure) // its channels must belong to virtual time
 		l, ctx := newClickLog(t), context.Background()
 		c := startCluster(t, rpc.NewInProcess(), "coordinator,ps,trainer")
 		cl, err := client.Connect(ctx, c.network, c.address)
