@@ -22,6 +22,7 @@ import (
 	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
 	"parley/internal/net/rpc"
+	"parley/internal/process/memory"
 	"parley/node"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
@@ -59,6 +60,7 @@ func TestCaseThroughFaults(t *testing.T) {
 		t.Skip("TestConformance runs it")
 	}
 	synctest.Test(t, func(t *testing.T) {
+		memory.Process = memory.NewGuard(memory.Measure) // its channels must belong to virtual time
 		c := startCaseCluster(t, dir, rpc.NewInProcess(), node.Server, node.Server, node.Trainer, node.Trainer)
 		c.submit("undisturbed", false)
 		rounds := c.checkModel().Rounds

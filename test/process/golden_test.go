@@ -144,7 +144,7 @@ func TestJSON(t *testing.T) {
 var varying = []string{"id", "created", "time", "submitted", "kept_until", "user", "seconds", "rows_per_second", "silent", "since", "bytes", "pushed", "pulled", "kernels", "residual", "terms", "p", "row", "commit", "modified", "go", "platform"}
 
 // measured matches the fields of a status that are there only once they have been measured.
-var measured = regexp.MustCompile(`,"(memory|cpu|disk|network)":\{"(used|sent)"[^}]*\}|,"(left|left_at_most|progress)":[\d.e+-]+|,"utilization":"\.\.\."`)
+var measured = regexp.MustCompile(`,"job_(memory|disk)":\{[^}]*\}|,"(memory|cpu|disk|network)":\{"(used|sent)"[^}]*\}|,"(left|left_at_most|progress)":[\d.e+-]+|,"utilization":"\.\.\."`)
 
 // normal returns JSON with its keys in their order, without what differs between
 // runs and machines.
