@@ -21,6 +21,7 @@ import (
 	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
 	"parley/internal/net/rpc"
+	"parley/internal/process/memory"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )

@@ -2,11 +2,13 @@ package process
 
 import (
 	"encoding/json"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
 
 	"parley/internal/artifact"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // TestJobCommands goes through the commands about jobs against one agent.
@@ -124,4 +126,26 @@ type jobProfile struct {
 		Seconds struct{ Read, Compute, Push, Wait, Pull float64 }
 	}
 	Utilization *artifact.Utilization
+}
+
+// TestStatusByJob: the status names the job that has memory on a node, and the one whose model the node retains.
+func TestStatusByJob(t *testing.T) {
+	longTest(t)
+	p, c := newPlace(t), startCluster(t, "coordinator,ps,trainer")
+	submit := func(keys ...string) string {
+		return strings.TrimSpace(p.ok(append([]string{"train", "job.yaml", "--detach", "--cluster", c.address()}, keys...)...))
+	}
+	done := submit("model={kind: mlp, hidden: [300, 300]}", "optimizer={kind: adam, rate: 0.001}")
+	p.ok("wait", done, "--cluster", c.address())
+	running := submit("output=other", "optimizer=adagrad", "run.epochs=1000000")
+	c.awaitStatus(t, "the shares of both jobs", func(s *parleyv1.StatusReply) bool {
+		m := s.GetMembers()[0]
+		return m.GetJobMemory()[running] > 2e5 && m.GetJobDisk()[done] > 2e5 // the table leaves out small shares
+	})
+	out := p.ok("status", "--cluster", c.address())
+	for resource, id := range map[string]string{"memory": running, "disk": done} {
+		if !regexp.MustCompile(resource + ` .* of .* ` + id + `: \d`).MatchString(out) {
+			t.Errorf("the %s of %s is missing:\n%s", resource, id, out)
+		}
+	}
 }
