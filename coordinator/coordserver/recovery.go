@@ -79,7 +79,7 @@ func (s *Server) recoverJobsLocked(jobs []recoveredJob) {
 		}
 		s.addLocked(r.jobRecord)
 		if r.over && !r.archived {
-			s.mu.ended = append(s.mu.ended, r.jobRecord)
+			s.noteEndLocked(r.jobRecord)
 		}
 	}
 	for i := range s.mu.nodes.lost {
