@@ -29,6 +29,9 @@ const (
 	Stopped    Phase = "stopped"
 )
 
+// IsEnd reports whether a job in this phase is over.
+func (p Phase) IsEnd() bool { return p == Done || p == Failed || p == Stopped }
+
 // lifecycle is the phase of a job and its history.
 type lifecycle struct {
 	phase   Phase
@@ -99,7 +102,7 @@ func (d *jobContext) end(p Phase, reason string, marker param.NodeID) {
 	d.emit(Event{Kind: "end", Code: artifact.EventCode(p), Message: reason})
 }
 
-func (d *jobContext) over() bool { return d.phase == Done || d.phase == Failed || d.phase == Stopped }
+func (d *jobContext) over() bool { return d.phase.IsEnd() }
 
 // Phase returns the current phase.
 func (d *jobContext) Phase() Phase { return d.phase }

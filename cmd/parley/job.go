@@ -166,9 +166,7 @@ func stopJob(ctx context.Context, cl *client.Client, s *parleyv1.StatusReply, id
 }
 
 // hasEnded reports whether a job in this phase has ended.
-func hasEnded(phase string) bool {
-	return phase == string(coordinator.Done) || phase == string(coordinator.Failed) || phase == string(coordinator.Stopped)
-}
+func hasEnded(phase string) bool { return coordinator.Phase(phase).IsEnd() }
 
 func fetchCommand() *cobra.Command {
 	var force, asJSON bool

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"encoding/json"
-	"slices"
 	"time"
 
 	"parley/coordinator"
@@ -146,9 +145,7 @@ var phases = []coordinator.Phase{coordinator.Queued, coordinator.Waiting, coordi
 func (j *Job) EpochName() string { return kind.EpochName(j.Kind) }
 
 // Over reports whether the job has ended.
-func (j *Job) Over() bool {
-	return slices.Contains([]coordinator.Phase{coordinator.Done, coordinator.Failed, coordinator.Stopped}, coordinator.Phase(j.Phase))
-}
+func (j *Job) Over() bool { return coordinator.Phase(j.Phase).IsEnd() }
 
 // JobOutcome is how a job has ended.
 type JobOutcome struct {
