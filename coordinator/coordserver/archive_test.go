@@ -1,8 +1,10 @@
 package coordserver
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -128,6 +130,29 @@ func TestEqualPathsOfTwoTokens(t *testing.T) {
 		}
 		if reply, err := submit("third", "nightly", false); err != nil || reply.GetKnown() != shared || !shared && reply.GetBeside() != "" {
 			t.Errorf("shared %t: the same run of another token gives %v, %v", shared, reply, err)
+		}
+	}
+}
+
+// TestScoreOfAnEndedJob: it is stored with the state, and taken from the report where an earlier release has left it out.
+func TestScoreOfAnEndedJob(t *testing.T) {
+	s, dir := newTeam(t, DefaultQueueLimits).server, t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("testdata/ended")); err != nil {
+		t.Fatal(err)
+	}
+	stored, _ := os.ReadFile(filepath.Join(dir, stateFile))
+	score := regexp.MustCompile(`"Score":\{.*?\},`).Find(stored)
+	for _, state := range [][]byte{stored, bytes.Replace(stored, score, nil, 1)} {
+		if err := os.WriteFile(filepath.Join(dir, stateFile), state, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		r := newRecord("JOB", placeholderJob("JOB"), s.config, time.Now(), time.Now())
+		if _, err := s.loadJob(dir, r); err != nil {
+			t.Fatal(err)
+		}
+		r.written = writtenState{}
+		if p, _ := r.nextWrite(false); score == nil || !bytes.Contains(p.state, score) {
+			t.Errorf("the score is %v, and the state lacks %s", r.score, score)
 		}
 	}
 }

@@ -1,8 +1,11 @@
 package coordserver
 
 import (
+	"bytes"
 	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -30,6 +33,34 @@ func BenchmarkStatus(b *testing.B) {
 		}
 		if _, err := proto.Marshal(reply); err != nil {
 			b.Fatal(err)
+		}
+	}
+}
+
+// BenchmarkRestart starts a coordinator that has 500 ended jobs. They are copies of testdata/ended, which an agent has
+// stored for a job of 1,000 trees, and whose ID was replaced by JOB.
+func BenchmarkRestart(b *testing.B) {
+	const jobs = 500
+	config := Config{Node: "c", Dir: b.TempDir(), Leader: func() (string, bool) { return "", true },
+		Limits: coordinator.DefaultLimits, Logger: slog.New(slog.DiscardHandler)}
+	for i := range jobs {
+		id := fmt.Sprint("trees-", i)
+		dir := filepath.Join(config.Dir, id)
+		if err := os.CopyFS(dir, os.DirFS("testdata/ended")); err != nil {
+			b.Fatal(err)
+		}
+		state, err := os.ReadFile(filepath.Join(dir, stateFile))
+		if err == nil {
+			err = os.WriteFile(filepath.Join(dir, stateFile), bytes.Replace(state, []byte("JOB"), []byte(id), 1), 0o600)
+		}
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
+	b.ReportAllocs()
+	for b.Loop() {
+		if all := New(config).mu.jobs.all; len(all) != jobs || !all[0].archived || all[0].score == nil {
+			b.Fatal("the jobs were not loaded")
 		}
 	}
 }

@@ -97,7 +97,6 @@ func (s *Server) loadJob(dir string, r *jobRecord) (begin func(time.Time), err e
 	}
 	j := r.job
 	r.hooks = s.config.hooksOf(j)
-	ended := slices.Contains([]coordinator.Phase{coordinator.Done, coordinator.Failed, coordinator.Stopped}, x.State.Phase)
 	r.outcome, err = loadOutcome(dir)
 	if err == nil {
 		r.over = true
@@ -107,13 +106,15 @@ func (s *Server) loadJob(dir string, r *jobRecord) (begin func(time.Time), err e
 			r.ended = time.Now()
 		}
 		r.machine = coordinator.Ended(x.ID, j, s.config.Limits, x.State)
-		r.score = scoreOf(r.outcome)
-		if !ended { // the process died between writing the outcome and the state
+		if r.score = x.Score; r.score == nil { // versions up to 0.5.0 have not written it down
+			r.score = scoreOf(r.outcome)
+		}
+		if !x.State.Phase.IsEnd() { // the process died between writing the outcome and the state
 			r.machine = r.endedMachine(coordinator.Status{})
 		}
 		return func(time.Time) {}, nil
 	}
-	if ended || !errors.Is(err, fs.ErrNotExist) {
+	if x.State.Phase.IsEnd() || !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s: %w", outcomeFile, err)
 	}
 	train, test := r.loadManifest(dir, trainFile, 0), r.loadManifest(dir, testFile, 1)
@@ -150,7 +151,12 @@ func (r *jobRecord) loadState(dir string) (x jobStateFile, err error) {
 	if x.SpecLost {
 		return x, nil
 	}
-	j, err := job.Decode(x.Spec)
+	j := new(job.Job)
+	if x.State.Phase.IsEnd() { // it is only shown, and validating thousands of them would take a third of a restart
+		err = json.Unmarshal(x.Spec, j)
+	} else {
+		j, err = job.Decode(x.Spec)
+	}
 	if err == nil {
 		r.job, r.spec, r.unpinned = j, x.Spec, x.Unpinned
 		r.delivery, r.sharing, j.Origin.Text = x.Delivery, x.Sharing, x.File

@@ -35,8 +35,9 @@ type jobStateFile struct {
 	File      string `json:",omitempty"` // the job as the user gave it
 	SpecLost  bool   `json:",omitempty"` // the job file was lost with a stored state that could not be loaded
 	Submitted time.Time
-	Ended     time.Time `json:",omitzero"`
-	Bytes     int64     `json:",omitempty"` // of the model
+	Ended     time.Time          `json:",omitzero"`
+	Bytes     int64              `json:",omitempty"` // of the model
+	Score     *parleyv1.JobScore `json:",omitempty"` // as in the outcome, whose report is slow to parse
 	State     coordinator.PersistentState
 	Delivery  *resultDelivery `json:",omitempty"`
 	Unpinned  string          `json:",omitempty"` // as in jobRecord
@@ -220,7 +221,7 @@ func (r *jobRecord) nextWrite(binding bool) (p pendingWrite, changed bool) {
 	}
 	state := mustMarshal(jobStateFile{ID: r.id, Run: r.run, User: r.user, Owner: r.owner, Pass: r.pass, Spec: r.spec, SpecLost: r.spec == nil,
 		Unpinned: r.unpinned, Submitted: r.submitted, Ended: r.ended, Bytes: r.bytes, State: now, Delivery: r.delivery,
-		File: r.job.Origin.Text, Sharing: r.sharing})
+		File: r.job.Origin.Text, Sharing: r.sharing, Score: r.score})
 	if !bytes.Equal(state, r.written.state) {
 		p.state, r.written.state = state, state
 	}
