@@ -110,7 +110,7 @@ type startRules struct {
 }
 
 func (s *Server) startRulesLocked() startRules {
-	return startRules{&s.mu.jobs, &s.mu.nodes, s.config.Room.PerToken, s.nowLocked(), s.mu.jobs.soloist()}
+	return startRules{&s.mu.jobs, &s.mu.nodes, s.config.Room.PerToken, s.nowLocked(), s.mu.jobs.soloist(s.config.Room)}
 }
 
 // present returns those of some jobs that run, or whose memory a node has not freed yet.
@@ -124,19 +124,25 @@ func (q startRules) present(ids ...param.JobID) (present []param.JobID) {
 	return present
 }
 
+// waitsForStream reports whether a queued job cannot start before an endless stream is stopped: a rival, or one of those
+// that take all slots of its token or its pool.
+func (t *jobTable) waitsForStream(r *jobRecord, limits QueueLimits) bool {
+	isEndless := func(x *jobRecord) bool { return x.running() && poolOf(x.job) == endlessStreams }
+	rivals := t.count(func(x *jobRecord) bool { return isEndless(x) && slices.Contains(r.sharing.Rivals, x.id) })
+	own := t.count(func(x *jobRecord) bool { return isEndless(x) && x.owner == r.owner })
+	return rivals > 0 || limits.PerToken > 0 && own >= limits.PerToken ||
+		poolOf(r.job) == endlessStreams && !t.hasRoom(limits, endlessStreams)
+}
+
 // soloist returns the job for which all others have to wait, or nil. One that waits for an endless stream does not
 // count. Among suspects the largest comes first, since it is the most likely to end the suspicion.
-func (t *jobTable) soloist() (first *jobRecord) {
-	isEndless := func(id param.JobID) bool {
-		rival := t.byID[id]
-		return rival != nil && rival.running() && poolOf(rival.job) == endlessStreams
-	}
+func (t *jobTable) soloist(limits QueueLimits) (first *jobRecord) {
 	for _, r := range t.active {
 		switch {
 		case r.over || !r.sharing.Alone:
 		case r.running():
 			return r
-		case slices.ContainsFunc(r.sharing.Rivals, isEndless):
+		case t.waitsForStream(r, limits):
 		case first == nil || r.sharing.bytesAtDeath() > first.sharing.bytesAtDeath():
 			first = r
 		}
@@ -182,7 +188,7 @@ func (s *Server) reviewSharingLocked(r *jobRecord) {
 	wasSuspect := x.Suspect
 	*x = sharing{TooSmall: x.TooSmall}
 	s.markDirtyLocked(r)
-	if next := s.mu.jobs.soloist(); wasSuspect && next != nil && next.sharing.Suspect {
+	if next := s.mu.jobs.soloist(s.config.Room); wasSuspect && next != nil && next.sharing.Suspect {
 		s.requeueLocked(r, "no node has died while it ran alone, and it is the turn of job "+string(next.id))
 	}
 }

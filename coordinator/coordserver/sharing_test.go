@@ -260,3 +260,26 @@ func TestDeathAfterAShortage(t *testing.T) {
 		w.wantPhases("training failed failed")
 	})
 }
+
+// TestLoneJobBehindAnEndlessStream: a job that must run alone holds up no others while it cannot start itself.
+func TestLoneJobBehindAnEndlessStream(t *testing.T) {
+	for _, c := range []struct {
+		limits  QueueLimits
+		endless bool // the lone job is a stream too
+	}{{QueueLimits{Jobs: 4, Queued: 9, PerToken: 1}, false}, {QueueLimits{Jobs: 4, Queued: 9, Streams: 1}, true}} {
+		synctest.Test(t, func(t *testing.T) {
+			x := newTeam(t, QueueLimits{Jobs: 1, Queued: 9})
+			x.submit(0, "a1", "a2")
+			stream, lone := x.server.mu.jobs.all[0], x.server.mu.jobs.all[1]
+			stream.job.Run.Until, lone.sharing.Alone, x.server.config.Room = job.UntilForever, true, c.limits
+			if c.endless {
+				lone.job.Run.Until = job.UntilForever
+			}
+			x.submit(0, "b1")
+			x.expect("a1 b1", "a2")
+			x.stop("a1")
+			x.submit(0, "c1")
+			x.expect("a2 b1", "c1")
+		})
+	}
+}
