@@ -137,7 +137,7 @@ func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
 	b.unreplicated = c.Unreplicated != ""
 	m.flow.handle(from, c)
 	b.settled()
-	if b.onNodes() && s.began.Before(b.asked) { // many rounds may have passed while it was copied, so it is not the final one
+	if s.began.Before(b.asked) { // many rounds may have passed while it was written, so it is not the final one
 		b.ends = false
 	}
 }

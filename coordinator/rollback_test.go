@@ -158,6 +158,22 @@ func TestStopDuringACopy(t *testing.T) {
 	}
 }
 
+// TestStopDuringAPeriodicCheckpoint: in shared storage too, the job ends with the rounds that it has trained meanwhile.
+func TestStopDuringAPeriodicCheckpoint(t *testing.T) {
+	for _, reached := range []param.Version{3, 5} {
+		f := running(t)
+		f.reach(3)
+		f.pass(12 * time.Second)
+		f.reach(reached)
+		f.Stop(f.now, "interrupted")
+		f.snapped(nil)
+		f.snapped(nil)
+		if f.Phase() != Stopped || f.Newest().Version < reached {
+			t.Errorf("in round %d: phase %s, with the checkpoint %v", reached, f.Phase(), f.Newest())
+		}
+	}
+}
+
 // TestBackToTheEnd: a job that goes back to a checkpoint of its last round waits until servers have told what their
 // ranges have counted, however fast trainers measure the model.
 func TestBackToTheEnd(t *testing.T) {
