@@ -39,6 +39,7 @@ type recoveryStats struct {
 	stalled  time.Duration
 	advanced time.Time
 	seen     param.Version
+	phases   []PhaseStart // the beginnings and ends of the stalls, for the Timeline
 
 	rollbacks, takeovers RetryCounter
 	steps                map[string]RetryCounter // by the name from Placement.stepOf

@@ -94,6 +94,7 @@ func (p NodeProgress) apply(m *Machine, from *member) {
 	}
 	version := m.ranges.version()
 	if took, ended := m.recovery.ends(m.now, version, param.Version(m.flow.progress().target)); ended {
+		m.noteRecovery(took)
 		m.emit(Event{Kind: "recovery", Round: param.Round(version), Message: fmt.Sprintf("training resumed %.2f s after the failure", took.Seconds()),
 			Metrics: map[string]float64{"seconds": took.Seconds()}})
 	}

@@ -46,11 +46,12 @@ type PersistentState struct {
 	Started            time.Time     `json:",omitzero"` // as in lifecycle; 0.2.1 has only Times
 	// Times says when the phases of the job began.
 	Times  map[Phase]time.Time
-	Timing *Timing     `json:",omitempty"` // set once the job is over, like the fields below
-	Slices []TimeSlice `json:",omitempty"`
-	Lanes  Lanes       `json:",omitzero"`
-	Last   *Status     `json:",omitempty"`
-	Loss   uint64      `json:",omitempty"` // the bits of Last.Loss, since JSON has no infinity
+	Timing *Timing      `json:",omitempty"` // set once the job is over, like the fields below
+	Slices []TimeSlice  `json:",omitempty"`
+	Lanes  Lanes        `json:",omitzero"`
+	Stalls []PhaseStart `json:",omitempty"` // recoveryStats.phases
+	Last   *Status      `json:",omitempty"`
+	Loss   uint64       `json:",omitempty"` // the bits of Last.Loss, since JSON has no infinity
 }
 
 // RangeMoveState is the persisted form of a range move in progress.
@@ -96,7 +97,7 @@ func (m *Machine) State() PersistentState {
 		timing, last := m.Timing(), m.Status(m.now)
 		s.Timing, s.Last, s.Loss = &timing, &last, math.Float64bits(last.Loss)
 		timeline := m.Timeline(m.now)
-		s.Slices, s.Lanes = timeline.Slices, timeline.Lanes
+		s.Slices, s.Lanes, s.Stalls = timeline.Slices, timeline.Lanes, c.phases
 	}
 	return s
 }
@@ -186,7 +187,7 @@ func Ended(id param.JobID, j *job.Job, limits Limits, s PersistentState) *Machin
 	m := New(id, j, nil, limits, s.Times[s.Phase])
 	m.enter(s.Phase)
 	m.times = s.Times
-	m.recovery.restarts = s.Restarts
+	m.recovery.restarts, m.recovery.phases = s.Restarts, s.Stalls
 	m.finished = finishedJob{s.Timing, s.Last, s.Slices, s.Lanes}
 	m.started = cmp.Or(s.Started, s.Times[Waiting])
 	if s.Last != nil {

@@ -14,7 +14,8 @@ type Timeline struct {
 	Lanes  Lanes        `json:",omitzero"`
 }
 
-// PhaseStart is the beginning of a phase. Training includes the validations, trials and recoveries within it.
+// PhaseStart is the beginning of a phase. Training includes the validations and trials within it. Recovering lasts from
+// a failure until training is beyond the round that it had reached, so it includes the repeated rounds.
 type PhaseStart struct {
 	Phase Phase
 	At    time.Duration // since the job began
@@ -84,6 +85,17 @@ func (r *timelineRecorder) merge() {
 	r.slices, r.merges = r.slices[:len(r.slices)/2], r.merges+1
 }
 
+// maxRecoveries is how many recoveries a timeline shows. Further ones appear as training.
+const maxRecoveries = 32
+
+// noteRecovery adds a recovery that has just ended to the timeline, if it has interrupted training.
+func (m *Machine) noteRecovery(took time.Duration) {
+	c, at := m.recovery, elapsed(m.begun(), m.now)
+	if m.phase == Training && took <= m.now.Sub(m.times[Training]) && len(c.phases) < 2*maxRecoveries {
+		c.phases = append(c.phases, PhaseStart{Recovering, at - took}, PhaseStart{Training, at})
+	}
+}
+
 // Timeline returns the timeline up to now, or to the end of a job that is over.
 func (m *Machine) Timeline(now time.Time) (t Timeline) {
 	if m.over() {
@@ -95,6 +107,7 @@ func (m *Machine) Timeline(now time.Time) (t Timeline) {
 			t.Phases = append(t.Phases, PhaseStart{p, elapsed(m.begun(), at)})
 		}
 	}
+	t.Phases = append(t.Phases, m.recovery.phases...)
 	slices.SortStableFunc(t.Phases, func(a, b PhaseStart) int { return cmp.Compare(a.At, b.At) })
 	t.Slices, t.Lanes = m.finished.slices, m.finished.lanes
 	if m.finished.status == nil && t.Slices == nil && m.phase != Queued {

@@ -53,7 +53,7 @@ func (r *jobRecord) archive() {
 	r.written.state, r.written.events = nil, 0
 	state := r.machine.State()
 	if d := r.delivery; d == nil || d.Done || d.Stays {
-		state.Slices, state.Lanes = nil, coordinator.Lanes{}
+		state.Slices, state.Lanes, state.Stalls = nil, coordinator.Lanes{}, nil
 		state.Timing = &coordinator.Timing{Utilization: r.machine.Timing().Utilization}
 		r.machine = coordinator.Ended(r.id, r.job, coordinator.Limits{}, state)
 	}
