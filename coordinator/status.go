@@ -105,7 +105,7 @@ func (m *Machine) warning() string {
 	switch {
 	case m.over() || m.data.plan == nil:
 		return ""
-	case b.off != "":
+	case b.off != "" && m.job.Run.Checkpoint.Interval() > 0: // else the job wants none, as the trials of a search
 		return "no checkpoints: " + b.off
 	case b.failed != "":
 		return "the last checkpoint failed: " + b.failed
