@@ -106,10 +106,10 @@ func showJob(j *parleyv1.JobStatus) {
 	}
 	display.Printf("job       %s\nphase     %s\n%-9s %s\nround     %s\nrows      %d\nloss      %.5f (%s)\n"+
 		"restarts  %d\nrunning   %.1f s\nwhy       %s\n\n",
-		j.GetJob(), j.GetPhase(), epoch, outOf(j.GetEpoch(), j.GetEpochs(), " of ", hideLimit),
+		j.GetJob(), j.GetPhase(), epoch, outOf(j.GetEpoch(), j.GetEpochs(), " of ", hideLimit || j.GetRounds() == 0),
 		outOf(j.GetRound(), j.GetRounds(), " of ", hideLimit), j.GetRows(), j.GetLoss(), loss,
 		j.GetRestarts(), j.GetSeconds(), waitReason(j))
-	printJobWarning(j)
+	printJobWarning(os.Stdout, j.GetJob(), j.GetWarning())
 	printEvents(j, func(artifact.Event) bool { return true })
 }
 
@@ -124,7 +124,7 @@ func whyJob(j *parleyv1.JobStatus) {
 		display.Printf("job %s is %s and waits for %s\n", j.GetJob(), j.GetPhase(), waitReason(j))
 	}
 	display.Printf("restarts: %d\n\n", j.GetRestarts())
-	printJobWarning(j)
+	printJobWarning(os.Stdout, j.GetJob(), j.GetWarning())
 	printEvents(j, func(e artifact.Event) bool { return !e.OfEpoch() })
 }
 

@@ -79,7 +79,8 @@ Exit codes: 0 success; 2 usage error; 3 cluster unreachable.`,
 }
 
 // outOf formats a count of epochs or rounds with its total, or alone if hideTotal is set. Callers hide the total on a
-// terminal if it is only an upper limit.
+// terminal if it is only an upper limit. They also hide the epochs of a job whose rounds are not known yet, since those
+// may be a placeholder.
 func outOf(done, total any, separator string, hideTotal bool) string {
 	if hideTotal {
 		return fmt.Sprint(done)
@@ -101,16 +102,14 @@ func printJobs(out io.Writer, jobs []httpapi.Job, terminal bool) error {
 			kept = j.KeptUntil.Local().Format(time.DateOnly)
 		}
 		display.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%d\t%s\t%s\n", j.ID, cmp.Or(j.User, "-"), j.Submitted.Local().Format("2006-01-02 15:04"),
-			j.Phase, outOf(j.Epoch, j.Epochs, "/", terminal && j.Converges), digits(j.Loss, 5), took, j.Restarts, kept,
+			j.Phase, outOf(j.Epoch, j.Epochs, "/", terminal && j.Converges || j.Rounds == 0), digits(j.Loss, 5), took, j.Restarts, kept,
 			formatWaitReason(j.Cause, j.Owner, j.Why, j.Since, timeLeft(j.Left)))
 	}
 	if err := w.Flush(); err != nil {
 		return err
 	}
 	for _, j := range jobs {
-		if j.Warning != "" {
-			display.Fprintf(out, "\nwarning: job %s: %s\n", j.ID, j.Warning)
-		}
+		printJobWarning(out, j.ID, j.Warning)
 	}
 	return nil
 }

@@ -87,8 +87,8 @@ func printStatus(out io.Writer, s *parleyv1.StatusReply) error {
 	for _, j := range jobs {
 		hideLimit := j.GetConverges() && terminalWidth() > 0
 		display.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%s\n",
-			j.GetJob(), j.GetPhase(), outOf(j.GetEpoch(), j.GetEpochs(), "/", hideLimit),
-			outOf(j.GetRound(), j.GetRounds(), "/", hideLimit), j.GetRestarts(), waitReason(j))
+			j.GetJob(), j.GetPhase(), outOf(j.GetEpoch(), j.GetEpochs(), "/", hideLimit || j.GetRounds() == 0),
+			outOf(j.GetRound(), j.GetRounds(), "/", hideLimit), j.GetRestarts(), shortReason(j))
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -106,7 +106,7 @@ func printStatus(out io.Writer, s *parleyv1.StatusReply) error {
 		}
 	}
 	for _, j := range jobs {
-		printJobWarning(j)
+		printJobWarning(out, j.GetJob(), j.GetWarning())
 	}
 	if more := len(s.GetJobs()) - len(jobs); more > 0 {
 		_, err := display.Fprintf(out, "\nand %d older jobs that are over: parley jobs --limit 0 lists all\n", more)
@@ -137,9 +137,9 @@ func printRoom(out io.Writer, members []httpapi.Member) error {
 }
 
 // printJobWarning prints the warning of a running job, if any.
-func printJobWarning(j *parleyv1.JobStatus) {
-	if j.GetWarning() != "" {
-		display.Printf("\nwarning: job %s: %s\n", j.GetJob(), j.GetWarning())
+func printJobWarning(out io.Writer, id, warning string) {
+	if warning != "" {
+		display.Fprintf(out, "\nwarning: job %s: %s\n", id, warning)
 	}
 }
 
@@ -148,6 +148,15 @@ func joinOrDash(items []string) string { return cmp.Or(strings.Join(items, " "),
 // waitReason describes what a job is waiting for, or why it ended.
 func waitReason(j *parleyv1.JobStatus) string {
 	return formatWaitReason(runner.CauseOf(j), j.GetOwner(), j.GetWhy(), j.GetSince(), timeLeft(j.GetLeft()))
+}
+
+// shortReason is waitReason for a table, which a long error would fill.
+func shortReason(j *parleyv1.JobStatus) string {
+	const most = 120
+	if short := display.Shorten(j.GetCause(), most); short != j.GetCause() {
+		return short + " (see parley job why " + j.GetJob() + ")"
+	}
+	return waitReason(j)
 }
 
 func formatWaitReason(cause, owner, why string, since float64, left string) string {
