@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"io"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -30,11 +31,15 @@ removed); 3 cluster unreachable.`,
 		if asJSON {
 			return errors.Join(err, printJSON(os.Stdout, removed))
 		}
-		for _, id := range removed {
-			display.Printf("job %s is removed\n", id)
-		}
+		printRemoved(os.Stdout, removed)
 		return err
 	})
+}
+
+func printRemoved(out io.Writer, ids []string) {
+	for _, id := range ids {
+		display.Fprintf(out, "job %s is removed; its output and any checkpoints in shared storage stay\n", id)
+	}
 }
 
 // removeJobs removes jobs in order, and stops at the first error.

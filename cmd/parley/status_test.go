@@ -30,3 +30,11 @@ func TestStatusShortensLongErrors(t *testing.T) {
 		t.Error(text)
 	}
 }
+
+func TestRemovalSaysWhatStays(t *testing.T) {
+	var out strings.Builder
+	printRemoved(&out, []string{"a-1"})
+	if text := out.String(); !strings.HasPrefix(text, "job a-1 is removed") || !strings.Contains(text, "checkpoints in shared storage") {
+		t.Error(text)
+	}
+}
