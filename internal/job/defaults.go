@@ -81,7 +81,7 @@ func (d *decoder) guess(s *Source) string {
 		return d.formatAt(s)
 	}
 	format := GuessAt(d.resolve(s.Path))
-	if format == "" && scheme.MatchString(s.Path) && len(d.detect) > 0 {
+	if format == "" && scheme.MatchString(s.Path) && len(d.detect) > 0 && d.detect[0] != nil {
 		return d.detect[0](s.Path)
 	}
 	return format

@@ -34,8 +34,8 @@ func withDataFileHint(path string, err error) error {
 const maxBytes = 1 << 20
 
 // Load reads the job file at path and applies overrides, each key.path=value. Relative paths in both are resolved
-// against the directory of the job file. An error has the kind param.Invalid, and lists all faults. detect is optional,
-// and detects the format at a URL whose name does not show it, or returns "".
+// against the directory of the job file. An error has the kind param.Invalid, and lists all faults. detect may be
+// missing or nil. It detects the format at a URL whose name does not show it, or returns "".
 func Load(path string, overrides []string, detect ...func(url string) string) (*Job, error) {
 	text, err := read(path)
 	if err != nil {

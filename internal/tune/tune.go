@@ -128,8 +128,6 @@ func (t *Tuner) load(overrides ...string) (*job.Job, error) {
 	all := slices.Concat(t.fixed, overrides)
 	if t.config.Text != nil {
 		return job.LoadText(t.config.Path, t.config.Text, all, t.config.DetectFormat)
-	} else if t.config.DetectFormat == nil {
-		return job.Load(t.config.Path, all)
 	}
 	return job.Load(t.config.Path, all, t.config.DetectFormat)
 }

@@ -235,3 +235,10 @@ func TestTrialsThatMayBeginEarlyAreAskedForLater(t *testing.T) {
 		t.Errorf("%d fits were announced, and %d trained: %v", len(announced), asked, err)
 	}
 }
+
+func TestTextWithoutAFormatDetector(t *testing.T) {
+	text := []byte("data: s3://bucket/rows\nmodel: logistic\noutput: out\n")
+	if _, err := New(Config{Path: "job.yaml", Text: text, Args: []string{"model.l2=1,2"}, Trials: 2}); err != nil {
+		t.Error(err)
+	}
+}
