@@ -11,6 +11,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/tune/search"
 )
@@ -37,9 +38,6 @@ type run struct {
 
 	fits   []*Fit   // the folds that are trained next
 	owners []*Trial // the trial of each of them
-	// early has the first fold of each trial of the first batch until it is planned, by the trial's values. These do not
-	// depend on the baseline, so they may begin beside it.
-	early map[string]*Fit
 }
 
 // IsRepeatable reports whether a job has failed because of its settings or its data, as it would on any machine. Only
@@ -62,23 +60,17 @@ func (t *Tuner) Run(ctx context.Context, train TrainFunc, onTrial func(*Trial)) 
 		return err
 	}
 	defer os.RemoveAll(output)
-	r := &run{Tuner: t, train: train, onTrial: onTrial, output: output, early: map[string]*Fit{}}
+	r := &run{Tuner: t, train: train, onTrial: onTrial, output: output}
 	s := search.New(t.dimensions, t.config.Trials, t.config.Seed)
 	s.SetBatch(t.config.Batch)
 	left := t.config.Trials
 	batch := s.NextBatch(min(left, MaxBatch))
-	var later []*Fit
-	for _, x := range batch {
-		later = r.appendEarly(later, x.Values)
-	}
-	if err := r.evaluateBaseline(ctx, later); err != nil {
+	trials := buffer.Map(batch, r.newTrial)
+	if err := r.evaluateBaseline(ctx, firstFolds(trials)); err != nil {
 		return err
 	}
 	for len(batch) > 0 {
-		trials := make([]*Trial, len(batch))
-		for i, x := range batch {
-			trials[i] = r.plan(x.Values)
-		}
+		trials = buffer.Map(trials, r.plan)
 		if err := r.trainPlanned(ctx, nil); err != nil {
 			return err
 		}
@@ -89,23 +81,30 @@ func (t *Tuner) Run(ctx context.Context, train TrainFunc, onTrial func(*Trial)) 
 			break
 		}
 		batch = s.NextBatch(min(left, MaxBatch))
+		trials = buffer.Map(batch, r.newTrial)
 	}
 	return nil
 }
 
-// appendEarly appends the first fold of a trial with the given values, unless that is invalid or in early already.
-func (r *run) appendEarly(fits []*Fit, values []string) []*Fit {
-	trial := &Trial{Values: slices.Clone(values)}
-	j, err := r.foldJob(trial, 0)
-	if err != nil || r.early[trial.key()] != nil {
-		return fits
-	}
-	r.early[trial.key()] = &Fit{Job: j}
-	return append(fits, r.early[trial.key()])
+// newTrial returns the trial of a proposal. Loading its first fold drops the keys that have no effect.
+func (r *run) newTrial(x search.Settings) *Trial {
+	trial := &Trial{Values: slices.Clone(x.Values)}
+	trial.first = r.newFit(trial, 0)
+	return trial
 }
 
-// key identifies the values of a trial.
-func (t *Trial) key() string { return fmt.Sprintf("%q", t.Values) }
+// firstFolds returns the first folds of the distinct, valid trials. These do not depend on the baseline, so they may begin
+// beside it.
+func firstFolds(trials []*Trial) (fits []*Fit) {
+	for i, trial := range trials {
+		if trial.first.Err == nil && !slices.ContainsFunc(trials[:i], trial.hasSameValues) {
+			fits = append(fits, trial.first)
+		}
+	}
+	return fits
+}
+
+func (t *Trial) hasSameValues(other *Trial) bool { return slices.Equal(t.Values, other.Values) }
 
 // evaluateBaseline runs the trial of the job as it is. Its first fold may decide the number of folds.
 func (r *run) evaluateBaseline(ctx context.Context, later []*Fit) error {
@@ -118,29 +117,21 @@ func (r *run) evaluateBaseline(ctx context.Context, later []*Fit) error {
 	return r.trainPlanned(ctx, nil)
 }
 
-// plan adds the folds of a trial with the given values to those that are trained next. If an earlier trial differs
-// only in keys that have no effect, it returns that one instead.
-func (r *run) plan(values []string) *Trial {
-	trial, before := &Trial{Values: slices.Clone(values)}, len(r.fits)
-	r.planFolds(trial, 0, r.folds) // loading its jobs drops those keys
-	for _, earlier := range slices.Concat(r.trials, r.owners[:before]) {
-		if slices.Equal(earlier.Values, trial.Values) {
-			r.fits, r.owners = r.fits[:before], r.owners[:before]
-			return earlier
-		}
+// plan adds the folds of a new trial to those that are trained next, and returns it. If an earlier trial differs only in
+// keys that have no effect, it returns that one instead.
+func (r *run) plan(trial *Trial) *Trial {
+	earlier := slices.Concat(r.trials, r.owners)
+	if i := slices.IndexFunc(earlier, trial.hasSameValues); i >= 0 {
+		return earlier[i]
 	}
+	r.fits, r.owners, trial.first = append(r.fits, trial.first), append(r.owners, trial), nil
+	r.planFolds(trial, 1, r.folds)
 	return trial
 }
 
 func (r *run) planFolds(trial *Trial, from, to int) {
 	for fold := from; fold < to; fold++ {
-		j, err := r.foldJob(trial, fold)
-		fit := &Fit{Job: j, Err: err}
-		if early := r.early[trial.key()]; early != nil && fold == 0 {
-			fit = early
-			delete(r.early, trial.key())
-		}
-		r.fits, r.owners = append(r.fits, fit), append(r.owners, trial)
+		r.fits, r.owners = append(r.fits, r.newFit(trial, fold)), append(r.owners, trial)
 	}
 }
 
@@ -175,10 +166,11 @@ func (r *run) trainPlanned(ctx context.Context, later []*Fit) error {
 	})
 }
 
-// foldJob returns the job that trains a trial and validates it on one fold.
-func (r *run) foldJob(trial *Trial, fold int) (*job.Job, error) {
-	return r.loadTrial(trial, "data.test=null", "data.refit=false", fmt.Sprintf("data.holdout=%v", r.fraction),
+// newFit loads the job that trains a trial and validates it on one fold.
+func (r *run) newFit(trial *Trial, fold int) *Fit {
+	j, err := r.loadTrial(trial, "data.test=null", "data.refit=false", fmt.Sprintf("data.holdout=%v", r.fraction),
 		fmt.Sprintf("data.fold=%d", fold), "run.checkpoint=off", "output="+r.output)
+	return &Fit{Job: j, Err: err}
 }
 
 // minSplitRows is the number of rows below which a single validation split is too noisy to compare trials by.
