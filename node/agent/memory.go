@@ -20,14 +20,10 @@ func (m *trainerMemory) Limit() int64 { return m.agent.config.Memory.Measure().L
 
 // Require implements trainer.MemoryGuard.
 func (m *trainerMemory) Require(bytes int64, purpose, advice string) error {
-	if bytes <= memory.Negligible {
-		return nil
-	}
-	if u := m.agent.config.Memory.UsageFor(bytes); u.Free() < bytes {
+	return m.agent.config.Memory.Require(bytes, func(u memory.Usage) error {
 		what := fmt.Sprintf("it needs %s more for %s, and %v", memory.Megabytes(bytes), purpose, u)
 		return m.outOfMemory(u, bytes, what, moreMemory+advice)
-	}
-	return nil
+	})
 }
 
 // outOfMemory ends the job's work on this node, and has the coordinator told at once. more is what the job has asked for.

@@ -204,11 +204,10 @@ func (a *Agent) parametersOf(id param.JobID, m *parleyv1.Save) (*parameterWriter
 	g := &parameterWriter{job: j, described: described, client: client, ranges: len(m.GetRanges()), layout: model.Layout(),
 		scaling: described.Scaling, finisher: conversionOf(j), correction: plan.Correction(j)}
 	g.require = func(bytes int64) error {
-		if u := a.config.Memory.UsageFor(bytes); bytes > max(u.Free(), memory.Negligible) {
+		return a.config.Memory.Require(bytes, func(u memory.Usage) error {
 			return u.Errorf(a.config.Node, id, bytes, "node %s needs %d MB more to save the model, and %v: "+
 				"give it more memory, and resume the job", a.config.Node, bytes/1e6, u)
-		}
-		return nil
+		})
 	}
 	// Leave the penalty out of the objective where it cannot be computed here: that of ftrl is not on the scale of a
 	// mean loss, and a prior is no longer on the servers. Some methods already include it in their loss.

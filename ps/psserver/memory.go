@@ -53,13 +53,10 @@ func (s *Server) OutOfMemory(u memory.Usage, job param.JobID, more int64) error 
 
 // CheckMemory returns an error unless the server has memory for so many more bytes of a job.
 func (s *Server) CheckMemory(job param.JobID, bytes int64) error {
-	if s.memory == nil || bytes <= memory.Negligible {
+	if s.memory == nil {
 		return nil
 	}
-	if u := s.memory.UsageFor(bytes); u.Free() < bytes {
-		return s.OutOfMemory(u, job, bytes)
-	}
-	return nil
+	return s.memory.Require(bytes, func(u memory.Usage) error { return s.OutOfMemory(u, job, bytes) })
 }
 
 // Reserve is CheckMemory for allocations that may happen at the same time: see memory.Guard.Reserve.

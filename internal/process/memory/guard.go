@@ -219,7 +219,18 @@ func (g *Guard) UsageFor(bytes int64) Usage {
 	return u
 }
 
-// Reserve is UsageFor for allocations that may happen at the same time. If the bytes are free, it sets them aside until
+// Require returns the result of refuse unless so many bytes are free, or UsageFor can free them.
+func (g *Guard) Require(bytes int64, refuse func(Usage) error) error {
+	if bytes <= Negligible {
+		return nil
+	}
+	if u := g.UsageFor(bytes); u.Free() < bytes {
+		return refuse(u)
+	}
+	return nil
+}
+
+// Reserve is Require for allocations that may happen at the same time. If the bytes are free, it sets them aside until
 // release is called. While they do not fit beside other reservations, it waits for these, so the caller must hold none.
 // If they do not fit alone, it returns the result of refuse.
 func (g *Guard) Reserve(ctx context.Context, bytes int64, refuse func(Usage) error) (release func(), err error) {
