@@ -4,6 +4,8 @@ package kernelfile
 
 import (
 	"os"
+	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -43,4 +45,19 @@ func Field(text, name string) (n int64, ok bool) {
 		}
 	}
 	return 0, false
+}
+
+// Cgroups returns the directories below root of the cgroups that may have a controller, such as cpu, and of their
+// ancestors, innermost first. list is the text of /proc/self/cgroup. In a container the paths differ from the host's, and
+// the root is the container's cgroup.
+func Cgroups(root, list, controller string) (dirs []string) {
+	for line := range strings.Lines(list) { // NUMBER:CONTROLLERS:PATH, without controllers in cgroup v2
+		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
+		controllers, group, _ := strings.Cut(rest, ":")
+		more := controllers == "" || slices.Contains(strings.Split(controllers, ","), controller)
+		for at := path.Clean("/" + group); more; at, more = path.Dir(at), at != "/" {
+			dirs = append(dirs, path.Join(root, controllers, at))
+		}
+	}
+	return dirs
 }

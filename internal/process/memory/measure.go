@@ -58,40 +58,32 @@ type cgroup struct {
 	noSwap bool // the process cannot swap to stay within the limit
 }
 
-// limitFiles maps the controllers of a cgroup to its limit files, for cgroup v2 and v1. Above memory.high a process is
-// not killed, but throttled until it nearly stands still.
-var limitFiles = map[string][]string{"": {"memory.max", "memory.high"}, "memory": {"memory.limit_in_bytes"}}
+// limitFiles are those of cgroup v2 and v1. Above memory.high a process is not killed, but throttled until it nearly
+// stands still.
+var limitFiles = []string{"memory.max", "memory.high", "memory.limit_in_bytes"}
 
-// readLimits visits the cgroups of the process from the innermost one outwards. In a container their paths differ from
-// the host's, and the root is the container's cgroup.
 func (s *system) readLimits() limits {
 	machine, _ := kernelfile.Field(s.file("proc/meminfo"), "MemTotal:")
-	l := limits{least: machine << 10}
-	for line := range strings.Lines(s.file("proc/self/cgroup")) { // NUMBER:CONTROLLERS:PATH
-		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
-		controllers, group, _ := strings.Cut(rest, ":")
-		files, known := limitFiles[controllers]
-		first, swapUsedUp := len(l.groups), false
-		for at := path.Clean("/" + group); known; at, known = path.Dir(at), at != "/" {
-			g := cgroup{dir: path.Join(s.root, "sys/fs/cgroup", controllers, at), limit: machine << 10}
-			for _, file := range files {
-				if limit, ok := kernelfile.Number(path.Join(g.dir, file)); ok {
-					g.limit = min(g.limit, limit)
-				}
-			}
-			if swap, ok := kernelfile.Number(path.Join(g.dir, "memory.swap.max")); ok {
-				used, _ := kernelfile.Number(path.Join(g.dir, "memory.swap.current"))
-				swapUsedUp = swapUsedUp || used >= swap
-			}
-			if g.limit < machine<<10 {
-				withSwap, ok := kernelfile.Number(path.Join(g.dir, "memory.memsw.limit_in_bytes"))
-				g.noSwap = ok && withSwap <= g.limit
-				l.least, l.groups = min(l.least, g.limit), append(l.groups, g)
+	l, swapUsedUp := limits{least: machine << 10}, false
+	for _, dir := range kernelfile.Cgroups(path.Join(s.root, "sys/fs/cgroup"), s.file("proc/self/cgroup"), "memory") {
+		g := cgroup{dir: dir, limit: machine << 10}
+		for _, file := range limitFiles {
+			if limit, ok := kernelfile.Number(path.Join(dir, file)); ok {
+				g.limit = min(g.limit, limit)
 			}
 		}
-		for i := first; i < len(l.groups) && swapUsedUp; i++ { // the swap limit of any ancestor holds for the process
-			l.groups[i].noSwap = true
+		if swap, ok := kernelfile.Number(path.Join(dir, "memory.swap.max")); ok {
+			used, _ := kernelfile.Number(path.Join(dir, "memory.swap.current"))
+			swapUsedUp = swapUsedUp || used >= swap
 		}
+		if g.limit < machine<<10 {
+			withSwap, ok := kernelfile.Number(path.Join(dir, "memory.memsw.limit_in_bytes"))
+			g.noSwap = ok && withSwap <= g.limit
+			l.least, l.groups = min(l.least, g.limit), append(l.groups, g)
+		}
+	}
+	for i := 0; i < len(l.groups) && swapUsedUp; i++ { // the swap limit of any ancestor holds for the process
+		l.groups[i].noSwap = true
 	}
 	if allocated, tasks := allocatedBySlurm(); 0 < allocated && allocated < l.least { // no cgroup enforces it
 		l.least = allocated / tasks

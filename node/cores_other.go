@@ -1,8 +1,0 @@
-//go:build !linux
-
-package node
-
-import "math"
-
-// cpuQuota returns +Inf except on Linux.
-func cpuQuota() float64 { return math.Inf(1) }
