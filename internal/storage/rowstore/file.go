@@ -15,6 +15,7 @@ type spillFile struct {
 	dir      string
 	create   sync.Once
 	file     atomic.Pointer[scratch.File] // nil before it is created, or if that has failed
+	size     atomic.Int64                 // the bytes that have been allocated
 	full     atomic.Bool                  // a write has failed, or the file has given way, so no more writes are tried
 	claiming atomic.Int32                 // the calls that are asking other caches to give way
 }
@@ -22,8 +23,7 @@ type spillFile struct {
 // allocate returns the offset at which so many bytes may be written, if the disk has room.
 func (f *spillFile) allocate(size int64) (offset int64, ok bool) {
 	f.create.Do(f.open)
-	file := f.file.Load()
-	if file == nil || f.full.Load() {
+	if f.file.Load() == nil || f.full.Load() {
 		return 0, false
 	}
 	f.claiming.Add(1)
@@ -31,8 +31,7 @@ func (f *spillFile) allocate(size int64) (offset int64, ok bool) {
 	if disk, err := diskspace.MakeSpare(f.dir, size); err == nil && disk.Spare() < size {
 		return 0, false
 	}
-	offset, err := file.Grow(size)
-	return offset, err == nil
+	return f.size.Add(size) - size, true // spare room is more than scratch.File.Grow would claim
 }
 
 // openFiles has the open spillFiles of the process as its keys.
