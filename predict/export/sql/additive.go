@@ -23,25 +23,6 @@ func basisOf(m *artifact.Model) (*basis.Basis, error) {
 	return j.Model.Basis, nil
 }
 
-// additiveWeights is weightsOf for an additive model. Its effects follow the weights of the columns.
-func additiveWeights(m *artifact.Model) (weights [][]float32, bias []float64, err error) {
-	keys, err := m.Keys()
-	if err != nil {
-		return nil, nil, err
-	}
-	outputs := m.Layout().Width
-	columns := keys[:len(keys)-outputs]
-	bias = linalg.Doubles(keys[len(columns):])
-	for k := range outputs {
-		weights = append(weights, artifact.Gather(nil, columns, outputs, k, 1))
-		for _, c := range m.Centers {
-			bias[k] -= float64(float64(weights[k][c.Column]) * c.Value)
-		}
-	}
-	bias[0] += m.LabelOffset
-	return weights, bias, nil
-}
-
 // neighbour is a node of an axis, from 0, and a row's share of it. The node is NULL for basis.Nowhere.
 type neighbour struct{ node, share term }
 

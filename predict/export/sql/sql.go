@@ -15,6 +15,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/feature"
 	"parley/internal/job/kind"
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/basis"
 	"parley/internal/numeric/objective"
@@ -136,23 +137,24 @@ func transformOf(m *artifact.Model) (*feature.Transform, error) {
 	return t, nil
 }
 
-// weightsOf returns the weights by output and column, and the bias of each output.
+// weightsOf returns the weights by output and column, and the bias of each output. The effects of an additive model
+// follow the weights of its columns.
 func weightsOf(m *artifact.Model) (weights [][]float32, bias []float64, err error) {
-	if m.IsAdditive() {
-		return additiveWeights(m)
-	}
-	l, err := m.Linear()
+	keys, err := m.Keys()
 	if err != nil {
 		return nil, nil, err
 	}
-	defer l.Close()
-	weights = make([][]float32, len(l.Bias))
-	return weights, l.Bias, l.Each(func(_ int64, column []float32) error {
-		for k, w := range column {
-			weights[k] = append(weights[k], w)
+	outputs := m.Layout().Width
+	columns := keys[:len(keys)-outputs]
+	bias = linalg.Doubles(keys[len(columns):])
+	for k := range outputs {
+		weights = append(weights, artifact.Gather(nil, columns, outputs, k, 1))
+		for _, c := range m.Centers {
+			bias[k] -= float64(float64(weights[k][c.Column]) * c.Value)
 		}
-		return nil
-	})
+	}
+	bias[0] += m.LabelOffset
+	return weights, bias, nil
 }
 
 // linearTerms returns the terms of each margin of a linear or additive model.
