@@ -56,9 +56,14 @@ func (t *Traffic) Below(column uint32) float64 {
 	return (float64(next-1) + float64(column-lo)/float64(hi-lo)) / float64(len(t.Bounds)-1)
 }
 
-// ColumnsIn estimates the number of distinct columns in some rows. For categories and terms it grows with about the power
-// 3/4 of the rows (Heaps' law).
+// ColumnsIn estimates the number of distinct columns in some rows.
 func (t *Traffic) ColumnsIn(rows int64) float64 {
-	root := math.Sqrt(float64(rows) / trafficRows)
-	return t.Columns * root * math.Sqrt(root)
+	return Distinct(t.Columns, float64(rows)/trafficRows)
+}
+
+// Distinct estimates how many distinct categories or terms there are in a multiple of some rows that have n of them. That
+// grows with about the power 3/4 (Heaps' law).
+func Distinct(n, multiple float64) float64 {
+	root := math.Sqrt(multiple)
+	return n * root * math.Sqrt(root)
 }

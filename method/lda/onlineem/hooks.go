@@ -7,6 +7,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
+	"parley/internal/plan/scaling"
 	"parley/method/lda"
 	"parley/method/topic"
 	"parley/trainer"
@@ -27,8 +28,8 @@ func (Hooks) Conversion(j *job.Job) trainer.Finisher { return lda.New(j.Model.To
 func (Hooks) EpochCost(p *plan.Plan, _ int64) choice.EpochCost {
 	const valueNanos, topicNanos, termBytes, mostEntries = 150, 1, 20, 50
 	j, topics := p.Job, float64(p.Job.Model.Topics)
-	root := math.Sqrt(float64(j.Run.Batch))
-	terms := min(float64(p.Train.Columns), 2*choice.Values(p)/float64(max(1, p.TrainRows))*root*math.Sqrt(root))
+	perRow := choice.Values(p) / float64(max(1, p.TrainRows))
+	terms := min(float64(p.Train.Columns), scaling.Distinct(2*perRow, float64(j.Run.Batch)))
 	return choice.EpochCost{Nanos: choice.Values(p) * (valueNanos + float64(topics*topicNanos)),
 		Bytes: float64(p.PerEpoch) * terms * (termBytes + min(topics, mostEntries))}
 }
