@@ -18,15 +18,15 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"parley/datashard"
-	"parley/internal/process/memory"
 
+	"parley/datashard"
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/process/clock"
+	"parley/internal/process/memory"
 	"parley/internal/process/panics"
 	"parley/internal/storage/checkpoint"
 	"parley/internal/storage/permit"
