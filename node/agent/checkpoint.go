@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -24,6 +25,7 @@ import (
 	"parley/node/upload"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
+	"parley/ps/psserver"
 )
 
 // probeWithin is the timeout for probing the checkpoint location.
@@ -229,12 +231,8 @@ func (w *jobStorage) snapshot(m *parleyv1.Snapshot) {
 
 // hasReached reports whether all of the job's ranges on this node are at a version.
 func (w *jobStorage) hasReached(version param.Version) bool {
-	for _, r := range w.agent.config.Ranges.Status() {
-		if r.Job == w.id && r.Version != version {
-			return false
-		}
-	}
-	return true
+	elsewhere := func(r psserver.RangeStatus) bool { return r.Job == w.id && r.Version != version }
+	return !slices.ContainsFunc(w.agent.config.Ranges.Status(), elsewhere)
 }
 
 // writeInTurn copies and writes one range at a time, for a node that has no memory for all copies. That works only

@@ -12,6 +12,8 @@ import (
 	"time"
 	"unicode"
 
+	"parley/internal/linalg/buffer"
+	"parley/internal/param"
 	"parley/internal/report/comparison"
 )
 
@@ -122,10 +124,7 @@ func (r *Record) tags() (all []pair) {
 		add("parley.test_sha256", x.TestSHA256)
 		add("parley.plan_sha256", x.PlanSHA256)
 		add("parley.reproducible", strconv.FormatBool(x.Reproducible))
-		var warnings []string
-		for _, w := range x.Warnings {
-			warnings = append(warnings, w.Code+": "+w.Message)
-		}
+		warnings := buffer.Map(x.Warnings, func(w param.Warning) string { return w.Code + ": " + w.Message })
 		add("parley.warnings", strings.Join(warnings, "\n"))
 	}
 	return all

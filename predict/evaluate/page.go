@@ -33,10 +33,8 @@ func (r *Result) Parts(data string) []chart.HTML {
 	for _, w := range r.Warnings {
 		parts = append(parts, chart.Note(chart.Caution, "Warning: "+w.Message))
 	}
-	var tiles []chart.Tile
-	for _, name := range artifact.MetricNames(r.Metrics) {
-		tiles = append(tiles, chart.Tile{Name: name, Value: Number(r.Metrics[name])})
-	}
+	tile := func(name string) chart.Tile { return chart.Tile{Name: name, Value: Number(r.Metrics[name])} }
+	tiles := buffer.Map(artifact.MetricNames(r.Metrics), tile)
 	segments := buffer.Map(r.SegmentTables(), Table.card)
 	return append(parts,
 		chart.Section("Metrics", chart.Tiles(tiles)),

@@ -8,6 +8,7 @@ import (
 	"gonum.org/v1/gonum/stat"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/rows/dictionary"
 )
 
@@ -17,10 +18,7 @@ func ForNumbers(labels []float64) *Target { return newTarget(labels, nil, 0) }
 // ForClasses returns the Target of a classification.
 func ForClasses(labels []string) *Target {
 	var classes dictionary.Dictionary
-	values := make([]float64, len(labels))
-	for i, label := range labels {
-		values[i] = float64(classes.Add([]byte(label)))
-	}
+	values := buffer.Map(labels, func(label string) float64 { return float64(classes.Add([]byte(label))) })
 	return newTarget(values, nil, classes.Len())
 }
 

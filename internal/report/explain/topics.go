@@ -7,6 +7,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job/kind"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
@@ -142,10 +143,7 @@ func setExplained(topics []Topic, m *artifact.Model) error {
 	if j.Data.Weight != nil && !j.WeightsSVD() { // the solver ignored the weights, and took rows of weight 0 for zeros
 		return nil
 	}
-	squares := make([]float64, len(topics))
-	for k, t := range topics {
-		squares[k] = float64(t.SingularValue) * float64(t.SingularValue)
-	}
+	squares := buffer.Map(topics, func(t Topic) float64 { return float64(t.SingularValue) * float64(t.SingularValue) })
 	if total, sum := m.Metrics.Train["explained"], linalg.Sum(squares); j.Model.Init == "" && total > 0 && sum > 0 {
 		for k, square := range squares {
 			topics[k].Explained = new(total * square / sum)
