@@ -23,6 +23,6 @@ func TestJobsAreEscaped(t *testing.T) {
 	var jobs, status strings.Builder
 	printJobs(&jobs, []httpapi.Job{{ID: "a-1", User: hostile, Cause: hostile, Warning: hostile}}, false)
 	checkEscaped(t, "jobs", jobs.String())
-	printStatus(&status, &parleyv1.StatusReply{Jobs: []*parleyv1.JobStatus{{Job: "a-1", Cause: hostile}}})
+	printStatus(&status, &parleyv1.StatusReply{Jobs: []*parleyv1.JobStatus{{Job: "a-1", Cause: hostile}}}, true)
 	checkEscaped(t, "status", status.String())
 }

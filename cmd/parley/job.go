@@ -99,14 +99,14 @@ func statusOf(text func(j *parleyv1.JobStatus)) jobAction {
 }
 
 func showJob(j *parleyv1.JobStatus) {
-	hideLimit := j.GetConverges() && terminalWidth() > 0
+	hideLimit := terminalWidth() > 0 && (j.GetConverges() || j.GetRounds() == 0)
 	epoch, loss := "epoch", "progressive, this epoch"
 	if name := kind.EpochName(j.GetKind()); name != epoch && terminalWidth() > 0 {
 		epoch, loss = name, "training rows"
 	}
 	display.Printf("job       %s\nphase     %s\n%-9s %s\nround     %s\nrows      %d\nloss      %.5f (%s)\n"+
 		"restarts  %d\nrunning   %.1f s\nwhy       %s\n\n",
-		j.GetJob(), j.GetPhase(), epoch, outOf(j.GetEpoch(), j.GetEpochs(), " of ", hideLimit || j.GetRounds() == 0),
+		j.GetJob(), j.GetPhase(), epoch, outOf(j.GetEpoch(), j.GetEpochs(), " of ", hideLimit),
 		outOf(j.GetRound(), j.GetRounds(), " of ", hideLimit), j.GetRows(), j.GetLoss(), loss,
 		j.GetRestarts(), j.GetSeconds(), waitReason(j))
 	printJobWarning(os.Stdout, j.GetJob(), j.GetWarning())

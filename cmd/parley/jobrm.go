@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"io"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -31,15 +30,14 @@ removed); 3 cluster unreachable.`,
 		if asJSON {
 			return errors.Join(err, printJSON(os.Stdout, removed))
 		}
-		printRemoved(os.Stdout, removed)
+		for _, id := range removed {
+			display.Printf("job %s is removed\n", id)
+		}
+		if len(removed) > 0 && terminalWidth() > 0 {
+			display.Printf("Outputs and checkpoints in shared storage stay.\n")
+		}
 		return err
 	})
-}
-
-func printRemoved(out io.Writer, ids []string) {
-	for _, id := range ids {
-		display.Fprintf(out, "job %s is removed; its output and any checkpoints in shared storage stay\n", id)
-	}
 }
 
 // removeJobs removes jobs in order, and stops at the first error.

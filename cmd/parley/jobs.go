@@ -79,8 +79,7 @@ Exit codes: 0 success; 2 usage error; 3 cluster unreachable.`,
 }
 
 // outOf formats a count of epochs or rounds with its total, or alone if hideTotal is set. Callers hide the total on a
-// terminal if it is only an upper limit. They also hide the epochs of a job whose rounds are not known yet, since those
-// may be a placeholder.
+// terminal if it is only an upper limit, or if the rounds are not known yet, since it may then be a placeholder.
 func outOf(done, total any, separator string, hideTotal bool) string {
 	if hideTotal {
 		return fmt.Sprint(done)
@@ -102,7 +101,7 @@ func printJobs(out io.Writer, jobs []httpapi.Job, terminal bool) error {
 			kept = j.KeptUntil.Local().Format(time.DateOnly)
 		}
 		display.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%d\t%s\t%s\n", j.ID, cmp.Or(j.User, "-"), j.Submitted.Local().Format("2006-01-02 15:04"),
-			j.Phase, outOf(j.Epoch, j.Epochs, "/", terminal && j.Converges || j.Rounds == 0), digits(j.Loss, 5), took, j.Restarts, kept,
+			j.Phase, outOf(j.Epoch, j.Epochs, "/", terminal && (j.Converges || j.Rounds == 0)), digits(j.Loss, 5), took, j.Restarts, kept,
 			formatWaitReason(j.Cause, j.Owner, j.Why, j.Since, timeLeft(j.Left)))
 	}
 	if err := w.Flush(); err != nil {

@@ -52,7 +52,7 @@ Exit codes: 0 success; 2 usage error; 3 cluster unreachable.`,
 		if asJSON {
 			return printJSON(os.Stdout, node.StatusOf(s))
 		}
-		return printStatus(os.Stdout, s)
+		return printStatus(os.Stdout, s, terminalWidth() > 0)
 	})
 }
 
@@ -65,7 +65,7 @@ func rangesOf(m *parleyv1.MemberStatus) []string {
 	return all
 }
 
-func printStatus(out io.Writer, s *parleyv1.StatusReply) error {
+func printStatus(out io.Writer, s *parleyv1.StatusReply, terminal bool) error {
 	w := newTable(out)
 	display.Fprintf(w, "NODE\tBIND\tROLES\tHEARD\tWORKERS\tRANGES\n")
 	for _, m := range s.GetMembers() {
@@ -85,10 +85,10 @@ func printStatus(out io.Writer, s *parleyv1.StatusReply) error {
 	older := max(0, len(jobs)-defaultJobLimit)
 	jobs = append(slices.DeleteFunc(slices.Clone(jobs[:older]), func(j *parleyv1.JobStatus) bool { return hasEnded(j.GetPhase()) }), jobs[older:]...)
 	for _, j := range jobs {
-		hideLimit := j.GetConverges() && terminalWidth() > 0
+		hideLimit := terminal && (j.GetConverges() || j.GetRounds() == 0)
 		display.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%s\n",
-			j.GetJob(), j.GetPhase(), outOf(j.GetEpoch(), j.GetEpochs(), "/", hideLimit || j.GetRounds() == 0),
-			outOf(j.GetRound(), j.GetRounds(), "/", hideLimit), j.GetRestarts(), shortReason(j))
+			j.GetJob(), j.GetPhase(), outOf(j.GetEpoch(), j.GetEpochs(), "/", hideLimit),
+			outOf(j.GetRound(), j.GetRounds(), "/", hideLimit), j.GetRestarts(), shortReason(j, terminal))
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -150,10 +150,10 @@ func waitReason(j *parleyv1.JobStatus) string {
 	return formatWaitReason(runner.CauseOf(j), j.GetOwner(), j.GetWhy(), j.GetSince(), timeLeft(j.GetLeft()))
 }
 
-// shortReason is waitReason for a table, which a long error would fill.
-func shortReason(j *parleyv1.JobStatus) string {
+// shortReason is waitReason for a table, which a long error would fill on a terminal.
+func shortReason(j *parleyv1.JobStatus, terminal bool) string {
 	const most = 120
-	if short := display.Shorten(j.GetCause(), most); short != j.GetCause() {
+	if short := display.Shorten(j.GetCause(), most); terminal && short != j.GetCause() {
 		return short + " (see parley job why " + j.GetJob() + ")"
 	}
 	return waitReason(j)

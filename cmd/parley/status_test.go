@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -8,33 +9,35 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
+// Scripts read what is not written to a terminal, so there the columns keep their form.
 func TestTablesHidePlaceholderEpochs(t *testing.T) {
 	s := &parleyv1.StatusReply{Jobs: []*parleyv1.JobStatus{{Job: "a-1", Phase: "queued", Epochs: 5},
 		{Job: "b-1", Phase: "training", Epoch: 2, Epochs: 7, Round: 10, Rounds: 70}}}
-	var status, jobs strings.Builder
-	printStatus(&status, s)
-	printJobs(&jobs, node.StatusOf(s).Jobs, false)
-	for _, text := range []string{status.String(), jobs.String()} {
-		if strings.Contains(text, "0/5") || !strings.Contains(text, "2/7") {
-			t.Error(text)
+	for _, terminal := range []bool{true, false} {
+		var status, jobs strings.Builder
+		if err := errors.Join(printStatus(&status, s, terminal), printJobs(&jobs, node.StatusOf(s).Jobs, terminal)); err != nil {
+			t.Fatal(err)
+		}
+		for _, text := range []string{status.String(), jobs.String()} {
+			if strings.Contains(text, "0/5") == terminal || !strings.Contains(text, "2/7") {
+				t.Errorf("terminal %v:\n%s", terminal, text)
+			}
 		}
 	}
 }
 
 func TestStatusShortensLongErrors(t *testing.T) {
-	var out strings.Builder
-	printStatus(&out, &parleyv1.StatusReply{Jobs: []*parleyv1.JobStatus{{Job: "a-1", Phase: "failed", Cause: "a short one"},
-		{Job: "b-1", Phase: "failed", Cause: strings.Repeat("long ", 100)}}})
-	text := out.String()
+	s := &parleyv1.StatusReply{Jobs: []*parleyv1.JobStatus{{Job: "a-1", Phase: "failed", Cause: "a short one"},
+		{Job: "b-1", Phase: "failed", Cause: strings.Repeat("long ", 100)}}}
+	var terminal, pipe strings.Builder
+	if err := errors.Join(printStatus(&terminal, s, true), printStatus(&pipe, s, false)); err != nil {
+		t.Fatal(err)
+	}
+	text := terminal.String()
 	if strings.Count(text, "long") > 30 || !strings.Contains(text, "… (see parley job why b-1)\n") || !strings.Contains(text, "a short one\n") {
 		t.Error(text)
 	}
-}
-
-func TestRemovalSaysWhatStays(t *testing.T) {
-	var out strings.Builder
-	printRemoved(&out, []string{"a-1"})
-	if text := out.String(); !strings.HasPrefix(text, "job a-1 is removed") || !strings.Contains(text, "checkpoints in shared storage") {
-		t.Error(text)
+	if strings.Count(pipe.String(), "long") != 100 {
+		t.Error(pipe.String())
 	}
 }
