@@ -21,6 +21,8 @@ const (
 	clearLead = 0.25
 	// slowSpeed is the measured speed up to which a node is named the bottleneck, although its share was reduced.
 	slowSpeed = 0.5
+	// slowFactor is how many times as long as any other a slow node takes to compute a mini-batch.
+	slowFactor = 3
 )
 
 const otherProcesses = "Other processes"
@@ -42,7 +44,7 @@ type diagnosis struct {
 
 // roundShares are the largest fractions of its time that any worker of a node has spent on some steps. They are not
 // means, because one worker may compute or transfer on behalf of all workers of its node.
-type roundShares struct{ computing, exchanging float64 }
+type roundShares struct{ computing, exchanging, notWaiting float64 }
 
 // delay is the time that a job has lost to one cause.
 type delay struct {
@@ -60,6 +62,7 @@ func (m *Machine) newDiagnosis(all []processUse, clock phaseSeconds, workers []W
 		if s, total := w.Spent, w.Spent.Total().Seconds(); total > 0 {
 			r := d.rounds[w.Node]
 			r.computing = max(r.computing, s.Compute.Seconds()/total)
+			r.notWaiting = max(r.notWaiting, 1-s.Wait.Seconds()/total)
 			r.exchanging = max(r.exchanging, (s.Push+s.Pull).Seconds()/total)
 			d.rounds[w.Node], computing[trainingPhase] = r, max(computing[trainingPhase], r.computing)
 		}
@@ -215,7 +218,7 @@ func (d *diagnosis) exchanging() float64 {
 func (d *diagnosis) busiestNode(phase int) (node param.NodeID, busy, others float64) {
 	load := func(p processUse) float64 {
 		if phase == trainingPhase {
-			return max(p.share(phase), d.rounds[p.Node].computing)
+			return max(p.share(phase), d.working(p.Node))
 		}
 		return p.share(phase)
 	}
@@ -230,4 +233,20 @@ func (d *diagnosis) busiestNode(phase int) (node param.NodeID, busy, others floa
 		return top.Node, load(top), 1
 	}
 	return top.Node, load(top), sum / count
+}
+
+// working returns the share of training for which a node's workers have worked. That is their computing, unless the
+// node computes far longer than all others, although mini-batches are equal. Its cores are slow then, so its reading,
+// pushing and pulling are slow for that reason too, and count as work.
+func (d *diagnosis) working(node param.NodeID) float64 {
+	own, others := d.rounds[node], 0.0
+	for id, r := range d.rounds {
+		if id != node {
+			others = max(others, r.computing)
+		}
+	}
+	if !d.job.Method().FullBatch() && others > 0 && own.computing >= slowFactor*others {
+		return own.notWaiting
+	}
+	return own.computing
 }

@@ -69,6 +69,9 @@ func TestBottleneck(t *testing.T) {
 	computes, waits, sends := [3]time.Duration{9, 1, 0}, [3]time.Duration{2, 1, 7}, [3]time.Duration{3, 6, 1}
 	reads := workersWith(computes, waits, waits)
 	reads[0].Spent.Read, reads[0].Spent.Compute = 7*time.Second, 2*time.Second
+	// These are the proportions of an fm on a rack, where the last node has fallen to a fifth of its speed.
+	throttled := workersWith([3]time.Duration{5, 64, 123}, [3]time.Duration{5, 64, 123}, [3]time.Duration{39, 82, 2})
+	throttled[0].Spent.Read, throttled[1].Spent.Read, throttled[2].Spent.Read = 26*time.Second, 26*time.Second, 96*time.Second
 	for name, c := range map[string]struct {
 		fitting, training int       // seconds; only n0 works on the fitting
 		cores             []float64 // that are busy in training, on three trainers and a server
@@ -80,6 +83,7 @@ func TestBottleneck(t *testing.T) {
 		"serial phase":           {10, 10, []float64{2, 2, 2, 0}, workersWith(computes, computes, computes), "phase", "The fitting phase limited the job: it took 50% of the time and left 67% of the trainers' cores idle; node n0 worked 100%"},
 		"slow trainer":           {1, 10, []float64{0.4, 2, 0.4, 0}, workersWith(waits, computes, waits), "node", "Node n1 "},
 		"trainer without a core": {1, 10, []float64{0.4, 0.4, 0.4, 0}, workersWith(waits, waits, computes), "node", "Node n2 "},
+		"throttled trainer":      {1, 10, []float64{0.6, 0.6, 0.4, 0}, throttled, "node", "Node n2 "},
 		"slow server":            {1, 10, []float64{0.6, 0.6, 0.6, 2}, workersWith(sends, sends, sends), "node", "Node n3 "},
 		"round trips":            {1, 10, []float64{0.6, 0.6, 0.6, 0.2}, workersWith(sends, sends, sends), "network", "at least 60% of the time on the round trips"},
 		"rows on a slow link":    {1, 10, []float64{0.1, 0.1, 0.1, 0}, reads, "network", "sent 1.0 times the mean, at up to 16 Mbit/s; use faster links"},
