@@ -41,7 +41,7 @@ def experiment():
                 cluster.up(service)
             else:
                 cluster.compose("stop", service)
-        r = job.end(within=180)
+        r = job.end(within=600)  # most epochs run on a quarter of a core, which may be a slow one
     finally:
         over.set()
         watcher.join()
