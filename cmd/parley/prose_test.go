@@ -54,7 +54,7 @@ func TestDecisionSentences(t *testing.T) {
 }
 
 func TestLimitOfEpochsIsNoPlan(t *testing.T) {
-	jobs := []httpapi.Job{{Epoch: 148, Epochs: 5000, Converges: true}, {Epoch: 2, Epochs: 5}}
+	jobs := []httpapi.Job{{Epoch: 148, Epochs: 5000, Rounds: 5000, Converges: true}, {Epoch: 2, Epochs: 5, Rounds: 50}}
 	for _, terminal := range []bool{false, true} {
 		var out strings.Builder
 		err := printJobs(&out, jobs, terminal)
