@@ -47,6 +47,7 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 			case m.IsBad(rows.FirstRow + int64(i)):
 			case isTraining(rows, i, data):
 				weighing += sampleRow(s.Rows, rows, i)
+				s.Positions = append(s.Positions, rows.FirstRow+int64(i))
 			case data.Earlier != "" && len(s.HeldOut.Values) < sampleNonzeros/8:
 				sampleRow(&s.HeldOut, rows, i)
 			}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"parley/internal/diagnostics/related"
+	"parley/internal/linalg/buffer"
 	"parley/internal/rows/table"
 )
 
@@ -43,14 +44,18 @@ func (s *hashSampler) add(b *table.Batch, first int64, skip []bool) {
 // rowCopies are copies of rows, as from overlapping exports or from oversampling a class.
 type rowCopies struct {
 	*related.Copies
-	names []string // of the columns by which they are recognized
+	names  []string // of the columns by which they are recognized
+	inTest bool     // the test rows are copies of training rows too, so the model is for known rows
 }
+
+// heldOut reports whether copies are kept on one side of every split. c may be nil.
+func (c *rowCopies) heldOut() bool { return c != nil && !c.inTest }
 
 // findCopies sets d.copies, unless another split keeps them together already.
 func (d *jobDraft) findCopies() {
 	const sentenceWords = 6
 	s := d.survey
-	if s.Sparse != nil || d.ratings != nil || !d.choosesSplit() || !d.validates() || d.groups.heldOut ||
+	if s.Sparse != nil || d.ratings != nil || !d.choosesSplit() || !d.validates() || d.gap.heldOut ||
 		d.splitTime() != nil || d.counted || d.given.Data.Weight.AreCounts() {
 		return
 	}
@@ -70,7 +75,8 @@ func (d *jobDraft) findCopies() {
 		}
 	}
 	if found := t.Copies(); found != nil {
-		d.copies = &rowCopies{found, slices.Compact(pick(names, found.Columns))}
+		d.copies = &rowCopies{Copies: found, names: slices.Compact(pick(names, found.Columns))}
+		d.copies.inTest, _ = s.testRepeats(buffer.Map(d.copies.names, s.column)...)
 	}
 }
 
@@ -83,7 +89,12 @@ func (c *rowCopies) note() string {
 	if c.Partial {
 		where = " in some columns, such as " + oneLine(strings.Join(c.names[:min(2, len(c.names))], " and ")) + ","
 	}
-	return fmt.Sprintf("About %.0f%% of the rows have copies%s with the same label, far more than chance allows. "+
-		"So copies stay on one side of every split (data.split.copies). "+
-		"If the model will meet the same rows again, add data.split=null.", 100*c.Share, where)
+	remedy := "So copies stay on one side of every split (data.split.copies). " +
+		"If the model will meet the same rows again, add data.split=null."
+	if c.inTest {
+		remedy = fmt.Sprintf("The test rows have them too, so the model is chosen and measured for known rows. "+
+			"To choose it for new ones, add 'data.split.copies=[%s]'.", strings.Join(buffer.Map(c.names, scalar), ", "))
+	}
+	return fmt.Sprintf("About %.0f%% of the rows have copies%s with the same label, far more than chance allows. %s",
+		100*c.Share, where, remedy)
 }

@@ -120,7 +120,7 @@ type jobDraft struct {
 	variant   *job.Variant // nil unless validation chooses among several drafts
 
 	events, ratings *eventLog // nil unless the model is als, or fm for ratings
-	groups          rowGroups
+	gap             splitGap
 	copies          *rowCopies // nil unless the rows are split by them
 	mayFactorize    bool       // the user's settings allow the kind fm
 

@@ -1,168 +1,114 @@
 package survey
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
 
 	"parley/internal/diagnostics/related"
-	"parley/internal/feature"
-	"parley/internal/parse/coltype"
+	"parley/internal/linalg/buffer"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/decimal"
 )
 
-// rowGroups is a column that identifies customers, races or the like, whose rows have related labels. With a random
-// holdout a model can recognize them, by the column or by their other values, and its score then says little about new
-// ones.
-type rowGroups struct {
-	column *Column
-	// heldOut says that whole groups are held out. That is right if the rows of a group give each other's label away,
-	// since only new groups are then worth predicting. Otherwise only the user knows which ones the model will meet.
-	heldOut bool
-	compete bool // the labels of a group exclude each other
-	small   bool // most groups have few rows, so that new rows will often be of new groups
+// splitGap is a column of groups or of periods, on whose new values a model does worse than on random rows. Only the
+// user knows which of the two it will meet, so the lower loss never chooses the split.
+type splitGap struct {
+	*related.Gap // nil if there is none
+	column       *Column
+	heldOut      bool // whole groups are held out
+	later        bool // the latest periods are held out
 }
 
-// entityWords name things that often have several rows.
-var entityWords = strings.Fields("customer client user member subscriber account patient subject participant " +
-	"person student employee household device session speaker volunteer proband kunde pid")
-
-// findGroups sets d.groups to the input that is most clearly a column of groups, if there is one.
-func (d *jobDraft) findGroups() {
-	if d.survey.Sparse != nil || d.ratings != nil || !d.choosesSplit() || !d.validates() {
+// findGap sets d.gap. New values are held out if the test data has them, or if a group's rows give their label away.
+func (d *jobDraft) findGap() {
+	s := d.survey
+	if s.Sparse != nil || d.ratings != nil || !d.choosesSplit() || !d.validates() {
 		return
 	}
-	most := 0.0
-	for _, c := range d.inputs {
-		if !c.mayBeGroup() {
-			continue
-		}
-		if g, clarity := d.asGroups(c); clarity > most {
-			most, d.groups = clarity, g
-		}
+	columns := slices.DeleteFunc(slices.Clone(d.inputs), func(c *Column) bool { return !d.isFeature(c) })
+	found := s.relatedSample(columns).Gap()
+	if found == nil {
+		return
 	}
-	others := slices.DeleteFunc(slices.Clone(d.inputs), func(c *Column) bool { return c == d.groups.column })
-	d.groups.heldOut = d.groups.heldOut && (len(d.texts) > 0 || slices.ContainsFunc(others, d.isFeature))
-	if d.groups.heldOut && slices.Contains(d.survey.continued, d.groups.column.Name) { // a warm start keeps its features
-		d.groups.heldOut = false
+	c, time := columns[found.Column], d.splitTime()
+	// A split by dates deals with drift, and keeps the rows of a race together if they have one date.
+	if time != nil && (found.Drift || found.Compete && c.determines(time)) {
+		return
 	}
-	if d.groups.heldOut {
-		d.inputs = others
+	d.gap = splitGap{Gap: found, column: c}
+	if found.Drift {
+		d.gap.later = s.test != nil && c.sample.numbers != nil && d.predictsLater(c)
+		return
+	}
+	repeats, sure := s.testRepeats(c)
+	// Missing values are one group, which must not fill the holdout. A warm start keeps its features.
+	maySplit := 20*c.Missing <= c.Values && 7*c.Top[0].Rows <= c.Values && !slices.Contains(s.continued, c.Name) &&
+		len(columns)+len(d.texts) > 1
+	if d.gap.heldOut = maySplit && !repeats && (found.GivesAway || sure && time == nil); d.gap.heldOut {
+		d.inputs = slices.DeleteFunc(d.inputs, func(other *Column) bool { return other == c })
 	}
 }
 
-// asGroups returns the groups of a column, and how clearly they are such, or 0. The labels must agree more the less its
-// name and the other columns suggest entities such as customers, so that ordinary categories and numbers are left
-// alone.
-func (d *jobDraft) asGroups(c *Column) (g rowGroups, clarity float64) {
-	const somewhat, similar, alike, equal = 0.2, 0.5, 0.9, 0.98
-	rows, isID := c.sample.groups(), coltype.IsIDName(c.Name, feature.Rules)
-	labels, named := d.relate(rows, d.survey.Label.Values), isID || c.namesEntity()
-	if labels.Compete && (named || c.Type == Category) {
-		// If each group has one date, the split by time keeps it together.
-		time := d.splitTime()
-		if time != nil && d.relate(rows, time).Agreement > 0.999 {
-			return g, 0
-		}
-		return rowGroups{column: c, heldOut: true, compete: true}, 2
-	}
-	agreement := labels.Agreement
-	weak := !c.namesEntity() && (agreement <= similar || c.Distinct < coltype.MinValues)
-	// A model learns much even from a slight agreement, if it has the id of a subject with a few rows. Other ids, such as
-	// those of products, are usually meant to be met again.
-	isSubject := c.namesEntity() || isID && (plainName(c.Name) == "id" || c.hasEvenCounts())
-	recurs := isSubject && labels.Small && labels.Similar
-	if !recurs && (agreement <= somewhat || weak && !labels.Small) {
-		return g, 0
-	}
-	attributes := d.attributes(c, rows)
-	if !recurs && weak && attributes < 3 {
-		return g, 0
-	}
-	entities := named || attributes >= 3 || c.Type == Category && labels.Small && c.hasEvenCounts()
-	if !entities && (agreement <= alike || c.Values < 3*c.Distinct || c.Type != Category && attributes == 0) {
-		return g, 0
-	}
-	givesAway := agreement >= equal && (named || entities && labels.Small) ||
-		agreement >= alike && c.namesEntity() && labels.Small
-	if givesAway && 2*c.Values >= 3*c.Distinct && c.Distinct >= coltype.MinValues {
-		return rowGroups{column: c, heldOut: true}, 1 + agreement
-	}
-	return rowGroups{column: c, small: labels.Small}, agreement
-}
-
-// mayBeGroup reports whether nearly all rows have a value in the column, and none of these is common.
-func (c *Column) mayBeGroup() bool {
-	if c.Type != Category && c.Type != Integer || checkColumnName(c.Name) != "" || c.isRowNumber() {
-		return false
-	}
-	return 20*c.Missing <= c.Values && (len(c.Top) == 0 || 7*c.Top[0].Rows <= c.Values)
-}
-
-// hasEvenCounts reports whether the values have more even numbers of rows than if each row had been drawn by itself.
-// They were then collected as wholes, so new rows will have new values.
-func (c *Column) hasEvenCounts() bool {
-	mean := float64(c.Values) / float64(c.Distinct)
-	return len(c.Top) > 0 && float64(c.Top[0].Rows) <= mean+float64(1.5*math.Sqrt(mean))
-}
-
-// namesEntity reports whether the column is named like a customer or its id, and not like a property of one.
-func (c *Column) namesEntity() bool {
-	words := slices.DeleteFunc(wordsOf(c.Name), func(w string) bool {
-		return slices.Contains([]string{"id", "no", "nr", "nbr", "num", "number", "name", "code"}, w)
-	})
-	return len(words) == 1 &&
-		(slices.Contains(entityWords, words[0]) || slices.Contains(entityWords, strings.TrimSuffix(words[0], "id")))
-}
-
-// attributes counts the other numeric inputs that are constant within the groups of a column, as a customer's age is.
-func (d *jobDraft) attributes(group *Column, rows *related.Groups) (n int) {
-	for _, c := range d.inputs {
-		if c != group && c.isNumeric() && c.Distinct >= 10 && d.relate(rows, c).Agreement > 0.999 {
-			n++
-		}
-	}
-	return n
-}
-
-// groups groups the sampled rows by their cells. A row without a value is alone.
-func (s *sampledColumn) groups() *related.Groups {
-	keys := make([]uint64, len(s.cells))
-	for row, text := range s.cells {
-		if keys[row] = uint64(row); text != "" {
-			keys[row] = hashOf([]byte(text))
-		}
-	}
-	return related.GroupBy(keys)
-}
-
-// relate tells how the sampled values of a column are related within groups of rows.
-func (d *jobDraft) relate(rows *related.Groups, c *Column) related.Relation {
-	values := c.sample.numbers
-	for i := 0; c.sample.numbers == nil && i < len(c.sample.cells); i++ {
-		if values = append(values, math.NaN()); c.sample.cells[i] != "" {
-			values[i] = float64(hashOf([]byte(c.sample.cells[i])))
-		}
-	}
+// relatedSample returns some columns in the sampled rows that have a label.
+func (s *Survey) relatedSample(columns []*Column) *related.Sample {
+	label := s.Label.Values
+	rows := label.sample.present()
+	slices.SortFunc(rows, func(a, b int) int { return cmp.Compare(s.sampled[a], s.sampled[b]) })
 	// The runs of an excerpt mostly have whole groups, so its own rows are the population.
-	return rows.Relate(values, c.sample.numbers == nil, float64(len(values))/float64(d.survey.hashed.seen))
+	sample := &related.Sample{Classes: label.sample.numbers == nil || label.Distinct == 2,
+		Rate: float64(len(s.sampled)) / float64(s.hashed.seen)}
+	if label.sample.numbers == nil {
+		sample.Labels = buffer.Map(rows, func(row int) float64 { return float64(valueKey(label.sample.cells[row])) })
+	} else {
+		sample.Labels = pick(label.sample.numbers, rows)
+	}
+	for _, c := range columns {
+		cells := pick(c.sample.cells, rows)
+		column := related.Column{Cells: buffer.Map(cells, valueKey), Categorical: c.sample.numbers == nil}
+		if !column.Categorical {
+			column.Numbers = pick(c.sample.numbers, rows)
+		} else if c.Numbers != nil {
+			column.Numbers = pick(newSample(c.sample.cells, cell.AsNumber).numbers, rows)
+		}
+		sample.Columns = append(sample.Columns, column)
+	}
+	return sample
 }
 
-// note says what the user must know about the groups, or is empty if there are none.
-func (g rowGroups) note() string {
-	if g.column == nil {
+// valueKey returns a hash of a sampled cell, or 0 if it is missing. Spellings of a number, such as 7 and 7.0, are equal.
+func valueKey(text string) uint32 {
+	if x, ok := decimal.Float64([]byte(text)); ok && math.Abs(x) < 1<<53 {
+		return uint32(scramble(math.Float64bits(x))>>32) | 1
+	} else if text != "" {
+		return uint32(hashOf([]byte(text))>>32) | 1
+	}
+	return 0
+}
+
+// determines reports whether rows with equal values in one column have equal values in another.
+func (c *Column) determines(other *Column) bool {
+	values := buffer.Map(other.sample.cells, func(text string) float64 { return float64(valueKey(text)) })
+	return related.GroupBy(buffer.Map(c.sample.cells, valueKey)).Relate(values, true, 1).Agreement > 0.999
+}
+
+// note says what the user must know about the gap, or is empty if there is none.
+func (g splitGap) note() string {
+	if g.Gap == nil {
 		return ""
 	}
-	name, relation := oneLine(g.column.Name), "have nearly the same label"
-	if g.compete {
-		relation = "have labels that exclude each other"
-	} else if !g.heldOut {
-		relation = "have similar labels"
+	cause, value := g.Cause(oneLine(g.column.Name)), scalar(g.column.Name)
+	cause = strings.ToUpper(cause[:1]) + cause[1:]
+	switch {
+	case g.later:
+		return cause + ", and the test rows are later."
+	case g.Drift:
+		return fmt.Sprintf("%s. Validation uses random rows. For later ones, add data.split.time=%s.", cause, value)
+	case g.heldOut:
+		return cause + ", so whole groups of them are held out (data.split.group), and the column is not a feature. " +
+			"If the model will meet the same ones again, add data.split=null."
 	}
-	if g.heldOut {
-		return fmt.Sprintf("The rows of one %s %s, so whole groups of them are held out (data.split.group), and the column "+
-			"is not a feature. If the model will meet the same ones again, add data.split=null.", name, relation)
-	}
-	return fmt.Sprintf("The rows of one %s %s, so the holdout score is that of known values of it. For that of new ones, "+
-		"add data.split.group=%s.", name, relation, scalar(g.column.Name))
+	return fmt.Sprintf("%s. Validation uses known values. For new ones, add data.split.group=%s.", cause, value)
 }

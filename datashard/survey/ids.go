@@ -9,6 +9,7 @@ import (
 	"parley/internal/diagnostics/related"
 	"parley/internal/feature"
 	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 	"parley/internal/rows/table"
 )
 
@@ -17,9 +18,9 @@ import (
 // more rows, and tests whether the labels of these pairs agree.
 
 // needsIDTest reports whether a column has too many values for the samples to show what it is worth. One that looks
-// unique is only tested if it is named like a customer, since the runs of an excerpt can miss the repeats of a panel.
+// unique is only tested if it is named like an id, since the runs of an excerpt can miss the repeats of a panel.
 func (s *Survey) needsIDTest(c *Column) bool {
-	recurs := c.Type == Category || c.Type == ID && s.IsSample() && c.namesEntity()
+	recurs := c.Type == Category || c.Type == ID && s.IsSample() && coltype.IsIDName(c.Name, feature.Rules)
 	if !recurs || c.Distinct <= maxDistinct || c.reading != cell.AsCategory || checkColumnName(c.Name) != "" {
 		return false
 	}

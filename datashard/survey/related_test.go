@@ -2,11 +2,13 @@ package survey
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
 
 	"parley/internal/job"
+	"parley/internal/process/panics"
 )
 
 // original returns the dice of the row or the group with a number.
@@ -102,6 +104,92 @@ func TestRowNumbersAreNoFeatures(t *testing.T) {
 		})
 		if text, _ := draftWithNotes(t, s, "y"); strings.Contains(text, scalar(c.name)+" is excluded") != c.excluded {
 			t.Errorf("%s: the draft is\n%s", c.name, text)
+		}
+	}
+}
+
+// Each table is drafted twice: with names that suggest groups or time, and with its features renamed to v1 and v2.
+func TestNamesDecideNeitherGroupsNorDrift(t *testing.T) {
+	level := func(seed, period int) (sum float64) {
+		for p := range period {
+			sum += 0.1 + original(1000*seed+p).NormFloat64()/2
+		}
+		return sum
+	}
+	for seed := range 6 {
+		effect := func(group int) float64 { return original(1000*seed + group).NormFloat64() }
+		code := func(group int) any { return []any{group, fmt.Sprint("k", group)}[seed%2] }
+		for _, c := range []struct {
+			names []string
+			found string
+			row   func(r dice, i int) (key any, y float64)
+		}{
+			{[]string{"patient", "customer_id"}, "data.split.group=", func(r dice, _ int) (any, float64) {
+				group := r.IntN(40 + 50*seed)
+				return code(group), effect(group) + r.NormFloat64()/2
+			}},
+			{[]string{"subject"}, "split: {group: ", func(_ dice, i int) (any, float64) { return code(i / 5), effect(i / 5) }},
+			{[]string{"week", "week_id"}, "data.split.time=", func(r dice, i int) (any, float64) {
+				return 1990 + i/(10+10*seed), level(seed, i/(10+10*seed)) + r.NormFloat64()/3
+			}},
+			{[]string{"user"}, "", func(r dice, _ int) (any, float64) { return code(r.IntN(200)), r.NormFloat64() }},
+			{[]string{"year"}, "", func(r dice, i int) (any, float64) { return i / 30, r.NormFloat64() }},
+			{[]string{"member"}, "", func(r dice, _ int) (any, float64) { // an ordinary category
+				kind := r.IntN(6)
+				return code(kind), effect(kind) + r.NormFloat64()/2
+			}},
+			{[]string{"day"}, "", func(r dice, _ int) (any, float64) { // a quantity with a wavy effect
+				x := r.IntN(200)
+				return x, math.Sin(float64(x)/5) + float64(seed)*r.NormFloat64()/4
+			}},
+		} {
+			for _, name := range append(c.names, "v1") {
+				i, other := -1, map[bool]string{true: "v2", false: "age"}[name == "v1"]
+				s := generate(t, name+","+other+",y", 1200, func(r dice) []any {
+					i++
+					key, y := c.row(r, i)
+					return []any{key, r.NormFloat64(), y}
+				})
+				text, _ := draftWithNotes(t, s, "y")
+				if c.found == "" && strings.Contains(text, "split") || c.found != "" && !strings.Contains(text, c.found+name) {
+					t.Errorf("seed %d, %s: want %q in\n%s", seed, name, c.found, text)
+				}
+			}
+		}
+	}
+}
+
+func TestValuesOfTheTestDataChooseTheSplit(t *testing.T) {
+	given := panics.Must(job.Given([]string{"data.test.path=test.csv"}))
+	for _, c := range []struct {
+		split string // with new values in the test data; with known ones there is none
+		row   func(r dice, key int) []any
+	}{
+		{"{group: k}", func(r dice, key int) []any { return []any{fmt.Sprint("k", key), r.Float64(), original(key).coin(0)} }},
+		{"{group: k}", func(r dice, key int) []any {
+			return []any{fmt.Sprint("k", key), r.Float64(), original(key).NormFloat64() + r.NormFloat64()/2}
+		}},
+		{"{copies: [k, a]}", func(_ dice, key int) []any {
+			own := original(key)
+			return []any{own.Float64(), own.Float64(), own.coin(0)}
+		}},
+		{"{time: k}", func(r dice, key int) []any { return []any{key, r.Float64(), float64(key)/30 + r.NormFloat64()} }},
+	} {
+		table := func(first, rowsPerKey int) *Survey {
+			i := -1
+			return generate(t, "k,a,y", 200*rowsPerKey, func(r dice) []any { i++; return c.row(r, first+i/rowsPerKey) })
+		}
+		for first, want := range map[int]string{0: "", 200: c.split} {
+			s := table(0, 5)
+			s.test = table(first, 1)
+			if err := s.SetLabel("y"); err != nil {
+				t.Fatal(err)
+			}
+			text, notes, err := draftFor(s, given, AdditiveModel)
+			_, split, _ := strings.Cut(string(text), "\n  split: ")
+			if split, _, _ = strings.Cut(split, "\n"); split != want || !strings.Contains(fmt.Sprint(notes), "data.split") {
+				t.Errorf("%s from key %d: the split is %q, and the notes are %q; %v", c.split, first, split, notes, err)
+			}
 		}
 	}
 }

@@ -127,7 +127,7 @@ func (d *jobDraft) isFeature(c *Column) bool {
 // choose decides what follows from the label: the kind of model, and which numbers are compressed.
 func (d *jobDraft) choose() {
 	s := d.survey
-	d.findGroups()
+	d.findGap()
 	d.findCopies()
 	d.goal = s.guessTask()
 	plain := d.goal

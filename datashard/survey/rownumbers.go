@@ -10,6 +10,9 @@ var (
 	rowNumberName = regexp.MustCompile(`^(unnamed0\d*|indexlevel\d+|row(names?|number|num|nr|no|id|index|idx))$`)
 	// mayNumberRows matches names that quantities have too, such as the x of a point.
 	mayNumberRows = regexp.MustCompile(`^(index|idx|level0|row|X|X1|\.\.\.1|_c0|column0|#)$`)
+	// periodName matches numbers that count time, which can have one row each too.
+	periodName = regexp.MustCompile(
+		`^(t|time|timestep|step|period|year|yr|quarter|month|week|day|hour)s?(no|nr|num|number|index|idx)?$`)
 )
 
 // isRowNumber reports whether a column holds row numbers, even shuffled, sampled or copied ones. They leak the label if
@@ -21,7 +24,7 @@ func (c *Column) isRowNumber() bool {
 	if rowNumberName.MatchString(plainName(c.Name)) {
 		return c.Distinct > fewRows || 10*c.Distinct > 9*c.Values
 	}
-	if c.Values < fewRows || 100*c.Distinct < 98*c.Values || namesPeriod(c.Name) {
+	if c.Values < fewRows || 100*c.Distinct < 98*c.Values || periodName.MatchString(plainName(c.Name)) {
 		return false
 	}
 	// Under any other name it must be the first column, and begin near 0. Its values must also be so dense that those of

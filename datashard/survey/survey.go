@@ -63,7 +63,7 @@ type Survey struct {
 	positions map[string]int // of the Columns, by name
 
 	continued []string // set by Continue
-	test      *Survey  // set by CompareTest, if the dates of the test data matter
+	test      *Survey  // set by CompareTest, if the values of the test data may choose the split
 }
 
 // BadRowCount is the number of bad rows with one error code.

@@ -10,12 +10,13 @@ import (
 	"parley/internal/param"
 )
 
-// testLimit bounds what is read of test data. A few rows show whether its dates are later.
-var testLimit = datashard.ExcerptLimit{Rows: 100_000, Cells: 4_000_000, Bytes: 64 << 20}
+// testLimit bounds what is read of test data. A few rows show whether its dates are later, or its groups new.
+var testLimit = datashard.ExcerptLimit{Rows: 100_000, Cells: 2_000_000, Bytes: 64 << 20}
 
 // CompareTest looks at the test data of a table before a job is drafted. The error is Invalid if it lacks the label.
-// With dates, the draft learns from a column that dates the rows whether the model is for a forecast.
-func (s *Survey) CompareTest(ctx context.Context, test datashard.Source, options datashard.Options, dates bool) error {
+// With values, the draft learns from its features whether the model is for later rows or new groups. The labels of the
+// test data decide nothing.
+func (s *Survey) CompareTest(ctx context.Context, test datashard.Source, options datashard.Options, values bool) error {
 	if s.Sparse != nil || s.Format == job.Documents || !s.hasGivenLabel() {
 		return nil
 	}
@@ -39,10 +40,11 @@ func (s *Survey) CompareTest(ctx context.Context, test datashard.Source, options
 				job.Shown(test.Path), quoted(label))
 		}
 	}
-	if !dates || !slices.ContainsFunc(s.Columns, func(c Column) bool { return c.datesRows() }) {
+	if !values {
 		return nil
 	}
-	if s.test, err = (Profiler{Limit: testLimit}).Profile(ctx, test, options); err != nil {
+	s.test, err = (Profiler{Limit: testLimit}).Profile(ctx, test, options)
+	if err != nil && slices.ContainsFunc(s.Columns, func(c Column) bool { return c.datesRows() }) {
 		return fmt.Errorf("data.test: %w; its dates decide how the model is validated, unless you set data.split", err)
 	}
 	return nil
@@ -65,6 +67,34 @@ func (d *jobDraft) predictsLater(c *Column) bool {
 		times = test.sample
 	}
 	return times.numbers == nil || times.quantile(0.5) > c.sample.quantile(0.9)
+}
+
+// testRepeats reports whether the test rows have values of some columns that training rows have too, at least half as
+// often as other training rows do. sure is false if there is no test data, or if the samples may have missed that.
+func (s *Survey) testRepeats(columns ...*Column) (repeats, sure bool) {
+	if s.test == nil || slices.ContainsFunc(columns, func(c *Column) bool { return s.test.column(c.Name) == nil }) {
+		return false, false
+	}
+	keys := func(of *Survey) []uint64 {
+		all := make([]uint64, len(of.sampled))
+		for _, c := range columns {
+			for row, text := range of.column(c.Name).sample.cells {
+				all[row] = scramble(all[row] + uint64(valueKey(text)))
+			}
+		}
+		return all
+	}
+	rows, inTraining, inTest := map[uint64]int{}, 0, 0
+	for _, key := range keys(s) {
+		if rows[key]++; rows[key] > 1 {
+			inTraining += 1 + max(0, 3-rows[key]) // the second row counts for the first one too
+		}
+	}
+	for _, key := range keys(s.test) {
+		inTest += min(1, rows[key])
+	}
+	// The runs of an excerpt have whole groups, and lack most others.
+	return 2*inTest*len(s.sampled) > inTraining*len(s.test.sampled), !s.IsSample()
 }
 
 // quantile returns a quantile of the sampled numbers, or 0 if there are none.

@@ -16,11 +16,11 @@ import (
 func (d *jobDraft) choosesSplit() bool { return d.given.Data.Split == nil && !d.given.Data.NoSplit }
 
 // keepsRowsTogether reports whether the draft splits by groups or by copies.
-func (d *jobDraft) keepsRowsTogether() bool { return d.groups.heldOut || d.copies != nil }
+func (d *jobDraft) keepsRowsTogether() bool { return d.gap.heldOut || d.copies.heldOut() }
 
 // splitNotes say what the user must know about related rows.
 func (d *jobDraft) splitNotes() []string {
-	notes := []string{d.groups.note(), d.copies.note(), d.driftNote()}
+	notes := []string{d.gap.note(), d.copies.note()}
 	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })
 }
 
@@ -28,15 +28,8 @@ func (d *jobDraft) splitNotes() []string {
 // holdout score or its probabilities may not hold for new rows.
 func (d *Draft) Warnings() (all []param.Warning) {
 	j := d.draft
-	if g := j.groups; g.column != nil && !g.heldOut && g.small && j.holdout() > 0 {
-		all = append(all, param.Warningf("related_rows", "the rows of one %s have similar labels, so the holdout score "+
-			"is too good, unless the model will meet the same ones again: hold out whole groups with data.split.group=%s",
-			oneLine(g.column.Name), scalar(g.column.Name)))
-	}
-	if c := j.driftColumn(); c != nil {
-		all = append(all, param.Warningf("drifting_rows", "the rows are in the order of %s, and change with it, so the "+
-			"score of a random holdout is too good for later rows: hold those out with data.split.time=%s",
-			oneLine(c.Name), scalar(c.Name)))
+	if g := j.gap; g.Gap != nil && g.Matters && !g.heldOut && j.holdout() > 0 {
+		all = append(all, g.Warning(oneLine(g.column.Name), scalar(g.column.Name)))
 	}
 	if j.copies != nil && j.copies.Oversampled {
 		all = append(all, param.Warningf("oversampled_class", "only some classes have copies of their rows, as after "+
@@ -49,10 +42,12 @@ func (d *Draft) Warnings() (all []param.Warning) {
 // splitTime returns the column by whose times the drafted job holds out rows, or nil.
 func (d *jobDraft) splitTime() *Column {
 	switch i := slices.IndexFunc(d.inputs, (*Column).datesRows); {
-	case !d.choosesSplit() || d.groups.heldOut:
+	case !d.choosesSplit() || d.gap.heldOut:
 		return nil
 	case d.events != nil:
 		return d.events.time
+	case d.gap.later:
+		return d.gap.column
 	case i >= 0 && d.predictsLater(d.inputs[i]):
 		return d.inputs[i]
 	}
@@ -64,9 +59,9 @@ func (d *jobDraft) split() {
 	for _, note := range d.splitNotes() {
 		d.line("  # %s", note)
 	}
-	if d.groups.heldOut {
-		d.line("  split: {group: %s}", scalar(d.groups.column.Name))
-	} else if d.copies != nil {
+	if d.gap.heldOut {
+		d.line("  split: {group: %s}", scalar(d.gap.column.Name))
+	} else if d.copies.heldOut() {
 		d.line("  split: {%s}", appendNames(nil, "copies", d.copies.names)[0])
 	} else if time := d.splitTime(); time != nil {
 		d.line("  # The latest rows are held out, as for a forecast. Remove split to hold out random rows instead.")
@@ -83,7 +78,7 @@ func (d *jobDraft) sufficientHoldout() float64 {
 	// The metrics of a class with enoughOfClass rows have a relative standard error of about 1%.
 	const enoughRows, enoughOfClass, steps = 100_000, 10_000, 10_000
 	given := &d.given.Data
-	random := given.Split == nil && !d.groups.heldOut && d.splitTime() == nil && (d.copies == nil || !d.copies.Oversampled)
+	random := given.Split == nil && !d.gap.heldOut && d.splitTime() == nil && (d.copies == nil || !d.copies.Oversampled)
 	if !d.supervised() || !random || given.Holdout > 0 || given.Fold > 0 || d.mapsLabel() {
 		return 1
 	}

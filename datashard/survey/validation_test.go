@@ -31,15 +31,14 @@ func TestDraftFindsGroups(t *testing.T) {
 		split, told bool
 	}{
 		{"customer_id", 0, false, true, true},
+		{"year", 0, false, true, true},
+		{"name", 0, true, true, true},
+		{"name", 0.1, true, false, true},
+		{"name", 0.1, false, false, true},
 		{"subject#", 0.4, false, false, true},
 		{"who", 0.4, true, false, true},
 		{"who", 1.3, true, false, true},
-		{"who", 1.3, false, false, false},
-		{"Subject", 1.3, false, false, true},
-		{"name", 0.1, true, true, true},
-		{"name", 0.1, false, false, false},
-		{"year", 0, false, false, false},
-		{"customer_id", 3, true, false, false},
+		{"customer_id", 4, true, false, false},
 	} {
 		s := generate(t, c.column+",a,b,c,y", 1500, func(r dice) []any {
 			id := r.IntN(200)

@@ -55,7 +55,7 @@ func (x *Draft) variants(j *job.Job, all bool) (space selection.Space, sample []
 	d, given, byTime := x.draft, x.draft.given, j.Data.Split.ByTime()
 	space = selection.Space{Losses: d.losses(byTime), Columns: len(d.inputs) + len(d.texts), ByTime: byTime,
 		Outputs: int(d.outputs()), IDGain: d.idGain(), OnlyText: !d.hasFeature(),
-		ByCopies: d.copies != nil || j.Data.Split != nil && j.Data.Split.Copies != nil}
+		ByCopies: d.copies.heldOut() || j.Data.Split != nil && j.Data.Split.Copies != nil}
 	defer func() { d.survey.trials = nil }() // training needs the memory
 	t := d.survey.trialSample(j, space.Outputs)
 	if space.Rows = len(t.rows); space.Rows < max(leastTrialRows, leastClassRows*space.Outputs) {

@@ -70,6 +70,10 @@ func TestDraftsWarnOfWhatNoSplitPrevents(t *testing.T) {
 		}
 		p.write("t.csv", strings.Join(lines, "\n"))
 		report := p.ok("train", "t.csv", "--label=y", "--model=linear", "--force", "--json")
+		p.write("j.yaml", "{data: {train: t.csv, label: y, holdout: 0.1}, model: linear, output: o}")
+		if own := p.ok("train", "j.yaml", "--force", "--json"); c.code == "drifting_rows" && !strings.Contains(own, "time=week") {
+			t.Errorf("a job file does not warn of the drift: %s", own)
+		}
 		for _, code := range []string{"related_rows", "drifting_rows", "oversampled_class"} {
 			if strings.Contains(report, code) != (code == c.code) {
 				t.Errorf("%s, in which the warning should be %q: %s", c.header, c.code, report)

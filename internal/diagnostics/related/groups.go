@@ -61,12 +61,18 @@ func (g *Groups) Relate(values []float64, classes bool, rate float64) (r Relatio
 
 func oneGroup(rows int) *Groups { return GroupBy(make([]uint32, rows)) }
 
-// squares returns the sum of the squared differences of values from the means of their groups.
-func (g *Groups) squares(values []float64) (sum float64) {
+// means returns the mean of the values in each group.
+func (g *Groups) means(values []float64) []float64 {
 	means := make([]float64, len(g.sizes))
 	for row, group := range g.of {
 		means[group] += values[row] / float64(g.sizes[group])
 	}
+	return means
+}
+
+// squares returns the sum of the squared differences of values from the means of their groups.
+func (g *Groups) squares(values []float64) (sum float64) {
+	means := g.means(values)
 	for row, group := range g.of {
 		sum += float64((values[row] - means[group]) * (values[row] - means[group]))
 	}

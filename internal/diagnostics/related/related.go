@@ -1,7 +1,8 @@
 // Package related finds rows that give each other's label away, and so must not be on different sides of a split:
-// copies of rows, groups whose labels agree or exclude each other, and rows that an earlier model was fitted to.
+// copies of rows, groups whose labels agree or exclude each other, periods of drifting rows, and rows that an earlier
+// model was fitted to.
 //
-// A draft calls [Table.Copies] and [Groups.Relate] on its samples of the cells, and sets data.split. A job with a
+// A draft calls [Table.Copies] and [Sample.Gap] on its samples of the cells, and sets data.split. A job with a
 // random holdout calls them on its sample of the features, and warns. A saved model has a [Sketch] of its training
 // rows, with which a warm start compares its own. All functions are pure, and give the same result on any machine.
 package related

@@ -1,7 +1,7 @@
 package selfcheck
 
 import (
-	"fmt"
+	"cmp"
 	"hash/crc32"
 	"math"
 	"slices"
@@ -11,15 +11,15 @@ import (
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/linalg"
-	"parley/internal/numeric/objective"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/plan/scaling"
 	"parley/internal/rows/batch"
 )
 
-// The codes of the warnings that the held-out rows are not as new to the model as later ones will be.
-const RelatedRows, RepeatedRows = "related_rows", "repeated_rows"
+// RepeatedRows is the code of the warning that model.init was fitted to held-out rows.
+const RepeatedRows = "repeated_rows"
 
 // OfHoldout returns the warnings that a job's validation is too kind, because of rows that give each other's label
 // away, or that model.init was fitted to. The sketch of the training rows is for a later warm start. t may be nil.
@@ -30,7 +30,7 @@ func OfHoldout(j *job.Job, train *plan.Manifest, t *feature.Transform,
 	}
 	var all []param.Warning
 	if j.Data.Holdout > 0 && j.Data.Split == nil {
-		all = relatedRows(sample, t.Spans(), j.Model.RowLoss().Labels, train.Sparse,
+		all = relatedRows(j, sample, t.Spans(), train.Sparse,
 			min(1, float64(sample.Rows.Rows())/float64(train.Rows)))
 	}
 	names := columnNames(t, sample.Columns)
@@ -49,7 +49,7 @@ func OfHoldout(j *job.Job, train *plan.Manifest, t *feature.Transform,
 // AboutHoldout returns those of some warnings that OfHoldout gives.
 func AboutHoldout(all []param.Warning) []param.Warning {
 	return slices.DeleteFunc(slices.Clone(all), func(w param.Warning) bool {
-		return w.Code != RelatedRows && w.Code != RepeatedRows
+		return w.Code != related.RelatedRows && w.Code != related.DriftingRows && w.Code != RepeatedRows
 	})
 }
 
@@ -91,79 +91,87 @@ func cellHash(column uint64, value float32) uint64 {
 	return linalg.Mix(column ^ uint64(math.Float32bits(value))<<32)
 }
 
-// relatedRows warns of groups or copies in a sample that has the share rate of the rows.
-func relatedRows(sample *scaling.Sample, spans []feature.Span, labels objective.LabelType,
-	sparse bool, rate float64) []param.Warning {
-	const alike = 0.9
-	t, inputs, values := cellsOf(sample, spans)
-	t.Rate, t.NearRate = rate*float64(len(values))/float64(max(1, sample.Rows.Rows())), 1
-	warn := func(cause, remedy string) []param.Warning {
-		return []param.Warning{param.Warningf(RelatedRows, "%s, so the score of a random holdout is too good, unless the "+
-			"model will meet the same ones again: %s", cause, remedy)}
+// relatedRows warns of groups, drift or copies in a sample that has the share rate of the rows.
+func relatedRows(j *job.Job, sample *scaling.Sample, spans []feature.Span, sparse bool, rate float64) []param.Warning {
+	t, inputs, labels := cellsOf(sample, spans)
+	t.Rate, t.NearRate = rate*float64(len(labels))/float64(max(1, sample.Rows.Rows())), 1
+	rows := related.Sample{Labels: labels, Classes: j.Model.RowLoss().Labels.AreClasses(), Rate: t.Rate}
+	for i := range inputs {
+		rows.Columns = append(rows.Columns, inputs[i].Column)
 	}
-	for _, span := range spans {
-		at := slices.Index(inputs, span.Column)
-		if !span.OneHot || span.Order != nil || span.End-span.First < 20 || at < 0 {
-			continue
-		}
-		remedy := "hold out whole groups with data.split.group=" + span.Column
-		switch r := related.GroupBy(t.Columns[at]).Relate(values, labels.AreClasses(), t.Rate); {
-		case r.Compete:
-			return warn(fmt.Sprintf("the rows of one %s have labels that exclude each other", span.Column), remedy)
-		case r.Small && r.Agreement >= alike:
-			return warn(fmt.Sprintf("the rows of one %s have nearly the same label", span.Column), remedy)
+	// Factorization machines are meant for users and items that they know.
+	if g := rows.Gap(); g != nil && (g.GivesAway || g.Matters && j.Model.Kind != "fm") {
+		if name := inputs[g.Column].name; name != "" {
+			return []param.Warning{g.Warning(name, name)}
 		}
 	}
-	copies := t.Copies()
-	if copies == nil {
+	if t.Copies() == nil {
 		return nil
 	}
 	remedy := "list the columns in which they are equal in data.split.copies"
 	if sparse {
 		remedy = "remove the copies, or validate on unrelated rows with data.test"
 	}
-	return warn("many rows have copies with the same label, far more than chance allows", remedy)
+	return []param.Warning{param.Warningf(related.RelatedRows, "many rows have copies with the same label, far more than "+
+		"chance allows, so the score of a random holdout is too good, unless the model will meet the same ones again: %s",
+		remedy)}
 }
 
-// cellsOf turns the first rows of a sample back into a table. Its first columns are the inputs that it returns. The
-// features of further inputs, and terms and hashed or sparse features, are merged into a few more columns. Crosses are
-// left out, since they only repeat their inputs.
-func cellsOf(sample *scaling.Sample, spans []feature.Span) (t related.Table, inputs []string, labels []float64) {
+// input is a column of the data, as far as its features show it.
+type input struct {
+	related.Column
+	name string // empty if the features are only bins, or parts of a time, by which no job can split
+}
+
+// cellsOf turns the first rows of a sample back into a table, in the order of the data. Its first columns are the inputs
+// that it returns. The features of further inputs, and terms and hashed or sparse features, are merged into a few more
+// columns. Crosses are left out, since they only repeat their inputs.
+func cellsOf(sample *scaling.Sample, spans []feature.Span) (t related.Table, inputs []input, labels []float64) {
 	const mostRows, mostInputs, merged = 1 << 15, 56, 8
+	rows := sample.Rows
+	order := slices.DeleteFunc(buffer.Sequence[int](rows.Rows()), func(row int) bool { return batch.Weight(rows.Weights, row) == 0 })
+	order = order[:min(len(order), mostRows)]
+	if len(sample.Positions) == rows.Rows() {
+		slices.SortFunc(order, func(a, b int) int { return cmp.Compare(sample.Positions[a], sample.Positions[b]) })
+	}
+	var names []string
 	places, end := make([]int, len(spans)), int64(0)
 	for i, span := range spans {
-		if (span.Numeric || span.OneHot) && len(inputs) < mostInputs && !slices.Contains(inputs, span.Column) {
-			inputs = append(inputs, span.Column)
-		}
-		if places[i], end = slices.Index(inputs, span.Column), int64(span.End); !span.Numeric && !span.OneHot {
-			places[i] = -1
-		} else if places[i] < 0 {
-			places[i] = mostInputs + i%merged
-		}
-	}
-	rows, cells := sample.Rows, make([]uint32, len(inputs)+merged)
-	t.Columns = make([][]uint32, len(cells))
-	for row := 0; row < rows.Rows() && len(labels) < mostRows; row++ {
-		if batch.Weight(rows.Weights, row) == 0 {
+		if places[i], end = -1, int64(span.End); !span.Numeric && !span.OneHot {
 			continue
 		}
-		clear(cells)
+		name := span.Inputs[0]
+		if len(names) < mostInputs && !slices.Contains(names, name) {
+			names, inputs = append(names, name), append(inputs, input{Column: related.Column{Categorical: true}})
+		}
+		if places[i] = slices.Index(names, name); places[i] < 0 {
+			places[i] = mostInputs + i%merged
+		} else if in := &inputs[places[i]]; span.Numeric {
+			in.name, in.Categorical, in.Numbers = name, false, slices.Repeat([]float64{span.Raw(0)}, len(order))
+		} else if span.Order == nil {
+			in.name = name
+		}
+	}
+	t.Columns = buffer.Map(make([]int, len(inputs)+merged), func(int) []uint32 { return make([]uint32, len(order)) })
+	for i, row := range order {
 		for at := rows.Offsets[row]; at < rows.Offsets[row+1]; at++ {
 			column := rows.Columns[at]
 			// Neighboring sparse features are often the values of one category, so they share a column.
 			place := len(inputs) + int(min(merged-1, (int64(column)-end)*merged/max(1, sample.Columns-end)))
-			if i := sort.Search(len(spans), func(i int) bool { return spans[i].End > column }); i < len(spans) {
-				place = places[i]
+			if s := sort.Search(len(spans), func(s int) bool { return spans[s].End > column }); s < len(spans) {
+				if place = places[s]; spans[s].Numeric && place < len(inputs) && column == spans[s].First {
+					inputs[place].Numbers[i] = spans[s].Raw(rows.Values[at])
+				}
 			}
 			if place >= 0 {
-				cells[place] += uint32(cellHash(uint64(column), rows.Values[at]))
+				t.Columns[place][i] += uint32(cellHash(uint64(column), rows.Values[at]))
 			}
-		}
-		for i, cell := range cells {
-			t.Columns[i] = append(t.Columns[i], cell)
 		}
 		t.Labels, t.Positions = append(t.Labels, math.Float32bits(rows.Labels[row])), append(t.Positions, int64(row))
 		labels = append(labels, float64(rows.Labels[row]))
+	}
+	for i := range inputs {
+		inputs[i].Cells = t.Columns[i]
 	}
 	return t, inputs, labels
 }

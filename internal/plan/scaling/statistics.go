@@ -72,10 +72,12 @@ type Statistics struct {
 // Sample holds some rows of a dataset, and what is known about their columns.
 type Sample struct {
 	// Rows has no rows that are held out or bad. Rows of weight 0 have no values.
-	Rows    *batch.CSR
-	HeldOut batch.CSR // in a warm start, some of the held-out rows
-	Columns int64
-	Labels  []float32 // the distinct ones, ascending; nil if there are too many
+	Rows *batch.CSR
+	// Positions are those of the Rows in the data, unless the sample is Expanded.
+	Positions []int64
+	HeldOut   batch.CSR // in a warm start, some of the held-out rows
+	Columns   int64
+	Labels    []float32 // the distinct ones, ascending; nil if there are too many
 	// Raw says that every column may have an arbitrary unit, and so may need scaling. Otherwise only the columns in
 	// Numbers do, and the others are one-hot, terms or standardized already.
 	Raw        bool

@@ -1,0 +1,90 @@
+package related
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
+)
+
+// present returns the numbers that are not missing.
+func (c Column) present() []float64 { return slices.DeleteFunc(slices.Clone(c.Numbers), math.IsNaN) }
+
+// isSorted reports whether the rows are in ascending or descending order of a number.
+func (c Column) isSorted() bool {
+	numbers := c.present()
+	ascending := slices.IsSorted(numbers)
+	slices.Reverse(numbers)
+	return len(numbers) > len(c.Cells)/2 && (ascending || slices.IsSorted(numbers))
+}
+
+// mayCountTime reports whether the rows are sorted by a number that has enough values for periods. Tables are also
+// sorted by a size or a price. But those thin out towards one end, while the rows of periods keep coming.
+func (c Column) mayCountTime() bool {
+	const leastPeriods, thinnest = 5, 0.45
+	if !c.isSorted() {
+		return false
+	}
+	numbers := slices.Sorted(slices.Values(c.present()))
+	n, periods := len(numbers), len(GroupBy(c.Cells).sizes)
+	spread := numbers[n-1]-numbers[n*4/5] < thinnest*(numbers[n-1]-numbers[0])
+	// Codes such as 202352 and 202401 are not evenly spread, but the last one has about as many rows as the others.
+	lastIsFull := 10*periods < n && numbers[n-1] == numbers[n-1-n/periods/2]
+	return periods >= leastPeriods && (spread || lastIsFull)
+}
+
+// driftGap predicts the latest rows in random folds, and from the earlier rows alone.
+func (s *Sample) driftGap(column int) (least *Gap) {
+	const folds, rowsPerBin, leastShare = 4, 25, 0.12
+	n, others := len(s.Labels), s.termsWithout(column)
+	// The period comes first, so that other columns with a trend do not take its part. Like trees, the model gives later
+	// rows the level of the last period that it has seen.
+	withPeriod := func(last float64) []term {
+		periods := buffer.Map(s.Columns[column].Numbers, func(x float64) float64 { return min(x, last) })
+		return append([]term{newTerm(Column{Numbers: periods}, min(2+n/rowsPerBin, 100))}, others...)
+	}
+	random := buffer.Map(buffer.Sequence[uint64](n), func(row uint64) int { return int(linalg.Mix(row) % folds) })
+	known, all := make([]float64, n), withPeriod(math.Inf(1))
+	for _, target := range s.outputs() {
+		addSquares(known, validate(all, target, random, folds))
+	}
+	// That level may be off by chance, and so may other terms. The rows only drift if simpler models do badly too.
+	constant, timeless := func(float64) []term { return nil }, func(float64) []term { return others }
+	for _, model := range []func(last float64) []term{constant, timeless, withPeriod} {
+		later, rows := s.forecast(s.Columns[column], model)
+		g := s.compare(column, known, later, rows)
+		if g == nil || g.share < leastShare {
+			return nil
+		}
+		if g.Drift, g.Matters = true, true; least == nil || g.share < least.share {
+			least = g
+		}
+	}
+	return least
+}
+
+// forecast returns the later half of the rows, and their squared errors if each sixth is predicted from those before it.
+// One stretch would not do, since a level that wanders can stand still in it.
+func (s *Sample) forecast(period Column, model func(last float64) []term) (squares []float64, rows []int) {
+	const parts = 6
+	sorted, squares := slices.Sorted(slices.Values(period.present())), make([]float64, len(s.Labels))
+	for part := parts / 2; part < parts; part++ {
+		last, end := sorted[len(sorted)*part/parts-1], sorted[len(sorted)*(part+1)/parts-1]
+		foldOf, first, terms := make([]int, len(squares)), len(rows), model(last)
+		for row, x := range period.Numbers {
+			if x <= last {
+				foldOf[row] = 1
+			} else if x <= end {
+				rows = append(rows, row)
+			}
+		}
+		for _, target := range s.outputs() {
+			residuals := validate(terms, target, foldOf, 1)
+			for _, row := range rows[first:] {
+				squares[row] += float64(residuals[row] * residuals[row])
+			}
+		}
+	}
+	return squares, rows
+}
