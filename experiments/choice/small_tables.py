@@ -116,7 +116,7 @@ def run_parley(binary: str, table: Table, train: Any, test: Any) -> Result:
             return done.stdout
 
         train.to_csv(f"{directory}/train.csv", index=False)
-        test.drop(columns=table.label).to_csv(f"{directory}/test.csv", index=False)
+        test.to_csv(f"{directory}/test.csv", index=False)  # without its label, a row could be empty
         regression = table.task == "regression"
         try:
             for task in ([], ["--task", table.task]):
