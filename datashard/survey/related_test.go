@@ -132,6 +132,9 @@ func TestNamesDecideNeitherGroupsNorDrift(t *testing.T) {
 			{[]string{"week", "week_id"}, "data.split.time=", func(r dice, i int) (any, float64) {
 				return 1990 + i/(10+10*seed), level(seed, i/(10+10*seed)) + r.NormFloat64()/3
 			}},
+			{[]string{"id"}, "data.split.group=", func(r dice, i int) (any, float64) { // sorted, but without a trend
+				return i / 12, effect(i/12) + r.NormFloat64()/2
+			}},
 			{[]string{"user"}, "", func(r dice, _ int) (any, float64) { return code(r.IntN(200)), r.NormFloat64() }},
 			{[]string{"year"}, "", func(r dice, i int) (any, float64) { return i / 30, r.NormFloat64() }},
 			{[]string{"member"}, "", func(r dice, _ int) (any, float64) { // an ordinary category

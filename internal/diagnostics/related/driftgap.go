@@ -34,10 +34,23 @@ func (c Column) mayCountTime() bool {
 	return periods >= leastPeriods && (spread || lastIsFull)
 }
 
+// withoutOutliers returns the sample with its extreme labels clipped. One of them would spoil all predictions from the
+// earlier rows, which would look like drift.
+func (s *Sample) withoutOutliers() *Sample {
+	clipped, sorted := *s, slices.Sorted(slices.Values(s.Labels))
+	if tail := len(sorted) / 50; !s.Classes {
+		clipped.Labels = buffer.Map(s.Labels, func(y float64) float64 { return min(max(y, sorted[tail]), sorted[len(sorted)-1-tail]) })
+	}
+	return &clipped
+}
+
 // driftGap predicts the latest rows in random folds, and from the earlier rows alone.
 func (s *Sample) driftGap(column int) (least *Gap) {
-	const folds, rowsPerBin, leastShare = 4, 25, 0.12
-	n, others := len(s.Labels), s.termsWithout(column)
+	const folds, rowsPerBin, manyPeriods = 4, 25, 10
+	n, others, leastShare := len(s.Labels), s.termsWithout(column), 0.12
+	if len(GroupBy(s.Columns[column].Cells).sizes) < manyPeriods { // these may as well be the levels of an experiment
+		leastShare *= 2
+	}
 	// The period comes first, so that other columns with a trend do not take its part. Like trees, the model gives later
 	// rows the level of the last period that it has seen.
 	withPeriod := func(last float64) []term {
@@ -49,9 +62,8 @@ func (s *Sample) driftGap(column int) (least *Gap) {
 	for _, target := range s.outputs() {
 		addSquares(known, validate(all, target, random, folds))
 	}
-	// That level may be off by chance, and so may other terms. The rows only drift if simpler models do badly too.
-	constant, timeless := func(float64) []term { return nil }, func(float64) []term { return others }
-	for _, model := range []func(last float64) []term{constant, timeless, withPeriod} {
+	// That level may be off by chance, so the rows only drift if a model without the period does badly too.
+	for _, model := range []func(last float64) []term{func(float64) []term { return others }, withPeriod} {
 		later, rows := s.forecast(s.Columns[column], model)
 		g := s.compare(column, known, later, rows)
 		if g == nil || g.share < leastShare {

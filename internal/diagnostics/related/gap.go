@@ -66,8 +66,13 @@ func (s *Sample) Gap() (best *Gap) {
 	for _, c := range candidates[:min(mostMeasured, len(candidates))] {
 		gaps = append(gaps, s.groupGap(c))
 	}
-	if i := slices.IndexFunc(s.Columns, Column.mayCountTime); i >= 0 {
-		gaps = append(gaps, s.driftGap(i))
+	// Tables are often sorted by an id. Its groups differ without a trend, or were numbered class by class.
+	period := slices.IndexFunc(s.Columns, Column.mayCountTime)
+	isID := func(c groupColumn) bool {
+		return c.index == period && c.count >= manyGroups && (!c.ordered || s.hasEqualLabels(c))
+	}
+	if period >= 0 && !slices.ContainsFunc(candidates, isID) {
+		gaps = append(gaps, s.withoutOutliers().driftGap(period))
 	}
 	for _, g := range gaps {
 		// A property of a customer can identify it as well as its id does, so a later candidate must be clearly better.
@@ -155,6 +160,9 @@ func (s *Sample) compare(column int, known, unknown []float64, rows []int) *Gap 
 		return nil
 	}
 	g := &Gap{Column: column, Known: meanOf(known, rows), New: meanOf(unknown, rows), classes: s.Classes}
+	if g.Known < 1e-9*g.New { // only rounding errors are left
+		g.Known = 0
+	}
 	if g.share = 1 - g.Known/g.New; !s.Classes {
 		g.Known, g.New = math.Sqrt(g.Known), math.Sqrt(g.New)
 	}

@@ -9,6 +9,9 @@ import (
 	"parley/internal/linalg/buffer"
 )
 
+// manyGroups is the number of values from which a column is more likely an id than a fixed list of categories.
+const manyGroups = 20
+
 // groupColumn is a column whose equal values have related labels.
 type groupColumn struct {
 	index  int
@@ -113,7 +116,7 @@ func (s *Sample) isOrdered(c groupColumn) bool {
 // groupGap validates the simple model on groups that it has not seen. For known groups, it then corrects the prediction
 // of each row by the errors of the others in its group.
 func (s *Sample) groupGap(c groupColumn) *Gap {
-	const folds, manyGroups = 4, 20
+	const folds = 4
 	const slight, clear, large = 0.06, 0.25, 0.5 // shares of the squared error
 	if c.labels.Compete {
 		return &Gap{Column: c.index, Compete: true, GivesAway: true, Matters: true, share: 1}
@@ -127,12 +130,9 @@ func (s *Sample) groupGap(c groupColumn) *Gap {
 	for _, target := range s.outputs() {
 		// The model can overfit the properties of a few groups, so a constant takes its place where that is better.
 		residuals, constant := validate(terms, target, foldOf, folds), validate(nil, target, foldOf, folds)
-		variance := oneGroup(len(target)).squares(constant)
-		if total += variance; !(oneGroup(len(target)).squares(residuals) < variance) {
-			residuals = constant
-		}
-		addSquares(unknown, residuals)
-		addSquares(known, c.groups.withoutEffects(residuals))
+		addSquares(unknown, smaller(residuals, constant))
+		addSquares(known, smaller(c.groups.withoutEffects(residuals), c.groups.withoutEffects(constant)))
+		total += oneGroup(len(target)).squares(target)
 	}
 	g := s.compare(c.index, known, unknown, c.rows)
 	wholes := c.described || c.even
@@ -144,6 +144,14 @@ func (s *Sample) groupGap(c groupColumn) *Gap {
 	shortcut := 10*linalg.Sum(unknown) > total
 	g.GivesAway = s.hasEqualLabels(c) && shortcut && c.count >= manyGroups && (wholes || c.labels.Small)
 	return g
+}
+
+// smaller returns the residuals with the smaller variance.
+func smaller(a, b []float64) []float64 {
+	if all := oneGroup(len(a)); all.squares(a) < all.squares(b) {
+		return a
+	}
+	return b
 }
 
 // withoutEffects subtracts from each residual the best linear prediction from the others in its group. That is their
