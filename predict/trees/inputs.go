@@ -1,6 +1,7 @@
 package trees
 
 import (
+	"math"
 	"slices"
 
 	"parley/internal/feature"
@@ -86,4 +87,21 @@ func (m *Model) Fitted() []feature.Fitted {
 		_, columns := f.Span()
 		return columns == 0
 	})
+}
+
+// Bisect returns the two neighboring numbers between which reached becomes true. It must stay true for all greater
+// numbers. least must be negative and most positive; reached is taken to be false for the one and true for the other.
+func Bisect(least, most float64, reached func(float64) bool) (before, from float64) {
+	number := func(rank int64) float64 { // maps consecutive integers to consecutive float64s
+		return math.Copysign(math.Float64frombits(uint64(max(rank, -rank))), float64(rank))
+	}
+	low, high := -int64(math.Float64bits(-least)), int64(math.Float64bits(most))
+	for low+1 < high {
+		if middle := low + int64(uint64(high-low)/2); reached(number(middle)) {
+			high = middle
+		} else {
+			low = middle
+		}
+	}
+	return number(low), number(high)
 }

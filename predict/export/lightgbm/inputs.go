@@ -12,6 +12,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/method/gbdt"
+	"parley/predict/trees"
 )
 
 // input is a column of the data that LightGBM gets.
@@ -191,16 +192,7 @@ const maxThreshold, anyNumber = 1e300, "[-1e300:1e300]"
 // numbers too. Unlike inverting the feature transform, a search accounts for every rounding between the raw value and
 // the float32 that the trees compare.
 func lastWhere(holds func(float64) bool) float64 {
-	number := func(rank int64) float64 { // maps consecutive integers to consecutive float64s
-		return math.Copysign(math.Float64frombits(uint64(max(rank, -rank))), float64(rank))
-	}
-	low := -int64(math.Float64bits(maxThreshold))
-	for high := 1 - low; low+1 < high; {
-		if middle := low + int64(uint64(high-low)/2); holds(number(middle)) {
-			low = middle
-		} else {
-			high = middle
-		}
-	}
-	return number(low)
+	beyond := math.Nextafter(maxThreshold, math.Inf(1))
+	last, _ := trees.Bisect(-maxThreshold, beyond, func(x float64) bool { return !holds(x) })
+	return last
 }

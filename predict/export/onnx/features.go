@@ -11,6 +11,7 @@ import (
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
+	"parley/predict/trees"
 )
 
 // featureGraph builds the nodes from the raw columns to the features. All values have the shape [rows, 1], and missing
@@ -203,18 +204,8 @@ func (g *featureGraph) isMissing(f feature.Fitted) string { return g.op("IsNaN",
 // The graph compares with it before taking logarithms: an outlier bound is exactly a value of the data, so the
 // comparison must not depend on the last bit of the ONNX runtime's logarithm.
 func threshold(f feature.Fitted, reaches func(y float64) bool) float64 {
-	number := func(rank int64) float64 { // maps consecutive integers to consecutive float64s
-		return math.Copysign(math.Float64frombits(uint64(max(rank, -rank))), float64(rank))
-	}
-	high := int64(math.Float64bits(math.Inf(1)))
-	for low := -high; low+1 < high; {
-		if middle := low + int64(uint64(high-low)/2); reaches(f.Logarithms(number(middle))) {
-			high = middle
-		} else {
-			low = middle
-		}
-	}
-	return number(high)
+	_, first := trees.Bisect(math.Inf(-1), math.Inf(1), func(x float64) bool { return reaches(f.Logarithms(x)) })
+	return first
 }
 
 // value returns a numeric feature after logarithms, standardization and imputation.
