@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"encoding/csv"
 	"io"
 	"strconv"
@@ -41,13 +42,6 @@ func table(w io.Writer, m *artifact.Model) error {
 	if err := out.Write(record); err != nil {
 		return err
 	}
-	row := func(name string, weights []float32) error {
-		record[0] = asText(name)
-		for k, v := range weights {
-			record[1+k] = strconv.FormatFloat(float64(v), 'g', -1, 32)
-		}
-		return out.Write(record)
-	}
 	bits := 32
 	// The bias then includes a large constant, and as a float32 would lose digits that matter to the predictions.
 	if len(m.Centers) > 0 || m.LabelOffset != 0 {
@@ -64,12 +58,15 @@ func table(w io.Writer, m *artifact.Model) error {
 	if !m.FitsDense() {
 		each = l.EachStored
 	}
-	err = each(func(column int64, weights []float32) error { return row(m.FeatureName(names, column), weights) })
+	err = each(func(column int64, weights []float32) error {
+		record[0] = asText(m.FeatureName(names, column))
+		for k, v := range weights {
+			record[1+k] = strconv.FormatFloat(float64(v), 'g', -1, 32)
+		}
+		return out.Write(record)
+	})
 	out.Flush()
-	if err != nil {
-		return err
-	}
-	return out.Error()
+	return cmp.Or(err, out.Error())
 }
 
 // asText puts an apostrophe in front of a name that a spreadsheet would run as a formula. Signed numbers and a lone

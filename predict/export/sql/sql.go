@@ -169,10 +169,7 @@ func (q *query) linearTerms(features []feature.Fitted, b *basis.Basis, weights [
 		for some := range slices.Chunk(features, blockFeatures) {
 			inner, own := q.newBlock(), make([][]term, len(terms))
 			inner.addEffects(own, some, features, weights)
-			sums := make([]term, len(own))
-			for k := range own {
-				sums[k] = join("\n      + ", append(own[k], number(0)))
-			}
+			sums := buffer.Map(own, func(effects []term) term { return join("\n      + ", append(effects, number(0))) })
 			for k, sum := range q.addBlock(inner, sums) {
 				terms[k] = append(terms[k], sum)
 			}
@@ -193,11 +190,7 @@ func (q *query) margins(terms [][]term) []term {
 		q.reject(sqlf("%s IS NULL OR %[1]s <= 0", x))
 		terms[0] = append(terms[0], sqlf("CASE WHEN %s > 0 THEN ln(%[1]s) END", x))
 	}
-	margins := make([]term, len(terms))
-	for k := range terms {
-		margins[k] = q.let(join("\n      + ", terms[k]))
-	}
-	return margins
+	return buffer.Map(terms, func(sum []term) term { return q.let(join("\n      + ", sum)) })
 }
 
 // addEffects appends what some of the features add to each output.
