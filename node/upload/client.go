@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"slices"
 	"sync"
@@ -14,6 +13,7 @@ import (
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/process/clock"
+	"parley/internal/report/display"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -158,10 +158,7 @@ type receipt struct {
 }
 
 func (r receipt) destination() string {
-	text := "1 trainer"
-	if r.copies > 1 {
-		text = fmt.Sprintf("%d trainers", r.copies)
-	}
+	text := display.Plural(r.copies, "trainer")
 	if r.relayed {
 		text += ", relayed by the coordinator's node,"
 	}
