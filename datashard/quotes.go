@@ -21,19 +21,24 @@ func (o *openSplit) cutQuoted(ctx context.Context, s sizeLimits, quotes csv.Quot
 		if ctx.Err() != nil {
 			return quotes, nil, context.Cause(ctx)
 		}
-		hi := min(lo+size, f.size)
-		view, err := f.view(&buffer, lo, hi)
+		// Detection looks beyond the chunk, to judge the row in which that ends.
+		hi, ahead := min(lo+size, f.size), min(lo+size+s.chunk/4, f.size)
+		view, err := f.view(&buffer, lo, ahead)
 		if err != nil {
 			return quotes, nil, err
 		}
 		if detect {
-			found, sure := csv.DetectQuotes(endLine(view), dialect.Comma, o.header.Cells, hi < f.size)
+			cut := ahead < f.size && size <= s.line // a longer row is bad wherever it ends
+			if ahead == f.size {
+				view = endLine(view)
+			}
+			found, sure := csv.DetectQuotes(view, dialect.Comma, o.header.Cells, cut)
 			detect = !sure
 			if found != csv.Doubled {
 				return o.cutQuoted(ctx, s, found, false)
 			}
 		}
-		n := int64(csv.CompleteLength(view, dialect))
+		n := int64(csv.CompleteLength(view[:hi-lo], dialect))
 		switch {
 		case hi == f.size: // the last row may lack its newline, or the end of its quotes
 			n = hi - lo

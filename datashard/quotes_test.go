@@ -3,6 +3,7 @@ package datashard
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -72,6 +73,90 @@ func TestQuotesTellLate(t *testing.T) {
 				t.Errorf("%s %s, chunks of %d: %d rows, %q", c.format, c.cell, chunk, len(got), got)
 			}
 		}
+	}
+}
+
+// quoteStyles write a cell in each convention. All but the last put quotes around the cells that need them.
+var quoteStyles = map[string]*strings.Replacer{
+	"doubled":   strings.NewReplacer(`"`, `""`),
+	"backslash": strings.NewReplacer(`"`, `\"`, `\`, `\\`),
+	"plain":     nil,
+}
+
+// randomTable returns a file with random documents in the column c, and these documents. special is the share of
+// quotes and backslashes among the tokens.
+func randomTable(r *rand.Rand, style, comma string, special float64) (text string, documents []string) {
+	header := [][]string{{"c", "y"}, {"y", "c"}, {"x", "c", "y"}, {"c"}}[r.IntN(4)]
+	tokens := []string{"word", "é", "7", "a b", ",", ";", "\t", "\n", "\n", "\r\n"}
+	if style == "plain" {
+		header, tokens = []string{"y", "c"}, tokens[:6]
+	}
+	quotesAll, newline := r.IntN(2) == 0, []string{"\n", "\r\n"}[r.IntN(2)]
+	var file strings.Builder
+	file.WriteString(strings.Join(header, comma) + newline)
+	for row := range 100 {
+		document := ""
+		for range 1 + r.IntN(20) {
+			if r.Float64() < special {
+				document += []string{`"`, `\`, `\"`, `""`, `\\`}[r.IntN(5)]
+			} else {
+				document += tokens[r.IntN(len(tokens))]
+			}
+		}
+		if row == 70 { // without such a cell, the text may also be valid in the standard convention
+			document = `"C:\data\" ` + document
+		}
+		documents = append(documents, document)
+		if escape := quoteStyles[style]; escape != nil && (quotesAll || strings.ContainsAny(document, comma+"\"\r\n")) {
+			document = `"` + escape.Replace(document) + `"`
+		}
+		cells := slices.Repeat([]string{fmt.Sprint(row)}, len(header))
+		cells[slices.Index(header, "c")] = document
+		file.WriteString(strings.Join(cells, comma) + newline)
+	}
+	return file.String(), documents
+}
+
+// TestQuotesRoundTrip writes random text with quotes, backslashes and line breaks in each convention, and reads back
+// the same cells, wherever the chunks end.
+func TestQuotesRoundTrip(t *testing.T) {
+	for seed := range uint64(12) {
+		for style := range quoteStyles {
+			for comma, format := range map[string]string{",": "csv", ";": "csv", "\t": "tsv"} {
+				if style == "plain" && format != "tsv" {
+					continue
+				}
+				r := rand.New(rand.NewPCG(seed, 0))
+				text, want := randomTable(r, style, comma, []float64{0, 0.01, 0.3}[seed%3])
+				limits := sizeLimits{chunk: 600 + r.Int64N(6000), line: defaultLimits.line, block: 1}
+				got := cellsOf(t, Source{Path: write(t, "a."+format, text), Format: format, Select: []string{"c"}}, limits)
+				if !slices.Equal(want, got) {
+					t.Fatalf("seed %d, %s, separator %q: got %d rows, %q, want %q", seed, style, comma, len(got), got, want)
+				}
+			}
+		}
+	}
+}
+
+// TestStandardQuotesWin reads texts without bad rows in two conventions, even if the other one finds more rows.
+func TestStandardQuotesWin(t *testing.T) {
+	for _, c := range []struct{ format, text, want string }{
+		{"csv", `c,y` + "\n" + `"a\\",1` + "\n", `a\\`},
+		{"csv", `c,y` + "\n" + `"a\"",1` + "\n" + `b",2` + "\n", `a\",1` + "\nb"},
+		{"tsv", "c\ty\n\"a\"\t1\n", "a"},
+	} {
+		got := cellsOf(t, Source{Path: write(t, "a."+c.format, c.text), Format: c.format}, defaultLimits)
+		if !slices.Equal(got, []string{c.want}) {
+			t.Errorf("%q: got %q, want %q", c.text, got, c.want)
+		}
+	}
+}
+
+// TestQuoteNeverClosed: a single quote in a long tsv file is a character.
+func TestQuoteNeverClosed(t *testing.T) {
+	text := "c\ty\n\"Rome\t1\n" + strings.Repeat(strings.Repeat("word ", 20)+"\t1\n", 12000)
+	if got := cellsOf(t, Source{Path: write(t, "a.tsv", text), Format: "tsv"}, defaultLimits); len(got) != 12001 {
+		t.Errorf("%d rows", len(got))
 	}
 }
 

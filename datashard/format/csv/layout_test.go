@@ -82,6 +82,21 @@ func TestNumbersAsNames(t *testing.T) {
 	}
 }
 
+// TestRepeatedHeader: files that were joined have their header, although it recurs among the rows.
+func TestRepeatedHeader(t *testing.T) {
+	for _, c := range []struct{ header, mark, rows string }{
+		{"x,site,clicked\n", "", "0.5,a,1\n1.5,b,0\n"},
+		{"\"x\",\"site\"\r\n", "\uFEFF", "0.5,a\r\n1.5,b\r\n"},
+		{"country,1990,1991\n", "", "Norway,5.5,6.5\nItaly,1.5,2\n"},
+		{"city,colour\n", "", "Oslo,red\nRome,blue\n"},
+	} {
+		part := c.header + strings.Repeat(c.rows, 10)
+		if _, err := DetectLayout([]byte(part+c.mark+part+c.mark+part), false, 0, nil); err != nil {
+			t.Errorf("%q: %v", c.header, err)
+		}
+	}
+}
+
 func TestRefusedLayouts(t *testing.T) {
 	const (
 		title    = `the first line, "Orders of May", looks like a title above the table`
@@ -102,6 +117,7 @@ func TestRefusedLayouts(t *testing.T) {
 		{"Bolt,3\nNut,5\nNail,2\n", row},
 		{"39,NA,7.5\n50,2,8.5\n38,3,1\n", row},
 		{"Oslo,red\nRome,blue\nOslo,red\nRome,red\n", row},
+		{"Oslo,Norway\nRome,Italy\nOslo,Norway\nRome,Italy\n", row},
 		{"name,price\nBolt,1,5\nNut,2,5\nNail,3,9\n", oneShort}, // 1,5 is a number
 		{"a,,c\n1,2,3\n", "column 2 has no name"},
 		{"a,b,\n1,2,3\n", "column 3 has no name"},

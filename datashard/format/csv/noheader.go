@@ -1,6 +1,7 @@
 package csv
 
 import (
+	"bytes"
 	"math"
 	"slices"
 
@@ -38,7 +39,13 @@ func (c *columnStats) numeric() bool { return c.numbers > 0 && c.texts == 0 }
 
 // headless reports whether the first line, names, looks like a data row, so that the file has no header. Text above a
 // numeric column suggests a header. So do years, and evenly spaced integers, which pandas uses for unnamed columns.
+//
+// Files that were joined repeat their header, so copies of the first line are not among the rows that it is compared
+// with. In a table without numbers they do suggest data, if they are frequent or share a value with other rows.
 func (r headSample) headless(names []string) bool {
+	all := len(r)
+	r = slices.DeleteFunc(slices.Clone(r), func(row sampledRow) bool { return row.repeats(names) })
+	copies := all - len(r)
 	var numbers []float64
 	inside, texts, repeated, years := 0, 0, 0, true
 	for i, name := range names {
@@ -65,7 +72,7 @@ func (r headSample) headless(names []string) bool {
 	}
 	switch {
 	case len(numbers) == 0:
-		return texts > 1 && repeated == texts
+		return texts > 1 && (repeated == texts || copies > 0 && repeated > 0 || 10*copies > all)
 	case repeated > 0:
 		return true
 	case years || counts(numbers):
@@ -76,6 +83,14 @@ func (r headSample) headless(names []string) bool {
 		return true
 	}
 	return 5*inside >= 4*len(numbers)
+}
+
+// repeats reports whether a row has the cells of the first line. A byte order mark may precede it, which also hides the
+// quotes of its first cell.
+func (r sampledRow) repeats(names []string) bool {
+	return slices.EqualFunc(r, names, func(c sampledCell, name string) bool {
+		return string(bytes.Trim(c.text, "\uFEFF\"")) == name
+	})
 }
 
 func year(x float64) bool { return x == math.Trunc(x) && 1800 <= x && x <= 2100 }
