@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 
+	"parley/internal/job"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 )
@@ -48,7 +49,7 @@ func (d *jobDraft) unreadNotations() (notes []string) {
 			open = d.givenFields() == nil && !c.isList()
 		}
 		open = open && d.given.Data.Features == nil && d.given.Data.Read[c.Name] == ""
-		if len(notes) == most || !open || c.reading != cell.AsCategory || c.isLevels {
+		if len(notes) == most || !open || c.reading != cell.AsCategory || c.isLevels || d.survey.Format == job.Documents {
 			continue
 		}
 		if why := coltype.WhyPatterned(scalar(c.Name), c.sampledValues()); why != "" {

@@ -67,6 +67,8 @@ var (
 	letterRuns = regexp.MustCompile(`\pL+`)
 	// serialName matches the patterns of ids such as site-17 and C1042.
 	serialName = regexp.MustCompile(`^\pL[\pL_#./:-]*9$`)
+	// fileName matches values such as neg/12_3.txt, but not 1200 sq.ft.
+	fileName = regexp.MustCompile(`^\S+\.\pL\w{1,3}$`)
 )
 
 // patternOf replaces each number of a value by 9. Between several numbers, as in 3 März 2021, each word becomes an a.
@@ -85,7 +87,7 @@ func commonPattern(values []string) (example string) {
 	const fewPatterns, mostNumbers, mostOtherWords, longestValue = 4, 7, 2, 48
 	counts, examples := map[string]int{}, map[string]string{}
 	for _, value := range values {
-		if len(value) > longestValue {
+		if len(value) > longestValue || fileName.MatchString(value) {
 			continue
 		}
 		pattern := patternOf(value)
