@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/report/display"
@@ -44,6 +46,9 @@ func newSchema(listing *Listing, headers []*fileHeader) (*Schema, error) {
 		}
 		s.layouts = append(s.layouts, byHeader[h])
 	}
+	if !s.source.Spec.Stream {
+		unifyCase(s.distinct)
+	}
 	if err := s.checkUnpacked(); err != nil {
 		return nil, err
 	}
@@ -61,56 +66,104 @@ func (s *Schema) findColumns() error {
 		for _, l := range layouts {
 			s.addNames(l.Fields)
 		}
-	case s.unitesColumns(layouts):
-		s.uniteColumns(layouts)
-	case s.unpacked.Format != "":
-		return s.mergeColumns(layouts)
 	default:
-		return s.matchColumns(layouts)
+		s.uniteColumns(layouts)
+		return s.checkOverlap(layouts)
 	}
 	return nil
 }
 
-// matchColumns checks that text files have the columns of the first one, in any order.
-func (s *Schema) matchColumns(layouts []*fileLayout) error {
-	s.names = slices.Clip(layouts[0].Names)
-	s.separator = cmp.Or(s.listing.stored.comma, layouts[0].Dialect.Comma)
-	for _, l := range layouts[1:] {
-		order, err := orderOf(l.Names, s.names, layouts[0].path)
-		if err != nil {
-			return param.Errorf(param.Invalid, "%s:%d: %w", l.path, l.Blanks+1, err)
-		}
-		if order == nil {
+// columns returns the names of the file's columns. Those of a typed file include the ones that are not read.
+func (l *fileLayout) columns() []string {
+	if l.Unpacked.Format != "" {
+		return l.Unpacked.Schema
+	}
+	return l.Names
+}
+
+// checkOverlap rejects a file of which half the columns are not in the widest file. It is probably another table, or
+// has no header. In the head of a stream, which fixes the features, the widest file must have all columns. Later files
+// of a stream may have any.
+func (s *Schema) checkOverlap(layouts []*fileLayout) error {
+	stream, widest := s.source.Spec.Stream, widestOf(layouts)
+	if stream && s.source.Like != nil {
+		return nil
+	}
+	for _, l := range layouts {
+		others := without(l.columns(), widest.columns())
+		if len(others) == 0 || !stream && 2*len(others) < len(l.columns()) {
 			continue
 		}
-		for i, name := range order {
-			order[i] = l.cell(name)
+		place := l.path
+		if l.Unpacked.Format == "" {
+			place = fmt.Sprintf("%s:%d", l.path, l.Blanks+1)
 		}
-		l.order = order
+		return param.Errorf(param.Invalid, "%s: has no column %s, which %s has: all files must have the same columns "+
+			"(this one has %s)", place, table.Quote(without(widest.columns(), l.columns())[0]), widest.path, nameList(l.columns()))
 	}
 	return nil
 }
 
-// mergeColumns merges the columns of typed files. A file may lack some, for example if it was written before they were
-// added, and its values there are missing. But one file must have all columns, so that a renamed column is an error
-// instead of two half-empty ones.
-func (s *Schema) mergeColumns(layouts []*fileLayout) error {
-	widest := widestOf(layouts)
-	all := table.NewIndex(widest.Unpacked.Schema)
+// unifyCase renames columns that an earlier file has in another case. Names that occur in one file stay distinct.
+func unifyCase(layouts []*fileLayout) {
+	first := map[string]string{} // the first spelling of each name, by its lower case
+	known := map[string]bool{}
 	for _, l := range layouts {
-		if slices.ContainsFunc(l.Unpacked.Schema, func(name string) bool { return !all.Has(name) }) {
-			if _, err := orderOf(l.Unpacked.Schema, widest.Unpacked.Schema, widest.path); err != nil {
-				return param.Errorf(param.Invalid, "%s: %w", l.path, err)
+		own, renamed := table.NewIndex(l.columns()), map[string]string{}
+		for _, name := range l.columns() {
+			lower := strings.ToLower(name)
+			first[lower] = cmp.Or(first[lower], name)
+			if known[name] || own.Has(first[lower]) {
+				known[name] = true
+			} else {
+				renamed[name], own[first[lower]] = first[lower], 0
 			}
 		}
+		if len(renamed) > 0 {
+			l.fileHeader = l.withNames(func(name string) string { return cmp.Or(renamed[name], name) })
+		}
 	}
-	s.uniteColumns(layouts)
-	return nil
 }
 
-// widestOf returns the first of the layouts whose schema has the most columns.
+// withNames returns a copy of the header whose columns are renamed.
+func (h fileHeader) withNames(rename func(string) string) *fileHeader {
+	u := &h.Unpacked
+	for _, names := range []*[]string{&h.Names, &u.Schema, &u.Categorical, &u.Tags} {
+		*names = buffer.Map(*names, rename)
+	}
+	for _, byName := range []*map[string]string{&u.Kinds, &u.Types, &u.Zones} {
+		renamed := map[string]string{}
+		for name, value := range *byName {
+			renamed[rename(name)] = value
+		}
+		*byName = renamed
+	}
+	return &h
+}
+
+// absentColumns warns of each column that some files lack, and names the first of them. Streams have a warning of
+// their own.
+func (s *Schema) absentColumns() (all []param.Warning) {
+	var told []string
+	for _, l := range s.distinct {
+		var names []string
+		for k, cell := range l.order {
+			if cell == absent && !s.source.ignores(s.names[k]) {
+				names = append(names, s.names[k])
+			}
+		}
+		if names = without(without(names, l.columns()), told); len(names) > 0 && !s.source.Spec.Stream {
+			told = append(told, names...)
+			all = append(all, param.Warningf("missing_columns", "%s: lacks columns that other files have, so its rows "+
+				"have missing values there: %s: if they were renamed, use the same names in all files", l.path, nameList(names)))
+		}
+	}
+	return all
+}
+
+// widestOf returns the first of the layouts that has the most columns.
 func widestOf(layouts []*fileLayout) *fileLayout {
-	return slices.MaxFunc(layouts, func(a, b *fileLayout) int { return len(a.Unpacked.Schema) - len(b.Unpacked.Schema) })
+	return slices.MaxFunc(layouts, func(a, b *fileLayout) int { return len(a.columns()) - len(b.columns()) })
 }
 
 // addNames adds names that are new.
@@ -138,25 +191,6 @@ func (s *Schema) addKeys() error {
 	s.names = append(s.names, keys...)
 	s.keys = len(keys)
 	return nil
-}
-
-// orderOf returns the position in names of each wanted column, or nil if the order is the same.
-func orderOf(names, want []string, first string) ([]int, error) {
-	if slices.Equal(names, want) {
-		return nil, nil
-	}
-	order := make([]int, len(want))
-	index := table.NewIndex(names)
-	for i, name := range want {
-		order[i] = index.Of(name)
-		if order[i] < 0 {
-			return nil, fmt.Errorf("has no column %s, which %s has: all files must have the same columns (this one has %s)", table.Quote(name), first, nameList(names))
-		}
-	}
-	if len(names) != len(want) {
-		return nil, fmt.Errorf("has %d columns and %s has %d: all files must have the same columns", len(names), first, len(want))
-	}
-	return order, nil
 }
 
 // nameList names some columns for a message.
@@ -200,10 +234,9 @@ func (s *Schema) addKinds(kinds map[string]string) {
 	}
 }
 
-// lacksAny reports whether some wanted name is not among names.
-func lacksAny(names, wanted []string) bool {
-	own := table.NewIndex(names)
-	return slices.ContainsFunc(wanted, func(name string) bool { return !own.Has(name) })
+// without returns the names that are not among others.
+func without(names, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), table.NewIndex(others).Has)
 }
 
 // columnsHint lists the columns for a message, if they are known.

@@ -2,8 +2,10 @@ package datashard
 
 import (
 	"bytes"
+	"fmt"
 	"math"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,6 +14,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/internal/feature"
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/internal/rows/table"
 )
 
@@ -59,11 +62,75 @@ func TestAppendedColumn(t *testing.T) {
 	}
 }
 
-// TestRenamedColumn refuses parts of which none has all columns.
+// TestRenamedColumn refuses parts that share only half of their columns.
 func TestRenamedColumn(t *testing.T) {
-	dir := folder(t, "a.parquet", numbersFile(t, "y", []float64{0, 1}, "x", []float64{5, 6}), "b.parquet", numbersFile(t, "y", []float64{0, 1}, "X", []float64{5, 6}))
+	dir := folder(t, "a.parquet", numbersFile(t, "y", []float64{0, 1}, "x", []float64{5, 6}), "b.parquet", numbersFile(t, "y", []float64{0, 1}, "z", []float64{5, 6}))
 	_, err := Open(t.Context(), Source{Path: dir, Spec: feature.Spec{Label: &job.Label{Column: "y"}}}, Options{})
 	if want := `b.parquet: has no column "x", which ` + filepath.Join(dir, "a.parquet") + " has"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Error(err)
+	}
+}
+
+// TestColumnsByName reads files whose columns were added, dropped, reordered or written in another case.
+func TestColumnsByName(t *testing.T) {
+	ones, twos := []float64{1, 1}, []float64{2, 2}
+	for _, c := range []struct {
+		first, second []string
+		want          string // the columns, and a row of each file
+		lacks         string // the file that the warning names
+	}{
+		{[]string{"y", "x"}, []string{"fee", "y", "x"}, "y,x,fee 1,1, 2,2,2", "a"},
+		{[]string{"y", "fee", "x"}, []string{"x", "y"}, "y,fee,x 1,1,1 2,,2", "b"},
+		{[]string{"y", "x", "old"}, []string{"y", "x", "fee"}, "y,x,old,fee 1,1,1, 2,2,,2", "b"},
+		{[]string{"y", "fee"}, []string{"Fee", "Y"}, "y,fee 1,1 2,2", ""},
+		{[]string{"y", "x", "X"}, []string{"y", "X"}, "y,x,X 1,1,1 2,,2", "b"},
+	} {
+		for _, format := range []string{"csv", "parquet"} {
+			file := func(names []string, cells []float64) string {
+				var columns []any
+				for _, name := range names {
+					columns = append(columns, name, cells)
+				}
+				if format == "parquet" {
+					return numbersFile(t, columns...)
+				}
+				row := strings.Repeat(fmt.Sprint(",", cells[0]), len(names))[1:] + "\n"
+				return strings.Join(names, ",") + "\n" + row + row
+			}
+			dir := write(t, "a."+format, file(c.first, ones), "b."+format, file(c.second, twos))
+			d := openAs(t, Source{Path: dir, Format: format, Spec: feature.Spec{Rules: job.Rules}}, Options{})
+			m, names := manifestOf(t, d), d.Schema().Columns()
+			var rows []string
+			err := d.last.Cells(t.Context(), table.FirstColumns(len(names)), func(b *table.Batch, _ int64) error {
+				b.Expand()
+				for row := range b.Rows {
+					cells := make([]string, len(names))
+					for i := range cells {
+						if column := &b.Columns[i]; !column.IsMissing(row) {
+							cells[i] = string(column.AppendText(nil, row))
+						}
+					}
+					rows = append(rows, strings.Join(cells, ","))
+				}
+				return nil
+			})
+			if got := strings.Join(names, ",") + " " + strings.Join(slices.Compact(rows), " "); err != nil || got != c.want {
+				t.Errorf("%s: got %s, %v, want %s", format, got, err, c.want)
+			}
+			for _, warnings := range [][]param.Warning{m.Warnings, d.Warnings()} {
+				text := fmt.Sprint(warnings)
+				if c.lacks == "" && len(warnings) > 0 || c.lacks != "" && !strings.Contains(text, c.lacks+"."+format+": lacks") {
+					t.Errorf("%s, %s: warnings %s", format, c.want, text)
+				}
+			}
+		}
+	}
+}
+
+// TestFilterOnAddedColumn: the rows of a file that lacks the column of a condition do not meet it.
+func TestFilterOnAddedColumn(t *testing.T) {
+	dir := write(t, "a.csv", "c,y\na,1\n", "b.csv", "c,y,fee\nb,1,5\nc,0,1\n")
+	if got := cellsOf(t, Source{Path: dir, Format: "csv", Where: "fee > 2"}, defaultLimits); !slices.Equal(got, []string{"b"}) {
+		t.Errorf("%q", got)
 	}
 }

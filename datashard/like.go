@@ -32,20 +32,6 @@ func (l *Listing) expectedNames() (names []string) {
 	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(l.keyNames, name) || !l.source.selects(name) })
 }
 
-// unitesColumns reports whether the files of a stream differ in their columns, so that uniteColumns must merge them.
-// That is allowed, since producers add and remove columns over time. But in the stream's head, one file must have all
-// columns, or else the first row of a file without a header would be taken for new features.
-func (s *Schema) unitesColumns(layouts []*fileLayout) bool {
-	if !s.source.Spec.Stream {
-		return false
-	}
-	widest := slices.MaxFunc(layouts, func(a, b *fileLayout) int { return len(a.Names) - len(b.Names) }).Names
-	if slices.ContainsFunc(layouts, func(l *fileLayout) bool { return lacksAny(widest, l.Names) }) {
-		return s.source.Like != nil
-	}
-	return lacksAny(widest, s.listing.expectedNames()) || slices.ContainsFunc(layouts, func(l *fileLayout) bool { return lacksAny(l.Names, widest) })
-}
-
 // uniteColumns sets the columns to the union of those of the files. A file's values are missing in the columns that it
 // lacks.
 func (s *Schema) uniteColumns(layouts []*fileLayout) {

@@ -79,7 +79,7 @@ func (sc *Scanner) Schema() *Schema { return sc.schema }
 
 // Warnings says which files a scanner from Open has skipped, or may have misread.
 func (sc *Scanner) Warnings() []param.Warning {
-	return slices.Concat(sc.listing.TableWarnings(), sc.schema.documentWarnings())
+	return slices.Concat(sc.listing.TableWarnings(), sc.schema.documentWarnings(), sc.schema.absentColumns())
 }
 
 func (sc *Scanner) openAll(ctx context.Context) error {

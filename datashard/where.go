@@ -219,7 +219,7 @@ func (d *decoder) filterText(ctx context.Context, s *openSplit, file *fileLocati
 func (t *textFilter) prepareCSV(ctx context.Context, file *fileLocation) (cuts []int64, err error) {
 	h := t.from.header
 	t.rowFilter = t.d.newRowFilter(file, h.all.Names)
-	if i := slices.Index(t.Has, false); i >= 0 {
+	if i := slices.Index(t.Has, false); i >= 0 && len(t.d.listing.files) == 1 { // checkFiltered checks several files
 		return nil, noSuchColumn(file.path, t.d.listing.where.Names[i], h.all.Names)
 	}
 	t.csv = &csv.Parser{Dialect: h.Dialect, Columns: h.Cells, Want: slices.Clone(t.want)}
