@@ -110,6 +110,7 @@ func (l *Listing) addSplits(m *plan.Manifest, scans []splitScan) []*fileHeader {
 		m.Unlabelled += scan.Unlabelled
 		m.Filtered += scan.Filter.Excluded
 		m.ZeroBased = m.ZeroBased || scan.ZeroID
+		m.ZeroRows += scan.ZeroRows
 		hash.join(scan.Hash, scan.Rows)
 	}
 	m.SHA256 = hash.hex(m.Rows)

@@ -11,6 +11,7 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/batch"
 )
 
 // problem opens and describes a path and returns the error, with the directory
@@ -201,6 +202,41 @@ func TestOneBasedTest(t *testing.T) {
 	want := d.listing.files[0].path + `:2: feature id 0 in "0:1", but the training data is one-based: number the features the same way`
 	if err == nil || err.Error() != want || param.KindOf(err) != param.Invalid {
 		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
+// TestRareZeroID: test rows and rows to predict may have the feature id 0, which the training data lacks, if few do.
+func TestRareZeroID(t *testing.T) {
+	for _, c := range []struct {
+		label       string
+		zeros, rows int
+		skips       bool
+	}{{"1 ", 1, 10, true}, {"1 ", 4, 200, true}, {"", 4, 200, true}, {"1 ", 5, 200, false}, {"", 1, 1, false}} {
+		path := write(t, "x", strings.Repeat(c.label+"0:7 2:3\n", c.zeros)+strings.Repeat(c.label+"2:3\n", c.rows-c.zeros))
+		var l *Loader
+		var err error
+		if c.label != "" {
+			l, err = open(t, path, Options{}).DescribeAs(t.Context(), &plan.Manifest{})
+		} else {
+			source := Source{Path: path, Format: "libsvm", Unlabeled: true, Fitted: &FittedInput{Columns: 2}}
+			l, err = openAs(t, source, Options{}).Describe(t.Context())
+		}
+		var rows *batch.CSR
+		if err == nil {
+			rows, err = l.Load(t.Context(), l.Manifest().Shards[0].ID, nil)
+		}
+		switch {
+		case !c.skips:
+			if err == nil || !strings.Contains(err.Error(), "feature id 0") {
+				t.Errorf("%+v: got %v", c, err)
+			}
+		case err != nil:
+			t.Errorf("%+v: %v", c, err)
+		case rows.Offsets[1] != 1 || rows.Columns[0] != 1 || rows.Values[0] != 3:
+			t.Errorf("%+v: got %+v", c, rows)
+		case len(l.Manifest().Warnings) != 1 || l.Manifest().Warnings[0].Code != ZeroIDWarning:
+			t.Errorf("%+v: warnings %v", c, l.Manifest().Warnings)
+		}
 	}
 }
 

@@ -63,7 +63,7 @@ func (f *formatSpec) detectsSeparator() bool { return f.quotes && f.comma == 0 }
 func Formats() []string { return slices.Sorted(maps.Keys(formats)) }
 
 func libsvmRows(c *scanChunk) {
-	c.peek.Labels, c.peek.Zero = c.peek.Labels[:0], false
+	c.peek.Labels, c.peek.Zeros = c.peek.Labels[:0], 0
 	libsvm.Rows(&c.at, &c.peek, c.lines.text)
 	for i, label := range c.peek.Labels {
 		c.labels.add(label, 1, 0, int64(c.at.Lines[i]))

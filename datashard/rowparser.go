@@ -59,7 +59,7 @@ func (s *Source) newCSVParser() csv.Parser {
 
 // bind prepares the parser to produce features with a transform, which may be nil.
 func (r *rowParser) bind(t *feature.Transform) (err error) {
-	r.libsvm.Base = libsvm.OneBased
+	r.libsvm.Base, r.libsvm.SkipsZero = libsvm.OneBased, r.manifest.SkipsZero
 	if r.schema.zeroBased(r.manifest) {
 		r.libsvm.Base = libsvm.ZeroBased
 	} else if r.manifest.ZeroBased && r.libsvm.HashBits > 0 {

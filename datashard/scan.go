@@ -25,6 +25,7 @@ type splitScan struct {
 	Bytes      int64        `json:",omitempty"` // its share of plan.File.Bytes
 	Hash       uint64       `json:",omitempty"` // the sum of a rowsHash
 	ZeroID     bool         `json:",omitempty"` // a libsvm row has the feature id 0
+	ZeroRows   int64        `json:",omitempty"` // how many have it, which earlier releases do not say
 	Quotes     csv.Quotes   `json:",omitempty"`
 	Filter     filterCounts `json:",omitzero"`
 	// Again says that its file has to be scanned again, as one split and with the dataset's separator.

@@ -52,12 +52,29 @@ func (s *ScanResult) addColumns(ctx context.Context) error {
 	}
 	if fitted := s.source.Fitted; fitted != nil {
 		m.Transform, m.ZeroBased, m.Columns = fitted.Transform, fitted.ZeroBased, fitted.Columns
+		s.skipRareZero()
 		return s.detectNumberFormat(ctx)
 	}
 	if s.NeedsFit() {
 		return nil
 	}
 	return datastats.Unfitted(s.source.Spec, s.schema.plan, m)
+}
+
+// ZeroIDWarning is the code of the manifest's warning that the feature id 0 is ignored.
+const ZeroIDWarning = "feature_id_zero"
+
+// skipRareZero drops the feature id 0 from new rows, if the training data lacked it and few of these rows have it. Then
+// both count from 0, and it is a feature that the model has not seen. If many rows have it, their ids are probably
+// shifted against those of the training data, and they stay bad.
+func (s *ScanResult) skipRareZero() {
+	m := s.Manifest
+	rare := 50*m.ZeroRows <= m.Rows || m.ZeroRows == 1 && m.Rows >= 10
+	if m.SkipsZero = m.ZeroRows > 0 && rare && !m.ZeroBased && !m.Hashed; m.SkipsZero {
+		m.Warnings = append(m.Warnings, param.Warningf(ZeroIDWarning, "%s: the feature id 0, which the training data lacks, "+
+			"is ignored in %d of %d rows: if the training data counts from 1 and these rows from 0, add 1 to all their ids",
+			s.source.Path, m.ZeroRows, m.Rows))
+	}
 }
 
 // NeedsFit reports whether statistics of all rows are needed before the rows can be used. Then all
@@ -121,6 +138,7 @@ func (s *ScanResult) GuessTimes(ctx context.Context) {
 func (s *ScanResult) ReadLike(like *plan.Manifest) error {
 	m := s.Manifest
 	m.ZeroBased, m.Label, m.Read, m.LikelyTimes = like.ZeroBased, like.Label, like.Read, like.LikelyTimes
+	s.skipRareZero()
 	if m.Label != "" && !slices.Contains(s.schema.names, m.Label) {
 		return param.Errorf(param.Invalid, "%s: has no column %s, which is the label in the training data: evaluation needs labeled rows (the columns are %s)", s.source.Path, table.Quote(m.Label), nameList(s.schema.names))
 	}

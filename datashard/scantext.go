@@ -117,7 +117,8 @@ func (t *textScan) add(c *scanChunk, quoted bool) error {
 	}
 	t.advance(c, len(c.lines.text))
 	s.Labels.merge(&c.labels, func(l plan.Label) (int, int64) { return 0, s.Lines + l.Line })
-	s.ZeroID = s.ZeroID || c.peek.Zero
+	s.ZeroID = s.ZeroID || c.peek.Zeros > 0
+	s.ZeroRows += c.peek.Zeros
 	s.Lines += int64(c.at.Total)
 	s.Rows += int64(len(c.at.Starts))
 	s.Unlabelled += c.unlabelled

@@ -35,6 +35,9 @@ type Manifest struct {
 	Users int64 `json:",omitempty"`
 	// ZeroBased says that the feature ids of libsvm text start at 0, not at 1.
 	ZeroBased bool
+	// ZeroRows counts the libsvm rows with the feature id 0. SkipsZero says that this feature is dropped from them.
+	ZeroRows  int64  `json:",omitempty"`
+	SkipsZero bool   `json:",omitempty"`
 	SHA256    string // hex, of the rows in logical order: docs/formats/data.md
 	// Table is the version of a table that was read, nil where the dataset is files.
 	Table  *TableVersion `json:",omitempty"`

@@ -121,7 +121,7 @@ func describe(b plan.BadRow) string {
 // Warnings returns the warnings about the rows with these notes, one line each.
 func (d *Dataset) Warnings(n Notes) (lines []string) {
 	for _, w := range d.set.Manifest().Warnings {
-		if w.Code == datashard.NumberFormatWarning {
+		if w.Code == datashard.NumberFormatWarning || w.Code == datashard.ZeroIDWarning {
 			lines = append(lines, w.Message)
 		}
 	}

@@ -71,7 +71,7 @@ func (p *Parser) explainFeature(token string, seen map[int64]bool) (int64, strin
 		return 0, fmt.Sprintf("feature id %s is too large: ids must be below 2^63, so renumber the features", table.Quote(name))
 	case id > MaxID && p.HashBits == 0:
 		return 0, fmt.Sprintf("feature id %s exceeds the limit of %d: use feature hashing (data.hash.bits) or renumber the features", table.Quote(name), MaxID)
-	case id == 0 && p.Base == OneBased && p.HashBits == 0:
+	case id == 0 && p.Base == OneBased && p.HashBits == 0 && !p.SkipsZero:
 		return 0, fmt.Sprintf("feature id 0 in %s, but the training data is one-based: number the features the same way", table.Quote(token))
 	case seen[id]:
 		return 0, fmt.Sprintf("feature id %s is repeated: an id may occur only once per row, so merge the two", table.Quote(name))

@@ -32,6 +32,8 @@ const MaxID = plan.MaxColumns
 // invalid one.
 type Parser struct {
 	Base Base
+	// SkipsZero drops the feature id 0 from OneBased rows, which otherwise makes them bad.
+	SkipsZero bool
 	// HashBits, if not 0, hashes the features to 2^HashBits columns: the column is the top bits of the id's hash. Ids
 	// may then have up to 63 bits. Values whose columns collide are summed.
 	HashBits int

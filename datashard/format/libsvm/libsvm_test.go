@@ -116,7 +116,7 @@ func checkPeek(t *testing.T, text string, peek RowPreview, rows *batch.CSR, bad 
 		lo, hi := rows.Offsets[i], rows.Offsets[i+1]
 		zero = zero || lo < hi && rows.Columns[lo] == 0
 	}
-	if base == ZeroBased && zero && !peek.Zero {
+	if base == ZeroBased && zero && peek.Zeros == 0 {
 		t.Fatalf("%q: the id 0 is not seen", text)
 	}
 }

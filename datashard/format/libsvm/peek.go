@@ -10,7 +10,7 @@ import (
 // RowPreview holds what a scan reads from the beginning of each row: its label and first id.
 type RowPreview struct {
 	Labels []float32 // one for each row; 0 if the label is not a number
-	Zero   bool      // whether some row has the feature id 0
+	Zeros  int64     // the number of rows that begin with the feature id 0
 }
 
 // Rows stores the offsets of the rows of text in at, without parsing them. If peek is not nil, it also reads each row's
@@ -37,8 +37,9 @@ func Rows(at *table.RowOffsets, peek *RowPreview, text []byte) {
 func (p *RowPreview) row(text []byte, i int) {
 	label, next := decimal.Float32(text, i)
 	if next < 0 {
-		p.Labels = append(p.Labels, 0)
-		return
+		label, next = 0, i
+	} else if text[next] == ':' { // a row to predict may begin with a feature
+		next = i
 	}
 	p.Labels = append(p.Labels, label)
 	_, next = queryAt(text, next)
@@ -47,5 +48,7 @@ func (p *RowPreview) row(text []byte, i int) {
 	for text[next] == '0' {
 		next++
 	}
-	p.Zero = p.Zero || next > begin && text[next] == ':'
+	if next > begin && text[next] == ':' {
+		p.Zeros++
+	}
 }

@@ -41,7 +41,7 @@ func (p *Parser) unsorted(dst *batch.CSR, label float32, text []byte, i int) int
 			i++
 		}
 		f := unsortedFeature{id: longID(text[begin:i])}
-		if text[i] != ':' || f.id < least || f.id > most {
+		if text[i] != ':' || f.id < least && !p.SkipsZero || f.id > most {
 			return -1
 		}
 		if f.value, i = decimal.Float32(text, i+1); i < 0 {
@@ -69,7 +69,9 @@ func (p *Parser) unsorted(dst *batch.CSR, label float32, text []byte, i int) int
 		p.sorter.Append(dst, order, p.HashBits)
 	} else {
 		for _, f := range all {
-			dst.Columns, dst.Values = append(dst.Columns, uint32(f.id-least)), append(dst.Values, f.value)
+			if f.id >= least {
+				dst.Columns, dst.Values = append(dst.Columns, uint32(f.id-least)), append(dst.Values, f.value)
+			}
 		}
 	}
 	dst.Labels, dst.Offsets = append(dst.Labels, label), append(dst.Offsets, uint32(len(dst.Columns)))
