@@ -73,7 +73,8 @@ func (s *Schema) hasModelInputs() bool {
 		return false
 	}
 	known := table.NewIndex(s.names)
-	return len(without(s.source.Keep, s.names)) == 0 && !slices.ContainsFunc(t.Inputs(), func(in feature.Input) bool { return !known.Has(in.Name) })
+	return len(without(s.source.Keep, s.names)) == 0 &&
+		!slices.ContainsFunc(t.Inputs(), func(in feature.Input) bool { return !known.Has(in.Name) })
 }
 
 // readFields reads all lines of the splits that Open has listed.

@@ -94,12 +94,12 @@ func (s *Schema) checkOverlap(layouts []*fileLayout) error {
 		if len(others) == 0 || !stream && 2*len(others) < len(l.columns()) {
 			continue
 		}
-		place := l.path
+		place, lacking := l.path, without(widest.columns(), l.columns())
 		if l.Unpacked.Format == "" {
 			place = fmt.Sprintf("%s:%d", l.path, l.Blanks+1)
 		}
 		return param.Errorf(param.Invalid, "%s: has no column %s, which %s has: all files must have the same columns "+
-			"(this one has %s)", place, table.Quote(without(widest.columns(), l.columns())[0]), widest.path, nameList(l.columns()))
+			"(this one has %s)", place, table.Quote(lacking[0]), widest.path, nameList(l.columns()))
 	}
 	return nil
 }

@@ -29,8 +29,8 @@ func DetectQuotes(text []byte, comma byte, columns int, cut bool) (quotes Quotes
 	return quotes, sure
 }
 
-// advantage is positive if the dialect d fits a text better than other, and negative if it fits worse. They are compared
-// on the lines whose records are complete in both.
+// advantage is positive if the dialect d fits a text better than other, and negative if it fits worse. They are
+// compared on the lines whose records are complete in both.
 //
 // In Plain text, two stray quotes make one good record of all the rows between them, and a single one makes a record
 // that does not end. So Plain also gains by the records that it finds, if hardly any of its lines are bad.
