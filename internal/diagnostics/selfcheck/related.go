@@ -99,8 +99,7 @@ func relatedRows(j *job.Job, sample *scaling.Sample, spans []feature.Span, spars
 	for i := range inputs {
 		rows.Columns = append(rows.Columns, inputs[i].Column)
 	}
-	// Factorization machines are meant for users and items that they know.
-	if g := rows.Gap(); g != nil && (g.GivesAway || g.Matters && j.Model.Kind != "fm") {
+	if g := rows.Gap(); g != nil && (g.GivesAway || g.Matters && !j.Model.About().LearnsIDs) {
 		if name := inputs[g.Column].name; name != "" {
 			return []param.Warning{g.Warning(name, name)}
 		}

@@ -65,6 +65,8 @@ type Kind struct {
 	// OrderOnly says that only the order of a feature's numbers matters, which selects the encoding feature.Spec.Trees.
 	OrderOnly bool
 
+	// LearnsIDs says that the kind is meant for ids that it will meet again, such as users and items.
+	LearnsIDs bool
 	// SupportsGibbs reports that the model can be trained by Gibbs sampling, which needs no tuning.
 	SupportsGibbs bool
 

@@ -26,7 +26,7 @@ var kinds = []Kind{
 		Keys:  map[string]string{"rank": "8", "init_scale": "0.03", "class_weight": Optional, "threshold": Optional},
 		Rates: map[string]float64{"adagrad": 0.1}, Adapts: []string{"logistic"},
 		Refuses: notConvex("fm", "the factors would start at 0 and stay there", "adagrad"),
-		Streams: true, SupportsGibbs: true, RandomInit: true},
+		Streams: true, SupportsGibbs: true, RandomInit: true, LearnsIDs: true},
 
 	network(Kind{Name: "mlp", For: "neural networks", Losses: withExplicitLosses("softmax", "logistic", "mse"),
 		Keys: map[string]string{"layers": Optional, "hidden": Optional}, Batch: 32, tensors: layerTensors}),
@@ -34,7 +34,7 @@ var kinds = []Kind{
 	network(Kind{Name: "wide_deep", For: "networks on embeddings", Losses: withExplicitLosses("logistic", "softmax", "mse"),
 		Keys:    map[string]string{"layers": "64 32", "dim": "8", "init_scale": "0.01", "fm": Optional, "min_count": Optional, "ttl": Optional},
 		Batch:   128, // rows have few nonzeros, so a round needs more of them to be worth its messages
-		Streams: true, tensors: embeddedTensors}),
+		Streams: true, LearnsIDs: true, tensors: embeddedTensors}),
 
 	{Name: "gbdt", For: "boosted trees", Losses: append(withExplicitLosses("softmax", "logistic", "squared", "mse"), "lambdarank"), tensors: treeTensors,
 		Keys: map[string]string{"trees": Optional, "leaves": Optional, "depth": Optional, "min_rows": Optional, "bins": Optional,
