@@ -1,5 +1,7 @@
 package ps
 
+import "parley/internal/linalg/buffer"
+
 // dirtyColumns is a bitmap of the columns written since the last full snapshot. A delta checkpoint stores
 // only these.
 type dirtyColumns struct {
@@ -44,7 +46,7 @@ func (c *dirtyColumns) size(t *sparseParameters) int {
 
 // offsets returns the columns, ascending.
 func (c *dirtyColumns) offsets() []uint32 {
-	return appendSetBits(make([]uint32, 0, c.count), c.words, 0)
+	return buffer.AppendSetBits(make([]uint32, 0, c.count), c.words, 0)
 }
 
 // freezeDelta sets the offsets of s to the dirty columns. It returns a view of them, or copies them and returns nil.

@@ -29,7 +29,7 @@ func (r *Range) Digest(offsets []uint32) uint32 {
 	if len(offsets) == 0 && !r.spec.Wide { // messages cannot tell an empty list from none
 		columns := make([]uint32, digestColumns)
 		for lo := 0; lo < r.spec.Columns(); lo += digestColumns {
-			add(sequence(columns, lo, min(lo+digestColumns, r.spec.Columns())))
+			add(buffer.Consecutive(columns, lo, min(lo+digestColumns, r.spec.Columns())))
 		}
 		return sum
 	}

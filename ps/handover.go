@@ -3,6 +3,7 @@ package ps
 import (
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -28,7 +29,7 @@ func (u *UndoRecord) columns(n int) []uint32 {
 	if u.Offsets != nil {
 		return u.Offsets
 	}
-	return sequence(nil, 0, n)
+	return buffer.Consecutive(nil, 0, n)
 }
 
 // PartialSum is the sum of the contributions of the first workers to an incomplete round.

@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/radix"
 )
 
@@ -195,7 +196,7 @@ func (t *hashStore) save(s *Snapshot) {
 func (t *hashStore) load(s *Snapshot) {
 	offsets := s.Offsets
 	if offsets == nil {
-		offsets = sequence(nil, 0, t.n)
+		offsets = buffer.Consecutive(nil, 0, t.n)
 	}
 	t.reserve(max(0, len(offsets)-t.keys))
 	t.write(offsets, s.State)

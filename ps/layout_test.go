@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/storage/checksum"
 	"parley/method/fm/gibbs"
@@ -64,7 +65,7 @@ const layoutRows, layoutKeys, layoutWidth = 60, 12, 3
 // layoutChecksum runs an optimizer to its end. With moves, the range is rebuilt from a handover after each round.
 func layoutChecksum(t *testing.T, method OptimizerMethod, kind string, moves bool) uint32 {
 	r := NewRange(Spec{Span: param.Span{Hi: layoutKeys}, Width: 1, Workers: 1, Penalized: layoutKeys - layoutWidth, PerTally: 2, Method: method})
-	all := sequence(nil, 0, layoutKeys)
+	all := buffer.Consecutive(nil, 0, layoutKeys)
 	var sum uint32
 	for round := range param.Round(2000) {
 		pulled := r.Pull(Pull{Round: round, Offsets: all}, 1)[0].Values

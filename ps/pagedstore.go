@@ -4,6 +4,8 @@ import (
 	"math/bits"
 	"slices"
 	"unsafe"
+
+	"parley/internal/linalg/buffer"
 )
 
 // A page is a run of keys whose header fills one cache line.
@@ -159,19 +161,9 @@ func (t *pagedStore) each(visit func(first uint32, p *rowPage)) {
 func (t *pagedStore) eachColumn(visit func(offsets []uint32)) {
 	var offsets []uint32
 	t.each(func(first uint32, p *rowPage) {
-		offsets = appendSetBits(offsets[:0], p.words[:], first)
+		offsets = buffer.AppendSetBits(offsets[:0], p.words[:], first)
 		visit(offsets)
 	})
-}
-
-// appendSetBits appends the offsets that are in a bitmap, ascending. Its lowest bit stands for the offset first.
-func appendSetBits(dst []uint32, words []uint64, first uint32) []uint32 {
-	for w, word := range words {
-		for ; word != 0; word &= word - 1 {
-			dst = append(dst, first+64*uint32(w)+uint32(bits.TrailingZeros64(word)))
-		}
-	}
-	return dst
 }
 
 func (t *pagedStore) weights(dst []float32) []float32 {
@@ -182,7 +174,7 @@ func (t *pagedStore) weights(dst []float32) []float32 {
 	}
 	var offsets []uint32
 	t.each(func(first uint32, p *rowPage) {
-		offsets = appendSetBits(offsets[:0], p.words[:], first)
+		offsets = buffer.AppendSetBits(offsets[:0], p.words[:], first)
 		for i, o := range offsets {
 			dst[n+int(o)] = p.rows[i*t.slots]
 		}
@@ -219,7 +211,7 @@ func (t *pagedStore) save(s *Snapshot) {
 	s.Offsets, s.State = resize(s.Offsets, t.keys)[:0], resize(s.State, t.keys*t.slots)
 	t.each(func(first uint32, p *rowPage) {
 		at := len(s.Offsets)
-		s.Offsets = appendSetBits(s.Offsets, p.words[:], first)
+		s.Offsets = buffer.AppendSetBits(s.Offsets, p.words[:], first)
 		for i := range len(s.Offsets) - at {
 			for j := range t.slots {
 				s.State[j*t.keys+at+i] = p.rows[i*t.slots+j]

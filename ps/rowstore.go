@@ -3,6 +3,8 @@ package ps
 import (
 	"math"
 	"slices"
+
+	"parley/internal/linalg/buffer"
 )
 
 // rowStore is a writable parameter store that knows nothing of rounds. Parameters that were never written
@@ -49,7 +51,7 @@ func loadSparse(store rowStore, s *Snapshot, l columnLayout, slots int, draw fun
 	var rows []float32
 	initial, zeros := make([]float32, readKeys*l.width), make([]float32, l.width)
 	for lo := 0; lo < l.columns(); lo += readKeys {
-		offsets = sequence(offsets, lo, min(lo+readKeys, l.columns()))
+		offsets = buffer.Consecutive(offsets, lo, min(lo+readKeys, l.columns()))
 		if draw != nil {
 			draw(initial[:len(offsets)*l.width], uint32(lo*l.width))
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -25,7 +26,7 @@ func storedColumns(rows rowStore, columns int) []uint32 {
 	if listed, ok := rows.(listedRows); ok {
 		return listColumns(listed)
 	}
-	return sequence(nil, 0, columns)
+	return buffer.Consecutive(nil, 0, columns)
 }
 
 // Values returns the current weights of some columns, given by ascending offsets. In a Wide range, columns that still
@@ -115,22 +116,13 @@ func listColumns(rows listedRows) []uint32 {
 	return all
 }
 
-// sequence returns the offsets from lo up to hi in the memory of dst.
-func sequence(dst []uint32, lo, hi int) []uint32 {
-	dst = resize(dst, hi-lo)
-	for i := range dst {
-		dst[i] = uint32(lo + i)
-	}
-	return dst
-}
-
 // appendWeights implements parameterStore.weights by read.
 func appendWeights(dst []float32, p parameterStore, l columnLayout) []float32 {
 	n := len(dst)
 	dst = slices.Grow(dst, l.n)[:n+l.n]
 	var offsets []uint32
 	for lo := 0; lo < l.columns(); lo += readKeys {
-		offsets = sequence(offsets, lo, min(lo+readKeys, l.columns()))
+		offsets = buffer.Consecutive(offsets, lo, min(lo+readKeys, l.columns()))
 		p.read(dst[n+lo*l.width:][:len(offsets)*l.width], offsets)
 	}
 	return dst

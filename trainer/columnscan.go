@@ -1,5 +1,7 @@
 package trainer
 
+import "parley/internal/linalg/buffer"
+
 // ColumnScan passes the parameters of all columns of a model to visit, in order and in runs of whole columns. A run is
 // valid only during the call. It lets a model sum over parameters that are not in memory together.
 type ColumnScan func(visit func(columns []float32)) error
@@ -15,10 +17,7 @@ func ScanColumns(columns int64, width int, read func(columns []uint32) ([]float3
 	step := int64(ScanAlignment * max(1, runKeys/ScanAlignment/width))
 	return func(visit func([]float32)) error {
 		for first := int64(0); first < columns; first += step {
-			run := make([]uint32, min(step, columns-first))
-			for i := range run {
-				run[i] = uint32(first) + uint32(i)
-			}
+			run := buffer.Consecutive(nil, first, min(first+step, columns))
 			weights, err := read(run)
 			if err != nil {
 				return err

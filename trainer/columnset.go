@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 )
 
@@ -45,14 +46,7 @@ func (s columnSet) count() (n int) {
 }
 
 // appendPositions appends the members in ascending order.
-func (s columnSet) appendPositions(dst []uint32) []uint32 {
-	for i, word := range s {
-		for ; word != 0; word &= word - 1 {
-			dst = append(dst, uint32(64*i+bits.TrailingZeros64(word)))
-		}
-	}
-	return dst
-}
+func (s columnSet) appendPositions(dst []uint32) []uint32 { return buffer.AppendSetBits(dst, s, 0) }
 
 // chunkWords is the number of words of a set that are processed together, so that their lists stay in the CPU cache.
 const chunkWords = 32

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -151,10 +152,7 @@ func (h *Host) observe(ctx context.Context, c *scaling.Conversion) error {
 	most := uint32(max(1, min(h.readColumns(), h.partColumns())))
 	for _, span := range c.Needs() {
 		for first := span.First; first < span.End; first += min(most, span.End-first) {
-			columns := make([]uint32, min(most, span.End-first))
-			for i := range columns {
-				columns[i] = first + uint32(i)
-			}
+			columns := buffer.Consecutive(nil, first, first+min(most, span.End-first))
 			weights, err := h.values(ctx, columns)
 			if err != nil {
 				return err

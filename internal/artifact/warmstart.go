@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/job/kind"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -245,10 +246,7 @@ func (b *WarmStart) Each(lo, hi int64, visit func(columns []uint32, rows []float
 func (b *WarmStart) eachNamed(lo, hi int64, visit func(columns []uint32, rows []float32) error) error {
 	width := int64(b.layout.Width)
 	for size := max(1, (1<<22)/width); lo < hi; lo += size {
-		columns := make([]uint32, min(size, hi-lo))
-		for i := range columns {
-			columns[i] = uint32(lo) + uint32(i)
-		}
+		columns := buffer.Consecutive(nil, lo, min(lo+size, hi))
 		rows := make([]float32, int64(len(columns))*width)
 		if err := b.columns(rows, param.Key(lo*width)); err != nil {
 			return err

@@ -3,6 +3,7 @@ package buffer
 
 import (
 	"fmt"
+	"math/bits"
 	"slices"
 	"unsafe"
 )
@@ -25,6 +26,25 @@ func Sequence[T int | int32 | ~uint32 | uint64](n int) []T {
 		x[i] = T(i)
 	}
 	return x
+}
+
+// Consecutive returns the numbers from lo up to hi, in the memory of dst if that has the capacity.
+func Consecutive[T int | int64 | uint32](dst []uint32, lo, hi T) []uint32 {
+	dst = Resize(dst, int(hi-lo))
+	for i := range dst {
+		dst[i] = uint32(lo) + uint32(i)
+	}
+	return dst
+}
+
+// AppendSetBits appends the numbers that are in a bitmap, ascending. Its lowest bit stands for the number first.
+func AppendSetBits(dst []uint32, words []uint64, first uint32) []uint32 {
+	for w, word := range words {
+		for ; word != 0; word &= word - 1 {
+			dst = append(dst, first+64*uint32(w)+uint32(bits.TrailingZeros64(word)))
+		}
+	}
+	return dst
 }
 
 // Map returns a new slice with f of each element, in order. It returns nil if there are none.
