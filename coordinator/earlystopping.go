@@ -3,7 +3,6 @@ package coordinator
 import (
 	"fmt"
 	"math"
-	"strconv"
 
 	"parley/internal/job"
 	"parley/internal/linalg"
@@ -28,19 +27,7 @@ type earlyStopping struct {
 }
 
 // Score is a metric. In JSON it keeps all of its bits, and may be NaN or infinite.
-type Score float64
-
-// MarshalText implements [encoding.TextMarshaler].
-func (s Score) MarshalText() ([]byte, error) {
-	return strconv.AppendFloat(nil, float64(s), 'g', -1, 64), nil
-}
-
-// UnmarshalText implements [encoding.TextUnmarshaler].
-func (s *Score) UnmarshalText(text []byte) error {
-	x, err := strconv.ParseFloat(string(text), 64)
-	*s = Score(x)
-	return err
-}
+type Score = param.LosslessFloat
 
 // active reports whether evaluations are per-epoch validations rather than the final evaluation.
 func (j *earlyStopping) active() bool {

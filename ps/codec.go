@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
 	"unsafe"
 
 	"parley/internal/linalg/buffer"
@@ -20,23 +19,10 @@ type Section = struct {
 	Data []byte
 }
 
-// losslessFloat is a float64 that survives JSON bit for bit, infinities included.
-type losslessFloat float64
-
-func (x losslessFloat) MarshalText() ([]byte, error) {
-	return strconv.AppendFloat(nil, float64(x), 'g', -1, 64), nil
-}
-
-func (x *losslessFloat) UnmarshalText(text []byte) error {
-	f, err := strconv.ParseFloat(string(text), 64)
-	*x = losslessFloat(f)
-	return err
-}
-
 // tallyHeader is LossTally in a header.
 type tallyHeader struct {
-	Rows int64         `json:"rows"`
-	Loss losslessFloat `json:"loss"`
+	Rows int64               `json:"rows"`
+	Loss param.LosslessFloat `json:"loss"`
 }
 
 // snapshotHeader and handoverHeader are described in docs/formats/range.md, with the sections.
@@ -62,12 +48,12 @@ type handoverHeader struct {
 }
 
 type pushHeader struct {
-	Worker param.Worker  `json:"worker"`
-	Term   param.Term    `json:"term"`
-	Others []param.Term  `json:"others,omitempty"`
-	Round  param.Round   `json:"round"`
-	Rows   int64         `json:"rows"`
-	Loss   losslessFloat `json:"loss"`
+	Worker param.Worker        `json:"worker"`
+	Term   param.Term          `json:"term"`
+	Others []param.Term        `json:"others,omitempty"`
+	Round  param.Round         `json:"round"`
+	Rows   int64               `json:"rows"`
+	Loss   param.LosslessFloat `json:"loss"`
 }
 
 // Encode returns the snapshot as a small header, JSON, and sections, which share
@@ -120,7 +106,7 @@ func (h *Handover) Encode() (header []byte, sections []Section) {
 	sections = append(sections, Section{"sum.offsets", bytesOf(h.Sum.Offsets)}, Section{"sum.counts", bytesOf(h.Sum.Counts)},
 		Section{"sum.values", bytesOf(h.Sum.Values)})
 	for i, p := range h.Pushes {
-		head.Pushes = append(head.Pushes, pushHeader{p.Worker, p.Term, p.Others, p.Round, p.Rows, losslessFloat(p.Loss)})
+		head.Pushes = append(head.Pushes, pushHeader{p.Worker, p.Term, p.Others, p.Round, p.Rows, param.LosslessFloat(p.Loss)})
 		sections = append(sections, Section{fmt.Sprintf("push.%d.offsets", i), bytesOf(p.Offsets)},
 			Section{fmt.Sprintf("push.%d.change", i), bytesOf(p.Change)})
 	}
@@ -188,7 +174,7 @@ func required[T uint32 | float32](d *sectionDecoder, name string) []T {
 	return values
 }
 
-func headerOf(t LossTally) tallyHeader { return tallyHeader{t.Rows, losslessFloat(t.Loss)} }
+func headerOf(t LossTally) tallyHeader { return tallyHeader{t.Rows, param.LosslessFloat(t.Loss)} }
 
 func (t tallyHeader) tally() LossTally { return LossTally{t.Rows, float64(t.Loss)} }
 

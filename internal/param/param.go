@@ -6,6 +6,7 @@ package param
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 )
 
@@ -84,3 +85,18 @@ func (s Span) Contains(k Key) bool { return s.Lo <= k && k < s.Hi }
 
 // String returns the span as a half-open interval.
 func (s Span) String() string { return fmt.Sprintf("[%d, %d)", s.Lo, s.Hi) }
+
+// LosslessFloat is a float64 that keeps all of its bits in JSON, and may be NaN or infinite.
+type LosslessFloat float64
+
+// MarshalText implements [encoding.TextMarshaler].
+func (x LosslessFloat) MarshalText() ([]byte, error) {
+	return strconv.AppendFloat(nil, float64(x), 'g', -1, 64), nil
+}
+
+// UnmarshalText implements [encoding.TextUnmarshaler].
+func (x *LosslessFloat) UnmarshalText(text []byte) error {
+	f, err := strconv.ParseFloat(string(text), 64)
+	*x = LosslessFloat(f)
+	return err
+}
