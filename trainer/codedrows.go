@@ -244,5 +244,5 @@ func (h *Host) weighClasses(b *coded.Block) *coded.Block {
 	if weights == nil {
 		return b
 	}
-	return &coded.Block{CSR: *classWeighted(&b.CSR, p.Train.LabelValues(), weights), Fields: b.Fields}
+	return &coded.Block{CSR: *ClassWeighted(&b.CSR, p.Train.LabelValues(), weights), Fields: b.Fields}
 }

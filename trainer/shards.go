@@ -38,14 +38,15 @@ func (h *Host) forTraining(rows ShardLoader) (raw, standardized ShardLoader) {
 	}}
 }
 
-// withClassWeights multiplies each row's sample weight by the weight of its class. The labels ascend.
+// withClassWeights applies ClassWeighted to the rows of a loader.
 func withClassWeights(shards ShardLoader, labels, weights []float32) ShardLoader {
 	return mappedShards{shards, func(shared *batch.CSR, _ *batch.RowBuffer) (*batch.CSR, error) {
-		return classWeighted(shared, labels, weights), nil
+		return ClassWeighted(shared, labels, weights), nil
 	}}
 }
 
-func classWeighted(shared *batch.CSR, labels, weights []float32) *batch.CSR {
+// ClassWeighted returns a copy of rows in which each weight is multiplied by that of the row's class. The labels ascend.
+func ClassWeighted(shared *batch.CSR, labels, weights []float32) *batch.CSR {
 	rows := *shared
 	rows.Weights = make([]float32, len(rows.Labels))
 	for i, label := range rows.Labels {

@@ -14,6 +14,7 @@ import (
 	"parley/internal/plan"
 	"parley/internal/plan/scaling"
 	"parley/internal/rows/batch"
+	"parley/trainer"
 )
 
 const (
@@ -181,17 +182,10 @@ func (s *Sample) problemOf(b *basis.Basis, times []*feature.Span) *problem {
 
 // weighted returns the rows, with each row's weight multiplied by the weight of its class.
 func (s *Sample) weighted() *batch.CSR {
-	rows, weights, labels := *s.Rows, s.Plan.ClassWeights(), s.Plan.Train.LabelValues()
-	if weights == nil {
-		return s.Rows
+	if weights := s.Plan.ClassWeights(); weights != nil {
+		return trainer.ClassWeighted(s.Rows, s.Plan.Train.LabelValues(), weights)
 	}
-	rows.Weights = make([]float32, rows.Rows())
-	for i, label := range rows.Labels {
-		if k, ok := slices.BinarySearch(labels, label); ok {
-			rows.Weights[i] = float32(batch.Weight(s.Rows.Weights, i)) * weights[k]
-		}
-	}
-	return &rows
+	return s.Rows
 }
 
 // folds returns the validation fold of each row whose weight is not 0. Without data.split, each run of param.Parts
