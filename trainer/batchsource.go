@@ -5,12 +5,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/report/display"
 	"parley/internal/rows/batch"
 )
 
@@ -157,21 +157,12 @@ func (f *batchSource) provenance(round param.Round) string {
 	epoch, step := f.plan.Position(round)
 	at := batchSource{plan: f.plan, windows: f.plan.Stream(epoch, f.worker)}
 	var ids []string
-	more := 0
 	at.eachWindow(step, func(n int, _, _ int64) error { // which has no error of its own
 		for _, id := range at.windows[n].Shards {
-			if len(ids) == namedShards {
-				more++
-				continue
-			}
 			s := f.plan.Train.Shards[id]
 			ids = append(ids, fmt.Sprintf("%d (rows %d-%d)", id, s.FirstRow+1, s.FirstRow+s.Rows))
 		}
 		return nil
 	})
-	text := fmt.Sprintf("epoch %d, data shards %s", epoch+1, strings.Join(ids, ", "))
-	if more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return text
+	return fmt.Sprintf("epoch %d, data shards %s", epoch+1, display.Abbreviate(ids, namedShards))
 }

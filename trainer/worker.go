@@ -90,14 +90,9 @@ func (w *Worker) State() []float32 { return w.state }
 // Attachment returns what follows the parameters in a range's response (ps.State). It is valid until the next round.
 func (w *Worker) Attachment(id param.RangeID) []float32 { return w.attachments[id] }
 
-// DecodeAttachment reads an attachment that consists of float32s and then a record. The error is param.Invalid.
-func (w *Worker) DecodeAttachment(id param.RangeID, floats []float32, fields record.Fields) error {
-	values := w.attachments[id]
-	if len(values) < len(floats) {
-		return param.Errorf(param.Invalid, "range %d: the response has %d values for %d parameters", id, len(values), len(floats))
-	}
-	copy(floats, values)
-	if err := fields.Decode(values[len(floats):]); err != nil {
+// DecodeAttachment reads an attachment that is a record. The error is param.Invalid.
+func (w *Worker) DecodeAttachment(id param.RangeID, fields record.Fields) error {
+	if err := fields.Decode(w.attachments[id]); err != nil {
 		return param.Errorf(param.Invalid, "range %d: %w", id, err)
 	}
 	return nil

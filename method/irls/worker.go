@@ -16,7 +16,7 @@ type workers struct {
 }
 
 func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
-	if err := front.DecodeAttachment(0, nil, w.order.fields()); err != nil {
+	if err := front.DecodeAttachment(0, w.order.fields()); err != nil {
 		return false, err
 	}
 	switch w.order.task {

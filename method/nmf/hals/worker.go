@@ -83,7 +83,7 @@ func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
 	}
 	w.pass, w.chunk = w.position(w.Round)
 	last := param.RangeID(len(w.Plan.Ranges) - 1)
-	err = front.DecodeAttachment(last, nil, record.Fields{w.progress.fields(), w.prior.hessian, w.prior.totals})
+	err = front.DecodeAttachment(last, record.Fields{w.progress.fields(), w.prior.hessian, w.prior.totals})
 	return w.stage == done, err
 }
 
