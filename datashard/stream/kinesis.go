@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
-	"parley/internal/process/panics"
 	"parley/internal/stream/segment"
 )
 
@@ -128,20 +128,8 @@ func (k *kinesis) position(ctx context.Context, markOf func(s shard, now time.Ti
 	return p, err
 }
 
-// eachShard calls do for 0..n-1, some at a time, and returns the first error.
-func eachShard(n int, do func(i int) error) error {
-	errs, slots := make([]error, n), make(chan struct{}, 16)
-	var all panics.WaitGroup
-	for i := range n {
-		slots <- struct{}{}
-		all.Go(func() {
-			defer func() { <-slots }()
-			errs[i] = do(i)
-		})
-	}
-	all.Wait()
-	return cmp.Or(errs...)
-}
+// shardsAtOnce is the number of shards that Cut and Read work on at a time.
+const shardsAtOnce = 16
 
 // takeFetched checks that a segment belongs to this stream. For each of its ranges it returns the messages that Cut has
 // already fetched, or nil, and drops them from the cache.
@@ -162,7 +150,7 @@ func (k *kinesis) Read(ctx context.Context, s Segment) (*Data, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = eachShard(len(s.Ranges), func(i int) (err error) {
+	err = parallel.TryAtOnce(ctx, len(s.Ranges), shardsAtOnce, func(ctx context.Context, i int) (err error) {
 		if messages[i] == nil {
 			messages[i], err = k.readRange(ctx, s.Ranges[i])
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/process/clock"
 )
@@ -50,7 +51,8 @@ func (k *kinesis) Cut(ctx context.Context, from Position, until *Position, limit
 	cuts := k.readableLocked(&s, shards, from, until)
 	limit, n := limit.withDefaults(), int64(max(1, len(cuts)))
 	retention := k.mu.summary.retention()
-	_ = eachShard(len(cuts), func(i int) error { // each keeps its error
+	// Each cut keeps its error, also that of a cancellation, so none may be skipped.
+	_ = parallel.TryAtOnce(context.WithoutCancel(ctx), len(cuts), shardsAtOnce, func(_ context.Context, i int) error {
 		if cuts[i].err = k.checkRetention(ctx, cuts[i], retention); cuts[i].err == nil {
 			cuts[i].budget = Limit{Rows: min(max(1, limit.Rows/n), maxRecords), Bytes: max(1, limit.Bytes/n)}
 			cuts[i].err = k.cutShard(ctx, cuts[i], k.now().Add(-retention))

@@ -9,13 +9,13 @@ import (
 	"io"
 	"io/fs"
 	"maps"
+	"math"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
-	"parley/internal/process/panics"
 )
 
 // Verify opens a model as Open does and checks all of it: the SHA-256 of every
@@ -99,15 +99,9 @@ func (m *Model) verifyJob() error {
 // verifyFiles compares the SHA-256 of some files of the model, several at a time.
 func (m *Model) verifyFiles(names []string) error {
 	faults := make([]error, len(names))
-	group := panics.NewGroup()
-	group.SetLimit(runtime.GOMAXPROCS(0))
-	for i, name := range names {
-		group.Go(func() error {
-			faults[i] = verifyFile(filepath.Join(m.dir, name), m.Files[name])
-			return nil
-		})
-	}
-	group.Wait()
+	parallel.Do(len(names), math.MaxInt32, func(i int) {
+		faults[i] = verifyFile(filepath.Join(m.dir, names[i]), m.Files[names[i]])
+	})
 	return errors.Join(faults...)
 }
 
