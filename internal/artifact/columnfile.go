@@ -48,7 +48,7 @@ func (c *ColumnFile) fill(m *Model) error {
 			return err
 		}
 	}
-	return r.file.readTail(c.Tail, r.layout)
+	return r.file.ReadTail(c.Tail, r.layout)
 }
 
 // Gather fills dst with the parameters of the given columns, column by column.

@@ -118,7 +118,7 @@ func (m *Model) Keys() ([]float32, error) {
 			return nil, err
 		}
 	}
-	return keys, r.file.readTail(keys[l.TailKey():], l)
+	return keys, r.file.ReadTail(keys[l.TailKey():], l)
 }
 
 // keyReader reads parameters in the order of their keys. It reads in pieces, so that no second copy is in memory.
@@ -136,8 +136,8 @@ func (m *Model) openKeys(values int) (*keyReader, error) {
 	return &keyReader{file: file, layout: l, step: max(1, min(int(l.Columns), values/max(1, l.Width)))}, err
 }
 
-// readTail reads the parameters behind the last column.
-func (f *TensorFile) readTail(tail []float32, l *kind.Layout) (err error) {
+// ReadTail reads the parameters behind the last column.
+func (f *TensorFile) ReadTail(tail []float32, l *kind.Layout) (err error) {
 	for _, t := range l.Stored() {
 		if t.Width == 0 && err == nil {
 			err = f.ReadFloat32(tail[t.First:][:t.Elements()], t.Name, 0)

@@ -53,7 +53,7 @@ func (m *Model) Map() (_ *Mapped, err error) {
 	}
 	p.Tail = make([]float32, p.layout.Tail)
 	if err == nil {
-		err = root.readTail(p.Tail, p.layout)
+		err = root.ReadTail(p.Tail, p.layout)
 	}
 	if err != nil {
 		p.Close()

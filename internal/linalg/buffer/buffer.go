@@ -20,7 +20,7 @@ func Zeros[T any](x []T, n int) []T {
 }
 
 // Sequence returns the numbers from 0 to n-1, such as the order of rows before they are sorted or shuffled.
-func Sequence[T int | int32 | ~uint32 | uint64](n int) []T {
+func Sequence[T int | int32 | uint16 | ~uint32 | uint64](n int) []T {
 	x := make([]T, n)
 	for i := range x {
 		x[i] = T(i)

@@ -96,12 +96,7 @@ func (r *routes) update(l *layout, t *tree) {
 	}
 }
 
-var allRows = func() (rows [maxBlockRows]uint16) {
-	for i := range rows {
-		rows[i] = uint16(i)
-	}
-	return rows
-}()
+var allRows = buffer.Sequence[uint16](maxBlockRows)
 
 // reset begins a tree of a fit: it puts all rows into the root node, as in-bag rows.
 func (k *block) reset(t *blockTree, fit int) {

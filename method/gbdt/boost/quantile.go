@@ -45,13 +45,6 @@ func (h *residualHistogram) quantile(q float64) float64 {
 	return sign * math.Float64frombits(edge+uint64(max(0, share)*(1<<residualShift)))
 }
 
-func quantiles(histograms []residualHistogram, q float64) (values []float64) {
-	for i := range histograms {
-		values = append(values, histograms[i].quantile(q))
-	}
-	return values
-}
-
 // renew sets the tree's leaf values from the first elements of quantiles, and returns the elements that remain for the
 // following trees. To enforce monotone constraints, it gives each inner node the weighted mean of its children, and
 // then clamps the values from the root down. After a line search, the elements are multiples of the values so far.

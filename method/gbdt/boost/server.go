@@ -129,7 +129,8 @@ func (s *server) Apply(sum *ps.Push) {
 	case searching:
 		r.values = buffer.Map(buffer.View[slopes](c.integers), func(leaf slopes) float64 { return leaf.minimum() })
 	case renewing:
-		r.values = quantiles(buffer.View[residualHistogram](c.integers), s.job.Model.Quantile)
+		leaves := buffer.View[residualHistogram](c.integers)
+		r.values = buffer.Map(leaves, func(leaf residualHistogram) float64 { return leaf.quantile(s.job.Model.Quantile) })
 	case totaling:
 		r.values = s.totals(c)
 		s.free = slices.AppendSeq(s.free, maps.Values(s.histograms))
@@ -203,10 +204,7 @@ func (s *server) allocate(size int) (histogram []int64) {
 // totals converts the exact sums of a totaling round to floats. With run.stop, its metric replaces the validation loss
 // as the first value.
 func (s *server) totals(c contribution) (values []float64) {
-	totals := buffer.View[exactSum](c.integers)
-	for i := range totals {
-		values = append(values, totals[i].value())
-	}
+	values = buffer.Map(buffer.View[exactSum](c.integers), func(total exactSum) float64 { return total.value() })
 	s.validation = ""
 	if len(c.summaries) > 0 && len(values) > 0 && !s.validate(c.summaries, values) {
 		return nil // trainers reject a report without values, which fails the job

@@ -5,7 +5,6 @@ import (
 	"math"
 	"math/bits"
 	"slices"
-	"sync"
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
@@ -14,6 +13,7 @@ import (
 	"parley/internal/numeric/stats"
 	"parley/internal/rows/batch"
 	"parley/method/gbdt"
+	"parley/trainer"
 )
 
 // This file has the first round of a job with statistics, in which trainers and ranges sum the rows of each category.
@@ -100,19 +100,14 @@ func (t *tally) set(sums []int64) {
 	t.data = data
 }
 
-// tallyBuffers lets the features of a round share the memory of their dense sums. A scratch would keep it for too long.
-type tallyBuffers struct{ pool sync.Pool }
-
-// fill sets a tally to what count adds to dense sums of 0.
-func (b *tallyBuffers) fill(t *tally, count func(sums []int64)) {
-	sums, ok := b.pool.Get().(*[]int64)
-	if !ok {
-		sums = new([]int64)
-	}
-	defer b.pool.Put(sums)
-	*sums = buffer.Zeros(*sums, t.cells*t.width)
-	count(*sums)
-	t.set(*sums)
+// fill sets a tally to what count adds to dense sums of 0. The features of a round share their memory through buffers,
+// since a scratch would keep it for too long.
+func (t *tally) fill(buffers *trainer.BufferPool[int64], count func(sums []int64)) {
+	sums := buffers.Get(t.cells * t.width)
+	defer buffers.Put(sums)
+	clear(sums)
+	count(sums)
+	t.set(sums)
 }
 
 // addTally adds the stored sums to dense ones, each times the factor for its place in a cell, and reports whether they
@@ -172,10 +167,10 @@ func (s *setup) tallyWords() (n int) {
 // tallyBlocks returns the encoded tallies of the rows of some blocks for each range. The ranges share the features.
 func (s *setup) tallyBlocks(blocks []*block, rows, ranges int) [][]byte {
 	tallies := make([]tally, len(s.Statistics.Features))
-	var buffers tallyBuffers
+	var buffers trainer.BufferPool[int64]
 	parallel.Do(len(tallies), 4*(rows*len(tallies)+s.tallyWords()), func(i int) {
 		t := s.emptyTally(i)
-		buffers.fill(&t, func(sums []int64) {
+		t.fill(&buffers, func(sums []int64) {
 			var categories []uint32
 			for _, k := range blocks {
 				categories = k.pending.categories[i].load(categories, k.rows)
@@ -225,9 +220,9 @@ func mergeTallies(encoded []byte) []tally {
 		}
 	}
 	valid := slices.Repeat([]bool{true}, len(totals))
-	var buffers tallyBuffers
+	var buffers trainer.BufferPool[int64]
 	parallel.Do(len(totals), 10*len(encoded), func(i int) {
-		buffers.fill(&totals[i], func(sums []int64) {
+		totals[i].fill(&buffers, func(sums []int64) {
 			for _, t := range parts[totals[i].index] {
 				valid[i] = valid[i] && addTally(sums, &t, slices.Repeat([]int64{1}, t.width))
 			}

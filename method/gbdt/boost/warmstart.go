@@ -42,12 +42,7 @@ func (Hooks) Prior(m *artifact.Model) ([]float32, error) {
 	defer file.Close()
 	layout := m.Layout()
 	tail := make([]float32, layout.Tail)
-	for _, t := range layout.Stored() {
-		if err := file.ReadFloat32(tail[t.First:][:t.Elements()], t.Name, 0); err != nil {
-			return nil, err
-		}
-	}
-	return tail, nil
+	return tail, file.ReadTail(tail, layout)
 }
 
 // newWarmStart maps the features of model.init to spans, or returns nil if the job has no earlier model. For tables,
