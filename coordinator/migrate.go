@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -82,9 +83,7 @@ func (t *trainingWorkflow) keepState(earlier *plan.Plan, last FoundCheckpoint, f
 	scores := slices.Clone(last.Scores)
 	// Releases that fitted features to held-out rows stored unweighted scores, which are not comparable.
 	if earlier.WeighsStop() && t.job.FitsHeldOutRows() {
-		for i := range scores {
-			scores[i] = Score(math.NaN()) // any later score beats NaN
-		}
+		buffer.Fill(scores, Score(math.NaN())) // any later score beats NaN
 	}
 	if t.trials.scores = scores; len(scores) == 0 {
 		t.trials = trialSearch{}

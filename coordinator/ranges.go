@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
@@ -41,13 +42,7 @@ func resized[T any](s []T, n int) []T {
 	return append(s[:min(n, len(s))], make([]T, max(0, n-len(s)))...)
 }
 
-func (r *rangeSet) ids() []param.RangeID {
-	ids := make([]param.RangeID, len(r.servers))
-	for i := range ids {
-		ids[i] = param.RangeID(i)
-	}
-	return ids
-}
+func (r *rangeSet) ids() []param.RangeID { return buffer.Sequence[param.RangeID](len(r.servers)) }
 
 // of returns the ranges of a node.
 func (r *rangeSet) of(node param.NodeID) (ids []param.RangeID) {

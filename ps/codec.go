@@ -63,10 +63,8 @@ func (s *Snapshot) Encode() (header []byte, sections []Section) {
 }
 
 func (s *Snapshot) header() snapshotHeader {
-	h := snapshotHeader{Version: s.Version, Since: s.Since, Applied: s.Applied, Total: headerOf(s.Total), Clocks: s.Clocks,
-		Window: s.Window, L2Clock: s.L2Clock, Progress: s.Progress}
-	h.Tallies = buffer.Map(s.Tallies, headerOf)
-	return h
+	return snapshotHeader{Version: s.Version, Since: s.Since, Applied: s.Applied, Total: headerOf(s.Total),
+		Clocks: s.Clocks, Window: s.Window, L2Clock: s.L2Clock, Progress: s.Progress, Tallies: buffer.Map(s.Tallies, headerOf)}
 }
 
 func (s *Snapshot) sections() []Section {
@@ -106,7 +104,8 @@ func (h *Handover) Encode() (header []byte, sections []Section) {
 	sections = append(sections, Section{"sum.offsets", bytesOf(h.Sum.Offsets)}, Section{"sum.counts", bytesOf(h.Sum.Counts)},
 		Section{"sum.values", bytesOf(h.Sum.Values)})
 	for i, p := range h.Pushes {
-		head.Pushes = append(head.Pushes, pushHeader{p.Worker, p.Term, p.Others, p.Round, p.Rows, param.LosslessFloat(p.Loss)})
+		loss := param.LosslessFloat(p.Loss)
+		head.Pushes = append(head.Pushes, pushHeader{p.Worker, p.Term, p.Others, p.Round, p.Rows, loss})
 		sections = append(sections, Section{fmt.Sprintf("push.%d.offsets", i), bytesOf(p.Offsets)},
 			Section{fmt.Sprintf("push.%d.change", i), bytesOf(p.Change)})
 	}
@@ -184,12 +183,7 @@ func mustMarshal(header any) []byte {
 }
 
 // bytesOf returns the memory of values. Hosts are little-endian, as in package wire.
-func bytesOf[T uint32 | float32](values []T) []byte {
-	if len(values) == 0 {
-		return []byte{}
-	}
-	return unsafe.Slice((*byte)(unsafe.Pointer(&values[0])), 4*len(values))
-}
+func bytesOf[T uint32 | float32](values []T) []byte { return buffer.View[byte](values) }
 
 // valuesOf is the inverse of bytesOf. It copies bytes that are not aligned. The
 // result is not nil.
@@ -199,9 +193,9 @@ func valuesOf[T uint32 | float32](bytes []byte) []T {
 		return []T{}
 	}
 	if uintptr(unsafe.Pointer(&bytes[0]))%4 == 0 {
-		return unsafe.Slice((*T)(unsafe.Pointer(&bytes[0])), n)
+		return buffer.View[T](bytes)
 	}
 	values := make([]T, n)
-	copy(unsafe.Slice((*byte)(unsafe.Pointer(&values[0])), 4*n), bytes)
+	copy(bytesOf(values), bytes)
 	return values
 }

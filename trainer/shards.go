@@ -45,7 +45,7 @@ func withClassWeights(shards ShardLoader, labels, weights []float32) ShardLoader
 	}}
 }
 
-// ClassWeighted returns a copy of rows in which each weight is multiplied by that of the row's class. The labels ascend.
+// ClassWeighted returns a copy of rows with each row's weight multiplied by that of its class. The labels ascend.
 func ClassWeighted(shared *batch.CSR, labels, weights []float32) *batch.CSR {
 	rows := *shared
 	rows.Weights = make([]float32, len(rows.Labels))

@@ -8,12 +8,7 @@ import (
 // AddTo adds src to dst, which must be as long:
 //
 //	dst[i] += src[i]
-func AddTo(dst, src []float32) {
-	checkLength(len(dst), len(src))
-	for i := wideAdd(dst, dst, src); i < len(dst); i++ {
-		dst[i] += src[i]
-	}
-}
+func AddTo(dst, src []float32) { Add(dst, dst, src) }
 
 // SubFrom replaces dst, the state after some steps, by what the steps changed:
 //

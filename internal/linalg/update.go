@@ -86,9 +86,7 @@ func AdaGrad(dst, src [2][]float32, sum []float32, touched []uint32, s AdaGradSt
 	for i := wideAdaGrad(dst, src, sum, touched, s); i < n; i++ {
 		w, a := src[0][i], src[1][i]
 		if !s.rests(touched[i]) {
-			g := s.of(sum[i], w)
-			a += float32(g * g)
-			w -= float32(s.Rate*g) / (sqrt(a) + s.Epsilon)
+			adaGradKey(&w, &a, s.of(sum[i], w), s.Rate, s.Epsilon)
 		}
 		dst[0][i], dst[1][i] = w, a
 	}

@@ -67,9 +67,7 @@ func newPlan(j *job.Job, train *Manifest, data *dataHash, kept []int64) *Plan {
 	if kept == nil {
 		p.kept = buffer.Map(train.Shards, p.keptRows)
 	}
-	for _, rows := range p.kept {
-		p.TrainRows += rows
-	}
+	p.TrainRows = linalg.Sum(p.kept)
 	p.HeldOut = train.Rows - int64(len(train.Bad)) - p.TrainRows
 	if train.Folds != nil && train.Expansion == nil {
 		p.HeldOut -= train.Folds.UnusedRows

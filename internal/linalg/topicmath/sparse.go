@@ -4,7 +4,6 @@ import (
 	"math"
 	"math/bits"
 	"slices"
-	"unsafe"
 
 	"parley/internal/linalg/buffer"
 )
@@ -112,7 +111,7 @@ func (r *SparseRows) AppendDense(counts []float32, by Rounding) {
 // AppendRounded adds a row with the counts of some entries.
 func (r *SparseRows) AppendRounded(entries []float32, by Rounding) {
 	by.clear = topicMask
-	r.AppendCounts(entries, unsafe.Slice((*uint32)(unsafe.Pointer(unsafe.SliceData(entries))), len(entries)), by)
+	r.AppendCounts(entries, buffer.View[uint32](entries), by)
 }
 
 // AppendCounts adds a row with the counts of some topics. NaN and Inf are kept, for the servers to report.

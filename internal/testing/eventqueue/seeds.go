@@ -3,9 +3,10 @@ package eventqueue
 import (
 	"fmt"
 	"os"
-	"runtime/debug"
 	"strconv"
 	"testing"
+
+	"parley/internal/process/panics"
 )
 
 // Each runs a simulation with usual different seeds. If any fail, it reports their number, the command that replays the
@@ -36,12 +37,10 @@ func Each(t testing.TB, usual uint64, run func(*Queue) error) {
 
 // runRecovering runs a simulation, and returns a panic of it as an error.
 func runRecovering(run func(*Queue) error, a *Queue) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("%v\n%s", p, debug.Stack())
-		}
-	}()
-	return run(a)
+	if p := panics.Catch(func() { err = run(a) }); p != nil {
+		return fmt.Errorf("%v\n%s", p.Value, p.Stack)
+	}
+	return err
 }
 
 func fromEnvironment(t testing.TB, name string, otherwise uint64) uint64 {
