@@ -134,6 +134,17 @@ func (m *Machine) Threshold() *float64 { return m.model.threshold.Value }
 // Intervals returns the calibration of prediction intervals from Saving on. Only a regression with held-out rows has one.
 func (m *Machine) Intervals() *conformal.Calibration { return m.model.intervals }
 
+// LargestLabel returns artifact.Model.LargestLabel from Saving on. With an exposure or an offset, labels do not show
+// how large a prediction may be.
+func (m *Machine) LargestLabel() float64 {
+	train, data := m.model.sums[plan.SetTrain], &m.model.job.Data
+	if train == nil || !train.Kind.IsNumeric() || data.Exposure != nil || data.Offset != nil ||
+		train.Rows < m.model.data.plan.TrainRows {
+		return 0
+	}
+	return train.Largest
+}
+
 // ModelAt returns the address of the node that has the model, or "" for the coordinator's own.
 func (m *Machine) ModelAt() string {
 	if m.model.saver.Home {

@@ -128,6 +128,7 @@ func (m *pipeModel) score(r *pipeRequest, part int, stream []byte) (pipePart, er
 		arrays := [][]byte{buffer.View[byte](f.Values), buffer.View[byte](f.Columns), buffer.View[byte](f.Offsets)}
 		return pipePart{Features: arrays}, nil
 	}
-	lines, err := scoring.BatchLines(m.Model, b, r.Options)
-	return pipePart{Lines: string(lines), notes: offline.NotesOf(m.Stored, m.Transform(), b)}, err
+	notes := offline.NotesOf(m.Stored, m.Transform(), b)
+	lines, err := scoring.BatchLines(m.Model, b, &notes, r.Options)
+	return pipePart{Lines: string(lines), notes: notes}, err
 }

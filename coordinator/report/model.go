@@ -25,7 +25,8 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 	m := &artifact.Model{Kind: j.Model.Kind, Parley: version, Job: p.Job.Public().WithoutEarlier().WithoutPath().Canonical(), DataSHA256: train.SHA256,
 		Kernels: linalg.Kernels(), Columns: train.Columns, ZeroBased: train.ZeroBased,
 		Metrics: metricsOf(metrics), Threshold: machine.Threshold(), Intervals: machine.Intervals(),
-		LabelOffset: train.LabelOffset, MultiClass: j.Model.MultiClass, Tensors: artifact.TensorsOf(p.Layout)}
+		LargestLabel: machine.LargestLabel(),
+		LabelOffset:  train.LabelOffset, MultiClass: j.Model.MultiClass, Tensors: artifact.TensorsOf(p.Layout)}
 	if l := machine.Job().Model.RowLoss().Labels; l.AreClasses() {
 		m.Labels, m.LabelNames = train.LabelValues(), train.LabelNames()
 	}

@@ -107,6 +107,8 @@ type Model struct {
 
 	// Intervals is nil unless the model is a regression that was measured on held-out rows.
 	Intervals *conformal.Calibration `json:"intervals,omitempty"`
+	// LargestLabel is that of the training rows, for a loss with a logarithmic link. It is 0 if it is not known.
+	LargestLabel float64 `json:"largest_label,omitempty"`
 
 	Files map[string]string `json:"files"` // SHA-256 by name of every other file; set by Save
 

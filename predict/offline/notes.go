@@ -25,6 +25,7 @@ type Notes struct {
 	FirstBlank plan.BadRow      `json:",omitzero"`
 	Empty      int64            `json:",omitempty"` // rows that are not bad, but have no feature of the model
 	Unknown    int64            `json:",omitempty"` // values in columns beyond those of the model
+	Huge       int64            `json:",omitempty"` // predictions above HugeFactor times the largest training label
 	Unseen     []int64          `json:",omitempty"` // as in feature.UnseenCounter
 	Lacking    map[string]int64 `json:",omitempty"` // as in datashard.Batch
 
@@ -34,6 +35,9 @@ type Notes struct {
 	Skipped      int64  `json:",omitempty"` // lines with only separators
 	FirstSkipped string `json:",omitempty"`
 }
+
+// HugeFactor is by how much a prediction must exceed all training labels to be counted.
+const HugeFactor = 2
 
 // NotesOf returns the notes of a batch that the transform t of a model has made.
 func NotesOf(m *artifact.Model, t *feature.Transform, b *Batch) Notes {
@@ -74,7 +78,7 @@ func (n *Notes) Add(next Notes) {
 	if n.Swapped == 0 {
 		n.FirstSwapped = next.FirstSwapped
 	}
-	n.Swapped += next.Swapped
+	n.Swapped, n.Huge = n.Swapped+next.Swapped, n.Huge+next.Huge
 	if n.Lacking == nil {
 		n.Lacking = map[string]int64{}
 	}
@@ -169,6 +173,11 @@ func (d *Dataset) emptyInputs(n Notes) (names []string) {
 func (n Notes) ValueWarnings(m *artifact.Model, t *feature.Transform) (lines []string) {
 	if n.Unknown > 0 {
 		lines = append(lines, fmt.Sprintf("%d values in columns beyond the model's %d were ignored", n.Unknown, m.Columns))
+	}
+	if n.Huge > 0 {
+		lines = append(lines, fmt.Sprintf("%d predictions are over %d times the largest training label, %.6g, since "+
+			"this loss multiplies the effects of unusual values: check these rows, or train with the squared loss",
+			n.Huge, HugeFactor, m.LargestLabel))
 	}
 	unseen := t.NewUnseen()
 	copy(unseen.Counts, n.Unseen)

@@ -106,12 +106,13 @@ func (s *scorer) encode(ctx context.Context, guess evidence, u offline.Unit) (c 
 	}
 	c = &chunk{summary: summary{Seen: guess.union(evidence{})}}
 	var scores predict.Scores
+	var huge int64
 	c.Notes, err = s.data.Read(ctx, u, func(b *offline.Batch) error {
 		s.observe(&c.Seen, b)
 		if !s.sameColumns(guess, c.Seen) {
 			return nil
 		}
-		if err := s.score(&scores, b); err != nil {
+		if err := s.score(&scores, b, &huge); err != nil {
 			return err
 		}
 		if err := rows.fill(ctx, b, &scores); err != nil {
@@ -123,7 +124,7 @@ func (s *scorer) encode(ctx context.Context, guess evidence, u offline.Unit) (c 
 		return w.Table(&rows.Batch)
 	})
 	err = errors.Join(err, w.Close())
-	c.data = out.Bytes()
+	c.data, c.Notes.Huge = out.Bytes(), huge
 	return c, err
 }
 

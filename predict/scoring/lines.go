@@ -14,14 +14,14 @@ import (
 	"parley/predict/offline"
 )
 
-// BatchLines returns the Lines of [Write] for one batch without bad rows.
-func BatchLines(model *predict.Model, b *offline.Batch, o Options) ([]byte, error) {
+// BatchLines returns the Lines of [Write] for one batch without bad rows. It completes the batch's notes.
+func BatchLines(model *predict.Model, b *offline.Batch, notes *offline.Notes, o Options) ([]byte, error) {
 	o.Format = Lines
 	_, undefined := predict.CheckValues(model.Stored, &b.Features)
 	if err := cmp.Or(o.Check(model.Scorer), undefined); err != nil {
 		return nil, err
 	}
-	return (&scorer{Options: o, model: model}).appendLines(nil, b)
+	return (&scorer{Options: o, model: model}).appendLines(nil, b, &notes.Huge)
 }
 
 // BatchWarnings returns the warnings of [Write] for so many rows, none of them bad, given the sum of their notes.
@@ -33,16 +33,18 @@ func BatchWarnings(model *predict.Model, notes offline.Notes, rows int64, o Opti
 // encodeLines scores the rows of a chunk as bare lines.
 func (s *scorer) encodeLines(ctx context.Context, u offline.Unit) (c *chunk, err error) {
 	c = &chunk{data: make([]byte, 0, 12*u.Rows)}
+	var huge int64
 	c.Notes, err = s.data.Read(ctx, u, func(b *offline.Batch) (err error) {
-		c.data, err = s.appendLines(c.data, b)
+		c.data, err = s.appendLines(c.data, b, &huge)
 		return err
 	})
+	c.Notes.Huge = huge
 	return c, err
 }
 
-func (s *scorer) appendLines(dst []byte, b *offline.Batch) ([]byte, error) {
+func (s *scorer) appendLines(dst []byte, b *offline.Batch, huge *int64) ([]byte, error) {
 	var scores predict.Scores
-	if err := s.score(&scores, b); err != nil {
+	if err := s.score(&scores, b, huge); err != nil {
 		return nil, err
 	}
 	scores.NoExponent = s.ForPeople

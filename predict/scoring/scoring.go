@@ -243,13 +243,19 @@ func (s *scorer) units(most int64) (units []offline.Unit) {
 	return append(units, u)
 }
 
-// score sets dst to the predictions for a batch.
-func (s *scorer) score(dst *predict.Scores, b *offline.Batch) error {
+// score sets dst to the predictions for a batch, and adds to huge what offline.Notes.Huge counts.
+func (s *scorer) score(dst *predict.Scores, b *offline.Batch, huge *int64) error {
 	if s.Format == Lines && s.Probabilities && !s.JSON {
 		return s.model.ScoreProbabilities(dst, &b.Features)
 	}
 	if err := s.model.Score(dst, &b.Features, s.Probabilities); err != nil {
 		return err
+	}
+	limit := offline.HugeFactor * s.model.Stored.LargestLabel
+	for row, x := range dst.Numbers {
+		if 0 < limit && limit < float64(x) && b.BadRow(row) == nil {
+			*huge++
+		}
 	}
 	if s.Interval != nil {
 		dst.Interval = *s.Interval

@@ -15,7 +15,7 @@ func Summary(s *metric.Summary) *parleyv1.Summary {
 		Positives: s.Scores.Positives, Negatives: s.Scores.Negatives,
 		Mean: s.Mean, M2: s.M2, SquaredError: s.SquaredError, AbsoluteError: s.AbsoluteError, Deviance: s.Deviance, Exposure: s.Exposure,
 		Counted: s.LabelSum + s.Covered, CountedLog: s.CountedLog, Shape: s.Shape, Rates: s.Rates,
-		Confusion: s.Confusion, ClassExcess: s.ClassExcess, LargestWeight: s.LargestWeight}
+		Confusion: s.Confusion, ClassExcess: s.ClassExcess, LargestWeight: s.Largest}
 	for _, b := range s.Calibration {
 		m.BinRows, m.BinPositives, m.BinSums = append(m.BinRows, b.Rows), append(m.BinPositives, b.Positives), append(m.BinSums, b.Sum)
 	}
@@ -54,7 +54,7 @@ func FromSummary(m *parleyv1.Summary) (*metric.Summary, error) {
 		TruePositive: m.GetTruePositive(), FalsePositive: m.GetFalsePositive(), TrueNegative: m.GetTrueNegative(), FalseNegative: m.GetFalseNegative(),
 		Mean: m.GetMean(), M2: m.GetM2(), SquaredError: m.GetSquaredError(), AbsoluteError: m.GetAbsoluteError(), Deviance: m.GetDeviance(), Exposure: m.GetExposure(),
 		Counted: m.GetCounted(), CountedLog: m.GetCountedLog(), Shape: m.GetShape(), Rates: m.GetRates(),
-		Confusion: m.GetConfusion(), ClassExcess: m.GetClassExcess(), LargestWeight: m.GetLargestWeight()}
+		Confusion: m.GetConfusion(), ClassExcess: m.GetClassExcess(), Largest: m.GetLargestWeight()}
 	for i, rows := range m.GetBinRows() {
 		s.Calibration = append(s.Calibration, metric.CalibrationBin{Rows: rows, Positives: m.GetBinPositives()[i], Sum: m.GetBinSums()[i]})
 	}

@@ -34,6 +34,7 @@ func (s *Summary) AddCounts(margins, means []float64, labels, weights, exposure 
 		part.Deviance += weigh(2*(e+labelTerm(y, margins[i])), weights, i)
 		part.Exposure += weigh(share, weights, i)
 		part.LabelSum += weigh(y, weights, i)
+		part.Largest = max(part.Largest, y)
 		part.CountedLog += weigh(labelTerm(y, linalg.Log(share)), weights, i)
 	}
 	s.add(part)

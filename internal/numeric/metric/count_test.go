@@ -71,3 +71,12 @@ func TestEqualRates(t *testing.T) {
 		}
 	}
 }
+
+func TestLargestLabel(t *testing.T) {
+	counts, amounts, total := NewSummary(2), NewSummary(2), NewSummary(2)
+	counts.AddCounts([]float64{0, 0}, []float64{1, 1}, []float32{5, 3}, nil, nil)
+	amounts.AddAmounts(2, []float64{0, 0}, []float64{1, 1}, []float32{7, 3}, nil, nil)
+	if err := total.Merge(counts); err != nil || total.Largest != 5 || amounts.Largest != 7 {
+		t.Errorf("the largest count is %v, and the largest amount %v (%v)", total.Largest, amounts.Largest, err)
+	}
+}

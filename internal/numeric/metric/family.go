@@ -26,7 +26,7 @@ func (s *Summary) AddQuantiles(quantile float64, predictions []float64, labels, 
 func (s *Summary) addAmount(o *Outcome) {
 	w, p := o.Weight, o.Shape
 	s.addError(o)
-	s.LabelSum += float64(w * o.Label)
+	s.LabelSum, s.Largest = s.LabelSum+float64(w*o.Label), max(s.Largest, o.Label)
 	// The null model predicts rate·exposure. These sums give its best rate, and its loss.
 	margin := linalg.Log(o.Exposure)
 	size := linalg.Exp(float64((2 - p) * margin))

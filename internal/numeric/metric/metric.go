@@ -66,8 +66,9 @@ type Summary struct {
 
 	// Ranking is that of a model that recommends, which has no other metrics.
 	Ranking *Ranking `json:"ranking,omitempty"`
-	// LargestWeight is the largest confidence in the loss of a model that recommends.
-	LargestWeight float64 `json:"-"`
+	// Largest is the largest confidence in the loss of a model that recommends, or the largest label of Counts and
+	// Amounts.
+	Largest float64 `json:"largest,omitempty"`
 	// Groups has the metrics of Grades.
 	Groups GroupSums `json:"groups,omitzero"`
 
@@ -326,7 +327,6 @@ func (s *Summary) Merge(o *Summary) error {
 		s.Kind, s.Shape = o.Kind, o.Shape
 	}
 	s.add(o)
-	s.LargestWeight = max(s.LargestWeight, o.LargestWeight)
 	s.Groups.Merge(&o.Groups)
 	s.TruePositive += o.TruePositive
 	s.FalsePositive += o.FalsePositive
@@ -351,6 +351,7 @@ func (s *Summary) add(o *Summary) {
 	}
 	s.Rows += o.Rows
 	s.Weight += o.Weight
+	s.Largest = max(s.Largest, o.Largest)
 	s.Unknown += o.Unknown
 	s.Loss += o.Loss
 	s.Custom.add(o.Custom)

@@ -133,7 +133,7 @@ func (s *Summary) addCount(o *Outcome) {
 	s.Deviance += float64(w * (2 * (e + labelTerm(o.Label, o.Margin))))
 	s.addError(o)
 	s.Exposure += float64(w * o.Exposure)
-	s.LabelSum += float64(w * o.Label)
+	s.LabelSum, s.Largest = s.LabelSum+float64(w*o.Label), max(s.Largest, o.Label)
 	s.CountedLog += float64(w * labelTerm(o.Label, linalg.Log(o.Exposure)))
 }
 

@@ -124,7 +124,7 @@ func (e *evaluation) evaluate(ctx context.Context, h *trainer.Host, g *group) (m
 	train := h.NewSummary(plan.SetTrain)
 	train.Rows, train.Weight, train.Loss = g.rows, float64(g.rows), e.finishUsers(g, finalTolerance)
 	if len(g.extra) > 0 {
-		train.LargestWeight = 1 + float64(slices.Max(g.extra))
+		train.Largest = 1 + float64(slices.Max(g.extra))
 	}
 	summaries := map[plan.Set]*metric.Summary{plan.SetTrain: train}
 	if e.index != nil {

@@ -169,9 +169,9 @@ func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
 	} else if train := r.Summaries[plan.SetTrain]; len(r.Losses) > 1 && train.MeanLoss() > mostRise*slices.Min(r.Losses[1:]) {
 		all = append(all, param.Warningf("not_converged", "the saved model has the loss %.4g, although an earlier pass had %.4g, since rounding errors "+
 			"grow with the largest confidence: set model.confidence to log, or lower model.alpha", train.MeanLoss(), slices.Min(r.Losses[1:])))
-	} else if train != nil && train.LargestWeight > exactConfidence {
+	} else if train != nil && train.Largest > exactConfidence {
 		all = append(all, param.Warningf("not_converged", "a user and an item have the confidence %.3g, and above %.3g rounding errors can end "+
-			"the training short of its optimum: set model.confidence to log, or lower model.alpha", train.LargestWeight, float64(exactConfidence)))
+			"the training short of its optimum: set model.confidence to log, or lower model.alpha", train.Largest, float64(exactConfidence)))
 	}
 	if len(r.Measured) > 0 && r.Measured[0] < minNorm {
 		all = append(all, param.Warningf("vectors_near_zero", "model.l2 %g has shrunk all vectors nearly to 0, so the recommendations "+
