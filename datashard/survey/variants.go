@@ -38,6 +38,12 @@ func (x *Draft) HasOpenColumns() bool {
 	return d.given.Data.Features == nil && (slices.ContainsFunc(d.inputs, mayBeCodes) || !d.trees && d.titles() != nil)
 }
 
+// HasOpenLoss reports whether a named additive model has the Poisson loss only because its label looks like a count.
+func (x *Draft) HasOpenLoss() bool {
+	d := x.draft
+	return d.given.Model.Kind == "" && d.curves && d.goal.kind == "poisson" && d.losses(false)[0] != ""
+}
+
 // Variants returns the variants that are worth a trial, and the sample to try them on, as csv. j is the job of the
 // draft: the rows that it holds out are left out. The sample is nil if it would have too few rows. It can be called once
 // for a Survey.
@@ -74,7 +80,7 @@ func (x *Draft) variants(j *job.Job, all bool) (space selection.Space, sample []
 		}
 	}
 	space.Phrases = d.phrases(slices.Concat(space.Documents, space.Titles))
-	if !all && space.Codes == nil && space.Titles == nil && !space.HasOpenSize() {
+	if !all && space.Codes == nil && space.Titles == nil && !space.HasOpenSize() && d.goal.kind != "poisson" {
 		return space, nil
 	}
 	return space, t.csv()
@@ -116,10 +122,13 @@ func (x *Draft) RatingIDs() []string {
 }
 
 // WithColumns returns the draft of the same model with the result of selection.ChooseColumns.
-func (x *Draft) WithColumns(codes, titles []string) *Draft {
-	v := job.Variant{Family: x.Family(), Codes: codes}
+func (x *Draft) WithColumns(found job.Variant) *Draft {
+	v := job.Variant{Family: x.Family(), Codes: found.Codes}
 	if !x.draft.trees {
-		v.Words = slices.Concat(namesOf(x.draft.texts), titles)
+		v.Words = slices.Concat(namesOf(x.draft.texts), found.Words)
+	}
+	if x.HasOpenLoss() {
+		v.Loss = found.Loss
 	}
 	return x.With(v)
 }
@@ -159,10 +168,10 @@ func (d *jobDraft) losses(byTime bool) []string {
 	case skewed && byTime && d.goal.kind == "linear": // the skew may be that of a trend, which Poisson would continue exponentially
 		return []string{"mse", "poisson"}
 	case skewed && n.Std > n.Mean && n.Min > 0 && given.Data.Test == nil: // gamma would reject a test row with the label 0
-		return []string{"poisson", "mse", "gamma"}
+		return []string{"poisson", "gamma", "mse"}
 	case skewed && n.Std > n.Mean/2, d.goal.kind == "poisson":
 		return []string{"poisson", "mse"}
-	case skewed, c.isCount(false):
+	case skewed:
 		return []string{"mse", "poisson"}
 	}
 	return []string{""}

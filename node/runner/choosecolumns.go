@@ -14,15 +14,15 @@ import (
 
 // namedChoice is what validation has chosen for a model that the user has named.
 type namedChoice struct {
-	codes, titles []string
-	trees         []job.Candidate // nil if they keep their defaults
+	job.Variant                 // as selection.ChooseColumns returns it
+	trees       []job.Candidate // nil if they keep their defaults
 }
 
 // chooseColumns returns the job of a model that the user has named, in which validation has chosen the types of the
-// columns, and the size of trees.
+// columns, the size of trees, and whether counts suit the Poisson loss.
 func (c *chooser) chooseColumns(ctx context.Context, named *draftedJob) (j *draftedJob, err error) {
 	var found namedChoice
-	if named.draft.HasOpenColumns() || c.mayEnlargeTrees(named.Job) {
+	if named.draft.HasOpenColumns() || named.draft.HasOpenLoss() || c.mayEnlargeTrees(named.Job) {
 		if err = c.tryNamed(ctx, named.Job, &found); err != nil {
 			return nil, err
 		}
@@ -35,9 +35,9 @@ func (c *chooser) chooseColumns(ctx context.Context, named *draftedJob) (j *draf
 		}
 		return j, err
 	}
-	draft := named.draft.WithColumns(found.codes, found.titles)
+	draft := named.draft.WithColumns(found.Variant)
 	// Thousands of features take long to load.
-	if found.codes == nil && !c.limit.reached && bytes.Equal(draft.Text, named.draft.Text) {
+	if found.Codes == nil && !c.limit.reached && bytes.Equal(draft.Text, named.draft.Text) {
 		return named, nil
 	}
 	return c.loadDraft(ctx, draft, slices.Concat(c.overrides, c.limit.overrides()))
@@ -69,7 +69,7 @@ func (c *chooser) tryNamed(ctx context.Context, named *job.Job, found *namedChoi
 	if err != nil { // some keys of data suit only the named model
 		return nil
 	} else if !j.draft.HasVariants() {
-		found.codes = j.draft.RatingIDs()
+		found.Codes = j.draft.RatingIDs()
 		return nil
 	}
 	open.draft = j.draft
@@ -77,11 +77,15 @@ func (c *chooser) tryNamed(ctx context.Context, named *job.Job, found *namedChoi
 	if c.draft.Family() == job.TreeFamily { // trees have no words
 		space.Titles = nil
 	}
-	if sample != nil && (space.Codes != nil || space.Titles != nil) {
-		c.notef("Choosing the types of %s by validation. data.read skips this.",
-			strings.Join(slices.Concat(space.Codes, space.Titles), ", "))
+	if columns := slices.Concat(space.Codes, space.Titles); sample != nil && (columns != nil || c.draft.HasOpenLoss()) {
+		if columns != nil {
+			c.notef("Choosing the types of %s by validation. data.read skips this.", strings.Join(columns, ", "))
+		}
+		if space.Losses = space.Losses[:1]; c.draft.HasOpenLoss() {
+			space.Losses = []string{"poisson", "mse"}
+		}
 		err = open.onSample(ctx, sample, func() (err error) {
-			found.codes, found.titles, err = selection.ChooseColumns(ctx, space, &open)
+			found.Variant, err = selection.ChooseColumns(ctx, space, &open)
 			return err
 		})
 	}
@@ -90,7 +94,7 @@ func (c *chooser) tryNamed(ctx context.Context, named *job.Job, found *namedChoi
 	}
 	c.notef("Choosing the size of the trees by validation. model.leaves or model.trees skips this.")
 	err = c.onSample(ctx, sample, func() (err error) {
-		found.trees, err = selection.ChooseTrees(ctx, space, string(named.Model.Loss), found.codes, c)
+		found.trees, err = selection.ChooseTrees(ctx, space, string(named.Model.Loss), found.Codes, c)
 		return err
 	})
 	if err == nil && found.trees == nil {

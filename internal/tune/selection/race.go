@@ -124,9 +124,12 @@ func (s *search) better(incumbent, challenger *entry) *entry {
 		return cmp.Or(incumbent, challenger)
 	}
 	d, limit := s.contest(incumbent, challenger), budget
-	if incumbent.Family == challenger.Family { // the race between the families matters most, and comes last
+	switch {
+	case s.isSmall() && !s.IsWide(): // a fold takes little time, and says little
+		limit += s.work
+	case incumbent.Family == challenger.Family: // the race between the families matters most, and comes last
 		limit /= 4
-	} else if s.isLarge() {
+	case s.isLarge():
 		limit = s.work + 2*budget
 	}
 	for d.isOpen() && d.folds < Folds && !s.ByTime && s.work < limit {
@@ -139,7 +142,10 @@ func (s *search) better(incumbent, challenger *entry) *entry {
 	needed := d.standardError
 	switch toward := towardTrees(incumbent, challenger); {
 	case toward < 0: // an additive model may win by the level of later rows too, since only it follows a trend
-	case toward == 0 && challenger.Loss == "mse" && incumbent.Loss != "mse": // so may this loss, whose forecasts cannot explode
+	case toward == 0 && challenger.Loss == "mse" && incumbent.Loss != "mse":
+		// With a logarithmic link, one unusual row can get a huge prediction. Validation seldom has such a row, so the
+		// doubt counts for the squared loss.
+		d.gain, needed = d.gain+float64(needed/2), 0
 	case s.ByTime && s.isLarge() && toward > 0 && 0 < s.Years && s.Years < 1:
 		// No model can learn the seasons yet, so keeping the last level, as trees do, is more than luck.
 		needed = max(needed, substantial)
@@ -211,7 +217,11 @@ type difference struct {
 
 // isOpen reports whether the true gain may be nothing, but may also be substantial.
 func (d difference) isOpen() bool {
+	const fewRows = 150
 	doubt := float64(1.5 * d.standardError)
+	if d.rows < fewRows { // these often lack the large losses, which make up most of the standard error
+		doubt += doubt
+	}
 	return d.gain-doubt < 0 && d.gain+doubt > substantial
 }
 

@@ -20,6 +20,9 @@ const mostDoublings = 4
 
 func (s Space) isLarge() bool { return s.Rows >= largeSample && !s.IsWide() }
 
+// isSmall reports whether the training rows are so few that a model may mistake noise for effects.
+func (s Space) isSmall() bool { return s.Rows < 1000 && s.Doublings == 0 }
+
 const mostTrialTrees = 500
 
 // unstoppedTrees go about as far as the 100 trees at a rate of 0.1 that are the default of other tools.

@@ -99,19 +99,20 @@ func newSearch(ctx context.Context, space Space, t Trainer) *search {
 	return s
 }
 
-// ChooseColumns runs only those trials of Choose that decide the types of the columns. It returns the codes that are
-// categories, and the titles whose words are features.
-func ChooseColumns(ctx context.Context, space Space, t Trainer) (codes, titles []string, err error) {
+// ChooseColumns runs only those trials of Choose that decide the types of the columns, and the loss if the space has
+// several. The variant has that loss, the codes that are categories, and as Words the titles whose words are features.
+func ChooseColumns(ctx context.Context, space Space, t Trainer) (v job.Variant, err error) {
 	s := newSearch(ctx, space, t)
 	s.onlyColumns = true
-	best := s.bestColumns()
+	best := s.bestAdditive()
 	if best == nil {
-		return nil, nil, s.err
+		return v, s.err
 	}
 	if s.Titles != nil && slices.Contains(best.Words, s.Titles[0]) {
-		titles = s.Titles
+		v.Words = s.Titles
 	}
-	return best.Codes, titles, s.err
+	v.Codes, v.Loss = best.Codes, best.Loss
+	return v, s.err
 }
 
 // Choose returns a constant model and the candidates in the order of their trials, of which one is chosen. It returns
@@ -131,7 +132,7 @@ func Choose(ctx context.Context, space Space, t Trainer) ([]job.Candidate, error
 	case best == additive:
 		best = s.refineAdditive(best, trees)
 	case s.work < budget && !s.isLarge() && s.Doublings == 0:
-		best = s.challengeBySplits(best)
+		best = s.challengeBySquares(s.challengeBySplits(best))
 	}
 	if best == nil {
 		return nil, s.err
@@ -147,13 +148,13 @@ func Choose(ctx context.Context, space Space, t Trainer) ([]job.Candidate, error
 // rows, where a model may mistake noise for effects. On more rows a model's own regularization makes it nearly constant
 // if need be, and keeps effects that are too weak for a trial to show.
 func (s *search) challengeByConstant(best *entry) (constant *entry, wins bool) {
-	const fewRows, beyondDoubt = 1000, 3
+	const beyondDoubt = 3
 	constant = constantFor(best)
 	// The mean of the latest rows would be an unfair rival for a forecast, so the constant is trained like the others.
 	if trained := (&entry{Variant: constant.Variant}); s.ByTime && s.accepts(trained.Variant) && s.extend(trained, 1) == "" {
 		return trained, false
 	}
-	small := s.Rows < fewRows && s.Doublings == 0 && !s.ByTime
+	small := s.isSmall() && !s.ByTime
 	if d := s.compare(constant, best); !small || d.gain > beyondDoubt*d.standardError || !s.accepts(constant.Variant) {
 		return constant, false
 	}
@@ -196,7 +197,7 @@ func (s *search) challengeByCodes(numbers *entry) *entry {
 func (s *search) bestAdditive() *entry {
 	best := s.bestColumns()
 	for _, loss := range s.Losses[1:] {
-		if best != nil && best.Loss == s.Losses[0] {
+		if best != nil {
 			best = s.challenge(best, func(v *job.Variant) { v.Loss = loss })
 		}
 	}

@@ -112,6 +112,10 @@ func TestChoose(t *testing.T) {
 			simulated{errors: sizes{"gam": 0, trees: 0}, levels: map[job.Family]float64{job.AdditiveFamily: 2}}, "gam"},
 		"holidays": {Space{Years: 3, Rows: 10_000},
 			simulated{errors: sizes{trees: 0.5, trees + ", days of the month": 0}}, trees + ", days of the month"},
+		"trees on few rows": {Space{Rows: 100}, simulated{errors: sizes{"gam": 1.5, trees: 0}}, trees},
+		"trees with a loss of their own": {Space{Rows: 500, Losses: []string{"poisson", "mse"}},
+			simulated{errors: sizes{"gam, poisson": 1.5, "gam, mse": 3, "gbdt, mse, random splits": 0}},
+			"gbdt, mse, random splits"},
 		"changes build on each other": {Space{Losses: []string{"mse", "poisson"}, Titles: []string{"t"}},
 			simulated{errors: sizes{"gam, mse, words of t": 0.6, "gam, poisson, words of t": 0}}, "gam, poisson, words of t"},
 	} {
@@ -137,6 +141,24 @@ func TestChoose(t *testing.T) {
 		}
 		if slices.Contains(chosen.Settings, number) != pinned || strings.Contains(strings.Join(chosen.Settings, " "), "run.stop") {
 			t.Errorf("%s: the settings are %v", name, chosen.Settings)
+		}
+	}
+}
+
+func TestPoissonDoesNotWinInDoubt(t *testing.T) {
+	withErrors := func(loss string, errors ...float64) *entry {
+		e := &entry{Variant: job.Variant{Family: job.AdditiveFamily, Loss: loss}, fits: make([]Fit, Folds)}
+		for _, x := range errors {
+			for fold := range e.fits {
+				e.fits[fold].Rows = append(e.fits[fold].Rows, metric.Outcome{Kind: metric.Regression, Weight: 1, Prediction: x})
+			}
+		}
+		return e
+	}
+	s := search{Space: Space{Rows: 10}}
+	for largest, want := range map[float64]string{2.9: "mse", 3.05: "mse", 6: "poisson"} {
+		if got := s.better(withErrors("poisson", 3, 1), withErrors("mse", 1, largest)); got.Loss != want {
+			t.Errorf("if the squared loss has an error of %v, %s wins", largest, got.Loss)
 		}
 	}
 }
@@ -173,16 +195,21 @@ func TestChooseColumns(t *testing.T) {
 		"gam, words of title":      "title",
 	} {
 		errors := map[string]float64{"gam": 0.5, best: 0}
-		codes, titles, err := ChooseColumns(t.Context(), space, &simulated{rows: 2000, errors: errors})
-		if got := strings.Join(slices.Concat(codes, titles), " "); err != nil || got != want {
+		v, err := ChooseColumns(t.Context(), space, &simulated{rows: 2000, errors: errors})
+		if got := strings.Join(slices.Concat(v.Codes, v.Words), " "); err != nil || got != want {
 			t.Errorf("if %s is best: %q, %v", best, got, err)
 		}
 	}
 	tie := &simulated{rows: 2000, errors: map[string]float64{"gam": 0, "gam, codes as categories": 0}}
 	for _, space.MayBeOrdered = range []bool{false, true} {
-		if codes, _, _ := ChooseColumns(t.Context(), space, tie); (codes == nil) != space.MayBeOrdered {
-			t.Errorf("in a tie the codes are %v, and may be ordered: %t", codes, space.MayBeOrdered)
+		if v, _ := ChooseColumns(t.Context(), space, tie); (v.Codes == nil) != space.MayBeOrdered {
+			t.Errorf("in a tie the codes are %v, and may be ordered: %t", v.Codes, space.MayBeOrdered)
 		}
+	}
+	space.Losses = []string{"poisson", "mse"}
+	additive := &simulated{rows: 2000, errors: map[string]float64{"gam, mse": 0}}
+	if v, err := ChooseColumns(t.Context(), space, additive); err != nil || v.Loss != "mse" {
+		t.Errorf("the loss is %q (%v)", v.Loss, err)
 	}
 }
 

@@ -42,10 +42,7 @@ const HolidayYears = 3
 const mostOutputs = 40
 
 // rulesOutTrees reports whether trees get a trial only if no additive model can be trained.
-func (s Space) rulesOutTrees() bool {
-	const leastRows = 150 // on smaller folds, early stopping finds gains even in noise
-	return s.Outputs > mostOutputs || s.Rows < leastRows || s.IsTooWideForTrees()
-}
+func (s Space) rulesOutTrees() bool { return s.Outputs > mostOutputs || s.IsTooWideForTrees() }
 
 // tryTrees is try for the first trees. additive is their rival, or nil.
 func (s *search) tryTrees(first job.Variant, additive *job.Variant) *entry {
@@ -176,16 +173,25 @@ func (s *search) enlarge(usual *entry) *entry {
 // mostColumnsOfLargest keeps the histograms of all leaves of one of the largest trees within about 300 MB.
 const mostColumnsOfLargest = 300
 
-// refineTrees tries the other kind of splits and the squared loss, on a large sample.
+// refineTrees tries the other kind of splits and the squared loss, on a large sample. A small one can afford to try that
+// loss too. Otherwise both wait until trees have won.
 func (s *search) refineTrees(best *entry) *entry {
 	const shortTrial = 0.2 // the labels are mostly noise if trees end within this share of their trial
+	if s.isSmall() {
+		return s.challengeBySquares(best)
+	}
 	if !s.isLarge() || s.Doublings > mostDoublings || s.lengthOf(best) < shortTrial {
 		return best
 	}
-	if best = s.challengeBySplits(best); best.Loss != "" {
-		best = s.challenge(best, func(v *job.Variant) { v.Loss = "mse" })
+	return s.challengeBySquares(s.challengeBySplits(best))
+}
+
+// challengeBySquares tries the squared loss for trees that have taken their loss from the additive model.
+func (s *search) challengeBySquares(best *entry) *entry {
+	if best.Loss == "" {
+		return best
 	}
-	return best
+	return s.challenge(best, func(v *job.Variant) { v.Loss = "mse" })
 }
 
 // challengeBySplits tries exact splits in place of random ones, or the other way round. Exact ones are better where the
