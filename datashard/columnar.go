@@ -32,7 +32,8 @@ func (d *decoder) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 	if runs := d.listing.files[id.File].runs; runs != nil {
 		c.Only(runs)
 	}
-	if id.ByRows {
+	wide := d.readWide(c)
+	if id.ByRows && !c.Schema().Sparse {
 		first := func(part int) int64 { return c.Rows() * int64(part) / int64(id.Parts) }
 		c.OnlyPart(columnar.Run{From: first(id.Part), To: first(id.Part + 1)})
 	} else if id.Parts > 1 && (c.Schema().Sparse || !c.Restrict(id.Part, id.Parts)) {
@@ -42,7 +43,7 @@ func (d *decoder) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 		return nil, noColumnsToFilter(f.path)
 	}
 	if c.Schema().Sparse {
-		return d.openSparse(ctx, c, id, f)
+		return d.openSparse(ctx, c, wide, id, f)
 	}
 	s, err := d.openFiltered(ctx, c, id, f.size)
 	if err == nil && id.Part > 0 { // the header counts toward the size only once, in the first split
@@ -106,13 +107,15 @@ func (d *decoder) columnsOf(schema columnar.Schema, path string) (*chosenColumns
 }
 
 // openSparse converts the sparse rows of a file to libsvm text.
-func (d *decoder) openSparse(ctx context.Context, c *columnar.File, id plan.SplitID, f *textFile) (*openSplit, error) {
+func (d *decoder) openSparse(ctx context.Context, c *columnar.File, wide WideColumns, id plan.SplitID,
+	f *textFile) (*openSplit, error) {
 	var u unpackedInfo
 	write := func(w *bufio.Writer) (err error) {
-		u, err = d.unpackSparse(ctx, c, f.path, w)
+		u, err = d.unpackSparse(ctx, c, wide, f.path, w)
 		return err
 	}
-	text, err := d.convertOnce(conversion{id: id, size: f.size, index: &u, settings: d.source.labelBits(), write: write})
+	settings := []any{d.source.labelBits(), wide, d.source.Keep, d.source.Spec.Label}
+	text, err := d.convertOnce(conversion{id: id, size: f.size, index: &u, settings: settings, write: write})
 	if err != nil {
 		return nil, err
 	}
@@ -158,7 +161,7 @@ func (d *decoder) describeColumns(schema columnar.Schema) unpackedInfo {
 		if f.Period {
 			u.Periods = append(u.Periods, f.Name)
 		}
-		if f.Unsupported && f.List == columnar.NumberLists {
+		if f.Unsupported && f.List == columnar.NumberLists || f.Width > 0 {
 			f.Type += "; a vector needs {numeric: " + f.Name + "} in data.features"
 		}
 		if f.Unsupported {
@@ -175,6 +178,8 @@ func kindOf(f columnar.Field) cell.Reading {
 		return cell.OfNumberLists
 	case f.Unsupported && f.List == columnar.StringLists:
 		return cell.OfStringLists
+	case f.Width > 0:
+		return cell.OfWideVectors
 	case f.Unsupported:
 		return cell.OfLists
 	case f.Bytes:
@@ -198,14 +203,15 @@ func (u *unpackedInfo) hint() string {
 }
 
 // unpackSparse writes libsvm text, with a weight after each label if the file has weights.
-func (d *decoder) unpackSparse(ctx context.Context, c *columnar.File, path string, to io.Writer) (unpackedInfo, error) {
+func (d *decoder) unpackSparse(ctx context.Context, c *columnar.File, wide WideColumns, path string,
+	to io.Writer) (unpackedInfo, error) {
 	s := c.Schema()
-	u := unpackedInfo{Format: "libsvm", ZeroBased: s.ZeroBased, Columns: s.Columns}
-	if slices.ContainsFunc(s.Fields, func(f columnar.Field) bool { return f.Name == "exposure" }) {
+	u := unpackedInfo{Format: "libsvm", ZeroBased: s.ZeroBased, Columns: s.Columns, Wide: wide}
+	if wide.Vector == "" && slices.ContainsFunc(s.Fields, func(f columnar.Field) bool { return f.Name == "exposure" }) {
 		return u, param.Errorf(param.Invalid, "%s: the exposure column of sparse rows is not supported: remove it", path)
 	}
 	base, weighted := sparseText(s)
-	u.Weighted = weighted
+	u.Weighted = weighted && wide.Vector == ""
 	var rows batch.CSR
 	var line []byte
 	for {
@@ -216,6 +222,9 @@ func (d *decoder) unpackSparse(ctx context.Context, c *columnar.File, path strin
 		if errors.Is(err, io.EOF) {
 			return u, nil
 		}
+		if err == nil && rows.FirstRow == 0 {
+			err = wide.checkLabels(d.source, path, rows.Labels)
+		}
 		if err != nil {
 			return u, err
 		}
@@ -224,7 +233,7 @@ func (d *decoder) unpackSparse(ctx context.Context, c *columnar.File, path strin
 			if x, ok := c.ExactLabel(i); ok && d.source.labelBits() == 64 {
 				line = slices.Replace(line, 0, bytes.IndexAny(line, " \n"), table.AppendNumber(nil, x)...)
 			}
-			if _, err := to.Write(line); err != nil {
+			if _, err := to.Write(appendKept(line, c.Kept(), i)); err != nil {
 				return u, err
 			}
 		}

@@ -24,6 +24,8 @@ func (s *Schema) columnIndex(name string) int {
 	switch {
 	case !s.format.sparse:
 		return slices.Index(s.names, name)
+	case s.Wide().Vector != "":
+		return slices.Index(s.source.Keep, name)
 	case s.format.name == "libsvm" && name == job.QueryColumn:
 		return 0
 	}

@@ -31,6 +31,7 @@ type fileHeader struct {
 	Cells     int               `json:",omitempty"`
 	Positions []int             `json:",omitempty"` // the cell of each of Names; nil: they are in order
 	Dropped   map[string]string `json:",omitempty"` // kinds of the columns that are not read, as in plan.Manifest
+	Lengths   map[string]int    `json:",omitempty"` // of the vectors that csv columns seem to hold
 	Dialect   csv.Dialect       `json:",omitzero"`
 	Lines     int64             `json:",omitempty"` // the number of lines before the first row
 	Blanks    int64             `json:",omitempty"` // empty lines at its very beginning
@@ -168,6 +169,7 @@ func (d *decoder) readLayout(f *textFile, h *fileHeader, head []byte, separator 
 		h.skip(f, head[:next])
 		h.Lines = int64(bytes.Count(head[:next], []byte{'\n'}))
 	}
+	d.listing.measureVectors(h, head[min(l.Next, len(head)):])
 	return nil
 }
 

@@ -27,6 +27,7 @@ var unreadKinds = map[jsonl.SkipReason]cell.Reading{
 type jsonFields struct {
 	Names []string
 	Kinds map[string]string
+	Tags  []string // the arrays of strings that a profile reads
 }
 
 // infersFields reports whether the columns of jsonl data are inferred from all lines, including the elements of arrays.
@@ -44,7 +45,7 @@ func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *jsonField
 		}
 	}
 	if fields != nil {
-		s.names, s.kinds = slices.Clip(fields.Names), fields.Kinds
+		s.names, s.kinds, s.unpacked.Tags = slices.Clip(fields.Names), fields.Kinds, fields.Tags
 		earlier, err := feature.UnpackEarlier(sc.source.Spec.Earlier)
 		if err != nil {
 			return err
@@ -109,8 +110,11 @@ func (l *Listing) fieldsOf(schema *jsonl.Schema) *jsonFields {
 	}
 	found := new(jsonFields)
 	schema.SetVectors(l.vectorLength)
-	names, unread := schema.Columns(func(name string) bool { return l.source.ignores(name) || l.keepsArrays(name) })
+	isTags := func(name string) bool { return l.source.ShowTypes && schema.HasTags(name) }
+	isWhole := func(name string) bool { return l.source.ignores(name) || l.keepsArrays(name) || isTags(name) }
+	names, unread := schema.Columns(isWhole)
 	found.Names = slices.DeleteFunc(names, func(name string) bool { return !l.source.selects(name) })
+	found.Tags = slices.DeleteFunc(slices.Clone(found.Names), func(name string) bool { return !isTags(name) })
 	maps.DeleteFunc(unread, func(name string, _ jsonl.SkipReason) bool { return !l.source.selects(name) })
 	if len(unread) > 0 {
 		found.Kinds = map[string]string{}

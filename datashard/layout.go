@@ -39,9 +39,12 @@ func (l *fileLayout) cell(column int) int {
 func newSchema(listing *Listing, headers []*fileHeader) (*Schema, error) {
 	s := &Schema{source: listing.source, listing: listing, vectors: map[string]int{}}
 	byHeader := map[*fileHeader]*fileLayout{}
+	measured := slices.DeleteFunc(slices.Clone(headers), func(h *fileHeader) bool { return len(h.Lengths) == 0 })
+	measured = slices.Compact(measured)
 	for i, h := range headers {
 		if byHeader[h] == nil {
-			byHeader[h] = &fileLayout{fileHeader: h, path: listing.files[i].path, order: h.Positions}
+			read := listing.withElements(h, measured)
+			byHeader[h] = &fileLayout{fileHeader: read, path: listing.files[i].path, order: read.Positions}
 			s.distinct = append(s.distinct, byHeader[h])
 		}
 		s.layouts = append(s.layouts, byHeader[h])

@@ -15,9 +15,10 @@ import (
 )
 
 const (
-	// measuredLists is how many lists, from the beginning of a dataset, decide the length of its vectors. Since that does
-	// not depend on the files, all of them get the same columns.
-	measuredLists = 1000
+	// measuredElements is how many elements of lists, from the beginning of a dataset, decide the length of its vectors.
+	// Since that does not depend on the files, all of them get the same columns. A list counts for at most 100, so these
+	// are 1,000 long lists, and enough short ones to find the rare baskets with more items.
+	measuredElements = 100_000
 	// maxElements is the length of the longest vector.
 	maxElements = 1 << 16
 )
@@ -60,14 +61,27 @@ func (s *Source) explores(list string) bool {
 
 // asksFor reports whether the job or the model names a list, or some of its elements.
 func (l *Listing) asksFor(list string) bool {
-	s := l.source
-	is := func(name string) bool { return name == list || name == list+".*" || table.VectorOf(name) == list }
+	s, is := l.source, namesList(list)
 	lists := func(f job.Feature) bool { return f.Ignore == "" && slices.ContainsFunc(f.Columns(), is) }
 	if t := l.model(); t != nil && slices.ContainsFunc(t.Inputs(), func(in feature.Input) bool { return is(in.Name) }) {
 		return true
 	}
 	return s.Spec.Mentions(list) && s.Spec.Read[list] != cell.AsIgnored || slices.ContainsFunc(s.Spec.Features, lists) ||
 		slices.ContainsFunc(s.Select, is)
+}
+
+// asksForNumbers is asksFor for a column of text, which is a vector only if it is named as a number or by its elements.
+func (l *Listing) asksForNumbers(list string) bool {
+	s, t := l.source, l.model()
+	lists := func(f job.Feature) bool { return f.Numeric != "" && slices.ContainsFunc(f.Columns(), namesList(list)) }
+	isElement := func(in feature.Input) bool { return table.VectorOf(in.Name) == list }
+	return s.Spec.Read[list] == cell.AsNumber || s.GivenRead[list] == string(cell.AsNumber) ||
+		slices.ContainsFunc(s.Spec.Features, lists) || t != nil && slices.ContainsFunc(t.Inputs(), isElement)
+}
+
+// namesList returns a function that reports whether a name or a pattern is that of a list or of its elements.
+func namesList(list string) func(name string) bool {
+	return func(name string) bool { return name == list || name == list+".*" || table.VectorOf(name) == list }
 }
 
 // measure counts the first lists of numbers in a column by their length. It reads them once for all files.
@@ -77,7 +91,7 @@ func (d *decoder) measure(ctx context.Context, column string) (table.ListLengths
 	if lengths, ok := d.measured[column]; ok {
 		return lengths, nil
 	}
-	m := listMeter{column: column, left: measuredLists, lengths: table.ListLengths{}}
+	m := listMeter{column: column, left: measuredElements, lengths: table.ListLengths{}}
 	for i := 0; i < len(d.listing.files) && m.left > 0; i++ {
 		if err := errors.Join(context.Cause(ctx), d.readTyped(ctx, d.listing.files[i], m.read)); err != nil {
 			return nil, err
@@ -130,7 +144,7 @@ func (m *listMeter) read(c columnSource) error {
 		for row := 0; row < b.Rows && m.left > 0; row++ {
 			if length := len(columnar.Numbers(b.Columns[0].Cell(row))); length > 0 {
 				m.lengths[length]++
-				m.left--
+				m.left -= min(length, 100)
 			}
 		}
 	}

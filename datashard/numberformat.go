@@ -41,7 +41,9 @@ func (s *ScanResult) DetectLocale(ctx context.Context) error {
 	err := s.locator.cells(ctx, r, []plan.Shard{{Rows: rows}}, want, func(r *rowParser, _ rowRun) error {
 		r.table.Expand()
 		for i := range profiles {
-			profiles[i].AddColumn(&r.table, i)
+			if r.table.Columns[i].Kind == table.Text { // the elements of a vector have points in any locale
+				profiles[i].AddColumn(&r.table, i)
+			}
 		}
 		return nil
 	})

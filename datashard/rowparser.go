@@ -2,6 +2,7 @@ package datashard
 
 import (
 	"bytes"
+	"slices"
 
 	"parley/datashard/format/csv"
 	"parley/datashard/format/jsonl"
@@ -44,7 +45,8 @@ func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
 		r.libsvm.HashBits = s.source.Spec.Hash.Bits
 	}
 	r.vw, r.csv = s.source.newVWParser(), s.source.newCSVParser()
-	r.jsonl.Arrays, r.jsonl.Vectors, r.jsonl.Tags = s.listing.infersFields(), s.vectors, s.listing.keepsArrays
+	r.jsonl.Arrays, r.jsonl.Vectors = s.listing.infersFields(), s.vectors
+	r.jsonl.Tags = func(name string) bool { return slices.Contains(s.Tags(), name) || s.listing.keepsArrays(name) }
 	r.jsonl.MarksPlain = s.source.Fitted != nil // the model may know a column with decimal commas
 	return r
 }
@@ -107,6 +109,9 @@ func (r *rowParser) cells(run rowRun, want []int) error {
 	switch r.schema.format.name {
 	case "libsvm":
 		libsvm.Queries(&r.table, &r.at, run.text)
+		if n := len(r.schema.source.Keep); n > 0 && r.schema.Wide().Vector != "" {
+			r.table.Columns = keptCells(run.text, n)
+		}
 	case "text":
 		_, keys := r.split(want)
 		documents(&r.table, &r.at, run.text)
@@ -146,6 +151,9 @@ func (r *rowParser) columns(run rowRun, want []int) error {
 	r.addKeys(run, want, others)
 	for i, column := range want {
 		r.table.Columns[i].Zone = run.layout.Unpacked.Zones[r.names[column]]
+	}
+	if !run.typed() {
+		r.splitVectors(want, run.layout.Unpacked.Vectors)
 	}
 	markBadVectors(&r.table, func(i int) string { return r.names[want[i]] }, r.schema.VectorLength)
 	return nil

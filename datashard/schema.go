@@ -69,7 +69,10 @@ func (s *Schema) KindsWithLevels() map[string]string {
 // VectorLength returns the length of a vector whose elements are columns, or 0 if there is none of that name.
 func (s *Schema) VectorLength(name string) int { return s.vectors[name] }
 
-// Tags returns the columns of typed files that have lists of strings.
+// Wide returns the columns of Parquet files whose wide vectors are read as sparse rows.
+func (s *Schema) Wide() WideColumns { return s.unpacked.Wide }
+
+// Tags returns the columns that have lists of strings.
 func (s *Schema) Tags() []string { return s.unpacked.Tags }
 
 // Commas reports whether the cells of the files are separated by commas.
@@ -147,6 +150,12 @@ func (s *Schema) warnings() (all []param.Warning) {
 				table.Quote(name), strings.ReplaceAll(kind.WhyUnsupported(), "COLUMN", name)))
 		}
 	}
+	for _, name := range s.names {
+		if s.layouts[0].Lengths[name] > 0 && s.plan.WouldUse(name) && !s.source.Spec.Mentions(name) {
+			all = append(all, param.Warningf("unread_notation", "%s: column %s has vectors, but is read as text: "+
+				"data.read.%s=number makes features of their elements", s.source.Path, table.Quote(name), name))
+		}
+	}
 	return append(all, coltype.Unread(s.source.Path, s.kinds)...)
 }
 
@@ -155,7 +164,11 @@ func (s *Schema) compile() (err error) {
 	if s.source.Fitted != nil || s.source.Like != nil {
 		return nil
 	}
-	if s.plan, err = datastats.Compile(s.source.Spec, s.names, s.format.sparse, s.hashed() > 0); err != nil {
+	spec := s.source.Spec
+	if s.Wide().Vector != "" {
+		spec = spec.ForWideVector()
+	}
+	if s.plan, err = datastats.Compile(spec, s.names, s.format.sparse, s.hashed() > 0); err != nil {
 		return param.Errorf(param.Invalid, "%s: %w%s", s.source.Path, err, s.unpacked.hint()+s.unreadHint())
 	}
 	return nil
@@ -163,6 +176,9 @@ func (s *Schema) compile() (err error) {
 
 // checkSelected rejects selected columns that are not there.
 func (s *Schema) checkSelected() error {
+	if s.Wide().Vector != "" {
+		return nil
+	}
 	if len(s.source.Select) > 0 && s.format.sparse {
 		return param.Errorf(param.Invalid, "%s: has sparse rows, which have no named columns to select: remove select", s.source.Path)
 	}

@@ -66,7 +66,8 @@ type Source struct {
 	LocalHash bool `json:"-"`
 	// ShowTypes includes all vectors and tags, and the columns of unsupported types, whose cells hold the type's name.
 	ShowTypes bool
-	// GivenRead is the user's data.read for a profile, which has no Spec. ShowTypes skips the lists that it ignores.
+	// GivenRead is the user's data.read for a profile, whose Spec has only what else the user names.
+	// ShowTypes skips the lists that it ignores.
 	GivenRead map[string]string `json:",omitempty"`
 }
 
@@ -82,6 +83,9 @@ type FittedInput struct {
 	Words []string
 	// Classes are the names in the training data's file of labels, in place of Source.Classes.
 	Classes []string `json:",omitempty"`
+	// Trained has the settings with which the job has chosen its label and its features among the columns of a file
+	// with wide vectors. It is nil if there is no model.
+	Trained *Source `json:",omitempty"`
 }
 
 // checkVersion rejects version and as_of together, and either one for data that is not a table.

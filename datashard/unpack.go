@@ -26,6 +26,8 @@ type unpackedInfo struct {
 	Zones     map[string]string `json:",omitempty"` // time zones by column, as in table.Column
 	Vectors   map[string]int    `json:",omitempty"` // the lengths of the vectors that are read
 
+	Wide WideColumns `json:",omitzero"`
+
 	Categorical []string `json:",omitempty"` // columns that had pandas' categorical dtype
 	Periods     []string `json:",omitempty"` // those that had a period dtype
 	Tags        []string `json:",omitempty"` // those with lists of strings

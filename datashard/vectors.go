@@ -6,6 +6,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/internal/linalg/buffer"
+	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 )
 
@@ -93,17 +94,19 @@ func (t *listTable) NextTable(dst *table.Batch, want []int) error {
 func (t *listTable) transpose(dst []float64, stride int, cells *table.Column, origin elementOrigin) (missing []bool) {
 	isList := t.columnSource.Schema().Fields[origin.field].List.HasNumbers()
 	for row := range t.read.Rows {
-		var vector []float64
+		vector, ok := []float64(nil), true
 		switch {
 		case cells.IsMissing(row), cells.Kind == table.Text && len(cells.Cell(row)) == 0:
 			vector, missing = make([]float64, origin.length), buffer.Resize(missing, t.read.Rows)
 			missing[row] = true
+		case !isList && cells.Kind == table.Text:
+			vector, ok = cell.AppendVector(nil, cells.Cell(row))
 		case !isList:
 			vector = badVector(1, origin.length)
 		default:
 			vector = columnar.Numbers(cells.Cell(row))
 		}
-		if len(vector) != origin.length {
+		if !ok || len(vector) != origin.length {
 			vector = badVector(len(vector), origin.length)
 		}
 		for k, x := range vector[origin.element:][:len(dst)/stride] {

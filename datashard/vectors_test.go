@@ -119,3 +119,80 @@ func TestListsAreLeftOutUnlessNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestCellsOfCSVHoldVectors(t *testing.T) {
+	spec := listSpec(job.Feature{Numeric: "e"}, job.Feature{Numeric: "x"})
+	file := func(header, format string) string {
+		return linesOf(header+",x\n", 30, func(i int) string { return fmt.Sprintf("%d,"+format+",%d", i%2, i, i%7, i%3) })
+	}
+	plain, m := trainedOn(t, "a.csv", file("y,e.0,e.1", "%d.5,%d.25"), spec)
+	want := predicted(t, m, "b.csv", file("y,e.0,e.1", "%d.5,%d.25"))
+	for _, format := range []string{`"[%d.5, %d.25]"`, "\"[%d.5\n %d.25]\"", `"{%d.5,%d.25}"`, "%d.5 %d.25"} {
+		d, _ := trainedOn(t, "a.csv", file("y,e", format), spec)
+		diff := cmp.Diff(all(t, plain), all(t, d)) + cmp.Diff(want, predicted(t, m, "b.csv", file("y,e", format)))
+		if diff != "" {
+			t.Errorf("%q: %s", format, diff)
+		}
+	}
+	_, m = trainedOn(t, "a.csv", file("y,e", `"[%d.5, %d.25]"`), listSpec())
+	if slices.Contains(m.Names, "e.0") || !slices.Contains(warningCodes(m), "unread_notation") {
+		t.Errorf("a job that does not name the vector has the columns %v and the warnings %v", m.Names, m.Warnings)
+	}
+}
+
+type sparkVector struct {
+	Type    int8      `parquet:"type"`
+	Size    *int32    `parquet:"size,optional"`
+	Indices []int32   `parquet:"indices,optional,list"`
+	Values  []float64 `parquet:"values,optional,list"`
+}
+
+// parquetOf writes a file of five rows.
+func parquetOf[T any](t *testing.T, row func(i int32, v sparkVector) T) string {
+	var rows []T
+	for i := range int32(5) {
+		rows = append(rows, row(i, sparkVector{Size: new(int32(5000)), Indices: []int32{1000 * i}, Values: []float64{1}}))
+	}
+	var out bytes.Buffer
+	if err := parquet.Write(&out, rows); err != nil {
+		t.Fatal(err)
+	}
+	return write(t, "a.parquet", out.String())
+}
+
+func TestWideVectorsBesideOtherColumns(t *testing.T) {
+	type unlabeled struct {
+		ID int32       `parquet:"id"`
+		V  sparkVector `parquet:"v"`
+	}
+	type labeled struct {
+		ID int32       `parquet:"id"`
+		V  sparkVector `parquet:"v"`
+		Y  int32       `parquet:"y"`
+	}
+	train := parquetOf(t, func(i int32, v sparkVector) labeled { return labeled{i + 10, v, i % 2} })
+	for _, spec := range []feature.Spec{{}, listSpec(), listSpec(job.Feature{Numeric: "v", Scale: 1})} {
+		d := openAs(t, Source{Path: train, Select: []string{"id", "v", "y"}, Spec: spec}, Options{})
+		manifestOf(t, d)
+		if rows := all(t, d); fmt.Sprint(rows.Labels, rows.Columns) != "[0 1 0 1 0] [0 1000 2000 3000 4000]" {
+			t.Errorf("%+v: %+v", spec, rows)
+		}
+	}
+
+	fresh := parquetOf(t, func(i int32, v sparkVector) unlabeled { return unlabeled{i + 10, v} })
+	_, err := Open(t.Context(), Source{Path: fresh, Spec: feature.Spec{Target: feature.ForAny}}, Options{})
+	if err == nil || !strings.Contains(err.Error(), "has no label") {
+		t.Errorf("a lone id as the label: %v", err)
+	}
+	fitted := &FittedInput{ZeroBased: true, Columns: 5000, Trained: &Source{Spec: listSpec()}}
+	d := openAs(t, Source{Path: fresh, Unlabeled: true, Keep: []string{"id"}, Fitted: fitted}, Options{})
+	manifestOf(t, d)
+	r, err := d.last.NewBatchReader()
+	if err != nil {
+		t.Fatal(err)
+	}
+	b, err := r.Read(t.Context(), 3, 2)
+	if err != nil || string(b.Cells.Columns[0].Cell(1)) != "14" || fmt.Sprint(b.Features.Columns) != "[3000 4000]" {
+		t.Errorf("%+v %v", b, err)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"parley/internal/feature"
+	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 )
 
@@ -36,10 +37,23 @@ func (r *RowEncoder) setField(name []byte, c Cell) {
 			r.setInput(i, c)
 		}
 	} else if below != nil && r.schema.transform.VectorLength(string(name)) > 0 {
-		r.Reject("field %q is a vector: give a list of numbers, or null", string(name))
+		vector, ok := cell.AppendVector(nil, c.Text)
+		if !ok || c.Plain {
+			r.Reject("%s", table.WhyNoVector(string(name)))
+		}
+		r.SetVector(string(name), vector)
 	} else if r.count == 0 {
 		r.ignore(name)
 	}
+}
+
+// SetVector sets all elements of a vector in the current row.
+func (r *RowEncoder) SetVector(name string, elements []float64) {
+	room := make([]byte, 0, 32)
+	for i, x := range elements {
+		r.Set([]byte(table.Element(name, i)), Float(room, x, 64))
+	}
+	r.EndVector([]byte(name), len(elements))
 }
 
 // EndVector checks the length of a list whose elements the current row has set. An empty list is a missing vector.

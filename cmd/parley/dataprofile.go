@@ -169,7 +169,7 @@ func (o *profileOptions) print(w io.Writer, s *survey.Survey, again bool) error 
 		}
 		return err
 	case o.json:
-		return printJSON(w, s.WithWholeVectors())
+		return printJSON(w, s.WithVectorsAndElements())
 	}
 	if err := s.WithWholeVectors().Print(w, terminalWidth()); err != nil {
 		return err

@@ -167,6 +167,7 @@ func (d *jobDraft) write() {
 		d.line("  # Bad and unlabeled rows are skipped; the job fails if there are more than this.")
 		d.line("  quality: {max_bad_rows: %d}", bad)
 	}
+	d.wideVector()
 	switch {
 	case d.events != nil:
 		d.recommender()

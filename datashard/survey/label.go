@@ -107,6 +107,9 @@ func (c *Column) isTrait() bool {
 
 // SetLabel makes a column the label, in place of the guess. The error is Invalid.
 func (s *Survey) SetLabel(name string) error {
+	if s.wide.Label != "" && name == s.wide.Label {
+		return nil
+	}
 	if s.Sparse != nil {
 		return param.Errorf(param.Invalid, "%s: rows of format %s have no named columns: remove --label, or set the format if this is a table", job.Shown(s.Path), s.Format)
 	}

@@ -236,6 +236,10 @@ func (d *jobDraft) notes() (notes []string) {
 	if file := d.survey.queryFile(); file != "" && !ranks(d.given) {
 		note("%s is not read. To rank the rows within its groups, add --task ranking.", file)
 	}
+	if wide := d.survey.wide; len(wide.Unused) > 0 && d.given.Data.Features == nil {
+		note("The vectors of column %s are too long to be combined with other features, such as %s. To use those "+
+			"instead, add --ignore %[1]s.", wide.Vector, wide.Unused[0])
+	}
 	if d.events != nil {
 		return append(notes, d.events.notes(&d.given.Data)...)
 	}

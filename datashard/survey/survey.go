@@ -21,6 +21,7 @@ import (
 	"slices"
 
 	"parley/datashard"
+	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
@@ -60,7 +61,8 @@ type Survey struct {
 	sketch  *sparseSketch     // nil unless the rows are sparse
 	trials  *reservoirSampler // a larger sample of whole cells; it has no rows without Profiler.Trials
 
-	positions map[string]int // of the Columns, by name
+	wide      datashard.WideColumns // of Spark's vectors that are read as sparse rows
+	positions map[string]int        // of the Columns, by name
 
 	continued []string // set by Continue
 	test      *Survey  // set by CompareTest, if the values of the test data may choose the split
@@ -128,6 +130,13 @@ func (p Profiler) Profile(ctx context.Context, source datashard.Source, options 
 	if p.Progress == nil {
 		p.Progress = func(string, float64) {}
 	}
+	source.Spec = feature.Spec{}
+	if p.Given != nil {
+		source.Spec = feature.Spec{Text: p.Given.Data.Text, Features: p.Given.Data.Features}
+	}
+	if p.Given != nil || p.Label != "" || p.Limit.Rows > 0 { // it is a draft
+		source.Spec.Label = &job.Label{Column: p.Label}
+	}
 	if p.Limit.Rows > 0 {
 		if s, err = p.profileExcerpt(ctx, source, options); s != nil || err != nil {
 			return s, err
@@ -173,7 +182,7 @@ func (p Profiler) profileRows(ctx context.Context, source datashard.Source, d *d
 	}
 	s := &Survey{Path: source.Path, Format: source.Format, Files: len(m.Files), Rows: m.Rows, SHA256: m.SHA256, Table: m.Table, source: source,
 		Reasons: []BadRowCount{}, Places: []BadRow{}, Columns: []Column{}, Decisions: []coltype.Decision{}}
-	s.scale = d.Scale()
+	s.scale, s.wide = d.Scale(), d.Schema().Wide()
 	for _, f := range m.Files {
 		s.Bytes += f.Bytes
 	}
@@ -196,7 +205,7 @@ func (p Profiler) profileRows(ctx context.Context, source datashard.Source, d *d
 
 // setLabel sets or guesses the label. For a draft with a given label, it also tests the large ids against that.
 func (p Profiler) setLabel(ctx context.Context, s *Survey, options datashard.Options) error {
-	if p.Label == "" {
+	if p.Label == "" || s.wide.Vector != "" {
 		s.guessLabel()
 		return nil
 	}
@@ -223,6 +232,7 @@ func open(source datashard.Source,
 	bare := datashard.Source{Path: source.Path, Format: source.Format, Version: source.Version, AsOf: source.AsOf,
 		Where: source.Where, Select: source.Select, Columns: source.Columns, Labels: source.Labels, Vocab: source.Vocab, SkipsQueries: true}
 	asTable := bare
+	asTable.Spec = source.Spec
 	asTable.Fitted, asTable.ShowTypes, asTable.GivenRead = &datashard.FittedInput{}, true, source.GivenRead
 	switch source.Format {
 	case "libsvm", "vw", "uci-bow", job.MatrixMarket, "idx":
@@ -234,6 +244,9 @@ func open(source datashard.Source,
 	}
 	if err := d.Close(); err != nil { // arrow and parquet files may hold sparse rows
 		return nil, err
+	}
+	if wide := d.Schema().Wide(); wide.Vector != "" {
+		bare.Spec = feature.Spec{Label: &job.Label{Column: wide.Label}, Features: []job.Feature{{Numeric: wide.Vector}}}
 	}
 	return with(bare)
 }

@@ -62,3 +62,22 @@ func (s Survey) WithWholeVectors() *Survey {
 	s.Decisions = feature.FoldDecisions(s.Decisions, func(column string) string { return vectors[column] })
 	return &s
 }
+
+// WithVectorsAndElements is WithWholeVectors, with the elements of the vectors after all other columns.
+func (s Survey) WithVectorsAndElements() *Survey {
+	both := s.WithWholeVectors()
+	elements := slices.DeleteFunc(slices.Clone(s.Columns), func(c Column) bool { return c.vector == "" })
+	both.Columns = append(both.Columns, elements...)
+	return both
+}
+
+// wideVector names the vector and the label of Spark's sparse rows, if the data has those.
+func (d *jobDraft) wideVector() {
+	wide := d.survey.wide
+	if wide.Vector != "" {
+		d.line("  features: [{numeric: %s}]   # so many numbers cannot be combined with other columns", scalar(wide.Vector))
+	}
+	if l := d.survey.source.Spec.Label; wide.Vector != "" && l != nil && l.Column != "" {
+		d.line("  label: {column: %s}", scalar(l.Column))
+	}
+}

@@ -161,3 +161,13 @@ func Suggest(name string, columns []string) string {
 	}
 	return best + "the columns are " + listOf(columns)
 }
+
+// ForWideVector returns the settings for sparse rows that are the vectors of a column. Their reader has already
+// followed the names of the label and of the features.
+func (s Spec) ForWideVector() Spec {
+	if s.Label != nil && s.Label.Column != "" && s.Label.Above == nil && s.Label.Map == nil {
+		s.Label = nil
+	}
+	s.Features = nil
+	return s
+}

@@ -104,6 +104,8 @@ func Source(m *artifact.Model) (s datashard.Source, err error) {
 		return s, err
 	}
 	fitted := &datashard.FittedInput{Transform: transform, Memory: memory, ZeroBased: m.ZeroBased, Columns: m.Columns, Bags: job.HasVocabFile(j.Data.Train.Format) && j.Data.Hash == nil}
+	fitted.Trained = &datashard.Source{Select: j.Data.Train.Select}
+	fitted.Trained.Spec = feature.Spec{Label: j.Data.Label, Features: j.Data.Features}
 	if fitted.Bags {
 		names, err := m.ColumnNames()
 		if err != nil {

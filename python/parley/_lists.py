@@ -7,8 +7,8 @@ import pyarrow as pa
 
 from ._table import content_of_type
 
-# The command takes the length of a vector from as many lists.
-MEASURED_LISTS = 1000
+# The command takes the length of a vector from the first lists with as many elements, of which it counts up to 100 each.
+MEASURED_ELEMENTS = 100_000
 
 
 def vector_columns(table: pa.Table, names: Iterable[str]) -> list[str]:
@@ -24,7 +24,10 @@ def _is_even(column: pa.ChunkedArray) -> bool:
     import pyarrow.compute as pc  # It takes long to import, and few tables need it.
 
     lengths = pc.list_value_length(column).drop_null().to_numpy()
-    lengths = lengths[lengths > 0][:MEASURED_LISTS]
+    lengths = lengths[lengths > 0][:MEASURED_ELEMENTS]
+    counted = np.minimum(lengths, 100)
+    lengths = lengths[np.cumsum(counted) - counted < MEASURED_ELEMENTS]
     counts = np.bincount(lengths, minlength=1)
-    mixed = np.count_nonzero(counts) == 2 and counts[3:].max(initial=0) == counts.max()  # as from two models
-    return bool(mixed or 0 < 19 * len(lengths) <= 20 * counts.max())
+    seen, others = np.flatnonzero(counts), len(lengths) - counts.max()
+    mixed = len(seen) == 2 and others >= 10 and 2 < seen[0] < seen[1] - 1  # as from two models
+    return bool(mixed or (len(seen) > 0 and 500 * others <= len(lengths) * min(int(counts.argmax()) - 1, 25)))

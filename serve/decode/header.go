@@ -2,11 +2,13 @@ package decode
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"strings"
 
 	"parley/datashard/format/csv"
 	"parley/internal/linalg/buffer"
+	"parley/internal/rows/table"
 	"parley/predict"
 )
 
@@ -78,7 +80,7 @@ func (s *Sink) isHeader(cells [][]byte) bool {
 	}
 	named, all := 0, true
 	for _, in := range s.Model.Inputs {
-		if has[strings.ToLower(in.Name)] {
+		if name := strings.ToLower(in.Name); has[name] || has[cmp.Or(table.VectorOf(name), name)] {
 			named++
 		} else if !in.Optional {
 			all = false

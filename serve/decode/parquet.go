@@ -27,7 +27,8 @@ func Parquet(file []byte, most int64) Source {
 		var want []int
 		for i, field := range f.Schema().Fields {
 			name := []byte(field.Name)
-			if field.List != 0 && s.Model.ReadsWithin(name) || !field.List.HasNumbers() && s.Model.Reads(name) {
+			isVector := field.List != 0 || s.Model.Transform().VectorLength(field.Name) > 0
+			if isVector && s.Model.ReadsWithin(name) || !field.List.HasNumbers() && s.Model.Reads(name) {
 				f.ReadLists(i)
 				want = append(want, i)
 			}
@@ -54,7 +55,7 @@ func (s *Sink) table(b *table.Batch, fields []columnar.Field, want []int) error 
 		for i, at := range want {
 			c, field := &b.Columns[i], &fields[at]
 			if field.List.HasNumbers() {
-				s.vector(field.Name, columnar.Numbers(c.Cell(row)))
+				s.Rows.SetVector(field.Name, columnar.Numbers(c.Cell(row)))
 				continue
 			}
 			text = c.AppendText(text[:0], row)
@@ -66,12 +67,4 @@ func (s *Sink) table(b *table.Batch, fields []columnar.Field, want []int) error 
 		}
 	}
 	return nil
-}
-
-// vector sets the elements of a vector.
-func (s *Sink) vector(name string, elements []float64) {
-	for i, x := range elements {
-		s.Rows.Set([]byte(table.Element(name, i)), predict.Float(s.buffer[:0], x, 64))
-	}
-	s.Rows.EndVector([]byte(name), len(elements))
 }

@@ -63,6 +63,8 @@ type Field struct {
 	Period bool
 	// List is set for a column that File.ReadLists can read.
 	List ListKind
+	// Width is the length of Spark's vectors if they are too long for File.ReadLists, and otherwise 0. See File.ReadWide.
+	Width int
 	// Vector marks a column that its reader has made of one element of a list of numbers.
 	Vector bool
 	// ID is the Parquet field ID, by which table formats such as Iceberg identify a column, or 0 if there is none.

@@ -28,7 +28,6 @@ type parquetSource struct {
 	open      []*pageCursor       // parallel to columns; nil until first read in this row group
 	lists     map[int]*listCursor // the same for unsupported fields
 	readers   []*pageReader       // all that are open
-	wide      []int               // the lengths of Spark's vectors with more than maxVectorElements elements
 
 	pageBytes, columnBytes int // the pageBudget, and the share of each requested column
 }
@@ -68,7 +67,7 @@ func openParquet(f *File) error {
 	}
 	f.markZones(s.meta.lookup)
 	f.finish(types, s.meta.lookup)
-	s.finishWide()
+	f.finishWide()
 	return nil
 }
 

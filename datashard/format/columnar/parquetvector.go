@@ -10,8 +10,7 @@ import (
 )
 
 // Spark ML stores a feature vector as a struct of type, size, indices and values; a dense vector has only values. It is
-// read like a list of numbers, unless it has more than maxVectorElements. A file that has only a label and such a wide
-// vector is read as sparse rows.
+// read like a list of numbers, unless it has more than maxVectorElements. Such wide vectors can be read as sparse rows.
 
 const maxVectorElements = 4096
 
@@ -51,7 +50,7 @@ func (s *parquetSource) describeVectors(field *Field, c *schemaNode) error {
 	case err != nil: // a damaged column is only an error if it is used
 		field.Type = "damaged vector"
 	case length > maxVectorElements:
-		field.Type, s.wide = fmt.Sprintf("vector of %d numbers", length), append(s.wide, length)
+		field.Type, field.Width = fmt.Sprintf("vector of %d numbers", length), length
 	default:
 		field.Type, field.List = "vector", SparkVectors
 	}
@@ -113,15 +112,33 @@ func (r *vectorReader) next(dst []byte) (cell []byte, null bool, err error) {
 
 // finishWide marks the file as sparse if it has just two columns: a numeric label, and a vector with more than
 // maxVectorElements elements.
-func (s *parquetSource) finishWide() {
-	fields := s.f.schema.Fields
+func (f *File) finishWide() {
+	fields := f.schema.Fields
 	label := slices.IndexFunc(fields, func(f Field) bool { return f.Kind == table.Number })
-	if len(s.wide) != 1 || len(fields) != 2 || label < 0 {
-		return
+	if len(fields) == 2 && label >= 0 && fields[1-label].Width > 0 {
+		f.ReadWide(fields[1-label].Name, fields[label].Name, nil)
 	}
-	for _, list := range s.columns[1-label].children[2:] {
-		s.addField(Field{Name: fields[1-label].Name, Unsupported: true, List: NumberLists}, parquetColumn{schemaNode: list})
+}
+
+// ReadWide makes the file sparse: its rows are the vectors of a column that has a Field.Width. Without the name of a
+// label, all labels are 0. NextSparse also reads the columns keep, for Kept, and fails if one of these is not there.
+func (f *File) ReadWide(vector, label string, keep []string) {
+	s, fields := f.src.(*parquetSource), f.schema.Fields
+	at := f.position(vector)
+	for _, list := range s.columns[at].children[2:] {
+		s.addField(Field{Name: vector, Unsupported: true, List: NumberLists}, parquetColumn{schemaNode: list})
 	}
-	s.f.layout = sparseColumns{label: label, weight: -1, exposure: -1, indices: 2, values: 3, exact: true, spark: true}
-	s.f.schema.Sparse, s.f.schema.ZeroBased, s.f.schema.Columns = true, true, int64(s.wide[0])
+	f.layout = sparseColumns{label: f.position(label), weight: -1, exposure: -1, indices: len(fields),
+		values: len(fields) + 1, exact: label != "", spark: true, labelName: label, keep: keep}
+	f.schema.Sparse, f.schema.ZeroBased, f.schema.Columns = true, true, int64(fields[at].Width)
+}
+
+// position returns that of a field, or -1.
+func (f *File) position(name string) int {
+	return slices.IndexFunc(f.schema.Fields, func(f Field) bool { return f.Name == name })
+}
+
+// Kept returns the cells that the last NextSparse batch has in the columns that were given to ReadWide.
+func (f *File) Kept() []table.Column {
+	return f.cells.Columns[len(f.cells.Columns)-len(f.layout.keep):]
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"strconv"
 
+	"parley/internal/param"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/table"
 )
@@ -27,6 +28,9 @@ type sparseColumns struct {
 
 	exact bool // labels may have more bits than a float32
 	spark bool // rows are Spark's vectors, which may be dense, and whose zeros are dropped
+
+	labelName string // as given to File.ReadWide, like keep
+	keep      []string
 }
 
 // The types of a sparse file's columns.
@@ -96,8 +100,10 @@ func (f *File) finish(types []int, metadata func(key string) (string, bool)) {
 // ExactLabel returns the unrounded label of a row of the last NextSparse batch, if the file stores labels as float64.
 // It returns false otherwise, and for the label 0, which needs no rounding.
 func (f *File) ExactLabel(row int) (float64, bool) {
-	label := f.cells.Columns[0].Numbers[row]
-	return label, f.layout.exact && label != 0
+	if !f.layout.exact {
+		return 0, false
+	}
+	return f.cells.Columns[0].Numbers[row], f.cells.Columns[0].Numbers[row] != 0
 }
 
 const misfitNull = "a value is null, which sparse rows do not support: remove the row or the column"
@@ -107,11 +113,25 @@ func (f *File) nextSparse(dst *batch.CSR) error {
 	at := f.layout
 	f.ReadLists(at.indices)
 	f.ReadLists(at.values)
-	// The label stands in for a weight or an exposure that the file lacks.
+	if at.labelName != "" && (at.label < 0 || f.schema.Fields[at.label].Kind != table.Number) {
+		return param.Errorf(param.Invalid, "%s: has no numeric column %s, which is the label: add it, or number its "+
+			"classes, as Spark's StringIndexer does", f.name, table.Quote(at.labelName))
+	}
+	// Another column stands in for those that the file lacks.
+	standIn := at.label
+	if standIn < 0 {
+		standIn = at.values
+	}
 	want := []int{at.label, at.weight, at.exposure, at.indices, at.values}
 	for i := range want {
 		if want[i] < 0 {
-			want[i] = at.label
+			want[i] = standIn
+		}
+	}
+	for _, name := range at.keep {
+		want = append(want, f.position(name))
+		if f.check(want) != nil {
+			return param.Errorf(param.Invalid, "%s: has no column %s that can be copied", f.name, table.Quote(name))
 		}
 	}
 	err := f.nextTable(&f.cells, want)
@@ -126,6 +146,9 @@ func (f *File) add(dst *batch.CSR, i int) error {
 	row, cells := dst.FirstRow+int64(i), f.cells.Columns
 	var scalars [3]float32
 	for k, name := range []string{"label", "weight", "exposure"} {
+		if []int{f.layout.label, f.layout.weight, f.layout.exposure}[k] < 0 {
+			continue
+		}
 		if cells[k].IsMissing(i) || cells[k].Kind != table.Number {
 			return f.invalid(row, "%s", misfitNull)
 		}

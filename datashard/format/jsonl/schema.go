@@ -57,6 +57,7 @@ type schemaField struct {
 // valueShape records which kinds of values a field has had.
 type valueShape struct {
 	Scalar, Object, Array bool       `json:",omitempty"`
+	Strings, Nested       bool       `json:",omitempty"` // its arrays have had strings, and objects or arrays
 	Length                int        `json:",omitempty"` // that of its longest array
 	Unread                SkipReason `json:",omitempty"`
 }
@@ -72,7 +73,7 @@ func (s *valueShape) merge(t valueShape) {
 	if s.Unread == 0 || t.Unread == OtherArray {
 		s.Unread = t.Unread
 	}
-	s.Length = max(s.Length, t.Length)
+	s.Length, s.Strings, s.Nested = max(s.Length, t.Length), s.Strings || t.Strings, s.Nested || t.Nested
 }
 
 // Add adds the fields of text, which consists of whole lines. Lines that are not JSON objects are ignored.
@@ -197,7 +198,7 @@ func (s *scanner) shapeOfArray(depth int) (a valueShape, ok bool) {
 	a.Array = true
 	ok = s.elements(depth, func(int) bool {
 		if c := s.text[s.i]; c != '-' && c-'0' > 9 && c != 'n' && c != 'N' && c != 'I' {
-			a.Unread = OtherArray
+			a.Unread, a.Strings, a.Nested = OtherArray, a.Strings || c == '"', a.Nested || c == '{' || c == '['
 		}
 		a.Length++
 		return s.value(depth, nil)
@@ -256,6 +257,12 @@ func (f *Schema) Columns(whole func(name string) bool) (names []string, unread m
 		unread[beyond] = BeyondLimit
 	}
 	return slices.Clip(names), unread
+}
+
+// HasTags reports whether a field has flat arrays of strings.
+func (f *Schema) HasTags(name string) bool {
+	i, known := f.index[name]
+	return known && f.keys[i].Strings && !f.keys[i].Nested && !f.keys[i].Object
 }
 
 // isColumn reports whether a key has a string, number or boolean somewhere, or is always null.

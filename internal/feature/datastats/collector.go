@@ -119,6 +119,7 @@ func CompileFor(s feature.Spec, m *plan.Manifest) (*feature.Plan, error) {
 		}
 	}
 	if m.Sparse {
+		s = s.ForWideVector() // the reader of other sparse rows has refused such names
 		s.Words, s.ZeroBased = m.Names, m.ZeroBased
 	}
 	if m.Sparse || !s.Rules.Has(compat.TypeInference) {

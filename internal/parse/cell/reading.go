@@ -85,6 +85,7 @@ const (
 	OfLists Reading = "lists" // and other types that are not read
 
 	OfNumberLists Reading = "number lists"
+	OfWideVectors Reading = "wide vectors"
 	OfStringLists Reading = "string lists"
 )
 
@@ -98,7 +99,9 @@ const (
 )
 
 // IsUnread reports whether the values of a typed file's column of such a kind are not read.
-func (r Reading) IsUnread() bool { return r == OfLists || r == OfNumberLists || r == OfStringLists }
+func (r Reading) IsUnread() bool {
+	return r == OfLists || r == OfNumberLists || r == OfStringLists || r == OfWideVectors
+}
 
 // WhyUnsupported says why a column of such a kind is not a feature, or "" for other kinds.
 func (r Reading) WhyUnsupported() string {
@@ -111,6 +114,8 @@ func (r Reading) WhyUnsupported() string {
 		return "its type is unsupported, so it is ignored"
 	case OfNumberLists:
 		return "a vector needs lists of one length, and {numeric: COLUMN} in data.features or data.read.COLUMN=number"
+	case OfWideVectors:
+		return "vectors of over 4096 numbers must be the only feature, with data.features=[{numeric: COLUMN}]"
 	case OfStringLists:
 		return "lists of strings are read only with data.text: {field: COLUMN, analyzer: tags}"
 	case OfArrays:

@@ -2,6 +2,7 @@ package table
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 )
@@ -38,22 +39,30 @@ func WhyBadLength(vector string, length, want int) string {
 		Quote(vector), length, want)
 }
 
+// WhyNoVector is the reason of a row that has something else in place of a vector.
+func WhyNoVector(vector string) string {
+	return fmt.Sprintf("field %s is a vector: give a list of numbers, or null", Quote(vector))
+}
+
 // ListLengths counts the lists of a column by their length. Empty lists are missing values, and do not count.
 type ListLengths map[int]int64
 
 // Usual returns the most frequent length, the greatest of several, or 0 if there are no lists. even says that they
-// look like vectors and not like sequences: few have another length, or there are just two lengths, as when the
-// embeddings of two models are mixed.
+// look like vectors, and not like sequences or baskets. Most baskets have the same few items, so the share of lists
+// that may have another length grows with the usual one, from none to 5%. Two frequent lengths that are not small or
+// adjacent are vectors too, as when the embeddings of two models are mixed.
 func (l ListLengths) Usual() (usual int, even bool) {
 	var all int64
+	least, most := math.MaxInt, 0
 	for length, lists := range l {
-		all += lists
+		all, least, most = all+lists, min(least, length), max(most, length)
 		if lists > l[usual] || lists == l[usual] && length > usual {
 			usual = length
 		}
 	}
 	others := all - l[usual]
-	return usual, 20*others <= all || len(l) == 2 && usual > 2
+	mixed := len(l) == 2 && others >= 10 && least > 2 && most > least+1
+	return usual, others == 0 || 500*others <= all*int64(min(usual-1, 25)) || mixed
 }
 
 // FoldVectors returns the entries of a report, with a single one in place of those of each vector's elements. vectorOf

@@ -1,0 +1,111 @@
+package datashard
+
+import (
+	"math"
+	"slices"
+	"strconv"
+
+	"parley/datashard/format/csv"
+	"parley/internal/linalg/buffer"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
+)
+
+// A cell of a csv file can hold a vector, such as [0.1, 0.2]. Its elements become columns that all have the position
+// of that cell, and rowParser.splitVectors takes it apart.
+
+// cellOf returns the position in a row of one of Names.
+func (h *fileHeader) cellOf(name int) int {
+	if h.Positions == nil {
+		return name
+	}
+	return h.Positions[name]
+}
+
+// measureVectors sets h.Lengths from the first rows of a csv file.
+func (l *Listing) measureVectors(h *fileHeader, rows []byte) {
+	const enoughScalars = 20
+	var b table.Batch
+	p := csv.Parser{Dialect: h.Dialect, Columns: h.Cells, Want: buffer.Map(table.FirstColumns(len(h.Names)), h.cellOf)}
+	p.Parse(&b, nil, rows[:csv.CompleteLength(rows, h.Dialect)])
+	h.Lengths = map[string]int{}
+	for i, name := range h.Names {
+		lengths := table.ListLengths{}
+		for row := 0; row < b.Rows && (len(lengths) > 1 || lengths[1] < enoughScalars); row++ {
+			lengths[cell.VectorLength(b.Columns[i].Cell(row))]++
+			delete(lengths, 0)
+		}
+		if length, even := lengths.Usual(); 1 < length && length <= maxElements && (even || l.asksForNumbers(name)) {
+			h.Lengths[name] = length
+		}
+	}
+}
+
+// vectorInCells returns the length of the vector as which a csv column is read, or 0. It is that of the model, or else
+// that of the first file in which the column has vectors.
+func (l *Listing) vectorInCells(name string, measured []*fileHeader) int {
+	s, length := l.source, l.model().VectorLength(name)
+	first := slices.IndexFunc(measured, func(h *fileHeader) bool { return h.Lengths[name] > 0 })
+	explores := s.ShowTypes && s.GivenRead[name] == "" && !s.Spec.Mentions(name)
+	if length == 0 && first >= 0 && (explores || l.asksForNumbers(name)) {
+		return measured[first].Lengths[name]
+	}
+	return length
+}
+
+// withElements returns the header with the elements in place of each column that is read as a vector. measured are the
+// headers of the dataset that have Lengths.
+func (l *Listing) withElements(h *fileHeader, measured []*fileHeader) *fileHeader {
+	e := *h
+	e.Names, e.Positions, e.Unpacked.Vectors, e.Unpacked.Kinds = nil, nil, map[string]int{}, map[string]string{}
+	for i, name := range h.Names {
+		length := l.vectorInCells(name, measured)
+		if length == 0 || slices.ContainsFunc(h.Names, func(other string) bool { return table.VectorOf(other) == name }) {
+			e.Names, e.Positions = append(e.Names, name), append(e.Positions, h.cellOf(i))
+			continue
+		}
+		for k := range length {
+			e.Names, e.Positions = append(e.Names, table.Element(name, k)), append(e.Positions, h.cellOf(i))
+			e.Unpacked.Vectors[name], e.Unpacked.Kinds[table.Element(name, k)] = length, string(cell.AsNumber)
+		}
+	}
+	if len(e.Unpacked.Vectors) == 0 || !l.stored.quotes {
+		return h
+	}
+	return &e
+}
+
+// splitVectors gives the wanted elements of vectors their numbers, in place of the text of the whole vector.
+func (r *rowParser) splitVectors(want []int, lengths map[string]int) {
+	var vectors []float64 // row by row
+	last := ""
+	for i, column := range want {
+		c, vector := &r.table.Columns[i], table.VectorOf(r.names[column])
+		if lengths[vector] == 0 {
+			continue
+		}
+		if vector != last {
+			last, vectors = vector, r.parseVectors(c, vector, lengths[vector])
+		}
+		element, _ := strconv.Atoi(r.names[column][len(vector)+1:]) // VectorOf has found the digits
+		c.Kind, c.Numbers = table.Number, buffer.Resize(c.Numbers, r.table.Rows)
+		for row := range c.Numbers {
+			c.Numbers[row] = vectors[row*lengths[vector]+element]
+			c.Missing[row] = math.IsNaN(c.Numbers[row])
+		}
+	}
+}
+
+// parseVectors returns the vectors of a column one after another. The elements of missing and bad ones are NaN.
+func (r *rowParser) parseVectors(c *table.Column, name string, length int) []float64 {
+	all := slices.Repeat([]float64{math.NaN()}, r.table.Rows*length)
+	for row := range r.table.Rows {
+		vector, ok := cell.AppendVector(all[row*length:][:0:length], c.Cell(row))
+		if !ok {
+			r.table.Bad.Mark(row, "number", table.WhyNoVector(name))
+		} else if len(vector) > 0 && len(vector) != length {
+			r.table.Bad.Mark(row, table.BadLength, table.WhyBadLength(name, len(vector), length))
+		}
+	}
+	return all
+}

@@ -1,0 +1,126 @@
+package datashard
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/hex"
+	"slices"
+
+	"parley/datashard/format/columnar"
+	"parley/internal/feature"
+	"parley/internal/feature/datastats"
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/table"
+)
+
+// WideColumns names the columns of a Parquet file that is read as sparse rows, because its features are one of Spark's
+// vectors with too many elements for a column each. It is the zero value for other data.
+type WideColumns struct {
+	Vector, Label string
+	Unused        []string // other columns that could be features
+}
+
+// readWide makes a file sparse if a wide vector holds its features. That is so if the model takes sparse rows, if the
+// job lists just that vector, or if nothing else could be a feature. A draft also prefers the vector to other columns.
+func (d *decoder) readWide(c *columnar.File) (w WideColumns) {
+	s, fields := d.source, c.Schema().Fields
+	if !slices.ContainsFunc(fields, func(f columnar.Field) bool { return f.Width > 0 }) {
+		return w
+	}
+	scores := s.Fitted != nil && s.Fitted.Trained != nil
+	if scores {
+		s = s.Fitted.Trained
+	}
+	listed := slices.DeleteFunc(slices.Clone(s.Spec.Features), func(f job.Feature) bool { return f.Ignore != "" })
+	var vectors, others, numeric []string
+	for _, f := range fields {
+		ignored := s.ignores(f.Name) || s.Spec.Read[f.Name] == cell.AsIgnored || s.GivenRead[f.Name] == "ignore"
+		switch {
+		case ignored || !s.selects(f.Name):
+			continue
+		case f.Width > 0 && (len(listed) == 0 || len(listed) == 1 && isUnchanged(listed[0], f.Name)):
+			vectors = append(vectors, f.Name)
+		case f.Width > 0 || !f.Unsupported && !f.Index && !coltype.IsIDName(f.Name, feature.Rules):
+			others = append(others, f.Name)
+		case !c.Schema().Sparse: // a single numeric column may be a label such as class_id
+			continue
+		}
+		if f.Kind == table.Number {
+			numeric = append(numeric, f.Name)
+		}
+	}
+	given := s.Spec.Label != nil && s.Spec.Label.Column != ""
+	w.Label = datastats.UsualLabel(feature.Spec{}, numeric)
+	if given {
+		w.Label = s.Spec.Label.Column
+	} else if len(numeric) == 1 {
+		w.Label = numeric[0]
+	}
+	others = slices.DeleteFunc(others, func(name string) bool { return name == w.Label })
+	wanted := len(vectors) == 1 && (len(listed) > 0 || len(others) == 0)
+	switch model := d.listing.model(); {
+	case scores:
+		wanted = len(vectors) == 1 && (model == nil || model.TakesSparse())
+	case s.ShowTypes: // a mere profile shows the table
+		prefers := given && slices.Contains(numeric, w.Label) && s.Where == "" && s.Spec.Text == nil
+		wanted = len(vectors) > 0 && s.Spec.Label != nil && (prefers || len(listed) > 0 || len(others) == 0)
+	}
+	if !wanted {
+		return WideColumns{}
+	}
+	w.Vector, w.Unused = vectors[len(vectors)-1], others // a pipeline of Spark appends the result of each stage
+	if d.source.Unlabeled {
+		w.Label = ""
+	}
+	c.ReadWide(w.Vector, w.Label, d.source.Keep)
+	return w
+}
+
+// isUnchanged reports whether a feature is just the numbers of a column, since sparse rows cannot follow its options.
+func isUnchanged(f job.Feature, column string) bool {
+	return f.Numeric == column && len(f.More)+len(f.Transform)+f.Bins+f.Spline == 0 && f.Monotone == "" &&
+		cmp.Or(f.Scale, 1) == 1
+}
+
+// checkLabels returns an error if labels are needed, but the first rows of a wide file have none. A column that the job
+// does not name is an id and no label, if both its name and its values say so.
+func (w WideColumns) checkLabels(s *Source, path string, labels []float32) error {
+	if w.Vector == "" || s.Unlabeled || s.Spec.Target == feature.NoTarget && !s.Evaluation {
+		return nil
+	}
+	distinct := len(slices.Compact(slices.Sorted(slices.Values(labels)))) == len(labels)
+	if w.Label == "" || s.Spec.Label == nil && len(labels) > 2 && distinct && coltype.IsIDName(w.Label, feature.Rules) {
+		return param.Errorf(param.Invalid, "%s: has no label beside the vectors of column %s: name a numeric column "+
+			"with --label or data.label.column", path, table.Quote(w.Vector))
+	}
+	return nil
+}
+
+// keptMark precedes each cell of Source.Keep in a line of libsvm text, which so has them in its comment. The cells are
+// in hexadecimal, since they may have any bytes.
+const keptMark = " #"
+
+// appendKept appends the kept cells of a row to its line.
+func appendKept(line []byte, columns []table.Column, row int) []byte {
+	for i := range columns {
+		line = append(line[:len(line)-1], keptMark...)
+		line = append(hex.AppendEncode(line, columns[i].AppendText(nil, row)), '\n')
+	}
+	return line
+}
+
+// keptCells returns the columns that appendKept has added to some lines.
+func keptCells(text []byte, n int) []table.Column {
+	columns := make([]table.Column, n)
+	for line := range bytes.Lines(text) {
+		for i, digits := range bytes.Split(line[:len(line)-1], []byte(keptMark))[1:] {
+			value, _ := hex.AppendDecode(nil, digits) // appendKept has encoded them
+			columns[i].AddText(value)
+			columns[i].Missing[len(columns[i].Missing)-1] = len(value) == 0
+		}
+	}
+	return columns
+}
