@@ -147,8 +147,8 @@ type sparkVector struct {
 	Values  []float64 `parquet:"values,optional,list"`
 }
 
-// parquetOf writes a file of five rows.
-func parquetOf[T any](t *testing.T, row func(i int32, v sparkVector) T) string {
+// sparkFile writes a file of five rows.
+func sparkFile[T any](t *testing.T, row func(i int32, v sparkVector) T) string {
 	var rows []T
 	for i := range int32(5) {
 		rows = append(rows, row(i, sparkVector{Size: new(int32(5000)), Indices: []int32{1000 * i}, Values: []float64{1}}))
@@ -170,7 +170,7 @@ func TestWideVectorsBesideOtherColumns(t *testing.T) {
 		V  sparkVector `parquet:"v"`
 		Y  int32       `parquet:"y"`
 	}
-	train := parquetOf(t, func(i int32, v sparkVector) labeled { return labeled{i + 10, v, i % 2} })
+	train := sparkFile(t, func(i int32, v sparkVector) labeled { return labeled{i + 10, v, i % 2} })
 	for _, spec := range []feature.Spec{{}, listSpec(), listSpec(job.Feature{Numeric: "v", Scale: 1})} {
 		d := openAs(t, Source{Path: train, Select: []string{"id", "v", "y"}, Spec: spec}, Options{})
 		manifestOf(t, d)
@@ -179,7 +179,7 @@ func TestWideVectorsBesideOtherColumns(t *testing.T) {
 		}
 	}
 
-	fresh := parquetOf(t, func(i int32, v sparkVector) unlabeled { return unlabeled{i + 10, v} })
+	fresh := sparkFile(t, func(i int32, v sparkVector) unlabeled { return unlabeled{i + 10, v} })
 	_, err := Open(t.Context(), Source{Path: fresh, Spec: feature.Spec{Target: feature.ForAny}}, Options{})
 	if err == nil || !strings.Contains(err.Error(), "has no label") {
 		t.Errorf("a lone id as the label: %v", err)

@@ -86,13 +86,15 @@ func isUnchanged(f job.Feature, column string) bool {
 }
 
 // checkLabels returns an error if labels are needed, but the first rows of a wide file have none. A column that the job
-// does not name is an id and no label, if both its name and its values say so.
+// does not name is an id and no label, if its values are distinct, and it is named like one or counts the rows.
 func (w WideColumns) checkLabels(s *Source, path string, labels []float32) error {
 	if w.Vector == "" || s.Unlabeled || s.Spec.Target == feature.NoTarget && !s.Evaluation {
 		return nil
 	}
-	distinct := len(slices.Compact(slices.Sorted(slices.Values(labels)))) == len(labels)
-	if w.Label == "" || s.Spec.Label == nil && len(labels) > 2 && distinct && coltype.IsIDName(w.Label, feature.Rules) {
+	n := len(labels)
+	distinct := n > 2 && len(slices.Compact(slices.Sorted(slices.Values(labels)))) == n
+	isID := distinct && (coltype.IsIDName(w.Label, feature.Rules) || n > 20 && labels[n-1]-labels[0] == float32(n-1))
+	if w.Label == "" || s.Spec.Label == nil && isID {
 		return param.Errorf(param.Invalid, "%s: has no label beside the vectors of column %s: name a numeric column "+
 			"with --label or data.label.column", path, table.Quote(w.Vector))
 	}
