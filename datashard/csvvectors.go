@@ -60,7 +60,7 @@ func (l *Listing) withElements(h *fileHeader, measured []*fileHeader) *fileHeade
 	e.Names, e.Positions, e.Unpacked.Vectors, e.Unpacked.Kinds = nil, nil, map[string]int{}, map[string]string{}
 	for i, name := range h.Names {
 		length := l.vectorInCells(name, measured)
-		if length == 0 || slices.ContainsFunc(h.Names, func(other string) bool { return table.VectorOf(other) == name }) {
+		if length == 0 || slices.ContainsFunc(h.Names, func(n string) bool { return table.VectorOf(n) == name }) {
 			e.Names, e.Positions = append(e.Names, name), append(e.Positions, h.cellOf(i))
 			continue
 		}

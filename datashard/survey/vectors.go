@@ -75,7 +75,7 @@ func (s Survey) WithVectorsAndElements() *Survey {
 func (d *jobDraft) wideVector() {
 	wide := d.survey.wide
 	if wide.Vector != "" {
-		d.line("  features: [{numeric: %s}]   # so many numbers cannot be combined with other columns", scalar(wide.Vector))
+		d.line("  features: [{numeric: %s}]   # too long to be combined with other columns", scalar(wide.Vector))
 	}
 	if l := d.survey.source.Spec.Label; wide.Vector != "" && l != nil && l.Column != "" {
 		d.line("  label: {column: %s}", scalar(l.Column))

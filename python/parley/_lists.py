@@ -7,7 +7,7 @@ import pyarrow as pa
 
 from ._table import content_of_type
 
-# The command takes the length of a vector from the first lists with as many elements, of which it counts up to 100 each.
+# The command measures the first lists that have as many elements. Each list counts for at most 100.
 MEASURED_ELEMENTS = 100_000
 
 

@@ -63,7 +63,7 @@ type Field struct {
 	Period bool
 	// List is set for a column that File.ReadLists can read.
 	List ListKind
-	// Width is the length of Spark's vectors if they are too long for File.ReadLists, and otherwise 0. See File.ReadWide.
+	// Width is the length of Spark's vectors if only File.ReadWide can read them, and otherwise 0.
 	Width int
 	// Vector marks a column that its reader has made of one element of a list of numbers.
 	Vector bool
