@@ -95,7 +95,8 @@ func (g *GLM) tryWeakerPenalty(path []float64) bool {
 // The result is fractional, since it is interpolated between the neighboring levels.
 func (g *GLM) bestLevel() float64 {
 	sums, weight := slices.Clone(g.heldOutLoss[:g.depth]), g.heldOutWeight
-	nat := float64(g.noise(slices.Min(sums)/max(weight, math.SmallestNonzeroFloat64)) * weight)
+	// The losses of foldSearch are predictions, which can be below 0 for a nearly perfect fit. No level would then be good.
+	nat := max(0, float64(g.noise(slices.Min(sums)/max(weight, math.SmallestNonzeroFloat64))*weight))
 	for level := range sums {
 		sums[level] += float64(weakCost * nat * float64(max(0, level-g.MinLevels)))
 	}

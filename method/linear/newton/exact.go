@@ -93,14 +93,14 @@ func (g *GLM) lowerDamping() {
 }
 
 // solve sets slotStep to the Newton step, and returns the decrease that it predicts.
+//
+// Rounding can give the Hessian of nearly collinear features negative eigenvalues. If one of them nearly cancels the
+// penalty, the matrix can still be factored, but the step is huge and the loss that it predicts is meaningless. So the
+// margin also grows while the curvature along the step is less than half of the penalty's.
 func (g *GLM) solve(l2 float64) float64 {
 	n := g.Keys
-	var factor []float64
-	for margin := hessianJitter; ; margin *= 8 {
-		if margin > 1e6 { // the Hessian is not finite
-			return 0
-		}
-		factor = g.hessian(margin)
+	for margin := hessianJitter; margin <= 1e6; margin *= 8 {
+		factor := g.hessian(margin)
 		for i := range n {
 			if at := &factor[i*n+i]; i < g.Penalized && l2 > 0 {
 				*at += g.Factors.SquareTimes(i, l2)
@@ -109,16 +109,22 @@ func (g *GLM) solve(l2 float64) float64 {
 			}
 		}
 		dependent := linalg.LowerTriangle(factor, n).Factor(hessianJitter / 4)
-		if dependent == nil {
-			break
+		if dependent != nil {
+			continue
+		}
+		step := g.penalizedGradient(l2)
+		linalg.SolveFactor(factor, step)
+		curvature, ofPenalty := linalg.Dot(step, step), 0.0
+		linalg.SolveTransposed(factor, step)
+		for i, x := range step {
+			g.Slot(slotStep)[i] = float32(-x)
+			if i < g.Penalized {
+				ofPenalty += float64(g.Factors.SquareTimes(i, l2) * float64(x*x))
+			}
+		}
+		if !(curvature < ofPenalty/2) {
+			return curvature / 2
 		}
 	}
-	step := g.penalizedGradient(l2)
-	linalg.SolveFactor(factor, step)
-	decrease := linalg.Dot(step, step) / 2
-	linalg.SolveTransposed(factor, step)
-	for i, x := range step {
-		g.Slot(slotStep)[i] = float32(-x)
-	}
-	return decrease
+	return 0 // the Hessian is not finite
 }

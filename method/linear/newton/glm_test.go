@@ -17,6 +17,8 @@ import (
 type leastSquares struct {
 	x [][]float64
 	y []float64
+	// rounding is by how much the diagonal of the folds' mean Hessians is too small.
+	rounding float64
 }
 
 // regression returns rows whose first two columns differ by about gap. The label follows their
@@ -68,6 +70,9 @@ func (p *leastSquares) foldSums(folds int, state []float32) (sums []float32, sca
 		linalg.AddScaled(at, linalg.Doubles(state[(param.FoldSlot+k)*n:][:n]), 1)
 		for _, task := range []param.FullBatchTask{param.Hessian, param.ValidationLoss} {
 			own, loss, weight := p.sums(task, k+1, at)
+			for j := n; j < len(own); j += n + 1 {
+				own[j] -= p.rounding * weight
+			}
 			sums, scalars = append(sums, linalg.Singles(own)...), append(scalars, loss, weight)
 		}
 	}
@@ -195,5 +200,67 @@ func TestNewRefuses(t *testing.T) {
 		if _, err := New(s); param.KindOf(err) != param.Invalid {
 			t.Errorf("%+v: %v", s, err)
 		}
+	}
+}
+
+// crossValidated returns the summed validation loss of a penalty, from the normal equations of each fold.
+func (p *leastSquares) crossValidated(t *testing.T, l2 float64) (total float64) {
+	n := len(p.x[0])
+	for fold := 1; fold <= param.Parts; fold++ {
+		sums, _, rows := p.sums(param.Hessian, fold, make([]float64, n))
+		h, right := mat.NewDense(n, n, sums[n:]), mat.NewVecDense(n, sums[:n])
+		for j := range n - 1 {
+			h.Set(j, j, h.At(j, j)+l2*rows)
+		}
+		var w mat.VecDense
+		if err := w.SolveVec(h, right); err != nil {
+			t.Fatal(err)
+		}
+		w.ScaleVec(-1, &w)
+		_, loss, _ := p.sums(param.ValidationLoss, fold, w.RawVector().Data)
+		total += loss
+	}
+	return total
+}
+
+// TestFoldSearchWithRoundedHessians compares with a search that solves each fold at each level. The rounding errors nearly
+// cancel the weakest penalty, as they can with the hundred nearly equal columns of a spectrum.
+func TestFoldSearchWithRoundedHessians(t *testing.T) {
+	const first, levels, weakest = 10.0, 6, 1e-4
+	p := regression(60, 4, 1e-4, 0.1)
+	for i, x := range p.x {
+		p.y[i] += x[2]
+	}
+	least := math.Inf(1)
+	for level := range levels {
+		least = min(least, p.crossValidated(t, timesPowerOfTen(first, -float64(level))))
+	}
+	for _, share := range []float64{0, 0.9, 0.99, 0.995, 1, 1.001, 2} {
+		p.rounding = share * weakest
+		_, l2, _ := p.train(t, Settings{L2: first, Parts: param.Parts, Tolerance: 1e-2,
+			Solver: &param.NewtonSettings{Exact: true, Damped: true, Thorough: true, Levels: levels, MinLevels: 3}}, nil)
+		if got := p.crossValidated(t, l2); got > 1.05*least {
+			t.Errorf("rounding %g: l2 %g has the validation loss %g, and the best level %g", p.rounding, l2, got, least)
+		}
+	}
+}
+
+// TestSolveWithNegativeCurvature: an eigenvalue that rounding has made negative must not make the step longer than the
+// penalty alone allows.
+func TestSolveWithNegativeCurvature(t *testing.T) {
+	const l2, gradient = 8e-7, 1e-6
+	g := NewGLM(Settings{L2: l2, Solver: &param.NewtonSettings{Exact: true}}, 2)
+	g.Begin(optim.Vectors{State: make([]float32, 2*g.Shape().Slots), Keys: 2, Penalized: 2})
+	g.gatherExact([]float32{gradient, -gradient, 1, 1 + 1e-6, 1 + 1e-6, 1}, 0, 1)
+	if g.solve(l2); math.Abs(float64(g.Slot(slotStep)[0])) > gradient/l2 {
+		t.Errorf("the step is %v", g.Slot(slotStep))
+	}
+}
+
+func TestBestLevelOfANegativePrediction(t *testing.T) {
+	g := NewGLM(Settings{Solver: &param.NewtonSettings{Rows: 100, MinLevels: 4}}, 1)
+	g.depth, g.heldOutWeight = copy(g.heldOutLoss[:], []float64{40, 4, 0.1, -0.01}), 100
+	if level := g.bestLevel(); level != 3 {
+		t.Errorf("level %v", level)
 	}
 }
