@@ -22,7 +22,7 @@ type Copies struct {
 	Columns []int   // ascending; they suffice to tell the originals apart
 	Partial bool    // the rows differ in other columns
 	Share   float64 // of the rows that have a copy
-	// Oversampled says that only some of the classes have copies.
+	// Oversampled says that only some of the classes have copies, which makes none of them larger than all the others.
 	Oversampled bool
 }
 
@@ -131,8 +131,14 @@ func (s *copySearch) copiesBy(columns []int) *Copies {
 	if !all.areCopies(leastShare) && !slices.ContainsFunc(classes, ofClass) {
 		return nil
 	}
-	hasFew := func(c repeatCounts) bool { return c.share() < all.share()/4 && c.rows > all.rows/4 }
-	found.Oversampled = slices.ContainsFunc(classes, hasFew)
+	// Oversampling leaves the largest class as it is, and repeats whole rows, except for columns such as a new id. Rows that
+	// agree in only some measurements, or the typical rows of the largest class, are a property of the data.
+	isUntouched := func(c repeatCounts) bool {
+		isLarger := func(other repeatCounts) bool { return other.rows > 1.25*c.rows }
+		return c.share() < all.share()/4 && !slices.ContainsFunc(classes, isLarger)
+	}
+	whole := GroupBy(s.keys(s.order))
+	found.Oversampled = slices.ContainsFunc(classes, isUntouched) && 2*whole.repeats() > equal.repeats()
 	// A short list of columns is easier to read and faster to split by.
 	n := 8
 	for n < len(columns) && len(GroupBy(s.keys(columns[:n])).sizes) < len(equal.sizes) {

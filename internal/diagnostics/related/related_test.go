@@ -160,3 +160,31 @@ func TestSketchKnowsItsRows(t *testing.T) {
 		}
 	}
 }
+
+func TestCopiesThatAreNotOversampling(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	common, rare := draw(r, 600, 900, 900, 900, 40, 1), draw(r, 60, 900, 900, 900, 40, 1)
+	for _, row := range rare {
+		row[4] = 1
+	}
+	var alike [][]uint32 // they agree with a rare row in some measurements
+	for _, row := range slices.Concat(rare, rare) {
+		alike = append(alike, []uint32{row[0], row[1], row[2], r.Uint32N(40), 1})
+	}
+	for name, rows := range map[string][][]uint32{
+		"in some columns":      slices.Concat(common, rare, alike),
+		"of the largest class": slices.Concat(common[:300], common[:300], relabeled(common[300:])),
+	} {
+		if c := tableOf(rows, 1, r).Copies(); c == nil || c.Oversampled {
+			t.Errorf("%s: %+v", name, c)
+		}
+	}
+}
+
+// relabeled returns copies of rows with the label 1.
+func relabeled(rows [][]uint32) (all [][]uint32) {
+	for _, row := range rows {
+		all = append(all, append(slices.Clone(row[:len(row)-1]), 1))
+	}
+	return all
+}
