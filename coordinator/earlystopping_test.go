@@ -115,6 +115,7 @@ func TestResumeJudged(t *testing.T) {
 func summary(u plan.Unit, squared float64) *metric.Summary {
 	s := metric.NewSummary(1)
 	s.Kind, s.Rows, s.Weight, s.SquaredError = metric.Regression, 1, 1, squared
+	s.Loss = squared / 2
 	return s
 }
 

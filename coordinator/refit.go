@@ -3,7 +3,6 @@ package coordinator
 import (
 	"bytes"
 	"encoding/gob"
-	"fmt"
 	"reflect"
 	"slices"
 
@@ -29,6 +28,7 @@ type FirstFit struct {
 	Refitted  job.Refitted
 	CutTrial  int                    `json:",omitempty"` // as in job.Cut.Trial
 	Holdout   []byte                 // the metric.Summary of the held-out rows, in gob, since JSON has no NaN
+	Train     []byte                 `json:",omitempty"` // that of its training rows; earlier releases stored none
 	Split     *plan.SplitSummary     `json:",omitempty"`
 	Intervals *conformal.Calibration `json:",omitempty"`
 	Decisions []choice.Decision      `json:",omitempty"`
@@ -61,12 +61,7 @@ func (t *trainingWorkflow) endFirstFit(measured []float64) {
 	if folds := t.data.train.Folds; folds != nil {
 		first.Split = &folds.SplitSummary
 	}
-	var encoded bytes.Buffer
-	if err := gob.NewEncoder(&encoded).Encode(holdout.Coarsened()); err != nil {
-		t.fail(fmt.Errorf("keep the holdout metrics: %w", err))
-		return
-	}
-	first.Holdout = encoded.Bytes()
+	first.Holdout, first.Train = encodeSummary(holdout), encodeSummary(t.model.sums[plan.SetTrain])
 	t.checkpoints.resume = false // the second fit has no checkpoints, or resumeSecondFit would have found them
 	t.beginSecondFit(first)
 }
@@ -123,10 +118,14 @@ func (t *trainingWorkflow) nextFit() *fitState {
 	return f
 }
 
-// holdout returns the summary of the held-out rows.
-func (f *FirstFit) holdout() *metric.Summary {
+func encodeSummary(s *metric.Summary) []byte {
+	encoded := new(bytes.Buffer)
+	return panics.Must(encoded, gob.NewEncoder(encoded).Encode(s.Coarsened())).Bytes() // gob can encode all of its types
+}
+
+func decodeSummary(encoded []byte) *metric.Summary {
 	s := new(metric.Summary)
-	return panics.Must(s, gob.NewDecoder(bytes.NewReader(f.Holdout)).Decode(s)) // endFirstFit has encoded it
+	return panics.Must(s, gob.NewDecoder(bytes.NewReader(encoded)).Decode(s)) // endFirstFit has encoded it
 }
 
 // repeats reports whether an event of the second fit would only repeat what the first fit has said about the data.

@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/selfcheck"
+	"parley/internal/linalg"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -14,36 +15,37 @@ import (
 
 // Result is the input of the report of a finished job.
 type Result struct {
-	Train, Test  *plan.Manifest
-	Plan         *plan.Plan
-	Rows         int64 // per epoch
-	Rounds       param.Round
-	DataSHA256   string
-	Stream       *artifact.Stream   // of a stream job
-	Split        *plan.SplitSummary // nil without data.split
-	Epochs       int                // that the saved model was trained for
-	Trained      float64            // the epochs of this run: fewer than Epochs if it was resumed
-	SHA256       string
-	Metrics      map[plan.Set]map[string]float64
-	Summaries    map[plan.Set]*metric.Summary // the sums behind Metrics
-	Objective    float64                      // mean loss of the training rows + l2/2 · ‖w‖² + l1 · ‖w‖₁
-	Measured     []float64                    // see SaveModelResponse
-	Terms        []byte                       // see SaveModelResponse
-	Quarantined  int64                        // rows
-	Unknown      int64                        // nonzeros of the test data whose column the model lacks
-	Pushed       int64                        // bytes of values
-	Pulled       int64
-	Restarts     int
-	Repeated     param.Version     // rounds that were done again
-	Chosen       []choice.Decision // the settings that were chosen automatically
-	Threshold    *float64          // of the model, nil without model.threshold
-	Warnings     []param.Warning
-	Overrides    []string // as in artifact.Report
-	ReadTime     time.Duration
-	TrainTime    time.Duration
-	EvaluateTime time.Duration
-	Total        time.Duration
-	Utilization  *artifact.Utilization
+	Train, Test   *plan.Manifest
+	Plan          *plan.Plan
+	Rows          int64 // per epoch
+	Rounds        param.Round
+	DataSHA256    string
+	Stream        *artifact.Stream   // of a stream job
+	Split         *plan.SplitSummary // nil without data.split
+	Epochs        int                // that the saved model was trained for
+	Trained       float64            // the epochs of this run: fewer than Epochs if it was resumed
+	SHA256        string
+	Metrics       map[plan.Set]map[string]float64
+	Summaries     map[plan.Set]*metric.Summary // the sums behind Metrics
+	StandardError *artifact.StandardError
+	Objective     float64   // mean loss of the training rows + l2/2 · ‖w‖² + l1 · ‖w‖₁
+	Measured      []float64 // see SaveModelResponse
+	Terms         []byte    // see SaveModelResponse
+	Quarantined   int64     // rows
+	Unknown       int64     // nonzeros of the test data whose column the model lacks
+	Pushed        int64     // bytes of values
+	Pulled        int64
+	Restarts      int
+	Repeated      param.Version     // rounds that were done again
+	Chosen        []choice.Decision // the settings that were chosen automatically
+	Threshold     *float64          // of the model, nil without model.threshold
+	Warnings      []param.Warning
+	Overrides     []string // as in artifact.Report
+	ReadTime      time.Duration
+	TrainTime     time.Duration
+	EvaluateTime  time.Duration
+	Total         time.Duration
+	Utilization   *artifact.Utilization
 }
 
 // Result returns the outcome of a training or stream job that is done.
@@ -95,8 +97,13 @@ func (t *trainingWorkflow) result() Result {
 		if set == plan.SetTrain && sum.Rows < r.Plan.TrainRows { // a sample
 			r.Metrics[set]["rows"] = float64(sum.Rows)
 		}
+		name, value := selfcheck.StandardError(r.Plan, sum)
+		if (set == plan.SetHoldout || set == plan.SetTest) && value > 0 && linalg.FiniteScalar(value) {
+			r.StandardError = &artifact.StandardError{Set: set, Rows: sum.Rows, Metric: name, Value: value}
+		}
 	}
-	r.Warnings = append(r.Warnings, selfcheck.OfResult(t.selfCheckInput())...)
+	checked := t.selfCheckInput()
+	r.Warnings = append(r.Warnings, selfcheck.OfResult(checked)...)
 	r.Warnings = append(r.Warnings, t.data.unseenClasses(t.model.sums[plan.SetHoldout])...)
 	r.Warnings = append(r.Warnings, t.model.threshold.Warnings...)
 	if folds := r.Train.Folds; folds != nil {
@@ -107,6 +114,7 @@ func (t *trainingWorkflow) result() Result {
 		r.Chosen = slices.DeleteFunc(r.Chosen, func(d choice.Decision) bool { return d.Key == "data.split" })
 		r.Split, r.Chosen, r.Warnings = first.Split, append(r.Chosen, first.Decisions...), append(r.Warnings, first.Warnings...)
 	}
+	r.Warnings = selfcheck.Relevant(checked, r.Warnings)
 	t.reportCut(&r)
 	return r
 }
@@ -117,6 +125,9 @@ func (t *trainingWorkflow) selfCheckInput() *selfcheck.Result {
 		NotConverged: first.outcome().NotConverged,
 		Exhausted:    j.Method().Optimizer && epochs >= j.Run.Epochs,
 		Fixed:        t.trials.open == nil && epochs == j.Run.Epochs, UnseenClasses: t.data.plan.UnseenClasses(t.data.test) != nil}
+	if t.firstFit != nil && t.firstFit.Train != nil {
+		r.FirstTrain = decodeSummary(t.firstFit.Train)
+	}
 	if last := first.lastStep(); t.stopping.isCut() && last != nil && last.Fold > 0 {
 		return r // these losses leave out a fold, and so say nothing about that of all rows
 	}

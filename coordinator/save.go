@@ -34,7 +34,7 @@ type modelSaver struct {
 func (o *modelSaver) record(sums map[plan.Set]*metric.Summary) {
 	o.sums, o.threshold = sums, choice.ApplyThreshold(o.job, sums)
 	if o.firstFit != nil {
-		sums[plan.SetHoldout], o.intervals = o.firstFit.holdout(), o.firstFit.Intervals
+		sums[plan.SetHoldout], o.intervals = decodeSummary(o.firstFit.Holdout), o.firstFit.Intervals
 	} else if held := cmp.Or(sums[plan.SetTest], sums[plan.SetHoldout]); held != nil && held.Residuals != nil {
 		var floor *float64
 		if train := o.data.train; train.Least != nil && float64(train.Least.Value)+train.LabelOffset >= 0 {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"strconv"
 	"strings"
 
 	"parley/internal/artifact"
@@ -58,6 +59,9 @@ func printResult(out io.Writer, result *runner.Result) error {
 	if err := printMetrics(out, &r.Metrics); err != nil {
 		return err
 	}
+	if text := describeStandardError(r); text != "" {
+		display.Fprintf(out, "\n%s\n", display.Raw(wrap(text, "", cmp.Or(columns, math.MaxInt))))
+	}
 	if r.Refit != nil && columns == 0 {
 		display.Fprintf(out, "\n%s\n", refitSentence)
 	}
@@ -95,6 +99,27 @@ func printResult(out io.Writer, result *runner.Result) error {
 	model, arguments := access.Quoted(output), cmp.Or(words.Arguments, access.Quoted(access.ShortPath(job.Shown(testPath(j)))))
 	display.Fprintf(out, "\nnext: parley %s %s %s\n      parley %s %s\n", words.Use, model, arguments, words.Show, model)
 	return nil
+}
+
+// describeStandardError says how uncertain the loss of the held-out or test rows is, if they are few or it is large.
+func describeStandardError(r *artifact.Report) string {
+	const fewRows, largeShare = 1000, 0.05
+	e := r.StandardError
+	if e == nil {
+		return ""
+	}
+	loss := cmp.Or(r.Metrics.Holdout[e.Metric], r.Metrics.Test[e.Metric])
+	text := fmt.Sprintf("On these %d %s rows, the %s has a standard error of about %s.", e.Rows, e.Set, e.Metric,
+		strconv.FormatFloat(e.Value, 'f', max(0, 1-int(math.Floor(math.Log10(e.Value)))), 64))
+	switch {
+	case e.Rows >= fewRows && e.Value < largeShare*loss:
+		return ""
+	case e.Value > loss/2:
+		return text + " A single large error can outweigh all others, so new rows may have several times the loss."
+	case r.Split != nil:
+		return text + " It is larger if the rows of a group or a period have similar errors."
+	}
+	return text
 }
 
 // rareShare is the share of the rows below which a class is rare: accuracy and the default threshold then mislead.

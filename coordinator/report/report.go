@@ -41,7 +41,7 @@ func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nod
 		Seconds:    artifact.Timings{Total: x.Total.Seconds(), Profile: x.ReadTime.Seconds(), Train: x.TrainTime.Seconds(), Evaluate: x.EvaluateTime.Seconds()},
 		Evaluation: artifact.Evaluations{Train: evaluation(x, plan.SetTrain), Test: evaluation(x, plan.SetTest), Holdout: evaluation(x, plan.SetHoldout)},
 		Split:      x.Split, Refit: x.Plan.Job.Refitted, Threshold: x.Threshold, FilteredRows: filteredRows(x),
-		HoldoutKeys: holdoutKeys(x.Train.Folds), Overrides: x.Overrides,
+		HoldoutKeys: holdoutKeys(x.Train.Folds), Overrides: x.Overrides, StandardError: x.StandardError,
 		RowsPerSecond: perSecond(float64(rows)*x.Trained, x.TrainTime), Utilization: x.Utilization,
 		Bytes: artifact.Traffic{Pushed: x.Pushed, Pulled: x.Pulled}, Nodes: nodes, Restarts: x.Restarts, RoundsRepeated: uint64(x.Repeated),
 		UnknownFeatures: x.Unknown, QuarantinedRows: x.Quarantined, Stream: x.Stream, Decisions: decisions, Warnings: x.Warnings,

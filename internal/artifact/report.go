@@ -47,6 +47,8 @@ type Report struct {
 	QuarantinedRows int64              `json:"quarantined_rows"`
 	FilteredRows    map[plan.Set]int64 `json:"filtered_rows,omitempty"` // the rows that the where condition has excluded
 	UnknownFeatures int64              `json:"unknown_features"`        // values of the test data in columns that training never saw
+	// StandardError is set if a classifier or a regression was measured on held-out or test rows.
+	StandardError *StandardError `json:"standard_error,omitempty"`
 	// HoldoutKeys is set if data.split has kept rows out of the saved model.
 	HoldoutKeys *HoldoutKeys `json:"holdout_keys,omitempty"`
 	// Folds is added by parley train --folds.
@@ -90,6 +92,14 @@ type Metrics struct {
 	Train   MetricValues `json:"train"`
 	Test    MetricValues `json:"test,omitempty"`
 	Holdout MetricValues `json:"holdout,omitempty"`
+}
+
+// StandardError is that of the loss on the held-out or test rows, as one of their Metrics.
+type StandardError struct {
+	Set    plan.Set `json:"set"`
+	Rows   int64    `json:"rows"`
+	Metric string   `json:"metric"`
+	Value  float64  `json:"value"`
 }
 
 // Evaluations are the confusion matrices and calibration curves of each set of rows.

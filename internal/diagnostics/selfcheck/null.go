@@ -1,6 +1,7 @@
 package selfcheck
 
 import (
+	"cmp"
 	"math"
 
 	"parley/internal/linalg"
@@ -16,7 +17,9 @@ type nullComparison struct {
 	model, loss float64
 	// noise is how much better the null model may look by chance. It is fitted to the rows being compared, which the
 	// model has not seen unless they are its training rows.
-	noise  float64
+	noise float64
+	// unit is the dispersion of the loss: fitting the constant lowers the summed loss by half of it.
+	unit   float64
 	metric string
 	shown  float64 // the factor that converts a loss to the metric in messages
 }
@@ -26,7 +29,7 @@ func (c nullComparison) gain() float64 { return c.loss - c.model }
 // nullOf compares a model with the best constant prediction for the rows of a summary. It is false
 // where that is not known, or is perfect.
 func nullOf(p *plan.Plan, set plan.Set, s *metric.Summary) (c nullComparison, ok bool) {
-	c = nullComparison{model: s.MeanLoss(), metric: "logloss", shown: 1}
+	c = nullComparison{model: s.MeanLoss(), metric: "loss", shown: 1}
 	share, unit := s.LabelSum/s.Weight, 1.0
 	switch s.Kind {
 	case metric.Regression:
@@ -42,18 +45,20 @@ func nullOf(p *plan.Plan, set plan.Set, s *metric.Summary) (c nullComparison, ok
 		c.loss, c.metric = math.Sqrt(s.Shape*(1-s.Shape)*s.M2/s.Weight), "pinball_loss"
 		unit = 2 * c.loss
 	case metric.Classification:
-		c.loss = entropy([]float64{share, 1 - share})
+		c.loss, c.metric = entropy([]float64{share, 1 - share}), "logloss"
 	case metric.MarginClassification:
 		c.loss, c.metric = 2*min(share, 1-share), "hinge_loss"
 		c.noise = 0.05 // solvers smooth the hinge's corner, where the null model has most rows
 	case metric.Multiclass:
 		shares := classShares(p, set, s)
-		c.model, c.loss, unit = s.Deviance/s.Weight/2, entropy(shares), float64(len(shares))
+		c.model, c.loss, c.metric = s.Deviance/s.Weight/2, entropy(shares), "logloss"
+		unit = float64(len(shares))
 	}
 	if s.Custom.Rows > 0 {
 		c = nullComparison{model: s.MeanLoss(), loss: s.Custom.NullExcess / s.Weight, metric: "loss above that of perfect predictions", shown: 1}
 		unit = 2 * c.loss
 	}
+	c.unit = unit
 	if set != plan.SetTrain {
 		c.noise += 5 * unit / float64(s.Rows)
 		if p.Job.Model.ClassWeight != "" { // its probabilities are those of balanced classes
@@ -61,6 +66,35 @@ func nullOf(p *plan.Plan, set plan.Set, s *metric.Summary) (c nullComparison, ok
 		}
 	}
 	return c, c.loss > 0 && !math.IsNaN(c.model)
+}
+
+// trainedNull is nullOf for rows that the model has not seen, and a null model that has not seen them either: its constant
+// is that of the training rows. The noise includes two standard errors of the difference between the two losses. As for a
+// log-likelihood ratio, its variance in a row is twice the dispersion times what the model has gained in training.
+func trainedNull(p *plan.Plan, set plan.Set, s, train *metric.Summary) (nullComparison, bool) {
+	c, ok := nullOf(p, set, s)
+	fitted, _ := nullOf(p, plan.SetTrain, train)
+	c.noise = max(c.noise, 2*math.Sqrt(2*c.unit*max(0, fitted.gain())/float64(s.Rows)))
+	share, trained, shift := s.LabelSum/s.Weight, train.LabelSum/train.Weight, s.Mean-train.Mean
+	switch {
+	case s.Custom.Rows > 0: // its null model is that of training already
+	case set == plan.SetTest && p.Job.Data.Downsampled(): // the training rows have other shares on purpose
+	case s.Kind == metric.Regression:
+		c.loss += shift * shift / 2
+	case s.Kind == metric.Quantiles: // this remains an upper bound
+		c.loss += max(s.Shape*shift, (s.Shape-1)*shift)
+	case s.Kind == metric.Counts || s.Kind == metric.Amounts:
+		rate := func(s *metric.Summary) float64 { return cmp.Or(s.Rates, s.LabelSum) / s.Exposure }
+		excess, _, _ := linalg.Tweedie(linalg.Log(rate(train)), rate(s), max(1, s.Shape))
+		c.loss += excess * s.Exposure / s.Weight
+	case s.Kind == metric.Classification:
+		c.loss = crossEntropy([]float64{share, 1 - share}, []float64{trained, 1 - trained})
+	case s.Kind == metric.MarginClassification && (share > 0.5) != (trained > 0.5):
+		c.loss = 2 - c.loss
+	case s.Kind == metric.Multiclass && ok:
+		c.loss = crossEntropy(classShares(p, set, s), classShares(p, plan.SetTrain, train))
+	}
+	return c, ok
 }
 
 // classShares returns those of the classes by weight, or nil if they are not known.
@@ -90,10 +124,12 @@ func classShares(p *plan.Plan, set plan.Set, s *metric.Summary) []float64 {
 	return shares
 }
 
-func entropy(shares []float64) (nats float64) {
-	for _, p := range shares {
-		if p > 0 {
-			nats -= float64(p * linalg.Log(p))
+func entropy(shares []float64) float64 { return crossEntropy(shares, shares) }
+
+func crossEntropy(shares, predicted []float64) (nats float64) {
+	for k, q := range predicted {
+		if shares[k] > 0 {
+			nats -= float64(shares[k] * linalg.Log(q))
 		}
 	}
 	return nats

@@ -6,6 +6,7 @@
 package selfcheck
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -23,6 +24,8 @@ type Result struct {
 	Summaries map[plan.Set]*metric.Summary
 	Hooks     kind.Hooks
 	Measured  []float64 // what the kind's Measure hook has found in the saved model
+	// FirstTrain is the summary of the training rows of the first fit, if this is the second fit of data.refit.
+	FirstTrain *metric.Summary
 	// Losses are the mean training losses of the model's epochs, as they were logged.
 	Losses []float64
 	// Exhausted says that a method that ends by itself has used all of run.epochs.
@@ -68,6 +71,9 @@ func OfResult(r *Result) (all []param.Warning) {
 	train := r.Summaries[plan.SetTrain]
 	if train == nil {
 		return nil
+	}
+	if w := refitWorse(r, train); w != nil {
+		all = append(all, *w)
 	}
 	if r.Plan.Job.Model.About().Supervised() {
 		checks := []check{notConverged, constantLabel, downsampledTest, worseThanNull, miscalibrated, savedWorse, localMinimum}
@@ -178,6 +184,9 @@ func worseThanNull(r *Result, train *metric.Summary) *param.Warning {
 			continue
 		}
 		null, ok := nullOf(r.Plan, set, s)
+		if set != plan.SetTrain {
+			null, ok = trainedNull(r.Plan, set, s, cmp.Or(r.FirstTrain, train))
+		}
 		if !ok || !(-null.gain() > max(aboveNull*null.loss, null.noise)) {
 			continue
 		}
@@ -224,7 +233,7 @@ func (r *Result) overfitAdvice() string {
 func miscalibrated(r *Result, s *metric.Summary) *param.Warning {
 	m := &r.Plan.Job.Model
 	label := s.LabelSum / s.Weight
-	var unit float64
+	unit, variance := 0.0, s.M2/s.Weight
 	switch s.Kind {
 	case metric.Quantiles:
 		return wrongCoverage(r, s)
@@ -233,7 +242,7 @@ func miscalibrated(r *Result, s *metric.Summary) *param.Warning {
 	case metric.Regression:
 		label, unit = s.Mean, math.Sqrt(s.M2/s.Weight)
 	case metric.Classification:
-		unit = min(label, 1-label)
+		unit, variance = min(label, 1-label), label*(1-label)
 	case metric.Counts:
 		unit = label
 	case metric.Amounts: // even at the optimum the means are only close
@@ -241,10 +250,20 @@ func miscalibrated(r *Result, s *metric.Summary) *param.Warning {
 			unit = 4 * label
 		}
 	}
-	if off := s.Excess / s.Weight; m.ClassWeight == "" && !m.PenalizeBias && s.Custom.Rows == 0 && unit > 0 && math.Abs(off) > farMean*unit {
+	limit := max(farMean*unit, r.harmlessBias(variance, s))
+	if off := s.Excess / s.Weight; m.ClassWeight == "" && !m.PenalizeBias && s.Custom.Rows == 0 && unit > 0 && math.Abs(off) > limit {
 		return warning("mean_prediction", "the mean prediction on the training rows is %.6g, and the mean label is %.6g, so predictions are biased: %s", label+off, label, r.trainingAdvice())
 	}
 	return nil
+}
+
+// harmlessBias returns two standard errors of the mean of labels with a variance. A model that is stopped early need not
+// match that mean more closely than the rows tell it. It is 0 for a linear kind, where any bias shows a failed fit.
+func (r *Result) harmlessBias(variance float64, s *metric.Summary) float64 {
+	if k := r.Plan.Job.Model.About(); k.IsConvex() || !k.Supervised() {
+		return 0
+	}
+	return 2 * math.Sqrt(variance/float64(s.Rows))
 }
 
 // wrongClassShares compares each class's mean probability with its share of the rows. As with two classes, the
@@ -260,7 +279,8 @@ func wrongClassShares(r *Result, s *metric.Summary) *param.Warning {
 	}
 	limit := farMean * (1 - slices.Max(shares))
 	for k, share := range shares {
-		if off := s.ClassExcess[k] / s.Weight; limit > 0 && math.Abs(off) > limit {
+		harmless := r.harmlessBias(share*(1-share), s)
+		if off := s.ClassExcess[k] / s.Weight; limit > 0 && math.Abs(off) > max(limit, harmless) {
 			return warning("mean_prediction", "a class with %.3g of the training rows has the mean probability %.3g, so predictions are biased: %s",
 				share, share+off, r.trainingAdvice())
 		}

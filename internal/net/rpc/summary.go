@@ -15,6 +15,7 @@ func Summary(s *metric.Summary) *parleyv1.Summary {
 		Positives: s.Scores.Positives, Negatives: s.Scores.Negatives,
 		Mean: s.Mean, M2: s.M2, SquaredError: s.SquaredError, AbsoluteError: s.AbsoluteError, Deviance: s.Deviance, Exposure: s.Exposure,
 		Counted: s.LabelSum + s.Covered, CountedLog: s.CountedLog, Shape: s.Shape, Rates: s.Rates,
+		SpreadWeights: s.Spread.Weights, SpreadLosses: s.Spread.Losses, SpreadSquares: s.Spread.Squares,
 		Confusion: s.Confusion, ClassExcess: s.ClassExcess, LargestWeight: s.Largest}
 	for _, b := range s.Calibration {
 		m.BinRows, m.BinPositives, m.BinSums = append(m.BinRows, b.Rows), append(m.BinPositives, b.Positives), append(m.BinSums, b.Sum)
@@ -54,6 +55,7 @@ func FromSummary(m *parleyv1.Summary) (*metric.Summary, error) {
 		TruePositive: m.GetTruePositive(), FalsePositive: m.GetFalsePositive(), TrueNegative: m.GetTrueNegative(), FalseNegative: m.GetFalseNegative(),
 		Mean: m.GetMean(), M2: m.GetM2(), SquaredError: m.GetSquaredError(), AbsoluteError: m.GetAbsoluteError(), Deviance: m.GetDeviance(), Exposure: m.GetExposure(),
 		Counted: m.GetCounted(), CountedLog: m.GetCountedLog(), Shape: m.GetShape(), Rates: m.GetRates(),
+		Spread:    metric.Spread{Weights: m.GetSpreadWeights(), Losses: m.GetSpreadLosses(), Squares: m.GetSpreadSquares()},
 		Confusion: m.GetConfusion(), ClassExcess: m.GetClassExcess(), Largest: m.GetLargestWeight()}
 	for i, rows := range m.GetBinRows() {
 		s.Calibration = append(s.Calibration, metric.CalibrationBin{Rows: rows, Positives: m.GetBinPositives()[i], Sum: m.GetBinSums()[i]})

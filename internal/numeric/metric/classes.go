@@ -84,6 +84,7 @@ func (s *Summary) AddClasses(rows MulticlassRows) {
 	for i, loss := range rows.Losses {
 		s.Loss += weigh(loss, rows.Weights, i)
 		s.Deviance += weigh(2*logs[i], rows.Weights, i)
+		s.addSpread(batch.Weight(rows.Weights, i), logs[i])
 		n := s.times(rows.Weights, i)
 		s.Confusion[pair(rows.Actual[i], rows.Predicted[i])] += n
 		s.Rows += n

@@ -32,6 +32,7 @@ func (s *Summary) AddCounts(margins, means []float64, labels, weights, exposure 
 		e := mean - y
 		part.Loss += weigh(mean-float64(y*margins[i]), weights, i)
 		part.Deviance += weigh(2*(e+labelTerm(y, margins[i])), weights, i)
+		s.addSpread(weigh(1, weights, i), e+labelTerm(y, margins[i]))
 		part.Exposure += weigh(share, weights, i)
 		part.LabelSum += weigh(y, weights, i)
 		part.Largest = max(part.Largest, y)

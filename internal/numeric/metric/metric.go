@@ -52,6 +52,8 @@ type Summary struct {
 	Loss    float64 `json:"loss"`    // sum of the objective's row losses, each times its weight
 	// Excess is the weighted sum of (predicted mean - label), where the labels of two classes are 0 and 1.
 	Excess float64 `json:"excess,omitempty"`
+	// Spread gives LossError.
+	Spread Spread `json:"spread,omitzero"`
 	// Bounds clips the predictions of Counts and Amounts as rows are added, and Bounded counts the clipped rows. Merge
 	// ignores both.
 	Bounds  linalg.MeanBounds `json:"-"`
@@ -161,6 +163,7 @@ func (s *Summary) addBinary(k Kind, margins, losses []float64, positive []bool, 
 	}
 	for i, m := range margins {
 		s.Loss += weigh(losses[i], weights, i)
+		s.addSpread(batch.Weight(weights, i), losses[i])
 		n := s.times(weights, i)
 		s.Rows += n
 		s.count(m > 0, positive[i], n)
@@ -212,6 +215,10 @@ func (s *Summary) AddMeans(means []float64, labels, weights []float32) {
 		return
 	}
 	s.become(Regression)
+	for i, mean := range means {
+		e := mean - float64(labels[i])
+		s.addSpread(batch.Weight(weights, i), float64(e*e)/2)
+	}
 	s.add(errorsOf(means, labels, weights))
 }
 
@@ -354,6 +361,7 @@ func (s *Summary) add(o *Summary) {
 	s.Largest = max(s.Largest, o.Largest)
 	s.Unknown += o.Unknown
 	s.Loss += o.Loss
+	s.Spread.add(o.Spread)
 	s.Custom.add(o.Custom)
 	s.Excess += o.Excess
 	s.SquaredError += o.SquaredError

@@ -76,6 +76,7 @@ func (s *Summary) Add(o *Outcome) {
 		s.Weight += w
 	}
 	s.Loss += float64(w * o.Loss)
+	loss := o.Loss
 	if o.HasCustom {
 		s.Custom.addRow(w, o.CustomLoss, o.CustomLoss, 0)
 	}
@@ -86,10 +87,12 @@ func (s *Summary) Add(o *Outcome) {
 		if s.Confusion == nil {
 			s.Confusion = Confusion{}
 		}
-		s.Deviance += float64(w * (2 * o.LogLoss))
+		loss = o.LogLoss
+		s.Deviance += float64(w * (2 * loss))
 		s.Confusion[pair(int(o.Actual), int(o.Predicted))] += 1 + o.Repeats
 	case Counts:
-		s.addCount(o)
+		loss = o.Prediction - o.Label + labelTerm(o.Label, o.Margin)
+		s.addCount(o, loss)
 	case Amounts:
 		s.addAmount(o)
 	case Quantiles:
@@ -101,6 +104,7 @@ func (s *Summary) Add(o *Outcome) {
 		s.SquaredError += float64(w * o.Residual)
 		s.M2 += float64(w * o.Size)
 	}
+	s.addSpread(w, loss)
 	if o.Kind == Regression || o.Expected {
 		s.addError(o)
 	}
@@ -128,9 +132,9 @@ func (s *Summary) addTwoClasses(o *Outcome) {
 	s.Excess += float64(o.Weight * (p - y))
 }
 
-func (s *Summary) addCount(o *Outcome) {
-	w, e := o.Weight, o.Prediction-o.Label
-	s.Deviance += float64(w * (2 * (e + labelTerm(o.Label, o.Margin))))
+func (s *Summary) addCount(o *Outcome, halfDeviance float64) {
+	w := o.Weight
+	s.Deviance += float64(w * (2 * halfDeviance))
 	s.addError(o)
 	s.Exposure += float64(w * o.Exposure)
 	s.LabelSum, s.Largest = s.LabelSum+float64(w*o.Label), max(s.Largest, o.Label)

@@ -17,9 +17,10 @@ func (s *Summary) AddUnseen(o *Summary, classes int) {
 	s.become(o.Kind)
 	part := Summary{Rows: o.Rows, Weight: o.Weight, Unknown: o.Unknown, Loss: float64(o.Weight * unseenLogLoss), Confusion: Confusion{}}
 	part.Mean, part.M2, part.SquaredError, part.AbsoluteError = o.Mean, o.M2, o.SquaredError, o.AbsoluteError // see AddExpected
+	part.Spread = spreadOf(o.Spread.Weights, unseenLogLoss)
 	switch o.Kind {
 	case MarginClassification:
-		part.Loss = float64(o.Weight * unseenHingeLoss)
+		part.Loss, part.Spread = float64(o.Weight*unseenHingeLoss), spreadOf(o.Spread.Weights, unseenHingeLoss)
 	case Multiclass:
 		part.Deviance = 2 * part.Loss
 		for key, rows := range o.Confusion {

@@ -2833,6 +2833,9 @@ type Summary struct {
 	Groups        []byte                 `protobuf:"bytes,46,opt,name=groups,proto3" json:"groups,omitempty"`                                                                                   // packed metric.GroupSums
 	Custom        []byte                 `protobuf:"bytes,47,opt,name=custom,proto3" json:"custom,omitempty"`                                                                                   // packed metric.Custom
 	LargestWeight float64                `protobuf:"fixed64,48,opt,name=largest_weight,json=largestWeight,proto3" json:"largest_weight,omitempty"`
+	SpreadWeights float64                `protobuf:"fixed64,49,opt,name=spread_weights,json=spreadWeights,proto3" json:"spread_weights,omitempty"` // see metric.Spread
+	SpreadLosses  float64                `protobuf:"fixed64,50,opt,name=spread_losses,json=spreadLosses,proto3" json:"spread_losses,omitempty"`
+	SpreadSquares float64                `protobuf:"fixed64,51,opt,name=spread_squares,json=spreadSquares,proto3" json:"spread_squares,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3101,6 +3104,27 @@ func (x *Summary) GetCustom() []byte {
 func (x *Summary) GetLargestWeight() float64 {
 	if x != nil {
 		return x.LargestWeight
+	}
+	return 0
+}
+
+func (x *Summary) GetSpreadWeights() float64 {
+	if x != nil {
+		return x.SpreadWeights
+	}
+	return 0
+}
+
+func (x *Summary) GetSpreadLosses() float64 {
+	if x != nil {
+		return x.SpreadLosses
+	}
+	return 0
+}
+
+func (x *Summary) GetSpreadSquares() float64 {
+	if x != nil {
+		return x.SpreadSquares
 	}
 	return 0
 }
@@ -6022,7 +6046,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12#\n" +
 	"\x04unit\x18\x02 \x01(\v2\x0f.parley.v1.UnitR\x04unit\x12,\n" +
 	"\asummary\x18\x03 \x01(\v2\x12.parley.v1.SummaryR\asummary\x12&\n" +
-	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\xaa\b\n" +
+	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\x9d\t\n" +
 	"\aSummary\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04bits\x18\x02 \x01(\x05R\x04bits\x12\x12\n" +
@@ -6059,7 +6083,10 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\tresiduals\x18- \x01(\fR\tresiduals\x12\x16\n" +
 	"\x06groups\x18. \x01(\fR\x06groups\x12\x16\n" +
 	"\x06custom\x18/ \x01(\fR\x06custom\x12%\n" +
-	"\x0elargest_weight\x180 \x01(\x01R\rlargestWeight\x1a<\n" +
+	"\x0elargest_weight\x180 \x01(\x01R\rlargestWeight\x12%\n" +
+	"\x0espread_weights\x181 \x01(\x01R\rspreadWeights\x12#\n" +
+	"\rspread_losses\x182 \x01(\x01R\fspreadLosses\x12%\n" +
+	"\x0espread_squares\x183 \x01(\x01R\rspreadSquares\x1a<\n" +
 	"\x0eConfusionEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xbb\x01\n" +

@@ -1,0 +1,63 @@
+package selfcheck
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/numeric/metric"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// StandardError returns the metric that measures the loss of some held-out rows, and its standard error, which is 0 if it
+// is not known.
+func StandardError(p *plan.Plan, s *metric.Summary) (name string, value float64) {
+	c, _ := nullOf(p, plan.SetHoldout, s)
+	if s.Kind == metric.Regression && c.model > 0 {
+		return "rmse", s.LossError() / math.Sqrt(2*c.model)
+	}
+	return c.metric, s.LossError() * c.shown
+}
+
+// refitWorse warns if the second fit of data.refit is clearly worse than the model that was measured. That model's loss on
+// all rows lies between its training loss and its holdout loss. A second fit with more regularization may come close to
+// the higher of them, but no good model fits its own rows worse than the first one has predicted new rows.
+func refitWorse(r *Result, train *metric.Summary) *param.Warning {
+	m, holdout := &r.Plan.Job.Model, r.Summaries[plan.SetHoldout]
+	if r.FirstTrain == nil || m.About().Recommends { // a recommender is judged by rankings, which its loss does not tell
+		return nil
+	}
+	saved, known := nullOf(r.Plan, plan.SetTrain, train)
+	first, _ := nullOf(r.Plan, plan.SetTrain, r.FirstTrain)
+	held, _ := nullOf(r.Plan, plan.SetHoldout, holdout)
+	bound, noise := max(first.model, held.model), 2*holdout.LossError()
+	if !known { // these give a margin of a quarter of the loss, above the rounding errors of a perfect fit
+		saved.loss = max(1.5*bound, 1e-4*train.M2/train.Weight)
+	}
+	gain := saved.loss - bound
+	margin := max(aboveNull*bound, min(worseSaved*bound, gain/4), 1e-6*saved.loss)
+	// Class weights are not in the holdout loss, and the two fits may be evaluated on different samples. Then, and for a loss
+	// without a standard error, the second fit must have lost half of the gain.
+	if m.ClassWeight != "" || r.fewShards() || !known || train.Custom.Rows > 0 {
+		margin = max(margin, gain/2)
+	}
+	if !(saved.model > bound+margin+noise) {
+		return nil
+	}
+	return warning("refit_worse", "the model that was trained again on all rows has the training %s %.4g, clearly worse "+
+		"than the first fit's %.4g in training and %.4g on the holdout, so the holdout metrics do not hold for it: "+
+		"save the first fit instead, with data.refit=false",
+		saved.metric, saved.model*saved.shown, first.model*first.shown, held.model*held.shown)
+}
+
+// Relevant removes the warning not_converged of trees that classify so well that their loss cannot be told from 0. That
+// loss keeps falling as long as further trees make them more confident, which does not make them better.
+func Relevant(r *Result, all []param.Warning) []param.Warning {
+	for set, s := range r.Summaries {
+		null, _ := nullOf(r.Plan, set, s)
+		if !r.Plan.Job.Model.About().VariableSize || s.Kind.IsNumeric() || null.model-2*s.LossError() > aboveNull*null.loss {
+			return all
+		}
+	}
+	return slices.DeleteFunc(all, func(w param.Warning) bool { return w.Code == "not_converged" })
+}
