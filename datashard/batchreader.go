@@ -34,6 +34,8 @@ type Batch struct {
 	FirstBlank plan.BadRow
 	// Lacking counts, by input column, the rows of the runs in which that column has no value at all.
 	Lacking map[string]int64
+	// Unreadable counts the cells that the features have taken for missing values.
+	Unreadable feature.UnreadableCells
 	// Skipped counts the lines of an unlabeled csv or tsv file that consist only of separators, and so yield no row.
 	// FirstSkipped is the first of them, as FILE:LINE.
 	Skipped      int64
@@ -115,7 +117,7 @@ func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, erro
 	b, p := &r.batch, r.features
 	b.Features.Reset()
 	b.Cells.Rows, b.Raw.Rows = 0, 0
-	b.Bad = b.Bad[:0]
+	b.Bad, b.Unreadable = b.Bad[:0], feature.UnreadableCells{}
 	b.Blank, b.Skipped, b.FirstSkipped, b.Lacking = 0, 0, "", map[string]int64{}
 	for i := range b.Inputs {
 		b.Inputs[i].Reset()
@@ -131,6 +133,7 @@ func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, erro
 			return err
 		}
 		if p.applier != nil && !p.schema.Sparse() {
+			p.applier.CountUnreadable(b.Unreadable)
 			for _, name := range p.applier.EmptyInputs() {
 				b.Lacking[name] += int64(b.Features.Rows() - before)
 			}

@@ -79,6 +79,7 @@ func (r *rowParser) bind(t *feature.Transform) (err error) {
 	r.applier, err = r.schema.source.bind(t, names)
 	if err == nil {
 		r.applier.Typed(r.schema.kinds)
+		r.applier.Tolerate(r.schema.source.Spec.Tolerant)
 		if r.schema.source.Fitted == nil {
 			r.applier.ForTraining()
 		}

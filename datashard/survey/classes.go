@@ -25,6 +25,9 @@ func (c *columnAccumulator) mergeClasses(column *Column) *labelClasses {
 	for i := range c.counter.entries {
 		e := &c.counter.entries[i]
 		text := string(c.counter.textOf(e))
+		if column.isNumeric() && e.info.is&isNumber == 0 { // its rows are bad
+			continue
+		}
 		if e.info.bytes > shownBytes { // only its beginning is known
 			return nil
 		}
@@ -41,7 +44,7 @@ func (c *columnAccumulator) mergeClasses(column *Column) *labelClasses {
 	for text, class := range classes.of {
 		merged[class] += rows[text]
 	}
-	if len(merged) < 2 || len(merged) == len(rows) {
+	if len(merged) < 2 || len(merged) == len(c.counter.entries) {
 		return nil
 	}
 	for _, class := range slices.Sorted(maps.Keys(merged)) {

@@ -116,6 +116,7 @@ type jobDraft struct {
 	text   []byte
 
 	task      Task         // what the user says that the labels are
+	unsure    bool         // the task is a guess that the user must be told about
 	wordPairs bool         // the variant has pairs of words
 	variant   *job.Variant // nil unless validation chooses among several drafts
 
@@ -162,6 +163,9 @@ func (d *jobDraft) write() {
 	}
 	if d.validates() {
 		d.split()
+	}
+	if d.toleratesCells() {
+		d.line("  unreadable: missing   # a feature's cell that is no number or time is a missing value, with a warning")
 	}
 	if bad := d.allowedBadRows(); bad > 0 {
 		d.line("  # Bad and unlabeled rows are skipped; the job fails if there are more than this.")
@@ -274,7 +278,8 @@ func (d *jobDraft) missing() {
 	}
 }
 
-// badRows bounds the rows that training rejects: malformed and unlabeled ones, and those with a value of the wrong type.
+// badRows bounds the rows that training rejects: malformed and unlabeled ones, and those with a value of the wrong type
+// that cannot be missing.
 func (d *jobDraft) badRows() int64 {
 	n := d.survey.BadRows
 	if d.events != nil {
@@ -283,12 +288,18 @@ func (d *jobDraft) badRows() int64 {
 	if d.supervised() && d.survey.Sparse == nil { // sparse rows without a label are malformed
 		n += d.survey.Label.Values.Missing + d.survey.Label.Values.infinities()
 	}
+	strict := d.given.Data.Unreadable == "refuse"
 	for i := range d.survey.Columns {
-		if c := &d.survey.Columns[i]; c.Type != ID {
+		if c := &d.survey.Columns[i]; c.mismatches > 0 && c.Type != ID && (strict || !slices.Contains(d.inputs, c)) {
 			n += c.mismatches
 		}
 	}
 	return n
+}
+
+// toleratesCells reports whether the draft sets data.unreadable. A draft for review has the key only if its rows need it.
+func (d *jobDraft) toleratesCells() bool {
+	return slices.ContainsFunc(d.inputs, func(c *Column) bool { return d.direct || c.mismatches > 0 })
 }
 
 func (d *jobDraft) source() string {
@@ -364,6 +375,10 @@ func (d *jobDraft) model() {
 	if d.variant != nil && d.variant.Family == job.ConstantFamily {
 		d.line("# No model has clearly beaten a constant in validation, so l2 leaves only the intercept. Remove it to fit weights.")
 	}
+	if d.given.Model.Kind != "" && g.loss != "" {
+		d.line("model: {kind: %s, loss: %s}   # %s", g.kind, g.loss, g.why)
+		return
+	}
 	if d.survey.Sparse != nil || len(d.texts) > 0 && !d.hasFeature() || !d.curves {
 		d.line("model: {kind: %s}   # %s; the optimizer is chosen from the data", g.kind, g.why)
 		return
@@ -375,6 +390,7 @@ func (d *jobDraft) model() {
 // learningTask is the model kind and the label options that are guessed for a dataset.
 type learningTask struct {
 	kind    string
+	loss    string // kind, or the result of namedLoss if the user has named the kind
 	why     string
 	option  string  // a further key of data.label: its map
 	about   string  // a description of the label

@@ -100,7 +100,7 @@ func TestDrafts(t *testing.T) {
 		{"several names", "csv", "x,answer\n1.5,yes\n2.5,no\n3.5,maybe\n1.5,no\n", nil, []string{"label: {column: answer}", `# label: {column: answer, map: {"no": 1, "*": 0}}`, "kind: softmax"}},
 		{"no values", "csv", "x,z,answer\n1.5,?,yes\nNA,3,no\n3.5,4,no\n2,5,no\n", nil, []string{`missing: ["NA", "?"]`, `{numeric: x,`, `{numeric: z,`}},
 		{"a stray cell", "csv", rowsOf("n", 60, func(i int) string { return fmt.Sprint(i%5) + "."[:i/59] + "x"[:i/59] }), nil,
-			[]string{"quality: {max_bad_rows: 1}", "1 of 60 cells are not numeric, such as \"4.x\", which makes these rows bad"}},
+			[]string{"unreadable: missing", "1 of 60 cells are not numeric, such as \"4.x\", so they count as missing"}},
 		{"codes", "csv", rowsOf("zip", 60, func(i int) string { return fmt.Sprintf("%05d", 2138+i%5*10007) }), nil, []string{"{category: zip, min_count: 2}"}},
 		{"dates of two readings", "csv", "when,size,target\n" + strings.Join(repeat(11, "%[1]d/1/2024,%[2]d,%[1]d\n")[1:], ""), nil,
 			[]string{"# when is excluded: its dates are ambiguous between day first and month first"}},

@@ -198,7 +198,7 @@ func (d *jobDraft) number(c *Column) (feature, note string) {
 		note += fmt.Sprintf("; infinite in %s of the rows", percent(n, c.Missing+c.Values))
 	}
 	if c.mismatches > 0 {
-		note += "; " + c.describeNonNumeric() + ", which makes these rows bad"
+		note += "; " + c.describeNonNumeric() + ", so they count as missing"
 	}
 	if why := c.code; why != "" {
 		note += "; " + why

@@ -152,6 +152,11 @@ func (d *jobDraft) isTaken(name string) bool {
 // followGiven adapts the guessed task to the given label options and model kind.
 func (d *jobDraft) followGiven() {
 	g, c, k := &d.goal, d.survey.Label.Values, d.given.Model.About()
+	classes := d.task == Classification || d.given.Model.ClassWeight != "" && c.Type == Integer
+	// An exposure, an offset and Gibbs sampling need a model with one output.
+	if !classes && d.task == "" && d.exposure == nil && d.given.Data.Offset == nil && !d.given.Samples() {
+		classes, d.unsure = d.guessClasses()
+	}
 	switch {
 	case ranks(d.given):
 		g.kind, g.why = string(d.given.Model.Loss), "ranking: the labels are grades within each group"
@@ -166,7 +171,7 @@ func (d *jobDraft) followGiven() {
 		g.kind, g.why, g.option = "logistic", "binary classification", ""
 	case d.given.Data.Exposure != nil:
 		g.kind, g.why = "poisson", "the label has an exposure"
-	case c.Distinct > 2 && (!c.isNumeric() || d.task == Classification), c.isClassCode() && d.exposure == nil:
+	case c.Distinct > 2 && (!c.isNumeric() || classes):
 		g.kind, g.why, g.option = "softmax", "multiclass classification: each value is a class", ""
 	case g.needsNoMap(d.given):
 		g.option = "" // so that the classes keep their names
@@ -174,7 +179,9 @@ func (d *jobDraft) followGiven() {
 	if d.given.Model.Init != "" { // the classes are those of the model, whichever of them the new rows have
 		g.option = ""
 	}
+	g.loss = g.kind
 	if k.Name != "" && !d.trees {
+		g.loss = d.namedLoss()
 		g.kind, g.why = k.Name, "for "+k.For
 	} else if d.given.Model.Loss.Formula() != nil && !d.trees { // another linear kind would change the default link
 		g.kind, g.why = "linear", "for a custom loss"
@@ -187,18 +194,21 @@ func (g *learningTask) needsNoMap(given *job.Job) bool {
 	return g.inOrder && (k.Name == "" || k.HasLoss(func(l objective.Loss) bool { return l.Labels.AreClasses() }))
 }
 
-// mayBeClassCode reports whether a label has a few different integers.
-func (c *Column) mayBeClassCode() bool {
-	return c.Type == Integer && 2 < c.Distinct && c.Distinct <= fewClasses
-}
-
-// isClassCode reports whether such a label is named like a class, or numbers classes of similar sizes from 0.
-func (c *Column) isClassCode() bool {
-	if !c.mayBeClassCode() || c.hasWord(countWords) {
-		return false
+// namedLoss returns the loss for a kind other than trees that has several, or "" to leave it to the job. A job sees only
+// how frequent the labels are, so the draft decides where that leaves a doubt.
+func (d *jobDraft) namedLoss() string {
+	m, c, stop := &d.given.Model, d.survey.Label.Values, d.given.Run.Stop
+	implied := m.Loss != "" || m.Quantile > 0 || m.Power > 0 || m.Init != "" || d.exposure != nil || d.given.Data.Exposure != nil
+	open := c.Type == Integer && c.Distinct > 2 && !d.mapsLabel() && (stop == nil || stop.Metric == "")
+	switch {
+	case len(m.About().Losses) < 2 || implied || d.task == "" && !open:
+		return ""
+	case d.goal.kind == "logistic" || d.goal.kind == "softmax":
+		return d.goal.kind
+	case slices.Contains(m.About().Losses, "mse"):
+		return "mse"
 	}
-	even := c.Numbers.Min == 0 && c.Numbers.Max == float64(c.Distinct-1) && 2*c.Top[0].Rows*c.Distinct <= 3*c.Values
-	return c.hasWord(strings.Fields("class label category type species")) || even && !c.hasWord(amountWords)
+	return "squared"
 }
 
 // inferredFeatures writes a data.features that only lists the ignored columns. The others keep their inferred types,
@@ -246,13 +256,12 @@ func (d *jobDraft) notes() (notes []string) {
 	if !d.supervised() {
 		return append(notes, d.matrixNotes()...)
 	}
-	guessed := (d.given.Model.Kind == "" || d.trees) && d.given.Model.Loss == "" && d.task == ""
-	switch unsure := guessed && d.survey.Label.Values.mayBeClassCode() && d.exposure == nil; {
+	switch unsure := d.unsure && d.given.Model.Loss == "" && d.goal.loss != ""; {
 	case d.ratings != nil:
 		note("The rows are ratings, so the model is fm, and predicts column %s. For each user's top items, use --model als without --label.", d.ratings.rating.Name)
-	case unsure && d.goal.kind == "softmax":
+	case unsure && d.goal.loss == "softmax":
 		note("The labels are taken for classes. If they are quantities, add --task regression.")
-	case unsure && d.goal.kind != "logistic":
+	case unsure && d.goal.loss != "logistic":
 		note("The labels are taken for quantities. If they are classes, add --task classification.")
 	}
 	if d.exposure != nil {
@@ -262,15 +271,15 @@ func (d *jobDraft) notes() (notes []string) {
 		note("Column %s is taken for the weight of each row, so it is not a feature.", d.weight.Name)
 	}
 	if v := d.variant; v != nil && v.Codes != nil {
-		note("The values of %s are taken for codes, and so for categories. If they are quantities, add %s.",
-			strings.Join(v.Codes, ", "), job.ReadOverride(v.Codes[0], "number"))
+		note("The integers of %s are used as categories, since their exact values say more about the label than their "+
+			"order. To use them as numbers, add %s.", strings.Join(v.Codes, ", "), job.ReadOverride(v.Codes[0], "number"))
 	}
 	notes = append(notes, d.splitNotes()...)
 	if c := d.splitTime(); c != nil && d.validates() {
 		note("Validation uses the latest rows by column %s, as for a forecast. To predict rows of the same period, "+
 			"add data.split=null.", c.Name)
 	}
-	if !d.validates() {
+	if !d.validates() && d.given.Data.Test == nil {
 		note("There are too few rows to hold some out, so the metrics are too optimistic.")
 	}
 	return slices.Concat(notes, d.exclusions(), d.unreadNotations())

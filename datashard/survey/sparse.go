@@ -36,6 +36,7 @@ type sparseAccumulator struct {
 	labels, perRow *columnAccumulator
 	text           []byte
 	sketch         *sparseSketch
+	means          *labelMeans
 }
 
 // profileSparse profiles sparse rows unit by unit. Fit first finds a unit's bad rows, which are quarantined so that the
@@ -48,8 +49,8 @@ func (s *Survey) profileSparse(ctx context.Context, d *datashard.Scanner, loader
 	}
 	room := newBudget()
 	sums := sparseAccumulator{labels: newColumnAccumulator("label", room), perRow: newColumnAccumulator("nonzeros", room)}
-	s.sketch = new(sparseSketch)
-	sums.sketch = s.sketch
+	s.sketch, s.means = new(sparseSketch), &labelMeans{sums: map[float64][]float64{}}
+	sums.sketch, sums.means = s.sketch, s.means
 	sums.out.Least, sums.out.Most = math.Inf(1), math.Inf(-1)
 	for n := range m.FitUnits() {
 		unit := plan.Unit{Number: n}
@@ -97,7 +98,9 @@ func (s *sparseAccumulator) add(rows *batch.CSR, m *plan.Manifest) {
 			s.note(column)
 			x := float64(rows.Values[int(from)+j])
 			s.out.Least, s.out.Most = min(s.out.Least, x), max(s.out.Most, x)
+			s.means.row[column%sketchSize] += x
 		}
+		s.means.endRow(float64(rows.Labels[i]))
 	}
 }
 

@@ -59,6 +59,7 @@ type Survey struct {
 	sampled []int64        // the position in the dataset of each row of the columns' samples
 	hashed  *hashSampler
 	sketch  *sparseSketch     // nil unless the rows are sparse
+	means   *labelMeans       // likewise
 	trials  *reservoirSampler // a larger sample of whole cells; it has no rows without Profiler.Trials
 
 	wide      datashard.WideColumns // of Spark's vectors that are read as sparse rows
@@ -276,6 +277,9 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 	keepsNumbers := func(i int) bool { return columns[i].wide != nil }
 	err := d.CellsWithNumbers(ctx, want, keepsNumbers, func(b *table.Batch, first int64) error {
 		skip = buffer.Zeros(skip, b.Rows)
+		if p.Given != nil && p.Given.Data.Unreadable != "refuse" && p.Label != "" { // as the drafted job will
+			b.MarkHeaders(names)
+		}
 		for _, r := range b.Bad {
 			skip[r.Row] = true
 			s.addBad(plan.BadRow{Row: first + int64(r.Row), Code: r.Code, Reason: r.Reason})

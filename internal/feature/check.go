@@ -249,7 +249,7 @@ func (f *featureSpec) reject(in *batchParser, column, row int, state cellState) 
 	switch {
 	case state == absent && f.Refuse:
 		in.mark(row, "missing", fmt.Sprintf("%s is missing: fill it in, or set missing: mean for the feature", f.Column))
-	case state == absent:
+	case state == absent, state == wrong && !f.Refuse && in.tolerates(column, row):
 	case state == wrong:
 		in.mark(row, "number", in.notNumber(f.Column, column, row))
 	default:
@@ -276,7 +276,7 @@ func (f *featureSpec) unusable(in *batchParser, column, row int) string {
 // checkTimes marks rows as bad whose cell is neither missing nor a datetime.
 func (in *batchParser) checkTimes(column int) {
 	for row, state := range in.time(column).states {
-		if state == wrong && !in.bad[row] {
+		if state == wrong && !in.bad[row] && !in.tolerates(column, row) {
 			code := "time"
 			if in.hasOtherOrder(column, row) {
 				code = DateOrderCode

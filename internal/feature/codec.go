@@ -106,6 +106,9 @@ func (f *Fit) code(c *stats.Codec) {
 	}
 	for i := range f.columns {
 		f.columns[i].code(c)
+		if f.plan.spec.Tolerant {
+			c.Counts(&f.columns[i].unreadable)
+		}
 	}
 	f.unique.code(c)
 	if f.held != nil {

@@ -100,7 +100,7 @@ func (c *planCompiler) refuseColumns() {
 		{"data.label", s.Label != nil && s.Label.Column != ""}, {"data.weight", s.Weight != nil},
 		{"data.exposure", s.Exposure != nil}, {"data.offset", s.Offset != nil},
 		{"data.user", s.User != ""}, {"data.features", len(s.Features) > 0}, {"data.missing", len(s.Missing) > 0},
-		{"data.quality.range", s.Quality != nil && len(s.Quality.Range) > 0},
+		{"data.unreadable", s.Tolerant}, {"data.quality.range", s.Quality != nil && len(s.Quality.Range) > 0},
 		{"data.quality.max_missing", s.Quality != nil && len(s.Quality.MaxMissing) > 0},
 		{"data.quality.unique", s.Quality != nil && s.Quality.Unique != ""},
 	} {

@@ -26,6 +26,8 @@ type featureConfig struct {
 	Ranges   []rangeRule     `json:"ranges,omitempty"`
 	Labels   []float64       `json:"labels,omitempty"`  // the labels allowed; none: all
 	Missing  []string        `json:"missing,omitempty"` // cells that mark a missing value
+	// Unreadable lists the columns in which a feature takes an unreadable cell for missing: see unreadable.go.
+	Unreadable []string `json:"unreadable,omitempty"`
 	// WeightMap has the weights that the cells of the column Weight stand for, if they are not numbers themselves.
 	WeightMap map[string]float64 `json:"weight_map,omitempty"`
 	// User and Item are the id columns of Events.

@@ -47,6 +47,8 @@ type Spec struct {
 	Scale            float64  // 0 is 1
 	Missing          []string // cells that mark a missing value
 	Quality          *job.Quality
+	// Tolerant says that data.unreadable is missing.
+	Tolerant bool `json:",omitempty"`
 	// User and Item are the id columns of Events, and empty for other rows.
 	User, Item string `json:",omitempty"`
 	// Group is data.group.
@@ -165,6 +167,9 @@ func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
 		return nil, err
 	}
 	c.wanted()
+	if s.Tolerant {
+		c.plan.config.Unreadable = c.plan.names
+	}
 	return c.plan, nil
 }
 

@@ -55,6 +55,7 @@ func (f *Fit) Finish() (*Transform, error) {
 		t.fitted[i].Range = nil
 	}
 	f.markBinary(t)
+	t.config.Unreadable = sortedKeys(f.Unreadable())
 	t.config.Rare = f.rare(t.config.needs())
 	p.warm.keepReadings(t)
 	if err := t.layOut(p.paths); err != nil || !p.spec.Inference {

@@ -93,6 +93,7 @@ type featureStats struct {
 // columnStats holds what a Summary reports about a column.
 type columnStats struct {
 	missing, numbers int64
+	unreadable       int64
 	least, most      float64
 	total            stats.ExactSum
 	times            timeRangeStats
@@ -127,7 +128,7 @@ func (p *Plan) newFit() *Fit {
 		features: make([]featureStats, len(p.config.Features)), auto: make([]inferredColumnStats, len(p.config.Auto)),
 		columns: make([]columnStats, len(p.names)), profiles: make([]coltype.Profile, len(p.names)),
 	}
-	f.profileModes = f.binding.profileModes()
+	f.profileModes, f.in.tolerant = f.binding.profileModes(), p.spec.Tolerant
 	for i := range f.features {
 		f.features[i].dictionary = newCategoryCounts(maxCategories)
 		f.features[i].quantiles.Relative = p.config.Rules.Has(compat.LargeOffsets)
@@ -167,6 +168,9 @@ func (f *Fit) add(b *table.Batch, first BatchOrigin) {
 	f.addLabels(in)
 	f.binding.check(in)
 	f.checkAuto(in)
+	for c := range in.unreadable {
+		f.columns[c.column].unreadable++
+	}
 	if f.binding.label >= 0 {
 		f.countLabels(in, first)
 	}

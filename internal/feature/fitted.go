@@ -147,6 +147,7 @@ type CellRules struct {
 	// numbers and times.
 	Markers, Spellings []string
 	Codes              []float64
+	Unreadable         []string // the columns in which any other text than a number or a time is missing
 	Read               map[string]cell.Reading
 	Zones              map[string][]string
 	Units              []string // signs that a formatted number may have
@@ -164,7 +165,8 @@ func (t *Transform) HasLegacyNumbers() bool { return !t.config.Rules.Has(compat.
 func (t *Transform) CellRules() CellRules {
 	r := &t.config
 	rules := CellRules{Version: r.Rules, HashBits: r.HashBits, Text: r.Text, Exposure: r.Exposure, Offset: r.Offset, Markers: r.Missing,
-		Codes: cell.MissingNumbers(r.Missing, r.Rules), Read: r.Read, Zones: r.Zones, Units: slices.Clone(cell.Symbols[cell.Percent:])}
+		Codes: cell.MissingNumbers(r.Missing, r.Rules), Read: r.Read, Zones: r.Zones, Unreadable: r.Unreadable,
+		Units: slices.Clone(cell.Symbols[cell.Percent:])}
 	if r.Rules.Has(compat.TypeInference) {
 		rules.Spellings = cell.MissingSpellings[:]
 	}

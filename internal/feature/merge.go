@@ -59,6 +59,7 @@ func (e *eventStats) merge(d *eventStats) {
 func (c *columnStats) merge(d *columnStats) {
 	c.missing += d.missing
 	c.numbers += d.numbers
+	c.unreadable += d.unreadable
 	c.least, c.most = min(c.least, d.least), max(c.most, d.most)
 	c.total.Merge(&d.total)
 	c.times.merge(&d.times)

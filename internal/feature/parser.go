@@ -60,6 +60,9 @@ type batchParser struct {
 	users, items idCells      // of events
 	mapped       numericCells // see weights
 
+	tolerant   bool                  // all columns take unreadable cells, and not only those of featureConfig.Unreadable
+	unreadable map[cellPosition]bool // the cells of the batch that are missing for that reason
+
 	weightless []int  // rows of weight 0
 	normal     []byte // a cell in its normal form
 
@@ -77,7 +80,10 @@ func (in *batchParser) begin(b *table.Batch, of *columnBinding) {
 	in.b = b
 	in.binding = of
 	in.weightless, in.mapped.fresh = in.weightless[:0], false
-	in.bad = buffer.Zeros(in.bad, b.Rows)
+	in.bad, in.unreadable = buffer.Zeros(in.bad, b.Rows), nil
+	if in.tolerant && of.label >= 0 { // else the name of the label would become a class
+		b.MarkHeaders(of.names)
+	}
 	for _, bad := range b.Bad {
 		in.bad[bad.Row] = true
 	}

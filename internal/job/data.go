@@ -26,6 +26,8 @@ type Data struct {
 	MinCount int64             `json:"min_count,omitempty" jsonschema:"minimum=1" jsonschema_description:"Replaces the min_count of every category feature, and of the categorical columns whose type is inferred."`
 	Missing  []string          `json:"missing,omitempty" jsonschema:"minItems=1" jsonschema_description:"Additional markers of missing values, such as NA or -999."`
 	Read     map[string]string `json:"read,omitempty" jsonschema:"enum=number,enum=category,enum=time,enum=ignore,enum=point,enum=comma,enum=point%,enum=comma%,enum=d/m/y,enum=m/d/y,enum=period,enum=m:s,enum=point+limit,enum=comma+limit,enum=point%+limit,enum=comma%+limit" jsonschema_description:"Column types and formats by column name; overrides type inference."`
+	// Unreadable is empty for refuse, so that the jobs of earlier releases keep their text.
+	Unreadable string `json:"unreadable,omitempty" jsonschema:"enum=refuse,enum=missing" jsonschema_description:"What a feature's cell is that cannot be read as its number or datetime: refuse (the default) makes the row a bad row; missing makes it a missing value, with a warning."`
 	ResolvedData
 	Scale   float64  `json:"scale" jsonschema:"exclusiveMinimum=0,default=1" jsonschema_description:"Factor applied to all feature values."`
 	Cache   string   `json:"cache" affects:"placement" jsonschema:"enum=on,enum=off,default=on" jsonschema_description:"Whether parsed rows are cached on disk."`

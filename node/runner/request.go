@@ -139,9 +139,9 @@ func (d Draft) given(path string, overrides []string) (*job.Job, error) {
 	}
 	j.Data.Label = cmp.Or(j.Data.Label, new(job.Label))
 	j.Data.Label.Column = cmp.Or(j.Data.Label.Column, d.Label)
-	if d.Task != "" && j.Model.Kind != "" && !j.Model.About().OrderOnly {
-		return nil, exit.Usagef("--task is for gam, gbdt or a model that Parley chooses: omit it, since the kind %s "+
-			"and its loss decide the task", j.Model.Kind)
+	if d.Task != "" && j.Model.Kind != "" && len(j.Model.About().Losses) < 2 {
+		return nil, exit.Usagef("--task is for gam, gbdt, fm, networks or a model that Parley chooses: omit it, since "+
+			"the kind %s and its loss decide the task", j.Model.Kind)
 	}
 	if d.Label != "" && j.Model.Kind != "" && !j.Model.About().Supervised() {
 		return nil, exit.Usagef("%s does not learn from labels: remove --label", j.Model.Kind)

@@ -29,6 +29,8 @@ type Notes struct {
 	Unseen     []int64          `json:",omitempty"` // as in feature.UnseenCounter
 	Lacking    map[string]int64 `json:",omitempty"` // as in datashard.Batch
 
+	Unreadable feature.UnreadableCells `json:",omitempty"`
+
 	Swapped      int64       `json:",omitempty"` // bad rows with a date that is valid in the other order of day and month
 	FirstSwapped plan.BadRow `json:",omitzero"`
 
@@ -50,7 +52,7 @@ func NotesOf(m *artifact.Model, t *feature.Transform, b *Batch) Notes {
 			n.Swapped, n.FirstSwapped = n.Swapped+1, bad
 		}
 	}
-	n.Lacking = b.Lacking
+	n.Lacking, n.Unreadable = b.Lacking, b.Unreadable
 	rows := &b.Features
 	unseen := t.NewUnseen()
 	for row := range rows.Rows() {
@@ -79,12 +81,7 @@ func (n *Notes) Add(next Notes) {
 		n.FirstSwapped = next.FirstSwapped
 	}
 	n.Swapped, n.Huge = n.Swapped+next.Swapped, n.Huge+next.Huge
-	if n.Lacking == nil {
-		n.Lacking = map[string]int64{}
-	}
-	for name, rows := range next.Lacking {
-		n.Lacking[name] += rows
-	}
+	n.Lacking, n.Unreadable = addCounts(n.Lacking, next.Lacking), addCounts(n.Unreadable, next.Unreadable)
 	n.Bad, n.Blank, n.Empty, n.Unknown = n.Bad+next.Bad, n.Blank+next.Blank, n.Empty+next.Empty, n.Unknown+next.Unknown
 	n.Skipped, n.FirstSkipped = n.Skipped+next.Skipped, cmp.Or(n.FirstSkipped, next.FirstSkipped)
 	for i, count := range next.Unseen {
@@ -95,13 +92,29 @@ func (n *Notes) Add(next Notes) {
 	}
 }
 
+// addCounts adds some counts to sum, which may be nil, and returns it.
+func addCounts(sum, counts map[string]int64) map[string]int64 {
+	if sum == nil {
+		sum = map[string]int64{}
+	}
+	for name, n := range counts {
+		sum[name] += n
+	}
+	return sum
+}
+
 // Dates in the other order of day and month are typos if at most one row in typoShare has one.
 const typoShare = 50
 
 // Merge adds the notes of the rows that follow to n. The error is Invalid if these are more than MaxBadRows bad rows,
-// or if their dates have another order than the model's.
+// if their dates have another order than the model's, or if many cells of a column are unreadable.
 func (d *Dataset) Merge(n *Notes, next Notes) error {
 	n.Add(next)
+	if len(next.Unreadable) > 0 {
+		if err := n.Unreadable.Check(d.Rows, d.set.Transform().CellRules().Unreadable); err != nil {
+			return err
+		}
+	}
 	switch {
 	case n.Swapped > max(1, d.Rows/typoShare):
 		return param.Errorf(param.Invalid, "%s. Since many dates are so, the others would be read with day and month "+
@@ -178,6 +191,9 @@ func (n Notes) ValueWarnings(m *artifact.Model, t *feature.Transform) (lines []s
 		lines = append(lines, fmt.Sprintf("%d predictions are over %d times the largest training label, %.6g, since "+
 			"this loss multiplies the effects of unusual values: check these rows, or train with the squared loss",
 			n.Huge, HugeFactor, m.LargestLabel))
+	}
+	for _, w := range n.Unreadable.Warnings() {
+		lines = append(lines, w.Message)
 	}
 	unseen := t.NewUnseen()
 	copy(unseen.Counts, n.Unseen)

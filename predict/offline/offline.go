@@ -143,6 +143,9 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 	if err != nil {
 		return s, err
 	}
+	if j, err := m.MadeBy(); err == nil { // unlike other users of Source, a Dataset warns of unreadable cells
+		s.Spec.Tolerant = j.Data.Unreadable == "missing"
+	}
 	s.Path, s.Vocab, s.Where, s.Unlabeled, s.Keep = in.Path, in.Vocab, in.Where, !in.Labeled, in.Keep
 	s.Version, s.AsOf, s.LineColumn = job.TableVersion(in.Version), in.AsOf, in.LineColumn
 	known := cmp.Or(in.Format, job.FormatAt(in.Path)) // which does not list the objects below a URL

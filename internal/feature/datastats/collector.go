@@ -43,7 +43,7 @@ func SpecOf(d *job.Data) feature.Spec {
 	if d.Weight != nil {
 		weight, weightMap = &job.Column{Column: d.Weight.Column}, d.Weight.Map
 	}
-	return feature.Spec{Label: d.Label, Weight: weight, WeightMap: weightMap, MinCount: d.MinCount,
+	return feature.Spec{Label: d.Label, Weight: weight, WeightMap: weightMap, MinCount: d.MinCount, Tolerant: d.Unreadable == "missing",
 		Exposure: d.Exposure, Offset: d.Offset, Features: d.Features, Selects: len(d.Train.Select) > 0,
 		Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality, User: d.User, Item: d.Item, Group: d.Group,
 		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier, JSON: d.Train.RowFormat() == "jsonl", Holdout: d.Holdout, Fold: d.Fold, Split: d.Split}
@@ -380,7 +380,7 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	final.Lexicon, final.Languages = nil, f.languages
 	final.Read, _ = f.Readings()
 	final.Warnings = slices.Concat(final.Warnings, f.total().MissingCodes(), f.total().AmbiguousNumbers(f.spec.Read),
-		f.total().UnreadNotations(f.spec.Read), undecomposedLabel(f.spec, m))
+		f.total().Unreadable().Warnings(), f.total().UnreadNotations(f.spec.Read), undecomposedLabel(f.spec, m))
 	if final.Decisions, err = encode(f.Decisions()); err != nil {
 		return nil, err
 	}
@@ -453,10 +453,14 @@ func (f *Collector) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
 	f.complete(&final, &summary)
 	f.recode(&final, like.LabelCodes, like.LabelOffset)
 	final.Transform, final.Lists = like.Transform, like.Lists
-	for _, w := range f.total().MissingCodes() {
-		if !slices.ContainsFunc(like.Warnings, func(told param.Warning) bool { return told.Code == w.Code }) {
-			final.Warnings = append(slices.Clip(final.Warnings), param.Warning{Code: w.Code, Message: "in the test data, " + w.Message})
-		}
+	if err := f.total().Unreadable().Check(m.Rows, nil); err != nil {
+		return nil, fmt.Errorf("%s: %w", m.Files[0].Path, err)
+	}
+	untold := slices.DeleteFunc(f.total().MissingCodes(), func(w param.Warning) bool {
+		return slices.ContainsFunc(like.Warnings, func(told param.Warning) bool { return told.Code == w.Code })
+	})
+	for _, w := range append(untold, f.total().Unreadable().Warnings()...) {
+		final.Warnings = append(slices.Clip(final.Warnings), param.Warning{Code: w.Code, Message: "in the test data, " + w.Message})
 	}
 	final.Columns = max(like.Columns, m.Columns, summary.LargestColumn+1)
 	return &final, nameLabels(&final, like)

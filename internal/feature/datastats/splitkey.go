@@ -35,22 +35,24 @@ type SplitKeys struct {
 	Keys  []uint64 // by row, of the last batch
 	Kinds CellKinds
 
-	folds   *plan.Folds
-	reading cell.Reading
-	markers []string
-	codes   []float64
-	column  table.Column
-	text    []byte
+	folds    *plan.Folds
+	reading  cell.Reading
+	tolerant bool
+	markers  []string
+	codes    []float64
+	column   table.Column
+	text     []byte
 }
 
 // NewSplitKeys returns the keys of a split of data with these settings.
 func NewSplitKeys(s *feature.Spec, folds *plan.Folds) *SplitKeys {
 	codes := cell.MissingNumbers(s.Missing, feature.Rules)
-	return &SplitKeys{folds: folds, reading: cell.Reading(folds.Reading), markers: s.Missing, codes: codes}
+	return &SplitKeys{folds: folds, reading: cell.Reading(folds.Reading), markers: s.Missing, codes: codes, tolerant: s.Tolerant}
 }
 
 // Read sets Keys from the split's columns, and adds to Kinds. Without their positions, these are all columns of the
-// batch. It marks the rows whose cell is neither missing nor a valid time as bad. Bad rows have MissingKey.
+// batch. It marks the rows whose cell is neither missing nor a valid time as bad, unless feature.Spec.Tolerant makes it
+// missing. Bad rows have MissingKey.
 func (k *SplitKeys) Read(b *table.Batch, positions ...int) {
 	k.Keys = slices.Grow(k.Keys[:0], b.Rows)[:b.Rows]
 	for i := range cmp.Or(len(positions), len(b.Columns)) {
@@ -79,7 +81,9 @@ func (k *SplitKeys) read(b *table.Batch, c *table.Column, further bool) {
 		var ok bool
 		if k.Keys[row], ok = k.key(c, row); !ok {
 			k.Keys[row] = MissingKey
-			b.Bad.Mark(row, "time", k.invalid(c, row))
+			if !k.tolerant {
+				b.Bad.Mark(row, "time", k.invalid(c, row))
+			}
 		} else if further {
 			k.Keys[row] = linalg.Mix(linalg.Mix(before) + k.Keys[row])
 		}

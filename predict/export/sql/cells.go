@@ -63,8 +63,16 @@ func (q *query) number(column string) term { return q.numberIn(column, q.cell(co
 // rejects the row unless one of the conditions in except holds.
 func (q *query) numberIn(column string, cell term, except ...term) term {
 	x := q.readNumber(column, cell)
-	q.reject(list(" AND NOT ", append([]term{sqlf("%s IS NULL AND %s IS NOT NULL", x, cell)}, except...)))
+	q.rejectUnreadable(column, x, cell, except...)
 	return x
+}
+
+// rejectUnreadable rejects the rows in which the text of a column has not given a value and no condition in except
+// holds, unless the model takes such a cell for a missing value.
+func (q *query) rejectUnreadable(column string, value, text term, except ...term) {
+	if !slices.Contains(q.rules.Unreadable, column) {
+		q.reject(list(" AND NOT ", append([]term{sqlf("%s IS NULL AND %s IS NOT NULL", value, text)}, except...)))
+	}
 }
 
 // readNumber parses text in the format of a column. It is NULL for text that is no such number.

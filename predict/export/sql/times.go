@@ -53,14 +53,14 @@ func (q *query) timePart(column, part string) term {
 // time returns a column as a timestamp on the clock of the training data, NULL if it is missing.
 func (q *query) time(column string) term {
 	if q.rules.Read[column] == cell.TimeOfDay {
-		return q.timeOfDay(q.cell(column))
+		return q.timeOfDay(column, q.cell(column))
 	}
 	text := q.let(sqlf("lower(%s)", q.cell(column)))
 	written, offset := q.parseTime(text, q.rules.Read[column])
 	if q.rules.Read[column] == cell.Period {
 		written = q.let(sqlf("COALESCE(%s, %s)", q.period(text), written))
 	}
-	q.reject(sqlf("%s IS NULL AND %s IS NOT NULL", written, text))
+	q.rejectUnreadable(column, written, text)
 	utc, zones := q.let(sqlf("%s - %s * INTERVAL '1 second'", written, offset)), q.rules.Zones[column]
 	if len(zones) == 0 {
 		return q.let(sqlf("CASE WHEN %s THEN %s ELSE %s END", q.isZoned(column), utc, written))
@@ -100,14 +100,14 @@ func (q *query) period(text term) term {
 }
 
 // timeOfDay returns a time without a date as a timestamp of 1970-01-01, NULL if it is missing.
-func (q *query) timeOfDay(cell term) term {
+func (q *query) timeOfDay(column string, cell term) term {
 	text := q.let(sqlf("lower(%s)", cell))
 	fields := q.let(sqlf("CASE WHEN %s THEN %s END", q.matches(text, dateless), q.replace(text, dateless, `\1|\2|\3|\4`)))
 	integer := func(n int) term { return q.let(sqlf("CAST('0' || split_part(%s, '|', %d) AS INTEGER)", fields, n)) }
 	hour, minute, second := q.hourOfDay(integer(1), sqlf("split_part(%s, '|', 4)", fields)), integer(2), integer(3)
 	at := q.let(sqlf("CASE WHEN %s < 60 AND %s <= 60 THEN TIMESTAMP '1970-01-01' + (%s * 3600 + %[1]s * 60 + least(%[2]s, 59)) * INTERVAL '1 second' END",
 		minute, second, hour))
-	q.reject(sqlf("%s IS NULL AND %s IS NOT NULL", at, cell))
+	q.rejectUnreadable(column, at, cell)
 	return at
 }
 
