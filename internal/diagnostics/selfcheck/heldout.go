@@ -53,9 +53,12 @@ func refitWorse(r *Result, train *metric.Summary) *param.Warning {
 // Relevant removes the warning not_converged of trees that classify so well that their loss cannot be told from 0. That
 // loss keeps falling as long as further trees make them more confident, which does not make them better.
 func Relevant(r *Result, all []param.Warning) []param.Warning {
+	if !r.Plan.Job.Model.About().VariableSize || len(r.Summaries) == 0 {
+		return all
+	}
 	for set, s := range r.Summaries {
 		null, _ := nullOf(r.Plan, set, s)
-		if !r.Plan.Job.Model.About().VariableSize || s.Kind.IsNumeric() || null.model-2*s.LossError() > aboveNull*null.loss {
+		if s.Kind.IsNumeric() || null.model-2*s.LossError() > aboveNull*null.loss {
 			return all
 		}
 	}
