@@ -2,7 +2,13 @@ package survey
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
+
+	"parley/datashard"
+	"parley/internal/job"
 )
 
 func TestDraftOfCountedRows(t *testing.T) {
@@ -14,6 +20,34 @@ func TestDraftOfCountedRows(t *testing.T) {
 		j, draft := jobOf(t, take(t, "csv", text))
 		if j.Data.Weight.AreCounts() != want || want && j.Data.Label.Column != "bought" {
 			t.Errorf("%d cells:\n%s", cells, draft)
+		}
+	}
+}
+
+// Only a Poisson loss that the draft has guessed follows the trials of a named model.
+func TestNamedAdditiveModelTakesTheValidatedLoss(t *testing.T) {
+	text := "a,visits\n"
+	for i := range 200 {
+		text += fmt.Sprintf("%d,%d\n", i%7, 1<<(i%7)+i%3)
+	}
+	path := filepath.Join(t.TempDir(), "t.csv")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s, err := Profiler{Label: "visits"}.Profile(t.Context(), datashard.Source{Path: path}, datashard.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for kind, want := range map[string]string{"": "kind: linear", "poisson": "kind: poisson"} {
+		given := new(job.Job)
+		given.Model.Kind, given.Model.GAM = kind, true
+		draft, err := s.DraftFor(given, "", AnyModel)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := string(draft.WithColumns(job.Variant{Loss: "mse"}).Text)
+		if draft.HasOpenLoss() != (kind == "") || !strings.Contains(got, want) {
+			t.Errorf("model.kind %q:\n%s", kind, got)
 		}
 	}
 }
