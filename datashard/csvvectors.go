@@ -14,19 +14,12 @@ import (
 // A cell of a csv file can hold a vector, such as [0.1, 0.2]. Its elements become columns that all have the position
 // of that cell, and rowParser.splitVectors takes it apart.
 
-// cellOf returns the position in a row of one of Names.
-func (h *fileHeader) cellOf(name int) int {
-	if h.Positions == nil {
-		return name
-	}
-	return h.Positions[name]
-}
-
 // measureVectors sets h.Lengths from the first rows of a csv file.
 func (l *Listing) measureVectors(h *fileHeader, rows []byte) {
 	const enoughScalars = 20
 	var b table.Batch
-	p := csv.Parser{Dialect: h.Dialect, Columns: h.Cells, Want: buffer.Map(table.FirstColumns(len(h.Names)), h.cellOf)}
+	p := csv.Parser{Dialect: h.Dialect, Columns: h.Cells,
+		Want: buffer.Map(table.FirstColumns(len(h.Names)), h.Positions.of)}
 	p.Parse(&b, nil, rows[:csv.CompleteLength(rows, h.Dialect)])
 	h.Lengths = map[string]int{}
 	for i, name := range h.Names {
@@ -61,11 +54,11 @@ func (l *Listing) withElements(h *fileHeader, measured []*fileHeader) *fileHeade
 	for i, name := range h.Names {
 		length := l.vectorInCells(name, measured)
 		if length == 0 || slices.ContainsFunc(h.Names, func(n string) bool { return table.VectorOf(n) == name }) {
-			e.Names, e.Positions = append(e.Names, name), append(e.Positions, h.cellOf(i))
+			e.Names, e.Positions = append(e.Names, name), append(e.Positions, h.Positions.of(i))
 			continue
 		}
 		for k := range length {
-			e.Names, e.Positions = append(e.Names, table.Element(name, k)), append(e.Positions, h.cellOf(i))
+			e.Names, e.Positions = append(e.Names, table.Element(name, k)), append(e.Positions, h.Positions.of(i))
 			e.Unpacked.Vectors[name], e.Unpacked.Kinds[table.Element(name, k)] = length, string(cell.AsNumber)
 		}
 	}

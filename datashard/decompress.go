@@ -101,9 +101,9 @@ func decompress(ctx context.Context, c *compressionCodec, compressed io.Reader, 
 
 // explain rewords a decompression error for users.
 func (c *compressionCodec) explain(path string, err error) error {
-	var spooling *spoolError
 	switch {
-	case errors.As(err, &spooling), param.KindOf(err) != param.Unknown, errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
+	case errors.As(err, new(*spoolError)), param.KindOf(err) != param.Unknown,
+		errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return err
 	case errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF):
 		return param.Errorf(param.Invalid, "%s: the %s data is truncated: copy or download it again", path, c.name)

@@ -29,7 +29,7 @@ type fileHeader struct {
 	// Cells is the number of cells in a row. For csv it includes skipped columns; for typed rows it excludes the
 	// ignored columns at the end of Names, which are not stored.
 	Cells     int               `json:",omitempty"`
-	Positions []int             `json:",omitempty"` // the cell of each of Names; nil: they are in order
+	Positions cellOrder         `json:",omitempty"` // the cell of each of Names; nil: they are in order
 	Dropped   map[string]string `json:",omitempty"` // kinds of the columns that are not read, as in plan.Manifest
 	Lengths   map[string]int    `json:",omitempty"` // of the vectors that csv columns seem to hold
 	Dialect   csv.Dialect       `json:",omitzero"`
@@ -188,10 +188,7 @@ func (s *Source) dropColumns(l *csv.Layout) map[string]string {
 			continue
 		}
 		names = append(names, name)
-		if l.Cells != nil {
-			i = l.Cells[i]
-		}
-		cells = append(cells, i)
+		cells = append(cells, cellOrder(l.Cells).of(i))
 	}
 	if 0 < len(names) && len(names) < len(l.Names) {
 		l.Names, l.Cells = names, cells

@@ -145,8 +145,7 @@ func (l *Listing) openLake(ctx context.Context, folder *lakeDir) ([]fileLocation
 		if err != nil {
 			return nil, param.Errorf(param.Invalid, "%s: %s is not a valid time: write it as 2024-01-31 or 2024-01-31T07:05:00Z", l.source.Path, table.Quote(l.source.AsOf))
 		}
-		ms := at.UnixMilli()
-		want.AsOf = &ms
+		want.AsOf = new(at.UnixMilli())
 	}
 	t, err := readers[folder.kind](ctx, folder, want)
 	if err != nil {

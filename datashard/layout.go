@@ -20,15 +20,23 @@ const absent = -1
 // fileLayout says where the files with one header have the dataset's columns.
 type fileLayout struct {
 	*fileHeader
-	path  string // of the first of these files
-	order []int  // the cell of each of the dataset's columns; nil: the same
+	path  string    // of the first of these files
+	order cellOrder // the cell of each of the dataset's columns; nil: the same
+}
+
+// cellOrder holds the position in a row of each column. It is nil if they are in order.
+type cellOrder []int
+
+func (o cellOrder) of(column int) int {
+	if o == nil {
+		return column
+	}
+	return o[column]
 }
 
 // cell returns the position of one of the dataset's columns in a row, or absent.
 func (l *fileLayout) cell(column int) int {
-	if l.order != nil {
-		column = l.order[column]
-	}
+	column = l.order.of(column)
 	if l.Unpacked.Format == typedFormat.name && column >= l.Cells {
 		return absent
 	}

@@ -222,12 +222,7 @@ func (t *textFilter) prepareCSV(ctx context.Context, file *fileLocation) (cuts [
 	if i := slices.Index(t.Has, false); i >= 0 && len(t.d.listing.files) == 1 { // checkFiltered checks several files
 		return nil, noSuchColumn(file.path, t.d.listing.where.Names[i], h.all.Names)
 	}
-	t.csv = &csv.Parser{Dialect: h.Dialect, Columns: h.Cells, Want: slices.Clone(t.want)}
-	for i, column := range t.want {
-		if h.all.Cells != nil {
-			t.csv.Want[i] = h.all.Cells[column]
-		}
-	}
+	t.csv = &csv.Parser{Dialect: h.Dialect, Columns: h.Cells, Want: buffer.Map(t.want, cellOrder(h.all.Cells).of)}
 	t.csv.Quotes, cuts, err = t.from.cutQuoted(ctx, t.d.listing.sizes, h.Dialect.Quotes, true)
 	return cuts, err
 }

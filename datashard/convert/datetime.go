@@ -55,11 +55,7 @@ func parseTimeCell(text []byte, r cell.Reading) (c parsedTime, ok bool) {
 
 // zoneOf returns the zone at the end of a time of day.
 func zoneOf(text []byte) zoneKind {
-	i := 0
-	for i < len(text) && (text[i]-'0' <= 9 || text[i] == ':' || text[i] == '.' || text[i] == ',') {
-		i++
-	}
-	if text = text[i:]; len(text) == 0 {
+	if text = bytes.TrimLeft(text, "0123456789:.,"); len(text) == 0 {
 		return noZone
 	}
 	if i := bytes.IndexAny(text, "+-"); i >= 0 {

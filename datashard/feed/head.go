@@ -90,9 +90,8 @@ func (f *Feed) origin(ctx context.Context, j *job.Job, o streamjob.Origin) (_ st
 	if o.Start == nil {
 		wanted, _ := j.Data.Train.Start.Parse() // the job is valid
 		start, err := f.source.Seek(ctx, wanted)
-		if o.Start = &start; err != nil {
-			return o, err
-		}
+		o.Start = &start
+		return o, err
 	}
 	return o, nil
 }

@@ -3,7 +3,7 @@ package shardcache
 import (
 	"bytes"
 	"encoding/binary"
-	"strconv"
+	"fmt"
 	"sync"
 
 	"parley/internal/rows/batch"
@@ -203,9 +203,6 @@ func set(part []byte, places []numberSlot, numbers frameNumbers) {
 
 // metadata returns the values of the metadata.
 func metadata(id shardIdentity, crc uint32) [len(marks)]string {
-	digits := func(n uint64, base, length int) string {
-		s := strconv.FormatUint(n, base)
-		return mark('0', length-len(s)) + s
-	}
-	return [...]string{id.key, digits(id.shard, 10, 20), digits(uint64(id.firstRow), 10, 20), digits(uint64(crc), 16, 8)}
+	return [...]string{id.key, fmt.Sprintf("%020d", id.shard), fmt.Sprintf("%020d", uint64(id.firstRow)),
+		fmt.Sprintf("%08x", crc)}
 }

@@ -37,10 +37,7 @@ func (f Fault) String() string {
 // Idle returns the keys that have no effect in a job, or nil if it has other errors too. err is the
 // error of Load. Without these keys the job is valid.
 func Idle(err error) (keys []string) {
-	var faults Faults
-	if !errors.As(err, &faults) {
-		return nil
-	}
+	faults, _ := errors.AsType[Faults](err)
 	for _, f := range faults {
 		if f.IdleKey == "" {
 			return nil

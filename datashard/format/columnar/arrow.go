@@ -65,9 +65,7 @@ func openMessages(f *File, m *messageReader) error {
 	case bytes.HasPrefix(start, []byte(arrowMagic)):
 		f.rows, err = m.readFooter()
 		return err
-	case bytes.HasPrefix(start, []byte{0xFF, 0xFF, 0xFF, 0xFF}):
-		return nil
-	case isOldStream(f.in):
+	case bytes.HasPrefix(start, []byte{0xFF, 0xFF, 0xFF, 0xFF}), isOldStream(f.in):
 		return nil
 	case bytes.HasPrefix(start, []byte("FEA1")):
 		return param.Errorf(param.Invalid, "%s: is Feather version 1, which is obsolete: write it as version 2 (Arrow IPC)", f.name)
@@ -87,32 +85,25 @@ func isOldStream(in *inputFile) (is bool) {
 	return err == nil && flatRoot(meta).byte(1) == schemaHeader
 }
 
-// load makes sure that there is a row in memory.
-func (s *arrowSource) load() error {
+// left makes sure that there is a row in memory.
+func (s *arrowSource) left() (int, error) {
 	for s.batch == nil || s.at >= int(s.batch.NumRows()) {
 		s.mem.reset()
 		s.made, s.lists = make([]*columnCursor, len(s.f.schema.Fields)), map[int]*listCursor{}
 		next, err := s.reader.Read()
 		if err != nil {
-			return err
+			return 0, err
 		}
 		// A column of nulls takes no bytes, so a tiny file could declare any number of rows.
 		if next.NumRows() > 16<<20+512*s.f.in.size {
-			return corruptf("a batch of %d rows in a file of %d bytes", next.NumRows(), s.f.in.size)
+			return 0, corruptf("a batch of %d rows in a file of %d bytes", next.NumRows(), s.f.in.size)
 		}
 		for _, c := range next.Columns() {
 			if int64(c.Len()) != next.NumRows() {
-				return corruptf("a batch of %d rows has a column of %d", next.NumRows(), c.Len())
+				return 0, corruptf("a batch of %d rows has a column of %d", next.NumRows(), c.Len())
 			}
 		}
 		s.batch, s.at = next, 0
-	}
-	return nil
-}
-
-func (s *arrowSource) left() (int, error) {
-	if err := s.load(); err != nil {
-		return 0, err
 	}
 	return int(s.batch.NumRows()) - s.at, nil
 }

@@ -81,11 +81,8 @@ func (f *File) guard(step func() error) (err error) {
 }
 
 func (f *File) explain(err error) error {
-	var known *param.Error
 	switch {
-	case err == nil || err == io.EOF:
-		return err
-	case errors.As(err, &known):
+	case err == nil, err == io.EOF, errors.As(err, new(*param.Error)):
 		return err
 	case f.in.err != nil:
 		return fmt.Errorf("%s: %w", f.name, f.in.err)

@@ -131,24 +131,17 @@ func (s *parquetSource) addField(f Field, c parquetColumn) {
 	s.columns = append(s.columns, c)
 }
 
+// left makes sure that the group has a row left.
 func (s *parquetSource) left() (int, error) {
-	if err := s.load(); err != nil {
-		return 0, err
-	}
-	return int(min(s.rows-s.row, int64(max(maxRows, s.f.partRows)))), nil
-}
-
-// load makes sure that the group has a row left.
-func (s *parquetSource) load() error {
 	for s.row >= s.rows {
 		s.close()
 		if s.group+1 >= s.endGroup {
-			return io.EOF
+			return 0, io.EOF
 		}
 		s.group++
 		s.row, s.rows = 0, s.meta.RowGroups[s.group].NumRows
 	}
-	return nil
+	return int(min(s.rows-s.row, int64(max(maxRows, s.f.partRows)))), nil
 }
 
 func (s *parquetSource) cursors(want []int) (_ []*columnCursor, err error) {

@@ -51,13 +51,10 @@ func decompressSnappy(dst, src []byte) (int, error) {
 	return n, err
 }
 
-var gzipReaders sync.Pool
+var gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
 
 func decompressGzip(dst, src []byte) (int, error) {
-	z, _ := gzipReaders.Get().(*gzip.Reader)
-	if z == nil {
-		z = new(gzip.Reader)
-	}
+	z := gzipReaders.Get().(*gzip.Reader)
 	defer gzipReaders.Put(z)
 	if err := z.Reset(bytes.NewReader(src)); err != nil {
 		return 0, err

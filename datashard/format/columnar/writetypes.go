@@ -51,10 +51,7 @@ func unscaledText(cell []byte, d *Type) (*big.Int, bool) {
 // unscaledShort is a fast path of unscaledText, for plain decimals of up to maxInt64Digits digits. If ok is false, the
 // cell may still be valid, and unscaledText decides.
 func unscaledShort(cell []byte, d *Type) (x int64, ok bool) {
-	digits := cell
-	if len(cell) > 0 && cell[0] == '-' {
-		digits = cell[1:]
-	}
+	digits, negative := bytes.CutPrefix(cell, []byte("-"))
 	n, behind := 0, -1 // digits, and those after the point
 	for _, c := range digits {
 		switch {
@@ -73,13 +70,11 @@ func unscaledShort(cell []byte, d *Type) (x int64, ok bool) {
 	if d.Digits > maxInt64Digits || n == 0 || behind > d.Scale || n+d.Scale-behind > maxInt64Digits {
 		return 0, false
 	}
-	for range d.Scale - behind {
-		x *= 10
-	}
+	x *= powersOfTen[d.Scale-behind]
 	if x >= powersOfTen[d.Digits] {
 		return 0, false
 	}
-	if len(digits) < len(cell) {
+	if negative {
 		x = -x
 	}
 	return x, true

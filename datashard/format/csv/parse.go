@@ -102,10 +102,7 @@ func (p *Parser) quote(text []byte, i int) int {
 
 // blank reports whether the line at text[i] is skipped because it has only spaces and commas.
 func (p *Parser) blank(text []byte, i int) bool {
-	if p.Columns == 1 {
-		return false
-	}
-	return blank(text, i, p.Comma)
+	return p.Columns != 1 && blank(text, i, p.Comma)
 }
 
 // begin sizes dst for the most valid rows that text can hold. Bad rows can be shorter, so they may need more room

@@ -11,12 +11,9 @@ const separators = ",;\t|"
 // Separator infers the separator from the first record of text, which ends in a newline. It prefers the comma, unless
 // only another separator splits the record. If columns is not 0, it chooses the separator that gives that many cells.
 func Separator(text []byte, columns int) byte {
-	i := 0
-	for i < len(text) && (text[i] == '\n' || text[i] == '\r') {
-		i++
-	}
+	text = bytes.TrimLeft(text, "\r\n")
 	for _, c := range []byte(separators) {
-		if n := cells(text[i:], c); n > 1 && (columns == 0 || n == columns) {
+		if n := cells(text, c); n > 1 && (columns == 0 || n == columns) {
 			return c
 		}
 	}

@@ -117,12 +117,8 @@ func (n *pathNode) value(s *scanner, depth int) bool {
 		if n.p.Tags != nil && n.p.Tags(n.name) {
 			c.kind = escaped
 		}
-	case 'n':
+	case 'n', 'N':
 		c.kind = none
-	default:
-		if s.text[s.i] == 'N' {
-			c.kind = none
-		}
 	}
 	ok = s.value(depth, nil)
 	c.end = s.i

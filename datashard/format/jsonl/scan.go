@@ -203,10 +203,9 @@ func (s *scanner) quoted() (start, end int, escaped, ok bool) {
 			if escaped = true; !s.escape() {
 				return 0, 0, false, false
 			}
+		case '\n':
+			return 0, 0, false, s.fail("a closing quote")
 		default:
-			if s.text[s.i] == '\n' {
-				return 0, 0, false, s.fail("a closing quote")
-			}
 			return 0, 0, false, s.fail("an escaped control character")
 		}
 	}

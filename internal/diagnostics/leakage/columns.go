@@ -52,9 +52,7 @@ const recurring = 4
 // groupRows sorts the rows by a column, and groups those with equal values. It pools adjacent rare values until they
 // have size rows. Group i is rows[offsets[i]:offsets[i+1]].
 func groupRows[T cmp.Ordered](column []T, size int) (offsets, rows []uint32) {
-	for row := range column {
-		rows = append(rows, uint32(row))
-	}
+	rows = buffer.Sequence[uint32](len(column))
 	compare := func(a, b uint32) int { return cmp.Compare(column[a], column[b]) }
 	slices.SortFunc(rows, compare)
 	same := func(i, j int) bool { return i >= 0 && j < len(rows) && compare(rows[i], rows[j]) == 0 }

@@ -73,13 +73,9 @@ func ByPresence(s *scaling.Sample, labels objective.LabelType, among func(column
 func subsample(s *scaling.Sample, stride int) *scaling.Sample {
 	all, room := s.Rows, len(s.Rows.Values)/stride*9/8
 	rows := &batch.CSR{Offsets: []uint32{0}, Columns: make([]uint32, 0, room), Values: make([]float32, 0, room)}
-	for i, label := range all.Labels {
+	for i := range all.Labels {
 		if lo, hi := all.Offsets[i], all.Offsets[i+1]; linalg.Mix(uint64(i))%uint64(stride) == 0 {
-			rows.Labels = append(rows.Labels, label)
-			rows.Weights = append(rows.Weights, float32(batch.Weight(all.Weights, i)))
-			rows.Columns = append(rows.Columns, all.Columns[lo:hi]...)
-			rows.Values = append(rows.Values, all.Values[lo:hi]...)
-			rows.Offsets = append(rows.Offsets, uint32(len(rows.Columns)))
+			rows.AddRow(all, i, all.Columns[lo:hi], all.Values[lo:hi])
 		}
 	}
 	return &scaling.Sample{Rows: rows, Columns: s.Columns, Labels: s.Labels, Categories: s.Categories}
