@@ -91,7 +91,7 @@ func trainedNull(p *plan.Plan, set plan.Set, s, train *metric.Summary) (nullComp
 		c.loss = crossEntropy([]float64{share, 1 - share}, []float64{trained, 1 - trained})
 	case s.Kind == metric.MarginClassification && (share > 0.5) != (trained > 0.5):
 		c.loss = 2 - c.loss
-	case s.Kind == metric.Multiclass && ok:
+	case s.Kind == metric.Multiclass && ok && classShares(p, plan.SetTrain, train) != nil:
 		c.loss = crossEntropy(classShares(p, set, s), classShares(p, plan.SetTrain, train))
 	}
 	return c, ok
