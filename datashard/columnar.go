@@ -32,7 +32,7 @@ func (d *decoder) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 	if runs := d.listing.files[id.File].runs; runs != nil {
 		c.Only(runs)
 	}
-	wide := d.readWide(c)
+	wide := d.listing.readWide(c)
 	if id.ByRows && !c.Schema().Sparse {
 		first := func(part int) int64 { return c.Rows() * int64(part) / int64(id.Parts) }
 		c.OnlyPart(columnar.Run{From: first(id.Part), To: first(id.Part + 1)})
@@ -206,7 +206,7 @@ func (u *unpackedInfo) hint() string {
 func (d *decoder) unpackSparse(ctx context.Context, c *columnar.File, wide WideColumns, path string,
 	to io.Writer) (unpackedInfo, error) {
 	s := c.Schema()
-	u := unpackedInfo{Format: "libsvm", ZeroBased: s.ZeroBased, Columns: s.Columns, Wide: wide}
+	u := unpackedInfo{Format: "libsvm", ZeroBased: s.ZeroBased, Columns: s.Columns, Schema: wide.all, Wide: wide}
 	if wide.Vector == "" && slices.ContainsFunc(s.Fields, func(f columnar.Field) bool { return f.Name == "exposure" }) {
 		return u, param.Errorf(param.Invalid, "%s: the exposure column of sparse rows is not supported: remove it", path)
 	}

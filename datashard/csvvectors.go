@@ -36,9 +36,9 @@ func (l *Listing) measureVectors(h *fileHeader, rows []byte) {
 
 // vectorInCells returns the length of the vector as which a csv column is read, or 0. It is that of the model, or else
 // that of the first file in which the column has vectors.
-func (l *Listing) vectorInCells(name string, measured []*fileHeader) int {
+func (l *Listing) vectorInCells(name string, measured []*fileLayout) int {
 	s, length := l.source, l.model().VectorLength(name)
-	first := slices.IndexFunc(measured, func(h *fileHeader) bool { return h.Lengths[name] > 0 })
+	first := slices.IndexFunc(measured, func(f *fileLayout) bool { return f.Lengths[name] > 0 })
 	explores := s.ShowTypes && s.GivenRead[name] == "" && !s.Spec.Mentions(name)
 	if length == 0 && first >= 0 && (explores || l.asksForNumbers(name)) {
 		return measured[first].Lengths[name]
@@ -47,8 +47,8 @@ func (l *Listing) vectorInCells(name string, measured []*fileHeader) int {
 }
 
 // withElements returns the header with the elements in place of each column that is read as a vector. measured are the
-// headers of the dataset that have Lengths.
-func (l *Listing) withElements(h *fileHeader, measured []*fileHeader) *fileHeader {
+// layouts of the dataset that have Lengths.
+func (l *Listing) withElements(h *fileHeader, measured []*fileLayout) *fileHeader {
 	e := *h
 	e.Names, e.Positions, e.Unpacked.Vectors, e.Unpacked.Kinds = nil, nil, map[string]int{}, map[string]string{}
 	for i, name := range h.Names {

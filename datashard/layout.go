@@ -47,18 +47,20 @@ func (l *fileLayout) cell(column int) int {
 func newSchema(listing *Listing, headers []*fileHeader) (*Schema, error) {
 	s := &Schema{source: listing.source, listing: listing, vectors: map[string]int{}}
 	byHeader := map[*fileHeader]*fileLayout{}
-	measured := slices.DeleteFunc(slices.Clone(headers), func(h *fileHeader) bool { return len(h.Lengths) == 0 })
-	measured = slices.Compact(measured)
 	for i, h := range headers {
 		if byHeader[h] == nil {
-			read := listing.withElements(h, measured)
-			byHeader[h] = &fileLayout{fileHeader: read, path: listing.files[i].path, order: read.Positions}
+			byHeader[h] = &fileLayout{fileHeader: h, path: listing.files[i].path}
 			s.distinct = append(s.distinct, byHeader[h])
 		}
 		s.layouts = append(s.layouts, byHeader[h])
 	}
 	if !s.source.Spec.Stream {
 		unifyCase(s.distinct)
+	}
+	measured := slices.DeleteFunc(slices.Clone(s.distinct), func(l *fileLayout) bool { return len(l.Lengths) == 0 })
+	for _, l := range s.distinct {
+		l.fileHeader = listing.withElements(l.fileHeader, measured)
+		l.order = l.Positions
 	}
 	if err := s.checkUnpacked(); err != nil {
 		return nil, err
@@ -139,17 +141,22 @@ func unifyCase(layouts []*fileLayout) {
 // withNames returns a copy of the header whose columns are renamed.
 func (h fileHeader) withNames(rename func(string) string) *fileHeader {
 	u := &h.Unpacked
-	for _, names := range []*[]string{&h.Names, &u.Schema, &u.Categorical, &u.Tags} {
+	for _, names := range []*[]string{&h.Names, &u.Schema, &u.Categorical, &u.Periods, &u.Tags} {
 		*names = buffer.Map(*names, rename)
 	}
-	for _, byName := range []*map[string]string{&u.Kinds, &u.Types, &u.Zones} {
-		renamed := map[string]string{}
-		for name, value := range *byName {
-			renamed[rename(name)] = value
-		}
-		*byName = renamed
-	}
+	u.Kinds, u.Types, u.Zones = withKeys(u.Kinds, rename), withKeys(u.Types, rename), withKeys(u.Zones, rename)
+	u.Vectors = withKeys(u.Vectors, func(name string) string { return table.VectorOf(rename(table.Element(name, 0))) })
+	h.Lengths = withKeys(h.Lengths, rename)
 	return &h
+}
+
+// withKeys returns a copy of a map whose keys are renamed.
+func withKeys[V any](byName map[string]V, rename func(string) string) map[string]V {
+	renamed := map[string]V{}
+	for name, value := range byName {
+		renamed[rename(name)] = value
+	}
+	return renamed
 }
 
 // absentColumns warns of each column that some files lack, and names the first of them. Streams have a warning of
@@ -218,6 +225,11 @@ func (s *Schema) checkUnpacked() error {
 		if u.Format != s.unpacked.Format || u.ZeroBased != s.unpacked.ZeroBased || u.Weighted != s.unpacked.Weighted || u.Pixels != s.unpacked.Pixels {
 			return param.Errorf(param.Invalid, "%s: has a different kind of rows than %s: all files must have the same columns", l.path, s.distinct[0].path)
 		}
+		if w := s.Wide(); !strings.EqualFold(u.Wide.Vector, w.Vector) || !strings.EqualFold(u.Wide.Label, w.Label) {
+			return param.Errorf(param.Invalid, "%s: has the vectors %q and the label %q, but %s has %q and %q: use the "+
+				"same columns in all files", l.path, u.Wide.Vector, u.Wide.Label, s.distinct[0].path, w.Vector, w.Label)
+		}
+		s.unpacked.Periods = append(without(s.unpacked.Periods, u.Periods), u.Periods...)
 		s.unpacked.Columns = max(s.unpacked.Columns, u.Columns)
 		s.unpacked.Tags = append(slices.Clip(u.Tags), s.unpacked.Tags...)
 		maps.Copy(s.vectors, u.Vectors)

@@ -176,14 +176,14 @@ func (s *Schema) compile() (err error) {
 
 // checkSelected rejects selected columns that are not there.
 func (s *Schema) checkSelected() error {
+	names := s.names
 	if s.Wide().Vector != "" {
-		return nil
-	}
-	if len(s.source.Select) > 0 && s.format.sparse {
+		names = widestOf(s.distinct).columns()
+	} else if len(s.source.Select) > 0 && s.format.sparse {
 		return param.Errorf(param.Invalid, "%s: has sparse rows, which have no named columns to select: remove select", s.source.Path)
 	}
 	for _, name := range s.source.Select {
-		if !slices.Contains(s.names, name) && !slices.Contains(s.names, table.Element(name, 0)) {
+		if !slices.Contains(names, name) && !slices.Contains(names, table.Element(name, 0)) {
 			return widestOf(s.distinct).Unpacked.lacks(s.source.Path, name)
 		}
 	}

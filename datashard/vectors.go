@@ -90,15 +90,13 @@ func (t *listTable) NextTable(dst *table.Batch, want []int) error {
 }
 
 // transpose copies the elements of vectors, from origin.element on, to columns that are stride apart. It returns
-// Column.Missing for them: an empty list is missing too.
+// Column.Missing for them: an empty list, or a text such as NA, is missing too.
 func (t *listTable) transpose(dst []float64, stride int, cells *table.Column, origin elementOrigin) (missing []bool) {
 	isList := t.columnSource.Schema().Fields[origin.field].List.HasNumbers()
 	for row := range t.read.Rows {
 		vector, ok := []float64(nil), true
 		switch {
-		case cells.IsMissing(row), cells.Kind == table.Text && len(cells.Cell(row)) == 0:
-			vector, missing = make([]float64, origin.length), buffer.Resize(missing, t.read.Rows)
-			missing[row] = true
+		case cells.IsMissing(row):
 		case !isList && cells.Kind == table.Text:
 			vector, ok = cell.AppendVector(nil, cells.Cell(row))
 		case !isList:
@@ -106,7 +104,10 @@ func (t *listTable) transpose(dst []float64, stride int, cells *table.Column, or
 		default:
 			vector = columnar.Numbers(cells.Cell(row))
 		}
-		if !ok || len(vector) != origin.length {
+		if ok && len(vector) == 0 {
+			vector, missing = make([]float64, origin.length), buffer.Resize(missing, t.read.Rows)
+			missing[row] = true
+		} else if !ok || len(vector) != origin.length {
 			vector = badVector(len(vector), origin.length)
 		}
 		for k, x := range vector[origin.element:][:len(dst)/stride] {

@@ -147,17 +147,27 @@ type sparkVector struct {
 	Values  []float64 `parquet:"values,optional,list"`
 }
 
-// sparkFile writes a file of five rows.
+// sparkFile writes a file of five rows, and returns its directory.
 func sparkFile[T any](t *testing.T, row func(i int32, v sparkVector) T) string {
+	return write(t, "a.parquet", sparkRows(t, row))
+}
+
+// sparkRows returns a Parquet file of five rows in two row groups.
+func sparkRows[T any](t *testing.T, row func(i int32, v sparkVector) T) string {
 	var rows []T
 	for i := range int32(5) {
 		rows = append(rows, row(i, sparkVector{Size: new(int32(5000)), Indices: []int32{1000 * i}, Values: []float64{1}}))
 	}
+	return smallRowGroups(t, rows...)
+}
+
+// smallRowGroups returns a Parquet file that has at most three rows in a row group.
+func smallRowGroups[T any](t *testing.T, rows ...T) string {
 	var out bytes.Buffer
-	if err := parquet.Write(&out, rows); err != nil {
+	if err := parquet.Write(&out, rows, parquet.MaxRowsPerRowGroup(3)); err != nil {
 		t.Fatal(err)
 	}
-	return write(t, "a.parquet", out.String())
+	return out.String()
 }
 
 func TestWideVectorsBesideOtherColumns(t *testing.T) {
@@ -194,5 +204,109 @@ func TestWideVectorsBesideOtherColumns(t *testing.T) {
 	b, err := r.Read(t.Context(), 3, 2)
 	if err != nil || string(b.Cells.Columns[0].Cell(1)) != "14" || fmt.Sprint(b.Features.Columns) != "[3000 4000]" {
 		t.Errorf("%+v %v", b, err)
+	}
+}
+
+// wideRow has a wide vector beside an id and a label.
+type wideRow struct {
+	ID int32       `parquet:"id"`
+	V  sparkVector `parquet:"v"`
+	Y  int32       `parquet:"y"`
+}
+
+func wideFile(t *testing.T) string {
+	return sparkRows(t, func(i int32, v sparkVector) wideRow { return wideRow{i + 10, v, i % 2} })
+}
+
+func TestWideVectorsThatAreRefused(t *testing.T) {
+	type aged struct {
+		Age   int32       `parquet:"age"`
+		V     sparkVector `parquet:"v"`
+		Label string      `parquet:"label"`
+	}
+	type otherLabel struct {
+		V   sparkVector `parquet:"v"`
+		Age int32       `parquet:"age"`
+	}
+	type otherVector struct {
+		W sparkVector `parquet:"w"`
+		Y int32       `parquet:"y"`
+	}
+	withAge := sparkFile(t, func(i int32, v sparkVector) aged { return aged{30 + i%2, v, "spam"} })
+	besideWide := func(second string) string { return write(t, "a.parquet", wideFile(t), "b.parquet", second) }
+	listed := []job.Feature{{Numeric: "v"}}
+	for want, source := range map[string]Source{
+		"has no label beside": {Path: withAge, Spec: feature.Spec{Features: listed}},
+		`b.parquet: has the vectors "v" and the label "age"`: {
+			Path: besideWide(sparkRows(t, func(i int32, v sparkVector) otherLabel { return otherLabel{v, i % 2} }))},
+		`b.parquet: has the vectors "w" and the label "y"`: {
+			Path: besideWide(sparkRows(t, func(i int32, v sparkVector) otherVector { return otherVector{v, i % 2} }))},
+		`"idd" does not exist (the columns are id, v, y)`: {
+			Path: besideWide(wideFile(t)), Select: []string{"v", "y", "idd"}},
+	} {
+		source.Spec.Target = feature.ForAny
+		d, err := Open(t.Context(), source, Options{})
+		if err == nil {
+			_ = d.Close()
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+	openAs(t, Source{Path: withAge, Spec: feature.Spec{Features: listed, Target: feature.NoTarget}}, Options{})
+}
+
+func TestWideVectorsAreNotDivided(t *testing.T) {
+	sc, err := Start(t.Context(), Source{Path: write(t, "a.parquet", wideFile(t)), Spec: listSpec()}, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer sc.Close()
+	sc.listing.sizes.split = 100
+	if err := sc.openAll(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if rows := manifestOf(t, sc).Rows; rows != 5 {
+		t.Errorf("%d rows", rows)
+	}
+}
+
+func TestVectorsInAnotherCase(t *testing.T) {
+	const rows = "0,\"[1.5, 2]\"\n1,\"[3.5, 4]\"\n"
+	read := func(second string) *Scanner {
+		dir := write(t, "a.csv", "y,e\n"+rows, "b.csv", second+rows)
+		d := openAs(t, Source{Path: dir, Spec: listSpec(job.Feature{Numeric: "e"})}, Options{})
+		manifestOf(t, d)
+		return d
+	}
+	if diff := cmp.Diff(all(t, read("y,e\n")), all(t, read("Y,E\n"))); diff != "" {
+		t.Error(diff)
+	}
+}
+
+// What only a later file says about a column holds under the spelling of the first.
+func TestVectorsAndPeriodsOfLaterFiles(t *testing.T) {
+	header := func(u unpackedInfo, names ...string) *fileHeader {
+		u.Format, u.Schema = typedFormat.name, names
+		return &fileHeader{Names: names, Cells: len(names), Unpacked: u}
+	}
+	file := numbersFile(t, "y", []float64{0, 1}, "x", []float64{5, 6})
+	d := openAs(t, Source{Path: write(t, "a.parquet", file, "b.parquet", file)}, Options{})
+	s, err := newSchema(d.listing, []*fileHeader{header(unpackedInfo{}, "month", "e.0", "e.1"),
+		header(unpackedInfo{Periods: []string{"Month"}, Vectors: map[string]int{"E": 2}}, "Month", "E.0", "E.1")})
+	if err != nil || s.VectorLength("e") != 2 || !slices.Equal(s.unpacked.Periods, []string{"month"}) {
+		t.Errorf("%v: the vectors are %v, and the periods %v", err, s.vectors, s.unpacked.Periods)
+	}
+}
+
+func TestMissingVectorsInTypedStrings(t *testing.T) {
+	type row struct {
+		E string `parquet:"e"`
+	}
+	_, m := trainedOn(t, "a.parquet", smallRowGroups(t, listRows(12)...), listSpec(job.Feature{Numeric: "e"}))
+	want := predicted(t, m, "b.csv", "e\n\"[1, 2, 3]\"\nNA\n[]\n")
+	got := predicted(t, m, "b.parquet", smallRowGroups(t, row{"[1, 2, 3]"}, row{"NA"}, row{"[]"}))
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
 	}
 }

@@ -21,12 +21,13 @@ import (
 type WideColumns struct {
 	Vector, Label string
 	Unused        []string // other columns that could be features
+	all           []string // the columns of the file
 }
 
 // readWide makes a file sparse if a wide vector holds its features. That is so if the model takes sparse rows, if the
 // job lists just that vector, or if nothing else could be a feature. A draft also prefers the vector to other columns.
-func (d *decoder) readWide(c *columnar.File) (w WideColumns) {
-	s, fields := d.source, c.Schema().Fields
+func (l *Listing) readWide(c *columnar.File) (w WideColumns) {
+	s, fields := l.source, c.Schema().Fields
 	if !slices.ContainsFunc(fields, func(f columnar.Field) bool { return f.Width > 0 }) {
 		return w
 	}
@@ -37,6 +38,7 @@ func (d *decoder) readWide(c *columnar.File) (w WideColumns) {
 	listed := slices.DeleteFunc(slices.Clone(s.Spec.Features), func(f job.Feature) bool { return f.Ignore != "" })
 	var vectors, others, numeric []string
 	for _, f := range fields {
+		w.all = append(w.all, f.Name)
 		ignored := s.ignores(f.Name) || s.Spec.Read[f.Name] == cell.AsIgnored || s.GivenRead[f.Name] == "ignore"
 		switch {
 		case ignored || !s.selects(f.Name):
@@ -56,12 +58,12 @@ func (d *decoder) readWide(c *columnar.File) (w WideColumns) {
 	w.Label = datastats.UsualLabel(feature.Spec{}, numeric)
 	if given {
 		w.Label = s.Spec.Label.Column
-	} else if len(numeric) == 1 {
+	} else if len(numeric) == 1 && len(others) <= 1 { // any other column might be the label as well
 		w.Label = numeric[0]
 	}
 	others = slices.DeleteFunc(others, func(name string) bool { return name == w.Label })
 	wanted := len(vectors) == 1 && (len(listed) > 0 || len(others) == 0)
-	switch model := d.listing.model(); {
+	switch model := l.model(); {
 	case scores:
 		wanted = len(vectors) == 1 && (model == nil || model.TakesSparse())
 	case s.ShowTypes: // a mere profile shows the table
@@ -72,10 +74,10 @@ func (d *decoder) readWide(c *columnar.File) (w WideColumns) {
 		return WideColumns{}
 	}
 	w.Vector, w.Unused = vectors[len(vectors)-1], others // a pipeline of Spark appends the result of each stage
-	if d.source.Unlabeled {
+	if l.source.Unlabeled {
 		w.Label = ""
 	}
-	c.ReadWide(w.Vector, w.Label, d.source.Keep)
+	c.ReadWide(w.Vector, w.Label, l.source.Keep)
 	return w
 }
 
