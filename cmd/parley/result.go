@@ -12,6 +12,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/linalg"
 	"parley/internal/report/comparison"
 	"parley/internal/report/display"
 	"parley/node/access"
@@ -110,7 +111,7 @@ func describeStandardError(r *artifact.Report) string {
 	}
 	loss := cmp.Or(r.Metrics.Holdout[e.Metric], r.Metrics.Test[e.Metric])
 	text := fmt.Sprintf("On these %d %s rows, the %s has a standard error of about %s.", e.Rows, e.Set, e.Metric,
-		strconv.FormatFloat(e.Value, 'f', max(0, 1-int(math.Floor(math.Log10(e.Value)))), 64))
+		strconv.FormatFloat(e.Value, 'f', max(0, 1-int(math.Floor(linalg.Log(e.Value)/math.Ln10))), 64))
 	switch {
 	case e.Rows >= fewRows && e.Value < largeShare*loss:
 		return ""

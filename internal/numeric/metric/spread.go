@@ -22,7 +22,7 @@ func spreadOf(squaredWeights, loss float64) Spread {
 // addSpread adds a row to s.Spread. A weight that is a count stands for so many rows of weight 1.
 func (s *Summary) addSpread(weight, loss float64) {
 	if !s.ByCount {
-		weight *= weight
+		weight = float64(weight * weight)
 	}
 	s.Spread.add(spreadOf(weight, loss))
 }
