@@ -8,8 +8,10 @@ import (
 	"strings"
 
 	"parley/internal/diagnostics/related"
+	"parley/internal/feature"
 	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 	"parley/internal/parse/decimal"
 )
 
@@ -30,6 +32,10 @@ func (d *jobDraft) findGap() {
 	}
 	columns := slices.DeleteFunc(slices.Clone(d.inputs), func(c *Column) bool { return !d.isFeature(c) })
 	found := s.relatedSample(columns).Gap()
+	if i := slices.IndexFunc(d.inputs, (*Column).mayCountPeriods); found == nil && i >= 0 {
+		columns = slices.Insert(columns, 0, d.inputs[i])
+		found = s.relatedSample(columns).Gap()
+	}
 	if found == nil {
 		return
 	}
@@ -50,6 +56,13 @@ func (d *jobDraft) findGap() {
 	if d.gap.heldOut = maySplit && !repeats && (found.GivesAway || sure && time == nil); d.gap.heldOut {
 		d.inputs = slices.DeleteFunc(d.inputs, func(other *Column) bool { return other == c })
 	}
+}
+
+// mayCountPeriods reports whether a column numbers the rows, as the months of a single series do. It is no feature then,
+// but the rows may drift with it. That excludes columns that are declared as ids or row numbers by their names.
+func (c *Column) mayCountPeriods() bool {
+	return c.Type == ID && c.sample.numbers != nil && checkColumnName(c.Name) == "" &&
+		!coltype.IsIDName(c.Name, feature.Rules) && !rowNumberName.MatchString(plainName(c.Name))
 }
 
 // relatedSample returns some columns in the sampled rows that have a label.

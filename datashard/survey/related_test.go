@@ -132,6 +132,10 @@ func TestNamesDecideNeitherGroupsNorDrift(t *testing.T) {
 			{[]string{"week", "week_id"}, "data.split.time=", func(r dice, i int) (any, float64) {
 				return 1990 + i/(10+10*seed), level(seed, i/(10+10*seed)) + r.NormFloat64()/3
 			}},
+			{[]string{"time"}, "data.split.time=", func(r dice, i int) (any, float64) { // a single series
+				return i + 1, level(seed, i/20) + r.NormFloat64()/3
+			}},
+			{[]string{"step"}, "", func(_ dice, i int) (any, float64) { return i + 1, float64(i / 900) }}, // sorted by class
 			{[]string{"id"}, "data.split.group=", func(r dice, i int) (any, float64) { // sorted, but without a trend
 				return i / 12, effect(i/12) + r.NormFloat64()/2
 			}},

@@ -38,7 +38,7 @@ func CauseOf(s *parleyv1.JobStatus) string {
 	return s.GetCause() + sampleHint(filepath.Join(j.Output, draftFile))
 }
 
-// addWarnings adds the warnings of a draft to the report of its job, unless that has one with the same code.
+// addWarnings adds the warnings of a draft to the report of its job, which keeps one for each of their codes.
 // d may be nil.
 func (d *draftedJob) addWarnings(j *job.Job, outcome *parleyv1.Outcome) {
 	var report artifact.Report
@@ -47,6 +47,10 @@ func (d *draftedJob) addWarnings(j *job.Job, outcome *parleyv1.Outcome) {
 		return
 	}
 	unsampled := d.seen.Warnings(j, datastats.DecisionsOf(report.Decisions))
+	// The job has measured related rows on another sample, and its scores would differ from those of the draft's notes.
+	report.Warnings = slices.DeleteFunc(report.Warnings, func(w param.Warning) bool {
+		return slices.ContainsFunc(d.warnings, func(own param.Warning) bool { return own.Code == w.Code })
+	})
 	report.Warnings = withNewWarnings(report.Warnings, slices.Concat(unsampled, d.warnings))
 	if text, err := json.Marshal(&report); err == nil {
 		outcome.Report = text

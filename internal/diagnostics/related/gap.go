@@ -66,12 +66,14 @@ func (s *Sample) Gap() (best *Gap) {
 	for _, c := range candidates[:min(mostMeasured, len(candidates))] {
 		gaps = append(gaps, s.groupGap(c))
 	}
-	// Tables are often sorted by an id. Its groups differ without a trend, or were numbered class by class.
+	// Tables are often sorted by an id. Its groups differ without a trend, or were numbered class by class. Rows
+	// that are sorted by their class do not drift either.
 	period := slices.IndexFunc(s.Columns, Column.mayCountTime)
 	isID := func(c groupColumn) bool {
 		return c.index == period && c.count >= manyGroups && (!c.ordered || s.hasEqualLabels(c))
 	}
-	if period >= 0 && !slices.ContainsFunc(candidates, isID) {
+	byClass := s.Classes && len(slices.Compact(slices.Clone(s.Labels))) <= max(2, len(s.outputs()))
+	if period >= 0 && !byClass && !slices.ContainsFunc(candidates, isID) {
 		gaps = append(gaps, s.withoutOutliers().driftGap(period))
 	}
 	for _, g := range gaps {
