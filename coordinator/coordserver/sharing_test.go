@@ -228,6 +228,9 @@ func TestJobThatKillsTheCoordinator(t *testing.T) {
 			}
 			w.pass(7 * time.Second)
 			w.wantPhases(want)
+			// A coordinator that dies cannot record the loss of its own node, so it must end before that connection does.
+			w.stop()
+			synctest.Wait()
 		})
 		predecessor = &parleyv1.Death{Node: name, OutOfMemory: true}
 	}
