@@ -70,14 +70,31 @@ func TestDraftsWarnOfWhatNoSplitPrevents(t *testing.T) {
 		}
 		p.write("t.csv", strings.Join(lines, "\n"))
 		report := p.ok("train", "t.csv", "--label=y", "--model=linear", "--force", "--json")
-		p.write("j.yaml", "{data: {train: t.csv, label: y, holdout: 0.1}, model: linear, output: o}")
-		if own := p.ok("train", "j.yaml", "--force", "--json"); c.code == "drifting_rows" && !strings.Contains(own, "time=week") {
-			t.Errorf("a job file does not warn of the drift: %s", own)
-		}
 		for _, code := range []string{"related_rows", "drifting_rows", "oversampled_class"} {
 			if strings.Contains(report, code) != (code == c.code) {
 				t.Errorf("%s, in which the warning should be %q: %s", c.header, c.code, report)
 			}
+		}
+	}
+}
+
+// TestJobFilesWarnOfGroupsAndDrift: they get the measurement of a draft, and the warning names the column to split by.
+func TestJobFilesWarnOfGroupsAndDrift(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	noise := func(i int) float64 { return rand.New(rand.NewPCG(uint64(i), 3)).NormFloat64() }
+	p.write("j.yaml", "{data: {train: t.csv, label: y, holdout: 0.1}, model: linear, output: o}")
+	for override, row := range map[string]func(i int) string{
+		"data.split.group=v1": func(i int) string { return fmt.Sprint("k", i%300, ",", i%7, ",", noise(-1-i%300)+noise(i)/2) },
+		"data.split.time=v1":  func(i int) string { return fmt.Sprint(i/100, ",", i%7, ",", float64(i)/250+noise(i)) },
+	} {
+		lines := []string{"v1,v2,y"}
+		for i := range 1600 {
+			lines = append(lines, row(i))
+		}
+		p.write("t.csv", strings.Join(lines, "\n"))
+		if report := p.ok("train", "j.yaml", "--force", "--json"); !strings.Contains(report, override) {
+			t.Errorf("no warning advises %s: %s", override, report)
 		}
 	}
 }
