@@ -25,6 +25,7 @@ func TestDraftFromASample(t *testing.T) {
 		"a third class":     {"1,0,,no", "2,0,,yes", "9,0,,odd", 200, true, "9,0,", "odd"},
 		"an unmapped class": {"1,0,,u", "2,0,,t", "9,0,,odd", 5, true, "9,0,", "odd"},
 		"a notation":        {"1,0,,no", "2,0,,yes", "2nd,0,,yes", 200, true, "2,0,", "yes"},
+		"unreadable cells":  {"1,0,,no", "2,0,,yes", "2nd,0,,yes", 200, false, "2,0,", "yes"},
 		"a few bad rows":    {"1,0,,no", "2,0,,yes", "2", 3, false, "2,0,", "yes"},
 		"a constant column": {"1,0,,no", "2,0,,yes", "1,1,,yes", 200, false, "1,1,", "yes"},
 	} {
@@ -39,7 +40,13 @@ func TestDraftFromASample(t *testing.T) {
 				return c.last
 			})
 			args := []string{"train", "t*.csv", "--label=y", "--model=gam", "data.refit=false", "output=out", "--resume"}
+			if name == "a notation" { // otherwise so few cells are missing values
+				args = append(args, "data.unreadable=refuse")
+			}
 			o := p.run(args...)
+			if strings.Contains(o.stdout+o.stderr, "count as missing values: 200 of x") != (name == "unreadable cells") {
+				t.Errorf("the warnings are:\n%s", o.stdout)
+			}
 			if o.code != exitDone || !strings.Contains(o.stderr, "missing in every sampled row") ||
 				strings.Contains(o.stderr, "drafted again") != c.redraft {
 				t.Fatalf("exit code %d:\n%s", o.code, o.stderr)
