@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -104,6 +105,8 @@ func (u *upgrade) command(earlier bool, args ...string) *exec.Cmd {
 	c := parley(u.t, args...)
 	if c.Dir = u.dir; earlier {
 		c.Path = *upgradeFrom
+		// Earlier releases spread every job over all nodes, and have no flag for that.
+		c.Args = slices.DeleteFunc(c.Args, func(arg string) bool { return arg == "--all-nodes" })
 	}
 	return c
 }
