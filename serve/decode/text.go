@@ -42,8 +42,8 @@ func CSV(text []byte, comma byte, header Header) Source {
 		l, err := s.layoutOf(text, comma, header)
 		for records := l.records; err == nil && len(records) > 0; {
 			// Skip empty lines, unless there is only one column: then an empty line is a row with a missing value.
-			if l.width > 1 && (records[0] == '\n' || records[0] == '\r') {
-				records = records[1:]
+			if end := bytes.TrimLeft(records, "\r"); l.width > 1 && end[0] == '\n' {
+				records = end[1:]
 				continue
 			}
 			records = s.record(records, l.comma, l.names)
