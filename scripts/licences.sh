@@ -17,7 +17,7 @@ notices() {
 
 cat LICENSE
 heading "Stop words"
-cat packaging/notices.txt
+cat deploy/packages/notices.txt
 {
 	go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}}@{{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/parley | sort -u
 	echo "$(go env GOVERSION) $(go env GOROOT)/LICENSE"

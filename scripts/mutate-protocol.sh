@@ -7,6 +7,7 @@
 #
 #   scripts/mutate-protocol.sh [TEXT]    only the steps whose names contain TEXT
 set -uo pipefail
+export CGO_ENABLED=0 # as in README, so that its compiled packages are reused
 cd "$(dirname "$0")/.." || exit
 only=${1:-}
 work=$(mktemp -d) || exit
@@ -51,10 +52,10 @@ simulated() {
 	echo "without $1: $(grep -o '[0-9]* of [0-9]* runs are wrong' "$work/out" | paste -sd, | sed 's/,/, /g')"
 }
 
-sim_rounds() { simulated ./sim TestSameBits "$@"; }
-sim_replicas() { simulated ./sim TestReplicas "$@"; }
-sim_coordinators() { simulated ./sim TestCoordinators "$@"; }
-sim_streams() { simulated ./sim TestStreams "$@"; }
+sim_rounds() { simulated ./test/sim TestSameBits "$@"; }
+sim_replicas() { simulated ./test/sim TestReplicas "$@"; }
+sim_coordinators() { simulated ./test/sim TestCoordinators "$@"; }
+sim_streams() { simulated ./test/sim TestStreams "$@"; }
 sim_raft() { simulated ./node/raftgroup TestSimulated "$@"; }
 
 transcript() {
@@ -79,14 +80,14 @@ tested_replicas() { tested ./coordinator 'TestCop(ies|iesTakeOver)' "$@"; }
 sim_rounds "reads of the previous version" ps/pull.go 'r.round.parameters.readPrevious(values[:n], p.Offsets)' 'r.parameters.read(values[:n], p.Offsets)'
 sim_rounds "fencing" ps/range.go 'if term < r.terms[w] {' 'if false {'
 sim_rounds "the duplicate check" ps/round.go 'if p.Round < r.next(p.Worker+param.Worker(i)) {' 'if i >= 0 && p.Round < param.Round(r.version) {'
-simulated ./sim TestSameBitsTogether "the check that no contribution of a team is a duplicate" ps/round.go 'if known > 0 && known < team.Size {' 'if false {'
+simulated ./test/sim TestSameBitsTogether "the check that no contribution of a team is a duplicate" ps/round.go 'if known > 0 && known < team.Size {' 'if false {'
 
 sim_streams "the search in a stream's recovered log" coordinator/streamrun.go 'return s.Log[first:]' 'if len(s.Log) > 0 { first = min(len(s.Log), int(s.at.Segment-s.Log[0].Number)) }; return s.Log[first:]'
 sim_streams "a stream's wait for restarted nodes" coordinator/prepare.go 'restarted := m.incarnation > 0' 'restarted := false'
 sim_streams "the begun segment of a stream's checkpoint" coordinator/streamrun.go 's.at = mark.Progress' 's.at = mark.Progress; s.at.Shards = 0'
-simulated ./sim TestStreamEndsWhileServersJoin "the pause of moves before a stream is saved" coordinator/publish.go ' || p.stage == installing && p.final' ''
+simulated ./test/sim TestStreamEndsWhileServersJoin "the pause of moves before a stream is saved" coordinator/publish.go ' || p.stage == installing && p.final' ''
 sim_streams "a stream's retries of its storage" coordinator/retries.go 'return r.now.Sub(r.first) < r.patience' 'return false'
-simulated ./sim TestScoring "the reassignment of lost units, which streams and scoring share" coordinator/recovery.go 'units := c.units.lose(node)' 'units := 0'
+simulated ./test/sim TestScoring "the reassignment of lost units, which streams and scoring share" coordinator/recovery.go 'units := c.units.lose(node)' 'units := 0'
 
 sim_replicas "a replica's previous version" ps/replica.go $'	r.apply()\n	return nil' $'	r.apply()\n	r.round.undo = false\n	return nil'
 sim_replicas "the wait for the replica" ps/gate.go 'if !g.closed || needs <= g.acked {' 'if true {'

@@ -53,11 +53,11 @@ linux_packages() {
 	local format nfpm parent=${1%/*} name=${1##*/}
 	nfpm=$(GOOS='' GOARCH='' go tool -modfile=tools/go.mod -n nfpm)
 	mkdir "$1/systemd"
-	cp packaging/parley.service packaging/parley.default "$1/systemd"
+	cp deploy/packages/parley.service deploy/packages/parley.default "$1/systemd"
 	ln -s "$name" "$parent/files"
-	ln -s "$work/source/packaging" "$parent/packaging"
+	ln -s "$work/source/deploy" "$parent/deploy"
 	for format in deb rpm; do
-		(cd "$parent" && "$nfpm" package --config packaging/nfpm.yaml --packager "$format" --target "$out/" >/dev/null)
+		(cd "$parent" && "$nfpm" package --config deploy/packages/nfpm.yaml --packager "$format" --target "$out/" >/dev/null)
 	done
 	PARLEY=$1/parley scripts/image.sh "parley:${VERSION//[~+]/-}" "$out/$name.image.tar" >/dev/null
 }

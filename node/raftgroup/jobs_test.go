@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"parley/internal/testing/eventqueue"
-	"parley/sim"
+	"parley/test/sim"
 )
 
 // simJobs is a simulated cluster that trains, whose coordinators are the members of the Raft group.

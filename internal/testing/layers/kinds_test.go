@@ -66,7 +66,7 @@ var kindReaders = map[string][]string{
 	module + "/method/gbdt": {"predict/trees", "predict/export/lightgbm", "predict/export/onnx", "predict/export/sql"},
 	module + "/method/als":  {"predict/recommend"},
 
-	module + "/method/linear/newton": {"sim"}, // its example of a full-batch method
+	module + "/method/linear/newton": {"test/sim"}, // its example of a full-batch method
 }
 
 // A kindCheck is a name or a mark by which code tells kinds apart.

@@ -13,7 +13,7 @@ var floors = [][]string{
 	{"ps", "trainer", "datashard", "coordinator"},
 	{"method"},
 	{"predict"},
-	{"node", "sim", "serve", "model"},
+	{"node", "serve", "model"},
 	{"cmd", "test", "."},
 }
 
@@ -76,7 +76,7 @@ var order = [][]string{
 
 	// What puts nodes together, and simulated clusters.
 	{"node/upload"},
-	{"node/gossip", "node/raftgroup", "node/client", "node/agent", "node/httpapi", "node/mlflow", "sim"},
+	{"node/gossip", "node/raftgroup", "node/client", "node/agent", "node/httpapi", "node/mlflow", "test/sim"},
 	{"node/rafthost"},
 	{"node"},
 	{"node/backup", "node/rollback", "node/launch", "node/exit"},
@@ -115,18 +115,20 @@ var bans = []ban{
 	{"net", not(drivers), "a core is stepped: its driver owns the network"},
 	{"internal/process/clock", not(drivers), "a core is stepped: its driver owns the clock and passes the time in"},
 	{"os/signal", not(below("cmd")), "only the command line handles signals; everything else has a context"},
-	{"math/rand", but(not(drivers), below("sim", "internal/tune/search", "internal/testing/eventqueue")), "chance comes from (seed, purpose, position), as in internal/plan"},
+	{"math/rand", but(not(drivers), below("test/sim", "internal/tune/search", "internal/testing/eventqueue")), "chance comes from (seed, purpose, position), as in internal/plan"},
 	{"golang.org/x/sync/errgroup", below("ps", "trainer", "datashard", "predict", "method", "internal/artifact", "node/agent"),
 		"a panic in its goroutines would end the node with all jobs: use internal/process/panics"},
 	{"C", everywhere, "the binary is static: no cgo"},
 
 	// The simulation drives cores under one event heap.
-	{"internal/net/rpc", below("sim"), "the simulation has a network of its own"},
-	{"ps/psserver", below("sim"), "drivers have clocks and goroutines: a seed would not replay a run"},
-	{"ps/psclient", below("sim"), "drivers have clocks and goroutines: a seed would not replay a run"},
-	{"ps/psbench", below("sim"), "drivers have clocks and goroutines: a seed would not replay a run"},
-	{"coordinator/coordserver", below("sim"), "drivers have clocks and goroutines: a seed would not replay a run"},
-	{"datashard", below("sim"), "the simulation makes its rows: files would make it slow and less repeatable"},
+	{"internal/net/rpc", below("test/sim"), "the simulation has a network of its own"},
+	{"node", below("test/sim"), "drivers have clocks and goroutines: a seed would not replay a run"},
+	{"serve", below("test/sim"), "drivers have clocks and goroutines: a seed would not replay a run"},
+	{"ps/psserver", below("test/sim"), "drivers have clocks and goroutines: a seed would not replay a run"},
+	{"ps/psclient", below("test/sim"), "drivers have clocks and goroutines: a seed would not replay a run"},
+	{"ps/psbench", below("test/sim"), "drivers have clocks and goroutines: a seed would not replay a run"},
+	{"coordinator/coordserver", below("test/sim"), "drivers have clocks and goroutines: a seed would not replay a run"},
+	{"datashard", below("test/sim"), "the simulation makes its rows: files would make it slow and less repeatable"},
 }
 
 // A use of a name that packages may not mention.

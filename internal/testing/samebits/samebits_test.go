@@ -29,7 +29,7 @@ var exempt = map[string]string{
 	"internal/tune/search":                   "proposes the settings of trials, each of which is a reproducible job",
 	"node/httpapi":                           "draws pages",
 	"predict/evaluate":                       "evaluates saved models",
-	"sim":                                    "tests the protocol",
+	"test/sim":                               "tests the protocol",
 }
 
 // exactMath are the functions of package math whose results IEEE 754 defines.

@@ -30,10 +30,10 @@ contents:
 overrides:
   deb:
     depends: [passwd, init-system-helpers]
-    scripts: {postinstall: packaging/deb/postinst, preremove: packaging/deb/prerm, postremove: packaging/deb/postrm}
+    scripts: {postinstall: deploy/packages/deb/postinst, preremove: deploy/packages/deb/prerm, postremove: deploy/packages/deb/postrm}
   rpm:
     depends: [shadow-utils]
-    scripts: {postinstall: packaging/rpm/post, preremove: packaging/rpm/preun, postremove: packaging/rpm/postun}
+    scripts: {postinstall: deploy/packages/rpm/post, preremove: deploy/packages/rpm/preun, postremove: deploy/packages/rpm/postun}
 
 deb:
   compression: xz
