@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -245,15 +246,19 @@ func (s *Schema) checkUnpacked() error {
 	return nil
 }
 
-// addKinds merges the declared column kinds of a file. Where files disagree, the kind is inferred from the values.
+// addKinds merges the declared column kinds of a file. Where files disagree, the kind is inferred from the values. A file
+// that lacks a column says nothing about its kind.
 func (s *Schema) addKinds(kinds map[string]string) {
 	if s.kinds == nil {
 		s.kinds = maps.Clone(kinds)
+		return
 	}
+	mayAdd := s.listing.rules().Has(compat.AddedColumns)
 	for name, kind := range kinds {
-		if s.kinds[name] != kind {
-			s.kinds[name] = string(cell.Undecided)
+		if known, isKnown := s.kinds[name]; known != kind && (isKnown || !mayAdd) {
+			kind = string(cell.Undecided)
 		}
+		s.kinds[name] = kind
 	}
 }
 

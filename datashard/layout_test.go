@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,7 +15,9 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/internal/feature"
 	"parley/internal/job"
+	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 )
 
@@ -123,6 +126,24 @@ func TestColumnsByName(t *testing.T) {
 					t.Errorf("%s, %s: warnings %s", format, c.want, text)
 				}
 			}
+		}
+	}
+}
+
+// TestAddedColumnKeepsItsType: strings of digits are categories, also if the first file lacks their column. Models of
+// earlier rules have inferred its type, and must go on doing so.
+func TestAddedColumnKeepsItsType(t *testing.T) {
+	typed, err := os.ReadFile(typedFile(t, 6))
+	if err != nil {
+		t.Fatal(err)
+	}
+	cells := []float64{0, 1}
+	dir := write(t, "a.parquet", numbersFile(t, "n", cells, "at", cells, "LABEL", cells), "b.parquet", string(typed))
+	for rules, want := range map[compat.DataRules]cell.Reading{7: cell.Undecided, job.Rules: cell.AsCategory} {
+		d := openAs(t, Source{Path: dir, Format: "parquet", Spec: feature.Spec{Rules: rules}}, Options{})
+		kinds := manifestOf(t, d).Kinds
+		if kinds["code"] != string(want) || kinds["at"] != string(cell.Undecided) { // the files disagree about at
+			t.Errorf("rules %d: %q", rules, kinds)
 		}
 	}
 }

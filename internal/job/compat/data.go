@@ -76,4 +76,5 @@ const (
 	VectorLengths  DataBehavior = 7 // a model knows the lengths of the vectors among its inferred features
 
 	Decompositions DataBehavior = 8 // topic models get the numbers of a table without indicators, shifts or replaced outliers
+	AddedColumns   DataBehavior = 8 // a column that the first typed file lacks keeps the type that the others declare
 )
