@@ -6,6 +6,7 @@ package coordinator
 // it ends it.
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -22,7 +23,7 @@ type curvePause struct {
 	round param.Round  // at which the workers were ordered to end; 0 until then
 	terms []param.Term // of the workers that got that order
 	since time.Time    // the end of the last pause
-	cost  float64      // its seconds
+	cost  float64      // its seconds; 0 until a pause has been completed
 }
 
 const (
@@ -54,10 +55,10 @@ func (t *trainingWorkflow) schedulePause() {
 		slices.ContainsFunc(t.workers.all, isUnsettled) {
 		return
 	}
-	since, cost := c.since, c.cost
-	if since.IsZero() { // the rows may have to be read as in the phase Fitting, and predicting is half of training
+	since, cost := cmp.Or(c.since, t.changed), c.cost
+	if cost == 0 { // the rows may have to be read as in the phase Fitting, and predicting is half of training
 		ofAllRows := t.secondsIn(Fitting) + perRound*float64(p.PerEpoch)/2
-		since, cost = t.changed, ofAllRows*float64(t.data.validationRows())/float64(p.TrainRows)
+		cost = ofAllRows * float64(t.data.validationRows()) / float64(p.TrainRows)
 	}
 	round := t.reachableRound()
 	round += (p.PerEpoch - round%p.PerEpoch) % p.PerEpoch
