@@ -142,6 +142,7 @@ func TestEndIsWrittenFirst(t *testing.T) {
 	s := New(Config{Node: "c", Leader: func() (string, bool) { return "", true }, Limits: coordinator.DefaultLimits, Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
 	x, _ := s.open(&parleyv1.Hello{Node: "n", Bind: "n:1", Roles: []string{"ps", "trainer"}, Protocol: protocol.Version, Rules: job.RunRules}, func(error) {})
 	ended := func() (ended bool) {
+		s.tasks.Wait() // orders may be sent in the background
 		last := &parleyv1.CoordinatorMessage{}
 		x.out.Put(last)
 		err := x.out.Drain(t.Context(), func(items []*parleyv1.CoordinatorMessage) error {

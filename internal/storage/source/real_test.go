@@ -115,6 +115,10 @@ func TestRealStoresList(t *testing.T) {
 					t.Errorf("%s: %v\n%s", key, err, diff)
 				}
 				for _, o := range objects { // of which the version is the same whether listed or asked for
+					if o.Name != s.bucket+key && time.Since(o.Modified).Abs() > time.Hour {
+						t.Errorf("%s was just written, but is listed with the time %v", o.Name, o.Modified)
+					}
+					o.Modified = time.Time{} // only a listing has it
 					if one, err := s.remote.List(context.Background(), o.Name); err != nil || one[0] != o {
 						t.Errorf("%+v when listed, then %+v, %v", o, one, err)
 					}
