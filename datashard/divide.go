@@ -84,7 +84,7 @@ func (l *Listing) partsOf(p *fileLocation, wanted int, exceedsShare bool) (parts
 	case l.stored.name == "parquet":
 		c, err := columnar.OpenPart(f.random(), f.size, f.path)
 		defer c.Close() // read only
-		if err != nil || l.readWide(c).Vector != "" || c.Schema().Sparse {
+		if err != nil || l.hasSparseRows(c) {
 			return 1, false
 		}
 		if exceedsShare && l.dividesRowGroups(p, c, wanted) {

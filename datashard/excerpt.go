@@ -173,7 +173,7 @@ func (l *Listing) shapeOf(ctx context.Context, d *decoder, p fileLocation) (file
 		return fileShape{}, errors.Join(ErrNoExcerpt, err)
 	}
 	defer c.Close() // read only
-	if c.Rows() < 0 || l.readWide(c).Vector != "" || c.Schema().Sparse {
+	if c.Rows() < 0 || l.hasSparseRows(c) {
 		return fileShape{}, ErrNoExcerpt
 	}
 	return shape(c, f.size)

@@ -24,6 +24,11 @@ type WideColumns struct {
 	all           []string // the columns of the file
 }
 
+// hasSparseRows reports whether a typed file is read as sparse rows instead of a table.
+func (l *Listing) hasSparseRows(c *columnar.File) bool {
+	return l.readWide(c).Vector != "" || c.Schema().Sparse
+}
+
 // readWide makes a file sparse if a wide vector holds its features. That is so if the model takes sparse rows, if the
 // job lists just that vector, or if nothing else could be a feature. A draft also prefers the vector to other columns.
 func (l *Listing) readWide(c *columnar.File) (w WideColumns) {

@@ -168,9 +168,14 @@ func (r *run) trainPlanned(ctx context.Context, later []*Fit) error {
 
 // newFit loads the job that trains a trial and validates it on one fold.
 func (r *run) newFit(trial *Trial, fold int) *Fit {
-	j, err := r.loadTrial(trial, "data.test=null", "data.refit=false", fmt.Sprintf("data.holdout=%v", r.fraction),
-		fmt.Sprintf("data.fold=%d", fold), "run.checkpoint=off", "output="+r.output)
+	j, err := r.loadTrial(trial, FoldOverrides(fold, r.fraction, r.output)...)
 	return &Fit{Job: j, Err: err}
+}
+
+// FoldOverrides turn a job into a trial that is validated on one fold, which has the given share of the rows.
+func FoldOverrides(fold int, share float64, output string) []string {
+	return []string{"data.test=null", "data.refit=false", fmt.Sprint("data.holdout=", share),
+		fmt.Sprint("data.fold=", fold), "run.checkpoint=off", "output=" + output}
 }
 
 // minSplitRows is the number of rows below which a single validation split is too noisy to compare trials by.

@@ -123,7 +123,7 @@ func (p *jobView) Curves() chart.HTML {
 	add("Convergence", "Training has converged when this stays below the dashed line.", chart.Axis{Label: "stopping criterion ÷ tolerance", Log: true}, 1, line("", p.curve("tolerance_ratio")))
 	for _, name := range p.validationCurves() {
 		set, metric, _ := strings.Cut(name, ".")
-		add(fmt.Sprintf("%s on the %s rows", metric, rowNames[set]), "The model does not learn from them.",
+		add(fmt.Sprintf("%s on the %s rows", metric, rowNames[set]), "Each point is of a model that had not learned from them.",
 			chart.Axis{Label: metric}, 0, line("", p.curve(name)))
 	}
 	return chart.Grid(append(cards, p.throughput())...)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"path/filepath"
 	"slices"
@@ -49,9 +48,8 @@ func (c *chooser) onCluster() bool { return c.Cluster.exists() && !c.local }
 
 // trialJob returns the job of a trial. Trials are compared by their unweighted loss, so they have no class weights.
 func (c *chooser) trialJob(ctx context.Context, t selection.Trial) (*job.Job, error) {
-	j, err := c.load(ctx, t.Variant, "data.test=null", "data.refit=false", "data.cache=off", "run.checkpoint=off",
-		fmt.Sprint("data.holdout=", 1.0/selection.Folds), fmt.Sprint("data.fold=", t.Fold), "data.negative_rate=null",
-		"model.class_weight=null", "model.threshold=null", "output="+filepath.Join(c.dir, "output"))
+	j, err := c.load(ctx, t.Variant, append(tune.FoldOverrides(t.Fold, 1.0/selection.Folds, filepath.Join(c.dir, "output")),
+		"data.cache=off", "data.negative_rate=null", "model.class_weight=null", "model.threshold=null")...)
 	if err != nil {
 		return nil, err
 	}
