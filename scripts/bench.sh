@@ -5,6 +5,7 @@
 #
 #   scripts/bench.sh [RUNS]     runs of each setup, default 5
 set -euo pipefail
+export CGO_ENABLED=0 # as in README, so that its compiled packages are reused
 export LC_ALL=C
 cd "$(dirname "$0")/.."
 

@@ -15,6 +15,7 @@
 # PARLEY_FAULT_STOP: seconds that a suspension or a network partition lasts (with "each" 20).
 # Partitions need root, and Debian's iproute2 and nftables, which are installed if possible.
 set -euo pipefail
+export CGO_ENABLED=0 # as in README, so that its compiled packages are reused
 cd "$(dirname "$0")/.."
 
 runs=${1:-200}

@@ -14,6 +14,7 @@
 # class with ReadWriteMany. They work in a namespace of their own, which is deleted afterwards.
 # PARLEY=path/to/parley uses that binary on this machine instead of building one.
 set -euo pipefail
+export CGO_ENABLED=0 # as in README, so that its compiled packages are reused
 export LC_ALL=C
 cd "$(dirname "$0")/.."
 

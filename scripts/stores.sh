@@ -6,6 +6,7 @@
 #
 # mongodb needs micromamba, azure needs Node.js, and kudu, hbase, neo4j and hdfs need Java 17 and Maven. azure and google are emulators.
 set -euo pipefail
+export CGO_ENABLED=0 # as in README, so that its compiled packages are reused
 repo=$(cd "$(dirname "$0")/.." && pwd)
 name=${1:-}
 [[ $name =~ ^(kudu|hbase|mongodb|neo4j|hdfs|azure|google)$ ]] || { sed -n '5,7s/^# *//p' "$0" >&2; exit 2; }

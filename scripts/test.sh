@@ -2,8 +2,8 @@
 # Runs the checks and tests. Each step prints its time. A failed step does not stop the others: the failed steps are
 # listed at the end, and the exit code is 1.
 #
-#   scripts/test.sh         the quick run: gofmt, vet, and go test -short of every package. Needs only Go.
-#   scripts/test.sh --all   the same checks with the full tests, the race detector, staticcheck, generated code, Python,
+#   scripts/test.sh         the quick run: gofmt, and go test -short of every package. Needs only Go.
+#   scripts/test.sh --all   the full tests, with the race detector, vet, staticcheck, generated code, Python,
 #                           the nested modules, the NEON kernels, and the types of the builds for other platforms.
 #
 # --all skips what the machine cannot run: the race detector without a C compiler, Python without python3, the browser
@@ -31,7 +31,7 @@ export GOFLAGS
 real_time=(. ./node/... ./serve/... ./ps/ps... ./internal/net/{duplex,pki,rpc})
 # These are CPU-bound and many times slower under the race detector, which sees their code in their callers' tests.
 # They have no timeouts, so they run in the background.
-cpu_bound=(./sim ./ps ./internal/{linalg,plan,text,net/wire,testing/...,numeric/expression/symbolic}
+cpu_bound=(./test/sim ./ps ./internal/{linalg,plan,text,net/wire,testing/...,numeric/expression/symbolic}
 	./datashard/{convert,format/columnar,format/csv,survey} ./method/linear/quasinewton)
 cpu_bound_tests=$(grep ^Test scripts/cpu-bound-tests.txt | paste -sd '|' -)
 
@@ -106,7 +106,7 @@ finish() {
 	exit 0
 }
 
-# go vet has a step of its own. go test would analyze all dependencies again for its subset of the checks.
+# go vet has a step of its own in --all. go test would analyze all dependencies again for its subset of the checks.
 go_test() {
 	go test -v -vet=off -timeout 25m "$@" | awk -v results="$work/results" -f "$root/scripts/test-results.awk"
 }
@@ -235,7 +235,6 @@ other_modules() {
 
 step "gofmt" check_format
 if [ $# = 0 ]; then
-	step "go vet" go vet ./...
 	step "go test -short" go test -vet=off -timeout 25m -short ./...
 	finish
 fi

@@ -5,6 +5,7 @@
 #
 #   scripts/upgrade.sh [COMMIT|BINARY]      the earlier release; by default 4066534c, which is 0.5.0
 set -euo pipefail
+export CGO_ENABLED=0 # as in README, so that its compiled packages are reused
 
 from=${1:-4066534c}
 if [ -f "$from" ]; then

@@ -5,6 +5,7 @@
 #
 # KEEP=1 leaves everything running until Ctrl-C. PARLEY=FILE uses that binary. PORT=21000 is the first of 30 ports.
 set -euo pipefail
+export CGO_ENABLED=0 # as in README, so that its compiled packages are reused
 [ $# -eq 1 ] || { sed -n '2,6s/^# \{0,1\}//p' "$0" >&2; exit 2; }
 mkdir -p "$1"
 dir=$(cd "$1" && pwd -P) here=$(cd "$(dirname "$0")" && pwd -P) port=${PORT:-21000} pid=

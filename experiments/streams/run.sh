@@ -6,6 +6,7 @@
 # It installs the servers and clients into DIR, and stops them at the end. PARLEY=FILE uses that binary. PORT=22000
 # is the first of 100 ports.
 set -euo pipefail
+export CGO_ENABLED=0 # as in README, so that its compiled packages are reused
 [ $# -ge 1 ] || { sed -n '2,7s/^# \{0,1\}//p' "$0" >&2; exit 2; }
 mkdir -p "$1"
 dir=$(cd "$1" && pwd -P) here=$(cd "$(dirname "$0")" && pwd -P)
