@@ -1,19 +1,19 @@
 #!/usr/bin/env bash
-# Runs an experiment on a local cluster of containers, and writes NAME.json, NAME.tsv and figures beside its script.
+# Runs an experiment on a local cluster of containers. All but kill write NAME.json, NAME.tsv and figures beside their script.
 # Exit code 1 if a hash differs or a threshold in its README.md is missed. Always removes its containers, networks,
 # volumes and images. Needs Go, docker with docker-compose (1.29 or 2), and python3. Takes one to five minutes.
 #
-#   scripts/experiments.sh scaling|faults|elasticity|slownet      PARLEY_IMAGE=NAME uses that image instead of building one
+#   scripts/experiments.sh kill|scaling|faults|elasticity|slownet      PARLEY_IMAGE=NAME uses that image instead of building one
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 name=${1:-}
 case $name in
-scaling) folder=cluster ;;
+kill | scaling) folder=cluster ;;
 faults | elasticity) folder=faults ;;
 slownet) folder=staleness ;;
 *)
-	echo "usage: scripts/experiments.sh scaling|faults|elasticity|slownet" >&2
+	echo "usage: scripts/experiments.sh kill|scaling|faults|elasticity|slownet" >&2
 	exit 2
 	;;
 esac

@@ -44,7 +44,9 @@ if [ -n "$checks" ]; then
 	"$venv/bin/ruff" check . || failed=1
 	"$venv/bin/ruff" format --check . || failed=1
 	"$venv/bin/mypy" || failed=1
-	"$venv/bin/mypy" examples/machines || failed=1
+	"$venv/bin/mypy" examples/machines experiments/overview.py || failed=1
+	"$python" experiments/overview.py --check || failed=1
+	"$venv/bin/mypy" --follow-imports=silent --allow-untyped-calls experiments/cluster/kill.py || failed=1
 	# One at a time, because their scripts have the same names.
 	for experiment in text/compare.py networks/wide_deep.py evaluation gam glm pipeline sharding streams team tracking \
 		validation; do

@@ -59,14 +59,12 @@ def measure(options: Options) -> None:
     for kind in options.kinds:
         with tempfile.TemporaryDirectory() as directory:
             job = WORKLOADS[kind].arguments(data_of(options, kind), Path(directory))
-            baseline, earlier = train_alone(options.baseline, job)
-            own, alone = train_alone(options.parley, job)
-            for name, seconds, each in ("baseline", baseline, earlier), ("one process", own, alone):
-                print(f"{kind}, {name}: {seconds:.1f} processor seconds, {each['metrics']}", flush=True)
+            seconds, alone = train_alone(options.parley, job)
+            print(f"{kind}, one process: {seconds:.1f} processor seconds, {alone['metrics']}", flush=True)
             outcome = train_on_rack(options, job)
         if outcome.report["model_sha256"] != alone["model_sha256"]:
             raise Failed(f"{kind} has another hash on the rack than in one process")
-        times = baseline / options.share, own / options.share, outcome.seconds
+        times = seconds / options.share, outcome.seconds
         moved = sum(outcome.report["bytes"].values())
         results.append(options.results, results.Result(kind, *times, moved / 1e6, max(outcome.link_bytes) / 1e6))
 
@@ -112,9 +110,7 @@ def compare_with_spark(options: Options) -> None:
 
 
 def report(options: Options) -> None:
-    measured = results.read(options.results)
-    print(results.table(measured))
-    options.results.with_name("speedup.svg").write_text(results.chart(measured))
+    print(results.table(results.read(options.results)))
 
 
 def absolute(text: str) -> Path:
@@ -138,14 +134,13 @@ def parse_options() -> Options:
     parser = argparse.ArgumentParser(description=__doc__)
     commands = parser.add_subparsers(required=True)
     measured = commands.add_parser("measure", help="run jobs in one process and on the rack, and append the results")
-    reported = commands.add_parser("report", help="print the table of the results, and write speedup.svg beside them")
+    reported = commands.add_parser("report", help="print the table of the results")
     rival = commands.add_parser("lightgbm", help="run boosted trees on the rack, with Parley and with LightGBM")
     spark = commands.add_parser("spark", help="run logistic or lsi on the rack, with Parley and with Spark MLlib")
     for command, run in (measured, measure), (reported, report), (rival, compare_with_lightgbm):
         command.set_defaults(run=run)
     spark.set_defaults(run=compare_with_spark)
     measured.add_argument("kinds", nargs="+", choices=WORKLOADS, metavar="KIND", help=", ".join(WORKLOADS))
-    measured.add_argument("--baseline", type=program, required=True, help="the binary of an earlier release")
     rival.add_argument("kind", choices=[kind for kind in WORKLOADS if kind.startswith("gbdt")])
     rival.add_argument("--test", type=absolute, required=True, help="a Parquet file with other rows of the same table")
     spark.add_argument("kind", choices=[kind for kind in WORKLOADS if kind.startswith(("logistic", "lsi"))])

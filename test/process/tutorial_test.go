@@ -16,7 +16,7 @@ func TestRecommendationsPage(t *testing.T) { runPage(t, "recommendations.md", 2)
 func TestLossesPage(t *testing.T) { runPage(t, "losses.md", 4) }
 
 // TestReadme runs the bash blocks of README.md, and the first of them twice. The commands
-// that install and test are in sh blocks, which are not run.
+// that install, test or need Docker are in sh blocks, which are not run.
 func TestReadme(t *testing.T) {
 	longTest(t)
 	// The binary of the tests stands in for go run, which would compile the command again.
@@ -27,6 +27,7 @@ func TestReadme(t *testing.T) {
 	s.run(`mkdir -p ~/clone/experiments/a9a ~/clone/examples
 cp experiments/a9a/job.yaml experiments/a9a/*.zst ~/clone/experiments/a9a
 cp -r examples/churn ~/clone/examples
+cp -r docs ~/clone
 cd ~/clone
 `)
 	s.runSteps(append([][]string{steps[0]}, steps...))
