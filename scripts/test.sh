@@ -21,9 +21,8 @@ fi
 has_cgo=$(go env CGO_ENABLED) || exit
 export CGO_ENABLED=0
 
-# The compiler, the linker and vet are faster with less garbage collection. Unlike a compiler flag, this keeps the keys of
-# the build cache, so the packages of README's first command are reused. A -toolexec in GOFLAGS comes later, and wins.
-GOFLAGS="'-toolexec=env GOGC=400 GOMEMLIMIT=2GiB' $(go env GOFLAGS)"
+# A -toolexec that is in GOFLAGS already comes later, and wins.
+GOFLAGS="'-toolexec=\"$PWD/scripts/toolexec.sh\"' $(go env GOFLAGS)"
 export GOFLAGS
 
 # --all runs each test once. The packages that are not named here have the race detector if they are concurrent.
@@ -233,13 +232,14 @@ other_modules() {
 	step "browser" nested node/httpapi/browsertest
 }
 
+cores=$(getconf _NPROCESSORS_ONLN)
 step "gofmt" check_format
 if [ $# = 0 ]; then
-	step "go test -short" go test -vet=off -timeout 25m -short ./...
+	# Some tests mostly wait, so one more package is in progress than there are cores.
+	step "go test -short" go test -p $((cores + 1)) -vet=off -timeout 25m -short ./...
 	finish
 fi
 
-cores=$(getconf _NPROCESSORS_ONLN)
 sort_packages || exit
 start_background 19 long_checks
 start_background 19 prepare
