@@ -210,8 +210,5 @@ func openError(path string, err error) error {
 	case errors.Is(err, fs.ErrPermission):
 		return param.Errorf(param.Invalid, "%s: %w", path, syscall.EACCES)
 	}
-	if pathError, ok := errors.AsType[*fs.PathError](err); ok {
-		err = pathError.Err
-	}
-	return param.Errorf(param.Invalid, "%s: %w", path, err)
+	return param.Errorf(param.Invalid, "%s: %w", path, param.WithoutPath(err))
 }

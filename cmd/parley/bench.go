@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard/parsebench"
+	"parley/internal/param"
 	"parley/internal/report/display"
 	"parley/node/exit"
 )
@@ -27,7 +28,7 @@ Exit codes: 0 success; 2 usage error, or --dir is not writable.`,
 	parse.RunE = func(c *cobra.Command, _ []string) error {
 		probe, err := os.MkdirTemp(dir, "parley-bench-") // fail now: the directory is first used after 15 s
 		if err != nil {
-			return exit.Usagef("--dir %s: cannot write there: %w: choose another directory", dir, withoutPath(err))
+			return exit.Usagef("--dir %s: cannot write there: %w: choose another directory", dir, param.WithoutPath(err))
 		}
 		os.Remove(probe)
 		r, err := parsebench.Run(c.Context(), dir)

@@ -14,6 +14,7 @@ import (
 	"github.com/google/renameio/v2"
 
 	"parley/internal/artifact"
+	"parley/internal/param"
 	"parley/internal/report/chart"
 	"parley/internal/storage/source"
 	"parley/node/access"
@@ -103,15 +104,7 @@ func pendingFile(name string) (pending, error) {
 }
 
 func cannotWrite(name string, err error) error {
-	return exit.Usagef("%s: cannot write there: %w: choose another location", name, withoutPath(err))
-}
-
-// withoutPath strips the path from an error about a temporary file, whose name means nothing to the user.
-func withoutPath(err error) error {
-	if e, ok := errors.AsType[*fs.PathError](err); ok {
-		return e.Err
-	}
-	return err
+	return exit.Usagef("%s: cannot write there: %w: choose another location", name, param.WithoutPath(err))
 }
 
 // finish writes the column names, if any, and commits all files, the data last. Without names it removes an
@@ -175,14 +168,14 @@ func createPage(name string) (pending, error) {
 func pendingPage(name string) (pending, error) {
 	f, err := renameio.NewPendingFile(name, renameio.WithTempDir(filepath.Dir(name)), renameio.WithPermissions(0o644))
 	if err != nil {
-		return nil, exit.Usagef("--html %s: cannot write there: %w: choose another file", name, withoutPath(err))
+		return nil, exit.Usagef("--html %s: cannot write there: %w: choose another file", name, param.WithoutPath(err))
 	}
 	return localFile{f}, nil
 }
 
 func finishPage(page pending, name string, html chart.HTML) error {
 	if _, err := io.WriteString(page, string(html)); err != nil {
-		return fmt.Errorf("--html %s: %w", name, withoutPath(err))
+		return fmt.Errorf("--html %s: %w", name, param.WithoutPath(err))
 	}
 	return page.Commit()
 }

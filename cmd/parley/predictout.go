@@ -154,7 +154,7 @@ func (f *scoreFlags) check() error {
 	}
 	probe, err := os.CreateTemp(filepath.Dir(f.out), ".parley-*") // fail before the rows are read
 	if err != nil {
-		return fmt.Errorf("--out %s: cannot write there: %w: choose another file", f.out, withoutPath(err))
+		return fmt.Errorf("--out %s: cannot write there: %w: choose another file", f.out, param.WithoutPath(err))
 	}
 	return errors.Join(probe.Close(), os.Remove(probe.Name()))
 }
@@ -247,7 +247,7 @@ func (f *scoreFlags) writeStream(write func(io.Writer) error) (err error) {
 	}
 	if f.out != "" {
 		if to, err = os.OpenFile(f.out, os.O_WRONLY|os.O_APPEND, 0); err != nil {
-			return param.Errorf(param.Invalid, "--out %s: cannot write there: %w: choose another file", f.out, withoutPath(err))
+			return param.Errorf(param.Invalid, "--out %s: cannot write there: %w: choose another file", f.out, param.WithoutPath(err))
 		}
 		defer to.Close() // writes are not buffered
 	}

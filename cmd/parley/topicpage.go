@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
+	"parley/internal/param"
 	"parley/internal/report/explain"
 	"parley/internal/report/topics"
 	"parley/internal/rows/batch"
@@ -32,7 +33,7 @@ func writeTopicPage(ctx context.Context, out string, m *artifact.Model, list []e
 		}
 	}
 	if err := page.Write(f); err != nil {
-		return fmt.Errorf("--html %s: %w", out, withoutPath(err))
+		return fmt.Errorf("--html %s: %w", out, param.WithoutPath(err))
 	}
 	return f.Commit()
 }

@@ -85,7 +85,7 @@ func Open(dir string, limit int64, now func() time.Time) (*Cache, error) {
 	c := &Cache{dir: dir, given: limit, now: now, disk: diskspace.Of}
 	c.mu.datasets = map[string]*datasetUsage{}
 	if err := probe(dir); err != nil && !diskspace.IsFull(err) { // on a full disk it can still be read and released
-		return nil, param.Errorf(param.Invalid, "cache directory %s: cannot be written (%w): choose a writable directory, or turn the cache off", dir, reason(err))
+		return nil, param.Errorf(param.Invalid, "cache directory %s: cannot be written (%w): choose a writable directory, or turn the cache off", dir, param.WithoutPath(err))
 	}
 	return c, nil
 }
@@ -99,7 +99,7 @@ func (c *Cache) Trim() error {
 	c.trimming.Lock()
 	defer c.trimming.Unlock()
 	if err := c.scan(); err != nil {
-		return param.Errorf(param.Invalid, "cache directory %s: cannot be read (%w): choose a readable directory, or turn the cache off", c.dir, reason(err))
+		return param.Errorf(param.Invalid, "cache directory %s: cannot be read (%w): choose a readable directory, or turn the cache off", c.dir, param.WithoutPath(err))
 	}
 	if keys := c.leastRecent(); len(keys) > 0 {
 		c.makeRoom(keys[len(keys)-1], 0)
@@ -117,14 +117,6 @@ func probe(dir string) error {
 		return err
 	}
 	return errors.Join(f.Close(), os.Remove(f.Name()))
-}
-
-// reason takes path and operation out of an error of the file system.
-func reason(err error) error {
-	if path, ok := errors.AsType[*fs.PathError](err); ok {
-		return path.Err
-	}
-	return err
 }
 
 // Get returns a data shard of the dataset named by key, which has so many rows

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
@@ -38,9 +37,6 @@ type mappedFile struct {
 func (m *Model) mapFile(name string) (*mappedFile, error) {
 	path := filepath.Join(m.dir, name)
 	t, err := OpenTensors(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, param.Errorf(param.Corrupt, "%s is missing", path)
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -284,9 +284,6 @@ func (m *Model) Params() (*TensorFile, error) {
 		return &TensorFile{path: path, entries: entries, sparse: mapped}, nil
 	}
 	f, err := OpenTensors(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, param.Errorf(param.Corrupt, "%s is missing", path)
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -1,8 +1,10 @@
 package artifact
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"slices"
 
@@ -21,11 +23,14 @@ type TensorFile struct {
 }
 
 // OpenTensors opens a safetensors file and checks its header against the size
-// of the file. A file that is no safetensors file, or was cut or corrupt, gives
+// of the file. A file that is missing, cut, corrupt or of another format gives
 // param.Corrupt; the error names the file. The data itself is not read:
 // damage within it is what SHA-256 finds (Verify).
 func OpenTensors(path string) (*TensorFile, error) {
 	file, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, param.Errorf(param.Corrupt, "%s is missing", path)
+	}
 	if err != nil {
 		return nil, err
 	}

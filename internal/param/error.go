@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"syscall"
 )
@@ -110,4 +111,13 @@ func IsSystemFault(err error) bool {
 		return true
 	}
 	return slices.ContainsFunc(systemErrors, func(e syscall.Errno) bool { return errors.Is(err, e) })
+}
+
+// WithoutPath returns the cause of a file system error, without its operation and path. It is for messages that name
+// the file themselves, or that concern a temporary file whose name means nothing to the user.
+func WithoutPath(err error) error {
+	if e, ok := errors.AsType[*fs.PathError](err); ok {
+		return e.Err
+	}
+	return err
 }

@@ -13,7 +13,7 @@ import (
 func (p *Parser) hashed(dst *batch.CSR, label float32, text []byte, i int) int {
 	first, least := i, uint64(0)
 	order, i := p.plainFeatures(p.order, text, i, least)
-	if next := lineEnd(text, skipBlanks(text, i)); next >= 0 && p.HashBits < param.MaxHashBits && appendHashed(dst, order, p.HashBits) {
+	if next := lineEnd(text, decimal.SkipBlanks(text, i)); next >= 0 && p.HashBits < param.MaxHashBits && appendHashed(dst, order, p.HashBits) {
 		dst.Labels, dst.Offsets = append(dst.Labels, label), append(dst.Offsets, uint32(len(dst.Columns)))
 		return next
 	}
@@ -21,7 +21,7 @@ func (p *Parser) hashed(dst *batch.CSR, label float32, text []byte, i int) int {
 		least, order[k] = feature>>32+1, p.hashedColumn(feature>>32)<<32|feature&math.MaxUint32
 	}
 	for {
-		if i = skipBlanks(text, i); text[i]-'0' > 9 {
+		if i = decimal.SkipBlanks(text, i); text[i]-'0' > 9 {
 			break
 		}
 		begin, id := i, uint64(0)

@@ -106,7 +106,7 @@ const outOfOrder = -2
 // malformed. A blank or comment line appends nothing. Every loop stops at the newline that ends the text, so none has
 // to check the text's length.
 func (p *Parser) row(dst *batch.CSR, text []byte, i int) int {
-	i = skipBlanks(text, i)
+	i = decimal.SkipBlanks(text, i)
 	if next := lineEnd(text, i); next >= 0 {
 		return next
 	}
@@ -128,7 +128,7 @@ func (p *Parser) row(dst *batch.CSR, text []byte, i int) int {
 		columns, values = append(columns, uint32(feature>>32-base)), append(values, math.Float32frombits(uint32(feature)))
 	}
 	for {
-		if i = skipBlanks(text, i); text[i]-'0' > 9 {
+		if i = decimal.SkipBlanks(text, i); text[i]-'0' > 9 {
 			break
 		}
 		begin, id := i, uint64(0)
@@ -187,16 +187,9 @@ func (p *Parser) bareLabel(text []byte, i int) (float32, int) {
 
 // weight parses the weight at text[i].
 func weight(dst *batch.CSR, text []byte, i int) int {
-	w, i := decimal.Float32(text, skipBlanks(text, i))
+	w, i := decimal.Float32(text, decimal.SkipBlanks(text, i))
 	if i >= 0 {
 		dst.Weights = append(dst.Weights[:len(dst.Labels)], w)
-	}
-	return i
-}
-
-func skipBlanks(text []byte, i int) int {
-	for text[i] == ' ' || text[i] == '\t' {
-		i++
 	}
 	return i
 }

@@ -21,7 +21,7 @@ func Rows(at *table.RowOffsets, peek *RowPreview, text []byte) {
 		end := i + bytes.IndexByte(text[i:], '\n')
 		begin := i
 		if text[i] <= ' ' || text[i] == '#' {
-			begin = skipBlanks(text, i)
+			begin = decimal.SkipBlanks(text, i)
 		}
 		if begin < end && lineEnd(text, begin) < 0 {
 			at.Add(i, at.Total)
@@ -43,7 +43,7 @@ func (p *RowPreview) row(text []byte, i int) {
 	}
 	p.Labels = append(p.Labels, label)
 	_, next = queryAt(text, next)
-	next = skipBlanks(text, next)
+	next = decimal.SkipBlanks(text, next)
 	begin := next
 	for text[next] == '0' {
 		next++

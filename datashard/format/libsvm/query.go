@@ -3,6 +3,7 @@ package libsvm
 import (
 	"bytes"
 
+	"parley/internal/parse/decimal"
 	"parley/internal/rows/table"
 )
 
@@ -10,7 +11,7 @@ import (
 // results are i.
 func queryAt(text []byte, i int) (start, end int) {
 	const prefix = "qid:"
-	start = skipBlanks(text, i)
+	start = decimal.SkipBlanks(text, i)
 	if text[start] != prefix[0] || !bytes.HasPrefix(text[start:], []byte(prefix)) {
 		return i, i
 	}
@@ -29,7 +30,7 @@ func Queries(dst *table.Batch, at *table.RowOffsets, text []byte) {
 	Rows(at, nil, text)
 	column := table.Column{Text: text, Start: make([]uint32, len(at.Starts)), End: make([]uint32, len(at.Starts))}
 	for row, offset := range at.Starts {
-		i := skipBlanks(text, int(offset))
+		i := decimal.SkipBlanks(text, int(offset))
 		for text[i] > ' ' && text[i] != 'q' && text[i] != '#' { // skips the label
 			i++
 		}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"parley/internal/param"
+	"parley/internal/parse/decimal"
 )
 
 // QueryFile is a file in which LightGBM keeps the groups of a ranking: each line has the number of consecutive rows
@@ -28,7 +29,7 @@ func (q QueryFile) Insert(dst io.Writer, text io.Reader, longest int) error {
 	rows, group, own := int64(0), 0, false
 	for lines.Scan() {
 		line = append(append(line[:0], lines.Bytes()...), '\n')
-		at, token := skipBlanks(line, 0), ""
+		at, token := decimal.SkipBlanks(line, 0), ""
 		if lineEnd(line, at) < 0 { // the line is a row
 			if n := bytes.IndexAny(line[at:], ": \t#\n"); line[at+n] != ':' { // it has a label
 				at += n

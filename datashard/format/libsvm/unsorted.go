@@ -18,7 +18,7 @@ type unsortedFeature struct {
 // reparse parses the line at text[i] from its start, and accepts ids in any order. It returns the index of the next
 // line, or a negative number if this one is malformed. Starting over keeps the fast path, row, free of extra state.
 func (p *Parser) reparse(dst *batch.CSR, text []byte, i int) int {
-	label, i := p.label(text, skipBlanks(text, i))
+	label, i := p.label(text, decimal.SkipBlanks(text, i))
 	if p.Weighted {
 		i = weight(dst, text, i)
 	}
@@ -33,7 +33,7 @@ func (p *Parser) unsorted(dst *batch.CSR, label float32, text []byte, i int) int
 		least, most = 0, 1<<63-1
 	}
 	for {
-		if i = skipBlanks(text, i); text[i]-'0' > 9 {
+		if i = decimal.SkipBlanks(text, i); text[i]-'0' > 9 {
 			break
 		}
 		begin := i

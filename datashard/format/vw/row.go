@@ -60,7 +60,7 @@ func (p *Parser) head(text []byte, i int) (label, weight float32, next int) {
 	words := 0
 	for ; text[i] != '|'; words++ {
 		end := wordEnd(text, i)
-		after := skipBlanks(text, end)
+		after := decimal.SkipBlanks(text, end)
 		bar := text[after] == '|'
 		if bar && (after == end || text[i] == '\'') {
 			i = after
@@ -117,7 +117,7 @@ func (p *Parser) features(dst *batch.CSR, begin int, text []byte, i int, space u
 		least = columns[n-1] + 1
 	}
 	for {
-		i = skipBlanks(text, i)
+		i = decimal.SkipBlanks(text, i)
 		name, column := i, uint32(0)
 		for ; text[i]-'0' <= 9; i++ {
 			column = column*10 + uint32(text[i]-'0')
@@ -174,13 +174,6 @@ func nameEnd(text []byte, i int) int {
 
 func wordEnd(text []byte, i int) int {
 	for text[i] > ' ' && text[i] != '|' {
-		i++
-	}
-	return i
-}
-
-func skipBlanks(text []byte, i int) int {
-	for text[i] == ' ' || text[i] == '\t' {
 		i++
 	}
 	return i

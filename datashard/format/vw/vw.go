@@ -42,7 +42,7 @@ type Parser struct {
 func (p *Parser) Parse(dst *batch.CSR, at *table.RowOffsets, bad *table.BadRows, text []byte) {
 	reserve(dst, text)
 	for i, line := 0, 1; i < len(text); line++ {
-		first := skipBlanks(text, i)
+		first := decimal.SkipBlanks(text, i)
 		next := blankEnd(text, first)
 		if next < 0 && p.skips(text[first]) {
 			next = first + bytes.IndexByte(text[first:], '\n') + 1
@@ -71,7 +71,7 @@ func (p *Parser) Parse(dst *batch.CSR, at *table.RowOffsets, bad *table.BadRows,
 func (p *Parser) Rows(at *table.RowOffsets, text []byte) (skipped int64) {
 	for i := 0; i < len(text); {
 		at.Total++
-		first := skipBlanks(text, i)
+		first := decimal.SkipBlanks(text, i)
 		switch {
 		case p.skips(text[first]):
 			skipped++
@@ -110,6 +110,6 @@ func finish(dst *batch.CSR, label, weight float32) {
 // Label parses the number at the beginning of the row at text[i], which is its label unless the row is malformed. ok is
 // false if there is no number. text must end in a newline.
 func Label(text []byte, i int) (label float32, ok bool) {
-	label, next := decimal.Float32(text, skipBlanks(text, i))
+	label, next := decimal.Float32(text, decimal.SkipBlanks(text, i))
 	return label, next >= 0
 }

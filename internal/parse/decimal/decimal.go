@@ -165,3 +165,12 @@ func parseExponent(cell []byte, i int) (exponent, next int, ok bool) {
 	}
 	return exponent, i, i > begin
 }
+
+// SkipBlanks returns the index of the first byte from text[i] on that is neither a space nor a tab. text must end in a
+// newline.
+func SkipBlanks(text []byte, i int) int {
+	for text[i] == ' ' || text[i] == '\t' {
+		i++
+	}
+	return i
+}
