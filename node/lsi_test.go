@@ -69,6 +69,26 @@ func TestLSIOracle(t *testing.T) {
 	}
 }
 
+// The loss in the status of a finished job is the largest residual of its topics, and no pass reports a residual of 0.
+func TestLSIReportsItsResidual(t *testing.T) {
+	t.Parallel()
+	onEmbedded(t, 1, 1, func(c *testCluster) {
+		r, watcher := c.report(jobOf(t, documents(t, 300, 400), "model={kind: lsi, topics: 8}", "run={}"), nil)
+		var want float64
+		for _, topic := range r.Topics {
+			want = max(want, float64(topic.Residual))
+		}
+		if got := watcher.status.GetLoss(); !(math.Abs(got/want-1) < 1e-3) {
+			t.Errorf("the status has the loss %v, but the largest residual is %v", got, want)
+		}
+		for _, message := range watcher.told("epoch") {
+			if strings.HasSuffix(message, " 0") {
+				t.Error(message)
+			}
+		}
+	})
+}
+
 // TestLSITooManyTopics: more topics than there are singular values above 0 are
 // refused with the numbers.
 func TestLSITooManyTopics(t *testing.T) {

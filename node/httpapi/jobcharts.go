@@ -48,7 +48,7 @@ func (p *jobView) LossName() string {
 	return strings.ToUpper(name[:1]) + name[1:]
 }
 
-// Loss returns the job's loss, or nil. That of lsi is taken from its curve, since its last pass reports 0.
+// Loss returns the job's loss, or nil. That of lsi is taken from its curve, since release 0.5.0 has stored 0 for it.
 func (p *jobView) Loss() *float64 {
 	for _, point := range slices.Backward(p.curve("residual")) {
 		if point.Y > 0 {

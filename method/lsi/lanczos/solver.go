@@ -209,13 +209,13 @@ func (l *Lanczos) terms(p position, phase int) int {
 	return 0
 }
 
-// answer returns worker 0's contribution in phases 1 and 2, from the ranges' attachments without their headers. In
-// phase 2 it also returns the largest estimated residual. hurry asks the method to finish as soon as it has a vector
-// for each topic. The error is Invalid.
+// answer returns worker 0's contribution in phases 1 and 2, from the ranges' attachments without their headers. Once
+// in each pass it also returns the largest residual, which is 1 if it is unknown. hurry asks the method to finish as
+// soon as it has a vector for each topic. The error is Invalid.
 func (l *Lanczos) answer(p position, round param.Round, attachments [][]float32, size shape, hurry bool) (
 	answer record.Fields, residual float64, err error) {
 	b, epoch, phase := l.Block, int(round)/PhaseRounds, int(round)%PhaseRounds
-	if p.stage == stageMean && phase == 2 {
+	if phase == 2 && (p.stage == stageMean || p.stage == stageMeasure && p.near < l.Topics) {
 		return nil, 1, nil
 	}
 	if l.terms(p, phase) == 0 {
@@ -236,6 +236,10 @@ func (l *Lanczos) answer(p position, round param.Round, attachments [][]float32,
 	switch n := len(totals) - b*b; {
 	case p.stage == stageMeasure && phase == 1:
 		d, matrices = l.judgeVectors(totals, epoch, &state.control), record.Fields{totals}
+		triplets, _ := l.measured(totals)
+		for _, t := range triplets {
+			residual = max(residual, t.Residual)
+		}
 	case p.stage == stageMeasure:
 		d, matrices, err = l.judgeSubspace(p, totals, epoch, state, size)
 	case phase == 1:
