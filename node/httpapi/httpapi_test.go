@@ -118,8 +118,8 @@ func cluster() *fakeNode {
 	loss := 0.25
 	f := &fakeNode{job: Job{ID: "j-1", Name: "j", Phase: "training", Owner: "n2", Why: "contributes to the round: worker 0", Since: 1.5, Round: 30, Rounds: 120, Epoch: 1, Epochs: 4,
 		Rows: 480, Loss: &loss, Seconds: 3, Pushed: 1 << 20, Pulled: 1 << 21, Restarts: 1, Warning: "a warning <b>",
-		Validation: &Score{Set: "holdout", Metric: "logloss", Value: 0.375},
-		Left:       9, Progress: new(0.25), Kind: "logistic", Method: "adagrad", Data: "/data/clicks.csv", Unsaved: 40, Interval: 30, Quarantined: 7}}
+		Validation: &Score{Set: "holdout", Metric: "logloss", Value: 0.375}, Score: &Score{Set: "test", Metric: "auc", Value: 0.875},
+		Left: 9, Progress: new(0.25), Kind: "logistic", Method: "adagrad", Data: "/data/clicks.csv", Unsaved: 40, Interval: 30, Quarantined: 7}}
 	f.job.Utilization = json.RawMessage(`{"by_node": [{"node": "n1", "busy": 0.5},
 		{"node": "n2", "computing": 0.5, "transferring": 0.375, "waiting": 0.125}],
 		"busiest_link": {"node": "n2", "direction": "sent", "bytes": 900, "ratio_to_mean": 1.5, "peak_bytes_per_second": 70}}`)

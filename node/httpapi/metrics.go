@@ -128,6 +128,7 @@ var (
 	validationDesc = prometheus.NewDesc("parley_job_validation",
 		"Main validation metric of the last epoch or tree that was validated; absent until there is one.",
 		[]string{"parley_job", "set", "metric"}, nil)
+	scoreDesc = prometheus.NewDesc("parley_job_score", "Main metric in the report of a job that is done.", []string{"parley_job", "set", "metric"}, nil)
 
 	expectedDesc = prometheus.NewDesc("parley_cluster_coordinators_expected", "Coordinators that the Raft group should have.", nil, nil)
 	activeDesc   = prometheus.NewDesc("parley_cluster_coordinators_active", "Voters of the Raft group that the leader hears from, itself included.", nil, nil)
@@ -232,6 +233,9 @@ func collectJobs(list []Job, out chan<- prometheus.Metric) {
 		}
 		if v := j.Validation; v != nil {
 			out <- prometheus.MustNewConstMetric(validationDesc, prometheus.GaugeValue, v.Value, j.ID, v.Set, v.Metric)
+		}
+		if s := j.Score; s != nil {
+			out <- prometheus.MustNewConstMetric(scoreDesc, prometheus.GaugeValue, s.Value, j.ID, s.Set, s.Metric)
 		}
 		collectStream(j, out)
 		collectUtilization(j, out)

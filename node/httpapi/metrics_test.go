@@ -37,6 +37,7 @@ func TestMetrics(t *testing.T) {
 		`parley_job_rounds{parley_job="j-1"} 30`, `parley_job_planned_rounds{parley_job="j-1"} 120`, `parley_job_rows{parley_job="j-1"} 480`,
 		`parley_job_epoch{parley_job="j-1"} 1`, `parley_job_planned_epochs{parley_job="j-1"} 4`,
 		`parley_job_loss{parley_job="j-1"} 0.25`, `parley_job_loss{parley_job="k-2"} NaN`,
+		`parley_job_score{metric="auc",parley_job="j-1",set="test"} 0.875`,
 		`parley_job_pushed_bytes{parley_job="j-1"} 1.048576e+06`, `parley_job_pulled_bytes{parley_job="j-1"} 2.097152e+06`,
 		`parley_job_running_seconds{parley_job="j-1"} 3`, `parley_job_waiting_seconds{parley_job="j-1"} 1.5`, `parley_job_restarts_total{parley_job="j-1"} 1`,
 		`parley_job_awaited{owner="n2",parley_job="j-1"} 1`, `parley_job_checkpoint_age_seconds{parley_job="j-1"} 40`,
