@@ -8,6 +8,7 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/job"
+	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/report/display"
 	parleyv1 "parley/proto/parley/v1"
@@ -59,7 +60,7 @@ func (r *jobRecord) running() bool { return !r.over && !r.queued() }
 // count returns the number of active jobs for which a condition holds.
 func (t *jobTable) count(holds func(*jobRecord) bool) (n int) {
 	for _, r := range t.active {
-		n += one(holds(r))
+		n += linalg.OneIf(holds(r))
 	}
 	return n
 }

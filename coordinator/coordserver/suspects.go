@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/linalg"
 	"parley/internal/param"
 )
 
@@ -111,8 +112,8 @@ func (s *Server) blameLocked(x *session, suspects []suspect, outOfMemory bool) {
 func (s *Server) judgeLocked(x *session, r *jobRecord) {
 	var alone, outOfMemory, here int
 	for _, d := range r.sharing.Deaths {
-		alone, outOfMemory = alone+one(d.Alone), outOfMemory+one(d.Alone && d.OutOfMemory)
-		here += one(d.Bind == x.member.Bind)
+		alone, outOfMemory = alone+linalg.OneIf(d.Alone), outOfMemory+linalg.OneIf(d.Alone && d.OutOfMemory)
+		here += linalg.OneIf(d.Bind == x.member.Bind)
 	}
 	err := &param.Error{Kind: param.Unknown}
 	switch {
@@ -133,13 +134,6 @@ func (s *Server) judgeLocked(x *session, r *jobRecord) {
 		}
 	}
 	s.stepLocked(r, func() { r.machine.Fail(s.nowLocked(), err) })
-}
-
-func one(holds bool) int {
-	if holds {
-		return 1
-	}
-	return 0
 }
 
 // bytesAtDeath returns the job's memory on the last node that has died with it.

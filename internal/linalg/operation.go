@@ -40,7 +40,7 @@ func Execute(code []Instruction, registers []float64) {
 		case OpMax:
 			a = max(a, b) + 0 // the sum turns -0 into 0, since processors differ in which zero is the larger
 		case OpStep:
-			a = float64(float64(oneIf(a > b)+oneIf(a >= b)) / 2)
+			a = float64(float64(OneIf(a > b)+OneIf(a >= b)) / 2)
 		case OpSqrt:
 			a = math.Sqrt(a)
 		case OpExp:
@@ -52,7 +52,8 @@ func Execute(code []Instruction, registers []float64) {
 	}
 }
 
-func oneIf(holds bool) int {
+// OneIf returns 1 if a condition holds, and otherwise 0. It compiles without a branch.
+func OneIf(holds bool) int {
 	if holds {
 		return 1
 	}

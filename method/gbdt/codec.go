@@ -3,6 +3,7 @@ package gbdt
 import (
 	"math"
 
+	"parley/internal/linalg"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
 )
@@ -86,7 +87,7 @@ func (f *Forest) code(c *stats.Codec) {
 // and otherwise twice the number of statistics.
 func (f *Forest) codeType(c *stats.Codec, x *Feature, feature int32) {
 	first, end := f.StatisticsOf(feature)
-	n := 2*(end-first) + int(oneIf(x.Numeric))
+	n := 2*(end-first) + linalg.OneIf(x.Numeric)
 	codeInt(c, &n, 0, math.MaxInt32)
 	if c.Decoding() {
 		x.Numeric = n == 1

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 )
 
@@ -142,14 +143,7 @@ func (e *encoder) encode(dst, columns []uint32, values, given []float32) []uint3
 func countBelow(thresholds []float32, x float32) uint32 {
 	var at uint
 	for n := uint(len(thresholds)); n > 1; n -= n / 2 {
-		at += n / 2 & -oneIf(thresholds[at+n/2] < x)
+		at += n / 2 & -uint(linalg.OneIf(thresholds[at+n/2] < x))
 	}
-	return uint32(at + oneIf(thresholds[at] < x))
-}
-
-func oneIf(condition bool) uint {
-	if condition {
-		return 1
-	}
-	return 0
+	return uint32(at + uint(linalg.OneIf(thresholds[at] < x)))
 }

@@ -3,6 +3,7 @@ package gbdt
 import (
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 )
 
@@ -41,7 +42,7 @@ func newWalker(f *Forest, e *encoder) *walker {
 		input, numeric := f.inputOf(n)
 		s := step{input: uint32(input), next: [2]int32{add(t, &t[n.Right]), add(t, &t[n.Left])}}
 		if numeric {
-			s.first = e.first[input] + uint32(oneIf(!n.MissingLeft))
+			s.first = e.first[input] + uint32(linalg.OneIf(!n.MissingLeft))
 			s.size = e.intervalOf(s.input, n.Threshold) + 1 - s.first
 			s.bitset = uint(64*ones) - uint(s.size)
 		} else {
@@ -85,7 +86,7 @@ func (w *walker) addMargins(margins []float64, codes []uint32) {
 		var n uint
 		for i, root := range roots {
 			nodes[i], active[n] = root, cursor{int32(i), root}
-			n += oneIf(root >= 0)
+			n += uint(linalg.OneIf(root >= 0))
 		}
 		for n > 0 {
 			level := active[:n]
@@ -94,7 +95,7 @@ func (w *walker) addMargins(margins []float64, codes []uint32) {
 				s := &w.steps[c.node]
 				c.node = s.next[w.side(s, codes)]
 				nodes[c.tree], active[n] = c.node, c
-				n += oneIf(c.node >= 0)
+				n += uint(linalg.OneIf(c.node >= 0))
 			}
 		}
 		for _, leaf := range nodes[:len(roots)] {
