@@ -56,7 +56,7 @@ def panels() -> dict[str, list[Bar]]:
         "logistic-12m": "Logistic regression, 12 million clicks",
         "lsi": "LSI, 400,000 documents",
         "gbdt-clicks": "Boosted trees, 4 million clicks",
-        "default": "Choosing and training a model, 4 million clicks",
+        "default": "Automatic model choice, 4 million clicks",
     }
     return {
         "One machine": [
@@ -67,7 +67,7 @@ def panels() -> dict[str, list[Bar]]:
             Bar("Boosted trees, 1.2 million flights", "LightGBM", lightgbm / trees),
             Bar("Logistic regression, 4 million clicks", "Vowpal Wabbit", clicks),
             Bar("Logistic regression, 2,000 dense columns", "scikit-learn", shape("wide")),
-            Bar("Choosing and training a model, 25 tables", "one LightGBM fit", 1 / numbers("choice", "**all 25", 3)[0]),
+            Bar("Automatic model choice, 25 tables", "one LightGBM fit", 1 / numbers("choice", "**all 25", 3)[0]),
         ],
         "Eight machines (a scale model on one computer)": [
             Bar("Logistic regression, 500,000 clicks", "Spark MLlib", rack_logistic),

@@ -79,7 +79,7 @@ func (c *chooser) tryNamed(ctx context.Context, named *job.Job, found *namedChoi
 	}
 	if columns := slices.Concat(space.Codes, space.Titles); sample != nil && (columns != nil || c.draft.HasOpenLoss()) {
 		if columns != nil {
-			c.notef("Choosing the types of %s by validation. data.read skips this.", strings.Join(columns, ", "))
+			c.notef("Choosing the types of %s by validation. To skip this, give their types in data.read.", strings.Join(columns, ", "))
 		}
 		if space.Losses = space.Losses[:1]; c.draft.HasOpenLoss() {
 			space.Losses = []string{"poisson", "mse"}
