@@ -7,7 +7,7 @@
 #   scripts/spark.sh
 #
 # PARLEY=path/to/parley uses that binary instead of building one, and SPARK_VENV=DIR a virtual environment that has
-# pyspark. EPOCHS (default 1000) must keep the job running for long enough to be disturbed.
+# pyspark. EPOCHS (default 5000) must keep the job running for long enough to be disturbed.
 set -euo pipefail
 export LC_ALL=C
 cd "$(dirname "$0")/.."
@@ -46,7 +46,7 @@ cat >job.yaml <<END
 data: {train: customers.csv, label: churned}
 model: logistic
 optimizer: {kind: sgd, rate: 0.05}
-run: {epochs: ${EPOCHS:-1000}, batch: 16, checkpoint: {every: 1s}}
+run: {epochs: ${EPOCHS:-5000}, batch: 16, checkpoint: {every: 1s}}
 output: out
 END
 # The tasks find this wrapper as parley. It notes their processes.
