@@ -25,7 +25,7 @@ type BlockLoader interface {
 	LoadBlock(ctx context.Context, shards []plan.Shard) (*coded.Block, error)
 }
 
-// codedRows keeps the training data of a full-batch method as coded blocks in the host's store, in its original units
+// codedRows keeps the training data of a full-batch method as coded blocks until the job ends, in its original units
 // (docs/adr/0059-coded-blocks.md). A block is built when it is first needed, and again if the store has lost it. For
 // methods without kernels for blocks, codedRows is a ShardLoader that expands them. It is safe for concurrent use.
 type codedRows struct {
@@ -54,7 +54,7 @@ type blockReader struct {
 }
 
 // newCodedRows returns nil if the job does not keep its rows as coded blocks.
-func newCodedRows(p *plan.Plan, shards ShardLoader, store *rowstore.Store) *codedRows {
+func newCodedRows(p *plan.Plan, shards ShardLoader, budget *rowstore.Budget, dir string) *codedRows {
 	loader, ok := shards.(BlockLoader)
 	method := p.Job.Method()
 	if !ok || !method.FullBatch() || method.ReadsOnce || loader.BlockRows() == 0 {
@@ -65,7 +65,7 @@ func newCodedRows(p *plan.Plan, shards ShardLoader, store *rowstore.Store) *code
 	if !dense && p.Train.Rows < plan.CodedRows {
 		return nil
 	}
-	c := &codedRows{loader: loader, store: store, first: []int{0}}
+	c := &codedRows{loader: loader, store: budget.NewStore(dir), first: []int{0}}
 	for w := range p.Job.Run.Workers {
 		c.shards = append(c.shards, p.Blocks(param.Worker(w), loader.BlockRows())...)
 		c.first = append(c.first, len(c.shards))
@@ -195,7 +195,7 @@ func (h *Host) withStandardized(ctx context.Context, n int, buffer *rowstore.Buf
 			return err
 		}
 		b = &coded.Block{CSR: h.scaler.ApplyToTargets(&h.weighClasses(raw).CSR), Fields: h.scaler.ApplyToFields(raw)}
-		c.scaled[n].Swap(h.store.Put(b)).Free()
+		c.scaled[n].Swap(c.store.Put(b)).Free()
 	}
 	use(b)
 	return nil
@@ -232,7 +232,7 @@ func (h *Host) targetsOf(r *blockReader) batch.CSR {
 	}
 	rows := h.scaler.ApplyToTargets(&h.weighClasses(r.block).CSR)
 	if j := h.config.Plan.Job; j.Data.Offset != nil || j.Model.ClassWeight != "" {
-		item.Swap(h.store.Put(&coded.Block{CSR: rows})).Free()
+		item.Swap(h.coded.store.Put(&coded.Block{CSR: rows})).Free()
 	}
 	return rows
 }

@@ -3,6 +3,7 @@ package trainer
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"testing"
 
@@ -74,7 +75,7 @@ func TestRowsOfAPass(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			loader, budget := &syntheticBlocks{plan: p, blockRows: blockRows * 3}, new(rowstore.Budget)
 			budget.Observe(0, 200_000) // which holds some of the rows
-			h := newHost(Config{Plan: p, Train: loader}, budget.NewStore(t.TempDir()))
+			h := newHost(Config{Plan: p, Train: loader, TempDir: t.TempDir()}, budget)
 			defer h.Close()
 			if h.store.PutOnDisk(new(placeList)) == nil {
 				t.Skip("the temporary directory is in memory, or full")
@@ -95,6 +96,9 @@ func TestRowsOfAPass(t *testing.T) {
 				t.Errorf("%d rows were loaded again, and %d bytes are in memory", loader.loaded, budget.Taken())
 			}
 			h.store.Close()
+			if h.HasBlocks() {
+				h.coded.store.Close()
+			}
 			checkPass(t, w, a)
 		})
 	}
@@ -102,7 +106,7 @@ func TestRowsOfAPass(t *testing.T) {
 
 func TestBlocksLeaveWithTheirWorker(t *testing.T) {
 	p, budget := planOf(t, plan.CodedRows, "optimizer.kind=lbfgs", "run.batch=null", "run.workers=8"), new(rowstore.Budget)
-	h := newHost(Config{Plan: p, Train: &syntheticBlocks{plan: p, blockRows: 1 << 14}}, budget.NewStore(t.TempDir()))
+	h := newHost(Config{Plan: p, Train: &syntheticBlocks{plan: p, blockRows: 1 << 14}, TempDir: t.TempDir()}, budget)
 	defer h.Close()
 	a, driver := &activeWorker{host: h, worker: 3, ctx: t.Context()}, &fullBatchDriver{host: h}
 	driver.group, h.mu.driver, h.mu.workers[3] = NewFullBatchGroup(p, h.ranges, 1), driver, a
@@ -121,5 +125,46 @@ func TestBlocksLeaveWithTheirWorker(t *testing.T) {
 		if driver.releaseDropped(c.round); (budget.Taken() > 0) != c.kept {
 			t.Errorf("%+v: %d bytes are stored", c, budget.Taken())
 		}
+	}
+}
+
+// storingMethod stores a list beside the host's blocks, and then ends its worker.
+type storingMethod struct {
+	FullBatch
+	host *Host
+}
+
+var errStored = errors.New("the list is stored")
+
+func (m storingMethod) Prepare(a Assignment) error {
+	if m.host.Store().PutInMemory(new(make(placeList, 1000))) == nil {
+		return errors.New("the store has no room")
+	}
+	return cmp.Or(m.host.EachBlock(a, func(int, *coded.Block) {}), errStored)
+}
+
+// At each pause of a job all workers end, and the host then makes a new FullBatch. What the last one has stored must not
+// pile up, and the coded blocks must stay.
+func TestStoreEndsWithItsMethod(t *testing.T) {
+	p, budget := planOf(t, plan.CodedRows, "optimizer.kind=lbfgs", "run.batch=null", "run.workers=8"), new(rowstore.Budget)
+	loader, outcomes := &syntheticBlocks{plan: p, blockRows: 1 << 14}, make(chan Outcome, 1)
+	h := newHost(Config{Plan: p, Train: loader, TempDir: t.TempDir(), Report: func(o Outcome) { outcomes <- o },
+		FullBatch: func(h *Host) FullBatch { return storingMethod{host: h} }}, budget)
+	var taken int64
+	for pause := range 3 {
+		loader.loaded = 0
+		h.Assign(t.Context(), 3, param.Term(1+pause), 0, 1)
+		if o := <-outcomes; !errors.Is(o.Err, errStored) {
+			t.Fatal(o.Err)
+		}
+		h.group.Wait()
+		if pause == 0 {
+			taken = budget.Taken()
+		} else if budget.Taken() != taken || loader.loaded > 0 {
+			t.Errorf("pause %d: %d bytes are stored instead of %d, and %d rows were loaded again", pause, budget.Taken(), taken, loader.loaded)
+		}
+	}
+	if h.Close(); budget.Taken() > 0 {
+		t.Errorf("%d bytes are left at the end", budget.Taken())
 	}
 }

@@ -89,6 +89,7 @@ func (t *fullBatchDriver) wake() {
 }
 
 func (t *fullBatchDriver) work(ctx context.Context) {
+	defer t.host.store.Close() // the next driver has a new method, which cannot find what this one has stored
 	for t.updateMembers() {
 		if t.group.Empty() || !t.pull(ctx) {
 			continue
@@ -155,7 +156,7 @@ func (t *fullBatchDriver) join() bool {
 		if len(joins) == 0 {
 			defer h.mu.Unlock()
 			if t.group.Empty() {
-				h.mu.driver = nil
+				h.mu.driver, h.store = nil, h.budget.NewStore(h.config.TempDir)
 			}
 			return !t.group.Empty()
 		}

@@ -87,8 +87,9 @@ type Host struct {
 	config   Config
 	held     ShardLoader // the training data as it is, for rows that are held out
 	raw      ShardLoader // the training data with class weights, but not standardized
-	store    *rowstore.Store
-	coded    *codedRows // nil unless the training data is kept as coded blocks
+	budget   *rowstore.Budget
+	store    *rowstore.Store // of the current or next fullBatchDriver, which replaces it when it ends
+	coded    *codedRows      // nil unless the training data is kept as coded blocks
 	scaler   *scaling.RowScaler
 	data     atomic.Pointer[epochData] // of the current step of a stream, else nil
 	builders chan struct{}             // a semaphore that limits how many batches are built at once
@@ -126,13 +127,13 @@ type activeWorker struct {
 }
 
 // NewHost returns a host without work. Close ends it.
-func NewHost(config Config) *Host { return newHost(config, rowstore.Process.NewStore(config.TempDir)) }
+func NewHost(config Config) *Host { return newHost(config, &rowstore.Process) }
 
-func newHost(config Config, store *rowstore.Store) *Host {
+func newHost(config Config, budget *rowstore.Budget) *Host {
 	if config.Slow == nil {
 		config.Slow = func(compute func()) { compute() }
 	}
-	blocks := newCodedRows(config.Plan, config.Train, store)
+	blocks := newCodedRows(config.Plan, config.Train, budget, config.TempDir)
 	if blocks != nil {
 		config.Train = blocks
 	}
@@ -142,7 +143,7 @@ func newHost(config Config, store *rowstore.Store) *Host {
 	}
 	// Building more batches at once than there are cores would only delay the workers whose batches are ready.
 	h := &Host{config: config, held: config.Train, builders: make(chan struct{}, runtime.GOMAXPROCS(0)),
-		ranges: NewPartitioner(config.Plan.Ranges), scaler: config.Plan.Scaling.Rows(), store: store, coded: blocks}
+		ranges: NewPartitioner(config.Plan.Ranges), scaler: config.Plan.Scaling.Rows(), budget: budget, store: budget.NewStore(config.TempDir), coded: blocks}
 	h.memory.guard = config.Memory
 	if config.Memory != nil {
 		h.memory.limit = config.Memory.Limit()
@@ -166,7 +167,8 @@ func (h *Host) Plan() *plan.Plan { return h.config.Plan }
 // Model returns the model of the host's job.
 func (h *Host) Model() Model { return h.config.Model }
 
-// Store returns where the method may keep what it derives from its rows.
+// Store returns where a FullBatch may keep what it derives from its rows. The store ends with the FullBatch, that is
+// when the host has no workers left, as at each pause for a validation.
 func (h *Host) Store() *rowstore.Store { return h.store }
 
 // Config returns the configuration of the host, which must not be changed.
@@ -245,8 +247,11 @@ func (h *Host) Close() {
 		r.cancel()
 	}
 	h.mu.Unlock()
-	defer h.store.Close()
 	h.group.Wait()
+	h.store.Close()
+	if h.coded != nil {
+		h.coded.store.Close()
+	}
 }
 
 // Status returns where each worker is, in no particular order.

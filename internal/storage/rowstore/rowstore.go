@@ -1,7 +1,7 @@
 // Package rowstore keeps what training derives from its rows between passes: in memory while the process has some to
 // spare, and then in a temporary file (docs/adr/0059-coded-blocks.md).
 //
-// A process has one Budget, and each job on a trainer has a Store. Everything in a store can be computed again, so no
+// A process has one Budget, and each job on a trainer has its own Stores. Everything in a store can be computed again, so no
 // operation fails: an item that finds no room, or whose bytes on disk are damaged, is simply absent when it is needed.
 // Where an item is kept therefore affects only speed.
 //
@@ -23,7 +23,7 @@ type Value interface {
 	Code(c *Codec)
 }
 
-// Store has the items of one job.
+// Store has items that are freed together.
 type Store struct {
 	budget *Budget
 	file   spillFile
