@@ -231,11 +231,10 @@ func collectJobs(list []Job, out chan<- prometheus.Metric) {
 		for _, m := range jobMetrics {
 			out <- prometheus.MustNewConstMetric(m.desc, m.kind, m.value(j), j.ID)
 		}
-		if v := j.Validation; v != nil {
-			out <- prometheus.MustNewConstMetric(validationDesc, prometheus.GaugeValue, v.Value, j.ID, v.Set, v.Metric)
-		}
-		if s := j.Score; s != nil {
-			out <- prometheus.MustNewConstMetric(scoreDesc, prometheus.GaugeValue, s.Value, j.ID, s.Set, s.Metric)
+		for desc, s := range map[*prometheus.Desc]*Score{validationDesc: j.Validation, scoreDesc: j.Score} {
+			if s != nil {
+				out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, s.Value, j.ID, s.Set, s.Metric)
+			}
 		}
 		collectStream(j, out)
 		collectUtilization(j, out)

@@ -129,24 +129,17 @@ func (c *Column) isUTF8(from, to int) bool {
 func appendBitmap(dst []byte, flags []bool) []byte {
 	for ; len(flags) >= 8; flags = flags[8:] {
 		f := flags[:8]
-		dst = append(dst, bit(f[0])|bit(f[1])<<1|bit(f[2])<<2|bit(f[3])<<3|bit(f[4])<<4|bit(f[5])<<5|bit(f[6])<<6|bit(f[7])<<7)
+		low := linalg.OneIf(f[0]) | linalg.OneIf(f[1])<<1 | linalg.OneIf(f[2])<<2 | linalg.OneIf(f[3])<<3
+		dst = append(dst, byte(low|linalg.OneIf(f[4])<<4|linalg.OneIf(f[5])<<5|linalg.OneIf(f[6])<<6|linalg.OneIf(f[7])<<7))
 	}
 	if len(flags) == 0 {
 		return dst
 	}
 	last := byte(0)
 	for i, f := range flags {
-		last |= bit(f) << i
+		last |= byte(linalg.OneIf(f)) << i
 	}
 	return append(dst, last)
-}
-
-// bit is 1 for true. It compiles without a branch.
-func bit(is bool) byte {
-	if is {
-		return 1
-	}
-	return 0
 }
 
 // appendNumbers appends numbers as the narrowest integers that hold all of them, or as floats. narrow allows float32.
@@ -217,7 +210,7 @@ func appendTexts(dst, text []byte, starts, ends []uint32, missing []bool) (whole
 		next = ends[i]
 	}
 	for i, is := range missing {
-		irregular |= uint32(lengths[i] & -bit(is))
+		irregular |= uint32(lengths[i] & -byte(linalg.OneIf(is)))
 	}
 	if irregular == 0 && int(next) <= len(text) {
 		return append(whole, text[starts[0]:next]...), 1

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"parley/internal/linalg"
 )
 
 // randomBatch has columns of every kind, width and layout that blocks distinguish.
@@ -186,7 +188,7 @@ func BenchmarkBlock(b *testing.B) {
 	source := Batch{Rows: rows, Columns: make([]Column, columns)}
 	for i := range source.Columns {
 		c := &source.Columns[i]
-		c.Kind = Kind(bit(i%3 == 0))
+		c.Kind = Kind(linalg.OneIf(i%3 == 0))
 		for range rows {
 			c.Numbers, c.Start = append(c.Numbers, float64(r.IntN(300))), append(c.Start, uint32(len(c.Text)))
 			c.Text = strconv.AppendUint(c.Text, uint64(r.Uint32()), 16)

@@ -10,6 +10,8 @@ package table
 import (
 	"slices"
 	"sort"
+
+	"parley/internal/linalg"
 )
 
 // RowOffsets records where the rows of a text begin. A text is a sequence of complete lines.
@@ -104,7 +106,7 @@ func (c *Column) IsMissing(i int) bool { return c.Missing != nil && c.Missing[i]
 // CountMissing returns how many cells have no value.
 func (c *Column) CountMissing() (n int64) {
 	for _, is := range c.Missing {
-		n += int64(bit(is))
+		n += int64(linalg.OneIf(is))
 	}
 	return n
 }
