@@ -7,7 +7,8 @@
 #                                                 (default: the new one, with version 0.0.1)
 #
 # Needs Docker, debootstrap and root, and skips the container tests without them. The Debian image, parley-test-systemd,
-# is built once and kept.
+# is built once and kept. Use a disposable machine: under cgroup v1, the containers' systemd adds empty directories to the
+# host's /sys/fs/cgroup, and leaves that mounted read-only.
 set -euo pipefail
 export LC_ALL=C
 
