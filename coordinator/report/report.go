@@ -46,6 +46,7 @@ func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nod
 		Bytes: artifact.Traffic{Pushed: x.Pushed, Pulled: x.Pulled}, Nodes: nodes, Restarts: x.Restarts, RoundsRepeated: uint64(x.Repeated),
 		UnknownFeatures: x.Unknown, QuarantinedRows: x.Quarantined, Stream: x.Stream, Decisions: decisions, Warnings: x.Warnings,
 	}
+	r.Window = x.Train.Window
 	if j.Selection != nil {
 		r.Candidates = j.Selection.Candidates
 	}

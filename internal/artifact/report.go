@@ -51,6 +51,8 @@ type Report struct {
 	StandardError *StandardError `json:"standard_error,omitempty"`
 	// HoldoutKeys is set if data.split has kept rows out of the saved model.
 	HoldoutKeys *HoldoutKeys `json:"holdout_keys,omitempty"`
+	// Window says which partitions of data.train the job has read, if it has any.
+	Window *plan.Window `json:"window,omitempty"`
 	// Folds is added by parley train --folds.
 	Folds *CrossValidation `json:"folds,omitempty"`
 	// Stream is set for a stream job. Rows counts all rows that the model has learned from then, and Metrics.Train

@@ -40,7 +40,9 @@ type Manifest struct {
 	SkipsZero bool   `json:",omitempty"`
 	SHA256    string // hex, of the rows in logical order: docs/formats/data.md
 	// Table is the version of a table that was read, nil where the dataset is files.
-	Table  *TableVersion `json:",omitempty"`
+	Table *TableVersion `json:",omitempty"`
+	// Window says which partitions were read, nil if the dataset has none.
+	Window *Window `json:",omitempty"`
 	Labels []Label
 	// MoreLabels says that the dataset has too many distinct labels (param.TooManyLabels), and that
 	// Labels is empty therefore.
