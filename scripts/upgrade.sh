@@ -3,11 +3,11 @@
 # stream run: with the coordinator first, with it last, and with a Raft group. Fails if a job is lost, or mixes the
 # releases.
 #
-#   scripts/upgrade.sh [COMMIT|BINARY]      the earlier release; by default 4066534c, which is 0.5.0
+#   scripts/upgrade.sh [COMMIT|BINARY]      the earlier release; by default 536dfbeb, which is 0.6.0
 set -euo pipefail
 export CGO_ENABLED=0 # as in README, so that its compiled packages are reused
 
-from=${1:-4066534c}
+from=${1:-536dfbeb}
 if [ -f "$from" ]; then
 	from=$(realpath "$from")
 fi
@@ -16,7 +16,7 @@ if [ ! -f "$from" ]; then
 	scratch=$(mktemp -d)
 	trap 'rm -rf "$scratch"' EXIT
 	git archive "$from" | tar -x -C "$scratch"
-	go -C "$scratch" build -buildvcs=false -o parley ./cmd/parley
+	go -C "$scratch" build -trimpath -buildvcs=false -o parley ./cmd/parley
 	from=$scratch/parley
 fi
-go test ./test/process -count 1 -v -run 'TestRollingUpgrade$' -upgrade-from "$from"
+go test -trimpath ./test/process -count 1 -v -run 'TestRollingUpgrade$' -upgrade-from "$from"

@@ -154,14 +154,14 @@ func TestRetiredSolverKeepsWeights(t *testing.T) {
 	}
 }
 
-// placeInterrupted unpacks a job, and writes its data as generate.py does.
-func placeInterrupted(t *testing.T, release, name string) *place {
+// placeArchive unpacks a stored job into a new directory.
+func placeArchive(t *testing.T, path string) *place {
 	t.Helper()
 	if runtime.GOOS != "linux" {
 		t.Skip("the jobs name their files by way of /proc/self/cwd")
 	}
 	p := &place{t: t, dir: t.TempDir(), tmp: t.TempDir()}
-	archive, err := zip.OpenReader(filepath.Join("testdata", "interrupted", release, name+".zip"))
+	archive, err := zip.OpenReader(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,6 +169,13 @@ func placeInterrupted(t *testing.T, release, name string) *place {
 	if err := os.CopyFS(p.dir, archive); err != nil {
 		t.Fatal(err)
 	}
+	return p
+}
+
+// placeInterrupted unpacks a job, and writes its data as generate.py does.
+func placeInterrupted(t *testing.T, release, name string) *place {
+	t.Helper()
+	p := placeArchive(t, filepath.Join("testdata", "interrupted", release, name+".zip"))
 	for _, file := range []string{"table.csv", "documents.csv", "events.csv"} {
 		text, err := os.ReadFile(filepath.Join("testdata", "conformance", file))
 		if err != nil {
@@ -187,6 +194,9 @@ func placeInterrupted(t *testing.T, release, name string) *place {
 		}
 		p.write("ids.csv", "id,"+strings.Join(lines, ""))
 	}
+	if strings.Contains(name, "where") {
+		writeDays(p)
+	}
 	if source, ok := map[string]string{"stream": "table.csv", "stream-lda": "documents.csv"}[name]; ok {
 		lines := slices.Collect(strings.Lines(p.read(source)))
 		slices.Reverse(lines[1:])
@@ -196,13 +206,25 @@ func placeInterrupted(t *testing.T, release, name string) *place {
 	return p
 }
 
+// writeDays deals the rows of table.csv to five key=value partitions.
+func writeDays(p *place) {
+	header, rows, _ := strings.Cut(p.read("table.csv"), "\n")
+	var days [5]string
+	for i, row := range slices.Collect(strings.Lines(rows)) {
+		days[i%len(days)] += row
+	}
+	for i, text := range days {
+		p.write(fmt.Sprintf("days/day=2024-01-%02d/rows.csv", i+1), header+"\n"+text)
+	}
+}
+
 // finishInterrupted continues a job as its user would, and returns its events.
 func finishInterrupted(p *place, name string) string {
 	p.t.Helper()
 	switch name {
 	case "stream", "stream-lda":
 		p.ok("train", "job.yaml")
-	case "coordinator", "coordinator-large", "raft", "unshared":
+	case "coordinator", "coordinator-large", "coordinator-where", "raft", "unshared":
 		home := p.dir
 		if name == "unshared" {
 			home = p.path("remote")
@@ -230,6 +252,7 @@ func TestInterruptedJobThatChanged(t *testing.T) {
 		{"3337e27", "out/job.json", `"l2":0.001`, `"l2":0.002`},
 		{"607495f", "table.csv", "-0.73,", "-0.74,"},
 		{"4066534c", "table.csv", "-0.73,", "-0.74,"},
+		{"536dfbeb", "table.csv", "-0.73,", "-0.74,"},
 		{"617e3c4", "table.csv", "Oslo", "Bern"},
 		{"617e3c4", "out/job.json", `"epochs":8`, `"epochs":9`},
 	} {

@@ -33,10 +33,25 @@ func TestModelsOfTransform7PredictAsBefore(t *testing.T) {
 	checkStoredOutputs(t, "transform", "4066534c", "lsi", "pca", "lda", "nmf")
 }
 
-// TestBackupOfEarlierRelease restores a backup of release 0.5.0, and fetches its job with the model and the typed events.
+// The models in testdata/536dfbeb are those of release 0.6.0, with transform 8: see generate.py there. The topic models
+// read a table with missing numbers, booleans, an outlier and an infinity.
+func TestModelsOfTransform8PredictAsBefore(t *testing.T) {
+	t.Parallel()
+	checkStoredPredictions(t, "536dfbeb", "trees", "linear", "poisson", "additive", "fm", "network")
+	checkStoredOutputs(t, "transform", "536dfbeb", "lsi", "pca", "lda", "nmf")
+}
+
+// TestBackupOfEarlierRelease restores a backup of each release from 0.5.0 on, and fetches its job with the model and the
+// typed events.
 func TestBackupOfEarlierRelease(t *testing.T) {
 	t.Parallel()
-	const stored = "testdata/4066534c/"
+	for _, release := range []string{"4066534c", "536dfbeb"} {
+		t.Run(release, func(t *testing.T) { checkStoredBackup(t, "testdata/"+release+"/") })
+	}
+}
+
+// checkStoredBackup checks backup.tar in the directory of a release against the other files of its job.
+func checkStoredBackup(t *testing.T, stored string) {
 	p := newPlace(t)
 	p.write("backup.tar", readFile(t, stored+"backup.tar"))
 	p.write("new.csv", readFile(t, stored+"new.csv"))

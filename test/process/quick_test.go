@@ -24,7 +24,7 @@ var quickTests = []func(*testing.T){
 	TestInterruptCluster,
 	TestJSON,
 	TestJobErrors,
-	TestModelsOfTransform7PredictAsBefore,
+	TestModelsOfTransform8PredictAsBefore,
 	TestNetwork,
 	TestPredict,
 	TestRecommend,

@@ -21,7 +21,7 @@ from typing import Any
 
 HERE = Path(__file__).resolve().parent
 CWD = "/proc/self/cwd/"
-RELEASES = ["617e3c4", "dfe018b", "225cd29", "3337e27", "607495f", "4066534c"]
+RELEASES = ["617e3c4", "dfe018b", "225cd29", "3337e27", "607495f", "4066534c", "536dfbeb"]
 
 Job = dict[str, Any]
 
@@ -45,6 +45,9 @@ PARQUET["features"].append({"category": "item"})
 # Long ids make the transform so large that a coordinator stores it front coded.
 LONG_IDS = table("sold", "ids.csv") | {"features": [{"numeric": "a"}, {"category": "id"}]}
 EVENTS = {"train": {"path": CWD + "events.csv"}, "user": "user", "item": "item"}
+# One condition excludes whole partitions by their key, and the other excludes rows within the remaining ones.
+WHERE = "day >= '2024-01-02' and day != '2024-01-04' and city != 'Oslo'"
+PARTITIONS = table("sold", holdout=0.2) | {"train": {"path": CWD + "days", "where": WHERE}}
 STREAM = {"train": {"path": CWD + "in", "format": "csv"}}
 STEPS: Job = {"epochs": 8, "batch": 32, "workers": 2}
 LOGISTIC = {"kind": "logistic", "l2": 1e-3}
@@ -86,6 +89,9 @@ CASES: dict[str, tuple[int, Job]] = {
     "lsi-measuring": (5, job(MORE_TERMS, {"kind": "lsi", "topics": 66})),
     # The node has another working directory than the command, so it stores the data and the checkpoints itself.
     "unshared": (5, job(table("sold", holdout=0.2), LOGISTIC, "adagrad", **STEPS)),
+    "where": (6, job(PARTITIONS, LOGISTIC, "adagrad", **STEPS)),
+    "where-gbdt": (6, job(PARTITIONS, {"kind": "gbdt", "trees": 12, "leaves": 6})),
+    "coordinator-where": (6, job(PARTITIONS, LOGISTIC, "adagrad", **STEPS)),
     "stream": (2, job(table("sold", hash={"bits": 5}) | STREAM, LOGISTIC, until="now")),
     "stream-lda": (2, job(DOCUMENTS | STREAM, {"kind": "lda", "topics": 5}, until="now")),
     "coordinator": (0, job(table("sold", holdout=0.2), LOGISTIC, "adagrad", **STEPS)),
@@ -104,6 +110,10 @@ def prepare(folder: Path, spec: Job) -> None:
     ids = "".join(f"{i // 2:04000},{row}\n" for i, row in enumerate(rows.splitlines()))
     (folder / "ids.csv").write_text(f"id,{header}\n{ids}")
     shutil.copy(HERE / "table.parquet", folder)
+    for day in range(5):
+        partition = folder / f"days/day=2024-01-0{day + 1}"
+        partition.mkdir(parents=True)
+        (partition / "rows.csv").write_text(header + "\n" + "".join(rows.splitlines(keepends=True)[day::5]))
     (folder / "job.yaml").write_text(json.dumps({"name": "job", "output": CWD + "out", **spec}))
     if "init" in spec["model"]:
         lines = (folder / "documents.csv").read_text().splitlines(keepends=True)
@@ -207,9 +217,11 @@ def make(folder: Path, spec: Job) -> None:
             archive.writestr(path, content)
 
 
-CLUSTERS = ["coordinator", "coordinator-large", "raft", "unshared"]
+CLUSTERS = ["coordinator", "coordinator-large", "coordinator-where", "raft", "unshared"]
 COMMIT, BINARY = sys.argv[1], str(Path(sys.argv[2]).resolve())
 (HERE / COMMIT).mkdir(exist_ok=True)
+if RELEASES.index(COMMIT) >= RELEASES.index("536dfbeb"):
+    del CASES["lsi"]  # which ends before its first checkpoint, unlike the other three cases of lsi
 names = sys.argv[3:] or [name for name, (first, _) in CASES.items() if first <= RELEASES.index(COMMIT)]
 with tempfile.TemporaryDirectory() as scratch, ThreadPoolExecutor(5) as pool:
     made = [pool.submit(make, Path(scratch) / name, CASES[name][1]) for name in names]
