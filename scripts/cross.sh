@@ -16,7 +16,7 @@ export CGO_ENABLED=0 LC_ALL=C
 # go_for OS/ARCH COMMAND ARGUMENT... runs a go command without optimization, which saves compile time.
 go_for() {
 	echo "$1: go ${*:2}"
-	GOOS=${1%/*} GOARCH=${1#*/} go "$2" -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' "${@:3}"
+	GOOS=${1%/*} GOARCH=${1#*/} go "$2" -trimpath -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' "${@:3}"
 }
 
 test_neon() {
@@ -25,8 +25,9 @@ test_neon() {
 	local tests='Bits|Twins|TestPanels|TestBlocks|TestAddProduct|TestFinite|TestTable|TestNaive|TestPack|KeepsNaN'
 	if qemu=$(command -v qemu-aarch64 || command -v qemu-aarch64-static); then
 		# This build is optimized, since only then would the compiler fuse a product that a twin has left unrounded.
+		# It has no timeout, because scripts/test.sh runs it at the lowest priority.
 		GOOS=linux GOARCH=arm64 PARLEY_KERNELS=neon \
-			go test -vet=off -short -exec "$qemu" -run "$tests" ./internal/linalg{,/gemm,/topicmath}
+			go test -trimpath -vet=off -timeout 0 -short -exec "$qemu" -run "$tests" ./internal/linalg{,/gemm,/topicmath}
 	else
 		go_for linux/arm64 build ./internal/linalg/...
 		echo "skipped the tests of the NEON kernels: qemu-aarch64 is not installed"

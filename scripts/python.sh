@@ -2,10 +2,11 @@
 # Lints all Python code, type-checks the package, builds and installs its wheel, and runs its tests.
 # The tools are pinned in python/requirements.txt and installed into .venv-checks, which later runs reuse.
 #
-#   scripts/python.sh [--or-skip] [--no-tests | --only-tests] [PYTEST ARGUMENTS]
+#   scripts/python.sh [--or-skip] [--only-lint | --only-wheel | --only-tests] [PYTEST ARGUMENTS]
 #
 #   --or-skip      succeed on a machine without a suitable Python
-#   --no-tests     stop after installing the wheel
+#   --only-lint    run ruff and mypy
+#   --only-wheel   build and install the wheel
 #   --only-tests   test the wheel that an earlier run installed
 #
 # PYTHON selects another interpreter than python3.
@@ -13,12 +14,11 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 python=${PYTHON:-python3}
-unsuitable=1 checks=yes tests=yes
+unsuitable=1 parts="lint wheel tests"
 while :; do
 	case "${1:-}" in
 	--or-skip) unsuitable=0 ;;
-	--no-tests) tests= ;;
-	--only-tests) checks= ;;
+	--only-lint | --only-wheel | --only-tests) parts=${1#--only-} ;;
 	*) break ;;
 	esac
 	shift
@@ -38,7 +38,7 @@ if [ "$wanted" != "$(cat "$venv/made-of" 2>/dev/null)" ]; then
 fi
 
 failed=0
-if [ -n "$checks" ]; then
+if [[ $parts == *lint* ]]; then
 	# The checks must not find the wheel of an earlier run, which a fresh machine does not have.
 	"$venv/bin/pip" uninstall --quiet --quiet --yes parley
 	"$venv/bin/ruff" check . || failed=1
@@ -61,10 +61,12 @@ if [ -n "$checks" ]; then
 	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/linear/passes*.py || failed=1
 	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/topics --exclude '/(exact|lsi|other_tools)\.py$' || failed=1
 	"$venv/bin/mypy" experiments/readers --exclude '/lakes\.py$' || failed=1
+fi
+if [[ $parts == *wheel* ]]; then
 	"$venv/bin/pip" install --quiet --no-build-isolation --no-deps --force-reinstall .
 	"$venv/bin/pip" check || failed=1
 fi
-if [ -n "$tests" ]; then
+if [[ $parts == *tests* ]]; then
 	# Each process takes seconds to import the libraries, so there are only two.
 	# Each has one thread, since idle BLAS and OpenMP threads spin.
 	OMP_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1 "$venv/bin/pytest" --quiet -rfEs --numprocesses 2 --dist worksteal "$@" ||

@@ -2,27 +2,34 @@
 # Runs the checks and tests. Each step prints its time. A failed step does not stop the others: the failed steps are
 # listed at the end, and the exit code is 1.
 #
-#   scripts/test.sh         the quick run: gofmt, and go test -short of every package. Needs only Go.
-#   scripts/test.sh --all   the full tests, with the race detector, vet, staticcheck, generated code, Python,
-#                           the nested modules, the NEON kernels, and the types of the builds for other platforms.
+#   scripts/test.sh                   the quick run: gofmt, and go test -short of every package. Needs only Go.
+#   scripts/test.sh --all             the full tests, with the race detector, vet, staticcheck, generated code, Python,
+#                                     the nested modules, the NEON kernels, and the types of other platforms' builds.
+#   scripts/test.sh --changed [REV]   the part of --all that the changes since REV can affect, committed or not. REV is
+#                                     origin/main by default, or main without that. It first prints what it has
+#                                     selected, and why. tools/affected has the rules.
 #
-# --all skips what the machine cannot run: the race detector without a C compiler, Python without python3, the browser
-# tests without Chromium, and a nested module whose dependencies cannot be downloaded. It ends with a list of the steps
-# and tests that were skipped. If PARLEY_SKIPPED names a file, the list is appended to that instead.
+# --all and --changed skip what the machine cannot run: the race detector without a C compiler, Python without python3,
+# the browser tests without Chromium, and a nested module whose dependencies cannot be downloaded. They end with a list
+# of the steps and tests that were skipped. If PARLEY_SKIPPED names a file, the list is appended to that instead.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 
-if [ $# -gt 1 ] || [ "${1---all}" != --all ]; then
-	echo "usage: scripts/test.sh [--all]" >&2
+case "$#:${1:-}" in
+0: | 1:--all | [12]:--changed) ;;
+*)
+	echo "usage: scripts/test.sh [--all | --changed [REV]]    (REV is origin/main by default, or main without that)" >&2
 	exit 2
-fi
+	;;
+esac
 
 # Only the race detector needs cgo. Everything else is built like the released binary, so it is compiled once.
 has_cgo=$(go env CGO_ENABLED) || exit
 export CGO_ENABLED=0
 
+# -trimpath keeps the directory out of the keys of the build cache, so all clones share the compiled packages.
 # A -toolexec that is in GOFLAGS already comes later, and wins.
-GOFLAGS="'-toolexec=\"$PWD/scripts/toolexec.sh\"' $(go env GOFLAGS)"
+GOFLAGS="-trimpath '-toolexec=\"$PWD/scripts/toolexec.sh\"' $(go env GOFLAGS)"
 export GOFLAGS
 
 # --all runs each test once. The packages that are not named here have the race detector if they are concurrent.
@@ -32,7 +39,12 @@ real_time=(. ./node/... ./serve/... ./ps/ps... ./internal/net/{duplex,pki,rpc})
 # They have no timeouts, so they run in the background.
 cpu_bound=(./test/sim ./ps ./internal/{linalg,plan,text,net/wire,testing/...,numeric/expression/symbolic}
 	./datashard/{convert,format/columnar,format/csv,survey} ./method/linear/quasinewton)
+# These also run with the portable kernels.
+portable=(./internal/linalg ./trainer ./ps/optim ./method/neural/mlp ./method/neural)
 cpu_bound_tests=$(grep ^Test scripts/cpu-bound-tests.txt | paste -sd '|' -)
+s3_tests=internal/storage/source/s3test
+browser_tests=node/httpapi/browsertest
+test_timeout=25m
 
 root=$PWD
 work=$(mktemp -d) || exit
@@ -47,6 +59,43 @@ cleanup() {
 trap cleanup EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
+
+# The targets that --changed has selected, one in each line: steps, and directories such as ./ps.
+selection=everything
+
+# is_selected TARGET succeeds if a target is selected, or a package below it.
+is_selected() {
+	[ "$selection" = everything ] || [[ $'\n'$selection$'\n' == *$'\n'"$1"[/$'\n']* ]]
+}
+
+# selected_packages PATTERN... prints the selected packages of the main module that match, as directories.
+selected_packages() {
+	local module dir dirs
+	module=$(go list -m -f '{{.Dir}}') || return
+	dirs=$(go list -e -f '{{.Dir}}' "$@") || return
+	while read -r dir; do
+		dir=.${dir#"$module"}
+		if [ "$selection" = everything ] || grep -qxF "$dir" <<<"$selection"; then echo "$dir"; fi
+	done <<<"$dirs"
+}
+
+# step_if TARGET NAME COMMAND... is a step that runs only if its target is selected.
+step_if() {
+	if is_selected "$1"; then step "${@:2}"; fi
+}
+
+# step_for PATTERNS NAME COMMAND... is a step whose command also gets the selected packages among some patterns, which
+# are separated by spaces. It runs only if there are any.
+step_for() {
+	local patterns packages
+	read -r -a patterns <<<"$1"
+	if ! packages=$(selected_packages "${patterns[@]}"); then
+		echo "$2" >>"$work/failed"
+	elif [ -n "$packages" ]; then
+		# shellcheck disable=SC2086 # the directories of packages have no spaces
+		step "${@:2}" $packages
+	fi
+}
 
 # step NAME COMMAND... runs the command up to its first error, and records the result. A command that leaves
 # something out says so in a line that begins with "skipped".
@@ -85,6 +134,7 @@ wait_for_background() {
 
 # list_skipped prints what the steps have left out, and the Go tests that no step has run, a line for each reason.
 list_skipped() {
+	touch "$work/results" # --changed may have run no test
 	cat "$work/skipped"
 	sort -u "$work/results" | awk -F '\t' '
 		$1 != "SKIP" { ran[$2, $3] } # these lines are sorted first
@@ -107,7 +157,7 @@ finish() {
 
 # go vet has a step of its own in --all. go test would analyze all dependencies again for its subset of the checks.
 go_test() {
-	go test -v -vet=off -timeout 25m "$@" | awk -v results="$work/results" -f "$root/scripts/test-results.awk"
+	go test -v -vet=off -timeout "$test_timeout" "$@" | awk -v results="$work/results" -f "$root/scripts/test-results.awk"
 }
 
 # The race detector needs a build of its own. That is faster without debug information, and without optimizing the large
@@ -141,20 +191,19 @@ run_staticcheck() {
 	local output
 	# go tool ignores the compiler flags in GOFLAGS, so it would compile the standard library again.
 	go -C tools build -o "$work/staticcheck" honnef.co/go/tools/cmd/staticcheck
-	if ! output=$(GOGC=300 GOMEMLIMIT=4GiB "$work/staticcheck" ./... 2>&1) || [ -n "$output" ]; then
+	if ! output=$(GOGC=300 GOMEMLIMIT=4GiB "$work/staticcheck" "$@" 2>&1) || [ -n "$output" ]; then
 		echo "$output"
 		return 1
 	fi
 }
 
-directories() { go list -e -f '{{.Dir}}' "$@"; }
-
 # sort_packages divides the packages without a step of their own into the arrays concurrent and sequential. A package
 # is concurrent if its code or its tests start goroutines or synchronize.
 sort_packages() {
 	local dir named others
-	named=$(directories "${real_time[@]}" "${cpu_bound[@]}" ./cmd/parley ./test/process) || return
-	others=$(directories ./... | grep -vxF "$named") || return
+	local selection=everything # step_for applies the selection
+	named=$(selected_packages "${real_time[@]}" "${cpu_bound[@]}" ./cmd/parley ./test/process) || return
+	others=$(selected_packages ./... | grep -vxF "$named") || return
 	concurrent=() sequential=(./cmd/parley) # the command has the race detector as a whole process
 	while read -r dir; do
 		if grep -qE '^\s*go [a-z]|"sync(/atomic)?"|/errgroup"|/linalg/parallel"' "$dir"/*.go; then
@@ -170,16 +219,18 @@ sort_packages() {
 test_concurrent() {
 	local dir again=() code=0
 	race_test -p "$1" -skip "^($cpu_bound_tests)\$" "${@:2}" || code=1
-	while read -r dir; do
+	for dir in "${@:2}"; do
 		if grep -qsE "^func ($cpu_bound_tests)\(" "$dir"/*_test.go; then again+=("$dir"); fi
-	done < <(directories "${@:2}")
-	go_test -p "$1" -run "^($cpu_bound_tests)\$" "${again[@]}" || code=1
+	done
+	if [ ${#again[@]} != 0 ]; then
+		go_test -p "$1" -run "^($cpu_bound_tests)\$" "${again[@]}" || code=1
+	fi
 	return $code
 }
 
 test_portable_kernels() {
 	# -count=1: the test cache does not see variables that are read during initialization.
-	PARLEY_KERNELS=portable go_test -short -count=1 ./internal/linalg ./trainer ./ps/optim ./method/neural/mlp ./method/neural
+	PARLEY_KERNELS=portable go_test -short -count=1 "$@"
 }
 
 # nested DIRECTORY [GO TEST FLAGS...] vets and tests a nested module. Their large dependencies compile faster
@@ -209,28 +260,39 @@ test_tools() {
 }
 
 long_checks() {
-	step "CPU-bound packages" go_test "${cpu_bound[@]}"
-	step "portable kernels" test_portable_kernels
-	step "NEON kernels" scripts/cross.sh neon
-	step "go vet" go vet ./...
-	step "staticcheck" run_staticcheck
-	step "Kubernetes manifests" nested deploy/kubernetes/test
+	# These steps get only the time that others leave, so the clock says nothing about them. Their limit is CPU time.
+	local test_timeout=0
+	ulimit -t $((25 * 60))
+	step_for "${cpu_bound[*]}" "CPU-bound packages" go_test
+	step_for "${portable[*]}" "portable kernels" test_portable_kernels
+	step_if neon-kernels "NEON kernels" scripts/cross.sh neon
+	step_for ./... "go vet" go vet
+	step_for ./... "staticcheck" run_staticcheck
+	step_if ./deploy/kubernetes/test "Kubernetes manifests" nested deploy/kubernetes/test
 }
 
 # prepare downloads and builds what the last steps need.
 prepare() {
-	step "Python lint, types and wheel" scripts/python.sh --or-skip --no-tests
-	step "generated code" scripts/generate.sh --check
-	step "build the S3 tests" nested internal/storage/source/s3test -list '^$'
-	step "build the browser tests" nested node/httpapi/browsertest -list '^$'
+	step_if python-lint "Python lint and types" scripts/python.sh --or-skip --only-lint
+	step_if python-tests "Python wheel" scripts/python.sh --or-skip --only-wheel
+	step_if generated-code "generated code" scripts/generate.sh --check
+	step_if "./$s3_tests" "build the S3 tests" nested "$s3_tests" -list '^$'
+	step_if "./$browser_tests" "build the browser tests" nested "$browser_tests" -list '^$'
 }
 
 other_modules() {
-	step "tools" test_tools
-	step "Go example" nested examples/go
-	step "S3" nested internal/storage/source/s3test
-	step "browser" nested node/httpapi/browsertest
+	step_if ./tools "tools" test_tools
+	step_if ./examples/go "Go example" nested examples/go
+	step_if "./$s3_tests" "S3" nested "$s3_tests"
+	step_if "./$browser_tests" "browser" nested "$browser_tests"
 }
+
+if [ "${1:-}" = --changed ]; then
+	echo "== selected"
+	reasons=$(go -C tools run -buildvcs=false ./affected "${@:2}") || exit
+	awk -F '\t' '{ printf "%-45s %s\n", $1, $2 }' <<<"${reasons:-nothing}"
+	selection=$(cut -f 1 <<<"$reasons")
+fi
 
 cores=$(getconf _NPROCESSORS_ONLN)
 step "gofmt" check_format
@@ -243,16 +305,16 @@ fi
 sort_packages || exit
 start_background 19 long_checks
 start_background 19 prepare
-step "sequential packages" go_test "${sequential[@]}"
-step "concurrent packages" test_concurrent "$cores" "${concurrent[@]}"
-step "real-time packages" test_concurrent 1 "${real_time[@]}"
+step_for "${sequential[*]}" "sequential packages" go_test
+step_for "${concurrent[*]}" "concurrent packages" test_concurrent "$cores"
+step_for "${real_time[*]}" "real-time packages" test_concurrent 1
 # Many of these tests wait for timeouts, so one more of them runs than there are cores.
-step "processes" go_test -parallel $((cores + 1)) ./test/process
+step_for ./test/process "processes" go_test -parallel $((cores + 1))
 # The processes of the other tests run code that the steps above had under the race detector.
-step "processes, race detector" race_test -run '^Test(JSON|JobCommands)$' ./test/process
+step_for ./test/process "processes, race detector" race_test -run '^Test(JSON|JobCommands)$'
 wait_for_background prepare
 start_background 0 other_modules
-step "Python tests" scripts/python.sh --or-skip --only-tests
+step_if python-tests "Python tests" scripts/python.sh --or-skip --only-tests
 wait_for_background other_modules
 wait_for_background long_checks
 
