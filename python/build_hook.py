@@ -45,8 +45,8 @@ class BinaryHook(BuildHookInterface):  # type: ignore[type-arg]
         else:
             system, machine = sys.platform, platform.machine()
             environment = environment_for(machine)
-            # There is no -trimpath, with which Go could use nothing that a plain `go build` has left in its cache.
-            build = ["go", "build", "-ldflags=-s -w", "-o", binary, "./cmd/parley"]
+            # With -trimpath Go reuses the packages that it has compiled for any other copy of the source.
+            build = ["go", "build", "-trimpath", "-ldflags=-s -w", "-o", binary, "./cmd/parley"]
             subprocess.run(build, cwd=self.root, env=environment, check=True)
             licenses = subprocess.check_output(["bash", "scripts/licences.sh"], cwd=self.root, env=environment)
         # A License-File must be within the project, so it is there for the time of the build.

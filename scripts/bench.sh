@@ -16,7 +16,7 @@ if ! [[ $runs =~ ^[1-9][0-9]*$ ]]; then
 fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-go test -c -o "$work/bench" ./test/process
+go test -trimpath -c -o "$work/bench" ./test/process
 
 # rate NAME appends the rows a second of one run to $work/NAME.
 rate() {

@@ -120,7 +120,7 @@ if [ -n "${PARLEY:-}" ]; then
 	parley=$PARLEY
 else
 	parley=$work/parley
-	CGO_ENABLED=0 go build -o "$parley" ./cmd/parley
+	CGO_ENABLED=0 go build -trimpath -o "$parley" ./cmd/parley
 fi
 
 train five

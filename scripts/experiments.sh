@@ -46,7 +46,7 @@ trap 'exit 130' INT
 trap 'exit 143' TERM
 
 export PARLEY=$PARLEY_WORK/parley
-CGO_ENABLED=0 go build -o "$PARLEY" ./cmd/parley
+CGO_ENABLED=0 go build -trimpath -o "$PARLEY" ./cmd/parley
 if [ -z "${PARLEY_IMAGE:-}" ]; then
 	export PARLEY_IMAGE=parley:experiment-$$
 	images+=("$PARLEY_IMAGE")
@@ -56,7 +56,7 @@ if [ "$name" = slownet ]; then
 	export PARLEY_LINK_IMAGE=parley-link:experiment-$$
 	images+=("$PARLEY_LINK_IMAGE")
 	mkdir "$PARLEY_WORK/link"
-	CGO_ENABLED=0 go -C tools build -o "$PARLEY_WORK/link/slowlink" ./slowlink
+	CGO_ENABLED=0 go -C tools build -trimpath -o "$PARLEY_WORK/link/slowlink" ./slowlink
 	printf 'FROM scratch\nCOPY slowlink /slowlink\nUSER 65532:65532\nENTRYPOINT ["/slowlink"]\n' |
 		docker build --quiet --network none --tag "$PARLEY_LINK_IMAGE" --file - "$PARLEY_WORK/link" >/dev/null
 fi

@@ -48,7 +48,7 @@ trap 'exit 130' INT
 trap 'exit 143' TERM
 
 mkdir "$work/kept" "$work/tmp"
-go test -c -o "$work/test" ./test/process
+go test -trimpath -c -o "$work/test" ./test/process
 tests='^TestFaultLoop$'
 if [ "$runs" = each ]; then
 	tests='^Test(Group|TrainerStandsStill|(First)?ServerKilled|BothServersKilled|ServerAndTrainerKilled|ServerStopped|CoordinatorKilled|CoordinatorStopped|AllKilled|ServerDrained|ServerAdded|DiskFull|DamagedPart)$'

@@ -15,9 +15,9 @@ work=$(mktemp -d)
 new=$work/new
 trap 'rm -rf "$work"' EXIT
 # shellcheck disable=SC2046
-go -C tools run ./protogen ../proto "$new/proto" $(find proto -name '*.proto' | cut -d / -f 2- | sort)
+go -C tools run -trimpath ./protogen ../proto "$new/proto" $(find proto -name '*.proto' | cut -d / -f 2- | sort)
 # kernelgen takes about a minute to compile. Unlike go run, this shares the result with go vet and go test.
-go -C tools build -buildvcs=false -o "$work/kernelgen" ./kernelgen
+go -C tools build -trimpath -buildvcs=false -o "$work/kernelgen" ./kernelgen
 "$work/kernelgen" "$new"
 
 # The committed .pb.go files are listed too, to find those whose source is gone.

@@ -133,7 +133,7 @@ if [ -n "${PARLEY:-}" ]; then
 	parley=$PARLEY
 else
 	parley=$work/parley
-	CGO_ENABLED=0 go build -o "$parley" ./cmd/parley
+	CGO_ENABLED=0 go build -trimpath -o "$parley" ./cmd/parley
 fi
 if ! timeout -k 5 60 "$parley" train "$job" "output=$work/embedded" --json >/dev/null 2>"$work/embedded.log" </dev/null; then
 	cat "$work/embedded.log" >&2

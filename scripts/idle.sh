@@ -10,7 +10,7 @@ pids=()
 trap 'kill "${pids[@]}" 2>/dev/null || true; wait; rm -rf "$work"' EXIT
 program=${2:-$work/parley}
 if [ $# -lt 2 ]; then
-	(cd "$(dirname "$0")/.." && CGO_ENABLED=0 go build -o "$program" ./cmd/parley)
+	(cd "$(dirname "$0")/.." && CGO_ENABLED=0 go build -trimpath -o "$program" ./cmd/parley)
 fi
 
 # start NODE FLAG... runs a node, and prints the address that it has taken when it is ready.

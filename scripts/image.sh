@@ -29,11 +29,11 @@ mkdir -p "$work/root/data" "$work/root/checkpoints" "$work/root/tmp" "$work/root
 if [ -n "${PARLEY:-}" ]; then
 	cp "$PARLEY" "$work/root/bin/parley"
 else
-	CGO_ENABLED=0 go build -o "$work/root/bin/parley" ./cmd/parley
+	CGO_ENABLED=0 go build -trimpath -o "$work/root/bin/parley" ./cmd/parley
 fi
 scripts/licences.sh >"$work/root/licenses/parley"
 # Go reads this directory in addition to SSL_CERT_FILE, so a private authority does not displace the public ones.
-GOOS='' GOARCH='' go run -C tools ./cabundle >"$work/root/etc/ssl/certs/ca-certificates.crt"
+GOOS='' GOARCH='' go -C tools run -trimpath ./cabundle >"$work/root/etc/ssl/certs/ca-certificates.crt"
 cat >>"$work/root/licenses/parley" <<TEXT
 
 /etc/ssl/certs/ca-certificates.crt has the certificates of Mozilla's root store, under the Mozilla Public License 2.0 above.

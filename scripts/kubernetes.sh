@@ -120,7 +120,7 @@ prepare() {
 	kube cp experiments/a9a/a9a.svm.zst parley-copy:/shared/a9a.svm.zst
 
 	binary=$(realpath "${PARLEY:-$work/parley}")
-	[ -n "${PARLEY:-}" ] || go build -o "$binary" ./cmd/parley
+	[ -n "${PARLEY:-}" ] || go build -trimpath -o "$binary" ./cmd/parley
 	job_file "$PWD/experiments/a9a" "$work/local" >"$work/job.yaml"
 	expected=$(parley train job.yaml --json 2>"$work/local.log" | hash_of)
 	expected_short=$(parley train job.yaml run.epochs=2 --force --json 2>"$work/local.log" | hash_of)
@@ -290,7 +290,7 @@ emulated() {
 		scripts/image.sh "kube-parley:$$"
 		built=kube-parley:$$
 	fi
-	PARLEY_IMAGE=${PARLEY_IMAGE:-$built} go -C deploy/kubernetes/test test -count=1 -timeout 30m -v -run '^TestRollout$' .
+	PARLEY_IMAGE=${PARLEY_IMAGE:-$built} go -C deploy/kubernetes/test test -trimpath -count=1 -timeout 30m -v -run '^TestRollout$' .
 }
 
 for part; do

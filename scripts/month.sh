@@ -15,7 +15,7 @@ if ! [[ $jobs =~ ^[1-9][0-9]*$ && $every =~ ^[1-9][0-9]*$ ]]; then
 fi
 work=$(mktemp -d)
 parley=$work/parley
-CGO_ENABLED=0 go build -o "$parley" ./cmd/parley
+CGO_ENABLED=0 go build -trimpath -o "$parley" ./cmd/parley
 declare -A pid
 finish() {
 	kill "${pid[@]}" 2>/dev/null || true

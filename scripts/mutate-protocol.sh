@@ -18,7 +18,7 @@ trap 'unnoticed=$((unnoticed + 1))' ERR # the remaining steps still run
 mkdir "$work/tree"
 git ls-files -z --cached --others --exclude-standard | xargs -0 cp --parents -t "$work/tree" || exit
 
-run_test() { (cd "$work/tree" && go test -vet=off -count=1 -run "$@") >"$work/out" 2>&1; }
+run_test() { (cd "$work/tree" && go test -trimpath -vet=off -count=1 -run "$@") >"$work/out" 2>&1; }
 
 # mutate NAME FILE OLD NEW EXPECTED TEST PACKAGE replaces OLD, which must occur exactly once in FILE. The test must
 # then fail with EXPECTED in its output, which is kept in $work/out.

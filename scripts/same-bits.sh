@@ -23,24 +23,24 @@ for build in "$@"; do
 	case $build in
 	portable)
 		runner="env PARLEY_KERNELS=portable"
-		go build -o "$work/parley" ./cmd/parley
+		go build -trimpath -o "$work/parley" ./cmd/parley
 		;;
 	v3)
-		GOARCH=amd64 GOAMD64=v3 go build -o "$work/parley" ./cmd/parley
+		GOARCH=amd64 GOAMD64=v3 go build -trimpath -o "$work/parley" ./cmd/parley
 		;;
 	arm64)
 		if [ "$(go env GOHOSTARCH)" != arm64 ] && ! runner=$(command -v qemu-aarch64 || command -v qemu-aarch64-static); then
 			echo "qemu-aarch64 is not installed" >&2
 			exit 2
 		fi
-		GOARCH=arm64 go build -o "$work/parley" ./cmd/parley
+		GOARCH=arm64 go build -trimpath -o "$work/parley" ./cmd/parley
 		;;
 	*)
 		echo "usage: scripts/same-bits.sh [portable] [v3] [arm64]" >&2
 		exit 2
 		;;
 	esac
-	go test -vet=off -timeout 1h ./test/process -run "^TestConformance\$/(${CASES:-.})" -build "$runner $work/parley" || failed+=("$build")
+	go test -trimpath -vet=off -timeout 1h ./test/process -run "^TestConformance\$/(${CASES:-.})" -build "$runner $work/parley" || failed+=("$build")
 done
 if [ ${#failed[@]} != 0 ]; then
 	echo "FAILED: ${failed[*]}"

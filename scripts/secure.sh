@@ -78,8 +78,8 @@ same() {
 
 [ "$(id -u)" = 0 ] || fail "network namespaces need root"
 mkdir "$work/bin"
-if [ -n "${PARLEY:-}" ]; then cp "$PARLEY" "$work/bin/parley"; else CGO_ENABLED=0 go build -o "$work/bin/parley" ./cmd/parley; fi
-CGO_ENABLED=0 go -C tools build -o "$work/bin/slowlink" ./slowlink
+if [ -n "${PARLEY:-}" ]; then cp "$PARLEY" "$work/bin/parley"; else CGO_ENABLED=0 go build -trimpath -o "$work/bin/parley" ./cmd/parley; fi
+CGO_ENABLED=0 go -C tools build -trimpath -o "$work/bin/slowlink" ./slowlink
 PATH=$work/bin:$PATH
 
 echo "== three machines"

@@ -18,7 +18,7 @@ export PYTHONDONTWRITEBYTECODE=1
 export AWS_EC2_METADATA_DISABLED=true MLFLOW_DISABLE_TELEMETRY=true # the clients speak with our server alone
 if [ -z "${PARLEY:-}" ]; then
 	export PARLEY=$cache/parley
-	CGO_ENABLED=0 go build -o "$PARLEY" ./cmd/parley
+	CGO_ENABLED=0 go build -trimpath -o "$PARLEY" ./cmd/parley
 fi
 
 # environment NAME PACKAGE... makes a virtual environment. Each client has its own, since their dependencies clash.
@@ -45,7 +45,7 @@ clients)
 	;;
 speed)
 	environment peer scikit-learn fastapi 'uvicorn[standard]'
-	go -C tools build -o "$cache/constant" ./constant
+	go -C tools build -trimpath -o "$cache/constant" ./constant
 	"$cache/peer/bin/python" scripts/serving/speed.py "$cache/constant"
 	;;
 *) python3 "scripts/serving/$1.py" "${@:2}" ;;

@@ -43,7 +43,7 @@ trap finish EXIT
 trap 'exit 130' INT TERM
 
 mkdir "$work"/{bin,tasks}
-if [ -n "${PARLEY:-}" ]; then cp "$PARLEY" "$work/parley"; else CGO_ENABLED=0 go -C "$root" build -o "$work/parley" ./cmd/parley; fi
+if [ -n "${PARLEY:-}" ]; then cp "$PARLEY" "$work/parley"; else CGO_ENABLED=0 go -C "$root" build -trimpath -o "$work/parley" ./cmd/parley; fi
 cd "$work"
 cp "$root/examples/churn/customers.csv" "$root/examples/machines/train.sbatch" .
 cat >job.yaml <<END

@@ -37,7 +37,7 @@ if [ -z "${SPARK_VENV:-}" ]; then
 	"$venv/bin/pip" install --quiet --disable-pip-version-check pyspark==4.1.4
 fi
 mkdir "$work"/{bin,tmp}
-if [ -n "${PARLEY:-}" ]; then cp "$PARLEY" "$work/parley"; else CGO_ENABLED=0 go build -o "$work/parley" ./cmd/parley; fi
+if [ -n "${PARLEY:-}" ]; then cp "$PARLEY" "$work/parley"; else CGO_ENABLED=0 go build -trimpath -o "$work/parley" ./cmd/parley; fi
 cp examples/churn/customers.csv examples/machines/spark_train.py "$work"
 PATH=$work/bin:$(realpath "$venv")/bin:$PATH
 export XDG_CACHE_HOME=$work/cache SPARK_LOCAL_IP=127.0.0.1 SPARK_LOCAL_HOSTNAME=127.0.0.1

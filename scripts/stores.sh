@@ -87,7 +87,7 @@ jars() {
 tests() {
 	local what=("./datashard/store/$name")
 	[[ $name =~ ^(hdfs|azure|google)$ ]] && what=(-run TestReal ./internal/storage/source)
-	(cd "$repo" && go test -count=1 -v "${what[@]}")
+	(cd "$repo" && go test -trimpath -count=1 -v "${what[@]}")
 }
 
 start_kudu() {

@@ -6,7 +6,7 @@ cd "$(dirname "$0")/../.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-CGO_ENABLED=0 GOOS=linux GOARCH=arm64 go test -c -o "$work/linalg.test" ./internal/linalg
+CGO_ENABLED=0 GOOS=linux GOARCH=arm64 go test -trimpath -c -o "$work/linalg.test" ./internal/linalg
 
 # The addresses of the code that counts. Of the runtime that is only copying and clearing: the rest depends on timing.
 ranges=$(nm -n "$work/linalg.test" | awk '$2 ~ /^[Tt]$/ {

@@ -24,7 +24,7 @@ mkdir "$dir/run"
 
 if [ -z "${PARLEY:-}" ]; then
 	PARLEY=$dir/parley
-	go -C "$here/../.." build -o "$PARLEY" ./cmd/parley
+	go -C "$here/../.." build -trimpath -o "$PARLEY" ./cmd/parley
 fi
 
 # The settings of the DAG and of demo.py. Airflow reaches Parley through a proxy of demo.py, which loses one response.

@@ -21,7 +21,7 @@ trap 'rm -rf "$work"' EXIT
 parley=${PARLEY:-}
 if [ -z "$parley" ]; then
 	parley=$work/parley
-	(cd ../.. && CGO_ENABLED=0 go build -o "$parley" ./cmd/parley)
+	(cd ../.. && CGO_ENABLED=0 go build -trimpath -o "$parley" ./cmd/parley)
 fi
 
 # value KEY prints the number of a key of the last report, the last one of that name: reports have the metrics of

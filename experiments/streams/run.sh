@@ -18,7 +18,7 @@ if [ ! -f "$dir/venv/installed" ]; then
 fi
 if [ -z "${PARLEY:-}" ]; then
 	PARLEY=$dir/parley
-	go -C "$here/../.." build -o "$PARLEY" ./cmd/parley
+	go -C "$here/../.." build -trimpath -o "$PARLEY" ./cmd/parley
 fi
 export PARLEY STREAMS_DIR=$dir PYTHONDONTWRITEBYTECODE=1 AWS_EC2_METADATA_DISABLED=true
 exec "$dir/venv/bin/python" -u "$here/run.py" "$@"

@@ -16,7 +16,7 @@ trap 'exit 130' INT
 trap 'exit 143' TERM
 
 parley=${PARLEY:-$work/parley}
-[ -n "${PARLEY:-}" ] || CGO_ENABLED=0 go build -o "$parley" ./cmd/parley
+[ -n "${PARLEY:-}" ] || CGO_ENABLED=0 go build -trimpath -o "$parley" ./cmd/parley
 
 # start KIND [FLAGS] starts a cluster of three agents, and notes in $work/KIND how to reach it.
 start() {

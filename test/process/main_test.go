@@ -52,7 +52,7 @@ func buildParley(dir, file, replacement string) (program string, err error) {
 	if err := os.WriteFile(overlay, panics.Must(json.Marshal(map[string]any{"Replace": replace})), 0o644); err != nil {
 		return "", err
 	}
-	_, err = runGo("build", fmt.Sprint("-race=", raceDetector), "-buildvcs=false", "-ldflags=-s -w",
+	_, err = runGo("build", fmt.Sprint("-race=", raceDetector), "-trimpath", "-buildvcs=false", "-ldflags=-s -w",
 		"-overlay", overlay, "-o", program, "./cmd/parley")
 	return program, err
 }

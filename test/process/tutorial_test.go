@@ -20,7 +20,8 @@ func TestLossesPage(t *testing.T) { runPage(t, "losses.md", 4) }
 func TestReadme(t *testing.T) {
 	longTest(t)
 	// The binary of the tests stands in for go run, which would compile the command again.
-	page := strings.ReplaceAll(readFile(t, "../../README.md"), "go run ./cmd/parley ", "parley ")
+	goRun := regexp.MustCompile(`go run (-trimpath )?\./cmd/parley `)
+	page := goRun.ReplaceAllString(readFile(t, "../../README.md"), "parley ")
 	steps := pageSteps(t, page, 5)
 	s := newTutorialShell(t)
 	// The commands write beside their inputs, so they run on a copy of those.

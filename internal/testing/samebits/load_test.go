@@ -77,7 +77,7 @@ func load(t *testing.T, arch string, patterns ...string) *program {
 }
 
 func exportData(t *testing.T, listed []listedPackage) importer.Lookup {
-	args := []string{"-e", "-export"}
+	args := []string{"-e", "-export", "-trimpath"}
 	for _, l := range listed {
 		if !l.Module.Main {
 			args = append(args, l.ImportPath)

@@ -41,7 +41,7 @@ type agent struct {
 func build(t *testing.T) string {
 	t.Helper()
 	binary := filepath.Join(t.TempDir(), "parley")
-	c := exec.Command("go", "build", "-ldflags=-s -w", "-o", binary, "./cmd/parley")
+	c := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", binary, "./cmd/parley")
 	c.Dir = "../../.."
 	if out, err := c.CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)

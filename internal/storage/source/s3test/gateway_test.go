@@ -65,7 +65,7 @@ func runTests(m *testing.M) int {
 // buildGateway compiles the gateway's own large dependencies without optimization, which is much faster. The other
 // packages keep the default flags, so that they come from the build cache.
 func buildGateway(path string) error {
-	args := []string{"build", "-buildvcs=false", "-ldflags=-s -w", "-o", path}
+	args := []string{"build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", path}
 	const aws = "aws/aws-sdk-go-v2/" // Parley has compiled its other packages already
 	for _, prefix := range []string{"versity", aws + "service/s3", aws + "service/iam", aws + "feature/s3",
 		"Azure", "AzureAD", "DataDog", "go-ldap", "gofiber",

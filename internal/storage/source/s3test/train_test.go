@@ -23,7 +23,8 @@ import (
 
 // buildOnce builds the binary of the main module.
 var buildOnce = sync.OnceValues(func() ([]byte, error) {
-	return exec.Command("go", "build", "-C", "../../../..", "-ldflags=-s -w", "-o", filepath.Join(binaries, "parley"), "./cmd/parley").CombinedOutput()
+	return exec.Command("go", "build", "-C", "../../../..", "-trimpath", "-ldflags=-s -w",
+		"-o", filepath.Join(binaries, "parley"), "./cmd/parley").CombinedOutput()
 })
 
 // build returns the path of the parley binary.
