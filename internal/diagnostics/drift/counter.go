@@ -55,6 +55,8 @@ type ColumnCounts struct {
 	Missing, Unseen int64
 	// Unlisted says that some categories may be unseen, but neither the model nor the baseline lists all known ones.
 	Unlisted bool
+	// Hours counts the rows of a time by their hour since 1970, modulo ringHours. It shows how long a time they span.
+	Hours []int64 `json:",omitempty"`
 }
 
 func (c *Counter) prepare(dst *Counts) {
@@ -110,6 +112,9 @@ func (c *Counter) addColumn(dst *ColumnCounts, at int, in *feature.InputValues, 
 			dst.Missing += n
 		case !categorical:
 			dst.Bins[column.binOf(in.Numbers[row])] += n
+			if row < len(in.Seconds) {
+				dst.addHour(in.Seconds[row], n)
+			}
 		default:
 			bin, listed := c.bins[at][string(in.Category(row))]
 			if !listed {
@@ -140,6 +145,9 @@ func (c *Counter) Merge(dst, src *Counts) error {
 		to.Unlisted = to.Unlisted || from.Unlisted
 		for bin, n := range from.Bins {
 			to.Bins[bin] += n
+		}
+		for hour, n := range from.Hours {
+			to.addHour(int64(hour)*3600, n)
 		}
 	}
 	return nil

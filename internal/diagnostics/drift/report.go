@@ -39,7 +39,7 @@ const leastShare = 1e-4
 func (c *Counter) Reports(counts *Counts) []Report {
 	all := []Report{}
 	for i := range counts.Columns {
-		column, found := &c.baseline.Columns[i], counts.Columns[i]
+		column, found := c.baseline.Columns[i].withinCycle(counts.Columns[i])
 		if column.Feature != nil {
 			found.Bins = slices.Clone(found.Bins)
 			found.Bins[column.binOf(0)] += counts.Rows - linalg.Sum(found.Bins)
@@ -146,15 +146,11 @@ func (c *Column) label(first, last int) string {
 	case c.categorical():
 		return fmt.Sprintf("%s and %d more", c.Values[first], last-first)
 	case c.Type == "time":
-		return hourOfWeek(first*periodHours) + " to " + hourOfWeek((last+1)*periodHours)
+		return c.periodLabel(first, last)
 	case c.Type == "text":
 		return c.interval(first) + " bytes"
 	}
 	return c.interval(first)
-}
-
-func hourOfWeek(hour int) string {
-	return fmt.Sprintf("%s %d:00", [...]string{"Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"}[hour/24%7], hour%24)
 }
 
 // interval describes a bin of numbers.
