@@ -115,7 +115,7 @@ func (s *Schema) layout(m *plan.Manifest) (all []layoutKey) {
 		return nil
 	}
 	for i, l := range s.layouts {
-		all = append(all, layoutKey{m.Files[i].Rows, l.order, s.listing.files[i].values, l.Unpacked.Zones})
+		all = append(all, layoutKey{m.Files[i].Rows, l.order, s.keyValues(&s.listing.files[i]), l.Unpacked.Zones})
 	}
 	return all
 }

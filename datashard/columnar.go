@@ -280,9 +280,10 @@ func (d *decoder) chooseColumns(fields []columnar.Field, path string, u *unpacke
 // needed returns the positions of the columns that the features use. It returns all if the job does not compile.
 func (d *decoder) needed(names, ignored []string) []int {
 	known := slices.Concat(names, ignored, d.listing.keyNames)
+	known = append(known, d.listing.neededOuterKeys(known)...)
 	var want []int
 	if d.source.Fitted == nil {
-		if p, err := datastats.Compile(d.source.Spec, known, false, false); err == nil {
+		if p, err := datastats.Compile(d.source.specFor(known), known, false, false); err == nil {
 			want = p.Want()
 		}
 	} else if t := d.listing.model(); t != nil {
@@ -309,7 +310,7 @@ func (d *decoder) ignoredOf(fields []columnar.Field) []string {
 	for _, f := range fields {
 		names = append(names, f.Name)
 	}
-	if p, err := datastats.Compile(d.source.Spec, names, false, false); err == nil {
+	if p, err := datastats.Compile(d.source.specFor(names), names, false, false); err == nil {
 		return p.Ignored()
 	}
 	return slices.DeleteFunc(names, func(name string) bool { return !d.source.ignores(name) })

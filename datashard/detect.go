@@ -9,15 +9,18 @@ import (
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/storage/datafile"
+	"parley/internal/storage/partition"
 )
 
 // FormatOf detects the format of the data at a path: from the file names, else from the first file's content, else from
-// the path. The fallback is libsvm. The errors are those of Open.
-func FormatOf(ctx context.Context, path string, options Options) (string, error) {
-	if options.holdsDocuments(path) {
+// the path. The fallback is libsvm. Only the selected partitions are looked at.
+// The errors are those of Open.
+func FormatOf(ctx context.Context, path string, selected *partition.Selector, options Options) (string, error) {
+	if options.holdsDocuments(path, selected) {
 		return job.Documents, nil
 	}
-	found, folder, err := locate(ctx, path, &options)
+	r := resolver{options: &options, selected: selected}
+	found, folder, err := r.locate(ctx, path)
 	if err != nil {
 		return "", err
 	}
@@ -59,8 +62,8 @@ func formatOf(ctx context.Context, path string, found []fileLocation, options *O
 }
 
 // holdsDocuments is job.HoldsDocuments for a path that may be read.
-func (o *Options) holdsDocuments(path string) bool {
-	return o.Permit.Read(path) == nil && job.HoldsDocuments(path)
+func (o *Options) holdsDocuments(path string, selected *partition.Selector) bool {
+	return o.Permit.Read(path) == nil && job.HoldsDocuments(path, selected)
 }
 
 // areDocuments is job.AreDocuments for remote objects.

@@ -40,7 +40,7 @@ func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 		parts[large[i]], byRows[large[i]] = l.partsOf(f, int((f.stored+size-1)/size), exceedsShare)
 		return nil
 	})
-	m := &plan.Manifest{Table: l.lake.planTable()}
+	m := &plan.Manifest{Table: l.lake.planTable(), Window: l.Window(), Pin: l.partitions.pin}
 	for i, f := range l.files {
 		m.Files = append(m.Files, plan.File{Path: f.path, Stored: f.stored})
 		for part := range parts[i] {

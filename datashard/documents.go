@@ -27,6 +27,9 @@ type document struct {
 
 // listDocuments sets the files of the listing to the groups of the source's documents.
 func (l *Listing) listDocuments(ctx context.Context) error {
+	if l.source.LastPartitions > 0 {
+		return param.Errorf(param.Invalid, "%s: documents have no partitions: remove last_partitions", l.source.Path)
+	}
 	found, root, err := l.findDocuments(ctx)
 	if err != nil {
 		return err

@@ -30,7 +30,7 @@ func (sc *Scanner) Fitter(ctx context.Context, m *plan.Manifest) (*Fitter, error
 	if err != nil {
 		return nil, err
 	}
-	p, err := datastats.CompileFor(sc.source.Spec, rows.manifest)
+	p, err := datastats.CompileFor(sc.source.specFor(m.Names), rows.manifest)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", sc.source.Path, err)
 	}

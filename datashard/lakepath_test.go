@@ -35,7 +35,7 @@ func TestMetadataFileElsewhere(t *testing.T) {
 		if err := os.WriteFile(path, []byte(`{"format-version": 2}`+"\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := FormatOf(t.Context(), path, Options{}); got != want || err != nil {
+		if got, err := FormatOf(t.Context(), path, nil, Options{}); got != want || err != nil {
 			t.Errorf("%s: %s, %v", name, got, err)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 
 	"parley/datashard/lake"
@@ -28,6 +29,7 @@ type lakeDir struct {
 type lakeTable struct {
 	*lake.Table
 	folder lake.Directory
+	all    []lake.DataFile // also those that are not selected
 }
 
 // planTable describes the table for the manifest. t may be nil.
@@ -36,6 +38,14 @@ func (t *lakeTable) planTable() *plan.TableVersion {
 		return nil
 	}
 	return &plan.TableVersion{Kind: t.Kind, Version: t.Version, Records: t.Records, Warnings: t.Warnings}
+}
+
+// pathOf returns the path or URL of a data file.
+func (t *lakeTable) pathOf(p *lake.DataFile) string {
+	if scheme, _ := lake.Scheme(p.Path); scheme != "" || strings.HasPrefix(p.Path, "/") {
+		return p.Path
+	}
+	return strings.TrimSuffix(t.folder.Name(), "/") + "/" + p.Path
 }
 
 // TableWarnings returns warnings about ambiguous metadata of a Delta or Iceberg table, or about skipped subdirectories.
@@ -50,7 +60,8 @@ func (l *Listing) TableWarnings() []param.Warning {
 var readers = map[string]func(context.Context, lake.Directory, lake.VersionSelector) (*lake.Table, error){"Delta": delta.Read, "Iceberg": iceberg.Read}
 
 // locate returns the files that a path stands for, or the directory of the table that it is.
-func locate(ctx context.Context, name string, options *Options) (found []fileLocation, folder *lakeDir, err error) {
+func (r *resolver) locate(ctx context.Context, name string) (found []fileLocation, folder *lakeDir, err error) {
+	options := r.options
 	// A URL is first tried as an object. Only if that is missing or empty (a directory marker) is it tried as a table.
 	object := isURL.MatchString(name) && !strings.HasSuffix(name, "/")
 	if file, _ := datafile.MetadataFile(name); !object || file != "" {
@@ -60,7 +71,7 @@ func locate(ctx context.Context, name string, options *Options) (found []fileLoc
 		}
 	}
 	// The error of resolve takes precedence, since it explains best what is wrong with a path.
-	found, resolveErr := resolve(ctx, name, options)
+	found, resolveErr := r.resolve(ctx, name)
 	if object && (errors.Is(resolveErr, fs.ErrNotExist) || len(found) == 1 && found[0].empty) {
 		if folder, err := lakeAt(ctx, name, options); folder != nil {
 			closeLocations(found)
@@ -154,25 +165,24 @@ func (l *Listing) openLake(ctx context.Context, folder *lakeDir) ([]fileLocation
 	return l.useLake(t, folder)
 }
 
-// useLake applies Source.Where to a table, and returns the locations of its remaining data files.
+// useLake applies Source.Where and LastPartitions to a table, and returns the locations of its remaining data files.
 func (l *Listing) useLake(t *lake.Table, folder lake.Directory) ([]fileLocation, error) {
+	l.lake = &lakeTable{Table: t, folder: folder, all: slices.Clone(t.Parts)}
 	if l.source.Where != "" {
 		if err := t.Where(l.source.Where); err != nil {
 			return nil, param.Errorf(param.Invalid, "%s: %w", l.source.Path, err)
 		}
 	}
-	l.lake = &lakeTable{t, folder}
+	if err := l.chooseLakePartitions(); err != nil {
+		return nil, err
+	}
 	if len(t.Parts) == 0 { // an empty table still has a schema
 		return []fileLocation{{path: folder.Name(), part: new(lake.DataFile)}}, nil
 	}
 	all := make([]fileLocation, len(t.Parts))
 	for i := range t.Parts {
 		p := &t.Parts[i]
-		path := p.Path
-		if scheme, _ := lake.Scheme(path); scheme == "" && !strings.HasPrefix(path, "/") {
-			path = strings.TrimSuffix(folder.Name(), "/") + "/" + path
-		}
-		all[i] = fileLocation{path: path, part: p}
+		all[i] = fileLocation{path: l.lake.pathOf(p), part: p}
 	}
 	return all, nil
 }

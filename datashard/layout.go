@@ -208,7 +208,9 @@ func (s *Schema) addKeys() error {
 		}
 	}
 	s.names = append(s.names, keys...)
-	s.keys = len(keys)
+	outer := s.listing.neededOuterKeys(s.names)
+	s.names = append(s.names, outer...)
+	s.keys = len(keys) + len(outer)
 	return nil
 }
 

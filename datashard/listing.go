@@ -8,11 +8,11 @@ import (
 	"strings"
 	"sync"
 
-	"parley/datashard/lake/condition"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/parse/condition"
 	"parley/internal/plan"
 	"parley/internal/rows/table"
 	"parley/internal/storage/datafile"
@@ -20,18 +20,20 @@ import (
 
 // Listing holds the files of a source and their format. It is immutable. NewScanner takes ownership of its files.
 type Listing struct {
-	source   *Source                   // with the detected format
-	rules    func() compat.DataRules   // caches Source.rules, which may have to parse a large transform
-	model    func() *feature.Transform // caches Source.transform
-	options  Options
-	sizes    sizeLimits
-	stored   *formatSpec // the format of the files, before decoding
-	files    []fileLocation
-	unlisted []param.Warning    // about skipped subdirectories and files
-	keyNames []string           // the selected partition keys
-	lake     *lakeTable         // nil unless the source is a Delta or Iceberg table
-	where    *condition.Untyped // Source.Where for plain files, or nil; a table filters its own rows
-	excerpt  *excerptPlan       // nil unless only some runs of the rows are read
+	source     *Source                   // with the detected format
+	rules      func() compat.DataRules   // caches Source.rules, which may have to parse a large transform
+	model      func() *feature.Transform // caches Source.transform
+	options    Options
+	sizes      sizeLimits
+	stored     *formatSpec // the format of the files, before decoding
+	files      []fileLocation
+	unlisted   []param.Warning // about skipped subdirectories and files
+	keyNames   []string        // the selected partition keys
+	outerKeys  []string        // the keys in the path above those: see findOuterKeys
+	partitions partitionSet
+	lake       *lakeTable         // nil unless the source is a Delta or Iceberg table
+	where      *condition.Untyped // Source.Where, or nil if no row of plain files has to be tested
+	excerpt    *excerptPlan       // nil unless only some runs of the rows are read
 }
 
 func newListing(source Source, options Options) (*Listing, error) {
@@ -49,27 +51,35 @@ func List(ctx context.Context, source Source, options Options) (*Listing, error)
 	if err != nil {
 		return nil, err
 	}
-	if source.Format == job.Documents || source.Format == "" && options.holdsDocuments(source.Path) {
+	r := resolver{options: &l.options, selected: source.Partitions()}
+	if source.Format == job.Documents || source.Format == "" && options.holdsDocuments(source.Path, r.selected) {
 		return l, l.listDocuments(ctx)
 	}
-	found, folder, err := locate(ctx, source.Path, &l.options)
+	found, folder, err := r.locate(ctx, source.Path)
 	if err != nil {
 		return nil, err
 	}
 	l.files = found
 	if u := options.uploaded(source.Path); u != nil {
 		l.unlisted = u.Warnings
-	} else if folder == nil && !isURL.MatchString(source.Path) {
-		l.unlisted = datafile.SkippedWarning(datafile.Unlisted(source.Path), "are not named key=value",
+	} else {
+		l.unlisted = datafile.SkippedWarning(datafile.WithFiles(r.others), "are not named key=value",
 			"rename them, or give a glob of the files to read")
 	}
-	if err := l.prepare(ctx, folder); err != nil {
+	if folder == nil {
+		err = l.choosePartitions(r.selected)
+		l.findOuterKeys()
+	}
+	if err == nil {
+		err = l.prepare(ctx, folder)
+	}
+	if err != nil {
 		closeLocations(l.files)
 		return nil, err
 	}
 	if l.source.Format == job.Documents { // as detected below a URL
 		closeLocations(l.files)
-		l.files = nil
+		l.files, l.partitions, l.outerKeys = nil, partitionSet{}, nil
 		return l, l.listDocuments(ctx)
 	}
 	return l, nil
@@ -101,6 +111,9 @@ func (l *Listing) prepare(ctx context.Context, folder *lakeDir) (err error) {
 		if l.where, err = l.parseWhere(); err != nil {
 			return err
 		}
+		if l.partitionsMatch() {
+			l.where = nil
+		}
 	}
 	l.attachQueryFiles(ctx, queryFiles)
 	l.selectKeys()
@@ -112,6 +125,9 @@ func (l *Listing) selectKeys() {
 	for i := range l.files {
 		p := &l.files[i]
 		p.allKeys, p.allValues = p.keys, p.values
+		if len(p.partition.Keys) > len(p.keys) {
+			p.allKeys, p.allValues = p.partition.Keys, p.partition.Values
+		}
 		var keys, values []string
 		for k, key := range p.keys {
 			if l.source.selects(key) {

@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/rows/batch"
+	"parley/internal/storage/partition"
 	"parley/internal/storage/permit"
 )
 
@@ -63,6 +64,12 @@ type Remote interface {
 	List(ctx context.Context, url string) ([]Object, error)
 }
 
+// PartitionLister is a Remote that can list without a request below the partitions that are not selected.
+type PartitionLister interface {
+	// ListPartitions is List. It may return objects that are not selected.
+	ListPartitions(ctx context.Context, url string, selected *partition.Selector) ([]Object, error)
+}
+
 // Object is a remote file. Reading a version other than the listed one is a Corrupt error.
 type Object interface {
 	io.ReaderAt
@@ -101,11 +108,19 @@ func (o *Options) open(path string) (*os.File, error) { return o.Permit.Open(pat
 
 // list returns the objects that a URL stands for, if it may be read. Datasets open all URLs here.
 func (o *Options) list(ctx context.Context, url string) ([]Object, error) {
+	return o.listPartitions(ctx, url, nil)
+}
+
+// listPartitions is list for a URL of which only some partitions are wanted.
+func (o *Options) listPartitions(ctx context.Context, url string, selected *partition.Selector) ([]Object, error) {
 	if o.Remote == nil {
 		return nil, param.Errorf(param.Invalid, "%s: URLs cannot be read here: give a file", url)
 	}
 	if err := o.Permit.Read(url); err != nil {
 		return nil, err
+	}
+	if lister, ok := o.Remote.(PartitionLister); ok && selected != nil {
+		return lister.ListPartitions(ctx, url, selected)
 	}
 	return o.Remote.List(ctx, url)
 }

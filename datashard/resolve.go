@@ -18,6 +18,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/rows/table"
 	"parley/internal/storage/datafile"
+	"parley/internal/storage/partition"
 )
 
 // fileLocation says where a file of a dataset is, and what its partition values are.
@@ -26,9 +27,11 @@ type fileLocation struct {
 	object             Object   // nil for a file of this machine
 	keys               []string // of the partition directories on the way to it
 	values             []string
-	allKeys, allValues []string // also those that are not selected
-	empty              bool     // has no bytes
-	stored             int64    // its size; 0 if that is not known
+	allKeys, allValues []string       // also those that are not selected
+	partition          partition.Path // by which it was selected
+	whole              partition.Path // all key=value directories of its path
+	empty              bool           // has no bytes
+	stored             int64          // its size; 0 if that is not known
 	stamp              FileStamp
 	queries            *fileLocation  // has the sizes of the groups of libsvm rows; nil unless they are read
 	part               *lake.DataFile // of a table; nil for all other files
@@ -40,6 +43,19 @@ var isURL = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+.-]*://`)
 
 // resolve returns the files of a path, sorted by name. An existing name is never treated as a glob.
 func resolve(ctx context.Context, path string, options *Options) ([]fileLocation, error) {
+	r := resolver{options: options}
+	return r.resolve(ctx, path)
+}
+
+// resolver is resolve for the selected partitions of a path. It lists no others, but may return more than is selected.
+type resolver struct {
+	options  *Options
+	selected *partition.Selector
+	others   []string // the subdirectories that were passed over, since they are not partitions
+}
+
+func (r *resolver) resolve(ctx context.Context, path string) ([]fileLocation, error) {
+	options := r.options
 	if path == "" {
 		return nil, param.Errorf(param.Invalid, "no data path given")
 	}
@@ -47,7 +63,7 @@ func resolve(ctx context.Context, path string, options *Options) ([]fileLocation
 		return sameKeys(u.locations())
 	}
 	if isURL.MatchString(path) {
-		return objects(ctx, path, options)
+		return r.objects(ctx, path)
 	}
 	if err := options.Permit.Read(path); err != nil { // before Stat, so that the existence of a file is not revealed
 		return nil, err
@@ -55,23 +71,23 @@ func resolve(ctx context.Context, path string, options *Options) ([]fileLocation
 	info, err := os.Stat(path)
 	switch {
 	case err == nil && info.IsDir():
-		return inDirectory(path)
+		return r.inDirectory(path)
 	case err == nil && !info.Mode().IsRegular():
 		return nil, param.Errorf(param.Invalid, "%s: is not a regular file: the data is read more than once, so copy it to a file", path)
 	case err == nil:
 		return locationsOf("", []string{path})
 	case errors.Is(err, fs.ErrNotExist) && strings.ContainsAny(path, "*?["):
-		return matches(path)
+		return r.matches(path)
 	}
 	return nil, openError(path, err)
 }
 
 // objects lists a URL.
-func objects(ctx context.Context, url string, options *Options) ([]fileLocation, error) {
-	if err := checkPart(ctx, url, options); err != nil {
+func (r *resolver) objects(ctx context.Context, url string) ([]fileLocation, error) {
+	if err := checkPart(ctx, url, r.options); err != nil {
 		return nil, err
 	}
-	found, err := options.list(ctx, url)
+	found, err := r.options.listPartitions(ctx, url, r.selected)
 	if err != nil {
 		return nil, err
 	}
@@ -81,8 +97,9 @@ func objects(ctx context.Context, url string, options *Options) ([]fileLocation,
 }
 
 // inDirectory returns the data files of a directory and of its partition directories.
-func inDirectory(path string) ([]fileLocation, error) {
-	names, err := datafile.List(path)
+func (r *resolver) inDirectory(path string) ([]fileLocation, error) {
+	names, others, err := r.selected.List(path)
+	r.others = others
 	if err != nil {
 		if below := new(fs.PathError); errors.As(err, &below) {
 			path = below.Path
@@ -97,8 +114,11 @@ func inDirectory(path string) ([]fileLocation, error) {
 
 // matches returns the files that match a glob. Sidecars such as _SUCCESS match only a pattern with their first
 // character.
-func matches(pattern string) ([]fileLocation, error) {
-	found, err := filepath.Glob(pattern)
+func (r *resolver) matches(pattern string) ([]fileLocation, error) {
+	found, err := r.selected.Glob(pattern)
+	if errors.Is(err, partition.ErrNone) {
+		return nil, err
+	}
 	if err != nil {
 		return nil, param.Errorf(param.Invalid, "%s: malformed glob: %w", pattern, err)
 	}
@@ -150,25 +170,10 @@ func localFile(name string) fileLocation {
 	return p
 }
 
-// noValue marks a null partition value. No directory name can contain this byte.
-const noValue = "\x00"
-
-// hiveKeys parses the key=value directories of a path. Hive and compatible writers have a special
-// directory name for missing values.
+// hiveKeys parses the key=value directories of a path.
 func hiveKeys(path string) (keys, values []string) {
-	parts := strings.Split(filepath.ToSlash(path), "/")
-	for _, part := range parts[:len(parts)-1] {
-		key, value, ok := strings.Cut(part, "=")
-		if !ok || key == "" {
-			continue
-		}
-		value = lake.Unescape(value)
-		if value == "__HIVE_DEFAULT_PARTITION__" {
-			value = noValue
-		}
-		keys, values = append(keys, lake.Unescape(key)), append(values, value)
-	}
-	return keys, values
+	p := partition.PathOf(path)
+	return p.Keys, p.Values
 }
 
 // withRows drops empty files, which some writers leave. If all are empty they stay, so that an error can name one.
@@ -193,8 +198,8 @@ func sameKeys(all []fileLocation) ([]fileLocation, error) {
 		}
 	}
 	for _, p := range all[1:] {
-		if !slices.Equal(p.keys, all[0].keys) {
-			return nil, param.Errorf(param.Invalid, "%s: its partition keys (key=value directories) are %q, but those of %s are %q: move the files to directories with the same keys", p.path, p.keys, all[0].path, all[0].keys)
+		if err := checkSameKeys(p.path, p.keys, all[0].path, all[0].keys); err != nil {
+			return nil, err
 		}
 	}
 	return all, nil

@@ -15,6 +15,7 @@ import (
 	"parley/internal/rows/batch"
 	"parley/internal/rows/coded"
 	"parley/internal/rows/table"
+	"parley/internal/storage/partition"
 )
 
 // rowParser parses the text of a dataset. Only one goroutine at a time may use it.
@@ -179,6 +180,7 @@ func (r *rowParser) addKeys(run rowRun, want []int, keys bool) {
 	}
 	own := r.table.Columns
 	fromFile := len(r.schema.names) - r.schema.keys
+	values := r.schema.keyValues(run.file)
 	columns := make([]table.Column, 0, len(want))
 	for _, i := range want {
 		if i < fromFile && run.layout.cell(i) == absent {
@@ -189,17 +191,9 @@ func (r *rowParser) addKeys(run rowRun, want []int, keys bool) {
 			columns, own = append(columns, own[0]), own[1:]
 			continue
 		}
-		columns = append(columns, constantCells(run.file.values[i-fromFile], r.table.Rows))
+		columns = append(columns, partition.Cells(values[i-fromFile], r.table.Rows))
 	}
 	r.table.Columns = columns
-}
-
-// constantCells is a column with the value of a partition key in all rows.
-func constantCells(value string, rows int) table.Column {
-	if value == noValue {
-		return table.AllMissing(rows)
-	}
-	return table.Constant(value, rows)
 }
 
 // documents makes a column with one cell per line. Invalid UTF-8 is allowed (docs/guides/text.md), but NUL makes a row

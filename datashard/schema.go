@@ -132,7 +132,7 @@ func (s *Schema) hashed() int64 {
 
 // warnings reports data in the files that is ignored or merged.
 func (s *Schema) warnings() (all []param.Warning) {
-	all = slices.Concat(s.listing.unlisted, s.documentWarnings(), s.absentColumns())
+	all = slices.Concat(s.listing.unlisted, s.listing.partitions.warnings, s.documentWarnings(), s.absentColumns())
 	if slices.ContainsFunc(s.distinct, func(l *fileLayout) bool { return l.SharedIDs }) {
 		all = append(all, param.Warning{Code: "shared_feature_ids",
 			Message: s.source.Path + ": the fields of its libffm rows share feature ids, and fields are ignored, so such features are merged: give each field its own feature ids"})
@@ -164,7 +164,7 @@ func (s *Schema) compile() (err error) {
 	if s.source.Fitted != nil || s.source.Like != nil {
 		return nil
 	}
-	spec := s.source.Spec
+	spec := s.source.specFor(s.names)
 	if s.Wide().Vector != "" {
 		spec = spec.ForWideVector()
 	}

@@ -6,6 +6,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/internal/feature"
+	"parley/internal/feature/datastats"
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/param"
@@ -26,8 +27,14 @@ type Source struct {
 	// Version and AsOf choose a version of a table: by its number or name, or the newest one at a time. If neither is set, the newest version is read.
 	Version job.TableVersion
 	AsOf    string
-	// Where is an optional row filter for formats with columns (see datashard/lake/condition).
+	// Where is an optional row filter for formats with columns (see internal/parse/condition).
 	Where string
+	// LastPartitions keeps so many of the greatest values of the outermost partition key, after Where; 0 keeps all. Pin
+	// keeps the files that a job has listed earlier instead. Caches are keyed by files, so they need neither.
+	LastPartitions int    `json:"-"`
+	Pin            string `json:"-"`
+	// Test says that this is the test data of a job. It need not have the columns that Spec ignores.
+	Test bool `json:",omitempty"`
 	// Select lists the columns to read; nil means all.
 	Select []string
 	// Columns are the names of the columns of csv and tsv files without a header.
@@ -117,6 +124,14 @@ func (s *Source) selects(name string) bool {
 // ignores reports whether the job explicitly ignores a column.
 func (s *Source) ignores(name string) bool {
 	return s.Fitted == nil && slices.ContainsFunc(s.Spec.Features, func(f job.Feature) bool { return f.Ignore != "" && slices.Contains(f.Columns(), name) })
+}
+
+// specFor returns Spec for data with some columns. For test data, it leaves out the ignored columns that are not there.
+func (s *Source) specFor(columns []string) feature.Spec {
+	if s.Test {
+		return datastats.WithoutAbsentIgnored(s.Spec, columns)
+	}
+	return s.Spec
 }
 
 // isOptIn reports whether a column is a feature only if the job names it: binary columns, and

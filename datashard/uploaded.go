@@ -15,7 +15,8 @@ import (
 )
 
 // ListUpload returns the local files that another machine needs in order to read a source, and the details that it
-// cannot infer from these files, such as the format. For a Delta or Iceberg table they are all files in its directory.
+// cannot infer from these files, such as the format. For a Delta or Iceberg table they are all files in its directory,
+// except the data files that the source excludes.
 func ListUpload(ctx context.Context, s Source) (u job.Upload, files []string, err error) {
 	u.Path = s.Path
 	folder, err := lakeAt(ctx, s.Path, &Options{})
@@ -24,8 +25,9 @@ func ListUpload(ctx context.Context, s Source) (u job.Upload, files []string, er
 	}
 	if folder != nil {
 		u.Format, u.Table = "parquet", folder.kind
+		excluded := excludedFiles(ctx, s)
 		err := filepath.WalkDir(folder.Name()+"/", func(path string, e fs.DirEntry, err error) error {
-			if err == nil && !e.IsDir() {
+			if err == nil && !e.IsDir() && !excluded[filepath.Clean(path)] {
 				files = append(files, path)
 			}
 			return err
@@ -48,6 +50,25 @@ func ListUpload(ctx context.Context, s Source) (u job.Upload, files []string, er
 		}
 	}
 	return u, files, nil
+}
+
+// excludedFiles returns the data files of a table that a source does not read.
+func excludedFiles(ctx context.Context, s Source) map[string]bool {
+	if s.Partitions() == nil {
+		return nil
+	}
+	l, err := List(ctx, s, Options{})
+	if err != nil { // the job reports it
+		return nil
+	}
+	excluded := map[string]bool{}
+	for i := range l.lake.all {
+		excluded[filepath.Clean(l.lake.pathOf(&l.lake.all[i]))] = true
+	}
+	for _, f := range l.files {
+		delete(excluded, filepath.Clean(f.path))
+	}
+	return excluded
 }
 
 // Uploaded is a dataset whose files were uploaded from another machine, as ListUpload listed them. It takes the place

@@ -11,18 +11,20 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/csv"
 	"parley/datashard/format/jsonl"
-	"parley/datashard/lake/condition"
 	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
+	"parley/internal/parse/condition"
 	"parley/internal/plan"
 	"parley/internal/rows/table"
+	"parley/internal/storage/partition"
 )
 
 // Source.Where filters the rows of files while they are decoded. Everything after that sees only the rows
-// that match, so a job gives the model that a file of these rows would.
+// that match, so a job gives the model that a file of these rows would. The partitions that it excludes by their
+// names are not even listed: see partitions.go.
 
 // filterCounts is what Source.Where has found in a split.
 type filterCounts struct {
@@ -68,7 +70,7 @@ type rowFilter struct {
 	filterCounts
 	names  []string  // of the columns of the condition, as the file spells them
 	want   []int     // the positions in the file of those columns of the condition that it has
-	fixed  []*string // by column of the condition: its value in all rows, noValue for none; nil if it is read
+	fixed  []*string // by column of the condition: its value in all rows, partition.Null for none; nil if it is read
 	cells  []table.Column
 	passed []int
 }
@@ -84,7 +86,7 @@ func (d *decoder) newRowFilter(file *fileLocation, columns []string) *rowFilter 
 		if at < 0 {
 			at = slices.IndexFunc(all, func(column string) bool { return strings.EqualFold(column, name) })
 		}
-		value := new(noValue)
+		value := new(partition.Null)
 		switch {
 		case at >= len(columns):
 			names[i], *value = all[at], file.allValues[at-len(columns)]
@@ -112,7 +114,7 @@ func (f *rowFilter) pass(b *table.Batch, read []table.Column) (passed []int, row
 	f.cells, f.passed = f.cells[:0], f.passed[:0]
 	for _, value := range f.fixed {
 		if value != nil {
-			f.cells = append(f.cells, constantCells(*value, b.Rows))
+			f.cells = append(f.cells, partition.Cells(*value, b.Rows))
 			continue
 		}
 		read[0].Expand()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/datashard"
+	"parley/internal/storage/partition"
 	"parley/internal/storage/source"
 )
 
@@ -22,7 +23,12 @@ func (r *Remote) Close() { r.remote.Close() }
 
 // List implements datashard.Remote. Reads end with ctx.
 func (r *Remote) List(ctx context.Context, url string) ([]datashard.Object, error) {
-	found, err := r.remote.List(ctx, url)
+	return r.ListPartitions(ctx, url, nil)
+}
+
+// ListPartitions implements datashard.PartitionLister. Reads end with ctx.
+func (r *Remote) ListPartitions(ctx context.Context, url string, selected *partition.Selector) ([]datashard.Object, error) {
+	found, err := r.remote.ListPartitions(ctx, url, selected)
 	if err != nil {
 		return nil, err
 	}

@@ -195,7 +195,8 @@ func (c *dataCheck) findings(ctx context.Context, d *datashard.Scanner, set plan
 	if err != nil {
 		return nil, nil, err
 	}
-	found, err = datastats.New(set, datastats.SpecOf(&c.data), m)
+	spec := datastats.WithoutAbsentIgnored(datastats.SpecOf(&c.data), m.Names) // the scan has checked the training data
+	found, err = datastats.New(set, spec, m)
 	for i := 0; err == nil && i < m.FitUnits(); i++ {
 		var part *datastats.UnitStats
 		if part, err = fitter.Fit(ctx, plan.Unit{Number: i}, math.MaxInt64); err != nil {

@@ -217,8 +217,8 @@ func (o convertOptions) source(path string) (s datashard.Source, labels objectiv
 	labels = model.RowLoss().Labels
 	s.Path, s.Unlabeled = path, o.unlabeled
 	o.tableSelection.applyTo(&s)
-	detected := job.FormatAt(path)
-	if (s.Format == "" || s.Format == job.Documents) && job.HoldsDocuments(path) {
+	detected := job.FormatAt(path, s.Partitions())
+	if (s.Format == "" || s.Format == job.Documents) && job.HoldsDocuments(path, s.Partitions()) {
 		detected = job.Documents
 	}
 	s.Format = cmp.Or(o.format, detected, s.Format)

@@ -113,7 +113,7 @@ func (o *profileOptions) profile(ctx context.Context, in *access.Input) (*survey
 	source := datashard.Source{Path: in.Path, Format: o.format, Columns: o.columns}
 	o.tableSelection.applyTo(&source)
 	if source.Format == "" {
-		source.Format = job.GuessAt(in.Path)
+		source.Format = job.GuessAt(in.Path, source.Partitions())
 	}
 	remote := storage.Remote()
 	defer remote.Close()

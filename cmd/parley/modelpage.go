@@ -74,6 +74,7 @@ func (m *shownModel) shapParts(c *cobra.Command, j *job.Job, data string) (_ []c
 			s, about = test, "the test data."
 		}
 		from.Input = offline.Input{Path: s.Path, Format: s.Format, Columns: s.Columns, HasColumns: true, Vocab: s.Vocab, Version: string(s.Version), AsOf: s.AsOf}
+		from.LastPartitions, from.Pin = s.LastPartitions, s.Pin
 		from.store.Where, err = s.Where, checkSmallAndLocal(s.Path)
 	}
 	var rows *batch.CSR

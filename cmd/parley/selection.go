@@ -46,6 +46,7 @@ func selectionFlags(c *cobra.Command, o *tableSelection) {
 // applyTo applies the selection to a source.
 func (o *tableSelection) applyTo(s *datashard.Source) {
 	s.Version, s.AsOf, s.Where = job.TableVersion(o.version), o.asOf, o.store.Where
+	s.LastPartitions, s.Pin = 0, "" // like where, these are about the data of a job
 	s.Labels, s.Vocab = cmp.Or(o.labels, s.Labels), cmp.Or(o.vocab, s.Vocab)
 	if o.store.Select != nil {
 		s.Select = o.store.Select

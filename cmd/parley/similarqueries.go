@@ -51,7 +51,7 @@ func (o *similarOptions) runQueries(c *cobra.Command, model string) error {
 // column of text, if it has one.
 func (o *similarOptions) queriesInput(trained, textColumn string) offline.Input {
 	in := offline.Input{Path: o.queries, Format: o.queriesFormat, LineColumn: textColumn}
-	known := cmp.Or(in.Format, job.FormatAt(in.Path))
+	known := cmp.Or(in.Format, job.FormatAt(in.Path, in.Partitions()))
 	if known == "" {
 		in.Format = o.rows.Format
 		// A file in the first three of these formats would have been recognized, and as a document it would be one query.
@@ -60,7 +60,7 @@ func (o *similarOptions) queriesInput(trained, textColumn string) offline.Input 
 			in.Format = "text"
 		}
 	}
-	if cmp.Or(known, in.Format, trained) == cmp.Or(o.rows.Format, job.FormatAt(o.rows.Path), trained) {
+	if cmp.Or(known, in.Format, trained) == cmp.Or(o.rows.Format, job.FormatAt(o.rows.Path, o.rows.Partitions()), trained) {
 		in.Columns, in.HasColumns, in.Vocab = o.rows.Columns, o.rows.HasColumns, o.rows.Vocab
 	}
 	return in

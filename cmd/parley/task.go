@@ -38,7 +38,7 @@ func (o *taskFlags) job(t job.Task, rows predictRows, output string) (*job.Job, 
 			return nil, exit.Usagef("with --cluster, the rows of a database or command are staged as files: give a shared directory with --stage")
 		}
 		if command && source.Format == "" {
-			source.Format = job.FormatAt(rows.Path)
+			source.Format = job.FormatAt(rows.Path, rows.Partitions())
 		}
 	case r.Table+r.Query+r.Order != "":
 		return nil, exit.Usagef("%s: --table, --query and --order apply only to databases such as postgres://", rows.Path)

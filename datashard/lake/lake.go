@@ -9,14 +9,15 @@
 package lake
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
-	"parley/datashard/lake/condition"
 	"parley/internal/param"
+	"parley/internal/parse/condition"
 	"parley/internal/rows/table"
 )
 
@@ -28,6 +29,9 @@ type Table struct {
 	Columns []Column
 	// Parts are the files that have the rows, in the order of their paths.
 	Parts []DataFile
+	// PartitionedBy names the outermost partition field. If the table has none whose values have an order, it is empty,
+	// and Unordered may say why.
+	PartitionedBy, Unordered string
 	// Warnings describe ambiguities in the table's metadata.
 	Warnings []param.Warning
 	where    *condition.Condition // the row filter set by Where, or nil
@@ -51,6 +55,9 @@ type DataFile struct {
 	// Set and Fallback give values that are constant in the file, such as partition values, by column position in the
 	// table. A value in Set always applies, and one in Fallback only if the file lacks the column.
 	Set, Fallback map[int]Scalar
+	// Partition is its value of Table.PartitionedBy, as a directory would have it, or partition.Null. It is empty if the
+	// file was written before the table was partitioned in that way.
+	Partition string
 	// Known returns the statistics of the file's columns from the table's metadata, by column position. It may be nil.
 	Known func() map[int]ColumnStats
 	// Deletes loads the file's deleted rows. It is nil if there are none.
@@ -74,6 +81,17 @@ type VersionSelector struct {
 	Known bool
 	// Records is the metadata file of an Iceberg table that is read, "" for the newest one.
 	Records string
+}
+
+// PartitionKey returns PartitionedBy if all of Parts have a value of it. Otherwise it says why there is no key.
+func (t *Table) PartitionKey() (key, whyNot string) {
+	if t.PartitionedBy == "" {
+		return "", cmp.Or(t.Unordered, "is not partitioned")
+	}
+	if slices.ContainsFunc(t.Parts, func(p DataFile) bool { return p.Partition == "" }) {
+		return "", "has files from before it was partitioned by " + t.PartitionedBy
+	}
+	return t.PartitionedBy, ""
 }
 
 // Finish validates a table, and sorts its data files.

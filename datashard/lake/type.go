@@ -12,6 +12,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/internal/parse/decimal"
 	"parley/internal/rows/table"
+	"parley/internal/storage/partition"
 )
 
 // Type is the type of a column, named as columnar.Field names it for a Parquet file.
@@ -174,4 +175,20 @@ func rescaled(dst, text []byte, scale int) []byte {
 		dst = append(dst, '0')
 	}
 	return dst
+}
+
+// Partition returns a value of type t as DataFile.Partition has it.
+func (c Scalar) Partition(t Type) string {
+	kind, _ := t.kind()
+	switch {
+	case !c.There || kind == table.Text && c.Text == "":
+		return partition.Null
+	case c.Text != "":
+		return c.Text
+	case kind == table.Number:
+		return strconv.FormatFloat(c.Number, 'f', -1, 64)
+	case t == Date:
+		return time.Unix(0, c.Time).UTC().Format(time.DateOnly)
+	}
+	return time.Unix(0, c.Time).UTC().Format("2006-01-02 15:04:05.999999999")
 }

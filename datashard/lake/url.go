@@ -1,7 +1,6 @@
 package lake
 
 import (
-	"strconv"
 	"strings"
 )
 
@@ -32,20 +31,4 @@ func Scheme(path string) (scheme, rest string) {
 		rest = container + "/" + below
 	}
 	return scheme, rest
-}
-
-// Unescape reads the %XX that stand for characters which paths cannot have.
-func Unescape(s string) string {
-	var b strings.Builder
-	for i := 0; i < len(s); i++ {
-		if s[i] == '%' && i+2 < len(s) {
-			if c, err := strconv.ParseUint(s[i+1:i+3], 16, 8); err == nil {
-				b.WriteByte(byte(c))
-				i += 2
-				continue
-			}
-		}
-		b.WriteByte(s[i])
-	}
-	return b.String()
 }

@@ -3,9 +3,9 @@ package lake
 import (
 	"slices"
 
-	"parley/datashard/lake/condition"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
+	"parley/internal/parse/condition"
 	"parley/internal/rows/table"
 )
 

@@ -24,6 +24,8 @@ func RequestOf(s *job.Source, parts int) store.Request {
 
 // DatasetSource returns the argument of datashard.Open for one dataset of a job's data section.
 func DatasetSource(s job.Source, data *job.Data) datashard.Source {
+	isTest := data.Test != nil && s.Path == data.Test.Path && s.Path != data.Train.Path
 	return datashard.Source{Path: s.Path, Format: s.Format, Version: s.Version, AsOf: s.AsOf, Where: s.Where, Select: s.Select,
+		LastPartitions: s.LastPartitions, Pin: s.Pin, Test: isTest,
 		Columns: s.Columns, Labels: s.Labels, Vocab: s.Vocab, Classes: data.Train.Labels, Spec: datastats.SpecOf(data)}
 }

@@ -13,9 +13,9 @@ import (
 	"strconv"
 	"strings"
 
-	"parley/datashard/lake"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
+	"parley/internal/storage/partition"
 )
 
 // sparkLogDir is where the file sink of Spark Structured Streaming lists the files of each batch. Other
@@ -107,7 +107,7 @@ func (l *sparkLog) read(ctx context.Context, d *directory, name string) error {
 		if err := json.Unmarshal(line, &entry); err != nil {
 			return param.Errorf(param.Retryable, "%s: Spark's list of committed files is incomplete: %w", f.Name(), err)
 		}
-		l.files[lake.Unescape(path.Base(entry.Path))] = true
+		l.files[partition.Unescape(path.Base(entry.Path))] = true
 	}
 	return nil
 }

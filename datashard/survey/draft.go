@@ -132,6 +132,8 @@ type jobDraft struct {
 	texts            []*Column // the longest first
 	inputs           []*Column // all columns without another role
 	compressed       []*Column // inputs whose logarithm or bin is the feature
+
+	idleKeys map[string]string // the partition keys that are not features, with the reasons
 }
 
 func (d *jobDraft) line(format string, args ...any) {
@@ -317,6 +319,9 @@ func (d *jobDraft) source() string {
 	add("version", string(s.source.Version))
 	add("as_of", s.source.AsOf)
 	add("where", s.source.Where)
+	if n := s.source.LastPartitions; n > 0 {
+		keys = append(keys, fmt.Sprintf("last_partitions: %d", n))
+	}
 	keys = appendNames(keys, "select", s.source.Select)
 	add("labels", s.source.Labels)
 	add("vocab", s.source.Vocab)

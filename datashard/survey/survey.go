@@ -115,7 +115,7 @@ type Profiler struct {
 // are those of datashard.Open and Scan, which name the file: a missing one, one without rows, a corrupt one.
 func (p Profiler) Profile(ctx context.Context, source datashard.Source, options datashard.Options) (s *Survey, err error) {
 	if source.Format == "" {
-		if source.Format, err = datashard.FormatOf(ctx, source.Path, options); err != nil {
+		if source.Format, err = datashard.FormatOf(ctx, source.Path, source.Partitions(), options); err != nil {
 			return nil, err
 		}
 	}
@@ -231,7 +231,8 @@ func withoutRows(source *datashard.Source, d *datashard.Scanner) *Survey {
 func open(source datashard.Source,
 	with func(datashard.Source) (*datashard.Scanner, error)) (*datashard.Scanner, error) {
 	bare := datashard.Source{Path: source.Path, Format: source.Format, Version: source.Version, AsOf: source.AsOf,
-		Where: source.Where, Select: source.Select, Columns: source.Columns, Labels: source.Labels, Vocab: source.Vocab, SkipsQueries: true}
+		Where: source.Where, Select: source.Select, Columns: source.Columns, Labels: source.Labels, Vocab: source.Vocab,
+		LastPartitions: source.LastPartitions, SkipsQueries: true}
 	asTable := bare
 	asTable.Spec = source.Spec
 	asTable.Fitted, asTable.ShowTypes, asTable.GivenRead = &datashard.FittedInput{}, true, source.GivenRead

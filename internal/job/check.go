@@ -26,6 +26,7 @@ func (c *checker) data(j *Job) {
 	if found := scheme.FindString(d.Stage); found != "" && found != "s3://" {
 		c.fault("data.stage", "must be a directory shared by all trainers, or an s3:// URL")
 	}
+	c.lastPartitions(j)
 	c.formats(d)
 	c.split(d)
 	c.group(j)
@@ -87,6 +88,21 @@ func (c *checker) source(path string, s *Source) {
 		c.fault(join(path, "as_of"), "cannot be used together with %s; keep one of them", join(path, "version"))
 	}
 	c.formatRules(path, v, sourceKeyFormats, c.format(path, s))
+}
+
+// lastPartitions rejects last_partitions for the sources that cannot have partitions. Whether files have any shows only
+// when they are listed.
+func (c *checker) lastPartitions(j *Job) {
+	for i, s := range []*Source{&j.Data.Train, j.Data.Test} {
+		key := []string{"data.train.last_partitions", "data.test.last_partitions"}[i]
+		switch {
+		case s == nil || s.LastPartitions == 0:
+		case isStaged(s.Path):
+			c.fault(key, "is only for partitioned files and tables, not for databases and commands; select the rows with where")
+		case IsBroker(s.Path) || i == 0 && j.IsStream():
+			c.fault(key, "cannot be used with a stream, which reads all rows as they appear; remove it, or remove run.until")
+		}
+	}
 }
 
 // catalog checks the keys of a table in an Iceberg catalog.

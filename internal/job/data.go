@@ -50,9 +50,14 @@ type Source struct {
 	Table   string       `json:"table,omitempty" jsonschema:"minLength=1" jsonschema_description:"Table in a database or a catalog; cannot be used with query."`
 	Query   string       `json:"query,omitempty" jsonschema:"minLength=1" jsonschema_description:"Query in the database's own language, in place of a table."`
 	Where   string       `json:"where,omitempty" jsonschema:"minLength=1" jsonschema_description:"Row filter: a condition on the columns, such as price > 10, or in the database's own language."`
-	Order   string       `json:"order,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column with unique values by which the rows of a database are ordered."`
-	OnGap   string       `json:"on_gap,omitempty" jsonschema:"enum=fail,enum=skip" jsonschema_description:"What a stream job does if the source has deleted unread rows: fail (the default), or skip them with a warning."`
-	Start   Start        `json:"start,omitempty" jsonschema:"minLength=1" jsonschema_description:"Where a new stream job begins: earliest (the default), latest, a time, or a mapping of partitions to offsets."`
+	// LastPartitions is 0 for all.
+	LastPartitions int `json:"last_partitions,omitempty" jsonschema:"minimum=1" jsonschema_description:"Reads only the partitions with the greatest values of the outermost partition key, after where: 28 for the last 28 days."`
+	// Pin identifies the files of a partitioned directory that the job has listed, as partition.PinOf does. It is derived.
+	Pin string `json:"pin,omitempty" affects:"placement" jsonschema:"-"`
+
+	Order string `json:"order,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column with unique values by which the rows of a database are ordered."`
+	OnGap string `json:"on_gap,omitempty" jsonschema:"enum=fail,enum=skip" jsonschema_description:"What a stream job does if the source has deleted unread rows: fail (the default), or skip them with a warning."`
+	Start Start  `json:"start,omitempty" jsonschema:"minLength=1" jsonschema_description:"Where a new stream job begins: earliest (the default), latest, a time, or a mapping of partitions to offsets."`
 }
 
 // Hash holds the settings of feature hashing.

@@ -14,8 +14,8 @@ import (
 // decoder decodes a tree of yamlNodes into a Job, and applies the defaults.
 type decoder struct {
 	*faultCollector
-	kind   *kind.Kind                // of the model, for suggestions
-	detect []func(url string) string // see Load
+	kind   *kind.Kind // of the model, for suggestions
+	detect []Detector // see Load
 	// derived has the values that the file gives to derived settings, by key. They are not decoded.
 	derived map[string]string
 }

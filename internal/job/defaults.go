@@ -32,8 +32,8 @@ func (d *decoder) applyDefaults(j *Job) {
 func (d *decoder) defaultData(j *Job) {
 	train, test := &j.Data.Train, j.Data.Test
 	if !d.given("data.train.format") {
-		train.Format = d.guess(train)
-		if l := j.Data.Label; l != nil && l.Column == "folder" && HoldsDocumentsWith(d.resolve(train.Path), l.Column) {
+		train.Format = d.guess(j, train)
+		if l := j.Data.Label; l != nil && l.Column == "folder" && d.holdsDocuments(j, train, l.Column) {
 			train.Format = Documents
 		}
 		if train.Format == "" {
@@ -42,12 +42,12 @@ func (d *decoder) defaultData(j *Job) {
 	}
 	if test != nil && !d.given("data.test.format") {
 		test.Format = train.RowFormat()
-		if own := d.formatAt(test); own != "" && own != d.formatAt(train) {
+		if own := d.formatOf(j, test); own != "" && own != d.formatOf(j, train) {
 			test.Format = own
 		}
 		if train.Format == Documents {
-			test.Format = cmp.Or(d.guess(test), Documents)
-			if HoldsDocumentsWith(d.resolve(test.Path), "text") {
+			test.Format = cmp.Or(d.guess(j, test), Documents)
+			if d.holdsDocuments(j, test, "text") {
 				test.Format = Documents
 			}
 		}
@@ -65,26 +65,6 @@ func (d *decoder) defaultData(j *Job) {
 	for i := range j.Data.Features {
 		d.defaultFeature(itemOf("data.features", i), &j.Data.Features[i])
 	}
-}
-
-// formatAt is FormatAt for a dataset of the job file.
-func (d *decoder) formatAt(s *Source) string {
-	if s.Catalog != "" {
-		return "parquet"
-	}
-	return FormatAt(d.resolve(s.Path))
-}
-
-// guess is GuessAt for a dataset of the job file. For a URL it falls back on the detector that Load was given.
-func (d *decoder) guess(s *Source) string {
-	if s.Catalog != "" {
-		return d.formatAt(s)
-	}
-	format := GuessAt(d.resolve(s.Path))
-	if format == "" && scheme.MatchString(s.Path) && len(d.detect) > 0 && d.detect[0] != nil {
-		return d.detect[0](s.Path)
-	}
-	return format
 }
 
 // resolve resolves a path against the directory of the job file.

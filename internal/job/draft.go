@@ -37,7 +37,7 @@ func Given(overrides []string) (*Job, error) {
 
 // LoadDraft is Load for a text whose paths are relative to the working directory. It also returns a job file for the
 // output directory, which has the overrides and absolute paths, and no secrets.
-func LoadDraft(text []byte, overrides []string, detect func(url string) string) (j *Job, file []byte, err error) {
+func LoadDraft(text []byte, overrides []string, detect Detector) (j *Job, file []byte, err error) {
 	if j, err = LoadText(draftName, text, overrides, detect); err != nil {
 		return nil, nil, err
 	}

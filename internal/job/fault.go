@@ -96,6 +96,7 @@ type faultCollector struct {
 	faults []positionedFault
 	more   int             // faults beyond maxFaults
 	bad    map[string]bool // keys whose value was rejected; they get no further faults
+	unseen error           // why the format of the training data could not be detected, or nil
 }
 
 // positionedFault is a Fault with the position by which it is sorted.

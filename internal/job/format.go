@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"parley/internal/storage/datafile"
+	"parley/internal/storage/partition"
 )
 
 // Documents is the format in which each file is one row.
@@ -67,18 +67,21 @@ func FormatOf(name string) string {
 }
 
 // FormatAt infers the format of the data at a path from the names of its files, the first bytes of the first file, or
-// the path itself, in that order. It only opens local files, and returns "" if the format is unknown.
-func FormatAt(path string) string { return formatAt(path, datafile.FormatOf) }
-
-// GuessAt is like FormatAt, but also takes text that looks like a table for csv, and files of prose for documents.
-func GuessAt(path string) string {
-	if HoldsDocuments(path) {
-		return Documents
-	}
-	return formatAt(path, datafile.Guess)
+// the path itself, in that order. It only opens local files of the selected partitions, and returns "" if the format is
+// unknown.
+func FormatAt(path string, selected *partition.Selector) string {
+	return formatAt(path, selected, datafile.FormatOf)
 }
 
-func formatAt(path string, formatOf func(head []byte) string) string {
+// GuessAt is like FormatAt, but also takes text that looks like a table for csv, and files of prose for documents.
+func GuessAt(path string, selected *partition.Selector) string {
+	if HoldsDocuments(path, selected) {
+		return Documents
+	}
+	return formatAt(path, selected, datafile.Guess)
+}
+
+func formatAt(path string, selected *partition.Selector, formatOf func(head []byte) string) string {
 	if table, _ := datafile.MetadataFile(path); table != "" || IsStore(path) {
 		return "parquet" // the format of a table's files, and of staged rows
 	}
@@ -91,7 +94,7 @@ func formatAt(path string, formatOf func(head []byte) string) string {
 	if datafile.TableIn(path) != "" {
 		return "parquet"
 	}
-	files := filesAt(path)
+	files, _ := filesAt(path, selected) // the reader reports the error later
 	for _, file := range files {
 		if format := FormatOf(file); format != "" {
 			return format
@@ -106,32 +109,39 @@ func formatAt(path string, formatOf func(head []byte) string) string {
 }
 
 // filesAt returns the local files from which the format of a path is inferred.
-func filesAt(path string) []string {
-	files := []string{path}
-	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		files, _ = datafile.List(path) // the reader reports the error later
-		if len(files) == 0 {
-			tree, _ := datafile.Walk(path, nil)
-			files = tree.Nested
-		}
-	} else if err != nil {
-		files, _ = filepath.Glob(path)
+func filesAt(path string, selected *partition.Selector) ([]string, error) {
+	info, err := os.Stat(path)
+	switch {
+	case err != nil && strings.ContainsAny(path, "*?["):
+		return selected.Glob(path)
+	case err != nil:
+		return nil, err
+	case !info.IsDir():
+		return []string{path}, nil
 	}
-	return files
+	files, others, err := selected.List(path)
+	if len(files) == 0 && len(others) > 0 && err == nil {
+		tree, err := datafile.Walk(path, nil)
+		return tree.Nested, err
+	}
+	return files, err
 }
 
 // HoldsDocuments reports whether a local directory or glob consists mostly of prose.
-func HoldsDocuments(path string) bool {
-	files := filesAt(path)
+func HoldsDocuments(path string, selected *partition.Selector) bool {
+	files, _ := filesAt(path, selected) // the reader reports the error later
 	return !slices.Contains(files, path) && AreDocuments(files, func(i int) []byte { return datafile.Head(files[i]) })
 }
 
 // HoldsDocumentsWith is HoldsDocuments for a reader that needs a column of the format documents, such as folder. It also
 // accepts subdirectories of prose beside other files, such as a list of their sources, unless one of these is a table
 // with that column.
-func HoldsDocumentsWith(path, column string) bool {
-	if HoldsDocuments(path) {
+func HoldsDocumentsWith(path string, selected *partition.Selector, column string) bool {
+	if HoldsDocuments(path, selected) {
 		return true
+	}
+	if entries, _ := datafile.ReadDir(path); selected != nil && len(entries.Partitions) > 0 {
+		return false // a partitioned table, whose excluded directories must not be listed
 	}
 	tree, _ := datafile.Walk(path, nil) // the reader reports the error later
 	hasColumn := func(file string) bool {

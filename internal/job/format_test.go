@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"parley/internal/storage/partition"
 )
 
 // TestFormatOfFiles tells formats by the files there are. A format that the job names stands.
@@ -25,7 +27,7 @@ func TestFormatOfFiles(t *testing.T) {
 		"spark": "csv", "spark/*": "csv", "bare": "parquet", "bare/part-0": "parquet", "lines": "jsonl", "rows.csv": "csv", "sparse": "",
 		"rows.data": "arrow", "gone": "", "gone.json": "jsonl",
 	} {
-		if got := FormatAt(filepath.Join(dir, path)); got != want {
+		if got := FormatAt(filepath.Join(dir, path), nil); got != want {
 			t.Errorf("%s: %s, not %s", path, got, want)
 		}
 	}
@@ -53,9 +55,9 @@ func TestFormatBehindURL(t *testing.T) {
 		t.Fatal(err)
 	}
 	var asked []string
-	j, err := Load(file, nil, func(url string) string {
+	j, err := Load(file, nil, func(url string, _ *partition.Selector) (string, error) {
 		asked = append(asked, url)
-		return "parquet"
+		return "parquet", nil
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -35,8 +35,8 @@ const maxBytes = 1 << 20
 
 // Load reads the job file at path and applies overrides, each key.path=value. Relative paths in both are resolved
 // against the directory of the job file. An error has the kind param.Invalid, and lists all faults. detect may be
-// missing or nil. It detects the format at a URL whose name does not show it, or returns "".
-func Load(path string, overrides []string, detect ...func(url string) string) (*Job, error) {
+// missing or nil.
+func Load(path string, overrides []string, detect ...Detector) (*Job, error) {
 	text, err := read(path)
 	if err != nil {
 		return nil, withDataFileHint(path, err)
@@ -45,7 +45,7 @@ func Load(path string, overrides []string, detect ...func(url string) string) (*
 }
 
 // LoadText is Load for the text of the file at path.
-func LoadText(path string, text []byte, overrides []string, detect ...func(url string) string) (*Job, error) {
+func LoadText(path string, text []byte, overrides []string, detect ...Detector) (*Job, error) {
 	full, err := filepath.Abs(path)
 	if err != nil {
 		return nil, unreadable(path, "cannot determine its directory: "+err.Error())
@@ -80,12 +80,16 @@ func Parse(name string, text []byte, overrides []string) (*Job, error) {
 	return j, err
 }
 
-func parse(file, name string, text []byte, overrides []string, detect ...func(url string) string) (*Job, error) {
+func parse(file, name string, text []byte, overrides []string, detect ...Detector) (*Job, error) {
 	j, c := parseAndCheck(file, name, text, overrides, detect)
 	c.pruneAdvice(func(override string) *checker {
 		_, again := parseAndCheck(file, name, text, append(slices.Clip(overrides), override), detect)
 		return again
 	})
+	if c.unseen != nil && len(c.faults) > 0 {
+		_, asTable := parseAndCheck(file, name, text, append(slices.Clip(overrides), "data.train.format=csv"), detect)
+		c.blameUnseenData(asTable)
+	}
 	if err := c.err(); err != nil {
 		return nil, err
 	}
@@ -95,7 +99,7 @@ func parse(file, name string, text []byte, overrides []string, detect ...func(ur
 }
 
 // parseAndCheck returns a job, which may be nil, and the checker that has its faults.
-func parseAndCheck(file, name string, text []byte, overrides []string, detect []func(url string) string) (*Job, *checker) {
+func parseAndCheck(file, name string, text []byte, overrides []string, detect []Detector) (*Job, *checker) {
 	r := newFaultCollector(textSource{name: file, overrides: normalizeOverrides(overrides)})
 	c := &checker{faultCollector: r}
 	if len(text) > maxBytes {

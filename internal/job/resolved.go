@@ -124,7 +124,8 @@ func isDerived(path string, value *yamlNode) bool {
 		return value.shape == mapping
 	}
 	return slices.Contains([]string{"auto_workers", "auto_ranges", "auto_rounds", "auto_topics", "data.text.limits_from", "data.text.auto_limits",
-		"data.text.min_terms", "run.rules", "run.consecutive", "model.raw_penalty", "optimizer.damping", "ignored_keys", "fixed_interval"}, path)
+		"data.text.min_terms", "run.rules", "run.consecutive", "model.raw_penalty", "optimizer.damping", "ignored_keys", "fixed_interval",
+		"data.train.pin", "data.test.pin"}, path)
 }
 
 // ignoredKeys returns the keys of d.derived whose values differ from those in the canonical JSON of the job.
@@ -143,7 +144,8 @@ func (d *decoder) ignoredKeys(j *Job) (keys []string) {
 			value = section[name]
 		}
 		omitted := value == nil && slices.Contains([]string{"false", "0"}, d.derived[key])
-		if !omitted && fmt.Sprint(value) != d.derived[key] {
+		isPin := strings.HasSuffix(key, ".pin") // a new job lists the files again
+		if !omitted && !isPin && fmt.Sprint(value) != d.derived[key] {
 			keys = append(keys, key)
 		}
 	}

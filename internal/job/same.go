@@ -7,7 +7,8 @@ import (
 
 // This file defines when two jobs are the same. A field with the tag affects:"placement" says only where, when and
 // under which name a job runs, or where it has come from. Every other field affects the model, so a new key makes two
-// jobs differ unless it is tagged. The tag is read in Job and in its sections, such as Run, but not behind pointers.
+// jobs differ unless it is tagged. The tag is read in Job and in its sections, such as Run, but behind no pointer
+// except Data.Test.
 //
 // Plan.Hash and StreamSettings cannot be derived from the tags, because checkpoints store their results.
 // TestFieldsAffectWhatTheirTagsSay in package plan checks them against the tags instead.
@@ -24,6 +25,10 @@ func (j *Job) SameSettings(other *Job) bool {
 func (j *Job) placedLike(other *Job) *Job {
 	placed := *j
 	copyPlacement(reflect.ValueOf(&placed).Elem(), reflect.ValueOf(other).Elem())
+	if j.Data.Test != nil && other.Data.Test != nil {
+		placed.Data.Test = new(*j.Data.Test)
+		copyPlacement(reflect.ValueOf(placed.Data.Test).Elem(), reflect.ValueOf(other.Data.Test).Elem())
+	}
 	return &placed
 }
 

@@ -70,7 +70,7 @@ func (d *decoder) emptyStreamFormat(j *Job) string {
 	}
 	format := ""
 	if data.Test != nil {
-		format = cmp.Or(data.Test.Format, d.formatAt(data.Test))
+		format = cmp.Or(data.Test.Format, d.formatOf(j, data.Test))
 	}
 	if format == "" && (data.Label != nil || data.Text != nil || len(data.Features) > 0) {
 		d.reject(d.at["data.train"], "data.train.format", "cannot be detected from the files that the stream has so far; set it, for example to csv, jsonl or parquet")

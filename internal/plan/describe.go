@@ -11,6 +11,11 @@ func (m *Manifest) Describe() string {
 	if m.Nonzeros > 0 {
 		text += fmt.Sprintf(", %d nonzeros", m.Nonzeros)
 	}
+	if w := m.Window; w != nil && w.Partitions > 1 {
+		text += fmt.Sprintf(", from the %d partitions %s", w.Partitions, w)
+	} else if w != nil {
+		text += fmt.Sprintf(", from the partition %s", w)
+	}
 	if m.Filtered > 0 {
 		text += fmt.Sprintf(", without %d rows that where excludes", m.Filtered)
 	}

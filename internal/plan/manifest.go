@@ -43,6 +43,8 @@ type Manifest struct {
 	Table *TableVersion `json:",omitempty"`
 	// Window says which partitions were read, nil if the dataset has none.
 	Window *Window `json:",omitempty"`
+	// Pin identifies the files of a partitioned directory, as partition.PinOf does. It is empty for all other data.
+	Pin    string `json:",omitempty"`
 	Labels []Label
 	// MoreLabels says that the dataset has too many distinct labels (param.TooManyLabels), and that
 	// Labels is empty therefore.
@@ -55,7 +57,8 @@ type Manifest struct {
 	Least *Label `json:",omitempty"`
 	// Unlabelled counts the lines of vw text that are no rows since they have no label.
 	Unlabelled int64 `json:",omitempty"`
-	// Filtered counts the rows of files that the source's where filter excludes. They are not among Rows.
+	// Filtered counts the rows that the source's where filter excludes from the files that are read. They are not
+	// among Rows. The rows of excluded partitions are not counted.
 	Filtered int64 `json:",omitempty"`
 	// Largest is the value of the largest magnitude in sparse input, or nil if it is unknown.
 	Largest *FeatureValue `json:",omitempty"`

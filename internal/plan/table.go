@@ -12,7 +12,7 @@ import (
 
 // TableVersion identifies the version of a table that a dataset was read from.
 type TableVersion struct {
-	Kind    string `json:"kind"`              // Delta, Iceberg or store
+	Kind    string `json:"kind"`              // Delta, Iceberg, Hive, store or command
 	Version int64  `json:"version,omitempty"` // of Delta; of Iceberg the id of the snapshot
 	// Records is the metadata file that describes the version: its full path, if a catalog has supplied that.
 	Records string `json:"records,omitempty"`
@@ -21,6 +21,8 @@ type TableVersion struct {
 	Staged   string `json:"staged,omitempty"`
 	Format   string `json:"format,omitempty"` // of these files
 	Snapshot string `json:"snapshot,omitempty"`
+	// Files is Manifest.Pin, for the kind Hive: a directory of partitions, whose version is the set of its files.
+	Files string `json:"files,omitempty"`
 	// Warnings say why the rows that were read may not be those of the table.
 	Warnings []param.Warning `json:"warnings,omitempty"`
 }
@@ -44,13 +46,13 @@ type TableVersions map[Set]*TableVersion
 func TablesOf(train, test *Manifest) TableVersions {
 	var tables TableVersions
 	for set, m := range map[Set]*Manifest{SetTrain: train, SetTest: test} {
-		if m == nil || m.Table == nil {
+		if m == nil || m.Table == nil && m.Pin == "" {
 			continue
 		}
 		if tables == nil {
 			tables = TableVersions{}
 		}
-		tables[set] = m.Table
+		tables[set] = cmp.Or(m.Table, &TableVersion{Kind: "Hive", Files: m.Pin})
 	}
 	return tables
 }
@@ -90,6 +92,10 @@ func (t *TableVersion) found(before *TableVersion) *TableVersion {
 
 // Pin returns a source that reads this version.
 func (t *TableVersion) Pin(s job.Source) job.Source {
+	if t.Files != "" {
+		s.Pin = t.Files
+		return s
+	}
 	if t.Staged != "" {
 		s.Path, s.Format, s.Table, s.Query, s.Order = t.Staged, t.Format, "", "", ""
 		if t.Kind != "command" { // a database has applied the filter already

@@ -28,7 +28,7 @@ type Config struct {
 	Metric string // empty for the metric of the job's loss, or one that all trials share
 	Seed   uint64
 
-	DetectFormat func(url string) string // as for job.Load; may be nil
+	DetectFormat job.Detector // as for job.Load; may be nil
 }
 
 // Tuner is one hyperparameter search.

@@ -13,6 +13,7 @@ import (
 	"parley/datashard"
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/storage/partition"
 	"parley/internal/storage/source"
 	"parley/node"
 	"parley/node/client"
@@ -46,20 +47,15 @@ func (s *Storage) ReportBackoff(why string, pause time.Duration) {
 	}
 }
 
-// FormatDetector returns a function that detects the format of the data at a URL. It returns "" if the data cannot
-// be read; the error surfaces later, when the data is opened.
-func (s *Storage) FormatDetector(ctx context.Context) func(url string) string {
-	return func(url string) string {
+// FormatDetector returns a function that detects the format of the data at a URL.
+func (s *Storage) FormatDetector(ctx context.Context) job.Detector {
+	return func(url string, selected *partition.Selector) (string, error) {
 		// Give up after a while, since the data may be reachable only from the cluster.
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()
 		remote := s.Remote()
 		defer remote.Close()
-		format, err := datashard.FormatOf(ctx, url, datashard.Options{Remote: remote})
-		if err != nil {
-			return ""
-		}
-		return format
+		return datashard.FormatOf(ctx, url, selected, datashard.Options{Remote: remote})
 	}
 }
 

@@ -142,7 +142,9 @@ func (w *jobData) openDataset(set string, source job.Source, j *job.Job, found *
 			}
 			return datashard.Start(w.ctx, s, options)
 		}
-		return datashard.Start(w.ctx, trainingSource(j, source), options)
+		s := trainingSource(j, source)
+		s.Test = set == "test" // a staged source no longer has the path that the job gives it
+		return datashard.Start(w.ctx, s, options)
 	})
 }
 

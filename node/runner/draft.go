@@ -129,7 +129,8 @@ func (r *run) profile(ctx context.Context, given *job.Job, report func(string, f
 		if source.Path, err = job.AtHome(source.Path); err != nil {
 			return nil, err
 		}
-		if own := job.FormatAt(source.Path); source.Format == "" && own != job.FormatAt(s.Path) { // as in a job
+		own := job.FormatAt(source.Path, source.Partitions())
+		if source.Format == "" && own != job.FormatAt(s.Path, train.Partitions()) { // as in a job
 			source.Format = own
 		}
 		source.Format = cmp.Or(source.Format, s.Format)
@@ -148,5 +149,5 @@ func countFaults(err error) int {
 
 func sourceOf(t *job.Source) datashard.Source {
 	return datashard.Source{Path: t.Path, Format: t.Format, Columns: t.Columns, Labels: t.Labels, Vocab: t.Vocab,
-		Version: t.Version, AsOf: t.AsOf, Where: t.Where, Select: t.Select}
+		Version: t.Version, AsOf: t.AsOf, Where: t.Where, LastPartitions: t.LastPartitions, Select: t.Select}
 }

@@ -147,7 +147,7 @@ func (d Draft) given(path string, overrides []string) (*job.Job, error) {
 		return nil, exit.Usagef("%s does not learn from labels: remove --label", j.Model.Kind)
 	}
 	train := &j.Data.Train
-	train.Format = cmp.Or(train.Format, job.GuessAt(train.Path))
+	train.Format = cmp.Or(train.Format, job.GuessAt(train.Path, j.Data.Partitions(train)))
 	if train.Format == "" && findsTopics(j) && datafile.IsProse(datafile.Head(train.Path)) {
 		train.Format = "text"
 	}

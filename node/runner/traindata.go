@@ -161,7 +161,7 @@ func mayMeanDocuments(given *job.Job, overrides []string) bool {
 	}
 	label := given.Data.Label.Column
 	return (label == "folder" || findsTopics(given)) &&
-		job.HoldsDocumentsWith(given.Data.Train.Path, cmp.Or(label, "text"))
+		job.HoldsDocumentsWith(given.Data.Train.Path, given.Data.Partitions(&given.Data.Train), cmp.Or(label, "text"))
 }
 
 // checkRereadable rejects data that a draft cannot read before the job does.

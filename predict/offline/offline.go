@@ -22,6 +22,7 @@ import (
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
+	"parley/internal/storage/partition"
 	"parley/predict"
 )
 
@@ -31,6 +32,9 @@ type Input struct {
 	Format string // empty: from the extension of Path, else that of the training data
 	Vocab  string // vocabulary file of uci-bow or matrix-market data; empty: the one next to Path, if any
 	Where  string // row filter for formats with columns, as in datashard.Source
+	// LastPartitions and Pin choose partitions, as in datashard.Source.
+	LastPartitions int    `json:",omitempty"`
+	Pin            string `json:",omitempty"`
 	// Version and AsOf choose a version of a Delta or Iceberg table, as in datashard.Source.
 	Version, AsOf string
 	// Columns names the columns of a csv or tsv file without a header. It replaces the setting of the training
@@ -47,6 +51,11 @@ type Input struct {
 
 	// IDColumns is set for a list of ids, which only ReadIDs can read. They are in the first of these that a table has.
 	IDColumns []string `json:",omitempty"`
+}
+
+// Partitions returns the selector of the partitions that are read.
+func (in Input) Partitions() *partition.Selector {
+	return partition.NewSelector(partition.Rules{Where: in.Where, Last: in.LastPartitions, Pin: in.Pin})
 }
 
 // Reader reads datasets as rows of a model.
@@ -148,8 +157,9 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 	}
 	s.Path, s.Vocab, s.Where, s.Unlabeled, s.Keep = in.Path, in.Vocab, in.Where, !in.Labeled, in.Keep
 	s.Version, s.AsOf, s.LineColumn = job.TableVersion(in.Version), in.AsOf, in.LineColumn
-	known := cmp.Or(in.Format, job.FormatAt(in.Path)) // which does not list the objects below a URL
-	if in.Format == "" && !in.HasColumns && takesDocuments(m) && job.HoldsDocumentsWith(in.Path, "text") {
+	s.LastPartitions, s.Pin = in.LastPartitions, in.Pin
+	known := cmp.Or(in.Format, job.FormatAt(in.Path, s.Partitions())) // which does not list the objects below a URL
+	if in.Format == "" && !in.HasColumns && takesDocuments(m) && job.HoldsDocumentsWith(in.Path, s.Partitions(), "text") {
 		known = job.Documents
 	} else if s.Format == job.Documents && strings.Contains(in.Path, "://") {
 		s.Format = "" // detected from the objects

@@ -64,6 +64,7 @@ func TaskInput(m *artifact.Model, t job.TaskModel, from job.Source) (in Input, s
 	}
 	in.Path, in.Format, in.Vocab, in.Labels = from.Path, from.Format, from.Vocab, from.Labels
 	in.Where, in.Version, in.AsOf = from.Where, string(from.Version), from.AsOf
+	in.LastPartitions, in.Pin = from.LastPartitions, from.Pin
 	s, err = in.source(m)
 	return in, s, err
 }

@@ -14,6 +14,7 @@ import (
 
 	"parley/datashard/lake"
 	"parley/internal/param"
+	"parley/internal/storage/partition"
 )
 
 // Follower reads the log of a table that grows, commit by commit. It lists and replays the log only when it
@@ -43,7 +44,7 @@ func fileOf(add *fileAction) File {
 	var stats struct{ NumRecords int64 }
 	_ = json.Unmarshal([]byte(add.Stats), &stats) // they are optional
 	add.Stats = ""
-	return File{Path: lake.Unescape(add.Path), Bytes: add.Size, Rows: stats.NumRecords, add: add}
+	return File{Path: partition.Unescape(add.Path), Bytes: add.Size, Rows: stats.NumRecords, add: add}
 }
 
 // Versions returns the oldest commit in the log, and the newest version.

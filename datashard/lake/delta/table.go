@@ -10,6 +10,7 @@ import (
 	"parley/datashard/lake"
 	"parley/internal/param"
 	"parley/internal/rows/table"
+	"parley/internal/storage/partition"
 )
 
 // supportedFeatures are the Delta reader features that this package supports.
@@ -75,9 +76,14 @@ func (s *tableState) table(ctx context.Context, folder lake.Directory, version i
 		}
 		t.Columns = append(t.Columns, c)
 	}
+	outermost := -1
+	if names := s.metaData.PartitionColumns; len(names) > 0 {
+		outermost = slices.IndexFunc(t.Columns, func(c lake.Column) bool { return c.Name == names[0] })
+		t.PartitionedBy = names[0]
+	}
 	zoneless := map[string]bool{}
 	for _, file := range s.files {
-		p := lake.DataFile{Path: lake.Unescape(file.Path), Set: map[int]lake.Scalar{}}
+		p := lake.DataFile{Path: partition.Unescape(file.Path), Set: map[int]lake.Scalar{}}
 		for name, i := range partitions {
 			value, ok := file.PartitionValues[name]
 			if !ok {
@@ -92,6 +98,9 @@ func (s *tableState) table(ctx context.Context, folder lake.Directory, version i
 			if t.Columns[i].Type == lake.Time && !hasZone(*value) {
 				zoneless[t.Columns[i].Name] = true
 			}
+		}
+		if outermost >= 0 {
+			p.Partition = p.Set[outermost].Partition(t.Columns[outermost].Type)
 		}
 		if file.Stats != "" {
 			p.Known = func() map[int]lake.ColumnStats { return file.columnStats(t.Columns) }

@@ -10,6 +10,7 @@ import (
 
 	"parley/datashard/lake"
 	"parley/internal/param"
+	"parley/internal/storage/partition"
 )
 
 // deletionVector locates a deletion vector: the positions of the deleted rows of a data file.
@@ -59,7 +60,7 @@ func (v *deletionVector) fetch(ctx context.Context, folder lake.Directory) (data
 	var path string
 	switch v.StorageType {
 	case "p":
-		path = lake.Unescape(v.PathOrInline)
+		path = partition.Unescape(v.PathOrInline)
 	case "u": // perhaps a directory, then a UUID as 20 letters
 		before := v.PathOrInline[:max(0, len(v.PathOrInline)-20)]
 		id := decodeZ85(v.PathOrInline[len(before):])

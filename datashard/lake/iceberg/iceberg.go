@@ -33,6 +33,7 @@ func Read(ctx context.Context, folder lake.Directory, want lake.VersionSelector)
 	if t.Columns, err = m.columns(columns); err != nil {
 		return nil, err
 	}
+	t.PartitionedBy, t.Unordered = m.partitionKey(t.Columns)
 	if s != nil {
 		t.Version = s.ID
 		r := snapshotReader{metadata: m, folder: folder, table: t, bounds: want.Known}

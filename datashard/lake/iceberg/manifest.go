@@ -177,6 +177,9 @@ func (r *snapshotReader) part(f *manifestEntry) (lake.DataFile, error) {
 		if value, ok := values[by.ID]; ok && column >= 0 && by.Transform == "identity" {
 			p.Fallback[column] = cellOf(r.table.Columns[column].Type, value)
 		}
+		if column >= 0 && r.isOutermost(by) {
+			p.Partition = partitionValue(by.Transform, r.table.Columns[column].Type, values[by.ID])
+		}
 	}
 	return p, nil
 }

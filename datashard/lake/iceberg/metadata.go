@@ -30,6 +30,7 @@ type metadata struct {
 	Schema    *schema           `json:"schema"` // of old writers of version 1, instead of Schemas
 	SchemaID  int               `json:"current-schema-id"`
 	Specs     []partitionSpec   `json:"partition-specs"`
+	SpecID    int               `json:"default-spec-id"`
 	Spec      []partitionField  `json:"partition-spec"` // of the same writers, instead of Specs
 	Options   map[string]string `json:"properties"`
 	Refs      map[string]struct {
@@ -77,6 +78,7 @@ type partitionSpec struct {
 // partitionField derives a partition value from a source column.
 type partitionField struct {
 	ID        int    `json:"field-id"`
+	Name      string `json:"name"`
 	Source    int    `json:"source-id"`
 	Transform string `json:"transform"`
 	decimal   bool   // the source is one

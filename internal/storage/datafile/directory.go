@@ -87,59 +87,81 @@ func RefuseTable(path, kind string) error {
 	return param.Errorf(param.Invalid, "%s: belongs to a table in the %s format, whose files still contain deleted rows: give the table's root directory, not a part of it, so that it is read as a table", path, kind)
 }
 
-// List returns the data files of a directory on this machine and of its partition directories,
-// each directory's in the order of their names. Links are followed. Errors are those of the
-// file system, and RefuseTable.
-func List(folder string) ([]string, error) {
-	files, _, err := listRoot(folder)
-	return files, err
-}
-
+// listRoot is list for the root of a dataset, which must not be a table.
 func listRoot(folder string) (files, others []string, err error) {
-	kind, err := tableAt(folder)
-	if err != nil {
+	if err := CheckFolder(folder); err != nil {
 		return nil, nil, err
-	}
-	if kind != "" {
-		return nil, nil, RefuseTable(folder, kind)
 	}
 	return list(folder, false)
 }
 
+// CheckFolder rejects a directory that is a table, or a part of one.
+func CheckFolder(folder string) error {
+	kind, err := tableAt(folder)
+	if kind != "" {
+		return RefuseTable(folder, kind)
+	}
+	return err
+}
+
 // list also returns the subdirectories that are not partitions. If lenient is set, it skips broken links.
 func list(folder string, lenient bool) (files, others []string, err error) {
-	entries, err := os.ReadDir(folder)
+	entries, err := readDir(folder, lenient)
 	if err != nil {
 		return nil, nil, err
+	}
+	files, others = entries.Files, entries.Others
+	for _, name := range entries.Partitions {
+		below, more, err := list(name, lenient)
+		if err != nil {
+			return nil, nil, err
+		}
+		files = append(files, below...)
+		others = append(others, more...)
+	}
+	return files, others, nil
+}
+
+// Entries are the paths of what one directory has, without sidecars, each kind in the order of the names.
+type Entries struct {
+	Files      []string
+	Partitions []string // the subdirectories that are named key=value
+	Others     []string // all other subdirectories
+}
+
+// ReadDir lists one directory on this machine. Links are followed.
+func ReadDir(folder string) (Entries, error) { return readDir(folder, false) }
+
+func readDir(folder string, lenient bool) (found Entries, err error) {
+	entries, err := os.ReadDir(folder)
+	if err != nil {
+		return found, err
 	}
 	for _, e := range entries {
 		if IsSidecar(e.Name()) {
 			continue
 		}
-		name := filepath.Join(folder, e.Name())
-		if e.Type().IsRegular() { // which spares a system call for each of thousands of files
-			files = append(files, name)
-			continue
-		}
-		info, err := os.Stat(name)
-		switch {
-		case lenient && os.IsNotExist(err) && e.Type()&os.ModeSymlink != 0:
-		case err != nil:
-			return nil, nil, err
-		case info.Mode().IsRegular():
-			files = append(files, name)
-		case info.IsDir() && strings.Contains(e.Name(), "="):
-			below, more, err := list(name, lenient)
-			if err != nil {
-				return nil, nil, err
+		name, mode := filepath.Join(folder, e.Name()), e.Type()
+		if mode&os.ModeSymlink != 0 { // thousands of other entries are spared the system call
+			info, err := os.Stat(name)
+			if lenient && os.IsNotExist(err) {
+				continue
 			}
-			files = append(files, below...)
-			others = append(others, more...)
-		case info.IsDir() && e.Name() != "lost+found":
-			others = append(others, name)
+			if err != nil {
+				return found, err
+			}
+			mode = info.Mode()
+		}
+		switch {
+		case mode.IsRegular():
+			found.Files = append(found.Files, name)
+		case mode.IsDir() && strings.Contains(e.Name(), "="):
+			found.Partitions = append(found.Partitions, name)
+		case mode.IsDir() && e.Name() != "lost+found":
+			found.Others = append(found.Others, name)
 		}
 	}
-	return files, others, nil
+	return found, nil
 }
 
 // TableIn returns the table format of a local directory, or "".

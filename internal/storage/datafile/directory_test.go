@@ -38,7 +38,7 @@ func write(t *testing.T, names ...string) string {
 
 func TestList(t *testing.T) {
 	dir := write(t, "_SUCCESS", "b.csv", "a.csv", ".a.csv.crc", "day=2/x.csv", "day=1/y.csv", "day=1/_SUCCESS", "other/z.csv", "metadata/notes.txt")
-	got, err := List(dir)
+	got, _, err := listRoot(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +60,7 @@ func TestTablesAreRefused(t *testing.T) {
 		{"Hudi", "t/.hoodie/hoodie.properties", "t"},
 	} {
 		dir := write(t, c.records, c.folder+"/part-0.parquet")
-		_, err := List(filepath.Join(dir, c.folder))
+		_, _, err := listRoot(filepath.Join(dir, c.folder))
 		if err == nil || !strings.Contains(err.Error(), tableName(c.kind)) {
 			t.Errorf("%s: %v", c.folder, err)
 		}

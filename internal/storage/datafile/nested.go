@@ -13,13 +13,13 @@ import (
 
 // Tree is the data files of a directory at any depth.
 type Tree struct {
-	Files  []string // as List returns them
+	Files  []string // those of the directory and of its partition directories
 	Nested []string // those of the other subdirectories
 	// Skipped are the subdirectories that are tables, unreadable, or links, which may repeat files.
 	Skipped []string
 }
 
-// Walk is a recursive List. It skips the outputs of jobs, and what matches a glob in exclude.
+// Walk lists a directory and all its subdirectories. It skips the outputs of jobs, and what matches a glob in exclude.
 func Walk(folder string, exclude []string) (t Tree, err error) {
 	excluded := func(name string) bool {
 		return slices.ContainsFunc(exclude, func(glob string) bool { return matches(glob, name) })
@@ -62,10 +62,9 @@ func isOutput(dir string) bool {
 	return has("model") && has("report.json") || has("checkpoints") && has("events.jsonl")
 }
 
-// Unlisted returns the subdirectories that have files which List leaves out.
-func Unlisted(folder string) []string {
-	_, others, _ := list(folder, true) // List reports the error
-	return slices.DeleteFunc(others, func(dir string) bool { return !hasFiles(dir, 8) })
+// WithFiles returns those of some directories that have data files, at any depth.
+func WithFiles(dirs []string) []string {
+	return slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool { return !hasFiles(dir, 8) })
 }
 
 // hasFiles reports whether there are data files in or below a directory. It assumes so if the directory is unreadable

@@ -52,7 +52,8 @@ func (s *azureStore) get(ctx context.Context, at location, tag string, from, to 
 
 type blobListPage struct {
 	Blobs struct {
-		Blob []struct {
+		BlobPrefix []struct{ Name string }
+		Blob       []struct {
 			Name       string
 			Properties struct {
 				Size     int64  `xml:"Content-Length"`
@@ -86,6 +87,9 @@ func (s *azureStore) pages(at location, prefix string, deep bool) listPager {
 				modified, _ := http.ParseTime(p.Modified) // zero if unknown
 				found = append(found, listEntry{b.Name, p.Size, quoted(strings.Trim(p.Tag, `"`)), p.Encoding, modified})
 			}
+		}
+		for _, directory := range page.Blobs.BlobPrefix {
+			found = append(found, listEntry{key: directory.Name})
 		}
 		query.Set("marker", page.NextMarker)
 		return found, page.NextMarker != "", nil

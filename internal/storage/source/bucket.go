@@ -10,6 +10,7 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/storage/datafile"
+	"parley/internal/storage/partition"
 )
 
 // maxListed bounds how many keys a listing looks at.
@@ -18,7 +19,8 @@ const maxListed = 1 << 20
 // listableStore is a store whose objects can be listed.
 type listableStore interface {
 	store
-	// pages lists the objects whose keys have a prefix. Unless deep is set, it may omit those with a / after the prefix.
+	// pages lists the objects whose keys have a prefix. Unless deep is set, it may replace those with a / after the
+	// prefix by one entry for each subdirectory, whose key ends with that /.
 	pages(at location, prefix string, deep bool) listPager
 }
 
@@ -36,16 +38,20 @@ type listEntry struct {
 
 // listBucket returns the objects of a URL of a bucket. A key that exists is taken as it
 // is, even if it holds characters of a glob.
-func (r *Remote) listBucket(ctx context.Context, s listableStore, at location) ([]Object, error) {
+func (r *Remote) listBucket(ctx context.Context, s listableStore, at location, selected *partition.Selector) ([]Object, error) {
 	if at.key == "" || strings.HasSuffix(at.key, "/") && !isGlob(at.key) {
-		return r.below(ctx, s, at)
+		return r.below(ctx, s, at, selected)
 	}
 	o, err := r.probe(ctx, s, at)
 	switch {
 	case err == nil:
 		return []Object{o}, nil
 	case isGlob(at.key) && ctx.Err() == nil: // a missing key may be denied, not missing
-		return r.matching(ctx, s, at)
+		return r.matching(ctx, s, at, selected)
+	case isMissing(err) && strings.Contains(path.Base(at.key), "="): // a partition, without the slash at its end
+		if objects, errBelow := r.below(ctx, s, at.with(at.key+"/"), selected); !isMissing(errBelow) {
+			return objects, errBelow
+		}
 	}
 	return nil, err
 }
@@ -53,15 +59,15 @@ func (r *Remote) listBucket(ctx context.Context, s listableStore, at location) (
 func isGlob(key string) bool { return strings.ContainsAny(key, "*?[") }
 
 // below returns the objects under a prefix, except hidden ones.
-func (r *Remote) below(ctx context.Context, s listableStore, at location) ([]Object, error) {
+func (r *Remote) below(ctx context.Context, s listableStore, at location, selected *partition.Selector) ([]Object, error) {
 	table, unfinished := "", false
-	objects, err := r.list(ctx, s, at, at.key, true, func(key string) bool {
+	objects, err := r.listSelected(ctx, s, at, at.key, "", selected, func(key string) bool {
 		rest := strings.TrimPrefix(key, at.key)
 		table = cmp.Or(table, datafile.TableOf(rest))
 		unfinished = unfinished || path.Base(key) == datafile.Unfinished
 		return !datafile.IsSidecar(rest)
 	})
-	if err == nil && table != "" {
+	if table != "" {
 		err = datafile.RefuseTable(at.name, table)
 	}
 	if err == nil && unfinished {
@@ -79,7 +85,7 @@ func refuseUnfinished(name string) error {
 
 // matching returns the objects that match a glob. Hidden objects, whose names begin with "." or "_", match only if the
 // last element of the pattern begins with the same character.
-func (r *Remote) matching(ctx context.Context, s listableStore, at location) ([]Object, error) {
+func (r *Remote) matching(ctx context.Context, s listableStore, at location, selected *partition.Selector) ([]Object, error) {
 	if _, err := path.Match(at.key, ""); err != nil {
 		return nil, param.Errorf(param.Invalid, "%s: malformed glob: close every [ and do not leave the brackets empty", at.name)
 	}
@@ -88,7 +94,7 @@ func (r *Remote) matching(ctx context.Context, s listableStore, at location) ([]
 	shown := path.Base(at.key)[:1]
 	tables := map[string]string{} // table formats by root directory
 	unfinished := map[string]bool{}
-	objects, err := r.list(ctx, s, at, prefix, deep, func(key string) bool {
+	wanted := func(key string) bool {
 		if kind := datafile.TableOf(key); kind != "" {
 			tables[datafile.TableRoot(key)] = kind
 		}
@@ -96,7 +102,14 @@ func (r *Remote) matching(ctx context.Context, s listableStore, at location) ([]
 		folder, base := path.Split(key)
 		unfinished[folder] = unfinished[folder] || base == datafile.Unfinished
 		return matched && (!datafile.IsSidecar(base) || strings.HasPrefix(base, shown))
-	})
+	}
+	var objects []Object
+	var err error
+	if deep {
+		objects, err = r.listSelected(ctx, s, at, prefix, at.key, selected, wanted)
+	} else {
+		objects, err = r.list(ctx, s, at, prefix, false, wanted)
+	}
 	if folder, base := path.Split(prefix); base != "" && !deep && len(objects) > 0 { // the listing has not covered the marker file
 		_, missing := r.probe(ctx, s, at.with(folder+datafile.Unfinished))
 		unfinished[folder] = missing == nil
@@ -118,7 +131,8 @@ func (r *Remote) matching(ctx context.Context, s listableStore, at location) ([]
 }
 
 // list returns the objects with a prefix whose key is wanted, sorted by name; if
-// it is not deep, only those without a / after the prefix.
+// it is not deep, only those without a / after the prefix. wanted then also gets the
+// keys of the subdirectories, with their /.
 func (r *Remote) list(ctx context.Context, s listableStore, at location, prefix string, deep bool, wanted func(key string) bool) ([]Object, error) {
 	var objects []Object
 	next, seen, a := s.pages(at, prefix, deep), 0, r.attempts(at.name)
@@ -132,7 +146,11 @@ func (r *Remote) list(ctx context.Context, s listableStore, at location, prefix 
 				return nil, param.Errorf(param.Invalid, "%s: there are more than %d objects to list: give a longer prefix", at.name, maxListed)
 			}
 			a.progress()
-			if strings.HasSuffix(e.key, "/") || !deep && strings.Contains(e.key[len(prefix):], "/") || !wanted(e.key) {
+			if slash := strings.IndexByte(e.key[len(prefix):], '/'); !deep && slash >= 0 {
+				wanted(e.key[:len(prefix)+slash+1])
+				continue
+			}
+			if strings.HasSuffix(e.key, "/") || !wanted(e.key) {
 				continue
 			}
 			here := at.with(e.key)
@@ -149,6 +167,6 @@ func (r *Remote) list(ctx context.Context, s listableStore, at location, prefix 
 			more = true
 		}
 	}
-	slices.SortFunc(objects, func(a, b Object) int { return strings.Compare(a.Name, b.Name) })
+	sortByName(objects)
 	return objects, nil
 }

@@ -62,13 +62,14 @@ func (g *googleStore) get(ctx context.Context, at location, tag string, from, to
 }
 
 func (g *googleStore) pages(at location, prefix string, deep bool) listPager {
-	query := url.Values{"prefix": {prefix}, "fields": {"nextPageToken,items(name,size,generation,contentEncoding,updated)"}}
+	query := url.Values{"prefix": {prefix}, "fields": {"nextPageToken,prefixes,items(name,size,generation,contentEncoding,updated)"}}
 	if !deep {
 		query.Set("delimiter", "/")
 	}
 	return func(ctx context.Context) (found []listEntry, more bool, err error) {
 		var page struct {
 			NextPageToken string
+			Prefixes      []string
 			Items         []struct{ Name, Size, Generation, ContentEncoding, Updated string }
 		}
 		if err := g.read(ctx, at, g.objects(at)+"?"+query.Encode(), g.login.sign, &page); err != nil {
@@ -81,6 +82,9 @@ func (g *googleStore) pages(at location, prefix string, deep bool) listPager {
 			}
 			modified, _ := time.Parse(time.RFC3339, o.Updated) // zero if unknown
 			found = append(found, listEntry{o.Name, size, o.Generation, o.ContentEncoding, modified})
+		}
+		for _, directory := range page.Prefixes {
+			found = append(found, listEntry{key: directory})
 		}
 		query.Set("pageToken", page.NextPageToken)
 		return found, page.NextPageToken != "", nil

@@ -71,6 +71,8 @@ func hdfsPages(prefix string, deep bool, list func(ctx context.Context, folder, 
 				found = append(found, listEntry{key: key, size: n.size, tag: n.tag, modified: n.modified})
 			case deep:
 				below = append(below, key+"/")
+			default:
+				found = append(found, listEntry{key: key + "/"})
 			}
 		}
 		// If this directory has more pages, it must stay on top of the stack.

@@ -116,9 +116,10 @@ func (s *s3Store) pages(at location, prefix string, deep bool) listPager {
 			if info.Err != nil {
 				return found, true, s.explain(at, info.Err)
 			}
-			last = max(last, info.Key) // prefixes come after the keys of their page
+			last = max(last, info.Key)
 			found = append(found, listEntry{key: info.Key, size: info.Size, tag: quoted(info.ETag), modified: info.LastModified})
-			if len(found) == maxPage {
+			// Within a page the prefixes follow the keys, so a listing with a delimiter cannot be resumed halfway.
+			if deep && len(found) == maxPage || len(found) > maxListed {
 				return found, true, nil
 			}
 		}

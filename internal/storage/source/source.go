@@ -9,8 +9,8 @@
 //
 // node and cmd/parley pass a Remote to datashard, which declares the small interface that it needs.
 // URLs may contain credentials, but names, errors and logs never do. Many goroutines may use a
-// Remote and a File at once, but only one at a time a stream or an [Upload]. The package starts no
-// goroutines of its own. [Remote.Close] ends those of idle connections.
+// Remote and a File at once, but only one at a time a stream or an [Upload]. No goroutine
+// outlives a call. [Remote.Close] ends those of idle connections.
 package source
 
 import (
@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	"parley/internal/storage/partition"
 )
 
 // Object is one file of a remote dataset, at the version that was listed.
@@ -151,12 +152,18 @@ func (r *Remote) open(url string) (location, store, error) {
 // credentials or the server are at fault and Retryable if the server cannot be
 // reached. If there is nothing, errors.Is(err, fs.ErrNotExist).
 func (r *Remote) List(ctx context.Context, url string) ([]Object, error) {
+	return r.ListPartitions(ctx, url, nil)
+}
+
+// ListPartitions is List without any request below a key=value directory that is not selected. As with partition.Walk,
+// it may return more than is selected.
+func (r *Remote) ListPartitions(ctx context.Context, url string, selected *partition.Selector) ([]Object, error) {
 	at, store, err := r.open(url)
 	if err != nil {
 		return nil, err
 	}
 	if s, ok := store.(listableStore); ok {
-		return r.listBucket(ctx, s, at)
+		return r.listBucket(ctx, s, at, selected)
 	}
 	o, err := r.probe(ctx, store, at)
 	if err != nil {

@@ -31,6 +31,8 @@ var order = [][]string{
 	{"internal/linalg"},
 	{"internal/rows/table", "internal/linalg/gemm", "internal/linalg/gram"},
 	{"internal/parse/cell"},
+	{"internal/parse/condition"},
+	{"internal/storage/partition"},
 	{"internal/numeric/stats", "internal/diagnostics/related", "internal/numeric/conformal", "internal/rows/batch", "internal/storage/record", "internal/net/exchange", "internal/storage/checkpoint", "internal/storage/source", "internal/net/pki"},
 	{"internal/rows/coded", "internal/numeric/metric", "internal/numeric/expression", "internal/net/wire"},
 	{"internal/numeric/objective", "internal/numeric/expression/symbolic"},
@@ -49,7 +51,7 @@ var order = [][]string{
 	// The wings: parameters, models, data, and the one who says what happens next.
 	{"ps/optim",
 		"datashard/format/libsvm", "datashard/format/vw", "datashard/format/csv", "datashard/format/jsonl", "datashard/format/bow", "datashard/format/idx",
-		"datashard/format/columnar", "datashard/format/npz", "datashard/format/gunzip", "datashard/shardcache", "datashard/lake/avro", "datashard/lake/condition"},
+		"datashard/format/columnar", "datashard/format/npz", "datashard/format/gunzip", "datashard/shardcache", "datashard/lake/avro"},
 	{"datashard/lake", "datashard/store"},
 	{"datashard/lake/delta", "datashard/lake/iceberg", "datashard/lake/laketest", "datashard/store/protobuf", "datashard/store/rest", "datashard/store/storetest", "datashard/store/postgres/postgrestest"},
 	{"datashard/store/postgres", "datashard/store/kudu", "datashard/store/hbase", "datashard/store/mongodb", "datashard/store/neo4j", "datashard/lake/catalog"},

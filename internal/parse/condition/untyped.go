@@ -202,3 +202,31 @@ func (m *Matcher) signOfTime(l *literal, r cell.Reading, c *table.Column, row in
 	}
 	return less, ""
 }
+
+// Outlook is what a condition says of some rows, of which only some columns are known.
+type Outlook uint8
+
+// The outlooks.
+const (
+	NoRow    Outlook = iota // none of the rows matches
+	SomeRows                // it depends on the other columns, or a known value cannot be compared
+	AllRows
+)
+
+// Given returns the outlook for rows that have constant values in some columns. known has a column of one cell for each
+// of Untyped.Names, or nil if its values are unknown. NoRow and AllRows agree with Matches on any such row.
+func (m *Matcher) Given(known []*table.Column) Outlook {
+	may := m.root.outcome(func(n *exprNode) outcomeSet {
+		if known[n.column] == nil {
+			return isTrue | isFalse | isUnknown
+		}
+		return m.leaf(n, known[n.column], 0)
+	})
+	switch {
+	case may&isTrue == 0:
+		return NoRow
+	case may == isTrue:
+		return AllRows
+	}
+	return SomeRows
+}

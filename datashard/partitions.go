@@ -1,0 +1,192 @@
+package datashard
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"parley/internal/linalg/buffer"
+	"parley/internal/param"
+	"parley/internal/parse/condition"
+	"parley/internal/plan"
+	"parley/internal/storage/partition"
+)
+
+// Partitions returns the selector of the partitions that the source reads.
+func (s *Source) Partitions() *partition.Selector {
+	return partition.NewSelector(partition.Rules{Where: s.Where, Last: s.LastPartitions, Pin: s.Pin,
+		Missing: s.Spec.Missing, Read: s.Spec.Read})
+}
+
+// partitionSet describes the partitions that a listing has. The zero value is for data without any.
+type partitionSet struct {
+	window   *plan.Window
+	pin      string          // as in plan.Manifest
+	warnings []param.Warning // of gaps
+}
+
+// Window returns the range of the partitions that are read, or nil if the data is not partitioned.
+func (l *Listing) Window() *plan.Window { return l.partitions.window }
+
+// describePartitions describes the chosen files. selector says which gaps between them are intended.
+func describePartitions(path string, c partition.Choice, files []partition.File, selector *partition.Selector) partitionSet {
+	if len(c.Values) == 0 {
+		return partitionSet{}
+	}
+	window := &plan.Window{Key: c.Key, First: c.Values[0], Last: c.Values[len(c.Values)-1], Partitions: len(c.Values)}
+	set := partitionSet{window: window}
+	if gaps := selector.Gaps(buffer.Map(files, func(f partition.File) partition.Path { return f.Path })); len(gaps) > 0 {
+		set.warnings = append(set.warnings, param.Warningf("missing_partitions", "%s: the partitions %s have gaps, "+
+			"since there is no data for %s: check the job that writes them, or exclude these with where",
+			path, window, partition.Abbreviate(buffer.Map(gaps, partition.Path.String))))
+	}
+	return set
+}
+
+// chosen returns the elements that a choice keeps, and the others.
+func chosen[T any](c partition.Choice, all []T) (kept, dropped []T) {
+	for i, x := range all {
+		if c.Keep[i] {
+			kept = append(kept, x)
+		} else {
+			dropped = append(dropped, x)
+		}
+	}
+	return kept, dropped
+}
+
+// choosePartitions drops the files that are not selected, which the listing of directories may have left.
+func (l *Listing) choosePartitions(selector *partition.Selector) error {
+	files := make([]partition.File, len(l.files))
+	for i := range l.files {
+		f := &l.files[i]
+		f.partition = partitionOf(f, l.source.Path)
+		files[i] = partition.File{Name: f.path, Path: f.partition}
+		if err := checkSameKeys(f.path, f.partition.Keys, files[0].Name, files[0].Path.Keys); err != nil {
+			if l.source.LastPartitions > 0 {
+				return err
+			}
+			return nil // these directories of a glob are not columns, so they need not be alike
+		}
+	}
+	c, err := selector.Choose(l.source.Path, files)
+	if err != nil {
+		return err
+	}
+	var dropped []fileLocation
+	l.files, dropped = chosen(c, l.files)
+	closeLocations(dropped)
+	files, _ = chosen(c, files)
+	l.partitions = describePartitions(l.source.Path, c, files, selector)
+	l.partitions.pin = partition.PinOf(files)
+	return nil
+}
+
+// partitionOf returns the key=value directories of a file below the path of its dataset, or below the fixed part of a
+// glob. Those are its keys, except with some globs, which keep the columns that they have always had.
+func partitionOf(f *fileLocation, dataset string) partition.Path {
+	if !isURL.MatchString(dataset) {
+		dataset = filepath.ToSlash(filepath.Clean(dataset))
+	}
+	name := filepath.ToSlash(f.path)
+	for _, root := range []string{strings.TrimSuffix(dataset, "/") + "/", partition.GlobRoot(dataset)} {
+		if below, ok := strings.CutPrefix(name, root); ok {
+			return partition.PathOf(below)
+		}
+	}
+	return partition.Path{Keys: f.keys, Values: f.values}
+}
+
+// partitionsMatch reports whether all rows match the condition because of their partitions, so that none has to be tested.
+func (l *Listing) partitionsMatch() bool {
+	selector := l.source.Partitions()
+	return !slices.ContainsFunc(l.files, func(f fileLocation) bool {
+		return len(without(l.where.Names, f.partition.Keys)) > 0 || selector.Outlook(f.partition) != condition.AllRows
+	})
+}
+
+// findOuterKeys finds the key=value directories above the dataset's own partitions, such as dt in the path
+// lake/dt=2026-03-14. They stand in for columns that are needed, and that the files lack: see Schema.neededOuterKeys.
+func (l *Listing) findOuterKeys() {
+	workingDir, _ := filepath.Abs(".") // if it is unknown, only the path itself counts
+	for i := range l.files {
+		f := &l.files[i]
+		name := f.path
+		if !isURL.MatchString(name) && !filepath.IsAbs(name) {
+			name = filepath.Join(workingDir, name)
+		}
+		f.whole = partition.PathOf(name)
+		if i == 0 {
+			l.outerKeys = slices.Compact(slices.Sorted(slices.Values(without(f.whole.Keys, f.keys))))
+			l.outerKeys = slices.DeleteFunc(l.outerKeys, func(key string) bool { return !l.source.selects(key) })
+		}
+		l.outerKeys = slices.DeleteFunc(l.outerKeys, func(key string) bool { return !slices.Contains(f.whole.Keys, key) })
+	}
+}
+
+// neededOuterKeys returns the outer keys that are not among some columns, and that the model or the job uses. A job that
+// infers its features never trains on one. Its test data gets them all, since the training data may have any of them.
+func (l *Listing) neededOuterKeys(columns []string) (needed []string) {
+	s, candidates := l.source, without(l.outerKeys, columns)
+	if len(candidates) == 0 {
+		return nil
+	}
+	var used []int
+	if t := l.model(); t != nil {
+		if a, err := s.bind(t, slices.Concat(columns, candidates)); err == nil {
+			used = a.Want()
+		} else {
+			return candidates // so that the error names only what is really missing
+		}
+	}
+	for i, key := range candidates {
+		isTested := s.Test && s.Fitted == nil && !s.ignores(key)
+		if isTested || slices.Contains(used, len(columns)+i) || slices.Contains(s.Keep, key) || s.Spec.Mentions(key) {
+			needed = append(needed, key)
+		}
+	}
+	return needed
+}
+
+// keyValues returns the values of a file for the partition keys of the schema.
+func (s *Schema) keyValues(f *fileLocation) []string {
+	values := slices.Clip(f.values)
+	for _, key := range s.names[len(s.names)-s.keys:][min(len(f.values), s.keys):] {
+		value, _ := f.whole.Value(key)
+		values = append(values, value)
+	}
+	return values
+}
+
+func checkSameKeys(name string, keys []string, first string, firstKeys []string) error {
+	if slices.Equal(keys, firstKeys) {
+		return nil
+	}
+	return param.Errorf(param.Invalid, "%s: its partition keys (key=value directories) are %q, but those of %s are %q: "+
+		"move the files to directories with the same keys", name, keys, first, firstKeys)
+}
+
+// chooseLakePartitions applies Source.LastPartitions to the data files of a table that its condition has left.
+func (l *Listing) chooseLakePartitions() error {
+	t, s := l.lake.Table, l.source
+	key, whyNot := t.PartitionKey()
+	if key == "" && s.LastPartitions > 0 {
+		return param.Errorf(param.Invalid, "%s: last_partitions cannot apply, since the %s table %s: select rows with where",
+			s.Path, t.Kind, whyNot)
+	}
+	if key == "" {
+		return nil
+	}
+	files := make([]partition.File, len(t.Parts))
+	for i, p := range t.Parts {
+		files[i] = partition.File{Name: p.Path, Path: partition.Path{Keys: []string{key}, Values: []string{p.Partition}}}
+	}
+	c, err := partition.NewSelector(partition.Rules{Last: s.LastPartitions}).Choose(s.Path, files)
+	if err != nil {
+		return err
+	}
+	t.Parts, _ = chosen(c, t.Parts)
+	files, _ = chosen(c, files)
+	l.partitions = describePartitions(s.Path, c, files, partition.NewSelector(partition.Rules{Where: s.Where}))
+	return nil
+}
