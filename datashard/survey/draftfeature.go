@@ -111,6 +111,8 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 		return "", "data.read ignores it"
 	case d.survey.continued != nil && read == "" && !slices.Contains(d.survey.continued, c.Name):
 		return "", "the model of model.init does not use it"
+	case d.idleKeys[c.Name] != "":
+		return "", d.idleKeys[c.Name]
 	case d.isWhole(c):
 		return d.vector(c)
 	case d.survey.continued != nil: // the new rows do not decide, although they may be too few to vary

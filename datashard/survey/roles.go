@@ -85,6 +85,7 @@ func (d *jobDraft) assign() {
 			d.inputs = append(d.inputs, c)
 		}
 	}
+	d.findIdleKeys()
 	informs := func(c *Column) bool { return c.Type != ID && d.isFeature(c) }
 	needsText := len(d.texts) == 0 && s.continued == nil && (!d.supervised() || !slices.ContainsFunc(d.inputs, informs))
 	if needsText { // short documents look like ids

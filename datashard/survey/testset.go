@@ -58,8 +58,8 @@ func (d *jobDraft) predictsLater(c *Column) bool {
 		return true
 	}
 	test := d.survey.test.column(c.Name)
-	if test == nil { // the job reports that
-		return true
+	if test == nil { // the job reports that, unless it has no other use for the column
+		return d.idleKeys[c.Name] == ""
 	}
 	// A few test rows may not show the order of day and month, so they are read like the training rows if possible.
 	times := newSample(test.sample.cells, c.reading)
