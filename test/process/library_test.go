@@ -13,34 +13,72 @@ import (
 func TestLibraryHasTheHashOfTheCommand(t *testing.T) {
 	longTest(t)
 	want := undisturbed(t)
-	for _, cluster := range []string{"", startNode(t).Bind} {
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		kinds := map[string]int{}
-		request := library.Request{JobFile: jobFile(t), Output: t.TempDir(), Cluster: cluster,
-			Overrides: []string{faultEpochs(), faultBatch()}}
-		if cluster != "" {
-			request.Once = "nightly"
-		}
-		request.Progress = func(p library.Progress) {
-			if kinds[p.Kind]++; p.Kind == "epoch" {
-				cancel()
-			}
-		}
-		if _, err := library.Train(ctx, request); !errors.Is(err, context.Canceled) {
-			t.Fatalf("cluster %q: the cancelled job has the error %v", cluster, err)
-		}
-		request.Resume = true
+	check := func(request library.Request) {
+		t.Helper()
+		resumed := false
+		request.Progress = func(p library.Progress) { resumed = resumed || p.Kind == "resume" }
 		result, err := library.Train(t.Context(), request)
-		if err != nil || result.SHA256 != want || kinds["resume"] == 0 || result.Metrics.Test["auc"] < 0.85 {
-			t.Fatalf("cluster %q: result %+v and error %v after %v, want the hash %s", cluster, result, err, kinds, want)
+		if err != nil || result.SHA256 != want || resumed != request.Resume || result.Metrics.Test["auc"] < 0.85 {
+			t.Fatalf("cluster %q: result %+v, error %v, resumed %v; want the hash %s",
+				request.Cluster, result, err, resumed, want)
 		}
 		if _, err := model.Open(result.ModelDir); err != nil {
 			t.Error(err)
 		}
 	}
+	request := library.Request{JobFile: jobFile(t), Output: t.TempDir(), Overrides: []string{faultEpochs(), faultBatch()}}
+	check(request)
+
+	// A job does not wait for the program that follows it. At full speed it could end before it is cancelled.
+	throttle := newThrottle(t)
+	request.Output = t.TempDir()
+	request.Cluster = startNode(t, throttle.flags()...).Bind
+	request.Once = "nightly"
+	cancelAfterAnEpoch(t, request)
+	throttle.release()
+	request.Resume = true
+	check(request)
+
 	_, err := library.Train(t.Context(), library.Request{JobFile: jobFile(t), Output: t.TempDir(), Cluster: freeAddress(t)})
 	if !errors.Is(err, library.ErrUnreachable) {
 		t.Errorf("without a cluster, the error is %v", err)
 	}
+}
+
+// A job in the program's own process continues where it was cancelled. It cannot be throttled, so it is nearly endless.
+func TestLibraryResumesLocally(t *testing.T) {
+	longTest(t)
+	request := library.Request{JobFile: jobFile(t), Output: t.TempDir(), Overrides: []string{"run.epochs=100000"}}
+	first := cancelAfterAnEpoch(t, request)
+	request.Resume = true
+	second := cancelAfterAnEpoch(t, request)
+	if second.resumes == 0 || second.lastEpoch <= first.lastEpoch || second.firstEpoch < first.lastEpoch {
+		t.Errorf("the first call has seen %+v, and the second %+v", first, second)
+	}
+}
+
+// seenProgress is what a call of Train has reported.
+type seenProgress struct{ resumes, firstEpoch, lastEpoch int }
+
+// cancelAfterAnEpoch trains until an epoch is reported, and checks that Train then returns the error of its context.
+func cancelAfterAnEpoch(t *testing.T, request library.Request) (seen seenProgress) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	request.Progress = func(p library.Progress) {
+		switch p.Kind {
+		case "resume":
+			seen.resumes++
+		case "epoch":
+			if seen.firstEpoch == 0 {
+				seen.firstEpoch = p.Epoch
+			}
+			seen.lastEpoch = p.Epoch
+			cancel()
+		}
+	}
+	if _, err := library.Train(ctx, request); !errors.Is(err, context.Canceled) {
+		t.Fatalf("cluster %q: the cancelled job has the error %v", request.Cluster, err)
+	}
+	return seen
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"os/signal"
 	"slices"
 	"strings"
 	"syscall"
@@ -240,6 +241,10 @@ func TestResumeFlag(t *testing.T) {
 func TestAgentWithoutTerminal(t *testing.T) {
 	longTest(t)
 	p, state := newPlace(t), t.TempDir()
+	// Under nohup the agent would inherit that SIGHUP is ignored. A signal that is handled here starts with its default.
+	if signal.Ignored(syscall.SIGHUP) {
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
 	c := parley(t, "agent", "--bind", "127.0.0.1:0", "--data-dir", state)
 	out, _ := c.StdoutPipe()
 	errOut, _ := c.StderrPipe()
