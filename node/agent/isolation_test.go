@@ -108,9 +108,8 @@ func TestPanicFailsOneJob(t *testing.T) {
 		"startReplication":         replicated,
 		"(*HandoverService).Adopt": replicated,
 		"ApplyReplicated":          replicated,
-		"(*cluster).Get":           minibatch(),
+		"(*cluster).Get":           minibatch(), // sampling, on whichever goroutine first needs the rows
 		"(*cluster).Recall":        minibatch(), // scanning
-		"eachUnit":                 minibatch(),
 		"setUp":                    minibatch(),
 		"(*serverLink).stream":     minibatch(),
 		"(*batchPrefetcher).build": minibatch(),
