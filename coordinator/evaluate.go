@@ -116,11 +116,21 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 		t.model.trainers = buffer.Map(t.units.list[:t.job.Run.Workers], func(u *workUnit) string { return u.address })
 	}
 	t.emit(buffer.Map(t.model.threshold.Decisions, settingEvent)...)
+	if t.comparedSet() != "" {
+		t.askToCompare()
+		return
+	}
+	t.endFit()
+}
+
+// endFit has the evaluated model written, or goes on to the second fit of data.refit.
+func (t *trainingWorkflow) endFit() {
 	_, chooses := t.hooks.(EpochChooser)
-	refits := t.job.Refits() && sums[plan.SetHoldout] != nil
+	refits := t.job.Refits() && t.model.sums[plan.SetHoldout] != nil
 	t.refitSkipped = refits && t.skipsRefit(0)
 	switch {
 	case !refits || t.refitSkipped:
+		t.announceVerdict()
 		t.model.save(t.stopping.epochs())
 	case chooses:
 		t.model.measureOnly = true

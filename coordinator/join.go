@@ -72,7 +72,7 @@ func (m *Machine) handleNodeLoss(node param.NodeID, reason string) {
 		m.recovery.restarts++ // a lost node counts once, even if it had both workers and ranges
 	}
 	if m.phase == Saving && m.model.saver.Node == node {
-		m.model.askToSave()
+		m.askAgain()
 	}
 }
 

@@ -188,6 +188,8 @@ type SaveModelOrder struct {
 	Metrics  map[plan.Set]map[string]float64
 	// MeasureOnly asks only for SaveModelResponse.Measured. The model is that of a first fit, and is not written.
 	MeasureOnly bool
+	// Compare asks a trainer only for SaveModelResponse.Comparison. The model is not kept.
+	Compare bool
 	// Ahead lets the node write the parameters while the trainers evaluate them, and has no response. The node completes
 	// that model if the next order has the same Servers and Era, and otherwise starts over.
 	Ahead bool

@@ -128,7 +128,8 @@ func (p *publisher) begin() {
 	}
 }
 
-// checkRequirements decides whether the model is published. A job that has reached its end always publishes.
+// checkRequirements decides whether the model is published. A job that has reached its end publishes even a model that
+// fails, unless run.publish.always is false.
 func (p *publisher) checkRequirements(scores *metric.Summary) {
 	s := p.run
 	if p.isEndless() {
@@ -143,7 +144,7 @@ func (p *publisher) checkRequirements(scores *metric.Summary) {
 		return
 	}
 	p.refusal = err.Error()
-	if p.final && p.checkpoints.stopReason == "" && s.failure == nil {
+	if p.final && p.checkpoints.stopReason == "" && s.failure == nil && !p.job.Run.Publish.GatesLastModel() {
 		return
 	}
 	p.withhold = true
@@ -186,6 +187,7 @@ func (p *publisher) checkpointAndStage() {
 	}
 	if p.withhold {
 		p.stage = notPublishing
+		p.model.record(p.summaries()) // a job that has reached its end still saves the model, as the rejected one
 		p.endStream()
 		return
 	}
@@ -271,6 +273,17 @@ func (p *publisher) retryLater(err error) {
 	if p.final {
 		p.retry = p.now.Add(pollEvery)
 	}
+}
+
+// rejection returns the verdict on the last model of a stream that has ended, or nil if that model was published.
+func (p *publisher) rejection() *artifact.Publication {
+	if !p.withhold || !p.final {
+		return nil
+	}
+	verdict := &artifact.Publication{JobID: string(p.id)}
+	verdict.Requirements = p.job.Run.Publish.Requirements().Results(p.candidate.Metrics)
+	verdict.Refusal = p.refusal
+	return verdict
 }
 
 // endStream ends a job whose checkpoint and last publication are done.

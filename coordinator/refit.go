@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 
+	"parley/internal/artifact"
 	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/job"
 	"parley/internal/numeric/conformal"
@@ -33,6 +34,8 @@ type FirstFit struct {
 	Intervals *conformal.Calibration `json:",omitempty"`
 	Decisions []choice.Decision      `json:",omitempty"`
 	Warnings  []param.Warning        `json:",omitempty"` // those that the second fit cannot derive from Holdout
+	// Comparison is nil unless the job publishes. Only the first fit has rows to compare the current version on.
+	Comparison *artifact.Comparison `json:",omitempty"`
 }
 
 // EpochChooser is the hook of a kind whose method chooses the number of epochs by validation while it trains.
@@ -51,6 +54,7 @@ func (t *trainingWorkflow) endFirstFit(measured []float64) {
 		Decisions: slices.Concat(choice.Split(t.data.train.Folds), threshold.Decisions),
 		Refitted:  job.Refitted{Holdout: j.Data.Holdout, Fold: j.Data.Fold, Rows: t.data.plan.TrainRows, Threshold: threshold.Value},
 		Warnings:  slices.Concat(t.data.unseenClasses(holdout), threshold.Warnings, selfcheck.AboutHoldout(t.data.train.Warnings))}
+	first.Comparison = t.model.comparison
 	first.CutTrial = t.cutSoFar().Trial
 	if chooser, ok := t.hooks.(EpochChooser); ok {
 		first.Refitted.Epochs = chooser.ChosenEpochs(j, measured)
@@ -70,7 +74,10 @@ func (t *trainingWorkflow) endFirstFit(measured []float64) {
 func (t *trainingWorkflow) resumeSecondFit(found []FoundCheckpoint) bool {
 	for _, f := range slices.Backward(found) {
 		first := f.FirstFit
-		if first != nil && t.job.Refits() && first.Plan == t.planAfter(first.Scores).Hash() && reflect.DeepEqual(first.Goal, t.job.Model.Threshold) {
+		if first == nil || !t.job.Refits() || !t.comparesAlike(first) {
+			continue
+		}
+		if first.Plan == t.planAfter(first.Scores).Hash() && reflect.DeepEqual(first.Goal, t.job.Model.Threshold) {
 			t.beginSecondFit(first)
 			return true
 		}

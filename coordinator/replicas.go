@@ -217,6 +217,6 @@ func (p PromoteReplicaResponse) apply(m *Machine, from *member) {
 	}
 	m.ranges.route()
 	if m.phase == Saving {
-		m.model.askToSave()
+		m.askAgain()
 	}
 }

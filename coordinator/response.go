@@ -108,7 +108,9 @@ type SaveModelResponse struct {
 	// with model.inference, the overdispersion if there is any.
 	Measured []float64
 	Terms    []byte // the heaviest terms of the topics, as JSON that the coordinator does not read
-	Err      error
+	// Comparison is the only result of SaveModelOrder.Compare.
+	Comparison *artifact.Comparison
+	Err        error
 }
 
 // PrepareResponse is the response to PrepareOrder.

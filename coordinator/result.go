@@ -20,10 +20,11 @@ type Result struct {
 	Rows          int64 // per epoch
 	Rounds        param.Round
 	DataSHA256    string
-	Stream        *artifact.Stream   // of a stream job
-	Split         *plan.SplitSummary // nil without data.split
-	Epochs        int                // that the saved model was trained for
-	Trained       float64            // the epochs of this run: fewer than Epochs if it was resumed
+	Stream        *artifact.Stream      // of a stream job
+	Publication   *artifact.Publication // as in artifact.Report
+	Split         *plan.SplitSummary    // nil without data.split
+	Epochs        int                   // that the saved model was trained for
+	Trained       float64               // the epochs of this run: fewer than Epochs if it was resumed
 	SHA256        string
 	Metrics       map[plan.Set]map[string]float64
 	Summaries     map[plan.Set]*metric.Summary // the sums behind Metrics
@@ -115,6 +116,9 @@ func (t *trainingWorkflow) result() Result {
 		r.Split, r.Chosen, r.Warnings = first.Split, append(r.Chosen, first.Decisions...), append(r.Warnings, first.Warnings...)
 	}
 	r.Warnings = selfcheck.Relevant(checked, r.Warnings)
+	if r.Publication = t.publication(); r.Publication != nil && r.Publication.Comparison != nil {
+		r.Warnings = append(r.Warnings, r.Publication.Comparison.Warnings...)
+	}
 	t.reportCut(&r)
 	return r
 }

@@ -26,7 +26,11 @@ type modelSaver struct {
 	trainers    []string // as in SaveModelOrder.Trainers
 	measureOnly bool     // as in SaveModelOrder
 	aheadSent   bool     // saveAhead was called in this evaluation
-	lostParts   int      // how often saving failed because a trainer did not deliver its part of the model
+	lostParts   int      // how often a trainer has failed to deliver its part of the model, or to compare it
+
+	// comparing says that the pending order is SaveModelOrder.Compare. comparison is its result.
+	comparing  bool
+	comparison *artifact.Comparison
 }
 
 // record keeps an evaluation, and derives the decision threshold and the prediction intervals from it. The second fit of
@@ -81,9 +85,13 @@ func (o *modelSaver) askToSave() {
 	if home := slices.IndexFunc(o.members, func(x *member) bool { return x.Home }); home >= 0 {
 		saver = o.members[home]
 	}
+	o.sendOrder(saver)
+}
+
+func (o *modelSaver) sendOrder(saver *member) {
 	o.saver = saver.Member
-	o.send(saver.Node, Order{Save: &SaveModelOrder{Servers: o.ranges.addresses(), Trainers: o.trainers, Metrics: o.metrics(), MeasureOnly: o.measureOnly,
-		Era: o.ranges.era, Home: saver.Home}})
+	o.send(saver.Node, Order{Save: &SaveModelOrder{Servers: o.ranges.addresses(), Trainers: o.trainers, Metrics: o.metrics(),
+		MeasureOnly: o.measureOnly && !o.comparing, Compare: o.comparing, Era: o.ranges.era, Home: saver.Home}})
 }
 
 // saveAhead has the coordinator's node begin to write the final parameters while they are evaluated, since all other
@@ -109,13 +117,20 @@ func describeMetrics(set plan.Set, metrics map[string]float64) string {
 func (s SaveModelResponse) apply(m *Machine, from *member) {
 	switch {
 	case m.phase != Saving || from.Node != m.model.saver.Node:
+	case s.Err == nil && m.model.comparing != (s.Comparison != nil): // it answers an order that has been repeated
+	case m.model.comparing && s.Err != nil && isTransient(s.Err) && m.model.lostParts < m.limits.Tries:
+		m.model.lostParts++
+		m.logf("failure", from.Node, "measure the model for run.publish: %v; the model is evaluated again", s.Err)
+		m.flow.handle(from, s)
+	case m.model.comparing && s.Err != nil:
+		m.checkpoints.failAfterCheckpoint(m.errorAt(from.Node, fmt.Errorf("measure the model for run.publish: %w", s.Err)))
 	case param.KindOf(s.Err) == param.NotOwner && m.model.trainers != nil && m.model.lostParts < m.limits.Tries:
 		m.model.lostParts++
 		m.logf("failure", from.Node, "write the model: %v; the model is evaluated again", s.Err)
 		m.flow.handle(from, s)
 	case s.Err != nil:
 		m.checkpoints.failAfterCheckpoint(m.errorAt(from.Node, fmt.Errorf("write the model: %w", s.Err)))
-	case m.model.measureOnly:
+	case m.model.measureOnly || m.model.comparing:
 		m.flow.handle(from, s)
 	default:
 		m.model.saved = s

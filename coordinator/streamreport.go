@@ -88,6 +88,7 @@ func (s *streamWorkflow) describe(x *Status, _ time.Time) {
 func (s *streamWorkflow) result() Result {
 	r := s.modelResult()
 	r.Stream = s.status()
+	r.Publication = s.publish.rejection()
 	r.Epochs = 1
 	r.Quarantined, r.Unknown = s.at.Total.Bad, s.at.Total.Unknown
 	r.Rows, r.Rounds, r.DataSHA256 = s.rows(), s.at.Round, s.at.Hash
@@ -117,8 +118,9 @@ func (s *streamWorkflow) warnings() (all []param.Warning) {
 	if text := s.publish.adaptation; text != "" {
 		all = append(all, param.Warningf("stream_adapted", "%s", text))
 	}
-	if s.publish.refusal != "" {
-		all = append(all, param.Warningf("requirement_not_met", "the model is published because the job has reached its end, but it fails run.publish.require: %s", s.publish.refusal))
+	if s.publish.refusal != "" && !s.publish.withhold {
+		all = append(all, param.Warningf("requirement_not_met", "the model is published because the job has reached its end, but it fails "+
+			"run.publish.require: %s. Set run.publish.always to false to reject such a model", s.publish.refusal))
 	}
 	return all
 }

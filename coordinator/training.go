@@ -85,6 +85,10 @@ func (t *trainingWorkflow) handle(from *member, r Response) {
 	case CommitCheckpointResponse:
 		t.checkpoints.announce(from.Node)
 	case SaveModelResponse:
+		if r.Comparison != nil {
+			t.compared(r.Comparison)
+			return
+		}
 		if r.Err == nil {
 			t.endFirstFit(r.Measured)
 			return
@@ -170,7 +174,7 @@ func (t *trainingWorkflow) manifests() (train, test *plan.Manifest) {
 
 // prepare plans the job over its final manifests, and enters Preparing.
 func (t *trainingWorkflow) prepare(train, test *plan.Manifest, like *plan.Plan) {
-	if t.planner.planFor(train, test, like, profileEvent(t.scan.scanner, train, test)) {
+	if t.planner.planFor(train, test, like, profileEvent(t.scan.scanner, train, test)) && t.checkRequirements() {
 		t.emit(t.openSearch(nil)...)
 		if t.trials.open == nil {
 			t.fitToCluster()
@@ -197,7 +201,7 @@ func (t *trainingWorkflow) probed(from *member, p ProbeStorageResponse) {
 		if b.searchesCheckpoints() {
 			t.chooseCheckpoints(p)
 		}
-	case b.resume || b.stale:
+	case b.resume && !t.job.Publishes() || b.stale: // a job that publishes always looks for checkpoints
 		t.fail(t.errorAt(from.Node, fmt.Errorf("run.checkpoint.to: %w", p.Err)))
 	default:
 		b.exclude(from, p.Err)
@@ -210,6 +214,9 @@ var ErrNoCheckpoint = param.Errorf(param.Invalid, "no checkpoint to resume from"
 // chooseCheckpoints takes the checkpoints that a job is resumed from: those of the same plan, or else
 // those that an earlier release has written for the job.
 func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
+	if t.job.Publishes() { // the checkpoints of finished runs are of no use to it, and there are some on most days
+		p.Found = slices.DeleteFunc(slices.Clone(p.Found), func(f FoundCheckpoint) bool { return f.Optional })
+	}
 	if t.resumeSecondFit(p.Found) {
 		return
 	}
@@ -242,6 +249,9 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 	}
 	switch {
 	case len(b.done) > 0:
+	case t.job.Publishes(): // it starts over if the rows or the settings have changed since an interruption
+		b.from = 0
+		return
 	case t.migrate(p.Found):
 		if len(b.done) == 0 {
 			return

@@ -105,6 +105,9 @@ func (m *Machine) waitsForInPhase() (owner, why string) {
 		}
 		return m.workers.slowest()
 	case Saving:
+		if m.model.comparing {
+			return string(m.model.saver.Node), "measures the model for run.publish"
+		}
 		return string(m.model.saver.Node), "writes the model"
 	}
 	return "", string(m.phase)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
+	"parley/internal/artifact/versions"
 	"parley/internal/storage/source"
 )
 
@@ -42,9 +43,10 @@ func (r *Remote) ModelStamp(ctx context.Context, url string) (string, error) {
 	return stamp.String(), err
 }
 
-// modelObjects lists a model's directory, which is at a URL or in the output there.
+// modelObjects lists a model's directory, which is at a URL or in the output there. Of an output with versions it
+// lists the current one, which is whole even while the output's own model is being replaced.
 func (r *Remote) modelObjects(ctx context.Context, url string) ([]source.Object, error) {
-	url = strings.TrimRight(url, "/")
+	url = strings.TrimRight(versions.Resolve(ctx, url, r.Checkpoints), "/")
 	if there, err := r.remote.Exists(ctx, url+"/"+artifact.ModelFile); err != nil {
 		return nil, err
 	} else if !there {

@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -65,7 +64,7 @@ read; 3 cluster unreachable; 4 a requirement is not met.`,
 			return fmt.Errorf("--require: %w", err)
 		}
 		for _, r := range f.Require {
-			if strings.HasPrefix(r.Metric, "difference.") && f.against == "" {
+			if r.Compares() && f.against == "" {
 				return exit.Usagef("--require %s compares two models: give the other one with --against", r)
 			}
 		}

@@ -52,7 +52,8 @@ Exit codes: 0 the model is intact; 1 it is corrupt; 2 usage error, or model not 
 		display.Printf("%s is whole; SHA-256 %s\n", m.Dir(), m.SHA256())
 		return nil
 	}
-	return commandGroup("model", "Inspect, verify, export and roll back models",
+	return commandGroup("model", "Inspect, verify and export models, and manage their versions",
 		"  parley model show runs/a9a\n  parley model verify runs/a9a\n  parley model export runs/a9a --to csv --out a9a.csv",
-		modelShowCommand(), modelSummaryCommand(), verify, modelExportCommand(), modelRollbackCommand())
+		modelShowCommand(), modelSummaryCommand(), verify, modelExportCommand(),
+		modelVersionsCommand(), modelRollbackCommand(), modelPromoteCommand())
 }

@@ -89,9 +89,14 @@ func printResult(out io.Writer, result *runner.Result) error {
 	if j.Method().LossIsResidual {
 		printAccuracy(out, j, r)
 	}
-	display.Fprintf(out, "\nmodel   %s/%s%s(SHA-256 %s)\n", output, artifact.ModelDir, display.Raw(hashOn), r.ModelSHA256)
+	printVerdict(out, result)
+	// A rejected model and an earlier version have their report in their own directory.
+	modelDir := strings.TrimPrefix(result.ModelPath(), strings.TrimRight(j.Output, "/"))
+	reportDir := strings.TrimSuffix(modelDir, "/"+artifact.ModelDir)
+	display.Fprintf(out, "\nmodel   %s%s%s(SHA-256 %s)\n", output, modelDir, display.Raw(hashOn), r.ModelSHA256)
+	output += reportDir
 	display.Fprintf(out, "report  %s/%s\n", output, artifact.ReportFile)
-	if _, err := os.Stat(j.Output + "/" + artifact.FoldsFile); err == nil && r.Folds != nil {
+	if _, err := os.Stat(j.Output + reportDir + "/" + artifact.FoldsFile); err == nil && r.Folds != nil {
 		display.Fprintf(out, "folds   %s/%s\n", output, artifact.FoldsFile)
 	}
 	if result.JobFile != "" {
@@ -100,6 +105,39 @@ func printResult(out io.Writer, result *runner.Result) error {
 	model, arguments := access.Quoted(output), cmp.Or(words.Arguments, access.Quoted(access.ShortPath(job.Shown(testPath(j)))))
 	display.Fprintf(out, "\nnext: parley %s %s %s\n      parley %s %s\n", words.Use, model, arguments, words.Show, model)
 	return nil
+}
+
+// printVerdict prints what run.publish has required of a model, and what has become of it.
+func printVerdict(out io.Writer, result *runner.Result) {
+	p := result.Report.Publication
+	if p == nil {
+		return
+	}
+	display.Fprintln(out)
+	if w := result.Report.Window; w != nil {
+		display.Fprintf(out, "window   %v\n", w)
+	}
+	if c := p.Comparison; c != nil && c.Against > 0 && c.Incomparable == "" {
+		display.Fprintf(out, "against  version %d, on %.0f %s rows\n", c.Against, c.Measures["rows"], c.Set)
+	}
+	for _, r := range p.Requirements {
+		verdict := "passed"
+		if !r.Passed {
+			verdict = "FAILED"
+		}
+		display.Fprintf(out, "%s   %s\n", verdict, r)
+	}
+	for _, requirement := range p.Skipped {
+		display.Fprintf(out, "skipped  %s (there was no version to compare with)\n", requirement)
+	}
+	switch {
+	case p.Rejected():
+		display.Fprintln(out, "version  none: the model is rejected")
+	case p.Version == result.Current:
+		display.Fprintf(out, "version  %d, the current one\n", p.Version)
+	default:
+		display.Fprintf(out, "version  %d; the current one is %d\n", p.Version, result.Current)
+	}
 }
 
 // describeStandardError says how uncertain the loss of the held-out or test rows is, if they are few or it is large.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/artifact/versions"
 	"parley/internal/job"
-	"parley/internal/stream/versions"
 	"parley/node/access"
 	"parley/node/exit"
 	"parley/node/runner"
@@ -53,7 +53,7 @@ func (o *taskFlags) job(t job.Task, rows predictRows, output string) (*job.Job, 
 	return job.NewTask(t, source, access.SharedPath(o.stage), access.SharedPath(output)), nil
 }
 
-// pin returns the path from which a job should read a model. If model is the output of a stream job, that is the path
+// pin returns the path from which a job should read a model. If model is an output with versions, that is the path
 // of its current version, which is protected from pruning until release is called.
 func (o *taskFlags) pin(ctx context.Context, model string) (path string, release func()) {
 	if o.cluster == "" || model == "" {

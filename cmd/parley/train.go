@@ -60,7 +60,8 @@ func (o *trainOptions) addOutputFlags(c *cobra.Command, detach string) {
 	if c.Name() == "resume" {
 		stream = "a stream job still continues (parley train --force starts it from scratch)"
 	}
-	f.BoolVar(&o.Force, "force", false, "overwrite an existing model in the output directory; "+stream)
+	f.BoolVar(&o.Force, "force", false, "overwrite an existing model in the output directory; with run.publish, train again "+
+		"although the job and the rows are those of a version; "+stream)
 }
 
 // needsJob validates the arguments of commands that take a job file followed by overrides.
@@ -82,9 +83,12 @@ you can edit and train again. A log of users and items needs no --label: its mod
 Arguments such as run.epochs=10 override keys of the job. Without --cluster or --hosts the job runs
 in this process; the model is bit-identical either way.
 
+With run.publish, each run adds a version to the output if it meets the requirements. The command can
+then be repeated safely, as from cron: see docs/guides/retraining.md.
+
 Exit codes: 0 success; 1 the job failed; 2 usage error, or an invalid job file or invalid data
-detected before training; 3 cluster unreachable; 130 interrupted, after writing a checkpoint from
-which parley resume continues.`,
+detected before training; 3 cluster unreachable; 4 the model fails run.publish.require, and is not
+published; 130 interrupted, after writing a checkpoint from which parley resume continues.`,
 		Example: `  parley train customers.csv --label churned
   parley train train.parquet --label price --ignore address --test test.parquet
   parley train docs/ --model lda
@@ -109,7 +113,7 @@ which parley resume continues.`,
 	f.BoolVar(&o.Resume, "resume", false, "continue from the output's checkpoint if there is one, succeed at once if this job has finished there, and otherwise start. It is the default with --cluster "+schedulerCluster)
 	f.StringVar(&o.Once, "once", "", "with --cluster: a `name` that makes the submission idempotent. Repeating "+
 		"the command with the same name follows the existing job, or resumes it if it failed or was stopped. Once the "+
-		"output has the model, that needs --resume")
+		"output has the model, that needs --resume. If the rows have changed since, --force or run.publish trains again")
 	f.IntVar(&o.Folds, "folds", 0, "also cross-validate the job on `K` folds: print the mean and standard deviation of each metric, and write the out-of-fold predictions to "+artifact.FoldsFile+" in the output")
 	f.BoolVar(&o.DryRun, "dry-run", false, "validate the job and print it as JSON, with overrides and defaults applied, instead of training")
 	o.addFlags(c)

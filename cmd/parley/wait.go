@@ -34,8 +34,8 @@ node has access to the output but cannot write the results, and a warning if no 
 both cases parley job fetch downloads them.
 
 Exit codes: 0 all jobs succeeded; 1 a job failed, was stopped or is still running after --timeout,
-or its results could not be written; 2 usage error, or unknown job; 3 cluster unreachable; 130
-interrupted.`,
+or its results could not be written; 2 usage error, or unknown job; 3 cluster unreachable; 4 all
+jobs are done, but a model fails run.publish.require; 130 interrupted.`,
 		Example: `  parley wait a9a-3f07c2 --cluster 127.0.0.1:7700 --timeout 1h
   parley wait a9a-3f07c2 b7-0c11d9 --json`,
 		Args:              atLeastOneArg("job IDs, as listed by parley status"),
@@ -60,7 +60,7 @@ interrupted.`,
 		}
 		all := []jobOutcome{}
 		err := waitAll(ctx, cl, ids, timeout, func(e jobOutcome) { all = append(all, e) })
-		if exit.Code(err) != exit.Done && exit.Code(err) != exit.Failed { // there is no such job
+		if code := exit.Code(err); code != exit.Done && code != exit.Failed && code != exit.Unmet { // there is no such job
 			return err
 		}
 		return errors.Join(err, printJSON(os.Stdout, all))
@@ -72,7 +72,7 @@ const pollInterval = 100 * time.Millisecond
 
 // waitAll waits for each job in turn, and calls onEnd with its outcome.
 func waitAll(ctx context.Context, cl *client.Client, ids []string, timeout time.Duration, onEnd func(jobOutcome)) error {
-	bad, unwritten := 0, 0
+	var bad, unwritten, rejected int
 	for _, id := range ids {
 		j, err := waitForEnd(ctx, cl, id)
 		switch {
@@ -86,6 +86,9 @@ func waitAll(ctx context.Context, cl *client.Client, ids []string, timeout time.
 		}
 		end := outcomeOf(j)
 		onEnd(end)
+		if end.Refusal != "" {
+			rejected++
+		}
 		if end.Undelivered != "" {
 			warnf("job %s: %s", id, end.Undelivered)
 			if j.GetDeliveryFailed() {
@@ -98,6 +101,8 @@ func waitAll(ctx context.Context, cl *client.Client, ids []string, timeout time.
 		return exit.Failuref("%d of %d jobs did not succeed", bad, len(ids))
 	case unwritten > 0:
 		return exit.Failuref("the results of %d of %d jobs were not written to their outputs", unwritten, len(ids))
+	case rejected > 0:
+		return exit.With(exit.Unmet, fmt.Errorf("the models of %d of %d jobs were rejected", rejected, len(ids)))
 	}
 	return nil
 }
@@ -141,13 +146,20 @@ type jobOutcome struct {
 	Cause string `json:"cause,omitempty"` // of a job that is not done
 	// Undelivered says why the results of a job that is done are not in its output.
 	Undelivered string `json:"undelivered,omitempty"`
+	// Published and Refusal are those of parleyv1.JobStatus.
+	Published *bool  `json:"published,omitempty"`
+	Refusal   string `json:"refusal,omitempty"`
 }
 
 func outcomeOf(j *parleyv1.JobStatus) jobOutcome {
-	return jobOutcome{Job: j.GetJob(), Phase: j.GetPhase(), Cause: runner.CauseOf(j), Undelivered: undelivered(j)}
+	return jobOutcome{Job: j.GetJob(), Phase: j.GetPhase(), Cause: runner.CauseOf(j), Undelivered: undelivered(j),
+		Published: j.Published, Refusal: j.GetRefusal()}
 }
 
 func (e jobOutcome) String() string {
+	if e.Refusal != "" {
+		return fmt.Sprintf("job %s is %s, but its model is rejected: %s", e.Job, e.Phase, e.Refusal)
+	}
 	if e.Cause == "" {
 		return fmt.Sprintf("job %s is %s", e.Job, e.Phase)
 	}

@@ -49,8 +49,12 @@ func decode(m *parleyv1.AgentMessage) (answer coordinator.Response, err error) {
 		return decodeEvaluated(b.Evaluated)
 	case *parleyv1.AgentMessage_Saved:
 		x := b.Saved
-		answer = coordinator.SaveModelResponse{SHA256: x.GetSha256(), Penalty: x.GetPenalty(), Measured: x.GetMeasured(),
+		r := coordinator.SaveModelResponse{SHA256: x.GetSha256(), Penalty: x.GetPenalty(), Measured: x.GetMeasured(),
 			Terms: x.GetTerms(), Err: rpc.FromFault(x.GetFault())}
+		if text := x.GetComparison(); len(text) > 0 {
+			err = json.Unmarshal(text, &r.Comparison)
+		}
+		answer = r
 	case *parleyv1.AgentMessage_Stream:
 		r := coordinator.StreamResponse{Err: rpc.FromFault(b.Stream.GetFault())}
 		err = json.Unmarshal(b.Stream.GetReport(), &r.Report)

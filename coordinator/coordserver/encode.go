@@ -114,6 +114,9 @@ func (r *jobRecord) encodePlacement(m *parleyv1.CoordinatorMessage, o coordinato
 func (r *jobRecord) save(s *parleyv1.Save, o *coordinator.SaveModelOrder) (fill func()) {
 	s.Job, s.Ranges, s.Trainers, s.Pass = string(r.id), o.Servers, o.Trainers, r.pass
 	s.Ahead, s.Era = o.Ahead, uint64(o.Era)
+	if o.Compare {
+		s.Compare = r.machine.Job().Canonical()
+	}
 	model, packed := r.packModel(o.Metrics, o.MeasureOnly), r.final()
 	if o.Home {
 		return func() { s.Model = model() }

@@ -24,6 +24,10 @@ func (s *Server) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (reply *
 	if err != nil {
 		return nil, err
 	}
+	if j.Publishes() && j.Publishing == nil { // only a command has looked at the output, and sees that it is written
+		return nil, param.Errorf(param.Invalid, "run.publish: the model of a job that is submitted over HTTP stays on the "+
+			"cluster, so it cannot be published: submit the job with parley train --detach, or remove the key")
+	}
 	if len(r.GetFile()) <= 1<<20 { // it is stored with each change of the job's state, and is not essential
 		j.Origin.Text = r.GetFile()
 	}
@@ -52,9 +56,12 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 	now := s.nowLocked()
 	user, owner := ownerOf(r.GetUser(), by)
 	if rec := s.mu.jobs.ofRun(r.GetRun(), owner, j); rec != nil {
-		if !rec.wasSubmittedAs(specWithoutUploads(j)) {
+		if !rec.wasSubmittedAs(j.AsWritten().Canonical()) {
 			return nil, param.Errorf(param.Invalid, "run %q was already submitted with a different job, %s: use another run id", rec.run, rec.id)
 		}
+		return &parleyv1.SubmitReply{Job: string(rec.id), Known: true}, nil
+	}
+	if rec := s.mu.jobs.orphanOf(r, owner, j); rec != nil {
 		return &parleyv1.SubmitReply{Job: string(rec.id), Known: true}, nil
 	}
 	if err := s.mu.jobs.checkResume(r, owner, j); err != nil {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/rand"
 	"encoding/hex"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -76,7 +77,23 @@ func (t *jobTable) withOutput(owner string, j *job.Job) param.JobID {
 	return ""
 }
 
-// checkResume rejects a job that would run twice, or share its output with a stream.
+// orphanOf returns the running job that a new one with run.publish only repeats, if the command that followed it is
+// gone. The new command holds the lock of the output, which the earlier one would still hold if it were alive.
+func (t *jobTable) orphanOf(r *parleyv1.SubmitRequest, owner string, j *job.Job) *jobRecord {
+	if j.Publishing == nil || !r.GetCopies() || !r.GetResume() {
+		return nil
+	}
+	for _, other := range t.active {
+		followed := other.delivery != nil && other.delivery.Client
+		if !other.over && followed && other.sharesOutput(owner, j) && reflect.DeepEqual(other.job.Publishing, j.Publishing) &&
+			reflect.DeepEqual(other.job.Run.Publish, j.Run.Publish) {
+			return other
+		}
+	}
+	return nil
+}
+
+// checkResume rejects a job that would run twice, or share its output with one that publishes versions.
 func (t *jobTable) checkResume(r *parleyv1.SubmitRequest, owner string, j *job.Job) error {
 	if err := j.CheckTrains(); err != nil && (r.GetResume() || r.GetClaim() != nil) {
 		return err
@@ -87,6 +104,10 @@ func (t *jobTable) checkResume(r *parleyv1.SubmitRequest, owner string, j *job.J
 		}
 		if j.IsStream() || other.job.IsStream() {
 			return param.Errorf(param.Invalid, "job %s has this output and has not ended (%s), and a stream job cannot share its output: stop it with parley job stop %[1]s, or choose another output", other.id, other.machine.Phase())
+		}
+		if j.Publishes() || other.job.Publishes() {
+			return param.Errorf(param.Invalid, "job %s has this output and has not ended (%s), and a job with run.publish cannot "+
+				"share its output: wait for it with parley wait %[1]s, or stop it with parley job stop %[1]s", other.id, other.machine.Phase())
 		}
 		if o := other.job; r.GetResume() && o.Name == j.Name && o.Run.Checkpoint.To == j.Run.Checkpoint.To {
 			return param.Errorf(param.Invalid, "job %s has this output and has not ended (%s), so there is nothing to resume: parley wait %[1]s waits for it, and parley job fetch %[1]s DIR then copies its results",
@@ -133,10 +154,10 @@ func (t *jobTable) nextSubmission() time.Time {
 // may change it.
 func (t *jobTable) restoreHidden(j *job.Job, resume bool, by *pki.Caller) (*job.Job, error) {
 	missing := j.CheckWhole()
-	if missing == nil && !resume {
+	if missing == nil && (!resume || j.Publishes()) { // a job that publishes has resume set on every run
 		return j, nil
 	}
-	spec := specWithoutUploads(j)
+	spec := j.AsWritten().Canonical()
 	for _, r := range slices.Backward(t.all) {
 		if r.mayChange(by) && r.job.Output == j.Output && bytes.Equal(r.job.Public().Canonical(), spec) {
 			return r.job.WithUploads(inheritUploads(j.Uploads, r.job.Uploads)), nil

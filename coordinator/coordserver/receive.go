@@ -81,7 +81,7 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 	case panicked != nil:
 		s.abortLocked(r, panicked)
 	default:
-		if saved := m.GetSaved(); saved != nil {
+		if saved := m.GetSaved(); saved != nil && len(saved.GetComparison()) == 0 {
 			r.bytes = saved.GetBytes()
 		}
 		s.respondLocked(now, r, x, answer)

@@ -53,6 +53,7 @@ type jobRecord struct {
 	recent  [][]byte           // the latest events that are not routine, for Status
 	digest  *report.Digest     // see eventDigest
 	score   *parleyv1.JobScore // of the outcome
+	summary jobSummary
 	changed chan struct{}
 	over    bool
 	outcome *parleyv1.Outcome
@@ -73,7 +74,7 @@ type jobRecord struct {
 func (r *jobRecord) pin(s coordinator.ScanResponse) {
 	if tables := plan.TablesOf(s.Train, s.Test); tables != nil {
 		if r.run != "" && r.unpinned == "" {
-			r.unpinned = digestOf(specWithoutUploads(r.job))
+			r.unpinned = digestOf(r.job.AsWritten().Canonical())
 		}
 		r.job = tables.Pin(r.job)
 		r.spec = r.job.Canonical()
@@ -84,7 +85,7 @@ func digestOf(spec []byte) string { return fmt.Sprintf("%x", sha256.Sum256(spec)
 
 // wasSubmittedAs reports whether a job file is the one that this job began with.
 func (r *jobRecord) wasSubmittedAs(spec []byte) bool {
-	return bytes.Equal(specWithoutUploads(r.job), spec) || r.unpinned == digestOf(spec)
+	return bytes.Equal(r.job.AsWritten().Canonical(), spec) || r.unpinned == digestOf(spec)
 }
 
 // keepEvents is the length of a job's event log beyond which further routine events are dropped. A job of trees keeps
@@ -198,6 +199,7 @@ func (r *jobRecord) finish(config Config) {
 
 func (r *jobRecord) end(outcome *parleyv1.Outcome) {
 	r.outcome, r.score = outcome, scoreOf(outcome)
+	r.summary = summaryOf(r.machine, outcome)
 	if r.delivery != nil && r.delivery.Client && outcome.GetFault() != nil { // there are no results to wait for
 		r.delivery = nil
 	}

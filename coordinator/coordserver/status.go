@@ -170,6 +170,7 @@ func (r *jobRecord) describe(config *Config, now time.Time, events bool) *parley
 		r.delivery.describe(m, job.Shown(r.job.Output))
 		m.Ended, m.KeptUntil = r.ended.UnixMilli(), r.ended.Add(config.Keep.For).UnixMilli()
 	}
+	r.describeSummary(m)
 	// Until the end is committed, the next leader could continue the job.
 	if config.Group != nil && r.over && !r.committed.over {
 		m.Phase, m.Owner, m.Why = string(coordinator.Saving), "the coordinators", "commit the end of the job"

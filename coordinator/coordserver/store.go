@@ -38,6 +38,7 @@ type jobStateFile struct {
 	Ended     time.Time          `json:",omitzero"`
 	Bytes     int64              `json:",omitempty"` // of the model
 	Score     *parleyv1.JobScore `json:",omitempty"` // as in the outcome, whose report is slow to parse
+	Summary   jobSummary         `json:",omitzero"`
 	State     coordinator.PersistentState
 	Delivery  *resultDelivery `json:",omitempty"`
 	Unpinned  string          `json:",omitempty"` // as in jobRecord
@@ -221,7 +222,7 @@ func (r *jobRecord) nextWrite(binding bool) (p pendingWrite, changed bool) {
 	}
 	state := mustMarshal(jobStateFile{ID: r.id, Run: r.run, User: r.user, Owner: r.owner, Pass: r.pass, Spec: r.spec, SpecLost: r.spec == nil,
 		Unpinned: r.unpinned, Submitted: r.submitted, Ended: r.ended, Bytes: r.bytes, State: now, Delivery: r.delivery,
-		File: r.job.Origin.Text, Sharing: r.sharing, Score: r.score})
+		File: r.job.Origin.Text, Sharing: r.sharing, Score: r.score, Summary: r.summary})
 	if !bytes.Equal(state, r.written.state) {
 		p.state, r.written.state = state, state
 	}

@@ -36,11 +36,3 @@ func inheritUploads(own, earlier job.Uploads) job.Uploads {
 	own.Checkpoints = cmp.Or(earlier.Checkpoints, own.Checkpoints)
 	return own
 }
-
-// specWithoutUploads returns the job as the user has written it. Its uploads and the time that it has spent depend on
-// the machine and the moment.
-func specWithoutUploads(j *job.Job) []byte {
-	j = j.WithUploads(job.Uploads{})
-	j.Spent = 0
-	return j.Canonical()
-}

@@ -30,6 +30,9 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 	if l := machine.Job().Model.RowLoss().Labels; l.AreClasses() {
 		m.Labels, m.LabelNames = train.LabelValues(), train.LabelNames()
 	}
+	if !j.IsStream() {
+		m.TrainedFiles = machine.Manifest().TrainedFiles()
+	}
 	if p.Scaling != nil {
 		m.Centers = p.Scaling.Kept
 	}

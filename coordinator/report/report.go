@@ -47,6 +47,7 @@ func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nod
 		UnknownFeatures: x.Unknown, QuarantinedRows: x.Quarantined, Stream: x.Stream, Decisions: decisions, Warnings: x.Warnings,
 	}
 	r.Window = x.Train.Window
+	r.Publication = x.Publication
 	if j.Selection != nil {
 		r.Candidates = j.Selection.Candidates
 	}

@@ -39,7 +39,7 @@ const (
 	EventRecovery   EventKind = "recovery"   // rounds advance again
 	EventFenced     EventKind = "fenced"     // a worker with an outdated assignment was refused
 	EventSaved      EventKind = "saved"      // the model was written
-	EventPublish    EventKind = "publish"    // a model of a stream was published, or did not meet the requirements
+	EventPublish    EventKind = "publish"    // a model was published, or was checked against run.publish.require
 	EventEnd        EventKind = "end"        // the job is over
 	EventReplace    EventKind = "replace"    // the job may replace the model that is in its output
 	EventOutput     EventKind = "output"     // a node has written the results to the output, or could not
@@ -61,6 +61,8 @@ const (
 	CodeSetting EventCode = "setting" // a decision on the value of a job key
 	CodeTrial   EventCode = "trial"   // the result of a trial, which leads to a decision
 	CodeRemark  EventCode = "remark"  // any other decision
+
+	CodeRejected EventCode = "rejected" // a publish event: the job's last model has failed the requirements
 
 	CodeWorkersMoved EventCode = "workers_moved" // a balance event: workers move to faster trainers
 	CodeRangeMoved   EventCode = "range_moved"   // an assignment: a range has moved to another server

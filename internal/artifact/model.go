@@ -110,6 +110,9 @@ type Model struct {
 	// LargestLabel is that of the training rows, for a loss with a logarithmic link. It is 0 if it is not known.
 	LargestLabel float64 `json:"largest_label,omitempty"`
 
+	// TrainedFiles has the plan.File.Fingerprint of files with training rows. Streams and releases up to 0.6.0 have none.
+	TrainedFiles []string `json:"trained_files,omitempty"`
+
 	Files map[string]string `json:"files"` // SHA-256 by name of every other file; set by Save
 
 	dir      string

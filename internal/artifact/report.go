@@ -53,6 +53,8 @@ type Report struct {
 	HoldoutKeys *HoldoutKeys `json:"holdout_keys,omitempty"`
 	// Window says which partitions of data.train the job has read, if it has any.
 	Window *plan.Window `json:"window,omitempty"`
+	// Publication is set for a batch job with run.publish, and for the rejected model of a stream.
+	Publication *Publication `json:"publication,omitempty"`
 	// Folds is added by parley train --folds.
 	Folds *CrossValidation `json:"folds,omitempty"`
 	// Stream is set for a stream job. Rows counts all rows that the model has learned from then, and Metrics.Train

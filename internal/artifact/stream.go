@@ -136,7 +136,7 @@ type ColumnDrift struct {
 	Missing int64   `json:"missing"`
 }
 
-// VersionsDir is the directory, in the output of a stream job, that has a numbered directory for each published model.
+// VersionsDir is the directory, in the output of a job with run.publish, that has a numbered directory for each published model.
 const VersionsDir = "versions"
 
 // VersionPath returns where a version is in an output. With a job's id for the output, it is the name under which

@@ -41,6 +41,8 @@ type Resolved struct {
 	Selection *Selection `json:"selection,omitempty" affects:"placement" jsonschema:"-"`
 	// IgnoredKeys are the derived settings to which the job file gives another value than they have.
 	IgnoredKeys []string `json:"ignored_keys,omitempty" affects:"placement" jsonschema:"-"`
+	// Publishing is nil unless the job has been submitted, and Publishes.
+	Publishing *Publishing `json:"publishing,omitempty" affects:"placement" jsonschema:"-"`
 	// Spent is the part of run.time_limit that the command had used when it submitted the job.
 	Spent time.Duration `json:"spent,omitempty" affects:"placement" jsonschema:"-"`
 }

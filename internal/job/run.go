@@ -30,8 +30,8 @@ type Run struct {
 	Stop       *EarlyStopping `json:"stop,omitempty" jsonschema_description:"Early stopping."`
 	Curve      string         `json:"curve,omitempty" affects:"placement" jsonschema:"enum=fast,enum=full,enum=off" jsonschema_description:"Validation during training. fast (the default) leaves out the slow metrics of gbdt, such as auc, and most epochs of other kinds. full measures all that it can, and off nothing."`
 	Until      string         `json:"until,omitempty" jsonschema:"enum=forever,enum=now" jsonschema_description:"Trains on a stream: forever has no end, now ends at the offsets that the stream has at the start."`
-	// Publish is set exactly if Until is.
-	Publish *Publish `json:"publish,omitempty" jsonschema_description:"When a stream job publishes its model."`
+	// Publish is always set for a stream.
+	Publish *Publish `json:"publish,omitempty" jsonschema_description:"Keeps the job's models as numbered versions of the output, and publishes only those that meet the requirements."`
 	// TimeLimit counts as placement, so that a job can be resumed with another limit. Cut has its effect on the model.
 	TimeLimit string `json:"time_limit,omitempty" affects:"placement" jsonschema:"minLength=1" jsonschema_description:"Wall-clock time for the whole command, such as 90s or 30m. The choice of the model and the training end early enough to save the best model so far."`
 	Cut       *Cut   `json:"cut,omitempty" jsonschema_description:"Ends the job where time_limit has ended an earlier run, to train the same model. That run's report has the values."`

@@ -7,31 +7,10 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
-	"parley/internal/diagnostics/require"
 	"parley/internal/job/kind"
 	"parley/internal/numeric/objective"
 )
-
-// Publish says when a stream job publishes its model.
-type Publish struct {
-	Every   string `json:"every" jsonschema:"default=5m" jsonschema_description:"Publication interval, such as 30s or 5m, from 1s to 24h."`
-	Require string `json:"require,omitempty" jsonschema:"minLength=1" jsonschema_description:"Requirements that a model must meet to be published, such as auc>=0.7; separate several with commas."`
-	Keep    int    `json:"keep" jsonschema:"minimum=1,maximum=1000,default=5" jsonschema_description:"Number of published versions to keep."`
-}
-
-// Interval returns the time between publications. The job must be valid.
-func (p *Publish) Interval() time.Duration { return (&Checkpoint{Every: p.Every}).Interval() }
-
-// Requirements returns the parsed Require. The job must be valid.
-func (p *Publish) Requirements() require.List {
-	if p.Require == "" {
-		return nil
-	}
-	list, _ := require.Parse(p.Require) // Validate has parsed it
-	return list
-}
 
 // The values of Run.Until.
 const (
@@ -115,13 +94,11 @@ var notForStreams = []struct{ path, why string }{
 func (c *checker) stream(j *Job) {
 	r := &j.Run
 	c.streamStart(j)
+	c.publish(j)
 	if t := j.Data.Test; t != nil && t.OnGap != "" {
 		c.idle("data.test.on_gap", "is only for data.train; remove it")
 	}
 	if !j.IsStream() {
-		if r.Publish != nil && !c.isBad("run.until") {
-			c.idle("run.publish", "is only for streams; set run.until to forever or now, or remove it")
-		}
 		if IsBroker(j.Data.Train.Path) && !c.isBad("run.until") {
 			c.fault("run.until", "is required for a Kafka topic or a Kinesis stream; set it to forever or now")
 		}
@@ -137,8 +114,6 @@ func (c *checker) stream(j *Job) {
 	}
 	if r.Publish == nil {
 		c.fault("run.publish", "is required for a stream; add it")
-	} else {
-		c.publish(j)
 	}
 	c.streamSource(&j.Data.Train)
 	c.streamTraining(j)
@@ -175,37 +150,6 @@ func (c *checker) streamTraining(j *Job) {
 	if t := m.Threshold; t != nil && t.Value == nil {
 		c.fault("model.threshold", "must be a number with run.until, because a stream has no validation set to choose it on")
 	}
-}
-
-func (c *checker) publish(j *Job) {
-	p := j.Run.Publish
-	if _, err := time.ParseDuration(p.Every); err != nil {
-		c.fault("run.publish.every", "must be a duration with a unit, such as 30s, 5m or 1h30m, not %q", shorten(p.Every))
-	} else if fault := intervalFault(p.Every); fault != "" {
-		c.fault("run.publish.every", "%s", fault)
-	}
-	if p.Require == "" {
-		return
-	}
-	_, err := require.Parse(p.Require)
-	if err == nil && j.AutoLoss == "" && j.Model.OpenLoss == nil && !c.isBad("model.kind") {
-		err = j.CheckRequirements()
-	}
-	if err != nil {
-		c.fault("run.publish.require", "%v", err)
-	}
-}
-
-// CheckRequirements returns an error if run.publish.require names a metric that the model does not have.
-// The loss of the model must be settled.
-func (j *Job) CheckRequirements() error {
-	metrics := j.Model.RowLoss().Metrics
-	for _, r := range j.Run.Publish.Requirements() {
-		if !slices.Contains(metrics, r.Metric) {
-			return fmt.Errorf("the model %s has no metric %s; use %s", j.Model.Kind, printable(r.Metric), orList(metrics))
-		}
-	}
-	return nil
 }
 
 // StreamSettings returns the JSON of each key that must stay the same when a stream job continues from the

@@ -64,6 +64,11 @@ func (s *Storage) OpenOutput(ctx context.Context, output string, force bool) (*c
 	return client.OpenOutput(ctx, output, force, source.Options{Waits: s.ReportBackoff})
 }
 
+// OpenVersions is OpenOutput for a batch job with run.publish: see client.OpenVersions.
+func (s *Storage) OpenVersions(ctx context.Context, j *job.Job) (o *client.Output, adopted int, err error) {
+	return client.OpenVersions(ctx, j, source.Options{Waits: s.ReportBackoff})
+}
+
 // LocalModel returns the local directory of a model. A model at a URL is downloaded to a temporary directory,
 // which end removes.
 func (s *Storage) LocalModel(ctx context.Context, name string) (dir string, end func(), err error) {

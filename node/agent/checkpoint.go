@@ -16,12 +16,12 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"parley/internal/artifact/versions"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/storage/checkpoint"
-	"parley/internal/stream/versions"
 	"parley/node/upload"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"

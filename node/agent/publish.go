@@ -6,14 +6,15 @@ import (
 	"path/filepath"
 
 	"parley/internal/artifact"
+	"parley/internal/artifact/versions"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/stream/streamjob"
-	"parley/internal/stream/versions"
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// stagedDir is where this node keeps the model of a stream job until it is published.
+// stagedDir is where this node keeps the model of a stream job until it is published, and that of a batch job while it
+// is compared.
 func (w *jobRunner) stagedDir() string {
 	return filepath.Join(w.agent.config.DataDir, "staged", string(w.id))
 }

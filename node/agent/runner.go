@@ -38,6 +38,8 @@ type jobRunner struct {
 	writing sync.Mutex         // held by a save, so that a cancelled one has cleaned up before the next begins
 	ahead   *earlySave         // the last save, while it waits for its final order; only the order loop uses it
 	saving  context.CancelFunc // ends the last save; only the order loop uses it
+	// comparing ends the last comparison for run.publish. Only the order loop uses it.
+	comparing context.CancelFunc
 
 	saved  atomic.Pointer[saveProgress] // of the last save, if any
 	steady atomic.Bool                  // as memory.Steady

@@ -24,6 +24,10 @@ import (
 // save gathers the ranges of a job from all servers and writes the model into
 // this node's data directory, where Fetch finds it.
 func (w *jobRunner) save(m *parleyv1.Save) {
+	if len(m.GetCompare()) > 0 {
+		w.compare(m)
+		return
+	}
 	if early := w.ahead; early.isCompletedBy(m) {
 		w.ahead = nil
 		early.complete(m)

@@ -12,10 +12,10 @@ import (
 
 	"parley/datashard"
 	"parley/internal/artifact"
+	"parley/internal/artifact/versions"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/stream/versions"
 	"parley/predict"
 	"parley/predict/evaluate"
 	"parley/predict/offline"
@@ -60,8 +60,8 @@ func (w *jobData) taskSource(j *job.Job, test bool, from job.Source) (s datashar
 	return s, err
 }
 
-// openModel opens and verifies a model of a task. If it is a published version of a stream, the node pins it so that
-// the stream does not delete it meanwhile. The client may lack the permission to do that itself.
+// openModel opens and verifies a model of a task. If it is a published version, the node pins it so that a
+// later publication does not delete it meanwhile. The client may lack the permission to do that itself.
 func (w *jobData) openModel(m *taskModel, name string, u job.Upload) error {
 	dir, end, err := w.agent.model(w.ctx, name, u)
 	if err == nil {
@@ -70,7 +70,7 @@ func (w *jobData) openModel(m *taskModel, name string, u job.Upload) error {
 	}
 	switch isVersion := u.Name == "" && path.Base(path.Dir(name)) == versions.Dir; {
 	case isVersion && errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%w. If the stream has deleted this version, run the command again, or raise run.publish.keep", err)
+		return fmt.Errorf("%w. If a later publication has deleted this version, run the command again, or raise run.publish.keep", err)
 	case isVersion && err == nil && w.agent.config.Permit.Write(strings.TrimSuffix(name, versions.Dir+"/"+path.Base(name))+versions.PinDir) == nil:
 		_, release := versions.Pin(w.ctx, name, w.agent.config.Checkpoints)
 		m.cleanups = append(m.cleanups, release)

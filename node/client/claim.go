@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
+	"parley/internal/artifact/versions"
 	"parley/internal/job"
 	"parley/internal/storage/permit"
 	"parley/internal/storage/source"
@@ -120,10 +121,11 @@ func Unclaim(ctx context.Context, output string, c *parleyv1.Claim, options sour
 	_ = p.remove(ctx, c) // a leftover claim file does no harm
 }
 
-// mayWrite checks the policy for an output and the files that are appended to. Other files are replaced, so links do
-// not matter.
+// mayWrite checks the policy for an output, for the files that are opened for writing, and for the directories of
+// versions. Other files are replaced, so links do not matter.
 func mayWrite(permit *permit.Policy, output string) error {
-	for _, file := range []string{"", "/" + artifact.EventsFile, "/" + artifact.QuarantineFile} {
+	for _, file := range []string{"", "/" + artifact.EventsFile, "/" + artifact.QuarantineFile, "/" + artifact.VersionsDir,
+		"/" + artifact.RejectedDir, "/" + versions.LockFile} {
 		if err := permit.Write(output + file); err != nil {
 			return err
 		}
@@ -158,6 +160,9 @@ func (c *Client) Deliver(ctx context.Context, m *parleyv1.Deliver, permit *permi
 	if err != nil {
 		return true, err
 	}
+	if j.Publishes() {
+		return true, c.deliverVersion(ctx, m, j, options)
+	}
 	var report artifact.Report
 	_ = json.Unmarshal(s.GetJobs()[0].GetReport(), &report) // a failed job has none
 	if p.hasResults(ctx, report.ModelSHA256) {              // the coordinator has not heard that it was done
@@ -175,13 +180,34 @@ func (c *Client) Deliver(ctx context.Context, m *parleyv1.Deliver, permit *permi
 	defer log.Close()
 	_, err = artifact.Open(to.Dir)
 	log.Replaces = err == nil && !interrupted
-	outcome, err := c.Follow(ctx, m.GetJob(), log)
+	return true, c.copyResults(ctx, to, m.GetJob(), log, force)
+}
+
+// deliverVersion is Deliver for a batch job with run.publish. Repeating it adds no second version.
+func (c *Client) deliverVersion(ctx context.Context, m *parleyv1.Deliver, j *job.Job, options source.Options) error {
+	j.Output = m.GetOutput() // the job of a status has no secrets
+	to, _, err := OpenVersions(ctx, j, options)
+	if err != nil {
+		return err
+	}
+	defer to.Close()
+	if err := to.ClearCandidate(); err != nil {
+		return err
+	}
+	log := NewEventWriter(to, j, false)
+	defer log.Close()
+	return c.copyResults(ctx, to, m.GetJob(), log, m.GetClaim().GetForce())
+}
+
+// copyResults writes the events of a job that is over, and its model and report if it is done.
+func (c *Client) copyResults(ctx context.Context, to *Output, id string, log *EventWriter, force bool) error {
+	outcome, err := c.Follow(ctx, id, log)
 	switch {
 	case err != nil:
-		return true, err
+		return err
 	case outcome.GetFault() != nil:
-		return true, log.Err
+		return log.Err
 	}
-	_, err = c.Save(to, m.GetJob(), outcome, log, force)
-	return true, err
+	_, err = c.Save(to, id, outcome, log, force)
+	return err
 }

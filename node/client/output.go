@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"parley/internal/artifact"
+	"parley/internal/artifact/versions"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/storage/diskspace"
 	"parley/internal/storage/scratch"
@@ -25,7 +27,17 @@ type Output struct {
 	Dir    string // local
 	url    string // empty for a directory
 	remote *source.Remote
+
+	// These are set only by OpenVersions. Dir then only collects the results, and root is the output itself.
+	Versions *versions.Output
+	root     string
+	settings *job.Publish
+	unlock   func()
+	stored   bool // the results are among the versions, or are the rejected model
 }
+
+// location returns the directory or URL of the output.
+func (o *Output) location() string { return cmp.Or(o.root, o.url, o.Dir) }
 
 // OpenOutput opens an output and checks that it can take the results. options are for object stores.
 func OpenOutput(ctx context.Context, output string, force bool, options source.Options) (*Output, error) {
@@ -63,9 +75,9 @@ func (o *Output) probe(ctx context.Context, force bool) error {
 
 func (o *Output) object(name string) string { return o.url + "/" + name }
 
-// publish copies what was collected to the URL, model.json last, so that a reader
+// upload copies what was collected to the URL, model.json last, so that a reader
 // who finds it finds all. A directory has everything already.
-func (o *Output) publish(ctx context.Context) error {
+func (o *Output) upload(ctx context.Context) error {
 	if o.url == "" {
 		return nil
 	}
@@ -78,7 +90,7 @@ func (o *Output) publish(ctx context.Context) error {
 		return err
 	}
 	for _, name := range append(names, last) {
-		if err := o.upload(ctx, name); err != nil {
+		if err := o.uploadFile(ctx, name); err != nil {
 			return fmt.Errorf("output: %w", err)
 		}
 	}
@@ -100,7 +112,7 @@ func filesBelow(dir string) (names []string, err error) {
 	return names, err
 }
 
-func (o *Output) upload(ctx context.Context, name string) error {
+func (o *Output) uploadFile(ctx context.Context, name string) error {
 	f, err := os.Open(filepath.Join(o.Dir, filepath.FromSlash(name)))
 	if err != nil {
 		return err
@@ -113,12 +125,18 @@ func (o *Output) upload(ctx context.Context, name string) error {
 	return o.remote.Put(ctx, o.object(name), f, info.Size())
 }
 
-// Close removes what was collected.
+// Close removes what was collected, and releases the lock. Further calls do nothing.
 func (o *Output) Close() {
-	if o.url != "" {
+	if o.url != "" || o.stored {
 		os.RemoveAll(o.Dir)
+	}
+	if o.unlock != nil {
+		o.unlock()
+	}
+	if o.remote != nil {
 		o.remote.Close()
 	}
+	*o = Output{}
 }
 
 // fetchTimeout bounds the copy of a model. It leaves time to start again after this machine was offline.
@@ -131,7 +149,7 @@ func (c *Client) Save(to *Output, id string, outcome *parleyv1.Outcome, log *Eve
 	if err := json.Unmarshal(outcome.GetReport(), report); err != nil {
 		return nil, fmt.Errorf("report of job %s: %w", id, err)
 	}
-	output := cmp.Or(to.url, to.Dir)
+	output := to.location()
 	err := c.reportCopying(id, func() error { return c.save(to, id, outcome.GetModel(), report, force) })
 	if err != nil {
 		return nil, fmt.Errorf("job %s is done, but its %w to %s: %w", id, ErrUnsaved, output, err)
@@ -198,20 +216,31 @@ var ErrUnsaved = errors.New("results could not be written")
 func (c *Client) save(to *Output, id, node string, report *artifact.Report, force bool) error {
 	ctx, cancel := context.WithTimeout(context.Background(), fetchTimeout)
 	defer cancel()
-	var model *artifact.Model
-	err := diskspace.Retry(to.Dir, func() (err error) {
-		model, err = c.Fetch(ctx, id, node, to.Dir, force)
-		return err
-	})
+	if report.Stream != nil && report.Publication.Rejected() {
+		return c.saveRejected(ctx, to, id, node, report)
+	}
+	model, err := c.fetchVerified(ctx, id, node, to.Dir, report, force || to.Versions != nil)
 	if err != nil {
 		return err
 	}
-	if model.SHA256() != report.ModelSHA256 {
-		return fmt.Errorf("the downloaded model has SHA-256 %s, but the job reported %s", model.SHA256(), report.ModelSHA256)
+	if to.Versions != nil {
+		return to.submitVersion(ctx, model, report, force)
 	}
 	err = diskspace.Retry(to.Dir, func() error { return artifact.WriteReport(to.Dir, report) })
 	if err != nil {
 		return err
 	}
-	return to.publish(ctx)
+	return to.upload(ctx)
+}
+
+// fetchVerified copies the model of a job into dir/model, and checks that it is the one of the report.
+func (c *Client) fetchVerified(ctx context.Context, id, node, dir string, report *artifact.Report, force bool) (model *artifact.Model, err error) {
+	err = diskspace.Retry(dir, func() (err error) {
+		model, err = c.Fetch(ctx, id, node, dir, force)
+		return err
+	})
+	if err == nil && model.SHA256() != report.ModelSHA256 {
+		err = fmt.Errorf("the downloaded model has SHA-256 %s, but the job reported %s", model.SHA256(), report.ModelSHA256)
+	}
+	return model, err
 }

@@ -20,7 +20,7 @@ const (
 	Failed      = 1   // the job failed
 	Usage       = 2   // invalid usage, job file or data, detected before training
 	Unreachable = 3   // the cluster does not respond
-	Unmet       = 4   // a model fails --require
+	Unmet       = 4   // a model fails --require or run.publish.require
 	Interrupted = 130 // stopped by a signal
 )
 

@@ -16,11 +16,11 @@ import (
 	"parley/datashard/feed"
 	"parley/datashard/stream"
 	"parley/internal/artifact"
+	"parley/internal/artifact/versions"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/storage/checkpoint"
 	"parley/internal/stream/segment"
-	"parley/internal/stream/versions"
 	"parley/node"
 )
 
@@ -133,7 +133,7 @@ func (o *output) files() map[string]string {
 	return files
 }
 
-func (o *output) rollBack(ctx context.Context, r Request) (*artifact.StreamRollback, error) {
+func (o *output) rollBack(ctx context.Context, r Request) (*Result, error) {
 	r.Output, r.Remote = o.dir, node.NewRemote(slog.New(slog.DiscardHandler), nil)
 	defer r.Remote.Close()
 	r.Warn = func(message string) { o.warnings = append(o.warnings, message) }

@@ -1,8 +1,9 @@
-// Package rollback returns the output of a stopped stream job to one of its published versions
-// (docs/adr/0041-streams.md).
+// Package rollback lists the versions of an output, and changes the current one by hand (docs/adr/0064-versions.md). The
+// command line and the package parley call it.
 //
-// [Run] writes the version's checkpoint as the first one of a new lineage, which the next job continues, and then publishes
-// the version again. It deletes no version, so another rollback undoes it. The command line calls it.
+// [Run] publishes an earlier version again, and [Promote] any model. Neither deletes a version, so another rollback undoes
+// them. For a version of a stream, Run first writes its checkpoint as the first one of a new lineage, which the next job
+// continues (docs/adr/0041-streams.md).
 package rollback
 
 import (
@@ -17,10 +18,10 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/artifact"
+	"parley/internal/artifact/versions"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/storage/checkpoint"
-	"parley/internal/stream/versions"
 	"parley/node"
 )
 
@@ -59,26 +60,66 @@ type storedCheckpoint struct {
 	store checkpoint.Store
 }
 
+// Result describes a rollback. Of a version that no stream has published, it has only Time, To and Version.
+type Result struct {
+	artifact.StreamRollback
+	OfStream bool `json:"-"`
+}
+
 // Run rolls an output back, and returns what the reports record of that. If it is interrupted, it can be repeated.
-func Run(ctx context.Context, request Request) (*artifact.StreamRollback, error) {
+func Run(ctx context.Context, request Request) (*Result, error) {
 	r := &rollback{Request: request}
 	r.record = artifact.StreamRollback{Time: time.Now().UTC().Round(time.Millisecond), To: r.To, Start: string(r.Start)}
 	if err := r.openOutput(ctx); err != nil {
 		return nil, err
 	}
-	model, release, err := r.openVersion(ctx, r.To)
+	unlock, err := r.output.Lock(ctx)
 	if err != nil {
 		return nil, err
+	}
+	defer unlock()
+	ofStream, err := r.readVersion(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if ofStream {
+		err = r.rewindStream(ctx)
+	} else {
+		err = r.republish(ctx)
+	}
+	return &Result{r.record, ofStream}, err
+}
+
+// republish rolls back to a version that has no state besides its model.
+func (r *rollback) republish(ctx context.Context) (err error) {
+	if r.Start != "" || r.Source != "" {
+		return param.Errorf(param.Invalid, "--start and --source are only for streams, but no stream has published version "+
+			"%d of %s: omit them", r.To, r.output)
+	}
+	if _, err := checkNoStream(ctx, r.output, r.Output, r.Remote); err != nil {
+		return err
+	}
+	r.record.Version, err = r.output.Republish(ctx, r.To)
+	return err
+}
+
+// rewindStream rolls back to a version of a stream, with its optimizer state and its offsets.
+func (r *rollback) rewindStream(ctx context.Context) error {
+	model, release, err := r.openVersion(ctx, r.To)
+	if err != nil {
+		return err
 	}
 	defer release()
 	r.model, r.newest = model, model
 	r.adapted = r.report.Stream.Newest().Adapted
 	if newest, release, err := r.openVersion(ctx, r.record.Version-1); err == nil {
-		release() // only its description is used
-		r.newest = newest
+		release()                                                  // only its description is used
+		if j, err := newest.MadeBy(); err != nil || j.IsStream() { // a promoted model says nothing about the stream
+			r.newest = newest
+		}
 	}
 	if err := r.openCheckpoints(ctx); err != nil {
-		return nil, err
+		return err
 	}
 	from, err := r.chooseCheckpoint(ctx)
 	if err == nil {
@@ -90,7 +131,7 @@ func Run(ctx context.Context, request Request) (*artifact.StreamRollback, error)
 	if err == nil {
 		r.warn()
 	}
-	return &r.record, err
+	return err
 }
 
 func (r *rollback) warn() {
@@ -118,14 +159,23 @@ func (r *rollback) openOutput(ctx context.Context) (err error) {
 	case err != nil && !errors.Is(err, syscall.ENOTDIR):
 		return err
 	case len(kept) == 0:
-		return param.Errorf(param.Invalid, "%s has no published versions: give the output of a stream job", job.Shown(r.Output))
+		return noVersions(r.output)
 	case !slices.Contains(kept, r.To):
 		return param.Errorf(param.Invalid, "%s has no version %d: choose one from %d to %d. run.publish.keep says how many are kept",
 			job.Shown(r.Output), r.To, kept[0], kept[len(kept)-1])
 	}
-	r.record.Version = kept[len(kept)-1] + 1
+	return nil
+}
+
+// readVersion reads the report of version To, and reports whether a stream has published it.
+func (r *rollback) readVersion(ctx context.Context) (ofStream bool, err error) {
+	kept, err := r.output.Numbers(ctx) // they may have changed before the lock was taken
+	if err != nil {
+		return false, err
+	}
+	r.record.Version = slices.Max(append(kept, r.To)) + 1
 	r.report, err = r.output.Report(ctx, r.To)
-	return err
+	return err == nil && r.report.Stream != nil, err
 }
 
 func (r *rollback) openVersion(ctx context.Context, version int) (m *artifact.Model, release func(), err error) {
@@ -195,7 +245,9 @@ func (r *rollback) chooseCheckpoint(ctx context.Context) (storedCheckpoint, erro
 		return storedCheckpoint{}, err
 	}
 	for _, c := range slices.Concat(kept, r.checkpoints) {
-		if c.Lineage().Equal(r.report.Stream.Began) && uint64(c.Manifest.Version) == r.report.Rounds && c.Rows() == r.report.Rows {
+		// A run that has found no new rows may have added empty rounds, and replaced the checkpoint by a later one.
+		if c.Lineage().Equal(r.report.Stream.Began) && uint64(c.Manifest.Version) >= r.report.Rounds && c.Rows() == r.report.Rows {
+			r.report.Rounds = uint64(c.Manifest.Version)
 			r.record.OptimizerReset = c.Manifest.Version == 0
 			return c, nil
 		}

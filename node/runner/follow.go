@@ -18,7 +18,7 @@ import (
 // follow shows a job's progress until it ends, and writes its results. Cancelling ctx stops the job.
 func (s *submission) follow(ctx context.Context, id string) (*Result, error) {
 	s.announce(s.job, id)
-	w := &watcher{Observer: s.Observer, log: client.NewEventWriter(s.output, s.job, s.continues)}
+	w := &watcher{Observer: s.Observer, log: client.NewEventWriter(s.output, s.job, s.continues && !s.job.Publishes())}
 	defer w.log.Close()
 	// The output already has a model, and opening it has checked that the model may be replaced.
 	if _, err := artifact.Open(s.output.Dir); err == nil && !s.job.IsStream() {
@@ -47,8 +47,9 @@ func (s *submission) follow(ctx context.Context, id string) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Result{Job: w.log.Job, ID: id, Report: report, Trained: trainedJob(s.output.Dir),
-		Resumed: s.continues && (w.resumed || !s.resumes())}, nil
+	mayStartOver := s.resumes() || s.job.Publishes()
+	return s.withVerdict(&Result{Job: w.log.Job, ID: id, Report: report, Trained: trainedJob(s.output.Dir),
+		Resumed: s.continues && (w.resumed || !mayStartOver)})
 }
 
 // announce tells the observer of a job whose events follow.
@@ -116,6 +117,9 @@ func (s *submission) interruption(id string, outcome *parleyv1.Outcome) error {
 
 // howToResume returns the command that resumes the job, or describes it.
 func (s *submission) howToResume() string {
+	if s.job.Publishes() && s.HowToResume == "" && !s.Force {
+		return "the same command"
+	}
 	if s.HowToResume != "" {
 		return s.HowToResume
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -33,7 +34,7 @@ func (r Runner) Continue(ctx context.Context, request Request) (*Result, error) 
 		return nil, err
 	}
 	_, unfinished := artifact.Open(j.Output)
-	if unfinished == nil && !request.Force && !request.Resume && !j.IsStream() && !client.Replaces(j.Output) {
+	if unfinished == nil && !request.Force && !request.Resume && j.Run.Publish == nil && !client.Replaces(j.Output) {
 		return nil, exit.Usagef("%s contains a finished model, so there is nothing to resume: "+
 			"use parley train --force to retrain it", request.Path)
 	}
@@ -83,7 +84,10 @@ func (r *run) jobOf(ctx context.Context, output string) (*job.Job, error) {
 	var text []byte
 	err := error(fs.ErrNotExist)
 	if !strings.Contains(output, "://") {
-		text, err = artifact.ReadJob(output)
+		// An unfinished job with run.publish is there, and the output's own job is that of the current version.
+		if text, err = artifact.ReadJob(filepath.Join(output, client.CandidateDir)); errors.Is(err, fs.ErrNotExist) {
+			text, err = artifact.ReadJob(output)
+		}
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		text, err = r.specOf(ctx, job.DefaultCheckpoints(output))

@@ -73,12 +73,14 @@ type Result struct {
 	Report  *artifact.Report // nil with Request.DryRun or Request.Detach
 	Trained *job.Job         // Job with the settings that were chosen from the data; nil if the model is not at hand
 	Resumed bool             // the times of the report cover only the part after a checkpoint
-	JobFile string           // where a drafted job was saved
-	Advice  string           // what the user should know before using the model
+	// Current is the number of the output's current version after the run. It is 0 unless the report has a Publication.
+	Current int
+	JobFile string // where a drafted job was saved
+	Advice  string // what the user should know before using the model
 }
 
 // Train trains the job of a request, and writes its results to its output. Cancelling ctx stops the job after a final
-// checkpoint.
+// checkpoint. If run.publish rejects the model, it returns both the result and a require.ErrUnmet.
 func (r Runner) Train(ctx context.Context, request Request) (_ *Result, err error) {
 	run := r.begin(request)
 	defer run.end()

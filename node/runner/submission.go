@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 
+	"parley/internal/artifact/versions"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/storage/checkpoint"
@@ -25,6 +26,8 @@ type submission struct {
 	restarts bool // the job is a stream that starts from scratch
 	cluster  *connection
 	output   *client.Output
+	rows     *presentRows
+	history  *versions.History    // of the output before this run; nil unless the job publishes
 	folds    *crossValidation     // nil without Request.Folds
 	sent     *checkpoint.Manifest // of the checkpoint that was uploaded to resume from, or nil
 }
@@ -33,14 +36,23 @@ type submission struct {
 func (s *submission) train(ctx context.Context) (*Result, error) {
 	_, err := os.Stat(s.job.Output)
 	fresh := errors.Is(err, fs.ErrNotExist)
+	s.rows = s.presentRows(s.job)
+	defer s.close(fresh)
+	if s.job.Publishes() {
+		if repeated, err := s.openVersions(ctx); repeated != nil || err != nil {
+			return repeated, err
+		}
+	}
 	if finished, err := s.plan(ctx); finished != nil || err != nil {
 		return finished, err
 	}
-	if !s.Detach {
+	if !s.Detach && s.output == nil {
 		if s.output, err = s.storage.OpenOutput(ctx, s.job.Output, s.replaces); err != nil {
 			return nil, err
 		}
-		defer s.output.Close()
+	}
+	if s.Once == "" {
+		s.rows.close() // what they have decoded would take the job's memory
 	}
 	if !s.Detach && s.Once == "" {
 		s.warnResumable()
@@ -67,8 +79,20 @@ func (s *submission) train(ctx context.Context) (*Result, error) {
 	return s.submit(ctx, fresh)
 }
 
-// resumes reports whether Request.Resume applies. It does not to a stream, which always continues.
-func (s *submission) resumes() bool { return s.Resume && !s.job.IsStream() }
+// close releases the rows and the output. fresh says that the output did not exist before this request.
+func (s *submission) close(fresh bool) {
+	s.rows.close()
+	if s.output != nil {
+		s.output.Close()
+	}
+	if fresh && s.job.Publishes() { // the lock has created it
+		os.Remove(s.job.Output) // fails unless it is empty
+	}
+}
+
+// resumes reports whether Request.Resume applies. It does not to a stream, which always continues, nor to a batch job
+// with run.publish, which does whenever it can.
+func (s *submission) resumes() bool { return s.Resume && s.job.Run.Publish == nil }
 
 // plan decides where the job begins, and whether it may replace a model. It returns a result if nothing is left to do.
 func (s *submission) plan(ctx context.Context) (*Result, error) {
@@ -85,6 +109,10 @@ func (s *submission) plan(ctx context.Context) (*Result, error) {
 		if err != nil && (!j.IsStream() || s.restarts || !s.continueWarmStart(ctx, j)) {
 			return nil, err
 		}
+	}
+	if j.Publishes() {
+		s.continues = j.Run.Checkpoint.Interval() > 0 && (s.continues || s.Resume || !s.Force)
+		return nil, nil
 	}
 	if s.resumes() {
 		if finished, err := s.planResume(ctx); finished != nil || err != nil {

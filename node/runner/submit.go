@@ -2,8 +2,6 @@ package runner
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"path/filepath"
 
 	"parley/internal/artifact"
@@ -24,6 +22,9 @@ func (s *submission) submit(ctx context.Context, fresh bool) (*Result, error) {
 		return nil, err
 	}
 	s.warnSharedOutput(reply)
+	if reply.GetKnown() && s.job.Publishes() {
+		s.notef("an earlier command has left job %s running, so that one is followed", reply.GetJob())
+	}
 	result, err := s.follow(ctx, reply.GetJob())
 	if !s.Cluster.standing() || exit.Code(err) == exit.Usage { // the nodes also clean up, but later
 		s.withCheckpoints(s.job, func(ctx context.Context, store checkpoint.Store) error {
@@ -38,9 +39,14 @@ func (s *submission) submit(ctx context.Context, fresh bool) (*Result, error) {
 func (s *submission) submitDetached(ctx context.Context) (*Result, error) {
 	j, options := s.job, source.Options{Waits: s.storage.ReportBackoff}
 	claim, err := client.Claim(ctx, j.Output, s.replaces, options)
-	if err != nil {
+	if err != nil && j.Publishes() {
+		return nil, exit.Usagef("output: %w", err)
+	} else if err != nil {
 		s.warnf("the results will stay on the cluster; download them with parley job fetch: output: %v", err)
 		claim = &parleyv1.Claim{} // matches no node
+	}
+	if s.output != nil { // the node that publishes the model takes the lock, and a short job may be done at once
+		s.output.Close()
 	}
 	request := &parleyv1.SubmitRequest{Resume: s.continues, Restart: s.restarts, Claim: claim}
 	reply, err := s.cluster.SubmitAs(ctx, s.timedJob(), request)
@@ -56,37 +62,11 @@ func (s *submission) submitDetached(ctx context.Context) (*Result, error) {
 		s.warnf("%s. Unless another node can write there, the results stay on the cluster; "+
 			"download them with parley job fetch %s DIR", why, reply.GetJob())
 	}
-	if _, err := artifact.Open(j.Output); err == nil && !s.replaces {
+	if _, err := artifact.Open(j.Output); err == nil && !s.replaces && !j.Publishes() {
 		s.warnf("%s already contains a finished model, which is kept: download the new one with parley job fetch %s "+
 			"DIR when the job is done, or use --force to overwrite it", j.Output, reply.GetJob())
 	}
 	return &Result{Job: j, ID: reply.GetJob()}, nil
-}
-
-// submitOnce runs a job idempotently: if the cluster already has a run with the name Request.Once, it follows that job.
-// If that job failed or was stopped, a new job resumes from its last checkpoint under the name with the attempt number
-// appended.
-func (s *submission) submitOnce(ctx context.Context) (*Result, error) {
-	for try, name := 1, s.Once; ; try, name, s.continues = try+1, fmt.Sprintf("%s.%d", s.Once, try+1), true {
-		reply, err := s.cluster.SubmitAs(ctx, s.timedJob(),
-			&parleyv1.SubmitRequest{Run: name, Resume: s.continues, Restart: s.restarts && !s.continues, Copies: true})
-		if err != nil {
-			return nil, err
-		}
-		if !reply.GetKnown() {
-			s.warnResumable()
-		} else if status, err := s.cluster.Status(ctx, reply.GetJob()); err != nil {
-			return nil, err
-		} else if IsResumable(status.GetJobs()[0].GetPhase()) {
-			continue
-		}
-		s.warnSharedOutput(reply)
-		result, err := s.follow(ctx, reply.GetJob())
-		// An earlier command was interrupted, and its job was still stopping when this one began to follow it.
-		if !reply.GetKnown() || !errors.Is(err, errInterruptedElsewhere) {
-			return result, err
-		}
-	}
 }
 
 // warnSharedOutput warns if another job of the cluster writes to the same output.
@@ -103,6 +83,8 @@ func (s *submission) warnUnseen(reply *parleyv1.SubmitReply) {
 		effect := "the job fails: it was not uploaded, so check the path, or use shared storage or a URL"
 		if path == s.job.Output && s.job.IsStream() {
 			effect = "models are published on a server's own disk: stop the job, and use shared storage or an s3:// URL"
+		} else if path == s.job.Output && s.job.Publishes() {
+			effect = "the model cannot be published: omit --detach, or use shared storage or an s3:// URL"
 		} else if path == s.job.Output {
 			effect = "the results stay on the cluster: download them with parley job fetch " + reply.GetJob() + " DIR"
 		}
@@ -112,7 +94,7 @@ func (s *submission) warnUnseen(reply *parleyv1.SubmitReply) {
 
 // warnResumable warns if a job that starts over could be resumed instead.
 func (s *submission) warnResumable() {
-	if _, err := artifact.Open(s.job.Output); err == nil || s.continues || s.job.IsStream() {
+	if _, err := artifact.Open(s.job.Output); err == nil || s.continues || s.job.Run.Publish != nil {
 		return
 	}
 	if found, _ := filepath.Glob(filepath.Join(job.DefaultCheckpoints(s.job.Output), "*",

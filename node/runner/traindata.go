@@ -42,7 +42,7 @@ func (r *run) trainOnData(ctx context.Context, path string, overrides []string) 
 	if err := checkDraftable(path, dir); err != nil {
 		return nil, err
 	}
-	if _, err := artifact.Open(given.Output); err == nil && !r.Force && !r.DryRun && !r.Resume {
+	if _, err := artifact.Open(given.Output); err == nil && !r.Force && !r.DryRun && !r.Resume && !given.Publishes() {
 		return nil, exit.Usagef("%s already holds a finished model: replace it with --force, "+
 			"or keep it and add output=DIRECTORY", dir)
 	}
@@ -112,8 +112,9 @@ func (r *run) trainDraft(ctx context.Context, file string, j *draftedJob) (*Resu
 	}
 	result, err := s.train(ctx)
 	// Training failed and the earlier model is still there, so its job file is not replaced either.
+	// The same holds if the new model is rejected.
 	if err != nil && exit.Code(err) != exit.Interrupted {
-		return nil, err
+		return result, err
 	}
 	return result, cmp.Or(r.saveDraft(file, j.text), err)
 }

@@ -132,6 +132,9 @@ func (p *trialPool) start(ctx context.Context, t *trial, trainers int) {
 // submit submits the job of a trial, and returns a client of its own to follow it with.
 func (p *trialPool) submit(ctx context.Context, t *trial) (_ *client.Client, err error) {
 	j := new(*t.job)
+	if j.Publishes() { // only the final model is published
+		j.Run.Publish = nil
+	}
 	if t.trainers < p.room.trainers {
 		j.Run.MaxServers, j.Run.MaxTrainers = p.room.limits(t, t.trainers)
 	}

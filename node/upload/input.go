@@ -32,6 +32,10 @@ type input struct {
 // models of j.Task.
 func inputsOf(j *job.Job, models []*artifact.Model) (all []input, err error) {
 	all = append(all, input{"model.init", server, datashard.Source{Path: j.Model.Init}, true})
+	if current := j.Current(); current != nil {
+		path := artifact.VersionPath(j.Output, current.Version)
+		all = append(all, input{job.CurrentVersionKey, trainer, datashard.Source{Path: path}, true})
+	}
 	for i, from := range []*job.Source{&j.Data.Train, j.Data.Test} {
 		if from == nil {
 			continue

@@ -20,6 +20,9 @@ func (s *Session) SendCheckpoints(ctx context.Context, j *job.Job) (latest *chec
 	local, remote := checkpoint.Folder(j.Run.Checkpoint.To), s.Checkpoints(j.Uploads.Checkpoints)
 	owner := checkpoint.OwnerOf(j.Public().Canonical())
 	found, damaged, err := checkpoint.Resumable(ctx, local, "", owner)
+	if j.Publishes() { // it looks for checkpoints on every run, and starts over unless an unfinished one is sound
+		found = slices.DeleteFunc(found, func(c checkpoint.Candidate) bool { return c.Optional })
+	}
 	if len(found)+len(damaged) == 0 {
 		return nil, err
 	}
@@ -55,7 +58,7 @@ func (s *Session) SendCheckpoints(ctx context.Context, j *job.Job) (latest *chec
 	for _, err := range damaged {
 		s.observer.Warn("skipping a corrupt checkpoint: " + err.Error())
 	}
-	if len(damaged) > 0 && len(sent)+len(there) == 0 {
+	if len(damaged) > 0 && len(sent)+len(there) == 0 && !j.Publishes() {
 		return nil, param.Errorf(param.Invalid, "no checkpoint to resume from in %s: all are corrupt; "+
 			"use parley train to start from scratch, with --resume=false", j.Run.Checkpoint.To)
 	}

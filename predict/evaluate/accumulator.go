@@ -26,6 +26,8 @@ type Accumulator struct {
 	Groups        []groupFolds     // for each model, if they rank
 	Drift         drift.Counts
 	UnseenClasses int64 // the number of rows whose class the model lacks
+	// RowHashes are those of some rows as the other model reads them, to tell whether it was trained on them.
+	RowHashes []uint32
 }
 
 // Encode returns the accumulator as bytes, for another process of the same version of Parley.
@@ -113,6 +115,7 @@ func (e *Evaluator) merge(dst, next *Accumulator, levels func(*Partition) int) e
 		}
 	}
 	dst.UnseenClasses += next.UnseenClasses
+	dst.RowHashes = append(dst.RowHashes, next.RowHashes[:min(len(next.RowHashes), mostRowHashes-len(dst.RowHashes))]...)
 	if err := e.checkSegments(dst); err != nil {
 		return err
 	}

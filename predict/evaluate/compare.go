@@ -8,6 +8,7 @@ import (
 	"gonum.org/v1/gonum/stat"
 	"gonum.org/v1/gonum/stat/distuv"
 
+	"parley/internal/diagnostics/require"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
@@ -20,6 +21,8 @@ type Comparison struct {
 	Confidence  float64            `json:"confidence"`
 	// Differences are the model's metrics less the other's.
 	Differences map[string]Difference `json:"differences"`
+	// Unreadable counts the rows that are left out only because the other model cannot read them.
+	Unreadable int64 `json:"unreadable_rows,omitempty"`
 }
 
 // Difference is the difference between two models in one metric, with its confidence interval. The bounds are nil if
@@ -29,11 +32,6 @@ type Difference struct {
 	Low        *float64 `json:"low"`
 	High       *float64 `json:"high"`
 }
-
-// notCompared are the metrics for which no difference is reported. mean_label is the same for both models. ece is
-// biased by an amount that depends on the model and the number of rows, so a confidence interval around it would not
-// have its nominal coverage.
-var notCompared = []string{"mean_label", "ece", "weighted_ece"}
 
 // sharesLoss reports whether the loss of one model is defined on the means that another predicts.
 func sharesLoss(own, other metric.Kind) bool {
@@ -80,7 +78,7 @@ func (e *Evaluator) compare(a *Accumulator, own map[string]float64) *Comparison 
 	if sharesLoss(s.Kind, o.Kind) && (s.Kind != o.Kind || s.Shape != o.Shape || s.Exposure != o.Exposure) {
 		maps.Copy(c.Metrics, new(jackknife).union(foldsOf(&a.Folds[1])...).metrics(other.LabelOffset))
 	}
-	skipped := append(a.unlikeMetrics(), notCompared...)
+	skipped := append(a.unlikeMetrics(), require.NotCompared...)
 	if e.models[0].Job.Model.Loss != e.models[1].Job.Model.Loss {
 		skipped = append(skipped, "loss")
 	}

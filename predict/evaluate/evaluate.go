@@ -46,6 +46,7 @@ type Evaluator struct {
 	options  Options
 	models   []*subject // the model, and the one that it is compared with
 	drift    *drift.Counter
+	matcher  *rowMatcher // for the other model; may be nil
 	warnings []param.Warning
 	grouping sync.Mutex // held while a part of the groups is in memory
 }
@@ -60,13 +61,19 @@ type subject struct {
 // Run evaluates a model on all cores. Errors about the options or the data are param.Invalid. A requirement that is not
 // met is no error: see Result.Measures.
 func Run(ctx context.Context, r offline.Reader, model *predict.Scorer, in offline.Input, o Options) (*Result, error) {
+	return run(ctx, model, in, o, func(m *artifact.Model, in offline.Input) (*offline.Dataset, error) { return r.Open(ctx, m, in) })
+}
+
+// run is Run with a function that opens the rows for each model.
+func run(ctx context.Context, model *predict.Scorer, in offline.Input, o Options,
+	open func(*artifact.Model, offline.Input) (*offline.Dataset, error)) (*Result, error) {
 	inputs, err := o.Inputs(model, in)
 	if err != nil {
 		return nil, err
 	}
 	var data []*offline.Dataset
 	for i, m := range o.Models(model) {
-		d, err := r.Open(ctx, m.Stored, inputs[i])
+		d, err := open(m.Stored, inputs[i])
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", prefixOf[i], err)
 		}
@@ -131,6 +138,9 @@ func New(model *predict.Scorer, data []*offline.Dataset, o Options) (*Evaluator,
 		if err := e.checkData(m); err != nil {
 			return nil, fmt.Errorf("%s%s: %w", prefixOf[i], m.data.Data().Manifest().Files[0].Path, err)
 		}
+	}
+	if o.Against != nil {
+		e.matcher = newRowMatcher(data[1])
 	}
 	if o.Threshold != nil {
 		e.models[0].threshold = *o.Threshold

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
@@ -25,6 +26,8 @@ type recommenderTask struct {
 	rows    int64
 	models  []*predict.Scorer
 	events  []*offline.Events // as each model reads them
+	// sharesFiles says that the other model was trained on some of the rows.
+	sharesFiles bool
 }
 
 func newRecommenderTask(ctx context.Context, model *predict.Scorer, data []*offline.Dataset, o Options) (offline.Task, error) {
@@ -32,6 +35,7 @@ func newRecommenderTask(ctx context.Context, model *predict.Scorer, data []*offl
 		return nil, err
 	}
 	t := &recommenderTask{options: o, rows: data[0].Rows, models: o.Models(model)}
+	t.sharesFiles = o.Against != nil && sharesFiles(data[1])
 	for i, m := range t.models {
 		data[i].MaxBadRows = o.MaxBadRows
 		e, err := data[i].ReadEvents(ctx, m.Recommender)
@@ -98,7 +102,7 @@ func (f foldSums) without(model, fold int) *metric.Ranking {
 
 func (t *recommenderTask) result(folds foldSums) (*Result, error) {
 	all, stored, bad := folds.without(0, -1), t.models[0].Stored, t.events[0].Bad
-	r := &Result{Kind: stored.Kind, ModelSHA256: stored.SHA256(), Rows: t.rows - bad, BadRows: bad, Users: all.Users,
+	r := &Result{Kind: stored.Kind, ModelSHA256: stored.SHA256(), Rows: t.rows - t.events[0].Omitted - bad, BadRows: bad, Users: all.Users,
 		Metrics: all.Metrics(), Segments: []Segment{}, Drift: []drift.Report{}, Warnings: []param.Warning{}}
 	for i, e := range t.events {
 		users := folds.without(i, -1).Users
@@ -112,6 +116,9 @@ func (t *recommenderTask) result(folds foldSums) (*Result, error) {
 	}
 	if other := t.options.Against; other != nil {
 		r.Against = folds.compare(r.Metrics, other.Stored.SHA256())
+	}
+	if t.sharesFiles {
+		r.Warnings = append(r.Warnings, artifact.WarnOfTrainingRows(otherModel))
 	}
 	r.Requirements = t.options.Require.Results(r.Measures())
 	return r, nil

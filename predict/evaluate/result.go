@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
 	"parley/internal/diagnostics/require"
 	"parley/internal/numeric/metric"
@@ -66,7 +67,7 @@ func (e *Evaluator) Result(ctx context.Context, a *Accumulator) (*Result, error)
 		return nil, param.Errorf(param.Invalid, "no row has a label that is one of the model's classes (%.200s): write the labels as in the training data", strings.Join(m.Classes, ", "))
 	}
 	a.compact(allLevels)
-	r := &Result{Kind: m.Stored.Kind, ModelSHA256: m.Stored.SHA256(), Rows: all.rows(), BadRows: m.data.Rows - all.rows(),
+	r := &Result{Kind: m.Stored.Kind, ModelSHA256: m.Stored.SHA256(), Rows: all.rows(), BadRows: m.data.Rows - a.Notes[0].Omitted - all.rows(),
 		Metrics: e.metricsOf(all), ErrorBounds: all.errorBounds(a.All.Dropped),
 		Segments: e.segments(a), Drift: e.drift.Reports(&a.Drift), Warnings: e.warningsOf(a)}
 	if !e.options.Unlabeled {
@@ -74,6 +75,7 @@ func (e *Evaluator) Result(ctx context.Context, a *Accumulator) (*Result, error)
 	}
 	if len(e.models) > 1 {
 		r.Against = e.compare(a, r.Metrics)
+		r.Against.Unreadable = r.BadRows - a.Notes[0].Bad
 	}
 	if a.Groups != nil {
 		if err := r.addGroups(a.Groups); err != nil {
@@ -151,6 +153,9 @@ func (e *Evaluator) warningsOf(a *Accumulator) []param.Warning {
 	if e.options.Against != nil && a.unlikeMetrics() != nil {
 		add("unlike_metrics", "the two models define %s differently, so no difference is given: compare them by another metric",
 			strings.Join(a.unlikeMetrics(), ", "))
+	}
+	if e.options.Against != nil && (sharesFiles(e.models[1].data) || e.matcher.knows(a.RowHashes)) {
+		all = append(all, artifact.WarnOfTrainingRows(otherModel))
 	}
 	if other := e.options.Against; other != nil && !m.Job.Model.About().Supervised() && !sameTerms(m.Stored, other.Stored) {
 		add("other_vocabulary", "the two %s models have different vocabularies or term weights, so their metrics are not comparable", m.Job.Model.About().Component)

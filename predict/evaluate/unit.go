@@ -114,7 +114,10 @@ func (r *unitReader) score(model int, b *offline.Batch) (err error) {
 // scoreOther sets the outcomes of the other model for the same rows, with the same sample weights.
 func (r *unitReader) scoreOther(ctx context.Context, rows *batch.CSR) error {
 	data := r.models[1].data
-	notes, err := data.Read(ctx, offline.Unit{First: rows.FirstRow, Rows: int64(rows.Rows())}, func(b *offline.Batch) error { return r.score(1, b) })
+	notes, err := data.Read(ctx, offline.Unit{First: rows.FirstRow, Rows: int64(rows.Rows())}, func(b *offline.Batch) error {
+		r.sum.RowHashes = r.matcher.appendHashes(r.sum.RowHashes, b)
+		return r.score(1, b)
+	})
 	if err != nil {
 		return err
 	}

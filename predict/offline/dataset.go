@@ -27,7 +27,8 @@ type Dataset struct {
 
 	input   Input
 	set     *datashard.Loader
-	scanner *datashard.Scanner // nil after Adopt, whose caller owns the files
+	held    *datashard.Holdout // the only rows that are read, or nil for all: see Reread
+	release func()             // nil after Adopt, whose caller owns the files
 	readers sync.Pool          // of *datashard.BatchReader
 }
 
@@ -51,7 +52,8 @@ func (r Reader) Open(ctx context.Context, m *artifact.Model, in Input) (*Dataset
 	for _, w := range scanner.Warnings() {
 		r.Warn(w.Message)
 	}
-	d := &Dataset{Model: m, input: in, scanner: scanner}
+	d := &Dataset{Model: m, input: in}
+	d.release = func() { _ = scanner.Close() } // the files were only read
 	d.set, err = scanner.Describe(ctx)
 	if err == nil {
 		err = d.prepare()
@@ -86,8 +88,8 @@ func (d *Dataset) prepare() error {
 	return nil
 }
 
-// Close releases the files of a dataset from Open.
-func (d *Dataset) Close() { _ = d.scanner.Close() } // they were only read
+// Close releases the files of a dataset from Open or Reread.
+func (d *Dataset) Close() { d.release() }
 
 // Keep returns the names of the columns in Batch.Cells.
 func (d *Dataset) Keep() []string { return d.input.Keep }
@@ -113,12 +115,17 @@ func (d *Dataset) Read(ctx context.Context, u Unit, each func(*Batch) error) (No
 	defer d.readers.Put(reader)
 	var notes Notes
 	for first, end := u.First, u.First+u.Rows; first < end; first += BatchRows {
-		b, err := reader.Read(ctx, first, min(BatchRows, end-first))
+		rows := min(BatchRows, end-first)
+		if !d.Reads(first, rows) {
+			notes.Omitted += rows
+			continue
+		}
+		b, err := reader.Read(ctx, first, rows)
 		if err != nil {
 			return notes, err
 		}
 		d.rejectUndefined(b)
-		if err := d.Merge(&notes, NotesOf(d.Model, d.set.Transform(), b)); err != nil {
+		if err := d.Merge(&notes, d.notesOf(b)); err != nil {
 			return notes, err
 		}
 		if err := each(b); err != nil {

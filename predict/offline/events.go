@@ -28,6 +28,7 @@ type Events struct {
 	// UnknownUsers and UnknownItems count the distinct ids that the model does not have.
 	UnknownUsers, UnknownItems int
 	Bad                        int64 // rows that were left out
+	Omitted                    int64 // as in Notes
 	Warnings                   []string
 }
 
@@ -55,6 +56,7 @@ func (d *Dataset) ReadEvents(ctx context.Context, m *recommend.Model) (*Events, 
 		return nil
 	})
 	e.UnknownItems, e.Bad = unknown.Len(), notes.Bad
+	e.Omitted = notes.Omitted
 	if notes.Bad > 0 {
 		e.Warnings = append(e.Warnings, fmt.Sprintf("%d of %d rows are bad and were left out; the first is %s", notes.Bad, d.Rows, describe(notes.FirstBad)))
 	}

@@ -21,6 +21,7 @@ import (
 type Notes struct {
 	Bad        int64            `json:",omitempty"` // rows that cannot be used
 	FirstBad   plan.BadRow      `json:",omitzero"`
+	Omitted    int64            `json:",omitempty"` // rows outside the subset that is read
 	Blank      int64            `json:",omitempty"` // rows without a value in any input of the model
 	FirstBlank plan.BadRow      `json:",omitzero"`
 	Empty      int64            `json:",omitempty"` // rows that are not bad, but have no feature of the model
@@ -80,6 +81,7 @@ func (n *Notes) Add(next Notes) {
 	if n.Swapped == 0 {
 		n.FirstSwapped = next.FirstSwapped
 	}
+	n.Omitted += next.Omitted
 	n.Swapped, n.Huge = n.Swapped+next.Swapped, n.Huge+next.Huge
 	n.Lacking, n.Unreadable = addCounts(n.Lacking, next.Lacking), addCounts(n.Unreadable, next.Unreadable)
 	n.Bad, n.Blank, n.Empty, n.Unknown = n.Bad+next.Bad, n.Blank+next.Blank, n.Empty+next.Empty, n.Unknown+next.Unknown

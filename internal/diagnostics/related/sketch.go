@@ -33,6 +33,11 @@ func NewSketch(rows []uint32) *Sketch {
 	return s
 }
 
+// Covers reports whether a hash is small enough that the sketch would have it if it had the row.
+func (s *Sketch) Covers(hash uint32) bool {
+	return len(s.Hashes) < sketchHashes || hash <= s.Hashes[len(s.Hashes)-1]
+}
+
 // Knows reports whether clearly more of some rows are among those of the sketch than chance allows. s may be nil.
 func (s *Sketch) Knows(rows []uint32) bool {
 	const leastKnown, leastExcess, standardErrors = 4, 0.1, 3.5
@@ -41,11 +46,10 @@ func (s *Sketch) Knows(rows []uint32) bool {
 	}
 	var compared, known float64
 	for _, first := range GroupBy(rows).first {
-		at, found := slices.BinarySearch(s.Hashes, rows[first])
-		if at < len(s.Hashes) || len(s.Hashes) < sketchHashes {
+		if s.Covers(rows[first]) {
 			compared++
 		}
-		if found {
+		if _, found := slices.BinarySearch(s.Hashes, rows[first]); found {
 			known++
 		}
 	}

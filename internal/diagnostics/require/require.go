@@ -1,5 +1,5 @@
 // Package require parses and checks requirements on metrics, such as "auc>=0.8, logloss<0.4". They gate a
-// model in parley evaluate and parley serve, and when a stream job publishes.
+// model in parley evaluate and parley serve, and under run.publish.
 //
 // The main type is [List]. Its values are immutable, so goroutines may share them.
 package require
@@ -85,6 +85,14 @@ type Result struct {
 	Metric      string   `json:"metric"`
 	Value       *float64 `json:"value"` // nil if the metric is unknown or undefined
 	Passed      bool     `json:"passed"`
+}
+
+// String returns the requirement with the value that was measured.
+func (r Result) String() string {
+	if r.Value == nil {
+		return r.Requirement + " (undefined)"
+	}
+	return r.Requirement + " (" + strconv.FormatFloat(*r.Value, 'g', 4, 64) + ")"
 }
 
 // Results returns the outcome of each requirement. One on a metric that is absent or not finite fails.

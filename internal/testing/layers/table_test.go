@@ -45,7 +45,7 @@ var order = [][]string{
 	{"internal/feature", "internal/net/rpc"},
 	{"internal/diagnostics/drift"},
 	{"internal/artifact", "internal/feature/datastats", "internal/plan/choice", "internal/diagnostics/selfcheck"},
-	{"internal/report/comparison", "internal/report/explain", "internal/artifact/inference", "internal/tune", "internal/tune/selection", "internal/artifact/warmstart", "internal/stream/streamjob", "internal/stream/versions"},
+	{"internal/report/comparison", "internal/report/explain", "internal/artifact/inference", "internal/tune", "internal/tune/selection", "internal/artifact/warmstart", "internal/stream/streamjob", "internal/artifact/versions"},
 	{"internal/report/topics", "internal/report/effects"},
 
 	// The wings: parameters, models, data, and the one who says what happens next.
@@ -89,7 +89,7 @@ var order = [][]string{
 
 // drivers own time, network and goroutines. All other packages are cores: they are
 // stepped or called, without sockets, clocks and chance.
-var drivers = below("internal/process/clock", "internal/net/duplex", "internal/net/pki", "internal/storage/permit", "internal/net/rpc", "internal/storage/source", "internal/storage/checkpoint", "internal/stream/versions",
+var drivers = below("internal/process/clock", "internal/net/duplex", "internal/net/pki", "internal/storage/permit", "internal/net/rpc", "internal/storage/source", "internal/storage/checkpoint", "internal/artifact/versions",
 	"internal/process/garbage", "internal/process/memory", "internal/storage/scratch",
 	"ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "datashard/store", "datashard/stage", "datashard/stream", "datashard/lake/catalog", "node", "serve", "cmd")
 

@@ -1282,22 +1282,27 @@ type JobStatus struct {
 	Task           string                 `protobuf:"bytes,33,opt,name=task,proto3" json:"task,omitempty"`                                            // the kind of its task, empty for a job that trains
 	Stream         []byte                 `protobuf:"bytes,40,opt,name=stream,proto3" json:"stream,omitempty"`                                        // JSON of artifact.Stream, of a stream job
 	// These are coordinator.Outlook. A time of 0 is unknown.
-	Left          float64   `protobuf:"fixed64,50,opt,name=left,proto3" json:"left,omitempty"` // seconds
-	LeftAtMost    float64   `protobuf:"fixed64,51,opt,name=left_at_most,json=leftAtMost,proto3" json:"left_at_most,omitempty"`
-	Progress      *float64  `protobuf:"fixed64,52,opt,name=progress,proto3,oneof" json:"progress,omitempty"`
-	Converges     bool      `protobuf:"varint,53,opt,name=converges,proto3" json:"converges,omitempty"`
-	Stage         string    `protobuf:"bytes,54,opt,name=stage,proto3" json:"stage,omitempty"`
-	Kind          string    `protobuf:"bytes,55,opt,name=kind,proto3" json:"kind,omitempty"`                       // of the model
-	Method        string    `protobuf:"bytes,56,opt,name=method,proto3" json:"method,omitempty"`                   // the optimizer or training method; empty until it is chosen
-	Data          string    `protobuf:"bytes,57,opt,name=data,proto3" json:"data,omitempty"`                       // where its rows are, without secrets
-	Score         *JobScore `protobuf:"bytes,58,opt,name=score,proto3" json:"score,omitempty"`                     // of a job that is done
-	History       []byte    `protobuf:"bytes,59,opt,name=history,proto3" json:"history,omitempty"`                 // JSON of report.History, if it was asked for
-	Activity      *Activity `protobuf:"bytes,60,opt,name=activity,proto3" json:"activity,omitempty"`               // unset if the job stands still, for streams, and in releases up to 0.4.0
-	Store         string    `protobuf:"bytes,61,opt,name=store,proto3" json:"store,omitempty"`                     // why the owner is blocked on a data store; empty if it is not
-	InRound       bool      `protobuf:"varint,62,opt,name=in_round,json=inRound,proto3" json:"in_round,omitempty"` // it only waits for its nodes to train or restore a round
-	File          string    `protobuf:"bytes,63,opt,name=file,proto3" json:"file,omitempty"`                       // as in SubmitRequest, where one job is asked for
-	Validation    *JobScore `protobuf:"bytes,64,opt,name=validation,proto3" json:"validation,omitempty"`           // of the last epoch that was validated
-	Ended         int64     `protobuf:"varint,65,opt,name=ended,proto3" json:"ended,omitempty"`                    // when, in milliseconds since 1970; 0: not yet over, or a release up to 0.5.0
+	Left       float64   `protobuf:"fixed64,50,opt,name=left,proto3" json:"left,omitempty"` // seconds
+	LeftAtMost float64   `protobuf:"fixed64,51,opt,name=left_at_most,json=leftAtMost,proto3" json:"left_at_most,omitempty"`
+	Progress   *float64  `protobuf:"fixed64,52,opt,name=progress,proto3,oneof" json:"progress,omitempty"`
+	Converges  bool      `protobuf:"varint,53,opt,name=converges,proto3" json:"converges,omitempty"`
+	Stage      string    `protobuf:"bytes,54,opt,name=stage,proto3" json:"stage,omitempty"`
+	Kind       string    `protobuf:"bytes,55,opt,name=kind,proto3" json:"kind,omitempty"`                       // of the model
+	Method     string    `protobuf:"bytes,56,opt,name=method,proto3" json:"method,omitempty"`                   // the optimizer or training method; empty until it is chosen
+	Data       string    `protobuf:"bytes,57,opt,name=data,proto3" json:"data,omitempty"`                       // where its rows are, without secrets
+	Score      *JobScore `protobuf:"bytes,58,opt,name=score,proto3" json:"score,omitempty"`                     // of a job that is done
+	History    []byte    `protobuf:"bytes,59,opt,name=history,proto3" json:"history,omitempty"`                 // JSON of report.History, if it was asked for
+	Activity   *Activity `protobuf:"bytes,60,opt,name=activity,proto3" json:"activity,omitempty"`               // unset if the job stands still, for streams, and in releases up to 0.4.0
+	Store      string    `protobuf:"bytes,61,opt,name=store,proto3" json:"store,omitempty"`                     // why the owner is blocked on a data store; empty if it is not
+	InRound    bool      `protobuf:"varint,62,opt,name=in_round,json=inRound,proto3" json:"in_round,omitempty"` // it only waits for its nodes to train or restore a round
+	File       string    `protobuf:"bytes,63,opt,name=file,proto3" json:"file,omitempty"`                       // as in SubmitRequest, where one job is asked for
+	Validation *JobScore `protobuf:"bytes,64,opt,name=validation,proto3" json:"validation,omitempty"`           // of the last epoch that was validated
+	Ended      int64     `protobuf:"varint,65,opt,name=ended,proto3" json:"ended,omitempty"`                    // when, in milliseconds since 1970; 0: not yet over, or a release up to 0.5.0
+	// Whether the model of a job that is done has become a version of its output. It is unset without run.publish, for a
+	// stream whose last model was published, and for a model that has passed but is not in the output yet.
+	Published     *bool  `protobuf:"varint,66,opt,name=published,proto3,oneof" json:"published,omitempty"`
+	Refusal       string `protobuf:"bytes,67,opt,name=refusal,proto3" json:"refusal,omitempty"` // the requirements that a rejected model has failed
+	Window        []byte `protobuf:"bytes,68,opt,name=window,proto3" json:"window,omitempty"`   // JSON of the plan.Window of its training data, if that has partitions and has been read
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1680,6 +1685,27 @@ func (x *JobStatus) GetEnded() int64 {
 		return x.Ended
 	}
 	return 0
+}
+
+func (x *JobStatus) GetPublished() bool {
+	if x != nil && x.Published != nil {
+		return *x.Published
+	}
+	return false
+}
+
+func (x *JobStatus) GetRefusal() string {
+	if x != nil {
+		return x.Refusal
+	}
+	return ""
+}
+
+func (x *JobStatus) GetWindow() []byte {
+	if x != nil {
+		return x.Window
+	}
+	return nil
 }
 
 // Activity is coordinator.JobActivity.
@@ -3019,8 +3045,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a:\n" +
 	"\fJobDiskEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xc2\n" +
-	"\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xa5\v\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -3078,8 +3103,13 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"validation\x18@ \x01(\v2\x13.parley.v1.JobScoreR\n" +
 	"validation\x12\x14\n" +
-	"\x05ended\x18A \x01(\x03R\x05endedB\v\n" +
-	"\t_progress\"z\n" +
+	"\x05ended\x18A \x01(\x03R\x05ended\x12!\n" +
+	"\tpublished\x18B \x01(\bH\x01R\tpublished\x88\x01\x01\x12\x18\n" +
+	"\arefusal\x18C \x01(\tR\arefusal\x12\x16\n" +
+	"\x06window\x18D \x01(\fR\x06windowB\v\n" +
+	"\t_progressB\f\n" +
+	"\n" +
+	"_published\"z\n" +
 	"\bActivity\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
 	"\bprogress\x18\x02 \x01(\x01H\x00R\bprogress\x88\x01\x01\x12\x12\n" +

@@ -3138,6 +3138,7 @@ type Saved struct {
 	Measured      []float64              `protobuf:"fixed64,5,rep,packed,name=measured,proto3" json:"measured,omitempty"` // of lsi, the singular values and then the residuals of the topics
 	Terms         []byte                 `protobuf:"bytes,6,opt,name=terms,proto3" json:"terms,omitempty"`                // of lsi, the heaviest terms of the topics, as JSON
 	Bytes         int64                  `protobuf:"varint,7,opt,name=bytes,proto3" json:"bytes,omitempty"`               // of the model's files
+	Comparison    []byte                 `protobuf:"bytes,8,opt,name=comparison,proto3" json:"comparison,omitempty"`      // JSON of artifact.Comparison, in response to an order to compare
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3219,6 +3220,13 @@ func (x *Saved) GetBytes() int64 {
 		return x.Bytes
 	}
 	return 0
+}
+
+func (x *Saved) GetComparison() []byte {
+	if x != nil {
+		return x.Comparison
+	}
+	return nil
 }
 
 // Refused tells that a worker of this node was refused by its term.
@@ -5314,15 +5322,17 @@ func (x *Evaluate) GetUnits() []*Unit {
 
 // Save asks a server to gather all ranges and to write the model.
 type Save struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Model         []byte                 `protobuf:"bytes,2,opt,name=model,proto3" json:"model,omitempty"` // packed artifact.Model, without what only the writer knows
-	Ranges        []string               `protobuf:"bytes,3,rep,name=ranges,proto3" json:"ranges,omitempty"`
-	Files         []byte                 `protobuf:"bytes,4,opt,name=files,proto3" json:"files,omitempty"`       // packed map of the model's further files by name; empty for the coordinator's own node
-	Pass          string                 `protobuf:"bytes,5,opt,name=pass,proto3" json:"pass,omitempty"`         // as in Create
-	Trainers      []string               `protobuf:"bytes,6,rep,name=trainers,proto3" json:"trainers,omitempty"` // by worker, the addresses of those that have parts of the model
-	Ahead         bool                   `protobuf:"varint,7,opt,name=ahead,proto3" json:"ahead,omitempty"`      // as in coordinator.SaveModelOrder
-	Era           uint64                 `protobuf:"varint,8,opt,name=era,proto3" json:"era,omitempty"`          // of the ranges
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Job      string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Model    []byte                 `protobuf:"bytes,2,opt,name=model,proto3" json:"model,omitempty"` // packed artifact.Model, without what only the writer knows
+	Ranges   []string               `protobuf:"bytes,3,rep,name=ranges,proto3" json:"ranges,omitempty"`
+	Files    []byte                 `protobuf:"bytes,4,opt,name=files,proto3" json:"files,omitempty"`       // packed map of the model's further files by name; empty for the coordinator's own node
+	Pass     string                 `protobuf:"bytes,5,opt,name=pass,proto3" json:"pass,omitempty"`         // as in Create
+	Trainers []string               `protobuf:"bytes,6,rep,name=trainers,proto3" json:"trainers,omitempty"` // by worker, the addresses of those that have parts of the model
+	Ahead    bool                   `protobuf:"varint,7,opt,name=ahead,proto3" json:"ahead,omitempty"`      // as in coordinator.SaveModelOrder
+	Era      uint64                 `protobuf:"varint,8,opt,name=era,proto3" json:"era,omitempty"`          // of the ranges
+	// The JSON of the job, if the order is coordinator.SaveModelOrder.Compare. The job in the model has no secrets.
+	Compare       []byte `protobuf:"bytes,9,opt,name=compare,proto3" json:"compare,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5411,6 +5421,13 @@ func (x *Save) GetEra() uint64 {
 		return x.Era
 	}
 	return 0
+}
+
+func (x *Save) GetCompare() []byte {
+	if x != nil {
+		return x.Compare
+	}
+	return nil
 }
 
 // Poll asks for a heartbeat at once.
@@ -6089,7 +6106,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x0espread_squares\x183 \x01(\x01R\rspreadSquares\x1a<\n" +
 	"\x0eConfusionEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xbb\x01\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xdb\x01\n" +
 	"\x05Saved\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06sha256\x18\x02 \x01(\tR\x06sha256\x12\x18\n" +
@@ -6097,7 +6114,10 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\x12\x1a\n" +
 	"\bmeasured\x18\x05 \x03(\x01R\bmeasured\x12\x14\n" +
 	"\x05terms\x18\x06 \x01(\fR\x05terms\x12\x14\n" +
-	"\x05bytes\x18\a \x01(\x03R\x05bytes\"a\n" +
+	"\x05bytes\x18\a \x01(\x03R\x05bytes\x12\x1e\n" +
+	"\n" +
+	"comparison\x18\b \x01(\fR\n" +
+	"comparison\"a\n" +
 	"\aRefused\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\rR\x06worker\x12\x12\n" +
@@ -6262,7 +6282,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\aworkers\x18\x02 \x03(\v2\x15.parley.v1.AssignmentR\aworkers\"C\n" +
 	"\bEvaluate\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12%\n" +
-	"\x05units\x18\x02 \x03(\v2\x0f.parley.v1.UnitR\x05units\"\xb4\x01\n" +
+	"\x05units\x18\x02 \x03(\v2\x0f.parley.v1.UnitR\x05units\"\xce\x01\n" +
 	"\x04Save\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05model\x18\x02 \x01(\fR\x05model\x12\x16\n" +
@@ -6271,7 +6291,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04pass\x18\x05 \x01(\tR\x04pass\x12\x1a\n" +
 	"\btrainers\x18\x06 \x03(\tR\btrainers\x12\x14\n" +
 	"\x05ahead\x18\a \x01(\bR\x05ahead\x12\x10\n" +
-	"\x03era\x18\b \x01(\x04R\x03era\"\x06\n" +
+	"\x03era\x18\b \x01(\x04R\x03era\x12\x18\n" +
+	"\acompare\x18\t \x01(\fR\acompare\"\x06\n" +
 	"\x04Poll\"~\n" +
 	"\x03End\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +

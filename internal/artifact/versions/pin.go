@@ -31,10 +31,29 @@ const (
 // if there is one, and N.
 var modelPath = regexp.MustCompile(`(?s)^(.*?)(/model|/versions(?:/(\d+))?)?/*$`)
 
-// Pin resolves the absolute path or URL of a stream job's model to the directory of the version that it currently
+// Pin resolves the absolute path or URL of a published model to the directory of the version that it currently
 // refers to. If this process may write to the output, that version is protected from deletion until release is called.
 // The path of any other model is returned unchanged.
 func Pin(ctx context.Context, model string, open func(string) (checkpoint.Store, error)) (pinned string, release func()) {
+	o, version := find(ctx, model, open)
+	if o == nil {
+		return model, func() {}
+	}
+	return o.path + nameOf(version), o.pin(ctx, version)
+}
+
+// Resolve is Pin without the protection. A reader in an object store needs it, because there the files of the output's
+// own model are replaced one by one, whereas those of a version never change.
+func Resolve(ctx context.Context, model string, open func(string) (checkpoint.Store, error)) string {
+	o, version := find(ctx, model, open)
+	if o == nil {
+		return model
+	}
+	return o.path + nameOf(version)
+}
+
+// find returns the output and the version that the path of a model refers to, or nil.
+func find(ctx context.Context, model string, open func(string) (checkpoint.Store, error)) (*Output, int) {
 	parts := modelPath.FindStringSubmatch(model)
 	// The whole path is tried too, since the output directory itself may be named model or versions.
 	for _, output := range slices.Compact([]string{parts[1], strings.TrimRight(model, "/")}) {
@@ -47,10 +66,10 @@ func Pin(ctx context.Context, model string, open func(string) (checkpoint.Store,
 			version = o.current(ctx, parts[2] == "/"+Dir)
 		}
 		if version > 0 && o.modelFile(ctx, nameOf(version)) != nil {
-			return o.path + nameOf(version), o.pin(ctx, version)
+			return o, version
 		}
 	}
-	return model, func() {}
+	return nil, 0
 }
 
 // current returns the number of the version that is identical to the model in the output's model directory, or 0 if
@@ -71,12 +90,7 @@ func (o *Output) current(ctx context.Context, newest bool) int {
 
 // modelFile returns the model.json in a directory of the output, or nil if it cannot be opened.
 func (o *Output) modelFile(ctx context.Context, dir string) []byte {
-	f, err := o.store.Open(ctx, path.Join(dir, artifact.ModelFile))
-	if err != nil {
-		return nil
-	}
-	defer f.Close()          // read only
-	text, _ := io.ReadAll(f) // a partial read matches no model
+	text, _ := o.read(ctx, path.Join(dir, artifact.ModelFile)) // a partial read matches no model
 	return text
 }
 
@@ -105,5 +119,5 @@ func (o *Output) removeUnpinned(ctx context.Context, version int, files []string
 		}
 		_ = o.store.Remove(ctx, name) // an expired pin that remains does no harm
 	}
-	return o.remove(ctx, version, files)
+	return o.remove(ctx, nameOf(version), files)
 }

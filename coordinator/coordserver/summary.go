@@ -1,0 +1,61 @@
+package coordserver
+
+import (
+	"encoding/json"
+
+	"parley/coordinator"
+	"parley/internal/artifact"
+	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// jobSummary is what the list of jobs shows of an ended job's data and verdict. It is stored with the job's state, since
+// the record of an archived job has no report.
+type jobSummary struct {
+	Window  *plan.Window `json:",omitempty"`
+	Judged  bool         `json:",omitempty"` // the report has a Publication
+	Refusal string       `json:",omitempty"` // as in that Publication
+}
+
+func summaryOf(m *coordinator.Machine, o *parleyv1.Outcome) (s jobSummary) {
+	var report struct {
+		Window      *plan.Window
+		Publication *artifact.Publication
+	}
+	if o.GetTask() || json.Unmarshal(o.GetReport(), &report) != nil { // a job that has failed has no report
+		return jobSummary{Window: windowOf(m)}
+	}
+	s.Window = report.Window
+	if p := report.Publication; p != nil {
+		s.Judged = true
+		s.Refusal = p.Refusal
+	}
+	return s
+}
+
+// windowOf returns the window of a job's training data, or nil if it has none or has not been read.
+func windowOf(m *coordinator.Machine) *plan.Window {
+	if train := m.Manifest(); train != nil {
+		return train.Window
+	}
+	return nil
+}
+
+// describeSummary adds the window and the verdict to a status that has the state of the delivery already.
+func (r *jobRecord) describeSummary(m *parleyv1.JobStatus) {
+	s := r.summary
+	if !r.over {
+		s.Window = windowOf(r.machine)
+	}
+	if s.Window != nil {
+		m.Window = mustMarshal(s.Window)
+	}
+	switch {
+	case !s.Judged || m.GetPhase() != string(coordinator.Done):
+	case s.Refusal != "":
+		m.Published = new(false)
+		m.Refusal = s.Refusal
+	case r.delivery != nil && r.delivery.Done:
+		m.Published = new(true)
+	}
+}

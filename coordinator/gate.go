@@ -1,0 +1,168 @@
+package coordinator
+
+// This file is the gate of a batch job with run.publish: it has the model compared with the current version of the
+// output, and decides whether it may be published (docs/adr/0064-versions.md).
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"parley/internal/artifact"
+	"parley/internal/diagnostics/drift"
+	"parley/internal/diagnostics/require"
+	"parley/internal/linalg/buffer"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/rows/table"
+)
+
+// checkRequirements fails a job before it trains if its requirements name something that will not be measured. Parsing
+// the job has checked what is known without the data. It reports whether the job goes on.
+func (t *trainingWorkflow) checkRequirements() bool {
+	if !t.job.Publishes() || t.firstFit != nil {
+		return true
+	}
+	err := t.job.CheckRequirements()
+	for _, r := range t.job.Run.Publish.Requirements() {
+		column, isDrift := require.CutDrift(r.Metric)
+		switch {
+		case err != nil:
+		case t.data.test == nil && t.data.plan.HeldOut == 0:
+			err = fmt.Errorf("data.holdout holds out none of the %d rows, so nothing is measured; raise it", t.data.train.Rows)
+		case isDrift:
+			err = checkDrift(t.data.train, column)
+		}
+	}
+	if err != nil {
+		t.fail(param.Errorf(param.Invalid, "run.publish.require: %w", err))
+	}
+	return err == nil
+}
+
+// checkDrift returns an error unless the drift of a column will be measured, or of any column for "".
+func checkDrift(train *plan.Manifest, column string) error {
+	baseline, err := drift.Decode(train.Baseline)
+	if err != nil || baseline == nil || len(baseline.Columns) == 0 {
+		return errors.New("drift is not measured for these features, so there is no psi; remove it")
+	}
+	named := func(c drift.Column) bool { return c.Name == column || c.Vector == column }
+	if column != "" && !slices.ContainsFunc(baseline.Columns, named) {
+		return fmt.Errorf("the model does not read a column %s, so there is no psi.%s; name one of its inputs",
+			table.Quote(column), column)
+	}
+	return nil
+}
+
+// comparedSet returns the rows on which the model of this fit is compared with the current version, or "" if it is not.
+// The second fit of data.refit has no such rows, and keeps the comparison of the first.
+func (t *trainingWorkflow) comparedSet() plan.Set {
+	switch {
+	case !t.job.Publishes() || t.firstFit != nil:
+		return ""
+	case t.data.test != nil:
+		return plan.SetTest
+	case t.data.plan.HeldOut > 0:
+		return plan.SetHoldout
+	}
+	return ""
+}
+
+// askToCompare has a trainer assemble the model, and measure it beside the current version. A trainer has the job's
+// rows, pinned to the files that were trained on, which the coordinator's node and the client may not even see.
+func (t *trainingWorkflow) askToCompare() {
+	trainers := t.placement.trainers()
+	if len(trainers) == 0 { // an evaluation waits for a trainer, prepares it, and then comes back here
+		t.startEvaluation()
+		return
+	}
+	t.model.comparing = true
+	t.model.sendOrder(t.members.find(trainers[0]))
+}
+
+// askAgain repeats the order of the phase Saving, whose node or servers have changed.
+func (m *Machine) askAgain() {
+	if t, trains := m.flow.(*trainingWorkflow); trains && m.model.comparing {
+		t.askToCompare()
+		return
+	}
+	m.model.askToSave()
+}
+
+// compared takes the response to askToCompare, and goes on with the job.
+func (t *trainingWorkflow) compared(c *artifact.Comparison) {
+	t.model.comparing = false
+	warned := slices.ContainsFunc(c.Warnings, func(w param.Warning) bool { return w.Code == artifact.ComparedOnTrainingRows })
+	if !warned && c.Set == plan.SetHoldout && c.Incomparable == "" && t.holdsOutKnownTimes() {
+		c.Warnings = append(c.Warnings, artifact.WarnOfTrainingRows(fmt.Sprint("version ", c.Against)))
+	}
+	t.model.comparison = c
+	t.endFit()
+}
+
+// holdsOutKnownTimes reports whether a holdout by time begins within the period that the current version was trained on.
+func (t *trainingWorkflow) holdsOutKnownTimes() bool {
+	current, folds := t.job.Current(), t.data.train.Folds
+	if current == nil || folds == nil || !folds.ByTime() || folds.Column != current.TimeColumn {
+		return false
+	}
+	return isNotAfter(folds.HoldoutFrom, current.TrainedUntil)
+}
+
+// isNotAfter compares two values of a plan.SplitSummary, which are numbers or times. It is false for unlike ones.
+func isNotAfter(a, b string) bool {
+	x, errA := strconv.ParseFloat(a, 64)
+	y, errB := strconv.ParseFloat(b, 64)
+	if errA == nil && errB == nil {
+		return x <= y
+	}
+	s, errA := time.Parse(time.RFC3339Nano, a)
+	u, errB := time.Parse(time.RFC3339Nano, b)
+	return errA == nil && errB == nil && !s.After(u)
+}
+
+// comparesAlike reports whether the comparison of a stored first fit still holds for this job. It does not if another
+// version has become the current one since.
+func (t *trainingWorkflow) comparesAlike(first *FirstFit) bool {
+	if !t.job.Publishes() {
+		return true
+	}
+	return first.Comparison != nil && first.Comparison.IsAgainst(t.job.Current())
+}
+
+// publication returns the verdict on the model of a batch job, or nil if the job does not publish.
+func (t *trainingWorkflow) publication() *artifact.Publication {
+	if !t.job.Publishes() {
+		return nil
+	}
+	p := &artifact.Publication{JobID: string(t.id), Comparison: t.model.comparison}
+	if t.job.Publishing != nil {
+		p.Identity = t.job.Publishing.Identity
+	}
+	if t.firstFit != nil {
+		p.Comparison = t.firstFit.Comparison
+	}
+	p.Judge(t.job.Run.Publish.Requirements())
+	return p
+}
+
+// announceVerdict logs whether the model that is about to be saved meets the requirements.
+func (t *trainingWorkflow) announceVerdict() {
+	p := t.publication()
+	if p == nil {
+		return
+	}
+	if len(p.Skipped) > 0 {
+		t.emit(Event{Kind: "publish", Message: "there is no version to compare with yet, so this is not required of the " +
+			"first: " + strings.Join(p.Skipped, ", ")})
+	}
+	if p.Rejected() {
+		t.emit(Event{Kind: "publish", Code: artifact.CodeRejected, Message: "the model is rejected: " + p.Refusal})
+	} else if len(p.Requirements) > 0 {
+		met := buffer.Map(p.Requirements, require.Result.String)
+		t.emit(Event{Kind: "publish", Message: "the model meets the requirements: " + strings.Join(met, ", ")})
+	}
+}

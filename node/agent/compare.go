@@ -1,0 +1,111 @@
+package agent
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+
+	"parley/internal/artifact"
+	"parley/internal/job"
+	"parley/internal/net/rpc"
+	"parley/internal/param"
+	"parley/internal/storage/diskspace"
+	"parley/predict"
+	"parley/predict/evaluate"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// compare executes coordinator.SaveModelOrder.Compare: it assembles the job's model from the servers, and measures it
+// beside the current version of the output. It cancels an earlier such order.
+func (w *jobRunner) compare(m *parleyv1.Save) {
+	ctx, cancel := context.WithCancel(w.ctx)
+	if w.comparing != nil {
+		w.comparing()
+	}
+	w.comparing = cancel
+	w.group.Go(func() {
+		defer cancel()
+		saved := &parleyv1.Saved{Job: string(w.id)}
+		c, err := w.measureCandidate(ctx, m)
+		if err == nil {
+			saved.Comparison, err = json.Marshal(c)
+		}
+		if ctx.Err() == nil {
+			saved.Fault = rpc.Fault(err)
+			w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Saved{Saved: saved}})
+		}
+	})
+}
+
+func (w *jobRunner) measureCandidate(ctx context.Context, m *parleyv1.Save) (*artifact.Comparison, error) {
+	j, err := job.Decode(m.GetCompare())
+	if err != nil {
+		return nil, err
+	}
+	gate := evaluate.Gate{Files: w.data.dataset(j.Data.Test != nil)}
+	if gate.Files == nil {
+		return nil, param.Errorf(param.Retryable, "the data is not open on this trainer")
+	}
+	if j.Data.Test == nil {
+		if gate.Holdout, err = gate.Files.Holdout(ctx, j.Data.Holdout, j.Data.Fold); err != nil {
+			return nil, err
+		}
+	}
+	if err := os.MkdirAll(w.stagedDir(), 0o755); err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp(w.stagedDir(), "") // an order that was cancelled may still be using its own
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	err = diskspace.Retry(dir, func() error {
+		_, _, err := w.writeModel(ctx, m, dir)
+		return err
+	})
+	if err == nil {
+		gate.Candidate, err = openScorer(dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if current := j.Current(); current != nil {
+		var end func()
+		if gate.Current, end, err = w.openCurrent(ctx, j); err != nil {
+			return nil, fmt.Errorf("version %d of the output: %w", current.Version, err)
+		}
+		defer end()
+		gate.Version = current.Version
+	}
+	return gate.Compare(ctx)
+}
+
+// openCurrent opens the version that a job is compared with. end releases it.
+func (w *jobRunner) openCurrent(ctx context.Context, j *job.Job) (model *predict.Scorer, end func(), err error) {
+	current := j.Current()
+	path := artifact.VersionPath(j.Output, current.Version)
+	dir, end, err := w.agent.model(ctx, path, j.Uploads.Inputs[job.CurrentVersionKey])
+	if err != nil {
+		return nil, nil, err
+	}
+	model, err = openScorer(dir)
+	if err == nil && model.Stored.SHA256() != current.ModelSHA256 {
+		err = param.Errorf(param.Invalid, "%s is another model on this node than where the job was submitted: run the "+
+			"command again", job.Shown(path))
+	}
+	if err != nil {
+		end()
+		return nil, nil, err
+	}
+	return model, end, nil
+}
+
+// openScorer opens the model in a directory, and verifies its files.
+func openScorer(dir string) (*predict.Scorer, error) {
+	m, err := artifact.VerifyPresent(dir, func(string) {}) // only files that prediction does not need may be missing
+	if err != nil {
+		return nil, err
+	}
+	return predict.NewScorer(m)
+}

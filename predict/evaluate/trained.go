@@ -1,0 +1,77 @@
+package evaluate
+
+// This file finds out whether the other model of a comparison was trained on its rows. There are two kinds of evidence.
+// The model names the files that it was trained on, which works for any kind and size, but not for a copy of the rows.
+// And it has a sketch of a sample of its rows, which recognizes them anywhere, unless most rows equal others anyway.
+
+import (
+	"slices"
+
+	"parley/internal/artifact"
+	"parley/internal/diagnostics/drift"
+	"parley/internal/diagnostics/related"
+	"parley/internal/diagnostics/selfcheck"
+	"parley/internal/rows/batch"
+	"parley/predict/offline"
+)
+
+// otherModel names that model in the warning.
+const otherModel = "the model of --against"
+
+// sharesFiles reports whether a dataset reads rows from a file that its model was trained on.
+func sharesFiles(d *offline.Dataset) bool {
+	j, err := d.Model.MadeBy()
+	if err != nil || d.IsSubset() && j.Data.Holdout > 0 { // the model may have held out the very rows of the subset
+		return false
+	}
+	var first int64
+	for _, f := range d.Data().Manifest().Files {
+		if slices.Contains(d.Model.TrainedFiles, f.Fingerprint()) && d.Reads(first, f.Rows) {
+			return true
+		}
+		first += f.Rows
+	}
+	return false
+}
+
+// rowMatcher compares the rows of a dataset with the sketch of its model's training rows.
+type rowMatcher struct {
+	sketch *related.Sketch
+	hash   func(*batch.CSR) []uint32
+}
+
+// newRowMatcher returns nil if the model has no sketch.
+func newRowMatcher(d *offline.Dataset) *rowMatcher {
+	text, _ := d.Model.Read(artifact.BaselineFile) // the file is optional
+	baseline, err := drift.Decode(text)
+	if err != nil || baseline.Rows == nil || len(baseline.Rows.Hashes) == 0 {
+		return nil
+	}
+	return &rowMatcher{baseline.Rows, selfcheck.RowHasher(d.Data().Transform(), d.Model.Columns)}
+}
+
+// mostRowHashes bounds Accumulator.RowHashes. The sketch has a few hundred hashes, so that is plenty.
+const mostRowHashes = 1 << 14
+
+// appendHashes appends the hashes of those good rows of a batch that the sketch could have. m may be nil.
+func (m *rowMatcher) appendHashes(hashes []uint32, b *offline.Batch) []uint32 {
+	if m == nil {
+		return hashes
+	}
+	rows := b.Features
+	rows.Weights = make([]float32, rows.Rows())
+	for i := range rows.Weights {
+		if b.BadRow(i) == nil {
+			rows.Weights[i] = float32(batch.Weight(b.Features.Weights, i))
+		}
+	}
+	for _, hash := range m.hash(&rows) {
+		if m.sketch.Covers(hash) {
+			hashes = append(hashes, hash)
+		}
+	}
+	return hashes
+}
+
+// knows reports whether the model was trained on many of the rows with these hashes. m may be nil.
+func (m *rowMatcher) knows(hashes []uint32) bool { return m != nil && m.sketch.Knows(hashes) }

@@ -1,0 +1,88 @@
+package offline
+
+// This file lets a model read the rows of a running training job: its test data, or only the rows of its holdout.
+
+import (
+	"context"
+	"slices"
+
+	"parley/datashard"
+	"parley/internal/artifact"
+	"parley/internal/plan"
+)
+
+// Reread opens the files of a training job's scanner as a model reads them. If held is not nil, only the held-out rows
+// are read. Only the fields of in that do not describe the files are used. The caller closes the dataset.
+func Reread(ctx context.Context, m *artifact.Model, in Input, files *datashard.Scanner, held *datashard.Holdout) (*Dataset, error) {
+	from := files.Source()
+	in.Path, in.Format = from.Path, from.Format
+	in.Vocab, in.Labels = from.Vocab, from.Labels
+	source, err := in.source(m)
+	if err != nil {
+		return nil, err
+	}
+	first, end := 0, files.Files()
+	if held != nil {
+		first, end = held.FirstFile, held.EndFile
+	}
+	d := &Dataset{Model: m, input: in, held: held}
+	if d.set, d.release, err = files.Reread(ctx, source, first, end); err != nil {
+		return nil, err
+	}
+	if err := d.prepare(); err != nil {
+		d.Close()
+		return nil, err
+	}
+	return d, nil
+}
+
+// IsSubset reports whether only some of the dataset's rows are read.
+func (d *Dataset) IsSubset() bool { return d.held != nil }
+
+// Reads reports whether any of some consecutive rows is read. All are, unless the dataset is a subset.
+func (d *Dataset) Reads(first, rows int64) bool {
+	if d.held == nil {
+		return rows > 0
+	}
+	for row := first; row < first+rows; row++ {
+		if d.held.Has(d.held.FirstRow + row) {
+			return true
+		}
+	}
+	return false
+}
+
+// omittedCode is the code of the rows outside a subset. They are listed among the bad rows of a batch, so that all
+// readers skip them, but the notes count them apart.
+const omittedCode = "omitted"
+
+// notesOf returns the notes of a batch, after it has marked the rows that are outside the subset.
+func (d *Dataset) notesOf(b *Batch) Notes {
+	if d.held == nil {
+		return NotesOf(d.Model, d.set.Transform(), b)
+	}
+	rows := &b.Features
+	var marked, bad []plan.BadRow
+	for i := range rows.Rows() {
+		row := rows.FirstRow + int64(i)
+		isRead := d.held.Has(d.held.FirstRow + row)
+		if isRead && rows.Weights != nil && rows.Weights[i] > 0 {
+			rows.Weights[i] = d.held.Weight(d.held.FirstRow+row, rows.Weights[i])
+			isRead = rows.Weights[i] > 0
+		}
+		if !isRead {
+			marked = append(marked, plan.BadRow{Row: row, Code: omittedCode})
+		} else if fault := b.BadRow(i); fault != nil {
+			marked, bad = append(marked, *fault), append(bad, *fault)
+		}
+	}
+	b.Bad = slices.Clip(marked)
+	notes := NotesOf(d.Model, d.set.Transform(), b)
+	notes.Bad = int64(len(bad))
+	notes.Omitted = int64(len(marked) - len(bad))
+	notes.FirstBad = plan.BadRow{}
+	if len(bad) > 0 {
+		notes.FirstBad = bad[0]
+	}
+	return notes
+}
