@@ -14,8 +14,8 @@ import (
 var sampleFiles = map[string]string{
 	"go.mod":                   "module m\n",
 	".gitignore":               "/bin/\n",
-	"docs/page.md":             "",
-	"docs/other.md":            "",
+	"text/page.md":             "",
+	"text/other.md":            "",
 	"low/low.go":               "package low\n\n//go:embed web\nvar web string\n",
 	"low/low_test.go":          "package low\n",
 	"low/web/page.html":        "",
@@ -26,7 +26,7 @@ var sampleFiles = map[string]string{
 	"tester/tester.go":         "package tester\n",
 	"tester/tester_test.go":    `package tester_test; import _ "m/middle"`,
 	"above/above.go":           `package above; import _ "m/tester"`,
-	"x/reader/a_test.go":       `package reader; var _, _ = "../../low/testdata/", filepath.Join("..", "..", "docs", "p*.md")`,
+	"x/reader/a_test.go":       `package reader; var _, _ = "../../low/testdata/", filepath.Join("..", "..", "text", "p*.md")`,
 	"kernels/kernels.go":       "package kernels\n",
 	"kernels/kernels.s":        "",
 	"nested/go.mod":            "module elsewhere\n",
@@ -85,7 +85,7 @@ func (s sample) commit() {
 func (s sample) expect(revision, want string) {
 	s.t.Helper()
 	var out strings.Builder
-	s.check(run(&out, filepath.Join(s.root, "docs"), revision))
+	s.check(run(&out, filepath.Join(s.root, "text"), revision))
 	var got []string
 	for line := range strings.Lines(out.String()) {
 		target, reason, _ := strings.Cut(strings.TrimSpace(line), "\t")
@@ -113,12 +113,12 @@ func TestChanges(t *testing.T) {
 		"embedded file":      {func(s sample) { s.edit("low/web/page.html") }, usersOfLow},
 		"test":               {func(s sample) { s.edit("low/low_test.go") }, "./low"},
 		"shared test data":   {func(s sample) { s.edit("low/testdata/rows.csv") }, "./low ./x/reader"},
-		"page that is read":  {func(s sample) { s.edit("docs/page.md") }, "./x/reader"},
-		"page that is not":   {func(s sample) { s.edit("docs/other.md") }, ""},
+		"page that is read":  {func(s sample) { s.edit("text/page.md") }, "./x/reader"},
+		"page that is not":   {func(s sample) { s.edit("text/other.md") }, ""},
 		"dependencies":       {func(s sample) { s.edit("go.mod") }, everything},
 		"nested module":      {func(s sample) { s.edit("nested/go.mod") }, "./nested/inner"},
 		"assembly":           {func(s sample) { s.edit("kernels/kernels.s") }, "./kernels generated-code"},
-		"untracked script":   {func(s sample) { s.write("docs/é x.py", "") }, "python-lint"},
+		"untracked script":   {func(s sample) { s.write("text/é x.py", "") }, "python-lint"},
 		"untracked package":  {func(s sample) { s.write("fresh/fresh.go", "package fresh") }, "./fresh"},
 		"staged rename":      {func(s sample) { s.do("mv", "low/testdata/rows.csv", "above") }, "./above ./low ./x/reader"},
 		"unstaged deletion":  {func(s sample) { s.check(os.Remove(s.root + "/low/low.go")) }, usersOfLow},
