@@ -1,0 +1,5 @@
+package process
+
+import "testing"
+
+func TestRetrainingPage(t *testing.T) { runPage(t, "retraining.md", 12) }
