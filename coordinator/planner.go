@@ -86,6 +86,7 @@ func (x *planner) complete(p *plan.Plan) *plan.Plan {
 	if j != p.Job {
 		x.job, p = j, p.For(j)
 	}
+	x.chosen = append(x.chosen, choice.StartFrom(p)...)
 	return p
 }
 
@@ -164,8 +165,11 @@ func (x *planner) recordL2() {
 		return
 	}
 	j := *x.job
-	j.Model.L2, j.Run.Parts = x.ranges.status[0].L2, 0
-	found := choice.Penalty(x.job, j.Model.L2)
+	j.Run.Parts = 0
+	found := choice.Penalty(x.job, x.ranges.status[0].L2)
+	if solver := j.Run.Solver; solver == nil || !solver.KeepsPenalty {
+		j.Model.L2 = x.ranges.status[0].L2
+	}
 	x.job, x.chosen = &j, append(slices.Clip(x.chosen), found)
 	x.emit(settingEvent(found))
 }

@@ -122,7 +122,8 @@ func (r *Range) Result() []float32 {
 
 // PriorState is a State or Solver that needs more of an earlier model than its parameters.
 type PriorState interface {
-	// SetPrior follows SetWeights in a warm start. The values are the same on all ranges.
+	// SetPrior is called on a new range. The values of model.init are the same on all ranges, and follow SetWeights.
+	// For als they are the range's own parameters in the model at model.start_from.
 	SetPrior(values []float32)
 }
 

@@ -184,13 +184,22 @@ func (r *jobRecord) fillCreate(c *parleyv1.Create) func() {
 	}
 }
 
-// columns returns a function that adds the model's columns for a warm start, or nil without one.
+// columns returns a function that adds the model's columns, or nil unless the servers read an earlier model.
 func (r *jobRecord) columns(c *parleyv1.Create) (fill func()) {
-	if c.GetFrom() != nil || r.machine.Job().Model.Init == "" {
+	p := r.machine.Plan()
+	shortcut := p.ServersReadEarlier()
+	if c.GetFrom() != nil || r.machine.Job().Model.Init == "" && !shortcut {
 		return nil
 	}
 	model, packed := r.packModel(nil, false), r.final()
-	return func() { c.Columns, c.Vocabulary = model(), packed.vocabulary() }
+	if !shortcut {
+		return func() { c.Columns, c.Vocabulary = model(), packed.vocabulary() }
+	}
+	return func() {
+		manifest, _ := packed.manifests()
+		c.Columns = model()
+		c.Seed = rpc.Pack(plan.Seed{Earlier: &plan.EarlierSeed{Manifest: manifest, AlignOnly: p.WhyNotParameters() != ""}})
+	}
 }
 
 // packModel returns a function that packs model.json without the lock.

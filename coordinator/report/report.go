@@ -48,6 +48,7 @@ func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nod
 	}
 	r.Window = x.Train.Window
 	r.Publication = x.Publication
+	r.StartFrom = startFrom(x.Plan)
 	if j.Selection != nil {
 		r.Candidates = j.Selection.Candidates
 	}
@@ -56,6 +57,14 @@ func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nod
 		h.Report(r, x.Measured, x.Terms)
 	}
 	return r
+}
+
+// startFrom returns what a job has taken from model.start_from, or nil if it has started from scratch.
+func startFrom(p *plan.Plan) *artifact.StartFrom {
+	if p.WhyFromScratch() != "" {
+		return nil
+	}
+	return &artifact.StartFrom{ModelSHA256: p.Job.StartSHA256(), Parameters: p.WhyNotParameters() == "", Searched: p.Searched()}
 }
 
 // hashOf returns the hash of a dataset's rows, "" if there is no such dataset.

@@ -18,6 +18,22 @@ func (b *WarmStart) Centers() (centers []scaling.Center) {
 			centers = append(centers, scaling.Center{Column: uint32(column), Value: c.Value})
 		}
 	}
+	return ConvertCenters(centers, b.units)
+}
+
+// ConvertCenters returns the centers of an earlier model for columns in other units, whose weights are multiplied by the
+// factors of these units. It may change centers.
+func ConvertCenters(centers []scaling.Center, units []ColumnUnit) []scaling.Center {
+	own := len(centers)
+	for _, u := range units {
+		// Factor·value + Shift - center is Factor·(value - (center - Shift)/Factor).
+		i := slices.IndexFunc(centers[:own], func(c scaling.Center) bool { return c.Column == u.Column })
+		if i < 0 {
+			i = len(centers)
+			centers = append(centers, scaling.Center{Column: u.Column})
+		}
+		centers[i].Value = (centers[i].Value - u.Shift) / u.Factor
+	}
 	return centers
 }
 

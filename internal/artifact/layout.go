@@ -52,6 +52,15 @@ func (m *Model) Fields() ([]batch.Field, error) {
 
 // Transform returns the feature transform that turns raw rows into the model's columns, or nil if rows need none.
 func (m *Model) Transform() (*feature.Transform, error) {
+	t, err := m.UnindexedTransform()
+	if t != nil {
+		t.BuildIndexes()
+	}
+	return t, err
+}
+
+// UnindexedTransform is a faster Transform for callers that describe the features, and transform no rows.
+func (m *Model) UnindexedTransform() (*feature.Transform, error) {
 	text, memory, err := m.ReadLarge(TransformFile)
 	defer runtime.KeepAlive(memory)
 	if text == nil || err != nil {
@@ -61,7 +70,6 @@ func (m *Model) Transform() (*feature.Transform, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s: %w", m.Dir(), TransformFile, err)
 	}
-	t.BuildIndexes()
 	return t, nil
 }
 

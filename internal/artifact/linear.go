@@ -52,10 +52,15 @@ func (m *Model) additive(t *feature.Transform) (*feature.AdditiveModel, error) {
 	if !m.IsAdditive() || t == nil || t.TakesSparse() {
 		return nil, m.RefuseAdditive("a warm start on sparse rows needs a linear model", "train anew on all rows")
 	}
-	j, err := m.MadeBy()
-	if err == nil {
-		_, err = VerifyPresent(m.dir, func(string) {})
+	if _, err := VerifyPresent(m.dir, func(string) {}); err != nil {
+		return nil, err
 	}
+	return m.AdditiveParameters()
+}
+
+// AdditiveParameters returns the basis and the tensors of a model that was trained with the penalties of a basis.
+func (m *Model) AdditiveParameters() (*feature.AdditiveModel, error) {
+	j, err := m.MadeBy()
 	if err != nil {
 		return nil, err
 	}
@@ -69,6 +74,9 @@ func (m *Model) additive(t *feature.Transform) (*feature.AdditiveModel, error) {
 		a.Centers[c.Column] = c.Value
 	}
 	for name, values := range map[string]*[]float32{"weights": &a.Weights, "effects": &a.Effects, "bias": &a.Bias} {
+		if name == "effects" && !a.Basis.HasTerms() {
+			continue
+		}
 		if *values, err = params.Float32(name); err != nil {
 			return nil, err
 		}

@@ -55,6 +55,8 @@ type Report struct {
 	Window *plan.Window `json:"window,omitempty"`
 	// Publication is set for a batch job with run.publish, and for the rejected model of a stream.
 	Publication *Publication `json:"publication,omitempty"`
+	// StartFrom is set if the job has found a model at model.start_from that suits it.
+	StartFrom *StartFrom `json:"start_from,omitempty"`
 	// Folds is added by parley train --folds.
 	Folds *CrossValidation `json:"folds,omitempty"`
 	// Stream is set for a stream job. Rows counts all rows that the model has learned from then, and Metrics.Train
@@ -68,6 +70,14 @@ type Report struct {
 	Decisions []json.RawMessage `json:"decisions"`
 	// Warnings say why the model may not be what was meant.
 	Warnings []param.Warning `json:"warnings"`
+}
+
+// StartFrom says what a job has taken from the model at model.start_from.
+type StartFrom struct {
+	ModelSHA256 string `json:"model_sha256"` // of the earlier model
+	Parameters  bool   `json:"parameters"`   // the saved fit has started at its parameters
+	// Searched has the settings that were taken, and is nil if the job has searched itself. The next job reads it.
+	Searched *job.Searched `json:"searched,omitempty"`
 }
 
 // Topic describes one topic of a topic model. It has a Triplet if the model is lsi, and otherwise a Share.

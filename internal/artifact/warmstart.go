@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/job/kind"
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
@@ -20,6 +21,7 @@ type WarmStart struct {
 	// sources has, for each column of the new model, the earlier model's column that initializes it, or -1. It is nil
 	// if columns are matched by position.
 	sources []int32
+	units   []ColumnUnit // as in ColumnMap
 }
 
 // Begin verifies and opens m for a warm start of the model to, whose kind, columns and labels must be set. vocabulary is
@@ -32,19 +34,57 @@ func (m *Model) Begin(to *Model, vocabulary []byte) (*WarmStart, error) {
 	if _, err := VerifyPresent(m.dir, func(string) {}); err != nil {
 		return nil, err
 	}
-	b := &WarmStart{model: m, layout: to.Layout()}
-	if m.ZeroBased != to.ZeroBased { // column = id or id - 1
-		b.shift = 1
-		if to.ZeroBased {
-			b.shift = -1
-		}
-	}
+	b := &WarmStart{model: m, layout: to.Layout(), shift: m.shiftFrom(to.ZeroBased)}
 	if vocabulary != nil {
 		if err := b.match(to, vocabulary); err != nil {
 			return nil, err
 		}
 	}
 	var err error
+	b.params, err = m.Params()
+	return b, err
+}
+
+// shiftFrom returns what converts a column of other rows to the model's column of the same feature id. A column is its
+// id if the ids are zero-based, and otherwise one less.
+func (m *Model) shiftFrom(zeroBased bool) int64 {
+	switch {
+	case m.ZeroBased == zeroBased:
+		return 0
+	case zeroBased:
+		return -1
+	}
+	return 1
+}
+
+// ColumnOfID returns the model's column with the same feature id as a column of other rows, or -1 if it has none.
+func (m *Model) ColumnOfID(column int64, zeroBased bool) int32 {
+	if column += m.shiftFrom(zeroBased); column < 0 || column >= m.Columns {
+		return -1
+	}
+	return int32(column)
+}
+
+// ColumnMap says how the columns of a new model, which has fitted its own features, relate to those of an earlier one.
+type ColumnMap struct {
+	// Sources has, for each new column, the earlier one of the same name, or -1. It is nil if columns have no names.
+	Sources []int32
+	// Units has the numeric columns that both models have, ascending.
+	Units []ColumnUnit
+}
+
+// ColumnUnit converts a new column's values to those of the earlier column: Factor·value + Shift.
+type ColumnUnit struct {
+	Column        uint32
+	Factor, Shift float64
+}
+
+// BeginWith is Begin for a verified model of the same kind and sizes, whose columns the caller has matched.
+func (m *Model) BeginWith(to *Model, columns ColumnMap) (b *WarmStart, err error) {
+	b = &WarmStart{model: m, layout: to.Layout(), sources: columns.Sources, units: columns.Units}
+	if columns.Sources == nil {
+		b.shift = m.shiftFrom(to.ZeroBased)
+	}
 	b.params, err = m.Params()
 	return b, err
 }
@@ -135,6 +175,11 @@ func (b *WarmStart) columns(values []float32, lo param.Key) error {
 		}
 		if err := b.tensor(whole, first, &t); err != nil {
 			return err
+		}
+	}
+	for _, u := range b.units {
+		if at := (int64(u.Column) - first) * int64(width); 0 <= at && at < int64(len(whole)) {
+			linalg.Scale(whole[at:][:width], float32(u.Factor))
 		}
 	}
 	copy(values, whole[skipped:])

@@ -57,6 +57,15 @@ func (t *Transform) Events() *Events {
 	return e
 }
 
+// EachItem visits the id of each item, which names its column. It visits none if the rows are no events.
+func (t *Transform) EachItem(visit func(id []byte)) {
+	if t.events != nil {
+		for id := range t.events.itemIDs.all {
+			visit(id)
+		}
+	}
+}
+
 // Users returns the number of users, or 0 if the rows are no events. Unlike Events, it does not load their ids.
 func (t *Transform) Users() int {
 	if t.events == nil {

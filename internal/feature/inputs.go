@@ -121,3 +121,16 @@ func (t *Transform) Clipped() map[string][]float64 {
 func (t *Transform) HasOpenValues() bool {
 	return slices.ContainsFunc(t.Inputs(), func(in Input) bool { return in.Type != "number" })
 }
+
+// FeatureInputs returns the names of the Inputs that are not optional. t may be nil.
+func (t *Transform) FeatureInputs() (names []string) {
+	if t == nil {
+		return nil
+	}
+	for _, in := range t.Inputs() {
+		if !in.Optional {
+			names = append(names, in.Name)
+		}
+	}
+	return names
+}

@@ -120,6 +120,14 @@ func (s *Span) Raw(value float32) float64 {
 	return x / s.spec.Scale
 }
 
+// Standardization returns what a numeric feature subtracts from its numbers, and what it then divides them by.
+func (s *Span) Standardization() (mean, deviation float64) {
+	if !s.spec.Standardize || s.fitted.Deviation == 0 {
+		return 0, 1
+	}
+	return s.fitted.Mean, s.fitted.Deviation
+}
+
 // Value is the inverse of Raw.
 func (s *Span) Value(raw float64) float32 {
 	x := s.spec.Logarithms(float64(raw * s.spec.Scale))

@@ -93,6 +93,7 @@ func (c *checker) eventTraining(j *Job) {
 		c.fault("model.l2", "must be more than 0 for model.kind %s; remove it to have it chosen from the data", m.Kind)
 	}
 	if m.Init != "" {
-		c.fault("model.init", "model.kind %s has no warm start; train on all events, or pass new ones to parley recommend --history", m.Kind)
+		c.fault("model.init", "model.kind %s has no warm start; train on all events with model.start_from, "+
+			"or pass new ones to parley recommend --history", m.Kind)
 	}
 }

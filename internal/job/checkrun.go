@@ -15,6 +15,7 @@ import (
 // train checks the constraints of model, optimizer and run that tags cannot express.
 func (c *checker) train(j *Job) {
 	c.init(j)
+	c.startFrom(j)
 	if !c.isBad("model.kind") {
 		c.modelKeys(j)
 		c.classWeight(&j.Model)

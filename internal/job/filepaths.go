@@ -26,7 +26,8 @@ type pathSetting struct {
 // pathSettings returns all file paths and URLs of the job.
 func (j *Job) pathSettings() []pathSetting {
 	all := append([]pathSetting{{outputKey, &j.Output}, {"model.init", &j.Model.Init},
-		{checkpointsKey, &j.Run.Checkpoint.To}, {stageKey, &j.Data.Stage}}, j.Data.Train.pathSettings("data.train")...)
+		{"model.start_from", &j.Model.StartFrom}, {checkpointsKey, &j.Run.Checkpoint.To}, {stageKey, &j.Data.Stage}},
+		j.Data.Train.pathSettings("data.train")...)
 	if j.Data.Test != nil {
 		all = append(all, j.Data.Test.pathSettings("data.test")...)
 	}

@@ -20,6 +20,8 @@ type Job struct {
 	Run       Run       `json:"run" jsonschema_description:"Epochs, batch size, parallelism, checkpoints and early stopping."`
 	Output    string    `json:"output" affects:"placement" jsonschema:"required,minLength=1" jsonschema_description:"Directory for the model and the report, relative to the job file, or an s3:// URL."`
 	Resolved
+	// StartingPoint is nil until the submitting command has resolved model.start_from.
+	StartingPoint *StartingPoint `json:"starting_point,omitempty" jsonschema:"-"`
 	// Origin is empty in a decoded job, since it is no part of the canonical JSON.
 	Origin Origin `json:"-" affects:"placement" jsonschema:"-"`
 }

@@ -116,6 +116,13 @@ func (m *Model) OneAgainstRest() bool { return m.MultiClass == "ovr" }
 // FollowsPath reports whether the quasi-Newton method trains the job.
 func (j *Job) FollowsPath() bool { return j.Run.Solver != nil && j.Run.Solver.Path != nil }
 
+// HasConvexSolver reports whether a completed job of a linear kind is trained to its optimum by a method that can start
+// at any weights.
+func (j *Job) HasConvexSolver() bool {
+	name := j.Method().Name
+	return name == "newton" || name == "quasi_newton"
+}
+
 // NamesPath reports whether optimizer.kind is quasi_newton.
 func (j *Job) NamesPath() bool { return j.Optimizer.Kind == "quasi_newton" }
 

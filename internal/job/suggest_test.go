@@ -87,9 +87,9 @@ func TestForeignKeysAreReachable(t *testing.T) {
 
 func TestListedKeysApplyToTheKind(t *testing.T) {
 	for _, c := range []struct{ kind, override, want string }{
-		{"linear", "model.xyzzy=1", "the keys here are kind, inference, gam, interactions, l2, l1, penalize_bias, init"},
-		{"fm", "model.xyzzy=1", "the keys here are kind, rank, loss, power, quantile, init_scale, class_weight, threshold, l2, penalize_bias, init"},
-		{"lsi", "model.xyzzy=1", "the keys here are kind, topics, tolerance, block, center, standardize, passes, init"},
+		{"linear", "model.xyzzy=1", "the keys here are kind, inference, gam, interactions, l2, l1, penalize_bias, init, start_from"},
+		{"fm", "model.xyzzy=1", "the keys here are kind, rank, loss, power, quantile, init_scale, class_weight, threshold, l2, penalize_bias, init, start_from"},
+		{"lsi", "model.xyzzy=1", "the keys here are kind, topics, tolerance, block, center, standardize, passes, init, start_from"},
 		{"lsi", "xyzzy=1", "the keys here are name, data, model, run, output"},
 		{"lsi", "optimizer.xyzzy=1", "the keys here are none for model.kind lsi"},
 		{"logistic", "tolerence=1", "did you mean run.tolerance?"},

@@ -16,6 +16,8 @@ type NewtonSettings struct {
 	Criterion bool `json:"criterion,omitempty"`
 	// Prior says that the penalty pulls towards the parameters that training begins with.
 	Prior bool `json:"prior,omitempty"`
+	// KeepsPenalty says that the job's own penalties apply beside that one, and pull towards 0.
+	KeepsPenalty bool `json:"keeps_penalty,omitempty"`
 	// Rows is the effective number of training rows.
 	Rows float64 `json:"rows"`
 	// Dispersion is that of the likelihood. It is 0 for the squared loss, where it is estimated
@@ -52,6 +54,9 @@ type PathSettings struct {
 	// Tolerance is the run.tolerance of a job that asks for the exact optimum. With 0 the fit ends sooner, when more
 	// steps would hardly change its predictions.
 	Tolerance float64 `json:"tolerance,omitempty"`
+	// OneFold says that a search with a single fold would choose the penalty, had the job not taken it from an earlier
+	// one. The fit then ends as early as after that search.
+	OneFold bool `json:"one_fold,omitempty"`
 	// History is the number of steps that L-BFGS remembers.
 	History int `json:"history"`
 	// Strengths are the levels of the regularization path, descending. Those up to the index Strong rarely overfit, and a

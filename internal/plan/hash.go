@@ -70,6 +70,7 @@ func writeString(h hash.Hash, text []byte) {
 func (p *Plan) hashedSettings() []byte {
 	model, wire := p.Job.Model, p.Job.Run.Wire
 	model.Init = ""            // a path: InitSHA256 stands for what is there
+	model.StartFrom = ""       // likewise, with StartingPoint
 	if p.Job.Run.Stop == nil { // the threshold affects the parameters only through early stopping
 		model.Threshold = nil
 	}
@@ -109,12 +110,14 @@ func (p *Plan) hashedSettings() []byte {
 		Group        string        `json:",omitempty"`
 		Cut          *job.Cut      `json:",omitempty"`
 		Consecutive  bool          `json:",omitempty"`
+
+		StartingPoint *job.StartingPoint `json:",omitempty"`
 	}{
 		p.Job.Data.Holdout, p.Job.Data.Fold, model, p.Job.Optimizer,
 		p.Job.Run.Epochs, p.Job.Run.Batch, p.Job.Run.Workers, p.Job.Run.Seed, p.Job.Run.Consistency,
 		p.Job.Run.Staleness, p.Job.Run.Tolerance, wire, ranges, p.Job.Run.Stop,
 		ShardRows(p.Train.Rows), p.windowSize(), p.Job.Run.Rules, p.Job.Data.Split, p.Job.Data.NegativeRate, refitted, p.Job.Data.Group,
-		p.Job.Run.Cut, p.Job.Run.Consecutive,
+		p.Job.Run.Cut, p.Job.Run.Consecutive, p.Job.StartingPoint,
 	})
 }
 

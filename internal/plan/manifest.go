@@ -120,6 +120,8 @@ type Manifest struct {
 	Baseline json.RawMessage `json:",omitempty"`
 	// Fields are the features, by their columns, ascending; nil if they are unknown.
 	Fields []batch.Field `json:",omitempty"`
+	// Inputs is the NamesHash of the columns of the data that the features are made of.
+	Inputs string `json:",omitempty"`
 	// Features is their number as users count them, whatever columns encode them, or 0. It is only for the log.
 	Features int `json:"-"`
 	// Layout is set only in the manifest of a stream's first rows, to which its features are fitted.

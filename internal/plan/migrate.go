@@ -5,15 +5,25 @@ import (
 	"parley/internal/plan/scaling"
 )
 
-// Seed has the weights that new ranges start from. It lists them, or it names a checkpoint that was written by a solver
-// that this release no longer has.
+// Seed has the weights that new ranges start from. It lists them, or refers to the model at model.start_from, or names
+// a checkpoint that was written by a solver that this release no longer has.
 type Seed struct {
-	Weights SparseWeights `json:",omitempty"` // if there is no Dir
+	Weights SparseWeights `json:",omitempty"` // if there is neither Earlier nor a Dir
+	Earlier *EarlierSeed  `json:",omitempty"`
 
 	Dir      string           // within the checkpoint location
 	Leaf     uint64           // the checkpoint's ranges begin at multiples of this number of keys
 	From, To *scaling.Scaling // the units of its weights and of the job's; nil for raw units
 	Outputs  int              `json:",omitempty"` // of an additive model; 0 for a linear one
+}
+
+// EarlierSeed has the servers read the model at model.start_from.
+type EarlierSeed struct {
+	// Manifest is the packed manifest of the training data, whose transform names the columns. Large dictionaries are
+	// not in it: a server fetches their parts as trainers do.
+	Manifest []byte
+	// AlignOnly says that the ranges of als start as usual, and use the earlier vectors only for their final basis.
+	AlignOnly bool `json:",omitempty"`
 }
 
 // Ranges returns the keys of the checkpoint's parts, which do not store them.

@@ -18,6 +18,7 @@ var unhashed = map[string]string{
 	"they say how the hashed settings are chosen": "Open AutoLoss AutoWorkers AutoTopics AutoRanges AutoRounds AutoHash Search",
 	"they follow from the data and the settings":  "Run.Parts Run.Validation Run.Rounds Run.Solver",
 	"they count only together with other keys":    "Model.Threshold Run.Ranges Refitted",
+	"StartingPoint stands for what is there":      "Model.StartFrom",
 	"each fit has a plan of its own":              "Data.Refit",
 	"such jobs do not resume by the hash":         "Task Run.Until Run.Publish",
 }

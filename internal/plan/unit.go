@@ -241,6 +241,8 @@ type AdditiveSearch struct {
 	// Start has the parameters that fit the sample, from which training starts. Only the coordinator's manifest has
 	// them, and each server gets its part in a Seed.
 	Start SparseWeights `json:",omitempty"`
+	// FromEarlier says that Start has the parameters of the model at model.start_from instead.
+	FromEarlier bool `json:",omitempty"`
 	// Summary says what was chosen, and why.
 	Summary string
 	// Backtest has the errors of a regression's forecast, if it has one.

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
@@ -64,6 +65,16 @@ type factorSearch struct {
 	linear            float64   // the result of linearLoss; 0 before its first call
 }
 
+// Offer implements warmstart.Offerer. Only the verdict that factors are useless saves work, since stagewise and gibbs
+// choose their settings while they train.
+func (Hooks) Offer(earlier *warmstart.EarlierJob, j *job.Job) (o warmstart.Offer) {
+	if warmstart.Chosen[string](earlier, "model") == "linear" {
+		o.Searched = job.Searched{Linear: true, L2: earlier.ChosenL2()}
+	}
+	o.Same("model.rank", earlier.Model.Rank, j.Model.Rank)
+	return o
+}
+
 // Search implements choice.Searcher.
 func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 	s := &factorSearch{plan: p, problem: choice.NewProblem(p), scores: scores}
@@ -76,6 +87,10 @@ func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 
 // choose returns the final job, which trains on all rows. The result is meaningful only if no trial is pending.
 func (s *factorSearch) choose() (*job.Job, []choice.Decision) {
+	if searched := s.plan.Searched(); searched != nil && searched.Linear {
+		j, more := linearTwin(s.plan, nil)
+		return j, append([]choice.Decision{choice.Reuse("model", "linear", searched)}, more...)
+	}
 	without, with := s.compare(precisions[0], 1)
 	switch gain := 1 - with/without; {
 	case gain < -noticeable:

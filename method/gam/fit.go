@@ -184,6 +184,9 @@ func (o *output) effects() (n int) {
 // strength returns the penalty strength with which a part is fitted: the job's own for linear parts if it sets one, and
 // otherwise the estimated strength times the multiplier of the part's class, but at least the part's floor.
 func (f *fit) strength(p *part) float64 {
+	if p.class == linearParts && f.l2 > 0 && f.corrects {
+		return max(f.l2, p.penalty*f.factors[p.class])
+	}
 	if p.class == linearParts && f.l2 > 0 {
 		return f.l2
 	}

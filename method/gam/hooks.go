@@ -13,8 +13,8 @@ import (
 // Hooks are the kind.Hooks of a linear model kind whose job asks for curves.
 type Hooks struct{}
 
-// Prepare runs Search or Continue on a sample. It does nothing if the labels do not suit the loss, because the
-// coordinator reports that error later.
+// Prepare runs Search, repeatSearch or Continue on a sample. It does nothing if the labels do not suit the loss, because
+// the coordinator reports that error later.
 func (Hooks) Prepare(ctx context.Context, s *choice.Sample, found *plan.SampleStatistics) (err error) {
 	j, train := *s.Job, *s.Train
 	if !s.SuitsLoss() {
@@ -29,6 +29,10 @@ func (Hooks) Prepare(ctx context.Context, s *choice.Sample, found *plan.SampleSt
 		}
 	}
 	own := &Sample{Plan: p, Rows: sample.Rows, Spans: s.Transform.Spans(), Raw: sample.Raw}
+	if searched := p.Searched(); searched != nil {
+		found.Additive, err = repeatSearch(ctx, own, s, searched)
+		return err
+	}
 	earlier, err := feature.UnpackEarlier(j.Data.Earlier)
 	if earlier != nil {
 		found.Additive, err = Continue(ctx, own, earlier, s.Transform)

@@ -88,6 +88,9 @@ type problem struct {
 	vanishingCurvature bool
 	leastDispersion    float64
 	l2                 float64 // the penalty strength of linearParts if the job sets one, and otherwise 0
+	// corrects says that the fits are corrections of model.init. l2 is then only the least strength, since it was meant
+	// for a model of all rows, and would let a few new ones overwrite the earlier weights.
+	corrects bool
 }
 
 // Search chooses the terms of an additive model and their penalties. If they predict the validation rows no better than

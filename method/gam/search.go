@@ -123,7 +123,7 @@ func advantage(losses, others []float64) (mean, z float64) {
 // run takes the steps of the search, and reports whether the result is clearly better than the linear model.
 func (s *search) run() (helps bool) {
 	s.sweeps(s.fits, 3, true)
-	s.sharpen()
+	s.sharpen(true)
 	var straight []float64
 	var before float64
 	s.speculate(func() { straight, before = s.tryLinear() }, (*search).fitTerms)
@@ -184,7 +184,7 @@ func (s *search) fitTerms() {
 		f.addCurves()
 	}
 	s.sweeps(s.fits, 8, true)
-	s.sharpen()
+	s.sharpen(true)
 	s.speculate(func() {
 		s.relaxCaps()
 		if len(s.fits[0].lines) > 0 {
@@ -236,8 +236,8 @@ func (s *search) nats(mean float64) float64 {
 }
 
 // sharpen narrows the smoothing of the pinball loss's kink as the residuals shrink, and then refits. The width follows
-// the median absolute residual, and falls by at most a factor of 10 per call.
-func (s *search) sharpen() {
+// the median absolute residual, and falls by at most a factor of 10 per call. learn is as for sweeps.
+func (s *search) sharpen(learn bool) {
 	f, q := s.fits[0], s.plan.Job.Model.Quantile
 	if f.smoothing == 0 {
 		return
@@ -249,7 +249,7 @@ func (s *search) sharpen() {
 	slices.Sort(sizes)
 	f.smoothing = float64(rounded(max(f.smoothing/10, min(f.smoothing, float64(q*(1-q))/2*sizes[len(sizes)/2]))))
 	f.loss = s.plan.Job.Model.Objective(nil).Smoothed(objective.Smoothing{Width: f.smoothing})
-	s.sweeps(s.fits, 3, true)
+	s.sweeps(s.fits, 3, learn)
 }
 
 // criterion returns half of Akaike's information criterion (AIC) of the fit to all rows: the negative log-likelihood
@@ -348,7 +348,7 @@ func (s *search) addPairs() {
 			break
 		}
 		s.sweeps(s.fits, 3, true)
-		s.sharpen()
+		s.sharpen(true)
 		gain, z := advantage(heldOut(s.fits), heldOut(before))
 		if gain < 0 && round == 0 {
 			s.tune(pairParts)

@@ -142,12 +142,26 @@ func (c *carried) addTerms(axes map[int]int) {
 	}
 }
 
-// point returns the earlier model as parameters of training. It is the inverse of layout.finish and Scaling.ToRaw.
+// point returns the earlier model as parameters of training.
 func (c *carried) point(l *layout, s *scaling.Scaling) []float64 {
-	e, n := c.earlier, l.outputs
 	keys := make([]float32, l.parameters())
+	was, effects := basis.NewLocator(c.earlier.Basis), keys[l.columns*l.outputs:]
+	for i, t := range c.Terms {
+		own := effects[:c.Size(&t)*l.outputs]
+		effects = effects[len(own):]
+		nodes := buffer.Map(t.Axes, func(axis int) []basis.Place { return c.nodes[axis] })
+		resampleTerm(own, was, c.earlier.Effects, c.terms[i], was.Terms[c.terms[i]].Axes, nodes)
+	}
+	return l.fromSaved(keys, c.earlier, artifact.ColumnMap{Sources: c.sources}, s)
+}
+
+// fromSaved returns a saved model as parameters of training. It is the inverse of layout.finish and Scaling.ToRaw. keys
+// has the effects already, and is overwritten.
+func (l *layout) fromSaved(keys []float32, e *feature.AdditiveModel, columns artifact.ColumnMap,
+	s *scaling.Scaling) []float64 {
+	n := l.outputs
 	var centers []scaling.Center
-	for column, source := range c.sources {
+	for column, source := range columns.Sources {
 		for k := 0; k < n && source >= 0; k++ {
 			keys[column*n+k] = e.Weights[k*int(e.Basis.Columns)+int(source)]
 		}
@@ -155,9 +169,11 @@ func (c *carried) point(l *layout, s *scaling.Scaling) []float64 {
 			centers = append(centers, scaling.Center{Column: uint32(column), Value: center})
 		}
 	}
-	c.resample(keys[int(l.Columns)*n:], n)
+	for _, u := range columns.Units {
+		linalg.Scale(keys[int(u.Column)*n:][:n], float32(u.Factor))
+	}
 	copy(keys[len(keys)-n:], e.Bias)
-	s.FromRaw(centers).All(keys)
+	s.FromRaw(artifact.ConvertCenters(centers, columns.Units)).All(keys)
 	all := make([]float64, len(keys))
 	linalg.Transpose(all, linalg.Doubles(keys), n)
 	for k := range n {
@@ -171,22 +187,23 @@ func (c *carried) point(l *layout, s *scaling.Scaling) []float64 {
 	return linalg.Doubles(linalg.Singles(all)) // as the workers get it
 }
 
-// resample sets the effects of all terms, with n outputs each, to the values of the earlier terms at their nodes.
-func (c *carried) resample(effects []float32, n int) {
-	was := basis.NewLocator(c.earlier.Basis)
-	places := make([]basis.Place, len(was.Axes))
-	for i, t := range c.Terms {
-		from, inner := was.Terms[c.terms[i]].Axes, c.nodes[t.Axes[len(t.Axes)-1]]
-		for node := range c.Size(&t) {
-			places[from[0]] = c.nodes[t.Axes[0]][node/len(inner)]
-			places[from[len(from)-1]] = inner[node%len(inner)]
-			columns, shares := was.AppendTerm(nil, nil, c.terms[i], places)
-			for j, column := range columns {
-				for k := range n {
-					effects[k] += float32(shares[j] * c.earlier.Effects[int(column-was.Columns)*n+k])
-				}
+// resampleTerm adds the values of a term of an earlier model to dst, for each node of a new term and each output. For
+// each axis of the new term, axes has the earlier one, and nodes has the places of its nodes there.
+func resampleTerm(dst []float32, was *basis.Locator, effects []float32, term int, axes []int, nodes [][]basis.Place) {
+	places, inner := make([]basis.Place, len(was.Axes)), nodes[len(nodes)-1]
+	size := len(inner)
+	if len(nodes) == 2 {
+		size *= len(nodes[0])
+	}
+	n := len(dst) / size
+	for node := range size {
+		places[axes[0]] = nodes[0][node/len(inner)]
+		places[axes[len(axes)-1]] = inner[node%len(inner)]
+		columns, shares := was.AppendTerm(nil, nil, term, places)
+		for j, column := range columns {
+			for k := range n {
+				dst[node*n+k] += float32(shares[j] * effects[int(column-was.Columns)*n+k])
 			}
-			effects = effects[n:]
 		}
 	}
 }

@@ -32,6 +32,7 @@ func Continue(ctx context.Context, s *Sample, e *feature.WarmStartModel,
 		return nil, err
 	}
 	p := s.problemOf(c.Basis, nil)
+	p.corrects = true
 	prior := c.point(p.layout, p.scaling)
 	search := newSearch(ctx, p, s.Plan)
 	search.correct(c, prior)
@@ -59,7 +60,7 @@ func (s *search) correct(c *carried, prior []float64) {
 	unchanged := heldOut(s.fits)
 	s.nullLoss = s.fits[0].meanLoss()
 	s.sweeps(s.fits, 8, true)
-	s.sharpen()
+	s.sharpen(true)
 	for _, class := range []class{linearParts, curveParts, pairParts} {
 		s.tune(class)
 	}

@@ -36,6 +36,9 @@ func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 		}
 		return choice.SearchStep{Job: s.with(best), Decisions: append(decisions, s.untried(best)...)}
 	}
+	if step, ok := s.reuse(p, decisions); ok {
+		return step
+	}
 	best = s.try(best)
 	if s.open.L2 {
 		best = s.bestPenalty(best)

@@ -148,6 +148,7 @@ func (w *jobStorage) probeStorage(ctx context.Context, m *parleyv1.Probe) (*parl
 		}
 	}
 	for _, f := range found {
+		f.Optional = f.Optional || startsElsewhere(f.Manifest.Spec, m.GetSpec())
 		answer.Found = append(answer.Found, &parleyv1.Found{PlanHash: f.Manifest.PlanHash, Extra: f.Manifest.Extra,
 			Spec: f.Manifest.Spec, DataHash: f.Manifest.DataHash, Keys: uint64(f.Manifest.Keys), Rounds: uint64(f.Manifest.Rounds),
 			Optional: f.Optional, Ranges: uint32(len(f.Manifest.Parts)), Name: &parleyv1.CheckpointName{Dir: f.Dir, Version: uint64(f.Manifest.Version)}})

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"parley/datashard"
+	"parley/internal/feature"
 	"parley/internal/net/rpc"
 	"parley/internal/plan"
 	"parley/internal/rows/dictionary"
@@ -20,6 +21,16 @@ func (w *jobData) decodeTransform(m *plan.Manifest) (*datashard.DecodedTransform
 		return nil, err
 	}
 	return w.agent.config.Library.decode(m, parts)
+}
+
+// transformForRanges implements jobRanges.transform. A node that is no trainer has had no order with the job's pass.
+func (w *jobData) transformForRanges(m *plan.Manifest, pass string) (*feature.Transform, error) {
+	w.peers.addPass(pass)
+	t, err := w.decodeTransform(m)
+	if err != nil {
+		return nil, err
+	}
+	return t.Transform(), nil
 }
 
 // askForPiece implements partRelay.ask.

@@ -6,6 +6,7 @@ import (
 
 	core "parley/coordinator"
 	"parley/coordinator/report"
+	"parley/internal/artifact/warmstart"
 	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/job"
 	"parley/internal/job/kind"
@@ -15,6 +16,7 @@ import (
 
 // allHooks has every hook that some package calls.
 type allHooks interface {
+	warmstart.Offerer
 	choice.Shaper
 	preparer
 	tuner

@@ -39,8 +39,8 @@ func migrateSnapshot(s *ps.Snapshot, spec ps.Spec, version param.Version) {
 	}
 }
 
-// applySeed sets new ranges to the weights in an order, or to those of a retired solver's checkpoint. Each server reads
-// all of such a checkpoint's weights, as every trainer of its job does.
+// applySeed sets new ranges to the weights in an order, to those of model.start_from, or to those of a retired solver's
+// checkpoint. Each server reads all of such a checkpoint's weights, as every trainer of its job does.
 func (w *jobRanges) applySeed(m *parleyv1.Create, ranges []*ps.Range) error {
 	if len(m.GetSeed()) == 0 || len(ranges) == 0 {
 		return nil
@@ -48,6 +48,9 @@ func (w *jobRanges) applySeed(m *parleyv1.Create, ranges []*ps.Range) error {
 	var seed plan.Seed
 	if err := rpc.Unpack(m.GetSeed(), &seed); err != nil {
 		return err
+	}
+	if seed.Earlier != nil {
+		return wrap(startFromKey, w.startFromEarlier(m, seed.Earlier, ranges))
 	}
 	if seed.Dir == "" {
 		for _, r := range ranges {

@@ -44,6 +44,17 @@ func (p *peerSet) update(addresses []string, pass string) {
 		p.failed, p.substitutes = map[string]time.Time{}, map[any]string{}
 	}
 	p.addresses = addresses
+	p.addPassLocked(pass)
+}
+
+// addPass takes the pass from an order that names no trainers.
+func (p *peerSet) addPass(pass string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.addPassLocked(pass)
+}
+
+func (p *peerSet) addPassLocked(pass string) {
 	if !slices.Contains(p.passes, pass) {
 		p.passes = append(p.passes, pass)
 	}

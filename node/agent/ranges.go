@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
@@ -25,6 +26,8 @@ import (
 type jobRanges struct {
 	*jobScope
 	storage *jobStorage
+	// transform returns that of an unpacked manifest, or nil if it has none. pass is the job's access secret.
+	transform func(m *plan.Manifest, pass string) (*feature.Transform, error)
 
 	creating sync.Mutex // held while ranges are made
 	era      uint64     // of those that were made last

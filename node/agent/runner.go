@@ -62,6 +62,7 @@ func newJobRunner(ctx context.Context, a *Agent, id param.JobID) *jobRunner {
 	w.data.parts = &partRelay{self: a.config.Bind, ask: w.data.askForPiece, start: start}
 	w.storage = &jobStorage{jobScope: lasting, wrote: map[param.RangeID]lastWrittenPart{}}
 	w.ranges = &jobRanges{jobScope: scope, storage: w.storage, transfers: semaphore.NewWeighted(replicaTransfers)}
+	w.ranges.transform = w.data.transformForRanges
 	w.group.OnPanic = func(p *panics.Panic) { w.fail(a.logPanic(id, p)) }
 	lasting.group.OnPanic = w.group.OnPanic
 	w.group.Go(w.orderLoop)

@@ -23,6 +23,9 @@ type warmStart struct {
 	tail       []float32           // of the earlier model, for the finisher
 	prior      []float32           // see priorReader
 	correction float32             // that the job will add to the output bias: see plan.Correction
+	// The fields below are for model.start_from, whose job has its own null model and label offset.
+	offsets    []float64 // that trainers add to the output biases: see scaling.Scaling.Offsets
+	labelShift float64   // the earlier model's label offset minus that of the job
 }
 
 func newWarmStart(b *artifact.WarmStart, to artifact.ModelDescription, j *job.Job) (*warmStart, error) {
@@ -37,6 +40,7 @@ func newWarmStart(b *artifact.WarmStart, to artifact.ModelDescription, j *job.Jo
 	if to.Scaling == nil {
 		return w, nil
 	}
+	w.offsets = to.Scaling.Offsets
 	w.conversion = to.Scaling.FromRaw(b.Centers())
 	for _, span := range w.conversion.Needs() {
 		keys := make([]float32, int(span.End-span.First)*w.layout.Width)
@@ -132,6 +136,9 @@ func (w *warmStart) convert(keys []float32, whole param.Span) {
 	}
 	if uint64(whole.Hi) == w.layout.Keys() {
 		plan.Correct(keys, w.layout, -w.correction)
+		if w.labelShift != 0 { // a regression has one bias
+			keys[len(keys)-1] += float32(w.labelShift)
+		}
 	}
 	if w.conversion == nil {
 		return
@@ -139,6 +146,9 @@ func (w *warmStart) convert(keys []float32, whole param.Span) {
 	if uint64(whole.Hi) == w.layout.Keys() {
 		end := len(keys) - w.layout.Tail
 		w.conversion.Tail(keys[end:])
+		for k, offset := range w.offsets { // the tail of a linear model is its biases
+			keys[end+k] -= float32(offset)
+		}
 		keys = keys[:end]
 	}
 	w.conversion.Columns(uint32(whole.Lo/param.Key(w.layout.Width)), keys)

@@ -48,7 +48,7 @@ func newTrialPool(cluster *connection) (*trialPool, error) {
 
 // startTrials connects to a cluster for variants of the job j, as run.connect does. The caller calls disconnect.
 func (r *run) startTrials(ctx context.Context, j *job.Job, local bool) (p *trialPool, err error) {
-	warm, err := r.applyWarmStart(ctx, j)
+	warm, err := r.applyInit(ctx, j) // trials compare settings, so they take none from model.start_from
 	if err != nil {
 		return nil, err
 	}

@@ -11,8 +11,17 @@ import (
 	"parley/node/exit"
 )
 
-// applyWarmStart opens the model of model.init and applies it to the job. It returns nil for a job without one.
-func (r *run) applyWarmStart(ctx context.Context, j *job.Job) (m *warmstart.Model, err error) {
+// applyWarmStart records in the job what it needs of the model at model.start_from or model.init. It returns the latter,
+// or nil.
+func (r *run) applyWarmStart(ctx context.Context, j *job.Job) (*warmstart.Model, error) {
+	if j.Model.StartFrom != "" {
+		return nil, r.resolveStart(ctx, j)
+	}
+	return r.applyInit(ctx, j)
+}
+
+// applyInit opens the model of model.init and applies it to the job. It returns nil for a job without one.
+func (r *run) applyInit(ctx context.Context, j *job.Job) (m *warmstart.Model, err error) {
 	if j.Model.Init == "" {
 		return nil, nil
 	}

@@ -36,6 +36,13 @@ func inputsOf(j *job.Job, models []*artifact.Model) (all []input, err error) {
 		path := artifact.VersionPath(j.Output, current.Version)
 		all = append(all, input{job.CurrentVersionKey, trainer, datashard.Source{Path: path}, true})
 	}
+	if use := j.StartUse(); use != "" {
+		role := server
+		if use == job.InSearch {
+			role = trainer
+		}
+		all = append(all, input{"model.start_from", role, datashard.Source{Path: j.Model.StartFrom}, true})
+	}
 	for i, from := range []*job.Source{&j.Data.Train, j.Data.Test} {
 		if from == nil {
 			continue

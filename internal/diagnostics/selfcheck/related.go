@@ -37,10 +37,16 @@ func OfHoldout(j *job.Job, train *plan.Manifest, t *feature.Transform,
 	trained := rowHashes(sample.Rows, names)
 	// A linear model with many rows for each weight hardly fits its own rows better than others.
 	memorizes := !j.Model.About().IsConvex() || 20*sample.Columns > train.Rows
-	if earlier, _ := feature.UnpackEarlier(j.Data.Earlier); earlier != nil && memorizes { // the fit has checked it
+	if earlier, _ := feature.UnpackEarlier(j.Data.Earlier); earlier != nil { // the fit has checked it
 		validates := j.Model.ChoosesEpochs() && j.Run.Stop == nil && j.Refitted == nil
-		if earlier.Rows.Knows(rowHashes(&sample.HeldOut, names)) || validates && earlier.Rows.Knows(trained) {
+		repeats := earlier.Rows.Knows(trained)
+		switch {
+		case memorizes && (earlier.Rows.Knows(rowHashes(&sample.HeldOut, names)) || validates && repeats):
 			all = append(all, WarnOfRepeats())
+		case repeats && j.Refitted == nil:
+			all = append(all, param.Warningf(RepeatedRows, "model.init has already learned from many of these rows, so "+
+				"they count twice and the new ones change little: give the job only the new rows, or retrain on all rows "+
+				"with model.start_from in place of model.init"))
 		}
 	}
 	return related.NewSketch(trained), all
@@ -57,7 +63,8 @@ func AboutHoldout(all []param.Warning) []param.Warning {
 func WarnOfRepeats() param.Warning {
 	return param.Warningf(RepeatedRows, "model.init was fitted to many rows of this data, so the holdout metrics and "+
 		"prediction intervals may be far too good, and validation may stop the training at the wrong point: judge by rows "+
-		"that neither job has trained on, with data.test and run.stop, or train without model.init")
+		"that neither job has trained on, with data.test and run.stop, or retrain on all rows with "+
+		"model.start_from in place of model.init")
 }
 
 // columnNames returns the hash of each column's name, which unlike its number survives a warm start. Columns are left

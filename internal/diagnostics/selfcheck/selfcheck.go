@@ -75,6 +75,9 @@ func OfResult(r *Result) (all []param.Warning) {
 	if w := refitWorse(r, train); w != nil {
 		all = append(all, *w)
 	}
+	if w := initForgotten(r.Plan); w != nil {
+		all = append(all, *w)
+	}
 	if r.Plan.Job.Model.About().Supervised() {
 		checks := []check{notConverged, constantLabel, downsampledTest, worseThanNull, miscalibrated, savedWorse, localMinimum}
 		if r.fewShards() {

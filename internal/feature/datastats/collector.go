@@ -191,6 +191,7 @@ func labelsOf(l *job.Label) []plan.Label {
 
 func setTransform(m *plan.Manifest, s *feature.Spec, t *feature.Transform) (err error) {
 	m.Fields = t.Fields()
+	m.Inputs = plan.NamesHash(t.FeatureInputs())
 	if spans := t.Spans(); len(spans) > 0 && int64(spans[len(spans)-1].End) == t.Columns() { // there are no terms of text
 		m.Features = len(spans)
 	}

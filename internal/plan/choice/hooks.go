@@ -82,6 +82,8 @@ type Sample struct {
 	// MaxRows is the size that was asked for. Resample draws a sample of another size, whose rows keep their offsets.
 	MaxRows  int
 	Resample func(rows int) (*scaling.Sample, error)
+	// StartDir returns a local directory with the model at model.start_from, which is there until end is called.
+	StartDir func() (dir string, end func(), err error)
 }
 
 // SuitsLoss reports whether the loss of the job is defined for the labels. The coordinator rejects other data.

@@ -115,6 +115,9 @@ func (x *Problem) asymptotic() bool {
 // Linear chooses the optimizer and the penalty of a linear model. It changes j, which is a copy of the plan's job.
 func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	open := p.Job.Open
+	if updatesWithPenalty(j, p) {
+		return j, NewProblem(p).penalizedUpdate(j, p)
+	}
 	if j.NeedsPath() && (open == nil || open.Given) {
 		return j, NewProblem(p).lbfgs(j, p)
 	}
@@ -174,17 +177,20 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 		}
 	}
 	if solver.Exact {
-		return j, []Decision{{"optimizer.kind", "newton", "with the exact Hessian, until the model has converged"}}
+		decision := Decision{"optimizer.kind", "newton", "with the exact Hessian, until the model has converged"}
+		return j, append([]Decision{decision}, x.reusePenalty(j, p)...)
 	}
 	j.Optimizer.Kind = "quasi_newton"
 	if !keepTolerance {
 		j.Run.Tolerance = 0
 	}
 	x.followPath(j, p)
+	reused := x.reusePenalty(j, p)
 	if named {
-		return j, nil
+		return j, reused
 	}
-	return j, []Decision{{"optimizer.kind", j.Optimizer.Kind, "a preconditioned L-BFGS, until the model has converged"}}
+	decision := Decision{"optimizer.kind", j.Optimizer.Kind, "a preconditioned L-BFGS, until the model has converged"}
+	return j, append([]Decision{decision}, reused...)
 }
 
 // TooWideForFullBatch says why a model is not trained by a method whose trainers hold all parameters in use, or returns "".
@@ -334,6 +340,10 @@ func Penalty(j *job.Job, l2 float64) Decision {
 	}
 	if s := j.Data.Split; s != nil {
 		why += ", with rows split by " + s.Column()
+	}
+	if j.Run.Solver.KeepsPenalty {
+		return Decision{"model.init", l2 - j.Model.L2,
+			why + " (the L2 strength towards the initial weights, beside the job's own penalty)"}
 	}
 	if j.Run.Solver.Prior {
 		return Decision{"model.l2", l2, why + " (towards the initial weights, in standardized units)"}

@@ -60,10 +60,13 @@ func (m Method) Check(s ps.Spec) error {
 }
 
 // Bytes returns the memory that a range needs: five float32 matrices of its items, which are the four of an itemSolver
-// and a copy of the previous round's attachment.
+// and a copy of the previous round's attachment. Anchors take one more, and two for their crossShare.
 func (m Method) Bytes(s ps.Spec) int64 {
-	rank := max(1, m.Job.Model.Rank)
-	return 5 * 4 * int64(s.Span.Len()/rank*padded(rank))
+	rank, matrices := max(1, m.Job.Model.Rank), int64(5)
+	if m.Job.AlignsVectors() {
+		matrices += 3
+	}
+	return matrices * 4 * int64(s.Span.Len()/rank*padded(rank))
 }
 
 // NewState returns the state of a range.
@@ -71,5 +74,9 @@ func (m Method) NewState(s ps.Spec) ps.State {
 	rank := m.Job.Model.Rank
 	first := int(s.Span.Lo) / rank
 	items := newItemSolver(settingsOf(m.Job), first, s.Span.Len()/rank)
+	if m.Job.AlignsVectors() {
+		items.anchors = make([]float32, len(items.vectors))
+		items.sums.cross = make(square, rank*rank)
+	}
 	return &state{DenseState: ps.DenseState{Solver: items}, items: items, first: first}
 }

@@ -59,7 +59,11 @@ func (o settings) gramShare(lo int, vectors []float32) (share []float32) {
 
 // joinShares returns the Gram matrix of all items, given the share of each range.
 func (o settings) joinShares(p *plan.Plan, shares [][]float32) (gram square, err error) {
-	items := int(p.Train.Columns)
+	return o.joinPieces(int(p.Train.Columns), shares, func(id int) (lo, hi int) { return o.itemsIn(p.Ranges[id]) })
+}
+
+// joinPieces is joinShares for so many items, of which itemsIn returns those of a range.
+func (o settings) joinPieces(items int, shares [][]float32, itemsIn func(id int) (lo, hi int)) (gram square, err error) {
 	var stack []square // the subtrees that wait for their right siblings
 	var leaf []float32
 	for id, share := range shares {
@@ -71,7 +75,7 @@ func (o settings) joinShares(p *plan.Plan, shares [][]float32) (gram square, err
 			words, share = share[:n], share[n:]
 			return words
 		}
-		lo, hi := o.itemsIn(p.Ranges[id])
+		lo, hi := itemsIn(id)
 		eachPiece(lo, hi, func(first, n int) {
 			end := first + n
 			if n >= leafItems {

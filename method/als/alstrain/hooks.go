@@ -40,6 +40,12 @@ func (h Hooks) Tune(ctx context.Context, j *job.Job, train *plan.Manifest, confi
 	if h.Check(config.Plan) != nil {
 		return skipTuning, nil
 	}
+	if found := reusedOutcome(config.Plan, given); found != nil {
+		return func(context.Context, plan.TuningRound, int) (done plan.SampleStatistics, err error) {
+			done.Prepared, err = json.Marshal(found)
+			return done, err
+		}, nil
+	}
 	s, err := readSample(ctx, config)
 	if err != nil {
 		return nil, err
@@ -67,7 +73,9 @@ func (Hooks) Shape(given *job.Job, train *plan.Manifest) (*job.Job, []choice.Dec
 	m, why := &j.Model, found.describe(train)
 	var decisions []choice.Decision
 	decide := func(open bool, key string, value any) {
-		if open && found.Trials > 0 {
+		if open && found.Reused != nil {
+			decisions = append(decisions, choice.Reuse(key, value, found.Reused))
+		} else if open && found.Trials > 0 {
 			decisions = append(decisions, choice.Decide(key, value, why))
 			why = "chosen together with " + decisions[0].Key
 		}

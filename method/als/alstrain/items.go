@@ -18,6 +18,7 @@ type sums struct {
 	users square // XᵀX, the Gram matrix of the user vectors, in the basis of whitenedItems
 	items square // YᵀY, the Gram matrix of the item vectors; only worker 0 contributes it
 	loss  float64
+	cross square // YᵀA, likewise; empty unless the items have anchors
 }
 
 func newSums(rank int) *sums {
@@ -25,10 +26,10 @@ func newSums(rank int) *sums {
 }
 
 func (s *sums) fields() record.Fields {
-	return record.Fields{[]float64(s.users), []float64(s.items), &s.loss}
+	return record.Fields{[]float64(s.users), []float64(s.items), &s.loss, []float64(s.cross)}
 }
 
-// sumWords returns the length of the sums in a push.
+// sumWords returns the length of the sums in a push, without sums.cross.
 func (o settings) sumWords() int { return 2 * (2*o.Rank*o.Rank + 1) }
 
 func (s *sums) add(other *sums) *sums {
@@ -71,6 +72,8 @@ type itemSolver struct {
 	vectors, residuals, directions []float32
 	modelBasis                     square
 	sums                           *sums
+	// anchors are the items' vectors in the model at model.start_from, or nil (startfrom.go).
+	anchors []float32
 }
 
 // newItemSolver returns the solver for the n items from index first on, with random initial vectors.
@@ -98,7 +101,7 @@ func (s *itemSolver) Weights() []float32 { return restride(s.vectors, s.width(),
 
 func (s *itemSolver) Memory() record.Fields {
 	return record.Fields{s.progress.fields(), s.start.fields(), &s.step, &s.last, &s.loss,
-		s.vectors, s.residuals, s.directions, []float64(s.modelBasis)}
+		s.vectors, s.residuals, s.directions, []float64(s.modelBasis), s.anchors}
 }
 
 func (s *itemSolver) Attachment() [][]float32 {
@@ -154,7 +157,11 @@ func (s *itemSolver) beginEpoch(gradients []float32) {
 	forUsers, forItems := balance(s.sums.users, s.sums.items.in(whitening))
 	r, inverse := s.sums.users.in(forUsers).factor(s.L2)
 	s.userBasis, s.modelBasis = forUsers.times(inverse), inverse.transposed()
-	transform(s.vectors, s.start.vectors, whitening.times(forItems).times(r.transposed()))
+	balancing := whitening.times(forItems)
+	if s.last && s.anchors != nil {
+		s.modelBasis = s.modelBasis.times(nearestRotation(balancing.transposed().times(s.sums.cross)))
+	}
+	transform(s.vectors, s.start.vectors, balancing.times(r.transposed()))
 
 	transform(s.residuals, gradients[:len(s.residuals)], s.userBasis)
 	s.eachBlock(func(lo, hi int) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
@@ -62,6 +63,8 @@ type outcome struct {
 	Cases        int64 // the number of validation users, summed over the folds
 	Metrics      map[string]float64
 	GainError    float64 // the standard error of the model's NDCG gain over popularity
+	// Reused is the earlier search that has found the settings, if the job has run none.
+	Reused *job.Searched `json:",omitempty"`
 }
 
 // search maximizes the NDCG of a sample by a pattern search over the settings that a job leaves out.

@@ -13,7 +13,8 @@ type state struct {
 	ps.DenseState
 	items *itemSolver
 	first int // the index of the first item
-	// share is the gramShare of the vectors with which the current epoch begins. It is nil until a pull needs it.
+	// share is the gramShare and the crossShare of the vectors with which the current epoch begins. It is nil until a
+	// pull needs it.
 	share []float32
 }
 
@@ -41,7 +42,7 @@ func (s *state) Pack(offsets []uint32, previous bool, allocate func(n int) []flo
 	var share []float32
 	if step == 0 && !s.items.done {
 		if s.share == nil {
-			s.share = s.items.gramShare(s.first, pieces[0])
+			s.share = append(s.items.gramShare(s.first, pieces[0]), s.items.crossShare(s.first, pieces[0])...)
 		}
 		share = s.share
 	}

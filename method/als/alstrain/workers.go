@@ -100,6 +100,7 @@ type workers struct {
 	memory  *arena    // of pulled
 	// These are only for the first round of an epoch. items is nil until a team has whitened pulled.
 	gram    square
+	cross   square // nil unless the job aligns its vectors
 	items   *whitenedItems
 	buffers trainer.BufferPool[float32]
 }
@@ -123,6 +124,9 @@ func (w *workers) Read(front *trainer.Worker) (done bool, err error) {
 	w.items = nil
 	if w.Round%roundsPerEpoch == 0 && !w.done {
 		w.gram, err = w.joinShares(w.Plan, shares)
+		if err == nil && w.Plan.Job.AlignsVectors() {
+			w.cross, err = w.joinCross(w.Plan, shares)
+		}
 	}
 	return w.done, err
 }
@@ -279,6 +283,10 @@ func (w *workers) gradients(team []*group) *trainer.Contribution {
 			c.Parts[id], counts = append(c.Parts[id], counts[:len(offsets)]...), counts[len(offsets):]
 		}
 	}
+	total.cross = make(square, len(w.cross))
+	if slices.ContainsFunc(team, func(g *group) bool { return g.worker == 0 }) {
+		copy(total.cross, w.cross)
+	}
 	c.Append(total.fields().Append(nil))
 	for _, g := range team {
 		c.Rows += g.rows
@@ -304,7 +312,7 @@ func (w *workers) contribution(team []*group, target float32) *trainer.Contribut
 	for _, r := range w.Plan.Ranges {
 		offsets, first := own.within(w.itemsIn(r))
 		c.Offsets, firsts = append(c.Offsets, offsets), append(firsts, first)
-		part := w.buffers.Get(len(offsets)*(width+1) + w.sumWords()) // with room for what gradients appends
+		part := w.buffers.Get(len(offsets)*(width+1) + w.sumWords() + 2*len(w.cross)) // with room for what gradients appends
 		c.Parts = append(c.Parts, part[:len(offsets)*width])
 	}
 	c.Refs = exchange.NewRefs(len(c.Parts), func() {

@@ -51,7 +51,10 @@ func newSetup(p *plan.Plan, sample *batch.CSR, features int) *setup {
 	const fewFeatures = 5
 	j, m := p.Job, &p.Job.Model
 	rows := p.TrainRows
-	if j.ChosenEpochs() > 0 { // the first fit's number of trees holds only for its own learning rate and leaves
+	// A number of trees that an earlier job or a first fit has chosen holds only for its learning rate and leaves.
+	if searched := reusedTrees(p); searched != nil {
+		rows = searched.Rows
+	} else if j.ChosenEpochs() > 0 {
 		rows = j.Refitted.Rows
 	}
 	auto := presets[slices.IndexFunc(presets, func(x preset) bool { return rows <= x.rows })]
@@ -155,9 +158,9 @@ func hasManyGroups(p *plan.Plan, sample *batch.CSR) bool {
 	return p.Job.Data.Split.Group == p.Job.Data.Group && len(slices.Compact(slices.Sorted(slices.Values(sample.Groups)))) >= many
 }
 
-// validate configures early stopping: by run.stop if the job has it, none if model.trees is given or a first fit has
-// chosen it, and otherwise by validation on at most the given number of folds. divisible says that a random share of a
-// fold may validate in its place.
+// validate configures early stopping: by run.stop if the job has it, none if model.trees is given or an earlier job or
+// a first fit has chosen it, and otherwise by validation on at most the given number of folds. divisible says that a
+// random share of a fold may validate in its place.
 func (s *setup) validate(p *plan.Plan, folds int, divisible bool) {
 	const (
 		// From largeRows on, a single model is trained, and validationShare of the rows (at most maxValidationRows) are
@@ -168,7 +171,12 @@ func (s *setup) validate(p *plan.Plan, folds int, divisible bool) {
 		noiseRows = 6
 	)
 	s.Folds, s.FoldShare = []int{0}, 1
-	if trees := p.Job.ChosenEpochs(); trees > 0 { // more rows take proportionally more trees before these overfit
+	// More rows take proportionally more trees before these overfit.
+	if s.Reused = reusedTrees(p); s.Reused != nil {
+		s.Trees = max(1, min(s.Trees, int((int64(s.Reused.Epochs)*s.Rows+s.Reused.Rows/2)/s.Reused.Rows)))
+		return
+	}
+	if trees := p.Job.ChosenEpochs(); trees > 0 {
 		s.Trees = min(s.Trees, int(int64(trees)*s.Rows/p.Job.Refitted.Rows))
 		return
 	}

@@ -120,8 +120,13 @@ func (s *setup) complete(j *job.Job) []choice.Decision {
 	j.Run.Ranges = givenOr(j, "run.ranges", j.Run.Ranges, min(j.Run.Ranges, 1+s.layout().size()*s.Leaves/rangeBins))
 	j.Run.Epochs, j.Run.Rounds = s.Trees, s.Rounds*s.stepsPerIteration()
 	why := fmt.Sprintf("the default for %d rows", s.Rows)
+	trees := choice.Decide("model.trees", "auto", s.describeStop(j))
+	if s.Reused != nil {
+		why = fmt.Sprintf("the default for the %d rows of that search", s.Reused.Rows)
+		trees = choice.Reuse("model.trees", s.Trees, s.Reused)
+	}
 	return slices.DeleteFunc([]choice.Decision{
-		choice.Decide("model.trees", "auto", s.describeStop(j)),
+		trees,
 		choice.Decide("model.leaves", s.Leaves, why),
 		choice.Decide("model.min_rows", m.MinRows, why),
 		choice.Decide("model.bins", m.Bins, why),

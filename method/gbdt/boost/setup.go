@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"reflect"
 
+	"parley/internal/job"
 	"parley/internal/plan"
 )
 
@@ -45,6 +46,8 @@ type setup struct {
 	Folds     []int
 	FoldShare float64
 	Stop      stopRule
+	// Reused is the earlier search that has chosen Trees, or nil.
+	Reused *job.Searched `json:",omitempty"`
 
 	// A step grows the trees of Outputs outputs (classes) together, and takes Rounds rounds. A round splits at most
 	// Width leaves of each tree.

@@ -220,7 +220,7 @@ func (p *path) negligible() float64 {
 	scale, standardError := p.scale(p.objective), p.noise(p.objective)*math.Sqrt(p.Rows/2)
 	// Only a search with a single fold, which means large data, stops early at the sampling noise. Otherwise passes are
 	// cheap, or the job has fixed its penalty and expects that exact optimum.
-	if p.Thorough || p.folds != 1 {
+	if p.Thorough || p.folds != 1 && !p.OneFold {
 		standardError = 0
 	}
 	return max(leastShare*scale, min(mostShare*scale, errorShare*standardError), p.roundingError())

@@ -42,12 +42,14 @@ type Method struct {
 	l1, l2    float64 // the penalties that the job sets; unlike the path's, they have a factor per column
 	folds     int     // the number of validation folds in the search for the L2 strength; 0 for no search
 	maxPasses int
+	shortcut  bool // weights that are not 0 at the start are those of model.start_from
 }
 
 // New returns the method of a job that package choice has completed.
 func New(j *job.Job) *Method {
 	m := &Method{NewtonSettings: j.Run.Solver, PathSettings: j.Run.Solver.Path, l1: j.Model.L1, folds: j.Run.Parts, maxPasses: j.Run.Epochs}
-	if m.folds == 0 {
+	m.shortcut = j.StartingPoint != nil
+	if m.folds == 0 || m.KeepsPenalty {
 		m.l2 = j.Model.L2
 	}
 	return m

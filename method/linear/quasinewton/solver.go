@@ -195,6 +195,9 @@ func (s *solver) sumTrial(b block, terms []float64) {
 	for i, x := range b.slot(slotTrial) {
 		f, distance, size := b.factor(i), float64(x-prior[i]), math.Abs(float64(x))
 		terms[termDistance] += float64(distance * distance)
+		if s.KeepsPenalty {
+			distance = float64(x)
+		}
 		terms[termPenalty] += float64(s.l2/2*f*f*distance*distance) + float64(s.l1*f*size)
 		terms[termSlope] += float64(s.l1 * f * (size - math.Abs(float64(point[i]))))
 	}
@@ -212,11 +215,18 @@ func (s *solver) evaluate(sums, scalars []float32) {
 	gram, _ := pass.fields().Cut(scalars) // cannot fail, since Sums has fixed the length
 	if s.path.passes == 0 && s.Prior {
 		s.each(func(b block) { copy(b.slot(slotPrior), b.slot(slotTrial)) })
+		own := pass.trial[termPenalty]
 		clear(pass.trial[:])
+		if s.KeepsPenalty { // it does not depend on the prior
+			pass.trial[termPenalty] = own
+		}
 	}
 	// Weights that are not 0 come from an earlier fit. The strong penalties of the path would only shrink them again.
 	if s.path.passes == 0 && s.folds == 0 && pass.trial[termDistance] > 0 {
 		s.path.enter(len(s.Strengths))
+		if s.shortcut {
+			s.beginAtEarlier(sums, pass)
+		}
 	}
 	refresh := s.task().refresh
 	s.path.passes++
@@ -236,6 +246,30 @@ func (s *solver) evaluate(sums, scalars []float32) {
 		s.refresh(sums[s.Keys:], gram)
 	}
 	s.accept(sums[:s.Keys], pass)
+}
+
+// beginAtEarlier takes the first pass of a fit that starts at the weights of model.start_from.
+func (s *solver) beginAtEarlier(sums []float32, pass *passSums) {
+	// Tolerances are relative to the gain. Counting it from the null model ends the fit as near to the optimum as one from
+	// scratch. The losses of counts have an unknown offset, so these fits keep the stricter tolerance.
+	if s.Deviance == 0 && pass.weight > 0 {
+		s.path.gain = max(0, s.NullLoss-s.path.objectiveOf(pass))
+	}
+	// A column that no row has any more has the optimum 0, which steps would only approach. Sparse and hashed models
+	// would then keep every column of all earlier days. Such a column has no curvature, which tells nothing for the
+	// losses without Means, since these have none on many rows.
+	if s.AllKeys || s.Means == nil {
+		return
+	}
+	s.each(func(b block) {
+		b = b.penalized()
+		weights := b.slot(slotTrial)
+		for i, squares := range sums[2*s.Keys:][b.lo:b.hi] {
+			if squares == 0 {
+				weights[i] = 0
+			}
+		}
+	})
 }
 
 // backtrack shortens a rejected step. After maxBacktracks tries, or once the changes are as small as rounding errors,
@@ -295,6 +329,9 @@ func (s *solver) addPenalty(b block, slot int, l2, strength float64) {
 	for i, x := range b.slot(slotTrial) {
 		f := b.factor(i)
 		dst[i] += float32((float64(l2*f*f) + strength) * float64(x-prior[i]))
+		if s.KeepsPenalty { // the job's own penalty pulls towards 0
+			dst[i] += float32(float64(l2*f*f) * float64(prior[i]))
+		}
 	}
 }
 

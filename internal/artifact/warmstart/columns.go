@@ -1,0 +1,114 @@
+package warmstart
+
+import (
+	"github.com/zeebo/xxh3"
+
+	"parley/internal/artifact"
+	"parley/internal/feature"
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// OpenPinned opens and verifies the model of a job's model.start_from in a local directory. The error is param.Invalid
+// if that is no longer the model that the submitting command has found.
+func OpenPinned(dir string, j *job.Job) (*artifact.Model, error) {
+	m, err := artifact.VerifyPresent(dir, func(string) {})
+	if err != nil {
+		return nil, err
+	}
+	if m.SHA256() != j.StartSHA256() {
+		return nil, param.Errorf(param.Invalid, "%s now has the model %.12s, but the job has begun with %.12s: "+
+			"start the job again with parley train", job.Shown(j.Model.StartFrom), m.SHA256(), j.StartSHA256())
+	}
+	return m, nil
+}
+
+// Columns names the columns of a model.
+type Columns struct {
+	Count     int64
+	Transform *feature.Transform // nil if rows need none
+	Words     []string           // the vocabulary of sparse rows, or nil
+}
+
+// ColumnsOf returns the Columns of a saved model.
+func ColumnsOf(m *artifact.Model) (c Columns, err error) {
+	c.Count = m.Columns
+	c.Transform, err = m.UnindexedTransform()
+	if err != nil || c.Transform != nil && !c.Transform.TakesSparse() {
+		return c, err
+	}
+	words, err := m.ColumnNames()
+	for i := range words.Len() {
+		c.Words = append(c.Words, string(words.At(i)))
+	}
+	return c, err
+}
+
+// ColumnsOfData returns the Columns of the model that is trained on a dataset. t is its transform, or nil.
+func ColumnsOfData(train *plan.Manifest, t *feature.Transform) Columns {
+	c := Columns{Count: train.Columns, Transform: t}
+	if train.Sparse {
+		c.Words = train.Names
+	}
+	return c
+}
+
+// eachName visits the name of each column in order. It visits none if the columns are only numbered.
+func (c Columns) eachName(visit func(name []byte)) {
+	switch t := c.Transform; {
+	case t.NamesAllColumns():
+		t.EachName(visit)
+	case t != nil && !t.TakesSparse():
+		t.EachItem(visit)
+	case int64(len(c.Words)) == c.Count:
+		for _, word := range c.Words {
+			visit([]byte(word))
+		}
+	}
+}
+
+// MatchColumns finds the earlier column of each new one, by its name or else by its number.
+//
+// Names are compared by their 64-bit hashes, since millions of strings would take several times the time and the memory.
+// A collision only gives one weight a poor start.
+func MatchColumns(earlier, now Columns) (matched artifact.ColumnMap) {
+	var byName map[uint64]int32
+	column := int32(0)
+	earlier.eachName(func(name []byte) {
+		if byName == nil {
+			byName = make(map[uint64]int32, earlier.Count)
+		}
+		column++
+		byName[xxh3.Hash(name)] = column // counted from 1, so that a missing name gives -1 below
+	})
+	now.eachName(func(name []byte) {
+		matched.Sources = append(matched.Sources, byName[xxh3.Hash(name)]-1)
+	})
+	if matched.Sources != nil {
+		matched.Units = unitsOf(earlier.Transform.Spans(), now.Transform.Spans(), matched.Sources)
+	}
+	return matched
+}
+
+// unitsOf returns the conversions between the numeric features of two models, each of which has standardized them by its
+// own rows.
+func unitsOf(earlier, now []feature.Span, sources []int32) (units []artifact.ColumnUnit) {
+	numeric := map[int32]*feature.Span{}
+	for i := range earlier {
+		if earlier[i].Numeric {
+			numeric[int32(earlier[i].First)] = &earlier[i]
+		}
+	}
+	for _, span := range now {
+		was := numeric[sources[span.First]]
+		if was == nil || !span.Numeric {
+			continue
+		}
+		oldMean, oldDeviation := was.Standardization()
+		mean, deviation := span.Standardization()
+		units = append(units, artifact.ColumnUnit{Column: span.First, Factor: deviation / oldDeviation,
+			Shift: (mean - oldMean) / oldDeviation})
+	}
+	return units
+}

@@ -1,0 +1,92 @@
+package warmstart
+
+import (
+	"cmp"
+
+	"parley/internal/artifact"
+	"parley/internal/job"
+	"parley/internal/job/kind"
+	"parley/internal/plan"
+)
+
+// StartingPoint returns what the job j can take from the model at its model.start_from. report is nil if the model has
+// none. The error is param.Corrupt.
+func StartingPoint(j *job.Job, hooks kind.Hooks, m *artifact.Model, report *artifact.Report) (*job.StartingPoint, error) {
+	if m.Kind != j.Model.Kind {
+		return &job.StartingPoint{Unusable: "the earlier model is of the kind " + m.Kind}, nil
+	}
+	earlier, err := m.MadeBy()
+	if err != nil {
+		return nil, err
+	}
+	if key := changedKey(earlier, j); key != "" {
+		return &job.StartingPoint{Unusable: key + " differs from that of the earlier model"}, nil
+	}
+	t, err := m.UnindexedTransform()
+	if err != nil {
+		return nil, err
+	}
+	s := &job.StartingPoint{ModelSHA256: m.SHA256(), Loss: earlier.Model.Loss, Inputs: plan.NamesHash(t.FeatureInputs()),
+		Classes: plan.ClassesHash(m.Labels, m.LabelNames)}
+	e := &EarlierJob{Job: earlier, Report: cmp.Or(report, new(artifact.Report))}
+	offer := offerOf(hooks, e, j)
+	s.Parameters, s.Rank = offer.Parameters, offer.Rank
+	if report == nil {
+		s.NoSearch = "its report.json is missing"
+		return s, nil
+	}
+	s.TrainedTo = trainedTo(j, report)
+	s.Searched, s.NoSearch = e.passOn(offer, j)
+	return s, nil
+}
+
+// changedKey returns a key by which the features, the labels or the loss of a job differ from the earlier ones, or "".
+// earlier is a completed job, so this leaves out what is chosen from the data.
+func changedKey(earlier, j *job.Job) string {
+	was, is := &earlier.Data, &j.Data
+	return firstChange([]KeyPair{
+		{"data.features", append([]job.Feature{}, was.Features...), append([]job.Feature{}, is.Features...)},
+		{"data.text", was.Text, is.Text},
+		{"data.hash", was.Hash, is.Hash},
+		{"data.scale", was.Scale, is.Scale},
+		{"data.min_count", was.MinCount, is.MinCount},
+		{"data.read", was.Read, is.Read},
+		{"data.label", was.Label, is.Label},
+		{"data.weight", weightColumn(was), weightColumn(is)},
+		{"data.exposure", was.Exposure, is.Exposure},
+		{"data.offset", was.Offset, is.Offset},
+		{"data.group", was.Group, is.Group},
+		{"data.user", was.User, is.User},
+		{"data.item", was.Item, is.Item},
+		{"model.gam", earlier.Model.GAM, j.Model.GAM},
+		{"model.class_weight", earlier.Model.ClassWeight, j.Model.ClassWeight},
+		{"model.multi_class", earlier.Model.MultiClass, j.Model.MultiClass},
+		{"model.quantile", earlier.Model.Quantile, j.Model.Quantile},
+		{"data.negative_rate", was.NegativeRate, is.NegativeRate},
+		{"model.power", earlier.Model.Power, j.Model.Power},
+	})
+}
+
+// weightColumn returns data.weight without its key counts, which the data may have decided.
+func weightColumn(d *job.Data) *job.Weight {
+	if d.Weight == nil {
+		return nil
+	}
+	w := *d.Weight
+	w.Counts = nil
+	return &w
+}
+
+// trainedTo returns job.StartingPoint.TrainedTo.
+func trainedTo(j *job.Job, r *artifact.Report) string {
+	switch split := r.Split; {
+	case split == nil || !j.Data.Split.ByTime() || split.By != "time" || split.Column != j.Data.Split.Time:
+		return ""
+	case r.Refit == nil:
+		return split.TrainTo
+	case split.UnusedRows > 0: // the second fit has trained on these too, and they are later than the holdout
+		return ""
+	default:
+		return split.HoldoutTo
+	}
+}

@@ -1,0 +1,33 @@
+package selfcheck
+
+import (
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// initForgotten warns of a warm start in which nothing holds the parameters near those of model.init.
+func initForgotten(p *plan.Plan) *param.Warning {
+	const code = "init_forgotten"
+	// The mean label of fewer rows is so noisy that it spoils the bias, which the job's own penalty leaves free.
+	const leastRows = 100
+	j := p.Job
+	m, solver := &j.Model, j.Run.Solver
+	switch {
+	case m.Init == "" || !m.About().Supervised() || j.Method().Validates || j.Method().HasTerms:
+		return nil
+	case solver != nil && solver.KeepsPenalty && solver.Rows < leastRows && !m.PenalizeBias:
+		return new(param.Warningf(code, "%.0f rows have replaced the bias of model.init: remove model.l2 and model.l1, "+
+			"so that it is kept too, or wait for more rows", solver.Rows))
+	case solver != nil && solver.Prior:
+		return nil
+	case j.Method().FullBatch():
+		return new(param.Warningf(code, "with these settings %s fits only the new rows, so the model forgets what "+
+			"model.init has learned: remove optimizer.kind, run.tolerance, model.l2 and model.l1 to add rows to that model, "+
+			"or use model.start_from to retrain on all rows", j.Optimizer.Kind))
+	case m.RawPenalty:
+		return new(param.Warningf(code, "with %s, the job's penalty shrinks what model.init has learned from other rows: "+
+			"remove model.l2 and model.l1 to add rows to that model, or use model.start_from to retrain on all rows",
+			j.Optimizer.Kind))
+	}
+	return nil
+}

@@ -1,0 +1,163 @@
+package plan
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"parley/internal/job"
+	"parley/internal/rows/table"
+)
+
+// This file decides what a job takes from the model at model.start_from (docs/adr/0065-start-from.md). The decisions
+// follow from the job and the manifest, so all nodes agree on them. None reads the earlier model.
+
+// MaxReuses is the number of runs after which settings are searched again, since the data may change slowly although
+// its size does not.
+const MaxReuses = 30
+
+// NamesHash returns a short hash of a set of names, or "" if it is empty.
+func NamesHash(names []string) string {
+	if len(names) == 0 {
+		return ""
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", slices.Sorted(slices.Values(names))))
+	return hex.EncodeToString(sum[:8])
+}
+
+// ClassesHash identifies the classes of a classifier, given their values and their names, if they have any.
+func ClassesHash(values []float32, names []string) string {
+	if len(values) == 0 {
+		return ""
+	}
+	return NamesHash([]string{fmt.Sprintf("%v %q", values, names)})
+}
+
+// SearchRows returns the rows by which the job's settings are chosen. Both fits of data.refit have those of the first.
+func (p *Plan) SearchRows() int64 {
+	if first := p.Job.Refitted; first != nil {
+		return first.Rows
+	}
+	return p.TrainRows
+}
+
+// WhyFromScratch says why the job takes nothing from an earlier model, or returns "" if that model suits it.
+func (p *Plan) WhyFromScratch() string {
+	s, classes := p.Job.StartingPoint, ""
+	if p.Job.Model.RowLoss().Labels.AreClasses() {
+		classes = ClassesHash(p.Train.LabelValues(), p.Train.LabelNames())
+	}
+	switch {
+	case s == nil:
+		return "the submitting command has not looked for the earlier model"
+	case s.Unusable != "":
+		return s.Unusable
+	case s.Inputs != p.Train.Inputs:
+		return "the features are made of other columns than those of the earlier model"
+	case s.Classes != classes:
+		return "the earlier model has other classes"
+	// The linear baseline of a network or an fm has no model.loss, and the job that it stands in for was compared.
+	case s.Loss != p.Job.Model.Loss && p.Job.Model.Loss != "":
+		return "the earlier model has another loss"
+	}
+	return ""
+}
+
+// WhySearch says why the job does not take the settings of an earlier search, or returns "" if it does.
+func (p *Plan) WhySearch() string {
+	if why := p.WhyFromScratch(); why != "" {
+		return why
+	}
+	switch s, rows := p.Job.StartingPoint.Searched, p.SearchRows(); {
+	case s == nil:
+		return p.Job.StartingPoint.NoSearch
+	case s.Runs > MaxReuses:
+		return fmt.Sprintf("%d runs have used the last search", MaxReuses)
+	case rows >= 2*s.Rows || 2*rows <= s.Rows:
+		return fmt.Sprintf("the last search had %d rows, and this job has %d", s.Rows, rows)
+	}
+	return ""
+}
+
+// Searched returns the settings that the job takes in place of searching for them, or nil.
+func (p *Plan) Searched() *job.Searched {
+	if p.WhySearch() != "" {
+		return nil
+	}
+	return p.Job.StartingPoint.Searched
+}
+
+// WhyNotParameters says why a completed job does not start at the earlier parameters, or returns "" if it does.
+//
+// The earlier model has usually trained on most of the job's rows. So only a fit that runs to an optimum may start
+// there, and only if no row judges it: the earlier fit leaves a trace even after many passes.
+func (p *Plan) WhyNotParameters() string {
+	if why := p.WhyFromScratch(); why != "" {
+		return why
+	}
+	j := p.Job
+	switch use := j.StartUse(); {
+	case use == "":
+		return "this kind of model is always trained from its usual start"
+	case j.Data.Holdout > 0 && !p.holdsOutLaterRows():
+		return "the earlier model may have trained on the held-out rows"
+	case j.Run.Stop != nil:
+		return "run.stop chooses the epochs by validation"
+	case j.Model.About().Recommends:
+		if !j.AlignsVectors() {
+			return "the earlier model has another rank"
+		}
+		return ""
+	case use == job.InSearch || j.Method().HasTerms:
+		if found := p.Train.Additive; found == nil || !found.FromEarlier {
+			return "the fit to the sample of the rows takes their place"
+		}
+		return ""
+	}
+	return whyNotLinear(j)
+}
+
+// whyNotLinear is WhyNotParameters for a linear model.
+func whyNotLinear(j *job.Job) string {
+	switch {
+	case !j.HasConvexSolver():
+		return "only newton and quasi_newton reach the same optimum from any start"
+	case j.Run.Parts > 0 || j.Run.Solver.Criterion:
+		return "the search for model.l2 must not see them"
+	case j.Model.L1 == 0 && j.Model.L2 == 0 || j.Model.Loss.Formula() != nil:
+		// The weight of a category with only one class would grow further in every run.
+		return "without a penalty, or with a custom loss, the optimum need not be unique"
+	}
+	return ""
+}
+
+// MayStartAtEarlier reports whether the rows allow the job to start at the earlier parameters.
+func (p *Plan) MayStartAtEarlier() bool {
+	return p.WhyFromScratch() == "" && (p.Job.Data.Holdout == 0 || p.holdsOutLaterRows())
+}
+
+// ServersReadEarlier reports whether the servers of a completed job read the model at model.start_from.
+func (p *Plan) ServersReadEarlier() bool {
+	j := p.Job
+	return j.StartUse() == job.OnServers && p.WhyFromScratch() == "" && (j.AlignsVectors() || p.WhyNotParameters() == "")
+}
+
+// holdsOutLaterRows reports whether all held-out rows are later than those that the earlier model has trained on.
+func (p *Plan) holdsOutLaterRows() bool {
+	folds := p.Train.Folds
+	return folds != nil && folds.ByTime() && isBefore(p.Job.StartingPoint.TrainedTo, folds.HoldoutFrom)
+}
+
+// isBefore compares two values of a SplitSummary. It is false unless both are numbers, or both are times.
+func isBefore(a, b string) bool {
+	x, errX := strconv.ParseFloat(a, 64)
+	y, errY := strconv.ParseFloat(b, 64)
+	if errX == nil || errY == nil {
+		return errX == nil && errY == nil && x < y
+	}
+	s, errS := table.ParseTime(a)
+	t, errT := table.ParseTime(b)
+	return errS == nil && errT == nil && s.Before(t)
+}

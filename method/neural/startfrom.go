@@ -1,0 +1,58 @@
+package neural
+
+import (
+	"parley/internal/artifact/warmstart"
+	"parley/internal/job"
+	"parley/internal/plan"
+	"parley/internal/plan/choice"
+)
+
+// Offer implements warmstart.Offerer. A network takes no parameters, since it has no optimum to converge to: starting
+// each day where the last one has ended would train it for ever longer.
+func (Hooks) Offer(earlier *warmstart.EarlierJob, j *job.Job) (o warmstart.Offer) {
+	o.Searched.L2 = earlier.ChosenL2()
+	if o.Searched.Linear = warmstart.Chosen[string](earlier, "model") == "linear"; !o.Searched.Linear {
+		o.Searched.Epochs = warmstart.Chosen[int](earlier, "run.epochs")
+	}
+	was, is := &earlier.Model, &j.Model
+	o.Same("model.activation", was.Activation, is.Activation)
+	o.Same("model.dropout", was.Dropout, is.Dropout)
+	o.Same("model.dim", was.Dim, is.Dim)
+	o.Same("model.fm", was.FM, is.FM)
+	o.Same("model.weight_decay", was.WeightDecay, is.WeightDecay)
+	o.Same("optimizer.kind", earlier.Optimizer.Kind, j.Optimizer.Kind)
+	o.SameIfGiven("model.l2", was.L2, is.L2)
+	o.SameIfGiven("model.layers", was.Layers, is.Layers)
+	if n := len(was.Layers); n > 2 {
+		o.SameIfGiven("model.hidden", was.Layers[1:n-1], is.Hidden)
+	}
+	if j.Search != nil && !j.Search.Rate {
+		o.Same("optimizer.rate", earlier.Optimizer.Rate, j.Optimizer.Rate)
+	}
+	if j.Search != nil && !j.Search.Batch {
+		o.Same("run.batch", earlier.Run.Batch, j.Run.Batch)
+	}
+	return o
+}
+
+// reuse returns the final job if an earlier search has found all that this one would. decisions are those of setSteps.
+func (s *networkSearch) reuse(p *plan.Plan, decisions []choice.Decision) (step choice.SearchStep, ok bool) {
+	searched := p.Searched()
+	switch {
+	case searched == nil:
+		return step, false
+	case searched.Linear && s.open.Baseline && s.keys <= choice.MaxEmbeddedKeys:
+		step.Job, decisions = choice.Baseline(p, nil)
+		step.Decisions = append([]choice.Decision{choice.Reuse("model", "linear", searched)}, decisions...)
+		return step, true
+	case searched.Epochs == 0 || s.open.L2 && searched.L2 == 0:
+		return step, false
+	}
+	step.Job = s.with(candidate{epochs: searched.Epochs})
+	step.Decisions = append(decisions, choice.Reuse("run.epochs", searched.Epochs, searched))
+	if s.open.L2 {
+		step.Job.Model.L2 = choice.ScaledL2(searched, p)
+		step.Decisions = append(step.Decisions, choice.Reuse("model.l2", step.Job.Model.L2, searched))
+	}
+	return step, true
+}
