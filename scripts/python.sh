@@ -49,7 +49,7 @@ if [[ $parts == *lint* ]]; then
 	"$venv/bin/mypy" --follow-imports=silent --allow-untyped-calls experiments/cluster/kill.py || failed=1
 	# One at a time, because their scripts have the same names.
 	for experiment in text/compare.py networks/wide_deep.py evaluation gam glm pipeline sharding streams team tracking \
-		validation; do
+		validation daily; do
 		"$venv/bin/mypy" "experiments/$experiment" || failed=1
 	done
 	for experiment in als losses scoring size; do
