@@ -91,7 +91,8 @@ func newFitting(j *job.Job, train, test *plan.Manifest) (f *featureFit, err erro
 		return nil, fmt.Errorf("data.train: %w", err)
 	}
 	if test != nil {
-		if f.test, err = datastats.New(plan.SetTest, datastats.WithoutAbsentIgnored(spec, test.Names), test); err != nil {
+		testSpec := datastats.WithoutAbsentIgnored(spec, test.Names)
+		if f.test, err = datastats.New(plan.SetTest, testSpec, test); err != nil {
 			return nil, fmt.Errorf("data.test: %w", err)
 		}
 	}

@@ -29,7 +29,7 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 		return nil, noDocuments(sc.source.Path, skipped)
 	}
 	if err := sc.source.checkRows(m); err != nil {
-		return nil, err
+		return nil, sc.listing.explainNoRows(err)
 	}
 	// The label counts of the first scan are complete, since a rescan of these formats only serves to report an error.
 	if sc.schema.format.name == "libsvm" || sc.schema.format.name == "vw" {

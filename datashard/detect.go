@@ -13,8 +13,7 @@ import (
 )
 
 // FormatOf detects the format of the data at a path: from the file names, else from the first file's content, else from
-// the path. The fallback is libsvm. Only the selected partitions are looked at.
-// The errors are those of Open.
+// the path. The fallback is libsvm. Only the selected partitions are looked at. The errors are those of Open.
 func FormatOf(ctx context.Context, path string, selected *partition.Selector, options Options) (string, error) {
 	if options.holdsDocuments(path, selected) {
 		return job.Documents, nil

@@ -162,27 +162,36 @@ func (l *Listing) openLake(ctx context.Context, folder *lakeDir) ([]fileLocation
 	if err != nil {
 		return nil, err
 	}
-	return l.useLake(t, folder)
-}
-
-// useLake applies Source.Where and LastPartitions to a table, and returns the locations of its remaining data files.
-func (l *Listing) useLake(t *lake.Table, folder lake.Directory) ([]fileLocation, error) {
-	l.lake = &lakeTable{Table: t, folder: folder, all: slices.Clone(t.Parts)}
-	if l.source.Where != "" {
-		if err := t.Where(l.source.Where); err != nil {
-			return nil, param.Errorf(param.Invalid, "%s: %w", l.source.Path, err)
-		}
+	if err := l.useLake(t, folder); err != nil {
+		return nil, err
 	}
 	if err := l.chooseLakePartitions(); err != nil {
 		return nil, err
 	}
+	return l.lake.locations(), nil
+}
+
+// useLake makes a table the listing's, and applies Source.Where to it.
+func (l *Listing) useLake(t *lake.Table, folder lake.Directory) error {
+	l.lake = &lakeTable{Table: t, folder: folder, all: slices.Clone(t.Parts)}
+	if l.source.Where == "" {
+		return nil
+	}
+	if err := t.Where(l.source.Where); err != nil {
+		return param.Errorf(param.Invalid, "%s: %w", l.source.Path, err)
+	}
+	return nil
+}
+
+// locations returns those of the selected data files.
+func (t *lakeTable) locations() []fileLocation {
 	if len(t.Parts) == 0 { // an empty table still has a schema
-		return []fileLocation{{path: folder.Name(), part: new(lake.DataFile)}}, nil
+		return []fileLocation{{path: t.folder.Name(), part: new(lake.DataFile)}}
 	}
 	all := make([]fileLocation, len(t.Parts))
 	for i := range t.Parts {
 		p := &t.Parts[i]
-		all[i] = fileLocation{path: l.lake.pathOf(p), part: p}
+		all[i] = fileLocation{path: t.pathOf(p), part: p}
 	}
-	return all, nil
+	return all
 }

@@ -1,21 +1,31 @@
 package datashard
 
 import (
+	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"parley/datashard/lake"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
 	"parley/internal/parse/condition"
 	"parley/internal/plan"
+	"parley/internal/rows/table"
 	"parley/internal/storage/partition"
 )
 
 // Partitions returns the selector of the partitions that the source reads.
 func (s *Source) Partitions() *partition.Selector {
-	return partition.NewSelector(partition.Rules{Where: s.Where, Last: s.LastPartitions, Pin: s.Pin,
-		Missing: s.Spec.Missing, Read: s.Spec.Read})
+	read := map[string]cell.Reading{}
+	for name, reading := range s.GivenRead {
+		read[name] = cell.Reading(reading)
+	}
+	maps.Copy(read, s.Spec.Read)
+	rules := partition.Rules{Where: s.Where, Last: s.LastPartitions, Pin: s.Pin, Missing: s.Spec.Missing, Read: read}
+	return partition.NewSelector(rules)
 }
 
 // partitionSet describes the partitions that a listing has. The zero value is for data without any.
@@ -28,19 +38,23 @@ type partitionSet struct {
 // Window returns the range of the partitions that are read, or nil if the data is not partitioned.
 func (l *Listing) Window() *plan.Window { return l.partitions.window }
 
-// describePartitions describes the chosen files. selector says which gaps between them are intended.
-func describePartitions(path string, c partition.Choice, files []partition.File, selector *partition.Selector) partitionSet {
+// describePartitions describes a choice of partitions, and the gaps between them.
+func describePartitions(path string, c partition.Choice, gaps []partition.Path) partitionSet {
 	if len(c.Values) == 0 {
 		return partitionSet{}
 	}
 	window := &plan.Window{Key: c.Key, First: c.Values[0], Last: c.Values[len(c.Values)-1], Partitions: len(c.Values)}
 	set := partitionSet{window: window}
-	if gaps := selector.Gaps(buffer.Map(files, func(f partition.File) partition.Path { return f.Path })); len(gaps) > 0 {
+	if len(gaps) > 0 {
 		set.warnings = append(set.warnings, param.Warningf("missing_partitions", "%s: the partitions %s have gaps, "+
 			"since there is no data for %s: check the job that writes them, or exclude these with where",
 			path, window, partition.Abbreviate(buffer.Map(gaps, partition.Path.String))))
 	}
 	return set
+}
+
+func pathsOf(files []partition.File) []partition.Path {
+	return buffer.Map(files, func(f partition.File) partition.Path { return f.Path })
 }
 
 // chosen returns the elements that a choice keeps, and the others.
@@ -77,7 +91,7 @@ func (l *Listing) choosePartitions(selector *partition.Selector) error {
 	l.files, dropped = chosen(c, l.files)
 	closeLocations(dropped)
 	files, _ = chosen(c, files)
-	l.partitions = describePartitions(l.source.Path, c, files, selector)
+	l.partitions = describePartitions(l.source.Path, c, selector.Gaps(pathsOf(files)))
 	l.partitions.pin = partition.PinOf(files)
 	return nil
 }
@@ -97,7 +111,8 @@ func partitionOf(f *fileLocation, dataset string) partition.Path {
 	return partition.Path{Keys: f.keys, Values: f.values}
 }
 
-// partitionsMatch reports whether all rows match the condition because of their partitions, so that none has to be tested.
+// partitionsMatch reports whether all rows match the condition because of their partitions, so that none has to be
+// tested.
 func (l *Listing) partitionsMatch() bool {
 	selector := l.source.Partitions()
 	return !slices.ContainsFunc(l.files, func(f fileLocation) bool {
@@ -120,12 +135,13 @@ func (l *Listing) findOuterKeys() {
 			l.outerKeys = slices.Compact(slices.Sorted(slices.Values(without(f.whole.Keys, f.keys))))
 			l.outerKeys = slices.DeleteFunc(l.outerKeys, func(key string) bool { return !l.source.selects(key) })
 		}
-		l.outerKeys = slices.DeleteFunc(l.outerKeys, func(key string) bool { return !slices.Contains(f.whole.Keys, key) })
+		l.outerKeys = slices.DeleteFunc(l.outerKeys, func(k string) bool { return !slices.Contains(f.whole.Keys, k) })
 	}
 }
 
-// neededOuterKeys returns the outer keys that are not among some columns, and that the model or the job uses. A job that
-// infers its features never trains on one. Its test data gets them all, since the training data may have any of them.
+// neededOuterKeys returns the outer keys that are not among some columns, and that the model or the job uses. A job
+// that infers its features never trains on one. Its test data gets them all, since the training data may have any of
+// them.
 func (l *Listing) neededOuterKeys(columns []string) (needed []string) {
 	s, candidates := l.source, without(l.outerKeys, columns)
 	if len(candidates) == 0 {
@@ -162,8 +178,8 @@ func checkSameKeys(name string, keys []string, first string, firstKeys []string)
 	if slices.Equal(keys, firstKeys) {
 		return nil
 	}
-	return param.Errorf(param.Invalid, "%s: its partition keys (key=value directories) are %q, but those of %s are %q: "+
-		"move the files to directories with the same keys", name, keys, first, firstKeys)
+	return param.Errorf(param.Invalid, "%s: its partition keys (key=value directories) are %q, "+
+		"but those of %s are %q: move the files to directories with the same keys", name, keys, first, firstKeys)
 }
 
 // chooseLakePartitions applies Source.LastPartitions to the data files of a table that its condition has left.
@@ -171,15 +187,16 @@ func (l *Listing) chooseLakePartitions() error {
 	t, s := l.lake.Table, l.source
 	key, whyNot := t.PartitionKey()
 	if key == "" && s.LastPartitions > 0 {
-		return param.Errorf(param.Invalid, "%s: last_partitions cannot apply, since the %s table %s: select rows with where",
-			s.Path, t.Kind, whyNot)
+		return param.Errorf(param.Invalid, "%s: last_partitions cannot apply, since the %s table %s: "+
+			"select rows with where", s.Path, t.Kind, whyNot)
 	}
 	if key == "" {
 		return nil
 	}
 	files := make([]partition.File, len(t.Parts))
 	for i, p := range t.Parts {
-		files[i] = partition.File{Name: p.Path, Path: partition.Path{Keys: []string{key}, Values: []string{p.Partition}}}
+		files[i].Name = p.Path
+		files[i].Path = partition.Path{Keys: []string{key}, Values: []string{p.Partition}}
 	}
 	c, err := partition.NewSelector(partition.Rules{Last: s.LastPartitions}).Choose(s.Path, files)
 	if err != nil {
@@ -187,6 +204,25 @@ func (l *Listing) chooseLakePartitions() error {
 	}
 	t.Parts, _ = chosen(c, t.Parts)
 	files, _ = chosen(c, files)
-	l.partitions = describePartitions(s.Path, c, files, partition.NewSelector(partition.Rules{Where: s.Where}))
+	// The condition may have dropped partitions by their statistics. Those are not missing.
+	exists := table.NewIndex(l.lake.partitionValues())
+	gaps := partition.NewSelector(partition.Rules{Where: s.Where}).Gaps(pathsOf(files))
+	gaps = slices.DeleteFunc(gaps, func(p partition.Path) bool { return exists.Has(p.Values[0]) })
+	l.partitions = describePartitions(s.Path, c, gaps)
 	return nil
+}
+
+// explainNoRows adds the partitions of a table to the error that no row matches, if no data file can have one.
+func (l *Listing) explainNoRows(err error) error {
+	t := l.lake
+	if t == nil || len(t.Parts) > 0 || len(t.all) == 0 || t.PartitionedBy == "" {
+		return err
+	}
+	return fmt.Errorf("%w (%s)", err, partition.Describe(t.PartitionedBy, t.partitionValues()))
+}
+
+// partitionValues returns the partitions of all data files that have one, selected or not.
+func (t *lakeTable) partitionValues() []string {
+	values := buffer.Map(t.all, func(p lake.DataFile) string { return p.Partition })
+	return slices.DeleteFunc(values, func(value string) bool { return value == "" })
 }

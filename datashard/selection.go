@@ -40,7 +40,8 @@ func (l *Listing) prepareSelection(ctx context.Context, files Selection) (err er
 		l.source.Format, l.stored = "parquet", formats["parquet"]
 		t := *files.Table // a condition changes it
 		t.Parts = slices.Clone(t.Parts)
-		l.files, err = l.useLake(&t, files.Directory)
+		err := l.useLake(&t, files.Directory)
+		l.files = l.lake.locations()
 		return err
 	}
 	if len(l.files) == 0 {

@@ -27,7 +27,8 @@ func (r *Remote) List(ctx context.Context, url string) ([]datashard.Object, erro
 }
 
 // ListPartitions implements datashard.PartitionLister. Reads end with ctx.
-func (r *Remote) ListPartitions(ctx context.Context, url string, selected *partition.Selector) ([]datashard.Object, error) {
+func (r *Remote) ListPartitions(ctx context.Context, url string,
+	selected *partition.Selector) ([]datashard.Object, error) {
 	found, err := r.remote.ListPartitions(ctx, url, selected)
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -112,7 +113,17 @@ func (m shownModel) describe(j *job.Job) string {
 	if m.Threshold != nil {
 		text += fmt.Sprintf(" The threshold is %v.", *m.Threshold)
 	}
-	return text + describeHoldout(j, words)
+	return text + m.describeWindow() + describeHoldout(j, words)
+}
+
+// describeWindow returns a space and a sentence about the partitions of the training data, or "". Only the report
+// beside the model knows them.
+func (m shownModel) describeWindow() string {
+	report, err := artifact.ReadReport(filepath.Dir(m.Dir()))
+	if err != nil || report.Window == nil || report.ModelSHA256 != m.SHA256() {
+		return ""
+	}
+	return fmt.Sprintf(" Its data is that of %s.", report.Window)
 }
 
 // printOverview is for terminals. It begins with what the model is and how good it is.

@@ -60,7 +60,8 @@ func (o *similarOptions) queriesInput(trained, textColumn string) offline.Input 
 			in.Format = "text"
 		}
 	}
-	if cmp.Or(known, in.Format, trained) == cmp.Or(o.rows.Format, job.FormatAt(o.rows.Path, o.rows.Partitions()), trained) {
+	ofCorpus := cmp.Or(o.rows.Format, job.FormatAt(o.rows.Path, o.rows.Partitions()), trained)
+	if cmp.Or(known, in.Format, trained) == ofCorpus {
 		in.Columns, in.HasColumns, in.Vocab = o.rows.Columns, o.rows.HasColumns, o.rows.Vocab
 	}
 	return in

@@ -55,8 +55,8 @@ type DataFile struct {
 	// Set and Fallback give values that are constant in the file, such as partition values, by column position in the
 	// table. A value in Set always applies, and one in Fallback only if the file lacks the column.
 	Set, Fallback map[int]Scalar
-	// Partition is its value of Table.PartitionedBy, as a directory would have it, or partition.Null. It is empty if the
-	// file was written before the table was partitioned in that way.
+	// Partition is its value of Table.PartitionedBy, as a directory would have it, or partition.Null. It is empty if
+	// the file was written before the table was partitioned in that way.
 	Partition string
 	// Known returns the statistics of the file's columns from the table's metadata, by column position. It may be nil.
 	Known func() map[int]ColumnStats

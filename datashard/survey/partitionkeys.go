@@ -31,7 +31,8 @@ func (d *jobDraft) findIdleKeys() {
 	}
 }
 
-// isDateKey reports whether a partition key has dates, such as 2026-03-04 or 20260304, or is a part of year=/month=/day=.
+// isDateKey reports whether a partition key has dates, such as 2026-03-04 or 20260304, or is a part of
+// year=/month=/day=.
 func (s *Survey) isDateKey(key *Column) bool {
 	named := func(name string) bool {
 		return slices.ContainsFunc(s.Columns[len(s.Columns)-s.folders:], func(c Column) bool {
@@ -48,8 +49,8 @@ func (s *Survey) isDateKey(key *Column) bool {
 	return len(values) > 0 && !slices.ContainsFunc(values, func(v string) bool { return !partition.IsTime(v) })
 }
 
-// repeatedBy returns the label or the feature that a partition key repeats in the sampled rows, or nil. The key then has
-// the same values under other names, or one part of a time.
+// repeatedBy returns the label or the feature that a partition key repeats in the sampled rows, or nil. The key then
+// has the same values under other names, or one part of a time.
 func (d *jobDraft) repeatedBy(key *Column) *Column {
 	s := d.survey
 	if len(key.sampledValues()) < 2 {
@@ -86,7 +87,8 @@ func (c *Column) hasTimePart(key *Column) bool {
 		return false
 	}
 	numbers := newSample(key.sample.cells, cell.AsNumber).numbers
-	return slices.ContainsFunc([]cell.TimePart{cell.Year, cell.Month, cell.Day, cell.Hour}, func(part cell.TimePart) bool {
+	parts := []cell.TimePart{cell.Year, cell.Month, cell.Day, cell.Hour}
+	return slices.ContainsFunc(parts, func(part cell.TimePart) bool {
 		for row, seconds := range c.sample.numbers {
 			if seconds >= milliseconds {
 				seconds /= 1000

@@ -19,10 +19,16 @@ const MaxEarlier = 20 << 20
 
 var errTooLarge = param.Errorf(param.Invalid, "decode job: larger than 1 MiB")
 
-// WithoutEarlier returns the job without Data.Earlier, which is long and only needed to run it.
+// WithoutEarlier returns the job without Data.Earlier and the pins of its sources, which are long and only needed to
+// run it.
 func (j *Job) WithoutEarlier() *Job {
 	short := *j
 	short.Data.Earlier = ""
+	short.Data.Train.Pin = ""
+	if j.Data.Test != nil {
+		short.Data.Test = new(*j.Data.Test)
+		short.Data.Test.Pin = ""
+	}
 	return &short
 }
 

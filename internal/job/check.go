@@ -98,9 +98,11 @@ func (c *checker) lastPartitions(j *Job) {
 		switch {
 		case s == nil || s.LastPartitions == 0:
 		case isStaged(s.Path):
-			c.fault(key, "is only for partitioned files and tables, not for databases and commands; select the rows with where")
+			c.fault(key, "is only for partitioned files and tables, not for databases and commands; "+
+				"select the rows with where")
 		case IsBroker(s.Path) || i == 0 && j.IsStream():
-			c.fault(key, "cannot be used with a stream, which reads all rows as they appear; remove it, or remove run.until")
+			c.fault(key, "cannot be used with a stream, which reads all rows as they appear; "+
+				"remove it, or remove run.until")
 		}
 	}
 }

@@ -52,7 +52,8 @@ type Source struct {
 	Where   string       `json:"where,omitempty" jsonschema:"minLength=1" jsonschema_description:"Row filter: a condition on the columns, such as price > 10, or in the database's own language."`
 	// LastPartitions is 0 for all.
 	LastPartitions int `json:"last_partitions,omitempty" jsonschema:"minimum=1" jsonschema_description:"Reads only the partitions with the greatest values of the outermost partition key, after where: 28 for the last 28 days."`
-	// Pin identifies the files of a partitioned directory that the job has listed, as partition.PinOf does. It is derived.
+	// Pin identifies the files of a partitioned directory that the job has listed, as partition.PinOf does. It is
+	// derived.
 	Pin string `json:"pin,omitempty" affects:"placement" jsonschema:"-"`
 
 	Order string `json:"order,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column with unique values by which the rows of a database are ordered."`

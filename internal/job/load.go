@@ -3,6 +3,7 @@ package job
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -50,7 +51,7 @@ func LoadText(path string, text []byte, overrides []string, detect ...Detector) 
 	if err != nil {
 		return nil, unreadable(path, "cannot determine its directory: "+err.Error())
 	}
-	j, err := parse(path, defaultName(full), text, overrides, detect...)
+	j, err := parse(path, defaultName(full), text, overrides, true, detect)
 	if err != nil {
 		return nil, withDataFileHint(path, err)
 	}
@@ -73,20 +74,26 @@ func LoadText(path string, text []byte, overrides []string, detect ...Detector) 
 
 // Parse is like Load for the text of a job file, but does not resolve paths. name is the file name in messages.
 func Parse(name string, text []byte, overrides []string) (*Job, error) {
-	j, err := parse(name, defaultName(name), text, overrides)
+	j, err := parse(name, defaultName(name), text, overrides, false, nil)
 	if err == nil && j.Data.Text != nil && j.Data.Text.Stop.File != "" {
 		return nil, Faults{{Where: name, Key: stopFileKey, Text: "is read only by the command line; list its words in data.text.stop.words"}}.invalid()
 	}
 	return j, err
 }
 
-func parse(file, name string, text []byte, overrides []string, detect ...Detector) (*Job, error) {
+// parse parses and checks a job. ownFiles says that its author may read this machine's files, so that errors may
+// describe them. That is not so for a job that was sent to a coordinator.
+func parse(file, name string, text []byte, overrides []string, ownFiles bool, detect []Detector) (*Job, error) {
 	j, c := parseAndCheck(file, name, text, overrides, detect)
 	c.pruneAdvice(func(override string) *checker {
 		_, again := parseAndCheck(file, name, text, append(slices.Clip(overrides), override), detect)
 		return again
 	})
 	if c.unseen != nil && len(c.faults) > 0 {
+		if !ownFiles {
+			c.unseen = fmt.Errorf("%s: no data is found there, so its format is unknown: correct the path or where",
+				Shown(j.Data.Train.Path))
+		}
 		_, asTable := parseAndCheck(file, name, text, append(slices.Clip(overrides), "data.train.format=csv"), detect)
 		c.blameUnseenData(asTable)
 	}

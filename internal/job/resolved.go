@@ -126,8 +126,8 @@ func isDerived(path string, value *yamlNode) bool {
 		return value.shape == mapping
 	}
 	return slices.Contains([]string{"auto_workers", "auto_ranges", "auto_rounds", "auto_topics", "data.text.limits_from", "data.text.auto_limits",
-		"data.text.min_terms", "run.rules", "run.consecutive", "model.raw_penalty", "optimizer.damping", "ignored_keys", "fixed_interval",
-		"data.train.pin", "data.test.pin"}, path)
+		"data.text.min_terms", "run.rules", "run.consecutive", "model.raw_penalty", "optimizer.damping",
+		"ignored_keys", "fixed_interval", "data.train.pin", "data.test.pin"}, path)
 }
 
 // ignoredKeys returns the keys of d.derived whose values differ from those in the canonical JSON of the job.

@@ -39,8 +39,12 @@ func (t *TableVersion) String() string {
 	return fmt.Sprintf("%s %d of the %s table (%s)", what, t.Version, t.Kind, t.Records)
 }
 
-// TableVersions holds the table versions of a job's datasets.
+// TableVersions holds the table versions of a job's datasets. Those of the kind Hive are under filesOf their set.
 type TableVersions map[Set]*TableVersion
+
+// filesOf returns train_files or test_files. Under the key of the set itself, a client of an earlier release would take
+// the entry for version 0 of a Delta table.
+func filesOf(set Set) Set { return set + "_files" }
 
 // TablesOf returns the tables that datasets are, nil if none is one. test may be nil.
 func TablesOf(train, test *Manifest) TableVersions {
@@ -52,7 +56,11 @@ func TablesOf(train, test *Manifest) TableVersions {
 		if tables == nil {
 			tables = TableVersions{}
 		}
-		tables[set] = cmp.Or(m.Table, &TableVersion{Kind: "Hive", Files: m.Pin})
+		if m.Table != nil {
+			tables[set] = m.Table
+		} else {
+			tables[filesOf(set)] = &TableVersion{Kind: "Hive", Files: m.Pin}
+		}
 	}
 	return tables
 }
@@ -60,10 +68,10 @@ func TablesOf(train, test *Manifest) TableVersions {
 // Pin returns a job that reads these versions, also when the tables have newer ones.
 func (t TableVersions) Pin(j *job.Job) *job.Job {
 	pinned := *j
-	if table := t[SetTrain]; table != nil {
+	if table := cmp.Or(t[SetTrain], t[filesOf(SetTrain)]); table != nil {
 		pinned.Data.Train = table.Pin(j.Data.Train)
 	}
-	if table := t[SetTest]; table != nil && j.Data.Test != nil {
+	if table := cmp.Or(t[SetTest], t[filesOf(SetTest)]); table != nil && j.Data.Test != nil {
 		test := table.Pin(*j.Data.Test)
 		pinned.Data.Test = &test
 	}

@@ -159,7 +159,8 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 	s.Version, s.AsOf, s.LineColumn = job.TableVersion(in.Version), in.AsOf, in.LineColumn
 	s.LastPartitions, s.Pin = in.LastPartitions, in.Pin
 	known := cmp.Or(in.Format, job.FormatAt(in.Path, s.Partitions())) // which does not list the objects below a URL
-	if in.Format == "" && !in.HasColumns && takesDocuments(m) && job.HoldsDocumentsWith(in.Path, s.Partitions(), "text") {
+	if in.Format == "" && !in.HasColumns && takesDocuments(m) &&
+		job.HoldsDocumentsWith(in.Path, s.Partitions(), "text") {
 		known = job.Documents
 	} else if s.Format == job.Documents && strings.Contains(in.Path, "://") {
 		s.Format = "" // detected from the objects

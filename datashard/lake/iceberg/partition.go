@@ -20,7 +20,8 @@ func (m *metadata) partitionKey(columns []lake.Column) (name, unordered string) 
 	switch {
 	case first.Transform == "identity" && column >= 0:
 		return columns[column].Name, "" // the field keeps its name if the column is renamed
-	case strings.HasPrefix(first.Transform, "truncate"), slices.Contains([]string{"year", "month", "day", "hour"}, first.Transform):
+	case strings.HasPrefix(first.Transform, "truncate"),
+		slices.Contains([]string{"year", "month", "day", "hour"}, first.Transform):
 		return first.Name, ""
 	}
 	return "", "is partitioned by " + first.Name + " (" + first.Transform + "), whose values have no order"

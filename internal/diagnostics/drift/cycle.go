@@ -15,7 +15,8 @@ const (
 	hoursPerDay   = 24
 	hoursPerWeek  = 7 * hoursPerDay
 	periodsPerDay = hoursPerDay / periodHours
-	// ringHours is the length of ColumnCounts.Hours. Rows that span more than a week leave no gap of two weeks in three.
+	// ringHours is the length of ColumnCounts.Hours. Rows that span more than a week leave no gap of two weeks in
+	// three.
 	ringHours = 3 * hoursPerWeek
 	// strayShare of the rows may lie outside the span of the others, as rows that have arrived late do.
 	strayShare = 0.02
@@ -83,8 +84,8 @@ func (c *Column) withinCycle(found ColumnCounts) (*Column, ColumnCounts) {
 	return &folded, found
 }
 
-// onDaysOf returns the training rows by the period of the day, with their share of the missing values. They are those of
-// the weekdays of the new rows, since a Sunday has other hours than a Monday, unless one of these has too few.
+// onDaysOf returns the training rows by the period of the day, with their share of the missing values. They are those
+// of the weekdays of the new rows, since a Sunday has other hours than a Monday, unless one of these has too few.
 func (c *Column) onDaysOf(found []int64) (counts []int64, missing int64) {
 	const enoughRows = 200
 	alike, total := slices.Clone(c.Counts), linalg.Sum(found)

@@ -22,7 +22,8 @@ func (s *Selector) List(folder string) (files, others []string, err error) {
 		mu.Lock()
 		others = append(others, entries.Others...)
 		mu.Unlock()
-		return Level[string]{Files: entries.Files, HasData: hasData(entries.Files), Directories: entries.Partitions}, err
+		level := Level[string]{Files: entries.Files, HasData: hasData(entries.Files), Directories: entries.Partitions}
+		return level, err
 	})
 	slices.Sort(files)
 	slices.Sort(others)

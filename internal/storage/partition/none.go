@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"parley/internal/param"
+	"parley/internal/parse/cell"
 )
 
 // ErrNone reports that a Selector has left no partition with data.
@@ -14,20 +15,25 @@ var ErrNone = errors.New("no partition with data")
 
 // noneError says that nothing is selected, and which values the outermost key has.
 func (s *Selector) noneError(dataset, key string, values []string) error {
-	existing, _ := s.sort(key, values)
-	if slices.Contains(values, Null) {
-		existing = append(existing, nullName)
-	}
-	there := "the partitions are " + key + "=" + Abbreviate(existing)
+	there := Describe(key, values)
 	switch {
 	case s.pin != nil:
-		return param.Errorf(param.Invalid, "%s: %w is left of those that the job began with (%s): restore them, or train "+
-			"again with --force", dataset, ErrNone, there)
+		return param.Errorf(param.Invalid, "%s: %w is left of those that the job began with (%s): "+
+			"restore them, or train again with --force", dataset, ErrNone, there)
 	case s.where != nil:
 		return param.Errorf(param.Invalid, "%s: %w meets the condition %s (%s): correct it, or wait for the data",
 			dataset, ErrNone, s.rules.Where, there)
 	}
 	return param.Errorf(param.Invalid, "%s: %w has a value for last_partitions to order (%s)", dataset, ErrNone, there)
+}
+
+// Describe says for a message which values a key has.
+func Describe(key string, values []string) string {
+	existing, _ := Sort(values, cell.Undecided)
+	if slices.Contains(values, Null) {
+		existing = append(existing, nullName)
+	}
+	return "the partitions are " + key + "=" + Abbreviate(existing)
 }
 
 // Abbreviate lists values for a message: all of a few, and otherwise the first and the last ones.

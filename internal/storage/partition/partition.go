@@ -10,6 +10,7 @@ package partition
 
 import (
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -59,6 +60,11 @@ func (p Path) Value(key string) (value string, found bool) {
 		}
 	}
 	return "", false
+}
+
+// repeats returns how many of the keys repeat an earlier one.
+func (p Path) repeats() int {
+	return len(p.Keys) - len(slices.Compact(slices.Sorted(slices.Values(p.Keys))))
 }
 
 // String returns the path for a message, such as dt=2026-03-04/hour=7.

@@ -17,10 +17,11 @@ type pin struct {
 }
 
 const (
-	// hashLength is that of a hash in base64. With 48 bits, a new file is mistaken for one of 50,000 once in 5 billion times.
+	// hashLength is that of a hash in base64. With 48 bits, a new file is mistaken for one of 50,000 once in 5 billion
+	// times.
 	hashLength = 8
-	// mostPinned bounds the hashes of a pin, since a job has at most 1 MiB for two datasets. Of a dataset with more files,
-	// only the partitions are pinned.
+	// mostPinned bounds the hashes of a pin, since a job has at most 1 MiB for two datasets. Of a dataset with more
+	// files, only the partitions are pinned.
 	mostPinned = 50_000
 )
 

@@ -111,8 +111,8 @@ func (s *Selector) Choose(dataset string, files []File) (c Choice, err error) {
 	}
 	if len(files[0].Path.Keys) == 0 {
 		if s.last() > 0 {
-			err = param.Errorf(param.Invalid, "%s: is not partitioned, so last_partitions cannot apply: give a directory "+
-				"whose subdirectories are named key=value, such as dt=2026-03-04, or select rows with where", dataset)
+			err = param.Errorf(param.Invalid, "%s: is not partitioned, so last_partitions cannot apply: give a "+
+				"directory whose subdirectories are named key=value, such as dt=2026-03-04, or use where", dataset)
 		}
 		return c, err
 	}
@@ -146,8 +146,8 @@ func (s *Selector) Choose(dataset string, files []File) (c Choice, err error) {
 // keepLast reduces a choice to the greatest values.
 func (s *Selector) keepLast(c *Choice, files []File, order Order) error {
 	if name := s.inOtherCase(files[0].Path.Keys); name != "" {
-		return fmt.Errorf("where names %s, which is a partition key only in another case: spell it as the directories do",
-			table.Quote(name))
+		return fmt.Errorf("where names %s, which is a partition key only in another case: "+
+			"spell it as the directories do", table.Quote(name))
 	}
 	if order == Ambiguous && len(c.Values) > s.last() {
 		return fmt.Errorf("the dates of %s, such as %s, may have the day or the month first: set data.read.%[1]s to "+

@@ -25,9 +25,13 @@ type Lister[F any] func(directory string) (Level[F], error)
 // concurrentLists bounds the directories that are listed at a time. Each takes a round trip to an object store.
 const concurrentLists = 16
 
+// mostRepeats ends a walk in a cycle of links. The reader rejects the files that have a key twice anyway.
+const mostRepeats = 2
+
 // Walk returns the files below a root, in no particular order. It lists no directory that the condition or the pin
 // excludes. For Rules.Last it goes from the greatest value down, until it has found enough partitions with data. It may
-// return more than Selector.Choose then keeps. If it has excluded all data, the error wraps ErrNone and names the dataset.
+// return more than Selector.Choose then keeps. If it has excluded all data, the error wraps ErrNone and names the
+// dataset.
 func Walk[F any](s *Selector, dataset, root string, list Lister[F]) ([]F, error) {
 	w := &walker[F]{selector: s, list: list, slots: make(chan struct{}, concurrentLists)}
 	found := w.visit(directory{name: root})
@@ -80,6 +84,7 @@ func (w *walker[F]) visit(d directory) subtree[F] {
 		below := directory{name, d.path.Enter(path.Base(strings.TrimSuffix(filepath.ToSlash(name), "/")))}
 		isPartition := len(below.path.Keys) > len(d.path.Keys)
 		switch {
+		case isPartition && d.path.repeats() > mostRepeats:
 		case isPartition && !w.selector.admits(below.path):
 			found.skipped = append(found.skipped, below.path)
 		case isPartition && len(d.path.Keys) == 0 && w.selector.last() > 0:

@@ -38,7 +38,8 @@ type listEntry struct {
 
 // listBucket returns the objects of a URL of a bucket. A key that exists is taken as it
 // is, even if it holds characters of a glob.
-func (r *Remote) listBucket(ctx context.Context, s listableStore, at location, selected *partition.Selector) ([]Object, error) {
+func (r *Remote) listBucket(ctx context.Context, s listableStore, at location,
+	selected *partition.Selector) ([]Object, error) {
 	if at.key == "" || strings.HasSuffix(at.key, "/") && !isGlob(at.key) {
 		return r.below(ctx, s, at, selected)
 	}
@@ -59,7 +60,8 @@ func (r *Remote) listBucket(ctx context.Context, s listableStore, at location, s
 func isGlob(key string) bool { return strings.ContainsAny(key, "*?[") }
 
 // below returns the objects under a prefix, except hidden ones.
-func (r *Remote) below(ctx context.Context, s listableStore, at location, selected *partition.Selector) ([]Object, error) {
+func (r *Remote) below(ctx context.Context, s listableStore, at location,
+	selected *partition.Selector) ([]Object, error) {
 	table, unfinished := "", false
 	objects, err := r.listSelected(ctx, s, at, at.key, "", selected, func(key string) bool {
 		rest := strings.TrimPrefix(key, at.key)
@@ -85,7 +87,8 @@ func refuseUnfinished(name string) error {
 
 // matching returns the objects that match a glob. Hidden objects, whose names begin with "." or "_", match only if the
 // last element of the pattern begins with the same character.
-func (r *Remote) matching(ctx context.Context, s listableStore, at location, selected *partition.Selector) ([]Object, error) {
+func (r *Remote) matching(ctx context.Context, s listableStore, at location,
+	selected *partition.Selector) ([]Object, error) {
 	if _, err := path.Match(at.key, ""); err != nil {
 		return nil, param.Errorf(param.Invalid, "%s: malformed glob: close every [ and do not leave the brackets empty", at.name)
 	}
@@ -146,8 +149,8 @@ func (r *Remote) list(ctx context.Context, s listableStore, at location, prefix 
 				return nil, param.Errorf(param.Invalid, "%s: there are more than %d objects to list: give a longer prefix", at.name, maxListed)
 			}
 			a.progress()
-			if slash := strings.IndexByte(e.key[len(prefix):], '/'); !deep && slash >= 0 {
-				wanted(e.key[:len(prefix)+slash+1])
+			if directory, _, isBelow := strings.Cut(strings.TrimPrefix(e.key, prefix), "/"); isBelow && !deep {
+				wanted(prefix + directory + "/")
 				continue
 			}
 			if strings.HasSuffix(e.key, "/") || !wanted(e.key) {

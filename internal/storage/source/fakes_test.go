@@ -140,12 +140,15 @@ func (s *fakeStore) google(w http.ResponseWriter, r *http.Request) {
 	var page struct {
 		NextPageToken string
 		Items         []item
+		Prefixes      []string
 	}
 	var names []string
 	names, page.NextPageToken = s.page(q.Get("prefix"), q.Get("delimiter"), q.Get("pageToken"))
 	for _, name := range names {
 		if f, ok := s.mu.files[name]; ok {
 			page.Items = append(page.Items, item{name, fmt.Sprint(len(f.data)), fmt.Sprint(f.version), f.encoding})
+		} else if strings.Contains(q.Get("fields"), "prefixes") {
+			page.Prefixes = append(page.Prefixes, name)
 		}
 	}
 	json.NewEncoder(w).Encode(page)

@@ -62,7 +62,8 @@ func (g *googleStore) get(ctx context.Context, at location, tag string, from, to
 }
 
 func (g *googleStore) pages(at location, prefix string, deep bool) listPager {
-	query := url.Values{"prefix": {prefix}, "fields": {"nextPageToken,prefixes,items(name,size,generation,contentEncoding,updated)"}}
+	const fields = "nextPageToken,prefixes,items(name,size,generation,contentEncoding,updated)"
+	query := url.Values{"prefix": {prefix}, "fields": {fields}}
 	if !deep {
 		query.Set("delimiter", "/")
 	}

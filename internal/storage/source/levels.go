@@ -21,7 +21,7 @@ func (r *Remote) listSelected(ctx context.Context, s listableStore, at location,
 	}
 	root := prefix[:strings.LastIndexByte(prefix, '/')+1]
 	var mu sync.Mutex // wanted is not safe for concurrent use
-	objects, err := partition.Walk(selected, at.name, root, func(dir string) (level partition.Level[Object], err error) {
+	listLevel := func(dir string) (level partition.Level[Object], err error) {
 		level.Files, err = r.list(ctx, s, at, dir, false, func(key string) bool {
 			if strings.HasSuffix(key, "/") && mayEnter(key, pattern) {
 				level.Directories = append(level.Directories, key)
@@ -34,7 +34,8 @@ func (r *Remote) listSelected(ctx context.Context, s listableStore, at location,
 		level.Directories = slices.Compact(level.Directories) // a listing that is resumed may repeat one
 		level.HasData = slices.ContainsFunc(level.Files, func(o Object) bool { return o.Size > 0 })
 		return level, err
-	})
+	}
+	objects, err := partition.Walk(selected, at.name, root, listLevel)
 	sortByName(objects)
 	return objects, err
 }

@@ -76,11 +76,15 @@ func fail(w http.ResponseWriter, status int, code string) {
 // list writes a page of two keys or prefixes.
 func (s *fakeS3) list(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
+	type object struct {
+		Key, ETag string
+		Size      int
+	}
 	var page struct {
 		XMLName               xml.Name `xml:"ListBucketResult"`
 		IsTruncated           bool
 		NextContinuationToken string
-		Contents              []struct{ Key, ETag string }
+		Contents              []object
 		CommonPrefixes        []struct{ Prefix string }
 	}
 	start := max(q.Get("start-after"), q.Get("continuation-token"))
@@ -104,7 +108,7 @@ func (s *fakeS3) list(w http.ResponseWriter, r *http.Request) {
 		if last = key; strings.HasSuffix(key, "/") && q.Get("delimiter") != "" {
 			page.CommonPrefixes = append(page.CommonPrefixes, struct{ Prefix string }{key})
 		} else {
-			page.Contents = append(page.Contents, struct{ Key, ETag string }{key, quoted(key)})
+			page.Contents = append(page.Contents, object{key, quoted(key), len("data of " + key)})
 		}
 	}
 	xml.NewEncoder(w).Encode(page)
