@@ -44,6 +44,11 @@ func TestStoredStreamWithoutNewRows(t *testing.T) {
 		t.Errorf("%d rows, %+v", idle.Rows, idle.Stream)
 	}
 	s.expectModel(last)
+
+	// The unpacked files have new times, so that run has taken an empty round. The version must not lose its state by it.
+	if r := s.rollBack("--to", "4"); r.OptimizerReset {
+		t.Errorf("got %+v", r)
+	}
 }
 
 // TestStoredStreamContinues: the stream keeps its versions and its history, and learns only the rows that are new.
