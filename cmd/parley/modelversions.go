@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -10,14 +9,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/coordinator/report"
-	"parley/internal/artifact/versions"
-	"parley/internal/diagnostics/require"
+	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/report/display"
+	"parley/internal/report/retraining"
 	"parley/node/rollback"
 )
 
 func modelVersionsCommand() *cobra.Command {
 	var asJSON bool
+	var html string
 	c := &cobra.Command{
 		Use:   "versions OUTPUT",
 		Short: "List the published versions of an output",
@@ -25,13 +26,18 @@ func modelVersionsCommand() *cobra.Command {
 The last one is the current one. The metrics are those that run.publish has measured, on each job's own
 test data or holdout. If the last job's model was rejected, that follows the list.
 
+--html also writes a page that charts the metrics over time, with the requirements, and with each
+model's difference from the version before it.
+
 Exit codes: 0 success; 1 the output is unavailable; 2 usage error, or the output has no versions.`,
 		Example: `  parley model versions models/delay
+  parley model versions models/delay --html versions.html
   parley model versions s3://bucket/models/delay --json`,
 		Args:              exactArgs("the output of a job with run.publish"),
 		ValidArgsFunction: completeArgs(directories),
 	}
 	c.Flags().BoolVar(&asJSON, "json", false, "print a JSON array with an object for each version")
+	c.Flags().StringVar(&html, "html", "", "also write a self-contained page with charts to this file")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		remote := storage.Remote()
 		defer remote.Close()
@@ -39,95 +45,34 @@ Exit codes: 0 success; 1 the output is unavailable; 2 usage error, or the output
 		if err != nil {
 			return err
 		}
-		if asJSON {
-			return printJSON(os.Stdout, history.Summaries())
+		r := retraining.Report{
+			Versions:   history.Summaries(),
+			Rejected:   history.PendingRejection(),
+			MainMetric: report.MainMetric,
 		}
-		return printVersions(os.Stdout, history)
+		if c.Flags().Changed("html") {
+			if err := writePage(html, r.Page(job.Shown(args[0]))); err != nil {
+				return err
+			}
+		}
+		if asJSON {
+			return printJSON(os.Stdout, r.Versions)
+		}
+		return printVersions(os.Stdout, r)
 	}
 	return c
 }
 
 // printVersions prints a table of the versions, and of the rejected model if it is the latest.
-func printVersions(out io.Writer, history *versions.History) error {
-	all, rejected := history.Summaries(), history.PendingRejection()
-	if rejected != nil {
-		all = append(all, *rejected)
-	}
-	metrics := shownMetrics(all)
+func printVersions(out io.Writer, r retraining.Report) error {
+	header, rows := r.Table()
 	table := newTable(out)
-	printRow := func(cells []string) {
-		for i, cell := range cells {
-			cells[i] = display.Escape(cell)
-		}
-		display.Fprintln(table, display.Raw(strings.Join(cells, "\t")))
+	for _, cells := range slices.Insert(rows, 0, header) {
+		display.Fprintln(table, display.Raw(strings.Join(buffer.Map(cells, display.Escape), "\t")))
 	}
-	printRow(slices.Concat([]string{"VERSION", "PUBLISHED (UTC)", "WINDOW", "ROWS"}, metrics, []string{"SHA-256", "NOTES"}))
-	for _, s := range all {
-		cells := []string{"-", "-", "-", fmt.Sprint(s.Rows)}
-		if s.Version > 0 {
-			cells[0] = fmt.Sprint(s.Version)
-		}
-		if !s.Published.IsZero() {
-			cells[1] = s.Published.UTC().Format("2006-01-02 15:04")
-		}
-		if s.Window != nil {
-			cells[2] = s.Window.String()
-		}
-		for _, name := range metrics {
-			cell := "-"
-			if x, ok := s.Metrics[name]; ok {
-				cell = fmt.Sprintf("%.4f", x)
-			}
-			cells = append(cells, cell)
-		}
-		printRow(append(cells, fmt.Sprintf("%.12s", s.ModelSHA256), strings.Join(versionNotes(s), ", ")))
-	}
-	if err := table.Flush(); err != nil || rejected == nil {
+	if err := table.Flush(); err != nil || r.Rejected == nil {
 		return err
 	}
-	_, err := display.Fprintf(out, "\nThe last model was rejected: %s\n", rejected.Refusal)
+	_, err := display.Fprintf(out, "\nThe last model was rejected: %s\n", r.Rejected.Refusal)
 	return err
-}
-
-// shownMetrics returns the columns of the table: the main metric of the latest model, and those that its requirements
-// are about.
-func shownMetrics(all []versions.Summary) (names []string) {
-	add := func(name string) {
-		if name != "" && name != "rows" && !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	latest := all[len(all)-1]
-	add(report.MainMetric(latest.Metrics))
-	for _, r := range latest.Requirements {
-		if metric, _, ok := require.CutDifference(r.Metric); ok {
-			add(metric)
-		}
-		add(r.Metric)
-	}
-	return names
-}
-
-// versionNotes says what is special about a version.
-func versionNotes(s versions.Summary) (notes []string) {
-	switch {
-	case s.Version == 0:
-		notes = append(notes, "rejected")
-	case s.Current:
-		notes = append(notes, "current")
-	}
-	switch {
-	case s.ModelSHA256 == "":
-		notes = append(notes, "damaged")
-	case s.RollbackOf > 0:
-		notes = append(notes, fmt.Sprint("rollback to ", s.RollbackOf))
-	case s.PromotedFrom != "":
-		notes = append(notes, "promoted")
-	case s.Adopted:
-		notes = append(notes, "trained without run.publish")
-	}
-	if s.Set == "train" {
-		notes = append(notes, "metrics of the training rows")
-	}
-	return append(notes, s.Warnings...)
 }

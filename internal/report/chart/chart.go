@@ -1,8 +1,9 @@
 // Package chart builds self-contained HTML pages of charts and tables. They need no script and no network, follow the
 // reader's light or dark theme, and fit narrow screens.
 //
-// Each component ([XY], [Bars], [Histogram], [Lanes], [Table], [Matrix], [Sheet], [Tiles]) renders itself as [HTML], and [Page] wraps them. All
-// strings are escaped, so names and labels from data stay text. All functions are pure.
+// Each component ([XY], [Trend], [Bars], [Histogram], [Lanes], [Table], [Matrix], [Sheet], [Tiles]) renders itself as
+// [HTML], and [Page] wraps them. All strings are escaped, so names and labels from data stay text. All functions are
+// pure.
 package chart
 
 import (

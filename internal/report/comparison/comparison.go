@@ -218,17 +218,48 @@ func Table(runs []*Run) (rows []Row) {
 			})
 		}
 	}
-	for _, f := range figures {
+	for _, f := range figuresOf(runs) {
 		add(f.title, func(r *Run) Cell { return Cell{Text: f.of(r.Report)} })
 	}
 	return rows
 }
 
-// figures of a run, beside its metrics.
-var figures = []struct {
+// figure is a fact about a run, beside its metrics.
+type figure struct {
 	title string
 	of    func(r *artifact.Report) string
-}{
+}
+
+// figuresOf returns the figures that some runs are compared by.
+func figuresOf(runs []*Run) []figure {
+	if slices.ContainsFunc(runs, func(r *Run) bool { return r.Report.Publication != nil }) {
+		return slices.Concat(figures, publicationFigures)
+	}
+	return figures
+}
+
+// publicationFigures tell the runs of a job with run.publish apart, whose settings are mostly the same.
+var publicationFigures = []figure{
+	{"window", func(r *artifact.Report) string { return cmp.Or(r.Window.String(), "-") }},
+	{"version", func(r *artifact.Report) string { return versionOf(r.Publication) }},
+}
+
+func versionOf(p *artifact.Publication) string {
+	switch {
+	case p == nil:
+		return "-"
+	case p.Rejected():
+		return "rejected"
+	case p.Version == 0: // a cluster's report does not know the number
+		return "passed"
+	case p.RollbackOf > 0:
+		return fmt.Sprintf("%d (rollback to %d)", p.Version, p.RollbackOf)
+	}
+	return fmt.Sprint(p.Version)
+}
+
+// figures are those that all runs have.
+var figures = []figure{
 	{"epochs", func(r *artifact.Report) string { return fmt.Sprint(r.Epochs) }},
 	{"rows", func(r *artifact.Report) string { return fmt.Sprint(r.Rows) }},
 	{"seconds", func(r *artifact.Report) string { return fmt.Sprintf("%.2f", r.Seconds.Total) }},

@@ -62,7 +62,7 @@ func settingLines(runs []*Run, width int) (lines []line) {
 }
 
 func figureLines(runs []*Run) (lines []line) {
-	for _, f := range figures {
+	for _, f := range figuresOf(runs) {
 		title := strings.Replace(f.title, "of training", "seconds of training", 1)
 		lines = append(lines, newLine(title, runs, func(r *Run) string { return f.of(r.Report) }))
 	}
@@ -115,7 +115,9 @@ func (p Page) ranking(g *group, best map[string][]*Run) chart.HTML {
 	for _, r := range g.runs {
 		s.Rows = append(s.Rows, []chart.Cell{p.name(r)})
 	}
-	times := slices.DeleteFunc(figureLines(g.runs), func(l line) bool { return l.title.Text != "epochs" && l.title.Text != "seconds" })
+	times := slices.DeleteFunc(figureLines(g.runs), func(l line) bool {
+		return !slices.Contains([]string{"epochs", "seconds", "window", "version"}, l.title.Text)
+	})
 	for _, l := range slices.Concat(metricLines(g.runs, g.set, "", g.metrics(), best), settingLines(g.runs, 60), times, warningLines(g.runs)) {
 		s.Header = append(s.Header, l.title)
 		for i, c := range l.cells {

@@ -46,7 +46,7 @@ var order = [][]string{
 	{"internal/diagnostics/drift"},
 	{"internal/artifact", "internal/feature/datastats", "internal/plan/choice", "internal/diagnostics/selfcheck"},
 	{"internal/report/comparison", "internal/report/explain", "internal/artifact/inference", "internal/tune", "internal/tune/selection", "internal/artifact/warmstart", "internal/stream/streamjob", "internal/artifact/versions"},
-	{"internal/report/topics", "internal/report/effects"},
+	{"internal/report/topics", "internal/report/effects", "internal/report/retraining"},
 
 	// The wings: parameters, models, data, and the one who says what happens next.
 	{"ps/optim",

@@ -1,0 +1,129 @@
+// Package retraining shows how the versions of an output have developed. A [Report] has the table that parley model
+// versions prints, and the page of its --html. [Differences] also serves the page of a job in the web UI. All functions
+// are pure.
+package retraining
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/internal/artifact"
+	"parley/internal/artifact/versions"
+	"parley/internal/diagnostics/require"
+	"parley/internal/plan"
+)
+
+// Report has the models of an output.
+type Report struct {
+	Versions []versions.Summary // oldest first
+	Rejected *versions.Summary  // the rejected model if it is the latest, or nil
+	// MainMetric chooses the metric that says most about a model, or returns "".
+	MainMetric func(artifact.MetricValues) string
+}
+
+// models returns the versions, followed by the rejected model.
+func (r Report) models() []versions.Summary {
+	if r.Rejected == nil {
+		return r.Versions
+	}
+	return append(slices.Clone(r.Versions), *r.Rejected)
+}
+
+// requirements returns those of the latest model that has any. A model that was published by hand may have none.
+func (r Report) requirements() (all require.List) {
+	for _, s := range slices.Backward(r.models()) {
+		if s.RollbackOf > 0 { // its requirements are those of an earlier day
+			continue
+		}
+		for _, result := range s.Requirements {
+			parsed, _ := require.Parse(result.Requirement) // one that has been edited in the report is left out
+			all = append(all, parsed...)
+		}
+		if all != nil {
+			break
+		}
+	}
+	return all
+}
+
+// keyMetrics returns the main metric of the latest model that has one, and the names in the requirements. A name such
+// as difference.auc.low follows its metric.
+func (r Report) keyMetrics() (names []string) {
+	add := func(name string) {
+		if name != "" && name != "rows" && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	for _, s := range slices.Backward(r.models()) {
+		if add(r.MainMetric(s.Metrics)); names != nil {
+			break
+		}
+	}
+	for _, requirement := range r.requirements() {
+		if metric, _, ok := require.CutDifference(requirement.Metric); ok {
+			add(metric)
+		}
+		add(requirement.Metric)
+	}
+	return names
+}
+
+// Table returns a header, and a row for each version and for the rejected model, oldest first.
+func (r Report) Table() (header []string, rows [][]string) {
+	metrics := r.keyMetrics()
+	header = slices.Concat([]string{"VERSION", "PUBLISHED (UTC)", "WINDOW", "ROWS"}, metrics, []string{"SHA-256", "NOTES"})
+	for _, s := range r.models() {
+		cells := []string{"-", "-", "-", fmt.Sprint(s.Rows)}
+		if s.Version > 0 {
+			cells[0] = fmt.Sprint(s.Version)
+		}
+		if !s.Published.IsZero() {
+			cells[1] = s.Published.UTC().Format("2006-01-02 15:04")
+		}
+		if s.Window != nil {
+			cells[2] = s.Window.String()
+		}
+		for _, name := range metrics {
+			cell := "-"
+			if x := valueOf(s.Metrics, name); isFinite(x) {
+				cell = fmt.Sprintf("%.4f", x)
+			}
+			cells = append(cells, cell)
+		}
+		rows = append(rows, append(cells, fmt.Sprintf("%.12s", s.ModelSHA256), strings.Join(notes(s), ", ")))
+	}
+	return header, rows
+}
+
+// notes says what is special about a model.
+func notes(s versions.Summary) (all []string) {
+	switch {
+	case s.Version == 0:
+		all = append(all, "rejected")
+	case s.Current:
+		all = append(all, "current")
+	}
+	if how := origin(s); how != "" {
+		all = append(all, how)
+	}
+	if s.Set == string(plan.SetTrain) {
+		all = append(all, "metrics of the training rows")
+	}
+	return append(all, s.Warnings...)
+}
+
+// origin says what sets a version apart from those that a job has published, or is empty.
+func origin(s versions.Summary) string {
+	switch {
+	case s.ModelSHA256 == "":
+		return "damaged"
+	case s.RollbackOf > 0:
+		return fmt.Sprint("rollback to ", s.RollbackOf)
+	case s.PromotedFrom != "":
+		return "promoted"
+	case s.Adopted:
+		return "trained without run.publish"
+	}
+	return ""
+}
