@@ -61,6 +61,11 @@ func jobOfStatus(m *parleyv1.JobStatus) *httpapi.Job {
 		Kind: m.GetKind(), Method: m.GetMethod(), Data: m.GetData(), History: m.GetHistory()}
 	if m != nil {
 		j.Progress = m.Progress
+		j.Published = m.Published
+	}
+	j.Refusal = m.GetRefusal()
+	if json.Unmarshal(m.GetWindow(), &j.Window) != nil { // the job has none
+		j.Window = nil
 	}
 	j.Utilization = m.GetTiming().GetUtilization()
 	j.Score, j.Validation = scoreOf(m.GetScore()), scoreOf(m.GetValidation())
@@ -86,7 +91,9 @@ func outcomeOf(m *parleyv1.WatchReply) *httpapi.JobOutcome {
 	case o == nil || o.GetFault() == nil && m.GetStatus().GetDelivering():
 		return nil
 	case o.GetFault() == nil:
-		return &httpapi.JobOutcome{Phase: string(coordinator.Done), Report: o.GetReport(), Undelivered: m.GetStatus().GetUndelivered()}
+		j := jobOfStatus(m.GetStatus())
+		return &httpapi.JobOutcome{Phase: string(coordinator.Done), Report: o.GetReport(), Undelivered: j.Undelivered,
+			Published: j.Published, Refusal: j.Refusal}
 	case o.GetStopped():
 		return &httpapi.JobOutcome{Phase: string(coordinator.Stopped), Cause: o.GetFault().GetMessage()}
 	}

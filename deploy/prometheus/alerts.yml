@@ -48,6 +48,10 @@ groups:
         expr: parley_cluster_jobs{phase="failed"} > min_over_time(parley_cluster_jobs{phase="failed"}[15m])
         labels: {severity: critical}
         annotations: {summary: "a job has failed within the last 15 minutes"}
+      - alert: ParleyModelRejected
+        expr: parley_job_rejected == 1
+        labels: {severity: warning}
+        annotations: {summary: "the model of {{ $labels.parley_job }} has failed run.publish.require, and is not published"}
       - alert: ParleyJobStuck
         expr: parley_job_waiting_seconds > 300 unless ignoring (owner) parley_job_awaited{owner="queue"}
         labels: {severity: critical}

@@ -94,6 +94,8 @@ tests:
     input_series:
       - {series: 'parley_cluster_jobs{phase="failed"}', values: '2x6 3x200'}
       - {series: 'parley_cluster_jobs{phase="done"}', values: '2x6 3x200'}
+      - {series: 'parley_job_rejected{parley_job="a"}', values: '0x40'}
+      - {series: 'parley_job_rejected{parley_job="b"}', values: '_x7 1x30'} # from 70 s on
       - {series: 'parley_job_waiting_seconds{parley_job="a"}', values: '0+10x400'}
       - {series: 'parley_job_awaited{parley_job="a",owner="ps-1"}', values: '1x400'}
       - {series: 'parley_job_waiting_seconds{parley_job="b"}', values: '0 1 0 1x40'}
@@ -115,6 +117,12 @@ tests:
           - exp_labels: {severity: critical, phase: failed}
             exp_annotations: {summary: "a job has failed within the last 15 minutes"}
       - {alertname: ParleyJobFailed, eval_time: 1000s}
+      - {alertname: ParleyModelRejected, eval_time: 50s}
+      - alertname: ParleyModelRejected
+        eval_time: 80s
+        exp_alerts:
+          - exp_labels: {severity: warning, parley_job: b}
+            exp_annotations: {summary: "the model of b has failed run.publish.require, and is not published"}
       - {alertname: ParleyJobStuck, eval_time: 300s}
       - alertname: ParleyJobStuck
         eval_time: 310s

@@ -115,16 +115,19 @@ func (p *clusterView) filter(all []Job) (found []*Job) {
 			found = append(found, j)
 		}
 	}
-	for _, name := range []string{"all", "running", "queued", "done", "failed", "stopped"} {
+	for _, name := range []string{"all", "running", "queued", "done", rejectedState, "failed", "stopped"} {
+		if name == rejectedState && counts[name] == 0 && name != wanted { // most clusters never have one
+			continue
+		}
 		p.States = append(p.States, stateFilter{name, p.With("state", strings.TrimPrefix(name, "all")), counts[name], name == wanted})
 	}
 	return found
 }
 
-// state returns the job's phase if it is queued or over, and otherwise "running".
+// state returns the job's badge if it is queued or over, and otherwise "running".
 func (j *Job) state() string {
 	if j.Over() || coordinator.Phase(j.Phase) == coordinator.Queued {
-		return j.Phase
+		return j.Badge()
 	}
 	return "running"
 }
@@ -133,7 +136,8 @@ func (j *Job) matches(words []string) bool {
 	if len(words) == 0 {
 		return true
 	}
-	text := strings.ToLower(strings.Join([]string{j.ID, j.Phase, j.Kind, j.Method, j.Task, j.User, j.Data, j.Cause}, " "))
+	fields := []string{j.ID, j.Badge(), j.Kind, j.Method, j.Task, j.User, j.Data, j.Window.String(), j.Cause, j.Refusal}
+	text := strings.ToLower(strings.Join(fields, " "))
 	return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(text, word) })
 }
 

@@ -18,6 +18,7 @@ import (
 	"parley/datashard/shardcache"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/plan"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -123,6 +124,8 @@ func cluster() *fakeNode {
 	f.job.Utilization = json.RawMessage(`{"by_node": [{"node": "n1", "busy": 0.5},
 		{"node": "n2", "computing": 0.5, "transferring": 0.375, "waiting": 0.125}],
 		"busiest_link": {"node": "n2", "direction": "sent", "bytes": 900, "ratio_to_mean": 1.5, "peak_bytes_per_second": 70}}`)
+	f.job.Published = new(true) // so that the tests of the metrics and of openapi.json see these fields
+	f.job.Window = &plan.Window{Key: "dt", First: "1", Last: "2", Partitions: 2}
 	failed := Job{ID: "k-2", Name: "k", Phase: "failed", Cause: "data.train.path: no such file: /<none>"}
 	queued := Job{ID: "l-3", Name: "l", Phase: "queued", Place: 1, Owner: "queue", Why: "waits for the running job to end"}
 	f.status = Status{Coordinator: "n1", CoordinatorsExpected: 3, CoordinatorsActive: 2, Jobs: []Job{failed, f.job, queued}, Members: []Member{

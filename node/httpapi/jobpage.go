@@ -90,8 +90,14 @@ func (p *jobView) MayStop() bool {
 
 // MayResume reports whether the job can be resumed by the viewer.
 func (p *jobView) MayResume() bool {
-	return p.MayChange() && p.Job.Over() && !p.Job.Done() && p.Job.Task == ""
+	return p.MayChange() && p.Job.isInterrupted() && !p.Job.Publishes()
 }
+
+// ResumesByCommand reports whether the job can be resumed, but not over HTTP.
+func (p *jobView) ResumesByCommand() bool { return p.Job.isInterrupted() && p.Job.Publishes() }
+
+// isInterrupted reports whether the job trains, and has failed or was stopped.
+func (j *Job) isInterrupted() bool { return j.Over() && !j.Done() && j.Task == "" }
 
 // Warnings returns all that the user should know about the job and its model.
 func (p *jobView) Warnings() (all []string) {

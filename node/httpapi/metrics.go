@@ -130,6 +130,10 @@ var (
 		[]string{"parley_job", "set", "metric"}, nil)
 	scoreDesc = prometheus.NewDesc("parley_job_score", "Main metric in the report of a job that is done.", []string{"parley_job", "set", "metric"}, nil)
 
+	rejectedDesc = prometheus.NewDesc("parley_job_rejected",
+		"1 if the model of a job has failed run.publish.require, and 0 if it is published; absent for other jobs.",
+		[]string{"parley_job"}, nil)
+
 	expectedDesc = prometheus.NewDesc("parley_cluster_coordinators_expected", "Coordinators that the Raft group should have.", nil, nil)
 	activeDesc   = prometheus.NewDesc("parley_cluster_coordinators_active", "Voters of the Raft group that the leader hears from, itself included.", nil, nil)
 )
@@ -235,6 +239,9 @@ func collectJobs(list []Job, out chan<- prometheus.Metric) {
 			if s != nil {
 				out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, s.Value, j.ID, s.Set, s.Metric)
 			}
+		}
+		if j.Published != nil {
+			out <- prometheus.MustNewConstMetric(rejectedDesc, prometheus.GaugeValue, boolValue(j.Rejected()), j.ID)
 		}
 		collectStream(j, out)
 		collectUtilization(j, out)

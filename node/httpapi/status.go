@@ -6,6 +6,7 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/job/kind"
+	"parley/internal/plan"
 )
 
 // Status is what the coordinator knows of the cluster.
@@ -100,6 +101,12 @@ type Job struct {
 	Warning  string   `json:"warning"`
 	// Undelivered says why the results of a job that is done are not in its output.
 	Undelivered string `json:"undelivered,omitempty"`
+	// Published says whether the model of a job that is done has become a version of its output, or is rejected. It is nil
+	// without run.publish, and for a model that has passed but is not in the output.
+	Published *bool  `json:"published,omitempty"`
+	Refusal   string `json:"refusal,omitempty"` // the requirements that a rejected model has failed
+	// Window has the partitions of the training data. It is nil if there are none, or until they have been listed.
+	Window *plan.Window `json:"window,omitempty"`
 	// Unsaved is the seconds of training since the last checkpoint. It is 0 outside training, or if checkpoints are disabled.
 	Unsaved     float64         `json:"unsaved"`
 	Interval    float64         `json:"interval"`         // seconds between checkpoints; 0 if disabled
@@ -152,6 +159,8 @@ type JobOutcome struct {
 	Phase       string          `json:"phase"`                 // done, failed or stopped
 	Cause       string          `json:"cause,omitempty"`       // of a job that is not done
 	Undelivered string          `json:"undelivered,omitempty"` // as in Job
+	Published   *bool           `json:"published,omitempty"`   // as in Job
+	Refusal     string          `json:"refusal,omitempty"`     // as in Job
 	Report      json.RawMessage `json:"report,omitempty"`
 }
 

@@ -76,6 +76,10 @@ func parseJob(text []byte) (*job.Job, error) {
 	if j.Model.Init != "" {
 		return nil, param.Errorf(param.Invalid, "model.init: a warm start must be submitted with parley train, which inspects the model first")
 	}
+	if j.Model.StartFrom != "" {
+		return nil, param.Errorf(param.Invalid, "model.start_from: only parley train can look for the earlier model: "+
+			"submit the job with that command, or remove the key")
+	}
 	return j, j.CheckSources()
 }
 
