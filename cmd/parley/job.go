@@ -26,8 +26,8 @@ func jobCommand() *cobra.Command {
 	return commandGroup("job", "Inspect, scale, stop or resume a job, or fetch its model", `  parley job why a9a-3f07c2 --cluster 127.0.0.1:7700
   parley job schema`,
 		schemaCommand(),
-		jobSubcommand("show ID", "Show the state and recent events of a job", `Show prints the phase, epoch, round, loss and running time of a job, what it is waiting for, and its
-most recent events.
+		jobSubcommand("show ID", "Show the state and recent events of a job", `Show prints the phase, epoch, round, loss and running time of a job, what it is waiting for, its
+window, whether its model was published or rejected, and its most recent events.
 
 Exit codes: 0 success; 2 usage error, or unknown job; 3 cluster unreachable.`, anyPhase, statusOf(showJob)),
 		eventsCommand(),
@@ -104,11 +104,17 @@ func showJob(j *parleyv1.JobStatus) {
 	if name := kind.EpochName(j.GetKind()); name != epoch && terminalWidth() > 0 {
 		epoch, loss = name, "training rows"
 	}
+	described := &node.StatusOf(&parleyv1.StatusReply{Jobs: []*parleyv1.JobStatus{j}}).Jobs[0]
+	end := lastColumns{hasWindow: terminalWidth() > 0 && described.Window != nil}
 	display.Printf("job       %s\nphase     %s\n%-9s %s\nround     %s\nrows      %d\nloss      %.5f (%s)\n"+
-		"restarts  %d\nrunning   %.1f s\nwhy       %s\n\n",
-		j.GetJob(), j.GetPhase(), epoch, outOf(j.GetEpoch(), j.GetEpochs(), " of ", hideLimit),
+		"restarts  %d\nrunning   %.1f s\nwhy       %s\n",
+		j.GetJob(), phaseCell(described, terminalWidth() > 0), epoch, outOf(j.GetEpoch(), j.GetEpochs(), " of ", hideLimit),
 		outOf(j.GetRound(), j.GetRounds(), " of ", hideLimit), j.GetRows(), j.GetLoss(), loss,
-		j.GetRestarts(), j.GetSeconds(), waitReason(j))
+		j.GetRestarts(), j.GetSeconds(), end.why(described, waitReason(j)))
+	if end.hasWindow {
+		display.Printf("window    %v\n", described.Window)
+	}
+	display.Println()
 	printJobWarning(os.Stdout, j.GetJob(), j.GetWarning())
 	printEvents(j, func(artifact.Event) bool { return true })
 }
@@ -118,6 +124,8 @@ func whyJob(j *parleyv1.JobStatus) {
 	switch {
 	case j.GetCause() != "":
 		display.Printf("job %s is over: %s\n", j.GetJob(), display.Block(j.GetCause()))
+	case j.GetRefusal() != "":
+		display.Printf("job %s is %s, but its model is rejected: %s\n", j.GetJob(), j.GetPhase(), j.GetRefusal())
 	case j.GetOwner() == "":
 		display.Printf("job %s is %s: it waits for nobody\n", j.GetJob(), j.GetPhase())
 	default:

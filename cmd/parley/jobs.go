@@ -29,7 +29,9 @@ func jobsCommand() *cobra.Command {
 		Short: "List the jobs of a cluster",
 		Long: `Jobs lists the running, queued and recently finished jobs of a cluster, newest first. LOSS is the
 mean training loss of the current epoch so far, or that of a full-batch method's last accepted step.
-WHY shows what the job is waiting for and the time that it has left, or why it ended.
+WHY shows what the job is waiting for and the time that it has left, or why it ended. A job whose
+model has failed run.publish.require is done, and WHY begins with "rejected". WINDOW has the partitions
+that a job reads. It is a column only on a terminal, and otherwise the end of WHY.
 
 --json lists all jobs in submission order, unless other flags filter them.
 
@@ -93,7 +95,8 @@ func printJobs(out io.Writer, jobs []httpapi.Job, terminal bool) error {
 		return err
 	}
 	w := newTable(out)
-	display.Fprintf(w, "JOB\tUSER\tSUBMITTED\tPHASE\tEPOCH\tLOSS\tTIME\tRESTARTS\tKEPT UNTIL\tWHY\n")
+	end := newLastColumns(jobs, terminal)
+	display.Fprintf(w, "JOB\tUSER\tSUBMITTED\tPHASE\tEPOCH\tLOSS\tTIME\tRESTARTS\tKEPT UNTIL\t%s\n", end.header())
 	for _, j := range jobs {
 		took := time.Duration(j.Seconds * float64(time.Second)).Round(100 * time.Millisecond)
 		kept := "-"
@@ -101,8 +104,8 @@ func printJobs(out io.Writer, jobs []httpapi.Job, terminal bool) error {
 			kept = j.KeptUntil.Local().Format(time.DateOnly)
 		}
 		display.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%d\t%s\t%s\n", j.ID, cmp.Or(j.User, "-"), j.Submitted.Local().Format("2006-01-02 15:04"),
-			j.Phase, outOf(j.Epoch, j.Epochs, "/", terminal && (j.Converges || j.Rounds == 0)), digits(j.Loss, 5), took, j.Restarts, kept,
-			formatWaitReason(j.Cause, j.Owner, j.Why, j.Since, timeLeft(j.Left)))
+			phaseCell(&j, terminal), outOf(j.Epoch, j.Epochs, "/", terminal && (j.Converges || j.Rounds == 0)), digits(j.Loss, 5), took, j.Restarts, kept,
+			end.cells(&j, formatWaitReason(j.Cause, j.Owner, j.Why, j.Since, timeLeft(j.Left))))
 	}
 	if err := w.Flush(); err != nil {
 		return err

@@ -34,6 +34,7 @@ func statusCommand() *cobra.Command {
   ROUND      the rounds completed on all servers
   RESTARTS   how often the loss of a node or worker moved work or caused a rollback to a checkpoint
   WHY        what the job is waiting for and its time left, or why it ended; see parley job why ID
+  WINDOW     the partitions that the job reads; in a pipe they are at the end of WHY
 
 A last table has the memory and the disk of each node, with the jobs' shares. Those of the memory are
 estimates. Those of the disk are the largest models, checkpoints and uploads.
@@ -76,19 +77,22 @@ func printStatus(out io.Writer, s *parleyv1.StatusReply, terminal bool) error {
 		display.Fprintf(w, "%s\t%s\t%s\t%.1f s ago\t%s\t%s\n", m.GetNode(), m.GetBind(), roles, m.GetSilent(), joinOrDash(m.GetWorkers()), joinOrDash(rangesOf(m)))
 	}
 	display.Fprintln(w)
-	if len(s.GetJobs()) > 0 {
-		display.Fprintf(w, "JOB\tPHASE\tEPOCH\tROUND\tRESTARTS\tWHY\n")
-	} else {
-		display.Fprintln(w, "no jobs")
-	}
 	jobs := s.GetJobs()
 	older := max(0, len(jobs)-defaultJobLimit)
 	jobs = append(slices.DeleteFunc(slices.Clone(jobs[:older]), func(j *parleyv1.JobStatus) bool { return hasEnded(j.GetPhase()) }), jobs[older:]...)
-	for _, j := range jobs {
+	described := node.StatusOf(&parleyv1.StatusReply{Jobs: jobs}).Jobs
+	end := newLastColumns(described, terminal)
+	if len(jobs) > 0 {
+		display.Fprintf(w, "JOB\tPHASE\tEPOCH\tROUND\tRESTARTS\t%s\n", end.header())
+	} else {
+		display.Fprintln(w, "no jobs")
+	}
+	for i, j := range jobs {
 		hideLimit := terminal && (j.GetConverges() || j.GetRounds() == 0)
 		display.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%s\n",
-			j.GetJob(), j.GetPhase(), outOf(j.GetEpoch(), j.GetEpochs(), "/", hideLimit),
-			outOf(j.GetRound(), j.GetRounds(), "/", hideLimit), j.GetRestarts(), shortReason(j, terminal))
+			j.GetJob(), phaseCell(&described[i], terminal), outOf(j.GetEpoch(), j.GetEpochs(), "/", hideLimit),
+			outOf(j.GetRound(), j.GetRounds(), "/", hideLimit), j.GetRestarts(),
+			end.cells(&described[i], shortReason(j, terminal)))
 	}
 	if err := w.Flush(); err != nil {
 		return err
