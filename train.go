@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/artifact"
+	"parley/internal/diagnostics/require"
 	"parley/node/access"
 	"parley/node/client"
 	"parley/node/exit"
@@ -55,11 +55,18 @@ type Request struct {
 
 // Result describes a trained model.
 type Result struct {
-	Output   string // the directory or URL that has the model, report.json and events.jsonl
-	ModelDir string // for model.Open, unless it is a URL
+	Output string // the directory or URL that has the model, report.json and events.jsonl
+	// ModelDir has the model that this result describes, for model.Open unless it is a URL. With run.publish, that may be
+	// the rejected model, or an earlier version that the request has only repeated.
+	ModelDir string
 	SHA256   string // the hash of the model, as the command prints it
 	Metrics  Metrics
 	Warnings []Warning // about the data or the model
+
+	// These are zero unless the job publishes versions, as a stream or with run.publish.
+	Version      int           // the number of the model in its output; 0 if it is rejected
+	Current      int           // the number of the output's current version; 0 if it has none
+	Requirements []Requirement // those of run.publish.require that were checked
 }
 
 // Metrics has the metrics of each set of rows by their names, such as "logloss". A set that the job lacks is nil.
@@ -71,19 +78,25 @@ type Metrics struct {
 // Warning is a warning of a job's report. Its code is stable, but its message may change.
 type Warning struct{ Code, Message string }
 
-// These errors classify those of Train, for errors.Is. Any other means that the job has failed, or that the context
-// has ended.
+// These errors classify those of this package, for errors.Is. Any other means that the job or the storage has failed,
+// or that the context has ended.
 var (
 	// ErrInvalid says that the request, the job, the data or the token was rejected before training.
 	ErrInvalid = errors.New("invalid request")
 	// ErrUnreachable says that the cluster does not respond.
 	ErrUnreachable = client.ErrUnreachable
+	// ErrRejected says that the model has failed run.publish.require. Train returns its Result too.
+	ErrRejected = require.ErrUnmet
 )
 
 // Train trains a model, and writes it to the output. The model is the same, bit for bit, as that of parley train.
 //
 // When ctx ends, a job that trains writes a final checkpoint, and the error wraps ctx.Err(). The same request
 // with Resume continues from there. Calls with different outputs may run at the same time.
+//
+// With run.publish, the model becomes the next version of the output. If it fails the requirements, Train returns both
+// its result and an ErrRejected. A request whose job and rows are those of a kept model trains nothing, and returns what
+// the first one did.
 func Train(ctx context.Context, request Request) (*Result, error) {
 	if err := request.check(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
@@ -100,17 +113,24 @@ func Train(ctx context.Context, request Request) (*Result, error) {
 		r.Cluster = runner.Cluster{Connect: connect, Name: address, Flags: " --cluster " + address}
 	}
 	trained, err := r.Train(ctx, request.forRunner())
-	switch {
-	case err != nil && ctx.Err() != nil:
-		return nil, fmt.Errorf("%w: %w", ctx.Err(), exit.OrInterrupted(ctx, err))
-	case exit.Code(err) == exit.Usage:
-		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
-	case err != nil:
-		return nil, err
-	case trained.Advice != "":
+	if err != nil && (trained == nil || !errors.Is(err, ErrRejected)) {
+		return nil, classify(ctx, err)
+	}
+	if trained.Advice != "" {
 		o.Warn(trained.Advice)
 	}
-	return resultOf(trained.Job.Output, trained.Report), nil
+	return resultOf(trained), err
+}
+
+// classify makes an error match ctx.Err() or ErrInvalid if that is its cause.
+func classify(ctx context.Context, err error) error {
+	switch {
+	case ctx.Err() != nil:
+		return fmt.Errorf("%w: %w", ctx.Err(), exit.OrInterrupted(ctx, err))
+	case exit.Code(err) == exit.Usage:
+		return fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	return err
 }
 
 func (r Request) check() error {
@@ -144,10 +164,19 @@ func (r Request) forRunner() runner.Request {
 	}
 }
 
-func resultOf(output string, report *artifact.Report) *Result {
+func resultOf(trained *runner.Result) *Result {
+	report := trained.Report
 	m := report.Metrics
-	r := &Result{Output: output, ModelDir: output + "/" + artifact.ModelDir, SHA256: report.ModelSHA256,
+	r := &Result{Output: trained.Job.Output, ModelDir: trained.ModelPath(), SHA256: report.ModelSHA256,
 		Metrics: Metrics{Train: m.Train, Holdout: m.Holdout, Test: m.Test}}
+	if p := report.Publication; p != nil {
+		r.Version = p.Version
+		r.Current = trained.Current
+		r.Requirements = requirementsOf(p.Requirements)
+	} else if report.Stream != nil {
+		r.Version = report.Stream.Version
+		r.Current = r.Version
+	}
 	if report.Folds != nil {
 		r.Metrics.Folds = report.Folds.Mean
 	}
