@@ -1,7 +1,8 @@
 """Parley trains machine-learning models in one process or on a cluster.
 
 `train` runs a job, and `Model` predicts with its result. `Classifier`, `Regressor`, `Ranker`, `LSI`, `LDA`, `NMF` and
-`ALS` are scikit-learn estimators that do both. All run the `parley` binary, which is installed with this package.
+`ALS` are scikit-learn estimators that do both. `versions`, `rollback` and `promote` manage the output of a job with
+`run.publish`. All run the `parley` binary, which is installed with this package.
 """
 
 from ._als import ALS
@@ -12,7 +13,8 @@ from ._model import Model
 from ._ranker import Ranker
 from ._regressor import Regressor
 from ._topics import LDA, LSI, NMF
-from ._train import Run, train
+from ._train import RejectedError, Run, train
+from ._versions import promote, rollback, versions
 
 __all__ = [
     "ALS",
@@ -28,7 +30,11 @@ __all__ = [
     "ParleyWarning",
     "Ranker",
     "Regressor",
+    "RejectedError",
     "RequirementError",
     "Run",
+    "promote",
+    "rollback",
     "train",
+    "versions",
 ]

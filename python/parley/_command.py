@@ -46,7 +46,8 @@ def run(
     """Run the binary until it exits, and return its standard output.
 
     Its error becomes an exception, and its warnings go to `on_warning`. `scratch` is removed from both.
-    The exit code `accept` counts as success, and its error is dropped. `cores` limits the threads that compute.
+    The exit code `accept` counts as success if there is output, and its error is then dropped. `cores` limits the
+    threads that compute.
     """
     output = Progress(progress)
     command = [binary(), *arguments]
@@ -71,12 +72,13 @@ def run(
         if code < 0 or (code and not output.error()):
             how = f"by signal {-code}" if code < 0 else f"with exit code {code}"
             raise ParleyError("\n".join([f"the parley process ended {how}", *output.lines]))
-        if code not in (0, accept):
+        stdout.seek(0)
+        printed = stdout.read()
+        if code and not (code == accept and printed):
             raise error_of(code, strip_scratch(output.error(), scratch))
         for text in output.warnings()[: -1 if code else None]:  # the last message of a failure is its error
             on_warning(strip_scratch(text, scratch))
-        stdout.seek(0)
-        return stdout.read()
+        return printed
 
 
 def strip_scratch(text: str, scratch: Path | None) -> str:

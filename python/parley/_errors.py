@@ -7,6 +7,8 @@ from types import FrameType
 
 # The packages whose functions fit or predict many times in one call.
 LOOPS = ("sklearn", "optuna", "hyperopt", "skopt", "shap")
+# The exit code of a requirement that is not met.
+UNMET = 4
 
 
 class ParleyError(Exception):

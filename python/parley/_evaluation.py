@@ -10,12 +10,10 @@ import numpy as np
 import pyarrow as pa
 
 from . import _command
-from ._errors import InputError, ParleyError, warn
+from ._errors import UNMET, InputError, ParleyError, warn
 from ._scratch import StrPath
 from ._table import column_of, content_of
 
-# The exit code of a requirement that is not met.
-UNMET = 4
 TABLES = ("segments", "drift", "lift", "calibration", "importance", "against", "requirements")
 
 

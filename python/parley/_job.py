@@ -15,7 +15,9 @@ from ._table import is_table, table_of, write_table
 # These keys may have rows in memory as their value.
 SOURCES = {"data", "data.train", "data.test"}
 # The values of these keys are paths, if they are strings.
-PATHS = re.compile(r"output|model\.init|run\.checkpoint\.to|data(\.stage|\.(train|test)(\.(path|labels|vocab))?)?")
+PATHS = re.compile(
+    r"output|model\.(init|start_from)|run\.checkpoint\.to|data(\.stage|\.(train|test)(\.(path|labels|vocab))?)?"
+)
 # The keys within these are names from the data, which may have any character.
 NAMED = {
     "data.label.map",
@@ -74,7 +76,7 @@ class Job:
         if isinstance(value, Mapping):
             return {_plain(k): self._resolve(f"{key}.{k}" if key else k, v) for k, v in value.items()}
         if isinstance(value, str | os.PathLike):
-            return _absolute(os.fspath(value)) if PATHS.fullmatch(key) else os.fspath(value)
+            return absolute(os.fspath(value)) if PATHS.fullmatch(key) else os.fspath(value)
         if key not in SOURCES or value is None:
             return value
         if key == "data":
@@ -121,7 +123,8 @@ def nest(keys: Mapping[str, Any]) -> dict[str, Any]:
     return job
 
 
-def _absolute(path: str) -> str:
+def absolute(path: str) -> str:
+    """Return a path as the command needs it. URLs and commands stay as they are."""
     if not path or re.match(r"exec:|[A-Za-z][A-Za-z0-9+.-]*://", path):
         return path
     return os.path.abspath(os.path.expanduser(path))

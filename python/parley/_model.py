@@ -10,7 +10,7 @@ import json
 import os
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 import numpy as np
 import pyarrow as pa
@@ -32,6 +32,8 @@ from ._table import collected
 class Model:
     """A trained model, loaded from a job's output directory or its `model` subdirectory.
 
+    Of an output with versions it is the current one, unless `version` is the number of another, or "rejected".
+
     The files are read into memory, so the object can be pickled and outlives the directory.
 
     Its methods take rows in the form of the training data. A model of named columns takes a pandas, Polars or
@@ -46,10 +48,12 @@ class Model:
     # The names of the columns, if an estimator has passed a table as a matrix.
     _column_names: Sequence[str] | None = None
 
-    def __init__(self, path: StrPath) -> None:
+    def __init__(self, path: StrPath, *, version: int | Literal["rejected"] | None = None) -> None:
         if "://" in os.fspath(path):
             raise InputError(f"{path}: Python opens only local models: copy it to a local directory")
         directory = Path(path).expanduser()
+        if version is not None:
+            directory = version_directory(directory, version)
         _command.run("model", "verify", "--", directory)
         self._read(directory)
 
@@ -63,10 +67,9 @@ class Model:
     def _read(self, directory: Path) -> None:
         if not (directory / "model.json").exists():
             directory /= "model"
-        about = (directory / "model.json").read_bytes()
+        self._files = _files_of(directory)
         #: All of model.json.
-        self.info: dict[str, Any] = json.loads(about)
-        self._files = {name: (directory / name).read_bytes() for name in self.info["files"]} | {"model.json": about}
+        self.info: dict[str, Any] = json.loads(self._files["model.json"])
         #: Whether the model takes columns by name. Otherwise it takes a matrix.
         self.takes_tables = self.kind == "als" or not self._transform.get("sparse")
 
@@ -463,6 +466,32 @@ def _sparse_matrix(arrays: Sequence[str | None], columns: int) -> Any:
     return scipy.sparse.csr_matrix(
         (values.view(np.float32), indices.view(np.uint32), offsets), (len(offsets) - 1, columns)
     )
+
+
+def version_directory(output: Path, version: int | str) -> Path:
+    """Return the directory of a version of an output, or of its rejected model."""
+    rejected = version == "rejected"
+    directory = output / "rejected" if rejected else output / "versions" / str(version)
+    if (directory / "model.json").exists():
+        return directory
+    if rejected:
+        raise InputError(f"{output} has no rejected model")
+    raise InputError(f"{output} has no version {version!r}: parley.versions lists those that it keeps")
+
+
+def _files_of(directory: Path) -> dict[str, bytes]:
+    """Read the files of a model, and again if a job has published another one meanwhile. The last is model.json."""
+    description = directory / "model.json"
+    while True:
+        about = description.read_bytes()
+        try:
+            files = {name: (directory / name).read_bytes() for name in json.loads(about)["files"]}
+        except FileNotFoundError:
+            if description.read_bytes() == about:
+                raise
+            continue
+        if description.read_bytes() == about:
+            return files | {"model.json": about}
 
 
 def _table_from(scratch: Path, command: str, *arguments: StrPath) -> pa.Table:

@@ -10,9 +10,9 @@ from pathlib import Path
 from typing import Any, Literal, overload
 
 from . import _command
-from ._errors import InputError, ParleyError, warn
+from ._errors import UNMET, InputError, ParleyError, warn
 from ._job import Job
-from ._model import Model
+from ._model import Model, version_directory
 from ._scratch import StrPath, scratch_directory
 
 # The value of `cluster` for a program that a scheduler starts several times.
@@ -33,12 +33,27 @@ class Run:
         self.warnings: list[dict[str, str]] = report.get("warnings") or []
         #: The output directory or URL. It is None if the job named none.
         self.output = None if temporary else output
-        load = Model._just_trained if temporary else Model
-        self._results = None if "://" in output else (load(output), Path(output, "events.jsonl").read_bytes())
+        self._results = None if "://" in output else self._load(Path(output), temporary)
+
+    def _load(self, output: Path, temporary: bool) -> tuple[Model, bytes]:
+        """Read the model of the report, which is not the output's current one after a rejection or a repetition."""
+        directory = output
+        if publication := self.report.get("publication"):
+            directory = version_directory(output, publication["version"] if publication["published"] else "rejected")
+        model = Model._just_trained(directory) if temporary else Model(directory)
+        if publication and model.sha256 != self.report["model_sha256"]:
+            raise ParleyError(f"another job has replaced {directory} since this one has ended: train again")
+        events = (output if "stream" in self.report else directory) / "events.jsonl"
+        return model, events.read_bytes()
+
+    @property
+    def version(self) -> int | None:
+        """The number of the model in its output. It is None if it is rejected, or if the job publishes no versions."""
+        return (self.report.get("publication") or self.report.get("stream") or {}).get("version") or None
 
     @property
     def model(self) -> Model:
-        """The trained model."""
+        """The trained model. With `run.publish` it is this run's, even if another one is the current version."""
         return self._local()[0]
 
     def events(self) -> list[dict[str, Any]]:
@@ -54,6 +69,18 @@ class Run:
 
     def __repr__(self) -> str:
         return f"<parley.Run {self.report['job']}: {self.report['rows']} rows, {self.report['epochs']} epochs>"
+
+
+class RejectedError(ParleyError):
+    """A job's model fails `run.publish.require`, and is not published. Corresponds to exit code 4."""
+
+    #: The finished job, with the rejected `model`.
+    run: Run
+
+    @property
+    def report(self) -> dict[str, Any]:
+        """All of the job's report.json. Its `publication` has the requirements and what was measured."""
+        return self.run.report
 
 
 @overload
@@ -91,7 +118,8 @@ def train(
             processes that a scheduler starts with this program form a cluster, and all but rank 0 return None.
         hosts: The hosts on which ssh starts a cluster for this job: a list, "host1,host2" or "@FILE".
         shared: A directory that all nodes can access at this path. Without it, in-memory data is uploaded.
-        force: Whether to overwrite an existing model in the output directory.
+        force: Whether to overwrite an existing model in the output directory. With `run.publish`, whether to train
+            although the job and the rows are those of a kept model.
         resume: Whether to continue from the output's checkpoint, or to return its result if the job has finished
             there. The default is True with "env://", and False otherwise.
         progress: Whether to show progress on standard error.
@@ -100,6 +128,8 @@ def train(
 
     `data.train` and `data.test` may be a table, or a tuple (X, y) of a matrix and its labels. Paths that are given
     in Python are relative to the working directory, and those in a job file to the file.
+
+    With `run.publish`, the model becomes the next version of the output, or `RejectedError` is raised.
     """
     cores = _cores(n_jobs, local=not cluster and hosts is None)
     with scratch_directory(shared) as scratch, _without_job_lines(scratch, job):
@@ -129,10 +159,32 @@ def train(
         hidden = scratch if local else None
         printed: list[str] = []
         arguments = ["train", *flags, *prepared.arguments]
-        report = _command.run(*arguments, progress=progress, scratch=hidden, on_warning=printed.append, cores=cores)
+        report = _command.run(
+            *arguments, progress=progress, scratch=hidden, on_warning=printed.append, accept=UNMET, cores=cores
+        )
         run = Run(json.loads(report), output, temporary) if report or cluster != SCHEDULER else None
-    _issue_warnings(run.warnings if run else [], printed, hidden)
+    try:
+        _issue_warnings(run.warnings if run else [], printed, hidden)
+    finally:  # A warning that is raised as an error must not hide a rejection.
+        if run:
+            _check_publication(run)
     return run
+
+
+def _check_publication(run: Run) -> None:
+    """Raise the error of a rejected model. Warn of requirements that a job without an output can never check."""
+    publication = run.report.get("publication")
+    if not publication:
+        return
+    if not publication["published"]:
+        error = RejectedError(f"the model is rejected: {publication['refusal']}")
+        error.run = run
+        raise error
+    if run.output is None and publication.get("skipped"):
+        warn(
+            f"{', '.join(publication['skipped'])} was not checked, since a job without an output has no version to "
+            "compare with: use parley.train with an output"
+        )
 
 
 @contextlib.contextmanager
