@@ -95,8 +95,7 @@ func (m *Machine) askAgain() {
 // compared takes the response to askToCompare, and goes on with the job.
 func (t *trainingWorkflow) compared(c *artifact.Comparison) {
 	t.model.comparing = false
-	warned := slices.ContainsFunc(c.Warnings, func(w param.Warning) bool { return w.Code == artifact.ComparedOnTrainingRows })
-	if !warned && c.Set == plan.SetHoldout && c.Incomparable == "" && t.holdsOutKnownTimes() {
+	if !c.IsOnTrainingRows() && c.Set == plan.SetHoldout && c.Incomparable == "" && t.holdsOutKnownTimes() {
 		c.Warnings = append(c.Warnings, artifact.WarnOfTrainingRows(fmt.Sprint("version ", c.Against)))
 	}
 	t.model.comparison = c

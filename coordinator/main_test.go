@@ -198,6 +198,8 @@ func (f *fixture) one(id param.NodeID) bool {
 		}
 	case o.Poll:
 		f.complete(id)
+	case o.Save != nil && o.Save.Compare:
+		f.Step(f.now, id, SaveModelResponse{Comparison: f.comparison()})
 	case o.Save != nil && !o.Save.Ahead:
 		f.Step(f.now, id, SaveModelResponse{SHA256: "abc"})
 	}

@@ -55,6 +55,24 @@ func (sc *Scanner) Holdout(ctx context.Context, fraction float64, fold int) (*Ho
 	return h, err
 }
 
+// InAllFiles returns a holdout with the same rows, whose files are all those of the dataset.
+func (h *Holdout) InAllFiles() *Holdout {
+	whole := *h
+	whole.FirstRow = 0
+	whole.FirstFile, whole.EndFile = 0, len(h.manifest.Files)
+	return &whole
+}
+
+// Rows counts the rows that Has accepts.
+func (h *Holdout) Rows() (n int64) {
+	for row := range h.manifest.Rows {
+		if h.Has(row) {
+			n++
+		}
+	}
+	return n
+}
+
 // narrow drops the files without held-out rows from both ends.
 func (h *Holdout) narrow() {
 	files := h.manifest.Files

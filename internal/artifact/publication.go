@@ -67,11 +67,16 @@ func (c *Comparison) IsAgainst(current *job.CurrentVersion) bool {
 // has been trained on.
 const ComparedOnTrainingRows = "compared_on_training_rows"
 
+// IsOnTrainingRows reports whether the comparison has that warning. c may be nil.
+func (c *Comparison) IsOnTrainingRows() bool {
+	return c != nil && slices.ContainsFunc(c.Warnings, func(w param.Warning) bool { return w.Code == ComparedOnTrainingRows })
+}
+
 // WarnOfTrainingRows returns that warning. other names the other model.
 func WarnOfTrainingRows(other string) param.Warning {
 	return param.Warningf(ComparedOnTrainingRows, "%s was trained on rows of this comparison, so it looks better than it "+
-		"is, and the differences are biased in its favor: compare on rows that neither model has seen, such as a newer "+
-		"day. With data.split.time, data.holdout must be less than the share of the new rows", other)
+		"is, and the differences are biased in its favor: compare on rows that neither model has seen, such as those "+
+		"of a newer day. In a job with run.publish, that takes data.test, or a holdout by time within the new rows", other)
 }
 
 // Judge decides by some requirements whether the model is published. It can be called again with other ones.
@@ -118,6 +123,17 @@ func (p *Publication) WasJudgedBy(all require.List) bool {
 
 // Rejected reports whether the model has failed its requirements. p may be nil.
 func (p *Publication) Rejected() bool { return p != nil && !p.Published }
+
+// MayBeUnfair reports whether the model has failed only requirements on differences, in a comparison on rows that the
+// current version was trained on.
+func (p *Publication) MayBeUnfair() bool {
+	for _, r := range p.Requirements {
+		if _, _, compares := require.CutDifference(r.Metric); !r.Passed && !compares {
+			return false
+		}
+	}
+	return p.Rejected() && p.Comparison.IsOnTrainingRows()
+}
 
 // Err returns a require.ErrUnmet for a rejected model, and otherwise nil. p may be nil.
 func (p *Publication) Err() error {

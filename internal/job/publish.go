@@ -73,7 +73,7 @@ func (j *Job) Current() *CurrentVersion {
 // AsWritten returns the job without what its command has added from this machine and from the state of the output. Two
 // runs of one job file have the same result here, whatever has been published between them.
 func (j *Job) AsWritten() *Job {
-	written := j.WithUploads(Uploads{})
+	written := j.WithoutResolvedStart().WithUploads(Uploads{})
 	written.Spent = 0
 	written.Publishing = nil
 	return written
@@ -180,8 +180,8 @@ func (j *Job) checkMeasure(name string) error {
 	return fmt.Errorf("the model %s has no metric %s; use %s", j.Model.Kind, printable(name), orList(metrics))
 }
 
-// EvaluatedMetrics returns the metrics that parley evaluate gives for the job's model. Package evaluate has a test that
-// keeps the two in agreement.
+// EvaluatedMetrics returns the metrics that parley evaluate gives for the job's model. TestPublishEveryKind in
+// test/process keeps the two in agreement.
 func (j *Job) EvaluatedMetrics() []string {
 	loss := j.Model.RowLoss()
 	var more []string

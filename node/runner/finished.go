@@ -109,7 +109,9 @@ func (r *run) finishedReport(ctx context.Context, j *job.Job) (report *artifact.
 		return nil, false, another("another job")
 	}
 	trainMoved, testMoved := followMove(&earlier.Data.Train, &j.Data.Train), followMove(earlier.Data.Test, j.Data.Test)
-	if !tables.Pin(j).WithDefaultsOf(earlier).SameSettings(earlier) || saved != model.SHA256() {
+	// If model.start_from is the job's own output, it now finds the job's own model, which makes it no other job.
+	same := tables.Pin(j).WithoutResolvedStart().WithDefaultsOf(earlier).SameSettings(earlier.WithoutResolvedStart())
+	if !same || saved != model.SHA256() {
 		return nil, false, another("another job")
 	}
 	j = new(*j)

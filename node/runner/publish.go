@@ -122,9 +122,13 @@ func (s *submission) withVerdict(result *Result) (*Result, error) {
 	if result.Current > 0 {
 		stays = fmt.Sprintf("version %d stays the current one", result.Current)
 	}
+	doubt := ""
+	if p.MayBeUnfair() {
+		doubt = " That comparison is unfair, since the current version was trained on its rows, as after late data."
+	}
 	output := shortOutput(s.job)
-	return result, exit.With(exit.Unmet, fmt.Errorf("the model is rejected, and %s: %w. To publish it anyway, run parley "+
-		"model promote %s %s", stays, p.Err(), access.Quoted(artifact.RejectedPath(output)), access.Quoted(output)))
+	return result, exit.With(exit.Unmet, fmt.Errorf("the model is rejected, and %s: %w.%s To publish it anyway, run parley "+
+		"model promote %s %s", stays, p.Err(), doubt, access.Quoted(artifact.RejectedPath(output)), access.Quoted(output)))
 }
 
 func shortOutput(j *job.Job) string { return access.ShortPath(job.Shown(j.Output)) }

@@ -6,8 +6,8 @@ package evaluate
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
-	"slices"
 	"strings"
 
 	"parley/datashard"
@@ -39,46 +39,73 @@ func (g Gate) Compare(ctx context.Context) (*artifact.Comparison, error) {
 	if g.Holdout != nil {
 		c.Set = plan.SetHoldout
 	}
-	if g.Current != nil {
-		c.Against, c.AgainstSHA256 = g.Version, g.Current.Stored.SHA256()
+	against := g.Current
+	if against != nil {
+		c.Against, c.AgainstSHA256 = g.Version, against.Stored.SHA256()
 	}
-	name := fmt.Sprint("version ", g.Version)
-	r, err := g.evaluate(ctx, g.Current)
-	if g.Current != nil && param.KindOf(err) == param.Invalid {
+	if against != nil && len(g.Candidate.Job.ComparedMetrics()) == 0 { // no requirement can ask for it
+		c.Incomparable = fmt.Sprintf("two %s models cannot be compared", g.Candidate.Stored.Kind)
+		against = nil
+	}
+	r, err := g.evaluate(ctx, against)
+	if against != nil && param.KindOf(err) == param.Invalid {
 		c.Incomparable = strings.TrimPrefix(err.Error(), prefixOf[1])
-		c.Warnings = append(c.Warnings, param.Warningf(NotCompared, "the model was not compared with %s: %s", name, c.Incomparable))
+		c.Warnings = append(c.Warnings, param.Warningf(NotCompared, "the model was not compared with version %d: %s",
+			g.Version, c.Incomparable))
 		r, err = g.evaluate(ctx, nil)
 	}
 	if err != nil {
 		return nil, err
 	}
 	c.Measures = r.Measures()
+	c.Warnings = append(c.Warnings, g.warningsOf(r)...)
+	return c, nil
+}
+
+// warningsOf returns the warnings of an evaluation that are about the comparison. The job itself warns of its data.
+func (g Gate) warningsOf(r *Result) (all []param.Warning) {
+	name := fmt.Sprint("version ", g.Version)
 	for _, w := range r.Warnings {
-		switch {
-		case w.Code == artifact.ComparedOnTrainingRows:
-			c.Warnings = append(c.Warnings, artifact.WarnOfTrainingRows(name))
-		case slices.Contains([]string{"other_vocabulary", "unlike_metrics"}, w.Code):
-			c.Warnings = append(c.Warnings, w)
+		switch w.Code {
+		case artifact.ComparedOnTrainingRows:
+			all = append(all, artifact.WarnOfTrainingRows(name))
+		case "other_vocabulary", "unlike_metrics":
+			all = append(all, w)
 		}
 	}
 	if r.Against != nil && r.Against.Unreadable > 0 {
-		c.Warnings = append(c.Warnings, param.Warningf(NotCompared, "%s cannot read %d of the rows, so they count for "+
-			"neither model: parley evaluate shows why", name, r.Against.Unreadable))
+		all = append(all, param.Warningf(NotCompared, "%s cannot read %d of the rows, so they count for neither model: "+
+			"parley evaluate shows why", name, r.Against.Unreadable))
 	}
-	return c, nil
+	return all
 }
 
 // evaluate measures the candidate, beside another model unless that is nil.
 func (g Gate) evaluate(ctx context.Context, against *predict.Scorer) (*Result, error) {
+	if g.Holdout != nil && g.Candidate.Output == predict.Items {
+		return g.evaluateHeldEvents(ctx, against)
+	}
 	r, err := g.evaluateOn(ctx, against, g.Holdout)
 	if h := g.Holdout; param.KindOf(err) == param.Invalid && h != nil && h.EndFile-h.FirstFile < g.Files.Files() {
 		// The files of the holdout may lack a column that the others have. Among those, its cells are missing values.
-		whole := *h
-		whole.FirstRow = 0
-		whole.FirstFile, whole.EndFile = 0, g.Files.Files()
-		return g.evaluateOn(ctx, against, &whole)
+		return g.evaluateOn(ctx, against, h.InAllFiles())
 	}
 	return r, err
+}
+
+// evaluateHeldEvents is evaluate for a recommender's holdout. The users of a saved model have been solved with their
+// held-out events, so only the job itself has measured the candidate honestly. For the differences, both models solve
+// each user anew from the same training events, which compares what they have learned about the items.
+func (g Gate) evaluateHeldEvents(ctx context.Context, against *predict.Scorer) (r *Result, err error) {
+	r = &Result{Rows: g.Holdout.Rows()}
+	if against != nil {
+		if r, err = g.evaluateOn(ctx, against, g.Holdout.InAllFiles()); err != nil {
+			return nil, err
+		}
+	}
+	r.Metrics = map[string]float64{}
+	maps.Copy(r.Metrics, g.Candidate.Stored.Metrics.Holdout)
+	return r, nil
 }
 
 func (g Gate) evaluateOn(ctx context.Context, against *predict.Scorer, held *datashard.Holdout) (*Result, error) {

@@ -8,6 +8,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -52,18 +53,28 @@ func (t *recommenderTask) Run(ctx context.Context, _ []byte, fold int) ([]byte, 
 	const batchUsers = 256
 	var sums [2]metric.Ranking
 	for i, e := range t.events {
-		var requests []recommend.Request
+		var users []int
 		for user := fold; user < len(e.Requests); user += userFolds {
-			requests = append(requests, e.Requests[user])
+			users = append(users, user)
 		}
-		for some := range slices.Chunk(requests, batchUsers) {
+		model := t.models[i].Recommender.IncludingSeen(t.options.IncludeSeen)
+		for some := range slices.Chunk(users, batchUsers) {
 			if ctx.Err() != nil {
 				return nil, context.Cause(ctx)
 			}
-			sums[i].Merge(t.models[i].Recommender.IncludingSeen(t.options.IncludeSeen).Evaluate(some))
+			sums[i].Merge(rankUsers(model, e, some))
 		}
 	}
 	return json.Marshal(sums)
+}
+
+// rankUsers evaluates the recommendations for some of the users of a dataset.
+func rankUsers(model *recommend.Model, e *offline.Events, users []int) *metric.Ranking {
+	requests := buffer.Map(users, func(user int) recommend.Request { return e.Requests[user] })
+	if e.Histories == nil {
+		return model.Evaluate(requests)
+	}
+	return model.EvaluateFrom(buffer.Map(users, func(user int) []recommend.Event { return e.Histories[user] }), requests)
 }
 
 // Next is like Evaluator.Next.

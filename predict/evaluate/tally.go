@@ -27,7 +27,8 @@ func (t *Tally) rows() int64 { return t.Summary.Rows - t.Repeats }
 // row is an outcome with what all tallies derive from it.
 type row struct {
 	*metric.Outcome
-	level Level
+	level        Level
+	negativeRate float64 // as in metric.Summary
 }
 
 func newRow(o *metric.Outcome) row {
@@ -45,7 +46,7 @@ func newRow(o *metric.Outcome) row {
 	default:
 		l.Key = keyOf(o.Prediction)
 	}
-	return row{o, l}
+	return row{Outcome: o, level: l}
 }
 
 func isBinary(k metric.Kind) bool {
@@ -55,6 +56,7 @@ func isBinary(k metric.Kind) bool {
 // add adds a row, but not to the ranking.
 func (t *Tally) add(r *row) {
 	t.Summary.Add(r.Outcome)
+	t.Summary.NegativeRate = max(t.Summary.NegativeRate, r.negativeRate)
 	t.Weighted, t.Expected = t.Weighted || r.Weight != 1, r.Expected
 	t.Repeats += r.Repeats
 	if r.Kind == metric.Classification && !r.Unseen && r.Weight > 0 {
@@ -78,6 +80,7 @@ func (t *Tally) merge(o *Tally) error {
 	if err := t.Summary.Merge(&o.Summary); err != nil {
 		return err
 	}
+	t.Summary.NegativeRate = max(t.Summary.NegativeRate, o.Summary.NegativeRate)
 	t.Ranking = append(t.Ranking, o.Ranking...)
 	t.Repeats += o.Repeats
 	linalg.AddScaled(t.Miscalibration[:], o.Miscalibration[:], 1)

@@ -150,7 +150,7 @@ func (r *unitReader) addRow(b *offline.Batch, i int) {
 			r.outcomes[m][i].Repeats = batch.Count(r.outcomes[m][i].Weight) - 1
 		}
 	}
-	own, sum := newRow(&r.outcomes[0][i]), r.sum
+	own, sum := r.rowOf(0, i), r.sum
 	sum.All.add(nil, &own, true)
 	if own.Unseen {
 		sum.UnseenClasses++
@@ -160,12 +160,28 @@ func (r *unitReader) addRow(b *offline.Batch, i int) {
 		sum.Segments[c].add(r.key, &own, false)
 	}
 	if len(r.models) > 1 {
-		other := newRow(&r.outcomes[1][i])
+		other := r.rowOf(1, i)
 		sum.Other.add(nil, &other, false)
 		rescore(other.Outcome, own.Outcome)
 		r.addToFolds(&sum.Folds[0], &own, b.Features.FirstRow+int64(i))
 		r.addToFolds(&sum.Folds[1], &other, b.Features.FirstRow+int64(i))
 	}
+}
+
+// rowOf returns row i of the batch for a model.
+//
+// The holdout of a job with data.negative_rate is downsampled, unlike all other rows that are evaluated. It is measured
+// as the job does: the probabilities are those before the correction, and the decisions count for the population.
+func (r *unitReader) rowOf(model, i int) row {
+	o, own := &r.outcomes[model][i], r.models[0]
+	if !own.data.IsSubset() || !own.Job.Data.Downsampled() || o.Kind != metric.Classification || o.Unseen {
+		return newRow(o)
+	}
+	o.Margin -= float64(plan.Correction(own.Job))
+	o.Loss, _ = linalg.Logistic(o.Margin, o.Actual == 1)
+	downsampled := newRow(o)
+	downsampled.negativeRate = own.Job.Data.NegativeRate
+	return downsampled
 }
 
 // addToFolds adds the row at a position to its fold of the jackknife. A counted row, which stands for several equal
@@ -185,7 +201,9 @@ func (r *unitReader) addToFolds(folds *Partition, whole *row, position int64) {
 	for fold, n := range shares {
 		if n > 0 {
 			part.Weight, part.Repeats = float64(n), n-1
-			folds.add([]byte{byte(fold)}, new(newRow(&part)), false)
+			share := newRow(&part)
+			share.negativeRate = whole.negativeRate
+			folds.add([]byte{byte(fold)}, &share, false)
 		}
 	}
 }

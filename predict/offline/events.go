@@ -25,6 +25,8 @@ func (in Input) OfEvents(m *recommend.Model) Input {
 type Events struct {
 	Users    dictionary.Dictionary
 	Requests []recommend.Request
+	// Histories is nil unless the dataset is a subset. It then has the events outside the subset, for each request.
+	Histories [][]recommend.Event
 	// UnknownUsers and UnknownItems count the distinct ids that the model does not have.
 	UnknownUsers, UnknownItems int
 	Bad                        int64 // rows that were left out
@@ -44,14 +46,9 @@ func (d *Dataset) ReadEvents(ctx context.Context, m *recommend.Model) (*Events, 
 				continue
 			}
 			request := e.requestOf(m, id)
-			if !b.Features.IsEvent(row) {
-				continue
+			if b.Features.IsEvent(row) {
+				request.Events = append(request.Events, eventOf(m, b, row, &unknown))
 			}
-			_, item, weight := b.Features.Event(row)
-			if item < 0 {
-				item = m.Items.Len() + unknown.Add(m.ID(b.Cells.Columns[1].AppendText(id[:0], row)))
-			}
-			request.Events = append(request.Events, recommend.Event{Item: uint32(item), Weight: weight})
 		}
 		return nil
 	})
@@ -60,7 +57,43 @@ func (d *Dataset) ReadEvents(ctx context.Context, m *recommend.Model) (*Events, 
 	if notes.Bad > 0 {
 		e.Warnings = append(e.Warnings, fmt.Sprintf("%d of %d rows are bad and were left out; the first is %s", notes.Bad, d.Rows, describe(notes.FirstBad)))
 	}
+	if err == nil && d.IsSubset() {
+		err = d.readHistories(ctx, m, e, &unknown)
+	}
 	return e, err
+}
+
+// eventOf returns the event of a row. Items that the model lacks are numbered by unknown.
+func eventOf(m *recommend.Model, b *Batch, row int, unknown *dictionary.Dictionary) recommend.Event {
+	_, item, weight := b.Features.Event(row)
+	if item < 0 {
+		item = m.Items.Len() + unknown.Add(m.ID(b.Cells.Columns[1].AppendText(nil, row)))
+	}
+	return recommend.Event{Item: uint32(item), Weight: weight}
+}
+
+// readHistories reads the rows a second time, and keeps the events outside the subset of the users within it.
+func (d *Dataset) readHistories(ctx context.Context, m *recommend.Model, e *Events, unknown *dictionary.Dictionary) error {
+	whole, err := Adopt(d.Model, d.input, d.set)
+	if err != nil {
+		return err
+	}
+	whole.MaxBadRows = d.MaxBadRows
+	e.Histories = make([][]recommend.Event, len(e.Requests))
+	var id []byte
+	_, err = whole.Read(ctx, Unit{Rows: d.Rows}, func(b *Batch) error {
+		for row := range b.Cells.Rows {
+			if b.BadRow(row) != nil || !b.Features.IsEvent(row) || d.Reads(b.Features.FirstRow+int64(row), 1) {
+				continue
+			}
+			id = m.ID(b.Cells.Columns[0].AppendText(id[:0], row))
+			if user := e.Users.Find(id); user >= 0 {
+				e.Histories[user] = append(e.Histories[user], eventOf(m, b, row, unknown))
+			}
+		}
+		return nil
+	})
+	return err
 }
 
 func (e *Events) requestOf(m *recommend.Model, id []byte) *recommend.Request {

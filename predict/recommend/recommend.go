@@ -166,6 +166,29 @@ func (m *Model) Evaluate(requests []Request) *metric.Ranking {
 	return sums
 }
 
+// EvaluateFrom is Evaluate for users whose factors are solved from the given histories, one for each request. It uses
+// nothing that the model has stored about them, which may include the events of the requests. Items of a history are
+// neither recommended nor relevant, and users without a history are left out.
+func (m *Model) EvaluateFrom(histories [][]Event, requests []Request) *metric.Ranking {
+	defer runtime.KeepAlive(m)
+	var cases []als.Case
+	for i, history := range histories {
+		if len(history) == 0 {
+			continue
+		}
+		had, _ := sumByItem(history)
+		relevant, _ := sumByItem(requests[i].Events)
+		relevant = slices.DeleteFunc(relevant, func(item uint32) bool {
+			_, found := slices.BinarySearch(had, item)
+			return found
+		})
+		cases = append(cases, als.Case{Query: m.query(Request{User: -1, Events: history}), Relevant: relevant})
+	}
+	sums := new(metric.Ranking)
+	m.index().Evaluate(sums, cases)
+	return sums
+}
+
 // Like returns up to top ≥ 1 other items by the cosine of their factors with those of one. The error is param.Invalid.
 func (m *Model) Like(id []byte, top int) ([]Scored, error) {
 	item := m.Items.Find(m.ID(id))

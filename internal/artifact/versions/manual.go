@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"path"
-	"slices"
 
 	"parley/internal/artifact"
 	"parley/internal/param"
@@ -63,9 +62,6 @@ func (o *Output) publishByHand(ctx context.Context, e Entry) (int, error) {
 		if err := o.checkTask(ctx, e.Model, newest.Number); err != nil {
 			return 0, err
 		}
-	}
-	if slices.ContainsFunc(h.Versions, func(v Version) bool { return v.Report.Stream != nil }) {
-		e.Logs = "" // the logs in the output are those of the stream, which may go on
 	}
 	return newest.Number + 1, o.publishAs(ctx, e, newest.Number+1, 0)
 }

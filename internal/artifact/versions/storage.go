@@ -29,8 +29,10 @@ const tempDir = ".version.tmp"
 // write stores an entry as a directory of the output, which must not have a complete one.
 func (o *Output) write(ctx context.Context, dir string, e Entry) error {
 	if !o.local() {
-		if err := o.copyLogs(ctx, dir, e); err != nil {
-			return err
+		if e.Report.Stream == nil || e.Logs != "" { // a stream publishes often, and its versions never have logs
+			if err := o.copyLogs(ctx, dir, e); err != nil {
+				return err
+			}
 		}
 		if err := o.writeReport(ctx, dir, e.Report); err != nil {
 			return err
@@ -82,13 +84,28 @@ func (o *Output) install(ctx context.Context, e Entry) (err error) {
 	} else if err = o.store.Remove(ctx, path.Join(artifact.ModelDir, artifact.ModelFile)); err == nil {
 		err = o.upload(ctx, artifact.ModelDir, e.Model) // readers take the newest version meanwhile: see Resolve
 	}
-	if err == nil {
+	if err != nil {
+		return err
+	}
+	ofStream, err := o.keepsStreamLogs(ctx, e.Report)
+	if err == nil && !ofStream {
 		err = o.copyLogs(ctx, ".", e)
 	}
 	if err != nil {
 		return err
 	}
 	return o.writeReport(ctx, ".", e.Report)
+}
+
+// keepsStreamLogs reports whether the output's own logs are those of a stream, and stay when the model of a report is
+// installed. A stream goes on after its own publications, and may after one that a person has asked for.
+func (o *Output) keepsStreamLogs(ctx context.Context, r *artifact.Report) (bool, error) {
+	if p := r.Publication; p == nil || p.PromotedFrom == "" && p.RollbackOf == 0 {
+		return r.Stream != nil, nil
+	}
+	text, err := o.read(ctx, artifact.JobFile)
+	j, undecoded := job.Decode(text)
+	return undecoded == nil && j.IsStream(), err
 }
 
 // copyModel replaces the model in a local output.
@@ -144,18 +161,13 @@ func (o *Output) upload(ctx context.Context, dir string, model *artifact.Model) 
 	return nil
 }
 
-// copyLogs replaces the logFiles in a directory of the output by those of an entry, if it has any. It does not follow
-// symbolic links, with which a job on a shared node could have files copied that it may not read.
+// copyLogs replaces the logFiles in a directory of the output by those of an entry, which may have none.
 func (o *Output) copyLogs(ctx context.Context, dir string, e Entry) error {
-	if e.Logs == "" {
-		return nil
-	}
 	for _, name := range logFiles {
-		file := filepath.Join(e.Logs, name)
-		info, err := os.Lstat(file)
-		if err == nil && info.Mode().IsRegular() {
+		file, err := e.logFile(name)
+		if err == nil && file != "" {
 			err = o.put(ctx, path.Join(dir, name), file)
-		} else if err == nil || errors.Is(err, fs.ErrNotExist) {
+		} else if err == nil {
 			err = o.store.Remove(ctx, path.Join(dir, name))
 		}
 		if err != nil {
@@ -163,6 +175,20 @@ func (o *Output) copyLogs(ctx context.Context, dir string, e Entry) error {
 		}
 	}
 	return nil
+}
+
+// logFile returns the path of one of the entry's logs, or "" if it has none of that name. A symbolic link does not count,
+// since a job on a shared node could use one to have a file copied that it may not read.
+func (e Entry) logFile(name string) (string, error) {
+	if e.Logs == "" {
+		return "", nil
+	}
+	file := filepath.Join(e.Logs, name)
+	info, err := os.Lstat(file)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.Mode().IsRegular() {
+		return "", nil
+	}
+	return file, err
 }
 
 func (o *Output) writeReport(ctx context.Context, dir string, report *artifact.Report) error {

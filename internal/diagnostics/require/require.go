@@ -92,7 +92,24 @@ func (r Result) String() string {
 	if r.Value == nil {
 		return r.Requirement + " (undefined)"
 	}
-	return r.Requirement + " (" + strconv.FormatFloat(*r.Value, 'g', 4, 64) + ")"
+	return r.Requirement + " (" + r.formatValue() + ")"
+}
+
+// formatValue returns the value with four significant digits, or with as many as it takes to show why it has passed or
+// failed. Whole numbers, such as counts of rows, are exact.
+func (r Result) formatValue() string {
+	x := *r.Value
+	if x == math.Trunc(x) && math.Abs(x) < 1e15 {
+		return strconv.FormatFloat(x, 'f', 0, 64)
+	}
+	requirement, _ := parseOne(r.Requirement) // Results has written it
+	for digits := 4; digits < 17; digits++ {
+		rounded, _ := strconv.ParseFloat(strconv.FormatFloat(x, 'g', digits, 64), 64)
+		if requirement.holds(rounded) == r.Passed {
+			return strconv.FormatFloat(rounded, 'g', -1, 64)
+		}
+	}
+	return strconv.FormatFloat(x, 'g', -1, 64)
 }
 
 // Results returns the outcome of each requirement. One on a metric that is absent or not finite fails.
@@ -121,7 +138,7 @@ func (l List) Check(metrics map[string]float64) error {
 			failed = append(failed, fmt.Sprintf("%s (%s is unknown, or undefined for this model and these rows)", r.Requirement, r.Metric))
 			hint = available(metrics)
 		case !r.Passed:
-			failed = append(failed, fmt.Sprintf("%s (%s is %v)", r.Requirement, r.Metric, *r.Value))
+			failed = append(failed, fmt.Sprintf("%s (%s is %s)", r.Requirement, r.Metric, r.formatValue()))
 		}
 	}
 	if failed == nil {
