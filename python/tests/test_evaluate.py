@@ -15,7 +15,8 @@ def test_table(homes):
     y = np.where(y > np.median(y), "dear", "cheap")
     X = X.assign(**{'a, "b"': np.arange(len(X)) % 2})
     model = parley.train({"data": X.assign(label=y), "model": "logistic"}, progress=False).model
-    result = model.evaluate(X, y, by=["city", 'a, "b"'], against=model, importance=True, html="page.html")
+    with pytest.warns(parley.ParleyWarning, match="was trained on rows of this comparison"):
+        result = model.evaluate(X, y, by=["city", 'a, "b"'], against=model, importance=True, html="page.html")
     p = model.predict(X)
     assert result.rows == len(X)
     assert result.metrics["auc"] == pytest.approx(roc_auc_score(y == "dear", p), abs=1e-5)

@@ -70,6 +70,27 @@ def test_days():
     assert versions[3]["window"]["last"] == "2026-03-03"
 
 
+@pytest.mark.filterwarnings("ignore::parley.ParleyWarning")
+def test_stream():
+    job = {
+        "data": {"train": "stream", "label": "late", "test": "test.csv"},
+        "model": "logistic",
+        "run": {"until": "now", "publish": {"require": "auc>=0.7", "always": False}},
+        "output": "models",
+    }
+    Path("stream").mkdir()
+    day(99).to_csv("test.csv", index=False)
+    day(1).to_csv("stream/1.csv", index=False)
+    first = parley.train(job, progress=False)
+    assert first.version == 1
+    pd.concat([day(2, sign=-1)] * 10).to_csv("stream/2.csv", index=False)
+    with pytest.raises(parley.RejectedError, match="auc") as caught:
+        parley.train(job, progress=False)
+    assert caught.value.run.model.sha256 != first.model.sha256 == parley.Model("models").sha256
+    assert caught.value.run.events()
+    assert parley.rollback("models", to=1, start="latest") == 2
+
+
 def test_errors():
     Path("empty").mkdir()
     for call, message in [
