@@ -122,9 +122,15 @@ func readRun(dir string) (*comparison.Run, error) {
 	return readSettings(dir, report)
 }
 
-// readSettings returns the run of a directory's job file and a report, which may be nil.
+// readSettings returns the run of a directory's job file and a report, which may be nil. The version of a stream has no
+// job file, nor has a model that was promoted without one, so their settings come from the model.
 func readSettings(dir string, report *artifact.Report) (*comparison.Run, error) {
 	text, err := os.ReadFile(filepath.Join(dir, artifact.JobFile))
+	if os.IsNotExist(err) && report != nil {
+		if model, missing := artifact.Open(dir); missing == nil {
+			return comparison.New(dir, model.Job, report)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
