@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"io"
 	"os"
 	"slices"
@@ -9,10 +10,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/coordinator/report"
+	"parley/internal/artifact/versions"
+	"parley/internal/diagnostics/require"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/report/display"
 	"parley/internal/report/retraining"
+	"parley/node"
 	"parley/node/rollback"
 )
 
@@ -41,7 +45,8 @@ Exit codes: 0 success; 1 the output is unavailable; 2 usage error, or the output
 	c.RunE = func(c *cobra.Command, args []string) error {
 		remote := storage.Remote()
 		defer remote.Close()
-		history, err := rollback.History(c.Context(), absolutePath(args[0]), remote)
+		output := absolutePath(args[0])
+		history, err := rollback.History(c.Context(), output, remote)
 		if err != nil {
 			return err
 		}
@@ -49,6 +54,9 @@ Exit codes: 0 success; 1 the output is unavailable; 2 usage error, or the output
 			Versions:   history.Summaries(),
 			Rejected:   history.PendingRejection(),
 			MainMetric: report.MainMetric,
+		}
+		if n := len(history.Versions); n > 0 && history.Versions[n-1].Report.Stream != nil {
+			r.StreamRequires = streamRequirements(c.Context(), output, remote)
 		}
 		if c.Flags().Changed("html") {
 			if err := writePage(html, r.Page(job.Shown(args[0]))); err != nil {
@@ -61,6 +69,24 @@ Exit codes: 0 success; 1 the output is unavailable; 2 usage error, or the output
 		return printVersions(os.Stdout, r)
 	}
 	return c
+}
+
+// streamRequirements returns those of the stream that an output belongs to. The versions can be shown without them, so
+// it returns nil if its job cannot be read.
+func streamRequirements(ctx context.Context, output string, remote *node.Remote) require.List {
+	o, err := versions.Open(output, remote.Checkpoints)
+	if err != nil {
+		return nil
+	}
+	spec, err := o.StreamJob(ctx)
+	if err != nil || spec == nil {
+		return nil
+	}
+	j, err := job.Decode(spec)
+	if err != nil || j.Run.Publish == nil {
+		return nil
+	}
+	return j.Run.Publish.Requirements()
 }
 
 // printVersions prints a table of the versions, and of the rejected model if it is the latest.

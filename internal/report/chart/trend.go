@@ -28,7 +28,11 @@ type Tick struct {
 type Event struct {
 	At        float64
 	Name, Tip string
+	Tone      Tone // replaces its color
 }
+
+// class returns the class that colors the event.
+func (e Event) class() string { return string(cmp.Or(e.Tone, "s3")) }
 
 // Readings is a series of a Trend.
 type Readings struct {
@@ -101,8 +105,8 @@ func (c Trend) HTML() HTML {
 	b.tickLabels(c.Ticks, x)
 	b.printf(`<text x="%d" y="%d" text-anchor="middle">%s</text>`+"\n", (margin+trendRight)/2, trendHeight-4, c.X)
 	for _, e := range c.Events {
-		b.printf(`<path class="event" d="M%.1f %dV%dm0 0l4-7h-8z"><title>%s</title></path>`+"\n",
-			x.at(e.At), trendBottom, top, e.Tip)
+		b.printf(`<path class="event %s" d="M%.1f %dV%dm0 0l4-7h-8z"><title>%s</title></path>`+"\n",
+			e.class(), x.at(e.At), trendBottom, top, e.Tip)
 	}
 	for _, bound := range c.Bounds {
 		b.printf(`<path class="bound" d="M%d %.1fH%d"><title>%s</title></path>`+"\n",
@@ -193,7 +197,7 @@ func (c Trend) legend(b *builder) {
 	for _, e := range c.Events {
 		if !slices.Contains(events, e.Name) {
 			events = append(events, e.Name)
-			b.printf(`<span class="s3"><b>▼</b>%s</span>`, e.Name)
+			b.printf(`<span class="%s"><b>▼</b>%s</span>`, e.class(), e.Name)
 		}
 	}
 	for _, bound := range c.Bounds {

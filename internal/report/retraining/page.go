@@ -70,7 +70,8 @@ func (p *page) status() chart.HTML {
 // alarms says what needs attention.
 func (p *page) alarms() (notes chart.HTML) {
 	if n := len(p.Versions); n > 0 && p.Versions[n-1].ModelSHA256 == "" {
-		notes += chart.Note(chart.Bad, "The current version is damaged: return to another one with parley model rollback.")
+		notes += chart.Note(chart.Bad,
+			"The current version is damaged: return to another one with parley model rollback.")
 	}
 	if p.Rejected != nil {
 		notes += chart.Note(chart.Bad, "The last model was rejected: "+p.Rejected.Refusal)
@@ -123,8 +124,15 @@ func (p *page) trend(name string) chart.Trend {
 			continue
 		}
 		event := chart.Event{At: p.axis.near(i, len(p.models)), Tip: describe(s), Name: origin(s)}
-		if s.RollbackOf > 0 {
+		switch {
+		case s.ModelSHA256 == "":
+			event.Tone = chart.Bad
+		case s.RollbackOf > 0:
 			event.Name = "rollback"
+		case s.PromotedFrom != "":
+			event.Tone = chart.Caution
+		default:
+			event.Tone = chart.Plain
 		}
 		t.Events = append(t.Events, event)
 	}

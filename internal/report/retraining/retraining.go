@@ -18,6 +18,8 @@ import (
 type Report struct {
 	Versions []versions.Summary // oldest first
 	Rejected *versions.Summary  // the rejected model if it is the latest, or nil
+	// StreamRequires has the requirements of the output's stream, whose versions do not record them.
+	StreamRequires require.List
 	// MainMetric chooses the metric that says most about a model, or returns "".
 	MainMetric func(artifact.MetricValues) string
 }
@@ -32,6 +34,9 @@ func (r Report) models() []versions.Summary {
 
 // requirements returns those of the latest model that has any. A model that was published by hand may have none.
 func (r Report) requirements() (all require.List) {
+	if r.StreamRequires != nil {
+		return r.StreamRequires
+	}
 	for _, s := range slices.Backward(r.models()) {
 		if s.RollbackOf > 0 { // its requirements are those of an earlier day
 			continue
@@ -72,9 +77,10 @@ func (r Report) keyMetrics() (names []string) {
 // Table returns a header, and a row for each version and for the rejected model, oldest first.
 func (r Report) Table() (header []string, rows [][]string) {
 	metrics := r.keyMetrics()
-	header = slices.Concat([]string{"VERSION", "PUBLISHED (UTC)", "WINDOW", "ROWS"}, metrics, []string{"SHA-256", "NOTES"})
+	header = slices.Concat([]string{"VERSION", "PUBLISHED (UTC)", "WINDOW", "ROWS"}, metrics,
+		[]string{"SHA-256", "NOTES"})
 	for _, s := range r.models() {
-		cells := []string{"-", "-", "-", fmt.Sprint(s.Rows)}
+		cells := []string{"-", "-", "-", "-"}
 		if s.Version > 0 {
 			cells[0] = fmt.Sprint(s.Version)
 		}
@@ -83,6 +89,9 @@ func (r Report) Table() (header []string, rows [][]string) {
 		}
 		if s.Window != nil {
 			cells[2] = s.Window.String()
+		}
+		if s.Rows > 0 { // only a report has them
+			cells[3] = fmt.Sprint(s.Rows)
 		}
 		for _, name := range metrics {
 			cell := "-"

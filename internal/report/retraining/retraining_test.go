@@ -27,7 +27,7 @@ func trained(ends ...string) (all []versions.Summary) {
 }
 
 func reportOf(all []versions.Summary, rejected *versions.Summary) Report {
-	return Report{all, rejected, func(m artifact.MetricValues) string {
+	return Report{Versions: all, Rejected: rejected, MainMetric: func(m artifact.MetricValues) string {
 		if _, ok := m["auc"]; ok {
 			return "auc"
 		}
@@ -98,7 +98,8 @@ func TestPage(t *testing.T) {
 		"<title>+0.25 against version 2, from +0.125 to +0.375",
 		`class="interval"`, "<title>auc&gt;=0.7<", "<title>difference.auc.low&gt;=-0.01<", "above 0 is better",
 		"<title>auc 0.8 of version 4 (promoted)", "<title>auc 0.4 of the rejected model",
-		"<title>version 5 (rollback to 2)", "<title>version 1 (trained without run.publish)", "<title>version 6 (damaged)",
+		"<title>version 5 (rollback to 2)", "<title>version 1 (trained without run.publish)",
+		"<title>version 6 (damaged)",
 		"The current version is damaged", "rejected: &lt;script&gt;",
 	} {
 		if !strings.Contains(page, want) {
@@ -119,7 +120,10 @@ func TestPage(t *testing.T) {
 func TestPagesOfFewModels(t *testing.T) {
 	rejected := trained("")[0]
 	rejected.Version = 0
+	stream := reportOf(trained("", ""), nil)
+	stream.StreamRequires = require.List{{Metric: "auc", Operator: ">", Bound: 0.6}}
 	for want, r := range map[string]Report{
+		"<title>auc&gt;0.6<":      stream,
 		"auc 0.8 of version 1":    reportOf(trained("2026-03-01"), nil),
 		"No version is published": reportOf(nil, &rejected),
 		"No version has metrics":  reportOf([]versions.Summary{{Version: 1}}, nil),
