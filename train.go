@@ -56,8 +56,8 @@ type Request struct {
 // Result describes a trained model.
 type Result struct {
 	Output string // the directory or URL that has the model, report.json and events.jsonl
-	// ModelDir has the model that this result describes, for model.Open unless it is a URL. With run.publish, that may be
-	// the rejected model, or an earlier version that the request has only repeated.
+	// ModelDir has the model that this result describes, for model.Open unless it is a URL. With run.publish, that
+	// may be the rejected model, or an earlier version that the request has only repeated.
 	ModelDir string
 	SHA256   string // the hash of the model, as the command prints it
 	Metrics  Metrics
@@ -95,8 +95,8 @@ var (
 // with Resume continues from there. Calls with different outputs may run at the same time.
 //
 // With run.publish, the model becomes the next version of the output. If it fails the requirements, Train returns both
-// its result and an ErrRejected. A request whose job and rows are those of a kept model trains nothing, and returns what
-// the first one did.
+// its result and an ErrRejected. A request whose job and rows are those of a kept model trains nothing, and returns
+// what the first one did.
 func Train(ctx context.Context, request Request) (*Result, error) {
 	if err := request.check(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)

@@ -33,8 +33,8 @@ type Version struct {
 	Window    Window    // zero unless the training data has partitions
 	Rows      int64     // the training rows
 
-	// Metrics has all that a requirement can name, such as "auc" and "difference.auc.low". Set says on which rows they were
-	// measured: "test", "holdout" or "train", or for a stream "progressive".
+	// Metrics has all that a requirement can name, such as "auc" and "difference.auc.low". Set says on which rows
+	// they were measured: "test", "holdout" or "train", or for a stream "progressive".
 	Metrics      map[string]float64
 	Set          string
 	Requirements []Requirement
@@ -57,8 +57,8 @@ type Requirement struct {
 	Passed bool
 }
 
-// Versions returns the history of an output, which is a directory or an s3:// URL. It may be called while a job runs. The
-// error is an ErrInvalid if the output has neither a version nor a rejected model.
+// Versions returns the history of an output, which is a directory or an s3:// URL. It may be called while a job runs.
+// The error is an ErrInvalid if the output has neither a version nor a rejected model.
 func Versions(ctx context.Context, output string) (*History, error) {
 	if output == "" {
 		return nil, fmt.Errorf("%w: the output is empty", ErrInvalid)
@@ -91,8 +91,8 @@ type RollbackRequest struct {
 	Output string // a directory or an s3:// URL
 	To     int    // the number of the version
 
-	// Start is where a stream continues: "latest", or a time such as "2024-01-31T07:05:00Z". By default it reads all rows
-	// after those of the version again.
+	// Start is where a stream continues: "latest", or a time such as "2024-01-31T07:05:00Z". By default it reads
+	// all rows after those of the version again.
 	Start  string
 	Source string // the path or URL of a stream that has moved, or that has a password
 }
@@ -106,7 +106,8 @@ func Rollback(ctx context.Context, request RollbackRequest) (*Publication, error
 	case request.Output == "" || request.To < 1:
 		return nil, fmt.Errorf("%w: set Output, and To to the number of one of its versions", ErrInvalid)
 	case start != "" && !parsed.Latest && parsed.Time.IsZero():
-		return nil, fmt.Errorf("%w: Start must be latest or a time such as 2024-01-31T07:05:00Z, not %q", ErrInvalid, start)
+		return nil, fmt.Errorf("%w: Start must be latest or a time such as 2024-01-31T07:05:00Z, not %q",
+			ErrInvalid, start)
 	}
 	remote := newRemote()
 	defer remote.Close()

@@ -108,7 +108,8 @@ func showJob(j *parleyv1.JobStatus) {
 	end := lastColumns{hasWindow: terminalWidth() > 0 && described.Window != nil}
 	display.Printf("job       %s\nphase     %s\n%-9s %s\nround     %s\nrows      %d\nloss      %.5f (%s)\n"+
 		"restarts  %d\nrunning   %.1f s\nwhy       %s\n",
-		j.GetJob(), phaseCell(described, terminalWidth() > 0), epoch, outOf(j.GetEpoch(), j.GetEpochs(), " of ", hideLimit),
+		j.GetJob(), phaseCell(described, terminalWidth() > 0),
+		epoch, outOf(j.GetEpoch(), j.GetEpochs(), " of ", hideLimit),
 		outOf(j.GetRound(), j.GetRounds(), " of ", hideLimit), j.GetRows(), j.GetLoss(), loss,
 		j.GetRestarts(), j.GetSeconds(), end.why(described, waitReason(j)))
 	if end.hasWindow {

@@ -17,7 +17,8 @@ func TestTablesShowWindowsAndVerdicts(t *testing.T) {
 		{Job: "b-1", Phase: "done"},
 	}}
 	for terminal, want := range map[bool][]string{
-		true: {"WINDOW WHY\n", `dt=1..5\t published` + "\n", " done (rejected) ", `5\t rejected: auc>=1` + "\n", " - -\n"},
+		true: {"WINDOW WHY\n", `dt=1..5\t published` + "\n", " done (rejected) ",
+			`5\t rejected: auc>=1` + "\n", " - -\n"},
 		// The columns and the phases are those of earlier releases.
 		false: {" published; window dt=1..5", " done 0/0 ", ` rejected: auc>=1; window dt=1..5\t` + "\n", " -\n"},
 	} {

@@ -104,7 +104,8 @@ func printJobs(out io.Writer, jobs []httpapi.Job, terminal bool) error {
 			kept = j.KeptUntil.Local().Format(time.DateOnly)
 		}
 		display.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%d\t%s\t%s\n", j.ID, cmp.Or(j.User, "-"), j.Submitted.Local().Format("2006-01-02 15:04"),
-			phaseCell(&j, terminal), outOf(j.Epoch, j.Epochs, "/", terminal && (j.Converges || j.Rounds == 0)), digits(j.Loss, 5), took, j.Restarts, kept,
+			phaseCell(&j, terminal), outOf(j.Epoch, j.Epochs, "/", terminal && (j.Converges || j.Rounds == 0)),
+			digits(j.Loss, 5), took, j.Restarts, kept,
 			end.cells(&j, formatWaitReason(j.Cause, j.Owner, j.Why, j.Since, timeLeft(j.Left))))
 	}
 	if err := w.Flush(); err != nil {

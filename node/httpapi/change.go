@@ -31,8 +31,9 @@ func (a *api) resume(w http.ResponseWriter, q *http.Request) {
 		problem(w, http.StatusConflict, fmt.Sprintf("job %s is done: there is nothing to resume", found.ID))
 		return
 	case found.Publishes(): // its model would stay on the cluster
-		problem(w, http.StatusConflict, fmt.Sprintf("job %s has run.publish, and a job that is resumed over HTTP cannot "+
-			"publish its model: repeat its parley train command, which continues from the checkpoint", found.ID))
+		problem(w, http.StatusConflict, fmt.Sprintf("job %s has run.publish, and a job that is resumed over "+
+			"HTTP cannot publish its model: repeat its parley train command, which continues from the checkpoint",
+			found.ID))
 		return
 	}
 	j, err := job.Decode(found.Spec)

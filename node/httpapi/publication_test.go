@@ -22,7 +22,8 @@ func daily(t *testing.T) *fakeNode {
 		{ID: "d-1", Phase: "done", Published: new(true), Window: &plan.Window{Key: "dt", First: "03-01", Last: "03-05"},
 			Score:  &Score{Set: "holdout", Metric: "auc", Value: 0.8},
 			Report: json.RawMessage(`{"publication": {"published": true, "skipped": ["difference.auc>=0"]}}`)},
-		{ID: "d-2", Phase: "done", Published: new(false), Window: &plan.Window{Key: "<dt>", First: "03-02", Last: "03-06"},
+		{ID: "d-2", Phase: "done", Published: new(false),
+			Window:  &plan.Window{Key: "<dt>", First: "03-02", Last: "03-06"},
 			Refusal: "requirement not met: auc>=0.7 (auc is 0.5)",
 			Report: json.RawMessage(`{"publication": {
 				"requirements": [{"requirement": "auc>=0.7", "metric": "auc", "value": 0.5}, {"requirement": "r2>0"}],
@@ -76,7 +77,7 @@ func TestPagesOfPublications(t *testing.T) {
 	}
 }
 
-// Over HTTP nothing looks for an earlier model or writes the output, so these jobs would silently do less than they say.
+// Over HTTP nothing looks for an earlier model or writes the output, so these jobs would do less than they say.
 func TestJobsThatNeedTheCommand(t *testing.T) {
 	f := daily(t)
 	checkProblem(t, ask(f.handler(), "POST", "/v1/jobs/d-3/resume", "{}", asJSON), 409, "repeat its parley train")

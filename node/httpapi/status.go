@@ -101,8 +101,8 @@ type Job struct {
 	Warning  string   `json:"warning"`
 	// Undelivered says why the results of a job that is done are not in its output.
 	Undelivered string `json:"undelivered,omitempty"`
-	// Published says whether the model of a job that is done has become a version of its output, or is rejected. It is nil
-	// without run.publish, and for a model that has passed but is not in the output.
+	// Published says whether the model of a job that is done has become a version of its output, or is rejected.
+	// It is nil without run.publish, and for a model that has passed but is not in the output.
 	Published *bool  `json:"published,omitempty"`
 	Refusal   string `json:"refusal,omitempty"` // the requirements that a rejected model has failed
 	// Window has the partitions of the training data. It is nil if there are none, or until they have been listed.
