@@ -24,7 +24,7 @@ func (s *Server) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (reply *
 	if err != nil {
 		return nil, err
 	}
-	if j.Publishes() && j.Publishing == nil { // only a command has looked at the output, and sees that it is written
+	if j.Publishes() && (j.Publishing == nil || r.GetStays()) { // only a command has looked at the output, and sees that it is written
 		return nil, param.Errorf(param.Invalid, "run.publish: the model of a job that is submitted over HTTP stays on the "+
 			"cluster, so it cannot be published: submit the job with parley train --detach, or remove the key")
 	}

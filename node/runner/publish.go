@@ -5,8 +5,6 @@ package runner
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"parley/internal/artifact"
@@ -94,10 +92,7 @@ func (s *submission) repeat(ctx context.Context, earlier *artifact.Report) (_ *R
 
 // repeatedResult is the result of a run that has trained nothing.
 func (s *submission) repeatedResult(earlier *artifact.Report) (*Result, error) {
-	// A command that was killed after its publication has left the model behind. Unfinished results stay for diagnosis.
-	if _, err := os.Stat(filepath.Join(s.output.Dir, artifact.ModelDir)); err == nil {
-		_ = s.output.ClearCandidate() // the next run tries again
-	}
+	_ = s.output.ClearCandidate() // of a command that was killed after its publication; the next run tries again
 	result := &Result{Job: s.job, Report: earlier}
 	result.Trained = trainedJob(result.ModelPath()) // Current is not set yet, so this is the directory of the version
 	return s.withVerdict(result)

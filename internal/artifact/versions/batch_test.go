@@ -1,6 +1,7 @@
 package versions
 
 import (
+	"errors"
 	"maps"
 	"os"
 	"path/filepath"
@@ -85,6 +86,22 @@ func TestForeignModelIsKept(t *testing.T) {
 		p.mustTrain(3)
 		p.want("2:day2 3:day3", 3)
 	})
+}
+
+func TestSettleRemovesLeftovers(t *testing.T) {
+	p := newPlace(t, false)
+	p.mustTrain(1)
+	before := p.files()
+	for _, name := range []string{tempDir + "/model/model.json", ".job.json.0123456789abcdef.tmp"} {
+		name = filepath.Join(p.path(), name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, nil, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	panics.Must(p.open().Settle(t.Context()))
+	if difference := differ(p.files(), before); difference != "" {
+		t.Error(difference)
+	}
 }
 
 func TestDamage(t *testing.T) {

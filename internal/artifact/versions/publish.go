@@ -64,6 +64,7 @@ func (o *Output) prune(ctx context.Context, keep int) error {
 // without run.publish has written the output's model, that becomes the next version, whose number is returned. Otherwise
 // adopted is 0. An output that is in order is not changed. The caller holds the lock.
 func (o *Output) Settle(ctx context.Context) (adopted int, err error) {
+	o.removeLeftovers()
 	complete, err := o.Numbers(ctx)
 	if err != nil {
 		return 0, err

@@ -220,6 +220,25 @@ func (o *Output) remove(ctx context.Context, dir string, files []string) error {
 	return nil
 }
 
+// removeLeftovers removes the temporary files that killed commands have left in a local output. It ignores errors, since
+// they only take room.
+func (o *Output) removeLeftovers() {
+	if !o.local() {
+		return
+	}
+	os.RemoveAll(filepath.Join(o.path, tempDir))
+	for _, dir := range []string{o.path, filepath.Join(o.path, artifact.RejectedDir)} {
+		entries, _ := os.ReadDir(dir)
+		for _, e := range entries {
+			for _, name := range append([]string{artifact.ReportFile}, logFiles...) {
+				if strings.HasPrefix(e.Name(), "."+name+".") && strings.HasSuffix(e.Name(), ".tmp") { // as the store names them
+					os.Remove(filepath.Join(dir, e.Name()))
+				}
+			}
+		}
+	}
+}
+
 // fetch returns the entry whose model is in one directory of the output, and whose report and logs are in another. It
 // verifies the model. release removes the copy that it has made of an entry in an object store.
 func (o *Output) fetch(ctx context.Context, modelDir, reportDir string) (e Entry, release func(), err error) {
