@@ -193,13 +193,14 @@ func (r *jobRecord) finish(config Config) {
 		outcome.Early = r.machine.FailedOnInput()
 	}
 	r.end(outcome)
+	r.summary.Window = windowOf(r.machine) // a job that has failed has no report to take it from
 	r.machine.ReleaseData()
 	config.Logger.Info("job ended", "job", r.id, "phase", phase, "cause", cause)
 }
 
 func (r *jobRecord) end(outcome *parleyv1.Outcome) {
 	r.outcome, r.score = outcome, scoreOf(outcome)
-	r.summary = summaryOf(r.machine, outcome)
+	r.summary = summaryOf(outcome)
 	if r.delivery != nil && r.delivery.Client && outcome.GetFault() != nil { // there are no results to wait for
 		r.delivery = nil
 	}

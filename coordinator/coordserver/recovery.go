@@ -107,7 +107,7 @@ func (s *Server) loadJob(dir string, r *jobRecord) (begin func(time.Time), err e
 		}
 		r.machine = coordinator.Ended(x.ID, j, s.config.Limits, x.State)
 		if r.summary = x.Summary; !x.State.Phase.IsEnd() {
-			r.summary = summaryOf(r.machine, r.outcome)
+			r.summary = summaryOf(r.outcome)
 		}
 		if r.score = x.Score; r.score == nil { // versions up to 0.5.0 have not written it down
 			r.score = scoreOf(r.outcome)

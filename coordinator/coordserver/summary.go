@@ -17,13 +17,14 @@ type jobSummary struct {
 	Refusal string       `json:",omitempty"` // as in that Publication
 }
 
-func summaryOf(m *coordinator.Machine, o *parleyv1.Outcome) (s jobSummary) {
+// summaryOf returns the summary of a job that is done, and otherwise the zero value.
+func summaryOf(o *parleyv1.Outcome) (s jobSummary) {
 	var report struct {
 		Window      *plan.Window
 		Publication *artifact.Publication
 	}
 	if o.GetTask() || json.Unmarshal(o.GetReport(), &report) != nil { // a job that has failed has no report
-		return jobSummary{Window: windowOf(m)}
+		return s
 	}
 	s.Window = report.Window
 	if p := report.Publication; p != nil {
@@ -33,7 +34,7 @@ func summaryOf(m *coordinator.Machine, o *parleyv1.Outcome) (s jobSummary) {
 	return s
 }
 
-// windowOf returns the window of a job's training data, or nil if it has none or has not been read.
+// windowOf returns the window of a running job's training data, or nil if it has none or has not been read.
 func windowOf(m *coordinator.Machine) *plan.Window {
 	if train := m.Manifest(); train != nil {
 		return train.Window

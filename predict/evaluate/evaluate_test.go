@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/artifact"
 	"parley/internal/diagnostics/require"
 	"parley/internal/param"
 	"parley/predict"
@@ -289,8 +290,8 @@ func TestCountsAndQuantiles(t *testing.T) {
 
 	low, _ := train(t, path, plain, "kind: quantile, quantile: 0.2")
 	high, _ := train(t, path, plain, "kind: quantile, quantile: 0.8")
-	wantWarnings(t, run(t, low, path, options{Against: high}), "unlike_metrics")
-	wantWarnings(t, run(t, low, path, options{Against: low}))
+	wantWarnings(t, run(t, low, path, options{Against: high}), "unlike_metrics", artifact.ComparedOnTrainingRows)
+	wantWarnings(t, run(t, low, path, options{Against: low}), artifact.ComparedOnTrainingRows)
 }
 
 func TestSeveralClasses(t *testing.T) {
@@ -325,7 +326,7 @@ func TestTopics(t *testing.T) {
 	other, _ := train(t, write(t, "b.csv", "body\n"+strings.Repeat("apple fig plum\ncat dog\nfig dog fox\n", 10)),
 		"text: {field: body}", "kind: lda, topics: 2")
 	r := run(t, m, path, options{Against: m})
-	wantWarnings(t, r, evaluate.NoBaseline)
+	wantWarnings(t, r, evaluate.NoBaseline, artifact.ComparedOnTrainingRows)
 	same(t, "labels do not matter", run(t, m, path, options{Unlabeled: true}).Metrics, r.Metrics)
 	wantWarnings(t, run(t, m, path, options{Against: other}), evaluate.NoBaseline, "other_vocabulary")
 	wantRefusal(t, m, path, options{Importance: true}, "applies to supervised models")
