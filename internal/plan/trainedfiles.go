@@ -23,8 +23,8 @@ func (f File) Fingerprint() string {
 	return fmt.Sprintf("%x", sum[:6])
 }
 
-// mostTrainedFiles bounds TrainedFiles to about 20 kB of model.json.
-const mostTrainedFiles = 1024
+// MostTrainedFiles bounds TrainedFiles to about 20 kB of model.json.
+const MostTrainedFiles = 1024
 
 // TrainedFiles returns the Fingerprint of each file that surely has training rows. Of very many files it returns the
 // last ones, which in a partitioned dataset are the newest, and so the likeliest to be compared on.
@@ -36,7 +36,7 @@ func (m *Manifest) TrainedFiles() (fingerprints []string) {
 		}
 		first += f.Rows
 	}
-	return fingerprints[max(0, len(fingerprints)-mostTrainedFiles):]
+	return fingerprints[max(0, len(fingerprints)-MostTrainedFiles):]
 }
 
 // surelyTrains reports whether some of the rows from first to end are trained on. The manifest counts training rows only

@@ -38,16 +38,25 @@ func (s *submission) planResume(ctx context.Context) (_ *Result, err error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case finished != nil && s.Folds > 0 && (finished.Folds == nil || len(finished.Folds.Metrics) != s.Folds):
-		return nil, exit.Usagef("the job has finished in %s, but without --folds %d: train it again with --force",
-			job.Shown(output), s.Folds)
 	case finished != nil:
+		if err := s.checkHasFolds(finished); err != nil {
+			return nil, err
+		}
 		s.warnf("the job has already finished in %s; --force trains it again", access.ShortPath(job.Shown(output)))
 		return &Result{Job: s.job, Report: finished, Trained: trainedJob(output)}, nil
 	case s.continues:
 		s.keepEarlierRules(ctx, s.job)
 	}
 	return nil, nil
+}
+
+// checkHasFolds refuses to take a finished job for this one if it lacks the cross-validation of the request.
+func (s *submission) checkHasFolds(finished *artifact.Report) error {
+	if s.Folds == 0 || finished.Folds != nil && len(finished.Folds.Metrics) == s.Folds {
+		return nil
+	}
+	return exit.Usagef("the job has finished in %s, but without --folds %d: train it again with --force",
+		job.Shown(s.job.Output), s.Folds)
 }
 
 // ofEarlierRelease returns the job in an output if a release with other training rules has begun it, and otherwise nil.

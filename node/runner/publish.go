@@ -70,6 +70,9 @@ func (s *submission) earlierRun(ctx context.Context) *artifact.Report {
 // model is judged again. repeat returns nil if it has to be trained again for that.
 func (s *submission) repeat(ctx context.Context, earlier *artifact.Report) (_ *Result, err error) {
 	p, requirements := earlier.Publication, s.job.Run.Publish.Requirements()
+	if err := s.checkHasFolds(earlier); err != nil {
+		return nil, err
+	}
 	switch {
 	case p.Published:
 		s.warnf("nothing is trained, since version %d has this job and these rows; --force trains it again", p.Version)

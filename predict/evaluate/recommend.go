@@ -36,7 +36,7 @@ func newRecommenderTask(ctx context.Context, model *predict.Scorer, data []*offl
 		return nil, err
 	}
 	t := &recommenderTask{options: o, rows: data[0].Rows, models: o.Models(model)}
-	t.sharesFiles = o.Against != nil && sharesFiles(data[1])
+	t.sharesFiles = o.Against != nil && sharesFiles(data[1], &model.Job.Data)
 	for i, m := range t.models {
 		data[i].MaxBadRows = o.MaxBadRows
 		e, err := data[i].ReadEvents(ctx, m.Recommender)

@@ -154,7 +154,7 @@ func (e *Evaluator) warningsOf(a *Accumulator) []param.Warning {
 		add("unlike_metrics", "the two models define %s differently, so no difference is given: compare them by another metric",
 			strings.Join(a.unlikeMetrics(), ", "))
 	}
-	if e.options.Against != nil && (sharesFiles(e.models[1].data) || e.matcher.knows(a.RowHashes)) {
+	if e.options.Against != nil && (sharesFiles(e.models[1].data, &m.Job.Data) || e.matcher.knows(a.RowHashes)) {
 		all = append(all, artifact.WarnOfTrainingRows(otherModel))
 	}
 	if other := e.options.Against; other != nil && !m.Job.Model.About().Supervised() && !sameTerms(m.Stored, other.Stored) {

@@ -5,12 +5,15 @@ package evaluate
 // And it has a sketch of a sample of its rows, which recognizes them anywhere, unless most rows equal others anyway.
 
 import (
+	"reflect"
 	"slices"
 
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
 	"parley/internal/diagnostics/related"
 	"parley/internal/diagnostics/selfcheck"
+	"parley/internal/job"
+	"parley/internal/plan"
 	"parley/internal/rows/batch"
 	"parley/predict/offline"
 )
@@ -18,15 +21,34 @@ import (
 // otherModel names that model in the warning.
 const otherModel = "the model of --against"
 
-// sharesFiles reports whether a dataset reads rows from a file that its model was trained on.
-func sharesFiles(d *offline.Dataset) bool {
-	j, err := d.Model.MadeBy()
-	if err != nil || d.IsSubset() && j.Data.Holdout > 0 { // the model may have held out the very rows of the subset
+// sharesFiles reports whether a dataset reads rows that its model was trained on, as far as the files tell. own is the
+// data section of the job whose holdout the dataset is, if it is a subset.
+func sharesFiles(d *offline.Dataset, own *job.Data) bool {
+	other, err := d.Model.MadeBy()
+	if err != nil {
 		return false
 	}
+	// A model that has divided the rows in the same way has held out the same ones. Under data.split that depends only on
+	// the row itself. A random holdout depends on its position, so that lasts only as long as the files are the same.
+	held := &other.Data
+	heldOutAlike := d.IsSubset() && held.Holdout > 0 && reflect.DeepEqual(held.Split, own.Split)
+	if !own.Split.ByTime() { // the job itself compares the times
+		heldOutAlike = heldOutAlike && held.Holdout >= own.Holdout && held.Fold == own.Fold
+	}
+	trained := d.Model.TrainedFiles
+	positionsMatter := own.Split == nil && len(trained) < plan.MostTrainedFiles // else the list may lack the first files
 	var first int64
 	for _, f := range d.Data().Manifest().Files {
-		if slices.Contains(d.Model.TrainedFiles, f.Fingerprint()) && d.Reads(first, f.Rows) {
+		if f.Rows == 0 {
+			continue
+		}
+		at := slices.Index(trained, f.Fingerprint())
+		if positionsMatter && at == 0 && heldOutAlike {
+			trained = trained[1:]
+		} else if positionsMatter {
+			heldOutAlike = false
+		}
+		if at >= 0 && !heldOutAlike && d.Reads(first, f.Rows) {
 			return true
 		}
 		first += f.Rows

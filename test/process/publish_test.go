@@ -194,6 +194,20 @@ func TestAgainstTrainingRows(t *testing.T) {
 	}
 }
 
+// TestRandomHoldoutOfAMovingWindow: a random holdout has the same rows while files are only added, and other ones once the
+// window moves. The rows are too alike for the model's sample to tell.
+func TestRandomHoldoutOfAMovingWindow(t *testing.T) {
+	t.Parallel()
+	l := newDailyLake(t)
+	for day := 1; day <= 4; day++ {
+		l.add(day, "part", 2)
+		l.train(exitDone, "", "data.split=null", "data.refit=false", "data.features=[{category: c}]", "run.publish={}")
+		if warned := warnsOf(l.report("m"), artifact.ComparedOnTrainingRows); warned != (day == 4) {
+			t.Errorf("day %d: warned: %t", day, warned)
+		}
+	}
+}
+
 func TestStreamObeysItsRequirements(t *testing.T) {
 	t.Parallel()
 	s := newClickStream(t)
