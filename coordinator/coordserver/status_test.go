@@ -35,6 +35,7 @@ func TestStatusArrives(t *testing.T) {
 		Other: map[string]string{"Job": "the record", "Name": "the job file", "Task": "the job file", "Events": "the record", "Spec": "the record", "Report": "the outcome", "User": "the record", "Submitted": "the record", "KeptUntil": "the record", "Ended": "the record", "Delivering": "the record", "Undelivered": "the record", "DeliveryFailed": "the record",
 			"Kind": "the job file", "Data": "the job file", "Score": "the outcome", "History": "the record", "File": "the record",
 			"Left": "a job that runs", "LeftAtMost": "a job that runs", "Stage": "a job that runs",
+			"Published": "the outcome", "Refusal": "the outcome", "Window": "the manifest",
 			"Activity": "a job that runs",
 			"Place":    "the queue", "Timing": "Machine.Timing, which is looked at below"},
 	}.Check(t, status, m)

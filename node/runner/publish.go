@@ -90,15 +90,28 @@ func (s *submission) repeat(ctx context.Context, earlier *artifact.Report) (_ *R
 			return nil, err
 		}
 	}
-	return s.repeatedResult(earlier)
+	return s.repeatedResult(ctx, earlier)
 }
 
 // repeatedResult is the result of a run that has trained nothing.
-func (s *submission) repeatedResult(earlier *artifact.Report) (*Result, error) {
+func (s *submission) repeatedResult(ctx context.Context, earlier *artifact.Report) (*Result, error) {
 	_ = s.output.ClearCandidate() // of a command that was killed after its publication; the next run tries again
+	if p := earlier.Publication; s.Detach && s.clusterHasVerdict(ctx, p) { // the caller waits for the job that it is given
+		return &Result{Job: s.job, ID: p.JobID}, nil
+	}
 	result := &Result{Job: s.job, Report: earlier}
 	result.Trained = trainedJob(result.ModelPath()) // Current is not set yet, so this is the directory of the version
 	return s.withVerdict(result)
+}
+
+// clusterHasVerdict reports whether the cluster still has the job of a publication, and says the same about its model.
+func (s *submission) clusterHasVerdict(ctx context.Context, p *artifact.Publication) bool {
+	cl, err := s.remoteClient(ctx)
+	if err != nil {
+		return false
+	}
+	status, err := cl.Status(ctx, p.JobID)
+	return err == nil && p.JobID != "" && (status.GetJobs()[0].GetRefusal() == "") == p.Published
 }
 
 // withVerdict returns a result with the error of a rejected model, if it has one. It notes the current version.

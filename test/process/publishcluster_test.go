@@ -24,7 +24,11 @@ func TestPublishOnCluster(t *testing.T) {
 	}
 
 	l.add(5, "part", 0)
-	o := l.expect(exitUnmet, "were rejected", "wait", detach(), at, "--json")
+	id := detach()
+	o := l.expect(exitUnmet, "were rejected", "wait", id, at, "--json")
+	if again := detach(); again != id {
+		t.Errorf("a repeated command prints %s instead of the job %s", again, id)
+	}
 	if !strings.Contains(o.stdout, `"phase": "done"`) || !strings.Contains(o.stdout, `"published": false`) || !l.exists("m/rejected") {
 		t.Errorf("wait says %s", o.stdout)
 	}
