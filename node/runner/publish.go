@@ -95,7 +95,7 @@ func (s *submission) repeat(ctx context.Context, earlier *artifact.Report) (_ *R
 
 // repeatedResult is the result of a run that has trained nothing.
 func (s *submission) repeatedResult(ctx context.Context, earlier *artifact.Report) (*Result, error) {
-	_ = s.output.ClearCandidate() // of a command that was killed after its publication; the next run tries again
+	_ = s.output.ClearCandidate()                                          // of a command that was killed after its publication; the next run tries again
 	if p := earlier.Publication; s.Detach && s.clusterHasVerdict(ctx, p) { // the caller waits for the job that it is given
 		return &Result{Job: s.job, ID: p.JobID}, nil
 	}
