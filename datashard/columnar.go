@@ -72,8 +72,10 @@ func (d *decoder) openTable(ctx context.Context, c columnSource, id plan.SplitID
 			t.lines.numbers = allAsBits
 		}
 	}
+	// The length of long blocks follows the size of the dataset, but any length will do. It stays out of the key, so that
+	// a file is found again when others come and go.
 	s.data, err = d.convertOnce(conversion{id: id, size: size, index: &t.tableIndex,
-		settings: []any{s.header, want, d.source.ShowTypes, t.lines.numbers, t.rows},
+		settings: []any{s.header, want, d.source.ShowTypes, t.lines.numbers, t.rows > blockRows},
 		write:    func(w *bufio.Writer) error { return t.decode(ctx, c, want, w) }})
 	if err != nil {
 		return nil, err

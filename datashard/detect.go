@@ -122,7 +122,7 @@ func openPacked(p fileLocation, options *Options) (*textFile, *compressionCodec,
 	}
 	f := &textFile{path: p.path}
 	if p.object != nil {
-		f.size, f.at = p.object.Size(), p.object // closeLocations closes it
+		f.size, f.at = p.object.Size(), cachingEnds(p, options.Blocks) // closeLocations closes the object
 		return f, codec, nil
 	}
 	return f, codec, f.openLocal(options)

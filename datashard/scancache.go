@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"time"
 
 	"parley/internal/plan"
 )
@@ -35,26 +34,34 @@ func (sc *Scanner) scanOnce(ctx context.Context, id plan.SplitID) (*unitScan, er
 	return u, nil
 }
 
-// Files below tinyBytes are not cached if there are more than fewFiles: scanning them is faster than caching the
+// Local files below tinyBytes are not cached if there are more than fewFiles: scanning them is faster than caching the
 // results.
 const fewFiles, tinyBytes = 16, 256 << 10
 
-// isCacheable reports whether what is made of a file may be cached under its stamp.
+// isCacheable reports whether what is made of a file may be cached under its version.
 func (l *Listing) isCacheable(f *fileLocation) bool {
-	return l.options.Blocks != nil && f.stamp != (FileStamp{}) && (len(l.files) <= fewFiles || f.stored >= tinyBytes)
+	version, _ := f.version()
+	worthIt := f.object != nil || len(l.files) <= fewFiles || f.stored >= tinyBytes
+	return l.options.Blocks != nil && version != nil && worthIt
 }
 
-// isUnchanged reports whether a path still leads to the version of the file that was listed.
+// isUnchanged reports whether what was read is the version of the file that was listed.
 func (f *fileLocation) isUnchanged() bool {
+	if f.object != nil { // reading another version fails
+		return true
+	}
 	info, err := os.Stat(f.path)
 	return err == nil && StampOf(info) == f.stamp
 }
 
-// recall returns the cached scan of a split, as BlockCache.Recall does. Only local files without a
-// separate file of labels or words have one.
+// recall returns the cached scan of a split, as BlockCache.Recall does. Files with a separate file of labels or words
+// have none.
 func (sc *Scanner) recall(id plan.SplitID) (text []byte, keep func(text []byte)) {
 	f := &sc.listing.files[id.File]
-	path, err := filepath.Abs(f.path)
+	path, err := f.path, error(nil)
+	if f.object == nil {
+		path, err = filepath.Abs(path)
+	}
 	if err != nil || !sc.listing.isCacheable(f) || sc.source.Labels != "" || sc.source.Vocab != "" {
 		return nil, nil
 	}
@@ -62,7 +69,8 @@ func (sc *Scanner) recall(id plan.SplitID) (text []byte, keep func(text []byte))
 	if err != nil { // Scanner.Loader reports the malformed transform
 		return nil, nil
 	}
+	version, changed := f.version()
 	key, _ := keyOf([]any{generation, source, sc.listing.keyNames, len(sc.listing.files) > 1, sc.listed != nil,
-		path, f.stamp, id.Part, id.Parts, id.ByRows, id.Separator}) // these types always marshal
-	return sc.listing.options.recall(key, time.Unix(0, f.stamp.Changed))
+		path, version, id.Part, id.Parts, id.ByRows, id.Separator}) // these types always marshal
+	return sc.listing.options.recall(key, changed)
 }

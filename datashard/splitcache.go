@@ -46,7 +46,8 @@ func (d *decoder) convertOnce(c conversion) (*textFile, error) {
 	if !ok || !l.isCacheable(p) || d.cacheFailed.Load() || d.cachedSplits.Add(1) > maxOpenSplits {
 		return d.spooler.spool(p.path, c.size, c.write)
 	}
-	key, _ := keyOf([]any{generation, p.path, p.stamp, c.id.Part, c.id.Parts, c.id.ByRows, c.settings,
+	version, changed := p.version()
+	key, _ := keyOf([]any{generation, p.path, version, c.id.Part, c.id.Parts, c.id.ByRows, c.settings,
 		l.rules(), d.source.Where, l.keyNames, p.values}) // these types always marshal
 	need := cachedPerStored * d.storedBytes()
 	if d.source.InOrder { // no parsed rows are cached
@@ -55,7 +56,7 @@ func (d *decoder) convertOnce(c conversion) (*textFile, error) {
 	if l.options.Trainers != nil {
 		need /= int64(max(1, l.options.Trainers()))
 	}
-	f, size, err := cache.File(key, time.Unix(0, p.stamp.Changed), need, func(w io.Writer) error { return d.writeCached(w, c) })
+	f, size, err := cache.File(key, changed, need, func(w io.Writer) error { return d.writeCached(w, c) })
 	if err != nil { // if the data is at fault, the retry without the cache reports it
 		return nil, errNotCached
 	}

@@ -16,6 +16,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 import urllib.parse
 from collections.abc import Callable
 from pathlib import Path
@@ -138,6 +139,7 @@ def measure(name: str, options: argparse.Namespace, work: Path, relay: Relay | N
 
     def run(title: str, binary: str, output: str, cache: str, **model: str) -> float:
         job = {"data": {"train": source, "test": str(test), **columns}, "model": MODELS[name] | model, "output": output}
+        time.sleep(3)  # a file that was written within the last two seconds is not cached
         figures = train(binary, job, work, cache, relay)
         print(name, title, *(f"{key} {value}" for key, value in figures.items()), sep="\t", flush=True)
         return float(figures["seconds"])
