@@ -32,9 +32,14 @@ type WarmStartModel struct {
 	// FixedFields says that the model cannot take another field (see Transform.Fields).
 	FixedFields bool            `json:",omitempty"`
 	Rows        *related.Sketch `json:",omitempty"` // of its training rows
+	// Partitions is nil unless these rows were partitions of a dataset.
+	Partitions *Partitions `json:",omitempty"`
 	// Additive is nil unless the model has curves or pairs.
 	Additive *AdditiveModel `json:",omitempty"`
 }
+
+// Partitions is the path of a dataset, with the plan.Window of it that a job has read.
+type Partitions struct{ Path, Key, First, Last string }
 
 // AdditiveModel has the terms and the tensors of an additive model. The search of its warm start needs them, whereas
 // the parameters of other models go straight to the servers.

@@ -73,6 +73,9 @@ func (p *Plan) WhySearch() string {
 	switch s, rows := p.Job.StartingPoint.Searched, p.SearchRows(); {
 	case s == nil:
 		return p.Job.StartingPoint.NoSearch
+	case p.Train.Statistics != nil && p.Train.Statistics.Drifts:
+		// On flight delays, the best model.l2 then varies by five orders of magnitude within a month.
+		return "the labels drift over time, so validation on the latest rows has another result every day"
 	case s.Runs > MaxReuses:
 		return fmt.Sprintf("%d runs have used the last search", MaxReuses)
 	case rows >= 2*s.Rows || 2*rows <= s.Rows:

@@ -14,6 +14,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/method"
 	"parley/node/exit"
 )
@@ -21,7 +22,7 @@ import (
 // resolveStart sets the job's StartingPoint from the model at model.start_from.
 func (r *run) resolveStart(ctx context.Context, j *job.Job) error {
 	start, err := r.readStart(ctx, j)
-	switch missing := errors.Is(err, artifact.ErrNoModel) || errors.Is(err, fs.ErrNotExist); {
+	switch missing := errors.Is(err, artifact.ErrNoModel); {
 	case missing && isOutput(j.Model.StartFrom, j.Output):
 		start = &job.StartingPoint{Unusable: "the job's output has no model yet"}
 	case missing:
@@ -35,28 +36,36 @@ func (r *run) resolveStart(ctx context.Context, j *job.Job) error {
 }
 
 // readStart returns what a job can take from the model at its model.start_from.
-func (r *run) readStart(ctx context.Context, j *job.Job) (*job.StartingPoint, error) {
-	name := strings.TrimRight(j.Model.StartFrom, "/")
-	if err := r.findModel(ctx, name); err != nil {
+func (r *run) readStart(ctx context.Context, j *job.Job) (start *job.StartingPoint, err error) {
+	if err := r.findModel(ctx, j.Model.StartFrom); err != nil {
 		return nil, err
 	}
+	err = r.withEarlier(ctx, j.Model.StartFrom, func(m *artifact.Model, report *artifact.Report) (err error) {
+		start, err = warmstart.StartingPoint(j, method.HooksOf(j), m, report)
+		return err
+	})
+	return start, err
+}
+
+// withEarlier calls use with the model at a path or URL, and with its report or nil.
+func (r *run) withEarlier(ctx context.Context, name string, use func(*artifact.Model, *artifact.Report) error) error {
 	dir, end, err := r.storage.LocalModel(ctx, name)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer end()
 	m, err := artifact.Open(dir)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	report, err := r.reportOf(ctx, m, name)
+	report, err := r.reportOf(ctx, m, strings.TrimRight(name, "/"))
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return warmstart.StartingPoint(j, method.HooksOf(j), m, report)
+	return use(m, report)
 }
 
-// findModel returns fs.ErrNotExist for a URL without a model, which a download could not tell from other failures.
+// findModel returns artifact.ErrNoModel for a URL without a model, which a download could not tell from other failures.
 func (r *run) findModel(ctx context.Context, name string) error {
 	if !strings.Contains(name, "://") {
 		return nil
@@ -66,13 +75,17 @@ func (r *run) findModel(ctx context.Context, name string) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		err = r.readJSON(ctx, name, artifact.ModelFile, &model)
 	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return artifact.ErrNoModel
+	}
 	return err
 }
 
-// reportOf returns the report of the model m that was opened at name, or nil if it has none. A version has its report in
-// its own directory, and the model of an output has it one level up.
+// reportOf returns the report of the model m that was opened at name, or nil if it has none that can be read. A version
+// has its report in its own directory, and the model of an output has it one level up.
 func (r *run) reportOf(ctx context.Context, m *artifact.Model, name string) (*artifact.Report, error) {
-	if !strings.Contains(name, "://") {
+	remote := strings.Contains(name, "://")
+	if !remote {
 		name = filepath.ToSlash(m.Dir())
 	}
 	places := []string{name}
@@ -82,15 +95,14 @@ func (r *run) reportOf(ctx context.Context, m *artifact.Model, name string) (*ar
 	for _, place := range places {
 		report := new(artifact.Report)
 		err := r.readJSON(ctx, place, artifact.ReportFile, report)
-		var damaged *json.SyntaxError
 		switch {
 		case err == nil && report.ModelSHA256 == m.SHA256():
 			return report, nil
-		case err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.As(err, &damaged):
+		case remote && param.KindOf(err) == param.Retryable && !errors.Is(err, fs.ErrNotExist):
 			return nil, err
 		}
 	}
-	return nil, nil
+	return nil, ctx.Err()
 }
 
 // readJSON decodes a file in a directory or below a URL.

@@ -6,6 +6,7 @@ import (
 	"reflect"
 
 	"parley/datashard/survey"
+	"parley/internal/artifact"
 	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
 	"parley/node/exit"
@@ -25,11 +26,10 @@ func (r *run) applyInit(ctx context.Context, j *job.Job) (m *warmstart.Model, er
 	if j.Model.Init == "" {
 		return nil, nil
 	}
-	dir, end, err := r.storage.LocalModel(ctx, j.Model.Init)
-	if err == nil {
-		defer end()
-		m, err = warmstart.Open(dir)
-	}
+	err = r.withEarlier(ctx, j.Model.Init, func(stored *artifact.Model, report *artifact.Report) (err error) {
+		m, err = warmstart.New(stored, report)
+		return err
+	})
 	if err != nil {
 		return nil, exit.Usagef("model.init: %w", err)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
+	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/param"
@@ -34,7 +35,12 @@ func Open(dir string) (*Model, error) {
 	if err != nil {
 		return nil, err
 	}
-	packed, err := packEarlier(stored)
+	return New(stored, nil)
+}
+
+// New is Open for a model that is open already. report is nil, or tells which partitions it was trained on.
+func New(stored *artifact.Model, report *artifact.Report) (*Model, error) {
+	packed, err := packEarlier(stored, report)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +63,7 @@ func (m *Model) Apply(j *job.Job) error {
 
 // packEarlier returns the encoded description of a model that is stored in the job. It omits the transform and the
 // vocabulary if they are too large.
-func packEarlier(m *artifact.Model) (string, error) {
+func packEarlier(m *artifact.Model, report *artifact.Report) (string, error) {
 	e, err := m.Earlier()
 	if err != nil {
 		return "", err
@@ -65,6 +71,10 @@ func packEarlier(m *artifact.Model) (string, error) {
 	text, _ := m.Read(artifact.BaselineFile) // a copy of a model may lack it, which only costs a warning
 	if baseline, err := drift.Decode(text); err == nil && baseline != nil {
 		e.Rows = baseline.Rows
+	}
+	if earlier, err := m.MadeBy(); err == nil && report != nil && report.Window != nil {
+		w := report.Window
+		e.Partitions = &feature.Partitions{Path: earlier.Data.Train.Path, Key: w.Key, First: w.First, Last: w.Last}
 	}
 	packed, err := e.Pack()
 	if err != nil || len(packed) <= job.MaxEarlier {

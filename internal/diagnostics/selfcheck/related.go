@@ -39,7 +39,9 @@ func OfHoldout(j *job.Job, train *plan.Manifest, t *feature.Transform,
 	memorizes := !j.Model.About().IsConvex() || 20*sample.Columns > train.Rows
 	if earlier, _ := feature.UnpackEarlier(j.Data.Earlier); earlier != nil { // the fit has checked it
 		validates := j.Model.ChoosesEpochs() && j.Run.Stop == nil && j.Refitted == nil
-		repeats := earlier.Rows.Knows(trained)
+		// The samples of two large jobs have too few rows in common, even if the jobs have the same ones.
+		large := train.Rows > 4*int64(len(trained))
+		repeats := earlier.Rows.Knows(trained) || large && sharePartitions(earlier.Partitions, j, train.Window)
 		switch {
 		case memorizes && (earlier.Rows.Knows(rowHashes(&sample.HeldOut, names)) || validates && repeats):
 			all = append(all, WarnOfRepeats())

@@ -1,8 +1,11 @@
 package selfcheck
 
 import (
+	"parley/internal/feature"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/storage/partition"
 )
 
 // initForgotten warns of a warm start in which nothing holds the parameters near those of model.init.
@@ -30,4 +33,13 @@ func initForgotten(p *plan.Plan) *param.Warning {
 			j.Optimizer.Kind))
 	}
 	return nil
+}
+
+// sharePartitions reports whether a job's window overlaps the partitions of an earlier model. Either may be nil.
+func sharePartitions(earlier *feature.Partitions, j *job.Job, w *plan.Window) bool {
+	if earlier == nil || w == nil || earlier.Key != w.Key || earlier.Path != job.Shown(j.Data.Train.Path) {
+		return false
+	}
+	return !partition.Before(earlier.Last, w.First, earlier.First, w.Last) &&
+		!partition.Before(w.Last, earlier.First, w.First, earlier.Last)
 }

@@ -57,6 +57,8 @@ type Statistics struct {
 	Categories []ColumnSpan `json:",omitempty"`
 	// WeakTrends are the columns of time trends that hardly correlate with the label.
 	WeakTrends []uint32 `json:",omitempty"`
+	// Drifts is the result of LabelsDrift, for a job with model.start_from and a split by time.
+	Drifts bool `json:",omitempty"`
 	// Frequent are the columns that occur in the most rows, the most frequent first.
 	Frequent []uint32 `json:",omitempty"`
 	Traffic  *Traffic `json:",omitempty"`

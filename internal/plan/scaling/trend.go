@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/numeric/stats"
+	"parley/internal/param"
 	"parley/internal/rows/batch"
 )
 
@@ -66,6 +67,29 @@ func squaredCorrelation(rows *batch.CSR, column uint32, classes bool) float64 {
 		between += float64(g.Weight * float64((m-mean)*(m-mean)))
 	}
 	return between / x.Weight / float64(deviation*deviation)
+}
+
+// LabelsDrift reports whether the mean label differs between the folds of a split by time, by more than chance allows.
+// It is a one-way analysis of variance. The rows must have their folds.
+func LabelsDrift(rows *batch.CSR) bool {
+	// Without drift the statistic has a χ² distribution with four degrees of freedom, and exceeds this once in 2,000.
+	const significant = 20
+	var all stats.Moments
+	var folds [param.Parts + 1]stats.Moments
+	for i, fold := range rows.Folds {
+		if int(fold) < len(folds) && batch.Weight(rows.Weights, i) > 0 {
+			all.Add(float64(rows.Labels[i]), 1)
+			folds[fold].Add(float64(rows.Labels[i]), 1)
+		}
+	}
+	mean, deviation := all.MeanDeviation()
+	between := 0.0
+	for _, fold := range folds {
+		if own, _ := fold.MeanDeviation(); fold.Weight > 0 {
+			between += float64(fold.Weight * float64((own-mean)*(own-mean)))
+		}
+	}
+	return between > significant*float64(deviation*deviation)
 }
 
 // Withheld returns the columns to hide from training: the weak time trends, for a network without a warm start. The
