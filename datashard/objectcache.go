@@ -2,7 +2,6 @@ package datashard
 
 import (
 	"io"
-	"net/http"
 	"strings"
 	"time"
 )
@@ -31,7 +30,7 @@ func (f *fileLocation) version() (version any, changed time.Time) {
 		return nil, changed
 	}
 	v := objectVersion{Tag: o.Tag(), Size: f.object.Size(), Modified: o.Modified().UnixMilli()}
-	date, err := http.ParseTime(v.Tag)
+	date, err := time.Parse(time.RFC1123, v.Tag)
 	switch {
 	case err == nil: // the store has no ETags
 		return v, date
