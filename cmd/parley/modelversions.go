@@ -50,6 +50,10 @@ Exit codes: 0 success; 1 the output is unavailable; 2 usage error, or the output
 		if err != nil {
 			return err
 		}
+		if history.HasOtherModel {
+			warnf("the model of %s is not its last version: a publication is unfinished, or the model was overwritten. "+
+				"The next job with run.publish finishes the publication, or keeps that model as a version", job.Shown(args[0]))
+		}
 		r := retraining.Report{
 			Versions:   history.Summaries(),
 			Rejected:   history.PendingRejection(),

@@ -47,6 +47,9 @@ func (s *submission) follow(ctx context.Context, id string) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	if p := report.Publication; s.job.Publishes() && p != nil && p.JobID != id {
+		s.warnf("no version is added, since version %d has this job and these rows; --force adds one", p.Version)
+	}
 	mayStartOver := s.resumes() || s.job.Publishes()
 	return s.withVerdict(&Result{Job: w.log.Job, ID: id, Report: report, Trained: trainedJob(s.output.Dir),
 		Resumed: s.continues && (w.resumed || !mayStartOver)})

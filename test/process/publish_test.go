@@ -155,6 +155,26 @@ func TestDailyVersions(t *testing.T) {
 	l.train(exitUnmet, "", "--force")
 	l.ok("model", "promote", "plain", "m")
 	l.wantVersions(3, 4, 5, 6)
+
+	const overwritten = "is not its last version"
+	if o := l.expect(exitDone, "", "model", "versions", "m"); strings.Contains(o.stderr, overwritten) {
+		t.Error(o.stderr)
+	}
+	l.train(exitDone, "", "run.publish=null", "--force", "model.l2=1")
+	l.expect(exitDone, overwritten, "model", "versions", "m")
+}
+
+// TestRepeatedRowsOfACommand: rows that cannot be checked beforehand are trained on again, but add no version.
+func TestRepeatedRowsOfACommand(t *testing.T) {
+	t.Parallel()
+	l := newDailyLake(t, 1)
+	const repeated = "no version is added, since version 1 has this job and these rows"
+	data := []string{"data.train={path: 'exec:cat " + l.path("lake/dt=2026-03-01/part.csv") + "', format: csv}"}
+	if o := l.train(exitDone, "", data...); strings.Contains(o.stderr, repeated) {
+		t.Error(o.stderr)
+	}
+	l.train(exitDone, repeated, data...)
+	l.wantVersions(1)
 }
 
 // TestCurrentVersionCannotBeMeasured: a requirement on a difference fails if the current version needs a column that is

@@ -16,6 +16,9 @@ import (
 type History struct {
 	Versions []Version        // oldest first, so the last one is the current one
 	Rejected *artifact.Report // of the last rejected model, or nil
+	// HasOtherModel says that the output's own model is not a copy of the last version. That is so during a publication,
+	// after an interrupted one, and after a job without run.publish has overwritten the model.
+	HasOtherModel bool
 
 	output string // for messages
 }
@@ -43,11 +46,24 @@ func (o *Output) History(ctx context.Context) (*History, error) {
 			h.Versions = append(h.Versions, Version{n, report})
 		}
 	}
+	if h.HasOtherModel, err = o.hasOtherModel(ctx, h.newest().Number); err != nil {
+		return nil, err
+	}
 	h.Rejected, err = o.describe(ctx, artifact.RejectedDir)
 	if h.Rejected != nil && !h.Rejected.Publication.Rejected() { // its report is damaged, so it tells nothing
 		h.Rejected = nil
 	}
 	return h, err
+}
+
+// hasOtherModel reports whether the output has a model of its own that differs from a version, which may be 0 for none.
+func (o *Output) hasOtherModel(ctx context.Context, version int) (bool, error) {
+	own, err := o.read(ctx, path.Join(artifact.ModelDir, artifact.ModelFile))
+	if err != nil || own == nil || version == 0 {
+		return false, err
+	}
+	copyOf, err := o.versionWith(ctx, own, []int{version})
+	return copyOf == 0, err
 }
 
 // describe returns the report of a directory as in Version, or nil if the directory has no complete model.
