@@ -1,4 +1,4 @@
-"""Plays three days of the pipeline, and checks what README.md promises. run.sh starts it with its settings."""
+"""Plays four days of the pipeline, and checks what README.md promises. run.sh starts it with its settings."""
 
 import contextlib
 import json
@@ -6,11 +6,9 @@ import os
 import signal
 import subprocess
 import sys
-import threading
 import time
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any, TypeVar
 from urllib.parse import quote
@@ -24,9 +22,9 @@ from confluent_kafka.admin import AdminClient, NewTopic
 T = TypeVar("T")
 ENV = os.environ
 WORK = Path(ENV["PIPELINE_DIR"])
+OUTPUTS = WORK / "outputs"
 API, SERVE, AIRFLOW = f"http://{ENV['PARLEY_HTTP']}", f"http://{ENV['PARLEY_SERVE']}", ENV["AIRFLOW_URL"]
 TABLET = {"country": "US", "age": 30, "category": "games", "price": 10, "device": "tablet"}
-deferred = threading.Event()  # the sensor was seen waiting without a worker
 processes = contextlib.ExitStack()
 
 
@@ -56,28 +54,6 @@ def start(command: str, *args: str) -> None:
     with open(WORK / f"{command}.log", "a") as log:
         process = processes.enter_context(subprocess.Popen([ENV["PARLEY"], command, *args], stdout=log, stderr=log))
     processes.callback(process.terminate)
-
-
-class Proxy(BaseHTTPRequestHandler):
-    """Stands between Airflow and Parley. It loses the response to the first job, and makes that job seem slow."""
-
-    posts: list[int] = []  # noqa: RUF012 - Parley's status codes, of all connections
-
-    def do_GET(self) -> None:
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        response = requests.request(self.command, API + self.path, data=body, headers=dict(self.headers), timeout=60)
-        if self.command == "POST":
-            self.posts.append(response.status_code)
-            if len(self.posts) == 1:
-                return
-        self.send_response(404 if self.path.endswith("/result") and not deferred.is_set() else response.status_code)
-        self.end_headers()
-        self.wfile.write(response.content)
-
-    do_POST = do_GET
-
-    def log_message(self, format: str, *args: Any) -> None:
-        pass
 
 
 def upload(day: str, impressions: Sequence[Sequence[object]]) -> None:
@@ -110,9 +86,13 @@ class Run:
     def poll(self) -> str | None:
         state: str = self.get()["state"]
         self.tasks = {t["task_id"]: t for t in self.get("/taskInstances")["task_instances"]}
-        if self.tasks["wait_for_training"]["state"] == "deferred":
-            deferred.set()
         return state if state in ("success", "failed") else None
+
+    def repeat(self, *tasks: str) -> None:
+        """Clears some tasks, as in Airflow's web UI, and returns when they have run again."""
+        body = {"dry_run": False, "only_failed": False, "dag_run_id": self.id, "task_ids": tasks}
+        call("POST", f"{AIRFLOW}/api/v2/dags/clicks/clearTaskInstances", json=body, headers=self.headers)
+        self.state = wait_for("end of the run", self.poll)
 
     def failure(self, task: str) -> str:
         """Returns the message with which a task has failed, or "" if it has not."""
@@ -126,6 +106,17 @@ def jobs(name: str) -> list[Any]:
     return [job for job in call("GET", f"{API}/v1/jobs")["jobs"] if job["name"].startswith(name)]
 
 
+def daily_versions() -> list[str]:
+    """Returns the hashes of the daily model's versions."""
+    listing = subprocess.check_output([ENV["PARLEY"], "model", "versions", OUTPUTS / "daily", "--json"])
+    return [version["model_sha256"] for version in json.loads(listing)]
+
+
+def served(model: str) -> str:
+    """Returns the hash of a model in the server."""
+    return str(call("GET", f"{SERVE}/v1/models")["details"][model]["model_sha256"])
+
+
 def predict(model: str) -> float:
     prediction = call("POST", f"{SERVE}/v1/models/{model}:predict", json={"instances": [TABLET]})["predictions"][0]
     return float(prediction)
@@ -135,10 +126,9 @@ def good_day() -> None:
     upload("2026-01-01", list(generate.impressions(0, 50_000)))
     run = Run("2026-01-01")
     check(run.state == "success", "the pipeline runs from raw files to a published model")
-    tries = run.tasks["submit_training"]["try_number"]
-    check(Proxy.posts[:2] == [201, 200], f"submit_training ran {tries} times; Parley replied {Proxy.posts}")
-    check(len(jobs("daily")) == 1, "the retry started no second job")
-    check(deferred.is_set(), "the sensor waited without a worker slot")
+    run.repeat("train", "restart_stream")
+    check(run.state == "success" and run.tasks["train"]["try_number"] == 2, "the last two tasks succeed a second time")
+    check(len(daily_versions()) == len(jobs("fresh")) == 1, "that adds no version and no stream job")
 
 
 def fresh_events() -> None:
@@ -152,7 +142,7 @@ def fresh_events() -> None:
         report = wait_for("new version", partial(published, batch * 30_000), 300)
         print(f"       version {report['stream']['version']} has learned from {report['rows']} events")
         if batch == 1:
-            models = [f"{name}={WORK / 'serving' / name}" for name in ("daily", "fresh")]
+            models = [f"{name}={OUTPUTS / name}" for name in ("daily", "fresh")]
             start("serve", *models, "--http", ENV["PARLEY_SERVE"], "--watch", "1s")
             first = wait_for("prediction", partial(predict, "fresh"))
     check(report["rows"] == 90_000, "each event is learned once, and the malformed ones are quarantined")
@@ -165,32 +155,42 @@ def published(rows: int) -> Any:
     """Returns the report of the stream job's newest model, once that has so many rows."""
     if (job := jobs("fresh")[0])["phase"] == "failed":
         check(False, f"the stream job runs: {job['cause']}")
-    report = json.loads((WORK / "serving" / "fresh" / "report.json").read_text())
+    report = json.loads((OUTPUTS / "fresh" / "report.json").read_text())
     return report["rows"] >= rows and report
 
 
-def links() -> list[Path]:
-    return [link.readlink() for link in sorted((WORK / "serving").iterdir())]
-
-
 def broken_day() -> None:
-    before = links()
+    before = daily_versions()
+    trained = len(jobs("daily"))
     rows: list[Sequence[object]] = list(generate.impressions(100_000, 5000))
     rows[2001] = (*rows[2001][:4], "yes")
     upload("2026-01-02", rows)
     failure = Run("2026-01-02").failure("check_quality")
     check("s3://raw/2026-01-02/impressions-1.csv:1002: clicked is 'yes'" in failure, f"check_quality: {failure}")
-    check(len(jobs("daily")) == 1 and links() == before, "nothing was trained or published")
+    check(len(jobs("daily")) == trained and daily_versions() == before, "nothing was trained or published")
 
 
 def worse_day() -> None:
-    before = links()
+    before = daily_versions()
     # The tracker has lost the clicks on phones. Each row is valid.
     rows = [(*row[:4], row[4] * (row[3] != "phone")) for row in generate.impressions(200_000, 5000)]
     upload("2026-01-03", rows)
-    failure = Run("2026-01-03").failure("evaluate")
-    check("difference.logloss.low" in failure, f"evaluate: {failure}")
-    check(len(jobs("daily")) == 2 and links() == before, "the worse model was trained, but not published")
+    failure = Run("2026-01-03").failure("train")
+    check("difference.logloss.low" in failure, f"train: {failure}")
+    check(daily_versions() == before, "the worse model is not published")
+    check(served("daily") == before[-1], "the server keeps the current version")
+
+
+def next_good_day() -> None:
+    upload("2026-01-04", list(generate.impressions(300_000, 50_000)))
+    run = Run("2026-01-04")
+    versions = daily_versions()
+    check(run.state == "success" and len(versions) == 2, "the next good day is published as version 2")
+    report = json.loads((OUTPUTS / "daily" / "report.json").read_text())
+    check(versions[0] in json.dumps(report["start_from"]), "its job has started from version 1")
+    wait_for("version 2 in the server", lambda: served("daily") == versions[1], 60)
+    running = [job["name"] for job in jobs("fresh") if job["phase"] not in ("done", "failed", "stopped")]
+    check(running == ["fresh-2"], "the server has loaded it, and a new stream job starts from it")
 
 
 def main() -> None:
@@ -198,13 +198,11 @@ def main() -> None:
     boto3.client("s3").create_bucket(Bucket="raw")
     admin = AdminClient({"bootstrap.servers": ENV["KAFKA"]})
     admin.create_topics([NewTopic("clicks", 4)])["clicks"].result()
-    proxy = ThreadingHTTPServer(("127.0.0.1", int(ENV["PROXY_PORT"])), Proxy)
-    threading.Thread(target=proxy.serve_forever, daemon=True).start()
-    (WORK / "outputs").mkdir()
+    OUTPUTS.mkdir()
     with processes:
-        places = ["--data-dir", str(WORK / "agent"), "--outputs", str(WORK / "outputs")]
+        places = ["--data-dir", str(WORK / "agent"), "--outputs", str(OUTPUTS)]
         start("agent", "--bind", ENV["PARLEY_CLUSTER"], "--http", ENV["PARLEY_HTTP"], *places)
-        for step in (good_day, fresh_events, broken_day, worse_day):
+        for step in (good_day, fresh_events, broken_day, worse_day, next_good_day):
             step()
         if ENV.get("KEEP"):
             print(f"\nAirflow: {AIRFLOW}  Parley: {API}  the model: {SERVE}  (Ctrl-C ends them)")

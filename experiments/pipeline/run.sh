@@ -27,14 +27,12 @@ if [ -z "${PARLEY:-}" ]; then
 	go -C "$here/../.." build -trimpath -o "$PARLEY" ./cmd/parley
 fi
 
-# The settings of the DAG and of demo.py. Airflow reaches Parley through a proxy of demo.py, which loses one response.
+# The settings of the DAG and of demo.py.
 export PARLEY PIPELINE_DIR=$dir/run PYTHONDONTWRITEBYTECODE=1 AIRFLOW_URL=http://127.0.0.1:$((port + 12))
 export AWS_ENDPOINT_URL=http://127.0.0.1:$((port + 10)) AWS_ACCESS_KEY_ID=test AWS_SECRET_ACCESS_KEY=testsecret
 export AWS_REGION=us-east-1 AWS_DEFAULT_REGION=us-east-1 AWS_EC2_METADATA_DISABLED=true
 export WAREHOUSE=postgres://parley@127.0.0.1:$((port + 11))/parley PGPASSWORD=parley KAFKA=127.0.0.1:$port
 export PARLEY_CLUSTER=127.0.0.1:$((port + 20)) PARLEY_HTTP=127.0.0.1:$((port + 25)) PARLEY_SERVE=127.0.0.1:$((port + 26))
-export PROXY_PORT=$((port + 27))
-export AIRFLOW_CONN_PARLEY="{\"conn_type\": \"http\", \"host\": \"127.0.0.1\", \"port\": $PROXY_PORT, \"schema\": \"http\"}"
 unset AWS_PROFILE AWS_SESSION_TOKEN AWS_ENDPOINT_URL_S3
 
 "$servers/s3.sh" start "$dir/s3" $((port + 10))

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Starts Apache Airflow 3.3.2 with the HTTP provider 6.4.1 (PyPI) over SQLite: api-server on 127.0.0.1, scheduler
+# Starts Apache Airflow 3.3.2 (PyPI) over SQLite: api-server on 127.0.0.1, scheduler
 # with the LocalExecutor, dag-processor and triggerer. Nobody has to log in: everyone is an admin.
 #   airflow.sh start DIR [PORT]   installs into DIR/venv, with the further $PACKAGES; reads DAGs from $DAGS or DIR/dags
 #   airflow.sh stop DIR
@@ -19,7 +19,7 @@ start)
 	cd "$dir"
 	if [ ! -f venv/installed ]; then
 		python3 -m venv venv
-		venv/bin/pip install -q apache-airflow==3.3.2 apache-airflow-providers-http==6.4.1 ${PACKAGES:-} >&2
+		venv/bin/pip install -q apache-airflow==3.3.2 ${PACKAGES:-} >&2
 		touch venv/installed
 	fi
 	cat >env <<-EOF

@@ -1,17 +1,14 @@
-"""Loads one day of raw files into the warehouse, and trains, checks and publishes a click model (../README.md)."""
+"""Loads one day of raw files into the warehouse, and retrains a click model (../README.md)."""
 
 import csv
 import io
+import json
 import os
 import subprocess
-import uuid
 from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
-from airflow.providers.http.hooks.http import HttpHook
-from airflow.providers.http.operators.http import HttpOperator
-from airflow.providers.http.sensors.http import HttpSensor
 from airflow.sdk import DAG, Param, task
 from airflow.sdk.exceptions import AirflowFailException
 
@@ -20,9 +17,9 @@ WORK = Path(os.environ["PIPELINE_DIR"])
 WAREHOUSE = os.environ["WAREHOUSE"]
 CLUSTER = ["--cluster", os.environ["PARLEY_CLUSTER"]]
 TOPIC = f"kafka://{os.environ['KAFKA']}/clicks"
-# parley serve watches these two links.
-DAILY = WORK / "serving" / "daily"  # to the last daily model that passed the gate
-FRESH = WORK / "serving" / "fresh"  # to the output of the stream job
+# parley serve watches these two outputs.
+DAILY = WORK / "outputs" / "daily"  # of the daily job
+FRESH = WORK / "outputs" / "fresh"  # of the stream job
 COLUMNS = {
     "users": ["user_id", "country", "age"],
     "ads": ["ad_id", "category", "price"],
@@ -42,21 +39,14 @@ def sql(name: str) -> str:
     return (HERE / "sql" / f"{name}.sql").read_text()
 
 
-def parley(*args: str | Path) -> None:
-    """Runs the command. A requirement that is not met fails the task without a retry."""
+def parley(*args: str | Path) -> str:
+    """Runs the command, and returns its output. A rejected model fails the task without a retry."""
     done = subprocess.run([os.environ["PARLEY"], *args], capture_output=True, text=True, check=False)
     print(done.stdout, done.stderr)
     if done.returncode == REQUIREMENT_NOT_MET:
-        raise AirflowFailException(f"the model is not published: {done.stderr.strip()}")
+        raise AirflowFailException(done.stderr.splitlines()[-1])
     done.check_returncode()
-
-
-def point(link: Path, target: Path) -> None:
-    """Replaces a symbolic link atomically."""
-    link.parent.mkdir(exist_ok=True)
-    temporary = link.with_name(f".{uuid.uuid4()}")
-    temporary.symlink_to(target)
-    temporary.replace(link)
+    return done.stdout
 
 
 def stage(params: dict[str, str]) -> None:
@@ -91,33 +81,30 @@ def load_warehouse(params: dict[str, str]) -> None:
         db.execute(sql("load"))
 
 
-def evaluate(job: str) -> str:
-    """Returns the directory of the job's model, if it is good and not significantly worse than the published one."""
-    result = HttpHook("GET", "parley").run(f"v1/jobs/{job}/result").json()
-    if result["phase"] != "done":  # the sensor takes any result for success
-        raise AirflowFailException(f"job {job} has {result['phase']}: {result['cause']}")
-    model = WORK / "models" / job
-    parley("job", "fetch", job, model, "--force", *CLUSTER)
-    gate: list[str | Path] = ["--require", "auc>=0.65"]
-    if DAILY.exists():
-        gate += ["--against", DAILY, "--require", "difference.logloss.low<=0"]
-    parley("evaluate", model, WAREHOUSE, "--table", "examples", "--where", "held_out", *gate)
-    return str(model)
+def train(params: dict[str, str]) -> None:
+    """Trains on the day, and publishes the model if it is good. A retry adds no second version."""
+    keys = [
+        f"data.train.path={WAREHOUSE}",
+        f"data.train.where=day = '{params['day']}' and not held_out",
+        f"data.test.path={WAREHOUSE}",
+        f"model.start_from={DAILY}",
+        f"output={DAILY}",
+    ]
+    parley("train", HERE / "jobs" / "train.yaml", *keys, "--once", f"daily-{params['day']}", *CLUSTER)
 
 
-def publish(model: str) -> None:
-    """Serves the model, and replaces the stream job by one that starts from it."""
-    point(DAILY, Path(model))
-    name = f"fresh-{Path(model).name}"
-    jobs = HttpHook("GET", "parley").run("v1/jobs").json()["jobs"]
-    for job in jobs:
-        if job["name"].startswith("fresh-") and job["name"] != name and job["phase"] not in OVER:
+def restart_stream() -> None:
+    """Replaces the stream job by one that starts from the current daily version, unless it does already."""
+    version = json.loads(parley("model", "versions", DAILY, "--json"))[-1]["version"]
+    name = f"fresh-{version}"
+    running = [job for job in json.loads(parley("jobs", "--json", *CLUSTER))["jobs"] if job["phase"] not in OVER]
+    if any(job["name"] == name for job in running):
+        return
+    for job in running:
+        if job["name"].startswith("fresh-"):
             parley("job", "stop", job["job"], *CLUSTER)
-    output = WORK / "outputs" / name
-    if not any(job["name"] == name for job in jobs):  # this task may be a retry too
-        keys = [f"name={name}", f"data.train.path={TOPIC}", f"model.init={model}", f"output={output}"]
-        parley("train", HERE / "jobs" / "stream.yaml", *keys, "--detach", *CLUSTER)
-    point(FRESH, output)  # the server keeps its model until the first version is there
+    keys = [f"name={name}", f"data.train.path={TOPIC}", f"model.init={DAILY}/versions/{version}", f"output={FRESH}"]
+    parley("train", HERE / "jobs" / "stream.yaml", *keys, "--force", "--detach", *CLUSTER)
 
 
 with DAG(
@@ -127,25 +114,5 @@ with DAG(
     is_paused_upon_creation=False,
     params={"day": Param("2026-01-01", type="string", format="date")},
     default_args={"retries": 2, "retry_delay": timedelta(seconds=5)},
-    user_defined_macros={"warehouse": WAREHOUSE},
 ):
-    submit = HttpOperator(
-        task_id="submit_training",
-        http_conn_id="parley",
-        endpoint="v1/jobs",
-        # A task that is retried or cleared posts the same key, and gets the job that it has started before.
-        headers={"Content-Type": "application/yaml", "Idempotency-Key": "{{ run_id }}"},
-        data=(HERE / "jobs" / "train.yaml").read_text(),
-        response_filter=lambda response: response.json()["job"],
-    )
-    wait = HttpSensor(
-        task_id="wait_for_training",
-        http_conn_id="parley",
-        endpoint="v1/jobs/{{ ti.xcom_pull('submit_training') }}/result",
-        deferrable=True,  # the triggerer polls while the status is 404, so no worker slot is held
-        poke_interval=2,
-        timeout=3600,
-    )
-    checked = task(evaluate)(submit.output)
-    task(stage)() >> task(check_quality)() >> task(load_warehouse)() >> submit >> wait >> checked
-    task(publish)(checked)
+    task(stage)() >> task(check_quality)() >> task(load_warehouse)() >> task(train)() >> task(restart_stream)()
