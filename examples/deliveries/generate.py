@@ -6,7 +6,7 @@ from pathlib import Path
 
 # Each depot's effect on the log-odds of a late delivery.
 DEPOTS = {"east": -0.8, "north": 0.9, "south": 0.0, "west": 0.4}
-DAYS = 8
+DAYS = 9
 ROWS_PER_DAY = 400
 
 

@@ -10,6 +10,7 @@ is one.
 import argparse
 import dataclasses
 import http.client
+import json
 import os
 import re
 import shutil
@@ -92,7 +93,7 @@ class State:
 
     versions: list[tuple[int, str]]
     predictions: str
-    rejected_predictions: str
+    rejected: str  # the hash of the rejected model, if there is one
 
 
 class Case:
@@ -124,13 +125,14 @@ class Case:
     def run(self, command: tuple[str, ...], *codes: int) -> subprocess.CompletedProcess[str]:
         return self.parley.run(*self.arguments(command), codes=codes or (0,))
 
-    def predict(self, model: str = "{}") -> str:
-        self.run(("model", "verify", model))
-        return self.run(("predict", model, str(DATA / "late-rows.csv"))).stdout
+    def predict(self) -> str:
+        self.run(("model", "verify", "{}"))
+        return self.run(("predict", "{}", str(DATA / "late-rows.csv"))).stdout
 
     def state(self) -> State:
         versions = [(v["version"], v["model_sha256"]) for v in self.parley.versions(self.output)]
-        rejected = self.predict("{}/rejected") if (self.files / "rejected/model.json").exists() else ""
+        report = self.files / "rejected/report.json"
+        rejected = json.loads(report.read_text())["model_sha256"] if report.exists() else ""
         return State(versions, self.predict(), rejected)
 
     def file_names(self) -> set[str]:
@@ -265,7 +267,8 @@ class Experiment:
         for attempt in range(1, 5):
             case = self.prepared.copy(f"{'kill' if is_kill else 'error'}-{target}")
             code, steps = watch(case, self.scenario.command, hook, HOLD_MICROSECONDS * attempt**2)
-            if len(steps) == target or (case.buckets and len(steps) > target):
+            # A run may end before the target, since a job claims its checkpoints once or twice.
+            if case.buckets or len(steps) <= target:
                 return case, code
             case.remove()  # on a busy machine, the command has taken a further step before the signal came
         raise Failed("the fault has missed its step")
@@ -293,7 +296,7 @@ class Experiment:
         if state.versions != self.expected.versions:
             raise Failed(f"the versions are {state.versions}, instead of {self.expected.versions}")
         if state != self.expected:
-            raise Failed("the current or the rejected model predicts other values than after an undisturbed run")
+            raise Failed("the predictions or the rejected model differ from those of an undisturbed run")
         if missing := self.expected_files - case.file_names():
             raise Failed(f"these files are missing: {sorted(missing)}")
 

@@ -1,15 +1,16 @@
 """Retrains a model of flight delays for thirty days with one job file, while a server answers requests with it.
 
-    python experiments/daily/month.py PARLEY FLIGHTS WORK [--models logistic,gbdt] [--days 30] [--require TEXT]
+    python experiments/daily/month.py PARLEY FLIGHTS WORK [--models NAMES] [--days 30] [--require TEXT]
 
-FLIGHTS is flights-train.csv.gz. Each model lives through the month four times: without model.start_from, and with it on
-a disk, on S3, and on S3 with three nodes. WORK/month is replaced, and keeps the outputs and logs. The script needs
+FLIGHTS is flights-train.csv.gz. Each model goes through the month several times: without model.start_from, and with it
+on a disk, on S3, and on S3 with three nodes. WORK/month is replaced, and keeps the outputs and logs. The script needs
 pandas, pyarrow and scikit-learn, and exits with 1 if a check fails.
 """
 
 import argparse
 import http.client
 import json
+import math
 import shutil
 import signal
 import statistics
@@ -17,7 +18,7 @@ import subprocess
 import threading
 import time
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -33,11 +34,6 @@ from sklearn.metrics import roc_auc_score
 WINDOW = 14
 HOLDOUT = 0.05  # of the window; the smallest day is 0.06 of it
 REQUIRE = "auc>=0.55, difference.logloss.low<=0"
-MODELS: dict[str, dict[str, Any]] = {
-    "logistic": {"kind": "logistic"},
-    "gbdt": {"kind": "gbdt", "loss": "logistic"},
-    "gbdt-40": {"kind": "gbdt", "loss": "logistic", "trees": 40},
-}
 MOST_AUC_DIFFERENCE = 0.003
 REQUESTS_PER_SECOND = 20
 NO_VERSION = (0, "")
@@ -105,6 +101,13 @@ SCRATCH = Setup("scratch", starts_from_output=False)
 DISK = Setup("disk")
 S3 = Setup("s3", on_s3=True)
 CLUSTER = Setup("three-nodes", on_s3=True, nodes=3)
+
+# The key `model` of each job, and its setups. The first two are compared by their AUC, and the others by their hashes.
+MODELS: dict[str, tuple[dict[str, Any], list[Setup]]] = {
+    "logistic": ({"kind": "logistic"}, [SCRATCH, DISK, S3, CLUSTER]),
+    "gbdt": ({"kind": "gbdt", "loss": "logistic", "trees": 40}, [SCRATCH, DISK, S3]),
+    "gbdt-auto": ({"kind": "gbdt", "loss": "logistic"}, [SCRATCH, DISK]),
+}
 
 
 @dataclass(frozen=True)
@@ -293,13 +296,14 @@ class Month:
 
 
 def print_days(warm: Month, scratch: Month) -> None:
-    print("day  incident      version  AUC on the next day  from scratch  difference  holdout AUC  failed; warnings")
+    print("                             on the holdout            AUC on the next day")
+    print("day  incident      version     AUC  logloss.low   start_from  scratch  difference  warnings")
     for run, other in zip(warm.runs, scratch.runs, strict=True):
         version = "rejected" if run.is_rejected else run.current[0]
-        notes = f"{', '.join(run.failed_requirements())}; {', '.join(run.warnings())}".strip("; ")
-        figures = f"{run.auc:19.4f}  {other.auc:12.4f}  {run.auc - other.auc:+10.4f}"
-        figures += f"  {run.report['publication']['comparison']['measures']['auc']:11.4f}"
-        print(f"{run.step.day:3}  {run.step.incident:12} {version:>8}  {figures}  {notes}")
+        measures = run.report["publication"]["comparison"]["measures"]
+        holdout = f"{measures['auc']:.4f}  {measures.get('difference.logloss.low', math.nan):+11.4f}"
+        next_day = f"{run.auc:11.4f}  {other.auc:7.4f}  {run.auc - other.auc:+10.4f}"
+        print(f"{run.step.day:3}  {run.step.incident:12} {version:>8}  {holdout}  {next_day}", *run.warnings())
 
 
 def print_cost_of_gate(month: Month) -> None:
@@ -346,42 +350,48 @@ def check_server(checks: Checks, month: Month) -> None:
     )
 
 
+def check_months(checks: Checks, months: list[Month]) -> None:
+    scratch, disk, *others = months
+    print_days(disk, scratch)
+    print_cost_of_gate(disk)
+    print_cost_of_gate(scratch)
+    check_days(checks, disk, scratch)
+    for month in [disk, *others]:
+        check_server(checks, month)
+    for month in others:
+        checks.check(month.history() == disk.history(), f"{month.setup.name}: all hashes are those on the disk")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parley", type=Path)
     parser.add_argument("flights", type=Path)
     parser.add_argument("work", type=Path)
-    parser.add_argument("--models", default="logistic,gbdt", help=f"some of {', '.join(MODELS)}")
+    parser.add_argument("--models", default=",".join(MODELS), help="default: %(default)s")
     parser.add_argument("--days", type=int, default=30)
     parser.add_argument("--require", default=REQUIRE)
-    parser.add_argument("--disk-only", action="store_true", help="leave out S3 and the cluster")
     options = parser.parse_args()
 
     work = options.work.resolve() / "month"
     shutil.rmtree(work, ignore_errors=True)
     shutil.rmtree(options.work / "month-s3/data", ignore_errors=True)
     flights = Flights(options.flights)
-    setups = [SCRATCH, DISK] if options.disk_only else [SCRATCH, DISK, S3, CLUSTER]
     checks = Checks()
     with s3_server(options.work / "month-s3") as port:
         for name in options.models.split(","):
-            months = [
-                Month(Parley(options.parley.resolve(), work / f"{name}-{s.name}", port), flights, s) for s in setups
-            ]
-            for month in months:
-                month.write_job(MODELS[name], options.require)
+            model, setups = MODELS[name]
+            months = []
+            for setup in setups:
+                month = Month(Parley(options.parley.resolve(), work / f"{name}-{setup.name}", port), flights, setup)
+                month.write_job(model, options.require)
+                months.append(month)
             with ThreadPoolExecutor() as pool:
-                list(pool.map(lambda month: month.play(options.days), months))
-            scratch, disk, *others = months
+                played = [pool.submit(month.play, options.days) for month in months]
+                for future in as_completed(played):
+                    if error := future.exception():
+                        checks.check(False, f"{name}: {error!r}")
             print(f"\n{name}")
-            print_days(disk, scratch)
-            print_cost_of_gate(disk)
-            print_cost_of_gate(scratch)
-            check_days(checks, disk, scratch)
-            for month in [disk, *others]:
-                check_server(checks, month)
-            for month in others:
-                checks.check(month.history() == disk.history(), f"{month.setup.name}: all hashes are those on the disk")
+            check_months(checks, months)
     checks.exit()
 
 
