@@ -52,6 +52,7 @@ func (sc *Scanner) finish(ctx context.Context, m *plan.Manifest) (*ScanResult, e
 	m.Shards = plan.CutShards(m.Rows)
 	m.Classes = sc.decoder.classes
 	m.Warnings = append(sc.schema.warnings(), datastats.UnmatchedKeys(sc.source.Labels, sc.decoder.unmatchedKeys())...)
+	m.Warnings = append(m.Warnings, sc.listing.warnOfEmptyPartitions(m)...)
 	m.Table = sc.listing.lake.planTable()
 	m.Window, m.Pin = sc.listing.Window(), sc.listing.partitions.pin
 	s := &ScanResult{Manifest: m, source: sc.source, schema: sc.schema, locator: locator}

@@ -53,6 +53,28 @@ func describePartitions(path string, c partition.Choice, gaps []partition.Path) 
 	return set
 }
 
+// warnOfEmptyPartitions warns of the partitions that take a place among last_partitions, although their files have no
+// rows. An empty export leaves such a file, with only a header or a schema. The listing cannot tell, since it opens none.
+func (l *Listing) warnOfEmptyPartitions(m *plan.Manifest) []param.Warning {
+	window := l.Window()
+	if l.source.LastPartitions == 0 || window == nil || m.Filtered > 0 { // the condition may have left out their rows
+		return nil
+	}
+	rows := map[string]int64{}
+	for i, f := range l.files {
+		if value, ok := f.partition.Value(window.Key); ok {
+			rows[window.Key+"="+value] += m.Files[i].Rows
+		}
+	}
+	empty := slices.DeleteFunc(slices.Sorted(maps.Keys(rows)), func(name string) bool { return rows[name] > 0 })
+	if len(empty) == 0 {
+		return nil
+	}
+	return []param.Warning{param.Warningf("missing_partitions", "%s: the files of %s have no rows, but count among the "+
+		"partitions %s: check the job that writes them, or exclude these with where",
+		l.source.Path, partition.Abbreviate(empty), window)}
+}
+
 func pathsOf(files []partition.File) []partition.Path {
 	return buffer.Map(files, func(f partition.File) partition.Path { return f.Path })
 }

@@ -131,6 +131,18 @@ func describeSource(t *testing.T, source Source) *plan.Manifest {
 	return manifestOf(t, openAs(t, source, Options{}))
 }
 
+func TestEmptyPartitionInTheWindow(t *testing.T) {
+	lake := dailyLake(t, 1, 2, 3)
+	writeBelow(t, lake, "dt=2026-03-03/b.csv", "y,x\n", "dt=2026-03-04/a.csv", "y,x\n")
+	m := describeSource(t, Source{Path: lake, LastPartitions: 3})
+	if len(m.Warnings) != 1 || !strings.Contains(m.Warnings[0].Message, "the files of dt=2026-03-04 have no rows") {
+		t.Errorf("the warnings are %v", m.Warnings)
+	}
+	if m = describeSource(t, Source{Path: lake, LastPartitions: 2, Where: "x > 2 and dt < '2026-03-04'"}); len(m.Warnings) > 0 {
+		t.Errorf("rows that the condition leaves out give %v", m.Warnings)
+	}
+}
+
 func TestLastPartitions(t *testing.T) {
 	lake := dailyLake(t, 2, 3, 4, 6)
 	writeBelow(t, lake, "dt=2026-03-01/broken.csv.gz", "\x1f\x8b", "dt=2026-03-01/notes/a.txt", "x",

@@ -45,7 +45,7 @@ error, no such version, or the job is still running.`,
 		start, _ := r.Start.Parse()
 		switch {
 		case r.To < 1:
-			return exit.Usagef("--to must be the number of a directory in OUTPUT/versions")
+			return exit.Usagef("--to must be the number of a directory in OUTPUT/versions: parley model versions lists them")
 		case f.Changed("start") && !start.Latest && start.Time.IsZero():
 			return exit.Usagef("--start must be latest or a time such as 2024-01-31T07:05:00Z, not %q", r.Start)
 		}

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -81,7 +82,8 @@ func (j *Job) AsWritten() *Job {
 
 // Identity returns a hash of the settings that decide which model a job trains from given rows. Together with the hash
 // of the rows, it tells whether a run only repeats an earlier one. So it leaves out where the rows are, the job's
-// placement, run.publish and the release.
+// placement, which model start_from finds, run.publish and the release. Other paths count relative to the output, so that
+// a project can be moved.
 func (j *Job) Identity() string {
 	same := j.AsWritten().Public().placedLike(&Job{})
 	same.Run.Publish = nil
@@ -90,9 +92,26 @@ func (j *Job) Identity() string {
 	for _, s := range []*Source{&same.Data.Train, same.Data.Test} { // Public has copied the test source
 		if s != nil {
 			s.Path = ""
+			s.Labels = j.relativeToOutput(s.Labels)
+			s.Vocab = j.relativeToOutput(s.Vocab)
 		}
 	}
+	if same.Model.StartFrom != "" {
+		same.Model.StartFrom = "."
+	}
+	// The earlier model counts by its path, and not by its hash. If it is the job's own output, the hash changes with each
+	// publication, and a repeated command would learn the same rows twice.
+	same.Model.Init = j.relativeToOutput(j.Public().Model.Init)
+	same.Model.InitSHA256 = ""
 	return fmt.Sprintf("%x", sha256.Sum256(same.Canonical()))
+}
+
+// relativeToOutput returns a path as it is seen from the job's output. It leaves it alone unless both are on a disk.
+func (j *Job) relativeToOutput(path string) string {
+	if relative, err := filepath.Rel(j.Output, path); err == nil && filepath.IsAbs(path) {
+		return filepath.ToSlash(relative)
+	}
+	return path
 }
 
 // publish checks the keys of run.publish.
@@ -176,6 +195,12 @@ func (j *Job) checkMeasure(name string) error {
 		return fmt.Errorf("coverage has no confidence interval, so there is no %s; use difference.coverage", printable(name))
 	case isDifference:
 		return nil
+	}
+	if !j.IsStream() {
+		metrics = append(metrics, "rows", "bad_rows")
+		if j.Model.About().Supervised() {
+			metrics = append(metrics, "psi")
+		}
 	}
 	return fmt.Errorf("the model %s has no metric %s; use %s", j.Model.Kind, printable(name), orList(metrics))
 }

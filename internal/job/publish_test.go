@@ -43,9 +43,19 @@ func TestIdentity(t *testing.T) {
 		"run.publish.require=auc>0.5": true, "run.publish.keep=9": true, "output=/other": true, "name=other": true,
 		"data.train.path=/moved.csv": true, "run.max_trainers=1": true,
 		"model.l2=0.1": false, "data.holdout=0.2": false, "data.train.where=a>1": false, "data.refit=true": false,
+		"model.init=/earlier": false, "model.start_from=/earlier": false,
 	} {
 		if (identity(override) == identity()) != same {
 			t.Errorf("%s: the identity is the same: %t", override, !same)
+		}
+	}
+	for _, key := range []string{"model.init", "model.start_from"} {
+		here := identity("output=/a/m", key+"=/a/m")
+		if moved := identity("output=/b/m", key+"=/b/m"); moved != here {
+			t.Errorf("%s: moving the project changes the identity", key)
+		}
+		if same := identity("output=/a/m", key+"=/a/other") == here; same != (key == "model.start_from") {
+			t.Errorf("%s: another earlier model gives the same identity: %t", key, same)
 		}
 	}
 }

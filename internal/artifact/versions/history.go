@@ -140,7 +140,8 @@ func (h *History) CheckWindow(w *plan.Window) error {
 	}
 	return param.Errorf(param.Invalid, "the window %v ends before %v, that of the current version %d of %s, so an older "+
 		"model would replace a newer one: give a backfill another output, as in output=DIRECTORY. parley model promote "+
-		"can publish it from there", w, v.Report.Window, v.Number, h.output)
+		"can publish it from there. If the current version is the mistake, undo it with parley model rollback",
+		w, v.Report.Window, v.Number, h.output)
 }
 
 // IsOutdated reports whether the verdict of a publication rests on a comparison with another model than the current one.

@@ -138,13 +138,26 @@ func (l List) Check(metrics map[string]float64) error {
 			failed = append(failed, fmt.Sprintf("%s (%s is unknown, or undefined for this model and these rows)", r.Requirement, r.Metric))
 			hint = available(metrics)
 		case !r.Passed:
-			failed = append(failed, fmt.Sprintf("%s (%s is %s)", r.Requirement, r.Metric, r.formatValue()))
+			failed = append(failed, fmt.Sprintf("%s (%s is %s)", r.Requirement, sourceOf(r.Metric, metrics), r.formatValue()))
 		}
 	}
 	if failed == nil {
 		return nil
 	}
 	return fmt.Errorf("%w: %s%s", ErrUnmet, strings.Join(failed, ", "), hint)
+}
+
+// sourceOf returns the name of a metric for a message. For psi, the largest drift, that is the name with the column.
+func sourceOf(name string, metrics map[string]float64) string {
+	if name != "psi" {
+		return name
+	}
+	for _, other := range slices.Sorted(maps.Keys(metrics)) {
+		if strings.HasPrefix(other, "psi.") && metrics[other] == metrics[name] {
+			return other
+		}
+	}
+	return name
 }
 
 // available lists the metrics for a message, without the qualified ones, of which there may be thousands.

@@ -31,6 +31,13 @@ func TestCheck(t *testing.T) {
 	}
 }
 
+func TestLargestDriftNamesItsColumn(t *testing.T) {
+	err := List{{"psi", "<", 1}}.Check(map[string]float64{"psi": 5, "psi.a": 0.1, "psi.b": 5})
+	if err == nil || !strings.Contains(err.Error(), "psi<1 (psi.b is 5)") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestParseRejects(t *testing.T) {
 	for _, text := range []string{"", "auc", "auc=0.8", "auc=>0.8", ">=0.8", "auc>=", "auc>=high", "auc>=NaN", "auc<inf", "0.5<auc<0.9", "auc>=0,8", "auc>0.5 f1>0.5"} {
 		if l, err := Parse(text); param.KindOf(err) != param.Invalid {

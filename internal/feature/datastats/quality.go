@@ -28,7 +28,8 @@ type QualityReport struct {
 	Faults  []feature.QualityFault `json:"faults"`  // of the dataset as a whole
 	Passed  bool                   `json:"passed"`
 
-	doubts []string // descriptions of the inferred column types that made rows bad
+	dataset string   // its name in messages
+	doubts  []string // descriptions of the inferred column types that made rows bad
 }
 
 // Report returns what was found, for a dataset with the manifest that Scan made.
@@ -39,6 +40,7 @@ func (f *Collector) Report(m *plan.Manifest) QualityReport {
 
 func (f *Collector) report(m *plan.Manifest, s *feature.Summary) QualityReport {
 	r := QualityReport{Set: f.set, Path: m.Files[0].Path, Rows: m.Rows, BadRows: badRows(s), Allowed: allowed(f.spec), Reasons: s.Bad, Faults: s.Faults}
+	r.dataset = datasetName(m.Files)
 	r.Places = f.Bad()[:min(len(f.bad), shownPlaces)]
 	for _, d := range f.total().Decisions() {
 		if d.Doubt {
@@ -47,6 +49,22 @@ func (f *Collector) report(m *plan.Manifest, s *feature.Summary) QualityReport {
 	}
 	r.Passed = r.BadRows <= r.Allowed && r.BadRows < r.Rows && len(r.Faults) == 0
 	return r
+}
+
+// datasetName returns the path of a single file, and otherwise the directory that has them all. The first file would
+// mislead in a message about all rows, since it may have no fault.
+func datasetName(files []plan.File) string {
+	name := files[0].Path
+	for _, f := range files[1:] {
+		for !strings.HasPrefix(f.Path, name+"/") {
+			end := strings.LastIndexByte(name, '/')
+			if end <= 0 {
+				return files[0].Path
+			}
+			name = name[:end]
+		}
+	}
+	return name
 }
 
 // checkCoverage verifies that the statistics cover each row exactly once. They come from other nodes, and the plan
@@ -96,7 +114,7 @@ func (e *QualityError) Error() string {
 		lines = append(lines, r.doubts...)
 	}
 	for _, f := range r.Faults {
-		lines = append(lines, fmt.Sprintf("%s: %s: %s", r.Path, f.Key, f.Text))
+		lines = append(lines, fmt.Sprintf("%s: %s: %s", r.dataset, f.Key, f.Text))
 	}
 	return display.Join(lines)
 }
@@ -104,10 +122,10 @@ func (e *QualityError) Error() string {
 // tooManyBadRows says that there are too many bad rows.
 func (r *QualityReport) tooManyBadRows() string {
 	if r.BadRows <= r.Allowed {
-		return fmt.Sprintf("%s: all %d rows are bad (%s): correct them", r.Path, r.Rows, counts(r.Reasons))
+		return fmt.Sprintf("%s: all %d rows are bad (%s): correct them", r.dataset, r.Rows, counts(r.Reasons))
 	}
 	return fmt.Sprintf("%s: %d of %d rows are bad (%s), and data.quality.max_bad_rows is %d: correct them, or allow more",
-		r.Path, r.BadRows, r.Rows, counts(r.Reasons), r.Allowed)
+		r.dataset, r.BadRows, r.Rows, counts(r.Reasons), r.Allowed)
 }
 
 func describe(b plan.BadRow) string { return fmt.Sprintf("%s:%d: %s", b.File, b.Line, b.Reason) }
