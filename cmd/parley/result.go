@@ -130,6 +130,9 @@ func printVerdict(out io.Writer, result *runner.Result) {
 	for _, requirement := range p.Skipped {
 		display.Fprintf(out, "skipped  %s (there was no version to compare with)\n", requirement)
 	}
+	if p.PromotedFrom != "" {
+		display.Fprintln(out, "promoted by hand, whatever the requirements say")
+	}
 	switch {
 	case p.Rejected():
 		display.Fprintln(out, "version  none: the model is rejected")

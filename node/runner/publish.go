@@ -76,6 +76,7 @@ func (s *submission) repeat(ctx context.Context, earlier *artifact.Report) (_ *R
 	switch {
 	case p.Published:
 		s.warnf("nothing is trained, since version %d has this job and these rows; --force trains it again", p.Version)
+		s.warnIfSuperseded(earlier)
 	case p.WasJudgedBy(requirements):
 		s.warnf("nothing is trained, since the rejected model has this job and these rows; --force trains it again")
 	case s.history.IsOutdated(p, requirements.Compares()):
@@ -91,6 +92,20 @@ func (s *submission) repeat(ctx context.Context, earlier *artifact.Report) (_ *R
 		}
 	}
 	return s.repeatedResult(ctx, earlier)
+}
+
+// warnIfSuperseded warns if a later job has published another model than that of a run which is repeated. Then the data or
+// the job has been changed back, and the model of the change that was undone is still in use. After a rollback or a
+// promotion, someone has chosen the current version.
+func (s *submission) warnIfSuperseded(repeated *artifact.Report) {
+	current := s.history.Versions[len(s.history.Versions)-1]
+	p := current.Report.Publication
+	if current.Report.ModelSHA256 == repeated.ModelSHA256 || p == nil || p.RollbackOf > 0 || p.PromotedFrom != "" {
+		return
+	}
+	s.warnf("version %d stays the current one, although a later run has trained it with other rows or settings. If that "+
+		"was a mistake, run parley model rollback %s --to %d",
+		current.Number, access.Quoted(shortOutput(s.job)), repeated.Publication.Version)
 }
 
 // repeatedResult is the result of a run that has trained nothing.
@@ -135,7 +150,8 @@ func (s *submission) withVerdict(result *Result) (*Result, error) {
 	}
 	doubt := ""
 	if p.MayBeUnfair() {
-		doubt = " That comparison is unfair, since the current version was trained on its rows, as after late data."
+		doubt = " That comparison is unfair, since the current version was trained on its rows. Late data does that, " +
+			"and so do new rows with wrong times."
 	}
 	output := shortOutput(s.job)
 	return result, exit.With(exit.Unmet, fmt.Errorf("the model is rejected, and %s: %w.%s To publish it anyway, run parley "+

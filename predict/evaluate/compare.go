@@ -23,6 +23,8 @@ type Comparison struct {
 	Differences map[string]Difference `json:"differences"`
 	// Unreadable counts the rows that are left out only because the other model cannot read them.
 	Unreadable int64 `json:"unreadable_rows,omitempty"`
+
+	changedInputs []string // those of the other model, as in offline.Dataset.ChangedInputs
 }
 
 // Difference is the difference between two models in one metric, with its confidence interval. The bounds are nil if

@@ -22,6 +22,10 @@ import (
 // or some of them.
 const NotCompared = "not_compared"
 
+// ChangedInputs is the code of the warning that the rows of a comparison have values unlike any that the current version
+// was trained on. The comparison then favors the new model, which may have learned from the same fault.
+const ChangedInputs = "changed_inputs"
+
 // Gate describes what a job with run.publish measures.
 type Gate struct {
 	Candidate *predict.Scorer
@@ -72,6 +76,11 @@ func (g Gate) warningsOf(r *Result) (all []param.Warning) {
 		case "other_vocabulary", "unlike_metrics":
 			all = append(all, w)
 		}
+	}
+	if r.Against != nil && len(r.Against.changedInputs) > 0 {
+		all = append(all, param.Warningf(ChangedInputs, "in the rows of the comparison, these columns are empty, or far "+
+			"outside the range that %s was trained on: %s. Check whether they are broken or have another unit, since the "+
+			"comparison then favors the new model", name, strings.Join(r.Against.changedInputs, ", ")))
 	}
 	if r.Against != nil && r.Against.Unreadable > 0 {
 		all = append(all, param.Warningf(NotCompared, "%s cannot read %d of the rows, so they count for neither model: "+

@@ -76,6 +76,7 @@ func (e *Evaluator) Result(ctx context.Context, a *Accumulator) (*Result, error)
 	if len(e.models) > 1 {
 		r.Against = e.compare(a, r.Metrics)
 		r.Against.Unreadable = r.BadRows - a.Notes[0].Bad
+		r.Against.changedInputs = e.models[1].data.ChangedInputs(a.Notes[1])
 	}
 	if a.Groups != nil {
 		if err := r.addGroups(a.Groups); err != nil {

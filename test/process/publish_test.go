@@ -8,6 +8,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -134,10 +135,17 @@ func TestDailyVersions(t *testing.T) {
 	if last := l.wantVersions(1, 2, 3)[2]; last.Rows != 1600 || !slices.Contains(last.Warnings, artifact.ComparedOnTrainingRows) {
 		t.Errorf("after late rows: %+v", last)
 	}
+	if err := os.Remove(l.path("lake/dt=2026-03-04/late.csv")); err != nil {
+		t.Fatal(err)
+	}
+	l.unchangedBy(func() { l.train(exitDone, "parley model rollback m --to 2") })
+	l.add(4, "late", 2)
 	l.ok("model", "rollback", "m", "--to", "2")
 	l.unchangedBy(func() {
 		l.ok("model", "rollback", "m", "--to", "2")
-		l.train(exitDone, "version 3 has this job and these rows")
+		if o := l.train(exitDone, "version 3 has this job and these rows"); strings.Contains(o.stderr, "model rollback") {
+			t.Errorf("the advice would undo a rollback:\n%s", o.stderr)
+		}
 	})
 	l.wantVersions(1, 2, 3, 4)
 
@@ -191,6 +199,23 @@ func TestCurrentVersionCannotBeMeasured(t *testing.T) {
 	l.train(exitDone, "is judged again", renamed, "run.publish.require=auc>=0.7")
 	if last := l.wantVersions(1, 2)[1]; !slices.Contains(last.Warnings, "not_compared") {
 		t.Errorf("%+v", last)
+	}
+}
+
+// TestChangedInputs: a column that is rescaled or emptied in the newest day gives a warning.
+func TestChangedInputs(t *testing.T) {
+	t.Parallel()
+	column := regexp.MustCompile(`(?m)^(2026[^,]*),([^,]*),`)
+	for _, changed := range []string{"$1,${2}e3,", "$1,,"} {
+		l := newDailyLake(t, 1, 2, 3)
+		l.train(exitDone, "")
+		l.add(4, "part", 2)
+		const newest = "lake/dt=2026-03-04/part.csv"
+		l.write(newest, column.ReplaceAllString(l.read(newest), changed))
+		l.train(exitDone, "", "run.publish.require=rows>0")
+		if !warnsOf(l.report("m"), "changed_inputs") {
+			t.Errorf("%s: the report has no warning", changed)
+		}
 	}
 }
 
