@@ -18,8 +18,8 @@ type objectVersion struct {
 	Size, Modified int64
 }
 
-// version returns what identifies the content of a file in the keys of the cache, or nil if nothing does. changed is the
-// time of its last change if the version relies on a clock, for BlockCache.Recall.
+// version returns what identifies the content of a file in the keys of the cache, or nil if nothing does. changed is
+// the time of its last change if the version relies on a clock, for BlockCache.Recall.
 func (f *fileLocation) version() (version any, changed time.Time) {
 	if f.stamp != (FileStamp{}) {
 		return f.stamp, time.Unix(0, f.stamp.Changed)

@@ -49,10 +49,10 @@ if [[ $parts == *lint* ]]; then
 	"$venv/bin/mypy" --follow-imports=silent --allow-untyped-calls experiments/cluster/kill.py || failed=1
 	# One at a time, because their scripts have the same names.
 	for experiment in text/compare.py networks/wide_deep.py evaluation gam glm pipeline sharding streams team tracking \
-		validation daily; do
+		validation; do
 		"$venv/bin/mypy" "experiments/$experiment" || failed=1
 	done
-	for experiment in als losses scoring size; do
+	for experiment in als daily losses scoring size; do
 		MYPYPATH=experiments/sharding "$venv/bin/mypy" "experiments/$experiment" || failed=1
 	done
 	MYPYPATH=experiments/sharding:experiments/als "$venv/bin/mypy" experiments/speedup || failed=1

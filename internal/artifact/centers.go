@@ -21,8 +21,8 @@ func (b *WarmStart) Centers() (centers []scaling.Center) {
 	return ConvertCenters(centers, b.units)
 }
 
-// ConvertCenters returns the centers of an earlier model for columns in other units, whose weights are multiplied by the
-// factors of these units. It may change centers.
+// ConvertCenters returns the centers of an earlier model for columns in other units, whose weights are multiplied by
+// the factors of these units. It may change centers.
 func ConvertCenters(centers []scaling.Center, units []ColumnUnit) []scaling.Center {
 	own := len(centers)
 	for _, u := range units {

@@ -57,8 +57,8 @@ type Searched struct {
 	Confidence string  `json:"confidence,omitempty"`
 }
 
-// ALSGrowth returns the factor by which the best model.l2 of als grows from one number of events to another. Its penalty
-// is added to the summed loss, and its own search extrapolates from a sample by the same fourth root.
+// ALSGrowth returns the factor by which the best model.l2 of als grows from one number of events to another. Its
+// penalty is added to the summed loss, and its own search extrapolates from a sample by the same fourth root.
 func ALSGrowth(from, to int64) float64 { return math.Sqrt(math.Sqrt(float64(to) / float64(from))) }
 
 // WithoutResolvedStart returns a copy of the job that has nothing of the model at model.start_from.

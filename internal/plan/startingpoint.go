@@ -144,7 +144,8 @@ func (p *Plan) MayStartAtEarlier() bool {
 // ServersReadEarlier reports whether the servers of a completed job read the model at model.start_from.
 func (p *Plan) ServersReadEarlier() bool {
 	j := p.Job
-	return j.StartUse() == job.OnServers && p.WhyFromScratch() == "" && (j.AlignsVectors() || p.WhyNotParameters() == "")
+	return j.StartUse() == job.OnServers && p.WhyFromScratch() == "" &&
+		(j.AlignsVectors() || p.WhyNotParameters() == "")
 }
 
 // holdsOutLaterRows reports whether all held-out rows are later than those that the earlier model has trained on.

@@ -13,8 +13,8 @@ import (
 // Hooks are the kind.Hooks of a linear model kind whose job asks for curves.
 type Hooks struct{}
 
-// Prepare runs Search, repeatSearch or Continue on a sample. It does nothing if the labels do not suit the loss, because
-// the coordinator reports that error later.
+// Prepare runs Search, repeatSearch or Continue on a sample. It does nothing if the labels do not suit the loss,
+// because the coordinator reports that error later.
 func (Hooks) Prepare(ctx context.Context, s *choice.Sample, found *plan.SampleStatistics) (err error) {
 	j, train := *s.Job, *s.Train
 	if !s.SuitsLoss() {

@@ -42,7 +42,8 @@ type previous struct {
 }
 
 // repeatSearch is Search for a job that takes the result of an earlier one.
-func repeatSearch(ctx context.Context, s *Sample, drawn *choice.Sample, searched *job.Searched) (*plan.AdditiveSearch, error) {
+func repeatSearch(ctx context.Context, s *Sample, drawn *choice.Sample,
+	searched *job.Searched) (*plan.AdditiveSearch, error) {
 	if s.exceededLimit() != "" {
 		return Search(ctx, s)
 	}

@@ -133,7 +133,7 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 	if s == nil {
 		return found, nil
 	}
-	s.Drifts = j.StartingPoint != nil && j.Data.Split.ByTime() && scaling.LabelsDrift(sample.Rows)
+	s.Drifts = j.StartingPoint != nil && j.Data.Split.ByTime() && scaling.LabelsDrift(sample, train.Rows)
 	if scaled {
 		s.WeakTrends = scaling.WeakTrends(sample, train.Fields, labels == objective.Classes)
 	}

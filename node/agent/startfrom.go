@@ -64,7 +64,8 @@ func (w *jobRanges) startFromEarlier(m *parleyv1.Create, seed *plan.EarlierSeed,
 }
 
 // matchEarlier opens the earlier parameters by the columns of the new model, which a packed manifest names.
-func (w *jobRanges) matchEarlier(earlier, to *artifact.Model, manifest []byte, pass string) (*artifact.WarmStart, error) {
+func (w *jobRanges) matchEarlier(earlier, to *artifact.Model, manifest []byte,
+	pass string) (*artifact.WarmStart, error) {
 	train, err := rpc.UnpackManifest(manifest)
 	if err != nil {
 		return nil, fmt.Errorf("manifest: %w", err)

@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"context"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -80,7 +79,8 @@ func TestStartFromReachesTheOptimumOfAJobFromScratch(t *testing.T) {
 				}
 			}
 			next := f.train(request.forced())
-			f.equal("start_from", next.Report.StartFrom, &artifact.StartFrom{ModelSHA256: first.Report.ModelSHA256, Parameters: true})
+			taken := &artifact.StartFrom{ModelSHA256: first.Report.ModelSHA256, Parameters: true}
+			f.equal("start_from", next.Report.StartFrom, taken)
 			// Weights that went to other columns, or kept the earlier units, would begin far above the final loss.
 			if final := next.Report.Metrics.Train["logloss"]; losses[0] > final+0.02 {
 				t.Errorf("the first pass has the loss %v, and the last %v", losses[0], final)
@@ -159,7 +159,11 @@ func TestStartFromSearchesAgainIfTheLabelsDrift(t *testing.T) {
 		r := rand.New(rand.NewPCG(1, 1))
 		f.write("rows.csv", lines("y,t,a", 2000, func(i int) string {
 			a := r.NormFloat64()
-			return fmt.Sprintf("%t,%d,%.3f", a+float64(drift*i)/1000 > r.NormFloat64(), i, a)
+			wave := math.Sin(float64(i) * math.Pi / 800) // the latest fifth has about the mean of the rest
+			if i >= 1600 {
+				wave = 0
+			}
+			return fmt.Sprintf("%t,%d,%.3f", a+float64(drift)*wave > r.NormFloat64(), i, a)
 		}))
 		f.train(request)
 		f.decides(f.train(request), want)
@@ -178,7 +182,8 @@ func TestStartFromAnUnsuitableModel(t *testing.T) {
 	} {
 		r := f.train(ofJob(c[0]).into(fmt.Sprint("other", i)))
 		f.decides(r, c[1])
-		f.equal("the hash", r.Report.ModelSHA256, f.hash(ofJob(c[0], "model.start_from=null").into(fmt.Sprint("scratch", i))))
+		scratch := ofJob(c[0], "model.start_from=null").into(fmt.Sprint("scratch", i))
+		f.equal("the hash", r.Report.ModelSHA256, f.hash(scratch))
 	}
 
 	f.train(ofJob("data.features=null").forced())
@@ -199,7 +204,7 @@ func TestStartFromRepeatsTheResultOfASearch(t *testing.T) {
 			}
 			got, want := next.Report.Metrics.Train["logloss"], first.Metrics.Train["logloss"]
 			if math.Abs(got-want) > 0.01 || next.Report.Trees != nil && *next.Report.Trees != *first.Trees {
-				t.Errorf("the loss is %v after %d epochs, and was %v after %d", got, next.Report.Epochs, want, first.Epochs)
+				t.Errorf("the loss is %v after %d epochs, and was %v", got, next.Report.Epochs, want)
 			}
 		})
 	}
@@ -258,7 +263,7 @@ func TestStartFromFailsIfTheModelIsReplacedMeanwhile(t *testing.T) {
 	f.must(err)
 	f.must(os.RemoveAll("out"))
 	f.must(os.Rename("other", "out"))
-	_, err = (&submission{run: r, job: j, continues: true}).train(context.Background())
+	_, err = (&submission{run: r, job: j, continues: true}).train(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "but the job has begun with") {
 		t.Errorf("the error is %v", err)
 	}

@@ -12,8 +12,8 @@ import (
 	"parley/node/exit"
 )
 
-// applyWarmStart records in the job what it needs of the model at model.start_from or model.init. It returns the latter,
-// or nil.
+// applyWarmStart records in the job what it needs of the model at model.start_from or model.init. It returns the
+// latter, or nil.
 func (r *run) applyWarmStart(ctx context.Context, j *job.Job) (*warmstart.Model, error) {
 	if j.Model.StartFrom != "" {
 		return nil, r.resolveStart(ctx, j)

@@ -23,6 +23,8 @@ import (
 	"parley/internal/job"
 	"parley/internal/net/rpc"
 	"parley/internal/process/memory"
+	"parley/internal/process/panics"
+	"parley/method"
 	"parley/node"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
@@ -196,6 +198,11 @@ func (c *caseCluster) submit(output string, resume bool, overrides ...string) {
 		initial, err := warmstart.Open(j.Model.Init)
 		succeed(c.t, err)
 		succeed(c.t, initial.Apply(j))
+	}
+	if dir := j.Model.StartFrom; dir != "" {
+		earlier, report := panics.Must(artifact.Open(dir)), panics.Must(artifact.ReadReport(dir))
+		j.StartingPoint, err = warmstart.StartingPoint(j, method.HooksOf(j), earlier, report)
+		succeed(c.t, err)
 	}
 	c.job, err = c.client.Submit(c.t.Context(), j, resume)
 	succeed(c.t, err)

@@ -70,8 +70,8 @@ func (c Columns) eachName(visit func(name []byte)) {
 
 // MatchColumns finds the earlier column of each new one, by its name or else by its number.
 //
-// Names are compared by their 64-bit hashes, since millions of strings would take several times the time and the memory.
-// A collision only gives one weight a poor start.
+// Names are compared by their 64-bit hashes, since millions of strings would take several times the time and the
+// memory. A collision only gives one weight a poor start.
 func MatchColumns(earlier, now Columns) (matched artifact.ColumnMap) {
 	var byName map[uint64]int32
 	column := int32(0)
@@ -91,8 +91,8 @@ func MatchColumns(earlier, now Columns) (matched artifact.ColumnMap) {
 	return matched
 }
 
-// unitsOf returns the conversions between the numeric features of two models, each of which has standardized them by its
-// own rows.
+// unitsOf returns the conversions between the numeric features of two models, each of which has standardized them by
+// its own rows.
 func unitsOf(earlier, now []feature.Span, sources []int32) (units []artifact.ColumnUnit) {
 	numeric := map[int32]*feature.Span{}
 	for i := range earlier {

@@ -21,8 +21,8 @@ type Offer struct {
 	// Parameters and Rank are as in job.StartingPoint.
 	Parameters job.ParameterUse
 	Rank       int
-	// Searched has what the earlier job has chosen by its own search, without Rows and Runs. InModel says that the model
-	// itself has further results of that search.
+	// Searched has what the earlier job has chosen by its own search, without Rows and Runs. InModel says that the
+	// model itself has further results of that search.
 	Searched job.Searched
 	InModel  bool
 	// Keys are those on which the result of the search depends, so that it is of no use if one has changed.

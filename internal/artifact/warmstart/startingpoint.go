@@ -11,7 +11,8 @@ import (
 
 // StartingPoint returns what the job j can take from the model at its model.start_from. report is nil if the model has
 // none. The error is param.Corrupt.
-func StartingPoint(j *job.Job, hooks kind.Hooks, m *artifact.Model, report *artifact.Report) (*job.StartingPoint, error) {
+func StartingPoint(j *job.Job, hooks kind.Hooks, m *artifact.Model,
+	report *artifact.Report) (*job.StartingPoint, error) {
 	if m.Kind != j.Model.Kind {
 		return &job.StartingPoint{Unusable: "the earlier model is of the kind " + m.Kind}, nil
 	}
@@ -26,8 +27,8 @@ func StartingPoint(j *job.Job, hooks kind.Hooks, m *artifact.Model, report *arti
 	if err != nil {
 		return nil, err
 	}
-	s := &job.StartingPoint{ModelSHA256: m.SHA256(), Loss: earlier.Model.Loss, Inputs: plan.NamesHash(t.FeatureInputs()),
-		Classes: plan.ClassesHash(m.Labels, m.LabelNames)}
+	s := &job.StartingPoint{ModelSHA256: m.SHA256(), Loss: earlier.Model.Loss,
+		Inputs: plan.NamesHash(t.FeatureInputs()), Classes: plan.ClassesHash(m.Labels, m.LabelNames)}
 	e := &EarlierJob{Job: earlier, Report: cmp.Or(report, new(artifact.Report))}
 	offer := offerOf(hooks, e, j)
 	s.Parameters, s.Rank = offer.Parameters, offer.Rank

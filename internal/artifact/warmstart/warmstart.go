@@ -4,9 +4,9 @@
 // For a shortcut, the submitting command calls [StartingPoint]. The nodes that need the earlier parameters call
 // [OpenPinned] and [MatchColumns].
 //
-// For model.init, [Model.Apply] rejects a job whose kind or features are incompatible with that model, and records in the job
-// what the nodes need to check the rest against the data. The command line calls it before it submits a job.
-// A Model is immutable, and may be applied to any number of jobs.
+// For model.init, [Model.Apply] rejects a job whose kind or features are incompatible with that model, and records in
+// the job what the nodes need to check the rest against the data. The command line calls it before it submits a job. A
+// Model is immutable, and may be applied to any number of jobs.
 package warmstart
 
 import (

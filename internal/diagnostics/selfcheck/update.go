@@ -19,18 +19,18 @@ func initForgotten(p *plan.Plan) *param.Warning {
 	case m.Init == "" || !m.About().Supervised() || j.Method().Validates || j.Method().HasTerms:
 		return nil
 	case solver != nil && solver.KeepsPenalty && solver.Rows < leastRows && !m.PenalizeBias:
-		return new(param.Warningf(code, "%.0f rows have replaced the bias of model.init: remove model.l2 and model.l1, "+
-			"so that it is kept too, or wait for more rows", solver.Rows))
+		return new(param.Warningf(code, "%.0f rows have replaced the bias of model.init: remove model.l2 and "+
+			"model.l1, so that it is kept too, or wait for more rows", solver.Rows))
 	case solver != nil && solver.Prior:
 		return nil
 	case j.Method().FullBatch():
 		return new(param.Warningf(code, "with these settings %s fits only the new rows, so the model forgets what "+
-			"model.init has learned: remove optimizer.kind, run.tolerance, model.l2 and model.l1 to add rows to that model, "+
-			"or use model.start_from to retrain on all rows", j.Optimizer.Kind))
-	case m.RawPenalty:
-		return new(param.Warningf(code, "with %s, the job's penalty shrinks what model.init has learned from other rows: "+
-			"remove model.l2 and model.l1 to add rows to that model, or use model.start_from to retrain on all rows",
-			j.Optimizer.Kind))
+			"model.init has learned: remove optimizer.kind, run.tolerance, model.l2 and model.l1 to add rows to "+
+			"that model, or use model.start_from to retrain on all rows", j.Optimizer.Kind))
+	// Linear models and networks take small steps in a warm start, but the factors of fm move as far as from scratch.
+	case m.RawPenalty && !m.About().IsConvex() && !m.About().Gradients:
+		return new(param.Warningf(code, "with model.l2, %s moves the factors far from those of model.init: remove that "+
+			"key to add rows to that model, or use model.start_from to retrain on all rows", j.Optimizer.Kind))
 	}
 	return nil
 }

@@ -18,7 +18,8 @@ func ScaledL2(s *job.Searched, p *plan.Plan) float64 {
 	return s.L2 * (float64(s.Rows) / float64(p.TrainRows))
 }
 
-// reusePenalty replaces the search for model.l2 that j is set up for by the result of an earlier search, if there is one.
+// reusePenalty replaces the search for model.l2 that j is set up for by the result of an earlier search, if there is
+// one.
 func (x *Problem) reusePenalty(j *job.Job, p *plan.Plan) []Decision {
 	searched, solver := p.Searched(), j.Run.Solver
 	if searched == nil || searched.L2 == 0 || !p.Job.Open.L2 {

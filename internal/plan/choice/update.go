@@ -8,8 +8,8 @@ import (
 )
 
 // A warm start stands for one job on the earlier rows and the new ones. Around the earlier weights, the loss of the
-// earlier rows is roughly an L2 penalty towards these weights, whose strength validation chooses. A penalty that the job
-// sets belongs to the objective of all rows. So it applies beside that one, and pulls towards 0 as it always does.
+// earlier rows is roughly an L2 penalty towards these weights, whose strength validation chooses. A penalty that the
+// job sets belongs to the objective of all rows. So it applies beside that one, and pulls towards 0 as it always does.
 
 // updatesWithPenalty reports whether a job is a warm start that sets a penalty, and leaves its optimizer open or names
 // quasi_newton. Only that method has both penalties.
@@ -44,5 +44,5 @@ func (x *Problem) penalizedUpdate(j *job.Job, p *plan.Plan) []Decision {
 	if named {
 		return nil
 	}
-	return []Decision{{"optimizer.kind", j.Optimizer.Kind, "it keeps what model.init has learned beside the job's penalty"}}
+	return []Decision{{"optimizer.kind", j.Optimizer.Kind, "it keeps model.init beside the job's penalty"}}
 }

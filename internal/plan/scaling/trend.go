@@ -2,11 +2,11 @@ package scaling
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"parley/internal/job"
 	"parley/internal/numeric/stats"
-	"parley/internal/param"
 	"parley/internal/rows/batch"
 )
 
@@ -69,27 +69,45 @@ func squaredCorrelation(rows *batch.CSR, column uint32, classes bool) float64 {
 	return between / x.Weight / float64(deviation*deviation)
 }
 
-// LabelsDrift reports whether the mean label differs between the folds of a split by time, by more than chance allows.
-// It is a one-way analysis of variance. The rows must have their folds.
-func LabelsDrift(rows *batch.CSR) bool {
-	// Without drift the statistic has a χ² distribution with four degrees of freedom, and exceeds this once in 2,000.
-	const significant = 20
+// LabelsDrift reports whether the mean label of a dataset with a split by time differs between periods, by more than
+// chance allows. It is a one-way analysis of variance. rows is the size of the dataset.
+//
+// The folds of a split by time may be only the latest fifth and the rest, whose means can agree by accident. So the
+// periods are also cut by the positions of the rows, which in partitions and logs follow the time.
+func LabelsDrift(sample *Sample, rows int64) bool {
+	const parts = 8
+	type period struct {
+		fold uint8
+		part int64
+	}
 	var all stats.Moments
-	var folds [param.Parts + 1]stats.Moments
-	for i, fold := range rows.Folds {
-		if int(fold) < len(folds) && batch.Weight(rows.Weights, i) > 0 {
-			all.Add(float64(rows.Labels[i]), 1)
-			folds[fold].Add(float64(rows.Labels[i]), 1)
+	var periods []stats.Moments
+	index := map[period]int{}
+	for i, fold := range sample.Rows.Folds {
+		if batch.Weight(sample.Rows.Weights, i) == 0 {
+			continue
 		}
+		p := period{fold: fold}
+		if i < len(sample.Positions) {
+			p.part = sample.Positions[i] * parts / rows
+		}
+		if _, seen := index[p]; !seen {
+			index[p] = len(periods)
+			periods = append(periods, stats.Moments{})
+		}
+		all.Add(float64(sample.Rows.Labels[i]), 1)
+		periods[index[p]].Add(float64(sample.Rows.Labels[i]), 1)
 	}
 	mean, deviation := all.MeanDeviation()
 	between := 0.0
-	for _, fold := range folds {
-		if own, _ := fold.MeanDeviation(); fold.Weight > 0 {
-			between += float64(fold.Weight * float64((own-mean)*(own-mean)))
-		}
+	for _, p := range periods {
+		own, _ := p.MeanDeviation()
+		between += float64(p.Weight * float64((own-mean)*(own-mean)))
 	}
-	return between > significant*float64(deviation*deviation)
+	// Without drift, between over the variance has a χ² distribution. It exceeds this bound less than once in 1,000.
+	freedom := float64(len(periods) - 1)
+	bound := freedom + float64(5*math.Sqrt(freedom)) + 5
+	return between > float64(bound*float64(deviation*deviation))
 }
 
 // Withheld returns the columns to hide from training: the weak time trends, for a network without a warm start. The

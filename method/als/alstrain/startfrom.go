@@ -104,7 +104,8 @@ func (o settings) joinCross(p *plan.Plan, shares [][]float32) (square, error) {
 		}
 		rests[id] = share[words:]
 	}
-	gram, err := joined.joinPieces(int(p.Train.Columns), rests, func(id int) (lo, hi int) { return o.itemsIn(p.Ranges[id]) })
+	itemsIn := func(id int) (lo, hi int) { return o.itemsIn(p.Ranges[id]) }
+	gram, err := joined.joinPieces(int(p.Train.Columns), rests, itemsIn)
 	if err != nil {
 		return nil, err
 	}

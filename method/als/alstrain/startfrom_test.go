@@ -57,7 +57,8 @@ func TestCrossMatrixIsTheSameOnAnyRanges(t *testing.T) {
 			own := vectors[lo*o.width() : hi*o.width()]
 			s := &itemSolver{settings: o, anchors: anchors[lo*o.width() : hi*o.width()]}
 			shares = append(shares, append(o.gramShare(lo, own), s.crossShare(lo, own)...))
-			p.Ranges = append(p.Ranges, plan.Range{Span: param.Span{Lo: param.Key(lo * o.Rank), Hi: param.Key(hi * o.Rank)}})
+			keys := param.Span{Lo: param.Key(lo * o.Rank), Hi: param.Key(hi * o.Rank)}
+			p.Ranges = append(p.Ranges, plan.Range{Span: keys})
 			lo = hi
 		}
 		cross, err := o.joinCross(p, shares)
@@ -67,7 +68,7 @@ func TestCrossMatrixIsTheSameOnAnyRanges(t *testing.T) {
 			first = cross
 		}
 		if d := distance(mat.NewDense(o.Rank, o.Rank, cross), want); !(d < 1e-5) || !slices.Equal(cross, first) {
-			t.Errorf("ranges that end at %v: the error is %v, and the bits are the same: %v", ends, d, slices.Equal(cross, first))
+			t.Errorf("ranges that end at %v: the error is %v, or the bits differ", ends, d)
 		}
 	}
 }

@@ -250,8 +250,8 @@ func (s *solver) evaluate(sums, scalars []float32) {
 
 // beginAtEarlier takes the first pass of a fit that starts at the weights of model.start_from.
 func (s *solver) beginAtEarlier(sums []float32, pass *passSums) {
-	// Tolerances are relative to the gain. Counting it from the null model ends the fit as near to the optimum as one from
-	// scratch. The losses of counts have an unknown offset, so these fits keep the stricter tolerance.
+	// Tolerances are relative to the gain. Counting it from the null model ends the fit as near to the optimum as one
+	// from scratch. The losses of counts have an unknown offset, so these fits keep the stricter tolerance.
 	if s.Deviance == 0 && pass.weight > 0 {
 		s.path.gain = max(0, s.NullLoss-s.path.objectiveOf(pass))
 	}

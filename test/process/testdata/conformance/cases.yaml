@@ -105,6 +105,22 @@ full:
       data: {<<: *table, label: grade, hash: 13}
       model: {kind: softmax, l2: 1e-3}
       run: {workers: 3, ranges: 3}
+  softmax-start-from:
+    before:
+      - train job.yaml output=other model.start_from=null data.train.where=a<1
+    job:
+      data: {<<: *table, label: grade, hash: 13}
+      model: {kind: softmax, start_from: other}
+      optimizer: {kind: quasi_newton}
+      run: {tolerance: 1e-4, workers: 3, ranges: 3}
+  als-start-from:
+    before:
+      - train job.yaml output=other model.start_from=null data.train.where=plays<4
+    command: recommend
+    job:
+      data: {train: events.csv, user: user, item: item, weight: plays}
+      model: {kind: als, rank: 6, passes: 12, start_from: other}
+      run: {workers: 3, ranges: 2}
   logistic-cross-validated:
     link: logit
     job:
