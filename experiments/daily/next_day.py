@@ -2,7 +2,7 @@
 """Measures what model.start_from saves on the second day of a window that slides by one day.
 
 The first day trains on eight daily partitions. The next day has seven of them and a new one, and is trained twice: with
-model.start_from, and from scratch. Both find the caches that the first day has left. All jobs are tested on a later day.
+model.start_from, and from scratch. Both find the caches of the first day. All jobs are tested on a later day.
 """
 
 import argparse
@@ -47,7 +47,7 @@ def clicks(rows: int, day: int) -> bytes:
 
 
 def purchases(rows: int, day: int) -> bytes:
-    """Each user buys popular items of two of 100 genres. A window has 40 events for each user, and 160 for each item."""
+    """Each user buys popular items of two of 100 genres. A window has 40 events a user, and 160 an item."""
     users, items_of_genre = WINDOW * rows // 40, WINDOW * rows // 160 // 100
     genres = np.random.default_rng(7).integers(100, size=(users, 2))
     random = np.random.default_rng([7, day])
