@@ -95,20 +95,30 @@ func (m *Machine) askAgain() {
 // compared takes the response to askToCompare, and goes on with the job.
 func (t *trainingWorkflow) compared(c *artifact.Comparison) {
 	t.model.comparing = false
-	if !c.IsOnTrainingRows() && c.Set == plan.SetHoldout && c.Incomparable == "" && t.holdsOutKnownTimes() {
-		c.Warnings = append(c.Warnings, artifact.WarnOfTrainingRows(fmt.Sprint("version ", c.Against)))
+	if c.Set == plan.SetHoldout && c.Incomparable == "" {
+		t.judgeOverlapByTime(c)
 	}
 	t.model.comparison = c
 	t.endFit()
 }
 
-// holdsOutKnownTimes reports whether a holdout by time begins within the period that the current version was trained on.
-func (t *trainingWorkflow) holdsOutKnownTimes() bool {
+// judgeOverlapByTime settles whether the current version was trained on a holdout, if both jobs are split by the same
+// time. That is better evidence than the trainer's, which can take rows that recur every week for the same ones.
+func (t *trainingWorkflow) judgeOverlapByTime(c *artifact.Comparison) {
 	current, folds := t.job.Current(), t.data.train.Folds
 	if current == nil || folds == nil || !folds.ByTime() || folds.Column != current.TimeColumn {
-		return false
+		return
 	}
-	return isNotAfter(folds.HoldoutFrom, current.TrainedUntil)
+	overlaps := isNotAfter(folds.HoldoutFrom, current.TrainedUntil)
+	if !overlaps && !isNotAfter(current.TrainedUntil, folds.HoldoutFrom) { // the column has changed its type
+		return
+	}
+	c.Warnings = slices.DeleteFunc(c.Warnings, func(w param.Warning) bool {
+		return w.Code == artifact.ComparedOnTrainingRows
+	})
+	if overlaps {
+		c.Warnings = append(c.Warnings, artifact.WarnOfTrainingRows(fmt.Sprint("version ", c.Against)))
+	}
 }
 
 // isNotAfter compares two values of a plan.SplitSummary, which are numbers or times. It is false for unlike ones.

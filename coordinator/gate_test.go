@@ -126,6 +126,34 @@ func TestDriftOfUnknownColumnFailsBeforeTraining(t *testing.T) {
 	}
 }
 
+// TestOverlapByTime: the times decide whether the current version has seen the holdout, whatever the trainer has found.
+func TestOverlapByTime(t *testing.T) {
+	for _, c := range []struct {
+		column, trainedUntil string
+		found, want          bool
+	}{
+		{"at", "4", true, false},
+		{"at", "5", false, true},
+		{"at", "6", true, true},
+		{"other", "4", true, true},
+		{"at", "2026-03-04T00:00:00Z", true, true},
+	} {
+		current := &job.CurrentVersion{TimeColumn: c.column, TrainedUntil: c.trainedUntil}
+		f := publishing(t, "a")
+		f.done()
+		f.job.Publishing.Current = current
+		f.data.train.Folds = &plan.Folds{SplitSummary: plan.SplitSummary{By: "time", Column: "at", HoldoutFrom: "5"}}
+		comparison := new(artifact.Comparison)
+		if c.found {
+			comparison.Warnings = append(comparison.Warnings, artifact.WarnOfTrainingRows("version 1"))
+		}
+		f.flow.(*trainingWorkflow).judgeOverlapByTime(comparison)
+		if comparison.IsOnTrainingRows() != c.want || len(comparison.Warnings) > 1 {
+			t.Errorf("%+v: the warnings are %v", c, comparison.Warnings)
+		}
+	}
+}
+
 func TestIsNotAfter(t *testing.T) {
 	for _, c := range []struct {
 		a, b string

@@ -172,7 +172,7 @@ func TestFirstErrors(t *testing.T) {
 		d := open(t, dir, Options{})
 		d.listing.sizes.chunk = 100
 		_, err := d.Describe(context.Background())
-		want := `DIR/a: 203 of 1103 rows are bad (label 203), and data.quality.max_bad_rows is 0: correct them, or allow more
+		want := `DIR: 203 of 1103 rows are bad (label 203), and data.quality.max_bad_rows is 0: correct them, or allow more
   DIR/b:301: label "first" is not a number: write it in plain decimal digits
   DIR/b:302: label "later" is not a number: write it in plain decimal digits
   DIR/b:303: label "later" is not a number: write it in plain decimal digits

@@ -99,7 +99,9 @@ func checkExample(t *testing.T, jobFile, from string, words []string) string {
 		t.Errorf("%s: %q names no command", from, words)
 	}
 	if args = c.Flags().Args(); err == nil && slices.Contains([]string{"parley train", "parley data check"}, c.CommandPath()) {
-		_, err = job.Load(jobFile, args[1:])
+		if _, err = job.Load(jobFile, args[1:]); err != nil { // some keys are only for tables
+			_, err = job.Load(jobFile, append([]string{"data.train.path=train.csv", "data.label=y"}, args[1:]...))
+		}
 		if c.Flags().Changed("label") || c.Flags().Changed("model") {
 			_, err = job.Given(args[1:])
 		}
@@ -122,7 +124,7 @@ func commandLines(line string) (all [][]string) {
 		words = nil
 	}
 	file := false // that something is redirected to
-	for _, word := range shellWords.FindAllString(line, -1) {
+	for _, word := range shellWords.FindAllString(strings.ReplaceAll(line, "2>&1", ""), -1) {
 		switch {
 		case strings.Contains("&&|()", word):
 			end()
@@ -130,6 +132,8 @@ func commandLines(line string) (all [][]string) {
 			file = true
 		case file:
 			file = false
+		case word[0] == '"': // it may end with a quoted literal, as in "where=day<'2026-03-04'"
+			words = append(words, strings.Trim(word, `"`))
 		default:
 			words = append(words, strings.Trim(word, `'"`))
 		}
