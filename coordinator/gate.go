@@ -7,9 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
@@ -109,28 +107,16 @@ func (t *trainingWorkflow) judgeOverlapByTime(c *artifact.Comparison) {
 	if current == nil || folds == nil || !folds.ByTime() || folds.Column != current.TimeColumn {
 		return
 	}
-	overlaps := isNotAfter(folds.HoldoutFrom, current.TrainedUntil)
-	if !overlaps && !isNotAfter(current.TrainedUntil, folds.HoldoutFrom) { // the column has changed its type
+	isLater, ok := folds.HoldsOutAfter(current.TrainedUntil)
+	if !ok { // the column has changed its type
 		return
 	}
 	c.Warnings = slices.DeleteFunc(c.Warnings, func(w param.Warning) bool {
 		return w.Code == artifact.ComparedOnTrainingRows
 	})
-	if overlaps {
+	if !isLater {
 		c.Warnings = append(c.Warnings, artifact.WarnOfTrainingRows(fmt.Sprint("version ", c.Against)))
 	}
-}
-
-// isNotAfter compares two values of a plan.SplitSummary, which are numbers or times. It is false for unlike ones.
-func isNotAfter(a, b string) bool {
-	x, errA := strconv.ParseFloat(a, 64)
-	y, errB := strconv.ParseFloat(b, 64)
-	if errA == nil && errB == nil {
-		return x <= y
-	}
-	s, errA := time.Parse(time.RFC3339Nano, a)
-	u, errB := time.Parse(time.RFC3339Nano, b)
-	return errA == nil && errB == nil && !s.After(u)
 }
 
 // comparesAlike reports whether the comparison of a stored first fit still holds for this job. It does not if another

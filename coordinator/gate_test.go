@@ -153,17 +153,3 @@ func TestOverlapByTime(t *testing.T) {
 		}
 	}
 }
-
-func TestIsNotAfter(t *testing.T) {
-	for _, c := range []struct {
-		a, b string
-		want bool
-	}{
-		{"9", "10", true}, {"10", "9", false}, {"10", "10", true}, {"", "", false}, {"1", "2026-03-01T00:00:00Z", false},
-		{"2026-03-01T00:00:00Z", "2026-03-01T00:00:00.5Z", true}, {"2026-03-02T00:00:00Z", "2026-03-01T23:59:00Z", false},
-	} {
-		if isNotAfter(c.a, c.b) != c.want {
-			t.Errorf("%+v", c)
-		}
-	}
-}

@@ -213,3 +213,18 @@ func ReadReport(output string) (*Report, error) {
 func ReadJob(output string) ([]byte, error) {
 	return readBounded(filepath.Join(output, JobFile), maxModelJSON+job.MaxEarlier)
 }
+
+// TrainedUntil returns the column of a split by time, and its latest value that the model has been trained on. Both are
+// empty if that is unknown.
+func (r *Report) TrainedUntil() (column, value string) {
+	switch split := r.Split; {
+	case split == nil || split.By != "time":
+		return "", ""
+	case r.Refit == nil:
+		return split.Column, split.TrainTo
+	case split.UnusedRows > 0: // the second fit has trained on these too, and they are later than the holdout
+		return "", ""
+	default:
+		return split.Column, split.HoldoutTo
+	}
+}

@@ -3,10 +3,12 @@ package plan
 import (
 	"encoding/binary"
 	"slices"
+	"strconv"
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // Under data.split each row has a fold. Training rows have the folds 1 to param.Parts, which cross-validate
@@ -48,6 +50,21 @@ type SplitSummary struct {
 	TrainTo     string `json:"train_to,omitempty"`
 	HoldoutFrom string `json:"holdout_from,omitempty"`
 	HoldoutTo   string `json:"holdout_to,omitempty"`
+}
+
+// HoldsOutAfter reports whether all rows that are held out by time are later than a value of another summary. ok is false
+// unless both values are numbers, or both are times.
+func (s *SplitSummary) HoldsOutAfter(value string) (isLater, ok bool) {
+	x, errX := strconv.ParseFloat(value, 64)
+	y, errY := strconv.ParseFloat(s.HoldoutFrom, 64)
+	if errX == nil || errY == nil {
+		ok = errX == nil && errY == nil
+		return ok && x < y, ok
+	}
+	a, errA := table.ParseTime(value)
+	b, errB := table.ParseTime(s.HoldoutFrom)
+	ok = errA == nil && errB == nil
+	return ok && a.Before(b), ok
 }
 
 // ByTime reports whether the keys are those of times.

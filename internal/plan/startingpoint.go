@@ -5,10 +5,8 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"parley/internal/job"
-	"parley/internal/rows/table"
 )
 
 // This file decides what a job takes from the model at model.start_from (docs/adr/0065-start-from.md). The decisions
@@ -151,17 +149,9 @@ func (p *Plan) ServersReadEarlier() bool {
 // holdsOutLaterRows reports whether all held-out rows are later than those that the earlier model has trained on.
 func (p *Plan) holdsOutLaterRows() bool {
 	folds := p.Train.Folds
-	return folds != nil && folds.ByTime() && isBefore(p.Job.StartingPoint.TrainedTo, folds.HoldoutFrom)
-}
-
-// isBefore compares two values of a SplitSummary. It is false unless both are numbers, or both are times.
-func isBefore(a, b string) bool {
-	x, errX := strconv.ParseFloat(a, 64)
-	y, errY := strconv.ParseFloat(b, 64)
-	if errX == nil || errY == nil {
-		return errX == nil && errY == nil && x < y
+	if folds == nil || !folds.ByTime() {
+		return false
 	}
-	s, errS := table.ParseTime(a)
-	t, errT := table.ParseTime(b)
-	return errS == nil && errT == nil && s.Before(t)
+	isLater, _ := folds.HoldsOutAfter(p.Job.StartingPoint.TrainedTo)
+	return isLater
 }

@@ -96,12 +96,7 @@ func (h *History) Current() *job.CurrentVersion {
 		return nil
 	}
 	current := &job.CurrentVersion{Version: v.Number, ModelSHA256: v.Report.ModelSHA256}
-	if split := v.Report.Split; split != nil && split.By == "time" {
-		current.TimeColumn, current.TrainedUntil = split.Column, split.TrainTo
-		if v.Report.Refit != nil {
-			current.TrainedUntil = split.HoldoutTo
-		}
-	}
+	current.TimeColumn, current.TrainedUntil = v.Report.TrainedUntil()
 	return current
 }
 

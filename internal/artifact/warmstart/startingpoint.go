@@ -36,7 +36,9 @@ func StartingPoint(j *job.Job, hooks kind.Hooks, m *artifact.Model,
 		s.NoSearch = "its report.json is missing"
 		return s, nil
 	}
-	s.TrainedTo = trainedTo(j, report)
+	if column, value := report.TrainedUntil(); j.Data.Split.ByTime() && column == j.Data.Split.Time {
+		s.TrainedTo = value
+	}
 	s.Searched, s.NoSearch = e.passOn(offer, j)
 	return s, nil
 }
@@ -76,18 +78,4 @@ func weightColumn(d *job.Data) *job.Weight {
 	w := *d.Weight
 	w.Counts = nil
 	return &w
-}
-
-// trainedTo returns job.StartingPoint.TrainedTo.
-func trainedTo(j *job.Job, r *artifact.Report) string {
-	switch split := r.Split; {
-	case split == nil || !j.Data.Split.ByTime() || split.By != "time" || split.Column != j.Data.Split.Time:
-		return ""
-	case r.Refit == nil:
-		return split.TrainTo
-	case split.UnusedRows > 0: // the second fit has trained on these too, and they are later than the holdout
-		return ""
-	default:
-		return split.HoldoutTo
-	}
 }
