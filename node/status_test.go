@@ -22,12 +22,15 @@ func TestStatusArrives(t *testing.T) {
 		Renamed: renamed,
 		Left: map[string]string{"Jobs.Timing": "parley job profile tells it, with what follows from it", "Jobs.Submitted": "it arrives as a time, see below",
 			"Jobs.KeptUntil": "it arrives as a time, see below", "Jobs.Delivering": "parley wait alone asks for it",
+			"Jobs.Window":   "it is JSON, and arrives decoded, see below",
 			"Jobs.Activity": "only commands that follow a job show it",
 			"Jobs.Store":    "the same", "Jobs.InRound": "the same",
 			"Jobs.Ended": "it arrives as a time", "Members.Resources.Stored": "it arrives by job, as JobDisk", "Lost.Resources.Stored": "the same",
 			"Jobs.DeliveryFailed": "the same", "Members.Resources.DiskFree": "see below", "Lost.Resources.DiskFree": "the same"},
 		Other: map[string]string{"Jobs.Utilization": "see below", "Jobs.Ended": "milliseconds since 1970",
-			"Jobs.Submitted": "milliseconds since 1970", "Jobs.KeptUntil": "milliseconds since 1970", "Members.Disk.Used": "see below", "Lost.Disk.Used": "the same"},
+			"Jobs.Window.Key": "see below", "Jobs.Window.First": "the same", "Jobs.Window.Last": "the same",
+			"Jobs.Window.Partitions": "the same",
+			"Jobs.Submitted":         "milliseconds since 1970", "Jobs.KeptUntil": "milliseconds since 1970", "Members.Disk.Used": "see below", "Lost.Disk.Used": "the same"},
 	}.Check(t, m, StatusOf(m))
 	if got, want := string(StatusOf(m).Jobs[0].Utilization), string(m.Jobs[0].Timing.Utilization); got != want {
 		t.Errorf("utilization %q, want %q", got, want)
@@ -40,5 +43,9 @@ func TestStatusArrives(t *testing.T) {
 	}
 	if got := StatusOf(m).Jobs[0].KeptUntil.UnixMilli(); got != m.Jobs[0].KeptUntil {
 		t.Errorf("kept until %d, want %d", got, m.Jobs[0].KeptUntil)
+	}
+	m.Jobs[0].Window = []byte(`{"key": "dt", "first": "1", "last": "3", "partitions": 2}`)
+	if got := StatusOf(m).Jobs[0].Window; got.String() != "dt=1..3" || got.Partitions != 2 {
+		t.Errorf("the window is %+v", got)
 	}
 }
