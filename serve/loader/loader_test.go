@@ -85,7 +85,7 @@ func TestRequire(t *testing.T) {
 		t.Error(err)
 	}
 	store.dir = testdata + "dearer"
-	if _, err := l.Load(t.Context()); !errors.Is(err, require.ErrUnmet) || !strings.Contains(err.Error(), "mae<2 (mae is 98.99") {
+	if _, err := l.Load(t.Context()); !errors.Is(err, require.ErrUnmet) || !strings.Contains(err.Error(), "mae<2 (mae is 99)") {
 		t.Errorf("a worse model: %v", err)
 	}
 	l.RequireData += ".gone"
