@@ -1,7 +1,8 @@
 package warmstart
 
 import (
-	"github.com/zeebo/xxh3"
+	"crypto/sha256"
+	"encoding/binary"
 
 	"parley/internal/artifact"
 	"parley/internal/feature"
@@ -80,10 +81,10 @@ func MatchColumns(earlier, now Columns) (matched artifact.ColumnMap) {
 			byName = make(map[uint64]int32, earlier.Count)
 		}
 		column++
-		byName[xxh3.Hash(name)] = column // counted from 1, so that a missing name gives -1 below
+		byName[hashOf(name)] = column // counted from 1, so that a missing name gives -1 below
 	})
 	now.eachName(func(name []byte) {
-		matched.Sources = append(matched.Sources, byName[xxh3.Hash(name)]-1)
+		matched.Sources = append(matched.Sources, byName[hashOf(name)]-1)
 	})
 	if matched.Sources != nil {
 		matched.Units = unitsOf(earlier.Transform.Spans(), now.Transform.Spans(), matched.Sources)
@@ -111,4 +112,11 @@ func unitsOf(earlier, now []feature.Span, sources []int32) (units []artifact.Col
 			Shift: (mean - oldMean) / oldDeviation})
 	}
 	return units
+}
+
+// hashOf identifies the name of a column. It uses only the standard library, since programs that import the package
+// model would otherwise need another module.
+func hashOf(name []byte) uint64 {
+	sum := sha256.Sum256(name)
+	return binary.LittleEndian.Uint64(sum[:])
 }
