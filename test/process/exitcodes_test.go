@@ -25,6 +25,7 @@ var seenElsewhere = map[string]string{
 	"parley model rollback 0": "TestRollback",
 	"parley model rollback 1": "TestRollbackIsRefused",
 	"parley model rollback 2": "TestRollbackIsRefused",
+	"parley wait 4":           "TestPublishOnCluster",
 	"parley recommend 0":      "TestRecommend",
 	"parley recommend 1":      "TestRecommendRefuses",
 	"parley recommend 2":      "TestRecommendRefuses",
@@ -72,6 +73,8 @@ func TestExitCodes(t *testing.T) {
 	p.write("broken/model/model.json", "{")
 	p.write("bad.svm", "1 2:1 2:1\n")
 	p.write("empty/README", "")
+	p.write("unreadable/versions/1/model.json", "{}")
+	p.write("unreadable/versions/1/report.json/README", "")
 	for _, c := range []struct {
 		code       int
 		says, line string
@@ -80,6 +83,13 @@ func TestExitCodes(t *testing.T) {
 		{1, "the model has diverged", "train job.yaml output=x model.kind=linear optimizer.kind=sgd optimizer.rate=1e9 run.epochs=50"},
 		{2, "there is no such file", "train none.yaml"},
 		{3, "no response from", "train job.yaml output=x GONE"},
+		{4, "the model is rejected", "train job.yaml output=daily data.holdout=0.2 run.publish.require=auc>1"},
+		{0, "", "model promote out daily"},
+		{1, "damaged-out", "model promote damaged-out daily"},
+		{2, "none", "model promote none daily"},
+		{0, "", "model versions daily"},
+		{1, "is a directory", "model versions unreadable"},
+		{2, "has no published versions", "model versions empty"},
 		{0, "", "tune job.yaml model.l2=0,1e-4 --trials 2"},
 		{1, "the model has diverged", "tune job.yaml --force model.l2=0,1e-4 model.kind=linear optimizer.kind=sgd optimizer.rate=1e9 run.epochs=50"},
 		{2, "nothing to tune", "tune job.yaml"},

@@ -85,6 +85,9 @@ func TestJSON(t *testing.T) {
 	p.write("stream.yaml", "data: {train: arriving, hash: 4}\nmodel: logistic\nrun: {until: now}\noutput: stream\n")
 	p.ok("train", "stream.yaml")
 	shows("model-rollback.json", exitDone, "model", "rollback", "stream", "--to", "1", "--start", "latest")
+	p.ok("train", "job.yaml", "output=daily", "data.holdout=0.2", "run.publish.require=auc>0")
+	shows("model-promote.json", exitDone, "model", "promote", "out", "daily")
+	shows("model-versions.json", exitDone, "model", "versions", "daily")
 	shows("data-convert.json", exitDone, "data", "convert", "news.jsonl", "news.parquet")
 	shows("train-softmax.json", exitDone, one("train", "job.yaml", "model.kind=softmax", "output=softmax")...)
 	shows("predict-softmax.jsonl", exitDone, "predict", "softmax", "two.svm", "--probabilities")
@@ -262,6 +265,7 @@ var variable = []struct {
 	{regexp.MustCompile(`\b127\.0\.0\.1:\d+\b`), "HOST:PORT"},
 	{regexp.MustCompile(`\b[0-9.]+ m?s\b`), "TIME"},
 	{regexp.MustCompile(`\b(join|admin)-[0-9a-f]{6}\b`), "$1-TOKEN"},
+	{regexp.MustCompile(`^20[2-9]\d-\d\d-\d\dT[\d:.]+Z$`), "DATE"}, // of a publication; the dates in the data are older
 }
 
 func madeSame(text string) string {

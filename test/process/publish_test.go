@@ -256,7 +256,7 @@ func TestRandomHoldoutOfAMovingWindow(t *testing.T) {
 func TestStreamObeysItsRequirements(t *testing.T) {
 	t.Parallel()
 	s := newClickStream(t)
-	l := dailyLake{s.place}
+	l := dailyLake(s)
 	s.add(1, 2000, 3)
 	good := s.train("run.publish.always=false").ModelSHA256
 	s.add(2, 2000, 0)
