@@ -25,12 +25,12 @@ func unchanged(*Model) {}
 
 func TestIncompatible(t *testing.T) {
 	for want, change := range map[string]func(*Model){
-		`requires the field "area"`: func(m *Model) { m.Inputs[0].Name = "area" },
-		`"city" has type number`:    func(m *Model) { m.Inputs[1].Type = "number" },
-		"has a different format":    func(m *Model) { m.Inputs[0].Written = cell.CommaNumber },
-		"its exposure":              func(m *Model) { m.Job.Data.Exposure = &job.Column{Column: "years"} },
-		"it expects feature ids":    func(m *Model) { m.Sparse = true },
-		"different word ids":        func(m *Model) { m.words, m.names = map[string]int{}, artifact.NamesIn([]byte("a\nb")) },
+		"reads none of those":    func(m *Model) { m.Inputs[0].Name, m.Inputs[1].Name = "area", "town" },
+		`"city" has type number`: func(m *Model) { m.Inputs[1].Type = "number" },
+		"has a different format": func(m *Model) { m.Inputs[0].Written = cell.CommaNumber },
+		"its exposure":           func(m *Model) { m.Job.Data.Exposure = &job.Column{Column: "years"} },
+		"it expects feature ids": func(m *Model) { m.Sparse = true },
+		"different word ids":     func(m *Model) { m.words, m.names = map[string]int{}, artifact.NamesIn([]byte("a\nb")) },
 	} {
 		if err := homes(t, change).InheritContract(homes(t, unchanged)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)

@@ -103,6 +103,7 @@ func (s *Schema) Rows() *RowEncoder {
 	r.sparse.row = sparseRowForm{}
 	r.requests = requestBuffer{}
 	clear(r.fields.last)
+	clear(r.fields.lacking)
 	clear(r.unseen.Counts)
 	return r
 }

@@ -14,7 +14,9 @@ import (
 type fieldBuffer struct {
 	cells []table.Column // one for each input, with room for a batch
 	last  []int          // for each input, the number of the last row that set it, counted from 1
-	batch table.Batch
+	// lacking counts, for each input, the rows that have not set it.
+	lacking []int
+	batch   table.Batch
 	// whole is the transform for rows with all inputs. unexposed is the transform for rows without the exposure column,
 	// and is nil if the model has no exposure.
 	whole, unexposed *feature.Applier
@@ -23,6 +25,7 @@ type fieldBuffer struct {
 func (r *RowEncoder) prepareFields() {
 	f, inputs := &r.fields, r.schema.Inputs
 	f.cells, f.last, f.whole = make([]table.Column, len(inputs)), make([]int, len(inputs)), r.schema.bind(inputs)
+	f.lacking = make([]int, len(inputs))
 	if n := len(inputs) - 1; inputs[n].Exposure {
 		f.unexposed = r.schema.bind(inputs[:n])
 	}
@@ -95,6 +98,7 @@ func (r *RowEncoder) endFields() {
 	for i, last := range f.last {
 		if last <= r.count {
 			r.put(i, Cell{Missing: true})
+			f.lacking[i]++
 		}
 	}
 	if f.unexposed == nil {

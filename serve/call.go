@@ -52,6 +52,7 @@ var calls = sync.Pool{New: func() any {
 // predict handles a prediction request.
 func (s *Server) predict(w http.ResponseWriter, q *http.Request, m *servedModel, v *version, read requestParser) error {
 	began := time.Now()
+	v.identify(w.Header())
 	if s.rate != nil && !s.rate.AllowN(began, 1) {
 		return httpErrorf(http.StatusTooManyRequests, "rate limit of %v requests per second exceeded (--max-rate): wait, or batch several rows in one request", s.rate.Limit())
 	}
@@ -120,10 +121,16 @@ func (c *call) run(each func(*call, *batch.CSR) error, live bool) error {
 	}
 	c.rows = c.sink.Rows.Count()
 	err := c.score(c.sink.Rows.Last())
-	if err == nil && live {
+	if err != nil {
+		return err
+	}
+	role := c.model.shadow
+	if live {
+		role = c.model.live
 		c.model.metrics.countUnseen(c.sink.Rows.Unseen())
 	}
-	return err
+	c.sink.Rows.CountLacking(role.metrics.countLacking)
+	return nil
 }
 
 func (c *call) endRow() error {

@@ -16,7 +16,7 @@ type metrics struct {
 	connections                              prometheus.Gauge
 	displaced                                prometheus.Counter
 	rows, refusals, refused, skipped, failed *prometheus.CounterVec
-	unseen, outOfRange, unmet                *prometheus.CounterVec
+	unseen, outOfRange, unmet, lacking       *prometheus.CounterVec
 	version, stale                           *prometheus.GaugeVec
 	seconds, difference                      *prometheus.HistogramVec
 }
@@ -44,13 +44,15 @@ func newMetrics(memory *memoryBudget) *metrics {
 		rows:        counter("rows_total", "Rows predicted.", "model"),
 		unseen:      counter("unseen_categories_total", "Categories that were absent or too rare in the training data.", "model", "column"),
 		outOfRange:  counter("out_of_range_values_total", "Numbers and datetimes far outside the range of the training data.", "model", "column"),
-		refusals:    counter("refusals_total", "Rejected requests, by HTTP status.", "code"),
-		refused:     counter("refused_versions_total", "New model versions that were rejected.", "model", "role"),
-		unmet:       counter("failed_requirements_total", "New model versions that were rejected because they failed --require.", "model", "role"),
-		skipped:     counter("shadow_skipped_rows_total", "Rows that the shadow model skipped because it was behind.", "model"),
-		failed:      counter("shadow_failures_total", "Requests that succeeded on the live model and failed on its shadow.", "model"),
-		version:     gauge("model_version", "Number of the model version being served.", "model", "role"),
-		stale:       gauge("model_stale", "1 while the model's files differ from the version being served.", "model", "role"),
+		lacking: counter("absent_new_fields_total", "Rows that lacked a field which --allow-new-fields has admitted.",
+			"model", "role", "column"),
+		refusals: counter("refusals_total", "Rejected requests, by HTTP status.", "code"),
+		refused:  counter("refused_versions_total", "New model versions that were rejected.", "model", "role"),
+		unmet:    counter("failed_requirements_total", "New model versions that were rejected because they failed --require.", "model", "role"),
+		skipped:  counter("shadow_skipped_rows_total", "Rows that the shadow model skipped because it was behind.", "model"),
+		failed:   counter("shadow_failures_total", "Requests that succeeded on the live model and failed on its shadow.", "model"),
+		version:  gauge("model_version", "Number of the model version being served.", "model", "role"),
+		stale:    gauge("model_stale", "1 while the model's files differ from the version being served.", "model", "role"),
 		seconds: histogram("request_seconds", "Time from receiving a request's header until its predictions were ready.",
 			1e-5, 3e-5, 1e-4, 3e-4, 1e-3, 3e-3, 0.01, 0.03, 0.1, 0.3, 1, 3, 10),
 		difference: histogram("shadow_difference", "Difference between the predictions of a model and its shadow for a row; 1 for a different class.",
@@ -93,11 +95,22 @@ func (m *metrics) ofShadow(name string) shadowMetrics {
 type versionMetrics struct {
 	version, stale prometheus.Gauge
 	refused, unmet prometheus.Counter
+	lacking        *prometheus.CounterVec // by column
+}
+
+func (m *versionMetrics) countLacking(column string, rows int) {
+	m.lacking.WithLabelValues(strings.ToValidUTF8(column, "?")).Add(float64(rows))
 }
 
 // ofVersions returns the metrics of a model whose first version is served.
 func (m *metrics) ofVersions(name, role string) versionMetrics {
-	v := versionMetrics{m.version.WithLabelValues(name, role), m.stale.WithLabelValues(name, role), m.refused.WithLabelValues(name, role), m.unmet.WithLabelValues(name, role)}
+	v := versionMetrics{
+		version: m.version.WithLabelValues(name, role),
+		stale:   m.stale.WithLabelValues(name, role),
+		refused: m.refused.WithLabelValues(name, role),
+		unmet:   m.unmet.WithLabelValues(name, role),
+		lacking: m.lacking.MustCurryWith(prometheus.Labels{"model": name, "role": role}),
+	}
 	v.version.Set(1)
 	return v
 }

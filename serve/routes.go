@@ -112,6 +112,7 @@ func (s *Server) describe(response func(name string, v *version) object) handler
 	return get(func(w http.ResponseWriter, q *http.Request) error {
 		m, v, err := s.find(q.PathValue("name"), q.PathValue("version"))
 		if err == nil {
+			v.identify(w.Header())
 			sendJSON(w, http.StatusOK, response(m.name, v))
 		}
 		return err

@@ -31,8 +31,11 @@ import (
 type Config struct {
 	Models []Entry
 	// Watch is the interval between checks for new model versions; 0 disables them.
-	Watch  time.Duration
-	Limits Limits
+	Watch time.Duration
+	// AllowNewFields admits versions and shadows that need fields which the first version did not. Where a row lacks
+	// such a field, it is a missing value.
+	AllowNewFields bool
+	Limits         Limits
 	// Admit validates the token of a request. If it is nil, authentication is disabled.
 	Admit   func(ctx context.Context, token string) error
 	TLS     *tls.Config // nil for plain HTTP

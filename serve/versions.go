@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -32,11 +33,14 @@ type Loader interface {
 // Loaded is a model in memory.
 type Loaded struct {
 	*predict.Model
+	// Published is the model's number among the versions of its output, or 0 if it is not a published model.
+	Published int
 	// Corpus holds the document vectors for similarity search. It is nil without a corpus.
 	Corpus []float64
 }
 
-// version is one loaded version of a model. Versions are numbered from 1 in each process.
+// version is one loaded version of a model. Versions are numbered from 1 in each process, regardless of
+// Loaded.Published.
 type version struct {
 	Loaded
 	number int
@@ -44,6 +48,38 @@ type version struct {
 }
 
 func (v *version) String() string { return strconv.Itoa(v.number) }
+
+// The headers that say which model has answered. They are assigned to the map of headers directly, because
+// http.Header.Set would change their case.
+const (
+	sha256Header    = "Parley-Model-SHA256"
+	publishedHeader = "Parley-Model-Version"
+)
+
+// identify names the version in the headers of a response.
+func (v *version) identify(h http.Header) {
+	h[sha256Header] = []string{v.Stored.SHA256()}
+	if v.Published > 0 {
+		h[publishedHeader] = []string{strconv.Itoa(v.Published)}
+	}
+}
+
+// inherit prepares a version to serve the clients of another one, or says why it cannot.
+func (v *version) inherit(old *version, allowNewFields bool) error {
+	if err := v.InheritContract(old.Model); err != nil {
+		return err
+	}
+	fields := v.NewFields()
+	if len(fields) == 0 || allowNewFields {
+		return nil
+	}
+	what := fmt.Sprintf("field %q", fields[0])
+	if len(fields) > 1 {
+		what = fmt.Sprintf("fields %.400s", fmt.Sprintf("%q", fields))
+	}
+	return fmt.Errorf("it requires the %s, which the served model does not "+
+		"(with --allow-new-fields, a new field is a missing value in requests that lack it)", what)
+}
 
 // servedModel is a named model with its optional shadow.
 type servedModel struct {
@@ -60,11 +96,13 @@ type reloadingModel struct {
 	rejected atomic.Pointer[string] // why the current files were rejected; nil if they are being served
 	stamp    string                 // of the files that were checked last; only watch uses it
 	metrics  versionMetrics
+
+	allowNewFields bool // as in Config
 }
 
 // load loads the first version of a model, and of its shadow.
 func (s *Server) load(ctx context.Context, e Entry) (*servedModel, error) {
-	m := &servedModel{live: &reloadingModel{loader: e.Loader}}
+	m := &servedModel{live: &reloadingModel{loader: e.Loader, allowNewFields: s.config.AllowNewFields}}
 	if _, err := m.live.update(ctx); err != nil {
 		return nil, err
 	}
@@ -76,12 +114,13 @@ func (s *Server) load(ctx context.Context, e Entry) (*servedModel, error) {
 	if e.Shadow == nil {
 		return m, nil
 	}
-	m.shadow = &reloadingModel{loader: e.Shadow, metrics: s.metrics.ofVersions(m.name, "shadow")}
+	m.shadow = &reloadingModel{loader: e.Shadow, metrics: s.metrics.ofVersions(m.name, "shadow"),
+		allowNewFields: s.config.AllowNewFields}
 	m.metrics.shadow = s.metrics.ofShadow(m.name)
 	if _, err := m.shadow.update(ctx); err != nil {
 		return nil, err
 	}
-	if err := m.shadow.current.Load().InheritContract(first.Model); err != nil {
+	if err := m.shadow.current.Load().inherit(first, s.config.AllowNewFields); err != nil {
 		return nil, param.Errorf(param.Invalid, "%s cannot be the shadow of %s: %w", e.Shadow, m.name, err)
 	}
 	return m, nil
@@ -127,6 +166,12 @@ func (s *Server) reload(ctx context.Context, name string, w *reloadingModel) {
 		}
 	case swapped:
 		w.metrics.version.Set(float64(v.number))
+		if v.Published > 0 {
+			log = log.With("published", v.Published)
+		}
+		if fields := v.NewFields(); len(fields) > 0 {
+			log = log.With("new_fields", fields)
+		}
 		log.Info("serving a new version", "sha256", v.Stored.SHA256())
 		freeMemory()
 	}
@@ -166,7 +211,7 @@ func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 	}
 	next := &version{Loaded: loaded, number: 1, since: time.Now()}
 	if old != nil {
-		if err := next.InheritContract(old.Model); err != nil {
+		if err := next.inherit(old, w.allowNewFields); err != nil {
 			return false, fmt.Errorf("it is incompatible: %w. Serve it under another name, or restart parley serve", err)
 		}
 		next.number += old.number
@@ -176,7 +221,12 @@ func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 	}
 	w.rejected.Store(nil)
 	if old != nil && sameModel(old.Model, next.Model) {
-		return false, nil
+		if next.Published == old.Published {
+			return false, nil
+		}
+		// The same model was published again, which does not count as a reload.
+		next.number = old.number
+		next.since = old.since
 	}
 	w.current.Store(next)
 	return true, nil

@@ -29,6 +29,7 @@ type serveOptions struct {
 	shadows, corpora []string
 	require, rows    []string
 	watch            time.Duration
+	allowNewFields   bool
 	limits           serve.Limits
 	body             sizeValue
 	log              slog.Level
@@ -68,6 +69,8 @@ already in use; 4 a model fails --require at the start.`,
 	f, defaults := c.Flags(), serve.DefaultLimits
 	f.StringVar(&o.bind, "http", "127.0.0.1:8080", "address to listen on; port 0 chooses a free port")
 	f.DurationVar(&o.watch, "watch", 0, "interval at which to check for new model versions and reload them, such as 10s (default: never)")
+	f.BoolVar(&o.allowNewFields, "allow-new-fields", false, "accept new versions and shadows that need more fields "+
+		"than the first version; where a request lacks such a field, it is a missing value")
 	f.StringArrayVar(&o.models, "model", nil, "`[NAME=]MODEL` to serve, like a positional argument; for containers whose command line must end in serve, as on SageMaker")
 	completeFlag(c, "model", directories)
 	f.StringArrayVar(&o.shadows, "shadow", nil, "`[NAME=]MODEL` to run as a shadow of model NAME: it receives the same rows, and /metrics reports how the predictions differ")
@@ -120,7 +123,8 @@ func (o *serveOptions) check() error {
 func (o *serveOptions) run(ctx context.Context, args []string) (err error) {
 	remote := storage.Remote()
 	defer remote.Close()
-	config := serve.Config{Watch: o.watch, Limits: o.limits, Release: version, Logger: newLogger(o.log)}
+	config := serve.Config{Watch: o.watch, AllowNewFields: o.allowNewFields, Limits: o.limits, Release: version,
+		Logger: newLogger(o.log)}
 	if config.Models, err = o.entries(args, remote); err != nil {
 		return exit.With(exit.Usage, err)
 	}

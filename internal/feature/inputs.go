@@ -134,3 +134,10 @@ func (t *Transform) FeatureInputs() (names []string) {
 	}
 	return names
 }
+
+// RefusesMissing reports whether a missing value in one of the Inputs makes a bad row.
+func (t *Transform) RefusesMissing(column string) bool {
+	r := &t.config
+	refuses := func(f featureSpec) bool { return f.Refuse && f.Column == column }
+	return column == r.Offset || column == r.Exposure || slices.ContainsFunc(r.Features, refuses)
+}

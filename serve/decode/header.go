@@ -80,6 +80,9 @@ func (s *Sink) isHeader(cells [][]byte) bool {
 	}
 	named, all := 0, true
 	for _, in := range s.Model.Inputs {
+		if s.Model.IsNew(in.Name) { // it must not change how the csv of an older client is read
+			continue
+		}
 		if name := strings.ToLower(in.Name); has[name] || has[cmp.Or(table.VectorOf(name), name)] {
 			named++
 		} else if !in.Optional {

@@ -7,14 +7,19 @@ package loader
 import (
 	"context"
 	"fmt"
+	"path"
+	"path/filepath"
 	"strings"
 
 	"parley/datashard"
 	"parley/datashard/shardcache"
+	"parley/internal/artifact"
+	"parley/internal/artifact/versions"
 	"parley/internal/diagnostics/require"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/report/explain"
+	"parley/internal/storage/checkpoint"
 	"parley/predict"
 	"parley/predict/corpus"
 	"parley/predict/evaluate"
@@ -29,6 +34,8 @@ type Store interface {
 	Model(ctx context.Context, name, within string) (dir string, end func(), err error)
 	// ModelStamp returns a string that changes whenever an object of the model at a URL does.
 	ModelStamp(ctx context.Context, url string) (string, error)
+	// Checkpoints gives access to the files in a directory, or below a URL.
+	Checkpoints(path string) (checkpoint.Store, error)
 }
 
 // Loader loads the model at one location.
@@ -47,24 +54,59 @@ type Loader struct {
 // String returns the location without credentials.
 func (l Loader) String() string { return job.Shown(l.Path) }
 
-// Stamp returns a string that changes whenever the model's files do.
-func (l Loader) Stamp(ctx context.Context) (string, error) {
-	if strings.Contains(l.Path, "://") {
-		return l.Store.ModelStamp(ctx, l.Path)
+func (l Loader) isRemote() bool { return strings.Contains(l.Path, "://") }
+
+// locate returns where the model is read from. For a published model that is the directory of its version, and not the
+// output's copy of it: a version never changes, so its number always belongs to the files that are loaded. For any other
+// model the number is 0.
+func (l Loader) locate(ctx context.Context) (location string, published int) {
+	location = l.Path
+	if !l.isRemote() { // a relative path or a link need not show that it leads into an output
+		absolute, err := filepath.Abs(location)
+		if err == nil {
+			location, err = filepath.EvalSymlinks(absolute)
+		}
+		if err != nil { // opening the model reports it
+			return l.Path, 0
+		}
 	}
-	return predict.Stamp(l.Path), nil
+	// Resolve returns the path of a version without a final slash, and any other path as it is.
+	location = versions.Resolve(ctx, filepath.ToSlash(location)+"/", l.Store.Checkpoints)
+	if _, name := path.Split(location); name != "" {
+		published, _ = artifact.VersionOf(name)
+		return location, published
+	}
+	return l.Path, 0
+}
+
+// Stamp returns a string that changes whenever the model's files or its published number do.
+func (l Loader) Stamp(ctx context.Context) (stamp string, err error) {
+	location, published := l.locate(ctx)
+	if l.isRemote() {
+		stamp, err = l.Store.ModelStamp(ctx, location)
+	} else {
+		stamp = predict.Stamp(location)
+	}
+	return fmt.Sprintln(published) + stamp, err
 }
 
 // Load reads and verifies the model, checks its requirements, and computes the vectors of the corpus.
 func (l Loader) Load(ctx context.Context) (m serve.Loaded, err error) {
-	dir, done, err := l.Store.Model(ctx, l.Path, "")
+	location, published := l.locate(ctx)
+	dir, done, err := l.Store.Model(ctx, location, "")
 	if err != nil {
 		return m, err
 	}
 	defer done()
 	stamp := predict.Stamp(dir)
 	if m.Model, err = predict.Open(dir); err != nil { // name the URL instead of its temporary directory
-		return m, param.Errorf(param.KindOf(err), "%s", strings.ReplaceAll(err.Error(), dir, l.String()))
+		return m, param.Errorf(param.KindOf(err), "%s", strings.ReplaceAll(err.Error(), dir, job.Shown(location)))
+	}
+	m.Published = published
+	if published == 0 { // a first publication may be under way, or the store may have failed to list the versions
+		if _, now := l.locate(ctx); now != 0 {
+			return m, param.Errorf(param.Retryable, "%s: version %d appeared while the model was read: retry", l, now)
+		}
 	}
 	if len(l.Require) > 0 {
 		err = l.check(ctx, m.Scorer)

@@ -3,26 +3,43 @@ package loader
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"parley/datashard"
+	"parley/internal/artifact"
 	"parley/internal/diagnostics/require"
 	"parley/internal/param"
+	"parley/internal/storage/checkpoint"
 )
 
 const testdata = "../../model/testdata/"
 
-// fakeStore has the same model at every URL.
+// fakeStore has the model in dir at every URL. Without dir, a URL stands for a directory below buckets.
 type fakeStore struct {
 	datashard.Remote
-	dir  string
-	open int // downloads that were not removed
+	dir     string
+	buckets string
+	open    int // downloads that were not removed
 }
 
-func (s *fakeStore) Model(context.Context, string, string) (string, func(), error) {
+// Checkpoints has the buckets in the directory s.buckets, if that is set.
+func (s *fakeStore) Checkpoints(path string) (checkpoint.Store, error) {
+	if s.buckets == "" && strings.Contains(path, "://") {
+		return nil, errors.New("no such bucket")
+	}
+	return checkpoint.Folder(s.local(path)), nil
+}
+
+func (s *fakeStore) local(path string) string { return strings.Replace(path, "s3:/", s.buckets, 1) }
+
+func (s *fakeStore) Model(_ context.Context, path, _ string) (string, func(), error) {
+	if s.dir == "" {
+		return s.local(path), func() {}, nil
+	}
 	s.open++
 	return s.dir, func() { s.open-- }, nil
 }
@@ -65,7 +82,7 @@ func TestCorruptModel(t *testing.T) {
 	if after, _ := local.Stamp(t.Context()); after == before {
 		t.Errorf("the stamp is still %q", after)
 	}
-	if stamp, _ := remote.Stamp(t.Context()); stamp != "of s3://models/homes" {
+	if stamp, _ := remote.Stamp(t.Context()); !strings.HasSuffix(stamp, "of s3://models/homes") {
 		t.Errorf("the stamp of a URL is %q", stamp)
 	}
 	_, err := remote.Load(t.Context())
@@ -92,4 +109,73 @@ func TestRequire(t *testing.T) {
 	if _, err := l.Load(t.Context()); param.KindOf(err) != param.Invalid || store.open != 0 {
 		t.Errorf("without the rows: %v, and %d downloads remain", err, store.open)
 	}
+}
+
+// TestPublishedNumber follows an output through the steps of two publications and a rollback.
+func TestPublishedNumber(t *testing.T) {
+	store := &fakeStore{buckets: t.TempDir()}
+	output := filepath.Join(store.buckets, "models", "out")
+	put := func(dir, model string) {
+		t.Helper()
+		dir = filepath.Join(output, dir)
+		if err := errors.Join(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(testdata+model))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	hashes := map[string]string{}
+	stamps := map[string]string{}
+	expect := func(path, model string, published int) {
+		t.Helper()
+		l := Loader{Store: store, Path: path}
+		m, err := l.Load(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if m.Published != published || m.Stored.SHA256() != hashes[model] {
+			t.Errorf("%s is version %d with the hash %s, want %d with that of %s",
+				path, m.Published, m.Stored.SHA256(), published, model)
+		}
+		stamp, _ := l.Stamp(t.Context())
+		state := fmt.Sprint(model, published)
+		if before, ok := stamps[path+stamp]; ok && before != state {
+			t.Errorf("%s has one stamp for %s and %s", path, before, state)
+		}
+		stamps[path+stamp] = state
+	}
+	for _, model := range []string{"homes", "dearer"} {
+		m, err := artifact.Open(testdata + model)
+		if err != nil {
+			t.Fatal(err)
+		}
+		hashes[model] = m.SHA256()
+	}
+	for _, step := range []struct {
+		dir, model, served string
+		published          int
+	}{
+		{"model", "homes", "homes", 0},
+		{"versions/1", "homes", "homes", 1},
+		{"versions/2", "dearer", "homes", 1},
+		{"model", "dearer", "dearer", 2},
+		{"versions/3", "homes", "dearer", 2},
+		{"model", "homes", "homes", 3},
+		{"versions/4", "homes", "homes", 4},
+		{"rejected", "dearer", "homes", 4},
+	} {
+		put(step.dir, step.model)
+		for _, path := range []string{output, output + "/model/", "s3://models/out", "s3://models/out/model"} {
+			expect(path, step.served, step.published)
+		}
+	}
+	expect("s3://models/out/versions/2", "dearer", 2)
+	expect(output+"/rejected", "dearer", 0)
+	link := filepath.Join(t.TempDir(), "pinned")
+	if err := os.Symlink(output+"/versions/2", link); err != nil {
+		t.Fatal(err)
+	}
+	expect(link, "dearer", 2)
+	put("7", "dearer")
+	expect(output+"/7", "dearer", 0)
+	t.Chdir(output)
+	expect("model", "homes", 4)
 }
