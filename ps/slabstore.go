@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"parley/internal/linalg/buffer"
+	"parley/internal/process/offheap"
 )
 
 // slabStore is a sparse row store for columns of several parameters, such as embeddings. A keyStore maps
@@ -48,12 +49,8 @@ type rowSlab struct{ floats []float32 }
 
 // newSlab returns a slab of n floats, with huge pages from index large on. These save TLB misses on random reads.
 func newSlab(n, large int) *rowSlab {
-	s := &rowSlab{mapFloats(n)}
-	if s.floats == nil {
-		s.floats = make([]float32, n)
-	} else {
-		runtime.AddCleanup(s, unmapFloats, s.floats)
-	}
+	s := new(rowSlab)
+	s.floats = offheap.Make[float32](s, n)
 	AdviseHugePages(s.floats[large:])
 	return s
 }

@@ -161,7 +161,7 @@ func (m *Model) Item(item uint32) []float32 { return m.ItemFactors[int(item)*m.R
 // Index returns an index of some candidates, as IndexBuilder.Add takes them. It is on disk if the model is.
 func (m *Model) Index(candidates []uint32, vector func(item uint32) []float32) *Index {
 	defer runtime.KeepAlive(m)
-	b := IndexBuilder{Rank: m.Rank, Keep: slices.Clone[[]float32]}
+	b := IndexBuilder{Rank: m.Rank}
 	if m.copies != nil {
 		copies := &artifact.DiskCopies{Dir: m.copies.Dir}
 		b.Keep = func(panels []float32) []float32 {

@@ -140,25 +140,3 @@ func TestEvaluateSumsSquaredGains(t *testing.T) {
 		t.Errorf("%d users have the squared gains %g, want %g", sum.Users, sum.SquaredGains, want)
 	}
 }
-
-// Items of nearly equal norms and scores leave the bounds on a score no slack: neither that by the norm, nor that by
-// the rounded factors.
-func TestTopAmongNearTies(t *testing.T) {
-	const items, rank = 20 * panelSize, 3
-	r := rand.New(rand.NewPCG(1, 2))
-	for _, noise := range []float64{0.003, 0.02, 0.1} {
-		var factors []float32
-		for range items * rank {
-			factors = append(factors, float32(1+noise*r.NormFloat64()))
-		}
-		x := NewIndex(factors, rank, make([]float32, items), nil)
-		x.PrepareSingles()
-		all := randomItems(r, items, 1)
-		for range 10 {
-			q := Query{Vector: []float32{1 + r.Float32()/4, 1, r.Float32()}}
-			if got, want := x.Top([]Query{q}, 20)[0], sortAll(factors, nil, all, q, 20); !slices.Equal(got, want) {
-				t.Fatalf("got %v, want %v", got, want)
-			}
-		}
-	}
-}

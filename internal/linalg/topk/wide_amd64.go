@@ -1,4 +1,4 @@
-package als
+package topk
 
 import "parley/internal/linalg"
 
