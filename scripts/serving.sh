@@ -3,14 +3,15 @@
 #
 #   scripts/serving.sh clients            public clients get what parley predict prints
 #   scripts/serving.sh speed              requests and rows per second, compared with a constant response and scikit-learn
+#   scripts/serving.sh record [RUNS [SECONDS]]   what --record costs, for single rows and batches (default 7 runs of 2 s)
 #   scripts/serving.sh swaps [SECONDS]    a new version every 5 s under load (default 600)
 #   scripts/serving.sh limits             slow clients, idle connections, deep JSON and huge bodies, alongside a normal client
 #
 # PARLEY=path/to/parley uses that binary instead of building one.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-if ! [[ ${1:-} =~ ^(clients|speed|swaps|limits)$ ]]; then
-	echo "usage: scripts/serving.sh clients | speed | swaps [SECONDS] | limits" >&2
+if ! [[ ${1:-} =~ ^(clients|speed|record|swaps|limits)$ ]]; then
+	echo "usage: scripts/serving.sh clients | speed | record [RUNS [SECONDS]] | swaps [SECONDS] | limits" >&2
 	exit 2
 fi
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/parley-serving

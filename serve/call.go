@@ -35,12 +35,15 @@ type call struct {
 	warnings    []string // about the unknown names in the request
 	mistakes    []string // the warnings that suggest a correction; the response body repeats them
 	contentType []string
+	inferenceID string // the id in a body of the Open Inference Protocol
 
 	sink     decode.Sink
 	scores   predict.Scores
 	each     func(*call, *batch.CSR) error // receives the scores of each batch
 	rows     int
 	recorded recordedPredictions // the predictions, kept for comparison with a shadow model
+
+	recording recording
 }
 
 var calls = sync.Pool{New: func() any {
@@ -59,7 +62,7 @@ func (s *Server) predict(w http.ResponseWriter, q *http.Request, m *servedModel,
 	c := calls.Get().(*call)
 	c.server, c.model, c.version, c.ctx, c.deadline = s, m, v, q.Context(), began.Add(s.config.Limits.Time)
 	c.top, c.contentType = defaultTop, jsonType
-	if err := c.process(q, read); err != nil {
+	if err := c.process(w, q, read, began); err != nil {
 		c.release()
 		return err
 	}
@@ -79,16 +82,36 @@ func (s *Server) predict(w http.ResponseWriter, q *http.Request, m *servedModel,
 	return nil
 }
 
-func (c *call) process(q *http.Request, read requestParser) error {
+// process reads a request, computes its outputs, and records it if the server has a record.
+func (c *call) process(w http.ResponseWriter, q *http.Request, read requestParser, began time.Time) error {
 	if c.reserve(c.bytes()) != nil { // the buffers of an earlier request exceed the budget
 		c.body, c.outputs = nil, nil
 	}
-	if err := c.readBody(q); err != nil {
+	err := c.readBody(q)
+	if err == nil {
+		err = read(c, q)
+	}
+	var id string
+	if c.server.recorder != nil { // a failed request gets its id back too
+		id = identifyRequest(w, q, c.inferenceID)
+	}
+	if err != nil {
 		return err
 	}
-	if err := read(c, q); err != nil {
-		return err
+	if c.server.recorder == nil {
+		return c.answer()
 	}
+	c.beginRecording(id, began)
+	if err = c.answer(); err == nil {
+		c.recording.request.Commit(c.rows)
+	}
+	c.sink.Echo = nil // a shadow records nothing
+	c.recording.end()
+	return err
+}
+
+// answer waits for the call's turn, and writes the results of all rows to the outputs.
+func (c *call) answer() error {
 	if turns := c.semaphore(); turns != nil {
 		select {
 		case turns <- struct{}{}:
@@ -97,7 +120,15 @@ func (c *call) process(q *http.Request, read requestParser) error {
 			return c.timeoutError()
 		}
 	}
-	return c.run((*call).write, true)
+	return c.run((*call).answerBatch, true)
+}
+
+func (c *call) answerBatch(features *batch.CSR) error {
+	err := c.write(features)
+	if err == nil && c.sink.Echo != nil {
+		c.recordBatch()
+	}
+	return err
 }
 
 // semaphore returns the semaphore that limits concurrent calls of this size, and with it their memory. It is nil for a
@@ -141,7 +172,8 @@ func (c *call) endRow() error {
 	if most := c.server.config.Limits.Rows; rows.Count() > most {
 		return httpErrorf(http.StatusRequestEntityTooLarge, "the request has more than %d rows (--max-rows): send fewer per request", most)
 	}
-	if !rows.Full() {
+	c.sink.Echo.EndRow()
+	if !rows.Full() && !c.sink.Echo.Full() {
 		return nil
 	}
 	if c.overdue() {
@@ -195,9 +227,10 @@ func (c *call) release() {
 	if c.reserved > 0 {
 		c.server.memory.used.Add(-int64(c.reserved))
 	}
-	if cap(c.body) <= keptBytes && c.bytes() <= 2*keptBytes {
+	if cap(c.body) <= keptBytes && c.bytes()+c.recording.bytes() <= 2*keptBytes {
 		c.scores.Items = nil
-		*c = call{body: c.body[:0], outputs: c.outputs[:0], scores: c.scores, sink: decode.Sink{End: c.sink.End}}
+		*c = call{body: c.body[:0], outputs: c.outputs[:0], scores: c.scores, sink: decode.Sink{End: c.sink.End},
+			recording: c.recording}
 		calls.Put(c)
 	}
 }

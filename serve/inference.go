@@ -77,6 +77,7 @@ func (c *call) addTensorOutputs(id string, wanted []signature) error {
 	if len(id) > maxIDBytes {
 		return fmt.Errorf("the id has more than %d bytes: give a shorter one", maxIDBytes)
 	}
+	c.inferenceID = id
 	head := `{"model_name":` + string(appendJSON(nil, c.model.name)) + `,"model_version":"` + c.version.String() + `",`
 	if id != "" {
 		head += `"id":` + string(appendJSON(nil, id)) + ","

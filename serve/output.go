@@ -161,6 +161,7 @@ func (c *call) writeRow(o *output, features *batch.CSR, row int) error {
 	default:
 		o.text = s.AppendValue(o.text, row)
 	}
+	c.keepAnswer(o, o.text[begin:])
 	switch {
 	case o.layout == inTensor && o.signature != prediction && o.signature != class && !o.signature.isBound():
 		o.text = appendJSON(o.text[:begin], string(o.text[begin:]))

@@ -4,7 +4,8 @@
 // The main type is Server, which parley serve runs. Each prediction request is a call: its body is read (body.go),
 // its API locates the rows, package decode parses them, and package predict scores them. A call runs on the
 // goroutine of its connection, and uses one model version throughout. A background goroutine reloads changed
-// models (versions.go), and another runs the shadow models (shadow.go).
+// models (versions.go), and another runs the shadow models (shadow.go). With a record, a call also collects a line for
+// each row (recording.go), which package record writes.
 package serve
 
 import (
@@ -25,6 +26,7 @@ import (
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
+	"parley/serve/record"
 )
 
 // Config configures a Server.
@@ -36,6 +38,8 @@ type Config struct {
 	// such a field, it is a missing value.
 	AllowNewFields bool
 	Limits         Limits
+	// Record says where the rows and their predictions are recorded. Without a Dir, they are not.
+	Record record.Config
 	// Admit validates the token of a request. If it is nil, authentication is disabled.
 	Admit   func(ctx context.Context, token string) error
 	TLS     *tls.Config // nil for plain HTTP
@@ -80,6 +84,8 @@ type Server struct {
 	medium  chan struct{} // semaphore for medium-sized requests
 	shadows chan *call    // completed calls queued for a shadow model
 	warned  atomic.Int64  // when the warnings of a request were last logged, in Unix seconds
+
+	recorder *record.Recorder // nil without a record
 }
 
 // New loads the models.
@@ -90,6 +96,12 @@ func New(ctx context.Context, config Config) (*Server, error) {
 	s.metrics = newMetrics(&s.memory)
 	if r := config.Limits.Rate; r > 0 {
 		s.rate = rate.NewLimiter(rate.Limit(r), int(math.Ceil(r)))
+	}
+	if config.Record.Dir != "" {
+		var err error
+		if s.recorder, err = record.New(config.Record, config.Logger, s.metrics.registry); err != nil {
+			return nil, param.Errorf(param.Invalid, "--record: %w: give a directory in which this user can create files", err)
+		}
 	}
 	for _, entry := range config.Models {
 		m, err := s.load(ctx, entry)
@@ -118,8 +130,16 @@ func (s *Server) named(name string) *servedModel {
 	return nil
 }
 
-// Run serves until ctx is cancelled, and then completes the requests in flight.
+// Run serves until ctx is cancelled, and then completes the requests in flight and their record.
 func (s *Server) Run(ctx context.Context, l net.Listener) error {
+	if s.recorder != nil {
+		// The recorder outlives ctx, since the requests in flight still add lines.
+		recording, stop := context.WithCancel(context.WithoutCancel(ctx))
+		var recorder sync.WaitGroup
+		defer recorder.Wait()
+		defer stop()
+		recorder.Go(func() { s.recorder.Run(recording) })
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	var helpers sync.WaitGroup
 	defer helpers.Wait()

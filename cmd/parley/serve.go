@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -20,6 +21,7 @@ import (
 	"parley/node"
 	"parley/node/exit"
 	"parley/serve"
+	"parley/serve/record"
 )
 
 // serveOptions are the flags of parley serve.
@@ -32,11 +34,13 @@ type serveOptions struct {
 	allowNewFields   bool
 	limits           serve.Limits
 	body             sizeValue
+	recordDir        string
+	recordLimit      sizeValue
 	log              slog.Level
 }
 
 func serveCommand() *cobra.Command {
-	o := serveOptions{body: sizeValue(serve.DefaultLimits.Body)}
+	o := serveOptions{body: sizeValue(serve.DefaultLimits.Body), recordLimit: record.DefaultLimit}
 	c := &cobra.Command{
 		Use:   "serve [NAME=]MODEL...",
 		Short: "Serve model predictions over HTTP",
@@ -53,13 +57,14 @@ It implements three standard inference APIs, and a few routes of its own:
   GET  /v1/models, /metrics, /readyz
 
 On a non-loopback address it uses HTTPS and requires a token, as cluster nodes do. On SIGTERM or
-Ctrl-C it completes the requests in flight and exits.
+Ctrl-C it completes the requests in flight, writes the rest of --record, and exits.
 
 Exit codes: 0 stopped by a signal; 1 a model is corrupt; 2 usage error, model not found, or address
 already in use; 4 a model fails --require at the start.`,
 		Example: `  parley serve runs/a9a
   parley serve clicks=s3://models/clicks --watch 10s --shadow runs/candidate
   parley serve runs/churn --watch 1m --require 'auc>=0.8' --require-data validation.parquet
+  parley serve models/delay --watch 1m --allow-new-fields --record served
   parley serve a9a=runs/a9a news=runs/news --corpus news=articles.jsonl`,
 		Args: func(c *cobra.Command, args []string) error {
 			return atLeastOneArg("one or more models")(c, slices.Concat(o.models, args))
@@ -78,6 +83,10 @@ already in use; 4 a model fails --require at the start.`,
 	f.StringArrayVar(&o.corpora, "corpus", nil, "`[NAME=]PATH` of the documents that topic model NAME searches for similar ones")
 	f.StringArrayVar(&o.require, "require", nil, "`[NAME=]REQUIREMENT` that each version must meet on --require-data, such as 'auc>=0.8', as in parley evaluate; the old version stays if a new one fails")
 	f.StringArrayVar(&o.rows, "require-data", nil, "`[NAME=]PATH` of the labeled rows for --require")
+	f.StringVar(&o.recordDir, "record", "", "`DIR` in which to record each row with its prediction, as JSON lines; "+
+		"join them to later labels for parley evaluate --predictions")
+	completeFlag(c, "record", directories)
+	f.Var(&o.recordLimit, "record-limit", "total size of the files of --record; the oldest are deleted to stay within it")
 	f.Var(&o.body, "max-body", "maximum size of a request after decompression, and of a response")
 	f.IntVar(&o.limits.Rows, "max-rows", defaults.Rows, "maximum number of rows per request")
 	f.Float64Var(&o.limits.Rate, "max-rate", 0, "rate limit in prediction requests per second, across all clients (default: no limit)")
@@ -90,7 +99,7 @@ already in use; 4 a model fails --require at the start.`,
 	o.membershipFlags(c, "can query the models. Use it behind an authenticating proxy")
 	logFlag(c, &o.log)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if err := o.check(); err != nil {
+		if err := errors.Join(o.check(), o.checkRecord(c)); err != nil {
 			return exit.With(exit.Usage, err)
 		}
 		if err := o.run(c.Context(), slices.Concat(o.models, args)); c.Context().Err() == nil {
@@ -120,11 +129,24 @@ func (o *serveOptions) check() error {
 	return nil
 }
 
+func (o *serveOptions) checkRecord(c *cobra.Command) error {
+	switch {
+	case c.Flags().Changed("record") && (o.recordDir == "" || strings.Contains(o.recordDir, "://")):
+		return errors.New("--record takes a local directory: give one, and copy its finished files to an object store if needed")
+	case c.Flags().Changed("record-limit") && o.recordDir == "":
+		return errors.New("--record-limit has no effect without a record: add --record DIR")
+	case o.recordLimit < record.MinLimit:
+		return errors.New("--record-limit must be at least 4KiB")
+	}
+	return nil
+}
+
 func (o *serveOptions) run(ctx context.Context, args []string) (err error) {
 	remote := storage.Remote()
 	defer remote.Close()
 	config := serve.Config{Watch: o.watch, AllowNewFields: o.allowNewFields, Limits: o.limits, Release: version,
 		Logger: newLogger(o.log)}
+	config.Record = record.Config{Dir: o.recordDir, Limit: int64(o.recordLimit)}
 	if config.Models, err = o.entries(args, remote); err != nil {
 		return exit.With(exit.Usage, err)
 	}

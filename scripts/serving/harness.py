@@ -5,9 +5,11 @@ import json
 import os
 import subprocess
 import tempfile
+import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
+from urllib.request import urlopen
 
 HERE = Path(__file__).resolve().parent
 A9A = HERE.parent.parent / "experiments/a9a"
@@ -56,9 +58,29 @@ class Server:
         """Return the most memory that the process has had, or another line of its status."""
         return int(Path(f"/proc/{self.pid}/status").read_text().split(what + ":")[1].split()[0]) * 1024 / 1e6
 
+    def processor_seconds(self) -> float:
+        """Return the user and system time that the process has used."""
+        fields = Path(f"/proc/{self.pid}/stat").read_text().rsplit(")", 1)[1].split()
+        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+    def metric(self, name: str) -> float:
+        """Return the sum of a metric over its labels, or 0 if the server does not have it."""
+        with urlopen(f"http://{self.address}/metrics") as page:
+            lines = page.read().decode().splitlines()
+        return sum(float(line.split()[-1]) for line in lines if line.startswith("parley_serve_" + name))
+
+    def await_record(self) -> None:
+        """Wait until no lines of --record are queued."""
+        while self.metric("record_queue_bytes"):
+            time.sleep(0.05)
+
     def load(self, rows: list[str], seconds: int, connections: int = 32) -> Load:
-        """Ask for the same rows again and again. No request may fail."""
-        Path("body.json").write_text(json.dumps({"instances": [{"features": row} for row in rows]}))
+        """Ask for the same sparse rows again and again."""
+        return self.post({"instances": [{"features": row} for row in rows]}, seconds, connections)
+
+    def post(self, body: object, seconds: int, connections: int = 32) -> Load:
+        """Send the same request again and again. None may fail."""
+        Path("body.json").write_text(json.dumps(body))
         command = [
             "wrk",
             "-t1",

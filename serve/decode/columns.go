@@ -20,10 +20,12 @@ func Inputs(inputs jsonl.Cursor) Source {
 		for range columns[0].rows {
 			for i := range columns {
 				c := &columns[i]
-				if c.values.More(); unnamed && c.values.Peek() == '[' {
-					s.unnamed(&c.values)
+				c.values.More()
+				if start := c.values; unnamed && start.Peek() == '[' {
+					s.row(&c.values)
 				} else {
 					s.element(c.name, &c.values)
+					s.Echo.element(c.name, start, c.values)
 				}
 			}
 			if err := s.End(); err != nil {

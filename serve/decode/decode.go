@@ -12,6 +12,7 @@ type Source func(*Sink) error
 type Sink struct {
 	Model *predict.Model
 	Rows  *predict.RowEncoder
+	Echo  *Echo // nil unless the rows are recorded
 	// End is called when a row has all its cells. An error ends the Source.
 	End func() error
 

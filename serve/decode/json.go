@@ -14,7 +14,7 @@ import (
 
 // Instances reads an array of rows. Each is an object, an array of values without names, or one such value.
 func Instances(rows jsonl.Cursor) Source {
-	return func(s *Sink) error { return s.each(rows, (*Sink).instance) }
+	return func(s *Sink) error { return s.each(rows, (*Sink).row) }
 }
 
 // Examples reads the examples of TensorFlow Serving's regress method: objects whose values may be wrapped in arrays of
@@ -39,7 +39,10 @@ func Examples(examples, context jsonl.Cursor) Source {
 
 func (s *Sink) example(c *jsonl.Cursor) {
 	for c.Enter(); c.More(); {
-		s.element(c.Key(), c)
+		name := c.Key()
+		start := *c
+		s.element(name, c)
+		s.Echo.element(name, start, *c)
 	}
 }
 
@@ -63,7 +66,7 @@ func JSONLines(text []byte) Source {
 		if c, err := jsonl.Check(line, nil); err != nil {
 			s.Rows.Reject("%v", err)
 		} else {
-			s.instance(&c)
+			s.row(&c)
 		}
 	})
 }
@@ -79,7 +82,7 @@ func Split(frame jsonl.Cursor) Source {
 		case data.Peek() == 0:
 			return errors.New(`dataframe_split lacks "data": give {"columns": ["a", "b"], "data": [[1, 2]]}`)
 		case numbered && (s.Model.Sparse || !slices.ContainsFunc(names, s.Model.Reads)):
-			return s.each(data, (*Sink).instance)
+			return s.each(data, (*Sink).row)
 		}
 		return s.each(data, func(s *Sink, c *jsonl.Cursor) { s.named(names, c) })
 	}
@@ -123,7 +126,9 @@ func (s *Sink) named(names [][]byte, c *jsonl.Cursor) {
 	n := 0
 	for c.Enter(); c.More(); n++ {
 		if n < len(names) {
+			start := *c
 			s.field(names[n], c)
+			s.Echo.field(names[n], start, *c)
 		} else {
 			c.Skip()
 		}
@@ -135,6 +140,13 @@ func (s *Sink) checkWidth(values, columns int) {
 	if values != columns {
 		s.Rows.Reject("it has %d values, but there are %d columns: give one value per column", values, columns)
 	}
+}
+
+// row reads an instance that is a whole row.
+func (s *Sink) row(c *jsonl.Cursor) {
+	start := *c
+	s.instance(c)
+	s.Echo.instance(start, *c)
 }
 
 func (s *Sink) instance(c *jsonl.Cursor) {

@@ -36,11 +36,13 @@ func Parquet(file []byte, most int64) Source {
 		if len(want) == 0 {
 			return fmt.Errorf("the table has none of the fields of the model: give %.400s", strings.Join(s.Model.Order(), ", "))
 		}
+		ignored := s.Echo.openIgnored(file, most, f.Schema().Fields, want)
+		defer ignored.close()
 		for b := new(table.Batch); err == nil; {
 			if err = f.NextTable(b, want); errors.Is(err, io.EOF) {
 				return nil
 			} else if err == nil {
-				err = s.table(b, f.Schema().Fields, want)
+				err = s.table(b, f.Schema().Fields, want, ignored)
 			}
 		}
 		return err
@@ -48,7 +50,7 @@ func Parquet(file []byte, most int64) Source {
 }
 
 // table reads a batch that has some of the fields of a file.
-func (s *Sink) table(b *table.Batch, fields []columnar.Field, want []int) error {
+func (s *Sink) table(b *table.Batch, fields []columnar.Field, want []int, ignored *ignoredColumns) error {
 	var text []byte
 	zones := buffer.Map(want, func(at int) string { return fields[at].Zone() })
 	for row := range b.Rows {
@@ -62,6 +64,7 @@ func (s *Sink) table(b *table.Batch, fields []columnar.Field, want []int) error 
 			s.Rows.Set([]byte(field.Name), predict.Cell{Text: text, Missing: c.IsMissing(row), Plain: field.IsNumber(), Zone: zones[i],
 				Binary: c.Kind == table.Number})
 		}
+		s.Echo.parquetRow(b, row, fields, want, ignored)
 		if err := s.End(); err != nil {
 			return err
 		}

@@ -51,7 +51,9 @@ func (s *Sink) tensorRow(t *tensor, alone bool) {
 		s.Rows.EndVector(t.name, t.width)
 	}
 	for i := range t.width {
-		switch cell := s.next(t); {
+		cell := s.next(t)
+		s.Echo.tensorCell(t, i, cell, unnamed && alone)
+		switch {
 		case unnamed:
 			s.Rows.Add(cell)
 		case vector:

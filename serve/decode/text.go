@@ -11,7 +11,10 @@ import (
 
 // Libsvm reads a text with a sparse row in each line that is not blank. It ends in a newline.
 func Libsvm(text []byte) Source {
-	return eachLine(text, func(s *Sink, line []byte) { s.Rows.Set([]byte(predict.FeaturesField), predict.Cell{Text: line}) })
+	return eachLine(text, func(s *Sink, line []byte) {
+		s.Rows.Set([]byte(predict.FeaturesField), predict.Cell{Text: line})
+		s.Echo.line(line)
+	})
 }
 
 // eachLine reads the lines that are neither blank nor comments.
@@ -59,8 +62,10 @@ func (s *Sink) record(text []byte, comma byte, names [][]byte) []byte {
 	rest, err := csv.Record(text, comma, func(text []byte, missing bool) {
 		if cell := (predict.Cell{Text: text, Missing: missing}); names == nil {
 			s.Rows.Add(cell)
+			s.Echo.csvValue(cell)
 		} else if n < len(names) {
 			s.Rows.Set(names[n], cell)
+			s.Echo.csvField(names[n], cell)
 		}
 		n++
 	})

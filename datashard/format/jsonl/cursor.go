@@ -62,6 +62,9 @@ func (c *Cursor) Peek() byte {
 	return c.text[c.i]
 }
 
+// Since returns the JSON text from an earlier position of the cursor up to its current one.
+func (c *Cursor) Since(earlier Cursor) []byte { return c.text[earlier.i:c.i] }
+
 // Enter moves the cursor past the opening bracket of an object or an array.
 func (c *Cursor) Enter() { c.i++ }
 

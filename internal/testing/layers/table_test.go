@@ -69,7 +69,7 @@ var order = [][]string{
 	// What has trained models answer.
 	{"predict/trees", "predict/recommend"},
 	{"predict/export/sql", "predict/export/onnx", "predict/export/lightgbm"},
-	{"predict", "predict/export", "predict/view"},
+	{"predict", "predict/export", "predict/view", "serve/record"},
 	{"predict/offline", "model", "serve/decode"},
 	{"predict/crossval", "predict/evaluate", "predict/scoring"},
 	{"predict/corpus"},
