@@ -87,7 +87,7 @@ func streamRequirements(ctx context.Context, output string, remote *node.Remote)
 		return nil
 	}
 	j, err := job.Decode(spec)
-	if err != nil || j.Run.Publish == nil {
+	if err != nil || !j.KeepsVersions() {
 		return nil
 	}
 	return j.Run.Publish.Requirements()

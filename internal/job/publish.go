@@ -42,6 +42,9 @@ func (p *Publish) GatesLastModel() bool { return p.Always != nil && !*p.Always }
 // Publishes reports whether the job is a batch job whose model becomes a version of its output.
 func (j *Job) Publishes() bool { return j.Run.Publish != nil && !j.IsStream() }
 
+// KeepsVersions reports whether the job's output holds numbered versions: it is a stream, or a batch job that Publishes.
+func (j *Job) KeepsVersions() bool { return j.Run.Publish != nil }
+
 // Publishing is what the command has found out when it submitted a batch job with run.publish.
 type Publishing struct {
 	// Identity is the job's Identity at that time. A resumed job keeps it, although its tables have been pinned since.
