@@ -87,7 +87,7 @@ func openPrevious(s *choice.Sample) (*previous, error) {
 		return nil, err
 	}
 	defer end()
-	m, err := warmstart.OpenPinned(dir, s.Job)
+	m, err := warmstart.OpenPinned(dir, s.Job.Model.StartFrom, s.Job.StartSHA256())
 	if err != nil {
 		return nil, err
 	}

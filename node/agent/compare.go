@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"parley/internal/artifact"
+	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
@@ -65,7 +66,7 @@ func (w *jobRunner) measureCandidate(ctx context.Context, m *parleyv1.Save) (*ar
 		return err
 	})
 	if err == nil {
-		gate.Candidate, err = openScorer(dir)
+		gate.Candidate, err = openCandidate(dir)
 	}
 	if err != nil {
 		return nil, err
@@ -89,10 +90,9 @@ func (w *jobRunner) openCurrent(ctx context.Context, j *job.Job) (model *predict
 	if err != nil {
 		return nil, nil, err
 	}
-	model, err = openScorer(dir)
-	if err == nil && model.Stored.SHA256() != current.ModelSHA256 {
-		err = param.Errorf(param.Invalid, "%s is another model on this node than where the job was submitted: run the "+
-			"command again", job.Shown(path))
+	stored, err := warmstart.OpenPinned(dir, path, current.ModelSHA256)
+	if err == nil {
+		model, err = predict.NewScorer(stored)
 	}
 	if err != nil {
 		end()
@@ -101,8 +101,8 @@ func (w *jobRunner) openCurrent(ctx context.Context, j *job.Job) (model *predict
 	return model, end, nil
 }
 
-// openScorer opens the model in a directory, and verifies its files.
-func openScorer(dir string) (*predict.Scorer, error) {
+// openCandidate opens the model that the job has just written to a directory, and verifies its files.
+func openCandidate(dir string) (*predict.Scorer, error) {
 	m, err := artifact.VerifyPresent(dir, func(string) {}) // only files that prediction does not need may be missing
 	if err != nil {
 		return nil, err

@@ -11,16 +11,17 @@ import (
 	"parley/internal/plan"
 )
 
-// OpenPinned opens and verifies the model of a job's model.start_from in a local directory. The error is param.Invalid
-// if that is no longer the model that the submitting command has found.
-func OpenPinned(dir string, j *job.Job) (*artifact.Model, error) {
-	m, err := artifact.VerifyPresent(dir, func(string) {})
+// OpenPinned opens and verifies an earlier model that a job refers to, such as that of model.start_from. dir is a local
+// copy of the path or URL name. The error is param.Invalid unless the model has the hash pinned, which the submitting
+// command has recorded.
+func OpenPinned(dir, name, pinned string) (*artifact.Model, error) {
+	m, err := artifact.VerifyPresent(dir, func(string) {}) // only files that prediction does not need may be missing
 	if err != nil {
 		return nil, err
 	}
-	if m.SHA256() != j.StartSHA256() {
+	if m.SHA256() != pinned {
 		return nil, param.Errorf(param.Invalid, "%s now has the model %.12s, but the job has begun with %.12s: "+
-			"start the job again with parley train", job.Shown(j.Model.StartFrom), m.SHA256(), j.StartSHA256())
+			"start the job again with parley train", job.Shown(name), m.SHA256(), pinned)
 	}
 	return m, nil
 }
