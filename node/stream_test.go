@@ -22,6 +22,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/net/rpc"
 	"parley/internal/process/memory"
+	"parley/internal/process/panics"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -177,7 +178,7 @@ func TestStreamWarmStart(t *testing.T) {
 	c := startCluster(t, rpc.NewInProcess(), "coordinator,ps,trainer")
 	c.report(l.job(), nil)
 	initial := l.output
-	earlier, err := warmstart.Open(initial)
+	earlier, err := warmstart.New(panics.Must(artifact.Open(initial)), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,9 +9,11 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/artifact"
 	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
 	"parley/internal/net/rpc"
+	"parley/internal/process/panics"
 	"parley/internal/rows/batch"
 	"parley/predict"
 )
@@ -79,7 +81,7 @@ func TestWideModels(t *testing.T) {
 			j, err := job.Parse("job.yaml", fmt.Appendf(nil, "{data: {train: {path: %s}, test: {path: %s}}, %s, output: %s}", train, test, settings, t.TempDir()), overrides)
 			if err == nil && j.Model.Init != "" {
 				var earlier *warmstart.Model
-				if earlier, err = warmstart.Open(j.Model.Init); err == nil {
+				if earlier, err = warmstart.New(panics.Must(artifact.Open(j.Model.Init)), nil); err == nil {
 					err = earlier.Apply(j)
 				}
 			}

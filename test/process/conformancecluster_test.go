@@ -195,7 +195,7 @@ func (c *caseCluster) submit(output string, resume bool, overrides ...string) {
 	j, err := job.Load(filepath.Join(c.dir, "job.yaml"), append(overrides, "output="+output))
 	succeed(c.t, err)
 	if j.Model.Init != "" {
-		initial, err := warmstart.Open(j.Model.Init)
+		initial, err := warmstart.New(panics.Must(artifact.Open(j.Model.Init)), nil)
 		succeed(c.t, err)
 		succeed(c.t, initial.Apply(j))
 	}

@@ -29,16 +29,8 @@ type Model struct {
 	packed string          // the value of job.Data.Earlier
 }
 
-// Open reads the model in a local directory, which is not needed afterwards.
-func Open(dir string) (*Model, error) {
-	stored, err := artifact.Open(dir)
-	if err != nil {
-		return nil, err
-	}
-	return New(stored, nil)
-}
-
-// New is Open for a model that is open already. report is nil, or tells which partitions it was trained on.
+// New returns the Model of a stored one, whose files are not needed afterwards. report is nil, or tells which partitions
+// it was trained on.
 func New(stored *artifact.Model, report *artifact.Report) (*Model, error) {
 	packed, err := packEarlier(stored, report)
 	if err != nil {

@@ -6,8 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 )
 
 // cities is a softmax model that was trained with version 3 of the rules for reading columns.
@@ -27,7 +29,7 @@ func load(t *testing.T, overrides ...string) *job.Job {
 }
 
 func TestApply(t *testing.T) {
-	m, err := Open(cities)
+	m, err := New(panics.Must(artifact.Open(cities)), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
