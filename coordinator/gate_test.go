@@ -3,7 +3,6 @@ package coordinator
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
@@ -95,12 +94,7 @@ func TestComparisonFails(t *testing.T) {
 func TestRefitKeepsTheComparison(t *testing.T) {
 	refit := []string{"data.refit=true", "run.epochs=null", "run.batch=null"}
 	f := publishing(t, "a", refit...)
-	f.endFirstFit()
-	f.to(Training)
-	f.reach(1)
-	f.pass(11 * time.Second)
-	f.snapped(nil)
-	found := []FoundCheckpoint{{Checkpoint: f.commits[0].Checkpoint, PlanHash: f.Plan().Hash(), FirstFit: f.commits[0].FirstFit}}
+	found := f.checkpointSecondFit()
 	f.restarted(func(param.NodeID) bool { return true })
 	f.done()
 	if p := f.Result().Publication; !p.Published || p.Comparison.Against != 7 || len(f.comparers()) != 1 {

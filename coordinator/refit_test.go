@@ -75,15 +75,22 @@ func TestRefitKeepsOnlyTheStateOfTheJob(t *testing.T) {
 	}
 }
 
-// TestRefitResumes: a checkpoint of the second fit saves the first, but only for the job that has written it.
-func TestRefitResumes(t *testing.T) {
-	f := refitting(t)
+// checkpointSecondFit runs a job with data.refit until its second fit has a checkpoint, and returns what a resumed job
+// would find.
+func (f *fixture) checkpointSecondFit() []FoundCheckpoint {
 	f.endFirstFit()
 	f.to(Training)
 	f.reach(1)
 	f.pass(11 * time.Second)
 	f.snapped(nil)
-	found := []FoundCheckpoint{{Checkpoint: f.commits[0].Checkpoint, PlanHash: f.Plan().Hash(), FirstFit: f.commits[0].FirstFit}}
+	commit := f.commits[0]
+	return []FoundCheckpoint{{Checkpoint: commit.Checkpoint, PlanHash: f.Plan().Hash(), FirstFit: commit.FirstFit}}
+}
+
+// TestRefitResumes: a checkpoint of the second fit saves the first, but only for the job that has written it.
+func TestRefitResumes(t *testing.T) {
+	f := refitting(t)
+	found := f.checkpointSecondFit()
 	resume := func(overrides ...string) *fixture {
 		again := refitting(t, overrides...)
 		again.Resume()
