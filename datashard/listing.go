@@ -79,7 +79,9 @@ func List(ctx context.Context, source Source, options Options) (*Listing, error)
 	}
 	if l.source.Format == job.Documents { // as detected below a URL
 		closeLocations(l.files)
-		l.files, l.partitions, l.outerKeys = nil, partitionSet{}, nil
+		l.files = nil
+		l.partitions = partitionSet{}
+		l.outerKeys = nil
 		return l, l.listDocuments(ctx)
 	}
 	return l, nil

@@ -34,7 +34,9 @@ func (x *Problem) reusePenalty(j *job.Job, p *plan.Plan) []Decision {
 	solver.Criterion = false
 	if path := solver.Path; path != nil {
 		path.OneFold = oneFold
-		path.Strengths, path.Strong, path.Usual = nil, 0, 0
+		path.Strengths = nil
+		path.Strong = 0
+		path.Usual = 0
 		x.setStrengths(path, j)
 	}
 	decision := Reuse("model.l2", j.Model.L2, searched)

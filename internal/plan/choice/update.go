@@ -26,7 +26,9 @@ func updatesWithPenalty(j *job.Job, p *plan.Plan) bool {
 
 // penalizedUpdate completes such a job.
 func (x *Problem) penalizedUpdate(j *job.Job, p *plan.Plan) []Decision {
-	own, epochs, named := j.Model.L2, j.Run.Epochs, j.NamesPath()
+	own := j.Model.L2
+	epochs := j.Run.Epochs
+	named := j.NamesPath()
 	j.Optimizer = job.Optimizer{Kind: "quasi_newton", Rate: 1}
 	j.Run.Solver = x.solver(math.Inf(1), true)
 	x.converge(j)
