@@ -94,7 +94,17 @@ func (d Draft) isData(path string, overrides []string) bool {
 		return likely || err == nil && info.IsDir()
 	}
 	_, err := job.Load(path, overrides)
-	return err != nil && (likely || looksLikeRows(datafile.Head(path)))
+	if err == nil {
+		return false
+	}
+	head := datafile.Head(path)
+	// Only topic models read prose. Without --model, an earlier model may supply that kind.
+	documents := slices.ContainsFunc(overrides, namesEarlierModel) && datafile.IsProse(head) && !jobLine.Match(head)
+	return likely || looksLikeRows(head) || documents
+}
+
+func namesEarlierModel(override string) bool {
+	return strings.HasPrefix(override, "model.init=") || strings.HasPrefix(override, "model.start_from=")
 }
 
 // expand turns the values of flags that stand for keys into overrides: gam is an option of the linear kinds, pca is

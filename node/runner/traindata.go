@@ -30,8 +30,7 @@ const redraftMark = "# The job that was drafted from a sample did not fit all ro
 
 // trainOnData drafts a job for a dataset, saves it in its output, and runs it.
 func (r *run) trainOnData(ctx context.Context, path string, overrides []string) (result *Result, err error) {
-	overrides = r.Draft.expand(overrides)
-	given, err := r.Draft.given(path, overrides)
+	given, overrides, err := r.givenSettings(ctx, path, overrides)
 	if err != nil {
 		return nil, err
 	}
@@ -59,6 +58,21 @@ func (r *run) trainOnData(ctx context.Context, path string, overrides []string) 
 		result.JobFile = file
 	}
 	return result, err
+}
+
+// givenSettings returns what the command line decides about a draft, as a job and as overrides. That includes the kind
+// of an earlier model without labels, on which even the format of the data may depend.
+func (r *run) givenSettings(ctx context.Context, path string, overrides []string) (*job.Job, []string, error) {
+	overrides = r.Draft.expand(overrides)
+	given, err := r.Draft.given(path, overrides)
+	if err != nil {
+		return nil, nil, err
+	}
+	if kind := r.unsupervisedKind(ctx, given); kind != "" {
+		overrides = append([]string{"model.kind=" + kind}, overrides...)
+		given, err = r.Draft.given(path, overrides)
+	}
+	return given, overrides, err
 }
 
 // draftAndTrain drafts a job and runs it. The job checks all rows before it trains. If it rejects what a sample has

@@ -42,8 +42,7 @@ func (r *tuning) findJob(ctx context.Context, path string, args []string) error 
 
 // draftFor drafts the job for a dataset as parley train does, but in an output directory that has no model.
 func (r *tuning) draftFor(ctx context.Context, path string, overrides []string) error {
-	overrides = r.Draft.expand(overrides)
-	given, err := r.Draft.given(path, overrides)
+	given, overrides, err := r.givenSettings(ctx, path, overrides)
 	if err != nil {
 		return err
 	}

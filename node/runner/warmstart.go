@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"reflect"
@@ -45,6 +46,26 @@ func (r *run) continueWarmStart(ctx context.Context, j *job.Job) bool {
 	_, err := r.applyWarmStart(ctx, j)
 	j.Model.Init = initial
 	return err == nil
+}
+
+// unsupervisedKind returns the kind of the model at model.init or model.start_from, if it learns without labels and the
+// command line asks for no kind, label or task of its own. Otherwise it returns "". It does so too for a model that
+// cannot be opened, which later steps report or, on the first run with model.start_from, accept.
+func (r *run) unsupervisedKind(ctx context.Context, given *job.Job) string {
+	path, err := job.AtHome(cmp.Or(given.Model.Init, given.Model.StartFrom))
+	if err != nil || path == "" || given.Model.Kind != "" || given.Data.Label.Column != "" || r.Draft.Task != "" {
+		return ""
+	}
+	m, done, err := r.storage.OpenModel(ctx, path)
+	if err != nil {
+		return ""
+	}
+	defer done()
+	earlier, err := m.MadeBy()
+	if err != nil || earlier.Model.About().Supervised() {
+		return ""
+	}
+	return m.Kind
 }
 
 // inheritance is what the draft of a warm start takes from the model of model.init, and so does not guess from the new
