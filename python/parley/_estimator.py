@@ -99,22 +99,24 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         tags.input_tags.sparse = True
         return tags
 
+    def _forget(self, non_features: Collection[str] = ()) -> None:
+        """Discard an earlier fit."""
+        for name in ("run_", "classes_", "n_features_in_", "feature_names_in_", "_means", "_importances"):
+            self.__dict__.pop(name, None)
+        self._aside = set(non_features)
+        self._contents: dict[str, str | None] = {}
+
     def _begin(self, X: Any, non_features: Collection[str] = (), as_matrix: bool = False) -> dict[str, Any]:
         """Discard an earlier fit, record the columns of X, and return the job keys that describe X.
 
         `non_features` are the columns of a table that are not features.
         """
-        for name in ("run_", "classes_", "n_features_in_", "feature_names_in_", "_means", "_importances"):
-            self.__dict__.pop(name, None)
-        self._aside = set(non_features)
-        self._contents: dict[str, str | None] = {}
+        self._forget(non_features)
         keys: dict[str, Any] = {"data.text.field": self.text if self.text is not None and len(self.text) else None}
         if isinstance(X, str | os.PathLike):
             return keys | {"data.train.path": X}
         if is_documents(X):
-            field = self.text or "text"
-            if not isinstance(field, str):
-                raise InputError("text lists columns, but X is a list of documents: pass a table")
+            field = self._text_field()
             return {"data.text.field": field, "data.train": pa.table({field: column_of(field, X)})}
         if as_matrix or not is_table(X):
             if keys["data.text.field"] is not None:
@@ -123,6 +125,13 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         table = table_of(X)
         self._contents = {name: content_of(table[name]) for name in self._features(table, reset=True)}
         return keys | {"data.train": table}
+
+    def _text_field(self) -> str:
+        """Return the name of the column that documents become."""
+        field = self.text or "text"
+        if not isinstance(field, str):
+            raise InputError("text lists columns, but X is a list of documents: pass a table")
+        return field
 
     def _job(self, own: Mapping[str, Any], **more: Any) -> dict[str, Any]:
         """Merge the job keys derived from parameters and data with those of the section dicts."""

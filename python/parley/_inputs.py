@@ -9,18 +9,22 @@ from typing import Any
 
 import pyarrow as pa
 
-from ._errors import InputError
+from ._corpus import Corpus, Form, Parts
+from ._errors import InputError, warn
 from ._matrix import Matrix
 from ._predictor import MAX_BYTES, MAX_ROWS
 from ._scratch import StrPath
 from ._table import column_of, content_of, is_documents, is_table, readable, size_of, slice_rows, table_of, write_table
+from ._terms import NOT_TRAINED_ON_TEXT, Vocabulary
+
+NEEDS_TABLE = "the model matches columns by name: pass a data frame, an Arrow table, a dict or a path"
 
 
 @dataclass
 class Rows:
     """Validated rows in memory."""
 
-    data: pa.Table | Matrix
+    data: pa.Table | Matrix | Parts
     zero_based: bool
     durations: bool  # whether the model reads them
 
@@ -29,13 +33,17 @@ class Rows:
 
     def write(self, to: Path | pa.NativeFile) -> None:
         """Write an Arrow stream."""
-        if isinstance(self.data, Matrix):
+        if isinstance(self.data, Matrix | Parts):
             self.data.write(to, self.zero_based)
         else:
             write_table(to, self.data, self.durations)
 
     def parts(self) -> Iterator[tuple[int, bytes]]:
         """Yield the rows for the child process, as Arrow streams of one batch with their numbers of rows."""
+        if isinstance(self.data, Parts):
+            for part in self.data.read():
+                yield from Rows(part, self.zero_based, self.durations).parts()
+            return
         data = self.data if isinstance(self.data, Matrix) or len(self) == 1 else readable(self.data, self.durations)
         for part in _divided(data, MAX_ROWS):
             stream = pa.BufferOutputStream()
@@ -84,9 +92,25 @@ class Inputs:
         durations = self._info["job"]["data"]["train"].get("format") == "arrow"
         return Rows(self._matrix(rows) if self._sparse else self._table(rows), self._info["zero_based"], durations)
 
+    def convert_corpus(self, corpus: Corpus, vocabulary: Vocabulary) -> Rows:
+        """Validate the documents for a topic model."""
+        if self._sparse:
+            self._check_numbered()
+            if corpus.weighted and self._info["job"]["data"].get("text"):
+                warn("the bags of words have weights, but the model weights counts itself: pass the counts")
+            return Rows(vocabulary.rows_of(corpus), self._info["zero_based"], False)
+        if len(self.texts) != 1:
+            raise InputError(NEEDS_TABLE)
+        if corpus.form not in (Form.TEXTS, None):
+            raise InputError(
+                f"each document is {corpus.form.value}, but the model was trained on strings, which it splits into "
+                "terms by its own rules: pass strings, or train on documents of this form"
+            )
+        return Rows(corpus.texts(self.texts[0]), self._info["zero_based"], False)
+
     def lacks_column(self, rows: Rows) -> bool:
         """Report whether an input is empty in all of many rows. Only the command warns of that."""
-        if len(rows) <= MAX_ROWS or isinstance(table := rows.data, Matrix):
+        if len(rows) <= MAX_ROWS or isinstance(table := rows.data, Matrix | Parts):
             return False
         inputs = input_columns(self.recipe).union(self.texts)
         return any(_is_empty(table[name]) for name in table.column_names if name in inputs)
@@ -97,16 +121,21 @@ class Inputs:
         if len(self.texts) == 1 and is_documents(rows):
             return pa.table({self.texts[0]: column_of(self.texts[0], rows)})
         if not self._width:
-            raise InputError("the model matches columns by name: pass a data frame, an Arrow table, a dict or a path")
+            raise InputError(NEEDS_TABLE)
         matrix = Matrix.of(rows, allow_nan=True)
         drafted = self._info["job"].get("selection") or self._info["job"]["data"].get("refit")
         # A draft may have left the last columns out of the features.
         return _checked(matrix, max(self._width, matrix.values.shape[1]) if drafted else self._width).table()
 
-    def _matrix(self, rows: Any) -> Matrix:
+    def _check_numbered(self) -> None:
         data = self._info["job"]["data"]
         if data.get("hash") or data["train"]["format"] == "vw":
             raise InputError("the model hashes feature names, which a matrix does not have: pass a path")
+
+    def _matrix(self, rows: Any) -> Matrix:
+        self._check_numbered()
+        if self._info["job"]["model"].get("topics") and is_documents(rows):
+            raise InputError(NOT_TRAINED_ON_TEXT)
         if is_table(rows):
             raise InputError("the model's columns have no names: pass a matrix with the columns in training order")
         return _checked(Matrix.of(rows), self._info["columns"])

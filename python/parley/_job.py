@@ -7,10 +7,12 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
+from ._corpus import Parts
 from ._errors import InputError
 from ._matrix import Matrix
 from ._scratch import StrPath
 from ._table import is_table, table_of, write_table
+from ._terms import Bags
 
 # These keys may have rows in memory as their value.
 SOURCES = {"data", "data.train", "data.test"}
@@ -85,7 +87,13 @@ class Job:
 
     def _write(self, name: str, rows: Any) -> Replacement:
         path = self._scratch / f"{name}.arrow"
-        if is_table(rows):
+        if isinstance(rows, Bags):
+            self.in_memory[name] = rows.vocabulary.columns
+            return Replacement(rows.write(self._scratch))
+        if isinstance(rows, Parts):
+            rows.write(path)
+            self.in_memory[name] = None
+        elif is_table(rows):
             write_table(path, table_of(rows))
             self.in_memory[name] = None
         else:

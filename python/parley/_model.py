@@ -8,7 +8,7 @@ import importlib
 import io
 import json
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Literal
 
@@ -18,6 +18,7 @@ import scipy.sparse
 from numpy.typing import NDArray
 
 from . import _command
+from ._corpus import Corpus, Parts, as_corpus
 from ._errors import InputError, ParleyError, warn
 from ._evaluation import Evaluation, Target, evaluation_of, listed, quoted, with_targets
 from ._events import events_for, id_type, ids_of, stored, with_new_users
@@ -27,6 +28,7 @@ from ._predictor import predictor
 from ._scoring import check_keep, frame_of, result_like
 from ._scratch import StrPath, scratch_directory
 from ._table import collected
+from ._terms import Vocabulary, lines_of
 
 
 class Model:
@@ -38,7 +40,8 @@ class Model:
 
     Its methods take rows in the form of the training data. A model of named columns takes a pandas, Polars or
     Arrow table, or a dict for one row, and matches columns by name. A model of numbered features takes a NumPy or SciPy
-    matrix. A text model also takes a list of documents. Every model takes a path or URL.
+    matrix. A text model also takes a list of documents. Every model takes a path or URL. A topic model also takes
+    any iterable of documents: strings, lists of tokens or bags of words, as in training.
     """
 
     _target = Target()
@@ -47,6 +50,9 @@ class Model:
     _polars = False
     # The names of the columns, if an estimator has passed a table as a matrix.
     _column_names: Sequence[str] | None = None
+    # What an estimator knows about its tokens or bags of words, and the model's files do not: see Vocabulary.
+    _has_ids = True
+    _weighted = False
 
     def __init__(self, path: StrPath, *, version: int | Literal["rejected"] | None = None) -> None:
         if "://" in os.fspath(path):
@@ -106,8 +112,21 @@ class Model:
             raise InputError("a model of kind als does not predict for rows: use recommend or similar_items")
         return Inputs(self.info, self._transform)
 
+    @functools.cached_property
+    def _vocabulary(self) -> Vocabulary:
+        text = self._files.get("vocabulary.txt")
+        lines = None if text is None else text.decode(errors="replace").split("\n")[:-1]
+        return Vocabulary(self.info["columns"], lines, self._has_ids, self._weighted)
+
+    def _convert(self, rows: Any) -> Rows | StrPath:
+        """Validate rows in memory. A path is returned as it is."""
+        if self.info["job"]["model"].get("topics") and isinstance(corpus := as_corpus(rows), Corpus):
+            return self._inputs.convert_corpus(corpus, self._vocabulary)
+        return self._inputs.convert(rows)
+
     def __getstate__(self) -> dict[str, Any]:
-        return {name: value for name, value in self.__dict__.copy().items() if name not in ("_inputs", "_arrays")}
+        caches = ("_inputs", "_arrays", "_vocabulary")
+        return {name: value for name, value in self.__dict__.copy().items() if name not in caches}
 
     @property
     def _loss(self) -> str:
@@ -268,10 +287,14 @@ class Model:
             if y is not None or weights is not None:
                 raise InputError("events have no labels, and their own weights: omit y and sample_weight")
             return stored(events_for(self._event_keys(), rows), scratch / "rows.arrow")
-        rows = self._inputs.convert(rows)
+        rows = self._convert(rows)
         if not isinstance(rows, Rows):
             if y is not None or weights is not None:
                 raise InputError("a path has its own labels and weights: omit y and sample_weight")
+            return source_of(rows, scratch)
+        if isinstance(rows.data, Parts):
+            if y is not None or weights is not None:
+                raise InputError("these documents take no labels or weights: omit y and sample_weight")
             return source_of(rows, scratch)
         y = None if unlabeled else self._target.labels_of(rows.data, y)
         if not isinstance(rows.data, Matrix):
@@ -292,8 +315,9 @@ class Model:
     ) -> list[dict[str, Any]]:
         """Return the topics with their `top` most important terms, as `parley topics --json` does.
 
-        `terms` names the columns of a model of a matrix: it is a fitted vectorizer, or a list. `html` is a file for
-        the topic browser. `corpus` adds each topic's coherence, and example documents to the browser.
+        `terms` names the columns of a model of a matrix: it is a fitted vectorizer, a list, a gensim Dictionary or a
+        dict from ids to words. `html` is a file for the topic browser. `corpus` adds each topic's coherence, and
+        example documents to the browser.
         """
         flags = ["--json", f"--top={top}"]
         if terms is None and "vocabulary.txt" not in self._files:
@@ -309,11 +333,11 @@ class Model:
 
     def _write_terms(self, terms: Any, directory: Path) -> None:
         """Add a vocabulary to a copy of the model."""
+        names = self._names_of(terms)
         if "vocabulary.txt" in self._files:
-            raise InputError("the model has its own terms: omit terms")
-        if isinstance(terms, str | dict | set):  # The keys of a vocabulary_ are not in the order of the columns.
-            raise InputError("terms must be a fitted vectorizer, or a list in the order of the columns")
-        names = terms.get_feature_names_out() if hasattr(terms, "get_feature_names_out") else list(terms)
+            if names != self._vocabulary.lines:
+                raise InputError("the model has its own terms: omit terms")
+            return
         if len(names) != self.info["columns"]:
             raise InputError(f"terms has {len(names)} names, but the model has {self.info['columns']} columns")
         text = "".join(str(name).replace("\n", r"\n").replace("\r", r"\r") + "\n" for name in names).encode()
@@ -323,21 +347,56 @@ class Model:
         head, key, _ = self._files["model.json"].rpartition(b'"files":')
         (directory / "model.json").write_bytes(head + key + json.dumps(files).encode() + b"}")
 
-    def similar(
-        self, corpus: Any, query: str, top: int = 10, *, keep: str | Sequence[str] = ()
-    ) -> list[dict[str, Any]]:
-        """Return the `top` documents that are most similar to a text, as `parley similar --json` does.
+    def _names_of(self, terms: Any) -> list[Any]:
+        """Return the names that the argument `terms` gives to the columns."""
+        if hasattr(terms, "get_feature_names_out"):
+            return list(terms.get_feature_names_out())
+        # The keys of a vocabulary_ are words, and not in the order of the columns.
+        if isinstance(terms, str | set) or (isinstance(terms, Mapping) and any(isinstance(key, str) for key in terms)):
+            raise InputError(
+                "terms must be a fitted vectorizer, a list in the order of the columns, or a mapping from ids to words"
+            )
+        if not isinstance(terms, Mapping):
+            return list(terms)
+        lines = lines_of(terms, "terms")
+        if self.info["job"]["data"]["train"]["format"] == "matrix-market":  # Bags of words may lack the last ids.
+            return lines[: self.info["columns"]]
+        return lines
 
-        Each has its `row`, counted from 1, its `cosine`, and the columns `keep`. The corpus's vectors are cached.
+    def similar(
+        self, corpus: Any, query: Any, top: int = 10, *, keep: str | Sequence[str] = ()
+    ) -> list[dict[str, Any]]:
+        """Return the `top` documents that are most similar to a query, as `parley similar --json` does.
+
+        The query is a text, a list of tokens or a bag of words. Each document has its `row`, counted from 1, its
+        `cosine`, and the columns `keep`. The corpus's vectors are cached.
         """
-        if not isinstance(query, str):
-            raise InputError("the query must be a text: for rows of a matrix, compare the results of transform")
         flags = ["--json", f"--top={top}", *(f"--keep={quoted(name)}" for name in listed(keep))]
         with self._on_disk() as scratch:
-            source = self._source(corpus, scratch)
-            (scratch / "query").write_text(query, encoding="utf-8")  # As an argument, it might name a file.
-            found = _command.run("similar", *flags, "--", scratch, source, scratch / "query", scratch=scratch)
-        return list(json.loads(found))
+            arguments: list[StrPath]
+            if isinstance(query, str):
+                (scratch / "query").write_text(query, encoding="utf-8")  # As an argument, it might name a file.
+                arguments = ["--", scratch, self._source(corpus, scratch), scratch / "query"]
+            else:
+                self._write_query(query, scratch / "query.arrow")
+                arguments = [f"--queries={scratch / 'query.arrow'}", "--", scratch, self._source(corpus, scratch)]
+            found = list(json.loads(_command.run("similar", *flags, *arguments, scratch=scratch)))
+        if not isinstance(query, str):
+            for document in found:
+                del document["query"]
+        return found
+
+    def _write_query(self, query: Any, path: Path) -> None:
+        """Write a list of tokens or a bag of words as a dataset of one row."""
+        if not isinstance(document := as_corpus([query]), Corpus):
+            raise InputError(
+                "the query must be a text, a list of tokens or a bag of words: "
+                "for rows of a matrix, compare the results of transform"
+            )
+        rows = self._inputs.convert_corpus(document, self._vocabulary)
+        if self._features_of(rows).nnz == 0:
+            raise InputError("the query has no terms in the model's vocabulary: use other words")
+        rows.write(path)
 
     def summary(self, *, robust: bool = False, confidence: float = 0.95) -> Any:
         """Return the coefficients of a model trained with `model.inference`, as `parley model summary` does.
@@ -396,7 +455,9 @@ class Model:
 
     def features(self, rows: Any) -> Any:
         """Return the features that the model computes from rows, as a SciPy CSR matrix."""
-        rows = self._inputs.convert(rows)
+        return self._features_of(self._convert(rows))
+
+    def _features_of(self, rows: Rows | StrPath) -> Any:
         if response := self._ask(rows, Features=True):
             parts = [_sparse_matrix(part["Features"], self.info["columns"]) for part in response["Parts"]]
             return parts[0] if len(parts) == 1 else scipy.sparse.vstack(parts, "csr")
@@ -405,6 +466,13 @@ class Model:
             made = scratch / "rows.npz"
             _command.run("data", "convert", "--unlabeled", "--model", scratch, "--", source, made, scratch=scratch)
             return scipy.sparse.load_npz(made)
+
+    def _features_in_parts(self, corpus: Corpus) -> Iterator[Any]:
+        """Yield the `features` of documents, without holding them all in memory."""
+        rows = self._inputs.convert_corpus(corpus, self._vocabulary)
+        assert isinstance(rows.data, Parts)
+        for part in rows.data.read():
+            yield self._features_of(Rows(part, rows.zero_based, rows.durations))
 
     def save(self, path: StrPath) -> None:
         """Write the model to a new or empty directory, which all commands accept as MODEL."""
@@ -428,7 +496,7 @@ class Model:
         return np.loadtxt(io.BytesIO(lines), ndmin=2) if lines else np.empty((0, width))
 
     def _lines(self, rows: Any, command: str, *flags: str, interval: float | None = None) -> bytes:
-        rows = self._inputs.convert(rows)
+        rows = self._convert(rows)
         options = {"JSON": "--json" in flags, "Probabilities": "--probabilities" in flags, "Interval": interval}
         if response := self._ask(rows, Vectors=command == "transform", **options):
             for text in response["Warnings"] or []:
@@ -454,7 +522,7 @@ class Model:
         return None
 
     def _source(self, rows: Any, scratch: Path) -> StrPath:
-        return source_of(self._inputs.convert(rows), scratch)
+        return source_of(self._convert(rows), scratch)
 
     def __repr__(self) -> str:
         return f"<parley.Model {self.kind}: {self.info['columns']} columns, SHA-256 {self.sha256[:12]}>"

@@ -3,6 +3,7 @@
 import copy
 import math
 import os
+from collections.abc import Mapping
 from dataclasses import KW_ONLY, dataclass
 from pathlib import Path
 from typing import Any, TypeVar
@@ -14,6 +15,7 @@ from sklearn.base import ClassNamePrefixFeaturesOutMixin, TransformerMixin
 from sklearn.utils.validation import check_array, check_is_fitted, check_non_negative
 
 from ._completion import complete
+from ._corpus import Corpus, Form, as_corpus
 from ._errors import InputError, warn
 from ._estimator import Estimator
 from ._inputs import input_columns
@@ -21,10 +23,16 @@ from ._lists import vector_columns
 from ._model import Model
 from ._scratch import scratch_directory
 from ._table import collected, content_of, is_table, table_of
+from ._terms import Bags, Vocabulary, vocabulary_for
 from ._unknown import explains_unknown
 from ._variance import Variance, shifts_and_scales, variance_of, warn_of_rounding
 
 Self = TypeVar("Self", bound="TopicModel")
+
+
+def _repeatable(X: Any) -> Any:
+    """Return rows in a form that can be read several times."""
+    return as_corpus(collected(X))
 
 
 @explains_unknown
@@ -34,16 +42,45 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
 
     n_components: int = 2
     _: KW_ONLY
+    id2word: Mapping[int, str] | None = None
     tolerance: float | None = None
     passes: int | None = None
 
     def fit(self: Self, X: Any, y: Any = None) -> Self:
-        """Find the topics of a matrix, a table, documents or a path. `y` is ignored."""
-        X = table_of(X) if is_table(X) else X
-        numbers = is_table(X) and self._is_matrix(X)
+        """Find the topics of a matrix, a table, documents or a path. `y` is ignored.
+
+        Documents are any iterable of strings, of lists of tokens, or of bags of words with the ids of `id2word`.
+        """
+        if hasattr(y, "token2id"):
+            raise InputError("fit ignores its second argument: give the dictionary to the constructor, as id2word")
+        self._fit(_repeatable(X))
+        return self
+
+    def fit_transform(self, X: Any, y: Any = None, **parameters: Any) -> NDArray[np.float64]:
+        """Find the topics, and return the vectors of the same rows. An iterable of documents is read only once."""
+        X = _repeatable(X)
+        return self.fit(X, y, **parameters).transform(X)
+
+    def _fit(self, X: Any) -> None:
+        """Do the work of `fit` for rows that can be read repeatedly."""
         section = {"topics": self.n_components, "tolerance": self.tolerance, "passes": self.passes} | self._section()
         own = {f"model.{key}": value for key, value in section.items()}
-        keys = self._job(self._begin(X, as_matrix=numbers) | own)
+        if isinstance(X, Corpus) and X.form is not Form.TEXTS:
+            self._fit_bags(X, own)
+            return
+        if self.id2word is not None:
+            raise InputError(
+                "id2word is for lists of tokens and bags of words: omit it. "
+                "The columns of a matrix get their words from model_.topics(terms=...)"
+            )
+        X = table_of(X) if is_table(X) else X
+        numbers = is_table(X) and self._is_matrix(X)
+        if isinstance(X, Corpus):
+            self._forget()
+            source = {"data.text.field": self._text_field(), "data.train": X.texts(self._text_field())}
+        else:
+            source = self._begin(X, as_matrix=numbers)
+        keys = self._job(source | own)
         self._detect_text(keys)
         if "data.text.field" not in keys:
             self._list_numbers(keys)
@@ -53,13 +90,38 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
         self._train(keys)
         if numbers:
             self.model_._column_names = X.column_names
-        return self
+
+    def _fit_bags(self, corpus: Corpus, own: Mapping[str, Any]) -> None:
+        """Train on lists of tokens or bags of words. `own` has the job keys of the parameters."""
+        if self.text is not None and len(self.text):
+            raise InputError("text names a text column, but X has lists of tokens or bags of words: omit it")
+        earlier = self._earlier()
+        if earlier and earlier.takes_tables:
+            raise InputError("the model was trained on strings or a table, so an update needs rows of that form")
+        vocabulary = vocabulary_for(corpus, self.id2word, self._earlier_vocabulary(earlier))
+        self._forget()
+        keys = self._job({"data.train": Bags(corpus, vocabulary), **own})
+        if earlier:
+            weight = earlier.info["job"]["data"].get("text", {}).get("weight")
+        else:  # Tokens get the weights of strings, and bags keep theirs, as in a file.
+            weight = "tfidf" if corpus.form is Form.TOKENS and own["model.kind"] != "lda" else None
+        if weight:
+            keys.setdefault("data.text.weight", weight)
+        self._train(keys)
+        self.model_._has_ids = vocabulary.has_ids
+        self.model_._weighted = vocabulary.weighted
+
+    def _earlier_vocabulary(self, earlier: Model | None) -> Vocabulary | None:
+        """Return the columns of the model of `model.init`. In `partial_fit` more is known than its files say."""
+        if earlier and self.__sklearn_is_fitted__() and self.model_.sha256 == earlier.sha256:
+            return self.model_._vocabulary
+        return earlier._vocabulary if earlier else None
 
     def partial_fit(self: Self, X: Any, y: Any = None) -> Self:
         """Update the topics with new rows, without forgetting the earlier ones. The first call is `fit`."""
         if not self.__sklearn_is_fitted__():
             return self.fit(X)
-        X = collected(X)
+        X = _repeatable(X)
         self._rows(X)  # It rejects other columns than before.
         updated = copy.copy(self)  # A failed update leaves the model as it was.
         if self.text is None and is_table(X) and "data.text.field" not in self._job({}):
@@ -129,6 +191,17 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
         init = (self.model or {}).get("init")
         return Model(init) if init and Path(init).expanduser().is_dir() else None
 
+    def _rows(self, X: Any) -> Any:
+        width = len(getattr(self, "_contents", ()))
+        if (
+            width
+            and isinstance(X, list | tuple)
+            and all(isinstance(row, list | tuple) and len(row) == width for row in X)
+        ):
+            return super()._rows(X)  # These are rows of the training table, whose strings are cells and not tokens.
+        X = as_corpus(X)
+        return X if isinstance(X, Corpus) else super()._rows(X)
+
     def _matrix(self, X: Any, reset: bool, allow_nan: bool = False) -> Any:
         values = super()._matrix(X, reset, allow_nan)
         if self.__sklearn_tags__().input_tags.positive_only:
@@ -147,12 +220,10 @@ class LSI(TopicModel):
 
     center: bool = False
 
-    def fit(self, X: Any, y: Any = None) -> "LSI":
-        """Find the topics of a matrix, a table, documents or a path. `y` is ignored."""
-        X = collected(X)
+    def _fit(self, X: Any) -> None:
         if isinstance(X, np.ndarray) and (self.model or {}).get("standardize"):
             raise InputError("standardize needs a table: pass a DataFrame, or put a StandardScaler before LSI")
-        super().fit(X)
+        super()._fit(X)
         self._variance: Variance | None = None
         # The data of a path may not fit in memory, so it is read only on demand.
         self._path = X if isinstance(X, str | os.PathLike) else None
@@ -161,11 +232,10 @@ class LSI(TopicModel):
             self._variance = variance_of(self.run_, rows)
             if self.center and isinstance(rows, np.ndarray):
                 warn_of_rounding(rows)
-        return self
 
     def partial_fit(self, X: Any, y: Any = None) -> "LSI":
         """Update the topics with new rows, without forgetting the earlier ones. The first call is `fit`."""
-        X = collected(X)
+        X = _repeatable(X)
         earlier = self._known_variance() if self.center and self.__sklearn_is_fitted__() else None
         super().partial_fit(X)
         if earlier is not None and self._path is None:
@@ -291,18 +361,18 @@ class NMF(TopicModel):
     l1: float | None = None
     l2: float | None = None
 
-    def fit(self, X: Any, y: Any = None) -> "NMF":
-        """Find the topics of a matrix, a table, documents or a path. `y` is ignored."""
-        X = collected(X)
-        super().fit(X)
+    def _fit(self, X: Any) -> None:
+        super()._fit(X)
         report, section = self.run_.report, self.model_.info["job"]["model"]
         self._squared_error: float | None = None
         if not section.get("l1") and not section.get("l2"):
             self._squared_error = 2 * report["rows"] * report["objective"]
         elif not isinstance(X, str | os.PathLike):  # The data of a path may not fit in memory.
-            values = self.model_.features(self._rows(X)).data.astype(float)
-            self._squared_error = (1 - self.run_.metrics["train"].get("explained", 1)) * (values @ values)
-        return self
+            parts = (
+                self.model_._features_in_parts(X) if isinstance(X, Corpus) else [self.model_.features(self._rows(X))]
+            )
+            squares = sum(np.square(part.data, dtype=float).sum() for part in parts)
+            self._squared_error = (1 - self.run_.metrics["train"].get("explained", 1)) * squares
 
     def inverse_transform(self, X: Any) -> NDArray[np.float64]:
         """Return X·H for topic vectors X, with the shape (rows, terms)."""

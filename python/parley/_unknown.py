@@ -76,6 +76,8 @@ COUNTERPARTS = (
     ("solver", "optimizer", ""),
     ("hidden_layer_sizes", "hidden", ""),
     ("num_topics", "n_components", ""),
+    ("dictionary vocabulary", "id2word", "give the constructor id2word"),
+    ("corpus", "id2word", "pass the corpus to fit"),
     ("doc_topic_prior", "eta", "use alpha"),
     ("topic_word_prior", "eta", ""),
     ("factors", "rank", ""),

@@ -9,6 +9,7 @@ import scipy.sparse
 from numpy.typing import NDArray
 from sklearn.utils.sparsefuncs import mean_variance_axis
 
+from ._corpus import Corpus
 from ._errors import ParleyError, warn
 from ._matrix import BATCH_VALUES
 from ._model import Model
@@ -78,6 +79,9 @@ def variance_of(run: Run, rows: Any, earlier: Variance | None = None) -> Varianc
 def _features(model: Model, rows: Any) -> Iterator[Any]:
     """Yield the features of rows in parts, as float64. There are none if some rows are bad, or cannot be read."""
     if rows is None:
+        return
+    if isinstance(rows, Corpus):
+        yield from (part.astype(float) for part in model._features_in_parts(rows))
         return
     data = model.info["job"]["data"]
     if model.takes_tables or not hasattr(rows, "shape") or data.keys() & {"text", "hash"} or data.get("scale", 1) != 1:
