@@ -12,7 +12,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -50,8 +49,8 @@ func (f *scoreFlags) add(c *cobra.Command) {
 func (f *scoreFlags) addShared(c *cobra.Command) {
 	formatFlags(c, &f.rows)
 	c.Flags().StringVar(&f.out, "out", "", "output file, directory or s3:// URL (default: standard output)")
-	c.Flags().StringVar(&f.Format, "out-format", "", "write a table in this format: "+strings.Join(scoring.TableFormats, ", ")+" (default: from the extension of --out; parquet for a directory, else csv)")
-	completeFlag(c, "out-format", oneOf(scoring.TableFormats...))
+	c.Flags().StringVar(&f.Format, "out-format", "", "write a table in this format: "+strings.Join(f.formats(), ", ")+" (default: from the extension of --out; parquet for a directory, else csv)")
+	completeFlag(c, "out-format", oneOf(f.formats()...))
 	f.task.add(c)
 }
 
@@ -96,45 +95,6 @@ func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
 func (f *scoreFlags) writesToPipe() bool {
 	info, err := os.Stat(f.out)
 	return f.out == "" || f.out == "/dev/stdout" || strings.HasPrefix(f.out, "/dev/fd/") || err == nil && !info.IsDir() && !info.Mode().IsRegular()
-}
-
-// chooseFormat completes the options from the name of the output.
-func (f *scoreFlags) chooseFormat() error {
-	name := strings.ToLower(path.Base(f.out))
-	named := job.FormatOf(name)
-	wantsTable := f.Format != "" || len(f.rows.Keep) > 0 || f.Explain > 0 || f.SHAP || f.Interval != nil || f.Recommend != nil
-	if !slices.Contains(scoring.TableFormats, named) {
-		named = ""
-	}
-	info, err := os.Stat(f.out)
-	bucket := strings.Contains(f.out, "://") && strings.Count(f.out, "/") == 2
-	f.Directory = strings.HasSuffix(f.out, "/") || err == nil && info.IsDir() || bucket ||
-		f.out != "" && err != nil && path.Ext(name) == "" && (wantsTable || strings.Contains(f.out, "://"))
-	if !wantsTable && !f.Directory && named != "parquet" && named != "arrow" {
-		f.Format = scoring.Lines
-		return nil
-	}
-	fallback := "csv"
-	if f.JSON {
-		fallback = "jsonl"
-	} else if f.Directory {
-		fallback = "parquet"
-	}
-	if ext := path.Ext(name); ext == ".gz" || ext == ".zst" || ext == ".bz2" {
-		f.Compression = ext
-	}
-	f.Format = cmp.Or(f.Format, named, fallback)
-	switch {
-	case !slices.Contains(scoring.TableFormats, f.Format):
-		return fmt.Errorf("--out-format %s: the formats are %s", f.Format, strings.Join(scoring.TableFormats, ", "))
-	case named != "" && named != f.Format:
-		return fmt.Errorf("--out-format %s contradicts the extension of --out %s: omit the flag", f.Format, f.out)
-	case f.JSON && f.Format != "jsonl":
-		return fmt.Errorf("--json contradicts the output format %s: omit the flag, or write a .jsonl file", f.Format)
-	case f.Compression == ".bz2" || f.Compression != "" && (f.Format == "parquet" || f.Format == "arrow"):
-		return fmt.Errorf("--out %s: only csv, tsv and jsonl can be compressed, as .gz or .zst: remove %s from the name", f.out, f.Compression)
-	}
-	return nil
 }
 
 func (f *scoreFlags) check() error {
@@ -228,7 +188,7 @@ func (f *scoreFlags) write(ctx context.Context, d *offline.Dataset, scorer *pred
 }
 
 // writeStream writes to standard output or a device. A table of predictions goes to a temporary file first, since it may
-// be written twice.
+// be written twice. So does a matrix, whose header must not announce rows that never come.
 func (f *scoreFlags) writeStream(write func(io.Writer) error) (err error) {
 	to := os.Stdout
 	if f.Format != scoring.Lines && f.Recommend == nil {

@@ -41,7 +41,7 @@ func (s *scorer) observe(e *evidence, b *offline.Batch) {
 // guess returns the evidence of the first rows.
 func (s *scorer) guess(ctx context.Context) (e evidence, err error) {
 	e = evidence{Kept: make([]typeSet, len(s.kept)), Bad: s.MaxBadRows != nil && *s.MaxBadRows > 0}
-	if s.Format != Lines {
+	if s.IsTable() {
 		_, err = s.data.Read(ctx, offline.Unit{Rows: min(s.chunks[0].Rows, offline.BatchRows)}, func(b *offline.Batch) error {
 			s.observe(&e, b)
 			return nil
@@ -50,15 +50,15 @@ func (s *scorer) guess(ctx context.Context) (e evidence, err error) {
 	return e, err
 }
 
-// sameColumns reports whether a and b give the same output schema. Bad rows add the column error, except to Lines and
-// to jsonl, where only the bad rows themselves have that field.
+// sameColumns reports whether a and b give the same output schema. Bad rows add the column error, but only to a table,
+// and not to jsonl, where only the bad rows themselves have that field.
 func (s *scorer) sameColumns(a, b evidence) bool {
 	for i := range s.kept {
 		if s.kept[i].typeFor(a.Kept[i]) != s.kept[i].typeFor(b.Kept[i]) {
 			return false
 		}
 	}
-	return a.Bad == b.Bad || s.Format == Lines || s.Format == "jsonl"
+	return a.Bad == b.Bad || !s.IsTable() || s.Format == "jsonl"
 }
 
 // summary holds the evidence and the warning counts of scored rows.
@@ -74,7 +74,7 @@ func (s *scorer) merge(sum *summary, next summary) error {
 	return s.data.Merge(&sum.Notes, next.Notes)
 }
 
-// chunk is consecutive rows in the output format: lines without a header, or a whole Parquet or Arrow file.
+// chunk is consecutive rows in the output format: text or NumPy without a header, or a whole Parquet or Arrow file.
 type chunk struct {
 	summary
 	data []byte // invalid if Seen contradicts the guess
@@ -95,8 +95,11 @@ func (s *scorer) encode(ctx context.Context, guess evidence, u offline.Unit) (c 
 	if len(guess.Kept) != len(s.kept) {
 		return nil, param.Errorf(param.Invalid, "the state of the task is malformed")
 	}
-	if s.Format == Lines {
+	switch s.Format {
+	case Lines:
 		return s.encodeLines(ctx, u)
+	case NumPy:
+		return s.encodeMatrix(ctx, u)
 	}
 	var out bytes.Buffer
 	rows := newTableBuilder(s, guess)
@@ -159,6 +162,8 @@ func (s *writer) newJoiner(w io.Writer, e evidence) (columnar.Joiner, error) {
 		return columnar.NewParquetJoiner(w), nil
 	case "arrow":
 		return columnar.NewArrowJoiner(w), nil
+	case NumPy:
+		return newMatrixJoiner(w, s.chunks, s.dim)
 	}
 	packed, err := convert.Compress(w, s.Compression)
 	if err == nil && (s.Format == "csv" || s.Format == "tsv") {

@@ -1,5 +1,5 @@
-// Package scoring writes a model's predictions for a dataset: as bare lines, or as a table with kept columns of the input,
-// explanations and the reasons for bad rows. parley predict and parley transform use it, and
+// Package scoring writes a model's predictions for a dataset: as bare lines, as a NumPy matrix, or as a table with kept
+// columns of the input, explanations and the reasons for bad rows. parley predict and parley transform use it, and
 // parley recommend writes its table in the same way. docs/guides/scoring.md describes the output.
 //
 // The rows are cut into chunks, which are encoded independently and then joined in order. So the bytes do not depend
@@ -30,6 +30,9 @@ import (
 // Lines is the format without a header and kept columns: one prediction per line.
 const Lines = "lines"
 
+// NumPy is the format of numpy.save: one matrix of float32, with the vector of each row.
+const NumPy = "npy"
+
 // TableFormats are the other formats.
 var TableFormats = []string{"parquet", "arrow", "csv", "tsv", "jsonl"}
 
@@ -38,7 +41,7 @@ const maxExplain = 1000
 
 // Options say what is written.
 type Options struct {
-	Format      string // Lines, or one of TableFormats
+	Format      string // Lines, NumPy, or one of TableFormats
 	Compression string // of a text table: .gz, .zst or nothing
 	Directory   bool   // the output is a directory of parts
 	JSON        bool   // Lines are JSON
@@ -54,7 +57,7 @@ type Options struct {
 	// Interval is the coverage of the prediction intervals that are added to a regression.
 	Interval *float64 `json:",omitempty"`
 	// MaxBadRows is how many rows may be bad. If it is set and positive, a table always has the column error. nil means 0
-	// for Lines, and defaultMaxBadRows for tables.
+	// for Lines and NumPy, and defaultMaxBadRows for tables.
 	MaxBadRows *int64
 	// Recommend is set if the model must recommend, and otherwise it must not.
 	Recommend *Recommend `json:",omitempty"`
@@ -62,6 +65,9 @@ type Options struct {
 	Run   string      // a random name of this run, which tells its unfinished files from those of others
 	Claim claim.Claim `json:",omitzero"` // of a job on a cluster
 }
+
+// IsTable reports whether the output has named columns.
+func (o *Options) IsTable() bool { return slices.Contains(TableFormats, o.Format) }
 
 // Result describes a complete output.
 type Result struct {
@@ -81,9 +87,10 @@ func (o *Options) Check(s *predict.Scorer) error {
 		}
 	}
 	m, loss, t := s.Stored, s.Job.Model.RowLoss(), o.Threshold
+	matrix := o.Format == NumPy && o.Vectors && !o.Directory
 	binary := loss.Labels == objective.TwoClasses && len(s.Classes) == 2
 	switch {
-	case o.Format != Lines && !slices.Contains(TableFormats, o.Format):
+	case !o.IsTable() && o.Format != Lines && !matrix:
 		return param.Errorf(param.Invalid, "unsupported output format %q", o.Format)
 	case o.Recommend == nil && s.Output == predict.Items:
 		return explain.RefuseRecommender(m)
@@ -129,6 +136,7 @@ type writer struct {
 	Options
 	producer
 	chunks []offline.Unit
+	dim    int // the length of the model's vectors
 }
 
 func newWriter(ctx context.Context, d *offline.Dataset, model *predict.Scorer, o Options) (*writer, error) {
@@ -140,13 +148,13 @@ func newWriter(ctx context.Context, d *offline.Dataset, model *predict.Scorer, o
 		if err != nil {
 			return nil, err
 		}
-		return &writer{o, r, r.units()}, nil
+		return &writer{Options: o, producer: r, chunks: r.units()}, nil
 	}
 	s, err := newScorer(d, model, o)
 	if err != nil {
 		return nil, err
 	}
-	return &writer{o, s, s.chunks}, nil
+	return &writer{Options: o, producer: s, chunks: s.chunks, dim: model.Dim}, nil
 }
 
 // scorer is the producer of predictions for the rows of a dataset.
@@ -171,7 +179,7 @@ func newScorer(d *offline.Dataset, model *predict.Scorer, o Options) (s *scorer,
 	s = &scorer{Options: o, data: d, model: &predict.Model{Scorer: model}}
 	if o.MaxBadRows != nil {
 		d.MaxBadRows = *o.MaxBadRows
-	} else if o.Format != Lines {
+	} else if o.IsTable() {
 		d.MaxBadRows = defaultMaxBadRows(d.Rows)
 	}
 	if o.Explain > 0 || o.SHAP {
@@ -291,7 +299,7 @@ func Write(ctx context.Context, d *offline.Dataset, model *predict.Scorer, o Opt
 	if err != nil {
 		return nil, err
 	}
-	if o.Format == Lines { // small chunks give the same bytes, and output starts sooner
+	if !o.IsTable() { // small chunks give the same bytes, and output starts sooner
 		s.chunks = d.Units(offline.BatchRows)
 	}
 	seen, err := s.guess(ctx)

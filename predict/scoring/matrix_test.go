@@ -1,0 +1,81 @@
+package scoring
+
+import (
+	"encoding/binary"
+	"math"
+	"strconv"
+	"strings"
+	"testing"
+
+	"parley/predict/offline"
+)
+
+// The rows of newsFile: they take several chunks, and the bad one comes too late for the guess.
+const newsRows, badNewsRow = 9000, 8500
+
+// newsFile returns documents for the model news. Every fourth has no known term.
+func newsFile(t *testing.T) string {
+	var text strings.Builder
+	for i := range newsRows {
+		if i == badNewsRow {
+			text.WriteString("{broken\n")
+			continue
+		}
+		words := []string{"rocket", "hockey", "rocket hockey hockey", "unheard"}[i%4]
+		text.WriteString(`{"id":` + strconv.Itoa(i) + `,"text":"` + words + "\"}\n")
+	}
+	return file(t, "news.jsonl", text.String())
+}
+
+// newsVectors returns the vectors of a newsFile as bare lines have them. That of the bad row is empty.
+func newsVectors(t *testing.T, path string) (vectors [][]float32) {
+	for line := range strings.Lines(mustWrite(t, "news", path, Options{Format: Lines, Vectors: true, MaxBadRows: new(int64(1))})) {
+		vectors = append(vectors, parseFloats(t, strings.Fields(line)))
+	}
+	return vectors
+}
+
+func parseFloats(t *testing.T, texts []string) (vector []float32) {
+	for _, text := range texts {
+		x, err := strconv.ParseFloat(text, 32)
+		if err != nil {
+			t.Fatal(err)
+		}
+		vector = append(vector, float32(x))
+	}
+	return vector
+}
+
+func TestMatrix(t *testing.T) {
+	path := newsFile(t)
+	o := Options{Format: NumPy, Vectors: true}
+	if _, err := write(t, "news", path, o); err == nil || !strings.Contains(err.Error(), "news.jsonl:8501") {
+		t.Errorf("a bad row gives the error %v", err)
+	}
+	o.MaxBadRows = new(int64(1))
+	whole := mustWrite(t, "news", path, o)
+	// This is what numpy.save writes.
+	header := "\x93NUMPY\x01\x00v\x00{'descr': '<f4', 'fortran_order': False, 'shape': (9000, 2), }" + strings.Repeat(" ", 55) + "\n"
+	elements, ok := strings.CutPrefix(whole, header)
+	var got [newsRows][2]float32
+	if n, err := binary.Decode([]byte(elements), binary.LittleEndian, &got); !ok || err != nil || n != len(elements) {
+		t.Fatalf("the file has %d bytes, and begins with %.128q", len(whole), whole)
+	}
+	for row, want := range newsVectors(t, path) {
+		for k, x := range got[row] {
+			if bad := row == badNewsRow; bad != math.IsNaN(float64(x)) || !bad && x != want[k] {
+				t.Fatalf("row %d is %v, want %v", row, got[row], want)
+			}
+		}
+	}
+
+	dir := t.TempDir()
+	d, m := open(t, "news", path)
+	task, err := NewTask(t.Context(), d, m, o, outputIn(dir, dir+"/out", false, ""))
+	if err == nil {
+		_, err = offline.RunTask(t.Context(), repeated{task})
+	}
+	if files := filesIn(t, dir); err != nil || len(files) != 1 || files["out"] != whole {
+		t.Errorf("a task writes %d files, or other bytes: %v", len(files), err)
+	}
+}
