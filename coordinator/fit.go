@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"time"
 
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
@@ -17,6 +18,8 @@ import (
 type fitter struct {
 	jobParts
 	fitting *featureFit // the current pass; nil in other phases than Fitting
+	// tuned is the time that the rounds of tuning have taken so far.
+	tuned time.Duration
 	// done is called with the final manifests. like is nil, or a plan over train whose row counts can be reused.
 	done func(train, test *plan.Manifest, like *plan.Plan)
 }

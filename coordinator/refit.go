@@ -36,6 +36,21 @@ type FirstFit struct {
 	Warnings  []param.Warning        `json:",omitempty"` // those that the second fit cannot derive from Holdout
 	// Comparison is nil unless the job publishes. Only the first fit has rows to compare the current version on.
 	Comparison *artifact.Comparison `json:",omitempty"`
+	// Logged has the value of each setting that it has chosen, as text, by the key.
+	Logged map[string]string `json:",omitempty"`
+}
+
+// keepChoices records the settings that the first fit has chosen. j is its completed job.
+func (f *FirstFit) keepChoices(j *job.Job, chosen []choice.Decision) {
+	f.Refitted.Settings = j.SettingsToKeep()
+	f.Logged = map[string]string{}
+	for _, d := range chosen {
+		f.Logged[d.Key] = d.ValueText()
+		// The second fit takes these as given, so the report would not say how they were chosen.
+		if f.Refitted.Settings != nil && slices.Contains(job.KeptKeys, d.Key) {
+			f.Decisions = append(f.Decisions, d)
+		}
+	}
 }
 
 // EpochChooser is the hook of a kind whose method chooses the number of epochs by validation while it trains.
@@ -54,6 +69,7 @@ func (t *trainingWorkflow) endFirstFit(measured []float64) {
 		Decisions: slices.Concat(choice.Split(t.data.train.Folds), threshold.Decisions),
 		Refitted:  job.Refitted{Holdout: j.Data.Holdout, Fold: j.Data.Fold, Rows: t.data.plan.TrainRows, Threshold: threshold.Value},
 		Warnings:  slices.Concat(t.data.unseenClasses(holdout), threshold.Warnings, selfcheck.AboutHoldout(t.data.train.Warnings))}
+	first.keepChoices(j, t.planner.chosen)
 	first.Comparison = t.model.comparison
 	first.CutTrial = t.cutSoFar().Trial
 	if chooser, ok := t.hooks.(EpochChooser); ok {
@@ -103,7 +119,11 @@ func (t *trainingWorkflow) beginSecondFit(first *FirstFit) {
 			x.trainer = unasked
 		}
 	}
-	t.emit(Event{Kind: "refit", Message: "the holdout is measured: the model is trained again on all rows (data.refit)"})
+	message := "the holdout is measured: the model is trained again on all rows (data.refit)"
+	if kept := first.Refitted.Settings; kept != nil {
+		message += ", with " + kept.String()
+	}
+	t.emit(Event{Kind: "refit", Message: message})
 	*t.fitState = *t.nextFit()
 	t.reset(t.jobParts)
 	t.data, t.restartJob = jobData{}, nil
@@ -135,7 +155,15 @@ func decodeSummary(encoded []byte) *metric.Summary {
 	return panics.Must(s, gob.NewDecoder(bytes.NewReader(encoded)).Decode(s)) // endFirstFit has encoded it
 }
 
-// repeats reports whether an event of the second fit would only repeat what the first fit has said about the data.
+// repeats reports whether an event of the second fit would only repeat what the first fit has said about the data
+// and the settings. A setting that has another value now is news, since the saved model has that value.
 func (d *jobContext) repeats(e Event) bool {
-	return d.firstFit != nil && slices.Contains([]string{"profile", "decision", "quarantine"}, e.Kind)
+	if d.firstFit == nil {
+		return false
+	}
+	// The second fit's decision about data.split would say that no rows are held out.
+	if key := e.Decision.Subject; e.Code == artifact.CodeSetting && key != "data.split" {
+		return d.firstFit.Logged[key] == e.Decision.Value
+	}
+	return slices.Contains([]string{"profile", "decision", "quarantine"}, e.Kind)
 }

@@ -90,6 +90,9 @@ func (x *fitter) sampled(set plan.Set, from *member, result []byte) {
 	if !x.units.allDone() {
 		return
 	}
+	if s.round != nil {
+		x.tuned += elapsed(s.began, x.now)
+	}
 	results, found := s.statistics, make([]plan.SampleStatistics, len(s.statistics))
 	s.statistics = nil
 	x.background(func() error {

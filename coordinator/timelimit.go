@@ -202,6 +202,9 @@ func (t *trainingWorkflow) secondsOfRefit(more float64) float64 {
 	if from := float64(t.checkpoints.from); from > 0 { // add the rounds before the job was resumed
 		first += t.secondsIn(Training) * from / max(1, float64(t.ranges.version())-from)
 	}
+	if t.job.SettingsToKeep() != nil { // the search is not repeated
+		first = max(0, first-t.fitter.tuned.Seconds())
+	}
 	return first / (1 - t.job.Data.Holdout)
 }
 

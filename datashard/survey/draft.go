@@ -159,7 +159,7 @@ func (d *jobDraft) write() {
 	if share := d.holdout(); share > 0 {
 		share = min(share, d.sufficientHoldout())
 		d.line("  holdout: %v   # fraction of the rows held out for validation; alternatively: test: {path: ...}", share)
-		if d.supervised() && (share > negligibleHoldout || d.given.Data.Holdout > 0) {
+		if (d.supervised() || d.events != nil) && (share > negligibleHoldout || d.given.Data.Holdout > 0) {
 			d.line("  refit: true   # after that, the saved model is trained on all rows")
 		}
 	}

@@ -100,6 +100,14 @@ func TestDraftLeavesOutReturns(t *testing.T) {
 	}
 }
 
+func TestDraftedRecommenderRefits(t *testing.T) {
+	given, _ := job.Given([]string{"model.kind=als"})
+	text, _, err := draftFor(orderLines(t), given, AnyModel)
+	if err != nil || !strings.Contains(string(text), "refit: true") {
+		t.Errorf("%v:\n%s", err, text)
+	}
+}
+
 func TestAdviceForOrderLines(t *testing.T) {
 	s := orderLines(t)
 	_, _, err := draftFor(s, new(job.Job), AnyModel)

@@ -1,5 +1,7 @@
 package job
 
+import "fmt"
+
 // Refitted marks the second fit of a job with data.refit, which trains on all rows. It says what the first fit has held
 // out, and what it has chosen by validation (docs/adr/0055-refit.md).
 type Refitted struct {
@@ -9,16 +11,50 @@ type Refitted struct {
 	// Epochs is the number of epochs or trees that validation has chosen, or 0 if it has not chosen any.
 	Epochs    int      `json:"epochs,omitempty"`
 	Threshold *float64 `json:"threshold,omitempty"` // the result of model.threshold
+	// Settings is nil unless the second fit keeps those of the first, as als does. Up to release 0.6.0 it never did.
+	Settings *KeptSettings `json:"settings,omitempty"`
+}
+
+// KeptSettings are the hyperparameters with which both fits of als train. Its search takes most of the time of a job, and
+// a second one could choose a model that is quite unlike the one that was measured.
+type KeptSettings struct {
+	Rank       int     `json:"rank"`
+	L2         float64 `json:"l2"`
+	Alpha      float64 `json:"alpha"`
+	Confidence string  `json:"confidence"`
+}
+
+// KeptKeys are the job keys of KeptSettings.
+var KeptKeys = []string{"model.rank", "model.l2", "model.alpha", "model.confidence"}
+
+// String returns the settings as overrides.
+func (s *KeptSettings) String() string {
+	return fmt.Sprintf("model.rank=%d model.l2=%v model.alpha=%v model.confidence=%s", s.Rank, s.L2, s.Alpha, s.Confidence)
+}
+
+// SettingsToKeep returns Refitted.Settings for the completed job of a first fit.
+func (j *Job) SettingsToKeep() *KeptSettings {
+	m := &j.Model
+	if !m.About().Recommends {
+		return nil
+	}
+	return &KeptSettings{Rank: m.Rank, L2: m.L2, Alpha: m.Alpha, Confidence: m.Confidence}
 }
 
 // Refits reports whether the job is followed by a second fit. Without a holdout, data.refit has no effect.
 func (j *Job) Refits() bool { return j.Data.Refit && j.Data.Holdout > 0 }
 
 // SecondFit returns the job that trains on all rows. j is the job as it was submitted, so that the settings that it
-// leaves open are chosen again.
+// leaves open are chosen again, except those of first.Settings.
 func (j *Job) SecondFit(first Refitted) *Job {
 	second := *j
 	second.Data.Holdout, second.Data.Fold, second.Refitted = 0, 0, &first
+	if s := first.Settings; s != nil {
+		second.Model.Rank = s.Rank
+		second.Model.L2 = s.L2
+		second.Model.Alpha = s.Alpha
+		second.Model.Confidence = s.Confidence
+	}
 	// Other methods keep run.stop, because it affects their defaults and the schedule of their learning rate.
 	if j.Method().Validates {
 		second.Run.Stop = nil

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"parley/internal/artifact"
+	"parley/internal/artifact/warmstart"
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/process/panics"
@@ -237,6 +238,44 @@ func TestStartFromKeepsTheBasisOfVectors(t *testing.T) {
 			t.Errorf("%v: the similarity to the earlier vectors is %v", keys, got)
 		}
 	}
+}
+
+// TestRecommenderRefits: the items n0 to n2 occur only in the latest events, which are held out. The item "ignored" has
+// only the weight 0.
+func TestRecommenderRefits(t *testing.T) {
+	const events = 3000
+	f := newFixture(t)
+	f.write("rows.csv", lines("user,item,at,weight", events, func(i int) string {
+		r := rand.New(rand.NewPCG(uint64(i), 2))
+		user := r.IntN(200)
+		switch {
+		case i == 0:
+			return "0,ignored,0,0"
+		case i > events-100:
+			return fmt.Sprintf("%d,n%d,%d,1", user, user%3, i)
+		}
+		return fmt.Sprintf("%d,i%d,%d,1", user, r.IntN(20)*3+user%3, i)
+	}))
+	f.write("job.yaml", "data: {train: rows.csv, user: user, item: item, weight: weight, holdout: 0.2, split: {time: at}}\n"+
+		"model: {kind: als, rank: 4}\noutput: out\n")
+	first := f.train(ofJob().into("first")).Report
+	if len(first.Warnings) != 1 || !strings.HasPrefix(first.Warnings[0].Message, "3 of 64 items have no vector") {
+		t.Errorf("without a refit, the warnings are %v", first.Warnings)
+	}
+
+	both := f.train(ofJob("data.refit=true")).Report
+	f.equal("warnings", len(both.Warnings), 0)
+	f.equal("holdout", both.Metrics.Holdout, first.Metrics.Holdout)
+	l2 := func(r *artifact.Report) float64 {
+		return warmstart.Chosen[float64](&warmstart.EarlierJob{Report: r}, "model.l2")
+	}
+	f.equal("chosen and kept l2", []float64{l2(both), both.Refit.Settings.L2}, []float64{l2(first), l2(first)})
+	given := append(strings.Fields(both.Refit.Settings.String()), "data.holdout=null")
+	f.equal("the model of the named settings", f.hash(ofJob(given...).into("given")), both.ModelSHA256)
+
+	next := f.train(ofJob("data.refit=true", "model.start_from=out").into("next")).Report
+	f.equal("the next job", []any{next.Refit.Settings, next.StartFrom.Searched.L2, next.StartFrom.Parameters},
+		[]any{both.Refit.Settings, l2(first), true})
 }
 
 func TestResumeAfterTheEarlierModelHasChanged(t *testing.T) {

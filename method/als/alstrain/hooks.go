@@ -11,7 +11,6 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/job"
-	"parley/internal/linalg"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -138,24 +137,31 @@ func (Hooks) WorkerModel(p *plan.Plan) trainer.WorkerModel {
 	return &cache{settings: settingsOf(p.Job), groups: map[param.Worker]*group{}}
 }
 
-// Measure returns the sum of the squared norms of the item vectors. Balancing gives the user vectors the same sum, so
-// by the Cauchy-Schwarz inequality it bounds every score. It stops adding once it has reached minNorm.
+// The positions in the result of Measure.
+const (
+	// measuredNorm is the sum of the squared norms of the item vectors. Balancing gives the user vectors the same sum, so
+	// by the Cauchy-Schwarz inequality it bounds every score.
+	measuredNorm      = iota
+	measuredUnlearned // as in als.ItemSummary
+)
+
+// Measure returns the figures of the saved item vectors that Warnings needs.
 func (Hooks) Measure(m *artifact.Model) (measured []float64, text []byte, err error) {
-	file, err := m.Params()
-	if err != nil {
-		return nil, nil, err
-	}
-	defer file.Close() // the error does not matter, since the file was only read
-	sum, piece := 0.0, make([]float32, 1<<14)
-	for at, n := int64(0), m.Tensors[0].Elements(); at < n && err == nil && sum < minNorm; at += int64(len(piece)) {
-		piece = piece[:min(int64(len(piece)), n-at)]
-		err = file.ReadFloat32(piece, m.Tensors[0].Name, at)
-		sum += linalg.SumSquares(piece)
-	}
-	return []float64{sum}, nil, err
+	s, err := als.SummarizeItems(m)
+	return []float64{measuredNorm: s.SumSquares, measuredUnlearned: float64(s.Unlearned)}, nil, err
 }
 
-// minNorm is the result of Measure below which the vectors count as shrunk to 0. Fitting even a single event takes a
+// unlearnedWarning warns of items that the saved model lacks because their events were held out.
+func unlearnedWarning(p *plan.Plan, items int) param.Warning {
+	advice := "set data.refit=true, which trains the saved model on all events"
+	if p.Job.Data.Refit {
+		advice = "give the job the time for its fit on all events (data.refit), which was skipped"
+	}
+	return param.Warningf("items_without_vectors", "%d of %d items have no vector and will hardly be recommended, since "+
+		"the vectors do not learn from the events of data.holdout: %s", items, p.Train.Columns, advice)
+}
+
+// minNorm is the measuredNorm below which the vectors count as shrunk to 0. Fitting even a single event takes a
 // score of 1, and so a squared norm of 1.
 const minNorm = 0.5
 
@@ -167,7 +173,7 @@ const mostRise = 1.02
 // rounding errors can stall the training, which then seems to have converged.
 const exactConfidence = 1 << 24
 
-// Warnings warns if training has not converged, if the vectors have shrunk to 0, or if the model is no better than
+// Warnings warns if training has not converged, if all or some vectors are 0, or if the model is no better than
 // recommending the most popular items. It compares the two on the test or holdout set, or else on the validation events
 // of the search.
 func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
@@ -181,9 +187,11 @@ func (Hooks) Warnings(r *selfcheck.Result) (all []param.Warning) {
 		all = append(all, param.Warningf("not_converged", "a user and an item have the confidence %.3g, and above %.3g rounding errors can end "+
 			"the training short of its optimum: set model.confidence to log, or lower model.alpha", train.Largest, float64(exactConfidence)))
 	}
-	if len(r.Measured) > 0 && r.Measured[0] < minNorm {
+	if len(r.Measured) > 0 && r.Measured[measuredNorm] < minNorm {
 		all = append(all, param.Warningf("vectors_near_zero", "model.l2 %g has shrunk all vectors nearly to 0, so the recommendations "+
 			"are not personalized: lower model.l2, or train on more events", r.Plan.Job.Model.L2))
+	} else if len(r.Measured) > measuredUnlearned && r.Measured[measuredUnlearned] > 0 && r.Plan.HeldOut > 0 {
+		all = append(all, unlearnedWarning(r.Plan, int(r.Measured[measuredUnlearned])))
 	}
 	found := outcomeOf(r.Plan.Train)
 	set, metrics, gainError := plan.SetValidation, found.Metrics, found.GainError

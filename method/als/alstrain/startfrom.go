@@ -29,7 +29,10 @@ func (Hooks) Offer(earlier *warmstart.EarlierJob, j *job.Job) warmstart.Offer {
 		Alpha:      warmstart.Chosen[float64](earlier, "model.alpha"),
 		Confidence: warmstart.Chosen[string](earlier, "model.confidence"),
 	}}
-	o.Searched.L2 *= job.ALSGrowth(max(1, earlier.Report.Rows), earlier.SearchRows())
+	// Up to release 0.6.0, the second fit of data.refit chose model.l2 again, for its own rows.
+	if first := earlier.Report.Refit; first != nil && first.Settings == nil {
+		o.Searched.L2 *= job.ALSGrowth(max(1, earlier.Report.Rows), earlier.SearchRows())
+	}
 	o.SameIfGiven("model.rank", was.Rank, is.Rank)
 	o.SameIfGiven("model.l2", was.L2, is.L2)
 	o.SameIfGiven("model.alpha", was.Alpha, is.Alpha)
