@@ -95,3 +95,32 @@ func TestRecommendIncludesSeenItems(t *testing.T) {
 		t.Errorf("got %v (%v), want all six films", all, err)
 	}
 }
+
+func TestRecommendWithRules(t *testing.T) {
+	m := open(t, "films")
+	check := func(want string) func([]Recommendation, error) {
+		return func(list []Recommendation, err error) {
+			t.Helper()
+			var items []string
+			for _, r := range list {
+				items = append(items, r.Item)
+			}
+			if got := strings.Join(items, " "); got != want || err != nil {
+				t.Errorf("got %q (%v), want %q", got, err, want)
+			}
+		}
+	}
+	both := []string{"Emma", "Tron"}
+	check("Tron Emma")(m.Recommend(User{ID: "007", Candidates: both}, 5))
+	check("Emma")(m.Recommend(User{ID: "007", Candidates: both, Exclude: []string{"Tron"}}, 5))
+	check("Emma")(m.Recommend(User{ID: "007", Candidates: both, NewItems: []string{"Tron"}}, 5))
+	check("")(m.Recommend(User{ID: "007", Candidates: []string{}}, 5))
+	check("Tron")(m.Recommend(User{ID: "007", Candidates: strings.Fields(strings.Repeat("Tron ", 20_000))}, 5))
+	check("Dune Tron")(m.Similar(Item{ID: "Alien"}, 2))
+	check("Tron")(m.Similar(Item{ID: "Alien", Exclude: []string{"Dune"}}, 1))
+	for _, id := range []string{"", "Jaws"} {
+		if list, err := m.Similar(Item{ID: id}, 1); err == nil {
+			t.Errorf("the item %q is similar to %v", id, list)
+		}
+	}
+}

@@ -75,7 +75,7 @@ func newRows(s *Schema) *RowEncoder {
 	r := &RowEncoder{schema: s, maxRowBytes: maxRowBytes, unseen: s.transform.NewUnseen()}
 	switch {
 	case s.events != nil:
-		r.unseen.Columns = []feature.CountedColumn{userInput: {Name: s.events.User}, itemsInput: {Name: ItemsField}}
+		r.unseen.Columns = s.countedFields()
 		r.unseen.Counts = make([]int64, len(r.unseen.Columns))
 	case s.Sparse:
 		r.prepareSparse()

@@ -42,7 +42,7 @@ func New(stored *artifact.Model) (*Model, error) {
 func (s *Scorer) WithSchema() (*Model, error) {
 	if s.Output == Items {
 		s.Recommender.Prepare()
-		return &Model{Scorer: s, Schema: newRequestSchema(s.Recommender.Events)}, nil
+		return &Model{Scorer: s, Schema: newRequestSchema(s.Recommender)}, nil
 	}
 	schema, err := newSchema(s.Stored, s.Job)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/parse/decimal"
+	"parley/predict/recommend"
 )
 
 // The named fields that a sparse row may have, in addition to fields named by feature ids.
@@ -37,6 +38,10 @@ type Schema struct {
 	hashBits  int
 	vw        bool
 	pool      sync.Pool // holds released RowEncoders
+
+	// These are nil unless events is set.
+	recommender   *recommend.Model
+	requestFields map[string]RequestField // by name
 }
 
 func newSchema(stored *artifact.Model, j *job.Job) (*Schema, error) {

@@ -34,6 +34,9 @@ func (c *call) readEnvelope() (*envelope, error) {
 	case e.sources != 1:
 		return nil, errors.New(`the body must have exactly one of "instances", "inputs", "dataframe_split" and "dataframe_records", as in {"instances": [{"age": 31}]}`)
 	}
+	if err := c.refuseRowFields(whole); err != nil {
+		return nil, err
+	}
 	for _, s := range signatures[1:] {
 		if wanted, err := readBool(e.params, string(s)); err != nil {
 			return nil, err

@@ -30,7 +30,7 @@ func inference(c *call, q *http.Request) error {
 		text, binary = c.body[:n+1], c.body[n+1:]
 	}
 	var request struct{ id, inputs, outputs, parameters jsonl.Cursor }
-	if _, err := jsonl.Check(text, func(key []byte, value jsonl.Cursor) {
+	whole, err := jsonl.Check(text, func(key []byte, value jsonl.Cursor) {
 		switch string(key) {
 		case "id":
 			request.id = value
@@ -43,7 +43,11 @@ func inference(c *call, q *http.Request) error {
 		default:
 			c.warnUnknown("key", string(key), inferenceKeys)
 		}
-	}); err != nil {
+	})
+	if err != nil {
+		return err
+	}
+	if err := c.refuseRowFields(whole); err != nil {
 		return err
 	}
 	c.source = decode.Tensors(request.inputs, binary)
@@ -118,13 +122,13 @@ func (v *version) inputTensors() (tensors []tensor) {
 	for _, in := range v.Inputs {
 		t := tensor{in.Name, "BYTES", []int{-1}}
 		isList := in.Type == "list"
-		if in.Type == "number" || isList && in.Name == predict.WeightsField {
+		if in.Type == "number" || isList && in.Name == predict.WeightsField.String() {
 			t.Datatype = "FP64"
 		}
 		if isList {
 			t.Shape = append(t.Shape, -1)
 		}
-		if !in.Optional || in.Exposure || isList {
+		if !in.Optional || in.Exposure || v.Output == predict.Items {
 			tensors = append(tensors, t)
 		}
 	}

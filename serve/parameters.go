@@ -31,8 +31,8 @@ const (
 // readParameters reads the request parameters that are common to all APIs, and warns of unknown ones. others are
 // further names that the caller's API accepts.
 func (c *call) readParameters(parameters jsonl.Cursor, others []string) (err error) {
-	if items := parameters.Member(predict.ItemsField); items.Peek() == '[' && c.version.Output == predict.Items {
-		return errors.New("a request cannot limit the candidates: remove items from its parameters, and filter a longer list")
+	if err := c.refuseRowFields(parameters); err != nil {
+		return err
 	}
 	if text := parameters.Member(topParameter).String(); text != "" {
 		if c.top, err = strconv.Atoi(text); err != nil || c.top < 1 || c.top > maxTop {
@@ -64,6 +64,23 @@ func (c *call) readParameters(parameters jsonl.Cursor, others []string) (err err
 		}
 	}
 	return err
+}
+
+// refuseRowFields returns an error if an object beside the rows has a field of a row that asks for recommendations. A mere
+// warning would let a client recommend what it means to exclude.
+func (c *call) refuseRowFields(object jsonl.Cursor) error {
+	if c.version.Output != predict.Items || object.Peek() != '{' {
+		return nil
+	}
+	for object.Enter(); object.More(); object.Skip() {
+		switch name := string(object.Key()); {
+		case name == predict.ItemsField.String() && object.Peek() == '[':
+			return fmt.Errorf("%q is not a parameter: to limit the candidates, put %q in each row", name, predict.CandidatesField)
+		case predict.IsRuleField(name) && object.Peek() != 'n': // null is like no value
+			return fmt.Errorf("%q is not a parameter of the request: put it in each row, or send it as an input tensor", name)
+		}
+	}
+	return nil
 }
 
 // readBool reads a parameter that is false if it is absent.

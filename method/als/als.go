@@ -30,7 +30,7 @@ const (
 	objectiveFile = "objective.json"
 )
 
-// Data is the part of a saved model other than the item factors: the objective, and each user's factors and items.
+// Data is the part of a saved model other than the item factors: the objective, and each user's factors and events.
 type Data struct {
 	Objective Objective
 	// UserFactors has the shape [users, rank]. They are stored because solving for a user's factors on demand would
@@ -38,6 +38,10 @@ type Data struct {
 	UserFactors []float32
 	// User u has training events with the items Seen[Offsets[u]:Offsets[u+1]], which are in strictly ascending order.
 	Offsets, Seen []uint32
+	// Weights has the summed weight of the events of each of Seen. It is nil if all of them count like the weight 1, or
+	// if LacksWeights is set: releases up to 0.6.0 stored none.
+	Weights      []float32
+	LacksWeights bool
 }
 
 // Users returns the number of users.
@@ -46,13 +50,14 @@ func (d *Data) Users() int { return len(d.Offsets) - 1 }
 func (d *Data) seenBy(user int) []uint32 { return d.Seen[d.Offsets[user]:d.Offsets[user+1]] }
 
 // AddFiles adds the objective to the files of a model, and returns the file of its users. The caller sets its Fill,
-// which writes UserFactors, Offsets and Seen. pairs is the length of Seen.
-func AddFiles(files map[string][]byte, o Objective, users, rank, pairs int) (_ artifact.TensorStream, err error) {
+// which writes UserFactors, Offsets, Seen and Weights. pairs is the length of Seen, and weights that of Weights.
+func AddFiles(files map[string][]byte, o Objective, users, rank, pairs, weights int) (_ artifact.TensorStream, err error) {
 	files[objectiveFile], err = json.Marshal(o)
 	return artifact.TensorStream{Name: usersFile, Tensors: []artifact.Tensor{
 		{Name: "factors", DType: artifact.Float32, Shape: []int64{int64(users), int64(rank)}},
 		{Name: "offsets", DType: artifact.Uint32, Shape: []int64{int64(users) + 1}},
 		{Name: "seen", DType: artifact.Uint32, Shape: []int64{int64(pairs)}},
+		{Name: "weights", DType: artifact.Float32, Shape: []int64{int64(weights)}},
 	}}, err
 }
 
@@ -122,7 +127,17 @@ func (m *Model) readUsers(stored *artifact.Model) error {
 	defer file.Close() // the error does not matter, since the file was only read
 	return cmp.Or(readTensor(&m.UserFactors, file, "factors", artifact.Float32, m.copies),
 		readTensor(&m.Offsets, file, "offsets", artifact.Uint32, m.copies),
-		readTensor(&m.Seen, file, "seen", artifact.Uint32, m.copies))
+		readTensor(&m.Seen, file, "seen", artifact.Uint32, m.copies), m.readWeights(file))
+}
+
+func (m *Model) readWeights(file *artifact.TensorFile) error {
+	tensors := file.Tensors()
+	i := slices.IndexFunc(tensors, func(t artifact.Tensor) bool { return t.Name == "weights" })
+	m.LacksWeights = i < 0
+	if m.LacksWeights || tensors[i].Elements() == 0 {
+		return nil
+	}
+	return readTensor(&m.Weights, file, "weights", artifact.Float32, m.copies)
 }
 
 func (m *Model) readObjective(stored *artifact.Model) error {
@@ -145,6 +160,8 @@ func (m *Model) check(items int) error {
 		return errors.New("a factor is not finite")
 	case m.Offsets[0] != 0 || !slices.IsSorted(m.Offsets) || int(m.Offsets[users]) != len(m.Seen):
 		return fmt.Errorf("%s: the offsets do not match the seen items", usersFile)
+	case m.Weights != nil && (len(m.Weights) != len(m.Seen) || !linalg.Finite(m.Weights) || slices.Min(m.Weights) < 0):
+		return fmt.Errorf("%s: not every seen item has a valid weight", usersFile)
 	}
 	for user := range m.Users() {
 		seen := m.seenBy(user)

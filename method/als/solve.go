@@ -61,8 +61,15 @@ func NewSolver(o Objective, factors []float32, rank int) *Solver {
 // solves the normal equations (YᵀCY + L2·I)·x = YᵀCp, with the confidences on the diagonal of C (Hu, Koren and
 // Volinsky, equation 4).
 func (s *Solver) Solve(dst []float32, items []uint32, weights []float32) {
+	s.SolveCorrected(dst, items, weights, nil)
+}
+
+// SolveCorrected is Solve for events that include a History. It adds the correction, which may be nil, to the right-hand
+// side.
+func (s *Solver) SolveCorrected(dst []float32, items []uint32, weights []float32, correction []float64) {
 	k := s.rank
 	matrix, x := slices.Clone(s.gram), make([]float64, k)
+	copy(x, correction)
 	rows, scaled := make([]float64, 0, solveBlock*k), make([]float64, solveBlock*k)
 	for i, item := range items {
 		at, extra := len(rows), s.objective.Extra(weights[i])

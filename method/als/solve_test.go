@@ -68,12 +68,15 @@ func TestSolveEqualsADenseSolve(t *testing.T) {
 
 func saveAndOpen(t *testing.T, m *Model, limit int64) (*Model, error) {
 	files := map[string][]byte{}
-	users, err := AddFiles(files, m.Objective, m.Users(), len(m.UserFactors)/max(1, m.Users()), len(m.Seen))
+	users, err := AddFiles(files, m.Objective, m.Users(), len(m.UserFactors)/max(1, m.Users()), len(m.Seen), len(m.Weights))
 	if err != nil {
 		t.Fatal(err)
 	}
+	if m.LacksWeights {
+		users.Tensors = users.Tensors[:3]
+	}
 	users.Fill = func(w *artifact.Writer) error {
-		return cmp.Or(w.Float32(m.UserFactors), w.Uint32(m.Offsets), w.Uint32(m.Seen))
+		return cmp.Or(w.Float32(m.UserFactors), w.Uint32(m.Offsets), w.Uint32(m.Seen), w.Float32(m.Weights))
 	}
 	shape := []int64{int64(len(m.ItemFactors) / m.Rank), int64(m.Rank)}
 	stored := &artifact.Model{Kind: "als", Job: json.RawMessage("{}"), Columns: shape[0],
@@ -88,7 +91,7 @@ func saveAndOpen(t *testing.T, m *Model, limit int64) (*Model, error) {
 func TestSavedModelOpens(t *testing.T) {
 	want := &Model{Rank: 2, ItemFactors: []float32{1, 2, 3, 4, 5, 6}, Popularity: []float32{0.5, 0.25, 0.75}, Data: Data{
 		Objective: Objective{L2: 3, Alpha: 0.5, Confidence: Log}, UserFactors: []float32{7, 8, 0, 0, 9, 10, 11, 12},
-		Offsets: []uint32{0, 1, 1, 3, 6}, Seen: []uint32{2, 0, 2, 0, 1, 2}}}
+		Offsets: []uint32{0, 1, 1, 3, 6}, Seen: []uint32{2, 0, 2, 0, 1, 2}, Weights: []float32{1, 2, 3, 4, 5, 6}}}
 	got, err := saveAndOpen(t, want, 0)
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Fatalf("got %+v, %v", got, err)

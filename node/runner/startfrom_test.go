@@ -240,26 +240,22 @@ func TestStartFromKeepsTheBasisOfVectors(t *testing.T) {
 	}
 }
 
-// TestRecommenderRefits: the items n0 to n2 occur only in the latest events, which are held out. The item "ignored" has
-// only the weight 0.
+// TestRecommenderRefits: the items n0 to n2 occur only in the latest events, which are held out.
 func TestRecommenderRefits(t *testing.T) {
 	const events = 3000
 	f := newFixture(t)
-	f.write("rows.csv", lines("user,item,at,weight", events, func(i int) string {
+	f.write("rows.csv", lines("user,item,at", events, func(i int) string {
 		r := rand.New(rand.NewPCG(uint64(i), 2))
 		user := r.IntN(200)
-		switch {
-		case i == 0:
-			return "0,ignored,0,0"
-		case i > events-100:
-			return fmt.Sprintf("%d,n%d,%d,1", user, user%3, i)
+		if i > events-100 {
+			return fmt.Sprintf("%d,n%d,%d", user, user%3, i)
 		}
-		return fmt.Sprintf("%d,i%d,%d,1", user, r.IntN(20)*3+user%3, i)
+		return fmt.Sprintf("%d,i%d,%d", user, r.IntN(20)*3+user%3, i)
 	}))
-	f.write("job.yaml", "data: {train: rows.csv, user: user, item: item, weight: weight, holdout: 0.2, split: {time: at}}\n"+
+	f.write("job.yaml", "data: {train: rows.csv, user: user, item: item, holdout: 0.2, split: {time: at}}\n"+
 		"model: {kind: als, rank: 4}\noutput: out\n")
 	first := f.train(ofJob().into("first")).Report
-	if len(first.Warnings) != 1 || !strings.HasPrefix(first.Warnings[0].Message, "3 of 64 items have no vector") {
+	if len(first.Warnings) != 1 || !strings.HasPrefix(first.Warnings[0].Message, "3 of 63 items have no vector") {
 		t.Errorf("without a refit, the warnings are %v", first.Warnings)
 	}
 

@@ -18,7 +18,6 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
-	"parley/internal/rows/table"
 	"parley/method/als"
 )
 
@@ -28,9 +27,11 @@ type Model struct {
 	saved      *als.Model
 	candidates []uint32 // nil for all items
 	withSeen   bool
+	prepared   bool // Prepare was called
 	// These are computed on first use, since each takes a pass over all items and not every caller needs them.
-	index  func() *als.Index
-	solver func() *als.Solver
+	index   func() *als.Index
+	cosines func() *als.Index // of the items' directions, for similar items
+	solver  func() *als.Solver
 }
 
 // MemoryLimit is like the variable of package predict. A model that is large for it is kept in temporary files.
@@ -60,6 +61,7 @@ func (m *Model) Among(candidates []uint32) *Model {
 	limited, s := *m, m.saved
 	limited.candidates = candidates
 	limited.index = sync.OnceValue(func() *als.Index { return s.Index(candidates, s.Item) })
+	limited.cosines = sync.OnceValue(limited.indexDirections)
 	return &limited
 }
 
@@ -72,8 +74,10 @@ func (m *Model) IncludingSeen(include bool) *Model {
 }
 
 // Prepare readies the model for serving. It builds the index and the solver, so that the first request need not wait
-// for them, and optimizes the index for single requests.
+// for them, and optimizes the index for single requests. The index for similar items is as large, so it is left to the
+// first request that needs it. Prepare must be called before m is shared.
 func (m *Model) Prepare() {
+	m.prepared = true
 	m.index().PrepareSingles()
 	m.solver()
 	runtime.KeepAlive(m)
@@ -87,6 +91,19 @@ func (m *Model) Factors() (users, items []float32) { return m.saved.UserFactors,
 type Request struct {
 	User   int // the index in Model.Users, or -1
 	Events []Event
+	Rules  *Rules // may be nil
+}
+
+// Rules are the options of a Request. Their items are indexes in Model.Items, in any order and possibly repeated.
+type Rules struct {
+	// AddsEvents says that the request's events come on top of the user's training events, instead of replacing them.
+	AddsEvents bool
+	// Exclude is left out, even with Model.IncludingSeen.
+	Exclude []uint32
+	// Candidates, unless it is nil, has the only items that are ranked. It takes the place of those of Model.Among.
+	Candidates []uint32
+	// Like, unless it is nil, asks for the items that are most similar to this one. The user and the events are ignored.
+	Like *uint32
 }
 
 // Event is an item that a user has had.
@@ -101,16 +118,60 @@ type Scored = als.Scored
 // Recommend returns up to top ≥ 1 items for each request, the best first, without those of its events and those that
 // the user had in training (but see IncludingSeen). The user's factors are solved from the events if any has a known item
 // (fold-in), and are otherwise the stored ones. cold counts the requests with neither, which get the most popular items.
+// A request's Rules change this.
 func (m *Model) Recommend(requests []Request, top int) (lists [][]Scored, cold int) {
 	defer runtime.KeepAlive(m)
-	queries := make([]als.Query, len(requests))
+	lists = make([][]Scored, len(requests))
+	var queries []als.Query // those that rank all items, which is faster for many at once
+	var positions []int     // of their requests
 	for i, r := range requests {
-		queries[i] = m.filtered(m.query(r))
-		if queries[i].IsCold() {
+		rules := cmp.Or(r.Rules, &noRules)
+		if rules.Like != nil {
+			lists[i] = m.rankSimilar(rules, top)
+			continue
+		}
+		q := m.filtered(m.query(r))
+		q.Seen = union(q.Seen, rules.Exclude)
+		if q.IsCold() {
 			cold++
 		}
+		if rules.Candidates != nil {
+			lists[i] = m.rankCandidates(q, rules.Candidates, m.saved.Item, top)
+			continue
+		}
+		queries = append(queries, q)
+		positions = append(positions, i)
 	}
-	return m.index().Top(queries, top), cold
+	if len(queries) > 0 { // the index may not be built yet
+		for i, list := range m.index().Top(queries, top) {
+			lists[positions[i]] = list
+		}
+	}
+	return lists, cold
+}
+
+var noRules Rules
+
+// rankCandidates returns the best of some items, in a time that does not depend on the number of the others. It makes an
+// index of them, so that scores and ties are exactly those of a search of all items.
+func (m *Model) rankCandidates(q als.Query, candidates []uint32, vector func(item uint32) []float32, top int) []Scored {
+	if len(candidates) == 0 {
+		return nil
+	}
+	// On the heap, the garbage collector sees how much memory these indexes take, and frees them in time.
+	b := als.IndexBuilder{Rank: m.saved.Rank, Keep: func(onHeap []float32) []float32 { return onHeap }}
+	b.Add(0, m.saved.Popularity, union(nil, candidates), vector)
+	return b.Finish().Top([]als.Query{q}, top)[0]
+}
+
+// union returns the distinct items of an ascending list and of one in any order, ascending. It changes neither.
+func union(ascending, more []uint32) []uint32 {
+	if len(more) == 0 {
+		return ascending
+	}
+	all := slices.Concat(ascending, more)
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // filtered returns a query that leaves out what the model does not recommend.
@@ -121,20 +182,27 @@ func (m *Model) filtered(q als.Query) als.Query {
 	return q
 }
 
+// query returns the factors and the seen items of a request's user.
 func (m *Model) query(r Request) als.Query {
 	q := m.saved.User(r.User)
-	items, weights := sumByItem(r.Events)
-	known, _ := slices.BinarySearch(items, uint32(m.Items.Len()))
-	if known == 0 {
+	events := slices.DeleteFunc(slices.Clone(r.Events), func(e Event) bool { return int(e.Item) >= m.Items.Len() })
+	if len(events) == 0 {
 		return q
 	}
+	var earlier als.History
+	if r.User >= 0 && r.Rules != nil && r.Rules.AddsEvents {
+		earlier = m.saved.History(r.User, m.solver())
+	}
+	for i, item := range earlier.Items {
+		events = append(events, Event{Item: item, Weight: earlier.Weights[i]})
+	}
+	items, weights := sumByItem(events)
 	q.Vector = make([]float32, m.saved.Rank)
-	m.solver().Solve(q.Vector, items[:known], weights[:known])
+	m.solver().SolveCorrected(q.Vector, items, weights, earlier.Correction)
 	if !linalg.Finite(q.Vector) {
 		q.Vector = nil
 	}
-	q.Seen = append(items[:known], q.Seen...)
-	slices.Sort(q.Seen)
+	q.Seen = union(q.Seen, items)
 	return q
 }
 
@@ -187,40 +255,4 @@ func (m *Model) EvaluateFrom(histories [][]Event, requests []Request) *metric.Ra
 	sums := new(metric.Ranking)
 	m.index().Evaluate(sums, cases)
 	return sums
-}
-
-// Like returns up to top ≥ 1 other items by the cosine of their factors with those of one. The error is param.Invalid.
-func (m *Model) Like(id []byte, top int) ([]Scored, error) {
-	item := m.Items.Find(m.ID(id))
-	if item < 0 {
-		return nil, param.Errorf(param.Invalid, "the model has no item %s: write it as in the training data, like %s",
-			table.Quote(id), table.Quote(m.Items.Key(0)))
-	}
-	similar := m.similar([]Scored{{Item: uint32(item)}}, top)[0]
-	if similar == nil {
-		return nil, param.Errorf(param.Invalid, "the model has learned nothing about the item %s, whose events were held out "+
-			"or have weight 0: choose another item", table.Quote(id))
-	}
-	return similar, nil
-}
-
-// similar is Like for several items. The list is nil for an item whose factors are 0.
-func (m *Model) similar(items []Scored, top int) [][]Scored {
-	defer runtime.KeepAlive(m)
-	row := make([]float32, m.saved.Rank)
-	direction := func(item uint32) []float32 {
-		const tiny = 1e-30 // whose reciprocal is still finite
-		copy(row, m.saved.Item(item))
-		linalg.Scale(row, 1/max(als.Norm(row), tiny))
-		return row
-	}
-	index := m.saved.Index(m.candidates, direction)
-	lists := make([][]Scored, len(items))
-	for i, s := range items {
-		q := als.Query{Vector: direction(s.Item), Seen: []uint32{s.Item}}
-		if !q.IsCold() {
-			lists[i] = index.Top([]als.Query{q}, top)[0]
-		}
-	}
-	return lists
 }

@@ -42,9 +42,10 @@ func Summarize(stored *artifact.Model, top int) (*Summary, error) {
 		return s, nil
 	}
 	lists, _ := m.Recommend([]Request{{User: -1}}, top)
-	popular := lists[0]
-	for i, similar := range m.Among(m.wellKnown()).similar(popular, shownSimilar) {
-		p := PopularItem{Item: string(m.Items.Key(int(popular[i].Item))), Share: popular[i].Score}
+	wellKnown := m.Among(m.wellKnown())
+	for _, popular := range lists[0] {
+		p := PopularItem{Item: string(m.Items.Key(int(popular.Item))), Share: popular.Score}
+		similar := wellKnown.similar(popular.Item, shownSimilar)
 		p.Similar = buffer.Map(similar, func(other Scored) string { return string(m.Items.Key(int(other.Item))) })
 		s.Popular = append(s.Popular, p)
 	}

@@ -20,8 +20,10 @@ import (
 type Recommend struct {
 	Top     int
 	History bool
-	Like    []byte   // an item
-	Users   []string `json:",omitempty"` // in place of a dataset
+	// AddsHistory says that the history's events come on top of those of the training data.
+	AddsHistory bool     `json:",omitempty"`
+	Like        []byte   // an item
+	Users       []string `json:",omitempty"` // in place of a dataset
 	// IncludeSeen lets users get the items that they have had.
 	IncludeSeen bool `json:",omitempty"`
 	// Candidates is a bitmap of the items that may be recommended, or nil for all. Their ids would not fit into a job.
@@ -30,17 +32,40 @@ type Recommend struct {
 
 // SetCandidates sets Candidates to some ids, and returns how many of them the model has.
 func (o *Recommend) SetCandidates(m *recommend.Model, ids *dictionary.Dictionary) (known int) {
-	o.Candidates = make([]byte, m.Items.Len()/8+1)
-	for i := range ids.Len() {
-		if item := m.Items.Find(m.ID(ids.Key(i))); item >= 0 {
-			o.Candidates[item/8] |= 1 << (item % 8)
-			known++
-		}
+	o.Candidates, known = bitmapOf(m, ids)
+	return known
+}
+
+// Exclude removes some ids from Candidates, and returns how many of them the model has.
+func (o *Recommend) Exclude(m *recommend.Model, ids *dictionary.Dictionary) (known int) {
+	excluded, known := bitmapOf(m, ids)
+	if o.Candidates == nil {
+		o.Candidates = bytes.Repeat([]byte{0xff}, len(excluded))
+	}
+	for i, bits := range excluded {
+		o.Candidates[i] &^= bits
 	}
 	return known
 }
 
-func (o *Recommend) candidates(m *recommend.Model) (items []uint32) {
+// bitmapOf returns the bitmap of some items, and how many of their ids the model has.
+func bitmapOf(m *recommend.Model, ids *dictionary.Dictionary) (bitmap []byte, known int) {
+	bitmap = make([]byte, m.Items.Len()/8+1)
+	for i := range ids.Len() {
+		if item := m.Items.Find(m.ID(ids.Key(i))); item >= 0 {
+			bitmap[item/8] |= 1 << (item % 8)
+			known++
+		}
+	}
+	return bitmap, known
+}
+
+// candidates returns the items of Candidates, as recommend.Model.Among takes them.
+func (o *Recommend) candidates(m *recommend.Model) []uint32 {
+	if o.Candidates == nil {
+		return nil
+	}
+	items := []uint32{} // nil would stand for all
 	for item := range min(m.Items.Len(), 8*len(o.Candidates)) {
 		if o.Candidates[item/8]>>(item%8)&1 != 0 {
 			items = append(items, uint32(item))
@@ -102,6 +127,10 @@ func (r *recommender) readHistory(ctx context.Context, d *offline.Dataset) error
 		e.Warnings = append(e.Warnings, fmt.Sprintf("the history has no column %s, which is the weight in the training data: "+
 			"all events have weight 1", table.Quote(name)))
 	}
+	rules := &recommend.Rules{AddsEvents: r.Recommend.AddsHistory}
+	for i := range e.Requests {
+		e.Requests[i].Rules = rules
+	}
 	r.history, r.users = *e, &e.Users
 	return nil
 }
@@ -146,7 +175,7 @@ func (r *recommender) encode(ctx context.Context, e evidence, u offline.Unit) (*
 // rank is recommend.Model.Recommend for the users from first up to end.
 func (r *recommender) rank(first, end int) (lists [][]recommend.Scored, cold int) {
 	switch {
-	case r.similar != nil:
+	case r.Recommend.Like != nil:
 		return [][]recommend.Scored{r.similar}, 0
 	case r.history.Requests != nil:
 		return r.model.Recommend(r.history.Requests[first:end], r.Recommend.Top)
@@ -166,7 +195,7 @@ func (r *recommender) fill(rows *table.Batch, first int, lists [][]recommend.Sco
 	users, items, ranks, scores := &rows.Columns[0], &rows.Columns[1], &rows.Columns[2], &rows.Columns[3]
 	for i, list := range lists {
 		for rank, best := range list {
-			if r.similar != nil {
+			if r.Recommend.Like != nil {
 				users.AddMissing()
 			} else {
 				users.AddText(r.users.Key(first + i))

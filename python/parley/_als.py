@@ -63,14 +63,34 @@ class ALS(Estimator):
         return self
 
     def recommend(
-        self, users: Any = None, top: int = 10, *, history: Any = None, items: Any = None, include_seen: bool = False
+        self,
+        users: Any = None,
+        top: int = 10,
+        *,
+        history: Any = None,
+        new_items: Any = None,
+        candidates: Any = None,
+        exclude: Any = None,
+        include_seen: bool = False,
+        items: Any = None,
     ) -> Any:
         """Return the `top` items of some users, or of all: see `Model.recommend`."""
-        return self.model_.recommend(users, top, history=history, items=items, include_seen=include_seen)
+        return self.model_.recommend(
+            users,
+            top,
+            history=history,
+            new_items=new_items,
+            candidates=candidates,
+            exclude=exclude,
+            include_seen=include_seen,
+            items=items,
+        )
 
-    def similar_items(self, item: Any, top: int = 10, *, items: Any = None) -> Any:
+    def similar_items(
+        self, item: Any, top: int = 10, *, candidates: Any = None, exclude: Any = None, items: Any = None
+    ) -> Any:
         """Return the `top` items that are most like one: see `Model.similar_items`."""
-        return self.model_.similar_items(item, top, items=items)
+        return self.model_.similar_items(item, top, candidates=candidates, exclude=exclude, items=items)
 
     def evaluate(self, X: Any, **options: Any) -> Evaluation:
         """Measure the recommendations on other events than those of `fit`: see `Model.evaluate`."""

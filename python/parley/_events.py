@@ -51,6 +51,28 @@ def ids_of(ids: Any, name: str) -> pa.Table | StrPath:
     return pa.table({name: column_of(name, [ids] if np.isscalar(ids) else ids)})
 
 
+def events_of_user(data: Mapping[str, Any], user: Any, items: Any) -> pa.Table:
+    """Return an event of the weight 1 for one user and each of some items."""
+    users = ids_of(user, data["user"])
+    lists_ids = not (is_table(items) or scipy.sparse.issparse(items) or isinstance(items, os.PathLike))
+    if not (lists_ids and isinstance(users, pa.Table) and users.shape == (1, 1)):
+        raise InputError("give new_items as the ids of items for one user, or as a table of events without users")
+    ids = column_of(data["item"], [items] if np.isscalar(items) else items)
+    events = pa.table({data["user"]: pa.repeat(users[0][0], len(ids)), data["item"]: ids})
+    weight = data.get("weight", {})
+    if "column" in weight and "map" not in weight:  # The command would warn that the column is missing.
+        events = events.append_column(weight["column"], pa.repeat(1, len(ids)))
+    return events
+
+
+def item_filters(column: str, candidates: Any, items: Any, exclude: Any) -> dict[str, pa.Table | StrPath]:
+    """Return the lists of items that limit the recommendations, by their flags of `parley recommend`."""
+    if candidates is not None and items is not None:
+        raise InputError("items is another name for candidates: give one of them")
+    lists = {"items": items if candidates is None else candidates, "exclude": exclude}
+    return {flag: ids_of(ids, column) for flag, ids in lists.items() if ids is not None}
+
+
 def stored(rows: pa.Table | StrPath, file: Path) -> str:
     """Return the path of rows. A table is written to `file`."""
     if not isinstance(rows, pa.Table):

@@ -21,7 +21,7 @@ from . import _command
 from ._corpus import Corpus, Parts, as_corpus
 from ._errors import InputError, ParleyError, warn
 from ._evaluation import Evaluation, Target, evaluation_of, listed, quoted, with_targets
-from ._events import events_for, id_type, ids_of, stored, with_new_users
+from ._events import events_for, events_of_user, id_type, ids_of, item_filters, stored, with_new_users
 from ._inputs import Inputs, Rows, source_of
 from ._matrix import Matrix, numbers_of
 from ._predictor import predictor
@@ -197,44 +197,68 @@ class Model:
         return frame_of(scores) if is_path else result_like(rows, keep, scores)
 
     def recommend(
-        self, users: Any = None, top: int = 10, *, history: Any = None, items: Any = None, include_seen: bool = False
+        self,
+        users: Any = None,
+        top: int = 10,
+        *,
+        history: Any = None,
+        new_items: Any = None,
+        candidates: Any = None,
+        exclude: Any = None,
+        include_seen: bool = False,
+        items: Any = None,
     ) -> Any:
         """Return a data frame with the `top` items of each user, as `parley recommend` does.
 
         `users` is one id or several, and all by default. `history` has the events of new users instead: a table, a
-        path or a sparse matrix. `items` limits the candidates. With `include_seen`, users also get items that they have
-        had. The columns are user, item, rank and score.
+        path or a sparse matrix. `new_items` has events that are added to those of the training data, in the same forms,
+        or the ids of items if `users` is one user.
+
+        Only `candidates` are recommended, if they are given, and never the items of `exclude`. `items` is another name
+        for `candidates`. With `include_seen`, users also get items that they have had. The columns are user, item, rank
+        and score.
         """
         data, inputs = self._event_keys(), {}
         if not isinstance(top, int | np.integer):
             raise InputError("top must be an integer: the model knows its users' items, so omit their matrix")
         if users is not None and history is not None:
             raise InputError("give users or history, which names its own users, but not both")
-        if users is not None:
-            inputs["users"] = ids_of(users, data["user"])
+        if history is not None and new_items is not None:
+            raise InputError("give history, which replaces the users' events, or new_items, which adds to them")
         if history is not None:
             inputs["history"] = events_for(data, history)
+        elif new_items is not None and users is None:
+            inputs["new-items"] = events_for(data, new_items)
+        elif new_items is not None and (added := events_of_user(data, users, new_items)).num_rows:
+            inputs["new-items"] = added
+        elif users is not None:
+            inputs["users"] = ids_of(users, data["user"])
         asked = [id_type(rows, data["user"]) for rows in inputs.values()]
         if scipy.sparse.issparse(history):
             inputs["history"] = with_new_users(inputs["history"], data["user"])
+        inputs |= item_filters(data["item"], candidates, items, exclude)
         flags = f"--top={top}", f"--include-seen={bool(include_seen)}"
-        return self._recommend(inputs, items, asked[0] if asked else self._id_types[0], *flags)
+        return self._recommend(inputs, asked[0] if asked else self._id_types[0], *flags)
 
-    def similar_items(self, item: Any, top: int = 10, *, items: Any = None) -> Any:
-        """Return a data frame with the `top` items that are most like one, as `parley recommend --like` does."""
+    def similar_items(
+        self, item: Any, top: int = 10, *, candidates: Any = None, exclude: Any = None, items: Any = None
+    ) -> Any:
+        """Return a data frame with the `top` items that are most like one, as `parley recommend --like` does.
+
+        `candidates`, `exclude` and `items` are as in `recommend`.
+        """
         if np.ndim(item) > 0:
             raise InputError("similar_items takes one item: call it for each")
         name = int(item) if isinstance(item, float | np.floating) and item.is_integer() else item
-        return self._recommend({}, items, None, f"--top={top}", f"--like={name}")
+        filters = item_filters(self._event_keys()["item"], candidates, items, exclude)
+        return self._recommend(filters, None, f"--top={top}", f"--like={name}")
 
     def _event_keys(self) -> Any:
         if self.kind != "als":
             raise InputError(f"a model of kind {self.kind} does not recommend: train one of kind als")
         return self.info["job"]["data"]
 
-    def _recommend(self, inputs: dict[str, Any], items: Any, user_type: pa.DataType | None, *flags: str) -> Any:
-        if items is not None:
-            inputs["items"] = ids_of(items, self._event_keys()["item"])
+    def _recommend(self, inputs: dict[str, Any], user_type: pa.DataType | None, *flags: str) -> Any:
         with self._on_disk() as scratch:
             files = [f"--{name}={stored(rows, scratch / f'{name}.arrow')}" for name, rows in inputs.items()]
             found = _table_from(scratch, "recommend", *flags, *files, scratch)

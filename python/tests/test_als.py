@@ -68,3 +68,28 @@ def test_seen_items_can_be_included():
     assert als.recommend("a")["item"].tolist() == ["z"]
     assert sorted(als.recommend("a", include_seen=True)["item"]) == ["x", "y", "z"]
     assert als.evaluate(events, include_seen=True).metrics["recall_at_10"] == 1
+
+
+def test_business_rules():
+    counts = np.random.default_rng(0).poisson(0.05 + 0.9 * (np.arange(60)[:, None] % 4 == np.arange(48) % 4))
+    als = parley.ALS(4, l2=2, alpha=3).fit(scipy.sparse.csr_array(counts))
+    best = als.recommend(7, top=5)["item"].tolist()
+    assert als.recommend(7, top=3, exclude={*best[:2], 999})["item"].tolist() == best[2:]
+    assert als.recommend(7, candidates=best[::-1], exclude=best[0])["item"].tolist() == best[1:]
+    assert als.recommend(7, top=5, exclude=[], new_items=[])["item"].tolist() == best
+    with pytest.warns(parley.ParleyWarning, match="the list is empty"):
+        assert als.recommend(7, candidates=[]).empty
+    similar = als.similar_items(1, top=3)["item"].tolist()
+    assert als.similar_items(1, top=2, exclude=similar[:1])["item"].tolist() == similar[1:]
+
+    added = np.zeros_like(counts)
+    added[7, [0, counts[7].argmax()]] = 1
+    whole = als.recommend(history=scipy.sparse.csr_array((counts + added)[[7]])).assign(user=7)
+    assert not np.allclose(whole.score[:5], als.recommend(7, top=5).score)
+    for found in (
+        als.recommend(7, new_items=added[7].nonzero()[0]),
+        als.recommend(new_items=scipy.sparse.csr_array(added)),
+    ):
+        pd.testing.assert_frame_equal(found, whole, check_dtype=False, check_exact=True)
+    with pytest.raises(parley.InputError, match="for one user"):
+        als.recommend([7, 8], new_items=[0])

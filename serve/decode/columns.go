@@ -41,6 +41,9 @@ func (s *Sink) knows(name []byte) bool { return s.Model.Reads(name) || s.Model.R
 
 // element reads one row's value of a column. In a column of shape [n, 1], each value is an array of one element.
 func (s *Sink) element(name []byte, c *jsonl.Cursor) {
+	if first := c.Peek(); (first == '[' || first == '"') && s.Model.IsList(name) { // it may have nothing but padding
+		s.Rows.BeginList(name)
+	}
 	switch {
 	case c.Peek() == '[' && !s.Model.ReadsWithin(name) && length(*c) == 1:
 		c.Enter()

@@ -90,7 +90,7 @@ func (s *Sink) isHeader(cells [][]byte) bool {
 		}
 	}
 	if s.Model.Output == predict.Items { // any field is enough for a row
-		return named > 0 || has[predict.UserField]
+		return named > 0 || has[predict.UserField.String()]
 	}
 	return all || 2*named > len(cells) || s.Model.Sparse && named > 0
 }

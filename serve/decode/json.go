@@ -198,8 +198,9 @@ func (s *Sink) field(name []byte, c *jsonl.Cursor) {
 	}
 }
 
-// list reads the array of a field with any number of values. An empty one is a missing value.
+// list reads the array of a field with any number of values. An empty one has a single missing value.
 func (s *Sink) list(name []byte, c *jsonl.Cursor) {
+	s.Rows.BeginList(name)
 	empty := true
 	for c.Enter(); c.More(); empty = false {
 		s.Rows.Set(name, s.cell(name, c))

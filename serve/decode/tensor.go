@@ -15,6 +15,7 @@ type tensor struct {
 	name        []byte
 	rows, width int  // width is the number of values in a row
 	matrix      bool // it has more than one dimension
+	list        bool // each row is a list, so the width may be 0
 	datatype    datatype
 	data        jsonl.Cursor // the values in JSON; unset if they are binary
 	binary      []byte
@@ -23,7 +24,7 @@ type tensor struct {
 // Tensors reads the inputs of the Open Inference Protocol. binary is what follows the JSON in the body.
 func Tensors(inputs jsonl.Cursor, binary []byte) Source {
 	return func(s *Sink) error {
-		tensors, err := tensorsOf(inputs, binary)
+		tensors, err := s.tensorsOf(inputs, binary)
 		if err != nil || len(tensors) == 0 {
 			return err
 		}
@@ -42,8 +43,10 @@ func Tensors(inputs jsonl.Cursor, binary []byte) Source {
 // tensorRow reads the values of a tensor for one row. alone says that there is no other tensor.
 func (s *Sink) tensorRow(t *tensor, alone bool) {
 	unnamed := alone && t.matrix && !s.knows(t.name) || s.Model.Sparse && t.width > 1 && string(t.name) == predict.FeaturesField
-	list := s.Model.IsList(t.name)
-	if t.width > 1 && !unnamed && !list && s.Model.Reads(t.name) {
+	if t.list { // a row that has nothing but padding is an empty list
+		s.Rows.BeginList(t.name)
+	}
+	if t.width > 1 && !unnamed && !t.list && s.Model.Reads(t.name) {
 		s.Rows.Reject("input %q has %d values for it: give one", t.name, t.width)
 	}
 	vector := t.matrix && s.Model.ReadsWithin(t.name)
@@ -58,7 +61,7 @@ func (s *Sink) tensorRow(t *tensor, alone bool) {
 			s.Rows.Add(cell)
 		case vector:
 			s.Rows.Set(fmt.Appendf(nil, "%s.%d", t.name, i), cell)
-		case i == 0, list:
+		case i == 0, t.list:
 			s.Rows.Set(t.name, cell)
 		}
 	}
@@ -90,12 +93,13 @@ func (s *Sink) inTensor(name []byte, cell predict.Cell) predict.Cell {
 	return cell
 }
 
-func tensorsOf(c jsonl.Cursor, binary []byte) (tensors []tensor, err error) {
+func (s *Sink) tensorsOf(c jsonl.Cursor, binary []byte) (tensors []tensor, err error) {
 	if c.Peek() != '[' {
 		return nil, errors.New(`the body lacks the array "inputs": give one such as [{"name": "age", "shape": [1], "datatype": "FP64", "data": [31]}]`)
 	}
 	for c.Enter(); c.More(); c.Skip() {
 		t := tensor{name: []byte(c.Member("name").String())}
+		t.list = s.Model.IsList(t.name)
 		if binary, err = t.read(c, binary); err != nil {
 			return nil, fmt.Errorf("input %.64q: %w", t.name, err)
 		}
@@ -147,7 +151,9 @@ func (t *tensor) readShape(c jsonl.Cursor) bool {
 	for c.Enter(); c.More(); {
 		n, err := strconv.Atoi(string(c.Skip()))
 		switch {
-		case err != nil || n < 1 || n > math.MaxInt32/t.width:
+		case err == nil && n == 0 && t.list && t.rows > 0:
+			t.width, t.matrix = 0, true
+		case err != nil || n < 1 || n > math.MaxInt32/max(1, t.width):
 			return false
 		case t.rows == 0:
 			t.rows = n

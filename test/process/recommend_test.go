@@ -16,6 +16,7 @@ func filmsPlace(t *testing.T) *place {
 		t.Fatal(err)
 	}
 	p.write("users.txt", "viewer\n7\n007\n\n07\n7\n")
+	p.write("empty.txt", "")
 	p.write("items.csv", "price,film\n1,Tron\n2,Emma\n3,Jaws\n")
 	p.write("history.csv", "viewer,film,times\nnew,Tron,1\n7,Jaws,1\nnew,Alien,2\nnew,Dune,0\n")
 	p.write("later.csv", "viewer,film,times\n007,Tron,1\n007,Tron,1\n007,Jaws,1\n7,Emma,1\nnew,Amelie,1\nnew,Up,0\n")
@@ -32,6 +33,13 @@ func TestRecommend(t *testing.T) {
 		{"--history history.csv --items items.csv --include-seen --top 1", "new,Tron,1 7,Emma,1 ", "were ignored"},
 		{"--users 7,007 --items Tron --top 1", "7,Tron,1 007,Tron,1 ", ""},
 		{"--like Alien --top 2", ",Dune,1 ,Tron,2 ", ""},
+		{"--like Alien --top 1 --exclude Dune", ",Tron,1 ", ""},
+		{"--like Alien --items Tron,Emma --exclude Tron --exclude Emma", "", ""},
+		{"--users 7,007 --items Tron,Emma --exclude items.csv", "", ""},
+		{"--users 007 --top 1 --exclude users.txt", "007,Tron,1 ", "knows none"},
+		{"--users 007 --top 1 --exclude empty.txt", "007,Tron,1 ", ""},
+		{"--items empty.txt", "", "the list is empty"},
+		{"--new-items history.csv --top 1", "new,Dune,1 7,Juno,1 ", "were ignored"},
 	} {
 		got := p.says(t, exitDone, c.warning, "recommend films "+c.flags).stdout
 		if scores.ReplaceAllString(got, " ") != "user,item,rank "+c.want {
@@ -64,15 +72,17 @@ func TestRecommendRefuses(t *testing.T) {
 	p := filmsPlace(t)
 	p.write("bad.csv", "viewer,film,times\n7,Dune,-1\n,Dune,1\n")
 	for line, want := range map[string]string{
-		"recommend films --history bad.csv": "bad.csv:2: weight",
-		"recommend films --users bad.csv":   "bad.csv:3: the id is missing",
-		"recommend films --users items.csv": `no column "viewer"`,
-		"recommend films --items users.txt": "knows none",
-		"recommend films --like Jaws":       `no item "Jaws"`,
-		"recommend films --like=A --like=B": "takes one item",
-		"recommend films --users 7,8":       `no id "8"`,
-		"recommend films --top 0":           "at least 1",
-		"predict films later.csv":           "use parley recommend",
+		"recommend films --history bad.csv":         "bad.csv:2: weight",
+		"recommend films --users bad.csv":           "bad.csv:3: the id is missing",
+		"recommend films --users items.csv":         `no column "viewer"`,
+		"recommend films --items users.txt":         "knows none",
+		"recommend films --like Jaws":               `no item "Jaws"`,
+		"recommend films --like=A --like=B":         "takes one item",
+		"recommend films --users 7,8":               `no id "8"`,
+		"recommend films --exclude Jaws":            `no id "Jaws"`,
+		"recommend films --history a --new-items b": "exclude each other",
+		"recommend films --top 0":                   "at least 1",
+		"predict films later.csv":                   "use parley recommend",
 	} {
 		p.says(t, exitUsage, want, line)
 	}

@@ -141,7 +141,7 @@ func (e *evaluation) evaluate(ctx context.Context, h *trainer.Host, g *group) (m
 		}
 		e.finishUsers(g, finalTolerance)
 	}
-	x, err := newExport(g)
+	x, err := newExport(g, e.Confidence)
 	return summaries, x, cmp.Or(err, context.Cause(ctx))
 }
 
@@ -169,7 +169,11 @@ func (e *evaluation) trainOnHeld(g *group) error {
 		}
 		all.appendUser(keys)
 	}
-	g.train, g.extra = all, all.weights // the confidences overwrite the weights, which are no longer needed
+	g.train = all
+	g.extra = allocate[float32](all.memory, len(all.weights))
+	if all.memory.err != nil {
+		return all.memory.err
+	}
 	return e.setExtra(g.extra, all.weights)
 }
 

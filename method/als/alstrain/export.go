@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"io"
+	"math"
 	"runtime"
 	"slices"
 
@@ -14,27 +15,52 @@ import (
 	"parley/method/als"
 )
 
-// export is a worker's part of the saved model, in the order in which the model's file needs it. Its sections are the
-// numbers of users and pairs, the padded user vectors, each user's number of seen items, and the lists of those items,
-// each preceded by its length. All are little-endian 32-bit words.
+// export is a worker's part of the saved model, in the order in which the model's file needs it. All of it is in
+// little-endian 32-bit words. Its sections are:
+//
+//   - the numbers of users and pairs, and 1 if it has weights, or else 0;
+//   - the padded user vectors;
+//   - each user's number of seen items;
+//   - the lists of those items, each preceded by its length;
+//   - likewise the lists of their weights. If all count like the weight 1, only the lengths are there.
 type export struct {
 	sections [][]byte
 	memory   *arena
 }
 
-func newExport(g *group) (*export, error) {
+func newExport(g *group, confidence string) (*export, error) {
 	users, pairs := g.users(), len(g.train.items)
-	words := allocate[uint32](g.memory, 2*users+pairs)
+	weighted := confidence != als.Binary && slices.ContainsFunc(g.train.weights, func(w float32) bool { return w != 1 })
+	lengths := allocate[uint32](g.memory, users)
+	for u := range lengths {
+		lengths[u] = uint32(len(g.train.itemsOf(u)))
+	}
+	sizes := []uint32{uint32(users), uint32(pairs), 0}
+	items := prefixed(g.memory, lengths, g.train.items)
+	weights := lengths
+	if weighted {
+		sizes[2] = 1
+		weights = prefixed(g.memory, lengths, buffer.View[uint32](g.train.weights))
+	}
 	if g.memory.err != nil {
 		return nil, g.memory.err
 	}
-	words = words[:users]
-	for u := range users {
-		words[u] = uint32(len(g.train.itemsOf(u)))
-		words = append(append(words, words[u]), g.train.itemsOf(u)...)
+	sections := [][]byte{buffer.View[byte](sizes), buffer.View[byte](g.vectors),
+		buffer.View[byte](lengths), buffer.View[byte](items), buffer.View[byte](weights)}
+	return &export{sections, g.memory}, nil
+}
+
+// prefixed divides words into lists of the given lengths, and returns them with its length before each.
+func prefixed(memory *arena, lengths, words []uint32) []uint32 {
+	lists := allocate[uint32](memory, len(lengths)+len(words))[:0]
+	if memory.err != nil {
+		return nil
 	}
-	sizes := []uint32{uint32(users), uint32(pairs)}
-	return &export{[][]byte{buffer.View[byte](sizes), buffer.View[byte](g.vectors), buffer.View[byte](words)}, g.memory}, nil
+	for _, n := range lengths {
+		lists = append(append(lists, n), words[:n]...)
+		words = words[n:]
+	}
+	return lists
 }
 
 // ReadPart implements trainer.WorkerModel.
@@ -55,9 +81,10 @@ func (c *cache) ReadPart(dst []byte, w param.Worker, offset int64) (int, error) 
 
 // exportReader reads the exports of all workers. After its first error it returns zeros.
 type exportReader struct {
-	parts []*bufio.Reader
-	words []uint32
-	err   error
+	parts    []*bufio.Reader
+	weighted []bool // for each part, whether it has weights
+	words    []uint32
+	err      error
 }
 
 // read returns the next n words of the export that has a user. They are valid until the next call.
@@ -72,6 +99,15 @@ func (r *exportReader) read(user, n int) []uint32 {
 	return r.words
 }
 
+// readWeights returns the bits of a user's weights, as read does.
+func (r *exportReader) readWeights(user int) []uint32 {
+	n := int(r.read(user, 1)[0])
+	if r.weighted[user%len(r.parts)] {
+		return r.read(user, n)
+	}
+	return slices.Repeat([]uint32{math.Float32bits(1)}, n)
+}
+
 // Gather adds the objective to a model's files, and returns the file of the users. That is written while the exports of
 // the workers are read, and interleaves their users into index order.
 func (Hooks) Gather(files map[string][]byte, j *job.Job, parts []io.Reader) (artifact.TensorStream, error) {
@@ -80,8 +116,14 @@ func (Hooks) Gather(files map[string][]byte, j *job.Job, parts []io.Reader) (art
 	var users, pairs int
 	for w, part := range parts {
 		r.parts = append(r.parts, bufio.NewReaderSize(part, min(1<<20, bufferBytes/len(parts))))
-		sizes := r.read(w, 2)
-		users, pairs = users+int(sizes[0]), pairs+int(sizes[1])
+		sizes := r.read(w, 3)
+		users += int(sizes[0])
+		pairs += int(sizes[1])
+		r.weighted = append(r.weighted, sizes[2] != 0)
+	}
+	weights := 0
+	if slices.Contains(r.weighted, true) {
+		weights = pairs
 	}
 	// tensor writes the words of each user, in large pieces.
 	tensor := func(write func([]uint32) error, piece []uint32, of func(user int) []uint32) {
@@ -92,7 +134,7 @@ func (Hooks) Gather(files map[string][]byte, j *job.Job, parts []io.Reader) (art
 			}
 		}
 	}
-	stream, err := als.AddFiles(files, o.Objective, users, o.Rank, pairs)
+	stream, err := als.AddFiles(files, o.Objective, users, o.Rank, pairs, weights)
 	stream.Fill = func(to *artifact.Writer) error {
 		floats, offset := func(words []uint32) error { return to.Float32(buffer.View[float32](words)) }, []uint32{0}
 		tensor(floats, nil, func(u int) []uint32 { return r.read(u, o.width())[:o.Rank] })
@@ -101,6 +143,9 @@ func (Hooks) Gather(files map[string][]byte, j *job.Job, parts []io.Reader) (art
 			return offset
 		})
 		tensor(to.Uint32, nil, func(u int) []uint32 { return r.read(u, int(r.read(u, 1)[0])) })
+		if weights > 0 {
+			tensor(floats, nil, r.readWeights)
+		}
 		return r.err
 	}
 	return stream, cmp.Or(r.err, err)

@@ -11,6 +11,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/job"
+	"parley/internal/linalg"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -141,14 +142,36 @@ func (Hooks) WorkerModel(p *plan.Plan) trainer.WorkerModel {
 const (
 	// measuredNorm is the sum of the squared norms of the item vectors. Balancing gives the user vectors the same sum, so
 	// by the Cauchy-Schwarz inequality it bounds every score.
-	measuredNorm      = iota
-	measuredUnlearned // as in als.ItemSummary
+	measuredNorm = iota
+	// measuredUnlearned counts the items whose vector is 0, as it is for those without training events.
+	measuredUnlearned
 )
 
 // Measure returns the figures of the saved item vectors that Warnings needs.
 func (Hooks) Measure(m *artifact.Model) (measured []float64, text []byte, err error) {
-	s, err := als.SummarizeItems(m)
-	return []float64{measuredNorm: s.SumSquares, measuredUnlearned: float64(s.Unlearned)}, nil, err
+	const pieceItems = 1024
+	file, err := m.Params()
+	if err != nil {
+		return nil, nil, err
+	}
+	defer file.Close() // the error does not matter, since the file was only read
+	rank := m.Sizes().Factors
+	piece := make([]float32, pieceItems*rank)
+	measured = []float64{measuredNorm: 0, measuredUnlearned: 0}
+	for at, n := int64(0), m.Tensors[0].Elements(); at < n; at += int64(len(piece)) {
+		piece = piece[:min(int64(len(piece)), n-at)]
+		if err := file.ReadFloat32(piece, m.Tensors[0].Name, at); err != nil {
+			return nil, nil, err
+		}
+		for vector := range slices.Chunk(piece, rank) {
+			squares := linalg.SumSquares(vector)
+			measured[measuredNorm] += squares
+			if squares == 0 {
+				measured[measuredUnlearned]++
+			}
+		}
+	}
+	return measured, nil, nil
 }
 
 // unlearnedWarning warns of items that the saved model lacks because their events were held out.

@@ -399,6 +399,11 @@ func TestEvaluationAndSavedUsers(t *testing.T) {
 			if got := saved.Seen[saved.Offsets[u]:saved.Offsets[u+1]]; !slices.Equal(got, itemsWithEvents(all, u)) {
 				t.Fatalf("%s: user %d has seen %v", set, u, got)
 			}
+			for j := saved.Offsets[u]; j < saved.Offsets[u+1]; j++ {
+				if got, want := float64(saved.Weights[j]), all.At(u, int(saved.Seen[j])); math.Abs(got/want-1) > 1e-6 {
+					t.Fatalf("%s: user %d has the weight %v for item %d, want %v", set, u, got, saved.Seen[j], want)
+				}
+			}
 		}
 	}
 }
