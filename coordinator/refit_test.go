@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/artifact"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -118,5 +119,35 @@ func TestRefitIsCompared(t *testing.T) {
 		if slices.ContainsFunc(warnings, func(w param.Warning) bool { return w.Code == "refit_worse" }) != want {
 			t.Errorf("with the loss %v: %v", loss, warnings)
 		}
+	}
+}
+
+// TestRefitLogsWhatItChoosesDifferently: the last value that the log has for a setting is that of the saved model.
+func TestRefitLogsWhatItChoosesDifferently(t *testing.T) {
+	// With this many epochs, the batch size grows with the rows.
+	j := parse(t, "data.holdout=0.25", "data.refit=true", "optimizer.kind=adagrad", "run.epochs=200", "run.batch=null")
+	f := start(t, j, 2, 2)
+	f.endFirstFit()
+	f.done()
+	logged, changes := map[string]string{}, 0
+	for _, e := range f.events {
+		if e.Code != artifact.CodeSetting {
+			continue
+		}
+		switch before, ok := logged[e.Decision.Subject]; {
+		case before == e.Decision.Value:
+			t.Errorf("%s is logged twice", e.Message)
+		case ok:
+			changes++
+		}
+		logged[e.Decision.Subject] = e.Decision.Value
+	}
+	for _, d := range f.Result().Chosen {
+		if logged[d.Key] != d.ValueText() {
+			t.Errorf("the log has %q for %s", logged[d.Key], d)
+		}
+	}
+	if changes == 0 {
+		t.Errorf("both fits have chosen %v, so this test shows nothing", logged)
 	}
 }

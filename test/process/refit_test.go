@@ -39,6 +39,7 @@ func sameHoldout(t *testing.T, got, want *artifact.Report) {
 }
 
 // TestRefit: the metrics are those of the job without data.refit, and the model is that of the job without a holdout.
+// For als, that job has the settings of the first fit.
 func TestRefit(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ data, model string }{
@@ -52,7 +53,11 @@ func TestRefit(t *testing.T) {
 		t.Run(c.model, func(t *testing.T) {
 			p, train := shopTable(t)
 			refit, first := train("refit", c.data, c.model, "data.refit=true"), train("first", c.data, c.model)
-			all := train("all", c.data, c.model, "data.refit=true", "data.holdout=null", "data.fold=null")
+			overrides := []string{"data.refit=true", "data.holdout=null", "data.fold=null"}
+			if kept := refit.Refit.Settings; kept != nil {
+				overrides = append(overrides, strings.Fields(kept.String())...)
+			}
+			all := train("all", c.data, c.model, overrides...)
 			sameHoldout(t, refit, first)
 			if refit.ModelSHA256 != all.ModelSHA256 || refit.Rows != 600 || refit.Refit.Rows != first.Rows || all.Refit != nil {
 				t.Errorf("model %s of %d rows with %+v, and without a holdout %s with %+v", refit.ModelSHA256, refit.Rows, refit.Refit, all.ModelSHA256, all.Refit)

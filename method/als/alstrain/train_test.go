@@ -407,3 +407,19 @@ func TestEvaluationAndSavedUsers(t *testing.T) {
 		}
 	}
 }
+
+// Only one of the three workers has a weight other than 1, or none has.
+func TestWeightsAreSavedIfTheyMatter(t *testing.T) {
+	for _, c := range []struct {
+		confidence string
+		weight     float32
+		want       []float32
+	}{{"linear", 1, nil}, {"binary", 5, nil}, {"linear", 5, []float32{1, 1, 5, 1, 1, 1}}} {
+		log := newEventLog(1, 3, 4, 6)
+		log.events = []event{{0, 0, 1}, {0, 1, 1}, {1, 1, c.weight}, {1, 2, 1}, {2, 2, 1}, {2, 3, 1}}
+		j := parseJob(t, "rank: 2, l2: 1, alpha: 1, passes: 1, confidence: "+c.confidence)
+		if _, saved := newCluster(t, j, log, nil).train().finish(); !slices.Equal(saved.Weights, c.want) || saved.LacksWeights {
+			t.Errorf("%+v: the weights are %v", c, saved.Weights)
+		}
+	}
+}
