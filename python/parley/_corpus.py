@@ -110,6 +110,8 @@ class Corpus:
         self.terms: dict[Any, int] = {}
         #: Whether some value of a bag is not a count.
         self.weighted = False
+        #: Whether some value of a bag is negative.
+        self.negative = False
         self._file = tempfile.SpooledTemporaryFile(MEMORY_BYTES)  # noqa: SIM115 (it lives as long as the corpus)
         weakref.finalize(self, self._file.close)
         self._starts: list[int] = []  # of the parts in the file
@@ -185,7 +187,9 @@ class Corpus:
         )
 
     def _store(self, part: "_Part") -> None:
-        self.weighted = self.weighted or bool((np.asarray(part.values) % 1).any())
+        values = np.asarray(part.values)
+        self.weighted |= bool((values % 1).any())
+        self.negative |= bool((values < 0).any())
         self._starts.append(self._file.tell())
         pickle.dump(part, self._file)
 

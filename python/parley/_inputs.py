@@ -136,9 +136,15 @@ class Inputs:
         self._check_numbered()
         if self._info["job"]["model"].get("topics") and is_documents(rows):
             raise InputError(NOT_TRAINED_ON_TEXT)
+        if self._info["job"]["model"].get("topics") and self._info["columns"] != 2 and _is_one_bag(rows):
+            raise InputError("this is a single bag of words: pass a list of documents, such as [bag]")
         if is_table(rows):
             raise InputError("the model's columns have no names: pass a matrix with the columns in training order")
         return _checked(Matrix.of(rows), self._info["columns"])
+
+
+def _is_one_bag(rows: Any) -> bool:
+    return isinstance(rows, list) and len(rows) > 0 and all(isinstance(row, tuple) and len(row) == 2 for row in rows)
 
 
 def _is_empty(column: pa.ChunkedArray) -> bool:

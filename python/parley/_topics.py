@@ -95,6 +95,7 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
         """Train on lists of tokens or bags of words. `own` has the job keys of the parameters."""
         if self.text is not None and len(self.text):
             raise InputError("text names a text column, but X has lists of tokens or bags of words: omit it")
+        self._check_signs(corpus)
         earlier = self._earlier()
         if earlier and earlier.takes_tables:
             raise InputError("the model was trained on strings or a table, so an update needs rows of that form")
@@ -200,7 +201,14 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
         ):
             return super()._rows(X)  # These are rows of the training table, whose strings are cells and not tokens.
         X = as_corpus(X)
-        return X if isinstance(X, Corpus) else super()._rows(X)
+        if not isinstance(X, Corpus):
+            return super()._rows(X)
+        self._check_signs(X)
+        return X
+
+    def _check_signs(self, corpus: Corpus) -> None:
+        if corpus.negative and self.__sklearn_tags__().input_tags.positive_only:
+            raise InputError(f"the bags of words have negative values, which {type(self).__name__} cannot use: use LSI")
 
     def _matrix(self, X: Any, reset: bool, allow_nan: bool = False) -> Any:
         values = super()._matrix(X, reset, allow_nan)

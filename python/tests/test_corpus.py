@@ -180,6 +180,8 @@ def test_documents_of_another_form_than_in_training():
         (LSI(), texts, TOKENS, "trained on strings"),
         (LSI(), TOKENS, TOKENS[0], "not trained on strings"),
         (LSI(), TOKENS, BAGS, "does not know the ids"),
+        (LSI(), BAGS, BAGS[0], "a single bag of words"),
+        (NMF(), BAGS, [[(0, -1)]], "negative values"),
         (LSI(), BAGS, TOKENS, "no words for its columns"),
         (LSI(id2word=ID2WORD), bags_of(COUNTS / 3), TOKENS, "weighted bags"),
     ]:
