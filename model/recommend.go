@@ -55,9 +55,9 @@ func (m *Model) Recommend(user User, top int) ([]Recommendation, error) {
 	})
 }
 
-// Similar returns up to top other items, the most similar first, as parley recommend --like does. The score is the cosine
-// of the items' factors. It is an error if the model has not learned the item. The first call without Candidates builds
-// an index, which takes as much memory as that of Recommend. It requires an als model.
+// Similar returns up to top other items, the most similar first, as parley recommend --like does. The score is the
+// cosine of the items' factors. It is an error if the model has not learned the item. The first call without Candidates
+// builds an index, which takes as much memory as that of Recommend. It requires an als model.
 func (m *Model) Similar(item Item, top int) ([]Recommendation, error) {
 	if item.ID == "" {
 		return nil, errors.New("the item has no ID: give one of the training data")

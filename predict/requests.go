@@ -38,7 +38,7 @@ func (f RequestField) isList() bool { return f != UserField && f != LikeField }
 func IsRuleField(name string) bool { return slices.Contains(requestFieldNames[NewItemsField:], name) }
 
 // MaxListItems is the most ids that RowEncoder.Set takes for each of new_items, exclude and candidates in one row. It
-// keeps the work for a row at a few milliseconds. Only the size of a row limits items, which older clients rely on.
+// keeps the work for a row at about 10 ms. Only the size of a row limits items, which older clients rely on.
 const MaxListItems = 10_000
 
 func newRequestSchema(m *recommend.Model) *Schema {
@@ -101,8 +101,8 @@ type requestRow struct {
 	limited bool // the row has a list of candidates, which may be empty
 }
 
-// BeginList says that the current row has a list in a field for which IsList is true. An empty list of candidates allows
-// no item, whereas a missing one allows all.
+// BeginList says that the current row has a list in a field for which IsList is true. An empty list of candidates
+// allows no item, whereas a missing one allows all.
 func (r *RowEncoder) BeginList(name []byte) {
 	field := r.schema.requestFields[string(name)]
 	r.requests.row.has[field] = true
@@ -128,8 +128,8 @@ func (r *RowEncoder) setRequest(name []byte, c Cell) {
 	}
 }
 
-// SetRequest is Set for a model that recommends, without any limits on sizes. For a list it adds one value, and an empty
-// text stands for an empty list.
+// SetRequest is Set for a model that recommends, without any limits on sizes. For a list it adds one value, and an
+// empty text stands for an empty list.
 func (r *RowEncoder) SetRequest(field RequestField, c Cell) {
 	row := &r.requests.row
 	switch {
@@ -210,8 +210,8 @@ func (r *RowEncoder) endRequest() {
 	case r.added > 1:
 		r.Reject(`it has %d positional values, but the model expects only a user: give items as {"items": […]}`, r.added)
 	case !slices.Contains(row.has[:], true):
-		r.Reject("it has neither %q nor %q nor %q: give a user, a list of recent items, or an item to find similar ones for",
-			r.schema.events.User, ItemsField, LikeField)
+		r.Reject("it has neither %q nor %q nor %q: give a user, a list of recent items, or an item to find "+
+			"similar ones for", r.schema.events.User, ItemsField, LikeField)
 	case row.named[ItemsField] > 0 && row.named[NewItemsField] > 0:
 		r.Reject("it has both %q, which replaces the user's history, and %q, which adds to it: give one of them",
 			ItemsField, NewItemsField)

@@ -66,8 +66,8 @@ func (c *call) readParameters(parameters jsonl.Cursor, others []string) (err err
 	return err
 }
 
-// refuseRowFields returns an error if an object beside the rows has a field of a row that asks for recommendations. A mere
-// warning would let a client recommend what it means to exclude.
+// refuseRowFields returns an error if an object beside the rows has a field of a row that asks for recommendations. A
+// mere warning would let a client recommend what it means to exclude.
 func (c *call) refuseRowFields(object jsonl.Cursor) error {
 	if c.version.Output != predict.Items || object.Peek() != '{' {
 		return nil
@@ -75,9 +75,11 @@ func (c *call) refuseRowFields(object jsonl.Cursor) error {
 	for object.Enter(); object.More(); object.Skip() {
 		switch name := string(object.Key()); {
 		case name == predict.ItemsField.String() && object.Peek() == '[':
-			return fmt.Errorf("%q is not a parameter: to limit the candidates, put %q in each row", name, predict.CandidatesField)
+			return fmt.Errorf("%q is not a parameter: to limit the candidates, put %q in each row",
+				name, predict.CandidatesField)
 		case predict.IsRuleField(name) && object.Peek() != 'n': // null is like no value
-			return fmt.Errorf("%q is not a parameter of the request: put it in each row, or send it as an input tensor", name)
+			return fmt.Errorf("%q is not a parameter of the request: put it in each row, or send it as an "+
+				"input tensor", name)
 		}
 	}
 	return nil

@@ -99,7 +99,8 @@ func TestBusinessRules(t *testing.T) {
 			t.Errorf("%s: got %swant %s", c.body, response, c.want)
 		}
 	}
-	s.expect(200, `{"predictions":[[]]}`, "/invocations", `{"user":"7","candidates":[]}`, "Content-Type", "application/jsonlines")
+	s.expect(200, `{"predictions":[[]]}`, "/invocations", `{"user":"7","candidates":[]}`,
+		"Content-Type", "application/jsonlines")
 	s.expect(200, `{"name":"like","datatype":"BYTES","shape":[-1]}`, "/v2/models/films", "")
 
 	// The scores tell that the new item has joined the user's own, which are Alien and Dune.
@@ -138,7 +139,8 @@ func TestRefusedRecommendations(t *testing.T) {
 	s.expect(400, "to limit the candidates", films, `{"instances":["7"],"params":{"items":["Juno"]}}`)
 	for _, field := range []string{"exclude", "candidates", "new_items"} {
 		s.expect(200, "item", films, many(`{"user":"7","`+field+`":[`+strings.Repeat(`"Tron",`, 9999)+`"Tron",""]}`, 1))
-		s.expect(400, "more than 10000 items", films, many(`{"`+field+`":[`+strings.Repeat(`"Tron",`, 10000)+`"Tron"]}`, 1))
+		s.expect(400, "more than 10000 items", films,
+			many(`{"`+field+`":[`+strings.Repeat(`"Tron",`, 10000)+`"Tron"]}`, 1))
 	}
 	for _, field := range []string{`"exclude":["Juno"]`, `"candidates":[]`, `"new_items":"Juno"`, `"like":"Juno"`} {
 		const advice = "put it in each row"

@@ -84,14 +84,17 @@ func (f *recommendFlags) register(c *cobra.Command) {
 	flags := c.Flags()
 	flags.StringVar(&f.users, "users", "", "recommend to the users in this `FILE`, or to these ids")
 	flags.StringVar(&f.history, "history", "", "recommend to the users of the events in this `FILE`")
-	flags.StringVar(&f.newItems, "new-items", "", "like --history, but add the events in this `FILE` to those of the training data")
+	flags.StringVar(&f.newItems, "new-items", "",
+		"like --history, but add the events in this `FILE` to those of the training data")
 	flags.StringArrayVar(&f.like, "like", nil, "list the items that are most similar to this `ITEM`")
 	flags.StringVar(&f.items, "items", "", "recommend only the items in this `FILE`, or these ids")
-	flags.StringArrayVar(&f.exclude, "exclude", nil, "do not recommend the items in this `FILE`, or these ids; may be repeated")
+	flags.StringArrayVar(&f.exclude, "exclude", nil,
+		"do not recommend the items in this `FILE`, or these ids; may be repeated")
 	flags.IntVar(&f.Recommend.Top, "top", 10, "number of items for each user")
 	flags.BoolVar(&f.Recommend.IncludeSeen, "include-seen", false, "also recommend the items that a user has had")
 	flags.BoolVar(&f.JSON, "json", false, "print one JSON object per line")
-	flags.Int64Var(&f.maxBadRows, "max-bad-rows", 0, "number of invalid rows of --history or --new-items that may be left out")
+	flags.Int64Var(&f.maxBadRows, "max-bad-rows", 0,
+		"number of invalid rows of --history or --new-items that may be left out")
 }
 
 func (f *recommendFlags) checkFlags(c *cobra.Command) error {
@@ -190,7 +193,8 @@ func (f *recommendFlags) limitCandidates(c *cobra.Command, s *predict.Scorer) er
 	case ids.Len() == 0:
 		warnf("--items: the list is empty, so nothing is recommended")
 	case known == 0:
-		return exit.Usagef("--items: the model knows none of the %d items: write them as in the training data", ids.Len())
+		return exit.Usagef("--items: the model knows none of the %d items: write them as in the training data",
+			ids.Len())
 	case known < ids.Len():
 		warnf("--items: %d of %d items are unknown, and cannot be recommended", ids.Len()-known, ids.Len())
 	}

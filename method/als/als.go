@@ -51,7 +51,8 @@ func (d *Data) seenBy(user int) []uint32 { return d.Seen[d.Offsets[user]:d.Offse
 
 // AddFiles adds the objective to the files of a model, and returns the file of its users. The caller sets its Fill,
 // which writes UserFactors, Offsets, Seen and Weights. pairs is the length of Seen, and weights that of Weights.
-func AddFiles(files map[string][]byte, o Objective, users, rank, pairs, weights int) (_ artifact.TensorStream, err error) {
+func AddFiles(files map[string][]byte, o Objective, users, rank, pairs, weights int) (artifact.TensorStream, error) {
+	var err error
 	files[objectiveFile], err = json.Marshal(o)
 	return artifact.TensorStream{Name: usersFile, Tensors: []artifact.Tensor{
 		{Name: "factors", DType: artifact.Float32, Shape: []int64{int64(users), int64(rank)}},

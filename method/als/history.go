@@ -32,9 +32,9 @@ func (m *Model) History(user int, s *Solver) History {
 
 // inferWeight estimates a common weight for the items of a user, from the factors x that training has solved for them.
 //
-// With the extra confidence e for each item, the normal equations of Solve are u = e·v, where u = (YᵀY + L2·I)·x − Σ y_i
-// and v = Σ (1 − x·y_i)·y_i. Least squares gives e. What remains of the equations is due to the differences among the
-// true weights, and is the correction: with it, the estimate gives x again. So only the effect of further events is
+// With the extra confidence e for each item, the normal equations of Solve are u = e·v, where u = (YᵀY + L2·I)·x − Σ
+// y_i and v = Σ (1 − x·y_i)·y_i. Least squares gives e. What remains of the equations is due to the differences among
+// the true weights, and is the correction: with it, the estimate gives x again. So only the effect of further events is
 // approximate, and that of the old ones is kept.
 func (s *Solver) inferWeight(factors []float32, items []uint32) (weight float32, correction []float64) {
 	k := s.rank

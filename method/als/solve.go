@@ -64,8 +64,8 @@ func (s *Solver) Solve(dst []float32, items []uint32, weights []float32) {
 	s.SolveCorrected(dst, items, weights, nil)
 }
 
-// SolveCorrected is Solve for events that include a History. It adds the correction, which may be nil, to the right-hand
-// side.
+// SolveCorrected is Solve for events that include a History. It adds the correction, which may be nil, to the
+// right-hand side.
 func (s *Solver) SolveCorrected(dst []float32, items []uint32, weights []float32, correction []float64) {
 	k := s.rank
 	matrix, x := slices.Clone(s.gram), make([]float64, k)

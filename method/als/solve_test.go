@@ -105,7 +105,7 @@ func TestSavedModelOpens(t *testing.T) {
 	}
 	index, queries := onDisk.Index(nil, onDisk.Item), []Query{got.User(0)}
 	runtime.GC() // the index must outlive the model
-	if top := index.Top(queries, 3)[0]; !slices.Equal(top, []Scored{{1, 53}, {0, 23}}) {
+	if top := index.Top(queries, 3)[0]; !slices.Equal(top, []Scored{{Item: 1, Score: 53}, {Item: 0, Score: 23}}) {
 		t.Errorf("without memory, the top items are %v", top)
 	}
 	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "missing"))

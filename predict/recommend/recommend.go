@@ -102,7 +102,8 @@ type Rules struct {
 	Exclude []uint32
 	// Candidates, unless it is nil, has the only items that are ranked. It takes the place of those of Model.Among.
 	Candidates []uint32
-	// Like, unless it is nil, asks for the items that are most similar to this one. The user and the events are ignored.
+	// Like, unless it is nil, asks for the items that are most similar to this one. The user and the events are
+	// ignored.
 	Like *uint32
 }
 
@@ -152,8 +153,8 @@ func (m *Model) Recommend(requests []Request, top int) (lists [][]Scored, cold i
 
 var noRules Rules
 
-// rankCandidates returns the best of some items, in a time that does not depend on the number of the others. It makes an
-// index of them, so that scores and ties are exactly those of a search of all items.
+// rankCandidates returns the best of some items, in a time that does not depend on the number of the others. It makes
+// an index of them, so that scores and ties are exactly those of a search of all items.
 func (m *Model) rankCandidates(q als.Query, candidates []uint32, vector func(item uint32) []float32, top int) []Scored {
 	if len(candidates) == 0 {
 		return nil

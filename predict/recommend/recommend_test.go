@@ -70,7 +70,8 @@ func listOf(m *Model, r Request, top int) []Scored {
 	return lists[0]
 }
 
-// TestFiltersOnlyRemove compares each list with the complete ranking, from which the other items are removed afterwards.
+// TestFiltersOnlyRemove compares each list with the complete ranking, from which the other items are removed
+// afterwards.
 func TestFiltersOnlyRemove(t *testing.T) {
 	const top = 10
 	r := rand.New(rand.NewPCG(1, 2))

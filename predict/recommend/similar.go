@@ -26,8 +26,8 @@ func (m *Model) CheckLike(item int, id []byte) error {
 		return param.Errorf(param.Invalid, "the model has no item %s: write it as in the training data, like %s",
 			table.Quote(id), table.Quote(m.Items.Key(0)))
 	case als.Norm(m.saved.Item(uint32(item))) == 0:
-		return param.Errorf(param.Invalid, "the model has learned nothing about the item %s, as happens if all its events were "+
-			"held out: choose another item, or train with data.refit=true", table.Quote(id))
+		return param.Errorf(param.Invalid, "the model has learned nothing about the item %s, as happens if all its "+
+			"events were held out: choose another item, or train with data.refit=true", table.Quote(id))
 	}
 	return nil
 }
@@ -38,8 +38,8 @@ func (m *Model) similar(item uint32, top int) []Scored {
 	return lists[0]
 }
 
-// directions returns a function that gives the factors of an item, scaled to the length 1. Its result is valid until its
-// next call.
+// directions returns a function that gives the factors of an item, scaled to the length 1. Its result is valid until
+// its next call.
 func (m *Model) directions() func(item uint32) []float32 {
 	const tiny = 1e-30 // whose reciprocal is still finite
 	row := make([]float32, m.saved.Rank)

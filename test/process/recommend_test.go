@@ -98,7 +98,8 @@ func TestRecommendOnCluster(t *testing.T) {
 	}
 	p.write("log.csv", string(log))
 	at := " --cluster " + startNode(t, "--data-roots", t.TempDir(), "--max-uploads", "1MB").Bind
-	for flags, rows := range map[string]int{"--top 2": 18, "--include-seen": 54, "--users 7 --top 1": 1, "--users users.txt --items items.csv": 5, "--history log.csv --top 3": 4500} {
+	for flags, rows := range map[string]int{"--new-items later.csv --top 1 --exclude Juno": 3,
+		"--top 2": 18, "--include-seen": 54, "--users 7 --top 1": 1, "--users users.txt --items items.csv": 5, "--history log.csv --top 3": 4500} {
 		p.says(t, exitDone, "", "recommend films --out local/ "+flags)
 		p.says(t, exitDone, "", "recommend films --out cluster/ "+flags+at)
 		manifest := p.read("cluster/_manifest.json") // which has the hashes of the parts

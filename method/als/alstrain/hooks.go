@@ -140,8 +140,8 @@ func (Hooks) WorkerModel(p *plan.Plan) trainer.WorkerModel {
 
 // The positions in the result of Measure.
 const (
-	// measuredNorm is the sum of the squared norms of the item vectors. Balancing gives the user vectors the same sum, so
-	// by the Cauchy-Schwarz inequality it bounds every score.
+	// measuredNorm is the sum of the squared norms of the item vectors. Balancing gives the user vectors the same sum,
+	// so by the Cauchy-Schwarz inequality it bounds every score.
 	measuredNorm = iota
 	// measuredUnlearned counts the items whose vector is 0, as it is for those without training events.
 	measuredUnlearned
@@ -180,8 +180,8 @@ func unlearnedWarning(p *plan.Plan, items int) param.Warning {
 	if p.Job.Data.Refit {
 		advice = "give the job the time for its fit on all events (data.refit), which was skipped"
 	}
-	return param.Warningf("items_without_vectors", "%d of %d items have no vector and will hardly be recommended, since "+
-		"the vectors do not learn from the events of data.holdout: %s", items, p.Train.Columns, advice)
+	return param.Warningf("items_without_vectors", "%d of %d items have no vector and will hardly be recommended, "+
+		"since the vectors do not learn from the events of data.holdout: %s", items, p.Train.Columns, advice)
 }
 
 // minNorm is the measuredNorm below which the vectors count as shrunk to 0. Fitting even a single event takes a

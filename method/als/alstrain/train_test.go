@@ -418,7 +418,8 @@ func TestWeightsAreSavedIfTheyMatter(t *testing.T) {
 		log := newEventLog(1, 3, 4, 6)
 		log.events = []event{{0, 0, 1}, {0, 1, 1}, {1, 1, c.weight}, {1, 2, 1}, {2, 2, 1}, {2, 3, 1}}
 		j := parseJob(t, "rank: 2, l2: 1, alpha: 1, passes: 1, confidence: "+c.confidence)
-		if _, saved := newCluster(t, j, log, nil).train().finish(); !slices.Equal(saved.Weights, c.want) || saved.LacksWeights {
+		_, saved := newCluster(t, j, log, nil).train().finish()
+		if !slices.Equal(saved.Weights, c.want) || saved.LacksWeights {
 			t.Errorf("%+v: the weights are %v", c, saved.Weights)
 		}
 	}
