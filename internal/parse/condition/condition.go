@@ -41,6 +41,7 @@ type exprNode struct {
 	column      int        // position in Condition.Columns
 	signs       outcomeSet // for compare: the orderings of value and literal that make it true
 	literal     *literal
+	others      *literalSet // for compare: further literals that the value may equal instead, or nil
 }
 
 // operator is the type of an exprNode.

@@ -238,11 +238,18 @@ func (p *parser) parsePredicate(column int, k Kind) *exprNode {
 	switch {
 	case p.accept("in"):
 		p.expect("(")
-		n := p.compare(column, k, equal)
+		tests := []*exprNode{p.compare(column, k, equal)}
 		for p.accept(",") {
-			n = &exprNode{kind: or, left: n, right: p.compare(column, k, equal)}
+			tests = append(tests, p.compare(column, k, equal))
 		}
 		p.expect(")")
+		if k == untyped && p.err == nil {
+			tests = gatherLiterals(tests)
+		}
+		n := tests[0]
+		for _, test := range tests[1:] {
+			n = &exprNode{kind: or, left: n, right: test}
+		}
 		return negatedIf(negate, n)
 	case p.accept("between"):
 		n := &exprNode{kind: and, left: p.compare(column, k, greater|equal)}

@@ -66,12 +66,15 @@ type Notation struct {
 	// NoNull says that the file format has no null value. Markers such as NA then count as null, except in columns that
 	// the condition compares with a string.
 	NoNull bool
+	// NoJob says that no job describes the file, so that an error cannot advise changing one.
+	NoJob bool
 }
 
 // Matcher evaluates an Untyped condition on the rows of one file. It is not safe for concurrent use.
 type Matcher struct {
 	root    *exprNode
 	missing []string
+	noJob   bool
 	columns []matchedColumn
 	text    []byte
 	err     error
@@ -86,7 +89,7 @@ type matchedColumn struct {
 
 // Matcher returns the Matcher for a file that calls the columns by these names.
 func (u *Untyped) Matcher(names []string, n Notation) *Matcher {
-	m := &Matcher{root: u.root, missing: n.Missing}
+	m := &Matcher{root: u.root, missing: n.Missing, noJob: n.NoJob}
 	m.columns = buffer.Map(names, func(name string) matchedColumn { return matchedColumn{name, n.Read[name], n.NoNull} })
 	u.root.outcome(func(n *exprNode) outcomeSet {
 		if n.kind == compare && n.literal.kind == Text {
@@ -118,7 +121,7 @@ func (m *Matcher) leaf(n *exprNode, c *table.Column, row int) outcomeSet {
 		return isUnknown
 	}
 	ordered := n.signs != equal && n.signs != less|greater
-	sign, needed := m.sign(n.literal, column.reading, c, row, ordered)
+	sign, needed := m.sign(m.literalFor(n, column.reading, c, row), column.reading, c, row, ordered)
 	if needed == "" {
 		return truth(n.signs&sign != 0)
 	}
@@ -176,6 +179,8 @@ func (m *Matcher) signOfNumber(l *literal, r cell.Reading, c *table.Column, row 
 		return signOf(l.ofNumber(word)), ""
 	}
 	switch {
+	case !ok && m.noJob:
+		return 0, "a number, as the condition needs: correct it, or compare with a string in single quotes"
 	case !ok:
 		return 0, "a number, as the condition needs: correct it, add it to data.missing, set the column's format in data.read, or compare with a string in single quotes"
 	case x < l.near:
@@ -198,6 +203,9 @@ func (m *Matcher) signOfTime(l *literal, r cell.Reading, c *table.Column, row in
 	}
 	_, dayFirst := cell.DayFirst.Instant(text)
 	if _, monthFirst := cell.MonthFirst.Instant(text); ordered || dayFirst || monthFirst {
+		if m.noJob {
+			return 0, "a time, as the condition needs: write the column's times as 2024-01-31 07:05:00"
+		}
 		return 0, "a time, as the condition needs: correct it, add it to data.missing, or set the column to d/m/y or m/d/y in data.read"
 	}
 	return less, ""
