@@ -81,6 +81,9 @@ func (s *Schema) Commas() bool { return s.separator == ',' }
 // FolderKeys returns how many of the columns, the last ones, are partition keys.
 func (s *Schema) FolderKeys() int { return s.keys }
 
+// HasNull reports whether the format of the files can mark a value as missing, which csv and tsv cannot.
+func (s *Schema) HasNull() bool { return !s.listing.stored.quotes }
+
 // Sparse reports whether the rows are sparse features, rather than raw columns.
 func (s *Schema) Sparse() bool { return s.format.sparse }
 

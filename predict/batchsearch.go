@@ -42,14 +42,14 @@ func NewBatchSearch(queries []float64, dim, top int) *BatchSearch {
 		s := NewSearch(query, top)
 		b.searches = append(b.searches, s)
 		for _, x := range query {
-			b.units = append(b.units, unitElement(x, s.norm))
+			b.units = append(b.units, UnitElement(x, s.norm))
 		}
 	}
 	return b
 }
 
-// unitElement returns x/norm. It turns negligible values into 0, since subnormal products are slow on many processors.
-func unitElement(x, norm float64) float32 {
+// UnitElement returns x/norm. It turns negligible values into 0, since subnormal products are slow on many processors.
+func UnitElement(x, norm float64) float32 {
 	if math.Abs(x) < 1e-15*norm {
 		return 0
 	}
@@ -70,7 +70,7 @@ func (b *BatchSearch) setCandidates(vectors []float64) {
 			i := len(b.candidates)
 			column := b.panels[(i-i%panelSize)*b.dim+i%panelSize:]
 			for j, x := range v {
-				column[j*panelSize] = unitElement(x, norm)
+				column[j*panelSize] = UnitElement(x, norm)
 			}
 			b.candidates = append(b.candidates, candidate{b.rows, v, norm})
 		}

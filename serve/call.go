@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/rows/batch"
 	"parley/predict"
+	"parley/predict/corpus"
 	"parley/serve/decode"
 )
 
@@ -31,9 +32,10 @@ type call struct {
 	outputs     []output
 	top         int // number of documents, features or items to list per row
 	includeSeen bool
-	interval    float64  // the coverage of prediction intervals, or 0 for none
-	warnings    []string // about the unknown names in the request
-	mistakes    []string // the warnings that suggest a correction; the response body repeats them
+	where       *corpus.Filter // what similar documents must meet; nil for nothing
+	interval    float64        // the coverage of prediction intervals, or 0 for none
+	warnings    []string       // about the unknown names in the request
+	mistakes    []string       // the warnings that suggest a correction; the response body repeats them
 	contentType []string
 	inferenceID string // the id in a body of the Open Inference Protocol
 
@@ -112,6 +114,9 @@ func (c *call) process(w http.ResponseWriter, q *http.Request, read requestParse
 
 // answer waits for the call's turn, and writes the results of all rows to the outputs.
 func (c *call) answer() error {
+	if c.where != nil && !c.hasOutput(similar) {
+		return errWhereUnused
+	}
 	if turns := c.semaphore(); turns != nil {
 		select {
 		case turns <- struct{}{}:

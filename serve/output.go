@@ -188,13 +188,7 @@ func (c *call) list(s signature, features *batch.CSR, row int) ([]byte, error) {
 		return json.Marshal(c.scores.Items[row])
 	}
 	if s == similar {
-		query := c.scores.Vector(row)
-		search := predict.NewSearch(query, c.top)
-		terms, _, _ := features.Known(row, int(c.version.Stored.Columns))
-		if len(terms) > 0 && slices.ContainsFunc(query, func(x float64) bool { return x != 0 }) {
-			search.Add(c.version.Corpus)
-		}
-		return json.Marshal(search.Found())
+		return c.search(features, row)
 	}
 	e, err := c.version.Explain(c.sink.Rows, row, c.top)
 	if err != nil {

@@ -41,6 +41,7 @@ func sendFile(w http.ResponseWriter, name string) error {
 type modelInfo struct {
 	Kind       string      `json:"kind"`
 	Version    int         `json:"version"`
+	Published  int         `json:"published_version,omitempty"`
 	Since      time.Time   `json:"since"`
 	SHA256     string      `json:"model_sha256"`
 	Answers    string      `json:"answers"`
@@ -49,6 +50,7 @@ type modelInfo struct {
 	Order      []string    `json:"order"`
 	Signatures []signature `json:"signatures"`
 	Refused    *string     `json:"refused,omitempty"`
+	Corpus     *corpusInfo `json:"corpus,omitempty"`
 	Shadow     *modelInfo  `json:"shadow,omitempty"`
 }
 
@@ -63,6 +65,7 @@ func (s *Server) catalog() any {
 	details := map[string]*modelInfo{}
 	for _, m := range s.models {
 		details[m.name] = m.live.info()
+		details[m.name].Corpus = m.corpusInfo()
 		if m.shadow != nil {
 			details[m.name].Shadow = m.shadow.info()
 		}
@@ -73,7 +76,7 @@ func (s *Server) catalog() any {
 func (w *reloadingModel) info() *modelInfo {
 	v := w.current.Load()
 	a := &modelInfo{Kind: v.Stored.Kind, Version: v.number, Since: v.since, SHA256: v.Stored.SHA256(), Answers: v.DescribeOutput(), Classes: v.Classes,
-		Order: v.Order(), Signatures: v.signatures(), Refused: w.rejected.Load()}
+		Published: v.Published, Order: v.Order(), Signatures: v.signatures(), Refused: w.rejected.Load()}
 	baseline := baselineOf(v.Stored)
 	for _, in := range v.Inputs {
 		a.Inputs = append(a.Inputs, inputInfo{in, in.Known, typicalValue(in, baseline[in.Name])})

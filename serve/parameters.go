@@ -50,7 +50,13 @@ func (c *call) readParameters(parameters jsonl.Cursor, others []string) (err err
 			return err
 		}
 	}
+	if err := c.readWhere(parameters); err != nil {
+		return err
+	}
 	known := append([]string{topParameter}, others...)
+	if c.version.Corpus != nil {
+		known = append(known, whereParameter)
+	}
 	if c.version.Stored.Intervals != nil {
 		known = append(known, intervalParameter)
 	}
@@ -109,7 +115,7 @@ func (c *call) warnUnknown(what, name string, known []string) {
 		advice = fmt.Sprintf("did you mean %q?", meant)
 	case name == includeSeenParameter && c.version.Output != predict.Items:
 		advice = "it applies only to models that recommend"
-	case name == topParameter || name == intervalParameter || name == includeSeenParameter:
+	case name == topParameter || name == intervalParameter || name == whereParameter && what == "key" || name == includeSeenParameter:
 		advice = "put it among the parameters"
 	case output != "" && slices.Contains(known, "outputs"), output != "" && what == "parameter":
 		advice = fmt.Sprintf(`request it with "outputs": [{"name": %q}]`, output)

@@ -52,6 +52,7 @@ func (s *Server) shadow(c *call) bool {
 		return false
 	}
 	c.version, c.sink.Model, c.sink.Rows = nil, nil, nil // a call that waits must not keep an old version in memory
+	c.where = nil
 	if s.memory.used.Load() < reservedBytes {
 		select {
 		case s.shadows <- c:

@@ -19,6 +19,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 	"parley/predict"
+	"parley/predict/corpus"
 )
 
 // Loader loads the versions of a model from one location. Package loader implements it.
@@ -35,8 +36,8 @@ type Loaded struct {
 	*predict.Model
 	// Published is the model's number among the versions of its output, or 0 if it is not a published model.
 	Published int
-	// Corpus holds the document vectors for similarity search. It is nil without a corpus.
-	Corpus []float64
+	// Corpus reads the documents that this model searches. It is nil without a corpus.
+	Corpus Corpus
 }
 
 // version is one loaded version of a model. Versions are numbered from 1 in each process, regardless of
@@ -45,6 +46,9 @@ type version struct {
 	Loaded
 	number int
 	since  time.Time
+
+	documents *corpus.Snapshot // nil without a corpus
+	readAt    time.Time        // when these were read
 }
 
 func (v *version) String() string { return strconv.Itoa(v.number) }
@@ -87,6 +91,7 @@ type servedModel struct {
 	live    *reloadingModel
 	shadow  *reloadingModel // nil without one
 	metrics modelMetrics
+	corpus  corpusState
 }
 
 // reloadingModel holds the latest valid version from one location.
@@ -111,6 +116,10 @@ func (s *Server) load(ctx context.Context, e Entry) (*servedModel, error) {
 		return nil, param.Errorf(param.Invalid, "%q is not valid in a URL path: give the model a name, as in name=%s", m.name, e.Loader)
 	}
 	m.metrics, m.live.metrics = s.metrics.ofModel(m.name), s.metrics.ofVersions(m.name, "live")
+	if first.Corpus != nil {
+		m.corpus.metrics = s.metrics.ofCorpus(m.name)
+		m.corpus.metrics.documents.Set(float64(first.documents.Documents()))
+	}
 	if e.Shadow == nil {
 		return m, nil
 	}
@@ -137,6 +146,7 @@ func (s *Server) watch(ctx context.Context) {
 		}
 		for _, m := range s.models {
 			s.reload(ctx, m.name, m.live)
+			s.followCorpus(ctx, m)
 			if m.shadow != nil {
 				s.reload(ctx, m.name, m.shadow)
 			}
@@ -188,6 +198,9 @@ func freeMemory() {
 	debug.FreeOSMemory()
 }
 
+// notChecked is a stamp that no files have.
+const notChecked = "not checked"
+
 // update loads the current files, unless they were checked before.
 func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 	stamp, err := w.loader.Stamp(ctx)
@@ -195,7 +208,7 @@ func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 	if err == nil && old != nil && stamp == w.stamp {
 		return false, nil
 	}
-	w.stamp = "not checked"
+	w.stamp = notChecked
 	if err != nil {
 		return false, err
 	}
@@ -219,15 +232,19 @@ func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 	if err := warmUp(next.Model); err != nil {
 		return false, err
 	}
-	w.rejected.Store(nil)
 	if old != nil && sameModel(old.Model, next.Model) {
+		w.rejected.Store(nil)
 		if next.Published == old.Published {
 			return false, nil
 		}
 		// The same model was published again, which does not count as a reload.
-		next.number = old.number
-		next.since = old.since
+		next = new(*old)
+		next.Published = loaded.Published
+	} else if err := next.readCorpus(ctx); err != nil {
+		w.stamp = notChecked // the model may be sound, so it is tried again
+		return false, fmt.Errorf("--corpus: %w", err)
 	}
+	w.rejected.Store(nil)
 	w.current.Store(next)
 	return true, nil
 }

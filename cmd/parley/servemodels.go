@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/csv"
 	"fmt"
 	"os"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"parley/internal/job"
 	"parley/node"
 	"parley/node/exit"
+	"parley/predict/corpus"
 	"parley/serve"
 	"parley/serve/loader"
 )
@@ -26,6 +28,10 @@ func (o *serveOptions) entries(args []string, remote *node.Remote) ([]serve.Entr
 		return nil, err
 	}
 	corpora, err := byModel("--corpus", o.corpora, names)
+	if err != nil {
+		return nil, err
+	}
+	kept, err := keptByModel(o.keep, names, corpora)
 	if err != nil {
 		return nil, err
 	}
@@ -47,12 +53,44 @@ func (o *serveOptions) entries(args []string, remote *node.Remote) ([]serve.Entr
 	entries := make([]serve.Entry, len(args))
 	for i := range entries {
 		entries[i] = serve.Entry{Name: names[i], Loader: loader.Loader{Store: remote, Path: paths[i], Corpus: corpora[i], Warn: printWarning,
-			Cache: cache, Require: required[i], RequireData: rows[i]}}
+			Keep: kept[i], Cache: cache, Require: required[i], RequireData: rows[i]}}
 		if shadows[i] != "" {
 			entries[i].Shadow = loader.Loader{Store: remote, Path: shadows[i]}
 		}
 	}
 	return entries, nil
+}
+
+// keptByModel parses the values of --keep into a list of columns for each model. names and corpora have each model's
+// name and its --corpus. A value without NAME= applies to all models that have a corpus.
+func keptByModel(values, names, corpora []string) ([][]string, error) {
+	lists := make([][]string, len(names))
+	for _, value := range values {
+		name, text, found := strings.Cut(value, "=")
+		if !found {
+			name, text = "", value
+		}
+		columns, err := csv.NewReader(strings.NewReader(text)).Read() // as other commands read their --keep
+		if err != nil {
+			return nil, fmt.Errorf("--keep %s: give column names separated by commas, such as id,title", value)
+		}
+		for _, column := range columns {
+			if slices.Contains(corpus.HitFields, column) {
+				return nil, fmt.Errorf("--keep: each similar document has the field %s already: rename that column in the corpus", column)
+			}
+		}
+		used := false
+		for i := range names {
+			if corpora[i] != "" && (name == "" || name == names[i] || len(names) == 1 && names[0] == "") {
+				lists[i] = append(lists[i], columns...)
+				used = true
+			}
+		}
+		if !used {
+			return nil, fmt.Errorf("--keep %s names columns of a corpus, but its model has none: give it with --corpus", value)
+		}
+	}
+	return lists, nil
 }
 
 // requirementsOf parses the values of --require into a list for each model. names and rows have each model's name and

@@ -3,7 +3,9 @@ package artifact
 import (
 	"io"
 	"runtime"
+	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/storage/scratch"
 )
 
@@ -30,6 +32,18 @@ func (c *DiskCopies) Add(size int64, write func(io.Writer) error) ([]byte, error
 		runtime.AddCleanup(c, unmapMemory, memory)
 	}
 	return memory, err
+}
+
+// KeepFloats returns a copy of values. If the disk fails, the copy is on the heap, which may still have room for it.
+func (c *DiskCopies) KeepFloats(values []float32) []float32 {
+	data, err := c.Add(4*int64(len(values)), func(w io.Writer) error {
+		_, err := w.Write(buffer.View[byte](values))
+		return err
+	})
+	if err != nil {
+		return slices.Clone(values)
+	}
+	return buffer.View[float32](data)
 }
 
 // Data returns the bytes of a whole tensor, in copies or, if that is nil, on the heap. A tensor that is absent or has

@@ -13,7 +13,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -182,16 +181,7 @@ func (m *Model) Index(candidates []uint32, vector func(item uint32) []float32) *
 	b := IndexBuilder{Rank: m.Rank}
 	if m.copies != nil {
 		copies := &artifact.DiskCopies{Dir: m.copies.Dir}
-		b.Keep = func(panels []float32) []float32 {
-			data, err := copies.Add(4*int64(len(panels)), func(w io.Writer) error {
-				_, err := w.Write(buffer.View[byte](panels))
-				return err
-			})
-			if err != nil { // the heap may still have room for the rest
-				return slices.Clone(panels)
-			}
-			return buffer.View[float32](data)
-		}
+		b.Keep = copies.KeepFloats
 	}
 	b.Add(0, m.Popularity, candidates, vector)
 	return b.Finish()

@@ -1,6 +1,9 @@
 // Package corpus provides the documents of a similarity search, for parley similar and parley serve: their topic
 // vectors, and the cells of those that were found. It caches both on disk (docs/formats/cache.md), and opens the data
-// only for what the cache lacks. A Corpus is not safe for concurrent use, but processes may share a cache.
+// only for what the cache lacks. The command searches a Corpus block by block, in little memory. The server holds a
+// Snapshot of it, with an index, and makes the next one from the changes alone.
+//
+// A Corpus is not safe for concurrent use, but processes may share a cache.
 package corpus
 
 import (

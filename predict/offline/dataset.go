@@ -9,6 +9,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/rows/table"
 	"parley/predict"
 )
 
@@ -133,6 +134,17 @@ func (d *Dataset) Read(ctx context.Context, u Unit, each func(*Batch) error) (No
 		}
 	}
 	return notes, nil
+}
+
+// ReadKeys is datashard.BatchReader.ReadKeys for the rows from first on. The cells are valid during the call of each.
+func (d *Dataset) ReadKeys(ctx context.Context, first int64, keys []datashard.RowKey, each func(cells *table.Batch)) error {
+	reader := d.readers.Get().(*datashard.BatchReader)
+	defer d.readers.Put(reader)
+	cells, err := reader.ReadKeys(ctx, first, keys)
+	if err == nil {
+		each(cells)
+	}
+	return err
 }
 
 // rejectUndefined marks the rows as bad whose values the model does not accept, such as negative counts, and sets these

@@ -51,6 +51,15 @@ type Input struct {
 
 	// IDColumns is set for a list of ids, which only ReadIDs can read. They are in the first of these that a table has.
 	IDColumns []string `json:",omitempty"`
+
+	trained *datashard.Source // set by Detached
+}
+
+// Detached returns an input that the model m can read even after its own files have been replaced or removed.
+func (in Input) Detached(m *artifact.Model) (Input, error) {
+	trained, err := Source(m)
+	in.trained = &trained
+	return in, err
 }
 
 // Partitions returns the selector of the partitions that are read.
@@ -143,12 +152,31 @@ func (in Input) Stamp(ctx context.Context, m *artifact.Model) (stamp string, cha
 	return datashard.Stamp(ctx, source)
 }
 
+// Revision is datashard.RevisionOf for the input as a model reads it.
+func (r Reader) Revision(ctx context.Context, m *artifact.Model, in Input) (datashard.Revision, error) {
+	source, err := in.source(m)
+	if err != nil {
+		return datashard.Revision{}, err
+	}
+	return datashard.RevisionOf(ctx, source, r.Remote)
+}
+
+// trainedSource is Source, without reading the model's files again if the input is detached from them.
+func (in Input) trainedSource(m *artifact.Model) (datashard.Source, error) {
+	if in.trained == nil {
+		return Source(m)
+	}
+	s := *in.trained
+	s.Fitted = new(*s.Fitted) // the caller may change it
+	return s, nil
+}
+
 // source returns how a model reads the input.
 func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 	if in.IDColumns != nil {
 		return in.idSource(), nil
 	}
-	s, err := Source(m)
+	s, err := in.trainedSource(m)
 	if err != nil {
 		return s, err
 	}

@@ -1,7 +1,8 @@
-// Package loader loads the models of parley serve from directories and object stores.
+// Package loader loads the models of parley serve, and their corpora, from directories and object stores.
 //
 // The main type is [Loader], which implements serve.Loader. The server calls it at startup, and again whenever
 // it checks for a new version. A Loader has no state, so it is safe for concurrent use if its fields are.
+// Each model that it loads with a corpus gets a follower, which reads these documents whenever they have changed.
 package loader
 
 import (
@@ -18,10 +19,8 @@ import (
 	"parley/internal/diagnostics/require"
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/report/explain"
 	"parley/internal/storage/checkpoint"
 	"parley/predict"
-	"parley/predict/corpus"
 	"parley/predict/evaluate"
 	"parley/predict/offline"
 	"parley/serve"
@@ -43,6 +42,7 @@ type Loader struct {
 	Store  Store
 	Path   string            // directory or URL of the model
 	Corpus string            // documents for similarity search with a topic model; empty for none
+	Keep   []string          // the columns of Corpus that its hits have, and that filters may use
 	Cache  *shardcache.Cache // for the vectors of Corpus; nil for none
 	Warn   func(string)      // receives warnings about the corpus and RequireData
 
@@ -90,7 +90,7 @@ func (l Loader) Stamp(ctx context.Context) (stamp string, err error) {
 	return fmt.Sprintln(published) + stamp, err
 }
 
-// Load reads and verifies the model, checks its requirements, and computes the vectors of the corpus.
+// Load reads and verifies the model, and checks its requirements. It does not read the corpus yet.
 func (l Loader) Load(ctx context.Context) (m serve.Loaded, err error) {
 	location, published := l.locate(ctx)
 	dir, done, err := l.Store.Model(ctx, location, "")
@@ -120,13 +120,10 @@ func (l Loader) Load(ctx context.Context) (m serve.Loaded, err error) {
 	if l.Corpus == "" {
 		return m, nil
 	}
-	if err := explain.RequireTopics(m.Stored); err != nil {
-		return m, fmt.Errorf("--corpus: %w", err)
+	m.Corpus, err = l.follow(m.Scorer)
+	if predict.Stamp(dir) != stamp { // the corpus must be read with the transform that was verified
+		return m, param.Errorf(param.Retryable, "%s: the model files changed while they were read: retry when they are complete", l)
 	}
-	reader := offline.Reader{Remote: l.Store, Warn: l.Warn}
-	documents := corpus.Corpus{Reader: reader, Input: offline.Input{Path: l.Corpus}, Model: m.Scorer, Cache: l.Cache}
-	defer documents.Close()
-	err = documents.Vectors(ctx, func(vectors []float64) { m.Corpus = append(m.Corpus, vectors...) })
 	return m, err
 }
 

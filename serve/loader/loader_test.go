@@ -48,26 +48,6 @@ func (s *fakeStore) ModelStamp(_ context.Context, url string) (string, error) {
 	return "of " + url, nil
 }
 
-func TestCorpus(t *testing.T) {
-	corpus := filepath.Join(t.TempDir(), "corpus.jsonl")
-	if err := os.WriteFile(corpus, []byte(strings.Repeat(`{"text": "hockey"}`+"\n", 3)), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	store := &fakeStore{dir: testdata + "news"}
-	l := Loader{Store: store, Path: "s3://models/news", Corpus: corpus, Warn: func(text string) { t.Error(text) }}
-	m, err := l.Load(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(m.Corpus) != 3*m.Dim || m.Dim == 0 || store.open != 0 {
-		t.Errorf("%d values for %d topics, %d downloads remain", len(m.Corpus), m.Dim, store.open)
-	}
-	store.dir = testdata + "homes"
-	if _, err := l.Load(t.Context()); param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "--corpus") {
-		t.Errorf("a corpus for a linear model: %v", err)
-	}
-}
-
 // TestCorruptModel: the stamp of a directory follows its files, and errors name the URL instead of its download.
 func TestCorruptModel(t *testing.T) {
 	store := &fakeStore{dir: t.TempDir()}

@@ -3,6 +3,7 @@ package topk
 import (
 	"math"
 	"runtime"
+	"slices"
 
 	"parley/internal/linalg"
 )
@@ -65,6 +66,9 @@ func (s *selection) mayImprove(p *panel) bool {
 	q := p.block.quantized.Load()
 	if q == nil {
 		return true
+	}
+	if math.IsInf(float64(s.floor), -1) { // any score will do, as for long with a query that admits few items
+		return slices.ContainsFunc(p.items, s.admits)
 	}
 	var all [panelSize]float32
 	size := panelSize * len(s.Vector)

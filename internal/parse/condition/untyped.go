@@ -175,8 +175,8 @@ func (m *Matcher) signOfNumber(l *literal, r cell.Reading, c *table.Column, row 
 	}
 	text := bytes.TrimSpace(m.cell(c, row))
 	x, ok := r.Number(text)
-	if word := string(text); !ok && strings.EqualFold(strings.TrimLeft(word, "+-"), "inf") {
-		return signOf(l.ofNumber(word)), ""
+	if !ok && bytes.EqualFold(bytes.TrimLeft(text, "+-"), []byte("inf")) {
+		return signOf(l.ofNumber(string(text))), ""
 	}
 	switch {
 	case !ok && m.noJob:

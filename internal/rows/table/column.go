@@ -59,6 +59,43 @@ func (c *Column) Rewrite(rows int, text func(dst []byte, row int) []byte) {
 	*c = out
 }
 
+// Compact returns a copy of the first rows of a plain column, in as little memory as possible. The copy shares nothing
+// with c, and must not be changed.
+func (c *Column) Compact(rows int) Column {
+	flags := func(set []bool) []bool {
+		if !slices.Contains(set, true) {
+			return nil
+		}
+		return slices.Clone(set[:rows])
+	}
+	out := Column{Kind: c.Kind, Zone: c.Zone, Missing: flags(c.Missing)}
+	if len(c.Plain) > 0 { // even if all are false, since that tells the strings of JSON from those of other formats
+		out.Plain = slices.Clone(c.Plain[:rows])
+	}
+	switch c.Kind {
+	case Number:
+		out.Numbers = slices.Clone(c.Numbers[:rows])
+	case Time:
+		out.Times = slices.Clone(c.Times[:rows])
+	default:
+		offsets := make([]uint32, rows+1)
+		for row := range rows {
+			offsets[row+1] = offsets[row]
+			if !c.IsMissing(row) {
+				offsets[row+1] += uint32(len(c.Cell(row)))
+			}
+		}
+		out.Start, out.End = offsets[:rows], offsets[1:]
+		out.Text = make([]byte, offsets[rows])
+		for row := range rows {
+			if !c.IsMissing(row) {
+				copy(out.Cell(row), c.Cell(row))
+			}
+		}
+	}
+	return out
+}
+
 // Constant returns a Text column with the same cell in all rows.
 func Constant(text string, rows int) Column {
 	return Column{Text: []byte(text), Start: make([]uint32, rows), End: slices.Repeat([]uint32{uint32(len(text))}, rows)}

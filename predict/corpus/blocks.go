@@ -1,0 +1,149 @@
+package corpus
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"parley/internal/artifact"
+	"parley/internal/linalg"
+	"parley/internal/linalg/topk"
+	"parley/predict"
+)
+
+// The vector of a removed document stays in its block, which older snapshots may still search, until the block is
+// repacked: its other vectors are then copied to a new one. These shares of all documents bound what that costs.
+const (
+	// unusedShare is how many slots may be unused before blocks are repacked.
+	unusedShare = 1.0 / 32
+	// repackedShare is how many vectors one snapshot may copy, since both copies are in memory until it is served.
+	repackedShare = 1.0 / 16
+)
+
+// blockBuilder collects the blocks of a snapshot's index.
+type blockBuilder struct {
+	dim    int
+	onDisk bool // new blocks keep their exact vectors in temporary files
+	parts  []topk.Part
+
+	// These are the documents that wait for the next block.
+	rows    []uint32
+	vectors []float32
+}
+
+// newBlockBuilder returns a builder for so many documents. If these would take over half of the memory limit, only the
+// 8-bit copies of their vectors stay in memory. A search reads few of the exact ones.
+func newBlockBuilder(dim int, documents int64) *blockBuilder {
+	const bytesPerElement = 5
+	limit := predict.MemoryLimit()
+	return &blockBuilder{dim: dim, onDisk: limit > 0 && bytesPerElement*int64(dim)*documents > limit/2}
+}
+
+// add adds the vector of a document, unless it is all zeros and so has no direction.
+func (b *blockBuilder) add(row uint32, vector []float64) {
+	var ok bool
+	if b.vectors, ok = appendUnit(b.vectors, vector); ok {
+		b.endVector(row)
+	}
+}
+
+// appendUnit appends a vector at unit length, and reports whether that is possible.
+func appendUnit(dst []float32, vector []float64) (_ []float32, ok bool) {
+	norm := math.Sqrt(linalg.Dot(vector, vector))
+	if !(norm > 0) || math.IsInf(norm, 0) {
+		return dst, false
+	}
+	for _, x := range vector {
+		dst = append(dst, predict.UnitElement(x, norm))
+	}
+	return dst, true
+}
+
+// endVector notes whose vector was appended last, and makes a block when there are enough.
+func (b *blockBuilder) endVector(row uint32) {
+	b.rows = append(b.rows, row)
+	if len(b.rows) == topk.BlockSize(b.dim) {
+		b.flush()
+	}
+}
+
+func (b *blockBuilder) flush() {
+	if len(b.rows) == 0 {
+		return
+	}
+	var store topk.Store
+	if b.onDisk {
+		store = new(artifact.DiskCopies).KeepFloats
+	}
+	block := topk.NewBlock(b.dim, len(b.rows), func(i int) []float32 { return b.vectors[i*b.dim:][:b.dim] }, store)
+	block.Quantize()
+	b.parts = append(b.parts, topk.Part{Block: block, Items: slices.Clone(b.rows)})
+	b.rows = b.rows[:0]
+	b.vectors = b.vectors[:0]
+}
+
+// finish returns all blocks.
+func (b *blockBuilder) finish() []topk.Part {
+	b.flush()
+	return b.parts
+}
+
+// usedPart is a block with the number of its vectors whose documents still exist.
+type usedPart struct {
+	topk.Part
+	used int
+}
+
+func (p usedPart) slots() int { return topk.Slots(len(p.Items)) }
+
+// reuse takes over the blocks of an earlier snapshot. moved has the new row for each old one, or topk.None. If too many
+// slots are unused, it repacks the emptiest blocks.
+func (b *blockBuilder) reuse(old []topk.Part, moved []uint32) {
+	var parts []usedPart
+	var used, slots int
+	for _, part := range old {
+		p := renumber(part, moved)
+		if p.used > 0 {
+			parts = append(parts, p)
+			used += p.used
+			slots += p.slots()
+		}
+	}
+	slices.SortStableFunc(parts, func(p, q usedPart) int { return cmp.Compare(p.used*q.slots(), q.used*p.slots()) })
+	budget := max(int(repackedShare*float64(used)), topk.BlockSize(b.dim))
+	for _, p := range parts {
+		if float64(slots-used) > unusedShare*float64(used) && p.used <= budget {
+			b.repack(p.Part)
+			budget -= p.used
+			slots -= p.slots() - p.used
+		} else {
+			b.parts = append(b.parts, p.Part)
+		}
+	}
+}
+
+// renumber returns a block with the new rows of its documents.
+func renumber(old topk.Part, moved []uint32) usedPart {
+	p := usedPart{Part: topk.Part{Block: old.Block, Items: slices.Clone(old.Items)}}
+	for i, row := range p.Items {
+		if row != topk.None {
+			p.Items[i] = moved[row]
+		}
+		if p.Items[i] != topk.None {
+			p.used++
+		}
+	}
+	return p
+}
+
+// repack copies the vectors of a block that are in use.
+func (b *blockBuilder) repack(p topk.Part) {
+	vector := make([]float32, b.dim)
+	for i, row := range p.Items {
+		if row != topk.None {
+			p.Block.Vector(vector, i)
+			b.vectors = append(b.vectors, vector...)
+			b.endVector(row)
+		}
+	}
+}

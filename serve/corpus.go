@@ -1,0 +1,140 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"parley/datashard/format/jsonl"
+	"parley/internal/rows/batch"
+	"parley/predict/corpus"
+)
+
+// Corpus reads the documents that one version of a model searches. Package loader implements it. The server makes one
+// call at a time.
+type Corpus interface {
+	fmt.Stringer
+	// Read returns the documents as they are now. old is the result of the last successful call, or nil. The result is old
+	// itself if the files have not changed.
+	Read(ctx context.Context, old *corpus.Snapshot) (*corpus.Snapshot, error)
+}
+
+// corpusState says how well a model follows its corpus, through all its versions.
+type corpusState struct {
+	refused atomic.Pointer[string] // why the current files cannot be served; nil if they are being served
+	metrics corpusMetrics
+}
+
+// readCorpus brings the documents of a version up to date, if it has a corpus. The version must not be in service yet.
+func (v *version) readCorpus(ctx context.Context) error {
+	if v.Corpus == nil {
+		return nil
+	}
+	began := time.Now()
+	documents, err := v.Corpus.Read(ctx, v.documents)
+	if err == nil && documents != v.documents {
+		v.documents = documents
+		v.readAt = began
+	}
+	return err
+}
+
+// followCorpus switches to the current documents if they have changed, and logs the outcome. The version keeps its number.
+func (s *Server) followCorpus(ctx context.Context, m *servedModel) {
+	next := new(*m.live.current.Load())
+	if next.Corpus == nil {
+		return
+	}
+	old := next.documents
+	bounded, cancel := context.WithTimeout(ctx, loadTimeout)
+	defer cancel()
+	err := next.readCorpus(bounded)
+	if ctx.Err() != nil {
+		return
+	}
+	log := s.config.Logger.With("model", m.name, "corpus", next.Corpus.String())
+	m.corpus.metrics.documents.Set(float64(next.documents.Documents()))
+	if err != nil {
+		why := err.Error()
+		if before := m.corpus.refused.Swap(&why); before == nil || *before != why {
+			log.Warn("cannot read the changed corpus; still serving the old documents", "error", why)
+		}
+		m.corpus.metrics.stale.Set(1)
+		return
+	}
+	m.live.current.Store(next)
+	m.corpus.refused.Store(nil)
+	m.corpus.metrics.stale.Set(0)
+	if now := next.documents; now != old {
+		if now.Transformed+now.Removed > 0 {
+			log.Info("serving the changed corpus", "documents", now.Documents(), "transformed", now.Transformed,
+				"removed", now.Removed, "seconds", time.Since(next.readAt).Round(time.Millisecond).Seconds())
+		}
+		freeMemory()
+	}
+}
+
+// corpusInfo is the description of a corpus in /v1/models.
+type corpusInfo struct {
+	Path      string    `json:"path"`
+	Documents int       `json:"documents"`
+	Columns   []string  `json:"columns"`
+	ReadAt    time.Time `json:"read_at"`
+	Refused   *string   `json:"refused,omitempty"`
+}
+
+// corpusInfo returns nil for a model without a corpus.
+func (m *servedModel) corpusInfo() *corpusInfo {
+	v := m.live.current.Load()
+	if v.Corpus == nil {
+		return nil
+	}
+	return &corpusInfo{
+		Path:      v.Corpus.String(),
+		Documents: v.documents.Documents(),
+		Columns:   append([]string{}, v.documents.Columns...),
+		ReadAt:    v.readAt,
+		Refused:   m.corpus.refused.Load(),
+	}
+}
+
+// whereParameter is the condition that similar documents must meet.
+const whereParameter = "where"
+
+// errWhereUnused refuses a filter that would have no effect, since the client would take the answer for a filtered one.
+var errWhereUnused = errors.New("where filters only the output similar, of a model with --corpus: request that output, " +
+	"or remove where. To limit recommendations, give a row candidates or exclude")
+
+// readWhere reads the filter of a request, if it has one.
+func (c *call) readWhere(parameters jsonl.Cursor) (err error) {
+	switch value := parameters.Member(whereParameter); {
+	case value.Peek() == 0, value.Peek() == 'n', value.Peek() == '"' && value.String() == "": // null and "" are like no value
+	case c.version.Corpus == nil:
+		err = errWhereUnused
+	case value.Peek() != '"':
+		err = errors.New(`where is not a string: give a condition, as in "where": "year >= 2020"`)
+	default:
+		c.where, err = c.version.documents.Filter(value.String())
+	}
+	return err
+}
+
+// search returns the documents that are most similar to a row, as JSON.
+func (c *call) search(features *batch.CSR, row int) ([]byte, error) {
+	// Without known terms a row is like no document, although lda gives it a vector.
+	if terms, _, _ := features.Known(row, int(c.version.Stored.Columns)); len(terms) == 0 {
+		return []byte("[]"), nil
+	}
+	ctx, cancel := context.WithDeadline(c.ctx, c.deadline)
+	defer cancel()
+	hits, err := c.version.documents.Search(ctx, c.scores.Vector(row), c.top, c.where)
+	if ctx.Err() != nil {
+		return nil, c.timeoutError()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return c.version.documents.AppendHits(nil, hits)
+}

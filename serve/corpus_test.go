@@ -1,0 +1,144 @@
+package serve
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"parley/predict"
+	"parley/predict/corpus"
+	"parley/predict/offline"
+)
+
+// searched is a Loader of the model news, and the Corpus of a file that it reads at every call.
+type searched struct {
+	folder
+	path  string
+	model *predict.Scorer
+}
+
+func (c searched) Load(ctx context.Context) (Loaded, error) {
+	m, err := c.folder.Load(ctx)
+	c.model = m.Scorer
+	m.Corpus = c
+	return m, err
+}
+
+func (c searched) Read(ctx context.Context, old *corpus.Snapshot) (*corpus.Snapshot, error) {
+	documents := corpus.Corpus{Input: offline.Input{Path: c.path, Keep: []string{"id", "year"}}, Model: c.model}
+	defer documents.Close()
+	return documents.Snapshot(ctx, old)
+}
+
+// searching returns a server of documents about hockey and the moon, and a function that replaces them by those with
+// other numbers. A document's id begins with its word.
+func searching(t *testing.T) (s *tested, path string, replace func(from, to int)) {
+	path = filepath.Join(t.TempDir(), "corpus.jsonl")
+	replace = func(from, to int) {
+		var text strings.Builder
+		for n := from; n < to; n++ {
+			fmt.Fprintf(&text, `{"id": "%s-%d", "year": %d, "text": "%[1]s"}`+"\n", []string{"hockey", "moon"}[n%2], n, 2000+n)
+		}
+		if err := os.WriteFile(path, []byte(text.String()), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	replace(0, 10)
+	return newTested(t, func(c *Config) {
+		c.Models = []Entry{{Loader: searched{folder: testdata + "news", path: path}}}
+	}), path, replace
+}
+
+func searchFor(where string) string {
+	return `{"instances": ["moon"], "params": {"similar": true, "top": 1, "where": ` + where + `}}`
+}
+
+func TestSearchOnAllProtocols(t *testing.T) {
+	s, _, _ := searching(t)
+	const hit = `"id":"moon-7","year":2007}]`
+	s.expect(200, hit, "/invocations", searchFor(`"year > 2005"`))
+	s.expect(200, hit, "/v1/models/news:predict",
+		`{"instances": ["moon"], "signature_name": "similar", "params": {"top": 1, "where": "year > 2005"}}`)
+	s.expect(200, strings.ReplaceAll(hit, `"`, `\"`), "/v2/models/news/infer",
+		`{"inputs": [{"name": "text", "datatype": "BYTES", "shape": [1], "data": ["moon"]}],
+		"outputs": [{"name": "prediction"}, {"name": "similar"}], "parameters": {"top": 1, "where": "year > 2005"}}`)
+	for _, none := range []string{"null", `""`} {
+		s.expect(200, `"id":"moon-1"`, "/invocations", searchFor(none))
+	}
+	s.expect(200, `{"predictions":[[]]}`, "/invocations", searchFor(`"year > 3000"`))
+}
+
+func TestBadFilters(t *testing.T) {
+	s, _, _ := searching(t)
+	for where, want := range map[string]string{
+		`"year >> 1"`:    "where: character 7",
+		`"title = 'a'"`:  "is not kept: use one of id, year",
+		`"id > 3"`:       "is not a number",
+		`{"year": 2001}`: "where is not a string",
+		`"year in (` + strings.Repeat("1,", 40_000) + `1)"`: "more than the limit of 65536",
+	} {
+		s.expect(400, want, "/invocations", searchFor(where))
+	}
+	const unused = `{"instances": ["moon"], "params": {"where": "year > 1"}}`
+	s.expect(400, "where filters only the output similar", "/invocations", unused)
+	newTested(t).expect(400, "where filters only the output similar", "/v1/models/news:predict", unused)
+	s.expect(200, "put it among the parameters", "/invocations", `{"instances": ["moon"], "where": "year > 1"}`)
+}
+
+func TestUnreadableCorpusLeavesTheOldOne(t *testing.T) {
+	s, path, replace := searching(t)
+	if err := os.WriteFile(path, []byte(`{"id": "a", "year": 1, "text": "moon"}`+"\nhalf"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	s.followCorpus(t.Context(), s.models[0])
+	s.expect(200, `"id":"moon-1"`, "/invocations", searchFor("null"))
+	s.expect(200, `"refused":"`+path+":2:", "/v1/models", "")
+	s.metric(`corpus_stale{model="news"} 1`)
+
+	replace(4, 9)
+	s.followCorpus(t.Context(), s.models[0])
+	s.expect(200, `"id":"moon-5"`, "/v1/models/news/versions/1:predict", searchFor("null"))
+	if catalog := s.ask("/v1/models", "").Body.String(); strings.Contains(catalog, "refused") ||
+		!strings.Contains(catalog, `"documents":5,"columns":["id","year"]`) {
+		t.Errorf("the catalog is %s", catalog)
+	}
+	s.metric(`corpus_stale{model="news"} 0`)
+	s.metric(`corpus_documents{model="news"} 5`)
+}
+
+// While the corpus changes, all rows of a request search one state of it, and each hit has its own id.
+func TestRequestSeesOneCorpus(t *testing.T) {
+	s, _, replace := searching(t)
+	body := `{"instances": [` + strings.Repeat(`"moon",`, 50) + `"moon"], "params": {"similar": true, "top": 1}}`
+	ctx, stop := context.WithCancel(t.Context())
+	var clients sync.WaitGroup
+	for range 2 {
+		clients.Go(func() {
+			for ctx.Err() == nil {
+				w := s.ask("/invocations", body)
+				var answer struct{ Predictions [][1]struct{ ID string } }
+				if err := json.Unmarshal(w.Body.Bytes(), &answer); err != nil || w.Code != 200 {
+					t.Errorf("%d %s", w.Code, w.Body)
+				}
+				for _, hits := range answer.Predictions {
+					if hits != answer.Predictions[0] || !strings.HasPrefix(hits[0].ID, "moon") {
+						t.Errorf("got %s", w.Body)
+						return
+					}
+				}
+			}
+		})
+	}
+	for from := range 8 {
+		replace(from, from+10)
+		s.followCorpus(t.Context(), s.models[0])
+	}
+	stop()
+	clients.Wait()
+	s.expect(200, `"id":"moon-7"`, "/invocations", searchFor("null"))
+}
