@@ -1,8 +1,25 @@
 // The page on which a person tries a row. It uses the same routes as programs do.
 
 const $ = (id) => document.getElementById(id);
-const examples = { libsvm: "3:0.5 7:1", vw: "| price:0.5 red", time: "2024-01-31 07:05", "h:m:s": "18:34", number: "1", list: "separated by commas", text: "The team won the game, and the government announced a new space program." };
+const examples = { libsvm: "3:0.5 7:1", vw: "| price:0.5 red", time: "2024-01-31 07:05", "h:m:s": "18:34", number: "1", list: "a, b, c", text: "The team won the game, and the government announced a new space program." };
 let details = {};
+
+// What the page does with a model, by the first of these outputs that the model has.
+const tasks = [
+  {
+    signature: "recommendations", action: "Recommend", heading: "Recommendations", show: showRecommendations,
+    hint: "Give a user, or recent items. For similar items, fill in like and leave the user empty.",
+  },
+  {
+    signature: "similar", action: "Search", heading: "Similar documents", show: showSearch,
+    hint: "The documents are ranked by the cosine of their topics with those of this row.",
+  },
+  {
+    signature: "prediction", action: "Predict", heading: "Prediction", show: showPrediction,
+    hint: "The fields start with an example row. An empty field is a missing value.",
+  },
+];
+const taskOf = (model) => tasks.find((task) => model.signatures.includes(task.signature));
 
 function element(tag, properties, ...children) {
   const made = Object.assign(document.createElement(tag), properties);
@@ -15,11 +32,16 @@ function say(id, text) {
   $(id).hidden = !text;
 }
 
+// keepDigits leaves a long id as text, since a number of JavaScript would lose its last digits.
+function keepDigits(key, value, context) {
+  return Number.isInteger(value) && !Number.isSafeInteger(value) ? (context?.source ?? value) : value;
+}
+
 async function ask(path, body) {
   const headers = $("token").value ? { Authorization: `Bearer ${$("token").value.trim()}` } : {};
   const response = await fetch(path, { method: body ? "POST" : "GET", headers, body: JSON.stringify(body) });
   $("enter").hidden = response.status !== 401;
-  const answer = await response.json();
+  const answer = JSON.parse(await response.text(), body?.signature_name === "similar" ? keepDigits : undefined);
   if (!response.ok) throw new Error(answer.error);
   return answer;
 }
@@ -47,8 +69,13 @@ async function listModels() {
 }
 
 function describe(model) {
-  say("about", `Version ${model.version}, kind ${model.kind}. It predicts ${model.answers}.`);
+  const { corpus } = model;
+  const published = model.published_version ? `, published as number ${model.published_version}` : "";
+  say("about", `Version ${model.version}${published}, kind ${model.kind}. It predicts ${model.answers}.`);
   say("refused", model.refused && `A newer model was rejected: ${model.refused}`);
+  say("corpus", corpus && `It searches ${corpus.documents.toLocaleString("en")} documents of ${corpus.path}, ` +
+    `which were read at ${new Date(corpus.read_at).toLocaleString()}.`);
+  say("stale", corpus?.refused && `The corpus has changed since then, and cannot be read: ${corpus.refused}`);
 }
 
 function showModel() {
@@ -56,6 +83,11 @@ function showModel() {
   const documents = model.inputs.some((input) => input.type === "text");
   describe(model);
   $("fields").replaceChildren(...model.inputs.filter((input) => !documents || input.type !== "libsvm").map(field));
+  $("filter").hidden = !model.corpus?.columns.length;
+  $("where").value = "";
+  say("kept", model.corpus && `over ${model.corpus.columns.join(", ")}`);
+  say("hint", taskOf(model).hint);
+  say("predict", taskOf(model).action);
   $("row").hidden = false;
   $("result").hidden = true;
 }
@@ -69,8 +101,9 @@ function field(input, i) {
   return element("label", {}, `${input.name} `, element("small", {}, input.type), control, known);
 }
 
-function readRow() {
-  const given = [...$("fields").querySelectorAll("input, textarea")].filter((control) => control.value || !control.input.optional);
+function readRow(model) {
+  const needed = (input) => !input.optional && taskOf(model).signature !== "recommendations";
+  const given = [...$("fields").querySelectorAll("input, textarea")].filter((control) => control.value || needed(control.input));
   const valueOf = ({ input, value }) => (input.type === "list" ? value.split(",").map((each) => each.trim()) : value || null);
   return Object.fromEntries(given.map((control) => [control.input.name, valueOf(control)]));
 }
@@ -79,22 +112,21 @@ function readRow() {
 function fill(id, heads, rows) {
   const largest = Math.max(...rows.map((row) => Math.abs(row.at(-1)))) || 1;
   const shown = (cell) => (typeof cell === "number" ? String(Number(cell.toPrecision(4))) : cell);
+  const classOf = (column) => (typeof rows[0]?.[column] === "string" ? "text" : "");
   const lines = rows.map((row) => {
     const bar = element("div", { className: row.at(-1) < 0 ? "bar negative" : "bar" });
     bar.style.width = `${(100 * Math.abs(row.at(-1))) / largest}%`;
-    return element("tr", {}, ...[...row, bar].map((cell) => element("td", {}, shown(cell))));
+    return element("tr", {}, ...[...row, bar].map((cell, column) => element("td", { className: classOf(column) }, shown(cell))));
   });
-  $(id).replaceChildren(element("tr", {}, ...heads.map((head) => element("th", {}, head))), ...lines);
+  $(id).replaceChildren(element("tr", {}, ...heads.map((head, column) => element("th", { className: classOf(column) }, head))), ...lines);
   $(id).hidden = rows.length === 0;
 }
 
-// showMore lists the probabilities, the similar documents or the topics, whichever the model has.
+// showMore lists the probabilities or the topics, whichever the model has.
 async function showMore(model, prediction, answerOf) {
   const top = (rows) => rows.sort((a, b) => Math.abs(b[1]) - Math.abs(a[1])).slice(0, 10);
   if (model.signatures.includes("probabilities")) {
     fill("more", ["class", "probability"], top(Object.entries((await answerOf("probabilities")).probabilities)));
-  } else if (model.signatures.includes("similar")) {
-    fill("more", ["similar document", "cosine"], top((await answerOf("similar")).map((found) => [String(found.row), found.cosine])));
   } else {
     fill("more", ["topic", "value"], Array.isArray(prediction) ? top(Object.entries(prediction)) : []);
   }
@@ -118,21 +150,35 @@ async function showPrediction(model, answerOf) {
 }
 
 async function showRecommendations(model, answerOf) {
-  fill("more", ["item", "score"], (await answerOf("recommendations")).map(({ item, score }) => [item, score]));
-  say("answer", model.answers);
+  const items = await answerOf("recommendations");
+  fill("more", ["item", "score"], items.map(({ item, score }) => [item, score]));
+  say("answer", items.length ? "" : "No item is left to recommend.");
+}
+
+async function showSearch(model, answerOf) {
+  const longest = 200; // characters of a cell, since a kept column may be the whole text
+  const shown = (value) => (String(value ?? "").length > longest ? `${String(value).slice(0, longest)}…` : String(value ?? ""));
+  const columns = ["row", ...model.corpus.columns];
+  const hits = await answerOf("similar");
+  fill("more", [...columns, "cosine"], hits.map((hit) => [...columns.map((name) => shown(hit[name])), hit.cosine]));
+  say("answer", hits.length ? "" : "No document matches, or the model knows none of these words.");
 }
 
 async function predict() {
-  const name = $("model").value, instances = [readRow()];
+  const name = $("model").value;
   const path = `v1/models/${encodeURIComponent(name)}:predict`;
-  const answerOf = async (signature_name) => (await ask(path, { instances, signature_name, params: { top: 15 } })).predictions[0];
   const model = (await ask("v1/models")).details[name];
-  const recommends = model.signatures.includes("recommendations");
+  const task = taskOf(model);
+  const instances = [readRow(model)];
+  const filter = $("where").value.trim() ? { where: $("where").value } : {};
+  const answerOf = async (signature_name) => (await ask(path, { instances, signature_name, params: { top: 15, ...filter } })).predictions[0];
   describe(model);
-  await (recommends ? showRecommendations : showPrediction)(model, answerOf);
-  $("contributions").hidden = recommends;
+  await task.show(model, answerOf);
+  say("heading", task.heading);
+  $("contributions").hidden = task.signature !== "prediction";
   const token = $("token").value ? ` -H "Authorization: Bearer $TOKEN"` : "";
-  say("command", `curl ${new URL(path, location)}${token} -d '${JSON.stringify({ instances }).replaceAll("'", "'\\''")}'`);
+  const body = task.signature === "similar" ? { instances, params: { similar: true, ...filter } } : { instances };
+  say("command", `curl ${new URL(path, location)}${token} -d '${JSON.stringify(body).replaceAll("'", "'\\''")}'`);
   $("result").hidden = false;
   $("result").scrollIntoView({ block: "nearest" });
 }

@@ -59,7 +59,7 @@ func TestServeFollowsCorpus(t *testing.T) {
 		kind, corpus, keep string
 		write              func(p *place, from, to int)
 	}{
-		{"lda", "docs.txt", "", func(p *place, from, to int) { writeArticles(p, "docs.txt", "", "%[2]s\n", from, to) }},
+		{"lda", "docs.tsv", "", func(p *place, from, to int) { writeArticles(p, "docs.tsv", "id\ttext\n", "%d\t%s\n", from, to) }},
 		{"nmf", "docs.parquet", "id", func(p *place, from, to int) {
 			writeArticles(p, "docs.csv", "id,text\n", "%d,%s\n", from, to)
 			p.ok("data", "convert", "docs.csv", fmt.Sprint(from, ".parquet"))
@@ -107,12 +107,44 @@ func TestServeFollowsCorpus(t *testing.T) {
 	}
 }
 
+// TestServeFollowsNumbers changes corpora that are not text. The server must then answer like a new one.
+func TestServeFollowsNumbers(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ name, header, line, query string }{
+		{"rows.svm", "", "0 1:%d 2:%d 3:%d\n", `"1:1 3:2"`},
+		{"rows.csv", "a,b,c\n", "%d.5,%d.5,%d.5\n", `{"a": 1, "b": 0, "c": 2}`},
+	} {
+		p := newPlace(t)
+		write := func(from, to int) {
+			text := c.header
+			for n := from; n < to; n++ {
+				text += fmt.Sprintf(c.line, 1+n%7, 1+n%5, n)
+			}
+			p.write(c.name, text)
+		}
+		search := func(server *agentProcess) string {
+			return invoke(t, server, 200, `{"instances":[`+c.query+`],"params":{"similar":true,"top":100}}`)
+		}
+		write(0, 40)
+		p.ok("train", c.name, "--model", "lsi", "model.topics=2", "output=out")
+		server := p.serve("out", "--corpus", c.name, "--watch", "20ms")
+		write(5, 60)
+		want := search(p.serve("out", "--corpus", c.name))
+		for deadline := time.Now().Add(time.Minute); search(server) != want && time.Now().Before(deadline); {
+			time.Sleep(20 * time.Millisecond)
+		}
+		sameText(t, want, search(server))
+	}
+}
+
 func TestServeRefusesKeep(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	newsFile(p)
 	p.ok("train", "news.yaml")
-	p.refused(2, "give it with --corpus", "serve", "out", "--keep", "id")
-	p.refused(2, "has the field row already", "serve", "out", "--corpus", "news.jsonl", "--keep", "body,row")
-	p.refused(2, `has no column "id"`, "serve", "out", "--corpus", "news.jsonl", "--keep", "id")
+	p.refused(2, "--keep id names columns of a corpus, but its model has none: give it with --corpus", "serve", "out", "--keep", "id")
+	p.refused(2, "--keep: each similar document has the field row already: rename that column in the corpus",
+		"serve", "out", "--corpus", "news.jsonl", "--keep", "body,row")
+	p.refused(2, `--corpus: news.jsonl: has no column "id" (the columns are body)`,
+		"serve", "out", "--corpus", "news.jsonl", "--keep", "id")
 }
