@@ -11,21 +11,34 @@ import (
 // training. A binary classifier predicts the positive class above the threshold: see artifact.Model.DecisionThreshold.
 // Predictions and labels are without the model's label offset. The error is that of Score.
 func (s *Scorer) Outcomes(dst []metric.Outcome, rows *batch.CSR, threshold float64) ([]metric.Outcome, error) {
-	before := len(dst)
-	rows, unseen := s.withKnownClasses(s.centers.Apply(rows))
-	err := s.parameters.with(rows, func(rows *batch.CSR, weights []float32) {
-		s.model.Evaluate(rows, func(int) bool { return true }, weights, metric.NewRecorder(&dst))
+	var err error
+	dst = s.OutcomesOf(dst, s.centers.Apply(rows), threshold, func(rows *batch.CSR, into *metric.Summary) {
+		err = s.parameters.with(rows, func(rows *batch.CSR, weights []float32) {
+			s.model.Evaluate(rows, func(int) bool { return true }, weights, into)
+		})
 	})
 	if err != nil {
 		return nil, err
 	}
-	for i := range dst[before:] {
-		dst[before+i].Decide(threshold)
-	}
-	for _, row := range unseen {
-		dst[before+row].MarkUnseen(len(s.Stored.Labels))
-	}
 	return dst, nil
+}
+
+// OutcomesOf is Outcomes for predictions from elsewhere. observe adds the rows with these predictions to a summary, or
+// none if it fails.
+func (s *Scorer) OutcomesOf(dst []metric.Outcome, rows *batch.CSR, threshold float64,
+	observe func(rows *batch.CSR, into *metric.Summary)) []metric.Outcome {
+	before := len(dst)
+	rows, unseen := s.withKnownClasses(rows)
+	observe(rows, metric.NewRecorder(&dst))
+	for i := range dst[before:] {
+		o := &dst[before+i]
+		o.Decide(threshold)
+		// Stored expected labels are measured as plain numbers, which have no classes.
+		if _, isUnseen := slices.BinarySearch(unseen, i); isUnseen && o.Kind != metric.Regression {
+			o.MarkUnseen(len(s.Stored.Labels))
+		}
+	}
+	return dst
 }
 
 // withKnownClasses finds the rows whose class the model lacks, and returns their indices as unseen. known is a copy of

@@ -143,3 +143,27 @@ func TestRecordedRequests(t *testing.T) {
 		}
 	}
 }
+
+// BenchmarkRecord measures the handler and the writer together, without and with a record.
+func BenchmarkRecord(b *testing.B) {
+	const rows = 1000
+	for name, request := range map[string][2]string{
+		"objects": {"application/json", many(`{"order": "A00000017", "size": 112.5, "city": "Oslo"}`, rows)},
+		"split": {"application/json", `{"dataframe_split":{"columns":["order","size","city"],"data":[` +
+			strings.Repeat(`["A00000017",112.5,"Oslo"],`, rows) + `["A",1,"Oslo"]]}}`},
+		"csv": {"text/csv", "order,size,city\n" + strings.Repeat("A00000017,112.5,Oslo\n", rows)},
+	} {
+		for _, dir := range []string{"", b.TempDir()} {
+			b.Run(fmt.Sprintf("%s/record=%t", name, dir != ""), func(b *testing.B) {
+				s := newTested(b, func(c *Config) {
+					c.Models = c.Models[:1]
+					c.Record = record.Config{Dir: dir, Limit: 256 << 20}
+				})
+				s.listen()
+				for b.Loop() {
+					s.expect(200, "", "/invocations", request[1], "Content-Type", request[0])
+				}
+			})
+		}
+	}
+}

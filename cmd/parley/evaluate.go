@@ -45,6 +45,9 @@ are those of report.json, plus pr_auc, mean_prediction and mean_label. Topic mod
 An als model is measured on later events, by ranking metrics beside those of popularity.
 If PATH is -, rows are read from standard input. docs/guides/evaluation.md explains the results.
 
+--predictions measures the predictions that PATH has in a column, such as those that parley serve
+--record has kept. PATH then needs no features, and MODEL only says how the labels are read.
+
 --require makes it a gate for pipelines. A requirement compares a number with a metric, with rows or
 bad_rows, with psi (the largest drift) or psi.COLUMN, or with --against with difference.METRIC and
 the bounds difference.METRIC.low and .high of its 95% confidence interval. A requirement on an
@@ -54,7 +57,8 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, model not found, o
 read; 3 cluster unreachable; 4 a requirement is not met.`,
 		Example: `  parley evaluate runs/churn march.parquet --by region --importance --html report.html
   parley evaluate runs/churn march.parquet --require 'auc>=0.8' --require 'psi<0.25' --json
-  parley evaluate runs/new march.parquet --against runs/old --require 'difference.logloss.high<0'`,
+  parley evaluate runs/new march.parquet --against runs/old --require 'difference.logloss.high<0'
+  parley evaluate runs/churn joined.parquet --predictions prediction --by day`,
 		Args:              exactArgs("MODEL", "PATH"),
 		ValidArgsFunction: completeArgs(directories, anyFile),
 	}
@@ -74,6 +78,12 @@ read; 3 cluster unreachable; 4 a requirement is not met.`,
 		if f.task.cluster == "" && f.task.stage != "" {
 			return exit.Usagef("--stage requires --cluster")
 		}
+		if c.Flags().Changed("predictions") && f.Predictions == "" {
+			return exit.Usagef("--predictions is empty: name the column that has the predictions")
+		}
+		if f.Predictions != "" && f.task.cluster != "" {
+			return exit.Usagef("--predictions runs no model, so a cluster has no work to share: omit --cluster")
+		}
 		if c.Flags().Changed("threshold") {
 			f.Threshold = &f.threshold
 		}
@@ -90,6 +100,8 @@ func (f *evaluateFlags) register(c *cobra.Command) {
 	flags := c.Flags()
 	flags.StringVar(&f.rows.Labels, "labels", "", "label file of idx, uci-bow or matrix-market data")
 	flags.StringSliceVar(&f.By, "by", nil, "also give the metrics for each value of these columns (comma-separated, or repeated)")
+	flags.StringVar(&f.Predictions, "predictions", "", "measure the stored predictions in this `COLUMN` instead of running "+
+		"the model; for class probabilities, a name in which * stands for each label")
 	flags.StringVar(&f.against, "against", "", "compare with this model on the same rows, with confidence intervals")
 	flags.Float64Var(&f.threshold, "threshold", 0, "predict the positive class above this probability, or margin for hinge (default: the model's)")
 	flags.BoolVar(&f.Importance, "importance", false, "measure the permutation importance of each input column")

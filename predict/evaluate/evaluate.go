@@ -39,6 +39,9 @@ type Options struct {
 	MaxBadRows int64 // rows that may be invalid, and are then left out
 	// IncludeSeen lets a model recommend the items that a user has had, so that repeated events count.
 	IncludeSeen bool `json:",omitempty"`
+	// Predictions names a column with stored predictions, which are measured instead of the model's own. With a *, it names
+	// the probabilities of the classes, whose labels replace the *.
+	Predictions string `json:",omitempty"`
 }
 
 // Evaluator evaluates a model on an open dataset.
@@ -46,7 +49,8 @@ type Evaluator struct {
 	options  Options
 	models   []*subject // the model, and the one that it is compared with
 	drift    *drift.Counter
-	matcher  *rowMatcher // for the other model; may be nil
+	matcher  *rowMatcher        // for the other model; may be nil
+	stored   *storedPredictions // nil if the model computes the predictions
 	warnings []param.Warning
 	grouping sync.Mutex // held while a part of the groups is in memory
 }
@@ -83,7 +87,7 @@ func run(ctx context.Context, model *predict.Scorer, in offline.Input, o Options
 	if model.Output == predict.Items || lossOf(model).Ranks {
 		return runTask(ctx, model, data, o)
 	}
-	e, err := New(model, data, o)
+	e, err := New(ctx, model, data, o)
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +111,9 @@ func (o *Options) Models(model *predict.Scorer) []*predict.Scorer {
 
 // Inputs checks the options, and returns how each of Models reads the data.
 func (o *Options) Inputs(model *predict.Scorer, in offline.Input) (all []offline.Input, err error) {
-	in.Keep, in.Evaluation = distinct(o.By), true
+	in.Keep = distinct(slices.Concat(o.By, o.storedColumns(model))) // the segments are found by their positions
+	in.Evaluation = true
+	in.TargetsOnly = o.Predictions != ""
 	for _, m := range o.Models(model) {
 		in.Labeled = o.readsLabels(m)
 		if m.Output == predict.Items {
@@ -126,7 +132,7 @@ func (o *Options) readsLabels(m *predict.Scorer) bool {
 }
 
 // New returns an Evaluator. data has a dataset for each of Options.Inputs, which the caller closes.
-func New(model *predict.Scorer, data []*offline.Dataset, o Options) (*Evaluator, error) {
+func New(ctx context.Context, model *predict.Scorer, data []*offline.Dataset, o Options) (*Evaluator, error) {
 	if err := o.check(model); err != nil {
 		return nil, err
 	}
@@ -145,7 +151,23 @@ func New(model *predict.Scorer, data []*offline.Dataset, o Options) (*Evaluator,
 	if o.Threshold != nil {
 		e.models[0].threshold = *o.Threshold
 	}
+	if o.Predictions != "" {
+		return e, e.prepareStored(ctx)
+	}
 	return e, e.readBaseline(model.Stored)
+}
+
+func (e *Evaluator) prepareStored(ctx context.Context) (err error) {
+	m := e.models[0]
+	e.drift = drift.NewCounter(new(drift.Baseline), 0) // the features are not read
+	if e.stored, err = newStoredPredictions(ctx, m, &e.options); err != nil {
+		return err
+	}
+	if e.stored.hasOnlyClasses() && m.Output != predict.Class {
+		e.warn("input", "the column %s has classes, so logloss and auc are not measured: they need the probabilities",
+			table.Quote(e.options.Predictions))
+	}
+	return nil
 }
 
 func distinct(names []string) (once []string) {
@@ -160,6 +182,11 @@ func distinct(names []string) (once []string) {
 func lossOf(m *predict.Scorer) objective.Loss { return m.Job.Model.RowLoss() }
 
 func (o *Options) check(model *predict.Scorer) error {
+	if o.Predictions != "" {
+		if err := o.checkStored(model); err != nil {
+			return err
+		}
+	}
 	loss, t := lossOf(model), o.Threshold
 	switch {
 	case o.MaxBadRows < 0:
@@ -233,6 +260,9 @@ func (e *Evaluator) checkData(m *subject) error {
 	}
 	label, weight, exposure := set.Transform().Targets()
 	lacks := func(name string) bool { return name != "" && !slices.Contains(set.Schema().Columns(), name) }
+	if lacks(label) && e.options.Predictions != "" {
+		return param.Errorf(param.Invalid, "has no column %s: give the labels under that name", table.Quote(label))
+	}
 	if supervised && lacks(label) {
 		return param.Errorf(param.Invalid, "has no column %s, which is the label in the training data: add it, or use --unlabeled to measure only drift", table.Quote(label))
 	}

@@ -54,7 +54,7 @@ func newEvaluator(t *testing.T, m *predict.Scorer, path string, o options) *eval
 	d, err := reader.Open(t.Context(), m.Stored, inputs[0])
 	must(t, err)
 	t.Cleanup(func() { d.Close() })
-	e, err := evaluate.New(m, []*offline.Dataset{d}, o)
+	e, err := evaluate.New(t.Context(), m, []*offline.Dataset{d}, o)
 	must(t, err)
 	return e
 }

@@ -20,7 +20,11 @@ func (r *Result) Page(model, data string) chart.HTML {
 
 // Parts returns the content of Page.
 func (r *Result) Parts(data string) []chart.HTML {
-	parts := []chart.HTML{chart.Text(fmt.Sprintf("%s model %.12s, on %d rows of %s", r.Kind, r.ModelSHA256, r.Rows, data))}
+	measured := fmt.Sprintf("%s model %.12s", r.Kind, r.ModelSHA256)
+	if r.Predictions != "" {
+		measured = "the stored predictions " + r.Predictions
+	}
+	parts := []chart.HTML{chart.Text(fmt.Sprintf("%s, on %d rows of %s", measured, r.Rows, data))}
 	for _, q := range r.Requirements {
 		if q.Passed {
 			parts = append(parts, chart.Note(chart.Good, fmt.Sprintf("Passed: %s (it is %s)", q.Requirement, optional(q.Value))))

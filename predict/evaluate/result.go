@@ -21,11 +21,12 @@ import (
 type Result struct {
 	Kind        string             `json:"kind"`
 	ModelSHA256 string             `json:"model_sha256"`
-	Rows        int64              `json:"rows"`               // evaluated
-	BadRows     int64              `json:"bad_rows"`           // left out
-	Users       int64              `json:"users,omitzero"`     // evaluated, of a model that recommends
-	Groups      int64              `json:"groups,omitzero"`    // with a relevant row, of a model that ranks
-	Threshold   *float64           `json:"threshold,omitzero"` // of a binary classifier
+	Predictions string             `json:"predictions,omitempty"` // as in Options
+	Rows        int64              `json:"rows"`                  // evaluated
+	BadRows     int64              `json:"bad_rows"`              // left out
+	Users       int64              `json:"users,omitzero"`        // evaluated, of a model that recommends
+	Groups      int64              `json:"groups,omitzero"`       // with a relevant row, of a model that ranks
+	Threshold   *float64           `json:"threshold,omitzero"`    // of a binary classifier
 	Metrics     map[string]float64 `json:"metrics"`
 	// ErrorBounds has the most by which a metric can be off, where there were too many distinct scores to keep.
 	ErrorBounds  map[string]float64 `json:"error_bounds,omitempty"`
@@ -73,6 +74,13 @@ func (e *Evaluator) Result(ctx context.Context, a *Accumulator) (*Result, error)
 	if !e.options.Unlabeled {
 		r.addTables(m, all)
 	}
+	r.Predictions = e.options.Predictions
+	if e.stored.hasOnlyClasses() { // these would describe made-up scores
+		r.Threshold = nil
+		r.Curve = nil
+		r.Lift = nil
+		r.Percentiles = nil
+	}
 	if len(e.models) > 1 {
 		r.Against = e.compare(a, r.Metrics)
 		r.Against.Unreadable = r.BadRows - a.Notes[0].Bad
@@ -97,6 +105,9 @@ func (e *Evaluator) metricsOf(t *Tally) map[string]float64 {
 	all := t.metrics(m.Stored.LabelOffset)
 	if e.options.Unlabeled && lossOf(m.Scorer).Labels != objective.Ignored {
 		maps.DeleteFunc(all, func(name string, _ float64) bool { return name != "mean_prediction" })
+	}
+	if e.stored.hasOnlyClasses() {
+		keepClassMetrics(all)
 	}
 	return all
 }

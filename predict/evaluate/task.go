@@ -15,7 +15,7 @@ func NewTask(ctx context.Context, model *predict.Scorer, data []*offline.Dataset
 	if model.Output == predict.Items {
 		return newRecommenderTask(ctx, model, data, o)
 	}
-	return New(model, data, o)
+	return New(ctx, model, data, o)
 }
 
 func runTask(ctx context.Context, model *predict.Scorer, data []*offline.Dataset, o Options) (*Result, error) {

@@ -21,6 +21,7 @@ type unitReader struct {
 	outcomes [2][]metric.Outcome // of a batch, for each model
 	skip     []bool              // the rows of the batch that are bad for either model
 	key      []byte
+	rejected offline.Notes // about the rows whose stored prediction is unusable
 }
 
 // unitRows is the number of rows that one core evaluates at a time, and maxParts the most parts that units are grouped in.
@@ -59,6 +60,9 @@ func (e *Evaluator) readUnit(ctx context.Context, u offline.Unit) (a *Accumulato
 	a = &Accumulator{Segments: make([]Partition, len(e.options.By))}
 	r := unitReader{Evaluator: e, sum: a}
 	a.Notes[0], err = e.models[0].data.Read(ctx, u, func(b *offline.Batch) error { return r.addBatch(ctx, b) })
+	if err == nil {
+		err = e.models[0].data.Merge(&a.Notes[0], r.rejected)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +99,12 @@ func (r *unitReader) scoreBatch(ctx context.Context, b *offline.Batch) error {
 // score sets the outcomes of a model.
 func (r *unitReader) score(model int, b *offline.Batch) (err error) {
 	m, first := r.models[model], b.Features.FirstRow
-	if r.outcomes[model], err = m.Outcomes(r.outcomes[model][:0], &b.Features, m.threshold); err != nil {
+	if r.stored != nil {
+		err = r.scoreStored(b)
+	} else {
+		r.outcomes[model], err = m.Outcomes(r.outcomes[model][:0], &b.Features, m.threshold)
+	}
+	if err != nil {
 		return err
 	}
 	for _, bad := range b.Bad {

@@ -49,6 +49,9 @@ type Input struct {
 	Evaluation bool   // as in datashard.Source
 	Labels     string // label file of idx, uci-bow or matrix-market data
 
+	// TargetsOnly reads a table that need not have the features: rows get only their label, weight, exposure and group.
+	TargetsOnly bool `json:",omitempty"`
+
 	// IDColumns is set for a list of ids, which only ReadIDs can read. They are in the first of these that a table has.
 	IDColumns []string `json:",omitempty"`
 
@@ -176,7 +179,11 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 	if in.IDColumns != nil {
 		return in.idSource(), nil
 	}
-	s, err := in.trainedSource(m)
+	sourceOf := in.trainedSource
+	if in.TargetsOnly {
+		sourceOf = targetSource
+	}
+	s, err := sourceOf(m)
 	if err != nil {
 		return s, err
 	}
@@ -187,7 +194,7 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 	s.Version, s.AsOf, s.LineColumn = job.TableVersion(in.Version), in.AsOf, in.LineColumn
 	s.LastPartitions, s.Pin = in.LastPartitions, in.Pin
 	known := cmp.Or(in.Format, job.FormatAt(in.Path, s.Partitions())) // which does not list the objects below a URL
-	if in.Format == "" && !in.HasColumns && takesDocuments(m) &&
+	if in.Format == "" && !in.HasColumns && !in.TargetsOnly && takesDocuments(m) &&
 		job.HoldsDocumentsWith(in.Path, s.Partitions(), "text") {
 		known = job.Documents
 	} else if s.Format == job.Documents && strings.Contains(in.Path, "://") {

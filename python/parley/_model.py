@@ -27,7 +27,7 @@ from ._matrix import Matrix, numbers_of
 from ._predictor import predictor
 from ._scoring import check_keep, frame_of, result_like
 from ._scratch import StrPath, scratch_directory
-from ._table import collected
+from ._table import collected, is_table, table_of
 from ._terms import Vocabulary, lines_of
 
 
@@ -282,12 +282,15 @@ class Model:
         unlabeled: bool = False,
         max_bad_rows: int = 0,
         include_seen: bool = False,
+        predictions: str | None = None,
     ) -> Evaluation:
         """Measure the model on labeled rows, as `parley evaluate` does with the flags of the same names.
 
         A table or a path has its labels and weights in the columns of the training data. For a matrix, or a table
         without these columns, pass them as `y` and `sample_weight`. If a requirement is not met, `RequirementError`
         is raised, which has the `evaluation`.
+
+        `predictions` names a column with stored predictions, which are measured instead. The rows then need no features.
         """
         flags = ["--json", f"--importance={bool(importance)}", f"--unlabeled={bool(unlabeled)}"]
         flags += [f"--max-bad-rows={max_bad_rows}", *(f"--require={text}" for text in listed(require))]
@@ -302,8 +305,25 @@ class Model:
                 against = scratch / "against"
             if against is not None:
                 flags.append(f"--against={os.fspath(against)}")
-            source = self._labeled(rows, y, sample_weight, scratch, unlabeled)
+            if predictions is None:
+                source = self._labeled(rows, y, sample_weight, scratch, unlabeled)
+            else:
+                flags.append(f"--predictions={predictions}")
+                source = self._with_predictions(rows, y, sample_weight, scratch)
             return evaluation_of([*flags, "--", scratch / "model", source], scratch)
+
+    def _with_predictions(self, rows: Any, y: Any, weights: Any, scratch: Path) -> StrPath:
+        """Return the path of a table with stored predictions, labels and weights."""
+        if isinstance(rows, str | os.PathLike):
+            if y is not None or weights is not None:
+                raise InputError("a path has its own labels and weights: omit y and sample_weight")
+            return rows
+        if not is_table(rows):
+            raise InputError("predictions names a column, but the rows are not a table: pass a data frame or a path")
+        table = table_of(rows)
+        # A model of sparse rows has no column for its labels, and the command reads them from "label".
+        recipe = {"label": {"column": "label"}} | self._inputs.recipe
+        return stored(with_targets(table, recipe, self._target.labels_of(table, y), weights), scratch / "rows.arrow")
 
     def _labeled(self, rows: Any, y: Any, weights: Any, scratch: Path, unlabeled: bool) -> StrPath:
         """Return the path of rows with their labels and weights."""

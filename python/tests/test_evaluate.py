@@ -72,3 +72,14 @@ def test_boolean_labels_in_a_csv_file(matrix):
     job = {"data": {"train": rows, "label": "paid"}, "model": "logistic"}
     for model in (parley.Classifier().fit(rows, "paid").model_, parley.train(job).model):
         assert model.evaluate("rows.csv").metrics["auc"] == pytest.approx(roc_auc_score(rows.paid, model.predict(rows)))
+
+
+def test_stored_predictions(homes, matrix):
+    for X, y in homes, matrix:
+        model = parley.Regressor().fit(X, y).model_
+        stored = pd.DataFrame({"served": np.asarray(y)[::-1], "day": np.arange(len(y)) % 2})
+        result = model.evaluate(stored, y, predictions="served", by="day")
+        assert result.metrics["mse"] == pytest.approx(mean_squared_error(y, stored.served), rel=1e-5)
+        assert len(result.frame("segments")) == 2
+    with pytest.raises(parley.InputError, match="not a table"):
+        model.evaluate(X, y, predictions="served")

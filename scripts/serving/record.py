@@ -25,7 +25,7 @@ def order(number: int) -> dict[str, object]:
 def train_on_orders(kind: str, settings: dict[str, object]) -> None:
     features = [{"numeric": "number*"}, {"category": "category*"}]
     data = {"train": "orders.jsonl", "label": "late", "features": features}
-    Path("job.json").write_text(json.dumps({"data": data, "model": {"kind": kind}, "output": kind, **settings}))
+    Path("job.json").write_text(json.dumps({"data": data, "model": {"kind": kind, **settings}, "output": kind}))
     parley("train", "job.json")
 
 
@@ -46,7 +46,7 @@ with scratch():
             risk = float(str(row["number0"])) * float(str(row["number1"])) + float(str(row["number2"]))
             print(json.dumps({**row, "late": int(risk + random.gauss(0, 1) > 0)}), file=file)
     train_on_orders("logistic", {})
-    train_on_orders("gbdt", {"run": {"epochs": 300}})
+    train_on_orders("gbdt", {"trees": 300})
 
     print("model      rows   requests/s without, with --record   cost   processor µs without, with   dropped")
     for model, rows in ("sparse", sparse), ("logistic", orders), ("gbdt", orders):

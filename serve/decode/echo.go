@@ -7,7 +7,6 @@ import (
 	"unicode/utf8"
 
 	"parley/datashard/format/jsonl"
-	"parley/internal/feature"
 	"parley/internal/parse/decimal"
 	"parley/predict"
 	"parley/serve/record"
@@ -29,16 +28,19 @@ type Echo struct {
 	begin    int    // where the current row begins in text
 	object   []byte // the current row, if it is a verbatim object
 	position int    // the number of values without a name in the current row
+	fields   int    // the number of its fields
+	keys     []echoKey
+	keyText  []byte
 }
 
 // Reset prepares an Echo for the body of a request, and keeps its buffers. With nil for both, it forgets the last.
 func (e *Echo) Reset(m *predict.Model, body []byte) {
 	const keptBytes = 4 * echoBytes
 	e.Clear()
-	if cap(e.text) > keptBytes {
-		e.text = nil
+	if cap(e.text) > keptBytes || cap(e.keyText) > echoBytes {
+		*e = Echo{}
 	}
-	*e = Echo{Rows: e.Rows, text: e.text, model: m, verbatim: isVerbatim(body)}
+	*e = Echo{Rows: e.Rows, text: e.text, keys: e.keys[:0], keyText: e.keyText[:0], model: m, verbatim: isVerbatim(body)}
 }
 
 // needRewriting is what a body must not contain if its JSON is to be copied: line breaks between values, which
@@ -86,34 +88,65 @@ func (e *Echo) EndRow() {
 	e.Rows = append(e.Rows, e.text[e.begin:])
 	e.begin = len(e.text)
 	e.position = 0
+	e.fields = 0
 }
 
-// key starts a field of the current row.
-func (e *Echo) key(name []byte) {
+// echoKey is a field of the first row, with its text in Echo.keyText. The rows of a table all have the same fields, and
+// quoting their names or looking them up for each row would take as long as reading the row.
+type echoKey struct {
+	name, quoted []byte
+	isNumber     bool
+}
+
+// key starts a field of the current row, and reports whether the model reads it as a plain number. It does not if the
+// field has a notation of its own, in which 1.234 may be 1234.
+func (e *Echo) key(name []byte) (isNumber bool) {
 	separator := byte(',')
 	if len(e.text) == e.begin {
 		separator = '{'
 	}
-	e.text = append(record.AppendString(append(e.text, separator), name), ':')
+	e.text = append(e.text, separator)
+	e.fields++
+	if e.fields <= len(e.keys) && bytes.Equal(e.keys[e.fields-1].name, name) {
+		k := &e.keys[e.fields-1]
+		e.text = append(e.text, k.quoted...)
+		return k.isNumber
+	}
+	start := len(e.text)
+	e.text = append(record.AppendString(e.text, name), ':')
+	if in := e.model.Input(name); in != nil {
+		isNumber = in.Type == "number" && in.Written == ""
+	} else {
+		isNumber = e.model.Reads(name) // a feature id
+	}
+	if e.fields > len(e.keys) {
+		e.keys = append(e.keys, echoKey{e.keep(name), e.keep(e.text[start:]), isNumber})
+	}
+	return isNumber
 }
 
-// nextPosition starts a value without a name, and returns the name that it stands for. Those of a sparse row are the
-// elements of one array.
-func (e *Echo) nextPosition() (name string) {
+// keep returns a copy of a text that is valid until Reset.
+func (e *Echo) keep(text []byte) []byte {
+	e.keyText = append(e.keyText, text...)
+	return e.keyText[len(e.keyText)-len(text):]
+}
+
+// nextPosition starts a value without a name, and returns the result of key. Those of a sparse row are the elements of
+// one array.
+func (e *Echo) nextPosition() (isNumber bool) {
 	e.position++
 	switch order := e.model.Order(); {
 	case !e.model.Sparse && e.position > len(order): // the row will be rejected, and must not grow until then
 		e.text = e.text[:e.begin]
 	case !e.model.Sparse:
-		name = order[e.position-1]
-		e.key([]byte(name))
+		return e.key([]byte(order[e.position-1]))
 	case e.position == 1:
 		e.key([]byte(predict.FeaturesField))
 		e.text = append(e.text, '[')
 	default:
 		e.text = append(e.text, ',')
 	}
-	return name
+	return e.model.Sparse
 }
 
 // instance adds a whole row of JSON, which lies between two cursors.
@@ -277,30 +310,25 @@ func (e *Echo) cell(c predict.Cell, isBool bool) {
 // csvField adds a cell of a csv with names.
 func (e *Echo) csvField(name []byte, c predict.Cell) {
 	if e != nil {
-		e.key(name)
-		in := e.model.Input(name)
-		e.csvCell(c, isPlainNumber(in) || in == nil && e.model.Reads(name)) // the latter is a feature id
+		e.csvCell(c, e.key(name))
 	}
 }
 
 // csvValue adds a cell of a csv without names.
 func (e *Echo) csvValue(c predict.Cell) {
 	if e != nil {
-		name := e.nextPosition()
-		e.csvCell(c, e.model.Sparse || isPlainNumber(e.model.Input([]byte(name))))
+		e.csvCell(c, e.nextPosition())
 	}
 }
 
 // csvCell adds a value that has no type. It becomes a number only if the model reads it as one, so that ids such as 1e5
 // stay text.
 func (e *Echo) csvCell(c predict.Cell, isNumeric bool) {
-	c.Plain = isNumeric && isJSONNumber(c.Text)
-	e.cell(c, false)
-}
-
-// isPlainNumber reports whether an input is a number without a notation of its own, in which 1.234 may be 1234.
-func isPlainNumber(in *feature.Input) bool {
-	return in != nil && in.Type == "number" && in.Written == ""
+	if isNumeric && !c.Missing && isJSONNumber(c.Text) {
+		e.text = append(e.text, c.Text...)
+	} else {
+		e.cell(c, false)
+	}
 }
 
 // line adds a row of libsvm or vw.
