@@ -290,7 +290,7 @@ class Model:
         without these columns, pass them as `y` and `sample_weight`. If a requirement is not met, `RequirementError`
         is raised, which has the `evaluation`.
 
-        `predictions` names a column with stored predictions, which are measured instead. The rows then need no features.
+        `predictions` names a column with stored predictions, which are measured instead. It needs no features.
         """
         flags = ["--json", f"--importance={bool(importance)}", f"--unlabeled={bool(unlabeled)}"]
         flags += [f"--max-bad-rows={max_bad_rows}", *(f"--require={text}" for text in listed(require))]
