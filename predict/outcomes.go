@@ -33,7 +33,7 @@ func (s *Scorer) OutcomesOf(dst []metric.Outcome, rows *batch.CSR, threshold flo
 	for i := range dst[before:] {
 		o := &dst[before+i]
 		o.Decide(threshold)
-		// Stored expected labels are measured as plain numbers, which have no classes.
+		// Stored expected labels may be measured as plain numbers, which have no classes.
 		if _, isUnseen := slices.BinarySearch(unseen, i); isUnseen && o.Kind != metric.Regression {
 			o.MarkUnseen(len(s.Stored.Labels))
 		}

@@ -38,8 +38,8 @@ func (a *answers) of(row int) []byte {
 	return a.text[a.ends[row-1]:a.ends[row]]
 }
 
-// identifyRequest returns the id of a request, and puts it into the response. An id in the header comes first, then that
-// in a body of the Open Inference Protocol, and otherwise the request gets a new one.
+// identifyRequest returns the id of a request, and puts it into the response. An id in the header comes first, then
+// that in a body of the Open Inference Protocol, and otherwise the request gets a new one.
 func identifyRequest(w http.ResponseWriter, q *http.Request, inferenceID string) string {
 	id := inferenceID
 	if given := q.Header[requestIDHeader]; len(given) > 0 && given[0] != "" {
@@ -115,15 +115,16 @@ func (c *call) recordBatch() {
 	}
 }
 
-// appendPrediction appends the members of a row's object in parley predict --json, without the braces. So "prediction" is
-// the model's plain prediction whatever was requested, and bounds and probabilities stand beside it.
+// appendPrediction appends the members of a row's object in parley predict --json, without the braces. So "prediction"
+// is the model's plain prediction whatever was requested, and bounds and probabilities stand beside it.
 func (c *call) appendPrediction(dst []byte, row int) []byte {
 	const key = `"prediction":`
 	o, s := &c.outputs[0], &c.scores
 	answer := c.recording.answers[0].of(row)
 	isValue := o.signature == prediction && o.layout != inLines && c.interval == 0 && !s.Decided()
 	switch kind := c.version.Output; {
-	case o.signature == recommendations, isValue && kind == predict.Number, isValue && o.layout == inArray && kind == predict.Vector:
+	case o.signature == recommendations, isValue && kind == predict.Number,
+		isValue && o.layout == inArray && kind == predict.Vector:
 		return append(append(dst, key...), answer...)
 	case isValue && kind == predict.Vector:
 		return append(append(append(dst, key+"["...), answer...), ']')

@@ -58,7 +58,8 @@ func TestRecordedPrediction(t *testing.T) {
 		{"decided", `"1:1"`, `"shape":[1,1],"data":["1:1"]`},
 	} {
 		for _, signature := range s.named(c.model).live.current.Load().signatures() {
-			members := map[string]string{"prediction": plain(c.model, c.row, ""), "model": `"` + c.model + `"`, "row": "1"}
+			members := map[string]string{"prediction": plain(c.model, c.row, ""), "model": `"` + c.model + `"`,
+				"row": "1"}
 			switch answer := plain(c.model, c.row, string(signature)); signature {
 			case probabilities:
 				members["probabilities"] = strings.TrimSuffix(answer[strings.Index(answer, ":{")+1:], "}")
@@ -70,7 +71,8 @@ func TestRecordedPrediction(t *testing.T) {
 				path, body := "/invocations", fmt.Sprintf(`{"instances":[%s],"signature_name":%q}`, c.row, signature)
 				if accept == "tensor" {
 					path = "/v2/models/" + c.model + "/infer"
-					body = fmt.Sprintf(`{"inputs":[{"name":"x","datatype":"BYTES",%s}],"outputs":[{"name":%q}]}`, c.tensor, signature)
+					body = fmt.Sprintf(`{"inputs":[{"name":"x","datatype":"BYTES",%s}],"outputs":[{"name":%q}]}`,
+						c.tensor, signature)
 				}
 				s.expect(200, "", path, body, targetHeader, c.model, "Accept", accept, "X-Request-ID", id)
 				want[`"`+id+`"`] = members
@@ -96,7 +98,8 @@ func TestRecordedRequests(t *testing.T) {
 	const infer = "/v2/models/homes/infer"
 	const tensors = `{"id":"a\nb","inputs":[{"name":"x","datatype":"BYTES","shape":[1,2],"data":[100,"Oslo"]}]}`
 	generated := s.ask(homes, oslo).Header().Get("X-Request-ID")
-	if other := s.ask(homes, "{").Header().Get("X-Request-ID"); len(generated) != 32 || len(other) != 32 || other == generated {
+	if other := s.ask(homes, "{").Header().Get("X-Request-ID"); len(generated) != 32 || len(other) != 32 ||
+		other == generated {
 		t.Errorf("the new ids are %q and %q", generated, other)
 	}
 	if h := s.ask(infer, tensors).Header(); h.Get("X-Request-ID") != "" {
@@ -111,7 +114,8 @@ func TestRecordedRequests(t *testing.T) {
 	for i := range 600 {
 		fmt.Fprintf(&table, "%d,Oslo,%d\n", i, i)
 	}
-	s.expect(400, "row 601", "/invocations", table.String()+"large,Oslo,\n", targetHeader, "homes", "Content-Type", "text/csv")
+	s.expect(400, "row 601", "/invocations", table.String()+"large,Oslo,\n", targetHeader, "homes", "Content-Type",
+		"text/csv")
 	answers := strings.Fields(s.ask("/invocations", table.String(), targetHeader, "homes", "Content-Type", "text/csv",
 		"Accept", "text/csv").Body.String())
 	shadows, stop := context.WithCancel(t.Context())

@@ -10,7 +10,8 @@ import (
 // sparseLabelColumn is the column of a table that has the labels for a model of sparse rows, unless its job names one.
 const sparseLabelColumn = "label"
 
-// WithoutFeatures returns a transform of tables that reads only the label, the sample weight and the exposure, as t does.
+// WithoutFeatures returns a transform of tables that reads only the label, the sample weight and the exposure, as t
+// does.
 //
 // Sparse rows have no named columns, and t may be nil for them. Their labels are then read by the job's rule, which may
 // be nil too. classes are the model's names of the labels, if it has any.
@@ -28,7 +29,8 @@ func (t *Transform) WithoutFeatures(label *job.Label, classes []string) *Transfo
 		only.classes = t.classes
 	} else {
 		label = cmp.Or(label, new(job.Label))
-		only.config.Label = &labelRule{Column: cmp.Or(label.Column, sparseLabelColumn), Above: label.Above, Map: label.Map}
+		only.config.Label = &labelRule{Column: cmp.Or(label.Column, sparseLabelColumn), Above: label.Above,
+			Map: label.Map}
 	}
 	for _, rule := range from.Ranges {
 		if c := rule.Column; c == from.labelColumn() || c == from.Weight || c == from.Exposure {

@@ -13,6 +13,7 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
@@ -28,19 +29,21 @@ import (
 type storedForm int
 
 const (
-	storedNumbers       storedForm = iota // means, quantiles, scores for ranking, or probabilities of the positive class
+	storedNumbers       storedForm = iota // means, quantiles, scores, or probabilities of the positive class
 	storedClasses                         // labels of classes
 	storedProbabilities                   // a column with the probability of each class
+	storedExpected                        // the expected label of two classes, which implies their probabilities
 )
 
 // classMetrics are the metrics that need no more than the predicted class.
 var classMetrics = []string{"accuracy", "weighted_accuracy", "precision", "recall", "f1", "mean_label"}
 
 const (
-	// leastProbability replaces smaller ones, so that one certain but wrong prediction leaves the log loss finite. It is
-	// also the probability of a class that the model lacks.
+	// leastProbability replaces smaller ones, so that one certain but wrong prediction leaves the log loss finite. It
+	// is also the probability of a class that the model lacks.
 	leastProbability = 1e-15
-	// sumTolerance is by how much the probabilities of a row may miss 1, for each class. It allows rounding to two digits.
+	// sumTolerance is by how much the probabilities of a row may miss 1, for each class. It allows rounding to two
+	// digits.
 	sumTolerance = 0.005
 )
 
@@ -60,16 +63,17 @@ func (o *Options) checkStored(model *predict.Scorer) error {
 	_, isPattern := o.probabilityColumns(model)
 	switch {
 	case model.Output == predict.Items || model.Output == predict.Vector:
-		return param.Errorf(param.Invalid, "--predictions needs a model that predicts a label, but this %s model predicts "+
-			"%s: omit the flag, and evaluate the model itself on the new rows", model.Stored.Kind, model.DescribeOutput())
+		return param.Errorf(param.Invalid, "--predictions needs a model that predicts a label, but this %s model "+
+			"predicts %s: omit the flag, and evaluate the model itself on the new rows",
+			model.Stored.Kind, model.DescribeOutput())
 	case o.Against != nil || o.Importance:
 		return param.Errorf(param.Invalid, "--against and --importance need to run a model on the features, which "+
 			"--predictions does not: omit them, and compare stored predictions with --by")
 	case o.Unlabeled:
 		return param.Errorf(param.Invalid, "--predictions needs labels, and measures no drift: omit it, or --unlabeled")
 	case isPattern && (!model.HasProbabilities() || model.Output != predict.Class):
-		return param.Errorf(param.Invalid, "--predictions %s names the probabilities of several classes, but this %s model "+
-			"predicts %s: name one column", o.Predictions, model.Stored.Kind, model.DescribeOutput())
+		return param.Errorf(param.Invalid, "--predictions %s names the probabilities of several classes, but this "+
+			"%s model predicts %s: name one column", o.Predictions, model.Stored.Kind, model.DescribeOutput())
 	}
 	return nil
 }
@@ -94,19 +98,23 @@ func (o *Options) storedColumns(model *predict.Scorer) []string {
 }
 
 func newStoredPredictions(ctx context.Context, m *subject, o *Options) (*storedPredictions, error) {
-	s := &storedPredictions{model: m.Scorer, names: o.storedColumns(m.Scorer), objective: m.Job.Model.Objective(m.Stored.Labels)}
+	s := &storedPredictions{model: m.Scorer, names: o.storedColumns(m.Scorer),
+		objective: m.Job.Model.Objective(m.Stored.Labels)}
 	for _, name := range s.names {
 		s.columns = append(s.columns, slices.Index(m.data.Keep(), name))
 	}
 	if label, _, _ := m.data.Data().Transform().Targets(); slices.Contains(s.names, label) {
-		return nil, param.Errorf(param.Invalid, "--predictions: %s is the label: name the column of the predictions", table.Quote(label))
+		return nil, param.Errorf(param.Invalid, "--predictions: %s is the label: name the column of the predictions",
+			table.Quote(label))
 	}
 	s.indexClasses()
 	var err error
 	switch {
 	case len(s.names) > 1:
 		s.form = storedProbabilities
-	case m.Job.Model.ExpectedLabel:
+	case m.Job.Model.ExpectedLabel && s.objective.Labels == objective.TwoClasses:
+		s.form = storedExpected
+	case m.Job.Model.ExpectedLabel: // the probabilities of more classes do not follow from their mean
 		s.objective = objective.Of("squared").New(objective.Settings{})
 	case m.Output == predict.Class:
 		s.form = storedClasses
@@ -114,7 +122,8 @@ func newStoredPredictions(ctx context.Context, m *subject, o *Options) (*storedP
 		s.form, err = s.formOfFirstRows(ctx, m.data)
 	}
 	if err == nil && s.form == storedClasses && o.Threshold != nil {
-		err = param.Errorf(param.Invalid, "--threshold needs probabilities, but the column %s has classes: omit the flag",
+		err = param.Errorf(param.Invalid,
+			"--threshold needs probabilities, but the column %s has classes: omit the flag",
 			table.Quote(o.Predictions))
 	}
 	return s, err
@@ -152,8 +161,8 @@ func (s *storedPredictions) classOf(text []byte) (class int, ok bool) {
 	return class, ok && isNumber
 }
 
-// formOfFirstRows tells whether the predictions of a binary classifier are probabilities or classes. They are classes if
-// all those in the first batch that has any are. A later row of the other form is a bad row.
+// formOfFirstRows tells whether the predictions of a binary classifier are probabilities or classes. They are classes
+// if all those in the first batch that has any are. A later row of the other form is a bad row.
 func (s *storedPredictions) formOfFirstRows(ctx context.Context, data *offline.Dataset) (storedForm, error) {
 	var classes, others int
 	for _, u := range data.Units(offline.BatchRows) {
@@ -182,6 +191,7 @@ func (s *storedPredictions) formOfFirstRows(ctx context.Context, data *offline.D
 // storedRow is the parsed prediction of a row. Its form says which fields are set.
 type storedRow struct {
 	margin        float64
+	expected      float64
 	class         int
 	probabilities []float64
 }
@@ -212,6 +222,8 @@ func (s *storedPredictions) parse(cells *table.Batch, i int) (row storedRow, err
 		row.margin, err = s.parseMargin(cells, i)
 	case storedClasses:
 		row.class, err = s.parseClass(cells, i)
+	case storedExpected:
+		row.expected, row.margin, err = s.parseExpected(cells, i)
 	default:
 		row.probabilities, err = s.parseProbabilities(cells, i)
 		row.class = linalg.Largest(row.probabilities)
@@ -223,7 +235,8 @@ func (s *storedPredictions) parse(cells *table.Batch, i int) (row storedRow, err
 func (s *storedPredictions) cell(dst []byte, cells *table.Batch, column, row int) ([]byte, error) {
 	c := &cells.Columns[s.columns[column]]
 	if c.IsMissing(row) {
-		return nil, fmt.Errorf("the prediction %s is missing: leave the row out with --where or --max-bad-rows", s.names[column])
+		return nil, fmt.Errorf("the prediction %s is missing: leave the row out with --where or --max-bad-rows",
+			s.names[column])
 	}
 	return c.AppendText(dst, row), nil
 }
@@ -236,7 +249,8 @@ func (s *storedPredictions) parseNumber(cells *table.Batch, column, row int, isP
 	}
 	switch x, ok := decimal.Float64(text); {
 	case isProbability && !(ok && 0 <= x && x <= 1):
-		return 0, fmt.Errorf("the prediction %s is %s: give a probability from 0 to 1", s.names[column], table.Quote(text))
+		return 0, fmt.Errorf("the prediction %s is %s: give a probability from 0 to 1", s.names[column],
+			table.Quote(text))
 	case !ok || !(math.Abs(x) <= math.MaxFloat32):
 		return 0, fmt.Errorf("the prediction %s is %s: give a finite number", s.names[column], table.Quote(text))
 	default:
@@ -260,6 +274,17 @@ func (s *storedPredictions) parseMargin(cells *table.Batch, row int) (float64, e
 		return linalg.Log(x), nil
 	}
 	return x - s.model.Stored.LabelOffset, nil
+}
+
+// parseExpected returns an expected label, and the margin of the probability that it stands for.
+func (s *storedPredictions) parseExpected(cells *table.Batch, row int) (expected, margin float64, err error) {
+	expected, err = s.parseNumber(cells, 0, row, false)
+	low := float64(s.model.Stored.Labels[0])
+	high := float64(s.model.Stored.Labels[1])
+	if err == nil && (float32(expected) < float32(low) || float32(expected) > float32(high)) {
+		err = fmt.Errorf("the prediction %s is %v: give a number from %v to %v", s.names[0], expected, low, high)
+	}
+	return expected, logOdds((expected - low) / (high - low)), err
 }
 
 // logOdds returns the margin of a probability. Rounding must not give a margin whose probability is higher, since that
@@ -298,23 +323,32 @@ func (s *storedPredictions) parseProbabilities(cells *table.Batch, row int) (all
 	return all, err
 }
 
-// observe gives the metrics some rows with their predictions, as a model's Evaluate does. All labels of a classifier
-// are among its classes.
+// observe gives the metrics some rows with their predictions, as a model's Evaluate does.
 func (s *storedPredictions) observe(into *metric.Summary, rows *batch.CSR, parsed []storedRow) {
-	if s.form == storedNumbers || !s.model.HasProbabilities() {
-		scored, loss := objective.NewScored(len(parsed)), s.objective
-		if s.form == storedClasses { // two classes are the margins -1 and 1 of a classifier without probabilities
-			loss = objective.Of("hinge").New(objective.Settings{PositiveLabel: s.model.Stored.Labels[1]})
-		}
-		for i, row := range parsed {
-			if s.form == storedClasses {
-				row.margin = float64(2*row.class - 1)
-			}
-			scored.Add(rows, i, row.margin)
-		}
-		loss.Observe(into, scored)
+	if s.form == storedProbabilities || s.form == storedClasses && s.model.HasProbabilities() {
+		s.observeMulticlass(into, rows, parsed)
 		return
 	}
+	scored := objective.NewScored(len(parsed))
+	loss := s.objective
+	if s.form == storedClasses { // two classes are the margins -1 and 1 of a classifier without probabilities
+		loss = objective.Of("hinge").New(objective.Settings{PositiveLabel: s.model.Stored.Labels[1]})
+	}
+	for i, row := range parsed {
+		if s.form == storedClasses {
+			row.margin = float64(2*row.class - 1)
+		}
+		scored.Add(rows, i, row.margin)
+	}
+	loss.Observe(into, scored)
+	if s.form == storedExpected {
+		expected := buffer.Map(parsed, func(row storedRow) float64 { return row.expected })
+		into.AddExpected(expected, rows.Labels, rows.Weights)
+	}
+}
+
+// observeMulticlass is observe for a model with a probability for each class. All labels are among its classes.
+func (s *storedPredictions) observeMulticlass(into *metric.Summary, rows *batch.CSR, parsed []storedRow) {
 	classified := metric.MulticlassRows{Weights: rows.Weights}
 	for i, row := range parsed {
 		actual, _ := slices.BinarySearch(s.model.Stored.Labels, rows.Labels[i])
@@ -336,7 +370,8 @@ func (r *unitReader) scoreStored(b *offline.Batch) error {
 	r.outcomes[0] = r.stored.outcomes(r.outcomes[0][:0], b, m.threshold, func(row int, reason error) {
 		r.skip[row] = true
 		if notes.Bad++; notes.Bad == 1 {
-			notes.FirstBad = plan.BadRow{Row: b.Features.FirstRow + int64(row), File: m.data.Path(), Code: "value", Reason: reason.Error()}
+			notes.FirstBad = plan.BadRow{Row: b.Features.FirstRow + int64(row), File: m.data.Path(), Code: "value",
+				Reason: reason.Error()}
 		}
 	})
 	return m.data.Merge(&r.rejected, notes)

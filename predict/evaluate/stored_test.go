@@ -50,14 +50,18 @@ func TestStoredPredictions(t *testing.T) {
 		classes     string   // the column with classes
 	}{
 		{weighted, "kind: logistic, threshold: 0.3", twoClasses, []string{"prediction"}, "class"},
-		{"label: {column: y, above: 7}, features: [{numeric: x}]", "kind: logistic", plainly, []string{"prediction"}, ""},
+		{"label: {column: y, above: 7}, features: [{numeric: x}]", "kind: logistic", plainly, []string{"prediction"},
+			""},
+		{plain, "kind: fm", func(signal int) int { return 1 + 4*twoClasses(signal) }, []string{"prediction"}, ""},
 		{plain, "kind: hinge", twoClasses, nil, "prediction"},
-		{weighted, "kind: softmax", func(signal int) int { return signal / 5 }, []string{"probabilities.*"}, "prediction"},
+		{weighted, "kind: softmax", func(signal int) int { return signal / 5 }, []string{"probabilities.*"},
+			"prediction"},
 		{weighted, "kind: linear", func(signal int) int { return 1e9 + signal }, []string{"prediction"}, ""},
 		{plain + ", exposure: {column: w}", "kind: poisson", plainly, []string{"prediction"}, ""},
 		{plain, "kind: gbdt, loss: quantile, quantile: 0.8, trees: 3", plainly, []string{"prediction"}, ""},
 		{plain + ", group: w", "kind: gbdt, loss: lambdarank, trees: 3", twoClasses, []string{"prediction"}, ""},
-		{"libsvm", "kind: logistic", func(signal int) int { return 2*twoClasses(signal) - 1 }, []string{"prediction"}, ""},
+		{"libsvm", "kind: logistic", func(signal int) int { return 2*twoClasses(signal) - 1 },
+			[]string{"prediction"}, ""},
 	} {
 		t.Run(c.model, func(t *testing.T) {
 			file, data, label, by := examples.csv, c.data, "y", []string{"w"}
@@ -116,12 +120,16 @@ func TestUnusableStoredPredictions(t *testing.T) {
 		path := write(t, "rows.csv", "p,y\n0.25,0\n0.5,1\n"+c.cell+",1\n")
 		wantRefusal(t, c.model, path, p, c.want)
 		r := run(t, c.model, path, options{Predictions: "p", MaxBadRows: 1})
-		same(t, "without the row", []float64{float64(r.Rows), float64(r.BadRows), r.Metrics["mean_prediction"]}, []float64{2, 1, 0.375})
+		same(t, "without the row", []float64{float64(r.Rows), float64(r.BadRows), r.Metrics["mean_prediction"]},
+			[]float64{2, 1, 0.375})
 		wantWarnings(t, r, "input")
 	}
-	wantRefusal(t, binary, write(t, "rows.csv", "p,y\n0.2,\n,1\n0.3,1\n"), options{Predictions: "p", MaxBadRows: 1}, "more than 1")
-	wantRefusal(t, classes, write(t, "rows.csv", "p,y\n1.0,1\n0.5,1\n"), p, "row 2: the prediction p is \"0.5\": give one of")
-	wantRefusal(t, classes, write(t, "rows.csv", "p0,p1,p2,y\n0.5,0.5,0.5,1\n"), options{Predictions: "p*"}, "sum to 1.5")
+	wantRefusal(t, binary, write(t, "rows.csv", "p,y\n0.2,\n,1\n0.3,1\n"), options{Predictions: "p", MaxBadRows: 1},
+		"more than 1")
+	wantRefusal(t, classes, write(t, "rows.csv", "p,y\n1.0,1\n0.5,1\n"), p,
+		"row 2: the prediction p is \"0.5\": give one of")
+	wantRefusal(t, classes, write(t, "rows.csv", "p0,p1,p2,y\n0.5,0.5,0.5,1\n"), options{Predictions: "p*"},
+		"sum to 1.5")
 	wantRefusal(t, binary, write(t, "rows.csv", "p,label\n0.5,1\n"), p, `has no column "y"`)
 
 	// A certain but wrong prediction has a finite loss, and a probability at the edge of a bin stays in that bin.
@@ -136,7 +144,8 @@ func TestUnusableStoredPredictions(t *testing.T) {
 	wantRefusal(t, binary, path, options{Predictions: "p*"}, "name one column")
 	wantRefusal(t, binary, path, options{Predictions: "p", Importance: true}, "need to run a model")
 	wantRefusal(t, binary, path, options{Predictions: "p", Unlabeled: true}, "needs labels")
-	wantRefusal(t, binary, write(t, "rows.csv", "p,y\n0,1\n"), options{Predictions: "p", Threshold: new(0.2)}, "has classes")
+	wantRefusal(t, binary, write(t, "rows.csv", "p,y\n0,1\n"), options{Predictions: "p", Threshold: new(0.2)},
+		"has classes")
 	for _, name := range []string{"films", "news"} {
 		m, err := predict.Open("../../model/testdata/" + name)
 		must(t, err)

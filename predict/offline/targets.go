@@ -19,7 +19,8 @@ func targetSource(m *artifact.Model) (s datashard.Source, err error) {
 	}
 	t = t.WithoutFeatures(j.Data.Label, m.LabelNames)
 	transform, err := t.MarshalJSON()
-	return datashard.Source{Format: "csv", Fitted: &datashard.FittedInput{Transform: transform, Columns: t.Columns()}}, err
+	return datashard.Source{Format: "csv", Fitted: &datashard.FittedInput{Transform: transform,
+		Columns: t.Columns()}}, err
 }
 
 // Path returns the path of the input, for messages.

@@ -40,7 +40,8 @@ func (e *Echo) Reset(m *predict.Model, body []byte) {
 	if cap(e.text) > keptBytes || cap(e.keyText) > echoBytes {
 		*e = Echo{}
 	}
-	*e = Echo{Rows: e.Rows, text: e.text, keys: e.keys[:0], keyText: e.keyText[:0], model: m, verbatim: isVerbatim(body)}
+	*e = Echo{Rows: e.Rows, text: e.text, keys: e.keys[:0], keyText: e.keyText[:0], model: m,
+		verbatim: isVerbatim(body)}
 }
 
 // needRewriting is what a body must not contain if its JSON is to be copied: line breaks between values, which

@@ -66,11 +66,13 @@ func TestEcho(t *testing.T) {
 		{m, "tensors", `[{"name":"v","datatype":"FP32","shape":[1,2],"data":[0.10000000149011612,NaN]},` +
 			`{"name":"new","datatype":"BOOL","shape":[1],"data":[true]},` +
 			`{"name":"id","datatype":"BYTES","shape":[1],"data":["true"]}]`, `{"v":[0.1,null],"new":true,"id":"true"}`},
-		{m, "tensors", tensorBody("city", "BYTES", "[1]", `"parameters":{"binary_data_size":6}`) + "\x00\x02\x00\x00\x00\xff\r",
+		{m, "tensors", tensorBody("city", "BYTES", "[1]",
+			`"parameters":{"binary_data_size":6}`) + "\x00\x02\x00\x00\x00\xff\r",
 			`{"city":"\ufffd\u000d"}`},
 		{m, "tensors", tensorBody("far", "FP32", "[1]", `"parameters":{"binary_data_size":4}`) + "\x00\x00\x00\x80\x7f",
 			`{"far":"Infinity"}`},
-		{clicks, "libsvm", "1:2 6:3 \n# a comment\n2:1 #\xff", `{"features":"1:2 6:3"}` + "\n" + `{"features":"2:1 #\ufffd"}`},
+		{clicks, "libsvm", "1:2 6:3 \n# a comment\n2:1 #\xff",
+			`{"features":"1:2 6:3"}` + "\n" + `{"features":"2:1 #\ufffd"}`},
 		{clicks, "instances", `["1:2",[2,0,0,0,0,3]]`, `{"features":"1:2"}` + "\n" + `{"features":[2,0,0,0,0,3]}`},
 		{clicks, "csv", "2,0,0,0,0,3", `{"features":[2,0,0,0,0,3]}`},
 		{clicks, "csv present", "id,2\n1,1", `{"id":"1","2":1}`},
@@ -96,7 +98,8 @@ func TestEchoCanBeSentAgain(t *testing.T) {
 		for _, b := range append(f.jsonBodies(r), others...) {
 			lines := must(echo(t, m, b[0], b[1]))
 			if got, err := features(m, parse("lines", lines)); got != want || err != nil {
-				t.Fatalf("seed %d, %s %q has the echo\n%s\nwhich gives %s, %v\nwant %s", seed, b[0], b[1], lines, got, err, want)
+				t.Fatalf("seed %d, %s %q has the echo\n%s\nwhich gives %s, %v\nwant %s", seed, b[0], b[1], lines,
+					got, err, want)
 			}
 		}
 	}
@@ -117,7 +120,8 @@ func TestEchoOfIgnoredParquetColumns(t *testing.T) {
 	var rows []row
 	var want []string
 	for i := range int64(9000) {
-		rows = append(rows, row{1<<60 + i, float64(i), "007", true, time.Unix(0, 0), []string{"a", "b"}, nil, math.NaN()})
+		rows = append(rows, row{1<<60 + i, float64(i), "007", true, time.Unix(0, 0), []string{"a", "b"}, nil,
+			math.NaN()})
 		want = append(want, fmt.Sprintf(`{"x":%d,"order":%d,"code":"007","paid":true,"at":"1970-01-01T00:00:00Z",`+
 			`"tags":["a","b"],"ratio":null}`, i, 1<<60+i))
 	}
@@ -140,7 +144,8 @@ func FuzzEcho(f *testing.F) {
 	f.Add(tensorBody("v", "FP32", "[2,2]", `"data":[[1,2.0],[3,4]]`))
 	f.Add("x,city\n1e,\"a\nb\"")
 	f.Fuzz(func(t *testing.T, body string) {
-		for _, format := range []string{"instances", "inputs", "split", "examples", "tensors", "lines", "csv", "libsvm"} {
+		for _, format := range []string{"instances", "inputs", "split", "examples", "tensors", "lines", "csv",
+			"libsvm"} {
 			for _, m := range models {
 				_, _ = echo(t, m, format, body) // most bodies are invalid
 			}

@@ -22,7 +22,8 @@ const fileTimeLayout = "20060102T150405.000000Z"
 var fileName = regexp.MustCompile(`^parley-\d{8}T\d{6}\.\d{6}Z-[0-9a-f]{8}\.jsonl$`)
 
 const (
-	// filesPerLimit is the number of full files that fit into the limit, and so the number of servers that can share it.
+	// filesPerLimit is the number of full files that fit into the limit, and so the number of servers that can share
+	// it.
 	filesPerLimit = 16
 	maxFileBytes  = 128 << 20
 )

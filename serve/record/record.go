@@ -106,7 +106,8 @@ func (r *Recorder) register(auto promauto.Factory) {
 		counter("dropped_lines_total", "Rows that were answered but are missing from the record.",
 			prometheus.Labels{"reason": name}, &r.dropped[c])
 	}
-	auto.NewGaugeFunc(prometheus.GaugeOpts{Name: prefix + "queue_bytes", Help: "Memory of the lines that wait for the disk."},
+	auto.NewGaugeFunc(prometheus.GaugeOpts{Name: prefix + "queue_bytes",
+		Help: "Memory of the lines that wait for the disk."},
 		value(&r.memory.used))
 }
 

@@ -107,7 +107,8 @@ func read(t *testing.T, dir string) (c contents) {
 				ID              string `json:"request_id"`
 				Row, Prediction int
 			}
-			if err := json.Unmarshal(line, &fields); err != nil || fields.Row != fields.Prediction || line[len(line)-1] != '\n' {
+			if err := json.Unmarshal(line, &fields); err != nil || fields.Row != fields.Prediction ||
+				line[len(line)-1] != '\n' {
 				t.Fatalf("%s has the line %.200q: %v", e.Name(), line, err)
 			}
 			c.ids = append(c.ids, fields.ID)

@@ -55,8 +55,8 @@ func (q *Request) Begin(r *Recorder, h *Head) {
 	q.err = nil
 }
 
-// Add adds the line of the next row. input is a JSON object, and answer has further members of the line, without braces.
-// Neither may contain a newline.
+// Add adds the line of the next row. input is a JSON object, and answer has further members of the line, without
+// braces. Neither may contain a newline.
 func (q *Request) Add(input, answer []byte) {
 	const framing = 32 // the number of the row, the key of the input, and punctuation
 	if q.err == nil && q.last.lines > 0 && len(q.last.text)+len(input)+len(answer)+framing > chunkBytes {

@@ -40,8 +40,9 @@ func TestServeNewFields(t *testing.T) {
 	p.write("train.jsonl", parcelRows(2))
 	publish := func(features, more string) {
 		t.Helper()
-		p.write("job.yaml", fmt.Sprintf("{name: m, data: {train: train.jsonl, label: y, features: [{numeric: weight}%s]%s}, "+
-			"model: {kind: linear, l2: 0.001}, run: {publish: {keep: 20}}, output: out}", features, more))
+		p.write("job.yaml",
+			fmt.Sprintf("{name: m, data: {train: train.jsonl, label: y, features: [{numeric: weight}%s]%s}, "+
+				"model: {kind: linear, l2: 0.001}, run: {publish: {keep: 20}}, output: out}", features, more))
 		p.ok("train", "job.yaml")
 	}
 	publish("", "")
@@ -74,7 +75,8 @@ func TestServeNewFields(t *testing.T) {
 	invoke(t, server, 400, `[[4,"d2"]]`)
 	invoke(t, server, 400, `[{"wieght":4,"depot":"d2"}]`)
 	for column, rows := range map[string]int{"depot": 4, "shape": 5, "at": 5, "tags": 5} {
-		shows(server, "/metrics", fmt.Sprintf("absent_new_fields_total{column=%q,model=\"m\",role=\"live\"} %d\n", column, rows))
+		shows(server, "/metrics", fmt.Sprintf("absent_new_fields_total{column=%q,model=\"m\",role=\"live\"} %d\n",
+			column, rows))
 	}
 
 	publish(all+", {numeric: stops, missing: refuse}", text)

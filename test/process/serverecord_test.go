@@ -37,7 +37,8 @@ func TestRecordOnAFullDisk(t *testing.T) {
 	p, small := newPlace(t), t.TempDir()
 	homes, _ := filepath.Abs("../../model/testdata/homes")
 	p.write("file", "")
-	if o := p.run("serve", homes, "--record", "file/record"); o.code != exitUsage || !strings.Contains(o.stderr, "--record") {
+	if o := p.run("serve", homes, "--record", "file/record"); o.code != exitUsage || !strings.Contains(o.stderr,
+		"--record") {
 		t.Errorf("an unusable directory: %+v", o)
 	}
 	smallDisk(t, small, "256k")
