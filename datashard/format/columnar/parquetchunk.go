@@ -190,6 +190,7 @@ func (c *chunkWriter) end(packer *zstd.Encoder, offset int64) (meta format.Colum
 type levelBits struct {
 	bits    []byte
 	n, ones int
+	level   byte // what a set bit stands for, if that is more than 1
 }
 
 func (l *levelBits) reset() { l.bits, l.n, l.ones = l.bits[:0], 0, 0 }
@@ -206,17 +207,33 @@ func (l *levelBits) add(is bool) {
 }
 
 // append appends the levels in the RLE encoding, prefixed by their length in bytes: as a single run if all are equal,
-// and otherwise bit-packed.
+// and otherwise bit-packed. Levels that need more than a bit are all written as runs.
 func (l *levelBits) append(dst []byte) []byte {
 	start := len(dst)
 	dst = append(dst, 0, 0, 0, 0)
-	if l.ones == 0 || l.ones == l.n {
-		dst = append(binary.AppendUvarint(dst, uint64(l.n)<<1), byte(min(l.ones, 1)))
-	} else {
+	switch {
+	case l.ones == 0 || l.ones == l.n:
+		dst = l.appendRun(dst, 0, l.n)
+	case l.level > 1:
+		first := 0
+		for i := 1; i <= l.n; i++ {
+			if i == l.n || l.bit(i) != l.bit(first) {
+				dst = l.appendRun(dst, first, i)
+				first = i
+			}
+		}
+	default:
 		dst = append(binary.AppendUvarint(dst, uint64(len(l.bits))<<1|1), l.bits...)
 	}
 	binary.LittleEndian.PutUint32(dst[start:], uint32(len(dst)-start-4))
 	return dst
+}
+
+func (l *levelBits) bit(i int) byte { return l.bits[i/8] >> (i % 8) & 1 }
+
+// appendRun appends the levels from first to end-1, which are equal.
+func (l *levelBits) appendRun(dst []byte, first, end int) []byte {
+	return append(binary.AppendUvarint(dst, uint64(end-first)<<1), l.bit(first)*max(l.level, 1))
 }
 
 // appendBits appends bytes that are 0 or 1 as bits.

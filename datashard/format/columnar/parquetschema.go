@@ -13,6 +13,10 @@ func (w *parquetWriter) describe() {
 	if !w.schema.Sparse {
 		w.addGroup("schema", nil, len(w.schema.Fields))
 		for _, t := range w.types {
+			if t.ID == VectorType {
+				w.cells = append(w.cells, w.addVectorColumn(t.field.Name))
+				continue
+			}
 			t = t.inParquet()
 			to := w.addColumn(t.parquet(), format.Optional, t.field.Name)
 			w.cells = append(w.cells, t.cellWriter(to))
@@ -25,16 +29,19 @@ func (w *parquetWriter) describe() {
 	for _, name := range numbers {
 		w.addColumn(float, format.Required, name)
 	}
-	for _, list := range []struct {
-		name string
-		of   format.SchemaElement
-	}{{"indices", integerType(32, false)}, {"values", float}} {
-		w.addGroup(list.name, new(format.Required), 1)
-		e := &w.meta.Schema[len(w.meta.Schema)-1]
-		e.ConvertedType, e.LogicalType.Value = thrift.New(deprecated.List), new(format.ListType)
-		w.addGroup("list", new(format.Repeated), 1)
-		w.addColumn(list.of, format.Required, list.name, "list", "element").isList = true
-	}
+	w.addList("indices", integerType(32, false), format.Required)
+	w.addList("values", float, format.Required)
+}
+
+// addList adds a column of lists to the schema, and returns its chunk. as applies to both the lists and their elements.
+func (w *parquetWriter) addList(name string, of format.SchemaElement, as format.FieldRepetitionType) *chunkWriter {
+	w.addGroup(name, &as, 1)
+	e := &w.meta.Schema[len(w.meta.Schema)-1]
+	e.ConvertedType, e.LogicalType.Value = thrift.New(deprecated.List), new(format.ListType)
+	w.addGroup("list", new(format.Repeated), 1)
+	c := w.addColumn(of, as, name, "list", "element")
+	c.isList = true
+	return c
 }
 
 // addGroup adds a group node to the schema. The nodes that are added next are its children.

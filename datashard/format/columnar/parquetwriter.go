@@ -84,10 +84,14 @@ func (w *parquetWriter) tableRows(b *table.Batch, start, end int) error {
 	written := 0
 	for i := range b.Columns {
 		c, to, write := &b.Columns[i], w.columns[i], w.cells[i]
-		before := to.define.n
+		written = 0
 		for row := start; row < end; row++ {
 			if len(b.Bad) > 0 && b.Bad.Has(row) {
 				continue
+			}
+			written++
+			if to.isList {
+				to.repeat.add(false)
 			}
 			is := !c.IsMissing(row)
 			if to.define.add(is); !is {
@@ -97,7 +101,6 @@ func (w *parquetWriter) tableRows(b *table.Batch, start, end int) error {
 				return w.errCellType(i, c, row)
 			}
 		}
-		written = to.define.n - before
 	}
 	return w.finishRows(written)
 }

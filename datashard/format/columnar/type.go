@@ -26,6 +26,7 @@ const (
 	DecimalType
 	DateType
 	TimestampType
+	VectorType // a list of float32, only for writers: a cell is Text with the little-endian bytes of the elements
 )
 
 // Type is the exact type of a column, whatever format it comes from or is written to. Its methods convert the cells that
@@ -96,6 +97,9 @@ func (t Type) Writable() bool {
 func (t Type) String() string {
 	if t.ID == DecimalType {
 		return fmt.Sprintf("decimal(%d, %d)", t.Digits, t.Scale)
+	}
+	if t.ID == VectorType {
+		return "list<float32>"
 	}
 	return strings.Replace(t.arrow().String(), "utf8", "string", 1)
 }

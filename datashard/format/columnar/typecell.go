@@ -85,6 +85,9 @@ func (t Type) AppendText(dst []byte, c *table.Column, row int) (text []byte, ok 
 	case FloatType:
 		x, ok := t.Float(c, row)
 		return appendFloat(dst, x, t.Bits), ok
+	case VectorType:
+		cell, ok := vectorCell(c, row)
+		return appendVectorText(dst, cell), ok
 	}
 	x, ok := t.Int(c, row)
 	switch t.ID {

@@ -43,6 +43,8 @@ func (t Type) arrow() arrow.DataType {
 		return arrow.FixedWidthTypes.Date32
 	case TimestampType:
 		return &arrow.TimestampType{Unit: arrowUnits[t.Unit], TimeZone: t.Zone}
+	case VectorType:
+		return arrow.ListOf(arrow.PrimitiveTypes.Float32)
 	}
 	return arrow.BinaryTypes.String
 }
@@ -112,6 +114,8 @@ func (w *arrowWriter) cell(i int, c *table.Column, row int) (ok bool) {
 			value = nil
 		}
 		builder.Append(decimal128.FromBigInt(unscaled))
+	case *array.ListBuilder:
+		ok = w.appendVector(builder, c, row)
 	case *array.Float32Builder:
 		x, ok = t.Float(c, row)
 		builder.Append(float32(x))

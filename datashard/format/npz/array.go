@@ -35,7 +35,7 @@ func (a Array) Write(z *zip.Writer) error {
 		return err
 	}
 	out := bufio.NewWriterSize(entry, bufferSize)
-	if _, err := out.Write(a.header()); err != nil {
+	if _, err := out.Write(a.Header()); err != nil {
 		return err
 	}
 	if err := a.Data(out); err != nil {
@@ -44,9 +44,9 @@ func (a Array) Write(z *zip.Writer) error {
 	return out.Flush()
 }
 
-// header is what stands before the elements: magic, version, length and a Python
+// Header is what stands before the elements in an .npy file: magic, version, length and a Python
 // dictionary, padded with blanks to a multiple of 64 bytes.
-func (a Array) header() []byte {
+func (a Array) Header() []byte {
 	const magic = "\x93NUMPY\x01\x00"
 	text := fmt.Sprintf("{'descr': '%s', 'fortran_order': False, 'shape': %s, }", a.Kind, a.Shape)
 	length := len(text) + 1
