@@ -34,7 +34,8 @@ func (f *scoreFlags) formats() []string {
 
 // wantsTable reports whether a flag asks for more than bare lines.
 func (f *scoreFlags) wantsTable() bool {
-	return f.Format != "" || len(f.rows.Keep) > 0 || f.Explain > 0 || f.SHAP || f.Interval != nil || f.Recommend != nil
+	return f.Format != "" || len(f.rows.Keep) > 0 || f.Explain > 0 || f.SHAP || f.Interval != nil || f.Recommend != nil ||
+		f.VectorColumn != ""
 }
 
 // namesDirectory reports whether --out is a directory of parts.
@@ -115,7 +116,7 @@ func (f *scoreFlags) checkFormat(named string) error {
 		return fmt.Errorf("--out %s is a directory, but npy is a single file: give a name that ends in .npy", f.out)
 	case matrix && len(f.rows.Keep) > 0:
 		return errors.New("--keep: an .npy file holds only the vectors, in the order of the input: " +
-			"omit the flag, or write a .parquet file")
+			"omit the flag, or write a .parquet file with --vector-column")
 	}
 	return nil
 }

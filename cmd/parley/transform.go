@@ -21,6 +21,8 @@ If PATH is -, documents are read from standard input.
 
 With --keep, or if --out is a .parquet or .arrow file or a directory, the output is a table with the
 kept columns and topic_0, topic_1 and so on. It is written as by parley predict, also on a cluster.
+--vector-column writes such a table with the whole vector in one column: a list of float32 in Parquet
+and Arrow, an array in jsonl, and text such as [0.5,-1.25] in csv and tsv, which pgvector reads.
 
 If --out is an .npy file, it gets one matrix of float32 for NumPy or FAISS, with a row for each document.
 The rows that --max-bad-rows allows are NaN there.
@@ -30,12 +32,14 @@ not found, or the rows cannot be read; 3 cluster unreachable.`,
 		Example: `  parley transform runs/news articles.jsonl --out vectors.tsv
   parley transform runs/news articles.jsonl --out vectors.npy
   parley transform runs/news articles.jsonl --keep id --out vectors.parquet
+  parley transform runs/news articles.jsonl --keep id --vector-column embedding --out vectors.csv
   parley transform runs/news docword.txt --format uci-bow | head`,
 		Args:              exactArgs("MODEL", "PATH"),
 		ValidArgsFunction: completeArgs(directories, anyFile),
 	}
 	f.add(c)
 	c.Flags().BoolVar(&f.JSON, "json", false, "print one JSON array per line")
+	c.Flags().StringVar(&f.VectorColumn, "vector-column", "", "write a table with each vector as a list, in one column of this `NAME`")
 	c.RunE = func(c *cobra.Command, args []string) error { return f.run(c, args[0], args[1]) }
 	f.task.wrap(c, nil, directoryOf)
 	return c

@@ -37,6 +37,8 @@ func (s *scorer) outputFields(errors bool) (all []columnar.Field) {
 		number = float32Type
 	}
 	switch {
+	case s.VectorColumn != "":
+		all = append(all, field(s.VectorColumn, columnar.Type{ID: columnar.VectorType}))
 	case s.Vectors:
 		for k := range s.model.Dim {
 			all = append(all, field(fmt.Sprint(s.model.Component, "_", k), float32Type))
@@ -88,6 +90,7 @@ type tableBuilder struct {
 	s             *scorer
 	next          int // the column that gets the next cell
 	contributions []predict.Contribution
+	vector        []byte // scratch for a cell of Options.VectorColumn
 }
 
 func newTableBuilder(s *scorer, e evidence) *tableBuilder {
@@ -126,6 +129,10 @@ func (t *tableBuilder) fill(ctx context.Context, b *offline.Batch, scores *predi
 
 func (t *tableBuilder) addPrediction(scores *predict.Scores, row int) {
 	switch s := t.s; {
+	case s.VectorColumn != "":
+		t.vector = appendFloat32s(t.vector[:0], scores.Vector(row))
+		t.Columns[t.next].AddText(t.vector)
+		t.next++
 	case s.Vectors:
 		for _, x := range scores.Vector(row) {
 			t.number(float64(float32(x)))

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"strings"
 
+	"parley/datashard/format/npz"
 	"parley/predict"
 	"parley/predict/offline"
 )
@@ -58,18 +58,8 @@ func newMatrixJoiner(w io.Writer, chunks []offline.Unit, dim int) (*matrixJoiner
 	for _, u := range chunks {
 		rows += u.Rows
 	}
-	_, err := w.Write(matrixHeader(rows, dim))
+	_, err := w.Write(npz.Array{Kind: "<f4", Shape: npz.Shape(rows, int64(dim))}.Header())
 	return &matrixJoiner{w: w, missing: rows * int64(dim) * float32Bytes}, err
-}
-
-// matrixHeader returns what precedes the elements in version 1.0 of the format: the magic string, a length, and a Python
-// dictionary that is padded to a multiple of 64 bytes.
-func matrixHeader(rows int64, dim int) []byte {
-	const magic, size = "\x93NUMPY\x01\x00", 128 // enough for any shape
-	const length = size - len(magic) - 2
-	text := fmt.Sprintf("{'descr': '<f4', 'fortran_order': False, 'shape': (%d, %d), }", rows, dim)
-	header := binary.LittleEndian.AppendUint16([]byte(magic), uint16(length))
-	return append(header, text+strings.Repeat(" ", length-len(text)-1)+"\n"...)
 }
 
 func (j *matrixJoiner) Add(rows []byte) error {

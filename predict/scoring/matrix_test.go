@@ -2,10 +2,15 @@ package scoring
 
 import (
 	"encoding/binary"
+	"encoding/csv"
+	"encoding/json"
 	"math"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/parquet-go/parquet-go"
 
 	"parley/predict/offline"
 )
@@ -69,13 +74,79 @@ func TestMatrix(t *testing.T) {
 		}
 	}
 
-	dir := t.TempDir()
-	d, m := open(t, "news", path)
-	task, err := NewTask(t.Context(), d, m, o, outputIn(dir, dir+"/out", false, ""))
-	if err == nil {
-		_, err = offline.RunTask(t.Context(), repeated{task})
+	local := t.TempDir()
+	for name, dir := range map[string]string{local + "/out": local, "s3://bucket/out": t.TempDir()} {
+		d, m := open(t, "news", path)
+		task, err := NewTask(t.Context(), d, m, o, outputIn(dir, name, false, ""))
+		if err == nil {
+			_, err = offline.RunTask(t.Context(), repeated{task})
+		}
+		if files := filesIn(t, dir); err != nil || len(files) != 1 || files["out"] != whole {
+			t.Errorf("%s: a task writes %d files, or other bytes: %v", name, len(files), err)
+		}
 	}
-	if files := filesIn(t, dir); err != nil || len(files) != 1 || files["out"] != whole {
-		t.Errorf("a task writes %d files, or other bytes: %v", len(files), err)
+}
+
+type vectorRow struct {
+	ID        *int64    `json:"id" parquet:"id,optional"`
+	Embedding []float32 `json:"embedding" parquet:"embedding,optional,list"`
+}
+
+// readVectorRows reads a table with other code than Parley's.
+func readVectorRows(t *testing.T, format, data string) (rows []vectorRow) {
+	lines := strings.Split(strings.TrimSpace(data), "\n")
+	switch format {
+	case "parquet":
+		rows, err := parquet.Read[vectorRow](strings.NewReader(data), int64(len(data)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return rows
+	case "csv":
+		records, err := csv.NewReader(strings.NewReader(data)).ReadAll()
+		if err != nil || strings.Join(records[0], " ") != "id embedding error" {
+			t.Fatalf("the table begins with %.50q: %v", data, err)
+		}
+		lines = nil
+		for _, r := range records[1:] {
+			lines = append(lines, `{"id":`+orNull(r[0])+`,"embedding":`+orNull(r[1])+"}")
+		}
+	}
+	if err := json.Unmarshal([]byte("["+strings.Join(lines, ",")+"]"), &rows); err != nil {
+		t.Fatal(err)
+	}
+	return rows
+}
+
+func orNull(cell string) string {
+	if cell == "" {
+		return "null"
+	}
+	return cell
+}
+
+func TestVectorColumn(t *testing.T) {
+	path := newsFile(t)
+	want := make([]vectorRow, newsRows)
+	for row, vector := range newsVectors(t, path) {
+		if row != badNewsRow {
+			want[row] = vectorRow{new(int64(row)), vector}
+		}
+	}
+	for _, format := range []string{"parquet", "csv", "jsonl"} { // the tests of the Python package read Arrow
+		data := mustWrite(t, "news", path, Options{Format: format, Vectors: true, VectorColumn: "embedding"}, "id")
+		if diff := cmp.Diff(want, readVectorRows(t, format, data)); diff != "" {
+			t.Errorf("%s: %.1000s", format, diff)
+		}
+	}
+	for want, o := range map[string]Options{
+		"has a column of this name": {Format: "csv", VectorColumn: "ID"},
+		"reasons for bad rows":      {Format: "csv", VectorColumn: "error"},
+		"needs a table":             {Format: NumPy, VectorColumn: "embedding"},
+	} {
+		o.Vectors = true
+		if _, err := write(t, "news", path, o, "id"); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v: %v", o, err)
+		}
 	}
 }

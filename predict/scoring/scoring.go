@@ -17,6 +17,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"parley/datashard/format/columnar"
 	"parley/internal/numeric/objective"
@@ -52,6 +53,8 @@ type Options struct {
 	Probabilities bool // of all classes
 	Explain       int  // the number of contributions for each row
 	SHAP          bool `json:",omitempty"` // whether to add the columns of predict.Model.SHAPNames
+	// VectorColumn is the name of one column of a table that has whole vectors, in place of a column for each element.
+	VectorColumn string `json:",omitempty"`
 	// Threshold replaces the decision threshold of a binary classifier. Lines of plain text then have the class.
 	Threshold *float64
 	// Interval is the coverage of the prediction intervals that are added to a regression.
@@ -92,6 +95,12 @@ func (o *Options) Check(s *predict.Scorer) error {
 	switch {
 	case !o.IsTable() && o.Format != Lines && !matrix:
 		return param.Errorf(param.Invalid, "unsupported output format %q", o.Format)
+	case o.VectorColumn != "" && !(o.Vectors && o.IsTable()):
+		return param.Errorf(param.Invalid, "--vector-column needs a table of vectors: omit the flag, or write one of %s",
+			strings.Join(TableFormats, ", "))
+	case strings.EqualFold(o.VectorColumn, errorColumn):
+		return param.Errorf(param.Invalid, "--vector-column %s: that column has the reasons for bad rows: choose another name",
+			o.VectorColumn)
 	case o.Recommend == nil && s.Output == predict.Items:
 		return explain.RefuseRecommender(m)
 	case o.Recommend != nil && s.Output != predict.Items:
@@ -208,7 +217,11 @@ const maxChunkRows = 128 << 10
 // chunkRows returns the size of chunks, which are the row groups of Parquet, for rows of average width. Small
 // datasets have several for the sake of parallelism.
 func (s *scorer) chunkRows() int64 {
-	width := int64(16 * len(s.outputFields(false)))
+	values := len(s.outputFields(false))
+	if s.VectorColumn != "" {
+		values = s.model.Dim
+	}
+	width := int64(16 * values)
 	if len(s.kept) > 0 {
 		width += s.data.Data().TextBytes() / s.data.Rows
 	}

@@ -62,7 +62,7 @@ func (f *cellFormatter) appendJSON(dst []byte, i int, c *table.Column, row int) 
 			return append(dst, "null"...), nil
 		}
 		quoted = bytes.HasSuffix(f.scratch, []byte("Inf"))
-	case columnar.IntType, columnar.UintType, columnar.DecimalType, columnar.BoolType:
+	case columnar.IntType, columnar.UintType, columnar.DecimalType, columnar.BoolType, columnar.VectorType:
 		quoted = false
 	}
 	if quoted {

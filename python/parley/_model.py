@@ -176,6 +176,7 @@ class Model:
         threshold: float | None = None,
         interval: float | None = None,
         max_bad_rows: int | None = None,
+        vector_column: str | None = None,
     ) -> Any:
         """Return the table that `parley predict` writes with the flags of the same names, or `parley transform`.
 
@@ -187,10 +188,18 @@ class Model:
         flags = [f"--keep={quoted(name)}" for name in keep if is_path]
         if not is_path:  # Their columns need not pass through the command.
             check_keep(rows, keep)
-        given = {"explain": explain or None, "threshold": threshold, "interval": interval, "max-bad-rows": max_bad_rows}
+        given: dict[str, object] = {
+            "explain": explain or None,
+            "threshold": threshold,
+            "interval": interval,
+            "max-bad-rows": max_bad_rows,
+        }
+        given["vector-column"] = vector_column
         flags += [f"--{name}={value}" for name, value in given.items() if value is not None]
         flags += ["--probabilities"] if probabilities else []
         command = "transform" if self.info["job"]["model"].get("topics") else "predict"
+        if vector_column is not None and command != "transform":
+            raise InputError(f"vector_column is for topic models, and this one has the kind {self.kind}: omit it")
         with self._on_disk() as scratch:
             source = self._source(rows, scratch)
             scores = _table_from(scratch, command, *flags, scratch, "--", source)

@@ -5,6 +5,8 @@ import json
 from pathlib import Path
 
 import numpy as np
+import pyarrow.feather
+import pyarrow.parquet
 import pytest
 import scipy.sparse
 from numpy.testing import assert_allclose
@@ -74,3 +76,19 @@ def test_terms_of_a_vectorizer():
     for terms in ["rocket"], vectorizer.vocabulary_:
         with pytest.raises(InputError, match="terms"):
             model.topics(terms=terms)
+
+
+def test_vectors_for_other_tools(command):
+    model = LSI().fit(DOCUMENTS).model_
+    vectors = model.transform(DOCUMENTS).astype(np.float32)
+    assert (np.stack(model.predict_table(DOCUMENTS, vector_column="v")["v"]) == vectors).all()
+    model.save("model")
+    lines = [json.dumps({"text": text}) for text in DOCUMENTS]
+    Path("new.jsonl").write_text("\n".join([*lines, "{broken", "{broken", lines[0]]))
+    command("transform", "model", "new.jsonl", "--max-bad-rows=2", "--out=v.npy")
+    assert np.load("v.npy").dtype == np.float32
+    assert_allclose(np.load("v.npy"), [*vectors, [np.nan] * 2, [np.nan] * 2, vectors[0]], rtol=0)
+    for name, read in ("v.parquet", pyarrow.parquet.read_table), ("v.arrow", pyarrow.feather.read_table):
+        command("transform", "model", "new.jsonl", "--vector-column=v", "--out", name)
+        assert read(name)["v"].type == pyarrow.list_(pyarrow.float32())
+        assert read(name)["v"].to_pylist() == [*vectors.tolist(), None, None, vectors[0].tolist()]
