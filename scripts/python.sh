@@ -59,7 +59,8 @@ if [[ $parts == *lint* ]]; then
 	MYPYPATH=python:experiments/sharding:experiments/gam "$venv/bin/mypy" experiments/gbdt || failed=1
 	MYPYPATH=experiments/sharding:experiments/gam:experiments/gbdt "$venv/bin/mypy" experiments/choice || failed=1
 	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/linear/passes*.py || failed=1
-	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/topics --exclude '/(exact|lsi|other_tools)\.py$' || failed=1
+	MYPYPATH=python:experiments/sharding "$venv/bin/mypy" experiments/topics --exclude '/(exact|lsi|other_tools)\.py$' ||
+		failed=1
 	"$venv/bin/mypy" experiments/readers --exclude '/lakes\.py$' || failed=1
 fi
 if [[ $parts == *wheel* ]]; then
