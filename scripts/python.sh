@@ -48,8 +48,8 @@ if [[ $parts == *lint* ]]; then
 	"$python" experiments/overview.py --check || failed=1
 	"$venv/bin/mypy" --follow-imports=silent --allow-untyped-calls experiments/cluster/kill.py || failed=1
 	# One at a time, because their scripts have the same names.
-	for experiment in text/compare.py networks/wide_deep.py evaluation gam glm pipeline sharding streams team tracking \
-		validation; do
+	for experiment in text/compare.py networks/wide_deep.py evaluation gam glm pipeline search sharding streams team \
+		tracking validation; do
 		"$venv/bin/mypy" "experiments/$experiment" || failed=1
 	done
 	for experiment in als daily losses scoring size; do
