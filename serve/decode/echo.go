@@ -3,6 +3,7 @@ package decode
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/binary"
 	"slices"
 	"unicode/utf8"
 
@@ -45,13 +46,29 @@ func (e *Echo) Reset(m *predict.Model, body []byte) {
 }
 
 // needRewriting is what a body must not contain if its JSON is to be copied: line breaks between values, which
-// jsonl.Check has made carriage returns; what is not strict JSON; base64; and the line separators of Unicode. If
-// one of them is only part of a string, that only costs time.
-var needRewriting = [][]byte{[]byte("\r"), []byte("NaN"), []byte("Infinity"), []byte("b64"),
+// jsonl.Check has made carriage returns; what is not strict JSON; and the line separators of Unicode. If one of them is
+// only part of a string, that only costs time.
+var needRewriting = [][]byte{[]byte("\r"), []byte("NaN"), []byte("Infinity"),
 	[]byte("\u0085"), []byte("\u2028"), []byte("\u2029")}
 
 func isVerbatim(body []byte) bool {
-	return !slices.ContainsFunc(needRewriting, func(text []byte) bool { return bytes.Contains(body, text) })
+	contains := func(text []byte) bool { return bytes.Contains(body, text) }
+	return !slices.ContainsFunc(needRewriting, contains) && !containsB64(body)
+}
+
+// containsB64 is bytes.Contains(text, "b64"), which stops at every b and so would take 5% of a request's time. This
+// compares eight positions at once: a byte of the differences is zero where all three characters match.
+func containsB64(text []byte) bool {
+	const lows, highs = 0x0101010101010101, 0x8080808080808080
+	for ; len(text) >= 10; text = text[8:] {
+		differences := binary.LittleEndian.Uint64(text) ^ lows*'b'
+		differences |= binary.LittleEndian.Uint64(text[1:]) ^ lows*'6'
+		differences |= binary.LittleEndian.Uint64(text[2:]) ^ lows*'4'
+		if (differences-lows)&^differences&highs != 0 {
+			return true
+		}
+	}
+	return bytes.Contains(text, []byte("b64"))
 }
 
 // echoBytes is the size at which an Echo is full. The names of a csv are repeated in each row, so a small request may

@@ -152,3 +152,16 @@ func FuzzEcho(f *testing.F) {
 		}
 	})
 }
+
+func TestContainsB64(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for range 5000 {
+		text := make([]byte, r.IntN(40))
+		for i := range text {
+			text[i] = "b64c"[r.IntN(4)]
+		}
+		if containsB64(text) != bytes.Contains(text, []byte("b64")) {
+			t.Fatalf("wrong for %s", text)
+		}
+	}
+}

@@ -124,7 +124,7 @@ func TestStoppingLosesNothing(t *testing.T) {
 		const odd = "{\"a\":1}\n\"\\\x00\u2028"
 		s.collect("many", 5000, 100).Commit(5000)
 		s.collect("failed", 5000, 100).Discard()
-		s.collect("long", 3, 3*writeBytes).Commit(3)
+		s.collect("long", 3, writeBytes/2).Commit(3)
 		s.collect(odd, 1, 0).Commit(1)
 		s.stop()
 		c := read(t, dir)
@@ -239,6 +239,7 @@ func TestStuckDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		writes := make(chan struct{})
+		defer synctest.Wait() // until the writer has closed its file
 		defer close(writes)
 		s := start(t, Config{dir, DefaultLimit}, func(r *Recorder) {
 			r.memory.limit = 1 << 20
@@ -261,13 +262,11 @@ func TestStuckDisk(t *testing.T) {
 		// The exit waits while the disk makes progress, and then gives up.
 		began := time.Now()
 		go func() {
-			for range 2 {
-				time.Sleep(stuckAfter - 2*time.Second)
-				writes <- struct{}{}
-			}
+			time.Sleep(stuckAfter - 2*time.Second)
+			writes <- struct{}{}
 		}()
 		s.stop()
-		if waited := time.Since(began); waited < 3*stuckAfter-4*time.Second || waited > 3*stuckAfter {
+		if waited := time.Since(began); waited < 2*stuckAfter-2*time.Second || waited > 2*stuckAfter {
 			t.Errorf("the exit took %v", waited)
 		}
 		if s.written.Load()+s.allDropped() != 50*1001 || !strings.Contains(s.log.String(), "did not respond") {

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"runtime"
 	"strconv"
 	"time"
 )
@@ -82,6 +83,12 @@ func (q *Request) startChunk() {
 	}
 	q.full = append(q.full, q.last)
 	q.last = chunk{text: append(newBuffer(chunkBytes), q.head...)}
+	// After a system call, the writer waits in the scheduler's global queue, which a core with other work looks at only
+	// once in 61 turns. When large requests occupy all cores, that is so rare that lines would be dropped although the
+	// disk is idle. Yielding puts these requests into the same queue. It does not wait for the writer.
+	if q.recorder.pending.Load() > 0 && q.recorder.memory.used.Load() > writeBytes {
+		runtime.Gosched()
+	}
 }
 
 // Fail drops the lines, because the input of a row cannot be read.

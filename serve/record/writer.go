@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// writeBytes is the size of a write. Larger ones save no time, since their text leaves the processor's cache.
-const writeBytes = 256 << 10
+// writeBytes is the largest write, which only a backlog reaches. On a busy server, the writer waits behind the requests
+// for a core after each system call. With small writes it would fall behind although the disk is fast.
+const writeBytes = 4 << 20
 
 // writer is the goroutine that takes chunks from the queue and writes their lines.
 type writer struct {
@@ -50,7 +51,7 @@ func (w *writer) writeRound(chunks []chunk) {
 		chunks[i] = chunk{}
 	}
 	w.flush()
-	if cap(w.text) > 4*writeBytes { // after a very long line
+	if cap(w.text) > 2*writeBytes { // after a very long line
 		w.text = nil
 	}
 }
