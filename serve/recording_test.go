@@ -135,7 +135,7 @@ func TestRecordedRequests(t *testing.T) {
 		}
 	}
 	var when time.Time
-	sha256 := s.ask(homes, "{").Header()[sha256Header][0]
+	sha256 := s.models[0].live.current.Load().Stored.SHA256()
 	if first := lines[0]; json.Unmarshal(first["time"], &when) != nil || time.Since(when).Abs() > time.Hour ||
 		string(first["model_sha256"]) != `"`+sha256+`"` || first["published_version"] != nil {
 		t.Errorf("%s", first)
