@@ -5,7 +5,6 @@ import (
 	"runtime"
 	"slices"
 
-	"parley/internal/linalg/buffer"
 	"parley/internal/storage/scratch"
 )
 
@@ -34,16 +33,16 @@ func (c *DiskCopies) Add(size int64, write func(io.Writer) error) ([]byte, error
 	return memory, err
 }
 
-// KeepFloats returns a copy of values. If the disk fails, the copy is on the heap, which may still have room for it.
-func (c *DiskCopies) KeepFloats(values []float32) []float32 {
-	data, err := c.Add(4*int64(len(values)), func(w io.Writer) error {
-		_, err := w.Write(buffer.View[byte](values))
+// Keep returns a copy of data. If the disk fails, the copy is on the heap, which may still have room for it.
+func (c *DiskCopies) Keep(data []byte) []byte {
+	kept, err := c.Add(int64(len(data)), func(w io.Writer) error {
+		_, err := w.Write(data)
 		return err
 	})
 	if err != nil {
-		return slices.Clone(values)
+		return slices.Clone(data)
 	}
-	return buffer.View[float32](data)
+	return kept
 }
 
 // Data returns the bytes of a whole tensor, in copies or, if that is nil, on the heap. A tensor that is absent or has

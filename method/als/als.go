@@ -181,7 +181,7 @@ func (m *Model) Index(candidates []uint32, vector func(item uint32) []float32) *
 	b := IndexBuilder{Rank: m.Rank}
 	if m.copies != nil {
 		copies := &artifact.DiskCopies{Dir: m.copies.Dir}
-		b.Keep = copies.KeepFloats
+		b.Keep = copies.Keep
 	}
 	b.Add(0, m.Popularity, candidates, vector)
 	return b.Finish()

@@ -121,7 +121,7 @@ func TestSavedModelOpens(t *testing.T) {
 func TestIndexOfRunsInAnyOrder(t *testing.T) {
 	const items, rank, run = 1000, 3, 200
 	r := rand.New(rand.NewPCG(1, 2))
-	factors, b := randomFactors(r, items, rank, 1), IndexBuilder{Rank: rank, Keep: slices.Clone[[]float32]}
+	factors, b := randomFactors(r, items, rank, 1), IndexBuilder{Rank: rank, Keep: slices.Clone[[]byte]}
 	for _, i := range r.Perm(items / run) {
 		b.Add(uint32(i*run), make([]float32, run), nil, func(item uint32) []float32 { return factors[(i*run+int(item))*rank:][:rank] })
 	}

@@ -22,27 +22,32 @@ const (
 
 // blockBuilder collects the blocks of a snapshot's index.
 type blockBuilder struct {
-	dim    int
-	onDisk bool // new blocks keep their exact vectors in temporary files
+	onDisk bool // new blocks keep all but the 8-bit codes of their vectors in temporary files
 	parts  []topk.Part
 
 	// These are the documents that wait for the next block.
 	rows    []uint32
-	vectors []float32
+	vectors topk.CompactBuilder
+
+	unit []float32 // scratch
 }
 
 // newBlockBuilder returns a builder for so many documents. If these would take over half of the memory limit, only the
-// 8-bit copies of their vectors stay in memory. A search reads few of the exact ones.
+// third that every search scans stays in memory.
 func newBlockBuilder(dim int, documents int64) *blockBuilder {
-	const bytesPerElement = 5
+	const bytesPerElement = 3
 	limit := predict.MemoryLimit()
-	return &blockBuilder{dim: dim, onDisk: limit > 0 && bytesPerElement*int64(dim)*documents > limit/2}
+	return &blockBuilder{
+		onDisk:  limit > 0 && bytesPerElement*int64(dim)*documents > limit/2,
+		vectors: topk.CompactBuilder{Dim: dim},
+	}
 }
 
 // add adds the vector of a document, unless it is all zeros and so has no direction.
 func (b *blockBuilder) add(row uint32, vector []float64) {
 	var ok bool
-	if b.vectors, ok = appendUnit(b.vectors, vector); ok {
+	if b.unit, ok = appendUnit(b.unit[:0], vector); ok {
+		b.vectors.Add(b.unit)
 		b.endVector(row)
 	}
 }
@@ -59,10 +64,10 @@ func appendUnit(dst []float32, vector []float64) (_ []float32, ok bool) {
 	return dst, true
 }
 
-// endVector notes whose vector was appended last, and makes a block when there are enough.
+// endVector notes whose vector was added last, and makes a block when there are enough.
 func (b *blockBuilder) endVector(row uint32) {
 	b.rows = append(b.rows, row)
-	if len(b.rows) == topk.BlockSize(b.dim) {
+	if len(b.rows) == topk.BlockSize(b.vectors.Dim) {
 		b.flush()
 	}
 }
@@ -73,13 +78,10 @@ func (b *blockBuilder) flush() {
 	}
 	var store topk.Store
 	if b.onDisk {
-		store = new(artifact.DiskCopies).KeepFloats
+		store = new(artifact.DiskCopies).Keep
 	}
-	block := topk.NewBlock(b.dim, len(b.rows), func(i int) []float32 { return b.vectors[i*b.dim:][:b.dim] }, store)
-	block.Quantize()
-	b.parts = append(b.parts, topk.Part{Block: block, Items: slices.Clone(b.rows)})
+	b.parts = append(b.parts, topk.Part{Block: b.vectors.Finish(store), Items: slices.Clone(b.rows)})
 	b.rows = b.rows[:0]
-	b.vectors = b.vectors[:0]
 }
 
 // finish returns all blocks.
@@ -110,7 +112,7 @@ func (b *blockBuilder) reuse(old []topk.Part, moved []uint32) {
 		}
 	}
 	slices.SortStableFunc(parts, func(p, q usedPart) int { return cmp.Compare(p.used*q.slots(), q.used*p.slots()) })
-	budget := max(int(repackedShare*float64(used)), topk.BlockSize(b.dim))
+	budget := max(int(repackedShare*float64(used)), topk.BlockSize(b.vectors.Dim))
 	for _, p := range parts {
 		if float64(slots-used) > unusedShare*float64(used) && p.used <= budget {
 			b.repack(p.Part)
@@ -138,11 +140,9 @@ func renumber(old topk.Part, moved []uint32) usedPart {
 
 // repack copies the vectors of a block that are in use.
 func (b *blockBuilder) repack(p topk.Part) {
-	vector := make([]float32, b.dim)
 	for i, row := range p.Items {
 		if row != topk.None {
-			p.Block.Vector(vector, i)
-			b.vectors = append(b.vectors, vector...)
+			b.vectors.Copy(p.Block, i)
 			b.endVector(row)
 		}
 	}

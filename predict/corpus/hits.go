@@ -17,7 +17,8 @@ type Hit = topk.Scored
 var HitFields = []string{"row", "cosine"}
 
 // Search returns the top documents by cosine similarity to query, the most similar first, and in a tie the earlier one.
-// The result is exact for the vectors rounded to float32. It is empty for a query of zeros. where is a filter of this
+// The result is exact for the vectors as the index has rounded them, which changes a cosine by about 1e-7.
+// It is empty for a query of zeros. where is a filter of this
 // snapshot, or nil. The errors are those of the filter, and the cause of ctx.
 func (s *Snapshot) Search(ctx context.Context, query []float64, top int, where *Filter) ([]Hit, error) {
 	unit, ok := appendUnit(nil, query)

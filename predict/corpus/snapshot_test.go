@@ -206,7 +206,7 @@ func TestChurnTakesBoundedMemory(t *testing.T) {
 	const dim, documents = 1 << 10, 40_000 // with long vectors, blocks have few documents
 	random, vector := rand.New(rand.NewPCG(1, 2)), make([]float64, dim)
 	add := func(b *blockBuilder, row uint32) {
-		vector[0], vector[1] = float64(row), 1
+		vector[0], vector[1] = float64(row), documents
 		b.add(row, vector)
 	}
 	b := newBlockBuilder(dim, 0)
@@ -244,8 +244,8 @@ func TestChurnTakesBoundedMemory(t *testing.T) {
 				continue
 			}
 			found++
-			if p.Block.Vector(got, i); math.Round(float64(got[0]/got[1])) != float64(row) {
-				t.Fatalf("row %d has the vector of row %v", row, got[0]/got[1])
+			if p.Block.Vector(got, i); math.Round(float64(documents*got[0]/got[1])) != float64(row) {
+				t.Fatalf("row %d has the vector of row %v", row, documents*got[0]/got[1])
 			}
 		}
 	}
@@ -257,7 +257,7 @@ func TestChurnTakesBoundedMemory(t *testing.T) {
 func TestLargeCorpusIsOnDisk(t *testing.T) {
 	defer func(limit func() int64) { predict.MemoryLimit = limit }(predict.MemoryLimit)
 	l := newLibrary(t, "corpus.jsonl", 500)
-	predict.MemoryLimit = func() int64 { return 5000 }
+	predict.MemoryLimit = func() int64 { return 3000 }
 	if !newBlockBuilder(l.model.Dim, 500).onDisk {
 		t.Fatal("the vectors would be in memory")
 	}

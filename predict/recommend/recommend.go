@@ -160,7 +160,7 @@ func (m *Model) rankCandidates(q als.Query, candidates []uint32, vector func(ite
 		return nil
 	}
 	// On the heap, the garbage collector sees how much memory these indexes take, and frees them in time.
-	b := als.IndexBuilder{Rank: m.saved.Rank, Keep: func(onHeap []float32) []float32 { return onHeap }}
+	b := als.IndexBuilder{Rank: m.saved.Rank, Keep: func(onHeap []byte) []byte { return onHeap }}
 	b.Add(0, m.saved.Popularity, union(nil, candidates), vector)
 	return b.Finish().Top([]als.Query{q}, top)[0]
 }

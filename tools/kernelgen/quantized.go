@@ -5,21 +5,30 @@ import (
 	"github.com/mmcloughlin/avo/operand"
 )
 
-// quantizedScores writes the kernel that estimates the scores of a panel of items.
+// quantizedScores writes the kernel that bounds the scores of a panel of items.
 func quantizedScores(c *build.Context) {
-	k := begin(c, "mulCodesAVX2", "func(dst *[64]float32, x *float32, codes *int8, n int)",
-		"mulCodesAVX2 sets dst to the product of a vector of n elements and a matrix [n, 64].")
+	k := begin(c, "boundScoresAVX2", "func(dst *[64]float32, x *int16, codes *int8, steps *[64]float32, margin *float32, n int)",
+		"boundScoresAVX2 is boundScoresPortable for n pairs of elements.")
 	dst, x, row := k.pointer("dst"), k.pointer("x"), operand.Mem{Base: k.pointer("codes")}
 	sums := k.zeros(8, k.YMM)
 	k.loop(1, func() {
-		factor := k.broadcastSingle(k.at(x, 4))
+		pair := k.ymm(k.VPBROADCASTD, k.at(x, 4))
 		k.PREFETCHT0(row.Offset(2048))
+		k.PREFETCHT0(row.Offset(2048 + 64))
 		for i, sum := range sums {
-			y := k.ymm(k.VPMOVSXBD, row.Offset(8*i))
-			k.VCVTDQ2PS(y, y)
-			k.VMULPS(factor, y, y)
-			k.VADDPS(y, sum, sum)
+			y := k.ymm(k.VPMOVSXBW, row.Offset(16*i))
+			k.VPMADDWD(pair, y, y)
+			k.VPADDD(y, sum, sum)
 		}
-		k.ADDQ(operand.U8(64), row.Base)
-	}, func() { k.storeAll(k.VMOVUPS, dst, sums...) })
+		k.ADDQ(operand.U32(128), row.Base)
+	}, func() {
+		steps := operand.Mem{Base: k.pointer("steps")}
+		margin := k.broadcastSingle(operand.Mem{Base: k.pointer("margin")})
+		for i, sum := range sums {
+			k.VCVTDQ2PS(sum, sum)
+			k.VADDPS(margin, sum, sum)
+			k.VMULPS(steps.Offset(32*i), sum, sum)
+		}
+		k.storeAll(k.VMOVUPS, dst, sums...)
+	})
 }

@@ -2,7 +2,7 @@
 
 package topk
 
-// mulCodesAVX2 sets dst to the product of a vector of n elements and a matrix [n, 64].
+// boundScoresAVX2 is boundScoresPortable for n pairs of elements.
 //
 //go:noescape
-func mulCodesAVX2(dst *[64]float32, x *float32, codes *int8, n int)
+func boundScoresAVX2(dst *[64]float32, x *int16, codes *int8, steps *[64]float32, margin *float32, n int)

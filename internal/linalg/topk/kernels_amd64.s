@@ -2,10 +2,10 @@
 
 #include "textflag.h"
 
-// func mulCodesAVX2(dst *[64]float32, x *float32, codes *int8, n int)
+// func boundScoresAVX2(dst *[64]float32, x *int16, codes *int8, steps *[64]float32, margin *float32, n int)
 // Requires: AVX, AVX2, MMX+
-TEXT ·mulCodesAVX2(SB), NOSPLIT, $0-32
-	MOVQ   n+24(FP), CX
+TEXT ·boundScoresAVX2(SB), NOSPLIT, $0-48
+	MOVQ   n+40(FP), CX
 	MOVQ   dst+0(FP), DX
 	MOVQ   x+8(FP), BX
 	MOVQ   codes+16(FP), SI
@@ -20,44 +20,64 @@ TEXT ·mulCodesAVX2(SB), NOSPLIT, $0-32
 	XORQ   AX, AX
 
 loop:
-	VBROADCASTSS (BX)(AX*4), Y8
+	VPBROADCASTD (BX)(AX*4), Y8
 	PREFETCHT0   2048(SI)
-	VPMOVSXBD    (SI), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y8, Y9, Y9
-	VADDPS       Y9, Y0, Y0
-	VPMOVSXBD    8(SI), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y8, Y9, Y9
-	VADDPS       Y9, Y1, Y1
-	VPMOVSXBD    16(SI), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y8, Y9, Y9
-	VADDPS       Y9, Y2, Y2
-	VPMOVSXBD    24(SI), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y8, Y9, Y9
-	VADDPS       Y9, Y3, Y3
-	VPMOVSXBD    32(SI), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y8, Y9, Y9
-	VADDPS       Y9, Y4, Y4
-	VPMOVSXBD    40(SI), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y8, Y9, Y9
-	VADDPS       Y9, Y5, Y5
-	VPMOVSXBD    48(SI), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y8, Y9, Y9
-	VADDPS       Y9, Y6, Y6
-	VPMOVSXBD    56(SI), Y9
-	VCVTDQ2PS    Y9, Y9
-	VMULPS       Y8, Y9, Y9
-	VADDPS       Y9, Y7, Y7
-	ADDQ         $0x40, SI
+	PREFETCHT0   2112(SI)
+	VPMOVSXBW    (SI), Y9
+	VPMADDWD     Y8, Y9, Y9
+	VPADDD       Y9, Y0, Y0
+	VPMOVSXBW    16(SI), Y9
+	VPMADDWD     Y8, Y9, Y9
+	VPADDD       Y9, Y1, Y1
+	VPMOVSXBW    32(SI), Y9
+	VPMADDWD     Y8, Y9, Y9
+	VPADDD       Y9, Y2, Y2
+	VPMOVSXBW    48(SI), Y9
+	VPMADDWD     Y8, Y9, Y9
+	VPADDD       Y9, Y3, Y3
+	VPMOVSXBW    64(SI), Y9
+	VPMADDWD     Y8, Y9, Y9
+	VPADDD       Y9, Y4, Y4
+	VPMOVSXBW    80(SI), Y9
+	VPMADDWD     Y8, Y9, Y9
+	VPADDD       Y9, Y5, Y5
+	VPMOVSXBW    96(SI), Y9
+	VPMADDWD     Y8, Y9, Y9
+	VPADDD       Y9, Y6, Y6
+	VPMOVSXBW    112(SI), Y9
+	VPMADDWD     Y8, Y9, Y9
+	VPADDD       Y9, Y7, Y7
+	ADDQ         $0x00000080, SI
 	ADDQ         $0x01, AX
 	CMPQ         AX, CX
 	JLT          loop
+	MOVQ         steps+24(FP), AX
+	MOVQ         margin+32(FP), CX
+	VBROADCASTSS (CX), Y8
+	VCVTDQ2PS    Y0, Y0
+	VADDPS       Y8, Y0, Y0
+	VMULPS       (AX), Y0, Y0
+	VCVTDQ2PS    Y1, Y1
+	VADDPS       Y8, Y1, Y1
+	VMULPS       32(AX), Y1, Y1
+	VCVTDQ2PS    Y2, Y2
+	VADDPS       Y8, Y2, Y2
+	VMULPS       64(AX), Y2, Y2
+	VCVTDQ2PS    Y3, Y3
+	VADDPS       Y8, Y3, Y3
+	VMULPS       96(AX), Y3, Y3
+	VCVTDQ2PS    Y4, Y4
+	VADDPS       Y8, Y4, Y4
+	VMULPS       128(AX), Y4, Y4
+	VCVTDQ2PS    Y5, Y5
+	VADDPS       Y8, Y5, Y5
+	VMULPS       160(AX), Y5, Y5
+	VCVTDQ2PS    Y6, Y6
+	VADDPS       Y8, Y6, Y6
+	VMULPS       192(AX), Y6, Y6
+	VCVTDQ2PS    Y7, Y7
+	VADDPS       Y8, Y7, Y7
+	VMULPS       224(AX), Y7, Y7
 	VMOVUPS      Y0, (DX)
 	VMOVUPS      Y1, 32(DX)
 	VMOVUPS      Y2, 64(DX)

@@ -10,21 +10,18 @@ import (
 // selection collects the k best items of a query.
 type selection struct {
 	Query
-	norm          float32
-	estimateError float64   // see the function of this name
-	best          *[]Scored // the best items so far; once there are k, a heap with the worst at the root
-	floor         float32   // the score to beat: that of the worst of the k items, or -Inf while there are fewer
+	norm  float32
+	best  *[]Scored // the best items so far; once there are k, a heap with the worst at the root
+	floor float32   // the score to beat: that of the worst of the k items, or -Inf while there are fewer
+
+	// These are set when the first quantized panel is scanned.
+	rounded *roundedQuery
+	scratch []float32 // for the vector of an item
 }
 
 func newSelection(q Query, k int, result *[]Scored) *selection {
 	*result = make([]Scored, 0, k)
-	return &selection{
-		Query:         q,
-		norm:          Norm(q.Vector),
-		estimateError: estimateError(q.Vector),
-		best:          result,
-		floor:         float32(math.Inf(-1)),
-	}
+	return &selection{Query: q, norm: Norm(q.Vector), best: result, floor: float32(math.Inf(-1))}
 }
 
 // underflow is a margin for all bounds on a score, since relative error bounds fail where float32 underflows.

@@ -4,10 +4,10 @@
 //
 // A Block holds vectors, and an Index gives those of some blocks their item numbers. The search skips vectors by two
 // bounds on their scores, neither of which changes a result. One is ‖query‖·‖vector‖, by the Cauchy-Schwarz inequality.
-// The other is an estimate from an 8-bit copy (quantized.go). A score has the same bits on every processor, wherever its
+// The other comes from an 8-bit copy (quantized.go). A score has the same bits on every processor, wherever its
 // vector is stored.
 //
-// All types are safe for concurrent use.
+// All types but CompactBuilder are safe for concurrent use.
 package topk
 
 import (
@@ -25,8 +25,8 @@ const None = math.MaxUint32
 // Query asks for the items with the highest scores.
 type Query struct {
 	Vector []float32
-	// Admits reports whether an item may be in the result. It is asked only about items whose score may be high enough,
-	// and perhaps twice. nil admits all.
+	// Admits reports whether an item may be in the result. It is asked only about items whose score may be high enough.
+	// nil admits all.
 	Admits func(item uint32) bool
 }
 
@@ -142,7 +142,11 @@ func (x *Index) search(active []*selection) {
 		if len(active) == 0 {
 			return
 		}
-		if single && !active[0].mayImprove(p) {
+		// For several queries a matrix product is faster, if the block has the vectors for one.
+		if q := p.block.quantized.Load(); q != nil && (single || p.block.panels == nil) {
+			for _, s := range active {
+				s.scan(p, q)
+			}
 			continue
 		}
 		for lo := 0; lo < len(active); lo += panelSize {

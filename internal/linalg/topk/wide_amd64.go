@@ -2,11 +2,14 @@ package topk
 
 import "parley/internal/linalg"
 
-// wide says whether mulCodes may be called. There is no portable version, since it would be slower than computing the
-// exact scores.
+// wide says whether boundScores has a SIMD kernel.
 var wide = linalg.Kernels() != "portable"
 
-// mulCodes sets dst to the product of the vector x and codes, an int8 matrix of the shape [len(x), panelSize].
-func mulCodes(dst *[panelSize]float32, x []float32, codes []int8) {
-	mulCodesAVX2(dst, &x[0], &codes[0], len(x))
+// boundScores is boundScoresPortable, with the same results.
+func boundScores(dst *[panelSize]float32, x []int16, codes []int8, steps *[panelSize]float32, margin float32) {
+	if wide {
+		boundScoresAVX2(dst, &x[0], &codes[0], steps, &margin, len(x)/2)
+	} else {
+		boundScoresPortable(dst, x, codes, steps, margin)
+	}
 }

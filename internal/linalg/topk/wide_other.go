@@ -4,4 +4,6 @@ package topk
 
 const wide = false
 
-func mulCodes(*[panelSize]float32, []float32, []int8) { panic("topk: no kernel for this processor") }
+func boundScores(dst *[panelSize]float32, x []int16, codes []int8, steps *[panelSize]float32, margin float32) {
+	boundScoresPortable(dst, x, codes, steps, margin)
+}

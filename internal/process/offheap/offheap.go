@@ -11,7 +11,7 @@ import (
 
 // Make returns n zeros that are valid while owner is reachable. A slice of them does not keep owner alive, so its user
 // may need runtime.KeepAlive. If the system does not map memory, the zeros are on the heap.
-func Make[T float32 | int8, Owner any](owner *Owner, n int) []T {
+func Make[T float32 | int16 | int8, Owner any](owner *Owner, n int) []T {
 	memory := mapZeros(n * int(unsafe.Sizeof(T(0))))
 	if memory == nil {
 		return make([]T, n)

@@ -68,8 +68,9 @@ func (c *cache) newEvaluationLocked(ctx context.Context, config *trainer.Config,
 		return nil, e.memory.err
 	}
 	ranks := p.HeldOut > 0 || config.Held != nil
-	index := als.IndexBuilder{Rank: c.Rank, Keep: func(panels []float32) []float32 {
-		return append(allocate[float32](e.memory, len(panels))[:0], panels...)
+	index := als.IndexBuilder{Rank: c.Rank, Keep: func(panels []byte) []byte {
+		kept := allocate[float32](e.memory, len(panels)/4)
+		return append(buffer.View[byte](kept)[:0], panels...)
 	}}
 	var factors []float32
 	e.whitenedItems, err = c.scanItems(vectors, p, workers[0], set, func(id param.RangeID) ([]float32, error) {
