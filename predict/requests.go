@@ -1,6 +1,7 @@
 package predict
 
 import (
+	"bytes"
 	"math"
 	"slices"
 	"strconv"
@@ -97,6 +98,7 @@ type requestRow struct {
 	has     [requestFields]bool  // the row has the field, if only with a missing value
 	ids     [requestFields][]int // the index of each value, or -1 for one that is unknown, missing or empty
 	named   [requestFields]int   // the number of values that are neither missing nor empty
+	listed  [requestFields]bool  // the values came as a list, and not as a single one
 	weights []float32
 	limited bool // the row has a list of candidates, which may be empty
 }
@@ -106,6 +108,7 @@ type requestRow struct {
 func (r *RowEncoder) BeginList(name []byte) {
 	field := r.schema.requestFields[string(name)]
 	r.requests.row.has[field] = true
+	r.requests.row.listed[field] = true
 	if field == CandidatesField {
 		r.requests.row.limited = true
 	}
@@ -122,10 +125,21 @@ func (r *RowEncoder) setRequest(name []byte, c Cell) {
 		return
 	}
 	r.appendText(c.Text) // so that the text counts towards the size limits of rows and batches
+	if field >= NewItemsField && field.isList() && !r.requests.row.listed[field] && r.joinsItems(c.Text) {
+		r.Reject(`%q is the single unknown item %s: give several items as a list, as in ["a", "b"]`, field, table.Quote(c.Text))
+	}
 	r.SetRequest(field, c)
 	if field >= NewItemsField && r.requests.row.named[field] == MaxListItems+1 {
 		r.Reject("%q has more than %d items, which is the limit of a list: send a shorter one", field, MaxListItems)
 	}
+}
+
+// joinsItems reports whether a text is no item, but has known ones between commas, as the command line takes them.
+func (r *RowEncoder) joinsItems(text []byte) bool {
+	e := r.schema.events
+	known := func(id []byte) bool { return e.Items.Find(e.ID(bytes.TrimSpace(id))) >= 0 }
+	parts := bytes.Split(text, []byte{','})
+	return len(parts) > 1 && !known(text) && slices.ContainsFunc(parts, known)
 }
 
 // SetRequest is Set for a model that recommends, without any limits on sizes. For a list it adds one value, and an

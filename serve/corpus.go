@@ -1,9 +1,11 @@
 package serve
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -41,6 +43,32 @@ func (v *version) readCorpus(ctx context.Context) error {
 	return err
 }
 
+// reportDocuments sets the metrics of the documents that a model has begun to search. It warns if more of them than
+// before are of no use, as when a new file has other field names. before is nil if they were read by a new version.
+func (s *Server) reportDocuments(m *servedModel, before *corpus.Snapshot) {
+	v := m.live.current.Load()
+	now := v.documents
+	if now == nil {
+		return
+	}
+	m.corpus.metrics.documents.Set(float64(now.Documents()))
+	m.corpus.metrics.unsearchable.Set(float64(now.Unsearchable))
+	if before == nil {
+		before = &corpus.Snapshot{Missing: make([]int, len(now.Columns))}
+	}
+	log := s.config.Logger.With("model", m.name, "corpus", v.Corpus.String(), "of", now.Documents())
+	if now.Unsearchable > before.Unsearchable {
+		log.Warn("some documents cannot be found, since they are empty or have no term that the model knows: "+
+			"check their field names, or retrain", "documents", now.Unsearchable, "before", before.Unsearchable)
+	}
+	for i, missing := range now.Missing[:min(len(now.Missing), len(before.Missing))] {
+		if missing > before.Missing[i] {
+			log.Warn("some documents lack a kept column, so it is null in their hits and fails every comparison",
+				"column", now.Columns[i], "documents", missing, "before", before.Missing[i])
+		}
+	}
+}
+
 // followCorpus switches to the current documents if they have changed, and logs the outcome. The version keeps its number.
 func (s *Server) followCorpus(ctx context.Context, m *servedModel) {
 	next := new(*m.live.current.Load())
@@ -55,7 +83,6 @@ func (s *Server) followCorpus(ctx context.Context, m *servedModel) {
 		return
 	}
 	log := s.config.Logger.With("model", m.name, "corpus", next.Corpus.String())
-	m.corpus.metrics.documents.Set(float64(next.documents.Documents()))
 	if err != nil {
 		why := err.Error()
 		if before := m.corpus.refused.Swap(&why); before == nil || *before != why {
@@ -72,17 +99,19 @@ func (s *Server) followCorpus(ctx context.Context, m *servedModel) {
 			log.Info("serving the changed corpus", "documents", now.Documents(), "transformed", now.Transformed,
 				"removed", now.Removed, "seconds", time.Since(next.readAt).Round(time.Millisecond).Seconds())
 		}
+		s.reportDocuments(m, old)
 		freeMemory()
 	}
 }
 
 // corpusInfo is the description of a corpus in /v1/models.
 type corpusInfo struct {
-	Path      string    `json:"path"`
-	Documents int       `json:"documents"`
-	Columns   []string  `json:"columns"`
-	ReadAt    time.Time `json:"read_at"`
-	Refused   *string   `json:"refused,omitempty"`
+	Path         string    `json:"path"`
+	Documents    int       `json:"documents"`
+	Unsearchable int       `json:"unsearchable"`
+	Columns      []string  `json:"columns"`
+	ReadAt       time.Time `json:"read_at"`
+	Refused      *string   `json:"refused,omitempty"`
 }
 
 // corpusInfo returns nil for a model without a corpus.
@@ -92,11 +121,12 @@ func (m *servedModel) corpusInfo() *corpusInfo {
 		return nil
 	}
 	return &corpusInfo{
-		Path:      v.Corpus.String(),
-		Documents: v.documents.Documents(),
-		Columns:   append([]string{}, v.documents.Columns...),
-		ReadAt:    v.readAt,
-		Refused:   m.corpus.refused.Load(),
+		Path:         v.Corpus.String(),
+		Documents:    v.documents.Documents(),
+		Unsearchable: v.documents.Unsearchable,
+		Columns:      append([]string{}, v.documents.Columns...),
+		ReadAt:       v.readAt,
+		Refused:      m.corpus.refused.Load(),
 	}
 }
 
@@ -110,7 +140,14 @@ var errWhereUnused = errors.New("where filters only the output similar, of a mod
 // readWhere reads the filter of a request, if it has one.
 func (c *call) readWhere(parameters jsonl.Cursor) (err error) {
 	switch value := parameters.Member(whereParameter); {
-	case value.Peek() == 0, value.Peek() == 'n', value.Peek() == '"' && value.String() == "": // null and "" are like no value
+	case value.Peek() == 0:
+		// Further fields of a row are ignored, and parsed later. Within a string, the quotes would be escaped.
+		if c.version.Corpus != nil && !slices.Contains(c.version.Order(), whereParameter) && bytes.Contains(c.body, []byte(`"where":`)) {
+			const text = `"where" is not among the parameters, and so was ignored: put it beside "top"`
+			c.warnings = append(c.warnings, text)
+			c.mistakes = append(c.mistakes, text)
+		}
+	case value.Peek() == 'n', value.Peek() == '"' && value.String() == "": // null and "" are like no value
 	case c.version.Corpus == nil:
 		err = errWhereUnused
 	case value.Peek() != '"':

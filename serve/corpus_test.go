@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -87,7 +88,12 @@ func TestBadFilters(t *testing.T) {
 	const unused = `{"instances": ["moon"], "params": {"where": "year > 1"}}`
 	s.expect(400, "where filters only the output similar", "/invocations", unused)
 	newTested(t).expect(400, "where filters only the output similar", "/v1/models/news:predict", unused)
-	s.expect(200, "put it among the parameters", "/invocations", `{"instances": ["moon"], "where": "year > 1"}`)
+	const misplaced = "is not among the parameters"
+	s.expect(200, misplaced, "/invocations", `{"instances": ["moon"], "where": "year > 1"}`)
+	s.expect(200, misplaced, "/invocations", `{"instances": [{"text": "moon", "where": "year > 1"}], "signature_name": "similar"}`)
+	if w := s.ask("/invocations", `["moon \"where\": ice"]`); w.Code != 200 || strings.Contains(w.Body.String(), misplaced) {
+		t.Errorf("a text about where: %d %s", w.Code, w.Body)
+	}
 }
 
 func TestUnreadableCorpusLeavesTheOldOne(t *testing.T) {
@@ -104,11 +110,33 @@ func TestUnreadableCorpusLeavesTheOldOne(t *testing.T) {
 	s.followCorpus(t.Context(), s.models[0])
 	s.expect(200, `"id":"moon-5"`, "/v1/models/news/versions/1:predict", searchFor("null"))
 	if catalog := s.ask("/v1/models", "").Body.String(); strings.Contains(catalog, "refused") ||
-		!strings.Contains(catalog, `"documents":5,"columns":["id","year"]`) {
+		!strings.Contains(catalog, `"documents":5,"unsearchable":0,"columns":["id","year"]`) {
 		t.Errorf("the catalog is %s", catalog)
 	}
 	s.metric(`corpus_stale{model="news"} 0`)
 	s.metric(`corpus_documents{model="news"} 5`)
+}
+
+func TestUselessDocumentsAreReported(t *testing.T) {
+	s, path, _ := searching(t)
+	var log strings.Builder
+	s.config.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	const documents = `{"id": "a", "year": 1, "text": "moon"}
+{"id": "b", "year": 1, "body": "moon"}
+{"year": 1, "text": "ice"}
+`
+	if err := os.WriteFile(path, []byte(documents), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 { // the second reading finds nothing new
+		s.followCorpus(t.Context(), s.models[0])
+	}
+	s.metric(`corpus_unsearchable_documents{model="news"} 1`)
+	for _, want := range []string{"cannot be found", "column=id documents=1 before=0"} {
+		if strings.Count(log.String(), want) != 1 || strings.Contains(log.String(), "column=year") {
+			t.Errorf("want %q once in the log:\n%s", want, &log)
+		}
+	}
 }
 
 // While the corpus changes, all rows of a request search one state of it, and each hit has its own id.

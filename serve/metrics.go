@@ -18,7 +18,7 @@ type metrics struct {
 	rows, refusals, refused, skipped, failed *prometheus.CounterVec
 	unseen, outOfRange, unmet, lacking       *prometheus.CounterVec
 	version, stale                           *prometheus.GaugeVec
-	documents, staleCorpus                   *prometheus.GaugeVec
+	documents, unsearchable, staleCorpus     *prometheus.GaugeVec
 	seconds, difference                      *prometheus.HistogramVec
 }
 
@@ -47,15 +47,16 @@ func newMetrics(memory *memoryBudget) *metrics {
 		outOfRange:  counter("out_of_range_values_total", "Numbers and datetimes far outside the range of the training data.", "model", "column"),
 		lacking: counter("absent_new_fields_total", "Rows that lacked a field which --allow-new-fields has admitted.",
 			"model", "role", "column"),
-		refusals:    counter("refusals_total", "Rejected requests, by HTTP status.", "code"),
-		refused:     counter("refused_versions_total", "New model versions that were rejected.", "model", "role"),
-		unmet:       counter("failed_requirements_total", "New model versions that were rejected because they failed --require.", "model", "role"),
-		skipped:     counter("shadow_skipped_rows_total", "Rows that the shadow model skipped because it was behind.", "model"),
-		failed:      counter("shadow_failures_total", "Requests that succeeded on the live model and failed on its shadow.", "model"),
-		version:     gauge("model_version", "Number of the model version being served.", "model", "role"),
-		stale:       gauge("model_stale", "1 while the model's files differ from the version being served.", "model", "role"),
-		documents:   gauge("corpus_documents", "Documents of the corpus being searched.", "model"),
-		staleCorpus: gauge("corpus_stale", "1 while the files of the corpus have changed and cannot be read.", "model"),
+		refusals:     counter("refusals_total", "Rejected requests, by HTTP status.", "code"),
+		refused:      counter("refused_versions_total", "New model versions that were rejected.", "model", "role"),
+		unmet:        counter("failed_requirements_total", "New model versions that were rejected because they failed --require.", "model", "role"),
+		skipped:      counter("shadow_skipped_rows_total", "Rows that the shadow model skipped because it was behind.", "model"),
+		failed:       counter("shadow_failures_total", "Requests that succeeded on the live model and failed on its shadow.", "model"),
+		version:      gauge("model_version", "Number of the model version being served.", "model", "role"),
+		stale:        gauge("model_stale", "1 while the model's files differ from the version being served.", "model", "role"),
+		documents:    gauge("corpus_documents", "Documents of the corpus being searched.", "model"),
+		unsearchable: gauge("corpus_unsearchable_documents", "Documents of the corpus that have no term which the model knows.", "model"),
+		staleCorpus:  gauge("corpus_stale", "1 while the files of the corpus have changed and cannot be read.", "model"),
 		seconds: histogram("request_seconds", "Time from receiving a request's header until its predictions were ready.",
 			1e-5, 3e-5, 1e-4, 3e-4, 1e-3, 3e-3, 0.01, 0.03, 0.1, 0.3, 1, 3, 10),
 		difference: histogram("shadow_difference", "Difference between the predictions of a model and its shadow for a row; 1 for a different class.",
@@ -96,11 +97,15 @@ func (m *metrics) ofShadow(name string) shadowMetrics {
 }
 
 type corpusMetrics struct {
-	documents, stale prometheus.Gauge
+	documents, unsearchable, stale prometheus.Gauge
 }
 
 func (m *metrics) ofCorpus(name string) corpusMetrics {
-	return corpusMetrics{documents: m.documents.WithLabelValues(name), stale: m.staleCorpus.WithLabelValues(name)}
+	return corpusMetrics{
+		documents:    m.documents.WithLabelValues(name),
+		unsearchable: m.unsearchable.WithLabelValues(name),
+		stale:        m.staleCorpus.WithLabelValues(name),
+	}
 }
 
 type versionMetrics struct {

@@ -39,6 +39,9 @@ func (c *call) readParameters(parameters jsonl.Cursor, others []string) (err err
 			return fmt.Errorf("top is %.20s: give an integer from 1 to %d", text, maxTop)
 		}
 	}
+	if err := c.readWhere(parameters); err != nil {
+		return err
+	}
 	if parameters.Peek() != '{' {
 		return nil
 	}
@@ -49,9 +52,6 @@ func (c *call) readParameters(parameters jsonl.Cursor, others []string) (err err
 		if err := c.version.CheckInterval(c.interval); err != nil {
 			return err
 		}
-	}
-	if err := c.readWhere(parameters); err != nil {
-		return err
 	}
 	known := append([]string{topParameter}, others...)
 	if c.version.Corpus != nil {
@@ -103,7 +103,7 @@ func readBool(parameters jsonl.Cursor, name string) (bool, error) {
 // warnUnknown notes a name that has no effect. It is no error, since clients and proxies add names of their own.
 func (c *call) warnUnknown(what, name string, known []string) {
 	const most, longest = 5, 40
-	if len(c.warnings) == most {
+	if len(c.warnings) >= most {
 		return
 	}
 	name = name[:min(len(name), longest)]
@@ -115,7 +115,7 @@ func (c *call) warnUnknown(what, name string, known []string) {
 		advice = fmt.Sprintf("did you mean %q?", meant)
 	case name == includeSeenParameter && c.version.Output != predict.Items:
 		advice = "it applies only to models that recommend"
-	case name == topParameter || name == intervalParameter || name == whereParameter && what == "key" || name == includeSeenParameter:
+	case name == topParameter || name == intervalParameter || name == includeSeenParameter:
 		advice = "put it among the parameters"
 	case output != "" && slices.Contains(known, "outputs"), output != "" && what == "parameter":
 		advice = fmt.Sprintf(`request it with "outputs": [{"name": %q}]`, output)

@@ -135,6 +135,8 @@ func TestRefusedRecommendations(t *testing.T) {
 	} {
 		s.expect(400, want, films, many(row, 1))
 	}
+	s.expect(400, "give several items as a list", films, `{"instances":[{"user":"007","exclude":"Tron, Emma"}]}`)
+	s.expect(200, "Tron", films, `{"instances":[{"user":"007","exclude":["Tron, the sequel"]}]}`)
 	s.expect(400, "request recommendations", films, `{"instances":["7"],"signature_name":"explanation"}`)
 	s.expect(400, "to limit the candidates", films, `{"instances":["7"],"params":{"items":["Juno"]}}`)
 	for _, field := range []string{"exclude", "candidates", "new_items"} {

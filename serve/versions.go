@@ -118,7 +118,7 @@ func (s *Server) load(ctx context.Context, e Entry) (*servedModel, error) {
 	m.metrics, m.live.metrics = s.metrics.ofModel(m.name), s.metrics.ofVersions(m.name, "live")
 	if first.Corpus != nil {
 		m.corpus.metrics = s.metrics.ofCorpus(m.name)
-		m.corpus.metrics.documents.Set(float64(first.documents.Documents()))
+		s.reportDocuments(m, nil)
 	}
 	if e.Shadow == nil {
 		return m, nil
@@ -145,7 +145,11 @@ func (s *Server) watch(ctx context.Context) {
 		case <-ticks:
 		}
 		for _, m := range s.models {
+			documents := m.live.current.Load().documents
 			s.reload(ctx, m.name, m.live)
+			if m.live.current.Load().documents != documents {
+				s.reportDocuments(m, nil)
+			}
 			s.followCorpus(ctx, m)
 			if m.shadow != nil {
 				s.reload(ctx, m.name, m.shadow)

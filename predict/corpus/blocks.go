@@ -22,8 +22,9 @@ const (
 
 // blockBuilder collects the blocks of a snapshot's index.
 type blockBuilder struct {
-	onDisk bool // new blocks keep all but the 8-bit codes of their vectors in temporary files
-	parts  []topk.Part
+	onDisk    bool // new blocks keep all but the 8-bit codes of their vectors in temporary files
+	parts     []topk.Part
+	documents int // the number that have a vector
 
 	// These are the documents that wait for the next block.
 	rows    []uint32
@@ -47,6 +48,7 @@ func newBlockBuilder(dim int, documents int64) *blockBuilder {
 func (b *blockBuilder) add(row uint32, vector []float64) {
 	var ok bool
 	if b.unit, ok = appendUnit(b.unit[:0], vector); ok {
+		b.documents++
 		b.vectors.Add(b.unit)
 		b.endVector(row)
 	}
@@ -111,6 +113,7 @@ func (b *blockBuilder) reuse(old []topk.Part, moved []uint32) {
 			slots += p.slots()
 		}
 	}
+	b.documents += used
 	slices.SortStableFunc(parts, func(p, q usedPart) int { return cmp.Compare(p.used*q.slots(), q.used*p.slots()) })
 	budget := max(int(repackedShare*float64(used)), topk.BlockSize(b.vectors.Dim))
 	for _, p := range parts {

@@ -23,6 +23,10 @@ type Snapshot struct {
 	// Transformed counts the documents that the previous snapshot lacked, and Removed those that only the previous one
 	// had. A document whose text has changed counts as both.
 	Transformed, Removed int
+	// Unsearchable counts the documents that no search can find, since they have no term that the model knows.
+	Unsearchable int
+	// Missing counts, for each of Columns, the documents without a value in it.
+	Missing []int
 
 	keys    []datashard.RowKey // by row
 	index   *topk.Index        // its items are rows, from 0; it lacks the documents whose vectors are all zeros
@@ -62,12 +66,14 @@ func (c *Corpus) Snapshot(ctx context.Context, old *Snapshot) (*Snapshot, error)
 		return nil, err
 	}
 	s.index = topk.NewIndex(b.finish())
+	s.Unsearchable = s.Documents() - b.documents
 	return s, nil
 }
 
 // readCells sets the keys and the kept cells of all rows.
 func (s *Snapshot) readCells(ctx context.Context, d *offline.Dataset) (err error) {
 	s.keys = make([]datashard.RowKey, d.Rows)
+	s.Missing = make([]int, len(s.Columns))
 	units := d.Units(offline.BatchRows)
 	read := func(ctx context.Context, i int) (kept table.Batch, err error) {
 		err = d.ReadKeys(ctx, units[i].First, s.keys[units[i].First:][:units[i].Rows], func(cells *table.Batch) {
@@ -80,6 +86,9 @@ func (s *Snapshot) readCells(ctx context.Context, d *offline.Dataset) (err error
 	}
 	err = offline.InOrder(ctx, len(units), read, func(kept table.Batch) error {
 		s.cells = append(s.cells, kept)
+		for i := range kept.Columns {
+			s.Missing[i] += int(kept.Columns[i].CountMissing())
+		}
 		return nil
 	})
 	if err != nil {

@@ -23,8 +23,8 @@ func (m *Model) CheckLike(item int, id []byte) error {
 	defer runtime.KeepAlive(m)
 	switch {
 	case item < 0:
-		return param.Errorf(param.Invalid, "the model has no item %s: write it as in the training data, like %s",
-			table.Quote(id), table.Quote(m.Items.Key(0)))
+		return param.Errorf(param.Invalid, "the model has no item %s: write it as in the training data, like %s, "+
+			"or retrain if it is newer than the model", table.Quote(id), table.Quote(m.Items.Key(0)))
 	case als.Norm(m.saved.Item(uint32(item))) == 0:
 		return param.Errorf(param.Invalid, "the model has learned nothing about the item %s, as happens if all its "+
 			"events were held out: choose another item, or train with data.refit=true", table.Quote(id))

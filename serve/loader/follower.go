@@ -86,6 +86,10 @@ func (f *follower) readChanged(ctx context.Context, old *corpus.Snapshot, found 
 	}
 	defer documents.Close()
 	now, err := documents.Snapshot(ctx, old)
+	if err == nil && old != nil && now.Unsearchable == now.Documents() && old.Unsearchable < old.Documents() {
+		now = nil
+		err = param.Errorf(param.Invalid, "%s: no document has a term that the model knows: check the texts and their field names", f)
+	}
 
 	after, listErr := f.revision(ctx)
 	if listErr == nil && after.Stamp == found.Stamp {

@@ -58,6 +58,13 @@ func TestFollowerReadsOnlyChanges(t *testing.T) {
 			t.Errorf("a broken file: %v", err)
 		}
 	}
+	if err := os.WriteFile(path, []byte(`{"id": 1, "text": ""}`+"\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	f.reader.Warn = func(string) {}
+	if _, err := f.Read(t.Context(), first); err == nil || !strings.Contains(err.Error(), "no document has a term") {
+		t.Errorf("a file without texts: %v", err)
+	}
 	writeDocuments(t, path, 5)
 	if next, err := f.Read(t.Context(), first); err != nil || next.Documents() != 5 || next.Transformed != 2 {
 		t.Errorf("got %+v, %v", next, err)

@@ -74,7 +74,8 @@ function describe(model) {
   say("about", `Version ${model.version}${published}, kind ${model.kind}. It predicts ${model.answers}.`);
   say("refused", model.refused && `A newer model was rejected: ${model.refused}`);
   say("corpus", corpus && `It searches ${corpus.documents.toLocaleString("en")} documents of ${corpus.path}, ` +
-    `which were read at ${new Date(corpus.read_at).toLocaleString()}.`);
+    `which were read at ${new Date(corpus.read_at).toLocaleString()}.` +
+    (corpus.unsearchable ? ` ${corpus.unsearchable.toLocaleString("en")} of them have no term that the model knows.` : ""));
   say("stale", corpus?.refused && `The corpus has changed since then, and cannot be read: ${corpus.refused}`);
 }
 

@@ -241,7 +241,7 @@ func TestErrors(t *testing.T) {
 		"(n = 1":                         "character 7, the end: expected )",
 		"n in 1":                         "character 6, \"1\": expected (",
 		"n between 1 or 2":               "expected AND",
-		"n == 1":                         `character 4, "= 1": the column has numbers`,
+		"n == 1":                         `character 4, "= 1": expected a value: write = instead of ==`,
 		"n = 1e999":                      "a number within the range of 64-bit floats",
 		"n = 1e-999999999":               "a number within the range of 64-bit floats",
 		"\"city name\" = 'Oslo":          "character 15, \"'Oslo\": the quote is not closed",

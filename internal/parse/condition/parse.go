@@ -227,6 +227,9 @@ var signs = map[string]outcomeSet{"=": equal, "!=": less | greater, "<>": less |
 func (p *parser) parsePredicate(column int, k Kind) *exprNode {
 	if s := signs[p.token.text]; s != 0 && p.token.kind == sign {
 		p.next()
+		if s == equal && p.token.is("=") {
+			p.fail("expected a value: write = instead of ==")
+		}
 		return p.compare(column, k, s)
 	}
 	if p.accept("is") {
