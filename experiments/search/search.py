@@ -32,6 +32,7 @@ FILTERS: dict[str, Callable[[Any], Any]] = {
     "shelf < 100": lambda n: n % 10007 < 100,
     "shelf = 7": lambda n: n % 10007 == 7,
     "year > 3000": lambda n: n < 0,
+    "id = 'doc-7'": lambda n: n == 7,
 }
 
 

@@ -6,6 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zeebo/xxh3"
+
+	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/condition"
 	"parley/internal/rows/table"
 	"parley/predict/offline"
@@ -21,6 +25,9 @@ type Filter struct {
 
 	cells []table.Column // the columns of the condition in one batch
 	batch int            // the number of that batch, or -1
+
+	asked    int      // how many documents searches have asked about
+	verdicts []uint64 // see admits; nil while these are few
 }
 
 // Filter parses a condition. The error says what is wrong with it, or which column is not kept.
@@ -63,22 +70,63 @@ func (f *Filter) matches(row uint32) (bool, error) {
 	return f.matcher.Matches(f.cells, int(row%offline.BatchRows))
 }
 
-// admitter returns the function by which a search applies the filter. It admits a document whose cells cannot be compared,
-// so that check fails exactly if the answer depends on one. Once ctx has ended it admits all, which ends the search soon.
+// admitter returns the function by which a search applies the filter. Once ctx has ended it admits all documents, which
+// ends the search soon.
 func (f *Filter) admitter(ctx context.Context) func(row uint32) bool {
 	const checkEvery = 256 // documents, which take some milliseconds with the longest conditions
-	calls, ended := 0, false
+	ended := false
 	return func(row uint32) bool {
-		calls++
-		if calls%checkEvery == 0 {
+		f.asked++
+		if f.asked%checkEvery == 0 {
 			ended = ctx.Err() != nil
 		}
-		if ended {
-			return true
-		}
+		return ended || f.admits(row)
+	}
+}
+
+// admits reports whether a document matches, or has cells that cannot be compared. So check fails exactly if the answer
+// depends on such a cell.
+//
+// A filter that rejects nearly all documents is asked about most of them, and its columns usually have few distinct values.
+// It therefore remembers its verdicts by a hash of the cells, whose lowest bit the verdict replaces. A later hash
+// overwrites an earlier one in the same slot.
+func (f *Filter) admits(row uint32) bool {
+	const few, slots = 4096, 1 << 16 // the slots take 512 KiB, which costs as much to clear as 200 evaluations
+	if f.asked < few {
 		ok, err := f.matches(row)
 		return ok || err != nil
 	}
+	if f.verdicts == nil {
+		f.verdicts = make([]uint64, slots)
+	}
+	hash := f.hashCells(row)
+	slot := &f.verdicts[hash>>1%slots]
+	if *slot|1 != hash|1 || *slot == 0 {
+		ok, err := f.matches(row)
+		*slot = hash&^1 | uint64(linalg.OneIf(ok || err != nil))
+	}
+	return *slot&1 == 1
+}
+
+// hashCells returns a hash of a document's cells in the columns of the condition.
+func (f *Filter) hashCells(row uint32) (hash uint64) {
+	columns, at := f.snapshot.cellsOf(row)
+	for _, kept := range f.kept {
+		c := &columns[kept]
+		var content []byte
+		switch {
+		case c.IsMissing(at):
+			hash = ^hash
+		case c.Kind == table.Number:
+			content = buffer.View[byte](c.Numbers[at : at+1])
+		case c.Kind == table.Time:
+			content = buffer.View[byte](c.Times[at : at+1])
+		default:
+			content = c.Cell(at)
+		}
+		hash = xxh3.HashSeed(content, hash+uint64(c.Kind))
+	}
+	return hash
 }
 
 // check returns an error unless all hits of a search match.

@@ -17,6 +17,7 @@ import (
 
 	"parley/datashard"
 	"parley/internal/linalg/topk"
+	"parley/internal/rows/table"
 	"parley/predict"
 	"parley/predict/offline"
 )
@@ -297,6 +298,39 @@ func TestFilterErrors(t *testing.T) {
 	cancel()
 	if _, err := search(ended, "year is null", 3); !errors.Is(err, context.Canceled) {
 		t.Errorf("after the request has ended: got %v", err)
+	}
+}
+
+// Remembered verdicts are those of an evaluation, for cells of each kind and for more values than there are slots.
+func TestFilterRemembersVerdicts(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	s := &Snapshot{Columns: []string{"a", "b", "c"}}
+	for batch := range 100 {
+		columns := []table.Column{{}, {Kind: table.Kind(batch % 2)}, {Kind: table.Time}}
+		for range offline.BatchRows {
+			for i := range columns {
+				switch c, n := &columns[i], random.IntN(50); {
+				case n == 0:
+					c.AddMissing()
+				case c.Kind == table.Number:
+					c.AddNumber(float64(n))
+				case c.Kind == table.Time:
+					c.AddTime(int64(n) * 86_400e9)
+				default:
+					c.AddText([]byte(strings.TrimPrefix(fmt.Sprint(n), "7")))
+				}
+			}
+		}
+		s.cells = append(s.cells, table.Batch{Rows: offline.BatchRows, Columns: columns})
+	}
+	for _, where := range []string{"a is null", "a = '' or b = 3", "a < 20 and b > 20 or c < '1970-01-10'"} {
+		remembering, plain := must(s.Filter(where)), must(s.Filter(where))
+		admits := remembering.admitter(t.Context())
+		for row := range uint32(100 * offline.BatchRows) {
+			if want, err := plain.matches(row); admits(row) != (want || err != nil) {
+				t.Fatalf("%s: row %d is %t, %v, but not to the search", where, row, want, err)
+			}
+		}
 	}
 }
 
