@@ -36,34 +36,67 @@ FILTERS: dict[str, Callable[[Any], Any]] = {
 }
 
 
-class Corpus:
-    """A file with some of the texts. The id of a document is "doc-" and the number of its text."""
+def write(path: Path, texts: list[str], numbers: Any) -> None:
+    """Writes some of the texts as documents. The id of each is "doc-" and the number of its text."""
+    columns = {
+        "id": [f"doc-{n}" for n in numbers],
+        "year": (2000 + numbers % 25).tolist(),
+        "shelf": (numbers % 10007).tolist(),
+        "text": [texts[n] for n in numbers],
+    }
+    if path.suffix == ".parquet":
+        pyarrow.parquet.write_table(pa.table(columns), path, row_group_size=100_000)
+    elif path.suffix == ".csv":
+        pyarrow.csv.write_csv(pa.table(columns), path)
+    else:
+        with path.open("w") as file:
+            for row in zip(*columns.values(), strict=True):
+                file.write(json.dumps(dict(zip(columns, row, strict=True))) + "\n")
 
-    def __init__(self, texts: list[str], path: Path) -> None:
+
+class Corpus:
+    """A directory of documents. Each change of it is staged under a hidden name, and then published at once."""
+
+    def __init__(self, texts: list[str], path: Path, suffix: str, files: list[Any]) -> None:
         self.texts = texts
         self.path = path
-        self.staged = path.with_name("staged-" + path.name)
+        self.suffix = suffix
+        self.files = files  # the numbers of the texts in each
+        self.random = np.random.default_rng(1)
+        path.mkdir()
+        for at in range(len(files)):
+            self.stage(at)()
 
-    def stage(self, numbers: Any) -> None:
-        """Writes the next state of the file under another name."""
-        columns = {
-            "id": [f"doc-{n}" for n in numbers],
-            "year": (2000 + numbers % 25).tolist(),
-            "shelf": (numbers % 10007).tolist(),
-            "text": [self.texts[n] for n in numbers],
-        }
-        if self.path.suffix == ".parquet":
-            pyarrow.parquet.write_table(pa.table(columns), self.staged, row_group_size=100_000)
-        elif self.path.suffix == ".csv":
-            pyarrow.csv.write_csv(pa.table(columns), self.staged)
-        else:
-            with self.staged.open("w") as file:
-                for row in zip(*columns.values(), strict=True):
-                    file.write(json.dumps(dict(zip(columns, row, strict=True))) + "\n")
+    def stage(self, at: int) -> Callable[[], object]:
+        """Prepares a file as self.files has it, and returns the function that publishes it."""
+        target = self.path / f"{at:04}{self.suffix}"
+        if len(self.files[at]) == 0:
+            return target.unlink
+        staged = self.path / f".staged{self.suffix}"
+        write(staged, self.texts, self.files[at])
         os.sync()  # so that writing to the disk does not compete with what is measured
+        return lambda: staged.rename(target)
 
-    def publish(self) -> None:
-        self.staged.rename(self.path)
+    def change(self, how: str) -> Callable[[], object]:
+        """Stages 1% of added, changed or deleted documents: scattered over a single file, or else as one whole file."""
+        numbers = np.concatenate(self.files)
+        unused = np.setdiff1d(np.arange(len(self.texts)), numbers)[: len(numbers) // 100]
+        if len(self.files) > 1:
+            at = self.random.choice([at for at, file in enumerate(self.files) if len(file)])
+            if how == "added":
+                at = len(self.files)
+                self.files.append(unused)
+            self.files[at] = unused[:0] if how == "deleted" else unused
+            return self.stage(at)
+        places = self.random.choice(len(numbers), len(unused), replace=False)
+        if how == "added":
+            numbers = np.insert(numbers, places, unused)
+        elif how == "changed":
+            numbers[places] = unused
+        else:
+            numbers = np.delete(numbers, places)
+        self.files = [numbers]
+        return self.stage(0)
 
 
 class Server:
@@ -112,12 +145,13 @@ def serve(parley: str, model: Path, corpus: Path, cache: Path) -> Iterator[Serve
             process.terminate()
 
 
-def unit_vectors(parley: str, model: Path, corpus: Corpus, work: Path) -> Any:
+def unit_vectors(parley: str, model: Path, texts: list[str], work: Path) -> Any:
     """Returns the vectors of all texts at unit length. Those without known terms stay zeros."""
-    corpus.stage(np.arange(len(corpus.texts)))
-    subprocess.run([parley, "transform", model, corpus.staged, "--out", work / "vectors.npy"], check=True)
-    vectors = np.load(work / "vectors.npy")
-    (work / "vectors.npy").unlink()
+    with tempfile.TemporaryDirectory(dir=work) as scratch:
+        documents, out = Path(scratch, "all.jsonl"), Path(scratch, "vectors.npy")
+        write(documents, texts, np.arange(len(texts)))
+        subprocess.run([parley, "transform", model, documents, "--out", out], check=True)
+        vectors = np.load(out)
     faiss.normalize_L2(vectors)
     return vectors
 
@@ -187,24 +221,11 @@ class Load(threading.Thread):
             self.seconds.append(time.perf_counter() - began)
 
 
-def changed(numbers: Any, how: str, texts: int, random: np.random.Generator) -> Any:
-    """Returns a corpus in which 1% of the documents, at random places, are added, changed or deleted."""
-    places = random.choice(len(numbers), len(numbers) // 100, replace=False)
-    if how == "deleted":
-        return np.delete(numbers, places)
-    unused = np.setdiff1d(np.arange(texts), numbers)[: len(places)]
-    if how == "added":
-        return np.insert(numbers, places, unused)
-    numbers = numbers.copy()
-    numbers[places] = unused
-    return numbers
-
-
-def serve_change(server: Server, corpus: Corpus) -> float:
-    """Publishes the staged file, and returns the seconds until it is served."""
+def serve_change(server: Server, publish: Callable[[], object]) -> float:
+    """Publishes a change, and returns the seconds until it is served."""
     before = server.read_at()
     began = time.perf_counter()
-    corpus.publish()
+    publish()
     while server.read_at() == before:
         if time.perf_counter() - began > 600:
             raise TimeoutError("the changed corpus is not served")
@@ -217,17 +238,14 @@ def measure(o: argparse.Namespace, work: Path) -> bool:
         texts = [line.rstrip("\n") for line in file]
     documents = min(o.documents, int(len(texts) / 1.03))  # the other texts are the queries, and are added later
     texts = texts[: int(1.03 * documents)]
-    corpus = Corpus(texts, work / f"corpus.{o.format}")
     model = o.model or work / "model"
     if not o.model:
-        corpus.stage(np.arange(min(documents, 100_000)))
-        training = [o.parley, "train", corpus.staged, "--model=lsi", "model.topics=200", f"output={model}"]
+        write(work / "train.jsonl", texts, np.arange(min(documents, 100_000)))
+        training = [o.parley, "train", work / "train.jsonl", "--model=lsi", "model.topics=200", f"output={model}"]
         subprocess.run(training, check=True, stdout=subprocess.DEVNULL)
-    units = unit_vectors(o.parley, model, corpus, work)
+    units = unit_vectors(o.parley, model, texts, work)
     queries = (documents + np.flatnonzero(units[documents:].any(axis=1)))[: o.queries]
-    numbers = np.arange(documents)
-    corpus.stage(numbers)
-    corpus.publish()
+    corpus = Corpus(texts, work / "corpus", f".{o.format}", np.array_split(np.arange(documents), o.files))
 
     began = time.perf_counter()
     with serve(o.parley, model, corpus.path, work / "cache") as server:
@@ -235,17 +253,15 @@ def measure(o: argparse.Namespace, work: Path) -> bool:
         print(f"{documents} documents: {first:.2f} s, {server.processor_seconds():.2f} processor s, {server.memory()}")
         right = compare_queries(server, texts, units, documents, queries)
         print("after the queries:", server.memory())
-        random = np.random.default_rng(1)
         for loaded in (False, True):
             for how in ("added", "changed", "deleted"):
-                numbers = changed(numbers, how, len(texts), random)
-                corpus.stage(numbers)
+                publish = corpus.change(how)
                 load = Load(server, texts, units, queries)
                 if loaded:
                     load.start()
                 used = server.processor_seconds()
                 try:
-                    seconds = serve_change(server, corpus)
+                    seconds = serve_change(server, publish)
                     used = server.processor_seconds() - used
                     time.sleep(0.5)  # the load also meets the new corpus
                 finally:
@@ -257,7 +273,7 @@ def measure(o: argparse.Namespace, work: Path) -> bool:
                     right = right and load.failed == 0
                 print(f"1% {how}: {seconds:.2f} s, ratio {seconds / first:.3f}; {report}; {server.memory()}")
         for n in queries[:10]:
-            best = np.sort((units @ units[n])[numbers])[::-1][:TOP]
+            best = np.sort((units @ units[n])[np.concatenate(corpus.files)])[::-1][:TOP]
             right = right and np.allclose(server.search(texts[n])[1], best, rtol=0, atol=ROUNDING)
     return right
 
@@ -270,6 +286,7 @@ def main() -> None:
     parser.add_argument("--documents", type=int, default=1_000_000)
     parser.add_argument("--queries", type=int, default=50)
     parser.add_argument("--format", choices=("jsonl", "csv", "parquet"), default="jsonl")
+    parser.add_argument("--files", type=int, choices=(1, 100), default=1)
     with tempfile.TemporaryDirectory() as work:
         if not measure(parser.parse_args(), Path(work)):
             sys.exit("some results are wrong")

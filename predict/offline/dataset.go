@@ -46,7 +46,7 @@ func (r Reader) Open(ctx context.Context, m *artifact.Model, in Input) (*Dataset
 		return nil, err
 	}
 	source.LocalHash = true
-	scanner, err := datashard.Open(ctx, source, datashard.Options{Remote: r.Remote})
+	scanner, err := datashard.Open(ctx, source, datashard.Options{Remote: r.Remote, Blocks: r.Decoded})
 	if err != nil {
 		return nil, err
 	}

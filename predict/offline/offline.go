@@ -74,6 +74,8 @@ func (in Input) Partitions() *partition.Selector {
 type Reader struct {
 	Remote datashard.Remote // opens URLs
 	Warn   func(string)     // receives warnings about the data, such as unseen categories
+	// Decoded may cache the decoded rows of files, for a caller that opens the same ones again. It is nil for none.
+	Decoded datashard.BlockCache
 }
 
 // Rows calls f with the feature rows of each batch, in order. It runs on one core: see [Scan] for more.

@@ -38,6 +38,9 @@ func (l Loader) follow(m *predict.Scorer) (*follower, error) {
 		return nil, err
 	}
 	reader := offline.Reader{Remote: l.Store, Warn: l.Warn}
+	if l.Cache != nil { // Parquet files that have not changed then need neither downloading nor decoding
+		reader.Decoded = l.Cache
+	}
 	return &follower{cache: l.Cache, reader: reader, input: input, model: m}, nil
 }
 

@@ -1,14 +1,19 @@
 package loader
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
 
+	"parley/datashard"
+	"parley/datashard/convert"
+	"parley/datashard/shardcache"
 	"parley/internal/param"
 	"parley/predict/corpus"
 )
@@ -68,6 +73,57 @@ func TestFollowerReadsOnlyChanges(t *testing.T) {
 	writeDocuments(t, path, 5)
 	if next, err := f.Read(t.Context(), first); err != nil || next.Documents() != 5 || next.Transformed != 2 {
 		t.Errorf("got %+v, %v", next, err)
+	}
+}
+
+// writeParquet writes a document whose id and text are one word.
+func writeParquet(t *testing.T, path, word string) {
+	t.Helper()
+	lines := filepath.Join(t.TempDir(), "document.jsonl")
+	if err := os.WriteFile(lines, fmt.Appendf(nil, `{"id": %q, "text": %[1]q}`+"\n", word), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	rows, err := datashard.Open(t.Context(), datashard.Source{Path: lines, Format: "jsonl", Unlabeled: true}, datashard.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer rows.Close()
+	var file bytes.Buffer
+	_, err = convert.Run(t.Context(), rows, convert.Target{Format: "parquet"}, &file, convert.Options{})
+	if err := errors.Join(err, os.WriteFile(path, file.Bytes(), 0o644)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Parquet files that have not changed come from the cache, and those that have do not.
+func TestFollowerCachesDecodedFiles(t *testing.T) {
+	dir := t.TempDir()
+	cache, err := shardcache.Open(t.TempDir(), 1<<30, func() time.Time { return time.Now().Add(time.Minute) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	writeParquet(t, dir+"/a.parquet", "moon")
+	writeParquet(t, dir+"/b.parquet", "goal")
+	m, err := Loader{Store: &fakeStore{}, Path: testdata + "news", Corpus: dir, Keep: []string{"id"}, Cache: cache}.Load(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	first, err := m.Corpus.Read(t.Context(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	hitsBefore := cache.Stats().Hits
+	writeParquet(t, dir+"/b.parquet", "team")
+	next, err := m.Corpus.Read(t.Context(), first)
+	if err != nil {
+		t.Fatal(err)
+	}
+	shown, err := next.AppendHits(nil, []corpus.Hit{{Item: 0}, {Item: 1}})
+	if want := `[{"row":1,"cosine":0,"id":"moon"},{"row":2,"cosine":0,"id":"team"}]`; string(shown) != want || next.Transformed != 1 {
+		t.Errorf("got %s (%v), of which %d are new; want %s", shown, err, next.Transformed, want)
+	}
+	if runtime.GOOS == "linux" && cache.Stats().Hits == hitsBefore { // other systems have no stamps of files
+		t.Error("nothing came from the cache")
 	}
 }
 

@@ -43,7 +43,7 @@ type Loader struct {
 	Path   string            // directory or URL of the model
 	Corpus string            // documents for similarity search with a topic model; empty for none
 	Keep   []string          // the columns of Corpus that its hits have, and that filters may use
-	Cache  *shardcache.Cache // for the vectors of Corpus; nil for none
+	Cache  *shardcache.Cache // for the vectors and the decoded files of Corpus; nil for none
 	Warn   func(string)      // receives warnings about the corpus and RequireData
 
 	// Require is what each version must meet on the labelled rows at RequireData, which are read anew each time.
