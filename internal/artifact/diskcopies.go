@@ -11,7 +11,11 @@ import (
 // DiskCopies owns read-only memory that is mapped from temporary files, for the parts of a model that the heap has no
 // room for. Unlike a mapping of the model's own files, it cannot be overwritten while it is in use. The memory is valid
 // only while the DiskCopies is reachable.
-type DiskCopies struct{ Dir string }
+type DiskCopies struct {
+	Dir string
+	// Random says that the copies are read in small pieces at random positions, so that reading ahead would be a waste.
+	Random bool
+}
 
 // Add returns the bytes that write writes, which must be size bytes.
 func (c *DiskCopies) Add(size int64, write func(io.Writer) error) ([]byte, error) {
@@ -27,10 +31,14 @@ func (c *DiskCopies) Add(size int64, write func(io.Writer) error) ([]byte, error
 		return nil, err
 	}
 	memory, err := mapMemory(file.File, size)
-	if err == nil {
-		runtime.AddCleanup(c, unmapMemory, memory)
+	if err != nil {
+		return nil, err
 	}
-	return memory, err
+	runtime.AddCleanup(c, unmapMemory, memory)
+	if c.Random {
+		scratch.AdviseRandom(memory)
+	}
+	return memory, nil
 }
 
 // Keep returns a copy of data. If the disk fails, the copy is on the heap, which may still have room for it.

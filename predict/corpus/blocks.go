@@ -80,7 +80,7 @@ func (b *blockBuilder) flush() {
 	}
 	var store topk.Store
 	if b.onDisk {
-		store = new(artifact.DiskCopies).Keep
+		store = (&artifact.DiskCopies{Random: true}).Keep
 	}
 	b.parts = append(b.parts, topk.Part{Block: b.vectors.Finish(store), Items: slices.Clone(b.rows)})
 	b.rows = b.rows[:0]

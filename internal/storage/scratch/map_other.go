@@ -9,6 +9,7 @@ func Map(string, int) (memory []byte, release func(), err error) {
 	return nil, nil, errors.ErrUnsupported
 }
 
-func adviseRandom([]byte) {}
+// AdviseRandom is Region.AdviseRandom for any mapped file.
+func AdviseRandom([]byte) {}
 
 func isWritable(string) bool { return false }

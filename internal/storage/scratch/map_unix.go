@@ -33,6 +33,7 @@ func Map(dir string, size int) (memory []byte, release func(), err error) {
 	}, nil
 }
 
-func adviseRandom(memory []byte) { _ = unix.Madvise(memory, unix.MADV_RANDOM) } // it is only a hint
+// AdviseRandom is Region.AdviseRandom for any mapped file.
+func AdviseRandom(memory []byte) { _ = unix.Madvise(memory, unix.MADV_RANDOM) } // it is only a hint
 
 func isWritable(dir string) bool { return unix.Access(dir, unix.W_OK) == nil }

@@ -92,6 +92,6 @@ func RegionOf(text []byte) *Region {
 // evict many pages for each one that is needed.
 func (r *Region) AdviseRandom() {
 	if r != nil {
-		adviseRandom(r.mapped)
+		AdviseRandom(r.mapped)
 	}
 }
