@@ -30,7 +30,7 @@ func Stamp(ctx context.Context, source Source) (stamp string, changed time.Time)
 
 // Revision is the state of a source's files at some moment. It tells whether they must be read again.
 type Revision struct {
-	// Stamp changes whenever the rows may have. It is empty if only reading them can tell, as with a database.
+	// Stamp changes whenever the rows may have. It is empty if only reading them can tell, as with a file on a web server.
 	Stamp string
 	// Changed is the time of the last change among the files whose stamp relies on a clock. If it is very recent, a
 	// further change may leave the stamp as it is.

@@ -141,8 +141,10 @@ var errWhereUnused = errors.New("where filters only the output similar, of a mod
 func (c *call) readWhere(parameters jsonl.Cursor) (err error) {
 	switch value := parameters.Member(whereParameter); {
 	case value.Peek() == 0:
-		// Further fields of a row are ignored, and parsed later. Within a string, the quotes would be escaped.
-		if c.version.Corpus != nil && !slices.Contains(c.version.Order(), whereParameter) && bytes.Contains(c.body, []byte(`"where":`)) {
+		// A filter inside a row would be ignored like any further field. The rows are parsed later, but the bytes show such
+		// a key, since quotes within a string are escaped.
+		mayFilter := c.version.Corpus != nil && !slices.Contains(c.version.Order(), whereParameter)
+		if mayFilter && bytes.Contains(c.body, []byte(`"where":`)) {
 			const text = `"where" is not among the parameters, and so was ignored: put it beside "top"`
 			c.warnings = append(c.warnings, text)
 			c.mistakes = append(c.mistakes, text)

@@ -55,7 +55,7 @@ func newMetrics(memory *memoryBudget) *metrics {
 		version:      gauge("model_version", "Number of the model version being served.", "model", "role"),
 		stale:        gauge("model_stale", "1 while the model's files differ from the version being served.", "model", "role"),
 		documents:    gauge("corpus_documents", "Documents of the corpus being searched.", "model"),
-		unsearchable: gauge("corpus_unsearchable_documents", "Documents of the corpus that have no term which the model knows.", "model"),
+		unsearchable: gauge("corpus_unsearchable_documents", "Documents without a term that the model knows.", "model"),
 		staleCorpus:  gauge("corpus_stale", "1 while the files of the corpus have changed and cannot be read.", "model"),
 		seconds: histogram("request_seconds", "Time from receiving a request's header until its predictions were ready.",
 			1e-5, 3e-5, 1e-4, 3e-4, 1e-3, 3e-3, 0.01, 0.03, 0.1, 0.3, 1, 3, 10),

@@ -4,8 +4,8 @@
 // The main type is Server, which parley serve runs. Each prediction request is a call: its body is read (body.go),
 // its API locates the rows, package decode parses them, and package predict scores them. A call runs on the
 // goroutine of its connection, and uses one model version throughout. A background goroutine reloads changed
-// models (versions.go), and another runs the shadow models (shadow.go). With a record, a call also collects a line for
-// each row (recording.go), which package record writes.
+// models (versions.go) and corpora (corpus.go), and another runs the shadow models (shadow.go). With a record, a call
+// also collects a line for each row (recording.go), which package record writes.
 package serve
 
 import (
@@ -32,7 +32,7 @@ import (
 // Config configures a Server.
 type Config struct {
 	Models []Entry
-	// Watch is the interval between checks for new model versions; 0 disables them.
+	// Watch is the interval between checks for new model versions and changed corpora; 0 disables them.
 	Watch time.Duration
 	// AllowNewFields admits versions and shadows that need fields which the first version did not. Where a row lacks
 	// such a field, it is a missing value.

@@ -73,9 +73,24 @@ already in use; 4 a model fails --require at the start.`,
 		},
 		ValidArgsFunction: directories,
 	}
+	o.register(c)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if err := errors.Join(o.check(), o.checkRecord(c)); err != nil {
+			return exit.With(exit.Usage, err)
+		}
+		if err := o.run(c.Context(), slices.Concat(o.models, args)); c.Context().Err() == nil {
+			return err
+		}
+		return nil // signalled, possibly while loading
+	}
+	return c
+}
+
+func (o *serveOptions) register(c *cobra.Command) {
 	f, defaults := c.Flags(), serve.DefaultLimits
 	f.StringVar(&o.bind, "http", "127.0.0.1:8080", "address to listen on; port 0 chooses a free port")
-	f.DurationVar(&o.watch, "watch", 0, "interval at which to check for new model versions and changes of --corpus, and load them, such as 10s (default: never)")
+	f.DurationVar(&o.watch, "watch", 0, "interval at which to check for new model versions and changes of --corpus, "+
+		"and load them, such as 10s (default: never)")
 	f.BoolVar(&o.allowNewFields, "allow-new-fields", false, "accept new versions and shadows that need more fields "+
 		"than the first version; where a request lacks such a field, it is a missing value")
 	f.StringArrayVar(&o.models, "model", nil, "`[NAME=]MODEL` to serve, like a positional argument; for containers whose command line must end in serve, as on SageMaker")
@@ -83,7 +98,8 @@ already in use; 4 a model fails --require at the start.`,
 	f.StringArrayVar(&o.shadows, "shadow", nil, "`[NAME=]MODEL` to run as a shadow of model NAME: it receives the same rows, and /metrics reports how the predictions differ")
 	o.data.addLimitFlag(c, "corpus vectors and parsed rows")
 	f.StringArrayVar(&o.corpora, "corpus", nil, "`[NAME=]PATH` of the documents that topic model NAME searches for similar ones")
-	f.StringArrayVar(&o.keep, "keep", nil, "`[NAME=]COLUMNS` of the corpus, separated by commas, that each similar document has and the parameter where may use, such as id,title")
+	f.StringArrayVar(&o.keep, "keep", nil, "`[NAME=]COLUMNS` of the corpus, separated by commas, "+
+		"that each similar document has and the parameter where may use, such as id,title")
 	f.StringArrayVar(&o.require, "require", nil, "`[NAME=]REQUIREMENT` that each version must meet on --require-data, such as 'auc>=0.8', as in parley evaluate; the old version stays if a new one fails")
 	f.StringArrayVar(&o.rows, "require-data", nil, "`[NAME=]PATH` of the labeled rows for --require")
 	f.StringVar(&o.recordDir, "record", "", "`DIR` in which to record each row with its prediction, as JSON lines; "+
@@ -101,16 +117,6 @@ already in use; 4 a model fails --require at the start.`,
 	f.StringVar(&o.advertise, "advertise", "", "additional host name for the TLS certificate")
 	o.membershipFlags(c, "can query the models. Use it behind an authenticating proxy")
 	logFlag(c, &o.log)
-	c.RunE = func(c *cobra.Command, args []string) error {
-		if err := errors.Join(o.check(), o.checkRecord(c)); err != nil {
-			return exit.With(exit.Usage, err)
-		}
-		if err := o.run(c.Context(), slices.Concat(o.models, args)); c.Context().Err() == nil {
-			return err
-		}
-		return nil // signalled, possibly while loading
-	}
-	return c
 }
 
 // check validates the options and completes the limits.

@@ -76,7 +76,8 @@ func keptByModel(values, names, corpora []string) ([][]string, error) {
 		}
 		for _, column := range columns {
 			if slices.Contains(corpus.HitFields, column) {
-				return nil, fmt.Errorf("--keep: each similar document has the field %s already: rename that column in the corpus", column)
+				return nil, fmt.Errorf("--keep: each similar document has the field %s already: "+
+					"rename that column in the corpus", column)
 			}
 		}
 		used := false

@@ -55,7 +55,8 @@ func (s *Snapshot) notKept(name string) error {
 	if len(s.Columns) == 0 {
 		return fmt.Errorf("where: the column %s is not kept, nor is any other: start the server with --keep", table.Quote(name))
 	}
-	return fmt.Errorf("where: the column %s is not kept: use one of %s, or add it to --keep", table.Quote(name), strings.Join(s.Columns, ", "))
+	return fmt.Errorf("where: the column %s is not kept: use one of %s, or add it to --keep",
+		table.Quote(name), strings.Join(s.Columns, ", "))
 }
 
 // matches evaluates the condition for a document. The error says which of its cells cannot be compared.

@@ -48,8 +48,8 @@ func (c *Corpus) Snapshot(ctx context.Context, old *Snapshot) (*Snapshot, error)
 		return nil, err
 	}
 	if c.data.Rows >= math.MaxUint32 {
-		return nil, param.Errorf(param.Invalid, "%s: has %d documents, but a server can search at most %d: divide them among several",
-			c.Input.Path, c.data.Rows, uint32(math.MaxUint32-1))
+		return nil, param.Errorf(param.Invalid, "%s: has %d documents, but a server can search at most %d: "+
+			"divide them among several", c.Input.Path, c.data.Rows, uint32(math.MaxUint32-1))
 	}
 	s := &Snapshot{Columns: c.data.Keep(), hasNull: c.data.Data().Schema().HasNull()}
 	if err := s.readCells(ctx, c.data); err != nil {

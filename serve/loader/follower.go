@@ -77,7 +77,8 @@ func (f *follower) revision(ctx context.Context) (datashard.Revision, error) {
 }
 
 // readChanged reads files that were found in a revision. stamp is that of the revision if they have stayed in it.
-func (f *follower) readChanged(ctx context.Context, old *corpus.Snapshot, found datashard.Revision) (_ *corpus.Snapshot, stamp string, err error) {
+func (f *follower) readChanged(ctx context.Context, old *corpus.Snapshot,
+	found datashard.Revision) (_ *corpus.Snapshot, stamp string, err error) {
 	select {
 	case <-time.After(timeToSettle(found.Changed)):
 	case <-ctx.Done():
@@ -91,7 +92,8 @@ func (f *follower) readChanged(ctx context.Context, old *corpus.Snapshot, found 
 	now, err := documents.Snapshot(ctx, old)
 	if err == nil && old != nil && now.Unsearchable == now.Documents() && old.Unsearchable < old.Documents() {
 		now = nil
-		err = param.Errorf(param.Invalid, "%s: no document has a term that the model knows: check the texts and their field names", f)
+		err = param.Errorf(param.Invalid, "%s: no document has a term that the model knows: "+
+			"check the texts and their field names", f)
 	}
 
 	after, listErr := f.revision(ctx)
@@ -100,8 +102,9 @@ func (f *follower) readChanged(ctx context.Context, old *corpus.Snapshot, found 
 	}
 	// A corpus that only grows may never be at rest. But one that has shrunk is probably being rewritten in place.
 	if err == nil && old != nil && now.Documents() < old.Documents() {
-		return nil, "", param.Errorf(param.Retryable, "%s: is still being written, and has only %d of its %d documents so far: "+
-			"write a new file and rename it, to change them all at once", f, now.Documents(), old.Documents())
+		return nil, "", param.Errorf(param.Retryable, "%s: is still being written, and has only %d of its %d "+
+			"documents so far: write a new file and rename it, to change them all at once",
+			f, now.Documents(), old.Documents())
 	}
 	return now, "", err
 }

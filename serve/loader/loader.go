@@ -122,7 +122,8 @@ func (l Loader) Load(ctx context.Context) (m serve.Loaded, err error) {
 	}
 	m.Corpus, err = l.follow(m.Scorer)
 	if predict.Stamp(dir) != stamp { // the corpus must be read with the transform that was verified
-		return m, param.Errorf(param.Retryable, "%s: the model files changed while they were read: retry when they are complete", l)
+		return m, param.Errorf(param.Retryable, "%s: the model files changed while they were read: "+
+			"retry when they are complete", l)
 	}
 	return m, err
 }
