@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the search of parley serve beside FAISS, and how soon it serves a changed corpus. README.md has the method."""
+"""Measures the search of parley serve beside FAISS, and how soon it serves a changed corpus. See README.md."""
 
 import argparse
 import contextlib

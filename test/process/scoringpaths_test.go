@@ -30,6 +30,9 @@ func TestScoresOverwriteOnlyScores(t *testing.T) {
 	}
 	files, _ := filepath.Glob(p.path("runs/other/model/*"))
 	for _, file := range files {
+		if strings.HasSuffix(file, ".safetensors") { // without a format, the extension alone would be refused
+			file += " --out-format csv"
+		}
 		p.says(t, exitUsage, "is reserved for a model", "predict runs/m data/new.csv --out "+file)
 	}
 	p.says(t, exitUsage, "is reserved for", "evaluate runs/m train.csv --html runs/m/report.json")
