@@ -179,7 +179,7 @@ var dependencies = []dependency{
 	{"github.com/invopop/jsonschema", below("internal/job"), "the schema of the job file from its types"},
 	{"github.com/klauspost/compress", below("datashard", "node/runner", "internal/net/rpc", "internal/storage/checkpoint", "internal/storage/source"), "zstd, and a faster gzip"},
 	{"github.com/google/renameio", below("node/access", "node/runner", "internal/artifact", "internal/storage/checkpoint", "coordinator/coordserver", "node/launch", "cmd/parley"), "files that are replaced in one step"},
-	{"github.com/zeebo/xxh3", below("datashard", "internal/net/wire", "internal/feature/datastats", "node/agent", "node/upload", "node/launch"), "hashes rows, key lists, orders and uploads at memory speed"},
+	{"github.com/zeebo/xxh3", below("datashard", "predict/corpus", "internal/net/wire", "internal/feature/datastats", "node/agent", "node/upload", "node/launch"), "hashes rows, key lists, orders and uploads at memory speed"},
 	{"golang.org/x/text", below("internal/text", "internal/feature", "internal/feature/datastats", "datashard", "cmd/parley"), "Unicode normalization, Windows-1252 and display widths"},
 	{"github.com/blevesearch/snowballstem", below("internal/text"), "stemmers"},
 	{"github.com/zoomio/stopwords", below("internal/text/lexicon"), "stop word lists, which prediction must not link"},
