@@ -11,19 +11,14 @@ type KeptTypes []columnar.Field
 
 // KeptTypesOf returns the types that KeptValues would use, given the kept cells of all rows of a dataset.
 func KeptTypesOf(d *offline.Dataset, all []table.Batch) (KeptTypes, error) {
-	kept, err := keptColumns(d, "jsonl")
-	if err != nil {
-		return nil, err
-	}
-	var types KeptTypes
-	for i, k := range kept {
-		var evidence typeSet
-		for at := 0; at < len(all) && k.fits != nil; at++ {
-			evidence = k.observe(evidence, &all[at].Columns[i], all[at].Rows)
+	return keptFields(d, "jsonl", func(each func(*table.Batch) error) error {
+		for at := range all {
+			if err := each(&all[at]); err != nil {
+				return err
+			}
 		}
-		types = append(types, field(k.name, k.typeFor(evidence)))
-	}
-	return types, nil
+		return nil
+	})
 }
 
 // AppendJSON appends a cell of the kept column i as a JSON value.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"slices"
 
 	"parley/datashard/convert"
 	"parley/datashard/format/columnar"
@@ -74,12 +75,13 @@ func (f *cellFormatter) appendJSON(dst []byte, i int, c *table.Column, row int) 
 // KeptValues calls add with the kept cells of each row, in order: as JSON values, or else as text that is empty if they
 // are missing.
 func KeptValues(ctx context.Context, d *offline.Dataset, asJSON bool, add func(cells []string)) error {
-	fields, err := keptFields(ctx, d, map[bool]string{true: "jsonl", false: "tsv"}[asJSON])
+	scan := func(each func(*table.Batch) error) error { return d.Data().KeptCells(ctx, offline.BatchRows, each) }
+	fields, err := keptFields(d, map[bool]string{true: "jsonl", false: "tsv"}[asJSON], scan)
 	if err != nil {
 		return err
 	}
 	f := &cellFormatter{fields: fields}
-	return d.Data().KeptCells(ctx, offline.BatchRows, func(b *table.Batch) (err error) {
+	return scan(func(b *table.Batch) (err error) {
 		for row := range b.Rows {
 			cells := make([]string, len(fields))
 			for i := range cells {
@@ -100,18 +102,27 @@ func KeptValues(ctx context.Context, d *offline.Dataset, asJSON bool, add func(c
 	})
 }
 
-// keptFields returns the kept columns with the types of all their rows.
-func keptFields(ctx context.Context, d *offline.Dataset, format string) (fields []columnar.Field, err error) {
+// keptFields returns the kept columns with the types of all their rows. scan passes the kept cells of these rows to its
+// argument, and is called only if some type depends on them.
+func keptFields(d *offline.Dataset, format string, scan func(each func(*table.Batch) error) error) ([]columnar.Field, error) {
 	kept, err := keptColumns(d, format)
+	if err != nil {
+		return nil, err
+	}
+	seen := make([]typeSet, len(kept))
+	if slices.ContainsFunc(kept, func(k keptColumn) bool { return k.fits != nil }) {
+		err = scan(func(b *table.Batch) error {
+			for i, k := range kept {
+				if k.fits != nil {
+					seen[i] = k.observe(seen[i], &b.Columns[i], b.Rows)
+				}
+			}
+			return nil
+		})
+	}
+	var fields []columnar.Field
 	for i, k := range kept {
-		var all typeSet
-		if k.fits != nil && err == nil {
-			err = d.Data().KeptCells(ctx, offline.BatchRows, func(b *table.Batch) error {
-				all |= k.observe(0, &b.Columns[i], b.Rows)
-				return nil
-			})
-		}
-		fields = append(fields, field(k.name, k.typeFor(all)))
+		fields = append(fields, field(k.name, k.typeFor(seen[i])))
 	}
 	return fields, err
 }
