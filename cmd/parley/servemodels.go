@@ -75,14 +75,14 @@ func keptByModel(values, names, corpora []string) ([][]string, error) {
 			return nil, fmt.Errorf("--keep %s: give column names separated by commas, such as id,title", value)
 		}
 		for _, column := range columns {
-			if slices.Contains(corpus.HitFields, column) {
+			if corpus.IsHitField(column) {
 				return nil, fmt.Errorf("--keep: each similar document has the field %s already: "+
 					"rename that column in the corpus", column)
 			}
 		}
 		used := false
 		for i := range names {
-			if corpora[i] != "" && (name == "" || name == names[i] || len(names) == 1 && names[0] == "") {
+			if corpora[i] != "" && appliesTo(name, names, i) {
 				lists[i] = append(lists[i], columns...)
 				used = true
 			}
@@ -109,7 +109,7 @@ func requirementsOf(values, names, rows []string) ([]require.List, error) {
 		}
 		used := false
 		for i := range names {
-			if rows[i] != "" && (name == "" || name == names[i] || len(names) == 1 && names[0] == "") {
+			if rows[i] != "" && appliesTo(name, names, i) {
 				lists[i], used = append(lists[i], list...), true
 			}
 		}
@@ -123,6 +123,12 @@ func requirementsOf(values, names, rows []string) ([]require.List, error) {
 		}
 	}
 	return lists, nil
+}
+
+// appliesTo reports whether the NAME= of a flag's value stands for model i. An empty one stands for all models. A single
+// model without a name takes any, since it gets that of its job only when it is loaded.
+func appliesTo(name string, names []string, i int) bool {
+	return name == "" || name == names[i] || len(names) == 1 && names[0] == ""
 }
 
 // cutName splits [NAME=]PATH. A path may itself contain a =, as in runs/day=3.

@@ -90,7 +90,7 @@ func (o *similarOptions) run(c *cobra.Command, args []string) error {
 	if o.top < 1 {
 		return exit.Usagef("--top must be at least 1")
 	}
-	if o.asJSON && (slices.Contains(o.rows.Keep, "row") || slices.Contains(o.rows.Keep, "cosine")) {
+	if o.asJSON && slices.ContainsFunc(o.rows.Keep, corpus.IsHitField) {
 		return exit.Usagef("--keep: the JSON objects have the fields row and cosine already: rename that column in the data, or omit --json")
 	}
 	if err := o.data.check(); err != nil {

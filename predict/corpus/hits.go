@@ -13,8 +13,8 @@ import (
 // Hit is a document that a search has found. Its Item is its row, from 0, and its Score is its cosine.
 type Hit = topk.Scored
 
-// HitFields are the fields that each hit has in JSON, so that no kept column may have their names.
-var HitFields = []string{"row", "cosine"}
+// IsHitField reports whether each hit has a field of this name in JSON, so that no kept column may have it.
+func IsHitField(name string) bool { return name == "row" || name == "cosine" }
 
 // Search returns the top documents by cosine similarity to query, the most similar first, and in a tie the earlier one.
 // The result is exact for the vectors as the index has rounded them, which changes a cosine by about 1e-7.
