@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
@@ -62,13 +61,6 @@ const (
 	// at once.
 	serverBuffer = 64 << 10
 
-	connectTimeout = 2 * time.Second
-	// unansweredFor is how long Vanished waits for a connection before it considers the peer gone. TCP resends a lost
-	// SYN after one second, so a single lost packet does not cause a false alarm.
-	unansweredFor = 1500 * time.Millisecond
-	redialFirst   = 50 * time.Millisecond
-	redialMax     = time.Second
-
 	// A client pings an idle connection after pingAfter, gRPC's minimum. Heartbeats detect failures sooner; this only
 	// closes connections to vanished machines eventually.
 	pingAfter = 10 * time.Second
@@ -88,20 +80,6 @@ func (t TCP) Listen(addr string) (Listener, error) {
 		return nil, fmt.Errorf("listen on %s: %w", addr, err)
 	}
 	return &tcpListener{lis: lis, network: t, close: sync.OnceValue(lis.Close)}, nil
-}
-
-// Vanished reports whether the process at addr is gone: a connection is refused or times out. A process that is only
-// busy or suspended does not count, because the kernel still accepts connections for it.
-func (TCP) Vanished(addr string) bool {
-	conn, err := net.DialTimeout("tcp", addr, unansweredFor)
-	if err == nil {
-		_ = conn.Close()
-		return false
-	}
-	if name := new(net.DNSError); errors.As(err, &name) {
-		return false
-	}
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // Dial returns a connection that dials at the first call and whenever the last
@@ -131,10 +109,7 @@ func (t TCP) dialOptions(class Class) []grpc.DialOption {
 		grpc.WithReadBufferSize(buffer), grpc.WithWriteBufferSize(buffer),
 		experimental.WithBufferPool(&wire.Buffers), // gRPC's pool zeroes its buffers
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessage), grpc.MaxCallSendMsgSize(MaxMessage)),
-		grpc.WithConnectParams(grpc.ConnectParams{
-			Backoff:           backoff.Config{BaseDelay: redialFirst, Multiplier: 1.6, Jitter: 0.2, MaxDelay: redialMax},
-			MinConnectTimeout: connectTimeout,
-		}),
+		grpc.WithConnectParams(connectParams),
 		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return t.connect(ctx, addr, class) }),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingAfter, Timeout: pingTimeouts[class]}),
 	}
@@ -143,13 +118,7 @@ func (t TCP) dialOptions(class Class) []grpc.DialOption {
 // connect dials addr and, with Security, performs the TLS handshake. Each step is limited to connectTimeout, since gRPC
 // would otherwise wait up to 20 s for an unreachable host.
 func (t TCP) connect(ctx context.Context, addr string, class Class) (net.Conn, error) {
-	dial := t.Tunnel
-	if dial == nil {
-		dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			return (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, "tcp", addr)
-		}
-	}
-	conn, err := dial(ctx, addr)
+	conn, err := t.openSocket(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
