@@ -114,9 +114,12 @@ func (l *serverLink) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		if status.Code(err) == codes.Unimplemented {
-			l.failAll(param.Errorf(param.Invalid, "the node at %s does not accept pulls and pushes: it runs another version of Parley, or a proxy between the nodes, such as a service mesh sidecar, alters their connections: exclude Parley's ports from the proxy",
-				l.address))
+		switch { // errors that no retry can overcome
+		case status.Code(err) == codes.Unimplemented:
+			l.failAll(param.Errorf(param.Invalid, "the node at %s does not accept pulls and pushes: it runs another "+
+				"version of Parley, or a proxy in front of it does not pass on %s", l.address, rpc.ExchangeMethod))
+		case errors.Is(err, rpc.ErrProxyLimit):
+			l.failAll(param.Errorf(param.Invalid, "push to %s: %w", l.address, rpc.ErrProxyLimit))
 		}
 		if time.Since(began) > maxReconnectDelay {
 			pause = minReconnectDelay

@@ -146,8 +146,8 @@ func TestLargeRequest(t *testing.T) {
 	})
 }
 
-// TestForeignServer: a peer that does not take contributions, as behind a proxy that changes
-// connections, is an error and no endless wait.
+// TestForeignServer: a peer that does not take contributions, as behind a proxy that lacks
+// the route, is an error and no endless wait.
 func TestForeignServer(t *testing.T) {
 	everywhere(t, func(t *testing.T, network rpc.Network) {
 		j := newJob(t, network, 1, 1, 1)
@@ -155,7 +155,7 @@ func TestForeignServer(t *testing.T) {
 		j.hosts[0].foreign = true
 		j.hosts[0].start()
 		ctx := bounded(t)
-		if r := receive(t, ctx, ask(ctx, j.client(t), exchange.Request{Term: 1, Offsets: []uint32{1}})); param.KindOf(r.Err) != param.Invalid || !strings.Contains(r.Err.Error(), "service mesh") {
+		if r := receive(t, ctx, ask(ctx, j.client(t), exchange.Request{Term: 1, Offsets: []uint32{1}})); param.KindOf(r.Err) != param.Invalid || !strings.Contains(r.Err.Error(), "does not accept pulls") {
 			t.Errorf("got %v", r.Err)
 		}
 	})

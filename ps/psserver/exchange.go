@@ -28,7 +28,8 @@ func Register(r grpc.ServiceRegistrar, s *Server) {
 // Exchange serves one trainer's stream of requests (rpc.Exchanger). Replies come
 // in the order in which they become available: a pull is held until its version
 // exists. A request that cannot be served is rejected and the stream goes on; a
-// frame that is damaged ends it.
+// frame that is damaged ends it. A client that closes its side still gets all
+// replies that do not wait for other clients.
 func (s *Server) Exchange(stream grpc.ServerStream) (err error) {
 	out := newReplyQueue()
 	defer out.queue.Close()
@@ -46,9 +47,11 @@ func (s *Server) Exchange(stream grpc.ServerStream) (err error) {
 	var frame wire.Frame
 	defer frame.Release()
 	for {
-		out.wait(ctx)
+		out.wait(ctx, maxReplyQueueBytes)
 		err := stream.RecvMsg(&frame)
 		if errors.Is(err, io.EOF) {
+			lanes.group.Wait()
+			out.wait(ctx, 0)
 			return nil
 		}
 		if err != nil {

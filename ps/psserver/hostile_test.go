@@ -5,80 +5,63 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"math/rand/v2"
-	"net"
-	"strings"
 	"testing"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/mem"
 
 	"parley/internal/net/rpc"
 	"parley/internal/net/wire"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
-// rawCodec is a codec that sends bytes as they are; what comes back is a frame.
-type rawCodec struct{}
-
-func (rawCodec) Name() string { return "parley" }
-
-func (rawCodec) Marshal(v any) (mem.BufferSlice, error) {
-	return mem.BufferSlice{mem.SliceBuffer(v.([]byte))}, nil
+// plainClient is an Exchange of the generated client, with gRPC's default options. It sends any bytes, and receives
+// frames.
+type plainClient struct {
+	parleyv1.Exchange_ExchangeClient
 }
 
-func (rawCodec) Unmarshal(data mem.BufferSlice, v any) error {
-	b, err := wire.NewBody(data.Len())
+func (c plainClient) SendMsg(m any) error { return c.Send(&parleyv1.FramePart{Data: m.([]byte)}) }
+
+func (c plainClient) RecvMsg(m any) error {
+	var all []byte
+	for more := true; more; {
+		part, err := c.Recv()
+		if err != nil {
+			return err
+		}
+		all = append(all, part.GetData()...)
+		more = part.GetRemaining() > 0
+	}
+	body, err := wire.NewBody(len(all))
 	if err != nil {
 		return err
 	}
-	for all := data.Materialize(); len(all) > 0; {
-		n := copy(b.Next(), all)
-		b.Add(n)
-		all = all[n:]
-	}
-	v.(*wire.Frame).Take(b)
+	body.Append(all)
+	m.(*wire.Frame).Take(body)
 	return nil
 }
 
-// dataPlaneConn is a connection of another HTTP/2 client that asks for the data plane: the
-// mark goes before the client's own settings.
-type dataPlaneConn struct {
-	net.Conn
-	begun bool
-}
-
-const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
-
-func (c *dataPlaneConn) Write(b []byte) (int, error) {
-	if c.begun {
-		return c.Conn.Write(b)
-	}
-	c.begun = true
-	own := "\x00\x00\x1e\x04\x00\x00\x00\x00\x00" + strings.Repeat("PW\x00\x00\x00\x01", 5)
-	_, err := c.Conn.Write(append([]byte(preface+own), b[len(preface):]...))
-	return len(b), err
-}
-
-// openRaw opens an Exchange to which any bytes can be sent, with the client of grpc-go.
+// openRaw opens a plainClient.
 func openRaw(t testing.TB, c *peer) *stream {
 	t.Helper()
-	conn, err := grpc.NewClient("passthrough:///"+c.addr, grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
-			conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
-			return &dataPlaneConn{Conn: conn}, err
-		}))
+	conn, err := grpc.NewClient("passthrough:///"+c.addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
-	t.Cleanup(func() { cancel(); conn.Close() })
-	s, err := conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/parley.v1.Exchange/Exchange", grpc.ForceCodecV2(rawCodec{}))
+	end := func() {
+		cancel()
+		conn.Close()
+	}
+	t.Cleanup(end)
+	s, err := parleyv1.NewExchangeClient(conn).Exchange(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &stream{t: t, ClientStream: s, cancel: func() { cancel(); conn.Close() }, receiver: wire.NewReceiver()}
+	return &stream{t: t, ClientStream: plainClient{s}, cancel: end, receiver: wire.NewReceiver()}
 }
 
 // bytesOf returns a frame as it goes over the wire.
@@ -102,6 +85,45 @@ func bytesOf(t testing.TB, requests ...*wire.Request) []byte {
 func seal(b []byte) []byte {
 	binary.LittleEndian.PutUint32(b[4:], crc32.Checksum(b[8:], crc32.MakeTable(crc32.Castagnoli)))
 	return b
+}
+
+// A client that has only the generated code pulls a range that is larger than gRPC's default limit on messages. It
+// sends its request in two parts, and closes its side before it reads.
+func TestPlainClient(t *testing.T) {
+	t.Parallel()
+	const columns = 1 << 21
+	large := spec(t, 0, 1)
+	large.Span.Hi = columns
+	s := New()
+	if err := s.Create("j", 0, ranges(large)); err != nil {
+		t.Fatal(err)
+	}
+	client := openRaw(t, serve(t, rpc.TCP{}, s))
+	all := pull(2, 0, 1)
+	all.Offsets = make([]uint32, columns)
+	for i := range all.Offsets {
+		all.Offsets[i] = uint32(i)
+	}
+	step := &wire.Request{ID: 1, Job: "j", Term: 1, Push: true, Offsets: []uint32{columns - 1}, Values: []float32{4}, Rows: 1}
+	frame := bytesOf(t, step, all)
+	for _, part := range []*parleyv1.FramePart{{Data: frame[:5], Remaining: uint32(len(frame) - 5)}, {Data: frame[5:]}} {
+		if err := client.ClientStream.(plainClient).Send(part); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := client.CloseSend(); err != nil {
+		t.Fatal(err)
+	}
+	if r := client.next(); r.ID != 1 || r.Refused != nil {
+		t.Fatalf("the push gets %+v", r)
+	}
+	r := client.next()
+	if r.ID != 2 || len(r.Values) != columns {
+		t.Fatalf("the pull gets reply %d with %d values: %v", r.ID, len(r.Values), r.Refused)
+	}
+	if first, last := r.Values[0], r.Values[columns-1]; first != 0 || last != 4 {
+		t.Errorf("the weights are %v ... %v, want 0 ... 4", first, last)
+	}
 }
 
 // item is where the first request of a frame of job "j" begins.

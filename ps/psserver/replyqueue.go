@@ -34,9 +34,9 @@ func (o *replyQueue) put(r wire.Reply) {
 	o.queue.Put(r)
 }
 
-// wait blocks until the queue has at most maxReplyQueueBytes, or ctx ends.
-func (o *replyQueue) wait(ctx context.Context) {
-	for o.bytes.Load() > maxReplyQueueBytes {
+// wait blocks until the queue has at most so many bytes, or ctx ends.
+func (o *replyQueue) wait(ctx context.Context, bytes int64) {
+	for o.bytes.Load() > bytes {
 		select {
 		case <-o.room:
 		case <-ctx.Done():

@@ -1,52 +1,38 @@
 package pki
 
 import (
-	"bufio"
 	"cmp"
 	"crypto/tls"
 	"net"
 	"sync"
 )
 
-const (
-	// recordBytes is the maximum plaintext size of a TLS record.
-	recordBytes = 16 << 10
-	// batchBytes is the size of a write. One system call per record would be too slow.
-	batchBytes = 128 << 10
-)
+// batchBytes is the size of a write. One system call per TLS record of 16 KB would be too slow.
+const batchBytes = 128 << 10
 
 // secureConn is a TLS connection that sends each Write in as few records and system calls as possible.
 type secureConn struct {
 	*tls.Conn
 	batch *batchingConn
 
-	mu    sync.Mutex
-	plain *bufio.Writer // on Conn
+	mu sync.Mutex // held by Write
 }
 
 // newSecureConn wraps a connection whose handshake is complete.
 func newSecureConn(c *tls.Conn) *secureConn {
-	return &secureConn{Conn: c, batch: c.NetConn().(*batchingConn), plain: bufio.NewWriterSize(c, recordBytes)}
+	return &secureConn{Conn: c, batch: c.NetConn().(*batchingConn)}
 }
 
 // Write implements net.Conn.
 func (c *secureConn) Write(b []byte) (int, error) {
-	if err := c.WriteBuffers(net.Buffers{b}); err != nil {
-		return 0, err
-	}
-	return len(b), nil
-}
-
-// WriteBuffers writes several pieces as one.
-func (c *secureConn) WriteBuffers(pieces net.Buffers) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.batch.hold()
-	for _, b := range pieces {
-		_, _ = c.plain.Write(b) // Flush has the error
+	_, err := c.Conn.Write(b)
+	if err := cmp.Or(err, c.batch.release()); err != nil {
+		return 0, err
 	}
-	err := c.plain.Flush()
-	return cmp.Or(err, c.batch.release())
+	return len(b), nil
 }
 
 // Close skips TLS's close_notify, which blocks for up to 5 s if the peer does not read. The protocols above mark their own end.

@@ -325,6 +325,7 @@ func TestPieces(t *testing.T) {
 	}
 	defer c.Close()
 	const writers, times = 3, 20
+	const recordBytes = 16 << 10 // the most that a TLS record holds
 	sizes := []int{1, 9, 5, 0, recordBytes - 1, recordBytes, batchBytes, 3*batchBytes + 1}
 	for w := range writers {
 		go func() {
@@ -333,7 +334,7 @@ func TestPieces(t *testing.T) {
 				for _, n := range sizes {
 					pieces = append(pieces, bytes.Repeat([]byte{byte('a' + w)}, n))
 				}
-				if err := c.(*secureConn).WriteBuffers(pieces); err != nil {
+				if _, err := c.Write(bytes.Join(pieces, nil)); err != nil {
 					t.Error(err)
 				}
 			}

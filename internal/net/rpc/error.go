@@ -129,6 +129,9 @@ func errorOf(st *status.Status) error {
 			}
 		}
 	}
+	if err := proxyError(st); err != nil {
+		return err
+	}
 	return &param.Error{Kind: byCode[st.Code()], Err: &callError{st}}
 }
 

@@ -1,25 +1,51 @@
 package rpc
 
+// This file opens and serves the streams of pulls and pushes (docs/adr/0021-data-connections.md).
+
 import (
 	"context"
-	"errors"
-	"net"
-	"sync"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/peer"
-	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
+	"google.golang.org/grpc/metadata"
 
-	"parley/internal/net/duplex"
-	"parley/internal/net/wire"
+	parleyv1 "parley/proto/parley/v1"
 )
 
-// tcpConn is a Conn over TCP. Each Exchange stream gets a dedicated duplex connection, and all other calls share the
-// grpc.ClientConn.
+// ExchangeMethod is the full name of the method for pulls and pushes.
+const ExchangeMethod = parleyv1.Exchange_Exchange_FullMethodName
+
+// callerKey is the request metadata in which the client of an Exchange gives the address at which its node listens.
+// Nothing verifies it: it only tells Hearing whom it hears.
+const callerKey = "parley-caller"
+
+// Exchanger serves streams whose SendMsg and RecvMsg take a *wire.Frame: requests come in, replies go out.
+type Exchanger interface {
+	Exchange(stream grpc.ServerStream) error
+}
+
+// exchangeServer is an Exchanger as the generated code takes it.
+type exchangeServer struct {
+	parleyv1.UnimplementedExchangeServer
+	exchanger Exchanger
+}
+
+func (s exchangeServer) Exchange(stream parleyv1.Exchange_ExchangeServer) error {
+	return s.exchanger.Exchange(stream)
+}
+
+// RegisterExchange registers the service Exchange.
+func RegisterExchange(r grpc.ServiceRegistrar, e Exchanger) {
+	parleyv1.RegisterExchangeServer(r, exchangeServer{exchanger: e})
+}
+
+// OpenExchange opens a stream to an Exchanger, on a Conn of this package. SendMsg and RecvMsg take a *wire.Frame. The
+// stream ends with ctx.
+func OpenExchange(ctx context.Context, conn grpc.ClientConnInterface) (grpc.ClientStream, error) {
+	return conn.NewStream(ctx, &parleyv1.Exchange_ServiceDesc.Streams[0], ExchangeMethod)
+}
+
+// tcpConn is a Conn over TCP. Its calls share one connection, except that each Exchange has its own. A round would
+// otherwise wait behind the rows and snapshots that fill the shared socket's buffers.
 type tcpConn struct {
 	*grpc.ClientConn
 	network TCP
@@ -35,210 +61,66 @@ func (c *tcpConn) Close() error {
 }
 
 // NewStream opens a stream.
-func (c *tcpConn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+func (c *tcpConn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string,
+	opts ...grpc.CallOption) (grpc.ClientStream, error) {
 	if method != ExchangeMethod {
 		return c.ClientConn.NewStream(ctx, desc, method, opts...)
 	}
 	if c.life.Err() != nil {
 		return nil, errConnClosed
 	}
-	conn, err := c.network.connect(ctx, c.addr, Data)
+	own, err := c.network.newClient(c.addr, Data, withPings(exchangePingTimeout))
 	if err != nil {
-		return nil, status.Error(codes.Unavailable, err.Error())
+		return nil, err
 	}
-	if c.network.Callee != nil {
-		if err := c.network.Callee(conn, method); err != nil {
-			_ = conn.Close()
-			return nil, Error(err)
-		}
+	stopWatching := context.AfterFunc(c.life, func() { _ = own.Close() })
+	release := func() {
+		stopWatching()
+		_ = own.Close()
 	}
-	s, err := duplex.Open(ctx, conn, method, c.network.Hearing.address())
+	if self := c.network.Hearing.address(); self != "" {
+		ctx = metadata.AppendToOutgoingContext(ctx, callerKey, self)
+	}
+	stream, err := own.NewStream(ctx, desc, method, append(opts, grpc.ForceCodecV2(bufferedCodec))...)
 	if err != nil {
-		return nil, Error(err)
+		release()
+		return nil, err
 	}
-	stop := context.AfterFunc(c.life, s.Close)
-	context.AfterFunc(s.Context(), func() { stop() })
-	return &exchangeStream{s: s, ctx: ctx}, nil
+	context.AfterFunc(stream.Context(), release)
+	frames := frameStream{parts: stream, hearing: c.network.Hearing, peer: c.addr}
+	return &exchangeClientStream{stream, frames}, nil
 }
 
-// exchangeStream is a duplex.Stream as a grpc.ClientStream or a grpc.ServerStream.
-type exchangeStream struct {
-	noReplyMetadata
-	s   *duplex.Stream
-	ctx context.Context
+// exchangeClientStream is the client's end of an Exchange over TCP.
+type exchangeClientStream struct {
+	grpc.ClientStream
+	frames frameStream
 }
 
-func (c *exchangeStream) Context() context.Context { return c.ctx }
+func (s *exchangeClientStream) SendMsg(m any) error { return s.frames.send(m) }
+func (s *exchangeClientStream) RecvMsg(m any) error { return s.frames.receive(m) }
 
-func (c *exchangeStream) CloseSend() error {
-	c.s.CloseSend()
-	return nil
+// exchangeServerStream is the server's end of an Exchange over TCP.
+type exchangeServerStream struct {
+	grpc.ServerStream
+	frames frameStream
 }
 
-func (c *exchangeStream) SendMsg(m any) error {
-	if f, ok := m.(*wire.Frame); ok {
-		return c.s.Send(f)
-	}
-	return notFrame(m)
-}
+func (s *exchangeServerStream) SendMsg(m any) error { return s.frames.send(m) }
+func (s *exchangeServerStream) RecvMsg(m any) error { return s.frames.receive(m) }
 
-func (c *exchangeStream) RecvMsg(m any) error {
-	f, ok := m.(*wire.Frame)
-	if !ok {
-		return notFrame(m)
+// interceptExchange is a grpc.StreamServerInterceptor. It gives the handler of an Exchange a stream of frames, and
+// listens for signs of life of the caller while that lasts. A proxy may use the connection for another caller later.
+func (t TCP) interceptExchange(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo,
+	next grpc.StreamHandler) error {
+	if info.FullMethod != ExchangeMethod {
+		return next(server, stream)
 	}
-	err := c.s.Receive(f)
-	if err == nil {
-		return nil
+	frames := frameStream{parts: stream, hearing: t.Hearing}
+	if caller := metadata.ValueFromIncomingContext(stream.Context(), callerKey); len(caller) == 1 {
+		frames.peer = caller[0]
 	}
-	if end := (*duplex.Status)(nil); errors.As(err, &end) {
-		return statusOf(end)
-	}
-	return err
-}
-
-func notFrame(v any) error {
-	return status.Errorf(codes.Internal, "%T is not a data-plane frame", v)
-}
-
-// statusOf is the error that a server gave, with its details.
-func statusOf(end *duplex.Status) error {
-	p := status.New(codes.Code(end.Code), end.Text).Proto()
-	if len(end.Details) > 0 {
-		_ = proto.Unmarshal(end.Details, p) // the code suffices without details
-	}
-	return status.ErrorProto(p)
-}
-
-// endOf is the inverse of statusOf.
-func endOf(err error) duplex.Status {
-	if err == nil {
-		return duplex.Status{}
-	}
-	st := status.Convert(err)
-	details, _ := proto.Marshal(st.Proto())
-	return duplex.Status{Code: int(st.Code()), Text: st.Message(), Details: details}
-}
-
-// exchangeAcceptor serves the data-plane connections, which use package duplex. It is installed as gRPC's
-// transport credentials, because those see each connection first.
-type exchangeAcceptor struct {
-	credentials.TransportCredentials
-	intercept interceptors
-	security  Security  // nil for plain text
-	hearing   *Hearing  // may be nil
-	exchanger Exchanger // nil without the service
-
-	mu struct {
-		sync.Mutex
-		open   map[net.Conn]struct{}
-		closed bool
-	}
-	group sync.WaitGroup // Add only under the lock while not closed
-}
-
-func newExchangeAcceptor(in interceptors, network TCP) *exchangeAcceptor {
-	e := &exchangeAcceptor{TransportCredentials: insecure.NewCredentials(), intercept: in,
-		security: network.Security, hearing: network.Hearing}
-	e.mu.open = map[net.Conn]struct{}{}
-	return e
-}
-
-// Clone implements credentials.TransportCredentials.
-func (e *exchangeAcceptor) Clone() credentials.TransportCredentials { return e }
-
-// ServerHandshake secures a connection, and takes it over if it is a duplex one. gRPC sets the deadline.
-//
-// The connection is made to linger here and not by the listener, because gRPC sets socket options only on a
-// *net.TCPConn.
-func (e *exchangeAcceptor) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	socket := conn
-	limitUnsent(socket)
-	conn = lingering(conn)
-	accepted, info, err := e.accept(conn, socket)
-	if err != nil && !errors.Is(err, credentials.ErrConnDispatched) {
-		_ = conn.Close() // before gRPC closes the plain connection
-	}
-	return accepted, info, err
-}
-
-// accept is ServerHandshake for conn, which wraps socket.
-func (e *exchangeAcceptor) accept(conn, socket net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	if e.security != nil {
-		secured, err := e.security.Server(conn)
-		if err != nil {
-			return nil, nil, err
-		}
-		if secured == nil {
-			_ = conn.Close()
-			return nil, nil, credentials.ErrConnDispatched
-		}
-		conn = secured
-	}
-	ours, others, err := duplex.Sort(conn)
-	if err != nil {
-		return nil, nil, err
-	}
-	if !ours {
-		return others, connAuthInfo{conn: conn}, nil
-	}
-	if !e.enter(conn) {
-		return nil, nil, errors.New("the server has stopped")
-	}
-	s, err := duplex.Accept(conn)
-	if err != nil {
-		e.leave(conn)
-		return nil, nil, err
-	}
-	e.hearing.add(s.Caller(), socket)
-	go func() {
-		defer e.leave(conn)
-		s.Finish(endOf(e.serve(s, conn)))
-	}()
-	return nil, nil, credentials.ErrConnDispatched
-}
-
-// enter registers a connection, unless the acceptor is closed.
-func (e *exchangeAcceptor) enter(conn net.Conn) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.mu.closed {
-		return false
-	}
-	e.mu.open[conn] = struct{}{}
-	e.group.Add(1)
-	return true
-}
-
-func (e *exchangeAcceptor) leave(conn net.Conn) {
-	e.mu.Lock()
-	delete(e.mu.open, conn)
-	e.mu.Unlock()
-	e.group.Done()
-}
-
-func (e *exchangeAcceptor) refuse() {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.mu.closed = true
-}
-
-// kill closes the acceptor and all open connections.
-func (e *exchangeAcceptor) kill() {
-	e.refuse()
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for conn := range e.mu.open {
-		_ = conn.Close()
-	}
-}
-
-// serve runs the handler of a stream.
-func (e *exchangeAcceptor) serve(s *duplex.Stream, conn net.Conn) error {
-	if e.exchanger == nil || s.Path() != ExchangeMethod {
-		return status.Errorf(codes.Unimplemented, "unknown method %s", s.Path())
-	}
-	info := &grpc.StreamServerInfo{FullMethod: ExchangeMethod, IsClientStream: true, IsServerStream: true}
-	ctx := peer.NewContext(s.Context(), &peer.Peer{Addr: conn.RemoteAddr(), AuthInfo: connAuthInfo{conn: conn}})
-	return e.intercept.stream(e.exchanger, &exchangeStream{s: s, ctx: ctx}, info, exchangeService.Streams[0].Handler)
+	remove := t.Hearing.add(frames.peer, authInfoOf(stream.Context()).socket)
+	defer remove()
+	return next(server, &exchangeServerStream{stream, frames})
 }

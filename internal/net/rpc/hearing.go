@@ -7,15 +7,34 @@ import (
 	"time"
 )
 
-// Hearing tells when a node last received a byte from each other node, on its connections for Data. That is a sign of
+// minArrival is the number of bytes that must arrive at a socket between two inspections to be a sign of life. It is
+// less than one full packet, and more than what a proxy sends on behalf of a dead node: answers to pings, and error
+// pages.
+const minArrival = 1 << 10
+
+// Hearing tells when a node last received data from each other node, on its connections for Data. That is a sign of
 // life which gets through a saturated link, where heartbeats may not (docs/adr/0004-membership.md).
 //
-// The kernel keeps that time for each socket, so the data path pays nothing for it. Only Linux reports it: elsewhere no
-// node is ever heard. A Hearing is safe for concurrent use, and a nil one hears nothing.
+// Each message of an Exchange counts. So do the packets of any call, since a large message may take seconds on such a
+// link. The kernel notes these for each socket, so the data path pays nothing for them, but only Linux reports them.
+//
+// A Hearing is safe for concurrent use, and a nil one hears nothing.
 type Hearing struct {
 	mu    sync.Mutex
 	self  string
-	conns map[string][]net.Conn // TCP connections, by the address at which their peer listens
+	peers map[string]*heardPeer // by the address at which they listen
+}
+
+// heardPeer is a node with which this one has connections.
+type heardPeer struct {
+	sockets []*heardSocket
+	last    time.Time // of the latest sign of life; zero if there was none
+}
+
+// heardSocket is a TCP connection.
+type heardSocket struct {
+	conn     net.Conn
+	received uint64 // bytes, at the last inspection
 }
 
 // SetAddress sets the address at which this node listens. It tells that to the servers of its pulls and pushes, which
@@ -35,42 +54,83 @@ func (h *Hearing) address() string {
 	return h.self
 }
 
-// add watches a connection with the node at an address, until it is closed.
-func (h *Hearing) add(address string, conn net.Conn) {
+// add watches a connection with the node at an address, until it is closed or remove is called.
+func (h *Hearing) add(address string, conn net.Conn) (remove func()) {
 	if h == nil || address == "" {
+		return func() {}
+	}
+	socket := &heardSocket{conn: conn}
+	socket.received, _ = socketArrivals(conn)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.peers == nil {
+		h.peers = map[string]*heardPeer{}
+	}
+	for other := range h.peers {
+		h.removeLocked(other, (*heardSocket).isClosed)
+	}
+	if h.peers[address] == nil {
+		h.peers[address] = &heardPeer{}
+	}
+	h.peers[address].sockets = append(h.peers[address].sockets, socket)
+	return func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.removeLocked(address, func(s *heardSocket) bool { return s == socket })
+	}
+}
+
+// removeLocked stops watching some sockets of a node, and forgets the node with its last one.
+func (h *Hearing) removeLocked(address string, matches func(*heardSocket) bool) {
+	peer := h.peers[address]
+	if peer == nil {
+		return
+	}
+	peer.sockets = slices.DeleteFunc(peer.sockets, matches)
+	if len(peer.sockets) == 0 {
+		delete(h.peers, address)
+	}
+}
+
+// noteMessage records that a message from the node at an address has just been received.
+func (h *Hearing) noteMessage(address string) {
+	if h == nil {
 		return
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.conns == nil {
-		h.conns = map[string][]net.Conn{}
+	if peer := h.peers[address]; peer != nil {
+		peer.last = time.Now()
 	}
-	for peer, conns := range h.conns {
-		h.conns[peer] = slices.DeleteFunc(conns, isClosed)
-		if len(h.conns[peer]) == 0 {
-			delete(h.conns, peer)
-		}
-	}
-	h.conns[address] = append(h.conns[address], conn)
 }
 
-// Silence returns the time since the last byte from the node at an address. ok is false if no open connection has
-// received any.
+// Silence returns the time since the last sign of life from the node at an address. ok is false if there was none, or
+// if no connection with that node is open.
 func (h *Hearing) Silence(address string) (silence time.Duration, ok bool) {
 	if h == nil {
 		return 0, false
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, conn := range h.conns[address] {
-		if s, heard := socketSilence(conn); heard && (!ok || s < silence) {
-			silence, ok = s, true
-		}
+	h.removeLocked(address, (*heardSocket).isClosed)
+	peer := h.peers[address]
+	if peer == nil {
+		return 0, false
 	}
-	return silence, ok
+	for _, socket := range peer.sockets {
+		received, last := socketArrivals(socket.conn)
+		if received >= socket.received+minArrival && last.After(peer.last) {
+			peer.last = last
+		}
+		socket.received = received
+	}
+	if peer.last.IsZero() {
+		return 0, false
+	}
+	return time.Since(peer.last), true
 }
 
-func isClosed(conn net.Conn) bool { return !withSocket(conn, func(int) {}) }
+func (s *heardSocket) isClosed() bool { return !withSocket(s.conn, func(int) {}) }
 
 // withSocket calls use with the descriptor of a connection, and reports whether that is an open socket.
 func withSocket(conn net.Conn, use func(fd int)) bool {

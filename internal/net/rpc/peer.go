@@ -11,7 +11,8 @@ import (
 // connAuthInfo is a credentials.AuthInfo that carries the connection, so that its peer can be identified.
 type connAuthInfo struct {
 	credentials.CommonAuthInfo
-	conn net.Conn
+	conn   net.Conn
+	socket net.Conn // on a server, the TCP connection below conn
 }
 
 // AuthType implements credentials.AuthInfo.
@@ -19,13 +20,44 @@ func (connAuthInfo) AuthType() string { return "parley" }
 
 // PeerOf returns the connection on which a call has come, as Security has returned it. It is nil
 // within one process.
-func PeerOf(ctx context.Context) net.Conn {
+func PeerOf(ctx context.Context) net.Conn { return authInfoOf(ctx).conn }
+
+func authInfoOf(ctx context.Context) (info connAuthInfo) {
 	if p, ok := peer.FromContext(ctx); ok {
-		l, _ := p.AuthInfo.(connAuthInfo)
-		return l.conn
+		info, _ = p.AuthInfo.(connAuthInfo)
 	}
-	return nil
+	return info
 }
+
+// serverCredentials prepares and secures incoming connections, and attaches a connAuthInfo to them.
+type serverCredentials struct {
+	credentials.TransportCredentials
+	security Security // nil for plain text
+}
+
+// ServerHandshake implements credentials.TransportCredentials. gRPC sets the deadline.
+//
+// The connection is made to linger here and not by the listener, because gRPC sets socket options only on a
+// *net.TCPConn.
+func (c serverCredentials) ServerHandshake(socket net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	limitUnsent(socket)
+	conn := lingering(socket)
+	if c.security == nil {
+		return conn, connAuthInfo{conn: conn, socket: socket}, nil
+	}
+	secured, err := c.security.Server(conn)
+	if err == nil && secured == nil {
+		err = credentials.ErrConnDispatched
+	}
+	if err != nil {
+		_ = conn.Close() // before gRPC closes the socket, which would not linger
+		return nil, nil, err
+	}
+	return secured, connAuthInfo{conn: secured, socket: socket}, nil
+}
+
+// Clone implements credentials.TransportCredentials.
+func (c serverCredentials) Clone() credentials.TransportCredentials { return c }
 
 // connRecordingCredentials attaches a connAuthInfo to outgoing connections.
 type connRecordingCredentials struct {

@@ -6,8 +6,6 @@ import (
 	"sync"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/encoding"
-	protocodec "google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -111,39 +109,16 @@ type sentBuffer struct {
 
 func (s sentBuffer) Put(*[]byte) { replyBuffers.Put(s.buffer) }
 
-// rowsCodec is gRPC's codec for protobuf, except that it does not copy the Data of a bufferedReply or bufferedMessage.
-type rowsCodec struct{ encoding.CodecV2 }
-
-var bufferedCodec = rowsCodec{encoding.GetCodecV2(protocodec.Name)}
-
-const dataField protowire.Number = 2 // of GetRowsReply, PutRequest and FetchReply
-
-// Marshal puts Data last, since fields may come in any order.
-func (c rowsCodec) Marshal(v any) (mem.BufferSlice, error) {
-	reply, ok := v.(*bufferedReply)
-	if !ok {
-		return c.CodecV2.Marshal(v)
-	}
-	data := reply.Data
-	reply.Data = nil
-	head, err := proto.Marshal(reply.GetRowsReply)
+// marshal puts Data last, since fields may come in any order.
+func (r *bufferedReply) marshal() (mem.BufferSlice, error) {
+	data := r.Data
+	r.Data = nil
+	head, err := proto.Marshal(r.GetRowsReply)
 	if err != nil {
 		return nil, err
 	}
 	head = protowire.AppendVarint(protowire.AppendTag(head, dataField, protowire.BytesType), uint64(len(data)))
-	return mem.BufferSlice{mem.SliceBuffer(head), mem.NewBuffer(&data, sentBuffer{buffer: reply.buffer})}, nil
-}
-
-func (c rowsCodec) Unmarshal(message mem.BufferSlice, v any) (err error) {
-	switch m := v.(type) {
-	case *bufferedReply:
-		m.Data, err = unmarshalBuffered(message, m.GetRowsReply, m.buffer)
-	case *bufferedMessage:
-		*m.data, err = unmarshalBuffered(message, m.Message, m.buffer)
-	default:
-		err = c.CodecV2.Unmarshal(message, v)
-	}
-	return err
+	return mem.BufferSlice{mem.SliceBuffer(head), mem.NewBuffer(&data, sentBuffer{buffer: r.buffer})}, nil
 }
 
 // unmarshalBuffered returns the data field, within *buffer, and decodes the others into m.

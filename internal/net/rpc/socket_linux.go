@@ -7,16 +7,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// socketSilence returns the time since data last arrived at a connection, whether it has been read or not. ok is false
-// if none has. Merely accepting a connection is no sign of life, since the kernel does it for a suspended process too.
-func socketSilence(conn net.Conn) (silence time.Duration, ok bool) {
+// socketArrivals returns the number of bytes that have arrived at a connection, whether they have been read or not, and
+// when the last one did. It returns zeros for a closed connection.
+func socketArrivals(conn net.Conn) (bytes uint64, last time.Time) {
 	withSocket(conn, func(fd int) {
-		info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
-		if err == nil && info.Data_segs_in > 0 {
-			silence, ok = time.Duration(info.Last_data_recv)*time.Millisecond, true
+		if info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+			bytes = info.Bytes_received
+			last = time.Now().Add(-time.Duration(info.Last_data_recv) * time.Millisecond)
 		}
 	})
-	return silence, ok
+	return bytes, last
 }
 
 // maxUnsent bounds the bytes that wait in a socket to be sent, which otherwise reach 4 MB. It does not limit those in

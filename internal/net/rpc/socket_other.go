@@ -7,6 +7,6 @@ import (
 	"time"
 )
 
-func socketSilence(net.Conn) (silence time.Duration, ok bool) { return 0, false }
+func socketArrivals(net.Conn) (bytes uint64, last time.Time) { return 0, time.Time{} }
 
 func limitUnsent(net.Conn) {}

@@ -46,10 +46,10 @@ type Security interface {
 }
 
 const (
-	// dataWindow is the static flow-control window for Data. gRPC's own estimate
-	// of bandwidth × delay starts at 64 KB and settles too low on loopback; it
-	// is a limit on what is in flight, not memory taken in advance.
-	dataWindow = 64 << 20
+	// dataWindow is the static flow-control window for Data. gRPC's own estimate of bandwidth × delay starts at 64 KB
+	// and settles too low on loopback. This one fills 10 Gbit/s at a round trip of 13 ms. It takes no memory in advance,
+	// but is what each stream can make a receiver hold that has stopped reading.
+	dataWindow = 16 << 20
 	// controlWindow is the flow-control window for Control. It holds a few hundred control messages.
 	controlWindow = 1 << 20
 	// dataBuffer is the size of a client's read and write buffers for Data. One system call then does the work of 16
@@ -64,6 +64,9 @@ const (
 	// A client pings an idle connection after pingAfter, gRPC's minimum. Heartbeats detect failures sooner; this only
 	// closes connections to vanished machines eventually.
 	pingAfter = 10 * time.Second
+	// exchangePingTimeout takes the place of pingTimeouts for pulls and pushes. It is long, because a ping may wait
+	// behind them on a saturated link, where sending them again would make matters worse.
+	exchangePingTimeout = 50 * time.Second
 )
 
 // pingTimeouts has, by Class, how long a ping may be unanswered. gRPC also closes a connection whose data the peer's
@@ -85,13 +88,27 @@ func (t TCP) Listen(addr string) (Listener, error) {
 // Dial returns a connection that dials at the first call and whenever the last
 // one broke. addr is "host:port"; names are looked up at every attempt.
 func (t TCP) Dial(addr string, class Class) (Conn, error) {
-	cc, err := grpc.NewClient("passthrough:///"+addr, t.dialOptions(class)...)
+	cc, err := t.newClient(addr, class, withPings(pingTimeouts[class]))
 	if err != nil {
-		return nil, fmt.Errorf("dial %s: %w", addr, err)
+		return nil, err
 	}
 	c := &tcpConn{ClientConn: cc, network: t, addr: addr}
 	c.life, c.end = context.WithCancel(context.Background())
 	return &errorMappingConn{Conn: c}, nil
+}
+
+// newClient returns a gRPC client, which connects at its first call.
+func (t TCP) newClient(addr string, class Class, pings grpc.DialOption) (*grpc.ClientConn, error) {
+	cc, err := grpc.NewClient("passthrough:///"+addr, append(t.dialOptions(class), pings)...)
+	if err != nil {
+		return nil, fmt.Errorf("dial %s: %w", addr, err)
+	}
+	return cc, nil
+}
+
+// withPings makes a client close a connection that has open calls, if a ping is unanswered for the timeout.
+func withPings(timeout time.Duration) grpc.DialOption {
+	return grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingAfter, Timeout: timeout})
 }
 
 func (t TCP) dialOptions(class Class) []grpc.DialOption {
@@ -111,7 +128,6 @@ func (t TCP) dialOptions(class Class) []grpc.DialOption {
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessage), grpc.MaxCallSendMsgSize(MaxMessage)),
 		grpc.WithConnectParams(connectParams),
 		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return t.connect(ctx, addr, class) }),
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingAfter, Timeout: pingTimeouts[class]}),
 	}
 }
 
@@ -151,12 +167,11 @@ func (l *tcpListener) Close() error { return l.close() }
 
 // engine makes a grpc.Server. Connections of all classes arrive at the same
 // port, so it has the windows of Data and the timeout of Session. Its buffers are small, since a coordinator has a
-// connection for each node of its cluster. Pulls and pushes do not go through them.
+// connection for each node of its cluster.
 func (l *tcpListener) engine(in interceptors) serverEngine {
-	x := newExchangeAcceptor(in, l.network)
-	return &tcpEngine{lis: l.lis, exchanges: x, Server: grpc.NewServer(
-		grpc.Creds(x),
-		grpc.UnaryInterceptor(in.unary), grpc.StreamInterceptor(in.stream),
+	return &tcpEngine{lis: l.lis, Server: grpc.NewServer(
+		grpc.Creds(serverCredentials{insecure.NewCredentials(), l.network.Security}),
+		grpc.UnaryInterceptor(in.unary), grpc.ChainStreamInterceptor(in.stream, l.network.interceptExchange),
 		grpc.StaticStreamWindowSize(dataWindow), grpc.StaticConnWindowSize(dataWindow),
 		grpc.ReadBufferSize(controlBuffer), grpc.WriteBufferSize(serverBuffer),
 		experimental.BufferPool(&wire.Buffers), grpc.ForceServerCodecV2(bufferedCodec),
@@ -168,20 +183,10 @@ func (l *tcpListener) engine(in interceptors) serverEngine {
 	)}
 }
 
-// tcpEngine serves calls over TCP: pulls and pushes through exchanges, and all others through the grpc.Server.
+// tcpEngine serves calls over TCP.
 type tcpEngine struct {
 	*grpc.Server
-	lis       net.Listener
-	exchanges *exchangeAcceptor
-}
-
-// RegisterService implements grpc.ServiceRegistrar.
-func (e *tcpEngine) RegisterService(desc *grpc.ServiceDesc, impl any) {
-	if desc == &exchangeService {
-		e.exchanges.exchanger = impl.(Exchanger)
-		return
-	}
-	e.Server.RegisterService(desc, impl)
+	lis net.Listener
 }
 
 func (e *tcpEngine) serve() error {
@@ -192,14 +197,6 @@ func (e *tcpEngine) serve() error {
 	return err
 }
 
-func (e *tcpEngine) stop() {
-	e.exchanges.refuse()
-	e.GracefulStop()
-	e.exchanges.group.Wait()
-}
+func (e *tcpEngine) stop() { e.GracefulStop() }
 
-func (e *tcpEngine) kill() {
-	e.exchanges.kill()
-	e.Stop()
-	e.exchanges.group.Wait()
-}
+func (e *tcpEngine) kill() { e.Stop() }

@@ -9,16 +9,11 @@ import (
 	"parley/internal/storage/checksum"
 )
 
-const (
-	// firstBytes bounds what is allocated on a peer's declared length alone. The buffer grows as data arrives.
-	firstBytes = 2 << 20
-	// pieceBytes is the size of a read, so that data is checksummed while it is in the CPU cache.
-	pieceBytes = 256 << 10
-)
+// firstBytes bounds what is allocated on a peer's declared length alone. The buffer grows as data arrives.
+const firstBytes = 2 << 20
 
-// Body is the buffer of an incoming frame: the connection reads directly into the slice that Next
-// returns. It lives until the frame and all references to parts of it are released. Only Release may
-// be called concurrently.
+// Body is the buffer of an incoming frame. It lives until the frame and all references to parts of it are released.
+// Only Release may be called concurrently.
 type Body struct {
 	buf  *[]byte
 	size int // of the complete frame
@@ -40,27 +35,21 @@ func NewBody(n int) (*Body, error) {
 	return b, nil
 }
 
-// Size returns the bytes of the whole frame.
-func (b *Body) Size() int { return b.size }
-
-// Next returns the buffer for the next read. It is empty when the frame is complete.
-func (b *Body) Next() []byte {
-	if b.have == len(*b.buf) && b.have < b.size {
-		larger := Buffers.Get(min(b.size, 4*b.have))
-		copy(*larger, *b.buf)
+// Append adds the next bytes of the frame, which must not exceed its size. It computes their checksum at once, while
+// they are in the CPU cache.
+func (b *Body) Append(data []byte) {
+	end := b.have + len(data)
+	if end > len(*b.buf) {
+		larger := Buffers.Get(min(b.size, max(end, 4*len(*b.buf))))
+		copy(*larger, (*b.buf)[:b.have])
 		Buffers.Put(b.buf)
 		b.buf = larger
 	}
-	return (*b.buf)[b.have:min(len(*b.buf), b.have+pieceBytes)]
-}
-
-// Add records that n bytes were read into the result of Next.
-func (b *Body) Add(n int) {
-	from := max(b.have, checkedBehind)
-	b.have += n
-	if b.have > from {
-		b.sum = checksum.Update(b.sum, (*b.buf)[from:b.have])
+	copy((*b.buf)[b.have:end], data)
+	if from := max(b.have, checkedBehind); end > from {
+		b.sum = checksum.Update(b.sum, (*b.buf)[from:end])
 	}
+	b.have = end
 }
 
 // Release drops a reference. The last one frees the buffer.

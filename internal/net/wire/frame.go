@@ -41,9 +41,8 @@ type Segment struct {
 	Home BufferOwner
 }
 
-// Encode returns the pieces of the frame, in order, valid until the Sender encodes
-// the next. Values are not copied, so they must stay as they are until the pieces
-// have been sent.
+// Encode returns the pieces of the frame, in order. The slice is valid until the Sender encodes the next frame, and
+// each piece until it is returned to its Home. Values are not copied, so they must stay as they are until then.
 func (f *Frame) Encode() ([]Segment, error) {
 	if f.Sender == nil {
 		return nil, param.Errorf(param.Invalid, "a frame without a sender cannot leave the process")

@@ -3,7 +3,7 @@
 //
 // The main types are Sender and Receiver. Each belongs to one direction of one stream and is not safe
 // for concurrent use. They cache job names and lists of parameter indices, so that each is sent once.
-// psclient and psserver own them, and internal/net/duplex carries the frames between processes. Within one
+// psclient and psserver own them, and internal/net/rpc carries the frames between processes. Within one
 // process, frames are copied without encoding.
 //
 // Malformed input makes a Receiver return an error, and it allocates at most a small multiple of the
@@ -13,9 +13,8 @@ package wire
 import "parley/internal/param"
 
 const (
-	// MaxMessage bounds the bytes of one frame, in either direction. It is the most that gRPC's implementations can
-	// describe. A connection divides a frame into small pieces under flow control, so a large one holds up no pings,
-	// and takes the receiver's memory only as it arrives.
+	// MaxMessage bounds the bytes of one frame, in either direction. A stream divides a frame into small parts under flow
+	// control, so a large one holds up no pings, and takes the receiver's memory only as it arrives.
 	MaxMessage = 1<<31 - 1
 	// MaxList bounds the number of keys in one list. Even at one byte per value, more would not fit into a frame.
 	MaxList = MaxMessage

@@ -75,8 +75,8 @@ func arrive(all []byte, piece int) (*Frame, error) {
 		return nil, err
 	}
 	for len(all) > 0 {
-		n := copy(b.Next(), all[:min(max(piece, 1), len(all))])
-		b.Add(n)
+		n := min(max(piece, 1), len(all))
+		b.Append(all[:n])
 		all = all[n:]
 	}
 	f := &Frame{}
@@ -372,11 +372,7 @@ func BenchmarkFrame(b *testing.B) {
 					b.Fatal(err)
 				}
 				for _, x := range segments {
-					for rest := *x.Data; len(rest) > 0; {
-						n := copy(body.Next(), rest)
-						body.Add(n)
-						rest = rest[n:]
-					}
+					body.Append(*x.Data)
 					x.Home.Put(x.Data)
 				}
 				in.Take(body)

@@ -40,7 +40,7 @@ var order = [][]string{
 	{"internal/job"},
 	{"internal/plan/scaling"},
 	{"internal/diagnostics/leakage", "internal/stream/outlier"},
-	{"internal/linalg/topicmath", "internal/storage/permit", "internal/plan", "internal/text", "internal/net/duplex"},
+	{"internal/linalg/topicmath", "internal/storage/permit", "internal/plan", "internal/text"},
 	{"internal/parse/coltype", "internal/text/lexicon"},
 	{"internal/feature", "internal/net/rpc"},
 	{"internal/diagnostics/drift"},
@@ -89,7 +89,7 @@ var order = [][]string{
 
 // drivers own time, network and goroutines. All other packages are cores: they are
 // stepped or called, without sockets, clocks and chance.
-var drivers = below("internal/process/clock", "internal/net/duplex", "internal/net/pki", "internal/storage/permit", "internal/net/rpc", "internal/storage/source", "internal/storage/checkpoint", "internal/artifact/versions",
+var drivers = below("internal/process/clock", "internal/net/pki", "internal/storage/permit", "internal/net/rpc", "internal/storage/source", "internal/storage/checkpoint", "internal/artifact/versions",
 	"internal/process/garbage", "internal/process/memory", "internal/storage/scratch",
 	"ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "datashard/store", "datashard/stage", "datashard/stream", "datashard/lake/catalog", "node", "serve", "cmd")
 
@@ -205,7 +205,6 @@ var dependencies = []dependency{
 	{"github.com/prometheus/client_golang", below("node/httpapi", "serve"), "metrics, and what the Go runtime and the process say of themselves"},
 	{"github.com/prometheus/client_model", below("node"), "the messages in which members send their metrics"},
 	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
-	{"golang.org/x/net", below("internal/net/duplex"), "http2/hpack, the heads of a gRPC call"},
 	{"golang.org/x/sync", not(but(below("proto", "internal"), below("internal/process/panics"))), "groups of goroutines that end together"},
 	{"golang.org/x/sys", below("node", "internal/storage/rowstore", "internal/storage/scratch", "internal/artifact", "internal/process/simd", "internal/net/rpc"), "renames that exchange, early writeback, passing open files, TCP options, and what the processor can do"},
 }
