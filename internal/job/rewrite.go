@@ -1,6 +1,7 @@
 package job
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"reflect"
@@ -23,16 +24,28 @@ func Rewrite(text []byte, overrides []string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return yaml.Dump(doc, yaml.WithV4Defaults(), yaml.WithLineWidth(-1))
+	text, err = yaml.Dump(doc, yaml.WithV4Defaults(), yaml.WithLineWidth(-1))
+	for line := range bytes.Lines(text) {
+		if len(line) >= maxLine { // Load would refuse it
+			return yaml.Dump(doc, yaml.WithV4Defaults(), yaml.WithLineWidth(120))
+		}
+	}
+	return text, err
 }
 
 // rewritten returns the YAML document of a job file with overrides.
 func rewritten(text []byte, overrides []string) (*yaml.Node, error) {
-	var doc yaml.Node
-	if err := yaml.Load(text, &doc); err != nil {
+	r := newFaultCollector(textSource{overrides: normalizeOverrides(overrides)})
+	var doc yaml.Node // the document's own node has the comments at the top and bottom of the file
+	if isJSON(text) {
+		root := r.document(text, textPosition{})
+		if root == nil {
+			return nil, r.err()
+		}
+		doc = yaml.Node{Kind: yaml.DocumentNode, Content: []*yaml.Node{root}}
+	} else if err := yaml.Load(text, &doc); err != nil {
 		return nil, err
 	}
-	r := newFaultCollector(textSource{overrides: normalizeOverrides(overrides)})
 	for i, text := range r.overrides {
 		path, value, _ := cutOverride(text)
 		at := textPosition{override: i + 1, line: 1}

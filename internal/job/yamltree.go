@@ -66,10 +66,7 @@ func (n *yamlNode) find(key string) *mappingEntry {
 
 // parse parses the job file. It returns nil after a fatal fault.
 func (r *faultCollector) parse(text []byte) *yamlNode {
-	if !r.readable(text) {
-		return nil
-	}
-	doc := r.document(text, textPosition{})
+	doc := r.fileDocument(text)
 	if doc == nil {
 		return nil
 	}
@@ -85,6 +82,29 @@ func (r *faultCollector) parse(text []byte) *yamlNode {
 	return nil
 }
 
+// fileDocument is document for a whole job file.
+func (r *faultCollector) fileDocument(text []byte) *yaml.Node {
+	if isJSON(text) {
+		return r.document(text, textPosition{})
+	}
+	if jsonStart.Match(text) && utf8.Valid(text) {
+		// YAML forgives some mistakes in JSON, such as a final comma. If it fails too, JSON's error is the useful one.
+		doc := newFaultCollector(r.textSource).yamlFileDocument(text)
+		if doc == nil {
+			r.reportJSONSyntaxError(text)
+		}
+		return doc
+	}
+	return r.yamlFileDocument(text)
+}
+
+func (r *faultCollector) yamlFileDocument(text []byte) *yaml.Node {
+	if !r.readable(text) {
+		return nil
+	}
+	return r.document(text, textPosition{})
+}
+
 // convert converts the document of the job file, or of an override at path. It returns nil after a fatal fault.
 func (r *faultCollector) convert(doc *yaml.Node, path string, override int) *yamlNode {
 	c := yamlConverter{faultCollector: r, override: override}
@@ -95,7 +115,7 @@ func (r *faultCollector) convert(doc *yaml.Node, path string, override int) *yam
 	return tree
 }
 
-// maxLine bounds a line of the job file, in bytes: the YAML library's time for a
+// maxLine bounds a line of a job file in YAML, in bytes: the YAML library's time for a
 // line grows with the square of its length (5 s for one of 1 MiB).
 const maxLine = 64 << 10
 
@@ -115,7 +135,7 @@ func (r *faultCollector) readable(text []byte) bool {
 			r.add(textPosition{line: line}, "", "control character %U: this is not a text file; a job file is YAML", c)
 			return false
 		case i-start >= maxLine:
-			r.add(textPosition{line: line}, "", "this line is longer than 64 KiB; a job file is YAML of short lines")
+			r.add(textPosition{line: line}, "", "this line is longer than 64 KiB; break it after a comma, or write the job as JSON")
 			return false
 		}
 		i += size
@@ -123,8 +143,11 @@ func (r *faultCollector) readable(text []byte) bool {
 	return true
 }
 
-// document parses one YAML document. The node has Kind 0 if text is empty, and is nil after a fault.
+// document parses one YAML or JSON document. The node has Kind 0 if text is empty, and is nil after a fault.
 func (r *faultCollector) document(text []byte, at textPosition) *yaml.Node {
+	if isJSON(text) {
+		return newJSONReader(r, text, at).value(0)
+	}
 	loader, err := yaml.NewLoader(bytes.NewReader(text))
 	if err != nil {
 		r.add(at, "", "cannot be read as YAML: %v", err)

@@ -144,7 +144,7 @@ def _plain(value: Any) -> Any:
 
 
 def _json(value: Any, indent: int | None = None) -> str:
-    """Return JSON, which the command reads as YAML."""
+    """Return a job, or one of its values, as JSON."""
 
     def other(value: Any) -> Any:
         if hasattr(value, "isoformat"):
