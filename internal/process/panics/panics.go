@@ -7,6 +7,7 @@
 package panics
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime/debug"
@@ -39,11 +40,12 @@ func From(value any) *Panic {
 	if continued || value == nil {
 		return p
 	}
-	return &Panic{Value: value, Stack: string(debug.Stack())}
+	return &Panic{Value: explained(value), Stack: string(debug.Stack())}
 }
 
-// Catch calls f and returns its panic, or nil.
+// Catch calls f and returns its panic, or nil. A fault in mapped memory is a panic too.
 func Catch(f func()) (p *Panic) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() { p = From(recover()) }()
 	f()
 	return nil
@@ -79,7 +81,7 @@ func (g *WaitGroup) Do(f func() error) (err error) {
 	default:
 		g.first.CompareAndSwap(nil, p)
 	}
-	return fmt.Errorf("panic: %v", p.Value)
+	return cmp.Or(p.Fault(), fmt.Errorf("panic: %v", p.Value))
 }
 
 // Wait waits for all goroutines, and then continues a panic that OnPanic did not get.
@@ -115,4 +117,19 @@ func (g *Group) Go(f func() error) {
 func (g *Group) Wait() error {
 	defer g.caught.Wait()
 	return g.Group.Wait()
+}
+
+// Once is a sync.Once that repeats the panic of its function for every caller. With sync.Once, later callers would go on
+// with a half-built result.
+type Once struct {
+	once   sync.Once
+	failed *Panic
+}
+
+// Do calls f, unless Do has been called before.
+func (o *Once) Do(f func()) {
+	o.once.Do(func() { o.failed = Catch(f) })
+	if o.failed != nil {
+		panic(o.failed)
+	}
 }

@@ -30,3 +30,12 @@ func TestNestedGroups(t *testing.T) {
 		t.Errorf("the owner gets %v", got)
 	}
 }
+
+func TestOnceRepeatsThePanic(t *testing.T) {
+	var once Once
+	for _, f := range []func(){origin, func() { t.Error("a second call") }} {
+		if p := Catch(func() { once.Do(f) }); p == nil || p.Value != "cause" {
+			t.Errorf("the panic is %v", p)
+		}
+	}
+}
