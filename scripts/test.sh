@@ -10,8 +10,9 @@
 #                                     selected, and why. tools/affected has the rules.
 #
 # --all and --changed skip what the machine cannot run: the race detector without a C compiler, Python without python3,
-# the browser tests without Chromium, and a nested module whose dependencies cannot be downloaded. They end with a list
-# of the steps and tests that were skipped. If PARLEY_SKIPPED names a file, the list is appended to that instead.
+# the browser tests without Chromium, the networks without root, ip and nft, and a nested module whose dependencies
+# cannot be downloaded. They end with a list of the steps and tests that were skipped. If PARLEY_SKIPPED names a file,
+# the list is appended to that instead.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 
@@ -202,7 +203,7 @@ run_staticcheck() {
 sort_packages() {
 	local dir named others
 	local selection=everything # step_for applies the selection
-	named=$(selected_packages "${real_time[@]}" "${cpu_bound[@]}" ./cmd/parley ./test/process) || return
+	named=$(selected_packages "${real_time[@]}" "${cpu_bound[@]}" ./cmd/parley ./test/{process,networks}) || return
 	others=$(selected_packages ./... | grep -vxF "$named") || return
 	concurrent=() sequential=(./cmd/parley) # the command has the race detector as a whole process
 	while read -r dir; do
@@ -312,6 +313,8 @@ step_for "${real_time[*]}" "real-time packages" test_concurrent 1
 step_for ./test/process "processes" go_test -parallel $((cores + 1))
 # The processes of the other tests run code that the steps above had under the race detector.
 step_for ./test/process "processes, race detector" race_test -run '^Test(JSON|JobCommands)$'
+# These clusters have real leases, so only the steps at the lowest priority may run beside them.
+step_for ./test/networks "networks" go_test
 wait_for_background prepare
 start_background 0 other_modules
 step_if python-tests "Python tests" scripts/python.sh --or-skip --only-tests

@@ -41,6 +41,7 @@ var knownReaders = map[string]inputs{
 	"cmd/parley":                     {},
 	"internal/storage/source/s3test": {imports: []string{"cmd/parley"}},
 	"node/httpapi/browsertest":       {imports: []string{"cmd/parley"}},
+	"test/networks":                  {imports: []string{"cmd/parley"}},
 	// The commands in README and in the guides use the examples and the experiments.
 	"test/process": {imports: []string{"cmd/parley"}, reads: []string{"examples", "experiments"}},
 	// It runs scripts/image.sh with a stand-in for the command.

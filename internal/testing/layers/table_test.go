@@ -84,7 +84,7 @@ var order = [][]string{
 	{"node/backup", "node/rollback", "node/launch", "node/exit"},
 	{"node/access"},
 	{"node/runner"},
-	{".", "cmd/parley", "test/process"},
+	{".", "cmd/parley", "test/process", "test/networks"},
 }
 
 // drivers own time, network and goroutines. All other packages are cores: they are

@@ -1,0 +1,159 @@
+//go:build linux
+
+package networks
+
+import (
+	"regexp"
+	"slices"
+)
+
+// obstacle is a condition that keeps some nodes from reaching others.
+type obstacle interface {
+	condition
+	// suspects names the nodes of which one may be left out. All others must keep working.
+	suspects() []string
+	// blocks reports whether one node's calls to another fail.
+	blocks(from, to string) bool
+	// isCause reports whether an error describes this obstacle.
+	isCause(err string) bool
+}
+
+// verdict is what a firewall does with a packet.
+type verdict struct {
+	statements []string       // of nftables, each for a rule
+	cause      *regexp.Regexp // the error that users should see
+}
+
+var (
+	drops   = verdict{[]string{"drop"}, regexp.MustCompile(`(?i)time|deadline|answer|respon`)}
+	rejects = verdict{[]string{"reject with tcp reset", "reject"}, regexp.MustCompile(`refused|reset`)}
+	// prohibits is the default of firewalld.
+	prohibits = verdict{[]string{"reject with icmpx admin-prohibited"}, regexp.MustCompile(`no route to host`)}
+)
+
+// firewall closes the ports of some nodes to some others. Connections in the opposite direction still work.
+type firewall struct {
+	verdict verdict
+	links   [][2]string // from, to
+	nodes   []string    // the suspects
+	onlyNew bool        // established connections pass
+}
+
+// inward closes the ports of a node to all other hosts.
+func inward(v verdict, node string) firewall {
+	f := firewall{verdict: v, nodes: []string{node}}
+	for _, other := range []string{head, server, trainer, both, user} {
+		if other != node {
+			f.links = append(f.links, [2]string{other, node})
+		}
+	}
+	return f
+}
+
+// outward keeps a node from calling its peers. It still reaches the coordinator.
+func outward(v verdict, node string) firewall {
+	f := firewall{verdict: v, nodes: []string{node}}
+	for _, other := range []string{server, trainer, both} {
+		if other != node {
+			f.links = append(f.links, [2]string{node, other})
+		}
+	}
+	return f
+}
+
+// oneWay keeps one node from calling another.
+func oneWay(v verdict, from, to string) firewall {
+	return firewall{verdict: v, links: [][2]string{{from, to}}, nodes: []string{from, to}}
+}
+
+// between keeps two nodes from calling each other.
+func between(v verdict, a, b string) firewall {
+	return firewall{verdict: v, links: [][2]string{{a, b}, {b, a}}, nodes: []string{a, b}}
+}
+
+// newConnections returns a firewall that spares established connections, as a stateful one does.
+func (f firewall) newConnections() firewall {
+	f.onlyNew = true
+	return f
+}
+
+func (f firewall) begin(c *cluster) {
+	state := ""
+	if f.onlyNew {
+		state = "ct state new"
+	}
+	for _, link := range f.links {
+		if c.host(link[0]) == nil || c.host(link[1]) == nil {
+			continue
+		}
+		for _, statement := range f.verdict.statements {
+			c.filter("ip saddr %s ip daddr %s meta l4proto { tcp, udp } th dport %s %s counter name hit %s",
+				c.host(link[0]).ipv4, c.host(link[1]).ipv4, nodePorts, state, statement)
+		}
+	}
+}
+
+func (f firewall) prove(c *cluster) {
+	for _, link := range f.links {
+		from := c.host(link[0])
+		to := c.host(link[1])
+		if from == nil || to == nil {
+			continue
+		}
+		if from.ping(to.ipv4, 1) == nil {
+			c.t.Fatalf("the firewall is not in force: %s reaches %s", from.name, to.name)
+		}
+		if err := to.ping(from.ipv4, 1); err != nil && !f.blocks(to.name, from.name) {
+			c.t.Fatalf("the firewall also blocks the opposite direction: %v", err)
+		}
+		break // each link that drops would cost a timeout
+	}
+	c.requireHits()
+}
+
+func (f firewall) suspects() []string { return f.nodes }
+
+func (f firewall) blocks(from, to string) bool { return slices.Contains(f.links, [2]string{from, to}) }
+
+func (f firewall) isCause(err string) bool {
+	return f.verdict.cause.MatchString(err) && !mentionsMTU.MatchString(err)
+}
+
+// tunnelMTU is the largest packet that passes a wrong MTU. The hosts believe in 1500 bytes.
+const tunnelMTU = 1400
+
+var mentionsMTU = regexp.MustCompile(`\bMTU\b`)
+
+// wrongMTU drops the large packets to or from a node, without the ICMP message that would tell the sender.
+type wrongMTU struct{ to, from string }
+
+func (m wrongMTU) begin(c *cluster) {
+	if m.to != "" {
+		c.filter("ip daddr %s meta length > %d counter name hit drop", c.host(m.to).ipv4, tunnelMTU)
+	}
+	if m.from != "" {
+		c.filter("ip saddr %s meta length > %d counter name hit drop", c.host(m.from).ipv4, tunnelMTU)
+	}
+}
+
+func (m wrongMTU) prove(c *cluster) {
+	c.requireHits() // before the pings, so these were Parley's packets
+	node := c.host(m.suspects()[0])
+	if err := c.user.ping(node.ipv4, tunnelMTU/2); err != nil {
+		c.t.Fatalf("small packets do not pass: %v", err)
+	}
+	if c.user.ping(node.ipv4, 2*tunnelMTU) == nil {
+		c.t.Fatal("the wrong MTU is not in force: large packets pass")
+	}
+}
+
+func (m wrongMTU) suspects() []string {
+	return slices.DeleteFunc([]string{m.to, m.from}, func(name string) bool { return name == "" })
+}
+
+// blocks holds in both directions, since a call has a request and a response.
+func (m wrongMTU) blocks(from, to string) bool {
+	return slices.Contains(m.suspects(), from) || slices.Contains(m.suspects(), to)
+}
+
+func (wrongMTU) isCause(err string) bool { return mentionsMTU.MatchString(err) }
