@@ -101,6 +101,9 @@ var errNoCoordinator = errors.New("no node with the role coordinator is known")
 
 // ready returns nil when the node can take part in jobs, or why it cannot.
 func (n *Node) ready() error {
+	if err := n.strayed(); err != nil {
+		return fmt.Errorf("this node has not joined the cluster of --join: %w", err)
+	}
 	if bind, _ := n.members.Coordinator(); bind == "" {
 		if waits := n.raft.WaitReason(); waits != "" {
 			return errors.New("this coordinator waits for " + waits)

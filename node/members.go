@@ -24,6 +24,8 @@ type gossipMembership struct {
 	cluster *gossip.Cluster
 	// grouped is when a Raft group of coordinators was last seen, or nil if never.
 	grouped atomic.Pointer[time.Time]
+	// ownSeed says that this node has found itself among its seeds.
+	ownSeed atomic.Bool
 
 	mu   sync.Mutex
 	meta gossip.Meta // this node's metadata
@@ -50,8 +52,12 @@ func newGossip(n *Node) (*gossipMembership, error) {
 	if k := n.config.Keys; k != nil {
 		keys, g.meta.Keys, g.meta.Keeps = k.GossipKeys(), k.Version(), k.Keeps()
 	}
+	advertise := cmp.Or(n.config.Gossip.advertisedIP, n.config.Gossip.Advertise)
+	if advertise == "" && unspecified(host) {
+		advertise, _, _ = net.SplitHostPort(n.address)
+	}
 	g.cluster, err = gossip.New(gossip.Config{
-		Name: string(n.name), Label: n.config.Label, Keys: keys, BindAddr: host, BindPort: port, AdvertiseAddr: n.config.Gossip.Advertise,
+		Name: string(n.name), Label: n.config.Label, Keys: keys, BindAddr: host, BindPort: port, AdvertiseAddr: advertise,
 		Meta: g.meta, Seeds: g.seeds, Logger: n.config.Logger.With("node", n.name),
 	})
 	if errors.Is(err, gossip.ErrInUse) && n.config.Gossip.Bind == "" {

@@ -117,14 +117,6 @@ type Config struct {
 	Memory *memory.Guard
 }
 
-// Gossip says how a node finds others.
-type Gossip struct {
-	Bind      string       // host:port; empty: Bind's host and the next port
-	Advertise string       // host that others dial; empty: Bind's
-	Join      []string     // bind addresses of some other nodes; a name may stand for several
-	Lookup    HostResolver // nil for the system's resolver
-}
-
 // Node is one member of a cluster, with the services of its roles.
 type Node struct {
 	hearing   *rpc.Hearing
@@ -438,7 +430,7 @@ func (d *clusterService) Describe(_ context.Context, r *parleyv1.DescribeRequest
 	}
 	bind, _ := n.members.Coordinator()
 	return &parleyv1.DescribeReply{Node: string(n.name), Label: n.config.Label, Gossip: n.members.Gossip(), Coordinator: bind,
-		Version: n.config.Version, Members: n.members.Members(), Protocol: protocol.Version, Rules: job.RunRules, Waits: n.raft.WaitReason(), Group: n.members.Group()}, nil
+		Version: n.config.Version, Members: n.members.Members(), Protocol: protocol.Version, Rules: job.RunRules, Waits: n.waitReason(), Group: n.members.Group()}, nil
 }
 
 // staticMembership is the membership of a node without gossip, which is given the coordinator's address.

@@ -6,10 +6,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"parley/internal/net/dial"
 	"parley/internal/net/pki"
 	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
@@ -19,10 +23,9 @@ import (
 )
 
 const (
-	// describeTimeout bounds the request for a seed's gossip address.
-	describeTimeout = 2 * time.Second
-	// lookupTimeout bounds a DNS lookup.
-	lookupTimeout = 2 * time.Second
+	// describeTimeout bounds the request for a seed's gossip address. It exceeds the time limit of a connection, so
+	// that a silent seed is reported as such.
+	describeTimeout = 2500 * time.Millisecond
 	// seedsPerName is how many of the nodes behind one DNS name are asked at a time. One live member would suffice,
 	// since it knows the whole cluster, but some may be dead or may not have joined it yet themselves.
 	seedsPerName = 3
@@ -33,30 +36,26 @@ var (
 	ErrRefused = errors.New("rejected by the cluster")
 	// ErrGossipInUse says that the gossip address is taken.
 	ErrGossipInUse = gossip.ErrInUse
+
+	errOnLoopback = errors.New("this node has a loopback address")
+	errOwnAddress = errors.New("the seed is this node")
 )
 
-// HostResolver returns the addresses of a host name.
-type HostResolver func(ctx context.Context, host string) ([]string, error)
-
-// addresses resolves host within lookupTimeout. A nil HostResolver uses the system's.
-func (l HostResolver) addresses(ctx context.Context, host string) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
-	defer cancel()
-	if l == nil {
-		l = net.DefaultResolver.LookupHost
-	}
-	return l(ctx, host)
-}
-
-// CheckSeeds returns an error if a node of --join rejects this one. Unreachable seeds are no error: they may start later.
+// CheckSeeds returns an error if a node of --join rejects this one, or could never reach it. Unreachable seeds are no
+// error: they may start later.
 func (n *Node) CheckSeeds(ctx context.Context) error {
 	g, ok := n.members.(*gossipMembership)
 	if !ok {
 		return nil
 	}
-	found, refused := g.askSeeds(ctx, n.config.Gossip.Join)
-	if refused != nil || len(found) > 0 || n.config.Keys != nil {
-		return refused
+	answers := g.askSeeds(ctx, n.config.Gossip.Join)
+	for _, err := range answers.failures {
+		if errors.Is(err, ErrRefused) || errors.Is(err, errOnLoopback) {
+			return err
+		}
+	}
+	if len(answers.gossip) > 0 || n.config.Keys != nil {
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
@@ -68,10 +67,38 @@ func (n *Node) CheckSeeds(ctx context.Context) error {
 	return nil
 }
 
-// seeds returns the gossip addresses of the nodes to join. It asks those nodes each time, since a restart may change a
-// gossip address. A coordinator also asks the missing members of its Raft group, because the node named by --join may
-// be gone for good.
-func (g *gossipMembership) seeds(ctx context.Context) []string {
+// JoinFailure returns why a node with seeds has not found any other node since its start, or nil. Such a node may be
+// the coordinator of a cluster of its own.
+func (n *Node) JoinFailure() error {
+	if g, ok := n.members.(*gossipMembership); ok {
+		return g.cluster.JoinFailure()
+	}
+	return nil
+}
+
+// strayed is JoinFailure, unless the node may rightly be alone: as one of its own seeds, it may be the first of them.
+func (n *Node) strayed() error {
+	if g, ok := n.members.(*gossipMembership); ok && g.ownSeed.Load() {
+		return nil
+	}
+	return n.JoinFailure()
+}
+
+// waitReason says what keeps the node from being part of a cluster with a leader, or returns "".
+func (n *Node) waitReason() string {
+	if waits := n.raft.WaitReason(); waits != "" {
+		return waits
+	}
+	if err := n.strayed(); err != nil {
+		return "the nodes of --join: " + err.Error()
+	}
+	return ""
+}
+
+// seeds returns the gossip addresses of the nodes to join, and why others are missing. It asks those nodes each time,
+// since a restart may change a gossip address. A coordinator also asks the missing members of its Raft group, because
+// the node named by --join may be gone for good.
+func (g *gossipMembership) seeds(ctx context.Context) ([]string, error) {
 	joins := slices.Clone(g.node.config.Gossip.Join)
 	if h := g.node.raft; h != nil {
 		for id, address := range h.Addresses() {
@@ -80,63 +107,100 @@ func (g *gossipMembership) seeds(ctx context.Context) []string {
 			}
 		}
 	}
-	seeds, _ := g.askSeeds(ctx, joins)
-	return seeds
+	answers := g.askSeeds(ctx, joins)
+	return answers.gossip, dial.Join(answers.failures...)
 }
 
-// askSeeds asks nodes for their gossip addresses, concurrently because stale addresses time out. refused is a seed's rejection.
-func (g *gossipMembership) askSeeds(ctx context.Context, joins []string) (seeds []string, refused error) {
+// seedAnswers collects the results of asking seeds.
+type seedAnswers struct {
+	mu       sync.Mutex
+	gossip   []string
+	failures []error
+}
+
+func (a *seedAnswers) add(gossip string, err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch {
+	case err == nil:
+		a.gossip = append(a.gossip, gossip)
+	case !errors.Is(err, errOwnAddress):
+		a.failures = append(a.failures, err)
+	}
+}
+
+// askSeeds asks nodes for their gossip addresses, concurrently because stale addresses time out.
+func (g *gossipMembership) askSeeds(ctx context.Context, joins []string) *seedAnswers {
+	// One answer is enough to join, so it ends the wait for slow lookups. They go on, and serve the next round.
+	lookups, answered := context.WithCancel(ctx)
+	defer answered()
+	answers := new(seedAnswers)
 	var group sync.WaitGroup
-	var mu sync.Mutex // guards the results
 	for _, join := range joins {
-		for _, bind := range g.resolveSeed(ctx, join) {
-			group.Go(func() {
-				address, err := g.node.seedGossip(ctx, bind)
-				mu.Lock()
-				defer mu.Unlock()
-				switch {
-				case err == nil:
-					seeds = append(seeds, address)
-				case errors.Is(err, ErrRefused):
-					refused = err
-				default:
-					g.node.config.Logger.Debug("seed node does not respond", "seed", bind, "error", err)
-				}
-			})
-		}
+		group.Go(func() {
+			binds, err := g.resolveSeed(lookups, join)
+			if err != nil {
+				answers.add("", err)
+			} else if g.askSome(ctx, binds, answers) {
+				answered()
+			}
+		})
 	}
 	group.Wait()
-	return seeds, refused
+	// A fixed order keeps the message the same from round to round.
+	slices.SortFunc(answers.failures, func(a, b error) int { return strings.Compare(a.Error(), b.Error()) })
+	return answers
+}
+
+// askSome asks up to seedsPerName of the nodes behind one name, and reports whether any has answered. If none has, a
+// node that is alone tries all the others too, or it would take itself for the whole cluster.
+func (g *gossipMembership) askSome(ctx context.Context, binds []string, answers *seedAnswers) bool {
+	picked := min(len(binds), seedsPerName)
+	var group sync.WaitGroup
+	var answered atomic.Bool
+	for _, bind := range binds[:picked] {
+		group.Go(func() {
+			address, err := g.seedGossip(ctx, bind)
+			answers.add(address, err)
+			answered.CompareAndSwap(false, err == nil)
+		})
+	}
+	group.Wait()
+	if answered.Load() || picked == len(binds) || len(g.cluster.Members()) > 1 {
+		return answered.Load()
+	}
+	address, err := dial.First(ctx, binds[picked:], g.seedGossip, func(string) {})
+	answers.add(address, err)
+	return err == nil
 }
 
 // resolveSeed returns the bind addresses for an address of --join. A DNS name may resolve to several nodes, including
-// this one, and to different ones after restarts. So it is resolved on each call, and up to seedsPerName of the nodes
-// that are not yet members are picked at random.
-func (g *gossipMembership) resolveSeed(ctx context.Context, join string) (binds []string) {
-	host, port, err := net.SplitHostPort(join)
-	if err != nil || net.ParseIP(host) != nil {
-		return []string{join}
+// this one, and to different ones after restarts. So it is resolved on each call, and the nodes that are not yet
+// members are returned in random order.
+func (g *gossipMembership) resolveSeed(ctx context.Context, join string) ([]string, error) {
+	host, _, err := net.SplitHostPort(join)
+	if err != nil || !dial.IsName(host) {
+		return []string{join}, nil
 	}
-	found, err := g.node.config.Gossip.Lookup.addresses(ctx, host)
+	binds, err := g.node.config.Gossip.resolver().Addresses(ctx, join)
 	if err != nil {
-		g.node.config.Logger.Debug("cannot resolve the name of a seed node yet", "seed", join, "error", err)
-		return nil
+		return nil, err
+	}
+	if slices.Contains(binds, g.node.address) {
+		g.ownSeed.Store(true)
 	}
 	known := []string{g.node.address}
 	for _, m := range g.cluster.Members() {
 		known = append(known, m.Bind)
 	}
-	for _, ip := range found {
-		if bind := net.JoinHostPort(ip, port); !slices.Contains(known, bind) {
-			binds = append(binds, bind)
-		}
-	}
+	binds = slices.DeleteFunc(binds, func(bind string) bool { return slices.Contains(known, bind) })
 	rand.Shuffle(len(binds), func(i, j int) { binds[i], binds[j] = binds[j], binds[i] })
-	return binds[:min(len(binds), seedsPerName)]
+	return binds, nil
 }
 
 // seedGossip asks a node, by its bind address, for its gossip address.
-func (n *Node) seedGossip(ctx context.Context, bind string) (string, error) {
+func (g *gossipMembership) seedGossip(ctx context.Context, bind string) (string, error) {
+	n := g.node
 	conn, err := n.config.Network.Dial(bind, rpc.Control)
 	if err != nil {
 		return "", err
@@ -148,8 +212,39 @@ func (n *Node) seedGossip(ctx context.Context, bind string) (string, error) {
 	if err == nil {
 		err = protocol.Check(protocol.Own(n.name, n.config.Version), protocol.Of(d))
 	}
-	if param.KindOf(err) == param.Invalid {
+	switch {
+	case param.KindOf(err) == param.Invalid:
 		return "", fmt.Errorf("%w: %w", ErrRefused, err)
+	case err != nil && !strings.Contains(err.Error(), bind):
+		return "", fmt.Errorf("%s: %w", bind, err)
+	case err != nil:
+		return "", err
+	case d.GetNode() == string(n.name):
+		g.ownSeed.Store(true)
+		return "", errOwnAddress
 	}
-	return d.GetGossip(), err
+	return d.GetGossip(), checkLoopback(g.Gossip(), bind, d.GetGossip())
+}
+
+// checkLoopback returns an error if the seed at bind is on another machine, and its or this node's gossip address is on
+// loopback. One of the two would then dial itself in place of the other.
+func checkLoopback(ownGossip, bind, seedGossip string) error {
+	if !rpc.IsLoopback(ownGossip) && !rpc.IsLoopback(seedGossip) {
+		return nil
+	}
+	seed, err := netip.ParseAddrPort(bind)
+	if err != nil || dial.IsLocal(seed.Addr().Unmap()) {
+		return nil
+	}
+	if rpc.IsLoopback(ownGossip) {
+		return param.Errorf(param.Invalid, "%w, %s, which the node at %s cannot reach: give --bind this machine's "+
+			"address on the network. If --bind or --advertise has a name, check it in /etc/hosts", errOnLoopback, ownGossip, bind)
+	}
+	return fmt.Errorf("the node at %s advertises the loopback address %s: restart it with its IP address in "+
+		"--advertise, or correct its name in its /etc/hosts", bind, seedGossip)
+}
+
+func isLookupError(err error) bool {
+	_, is := errors.AsType[*dial.LookupError](err)
+	return is
 }

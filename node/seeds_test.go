@@ -2,16 +2,17 @@ package node
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/net/dial"
 	"parley/internal/net/rpc"
 )
 
@@ -20,11 +21,11 @@ type fakeDNS struct{ addresses atomic.Pointer[[]string] }
 
 func (n *fakeDNS) set(addresses ...string) { n.addresses.Store(&addresses) }
 
-func (n *fakeDNS) lookup(_ context.Context, host string) ([]string, error) {
+func (n *fakeDNS) lookup(_ context.Context, _, host string) (ips []netip.Addr, err error) {
 	if found := n.addresses.Load(); found != nil && host == "cluster" {
-		return *found, nil
+		return parseIPs(strings.Join(*found, " ")), nil
 	}
-	return nil, errors.New("no such host")
+	return nil, &net.DNSError{IsNotFound: true}
 }
 
 // startGossiping runs a node at an IP address of this machine that joins by the name
@@ -32,7 +33,7 @@ func (n *fakeDNS) lookup(_ context.Context, host string) ([]string, error) {
 func startGossiping(t *testing.T, names *fakeDNS, ip, port, roles string) *runningNode {
 	t.Helper()
 	n, err := New(Config{Network: rpc.TCP{}, Bind: net.JoinHostPort(ip, port), Roles: strings.Split(roles, ","), DataDir: t.TempDir(), Version: "test",
-		Limits: coordinator.DefaultLimits, Gossip: &Gossip{Bind: net.JoinHostPort(ip, "0"), Join: []string{"cluster:" + port}, Lookup: names.lookup}, HTTP: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
+		Limits: coordinator.DefaultLimits, Gossip: &Gossip{Bind: net.JoinHostPort(ip, "0"), Join: []string{"cluster:" + port}, Resolver: dial.NewResolver(names.lookup)}, HTTP: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,12 +80,22 @@ func TestJoinByName(t *testing.T) {
 	names, port := &fakeDNS{}, freePort(t)
 	first := startGossiping(t, names, "127.0.0.2", port, "coordinator")
 	server := startGossiping(t, names, "127.0.0.3", port, "ps")
-	time.Sleep(100 * time.Millisecond)
+	for deadline := time.Now().Add(20 * time.Second); first.JoinFailure() == nil; time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("a node does not tell that it cannot join")
+		}
+	}
+	if err := first.ready(); err == nil || !strings.Contains(err.Error(), "cannot resolve cluster: no such name") {
+		t.Errorf("the readiness of a coordinator that has not found its cluster: %v", err)
+	}
 	if server.agent.InSession() {
 		t.Fatal("a node has a coordinator, whose name nobody knows")
 	}
 	names.set("127.0.0.3", "127.0.0.9", "127.0.0.2")
 	server.untilRegistered(t)
+	if err := first.JoinFailure(); err != nil {
+		t.Errorf("after the join: %v", err)
+	}
 
 	first.end()
 	names.set("127.0.0.3", "127.0.0.4")
@@ -95,27 +106,44 @@ func TestJoinByName(t *testing.T) {
 	}
 }
 
-// TestSeedsOfName: of the nodes behind a name those are asked that are no members, and a few
-// at a time.
+// TestSeedsOfName checks that a node finds the one live seed among many behind a name, in one round.
 func TestSeedsOfName(t *testing.T) {
 	names, port := &fakeDNS{}, freePort(t)
-	names.set("127.0.0.2", "127.0.0.5", "127.0.0.6", "127.0.0.7", "127.0.0.8")
-	g := startGossiping(t, names, "127.0.0.2", port, "coordinator").members.(*gossipMembership)
-	asked := map[string]bool{}
-	for range 50 {
-		binds := g.resolveSeed(t.Context(), "cluster:"+port)
-		if len(binds) != seedsPerName {
-			t.Fatalf("asks %v", binds)
-		}
-		for _, bind := range binds {
-			asked[bind] = true
+	names.set("127.0.0.2")
+	live := startGossiping(t, names, "127.0.0.2", port, "coordinator")
+	live.untilRegistered(t)
+	if err := live.ready(); err != nil && strings.Contains(err.Error(), "--join") {
+		t.Errorf("a node that is its only seed: %v", err)
+	}
+	many := &fakeDNS{}
+	many.set(strings.Fields("127.0.0.2 127.0.0.3 127.0.0.4 127.0.0.5 127.0.0.6 127.0.0.7 127.0.0.8 127.0.0.9")...)
+	n, err := New(Config{Network: rpc.TCP{}, Bind: "127.0.0.3:" + port, Roles: []string{Server}, DataDir: t.TempDir(),
+		Version: "test", Gossip: &Gossip{Bind: "127.0.0.3:0", Resolver: dial.NewResolver(many.lookup)},
+		Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Close()
+	for range 20 {
+		answers := n.members.(*gossipMembership).askSeeds(t.Context(), []string{"cluster:" + port})
+		if len(answers.gossip) != 1 || answers.gossip[0] != live.Gossip() || len(answers.failures) > seedsPerName {
+			t.Fatalf("found %v, with the failures %v", answers.gossip, answers.failures)
 		}
 	}
-	if len(asked) != 4 || asked["127.0.0.2:"+port] {
-		t.Errorf("asked %v", asked)
-	}
-	if binds := g.resolveSeed(t.Context(), "127.0.0.2:"+port); len(binds) != 1 {
-		t.Errorf("of an address it asks %v", binds)
+}
+
+func TestCheckLoopback(t *testing.T) {
+	const elsewhere = "192.0.2.77" // reserved for documentation, and only compared
+	for _, c := range []struct{ own, bind, seed, want string }{
+		{"127.0.0.3:7701", "127.0.0.2:7700", "127.0.0.2:7701", ""},
+		{"10.0.0.2:7701", elsewhere + ":7700", elsewhere + ":7701", ""},
+		{"127.0.0.1:7701", elsewhere + ":7700", elsewhere + ":7701", "this node has a loopback address"},
+		{"10.0.0.2:7701", elsewhere + ":7700", "127.0.1.1:7701", "advertises the loopback address 127.0.1.1:7701"},
+	} {
+		err := checkLoopback(c.own, c.bind, c.seed)
+		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%+v: %v", c, err)
+		}
 	}
 }
 

@@ -3,15 +3,17 @@ package main
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"net"
+	"net/netip"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/net/rpc"
 	"parley/node"
 	"parley/node/access"
+	"parley/node/exit"
 )
 
 const (
@@ -46,31 +48,33 @@ func clusterOf(c *cobra.Command) string {
 
 // completeAddresses fills in what the addresses of a node leave out. The route to a node that it joins tells at which
 // address the others reach it.
-func (o *memberOptions) completeAddresses(ctx context.Context, bindGiven bool) {
+func (o *memberOptions) completeAddresses(ctx context.Context, bindGiven bool, logger *slog.Logger) error {
 	for i, join := range o.join {
 		o.join[i] = withPort(join)
 	}
 	host, port, err := net.SplitHostPort(o.bind)
-	if err != nil || o.advertise != "" {
-		return
+	if err != nil || o.advertise != "" { // node.New rejects invalid addresses
+		return nil
 	}
 	everywhere := host == "" || net.ParseIP(host).IsUnspecified()
 	// Without a token the node would have no TLS, so it never leaves loopback unasked.
 	elsewhere := !bindGiven && !o.insecure && cmp.Or(o.token, os.Getenv(access.TokenVariable)) != ""
 	if !everywhere && !elsewhere {
-		return
+		return nil
 	}
-	for _, join := range o.join {
-		seed, _, _ := net.SplitHostPort(join)
-		own, err := node.AddressToward(ctx, seed)
-		switch {
-		case err != nil || rpc.IsLoopback(own):
-			continue
-		case everywhere:
-			o.advertise = own
-		default:
-			o.bind = net.JoinHostPort(own, port)
-		}
-		return
+	var own netip.Addr
+	err = node.AwaitName(ctx, logger, func() (err error) {
+		own, err = (&node.Gossip{Join: o.join}).SourceToSeeds(ctx)
+		return err
+	})
+	switch {
+	case err != nil:
+		return exit.Usagef("--join: %w", err)
+	case !own.IsValid():
+	case everywhere:
+		o.advertise = own.String()
+	default:
+		o.bind = net.JoinHostPort(own.String(), port)
 	}
+	return nil
 }

@@ -19,6 +19,7 @@ import (
 
 	"parley/coordinator"
 	"parley/coordinator/coordserver"
+	"parley/internal/net/dial"
 	"parley/internal/net/pki"
 	"parley/internal/net/rpc"
 	"parley/internal/process/garbage"
@@ -117,8 +118,7 @@ cluster to join has a different label.`,
 			o.maxUploads = 0
 		}
 		o.queue.ByShare = !f.Changed("max-jobs")
-		o.completeAddresses(c.Context(), f.Changed("bind"))
-		return runAgent(untilHangup(c.Context()), o)
+		return runAgent(untilHangup(c.Context()), o, f.Changed("bind"))
 	}
 	return c
 }
@@ -153,12 +153,20 @@ func (o *agentOptions) check() error {
 	return checkCoordinators(o.coordinators)
 }
 
-func runAgent(ctx context.Context, o agentOptions) error {
+func runAgent(ctx context.Context, o agentOptions, bindGiven bool) error {
 	logger := newLogger(o.log)
 	if err := o.check(); err != nil {
 		return exit.With(exit.Usage, err)
 	}
 	tracker, err := o.tracker(logger)
+	if err != nil {
+		return err
+	}
+	dial.System.SetLogger(logger)
+	gossip, err := o.resolveAddresses(ctx, bindGiven, logger)
+	if ctx.Err() != nil {
+		return nil // signalled while waiting for a name
+	}
 	if err != nil {
 		return err
 	}
@@ -180,7 +188,6 @@ func runAgent(ctx context.Context, o agentOptions) error {
 	} else {
 		garbage.Allow(garbage.ForServers)
 	}
-	node.AwaitName(ctx, o.advertise, nil, logger)
 	secrets := o.secretFiles()
 	m, err := o.credentials(ctx, logger)
 	os.Unsetenv(access.TokenVariable) // exec: commands of jobs must not inherit it
@@ -199,13 +206,13 @@ func runAgent(ctx context.Context, o agentOptions) error {
 	guard, faults := blindGuard(o.chaos)
 	n, err := node.New(node.Config{
 		Memory:  guard,
-		Network: rpc.TCP{}, Keys: identity, Bind: o.bind, Roles: o.roles, Label: o.label,
+		Network: rpc.TCP{}, Keys: identity, Bind: o.listen, Roles: o.roles, Label: o.label,
 		DataDir: o.data.DataDir, JobsDir: filepath.Join(o.data.DataDir, node.CoordinatorDir), Coordinators: o.coordinators,
 		Version: version, Blocks: o.data.Blocks(true, printWarning), Exec: o.exec, StageLimit: int64(o.stageLimit * (1 << 30)),
 		Limits: limits, Room: o.queue, MaxUploads: int64(o.maxUploads),
 		Keep:     coordserver.RetentionPolicy{Models: int64(o.keepModels), For: time.Duration(o.keepFor)},
 		Insecure: o.insecure, HTTP: o.http, Pprof: o.pprof, DataRoots: o.dataRoots, Outputs: o.outputs, Secrets: secrets,
-		Tracker: tracker, Gossip: &node.Gossip{Bind: o.gossip, Advertise: o.advertise, Join: o.join}, Logger: logger,
+		Tracker: tracker, Gossip: gossip, Logger: logger,
 	})
 	if errors.Is(err, rpc.ErrInUse) || errors.Is(err, node.ErrGossipInUse) {
 		return fmt.Errorf("%w. An agent also takes the port after that of --bind, for gossip, so leave a gap between the ports of agents", err)
@@ -225,6 +232,17 @@ func runAgent(ctx context.Context, o agentOptions) error {
 		m.printJoinInstructions(os.Stderr, term.IsTerminal(int(os.Stderr.Fd())), n.Address(), &o.memberOptions, o.coordinators)
 	}
 	return o.runNode(ctx, n, logger)
+}
+
+// resolveAddresses settles where the node listens and what it advertises.
+func (o *agentOptions) resolveAddresses(ctx context.Context, bindGiven bool, logger *slog.Logger) (*node.Gossip, error) {
+	err := o.completeAddresses(ctx, bindGiven, logger)
+	if err != nil {
+		return nil, err
+	}
+	gossip := &node.Gossip{Bind: o.gossip, Advertise: o.advertise, Join: o.join}
+	o.listen, err = gossip.ResolveHosts(ctx, o.bind, logger)
+	return gossip, err
 }
 
 // runNode runs a node until it fails, or until it has drained after signalled is cancelled.
@@ -262,13 +280,18 @@ func announce(ctx context.Context, n *node.Node, within time.Duration) error {
 	case <-n.Registered():
 	case <-time.After(within):
 	}
+	var alone string
+	if err := n.JoinFailure(); err != nil {
+		alone = err.Error()
+	}
 	line, err := json.Marshal(struct {
 		Ready  bool   `json:"ready"`
 		Node   string `json:"node"`
 		Bind   string `json:"bind"`
 		Gossip string `json:"gossip"`
 		HTTP   string `json:"http"`
-	}{true, string(n.Name()), n.Address(), n.Gossip(), n.HTTP()})
+		Alone  string `json:"alone,omitempty"` // why the node has not joined those of --join
+	}{true, string(n.Name()), n.Address(), n.Gossip(), n.HTTP(), alone})
 	if err == nil {
 		_, err = display.Println(display.JSON(line))
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/net/dial"
 	"parley/internal/report/display"
 	"parley/node/exit"
 )
@@ -52,6 +53,10 @@ Exit codes: 0 healthy; 1 not healthy; 2 usage error; 3 no response.`,
 }
 
 func health(ctx context.Context, out io.Writer, address, path string) error {
+	_, err := dial.System.Addresses(ctx, address)
+	if err != nil {
+		return exit.With(exit.Unreachable, err)
+	}
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
 	reply, err := getHealth(ctx, url.URL{Scheme: "https", Host: address, Path: path})
@@ -82,5 +87,8 @@ func getHealth(ctx context.Context, at url.URL) (*http.Response, error) {
 	// The certificate is not verified: no secret is sent, and supervisors do not have the cluster's CA. No proxy
 	// is used, since the agent is local.
 	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
+	transport.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
+		return dial.System.Connect(ctx, address, healthTimeout)
+	}
 	return (&http.Client{Transport: transport}).Do(q)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"time"
@@ -27,10 +29,14 @@ import (
 // joinRetryInterval is the retry interval for joining a cluster that does not respond yet.
 const joinRetryInterval = time.Second
 
+// joinWarnInterval is how often a process repeats why it cannot join.
+const joinWarnInterval = 30 * time.Second
+
 // memberOptions configure how an agent or a model server obtains its credentials.
 type memberOptions struct {
 	roles, join                  []string
 	bind, advertise, http, label string
+	listen                       string // bind with an IP address in place of a host name; empty for a model server
 	insecure, secure             bool
 	token                        string
 	own                          pki.ExternalCert
@@ -66,7 +72,7 @@ func (o *memberOptions) hosts() []string {
 	if name, err := os.Hostname(); err == nil {
 		hosts = append(hosts, name)
 	}
-	for _, address := range []string{o.bind, o.http} {
+	for _, address := range []string{o.bind, o.listen, o.http} {
 		host, _, err := net.SplitHostPort(address)
 		if err != nil {
 			continue
@@ -125,11 +131,11 @@ func (o *memberOptions) credentials(ctx context.Context, logger *slog.Logger) (*
 	if err != nil {
 		return nil, err
 	}
-	self := pki.Subject{Node: o.bind, Roles: o.roles, Hosts: o.hosts()}
+	self := pki.Subject{Node: cmp.Or(o.listen, o.bind), Roles: o.roles, Hosts: o.hosts()}
 	if o.advertise != "" {
 		self.Node = net.JoinHostPort(o.advertise, port)
-	} else if a, err := net.ResolveTCPAddr("tcp", o.bind); err == nil { // as the node will advertise it
-		self.Node = a.String()
+	} else if a, err := netip.ParseAddrPort(self.Node); err == nil { // spelled as the node will advertise it
+		self.Node = netip.AddrPortFrom(a.Addr().Unmap(), a.Port()).String()
 	}
 	if len(o.join) > 0 {
 		t, given, err := access.ReadToken(o.token)
@@ -147,7 +153,7 @@ func (o *memberOptions) credentials(ctx context.Context, logger *slog.Logger) (*
 
 // joinWithToken retries until a node of the cluster accepts the join token.
 func (o *memberOptions) joinWithToken(ctx context.Context, t pki.Token, self pki.Subject, own *pki.ExternalCert, logger *slog.Logger) (*membership, error) {
-	for warned := false; ; warned = true {
+	for warned := (time.Time{}); ; {
 		i, err := pki.JoinAt(ctx, o.join, t, self, own)
 		if err == nil {
 			return &membership{identity: i}, nil
@@ -155,8 +161,9 @@ func (o *memberOptions) joinWithToken(ctx context.Context, t pki.Token, self pki
 		if param.KindOf(err) != param.Retryable {
 			return nil, err
 		}
-		if !warned {
+		if time.Since(warned) >= joinWarnInterval {
 			logger.Warn("waiting for a node to admit this one to the cluster", "join", o.join, "error", err)
+			warned = time.Now()
 		}
 		if !clock.Sleep(ctx, joinRetryInterval) {
 			return nil, ctx.Err()
@@ -194,7 +201,7 @@ func (m *membership) printJoinInstructions(out io.Writer, terminal bool, address
 		token, where = t.Text(), ""
 	}
 	bind, more := "HOST:7700", ""
-	if rpc.IsLoopback(o.bind) {
+	if rpc.IsLoopback(cmp.Or(o.listen, o.bind)) {
 		bind, more = "127.0.0.1:0", " --secure"
 	}
 	if o.label != defaultLabel {

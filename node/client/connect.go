@@ -2,50 +2,74 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/peer"
-
+	"parley/internal/net/dial"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/process/clock"
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// Connect asks the node at address for the coordinator and connects to it. The
-// error is ErrUnreachable when there is no answer in a few seconds.
+// Connect asks the node at address for the coordinator and connects to it. The error is ErrUnreachable when there is no
+// answer in a few seconds. The time for looking up host names comes on top of those.
 func Connect(ctx context.Context, network rpc.Network, address string) (*Client, error) {
+	_, err := rpc.Resolve(ctx, network, address)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
+	}
+	c := &Client{network: network, group: &leaderTracker{network: network, address: address}}
+	d, at, err := c.findCoordinator(ctx)
+	if err != nil && c.group.awaitNames(ctx) { // the leader may be one of the nodes whose names were not known yet
+		d, at, err = c.findCoordinator(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	_, err = rpc.Resolve(ctx, network, leaderOf(d, at))
+	if err == nil {
+		err = c.use(d, at)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: coordinator at %s: %w", ErrUnreachable, d.GetCoordinator(), err)
+	}
+	return c, nil
+}
+
+// findCoordinator returns an answer that names the coordinator, and where it came from.
+func (c *Client) findCoordinator(ctx context.Context) (*parleyv1.DescribeReply, string, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	c := &Client{network: network, group: &leaderTracker{network: network, address: address}}
+	address := c.group.address
 	for leaderless := error(nil); ; {
 		asked := time.Now()
-		d, at, err := describe(ctx, network, address)
+		d, at, err := describe(ctx, c.network, address)
 		switch {
 		case param.KindOf(err) == param.Retryable && ctx.Err() == nil && time.Since(asked) > refusedWithin:
 			continue // the node is listening, but busy or stopped
 		case err != nil && ctx.Err() != nil && leaderless != nil: // timed out after an earlier response
-			return nil, leaderless
+			return nil, "", leaderless
 		case err != nil:
-			return nil, unreachable(address, err)
+			return nil, "", unreachable(address, err)
 		}
 		c.group.learn(d)
 		leaderless = fmt.Errorf("%w: the node at %s knows no node with the role coordinator: start an agent that has it", ErrUnreachable, address)
-		if d.GetCoordinator() == "" && len(c.group.others()) > 0 {
+		if d.GetWaits() != "" {
+			leaderless = fmt.Errorf("%w: the node at %s waits for %s", ErrUnreachable, address, d.GetWaits())
+		}
+		alone := len(d.GetMembers()) == 1 && d.GetWaits() != "" && !c.group.replicated()
+		if d.GetCoordinator() == "" && len(c.group.others()) > 0 && !alone {
 			d, at = c.group.findLeader(ctx)
 			leaderless = c.group.noLeaderError()
 		}
 		if d.GetCoordinator() != "" {
-			if err := c.use(d, at); err != nil {
-				return nil, fmt.Errorf("%w: coordinator at %s: %w", ErrUnreachable, d.GetCoordinator(), err)
-			}
-			return c, nil
+			return d, at, nil
 		}
 		if !clock.Sleep(ctx, retryInterval) {
-			return nil, leaderless
+			return nil, "", leaderless
 		}
 	}
 }
@@ -86,26 +110,39 @@ func (c *Client) use(d *parleyv1.DescribeReply, at string) error {
 
 // unreachable wraps ErrUnreachable, omitting gRPC's details of a refused connection.
 func unreachable(address string, err error) error {
+	if lookup, ok := errors.AsType[*dial.LookupError](err); ok {
+		return fmt.Errorf("%w: %w", ErrUnreachable, lookup)
+	}
 	if param.KindOf(err) == param.Retryable {
 		return fmt.Errorf("%w: no response from %s: is an agent running there?", ErrUnreachable, address)
 	}
 	return fmt.Errorf("%w: %s: %w", ErrUnreachable, address, err)
 }
 
-// describe asks the node at address, and also returns where the answer came from: a name may
-// stand for several nodes, and for another one when it is dialled again.
+// description is a node's answer, and the address that it came from.
+type description struct {
+	reply *parleyv1.DescribeReply
+	at    string
+}
+
+// describe asks the node at address, and also returns where the answer came from. A name may stand for several nodes.
+// They are asked side by side, since one that accepts connections may still be suspended.
 func describe(ctx context.Context, network rpc.Network, address string) (d *parleyv1.DescribeReply, at string, err error) {
-	conn, err := network.Dial(address, rpc.Control)
+	numeric, err := rpc.Resolve(ctx, network, address)
 	if err != nil {
-		return nil, "", err
+		return nil, "", param.Errorf(param.Retryable, "%w", err)
 	}
-	defer conn.Close()
-	var from peer.Peer
-	d, err = parleyv1.NewClusterClient(conn).Describe(ctx, &parleyv1.DescribeRequest{}, grpc.Peer(&from))
-	if from.Addr == nil { // a network within the process
-		return d, address, err
+	ask := func(ctx context.Context, at string) (description, error) {
+		conn, err := network.Dial(at, rpc.Control)
+		if err != nil {
+			return description{}, err
+		}
+		defer conn.Close()
+		reply, err := parleyv1.NewClusterClient(conn).Describe(ctx, &parleyv1.DescribeRequest{})
+		return description{reply, at}, err
 	}
-	return d, from.Addr.String(), err
+	first, err := dial.First(ctx, numeric, ask, func(description) {})
+	return first.reply, first.at, err
 }
 
 // leaderOf returns the address at which to reach the coordinator. If the node that was asked is the coordinator, that

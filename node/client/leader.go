@@ -58,6 +58,7 @@ func (g *leaderTracker) join(binds []string) {
 		g.mu.several = true
 		if !slices.Contains(g.mu.binds, bind) {
 			g.mu.binds = append(g.mu.binds, bind)
+			rpc.Prefetch(g.network, bind) // a failover has no time for a slow lookup
 		}
 	}
 }
@@ -66,6 +67,24 @@ func (g *leaderTracker) others() []string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return slices.Clone(g.mu.binds)
+}
+
+// awaitNames waits for the pending first lookups of the coordinators' names, and reports whether any has succeeded.
+func (g *leaderTracker) awaitNames(ctx context.Context) (learned bool) {
+	expired, cancel := context.WithCancel(ctx)
+	cancel()
+	var unknown []string
+	for _, bind := range g.others() {
+		_, err := rpc.Resolve(expired, g.network, bind)
+		if err != nil {
+			unknown = append(unknown, bind)
+		}
+	}
+	for _, bind := range unknown {
+		_, err := rpc.Resolve(ctx, g.network, bind)
+		learned = learned || err == nil
+	}
+	return learned
 }
 
 func (g *leaderTracker) replicated() bool {

@@ -30,19 +30,16 @@ type Config struct {
 	BindAddr string
 	// BindPort is the port to gossip on; 0 picks one.
 	BindPort int
-	// AdvertiseAddr is the host or IP address under which the others reach this
-	// node. The default is BindAddr or, if that means all interfaces, the first
-	// private address of this machine.
+	// AdvertiseAddr is the IP address under which the others reach this node. The default is BindAddr.
 	AdvertiseAddr string
 
 	// Meta is the node's metadata; Cluster.SetMeta changes it.
 	Meta Meta
 
-	// Seeds returns gossip addresses ("host:port") of nodes to join. It is asked
-	// at the start and every RejoinEvery, and those that are no members are
-	// joined: this is how a cluster heals after a partition or a restart. It may
-	// take its time until ctx ends. nil means to wait for others.
-	Seeds func(ctx context.Context) []string
+	// Seeds returns the gossip addresses ("IP:port") of running nodes to join, and why it has not found others. It is
+	// asked at the start and every RejoinEvery, and those that are no members are joined: this is how a cluster heals
+	// after a partition or a restart. It may take its time until ctx ends. nil means to wait for others.
+	Seeds func(ctx context.Context) ([]string, error)
 	// RejoinEvery is the interval at which the seeds are contacted. A shorter one heals faster, at a connection per
 	// seed. Default 5 s.
 	RejoinEvery time.Duration
@@ -55,9 +52,10 @@ const keyBytes = 32
 
 func (c *Config) setDefaults() {
 	c.BindAddr = cmp.Or(c.BindAddr, "127.0.0.1")
+	c.AdvertiseAddr = cmp.Or(c.AdvertiseAddr, c.BindAddr)
 	c.RejoinEvery = cmp.Or(c.RejoinEvery, 5*time.Second)
 	if c.Seeds == nil {
-		c.Seeds = func(context.Context) []string { return nil }
+		c.Seeds = func(context.Context) ([]string, error) { return nil, nil }
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

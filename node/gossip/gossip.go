@@ -49,7 +49,8 @@ type Cluster struct {
 	keys      *memberlist.Keyring // nil without keys
 	killed    chan struct{}
 	kill      sync.Once
-	asked     atomic.Bool // the seeds were contacted at least once
+	settled   atomic.Bool           // the seeds were joined, or none of them was running
+	failure   atomic.Pointer[error] // of the last attempt to join the seeds
 
 	mu struct {
 		sync.Mutex
@@ -91,8 +92,9 @@ func (c *Cluster) Addr() string { return c.transport.addr.String() }
 // name. Callers must not change them.
 func (c *Cluster) Members() []Member { return c.members.list() }
 
-// Settled reports whether the seeds have been contacted. Until then, the absence of other members means nothing.
-func (c *Cluster) Settled() bool { return c.asked.Load() || len(c.Members()) > 1 }
+// Settled reports whether this node has joined its seeds, or has found none of them running. Until then, the absence of
+// other members means nothing.
+func (c *Cluster) Settled() bool { return c.settled.Load() || c.members.metOthers() }
 
 // Run gossips until ctx ends, then leaves within half a second and returns nil. After Kill it returns ErrKilled. It can
 // be called once. Timers of memberlist may still fire afterwards, without effect.

@@ -32,7 +32,7 @@ type testNode struct {
 type option func(*Config)
 
 func seeds(addrs ...string) option {
-	return func(c *Config) { c.Seeds = func(context.Context) []string { return addrs } }
+	return func(c *Config) { c.Seeds = func(context.Context) ([]string, error) { return addrs, nil } }
 }
 
 func launch(t *testing.T, name string, opts ...option) *testNode {
@@ -249,9 +249,15 @@ func TestHeal(t *testing.T) {
 	later.Kill()
 	var log logLines
 	b := launch(t, "b", seeds(addr), func(c *Config) { c.Logger = log.logger() })
-	log.until(t, "no seed node responds")
+	log.until(t, "cannot connect to "+addr+": connection refused")
+	if b.Settled() || b.JoinFailure() == nil {
+		t.Errorf("a node that cannot join a running seed is settled: %v, with the failure %v", b.Settled(), b.JoinFailure())
+	}
 	launch(t, "a", func(c *Config) { c.BindPort = port })
 	b.untilJoined(t, "a")
+	if !b.Settled() || b.JoinFailure() != nil {
+		t.Errorf("a node that has joined is settled: %v, with the failure %v", b.Settled(), b.JoinFailure())
+	}
 }
 
 func TestOtherLabelNeverJoins(t *testing.T) {

@@ -28,6 +28,7 @@ type memberTable struct {
 		sync.Mutex
 		byName map[string]Member
 		sorted []Member // by name; nil after a change
+		met    bool     // there has been a member besides this node
 		muted  bool     // this node is leaving, and ignores further changes
 	}
 }
@@ -72,6 +73,14 @@ func (ms *memberTable) put(m Member) {
 	}
 	ms.mu.byName[m.Name] = m
 	ms.mu.sorted = nil
+	ms.mu.met = ms.mu.met || len(ms.mu.byName) > 1
+}
+
+// metOthers reports whether there has ever been a member besides this node.
+func (ms *memberTable) metOthers() bool {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	return ms.mu.met
 }
 
 // list returns the members by name. All callers get the same slice until something changes.

@@ -7,13 +7,13 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strconv"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
+	"parley/internal/net/dial"
 	"parley/internal/process/clock"
 )
 
@@ -48,16 +48,18 @@ func listen(cfg *Config) (*transport, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the address to listen on must be an IP address: %w", err)
 	}
+	advertised, err := netip.ParseAddr(cfg.AdvertiseAddr)
+	if err != nil || advertised.IsUnspecified() {
+		return nil, fmt.Errorf("cannot advertise %s: give --advertise the address at which other nodes reach this one",
+			cfg.AdvertiseAddr)
+	}
 	t := &transport{packet: make(chan *memberlist.Packet), stream: make(chan net.Conn)}
 	t.mu.open = map[*trackedConn]struct{}{}
 	t.ctx, t.end = context.WithCancel(context.Background())
 	if err := t.bind(ip, cfg.BindPort); err != nil {
 		return nil, err
 	}
-	if t.addr, err = advertise(cfg, ip, t.tcp.Addr().(*net.TCPAddr).Port); err != nil {
-		t.closeAll()
-		return nil, err
-	}
+	t.addr = netip.AddrPortFrom(advertised.Unmap(), uint16(t.tcp.Addr().(*net.TCPAddr).Port))
 	return t, nil
 }
 
@@ -181,8 +183,7 @@ func (t *transport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, e
 
 // DialTimeout implements memberlist.Transport.
 func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
-	d := net.Dialer{Timeout: timeout}
-	c, err := d.DialContext(t.ctx, "tcp", addr)
+	c, err := dial.System.Connect(t.ctx, addr, timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -215,42 +216,4 @@ func (c *trackedConn) Close() error {
 	delete(c.t.mu.open, c)
 	c.t.mu.Unlock()
 	return c.Conn.Close()
-}
-
-// advertise finds the address under which the others reach this node, which is
-// bound to ip and port.
-func advertise(cfg *Config, ip netip.Addr, port int) (netip.AddrPort, error) {
-	var err error
-	switch {
-	case cfg.AdvertiseAddr != "":
-		ip, err = resolve(cfg.AdvertiseAddr)
-	case ip.IsUnspecified():
-		ip, err = privateAddr()
-	}
-	return netip.AddrPortFrom(ip.Unmap(), uint16(port)), err
-}
-
-// resolve looks a host up once: gossip carries IP addresses alone.
-func resolve(host string) (netip.Addr, error) {
-	if ip, err := netip.ParseAddr(host); err == nil {
-		return ip, nil
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-	defer cancel()
-	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-	if err != nil {
-		return netip.Addr{}, fmt.Errorf("look up the address to advertise, %s: %w", strconv.Quote(host), err)
-	}
-	return ips[0], nil
-}
-
-// privateAddr returns the first private address of this machine.
-func privateAddr() (netip.Addr, error) {
-	addrs, err := net.InterfaceAddrs()
-	for _, a := range addrs {
-		if p, perr := netip.ParsePrefix(a.String()); perr == nil && p.Addr().IsPrivate() {
-			return p.Addr(), nil
-		}
-	}
-	return netip.Addr{}, errors.Join(err, errors.New("this machine has no private address: specify one with --advertise"))
 }

@@ -6,9 +6,9 @@ import (
 	"net/netip"
 	"slices"
 
+	"parley/internal/net/dial"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
-	"parley/node"
 )
 
 // NetworkVariable is the environment variable that gives Settings.Network.
@@ -67,24 +67,32 @@ func rankAddresses(all []netip.Addr, network, preferred string) (ranked []string
 func addressToward(ctx context.Context, s Settings, first string) (string, error) {
 	host, _, _ := net.SplitHostPort(first)
 	// Without a route any address will do: the attempt to reach the first member then fails, and says why.
-	routed, _ := node.AddressToward(ctx, host)
-	addresses, err := ownAddresses(s, routed)
+	addresses, err := ownAddresses(s, sourceToward(ctx, host))
 	if err != nil {
 		return "", err
 	}
 	return addresses[0], nil
 }
 
+// sourceToward returns the IP address from which this machine would reach a host, or "" if there is none.
+func sourceToward(ctx context.Context, host string) string {
+	source, err := dial.System.Source(ctx, host)
+	if err != nil {
+		return ""
+	}
+	return source.String()
+}
+
 // reach checks that a member of this launch answers at an address. Being able to connect is not enough, since many
 // machines have the same private address, such as that of Docker's bridge.
 func reach(ctx context.Context, network rpc.TCP, address string) error {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	conn, err := dial.System.Connect(ctx, address, dialTimeout)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
 	_, err = network.Security.Client(ctx, conn)
 	return err
 }

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"time"
 
+	"parley/internal/net/dial"
 	"parley/internal/net/pki"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
@@ -120,7 +120,7 @@ func (f *follower) join(ctx context.Context) (err error) {
 
 // createMember creates the member, once rank 0 listens and has proved that it has the same secret.
 func (f *follower) createMember(ctx context.Context) error {
-	if err := f.readSecret(); err != nil {
+	if err := f.readSecret(ctx); err != nil {
 		return err
 	}
 	admin, err := f.ca.Admin(ctx)
@@ -151,11 +151,11 @@ func (f *follower) close() {
 }
 
 // readSecret derives the CA, and learns the addresses that rank 0 has written beside the secret.
-func (f *follower) readSecret() error {
+func (f *follower) readSecret(ctx context.Context) error {
 	text, addresses, err := f.secret.read(f.rank)
 	// In a range of ports, whatever listens may be another launch.
 	if errors.Is(err, fs.ErrNotExist) && f.answered.IsZero() && len(f.rank.ports(f.settings.Ports)) == 1 {
-		if conn, err := net.DialTimeout("tcp", f.first, dialTimeout); err == nil {
+		if conn, err := dial.System.Connect(ctx, f.first, dialTimeout); err == nil {
 			conn.Close()
 			f.answered = time.Now()
 		}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"github.com/hashicorp/yamux"
 	"golang.org/x/sys/unix"
 
+	"parley/internal/net/dial"
 	"parley/internal/net/pki"
 )
 
@@ -187,7 +187,7 @@ func (h *hostServer) start(r request) (reply, error) {
 
 // forward connects a stream to an address, until either closes.
 func forward(from io.Reader, to io.Writer, address string) {
-	conn, err := net.DialTimeout("tcp", address, dialTimeout)
+	conn, err := dial.System.Connect(context.Background(), address, dialTimeout)
 	if err != nil {
 		return
 	}

@@ -18,7 +18,6 @@ import (
 	"parley/internal/param"
 	"parley/internal/process/clock"
 	"parley/internal/report/display"
-	"parley/node"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -50,7 +49,7 @@ func Lead(ctx context.Context, r Rank, secret Secret, p Process, s Settings) (_ 
 		return nil, err
 	}
 	l := &leader{rank: r, process: p, within: s.Within, ended: make(chan struct{}), nodes: make([]string, r.Size), arrived: map[int]bool{}}
-	preferred, _ := node.AddressToward(ctx, r.Host) // only the other ranks need to resolve the name
+	preferred := sourceToward(ctx, r.Host) // only the other ranks need to resolve the name
 	// Debian resolves a machine's own name to a loopback address, which other machines cannot reach.
 	if rpc.IsLoopback(preferred) && !rpc.IsLoopback(r.Host) {
 		preferred = ""

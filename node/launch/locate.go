@@ -6,12 +6,12 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
 	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
 
+	"parley/internal/net/dial"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
@@ -90,12 +90,13 @@ func (f *follower) describe(ctx context.Context, network rpc.TCP, host string) (
 
 // slurmAddress returns the NodeAddr of a Slurm node whose name does not resolve, and otherwise "".
 func slurmAddress(ctx context.Context, name string) string {
-	lookup, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	if _, err := net.DefaultResolver.LookupHost(lookup, name); err == nil || name == "" {
+	if name == "" {
 		return ""
 	}
-	ctx, cancel = context.WithTimeout(ctx, patience)
+	if _, err := dial.System.Resolve(ctx, name); err == nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	text, _ := exec.CommandContext(ctx, "scontrol", "show", "node", name).Output() // on error nothing matches
 	if match := regexp.MustCompile(`NodeAddr=(\S+)`).FindSubmatch(text); match != nil {

@@ -69,11 +69,11 @@ func TestSecretThatIsNotShared(t *testing.T) {
 	first := occupy(t)
 	f := &follower{rank: Rank{Port: strconv.Itoa(first.Port)}, secret: Secret{Dir: t.TempDir()}, first: first.String(),
 		settings: Settings{Within: time.Hour, Ports: Ports{1, 2}}}
-	same(t, "in a range of ports", param.KindOf(f.readSecret()), param.Retryable)
+	same(t, "in a range of ports", param.KindOf(f.readSecret(t.Context())), param.Retryable)
 	same(t, "a listener there proves nothing", f.answered.IsZero(), true)
 	f.settings.Ports = Ports{}
-	same(t, "at first", param.KindOf(f.readSecret()), param.Retryable)
+	same(t, "at first", param.KindOf(f.readSecret(t.Context())), param.Retryable)
 	same(t, "rank 0 has answered", !f.answered.IsZero(), true)
 	f.answered = f.answered.Add(-sharingDelay - 1)
-	wantInvalid(t, f.readSecret(), "it has no secret")
+	wantInvalid(t, f.readSecret(t.Context()), "it has no secret")
 }

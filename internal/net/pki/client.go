@@ -12,13 +12,14 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/net/dial"
 	"parley/internal/param"
 )
 
 const (
-	// requestTimeout bounds a request to one node.
+	// requestTimeout bounds a request to one node, after the lookup of its name.
 	requestTimeout = 3 * time.Second
-	// probeTimeout bounds a call of Wanted.
+	// probeTimeout bounds a call of Wanted in the same way.
 	probeTimeout = 500 * time.Millisecond
 )
 
@@ -32,9 +33,13 @@ type credentialClient struct {
 
 // send sends a request to one node. others are the addresses that it redirects to.
 func (a credentialClient) send(ctx context.Context, address string, r credentialRequest) (found *credentialResponse, others []string, err error) {
+	numeric, err := dial.System.Addresses(ctx, address)
+	if err != nil {
+		return nil, nil, param.Errorf(param.Retryable, "%w", err)
+	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	conn, err := dialCredentialService(ctx, address, a.config())
+	conn, err := dialCredentialService(ctx, numeric, a.config())
 	if err != nil {
 		return nil, nil, handshakeError(address, err)
 	}
@@ -76,6 +81,9 @@ func hasCARole(c *tls.Conn) bool {
 
 // sendToAny tries the addresses in turn, following redirects, and returns the first response and its sender.
 func (a credentialClient) sendToAny(ctx context.Context, addresses []string, r credentialRequest) (*credentialResponse, string, error) {
+	for _, address := range addresses {
+		dial.System.Prefetch(address) // so that slow lookups overlap
+	}
 	var failed error
 	for _, address := range addresses {
 		found, others, err := a.send(ctx, address, r)
@@ -104,13 +112,21 @@ func (a credentialClient) config() *tls.Config {
 	return c
 }
 
-func dialCredentialService(ctx context.Context, address string, config *tls.Config) (*tls.Conn, error) {
-	d := tls.Dialer{Config: config}
-	conn, err := d.DialContext(ctx, "tcp", address)
-	if err != nil {
-		return nil, err
+// dialCredentialService returns a connection to the first of some IP addresses that completes the TLS handshake.
+func dialCredentialService(ctx context.Context, numeric []string, config *tls.Config) (*tls.Conn, error) {
+	handshake := func(ctx context.Context, address string) (*tls.Conn, error) {
+		plain, err := dial.System.Connect(ctx, address, requestTimeout)
+		if err != nil {
+			return nil, err
+		}
+		conn := tls.Client(plain, config)
+		if err := conn.HandshakeContext(ctx); err != nil {
+			_ = plain.Close()
+			return nil, err
+		}
+		return conn, nil
 	}
-	return conn.(*tls.Conn), nil
+	return dial.First(ctx, numeric, handshake, func(spare *tls.Conn) { _ = spare.NetConn().Close() })
 }
 
 // ErrOtherCluster says that a node does not have the CA of a token. Either it is a node of another cluster, or the token
@@ -141,9 +157,13 @@ func Ask(ctx context.Context, address string, t Token, c *Change) (*ChangeResult
 // Wanted reports whether the node at address requires a token, and which of tokens, if any, belongs to its cluster. No
 // secret is sent.
 func Wanted(ctx context.Context, address string, tokens ...Token) (wanted bool, fits *Token) {
+	numeric, err := dial.System.Addresses(ctx, address)
+	if err != nil {
+		return false, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	conn, err := dialCredentialService(ctx, address, &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{credentialProtocol}, InsecureSkipVerify: true})
+	conn, err := dialCredentialService(ctx, numeric, &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{credentialProtocol}, InsecureSkipVerify: true})
 	if err != nil {
 		return false, nil
 	}

@@ -9,12 +9,13 @@ import (
 	"syscall"
 	"time"
 
+	"parley/internal/net/dial"
 	"parley/internal/param"
 )
 
 // handshakeError turns a failed TLS handshake with address into an error that says what to do.
 func handshakeError(address string, err error) error {
-	plain, invalid, dial := tls.RecordHeaderError{}, x509.CertificateInvalidError{}, (*net.OpError)(nil)
+	plain, invalid := tls.RecordHeaderError{}, x509.CertificateInvalidError{}
 	switch {
 	case errors.Is(err, ErrOtherCluster):
 		return param.Errorf(param.Invalid, "the node at %s %w: use that cluster's token, or another address", address, ErrOtherCluster)
@@ -23,8 +24,8 @@ func handshakeError(address string, err error) error {
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return clockError("the certificate of the node at "+address, invalid.Cert)
 	}
-	if errors.As(err, &dial) && dial.Op == "dial" {
-		return param.Errorf(param.Retryable, "no response from %s: is an agent running there?", address)
+	if _, unconnected := errors.AsType[*dial.ConnectError](err); unconnected {
+		return param.Errorf(param.Retryable, "no response from %s: is an agent running there? (%w)", address, err)
 	}
 	return param.Errorf(param.Retryable, "%s: %w", address, err)
 }
