@@ -203,6 +203,7 @@ def train(o: Options, keep: Path | None = None) -> Outcome:
         seconds, code = follow(o, client, agents), client.process.wait()
         processor, killed = sum(m.seconds() for m in machines), sum(m.killed for m in machines)
         print(f"exit {code}: {seconds:.0f} s, processor {processor:.0f} s, {killed} killed")
+        print(f"all nodes: {sum(m.seconds() for m in agents):.1f} processor seconds")
         for name, some in ("largest node", agents[1:]), ("coordinator", agents[:1]), ("command", [client]):
             memory, link = max(m.peak for m in some) / 1e9, max(m.link_bytes() for m in some) / 1e9
             print(f"{name}: {memory:.2f} GB, {max(m.seconds() for m in some):.0f} s, link {link:.2f} GB")
