@@ -32,6 +32,8 @@ type jobContext struct {
 	now      time.Time // the time of the current input
 	members  memberList
 	computed time.Time // when a node last reported a computation in progress
+	// unreachable has the nodes that would be members if others could reach them.
+	unreachable map[param.NodeID]Member
 	// firstReader has drawn the sample, or else scanned the first split. Of a small data set it has most rows already.
 	firstReader param.NodeID
 

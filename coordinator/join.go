@@ -8,20 +8,26 @@ import (
 	"parley/internal/param"
 )
 
-// Join adds live nodes to the job. Call it before passing any of their responses to Step.
+// Join adds live nodes to the job. Call it before passing any of their responses to Step, and again for a node whose
+// Member.Unreachable has changed.
 func (m *Machine) Join(now time.Time, nodes ...Member) {
 	m.now = now
 	if m.over() {
 		return
 	}
 	for _, x := range nodes {
-		if m.members.find(x.Node) != nil {
-			continue
-		}
 		if x.OtherRules || m.job.Run.Rules > job.RunRules { // a leader of a later release may have accepted the job
 			x.OtherRules = true
 			x.Trainer, x.Server = false, false
 		}
+		if x.Unreachable != "" {
+			m.leaveOut(x)
+			continue
+		}
+		if m.over() || m.members.find(x.Node) != nil { // the loss of a node before it may have ended the job
+			continue
+		}
+		m.readmit(x.Node)
 		m.members.add(x)
 		m.Measure(x)
 		if m.phase == Training || m.phase == Evaluating {
@@ -34,10 +40,20 @@ func (m *Machine) Join(now time.Time, nodes ...Member) {
 // Leave removes a node whose session has ended. Its later responses are ignored.
 func (m *Machine) Leave(now time.Time, node param.NodeID, reason string) {
 	m.now = now
+	delete(m.unreachable, node)
 	x := m.members.find(node)
 	if m.over() || x == nil {
 		return
 	}
+	m.remove(x, reason)
+	if m.phase != Training || x.trainer != unasked || x.storage != storageUnknown || len(m.orders)+len(m.events) > 0 { // else it had no work
+		m.advance()
+	}
+}
+
+// remove ends the membership of a node, and counts it as lost.
+func (m *Machine) remove(x *member, reason string) {
+	node := x.Node
 	m.members.remove(node)
 	if b := m.checkpoints; b.writer == node && !b.probeWritten {
 		b.writer = ""
@@ -46,9 +62,6 @@ func (m *Machine) Leave(now time.Time, node param.NodeID, reason string) {
 		delete(m.takeover.held, node)
 	} else if !m.recovery.countInterruption(node, m.placement.stepOf(x, m.model.saver.Node), reason) {
 		m.handleNodeLoss(node, reason)
-	}
-	if m.phase != Training || x.trainer != unasked || x.storage != storageUnknown || len(m.orders)+len(m.events) > 0 { // else it had no work
-		m.advance()
 	}
 }
 

@@ -31,6 +31,7 @@ type Machine struct {
 // New returns the machine of a submitted job. Join tells it which nodes are there.
 func New(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.Time) *Machine {
 	d := &jobContext{id: id, job: j, submitted: j, hooks: hooks, limits: limits, otherLoad: noLoad, now: now, reportedWorkers: map[param.NodeID]string{}}
+	d.unreachable = map[param.NodeID]Member{}
 	d.lifecycle = lifecycle{started: now, times: map[Phase]time.Time{}}
 	parts := jobParts{jobContext: d, fitState: newFitState(d), reopen: &reopenRetry{jobContext: d}}
 	m := &Machine{jobParts: parts, wait: waitReason{since: now}, processes: map[uint64]*processUse{}, created: now}

@@ -33,6 +33,8 @@ type Member struct {
 	Counters    Counters // as of its last heartbeat
 	MemoryLimit int64    // the bytes that it could use at its last heartbeat; 0 if that is unknown
 	Memory      int64    // the same if no other program used any, which does not change
+	// Unreachable says which node cannot reach which address, if this one gets no work for that reason.
+	Unreachable string
 }
 
 // Order tells a node what to do. Exactly one of its fields is set, beside To and Ranges.
@@ -202,6 +204,8 @@ type EndJobOrder struct {
 	Reason string
 	Again  bool // the job starts over, so its probe file stays
 	Refit  bool // it does so as the second fit of data.refit, so earlier orders that have not been sent are obsolete
+	// Disowned says that the job goes on without this node.
+	Disowned bool
 	// DonePlan is the hash of the plan of a job or first fit that is done. One server gets it, and marks the job's
 	// checkpoints as those of a finished job.
 	DonePlan string

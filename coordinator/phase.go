@@ -99,6 +99,9 @@ func (d *jobContext) end(p Phase, reason string, marker param.NodeID) {
 		}
 		d.send(x.Node, Order{End: end})
 	}
+	for _, node := range d.unreachableNodes() { // a range may have arrived there after the node was left out
+		d.send(node, Order{End: &EndJobOrder{Reason: reason, Disowned: true}})
+	}
 	d.emit(Event{Kind: "end", Code: artifact.EventCode(p), Message: reason})
 }
 

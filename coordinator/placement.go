@@ -120,7 +120,8 @@ func (p *Placement) checkTrainers() {
 	}
 	waited := since(&p.trainerless, needed && !p.members.any(able), p.now)
 	if waited > p.limits.Trainer && (!p.isEndless() || p.members.any(isTrainer)) {
-		p.checkpoints.failAfterCheckpoint(fmt.Errorf("no trainer has been available for %v%s", p.limits.Trainer, p.upgradeHint()))
+		p.checkpoints.failAfterCheckpoint(fmt.Errorf("no trainer has been available for %v%s%s",
+			p.limits.Trainer, p.upgradeHint(), p.unreachableHint()))
 	}
 }
 
@@ -130,7 +131,7 @@ func (p *Placement) checkServers() {
 	needed = needed && (!p.isEndless() || p.members.any(isServer))
 	waited := since(&p.serverless, needed, p.now)
 	if waited > p.limits.Trainer {
-		p.fail(fmt.Errorf("no parameter server has been available for %v", p.limits.Trainer))
+		p.fail(fmt.Errorf("no parameter server has been available for %v%s", p.limits.Trainer, p.unreachableHint()))
 	}
 }
 

@@ -50,7 +50,7 @@ const (
 func (m *Machine) waitsFor() (owner, why string) {
 	owner, why = m.waitsForInPhase()
 	if owner == cluster && m.takeover == nil {
-		why += m.placement.upgradeHint()
+		why += m.placement.upgradeHint() + m.unreachableHint()
 	}
 	return owner, why
 }

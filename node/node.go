@@ -30,6 +30,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/net/pki"
 	"parley/internal/net/protocol"
+	"parley/internal/net/reach"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/process/memory"
@@ -120,6 +121,7 @@ type Config struct {
 // Node is one member of a cluster, with the services of its roles.
 type Node struct {
 	hearing   *rpc.Hearing
+	monitor   *reach.Monitor // of workNetwork; nil within one process
 	config    Config
 	permit    *permit.Policy // what jobs may touch here
 	name      param.NodeID
@@ -169,9 +171,11 @@ func New(config Config) (*Node, error) {
 		config.Network = Secure(config.Keys)
 	}
 	hearing := new(rpc.Hearing)
+	var monitor *reach.Monitor
 	if tcp, ok := config.Network.(rpc.TCP); ok {
 		tcp.Hearing = hearing
 		config.Network = tcp
+		monitor = reach.NewMonitor(tcp, hearing, config.Logger)
 	}
 	listener, err := config.Network.Listen(config.Bind)
 	if err != nil {
@@ -179,6 +183,7 @@ func New(config Config) (*Node, error) {
 	}
 	n := &Node{config: config, permit: allowed, listener: listener, address: advertised(config, listener.Addr())}
 	n.hearing = hearing
+	n.monitor = monitor
 	hearing.SetAddress(n.address)
 	n.name = nameOf(n.address, config.Name)
 	if n.members, err = n.makeMembers(); err != nil {
@@ -269,6 +274,14 @@ func (n *Node) makeMembers() (membership, error) {
 
 func (n *Node) hasRole(role string) bool { return slices.Contains(n.config.Roles, role) }
 
+// workNetwork is the network for the work of jobs. Peers that cannot be reached on it are reported to the coordinator.
+func (n *Node) workNetwork() rpc.Network {
+	if n.monitor == nil {
+		return n.config.Network
+	}
+	return n.monitor.Network()
+}
+
 func (n *Node) assemble() {
 	logger := n.config.Logger.With("node", n.name)
 	ranges := psserver.New()
@@ -293,22 +306,27 @@ func (n *Node) assemble() {
 		modelFiles = func(id param.JobID) (*artifact.Prepared, error) { return n.coord.ModelFiles(id) }
 	}
 	n.agent = agent.New(agent.Config{ModelFiles: modelFiles, Certificate: certificate, Share: share, Node: n.name, Label: n.config.Label, Roles: n.config.Roles, Bind: n.address, Version: n.config.Version, Cores: usableCores(),
-		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.reason, Memory: guard, Resources: n.resources.Load, Counters: countersOf(interfaceOf(n.listener.Addr())), Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.config.Network, Ranges: ranges, Library: library, Embedded: n.config.Library != nil, Logger: logger,
+		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.reason, Memory: guard, Resources: n.resources.Load, Counters: countersOf(interfaceOf(n.listener.Addr())), Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.workNetwork(), Ranges: ranges, Library: library, Embedded: n.config.Library != nil, Logger: logger,
 		MemoryLimit: limit, Predecessor: predecessorIn(n.config.DataDir),
-		Hearing: n.hearing, Uploads: n.uploads, Unattended: n.config.Unattended, Replaced: n.members.Replaced, Superseded: n.superseded, Coordinator: func() string { bind, _ := n.members.Coordinator(); return bind }})
+		Hearing: n.hearing, Monitor: n.monitor, Uploads: n.uploads, Unattended: n.config.Unattended, Replaced: n.members.Replaced, Superseded: n.superseded, Coordinator: func() string { bind, _ := n.members.Coordinator(); return bind }})
 	scratch.SetDirectory(n.config.DataDir)
 	n.agent.Models().Spares = n.config.SpareDirs
 	if n.hasRole(Coordinator) {
 		var vanished func(string) bool
+		var dialBack func(context.Context, string, param.NodeID) *parleyv1.LinkFailure
 		if tcp, ok := n.config.Network.(rpc.TCP); ok {
 			vanished = tcp.Vanished
+			dialBack = func(ctx context.Context, bind string, node param.NodeID) *parleyv1.LinkFailure {
+				return reach.Check(ctx, tcp, bind, node)
+			}
 		}
 		if n.hasRole(Trainer) || n.config.Library != nil { // the agent accounts for the same jobs
 			guard = nil
 		}
 		n.coord = coordserver.New(coordserver.Config{Node: n.name, Label: n.config.Label, Version: n.config.Version, Leader: n.members.Coordinator,
 			Hooks: method.HooksOf, CheckSaver: n.agent.CheckSaver, Memory: guard,
-			Lease: coordserver.DefaultLease, ServerLease: coordserver.DefaultServerLease, Limits: n.config.Limits, Room: n.config.Room, Keep: n.config.Keep, Resources: n.resources.Load, Outputs: n.outputs(), Dir: n.config.JobsDir, Group: group, Vanished: vanished, Observe: n.track, Logger: logger})
+			Lease: coordserver.DefaultLease, ServerLease: coordserver.DefaultServerLease, Limits: n.config.Limits, Room: n.config.Room, Keep: n.config.Keep, Resources: n.resources.Load, Outputs: n.outputs(), Dir: n.config.JobsDir, Group: group, Vanished: vanished,
+			DialBack: dialBack, Observe: n.track, Logger: logger})
 	}
 	if n.raft != nil {
 		n.raft.Attach(n.coord, n.agent)
@@ -431,6 +449,11 @@ func (d *clusterService) Describe(_ context.Context, r *parleyv1.DescribeRequest
 	bind, _ := n.members.Coordinator()
 	return &parleyv1.DescribeReply{Node: string(n.name), Label: n.config.Label, Gossip: n.members.Gossip(), Coordinator: bind,
 		Version: n.config.Version, Members: n.members.Members(), Protocol: protocol.Version, Rules: job.RunRules, Waits: n.waitReason(), Group: n.members.Group()}, nil
+}
+
+// Echo lets another node check that it reaches this one.
+func (d *clusterService) Echo(_ context.Context, r *parleyv1.EchoRequest) (*parleyv1.EchoReply, error) {
+	return reach.Answer(d.node.name, r)
 }
 
 // staticMembership is the membership of a node without gossip, which is given the coordinator's address.

@@ -28,6 +28,7 @@ const (
 // checks that only admins change the jobs of others.
 var methodRoles = map[string][]string{
 	parleyv1.Cluster_Describe_FullMethodName: {Coordinator, Server, Trainer, admin, submit, read},
+	parleyv1.Cluster_Echo_FullMethodName:     {Coordinator, Server, Trainer},
 	gatherMethod:                             {admin, submit, read},
 
 	parleyv1.Jobs_Status_FullMethodName:  {Coordinator, Server, Trainer, admin, submit, read}, // nodes deliver results

@@ -38,6 +38,9 @@ func memberOf(x *parleyv1.MemberStatus) httpapi.Member {
 		Memory: usageOf(float64(x.GetMemory()), float64(x.GetMemoryLimit())), CPU: usageOf(r.GetCpu(), float64(r.GetCores())),
 		Disk:      usageOf(float64(r.GetDisk()-r.GetDiskFree()), float64(r.GetDisk())),
 		JobMemory: x.GetJobMemory(), JobDisk: x.GetJobDisk()}
+	for _, l := range x.GetUnreachable() {
+		m.Unreachable = append(m.Unreachable, httpapi.BrokenLink{From: l.GetFrom(), Address: l.GetAddress(), Error: l.GetError()})
+	}
 	if r != nil && r.Sent != nil && linalg.FiniteScalar(r.GetSent()+r.GetReceived()) {
 		m.Network = &httpapi.Traffic{Sent: math.Round(r.GetSent()), Received: math.Round(r.GetReceived())}
 	}

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"path/filepath"
+	"slices"
 
 	"parley/internal/net/rpc"
 	"parley/node/upload"
@@ -17,8 +18,16 @@ func (n *Node) newUploads() *upload.Client {
 		store.Limit = n.config.MaxUploads
 	}
 	service := &upload.Service{Node: string(n.name), Store: upload.NewStore(store), Permit: n.permit,
-		Network: n.config.Network, Members: n.members.Members}
-	return &upload.Client{Network: n.config.Network, Own: service, AtCoordinator: n.config.Unattended, Entry: func() string { return n.address }}
+		Network: n.workNetwork(), Members: n.reachableMembers}
+	return &upload.Client{Network: n.workNetwork(), Own: service, AtCoordinator: n.config.Unattended, Entry: func() string { return n.address }}
+}
+
+// reachableMembers returns the nodes that may be asked about uploads and checkpoints: this one, and those that the
+// coordinator has not left out. Behind a wrong MTU, a node would answer a survey and then never receive its file.
+func (n *Node) reachableMembers() []*parleyv1.Member {
+	return slices.DeleteFunc(n.members.Members(), func(m *parleyv1.Member) bool {
+		return m.GetNode() != string(n.name) && n.agent.IsLeftOut(m.GetNode())
+	})
 }
 
 func (n *Node) uploadsInUse(ctx context.Context) ([]string, error) {

@@ -88,17 +88,17 @@ func jobSubcommand(use, short, long string, wanted func(phase string) bool, call
 }
 
 // statusOf returns an action that prints a job's status as JSON, or with the function text.
-func statusOf(text func(j *parleyv1.JobStatus)) jobAction {
+func statusOf(text func(*parleyv1.JobStatus, []*parleyv1.MemberStatus)) jobAction {
 	return func(_ context.Context, _ *client.Client, s *parleyv1.StatusReply, _ string, asJSON bool) error {
 		if asJSON {
 			return printJSON(os.Stdout, node.StatusOf(s))
 		}
-		text(s.GetJobs()[0])
+		text(s.GetJobs()[0], s.GetMembers())
 		return nil
 	}
 }
 
-func showJob(j *parleyv1.JobStatus) {
+func showJob(j *parleyv1.JobStatus, members []*parleyv1.MemberStatus) {
 	hideLimit := terminalWidth() > 0 && (j.GetConverges() || j.GetRounds() == 0)
 	epoch, loss := "epoch", "progressive, this epoch"
 	if name := kind.EpochName(j.GetKind()); name != epoch && terminalWidth() > 0 {
@@ -116,12 +116,12 @@ func showJob(j *parleyv1.JobStatus) {
 		display.Printf("window    %v\n", described.Window)
 	}
 	display.Println()
-	printJobWarning(os.Stdout, j.GetJob(), j.GetWarning())
+	printTroubles(j, members)
 	printEvents(j, func(artifact.Event) bool { return true })
 }
 
 // whyJob prints what a job is waiting for, and the events that led to it.
-func whyJob(j *parleyv1.JobStatus) {
+func whyJob(j *parleyv1.JobStatus, members []*parleyv1.MemberStatus) {
 	switch {
 	case j.GetCause() != "":
 		display.Printf("job %s is over: %s\n", j.GetJob(), display.Block(j.GetCause()))
@@ -133,8 +133,16 @@ func whyJob(j *parleyv1.JobStatus) {
 		display.Printf("job %s is %s and waits for %s\n", j.GetJob(), j.GetPhase(), waitReason(j))
 	}
 	display.Printf("restarts: %d\n\n", j.GetRestarts())
-	printJobWarning(os.Stdout, j.GetJob(), j.GetWarning())
+	printTroubles(j, members)
 	printEvents(j, func(e artifact.Event) bool { return !e.OfEpoch() })
+}
+
+// printTroubles prints what is wrong with a job, and with the nodes that it could use.
+func printTroubles(j *parleyv1.JobStatus, members []*parleyv1.MemberStatus) {
+	printJobWarning(os.Stdout, j.GetJob(), j.GetWarning())
+	if !hasEnded(j.GetPhase()) {
+		printUnreachable(os.Stdout, members)
+	}
 }
 
 func printEvents(j *parleyv1.JobStatus, wanted func(artifact.Event) bool) {

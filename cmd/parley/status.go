@@ -39,6 +39,9 @@ func statusCommand() *cobra.Command {
 A last table has the memory and the disk of each node, with the jobs' shares. Those of the memory are
 estimates. Those of the disk are the largest models, checkpoints and uploads.
 
+A warning names each node that gets no work because it is unreachable: who could not reach which
+address, and the error.
+
 Exit codes: 0 success; 2 usage error; 3 cluster unreachable.`,
 		Example: `  parley status --cluster 127.0.0.1:7700
   parley status --json`,
@@ -109,6 +112,7 @@ func printStatus(out io.Writer, s *parleyv1.StatusReply, terminal bool) error {
 				m.GetNode(), dateOf(time.Unix(m.GetCertificateEnds(), 0), ""))
 		}
 	}
+	printUnreachable(out, s.GetMembers())
 	for _, j := range jobs {
 		printJobWarning(out, j.GetJob(), j.GetWarning())
 	}
@@ -138,6 +142,16 @@ func printRoom(out io.Writer, members []httpapi.Member) error {
 		line("disk", m.Disk, m.JobDisk)
 	}
 	return w.Flush()
+}
+
+// printUnreachable prints a warning for each broken link for which a node gets no work.
+func printUnreachable(out io.Writer, members []*parleyv1.MemberStatus) {
+	if sentences := client.DescribeUnreachable(members); len(sentences) > 0 {
+		display.Fprintln(out)
+		for _, sentence := range sentences {
+			display.Fprintf(out, "warning: %s\n", sentence)
+		}
+	}
 }
 
 // printJobWarning prints the warning of a running job, if any.

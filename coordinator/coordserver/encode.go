@@ -74,7 +74,8 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		s := &parleyv1.StreamOrder{Job: id}
 		m.Body, fill = &parleyv1.CoordinatorMessage_Stream{Stream: s}, r.streamOrder(s, o.Stream)
 	case o.End != nil:
-		m.Body = &parleyv1.CoordinatorMessage_End{End: &parleyv1.End{Job: id, Reason: o.End.Reason, Again: o.End.Again, DonePlan: o.End.DonePlan}}
+		m.Body = &parleyv1.CoordinatorMessage_End{End: &parleyv1.End{Job: id, Reason: o.End.Reason, Again: o.End.Again,
+			Disowned: o.End.Disowned, DonePlan: o.End.DonePlan}}
 	default:
 		r.encodePlacement(m, o)
 	}

@@ -24,9 +24,10 @@ func (p *heartbeatTracker) beat(now time.Time) {
 }
 
 // acknowledge answers a heartbeat. With the sequence 0 it only shows that the coordinator is there.
-func (x *session) acknowledge(now time.Time, sequence uint64, silent []string) {
+func (x *session) acknowledge(now time.Time, sequence uint64, silent, vacant []string) {
 	x.acked = now
-	ack := &parleyv1.HeartbeatAck{Sequence: sequence, DrainDelayed: x.drainDelayed, UnderLoad: x.underLoad(), Silent: silent}
+	ack := &parleyv1.HeartbeatAck{Sequence: sequence, DrainDelayed: x.drainDelayed, UnderLoad: x.underLoad(),
+		Silent: silent, Vacant: vacant}
 	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: ack}})
 }
 
@@ -130,6 +131,7 @@ func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
 	x.idle, x.noWorkers = h.GetIdle(), len(h.GetWorkers()) == 0
 	x.member.Counters, x.member.MemoryLimit = decodeCounters(now, h.GetCounters()), h.GetMemoryLimit()
 	x.load.note(x.member, h)
+	x.linkBusy = h.GetLinkBusy()
 	x.outOfMemory = nil
 	x.ends, x.late = h.GetCertificateEnds(), h.GetCertificateLate()
 	x.memory, x.jobMemory, x.resources = h.GetMemory(), h.GetJobMemory(), h.GetResources()
@@ -143,7 +145,7 @@ func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
 func (t *sessionTable) ackDelayed(now time.Time) {
 	for _, x := range t.byNode {
 		if now.Sub(x.acked) > silentFor/2 && (x.messagePending.Load() || x.heartbeat.last.After(x.acked)) {
-			x.acknowledge(now, 0, t.silentAddresses())
+			x.acknowledge(now, 0, t.silentAddresses(), nil)
 		}
 	}
 }

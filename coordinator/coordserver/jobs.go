@@ -86,7 +86,7 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 		rec.machine.Enqueue()
 	}
 	s.addLocked(rec)
-	s.stepLocked(rec, func() { rec.join(now, s.mu.nodes.filter(every)) })
+	s.stepLocked(rec, func() { rec.join(now, s.mu.nodes.filter(isChecked)) })
 	s.expireJobsLocked(time.Now())
 	return &parleyv1.SubmitReply{Job: string(rec.id), Beside: string(beside)}, nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/coordinator/reachability"
 	"parley/internal/linalg/buffer"
 	"parley/internal/net/protocol"
 	"parley/internal/param"
@@ -24,6 +25,8 @@ type sessionTable struct {
 	expired expiredLeases
 	silent  []*session            // as of the last tick: see findSilent
 	sought  map[param.NodeID]bool // absent nodes whose addresses are being probed
+	reach   *reachability.Table
+	leftOut []string // the unreachable nodes, as all nodes were last told
 
 	lost        []lostNode // oldest first
 	rosterDirty bool
@@ -37,6 +40,7 @@ func (t *sessionTable) has(x *session) bool { return t.byNode[x.member.Node] == 
 func (t *sessionTable) disconnect(why string) {
 	for _, x := range t.byNode {
 		x.cancel(param.Errorf(param.Retryable, "%s", why))
+		t.reach.Leave(x.member.Node)
 	}
 	clear(t.byNode)
 }
@@ -44,8 +48,9 @@ func (t *sessionTable) disconnect(why string) {
 // membersLocked returns all nodes in the order of their names, with what they have of each job.
 func (s *Server) membersLocked(now time.Time) (list []*parleyv1.MemberStatus) {
 	members := map[param.NodeID]*parleyv1.MemberStatus{}
-	for _, x := range s.mu.nodes.filter(every) {
+	for _, x := range s.mu.nodes.filter(isChecked) {
 		m := x.status(now)
+		m.Unreachable = s.mu.nodes.brokenLinks(x.member.Node)
 		list, members[x.member.Node] = append(list, m), m
 	}
 	for _, r := range s.mu.jobs.active {
@@ -127,6 +132,9 @@ func (t *sessionTable) builds(own protocol.Build, but string) []protocol.Build {
 }
 
 func every(*session) bool { return true }
+
+// isChecked reports whether jobs and users may know of a node: it no longer waits for its first dial-back.
+func isChecked(x *session) bool { return !x.unchecked }
 
 // drain starts moving all work away from a node that wants to leave.
 func (s *Server) drain(x *session) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/linalg/buffer"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
@@ -68,7 +69,8 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 	switch r := s.mu.jobs.byID[id]; {
 	case m.GetPiece() != nil || err != nil:
 	case m.GetHeartbeat() != nil:
-		x.acknowledge(now, m.GetHeartbeat().GetSequence(), s.mu.nodes.silentAddresses())
+		vacant := s.mu.nodes.reach.Report(now, x.member.Node, buffer.Map(m.GetHeartbeat().GetUnreached(), decodeLinkFailure))
+		x.acknowledge(now, m.GetHeartbeat().GetSequence(), s.mu.nodes.silentAddresses(), vacant)
 		x.noteHeartbeat(now, m.GetHeartbeat())
 		s.mu.nodes.noteHeard(now, m.GetHeartbeat().GetHeard())
 		for _, active := range s.mu.jobs.active { // an idle node's heartbeat mentions no job

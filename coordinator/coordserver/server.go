@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/coordinator/reachability"
 	"parley/internal/job"
 	"parley/internal/job/kind"
 	"parley/internal/param"
@@ -64,6 +65,9 @@ type Config struct {
 	Group func() []string
 	// Vanished reports, within a second or two, that no node is at an address any more. It may be nil.
 	Vanished func(bind string) bool
+	// DialBack calls the node with a name at its address, and returns nil if it answers. Without it, all nodes count as
+	// reachable from the coordinator.
+	DialBack func(ctx context.Context, bind string, node param.NodeID) *parleyv1.LinkFailure
 	// Observe, unless nil, is told of each job that is submitted or recovered. It is called under the Server's
 	// lock, so it must neither block nor read the log.
 	Observe func(JobLog)
@@ -90,7 +94,9 @@ type Server struct {
 	use    sync.Once
 	large  sendLimiter
 	memory memoryHolder
-	mu     struct {
+	// dialing has an element for each dial-back in progress.
+	dialing chan struct{}
+	mu      struct {
 		sync.Mutex
 		nodes     sessionTable
 		jobs      jobTable
@@ -111,9 +117,10 @@ type Server struct {
 func New(config Config) *Server {
 	config.Room, config.Keep = cmp.Or(config.Room, DefaultQueueLimits), cmp.Or(config.Keep, DefaultRetention)
 	s := &Server{config: config, used: make(chan struct{}), large: make(sendLimiter, largeSends)}
+	s.dialing = make(chan struct{}, maxDialBacks)
 	s.store = jobStore{dir: config.Dir, replicated: s.replicated(), changed: make(chan struct{}, 1)}
 	s.mu.nodes = sessionTable{byNode: map[param.NodeID]*session{}, sought: map[param.NodeID]bool{}, expired: expiredLeases{},
-		wakeStore: s.store.wake}
+		reach: reachability.New(config.Node), wakeStore: s.store.wake}
 	s.memory.server, s.mu.jobs = s, newJobTable()
 	s.mu.loads = newLoadTracker()
 	s.mu.running = context.Background()
@@ -170,6 +177,7 @@ func (s *Server) tick(at time.Time) {
 	s.mu.nodes.ackDelayed(now)
 	s.mu.jobs.retire()
 	s.announceJoinsLocked(now)
+	s.reviewReachLocked(now)
 	for _, r := range s.mu.jobs.active {
 		s.guardLocked(r, func() {
 			r.machine.Tick(now)
@@ -202,6 +210,7 @@ func (s *Server) endSessionLocked(x *session, cause error) {
 		return
 	}
 	delete(s.mu.nodes.byNode, x.member.Node)
+	s.mu.nodes.reach.Leave(x.member.Node)
 	x.cancel(cause)
 	if s.shuttingDownLocked() {
 		return

@@ -51,7 +51,7 @@ func (s *Server) requeueLocked(r *jobRecord, reason string) {
 	clear(r.orders) // their plan is gone; their number stays, which a write in progress has recorded
 	s.setMachineLocked(r, r.machine.Requeue(now, reason))
 	r.packed = nil
-	r.join(now, s.mu.nodes.filter(every))
+	r.join(now, s.mu.nodes.filter(isChecked))
 }
 
 // setMachineLocked gives a job another machine.
@@ -94,7 +94,9 @@ func isLarger(x *session, bytes int64) bool {
 // hasLarger reports whether a trainer and a server remain without a node that has one of these roles, and without those of
 // its size.
 func (t *sessionTable) hasLarger(small *session) bool {
-	larger := t.filter(func(x *session) bool { return isLarger(x, small.member.Memory) && !x.draining })
+	larger := t.filter(func(x *session) bool {
+		return isLarger(x, small.member.Memory) && !x.draining && x.member.Unreachable == ""
+	})
 	return small.member.Memory > 0 && (small.member.Trainer || small.member.Server) &&
 		slices.ContainsFunc(larger, func(x *session) bool { return x.member.Trainer }) &&
 		slices.ContainsFunc(larger, func(x *session) bool { return x.member.Server })

@@ -18,6 +18,11 @@ groups:
         for: 30s
         labels: {severity: warning}
         annotations: {summary: "nodes with the role {{ $labels.role }}: {{ $value }}, fewer than within the last 10 minutes"}
+      - alert: ParleyNodeUnreachable
+        expr: parley_cluster_unreachable_nodes > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "unreachable nodes that get no work: {{ $value }}; parley status says why"}
       - alert: ParleyNoCoordinator
         expr: absent(parley_cluster_members)
         for: 1m

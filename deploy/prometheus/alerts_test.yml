@@ -10,6 +10,7 @@ tests:
       - {series: 'parley_node_ready{job="parley",instance="ps-2:7780"}', values: '0x30'}
       - {series: 'parley_cluster_members{role="ps"}', values: '2x6 1x80'}
       - {series: 'parley_cluster_members{role="trainer"}', values: '2x6 3x80'}
+      - {series: 'parley_cluster_unreachable_nodes', values: '0x6 1x30'} # one from 70 s on
       - {series: 'parley_node_disk_bytes{instance="ps-1:7780"}', values: '100x30'}
       - {series: 'parley_node_disk_free_bytes{instance="ps-1:7780"}', values: '9x30'}
       - {series: 'parley_node_disk_bytes{instance="ps-2:7780"}', values: '100x30'}
@@ -34,6 +35,12 @@ tests:
           - exp_labels: {severity: warning, role: ps}
             exp_annotations: {summary: "nodes with the role ps: 1, fewer than within the last 10 minutes"}
       - {alertname: ParleyNodeLost, eval_time: 700s} # the alert for a node that does not return ends after ten minutes
+      - {alertname: ParleyNodeUnreachable, eval_time: 120s}
+      - alertname: ParleyNodeUnreachable
+        eval_time: 130s
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: "unreachable nodes that get no work: 1; parley status says why"}
       - {alertname: ParleyNoCoordinator, eval_time: 100s}
       - {alertname: ParleyDiskFull, eval_time: 50s}
       - alertname: ParleyDiskFull

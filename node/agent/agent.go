@@ -23,6 +23,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/net/protocol"
+	"parley/internal/net/reach"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
 	"parley/internal/process/clock"
@@ -45,7 +46,8 @@ type Config struct {
 	Cores   float64 // that the node may use
 	DataDir string  // for models and temporary files
 	Network rpc.Network
-	Hearing *rpc.Hearing // of Network; may be nil
+	Hearing *rpc.Hearing   // of Network; may be nil
+	Monitor *reach.Monitor // of Network; may be nil
 	Ranges  *psserver.Server
 	Library *DatasetCache // shared by the agents of a process
 	// Embedded says that all trainers are in this process, so there is no point in sharing a scan.
@@ -123,8 +125,9 @@ type Agent struct {
 	delivering sync.Mutex  // held while results are written to an output
 	inSession  atomic.Bool // a coordinator has welcomed this node and is there
 
-	fallbacks    atomic.Int64 // see Fallbacks
-	drainDelayed atomic.Bool  // as in the last parleyv1.HeartbeatAck
+	fallbacks    atomic.Int64                     // see Fallbacks
+	drainDelayed atomic.Bool                      // as in the last parleyv1.HeartbeatAck
+	leftOut      atomic.Pointer[parleyv1.LeftOut] // the last one of the current session, or nil
 
 	ctx   context.Context  // of Run
 	group panics.WaitGroup // of cleanups and deliveries
@@ -185,6 +188,24 @@ func (a *Agent) queueRejection(r *parleyv1.Refused) {
 
 // InSession reports whether the node is registered with a coordinator now.
 func (a *Agent) InSession() bool { return a.inSession.Load() }
+
+// IsLeftOut reports whether the coordinator gives a node no work, because others cannot reach it.
+func (a *Agent) IsLeftOut(node string) bool {
+	return slices.Contains(a.leftOut.Load().GetNodes(), node)
+}
+
+// noteLeftOut keeps the coordinator's list of unreachable nodes, and logs when this one enters or leaves it.
+func (a *Agent) noteLeftOut(list *parleyv1.LeftOut) {
+	was := a.IsLeftOut(string(a.config.Node))
+	a.leftOut.Store(list)
+	switch is := a.IsLeftOut(string(a.config.Node)); {
+	case is && !was:
+		a.config.Logger.Warn("this node gets no work, because connections between it and other nodes fail: "+
+			"parley status says which", "address", a.config.Bind)
+	case was && !is:
+		a.config.Logger.Info("this node can be reached again")
+	}
+}
 
 // Handovers returns the service that takes ranges in from other servers.
 func (a *Agent) Handovers() *HandoverService {
@@ -256,6 +277,7 @@ func (a *Agent) session(ctx context.Context, address string) error {
 		MemoryLimit: a.config.MemoryLimit, Predecessor: a.config.Predecessor}}})
 	s.group.Go(func() { cancel(s.out.Each(ctx, s.sendOne)) })
 	s.group.Go(func() { cancel(s.heartbeats(ctx, address)) })
+	s.group.Go(func() { a.config.Monitor.Run(ctx) })
 	return s.receive(ctx, address)
 }
 

@@ -99,7 +99,7 @@ func (a *Agent) drop(id param.JobID, reason string, end *parleyv1.End) {
 	}
 	a.config.Logger.Info("job ended here", "job", id, "reason", reason)
 	if end.GetDisowned() {
-		w.disown()
+		w.disown(reason)
 	}
 	w.stop(reason)
 	a.group.Go(func() { // in the background, so as not to delay heartbeats

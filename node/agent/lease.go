@@ -30,6 +30,9 @@ func (m *trafficMeter) note(now time.Time, c *parleyv1.Counters) {
 	m.bytes, m.measured = bytes, now
 }
 
+// isBusy reports whether the link was busy within the last two heartbeats.
+func (m *trafficMeter) isBusy(now time.Time) bool { return now.Sub(m.busy) < 2*heartbeatEvery }
+
 // checkLease ends the session if the coordinator is silent or replaced, or if the node is idle and gossip names
 // another one.
 func (s *session) checkLease(now time.Time, passed time.Duration, address string) error {

@@ -294,14 +294,14 @@ func (w *jobRunner) refused(id param.Worker, term param.Term, message string) {
 	w.agent.queueRejection(&parleyv1.Refused{Job: string(w.id), Worker: uint32(id), Term: uint64(term), Message: message})
 }
 
-// disown notes that all workers here have lost their terms with the session.
-func (w *jobRunner) disown() {
+// disown notes that all workers here have lost their terms for a reason.
+func (w *jobRunner) disown(reason string) {
 	w.mu.Lock()
 	held := w.held
 	w.held = map[param.Worker]param.Term{}
 	w.mu.Unlock()
 	for id, term := range held {
-		w.refused(id, term, "the node's session had ended")
+		w.refused(id, term, reason)
 	}
 }
 

@@ -158,6 +158,8 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 	h := &parleyv1.Heartbeat{Sequence: sequence, Idle: idle, Ranges: s.rangeStatus(),
 		Counters: config.Counters(), Resources: config.Resources(), Store: config.Store(), Heard: s.heard()}
 	s.traffic.note(time.Now(), h.Counters)
+	h.Unreached = config.Monitor.Failures()
+	h.LinkBusy = s.traffic.isBusy(time.Now())
 	used, shares := config.Memory.Latest()
 	h.Memory, h.MemoryLimit, h.JobMemory = used.Used, used.Limit, map[string]int64{}
 	for id, share := range shares {
@@ -253,6 +255,7 @@ func (s *session) handle(m *parleyv1.CoordinatorMessage) {
 		s.coordinator = b.Welcome.GetNode()
 		s.mu.Unlock()
 		s.agent.config.Predecessor = nil // it has been reported; only the goroutine of Run uses it
+		s.agent.leftOut.Store(nil)
 		s.agent.inSession.Store(true)
 		s.agent.register.Do(func() { close(s.agent.registered) })
 	case *parleyv1.CoordinatorMessage_Ack:
@@ -266,6 +269,9 @@ func (s *session) handle(m *parleyv1.CoordinatorMessage) {
 		s.mu.Unlock()
 		s.loaded.Store(b.Ack.GetUnderLoad())
 		s.agent.drainDelayed.Store(b.Ack.GetDrainDelayed())
+		s.agent.config.Monitor.Forget(b.Ack.GetVacant())
+	case *parleyv1.CoordinatorMessage_LeftOut:
+		s.agent.noteLeftOut(b.LeftOut)
 	case *parleyv1.CoordinatorMessage_Poll:
 		s.beatNow()
 	case *parleyv1.CoordinatorMessage_End:

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/coordinator/reachability"
 	"parley/internal/job"
 	"parley/internal/net/protocol"
 	"parley/internal/net/rpc"
@@ -78,7 +79,27 @@ func (c *Client) Uploads() *upload.Client {
 		return &upload.Client{Network: c.network, Entry: func() string { return first }, Offline: c.Offline,
 			AtCoordinator: true}
 	}
-	return &upload.Client{Network: c.network, Entry: func() string { return c.coordinator }, Failover: c.awaitLeader}
+	return &upload.Client{Network: c.network, Entry: func() string { return c.coordinator }, Failover: c.awaitLeader,
+		Unreachable: c.unreachableWithRole}
+}
+
+// unreachableWithRole implements upload.Client.Unreachable.
+func (c *Client) unreachableWithRole(ctx context.Context, role string) []string {
+	status, _ := c.Status(ctx, "") // the caller's own requests report an unavailable coordinator
+	return DescribeUnreachable(slices.DeleteFunc(status.GetMembers(), func(m *parleyv1.MemberStatus) bool {
+		return !slices.Contains(m.GetRoles(), role)
+	}))
+}
+
+// DescribeUnreachable returns a sentence for each broken link for which a node gets no work.
+func DescribeUnreachable(members []*parleyv1.MemberStatus) (sentences []string) {
+	for _, m := range members {
+		for _, l := range m.GetUnreachable() {
+			link := reachability.Link{From: param.NodeID(l.GetFrom()), Address: l.GetAddress(), Error: l.GetError()}
+			sentences = append(sentences, fmt.Sprintf("node %s gets no work: %v", m.GetNode(), link))
+		}
+	}
+	return sentences
 }
 
 // awaitLeader connects to the current coordinator. It fails if a Raft group elects none.

@@ -17,10 +17,13 @@ var (
 	sentDesc        = nodeDesc("sent_bytes_per_second", "Outbound traffic of the node's network interface in the last seconds.")
 	receivedDesc    = nodeDesc("received_bytes_per_second", "Inbound traffic of the node's network interface in the last seconds.")
 	lostDesc        = prometheus.NewDesc("parley_cluster_lost_nodes", "Nodes that were lost in the last hour, without those that left on request.", nil, nil)
+	unreachableDesc = prometheus.NewDesc("parley_cluster_unreachable_nodes",
+		"Registered nodes that get no work, because connections between them and other nodes fail.", nil, nil)
 )
 
 func collectNodes(s *Status, out chan<- prometheus.Metric) {
 	out <- prometheus.MustNewConstMetric(lostDesc, prometheus.GaugeValue, float64(s.Failures()))
+	out <- prometheus.MustNewConstMetric(unreachableDesc, prometheus.GaugeValue, float64(s.UnreachableNodes()))
 	for _, m := range s.Members {
 		gauge := func(desc *prometheus.Desc, value float64) {
 			out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, m.Node)
@@ -45,6 +48,16 @@ func collectNodes(s *Status, out chan<- prometheus.Metric) {
 func (s *Status) Failures() (n int) {
 	for _, m := range s.Lost {
 		if !m.Drained {
+			n++
+		}
+	}
+	return n
+}
+
+// UnreachableNodes returns how many members get no work because of broken links.
+func (s *Status) UnreachableNodes() (n int) {
+	for _, m := range s.Members {
+		if m.IsUnreachable() {
 			n++
 		}
 	}

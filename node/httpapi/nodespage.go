@@ -70,7 +70,7 @@ func (m *Member) measure(key string) float64 {
 	case key == "network" && m.Network != nil:
 		return m.Network.Sent + m.Network.Received
 	case key == "load":
-		return float64(int(10*m.Memory.Share())) + 10*boolValue(m.Late() || m.Memory.Full() || m.Disk.Full()) + boolValue(len(m.Workers)+len(m.Ranges) > 0)/2
+		return float64(int(10*m.Memory.Share())) + 10*boolValue(m.Late() || m.IsUnreachable() || m.Memory.Full() || m.Disk.Full()) + boolValue(len(m.Workers)+len(m.Ranges) > 0)/2
 	}
 	return 0
 }
@@ -84,6 +84,7 @@ func alertsOf(s *Status) (alerts []string) {
 		text string
 		of   func(*Member) bool
 	}{
+		{"No work goes to %s, because connections between the nodes fail.", (*Member).IsUnreachable},
 		{"Memory is nearly full on %s.", func(m *Member) bool { return m.Memory.Full() }},
 		{"The disk is nearly full on %s.", func(m *Member) bool { return m.Disk.Full() }},
 		{"The certificate has not been renewed on %s: see the log there.", func(m *Member) bool { return m.CertificateLate }},
@@ -126,6 +127,9 @@ func (u *Usage) Free() float64 { return u.Limit - u.Used }
 
 // Late reports whether the node's heartbeats are overdue.
 func (m *Member) Late() bool { return m.Silent > lateAfter }
+
+// IsUnreachable reports whether the node gets no work because of a broken link.
+func (m *Member) IsUnreachable() bool { return len(m.Unreachable) > 0 }
 
 // Jobs returns the jobs that the node works on.
 func (m *Member) Jobs() (ids []string) {

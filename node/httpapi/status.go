@@ -54,9 +54,18 @@ type Member struct {
 	// and uploads that it keeps, for the jobs with the largest ones.
 	JobMemory map[string]int64 `json:"job_memory,omitempty"`
 	JobDisk   map[string]int64 `json:"job_disk,omitempty"`
+	// Unreachable says why the node gets no work. It is empty for a usable node.
+	Unreachable []BrokenLink `json:"unreachable,omitempty"`
 	// Of a lost node: why its session has ended, and whether it has left on request.
 	Cause   string `json:"cause,omitempty"`
 	Drained bool   `json:"drained,omitempty"`
+}
+
+// BrokenLink says that a node cannot reach an address.
+type BrokenLink struct {
+	From    string `json:"from"` // the node's name
+	Address string `json:"address"`
+	Error   string `json:"error"`
 }
 
 // Usage is how much of a resource is used.

@@ -43,6 +43,9 @@ func (r *trialRoom) useProcess() {
 func (r *trialRoom) useMembers(members []*parleyv1.MemberStatus) {
 	r.trainers, r.servers, r.cores, r.memory = 0, 0, math.MaxInt, math.MaxInt64
 	for _, m := range members {
+		if len(m.GetUnreachable()) > 0 {
+			continue
+		}
 		if slices.Contains(m.GetRoles(), node.Server) {
 			r.servers++
 		}

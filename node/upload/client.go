@@ -36,6 +36,8 @@ type Client struct {
 	Failover func(context.Context) error
 	// Offline, if set, reports an outage of this machine's link, which does not count against retryTimeout.
 	Offline func() bool
+	// Unreachable, if set, says why nodes with a role get no work. It is called while a Session waits for such a node.
+	Unreachable func(ctx context.Context, role string) []string
 	// Own is the service of the node on which this client runs. It is nil in a command-line client.
 	Own *Service
 	// AtCoordinator puts a copy of each upload on the coordinator's node, if that is a trainer with room. In a cluster
@@ -96,8 +98,8 @@ func withRole(nodes []*parleyv1.NodeReport, role string) []*parleyv1.NodeReport 
 // route returns an address at which this machine can reach a node, or "" if there is none. It checks the name of
 // whoever responds, since outside of the cluster's network the same address may belong to a different node.
 func (c *Client) route(ctx context.Context, entry string, n *parleyv1.NodeReport) (address string) {
-	if c.Own != nil {
-		return n.Addresses[0]
+	if c.Own != nil { // the last address is the advertised one, by which the coordinator knows the node
+		return n.Addresses[len(n.Addresses)-1]
 	}
 	if known, ok := c.routes.Load(n.Node); ok {
 		return known.(string)

@@ -45,6 +45,7 @@ type Session struct {
 	pins      []*sender
 	temporary []string // the uploads and results that Close discards
 	gaveUp    bool     // the session no longer waits for nodes to join
+	warned    bool     // it has said why nodes are unreachable
 }
 
 // NewSession returns a session, which the caller closes.
@@ -157,6 +158,7 @@ func (s *Session) ask(ctx context.Context, r *parleyv1.SurveyRequest, role strin
 		s.namespace, nodes = reply.Namespace, withRole(reply.Nodes, role)
 		if wait && len(nodes) == 0 && slices.ContainsFunc(withRole(reply.Nodes, coordinator), lacks) {
 			announce()
+			s.warnOfUnreachable(ctx, role)
 			return errNoNodes
 		}
 		return nil
@@ -166,6 +168,17 @@ func (s *Session) ask(ctx context.Context, r *parleyv1.SurveyRequest, role strin
 		return nil, nil
 	}
 	return nodes, err
+}
+
+// warnOfUnreachable tells the user, once, why the nodes with a role cannot be used.
+func (s *Session) warnOfUnreachable(ctx context.Context, role string) {
+	if s.Unreachable == nil || s.warned {
+		return
+	}
+	for _, reason := range s.Unreachable(ctx, role) {
+		s.warned = true
+		s.observer.Warn(reason)
+	}
 }
 
 // provide uploads an input unless every node that reads it sees the same files as this machine. The result has an empty

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -67,25 +66,17 @@ type fleetJob struct {
 }
 
 // startFleet has so many nodes register with one of several coordinators, until ctx ends. All of them say that they are at
-// one address of this process: a coordinator looks whether somebody is there when it misses a node.
+// one address of this process: a coordinator dials them back, and looks whether somebody is there when it misses one.
 func startFleet(ctx context.Context, nodes int, share share, coordinators ...string) (*fleet, error) {
-	door, err := net.Listen("tcp", "127.0.0.1:0")
+	door, err := rpc.TCP{}.Listen("127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
 	f := &fleet{share: share, coordinators: coordinators, jobs: map[string]*fleetJob{}}
-	context.AfterFunc(ctx, func() { _ = door.Close() })
-	f.group.Go(func() {
-		for {
-			conn, err := door.Accept()
-			if err != nil {
-				return
-			}
-			_ = conn.Close()
-		}
-	})
+	// A server without services answers a dial-back as the nodes of earlier releases do.
+	f.group.Go(func() { _ = rpc.NewServer(rpc.ServerConfig{Listener: door}).Run(ctx) })
 	for i := range nodes {
-		n := &fleetNode{fleet: f, name: fmt.Sprintf("%s-%04x", door.Addr(), i), bind: door.Addr().String(), role: "trainer", inRack: inRack(i), beats: map[uint64]time.Time{}, works: map[string]*fleetWork{}}
+		n := &fleetNode{fleet: f, name: fmt.Sprintf("%s-%04x", door.Addr(), i), bind: door.Addr(), role: "trainer", inRack: inRack(i), beats: map[uint64]time.Time{}, works: map[string]*fleetWork{}}
 		if i%5 == 0 {
 			n.role = "ps"
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/coordinator/reachability"
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/param"
@@ -21,6 +22,7 @@ type coordinatorNode struct {
 	machine  *coordinator.Machine
 	open     bool // its process is alive, and it believes that it is the leader
 	sessions map[param.NodeID]*session
+	links    *reachability.Table
 	orders   []coordinator.Order // not sent yet: they may wait until what has led to them is persisted
 	writing  bool
 	bound    bool   // orders wait for what is being written
@@ -49,6 +51,7 @@ func (w *World) Lead(member int, leads bool, state []byte) {
 // startCoordinator has a coordinator begin, with a new job or with what is persisted.
 func (w *World) startCoordinator(member int) {
 	o := &coordinatorNode{world: w, member: member, open: true, sessions: map[param.NodeID]*session{}}
+	o.links = reachability.New("coordinator")
 	if w.written == nil {
 		o.machine = coordinator.New("job", w.config.Job, nil, limits, w.clock())
 		if w.config.Force {
@@ -95,6 +98,7 @@ func (o *coordinatorNode) tick() {
 		return
 	}
 	w := o.world
+	o.reviewLinks()
 	o.machine.Tick(w.clock())
 	for _, name := range o.machine.Absent() {
 		if n := w.find(name); !n.alive {
@@ -121,6 +125,7 @@ func (o *coordinatorNode) step(from param.NodeID, a coordinator.Response) {
 func (o *coordinatorNode) leave(n *node, reason string) {
 	if o.open && o.sessions[n.name] != nil {
 		delete(o.sessions, n.name)
+		o.links.Leave(n.name)
 		o.machine.Leave(o.world.clock(), n.name, reason)
 		o.route()
 	}

@@ -13,6 +13,7 @@ type link struct{ from, to param.NodeID }
 func (w *World) transmit(from, to param.NodeID, deliver func()) {
 	if w.closed[link{from, to}] > w.Now() {
 		w.Faults.Blocked++
+		w.noteBlocked(link{from, to})
 		return
 	}
 	if w.Mishap(w.config.Drop, "lost messages") {
@@ -54,7 +55,7 @@ func (w *World) cutLink() {
 	if w.Chance(0.5) {
 		x = link{to.name, from}
 	}
-	w.closed[x] = w.Now() + w.UpTo(3*time.Second)
+	w.closed[x] = max(w.closed[x], w.Now()+w.UpTo(3*time.Second))
 	w.Tell("nothing gets from %s to %s", x.from, x.to)
 }
 

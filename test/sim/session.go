@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/coordinator/reachability"
 	"parley/internal/param"
 )
 
@@ -16,6 +17,8 @@ type node struct {
 	session *session // nil before the first
 	role    nodeRole
 	ended   int // how often it has dropped its work
+	// suspects are the peers to which a message was lost on a closed link.
+	suspects map[param.NodeID]bool
 }
 
 // nodeRole is the behavior of a simulated node as a trainer or a server.
@@ -62,11 +65,14 @@ func (s *session) begin(held coordinator.NodeInventory) {
 	}
 	o.leave(n, "it has connected anew")
 	o.sessions[n.name] = s
+	member := n.role.member()
+	o.links.Join(reachability.Node{Name: n.name, Address: member.Bind, Trainer: member.Trainer, Server: member.Server})
+	clear(n.suspects)
 	takingOver := o.machine.TakingOver()
 	if held.Any && !takingOver {
 		s.deliver(n.endJob)
 	}
-	o.machine.Join(o.world.clock(), n.role.member())
+	o.machine.Join(o.world.clock(), member)
 	if takingOver {
 		o.machine.Step(o.world.clock(), n.name, held)
 	}

@@ -224,7 +224,7 @@ func (f *FaultCounts) add(o FaultCounts) {
 
 // all returns how many faults there were. The other counts say what came of them.
 func (f FaultCounts) all() int {
-	return f.Kills + f.Stops + f.Joins + f.Servers + f.Drains + f.ServerStops + f.Coordinators + f.Unwritten + f.Stalls + f.Jumps + f.Dropped + f.Repeated + f.Blocked
+	return f.Kills + f.Stops + f.Joins + f.Servers + f.Drains + f.ServerStops + f.Coordinators + f.Unwritten + f.Stalls + f.Jumps + f.Dropped + f.Repeated + f.Blocked + f.Partitions
 }
 
 // TestReplay runs a seed twice: the same faults, so that one can be looked into.

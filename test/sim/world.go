@@ -42,6 +42,7 @@ type Config struct {
 	// KillCopied kills one server while every range has a replica. With OfficeKills, the coordinator dies with it.
 	KillCopied  bool
 	Cuts        int // links that fail in one direction for a while
+	Partitions  int // one-way or pairwise partitions that last until the coordinator has to leave a node out
 	Stalls      int // servers that pause for a while
 	Jumps       int // forward jumps of the coordinator's clock
 	OfficeKills int // coordinators that die, and another one takes their place
@@ -120,6 +121,8 @@ type FaultCounts struct {
 	LostHolders         int // parts that were needed when one of their holders was gone
 	LostParts           int // parts that were needed when all their holders were gone
 	Coordinators        int // that were replaced
+	Partitions          int
+	LeftOut, Readmitted int // changes of the nodes that get no work because of partitions
 	Dropped, Repeated   int
 	Blocked             int // messages dropped on a cut link
 	Undone              int // pulls answered from a range's previous version
@@ -197,6 +200,7 @@ func (w *World) scheduleFaults() {
 		{c.ServerKills, w.killServer}, {c.ServerStops, w.cutServer},
 		{c.ServerJoins, func() { w.Faults.Servers++; w.Tell("a server joins"); w.addServer() }},
 		{c.Drains, w.drainServer}, {c.Cuts, w.cutLink}, {c.Stalls, w.stall}, {c.Jumps, w.jumpClock},
+		{c.Partitions, w.partition},
 		{c.Unmounts, w.unmount}, {c.StorageErrors, w.breakStorage},
 		{c.coordinatorKills(), func() { w.replaceCoordinator(true) }},
 		{c.Takeovers, func() { w.replaceCoordinator(false) }},

@@ -43,7 +43,7 @@ var order = [][]string{
 	{"internal/linalg/topicmath", "internal/storage/permit", "internal/plan", "internal/text"},
 	{"internal/parse/coltype", "internal/text/lexicon"},
 	{"internal/feature", "internal/net/rpc"},
-	{"internal/diagnostics/drift"},
+	{"internal/diagnostics/drift", "internal/net/reach"},
 	{"internal/artifact", "internal/feature/datastats", "internal/plan/choice", "internal/diagnostics/selfcheck"},
 	{"internal/report/comparison", "internal/report/explain", "internal/artifact/inference", "internal/tune", "internal/tune/selection", "internal/artifact/warmstart", "internal/stream/streamjob", "internal/artifact/versions"},
 	{"internal/report/topics", "internal/report/effects", "internal/report/retraining"},
@@ -55,7 +55,7 @@ var order = [][]string{
 	{"datashard/lake", "datashard/store"},
 	{"datashard/lake/delta", "datashard/lake/iceberg", "datashard/lake/laketest", "datashard/store/protobuf", "datashard/store/rest", "datashard/store/storetest", "datashard/store/postgres/postgrestest"},
 	{"datashard/store/postgres", "datashard/store/kudu", "datashard/store/hbase", "datashard/store/mongodb", "datashard/store/neo4j", "datashard/lake/catalog"},
-	{"ps", "trainer", "datashard", "coordinator"},
+	{"ps", "trainer", "datashard", "coordinator", "coordinator/reachability"},
 	{"ps/psserver", "ps/psclient", "datashard/convert", "datashard/survey", "datashard/parsebench", "datashard/stage", "datashard/stream", "coordinator/report"},
 	{"ps/psbench", "datashard/feed", "coordinator/coordserver"},
 
@@ -90,11 +90,11 @@ var order = [][]string{
 // drivers own time, network and goroutines. All other packages are cores: they are
 // stepped or called, without sockets, clocks and chance.
 var drivers = below("internal/process/clock", "internal/net/pki", "internal/storage/permit", "internal/net/rpc", "internal/storage/source", "internal/storage/checkpoint", "internal/artifact/versions",
-	"internal/process/garbage", "internal/process/memory", "internal/storage/scratch", "internal/net/dial",
+	"internal/process/garbage", "internal/process/memory", "internal/storage/scratch", "internal/net/dial", "internal/net/reach",
 	"ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "datashard/store", "datashard/stage", "datashard/stream", "datashard/lake/catalog", "node", "serve", "cmd")
 
 // wired are the packages that may know gRPC and its messages.
-var wired = but(below("proto", "internal/net/rpc", "ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "node", "cmd", "."),
+var wired = but(below("proto", "internal/net/rpc", "internal/net/reach", "ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "node", "cmd", "."),
 	below("node/gossip", "node/httpapi"))
 
 // messaged are the packages that may use the module of protobuf. datashard/store/protobuf takes its

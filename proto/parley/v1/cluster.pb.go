@@ -23,6 +23,102 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type EchoRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"` // unless it is empty, a node of another name refuses the call
+	Padding       []byte                 `protobuf:"bytes,2,opt,name=padding,proto3" json:"padding,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EchoRequest) Reset() {
+	*x = EchoRequest{}
+	mi := &file_parley_v1_cluster_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EchoRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EchoRequest) ProtoMessage() {}
+
+func (x *EchoRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_cluster_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EchoRequest.ProtoReflect.Descriptor instead.
+func (*EchoRequest) Descriptor() ([]byte, []int) {
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *EchoRequest) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *EchoRequest) GetPadding() []byte {
+	if x != nil {
+		return x.Padding
+	}
+	return nil
+}
+
+type EchoReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Padding       []byte                 `protobuf:"bytes,1,opt,name=padding,proto3" json:"padding,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EchoReply) Reset() {
+	*x = EchoReply{}
+	mi := &file_parley_v1_cluster_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EchoReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EchoReply) ProtoMessage() {}
+
+func (x *EchoReply) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_cluster_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EchoReply.ProtoReflect.Descriptor instead.
+func (*EchoReply) Descriptor() ([]byte, []int) {
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *EchoReply) GetPadding() []byte {
+	if x != nil {
+		return x.Padding
+	}
+	return nil
+}
+
 type DescribeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Label         string                 `protobuf:"bytes,1,opt,name=label,proto3" json:"label,omitempty"` // of the asker's cluster when it wants to join; empty for clients
@@ -35,7 +131,7 @@ type DescribeRequest struct {
 
 func (x *DescribeRequest) Reset() {
 	*x = DescribeRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[0]
+	mi := &file_parley_v1_cluster_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -47,7 +143,7 @@ func (x *DescribeRequest) String() string {
 func (*DescribeRequest) ProtoMessage() {}
 
 func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[0]
+	mi := &file_parley_v1_cluster_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -60,7 +156,7 @@ func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{0}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *DescribeRequest) GetLabel() string {
@@ -109,7 +205,7 @@ type DescribeReply struct {
 
 func (x *DescribeReply) Reset() {
 	*x = DescribeReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[1]
+	mi := &file_parley_v1_cluster_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -121,7 +217,7 @@ func (x *DescribeReply) String() string {
 func (*DescribeReply) ProtoMessage() {}
 
 func (x *DescribeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[1]
+	mi := &file_parley_v1_cluster_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -134,7 +230,7 @@ func (x *DescribeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeReply.ProtoReflect.Descriptor instead.
 func (*DescribeReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{1}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *DescribeReply) GetNode() string {
@@ -218,7 +314,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[2]
+	mi := &file_parley_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -230,7 +326,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[2]
+	mi := &file_parley_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -243,7 +339,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{2}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Member) GetNode() string {
@@ -275,7 +371,7 @@ type UploadsInUseRequest struct {
 
 func (x *UploadsInUseRequest) Reset() {
 	*x = UploadsInUseRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[3]
+	mi := &file_parley_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -287,7 +383,7 @@ func (x *UploadsInUseRequest) String() string {
 func (*UploadsInUseRequest) ProtoMessage() {}
 
 func (x *UploadsInUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[3]
+	mi := &file_parley_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -300,7 +396,7 @@ func (x *UploadsInUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadsInUseRequest.ProtoReflect.Descriptor instead.
 func (*UploadsInUseRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 type UploadsInUseReply struct {
@@ -312,7 +408,7 @@ type UploadsInUseReply struct {
 
 func (x *UploadsInUseReply) Reset() {
 	*x = UploadsInUseReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[4]
+	mi := &file_parley_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -324,7 +420,7 @@ func (x *UploadsInUseReply) String() string {
 func (*UploadsInUseReply) ProtoMessage() {}
 
 func (x *UploadsInUseReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[4]
+	mi := &file_parley_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -337,7 +433,7 @@ func (x *UploadsInUseReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadsInUseReply.ProtoReflect.Descriptor instead.
 func (*UploadsInUseReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *UploadsInUseReply) GetNames() []string {
@@ -358,7 +454,7 @@ type CopyingRequest struct {
 
 func (x *CopyingRequest) Reset() {
 	*x = CopyingRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[5]
+	mi := &file_parley_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -370,7 +466,7 @@ func (x *CopyingRequest) String() string {
 func (*CopyingRequest) ProtoMessage() {}
 
 func (x *CopyingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[5]
+	mi := &file_parley_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -383,7 +479,7 @@ func (x *CopyingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyingRequest.ProtoReflect.Descriptor instead.
 func (*CopyingRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *CopyingRequest) GetJob() string {
@@ -415,7 +511,7 @@ type CopyingReply struct {
 
 func (x *CopyingReply) Reset() {
 	*x = CopyingReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[6]
+	mi := &file_parley_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -427,7 +523,7 @@ func (x *CopyingReply) String() string {
 func (*CopyingReply) ProtoMessage() {}
 
 func (x *CopyingReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[6]
+	mi := &file_parley_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -440,7 +536,7 @@ func (x *CopyingReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyingReply.ProtoReflect.Descriptor instead.
 func (*CopyingReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 type BackupRequest struct {
@@ -452,7 +548,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[7]
+	mi := &file_parley_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -464,7 +560,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[7]
+	mi := &file_parley_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -477,7 +573,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *BackupRequest) GetCredentials() bool {
@@ -509,7 +605,7 @@ type SubmitRequest struct {
 
 func (x *SubmitRequest) Reset() {
 	*x = SubmitRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[8]
+	mi := &file_parley_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -521,7 +617,7 @@ func (x *SubmitRequest) String() string {
 func (*SubmitRequest) ProtoMessage() {}
 
 func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[8]
+	mi := &file_parley_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -534,7 +630,7 @@ func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitRequest.ProtoReflect.Descriptor instead.
 func (*SubmitRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *SubmitRequest) GetSpec() []byte {
@@ -620,7 +716,7 @@ type SubmitReply struct {
 
 func (x *SubmitReply) Reset() {
 	*x = SubmitReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[9]
+	mi := &file_parley_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -632,7 +728,7 @@ func (x *SubmitReply) String() string {
 func (*SubmitReply) ProtoMessage() {}
 
 func (x *SubmitReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[9]
+	mi := &file_parley_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -645,7 +741,7 @@ func (x *SubmitReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitReply.ProtoReflect.Descriptor instead.
 func (*SubmitReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SubmitReply) GetJob() string {
@@ -693,7 +789,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[10]
+	mi := &file_parley_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -705,7 +801,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[10]
+	mi := &file_parley_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -718,7 +814,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *WatchRequest) GetJob() string {
@@ -747,7 +843,7 @@ type WatchReply struct {
 
 func (x *WatchReply) Reset() {
 	*x = WatchReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[11]
+	mi := &file_parley_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -759,7 +855,7 @@ func (x *WatchReply) String() string {
 func (*WatchReply) ProtoMessage() {}
 
 func (x *WatchReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[11]
+	mi := &file_parley_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -772,7 +868,7 @@ func (x *WatchReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchReply.ProtoReflect.Descriptor instead.
 func (*WatchReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *WatchReply) GetEvents() [][]byte {
@@ -823,7 +919,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[12]
+	mi := &file_parley_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -835,7 +931,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[12]
+	mi := &file_parley_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -848,7 +944,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Outcome) GetFault() *Fault {
@@ -938,7 +1034,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[13]
+	mi := &file_parley_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -950,7 +1046,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[13]
+	mi := &file_parley_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -963,7 +1059,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *StatusRequest) GetJob() string {
@@ -996,7 +1092,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[14]
+	mi := &file_parley_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1008,7 +1104,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[14]
+	mi := &file_parley_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1021,7 +1117,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *StatusReply) GetCoordinator() string {
@@ -1092,13 +1188,14 @@ type MemberStatus struct {
 	Drained         bool                   `protobuf:"varint,55,opt,name=drained,proto3" json:"drained,omitempty"`                                                                                                // it has left on request
 	JobMemory       map[string]int64       `protobuf:"bytes,56,rep,name=job_memory,json=jobMemory,proto3" json:"job_memory,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // as in Heartbeat
 	JobDisk         map[string]int64       `protobuf:"bytes,57,rep,name=job_disk,json=jobDisk,proto3" json:"job_disk,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`       // by job: the bytes of its model, checkpoints and uploads
+	Unreachable     []*BrokenLink          `protobuf:"bytes,58,rep,name=unreachable,proto3" json:"unreachable,omitempty"`                                                                                         // why the node gets no work; empty if it is usable
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[15]
+	mi := &file_parley_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1110,7 +1207,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[15]
+	mi := &file_parley_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1123,7 +1220,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *MemberStatus) GetNode() string {
@@ -1245,6 +1342,74 @@ func (x *MemberStatus) GetJobDisk() map[string]int64 {
 	return nil
 }
 
+func (x *MemberStatus) GetUnreachable() []*BrokenLink {
+	if x != nil {
+		return x.Unreachable
+	}
+	return nil
+}
+
+// BrokenLink says that a node cannot reach an address.
+type BrokenLink struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	From          string                 `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"` // the node's name
+	Address       string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BrokenLink) Reset() {
+	*x = BrokenLink{}
+	mi := &file_parley_v1_cluster_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BrokenLink) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BrokenLink) ProtoMessage() {}
+
+func (x *BrokenLink) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_cluster_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BrokenLink.ProtoReflect.Descriptor instead.
+func (*BrokenLink) Descriptor() ([]byte, []int) {
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *BrokenLink) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *BrokenLink) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *BrokenLink) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
 type JobStatus struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Job            string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
@@ -1309,7 +1474,7 @@ type JobStatus struct {
 
 func (x *JobStatus) Reset() {
 	*x = JobStatus{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[16]
+	mi := &file_parley_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1321,7 +1486,7 @@ func (x *JobStatus) String() string {
 func (*JobStatus) ProtoMessage() {}
 
 func (x *JobStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[16]
+	mi := &file_parley_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1334,7 +1499,7 @@ func (x *JobStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStatus.ProtoReflect.Descriptor instead.
 func (*JobStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *JobStatus) GetJob() string {
@@ -1721,7 +1886,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[17]
+	mi := &file_parley_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1733,7 +1898,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[17]
+	mi := &file_parley_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1746,7 +1911,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Activity) GetName() string {
@@ -1789,7 +1954,7 @@ type JobScore struct {
 
 func (x *JobScore) Reset() {
 	*x = JobScore{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[18]
+	mi := &file_parley_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1801,7 +1966,7 @@ func (x *JobScore) String() string {
 func (*JobScore) ProtoMessage() {}
 
 func (x *JobScore) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[18]
+	mi := &file_parley_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1814,7 +1979,7 @@ func (x *JobScore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobScore.ProtoReflect.Descriptor instead.
 func (*JobScore) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *JobScore) GetSet() string {
@@ -1850,7 +2015,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[19]
+	mi := &file_parley_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1862,7 +2027,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[19]
+	mi := &file_parley_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1875,7 +2040,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Timing) GetPerEpoch() uint64 {
@@ -1910,7 +2075,7 @@ type WorkerTiming struct {
 
 func (x *WorkerTiming) Reset() {
 	*x = WorkerTiming{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[20]
+	mi := &file_parley_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1922,7 +2087,7 @@ func (x *WorkerTiming) String() string {
 func (*WorkerTiming) ProtoMessage() {}
 
 func (x *WorkerTiming) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[20]
+	mi := &file_parley_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1935,7 +2100,7 @@ func (x *WorkerTiming) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerTiming.ProtoReflect.Descriptor instead.
 func (*WorkerTiming) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *WorkerTiming) GetWorker() uint32 {
@@ -1969,7 +2134,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[21]
+	mi := &file_parley_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1981,7 +2146,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[21]
+	mi := &file_parley_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1994,7 +2159,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *StopRequest) GetJob() string {
@@ -2020,7 +2185,7 @@ type StopReply struct {
 
 func (x *StopReply) Reset() {
 	*x = StopReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[22]
+	mi := &file_parley_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2032,7 +2197,7 @@ func (x *StopReply) String() string {
 func (*StopReply) ProtoMessage() {}
 
 func (x *StopReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[22]
+	mi := &file_parley_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2045,7 +2210,7 @@ func (x *StopReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopReply.ProtoReflect.Descriptor instead.
 func (*StopReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *StopReply) GetTimeout() float64 {
@@ -2066,7 +2231,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[23]
+	mi := &file_parley_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2078,7 +2243,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[23]
+	mi := &file_parley_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2091,7 +2256,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ScaleRequest) GetJob() string {
@@ -2123,7 +2288,7 @@ type ScaleReply struct {
 
 func (x *ScaleReply) Reset() {
 	*x = ScaleReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[24]
+	mi := &file_parley_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2135,7 +2300,7 @@ func (x *ScaleReply) String() string {
 func (*ScaleReply) ProtoMessage() {}
 
 func (x *ScaleReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[24]
+	mi := &file_parley_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2148,7 +2313,7 @@ func (x *ScaleReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleReply.ProtoReflect.Descriptor instead.
 func (*ScaleReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 type RemoveRequest struct {
@@ -2161,7 +2326,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[25]
+	mi := &file_parley_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2173,7 +2338,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[25]
+	mi := &file_parley_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2186,7 +2351,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RemoveRequest) GetJob() string {
@@ -2211,7 +2376,7 @@ type RemoveReply struct {
 
 func (x *RemoveReply) Reset() {
 	*x = RemoveReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[26]
+	mi := &file_parley_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2223,7 +2388,7 @@ func (x *RemoveReply) String() string {
 func (*RemoveReply) ProtoMessage() {}
 
 func (x *RemoveReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[26]
+	mi := &file_parley_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2236,7 +2401,7 @@ func (x *RemoveReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveReply.ProtoReflect.Descriptor instead.
 func (*RemoveReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 type FetchRequest struct {
@@ -2252,7 +2417,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[27]
+	mi := &file_parley_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2264,7 +2429,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[27]
+	mi := &file_parley_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2277,7 +2442,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *FetchRequest) GetJob() string {
@@ -2313,7 +2478,7 @@ type FetchReply struct {
 
 func (x *FetchReply) Reset() {
 	*x = FetchReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[28]
+	mi := &file_parley_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2325,7 +2490,7 @@ func (x *FetchReply) String() string {
 func (*FetchReply) ProtoMessage() {}
 
 func (x *FetchReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[28]
+	mi := &file_parley_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2338,7 +2503,7 @@ func (x *FetchReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchReply.ProtoReflect.Descriptor instead.
 func (*FetchReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *FetchReply) GetName() string {
@@ -2371,7 +2536,7 @@ type StepRequest struct {
 
 func (x *StepRequest) Reset() {
 	*x = StepRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[29]
+	mi := &file_parley_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2383,7 +2548,7 @@ func (x *StepRequest) String() string {
 func (*StepRequest) ProtoMessage() {}
 
 func (x *StepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[29]
+	mi := &file_parley_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2396,7 +2561,7 @@ func (x *StepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepRequest.ProtoReflect.Descriptor instead.
 func (*StepRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *StepRequest) GetMessages() [][]byte {
@@ -2414,7 +2579,7 @@ type StepReply struct {
 
 func (x *StepReply) Reset() {
 	*x = StepReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[30]
+	mi := &file_parley_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2426,7 +2591,7 @@ func (x *StepReply) String() string {
 func (*StepReply) ProtoMessage() {}
 
 func (x *StepReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[30]
+	mi := &file_parley_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2439,7 +2604,7 @@ func (x *StepReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepReply.ProtoReflect.Descriptor instead.
 func (*StepReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 type CopyRequest struct {
@@ -2451,7 +2616,7 @@ type CopyRequest struct {
 
 func (x *CopyRequest) Reset() {
 	*x = CopyRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[31]
+	mi := &file_parley_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2463,7 +2628,7 @@ func (x *CopyRequest) String() string {
 func (*CopyRequest) ProtoMessage() {}
 
 func (x *CopyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[31]
+	mi := &file_parley_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2476,7 +2641,7 @@ func (x *CopyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
 func (*CopyRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CopyRequest) GetApplied() uint64 {
@@ -2497,7 +2662,7 @@ type KeepRequest struct {
 
 func (x *KeepRequest) Reset() {
 	*x = KeepRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[32]
+	mi := &file_parley_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2509,7 +2674,7 @@ func (x *KeepRequest) String() string {
 func (*KeepRequest) ProtoMessage() {}
 
 func (x *KeepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[32]
+	mi := &file_parley_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2522,7 +2687,7 @@ func (x *KeepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest.ProtoReflect.Descriptor instead.
 func (*KeepRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *KeepRequest) GetJob() string {
@@ -2554,7 +2719,7 @@ type KeepReply struct {
 
 func (x *KeepReply) Reset() {
 	*x = KeepReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[33]
+	mi := &file_parley_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2566,7 +2731,7 @@ func (x *KeepReply) String() string {
 func (*KeepReply) ProtoMessage() {}
 
 func (x *KeepReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[33]
+	mi := &file_parley_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2579,7 +2744,7 @@ func (x *KeepReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepReply.ProtoReflect.Descriptor instead.
 func (*KeepReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 type CoordinatorsRequest struct {
@@ -2590,7 +2755,7 @@ type CoordinatorsRequest struct {
 
 func (x *CoordinatorsRequest) Reset() {
 	*x = CoordinatorsRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[34]
+	mi := &file_parley_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2602,7 +2767,7 @@ func (x *CoordinatorsRequest) String() string {
 func (*CoordinatorsRequest) ProtoMessage() {}
 
 func (x *CoordinatorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[34]
+	mi := &file_parley_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2615,7 +2780,7 @@ func (x *CoordinatorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorsRequest.ProtoReflect.Descriptor instead.
 func (*CoordinatorsRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 type CoordinatorsReply struct {
@@ -2627,7 +2792,7 @@ type CoordinatorsReply struct {
 
 func (x *CoordinatorsReply) Reset() {
 	*x = CoordinatorsReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[35]
+	mi := &file_parley_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2639,7 +2804,7 @@ func (x *CoordinatorsReply) String() string {
 func (*CoordinatorsReply) ProtoMessage() {}
 
 func (x *CoordinatorsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[35]
+	mi := &file_parley_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2652,7 +2817,7 @@ func (x *CoordinatorsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorsReply.ProtoReflect.Descriptor instead.
 func (*CoordinatorsReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *CoordinatorsReply) GetMembers() []*CoordinatorStatus {
@@ -2674,7 +2839,7 @@ type CoordinatorStatus struct {
 
 func (x *CoordinatorStatus) Reset() {
 	*x = CoordinatorStatus{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[36]
+	mi := &file_parley_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2686,7 +2851,7 @@ func (x *CoordinatorStatus) String() string {
 func (*CoordinatorStatus) ProtoMessage() {}
 
 func (x *CoordinatorStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[36]
+	mi := &file_parley_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2699,7 +2864,7 @@ func (x *CoordinatorStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorStatus.ProtoReflect.Descriptor instead.
 func (*CoordinatorStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *CoordinatorStatus) GetId() string {
@@ -2740,7 +2905,7 @@ type DismissRequest struct {
 
 func (x *DismissRequest) Reset() {
 	*x = DismissRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[37]
+	mi := &file_parley_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2752,7 +2917,7 @@ func (x *DismissRequest) String() string {
 func (*DismissRequest) ProtoMessage() {}
 
 func (x *DismissRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[37]
+	mi := &file_parley_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2765,7 +2930,7 @@ func (x *DismissRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissRequest.ProtoReflect.Descriptor instead.
 func (*DismissRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *DismissRequest) GetId() string {
@@ -2790,7 +2955,7 @@ type DismissReply struct {
 
 func (x *DismissReply) Reset() {
 	*x = DismissReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[38]
+	mi := &file_parley_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2802,7 +2967,7 @@ func (x *DismissReply) String() string {
 func (*DismissReply) ProtoMessage() {}
 
 func (x *DismissReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[38]
+	mi := &file_parley_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2815,7 +2980,7 @@ func (x *DismissReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReply.ProtoReflect.Descriptor instead.
 func (*DismissReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 type AttendRequest struct {
@@ -2829,7 +2994,7 @@ type AttendRequest struct {
 
 func (x *AttendRequest) Reset() {
 	*x = AttendRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[39]
+	mi := &file_parley_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2841,7 +3006,7 @@ func (x *AttendRequest) String() string {
 func (*AttendRequest) ProtoMessage() {}
 
 func (x *AttendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[39]
+	mi := &file_parley_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2854,7 +3019,7 @@ func (x *AttendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttendRequest.ProtoReflect.Descriptor instead.
 func (*AttendRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *AttendRequest) GetRank() uint32 {
@@ -2888,7 +3053,7 @@ type AttendReply struct {
 
 func (x *AttendReply) Reset() {
 	*x = AttendReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[40]
+	mi := &file_parley_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2900,7 +3065,7 @@ func (x *AttendReply) String() string {
 func (*AttendReply) ProtoMessage() {}
 
 func (x *AttendReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[40]
+	mi := &file_parley_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2913,7 +3078,7 @@ func (x *AttendReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttendReply.ProtoReflect.Descriptor instead.
 func (*AttendReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *AttendReply) GetExitCode() uint32 {
@@ -2934,7 +3099,12 @@ var File_parley_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x17parley/v1/cluster.proto\x12\tparley.v1\x1a\x17parley/v1/control.proto\x1a\x14parley/v1/data.proto\"q\n" +
+	"\x17parley/v1/cluster.proto\x12\tparley.v1\x1a\x17parley/v1/control.proto\x1a\x14parley/v1/data.proto\";\n" +
+	"\vEchoRequest\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
+	"\apadding\x18\x02 \x01(\fR\apadding\"%\n" +
+	"\tEchoReply\x12\x18\n" +
+	"\apadding\x18\x01 \x01(\fR\apadding\"q\n" +
 	"\x0fDescribeRequest\x12\x14\n" +
 	"\x05label\x18\x01 \x01(\tR\x05label\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x18\n" +
@@ -3020,7 +3190,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x15coordinators_expected\x18\x04 \x01(\rR\x14coordinatorsExpected\x12/\n" +
 	"\x13coordinators_active\x18\x05 \x01(\rR\x12coordinatorsActive\x12+\n" +
 	"\x04lost\x182 \x03(\v2\x17.parley.v1.MemberStatusR\x04lost\x12@\n" +
-	"\fcoordinators\x183 \x03(\v2\x1c.parley.v1.CoordinatorStatusR\fcoordinators\"\xbf\x05\n" +
+	"\fcoordinators\x183 \x03(\v2\x1c.parley.v1.CoordinatorStatusR\fcoordinators\"\xf8\x05\n" +
 	"\fMemberStatus\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04bind\x18\x02 \x01(\tR\x04bind\x12\x14\n" +
@@ -3039,13 +3209,19 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\adrained\x187 \x01(\bR\adrained\x12E\n" +
 	"\n" +
 	"job_memory\x188 \x03(\v2&.parley.v1.MemberStatus.JobMemoryEntryR\tjobMemory\x12?\n" +
-	"\bjob_disk\x189 \x03(\v2$.parley.v1.MemberStatus.JobDiskEntryR\ajobDisk\x1a<\n" +
+	"\bjob_disk\x189 \x03(\v2$.parley.v1.MemberStatus.JobDiskEntryR\ajobDisk\x127\n" +
+	"\vunreachable\x18: \x03(\v2\x15.parley.v1.BrokenLinkR\vunreachable\x1a<\n" +
 	"\x0eJobMemoryEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a:\n" +
 	"\fJobDiskEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xa5\v\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"P\n" +
+	"\n" +
+	"BrokenLink\x12\x12\n" +
+	"\x04from\x18\x01 \x01(\tR\x04from\x12\x18\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\"\xa5\v\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -3182,9 +3358,10 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x04node\x18\x03 \x01(\tR\x04node\"@\n" +
 	"\vAttendReply\x12\x1b\n" +
 	"\texit_code\x18\x01 \x01(\rR\bexitCode\x12\x14\n" +
-	"\x05error\x18\x02 \x01(\tR\x05error2K\n" +
+	"\x05error\x18\x02 \x01(\tR\x05error2\x81\x01\n" +
 	"\aCluster\x12@\n" +
-	"\bDescribe\x12\x1a.parley.v1.DescribeRequest\x1a\x18.parley.v1.DescribeReply2\xae\x04\n" +
+	"\bDescribe\x12\x1a.parley.v1.DescribeRequest\x1a\x18.parley.v1.DescribeReply\x124\n" +
+	"\x04Echo\x12\x16.parley.v1.EchoRequest\x1a\x14.parley.v1.EchoReply2\xae\x04\n" +
 	"\x04Jobs\x12:\n" +
 	"\x06Submit\x12\x18.parley.v1.SubmitRequest\x1a\x16.parley.v1.SubmitReply\x129\n" +
 	"\x05Watch\x12\x17.parley.v1.WatchRequest\x1a\x15.parley.v1.WatchReply0\x01\x12:\n" +
@@ -3218,115 +3395,121 @@ func file_parley_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_parley_v1_cluster_proto_rawDescData
 }
 
-var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_parley_v1_cluster_proto_goTypes = []any{
-	(*DescribeRequest)(nil),     // 0: parley.v1.DescribeRequest
-	(*DescribeReply)(nil),       // 1: parley.v1.DescribeReply
-	(*Member)(nil),              // 2: parley.v1.Member
-	(*UploadsInUseRequest)(nil), // 3: parley.v1.UploadsInUseRequest
-	(*UploadsInUseReply)(nil),   // 4: parley.v1.UploadsInUseReply
-	(*CopyingRequest)(nil),      // 5: parley.v1.CopyingRequest
-	(*CopyingReply)(nil),        // 6: parley.v1.CopyingReply
-	(*BackupRequest)(nil),       // 7: parley.v1.BackupRequest
-	(*SubmitRequest)(nil),       // 8: parley.v1.SubmitRequest
-	(*SubmitReply)(nil),         // 9: parley.v1.SubmitReply
-	(*WatchRequest)(nil),        // 10: parley.v1.WatchRequest
-	(*WatchReply)(nil),          // 11: parley.v1.WatchReply
-	(*Outcome)(nil),             // 12: parley.v1.Outcome
-	(*StatusRequest)(nil),       // 13: parley.v1.StatusRequest
-	(*StatusReply)(nil),         // 14: parley.v1.StatusReply
-	(*MemberStatus)(nil),        // 15: parley.v1.MemberStatus
-	(*JobStatus)(nil),           // 16: parley.v1.JobStatus
-	(*Activity)(nil),            // 17: parley.v1.Activity
-	(*JobScore)(nil),            // 18: parley.v1.JobScore
-	(*Timing)(nil),              // 19: parley.v1.Timing
-	(*WorkerTiming)(nil),        // 20: parley.v1.WorkerTiming
-	(*StopRequest)(nil),         // 21: parley.v1.StopRequest
-	(*StopReply)(nil),           // 22: parley.v1.StopReply
-	(*ScaleRequest)(nil),        // 23: parley.v1.ScaleRequest
-	(*ScaleReply)(nil),          // 24: parley.v1.ScaleReply
-	(*RemoveRequest)(nil),       // 25: parley.v1.RemoveRequest
-	(*RemoveReply)(nil),         // 26: parley.v1.RemoveReply
-	(*FetchRequest)(nil),        // 27: parley.v1.FetchRequest
-	(*FetchReply)(nil),          // 28: parley.v1.FetchReply
-	(*StepRequest)(nil),         // 29: parley.v1.StepRequest
-	(*StepReply)(nil),           // 30: parley.v1.StepReply
-	(*CopyRequest)(nil),         // 31: parley.v1.CopyRequest
-	(*KeepRequest)(nil),         // 32: parley.v1.KeepRequest
-	(*KeepReply)(nil),           // 33: parley.v1.KeepReply
-	(*CoordinatorsRequest)(nil), // 34: parley.v1.CoordinatorsRequest
-	(*CoordinatorsReply)(nil),   // 35: parley.v1.CoordinatorsReply
-	(*CoordinatorStatus)(nil),   // 36: parley.v1.CoordinatorStatus
-	(*DismissRequest)(nil),      // 37: parley.v1.DismissRequest
-	(*DismissReply)(nil),        // 38: parley.v1.DismissReply
-	(*AttendRequest)(nil),       // 39: parley.v1.AttendRequest
-	(*AttendReply)(nil),         // 40: parley.v1.AttendReply
-	nil,                         // 41: parley.v1.MemberStatus.JobMemoryEntry
-	nil,                         // 42: parley.v1.MemberStatus.JobDiskEntry
-	(*Claim)(nil),               // 43: parley.v1.Claim
-	(*Fault)(nil),               // 44: parley.v1.Fault
-	(*Resources)(nil),           // 45: parley.v1.Resources
-	(*Spent)(nil),               // 46: parley.v1.Spent
+	(*EchoRequest)(nil),         // 0: parley.v1.EchoRequest
+	(*EchoReply)(nil),           // 1: parley.v1.EchoReply
+	(*DescribeRequest)(nil),     // 2: parley.v1.DescribeRequest
+	(*DescribeReply)(nil),       // 3: parley.v1.DescribeReply
+	(*Member)(nil),              // 4: parley.v1.Member
+	(*UploadsInUseRequest)(nil), // 5: parley.v1.UploadsInUseRequest
+	(*UploadsInUseReply)(nil),   // 6: parley.v1.UploadsInUseReply
+	(*CopyingRequest)(nil),      // 7: parley.v1.CopyingRequest
+	(*CopyingReply)(nil),        // 8: parley.v1.CopyingReply
+	(*BackupRequest)(nil),       // 9: parley.v1.BackupRequest
+	(*SubmitRequest)(nil),       // 10: parley.v1.SubmitRequest
+	(*SubmitReply)(nil),         // 11: parley.v1.SubmitReply
+	(*WatchRequest)(nil),        // 12: parley.v1.WatchRequest
+	(*WatchReply)(nil),          // 13: parley.v1.WatchReply
+	(*Outcome)(nil),             // 14: parley.v1.Outcome
+	(*StatusRequest)(nil),       // 15: parley.v1.StatusRequest
+	(*StatusReply)(nil),         // 16: parley.v1.StatusReply
+	(*MemberStatus)(nil),        // 17: parley.v1.MemberStatus
+	(*BrokenLink)(nil),          // 18: parley.v1.BrokenLink
+	(*JobStatus)(nil),           // 19: parley.v1.JobStatus
+	(*Activity)(nil),            // 20: parley.v1.Activity
+	(*JobScore)(nil),            // 21: parley.v1.JobScore
+	(*Timing)(nil),              // 22: parley.v1.Timing
+	(*WorkerTiming)(nil),        // 23: parley.v1.WorkerTiming
+	(*StopRequest)(nil),         // 24: parley.v1.StopRequest
+	(*StopReply)(nil),           // 25: parley.v1.StopReply
+	(*ScaleRequest)(nil),        // 26: parley.v1.ScaleRequest
+	(*ScaleReply)(nil),          // 27: parley.v1.ScaleReply
+	(*RemoveRequest)(nil),       // 28: parley.v1.RemoveRequest
+	(*RemoveReply)(nil),         // 29: parley.v1.RemoveReply
+	(*FetchRequest)(nil),        // 30: parley.v1.FetchRequest
+	(*FetchReply)(nil),          // 31: parley.v1.FetchReply
+	(*StepRequest)(nil),         // 32: parley.v1.StepRequest
+	(*StepReply)(nil),           // 33: parley.v1.StepReply
+	(*CopyRequest)(nil),         // 34: parley.v1.CopyRequest
+	(*KeepRequest)(nil),         // 35: parley.v1.KeepRequest
+	(*KeepReply)(nil),           // 36: parley.v1.KeepReply
+	(*CoordinatorsRequest)(nil), // 37: parley.v1.CoordinatorsRequest
+	(*CoordinatorsReply)(nil),   // 38: parley.v1.CoordinatorsReply
+	(*CoordinatorStatus)(nil),   // 39: parley.v1.CoordinatorStatus
+	(*DismissRequest)(nil),      // 40: parley.v1.DismissRequest
+	(*DismissReply)(nil),        // 41: parley.v1.DismissReply
+	(*AttendRequest)(nil),       // 42: parley.v1.AttendRequest
+	(*AttendReply)(nil),         // 43: parley.v1.AttendReply
+	nil,                         // 44: parley.v1.MemberStatus.JobMemoryEntry
+	nil,                         // 45: parley.v1.MemberStatus.JobDiskEntry
+	(*Claim)(nil),               // 46: parley.v1.Claim
+	(*Fault)(nil),               // 47: parley.v1.Fault
+	(*Resources)(nil),           // 48: parley.v1.Resources
+	(*Spent)(nil),               // 49: parley.v1.Spent
 }
 var file_parley_v1_cluster_proto_depIdxs = []int32{
-	2,  // 0: parley.v1.DescribeReply.members:type_name -> parley.v1.Member
-	43, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
-	16, // 2: parley.v1.WatchReply.status:type_name -> parley.v1.JobStatus
-	12, // 3: parley.v1.WatchReply.outcome:type_name -> parley.v1.Outcome
-	44, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
-	15, // 5: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	16, // 6: parley.v1.StatusReply.jobs:type_name -> parley.v1.JobStatus
-	15, // 7: parley.v1.StatusReply.lost:type_name -> parley.v1.MemberStatus
-	36, // 8: parley.v1.StatusReply.coordinators:type_name -> parley.v1.CoordinatorStatus
-	45, // 9: parley.v1.MemberStatus.resources:type_name -> parley.v1.Resources
-	41, // 10: parley.v1.MemberStatus.job_memory:type_name -> parley.v1.MemberStatus.JobMemoryEntry
-	42, // 11: parley.v1.MemberStatus.job_disk:type_name -> parley.v1.MemberStatus.JobDiskEntry
-	19, // 12: parley.v1.JobStatus.timing:type_name -> parley.v1.Timing
-	18, // 13: parley.v1.JobStatus.score:type_name -> parley.v1.JobScore
-	17, // 14: parley.v1.JobStatus.activity:type_name -> parley.v1.Activity
-	18, // 15: parley.v1.JobStatus.validation:type_name -> parley.v1.JobScore
-	20, // 16: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
-	46, // 17: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
-	36, // 18: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
-	0,  // 19: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
-	8,  // 20: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
-	10, // 21: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
-	13, // 22: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
-	21, // 23: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
-	23, // 24: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
-	25, // 25: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
-	5,  // 26: parley.v1.Jobs.Copying:input_type -> parley.v1.CopyingRequest
-	7,  // 27: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
-	3,  // 28: parley.v1.Jobs.UploadsInUse:input_type -> parley.v1.UploadsInUseRequest
-	27, // 29: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
-	29, // 30: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
-	31, // 31: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
-	32, // 32: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
-	34, // 33: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
-	37, // 34: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
-	39, // 35: parley.v1.Ranks.Attend:input_type -> parley.v1.AttendRequest
-	1,  // 36: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
-	9,  // 37: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
-	11, // 38: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
-	14, // 39: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
-	22, // 40: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
-	24, // 41: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
-	26, // 42: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
-	6,  // 43: parley.v1.Jobs.Copying:output_type -> parley.v1.CopyingReply
-	28, // 44: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
-	4,  // 45: parley.v1.Jobs.UploadsInUse:output_type -> parley.v1.UploadsInUseReply
-	28, // 46: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
-	30, // 47: parley.v1.Council.Step:output_type -> parley.v1.StepReply
-	28, // 48: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
-	33, // 49: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
-	35, // 50: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
-	38, // 51: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
-	40, // 52: parley.v1.Ranks.Attend:output_type -> parley.v1.AttendReply
-	36, // [36:53] is the sub-list for method output_type
-	19, // [19:36] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	4,  // 0: parley.v1.DescribeReply.members:type_name -> parley.v1.Member
+	46, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
+	19, // 2: parley.v1.WatchReply.status:type_name -> parley.v1.JobStatus
+	14, // 3: parley.v1.WatchReply.outcome:type_name -> parley.v1.Outcome
+	47, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
+	17, // 5: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	19, // 6: parley.v1.StatusReply.jobs:type_name -> parley.v1.JobStatus
+	17, // 7: parley.v1.StatusReply.lost:type_name -> parley.v1.MemberStatus
+	39, // 8: parley.v1.StatusReply.coordinators:type_name -> parley.v1.CoordinatorStatus
+	48, // 9: parley.v1.MemberStatus.resources:type_name -> parley.v1.Resources
+	44, // 10: parley.v1.MemberStatus.job_memory:type_name -> parley.v1.MemberStatus.JobMemoryEntry
+	45, // 11: parley.v1.MemberStatus.job_disk:type_name -> parley.v1.MemberStatus.JobDiskEntry
+	18, // 12: parley.v1.MemberStatus.unreachable:type_name -> parley.v1.BrokenLink
+	22, // 13: parley.v1.JobStatus.timing:type_name -> parley.v1.Timing
+	21, // 14: parley.v1.JobStatus.score:type_name -> parley.v1.JobScore
+	20, // 15: parley.v1.JobStatus.activity:type_name -> parley.v1.Activity
+	21, // 16: parley.v1.JobStatus.validation:type_name -> parley.v1.JobScore
+	23, // 17: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
+	49, // 18: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
+	39, // 19: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
+	2,  // 20: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
+	0,  // 21: parley.v1.Cluster.Echo:input_type -> parley.v1.EchoRequest
+	10, // 22: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
+	12, // 23: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
+	15, // 24: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
+	24, // 25: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
+	26, // 26: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
+	28, // 27: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
+	7,  // 28: parley.v1.Jobs.Copying:input_type -> parley.v1.CopyingRequest
+	9,  // 29: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
+	5,  // 30: parley.v1.Jobs.UploadsInUse:input_type -> parley.v1.UploadsInUseRequest
+	30, // 31: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
+	32, // 32: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
+	34, // 33: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
+	35, // 34: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
+	37, // 35: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
+	40, // 36: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
+	42, // 37: parley.v1.Ranks.Attend:input_type -> parley.v1.AttendRequest
+	3,  // 38: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
+	1,  // 39: parley.v1.Cluster.Echo:output_type -> parley.v1.EchoReply
+	11, // 40: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
+	13, // 41: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
+	16, // 42: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
+	25, // 43: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
+	27, // 44: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
+	29, // 45: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
+	8,  // 46: parley.v1.Jobs.Copying:output_type -> parley.v1.CopyingReply
+	31, // 47: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
+	6,  // 48: parley.v1.Jobs.UploadsInUse:output_type -> parley.v1.UploadsInUseReply
+	31, // 49: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
+	33, // 50: parley.v1.Council.Step:output_type -> parley.v1.StepReply
+	31, // 51: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
+	36, // 52: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
+	38, // 53: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
+	41, // 54: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
+	43, // 55: parley.v1.Ranks.Attend:output_type -> parley.v1.AttendReply
+	38, // [38:56] is the sub-list for method output_type
+	20, // [20:38] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_cluster_proto_init() }
@@ -3336,16 +3519,16 @@ func file_parley_v1_cluster_proto_init() {
 	}
 	file_parley_v1_control_proto_init()
 	file_parley_v1_data_proto_init()
-	file_parley_v1_cluster_proto_msgTypes[12].OneofWrappers = []any{}
-	file_parley_v1_cluster_proto_msgTypes[16].OneofWrappers = []any{}
-	file_parley_v1_cluster_proto_msgTypes[17].OneofWrappers = []any{}
+	file_parley_v1_cluster_proto_msgTypes[14].OneofWrappers = []any{}
+	file_parley_v1_cluster_proto_msgTypes[19].OneofWrappers = []any{}
+	file_parley_v1_cluster_proto_msgTypes[20].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_cluster_proto_rawDesc), len(file_parley_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   43,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -22,6 +22,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	Cluster_Describe_FullMethodName = "/parley.v1.Cluster/Describe"
+	Cluster_Echo_FullMethodName     = "/parley.v1.Cluster/Echo"
 )
 
 // ClusterClient is the client API for Cluster service.
@@ -30,6 +31,8 @@ const (
 type ClusterClient interface {
 	// Describe is answered by any node.
 	Describe(ctx context.Context, in *DescribeRequest, opts ...grpc.CallOption) (*DescribeReply, error)
+	// Echo returns the padding of its request. Nodes call it to check that they reach each other.
+	Echo(ctx context.Context, in *EchoRequest, opts ...grpc.CallOption) (*EchoReply, error)
 }
 
 type clusterClient struct {
@@ -50,12 +53,24 @@ func (c *clusterClient) Describe(ctx context.Context, in *DescribeRequest, opts 
 	return out, nil
 }
 
+func (c *clusterClient) Echo(ctx context.Context, in *EchoRequest, opts ...grpc.CallOption) (*EchoReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(EchoReply)
+	err := c.cc.Invoke(ctx, Cluster_Echo_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ClusterServer is the server API for Cluster service.
 // All implementations must embed UnimplementedClusterServer
 // for forward compatibility.
 type ClusterServer interface {
 	// Describe is answered by any node.
 	Describe(context.Context, *DescribeRequest) (*DescribeReply, error)
+	// Echo returns the padding of its request. Nodes call it to check that they reach each other.
+	Echo(context.Context, *EchoRequest) (*EchoReply, error)
 	mustEmbedUnimplementedClusterServer()
 }
 
@@ -68,6 +83,9 @@ type UnimplementedClusterServer struct{}
 
 func (UnimplementedClusterServer) Describe(context.Context, *DescribeRequest) (*DescribeReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Describe not implemented")
+}
+func (UnimplementedClusterServer) Echo(context.Context, *EchoRequest) (*EchoReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Echo not implemented")
 }
 func (UnimplementedClusterServer) mustEmbedUnimplementedClusterServer() {}
 func (UnimplementedClusterServer) testEmbeddedByValue()                 {}
@@ -108,6 +126,24 @@ func _Cluster_Describe_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Cluster_Echo_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(EchoRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).Echo(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_Echo_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).Echo(ctx, req.(*EchoRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Cluster_ServiceDesc is the grpc.ServiceDesc for Cluster service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -118,6 +154,10 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Describe",
 			Handler:    _Cluster_Describe_Handler,
+		},
+		{
+			MethodName: "Echo",
+			Handler:    _Cluster_Echo_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

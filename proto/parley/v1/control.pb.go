@@ -760,6 +760,8 @@ type Heartbeat struct {
 	// By address, for those of HeartbeatAck.silent: the nanoseconds since this node last received a byte from there.
 	Heard         map[string]int64 `protobuf:"bytes,53,rep,name=heard,proto3" json:"heard,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	JobMemory     map[string]int64 `protobuf:"bytes,54,rep,name=job_memory,json=jobMemory,proto3" json:"job_memory,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // by job, also shortly after its end: its estimated share of memory
+	Unreached     []*LinkFailure   `protobuf:"bytes,55,rep,name=unreached,proto3" json:"unreached,omitempty"`                                                                                             // the peers that this node cannot reach at the moment
+	LinkBusy      bool             `protobuf:"varint,56,opt,name=link_busy,json=linkBusy,proto3" json:"link_busy,omitempty"`                                                                              // its network interface has so much traffic that calls may time out
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -906,6 +908,89 @@ func (x *Heartbeat) GetJobMemory() map[string]int64 {
 	return nil
 }
 
+func (x *Heartbeat) GetUnreached() []*LinkFailure {
+	if x != nil {
+		return x.Unreached
+	}
+	return nil
+}
+
+func (x *Heartbeat) GetLinkBusy() bool {
+	if x != nil {
+		return x.LinkBusy
+	}
+	return false
+}
+
+// LinkFailure says that the latest attempts to reach an address have failed. See reachability.Failure.
+type LinkFailure struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Address       string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	Error         string                 `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`
+	Refused       bool                   `protobuf:"varint,3,opt,name=refused,proto3" json:"refused,omitempty"` // the attempt failed at once, and did not time out
+	Heard         bool                   `protobuf:"varint,4,opt,name=heard,proto3" json:"heard,omitempty"`     // data from the address has arrived in the meantime
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LinkFailure) Reset() {
+	*x = LinkFailure{}
+	mi := &file_parley_v1_control_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LinkFailure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LinkFailure) ProtoMessage() {}
+
+func (x *LinkFailure) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_control_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LinkFailure.ProtoReflect.Descriptor instead.
+func (*LinkFailure) Descriptor() ([]byte, []int) {
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *LinkFailure) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *LinkFailure) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *LinkFailure) GetRefused() bool {
+	if x != nil {
+		return x.Refused
+	}
+	return false
+}
+
+func (x *LinkFailure) GetHeard() bool {
+	if x != nil {
+		return x.Heard
+	}
+	return false
+}
+
 // Counters are what the process of a node has used since it started. They are unset where that is unknown.
 type Counters struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -921,7 +1006,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_parley_v1_control_proto_msgTypes[6]
+	mi := &file_parley_v1_control_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -933,7 +1018,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[6]
+	mi := &file_parley_v1_control_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -946,7 +1031,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{6}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Counters) GetProcess() uint64 {
@@ -1008,7 +1093,7 @@ type Resources struct {
 
 func (x *Resources) Reset() {
 	*x = Resources{}
-	mi := &file_parley_v1_control_proto_msgTypes[7]
+	mi := &file_parley_v1_control_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1020,7 +1105,7 @@ func (x *Resources) String() string {
 func (*Resources) ProtoMessage() {}
 
 func (x *Resources) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[7]
+	mi := &file_parley_v1_control_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1033,7 +1118,7 @@ func (x *Resources) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resources.ProtoReflect.Descriptor instead.
 func (*Resources) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{7}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Resources) GetCpu() float64 {
@@ -1102,7 +1187,7 @@ type WorkerStatus struct {
 
 func (x *WorkerStatus) Reset() {
 	*x = WorkerStatus{}
-	mi := &file_parley_v1_control_proto_msgTypes[8]
+	mi := &file_parley_v1_control_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1114,7 +1199,7 @@ func (x *WorkerStatus) String() string {
 func (*WorkerStatus) ProtoMessage() {}
 
 func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[8]
+	mi := &file_parley_v1_control_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1127,7 +1212,7 @@ func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerStatus.ProtoReflect.Descriptor instead.
 func (*WorkerStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{8}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *WorkerStatus) GetJob() string {
@@ -1214,7 +1299,7 @@ type RangeStatus struct {
 
 func (x *RangeStatus) Reset() {
 	*x = RangeStatus{}
-	mi := &file_parley_v1_control_proto_msgTypes[9]
+	mi := &file_parley_v1_control_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1226,7 +1311,7 @@ func (x *RangeStatus) String() string {
 func (*RangeStatus) ProtoMessage() {}
 
 func (x *RangeStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[9]
+	mi := &file_parley_v1_control_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1239,7 +1324,7 @@ func (x *RangeStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RangeStatus.ProtoReflect.Descriptor instead.
 func (*RangeStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{9}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RangeStatus) GetJob() string {
@@ -1344,7 +1429,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_parley_v1_control_proto_msgTypes[10]
+	mi := &file_parley_v1_control_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1356,7 +1441,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[10]
+	mi := &file_parley_v1_control_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1369,7 +1454,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{10}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Tally) GetRows() int64 {
@@ -1410,7 +1495,7 @@ type Step struct {
 
 func (x *Step) Reset() {
 	*x = Step{}
-	mi := &file_parley_v1_control_proto_msgTypes[11]
+	mi := &file_parley_v1_control_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1422,7 +1507,7 @@ func (x *Step) String() string {
 func (*Step) ProtoMessage() {}
 
 func (x *Step) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[11]
+	mi := &file_parley_v1_control_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1435,7 +1520,7 @@ func (x *Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Step.ProtoReflect.Descriptor instead.
 func (*Step) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{11}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Step) GetAccepted() bool {
@@ -1508,7 +1593,7 @@ type Scanned struct {
 
 func (x *Scanned) Reset() {
 	*x = Scanned{}
-	mi := &file_parley_v1_control_proto_msgTypes[12]
+	mi := &file_parley_v1_control_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1520,7 +1605,7 @@ func (x *Scanned) String() string {
 func (*Scanned) ProtoMessage() {}
 
 func (x *Scanned) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[12]
+	mi := &file_parley_v1_control_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1533,7 +1618,7 @@ func (x *Scanned) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scanned.ProtoReflect.Descriptor instead.
 func (*Scanned) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{12}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Scanned) GetJob() string {
@@ -1594,7 +1679,7 @@ type Fitted struct {
 
 func (x *Fitted) Reset() {
 	*x = Fitted{}
-	mi := &file_parley_v1_control_proto_msgTypes[13]
+	mi := &file_parley_v1_control_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1606,7 +1691,7 @@ func (x *Fitted) String() string {
 func (*Fitted) ProtoMessage() {}
 
 func (x *Fitted) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[13]
+	mi := &file_parley_v1_control_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1619,7 +1704,7 @@ func (x *Fitted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fitted.ProtoReflect.Descriptor instead.
 func (*Fitted) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{13}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Fitted) GetJob() string {
@@ -1681,7 +1766,7 @@ type Prepared struct {
 
 func (x *Prepared) Reset() {
 	*x = Prepared{}
-	mi := &file_parley_v1_control_proto_msgTypes[14]
+	mi := &file_parley_v1_control_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1693,7 +1778,7 @@ func (x *Prepared) String() string {
 func (*Prepared) ProtoMessage() {}
 
 func (x *Prepared) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[14]
+	mi := &file_parley_v1_control_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1706,7 +1791,7 @@ func (x *Prepared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prepared.ProtoReflect.Descriptor instead.
 func (*Prepared) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{14}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Prepared) GetJob() string {
@@ -1734,7 +1819,7 @@ type Created struct {
 
 func (x *Created) Reset() {
 	*x = Created{}
-	mi := &file_parley_v1_control_proto_msgTypes[15]
+	mi := &file_parley_v1_control_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1746,7 +1831,7 @@ func (x *Created) String() string {
 func (*Created) ProtoMessage() {}
 
 func (x *Created) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[15]
+	mi := &file_parley_v1_control_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1759,7 +1844,7 @@ func (x *Created) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Created.ProtoReflect.Descriptor instead.
 func (*Created) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{15}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Created) GetJob() string {
@@ -1797,7 +1882,7 @@ type Probed struct {
 
 func (x *Probed) Reset() {
 	*x = Probed{}
-	mi := &file_parley_v1_control_proto_msgTypes[16]
+	mi := &file_parley_v1_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1809,7 +1894,7 @@ func (x *Probed) String() string {
 func (*Probed) ProtoMessage() {}
 
 func (x *Probed) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[16]
+	mi := &file_parley_v1_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1822,7 +1907,7 @@ func (x *Probed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Probed.ProtoReflect.Descriptor instead.
 func (*Probed) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{16}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Probed) GetJob() string {
@@ -1879,7 +1964,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_parley_v1_control_proto_msgTypes[17]
+	mi := &file_parley_v1_control_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1891,7 +1976,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[17]
+	mi := &file_parley_v1_control_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1904,7 +1989,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{17}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Found) GetName() *CheckpointName {
@@ -1980,7 +2065,7 @@ type CheckpointName struct {
 
 func (x *CheckpointName) Reset() {
 	*x = CheckpointName{}
-	mi := &file_parley_v1_control_proto_msgTypes[18]
+	mi := &file_parley_v1_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1992,7 +2077,7 @@ func (x *CheckpointName) String() string {
 func (*CheckpointName) ProtoMessage() {}
 
 func (x *CheckpointName) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[18]
+	mi := &file_parley_v1_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2005,7 +2090,7 @@ func (x *CheckpointName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointName.ProtoReflect.Descriptor instead.
 func (*CheckpointName) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{18}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CheckpointName) GetDir() string {
@@ -2034,7 +2119,7 @@ type Yielded struct {
 
 func (x *Yielded) Reset() {
 	*x = Yielded{}
-	mi := &file_parley_v1_control_proto_msgTypes[19]
+	mi := &file_parley_v1_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2046,7 +2131,7 @@ func (x *Yielded) String() string {
 func (*Yielded) ProtoMessage() {}
 
 func (x *Yielded) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[19]
+	mi := &file_parley_v1_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2059,7 +2144,7 @@ func (x *Yielded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Yielded.ProtoReflect.Descriptor instead.
 func (*Yielded) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{19}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Yielded) GetJob() string {
@@ -2096,7 +2181,7 @@ type Copied struct {
 
 func (x *Copied) Reset() {
 	*x = Copied{}
-	mi := &file_parley_v1_control_proto_msgTypes[20]
+	mi := &file_parley_v1_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2108,7 +2193,7 @@ func (x *Copied) String() string {
 func (*Copied) ProtoMessage() {}
 
 func (x *Copied) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[20]
+	mi := &file_parley_v1_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2121,7 +2206,7 @@ func (x *Copied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copied.ProtoReflect.Descriptor instead.
 func (*Copied) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{20}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Copied) GetJob() string {
@@ -2163,7 +2248,7 @@ type Promoted struct {
 
 func (x *Promoted) Reset() {
 	*x = Promoted{}
-	mi := &file_parley_v1_control_proto_msgTypes[21]
+	mi := &file_parley_v1_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2175,7 +2260,7 @@ func (x *Promoted) String() string {
 func (*Promoted) ProtoMessage() {}
 
 func (x *Promoted) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[21]
+	mi := &file_parley_v1_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2188,7 +2273,7 @@ func (x *Promoted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promoted.ProtoReflect.Descriptor instead.
 func (*Promoted) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{21}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Promoted) GetJob() string {
@@ -2218,7 +2303,7 @@ type Snapped struct {
 
 func (x *Snapped) Reset() {
 	*x = Snapped{}
-	mi := &file_parley_v1_control_proto_msgTypes[22]
+	mi := &file_parley_v1_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2230,7 +2315,7 @@ func (x *Snapped) String() string {
 func (*Snapped) ProtoMessage() {}
 
 func (x *Snapped) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[22]
+	mi := &file_parley_v1_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2243,7 +2328,7 @@ func (x *Snapped) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapped.ProtoReflect.Descriptor instead.
 func (*Snapped) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{22}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Snapped) GetJob() string {
@@ -2294,7 +2379,7 @@ type Committed struct {
 
 func (x *Committed) Reset() {
 	*x = Committed{}
-	mi := &file_parley_v1_control_proto_msgTypes[23]
+	mi := &file_parley_v1_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2306,7 +2391,7 @@ func (x *Committed) String() string {
 func (*Committed) ProtoMessage() {}
 
 func (x *Committed) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[23]
+	mi := &file_parley_v1_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2319,7 +2404,7 @@ func (x *Committed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Committed.ProtoReflect.Descriptor instead.
 func (*Committed) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{23}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Committed) GetJob() string {
@@ -2369,7 +2454,7 @@ type Delivered struct {
 
 func (x *Delivered) Reset() {
 	*x = Delivered{}
-	mi := &file_parley_v1_control_proto_msgTypes[24]
+	mi := &file_parley_v1_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2381,7 +2466,7 @@ func (x *Delivered) String() string {
 func (*Delivered) ProtoMessage() {}
 
 func (x *Delivered) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[24]
+	mi := &file_parley_v1_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2394,7 +2479,7 @@ func (x *Delivered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivered.ProtoReflect.Descriptor instead.
 func (*Delivered) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{24}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Delivered) GetJob() string {
@@ -2428,7 +2513,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_parley_v1_control_proto_msgTypes[25]
+	mi := &file_parley_v1_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2440,7 +2525,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[25]
+	mi := &file_parley_v1_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2453,7 +2538,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{25}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{26}
 }
 
 type Fenced struct {
@@ -2467,7 +2552,7 @@ type Fenced struct {
 
 func (x *Fenced) Reset() {
 	*x = Fenced{}
-	mi := &file_parley_v1_control_proto_msgTypes[26]
+	mi := &file_parley_v1_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2479,7 +2564,7 @@ func (x *Fenced) String() string {
 func (*Fenced) ProtoMessage() {}
 
 func (x *Fenced) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[26]
+	mi := &file_parley_v1_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2492,7 +2577,7 @@ func (x *Fenced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fenced.ProtoReflect.Descriptor instead.
 func (*Fenced) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{26}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Fenced) GetJob() string {
@@ -2527,7 +2612,7 @@ type Fence struct {
 
 func (x *Fence) Reset() {
 	*x = Fence{}
-	mi := &file_parley_v1_control_proto_msgTypes[27]
+	mi := &file_parley_v1_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2539,7 +2624,7 @@ func (x *Fence) String() string {
 func (*Fence) ProtoMessage() {}
 
 func (x *Fence) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[27]
+	mi := &file_parley_v1_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2552,7 +2637,7 @@ func (x *Fence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fence.ProtoReflect.Descriptor instead.
 func (*Fence) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{27}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Fence) GetWorker() uint32 {
@@ -2591,7 +2676,7 @@ type WorkerEnd struct {
 
 func (x *WorkerEnd) Reset() {
 	*x = WorkerEnd{}
-	mi := &file_parley_v1_control_proto_msgTypes[28]
+	mi := &file_parley_v1_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2603,7 +2688,7 @@ func (x *WorkerEnd) String() string {
 func (*WorkerEnd) ProtoMessage() {}
 
 func (x *WorkerEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[28]
+	mi := &file_parley_v1_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2616,7 +2701,7 @@ func (x *WorkerEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerEnd.ProtoReflect.Descriptor instead.
 func (*WorkerEnd) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{28}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *WorkerEnd) GetJob() string {
@@ -2679,7 +2764,7 @@ type Unit struct {
 
 func (x *Unit) Reset() {
 	*x = Unit{}
-	mi := &file_parley_v1_control_proto_msgTypes[29]
+	mi := &file_parley_v1_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2691,7 +2776,7 @@ func (x *Unit) String() string {
 func (*Unit) ProtoMessage() {}
 
 func (x *Unit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[29]
+	mi := &file_parley_v1_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2704,7 +2789,7 @@ func (x *Unit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unit.ProtoReflect.Descriptor instead.
 func (*Unit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{29}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Unit) GetSet() string {
@@ -2740,7 +2825,7 @@ type Evaluated struct {
 
 func (x *Evaluated) Reset() {
 	*x = Evaluated{}
-	mi := &file_parley_v1_control_proto_msgTypes[30]
+	mi := &file_parley_v1_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2752,7 +2837,7 @@ func (x *Evaluated) String() string {
 func (*Evaluated) ProtoMessage() {}
 
 func (x *Evaluated) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[30]
+	mi := &file_parley_v1_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2765,7 +2850,7 @@ func (x *Evaluated) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evaluated.ProtoReflect.Descriptor instead.
 func (*Evaluated) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{30}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Evaluated) GetJob() string {
@@ -2842,7 +2927,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_v1_control_proto_msgTypes[31]
+	mi := &file_parley_v1_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2854,7 +2939,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[31]
+	mi := &file_parley_v1_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2867,7 +2952,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{31}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Summary) GetKind() string {
@@ -3145,7 +3230,7 @@ type Saved struct {
 
 func (x *Saved) Reset() {
 	*x = Saved{}
-	mi := &file_parley_v1_control_proto_msgTypes[32]
+	mi := &file_parley_v1_control_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3157,7 +3242,7 @@ func (x *Saved) String() string {
 func (*Saved) ProtoMessage() {}
 
 func (x *Saved) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[32]
+	mi := &file_parley_v1_control_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3170,7 +3255,7 @@ func (x *Saved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Saved.ProtoReflect.Descriptor instead.
 func (*Saved) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{32}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Saved) GetJob() string {
@@ -3242,7 +3327,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_parley_v1_control_proto_msgTypes[33]
+	mi := &file_parley_v1_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3254,7 +3339,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[33]
+	mi := &file_parley_v1_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3267,7 +3352,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{33}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Refused) GetJob() string {
@@ -3327,6 +3412,7 @@ type CoordinatorMessage struct {
 	//	*CoordinatorMessage_Copy
 	//	*CoordinatorMessage_Promote
 	//	*CoordinatorMessage_Piece
+	//	*CoordinatorMessage_LeftOut
 	//	*CoordinatorMessage_Stream
 	Body          isCoordinatorMessage_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
@@ -3335,7 +3421,7 @@ type CoordinatorMessage struct {
 
 func (x *CoordinatorMessage) Reset() {
 	*x = CoordinatorMessage{}
-	mi := &file_parley_v1_control_proto_msgTypes[34]
+	mi := &file_parley_v1_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3347,7 +3433,7 @@ func (x *CoordinatorMessage) String() string {
 func (*CoordinatorMessage) ProtoMessage() {}
 
 func (x *CoordinatorMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[34]
+	mi := &file_parley_v1_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3360,7 +3446,7 @@ func (x *CoordinatorMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorMessage.ProtoReflect.Descriptor instead.
 func (*CoordinatorMessage) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{34}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CoordinatorMessage) GetBody() isCoordinatorMessage_Body {
@@ -3586,6 +3672,15 @@ func (x *CoordinatorMessage) GetPiece() *Piece {
 	return nil
 }
 
+func (x *CoordinatorMessage) GetLeftOut() *LeftOut {
+	if x != nil {
+		if x, ok := x.Body.(*CoordinatorMessage_LeftOut); ok {
+			return x.LeftOut
+		}
+	}
+	return nil
+}
+
 func (x *CoordinatorMessage) GetStream() *StreamOrder {
 	if x != nil {
 		if x, ok := x.Body.(*CoordinatorMessage_Stream); ok {
@@ -3695,6 +3790,10 @@ type CoordinatorMessage_Piece struct {
 	Piece *Piece `protobuf:"bytes,24,opt,name=piece,proto3,oneof"`
 }
 
+type CoordinatorMessage_LeftOut struct {
+	LeftOut *LeftOut `protobuf:"bytes,25,opt,name=left_out,json=leftOut,proto3,oneof"`
+}
+
 type CoordinatorMessage_Stream struct {
 	Stream *StreamOrder `protobuf:"bytes,40,opt,name=stream,proto3,oneof"`
 }
@@ -3747,6 +3846,8 @@ func (*CoordinatorMessage_Promote) isCoordinatorMessage_Body() {}
 
 func (*CoordinatorMessage_Piece) isCoordinatorMessage_Body() {}
 
+func (*CoordinatorMessage_LeftOut) isCoordinatorMessage_Body() {}
+
 func (*CoordinatorMessage_Stream) isCoordinatorMessage_Body() {}
 
 type Welcome struct {
@@ -3761,7 +3862,7 @@ type Welcome struct {
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_parley_v1_control_proto_msgTypes[35]
+	mi := &file_parley_v1_control_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3773,7 +3874,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[35]
+	mi := &file_parley_v1_control_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3786,7 +3887,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{35}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Welcome) GetNode() string {
@@ -3824,13 +3925,14 @@ type HeartbeatAck struct {
 	UnderLoad     bool                   `protobuf:"varint,3,opt,name=under_load,json=underLoad,proto3" json:"under_load,omitempty"`          // the node has a longer lease, so it should also wait longer for the coordinator
 	Attachment    bool                   `protobuf:"varint,4,opt,name=attachment,proto3" json:"attachment,omitempty"`                         // it only acknowledges a piece of an attachment
 	Silent        []string               `protobuf:"bytes,5,rep,name=silent,proto3" json:"silent,omitempty"`                                  // the addresses of nodes whose heartbeats are late: see Heartbeat.heard
+	Vacant        []string               `protobuf:"bytes,6,rep,name=vacant,proto3" json:"vacant,omitempty"`                                  // the addresses in Heartbeat.unreached at which the cluster has no node
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *HeartbeatAck) Reset() {
 	*x = HeartbeatAck{}
-	mi := &file_parley_v1_control_proto_msgTypes[36]
+	mi := &file_parley_v1_control_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3842,7 +3944,7 @@ func (x *HeartbeatAck) String() string {
 func (*HeartbeatAck) ProtoMessage() {}
 
 func (x *HeartbeatAck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[36]
+	mi := &file_parley_v1_control_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3855,7 +3957,7 @@ func (x *HeartbeatAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatAck.ProtoReflect.Descriptor instead.
 func (*HeartbeatAck) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{36}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *HeartbeatAck) GetSequence() uint64 {
@@ -3893,6 +3995,59 @@ func (x *HeartbeatAck) GetSilent() []string {
 	return nil
 }
 
+func (x *HeartbeatAck) GetVacant() []string {
+	if x != nil {
+		return x.Vacant
+	}
+	return nil
+}
+
+// LeftOut lists all nodes that get no work because others cannot reach them. It is sent whenever that changes. A session
+// begins with an empty list.
+type LeftOut struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Nodes         []string               `protobuf:"bytes,1,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LeftOut) Reset() {
+	*x = LeftOut{}
+	mi := &file_parley_v1_control_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LeftOut) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LeftOut) ProtoMessage() {}
+
+func (x *LeftOut) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_control_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LeftOut.ProtoReflect.Descriptor instead.
+func (*LeftOut) Descriptor() ([]byte, []int) {
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *LeftOut) GetNodes() []string {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
 // Scan asks a trainer for the manifests of a job's data.
 type Scan struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3908,7 +4063,7 @@ type Scan struct {
 
 func (x *Scan) Reset() {
 	*x = Scan{}
-	mi := &file_parley_v1_control_proto_msgTypes[37]
+	mi := &file_parley_v1_control_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3920,7 +4075,7 @@ func (x *Scan) String() string {
 func (*Scan) ProtoMessage() {}
 
 func (x *Scan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[37]
+	mi := &file_parley_v1_control_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3933,7 +4088,7 @@ func (x *Scan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scan.ProtoReflect.Descriptor instead.
 func (*Scan) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{37}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Scan) GetJob() string {
@@ -3982,7 +4137,7 @@ type SharedScan struct {
 
 func (x *SharedScan) Reset() {
 	*x = SharedScan{}
-	mi := &file_parley_v1_control_proto_msgTypes[38]
+	mi := &file_parley_v1_control_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3994,7 +4149,7 @@ func (x *SharedScan) String() string {
 func (*SharedScan) ProtoMessage() {}
 
 func (x *SharedScan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[38]
+	mi := &file_parley_v1_control_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4007,7 +4162,7 @@ func (x *SharedScan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedScan.ProtoReflect.Descriptor instead.
 func (*SharedScan) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{38}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SharedScan) GetListing() []byte {
@@ -4043,7 +4198,7 @@ type Fit struct {
 
 func (x *Fit) Reset() {
 	*x = Fit{}
-	mi := &file_parley_v1_control_proto_msgTypes[39]
+	mi := &file_parley_v1_control_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4055,7 +4210,7 @@ func (x *Fit) String() string {
 func (*Fit) ProtoMessage() {}
 
 func (x *Fit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[39]
+	mi := &file_parley_v1_control_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4068,7 +4223,7 @@ func (x *Fit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fit.ProtoReflect.Descriptor instead.
 func (*Fit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{39}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Fit) GetJob() string {
@@ -4157,7 +4312,7 @@ type Prepare struct {
 
 func (x *Prepare) Reset() {
 	*x = Prepare{}
-	mi := &file_parley_v1_control_proto_msgTypes[40]
+	mi := &file_parley_v1_control_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4169,7 +4324,7 @@ func (x *Prepare) String() string {
 func (*Prepare) ProtoMessage() {}
 
 func (x *Prepare) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[40]
+	mi := &file_parley_v1_control_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4182,7 +4337,7 @@ func (x *Prepare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prepare.ProtoReflect.Descriptor instead.
 func (*Prepare) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{40}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Prepare) GetJob() string {
@@ -4261,7 +4416,7 @@ type Create struct {
 
 func (x *Create) Reset() {
 	*x = Create{}
-	mi := &file_parley_v1_control_proto_msgTypes[41]
+	mi := &file_parley_v1_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4273,7 +4428,7 @@ func (x *Create) String() string {
 func (*Create) ProtoMessage() {}
 
 func (x *Create) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[41]
+	mi := &file_parley_v1_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4286,7 +4441,7 @@ func (x *Create) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Create.ProtoReflect.Descriptor instead.
 func (*Create) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{41}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Create) GetJob() string {
@@ -4422,7 +4577,7 @@ type Probe struct {
 
 func (x *Probe) Reset() {
 	*x = Probe{}
-	mi := &file_parley_v1_control_proto_msgTypes[42]
+	mi := &file_parley_v1_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4434,7 +4589,7 @@ func (x *Probe) String() string {
 func (*Probe) ProtoMessage() {}
 
 func (x *Probe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[42]
+	mi := &file_parley_v1_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4447,7 +4602,7 @@ func (x *Probe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Probe.ProtoReflect.Descriptor instead.
 func (*Probe) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{42}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Probe) GetJob() string {
@@ -4497,7 +4652,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_parley_v1_control_proto_msgTypes[43]
+	mi := &file_parley_v1_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4509,7 +4664,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[43]
+	mi := &file_parley_v1_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4522,7 +4677,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{43}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Route) GetJob() string {
@@ -4559,7 +4714,7 @@ type Yield struct {
 
 func (x *Yield) Reset() {
 	*x = Yield{}
-	mi := &file_parley_v1_control_proto_msgTypes[44]
+	mi := &file_parley_v1_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4571,7 +4726,7 @@ func (x *Yield) String() string {
 func (*Yield) ProtoMessage() {}
 
 func (x *Yield) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[44]
+	mi := &file_parley_v1_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4584,7 +4739,7 @@ func (x *Yield) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Yield.ProtoReflect.Descriptor instead.
 func (*Yield) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{44}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Yield) GetJob() string {
@@ -4633,7 +4788,7 @@ type CopyOrder struct {
 
 func (x *CopyOrder) Reset() {
 	*x = CopyOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[45]
+	mi := &file_parley_v1_control_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4645,7 +4800,7 @@ func (x *CopyOrder) String() string {
 func (*CopyOrder) ProtoMessage() {}
 
 func (x *CopyOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[45]
+	mi := &file_parley_v1_control_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4658,7 +4813,7 @@ func (x *CopyOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyOrder.ProtoReflect.Descriptor instead.
 func (*CopyOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{45}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CopyOrder) GetJob() string {
@@ -4736,7 +4891,7 @@ type Promote struct {
 
 func (x *Promote) Reset() {
 	*x = Promote{}
-	mi := &file_parley_v1_control_proto_msgTypes[46]
+	mi := &file_parley_v1_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4748,7 +4903,7 @@ func (x *Promote) String() string {
 func (*Promote) ProtoMessage() {}
 
 func (x *Promote) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[46]
+	mi := &file_parley_v1_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4761,7 +4916,7 @@ func (x *Promote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promote.ProtoReflect.Descriptor instead.
 func (*Promote) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{46}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Promote) GetJob() string {
@@ -4798,7 +4953,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_parley_v1_control_proto_msgTypes[47]
+	mi := &file_parley_v1_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4810,7 +4965,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[47]
+	mi := &file_parley_v1_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4823,7 +4978,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{47}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Snapshot) GetJob() string {
@@ -4867,7 +5022,7 @@ type Commit struct {
 
 func (x *Commit) Reset() {
 	*x = Commit{}
-	mi := &file_parley_v1_control_proto_msgTypes[48]
+	mi := &file_parley_v1_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4879,7 +5034,7 @@ func (x *Commit) String() string {
 func (*Commit) ProtoMessage() {}
 
 func (x *Commit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[48]
+	mi := &file_parley_v1_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4892,7 +5047,7 @@ func (x *Commit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Commit.ProtoReflect.Descriptor instead.
 func (*Commit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{48}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Commit) GetJob() string {
@@ -4932,7 +5087,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_parley_v1_control_proto_msgTypes[49]
+	mi := &file_parley_v1_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4944,7 +5099,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[49]
+	mi := &file_parley_v1_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4957,7 +5112,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{49}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{51}
 }
 
 type Range struct {
@@ -4973,7 +5128,7 @@ type Range struct {
 
 func (x *Range) Reset() {
 	*x = Range{}
-	mi := &file_parley_v1_control_proto_msgTypes[50]
+	mi := &file_parley_v1_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4985,7 +5140,7 @@ func (x *Range) String() string {
 func (*Range) ProtoMessage() {}
 
 func (x *Range) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[50]
+	mi := &file_parley_v1_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4998,7 +5153,7 @@ func (x *Range) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Range.ProtoReflect.Descriptor instead.
 func (*Range) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{50}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Range) GetRange() uint32 {
@@ -5047,7 +5202,7 @@ type FenceOrder struct {
 
 func (x *FenceOrder) Reset() {
 	*x = FenceOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[51]
+	mi := &file_parley_v1_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5059,7 +5214,7 @@ func (x *FenceOrder) String() string {
 func (*FenceOrder) ProtoMessage() {}
 
 func (x *FenceOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[51]
+	mi := &file_parley_v1_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5072,7 +5227,7 @@ func (x *FenceOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceOrder.ProtoReflect.Descriptor instead.
 func (*FenceOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{51}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *FenceOrder) GetJob() string {
@@ -5106,7 +5261,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_parley_v1_control_proto_msgTypes[52]
+	mi := &file_parley_v1_control_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5118,7 +5273,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[52]
+	mi := &file_parley_v1_control_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5131,7 +5286,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{52}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Assign) GetJob() string {
@@ -5160,7 +5315,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_parley_v1_control_proto_msgTypes[53]
+	mi := &file_parley_v1_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5172,7 +5327,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[53]
+	mi := &file_parley_v1_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5185,7 +5340,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{53}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Assignment) GetWorker() uint32 {
@@ -5226,7 +5381,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_parley_v1_control_proto_msgTypes[54]
+	mi := &file_parley_v1_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5238,7 +5393,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[54]
+	mi := &file_parley_v1_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5251,7 +5406,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{54}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Release) GetJob() string {
@@ -5278,7 +5433,7 @@ type Evaluate struct {
 
 func (x *Evaluate) Reset() {
 	*x = Evaluate{}
-	mi := &file_parley_v1_control_proto_msgTypes[55]
+	mi := &file_parley_v1_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5290,7 +5445,7 @@ func (x *Evaluate) String() string {
 func (*Evaluate) ProtoMessage() {}
 
 func (x *Evaluate) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[55]
+	mi := &file_parley_v1_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5303,7 +5458,7 @@ func (x *Evaluate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evaluate.ProtoReflect.Descriptor instead.
 func (*Evaluate) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{55}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Evaluate) GetJob() string {
@@ -5339,7 +5494,7 @@ type Save struct {
 
 func (x *Save) Reset() {
 	*x = Save{}
-	mi := &file_parley_v1_control_proto_msgTypes[56]
+	mi := &file_parley_v1_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5351,7 +5506,7 @@ func (x *Save) String() string {
 func (*Save) ProtoMessage() {}
 
 func (x *Save) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[56]
+	mi := &file_parley_v1_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5364,7 +5519,7 @@ func (x *Save) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Save.ProtoReflect.Descriptor instead.
 func (*Save) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{56}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Save) GetJob() string {
@@ -5439,7 +5594,7 @@ type Poll struct {
 
 func (x *Poll) Reset() {
 	*x = Poll{}
-	mi := &file_parley_v1_control_proto_msgTypes[57]
+	mi := &file_parley_v1_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5451,7 +5606,7 @@ func (x *Poll) String() string {
 func (*Poll) ProtoMessage() {}
 
 func (x *Poll) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[57]
+	mi := &file_parley_v1_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5464,7 +5619,7 @@ func (x *Poll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Poll.ProtoReflect.Descriptor instead.
 func (*Poll) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{57}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{59}
 }
 
 type End struct {
@@ -5480,7 +5635,7 @@ type End struct {
 
 func (x *End) Reset() {
 	*x = End{}
-	mi := &file_parley_v1_control_proto_msgTypes[58]
+	mi := &file_parley_v1_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5492,7 +5647,7 @@ func (x *End) String() string {
 func (*End) ProtoMessage() {}
 
 func (x *End) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[58]
+	mi := &file_parley_v1_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5505,7 +5660,7 @@ func (x *End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use End.ProtoReflect.Descriptor instead.
 func (*End) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{58}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *End) GetJob() string {
@@ -5554,7 +5709,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_parley_v1_control_proto_msgTypes[59]
+	mi := &file_parley_v1_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5566,7 +5721,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[59]
+	mi := &file_parley_v1_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5579,7 +5734,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{59}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Forget) GetJob() string {
@@ -5612,7 +5767,7 @@ type Deliver struct {
 
 func (x *Deliver) Reset() {
 	*x = Deliver{}
-	mi := &file_parley_v1_control_proto_msgTypes[60]
+	mi := &file_parley_v1_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5624,7 +5779,7 @@ func (x *Deliver) String() string {
 func (*Deliver) ProtoMessage() {}
 
 func (x *Deliver) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[60]
+	mi := &file_parley_v1_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5637,7 +5792,7 @@ func (x *Deliver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deliver.ProtoReflect.Descriptor instead.
 func (*Deliver) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{60}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Deliver) GetJob() string {
@@ -5695,7 +5850,7 @@ type StreamOrder struct {
 
 func (x *StreamOrder) Reset() {
 	*x = StreamOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[61]
+	mi := &file_parley_v1_control_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5707,7 +5862,7 @@ func (x *StreamOrder) String() string {
 func (*StreamOrder) ProtoMessage() {}
 
 func (x *StreamOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[61]
+	mi := &file_parley_v1_control_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5720,7 +5875,7 @@ func (x *StreamOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamOrder.ProtoReflect.Descriptor instead.
 func (*StreamOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{61}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *StreamOrder) GetJob() string {
@@ -5763,7 +5918,7 @@ type StreamReport struct {
 
 func (x *StreamReport) Reset() {
 	*x = StreamReport{}
-	mi := &file_parley_v1_control_proto_msgTypes[62]
+	mi := &file_parley_v1_control_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5775,7 +5930,7 @@ func (x *StreamReport) String() string {
 func (*StreamReport) ProtoMessage() {}
 
 func (x *StreamReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[62]
+	mi := &file_parley_v1_control_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5788,7 +5943,7 @@ func (x *StreamReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamReport.ProtoReflect.Descriptor instead.
 func (*StreamReport) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{62}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *StreamReport) GetJob() string {
@@ -5870,7 +6025,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03era\x18\x02 \x01(\x04R\x03era\x12\x16\n" +
 	"\x06ranges\x18\x03 \x03(\rR\x06ranges\x12\x1a\n" +
 	"\bprepared\x18\x04 \x01(\bR\bprepared\x121\n" +
-	"\aworkers\x18\x05 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\"\xb3\a\n" +
+	"\aworkers\x18\x05 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\"\x86\b\n" +
 	"\tHeartbeat\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x121\n" +
 	"\aworkers\x18\x02 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\x12.\n" +
@@ -5889,7 +6044,9 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05saved\x184 \x03(\v2\x1f.parley.v1.Heartbeat.SavedEntryR\x05saved\x125\n" +
 	"\x05heard\x185 \x03(\v2\x1f.parley.v1.Heartbeat.HeardEntryR\x05heard\x12B\n" +
 	"\n" +
-	"job_memory\x186 \x03(\v2#.parley.v1.Heartbeat.JobMemoryEntryR\tjobMemory\x1aK\n" +
+	"job_memory\x186 \x03(\v2#.parley.v1.Heartbeat.JobMemoryEntryR\tjobMemory\x124\n" +
+	"\tunreached\x187 \x03(\v2\x16.parley.v1.LinkFailureR\tunreached\x12\x1b\n" +
+	"\tlink_busy\x188 \x01(\bR\blinkBusy\x1aK\n" +
 	"\vFailedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
 	"\x05value\x18\x02 \x01(\v2\x10.parley.v1.FaultR\x05value:\x028\x01\x1a8\n" +
@@ -5903,7 +6060,12 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a<\n" +
 	"\x0eJobMemoryEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xa1\x01\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"m\n" +
+	"\vLinkFailure\x12\x18\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x14\n" +
+	"\x05error\x18\x02 \x01(\tR\x05error\x12\x18\n" +
+	"\arefused\x18\x03 \x01(\bR\arefused\x12\x14\n" +
+	"\x05heard\x18\x04 \x01(\bR\x05heard\"\xa1\x01\n" +
 	"\bCounters\x12\x18\n" +
 	"\aprocess\x18\x01 \x01(\x06R\aprocess\x12\x10\n" +
 	"\x03cpu\x18\x02 \x01(\x03R\x03cpu\x12\x12\n" +
@@ -6122,7 +6284,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\rR\x06worker\x12\x12\n" +
 	"\x04term\x18\x03 \x01(\x04R\x04term\x12\x18\n" +
-	"\amessage\x18\x04 \x01(\tR\amessage\"\xf5\b\n" +
+	"\amessage\x18\x04 \x01(\tR\amessage\"\xa6\t\n" +
 	"\x12CoordinatorMessage\x12.\n" +
 	"\awelcome\x18\x01 \x01(\v2\x12.parley.v1.WelcomeH\x00R\awelcome\x12+\n" +
 	"\x03ack\x18\x02 \x01(\v2\x17.parley.v1.HeartbeatAckH\x00R\x03ack\x12%\n" +
@@ -6148,14 +6310,15 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\adeliver\x18\x15 \x01(\v2\x12.parley.v1.DeliverH\x00R\adeliver\x12*\n" +
 	"\x04copy\x18\x16 \x01(\v2\x14.parley.v1.CopyOrderH\x00R\x04copy\x12.\n" +
 	"\apromote\x18\x17 \x01(\v2\x12.parley.v1.PromoteH\x00R\apromote\x12(\n" +
-	"\x05piece\x18\x18 \x01(\v2\x10.parley.v1.PieceH\x00R\x05piece\x120\n" +
+	"\x05piece\x18\x18 \x01(\v2\x10.parley.v1.PieceH\x00R\x05piece\x12/\n" +
+	"\bleft_out\x18\x19 \x01(\v2\x12.parley.v1.LeftOutH\x00R\aleftOut\x120\n" +
 	"\x06stream\x18( \x01(\v2\x16.parley.v1.StreamOrderH\x00R\x06streamB\x06\n" +
 	"\x04body\"k\n" +
 	"\aWelcome\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1a\n" +
 	"\bprotocol\x18\x03 \x01(\rR\bprotocol\x12\x16\n" +
-	"\x06pieces\x18\x04 \x01(\bR\x06pieces\"\xa6\x01\n" +
+	"\x06pieces\x18\x04 \x01(\bR\x06pieces\"\xbe\x01\n" +
 	"\fHeartbeatAck\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12#\n" +
 	"\rdrain_delayed\x18\x02 \x01(\bR\fdrainDelayed\x12\x1d\n" +
@@ -6164,7 +6327,10 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\n" +
 	"attachment\x18\x04 \x01(\bR\n" +
 	"attachment\x12\x16\n" +
-	"\x06silent\x18\x05 \x03(\tR\x06silent\"\x98\x01\n" +
+	"\x06silent\x18\x05 \x03(\tR\x06silent\x12\x16\n" +
+	"\x06vacant\x18\x06 \x03(\tR\x06vacant\"\x1f\n" +
+	"\aLeftOut\x12\x14\n" +
+	"\x05nodes\x18\x01 \x03(\tR\x05nodes\"\x98\x01\n" +
 	"\x04Scan\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\fR\x04spec\x12+\n" +
@@ -6335,7 +6501,7 @@ func file_parley_v1_control_proto_rawDescGZIP() []byte {
 	return file_parley_v1_control_proto_rawDescData
 }
 
-var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
+var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 72)
 var file_parley_v1_control_proto_goTypes = []any{
 	(*AgentMessage)(nil),       // 0: parley.v1.AgentMessage
 	(*Hello)(nil),              // 1: parley.v1.Hello
@@ -6343,190 +6509,194 @@ var file_parley_v1_control_proto_goTypes = []any{
 	(*Piece)(nil),              // 3: parley.v1.Piece
 	(*Holding)(nil),            // 4: parley.v1.Holding
 	(*Heartbeat)(nil),          // 5: parley.v1.Heartbeat
-	(*Counters)(nil),           // 6: parley.v1.Counters
-	(*Resources)(nil),          // 7: parley.v1.Resources
-	(*WorkerStatus)(nil),       // 8: parley.v1.WorkerStatus
-	(*RangeStatus)(nil),        // 9: parley.v1.RangeStatus
-	(*Tally)(nil),              // 10: parley.v1.Tally
-	(*Step)(nil),               // 11: parley.v1.Step
-	(*Scanned)(nil),            // 12: parley.v1.Scanned
-	(*Fitted)(nil),             // 13: parley.v1.Fitted
-	(*Prepared)(nil),           // 14: parley.v1.Prepared
-	(*Created)(nil),            // 15: parley.v1.Created
-	(*Probed)(nil),             // 16: parley.v1.Probed
-	(*Found)(nil),              // 17: parley.v1.Found
-	(*CheckpointName)(nil),     // 18: parley.v1.CheckpointName
-	(*Yielded)(nil),            // 19: parley.v1.Yielded
-	(*Copied)(nil),             // 20: parley.v1.Copied
-	(*Promoted)(nil),           // 21: parley.v1.Promoted
-	(*Snapped)(nil),            // 22: parley.v1.Snapped
-	(*Committed)(nil),          // 23: parley.v1.Committed
-	(*Delivered)(nil),          // 24: parley.v1.Delivered
-	(*Drain)(nil),              // 25: parley.v1.Drain
-	(*Fenced)(nil),             // 26: parley.v1.Fenced
-	(*Fence)(nil),              // 27: parley.v1.Fence
-	(*WorkerEnd)(nil),          // 28: parley.v1.WorkerEnd
-	(*Unit)(nil),               // 29: parley.v1.Unit
-	(*Evaluated)(nil),          // 30: parley.v1.Evaluated
-	(*Summary)(nil),            // 31: parley.v1.Summary
-	(*Saved)(nil),              // 32: parley.v1.Saved
-	(*Refused)(nil),            // 33: parley.v1.Refused
-	(*CoordinatorMessage)(nil), // 34: parley.v1.CoordinatorMessage
-	(*Welcome)(nil),            // 35: parley.v1.Welcome
-	(*HeartbeatAck)(nil),       // 36: parley.v1.HeartbeatAck
-	(*Scan)(nil),               // 37: parley.v1.Scan
-	(*SharedScan)(nil),         // 38: parley.v1.SharedScan
-	(*Fit)(nil),                // 39: parley.v1.Fit
-	(*Prepare)(nil),            // 40: parley.v1.Prepare
-	(*Create)(nil),             // 41: parley.v1.Create
-	(*Probe)(nil),              // 42: parley.v1.Probe
-	(*Route)(nil),              // 43: parley.v1.Route
-	(*Yield)(nil),              // 44: parley.v1.Yield
-	(*CopyOrder)(nil),          // 45: parley.v1.CopyOrder
-	(*Promote)(nil),            // 46: parley.v1.Promote
-	(*Snapshot)(nil),           // 47: parley.v1.Snapshot
-	(*Commit)(nil),             // 48: parley.v1.Commit
-	(*Drained)(nil),            // 49: parley.v1.Drained
-	(*Range)(nil),              // 50: parley.v1.Range
-	(*FenceOrder)(nil),         // 51: parley.v1.FenceOrder
-	(*Assign)(nil),             // 52: parley.v1.Assign
-	(*Assignment)(nil),         // 53: parley.v1.Assignment
-	(*Release)(nil),            // 54: parley.v1.Release
-	(*Evaluate)(nil),           // 55: parley.v1.Evaluate
-	(*Save)(nil),               // 56: parley.v1.Save
-	(*Poll)(nil),               // 57: parley.v1.Poll
-	(*End)(nil),                // 58: parley.v1.End
-	(*Forget)(nil),             // 59: parley.v1.Forget
-	(*Deliver)(nil),            // 60: parley.v1.Deliver
-	(*StreamOrder)(nil),        // 61: parley.v1.StreamOrder
-	(*StreamReport)(nil),       // 62: parley.v1.StreamReport
-	nil,                        // 63: parley.v1.Heartbeat.FailedEntry
-	nil,                        // 64: parley.v1.Heartbeat.SavedEntry
-	nil,                        // 65: parley.v1.Heartbeat.HeardEntry
-	nil,                        // 66: parley.v1.Heartbeat.JobMemoryEntry
-	nil,                        // 67: parley.v1.Resources.StoredEntry
-	nil,                        // 68: parley.v1.Snapped.PartsEntry
-	nil,                        // 69: parley.v1.Summary.ConfusionEntry
-	(*Spent)(nil),              // 70: parley.v1.Spent
-	(*Fault)(nil),              // 71: parley.v1.Fault
-	(*Claim)(nil),              // 72: parley.v1.Claim
-	(*GetRowsRequest)(nil),     // 73: parley.v1.GetRowsRequest
-	(*GetRowsReply)(nil),       // 74: parley.v1.GetRowsReply
+	(*LinkFailure)(nil),        // 6: parley.v1.LinkFailure
+	(*Counters)(nil),           // 7: parley.v1.Counters
+	(*Resources)(nil),          // 8: parley.v1.Resources
+	(*WorkerStatus)(nil),       // 9: parley.v1.WorkerStatus
+	(*RangeStatus)(nil),        // 10: parley.v1.RangeStatus
+	(*Tally)(nil),              // 11: parley.v1.Tally
+	(*Step)(nil),               // 12: parley.v1.Step
+	(*Scanned)(nil),            // 13: parley.v1.Scanned
+	(*Fitted)(nil),             // 14: parley.v1.Fitted
+	(*Prepared)(nil),           // 15: parley.v1.Prepared
+	(*Created)(nil),            // 16: parley.v1.Created
+	(*Probed)(nil),             // 17: parley.v1.Probed
+	(*Found)(nil),              // 18: parley.v1.Found
+	(*CheckpointName)(nil),     // 19: parley.v1.CheckpointName
+	(*Yielded)(nil),            // 20: parley.v1.Yielded
+	(*Copied)(nil),             // 21: parley.v1.Copied
+	(*Promoted)(nil),           // 22: parley.v1.Promoted
+	(*Snapped)(nil),            // 23: parley.v1.Snapped
+	(*Committed)(nil),          // 24: parley.v1.Committed
+	(*Delivered)(nil),          // 25: parley.v1.Delivered
+	(*Drain)(nil),              // 26: parley.v1.Drain
+	(*Fenced)(nil),             // 27: parley.v1.Fenced
+	(*Fence)(nil),              // 28: parley.v1.Fence
+	(*WorkerEnd)(nil),          // 29: parley.v1.WorkerEnd
+	(*Unit)(nil),               // 30: parley.v1.Unit
+	(*Evaluated)(nil),          // 31: parley.v1.Evaluated
+	(*Summary)(nil),            // 32: parley.v1.Summary
+	(*Saved)(nil),              // 33: parley.v1.Saved
+	(*Refused)(nil),            // 34: parley.v1.Refused
+	(*CoordinatorMessage)(nil), // 35: parley.v1.CoordinatorMessage
+	(*Welcome)(nil),            // 36: parley.v1.Welcome
+	(*HeartbeatAck)(nil),       // 37: parley.v1.HeartbeatAck
+	(*LeftOut)(nil),            // 38: parley.v1.LeftOut
+	(*Scan)(nil),               // 39: parley.v1.Scan
+	(*SharedScan)(nil),         // 40: parley.v1.SharedScan
+	(*Fit)(nil),                // 41: parley.v1.Fit
+	(*Prepare)(nil),            // 42: parley.v1.Prepare
+	(*Create)(nil),             // 43: parley.v1.Create
+	(*Probe)(nil),              // 44: parley.v1.Probe
+	(*Route)(nil),              // 45: parley.v1.Route
+	(*Yield)(nil),              // 46: parley.v1.Yield
+	(*CopyOrder)(nil),          // 47: parley.v1.CopyOrder
+	(*Promote)(nil),            // 48: parley.v1.Promote
+	(*Snapshot)(nil),           // 49: parley.v1.Snapshot
+	(*Commit)(nil),             // 50: parley.v1.Commit
+	(*Drained)(nil),            // 51: parley.v1.Drained
+	(*Range)(nil),              // 52: parley.v1.Range
+	(*FenceOrder)(nil),         // 53: parley.v1.FenceOrder
+	(*Assign)(nil),             // 54: parley.v1.Assign
+	(*Assignment)(nil),         // 55: parley.v1.Assignment
+	(*Release)(nil),            // 56: parley.v1.Release
+	(*Evaluate)(nil),           // 57: parley.v1.Evaluate
+	(*Save)(nil),               // 58: parley.v1.Save
+	(*Poll)(nil),               // 59: parley.v1.Poll
+	(*End)(nil),                // 60: parley.v1.End
+	(*Forget)(nil),             // 61: parley.v1.Forget
+	(*Deliver)(nil),            // 62: parley.v1.Deliver
+	(*StreamOrder)(nil),        // 63: parley.v1.StreamOrder
+	(*StreamReport)(nil),       // 64: parley.v1.StreamReport
+	nil,                        // 65: parley.v1.Heartbeat.FailedEntry
+	nil,                        // 66: parley.v1.Heartbeat.SavedEntry
+	nil,                        // 67: parley.v1.Heartbeat.HeardEntry
+	nil,                        // 68: parley.v1.Heartbeat.JobMemoryEntry
+	nil,                        // 69: parley.v1.Resources.StoredEntry
+	nil,                        // 70: parley.v1.Snapped.PartsEntry
+	nil,                        // 71: parley.v1.Summary.ConfusionEntry
+	(*Spent)(nil),              // 72: parley.v1.Spent
+	(*Fault)(nil),              // 73: parley.v1.Fault
+	(*Claim)(nil),              // 74: parley.v1.Claim
+	(*GetRowsRequest)(nil),     // 75: parley.v1.GetRowsRequest
+	(*GetRowsReply)(nil),       // 76: parley.v1.GetRowsReply
 }
 var file_parley_v1_control_proto_depIdxs = []int32{
 	1,   // 0: parley.v1.AgentMessage.hello:type_name -> parley.v1.Hello
 	5,   // 1: parley.v1.AgentMessage.heartbeat:type_name -> parley.v1.Heartbeat
-	12,  // 2: parley.v1.AgentMessage.scanned:type_name -> parley.v1.Scanned
-	14,  // 3: parley.v1.AgentMessage.prepared:type_name -> parley.v1.Prepared
-	15,  // 4: parley.v1.AgentMessage.created:type_name -> parley.v1.Created
-	26,  // 5: parley.v1.AgentMessage.fenced:type_name -> parley.v1.Fenced
-	28,  // 6: parley.v1.AgentMessage.worker_end:type_name -> parley.v1.WorkerEnd
-	30,  // 7: parley.v1.AgentMessage.evaluated:type_name -> parley.v1.Evaluated
-	32,  // 8: parley.v1.AgentMessage.saved:type_name -> parley.v1.Saved
-	33,  // 9: parley.v1.AgentMessage.refused:type_name -> parley.v1.Refused
-	13,  // 10: parley.v1.AgentMessage.fitted:type_name -> parley.v1.Fitted
-	16,  // 11: parley.v1.AgentMessage.probed:type_name -> parley.v1.Probed
-	19,  // 12: parley.v1.AgentMessage.yielded:type_name -> parley.v1.Yielded
-	22,  // 13: parley.v1.AgentMessage.snapped:type_name -> parley.v1.Snapped
-	23,  // 14: parley.v1.AgentMessage.committed:type_name -> parley.v1.Committed
-	25,  // 15: parley.v1.AgentMessage.drain:type_name -> parley.v1.Drain
-	24,  // 16: parley.v1.AgentMessage.delivered:type_name -> parley.v1.Delivered
-	20,  // 17: parley.v1.AgentMessage.copied:type_name -> parley.v1.Copied
-	21,  // 18: parley.v1.AgentMessage.promoted:type_name -> parley.v1.Promoted
+	13,  // 2: parley.v1.AgentMessage.scanned:type_name -> parley.v1.Scanned
+	15,  // 3: parley.v1.AgentMessage.prepared:type_name -> parley.v1.Prepared
+	16,  // 4: parley.v1.AgentMessage.created:type_name -> parley.v1.Created
+	27,  // 5: parley.v1.AgentMessage.fenced:type_name -> parley.v1.Fenced
+	29,  // 6: parley.v1.AgentMessage.worker_end:type_name -> parley.v1.WorkerEnd
+	31,  // 7: parley.v1.AgentMessage.evaluated:type_name -> parley.v1.Evaluated
+	33,  // 8: parley.v1.AgentMessage.saved:type_name -> parley.v1.Saved
+	34,  // 9: parley.v1.AgentMessage.refused:type_name -> parley.v1.Refused
+	14,  // 10: parley.v1.AgentMessage.fitted:type_name -> parley.v1.Fitted
+	17,  // 11: parley.v1.AgentMessage.probed:type_name -> parley.v1.Probed
+	20,  // 12: parley.v1.AgentMessage.yielded:type_name -> parley.v1.Yielded
+	23,  // 13: parley.v1.AgentMessage.snapped:type_name -> parley.v1.Snapped
+	24,  // 14: parley.v1.AgentMessage.committed:type_name -> parley.v1.Committed
+	26,  // 15: parley.v1.AgentMessage.drain:type_name -> parley.v1.Drain
+	25,  // 16: parley.v1.AgentMessage.delivered:type_name -> parley.v1.Delivered
+	21,  // 17: parley.v1.AgentMessage.copied:type_name -> parley.v1.Copied
+	22,  // 18: parley.v1.AgentMessage.promoted:type_name -> parley.v1.Promoted
 	3,   // 19: parley.v1.AgentMessage.piece:type_name -> parley.v1.Piece
-	62,  // 20: parley.v1.AgentMessage.stream:type_name -> parley.v1.StreamReport
+	64,  // 20: parley.v1.AgentMessage.stream:type_name -> parley.v1.StreamReport
 	4,   // 21: parley.v1.Hello.holds:type_name -> parley.v1.Holding
-	6,   // 22: parley.v1.Hello.counters:type_name -> parley.v1.Counters
+	7,   // 22: parley.v1.Hello.counters:type_name -> parley.v1.Counters
 	2,   // 23: parley.v1.Hello.predecessor:type_name -> parley.v1.Death
-	8,   // 24: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
-	8,   // 25: parley.v1.Heartbeat.workers:type_name -> parley.v1.WorkerStatus
-	9,   // 26: parley.v1.Heartbeat.ranges:type_name -> parley.v1.RangeStatus
-	63,  // 27: parley.v1.Heartbeat.failed:type_name -> parley.v1.Heartbeat.FailedEntry
-	7,   // 28: parley.v1.Heartbeat.resources:type_name -> parley.v1.Resources
-	6,   // 29: parley.v1.Heartbeat.counters:type_name -> parley.v1.Counters
-	64,  // 30: parley.v1.Heartbeat.saved:type_name -> parley.v1.Heartbeat.SavedEntry
-	65,  // 31: parley.v1.Heartbeat.heard:type_name -> parley.v1.Heartbeat.HeardEntry
-	66,  // 32: parley.v1.Heartbeat.job_memory:type_name -> parley.v1.Heartbeat.JobMemoryEntry
-	67,  // 33: parley.v1.Resources.stored:type_name -> parley.v1.Resources.StoredEntry
-	70,  // 34: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
-	10,  // 35: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
-	11,  // 36: parley.v1.Tally.step:type_name -> parley.v1.Step
-	71,  // 37: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
-	29,  // 38: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
-	71,  // 39: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
-	29,  // 40: parley.v1.Fitted.merged:type_name -> parley.v1.Unit
-	71,  // 41: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
-	71,  // 42: parley.v1.Created.fault:type_name -> parley.v1.Fault
-	17,  // 43: parley.v1.Probed.found:type_name -> parley.v1.Found
-	71,  // 44: parley.v1.Probed.fault:type_name -> parley.v1.Fault
-	18,  // 45: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
-	71,  // 46: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
-	71,  // 47: parley.v1.Copied.fault:type_name -> parley.v1.Fault
-	71,  // 48: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
-	18,  // 49: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
-	68,  // 50: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
-	71,  // 51: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
-	18,  // 52: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
-	71,  // 53: parley.v1.Committed.fault:type_name -> parley.v1.Fault
-	71,  // 54: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
-	27,  // 55: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
-	71,  // 56: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
-	71,  // 57: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
-	70,  // 58: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
-	29,  // 59: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
-	31,  // 60: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
-	71,  // 61: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
-	69,  // 62: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
-	71,  // 63: parley.v1.Saved.fault:type_name -> parley.v1.Fault
-	35,  // 64: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
-	36,  // 65: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
-	37,  // 66: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
-	40,  // 67: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
-	41,  // 68: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
-	51,  // 69: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
-	52,  // 70: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
-	54,  // 71: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
-	55,  // 72: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
-	56,  // 73: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
-	58,  // 74: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
-	57,  // 75: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
-	39,  // 76: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
-	42,  // 77: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
-	43,  // 78: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
-	44,  // 79: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
-	47,  // 80: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
-	48,  // 81: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
-	49,  // 82: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
-	59,  // 83: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
-	60,  // 84: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
-	45,  // 85: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
-	46,  // 86: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
-	3,   // 87: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
-	61,  // 88: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
-	38,  // 89: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
-	38,  // 90: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
-	29,  // 91: parley.v1.Fit.units:type_name -> parley.v1.Unit
-	50,  // 92: parley.v1.Create.ranges:type_name -> parley.v1.Range
-	18,  // 93: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
-	18,  // 94: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
-	18,  // 95: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
-	27,  // 96: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
-	53,  // 97: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
-	53,  // 98: parley.v1.Release.workers:type_name -> parley.v1.Assignment
-	29,  // 99: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
-	72,  // 100: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
-	56,  // 101: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
-	71,  // 102: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
-	71,  // 103: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
-	0,   // 104: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
-	73,  // 105: parley.v1.Control.GetDictionary:input_type -> parley.v1.GetRowsRequest
-	34,  // 106: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
-	74,  // 107: parley.v1.Control.GetDictionary:output_type -> parley.v1.GetRowsReply
-	106, // [106:108] is the sub-list for method output_type
-	104, // [104:106] is the sub-list for method input_type
-	104, // [104:104] is the sub-list for extension type_name
-	104, // [104:104] is the sub-list for extension extendee
-	0,   // [0:104] is the sub-list for field type_name
+	9,   // 24: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
+	9,   // 25: parley.v1.Heartbeat.workers:type_name -> parley.v1.WorkerStatus
+	10,  // 26: parley.v1.Heartbeat.ranges:type_name -> parley.v1.RangeStatus
+	65,  // 27: parley.v1.Heartbeat.failed:type_name -> parley.v1.Heartbeat.FailedEntry
+	8,   // 28: parley.v1.Heartbeat.resources:type_name -> parley.v1.Resources
+	7,   // 29: parley.v1.Heartbeat.counters:type_name -> parley.v1.Counters
+	66,  // 30: parley.v1.Heartbeat.saved:type_name -> parley.v1.Heartbeat.SavedEntry
+	67,  // 31: parley.v1.Heartbeat.heard:type_name -> parley.v1.Heartbeat.HeardEntry
+	68,  // 32: parley.v1.Heartbeat.job_memory:type_name -> parley.v1.Heartbeat.JobMemoryEntry
+	6,   // 33: parley.v1.Heartbeat.unreached:type_name -> parley.v1.LinkFailure
+	69,  // 34: parley.v1.Resources.stored:type_name -> parley.v1.Resources.StoredEntry
+	72,  // 35: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
+	11,  // 36: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
+	12,  // 37: parley.v1.Tally.step:type_name -> parley.v1.Step
+	73,  // 38: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
+	30,  // 39: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
+	73,  // 40: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
+	30,  // 41: parley.v1.Fitted.merged:type_name -> parley.v1.Unit
+	73,  // 42: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
+	73,  // 43: parley.v1.Created.fault:type_name -> parley.v1.Fault
+	18,  // 44: parley.v1.Probed.found:type_name -> parley.v1.Found
+	73,  // 45: parley.v1.Probed.fault:type_name -> parley.v1.Fault
+	19,  // 46: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
+	73,  // 47: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
+	73,  // 48: parley.v1.Copied.fault:type_name -> parley.v1.Fault
+	73,  // 49: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
+	19,  // 50: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
+	70,  // 51: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
+	73,  // 52: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
+	19,  // 53: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
+	73,  // 54: parley.v1.Committed.fault:type_name -> parley.v1.Fault
+	73,  // 55: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
+	28,  // 56: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
+	73,  // 57: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
+	73,  // 58: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
+	72,  // 59: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
+	30,  // 60: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
+	32,  // 61: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
+	73,  // 62: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
+	71,  // 63: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
+	73,  // 64: parley.v1.Saved.fault:type_name -> parley.v1.Fault
+	36,  // 65: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
+	37,  // 66: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
+	39,  // 67: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
+	42,  // 68: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
+	43,  // 69: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
+	53,  // 70: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
+	54,  // 71: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
+	56,  // 72: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
+	57,  // 73: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
+	58,  // 74: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
+	60,  // 75: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
+	59,  // 76: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
+	41,  // 77: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
+	44,  // 78: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
+	45,  // 79: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
+	46,  // 80: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
+	49,  // 81: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
+	50,  // 82: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
+	51,  // 83: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
+	61,  // 84: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
+	62,  // 85: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
+	47,  // 86: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
+	48,  // 87: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
+	3,   // 88: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
+	38,  // 89: parley.v1.CoordinatorMessage.left_out:type_name -> parley.v1.LeftOut
+	63,  // 90: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
+	40,  // 91: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
+	40,  // 92: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
+	30,  // 93: parley.v1.Fit.units:type_name -> parley.v1.Unit
+	52,  // 94: parley.v1.Create.ranges:type_name -> parley.v1.Range
+	19,  // 95: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
+	19,  // 96: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
+	19,  // 97: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
+	28,  // 98: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
+	55,  // 99: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
+	55,  // 100: parley.v1.Release.workers:type_name -> parley.v1.Assignment
+	30,  // 101: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
+	74,  // 102: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
+	58,  // 103: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
+	73,  // 104: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
+	73,  // 105: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
+	0,   // 106: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
+	75,  // 107: parley.v1.Control.GetDictionary:input_type -> parley.v1.GetRowsRequest
+	35,  // 108: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
+	76,  // 109: parley.v1.Control.GetDictionary:output_type -> parley.v1.GetRowsReply
+	108, // [108:110] is the sub-list for method output_type
+	106, // [106:108] is the sub-list for method input_type
+	106, // [106:106] is the sub-list for extension type_name
+	106, // [106:106] is the sub-list for extension extendee
+	0,   // [0:106] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_control_proto_init() }
@@ -6559,8 +6729,8 @@ func file_parley_v1_control_proto_init() {
 		(*AgentMessage_Piece)(nil),
 		(*AgentMessage_Stream)(nil),
 	}
-	file_parley_v1_control_proto_msgTypes[7].OneofWrappers = []any{}
-	file_parley_v1_control_proto_msgTypes[34].OneofWrappers = []any{
+	file_parley_v1_control_proto_msgTypes[8].OneofWrappers = []any{}
+	file_parley_v1_control_proto_msgTypes[35].OneofWrappers = []any{
 		(*CoordinatorMessage_Welcome)(nil),
 		(*CoordinatorMessage_Ack)(nil),
 		(*CoordinatorMessage_Scan)(nil),
@@ -6585,6 +6755,7 @@ func file_parley_v1_control_proto_init() {
 		(*CoordinatorMessage_Copy)(nil),
 		(*CoordinatorMessage_Promote)(nil),
 		(*CoordinatorMessage_Piece)(nil),
+		(*CoordinatorMessage_LeftOut)(nil),
 		(*CoordinatorMessage_Stream)(nil),
 	}
 	type x struct{}
@@ -6593,7 +6764,7 @@ func file_parley_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_control_proto_rawDesc), len(file_parley_v1_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   70,
+			NumMessages:   72,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,0 +1,180 @@
+package coordserver
+
+// This file keeps work away from nodes that others cannot reach. It dials each node back, passes the results and the
+// nodes' own reports to a reachability.Table, and tells the jobs and the nodes what that has decided.
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"parley/coordinator/reachability"
+	"parley/internal/linalg/buffer"
+	"parley/internal/param"
+	"parley/internal/process/clock"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+const (
+	// welcomeWithin is how long the welcome of a new node waits for its dial-back, so that a node which says that it is
+	// ready is usable. It is well below the time after which nodes give up on a silent coordinator.
+	welcomeWithin = 1500 * time.Millisecond
+	// maxDialBacks bounds the connections that are open for dial-backs, since all nodes come at once to a new leader.
+	maxDialBacks = 64
+	// A node that has failed a dial-back is dialed again after redialFailed. An idle one is dialed again after
+	// redialIdle, and in a large cluster after redialSpacing for each node. Working nodes are watched by their peers.
+	redialFailed  = time.Second
+	redialIdle    = 10 * time.Second
+	redialSpacing = 500 * time.Millisecond
+	// A node is overdue after lateWorking without a heartbeat, or after lateIdle if it sends only one a second.
+	lateWorking = 750 * time.Millisecond
+	lateIdle    = 1500 * time.Millisecond
+)
+
+// needsDialBack reports whether the coordinator checks a node's address. Its own node has registered at that address.
+func (s *Server) needsDialBack(x *session) bool { return s.config.DialBack != nil && !x.member.Home }
+
+// watchAddress dials a node back until ctx ends. It returns when the first attempt has ended, or after welcomeWithin.
+func (s *Server) watchAddress(ctx context.Context, x *session) {
+	if !s.needsDialBack(x) {
+		return
+	}
+	waits := x.unchecked // only the goroutine below changes it
+	checked := make(chan struct{})
+	go func() {
+		failed := s.dialBack(ctx, x)
+		close(checked)
+		for clock.Sleep(ctx, s.redialAfter(failed)) {
+			if failed || s.isIdle(x) {
+				failed = s.dialBack(ctx, x)
+			}
+		}
+	}()
+	if waits {
+		select {
+		case <-checked:
+		case <-time.After(welcomeWithin):
+		}
+	}
+}
+
+func (s *Server) redialAfter(failed bool) time.Duration {
+	if failed {
+		return redialFailed
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return max(redialIdle, time.Duration(len(s.mu.nodes.byNode))*redialSpacing)
+}
+
+func (s *Server) isIdle(x *session) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return x.idle
+}
+
+// dialBack calls a node at its advertised address, and reports whether that has failed. The first result makes a new
+// node known to the jobs.
+func (s *Server) dialBack(ctx context.Context, x *session) (failed bool) {
+	select {
+	case s.dialing <- struct{}{}:
+	case <-ctx.Done():
+		return false
+	}
+	result := s.config.DialBack(ctx, x.member.Bind, x.member.Node)
+	<-s.dialing
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if ctx.Err() != nil || !s.mu.nodes.has(x) {
+		return false
+	}
+	var failure *reachability.Failure
+	if result != nil {
+		failure = new(decodeLinkFailure(result))
+	}
+	now := s.nowLocked()
+	s.mu.nodes.reach.DialedBack(now, x.member.Node, failure, x.unchecked)
+	if x.unchecked {
+		if failure != nil {
+			s.reviewReachLocked(now)
+		}
+		x.unchecked = false
+		s.introduceLocked(now, x)
+	}
+	return failure != nil
+}
+
+func decodeLinkFailure(m *parleyv1.LinkFailure) reachability.Failure {
+	return reachability.Failure{Address: m.GetAddress(), Error: m.GetError(), Refused: m.GetRefused(), Heard: m.GetHeard()}
+}
+
+// reviewReachLocked takes the work away from the nodes that have become unreachable, and lets those return that can be
+// reached again.
+func (s *Server) reviewReachLocked(now time.Time) {
+	t := &s.mu.nodes
+	changed := t.reach.Tick(now, func(node param.NodeID) reachability.Condition { return t.byNode[node].condition(now) })
+	var announced []*session
+	for _, node := range changed {
+		x := t.byNode[node]
+		why := reachability.Describe(t.reach.LeftOut(node))
+		switch {
+		case why == "":
+			s.config.Logger.Info("node is reachable again", "member", node)
+		case x.member.Unreachable == "":
+			s.config.Logger.Warn("node gets no work", "member", node, "cause", why)
+		}
+		x.member.Unreachable = why
+		if !x.unchecked && !slices.Contains(t.coming, x) {
+			announced = append(announced, x)
+		}
+	}
+	// Send the list first, so that the orders which follow do not wait for a node that is left out.
+	if leftOut := buffer.Strings(t.reach.AllLeftOut()); !slices.Equal(leftOut, t.leftOut) {
+		t.leftOut = leftOut
+		for _, x := range t.byNode {
+			x.tellLeftOut(leftOut)
+		}
+	}
+	if len(announced) == 0 {
+		return
+	}
+	for _, r := range s.mu.jobs.active {
+		s.stepLocked(r, func() { r.join(now, announced) })
+	}
+}
+
+func (x *session) tellLeftOut(nodes []string) {
+	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_LeftOut{LeftOut: &parleyv1.LeftOut{Nodes: nodes}}})
+}
+
+// condition says whether load may explain a timeout of the node. x is nil for a coordinator whose own node has not
+// registered.
+func (x *session) condition(now time.Time) reachability.Condition {
+	if x == nil {
+		return reachability.Quiet
+	}
+	late := lateWorking
+	if x.idle {
+		late = lateIdle
+	}
+	wasLate := x.overload.silence > lateIdle && now.Sub(x.overload.ended) <= overloadMemory
+	switch {
+	case now.Sub(x.heartbeat.last) > late:
+		return reachability.Silent
+	case x.linkBusy || wasLate:
+		return reachability.Busy
+	}
+	return reachability.Quiet
+}
+
+// maxListedLinks bounds the broken links in a node's status. Behind a firewall, it has one for every other node.
+const maxListedLinks = 8
+
+// brokenLinks returns parleyv1.MemberStatus.Unreachable.
+func (t *sessionTable) brokenLinks(node param.NodeID) []*parleyv1.BrokenLink {
+	links := t.reach.LeftOut(node)
+	return buffer.Map(links[:min(len(links), maxListedLinks)], func(l reachability.Link) *parleyv1.BrokenLink {
+		return &parleyv1.BrokenLink{From: string(l.From), Address: l.Address, Error: l.Error}
+	})
+}

@@ -1,0 +1,73 @@
+package coordinator
+
+// This file handles the nodes that have a session, but which other nodes cannot reach (Member.Unreachable). They are no
+// members of the job: one that becomes unreachable is lost like any other, and joins anew when it can be reached again.
+// The job only remembers them, to say why it lacks nodes.
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"parley/internal/param"
+)
+
+// leaveOut takes all work away from an unreachable node.
+func (m *Machine) leaveOut(x Member) {
+	_, known := m.unreachable[x.Node]
+	m.unreachable[x.Node] = x
+	if known {
+		return
+	}
+	events := len(m.events)
+	if member := m.members.find(x.Node); member != nil && !m.over() {
+		m.disown(x.Node)
+		m.remove(member, x.Unreachable)
+	}
+	isLogged := slices.ContainsFunc(m.events[events:], func(e Event) bool { return e.Kind == "failure" && e.Node == x.Node })
+	if !isLogged && !m.over() && (x.Trainer || x.Server) {
+		m.logf("failure", x.Node, "node %s gets no work: %s", x.Node, x.Unreachable)
+	}
+}
+
+// readmit prepares the return of a node, if it was left out. A range that was on its way there may have arrived after
+// the node dropped the job, so it drops the job once more.
+func (m *Machine) readmit(node param.NodeID) {
+	if _, known := m.unreachable[node]; known {
+		delete(m.unreachable, node)
+		m.disown(node)
+	}
+}
+
+// disown has a node drop its part of the job, which goes on without it.
+func (m *Machine) disown(node param.NodeID) {
+	if m.phase != Queued {
+		m.send(node, Order{End: &EndJobOrder{Reason: "other nodes could not reach the node", Disowned: true}})
+	}
+}
+
+// unreachableNodes returns the nodes that are left out, sorted by name.
+func (d *jobContext) unreachableNodes() []param.NodeID {
+	return slices.Sorted(maps.Keys(d.unreachable))
+}
+
+// unreachableHint says why nodes with a role that the job lacks get no work, or is "".
+func (d *jobContext) unreachableHint() string {
+	const mostNamed = 3
+	lacksTrainer, lacksServer := !d.members.any(couldTrain), !d.members.any(isServer)
+	var hint string
+	var count int
+	for _, node := range d.unreachableNodes() {
+		x := d.unreachable[node]
+		if !(x.Trainer && lacksTrainer || x.Server && lacksServer) {
+			continue
+		}
+		if count++; count <= mostNamed {
+			hint += fmt.Sprintf("; node %s gets no work: %s", node, x.Unreachable)
+		}
+	}
+	if count > mostNamed {
+		hint += fmt.Sprintf("; parley status lists %d more such nodes", count-mostNamed)
+	}
+	return hint
+}
