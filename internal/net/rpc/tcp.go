@@ -99,7 +99,8 @@ func (t TCP) Dial(addr string, class Class) (Conn, error) {
 
 // newClient returns a gRPC client, which connects at its first call.
 func (t TCP) newClient(addr string, class Class, pings grpc.DialOption) (*grpc.ClientConn, error) {
-	cc, err := grpc.NewClient("passthrough:///"+addr, append(t.dialOptions(class), pings)...)
+	options := append(t.dialOptions(class), t.nameOptions(addr)...)
+	cc, err := grpc.NewClient("passthrough:///"+addr, append(options, pings)...)
 	if err != nil {
 		return nil, fmt.Errorf("dial %s: %w", addr, err)
 	}
