@@ -3,6 +3,7 @@
 package networks
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 )
@@ -20,23 +21,28 @@ type obstacle interface {
 
 // verdict is what a firewall does with a packet.
 type verdict struct {
-	statements []string       // of nftables, each for a rule
-	cause      *regexp.Regexp // the error that users should see
+	tcp, udp string         // statements of nftables
+	cause    *regexp.Regexp // the error that users should see
 }
 
+const adminProhibited = "reject with icmpx admin-prohibited"
+
 var (
-	drops   = verdict{[]string{"drop"}, regexp.MustCompile(`(?i)time|deadline|answer|respon`)}
-	rejects = verdict{[]string{"reject with tcp reset", "reject"}, regexp.MustCompile(`refused|reset`)}
+	drops   = verdict{"drop", "drop", regexp.MustCompile(`(?i)time|deadline|answer|respon`)}
+	rejects = verdict{"reject with tcp reset", "reject", regexp.MustCompile(`refused|reset`)}
 	// prohibits is the default of firewalld.
-	prohibits = verdict{[]string{"reject with icmpx admin-prohibited"}, regexp.MustCompile(`no route to host`)}
+	prohibits = verdict{adminProhibited, adminProhibited, regexp.MustCompile(`no route to host`)}
 )
+
+// link is the direction in which one host calls another.
+type link struct{ from, to string }
 
 // firewall closes the ports of some nodes to some others. Connections in the opposite direction still work.
 type firewall struct {
 	verdict verdict
-	links   [][2]string // from, to
-	nodes   []string    // the suspects
-	onlyNew bool        // established connections pass
+	links   []link
+	nodes   []string // the suspects
+	onlyNew bool     // established connections pass
 }
 
 // inward closes the ports of a node to all other hosts.
@@ -44,7 +50,7 @@ func inward(v verdict, node string) firewall {
 	f := firewall{verdict: v, nodes: []string{node}}
 	for _, other := range []string{head, server, trainer, both, user} {
 		if other != node {
-			f.links = append(f.links, [2]string{other, node})
+			f.links = append(f.links, link{other, node})
 		}
 	}
 	return f
@@ -55,7 +61,7 @@ func outward(v verdict, node string) firewall {
 	f := firewall{verdict: v, nodes: []string{node}}
 	for _, other := range []string{server, trainer, both} {
 		if other != node {
-			f.links = append(f.links, [2]string{node, other})
+			f.links = append(f.links, link{node, other})
 		}
 	}
 	return f
@@ -63,12 +69,12 @@ func outward(v verdict, node string) firewall {
 
 // oneWay keeps one node from calling another.
 func oneWay(v verdict, from, to string) firewall {
-	return firewall{verdict: v, links: [][2]string{{from, to}}, nodes: []string{from, to}}
+	return firewall{verdict: v, links: []link{{from, to}}, nodes: []string{from, to}}
 }
 
 // between keeps two nodes from calling each other.
 func between(v verdict, a, b string) firewall {
-	return firewall{verdict: v, links: [][2]string{{a, b}, {b, a}}, nodes: []string{a, b}}
+	return firewall{verdict: v, links: []link{{a, b}, {b, a}}, nodes: []string{a, b}}
 }
 
 // newConnections returns a firewall that spares established connections, as a stateful one does.
@@ -77,43 +83,45 @@ func (f firewall) newConnections() firewall {
 	return f
 }
 
+// linksIn returns the links whose hosts exist in a cluster.
+func (f firewall) linksIn(c *cluster) []link {
+	return slices.DeleteFunc(slices.Clone(f.links), func(l link) bool {
+		return c.host(l.from) == nil || c.host(l.to) == nil
+	})
+}
+
 func (f firewall) begin(c *cluster) {
 	state := ""
 	if f.onlyNew {
 		state = "ct state new"
 	}
-	for _, link := range f.links {
-		if c.host(link[0]) == nil || c.host(link[1]) == nil {
-			continue
-		}
-		for _, statement := range f.verdict.statements {
-			c.filter("ip saddr %s ip daddr %s meta l4proto { tcp, udp } th dport %s %s counter name hit %s",
-				c.host(link[0]).ipv4, c.host(link[1]).ipv4, nodePorts, state, statement)
+	var rules []string
+	for _, l := range f.linksIn(c) {
+		for protocol, statement := range map[string]string{"tcp": f.verdict.tcp, "udp": f.verdict.udp} {
+			rules = append(rules, fmt.Sprintf("ip saddr %s ip daddr %s %s dport %s %s counter name hit %s",
+				c.host(l.from).ipv4, c.host(l.to).ipv4, protocol, nodePorts, state, statement))
 		}
 	}
+	c.filter(rules...)
 }
 
+// prove tries one link, since each that drops costs a timeout.
 func (f firewall) prove(c *cluster) {
-	for _, link := range f.links {
-		from := c.host(link[0])
-		to := c.host(link[1])
-		if from == nil || to == nil {
-			continue
-		}
-		if from.ping(to.ipv4, 1) == nil {
-			c.t.Fatalf("the firewall is not in force: %s reaches %s", from.name, to.name)
-		}
-		if err := to.ping(from.ipv4, 1); err != nil && !f.blocks(to.name, from.name) {
-			c.t.Fatalf("the firewall also blocks the opposite direction: %v", err)
-		}
-		break // each link that drops would cost a timeout
+	l := f.linksIn(c)[0]
+	from := c.host(l.from)
+	to := c.host(l.to)
+	if from.ping(to.ipv4, 1) == nil {
+		c.t.Fatalf("the firewall is not in force: %s reaches %s", l.from, l.to)
+	}
+	if !f.blocks(l.to, l.from) {
+		check(c.t, to.ping(from.ipv4, 1))
 	}
 	c.requireHits()
 }
 
 func (f firewall) suspects() []string { return f.nodes }
 
-func (f firewall) blocks(from, to string) bool { return slices.Contains(f.links, [2]string{from, to}) }
+func (f firewall) blocks(from, to string) bool { return slices.Contains(f.links, link{from, to}) }
 
 func (f firewall) isCause(err string) bool {
 	return f.verdict.cause.MatchString(err) && !mentionsMTU.MatchString(err)
@@ -129,10 +137,10 @@ type wrongMTU struct{ to, from string }
 
 func (m wrongMTU) begin(c *cluster) {
 	if m.to != "" {
-		c.filter("ip daddr %s meta length > %d counter name hit drop", c.host(m.to).ipv4, tunnelMTU)
+		c.filterf("ip daddr %s meta length > %d counter name hit drop", c.host(m.to).ipv4, tunnelMTU)
 	}
 	if m.from != "" {
-		c.filter("ip saddr %s meta length > %d counter name hit drop", c.host(m.from).ipv4, tunnelMTU)
+		c.filterf("ip saddr %s meta length > %d counter name hit drop", c.host(m.from).ipv4, tunnelMTU)
 	}
 }
 

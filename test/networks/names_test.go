@@ -87,11 +87,11 @@ func (recordsChange) begin(c *cluster) {
 	for _, h := range c.hosts {
 		h.ip("address add " + h.spare + "/24 dev eth0")
 		h.public = h.spare
-		c.filter("ip daddr %s tcp dport %s counter name seen", h.spare, rpcPort)
+		c.filterf("ip daddr %s tcp dport %s counter name seen", h.spare, rpcPort)
 	}
 	c.publishNames()
 	for _, h := range c.hosts {
-		c.filter("ip daddr %s tcp dport { %s, %s } ct state new counter name hit reject with tcp reset",
+		c.filterf("ip daddr %s tcp dport { %s, %s } ct state new counter name hit reject with tcp reset",
 			h.ipv4, rpcPort, echoPort)
 	}
 }
@@ -122,7 +122,7 @@ func (nameServerDies) prove(c *cluster) {
 // familyFails drops all packets of "ipv4" or "ipv6" between hosts. The name servers still answer.
 type familyFails string
 
-func (f familyFails) begin(c *cluster) { c.filter("meta nfproto %s counter name hit drop", f) }
+func (f familyFails) begin(c *cluster) { c.filterf("meta nfproto %s counter name hit drop", f) }
 
 func (f familyFails) prove(c *cluster) {
 	for family, ip := range map[familyFails]string{"ipv4": c.host(head).ipv4, "ipv6": c.host(head).ipv6} {

@@ -8,6 +8,7 @@ import (
 	"net"
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
@@ -86,10 +87,16 @@ func (n *network) addHost(name string) *host {
 // link is the router's device that leads to the host.
 func (h *host) link() string { return "to-" + h.name }
 
-// filter adds a rule for the traffic between hosts.
-func (n *network) filter(format string, args ...any) {
+// filter adds rules for the traffic between hosts, all at the same instant.
+func (n *network) filter(rules ...string) {
 	n.t.Helper()
-	n.router.nft("add rule inet test forward " + fmt.Sprintf(format, args...))
+	n.router.nft("table inet test { chain forward {", strings.Join(rules, "\n"), "}; }")
+}
+
+// filterf adds one rule.
+func (n *network) filterf(format string, args ...any) {
+	n.t.Helper()
+	n.filter(fmt.Sprintf(format, args...))
 }
 
 // removeFilters lets all traffic between hosts pass again.

@@ -16,6 +16,9 @@ const (
 	replacementsLimit = 5 * time.Minute  // its wait after losing the last
 )
 
+// finishLimit is long, because each connection that a NAT has forgotten can cost 30 s when the model is read.
+const finishLimit = 4 * time.Minute
+
 // An outcome follows a case from the moment at which the job is submitted and the condition has begun, to its end.
 type outcome func(c *cluster)
 
@@ -35,6 +38,15 @@ func unharmed(c *cluster) {
 	if restarts := c.job().Restarts; restarts != 0 {
 		c.t.Errorf("the job has had %d restarts", restarts)
 	}
+}
+
+// reconnects: all connections break at once, which no lease outlasts. Every node returns, and the job finishes.
+func reconnects(c *cluster) {
+	c.prove() // this takes longer than a trainer's lease
+	c.awaitRounds()
+	c.awaitWork()
+	c.awaitRounds()
+	c.finish()
 }
 
 // finishes: the job finishes behind an obstacle that Parley need not report, because the node cannot register or
@@ -130,7 +142,7 @@ func (c *cluster) awaitRounds() {
 // finish lets the job run at full speed, and compares its model with that of a local run.
 func (c *cluster) finish() {
 	check(c.t, os.Remove(c.throttle))
-	if !c.train.endsWithin(2 * patience) {
+	if !c.train.endsWithin(finishLimit) {
 		c.t.Fatalf("the job does not finish\n%s", c.describe())
 	}
 	if code := c.train.exitCode(); code != 0 {

@@ -62,12 +62,13 @@ var table = []scenario{
 	// Names.
 	{name: "hosts-file", condition: namesWork{}, naming: byHostsFile, outcome: unharmed, moment: atBoot},
 	{name: "hosts-file-tls", condition: namesWork{}, naming: byHostsFile, secure: true, outcome: unharmed,
-		moment: atBoot},
+		moment: atBoot, quick: atBoot},
 	{name: "hosts-file-changes", condition: recordsChange{}, naming: byHostsFile, outcome: unharmed,
 		moment: beforeJob | midJob},
 	{name: "dns", condition: namesWork{}, naming: byDNS, outcome: unharmed, moment: atBoot},
 	{name: "dns-changes", condition: recordsChange{}, naming: byDNS, outcome: unharmed, moment: beforeJob | midJob},
-	{name: "dns-server-dies", condition: nameServerDies{}, naming: byDNS, outcome: unharmed, moment: always},
+	{name: "dns-server-dies", condition: nameServerDies{}, naming: byDNS, outcome: unharmed, moment: always,
+		quick: midJob},
 	{name: "dns-server-dies-tls", condition: nameServerDies{}, naming: byDNS, secure: true, unshared: true,
 		outcome: unharmed},
 
@@ -75,28 +76,32 @@ var table = []scenario{
 	{name: "dual-stack", condition: namesWork{}, naming: byDualStack, outcome: unharmed, moment: atBoot},
 	{name: "dual-stack-listens-on-ipv4", condition: namesWork{}, naming: byDualStack, listenOnIPv4: true,
 		outcome: unharmed, moment: atBoot},
-	{name: "dual-stack-ipv6-fails", condition: familyFails("ipv6"), naming: byDualStack, outcome: unharmed},
-	{name: "dual-stack-ipv4-fails", condition: familyFails("ipv4"), naming: byDualStack, outcome: unharmed},
+	{name: "dual-stack-ipv6-fails", condition: familyFails("ipv6"), naming: byDualStack, outcome: unharmed,
+		quick: atBoot},
+	{name: "dual-stack-ipv4-fails", condition: familyFails("ipv4"), naming: byDualStack, outcome: unharmed,
+		moment: atBoot},
+	{name: "dual-stack-ipv4-fails-in-use", condition: familyFails("ipv4"), naming: byDualStack, outcome: reconnects,
+		moment: midJob},
 
 	// Poor links.
 	{name: "loss", condition: packetLoss{}, epochs: slowEpochs, outcome: unharmed, quick: midJob},
 	{name: "loss-tls", condition: packetLoss{}, epochs: slowEpochs, secure: true, unshared: true, outcome: unharmed},
-	{name: "delay", condition: delay(30 * time.Millisecond), epochs: slowEpochs, outcome: unharmed, quick: midJob},
+	{name: "delay", condition: delay(30 * time.Millisecond), epochs: slowEpochs, outcome: unharmed, quick: atBoot},
 	{name: "delay-tls", condition: delay(30 * time.Millisecond), epochs: slowEpochs, secure: true, unshared: true,
 		outcome: unharmed},
 	// Real gateways wait for minutes. Keepalive pings outlast the first of these, and come too late for the second.
-	{name: "nat-25s", condition: forgetfulNAT(25 * time.Second), outcome: unharmed},
+	{name: "nat-25s", condition: forgetfulNAT(25 * time.Second), outcome: unharmed, quick: midJob},
 	{name: "nat-4s", condition: forgetfulNAT(4 * time.Second), outcome: unharmed},
 	{name: "nat-4s-tls", condition: forgetfulNAT(4 * time.Second), secure: true, unshared: true, outcome: unharmed},
 
 	// A firewall in front of one node.
-	{name: "reject-to-server", condition: inward(rejects, server), outcome: leftOut},
+	{name: "reject-to-server", condition: inward(rejects, server), outcome: leftOut, quick: atBoot},
 	{name: "reject-to-trainer", condition: inward(rejects, trainer), outcome: leftOut},
 	{name: "reject-to-both", condition: inward(rejects, both), outcome: returns},
 	{name: "drop-to-server", condition: inward(drops, server), outcome: returns},
 	{name: "drop-to-trainer", condition: inward(drops, trainer), unshared: true, outcome: leftOut},
 	{name: "drop-to-both", condition: inward(drops, both), outcome: leftOut},
-	{name: "drop-to-both-tls", condition: inward(drops, both), secure: true, outcome: returns},
+	{name: "drop-to-both-tls", condition: inward(drops, both), secure: true, outcome: returns, quick: midJob},
 	{name: "drop-to-both-unshared", condition: inward(drops, both), unshared: true, outcome: leftOut},
 	{name: "drop-to-server-replicas", condition: inward(drops, server), overrides: replicas, outcome: leftOut},
 	{name: "prohibit-new-to-both", condition: inward(prohibits, both).newConnections(), outcome: returns,
@@ -114,7 +119,7 @@ var table = []scenario{
 	{name: "drop-from-server-replicas", condition: outward(drops, server), overrides: replicas, outcome: finishes},
 
 	// A firewall between two nodes. A node that cannot call the coordinator is no member.
-	{name: "reject-pair", condition: between(rejects, trainer, server), outcome: returns},
+	{name: "reject-pair", condition: between(rejects, trainer, server), outcome: returns, quick: midJob},
 	{name: "drop-pair", condition: between(drops, both, server), outcome: leftOut},
 	{name: "drop-pair-one-way", condition: oneWay(drops, trainer, both), outcome: leftOut},
 	{name: "reject-head-to-server", condition: oneWay(rejects, head, server), outcome: leftOut},
@@ -123,7 +128,7 @@ var table = []scenario{
 	{name: "reject-trainer-to-head", condition: oneWay(rejects, trainer, head), outcome: finishes},
 
 	// A wrong MTU. With TLS the handshake is too large for it, so a node cannot join behind it.
-	{name: "mtu-to-server", condition: wrongMTU{to: server}, outcome: leftOut, moment: always},
+	{name: "mtu-to-server", condition: wrongMTU{to: server}, outcome: leftOut, moment: always, quick: midJob},
 	{name: "mtu-from-server", condition: wrongMTU{from: server}, outcome: leftOut},
 	{name: "mtu-to-trainer", condition: wrongMTU{to: trainer}, outcome: leftOut},
 	{name: "mtu-from-trainer", condition: wrongMTU{from: trainer}, outcome: returns},
@@ -132,7 +137,7 @@ var table = []scenario{
 		moment: beforeJob | midJob},
 
 	// Too few nodes are left.
-	{name: "only-server-rejects", condition: inward(rejects, server), nodes: oneServer, outcome: fails},
+	{name: "only-server-rejects", condition: inward(rejects, server), nodes: oneServer, outcome: fails, quick: atBoot},
 	{name: "only-server-drops", condition: inward(drops, server), nodes: oneServer, outcome: waits},
 	{name: "only-trainer-drops", condition: inward(drops, trainer), nodes: oneTrainer, secure: true, outcome: fails,
 		moment: early},
