@@ -6,6 +6,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -42,6 +43,9 @@ func (g *Gossip) resolver() *dial.Resolver { return cmp.Or(g.Resolver, dial.Syst
 // ResolveHosts chooses IP addresses for the names in g and in the node's bind address, and returns the address to
 // listen on. Call it before New, unless all hosts but those in Join are IP addresses.
 func (g *Gossip) ResolveHosts(ctx context.Context, bind string, logger *slog.Logger) (listen string, err error) {
+	for _, address := range append([]string{bind, g.Bind, net.JoinHostPort(g.Advertise, "0")}, g.Join...) {
+		g.resolver().Prefetch(address) // so that slow lookups overlap
+	}
 	m := machine{isLocal: dial.IsLocal, own: dial.OwnAddresses, source: func() netip.Addr {
 		source, _ := g.SourceToSeeds(ctx) // without a route, the machine must have only one address
 		return source
@@ -108,7 +112,7 @@ func (g *Gossip) SourceToSeeds(ctx context.Context) (netip.Addr, error) {
 		if err == nil && !source.IsLoopback() {
 			return source, nil
 		}
-		if dial.IsName(host) && isLookupError(err) {
+		if _, failed := errors.AsType[*dial.LookupError](err); failed && dial.IsName(host) {
 			unresolved = append(unresolved, err)
 		}
 	}

@@ -54,7 +54,7 @@ func (n *Node) CheckSeeds(ctx context.Context) error {
 			return err
 		}
 	}
-	if len(answers.gossip) > 0 || n.config.Keys != nil {
+	if len(answers.seeds) > 0 || n.config.Keys != nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
@@ -95,10 +95,10 @@ func (n *Node) waitReason() string {
 	return ""
 }
 
-// seeds returns the gossip addresses of the nodes to join, and why others are missing. It asks those nodes each time,
+// seeds returns the nodes to join, and why others are missing. It asks those nodes each time,
 // since a restart may change a gossip address. A coordinator also asks the missing members of its Raft group, because
 // the node named by --join may be gone for good.
-func (g *gossipMembership) seeds(ctx context.Context) ([]string, error) {
+func (g *gossipMembership) seeds(ctx context.Context) ([]gossip.Seed, error) {
 	joins := slices.Clone(g.node.config.Gossip.Join)
 	if h := g.node.raft; h != nil {
 		for id, address := range h.Addresses() {
@@ -108,22 +108,22 @@ func (g *gossipMembership) seeds(ctx context.Context) ([]string, error) {
 		}
 	}
 	answers := g.askSeeds(ctx, joins)
-	return answers.gossip, dial.Join(answers.failures...)
+	return answers.seeds, dial.Join(answers.failures...)
 }
 
 // seedAnswers collects the results of asking seeds.
 type seedAnswers struct {
 	mu       sync.Mutex
-	gossip   []string
+	seeds    []gossip.Seed
 	failures []error
 }
 
-func (a *seedAnswers) add(gossip string, err error) {
+func (a *seedAnswers) add(seed gossip.Seed, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
 	case err == nil:
-		a.gossip = append(a.gossip, gossip)
+		a.seeds = append(a.seeds, seed)
 	case !errors.Is(err, errOwnAddress):
 		a.failures = append(a.failures, err)
 	}
@@ -140,7 +140,7 @@ func (g *gossipMembership) askSeeds(ctx context.Context, joins []string) *seedAn
 		group.Go(func() {
 			binds, err := g.resolveSeed(lookups, join)
 			if err != nil {
-				answers.add("", err)
+				answers.add(gossip.Seed{}, err)
 			} else if g.askSome(ctx, binds, answers) {
 				answered()
 			}
@@ -160,8 +160,8 @@ func (g *gossipMembership) askSome(ctx context.Context, binds []string, answers 
 	var answered atomic.Bool
 	for _, bind := range binds[:picked] {
 		group.Go(func() {
-			address, err := g.seedGossip(ctx, bind)
-			answers.add(address, err)
+			seed, err := g.askSeed(ctx, bind)
+			answers.add(seed, err)
 			answered.CompareAndSwap(false, err == nil)
 		})
 	}
@@ -169,8 +169,8 @@ func (g *gossipMembership) askSome(ctx context.Context, binds []string, answers 
 	if answered.Load() || picked == len(binds) || len(g.cluster.Members()) > 1 {
 		return answered.Load()
 	}
-	address, err := dial.First(ctx, binds[picked:], g.seedGossip, func(string) {})
-	answers.add(address, err)
+	seed, err := dial.First(ctx, binds[picked:], g.askSeed, func(gossip.Seed) {})
+	answers.add(seed, err)
 	return err == nil
 }
 
@@ -198,12 +198,12 @@ func (g *gossipMembership) resolveSeed(ctx context.Context, join string) ([]stri
 	return binds, nil
 }
 
-// seedGossip asks a node, by its bind address, for its gossip address.
-func (g *gossipMembership) seedGossip(ctx context.Context, bind string) (string, error) {
+// askSeed asks a node, by its bind address, for its gossip address.
+func (g *gossipMembership) askSeed(ctx context.Context, bind string) (seed gossip.Seed, err error) {
 	n := g.node
 	conn, err := n.config.Network.Dial(bind, rpc.Control)
 	if err != nil {
-		return "", err
+		return seed, err
 	}
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
@@ -214,16 +214,22 @@ func (g *gossipMembership) seedGossip(ctx context.Context, bind string) (string,
 	}
 	switch {
 	case param.KindOf(err) == param.Invalid:
-		return "", fmt.Errorf("%w: %w", ErrRefused, err)
+		return seed, fmt.Errorf("%w: %w", ErrRefused, err)
 	case err != nil && !strings.Contains(err.Error(), bind):
-		return "", fmt.Errorf("%s: %w", bind, err)
+		return seed, fmt.Errorf("%s: %w", bind, err)
 	case err != nil:
-		return "", err
+		return seed, err
 	case d.GetNode() == string(n.name):
 		g.ownSeed.Store(true)
-		return "", errOwnAddress
+		return seed, errOwnAddress
 	}
-	return d.GetGossip(), checkLoopback(g.Gossip(), bind, d.GetGossip())
+	seed.Gossip = d.GetGossip()
+	for _, m := range d.GetMembers() {
+		if m.GetNode() == d.GetNode() {
+			seed.Bind = m.GetBind()
+		}
+	}
+	return seed, checkLoopback(g.Gossip(), bind, seed.Gossip)
 }
 
 // checkLoopback returns an error if the seed at bind is on another machine, and its or this node's gossip address is on
@@ -242,9 +248,4 @@ func checkLoopback(ownGossip, bind, seedGossip string) error {
 	}
 	return fmt.Errorf("the node at %s advertises the loopback address %s: restart it with its IP address in "+
 		"--advertise, or correct its name in its /etc/hosts", bind, seedGossip)
-}
-
-func isLookupError(err error) bool {
-	_, is := errors.AsType[*dial.LookupError](err)
-	return is
 }

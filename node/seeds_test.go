@@ -126,8 +126,8 @@ func TestSeedsOfName(t *testing.T) {
 	defer n.Close()
 	for range 20 {
 		answers := n.members.(*gossipMembership).askSeeds(t.Context(), []string{"cluster:" + port})
-		if len(answers.gossip) != 1 || answers.gossip[0] != live.Gossip() || len(answers.failures) > seedsPerName {
-			t.Fatalf("found %v, with the failures %v", answers.gossip, answers.failures)
+		if len(answers.seeds) != 1 || answers.seeds[0].Gossip != live.Gossip() || len(answers.failures) > seedsPerName {
+			t.Fatalf("found %v, with the failures %v", answers.seeds, answers.failures)
 		}
 	}
 }

@@ -36,16 +36,22 @@ type Config struct {
 	// Meta is the node's metadata; Cluster.SetMeta changes it.
 	Meta Meta
 
-	// Seeds returns the gossip addresses ("IP:port") of running nodes to join, and why it has not found others. It is
-	// asked at the start and every RejoinEvery, and those that are no members are joined: this is how a cluster heals
-	// after a partition or a restart. It may take its time until ctx ends. nil means to wait for others.
-	Seeds func(ctx context.Context) ([]string, error)
+	// Seeds returns running nodes to join, and why it has not found others. It is asked at the start and every
+	// RejoinEvery, and those that are no members are joined: this is how a cluster heals after a partition or a
+	// restart. It may take its time until ctx ends. nil means to wait for others.
+	Seeds func(ctx context.Context) ([]Seed, error)
 	// RejoinEvery is the interval at which the seeds are contacted. A shorter one heals faster, at a connection per
 	// seed. Default 5 s.
 	RejoinEvery time.Duration
 
 	// Logger also receives memberlist's log. The default discards.
 	Logger *slog.Logger
+}
+
+// Seed is a node to join.
+type Seed struct {
+	Gossip string // the IP address and port that it announces for gossip
+	Bind   string // as in its Meta; may be empty
 }
 
 const keyBytes = 32
@@ -55,7 +61,7 @@ func (c *Config) setDefaults() {
 	c.AdvertiseAddr = cmp.Or(c.AdvertiseAddr, c.BindAddr)
 	c.RejoinEvery = cmp.Or(c.RejoinEvery, 5*time.Second)
 	if c.Seeds == nil {
-		c.Seeds = func(context.Context) ([]string, error) { return nil, nil }
+		c.Seeds = func(context.Context) ([]Seed, error) { return nil, nil }
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

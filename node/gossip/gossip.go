@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"parley/internal/net/dial"
 )
 
 var (
@@ -79,7 +81,7 @@ func New(cfg Config) (*Cluster, error) {
 			return nil, fmt.Errorf("gossip: %w", err)
 		}
 	}
-	if c.transport, err = listen(&c.cfg); err != nil {
+	if c.transport, err = listen(&c.cfg, newDetours(dial.System, c.Members)); err != nil {
 		return nil, fmt.Errorf("gossip: %w", err)
 	}
 	return c, nil

@@ -32,7 +32,11 @@ type testNode struct {
 type option func(*Config)
 
 func seeds(addrs ...string) option {
-	return func(c *Config) { c.Seeds = func(context.Context) ([]string, error) { return addrs, nil } }
+	var list []Seed
+	for _, addr := range addrs {
+		list = append(list, Seed{Gossip: addr})
+	}
+	return func(c *Config) { c.Seeds = func(context.Context) ([]Seed, error) { return list, nil } }
 }
 
 func launch(t *testing.T, name string, opts ...option) *testNode {

@@ -29,6 +29,7 @@ func (c *Cluster) rejoin(ctx context.Context, list *memberlist.Memberlist) {
 	var warned time.Time // zero unless the last round has left this node alone
 	for {
 		seeds, seedsErr := c.cfg.Seeds(ctx)
+		c.transport.detours.setSeeds(seeds)
 		missing := c.missingSeeds(seeds)
 		joinErr := join(list, missing)
 		if ctx.Err() != nil {
@@ -87,12 +88,16 @@ func (c *Cluster) JoinFailure() error {
 	return *failure
 }
 
-// missingSeeds returns the seeds that are not members.
-func (c *Cluster) missingSeeds(seeds []string) []string {
+// missingSeeds returns the gossip addresses of the seeds that are not members.
+func (c *Cluster) missingSeeds(seeds []Seed) (missing []string) {
 	known := []string{c.Addr()}
 	for _, m := range c.Members() {
 		known = append(known, m.Gossip)
 	}
-	distinct := slices.Compact(slices.Sorted(slices.Values(seeds)))
-	return slices.DeleteFunc(distinct, func(s string) bool { return slices.Contains(known, s) })
+	for _, s := range seeds {
+		if !slices.Contains(known, s.Gossip) && !slices.Contains(missing, s.Gossip) {
+			missing = append(missing, s.Gossip)
+		}
+	}
+	return missing
 }

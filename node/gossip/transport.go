@@ -13,7 +13,6 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"parley/internal/net/dial"
 	"parley/internal/process/clock"
 )
 
@@ -26,11 +25,12 @@ const receiveBuffer = 2 << 20
 // transport implements memberlist.Transport. memberlist's own starts goroutines when it binds, hides the cause of bind
 // errors, and leaves connections open on shutdown.
 type transport struct {
-	tcp    *net.TCPListener
-	udp    *net.UDPConn
-	addr   netip.AddrPort // advertised
-	packet chan *memberlist.Packet
-	stream chan net.Conn
+	tcp     *net.TCPListener
+	udp     *net.UDPConn
+	addr    netip.AddrPort // advertised
+	detours *detours
+	packet  chan *memberlist.Packet
+	stream  chan net.Conn
 
 	ctx context.Context // ends with closeAll, which cancels pending dials
 	end context.CancelFunc
@@ -43,7 +43,7 @@ type transport struct {
 }
 
 // listen binds the TCP and UDP port of the configuration.
-func listen(cfg *Config) (*transport, error) {
+func listen(cfg *Config, detours *detours) (*transport, error) {
 	ip, err := netip.ParseAddr(cfg.BindAddr)
 	if err != nil {
 		return nil, fmt.Errorf("the address to listen on must be an IP address: %w", err)
@@ -53,7 +53,7 @@ func listen(cfg *Config) (*transport, error) {
 		return nil, fmt.Errorf("cannot advertise %s: give --advertise the address at which other nodes reach this one",
 			cfg.AdvertiseAddr)
 	}
-	t := &transport{packet: make(chan *memberlist.Packet), stream: make(chan net.Conn)}
+	t := &transport{detours: detours, packet: make(chan *memberlist.Packet), stream: make(chan net.Conn)}
 	t.mu.open = map[*trackedConn]struct{}{}
 	t.ctx, t.end = context.WithCancel(context.Background())
 	if err := t.bind(ip, cfg.BindPort); err != nil {
@@ -168,7 +168,7 @@ func (t *transport) StreamCh() <-chan net.Conn { return t.stream }
 
 // WriteTo implements memberlist.Transport; addr is an IP address with a port.
 func (t *transport) WriteTo(b []byte, addr string) (time.Time, error) {
-	to, err := netip.ParseAddrPort(addr)
+	to, err := netip.ParseAddrPort(t.detours.destination(addr))
 	if err != nil {
 		return time.Time{}, fmt.Errorf("send to %q: %w", addr, err)
 	}
@@ -183,7 +183,7 @@ func (t *transport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, e
 
 // DialTimeout implements memberlist.Transport.
 func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
-	c, err := dial.System.Connect(t.ctx, addr, timeout)
+	c, err := t.detours.connect(t.ctx, addr, timeout)
 	if err != nil {
 		return nil, err
 	}
