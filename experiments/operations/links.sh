@@ -1,15 +1,16 @@
 #!/usr/bin/env bash
-# Trains whole jobs with TLS over internal/net/duplex and over grpc-go, between two network namespaces. One has the
-# coordinator and the server, the other the trainer. It needs Linux, root, ip and tc.
+# Compares two builds of Parley on whole jobs with TLS, between two network namespaces. One has the coordinator and the
+# server, the other the trainer. It needs Linux, root, ip and tc.
 #
-#   experiments/operations/links.sh PARLEY [PAIRS [RATE...]]
+#   [JOBS='dense sparse small'] experiments/operations/links.sh OLD NEW [PAIRS [RATE...]]
 #
-# PARLEY is a binary that was built with grpc.patch. A RATE is one of tc, such as 1gbit, or unlimited.
-# It prints the seconds of training of each pair of runs.
+# A RATE is one of tc, such as 1gbit, or unlimited. For each pair of runs it prints the seconds of training, the
+# processor seconds of both nodes, the ratios of NEW to OLD, and whether the models are the same.
 set -euo pipefail
 export LC_ALL=C
 
-parley=$(realpath "$1") pairs=${2:-3} rates=("${@:3}")
+declare -A binary=([old]=$(realpath "$1") [new]=$(realpath "$2")) port=([old]=7700 [new]=7710) nodes
+pairs=${3:-3} rates=("${@:4}")
 [ ${#rates[@]} -gt 0 ] || rates=(unlimited 10gbit 1gbit)
 work=$(mktemp -d) server=parley-server-$$ trainer=parley-trainer-$$ agents=()
 export XDG_CACHE_HOME=$work/cache
@@ -41,35 +42,49 @@ limit() {
 	done
 }
 
-# start TRANSPORT PORT starts a cluster.
+# start BUILD starts the cluster of the old or the new build.
 start() {
-	local keys=$work/$1/security
-	PARLEY_TRANSPORT=$1 ip netns exec "$server" "$parley" agent --roles coordinator,ps --bind "10.77.0.1:$2" --data-dir "$work/$1" &>"$work/$1.log" &
+	local keys=$work/$1/security first=10.77.0.1:${port[$1]}
+	ip netns exec "$server" "${binary[$1]}" agent --roles coordinator,ps --bind "$first" --data-dir "$work/$1" &>"$work/$1.log" &
 	agents+=("$!")
 	for ((i = 0; i < 100; i++)); do [ -s "$keys/join.token" ] || sleep 0.1; done
-	PARLEY_TRANSPORT=$1 ip netns exec "$trainer" "$parley" agent --roles trainer --bind "10.77.0.2:$2" --join "10.77.0.1:$2" \
+	ip netns exec "$trainer" "${binary[$1]}" agent --roles trainer --bind "10.77.0.2:${port[$1]}" --join "$first" \
 		--token "@$keys/join.token" --data-dir "$work/$1-trainer" &>"$work/$1-trainer.log" &
 	agents+=("$!")
+	nodes[$1]=${agents[*]: -2}
 }
 
-# train TRANSPORT PORT KEYS... prints the seconds of training and the model's hash.
+# processor BUILD prints the processor seconds that the nodes of a cluster have used.
+processor() {
+	for pid in ${nodes[$1]}; do
+		cat "/proc/$pid/stat"
+	done | awk -v hertz="$(getconf CLK_TCK)" '{ ticks += $14 + $15 } END { print ticks / hertz }'
+}
+
+# train BUILD KEYS... prints the seconds of training, the nodes' processor seconds and the model's hash.
 train() {
-	timeout --foreground 120 ip netns exec "$server" "$parley" train "$work/job.yaml" "${@:3}" --force --cluster "10.77.0.1:$2" \
-		--token "@$work/$1/security/admin.token" &>"$work/train.log" || {
+	local before
+	before=$(processor "$1")
+	timeout --foreground 120 ip netns exec "$server" "${binary[$1]}" train "$work/job.yaml" "${@:2}" --force \
+		--cluster "10.77.0.1:${port[$1]}" --token "@$work/$1/security/admin.token" &>"$work/train.log" || {
 		tail -n 3 "$work/train.log" >&2
 		exit 1
 	}
-	python3 -c 'import json, sys; r = json.load(sys.stdin); print(r["seconds"]["train"], r["model_sha256"])' <"$work/out/report.json"
+	python3 -c 'import json, sys
+report = json.load(sys.stdin)
+print(report["seconds"]["train"], float(sys.argv[2]) - float(sys.argv[1]), report["model_sha256"])' \
+		"$before" "$(processor "$1")" <"$work/out/report.json"
 }
 
 # compare NAME KEYS...
 compare() {
-	local ours theirs
+	local old new
+	[[ " ${JOBS:-$1} " == *" $1 "* ]] || return 0
 	for ((pair = 0; pair < pairs; pair++)); do
-		ours=$(train duplex 7700 "${@:2}")
-		theirs=$(train grpc 7710 "${@:2}")
-		[ "${ours#* }" = "${theirs#* }" ] || { echo "$1: the models differ" >&2 && exit 1; }
-		echo "$rate $1 $ours $theirs" | awk '{ printf "%s\t%s\t%.2f\t%.2f\t%.2f\n", $1, $2, $3, $5, $5 / $3 }'
+		old=$(train old "${@:2}")
+		new=$(train new "${@:2}")
+		echo "$rate $1 $old $new" | awk '{ printf "%s\t%s\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t%s\n",
+			$1, $2, $3, $6, $6 / $3, $4, $7, $7 / $4, $5 == $8 ? "same" : "different" }'
 	done
 }
 
@@ -82,9 +97,9 @@ run: {workers: 4, checkpoint: off}
 output: out
 YAML
 
-start duplex 7700
-start grpc 7710
-printf 'link\tjob\tduplex\tgrpc-go\tratio\n'
+start old
+start new
+printf 'link\tjob\told s\tnew s\tratio\told cpu\tnew cpu\tratio\tmodels\n'
 for rate in "${rates[@]}"; do
 	limit "$rate"
 	compare dense model.kind=mlp 'model.hidden=[256]' run.batch=64 run.epochs=2

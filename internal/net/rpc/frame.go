@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	// partBytes bounds the data of a part that is sent. gRPC holds a message until all of it has arrived, so a whole
-	// frame would take its memory twice, and leave the CPU cache before it is copied.
-	partBytes = 256 << 10
+	// partBytes bounds the data of a part that is sent. gRPC holds a message until all of it has arrived, so a large
+	// frame in one part would take its memory twice. The usual frame, a megabyte of values with their headers, fits.
+	partBytes = 1<<20 + 1<<16
 	// maxPartHeader bounds what precedes the data in a part: two tags, and two varints of 32 bits.
 	maxPartHeader = 2 * (1 + 5)
 

@@ -3,14 +3,18 @@ package rpc
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
+	"net"
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
@@ -32,6 +36,11 @@ func serveExchange(t *testing.T, network TCP, handler exchangeFunc) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	serveExchangeOn(t, lis, handler)
+	return lis.Addr()
+}
+
+func serveExchangeOn(t *testing.T, lis Listener, handler exchangeFunc) {
 	register := func(r grpc.ServiceRegistrar) { RegisterExchange(r, handler) }
 	s := NewServer(ServerConfig{Listener: lis, Services: []func(grpc.ServiceRegistrar){register}})
 	done := start(func() { _ = s.Run(context.Background()) })
@@ -39,7 +48,6 @@ func serveExchange(t *testing.T, network TCP, handler exchangeFunc) string {
 		s.Kill()
 		<-done
 	})
-	return lis.Addr()
 }
 
 // pushOf returns a frame with one push. It has a Sender of its own, and so needs a Receiver of its own.
@@ -152,6 +160,51 @@ func TestBackPressure(t *testing.T) {
 	}
 	conn.Close()
 	receive(t, "the end of the sender", ended)
+}
+
+// lossyConn is a connection that loses all that it receives once lost is set.
+type lossyConn struct {
+	net.Conn
+	lost *atomic.Bool
+}
+
+func (c lossyConn) Read(p []byte) (int, error) {
+	for {
+		n, err := c.Conn.Read(p)
+		if err != nil || !c.lost.Load() {
+			return n, err
+		}
+	}
+}
+
+// Pings keep an idle stream open, and end one whose peer is no longer heard. The next stream has a new connection.
+func TestBlackHole(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lis := bufconn.Listen(1 << 20)
+		serveExchangeOn(t, &tcpListener{lis: lis, close: lis.Close}, echoValues)
+		var lost *atomic.Bool // of the latest connection
+		conn := dial(t, TCP{Tunnel: func(ctx context.Context, _ string) (net.Conn, error) {
+			conn, err := lis.DialContext(ctx)
+			lost = new(atomic.Bool)
+			return lossyConn{conn, lost}, err
+		}}, "server:1", Data)
+		for range 2 {
+			stream, err := OpenExchange(t.Context(), conn)
+			if err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Hour)
+			if err := errors.Join(stream.SendMsg(pushOf(nil, nil)), stream.RecvMsg(new(wire.Frame))); err != nil {
+				t.Fatal(err)
+			}
+			lost.Store(true)
+			began := time.Now()
+			err = stream.RecvMsg(new(wire.Frame))
+			if took := time.Since(began); param.KindOf(err) != param.Retryable || took > time.Minute+time.Second {
+				t.Fatalf("after %v the stream ends with %v", took, err)
+			}
+		}
+	})
 }
 
 // scriptedParts is a stream that receives the given messages, in buffers of three bytes.

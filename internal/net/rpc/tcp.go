@@ -52,9 +52,9 @@ const (
 	dataWindow = 16 << 20
 	// controlWindow is the flow-control window for Control. It holds a few hundred control messages.
 	controlWindow = 1 << 20
-	// dataBuffer is the size of a client's read and write buffers for Data. One system call then does the work of 16
-	// with gRPC's default of 32 KB.
-	dataBuffer    = 512 << 10
+	// dataBuffer is the size of a client's read and write buffers for Data. One system call then does the work of four
+	// with gRPC's default of 32 KB. Larger ones save no measurable time, and a trainer has some for each server.
+	dataBuffer    = 128 << 10
 	controlBuffer = 32 << 10
 	// serverBuffer is the size of a server's write buffer. It is small because each connection with pending output
 	// takes a whole buffer, even for a few bytes: a coordinator that has fallen behind on 1,000 heartbeats needs 1,000
