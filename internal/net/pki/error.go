@@ -1,11 +1,13 @@
 package pki
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"io"
 	"net"
+	"os"
 	"syscall"
 	"time"
 
@@ -26,6 +28,11 @@ func handshakeError(address string, err error) error {
 	}
 	if _, unconnected := errors.AsType[*dial.ConnectError](err); unconnected {
 		return param.Errorf(param.Retryable, "no response from %s: is an agent running there? (%w)", address, err)
+	}
+	// The packets that open a TCP connection are small, and those of the handshake are the first large ones.
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) {
+		return param.Errorf(param.Retryable, "%s: the connection opens, but the TLS handshake gets no answer: the node is "+
+			"suspended or overloaded, or the MTU of the interfaces is too large for the path (%w)", address, err)
 	}
 	return param.Errorf(param.Retryable, "%s: %w", address, err)
 }

@@ -45,7 +45,8 @@ func Check(ctx context.Context, network rpc.Network, address string, node param.
 	if err == nil {
 		return nil
 	}
-	cause := strings.TrimPrefix(err.Error(), "cannot connect to "+address+": ") // the failure has the address anyway
+	// The failure has the address anyway.
+	cause := strings.TrimPrefix(strings.TrimPrefix(err.Error(), "cannot connect to "), address+": ")
 	return &parleyv1.LinkFailure{
 		Address: address,
 		Error:   strings.ToValidUTF8(display.Shorten(cause, maxErrorLength), "?"),

@@ -23,7 +23,7 @@ const (
 	// silentAgain and failingAgain are the least times from one check of a peer to the next.
 	silentAgain  = 5 * time.Second
 	failingAgain = scanEvery
-	// reportAfter is the number of checks in a row that must fail before the coordinator is told.
+	// reportAfter is the number of attempts in a row that must fail before the coordinator is told.
 	reportAfter = 2
 	// heardWithin is how recent data from a peer must be to show that its link is at work.
 	heardWithin = time.Second
@@ -47,9 +47,11 @@ type peer struct {
 	suspected bool // a call has failed since the last check began
 	checking  bool
 	checked   time.Time             // when the last check ended
-	failures  int                   // the number of checks in a row that have failed
+	failures  int                   // the number of attempts in a row that have failed
 	failure   *parleyv1.LinkFailure // of the last check; nil if it has succeeded
 }
+
+func (p *peer) isReported() bool { return p.failures >= reportAfter }
 
 // NewMonitor returns a monitor of calls over gRPC. hearing, which may be nil, is that of the network.
 func NewMonitor(network rpc.Network, hearing *rpc.Hearing, logger *slog.Logger) *Monitor {
@@ -144,8 +146,9 @@ func (m *Monitor) silentAgainLocked() time.Duration {
 // check examines a peer. Most that are silent only compute, and answer on the connection that is waiting for them. The
 // others are called on a new connection. If that works, the old one is congested, or its pings will soon replace it.
 func (m *Monitor) check(ctx context.Context, address string, p *peer, silent *watchedConn) {
+	unanswered := silent != nil && echoLarge(ctx, silent.Conn) != nil
 	var failure *parleyv1.LinkFailure
-	if silent == nil || echoLarge(ctx, silent.Conn) != nil {
+	if silent == nil || unanswered {
 		failure = Check(ctx, m.network, address, "")
 	}
 	m.mu.Lock()
@@ -157,8 +160,12 @@ func (m *Monitor) check(ctx context.Context, address string, p *peer, silent *wa
 		p.failures = 0
 		return
 	}
+	wasReported := p.isReported()
 	p.failures++
-	if p.failures == reportAfter && ctx.Err() == nil {
+	if unanswered {
+		p.failures++
+	}
+	if p.isReported() && !wasReported && ctx.Err() == nil {
 		m.logger.Warn("cannot reach a node", "address", address, "error", failure.GetError())
 	}
 }
@@ -177,7 +184,7 @@ func (m *Monitor) Failures() (failures []*parleyv1.LinkFailure) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, address := range slices.Sorted(maps.Keys(m.peers)) {
-		if p := m.peers[address]; p.failures >= reportAfter {
+		if p := m.peers[address]; p.isReported() {
 			failure := proto.CloneOf(p.failure)
 			failure.Heard = m.receivesFrom(address) || m.answersLocked(address)
 			failures = append(failures, failure)
