@@ -156,7 +156,8 @@ func (m machine) listening(flag, name string, ips []netip.Addr) (netip.Addr, err
 		}
 	}
 	return netip.Addr{}, param.Errorf(param.Invalid, "%s: %s resolves to %s, which is not this machine: correct the "+
-		"name in /etc/hosts or DNS. Behind NAT, listen on 0.0.0.0 and give the name to --advertise", flag, name, listOfIPs(ips))
+		"name in /etc/hosts or DNS. Behind NAT, listen on 0.0.0.0 and give the name to --advertise",
+		flag, name, listOfIPs(ips))
 }
 
 // advertised chooses what to announce for a name with some addresses. The node listens at bound, which may stand for
@@ -182,7 +183,8 @@ func (m machine) advertised(name string, ips []netip.Addr, bound netip.Addr) (ne
 	})
 	if len(usable) == 0 {
 		return netip.Addr{}, param.Errorf(param.Invalid, "--advertise: %s resolves to %s, but this node listens only "+
-			"on %s: change --bind, correct the name in /etc/hosts or DNS, or advertise an IP address", name, listOfIPs(ips), bound)
+			"on %s: change --bind, correct the name in /etc/hosts or DNS, or advertise an IP address",
+			name, listOfIPs(ips), bound)
 	}
 	if len(usable) == 1 {
 		return usable[0], nil

@@ -244,7 +244,8 @@ func checkLoopback(ownGossip, bind, seedGossip string) error {
 	}
 	if rpc.IsLoopback(ownGossip) {
 		return param.Errorf(param.Invalid, "%w, %s, which the node at %s cannot reach: give --bind this machine's "+
-			"address on the network. If --bind or --advertise has a name, check it in /etc/hosts", errOnLoopback, ownGossip, bind)
+			"address on the network. If --bind or --advertise has a name, check it in /etc/hosts",
+			errOnLoopback, ownGossip, bind)
 	}
 	return fmt.Errorf("the node at %s advertises the loopback address %s: restart it with its IP address in "+
 		"--advertise, or correct its name in its /etc/hosts", bind, seedGossip)

@@ -14,6 +14,7 @@ import (
 	"parley/coordinator"
 	"parley/internal/net/dial"
 	"parley/internal/net/rpc"
+	"parley/node/client"
 )
 
 // fakeDNS plays a name server that knows one name. Its addresses may change.
@@ -87,6 +88,14 @@ func TestJoinByName(t *testing.T) {
 	}
 	if err := first.ready(); err == nil || !strings.Contains(err.Error(), "cannot resolve cluster: no such name") {
 		t.Errorf("the readiness of a coordinator that has not found its cluster: %v", err)
+	}
+	cl, err := client.Connect(t.Context(), rpc.TCP{}, first.Address())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	if !strings.Contains(cl.Stray(), "cannot resolve cluster") {
+		t.Errorf("the warning for its clients: %q", cl.Stray())
 	}
 	if server.agent.InSession() {
 		t.Fatal("a node has a coordinator, whose name nobody knows")

@@ -61,7 +61,7 @@ has all three roles unless --roles selects a subset. Nodes discover each other b
 --bind address of any running node to --join. When the node is ready, it prints one line of JSON on
 standard output:
   {"ready":true,"node":"...","bind":"...","gossip":"...","http":""}
-Logs go to standard error.
+If it has not found any node of --join yet, a field "alone" says why. Logs go to standard error.
 
 On a non-loopback address, nodes encrypt their traffic and authenticate each other by mutual TLS.
 The first node creates the cluster's credentials (CA and tokens) in the security subdirectory of

@@ -37,6 +37,9 @@ func clusterCommand(c *cobra.Command, run func(ctx context.Context, cl *client.C
 			return err
 		}
 		defer cl.Close()
+		if cl.Stray() != "" {
+			printWarning(cl.Stray())
+		}
 		return run(c.Context(), cl, args)
 	}
 	return c

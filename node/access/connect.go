@@ -76,6 +76,9 @@ func ConnectWithin(ctx context.Context, address string, within time.Duration,
 	began := time.Now()
 	for warned := false; ; warned = true {
 		cl, err := Connect(ctx, address)
+		if err == nil && cl.Stray() != "" {
+			warn(cl.Stray())
+		}
 		transient := errors.Is(err, client.ErrUnreachable) || errors.Is(err, pki.ErrOtherCluster)
 		if !transient || time.Since(began) >= within {
 			return cl, err

@@ -36,7 +36,19 @@ func Connect(ctx context.Context, network rpc.Network, address string) (*Client,
 	if err != nil {
 		return nil, fmt.Errorf("%w: coordinator at %s: %w", ErrUnreachable, d.GetCoordinator(), err)
 	}
+	if isAlone(d) {
+		c.group.stray = fmt.Sprintf("the node at %s is a cluster of its own for now: it waits for %s", at, d.GetWaits())
+	}
 	return c, nil
+}
+
+// Stray returns a warning if the coordinator leads only because it has not found the cluster that it was told to join,
+// and otherwise "".
+func (c *Client) Stray() string { return c.group.stray }
+
+// isAlone reports whether a node knows no other, and says that it waits for them.
+func isAlone(d *parleyv1.DescribeReply) bool {
+	return len(d.GetMembers()) == 1 && d.GetWaits() != "" && len(d.GetGroup()) == 0
 }
 
 // findCoordinator returns an answer that names the coordinator, and where it came from.
@@ -60,8 +72,7 @@ func (c *Client) findCoordinator(ctx context.Context) (*parleyv1.DescribeReply, 
 		if d.GetWaits() != "" {
 			leaderless = fmt.Errorf("%w: the node at %s waits for %s", ErrUnreachable, address, d.GetWaits())
 		}
-		alone := len(d.GetMembers()) == 1 && d.GetWaits() != "" && !c.group.replicated()
-		if d.GetCoordinator() == "" && len(c.group.others()) > 0 && !alone {
+		if d.GetCoordinator() == "" && len(c.group.others()) > 0 && !isAlone(d) {
 			d, at = c.group.findLeader(ctx)
 			leaderless = c.group.noLeaderError()
 		}
@@ -127,7 +138,7 @@ type description struct {
 
 // describe asks the node at address, and also returns where the answer came from. A name may stand for several nodes.
 // They are asked side by side, since one that accepts connections may still be suspended.
-func describe(ctx context.Context, network rpc.Network, address string) (d *parleyv1.DescribeReply, at string, err error) {
+func describe(ctx context.Context, network rpc.Network, address string) (*parleyv1.DescribeReply, string, error) {
 	numeric, err := rpc.Resolve(ctx, network, address)
 	if err != nil {
 		return nil, "", param.Errorf(param.Retryable, "%w", err)

@@ -29,6 +29,7 @@ const (
 type leaderTracker struct {
 	network rpc.Network
 	address string // as given
+	stray   string // see Client.Stray
 
 	mu struct {
 		sync.Mutex

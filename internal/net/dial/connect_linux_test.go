@@ -99,9 +99,10 @@ func TestConnectErrors(t *testing.T) {
 	silent, port := listenAt(t, "127.0.0.2", "0")
 	setSilent(t, silent, true)
 	for address, want := range map[string]string{
-		"127.0.0.2:P":  "cannot connect to 127.0.0.2:P: no answer within 0.5 s",
-		"127.0.0.3:P":  "cannot connect to 127.0.0.3:P: connection refused",
-		"all.test.:P":  "cannot connect to all.test.:P: no answer within 0.5 s at 127.0.0.2; connection refused at 127.0.0.3",
+		"127.0.0.2:P": "cannot connect to 127.0.0.2:P: no answer within 0.5 s",
+		"127.0.0.3:P": "cannot connect to 127.0.0.3:P: connection refused",
+		"all.test.:P": "cannot connect to all.test.:P: no answer within 0.5 s at 127.0.0.2; " +
+			"connection refused at 127.0.0.3",
 		"typo.test.:P": "cannot resolve typo.test.: no such name",
 	} {
 		_, err := r.Connect(t.Context(), strings.Replace(address, "P", port, 1), 500*time.Millisecond)

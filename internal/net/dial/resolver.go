@@ -77,14 +77,14 @@ func (r *Resolver) SetLogger(logger *slog.Logger) {
 }
 
 // Resolve returns the IP addresses of a host, at least one, in the system's order of preference. An IP address resolves
-// to itself. Only the first lookup of a name can take long: later, the last good answer stands in for a name server that
-// is slow or down. The error is a *LookupError.
+// to itself. Only the first lookup of a name can take long: later, the last good answer stands in for a name server
+// that is slow or down. The error is a *LookupError.
 func (r *Resolver) Resolve(ctx context.Context, host string) ([]netip.Addr, error) {
 	ip, err := netip.ParseAddr(host)
 	if err == nil {
 		return []netip.Addr{ip.Unmap()}, nil
 	}
-	known := r.refresh(host)
+	current, known := r.refresh(host)
 	if known.pending != nil && (known.addresses == nil || !known.slow) {
 		var impatient <-chan time.Time
 		if known.addresses != nil {
@@ -98,17 +98,18 @@ func (r *Resolver) Resolve(ctx context.Context, host string) ([]netip.Addr, erro
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch now := r.mu.names[host]; {
-	case now.addresses != nil:
-		return slices.Clone(now.addresses), nil
-	case now.failure != nil:
-		return nil, now.failure
+	switch {
+	case current.addresses != nil:
+		return slices.Clone(current.addresses), nil
+	case current.failure != nil:
+		return nil, current.failure
 	}
 	return nil, &LookupError{Host: host, Err: errPending}
 }
 
-// refresh starts a lookup of a name, unless one is pending or has just ended. It returns a copy of the name's record.
-func (r *Resolver) refresh(host string) record {
+// refresh starts a lookup of a name, unless one is pending or has just ended. It returns the name's record, and
+// a copy to read without the lock.
+func (r *Resolver) refresh(host string) (*record, record) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	known := r.mu.names[host]
@@ -122,12 +123,12 @@ func (r *Resolver) refresh(host string) record {
 		known.began = time.Now()
 		go r.update(host, known)
 	}
-	return *known
+	return known, *known
 }
 
 func (r *Resolver) forgetUnusedLocked() {
 	for host, known := range r.mu.names {
-		if time.Since(known.began) > forgetAfter {
+		if known.pending == nil && time.Since(known.began) > forgetAfter {
 			delete(r.mu.names, host)
 		}
 	}
