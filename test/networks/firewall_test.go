@@ -64,6 +64,10 @@ func outward(v verdict, node string) firewall {
 			f.links = append(f.links, link{node, other})
 		}
 	}
+	// Only servers are called. A server has one other among its peers, so the fault looks like that of a pair.
+	if node != trainer {
+		f.nodes = []string{server, both}
+	}
 	return f
 }
 

@@ -16,6 +16,9 @@ const (
 	replacementsLimit = 5 * time.Minute  // its wait after losing the last
 )
 
+// exitTime is allowed for parley train to learn of its job's end, and to exit.
+const exitTime = 5 * time.Second
+
 // finishLimit is long, because each connection that a NAT has forgotten can cost 30 s when the model is read.
 const finishLimit = 4 * time.Minute
 
@@ -49,8 +52,8 @@ func reconnects(c *cluster) {
 	c.finish()
 }
 
-// finishes: the job finishes behind an obstacle that Parley need not report, because the node cannot register or
-// because its connections still work.
+// finishes: the job finishes behind an obstacle that Parley need not report, because the node cannot register, or
+// because the job needs no connection that is blocked.
 func finishes(c *cluster) {
 	c.prove()
 	c.awaitRounds()
@@ -84,13 +87,13 @@ func waits(c *cluster) {
 
 // fails: too few nodes are left, and the job says why. It ends as a job without nodes does, with the cause.
 func fails(c *cluster) {
-	limit := reportLimit + firstNodesLimit
-	if c.moment == midJob {
-		limit = reportLimit + replacementsLimit
-	}
-	deadline := time.Now().Add(limit)
 	c.awaitExplanation()
-	if !c.train.endsWithin(time.Until(deadline)) {
+	// A fault that only the first pull reveals is found during training, even if it is older than the job.
+	limit := firstNodesLimit
+	if c.job().Restarts > 0 {
+		limit = replacementsLimit
+	}
+	if !c.train.endsWithin(limit + exitTime) {
 		c.t.Fatalf("the job has not ended within %v\n%s", limit, c.describe())
 	}
 	c.step("the job has ended")

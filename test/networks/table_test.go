@@ -24,8 +24,7 @@ const (
 	beforeJob                    // when they have formed a cluster
 	midJob                       // when every node is training
 
-	early  = atBoot | beforeJob
-	always = early | midJob
+	always = atBoot | beforeJob | midJob
 )
 
 var momentNames = map[moment]string{atBoot: "boot", beforeJob: "before", midJob: "during"}
@@ -96,10 +95,15 @@ var table = []scenario{
 
 	// A firewall in front of one node.
 	{name: "reject-to-server", condition: inward(rejects, server), outcome: leftOut, quick: atBoot},
-	{name: "reject-to-trainer", condition: inward(rejects, trainer), outcome: leftOut},
+	{name: "reject-to-trainer", condition: inward(rejects, trainer), outcome: leftOut, moment: atBoot},
 	{name: "reject-to-both", condition: inward(rejects, both), outcome: returns},
 	{name: "drop-to-server", condition: inward(drops, server), outcome: returns},
-	{name: "drop-to-trainer", condition: inward(drops, trainer), unshared: true, outcome: leftOut},
+	{name: "drop-to-trainer", condition: inward(drops, trainer), unshared: true, outcome: leftOut, moment: atBoot},
+	// After it has registered, a trainer is found out only when somebody has to call it.
+	{name: "reject-to-member-trainer", condition: inward(rejects, trainer), outcome: finishes,
+		moment: beforeJob | midJob},
+	{name: "drop-to-member-trainer", condition: inward(drops, trainer), unshared: true, outcome: finishes,
+		moment: beforeJob | midJob},
 	{name: "drop-to-both", condition: inward(drops, both), outcome: leftOut},
 	{name: "drop-to-both-tls", condition: inward(drops, both), secure: true, outcome: returns, quick: midJob},
 	{name: "drop-to-both-unshared", condition: inward(drops, both), unshared: true, outcome: leftOut},
@@ -140,7 +144,7 @@ var table = []scenario{
 	{name: "only-server-rejects", condition: inward(rejects, server), nodes: oneServer, outcome: fails, quick: atBoot},
 	{name: "only-server-drops", condition: inward(drops, server), nodes: oneServer, outcome: waits},
 	{name: "only-trainer-drops", condition: inward(drops, trainer), nodes: oneTrainer, secure: true, outcome: fails,
-		moment: early},
+		moment: atBoot},
 	{name: "only-pair-drops", condition: between(drops, trainer, server), nodes: onePair, outcome: fails},
 	{name: "only-pair-rejects", condition: between(rejects, trainer, server), nodes: onePair, outcome: waits},
 	{name: "only-server-mtu", condition: wrongMTU{to: server, from: server}, nodes: oneServer, outcome: fails,
