@@ -26,6 +26,7 @@ type Machine struct {
 	created   time.Time              // when this coordinator got the job
 	finished  finishedJob
 	upgrading time.Time // when the job last waited for nodes that needed an upgrade; zero if it never did
+	stranded  time.Time // since when the job has had a false start (see checkFalseStart); zero if it does not
 }
 
 // New returns the machine of a submitted job. Join tells it which nodes are there.
@@ -75,7 +76,7 @@ func (m *Machine) Tick(now time.Time) {
 	if m.takeover == nil && !m.over() { // a takeover has its own deadline
 		m.timeline.record(m.flow.progress())
 		for _, check := range []func(){
-			m.checkStart, m.placement.checkTrainers, m.placement.checkServers, m.checkMove, m.checkWorkers,
+			m.checkStart, m.checkFalseStart, m.placement.checkTrainers, m.placement.checkServers, m.checkMove, m.checkWorkers,
 			m.checkpoints.checkWrite, m.checkpoints.checkStop, m.flow.tick, m.measureActivity,
 		} {
 			if !m.over() {

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"time"
 
 	"parley/internal/param"
 )
@@ -104,9 +105,14 @@ func (m *Machine) checkStart() {
 		return
 	}
 	if m.now.Sub(m.times[Waiting]) > limit {
-		_, why := m.waitsFor()
-		m.fail(fmt.Errorf("gave up after %v: %s", limit, why))
+		m.giveUp(limit)
 	}
+}
+
+// giveUp fails a job that has waited too long for its first nodes.
+func (m *Machine) giveUp(waited time.Duration) {
+	_, why := m.waitsFor()
+	m.fail(fmt.Errorf("gave up after %v: %s", waited, why))
 }
 
 // restored resumes training when all ranges are restored.

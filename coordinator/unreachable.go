@@ -46,6 +46,21 @@ func (m *Machine) disown(node param.NodeID) {
 	}
 }
 
+// checkFalseStart ends a job whose only servers or trainers have proved unreachable as soon as it used them. A link between
+// two nodes is not tested earlier. Such a job has never had usable nodes, so it waits no longer than in checkStart.
+func (m *Machine) checkFalseStart() {
+	falseStart := len(m.unreachable) > 0 && m.phase != Waiting && m.wait.owner == cluster &&
+		m.incarnation == 0 && !m.isEndless() && m.unreachableHint() != ""
+	if falseStart {
+		reached, _ := m.Position()
+		falseStart = reached == 0
+	}
+	limit := m.limits.Start
+	if since(&m.stranded, falseStart, m.now) > limit && m.stranded.Sub(m.started) < limit {
+		m.giveUp(limit)
+	}
+}
+
 // unreachableNodes returns the nodes that are left out, sorted by name.
 func (d *jobContext) unreachableNodes() []param.NodeID {
 	return slices.Sorted(maps.Keys(d.unreachable))

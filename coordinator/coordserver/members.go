@@ -57,7 +57,8 @@ func (s *Server) membersLocked(now time.Time) (list []*parleyv1.MemberStatus) {
 		var holdings map[param.NodeID]coordinator.NodeAssignment
 		s.guardLocked(r, func() { holdings = r.machine.Placement().Holdings() })
 		for node, h := range holdings {
-			if m := members[node]; m != nil {
+			// An unreachable server is still named as the place of its ranges, until the job has another one.
+			if m := members[node]; m != nil && len(m.Unreachable) == 0 {
 				m.Workers = append(m.Workers, qualify(r.id, h.Workers)...)
 				m.Ranges = append(m.Ranges, qualify(r.id, h.Ranges)...)
 				m.Copies = append(m.Copies, qualify(r.id, h.Copies)...)

@@ -22,7 +22,8 @@ func handshakeError(address string, err error) error {
 	case errors.Is(err, ErrOtherCluster):
 		return param.Errorf(param.Invalid, "the node at %s %w: use that cluster's token, or another address", address, ErrOtherCluster)
 	case errors.As(err, &plain):
-		return param.Errorf(param.Invalid, "the node at %s does not use TLS, so its cluster has no authentication: if that is intended, omit the token and start agents with --insecure", address)
+		return param.Errorf(param.Invalid, "the node at %s does not use TLS, so its cluster has no authentication: if that is intended, omit the token and start agents with --insecure. "+
+			"A proxy in front of a node with TLS must forward TCP", address)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return clockError("the certificate of the node at "+address, invalid.Cert)
 	}
