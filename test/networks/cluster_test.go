@@ -66,7 +66,10 @@ func newCluster(t *testing.T, s scenario) *cluster {
 		}
 	}
 	c.user = c.addHost(user)
-	if s.naming == byDNS || s.naming == byDualStack {
+	c.await("the links are up", patience, func() bool {
+		return !slices.ContainsFunc(c.hosts, func(h *host) bool { return !h.hasCarrier() })
+	})
+	if s.naming != byAddress && s.naming != byHostsFile {
 		c.dns = startDNS(c.network)
 	}
 	c.publishNames()

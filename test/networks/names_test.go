@@ -12,10 +12,11 @@ import (
 type naming int
 
 const (
-	byAddress   naming = iota
-	byHostsFile        // each file has Debian's line for the own name, and then the same lines for the cluster
-	byDNS              // A records
-	byDualStack        // A and AAAA records
+	byAddress     naming = iota
+	byHostsFile          // each file has Debian's line for the own name, and then the same lines for the cluster
+	byDNS                // A records
+	byDNSOnDebian        // A records, but a host's file has only loopback for its own name
+	byDualStack          // A and AAAA records
 )
 
 // publishNames makes the names of all hosts resolve. It may be called again after an address has changed.
@@ -26,15 +27,21 @@ func (c *cluster) publishNames() {
 			h.replaceFile("/etc/hosts", c.hostsFile(h))
 		case byDNS:
 			c.dns.set(h.name, h.public)
+		case byDNSOnDebian:
+			h.replaceFile("/etc/hosts", debianHosts(h))
+			c.dns.set(h.name, h.public)
 		case byDualStack:
 			c.dns.set(h.name, h.public, h.ipv6)
 		}
 	}
 }
 
+// debianHosts returns the /etc/hosts that Debian and Ubuntu install.
+func debianHosts(own *host) string { return "127.0.0.1 localhost\n127.0.1.1 " + own.name + "\n" }
+
 func (c *cluster) hostsFile(own *host) string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "127.0.0.1 localhost\n127.0.1.1 %s\n", own.name)
+	text.WriteString(debianHosts(own))
 	for _, h := range c.hosts {
 		fmt.Fprintf(&text, "%s %s\n", h.public, h.name)
 	}
@@ -67,14 +74,13 @@ type namesWork struct{}
 func (namesWork) begin(*cluster) {}
 
 func (namesWork) prove(c *cluster) {
-	if c.naming == byHostsFile {
+	if c.naming == byHostsFile || c.naming == byDNSOnDebian {
 		resolved := c.host(head).tool("", "getent", "ahostsv4", head)
 		if !strings.Contains(resolved, "127.0.1.1") {
 			c.t.Fatalf("the own name does not resolve to loopback:\n%s", resolved)
 		}
-		return
 	}
-	if c.dns.answers[0].Load() == 0 {
+	if c.dns != nil && c.dns.answers[0].Load() == 0 {
 		c.t.Fatal("nobody has asked the name server")
 	}
 }

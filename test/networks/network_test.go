@@ -87,6 +87,16 @@ func (n *network) addHost(name string) *host {
 // link is the router's device that leads to the host.
 func (h *host) link() string { return "to-" + h.name }
 
+// hasCarrier reports whether the host's device is shown as running. The kernel takes up to a second to do that.
+func (h *host) hasCarrier() bool {
+	var device *net.Interface
+	h.do(func() (err error) {
+		device, err = net.InterfaceByName("eth0")
+		return err
+	})
+	return device.Flags&net.FlagRunning != 0
+}
+
 // filter adds rules for the traffic between hosts, all at the same instant.
 func (n *network) filter(rules ...string) {
 	n.t.Helper()

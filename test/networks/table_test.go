@@ -65,6 +65,7 @@ var table = []scenario{
 	{name: "hosts-file-changes", condition: recordsChange{}, naming: byHostsFile, outcome: unharmed,
 		moment: beforeJob | midJob},
 	{name: "dns", condition: namesWork{}, naming: byDNS, outcome: unharmed, moment: atBoot},
+	{name: "dns-on-debian", condition: namesWork{}, naming: byDNSOnDebian, outcome: unharmed, moment: atBoot},
 	{name: "dns-changes", condition: recordsChange{}, naming: byDNS, outcome: unharmed, moment: beforeJob | midJob},
 	{name: "dns-server-dies", condition: nameServerDies{}, naming: byDNS, outcome: unharmed, moment: always,
 		quick: midJob},
@@ -131,14 +132,16 @@ var table = []scenario{
 	{name: "drop-pair-with-head", condition: between(drops, head, both), outcome: finishes},
 	{name: "reject-trainer-to-head", condition: oneWay(rejects, trainer, head), outcome: finishes},
 
-	// A wrong MTU. With TLS the handshake is too large for it, so a node cannot join behind it.
+	// A wrong MTU. The TLS handshake is too large for it, so a node that has no session cannot get one.
 	{name: "mtu-to-server", condition: wrongMTU{to: server}, outcome: leftOut, moment: always, quick: midJob},
 	{name: "mtu-from-server", condition: wrongMTU{from: server}, outcome: leftOut},
 	{name: "mtu-to-trainer", condition: wrongMTU{to: trainer}, outcome: leftOut},
 	{name: "mtu-from-trainer", condition: wrongMTU{from: trainer}, outcome: returns},
 	{name: "mtu-both", condition: wrongMTU{to: both, from: both}, outcome: returns, moment: always},
 	{name: "mtu-both-tls", condition: wrongMTU{to: both, from: both}, secure: true, outcome: leftOut,
-		moment: beforeJob | midJob},
+		moment: midJob},
+	{name: "mtu-both-tls-cannot-register", condition: wrongMTU{to: both, from: both}, secure: true, outcome: finishes,
+		moment: atBoot | beforeJob},
 
 	// Too few nodes are left.
 	{name: "only-server-rejects", condition: inward(rejects, server), nodes: oneServer, outcome: fails, quick: atBoot},
