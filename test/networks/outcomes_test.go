@@ -88,9 +88,8 @@ func waits(c *cluster) {
 // fails: too few nodes are left, and the job says why. It ends as a job without nodes does, with the cause.
 func fails(c *cluster) {
 	c.awaitExplanation()
-	// A fault that only the first pull reveals is found during training, even if it is older than the job.
 	limit := firstNodesLimit
-	if c.job().Restarts > 0 {
+	if c.moment == midJob {
 		limit = replacementsLimit
 	}
 	if !c.train.endsWithin(limit + exitTime) {
