@@ -72,12 +72,20 @@ func (s *system) readLimits() limits {
 				g.limit = min(g.limit, limit)
 			}
 		}
+		// A container does not see the directories of its ancestors, but version 1 states the least of their limits.
+		stat := kernelfile.Read(path.Join(dir, "memory.stat"))
+		if inherited, ok := kernelfile.Field(stat, "hierarchical_memory_limit"); ok {
+			g.limit = min(g.limit, inherited)
+		}
 		if swap, ok := kernelfile.Number(path.Join(dir, "memory.swap.max")); ok {
 			used, _ := kernelfile.Number(path.Join(dir, "memory.swap.current"))
 			swapUsedUp = swapUsedUp || used >= swap
 		}
 		if g.limit < machine<<10 {
-			withSwap, ok := kernelfile.Number(path.Join(dir, "memory.memsw.limit_in_bytes"))
+			withSwap, ok := kernelfile.Field(stat, "hierarchical_memsw_limit")
+			if !ok {
+				withSwap, ok = kernelfile.Number(path.Join(dir, "memory.memsw.limit_in_bytes"))
+			}
 			g.noSwap = ok && withSwap <= g.limit
 			l.least, l.groups = min(l.least, g.limit), append(l.groups, g)
 		}
