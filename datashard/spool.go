@@ -178,5 +178,19 @@ func (s *spool) fill(write func(w *bufio.Writer) error) error {
 	if s.full {
 		return s.errTooLarge()
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return s.flush()
+}
+
+// flush returns the error of earlier writes to the disk that NFS has not reported yet.
+func (s *spool) flush() error {
+	if s.disk == nil {
+		return nil
+	}
+	if err := s.disk.file.Flush(); err != nil {
+		return &spoolError{path: s.path, err: err}
+	}
+	return nil
 }

@@ -41,6 +41,9 @@ func (d *directory) textOf(file datashard.Object) (datashard.Object, error) {
 		return nil, err
 	}
 	size, err := decompress(temp, file, path.Ext(file.Name()))
+	if err == nil {
+		err = temp.Flush()
+	}
 	if failed := new(os.PathError); errors.As(err, &failed) {
 		return nil, errors.Join(err, temp.Close())
 	}

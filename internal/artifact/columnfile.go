@@ -48,6 +48,9 @@ func (c *ColumnFile) fill(m *Model) error {
 			return err
 		}
 	}
+	if err := c.file.Flush(); err != nil {
+		return err
+	}
 	return r.file.ReadTail(c.Tail, r.layout)
 }
 

@@ -30,6 +30,9 @@ func (c *DiskCopies) Add(size int64, write func(io.Writer) error) ([]byte, error
 	if err := write(file); err != nil {
 		return nil, err
 	}
+	if err := file.Flush(); err != nil {
+		return nil, err
+	}
 	memory, err := mapMemory(file.File, size)
 	if err != nil {
 		return nil, err

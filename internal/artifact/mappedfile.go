@@ -66,7 +66,7 @@ func (f *TensorFile) useLocalCopy() {
 	}
 	_, copyErr := io.CopyN(local, io.NewSectionReader(f.file, 0, f.info.Size()), f.info.Size())
 	info, err := local.Stat()
-	if copyErr != nil || err != nil {
+	if copyErr != nil || err != nil || local.Flush() != nil {
 		local.Close()
 		return
 	}

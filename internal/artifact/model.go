@@ -342,8 +342,8 @@ func (m *Model) ReadLarge(name string) ([]byte, *scratch.Region, error) {
 		return nil, nil, err
 	}
 	defer file.Close()
-	text, memory := scratch.Make[byte](int(info.Size()))
-	if _, err := io.ReadFull(file, text); err != nil {
+	text, memory, err := scratch.Read(file, int(info.Size()))
+	if err != nil {
 		return nil, nil, fmt.Errorf("read %s: %w", path, err)
 	}
 	return text, memory, nil

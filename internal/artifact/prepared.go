@@ -26,17 +26,17 @@ func Prepare(files map[string][]byte, k *kind.Kind, columns int64, owner any) (*
 			return nil, err
 		}
 		if t != nil {
-			var line, text []byte
+			var line []byte
 			size := 0
 			t.EachName(func(name []byte) {
 				line = AppendName(line[:0], name)
 				size += len(line)
 			})
-			text, p.vocabulary = scratch.Make[byte](size)
-			p.files[VocabularyFile] = text
-			t.EachName(func(name []byte) {
-				line = AppendName(line[:0], name)
-				text = text[copy(text, line):]
+			p.files[VocabularyFile], p.vocabulary = scratch.Make(size, func(text []byte) {
+				t.EachName(func(name []byte) {
+					line = AppendName(line[:0], name)
+					text = text[copy(text, line):]
+				})
 			})
 		}
 	}

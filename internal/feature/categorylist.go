@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"sync"
 
+	"parley/internal/process/panics"
 	"parley/internal/rows/dictionary"
 	"parley/internal/storage/scratch"
 )
@@ -18,7 +19,7 @@ import (
 type categoryList struct {
 	n, bytes  int  // the number of names, and their total length
 	ascending bool // the names are known to be distinct and sorted
-	load      sync.Once
+	load      panics.Once
 	loaded    dictionary.List
 	mu        struct {
 		sync.Mutex
@@ -110,10 +111,11 @@ func (l *categoryList) list() *dictionary.List {
 		if source == nil {
 			return
 		}
-		l.loaded = dictionary.NewScratchList(l.n, l.bytes)
-		for name := range source {
-			l.loaded.Append(name)
-		}
+		l.loaded = dictionary.NewScratchList(l.n, l.bytes, func(loaded *dictionary.List) {
+			for name := range source {
+				loaded.Append(name)
+			}
+		})
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.mu.source = nil

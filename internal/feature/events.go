@@ -2,12 +2,12 @@ package feature
 
 import (
 	"fmt"
-	"sync"
 
 	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
+	"parley/internal/process/panics"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/dictionary"
 )
@@ -22,7 +22,7 @@ type Events struct {
 	Users, Items *dictionary.Frozen
 
 	userIDs, itemIDs *categoryList
-	index            sync.Once // makes the dictionaries and indexes of these lists
+	index            panics.Once // makes the dictionaries and indexes of these lists
 	users, items     idIndex
 	rules            compat.DataRules
 	weights          map[string]float64 // data.weight.map

@@ -164,12 +164,13 @@ func newIDIndex(all *dictionary.Frozen) idIndex {
 	for i := range all.Len() {
 		largest = max(largest, smallID(all.Key(i)))
 	}
-	small, memory := scratch.Make[int32](int(largest + 1))
-	for i := range all.Len() {
-		if n := smallID(all.Key(i)); n >= 0 {
-			small[n] = int32(i + 1)
+	small, memory := scratch.Make(int(largest+1), func(small []int32) {
+		for i := range all.Len() {
+			if n := smallID(all.Key(i)); n >= 0 {
+				small[n] = int32(i + 1)
+			}
 		}
-	}
+	})
 	return idIndex{all, small, memory}
 }
 

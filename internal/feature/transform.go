@@ -218,15 +218,16 @@ func dictionaryOf(values *categoryList, parts int) *dictionary.Frozen {
 	if parts == 1 {
 		return names.Freeze()
 	}
-	keys := dictionary.NewScratchList(names.Len()/parts, names.Bytes()+names.Len())
-	var key []byte
-	for first := 0; first < names.Len(); first += parts {
-		key = key[:0]
-		for j := range parts {
-			key = appendPart(key, names.Key(first+j))
+	keys := dictionary.NewScratchList(names.Len()/parts, names.Bytes()+names.Len(), func(keys *dictionary.List) {
+		var key []byte
+		for first := 0; first < names.Len(); first += parts {
+			key = key[:0]
+			for j := range parts {
+				key = appendPart(key, names.Key(first+j))
+			}
+			keys.Append(key)
 		}
-		keys.Append(key)
-	}
+	})
 	return keys.Freeze()
 }
 

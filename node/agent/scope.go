@@ -71,6 +71,10 @@ func (w *jobScope) fail(err error) {
 
 // logPanic logs a panic with its stack, and returns the error for its job.
 func (a *Agent) logPanic(id param.JobID, p *panics.Panic) error {
+	if err := p.Fault(); err != nil { // the disk is at fault, so the stack is of no use
+		a.config.Logger.Error("fault in a scratch file", "job", id, "error", err)
+		return err
+	}
 	a.config.Logger.Error("panic in the work of a job", "job", id, "panic", fmt.Sprint(p.Value), "stack", p.Stack)
 	if a.config.Embedded { // an embedded cluster has no log, so include the stack
 		return fmt.Errorf("panic: %v: this is a bug in Parley: report it with this stack:\n%s", p.Value, p.Stack)

@@ -1,6 +1,8 @@
 package rpc
 
 import (
+	"errors"
+	"io"
 	"slices"
 
 	"parley/internal/param"
@@ -34,35 +36,38 @@ func Detach(m *parleyv1.AgentMessage) (pieces []*parleyv1.Piece) {
 
 // Attachment collects the pieces of Detach, for one stream. The zero value is ready for use.
 type Attachment struct {
-	data     []byte
-	received int
-	memory   *scratch.Region // of the latest data
+	pieces *scratch.Buffer // nil before the first one
+	memory *scratch.Region // of the latest restored bytes
 }
 
 var errAttachment = param.Errorf(param.Invalid, "an attachment has another size than was announced, or no message to belong to")
 
 // Add takes the next piece.
 func (a *Attachment) Add(p *parleyv1.Piece) error {
-	if a.data == nil && p.GetAttachment() <= maxAttachment {
-		a.data, a.memory = scratch.Make[byte](int(p.GetAttachment()))
+	if a.pieces == nil {
+		if p.GetAttachment() > maxAttachment {
+			return errAttachment
+		}
+		a.pieces = scratch.NewBuffer(int(p.GetAttachment()))
 	}
-	if len(p.GetData()) > len(a.data)-a.received {
+	_, err := a.pieces.Write(p.GetData())
+	if errors.Is(err, io.ErrShortBuffer) {
 		return errAttachment
 	}
-	a.received += copy(a.data[a.received:], p.GetData())
-	return nil
+	return err
 }
 
 // Restore is the inverse of Detach, if pieces have come before m. Whoever keeps the restored bytes beyond the next message
 // must keep their scratch.RegionOf.
 func (a *Attachment) Restore(m *parleyv1.AgentMessage) error {
-	if a.data == nil {
+	if a.pieces == nil {
 		a.memory = nil
 		return nil
 	}
-	if m.GetFitted() == nil || a.received < len(a.data) {
+	if m.GetFitted() == nil || len(a.pieces.Bytes) < cap(a.pieces.Bytes) {
 		return errAttachment
 	}
-	m.GetFitted().Fit, a.data, a.received = a.data, nil, 0
+	m.GetFitted().Fit = a.pieces.Bytes
+	*a = Attachment{memory: a.pieces.Region}
 	return nil
 }

@@ -35,12 +35,19 @@ func (l *List) Freeze() *Frozen {
 func (l *List) freezeLong() *Frozen {
 	n := l.Len()
 	f := &Frozen{List: *l, idMask: 1<<bits.Len(uint(n)) - 1}
-	f.slots, f.table = scratch.Make[uint32](n + n/2 + 1)
+	_, f.table = scratch.Make(n+n/2+1, f.fill)
+	return f
+}
+
+// fill makes slots, which are empty, the hash table of the strings.
+func (f *Frozen) fill(slots []uint32) {
+	f.slots = slots
+	n := f.Len()
 	var memory [prefetchGroup]search
 	for first := 0; first < n; first += prefetchGroup {
 		group := memory[:min(prefetchGroup, n-first)]
 		for i := range group {
-			group[i] = f.begin(l.Key(first + i))
+			group[i] = f.begin(f.Key(first + i))
 		}
 		f.prefetchSlots(group)
 		for i, s := range group {
@@ -50,7 +57,6 @@ func (l *List) freezeLong() *Frozen {
 			f.slots[s.at] = s.tag | uint32(first+i+1)
 		}
 	}
-	return f
 }
 
 // ExpectLookups says that from now on the keys are looked up, and hardly read in sequence.

@@ -20,12 +20,19 @@ func NewList(n, bytes int) List {
 	return List{ends: make([]uint64, 0, n), arena: make([]byte, 0, bytes)}
 }
 
-// NewScratchList is NewList for strings that may be too many for the heap. Its keys are valid only while the List or a
+// NewScratchList returns a List of up to n strings of so many bytes in all, which may be too many for the heap. fill
+// appends them to an empty List, and may be called again as by scratch.Make. The keys are valid only while the List or a
 // copy of it is reachable.
-func NewScratchList(n, bytes int) List {
-	ends, ofEnds := scratch.Make[uint64](n)
-	arena, ofArena := scratch.Make[byte](bytes)
-	return List{ends[:0], arena[:0], &[2]*scratch.Region{ofEnds, ofArena}}
+func NewScratchList(n, bytes int, fill func(*List)) (l List) {
+	var memory [2]*scratch.Region
+	_, memory[0] = scratch.Make(n, func(ends []uint64) {
+		_, memory[1] = scratch.Make(bytes, func(arena []byte) {
+			l = List{ends: ends[:0], arena: arena[:0]}
+			fill(&l)
+		})
+	})
+	l.memory = &memory
+	return l
 }
 
 // ListOf returns a List of strings.

@@ -5,11 +5,11 @@ import (
 	"iter"
 	"slices"
 	"strconv"
-	"sync"
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 	"parley/internal/storage/scratch"
 )
 
@@ -21,7 +21,7 @@ type Lists struct {
 	Parts []*Part
 	Lists []placedList
 
-	expand sync.Once
+	expand panics.Once
 	whole  []byte
 	memory *scratch.Region // of whole
 }
@@ -105,8 +105,7 @@ func (s *Lists) Whole(text []byte) []byte {
 	}
 	s.expand.Do(func() {
 		names := buffer.Map(lists, func(l *Merged) Names { return Names{l.Totals, l.All} })
-		s.whole, s.memory = scratch.Make[byte](ExpandedSize(text, names))
-		Expand(s.whole, text, names)
+		s.whole, s.memory = scratch.Make(ExpandedSize(text, names), func(whole []byte) { Expand(whole, text, names) })
 	})
 	return s.whole
 }

@@ -27,10 +27,11 @@ type Part struct {
 // NewPart returns a Part with a copy of data.
 func NewPart(data []byte) *Part {
 	p := &Part{PartName: nameOf(data)}
-	p.data, p.memory = scratch.Make[byte](len(data))
-	for at := 0; at < len(data); at += copyStep { // in steps, for the reason that Grow gives
-		copy(p.data[at:], data[at:min(at+copyStep, len(data))])
-	}
+	p.data, p.memory = scratch.Make(len(data), func(copied []byte) {
+		for at := 0; at < len(data); at += copyStep { // in steps, for the reason that Grow gives
+			copy(copied[at:], data[at:min(at+copyStep, len(data))])
+		}
+	})
 	return p
 }
 
@@ -38,11 +39,11 @@ func nameOf(data []byte) PartName { return PartName{fmt.Sprintf("%x", sha256.Sum
 
 // ReadPart reads the Part with a name. The error is Corrupt if the content is another.
 func ReadPart(name PartName, from io.Reader) (*Part, error) {
-	p := &Part{PartName: name}
-	p.data, p.memory = scratch.Make[byte](name.Size)
-	if _, err := io.ReadFull(from, p.data); err != nil {
+	data, memory, err := scratch.Read(from, name.Size)
+	if err != nil {
 		return nil, fmt.Errorf("part %.12s of the dictionaries: %w", name.SHA256, err)
 	}
+	p := &Part{PartName: name, data: data, memory: memory}
 	if nameOf(p.data) != name {
 		return nil, param.Errorf(param.Corrupt, "part %.12s of the dictionaries is damaged", name.SHA256)
 	}

@@ -72,7 +72,7 @@ func RemoveCache(dir string) {
 func (u Usage) reclaim(from *sync.Map, bytes int64) bool {
 	var evicted int64
 	for dir, release := range from.Range {
-		if cache, err := measure(dir.(string)); err == nil && cache.device == u.device && evicted < bytes {
+		if evicted < bytes && u.has(dir.(string)) {
 			evicted += release.(func(int64) int64)(bytes - evicted)
 		}
 	}
@@ -92,10 +92,20 @@ func MakeSpare(dir string, bytes int64) (Usage, error) {
 // them. The error has the sizes, and satisfies IsFull.
 //
 // A job cannot run without these files, so they may use a part of the reserve: they leave only an eighth of their own
-// size if that is less. A small job thus still runs on a disk that is nearly full.
+// size if that is less. A small job thus still runs on a disk that is nearly full. But they never take the room of
+// the outputs of Expect.
 func Claim(dir string, held, more int64) error {
 	u, err := MakeSpare(dir, more)
 	keep := min(u.reserve(), (held+more)/8)
+	if outputs := u.expectedBytes(); err == nil && outputs > keep {
+		if u.Free-more < outputs {
+			u, err = MakeSpare(dir, outputs+more)
+		}
+		// If the outputs do not fit as it is, someone has to free space for them anyway. That only has to stay possible.
+		if u.Free+Expiring.Load() >= outputs || u.Size-held-more < outputs {
+			keep = outputs
+		}
+	}
 	if err == nil && u.Free-more < keep && u.reclaim(&copies, keep+more-u.Free) {
 		u, err = Of(dir)
 	}

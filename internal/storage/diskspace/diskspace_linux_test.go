@@ -104,3 +104,25 @@ func TestCopiesGiveWayLast(t *testing.T) {
 		t.Errorf("what fits without the copies: error %v, %d bytes asked for", err, asked)
 	}
 }
+
+func TestScratchLeavesRoomForExpectedOutputs(t *testing.T) {
+	dir, _ := cachedDisk(t)
+	other, _ := cachedDisk(t)
+	defer Expect(dir, 0)
+	Expect(dir, 600_000)
+	if err := Claim(dir, 0, 500_000); !IsFull(err) || !strings.Contains(err.Error(), "600 kB are kept") {
+		t.Errorf("scratch that takes the room of the output: %v", err)
+	}
+	if err := errors.Join(Claim(dir, 0, 400_000), Claim(other, 0, 900_000)); err != nil {
+		t.Errorf("scratch that fits beside it, or is on another disk: %v", err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "foreign"), make([]byte, 700_000), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if err := Claim(dir, 0, 100_000); err != nil {
+		t.Errorf("scratch on a disk where the output has to wait anyway: %v", err)
+	}
+	if err := Claim(dir, 400_000, 100_000); !IsFull(err) {
+		t.Errorf("scratch beside which the output could never fit: %v", err)
+	}
+}

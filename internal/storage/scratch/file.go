@@ -3,6 +3,7 @@ package scratch
 import (
 	"cmp"
 	"os"
+	"runtime"
 	"sync/atomic"
 
 	"parley/internal/storage/diskspace"
@@ -28,16 +29,18 @@ func TempDir() string {
 type File struct {
 	*os.File
 	dir  string
-	size atomic.Int64
+	size *atomic.Int64 // what it has claimed, until it is closed or collected
 }
 
 // Create returns a File in a directory, or in TempDir for "", after claiming so many bytes at its start.
 func Create(dir string, bytes int64) (f *File, err error) {
-	f = &File{dir: cmp.Or(dir, TempDir())}
+	f = &File{dir: cmp.Or(dir, TempDir()), size: new(atomic.Int64)}
+	runtime.AddCleanup(f, forget, f.size)
 	if _, err = f.Grow(bytes); err == nil {
 		f.File, err = os.CreateTemp(f.dir, "parley-scratch-")
 	}
 	if err != nil {
+		forget(f.size)
 		return nil, err
 	}
 	_ = os.Remove(f.Name()) // the file is usable in any case
@@ -52,8 +55,24 @@ func (f *File) Grow(bytes int64) (offset int64, err error) {
 			return 0, err
 		}
 	}
+	openBytes.Add(bytes)
 	return f.size.Add(bytes) - bytes, nil
 }
+
+// Close frees the file's space, unless it is mapped. NFS may report only here that a write has found the disk full.
+func (f *File) Close() error {
+	forget(f.size)
+	return f.File.Close()
+}
+
+// forget takes the size of a File out of openBytes.
+func forget(size *atomic.Int64) { openBytes.Add(-size.Swap(0)) }
+
+// openBytes is the size of all open Files in this process.
+var openBytes atomic.Int64
+
+// HeldBytes returns the size of the scratch files that this process still needs.
+func HeldBytes() int64 { return openBytes.Load() + mappedBytes.Load() - diskspace.Expiring.Load() }
 
 // mappedBytes is the size of all files of Map in this process. They are many and small, so they count together.
 var mappedBytes atomic.Int64

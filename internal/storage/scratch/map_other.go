@@ -9,6 +9,9 @@ func Map(string, int) (memory []byte, release func(), err error) {
 	return nil, nil, errors.ErrUnsupported
 }
 
+// Flush does nothing on this system, where a write reports its own error.
+func (f *File) Flush() error { return nil }
+
 // AdviseRandom is Region.AdviseRandom for any mapped file.
 func AdviseRandom([]byte) {}
 

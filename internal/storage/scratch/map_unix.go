@@ -3,34 +3,62 @@
 package scratch
 
 import (
+	"fmt"
+	"os"
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"parley/internal/process/panics"
 )
 
 // Map returns memory that the system may move to a File in dir, which ends with release or with the process.
+//
+// The file's space is allocated here. But on ZFS and APFS, or after a snapshot, a changed page needs new space, and so a
+// write to the memory faults if the disk is full. Within panics.Catch, that is a panic with an error about the disk.
 func Map(dir string, size int) (memory []byte, release func(), err error) {
 	f, err := Create(dir, int64(size))
 	if err != nil {
 		return nil, nil, err
 	}
-	defer f.Close()
-	zeros := make([]byte, 1<<16)
-	for at := 0; at < size && err == nil; at += len(zeros) { // a full disk must be an error here, and not a signal later
-		_, err = f.Write(zeros)
+	memory, err = f.mapZeros(size)
+	if closeErr := f.Close(); err == nil && closeErr != nil {
+		_ = syscall.Munmap(memory) // it cannot fail for a valid mapping
+		err = closeErr
 	}
-	if err != nil {
-		return nil, nil, err
-	}
-	memory, err = syscall.Mmap(int(f.Fd()), 0, size, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
 	if err != nil {
 		return nil, nil, err
 	}
 	mappedBytes.Add(int64(size))
+	unwatch := panics.Watch(memory, fmt.Errorf("the disk of the scratch files in %s is full, or has failed: "+
+		"free space there, or use another disk (--data-dir of an agent, otherwise TMPDIR)", f.dir))
 	return memory, func() {
-		_ = syscall.Munmap(memory) // it cannot fail for a valid mapping
+		unwatch()
+		_ = syscall.Munmap(memory)
 		mappedBytes.Add(-int64(size))
 	}, nil
+}
+
+// mapZeros fills an empty file with zeros, so that a full disk is an error now and not a fault later, and maps it.
+func (f *File) mapZeros(size int) ([]byte, error) {
+	overwriteInPlace(f.File)
+	zeros := make([]byte, 1<<16)
+	for at := 0; at < size; at += len(zeros) {
+		if _, err := f.Write(zeros); err != nil {
+			return nil, err
+		}
+	}
+	return syscall.Mmap(int(f.Fd()), 0, size, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
+}
+
+// Flush returns the error of earlier writes that a network file system would report only when the file is closed. Unlike
+// Sync, it does not wait for a local disk.
+func (f *File) Flush() error {
+	duplicate, err := unix.FcntlInt(f.Fd(), unix.F_DUPFD_CLOEXEC, 0)
+	if err != nil {
+		return os.NewSyscallError("dup", err)
+	}
+	return os.NewFile(uintptr(duplicate), f.Name()).Close()
 }
 
 // AdviseRandom is Region.AdviseRandom for any mapped file.

@@ -14,6 +14,9 @@ import (
 	"time"
 	"unsafe"
 	"weak"
+
+	"parley/internal/process/panics"
+	"parley/internal/storage/diskspace"
 )
 
 // Region owns the memory of an array from Make. The garbage collector does not see slices of a mapped file, so whoever
@@ -45,8 +48,32 @@ func SetDirectory(dir string) { directory.Store(dir) }
 // FileBytes returns the size of the arrays of Make that are in files.
 func FileBytes() int64 { return fileBytes.Load() }
 
-// Make returns n zeros. They are on the heap up to HeapLimit, and also if no file can be created, as on a read-only disk.
-func Make[T byte | int32 | uint32 | uint64](n int) ([]T, *Region) {
+// element is what arrays consist of. It has no pointers, since the garbage collector does not see a mapped file.
+type element interface {
+	byte | int32 | uint32 | uint64
+}
+
+// Make returns an array of n elements, which fill writes into zeros. The array must not be changed afterwards. It is on
+// the heap up to HeapLimit, and also if the disk is read-only or full. If that shows only while the array is written, fill
+// is called again, with zeros on the heap.
+func Make[T element](n int, fill func([]T)) ([]T, *Region) {
+	array, region := allocate[T](n)
+	if region != nil {
+		fault := panics.CatchFault(func() error {
+			fill(array)
+			return nil
+		})
+		if fault == nil {
+			return array, region
+		}
+		array = make([]T, n)
+	}
+	fill(array)
+	return array, nil
+}
+
+// allocate returns n zeros, on the heap or in a file.
+func allocate[T element](n int) ([]T, *Region) {
 	size := int64(n) * int64(unsafe.Sizeof(T(0)))
 	if size <= smallBytes {
 		return make([]T, n), nil
@@ -61,10 +88,13 @@ func Make[T byte | int32 | uint32 | uint64](n int) ([]T, *Region) {
 	return array, nil
 }
 
+// mapArray is Map. Tests replace it.
+var mapArray = Map
+
 // mapFile gives r its memory, and reports whether that was possible.
 func (r *Region) mapFile(size int64) bool {
 	dir, _ := directory.Load().(string)
-	memory, release, err := Map(dir, int(size))
+	memory, release, err := mapArray(dir, int(size))
 	if err != nil {
 		return false
 	}
@@ -74,7 +104,11 @@ func (r *Region) mapFile(size int64) bool {
 	runtime.AddCleanup(r, func(address *byte) {
 		regions.Delete(address)
 		fileBytes.Add(-size)
-		time.AfterFunc(unmapDelay, release)
+		diskspace.Expiring.Add(size)
+		time.AfterFunc(unmapDelay, func() {
+			release()
+			diskspace.Expiring.Add(-size)
+		})
 	}, &memory[0])
 	return true
 }
