@@ -27,7 +27,10 @@ type sizeLimits struct {
 	bomb int64
 }
 
-var defaultLimits = sizeLimits{chunk: 256 << 10, line: 64 << 20, block: 512 << 10, split: 16 << 20, bomb: 1 << 30}
+// MaxRowBytes is the length of the longest line or record of text that is read.
+const MaxRowBytes = 64 << 20
+
+var defaultLimits = sizeLimits{chunk: 256 << 10, line: MaxRowBytes, block: 512 << 10, split: 16 << 20, bomb: 1 << 30}
 
 // scanChunk finds the row boundaries in one chunk of a split's text. It is reused for the following chunks.
 type scanChunk struct {

@@ -64,7 +64,7 @@ func (d *decoder) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, e
 		}
 		return d.openFiltered(ctx, rows, id, rows.Size())
 	}
-	f, err := d.openPlain(ctx, p)
+	f, err := d.openPlain(ctx, p, d.watchRows(id.Separator))
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +102,7 @@ func (d *decoder) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, e
 }
 
 // openPlain opens a file and decompresses it if its suffix or its first bytes say so.
-func (d *decoder) openPlain(ctx context.Context, p fileLocation) (*textFile, error) {
+func (d *decoder) openPlain(ctx context.Context, p fileLocation, watch watchFunc) (*textFile, error) {
 	if p.runs != nil && d.listing.stored.columnar == nil {
 		return d.openRuns(ctx, p)
 	}
@@ -125,7 +125,8 @@ func (d *decoder) openPlain(ctx context.Context, p fileLocation) (*textFile, err
 	}
 	stored, end := f.stream(ctx, p)
 	defer end()
-	return decompress(ctx, codec, stored, d.spooler.newSpool(p.path, size))
+	to := d.spooler.newSpool(p.path, size)
+	return decompress(ctx, codec, stored, to, watch(ctx, to))
 }
 
 // checkType rejects a file whose signature belongs to another format, or to an unsupported one.
@@ -156,7 +157,7 @@ func (d *decoder) openSidecar(ctx context.Context, path string, do func(r io.Rea
 	if len(found) != 1 {
 		return param.Errorf(param.Invalid, "%s: matches %d files: give exactly one", path, len(found))
 	}
-	f, err := d.openPlain(ctx, found[0])
+	f, err := d.openPlain(ctx, found[0], d.watchLines)
 	if err != nil {
 		return err
 	}

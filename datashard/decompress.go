@@ -76,8 +76,8 @@ func openZstd(r io.Reader) (io.Reader, func(), error) {
 
 func openBzip2(r io.Reader) (io.Reader, func(), error) { return bzip2.NewReader(r), func() {}, nil }
 
-// decompress reads all of a compressed file into the spool.
-func decompress(ctx context.Context, c *compressionCodec, compressed io.Reader, to *spool) (*textFile, error) {
+// decompress reads all of a compressed file into the spool. It writes through watched, which may stop it with an error.
+func decompress(ctx context.Context, c *compressionCodec, compressed io.Reader, to *spool, watched io.Writer) (*textFile, error) {
 	source := bufio.NewReaderSize(&contextReader{ctx: ctx, r: compressed}, 256<<10)
 	if c == plainCopy {
 		c = cmp.Or(codecInside(peek(source)), c)
@@ -91,7 +91,10 @@ func decompress(ctx context.Context, c *compressionCodec, compressed io.Reader, 
 	case !c.begins(head):
 		return nil, param.Errorf(param.Invalid, "%s: is not %s data: correct the file's suffix", to.path, c.name)
 	}
-	_, err = c.copy(to, source)
+	_, err = c.copy(watched, source)
+	if err == nil {
+		err = to.flush()
+	}
 	if err == nil {
 		return to.finish(), nil
 	}

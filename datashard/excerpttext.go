@@ -213,6 +213,28 @@ func (t *runReader) synchronize(text []byte) []byte {
 	return nil
 }
 
+// splitWholeRows returns a bufio.SplitFunc whose tokens are all complete rows that are buffered.
+func splitWholeRows(dialect csv.Dialect) bufio.SplitFunc {
+	searched := 0 // the length of a long text in which no row has ended
+	return func(text []byte, atEOF bool) (int, []byte, error) {
+		n := len(text)
+		if !atEOF {
+			if n < 2*searched { // searching a long row again after each read would take quadratic time
+				return 0, nil, nil
+			}
+			n = csv.CompleteLength(text, dialect)
+		}
+		searched = 0
+		if n > 0 {
+			return n, text[:n], nil
+		}
+		if len(text) > headBytes {
+			searched = len(text)
+		}
+		return 0, nil, nil
+	}
+}
+
 // streamRuns reads a file up to the end of its last run, and writes the runs. Each begins where the decompressor has
 // reached its stored bytes. The last rows of the file are kept as well if a run ends there.
 func (t *runReader) streamRuns(w *bufio.Writer, runs []columnar.Run, e *excerptPlan) error {
@@ -221,16 +243,7 @@ func (t *runReader) streamRuns(w *bufio.Writer, runs []columnar.Run, e *excerptP
 	var seen, kept, owed, reported int64
 	rows := bufio.NewScanner(t.text)
 	rows.Buffer(make([]byte, min(64<<10, 1+e.runBytes/4)), headBytes*64)
-	rows.Split(func(text []byte, atEOF bool) (int, []byte, error) {
-		n := len(text)
-		if !atEOF {
-			n = csv.CompleteLength(text, t.parser.Dialect)
-		}
-		if n == 0 {
-			return 0, nil, nil
-		}
-		return n, text[:n], nil
-	})
+	rows.Split(splitWholeRows(t.parser.Dialect))
 	for (len(runs) > 0 || owed > 0 || toEnd) && rows.Scan() {
 		// The decompressor is ahead by the text that is buffered.
 		size := int64(len(rows.Bytes()))

@@ -111,7 +111,7 @@ func (d *decoder) readTyped(ctx context.Context, p fileLocation, read func(colum
 		defer rows.Close() // read only
 		return read(rows)
 	}
-	f, err := d.openPlain(ctx, p)
+	f, err := d.openPlain(ctx, p, d.watchRows(0))
 	if err != nil {
 		return err
 	}

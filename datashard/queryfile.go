@@ -1,7 +1,10 @@
 package datashard
 
 import (
+	"bufio"
+	"cmp"
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -57,13 +60,17 @@ func (l *Listing) attachQueryFiles(ctx context.Context, listed map[string]fileLo
 func (d *decoder) openWithQueries(ctx context.Context, f *textFile, id plan.SplitID) (*openSplit, error) {
 	const idsPerFile = 1e12 // keeps the groups of different files apart
 	defer f.close()         // read only
-	sizes, err := d.openPlain(ctx, *d.listing.files[id.File].queries)
+	sizes, err := d.openPlain(ctx, *d.listing.files[id.File].queries, d.watchLines)
 	if err != nil {
 		return nil, err
 	}
 	defer sizes.close() // read only
 	groups := libsvm.QueryFile{Name: sizes.path, Sizes: sizes.reader(ctx), FirstID: int64(id.File)*idsPerFile + 1}
 	return d.convertToText(ctx, f.path, f.size, func(w io.Writer) (unpackedInfo, error) {
-		return unpackedInfo{}, groups.Insert(w, f.reader(ctx), int(d.listing.sizes.line))
+		err := groups.Insert(w, f.reader(ctx), int(d.listing.sizes.line))
+		if errors.Is(err, bufio.ErrTooLong) {
+			err = cmp.Or(d.findLongLine(ctx, f), err)
+		}
+		return unpackedInfo{}, err
 	})
 }

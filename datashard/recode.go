@@ -29,10 +29,10 @@ func (l *Listing) recoder(head []byte, h *fileHeader) func(to *bufio.Writer, fro
 		return endLines
 	case l.stored.name == "libsvm" && libsvm.IsFFM(text):
 		h.FFM, h.SharedIDs = true, libsvm.SharesIDs(text)
-		return rewriteLines(libsvm.AppendWithoutFields)
+		return rewriteLines(libsvm.AppendWithoutFields, l.sizes.line)
 	case l.stored.name == "csv" && csv.HasColons(text, len(l.source.Columns)):
 		h.Colons = true
-		return rewriteLines(csv.AppendFromColons)
+		return rewriteLines(csv.AppendFromColons, l.sizes.line)
 	}
 	return nil
 }
@@ -57,6 +57,9 @@ func (d *decoder) recode(ctx context.Context, f *textFile, h *fileHeader) (*text
 	}
 	defer f.close() // read only
 	text, err := d.spooler.spool(f.path, f.size, func(to *bufio.Writer) error { return change(to, bufio.NewReaderSize(f.reader(ctx), 128<<10)) })
+	if long, ok := errors.AsType[longLineError](err); ok {
+		err = errLongRow(f.path, long.number, d.listing.sizes.line, false)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -177,21 +180,43 @@ func endLines(to *bufio.Writer, from *bufio.Reader) error {
 	}
 }
 
-// rewriteLines returns a recoder that converts each line. convert appends the new line without its newline.
-func rewriteLines(convert func(dst, line []byte) []byte) func(*bufio.Writer, *bufio.Reader) error {
+// rewriteLines returns a recoder that converts each line. convert appends the new line without its newline. longest
+// is the limit for the new lines.
+func rewriteLines(convert func(dst, line []byte) []byte, longest int64) func(*bufio.Writer, *bufio.Reader) error {
 	return func(to *bufio.Writer, from *bufio.Reader) error {
-		for {
-			line, err := from.ReadBytes('\n')
+		var line []byte
+		for number := int64(1); ; number++ {
+			var err error
+			line, err = appendLine(line[:0], from, 2*longest) // the new line may be shorter
+			if errors.Is(err, bufio.ErrBufferFull) {
+				return longLineError{number}
+			}
 			if err != nil && !errors.Is(err, io.EOF) {
 				return err
 			}
 			if len(line) == 0 {
 				return nil
 			}
-			line = convert(to.AvailableBuffer(), bytes.TrimPrefix(line, byteOrderMark))
-			if _, err := to.Write(append(line, '\n')); err != nil {
+			converted := convert(to.AvailableBuffer(), bytes.TrimPrefix(line, byteOrderMark))
+			if _, err := to.Write(append(converted, '\n')); err != nil {
 				return err
 			}
+		}
+	}
+}
+
+// longLineError is how a recoder, which does not know the file's name, refuses the line with a number.
+type longLineError struct{ number int64 }
+
+func (longLineError) Error() string { return "the line is too long" }
+
+// appendLine appends the next line with its newline. It stops with bufio.ErrBufferFull beyond longest bytes.
+func appendLine(line []byte, from *bufio.Reader, longest int64) ([]byte, error) {
+	for {
+		part, err := from.ReadSlice('\n')
+		line = append(line, part...)
+		if !errors.Is(err, bufio.ErrBufferFull) || int64(len(line)) > longest {
+			return line, err
 		}
 	}
 }

@@ -11,7 +11,6 @@ import (
 
 	"parley/datashard/format/csv"
 	"parley/internal/linalg/parallel"
-	"parley/internal/param"
 	"parley/internal/plan"
 )
 
@@ -145,10 +144,6 @@ func (t *textScan) tooLong(c *scanChunk, quoted bool) error {
 	if t.id.Part > 0 { // its line number is not known
 		return errUndivided
 	}
-	what, remedy := "line", "split it, or correct its line endings"
-	if quoted {
-		what, remedy = "row that begins here", "close its quotes, or split it"
-	}
 	line := t.split.header.Lines + t.split.scan.Lines + int64(c.at.Total) + 1
-	return param.Errorf(param.Invalid, "%s:%d: the %s is longer than %d bytes: %s", t.split.data.path, line, what, t.longest, remedy)
+	return errLongRow(t.split.data.path, line, t.longest, quoted)
 }

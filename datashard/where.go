@@ -250,7 +250,7 @@ func (t *textFilter) copy(ctx context.Context, w *bufio.Writer, cuts []int64) er
 			return err
 		}
 		if chunk.tooLong {
-			return param.Errorf(param.Invalid, "%s:%d: the row that begins here is longer than %d bytes: close its quotes, or split it", f.path, t.lines+1, sizes.line)
+			return errLongRow(f.path, t.lines+1, sizes.line, cuts != nil)
 		}
 		t.d.listing.options.Progress()
 		return nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"math"
@@ -295,6 +296,9 @@ func (c *directoryCut) advanceLocal(file datashard.Object, f listedFile, m *file
 		return nil
 	}
 	rest, err := cutLines(file, m, end, format, &c.budget)
+	if errors.Is(err, errLongLine) {
+		return fmt.Errorf("%s:%d: %w", f.Name, m.lines+1, err)
+	}
 	torn := len(rest) > 0 && isTorn(rest, head, format)
 	if len(rest) > 0 && end == f.size && c.quiet(f, torn) {
 		m.at = end

@@ -13,6 +13,7 @@ import (
 
 	"parley/datashard"
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/internal/storage/datafile"
 )
 
@@ -102,11 +103,17 @@ func newRowScanner(f io.ReaderAt, from, to int64, format string) *rowScanner {
 	return &rowScanner{r: bufio.NewReaderSize(io.NewSectionReader(f, from, to-from), int(min(to-from, 256<<10))), quotes: hasQuotes(format)}
 }
 
+var errLongLine = param.Errorf(param.Invalid, "the line is longer than %d bytes: split it, or correct its line endings",
+	datashard.MaxRowBytes)
+
 // next reads a row, and returns its number of lines. At the end it returns io.EOF.
 func (s *rowScanner) next() (lines int64, err error) {
 	s.row = s.row[:0]
 	for quoted, begin := false, 0; ; {
 		line, err := s.r.ReadSlice('\n')
+		if len(s.row)-begin > datashard.MaxRowBytes {
+			return lines, errLongLine
+		}
 		if s.row = append(s.row, line...); errors.Is(err, bufio.ErrBufferFull) {
 			continue
 		}
@@ -116,7 +123,7 @@ func (s *rowScanner) next() (lines int64, err error) {
 		if lines++; s.quotes {
 			quoted, begin = endsQuoted(s.row[begin:], quoted), len(s.row)
 		}
-		if !quoted {
+		if !quoted || len(s.row) > datashard.MaxRowBytes { // the reader refuses it, or takes the quote for text
 			return lines, nil
 		}
 	}
