@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -13,6 +14,7 @@ import (
 	"parley/datashard"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
+	"parley/internal/storage/diskspace"
 	"parley/internal/storage/scratch"
 	"parley/node/agent"
 )
@@ -26,6 +28,7 @@ type Embedded struct {
 	Network rpc.Network
 	Address string // of the coordinator
 	dir     string
+	spare   string // the directory of SaveNear, once it is needed
 	nodes   []*Node
 }
 
@@ -81,6 +84,23 @@ func (e *Embedded) Slow(name string, factor float64) error {
 	return param.Errorf(param.Invalid, "cannot slow down unknown node %q: the trainers are trainer-0 to trainer-%d", name, trainers-1)
 }
 
+// SaveNear has models that do not fit on the cluster's own disk written below dir, if its disk has more room. They
+// stay in a temporary directory there until Run ends. Call it before Run.
+func (e *Embedded) SaveNear(dir string) {
+	if !diskspace.IsRoomier(dir, e.dir) {
+		return
+	}
+	spare := sync.OnceValues(func() (_ string, err error) {
+		if err = os.MkdirAll(dir, 0o755); err == nil {
+			e.spare, err = os.MkdirTemp(dir, ".parley-saving-")
+		}
+		return e.spare, err
+	})
+	for _, n := range e.nodes {
+		n.agent.Models().Spares = []func() (string, error){spare}
+	}
+}
+
 // Model returns the directory in which the node at an address keeps the model of a job.
 func (e *Embedded) Model(address, job string) (string, error) {
 	for _, n := range e.nodes {
@@ -114,6 +134,7 @@ func (e *Embedded) Close() {
 // Run works until ctx ends.
 func (e *Embedded) Run(ctx context.Context) error {
 	defer os.RemoveAll(e.dir)
+	defer func() { os.RemoveAll(e.spare) }()
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return e.nodes[0].Run(ctx) })
 	// Register the coordinator's node first. Otherwise a short job could end before that node is a member, and a server

@@ -32,6 +32,7 @@ func (n *Node) measureResources(ctx context.Context) {
 	device := interfaceOf(n.listener.Addr())
 	n.noteRunning()
 	defer os.Remove(filepath.Join(n.config.DataDir, runningFile))
+	defer n.agent.ExpectModels(nil)
 	var stored storedFiles
 	size, free, _ := n.disk() // a job may arrive before the first rates are known
 	n.resources.Store(&parleyv1.Resources{Disk: size, DiskFree: free})
@@ -46,6 +47,9 @@ func (n *Node) measureResources(ctx context.Context) {
 		r.Disk, r.DiskFree, _ = n.disk() // both are 0 if it is unknown
 		r.Stored = stored.measure(n.config.DataDir, r.DiskFree)
 		n.resources.Store(r)
+		if n.coord != nil {
+			n.coord.WithPlans(n.agent.ExpectModels)
+		}
 		n.noteRunning()
 	}
 }

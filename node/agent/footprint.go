@@ -37,21 +37,15 @@ const connectionBytes = 32 << 20
 // programBytes is the least memory of a process, beside that of its jobs.
 const programBytes = 30e6
 
-// CheckSaver returns an error if this node is too small to save the model of a plan, even with nothing else on it. For
-// a disk that is merely full the job warns, and waits when it saves.
+// CheckSaver returns an error if this node is too small to save the model of a plan, even with nothing else on it, or
+// if the job's own scratch files are in the way. For a disk that is merely full the job warns, and waits when it saves.
 func (a *Agent) CheckSaver(p *plan.Plan) error {
-	bytes, disk := p.SavedBytes(), a.config.Resources().GetDisk()
+	if err := a.reserveRoom(p); err != nil {
+		return err
+	}
+	bytes := p.SavedBytes()
 	if p.Job.Model.About().VariableSize || bytes <= memory.Negligible {
 		return nil
-	}
-	dense := !p.MaySaveSparse() || p.Job.Model.L1 == 0 // otherwise most parameters may end at 0
-	if dense && 0 < disk && disk < bytes && len(a.models.Spares) == 0 {
-		remedy := "give the coordinator a --data-dir"
-		if a.config.Embedded {
-			remedy = "set TMPDIR to a directory"
-		}
-		return param.Errorf(param.Full, "the model takes %d MB, but is saved in %s, on a disk of %d MB: %s on a larger disk",
-			bytes/1e6, a.config.DataDir, disk/1e6, remedy)
 	}
 	limit := a.config.Memory.Measure().Limit
 	if need := programBytes + min(bytes, savingBytes); 0 < limit && limit < need && !a.config.Embedded {

@@ -23,6 +23,7 @@ type parameterWriter struct {
 	described artifact.ModelDescription
 	progress  *saveProgress
 	require   func(bytes int64) error // checks that the node has so much memory left
+	fileBytes int64                   // the size of the further files of the model, such as its vocabulary
 
 	client   *psclient.Client
 	ranges   int

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/grpc"
 
@@ -30,6 +31,9 @@ type ModelService struct {
 
 	dir   string
 	moved sync.Map // the directories of the models that are in a spare one, by job ID
+
+	// These describe the plans that ExpectModels was last given: their number, and the size of their stored dictionaries.
+	expected, dictionaryBytes atomic.Int64
 }
 
 // writeElsewhere writes the model of a job to the first spare directory that takes it. If none does, it returns full,

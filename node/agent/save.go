@@ -58,11 +58,15 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 			return err
 		}
 		write := func() error { return writeTo(dir) }
-		if model == nil && err == nil {
-			err = diskspace.Retry(dir, write)
+		writeAnywhere := func() error {
+			err := diskspace.Retry(dir, write)
+			if diskspace.IsFull(err) {
+				return w.agent.models.writeElsewhere(string(w.id), err, writeTo)
+			}
+			return err
 		}
-		if diskspace.IsFull(err) {
-			err = w.agent.models.writeElsewhere(string(w.id), err, writeTo)
+		if model == nil && (err == nil || diskspace.IsFull(err)) {
+			err = writeAnywhere()
 		}
 		// The checkpoints of a launch give way to its model. Other machines have their second copies.
 		if held := w.storage.onNodes(); held != nil && w.agent.config.Unattended && diskspace.IsFull(err) {
@@ -70,8 +74,11 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 			err = diskspace.Retry(dir, write)
 		}
 		for !w.agent.config.Unattended && w.agent.isDiskFull(err) { // wait for free space instead of losing the trained model
+			if err = w.agent.checkWaitCanEnd(g.leastBytes()); err != nil {
+				continue // to withdraw the report of a full disk
+			}
 			clock.Sleep(ctx, diskFullRetry)
-			err = diskspace.Retry(dir, write)
+			err = writeAnywhere()
 		}
 		if share := w.agent.config.Share; err == nil && model != nil && share != nil {
 			share(ctx, w.id)
@@ -141,7 +148,21 @@ func (w *jobRunner) beginSave(m *parleyv1.Save) (g *parameterWriter, files map[s
 	} else {
 		files, err = rpc.UnpackFiles(m.GetFiles())
 	}
+	for _, text := range files {
+		g.fileBytes += int64(len(text))
+	}
 	return g, files, wrap("model", err)
+}
+
+// leastBytes returns a lower bound of the size of the saved model. g may be nil.
+func (g *parameterWriter) leastBytes() int64 {
+	if g == nil {
+		return 0
+	}
+	if g.described.Sparsely != nil || g.job.Model.About().VariableSize {
+		return g.fileBytes
+	}
+	return g.fileBytes + 4*int64(g.layout.Keys())
 }
 
 // completionSteps returns the calls of the kind's hooks that complete g and files. They need the final order.

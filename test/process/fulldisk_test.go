@@ -1,6 +1,8 @@
 package process
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -53,5 +55,30 @@ func TestDiskSmallerThanTheModel(t *testing.T) {
 	o := p.run("train", "job.yaml", "data.hash.bits=20", "--cluster", node.Bind)
 	if o.code != exitUsage || !strings.Contains(o.stderr, "--data-dir on a larger disk") {
 		t.Errorf("%+v", o)
+	}
+}
+
+// TestDictionariesInTheWayOfTheModel: a job never waits for the space that its own mapped dictionaries take.
+func TestDictionariesInTheWayOfTheModel(t *testing.T) {
+	longTest(t)
+	p, small := newPlace(t), t.TempDir()
+	smallDisk(t, small, "20m")
+	rows := []byte("a,y\n")
+	for i := range 100_000 {
+		rows = fmt.Appendf(rows, "%x,%d\n", sha256.Sum256(fmt.Append(nil, i)), i%2)
+	}
+	p.write("ids.csv", string(rows))
+	p.write("ids.yaml", "{data: {train: ids.csv, label: y, features: [{category: a}]}, model: logistic, "+
+		"optimizer: adagrad, run: {epochs: 1}}")
+	train := []string{"train", "ids.yaml", "--cache-limit", "0"}
+	p.env = append(p.env, "TMPDIR="+small, "GOMEMLIMIT=48MiB")
+
+	o := p.run(append(train, "output="+filepath.Join(small, "out"))...)
+	if o.code != exitUsage || !strings.Contains(o.stderr, "own scratch files") || strings.Contains(o.stderr, "epoch 1") {
+		t.Errorf("with the output on the same disk: %+v", o)
+	}
+	p.ok(append(train, "output=out")...)
+	if left, _ := filepath.Glob(p.path("out/.parley-saving-*")); left != nil {
+		t.Errorf("%v is left", left)
 	}
 }

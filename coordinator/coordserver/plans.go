@@ -1,0 +1,21 @@
+package coordserver
+
+import (
+	"parley/coordinator"
+	"parley/internal/plan"
+)
+
+// WithPlans calls use with the plans of the jobs that have yet to save their models. No job gets a plan, or passes
+// Config.CheckSaver, during the call, which must not block.
+func (s *Server) WithPlans(use func([]*plan.Plan)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var plans []*plan.Plan
+	s.anyJobLocked(func(m *coordinator.Machine) bool {
+		if p := m.Plan(); p != nil {
+			plans = append(plans, p)
+		}
+		return false
+	})
+	use(plans)
+}
