@@ -12,10 +12,10 @@ func (s *Server) WithPlans(use func([]*plan.Plan)) {
 	defer s.mu.Unlock()
 	var plans []*plan.Plan
 	s.anyJobLocked(func(m *coordinator.Machine) bool {
-		if p := m.Plan(); p != nil {
+		if p := m.Plan(); p != nil && p.Job != nil && p.Train != nil { // the plan of a job that has ended is bare
 			plans = append(plans, p)
 		}
 		return false
 	})
-	use(plans)
+	_ = s.catch("", func() { use(plans) }) // it logs a panic, for which no single job is to blame
 }

@@ -16,6 +16,7 @@ import (
 	"parley/internal/process/clock"
 	"parley/internal/process/memory"
 	"parley/internal/storage/diskspace"
+	"parley/internal/storage/scratch"
 	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/psclient"
@@ -78,6 +79,7 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 				continue // to withdraw the report of a full disk
 			}
 			clock.Sleep(ctx, diskFullRetry)
+			scratch.FreeUnneeded()
 			err = writeAnywhere()
 		}
 		if share := w.agent.config.Share; err == nil && model != nil && share != nil {

@@ -71,8 +71,11 @@ func forget(size *atomic.Int64) { openBytes.Add(-size.Swap(0)) }
 // openBytes is the size of all open Files in this process.
 var openBytes atomic.Int64
 
+// unneededBytes is the part of mappedBytes that only waits for unmapDelay.
+var unneededBytes atomic.Int64
+
 // HeldBytes returns the size of the scratch files that this process still needs.
-func HeldBytes() int64 { return openBytes.Load() + mappedBytes.Load() - diskspace.Expiring.Load() }
+func HeldBytes() int64 { return openBytes.Load() + mappedBytes.Load() - unneededBytes.Load() }
 
 // mappedBytes is the size of all files of Map in this process. They are many and small, so they count together.
 var mappedBytes atomic.Int64

@@ -3,10 +3,12 @@ package scratch
 import (
 	"bytes"
 	"math"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"parley/internal/process/panics"
 	"parley/internal/storage/diskspace"
@@ -70,5 +72,23 @@ func TestFaultNamesTheDisk(t *testing.T) {
 	p := panics.Catch(func() { memory[1<<19]++ })
 	if p == nil || p.Fault() == nil || !strings.Contains(p.Fault().Error(), "scratch files in "+dir+" is full") {
 		t.Errorf("the panic is %v", p)
+	}
+}
+
+func TestUnneededFilesAreFreedOnDemand(t *testing.T) {
+	dir := t.TempDir()
+	memory, release, err := Map(dir, 1<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	isMapped := func() bool { return bytes.Contains(panics.Must(os.ReadFile("/proc/self/maps")), []byte(dir)) }
+	expire(memory, release)
+	FreeUnneeded()
+	if !isMapped() {
+		t.Error("the file was freed while it may still be read")
+	}
+	freeCollectedBefore(time.Now().Add(time.Second))
+	if isMapped() || panics.Catch(func() { memory[0]++ }) == nil {
+		t.Error("the file or its memory is still there")
 	}
 }

@@ -9,6 +9,8 @@ func Map(string, int) (memory []byte, release func(), err error) {
 	return nil, nil, errors.ErrUnsupported
 }
 
+func detachFile([]byte) error { return errors.ErrUnsupported }
+
 // Flush does nothing on this system, where a write reports its own error.
 func (f *File) Flush() error { return nil }
 

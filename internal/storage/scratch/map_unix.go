@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"syscall"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -49,6 +50,13 @@ func (f *File) mapZeros(size int) ([]byte, error) {
 		}
 	}
 	return syscall.Mmap(int(f.Fd()), 0, size, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
+}
+
+// detachFile puts inaccessible pages in the place of mapped memory, which frees its file. It must still be released.
+func detachFile(memory []byte) error {
+	_, err := unix.MmapPtr(-1, 0, unsafe.Pointer(&memory[0]), uintptr(len(memory)), unix.PROT_NONE,
+		unix.MAP_FIXED|unix.MAP_ANON|unix.MAP_PRIVATE)
+	return err
 }
 
 // Flush returns the error of earlier writes that a network file system would report only when the file is closed. Unlike

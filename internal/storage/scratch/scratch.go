@@ -11,12 +11,10 @@ import (
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
-	"time"
 	"unsafe"
 	"weak"
 
 	"parley/internal/process/panics"
-	"parley/internal/storage/diskspace"
 )
 
 // Region owns the memory of an array from Make. The garbage collector does not see slices of a mapped file, so whoever
@@ -25,13 +23,8 @@ type Region struct {
 	mapped []byte
 }
 
-const (
-	// smallBytes is the size up to which an array is not worth a file.
-	smallBytes = 64 << 10
-	// unmapDelay is how long memory stays mapped after its Region was collected. That covers a slice that is still being
-	// read after the last use of its owner, such as the result of a final lookup.
-	unmapDelay = time.Minute
-)
+// smallBytes is the size up to which an array is not worth a file.
+const smallBytes = 64 << 10
 
 // HeapLimit returns how many bytes the arrays of Make may take on the heap together. Tests replace it.
 var HeapLimit = func() int64 { return min(256<<20, debug.SetMemoryLimit(-1)/16) }
@@ -104,11 +97,7 @@ func (r *Region) mapFile(size int64) bool {
 	runtime.AddCleanup(r, func(address *byte) {
 		regions.Delete(address)
 		fileBytes.Add(-size)
-		diskspace.Expiring.Add(size)
-		time.AfterFunc(unmapDelay, func() {
-			release()
-			diskspace.Expiring.Add(-size)
-		})
+		expire(memory, release)
 	}, &memory[0])
 	return true
 }
