@@ -61,7 +61,7 @@ func (b *IndexBuilder) Add(first uint32, popularity []float32, candidates []uint
 	}
 	norms := make([]Scored, len(candidates))
 	for i, item := range candidates {
-		norms[i] = Scored{Item: first + item, Score: Norm(vector(item))}
+		norms[i] = Scored{Item: first + item, Score: topk.Norm(vector(item))}
 		x.popular = append(x.popular, Scored{Item: first + item, Score: popularity[item]})
 	}
 	// With items of like norms side by side, the search can skip most of a long tail of items with small norms.
@@ -86,9 +86,6 @@ func (x *Index) PrepareSingles() {
 		part.Block.Quantize()
 	}
 }
-
-// Norm returns the Euclidean norm of a vector.
-func Norm(x []float32) float32 { return topk.Norm(x) }
 
 // Top returns up to k ≥ 1 items for each query, the best first. Ties go to the lower item. A result does not depend on
 // the other queries, but many at once are faster. It runs on one core.

@@ -4,6 +4,7 @@ import (
 	"runtime"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/topk"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 	"parley/method/als"
@@ -25,7 +26,7 @@ func (m *Model) CheckLike(item int, id []byte) error {
 	case item < 0:
 		return param.Errorf(param.Invalid, "the model has no item %s: write it as in the training data, like %s, "+
 			"or retrain if it is newer than the model", table.Quote(id), table.Quote(m.Items.Key(0)))
-	case als.Norm(m.saved.Item(uint32(item))) == 0:
+	case topk.Norm(m.saved.Item(uint32(item))) == 0:
 		return param.Errorf(param.Invalid, "the model has learned nothing about the item %s, as happens if all its "+
 			"events were held out: choose another item, or train with data.refit=true", table.Quote(id))
 	}
@@ -45,7 +46,7 @@ func (m *Model) directions() func(item uint32) []float32 {
 	row := make([]float32, m.saved.Rank)
 	return func(item uint32) []float32 {
 		copy(row, m.saved.Item(item))
-		linalg.Scale(row, 1/max(als.Norm(row), tiny))
+		linalg.Scale(row, 1/max(topk.Norm(row), tiny))
 		return row
 	}
 }
