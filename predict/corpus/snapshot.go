@@ -3,7 +3,6 @@ package corpus
 import (
 	"context"
 	"math"
-	"runtime"
 	"slices"
 
 	"parley/datashard"
@@ -110,7 +109,6 @@ func (c *Corpus) addAll(ctx context.Context, s *Snapshot, b *blockBuilder) error
 
 // addChanges gives b the blocks of an old snapshot, and the vectors of the documents that this lacks.
 func (c *Corpus) addChanges(ctx context.Context, s, old *Snapshot, b *blockBuilder) error {
-	defer runtime.KeepAlive(old)
 	moved, added := matchRows(old.keys, s.keys)
 	s.Removed = old.Documents() - (s.Documents() - len(added))
 	b.reuse(old.index.Parts(), moved)
