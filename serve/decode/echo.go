@@ -10,7 +10,6 @@ import (
 	"parley/datashard/format/jsonl"
 	"parley/internal/parse/decimal"
 	"parley/predict"
-	"parley/serve/record"
 )
 
 // Echo rewrites the rows of a request as JSON objects with their fields by name, for the record. These have the fields
@@ -131,7 +130,7 @@ func (e *Echo) key(name []byte) (isNumber bool) {
 		return k.isNumber
 	}
 	start := len(e.text)
-	e.text = append(record.AppendString(e.text, name), ':')
+	e.text = append(jsonl.AppendQuoted(e.text, name), ':')
 	if in := e.model.Input(name); in != nil {
 		isNumber = in.Type == "number" && in.Written == ""
 	} else {
@@ -229,10 +228,10 @@ func (e *Echo) element(name []byte, start, end jsonl.Cursor) {
 func (e *Echo) value(c *jsonl.Cursor) {
 	switch first := c.Peek(); first {
 	case '"':
-		e.text = record.AppendString(e.text, c.Text())
+		e.text = jsonl.AppendQuoted(e.text, c.Text())
 	case '{', '[':
 		if text, ok := textInBase64(*c); ok {
-			e.text = record.AppendString(e.text, text)
+			e.text = jsonl.AppendQuoted(e.text, text)
 			c.Skip()
 			return
 		}
@@ -253,7 +252,7 @@ func (e *Echo) container(c *jsonl.Cursor) {
 			e.text = append(e.text, ',')
 		}
 		if isObject {
-			e.text = append(record.AppendString(e.text, c.Key()), ':')
+			e.text = append(jsonl.AppendQuoted(e.text, c.Key()), ':')
 		}
 		e.value(c)
 	}
@@ -287,7 +286,7 @@ func (e *Echo) number(text []byte) {
 	case "-Inf":
 		e.text = append(e.text, `"-Infinity"`...)
 	default:
-		e.text = record.AppendString(e.text, text)
+		e.text = jsonl.AppendQuoted(e.text, text)
 	}
 }
 
@@ -321,7 +320,7 @@ func (e *Echo) cell(c predict.Cell, isBool bool) {
 	case isBool && (string(c.Text) == "true" || string(c.Text) == "false"):
 		e.text = append(e.text, c.Text...)
 	default:
-		e.text = record.AppendString(e.text, c.Text)
+		e.text = jsonl.AppendQuoted(e.text, c.Text)
 	}
 }
 
@@ -353,7 +352,7 @@ func (e *Echo) csvCell(c predict.Cell, isNumeric bool) {
 func (e *Echo) line(text []byte) {
 	if e != nil {
 		e.key([]byte(predict.FeaturesField))
-		e.text = record.AppendString(e.text, bytes.TrimSpace(text))
+		e.text = jsonl.AppendQuoted(e.text, bytes.TrimSpace(text))
 	}
 }
 

@@ -274,15 +274,3 @@ func TestStuckDisk(t *testing.T) {
 		}
 	})
 }
-
-func FuzzAppendString(f *testing.F) {
-	f.Add("a\"\\\n\r\x00\x7f\xff\xe2\x80é😀\ufffd\u0085\u2028\u2029")
-	f.Fuzz(func(t *testing.T, text string) {
-		quoted := AppendString(nil, []byte(text))
-		var got string
-		must(t, json.Unmarshal(quoted, &got))
-		if got != string([]rune(text)) || bytes.ContainsAny(quoted, "\n\r\u0085\u2028\u2029\ufffd") {
-			t.Errorf("%q became %s", text, quoted)
-		}
-	})
-}

@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"strconv"
 	"time"
+
+	"parley/datashard/format/jsonl"
 )
 
 // Head has the fields that all lines of a request share.
@@ -22,12 +24,12 @@ const timeLayout = "2006-01-02T15:04:05.000000Z"
 // appendTo appends the start of a line, up to the number of the row.
 func (h *Head) appendTo(dst []byte) []byte {
 	dst = h.Time.UTC().AppendFormat(append(dst, `{"time":"`...), timeLayout)
-	dst = AppendString(append(dst, `","request_id":`...), []byte(h.RequestID))
+	dst = jsonl.AppendQuoted(append(dst, `","request_id":`...), []byte(h.RequestID))
 	if h.InferenceID != "" {
-		dst = AppendString(append(dst, `,"inference_id":`...), []byte(h.InferenceID))
+		dst = jsonl.AppendQuoted(append(dst, `,"inference_id":`...), []byte(h.InferenceID))
 	}
-	dst = AppendString(append(dst, `,"model":`...), []byte(h.Model))
-	dst = AppendString(append(dst, `,"model_sha256":`...), []byte(h.SHA256))
+	dst = jsonl.AppendQuoted(append(dst, `,"model":`...), []byte(h.Model))
+	dst = jsonl.AppendQuoted(append(dst, `,"model_sha256":`...), []byte(h.SHA256))
 	if h.Published > 0 {
 		dst = strconv.AppendInt(append(dst, `,"published_version":`...), int64(h.Published), 10)
 	}

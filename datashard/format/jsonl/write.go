@@ -20,31 +20,47 @@ func AppendName(dst []byte, name string, first bool) []byte {
 	return append(AppendQuoted(append(dst, separator), []byte(name)), ':')
 }
 
-// AppendQuoted appends a string in quotes.
+// AppendQuoted appends any bytes as a JSON string that stays within its line. Invalid UTF-8 becomes U+FFFD. Beyond what
+// JSON requires, it escapes the line separators of Unicode, at which functions such as Python's splitlines would split.
 func AppendQuoted(dst, text []byte) []byte {
 	const digits = "0123456789abcdef"
 	dst = append(dst, '"')
+	copied := 0
 	for i := 0; i < len(text); {
-		switch c := text[i]; {
-		case c >= utf8.RuneSelf:
-			r, size := utf8.DecodeRune(text[i:])
-			dst = utf8.AppendRune(dst, r)
+		if isPlain[text[i]] {
+			i++
+			continue
+		}
+		r, size := utf8.DecodeRune(text[i:])
+		if r >= utf8.RuneSelf && r != utf8.RuneError && r != '\u0085' && r != '\u2028' && r != '\u2029' {
 			i += size
 			continue
-		case c == '"' || c == '\\':
-			dst = append(dst, '\\', c)
-		case c >= ' ':
-			dst = append(dst, c)
-		case c == '\n':
-			dst = append(dst, '\\', 'n')
-		case c == '\r':
-			dst = append(dst, '\\', 'r')
-		case c == '\t':
-			dst = append(dst, '\\', 't')
-		default:
-			dst = append(dst, '\\', 'u', '0', '0', digits[c>>4], digits[c&15])
 		}
-		i++
+		dst = append(dst, text[copied:i]...)
+		switch r {
+		case '"', '\\':
+			dst = append(dst, '\\', byte(r))
+		case '\n':
+			dst = append(dst, '\\', 'n')
+		case '\r':
+			dst = append(dst, '\\', 'r')
+		case '\t':
+			dst = append(dst, '\\', 't')
+		case utf8.RuneError:
+			dst = utf8.AppendRune(dst, r)
+		default:
+			dst = append(dst, '\\', 'u', digits[r>>12], digits[r>>8&15], digits[r>>4&15], digits[r&15])
+		}
+		i += size
+		copied = i
 	}
-	return append(dst, '"')
+	return append(append(dst, text[copied:]...), '"')
 }
+
+// isPlain says which bytes are ASCII characters that need no escape.
+var isPlain = func() (plain [256]bool) {
+	for c := ' '; c < utf8.RuneSelf; c++ {
+		plain[c] = c != '"' && c != '\\'
+	}
+	return plain
+}()
