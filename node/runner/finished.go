@@ -217,8 +217,8 @@ func (r *run) dataChanged(ctx context.Context, j *job.Job, s job.Source, hash st
 	scanner, err := datashard.Start(ctx, source, datashard.Options{Remote: remote, CacheBytes: -1})
 	if err == nil {
 		defer scanner.Close()
-		if _, changed := datashard.Stamp(ctx, source); moved || scanner.Listing().StoredBytes() <= rereadLimit ||
-			changed.After(began) {
+		files, _ := scanner.Listing().Revision() // without one, the files do not count as changed
+		if moved || scanner.Listing().StoredBytes() <= rereadLimit || files.Exact && files.Changed.After(began) {
 			found, err := scanner.Scan(ctx)
 			return err == nil && found.Manifest.SHA256 != hash, err
 		}

@@ -57,15 +57,24 @@ func (c *Corpus) identify(ctx context.Context) error {
 	if c.rowsKey != "" || c.data != nil {
 		return nil
 	}
-	stamp, changed := c.Input.Stamp(ctx, c.Model.Stored)
-	if c.Cache.Trusts(changed) {
-		c.filesKey = c.key(stamp)
+	if c.Cache != nil {
+		c.filesKey = c.listFiles(ctx)
 	}
 	c.rowsKey = string(c.Cache.Load(c.filesKey, "key", nil))
 	if c.rowsKey != "" {
 		return nil
 	}
 	return c.open(ctx)
+}
+
+// listFiles returns the cache key of the files as they are now, or "" if their stamps cannot be trusted.
+func (c *Corpus) listFiles(ctx context.Context) string {
+	// No remote file has an exact stamp, so this reader lists none. Reader.Open reports all errors.
+	r, err := offline.Reader{}.Revision(ctx, c.Model.Stored, c.Input)
+	if err != nil || !r.Exact || !c.Cache.Trusts(r.Changed) {
+		return ""
+	}
+	return c.key(r.Stamp)
 }
 
 func (c *Corpus) open(ctx context.Context) (err error) {
@@ -80,7 +89,7 @@ func (c *Corpus) open(ctx context.Context) (err error) {
 		return param.Errorf(param.Retryable, "%s: has changed during the search: try again", c.Input.Path)
 	}
 	c.rowsKey = key
-	if stamp, _ := c.Input.Stamp(ctx, c.Model.Stored); c.key(stamp) != c.filesKey {
+	if c.filesKey != "" && c.listFiles(ctx) != c.filesKey {
 		c.filesKey = "" // a link may have been pointed to other files, and could be pointed back
 	}
 	c.Cache.Store(c.filesKey, "key", []byte(key))

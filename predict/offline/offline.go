@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"parley/datashard"
 	"parley/internal/artifact"
@@ -146,15 +145,6 @@ func (in Input) WithPaths(m *artifact.Model) Input {
 		in.Keep = []string{"path"}
 	}
 	return in
-}
-
-// Stamp is datashard.Stamp for the input as a model reads it.
-func (in Input) Stamp(ctx context.Context, m *artifact.Model) (stamp string, changed time.Time) {
-	source, err := in.source(m)
-	if err != nil { // Reader.Open reports it
-		return "", changed
-	}
-	return datashard.Stamp(ctx, source)
 }
 
 // Revision is datashard.RevisionOf for the input as a model reads it.
