@@ -54,6 +54,10 @@ const (
 // End. It takes a Batch whenever the encoder is Full, and calls Last at the end. Errors are param.Invalid,
 // and name the row and the field. After an error only Release may be called.
 type RowEncoder struct {
+	// OnIgnored, unless it is nil, gets the name of each field that is set but that the model does not read. The name is
+	// valid during the call.
+	OnIgnored func(name []byte)
+
 	schema      *Schema
 	applier     *feature.Applier // the feature transform, or nil if the model has none
 	fields      fieldBuffer
@@ -100,6 +104,7 @@ func (s *Schema) Rows() *RowEncoder {
 	r := s.pool.Get().(*RowEncoder)
 	r.first, r.count, r.begin, r.added = 0, 0, 0, 0
 	r.fault, r.unknown, r.text = "", r.unknown[:0], r.text[:0]
+	r.OnIgnored = nil
 	r.sparse.row = sparseRowForm{}
 	r.requests = requestBuffer{}
 	clear(r.fields.last)

@@ -45,8 +45,13 @@ func (r *RowEncoder) setField(name []byte, c Cell) {
 			r.Reject("%s", table.WhyNoVector(string(name)))
 		}
 		r.SetVector(string(name), vector)
-	} else if r.count == 0 {
-		r.ignore(name)
+	} else {
+		if r.OnIgnored != nil {
+			r.OnIgnored(name)
+		}
+		if r.count == 0 {
+			r.ignore(name)
+		}
 	}
 }
 

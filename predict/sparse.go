@@ -57,9 +57,14 @@ func (r *RowEncoder) setSparse(name []byte, c Cell) {
 	case string(name) == TextField && r.schema.words != nil:
 		row.lines++
 		r.bag(c.Text)
-	case !row.ignored && !row.ids && row.lines == 0:
-		row.ignored, r.unknown = true, r.unknown[:0]
-		r.ignore(name)
+	default:
+		if r.OnIgnored != nil {
+			r.OnIgnored(name)
+		}
+		if !row.ignored && !row.ids && row.lines == 0 {
+			row.ignored, r.unknown = true, r.unknown[:0]
+			r.ignore(name)
+		}
 	}
 }
 

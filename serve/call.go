@@ -76,6 +76,7 @@ func (s *Server) predict(w http.ResponseWriter, q *http.Request, m *servedModel,
 	m.metrics.seconds.Observe(time.Since(began).Seconds())
 	if len(c.warnings) > 0 {
 		c.reportWarnings(w, began)
+		parts[len(parts)-1] = c.withMistakes(parts[len(parts)-1])
 	}
 	send(w, http.StatusOK, c.contentType, parts...)
 	if !s.shadow(c) {
@@ -152,6 +153,9 @@ func (c *call) semaphore() chan struct{} {
 func (c *call) run(each func(*call, *batch.CSR) error, live bool) error {
 	c.sink.Model, c.sink.Rows, c.each = c.version.Model, c.version.Rows(), each
 	defer c.sink.Rows.Release()
+	if live && c.version.Corpus != nil {
+		c.sink.Rows.OnIgnored = c.noteIgnored
+	}
 	if err := c.source(&c.sink); err != nil {
 		return err
 	}

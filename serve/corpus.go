@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -140,16 +139,7 @@ var errWhereUnused = errors.New("where filters only the output similar, of a mod
 // readWhere reads the filter of a request, if it has one.
 func (c *call) readWhere(parameters jsonl.Cursor) (err error) {
 	switch value := parameters.Member(whereParameter); {
-	case value.Peek() == 0:
-		// A filter inside a row would be ignored like any further field. The rows are parsed later, but the bytes show such
-		// a key, since quotes within a string are escaped.
-		mayFilter := c.version.Corpus != nil && !slices.Contains(c.version.Order(), whereParameter)
-		if mayFilter && bytes.Contains(c.body, []byte(`"where":`)) {
-			const text = `"where" is not among the parameters, and so was ignored: put it beside "top"`
-			c.warnings = append(c.warnings, text)
-			c.mistakes = append(c.mistakes, text)
-		}
-	case value.Peek() == 'n', value.Peek() == '"' && value.String() == "": // null and "" are like no value
+	case value.Peek() == 0, value.Peek() == 'n', value.Peek() == '"' && value.String() == "": // null and "" are like no value
 	case c.version.Corpus == nil:
 		err = errWhereUnused
 	case value.Peek() != '"':
@@ -158,6 +148,15 @@ func (c *call) readWhere(parameters jsonl.Cursor) (err error) {
 		c.where, err = c.version.documents.Filter(value.String())
 	}
 	return err
+}
+
+// noteIgnored warns if a name that has no effect, in a row or beside the rows, is that of the filter.
+func (c *call) noteIgnored(name []byte) {
+	const text = `"where" is not among the parameters, and so was ignored: put it beside "top"`
+	if string(name) == whereParameter && c.version.Corpus != nil && !slices.Contains(c.warnings, text) {
+		c.warnings = append(c.warnings, text)
+		c.mistakes = append(c.mistakes, text)
+	}
 }
 
 // search returns the documents that are most similar to a row, as JSON.

@@ -91,6 +91,7 @@ func TestBadFilters(t *testing.T) {
 	const misplaced = "is not among the parameters"
 	s.expect(200, misplaced, "/invocations", `{"instances": ["moon"], "where": "year > 1"}`)
 	s.expect(200, misplaced, "/invocations", `{"instances": [{"text": "moon", "where": "year > 1"}], "signature_name": "similar"}`)
+	s.expect(200, misplaced, "/invocations", `[{"text": "moon"}, {"text": "ice", "wh\u0065re" : "year > 1"}]`)
 	if w := s.ask("/invocations", `["moon \"where\": ice"]`); w.Code != 200 || strings.Contains(w.Body.String(), misplaced) {
 		t.Errorf("a text about where: %d %s", w.Code, w.Body)
 	}

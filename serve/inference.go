@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 
 	"parley/datashard/format/jsonl"
 	"parley/internal/linalg/buffer"
@@ -86,10 +85,6 @@ func (c *call) addTensorOutputs(id string, wanted []signature) error {
 	if id != "" {
 		head += `"id":` + string(appendJSON(nil, id)) + ","
 	}
-	// The warnings go into one string parameter, since clients reject unknown keys and non-scalar parameters.
-	if len(c.mistakes) > 0 {
-		head += `"parameters":{"warnings":` + string(appendJSON(nil, strings.Join(c.mistakes, "; "))) + "},"
-	}
 	if c.interval != 0 && !slices.ContainsFunc(wanted, signature.isBound) {
 		wanted = append(slices.Clone(wanted), lowerBound, upperBound)
 	}
@@ -100,7 +95,7 @@ func (c *call) addTensorOutputs(id string, wanted []signature) error {
 			tail = "," + strconv.Itoa(t.Shape[1]) + tail
 		}
 		if i == len(wanted)-1 {
-			tail += "]}\n"
+			tail += "]" + jsonEnd
 		}
 		if err := c.addOutput(s, inTensor, head+`{"name":"`+t.Name+`","datatype":"`+t.Datatype+`","data":[`, tail); err != nil {
 			return err

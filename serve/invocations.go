@@ -52,7 +52,7 @@ func invocations(c *call, q *http.Request) error {
 		c.contentType = linesType
 		return c.addOutput(wanted, inLines, "", "")
 	}
-	return c.addOutput(wanted, inArray, `{"predictions":[`, c.jsonEnd())
+	return c.addOutput(wanted, inArray, `{"predictions":[`, jsonEnd)
 }
 
 var linesTypes = []string{"application/jsonlines", "application/jsonl", "application/x-ndjson"}

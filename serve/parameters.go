@@ -103,6 +103,10 @@ func readBool(parameters jsonl.Cursor, name string) (bool, error) {
 // warnUnknown notes a name that has no effect. It is no error, since clients and proxies add names of their own.
 func (c *call) warnUnknown(what, name string, known []string) {
 	const most, longest = 5, 40
+	if name == whereParameter && c.version.Corpus != nil {
+		c.noteIgnored([]byte(name))
+		return
+	}
 	if len(c.warnings) >= most {
 		return
 	}
@@ -142,12 +146,24 @@ func closest(name string, known []string) (best string) {
 	return best
 }
 
-// jsonEnd returns the end of a response object, with the likely mistakes if there are any.
-func (c *call) jsonEnd() string {
-	if len(c.mistakes) == 0 {
-		return "}\n"
+// jsonEnd ends a response that is a JSON object.
+const jsonEnd = "}\n"
+
+// withMistakes adds the likely mistakes to the last part of a response, if that is a JSON object. Some are known only
+// once the rows have been read.
+func (c *call) withMistakes(last []byte) []byte {
+	layout := c.outputs[len(c.outputs)-1].layout
+	if len(c.mistakes) == 0 || layout != inArray && layout != inTensor {
+		return last
 	}
-	return `,"warnings":` + string(appendJSON(nil, c.mistakes)) + "}\n"
+	last = last[:len(last)-len(jsonEnd)]
+	if layout == inArray {
+		last = appendJSON(append(last, `,"warnings":`...), c.mistakes)
+	} else { // the warnings are one string parameter, since clients reject unknown keys and non-scalar parameters
+		last = appendJSON(append(last, `,"parameters":{"warnings":`...), strings.Join(c.mistakes, "; "))
+		last = append(last, '}')
+	}
+	return append(last, jsonEnd...)
 }
 
 // reportWarnings puts the warnings into headers, which csv responses have too. It also logs them, at most once a minute,

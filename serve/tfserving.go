@@ -24,9 +24,9 @@ func tfServing(c *call, _ *http.Request) error {
 		return err
 	}
 	if e.columns {
-		return c.addOutput(e.signature, inArray, `{"outputs":[`, c.jsonEnd())
+		return c.addOutput(e.signature, inArray, `{"outputs":[`, jsonEnd)
 	}
-	return c.addOutput(e.signature, inArray, `{"predictions":[`, c.jsonEnd())
+	return c.addOutput(e.signature, inArray, `{"predictions":[`, jsonEnd)
 }
 
 // tfRegress is the method regress of that API. It has one signature, so it ignores the name of one.
@@ -47,7 +47,7 @@ func tfRegress(c *call, _ *http.Request) error {
 		return errors.New(`the body must have "examples", as in {"examples": [{"age": 31}]}`)
 	}
 	c.source = decode.Examples(examples, body.Member("context"))
-	return c.addOutput(prediction, inArray, `{"results":[`, c.jsonEnd())
+	return c.addOutput(prediction, inArray, `{"results":[`, jsonEnd)
 }
 
 // tfRoute handles the path of a model. A method follows the name or the version without a slash,
