@@ -288,6 +288,10 @@ func (d *decoder) needed(names, ignored []string) []int {
 		if p, err := datastats.Compile(d.source.specFor(known), known, false, false); err == nil {
 			want = p.Want()
 		}
+		// Up to 0.6.0 this column was the label, so it is in the data hashes and transforms of interrupted jobs.
+		if i := slices.Index(known, datastats.UnusedLabel(d.source.Spec, known)); i >= 0 && known[i] != "" && want != nil {
+			want = slices.Sorted(slices.Values(append(slices.Clip(want), i)))
+		}
 	} else if t := d.listing.model(); t != nil {
 		if a, err := d.source.bind(t, known); err == nil {
 			want = a.Want()
@@ -313,7 +317,8 @@ func (d *decoder) ignoredOf(fields []columnar.Field) []string {
 		names = append(names, f.Name)
 	}
 	if p, err := datastats.Compile(d.source.specFor(names), names, false, false); err == nil {
-		return p.Ignored()
+		label := datastats.UnusedLabel(d.source.Spec, names) // it is read, for the reason that needed gives
+		return slices.DeleteFunc(slices.Clone(p.Ignored()), func(name string) bool { return name == label })
 	}
 	return slices.DeleteFunc(names, func(name string) bool { return !d.source.ignores(name) })
 }

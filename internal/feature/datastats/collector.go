@@ -79,16 +79,16 @@ func Compile(s feature.Spec, names []string, sparse, hashed bool) (*feature.Plan
 	if name := UsualLabel(s, names); name != "" {
 		s.Label = &job.Label{Column: name}
 	}
-	return feature.Compile(s, names, false)
+	return feature.Compile(withoutUnusedLabel(s, names), names, false)
 }
 
 // UsualLabel returns the column that is taken for the label because of its name, or "" if
-// there is none or the job names the label.
+// there is none, the job names the label, or its model has no labels.
 func UsualLabel(s feature.Spec, names []string) string {
-	if name := namedLikeLabel(s, names); !needsNoLabel(s, name) {
-		return name
+	if ignoresLabels(s) {
+		return ""
 	}
-	return ""
+	return namedLikeLabel(s, names)
 }
 
 func namedLikeLabel(s feature.Spec, names []string) string {

@@ -10,22 +10,42 @@ import (
 	"parley/internal/plan"
 )
 
-// needsNoLabel reports whether a decomposition of a table says itself what becomes of a column that is named like a
-// label. Otherwise the column is the label, which keeps it out of the inferred features and of patterns.
-func needsNoLabel(s feature.Spec, column string) bool {
-	if s.Decomposition == nil || s.Text != nil || s.Quality != nil && s.Quality.Labels != nil {
-		return false
+// ignoresLabels reports whether a job is a decomposition that has no use for labels, not even to check them.
+func ignoresLabels(s feature.Spec) bool {
+	return s.Decomposition != nil && (s.Quality == nil || s.Quality.Labels == nil)
+}
+
+// UnusedLabel returns the column that a decomposition leaves out because it is named like a label, or "". Its cells may
+// be anything.
+func UnusedLabel(s feature.Spec, names []string) string {
+	column := namedLikeLabel(s, names)
+	lists := func(f job.Feature) bool { return slices.Contains(f.Columns(), column) }
+	if !ignoresLabels(s) || slices.ContainsFunc(s.Features, lists) || s.Text == nil && !choosesColumns(s) {
+		return ""
 	}
-	names := func(f job.Feature) bool { return slices.Contains(f.Columns(), column) }
+	return column
+}
+
+// choosesColumns reports whether columns that a job does not name may be features, by inference or by a pattern.
+func choosesColumns(s feature.Spec) bool {
 	hasPattern := func(f job.Feature) bool { return strings.ContainsAny(strings.Join(f.Columns(), ""), "*?[") }
-	return slices.ContainsFunc(s.Features, names) || !s.Automatic() && !slices.ContainsFunc(s.Features, hasPattern)
+	return s.Automatic() || slices.ContainsFunc(s.Features, hasPattern)
+}
+
+// withoutUnusedLabel keeps the column of UnusedLabel out of the features.
+func withoutUnusedLabel(s feature.Spec, names []string) feature.Spec {
+	if column := UnusedLabel(s, names); column != "" && choosesColumns(s) {
+		s.Features = append(slices.Clip(s.Features), job.Feature{Ignore: column})
+	}
+	return s
 }
 
 // undecomposedLabel warns of a column that a decomposition leaves out only because of its name, such as the y of points.
 func undecomposedLabel(s feature.Spec, m *plan.Manifest) []param.Warning {
-	if s.Decomposition == nil || s.Text != nil || m.Sparse || UsualLabel(s, m.Names) == "" {
+	column := UnusedLabel(s, m.Names)
+	if column == "" || s.Text != nil || m.Sparse {
 		return nil
 	}
 	return []param.Warning{param.Warningf("label_left_out", "column %s is named like a label, so the model leaves it out: "+
-		`to use it, name it in data.features, as in {numeric: ["*", %[1]q]}, or else confirm this with {ignore: %[1]q}`, UsualLabel(s, m.Names))}
+		`to use it, name it in data.features, as in {numeric: ["*", %[1]q]}, or else confirm this with {ignore: %[1]q}`, column)}
 }

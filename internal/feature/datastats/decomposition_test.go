@@ -1,6 +1,7 @@
 package datastats
 
 import (
+	"slices"
 	"testing"
 
 	"parley/internal/job"
@@ -17,12 +18,29 @@ func TestDecompositionUsesAColumnNamedLikeALabelOrWarns(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, warnings := UsualLabel(SpecFor(j), m.Names), undecomposedLabel(SpecFor(j), m)
+		got, warnings := UnusedLabel(SpecFor(j), m.Names), undecomposedLabel(SpecFor(j), m)
 		if got != want || (warnings != nil) != (want != "") {
 			t.Errorf("%s: the label is %q, with the warnings %v", features, got, warnings)
 		}
 		if j.Data.Rules = 7; SpecFor(j).Decomposition != nil {
 			t.Errorf("%s: a job of 0.5.0 gets the new preprocessing", features)
+		}
+	}
+}
+
+func TestDecompositionReadsNoLabels(t *testing.T) {
+	names := []string{"text", "x", "label"}
+	for _, override := range []string{"data.text=text", "data.features=null", `data.features=[{numeric: "[xl]*"}]`} {
+		j, err := job.Parse("job.yaml", []byte("{data: {train: a.csv}, model: lsi, output: out}"), []string{override})
+		if err != nil {
+			t.Fatal(err)
+		}
+		p, err := Compile(SpecFor(j), names, false, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if slices.Contains(p.Want(), 2) {
+			t.Errorf("%s: the column label is read", override)
 		}
 	}
 }
