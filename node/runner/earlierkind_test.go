@@ -30,3 +30,13 @@ func TestDraftTakesTheKindOfAnUnsupervisedModel(t *testing.T) {
 		t.Errorf("a command with a label gets the kind %s", kind.Name)
 	}
 }
+
+func TestDraftedUpdateKeepsTheTokenization(t *testing.T) {
+	f := newFixture(t)
+	f.write("docs.txt", strings.Repeat("The rockets have reached their orbits.\nThe teams have scored goals.\n", 5))
+	settings := []string{"model.topics=2", "data.text.stem=true", "data.text.ngrams=[1, 2]", "data.text.lowercase=false",
+		"data.text.weight=binary"}
+	f.train(Request{Path: "docs.txt", Draft: Draft{Model: "lsi"}, Overrides: settings, Output: "first"})
+	text := f.train(Request{Path: "docs.txt", Overrides: []string{"model.init=first"}, Output: "next"}).Job.Data.Text
+	f.equal("the settings", []any{text.Stem, text.NGrams, text.Lowercase, text.Weight}, []any{true, []int{1, 2}, false, "binary"})
+}

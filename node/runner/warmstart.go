@@ -5,11 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"reflect"
+	"slices"
 
 	"parley/datashard/survey"
 	"parley/internal/artifact"
 	"parley/internal/artifact/warmstart"
 	"parley/internal/job"
+	"parley/internal/job/kind"
 	"parley/node/exit"
 )
 
@@ -152,6 +154,38 @@ func (in *inheritance) addMatrix(earlier, given *job.Job) {
 		in.add("data.missing", d.Missing)
 	case d.Text != nil && given.Data.Features != nil: // beside listed features, the draft might not choose the text
 		in.add("data.text.field", d.Text.Field)
+	}
+	if earlier.Data.Text != nil {
+		in.addTokenization(earlier)
+	}
+}
+
+// addTokenization adds the keys that define the terms of a topic model and their weights, which an update cannot change.
+// It leaves the field and the limits of the vocabulary to the new documents.
+func (in *inheritance) addTokenization(earlier *job.Job) {
+	t, usualWeight := earlier.Data.Text, "tfidf"
+	if earlier.Model.About().Values == kind.TermCounts {
+		usualWeight = "count"
+	}
+	if t.Analyzer != "word" {
+		in.add("data.text.analyzer", t.Analyzer)
+	}
+	if t.Analyzer == "char" || !slices.Equal(t.NGrams, []int{1, 1}) {
+		in.add("data.text.ngrams", t.NGrams)
+	}
+	in.add("data.text.stem", t.Stem)
+	in.add("data.text.phrases", t.Phrases)
+	in.add("data.text.sublinear", t.Sublinear)
+	if !t.Lowercase {
+		in.add("data.text.lowercase", new(false))
+	}
+	in.add("data.text.numbers", t.Numbers)
+	in.add("data.text.normalize", t.Normalize)
+	if t.Weight != usualWeight {
+		in.add("data.text.weight", t.Weight)
+	}
+	if t.Weight == "tfidf" && t.IDF != "smooth" {
+		in.add("data.text.idf", t.IDF)
 	}
 }
 
