@@ -18,6 +18,7 @@ type Decomposition struct {
 	Nonnegative bool  // the model takes no negative values, so nothing is centered, and a missing number is 0
 	Centered    bool  // the model subtracts the mean of each column itself
 	Standardize *bool // model.standardize
+	NeedsLabel  bool  // see job.Job.TopicsNeedLabel
 }
 
 // DecompositionOf returns nil for other kinds of models, and for tables under rules without compat.Decompositions.
@@ -26,7 +27,8 @@ func DecompositionOf(j *job.Job) *Decomposition {
 	if k.Component == "" || !j.Data.Rules.Has(compat.Decompositions) && j.Model.Standardize == nil {
 		return nil
 	}
-	return &Decomposition{Nonnegative: k.Values != kind.AnyValues, Centered: j.Model.Center, Standardize: j.Model.Standardize}
+	return &Decomposition{Nonnegative: k.Values != kind.AnyValues, Centered: j.Model.Center,
+		Standardize: j.Model.Standardize, NeedsLabel: j.TopicsNeedLabel()}
 }
 
 func (d *Decomposition) isNonnegative() bool { return d != nil && d.Nonnegative }

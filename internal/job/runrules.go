@@ -55,6 +55,10 @@ func (j *Job) HasUndividedPasses() bool { return j.Run.Rules < 9 }
 // range. Otherwise they follow the traffic.
 func (j *Job) HasEvenRanges() bool { return j.Run.Rules < 11 || j.IsStream() }
 
+// TopicsNeedLabel reports whether a topic model takes a column that is named like a label for one. It is then a part of
+// the transform, and so of the plan that the checkpoints belong to.
+func (j *Job) TopicsNeedLabel() bool { return j.Run.Rules < 12 }
+
 // Renewed returns the job under this release's training rules. A job is renewed once its features are fitted.
 func (j *Job) Renewed() *Job {
 	if j.Run.Rules == RunRules {

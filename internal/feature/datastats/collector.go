@@ -85,7 +85,7 @@ func Compile(s feature.Spec, names []string, sparse, hashed bool) (*feature.Plan
 // UsualLabel returns the column that is taken for the label because of its name, or "" if
 // there is none, the job names the label, or its model has no labels.
 func UsualLabel(s feature.Spec, names []string) string {
-	if ignoresLabels(s) {
+	if ignoresLabels(s) && (!s.Decomposition.NeedsLabel || s.Text == nil && UnusedLabel(s, names) == "") {
 		return ""
 	}
 	return namedLikeLabel(s, names)

@@ -42,5 +42,8 @@ func TestDecompositionReadsNoLabels(t *testing.T) {
 		if slices.Contains(p.Want(), 2) {
 			t.Errorf("%s: the column label is read", override)
 		}
+		if j.Run.Rules = 11; UsualLabel(SpecFor(j), names) != "label" {
+			t.Errorf("%s: a job of 0.6.0 gets another transform, and so cannot resume", override)
+		}
 	}
 }
