@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/coordinator/coordserver"
 	"parley/internal/process/clock"
 	"parley/internal/storage/diskspace"
 	"parley/node/upload"
@@ -48,7 +49,7 @@ func (n *Node) measureResources(ctx context.Context) {
 		r.Stored = stored.measure(n.config.DataDir, r.DiskFree)
 		n.resources.Store(r)
 		if n.coord != nil {
-			n.coord.WithPlans(n.agent.ExpectModels)
+			coordserver.WithPlans(n.coord, n.agent.ExpectModels)
 		}
 		n.noteRunning()
 	}

@@ -139,7 +139,7 @@ var errWhereUnused = errors.New("where filters only the output similar, of a mod
 // readWhere reads the filter of a request, if it has one.
 func (c *call) readWhere(parameters jsonl.Cursor) (err error) {
 	switch value := parameters.Member(whereParameter); {
-	case value.Peek() == 0, value.Peek() == 'n', value.Peek() == '"' && value.String() == "": // null and "" are like no value
+	case value.Peek() == 0, value.Peek() == 'n', value.Peek() == '"' && value.String() == "": // these are like no value
 	case c.version.Corpus == nil:
 		err = errWhereUnused
 	case value.Peek() != '"':

@@ -86,8 +86,8 @@ func (a *Agent) reserveRoom(p *plan.Plan) error {
 		return nil
 	}
 	if known.GetDisk() < bytes {
-		return param.Errorf(param.Full, "the model takes %d MB, but is saved in %s, on a disk of %d MB: %s on a larger disk",
-			bytes/1e6, a.config.DataDir, known.GetDisk()/1e6, a.diskRemedy())
+		return param.Errorf(param.Full, "the model takes %d MB, but is saved in %s, on a disk of %d MB: "+
+			"%s on a larger disk", bytes/1e6, a.config.DataDir, known.GetDisk()/1e6, a.diskRemedy())
 	}
 	// The measurement may be older than the scratch files. A new one could block the coordinator, so it is the exception.
 	stored := a.storedDictionaryBytes(p)

@@ -38,5 +38,6 @@ func TestDraftedUpdateKeepsTheTokenization(t *testing.T) {
 		"data.text.weight=binary"}
 	f.train(Request{Path: "docs.txt", Draft: Draft{Model: "lsi"}, Overrides: settings, Output: "first"})
 	text := f.train(Request{Path: "docs.txt", Overrides: []string{"model.init=first"}, Output: "next"}).Job.Data.Text
-	f.equal("the settings", []any{text.Stem, text.NGrams, text.Lowercase, text.Weight}, []any{true, []int{1, 2}, false, "binary"})
+	f.equal("the settings", []any{text.Stem, text.NGrams, text.Lowercase, text.Weight},
+		[]any{true, []int{1, 2}, false, "binary"})
 }
