@@ -52,7 +52,7 @@ func TestJSONAsLibrariesWriteIt(t *testing.T) {
 func TestJSONInOverride(t *testing.T) {
 	j := parsed(t, jsonJob(`"a"`, ""), `data.label="\ud83d\udc4d"`)
 	if j.Data.Label.Column != "👍" {
-		t.Errorf("the label is %q", j.Data.Label)
+		t.Errorf("the label is %q", j.Data.Label.Column)
 	}
 }
 
