@@ -45,7 +45,8 @@ limit() {
 # start BUILD starts the cluster of the old or the new build.
 start() {
 	local keys=$work/$1/security first=10.77.0.1:${port[$1]}
-	ip netns exec "$server" "${binary[$1]}" agent --roles coordinator,ps --bind "$first" --data-dir "$work/$1" &>"$work/$1.log" &
+	ip netns exec "$server" "${binary[$1]}" agent --roles coordinator,ps --bind "$first" \
+		--data-dir "$work/$1" &>"$work/$1.log" &
 	agents+=("$!")
 	for ((i = 0; i < 100; i++)); do [ -s "$keys/join.token" ] || sleep 0.1; done
 	ip netns exec "$trainer" "${binary[$1]}" agent --roles trainer --bind "10.77.0.2:${port[$1]}" --join "$first" \

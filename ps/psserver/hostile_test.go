@@ -104,7 +104,8 @@ func TestPlainClient(t *testing.T) {
 	for i := range all.Offsets {
 		all.Offsets[i] = uint32(i)
 	}
-	step := &wire.Request{ID: 1, Job: "j", Term: 1, Push: true, Offsets: []uint32{columns - 1}, Values: []float32{4}, Rows: 1}
+	step := &wire.Request{ID: 1, Job: "j", Term: 1, Push: true, Offsets: []uint32{columns - 1},
+		Values: []float32{4}, Rows: 1}
 	frame := bytesOf(t, step, all)
 	for _, part := range []*parleyv1.FramePart{{Data: frame[:5], Remaining: uint32(len(frame) - 5)}, {Data: frame[5:]}} {
 		if err := client.ClientStream.(plainClient).Send(part); err != nil {

@@ -96,12 +96,13 @@ func (c *proxiedCluster) startJob(t *testing.T, args ...string) *faultTest {
 func TestProxySameHash(t *testing.T) {
 	longTest(t)
 	c := startProxiedCluster(t, proxySettings, throttle{}, "coordinator", "ps,trainer", "ps,trainer")
-	documents := panics.Must(filepath.Abs("testdata/conformance/documents.csv"))
+	path := panics.Must(filepath.Abs("testdata/conformance/documents.csv"))
+	documents := "data={train: " + path + ", text: {field: text}}"
 	for _, job := range [][]string{
 		{"run.epochs=2"},
 		{"model={kind: gbdt, trees: 3}", "optimizer={}", "run={workers: 4}"},
 		{"model={kind: mlp, hidden: [4096]}", "run={epochs: 1, workers: 2, ranges: 1, batch: 4096}"},
-		{"data={train: " + documents + ", text: {field: text}}", "model={kind: lsi, topics: 3}", "optimizer={}", "run={}"},
+		{documents, "model={kind: lsi, topics: 3}", "optimizer={}", "run={}"},
 	} {
 		want := trainReport(t, job...).ModelSHA256
 		if got := trainReport(t, append(job, "--cluster", c.address())...).ModelSHA256; got != want {
@@ -117,7 +118,8 @@ func TestProxySameHash(t *testing.T) {
 // in the job.
 func TestProxyOutlivesNodes(t *testing.T) {
 	longTest(t)
-	c := startProxiedCluster(t, proxySettings, newThrottle(t), "coordinator", "ps", "ps", "trainer", "trainer", "trainer")
+	roles := []string{"coordinator", "ps", "ps", "trainer", "trainer", "trainer"}
+	c := startProxiedCluster(t, proxySettings, newThrottle(t), roles...)
 	f := c.startJob(t, "run.checkpoint.every=1s")
 	f.job.awaitEvent(t, "a checkpoint", func(e artifact.Event) bool { return e.Kind == artifact.EventCheckpoint })
 	for _, fault := range []struct {
@@ -153,8 +155,10 @@ func TestProxyEndsCalls(t *testing.T) {
 func TestProxyLimitsSize(t *testing.T) {
 	longTest(t)
 	c := startProxiedCluster(t, "", throttle{}, "coordinator,ps", "trainer")
-	job := startTraining(t, "model={kind: mlp, hidden: [4096]}", "run={epochs: 1, workers: 1, ranges: 1}", "--cluster", c.address())
-	if o := waitFor(t, job.background, patience); o.code == exitDone || !strings.Contains(o.stderr, "client_max_body_size 0") {
+	job := startTraining(t, "model={kind: mlp, hidden: [4096]}", "run={epochs: 1, workers: 1, ranges: 1}",
+		"--cluster", c.address())
+	o := waitFor(t, job.background, patience)
+	if o.code == exitDone || !strings.Contains(o.stderr, "client_max_body_size 0") {
 		t.Errorf("exit code %d:\n%s", o.code, o.stderr)
 	}
 }

@@ -108,8 +108,8 @@ func TestFramesAndTheirMemory(t *testing.T) {
 				clear(values)
 				returned <- n
 			}
-			if err := stream.SendMsg(pushOf(values, done)); err != nil {
-				t.Error(err)
+			if stream.SendMsg(pushOf(values, done)) != nil {
+				return // RecvMsg has the error
 			}
 		}
 	})
