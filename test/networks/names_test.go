@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"time"
 )
 
 // naming is how hosts find each other. With any but the first, all flags have names in place of addresses.
@@ -85,8 +86,11 @@ func (namesWork) prove(c *cluster) {
 	}
 }
 
+// recordLife is the TTL of the name servers' records, and also how long Go caches /etc/hosts.
+const recordLife = 5 * time.Second
+
 // recordsChange moves the name of every node to another address of its host. The old address keeps its connections and
-// its gossip, but refuses new calls.
+// its gossip, but refuses new calls once the old records have expired.
 type recordsChange struct{}
 
 func (recordsChange) begin(c *cluster) {
@@ -96,6 +100,7 @@ func (recordsChange) begin(c *cluster) {
 		c.filterf("ip daddr %s tcp dport %s counter name seen", h.spare, rpcPort)
 	}
 	c.publishNames()
+	time.Sleep(recordLife + time.Second)
 	for _, h := range c.hosts {
 		c.filterf("ip daddr %s tcp dport { %s, %s } ct state new counter name hit reject with tcp reset",
 			h.ipv4, rpcPort, echoPort)
