@@ -26,7 +26,6 @@ type sessionTable struct {
 	silent  []*session            // as of the last tick: see findSilent
 	sought  map[param.NodeID]bool // absent nodes whose addresses are being probed
 	reach   *reachability.Table
-	leftOut []string // the unreachable nodes, as all nodes were last told
 
 	lost        []lostNode // oldest first
 	rosterDirty bool

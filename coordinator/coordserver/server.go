@@ -94,9 +94,8 @@ type Server struct {
 	use    sync.Once
 	large  sendLimiter
 	memory memoryHolder
-	// dialing has an element for each dial-back in progress.
-	dialing chan struct{}
-	mu      struct {
+	links  linkWatcher
+	mu     struct {
 		sync.Mutex
 		nodes     sessionTable
 		jobs      jobTable
@@ -117,7 +116,7 @@ type Server struct {
 func New(config Config) *Server {
 	config.Room, config.Keep = cmp.Or(config.Room, DefaultQueueLimits), cmp.Or(config.Keep, DefaultRetention)
 	s := &Server{config: config, used: make(chan struct{}), large: make(sendLimiter, largeSends)}
-	s.dialing = make(chan struct{}, maxDialBacks)
+	s.links = linkWatcher{server: s, dialing: make(chan struct{}, maxDialBacks)}
 	s.store = jobStore{dir: config.Dir, replicated: s.replicated(), changed: make(chan struct{}, 1)}
 	s.mu.nodes = sessionTable{byNode: map[param.NodeID]*session{}, sought: map[param.NodeID]bool{}, expired: expiredLeases{},
 		reach: reachability.New(config.Node), wakeStore: s.store.wake}
@@ -177,7 +176,7 @@ func (s *Server) tick(at time.Time) {
 	s.mu.nodes.ackDelayed(now)
 	s.mu.jobs.retire()
 	s.announceJoinsLocked(now)
-	s.reviewReachLocked(now)
+	s.links.reviewLocked(now)
 	for _, r := range s.mu.jobs.active {
 		s.guardLocked(r, func() {
 			r.machine.Tick(now)

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"parley/coordinator"
-	"parley/coordinator/reachability"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/net/pki"
@@ -78,7 +77,7 @@ func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 	defer x.out.Close()
 	broke := make(chan error, 2) // one of the sender, one of the receiver
 	go func() {
-		s.watchAddress(ctx, x)
+		s.links.watch(ctx, x) // the welcome waits for it
 		broke <- x.out.Each(ctx, func(m *parleyv1.CoordinatorMessage) error { return s.large.send(ctx, stream, m) })
 	}()
 	go func() { broke <- s.receive(stream, x) }()
@@ -190,11 +189,6 @@ func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*s
 		s.endSessionLocked(old, errors.New("it has been restarted"))
 	}
 	s.mu.nodes.byNode[x.member.Node] = x
-	s.mu.nodes.reach.Join(reachability.Node{Name: x.member.Node, Address: x.member.Bind, Home: x.member.Home,
-		Trainer: x.member.Trainer && !x.member.OtherRules, Server: x.member.Server && !x.member.OtherRules})
-	if leftOut := s.mu.nodes.leftOut; len(leftOut) > 0 {
-		x.tellLeftOut(leftOut)
-	}
 	for _, forget := range s.mu.dropped {
 		s.sendForgetLocked(forget, x)
 	}
@@ -204,20 +198,8 @@ func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*s
 	s.mu.nodes.rosterChanged(x)
 	s.config.Logger.Info("node joined", "member", x.member.Node, "bind", x.member.Bind, "roles", x.roles)
 	x.held = s.reconcileHoldingsLocked(x, hello.GetHolds())
-	// A node that brings work to a takeover was reachable a moment ago, and its jobs should not wait for a check.
-	x.unchecked = s.needsDialBack(x) && len(x.held) == 0
-	if !x.unchecked {
-		s.introduceLocked(now, x)
-	}
+	s.links.joinLocked(now, x)
 	return x, nil
-}
-
-// introduceLocked has the jobs told of a new node.
-func (s *Server) introduceLocked(now time.Time, x *session) {
-	s.mu.nodes.coming = append(s.mu.nodes.coming, x)
-	if now.Sub(s.mu.nodes.came) >= tickEvery { // otherwise the next tick announces it, with any others
-		s.announceJoinsLocked(now)
-	}
 }
 
 // announceJoinsLocked tells the jobs of new nodes. Joins are batched, since each makes a job visit all its nodes, and

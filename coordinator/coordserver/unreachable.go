@@ -31,22 +31,56 @@ const (
 	lateIdle    = 1500 * time.Millisecond
 )
 
-// needsDialBack reports whether the coordinator checks a node's address. Its own node has registered at that address.
-func (s *Server) needsDialBack(x *session) bool { return s.config.DialBack != nil && !x.member.Home }
+// linkWatcher is the part of a Server that checks its nodes' addresses, and acts on broken links.
+type linkWatcher struct {
+	server  *Server
+	dialing chan struct{} // has an element for each dial-back in progress
+	leftOut []string      // the unreachable nodes, as all nodes were last told; guarded by the server's lock
+}
 
-// watchAddress dials a node back until ctx ends. It returns when the first attempt has ended, or after welcomeWithin.
-func (s *Server) watchAddress(ctx context.Context, x *session) {
-	if !s.needsDialBack(x) {
+// dialsBack reports whether the coordinator checks a node's address. Its own node has registered at that address.
+func (w *linkWatcher) dialsBack(x *session) bool {
+	return w.server.config.DialBack != nil && !x.member.Home
+}
+
+// joinLocked begins to watch the links of a new session. A node that brings work to a takeover was reachable a moment
+// ago, and its jobs should not wait for a check. Any other one is announced to the jobs after its first dial-back.
+func (w *linkWatcher) joinLocked(now time.Time, x *session) {
+	m := x.member
+	w.server.mu.nodes.reach.Join(reachability.Node{Name: m.Node, Address: m.Bind, Home: m.Home,
+		Trainer: m.Trainer && !m.OtherRules, Server: m.Server && !m.OtherRules})
+	if len(w.leftOut) > 0 {
+		x.tellLeftOut(w.leftOut)
+	}
+	x.unchecked = w.dialsBack(x) && len(x.held) == 0
+	if !x.unchecked {
+		w.admitLocked(now, x)
+	}
+}
+
+// admitLocked has the jobs told of a new node.
+func (w *linkWatcher) admitLocked(now time.Time, x *session) {
+	t := &w.server.mu.nodes
+	t.coming = append(t.coming, x)
+	if now.Sub(t.came) >= tickEvery { // otherwise the next tick announces it, with any others
+		w.server.announceJoinsLocked(now)
+	}
+}
+
+// watch dials a node back until ctx ends. For a node that waits for its first dial-back, it returns when that has ended,
+// or after welcomeWithin.
+func (w *linkWatcher) watch(ctx context.Context, x *session) {
+	if !w.dialsBack(x) {
 		return
 	}
 	waits := x.unchecked // only the goroutine below changes it
 	checked := make(chan struct{})
 	go func() {
-		failed := s.dialBack(ctx, x)
+		failed := w.dialBack(ctx, x)
 		close(checked)
-		for clock.Sleep(ctx, s.redialAfter(failed)) {
-			if failed || s.isIdle(x) {
-				failed = s.dialBack(ctx, x)
+		for clock.Sleep(ctx, w.redialAfter(failed)) {
+			if failed || w.isIdle(x) {
+				failed = w.dialBack(ctx, x)
 			}
 		}
 	}()
@@ -58,31 +92,31 @@ func (s *Server) watchAddress(ctx context.Context, x *session) {
 	}
 }
 
-func (s *Server) redialAfter(failed bool) time.Duration {
+func (w *linkWatcher) redialAfter(failed bool) time.Duration {
 	if failed {
 		return redialFailed
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return max(redialIdle, time.Duration(len(s.mu.nodes.byNode))*redialSpacing)
+	w.server.mu.Lock()
+	defer w.server.mu.Unlock()
+	return max(redialIdle, time.Duration(len(w.server.mu.nodes.byNode))*redialSpacing)
 }
 
-func (s *Server) isIdle(x *session) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (w *linkWatcher) isIdle(x *session) bool {
+	w.server.mu.Lock()
+	defer w.server.mu.Unlock()
 	return x.idle
 }
 
-// dialBack calls a node at its advertised address, and reports whether that has failed. The first result makes a new
-// node known to the jobs.
-func (s *Server) dialBack(ctx context.Context, x *session) (failed bool) {
+// dialBack calls a node at its advertised address, and reports whether that has failed.
+func (w *linkWatcher) dialBack(ctx context.Context, x *session) (failed bool) {
+	s := w.server
 	select {
-	case s.dialing <- struct{}{}:
+	case w.dialing <- struct{}{}:
 	case <-ctx.Done():
 		return false
 	}
 	result := s.config.DialBack(ctx, x.member.Bind, x.member.Node)
-	<-s.dialing
+	<-w.dialing
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -97,10 +131,10 @@ func (s *Server) dialBack(ctx context.Context, x *session) (failed bool) {
 	s.mu.nodes.reach.DialedBack(now, x.member.Node, failure, x.unchecked)
 	if x.unchecked {
 		if failure != nil {
-			s.reviewReachLocked(now)
+			w.reviewLocked(now)
 		}
 		x.unchecked = false
-		s.introduceLocked(now, x)
+		w.admitLocked(now, x)
 	}
 	return failure != nil
 }
@@ -109,9 +143,10 @@ func decodeLinkFailure(m *parleyv1.LinkFailure) reachability.Failure {
 	return reachability.Failure{Address: m.GetAddress(), Error: m.GetError(), Refused: m.GetRefused(), Heard: m.GetHeard()}
 }
 
-// reviewReachLocked takes the work away from the nodes that have become unreachable, and lets those return that can be
+// reviewLocked takes the work away from the nodes that have become unreachable, and lets those return that can be
 // reached again.
-func (s *Server) reviewReachLocked(now time.Time) {
+func (w *linkWatcher) reviewLocked(now time.Time) {
+	s := w.server
 	t := &s.mu.nodes
 	changed := t.reach.Tick(now, func(node param.NodeID) reachability.Condition { return t.byNode[node].condition(now) })
 	var announced []*session
@@ -130,8 +165,8 @@ func (s *Server) reviewReachLocked(now time.Time) {
 		}
 	}
 	// Send the list first, so that the orders which follow do not wait for a node that is left out.
-	if leftOut := buffer.Strings(t.reach.AllLeftOut()); !slices.Equal(leftOut, t.leftOut) {
-		t.leftOut = leftOut
+	if leftOut := buffer.Strings(t.reach.AllLeftOut()); !slices.Equal(leftOut, w.leftOut) {
+		w.leftOut = leftOut
 		for _, x := range t.byNode {
 			x.tellLeftOut(leftOut)
 		}
