@@ -35,6 +35,11 @@ func handshakeError(address string, err error) error {
 		return param.Errorf(param.Retryable, "%s: the connection opens, but the TLS handshake gets no answer: the node is "+
 			"suspended or overloaded, or the MTU of the interfaces is too large for the path (%w)", address, err)
 	}
+	// The node gives up on a stalled handshake too, and may be the first to do so.
+	if errors.Is(err, io.EOF) {
+		return param.Errorf(param.Retryable, "%s: the connection was closed during the TLS handshake: if that always takes "+
+			"2 s, the MTU of the interfaces is too large for the path (%w)", address, err)
+	}
 	return param.Errorf(param.Retryable, "%s: %w", address, err)
 }
 
