@@ -22,11 +22,11 @@ func (n *Node) newUploads() *upload.Client {
 	return &upload.Client{Network: n.workNetwork(), Own: service, AtCoordinator: n.config.Unattended, Entry: func() string { return n.address }}
 }
 
-// reachableMembers returns the nodes that may be asked about uploads and checkpoints: this one, and those that the
-// coordinator has not left out. Behind a wrong MTU, a node would answer a survey and then never receive its file.
+// reachableMembers returns the other nodes that may be asked about uploads and checkpoints, and this one. Gossip takes
+// seconds to drop a lost node. And one behind a wrong MTU would answer a survey, and then never receive its file.
 func (n *Node) reachableMembers() []*parleyv1.Member {
 	return slices.DeleteFunc(n.members.Members(), func(m *parleyv1.Member) bool {
-		return m.GetNode() != string(n.name) && n.agent.IsLeftOut(m.GetNode())
+		return m.GetNode() != string(n.name) && (n.agent.IsLeftOut(m.GetNode()) || n.monitor.HasGivenUp(m.GetBind()))
 	})
 }
 

@@ -116,7 +116,7 @@ type Server struct {
 func New(config Config) *Server {
 	config.Room, config.Keep = cmp.Or(config.Room, DefaultQueueLimits), cmp.Or(config.Keep, DefaultRetention)
 	s := &Server{config: config, used: make(chan struct{}), large: make(sendLimiter, largeSends)}
-	s.links = linkWatcher{server: s, dialing: make(chan struct{}, maxDialBacks)}
+	s.links = linkWatcher{server: s, dialing: make(chan struct{}, maxDialBacks), lostAt: map[string]time.Time{}}
 	s.store = jobStore{dir: config.Dir, replicated: s.replicated(), changed: make(chan struct{}, 1)}
 	s.mu.nodes = sessionTable{byNode: map[param.NodeID]*session{}, sought: map[param.NodeID]bool{}, expired: expiredLeases{},
 		reach: reachability.New(config.Node), wakeStore: s.store.wake}
@@ -209,7 +209,7 @@ func (s *Server) endSessionLocked(x *session, cause error) {
 		return
 	}
 	delete(s.mu.nodes.byNode, x.member.Node)
-	s.mu.nodes.reach.Leave(x.member.Node)
+	s.links.leaveLocked(s.nowLocked(), x)
 	x.cancel(cause)
 	if s.shuttingDownLocked() {
 		return

@@ -211,6 +211,7 @@ func (s *Server) announceJoinsLocked(now time.Time) {
 		return
 	}
 	s.mu.nodes.came = now
+	s.links.tellAbsentLocked(now)
 	for _, r := range s.mu.jobs.active {
 		s.stepLocked(r, func() { r.welcome(now, nodes) })
 	}

@@ -5,6 +5,7 @@ package coordserver
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -26,6 +27,8 @@ const (
 	redialFailed  = time.Second
 	redialIdle    = 10 * time.Second
 	redialSpacing = 500 * time.Millisecond
+	// absentFor is how long nodes are told of a lost one. Its jobs have long replaced its rows and files by then.
+	absentFor = 10 * time.Minute
 	// A node is overdue after lateWorking without a heartbeat, or after lateIdle if it sends only one a second.
 	lateWorking = 750 * time.Millisecond
 	lateIdle    = 1500 * time.Millisecond
@@ -35,7 +38,10 @@ const (
 type linkWatcher struct {
 	server  *Server
 	dialing chan struct{} // has an element for each dial-back in progress
-	leftOut []string      // the unreachable nodes, as all nodes were last told; guarded by the server's lock
+
+	// The server's lock guards these.
+	lostAt map[string]time.Time // when nodes were lost, by the addresses at which no other one has registered since
+	told   *parleyv1.Absent     // what all nodes were last told; nil before the first time
 }
 
 // dialsBack reports whether the coordinator checks a node's address. Its own node has registered at that address.
@@ -49,12 +55,22 @@ func (w *linkWatcher) joinLocked(now time.Time, x *session) {
 	m := x.member
 	w.server.mu.nodes.reach.Join(reachability.Node{Name: m.Node, Address: m.Bind, Home: m.Home,
 		Trainer: m.Trainer && !m.OtherRules, Server: m.Server && !m.OtherRules})
-	if len(w.leftOut) > 0 {
-		x.tellLeftOut(w.leftOut)
+	delete(w.lostAt, m.Bind)
+	if len(w.told.GetAddresses()) > 0 {
+		x.tellAbsent(w.told)
 	}
 	x.unchecked = w.dialsBack(x) && len(x.held) == 0
 	if !x.unchecked {
 		w.admitLocked(now, x)
+	}
+}
+
+// leaveLocked forgets the links of a session that has ended. A node that has left on request is not waited for anyway.
+func (w *linkWatcher) leaveLocked(now time.Time, x *session) {
+	t := &w.server.mu.nodes
+	t.reach.Leave(x.member.Node)
+	if !x.draining && !t.reach.HasNodeAt(x.member.Bind) {
+		w.lostAt[x.member.Bind] = now
 	}
 }
 
@@ -164,13 +180,7 @@ func (w *linkWatcher) reviewLocked(now time.Time) {
 			announced = append(announced, x)
 		}
 	}
-	// Send the list first, so that the orders which follow do not wait for a node that is left out.
-	if leftOut := buffer.Strings(t.reach.AllLeftOut()); !slices.Equal(leftOut, w.leftOut) {
-		w.leftOut = leftOut
-		for _, x := range t.byNode {
-			x.tellLeftOut(leftOut)
-		}
-	}
+	w.tellAbsentLocked(now)
 	if len(announced) == 0 {
 		return
 	}
@@ -179,8 +189,28 @@ func (w *linkWatcher) reviewLocked(now time.Time) {
 	}
 }
 
-func (x *session) tellLeftOut(nodes []string) {
-	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_LeftOut{LeftOut: &parleyv1.LeftOut{Nodes: nodes}}})
+// tellAbsentLocked sends the list of absent nodes to all nodes, if it has changed. It is called before the jobs learn of
+// a node's return, so that the list arrives before their orders.
+func (w *linkWatcher) tellAbsentLocked(now time.Time) {
+	t := &w.server.mu.nodes
+	maps.DeleteFunc(w.lostAt, func(_ string, lost time.Time) bool { return now.Sub(lost) > absentFor })
+	absent := &parleyv1.Absent{Addresses: slices.Collect(maps.Keys(w.lostAt))}
+	for _, node := range t.reach.AllLeftOut() {
+		absent.LeftOut = append(absent.LeftOut, string(node))
+		absent.Addresses = append(absent.Addresses, t.byNode[node].member.Bind)
+	}
+	slices.Sort(absent.Addresses)
+	if slices.Equal(absent.LeftOut, w.told.GetLeftOut()) && slices.Equal(absent.Addresses, w.told.GetAddresses()) {
+		return
+	}
+	w.told = absent
+	for _, x := range t.byNode {
+		x.tellAbsent(absent)
+	}
+}
+
+func (x *session) tellAbsent(absent *parleyv1.Absent) {
+	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Absent{Absent: absent}})
 }
 
 // condition says whether load may explain a timeout of the node. x is nil for a coordinator whose own node has not

@@ -112,7 +112,7 @@ func TestReportedServerIsLostAndReturns(t *testing.T) {
 				return m.GetEnd().GetDisowned()
 			}),
 			"the others were not told of it": good.orders(func(m *parleyv1.CoordinatorMessage) bool {
-				return slices.Equal(m.GetLeftOut().GetNodes(), []string{"s1"})
+				return slices.Equal(m.GetAbsent().GetLeftOut(), []string{"s1"})
 			}),
 			"the trainer was not told of the vacant address": trainer.orders(func(m *parleyv1.CoordinatorMessage) bool {
 				return slices.Equal(m.GetAck().GetVacant(), []string{"gone:1"})
@@ -127,6 +127,25 @@ func TestReportedServerIsLostAndReturns(t *testing.T) {
 		moves := good.orders(func(m *parleyv1.CoordinatorMessage) bool { return m.GetYield().GetTo() == "s1:1" })
 		if w.unreachable() != nil || len(moves) == 0 {
 			t.Errorf("the server has not returned: %v are unreachable, and %d ranges move to it", w.unreachable(), len(moves))
+		}
+	})
+}
+
+func TestNodesAreToldOfALostOneUntilItsAddressIsTaken(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		survivor := w.connect("t1", "trainer").lives()
+		absent := func() []string {
+			lists := survivor.orders(func(m *parleyv1.CoordinatorMessage) bool { return m.GetAbsent() != nil })
+			return lists[len(lists)-1].GetAbsent().GetAddresses()
+		}
+		w.connect("t2", "trainer")
+		w.pass(10 * time.Second)
+		if got := absent(); !slices.Equal(got, []string{"t2:1"}) {
+			t.Errorf("after the lease: %v", got)
+		}
+		w.connect("t2", "trainer")
+		if got := absent(); len(got) > 0 {
+			t.Errorf("after its return: %v", got)
 		}
 	})
 }

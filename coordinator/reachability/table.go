@@ -161,13 +161,16 @@ func (t *Table) Leave(name param.NodeID) {
 	t.changed = true
 }
 
+// HasNodeAt reports whether a node advertises an address.
+func (t *Table) HasNodeAt(address string) bool { return len(t.byAddress[address]) > 0 }
+
 // Report takes all current failures of a node, in place of its earlier ones. It returns the addresses among them at
 // which the cluster has no node, and which the node should stop checking.
 func (t *Table) Report(now time.Time, from param.NodeID, failures []Failure) (vacant []string) {
 	by := reporter{node: from}
 	failing := map[param.NodeID]bool{}
 	for _, f := range failures {
-		if len(t.byAddress[f.Address]) == 0 {
+		if !t.HasNodeAt(f.Address) {
 			vacant = append(vacant, f.Address)
 		}
 		for _, to := range t.byAddress[f.Address] {

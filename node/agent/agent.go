@@ -125,9 +125,9 @@ type Agent struct {
 	delivering sync.Mutex  // held while results are written to an output
 	inSession  atomic.Bool // a coordinator has welcomed this node and is there
 
-	fallbacks    atomic.Int64                     // see Fallbacks
-	drainDelayed atomic.Bool                      // as in the last parleyv1.HeartbeatAck
-	leftOut      atomic.Pointer[parleyv1.LeftOut] // the last one of the current session, or nil
+	fallbacks    atomic.Int64                    // see Fallbacks
+	drainDelayed atomic.Bool                     // as in the last parleyv1.HeartbeatAck
+	absent       atomic.Pointer[parleyv1.Absent] // the last one of the current session, or nil
 
 	ctx   context.Context  // of Run
 	group panics.WaitGroup // of cleanups and deliveries
@@ -191,13 +191,15 @@ func (a *Agent) InSession() bool { return a.inSession.Load() }
 
 // IsLeftOut reports whether the coordinator gives a node no work, because others cannot reach it.
 func (a *Agent) IsLeftOut(node string) bool {
-	return slices.Contains(a.leftOut.Load().GetNodes(), node)
+	return slices.Contains(a.absent.Load().GetLeftOut(), node)
 }
 
-// noteLeftOut keeps the coordinator's list of unreachable nodes, and logs when this one enters or leaves it.
-func (a *Agent) noteLeftOut(list *parleyv1.LeftOut) {
+// noteAbsent keeps the coordinator's list of absent nodes, and logs when this one is left out or returns.
+func (a *Agent) noteAbsent(list *parleyv1.Absent) {
 	was := a.IsLeftOut(string(a.config.Node))
-	a.leftOut.Store(list)
+	a.absent.Store(list)
+	isOwn := func(address string) bool { return address == a.config.Bind }
+	a.config.Monitor.SetAbsent(slices.DeleteFunc(slices.Clone(list.GetAddresses()), isOwn))
 	switch is := a.IsLeftOut(string(a.config.Node)); {
 	case is && !was:
 		a.config.Logger.Warn("this node gets no work, because connections between it and other nodes fail: "+

@@ -255,7 +255,7 @@ func (s *session) handle(m *parleyv1.CoordinatorMessage) {
 		s.coordinator = b.Welcome.GetNode()
 		s.mu.Unlock()
 		s.agent.config.Predecessor = nil // it has been reported; only the goroutine of Run uses it
-		s.agent.leftOut.Store(nil)
+		s.agent.absent.Store(nil)
 		s.agent.inSession.Store(true)
 		s.agent.register.Do(func() { close(s.agent.registered) })
 	case *parleyv1.CoordinatorMessage_Ack:
@@ -270,8 +270,8 @@ func (s *session) handle(m *parleyv1.CoordinatorMessage) {
 		s.loaded.Store(b.Ack.GetUnderLoad())
 		s.agent.drainDelayed.Store(b.Ack.GetDrainDelayed())
 		s.agent.config.Monitor.Forget(b.Ack.GetVacant())
-	case *parleyv1.CoordinatorMessage_LeftOut:
-		s.agent.noteLeftOut(b.LeftOut)
+	case *parleyv1.CoordinatorMessage_Absent:
+		s.agent.noteAbsent(b.Absent)
 	case *parleyv1.CoordinatorMessage_Poll:
 		s.beatNow()
 	case *parleyv1.CoordinatorMessage_End:

@@ -37,14 +37,16 @@ type Monitor struct {
 	logger  *slog.Logger
 	began   time.Time
 
-	mu    sync.Mutex
-	conns map[*watchedConn]struct{}
-	peers map[string]*peer // by address: those that are suspected, or were checked recently
+	mu     sync.Mutex
+	conns  map[*watchedConn]struct{}
+	peers  map[string]*peer // by address: those that are suspected, or were checked recently
+	absent []string         // as in SetAbsent
 }
 
 // peer is the state of the checks of one address.
 type peer struct {
 	suspected bool // a call has failed since the last check began
+	vacant    bool // it is absent, and the cluster has no node there, so its last failure stands without further checks
 	checking  bool
 	checked   time.Time             // when the last check ended
 	failures  int                   // the number of attempts in a row that have failed
@@ -107,6 +109,7 @@ func (m *Monitor) Run(ctx context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	clear(m.peers)
+	m.absent = nil
 }
 
 // scan begins the checks that are due.
@@ -122,7 +125,7 @@ func (m *Monitor) scan(ctx context.Context, checks *sync.WaitGroup) {
 	for address, p := range m.peers {
 		troubled := p.suspected || p.failure != nil
 		switch idle := time.Since(p.checked); {
-		case p.checking:
+		case p.checking || p.vacant:
 		case troubled && idle >= failingAgain:
 			begin(address, nil)
 		case !troubled && idle >= m.silentAgainLocked():
@@ -160,6 +163,9 @@ func (m *Monitor) check(ctx context.Context, address string, p *peer, silent *wa
 		p.failures = 0
 		return
 	}
+	if m.hasGivenUpLocked(address) {
+		m.hearing.Disconnect(address)
+	}
 	wasReported := p.isReported()
 	p.failures++
 	if unanswered {
@@ -184,7 +190,7 @@ func (m *Monitor) Failures() (failures []*parleyv1.LinkFailure) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, address := range slices.Sorted(maps.Keys(m.peers)) {
-		if p := m.peers[address]; p.isReported() {
+		if p := m.peers[address]; p.isReported() && !p.vacant {
 			failure := proto.CloneOf(p.failure)
 			failure.Heard = m.receivesFrom(address) || m.answersLocked(address)
 			failures = append(failures, failure)
@@ -203,7 +209,7 @@ func (m *Monitor) answersLocked(address string) bool {
 	return false
 }
 
-// Forget stops checking addresses at which the cluster has no node, until another call to them fails.
+// Forget stops checking addresses at which the cluster has no node.
 func (m *Monitor) Forget(addresses []string) {
 	if m == nil {
 		return
@@ -211,6 +217,10 @@ func (m *Monitor) Forget(addresses []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, address := range addresses {
-		delete(m.peers, address)
+		if m.hasGivenUpLocked(address) {
+			m.peers[address].vacant = true
+		} else {
+			delete(m.peers, address)
+		}
 	}
 }

@@ -3,6 +3,7 @@ package reach
 // This file wraps a network, so that a Monitor sees which calls wait and which fail.
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -55,16 +56,25 @@ func (c *watchedConn) Close() error {
 
 // Invoke implements rpc.Conn.
 func (c *watchedConn) Invoke(ctx context.Context, method string, request, reply any, options ...grpc.CallOption) error {
+	if err := c.monitor.refusal(c.address); err != nil {
+		return err
+	}
 	c.begin()
 	err := c.Conn.Invoke(ctx, method, request, reply, options...)
 	c.noteAnswer(err)
 	c.end(err)
+	if status.Code(err) == codes.Unavailable { // if the monitor has closed the connection, say why
+		return cmp.Or(c.monitor.refusal(c.address), err)
+	}
 	return err
 }
 
 // NewStream implements rpc.Conn.
 func (c *watchedConn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string,
 	options ...grpc.CallOption) (grpc.ClientStream, error) {
+	if err := c.monitor.refusal(c.address); err != nil {
+		return nil, err
+	}
 	c.begin()
 	// gRPC reports the end of a stream even if its user abandons it. It may or may not report one that fails to open.
 	var once sync.Once

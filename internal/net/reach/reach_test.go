@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"parley/internal/net/rpc"
 	parleyv1 "parley/proto/parley/v1"
@@ -181,4 +183,49 @@ func TestMonitorChecksSilentPeers(t *testing.T) {
 	if f := m.Failures(); f != nil {
 		t.Errorf("a vacant address is still reported: %v", f)
 	}
+}
+
+// The calls to a lost node end as soon as a check confirms that it is gone, and work again when it is back.
+func TestMonitorGivesUpOnAbsentPeers(t *testing.T) {
+	t.Parallel()
+	n := new(node)
+	p := newPath(t, serve(t, "127.0.0.1:0", n))
+	hearing := new(rpc.Hearing)
+	m := NewMonitor(rpc.TCP{Hearing: hearing}, hearing, slog.New(slog.DiscardHandler))
+	go m.Run(t.Context())
+	conn, err := m.Network().Dial(p.address, rpc.Data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	client := parleyv1.NewClusterClient(conn)
+	echoes := func() bool {
+		_, err := client.Echo(t.Context(), &parleyv1.EchoRequest{})
+		return err == nil
+	}
+	ended := make(chan error, 1)
+	go func() {
+		_, err := client.Describe(t.Context(), &parleyv1.DescribeRequest{})
+		ended <- err
+	}()
+
+	m.SetAbsent([]string{p.address})
+	eventually(t, "a check", func() bool { return n.echoes.Load() >= 2 })
+	if !echoes() || len(ended) > 0 {
+		t.Fatal("the monitor has given up on an absent node that answers")
+	}
+
+	m.SetAbsent(nil)
+	p.closed.Store(true) // which leaves the open connection alone
+	m.SetAbsent([]string{p.address})
+	if err := <-ended; status.Code(err) != codes.Unavailable {
+		t.Fatalf("the open call has ended with %v", err)
+	}
+	m.Forget([]string{p.address})
+	p.closed.Store(false)
+	if echoes() || !m.HasGivenUp(p.address) || m.Failures() != nil {
+		t.Errorf("a vacant address is called, or reported: %v", m.Failures())
+	}
+	m.SetAbsent(nil)
+	eventually(t, "an answer", echoes)
 }

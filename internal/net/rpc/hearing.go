@@ -130,6 +130,19 @@ func (h *Hearing) Silence(address string) (silence time.Duration, ok bool) {
 	return time.Since(peer.last), true
 }
 
+// Disconnect closes the watched connections with the node at an address, which ends their calls as unavailable.
+func (h *Hearing) Disconnect(address string) {
+	if h == nil {
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.removeLocked(address, func(s *heardSocket) bool {
+		_ = s.conn.Close() // gRPC may have closed it already
+		return true
+	})
+}
+
 func (s *heardSocket) isClosed() bool { return !withSocket(s.conn, func(int) {}) }
 
 // withSocket calls use with the descriptor of a connection, and reports whether that is an open socket.

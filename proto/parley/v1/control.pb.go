@@ -3412,7 +3412,7 @@ type CoordinatorMessage struct {
 	//	*CoordinatorMessage_Copy
 	//	*CoordinatorMessage_Promote
 	//	*CoordinatorMessage_Piece
-	//	*CoordinatorMessage_LeftOut
+	//	*CoordinatorMessage_Absent
 	//	*CoordinatorMessage_Stream
 	Body          isCoordinatorMessage_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
@@ -3672,10 +3672,10 @@ func (x *CoordinatorMessage) GetPiece() *Piece {
 	return nil
 }
 
-func (x *CoordinatorMessage) GetLeftOut() *LeftOut {
+func (x *CoordinatorMessage) GetAbsent() *Absent {
 	if x != nil {
-		if x, ok := x.Body.(*CoordinatorMessage_LeftOut); ok {
-			return x.LeftOut
+		if x, ok := x.Body.(*CoordinatorMessage_Absent); ok {
+			return x.Absent
 		}
 	}
 	return nil
@@ -3790,8 +3790,8 @@ type CoordinatorMessage_Piece struct {
 	Piece *Piece `protobuf:"bytes,24,opt,name=piece,proto3,oneof"`
 }
 
-type CoordinatorMessage_LeftOut struct {
-	LeftOut *LeftOut `protobuf:"bytes,25,opt,name=left_out,json=leftOut,proto3,oneof"`
+type CoordinatorMessage_Absent struct {
+	Absent *Absent `protobuf:"bytes,25,opt,name=absent,proto3,oneof"`
 }
 
 type CoordinatorMessage_Stream struct {
@@ -3846,7 +3846,7 @@ func (*CoordinatorMessage_Promote) isCoordinatorMessage_Body() {}
 
 func (*CoordinatorMessage_Piece) isCoordinatorMessage_Body() {}
 
-func (*CoordinatorMessage_LeftOut) isCoordinatorMessage_Body() {}
+func (*CoordinatorMessage_Absent) isCoordinatorMessage_Body() {}
 
 func (*CoordinatorMessage_Stream) isCoordinatorMessage_Body() {}
 
@@ -4002,29 +4002,30 @@ func (x *HeartbeatAck) GetVacant() []string {
 	return nil
 }
 
-// LeftOut lists all nodes that get no work because others cannot reach them. It is sent whenever that changes. A session
-// begins with an empty list.
-type LeftOut struct {
+// Absent lists the nodes that take no part in jobs, so that others do not wait for them. It is sent whenever it changes.
+// A session begins with empty lists.
+type Absent struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Nodes         []string               `protobuf:"bytes,1,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	LeftOut       []string               `protobuf:"bytes,1,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // the names of the nodes that get no work, because others cannot reach them
+	Addresses     []string               `protobuf:"bytes,2,rep,name=addresses,proto3" json:"addresses,omitempty"`            // their addresses, and those of recently lost nodes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *LeftOut) Reset() {
-	*x = LeftOut{}
+func (x *Absent) Reset() {
+	*x = Absent{}
 	mi := &file_parley_v1_control_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *LeftOut) String() string {
+func (x *Absent) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*LeftOut) ProtoMessage() {}
+func (*Absent) ProtoMessage() {}
 
-func (x *LeftOut) ProtoReflect() protoreflect.Message {
+func (x *Absent) ProtoReflect() protoreflect.Message {
 	mi := &file_parley_v1_control_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -4036,14 +4037,21 @@ func (x *LeftOut) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use LeftOut.ProtoReflect.Descriptor instead.
-func (*LeftOut) Descriptor() ([]byte, []int) {
+// Deprecated: Use Absent.ProtoReflect.Descriptor instead.
+func (*Absent) Descriptor() ([]byte, []int) {
 	return file_parley_v1_control_proto_rawDescGZIP(), []int{38}
 }
 
-func (x *LeftOut) GetNodes() []string {
+func (x *Absent) GetLeftOut() []string {
 	if x != nil {
-		return x.Nodes
+		return x.LeftOut
+	}
+	return nil
+}
+
+func (x *Absent) GetAddresses() []string {
+	if x != nil {
+		return x.Addresses
 	}
 	return nil
 }
@@ -6284,7 +6292,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\rR\x06worker\x12\x12\n" +
 	"\x04term\x18\x03 \x01(\x04R\x04term\x12\x18\n" +
-	"\amessage\x18\x04 \x01(\tR\amessage\"\xa6\t\n" +
+	"\amessage\x18\x04 \x01(\tR\amessage\"\xa2\t\n" +
 	"\x12CoordinatorMessage\x12.\n" +
 	"\awelcome\x18\x01 \x01(\v2\x12.parley.v1.WelcomeH\x00R\awelcome\x12+\n" +
 	"\x03ack\x18\x02 \x01(\v2\x17.parley.v1.HeartbeatAckH\x00R\x03ack\x12%\n" +
@@ -6310,8 +6318,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\adeliver\x18\x15 \x01(\v2\x12.parley.v1.DeliverH\x00R\adeliver\x12*\n" +
 	"\x04copy\x18\x16 \x01(\v2\x14.parley.v1.CopyOrderH\x00R\x04copy\x12.\n" +
 	"\apromote\x18\x17 \x01(\v2\x12.parley.v1.PromoteH\x00R\apromote\x12(\n" +
-	"\x05piece\x18\x18 \x01(\v2\x10.parley.v1.PieceH\x00R\x05piece\x12/\n" +
-	"\bleft_out\x18\x19 \x01(\v2\x12.parley.v1.LeftOutH\x00R\aleftOut\x120\n" +
+	"\x05piece\x18\x18 \x01(\v2\x10.parley.v1.PieceH\x00R\x05piece\x12+\n" +
+	"\x06absent\x18\x19 \x01(\v2\x11.parley.v1.AbsentH\x00R\x06absent\x120\n" +
 	"\x06stream\x18( \x01(\v2\x16.parley.v1.StreamOrderH\x00R\x06streamB\x06\n" +
 	"\x04body\"k\n" +
 	"\aWelcome\x12\x12\n" +
@@ -6328,9 +6336,10 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"attachment\x18\x04 \x01(\bR\n" +
 	"attachment\x12\x16\n" +
 	"\x06silent\x18\x05 \x03(\tR\x06silent\x12\x16\n" +
-	"\x06vacant\x18\x06 \x03(\tR\x06vacant\"\x1f\n" +
-	"\aLeftOut\x12\x14\n" +
-	"\x05nodes\x18\x01 \x03(\tR\x05nodes\"\x98\x01\n" +
+	"\x06vacant\x18\x06 \x03(\tR\x06vacant\"A\n" +
+	"\x06Absent\x12\x19\n" +
+	"\bleft_out\x18\x01 \x03(\tR\aleftOut\x12\x1c\n" +
+	"\taddresses\x18\x02 \x03(\tR\taddresses\"\x98\x01\n" +
 	"\x04Scan\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\fR\x04spec\x12+\n" +
@@ -6541,7 +6550,7 @@ var file_parley_v1_control_proto_goTypes = []any{
 	(*CoordinatorMessage)(nil), // 35: parley.v1.CoordinatorMessage
 	(*Welcome)(nil),            // 36: parley.v1.Welcome
 	(*HeartbeatAck)(nil),       // 37: parley.v1.HeartbeatAck
-	(*LeftOut)(nil),            // 38: parley.v1.LeftOut
+	(*Absent)(nil),             // 38: parley.v1.Absent
 	(*Scan)(nil),               // 39: parley.v1.Scan
 	(*SharedScan)(nil),         // 40: parley.v1.SharedScan
 	(*Fit)(nil),                // 41: parley.v1.Fit
@@ -6671,7 +6680,7 @@ var file_parley_v1_control_proto_depIdxs = []int32{
 	47,  // 86: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
 	48,  // 87: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
 	3,   // 88: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
-	38,  // 89: parley.v1.CoordinatorMessage.left_out:type_name -> parley.v1.LeftOut
+	38,  // 89: parley.v1.CoordinatorMessage.absent:type_name -> parley.v1.Absent
 	63,  // 90: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
 	40,  // 91: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
 	40,  // 92: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
@@ -6755,7 +6764,7 @@ func file_parley_v1_control_proto_init() {
 		(*CoordinatorMessage_Copy)(nil),
 		(*CoordinatorMessage_Promote)(nil),
 		(*CoordinatorMessage_Piece)(nil),
-		(*CoordinatorMessage_LeftOut)(nil),
+		(*CoordinatorMessage_Absent)(nil),
 		(*CoordinatorMessage_Stream)(nil),
 	}
 	type x struct{}
