@@ -26,6 +26,7 @@ import (
 // is not named gets nothing. A new method needs a line here.
 var allowed = map[string]string{
 	"/parley.v1.Cluster/Describe":      "coordinator ps trainer admin submit read",
+	"/parley.v1.Cluster/Echo":          "coordinator ps trainer",
 	"/parley.v1.Metrics/Gather":        "admin submit read",
 	"/parley.v1.Jobs/Status":           "coordinator ps trainer admin submit read",
 	"/parley.v1.Jobs/Watch":            "coordinator ps trainer admin submit read",
