@@ -1,7 +1,7 @@
 package node
 
-// This file turns the host names in --bind, --gossip and --advertise into IP addresses. A node listens at one, and
-// gossip carries nothing else.
+// This file turns the host names in --bind, --gossip, --http and --advertise into IP addresses. A node listens at one,
+// and gossip carries nothing else.
 
 import (
 	"cmp"
@@ -46,10 +46,7 @@ func (g *Gossip) ResolveHosts(ctx context.Context, bind string, logger *slog.Log
 	for _, address := range append([]string{bind, g.Bind, net.JoinHostPort(g.Advertise, "0")}, g.Join...) {
 		g.resolver().Prefetch(address) // so that slow lookups overlap
 	}
-	m := machine{isLocal: dial.IsLocal, own: dial.OwnAddresses, source: func() netip.Addr {
-		source, _ := g.SourceToSeeds(ctx) // without a route, the machine must have only one address
-		return source
-	}}
+	m := g.machine(ctx)
 	listen, err = g.resolveBind(ctx, m, "--bind", bind)
 	if err != nil {
 		return "", err
@@ -80,6 +77,25 @@ func (g *Gossip) ResolveHosts(ctx context.Context, bind string, logger *slog.Log
 	}
 	g.advertisedIP = ip.String()
 	return listen, nil
+}
+
+// ResolveHTTP returns where to listen for an address of --http. It is like --bind, except that the node can do without
+// that choice: it then leaves the name to the system, with a warning.
+func (g *Gossip) ResolveHTTP(ctx context.Context, address string, logger *slog.Logger) string {
+	listen, err := g.resolveBind(ctx, g.machine(ctx), "--http", address)
+	if err != nil {
+		logger.Warn("other machines may not reach the HTTP endpoint", "error", err)
+		return address
+	}
+	return listen
+}
+
+// machine returns the description of this machine.
+func (g *Gossip) machine(ctx context.Context) machine {
+	return machine{isLocal: dial.IsLocal, own: dial.OwnAddresses, source: func() netip.Addr {
+		source, _ := g.SourceToSeeds(ctx) // without a route, the machine must have only one address
+		return source
+	}}
 }
 
 // resolveBind replaces the name in an address to listen on.

@@ -35,6 +35,7 @@ import (
 // agentOptions are the flags of parley agent.
 type agentOptions struct {
 	memberOptions
+	httpListen            string // http, with an IP address in place of this machine's own name
 	gossip, mlflow        string
 	chaos                 []string
 	dataRoots, outputs    []string
@@ -211,7 +212,7 @@ func runAgent(ctx context.Context, o agentOptions, bindGiven bool) error {
 		Version: version, Blocks: o.data.Blocks(true, printWarning), Exec: o.exec, StageLimit: int64(o.stageLimit * (1 << 30)),
 		Limits: limits, Room: o.queue, MaxUploads: int64(o.maxUploads),
 		Keep:     coordserver.RetentionPolicy{Models: int64(o.keepModels), For: time.Duration(o.keepFor)},
-		Insecure: o.insecure, HTTP: o.http, Pprof: o.pprof, DataRoots: o.dataRoots, Outputs: o.outputs, Secrets: secrets,
+		Insecure: o.insecure, HTTP: o.httpListen, Pprof: o.pprof, DataRoots: o.dataRoots, Outputs: o.outputs, Secrets: secrets,
 		Tracker: tracker, Gossip: gossip, Logger: logger,
 	})
 	if errors.Is(err, rpc.ErrInUse) || errors.Is(err, node.ErrGossipInUse) {
@@ -242,6 +243,9 @@ func (o *agentOptions) resolveAddresses(ctx context.Context, bindGiven bool, log
 	}
 	gossip := &node.Gossip{Bind: o.gossip, Advertise: o.advertise, Join: o.join}
 	o.listen, err = gossip.ResolveHosts(ctx, o.bind, logger)
+	if err == nil {
+		o.httpListen = gossip.ResolveHTTP(ctx, o.http, logger)
+	}
 	return gossip, err
 }
 

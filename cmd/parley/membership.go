@@ -201,7 +201,7 @@ func (m *membership) printJoinInstructions(out io.Writer, terminal bool, address
 		token, where = t.Text(), ""
 	}
 	bind, more := "HOST:7700", ""
-	if rpc.IsLoopback(cmp.Or(o.listen, o.bind)) {
+	if rpc.IsLoopback(cmp.Or(o.advertise, o.listen, o.bind)) { // behind a proxy, only the advertised host is not
 		bind, more = "127.0.0.1:0", " --secure"
 	}
 	if o.label != defaultLabel {

@@ -77,6 +77,9 @@ func printStatus(out io.Writer, s *parleyv1.StatusReply, terminal bool) error {
 		if m.GetNode() == s.GetCoordinator() {
 			roles += " (leads)"
 		}
+		if terminal && len(m.GetUnreachable()) > 0 {
+			roles += " (unreachable)"
+		}
 		display.Fprintf(w, "%s\t%s\t%s\t%.1f s ago\t%s\t%s\n", m.GetNode(), m.GetBind(), roles, m.GetSilent(), joinOrDash(m.GetWorkers()), joinOrDash(rangesOf(m)))
 	}
 	display.Fprintln(w)
@@ -151,6 +154,7 @@ func printUnreachable(out io.Writer, members []*parleyv1.MemberStatus) {
 		for _, sentence := range sentences {
 			display.Fprintf(out, "warning: %s\n", sentence)
 		}
+		display.Fprintln(out, "Every node must reach all others at their --bind ports. Check the firewalls, and --advertise.")
 	}
 }
 

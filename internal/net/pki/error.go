@@ -22,7 +22,7 @@ func handshakeError(address string, err error) error {
 	case errors.Is(err, ErrOtherCluster):
 		return param.Errorf(param.Invalid, "the node at %s %w: use that cluster's token, or another address", address, ErrOtherCluster)
 	case errors.As(err, &plain):
-		return param.Errorf(param.Invalid, "the node at %s does not use TLS, so its cluster has no authentication: if that is intended, omit the token and start agents with --insecure. "+
+		return param.Errorf(param.Invalid, "the node at %s does not use TLS, so its cluster has no authentication: if that is intended, omit the token (parley logout removes a saved one) and start agents with --insecure. "+
 			"A proxy in front of a node with TLS must forward TCP", address)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return clockError("the certificate of the node at "+address, invalid.Cert)
@@ -37,8 +37,8 @@ func handshakeError(address string, err error) error {
 	}
 	// The node gives up on a stalled handshake too, and may be the first to do so.
 	if errors.Is(err, io.EOF) {
-		return param.Errorf(param.Retryable, "%s: the connection was closed during the TLS handshake: if that always takes "+
-			"2 s, the MTU of the interfaces is too large for the path (%w)", address, err)
+		return param.Errorf(param.Retryable, "%s: the connection was closed during the TLS handshake: a proxy cannot reach "+
+			"the node or, if that takes 2 s, the MTU of the interfaces is too large for the path (%w)", address, err)
 	}
 	return param.Errorf(param.Retryable, "%s: %w", address, err)
 }
