@@ -20,7 +20,6 @@ import (
 	"parley/coordinator"
 	"parley/coordinator/coordserver"
 	"parley/internal/net/dial"
-	"parley/internal/net/pki"
 	"parley/internal/net/rpc"
 	"parley/internal/process/garbage"
 	"parley/internal/process/memory"
@@ -198,23 +197,16 @@ func runAgent(ctx context.Context, o agentOptions, bindGiven bool) error {
 	if err != nil {
 		return err
 	}
-	var identity *pki.Identity
-	if m != nil {
-		identity = m.identity
-	}
-	limits := coordinator.DefaultLimits
-	limits.Gather = !o.allNodes
 	guard, faults := blindGuard(o.chaos)
-	n, err := node.New(node.Config{
-		Memory:  guard,
-		Network: rpc.TCP{}, Keys: identity, Bind: o.listen, Roles: o.roles, Label: o.label,
-		DataDir: o.data.DataDir, JobsDir: filepath.Join(o.data.DataDir, node.CoordinatorDir), Coordinators: o.coordinators,
-		Version: version, Blocks: o.data.Blocks(true, printWarning), Exec: o.exec, StageLimit: int64(o.stageLimit * (1 << 30)),
-		Limits: limits, Room: o.queue, MaxUploads: int64(o.maxUploads),
-		Keep:     coordserver.RetentionPolicy{Models: int64(o.keepModels), For: time.Duration(o.keepFor)},
-		Insecure: o.insecure, HTTP: o.httpListen, Pprof: o.pprof, DataRoots: o.dataRoots, Outputs: o.outputs, Secrets: secrets,
-		Tracker: tracker, Gossip: gossip, Logger: logger,
-	})
+	config := o.nodeConfig(logger)
+	config.Gossip = gossip
+	config.Memory = guard
+	config.Secrets = secrets
+	config.Tracker = tracker
+	if m != nil {
+		config.Keys = m.identity
+	}
+	n, err := node.New(config)
 	if errors.Is(err, rpc.ErrInUse) || errors.Is(err, node.ErrGossipInUse) {
 		return fmt.Errorf("%w. An agent also takes the port after that of --bind, for gossip, so leave a gap between the ports of agents", err)
 	}
@@ -233,6 +225,20 @@ func runAgent(ctx context.Context, o agentOptions, bindGiven bool) error {
 		m.printJoinInstructions(os.Stderr, term.IsTerminal(int(os.Stderr.Fd())), n.Address(), &o.memberOptions, o.coordinators)
 	}
 	return o.runNode(ctx, n, logger)
+}
+
+// nodeConfig returns the settings of the node that follow directly from the options.
+func (o *agentOptions) nodeConfig(logger *slog.Logger) node.Config {
+	limits := coordinator.DefaultLimits
+	limits.Gather = !o.allNodes
+	return node.Config{
+		Network: rpc.TCP{}, Bind: o.listen, Roles: o.roles, Label: o.label,
+		DataDir: o.data.DataDir, JobsDir: filepath.Join(o.data.DataDir, node.CoordinatorDir), Coordinators: o.coordinators,
+		Version: version, Blocks: o.data.Blocks(true, printWarning), Exec: o.exec, StageLimit: int64(o.stageLimit * (1 << 30)),
+		Limits: limits, Room: o.queue, MaxUploads: int64(o.maxUploads),
+		Keep:     coordserver.RetentionPolicy{Models: int64(o.keepModels), For: time.Duration(o.keepFor)},
+		Insecure: o.insecure, HTTP: o.httpListen, Pprof: o.pprof, DataRoots: o.dataRoots, Outputs: o.outputs, Logger: logger,
+	}
 }
 
 // resolveAddresses settles where the node listens and what it advertises.

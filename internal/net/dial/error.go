@@ -29,7 +29,10 @@ type LookupError struct {
 	Err  error
 }
 
+// Error implements error.
 func (e *LookupError) Error() string { return "cannot resolve " + e.Host + ": " + e.Err.Error() }
+
+// Unwrap returns the cause.
 func (e *LookupError) Unwrap() error { return e.Err }
 
 // lookupCause reduces the error of a lookup to its cause. It returns nil for nil.
@@ -54,7 +57,10 @@ type ConnectError struct {
 	Err     error  // the cause at each IP address
 }
 
+// Error implements error.
 func (e *ConnectError) Error() string { return "cannot connect to " + e.Address + ": " + e.Err.Error() }
+
+// Unwrap returns the cause.
 func (e *ConnectError) Unwrap() error { return e.Err }
 
 // connectCause reduces the error of a dial to its cause, such as "connection refused". limit is the time that it had.
