@@ -35,7 +35,7 @@ export GOFLAGS
 
 # --all runs each test once. The packages that are not named here have the race detector if they are concurrent.
 # The tests of these packages depend on real time. They run one package at a time, so that they always find a free core.
-real_time=(. ./node/... ./serve/... ./ps/ps... ./internal/net/{pki,rpc})
+real_time=(. ./node/... ./serve/... ./ps/ps... ./internal/net/{pki,reach,rpc})
 # These are CPU-bound and many times slower under the race detector, which sees their code in their callers' tests.
 # They have no timeouts, so they run in the background.
 cpu_bound=(./test/sim ./ps ./internal/{linalg,plan,text,net/wire,testing/...,numeric/expression/symbolic}
