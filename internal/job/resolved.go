@@ -76,7 +76,7 @@ type ResolvedRun struct {
 
 // The versions of the rules that new jobs have. Package compat names what they change.
 const (
-	Rules     = 8 // Data.Rules, for vw and the formats with columns
+	Rules     = 9 // Data.Rules, for vw and the formats with columns
 	OpenRules = 1 // AutoSettings.Rules
 )
 
