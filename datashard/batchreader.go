@@ -9,6 +9,7 @@ import (
 	"sort"
 
 	"parley/internal/feature"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -166,7 +167,7 @@ func (l *Loader) KeptCells(ctx context.Context, rows int64, each func(*table.Bat
 // model input, as with a line of measurement units below a csv header.
 func (r *BatchReader) countBlank(run rowRun) {
 	p, b := r.features, &r.batch
-	if s := p.schema.source; !s.Unlabeled || s.Format != "csv" && s.Format != "tsv" {
+	if s := p.schema.source; !s.Unlabeled || !job.IsDelimited(s.Format) {
 		return
 	}
 	rows := p.applier.Blank()

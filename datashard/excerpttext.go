@@ -145,7 +145,8 @@ func (t *runReader) readHead(l *Listing) (err error) {
 		return nil
 	}
 	first := text[:min(len(text), headBytes)]
-	layout, err := csv.DetectLayout(endLine(first), cut || len(first) < len(text), l.stored.comma, l.source.Columns)
+	cut = cut || len(first) < len(text)
+	layout, err := csv.DetectLayout(endLine(first), cut, l.expectedSeparator(first), l.source.Columns)
 	t.begin = len(t.head) - len(text) + min(layout.Next, len(text))
 	t.parser = csv.Parser{Dialect: layout.Dialect, Columns: layout.Columns}
 	return err

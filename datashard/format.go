@@ -34,6 +34,7 @@ var formats = map[string]*formatSpec{
 	"vw":      {name: "vw", sparse: true, rows: vwRows},
 	"csv":     {name: "csv", quotes: true, rows: csvRows},
 	"tsv":     {name: "tsv", comma: '\t', quotes: true, rows: csvRows},
+	"spaces":  {name: "spaces", comma: ' ', quotes: true, rows: csvRows},
 	"jsonl":   {name: "jsonl", rows: func(c *scanChunk) { jsonl.Rows(&c.at, c.lines.text) }},
 	"text":    {name: "text", rows: func(c *scanChunk) { lineRows(&c.at, c.lines.text) }},
 	"uci-bow": {name: "uci-bow", sparse: true, rows: libsvmRows, unpack: unpackBow},

@@ -53,7 +53,11 @@ type fileHeader struct {
 
 // fits reports whether a file was read with the dataset's separator. It is false for a nil header.
 func (h *fileHeader) fits(separator byte) bool {
-	return h != nil && (separator == 0 || h.Blank || h.Dialect.Comma == separator)
+	if h == nil {
+		return false
+	}
+	own := h.Dialect.Comma
+	return separator == 0 || h.Blank || own == separator || csv.IsSpace(own) && csv.IsSpace(separator)
 }
 
 // headerSet collects distinct headers.
@@ -132,7 +136,7 @@ func (d *decoder) readColumns(f *textFile, h *fileHeader, head []byte, separator
 	case format.name == "jsonl":
 		return d.readFirstFields(f, h, head)
 	case format.quotes:
-		return d.readLayout(f, h, head, cmp.Or(separator, format.comma))
+		return d.readLayout(f, h, head, cmp.Or(separator, d.listing.expectedSeparator(head)))
 	}
 	return nil
 }

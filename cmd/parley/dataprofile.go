@@ -148,7 +148,7 @@ func (o *profileOptions) profile(ctx context.Context, in *access.Input) (*survey
 // suspectName returns a column name that looks like a numeric value, or "". It suggests that the file has no
 // header, so that its first row was taken for the column names.
 func (o *profileOptions) suspectName(s *survey.Survey) string {
-	if s.Format != "csv" && s.Format != "tsv" || len(o.columns) > 0 {
+	if !job.IsDelimited(s.Format) || len(o.columns) > 0 {
 		return ""
 	}
 	for _, c := range s.Columns {

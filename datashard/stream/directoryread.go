@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"parley/datashard"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/storage/datafile"
 )
@@ -98,7 +99,7 @@ func (d *directory) partOf(file section, from fileMark) (p filePart, err error) 
 	}
 	var header []byte
 	head, err := bytesAt(file, 0, datafile.HeadBytes)
-	if err == nil && hasQuotes(lineFormat(d.Format, plainName(file.name), head)) {
+	if err == nil && job.IsDelimited(lineFormat(d.Format, plainName(file.name), head)) {
 		header, err = headerOf(file, from.at, len(d.Columns) > 0)
 	}
 	before, _ := bytesAt(file, from.at-1, from.at)

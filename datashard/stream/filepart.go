@@ -84,13 +84,12 @@ func crcBefore(f io.ReaderAt, at int64) (uint32, error) {
 func lineFormat(format, name string, head []byte) string {
 	format = cmp.Or(format, job.FormatOf(name), datafile.Guess(head), "libsvm")
 	utf16 := bytes.IndexByte(head, 0) >= 0 || bytes.HasPrefix(head, []byte("\xFF\xFE")) || bytes.HasPrefix(head, []byte("\xFE\xFF"))
-	if utf16 || isCompressed(name) || datafile.TypeOf(head) != nil || !slices.Contains([]string{"csv", "tsv", "jsonl", "libsvm", "vw", "text"}, format) {
+	hasLines := job.IsDelimited(format) || slices.Contains([]string{"jsonl", "libsvm", "vw", "text"}, format)
+	if utf16 || isCompressed(name) || datafile.TypeOf(head) != nil || !hasLines {
 		return ""
 	}
 	return format
 }
-
-func hasQuotes(format string) bool { return format == "csv" || format == "tsv" }
 
 // rowScanner finds the ends of rows in text.
 type rowScanner struct {
@@ -100,7 +99,7 @@ type rowScanner struct {
 }
 
 func newRowScanner(f io.ReaderAt, from, to int64, format string) *rowScanner {
-	return &rowScanner{r: bufio.NewReaderSize(io.NewSectionReader(f, from, to-from), int(min(to-from, 256<<10))), quotes: hasQuotes(format)}
+	return &rowScanner{r: bufio.NewReaderSize(io.NewSectionReader(f, from, to-from), int(min(to-from, 256<<10))), quotes: job.IsDelimited(format)}
 }
 
 var errLongLine = param.Errorf(param.Invalid, "the line is longer than %d bytes: split it, or correct its line endings",

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"parley/datashard/format/jsonl"
+	"parley/internal/job"
 	"parley/internal/param"
 )
 
@@ -47,9 +48,9 @@ func newMessageCodec(c Config, name, registryURL, describe string) (m *messageCo
 		return nil, param.Errorf(param.Invalid, "%s: messages cannot have the format %s: set format to one of %s", name, c.Format, strings.Join(messageFormats, ", "))
 	case c.Format == "avro":
 		m.registry, err = newRegistry(c, name, registryURL)
-	case hasQuotes(c.Format) && len(c.Columns) == 0:
+	case job.IsDelimited(c.Format) && len(c.Columns) == 0:
 		return nil, param.Errorf(param.Invalid, "%s: %s messages have no header: name their cells in columns", name, c.Format)
-	case hasQuotes(c.Format):
+	case job.IsDelimited(c.Format):
 		m.comma = map[string]byte{"csv": ',', "tsv": '\t'}[c.Format]
 		m.header = []byte(strings.Join(c.Columns, string(m.comma)))
 	}

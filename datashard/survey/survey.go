@@ -119,7 +119,7 @@ func (p Profiler) Profile(ctx context.Context, source datashard.Source, options 
 			return nil, err
 		}
 	}
-	if len(source.Columns) > 0 && source.Format != "csv" && source.Format != "tsv" {
+	if len(source.Columns) > 0 && !job.IsDelimited(source.Format) {
 		return nil, param.Errorf(param.Invalid, "%s: column names apply only to csv and tsv files without a header, and this is %s: remove them, or give the format",
 			source.Path, source.Format)
 	}

@@ -146,6 +146,9 @@ func Suggest(name string, columns []string) string {
 	if len(columns) == 1 && strings.Contains(columns[0], "::") {
 		return `the only column is ` + columns[0] + `: the separator "::" needs the format csv, and as many cells in each line`
 	}
+	if len(columns) == 1 && slices.Contains(strings.Fields(columns[0]), name) {
+		return "the only column is " + columns[0] + ": if spaces separate the cells, use the format spaces"
+	}
 	const longest = 64 // the edit distance takes quadratic time
 	best, least := "", max(1, min(3, len(name)/3))+1
 	for _, column := range columns {

@@ -109,40 +109,40 @@ func TestFaultsOfQuality(t *testing.T) {
 
 func TestFaultsOfFormats(t *testing.T) {
 	const (
-		table = "csv, tsv, jsonl, arrow, parquet or documents"
+		table = "csv, tsv, spaces, jsonl, arrow, parquet or documents"
 		end   = "; remove it, or set the format"
 	)
 	for _, c := range []struct{ format, data, want string }{
 		{"libsvm", "features: [{numeric: a}], label: {column: a}, weight: {column: a}",
 			"features: does nothing for format libsvm, only for " + table + end + "\n" +
-				"label: does nothing for format libsvm, only for csv, tsv, jsonl, arrow, parquet, documents, uci-bow, matrix-market or idx" + end + "\n" +
+				"label: does nothing for format libsvm, only for csv, tsv, spaces, jsonl, arrow, parquet, documents, uci-bow, matrix-market or idx" + end + "\n" +
 				"weight: does nothing for format libsvm, only for " + table + end},
-		{"libsvm", "text: {}", "text: does nothing for format libsvm, only for csv, tsv, jsonl, arrow, parquet, documents, text, uci-bow or matrix-market" + end},
+		{"libsvm", "text: {}", "text: does nothing for format libsvm, only for csv, tsv, spaces, jsonl, arrow, parquet, documents, text, uci-bow or matrix-market" + end},
 		{"libsvm", "hash: {bits: 3}, scale: 2", ""},
 		{"vw", "hash: {bits: 3}", ""},
 		{"vw", "scale: 2", "scale: does nothing for format vw, only for libsvm, uci-bow, matrix-market or idx" + end},
 		{"csv", "scale: 1", "scale: does nothing for format csv, only for libsvm, uci-bow, matrix-market or idx" + end},
-		{"idx", "scale: 0.5, hash: {bits: 3}", "hash: does nothing for format idx, only for csv, tsv, jsonl, arrow, parquet, documents, libsvm, vw, text, uci-bow or matrix-market" + end},
+		{"idx", "scale: 0.5, hash: {bits: 3}", "hash: does nothing for format idx, only for csv, tsv, spaces, jsonl, arrow, parquet, documents, libsvm, vw, text, uci-bow or matrix-market" + end},
 		{"uci-bow", "text: {weight: binary, min_df: 3, max_df: 0.5, normalize: true}", ""},
 		{"uci-bow", "text: {field: text, label: a, max_terms: 0, ngrams: [1, 1], stop: none, lowercase: true}",
 			strings.Join([]string{
 				"text.field: does nothing for format uci-bow, only for " + table,
 				"text.label: does nothing for format uci-bow, only for " + table,
-				"text.max_terms: does nothing for format uci-bow, only for csv, tsv, jsonl, arrow, parquet, documents or text",
-				"text.ngrams: does nothing for format uci-bow, only for csv, tsv, jsonl, arrow, parquet, documents or text",
-				"text.stop: does nothing for format uci-bow, only for csv, tsv, jsonl, arrow, parquet, documents or text",
-				"text.lowercase: does nothing for format uci-bow, only for csv, tsv, jsonl, arrow, parquet, documents or text",
+				"text.max_terms: does nothing for format uci-bow, only for csv, tsv, spaces, jsonl, arrow, parquet, documents or text",
+				"text.ngrams: does nothing for format uci-bow, only for csv, tsv, spaces, jsonl, arrow, parquet, documents or text",
+				"text.stop: does nothing for format uci-bow, only for csv, tsv, spaces, jsonl, arrow, parquet, documents or text",
+				"text.lowercase: does nothing for format uci-bow, only for csv, tsv, spaces, jsonl, arrow, parquet, documents or text",
 			}, end+"\n") + end},
 		{"text", "text: {field: a, stop: english}", "text.field: does nothing for format text, only for " + table + end},
-		{"text", "label: {column: a}", "label: does nothing for format text, only for csv, tsv, jsonl, arrow, parquet, documents, uci-bow, matrix-market or idx" + end},
+		{"text", "label: {column: a}", "label: does nothing for format text, only for csv, tsv, spaces, jsonl, arrow, parquet, documents, uci-bow, matrix-market or idx" + end},
 		{"csv", "label: {above: 3}", "label.column: is required; add it"},
 		{"uci-bow, labels: b", `label: {map: {spam: 1, "*": 0}}`, ""},
 		{"idx, labels: b", "label: {column: a, map: {3: 1}}", "label: takes only map for format idx, whose labels are in the file data.train.labels; remove the other keys"},
 		{"uci-bow, labels: b", "label: {}", `label.map: is required for format uci-bow; map each label to a number, such as {spam: 1, "*": 0}`},
 		{"idx", "label: {map: {3: 1}}", "train.labels: is required by data.label; add the label file"},
-		{"xml", "features: [{numeric: a}]", `train.format: unknown value "xml"; use libsvm, vw, csv, tsv, jsonl, text, documents, uci-bow, matrix-market, arrow, parquet, idx or avro`},
+		{"xml", "features: [{numeric: a}]", `train.format: unknown value "xml"; use libsvm, vw, csv, tsv, spaces, jsonl, text, documents, uci-bow, matrix-market, arrow, parquet, idx or avro`},
 		{"csv, columns: [a, b, a]", "cache: on", `train.columns[2]: "a" is a duplicate of item [0]; keep one of them`},
-		{"jsonl, columns: [a], labels: b, vocab: c", "cache: on", "train.columns: does nothing for format jsonl, only for csv or tsv" + end + "\n" +
+		{"jsonl, columns: [a], labels: b, vocab: c", "cache: on", "train.columns: does nothing for format jsonl, only for csv, tsv or spaces" + end + "\n" +
 			"train.labels: does nothing for format jsonl, only for uci-bow, matrix-market or idx" + end + "\n" +
 			"train.vocab: does nothing for format jsonl, only for uci-bow or matrix-market" + end},
 		{"parquet, version: 3, as_of: 2024-01-31", "cache: on", "train.as_of: cannot be used together with data.train.version; keep one of them"},
@@ -203,7 +203,7 @@ func TestValidateOfData(t *testing.T) {
 	j.Data.Features = append(j.Data.Features, Feature{Numeric: "a", Category: "b"})
 	j.Data.Label.Map = map[string]float64{}
 	j.Data.Scale, j.Data.Train.Format = 2, ""
-	const want = `data.train.format: must not be empty; use libsvm, vw, csv, tsv, jsonl, text, documents, uci-bow, matrix-market, arrow, parquet, idx or avro
+	const want = `data.train.format: must not be empty; use libsvm, vw, csv, tsv, spaces, jsonl, text, documents, uci-bow, matrix-market, arrow, parquet, idx or avro
 data.label.map: must not be empty; map each value to a label, such as {yes: 1, "*": 0}
 data.features[0].scale: must not be 0
 data.features[2].scale: is for features of kind numeric, and this one is category; remove it

@@ -38,8 +38,8 @@ type Data struct {
 // Source is a dataset: a file, a directory, a glob or a URL.
 type Source struct {
 	Path    string   `json:"path,omitempty" jsonschema:"minLength=1" jsonschema_description:"File, directory or glob, relative to the job file; or a URL of http, https, s3, gs, az, hdfs, webhdfs or a database. Files ending in .gz, .zst and .bz2 are decompressed."`
-	Format  string   `json:"format" jsonschema:"enum=libsvm,enum=vw,enum=csv,enum=tsv,enum=jsonl,enum=text,enum=documents,enum=uci-bow,enum=matrix-market,enum=arrow,enum=parquet,enum=idx,enum=avro" jsonschema_description:"File format; inferred from the file name or contents by default, otherwise libsvm."`
-	Columns []string `json:"columns,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column names for csv and tsv files without a header."`
+	Format  string   `json:"format" jsonschema:"enum=libsvm,enum=vw,enum=csv,enum=tsv,enum=spaces,enum=jsonl,enum=text,enum=documents,enum=uci-bow,enum=matrix-market,enum=arrow,enum=parquet,enum=idx,enum=avro" jsonschema_description:"File format; inferred from the file name or contents by default, otherwise libsvm."`
+	Columns []string `json:"columns,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column names for csv, tsv and spaces files without a header."`
 	Labels  string   `json:"labels,omitempty" jsonschema:"minLength=1" jsonschema_description:"Label file, for uci-bow, matrix-market and idx."`
 	Vocab   string   `json:"vocab,omitempty" jsonschema:"minLength=1" jsonschema_description:"Vocabulary file, for uci-bow and matrix-market."`
 	Catalog string   `json:"catalog,omitempty" jsonschema:"minLength=1" jsonschema_description:"URL of the REST catalog of an Iceberg table, in place of a path."`

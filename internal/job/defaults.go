@@ -36,6 +36,9 @@ func (d *decoder) defaultData(j *Job) {
 		if l := j.Data.Label; l != nil && l.Column == "folder" && d.holdsDocuments(j, train, l.Column) {
 			train.Format = Documents
 		}
+		if train.Format == "" && len(train.Columns) > 0 && d.unseen == nil {
+			train.Format = "csv" // whose reader finds the separator that gives so many columns
+		}
 		if train.Format == "" {
 			train.Format = cmp.Or(d.emptyStreamFormat(j), "libsvm")
 		}
@@ -47,7 +50,7 @@ func (d *decoder) defaultData(j *Job) {
 		}
 		if train.Format == Documents {
 			test.Format = cmp.Or(d.guess(j, test), Documents)
-			if d.holdsDocuments(j, test, "text") {
+			if test.Format == Spaces || d.holdsDocuments(j, test, "text") {
 				test.Format = Documents
 			}
 		}

@@ -17,10 +17,14 @@ const Documents = "documents"
 // MatrixMarket is the format of scipy.io.mmwrite and of gensim's corpora.
 const MatrixMarket = "matrix-market"
 
+// Spaces is the format of tables whose cells are separated by spaces.
+const Spaces = "spaces"
+
 // Formats by what their rows are made of.
 var (
-	columnFormats    = []string{"csv", "tsv", "jsonl", "arrow", "parquet", Documents} // named cells
-	numberFormats    = []string{"libsvm", "uci-bow", MatrixMarket, "idx"}             // numbered values
+	delimitedFormats = []string{"csv", "tsv", Spaces}
+	columnFormats    = slices.Concat(delimitedFormats, []string{"jsonl", "arrow", "parquet", Documents}) // named cells
+	numberFormats    = []string{"libsvm", "uci-bow", MatrixMarket, "idx"}                                // numbered values
 	textFormats      = slices.Concat(columnFormats, []string{"text", "uci-bow", MatrixMarket})
 	hashFormats      = slices.Concat(columnFormats, []string{"libsvm", "vw", "text", "uci-bow", MatrixMarket})
 	labelFileFormats = []string{"uci-bow", MatrixMarket, "idx"} // labels in a file of their own
@@ -28,6 +32,9 @@ var (
 	labelFormats     = slices.Concat(columnFormats, labelFileFormats)
 	tokenFormats     = slices.Concat(columnFormats, []string{"text"}) // documents that need tokenization
 )
+
+// IsDelimited reports whether a format is text with a separator between its cells, and perhaps a header.
+func IsDelimited(format string) bool { return slices.Contains(delimitedFormats, format) }
 
 // HasLabelFile reports whether the labels of a format are in a separate file.
 func HasLabelFile(format string) bool { return slices.Contains(labelFileFormats, format) }
@@ -73,7 +80,8 @@ func FormatAt(path string, selected *partition.Selector) string {
 	return formatAt(path, selected, datafile.FormatOf)
 }
 
-// GuessAt is like FormatAt, but also takes text that looks like a table for csv, and files of prose for documents.
+// GuessAt is like FormatAt, but also takes text that looks like a table for csv or spaces, and files of prose for
+// documents.
 func GuessAt(path string, selected *partition.Selector) string {
 	if HoldsDocuments(path, selected) {
 		return Documents
@@ -189,7 +197,7 @@ var (
 		{"group", slices.Concat(columnFormats, []string{"libsvm"})},
 	}
 	sourceKeyFormats = []formatRule{
-		{"columns", []string{"csv", "tsv"}}, {"catalog", []string{"parquet"}}, {"version", []string{"parquet"}},
+		{"columns", delimitedFormats}, {"catalog", []string{"parquet"}}, {"version", []string{"parquet"}},
 		{"as_of", []string{"parquet"}}, {"where", columnFormats}, {"select", columnFormats}, {"labels", labelFileFormats}, {"vocab", vocabFileFormats},
 	}
 	textKeyFormats = []formatRule{

@@ -157,8 +157,13 @@ func (d Draft) given(path string, overrides []string) (*job.Job, error) {
 		return nil, exit.Usagef("%s does not learn from labels: remove --label", j.Model.Kind)
 	}
 	train := &j.Data.Train
+	mayBeText := train.Format == "" && len(train.Columns) == 0
 	train.Format = cmp.Or(train.Format, job.GuessAt(train.Path, j.Data.Partitions(train)))
-	if train.Format == "" && findsTopics(j) && datafile.IsProse(datafile.Head(train.Path)) {
+	mayBeText = mayBeText && (train.Format == "" || train.Format == job.Spaces)
+	if train.Format == "" && len(train.Columns) > 0 {
+		train.Format = "csv" // whose reader finds the separator that gives so many columns
+	}
+	if mayBeText && findsTopics(j) && datafile.IsProse(datafile.Head(train.Path)) {
 		train.Format = "text"
 	}
 	j.Output, err = job.AtHome(cmp.Or(j.Output, filepath.Join("runs", cmp.Or(j.Name, survey.Stem(path)))))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/datashard/format/columnar"
+	"parley/internal/job"
 	"parley/internal/parse/decimal"
 	"parley/internal/rows/table"
 )
@@ -36,7 +37,7 @@ var inferredTypes = []columnar.Type{
 // inferredColumn returns a column of a text file or a partition key. It gets a type other than string only if that holds
 // all its values exactly, so ids such as 007 stay strings.
 func inferredColumn(name, format string) keptColumn {
-	if format == "csv" || format == "tsv" {
+	if job.IsDelimited(format) {
 		return fixedColumn(name, stringType)
 	}
 	return keptColumn{name: name, types: inferredTypes, empty: stringType, fits: func(c *table.Column, row int) typeSet {

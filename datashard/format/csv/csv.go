@@ -1,5 +1,6 @@
 // Package csv reads and writes comma-separated (csv) and tab-separated (tsv) text, quoted as in RFC
-// 4180. docs/formats/csv.md describes the format.
+// 4180. It also reads tables whose cells are separated by spaces. docs/formats/csv.md describes
+// the formats.
 //
 // DetectLayout reads the header and infers the dialect. The main type is Parser, which splits
 // records into the cells of a table.Batch. AppendCell writes a cell. datashard splits a file at
@@ -38,26 +39,23 @@ type cellSpan struct {
 
 // scan sets c to the cell that begins at text[i]. text must end in a newline.
 func (c *cellSpan) scan(text []byte, i int, d Dialect) {
+	if IsSpace(d.Comma) {
+		c.scanSpaced(text, i, d)
+		return
+	}
 	for text[i] == ' ' {
 		i++
 	}
 	*c = cellSpan{start: i}
 	if text[i] == '"' && d.Quotes != Plain {
-		c.quoted = true
-		c.start++
-		if d.Quotes == Backslash {
-			i = c.closeBackslash(text)
-		} else {
-			i = c.close(text)
-		}
-		if i < 0 {
-			c.end, c.stop, c.fault = len(text), len(text), unclosed
+		i = c.scanQuoted(text, d.Quotes)
+		if c.fault == unclosed {
 			return
 		}
-		c.end = i
-		for i++; text[i] == ' '; i++ {
+		for text[i] == ' ' {
+			i++
 		}
-		if next := text[i]; next != d.Comma && next != '\n' && (next != '\r' || text[i+1] != '\n') {
+		if text[i] != d.Comma && !endsLine(text, i) {
 			c.fault = trailing
 		}
 	}
@@ -71,6 +69,22 @@ func (c *cellSpan) scan(text []byte, i int, d Dialect) {
 		}
 		c.start, c.end = trim(text, c.start, c.end)
 	}
+}
+
+// scanQuoted finds the content of a cell whose opening quote is at c.start, and returns the index after its closing
+// quote.
+func (c *cellSpan) scanQuoted(text []byte, quotes Quotes) int {
+	c.quoted = true
+	c.start++
+	if quotes == Backslash {
+		c.end = c.closeBackslash(text)
+	} else {
+		c.end = c.close(text)
+	}
+	if c.end < 0 {
+		c.end, c.stop, c.fault = len(text), len(text), unclosed
+	}
+	return c.end + 1
 }
 
 // trim returns the bounds of text[start:end] without its leading and trailing spaces.
@@ -122,6 +136,9 @@ func (c *cellSpan) closeBackslash(text []byte) int {
 
 // skip returns the index of the record after the one at text[i]. whole is false if this record has an unclosed quote.
 func skip(text []byte, i int, d Dialect) (next int, whole bool) {
+	if d.isComment(text, i) {
+		return find(text, i, '\n') + 1, true
+	}
 	for c := new(cellSpan); ; i = c.stop + 1 {
 		switch c.scan(text, i, d); {
 		case c.fault == unclosed:
@@ -142,9 +159,17 @@ func find(text []byte, i int, c byte) int {
 
 // blank reports whether the line at text[i] has nothing but spaces and commas.
 func blank(text []byte, i int, comma byte) bool {
+	if comma == Blanks {
+		comma = '\t'
+	}
 	for text[i] == ' ' || text[i] == comma {
 		i++
 	}
+	return endsLine(text, i)
+}
+
+// endsLine reports whether a line ends at text[i].
+func endsLine(text []byte, i int) bool {
 	return text[i] == '\n' || text[i] == '\r' && text[i+1] == '\n'
 }
 

@@ -18,8 +18,10 @@ const (
 
 // Dialect is the separator, quoting convention and encoding of a text.
 type Dialect struct {
-	Comma  byte // the separator between cells
+	Comma  byte // the separator between cells, or Blanks
 	Quotes Quotes
 	// Latin says that cells which are not UTF-8 are in Windows-1252.
 	Latin bool
+	// Comments says that lines which begin with "# " are no records. Only tables with spaces have them.
+	Comments bool `json:",omitempty"`
 }

@@ -24,6 +24,9 @@ func header(text []byte, d Dialect) (names []string, next int, err error) {
 	} else if len(text) >= longest {
 		return nil, 0, tooLong(record, d.Comma)
 	}
+	if d.Comments && bytes.HasPrefix(record, []byte("#")) {
+		return commentNames(record), min(find(record, 0, '\n')+1, len(record)), nil
+	}
 	lines := append(bytes.Clone(record), '\n') // the last line of a file may lack it
 	names, end, err := readNames(lines, d)
 	return names, min(end, len(record)), err

@@ -41,17 +41,13 @@ func DetectLayout(text []byte, cut bool, comma byte, names []string) (Layout, er
 			comma = m[1][0]
 		}
 	}
-	if comma == 0 {
-		comma = Separator(text[l.Next:], len(names))
-	}
-	if comma == '\t' && len(names) == 0 {
-		comma = untabbed(text[l.Next:], cut)
-	}
+	comma = chooseSeparator(text[l.Next:], cut, comma, len(names))
 	l.Comma, l.Latin = comma, isWindows1252(text)
 	begin := l.Next
 	for begin < len(text) && blank(text, begin, comma) {
 		begin = find(text, begin, '\n') + 1
 	}
+	begin = l.skipComments(text, begin, cut)
 	if len(names) > 0 {
 		return l.named(text, begin, cut, names), nil
 	}

@@ -64,6 +64,10 @@ func (p *Parser) Parse(dst *table.Batch, at *table.RowOffsets, text []byte) {
 	line, quote := 1, p.text.quote
 	p.Skipped = p.Skipped[:0]
 	for i := 0; i < len(text); {
+		if p.isComment(text, i) {
+			i, line = find(text, i, '\n')+1, line+1
+			continue
+		}
 		if first := text[i]; (first <= ' ' || first == p.Comma) && p.blank(text, i) {
 			end := find(text, i, '\n')
 			if bytes.IndexByte(text[i:end], p.Comma) >= 0 {
@@ -73,15 +77,18 @@ func (p *Parser) Parse(dst *table.Batch, at *table.RowOffsets, text []byte) {
 			continue
 		}
 		at.Add(i, line)
-		if end := find(text, i, '\n'); end < quote {
+		if quote < i {
+			quote = p.quote(text, i)
+		}
+		if end := find(text, i, '\n'); end < quote && p.Comma != Blanks {
 			p.plain(dst, text, i, end, p.split(i, end))
 			i, line = end+1, line+1
 			continue
 		}
 		p.flush(dst, text)
-		next := p.quoted(dst, text, i)
+		next := p.byCells(dst, text, i, p.Dialect)
 		line += bytes.Count(text[i:next], newline)
-		i, quote = next, p.quote(text, next)
+		i = next
 	}
 	at.Total = line - 1
 	p.flush(dst, text)

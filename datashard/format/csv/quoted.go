@@ -2,9 +2,8 @@ package csv
 
 import "parley/internal/rows/table"
 
-// quoted adds the record at text[i], which has quotes, and returns where the next
-// one begins.
-func (p *Parser) quoted(dst *table.Batch, text []byte, i int) int {
+// byCells adds the record at text[i], which has quotes or runs of blanks, and returns where the next one begins.
+func (p *Parser) byCells(dst *table.Batch, text []byte, i int, d Dialect) int {
 	reserve(dst, dst.Rows+1)
 	begin, count, faulty, what := i, 0, 0, wellFormed
 	for more := new(cellSpan); ; i++ {
@@ -12,7 +11,7 @@ func (p *Parser) quoted(dst *table.Batch, text []byte, i int) int {
 		if count < p.Columns {
 			c = &p.cells[count]
 		}
-		c.scan(text, i, p.Dialect)
+		c.scan(text, i, d)
 		if count++; c.fault != wellFormed && what == wellFormed {
 			faulty, what = count, c.fault
 		}

@@ -14,9 +14,10 @@ import (
 // checkReportLines returns an error if the file is a formatted report with lines that are not data: a title above the
 // header, units below it, or totals below the rows.
 func (l *Layout) checkReportLines(text []byte, names []string, rows headSample, cut bool) error {
+	comma := strings.ReplaceAll(string(l.Comma), string(Blanks), " ")
 	switch {
 	case rows.title(names) || len(names) == 1 && hasHiddenSeparator(text[l.Next:], l.Comma, cut):
-		return param.Errorf(param.Invalid, "the first line, %s, looks like a title above the table: delete the lines above the header", table.Quote(strings.TrimRight(strings.Join(names, string(l.Comma)), string(l.Comma))))
+		return param.Errorf(param.Invalid, "the first line, %s, looks like a title above the table: delete the lines above the header", table.Quote(strings.TrimRight(strings.Join(names, comma), comma)))
 	case rows.units():
 		return param.Errorf(param.Invalid, "the line below the header, which begins with %s, has text in columns that are otherwise numeric: if it holds units or a second header, delete it", table.Quote(rows[0].begin()))
 	}

@@ -38,7 +38,7 @@ func (p *Parser) Rows(at *table.RowOffsets, text []byte) {
 			lines = bytes.Count(text[i:next], newline)
 			quote = p.quote(text, next)
 		}
-		if first := text[i]; first > ' ' && first != p.Comma || !p.blank(text, i) {
+		if first := text[i]; first > '#' && first != p.Comma || !p.blank(text, i) && !p.isComment(text, i) {
 			at.Add(i, line)
 		}
 		i, line = next, line+lines

@@ -28,7 +28,7 @@ func sample(text []byte, d Dialect, cut bool, limit int) (all headSample) {
 		text = text[:CompleteLength(text[:max(0, len(text)-1)], d)]
 	}
 	for i := 0; i < len(text) && len(all) < limit; {
-		if blank(text, i, d.Comma) {
+		if blank(text, i, d.Comma) || d.isComment(text, i) {
 			i = find(text, i, '\n') + 1
 			continue
 		}
@@ -61,6 +61,17 @@ func (r headSample) width(names int) int {
 		}
 	}
 	return names
+}
+
+// usualWidth returns the most frequent number of cells in a row, or 0 without rows.
+func (r headSample) usualWidth() (width int) {
+	count := map[int]int{}
+	for _, row := range r {
+		if count[len(row)]++; count[len(row)] > count[width] {
+			width = len(row)
+		}
+	}
+	return width
 }
 
 // empty reports that no row has anything in the cells from the i-th on.

@@ -20,6 +20,23 @@ func Separator(text []byte, columns int) byte {
 	return ','
 }
 
+// chooseSeparator returns the separator of a file. expected is that of its format or of the files before it, or 0.
+// columns is 0 if their number is not known.
+func chooseSeparator(text []byte, cut bool, expected byte, columns int) byte {
+	switch {
+	case IsSpace(expected):
+		return unspaced(text, cut, columns)
+	case expected != 0 && expected != '\t':
+		return expected
+	case expected == 0:
+		expected = Separator(text, columns)
+	}
+	if expected == '\t' && columns != 1 {
+		expected = untabbed(text, cut)
+	}
+	return orSpaces(text, cut, expected, columns)
+}
+
 // untabbed returns the separator of a file whose format is tsv. It is a tab, unless the first line has none and another
 // separator splits all rows into the same number of cells.
 func untabbed(text []byte, cut bool) byte {

@@ -72,7 +72,11 @@ func (p *Parser) split(i, end int) (cells int) {
 func (p *Parser) plain(dst *table.Batch, text []byte, i, end, cells int) {
 	if cells != p.Columns {
 		p.flush(dst, text)
-		p.reject(dst, text[i:end], "columns", p.wrongColumns(cells))
+		if p.Comma == ' ' { // numbers of a fixed width may need their first padding late in a file
+			p.byCells(dst, text, i, Dialect{Comma: Blanks})
+		} else {
+			p.reject(dst, text[i:end], "columns", p.wrongColumns(cells))
+		}
 		return
 	}
 	if end > i && text[end-1] == '\r' { // if the last cell were empty, this would be a comma

@@ -27,6 +27,15 @@ func (p *Parser) explain(line []byte) (code, reason string) {
 	if strings.Contains(tokens[0], "::") {
 		return "label", `has "::" between its cells, like the MovieLens tables: use the format csv, and name the columns`
 	}
+	code, reason = p.explainTokens(tokens)
+	if isTable := len(tokens) > 2 || len(tokens) == 2 && code == "label"; isTable && !bytes.ContainsAny(text, ":|") {
+		reason += " (for a table with spaces between its cells, use the format spaces)"
+	}
+	return code, reason
+}
+
+// explainTokens is explain for the words of a line, of which there is at least one.
+func (p *Parser) explainTokens(tokens []string) (code, reason string) {
 	if labelled := !strings.Contains(tokens[0], ":"); labelled {
 		if reason := table.ExplainNumber("label", tokens[0], ""); reason != "" {
 			return "label", reason

@@ -54,7 +54,7 @@ func IsProse(head []byte) bool {
 	if starts("\xFF\xFE", "\xFE\xFF")(head) { // UTF-16
 		head = bytes.ReplaceAll(head[2:], []byte{0}, nil)
 	}
-	if bytes.IndexByte(head, 0) >= 0 || Guess(head) != "" || rowsStart.Match(head) {
+	if bytes.IndexByte(head, 0) >= 0 || FormatOf(head) != "" || looksLikeTable(head) || rowsStart.Match(head) {
 		return false
 	}
 	isLetter := func(c rune) bool { return unicode.IsLetter(c) || c == unicode.ReplacementChar }

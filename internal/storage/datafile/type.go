@@ -126,12 +126,17 @@ func FormatOf(head []byte) string {
 	return ""
 }
 
-// Guess is like FormatOf, but also takes text that looks like a table for csv.
+// Guess is like FormatOf, but also takes text that looks like a table for csv or spaces.
 func Guess(head []byte) string {
-	if format := FormatOf(head); format != "" || TypeOf(head) != nil || !looksLikeTable(head) {
+	switch format := FormatOf(head); {
+	case format != "" || TypeOf(head) != nil:
 		return format
+	case looksLikeTable(head):
+		return "csv"
+	case looksSpaced(head):
+		return "spaces"
 	}
-	return "csv"
+	return ""
 }
 
 // Head returns the first bytes of a regular local file, after gzip decompression. It returns nil on errors.
