@@ -212,9 +212,9 @@ func (c *checker) uses(path string, v reflect.Value, key string) bool {
 	if f.optional && isEmpty(value) {
 		return false
 	}
-	plain := reflect.New(v.Type()).Elem()
-	setDefaults(plain)
-	return !reflect.DeepEqual(value.Interface(), plain.FieldByIndex(f.index).Interface())
+	plain := reflect.New(value.Type()).Elem()
+	f.setDefault(plain)
+	return !reflect.DeepEqual(value.Interface(), plain.Interface())
 }
 
 // distinct reports the duplicates in a list.

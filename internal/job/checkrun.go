@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"parley/internal/job/kind"
@@ -80,12 +81,22 @@ func (c *checker) init(j *Job) {
 	}
 }
 
+// ownersOfModelKeys has the result of kind.With for each key below model. A job is validated for every order of every
+// trial, so this is computed only once.
+var ownersOfModelKeys = sync.OnceValue(func() map[string][]string {
+	owners := map[string][]string{}
+	for _, f := range fieldsOf(reflect.TypeFor[Model]()) {
+		owners[f.key] = kind.With(f.key)
+	}
+	return owners
+})
+
 // modelKeys reports the keys of other model kinds, and missing keys in a job that was not parsed.
 func (c *checker) modelKeys(j *Job) {
 	m := &j.Model
 	v := reflect.ValueOf(m).Elem()
 	for _, f := range fieldsOf(v.Type()) {
-		kinds := kind.With(f.key)
+		kinds := ownersOfModelKeys()[f.key]
 		if kinds == nil || j.IsStream() && m.About().Method == "" && (f.key == "min_count" || f.key == "ttl") {
 			continue
 		}

@@ -108,12 +108,16 @@ func setDefaults(v reflect.Value) {
 		return
 	}
 	for _, f := range fieldsOf(v.Type()) {
-		target := v.FieldByIndex(f.index)
-		if f.rule.fallback != "" {
-			setText(target, f.rule.fallback)
-		} else {
-			setDefaults(target)
-		}
+		f.setDefault(v.FieldByIndex(f.index))
+	}
+}
+
+// setDefault sets target, which has the type of the key, to the key's default.
+func (f keySpec) setDefault(target reflect.Value) {
+	if f.rule.fallback != "" {
+		setText(target, f.rule.fallback)
+	} else {
+		setDefaults(target)
 	}
 }
 

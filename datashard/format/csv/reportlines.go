@@ -1,6 +1,7 @@
 package csv
 
 import (
+	"bytes"
 	"math"
 	"regexp"
 	"strings"
@@ -21,7 +22,9 @@ func (l *Layout) checkReportLines(text []byte, names []string, rows headSample, 
 	case rows.units():
 		return param.Errorf(param.Invalid, "the line below the header, which begins with %s, has text in columns that are otherwise numeric: if it holds units or a second header, delete it", table.Quote(rows[0].begin()))
 	}
-	if tail := text[max(l.Next, len(text)-4096):]; !cut && total.Match(tail) {
+	// The pattern is slow, and all rows are parsed only if the last line matches it.
+	tail := bytes.TrimRight(text[max(l.Next, len(text)-4096):], " \r\n"+string(l.Comma))
+	if !cut && total.Match(tail[bytes.LastIndexAny(tail, "\r\n")+1:]) {
 		if all := sample(text[l.Next:], l.Dialect, cut, math.MaxInt); all.endsWithTotals() {
 			return param.Errorf(param.Invalid, "the last row, %s, holds the totals of the other rows: delete it", table.Quote(all[len(all)-1].begin()))
 		}

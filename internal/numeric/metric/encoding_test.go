@@ -2,7 +2,11 @@ package metric
 
 import (
 	"encoding/json"
+	"math"
+	"reflect"
 	"testing"
+
+	"parley/internal/numeric/stats"
 )
 
 func TestStoredFormHasOneFieldForLabelSumAndCovered(t *testing.T) {
@@ -15,5 +19,51 @@ func TestStoredFormHasOneFieldForLabelSumAndCovered(t *testing.T) {
 		if err := json.Unmarshal([]byte(want), &back); err != nil || back.LabelSum != s.LabelSum || back.Covered != s.Covered {
 			t.Errorf("decoded %+v (%v), want %+v", back, err, s)
 		}
+	}
+}
+
+// fillDistinct gives every number below v a value of its own, so that a field that is dropped or swapped shows.
+func fillDistinct(v reflect.Value, next *int) {
+	*next++
+	switch v.Kind() {
+	case reflect.Struct:
+		for i := range v.NumField() {
+			if v.Type().Field(i).Tag.Get("json") != "-" {
+				fillDistinct(v.Field(i), next)
+			}
+		}
+	case reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 2, 2))
+		fallthrough
+	case reflect.Array:
+		for i := range v.Len() {
+			fillDistinct(v.Index(i), next)
+		}
+	case reflect.Float64:
+		v.SetFloat(float64(*next) + 0.1)
+	case reflect.Int, reflect.Int64, reflect.Uint32:
+		v.Set(reflect.ValueOf(*next * 1000).Convert(v.Type()))
+	}
+}
+
+// A field that is added to Summary fails this test until Code has it too.
+func TestCodeKeepsWhatJSONKeeps(t *testing.T) {
+	var s Summary
+	fillDistinct(reflect.ValueOf(&s).Elem(), new(int))
+	s.Kind, s.Confusion = Multiclass, Confusion{7: 3, 1 << 20: 500}
+	s.LabelSum, s.Covered, s.Counted = 3, 4, 0
+
+	encoder := stats.NewEncoder(nil)
+	if !s.Code(encoder) {
+		t.Error("finite sums count as infinite")
+	}
+	var back Summary
+	decoder := stats.NewDecoder(encoder.Encoded())
+	if back.Code(decoder); !decoder.Complete() || !reflect.DeepEqual(back, s) {
+		t.Errorf("decoded %+v, want %+v", back, s)
+	}
+	s.Calibration[1].Sum = math.Inf(1)
+	if s.Code(stats.NewEncoder(nil)) {
+		t.Error("an infinite sum counts as finite")
 	}
 }

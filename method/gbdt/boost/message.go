@@ -236,8 +236,8 @@ type contribution struct {
 	// histograms of the requests, but trainers send these in packed instead.
 	integers []int64
 	entry    []byte // the entry to append to the log; only the team of worker 0 sends it, to the first range
-	// summaries are concatenated in worker order. At the end of an iteration, each team has its validationSums in
-	// JSON. In a tallying round, it has its tallies.
+	// summaries are concatenated in worker order. At the end of an iteration, each team has its validationSums.
+	// In a tallying round, it has its tallies.
 	summaries []byte
 	packed    []float32
 }

@@ -1,9 +1,9 @@
 package boost
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -12,6 +12,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"
+	"parley/internal/numeric/stats"
 	"parley/internal/plan"
 	"parley/internal/plan/choice"
 	"parley/internal/rows/batch"
@@ -25,11 +26,27 @@ type validationSums struct {
 	// Summaries are those of the holdout or the test rows. With run.stop each worker has its own, so that the order of
 	// the additions does not depend on the teams.
 	// Weighted are the same with class weights, if early stopping uses those (see plan.Plan.WeighsStop).
-	Summaries, Weighted []*metric.Summary `json:",omitempty"`
+	Summaries, Weighted []*metric.Summary
 	// FoldWeight divides the summed loss of the validation folds (see totalLoss) to give its mean.
-	FoldWeight float64 `json:",omitempty"`
+	FoldWeight float64
 	// Overflow says that a sum was not finite.
-	Overflow bool `json:",omitempty"`
+	Overflow bool
+}
+
+// code codes the sums, and reports whether they are finite.
+func (v *validationSums) code(c *stats.Codec) (finite bool) {
+	v.Overflow = c.Flag(v.Overflow)
+	v.FoldWeight = c.Float(v.FoldWeight)
+	finite = linalg.FiniteScalar(v.FoldWeight)
+	summary := func(s **metric.Summary) {
+		if c.Decoding() {
+			*s = new(metric.Summary)
+		}
+		finite = (*s).Code(c) && finite
+	}
+	stats.CodeList(c, &v.Summaries, summary)
+	stats.CodeList(c, &v.Weighted, summary)
+	return finite
 }
 
 // measuresHeldRows reports whether a job measures its holdout or its test rows after each iteration.
@@ -45,7 +62,7 @@ func sortsScores(j *job.Job) bool {
 	return j.Run.Curve == job.CurveFull || j.Run.Stop != nil && (j.Run.Stop.Metric == "auc" || movesThreshold(j))
 }
 
-// summaries returns the JSON of a team's validationSums, or nil unless the round ends an iteration.
+// summaries returns the encoded validationSums of a team, or nil unless the round ends an iteration.
 func (w *workers) summaries(members []*workerRows) ([]byte, error) {
 	j, b := w.Plan.Job, w.booster
 	if b.phase != totaling || !b.beginsIteration() {
@@ -60,11 +77,16 @@ func (w *workers) summaries(members []*workerRows) ([]byte, error) {
 	} else if measuresHeldRows(j) {
 		sums.Summaries = w.summarize(members, nil)
 	}
-	text, err := json.Marshal(sums)
-	if err != nil && j.Run.Stop == nil { // the curve gets a gap, which is no reason to fail
-		return json.Marshal(validationSums{Overflow: true})
+	c := stats.NewEncoder(nil)
+	if sums.code(c) {
+		return c.Encoded(), nil
 	}
-	return text, err
+	if j.Run.Stop != nil {
+		return nil, errors.New("the loss of the rows for run.stop is not finite: lower optimizer.rate, or look for extreme labels")
+	}
+	c = stats.NewEncoder(nil) // the curve gets a gap, which is no reason to fail
+	(&validationSums{Overflow: true}).code(c)
+	return c.Encoded(), nil
 }
 
 // summarize returns the summaries of the validation rows. classWeights, unless nil, are those that the rows were loaded
@@ -150,10 +172,13 @@ func (s *server) Validation() string { return s.validation }
 // reports whether the sums are well-formed. With run.stop, it stores the score of early stopping in totals[totalLoss].
 func (s *server) validate(encoded []byte, totals []float64) bool {
 	var all validationSums
-	for d := json.NewDecoder(bytes.NewReader(encoded)); d.More(); {
+	for c := stats.NewDecoder(encoded); !c.Complete(); {
 		var part validationSums
-		if err := d.Decode(&part); err != nil || part.Overflow {
-			return err == nil
+		if finite := part.code(c); !finite || c.Failed() {
+			return false
+		}
+		if part.Overflow {
+			return true
 		}
 		all.Summaries, all.Weighted = append(all.Summaries, part.Summaries...), append(all.Weighted, part.Weighted...)
 		all.FoldWeight += part.FoldWeight
@@ -193,7 +218,7 @@ func (s *server) validate(encoded []byte, totals []float64) bool {
 // mergeSummaries adds all summaries to the first, and returns that, or nil if they are malformed.
 func mergeSummaries(all []*metric.Summary) *metric.Summary {
 	for i, part := range all {
-		if part == nil || i > 0 && all[0].Merge(part) != nil {
+		if i > 0 && all[0].Merge(part) != nil {
 			return nil
 		}
 	}
