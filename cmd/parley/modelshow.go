@@ -155,6 +155,8 @@ func describeHoldout(j *job.Job, words view.Words) string {
 		return fmt.Sprintf(" A random %.3g%% of the rows were held out to measure it.", 100*d.Holdout)
 	case d.Fold == 0 && d.Split.Time != "":
 		return fmt.Sprintf(" The latest %.3g%% of the rows, by %s, were held out.", 100*d.Holdout, d.Split.Time)
+	case d.Split.Copies != nil:
+		return fmt.Sprintf(" %.3g%% of the rows were held out, each with all its copies.", 100*d.Holdout)
 	}
 	return fmt.Sprintf(" %.3g%% of the rows were held out, by %s.", 100*j.Data.Holdout, j.Data.Split.Column())
 }

@@ -22,7 +22,8 @@ func (p *progress) Warn(message string) {
 }
 
 func (p *progress) Submitted(j *job.Job) {
-	p.stream, p.subject, p.printed = j.IsStream(), "", time.Now()
+	p.job, p.stream, p.refitting = j, j.IsStream(), false
+	p.subject, p.printed, p.epochs = "", time.Now(), epochLog{}
 }
 
 // Progress shows an upload.
@@ -57,5 +58,5 @@ func (p *progress) Chosen(candidates []job.Candidate) {
 	}
 	display.Fprintln(w)
 	w.Flush()
-	p.line("± is the standard error of the difference from the chosen model. In doubt, the simpler model wins.")
+	p.line("± is the standard error of the difference from the chosen model.")
 }

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"parley/internal/artifact"
+	"parley/internal/job"
 	"parley/internal/job/kind"
 	"parley/internal/report/display"
-	"parley/node/access"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -28,9 +28,9 @@ type progress struct {
 	width     int
 	drawing   sync.Mutex // guards drawn, since notes and warnings come from any goroutine
 	drawn     string     // the text of the last line, which is redrawn
-	epoch     time.Time  // when the last epoch line was printed
-	number    int        // the epoch of that line
-	validated int        // the last epoch that was validated
+	job       *job.Job   // nil until it is submitted
+	refitting bool       // the job trains again on all rows
+	epochs    epochLog
 	rows      int64
 	at        time.Time
 	rate      float64
@@ -58,76 +58,10 @@ func (p *progress) line(format string, args ...any) {
 // Idle erases the line that is redrawn.
 func (p *progress) Idle() { p.show("") }
 
-// lossNames maps the metric of a job's epoch events to the name of its loss.
-var lossNames = map[string]string{"progressive_loss": "progressive loss", "loss": "training loss", "residual": "largest residual"}
-
-// epochLineInterval is the minimum interval between plain epoch lines.
-const epochLineInterval = time.Second
-
-// Event and Status implement client.Watcher.
-func (p *progress) Event(e artifact.Event) {
-	switch e.Kind {
-	case artifact.EventJoin, artifact.EventBalance:
-		if !p.embedded {
-			p.line("%s", e.Message)
-		}
-	case artifact.EventProfile, artifact.EventDecision:
-		if !p.live {
-			p.line("data: %s", e.Message)
-		} else if e.Kind == artifact.EventProfile {
-			p.line("The data has %s.", sizeOfData(e))
-		} else if text := decisionSentence(e); text != "" {
-			p.line("%s", text)
-		}
-	case artifact.EventEpoch:
-		for name, loss := range lossNames {
-			if _, ok := e.Metrics[name]; ok {
-				p.loss = loss
-			}
-		}
-		if p.live || time.Since(p.epoch) < epochLineInterval {
-			return
-		}
-		p.epoch, p.printed, p.subject = time.Now(), time.Now(), "training"
-		p.line("%s", strings.TrimSuffix(e.Message+", "+p.left, ", "))
-		p.number = *cmp.Or(e.Epoch, new(0))
-	case artifact.EventEvaluation:
-		if !e.OfEpoch() || e.Epoch == nil || p.live {
-			return
-		}
-		if *e.Epoch == p.number || *e.Epoch > p.validated+1 { // some jobs validate only a few epochs
-			p.line("%s", e.Message)
-		}
-		p.validated = *e.Epoch
-	case artifact.EventFailure, artifact.EventRecovery, artifact.EventFenced, artifact.EventLeave, artifact.EventStop, artifact.EventRefit, artifact.EventPublish:
-		p.line("%s", e.Message)
-	case artifact.EventResume, artifact.EventQuarantine:
-		if p.stream || p.resumes && e.Kind == artifact.EventResume {
-			p.line("%s", e.Message)
-		} else if len(e.Rows) > 0 {
-			first := e.Rows[0]
-			p.line("%s (see %s); the first is %s:%d: %s", e.Message, artifact.QuarantineFile, access.ShortPath(first.File), first.Line, first.Reason)
-		}
-	case artifact.EventCheckpoint:
-		if e.Round == nil && !p.embedded { // checkpoints are disabled, which does not matter in one process
-			p.line("%s", e.Message)
-		}
-	}
-}
-
-// sizeOfData rewords a profile event for a terminal. Its columns are those of the model, in which a category or a number
-// that may be missing takes several, so users would not recognize their number.
-func sizeOfData(e artifact.Event) string {
-	if n := int64(e.Metrics["features"]); n > 0 {
-		columns := fmt.Sprintf("%.0f columns", e.Metrics["columns"])
-		return strings.Replace(e.Message, columns, display.Plural(n, "feature"), 1)
-	}
-	return strings.Replace(e.Message, " columns", " encoded features", 1)
-}
-
 // longWait is the number of seconds after which a wait is reported.
 const longWait = 2.0
 
+// Status implements client.Watcher.
 func (p *progress) Status(s *parleyv1.JobStatus) {
 	now := time.Now()
 	p.left = leftOf(s)
@@ -172,7 +106,7 @@ func (p *progress) printStatus(s *parleyv1.JobStatus, wait string) {
 	}
 	var details []string
 	if subject == "training" && s.GetRounds() > 0 {
-		details = append(details, cmp.Or(s.GetStage(), epochOf("epoch", s)))
+		details = append(details, cmp.Or(s.GetStage(), epochOf(p.epochName(), s)))
 	}
 	if share := shareOf(s); share != nil {
 		details = append(details, fmt.Sprintf("%d%%", int(100**share)))
@@ -226,21 +160,32 @@ func (p *progress) waitOf(s *parleyv1.JobStatus) string {
 	case s.GetActivity() != nil && !blocked:
 		return ""
 	case !p.embedded || s.GetOwner() == "cluster" || p.stream && !s.GetInRound():
-		return fmt.Sprintf("waits for %s: %s", s.GetOwner(), s.GetWhy())
+		return describeWait(s.GetOwner(), s.GetWhy())
 	case blocked:
 		return "waits for the store: " + s.GetStore()
 	}
 	return ""
 }
 
+// describeWait says for whom a job waits, and why. The reasons of the cluster and of the queue say both already.
+func describeWait(owner, why string) string {
+	if strings.HasPrefix(why, "waits for ") {
+		return why
+	}
+	return fmt.Sprintf("waits for %s: %s", owner, why)
+}
+
 func (p *progress) draw(s *parleyv1.JobStatus, wait string) {
 	text := progressBar(shareOf(s)) + phaseOf(s)
 	trains := phaseOf(s) == "training"
+	if trains && p.refitting {
+		text += " on all rows"
+	}
 	if s.GetRounds() > 0 && trains {
 		text += "  " + epochOf(kind.EpochName(s.GetKind()), s)
 		if v := s.GetValidation(); v != nil { // a line has no room for the training loss too
 			text += fmt.Sprintf("  %s %s %.4g", v.GetSet(), v.GetMetric(), v.GetValue())
-		} else if s.GetRows() > 0 && !math.IsNaN(s.GetLoss()) {
+		} else if s.GetRows() > 0 && p.isMeasured(s.GetLoss()) {
 			text += fmt.Sprintf("  %s %.4g", p.loss[strings.LastIndex(p.loss, " ")+1:], s.GetLoss())
 		}
 	}
@@ -262,6 +207,11 @@ func (p *progress) draw(s *parleyv1.JobStatus, wait string) {
 		text += fmt.Sprintf("  %s (%.0f s)", wait, s.GetSince())
 	}
 	p.show(text)
+}
+
+// isMeasured reports whether the loss of a status is worth showing.
+func (p *progress) isMeasured(loss float64) bool {
+	return !math.IsNaN(loss) && (p.job == nil || p.job.Method().HasMeasured(loss))
 }
 
 // show replaces the last line of a terminal.

@@ -32,6 +32,9 @@ func sentences(message string) (all []string) {
 		if i-start < 2 || !strings.ContainsAny(before[len(before)-1:], ":;?") || !slices.Contains(sentenceOpeners, opener) {
 			continue
 		}
+		if isSubject(opener, words[i+1]) {
+			continue
+		}
 		all = append(all, strings.TrimRight(strings.Join(words[start:i], ""), ":; "))
 		words[i], start = strings.ToUpper(opener[:1])+words[i][1:], i
 	}
@@ -42,6 +45,12 @@ func sentences(message string) (all []string) {
 		}
 	}
 	return all
+}
+
+// isSubject reports whether a word that could be an imperative is the name of a column instead, as in "name has".
+func isSubject(word, next string) bool {
+	hasVerb := slices.Contains([]string{"has", "is"}, strings.TrimSpace(next))
+	return hasVerb && !slices.Contains([]string{"it", "this", "neither"}, word)
 }
 
 // prose lays out a message for a terminal: a sentence a line, after one phrase that says where the problem is.

@@ -41,12 +41,11 @@ func TestDecisionSentences(t *testing.T) {
 		}
 		return decisionSentence(e)
 	}
-	got := []string{sentence(choice.Decide("model.loss", "mse", "of numbers").String()),
-		sentence(choice.Decide("run.batch", 8, "few rows").String())}
+	got := []string{sentence(choice.Decide("model.loss", "mse", "of numbers").String())}
 	for _, d := range folded {
 		got = append(got, sentence(d.String()))
 	}
-	want := []string{"Using model.loss=mse (of numbers).", "", "Columns a, b and 2 more are numeric, 4 of 20 missing.",
+	want := []string{"Using model.loss=mse (of numbers).", "Columns a, b and 2 more are numeric, 4 of 20 missing.",
 		"Each of the columns a2, b2 and 2 more is categorical (it is unique). Exclude it with {ignore: COLUMN}"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)

@@ -21,10 +21,10 @@ import (
 	"parley/predict/view"
 )
 
-// printReport prints the result of a job that is done.
-func printReport(r *runner.Result, asJSON bool) error {
+// printReport prints the result of a job that is done. embedded says that its nodes were in this process.
+func printReport(r *runner.Result, asJSON, embedded bool) error {
 	if !asJSON {
-		return printResult(os.Stdout, r)
+		return printResult(os.Stdout, r, embedded)
 	}
 	text, err := json.MarshalIndent(r.Report, "", "  ")
 	if err != nil {
@@ -36,7 +36,7 @@ func printReport(r *runner.Result, asJSON bool) error {
 }
 
 // printResult prints the metrics, the location of the model, and suggested next commands.
-func printResult(out io.Writer, result *runner.Result) error {
+func printResult(out io.Writer, result *runner.Result, embedded bool) error {
 	j, r := new(*result.Job), result.Report
 	j.Data.Refit = r.Refit != nil // a time limit may have skipped it
 	if result.Trained != nil && terminalWidth() > 0 {
@@ -55,7 +55,7 @@ func printResult(out io.Writer, result *runner.Result) error {
 		}
 		display.Fprintf(out, "\n%s\n\n", display.Raw(wrap(display.Escape(text), "", columns)))
 	} else {
-		printThroughput(out, j, r, words, result.Resumed)
+		printThroughput(out, j, r, words, result.Resumed, embedded)
 	}
 	if err := printMetrics(out, &r.Metrics); err != nil {
 		return err
@@ -191,7 +191,13 @@ func describeRareClass(r *artifact.Report) string {
 	return text
 }
 
-func printThroughput(out io.Writer, j *job.Job, r *artifact.Report, words view.Words, resumed bool) {
+// printThroughput prints the first line of a result in a pipe, whose form programs rely on. Its bytes are those that
+// have crossed a network, so they are 0 for nodes in this process.
+func printThroughput(out io.Writer, j *job.Job, r *artifact.Report, words view.Words, resumed, embedded bool) {
+	pushed, pulled := float64(r.Bytes.Pushed), float64(r.Bytes.Pulled)
+	if embedded {
+		pushed, pulled = 0, 0
+	}
 	epochs := fmt.Sprintf("%d epochs", r.Epochs)
 	if resumed { // the time covers only the resumed epochs
 		epochs = fmt.Sprintf("on to epoch %d", r.Epochs)
@@ -201,7 +207,7 @@ func printThroughput(out io.Writer, j *job.Job, r *artifact.Report, words view.W
 		epochs = fmt.Sprintf("%d new rows", r.Stream.NewRows)
 	}
 	display.Fprintf(out, "%s: %s on %d rows, %d %s: %s in %.2f s (%s rows/s), %sB pushed, %sB pulled\n\n", r.Job, j.Model.Kind, r.Rows, r.Columns, words.Columns,
-		epochs, r.Seconds.Train, formatCount(r.RowsPerSecond), formatCount(float64(r.Bytes.Pushed)), formatCount(float64(r.Bytes.Pulled)))
+		epochs, r.Seconds.Train, formatCount(r.RowsPerSecond), formatCount(pushed), formatCount(pulled))
 }
 
 // printAccuracy prints the largest residual of the singular triplets.

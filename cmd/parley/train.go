@@ -201,7 +201,7 @@ func (o *trainOptions) print(r *runner.Result, failure error) (err error) {
 	case o.DryRun:
 		err = printJob(r.Job)
 	case r.Report != nil:
-		err = printReport(r, o.json)
+		err = printReport(r, o.json, o.cluster == "")
 	case o.json:
 		err = printJSON(os.Stdout, map[string]string{"job": r.ID})
 	default:

@@ -101,8 +101,10 @@ func (c *chooser) choose(ctx context.Context, j *job.Job) (*job.Variant, *job.Se
 		c.notef("No candidate could be trained on these rows, so the model is the default for the label.")
 		return nil, nil, nil
 	}
-	c.Observer.Chosen(chosen.Candidates)
-	c.explain(space)
+	c.showChoice(space, chosen.Candidates)
+	if space.IsTooWideForTrees() {
+		c.notef("Trees were not tried, since they take very long on so many columns. --model gbdt trains them anyway.")
+	}
 	return &chosen.Chosen().Variant, chosen, nil
 }
 
@@ -189,17 +191,10 @@ func (c *chooser) Accepts(ctx context.Context, v job.Variant) bool {
 	return err == nil && (v.Family != job.AdditiveFamily || j.draft.Family() == v.Family) // hashing rules out curves
 }
 
-// explain says why the candidate with the lowest loss may not have won.
-func (c *chooser) explain(space selection.Space) {
-	if space.ByTime {
-		c.notef("The values are those of the latest rows. One period can mislead, so trees must win clearly.")
-	}
-	switch {
-	case space.IsTooWideForTrees():
-		c.notef("Trees take very long on so many columns. --model gbdt trains them all the same.")
-	case space.IDGain > 0 || space.IsWide() && space.Doublings > 0:
-		c.notef("This sample is small for so many weights, so models are credited with what they gain from all rows.")
-	case space.Doublings > 0:
-		c.notef("Trees get a head start, because they gain more from the rows beyond this sample.")
+// showChoice shows the candidates, and why the one with the lowest loss has lost, if it has.
+func (c *chooser) showChoice(space selection.Space, candidates []job.Candidate) {
+	c.Observer.Chosen(candidates)
+	if why := space.Explain(candidates); why != "" {
+		c.Observer.Note(why)
 	}
 }

@@ -29,7 +29,6 @@ func (c *chooser) chooseColumns(ctx context.Context, named *draftedJob) (j *draf
 	}
 	if found.trees != nil {
 		chosen := &job.Selection{Candidates: found.trees}
-		c.Observer.Chosen(chosen.Candidates)
 		if j, err = c.load(ctx, chosen.Chosen().Variant, c.limit.overrides()...); err == nil {
 			j.Selection = chosen
 		}
@@ -99,6 +98,8 @@ func (c *chooser) tryNamed(ctx context.Context, named *job.Job, found *namedChoi
 	})
 	if err == nil && found.trees == nil {
 		c.notef("The trees keep their default size.")
+	} else if err == nil {
+		c.showChoice(space, found.trees)
 	}
 	return err
 }

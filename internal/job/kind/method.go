@@ -71,6 +71,13 @@ type Method struct {
 	LossHasPenalty bool
 }
 
+// HasMeasured reports whether a reported loss is a measurement. A method with a residual reports its upper bound of 1
+// until it has an estimate, also when it starts over to find further topics.
+func (m *Method) HasMeasured(loss float64) bool {
+	const bound = 1 - 1e-6 // reports hold a sum over the rows, which is rounded
+	return !m.LossIsResidual || loss < bound
+}
+
 // BatchGrowth lets batches grow as training proceeds. A batch is limited to the number of rows that its worker has
 // learned from so far, divided by Divisor, or to Min if that is more.
 type BatchGrowth struct{ Min, Divisor int64 }
