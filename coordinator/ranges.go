@@ -159,7 +159,7 @@ func (r *rangeSet) updateStatus(node param.NodeID, s RangeStatus) {
 
 // emitEpochs logs the epochs that the first range has newly completed.
 func (r *rangeSet) emitEpochs(rounds param.Round) {
-	for first := r.status[0]; r.epochs < len(first.Tallies) && !r.inTrial(); {
+	for first := r.status[0]; r.epochs < len(first.Tallies) && !r.inTrial() && !r.job.Candidate; {
 		rows, _ := first.epoch(r.epochs)
 		method, loss := r.job.Method(), first.acceptedLoss(r.epochs)
 		metrics := map[string]float64{method.LossMetric: loss, "rows": float64(rows)}
@@ -169,8 +169,12 @@ func (r *rangeSet) emitEpochs(rounds param.Round) {
 			metrics["tolerance_ratio"] = s.Excess
 		}
 		r.epochs++
+		message := fmt.Sprintf("epoch %d: %d rows", r.epochs, rows)
+		if method.HasMeasured(loss) {
+			message += fmt.Sprintf(", %s %.5g", method.Loss, loss)
+		}
 		r.emit(Event{Kind: "epoch", Routine: true, Epoch: r.epochs, Round: rounds * param.Round(r.epochs),
-			Message: fmt.Sprintf("epoch %d: %d rows, %s %.5g", r.epochs, rows, method.Loss, loss), Metrics: metrics})
+			Message: message, Metrics: metrics})
 		r.emitValidations(r.epochs, first.Tallies[r.epochs-1].Step)
 	}
 }

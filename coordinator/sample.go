@@ -18,7 +18,8 @@ import (
 // baseline for drift. It is the last step of fitting, since it needs the final manifest.
 func (x *fitter) startSampling(train, test *plan.Manifest) {
 	x.begin(&featureFit{trainScan: train, testScan: test, concluding: true})
-	if !x.job.Model.About().IDsOnly { // drift is measured on features, and such a model has none
+	// Drift is measured on features, which a model of ids lacks.
+	if !x.job.Model.About().IDsOnly && !x.job.Candidate {
 		x.units.push(plan.SetBaseline, 0, 0)
 	}
 	if x.job.Model.About().Tunes {

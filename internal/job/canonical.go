@@ -2,7 +2,9 @@ package job
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
+	"sync/atomic"
 
 	"parley/internal/param"
 	"parley/internal/process/panics"
@@ -32,6 +34,10 @@ func (j *Job) WithoutEarlier() *Job {
 	return &short
 }
 
+// lastValid is the hash of the last text that Decode has accepted. Most orders of a job carry the same text, and the
+// checks take longer than decoding it.
+var lastValid atomic.Pointer[[sha256.Size]byte]
+
 // Decode returns the job that Canonical encoded as b. It accepts nothing else:
 // other keys, missing keys, other orders and invalid jobs are errors of kind
 // param.Invalid.
@@ -48,11 +54,16 @@ func Decode(b []byte) (*Job, error) {
 	if len(b)-len(j.Data.Earlier) > maxBytes {
 		return nil, errTooLarge
 	}
+	hash := sha256.Sum256(b)
+	if last := lastValid.Load(); last != nil && *last == hash {
+		return j, nil
+	}
 	if err := j.Validate(); err != nil {
 		return nil, err
 	}
 	if !bytes.Equal(j.Canonical(), b) {
 		return nil, param.Errorf(param.Invalid, "decode job: not in canonical form; the sender runs a different version of Parley, or is not Parley")
 	}
+	lastValid.Store(&hash)
 	return j, nil
 }

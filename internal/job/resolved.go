@@ -39,6 +39,9 @@ type Resolved struct {
 	Refitted *Refitted `json:"refitted,omitempty" jsonschema:"-"`
 	// Selection is nil unless validation has chosen the job among several drafts.
 	Selection *Selection `json:"selection,omitempty" affects:"placement" jsonschema:"-"`
+	// Candidate says that the job is a trial of that choice. Only its predictions count, so it logs no epochs, and
+	// neither looks for related rows nor samples a baseline for drift.
+	Candidate bool `json:"candidate,omitempty" affects:"placement" jsonschema:"-"`
 	// IgnoredKeys are the derived settings to which the job file gives another value than they have.
 	IgnoredKeys []string `json:"ignored_keys,omitempty" affects:"placement" jsonschema:"-"`
 	// Publishing is nil unless the job has been submitted, and Publishes.

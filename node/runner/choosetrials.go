@@ -53,6 +53,7 @@ func (c *chooser) trialJob(ctx context.Context, t selection.Trial) (*job.Job, er
 	if err != nil {
 		return nil, err
 	}
+	j.Candidate = true
 	j.Run.TimeLimit, j.Run.Cut = "", nil
 	if j.PausesForCurve() {
 		j.Run.Curve = job.CurveOff

@@ -25,7 +25,7 @@ const RepeatedRows = "repeated_rows"
 // away, or that model.init was fitted to. The sketch of the training rows is for a later warm start. t may be nil.
 func OfHoldout(j *job.Job, train *plan.Manifest, t *feature.Transform,
 	sample *scaling.Sample) (*related.Sketch, []param.Warning) {
-	if !j.Model.About().Supervised() || j.IsStream() || sample.Expanded {
+	if !j.Model.About().Supervised() || j.IsStream() || j.Candidate || sample.Expanded {
 		return nil, nil
 	}
 	var all []param.Warning

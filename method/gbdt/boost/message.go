@@ -184,7 +184,8 @@ func codeFlags(c *stats.Codec, values ...*bool) {
 var errMalformed = param.Errorf(param.Corrupt, "the state of the boosted trees is malformed")
 
 func encode(code func(*stats.Codec)) []byte {
-	c := stats.NewEncoder(nil)
+	const usual = 512 // most messages fit, and need not grow
+	c := stats.NewEncoder(make([]byte, 0, usual))
 	code(c)
 	return c.Encoded()
 }

@@ -77,16 +77,15 @@ func (w *workers) summaries(members []*workerRows) ([]byte, error) {
 	} else if measuresHeldRows(j) {
 		sums.Summaries = w.summarize(members, nil)
 	}
-	c := stats.NewEncoder(nil)
-	if sums.code(c) {
-		return c.Encoded(), nil
+	finite := false
+	if encoded := encode(func(c *stats.Codec) { finite = sums.code(c) }); finite {
+		return encoded, nil
 	}
 	if j.Run.Stop != nil {
 		return nil, errors.New("the loss of the rows for run.stop is not finite: lower optimizer.rate, or look for extreme labels")
 	}
-	c = stats.NewEncoder(nil) // the curve gets a gap, which is no reason to fail
-	(&validationSums{Overflow: true}).code(c)
-	return c.Encoded(), nil
+	sums = validationSums{Overflow: true} // the curve gets a gap, which is no reason to fail
+	return encode(func(c *stats.Codec) { sums.code(c) }), nil
 }
 
 // summarize returns the summaries of the validation rows. classWeights, unless nil, are those that the rows were loaded
