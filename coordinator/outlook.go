@@ -22,8 +22,9 @@ type Outlook struct {
 
 // pace measures how fast some work gets done, over the recent past.
 type pace struct {
-	began time.Time
-	marks []paceMark // the last one is the latest progress
+	began   time.Time
+	marks   []paceMark // the last one is the latest progress
+	resumed time.Time  // when the last stall ended, as after the loss of a node
 }
 
 type paceMark struct {
@@ -47,6 +48,8 @@ func (p *pace) note(now time.Time, done float64) {
 		return
 	case n == 0 || done < p.marks[n-1].done:
 		p.began, p.marks = now, nil
+	case p.isStalled(now):
+		p.resumed = now
 	case n > 1 && p.marks[n-1].at.Sub(p.marks[n-2].at) < leastSpan:
 		p.marks = p.marks[:n-1]
 	}
@@ -66,15 +69,34 @@ func (p *pace) secondsEach() float64 {
 	return last.at.Sub(first.at).Seconds() / (last.done - first.done)
 }
 
+// sinceStall returns the marks after the last stall, whose length says nothing about the work that is left. step is the
+// mean interval between them, and 0 if there are fewer than two.
+func (p *pace) sinceStall() (marks []paceMark, step time.Duration) {
+	marks = p.marks
+	for len(marks) > 0 && marks[0].at.Before(p.resumed) {
+		marks = marks[1:]
+	}
+	if n := len(marks); n > 1 {
+		step = marks[n-1].at.Sub(marks[0].at) / time.Duration(n-1)
+	}
+	return marks, step
+}
+
+// isStalled reports whether the next progress is long overdue.
+func (p *pace) isStalled(now time.Time) bool {
+	marks, step := p.sinceStall()
+	return len(marks) > 1 && now.Sub(marks[len(marks)-1].at) > stallAfter+3*step
+}
+
 // until returns the time until an amount of work is done, or 0 if that is unknown.
 func (p *pace) until(now time.Time, total float64) time.Duration {
-	if len(p.marks) < 2 {
+	marks, step := p.sinceStall()
+	if len(marks) < 2 {
 		return 0
 	}
-	first, last := p.marks[0], p.marks[len(p.marks)-1]
+	first, last := marks[0], marks[len(marks)-1]
 	span, since := last.at.Sub(first.at), now.Sub(last.at)
-	step := span / time.Duration(len(p.marks)-1)
-	if span < leastSpan || since > stallAfter+3*step || last.done >= total {
+	if span < leastSpan || p.isStalled(now) || last.done >= total {
 		return 0
 	}
 	const century = 100 * 365 * 24 * float64(time.Hour) // avoids overflow: a Duration holds about 292 years

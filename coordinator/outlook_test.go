@@ -29,3 +29,18 @@ func TestAcceptedLoss(t *testing.T) {
 		}
 	}
 }
+
+func TestStallDoesNotRaiseTheTimeLeft(t *testing.T) {
+	var p pace
+	at := func(seconds int) time.Time { return time.Unix(int64(seconds), 0) }
+	for second := range 5 {
+		p.note(at(second), float64(10*second))
+	}
+	if p.note(at(64), 41); p.until(at(64), 131) != 0 {
+		t.Errorf("right after a stall of a minute, %v are left", p.until(at(64), 131))
+	}
+	p.note(at(65), 51)
+	if p.note(at(66), 61); p.until(at(66), 131) != 7*time.Second {
+		t.Errorf("%v are left, want 7s", p.until(at(66), 131))
+	}
+}

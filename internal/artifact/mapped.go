@@ -10,6 +10,7 @@ import (
 
 	"parley/internal/job/kind"
 	"parley/internal/param"
+	"parley/internal/process/panics"
 	"parley/internal/plan"
 )
 
@@ -131,8 +132,11 @@ func (f *mappedFile) guard(copyOut func()) error {
 	defer runtime.KeepAlive(f)
 	const tries = 3
 	for range tries {
-		fault := catchFaults(copyOut)
-		if rewritten, err := f.check(); err != nil || !rewritten && !fault {
+		fault := panics.CatchFault(func() error {
+			copyOut()
+			return nil
+		})
+		if rewritten, err := f.check(); err != nil || !rewritten && fault == nil {
 			return err
 		}
 	}

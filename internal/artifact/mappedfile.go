@@ -9,18 +9,17 @@ import (
 	"io"
 	"path/filepath"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"syscall"
 
 	"parley/internal/param"
+	"parley/internal/process/panics"
 	"parley/internal/storage/scratch"
 )
 
 // mappedFile is a safetensors file that is mapped into memory. It may be renamed or deleted meanwhile, except on NFS.
-// Its memory may be read only within catchFaults, and the reader must then call check to confirm that the file has not
-// changed.
+// Its memory may be read only within guard, which confirms that the file has not changed.
 type mappedFile struct {
 	*TensorFile
 	memory []byte
@@ -30,7 +29,8 @@ type mappedFile struct {
 		modified int64 // the file's modification time when its content was last verified
 		err      error // the result of that verification
 	}
-	cleanup runtime.Cleanup
+	unmap   func()
+	cleanup runtime.Cleanup // calls unmap, unless close has done that
 }
 
 // mapFile maps a file of the model. It stays mapped until it is closed or collected.
@@ -49,7 +49,13 @@ func (m *Model) mapFile(name string) (*mappedFile, error) {
 		t.Close()
 		return nil, fmt.Errorf("map %s: %w", path, err)
 	}
-	f.cleanup = runtime.AddCleanup(f, unmapMemory, f.memory)
+	memory := f.memory // a cleanup that refers to f would keep it alive
+	forget := panics.Watch(memory, f.changed("it cannot be read"))
+	f.unmap = func() {
+		forget()
+		unmapMemory(memory)
+	}
+	f.cleanup = runtime.AddCleanup(f, func(unmap func()) { unmap() }, f.unmap)
 	return f, nil
 }
 
@@ -76,7 +82,7 @@ func (f *TensorFile) useLocalCopy() {
 
 func (f *mappedFile) close() error {
 	f.cleanup.Stop()
-	unmapMemory(f.memory)
+	f.unmap()
 	return f.TensorFile.Close()
 }
 
@@ -125,19 +131,4 @@ func (f *mappedFile) check() (rewritten bool, err error) {
 
 func (f *mappedFile) changed(how string) error {
 	return param.Errorf(param.Corrupt, "%s was changed while the model was in use: %s: load the model again, and replace models by renaming their directory, not by overwriting files", f.path, how)
-}
-
-// catchFaults calls read, and reports whether it faulted on mapped memory beyond the end of a truncated file.
-func catchFaults(read func()) (fault bool) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if r := recover(); r != nil {
-			_, fault = r.(interface{ Addr() uintptr })
-			if !fault {
-				panic(r)
-			}
-		}
-	}()
-	read()
-	return false
 }
