@@ -82,10 +82,14 @@ func (p *pace) sinceStall() (marks []paceMark, step time.Duration) {
 	return marks, step
 }
 
-// isStalled reports whether the next progress is long overdue.
+// isStalled reports whether the pace is known, and the next progress is long overdue.
 func (p *pace) isStalled(now time.Time) bool {
 	marks, step := p.sinceStall()
-	return len(marks) > 1 && now.Sub(marks[len(marks)-1].at) > stallAfter+3*step
+	if len(marks) < 2 {
+		return false
+	}
+	first, last := marks[0].at, marks[len(marks)-1].at
+	return last.Sub(first) >= leastSpan && now.Sub(last) > stallAfter+3*step
 }
 
 // until returns the time until an amount of work is done, or 0 if that is unknown.
