@@ -40,6 +40,7 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 		labels.merge(&all.Labels, func(l plan.Label) (int, int64) { return splits[l.File].File, splits[l.File].Line + l.Line })
 		m.Labels, m.MoreLabels, m.Least = labels.sorted(), labels.More, labels.Least
 	}
+	m.Warnings = repeatWarnings(m, scans)
 	return sc.finish(ctx, m)
 }
 
@@ -51,7 +52,8 @@ func (sc *Scanner) finish(ctx context.Context, m *plan.Manifest) (*ScanResult, e
 	}
 	m.Shards = plan.CutShards(m.Rows)
 	m.Classes = sc.decoder.classes
-	m.Warnings = append(sc.schema.warnings(), datastats.UnmatchedKeys(sc.source.Labels, sc.decoder.unmatchedKeys())...)
+	m.Warnings = append(m.Warnings, sc.schema.warnings()...)
+	m.Warnings = append(m.Warnings, datastats.UnmatchedKeys(sc.source.Labels, sc.decoder.unmatchedKeys())...)
 	m.Warnings = append(m.Warnings, sc.listing.warnOfEmptyPartitions(m)...)
 	m.Table = sc.listing.lake.planTable()
 	m.Window, m.Pin = sc.listing.Window(), sc.listing.partitions.pin

@@ -182,8 +182,10 @@ func (r *BatchReader) countBlank(run rowRun) {
 		b.Skipped += count
 		b.FirstSkipped = cmp.Or(b.FirstSkipped, fmt.Sprintf("%s:%d", run.file.path, first))
 	}
-	// Lines that were skipped between the header and the first row belong to no run, so they are counted here.
-	if next := run.layout.Lines + 1; run.top && run.line > next {
+	// Lines that were skipped between the header and the first row belong to no run, so they are counted here. They
+	// may be headers instead, which have a warning of their own.
+	repeats := slices.ContainsFunc(p.manifest.Warnings, func(w param.Warning) bool { return w.Code == RepeatedHeaderWarning })
+	if next := run.layout.Lines + 1; run.top && run.line > next && !repeats {
 		skipped(next, run.line-next)
 	}
 	if lines := p.csv.Skipped; len(lines) > 0 {

@@ -57,7 +57,7 @@ func (st *SplitStore) newScanChunk(s *decodedSplit) *scanChunk {
 	c := &scanChunk{format: st.listing.formatOfRows(&s.header.Unpacked),
 		vw: st.listing.source.newVWParser(), csv: st.listing.source.newCSVParser()}
 	c.csv.Dialect, c.csv.Columns = s.header.Dialect, s.header.Cells
-	c.csv.Quotes = s.scan.Quotes
+	c.csv.Quotes, c.csv.Header = s.scan.Quotes, s.header.Header
 	return c
 }
 

@@ -298,9 +298,10 @@ func (d *decoder) needed(names, ignored []string) []int {
 		}
 	}
 	var positions []int
-	kept := table.NewIndex(d.source.Keep)
+	kept := table.NewSpeller(d.source.Keep, nil)
 	for i, name := range names {
-		if _, wanted := slices.BinarySearch(want, i); wanted || len(want) == 0 || kept.Has(name) || name != "" && name == d.source.Spec.Group {
+		_, wanted := slices.BinarySearch(want, i)
+		if wanted || len(want) == 0 || len(kept.Spellings(name)) > 0 || name != "" && name == d.source.Spec.Group {
 			positions = append(positions, i)
 		}
 	}

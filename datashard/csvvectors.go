@@ -18,7 +18,7 @@ import (
 func (l *Listing) measureVectors(h *fileHeader, rows []byte) {
 	const enoughScalars = 20
 	var b table.Batch
-	p := csv.Parser{Dialect: h.Dialect, Columns: h.Cells,
+	p := csv.Parser{Dialect: h.Dialect, Columns: h.Cells, Header: h.Header,
 		Want: buffer.Map(table.FirstColumns(len(h.Names)), h.Positions.of)}
 	p.Parse(&b, nil, rows[:csv.CompleteLength(rows, h.Dialect)])
 	h.Lengths = map[string]int{}

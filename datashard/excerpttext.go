@@ -146,7 +146,7 @@ func (t *runReader) readHead(l *Listing) (err error) {
 	}
 	first := text[:min(len(text), headBytes)]
 	cut = cut || len(first) < len(text)
-	layout, err := csv.DetectLayout(endLine(first), cut, l.expectedSeparator(first), l.source.Columns)
+	layout, _, err := l.layoutOf(csvHead{endLine(first), cut, l.expectedSeparator(first)})
 	t.begin = len(t.head) - len(text) + min(layout.Next, len(text))
 	t.parser = csv.Parser{Dialect: layout.Dialect, Columns: layout.Columns}
 	return err

@@ -23,7 +23,7 @@ const noGroup = 0
 func (s *Schema) columnIndex(name string) int {
 	switch {
 	case !s.format.sparse:
-		return slices.Index(s.names, name)
+		return slices.Index(s.names, s.Spelling(name))
 	case s.Wide().Vector != "":
 		return slices.Index(s.source.Keep, name)
 	case s.format.name == "libsvm" && name == job.QueryColumn:

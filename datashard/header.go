@@ -14,6 +14,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/csv"
 	"parley/datashard/format/jsonl"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/plan"
@@ -47,6 +48,9 @@ type fileHeader struct {
 	// Fields are the fields found in the beginning of a jsonl file. They are only set if the columns may be inferred
 	// without scanning all lines.
 	Fields []string `json:",omitempty"`
+	Twins  []string `json:",omitempty"` // see jsonl.Twins
+	Header []string `json:",omitempty"` // as in csv.Layout
+	Doubt  string   `json:",omitempty"` // the text of a HeaderWarning
 
 	all csv.Layout // of a csv file, with the columns that are not read
 }
@@ -150,6 +154,9 @@ func (d *decoder) readFirstFields(f *textFile, h *fileHeader, head []byte) error
 	if jsonl.ByColumns(head, names) {
 		return param.Errorf(param.Invalid, "has a single object keyed by column, as pandas writes by default: write one object per row, with orient=\"records\" and lines=True")
 	}
+	if d.listing.matchesNames {
+		h.Twins = jsonl.Twins(endLine(head), names)
+	}
 	if !d.listing.infersFields() || d.source.Unlabeled || d.source.Spec.Stream && d.source.Like != nil {
 		h.Fields = slices.DeleteFunc(names, func(name string) bool { return !d.source.selects(name) })
 	}
@@ -158,14 +165,21 @@ func (d *decoder) readFirstFields(f *textFile, h *fileHeader, head []byte) error
 
 // readLayout reads the header of a csv or tsv file.
 func (d *decoder) readLayout(f *textFile, h *fileHeader, head []byte, separator byte) error {
-	l, err := csv.DetectLayout(endLine(head), int64(len(head)) < f.size-f.begin, separator, d.source.Columns)
+	l, doubt, err := d.listing.layoutOf(csvHead{endLine(head), int64(len(head)) < f.size-f.begin, separator})
 	if err != nil && h.Colons {
 		return fmt.Errorf(`%w; its cells are separated by "::", and such MovieLens files have no header: for ratings.dat, set columns: [user, item, rating, timestamp]`, err)
 	}
 	if err != nil {
 		return err
 	}
-	h.all = l
+	rename, err := renamer(d.listing.speller(), l.Names)
+	if err != nil {
+		return err
+	}
+	if rename != nil {
+		l.Names = buffer.Map(l.Names, rename)
+	}
+	h.all, h.Header, h.Doubt = l, l.Header, doubt
 	h.Dropped = d.source.dropColumns(&l)
 	h.Names, h.Dialect, h.Cells, h.Positions = l.Names, l.Dialect, l.Columns, l.Cells
 	h.Blanks = int64(bytes.Count(head[:len(head)-len(bytes.TrimLeft(head, "\r\n"))], []byte{'\n'}))

@@ -46,6 +46,13 @@ func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *jsonField
 	}
 	if fields != nil {
 		s.names, s.kinds, s.unpacked.Tags = slices.Clip(fields.Names), fields.Kinds, fields.Tags
+	}
+	if sc.listing.matchesNames {
+		if err := s.respellFields(); err != nil {
+			return err
+		}
+	}
+	if fields != nil {
 		earlier, err := feature.UnpackEarlier(sc.source.Spec.Earlier)
 		if err != nil {
 			return err
@@ -111,9 +118,12 @@ func (l *Listing) fieldsOf(schema *jsonl.Schema) *jsonFields {
 	found := new(jsonFields)
 	schema.SetVectors(l.vectorLength)
 	isTags := func(name string) bool { return l.source.ShowTypes && schema.HasTags(name) }
-	isWhole := func(name string) bool { return l.source.ignores(name) || l.keepsArrays(name) || isTags(name) }
+	spell := l.speller().Of
+	isWhole := func(name string) bool {
+		return l.source.ignores(spell(name)) || l.keepsArrays(spell(name)) || isTags(name)
+	}
 	names, unread := schema.Columns(isWhole)
-	found.Names = slices.DeleteFunc(names, func(name string) bool { return !l.source.selects(name) })
+	found.Names = slices.DeleteFunc(names, func(name string) bool { return !l.source.selects(spell(name)) })
 	found.Tags = slices.DeleteFunc(slices.Clone(found.Names), func(name string) bool { return !isTags(name) })
 	maps.DeleteFunc(unread, func(name string, _ jsonl.SkipReason) bool { return !l.source.selects(name) })
 	if len(unread) > 0 {

@@ -44,9 +44,9 @@ func (l *fileLayout) cell(column int) int {
 	return column
 }
 
-// newSchema merges the headers of all files. Scanner.readSchema completes the result.
-func newSchema(listing *Listing, headers []*fileHeader) (*Schema, error) {
-	s := &Schema{source: listing.source, listing: listing, vectors: map[string]int{}}
+// newSchema merges the headers of all files. Scanner.readSchema completes the result. spellings are as in Source.
+func newSchema(listing *Listing, headers []*fileHeader, spellings []string) (*Schema, error) {
+	s := &Schema{source: listing.source, listing: listing, vectors: map[string]int{}, speller: listing.speller()}
 	byHeader := map[*fileHeader]*fileLayout{}
 	for i, h := range headers {
 		if byHeader[h] == nil {
@@ -55,7 +55,13 @@ func newSchema(listing *Listing, headers []*fileHeader) (*Schema, error) {
 		}
 		s.layouts = append(s.layouts, byHeader[h])
 	}
-	if !s.source.Spec.Stream {
+	if len(spellings) > 0 {
+		s.speller = listing.newSpeller(spellings)
+		if err := s.respell(); err != nil {
+			return nil, err
+		}
+	}
+	if !s.source.Spec.Stream || s.source.Like == nil { // later segments of a stream are spelled like its head
 		unifyCase(s.distinct)
 	}
 	measured := slices.DeleteFunc(slices.Clone(s.distinct), func(l *fileLayout) bool { return len(l.Lengths) == 0 })
@@ -207,7 +213,12 @@ func (s *Schema) addKeys() error {
 			return param.Errorf(param.Invalid, "%s: the partition key %s is also the name of a column: rename one of them", s.listing.files[0].path, table.Quote(key))
 		}
 	}
-	s.names = append(s.names, keys...)
+	for _, key := range keys {
+		if name := s.speller.Of(key); !slices.Contains(s.names, name) && !slices.Contains(keys, name) {
+			key = name
+		}
+		s.names = append(s.names, key)
+	}
 	outer := s.listing.neededOuterKeys(s.names)
 	s.names = append(s.names, outer...)
 	s.keys = len(keys) + len(outer)

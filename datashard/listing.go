@@ -34,6 +34,11 @@ type Listing struct {
 	lake       *lakeTable         // nil unless the source is a Delta or Iceberg table
 	where      *condition.Untyped // Source.Where, or nil if no row of plain files has to be tested
 	excerpt    *excerptPlan       // nil unless only some runs of the rows are read
+
+	// matchesNames says that the source has compat.ColumnsByName. Models of all versions do, but an interrupted job must
+	// find the rows that it has begun with. Reread keeps the setting of the job for the same reason.
+	matchesNames bool
+	speller      func() *table.Speller // caches newSpeller
 }
 
 func newListing(source Source, options Options) (*Listing, error) {
@@ -41,8 +46,18 @@ func newListing(source Source, options Options) (*Listing, error) {
 		return nil, param.Errorf(param.Invalid, "%s: unknown format %s: the formats are %s",
 			source.Path, table.Quote(source.Format), strings.Join(Formats(), ", "))
 	}
-	return &Listing{source: &source, rules: sync.OnceValue(source.rules), model: sync.OnceValue(source.transform),
-		options: options.withDefaults(), sizes: defaultLimits}, nil
+	l := &Listing{options: options.withDefaults(), sizes: defaultLimits}
+	l.matchesNames = source.Fitted != nil || source.Spec.Stream || source.Spec.Rules.Has(compat.ColumnsByName)
+	l.setSource(&source)
+	return l, nil
+}
+
+// setSource sets the source, and resets what is derived from it.
+func (l *Listing) setSource(s *Source) {
+	l.source = s
+	l.rules = sync.OnceValue(s.rules)
+	l.model = sync.OnceValue(s.transform)
+	l.speller = sync.OnceValue(func() *table.Speller { return l.newSpeller(nil) })
 }
 
 // List finds the files of a source, without reading their rows. The errors are Invalid and name the path.

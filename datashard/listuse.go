@@ -47,6 +47,7 @@ func (d *decoder) withLists(ctx context.Context, c columnSource) (columnSource, 
 
 // vectorLength decides the same for a field of jsonl whose arrays have some lengths. 0 leaves the field as it is.
 func (l *Listing) vectorLength(name string, lengths table.ListLengths) int {
+	name = l.speller().Of(name)
 	length, even := lengths.Usual()
 	if length > 0 && !(even && l.source.explores(name)) && !l.asksFor(name) {
 		length = 0
@@ -93,7 +94,14 @@ func (d *decoder) measure(ctx context.Context, column string) (table.ListLengths
 	}
 	m := listMeter{column: column, left: measuredElements, lengths: table.ListLengths{}}
 	for i := 0; i < len(d.listing.files) && m.left > 0; i++ {
-		if err := errors.Join(context.Cause(ctx), d.readTyped(ctx, d.listing.files[i], m.read)); err != nil {
+		read := func(c columnSource) error {
+			c, err := d.listing.respelled(c, d.listing.files[i].path)
+			if err != nil {
+				return err
+			}
+			return m.read(c)
+		}
+		if err := errors.Join(context.Cause(ctx), d.readTyped(ctx, d.listing.files[i], read)); err != nil {
 			return nil, err
 		}
 	}

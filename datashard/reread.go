@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 
 	"parley/internal/param"
 )
@@ -31,9 +30,7 @@ func (sc *Scanner) Reread(ctx context.Context, model Source, first, end int) (_ 
 	source.InOrder, source.ByRuns = false, false
 
 	l := *sc.listing
-	l.source = &source
-	l.rules = sync.OnceValue(source.rules)
-	l.model = sync.OnceValue(source.transform)
+	l.setSource(&source)
 	o := &sc.listing.options
 	l.options = Options{TempDir: o.TempDir, Remote: o.Remote, Uploads: o.Uploads, Permit: o.Permit}.withDefaults()
 	l.files = slices.Clone(sc.listing.files[first:end])

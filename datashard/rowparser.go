@@ -48,6 +48,7 @@ func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
 	r.vw, r.csv = s.source.newVWParser(), s.source.newCSVParser()
 	r.jsonl.Arrays, r.jsonl.Vectors = s.listing.infersFields(), s.vectors
 	r.jsonl.Tags = func(name string) bool { return slices.Contains(s.Tags(), name) || s.listing.keepsArrays(name) }
+	r.jsonl.AnyCase = func(name string) bool { return s.listing.matchesNames && !s.exactFields[table.Fold(name)] }
 	r.jsonl.MarksPlain = s.source.Fitted != nil // the model may know a column with decimal commas
 	return r
 }
@@ -145,6 +146,7 @@ func (r *rowParser) columns(run rowRun, want []int) error {
 	}
 	if !run.typed() {
 		r.csv.Dialect, r.csv.Columns = run.layout.Dialect, run.layout.Cells
+		r.csv.Header = run.layout.Header
 		r.csv.Quotes = csv.Quotes(r.manifest.Files[run.index].Quotes)
 		r.csv.Parse(&r.table, &r.at, run.text)
 	} else if err := r.readBlock(run, r.csv.Want); err != nil {

@@ -28,6 +28,7 @@ type splitScan struct {
 	ZeroRows   int64        `json:",omitempty"` // how many have it, which earlier releases do not say
 	Quotes     csv.Quotes   `json:",omitempty"`
 	Filter     filterCounts `json:",omitzero"`
+	Repeats    csv.Repeats  `json:",omitzero"` // its lines count within the split
 	// Again says that its file has to be scanned again, as one split and with the dataset's separator.
 	Again bool `json:",omitempty"`
 

@@ -70,7 +70,11 @@ func (sc *Scanner) recall(id plan.SplitID) (text []byte, keep func(text []byte))
 		return nil, nil
 	}
 	version, changed := f.version()
-	key, _ := keyOf([]any{generation, source, sc.listing.keyNames, len(sc.listing.files) > 1, sc.listed != nil,
+	var spelled []string
+	if like := sc.source.Like; like != nil { // the names in the header depend on them
+		spelled = like.Names
+	}
+	key, _ := keyOf([]any{generation, source, spelled, sc.listing.keyNames, len(sc.listing.files) > 1, sc.listed != nil,
 		path, version, id.Part, id.Parts, id.ByRows, id.Separator}) // these types always marshal
 	return sc.listing.options.recall(key, changed)
 }

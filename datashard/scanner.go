@@ -1,11 +1,13 @@
 package datashard
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
@@ -21,6 +23,7 @@ type Scanner struct {
 	splits    *SplitStore
 	listed    []plan.Split // the final splits, set by Open only
 
+	spellings  atomic.Pointer[[]string] // replaces Source.Spellings, unless it is nil
 	schemaOnce sync.Once
 	schema     *Schema
 	schemaErr  error
@@ -38,6 +41,14 @@ func NewScanner(ctx context.Context, l *Listing) (*Scanner, error) {
 	}
 	key := sync.OnceValues(func() (string, error) { return keyOf(l.source) })
 	return &Scanner{source: l.source, sourceKey: key, listing: l, decoder: d, splits: newSplitStore(d)}, nil
+}
+
+// SpellLike sets Source.Spellings to the columns of a manifest, such as that of the training data. It has no effect once
+// the scanner knows its columns.
+func (sc *Scanner) SpellLike(m *plan.Manifest) {
+	if !m.Sparse {
+		sc.spellings.Store(new(m.Names))
+	}
 }
 
 // Start is List followed by NewScanner. It opens no data file, so that trainers can share that work.
@@ -135,6 +146,9 @@ func (sc *Scanner) adoptManifest(ctx context.Context, m *plan.Manifest) error {
 		}
 		headers[i] = distinct[f.Header]
 	}
+	if sc.source.Test { // the process that has assembled it knew the names of the training data
+		sc.SpellLike(m)
+	}
 	return sc.adopt(ctx, headers, sc.listing.fieldsIn(m))
 }
 
@@ -147,7 +161,7 @@ func (sc *Scanner) adopt(ctx context.Context, headers []*fileHeader, fields *jso
 
 // readSchema determines the columns, and checks them against the job.
 func (sc *Scanner) readSchema(ctx context.Context, headers []*fileHeader, fields *jsonFields) (*Schema, error) {
-	s, err := newSchema(sc.listing, headers)
+	s, err := newSchema(sc.listing, headers, *cmp.Or(sc.spellings.Load(), &sc.source.Spellings))
 	if err == nil && s.format.name == "jsonl" {
 		err = sc.mergeFields(ctx, s, fields)
 	}

@@ -38,6 +38,9 @@ func (s *ScanResult) addColumns(ctx context.Context) error {
 		m.Rules = s.source.Spec.Rules
 		m.Kinds = s.schema.allKinds()
 		m.Label = datastats.UsualLabel(s.source.Spec, s.schema.names)
+		if s.source.Spec.Rules.Has(compat.ColumnsByName) && !s.source.Test && len(s.source.Columns) == 0 {
+			m.TableColumns = s.schema.tableColumns()
+		}
 	}
 	if s.schema.plan != nil && s.schema.plan.Earlier() != nil { // new rows may lack the id 0, and hashing uses the raw ids
 		m.ZeroBased = s.schema.plan.Earlier().ZeroBased || m.ZeroBased && !m.Hashed

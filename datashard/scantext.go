@@ -118,6 +118,7 @@ func (t *textScan) add(c *scanChunk, quoted bool) error {
 	s.Labels.merge(&c.labels, func(l plan.Label) (int, int64) { return 0, s.Lines + l.Line })
 	s.ZeroID = s.ZeroID || c.peek.Zeros > 0
 	s.ZeroRows += c.peek.Zeros
+	s.Repeats.Add(c.csv.Repeats, s.Lines)
 	s.Lines += int64(c.at.Total)
 	s.Rows += int64(len(c.at.Starts))
 	s.Unlabelled += c.unlabelled

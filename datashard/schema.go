@@ -30,6 +30,9 @@ type Schema struct {
 	vectors   map[string]int    // the lengths of the vectors, by name
 	separator byte              // between the cells of csv and tsv
 	ffm       bool              // some files are in libffm format
+
+	speller     *table.Speller  // of the needed columns, including Source.Spellings
+	exactFields map[string]bool // the folded names of jsonl fields that match only as they are spelled
 }
 
 // Columns returns the names of the raw columns, or nil if the format has none.
@@ -100,6 +103,7 @@ type ColumnType struct{ Name, Zone, File string }
 
 // ColumnTypes returns the types of a column in the Arrow or Parquet files that have it. It is nil for other data.
 func (s *Schema) ColumnTypes(column string) (all []ColumnType) {
+	column = s.Spelling(column)
 	for _, l := range s.distinct {
 		if name, has := l.Unpacked.Types[column]; has {
 			all = append(all, ColumnType{name, l.Unpacked.Zones[column], l.path})
@@ -135,7 +139,8 @@ func (s *Schema) hashed() int64 {
 
 // warnings reports data in the files that is ignored or merged.
 func (s *Schema) warnings() (all []param.Warning) {
-	all = slices.Concat(s.listing.unlisted, s.listing.partitions.warnings, s.documentWarnings(), s.absentColumns())
+	all = slices.Concat(s.listing.unlisted, s.listing.partitions.warnings, s.documentWarnings(), s.absentColumns(),
+		s.doubtWarnings())
 	if slices.ContainsFunc(s.distinct, func(l *fileLayout) bool { return l.SharedIDs }) {
 		all = append(all, param.Warning{Code: "shared_feature_ids",
 			Message: s.source.Path + ": the fields of its libffm rows share feature ids, and fields are ignored, so such features are merged: give each field its own feature ids"})

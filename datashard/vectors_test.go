@@ -293,7 +293,7 @@ func TestVectorsAndPeriodsOfLaterFiles(t *testing.T) {
 	file := numbersFile(t, "y", []float64{0, 1}, "x", []float64{5, 6})
 	d := openAs(t, Source{Path: write(t, "a.parquet", file, "b.parquet", file)}, Options{})
 	s, err := newSchema(d.listing, []*fileHeader{header(unpackedInfo{}, "month", "e.0", "e.1"),
-		header(unpackedInfo{Periods: []string{"Month"}, Vectors: map[string]int{"E": 2}}, "Month", "E.0", "E.1")})
+		header(unpackedInfo{Periods: []string{"Month"}, Vectors: map[string]int{"E": 2}}, "Month", "E.0", "E.1")}, nil)
 	if err != nil || s.VectorLength("e") != 2 || !slices.Equal(s.unpacked.Periods, []string{"month"}) {
 		t.Errorf("%v: the vectors are %v, and the periods %v", err, s.vectors, s.unpacked.Periods)
 	}

@@ -145,7 +145,10 @@ type filteredTable struct {
 
 // openFiltered is openTable for the rows of a file that match, with the lists that the source asks for.
 func (d *decoder) openFiltered(ctx context.Context, c columnSource, id plan.SplitID, size int64) (*openSplit, error) {
-	c, err := d.withLists(ctx, c)
+	c, err := d.listing.respelled(c, d.listing.files[id.File].path)
+	if err == nil {
+		c, err = d.withLists(ctx, c)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -225,6 +228,7 @@ func (t *textFilter) prepareCSV(ctx context.Context, file *fileLocation) (cuts [
 		return nil, noSuchColumn(file.path, t.d.listing.where.Names[i], h.all.Names)
 	}
 	t.csv = &csv.Parser{Dialect: h.Dialect, Columns: h.Cells, Want: buffer.Map(t.want, cellOrder(h.all.Cells).of)}
+	t.csv.Header, t.csv.RejectsRepeats = h.Header, true // bad rows pass, so that the scan counts these lines
 	t.csv.Quotes, cuts, err = t.from.cutQuoted(ctx, t.d.listing.sizes, h.Dialect.Quotes, true)
 	return cuts, err
 }
@@ -235,6 +239,7 @@ func (t *textFilter) prepareJSON(file *fileLocation) {
 	fields := slices.DeleteFunc(slices.Clone(t.d.listing.where.Names), func(name string) bool { return slices.Contains(file.allKeys, name) })
 	t.rowFilter = t.d.newRowFilter(file, fields)
 	t.jsonl = jsonl.Parser{Want: fields, Arrays: true}
+	t.jsonl.AnyCase = func(name string) bool { return t.d.listing.matchesNames && !slices.Contains(t.from.header.Twins, name) }
 	for i, value := range t.fixed {
 		t.Has[i] = value != nil
 	}
@@ -260,7 +265,8 @@ func (t *textFilter) copy(ctx context.Context, w *bufio.Writer, cuts []int64) er
 // followDecimalCommas makes the condition read the numbers of a column with decimal commas if the first rows of the
 // file show that it has them. Otherwise it would compare 1.042 as about 1, where the features have 1042.
 func (t *textFilter) followDecimalCommas(text []byte) {
-	all := csv.Parser{Dialect: t.csv.Dialect, Columns: t.csv.Columns, Want: table.FirstColumns(t.csv.Columns)}
+	all := csv.Parser{Dialect: t.csv.Dialect, Columns: t.csv.Columns, Header: t.csv.Header,
+		Want: table.FirstColumns(t.csv.Columns)}
 	var rows table.Batch
 	all.Parse(&rows, new(table.RowOffsets), text)
 	rows.Rows = min(rows.Rows, localeRows(all.Columns))

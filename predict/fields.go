@@ -1,6 +1,7 @@
 package predict
 
 import (
+	"bytes"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +15,8 @@ import (
 type fieldBuffer struct {
 	cells []table.Column // one for each input, with room for a batch
 	last  []int          // for each input, the number of the last row that set it, counted from 1
+	// spellings counts, for each input, the fields in another case that the current row has set instead of the exact one.
+	spellings []int
 	// lacking counts, for each input, the rows that have not set it.
 	lacking []int
 	batch   table.Batch
@@ -25,26 +28,31 @@ type fieldBuffer struct {
 func (r *RowEncoder) prepareFields() {
 	f, inputs := &r.fields, r.schema.Inputs
 	f.cells, f.last, f.whole = make([]table.Column, len(inputs)), make([]int, len(inputs)), r.schema.bind(inputs)
-	f.lacking = make([]int, len(inputs))
+	f.lacking, f.spellings = make([]int, len(inputs)), make([]int, len(inputs))
 	if n := len(inputs) - 1; inputs[n].Exposure {
 		f.unexposed = r.schema.bind(inputs[:n])
 	}
 	r.applier = f.whole
 }
 
-func (r *RowEncoder) setField(name []byte, c Cell) {
+func (r *RowEncoder) setField(sent []byte, c Cell) {
+	if i, ok := r.schema.index[string(sent)]; ok {
+		r.setInput(i, c, true)
+		return
+	}
+	name := r.schema.Spelling(sent)
 	if i, ok := r.schema.index[string(name)]; ok {
-		r.setInput(i, c)
+		r.setInput(i, c, false)
 	} else if below := r.schema.within[string(name)]; below != nil && c.Missing {
 		for _, i := range below {
-			r.setInput(i, c)
+			r.setInput(i, c, bytes.Equal(name, sent))
 		}
 	} else if below != nil && r.schema.transform.VectorLength(string(name)) > 0 {
 		vector, ok := cell.AppendVector(nil, c.Text)
 		if !ok || c.Plain {
 			r.Reject("%s", table.WhyNoVector(string(name)))
 		}
-		r.SetVector(string(name), vector)
+		r.SetVector(string(sent), vector)
 	} else {
 		if r.OnIgnored != nil {
 			r.OnIgnored(name)
@@ -66,18 +74,31 @@ func (r *RowEncoder) SetVector(name string, elements []float64) {
 
 // EndVector checks the length of a list whose elements the current row has set. An empty list is a missing vector.
 func (r *RowEncoder) EndVector(name []byte, length int) {
-	if want := r.schema.transform.VectorLength(string(name)); length == 0 {
+	if want := r.schema.transform.VectorLength(string(r.schema.Spelling(name))); length == 0 {
 		r.Set(name, Cell{Missing: true})
 	} else if want > 0 && length != want {
 		r.Reject("%s", table.WhyBadLength(string(name), length, want))
 	}
 }
 
-func (r *RowEncoder) setInput(i int, c Cell) {
-	if r.fields.last[i] > r.count {
+// setInput sets an input of the current row. A field with its exact name goes before those in another case.
+func (r *RowEncoder) setInput(i int, c Cell, exact bool) {
+	f := &r.fields
+	isSet := f.last[i] > r.count
+	hasExact := isSet && f.spellings[i] == 0
+	switch {
+	case hasExact && exact:
 		r.Reject("duplicate field %q: remove one", r.schema.Inputs[i].Name)
+	case hasExact:
+		return
+	case exact:
+		f.spellings[i] = 0
+	case isSet:
+		f.spellings[i]++
+	default:
+		f.spellings[i] = 1
 	}
-	r.fields.last[i] = r.count + 1
+	f.last[i] = r.count + 1
 	r.put(i, c)
 }
 
@@ -104,6 +125,8 @@ func (r *RowEncoder) endFields() {
 		if last <= r.count {
 			r.put(i, Cell{Missing: true})
 			f.lacking[i]++
+		} else if f.spellings[i] > 1 {
+			r.Reject("several fields differ from %q only in case: give the right one exactly that name", s.Inputs[i].Name)
 		}
 	}
 	if f.unexposed == nil {

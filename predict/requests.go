@@ -58,7 +58,7 @@ func newRequestSchema(m *recommend.Model) *Schema {
 		s.Inputs = append(s.Inputs, in)
 		s.requestFields[in.Name] = f
 	}
-	s.indexInputs()
+	s.indexInputs(nil)
 	s.index[UserField.String()] = 0
 	s.requestFields[UserField.String()] = UserField
 	s.inputContract = newInputContract(s.Inputs, 0, nil)
@@ -85,7 +85,7 @@ func (s *Schema) countedFields() []feature.CountedColumn {
 
 // IsList reports whether a field holds a list of values. The caller passes them to RowEncoder.Set one at a time, after
 // RowEncoder.BeginList.
-func (s *Schema) IsList(name []byte) bool { return s.requestFields[string(name)].isList() }
+func (s *Schema) IsList(name []byte) bool { return s.requestFields[string(s.Spelling(name))].isList() }
 
 // requestBuffer is the state of a RowEncoder for models that recommend.
 type requestBuffer struct {
@@ -106,7 +106,7 @@ type requestRow struct {
 // BeginList says that the current row has a list in a field for which IsList is true. An empty list of candidates
 // allows no item, whereas a missing one allows all.
 func (r *RowEncoder) BeginList(name []byte) {
-	field := r.schema.requestFields[string(name)]
+	field := r.schema.requestFields[string(r.schema.Spelling(name))]
 	r.requests.row.has[field] = true
 	r.requests.row.listed[field] = true
 	if field == CandidatesField {
@@ -115,7 +115,7 @@ func (r *RowEncoder) BeginList(name []byte) {
 }
 
 func (r *RowEncoder) setRequest(name []byte, c Cell) {
-	field, known := r.schema.requestFields[string(name)]
+	field, known := r.schema.requestFields[string(r.schema.Spelling(name))]
 	if !known { // all fields are optional, so a misspelled one would go unnoticed
 		var names []string
 		for _, in := range r.schema.Inputs {

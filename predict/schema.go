@@ -2,6 +2,7 @@ package predict
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -9,6 +10,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/parse/decimal"
+	"parley/internal/rows/table"
 	"parley/predict/recommend"
 )
 
@@ -30,6 +32,7 @@ type Schema struct {
 	events    *feature.Events    // nil unless rows ask for recommendations
 	index     map[string]int     // the index in Inputs of each name
 	within    map[string][]int   // the inputs nested in a field: user.age is nested in user
+	speller   *table.Speller     // of the keys of index and within
 	columns   int
 	offset    string          // the field of data.offset, which must not be missing
 	names     *artifact.Names // the names of the columns, or nil if they have none
@@ -60,7 +63,7 @@ func newSchema(stored *artifact.Model, j *job.Job) (*Schema, error) {
 		s.describeSparse(stored, j)
 	}
 	s.offset = columnName(j.Data.Offset)
-	s.indexInputs()
+	s.indexInputs(slices.Concat(stored.TableColumns, j.Data.Train.Columns))
 	s.inputContract = newInputContract(s.Inputs, s.columns, j.Data.Train.Columns)
 	s.pool.New = func() any { return newRows(s) }
 	return s, nil
@@ -85,7 +88,8 @@ func (s *Schema) describeSparse(stored *artifact.Model, j *job.Job) {
 	}
 }
 
-func (s *Schema) indexInputs() {
+// indexInputs prepares the lookup of fields by name. columns are those of the training data, including unused ones.
+func (s *Schema) indexInputs(columns []string) {
 	s.index, s.within = map[string]int{}, map[string][]int{}
 	for i, in := range s.Inputs {
 		s.index[in.Name] = i
@@ -95,6 +99,18 @@ func (s *Schema) indexInputs() {
 			}
 		}
 	}
+	s.speller = table.NewSpeller(slices.AppendSeq(slices.Collect(maps.Keys(s.index)), maps.Keys(s.within)), columns)
+}
+
+// Spelling returns the model's name for a field that a request may spell in another case.
+func (s *Schema) Spelling(name []byte) []byte {
+	if _, ok := s.index[string(name)]; ok || s.Sparse || s.within[string(name)] != nil {
+		return name
+	}
+	if own := s.speller.Of(string(name)); own != string(name) {
+		return []byte(own)
+	}
+	return name
 }
 
 // Transform returns the feature transform, or nil if rows need none.
@@ -115,7 +131,7 @@ func (s *Schema) DescribeInput() string {
 
 // Input returns the input with the given name, or nil.
 func (s *Schema) Input(name []byte) *feature.Input {
-	if i, ok := s.index[string(name)]; ok {
+	if i, ok := s.index[string(s.Spelling(name))]; ok {
 		return &s.Inputs[i]
 	}
 	return nil
@@ -125,7 +141,7 @@ func (s *Schema) Input(name []byte) *feature.Input {
 func (s *Schema) Reads(name []byte) bool { return s.Sparse && isID(name) || s.Input(name) != nil }
 
 // ReadsWithin reports whether the model reads fields nested in the named one, as user.age is nested in user.
-func (s *Schema) ReadsWithin(name []byte) bool { return s.within[string(name)] != nil }
+func (s *Schema) ReadsWithin(name []byte) bool { return s.within[string(s.Spelling(name))] != nil }
 
 // TakesTags reports whether a field is text, and so may be given as a list of tags. Each is then followed by a bar.
 func (s *Schema) TakesTags(name []byte) bool {

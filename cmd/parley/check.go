@@ -148,7 +148,11 @@ func (c *dataCheck) checkSet(ctx context.Context, set plan.Set, s job.Source, li
 		}
 		s = found.Pin(s)
 	}
-	d, err := datashard.Open(ctx, stage.DatasetSource(s, &c.data), datashard.Options{Remote: c.remote, CacheBytes: -1})
+	source := stage.DatasetSource(s, &c.data)
+	if like != nil && !like.Sparse {
+		source.Spellings = like.Names
+	}
+	d, err := datashard.Open(ctx, source, datashard.Options{Remote: c.remote, CacheBytes: -1})
 	if err != nil {
 		return nil, fmt.Errorf("data.%s: %w", set, err)
 	}

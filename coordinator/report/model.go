@@ -23,7 +23,7 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 	p, linear := machine.SavedPlan()
 	train := p.Train
 	m := &artifact.Model{Kind: j.Model.Kind, Parley: version, Job: p.Job.Public().WithoutEarlier().WithoutPath().Canonical(), DataSHA256: train.SHA256,
-		Kernels: linalg.Kernels(), Columns: train.Columns, ZeroBased: train.ZeroBased,
+		Kernels: linalg.Kernels(), Columns: train.Columns, ZeroBased: train.ZeroBased, TableColumns: train.TableColumns,
 		Metrics: metricsOf(metrics), Threshold: machine.Threshold(), Intervals: machine.Intervals(),
 		LargestLabel: machine.LargestLabel(),
 		LabelOffset:  train.LabelOffset, MultiClass: j.Model.MultiClass, Tensors: artifact.TensorsOf(p.Layout)}

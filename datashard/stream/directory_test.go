@@ -248,3 +248,13 @@ func TestGlobAndPermit(t *testing.T) {
 	_, err = Open(t.Context(), Config{Path: d.path + "/none"})
 	wantError(t, err, param.Invalid, "no such file or directory")
 }
+
+// TestHeaderDespiteColumns: each later part of a file needs the file's header, if that has another order than Columns.
+func TestHeaderDespiteColumns(t *testing.T) {
+	for text, want := range map[string]string{"Y,Id\n0,1\n0,2\n": "Y,Id\n", "1,0\n2,0\n": ""} {
+		got, err := headerOf(strings.NewReader(text), int64(len(text)), []string{"id", "y"})
+		if string(got) != want || err != nil {
+			t.Errorf("%q: the header %q, error %v", text, got, err)
+		}
+	}
+}

@@ -100,7 +100,7 @@ func (d *directory) partOf(file section, from fileMark) (p filePart, err error) 
 	var header []byte
 	head, err := bytesAt(file, 0, datafile.HeadBytes)
 	if err == nil && job.IsDelimited(lineFormat(d.Format, plainName(file.name), head)) {
-		header, err = headerOf(file, from.at, len(d.Columns) > 0)
+		header, err = headerOf(file, from.at, d.Columns)
 	}
 	before, _ := bytesAt(file, from.at-1, from.at)
 	if string(before) != "\n" { // the rest of a line that was read

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"parley/datashard"
+	"parley/datashard/format/csv"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/storage/datafile"
@@ -184,8 +185,8 @@ func isTorn(rest, head []byte, format string) bool {
 	return endsQuoted(rest, false) || !bytes.Contains(first, []byte{'"'}) && bytes.Count(rest, comma) < bytes.Count(first, comma)
 }
 
-// headerOf returns the beginning of a csv file up to its first row.
-func headerOf(f io.ReaderAt, end int64, named bool) (header []byte, err error) {
+// headerOf returns the beginning of a csv file up to its first row. columns are those of a file without a header.
+func headerOf(f io.ReaderAt, end int64, columns []string) (header []byte, err error) {
 	s := newRowScanner(f, 0, end, "csv")
 	for {
 		if _, err := s.next(); errors.Is(err, io.EOF) {
@@ -195,13 +196,21 @@ func headerOf(f io.ReaderAt, end int64, named bool) (header []byte, err error) {
 		}
 		text := bytes.ToLower(bytes.Trim(s.row, "\xEF\xBB\xBF\" \r\n"))
 		above := len(text) == 0 || bytes.HasPrefix(text, []byte("sep="))
-		if above || !named {
+		if above || len(columns) == 0 || beginsWithHeader(f, end, columns) {
 			header = append(header, s.row...)
 		}
 		if !above {
 			return header, nil
 		}
 	}
+}
+
+// beginsWithHeader reports whether a csv file has a header with some of the given names. It looks at the bytes up to end.
+func beginsWithHeader(f io.ReaderAt, end int64, columns []string) bool {
+	const enough = 64 << 10                    // for the header and some rows; this is read for each segment
+	head, _ := bytesAt(f, 0, min(end, enough)) // the caller has just read them
+	head = append(bytes.TrimPrefix(head, []byte("\uFEFF")), '\n')
+	return csv.ReadFirstLine(head, end > enough, 0, columns).Kind == csv.KnownHeader
 }
 
 // looksComplete reports whether a file that is read as a whole has the end that its format requires. It is

@@ -112,6 +112,8 @@ type Model struct {
 
 	// TrainedFiles has the plan.File.Fingerprint of files with training rows. Streams and releases up to 0.6.0 have none.
 	TrainedFiles []string `json:"trained_files,omitempty"`
+	// TableColumns is plan.Manifest.TableColumns of the training data.
+	TableColumns []string `json:"table_columns,omitempty"`
 
 	Files map[string]string `json:"files"` // SHA-256 by name of every other file; set by Save
 

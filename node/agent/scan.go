@@ -53,6 +53,9 @@ func (w *jobData) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
 	if w.test == nil {
 		return response, nil
 	}
+	if j.Task == nil {
+		w.test.SpellLike(train.Manifest)
+	}
 	test, err := w.manifest(w.test, m.GetTest(), w.tables[1])
 	if err == nil && j.Task == nil { // in a scoring task, each dataset is read by its own model
 		err = test.ReadLike(train.Manifest)

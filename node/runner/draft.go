@@ -10,6 +10,7 @@ import (
 	"parley/datashard"
 	"parley/datashard/survey"
 	"parley/internal/job"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/process/garbage"
 )
@@ -53,7 +54,7 @@ func (r *run) draftJob(ctx context.Context, given *job.Job, overrides []string, 
 	report, stop := r.Observer.Drafting("sampling", FirstDraftLine)
 	var s *survey.Survey
 	err = r.withinLimit(ctx, given, "drafting the job", func(ctx context.Context) (err error) {
-		s, err = r.profile(ctx, given, report)
+		s, err = r.profile(ctx, given, in.columns, report)
 		return err
 	})
 	if err == nil && r.DryRun { // a job that runs checks this itself
@@ -109,7 +110,9 @@ func (r *run) firstValid(ctx context.Context, s *survey.Survey, task survey.Task
 	return nil, shortest
 }
 
-func (r *run) profile(ctx context.Context, given *job.Job, report func(string, float64)) (*survey.Survey, error) {
+// profile surveys the data of a command line. earlier are the columns of the model that the job continues, if any.
+func (r *run) profile(ctx context.Context, given *job.Job, earlier []string,
+	report func(string, float64)) (*survey.Survey, error) {
 	remote := r.storage.Remote()
 	defer remote.Close()
 	options := datashard.Options{Remote: remote, CacheBytes: 64 << 20}
@@ -122,10 +125,11 @@ func (r *run) profile(ctx context.Context, given *job.Job, report func(string, f
 		profiler.Limit.WideCells = profiler.Limit.Cells / 4
 	}
 	train := sourceOf(&given.Data.Train)
-	train.GivenRead = given.Data.Read
+	train.GivenRead, train.Spellings = given.Data.Read, earlier
 	s, err := profiler.Profile(ctx, train, options)
 	if test := given.Data.Test; err == nil && test != nil && checkRereadable(test.Path) == nil {
 		source := sourceOf(test)
+		source.Spellings = buffer.Map(s.Columns, func(c survey.Column) string { return c.Name })
 		if source.Path, err = job.AtHome(source.Path); err != nil {
 			return nil, err
 		}

@@ -53,7 +53,7 @@ func (d *Dataset) ReadEvents(ctx context.Context, m *recommend.Model) (*Events, 
 		return nil
 	})
 	e.UnknownItems, e.Bad = unknown.Len(), notes.Bad
-	e.Omitted = notes.Omitted
+	e.Omitted, e.Warnings = notes.Omitted, d.fileWarnings()
 	if notes.Bad > 0 {
 		e.Warnings = append(e.Warnings, fmt.Sprintf("%d of %d rows are bad and were left out; the first is %s", notes.Bad, d.Rows, describe(notes.FirstBad)))
 	}
@@ -160,7 +160,7 @@ func (d *Dataset) namesIDColumn(line []byte) bool {
 func (d *Dataset) idColumn() (column int, lines bool, err error) {
 	names := d.set.Schema().Columns()
 	for _, name := range d.input.IDColumns {
-		if i := slices.Index(names, name); i >= 0 {
+		if i := slices.Index(names, d.set.Schema().Spelling(name)); i >= 0 {
 			return i, false, nil
 		}
 	}

@@ -138,12 +138,8 @@ func describe(b plan.BadRow) string {
 }
 
 // Warnings returns the warnings about the rows with these notes, one line each.
-func (d *Dataset) Warnings(n Notes) (lines []string) {
-	for _, w := range d.set.Manifest().Warnings {
-		if w.Code == datashard.NumberFormatWarning || w.Code == datashard.ZeroIDWarning {
-			lines = append(lines, w.Message)
-		}
-	}
+func (d *Dataset) Warnings(n Notes) []string {
+	lines := d.fileWarnings()
 	if n.Bad > 0 {
 		lines = append(lines, fmt.Sprintf("%d of %d rows are bad and have no prediction; the first is %s", n.Bad, d.Rows, describe(n.FirstBad)))
 	}
@@ -160,6 +156,17 @@ func (d *Dataset) Warnings(n Notes) (lines []string) {
 			"predictions do without them: %s: check how the data was exported or joined", strings.Join(names, ", ")))
 	}
 	return append(lines, n.ValueWarnings(d.Model, d.set.Transform())...)
+}
+
+// fileWarnings returns the warnings about how the files are read.
+func (d *Dataset) fileWarnings() (lines []string) {
+	for _, w := range d.set.Manifest().Warnings {
+		switch w.Code {
+		case datashard.NumberFormatWarning, datashard.ZeroIDWarning, datashard.HeaderWarning, datashard.RepeatedHeaderWarning:
+			lines = append(lines, w.Message)
+		}
+	}
+	return lines
 }
 
 // ChangedInputs returns the columns that look broken, or as if they had another unit than in training. They are empty in

@@ -126,6 +126,10 @@ func Source(m *artifact.Model) (s datashard.Source, err error) {
 		return s, err
 	}
 	fitted := &datashard.FittedInput{Transform: transform, Memory: memory, ZeroBased: m.ZeroBased, Columns: m.Columns, Bags: job.HasVocabFile(j.Data.Train.Format) && j.Data.Hash == nil}
+	fitted.TableColumns = m.TableColumns
+	if len(j.Data.Train.Columns) > 0 {
+		fitted.TableColumns = j.Data.Train.Columns
+	}
 	fitted.Trained = &datashard.Source{Select: j.Data.Train.Select}
 	fitted.Trained.Spec = feature.Spec{Label: j.Data.Label, Features: j.Data.Features}
 	if fitted.Bags {
@@ -135,7 +139,8 @@ func Source(m *artifact.Model) (s datashard.Source, err error) {
 		}
 		fitted.Words = buffer.Map(names.List(), func(name []byte) string { return string(name) })
 	}
-	return datashard.Source{Format: j.Data.Train.RowFormat(), Columns: j.Data.Train.Columns, Spec: feature.Spec{Hash: j.Data.Hash}, Fitted: fitted}, nil
+	return datashard.Source{Format: j.Data.Train.RowFormat(), Columns: j.Data.Train.Columns, InheritsColumns: true,
+		Spec: feature.Spec{Hash: j.Data.Hash}, Fitted: fitted}, nil
 }
 
 // WithPaths returns the input with Keep set to the column "path", which names each document's file. Inputs that are not
@@ -200,7 +205,7 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 		s.Vocab = vocabBeside(in.Path)
 	}
 	if in.HasColumns {
-		s.Columns = in.Columns
+		s.Columns, s.InheritsColumns = in.Columns, false
 	}
 	return s, in.addLabels(&s, m)
 }

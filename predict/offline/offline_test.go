@@ -96,3 +96,28 @@ func TestFormatOfPrefix(t *testing.T) {
 	}
 	d.Close()
 }
+
+// TestJoinedFiles: a repeated header is reported and gets no row, and one in another order ends the command.
+func TestJoinedFiles(t *testing.T) {
+	m, err := predict.Open("../../model/testdata/homes")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var warnings []string
+	r := Reader{Warn: func(text string) { warnings = append(warnings, text) }}
+	read := func(second string) (rows int, err error) {
+		in := Input{Path: writeFile(t, t.TempDir(), "a.csv", "Size,City\n100,Oslo\n"+second), Keep: []string{"SIZE"}}
+		err = r.Rows(t.Context(), m.Stored, in, func(b *batch.CSR) error {
+			rows += b.Rows()
+			return nil
+		})
+		return rows, err
+	}
+	if rows, err := read("Size,City\n50,Oslo\n"); rows != 2 || err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], "a.csv:3") {
+		t.Errorf("%d rows, error %v, warnings %q", rows, err, warnings)
+	}
+	in := Input{Path: writeFile(t, t.TempDir(), "a.csv", "size,city\n100,Oslo\ncity,size\nOslo,50\n")}
+	if _, err := r.Open(t.Context(), m.Stored, in); err == nil || !strings.Contains(err.Error(), "another order") {
+		t.Errorf("another order: %v", err)
+	}
+}

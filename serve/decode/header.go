@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"strings"
 
 	"parley/datashard/format/csv"
 	"parley/internal/linalg/buffer"
@@ -71,19 +70,19 @@ func firstLine(text []byte, comma byte) (l layout, err error) {
 	return l, err
 }
 
-// isHeader reports whether most cells are names of the model's fields, or all fields are among them. It ignores
-// case, so that a misspelled header is rejected by name instead of being taken for a row.
+// isHeader reports whether most cells are names of the model's fields, or all fields are among them. Names match
+// in any case.
 func (s *Sink) isHeader(cells [][]byte) bool {
 	has := map[string]bool{}
 	for _, cell := range cells {
-		has[strings.ToLower(string(cell))] = true
+		has[table.Fold(string(cell))] = true
 	}
 	named, all := 0, true
 	for _, in := range s.Model.Inputs {
 		if s.Model.IsNew(in.Name) { // it must not change how the csv of an older client is read
 			continue
 		}
-		if name := strings.ToLower(in.Name); has[name] || has[cmp.Or(table.VectorOf(name), name)] {
+		if name := table.Fold(in.Name); has[name] || has[cmp.Or(table.VectorOf(name), name)] {
 			named++
 		} else if !in.Optional {
 			all = false

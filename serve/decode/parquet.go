@@ -27,7 +27,7 @@ func Parquet(file []byte, most int64) Source {
 		var want []int
 		for i, field := range f.Schema().Fields {
 			name := []byte(field.Name)
-			isVector := field.List != 0 || s.Model.Transform().VectorLength(field.Name) > 0
+			isVector := field.List != 0 || s.Model.Transform().VectorLength(string(s.Model.Spelling(name))) > 0
 			if isVector && s.Model.ReadsWithin(name) || !field.List.HasNumbers() && s.Model.Reads(name) {
 				f.ReadLists(i)
 				want = append(want, i)

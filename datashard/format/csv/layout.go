@@ -16,6 +16,9 @@ type Layout struct {
 	Columns int      // the number of cells in a row, including those that are not read
 	Index   []string // the columns in which pandas has stored its row index
 	Next    int      // where in the text the records begin
+	// Header has the folded names by which Parser recognizes a repeated header. It is nil if the file has no header, or
+	// if a row could look like it.
+	Header []string
 }
 
 // separatorLine matches a first line such as "sep=;", with which a file tells Excel its separator.
@@ -34,20 +37,7 @@ var indexName = regexp.MustCompile(`^(__index_level_\d+__|Unnamed: 0(\.\d+)*)$`)
 // report a header that is absent, longer than 1 MiB, not text, or looks like a title or a data row; a missing or
 // repeated name; or an unclosed quote.
 func DetectLayout(text []byte, cut bool, comma byte, names []string) (Layout, error) {
-	var l Layout
-	if m := separatorLine.FindSubmatch(text[:min(len(text), 100)]); m != nil {
-		l.Next = len(m[0])
-		if comma == 0 {
-			comma = m[1][0]
-		}
-	}
-	comma = chooseSeparator(text[l.Next:], cut, comma, len(names))
-	l.Comma, l.Latin = comma, isWindows1252(text)
-	begin := l.Next
-	for begin < len(text) && blank(text, begin, comma) {
-		begin = find(text, begin, '\n') + 1
-	}
-	begin = l.skipComments(text, begin, cut)
+	l, begin := detectDialect(text, cut, comma, len(names))
 	if len(names) > 0 {
 		return l.named(text, begin, cut, names), nil
 	}
@@ -55,6 +45,24 @@ func DetectLayout(text []byte, cut bool, comma byte, names []string) (Layout, er
 		return l, param.Errorf(param.Invalid, "no header line: name the columns in the first line")
 	}
 	return l.headed(text, begin, cut)
+}
+
+// detectDialect returns a layout without columns, and where the first line that is not blank begins. columns is the
+// number of cells in a row, or 0 if that is not known.
+func detectDialect(text []byte, cut bool, comma byte, columns int) (l Layout, begin int) {
+	if m := separatorLine.FindSubmatch(text[:min(len(text), 100)]); m != nil {
+		l.Next = len(m[0])
+		if comma == 0 {
+			comma = m[1][0]
+		}
+	}
+	comma = chooseSeparator(text[l.Next:], cut, comma, columns)
+	l.Comma, l.Latin = comma, isWindows1252(text)
+	begin = l.Next
+	for begin < len(text) && blank(text, begin, comma) {
+		begin = find(text, begin, '\n') + 1
+	}
+	return l, l.skipComments(text, begin, cut)
 }
 
 // named completes the layout of a file whose columns are named elsewhere. A first line that
@@ -85,6 +93,10 @@ func (l Layout) headed(text []byte, begin int, cut bool) (Layout, error) {
 	}
 	l.Next = begin + next
 	rows := sample(text[l.Next:], l.Dialect, cut, sampleRows)
+	body := rows.withoutHeaders(names)
+	if l.Header = body.recognizable(names); l.Header != nil && len(rows) > 0 && len(rows[:1].withoutHeaders(names)) == 0 {
+		rows = body // a part without rows was joined first, so the second line is no line of units
+	}
 	if err := l.checkReportLines(text, names, rows, cut); err != nil {
 		return l, err
 	}
@@ -95,7 +107,7 @@ func (l Layout) headed(text []byte, begin int, cut bool) (Layout, error) {
 		return l, err
 	}
 	if rows.headless(names) {
-		return l, param.Errorf(param.Invalid, "the first line looks like data, not like a header: name the columns in the first line, or with data.train.columns=[a,b,c] in a job and --columns elsewhere (if these are the names, repeat them there)")
+		return l, param.Errorf(param.Invalid, "the first line looks like data, not like a header: name the columns in the first line, or with data.train.columns=[a,b,c] (or data.test.columns) in a job and --columns elsewhere (if these are the names, repeat them there)")
 	}
 	l.Columns = len(names)
 	for i, name := range names {

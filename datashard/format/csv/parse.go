@@ -17,6 +17,11 @@ type Parser struct {
 	Named bool
 	// Skipped lists the lines of the last text that have commas but nothing else, by their numbers from 1.
 	Skipped []int
+	// Header is Layout.Header. The lines that repeat it are no rows, or bad rows if RejectsRepeats is set.
+	Header         []string
+	RejectsRepeats bool
+	// Repeats is what the last call of Rows has found.
+	Repeats Repeats
 
 	// block buffers the end positions of the cells of unquoted records, column by column, until flush moves them to the
 	// batch. Filling one column for many records is twice as fast as filling one row for many columns, which are far
@@ -30,6 +35,8 @@ type Parser struct {
 	clean  []byte           // a copy of the text with unescaped quotes, made only if a cell has some
 	places table.RowOffsets // scratch space for the rows' offsets, if the caller passes none
 	text   parseState
+
+	repeats *repeatFinder // nil without a Header
 }
 
 // parseState is what Parse has found out about the current text.
@@ -50,7 +57,7 @@ var byteOrderMark = []byte("\xEF\xBB\xBF")
 // and commas are skipped, unless there is a single column, whose cell is then missing.
 //
 // An empty cell without quotes is missing; "" is an empty string. Malformed rows are marked as bad with the codes
-// "columns", "quote", "binary" and "utf8".
+// "columns", "quote", "binary" and "utf8", and a header in another order with "header".
 //
 // The cells point into text or into the parser's memory, and are valid until either changes. dst's memory is reused. A
 // batch takes 9 bytes per cell in addition to the text.
@@ -63,6 +70,7 @@ func (p *Parser) Parse(dst *table.Batch, at *table.RowOffsets, text []byte) {
 	at.Reset()
 	line, quote := 1, p.text.quote
 	p.Skipped = p.Skipped[:0]
+	p.findRepeats()
 	for i := 0; i < len(text); {
 		if p.isComment(text, i) {
 			i, line = find(text, i, '\n')+1, line+1
@@ -74,6 +82,16 @@ func (p *Parser) Parse(dst *table.Batch, at *table.RowOffsets, text []byte) {
 				p.Skipped = append(p.Skipped, line)
 			}
 			i, line = end+1, line+1
+			continue
+		}
+		if repeat := p.repeatAt(text, i); repeat != noRepeat {
+			if repeat == otherOrder || p.RejectsRepeats {
+				at.Add(i, line)
+				p.flush(dst, text)
+				reserve(dst, dst.Rows+1)
+				dst.Reject("header", WhyReordered)
+			}
+			i, line = find(text, i, '\n')+1, line+1
 			continue
 		}
 		at.Add(i, line)

@@ -30,6 +30,8 @@ func CompleteLength(text []byte, d Dialect) int {
 func (p *Parser) Rows(at *table.RowOffsets, text []byte) {
 	mustEnd(text)
 	at.Reset()
+	p.Repeats = Repeats{}
+	p.findRepeats()
 	line, quote := 1, p.quote(text, 0)
 	for i := 0; i < len(text); {
 		next, lines := find(text, i, '\n')+1, 1
@@ -38,7 +40,10 @@ func (p *Parser) Rows(at *table.RowOffsets, text []byte) {
 			lines = bytes.Count(text[i:next], newline)
 			quote = p.quote(text, next)
 		}
-		if first := text[i]; first > '#' && first != p.Comma || !p.blank(text, i) && !p.isComment(text, i) {
+		repeat := p.repeatAt(text, i)
+		p.Repeats.note(repeat, line)
+		first := text[i]
+		if repeat != sameOrder && (first > '#' && first != p.Comma || !p.blank(text, i) && !p.isComment(text, i)) {
 			at.Add(i, line)
 		}
 		i, line = next, line+lines

@@ -8,9 +8,12 @@ import (
 	"parley/internal/rows/table"
 )
 
-// wrongType returns what is wrong with the wanted fields, or "".
-func (p *Parser) wrongType() (code, reason string) {
+// wrongField returns what is wrong with the wanted fields, or "".
+func (p *Parser) wrongField() (code, reason string) {
 	for w, c := range p.cells {
+		if c.spelling == ambiguous {
+			return "duplicate", fmt.Sprintf("several fields differ from %s only in case: give the right one exactly that name", table.Quote(p.Want[w]))
+		}
 		switch c.kind {
 		case object:
 			return "type", fmt.Sprintf("field %s is an object: name a field inside it, as in %s", table.Quote(p.Want[w]), table.Quote(p.Want[w]+".key"))

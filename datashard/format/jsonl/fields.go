@@ -3,6 +3,8 @@ package jsonl
 import (
 	"bytes"
 	"slices"
+
+	"parley/internal/rows/table"
 )
 
 const (
@@ -26,4 +28,27 @@ func Fields(text []byte) (names []string) {
 		}
 	}
 	return names
+}
+
+// Twins returns those of the Fields of a text that share a line with a field whose name differs only in case.
+func Twins(text []byte, fields []string) (all []string) {
+	if twinsAmong(fields) == nil {
+		return nil
+	}
+	for line := range bytes.Lines(text) {
+		all = append(all, twinsAmong(Fields(line))...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+func twinsAmong(names []string) (twins []string) {
+	first := map[string]string{}
+	for _, name := range names {
+		if other, ok := first[table.Fold(name)]; ok {
+			twins = append(twins, other, name)
+		}
+		first[table.Fold(name)] = name
+	}
+	return twins
 }

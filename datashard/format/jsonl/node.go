@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"parley/internal/rows/table"
 )
@@ -16,12 +17,18 @@ type pathNode struct {
 	items  []*pathNode // the kids that are elements of an array, by their position
 	leaves []pathLeaf
 	seen   uint64
+
+	// folded has the kids that lead to fields of Parser.AnyCase, by their folded keys. lengths has a bit for the length of
+	// each of these keys, modulo 64, so that most other keys need not be folded.
+	folded  map[string]*pathNode
+	lengths uint64
 }
 
 // pathLeaf is a requested field that ends at a pathNode.
 type pathLeaf struct {
-	column int
-	whole  bool
+	column  int
+	whole   bool
+	anyCase bool
 }
 
 // build makes the tree of pathNodes for the fields in p.Want.
@@ -29,27 +36,38 @@ func (p *Parser) build() {
 	p.built, p.root = slices.Clone(p.Want), &pathNode{p: p}
 	p.cells = make([]valueSpan, len(p.Want))
 	for column, name := range p.Want {
-		n := p.root.kid(name)
-		n.leaves = append(n.leaves, pathLeaf{column, true})
+		anyCase := p.AnyCase != nil && p.AnyCase(name)
+		n := p.root.kid(name, anyCase)
+		n.leaves = append(n.leaves, pathLeaf{column, true, anyCase})
 		keys := strings.Split(name, ".")
 		if len(keys) == 1 {
 			continue
 		}
 		n = p.root
 		for _, key := range keys {
-			n = n.kid(key)
+			n = n.kid(key, anyCase)
 		}
-		n.leaves = append(n.leaves, pathLeaf{column, false})
+		n.leaves = append(n.leaves, pathLeaf{column, false, anyCase})
 	}
 }
 
-// kid returns the node of a key below n, and makes it if there is none.
-func (n *pathNode) kid(key string) *pathNode {
-	if k := n.kids[key]; k != nil {
-		return k
+// kid returns the node of a key below n, and makes it if there is none. With anyCase, other spellings lead to it too.
+func (n *pathNode) kid(key string, anyCase bool) *pathNode {
+	k := n.kids[key]
+	if k == nil {
+		k = n.newKid(key)
 	}
+	if anyCase {
+		fold := table.Fold(key)
+		n.folded[fold] = k
+		n.lengths |= 1 << (len(fold) % 64)
+	}
+	return k
+}
+
+func (n *pathNode) newKid(key string) *pathNode {
 	if n.kids == nil {
-		n.kids = make(map[string]*pathNode)
+		n.kids, n.folded = map[string]*pathNode{}, map[string]*pathNode{}
 	}
 	k := &pathNode{p: n.p, name: key}
 	if n.name != "" {
@@ -73,13 +91,31 @@ func (n *pathNode) member(s *scanner, start, end int, escapedKey bool, depth int
 	}
 	k := n.kids[string(key)]
 	if k == nil {
+		return n.respelledMember(s, key, depth)
+	}
+	if k.p.respelled == 0 {
+		if k.seen == k.p.line && k.p.twice == nil {
+			k.p.twice = k
+		}
+		k.seen = k.p.line
+	}
+	return k.value(s, depth)
+}
+
+// respelledMember is member for a key that no requested field has exactly.
+func (n *pathNode) respelledMember(s *scanner, key []byte, depth int) bool {
+	isBare := func(c byte) bool { return ' ' < c && c < utf8.RuneSelf } // folding keeps the length of such keys
+	if len(key) == 0 || n.lengths == 0 || n.lengths>>(len(key)%64)&1 == 0 && isBare(key[0]) && isBare(key[len(key)-1]) {
 		return s.value(depth, nil)
 	}
-	if k.seen == k.p.line && k.p.twice == nil {
-		k.p.twice = k
+	k := n.folded[table.Fold(string(key))]
+	if k == nil {
+		return s.value(depth, nil)
 	}
-	k.seen = k.p.line
-	return k.value(s, depth)
+	n.p.respelled++
+	ok := k.value(s, depth)
+	n.p.respelled--
+	return ok
 }
 
 func (n *pathNode) value(s *scanner, depth int) bool {
@@ -127,14 +163,25 @@ func (n *pathNode) value(s *scanner, depth int) bool {
 }
 
 // note records c as the value of the requested fields that end at n. A key that spells the whole name, such as
-// "user.age", takes precedence over nested keys.
+// "user.age", takes precedence over nested keys, and the exact spelling over others.
 func (n *pathNode) note(c valueSpan) {
 	if n.items != nil && (c.kind == simple || c.kind == escaped) {
 		n.checkLength(1)
 	}
 	for _, l := range n.leaves {
-		if c.whole = l.whole; l.whole || !n.p.cells[l.column].whole {
-			n.p.cells[l.column] = c
+		cell := &n.p.cells[l.column]
+		c.whole = l.whole
+		switch {
+		case n.p.respelled == 0:
+			if c.spelling = exact; l.whole || !cell.whole || cell.spelling != exact {
+				*cell = c
+			}
+		case !l.anyCase || cell.spelling == exact:
+		case cell.spelling == unspelled:
+			c.spelling = otherCase
+			*cell = c
+		default:
+			cell.spelling = ambiguous
 		}
 	}
 }

@@ -20,6 +20,9 @@ type Parser struct {
 	Vectors map[string]int
 	// Tags, unless it is nil, reports whether a field may be an array of tags. Its cell is then the text of the array.
 	Tags func(name string) bool
+	// AnyCase, unless it is nil, reports whether a line that lacks a field may have it under a name that table.Fold makes
+	// the same.
+	AnyCase func(name string) bool
 
 	built     []string // the value of Want from which the tree at root was built
 	root      *pathNode
@@ -27,6 +30,7 @@ type Parser struct {
 	cells     []valueSpan // the value of each requested field in the current line
 	twice     *pathNode   // a field that the line has more than once
 	badLength string      // why a vector of the line has the wrong length, or ""
+	respelled int         // how many of the keys that lead to the current value are spelled otherwise than requested
 
 	scan    scanner
 	key     []byte // a key without its escapes
@@ -41,7 +45,18 @@ type valueSpan struct {
 	start, end int // in the text
 	kind       valueKind
 	whole      bool // a single key spelled the field's whole name, dots included
+	spelling   keySpelling
 }
+
+// keySpelling says how a line spells the name of a requested field.
+type keySpelling uint8
+
+const (
+	unspelled keySpelling = iota
+	exact
+	otherCase
+	ambiguous // the line has several other spellings, and not the exact one
+)
 
 // valueKind is the JSON type of a field's value, as far as the parser cares.
 type valueKind uint8
@@ -59,7 +74,7 @@ const (
 //
 // The cell of a string has its decoded content. Numbers, true and false keep their JSON text. A field that is null or
 // absent is missing. A row is marked as bad with the code "json" or "utf8" if any part of its line is malformed, "type"
-// if a requested field is an object or array, and "duplicate" if one occurs twice.
+// if a requested field is an object or array, and "duplicate" if one occurs twice or is ambiguous.
 //
 // The cells point into text or into the parser's memory, and are valid until either changes. dst's memory is reused. A
 // batch takes 9 bytes per cell in addition to the text.
@@ -126,7 +141,7 @@ func (p *Parser) row(dst *table.Batch, text []byte, begin, i int) int {
 	case p.badLength != "":
 		code, reason = table.BadLength, p.badLength
 	default:
-		code, reason = p.wrongType()
+		code, reason = p.wrongField()
 	}
 	if code != "" {
 		dst.Reject(code, reason)
