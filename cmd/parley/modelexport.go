@@ -25,7 +25,8 @@ func modelExportCommand() *cobra.Command {
 		Long: `Export verifies the model's checksums and writes it in one of these formats:
 
   liblinear    a LIBLINEAR model file (logistic, hinge, softmax, linear)
-  npz          NumPy arrays: all tensors, labels and column names; of als, user and item vectors and ids
+  npz          NumPy arrays: all tensors, labels, column names, and the means, scales and recipe that apply
+               them to raw values; of als, user and item vectors and ids
   onnx         an ONNX graph: of the raw columns, with all feature steps but text and hashing (linear
                kinds, additive models, gbdt, fm), or of the feature matrix (mlp, wide_deep)
   csv          one line per column, with its name or feature ID and its weights; the first line is the bias
@@ -118,6 +119,11 @@ func exportModel(ctx context.Context, model string, format export.Format, out st
 	}
 	if format.Name == "liblinear" && m.ZeroBased {
 		warnf("the feature IDs of the training data start at 0, but liblinear's start at 1: add 1 to the IDs in the data that you pass to liblinear")
+	}
+	if warning, err := format.Warning(m); err != nil {
+		return err
+	} else if warning != "" {
+		warnf("%s", warning)
 	}
 	s := m.Sizes()
 	if j, err := m.MadeBy(); err == nil && format.Name == "onnx" && j.Data.Exposure != nil && !onnx.HasFeatureSteps(m) {

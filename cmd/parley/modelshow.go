@@ -173,6 +173,9 @@ func (m shownModel) printTop(out io.Writer, top int) error {
 			return err
 		}
 	}
+	if m.Units != "" && widthOf(os.Stdout) > 0 { // scripts read the tables from a pipe
+		display.Fprintf(out, "\n%s\n", m.Units)
+	}
 	return nil
 }
 

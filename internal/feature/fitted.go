@@ -1,6 +1,7 @@
 package feature
 
 import (
+	"iter"
 	"slices"
 
 	"golang.org/x/text/unicode/norm"
@@ -94,6 +95,24 @@ func (f Fitted) Category(part int, text string, rules *CellRules) string {
 		return aliases[part][text]
 	}
 	return text
+}
+
+// UsualTexts yields the usual spellings of some values of one part of a feature, of their aliases and of the markers of
+// missing values, each with its Category.
+func (f Fitted) UsualTexts(part int, values []string, rules *CellRules) iter.Seq2[string, string] {
+	names := slices.Concat(rules.Markers, values)
+	for _, alias := range f.Aliases(part) {
+		names = append(names, alias[0])
+	}
+	return func(yield func(text, category string) bool) {
+		for _, name := range names {
+			for _, text := range Spellings(name) {
+				if !yield(text, f.Category(part, text, rules)) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // ByCanonical returns the positions in Categories of booleans and numbers, which match in any spelling. Its

@@ -83,3 +83,16 @@ func (t *Transform) Numbers(visit func(name string, column uint32, zero float32)
 		visit(t.config.Offset, uint32(t.columns-1), 0)
 	}
 }
+
+// Rescaled returns the names of the numeric features whose model columns are not in the units of the data.
+func (t *Transform) Rescaled() (names []string) {
+	if t.sparse && t.config.Scale != 1 {
+		return []string{"all features"}
+	}
+	for _, f := range t.config.Features {
+		if f.Kind == numeric && (f.Standardize || f.Scale != 1 || len(f.Logs) > 0) {
+			names = append(names, f.name())
+		}
+	}
+	return names
+}

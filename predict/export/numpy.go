@@ -25,7 +25,8 @@ var kinds = map[artifact.DType]string{artifact.Float32: "<f4", artifact.Float64:
 
 // numpy writes .npz: an array for each tensor under its name, labels, label_names and
 // label_offset where the model has such, and names, those of the columns, where they
-// have some. Text is of NumPy's fixed width, so that no pickle is needed.
+// have some. The units of the columns and their recipe let the tensors be applied to raw
+// values. Text is of NumPy's fixed width, so that no pickle is needed.
 func numpy(w io.Writer, m *artifact.Model) error {
 	names, err := m.ColumnNames()
 	if err != nil {
@@ -42,6 +43,9 @@ func numpy(w io.Writer, m *artifact.Model) error {
 			Data: func(w io.Writer) error { return params.CopyData(w, t) }})
 	}
 	if arrays, err = withCenters(arrays, m); err != nil {
+		return err
+	}
+	if arrays, err = withFeatures(arrays, m, params); err != nil {
 		return err
 	}
 	if n := len(m.Labels); n > 0 {
@@ -65,6 +69,21 @@ func numpy(w io.Writer, m *artifact.Model) error {
 		arrays = append(arrays, a)
 	}
 	return writeArrays(w, arrays)
+}
+
+// withFeatures adds the arrays that describe how the columns of a model follow from raw rows.
+func withFeatures(arrays []npz.Array, m *artifact.Model, params *artifact.TensorFile) ([]npz.Array, error) {
+	t, err := m.UnindexedTransform()
+	if err != nil {
+		return nil, err
+	}
+	if t.NamesAllColumns() && t.Columns() != m.Columns {
+		return nil, param.Errorf(param.Corrupt, "%s has %d columns, but the model has %d", artifact.TransformFile, t.Columns(), m.Columns)
+	}
+	if arrays, err = withUnits(arrays, unitsOf(t, m.Columns), params); err != nil {
+		return nil, err
+	}
+	return withRecipe(arrays, m, t)
 }
 
 // numpyFactors writes .npz with user_ids, user_factors, item_ids and item_factors.

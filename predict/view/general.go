@@ -47,9 +47,20 @@ func describeModel(j *job.Job) string {
 	return text
 }
 
+// describeUnits says which weights of a linear model are not per unit of their column. It is empty if all are.
+func describeUnits(m *artifact.Model) string {
+	t, _ := m.UnindexedTransform() // the weights can be shown without it
+	if t == nil || t.Rescaled() == nil {
+		return ""
+	}
+	return fmt.Sprintf("The weights of %s apply after standardization, scaling or logarithms, and not to raw values. "+
+		"parley model export --to npz has the means and scales.", display.Abbreviate(t.Rescaled(), 5))
+}
+
 func (general) Read(m *artifact.Model, top int, draw bool) (l Learned, err error) {
 	if m.IsLinear() {
 		l.Heaviest, err = explain.Heaviest(m, top)
+		l.Units = describeUnits(m)
 	}
 	for _, o := range l.Heaviest {
 		table, title := l.newTable(), "heaviest weights"

@@ -67,6 +67,7 @@ type Learned struct {
 
 	Features  int64              `json:"-"` // the number of features, or 0 if it equals that of the columns
 	Tables    []*strings.Builder `json:"-"` // each with lines of tab-separated cells, which are escaped already
+	Units     string             `json:"-"` // a sentence on the units of the weights in Tables, or ""
 	Subject   string             `json:"-"` // of the page, such as "Effects"
 	Page      []chart.HTML       `json:"-"`
 	Explainer Explainer          `json:"-"` // nil if the page needs no rows

@@ -120,12 +120,20 @@ class Inputs:
             return table_of(rows)
         if len(self.texts) == 1 and is_documents(rows):
             return pa.table({self.texts[0]: column_of(self.texts[0], rows)})
+        if not self._width and (names := self._matrix_columns()):
+            return _checked(Matrix.of(rows, allow_nan=True), len(names)).table().rename_columns(names)
         if not self._width:
             raise InputError(NEEDS_TABLE)
         matrix = Matrix.of(rows, allow_nan=True)
         drafted = self._info["job"].get("selection") or self._info["job"]["data"].get("refit")
         # A draft may have left the last columns out of the features.
         return _checked(matrix, max(self._width, matrix.values.shape[1]) if drafted else self._width).table()
+
+    def _matrix_columns(self) -> list[str] | None:
+        """Return the columns of the training table, if a topic model has decomposed it as a matrix of numbers."""
+        features, names = self.recipe.get("features", []), self._info.get("table_columns")
+        is_matrix = not self.texts and [feature.get("column") for feature in features] == names
+        return names if is_matrix and self._info["job"]["model"].get("topics") else None
 
     def _check_numbered(self) -> None:
         data = self._info["job"]["data"]

@@ -39,9 +39,9 @@ class Model:
     The files are read into memory, so the object can be pickled and outlives the directory.
 
     Its methods take rows in the form of the training data. A model of named columns takes a pandas, Polars or
-    Arrow table, or a dict for one row, and matches columns by name. A model of numbered features takes a NumPy or SciPy
-    matrix. A text model also takes a list of documents. Every model takes a path or URL. A topic model also takes
-    any iterable of documents: strings, lists of tokens or bags of words, as in training.
+    Arrow table, or a dict for one row, and matches columns by name, in any case. A model of numbered features takes a
+    NumPy or SciPy matrix. A text model also takes a list of documents. Every model takes a path or URL. A topic model
+    also takes any iterable of documents: strings, lists of tokens or bags of words, as in training.
     """
 
     _target = Target()
@@ -478,13 +478,15 @@ class Model:
             return json.loads(_command.run("model", "show", "--json", "--top=0", *flags, scratch, scratch=scratch))
 
     def arrays(self) -> dict[str, NDArray[Any]]:
-        """Return the tensors, and the `names` of columns if they have any, as `parley model export` does."""
+        """Return the tensors, with the `names` and the units of the columns, as `parley model export` does."""
         return {name: array.copy() for name, array in self._arrays.items()}
 
     @functools.cached_property
     def _arrays(self) -> dict[str, NDArray[Any]]:
         with self._on_disk() as scratch:
-            _command.run("model", "export", scratch, "--to=npz", "--out", scratch / "model.npz", scratch=scratch)
+            # The array `unsupported` says what the command warns of, and attributes such as `coef_` are not affected.
+            options = ("--to=npz", f"--out={scratch / 'model.npz'}")
+            _command.run("model", "export", scratch, *options, scratch=scratch, on_warning=lambda _: None)
             with np.load(scratch / "model.npz") as arrays:
                 return dict(arrays)
 

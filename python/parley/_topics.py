@@ -25,14 +25,22 @@ from ._scratch import scratch_directory
 from ._table import collected, content_of, is_table, table_of
 from ._terms import Bags, Vocabulary, vocabulary_for
 from ._unknown import explains_unknown
-from ._variance import Variance, shifts_and_scales, variance_of, warn_of_rounding
+from ._variance import Variance, variance_of, warn_of_rounding
 
 Self = TypeVar("Self", bound="TopicModel")
+
+# The keys of `data` that say nothing about the form of the rows, or about their columns.
+NEUTRAL_KEYS = {"holdout", "refit"}
 
 
 def _repeatable(X: Any) -> Any:
     """Return rows in a form that can be read several times."""
     return as_corpus(collected(X))
+
+
+def _has_only_numbers(table: pa.Table) -> bool:
+    """Report whether all cells of a table are numbers or booleans, and none is missing."""
+    return all(content_of(column) in ("numbers", "bool") and not column.null_count for column in table.columns)
 
 
 @explains_unknown
@@ -75,6 +83,8 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
             )
         X = table_of(X) if is_table(X) else X
         numbers = is_table(X) and self._is_matrix(X)
+        if is_table(X) and not numbers and _has_only_numbers(X) and not self.data:
+            self._matrix(X, reset=True)  # It rejects infinities and negative counts, as scikit-learn does.
         if isinstance(X, Corpus):
             self._forget()
             source = {"data.text.field": self._text_field(), "data.train": X.texts(self._text_field())}
@@ -163,18 +173,21 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
         return np.asarray(vectors @ components)
 
     def _is_matrix(self, table: pa.Table) -> bool:
-        """Report whether a table is passed as a matrix, so that nothing is guessed from the names of its columns."""
+        """Report whether a table is passed as a matrix, since an earlier model or a key of `data` may need one."""
         contents, model = set(map(content_of, table.columns)), self.model or {}
         if not contents <= {"numbers", "bool"}:
             return False
         if earlier := self._earlier():
             return not earlier.takes_tables
-        names_columns = (self.data or {}).keys() & {"features", "read", "missing"} or ("bool" in contents and self.data)
+        keys = (self.data or {}).keys()
+        if keys <= NEUTRAL_KEYS:
+            return False
+        names_columns = keys & {"features", "read", "missing"} or "bool" in contents
         return not (names_columns or model.get("standardize") or any(column.null_count for column in table.columns))
 
     def _list_numbers(self, keys: dict[str, Any]) -> None:
         """List the columns of a table without categories, so that none is taken for a label or a code by its name."""
-        if not self._contents or self.data:
+        if not self._contents or (self.data or {}).keys() - NEUTRAL_KEYS:
             return
         earlier = self._earlier()
         if "model.init" in keys and not (earlier and earlier.info["job"]["data"].get("features")):
@@ -252,7 +265,7 @@ class LSI(TopicModel):
 
     def inverse_transform(self, X: Any) -> NDArray[np.float64]:
         """Return the rows that topic vectors X stand for, with the shape (rows, terms) and in the units of the data."""
-        return self._combine(X) * shifts_and_scales(self.model_)[1] + self.mean_
+        return self._combine(X) * self.model_._arrays.get("scale", 1.0) + self.mean_
 
     @property
     def explained_variance_(self) -> NDArray[np.float64]:
@@ -268,8 +281,7 @@ class LSI(TopicModel):
     @property
     def mean_(self) -> NDArray[np.float64]:
         """What is subtracted from each column: its mean with `center`, and otherwise 0."""
-        shifts, scales = shifts_and_scales(self.model_)
-        return shifts + scales * self.model_._arrays.get("mean", 0.0)
+        return self._tensor("mean") if "mean" in self.model_._arrays else np.zeros(self.model_.info["columns"])
 
     @property
     def components_(self) -> NDArray[np.float64]:

@@ -71,7 +71,8 @@ def variance_of(run: Run, rows: Any, earlier: Variance | None = None) -> Varianc
         same = np.isclose((topics.squares + count * topics.mean**2).sum(), squares.sum(), rtol=1e-3, atol=0)
         return Variance(count, topics.squares / count, columns.squares.sum() / count) if same else None
     # The mean of all rows lies between those of the earlier and the new ones, so the earlier mean is not needed.
-    step, both = columns.mean - run.model._arrays["mean"], earlier.rows + count
+    arrays = run.model._arrays
+    step, both = columns.mean - arrays.get("feature_mean", arrays["mean"]), earlier.rows + count
     total = earlier.total * (earlier.rows - 1) + columns.squares.sum() + step @ step * count * both / earlier.rows
     return Variance(both, squares / (both - 1), total / (both - 1))
 
@@ -95,23 +96,6 @@ def _features(model: Model, rows: Any) -> Iterator[Any]:
         if scipy.sparse.issparse(part):
             part.sum_duplicates()
         yield part
-
-
-def shifts_and_scales(model: Model) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
-    """Return what standardization subtracts from each column of a model, and what it then divides it by."""
-    shifts, scales = np.zeros(model.info["columns"]), np.ones(model.info["columns"])
-    transform, column = model._transform, 0
-    if transform["recipe"].get("hash_bits"):
-        return shifts, scales
-    for feature, fitted in zip(transform["recipe"].get("features", []), transform.get("blocks") or [], strict=True):
-        if feature.get("standardize"):
-            shifts[column], scales[column] = fitted.get("mean", 0), fitted["deviation"]
-        if feature["kind"] == "category":
-            column += len(fitted.get("values", [])) // max(1, len(feature.get("parts", [])))
-        else:
-            column += 1 + len(fitted.get("edges", []))
-        column += bool(fitted.get("indicator") or fitted.get("other"))
-    return shifts, scales
 
 
 def warn_of_rounding(matrix: NDArray[Any]) -> None:

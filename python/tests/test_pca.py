@@ -55,7 +55,7 @@ def test_variance_of_documents(center):
 def test_missing_cells_and_a_large_offset(frame):
     frame["b"] += 1e9
     with pytest.warns(ParleyWarning, match="column 1 of X varies too little"):
-        LSI(1, center=True).fit(frame)
+        LSI(1, center=True).fit(frame.to_numpy())
     frame.loc[::10, "a"] = np.nan
     frame = frame.rename(columns={"c": "y"})  # It must not be taken for a label.
     with pytest.warns(ParleyWarning, match="a missing cell counts as the mean"):

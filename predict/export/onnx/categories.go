@@ -78,15 +78,9 @@ func (g *featureGraph) partID(f feature.Fitted, part int, values numbering[strin
 // idByText looks a string input up. ONNX cannot normalize it, so the dictionary has all usual spellings.
 func (g *featureGraph) idByText(f feature.Fitted, part int, values numbering[string]) string {
 	column, texts := f.Parts[part].Column, numbering[string]{"": int64(len(values))}
-	names := slices.AppendSeq(slices.Clone(g.rules.Markers), maps.Keys(values))
-	for _, alias := range f.Aliases(part) {
-		names = append(names, alias[0])
-	}
-	for _, name := range names {
-		for _, text := range feature.Spellings(name) {
-			if id, ok := values[f.Category(part, text, &g.rules)]; ok {
-				texts[text] = id
-			}
+	for text, category := range f.UsualTexts(part, slices.Collect(maps.Keys(values)), &g.rules) {
+		if id, ok := values[category]; ok {
+			texts[text] = id
 		}
 	}
 	if id, ok := values[feature.MissingCategory]; ok && !g.hasEmptyCategory(column) {

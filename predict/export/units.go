@@ -1,0 +1,75 @@
+package export
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/datashard/format/npz"
+	"parley/internal/artifact"
+	"parley/internal/feature"
+	"parley/internal/report/display"
+)
+
+// units say how the columns of a model follow from features in the units of the data: a column is (x - mean) / scale.
+type units struct{ mean, scale []float64 }
+
+// unitsOf returns the units of a model's columns. They are nil for hashed columns, and for sparse rows that are not
+// scaled, whose millions of columns would only get zeros and ones. t may be nil.
+func unitsOf(t *feature.Transform, columns int64) (u units) {
+	scale := 1.0
+	if t != nil && t.KeepsColumns() {
+		factor, _ := t.SparseSteps()
+		scale = 1 / float64(factor)
+	}
+	if !t.NamesAllColumns() && scale == 1 {
+		return u
+	}
+	u = units{make([]float64, columns), slices.Repeat([]float64{scale}, int(columns))}
+	for _, f := range t.Fitted() {
+		if first, _ := f.Span(); f.IsNumeric() && f.Standardize {
+			u.mean[first], u.scale[first] = f.Mean, f.Deviation
+		}
+	}
+	return u
+}
+
+// withUnits adds the arrays mean and scale. A centered topic model has a tensor of that name, in the units of its
+// columns. It is kept as feature_mean, and mean includes it, so that one formula serves all models.
+func withUnits(arrays []npz.Array, u units, params *artifact.TensorFile) ([]npz.Array, error) {
+	if u.mean == nil {
+		return arrays, nil
+	}
+	if i := slices.IndexFunc(arrays, func(a npz.Array) bool { return a.Name == "mean" }); i >= 0 {
+		center, err := params.Float32("mean")
+		if err != nil {
+			return nil, err
+		}
+		for j := range min(len(center), len(u.mean)) {
+			u.mean[j] += float64(u.scale[j] * float64(center[j]))
+		}
+		arrays[i].Name = "feature_mean"
+	}
+	return append(arrays, numberArray("mean", "<f8", len(u.mean), u.mean), numberArray("scale", "<f8", len(u.scale), u.scale)), nil
+}
+
+// Warning returns what the user of an exported file must know before applying it to raw values, or "".
+func (f Format) Warning(m *artifact.Model) (string, error) {
+	if !slices.Contains([]string{"npz", "csv", "liblinear", "safetensors"}, f.Name) || m.Kind == "als" {
+		return "", nil
+	}
+	t, err := m.UnindexedTransform()
+	if err != nil || t == nil {
+		return "", err
+	}
+	const convert = "parley data convert --model writes the features"
+	if reasons := unsupported(t); f.Name == "npz" && reasons != nil {
+		return fmt.Sprintf("the arrays are not enough to apply the model to raw rows: %s; %s, and --to onnx or sql may "+
+			"have these steps", display.Abbreviate(reasons, 3), convert), nil
+	}
+	if changed := t.Rescaled(); f.Name != "npz" && changed != nil {
+		return fmt.Sprintf("the weights do not apply to the raw values of %s, which the model standardizes, scales or "+
+			"takes the logarithm of: --to npz has their means and scales, and %s",
+			display.Abbreviate(changed, 5), convert), nil
+	}
+	return "", nil
+}
