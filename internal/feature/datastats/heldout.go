@@ -78,8 +78,10 @@ func (f *Collector) countHeldLabels(m *plan.Manifest) {
 	if m.LabelCodes {
 		labels, _ = f.total().Codes()
 	}
+	named := plan.Manifest{Labels: manifestLabels(labels), Classes: m.Classes}
+	named.NameLabels() // the rows have only the numbers of the classes in a file of labels
 	trained := map[string]int64{}
-	for _, l := range manifestLabels(labels) {
+	for _, l := range named.Labels {
 		trained[l.Text()] = l.Rows
 	}
 	for i, l := range m.Labels {
