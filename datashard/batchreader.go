@@ -167,7 +167,7 @@ func (l *Loader) KeptCells(ctx context.Context, rows int64, each func(*table.Bat
 // model input, as with a line of measurement units below a csv header.
 func (r *BatchReader) countBlank(run rowRun) {
 	p, b := r.features, &r.batch
-	if s := p.schema.source; !s.Unlabeled || !job.IsDelimited(s.Format) {
+	if s := p.schema.source; !s.Unlabeled || !job.IsDelimited(s.Format) || p.schema.Sparse() {
 		return
 	}
 	rows := p.applier.Blank()

@@ -33,6 +33,11 @@ func (d *decoder) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 		c.Only(runs)
 	}
 	wide := d.listing.readWide(c)
+	if !c.Schema().Sparse {
+		if s, err := d.openWideStrings(ctx, c, id, f); s != nil || err != nil {
+			return s, err
+		}
+	}
 	if id.ByRows && !c.Schema().Sparse {
 		first := func(part int) int64 { return c.Rows() * int64(part) / int64(id.Parts) }
 		c.OnlyPart(columnar.Run{From: first(id.Part), To: first(id.Part + 1)})
@@ -103,7 +108,11 @@ func (d *decoder) columnsOf(schema columnar.Schema, path string) (*chosenColumns
 	if err != nil {
 		return nil, err
 	}
-	c = &chosenColumns{schema, &fileHeader{Names: names, Cells: len(want), Unpacked: u}, want}
+	h := &fileHeader{Names: names, Cells: len(want), Unpacked: u}
+	d.measuring.Lock()
+	h.textVectors = d.inStrings
+	d.measuring.Unlock()
+	c = &chosenColumns{schema, h, want}
 	d.lastColumns.Store(c)
 	return c, nil
 }

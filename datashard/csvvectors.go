@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 
-	"parley/datashard/format/csv"
 	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
@@ -14,33 +13,12 @@ import (
 // A cell of a csv file can hold a vector, such as [0.1, 0.2]. Its elements become columns that all have the position
 // of that cell, and rowParser.splitVectors takes it apart.
 
-// measureVectors sets h.Lengths from the first rows of a csv file.
-func (l *Listing) measureVectors(h *fileHeader, rows []byte) {
-	const enoughScalars = 20
-	var b table.Batch
-	p := csv.Parser{Dialect: h.Dialect, Columns: h.Cells, Header: h.Header,
-		Want: buffer.Map(table.FirstColumns(len(h.Names)), h.Positions.of)}
-	p.Parse(&b, nil, rows[:csv.CompleteLength(rows, h.Dialect)])
-	h.Lengths = map[string]int{}
-	for i, name := range h.Names {
-		lengths := table.ListLengths{}
-		for row := 0; row < b.Rows && (len(lengths) > 1 || lengths[1] < enoughScalars); row++ {
-			lengths[cell.VectorLength(b.Columns[i].Cell(row))]++
-			delete(lengths, 0)
-		}
-		if length, even := lengths.Usual(); 1 < length && length <= maxElements && (even || l.asksForNumbers(name)) {
-			h.Lengths[name] = length
-		}
-	}
-}
-
-// vectorInCells returns the length of the vector as which a csv column is read, or 0. It is that of the model, or else
-// that of the first file in which the column has vectors.
+// vectorInCells returns the length of the vector as which a column of text is read, or 0. It is that of the model,
+// or else that of the first file in which the column has vectors.
 func (l *Listing) vectorInCells(name string, measured []*fileLayout) int {
-	s, length := l.source, l.model().VectorLength(name)
+	length := l.model().VectorLength(name)
 	first := slices.IndexFunc(measured, func(f *fileLayout) bool { return f.Lengths[name] > 0 })
-	explores := s.ShowTypes && s.GivenRead[name] == "" && !s.Spec.Mentions(name)
-	if length == 0 && first >= 0 && (explores || l.asksForNumbers(name)) {
+	if length == 0 && first >= 0 && l.wantsVector(name) {
 		return measured[first].Lengths[name]
 	}
 	return length
@@ -93,9 +71,9 @@ func (r *rowParser) splitVectors(want []int, lengths map[string]int) {
 func (r *rowParser) parseVectors(c *table.Column, name string, length int) []float64 {
 	all := slices.Repeat([]float64{math.NaN()}, r.table.Rows*length)
 	for row := range r.table.Rows {
-		vector, ok := cell.AppendVector(all[row*length:][:0:length], c.Cell(row))
-		if !ok {
-			r.table.Bad.Mark(row, "number", table.WhyNoVector(name))
+		vector, err := cell.AppendVector(all[row*length:][:0:length], c.Cell(row))
+		if err != nil {
+			r.table.Bad.Mark(row, "number", table.WhyNoVector(name, err))
 		} else if len(vector) > 0 && len(vector) != length {
 			r.table.Bad.Mark(row, table.BadLength, table.WhyBadLength(name, len(vector), length))
 		}

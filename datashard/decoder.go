@@ -31,6 +31,7 @@ type decoder struct {
 
 	measuring sync.Mutex
 	measured  map[string]table.ListLengths // the results of measure, by column
+	inStrings textVectors                  // the result of measureStrings
 
 	// These fields describe the separate label file Source.Labels, if there is one.
 	number  func(dst, label []byte) ([]byte, string) // see numberLabel
@@ -81,10 +82,13 @@ func (d *decoder) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, e
 			_ = disk.Close() // read only
 		}
 		s, err := d.openText(ctx, f, unpackedInfo{}, id.Separator)
-		if err != nil || d.listing.where == nil {
-			return s, err
+		if err == nil && d.listing.where != nil {
+			s, err = d.filterText(ctx, s, &d.listing.files[id.File])
 		}
-		return d.filterText(ctx, s, &d.listing.files[id.File])
+		if err != nil {
+			return nil, err
+		}
+		return d.openWideText(ctx, s, id)
 	}
 	defer f.close() // read only
 	if err := d.checkStored(f); err != nil {
@@ -166,7 +170,7 @@ func (d *decoder) openSidecar(ctx context.Context, path string, do func(r io.Rea
 }
 
 // readVocabulary reads Source.Vocab, which names the columns of a bag of words.
-func (d *decoder) readVocabulary(ctx context.Context, columns int64) (words []string, err error) {
+func (d *decoder) readVocabulary(ctx context.Context, columns int64) (words bow.Vocabulary, err error) {
 	err = d.openSidecar(ctx, d.source.Vocab, func(r io.Reader, name string) (err error) {
 		words, err = bow.ReadVocabulary(r, name, columns)
 		return err

@@ -32,12 +32,12 @@ type fileHeader struct {
 	Cells     int               `json:",omitempty"`
 	Positions cellOrder         `json:",omitempty"` // the cell of each of Names; nil: they are in order
 	Dropped   map[string]string `json:",omitempty"` // kinds of the columns that are not read, as in plan.Manifest
-	Lengths   map[string]int    `json:",omitempty"` // of the vectors that csv columns seem to hold
 	Dialect   csv.Dialect       `json:",omitzero"`
 	Lines     int64             `json:",omitempty"` // the number of lines before the first row
 	Blanks    int64             `json:",omitempty"` // empty lines at its very beginning
 	CRC       uint32            `json:",omitempty"` // CRC32C of the lines before the first row
 	Blank     bool              `json:",omitempty"` // the file is an empty part of a csv dataset
+	NoRows    bool              `json:",omitempty"` // it is csv with only a header
 	FFM       bool              `json:",omitempty"` // the file is in libffm format
 	SharedIDs bool              `json:",omitempty"` // its libffm fields share feature ids
 	Colons    bool              `json:",omitempty"` // it has "::" between its cells
@@ -51,8 +51,10 @@ type fileHeader struct {
 	Twins  []string `json:",omitempty"` // see jsonl.Twins
 	Header []string `json:",omitempty"` // as in csv.Layout
 	Doubt  string   `json:",omitempty"` // the text of a HeaderWarning
+	textVectors
 
-	all csv.Layout // of a csv file, with the columns that are not read
+	all      csv.Layout       // of a csv file, with the columns that are not read
+	measured []columnar.Field // the columns of a text file that has Widths
 }
 
 // fits reports whether a file was read with the dataset's separator. It is false for a nil header.
@@ -157,8 +159,10 @@ func (d *decoder) readFirstFields(f *textFile, h *fileHeader, head []byte) error
 	if d.listing.matchesNames {
 		h.Twins = jsonl.Twins(endLine(head), names)
 	}
+	names = slices.DeleteFunc(names, func(name string) bool { return !d.source.selects(name) })
+	d.listing.measureJSON(h, names, endLine(head))
 	if !d.listing.infersFields() || d.source.Unlabeled || d.source.Spec.Stream && d.source.Like != nil {
-		h.Fields = slices.DeleteFunc(names, func(name string) bool { return !d.source.selects(name) })
+		h.Fields = names
 	}
 	return nil
 }
@@ -187,7 +191,7 @@ func (d *decoder) readLayout(f *textFile, h *fileHeader, head []byte, separator 
 		h.skip(f, head[:next])
 		h.Lines = int64(bytes.Count(head[:next], []byte{'\n'}))
 	}
-	d.listing.measureVectors(h, head[min(l.Next, len(head)):])
+	d.listing.measureCSV(h, head[min(l.Next, len(head)):])
 	return nil
 }
 

@@ -64,6 +64,7 @@ func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *jsonField
 	if len(s.names) == 0 && sc.source.Like == nil {
 		return sc.noFields(ctx)
 	}
+	s.names = s.withStringVectors(s.names)
 	s.addNames(sc.listing.expectedNames())
 	known := table.NewIndex(s.names)
 	for _, name := range s.names {
@@ -72,6 +73,23 @@ func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *jsonField
 		}
 	}
 	return nil
+}
+
+// withStringVectors returns the names of fields, with the elements in place of each string that is read as a vector.
+func (s *Schema) withStringVectors(names []string) (all []string) {
+	measured := slices.DeleteFunc(slices.Clone(s.distinct), func(l *fileLayout) bool { return len(l.Lengths) == 0 })
+	known := table.NewIndex(names)
+	for _, name := range names {
+		length := s.listing.vectorInCells(name, measured)
+		if length == 0 || !s.listing.infersFields() || known.Has(table.Element(name, 0)) {
+			all = append(all, name)
+			continue
+		}
+		for k := range length {
+			all = append(all, table.Element(name, k))
+		}
+	}
+	return all
 }
 
 // hasModelInputs reports whether the columns that are known include all inputs of the model that predicts.

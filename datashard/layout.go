@@ -153,7 +153,7 @@ func (h fileHeader) withNames(rename func(string) string) *fileHeader {
 	}
 	u.Kinds, u.Types, u.Zones = withKeys(u.Kinds, rename), withKeys(u.Types, rename), withKeys(u.Zones, rename)
 	u.Vectors = withKeys(u.Vectors, func(name string) string { return table.VectorOf(rename(table.Element(name, 0))) })
-	h.Lengths = withKeys(h.Lengths, rename)
+	h.Lengths, h.Widths = withKeys(h.Lengths, rename), withKeys(h.Widths, rename)
 	return &h
 }
 
@@ -232,6 +232,10 @@ func nameList(names []string) string {
 
 // checkUnpacked checks that all decoded files have the same kind of rows, and sets the row format.
 func (s *Schema) checkUnpacked() error {
+	if slices.ContainsFunc(s.distinct, func(l *fileLayout) bool { return l.Unpacked.Wide.Vector != "" }) {
+		// A text file without rows has no vectors by which it would have been recognized.
+		s.distinct = slices.DeleteFunc(s.distinct, func(l *fileLayout) bool { return l.Blank || l.NoRows })
+	}
 	s.unpacked = s.distinct[0].Unpacked
 	s.unpacked.Types = maps.Clone(s.unpacked.Types)
 	for _, l := range s.distinct {

@@ -14,20 +14,24 @@ import (
 	"parley/internal/rows/table"
 )
 
-const (
-	// measuredElements is how many elements of lists, from the beginning of a dataset, decide the length of its vectors.
-	// Since that does not depend on the files, all of them get the same columns. A list counts for at most 100, so these
-	// are 1,000 long lists, and enough short ones to find the rare baskets with more items.
-	measuredElements = 100_000
-	// maxElements is the length of the longest vector.
-	maxElements = 1 << 16
-)
+// measuredElements is how many elements of lists, from the beginning of a dataset, decide the length of its vectors.
+// Since that does not depend on the files, all of them get the same columns. A list counts for at most 100, so these
+// are 1,000 long lists, and enough short ones to find the rare baskets with more items.
+const measuredElements = 100_000
 
 // withLists makes the lists of a file readable, as far as the source asks for them. Jobs that do not name a list leave
 // it out, as they always have, except for Spark's vectors.
 func (d *decoder) withLists(ctx context.Context, c columnSource) (columnSource, error) {
+	inStrings, err := d.measureStrings(ctx, c.Schema().Fields)
+	if err != nil {
+		return nil, err
+	}
 	return withLists(c, func(f columnar.Field) (listUse, error) {
-		if length := d.listing.model().VectorLength(f.Name); length > 0 || f.List == 0 {
+		length := d.listing.model().VectorLength(f.Name)
+		if length == 0 && inStrings.Lengths[f.Name] > 0 && d.listing.wantsVector(f.Name) {
+			length = inStrings.Lengths[f.Name]
+		}
+		if length > 0 || f.List == 0 {
 			return listUse{length: length}, nil
 		}
 		named := f.List == columnar.SparkVectors || d.listing.asksFor(f.Name)
@@ -38,7 +42,7 @@ func (d *decoder) withLists(ctx context.Context, c columnSource) (columnSource, 
 			return listUse{tags: true}, nil
 		}
 		lengths, err := d.measure(ctx, f.Name)
-		if length, even := lengths.Usual(); length <= maxElements && (even || named) {
+		if length, even := lengths.Usual(); length <= cell.MaxElements && (even || named) {
 			return listUse{length: length, tags: length == 0 && f.List == columnar.NullLists && named}, err
 		}
 		return listUse{}, err

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"parley/datashard/format/bow"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -175,10 +176,11 @@ func (sc *Scanner) readSchema(ctx context.Context, headers []*fileHeader, fields
 		return nil, err
 	}
 	if sc.source.Vocab != "" {
-		s.names, err = sc.decoder.readVocabulary(ctx, s.unpacked.Columns)
+		vocabulary, err := sc.decoder.readVocabulary(ctx, cmp.Or(s.unpacked.Columns, bow.AnyColumns))
 		if err != nil {
 			return nil, err
 		}
+		s.names, s.unsureWords = vocabulary.Words, vocabulary.Unsure
 	}
 	return s, s.compile()
 }

@@ -88,6 +88,9 @@ func (s *ScanResult) NeedsFit() bool {
 	if s.source.Fitted != nil {
 		return false
 	}
+	if s.source.Vocab != "" && s.schema.unpacked.Columns == 0 { // only the ids can show that the vocabulary is theirs
+		return true
+	}
 	if spec.Quality != nil || spec.Split != nil || spec.Earlier != "" || s.schema.plan.NeedsFit() {
 		return true
 	}

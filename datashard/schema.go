@@ -33,6 +33,7 @@ type Schema struct {
 
 	speller     *table.Speller  // of the needed columns, including Source.Spellings
 	exactFields map[string]bool // the folded names of jsonl fields that match only as they are spelled
+	unsureWords bool            // as bow.Vocabulary.Unsure
 }
 
 // Columns returns the names of the raw columns, or nil if the format has none.
@@ -72,7 +73,7 @@ func (s *Schema) KindsWithLevels() map[string]string {
 // VectorLength returns the length of a vector whose elements are columns, or 0 if there is none of that name.
 func (s *Schema) VectorLength(name string) int { return s.vectors[name] }
 
-// Wide returns the columns of Parquet files whose wide vectors are read as sparse rows.
+// Wide returns the columns of files whose wide vectors are read as sparse rows.
 func (s *Schema) Wide() WideColumns { return s.unpacked.Wide }
 
 // Tags returns the columns that have lists of strings.
@@ -145,6 +146,11 @@ func (s *Schema) warnings() (all []param.Warning) {
 		all = append(all, param.Warning{Code: "shared_feature_ids",
 			Message: s.source.Path + ": the fields of its libffm rows share feature ids, and fields are ignored, so such features are merged: give each field its own feature ids"})
 	}
+	if s.unsureWords {
+		all = append(all, param.Warningf("vocabulary_order", "%s: its lines have numbers that are not the ids of the "+
+			"columns, so the first line names the first column, and so on: if the words are in another order, the terms "+
+			"have wrong names; write only the words in the order of the columns, or each with its id", s.source.Vocab))
+	}
 	for _, name := range s.unpacked.Periods {
 		if s.source.Spec.Read[name] == cell.Undecided {
 			all = append(all, param.Warningf("unread_notation", "%s: column %s has periods of pandas, which are stored as "+
@@ -158,10 +164,17 @@ func (s *Schema) warnings() (all []param.Warning) {
 				table.Quote(name), strings.ReplaceAll(kind.WhyUnsupported(), "COLUMN", name)))
 		}
 	}
+	measured := s.layouts[max(0, slices.IndexFunc(s.layouts, func(l *fileLayout) bool { return !l.Blank && !l.NoRows }))]
 	for _, name := range s.names {
-		if s.layouts[0].Lengths[name] > 0 && s.plan.WouldUse(name) && !s.source.Spec.Mentions(name) {
+		if measured.Lengths[name] > 0 && s.plan.WouldUse(name) && !s.source.Spec.Mentions(name) {
 			all = append(all, param.Warningf("unread_notation", "%s: column %s has vectors, but is read as text: "+
 				"data.read.%s=number makes features of their elements", s.source.Path, table.Quote(name), name))
+		}
+		width := measured.Widths[name]
+		if width > 0 && s.plan != nil && !s.source.Spec.Mentions(name) && !s.source.ignores(name) {
+			all = append(all, param.Warningf("unread_notation", "%s: column %s has vectors of %d numbers, which are "+
+				"only read without other features: set data.features=[{numeric: %s}], or data.read.%[4]s=ignore",
+				s.source.Path, table.Quote(name), width, name))
 		}
 	}
 	return append(all, coltype.Unread(s.source.Path, s.kinds)...)

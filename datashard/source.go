@@ -45,7 +45,8 @@ type Source struct {
 	// Spellings are names of columns in related data, such as the training data. A column that differs from one of them
 	// only in case gets that name. Those that Spec and Fitted name need not be listed.
 	Spellings []string `json:"-"`
-	// Labels and Vocab are the optional label and vocabulary files of uci-bow, matrix-market and idx.
+	// Labels and Vocab are the optional label and vocabulary files of uci-bow, matrix-market and idx. libsvm may
+	// have a vocabulary too.
 	Labels, Vocab string
 	// Classes is the training data's label file, which defines the classes. Empty means Labels.
 	Classes string

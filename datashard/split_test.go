@@ -183,6 +183,8 @@ func TestSharedScan(t *testing.T) {
 		"csv":               {[]string{"x.csv", header + salesAs(plain, rows)}, true},
 		"csv, other orders": {[]string{"a.csv", "\n", "b.csv", header + salesAs(plain, rows[:900]), "c.csv.gz", gzipped("shop,label,price\n" + salesAs("%[3]s,%[1]d,%[2]s", rows[900:]))}, true},
 		"csv, quotes":       {[]string{"x.csv", header + salesAs(`%d,%s,"%s`+"\n"+`"`, rows)}, false},
+		"spaces":            {[]string{"x.txt", "# label price shop\n" + salesAs("%d %s s%s", rows) + "# the end\n"}, true},
+		"spaces, aligned":   {[]string{"x", "label  price  shop\n" + salesAs("%5d %8s0\ts%s ", rows)}, true},
 		"jsonl, late field": {[]string{"x.jsonl", salesAs(object, rows[:2900]) + salesAs(`{"late": 1, `+object[1:], rows[2900:])}, true},
 		"parquet":           {[]string{"a.parquet", salesAs("parquet", rows[:2500]), "b.parquet", salesAs("parquet", rows[2500:])}, true},
 	} {

@@ -73,7 +73,7 @@ func (d *decoder) numberWords(ctx context.Context, path string, words int64) (nu
 		return nil, nil
 	case d.source.Vocab != "" && m.Words != nil:
 		own, err := d.readVocabulary(ctx, words)
-		return bow.Numbers(own, m.Words), err
+		return own.Numbers(m.Words), err
 	case words == m.Columns:
 		return nil, nil
 	case m.Words == nil:

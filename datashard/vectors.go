@@ -1,6 +1,7 @@
 package datashard
 
 import (
+	"errors"
 	"math"
 	"slices"
 
@@ -94,20 +95,22 @@ func (t *listTable) NextTable(dst *table.Batch, want []int) error {
 func (t *listTable) transpose(dst []float64, stride int, cells *table.Column, origin elementOrigin) (missing []bool) {
 	isList := t.columnSource.Schema().Fields[origin.field].List.HasNumbers()
 	for row := range t.read.Rows {
-		vector, ok := []float64(nil), true
+		vector, err := []float64(nil), error(nil)
 		switch {
 		case cells.IsMissing(row):
 		case !isList && cells.Kind == table.Text:
-			vector, ok = cell.AppendVector(nil, cells.Cell(row))
+			vector, err = cell.AppendVector(nil, cells.Cell(row))
 		case !isList:
 			vector = badVector(1, origin.length)
 		default:
 			vector = columnar.Numbers(cells.Cell(row))
 		}
-		if ok && len(vector) == 0 {
+		if err != nil {
+			vector = badVector(0, origin.length)
+		} else if len(vector) == 0 {
 			vector, missing = make([]float64, origin.length), buffer.Resize(missing, t.read.Rows)
 			missing[row] = true
-		} else if !ok || len(vector) != origin.length {
+		} else if len(vector) != origin.length {
 			vector = badVector(len(vector), origin.length)
 		}
 		for k, x := range vector[origin.element:][:len(dst)/stride] {
@@ -121,7 +124,11 @@ func (t *listTable) transpose(dst []float64, stride int, cells *table.Column, or
 // rows, but as cells these pass through filters, caches and other trainers, and count in the data hash.
 const badLengthNaN = 0x7FFA_BAD1
 
-// badVector returns the elements that stand for a vector of the wrong length.
+// errMalformedString stands for any error of cell.AppendVector, since a badVector cannot say which it was.
+var errMalformedString = errors.New("give a list of numbers, or (size,[indices],[values]) with a value for each " +
+	"index and distinct indices below the size")
+
+// badVector returns the elements that stand for a vector of the wrong length, which is 0 for a malformed string.
 func badVector(length, want int) []float64 {
 	return slices.Repeat([]float64{math.Float64frombits(badLengthNaN<<32 | uint64(length))}, want)
 }
@@ -137,7 +144,9 @@ func markBadVectors(b *table.Batch, name func(column int) string, length func(ve
 		last = vector
 		c.Expand()
 		for row, x := range c.Numbers {
-			if bits := math.Float64bits(x); bits>>32 == badLengthNaN {
+			if bits := math.Float64bits(x); bits == badLengthNaN<<32 {
+				b.Bad.Mark(row, "number", table.WhyNoVector(vector, errMalformedString))
+			} else if bits>>32 == badLengthNaN {
 				b.Bad.Mark(row, table.BadLength, table.WhyBadLength(vector, int(uint32(bits)), length(vector)))
 			}
 		}

@@ -16,7 +16,7 @@ import (
 	"parley/internal/rows/table"
 )
 
-// WideColumns names the columns of a Parquet file that is read as sparse rows, because its features are one of Spark's
+// WideColumns names the columns of a file that is read as sparse rows, because its features are one of Spark's
 // vectors with too many elements for a column each. It is the zero value for other data.
 type WideColumns struct {
 	Vector, Label string
@@ -29,10 +29,20 @@ func (l *Listing) hasSparseRows(c *columnar.File) bool {
 	return l.readWide(c).Vector != "" || c.Schema().Sparse
 }
 
-// readWide makes a file sparse if a wide vector holds its features. That is so if the model takes sparse rows, if the
-// job lists just that vector, or if nothing else could be a feature. A draft also prefers the vector to other columns.
-func (l *Listing) readWide(c *columnar.File) (w WideColumns) {
-	s, fields := l.source, c.Schema().Fields
+// readWide makes a file sparse if a wide vector of Spark's own type holds its features.
+func (l *Listing) readWide(c *columnar.File) WideColumns {
+	w := l.chooseWide(c.Schema().Fields, c.Schema().Sparse)
+	if w.Vector != "" {
+		c.ReadWide(w.Vector, w.Label, l.source.Keep)
+	}
+	return w
+}
+
+// chooseWide returns the columns of a file if a wide vector holds its features. That is so if the model takes sparse
+// rows, if the job lists just that vector, or if nothing else could be a feature. A draft also prefers the vector to
+// other columns. isPair says that the file has only the vector and one numeric column.
+func (l *Listing) chooseWide(fields []columnar.Field, isPair bool) (w WideColumns) {
+	s := l.source
 	if !slices.ContainsFunc(fields, func(f columnar.Field) bool { return f.Width > 0 }) {
 		return w
 	}
@@ -52,7 +62,7 @@ func (l *Listing) readWide(c *columnar.File) (w WideColumns) {
 			vectors = append(vectors, f.Name)
 		case f.Width > 0 || !f.Unsupported && !f.Index && !coltype.IsIDName(f.Name, feature.Rules):
 			others = append(others, f.Name)
-		case !c.Schema().Sparse: // a single numeric column may be a label such as class_id
+		case !isPair: // a single numeric column may be a label such as class_id
 			continue
 		}
 		if f.Kind == table.Number {
@@ -68,9 +78,9 @@ func (l *Listing) readWide(c *columnar.File) (w WideColumns) {
 	}
 	others = slices.DeleteFunc(others, func(name string) bool { return name == w.Label })
 	wanted := len(vectors) == 1 && (len(listed) > 0 || len(others) == 0)
-	switch model := l.model(); {
+	switch {
 	case scores:
-		wanted = len(vectors) == 1 && (model == nil || model.TakesSparse())
+		wanted = len(vectors) == 1 && l.scoresSparseRows()
 	case s.ShowTypes: // a mere profile shows the table
 		prefers := given && slices.Contains(numeric, w.Label) && s.Where == "" && s.Spec.Text == nil
 		wanted = len(vectors) > 0 && s.Spec.Label != nil && (prefers || len(listed) > 0 || len(others) == 0)
@@ -82,7 +92,6 @@ func (l *Listing) readWide(c *columnar.File) (w WideColumns) {
 	if l.source.Unlabeled {
 		w.Label = ""
 	}
-	c.ReadWide(w.Vector, w.Label, l.source.Keep)
 	return w
 }
 

@@ -2,6 +2,7 @@ package predict
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,9 +49,9 @@ func (r *RowEncoder) setField(sent []byte, c Cell) {
 			r.setInput(i, c, bytes.Equal(name, sent))
 		}
 	} else if below != nil && r.schema.transform.VectorLength(string(name)) > 0 {
-		vector, ok := cell.AppendVector(nil, c.Text)
-		if !ok || c.Plain {
-			r.Reject("%s", table.WhyNoVector(string(name)))
+		vector, err := cell.AppendVector(nil, c.Text)
+		if err != nil || c.Plain {
+			r.Reject("%s", table.WhyNoVector(string(name), cmp.Or(err, cell.ErrNoVector)))
 		}
 		r.SetVector(string(sent), vector)
 	} else {

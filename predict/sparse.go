@@ -11,6 +11,7 @@ import (
 
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/vw"
+	"parley/internal/parse/cell"
 	"parley/internal/parse/decimal"
 	"parley/internal/rows/batch"
 	"parley/internal/rows/table"
@@ -114,10 +115,34 @@ func (r *RowEncoder) line(c Cell) {
 	case len(text) > 0 && text[0] == '#':
 		r.Reject("field %q is a comment: expected %s", FeaturesField, r.example())
 	}
+	if !r.schema.vw && isVector(text) {
+		r.vector(text)
+		return
+	}
 	if !r.schema.vw && libsvm.IsFFM(text) {
 		text = libsvm.AppendWithoutFields(nil, text)
 	}
 	r.appendText(text)
+}
+
+// isVector reports whether a text is meant as a vector, which has brackets unlike a line of libsvm.
+func isVector(text []byte) bool {
+	return cell.IsSparseVector(text) || bytes.HasPrefix(bytes.TrimPrefix(text, []byte("DenseVector(")), []byte("["))
+}
+
+// vector adds a vector that is written as text, as Spark does it, to the current row.
+func (r *RowEncoder) vector(text []byte) {
+	var v cell.SparseVector
+	if err := v.Parse(text); err != nil {
+		r.Reject("%s", table.WhyNoVector(FeaturesField, err))
+	} else if r.schema.hashBits == 0 && v.Size != r.schema.columns {
+		r.Reject("%s", table.WhyBadLength(FeaturesField, v.Size, r.schema.columns))
+	}
+	var id, value [32]byte
+	for _, e := range v.Elements {
+		r.feature(strconv.AppendInt(id[:0], int64(r.schema.firstID+e.Index), 10),
+			Cell{Text: strconv.AppendFloat(value[:0], e.Value, 'g', -1, 32)})
+	}
 }
 
 func (r *RowEncoder) example() string {

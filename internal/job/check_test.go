@@ -144,7 +144,7 @@ func TestFaultsOfFormats(t *testing.T) {
 		{"csv, columns: [a, b, a]", "cache: on", `train.columns[2]: "a" is a duplicate of item [0]; keep one of them`},
 		{"jsonl, columns: [a], labels: b, vocab: c", "cache: on", "train.columns: does nothing for format jsonl, only for csv, tsv or spaces" + end + "\n" +
 			"train.labels: does nothing for format jsonl, only for uci-bow, matrix-market or idx" + end + "\n" +
-			"train.vocab: does nothing for format jsonl, only for uci-bow or matrix-market" + end},
+			"train.vocab: does nothing for format jsonl, only for uci-bow, matrix-market or libsvm" + end},
 		{"parquet, version: 3, as_of: 2024-01-31", "cache: on", "train.as_of: cannot be used together with data.train.version; keep one of them"},
 		{"parquet, as_of: yesterday", "cache: on", "train.as_of: must be a time such as 2024-01-31 or 2024-01-31T07:05:00Z, not yesterday"},
 		{"csv", "stage: 'gs://bucket/x'", "stage: must be a directory shared by all trainers, or an s3:// URL"},

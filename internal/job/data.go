@@ -41,7 +41,7 @@ type Source struct {
 	Format  string   `json:"format" jsonschema:"enum=libsvm,enum=vw,enum=csv,enum=tsv,enum=spaces,enum=jsonl,enum=text,enum=documents,enum=uci-bow,enum=matrix-market,enum=arrow,enum=parquet,enum=idx,enum=avro" jsonschema_description:"File format; inferred from the file name or contents by default, otherwise libsvm."`
 	Columns []string `json:"columns,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column names for csv, tsv and spaces files without a header."`
 	Labels  string   `json:"labels,omitempty" jsonschema:"minLength=1" jsonschema_description:"Label file, for uci-bow, matrix-market and idx."`
-	Vocab   string   `json:"vocab,omitempty" jsonschema:"minLength=1" jsonschema_description:"Vocabulary file, for uci-bow and matrix-market."`
+	Vocab   string   `json:"vocab,omitempty" jsonschema:"minLength=1" jsonschema_description:"Vocabulary file, for uci-bow, matrix-market and libsvm."`
 	Catalog string   `json:"catalog,omitempty" jsonschema:"minLength=1" jsonschema_description:"URL of the REST catalog of an Iceberg table, in place of a path."`
 	// Without Version, a job keeps the version that it began with.
 	Version TableVersion `json:"version,omitempty" jsonschema:"minLength=1" jsonschema_description:"Version of a Delta table, or snapshot id, branch or tag of an Iceberg table; the latest by default."`

@@ -39,8 +39,17 @@ func IsDelimited(format string) bool { return slices.Contains(delimitedFormats, 
 // HasLabelFile reports whether the labels of a format are in a separate file.
 func HasLabelFile(format string) bool { return slices.Contains(labelFileFormats, format) }
 
-// HasVocabFile reports whether a separate file may name the columns of a format.
+// HasVocabFile reports whether a format is a bag of words, whose columns a model matches by their vocabulary file.
 func HasVocabFile(format string) bool { return slices.Contains(vocabFileFormats, format) }
+
+// MatchedVocab returns the vocabulary file by which a model matches the columns of a dataset, if there is one. That of
+// libsvm rows only names the columns of a new model.
+func (s *Source) MatchedVocab() string {
+	if !HasVocabFile(s.Format) {
+		return ""
+	}
+	return s.Vocab
+}
 
 // formatOfSuffix maps file extensions to formats. Others, such as .txt and .dat, are ambiguous.
 var formatOfSuffix = map[string]string{
@@ -198,7 +207,8 @@ var (
 	}
 	sourceKeyFormats = []formatRule{
 		{"columns", delimitedFormats}, {"catalog", []string{"parquet"}}, {"version", []string{"parquet"}},
-		{"as_of", []string{"parquet"}}, {"where", columnFormats}, {"select", columnFormats}, {"labels", labelFileFormats}, {"vocab", vocabFileFormats},
+		{"as_of", []string{"parquet"}}, {"where", columnFormats}, {"select", columnFormats}, {"labels", labelFileFormats},
+		{"vocab", slices.Concat(vocabFileFormats, []string{"libsvm"})},
 	}
 	textKeyFormats = []formatRule{
 		{"field", columnFormats}, {"label", columnFormats}, {"max_terms", tokenFormats},

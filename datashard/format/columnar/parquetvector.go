@@ -10,9 +10,10 @@ import (
 )
 
 // Spark ML stores a feature vector as a struct of type, size, indices and values; a dense vector has only values. It is
-// read like a list of numbers, unless it has more than maxVectorElements. Such wide vectors can be read as sparse rows.
+// read like a list of numbers, unless it has more than MaxVectorElements. Such wide vectors can be read as sparse rows.
 
-const maxVectorElements = 4096
+// MaxVectorElements is the length of the longest of Spark's vectors that gets a column for each element.
+const MaxVectorElements = 4096
 
 // vectorReader reads Spark's vectors within one row group. Its arrays are for size, indices and values.
 type vectorReader struct {
@@ -49,7 +50,7 @@ func (s *parquetSource) describeVectors(field *Field, c *schemaNode) error {
 		return err
 	case err != nil: // a damaged column is only an error if it is used
 		field.Type = "damaged vector"
-	case length > maxVectorElements:
+	case length > MaxVectorElements:
 		field.Type, field.Width = fmt.Sprintf("vector of %d numbers", length), length
 	default:
 		field.Type, field.List = "vector", SparkVectors
@@ -99,7 +100,7 @@ func (r *vectorReader) next(dst []byte) (cell []byte, null bool, err error) {
 		return append(dst, r.cells[2]...), r.null[2], err
 	}
 	indices, values := Numbers(r.cells[1]), Numbers(r.cells[2])
-	if len(indices) != len(values) || length > 4*maxVectorElements { // a sparse vector can claim any length
+	if len(indices) != len(values) || length > 4*MaxVectorElements { // a sparse vector can claim any length
 		return nil, false, corruptf("a vector of length %d has %d indices and %d values", length, len(indices), len(values))
 	}
 	dst, numbers := growNumbers(dst, length)
@@ -111,7 +112,7 @@ func (r *vectorReader) next(dst []byte) (cell []byte, null bool, err error) {
 }
 
 // finishWide marks the file as sparse if it has just two columns: a numeric label, and a vector with more than
-// maxVectorElements elements.
+// MaxVectorElements elements.
 func (f *File) finishWide() {
 	fields := f.schema.Fields
 	label := slices.IndexFunc(fields, func(f Field) bool { return f.Kind == table.Number })

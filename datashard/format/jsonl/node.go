@@ -1,11 +1,13 @@
 package jsonl
 
 import (
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
+	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 )
 
@@ -126,6 +128,10 @@ func (n *pathNode) value(s *scanner, depth int) bool {
 		if c.start, c.end, hasEscapes, ok = s.quoted(); hasEscapes {
 			c.kind = escaped
 		}
+		if ok && n.items != nil && n.p.Vectors[n.name] > 0 {
+			n.splitVector(s.text[c.start:c.end])
+			return true
+		}
 		n.note(c)
 		return ok
 	case '{':
@@ -160,6 +166,26 @@ func (n *pathNode) value(s *scanner, depth int) bool {
 	c.end = s.i
 	n.note(c)
 	return ok
+}
+
+// splitVector records the elements of a vector that a string holds. They are written after the end of the text.
+func (n *pathNode) splitVector(quoted []byte) {
+	p := n.p
+	p.key = append(p.key[:0], quoted...)
+	vector, err := cell.AppendVector(nil, p.key[:unescape(p.key, quoted)])
+	if err != nil {
+		p.badLength = table.WhyNoVector(n.name, err)
+		return
+	}
+	n.checkLength(len(vector))
+	p.copyText()
+	for i, x := range vector[:min(len(vector), len(n.items))] {
+		if n.items[i] != nil && !math.IsNaN(x) {
+			start := len(p.clean)
+			p.clean = table.AppendNumber(p.clean, x)
+			n.items[i].note(valueSpan{start: start, end: len(p.clean), kind: simple})
+		}
+	}
 }
 
 // note records c as the value of the requested fields that end at n. A key that spells the whole name, such as

@@ -16,7 +16,8 @@ type Parser struct {
 	MarksPlain bool
 	// Arrays lets Want name the elements of arrays: "a.0" is the first element of a.
 	Arrays bool
-	// Vectors has the lengths of vectors. A row is bad if it has another, and some element is wanted.
+	// Vectors has the lengths of vectors. A row is bad if it has another, and some element is wanted. A vector may
+	// also be a string, as cell.AppendVector reads it.
 	Vectors map[string]int
 	// Tags, unless it is nil, reports whether a field may be an array of tags. Its cell is then the text of the array.
 	Tags func(name string) bool
@@ -29,7 +30,7 @@ type Parser struct {
 	line      uint64      // counts the lines, so that a node can tell whether it has occurred in this one
 	cells     []valueSpan // the value of each requested field in the current line
 	twice     *pathNode   // a field that the line has more than once
-	badLength string      // why a vector of the line has the wrong length, or ""
+	badLength string      // why a vector of the line is malformed or has the wrong length, or ""
 	respelled int         // how many of the keys that lead to the current value are spelled otherwise than requested
 
 	scan    scanner
@@ -166,12 +167,17 @@ func (s *scanner) line(m memberHandler) bool {
 	return s.text[s.i] == '\n' || s.fail("the end of the line")
 }
 
+// copyText makes the cells point into p.clean, which may be changed and extended.
+func (p *Parser) copyText() {
+	if !p.cleaned {
+		p.clean, p.cleaned = append(p.clean[:0], p.scan.text...), true
+	}
+}
+
 // fill sets a cell of a column.
 func (p *Parser) fill(column *table.Column, row int, c *valueSpan) {
 	if c.kind == escaped {
-		if !p.cleaned {
-			p.clean, p.cleaned = append(p.clean[:0], p.scan.text...), true
-		}
+		p.copyText()
 		c.end = c.start + unescape(p.clean[c.start:c.end], p.scan.text[c.start:c.end])
 	}
 	column.Start[row], column.End[row], column.Missing[row] = uint32(c.start), uint32(c.end), c.kind == none

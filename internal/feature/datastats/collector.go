@@ -376,6 +376,9 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	if err := f.quality(m, &summary); err != nil {
 		return nil, err
 	}
+	if err := f.checkVocabulary(m, summary.LargestColumn+1); err != nil {
+		return nil, err
+	}
 	final := *m
 	f.complete(&final, &summary)
 	final.Lexicon, final.Languages = nil, f.languages

@@ -2,6 +2,8 @@ package cell
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
 	"math"
 	"regexp"
 	"slices"
@@ -12,22 +14,59 @@ import (
 // constructor matches how NumPy and PyTorch print an array, as in array([1, 2], dtype=float32).
 var constructor = regexp.MustCompile(`(?s)^\w+\((\[.*\]).*\)$`)
 
+// MaxElements is the length of the longest vector whose elements are all stored.
+const MaxElements = 1 << 16
+
+// ErrNoVector says that a text is no list of numbers.
+var ErrNoVector = errors.New("give a list of numbers, or null")
+
 // AppendVector appends the elements of a vector that is written as text, with NaN for missing ones. It appends nothing
-// for a missing vector. ok is false if the text is no list of numbers.
+// for a missing vector. An error says what is wrong with the text, and how to correct it.
 //
 // The list may be in brackets, braces or parentheses. Its numbers are separated by white space, and by either commas,
-// or semicolons and bars. So decimal commas between semicolons are not taken for further elements.
-func AppendVector(dst []float64, text []byte) (vector []float64, ok bool) {
+// or semicolons and bars. So decimal commas between semicolons are not taken for further elements. A vector may also
+// be sparse, as Spark writes it.
+func AppendVector(dst []float64, text []byte) ([]float64, error) {
 	if SpellsMissing(text) {
-		return dst, true
+		return dst, nil
 	}
-	list, separator := strings.TrimSpace(string(text)), func(r rune) bool { return r == ',' || r <= ' ' }
+	if IsSparseVector(text) {
+		return appendSparse(dst, text)
+	}
+	list := strings.TrimSpace(string(text))
 	if strings.HasSuffix(list, ")") {
 		list = constructor.ReplaceAllString(list, "$1")
 	}
 	for len(list) > 1 && slices.Contains([]string{"[]", "{}", "()"}, list[:1]+list[len(list)-1:]) {
 		list = list[1 : len(list)-1]
 	}
+	dst, ok := appendNumbers(dst, list)
+	if !ok {
+		return dst, ErrNoVector
+	}
+	return dst, nil
+}
+
+// appendSparse appends all elements of a sparse vector.
+func appendSparse(dst []float64, text []byte) ([]float64, error) {
+	var v SparseVector
+	if err := v.Parse(text); err != nil {
+		return dst, err
+	}
+	if v.Size > MaxElements {
+		return dst, fmt.Errorf("its size %d is not that of the others: correct it", v.Size)
+	}
+	first := len(dst)
+	dst = append(dst, make([]float64, v.Size)...)
+	for _, e := range v.Elements {
+		dst[first+e.Index] = e.Value
+	}
+	return dst, nil
+}
+
+// appendNumbers appends the numbers of a list without its brackets, and reports whether it has nothing else.
+func appendNumbers(dst []float64, list string) ([]float64, bool) {
+	separator := func(r rune) bool { return r == ',' || r <= ' ' }
 	if strings.ContainsAny(list, ";|") {
 		separator = func(r rune) bool { return r == ';' || r == '|' || r <= ' ' }
 	}
@@ -50,10 +89,13 @@ func AppendVector(dst []float64, text []byte) (vector []float64, ok bool) {
 // text. A few integers need brackets, since 1,234 and (1,234) are amounts, and 555 123 4567 is a name.
 func VectorLength(text []byte) int {
 	const many = 8
-	vector, ok := AppendVector(nil, text)
+	if size, _ := cutSparse(text); size > 0 {
+		return size
+	}
+	vector, err := AppendVector(nil, text)
 	isTuple := bytes.HasPrefix(text, []byte("(")) && bytes.Contains(text, []byte(", "))
 	marked := isTuple || bytes.ContainsAny(text, "[{") || bytes.Count(text, []byte(".")) > 1
-	if ok && (marked || len(vector) == 0 || len(vector) >= many) {
+	if err == nil && (marked || len(vector) == 0 || len(vector) >= many) {
 		return len(vector)
 	}
 	return 1

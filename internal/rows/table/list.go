@@ -39,9 +39,9 @@ func WhyBadLength(vector string, length, want int) string {
 		Quote(vector), length, want)
 }
 
-// WhyNoVector is the reason of a row that has something else in place of a vector.
-func WhyNoVector(vector string) string {
-	return fmt.Sprintf("field %s is a vector: give a list of numbers, or null", Quote(vector))
+// WhyNoVector is the reason of a row that has something else in place of a vector. fault says what to do.
+func WhyNoVector(vector string, fault error) string {
+	return fmt.Sprintf("field %s is a vector: %v", Quote(vector), fault)
 }
 
 // ListLengths counts the lists of a column by their length. Empty lists are missing values, and do not count.

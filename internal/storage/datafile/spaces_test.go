@@ -18,11 +18,11 @@ func TestGuessSpaces(t *testing.T) {
 			"user item\nann tea\nann jam\nbob tea\ncy jam\ncy egg\n",
 			long,
 		},
+		"uci-bow": {"3   \n5   \n50  \n" + strings.Repeat("1 2 7\n", 50)},
 		"": {
 			"1 3:0.5 7:1\n0 2:1 4:1\n1 1:1 2:2\n",
 			"1 # one\n0 3:1 # two\n1 4:1 # three\n",
 			"1 |f a b\n-1 |f c d\n1 |f a d\n",
-			"3\n5\n4\n" + strings.Repeat("1 2 7\n", 50),
 			strings.Repeat("__label__a good film\n__label__b bad film\n", 5),
 			"It was in 1984 that\nhe wrote\nall of these 3 long books there\n",
 			"1\n2\n3\n",

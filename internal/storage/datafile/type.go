@@ -6,6 +6,7 @@ import (
 	"compress/gzip"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -126,13 +127,18 @@ func FormatOf(head []byte) string {
 	return ""
 }
 
-// Guess is like FormatOf, but also takes text that looks like a table for csv or spaces.
+// bagOfWords matches the three numbers and the first count of a UCI bag of words, whose name may not show its format.
+var bagOfWords = regexp.MustCompile(`^(\d+[ \r]*\n){3}\d+ \d+ \d+\s`)
+
+// Guess is like FormatOf, but also takes text that looks like a table for csv or spaces, and knows uci-bow.
 func Guess(head []byte) string {
 	switch format := FormatOf(head); {
 	case format != "" || TypeOf(head) != nil:
 		return format
 	case looksLikeTable(head):
 		return "csv"
+	case bagOfWords.Match(head):
+		return "uci-bow"
 	case looksSpaced(head):
 		return "spaces"
 	}
