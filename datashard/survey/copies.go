@@ -74,10 +74,20 @@ func (d *jobDraft) findCopies() {
 			t.Columns, names = append(t.Columns, s.hashed.columns[c.position]), append(names, c.Name)
 		}
 	}
-	if found := t.Copies(); found != nil {
-		d.copies = &rowCopies{Copies: found, names: slices.Compact(pick(names, found.Columns))}
-		d.copies.inTest, _ = s.testRepeats(buffer.Map(d.copies.names, s.column)...)
+	found := t.Copies()
+	if found == nil {
+		return
 	}
+	names = slices.Compact(pick(names, found.Columns))
+	columns := buffer.Map(names, s.column)
+	// The rows of one product are equal in its price and its brand. To hold them out as copies would undo the choice to
+	// validate on known products.
+	if g := d.gap; g.Gap != nil && !g.Drift && g.Matters && g.Expect == related.KnownGroups && !found.Oversampled &&
+		s.determines(g.columns, columns...) {
+		return
+	}
+	d.copies = &rowCopies{Copies: found, names: names}
+	d.copies.inTest, _ = s.testRepeats(columns...)
 }
 
 // note says what the user must know about the copies. c may be nil.

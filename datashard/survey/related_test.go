@@ -22,6 +22,11 @@ func TestDraftKeepsRelatedRowsTogether(t *testing.T) {
 	races := func(r dice, i int) []any {
 		return []any{fmt.Sprint("r", i/5), r.Float64(), r.IntN(9), min(1, (i+original(i/5).IntN(5))%5)}
 	}
+	games := func(r dice, i int) []any {
+		own := original(i % 150)
+		trait := func() float64 { return own.Float64() + r.Float64()/20 }
+		return []any{2000 + i%150/15, i % 15, trait(), trait(), trait(), own.coin(0)}
+	}
 	for _, c := range []struct {
 		header, override string
 		row              func(r dice, i int) []any
@@ -39,6 +44,12 @@ func TestDraftKeepsRelatedRowsTogether(t *testing.T) {
 		{"farm,a,y", "", func(r dice, i int) []any {
 			return []any{fmt.Sprint("f", i/4), r.Float64(), original(i / 4).coin(0)}
 		}, "{group: farm}", "the same label"},
+		{"shop,price,y", "", func(r dice, _ int) []any { // its rows are copies too
+			shop := r.IntN(150)
+			own := original(shop)
+			return []any{fmt.Sprint("s", shop), own.Float64(), own.coin(0)}
+		}, "", "For new ones, add data.split.group=shop"},
+		{"season,game,a,b,c,y", "", games, "{copies: [season, game]}", "one season and game have nearly the same label"},
 		{"a,b,c,y", "", func(r dice, _ int) []any {
 			a := r.IntN(9)
 			return []any{a, r.IntN(9), r.IntN(9), a % 2}
@@ -62,6 +73,26 @@ func TestDraftKeepsRelatedRowsTogether(t *testing.T) {
 		if err != nil || split != c.split || !strings.Contains(all, c.note) ||
 			c.note == "" && strings.Contains(all, "data.split") {
 			t.Errorf("%s %s: the split is %q, and the notes are %q; %v", c.header, c.override, split, all, err)
+		}
+	}
+}
+
+// Farms are held out, since their rows come together. But nothing else predicts their labels, so the user must decide.
+func TestDraftWarnsOfGroupsThatItHoldsOutInDoubt(t *testing.T) {
+	for hint, warns := range map[int]bool{0: true, 2: false} {
+		i := -1
+		s := generate(t, "farm,a,y", 1200, func(r dice) []any {
+			i++
+			y := original(i / 4).IntN(2)
+			return []any{fmt.Sprint("f", i/4), float64(hint*y) + r.NormFloat64(), y}
+		})
+		if err := s.SetLabel("y"); err != nil {
+			t.Fatal(err)
+		}
+		d := panics.Must(s.DraftFor(new(job.Job), "", AdditiveModel))
+		if warned := strings.Contains(fmt.Sprint(d.Warnings()), "data.split=null"); warned != warns ||
+			!strings.Contains(string(d.Text), "split: {group: farm}") {
+			t.Errorf("hint %d: the warnings are %v for\n%s", hint, d.Warnings(), d.Text)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/datashard"
+	"parley/internal/diagnostics/related"
 	"parley/internal/job"
 	"parley/internal/param"
 )
@@ -75,26 +76,9 @@ func (s *Survey) testRepeats(columns ...*Column) (repeats, sure bool) {
 	if s.test == nil || slices.ContainsFunc(columns, func(c *Column) bool { return s.test.column(c.Name) == nil }) {
 		return false, false
 	}
-	keys := func(of *Survey) []uint64 {
-		all := make([]uint64, len(of.sampled))
-		for _, c := range columns {
-			for row, text := range of.column(c.Name).sample.cells {
-				all[row] = scramble(all[row] + uint64(valueKey(text)))
-			}
-		}
-		return all
-	}
-	rows, inTraining, inTest := map[uint64]int{}, 0, 0
-	for _, key := range keys(s) {
-		if rows[key]++; rows[key] > 1 {
-			inTraining += 1 + max(0, 3-rows[key]) // the second row counts for the first one too
-		}
-	}
-	for _, key := range keys(s.test) {
-		inTest += min(1, rows[key])
-	}
+	all := related.GroupBy(append(s.rowKeys(columns...), s.test.rowKeys(columns...)...))
 	// The runs of an excerpt have whole groups, and lack most others.
-	return 2*inTest*len(s.sampled) > inTraining*len(s.test.sampled), !s.IsSample()
+	return all.Recur(len(s.sampled)), !s.IsSample()
 }
 
 // quantile returns a quantile of the sampled numbers, or 0 if there are none.

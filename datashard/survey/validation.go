@@ -25,12 +25,10 @@ func (d *jobDraft) splitNotes() []string {
 }
 
 // Warnings returns what the report of the drafted job must say, since no split of the draft prevents it: that its
-// holdout score or its probabilities may not hold for new rows.
+// holdout score or its probabilities may not hold for new rows, or that its model is not the best one for known groups.
 func (d *Draft) Warnings() (all []param.Warning) {
 	j := d.draft
-	if g := j.gap; g.Gap != nil && g.Matters && !g.heldOut && j.holdout() > 0 {
-		all = append(all, g.Warning(oneLine(g.column.Name), scalar(g.column.Name)))
-	}
+	all = j.gap.warnings(j.holdout() > 0)
 	if j.copies != nil && j.copies.Oversampled {
 		all = append(all, param.Warningf("oversampled_class", "only some classes have copies of their rows, as after "+
 			"oversampling, so their predicted probabilities are too high: train without the copies, and set "+
@@ -47,7 +45,7 @@ func (d *jobDraft) splitTime() *Column {
 	case d.events != nil:
 		return d.events.time
 	case d.gap.later:
-		return d.gap.column
+		return d.gap.columns[0]
 	case i >= 0 && d.predictsLater(d.inputs[i]):
 		return d.inputs[i]
 	}
@@ -59,8 +57,10 @@ func (d *jobDraft) split() {
 	for _, note := range d.splitNotes() {
 		d.line("  # %s", note)
 	}
-	if d.gap.heldOut {
-		d.line("  split: {group: %s}", scalar(d.gap.column.Name))
+	if d.gap.heldOut && len(d.gap.columns) == 1 {
+		d.line("  split: {group: %s}", scalar(d.gap.columns[0].Name))
+	} else if d.gap.heldOut {
+		d.line("  split: {%s}", appendNames(nil, "copies", namesOf(d.gap.columns))[0])
 	} else if d.copies.heldOut() {
 		d.line("  split: {%s}", appendNames(nil, "copies", d.copies.names)[0])
 	} else if time := d.splitTime(); time != nil {

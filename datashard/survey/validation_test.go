@@ -28,11 +28,13 @@ func TestDraftFindsGroups(t *testing.T) {
 		column      string
 		noise       float64 // of the label within a group; that between groups is 1
 		attributes  bool    // the other columns are constant within a group
-		split, told bool
+		split, told bool    // groups that are to be held out come one after the other, and the others in turns
 	}{
 		{"customer_id", 0, false, true, true},
 		{"year", 0, false, true, true},
 		{"name", 0, true, true, true},
+		{"merchant", 0, false, false, true},
+		{"product", 0, true, false, true},
 		{"name", 0.1, true, false, true},
 		{"name", 0.1, false, false, true},
 		{"subject#", 0.4, false, false, true},
@@ -40,8 +42,12 @@ func TestDraftFindsGroups(t *testing.T) {
 		{"who", 1.3, true, false, true},
 		{"customer_id", 4, true, false, false},
 	} {
+		row := -1
 		s := generate(t, c.column+",a,b,c,y", 1500, func(r dice) []any {
 			id := r.IntN(200)
+			if row++; c.split {
+				id = row / 7
+			}
 			own := rand.New(rand.NewPCG(uint64(id), 7))
 			y := own.NormFloat64() + c.noise*r.NormFloat64()
 			if !c.attributes {

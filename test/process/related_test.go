@@ -85,8 +85,11 @@ func TestJobFilesWarnOfGroupsAndDrift(t *testing.T) {
 	noise := func(i int) float64 { return rand.New(rand.NewPCG(uint64(i), 3)).NormFloat64() }
 	p.write("j.yaml", "{data: {train: t.csv, label: y, holdout: 0.1}, model: linear, output: o}")
 	for override, row := range map[string]func(i int) string{
-		"data.split.group=v1": func(i int) string { return fmt.Sprint("k", i%300, ",", i%7, ",", noise(-1-i%300)+noise(i)/2) },
-		"data.split.time=v1":  func(i int) string { return fmt.Sprint(i/100, ",", i%7, ",", float64(i)/250+noise(i)) },
+		"data.split.group=v1": func(i int) string {
+			return fmt.Sprint("k", i%300, ",", i%7, ",", noise(-1-i%300)+noise(i)/2)
+		},
+		"data.split.copies=[v1, v2]": func(i int) string { return fmt.Sprint("k", i%20, ",", i/20%16, ",", noise(i%320)) },
+		"data.split.time=v1":         func(i int) string { return fmt.Sprint(i/100, ",", i%7, ",", float64(i)/250+noise(i)) },
 	} {
 		lines := []string{"v1,v2,y"}
 		for i := range 1600 {

@@ -26,69 +26,123 @@ func newTerm(c Column, bins int) term {
 			sorted = append(sorted, x)
 		}
 	}
-	if sorted == nil {
+	if sorted == nil && c.discrete() {
+		return term{levels: c.values}
+	} else if sorted == nil {
 		return term{levels: GroupBy(c.Cells)}
 	}
 	slices.Sort(sorted)
 	edges := buffer.Map(buffer.Sequence[int](bins), func(i int) float64 { return sorted[i*len(sorted)/bins] })
 	// Outliers are clipped, since one of them would decide the slope.
 	least, median, most := sorted[len(sorted)/100], sorted[len(sorted)/2], sorted[len(sorted)-1-len(sorted)/100]
-	keys, line := make([]uint32, len(c.Numbers)), make([]float64, len(c.Numbers))
+	keys, line := make([]int32, len(c.Numbers)), make([]float64, len(c.Numbers))
 	for row, x := range c.Numbers {
 		if !math.IsNaN(x) {
-			bin, _ := slices.BinarySearch(edges, x)
-			keys[row], line[row] = uint32(1+bin), min(max(x, least), most)-median
+			keys[row], line[row] = 1+below(edges, x), min(max(x, least), most)-median
 		}
 	}
-	return term{GroupBy(keys), line}
+	return term{regroup(keys, bins+2), line}
 }
 
-// fit subtracts from the residuals of all rows what the term explains in the training rows.
-func (t term) fit(residuals []float64, training []int) {
+// below counts the edges that are less than a number. For the usual few, that is faster than a binary search, whose
+// branches are hard to predict.
+func below(edges []float64, x float64) (n int32) {
+	for _, edge := range edges {
+		n += int32(math.Float64bits(edge-x) >> 63)
+	}
+	return n
+}
+
+// foldTerm is a term in the rows of one fold: first those that it is fitted to, and then those that it predicts.
+type foldTerm struct {
+	levels   []int32
+	weights  []float64 // by level, the factor that turns the sum of its residuals into its effect
+	line     []float64 // centered in the training rows
+	variance float64   // the sum of the squares of the line in the training rows, or 0 if there is no line
+	sums     []float64 // by level
+}
+
+// set makes f a term in some rows, of which so many are for training. It keeps the buffers of f.
+func (f *foldTerm) set(t term, rows []int, training int) {
 	const priorRows = 8 // an effect is shrunk as if its level had so many more rows with the residual 0
-	if t.line != nil {
-		var x, xx, xy float64
-		for _, row := range training {
-			x, xx, xy = x+t.line[row], xx+float64(t.line[row]*t.line[row]), xy+float64(t.line[row]*residuals[row])
-		}
-		mean := x / float64(len(training))
-		if variance := xx - float64(mean*x); variance > 1e-9*xx {
-			slope := (xy - float64(meanOf(residuals, training)*x)) / variance
-			for row := range residuals {
-				residuals[row] -= float64(slope * (t.line[row] - mean))
-			}
-		}
+	f.levels = buffer.Gather(f.levels, t.levels.of, rows)
+	f.weights, f.sums = buffer.Zeros(f.weights, len(t.levels.sizes)), buffer.Resize(f.sums, len(t.levels.sizes))
+	for _, level := range f.levels[:training] {
+		f.weights[level]++
 	}
-	sums, rows := make([]float64, len(t.levels.sizes)), make([]float64, len(t.levels.sizes))
-	for _, row := range training {
-		sums[t.levels.of[row]] += residuals[row]
-		rows[t.levels.of[row]]++
+	for level, count := range f.weights {
+		f.weights[level] = 1 / (count + priorRows)
 	}
-	for row, level := range t.levels.of {
-		residuals[row] -= sums[level] / (rows[level] + priorRows)
+	f.variance = 0
+	if t.line == nil {
+		return
+	}
+	f.line = buffer.Gather(f.line, t.line, rows)
+	mean := linalg.Sum(f.line[:training]) / float64(training)
+	for i := range f.line {
+		f.line[i] -= mean
+	}
+	variance := linalg.Dot(f.line[:training], f.line[:training])
+	if variance > 1e-9*mean*mean*float64(training) { // else only rounding errors vary
+		f.variance = variance
 	}
 }
 
-// validate fits a model to the rows of the other folds for each fold from 0 to folds-1, and returns the residuals of
-// the rows that it has not seen. Rows of further folds are always trained on, and keep the residual 0.
-func validate(terms []term, target []float64, foldOf []int, folds int) []float64 {
+// fit subtracts from all residuals what the term explains in those of the training rows.
+func (f *foldTerm) fit(residuals []float64, training int) {
+	if f.variance > 0 {
+		slope := linalg.Dot(f.line[:training], residuals[:training]) / f.variance
+		for i, x := range f.line {
+			residuals[i] -= float64(slope * x)
+		}
+	}
+	sums := f.sums
+	clear(sums)
+	for i, level := range f.levels[:training] {
+		sums[level] += residuals[i]
+	}
+	for level, weight := range f.weights {
+		sums[level] *= weight
+	}
+	for i, level := range f.levels {
+		residuals[i] -= sums[level]
+	}
+}
+
+// validate fits a model to the rows of the other folds for each fold from 0 to folds-1. For each target, it returns the
+// residuals of the rows that the model has not seen. Rows of further folds are always trained on, and those of negative
+// ones never. Both keep the residual 0.
+func validate(terms []term, targets [][]float64, foldOf []int, folds int) [][]float64 {
 	const sweeps, mostRows = 2, 5000
-	unseen := make([]float64, len(target))
+	unseen := buffer.Map(targets, func(target []float64) []float64 { return make([]float64, len(target)) })
+	model, rows, residuals := make([]foldTerm, len(terms)), make([]int, 0, len(foldOf)), []float64(nil)
 	for fold := range folds {
-		var training []int
-		for row := 0; row < len(target); row += 1 + len(target)/mostRows {
-			if foldOf[row] != fold {
-				training = append(training, row)
+		rows = rows[:0]
+		for row := 0; row < len(foldOf); row += 1 + len(foldOf)/mostRows {
+			if foldOf[row] != fold && foldOf[row] >= 0 {
+				rows = append(rows, row)
 			}
 		}
-		mean := meanOf(target, training)
-		residuals := buffer.Map(target, func(y float64) float64 { return y - mean })
-		for _, t := range slices.Repeat(terms, sweeps) {
-			t.fit(residuals, training)
+		training := len(rows)
+		for row, of := range foldOf {
+			if of == fold {
+				rows = append(rows, row)
+			}
 		}
-		for row, x := range residuals {
-			if foldOf[row] == fold {
-				unseen[row] = x
+		for i, t := range terms {
+			model[i].set(t, rows, training)
+		}
+		for output, target := range targets {
+			residuals = buffer.Gather(residuals, target, rows)
+			mean := meanOf(target, rows[:training])
+			for i := range residuals {
+				residuals[i] -= mean
+			}
+			for i := range sweeps * len(model) {
+				model[i%len(model)].fit(residuals, training)
+			}
+			for i := training; i < len(rows); i++ {
+				unseen[output][rows[i]] = residuals[i]
 			}
 		}
 	}
@@ -96,5 +150,9 @@ func validate(terms []term, target []float64, foldOf []int, folds int) []float64
 }
 
 func meanOf(values []float64, rows []int) float64 {
-	return linalg.Sum(buffer.Gather(nil, values, rows)) / float64(max(1, len(rows)))
+	sum := 0.0
+	for _, row := range rows {
+		sum += values[row]
+	}
+	return sum / float64(max(1, len(rows)))
 }

@@ -2,6 +2,7 @@ package related
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 
 	"parley/internal/linalg"
@@ -125,20 +126,19 @@ func (s *copySearch) copiesBy(columns []int) *Copies {
 		partial && (agreement < nearlyAlways || !small || len(s.columns[columns[0]].sizes) < manyValues) {
 		return nil
 	}
-	all, classes := s.count(equal, s.byChance(columns, keys, equal))
-	found := &Copies{Partial: partial, Share: all.share()}
-	ofClass := func(c repeatCounts) bool { return c.areCopies(leastClassShare) }
-	if !all.areCopies(leastShare) && !slices.ContainsFunc(classes, ofClass) {
+	// The estimates take long, so they end with the first one that explains the equal rows.
+	counts := s.count(equal)
+	if !counts.areCopies() {
 		return nil
 	}
-	// Oversampling leaves the largest class as it is, and repeats whole rows, except for columns such as a new id. Rows that
-	// agree in only some measurements, or the typical rows of the largest class, are a property of the data.
-	isUntouched := func(c repeatCounts) bool {
-		isLarger := func(other repeatCounts) bool { return other.rows > 1.25*c.rows }
-		return c.share() < all.share()/4 && !slices.ContainsFunc(classes, isLarger)
+	for expected := range s.byChance(columns, keys, equal) {
+		if counts.expect(equal, expected); !counts.areCopies() {
+			return nil
+		}
 	}
-	whole := GroupBy(s.keys(s.order))
-	found.Oversampled = slices.ContainsFunc(classes, isUntouched) && 2*whole.repeats() > equal.repeats()
+	found := &Copies{Partial: partial, Share: counts.all.share()}
+	// Oversampling repeats whole rows, except for columns such as a new id.
+	found.Oversampled = counts.areOversampled() && 2*GroupBy(s.keys(s.order)).repeats() > equal.repeats()
 	// A short list of columns is easier to read and faster to split by.
 	n := 8
 	for n < len(columns) && len(GroupBy(s.keys(columns[:n])).sizes) < len(equal.sizes) {
@@ -152,10 +152,10 @@ func (s *copySearch) copiesBy(columns []int) *Copies {
 // is too low if its assumption fails. One takes all columns for independent. The others divide them into two sets, and
 // assume that only of the sets: one is a single column, or a column with those that are correlated with it. They count
 // near misses, which rows that are equal by chance have many of, and copies have not.
-func (s *copySearch) byChance(columns []int, keys []uint64, equal *Groups) (estimates [][]float64) {
+func (s *copySearch) byChance(columns []int, keys []uint64, equal *Groups) iter.Seq[[]float64] {
 	const mostDivided, correlated = 12, 0.05
 	n := float64(len(keys))
-	divide := func(some []int) {
+	divide := func(some []int) []float64 {
 		part, rest, expected := s.keys(some), slices.Clone(keys), make([]float64, len(equal.first))
 		for row := range rest {
 			rest[row] -= part[row]
@@ -166,71 +166,27 @@ func (s *copySearch) byChance(columns []int, keys []uint64, equal *Groups) (esti
 			onlyA, onlyB := float64(a.sizes[a.of[row]])-both, float64(b.sizes[b.of[row]])-both
 			expected[i] = onlyA * onlyB / max(1, n-onlyA-onlyB-both)
 		}
-		estimates = append(estimates, expected)
+		return expected
 	}
-	originals, independent := make([]*Groups, len(s.columns)), slices.Repeat([]float64{n}, len(equal.first))
-	for _, c := range columns {
-		cells := make([]uint32, len(equal.first))
-		for i, row := range equal.first {
-			cells[i], independent[i] = s.Columns[c][row], independent[i]*s.columns[c].share(int(row))
-		}
-		originals[c] = GroupBy(cells) // since copies make all columns look correlated
-	}
-	for _, c := range columns[:min(mostDivided, len(columns))] {
-		divide([]int{c})
-		divide(slices.DeleteFunc(slices.Clone(columns), func(other int) bool {
-			return originals[c].agreement(originals[other], 1) < correlated
-		}))
-	}
-	return append(estimates, independent)
-}
-
-// repeatCounts describes the equal rows of a sample, or of one class.
-type repeatCounts struct {
-	rows, copied       float64 // copied estimates those that have a copy in the whole data
-	uncounted          float64 // those beyond mostCounted
-	originals, repeats float64
-	expected           []float64 // the repeats by each estimate of byChance
-}
-
-func (c repeatCounts) share() float64 { return min(1, c.copied/max(1, c.rows)) }
-
-func (c repeatCounts) areCopies(share float64) bool {
-	return c.originals >= leastOriginals && c.copied-c.uncounted >= share*(c.rows-c.uncounted) &&
-		c.repeats >= beyondChance*slices.Max(c.expected)
-}
-
-// count returns the counts of all rows, and of each class if the labels are few.
-func (s *copySearch) count(equal *Groups, estimates [][]float64) (all repeatCounts, classes []repeatCounts) {
-	const nearRows = 1024
-	counts := make([]repeatCounts, 1+min(len(s.labels.sizes), fewLabels+1))
-	for i := range counts {
-		counts[i].expected = make([]float64, len(estimates))
-	}
-	for row, group := range equal.of {
-		first, size := int(equal.first[group]), float64(equal.sizes[group])
-		for _, c := range []*repeatCounts{&counts[0], &counts[1+min(s.labels.of[first], fewLabels)]} {
-			c.rows++
-			// A single pair stands for the many pairs of which the sample has only one row.
-			switch distance := s.Positions[row] - s.Positions[first]; {
-			case size > 2:
-				c.copied++
-			case first != row && max(distance, -distance) < nearRows:
-				c.copied += 2 / s.NearRate
-			case first != row:
-				c.copied += 2 / s.Rate
+	return func(yield func([]float64) bool) {
+		originals, independent := make([]*Groups, len(s.columns)), slices.Repeat([]float64{n}, len(equal.first))
+		for _, c := range columns {
+			values := make([]int32, len(equal.first))
+			for i, row := range equal.first {
+				values[i], independent[i] = s.columns[c].of[row], independent[i]*s.columns[c].share(int(row))
 			}
-			if first == row {
-				c.uncounted += max(0, size-1-mostCounted)
-				c.originals, c.repeats = c.originals+min(size-1, 1), c.repeats+min(size-1, mostCounted)
-				for i, expected := range estimates {
-					c.expected[i] += min(expected[group], mostCounted)
-				}
+			originals[c] = regroup(values, len(s.columns[c].sizes)) // since copies make all columns look correlated
+		}
+		if !yield(independent) {
+			return
+		}
+		for _, c := range columns[:min(mostDivided, len(columns))] {
+			related := slices.DeleteFunc(slices.Clone(columns), func(other int) bool {
+				return originals[c].agreement(originals[other], 1) < correlated
+			})
+			if !yield(divide([]int{c})) || len(related) > 1 && !yield(divide(related)) {
+				return
 			}
 		}
 	}
-	if len(s.labels.sizes) > fewLabels {
-		return counts[0], nil
-	}
-	return counts[0], counts[1:]
 }

@@ -13,10 +13,17 @@ func (c Column) present() []float64 { return slices.DeleteFunc(slices.Clone(c.Nu
 
 // isSorted reports whether the rows are in ascending or descending order of a number.
 func (c Column) isSorted() bool {
-	numbers := c.present()
-	ascending := slices.IsSorted(numbers)
-	slices.Reverse(numbers)
-	return len(numbers) > len(c.Cells)/2 && (ascending || slices.IsSorted(numbers))
+	rises, falls, present, last := false, false, 0, math.NaN()
+	for _, x := range c.Numbers {
+		rises, falls = rises || x > last, falls || x < last
+		if rises && falls {
+			return false
+		}
+		if !math.IsNaN(x) {
+			present, last = present+1, x
+		}
+	}
+	return present > len(c.Numbers)/2
 }
 
 // mayCountTime reports whether the rows are sorted by a number that has enough values for periods. Tables are also
@@ -27,7 +34,7 @@ func (c Column) mayCountTime() bool {
 		return false
 	}
 	numbers := slices.Sorted(slices.Values(c.present()))
-	n, periods := len(numbers), len(GroupBy(c.Cells).sizes)
+	n, periods := len(numbers), len(slices.Compact(slices.Clone(numbers)))
 	spread := numbers[n-1]-numbers[n*4/5] < thinnest*(numbers[n-1]-numbers[0])
 	// Codes such as 202352 and 202401 are not evenly spread, but the last one has about as many rows as the others.
 	lastIsFull := 10*periods < n && numbers[n-1] == numbers[n-1-n/periods/2]
@@ -46,9 +53,9 @@ func (s *Sample) withoutOutliers() *Sample {
 
 // driftGap predicts the latest rows in random folds, and from the earlier rows alone.
 func (s *Sample) driftGap(column int) (least *Gap) {
-	const folds, rowsPerBin, manyPeriods = 4, 25, 10
+	const rowsPerBin, manyPeriods = 25, 10
 	n, others, leastShare := len(s.Labels), s.termsWithout(column), 0.12
-	if len(GroupBy(s.Columns[column].Cells).sizes) < manyPeriods { // these may as well be the levels of an experiment
+	if len(slices.Compact(s.Columns[column].present())) < manyPeriods { // these may as well be the levels of an experiment
 		leastShare *= 2
 	}
 	// The period comes first, so that other columns with a trend do not take its part. Like trees, the model gives later
@@ -57,15 +64,12 @@ func (s *Sample) driftGap(column int) (least *Gap) {
 		periods := buffer.Map(s.Columns[column].Numbers, func(x float64) float64 { return min(x, last) })
 		return append([]term{newTerm(Column{Numbers: periods}, min(2+n/rowsPerBin, 100))}, others...)
 	}
-	random := buffer.Map(buffer.Sequence[uint64](n), func(row uint64) int { return int(linalg.Mix(row) % folds) })
-	known, all := make([]float64, n), withPeriod(math.Inf(1))
-	for _, target := range s.outputs() {
-		addSquares(known, validate(all, target, random, folds))
-	}
+	known := make([]float64, n)
+	addSquares(known, s.residuals(withPeriod(math.Inf(1)))...)
 	// That level may be off by chance, so the rows only drift if a model without the period does badly too.
 	for _, model := range []func(last float64) []term{func(float64) []term { return others }, withPeriod} {
 		later, rows := s.forecast(s.Columns[column], model)
-		g := s.compare(column, known, later, rows)
+		g := s.compare([]int{column}, known, later, rows)
 		if g == nil || g.share < leastShare {
 			return nil
 		}
@@ -76,27 +80,32 @@ func (s *Sample) driftGap(column int) (least *Gap) {
 	return least
 }
 
+// residuals validates a model in random folds.
+func (s *Sample) residuals(terms []term) [][]float64 {
+	const folds = 4
+	rows := buffer.Sequence[uint64](len(s.Labels))
+	foldOf := buffer.Map(rows, func(row uint64) int { return int(linalg.Mix(row) % folds) })
+	return validate(terms, s.outputs(), foldOf, folds)
+}
+
 // forecast returns the later half of the rows, and their squared errors if each sixth is predicted from those before it.
 // One stretch would not do, since a level that wanders can stand still in it.
-func (s *Sample) forecast(period Column, model func(last float64) []term) (squares []float64, rows []int) {
+func (s *Sample) forecast(period Column, model func(last float64) []term) (errors []float64, rows []int) {
 	const parts = 6
-	sorted, squares := slices.Sorted(slices.Values(period.present())), make([]float64, len(s.Labels))
+	sorted, errors := slices.Sorted(slices.Values(period.present())), make([]float64, len(s.Labels))
 	for part := parts / 2; part < parts; part++ {
 		last, end := sorted[len(sorted)*part/parts-1], sorted[len(sorted)*(part+1)/parts-1]
-		foldOf, first, terms := make([]int, len(squares)), len(rows), model(last)
+		foldOf := make([]int, len(errors))
 		for row, x := range period.Numbers {
 			if x <= last {
 				foldOf[row] = 1
 			} else if x <= end {
 				rows = append(rows, row)
+			} else {
+				foldOf[row] = -1
 			}
 		}
-		for _, target := range s.outputs() {
-			residuals := validate(terms, target, foldOf, 1)
-			for _, row := range rows[first:] {
-				squares[row] += float64(residuals[row] * residuals[row])
-			}
-		}
+		addSquares(errors, validate(model(last), s.outputs(), foldOf, 1)...)
 	}
-	return squares, rows
+	return errors, rows
 }

@@ -38,7 +38,7 @@ func TestGapOfGroupsHasTheScoresOfTheBestModel(t *testing.T) {
 		v := noise * noise
 		known, unknown := math.Sqrt(v+v/(float64(size-1)+v)), math.Sqrt(v+1)
 		g := sampleOf(rows).Gap()
-		if g == nil || g.Column != 1 || g.Drift || g.GivesAway || !g.Matters ||
+		if g == nil || g.Columns[0] != 1 || g.Drift || g.GivesAway || !g.Matters ||
 			math.Abs(g.Known-known) > 0.1 || math.Abs(g.New-unknown) > 0.1 {
 			t.Errorf("seed %d: %+v, want the scores %.2f and %.2f", seed, g, known, unknown)
 		}
@@ -58,7 +58,7 @@ func TestGapOfDriftInEitherOrder(t *testing.T) {
 			rows = append(rows, []float64{a, float64(i / 10), a + float64(i)/500 + 0.3*r.NormFloat64()})
 		}
 		g := sampleOf(rows).Gap()
-		if g == nil || g.Column != 1 || !g.Drift || math.Abs(g.Known-0.3) > 0.05 || math.Abs(g.New-0.65) > 0.08 {
+		if g == nil || g.Columns[0] != 1 || !g.Drift || math.Abs(g.Known-0.3) > 0.05 || math.Abs(g.New-0.65) > 0.08 {
 			t.Errorf("descending %v: %+v", descending, g)
 		}
 	}

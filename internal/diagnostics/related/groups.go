@@ -1,6 +1,11 @@
 package related
 
-import "math"
+import (
+	"math"
+
+	"parley/internal/linalg"
+	"parley/internal/linalg/buffer"
+)
 
 // Relation says how the values of a column, usually the labels, are related within groups of rows.
 type Relation struct {
@@ -20,24 +25,34 @@ type Relation struct {
 
 // Relate analyzes the variance of values within and between the groups. With classes, the values only name classes.
 // Rows whose value is NaN are left out. rate is the chance of a row of the data to be among these.
-func (g *Groups) Relate(values []float64, classes bool, rate float64) (r Relation) {
+func (g *Groups) Relate(values []float64, classes bool, rate float64) Relation {
+	return g.relate(values, GroupBy(buffer.Map(values, math.Float64bits)), classes, rate)
+}
+
+// relate is Relate for a caller that has grouped the rows by the values too.
+func (g *Groups) relate(values []float64, byValue *Groups, classes bool, rate float64) (r Relation) {
 	const leastDiffering, leastGroups, standardErrors, negligible = 20, 20, 4.5, 0.1
-	var groups, hashes []uint64
-	var kept []float64
+	groups, levels := make([]int32, 0, len(values)), make([]int32, 0, len(values))
+	kept := make([]float64, 0, len(values))
 	for row, x := range values { // a row that is alone in its group says nothing
 		if !math.IsNaN(x) && g.sizes[g.of[row]] > 1 {
-			groups, hashes, kept = append(groups, uint64(g.of[row])), append(hashes, math.Float64bits(x)), append(kept, x)
+			groups, levels, kept = append(groups, g.of[row]), append(levels, byValue.of[row]), append(kept, x)
 		}
 	}
-	own, distinct := GroupBy(groups), GroupBy(hashes)
-	n, count := float64(len(kept)), float64(len(own.sizes))
-	total := distinct.impurity(oneGroup(len(kept)))
-	if len(kept) == 0 || total/n*(n-count) < leastDiffering {
+	if len(kept) == 0 {
 		return r
 	}
-	within := distinct.impurity(own)
-	if !classes {
-		within, total = own.squares(kept), oneGroup(len(kept)).squares(kept)
+	own, distinct := regroup(groups, len(g.sizes)), regroup(levels, len(byValue.sizes))
+	n, count := float64(len(kept)), float64(len(own.sizes))
+	total := n - 1 - distinct.others() // the impurity of all rows as one group
+	if total/n*(n-count) < leastDiffering {
+		return r
+	}
+	var within float64
+	if classes {
+		within = distinct.impurity(own)
+	} else {
+		within, total = own.squares(kept), squares(kept)
 	}
 	r.Agreement = 1 - within/(n-count)/(total/(n-1))
 	others := g.others() / rate // in the whole data
@@ -48,7 +63,7 @@ func (g *Groups) Relate(values []float64, classes bool, rate float64) (r Relatio
 	for row, group := range own.of {
 		sums[group] += kept[row]
 	}
-	equalSums := !classes && oneGroup(len(sums)).squares(sums) < 0.02*total
+	equalSums := !classes && squares(sums) < 0.02*total
 	if len(distinct.sizes) <= fewLabels {
 		equalSums = r.Agreement*others < -0.5
 	}
@@ -59,13 +74,23 @@ func (g *Groups) Relate(values []float64, classes bool, rate float64) (r Relatio
 	return r
 }
 
-func oneGroup(rows int) *Groups { return GroupBy(make([]uint32, rows)) }
+// squares returns the sum of the squared differences of values from their mean.
+func squares(values []float64) (sum float64) {
+	mean := linalg.Sum(values) / float64(len(values))
+	for _, x := range values {
+		sum += float64((x - mean) * (x - mean))
+	}
+	return sum
+}
 
 // means returns the mean of the values in each group.
 func (g *Groups) means(values []float64) []float64 {
 	means := make([]float64, len(g.sizes))
 	for row, group := range g.of {
-		means[group] += values[row] / float64(g.sizes[group])
+		means[group] += values[row]
+	}
+	for group, size := range g.sizes {
+		means[group] /= float64(size)
 	}
 	return means
 }
@@ -82,13 +107,25 @@ func (g *Groups) squares(values []float64) (sum float64) {
 // impurity is squares for one-hot classes, which g has, within other groups. That is the Gini impurity of each group
 // times its rows.
 func (g *Groups) impurity(within *Groups) (sum float64) {
-	keys := make([]uint64, len(g.of))
-	for row := range keys {
-		keys[row] = uint64(within.of[row])<<32 | uint64(g.of[row])
-	}
-	cells := GroupBy(keys)
-	for row, cell := range cells.of {
-		sum += 1 - float64(cells.sizes[cell])/float64(within.sizes[within.of[row]])
+	cells := within.cross(g)
+	for cell, row := range cells.first {
+		size := float64(cells.sizes[cell])
+		sum += float64(size * (1 - size/float64(within.sizes[within.of[row]])))
 	}
 	return sum
+}
+
+// isOrdered reports whether the means of neighboring groups differ by less than half as much as those of random ones
+// do, in squares (the von Neumann ratio). The groups are those of some rows, in that order.
+func (g *Groups) isOrdered(rows []int, columns [][]float64) bool {
+	var steps, total float64
+	for _, values := range columns {
+		all := g.means(values)
+		means := buffer.Map(rows, func(row int) float64 { return all[g.of[row]] })
+		for i, mean := range means[1:] {
+			steps += float64((mean - means[i]) * (mean - means[i]))
+		}
+		total += squares(means)
+	}
+	return steps < total // random neighbors would have twice the total
 }

@@ -173,6 +173,8 @@ func TestCopiesThatAreNotOversampling(t *testing.T) {
 	}
 	for name, rows := range map[string][][]uint32{
 		"in some columns":      slices.Concat(common, rare, alike),
+		"of a few rows":        slices.Concat(common, relabeled(draw(r, 400, 900, 900, 900, 40, 1)), rare, rare),
+		"of some popular rows": slices.Concat(common, rare, rare[:10], slices.Repeat(rare[:4], 12)),
 		"of the largest class": slices.Concat(common[:300], common[:300], relabeled(common[300:])),
 	} {
 		if c := tableOf(rows, 1, r).Copies(); c == nil || c.Oversampled {

@@ -109,8 +109,11 @@ func relatedRows(j *job.Job, sample *scaling.Sample, spans []feature.Span, spars
 		rows.Columns = append(rows.Columns, inputs[i].Column)
 	}
 	if g := rows.Gap(); g != nil && (g.GivesAway || g.Matters && !j.Model.About().LearnsIDs) {
-		if name := inputs[g.Column].name; name != "" {
-			return []param.Warning{g.Warning(name, name)}
+		key := buffer.Gather(nil, inputs, g.Columns)
+		// The parts of a date may name a day together with a store, but by themselves they are only a season.
+		isBlurred := func(in input) bool { return !in.exact && !(in.dated && len(key) > 1) }
+		if names := buffer.Map(key, func(in input) string { return in.name }); !slices.ContainsFunc(key, isBlurred) {
+			return []param.Warning{g.Warning(names, names)}
 		}
 	}
 	if t.Copies() == nil {
@@ -128,7 +131,9 @@ func relatedRows(j *job.Job, sample *scaling.Sample, spans []feature.Span, spars
 // input is a column of the data, as far as its features show it.
 type input struct {
 	related.Column
-	name string // empty if the features are only bins, or parts of a time, by which no job can split
+	name  string
+	exact bool // the features are more than bins or parts of a time, by which no job can split
+	dated bool
 }
 
 // cellsOf turns the first rows of a sample back into a table, in the order of the data. Its first columns are the inputs
@@ -150,26 +155,29 @@ func cellsOf(sample *scaling.Sample, spans []feature.Span) (t related.Table, inp
 		}
 		name := span.Inputs[0]
 		if len(names) < mostInputs && !slices.Contains(names, name) {
-			names, inputs = append(names, name), append(inputs, input{Column: related.Column{Categorical: true}})
+			names, inputs = append(names, name), append(inputs, input{Column: related.Column{Categorical: true}, name: name})
 		}
 		if places[i] = slices.Index(names, name); places[i] < 0 {
 			places[i] = mostInputs + i%merged
-		} else if in := &inputs[places[i]]; span.Numeric {
-			in.name, in.Categorical, in.Numbers = name, false, slices.Repeat([]float64{span.Raw(0)}, len(order))
-		} else if span.Order == nil {
-			in.name = name
+			continue
+		}
+		in := &inputs[places[i]]
+		in.exact, in.dated = in.exact || span.Numeric || span.Order == nil, in.dated || span.Time
+		if span.Numeric {
+			in.Categorical, in.Numbers = false, slices.Repeat([]float64{span.Raw(0)}, len(order))
 		}
 	}
 	t.Columns = buffer.Map(make([]int, len(inputs)+merged), func(int) []uint32 { return make([]uint32, len(order)) })
 	for i, row := range order {
+		s := -1
 		for at := rows.Offsets[row]; at < rows.Offsets[row+1]; at++ {
 			column := rows.Columns[at]
-			// Neighboring sparse features are often the values of one category, so they share a column.
-			place := len(inputs) + int(min(merged-1, (int64(column)-end)*merged/max(1, sample.Columns-end)))
-			if s := sort.Search(len(spans), func(s int) bool { return spans[s].End > column }); s < len(spans) {
-				if place = places[s]; spans[s].Numeric && place < len(inputs) && column == spans[s].First {
-					inputs[place].Numbers[i] = spans[s].Raw(rows.Values[at])
-				}
+			var place int
+			if s = spanOf(spans, column, s+1); s == len(spans) {
+				// Neighboring sparse features are often the values of one category, so they share a column.
+				place = len(inputs) + int(min(merged-1, (int64(column)-end)*merged/max(1, sample.Columns-end)))
+			} else if place = places[s]; spans[s].Numeric && place < len(inputs) && column == spans[s].First {
+				inputs[place].Numbers[i] = spans[s].Raw(rows.Values[at])
 			}
 			if place >= 0 {
 				t.Columns[place][i] += uint32(cellHash(uint64(column), rows.Values[at]))
@@ -182,4 +190,13 @@ func cellsOf(sample *scaling.Sample, spans []feature.Span) (t related.Table, inp
 		inputs[i].Cells = t.Columns[i]
 	}
 	return t, inputs, labels
+}
+
+// spanOf returns the index of the span with a column, or len(spans) if it follows them all. Most rows have a value in
+// each span, so a guess usually saves the search.
+func spanOf(spans []feature.Span, column uint32, guess int) int {
+	if guess < len(spans) && spans[guess].First <= column && column < spans[guess].End {
+		return guess
+	}
+	return sort.Search(len(spans), func(s int) bool { return spans[s].End > column })
 }
