@@ -20,7 +20,7 @@ func TestWorkersFollowTheData(t *testing.T) {
 		decided   bool
 	}{
 		{32_561, 14, nil, 4, false},
-		{32_561, 14, []string{"optimizer.kind=ftrl"}, 8, false},
+		{32_561, 14, []string{"optimizer.kind=ftrl"}, 1, true},
 		{1_400_000, 8, nil, 16, true},
 		{1_400_000, 8, []string{"run.epochs=2"}, 4, false},
 		{2_000_000, 39, nil, 64, true},

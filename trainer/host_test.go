@@ -42,7 +42,7 @@ func TestClip(t *testing.T) {
 		{[]float32{inf, 8}, 1, []float32{inf, 8}},
 		{[]float32{0, 0}, 1, []float32{0, 0}},
 	} {
-		if clip(c.gradient, 2, c.most); !slices.Equal(c.gradient, c.want) {
+		if Clip(c.gradient, 2, c.most); !slices.Equal(c.gradient, c.want) {
 			t.Errorf("to %v: %v, want %v", c.most, c.gradient, c.want)
 		}
 	}

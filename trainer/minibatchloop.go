@@ -99,7 +99,7 @@ func (s *minibatchLoop) round(ctx context.Context, block *batch.Block) (stopped 
 	})
 	s.run.ticks.Add(1)
 	if p := s.host.config.Plan; !p.Layers.ClipsSums(p.Job) {
-		clip(change, block.Rows(), p.Job.Optimizer.ClipNorm)
+		Clip(change, block.Rows(), p.Job.Optimizer.ClipNorm)
 	}
 	if l, ok := s.host.config.Model.(NonFiniteLocator); ok {
 		if where := l.Locate(change); where != "" {
@@ -139,8 +139,8 @@ func (s *minibatchLoop) packedRound(ctx context.Context, block *batch.Block, col
 	return parts == nil, err
 }
 
-// clip limits the norm of the mean gradient to most, unless that is 0. It leaves a gradient with NaN or Inf unchanged.
-func clip(gradient []float32, rows int, most float64) {
+// Clip limits the norm of the mean gradient to most, unless that is 0. It leaves a gradient with NaN or Inf unchanged.
+func Clip(gradient []float32, rows int, most float64) {
 	if most == 0 {
 		return
 	}

@@ -56,7 +56,7 @@ type AutoLossOptions struct {
 }
 
 // applyDefaults marks the loss to be inferred from the labels, unless the job sets it or a stopping metric. It marks
-// the training settings to be chosen from the data, unless the job sets the optimizer or the regularization.
+// the training settings that the job leaves unset to be chosen from the data.
 func (*FMOptions) applyDefaults(d *decoder, j *Job) {
 	m, regularized := &j.Model, d.givenAny(regularizationKeys...)
 	if !d.namesLoss(j) && (!d.given("run.stop.metric") || m.Init != "") {
@@ -69,8 +69,9 @@ func (*FMOptions) applyDefaults(d *decoder, j *Job) {
 	case j.IsStream():
 	case j.Stagewise() || !tuned && !d.givenAny(stepKeys...):
 		j.Open = &AutoSettings{Rules: OpenRules}
-	case !tuned && j.Run.Consistency == "bsp":
-		j.Open = &AutoSettings{Rules: OpenRules, Given: true, L2: true}
+	case !j.Method().FullBatch():
+		j.Open = d.openSteps(j)
+		j.Open.L2 = !regularized && !d.given("optimizer.rate") && j.Optimizer.Kind == "adagrad" && j.Run.Consistency == "bsp"
 	}
 }
 

@@ -87,10 +87,12 @@ func TestOverrides(t *testing.T) {
 		{[]string{"run={epochs: 2}"}, func(j *Job) {
 			j.Run = Run{ResolvedRun: ResolvedRun{Rules: RunRules}, Epochs: 2, Batch: 1024, Workers: 8, Ranges: 4, Seed: 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: j.Run.Checkpoint}
 			j.AutoWorkers, j.AutoRanges = true, true
+			j.Open = &AutoSettings{Rules: OpenRules, Given: true, Batch: true, Workers: true}
 		}},
 		{[]string{"run.epochs=null", "run=~"}, func(j *Job) {
 			j.Run = Run{ResolvedRun: ResolvedRun{Rules: RunRules}, Epochs: 5, Batch: 1024, Workers: 8, Ranges: 4, Seed: 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: j.Run.Checkpoint}
 			j.AutoWorkers, j.AutoRanges = true, true
+			j.Open = &AutoSettings{Rules: OpenRules, Given: true, Batch: true, Workers: true}
 		}},
 		{[]string{"data.test=null", "data.holdout=0.5"}, func(j *Job) { j.Data.Test, j.Data.Holdout = nil, 0.5 }},
 		{[]string{"data.train.path=*.gz"}, func(j *Job) { j.Data.Train.Path = "*.gz" }},

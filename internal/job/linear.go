@@ -61,9 +61,10 @@ func (*LinearOptions) applyDefaults(d *decoder, j *Job) {
 	}
 }
 
-// defaultChosenFTRL sets the defaults of ftrl when model.l1, not optimizer.kind, has selected it: small batches and a
-// small beta, with which it learns about as fast as adagrad. A warm start keeps the usual beta, whose smaller steps do
-// not overwrite the initial weights.
+// defaultChosenFTRL sets the values that ftrl starts from when model.l1 has selected it. The strength of its penalty
+// depends on the number of rounds, so the batches of such a job stay small on large data too. Package choice adapts all
+// three to the data, except in a stream or a warm start. The latter keeps the usual beta, whose smaller steps do not
+// overwrite the initial weights.
 func (d *decoder) defaultChosenFTRL(j *Job) {
 	if j.Optimizer.Kind != "ftrl" || d.given("optimizer.kind") {
 		return
@@ -85,6 +86,8 @@ func (d *decoder) autoSettings(j *Job) *AutoSettings {
 	switch key := d.methodKey(j); {
 	case j.IsStream() && j.Optimizer.Kind == "adagrad":
 		open.Rate = !d.given("optimizer.rate")
+	case j.IsStream() && !j.TakesLocalSteps() && d.given("optimizer.kind"):
+		open.Batch, open.Beta = !d.given("run.batch"), d.leavesBeta(j)
 	case j.IsStream():
 		return nil
 	case key == "" || j.Additive():
@@ -98,16 +101,49 @@ func (d *decoder) autoSettings(j *Job) *AutoSettings {
 		if !d.givenAny("optimizer.kind", "model.l2") {
 			open.SelectedBy = "run.tolerance"
 		}
-	case j.Optimizer.Kind == "adagrad":
-		open.Batch, open.Rate = !d.given("run.batch"), !d.given("optimizer.rate")
-		if !d.given("optimizer.kind") {
-			open.SelectedBy = key
-			open.L2, open.Workers = !d.given("model.l2"), !d.given("run.workers")
-		}
-	default:
+		open.L2 = d.leavesObjective(j)
+		open.KeepEpochs = open.L2 && d.given("run.epochs")
+	case j.Optimizer.Kind == "lbfgs" && d.leavesObjective(j):
+		open.L2, open.KeepEpochs = true, d.given("run.epochs")
+	case j.Method().FullBatch():
 		return nil
+	default:
+		return d.miniBatchSettings(j, key)
 	}
 	return open
+}
+
+// miniBatchSettings returns the open settings of a linear model with a mini-batch optimizer, or nil. key is the one that
+// has turned off the automatic choice of the optimizer.
+func (d *decoder) miniBatchSettings(j *Job, key string) *AutoSettings {
+	open, named := d.openSteps(j), d.given("optimizer.kind")
+	if named && !open.Rate && !open.Batch {
+		return nil
+	}
+	if !named {
+		open.SelectedBy = key
+	}
+	// A job that has both its optimizer and its rate was tuned without a penalty. That of ftrl has other units.
+	open.L2 = !d.given("model.l2") && (open.Rate || !named) && j.Optimizer.Kind != "ftrl"
+	return open
+}
+
+// leavesObjective reports whether a job with a full-batch optimizer may get an automatic penalty. One that has a
+// penalty, a tolerance or inference asks for the optimum of the objective that it states.
+func (d *decoder) leavesObjective(j *Job) bool {
+	return !d.givenAny("model.l2", "run.tolerance") && j.Model.L1 == 0 && !j.Model.Inference && j.Model.Init == ""
+}
+
+// openSteps returns the settings of a mini-batch optimizer that a job leaves to its data, apart from the penalty.
+func (d *decoder) openSteps(j *Job) *AutoSettings {
+	return &AutoSettings{Rules: OpenRules, Given: true, Batch: !d.given("run.batch"), Rate: !d.given("optimizer.rate"),
+		Workers: !d.given("run.workers"), Beta: d.leavesBeta(j)}
+}
+
+// leavesBeta reports whether optimizer.beta of ftrl may follow the batch size. A job that sets both the rate and the
+// batch size has fixed the size of its steps, which another beta would change.
+func (d *decoder) leavesBeta(j *Job) bool {
+	return j.Optimizer.Kind == "ftrl" && !d.given("optimizer.beta") && !(d.given("optimizer.rate") && d.given("run.batch"))
 }
 
 // OneAgainstRest reports whether each class has a loss of its own.

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -23,20 +24,41 @@ func TestOpen(t *testing.T) {
 		"run.consistency=asp": selected("run.consistency"),
 		"run.wire=f16":        selected("run.wire"),
 		"optimizer.rate=1":    selected("optimizer"),
-		"optimizer=adagrad":   {Given: true, Batch: true, Rate: true},
+		"optimizer=adagrad":   {Given: true, L2: true, Batch: true, Rate: true, Workers: true},
+		"optimizer=sgd":       {Given: true, L2: true, Batch: true, Rate: true, Workers: true},
+		"optimizer=ftrl":      {Given: true, Batch: true, Rate: true, Workers: true, Beta: true},
 		"run.tolerance=0.1":   {Given: true, SelectedBy: "run.tolerance"},
-		"optimizer=newton":    {Given: true},
-		"optimizer=lbfgs":     nil,
+		"optimizer=newton":    {Given: true, L2: true},
+		"optimizer=lbfgs":     {Given: true, L2: true},
+
+		"optimizer=newton run.tolerance=0.1":          {Given: true},
+		"optimizer=lbfgs model.l2=0":                  nil,
+		"optimizer=adam optimizer.rate=1":             {Given: true, Batch: true, Workers: true},
+		"optimizer=ftrl optimizer.rate=1 run.batch=8": nil,
+		"model.l1=0.1 run.batch=8":                    {Given: true, Rate: true, Workers: true, Beta: true, SelectedBy: "run.batch"},
 	} {
 		if want != nil {
 			want.Rules = OpenRules
 		}
-		j, err := Decode(parsed(t, minimal, override).Canonical())
+		j, err := Decode(parsed(t, minimal, strings.Fields(override)...).Canonical())
 		if err != nil {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(want, j.Open); diff != "" {
 			t.Errorf("%s: -want +got\n%s", override, diff)
 		}
+	}
+}
+
+// A job that 0.6.0 has begun left nothing to its data once it named ftrl. It must still be the same job, to be resumed.
+func TestEarlierDefaultsMakeNoOtherJob(t *testing.T) {
+	j := parsed(t, minimal, "optimizer=ftrl")
+	earlier := *j
+	earlier.Open, earlier.Run.Rules = nil, 12
+	if !j.WithDefaultsOf(&earlier).SameSettings(&earlier) {
+		t.Error("the same job file gives another job")
+	}
+	if parsed(t, minimal, "optimizer=ftrl", "run.batch=8").WithDefaultsOf(&earlier).SameSettings(&earlier) {
+		t.Error("another batch size gives the same job")
 	}
 }

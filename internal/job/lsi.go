@@ -34,18 +34,6 @@ func (m *Model) PassesToVectors() int {
 	return passes
 }
 
-// WithDefaultsOf returns j as the release that has begun an earlier job would have read it, so that a changed default
-// does not make it another job. Up to 0.5.0 the default of lsi was 200 passes.
-func (j *Job) WithDefaultsOf(earlier *Job) *Job {
-	const then, now = 200, 1000
-	if earlier.Run.Rules >= 9 || j.Model.Block == 0 || earlier.Model.Passes != then || j.Model.Passes != now {
-		return j
-	}
-	former := *j
-	former.Model.Passes, former.Run.Epochs = then, then
-	return &former
-}
-
 func ceilDiv(n, by int) int { return (n + by - 1) / by }
 
 func (o *LSIOptions) check(c *checker, j *Job) {

@@ -11,7 +11,7 @@ import (
 // Optimizer says how the parameters are updated. The keys of other optimizers than Kind are 0 (see optimizerKeys).
 type Optimizer struct {
 	Kind string  `json:"kind" jsonschema:"enum=adagrad,enum=sgd,enum=momentum,enum=adam,enum=ftrl,enum=lbfgs,enum=newton,enum=quasi_newton,enum=gibbs,enum=stagewise,default=adagrad" jsonschema_description:"Optimization algorithm."`
-	Rate float64 `json:"rate" jsonschema:"exclusiveMinimum=0,maximum=1e9" jsonschema_description:"Learning rate; the default is 0.7 for adagrad (0.5 for softmax, 0.1 for fm regression), 0.5 for ftrl, 0.05 for sgd, 0.1 for momentum and 0.03 for adam; for mlp and wide_deep 0.001 for adam, 0.01 for momentum and adagrad, 0.1 for sgd; for gbdt 0.1 with model.trees, and otherwise chosen from the data."`
+	Rate float64 `json:"rate" jsonschema:"exclusiveMinimum=0,maximum=1e9" jsonschema_description:"Learning rate; the default, which linear models and fm adapt to the data, is 0.7 for adagrad (0.5 for softmax, 0.1 for fm regression), 0.5 for ftrl, 0.05 for sgd, 0.1 for momentum and 0.03 for adam; for mlp and wide_deep 0.001 for adam, 0.01 for momentum and adagrad, 0.1 for sgd; for gbdt 0.1 with model.trees, and otherwise chosen from the data."`
 	// Damping is added to the denominator of adagrad for softmax, whose rate then decays to 0. Package choice sets it.
 	Damping    float64 `json:"damping,omitempty" jsonschema:"-"`
 	ClipNorm   float64 `json:"clip_norm,omitempty" jsonschema:"minimum=0,maximum=1e9" jsonschema_description:"Gradient clipping: maximum norm of a round's mean gradient, or of each worker's gradient where no server has all of it; none by default."`
@@ -25,12 +25,12 @@ type Optimizer struct {
 	Beta2      float64 `json:"beta2,omitempty" jsonschema:"minimum=0,exclusiveMaximum=1" jsonschema_description:"Decay rate of the second moment estimate, for adam; 0.999 by default."`
 	Epsilon    float64 `json:"epsilon,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1" jsonschema_description:"Constant added to the denominator for numerical stability, for adam; 1e-8 by default."`
 	// With Beta, a parameter's first step is rate/(beta + |g|).
-	Beta float64 `json:"beta,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1e9" jsonschema_description:"Smoothing term of the per-parameter learning rates, for ftrl; 1 by default."`
+	Beta float64 `json:"beta,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1e9" jsonschema_description:"Smoothing term of the per-parameter learning rates, for ftrl; by default it follows the batch size."`
 }
 
 // defaultRates are the learning rates of the optimizers if neither the job nor its model kind sets
 // one. Adaptive optimizers start with larger steps. Those of momentum, adam and ftrl work well on a9a
-// for both large and small batches. Full-batch methods choose their own step size.
+// for both large and small batches, and pilot fits adapt them to other data. Full-batch methods choose their own step size.
 var defaultRates = map[string]float64{"adagrad": 0.5, "sgd": 0.05, "momentum": 0.1, "adam": 0.03,
 	"ftrl": 0.5, "lbfgs": 1, "newton": 1, "quasi_newton": 1, "gibbs": 1, "stagewise": 1}
 

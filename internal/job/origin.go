@@ -81,9 +81,12 @@ func (j *Job) File() (text string, exact bool) {
 // even if its value is the default.
 func (j *Job) evidentKeys() (keys []string) {
 	open, isLinear := cmp.Or(j.Open, &AutoSettings{Given: true}), j.Model.About().AutoTraining
+	hasSteps := isLinear && open.Given && !j.Method().FullBatch() && !j.IsStream()
 	for key, given := range map[string]bool{
+		"optimizer.rate": hasSteps && !open.Rate,
+		"run.batch":      hasSteps && !open.Batch,
 		"model.loss":     j.Model.Loss != "" && j.AutoLoss == "" && j.Model.OpenLoss == nil,
-		"model.l2":       isLinear && !open.Given && !open.L2,
+		"model.l2":       isLinear && !open.L2 && open.SelectedBy == "" && !j.IsStream(),
 		"optimizer.kind": isLinear && open.Given && open.SelectedBy == "",
 		"run.epochs":     open.KeepEpochs || open.SelectedBy == "run.epochs",
 	} {

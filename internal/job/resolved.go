@@ -91,12 +91,13 @@ type AutoSettings struct {
 	// KeepEpochs says that run.epochs is not chosen either.
 	KeepEpochs bool `json:"keep_epochs,omitempty"`
 	// Given says that the job names its optimizer, or has a key that selects one. Then only newton's solver settings
-	// are chosen from the data, and those settings whose field L2, Batch, Rate or Workers is true.
+	// are chosen from the data, and those settings whose field L2, Batch, Rate, Workers or Beta is true.
 	Given   bool `json:"given,omitempty"`
 	Batch   bool `json:"batch,omitempty"`
 	Rate    bool `json:"rate,omitempty"`
 	Workers bool `json:"workers,omitempty"`
-	// SelectedBy is the key that selected adagrad, lbfgs or unregularized newton, in a job that names no optimizer.
+	Beta    bool `json:"beta,omitempty"`
+	// SelectedBy is the key that selected adagrad, ftrl, lbfgs or unregularized newton, in a job that names no optimizer.
 	SelectedBy string `json:"selected_by,omitempty"`
 }
 

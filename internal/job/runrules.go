@@ -5,7 +5,7 @@ import "parley/internal/job/kind"
 // RunRules is the version of this release's training rules: its arithmetic, its division of the work, and the messages
 // of a job. Raise it when any of these changes, and keep no code for the earlier version. Nodes of different versions
 // then never work on the same job, and interrupted jobs are migrated (docs/adr/0050-one-implementation.md).
-const RunRules = 12
+const RunRules = 13
 
 // Run.Rules never selects an algorithm. The methods below say only what the checkpoints of earlier versions mean: which
 // rows and features their parameters belong to, and in which units and layout they are stored. Version 1 is written as 0.
@@ -58,6 +58,24 @@ func (j *Job) HasEvenRanges() bool { return j.Run.Rules < 11 || j.IsStream() }
 // TopicsNeedLabel reports whether a topic model takes a column that is named like a label for one. It is then a part of
 // the transform, and so of the plan that the checkpoints belong to.
 func (j *Job) TopicsNeedLabel() bool { return j.Run.Rules < 12 }
+
+// HasFixedDefaults reports whether the job has begun under a release that chose hardly any settings of a named optimizer
+// from the data. A stream stores no such choices, so it must do without them for good.
+func (j *Job) HasFixedDefaults() bool { return j.Run.Rules < 13 }
+
+// WithDefaultsOf returns j as the release that has begun an earlier job would have read it, so that a changed default
+// does not make it another job.
+func (j *Job) WithDefaultsOf(earlier *Job) *Job {
+	former := *j
+	const then, now = 200, 1000 // the passes of lsi up to 0.5.0, and since
+	if earlier.Run.Rules < 9 && j.Model.Block != 0 && earlier.Model.Passes == then && j.Model.Passes == now {
+		former.Model.Passes, former.Run.Epochs = then, then
+	}
+	if earlier.HasFixedDefaults() && j.Open != nil && j.Open.Given && (earlier.Open == nil || earlier.Open.Given) {
+		former.Open = earlier.Open
+	}
+	return &former
+}
 
 // Renewed returns the job under this release's training rules. A job is renewed once its features are fitted.
 func (j *Job) Renewed() *Job {

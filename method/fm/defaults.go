@@ -138,11 +138,10 @@ func largeCategories(m *plan.Manifest) (n int) {
 func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 	rows, x := p.TrainRows, choice.NewProblem(p)
 	switch {
-	case p.Job.Open == nil, p.Job.Open.Given && (x.Precision == 0 || p.Keys > choice.MaxPenalizedKeys):
+	case p.Job.Open == nil:
 		return j, nil
 	case p.Job.Open.Given:
-		j.Model.L2 = x.Precision / (x.TrainRows * x.Effective)
-		return j, []choice.Decision{choice.Decide("model.l2", j.Model.L2, "without it, the factors overfit a sample of the rows (in standardized units)")}
+		return j, miniBatch(j, p, x)
 	case j.Stagewise():
 		return stagewise(j, p), nil
 	case rows > mostSampled, x.TrainRows >= largeRows && x.PassWork() > mostPairWork:
@@ -159,6 +158,20 @@ func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 		return defaultStagewise(j, p)
 	}
 	return j, []choice.Decision{choice.Decide("optimizer.kind", j.Optimizer.Kind, "it chooses the regularization and the number of epochs automatically")}
+}
+
+// miniBatch chooses the unset settings of a job that names a mini-batch optimizer, or has a key that selects one.
+func miniBatch(j *job.Job, p *plan.Plan, x *choice.Problem) []choice.Decision {
+	if j.Model.Init != "" { // more or larger steps would erase what the initial model has learned
+		return nil
+	}
+	all := x.Steps(j, p.Job.Open)
+	if x.Precision == 0 || p.Keys > choice.MaxPenalizedKeys {
+		return all
+	}
+	j.Model.L2 = x.Precision / (x.TrainRows * x.Effective)
+	const why = "without it, the factors overfit a sample of the rows (in standardized units)"
+	return append(all, choice.Decide("model.l2", j.Model.L2, why))
 }
 
 func defaultStagewise(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {

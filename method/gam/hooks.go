@@ -42,6 +42,18 @@ func (Hooks) Prepare(ctx context.Context, s *choice.Sample, found *plan.SampleSt
 	return err
 }
 
+// LinearPart returns the job without its curves and pairs, on which a pilot can try a penalty that the job sets. It is
+// nil if the job sets none.
+func (Hooks) LinearPart(additive *job.Job) *job.Job {
+	j, m := *additive, &additive.Model
+	if !m.RawPenalty {
+		return nil
+	}
+	j.Model = job.Model{Kind: m.Kind, Loss: m.Loss, LinearOptions: m.LinearOptions, ClassWeight: m.ClassWeight,
+		Init: m.Init, L1: m.L1, L2: m.L2, RawPenalty: true}
+	return &j
+}
+
 // StartsItself reports whether the job is trained by Method, which gets its starting point from Prepare.
 func (Hooks) StartsItself(j *job.Job) bool { return j.Model.Basis.HasPenalties() }
 

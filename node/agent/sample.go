@@ -16,6 +16,7 @@ import (
 	"parley/internal/plan/scaling"
 	"parley/internal/stream/outlier"
 	"parley/method"
+	"parley/method/pilot"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/trainer"
 )
@@ -148,6 +149,9 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 	err = drawn.FitNull(s, raw)
 	if h, ok := hooks.(preparer); ok && err == nil {
 		err = h.Prepare(w.ctx, drawn, &found)
+	}
+	if err == nil {
+		err = pilot.Run(w.ctx, drawn, raw, &found)
 	}
 	return found, err
 }

@@ -79,7 +79,7 @@ func OfResult(r *Result) (all []param.Warning) {
 		all = append(all, *w)
 	}
 	if r.Plan.Job.Model.About().Supervised() {
-		checks := []check{notConverged, constantLabel, downsampledTest, worseThanNull, miscalibrated, savedWorse, localMinimum}
+		checks := []check{notConverged, learnedLittle, constantLabel, downsampledTest, worseThanNull, miscalibrated, savedWorse, localMinimum}
 		if r.fewShards() {
 			checks = []check{downsampledTest, worseThanNull, localMinimum}
 		}
@@ -136,6 +136,9 @@ func notConverged(r *Result, train *metric.Summary) *param.Warning {
 	}
 	if !ok || n < 3 { // the first epoch's loss is mostly that of the start
 		return nil
+	}
+	if j.Optimizer.Schedule == "cooldown" && j.Run.Stop == nil && j.Model.About().IsConvex() {
+		return nil // the loss falls in the last epoch because the noise of the steps ends
 	}
 	isLarge := func(fall float64) bool { return fall > stillFalling*null.gain() && fall > aboveNull*null.loss }
 	if stop := j.Run.Stop; stop != nil && isLarge(r.Losses[max(1, n-1-stop.Patience)]-r.Losses[n-1]) {

@@ -65,16 +65,23 @@ func adagrad(j *job.Job, open *job.AutoSettings, x *Problem, p *plan.Plan) (all 
 		}
 		all = append(all, chosen...)
 	}
-	if l2 := x.overfitPenalty(j); open.L2 && l2 > 0 && j.Run.Epochs > 1 && (p.Keys <= MaxPenalizedKeys || p.Wide() && j.Run.Consistency == "bsp") {
-		j.Model.L2 = l2
-		all = append(all, Decision{"model.l2", l2, fmt.Sprintf("%.0f parameters would overfit %.0f rows in several epochs (in standardized units)", x.keys, x.TrainRows)})
+	return append(x.applyPilot(j, open, all), x.choosePenalty(j, open, p)...)
+}
+
+// choosePenalty chooses the unset L2 strength of a linear model with a mini-batch optimizer.
+func (x *Problem) choosePenalty(j *job.Job, open *job.AutoSettings, p *plan.Plan) []Decision {
+	l2, affordable := x.overfitPenalty(j), p.Keys <= MaxPenalizedKeys || p.Wide() && j.Run.Consistency == "bsp"
+	if !open.L2 || l2 == 0 || j.Run.Epochs == 1 || !affordable {
+		return nil
 	}
-	return all
+	j.Model.L2 = l2
+	why := fmt.Sprintf("%.0f parameters would overfit %.0f rows in several epochs (in standardized units)", x.keys, x.TrainRows)
+	return []Decision{{"model.l2", l2, why}}
 }
 
 // chooseRounds chooses the unset workers and batch size.
 func (x *Problem) chooseRounds(j *job.Job, open *job.AutoSettings, p *plan.Plan) (all []Decision) {
-	if open.Workers && j.Run.Consistency == "bsp" && x.tooManyClasses(p) != "" {
+	if open.Workers && j.Run.Consistency == "bsp" && j.Optimizer.Kind == "adagrad" && x.tooManyClasses(p) != "" {
 		return x.classRounds(j, open, p)
 	}
 	if open.Workers && open.Batch && j.Run.Consistency == "bsp" {

@@ -53,13 +53,19 @@ const MaxEmbeddedKeys = 1 << 26
 // Baseline returns the default job of the linear kind on the rows of another kind's plan, without those
 // of a validation fold if there is one.
 func Baseline(p *plan.Plan, v *job.TrialFold) (*job.Job, []Decision) {
-	j, m := *p.Job, &p.Job.Model
-	j.Model = job.Model{Kind: LinearKind(m.Loss), LinearOptions: m.LinearOptions, ClassWeight: m.ClassWeight, Threshold: m.Threshold}
-	if m.Loss.Formula() != nil {
-		j.Model.Loss = m.Loss
-	}
+	j := *p.Job
+	j.Model = LinearModel(&j.Model)
 	j.Search, j.Open, j.Run.Validation = nil, &job.AutoSettings{Rules: job.OpenRules, L2: true}, v
 	return Of(nil, p.For(&j))
+}
+
+// LinearModel returns the linear model that has the loss of an fm or a network. Its Kind is "" if there is none.
+func LinearModel(m *job.Model) job.Model {
+	linear := job.Model{Kind: LinearKind(m.Loss), LinearOptions: m.LinearOptions, ClassWeight: m.ClassWeight, Threshold: m.Threshold}
+	if m.Loss.Formula() != nil {
+		linear.Loss = m.Loss
+	}
+	return linear
 }
 
 // SearchStep is how far the search of a job has come (job.Search).

@@ -118,6 +118,9 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	if updatesWithPenalty(j, p) {
 		return j, NewProblem(p).penalizedUpdate(j, p)
 	}
+	if open != nil && open.Given && open.L2 && j.Method().FullBatch() {
+		return j, NewProblem(p).namedSolver(j, p)
+	}
 	if j.NeedsPath() && (open == nil || open.Given) {
 		return j, NewProblem(p).lbfgs(j, p)
 	}
@@ -127,6 +130,9 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	x := NewProblem(p)
 	if open.Given && j.Optimizer.Kind == "adagrad" {
 		return j, adagrad(j, open, x, p)
+	}
+	if open.Given && !j.Method().FullBatch() {
+		return j, x.miniBatch(j, p)
 	}
 	fullBatch := j.Method().FullBatch() // other keys of the job have selected such an optimizer, with its defaults
 	solver, named := x.solver(float64(p.Keys), open.L2), j.NamesPath()

@@ -57,13 +57,13 @@ func TestLinear(t *testing.T) {
 		{100_000, 50_000, 50_000, 40, "model.l1=1e-5", "quasi_newton, l2 0"},
 		{100_000, 50_000, 50_000, 40, "model.l1=1e-5 run.tolerance=1e-6", "lbfgs to 1e-06 in 500 epochs, l2 0"},
 		{100, 50, 10, 10, "model.l1=1e-5", "lbfgs to 1e-06 in 500 epochs, l2 0"},
-		{100, 50, 10, 10, "optimizer=lbfgs run.workers=2", "lbfgs to 1e-06 in 500 epochs, l2 0"},
+		{100, 50, 10, 10, "optimizer=lbfgs run.workers=2 model.l2=0", "lbfgs to 1e-06 in 500 epochs, l2 0"},
 		{100, 50, 10, 10, "optimizer=quasi_newton", "quasi_newton, 5 folds"},
 		{100, 50, 10, 10, "optimizer=quasi_newton run.tolerance=1e-4 run.epochs=70", "quasi_newton to 0.0001 in 70 epochs, 5 folds"},
 		{400, 200, 4, 4, "run.epochs=10", "adagrad, 10 epochs, 1 workers, batch 40, l2 0"},
 		{400, 200, 4, 4, "run.epochs=10 run.workers=2", "adagrad, 10 epochs, 2 workers, batch 20, l2 0"},
 		{8000, 2000, 30_000, 40, "run.epochs=10", "adagrad, 10 epochs, 4 workers, batch 200, l2 0.001"},
-		{8000, 2000, 30_000, 40, "run.epochs=10 optimizer=adagrad run.batch=64", "adagrad, 10 epochs, 4 workers, batch 64, l2 0"},
+		{8000, 2000, 30_000, 40, "run.epochs=10 optimizer=adagrad optimizer.rate=0.7 run.batch=64", "adagrad, 10 epochs, 4 workers, batch 64, l2 0"},
 	} {
 		j, err := job.Parse("a.yaml", []byte("{data: a.svm, model: logistic, output: out}"), strings.Fields(c.keys))
 		if err != nil {

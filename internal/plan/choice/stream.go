@@ -10,6 +10,9 @@ import (
 // time, which removes the noise of the larger steps.
 const logisticBoost = 2
 
+// streamBatch is the batch size of a stream where a round is a single gradient step. One pass needs many of these.
+const streamBatch = 32
+
 // stream chooses the unset settings of a stream job. The plan covers only the first rows of the stream, whose number
 // says nothing about the rows to come.
 func stream(p *plan.Plan) (*job.Job, []Decision) {
@@ -21,6 +24,8 @@ func stream(p *plan.Plan) (*job.Job, []Decision) {
 		all = append(all, Decision{"data.hash.bits", j.Data.Hash.Bits, "feature hashing lets the model learn categories, terms and feature ids that first occur later in the stream"})
 	}
 	switch x := NewProblem(p); {
+	case j.Open != nil && !j.TakesLocalSteps():
+		all = append(all, streamSteps(&j)...)
 	case j.Open == nil || !j.Open.Rate:
 	case x.loss.Labels == objective.Classes:
 		for _, d := range x.chooseRate(&j, p.Train) {
@@ -32,4 +37,17 @@ func stream(p *plan.Plan) (*job.Job, []Decision) {
 	}
 	j.Open, j.AutoHash = nil, false
 	return &j, all
+}
+
+// streamSteps chooses the unset batch size and beta of a stream where a round is a single gradient step. A warm start
+// keeps its few, small steps, which do not overwrite the initial weights.
+func streamSteps(j *job.Job) (all []Decision) {
+	if j.HasFixedDefaults() || j.Model.Init != "" {
+		return nil
+	}
+	if j.Open.Batch {
+		j.Run.Batch = streamBatch
+		all = []Decision{{"run.batch", streamBatch, "so that one pass gives enough updates"}}
+	}
+	return append(all, chooseBeta(j, j.Open, float64(j.Run.Batch*j.Run.Workers))...)
 }

@@ -64,6 +64,10 @@ type Statistics struct {
 	Traffic  *Traffic `json:",omitempty"`
 	// Precision is the L2 penalty that a pilot run on the sample has chosen: see choice.Pilot.
 	Precision float64 `json:",omitempty"`
+	// RateFactor multiplies the default learning rate, unless it is 0. AttainableGain is a lower bound on the mean loss
+	// that a linear model can save against the null model, or 0. Package pilot sets both.
+	RateFactor     float64 `json:",omitempty"`
+	AttainableGain float64 `json:",omitempty"`
 	// Optimum is an upper bound on the loss of a converged linear model, as a share of the null model's loss. It is 0
 	// if unknown. Package selfcheck sets it.
 	Optimum float64 `json:",omitempty"`

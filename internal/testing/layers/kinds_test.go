@@ -175,7 +175,8 @@ func checkKinds(packages []*pkg, exceptions map[string]string) (faults []string)
 			if slices.Contains(kindReaders[path], p.path) {
 				continue
 			}
-			if strings.HasPrefix(path, module+"/method/") && path != module+"/method/models" && !within(p.path, "method") {
+			shared := path == module+"/method/models" || path == module+"/method/pilot" // these serve many kinds
+			if strings.HasPrefix(path, module+"/method/") && !shared && !within(p.path, "method") {
 				faults = append(faults, fmt.Sprintf("%s: imports %s, the package of a kind: %s", where, path, advice))
 			}
 		}

@@ -65,6 +65,7 @@ var order = [][]string{
 	{"method/models", "method/fm/stagewise"},
 	{"method/lsi/lanczos", "method/lda/onlineem", "method/nmf/hals", "method/irls", "method/linear/quasinewton", "method/gam", "method/gbdt/boost", "method/als/alstrain"},
 	{"method"},
+	{"method/pilot"},
 
 	// What has trained models answer.
 	{"predict/trees", "predict/recommend"},

@@ -1,0 +1,78 @@
+// Package pilot tries the settings of a job on a sample of its rows, before the job trains. It serves linear models and
+// factorization machines whose job fixes the optimizer or the penalty, and so has no validation of its own.
+//
+// The fits run in memory, with the job's own model and update rule, and are scored on rows that they have left out. They
+// choose the learning rate, if the job leaves it unset. A linear model that adam fits to the same rows shows what is
+// attainable, and settings that fall clearly short of it get the warning poor_settings.
+//
+// node/agent calls Run on the trainer that has sampled the rows. The result depends only on the job and the sample.
+package pilot
+
+import (
+	"context"
+
+	"parley/internal/job"
+	"parley/internal/plan"
+	"parley/internal/plan/choice"
+	"parley/internal/rows/batch"
+	"parley/method"
+)
+
+// reducer is the hook of a model of which a pilot can fit only a part.
+type reducer interface {
+	// LinearPart returns the job of that part, or nil if it has no settings to try.
+	LinearPart(j *job.Job) *job.Job
+}
+
+// Run adds the results of pilot fits to what is known of a sample: a factor for the learning rate, the attainable gain
+// or a warning. raw has the sampled rows with their offsets. It does nothing for a job that needs no pilot.
+func Run(ctx context.Context, s *choice.Sample, raw *batch.CSR, found *plan.SampleStatistics) error {
+	j := s.Job
+	h, partial := method.HooksOf(j).(reducer)
+	if partial {
+		j = h.LinearPart(j)
+	}
+	if j == nil || !needed(j, s) {
+		return nil
+	}
+	train := *s.Train
+	train.Statistics, train.Prepared = found.Statistics, found.Prepared
+	p := plan.New(j, &train)
+	completed, _ := choice.Of(method.HooksOf(j), p)
+	p = p.For(completed)
+	rows := newSubsample(p, raw)
+	if rows == nil {
+		return nil
+	}
+	var own *fit
+	if !completed.Method().FullBatch() {
+		var err error
+		if own, err = newProblem(p, rows).train(ctx, 1); err != nil {
+			return err
+		}
+		if j.Open != nil && j.Open.Rate && found.Prepared == nil { // many classes have a pilot of their own
+			if own, err = chooseRate(ctx, own, found); err != nil {
+				return err
+			}
+		}
+	}
+	c := comparison{plan: p, open: j.Open, partial: partial, rows: rows}
+	return c.check(ctx, own, found)
+}
+
+// needed reports whether a job fixes settings that a pilot can try. A warm start depends on weights that it lacks.
+func needed(j *job.Job, s *choice.Sample) bool {
+	m := &j.Model
+	k := m.About()
+	switch {
+	case !k.Supervised() || k.Gradients || !k.IsConvex() && j.Method().FullBatch():
+		return false
+	case j.IsStream() || m.Init != "" || j.Search != nil || j.Run.Validation != nil || j.HasRawUnits():
+		return false
+	case j.Method().Unscaled: // a method for inference, which needs exactly the objective that the job states
+		return false
+	case !s.SuitsLoss() || m.RowLoss().Labels.AreClasses() && s.Train.MoreLabels:
+		return false
+	}
+	return j.Open == nil || j.Open.Given || k.IsConvex() && !j.Open.L2
+}
