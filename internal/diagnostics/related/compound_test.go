@@ -37,6 +37,7 @@ func TestGroupsOfSeveralColumnsAreFound(t *testing.T) {
 			"only clumped": {collection{sizes: between(r, 150, 3, 27), shuffled: true}, 0, []int{15, 10}, false},
 			"store days":   {collection{sizes: zipf(r, 3000, 600, 0), noise: 0.5}, 2, []int{20, 30}, false},
 		} {
+			r := dice(int(seed)) // the cases come in any order
 			g := c.sample(r, gridKey(r, c.others, c.grid...)).Gap()
 			if g == nil || len(g.Columns) != len(c.grid) || g.Columns[0] != c.others || !slices.IsSorted(g.Columns) || g.Drift ||
 				!g.Matters || (g.GivesAway && g.Expect != KnownGroups) != c.heldOut {
@@ -58,6 +59,7 @@ func TestInteractionsAreNoGroups(t *testing.T) {
 			"an experiment": {collection{sizes: between(r, 64, 20, 20), noise: 0.5}, []int{8, 8}},
 			"three factors": {collection{sizes: zipf(r, 3000, 150, 0), noise: 0.5, shuffled: true}, []int{5, 5, 6}},
 		} {
+			r := dice(int(seed)) // the cases come in any order
 			if g := c.sample(r, gridKey(r, 2, c.grid...)).Gap(); g != nil && len(g.Columns) > 1 {
 				t.Errorf("seed %d, %s: %+v", seed, name, g)
 			}

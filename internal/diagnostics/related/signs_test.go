@@ -88,8 +88,8 @@ func TestOutlookFollowsHowRowsWereCollected(t *testing.T) {
 			"speakers one at a time":  {collection{sizes: between(r, 40, 40, 120), traits: 3}, ProbablyNewGroups},
 			"even visits with traits": {collection{sizes: between(r, 200, 8, 8), traits: 3, hint: 4, shuffled: true}, NewGroups},
 		} {
-			if g := c.sample(r, randomID).Gap(); g == nil || g.Columns[0] != 0 || !g.Matters || g.Expect != c.want ||
-				c.want != KnownGroups && !g.GivesAway {
+			if g := c.sample(dice(-1-int(seed)), randomID).Gap(); g == nil || g.Columns[0] != 0 || !g.Matters ||
+				g.Expect != c.want || c.want != KnownGroups && !g.GivesAway {
 				t.Errorf("seed %d, %s: %+v, want the outlook %d", seed, name, g, c.want)
 			}
 		}
@@ -108,7 +108,7 @@ func TestFixedListDeservesNoWarning(t *testing.T) {
 		"many customers":        {zipf(r, 3000, 250, 0.6), true, false, true},
 		"states":                {between(r, 50, 15, 17), true, false, true},
 	} {
-		s := collection{sizes: c.sizes, noise: 0.5, shuffled: c.shuffled}.sample(r, randomID)
+		s := collection{sizes: c.sizes, noise: 0.5, shuffled: c.shuffled}.sample(dice(-1), randomID)
 		if c.dated {
 			s.SplitByTime(-1)
 		}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 )
 
@@ -33,10 +34,7 @@ func (s *Sample) sortedGap(column int, keys []groupKey) *Gap {
 	if g == nil {
 		return nil
 	}
-	// What the other columns leave unexplained shows groups even if their labels are alike, as those of speakers are
-	// who all say the same words. The later values are then simply new ones.
-	if c := s.Columns[column]; c.discrete() && 2*len(c.values.sizes) <= len(s.Labels) &&
-		differWithoutTrend(c.values, clipped.residuals(s.termsWithout(column))) {
+	if clipped.namesGroups(column, g.share) {
 		g.Drift, g.hidden = false, true
 		return g
 	}
@@ -44,6 +42,30 @@ func (s *Sample) sortedGap(column int, keys []groupKey) *Gap {
 		return nil
 	}
 	return g
+}
+
+// namesGroups reports whether the later values of a sorted column are hard to predict only because they are new. drift
+// is the share of their gap. The labels of such groups may be alike, as those of speakers who all say the same words.
+// So the evidence is in the residuals: neighbors have no trend, and either the groups have levels of their own, or any
+// group that is held out has much of that gap.
+func (s *Sample) namesGroups(column int, drift float64) bool {
+	const folds, muchOfGap = 4, 0.3 // a forecast loses more, since it has fewer groups to learn from
+	c, others := s.Columns[column], s.termsWithout(column)
+	if !c.discrete() || 2*len(c.values.sizes) > len(s.Labels) {
+		return false
+	}
+	residuals := s.residuals(others)
+	if c.values.hasTrend(residuals) {
+		return false
+	}
+	if !s.Classes && c.values.Relate(residuals[0], false, s.Rate).Similar {
+		return true
+	}
+	foldOf := buffer.Map(c.values.of, func(group int32) int { return int(group % folds) })
+	known, unknown := make([]float64, len(foldOf)), make([]float64, len(foldOf))
+	addSquares(known, s.residuals(append([]term{{levels: c.values}}, others...))...)
+	addSquares(unknown, validate(others, s.outputs(), foldOf, folds)...)
+	return 1-linalg.Sum(known)/linalg.Sum(unknown) >= muchOfGap*drift
 }
 
 // isSortedSample reports whether numbers look like random ones that were sorted. A total that grows with time is sorted
@@ -72,17 +94,9 @@ func (g *Groups) runs() (n int) {
 	return n
 }
 
-// differWithoutTrend reports whether groups that follow each other have effects on some residuals, and those of
-// neighbors are no more alike than any.
-func differWithoutTrend(g *Groups, residuals [][]float64) bool {
-	const negligible = 0.05 // an intraclass correlation
-	var within, total float64
-	for _, values := range residuals {
-		within += g.squares(values) / float64(g.repeats())
-		total += squares(values) / float64(len(values)-1)
-	}
-	firstRows := buffer.Map(g.first, func(row int32) int { return int(row) })
-	return 1-within/total > negligible && !g.isOrdered(firstRows, residuals)
+// hasTrend reports whether groups that follow each other have similar residuals.
+func (g *Groups) hasTrend(residuals [][]float64) bool {
+	return g.isOrdered(buffer.Map(g.first, func(row int32) int { return int(row) }), residuals)
 }
 
 // isSortedByCategory reports whether the drift with a column is only the effect of a category that the rows are sorted
@@ -103,7 +117,7 @@ func (s *Sample) isSortedByCategory(period int) bool {
 		return false
 	}
 	blocks, residuals := s.Columns[finest].values, s.residuals(s.termsWithout(period, finest))
-	if !differWithoutTrend(blocks, residuals) {
+	if blocks.hasTrend(residuals) {
 		return false
 	}
 	adjusted := *s

@@ -19,14 +19,15 @@ func TestFeatureThatIsSortedLikeTheLabelLeaks(t *testing.T) {
 	for i, y := range slices.Sorted(slices.Values(labels)) {
 		rows = append(rows, []float64{r.Float64(), float64(i), y})
 	}
-	if g := sampleOf(rows).Gap(); g == nil || g.Columns[0] != 1 || g.Warning([]string{"n"}, nil).Code != "leakage" {
+	if g := sampleOf(rows).Gap(); g == nil || g.Columns[0] != 1 || g.Warning([]string{"n"}, []string{"n"}).Code != "leakage" {
 		t.Errorf("%+v", g)
 	}
 }
 
 func TestSortedRowsNeedNotDrift(t *testing.T) {
 	const n, drift, groups, nothing = 1200, "drift", "groups", "nothing"
-	r, total := rand.New(rand.NewPCG(1, 14)), 0.0
+	var r *rand.Rand
+	total := 0.0
 	for name, c := range map[string]struct {
 		row              func(i int) []float64 // what follows the first column
 		counter, byLabel bool                  // without counter, the first column changes every 100 rows
@@ -35,6 +36,10 @@ func TestSortedRowsNeedNotDrift(t *testing.T) {
 		"speakers who say the same words": {want: groups, row: func(i int) []float64 {
 			word := float64(r.IntN(10))
 			return []float64{word + groupEffects[i/100] + r.NormFloat64()/2, word}
+		}},
+		"a changing effect": {want: drift, row: func(i int) []float64 {
+			x := r.NormFloat64()
+			return []float64{x, x*float64(i-600)/300 + r.NormFloat64()}
 		}},
 		"weeks": {want: drift, row: func(i int) []float64 {
 			return []float64{r.Float64(), float64(i/100) + r.NormFloat64()}
@@ -56,6 +61,7 @@ func TestSortedRowsNeedNotDrift(t *testing.T) {
 			return []float64{float64(i / 600), float64(i)/200 + r.NormFloat64()/2}
 		}},
 	} {
+		r = dice(-1) // the cases come in any order
 		var rows [][]float64
 		for i := range n {
 			rows = append(rows, append([]float64{float64(i / 100)}, c.row(i)...))
