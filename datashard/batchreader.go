@@ -184,7 +184,8 @@ func (r *BatchReader) countBlank(run rowRun) {
 	}
 	// Lines that were skipped between the header and the first row belong to no run, so they are counted here. They
 	// may be headers instead, which have a warning of their own.
-	repeats := slices.ContainsFunc(p.manifest.Warnings, func(w param.Warning) bool { return w.Code == RepeatedHeaderWarning })
+	isRepeat := func(w param.Warning) bool { return w.Code == RepeatedHeaderWarning }
+	repeats := slices.ContainsFunc(p.manifest.Warnings, isRepeat)
 	if next := run.layout.Lines + 1; run.top && run.line > next && !repeats {
 		skipped(next, run.line-next)
 	}

@@ -1,7 +1,7 @@
 package datashard
 
-// A job or a model says whether its csv files have a header, but a file may differ from that. This file decides how such
-// a file is read, and reports the headers that recur within files.
+// A job or a model says whether its csv files have a header, but a file may differ from that. This file decides how
+// such a file is read, and reports the headers that recur within files.
 
 import (
 	"fmt"
@@ -49,8 +49,8 @@ func (l *Listing) layoutOf(h csvHead) (layout csv.Layout, doubt string, err erro
 	}
 	if names := l.guessColumns(h); names != nil {
 		layout, err = h.layout(names)
-		return layout, fmt.Sprintf("has no header, so its columns are taken to be %s, in the order of the training data: "+
-			"if they are others, add a header or give --columns", nameList(names)), err
+		return layout, fmt.Sprintf("has no header, so its columns are taken to be %s, in the order of the "+
+			"training data: if they are others, add a header or give --columns", nameList(names)), err
 	}
 	if len(s.Columns) == 0 {
 		layout, err = h.layout(nil)
@@ -59,28 +59,31 @@ func (l *Listing) layoutOf(h csvHead) (layout csv.Layout, doubt string, err erro
 	return s.layoutWithColumns(h)
 }
 
-// guessColumns returns the columns of a file without a header that a model reads, if its job does not name them: those of
-// a training file with a header, or all but the label. It returns nil for other files.
+// guessColumns returns the columns of a file without a header that a model reads, if its job does not name them: those
+// of a training file with a header, or all but the label. It returns nil for other files.
 func (l *Listing) guessColumns(h csvHead) []string {
 	s := l.source
 	if !s.InheritsColumns || l.model() == nil || len(s.Fitted.TableColumns) == 0 {
 		return nil
 	}
 	all := s.Fitted.TableColumns
-	var guesses [][]string
-	if len(s.Columns) == 0 {
-		guesses = append(guesses, all)
+	expectsHeader := len(s.Columns) == 0
+	fits := func(first csv.FirstLine, names []string) bool {
+		isRow := first.Kind == csv.Row || first.Kind == csv.ProbableRow && !expectsHeader
+		return isRow && len(first.Cells) == len(names) && first.Width == len(names) && !l.namesInput(first.Cells)
 	}
-	if label, _, _ := l.model().Targets(); s.Unlabeled && len(all) > 1 && slices.Contains(all, label) {
-		guesses = append(guesses, without(all, []string{label}))
+	first := h.firstLine(all)
+	if expectsHeader && fits(first, all) {
+		return all
 	}
-	for _, names := range guesses {
-		first := h.firstLine(names)
-		isRow := first.Kind == csv.Row || first.Kind == csv.ProbableRow && len(s.Columns) > 0
-		if isRow && len(first.Cells) == len(names) && first.Width == len(names) && !l.namesInput(first.Cells) &&
-			(len(s.Columns) == 0 || len(h.firstLine(all).Cells) != len(all)) {
-			return names
-		}
+	if len(first.Cells) == len(all) || first.Kind == csv.KnownHeader {
+		return nil
+	}
+	label, _, _ := l.model().Targets()
+	unlabeled := without(all, []string{label})
+	mayLackLabel := s.Unlabeled && 0 < len(unlabeled) && len(unlabeled) < len(all)
+	if mayLackLabel && fits(h.firstLine(unlabeled), unlabeled) {
+		return unlabeled
 	}
 	return nil
 }

@@ -44,8 +44,8 @@ func NewScanner(ctx context.Context, l *Listing) (*Scanner, error) {
 	return &Scanner{source: l.source, sourceKey: key, listing: l, decoder: d, splits: newSplitStore(d)}, nil
 }
 
-// SpellLike sets Source.Spellings to the columns of a manifest, such as that of the training data. It has no effect once
-// the scanner knows its columns.
+// SpellLike sets Source.Spellings to the columns of a manifest, such as that of the training data. It has no effect
+// once the scanner knows its columns.
 func (sc *Scanner) SpellLike(m *plan.Manifest) {
 	if !m.Sparse {
 		sc.spellings.Store(new(m.Names))

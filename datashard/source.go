@@ -40,7 +40,8 @@ type Source struct {
 	// Columns are the names of the columns of csv and tsv files without a header. A header that has some of
 	// these names takes their place.
 	Columns []string
-	// InheritsColumns says that Columns, even if there are none, describe the training data of Fitted, and not these files.
+	// InheritsColumns says that Columns, even if there are none, describe the training data of Fitted, and not these
+	// files.
 	InheritsColumns bool `json:",omitempty"`
 	// Spellings are names of columns in related data, such as the training data. A column that differs from one of them
 	// only in case gets that name. Those that Spec and Fitted name need not be listed.
@@ -97,7 +98,8 @@ type FittedInput struct {
 	Words []string
 	// Classes are the names in the training data's file of labels, in place of Source.Classes.
 	Classes []string `json:",omitempty"`
-	// TableColumns are the columns of the training data in their order, including unused ones, or nil if they are unknown.
+	// TableColumns are the columns of the training data in their order, including unused ones, or nil if they are
+	// unknown.
 	TableColumns []string `json:",omitempty"`
 	// Trained has the settings with which the job has chosen its label and its features among the columns of a file
 	// with wide vectors. It is nil if there is no model.

@@ -16,8 +16,8 @@ import (
 	"parley/internal/rows/table"
 )
 
-// newSpeller returns the Speller of the columns that the source needs, and then of some more. Where several parts of the
-// source spell a name differently, the model's spelling goes before the job's, and that before an earlier model's.
+// newSpeller returns the Speller of the columns that the source needs, and then of some more. Where several parts of
+// the source spell a name differently, the model's spelling goes before the job's, and that before an earlier model's.
 func (l *Listing) newSpeller(more []string) *table.Speller {
 	s := l.source
 	if !l.matchesNames {
@@ -95,8 +95,8 @@ func (s *Schema) respell() error {
 	return nil
 }
 
-// respellFields gives the fields of jsonl their needed names. Other fields of several files are spelled as in the first.
-// Fields that differ only in case stay distinct if a line has both. It also sets s.exactFields.
+// respellFields gives the fields of jsonl their needed names. Other fields of several files are spelled as in the
+// first. Fields that differ only in case stay distinct if a line has both. It also sets s.exactFields.
 func (s *Schema) respellFields() error {
 	twins, first := map[string]bool{}, map[string]string{}
 	for _, l := range s.distinct {

@@ -239,7 +239,9 @@ func (t *textFilter) prepareJSON(file *fileLocation) {
 	fields := slices.DeleteFunc(slices.Clone(t.d.listing.where.Names), func(name string) bool { return slices.Contains(file.allKeys, name) })
 	t.rowFilter = t.d.newRowFilter(file, fields)
 	t.jsonl = jsonl.Parser{Want: fields, Arrays: true}
-	t.jsonl.AnyCase = func(name string) bool { return t.d.listing.matchesNames && !slices.Contains(t.from.header.Twins, name) }
+	if t.d.listing.matchesNames {
+		t.jsonl.AnyCase = func(name string) bool { return !slices.Contains(t.from.header.Twins, name) }
+	}
 	for i, value := range t.fixed {
 		t.Has[i] = value != nil
 	}

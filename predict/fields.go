@@ -16,7 +16,8 @@ import (
 type fieldBuffer struct {
 	cells []table.Column // one for each input, with room for a batch
 	last  []int          // for each input, the number of the last row that set it, counted from 1
-	// spellings counts, for each input, the fields in another case that the current row has set instead of the exact one.
+	// spellings counts, for each input, the fields in another case that the current row has set instead of the exact
+	// one.
 	spellings []int
 	// lacking counts, for each input, the rows that have not set it.
 	lacking []int
@@ -127,7 +128,8 @@ func (r *RowEncoder) endFields() {
 			r.put(i, Cell{Missing: true})
 			f.lacking[i]++
 		} else if f.spellings[i] > 1 {
-			r.Reject("several fields differ from %q only in case: give the right one exactly that name", s.Inputs[i].Name)
+			r.Reject("several fields differ from %q only in case: give the right one exactly that name",
+				s.Inputs[i].Name)
 		}
 	}
 	if f.unexposed == nil {

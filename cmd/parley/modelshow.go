@@ -173,8 +173,8 @@ func (m shownModel) printTop(out io.Writer, top int) error {
 			return err
 		}
 	}
-	if m.Units != "" && widthOf(os.Stdout) > 0 { // scripts read the tables from a pipe
-		display.Fprintf(out, "\n%s\n", m.Units)
+	if width := widthOf(os.Stdout); m.Units != "" && width > 0 { // scripts read the tables from a pipe
+		display.Fprintf(out, "\n%s\n", display.Raw(strings.TrimSpace(wrap(display.Printable(m.Units), "", width))))
 	}
 	return nil
 }

@@ -205,7 +205,8 @@ func headerOf(f io.ReaderAt, end int64, columns []string) (header []byte, err er
 	}
 }
 
-// beginsWithHeader reports whether a csv file has a header with some of the given names. It looks at the bytes up to end.
+// beginsWithHeader reports whether a csv file has a header with some of the given names. It looks at the bytes up to
+// end.
 func beginsWithHeader(f io.ReaderAt, end int64, columns []string) bool {
 	const enough = 64 << 10                    // for the header and some rows; this is read for each segment
 	head, _ := bytesAt(f, 0, min(end, enough)) // the caller has just read them

@@ -89,7 +89,8 @@ func TestBadRowsAddNoClass(t *testing.T) {
 	for _, c := range []struct{ classes, stray string }{{"01", "x,y"}, {"01", "3,unknown"}, {"ab", "x,y"}} {
 		rows := strings.Repeat(fmt.Sprintf("1.5,%c\n2.5,%c\n", c.classes[0], c.classes[1]), 8000)
 		got := draftOfFile(t, "t.csv", "x,y\n"+rows+c.stray+"\n", "")
-		if !strings.Contains(got, "kind: logistic") || !strings.Contains(got, "max_bad_rows: 1}") {
+		isBad := c.stray != "x,y" // a repeated header is no row at all
+		if !strings.Contains(got, "kind: logistic") || strings.Contains(got, "max_bad_rows: 1}") != isBad {
 			t.Errorf("%v:\n%s", c, got)
 		}
 	}

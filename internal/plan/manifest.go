@@ -77,8 +77,8 @@ type Manifest struct {
 	// Names are the columns of the raw data (of a bag of words: its vocabulary), nil
 	// for formats without names.
 	Names []string `json:",omitempty"`
-	// TableColumns are the columns of training files that name them, in their order and including unused ones. A vector is
-	// one column. They are nil for very wide tables, and without compat.ColumnsByName.
+	// TableColumns are the columns of training files that name them, in their order and including unused ones. A vector
+	// is one column. They are nil for very wide tables, and without compat.ColumnsByName.
 	TableColumns []string `json:",omitempty"`
 	// Classes are the names of the labels 0, 1, …, nil where labels are numbers or where
 	// Transform has their names.

@@ -78,7 +78,8 @@ func withFeatures(arrays []npz.Array, m *artifact.Model, params *artifact.Tensor
 		return nil, err
 	}
 	if t.NamesAllColumns() && t.Columns() != m.Columns {
-		return nil, param.Errorf(param.Corrupt, "%s has %d columns, but the model has %d", artifact.TransformFile, t.Columns(), m.Columns)
+		return nil, param.Errorf(param.Corrupt, "%s has %d columns, but the model has %d",
+			artifact.TransformFile, t.Columns(), m.Columns)
 	}
 	if arrays, err = withUnits(arrays, unitsOf(t, m.Columns), params); err != nil {
 		return nil, err

@@ -156,7 +156,8 @@ func newRecipe(m *artifact.Model, t *feature.Transform) (*recipe, error) {
 		}
 	}
 	if rules.Offset != "" {
-		r.Numbers = append(r.Numbers, numberFeature{numberInput: numberInput{rules.Offset, 1}, Position: int(t.Columns()) - 1})
+		offset := numberFeature{numberInput: numberInput{rules.Offset, 1}, Position: int(t.Columns()) - 1}
+		r.Numbers = append(r.Numbers, offset)
 	}
 	j, err := m.MadeBy()
 	if err != nil {

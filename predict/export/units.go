@@ -49,7 +49,8 @@ func withUnits(arrays []npz.Array, u units, params *artifact.TensorFile) ([]npz.
 		}
 		arrays[i].Name = "feature_mean"
 	}
-	return append(arrays, numberArray("mean", "<f8", len(u.mean), u.mean), numberArray("scale", "<f8", len(u.scale), u.scale)), nil
+	n := len(u.mean)
+	return append(arrays, numberArray("mean", "<f8", n, u.mean), numberArray("scale", "<f8", n, u.scale)), nil
 }
 
 // Warning returns what the user of an exported file must know before applying it to raw values, or "".

@@ -162,7 +162,8 @@ func (d *Dataset) Warnings(n Notes) []string {
 func (d *Dataset) fileWarnings() (lines []string) {
 	for _, w := range d.set.Manifest().Warnings {
 		switch w.Code {
-		case datashard.NumberFormatWarning, datashard.ZeroIDWarning, datashard.HeaderWarning, datashard.RepeatedHeaderWarning:
+		case datashard.NumberFormatWarning, datashard.ZeroIDWarning,
+			datashard.HeaderWarning, datashard.RepeatedHeaderWarning:
 			lines = append(lines, w.Message)
 		}
 	}

@@ -50,7 +50,7 @@ func TestPredictTables(t *testing.T) {
 		}
 	}
 	for message, flags := range map[string]string{
-		`data/new.csv: has no column "ID" (the columns are id, x, city)`:                                                  "--keep ID --out new/",
+		`data/new.csv: has no column "key" (the columns are id, x, city)`:                                                 "--keep key --out new/",
 		"--out data: the directory has other files than earlier predictions, such as new.csv: give a new or an empty one": "--out data",
 		"--json contradicts the output format parquet: omit the flag, or write a .jsonl file":                             "--json --out x.parquet",
 		"--threshold 2: must be a probability from 0 to 1, or a finite margin for hinge":                                  "--threshold 2",

@@ -36,14 +36,15 @@ type FirstLine struct {
 // The arguments are those of DetectLayout.
 func ReadFirstLine(text []byte, cut bool, comma byte, names []string) FirstLine {
 	known := table.NewIndex(foldAll(names))
+	f := readFirstLine(text, cut, comma, len(names))
 	// A header may have more or fewer cells than there are names, and then their number does not tell the separator.
-	if own := readFirstLine(text, cut, comma, 0); len(own.Cells) != len(names) {
+	if len(f.Cells) != len(names) {
+		own := readFirstLine(text, cut, comma, 0)
 		if n := own.countKnown(known); n > 1 && own.judge(names, n) == KnownHeader {
 			own.Kind = KnownHeader
 			return own
 		}
 	}
-	f := readFirstLine(text, cut, comma, len(names))
 	f.Kind = f.judge(names, f.countKnown(known))
 	return f
 }

@@ -94,7 +94,8 @@ func (l Layout) headed(text []byte, begin int, cut bool) (Layout, error) {
 	l.Next = begin + next
 	rows := sample(text[l.Next:], l.Dialect, cut, sampleRows)
 	body := rows.withoutHeaders(names)
-	if l.Header = body.recognizable(names); l.Header != nil && len(rows) > 0 && len(rows[:1].withoutHeaders(names)) == 0 {
+	l.Header = body.recognizable(names)
+	if l.Header != nil && len(rows) > 0 && len(rows[:1].withoutHeaders(names)) == 0 {
 		rows = body // a part without rows was joined first, so the second line is no line of units
 	}
 	if err := l.checkReportLines(text, names, rows, cut); err != nil {
@@ -107,7 +108,9 @@ func (l Layout) headed(text []byte, begin int, cut bool) (Layout, error) {
 		return l, err
 	}
 	if rows.headless(names) {
-		return l, param.Errorf(param.Invalid, "the first line looks like data, not like a header: name the columns in the first line, or with data.train.columns=[a,b,c] (or data.test.columns) in a job and --columns elsewhere (if these are the names, repeat them there)")
+		return l, param.Errorf(param.Invalid, "the first line looks like data, not like a header: name the "+
+			"columns in the first line, or with data.train.columns=[a,b,c] (or data.test.columns) in a job and "+
+			"--columns elsewhere (if these are the names, repeat them there)")
 	}
 	l.Columns = len(names)
 	for i, name := range names {

@@ -12,7 +12,8 @@ import (
 func (p *Parser) wrongField() (code, reason string) {
 	for w, c := range p.cells {
 		if c.spelling == ambiguous {
-			return "duplicate", fmt.Sprintf("several fields differ from %s only in case: give the right one exactly that name", table.Quote(p.Want[w]))
+			return "duplicate", fmt.Sprintf("several fields differ from %s only in case: give the right "+
+				"one exactly that name", table.Quote(p.Want[w]))
 		}
 		switch c.kind {
 		case object:

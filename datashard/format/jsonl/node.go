@@ -20,8 +20,8 @@ type pathNode struct {
 	leaves []pathLeaf
 	seen   uint64
 
-	// folded has the kids that lead to fields of Parser.AnyCase, by their folded keys. lengths has a bit for the length of
-	// each of these keys, modulo 64, so that most other keys need not be folded.
+	// folded has the kids that lead to fields of Parser.AnyCase, by their folded keys. lengths has a bit for the length
+	// of each of these keys, modulo 64, so that most other keys need not be folded.
 	folded  map[string]*pathNode
 	lengths uint64
 }

@@ -21,8 +21,8 @@ type Parser struct {
 	Vectors map[string]int
 	// Tags, unless it is nil, reports whether a field may be an array of tags. Its cell is then the text of the array.
 	Tags func(name string) bool
-	// AnyCase, unless it is nil, reports whether a line that lacks a field may have it under a name that table.Fold makes
-	// the same.
+	// AnyCase, unless it is nil, reports whether a line that lacks a field may have it under a name that table.Fold
+	// makes the same.
 	AnyCase func(name string) bool
 
 	built     []string // the value of Want from which the tree at root was built

@@ -78,5 +78,5 @@ const (
 	Decompositions DataBehavior = 8 // topic models get the numbers of a table without indicators, shifts or replaced outliers
 	AddedColumns   DataBehavior = 8 // a column that the first typed file lacks keeps the type that the others declare
 
-	ColumnsByName DataBehavior = 9 // names match in any case, a header overrides columns, and a repeated header is no row
+	ColumnsByName DataBehavior = 9 // names match in any case, a header overrides columns, and its repeats are no rows
 )

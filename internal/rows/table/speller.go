@@ -65,19 +65,20 @@ func (s *Speller) Of(name string) string {
 // match always wins. It is an error if two columns could stand for one name, or one column for two.
 func (s *Speller) Match(columns []string) (renamed map[string]string, err error) {
 	present := sync.OnceValue(func() Index { return NewIndex(columns) })
+	isPresent := func(name string) bool { return present().Has(name) }
 	renamed, taken := map[string]string{}, map[string]string{}
 	for _, column := range columns {
 		if _, known := s.needed[column]; known || len(s.needed) == 0 {
 			continue
 		}
-		free := slices.DeleteFunc(slices.Clone(s.Spellings(column)), func(name string) bool { return present().Has(name) })
+		free := slices.DeleteFunc(slices.Clone(s.Spellings(column)), isPresent)
 		if !slices.ContainsFunc(free, func(name string) bool { return s.needed[name] }) {
 			continue
 		}
 		slices.Sort(free)
 		if len(free) > 1 {
-			return nil, fmt.Errorf("the column %s could be %s or %s, which differ only in case: give it one of these names",
-				Quote(column), Quote(free[0]), Quote(free[1]))
+			return nil, fmt.Errorf("the column %s could be %s or %s, which differ only in case: give it one of "+
+				"these names", Quote(column), Quote(free[0]), Quote(free[1]))
 		}
 		if first, ok := taken[free[0]]; ok && first != column {
 			return nil, fmt.Errorf("the columns %s and %s could both be %s: give the right one exactly that name",
