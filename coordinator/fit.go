@@ -123,11 +123,14 @@ func (f *featureFit) again(j *job.Job) (*featureFit, error) {
 func (f *featureFit) withTypes(j *job.Job, read map[string]string) (*featureFit, error) {
 	train := *f.trainScan
 	train.Read, train.LikelyTimes = read, nil
+	if read != nil {
+		train.Marked, train.CaseVariants = f.train.NextPass()
+	}
 	if f.testScan == nil {
 		return newFitting(j, &train, nil)
 	}
 	test := *f.testScan
-	test.Read, test.LikelyTimes = read, nil
+	test.Read, test.Marked, test.LikelyTimes = read, train.Marked, nil
 	return newFitting(j, &train, &test)
 }
 

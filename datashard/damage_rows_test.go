@@ -85,7 +85,7 @@ var damagedRows = []damageCase{
 	row("tsv", "y\tx\n1\t2\n0\n", label(numberX), "x:3: has 1 cell, the header has 2: correct the row"),
 	row("csv", "y,c\n1,a\n0,b\n", label(numberX), `x: data.features[0].numeric: no column "x"; did you mean y? the columns are y, c`),
 	row("csv", "label,x\n1,2\n0,b\n", label(numberX, categoryC), "x: data.label.column: no column \"y\"; did you mean x? the columns are label, x\ndata.features[1].category: no column \"c\"; did you mean x? the columns are label, x"),
-	row("csv", "y,x\n1,2\nspam,3\n0,4\n", label(numberX), `mixed label kinds: label 1 (x:2) is a number, but label "spam" (x:3) is a name: use one kind, or data.label.map`),
+	row("csv", "y,x\n1,2\nspam,3\n0,4\n", label(numberX), `mixed label kinds: label 1 (x:2) is a number, but label "spam" (x:3) is a name: use one kind, or data.label.map; data.read.COLUMN=category makes each a class, and data.missing declares a missing label`),
 	row("csv", "y,x\n0,2\n2,3\n", feature.Spec{Label: &job.Label{Column: "y", Map: map[string]float64{"0": 0, "1": 1}}, Features: []job.Feature{numberX}}, `x:3: label "2" is not in data.label.map: add it, or * for all others`),
 	row("csv", "y,t\n1,2001-01-31 07:05\n0,2001-02-30 07:05\n", label(timeT), `x:3: t "2001-02-30 07:05" is not a time: write it as 2001-01-31 07:05 or 2001-01-31T07:05:09Z, or as 10 digits of seconds since 1970`),
 	row("csv", "y,t\n1,07:05\n", label(timeT), `x:2: t "07:05" is not a time: write it as 2001-01-31 07:05 or 2001-01-31T07:05:09Z, or as 10 digits of seconds since 1970`),

@@ -52,6 +52,7 @@ func (sc *Scanner) Findings(ctx context.Context, like *plan.Manifest) (*plan.Man
 	}
 	if read, fits := findings.Readings(); !fits && m.Read == nil {
 		m.Read = read
+		m.Marked, m.CaseVariants = findings.NextPass()
 		findings, err = sc.fitAll(ctx, m)
 	}
 	for like == nil && err == nil {

@@ -144,6 +144,7 @@ func (s *ScanResult) GuessTimes(ctx context.Context) {
 func (s *ScanResult) ReadLike(like *plan.Manifest) error {
 	m := s.Manifest
 	m.ZeroBased, m.Label, m.Read, m.LikelyTimes = like.ZeroBased, like.Label, like.Read, like.LikelyTimes
+	m.Marked = like.Marked
 	s.skipRareZero()
 	if m.Label != "" && !slices.Contains(s.schema.names, m.Label) {
 		return param.Errorf(param.Invalid, "%s: has no column %s, which is the label in the training data: evaluation needs labeled rows (the columns are %s)", s.source.Path, table.Quote(m.Label), nameList(s.schema.names))

@@ -5,69 +5,102 @@ import (
 	"maps"
 	"slices"
 
+	"parley/internal/numeric/objective"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 )
 
-// labelClasses are the classes that a column would have as the label. Spellings such as Yes and yes, or 1 and 1.0, form
-// one class.
-type labelClasses struct {
-	of     map[string]string // the class of each value
-	counts []ValueCount      // the most frequent first
+// labelValues are all values of a column that may become the label. Spellings such as Yes and yes, or 1 and 1.0, can
+// form one class.
+type labelValues struct {
+	rows    map[string]int64
+	numbers map[string]string // the canonical spelling of each value of a numeric column
+	strays  bool              // further values of that column are no numbers, and make bad rows
 }
 
-// mergeClasses returns the classes that training would make of a column, or nil if they are just its values.
-func (c *columnAccumulator) mergeClasses(column *Column) *labelClasses {
+// labelValues returns nil if a column cannot have classes, or if its values are not all known.
+func (c *columnAccumulator) labelValues(column *Column) *labelValues {
 	if column.About || column.Distinct > maxClasses {
 		return nil
 	}
-	rows, numbers := map[string]int64{}, map[string]string{}
+	v := &labelValues{rows: map[string]int64{}, numbers: map[string]string{}}
 	for i := range c.counter.entries {
 		e := &c.counter.entries[i]
 		text := string(c.counter.textOf(e))
-		if column.isNumeric() && e.info.is&isNumber == 0 { // its rows are bad
+		if column.isNumeric() && e.info.is&isNumber == 0 {
+			v.strays = true
 			continue
 		}
 		if e.info.bytes > shownBytes { // only its beginning is known
 			return nil
 		}
-		rows[text], numbers[text] = e.rows, text
-		if e.info.is&isNumber != 0 {
-			numbers[text] = string(cell.AppendNumber(nil, e.info.number+0)) // -0 is 0
+		v.rows[text] = e.rows
+		if column.isNumeric() {
+			v.numbers[text] = string(cell.AppendNumber(nil, e.info.number+0)) // -0 is 0
 		}
 	}
-	classes := &labelClasses{of: numbers}
-	if !column.isNumeric() {
-		classes.of = coltype.MergeClasses(rows)
-	}
-	merged := map[string]int64{}
-	for text, class := range classes.of {
-		merged[class] += rows[text]
-	}
-	if len(merged) < 2 || len(merged) == len(c.counter.entries) {
-		return nil
-	}
-	for _, class := range slices.Sorted(maps.Keys(merged)) {
-		classes.counts = append(classes.counts, ValueCount{Text: class, Rows: merged[class], size: int64(len(class))})
-	}
-	slices.SortStableFunc(classes.counts, func(a, b ValueCount) int { return cmp.Compare(b.Rows, a.Rows) })
-	return classes
+	return v
 }
 
-// asLabel rewrites the column's statistics and sample in terms of its merged classes, and returns the column.
-func (c *Column) asLabel() *Column {
-	if c.classes == nil {
+// asLabel rewrites the statistics and the sample of a column in terms of the classes that training will make of it, and
+// returns the column.
+func (s *Survey) asLabel(c *Column) *Column {
+	v := c.values
+	if v == nil {
 		return c
 	}
-	c.Distinct = int64(len(c.classes.counts))
-	c.rarest = c.classes.counts[c.Distinct-1].Rows
-	c.Top = c.classes.counts[:min(c.Distinct, topValues)]
+	classOf := v.numbers
+	if !c.isNumeric() {
+		answer := s.caseQuestion(c).Answer()
+		classOf = coltype.MergeClasses(v.rows, answer.Apart)
+		c.keepsCase = len(answer.Apart) > 0 && answer.Doubts == nil
+	}
+	rows := map[string]int64{}
+	for text, class := range classOf {
+		rows[class] += v.rows[text]
+	}
+	if c.values = nil; len(rows) < 2 || len(rows) == len(v.rows) && !v.strays {
+		return c
+	}
+	var counts []ValueCount
+	for _, class := range slices.Sorted(maps.Keys(rows)) {
+		counts = append(counts, ValueCount{Text: class, Rows: rows[class], size: int64(len(class))})
+		s.grow(&counts[len(counts)-1].Rows)
+	}
+	slices.SortStableFunc(counts, func(a, b ValueCount) int { return cmp.Compare(b.Rows, a.Rows) })
+	c.Distinct = int64(len(counts))
+	c.rarest = counts[c.Distinct-1].Rows
+	c.Top = counts[:min(c.Distinct, topValues)]
 	if c.Type == Number && c.whole {
 		c.Type = Integer
 	}
 	for row, text := range c.sample.cells {
-		c.sample.cells[row] = cmp.Or(c.classes.of[text], text)
+		c.sample.cells[row] = cmp.Or(classOf[text], text)
 	}
-	c.classes, c.sample.distinct = nil, distinctValues(c.sample.cells)
+	c.sample.distinct = distinctValues(c.sample.cells)
 	return c
+}
+
+// caseQuestion asks about the case of a label's values as training will, but with the sampled rows.
+func (s *Survey) caseQuestion(label *Column) *coltype.CaseQuestion {
+	q := &coltype.CaseQuestion{Rows: label.values.rows}
+	if s.given != nil && s.given.Data.Label != nil {
+		l, k := s.given.Data.Label, s.given.Model.About()
+		q.Given, q.Binary = l.Case, l.Map == nil && len(k.Losses) < 2 && k.Loss("").Labels == objective.TwoClasses
+	}
+	if q.Sample = coltype.NewLabelSample(coltype.CaseVariants(q.Rows)); q.Sample == nil {
+		return q
+	}
+	var inputs []*Column
+	for i := range s.Columns {
+		if c := &s.Columns[i]; c != label && !c.isID() && s.source.GivenRead[c.Name] != "ignore" {
+			inputs = append(inputs, c)
+			q.Readings = append(q.Readings, c.reading)
+		}
+	}
+	for _, row := range label.sample.present() {
+		cellOf := func(i int) string { return inputs[i].sample.cells[row] }
+		q.Sample.Add(label.sample.cells[row], s.sampled[row], len(inputs), cellOf)
+	}
+	return q
 }

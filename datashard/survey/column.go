@@ -57,9 +57,15 @@ type Column struct {
 	unit       string                   // of measures such as 74 bhp
 	// unlistedAs is the data.read, if any, that gives the column its type where data.features does not list it.
 	unlistedAs cell.Reading
-	isLevels   bool             // the file marks it as categorical
-	dateless   bool             // its times have no date
-	classes    *labelClasses    // nil unless some values would be one class in a label
+	isLevels   bool         // the file marks it as categorical
+	dateless   bool         // its times have no date
+	values     *labelValues // nil once it is the label
+	keepsCase  bool         // as the label, it has classes that differ only in case, and clearly in their rows
+	marked     bool         // its markers, such as #DIV/0!, count as missing values
+	// asQuantity returns the column with its numbers read as such, if only the label can show that they are a quantity.
+	asQuantity func() Column
+	isMeasured bool             // the label has shown that its numbers are a quantity
+	overruled  string           // a warning that the label contradicts what the column looks like
 	idLabels   related.Relation // how the labels of equal values are related; zero unless testIDs has tested that
 	isLargeID  bool             // a job uses it only if data.features lists it
 }
@@ -137,6 +143,9 @@ type columnAccumulator struct {
 	summarizes     bool       // further numbers only count towards the range and the type: see wide.go
 	wide           *wideTable // nil unless the column is an input of a wide table
 	isLabel        bool
+	marked         bool             // as in Column
+	measured       bool             // its integers are a quantity, even if they look like ids
+	lateMarkers    map[string]int64 // the markers in overflow, up to one more than a column may have
 }
 
 func newColumnAccumulator(name string, room *memoryBudget) *columnAccumulator {
@@ -185,9 +194,21 @@ func (c *columnAccumulator) addNew(hash uint64, cell []byte) {
 	if !c.counter.insert(hash, cell, a) {
 		c.overflow.add(&a, 1)
 		c.addToProfile(cell, &a, 1)
+		c.countLateMarker(cell, &a)
 	} else if c.wide != nil && len(c.counter.entries) == leastEntries {
 		c.summarizes = c.isQuantity(c.wide)
 	}
+}
+
+// countLateMarker counts a cell that did not fit into the counter, if it may be a marker.
+func (c *columnAccumulator) countLateMarker(text []byte, a *cellInfo) {
+	if a.is&isNumber != 0 || len(c.lateMarkers) > coltype.MostMarkers || !coltype.IsMarker(text) {
+		return
+	}
+	if c.lateMarkers == nil {
+		c.lateMarkers = map[string]int64{}
+	}
+	c.lateMarkers[string(text)]++
 }
 
 // addToProfile adds a value to the profile for type inference.
@@ -229,6 +250,19 @@ func parseCell(text []byte) cellInfo {
 // finish infers the type of the column, and returns its profile.
 func (c *columnAccumulator) finish() Column {
 	names := c.decide()
+	out := c.column(names)
+	if r := c.quantityReading(&out, names); r != cell.Undecided {
+		out.asQuantity = func() Column {
+			c.reading, c.measured, c.marked = r, true, c.profile.Others > 0
+			names.IDName, names.RowNumbers = false, false
+			return c.column(names)
+		}
+	}
+	return out
+}
+
+// column returns the profile of the column under its reading.
+func (c *columnAccumulator) column(names coltype.CategoryStats) Column {
 	if c.schemaType.IsUnread() {
 		values := c.profile.Values()
 		return Column{Name: c.name, Type: Unread, Missing: c.missing, Values: values, Top: []ValueCount{},
@@ -256,13 +290,17 @@ func (c *columnAccumulator) finish() Column {
 	}
 	out.isLevels = c.schemaType == cell.OfLevels
 	_, out.unit = c.reading.CutUnit()
-	if out.unit != "" || c.isString && c.reading.IsNumber() {
+	out.marked, out.isMeasured = c.marked, c.measured
+	if out.unit != "" || (c.isString || c.measured) && c.reading.IsNumber() {
 		out.unlistedAs = cell.AsNumber
 	} else if c.reading.IsTime() && c.profile.Numbers > c.profile.Others {
 		out.unlistedAs = c.reading
 	}
 	out.magnitudes, out.code = c.profile.Magnitudes, c.profile.WhyCode()
 	out.decision = c.profile.Decision(c.name, c.schemaType, c.reading, names)
+	if c.marked {
+		out.decision.Why = coltype.WhyMarked(c.name, names.MarkerRows)
+	}
 	if c.reading != cell.AsCategory && out.decision != nil {
 		out.MissingTexts = out.decision.Spelled
 	}
@@ -277,7 +315,7 @@ func (c *columnAccumulator) finish() Column {
 		names.Distinct = out.Distinct
 	}
 	c.describe(&out, &all)
-	out.classes = c.mergeClasses(&out)
+	out.values = c.labelValues(&out)
 	if c.reading.IsTime() && out.Type == Time {
 		out.decision.NoteRange(int64(out.Numbers.Min), int64(out.Numbers.Max))
 	}
@@ -337,6 +375,9 @@ func (c *columnAccumulator) decide() coltype.CategoryStats {
 		c.addToProfile(text, &e.info, e.rows)
 		names.Add(text, int64(e.info.bytes), e.rows)
 	}
+	for text, rows := range c.lateMarkers {
+		names.AddMarker([]byte(text), rows)
+	}
 	names.Distinct, _ = c.counter.distinct()
 	names.RowNumbers = c.numbersRows(c.profile.Numbers) && c.profile.Values() == c.profile.Numbers
 	names.IDName = coltype.IsIDName(c.name, feature.Rules)
@@ -352,6 +393,11 @@ func (c *columnAccumulator) decide() coltype.CategoryStats {
 	c.reading = c.profile.Decide(c.schemaType, names)
 	if r := c.profile.LikelyMeasure(names); c.reading == cell.AsCategory && r != cell.Undecided && c.allParse(r) {
 		c.reading = r
+	}
+	// A label has no label to tell codes from quantities, and a classifier would not have so many classes.
+	r, mayBeCodes := c.profile.BesideMarkers(c.schemaType, names)
+	if c.reading == cell.AsCategory && r != cell.Undecided && (!mayBeCodes || c.isLabel) {
+		c.reading, c.marked = r, true
 	}
 	if r := c.digitTimes(names); r != cell.Undecided {
 		c.reading = r
@@ -432,7 +478,10 @@ func (c *columnAccumulator) countMismatches() (n int64) {
 		}
 	}
 	if c.reading == cell.AsNumber {
-		n += c.overflow.rows - c.overflow.numbers - c.infinite
+		return n + c.overflow.rows - c.overflow.numbers - c.infinite
+	}
+	for _, rows := range c.lateMarkers {
+		n += rows
 	}
 	return n
 }

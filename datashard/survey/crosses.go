@@ -128,7 +128,7 @@ func (c *Column) mayCountTime() bool {
 // single returns the grouping by a column's values, or by bins if it is numeric. Integers are taken for codes if their
 // values say much more about the label than their order does.
 func (s *screening) single(c *Column, values sampledColumn, isCategory bool) *grouping {
-	const mostBins, valuesPerBin = 16, 4
+	const valuesPerBin = 4
 	byValue := func() *grouping {
 		return groupBy(s, []string{c.Name}, func(row int) string { return values.cells[row] })
 	}
@@ -138,19 +138,27 @@ func (s *screening) single(c *Column, values sampledColumn, isCategory bool) *gr
 	if c.Distinct < leastCodes {
 		return groupBy(s, nil, func(row int) string { return values.cells[row] })
 	}
-	ranks, bins := ranksOf(values.numbers), int(min(mostBins, c.Distinct/valuesPerBin))
-	binned := groupBy(s, nil, func(row int) int {
-		if math.IsNaN(ranks[row]) {
-			return -1
-		}
-		return int(ranks[row]) * bins / len(ranks)
-	})
+	binned := byBins(s, values.numbers, int(min(mostBins, c.Distinct/valuesPerBin)))
 	if c.mayBeCodes() {
 		if exact := byValue(); exact.gain > 2*binned.gain && s.isPromising(exact) {
 			return exact
 		}
 	}
 	return binned
+}
+
+// mostBins is enough to measure a curve.
+const mostBins = 16
+
+// byBins returns the grouping by the quantiles of some numbers. The missing ones are a group of their own.
+func byBins(s *screening, numbers []float64, bins int) *grouping {
+	ranks := ranksOf(numbers)
+	return groupBy(s, nil, func(row int) int {
+		if math.IsNaN(ranks[row]) {
+			return -1
+		}
+		return int(ranks[row]) * bins / len(ranks)
+	})
 }
 
 // crosses returns the best combinations of some categorical columns that have at most mostGroups groups. The candidates

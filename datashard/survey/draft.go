@@ -116,7 +116,7 @@ type jobDraft struct {
 	text   []byte
 
 	task      Task         // what the user says that the labels are
-	unsure    bool         // the task is a guess that the user must be told about
+	doubt     taskDoubt    // about the guessed task
 	wordPairs bool         // the variant has pairs of words
 	variant   *job.Variant // nil unless validation chooses among several drafts
 
@@ -249,7 +249,8 @@ func (c *Column) datesRows() bool {
 	if c.Type != Time || c.dateless || c.hasWord(birthWords) || checkColumnName(c.Name) != "" {
 		return false
 	}
-	return c.Distinct >= 10 && 20*c.Missing <= c.Values && c.Numbers.Quartiles[0] < c.Numbers.Quartiles[2] && c.Numbers.Quartiles[2] < c.Numbers.Max
+	return c.Distinct >= 10 && 20*(c.Missing+c.mismatches) <= c.Values &&
+		c.Numbers.Quartiles[0] < c.Numbers.Quartiles[2] && c.Numbers.Quartiles[2] < c.Numbers.Max
 }
 
 // factors writes data.exposure and data.weight.
@@ -347,6 +348,10 @@ func (d *jobDraft) label() {
 	if d.goal.option != "" {
 		option = ", " + d.goal.option
 	}
+	// Training only warns if a key of a map matches another class.
+	if _, hasRest := d.givenMap()["*"]; l.Values.keepsCase && (hasRest || d.goal.option == oneOf(l.Values)) {
+		option += ", case: keep"
+	}
 	d.line("  label: {column: %s%s}   # %s", scalar(l.Column), option, d.goal.about)
 	if d.goal.kind == "softmax" && !l.Values.isNumeric() {
 		d.line("  # label: {column: %s, %s}   # with %s logistic: one class versus the rest", scalar(l.Column), oneOf(l.Values), d.lossKey())
@@ -441,7 +446,7 @@ func (s *Survey) guessTask() learningTask {
 			option:  fmt.Sprintf("map: {%s: 1, %s: 0}", quoted(positive.Text), quoted(other.Text)),
 			inOrder: !c.mixed && positive.Text > other.Text}
 	}
-	if !c.About && !c.mixed && c.Distinct <= param.FewLabels {
+	if !c.About && c.Distinct <= param.FewLabels {
 		return learningTask{kind: "softmax", why: "multiclass classification: each value is a class", about: balance(c)}
 	}
 	return learningTask{kind: "logistic", why: "one class versus the rest", about: balance(c), option: oneOf(c)}

@@ -96,7 +96,7 @@ func TestDrafts(t *testing.T) {
 		want         []string // of the draft
 	}{
 		{"names for labels", "csv", rowsOf("n", 60, func(i int) string { return fmt.Sprint(i % 5) }) + strings.Repeat("5,x\n", 9), nil,
-			[]string{`label: {column: other, map: {"0": 1, "*": 0}}`, `{numeric: "n", transform: [standardize]}`, "kind: logistic"}},
+			[]string{`read: {other: category}`, `{numeric: "n", transform: [standardize]}`, "kind: softmax"}},
 		{"several names", "csv", "x,answer\n1.5,yes\n2.5,no\n3.5,maybe\n1.5,no\n", nil, []string{"label: {column: answer}", `# label: {column: answer, map: {"no": 1, "*": 0}}`, "kind: softmax"}},
 		{"no values", "csv", "x,z,answer\n1.5,?,yes\nNA,3,no\n3.5,4,no\n2,5,no\n", nil, []string{`missing: ["NA", "?"]`, `{numeric: x,`, `{numeric: z,`}},
 		{"a stray cell", "csv", rowsOf("n", 60, func(i int) string { return fmt.Sprint(i%5) + "."[:i/59] + "x"[:i/59] }), nil,

@@ -133,7 +133,7 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 		return "", "it is text, but not in data.text.field"
 	case d.variant != nil && c.Type == Text:
 		return "", "its words have not helped in validation"
-	case !c.isID() && c.isRowNumber():
+	case !c.isID() && c.isRowNumber() && !c.isMeasured:
 		return "", "it looks like the row numbers of an earlier table, which may have been sorted by the label"
 	case c.isID():
 		return "", "nearly every value is unique, like an id, so it does not generalize to other rows"

@@ -24,6 +24,10 @@ func (d *jobDraft) readings(listed bool) {
 		r := cell.Undecided
 		if _, limits := c.reading.CutLimits(); limits && c.unit == "" || c.reading == cell.Duration {
 			r = c.reading
+		} else if c.marked && (isLabel && d.givenMap() == nil || !listed || c.reading.HasFormat()) {
+			r = c.reading // the markers may hide it
+		} else if isLabel && c.mixed && !d.mapsLabel() && d.goal.option == "" {
+			r = cell.AsCategory
 		} else if !listed && !isLabel && c.unlistedAs != r && slices.Contains(d.inputs, c) {
 			r = c.unlistedAs
 		}
@@ -34,7 +38,7 @@ func (d *jobDraft) readings(listed bool) {
 		}
 	}
 	if entries != nil {
-		d.line("  read: {%s}   # how these numbers and times are written", strings.Join(slices.Compact(entries), ", "))
+		d.line("  read: {%s}   # how these cells are read", strings.Join(slices.Compact(entries), ", "))
 	}
 }
 

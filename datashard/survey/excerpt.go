@@ -140,27 +140,27 @@ func (s *Survey) lacksClasses(label string) bool {
 
 // extrapolate turns the counts of an excerpt into estimates for the whole data.
 func (s *Survey) extrapolate() {
-	grow := func(counts ...*int64) {
-		for _, n := range counts {
-			*n = int64(math.Round(float64(*n) * s.scale))
-		}
-	}
-	column := func(c *Column) {
-		grow(&c.Values, &c.Missing, &c.NotNumbers, &c.mismatches, &c.negatives)
-		grow(&c.infinite[0], &c.infinite[1], &c.rarest)
-		for i := range c.Top {
-			grow(&c.Top[i].Rows)
-		}
-		for i := 0; c.classes != nil && i < len(c.classes.counts); i++ {
-			grow(&c.classes.counts[i].Rows)
-		}
-	}
-	grow(&s.Rows, &s.BadRows)
+	s.grow(&s.Rows, &s.BadRows)
 	for i := range s.Columns {
-		column(&s.Columns[i])
+		s.extrapolateColumn(&s.Columns[i])
 	}
 	if s.Sparse != nil {
-		column(&s.Sparse.Labels)
+		s.extrapolateColumn(&s.Sparse.Labels)
+	}
+}
+
+func (s *Survey) extrapolateColumn(c *Column) {
+	s.grow(&c.Values, &c.Missing, &c.NotNumbers, &c.mismatches, &c.negatives)
+	s.grow(&c.infinite[0], &c.infinite[1], &c.rarest)
+	for i := range c.Top {
+		s.grow(&c.Top[i].Rows)
+	}
+}
+
+// grow scales counts of the rows that were read to all rows.
+func (s *Survey) grow(counts ...*int64) {
+	for _, n := range counts {
+		*n = int64(math.Round(float64(*n) * s.scale))
 	}
 }
 

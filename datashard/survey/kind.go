@@ -38,7 +38,7 @@ func (c *columnAccumulator) kind(all *cellStats, distinct int64, names coltype.C
 		return Empty
 	case c.reading.IsTime(), all.times == all.rows && all.numbers == all.rows && namesTime(c.name):
 		return Time
-	case c.reading.IsNumber() && whole && unique && (c.numbersRows(all.rows) || names.IDName):
+	case c.reading.IsNumber() && whole && unique && !c.measured && (c.numbersRows(all.rows) || names.IDName):
 		return ID
 	case c.reading.IsNumber() && all.integers == all.rows:
 		return Integer

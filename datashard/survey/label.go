@@ -38,7 +38,7 @@ func (s *Survey) guessLabel() {
 		return
 	}
 	if c, why := s.likelyLabel(); c != nil {
-		s.Label = &Label{Column: c.Name, Why: why, Values: c.asLabel()}
+		s.Label = &Label{Column: c.Name, Why: why, Values: s.asLabel(c)}
 		s.findLeaks()
 	}
 }
@@ -123,7 +123,8 @@ func (s *Survey) SetLabel(name string) error {
 		return param.Errorf(param.Invalid, "%s: column %s (%s, %s) cannot be the label: choose one with at least two distinct numbers, or with 2 to %d classes",
 			job.Shown(s.Path), quoted(name), c.Type, plural(c.Distinct, "distinct value"), param.MaxLabels)
 	}
-	s.Label = &Label{Column: name, Why: givenLabel, Values: c.asLabel()}
+	s.Label = &Label{Column: name, Why: givenLabel, Values: s.asLabel(c)}
+	s.findQuantities()
 	s.findLeaks()
 	return nil
 }

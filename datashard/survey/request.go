@@ -125,6 +125,14 @@ func (d *jobDraft) mapsLabel() bool {
 	return l != nil && (l.Above != nil || l.Map != nil)
 }
 
+// givenMap returns the user's data.label.map, or nil.
+func (d *jobDraft) givenMap() map[string]float64 {
+	if l := d.given.Data.Label; l != nil {
+		return l.Map
+	}
+	return nil
+}
+
 // givenFields returns the text columns, or nil if they are to be guessed.
 func (d *jobDraft) givenFields() []string {
 	if t := d.given.Data.Text; t != nil && t.Field != nil {
@@ -152,10 +160,11 @@ func (d *jobDraft) isTaken(name string) bool {
 // followGiven adapts the guessed task to the given label options and model kind.
 func (d *jobDraft) followGiven() {
 	g, c, k := &d.goal, d.survey.Label.Values, d.given.Model.About()
-	classes := d.task == Classification || d.given.Model.ClassWeight != "" && c.Type == Integer
+	classes := d.task == Classification || d.given.Data.Read[c.Name] == "category" ||
+		d.given.Model.ClassWeight != "" && c.Type == Integer
 	// An exposure, an offset and Gibbs sampling need a model with one output.
 	if !classes && d.task == "" && d.exposure == nil && d.given.Data.Offset == nil && !d.given.Samples() {
-		classes, d.unsure = d.guessClasses()
+		classes, d.doubt = d.guessClasses()
 	}
 	switch {
 	case ranks(d.given):
@@ -256,13 +265,11 @@ func (d *jobDraft) notes() (notes []string) {
 	if !d.supervised() {
 		return append(notes, d.matrixNotes()...)
 	}
-	switch unsure := d.unsure && d.given.Model.Loss == "" && d.goal.loss != ""; {
+	switch {
 	case d.ratings != nil:
 		note("The rows are ratings, so the model is fm, and predicts column %s. For each user's top items, use --model als without --label.", d.ratings.rating.Name)
-	case unsure && d.goal.loss == "softmax":
-		note("The labels are taken for classes. If they are quantities, add --task regression.")
-	case unsure && d.goal.loss != "logistic":
-		note("The labels are taken for quantities. If they are classes, add --task classification.")
+	case d.doubt == slightDoubt && d.taskAdvice() != "":
+		note("The labels are %s.", d.taskAdvice())
 	}
 	if d.exposure != nil {
 		note("Column %s is taken for the exposure, so it is not a feature.", d.exposure.Name)

@@ -2,11 +2,14 @@ package survey
 
 import (
 	"cmp"
+	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"unicode"
 
 	"parley/internal/feature/datastats"
+	"parley/internal/linalg"
 	"parley/internal/numeric/objective"
 )
 
@@ -109,13 +112,42 @@ func (d *jobDraft) assignFactor(c *Column) bool {
 	case d.given.Data.Read[c.Name] != "", d.survey.continued != nil:
 		return false
 	case needsExposure && c.namedExposure() && c.isFactor() && c.Numbers.Min > 0 && label.isCount(true):
-		d.exposure = c
+		if label.mayRiseWith(c) {
+			d.exposure = c
+		} else {
+			c.overruled = fmt.Sprintf("column %s is a feature, since the label does not rise with it as with an "+
+				"exposure. If it is one, add data.exposure=%s", oneLine(c.Name), scalar(c.Name))
+		}
 	case needsWeight && !ranks(d.given) && d.survey.countsRows(c, label):
 		d.weight, d.counted = c, true
 	case needsWeight && c.namedWeight() && c.isFactor():
 		d.weight = c
 	}
 	return c == d.exposure || c == d.weight
+}
+
+// mayRiseWith reports whether a count may grow with a positive column, as with its exposure. It compares the rows above
+// and below the median. Claims often grow by only half as much as their exposure, so it asks for a fifth, and gives the
+// benefit of the doubt.
+func (c *Column) mayRiseWith(exposure *Column) bool {
+	const leastShare, standardErrors = 0.2, 3
+	var rows, exposures, counts, squares [2]float64
+	for _, row := range c.sample.present() {
+		x, y, half := exposure.sample.numbers[row], c.sample.numbers[row], 0
+		if x > exposure.Numbers.Quartiles[1] {
+			half = 1
+		}
+		rows[half]++
+		exposures[half] += x
+		counts[half] += y
+		squares[half] += float64(y * y)
+	}
+	if min(counts[0], counts[1]) == 0 {
+		return true
+	}
+	growth := func(sums [2]float64) float64 { return linalg.Log(sums[1] / rows[1] / (sums[0] / rows[0])) }
+	variance := squares[0]/counts[0]/counts[0] + squares[1]/counts[1]/counts[1] - 1/rows[0] - 1/rows[1]
+	return growth(counts)+float64(standardErrors*math.Sqrt(max(0, variance))) > leastShare*growth(exposures)
 }
 
 func (d *jobDraft) hasFeature() bool { return slices.ContainsFunc(d.inputs, d.isFeature) }

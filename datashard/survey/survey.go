@@ -53,6 +53,7 @@ type Survey struct {
 	Decisions []coltype.Decision `json:"decisions"`
 
 	source  datashard.Source
+	given   *job.Job       // as in Profiler
 	scale   float64        // the rows of the data for each one that was read
 	seen    SampledColumns // nil unless only an excerpt was read
 	folders int            // the number of trailing Columns that are partition keys
@@ -183,7 +184,7 @@ func (p Profiler) profileRows(ctx context.Context, source datashard.Source, d *d
 	}
 	s := &Survey{Path: source.Path, Format: source.Format, Files: len(m.Files), Rows: m.Rows, SHA256: m.SHA256, Table: m.Table, source: source,
 		Reasons: []BadRowCount{}, Places: []BadRow{}, Columns: []Column{}, Decisions: []coltype.Decision{}}
-	s.scale, s.wide = d.Scale(), d.Schema().Wide()
+	s.scale, s.wide, s.given = d.Scale(), d.Schema().Wide(), p.Given
 	for _, f := range m.Files {
 		s.Bytes += f.Bytes
 	}
@@ -289,6 +290,9 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 			if ctx.Err() != nil { // a wide table may be cancelled for its memory, which grows with each column
 				return context.Cause(ctx)
 			}
+			if p.Given != nil {
+				markMissing(&b.Columns[i], b.Rows, p.Given.Data.Missing)
+			}
 			c.addCells(&b.Columns[i], skip)
 			if p.observe != nil {
 				p.observe(c.name, &b.Columns[i], first, skip)
@@ -329,6 +333,19 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 	s.Decisions = append(s.Decisions, d.Schema().Unread(s.Rows)...)
 	s.folders = d.Schema().FolderKeys()
 	return nil
+}
+
+// markMissing marks the cells of a text column that the user's data.missing lists, as the drafted job will.
+func markMissing(cells *table.Column, rows int, markers []string) {
+	if len(markers) == 0 || cells.Kind != table.Text {
+		return
+	}
+	if cells.Missing == nil {
+		cells.Missing = make([]bool, rows)
+	}
+	for row := range rows {
+		cells.Missing[row] = cells.Missing[row] || slices.Contains(markers, string(cells.Cell(row)))
+	}
 }
 
 // addBad counts a bad row, and lists it if it is among the first.

@@ -1,123 +1,131 @@
 package survey
 
 import (
-	"maps"
-	"slices"
 	"strings"
 
-	"parley/internal/linalg"
+	"parley/internal/param"
 )
 
 // Integer labels may be quantities or the codes of classes. Rows with neighboring quantities have similar features,
 // whereas those with neighboring codes differ as much as any others. Some quantities look unordered too: those that are
-// constant within groups of rows, such as the age of a patient, and counts that are mostly 0. So the values themselves
-// must also look like codes.
+// constant within groups of rows, such as the age of a patient, and counts that are mostly 0. So many different values
+// must also look like codes, and the labels beside a dominant 0 must be unordered among themselves.
 
-// guessClasses reports whether a label of more than two integers has classes, and whether the user should be told that
-// this is a guess.
-func (d *jobDraft) guessClasses() (classes, unsure bool) {
-	const ordered, doubtful, unordered = 0.2, 0.5, 0.75 // of labelMeans.disorder
+// These are thresholds of labelMeans.disorder. Equally spaced labels on a line have at most 0.25. In real tables,
+// counts and ratings rarely exceed 0.65, and codes are rarely below 0.5.
+const ordered, ambiguous, doubtful, probable, unordered, veryUnordered = 0.2, 0.35, 0.5, 0.65, 0.75, 0.85
+
+// taskDoubt says how the user is told that the task is a guess.
+type taskDoubt int
+
+const (
+	noDoubt     taskDoubt = iota
+	slightDoubt           // nothing speaks for the other task, which gets a note
+	realDoubt             // the rows or the name speak for it, which gets a warning
+)
+
+// doubtOf returns the greatest doubt whose condition holds.
+func doubtOf(slight, real bool) taskDoubt {
+	switch {
+	case real:
+		return realDoubt
+	case slight:
+		return slightDoubt
+	}
+	return noDoubt
+}
+
+// guessClasses reports whether a label of more than two integers has classes.
+func (d *jobDraft) guessClasses() (classes bool, doubt taskDoubt) {
 	c, sparse := d.survey.Label.Values, d.survey.Sparse != nil
 	if c.Type != Integer || c.Distinct <= 2 || c.Distinct > maxClasses {
-		return false, false
+		return false, noDoubt
 	}
 	n, few := c.Numbers, c.Distinct <= fewClasses
 	named := !sparse && c.hasWord(strings.Fields("class label category type species"))
-	if c.hasWord(countWords) || !named && c.hasWord(amountWords) {
-		return false, few
-	}
+	amount := c.hasWord(countWords) || !named && c.hasWord(amountWords)
 	peak := float64(c.Top[0].Rows*c.Distinct) / float64(c.Values) // 1 if all values are equally frequent
 	even, numbered := peak <= 1.5, (n.Min == 0 || n.Min == 1) && n.Max < 1.5*float64(c.Distinct)
-	if few && (named || sparse && c.Distinct < 5 || !sparse && even && n.Min == 0 && n.Max == float64(c.Distinct-1)) {
-		return true, true
+	switch {
+	case amount && !few:
+		return false, noDoubt
+	case !amount && few && (named || sparse && c.Distinct < 5):
+		return true, slightDoubt
 	}
-	switch disorder, known := d.labelMeans().disorder(); {
+	means := d.labelMeans()
+	switch disorder, known := means.disorder(means.labels()); {
+	case !amount && !sparse && few && even && n.Min == 0 && n.Max == float64(c.Distinct-1):
+		return true, doubtOf(true, known && disorder < ordered && c.Distinct >= 5) // fewer are often ordered by chance
 	case sparse && few && even:
-		return !known || disorder > ordered, true
+		return !known || disorder > ordered, slightDoubt
 	case !known:
-		return false, few || named || numbered && peak < 3
-	case named || sparse && (few || numbered):
-		return disorder > doubtful, few || disorder > ordered
+		return false, doubtOf(few || named || numbered && peak < 3, false)
+	case named || sparse && numbered && !few:
+		return disorder > doubtful, doubtOf(disorder > ordered, ambiguous < disorder && disorder <= doubtful)
+	case !few:
+		classes = disorder > unordered && numbered
+		return classes, doubtOf(disorder > doubtful, disorder > doubtful && numbered && !classes)
 	default:
-		return disorder > unordered && numbered && (peak < 3 || !few), few || disorder > doubtful
+		return means.guessFewClasses(disorder, !amount && (numbered || sparse), sparse)
 	}
 }
 
-// labelMeans sums up the rows that have each label. Their features are folded into sketchSize numbers.
-type labelMeans struct {
-	sums    map[float64][]float64 // by label; the last element counts the rows
-	squares float64               // of all rows
-	row     [sketchSize]float64   // the caller adds the features of the next row
+// guessFewClasses is guessClasses for a few labels of a known disorder. likely says that neither their name nor their
+// values speak against codes.
+func (m *labelMeans) guessFewClasses(disorder float64, likely, sparse bool) (classes bool, doubt taskDoubt) {
+	const strongSignal = 10 // with less, noise alone can make a quantity look unordered
+	labels := m.labels()
+	// A frequent least label can hide the disorder of the others, and can also cause it.
+	rest, restKnown := m.disorder(labels[1:])
+	near, far := m.distances(labels)
+	switch {
+	case disorder <= doubtful:
+		bent := len(labels) == 3 && m.bend(labels) || restKnown && rest > doubtful
+		return false, doubtOf(true, likely && (disorder > ambiguous && bent || disorder > ordered && m.skips()))
+	case m.hasDominantZero() && (restKnown && rest <= ambiguous || !m.differ(labels[1:])):
+		// The rows with a count differ from those without in a way of their own, which is no sign of codes.
+		return false, doubtOf(true, !m.decline())
+	case !likely:
+		classes = disorder > unordered && len(labels) > 3 && far.signal() > strongSignal
+		return classes, doubtOf(true, disorder > unordered)
+	case disorder > unordered:
+		return true, slightDoubt
+	}
+	// Three labels get this disorder by a mere bend in their line. But if labels hardly overlap, a classifier predicts
+	// them well, whatever they mean.
+	clear := len(labels) > 3 && (disorder > probable || restKnown && rest > veryUnordered)
+	return sparse || clear || near.areWide(), realDoubt
 }
 
-// endRow adds m.row to the rows of a label, and clears it.
-func (m *labelMeans) endRow(label float64) {
-	if m.sums[label] == nil && len(m.sums) < maxClasses {
-		m.sums[label] = make([]float64, sketchSize+1)
+// taskAdvice says what the integer labels are taken for, and how to change that. It is empty if the loss was not open.
+func (d *jobDraft) taskAdvice() string {
+	switch {
+	case d.given.Model.Loss != "" || d.goal.loss == "" || d.goal.loss == "logistic" || d.ratings != nil:
+		return ""
+	case d.goal.loss == "softmax":
+		return "taken for classes. If they are quantities, add --task regression"
 	}
-	if sum := m.sums[label]; sum != nil {
-		linalg.AddScaled(sum[:sketchSize], m.row[:], 1)
-		sum[sketchSize]++
-		m.squares += linalg.Dot(m.row[:], m.row[:])
-	}
-	clear(m.row[:])
+	return "taken for quantities. If they are classes, add --task classification"
 }
 
-// labelMeans returns those of the sparse rows, or of the sampled rows of a table. A table's numbers count by their
-// ranks, and its categories and texts by their words.
-func (d *jobDraft) labelMeans() *labelMeans {
-	if d.survey.Sparse != nil {
-		return d.survey.means
+// labelWarnings warns of labels that may as well mean something else.
+func (d *jobDraft) labelWarnings() []param.Warning {
+	if !d.supervised() || d.survey.Label == nil {
+		return nil
 	}
-	m, label := &labelMeans{sums: map[float64][]float64{}}, &d.survey.Label.Values.sample
-	columns := slices.DeleteFunc(slices.Clone(d.inputs), func(c *Column) bool { return !d.isFeature(c) })
-	columns = append(columns, d.texts...)
-	ranks := make([][]float64, len(columns))
-	for i, c := range columns {
-		ranks[i] = standardized(ranksOf(c.sample.numbers))
+	c := d.survey.Label.Values
+	switch {
+	case d.doubt == realDoubt && d.taskAdvice() != "" && d.given.Model.Init == "":
+		return []param.Warning{param.Warningf("uncertain_task", "the integers of the label %s may be codes or "+
+			"quantities, and are %s", oneLine(c.Name), d.taskAdvice())}
+	case c.marked && d.givenMap() == nil:
+		return []param.Warning{param.Warningf("uncertain_task", "the label %s is taken for a quantity, so %s rows "+
+			"with a text such as %s are left out: if these are not missing labels, replace them by numbers",
+			oneLine(c.Name), thousands(c.mismatches), quoted(c.NotNumber))}
+	case c.mixed && c.NotNumbers > 0 && d.goal.kind == "softmax" && d.task == "" && d.given.Data.Read[c.Name] == "":
+		return []param.Warning{param.Warningf("uncertain_task", "most values of the label %s are numbers, but %s "+
+			"is not, so each is a class: if it marks a missing label, add 'data.missing=[%[2]s]'",
+			oneLine(c.Name), quoted(c.NotNumber))}
 	}
-	for _, row := range d.trainingRows() {
-		for i, c := range columns {
-			if c.sample.numbers != nil {
-				m.row[i%sketchSize] += ranks[i][row]
-				continue
-			}
-			for word := range strings.FieldsSeq(c.sample.cells[row]) {
-				m.row[scramble(hashOf([]byte(word))+uint64(i))%sketchSize]++
-			}
-		}
-		m.endRow(label.numbers[row])
-	}
-	return m
-}
-
-// disorder returns the squared distance between the mean rows of neighboring labels, over that between those of all
-// other pairs of labels, both without what sampling noise adds. It is near 1 for codes, and near 0 for a quantity. known
-// is false if the labels have too few rows each, or if the features hardly tell them apart.
-func (m *labelMeans) disorder() (ratio float64, known bool) {
-	const leastRows, leastSignal = 5, 3
-	labels, rows, noise := slices.Sorted(maps.Keys(m.sums)), 0.0, m.squares
-	for _, label := range labels {
-		sum, n := m.sums[label][:sketchSize], m.sums[label][sketchSize]
-		rows, noise = rows+n, noise-linalg.Dot(sum, sum)/n
-	}
-	if len(labels) < 3 || rows < float64(leastRows*len(labels)) {
-		return 0, false
-	}
-	noise /= rows - float64(len(labels))
-	var excess, weights, pairs [2]float64 // of neighbors, and of the others
-	for i, label := range labels {
-		a := m.sums[label]
-		for j, other := range labels[i+1:] {
-			b, far := m.sums[other], min(j, 1)
-			linalg.AddScaled(m.row[:], a[:sketchSize], 1/a[sketchSize])
-			linalg.AddScaled(m.row[:], b[:sketchSize], -1/b[sketchSize])
-			weight := 1 / (1/a[sketchSize] + 1/b[sketchSize]) // noise alone gives the squared distance noise/weight
-			excess[far] += float64(weight*linalg.Dot(m.row[:], m.row[:])) - noise
-			weights[far] += weight
-			pairs[far]++
-			clear(m.row[:])
-		}
-	}
-	return excess[0] / weights[0] / (excess[1] / weights[1]), excess[1]/pairs[1] > (leastSignal-1)*noise
+	return nil
 }

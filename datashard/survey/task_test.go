@@ -12,7 +12,7 @@ import (
 	"parley/internal/job"
 )
 
-// draftOfFile returns the text and the notes of the draft for a file. A table has the label y.
+// draftOfFile returns the text, the notes and the warnings of the draft for a file. A table has the label y.
 func draftOfFile(t *testing.T, name, text string, task Task, overrides ...string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), name)
@@ -38,7 +38,7 @@ func draftOfFile(t *testing.T, name, text string, task Task, overrides ...string
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(draft.Text) + strings.Join(draft.Notes, "\n")
+	return string(draft.Text) + strings.Join(draft.Notes, "\n") + fmt.Sprint(draft.Warnings())
 }
 
 // integerLabels returns a csv and a libsvm file with the labels 1 to n, and four features with the given means.

@@ -34,7 +34,7 @@ func (d *Draft) Warnings() (all []param.Warning) {
 			"oversampling, so their predicted probabilities are too high: train without the copies, and set "+
 			"model.threshold to find more rows of a rare class"))
 	}
-	return all
+	return slices.Concat(all, j.labelWarnings(), j.quantityWarnings())
 }
 
 // splitTime returns the column by whose times the drafted job holds out rows, or nil.

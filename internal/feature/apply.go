@@ -50,7 +50,7 @@ func (a *Applier) prepare() {
 			a.classes[name] = float32(i)
 		}
 		if a.t.config.Rules.Has(compat.LabelSpellings) && a.binding.label >= 0 {
-			a.spellings = coltype.NewSpellings(a.t.classes)
+			a.spellings = a.binding.Label.spellings(a.t.classes)
 		}
 	}
 	if a.t.config.HashBits == 0 || a.t.sparse {

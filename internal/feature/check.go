@@ -70,7 +70,7 @@ func (r *featureConfig) bind(names []string) columnBinding {
 		b.zones = append(b.zones, loadZones(r.Zones[name]))
 	}
 	if r.Rules.Has(compat.LabelSpellings) && r.Label != nil && r.Label.Map != nil {
-		b.labelKeys = coltype.NewSpellings(sortedKeys(r.Label.Map))
+		b.labelKeys = r.Label.spellings(sortedKeys(r.Label.Map))
 	}
 	if r.WeightMap != nil {
 		b.weightKeys = coltype.NewSpellings(sortedKeys(r.WeightMap))
@@ -190,6 +190,9 @@ func (r *rangeRule) check(in *batchParser, column int) {
 func (f *featureSpec) prepare(in *batchParser, column int, out []float64) []float64 {
 	if f.Infinite != 0 {
 		return f.markInfinite(in, column, out)
+	}
+	if f.Marker != "" {
+		return f.flagMarker(in, column, out)
 	}
 	var n *numericCells
 	if f.Trend {

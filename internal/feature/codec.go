@@ -6,9 +6,11 @@ import (
 	"hash/crc32"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/twmb/murmur3"
 
+	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
@@ -27,7 +29,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 func (p *Plan) fingerprint() uint64 {
 	// The plan always marshals, since Compile rejects NaN and infinity.
 	text := panics.Must(json.Marshal([]any{p.config, p.sparse, p.names, p.terms, p.limits, p.unique, p.config.Rules, p.spec.Kinds, p.spec.Commas, p.spec.Target, p.spec.HoldsOut()}))
-	return murmur3.Sum64(text)
+	return murmur3.Sum64(append(text, strings.Join(p.spec.CaseVariants, "\x00")...))
 }
 
 // FitHeader returns the beginning of a marshaled Fit, which identifies its format and p.
@@ -84,6 +86,9 @@ func (f *Fit) code(c *stats.Codec) {
 	stats.CodeMap(c, f.bad, c.Text, c.Positive)
 	f.labels.code(c)
 	f.exact.code(c)
+	if f.cases != nil {
+		f.cases.Code(c)
+	}
 	f.largestValue.code(c)
 	c.Counts(&f.weightless)
 	for i := range f.features {
@@ -106,8 +111,11 @@ func (f *Fit) code(c *stats.Codec) {
 	}
 	for i := range f.columns {
 		f.columns[i].code(c)
-		if f.plan.spec.Tolerant {
+		if len(f.plan.config.Unreadable) > 0 {
 			c.Counts(&f.columns[i].unreadable)
+		}
+		if len(f.plan.config.Unreadable) > 0 && f.plan.config.Rules.Has(compat.Markers) {
+			f.columns[i].markers.code(c)
 		}
 	}
 	f.unique.code(c)

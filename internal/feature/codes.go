@@ -155,7 +155,7 @@ func (c *valueCounts) setWeighted(n *numericCells, rows frequencies) {
 // column is plain, or some value would make a row bad.
 func (f *featureSpec) prepareValues(in *batchParser, column int, out []float64) []float64 {
 	values, codes := in.valuesOf(column)
-	if codes == nil || f.Trend || f.Infinite != 0 || in.binding.readings[column].IsTime() {
+	if codes == nil || f.Trend || f.isFlag() || in.binding.readings[column].IsTime() {
 		return out[:0]
 	}
 	n := values.number(column)

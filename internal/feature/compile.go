@@ -124,7 +124,7 @@ func (c *planCompiler) label() {
 	if l == nil || !c.has(path, l.Column) {
 		return
 	}
-	c.plan.config.Label = &labelRule{Column: l.Column, Above: l.Above, Map: l.Map}
+	c.plan.config.Label = &labelRule{Column: l.Column, Above: l.Above, Map: l.Map, Case: l.Case}
 	switch {
 	case l.Above != nil && l.Map != nil:
 		c.fault("data.label", "above and map are mutually exclusive: remove one of them")

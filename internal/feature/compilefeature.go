@@ -87,9 +87,10 @@ func (c *planCompiler) readings() {
 		if reading == cell.AsNumber && c.spec.Decomposition != nil && r.isNumeric(name) {
 			continue // a draft lists the column because of this entry
 		}
-		numericLabel := reading == cell.AsNumber && r.Label != nil && r.Label.Column == name
+		isLabel := r.Label != nil && r.Label.Column == name
+		typedLabel := isLabel && (reading == cell.AsNumber || reading == cell.AsCategory && r.Label.named())
 		numericTime := reading == cell.AsTime && r.Rules.Has(compat.NumericTimes) && r.isNumeric(name)
-		if !reading.HasFormat() && !auto.Has(name) && !numericLabel && !numericTime {
+		if !reading.HasFormat() && !auto.Has(name) && !typedLabel && !numericTime {
 			c.fault(path, "%s is only for columns whose type is inferred, not for those listed in the job: remove it, or change the feature", reading)
 			continue
 		}

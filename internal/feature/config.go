@@ -63,6 +63,7 @@ type labelRule struct {
 	Column string             `json:"column"`
 	Above  *float64           `json:"above,omitempty"`
 	Map    map[string]float64 `json:"map,omitempty"`
+	Case   string             `json:"case,omitempty"`
 }
 
 // named reports whether the labels may be class names. Only a fit can tell whether they are.
@@ -109,6 +110,8 @@ type featureSpec struct {
 	Trend bool `json:"trend,omitempty"`
 	// Infinite is 1 or -1 for a feature that is 1 where its column has the infinity of that sign, and 0 elsewhere.
 	Infinite int `json:"infinite,omitempty"`
+	// Marker is a text for a feature that is 1 where its column has that text in place of a number, and 0 elsewhere.
+	Marker string `json:"marker,omitempty"`
 	// Parts and MinCount apply to categorical features. A cross has several parts.
 	Parts    []categorySource `json:"parts,omitempty"`
 	MinCount int64            `json:"min_count,omitempty"`
@@ -141,6 +144,9 @@ func (f *featureSpec) name() string {
 	if f.Infinite != 0 {
 		return f.Column + " " + infinityNames[max(0, f.Infinite)]
 	}
+	if f.Marker != "" {
+		return f.Column + "=" + f.Marker
+	}
 	if f.Kind != category {
 		return f.Column
 	}
@@ -151,12 +157,15 @@ func (f *featureSpec) name() string {
 	return strings.Join(names, cross)
 }
 
+// isFlag reports whether a numeric feature only marks the rows with an infinity or a marker.
+func (f *featureSpec) isFlag() bool { return f.Infinite != 0 || f.Marker != "" }
+
 // cross joins the parts of a crossed feature in names.
 const cross = "×"
 
 // The categories of missing values, and of values that are rarer than min_count.
 const (
-	missing = "(missing)"
+	missing = coltype.MissingCategory
 	other   = "(other)"
 )
 

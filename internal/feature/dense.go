@@ -48,7 +48,7 @@ func denseOf(c *table.Column, rows int, repeats bool) (d stats.Dense) {
 
 // denseInput returns the numbers of a feature's column if that is dense and the feature takes them as they are.
 func (f *featureSpec) denseInput(in *batchParser, column int) *stats.Dense {
-	if f.Kind != numeric || f.Infinite != 0 || f.Trend || len(f.Logs) > 0 || f.Scale != 1 {
+	if f.Kind != numeric || f.isFlag() || f.Trend || len(f.Logs) > 0 || f.Scale != 1 {
 		return nil
 	}
 	return in.dense(column)

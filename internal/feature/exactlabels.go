@@ -47,7 +47,7 @@ type exactLabelStats struct {
 	codes       labelStats      // labels of at least leastCode, counted as strings
 	least, most float64         // of the rows that have a weight
 	fractions   bool            // some label is not an integer
-	matched     map[string]bool // keys of data.label.map that some row has
+	matched     map[string]bool // the labels that match a key of data.label.map other than *
 }
 
 func newExactLabelStats() exactLabelStats {
@@ -115,8 +115,10 @@ func (f *Fit) countExact(in *batchParser, first BatchOrigin, row int) {
 		return
 	}
 	if b.Label.Map != nil {
-		if key, _ := mapKey(b.Label.Map, b.labelKeys, in.cell(b.label, row)); key != "*" && !f.exact.matched[key] {
-			f.exact.matched[key] = true
+		if text := in.cell(b.label, row); !f.exact.matched[string(text)] {
+			if key, _ := mapKey(b.Label.Map, b.labelKeys, text); key != "*" {
+				f.exact.matched[string(text)] = true
+			}
 		}
 	}
 	x, cell := b.exactLabel(in, row)
@@ -167,5 +169,10 @@ func (f *Fit) UnmatchedKeys() []string {
 	if l == nil || f.plan.spec.Target == NoTarget {
 		return nil
 	}
-	return slices.DeleteFunc(sortedKeys(l.Map), func(key string) bool { return key == "*" || f.exact.matched[key] })
+	matched := map[string]bool{"*": true}
+	for text := range f.exact.matched {
+		key, _ := mapKey(l.Map, f.binding.labelKeys, []byte(text))
+		matched[key] = true
+	}
+	return slices.DeleteFunc(sortedKeys(l.Map), func(key string) bool { return matched[key] })
 }

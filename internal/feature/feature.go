@@ -62,6 +62,12 @@ type Spec struct {
 	// LikelyTimes lists columns that begin with datetimes. If their type is inferred, a Fit reads them as datetimes at
 	// once, which saves the second pass. Its statistics are valid only if Fit.ConfirmsTimes.
 	LikelyTimes []string
+	// Marked lists the columns that an earlier pass has found to have markers among their numbers or times.
+	Marked []string `json:",omitempty"`
+	// CaseVariants lists the labels that an earlier pass has found to differ from another one only in case.
+	CaseVariants []string `json:",omitempty"`
+	// Binary says that the job is only valid with two classes.
+	Binary bool `json:",omitempty"`
 	// Kinds has the column types in the schema of a typed file: cell.AsNumber, cell.AsCategory or cell.AsTime.
 	Kinds map[string]cell.Reading
 	// Commas says that the files are comma-separated.
@@ -167,9 +173,7 @@ func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
 		return nil, err
 	}
 	c.wanted()
-	if s.Tolerant {
-		c.plan.config.Unreadable = c.plan.names
-	}
+	c.plan.config.Unreadable = c.plan.tolerated()
 	return c.plan, nil
 }
 

@@ -25,7 +25,7 @@ func (f *Fit) Finish() (*Transform, error) {
 		t.columns = f.largestColumn + 1
 	}
 	if p.config.Label != nil && p.config.Label.named() {
-		classes, err := f.classLabels().classes()
+		classes, err := f.labelClasses().merge(&f.labels).classes()
 		if err != nil {
 			return nil, err
 		}
@@ -50,6 +50,7 @@ func (f *Fit) Finish() (*Transform, error) {
 	t.config.Read = formatsOf(f.Readings(), t.config.needs())
 	f.finishTimes(t)
 	f.finishInfinities(t)
+	f.flagMarkers(t)
 	// A stream is fitted to its first rows only. Later rows may exceed their range, so it is not kept.
 	for i := 0; p.spec.Stream && i < len(t.fitted); i++ {
 		t.fitted[i].Range = nil

@@ -57,8 +57,9 @@ type Fit struct {
 	bad           map[string]int64
 	labels        labelStats
 	exact         exactLabelStats
-	codeName      []byte    // scratch for appendCode
-	values        []float32 // labels of a batch, if they are numeric
+	cases         *caseSample // nil without Spec.CaseVariants
+	codeName      []byte      // scratch for appendCode
+	values        []float32   // labels of a batch, if they are numeric
 	numeric       []bool
 	features      []featureStats
 	auto          []inferredColumnStats
@@ -75,9 +76,10 @@ type Fit struct {
 	weightless int64                   // good rows of weight 0
 	settled    map[string]cell.Reading // see Settle
 
-	held *Fit         // of the rows that are not trained on; nil unless Spec.HoldsOut
-	all  *Fit         // caches AllRows
-	some rowSelection // scratch for AddSplit
+	held    *Fit          // of the rows that are not trained on; nil unless Spec.HoldsOut
+	all     *Fit          // caches AllRows
+	classes *labelClasses // caches labelClasses, in the result of AllRows
+	some    rowSelection  // scratch for AddSplit
 
 	detaching *detachMemory // nil until DetachCategories is called
 }
@@ -94,6 +96,7 @@ type featureStats struct {
 type columnStats struct {
 	missing, numbers int64
 	unreadable       int64
+	markers          markerCounts // of the unreadable cells
 	least, most      float64
 	total            stats.ExactSum
 	times            timeRangeStats
@@ -129,6 +132,7 @@ func (p *Plan) newFit() *Fit {
 		columns: make([]columnStats, len(p.names)), profiles: make([]coltype.Profile, len(p.names)),
 	}
 	f.profileModes, f.in.tolerant = f.binding.profileModes(), p.spec.Tolerant
+	f.cases = newCaseSample(p.spec.CaseVariants, &f.binding)
 	for i := range f.features {
 		f.features[i].dictionary = newCategoryCounts(maxCategories)
 		f.features[i].quantiles.Relative = p.config.Rules.Has(compat.LargeOffsets)
@@ -159,7 +163,7 @@ func (p *Plan) newFit() *Fit {
 // add counts all rows of a batch.
 func (f *Fit) add(b *table.Batch, first BatchOrigin) {
 	in := &f.in
-	f.all = nil
+	f.all, f.classes = nil, nil
 	in.begin(b, &f.binding)
 	f.findCounts(in, first)
 	f.addWeightless(in, first)
@@ -170,6 +174,12 @@ func (f *Fit) add(b *table.Batch, first BatchOrigin) {
 	f.checkAuto(in)
 	for c := range in.unreadable {
 		f.columns[c.column].unreadable++
+		f.columns[c.column].markers.add(in.cell(c.column, c.row))
+		// Without this, an inferred number would lack its missing indicator.
+		auto := f.plan.auto.Of(f.plan.names[c.column])
+		if auto >= 0 && !in.bad[c.row] && f.binding.Rules.Has(compat.Markers) {
+			f.auto[auto].moments.Missing += in.counts.of(c.row)
+		}
 	}
 	if f.binding.label >= 0 {
 		f.countLabels(in, first)

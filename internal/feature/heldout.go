@@ -1,6 +1,8 @@
 package feature
 
 import (
+	"slices"
+
 	"parley/internal/parse/cell"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -131,7 +133,11 @@ func (f *Fit) ReadingsOfAllRows() (readings map[string]cell.Reading, changed boo
 	if readings == nil || !f.plan.spec.holdsOutAtRandom() {
 		return readings, false
 	}
+	marked := f.markedColumns()
 	for name, r := range f.AllRows().Readings() {
+		if r == cell.AsCategory && slices.Contains(marked, name) { // the markers of the held-out rows may be uncounted
+			continue
+		}
 		if was := readings[name]; r != was && r != cell.AsIgnored && was != cell.AsCategory && was != cell.AsIgnored {
 			readings[name], changed = r, true
 		}

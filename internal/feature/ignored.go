@@ -108,7 +108,7 @@ func (f *Fit) Revised(t *Transform) []coltype.Decision {
 	}
 	notes := map[string]*fittedFeature{}
 	for i, spec := range t.config.Features {
-		if spec.Kind == numeric && spec.Infinite == 0 && t.config.Rules.Has(compat.ConstantColumns) {
+		if spec.Kind == numeric && !spec.isFlag() && t.config.Rules.Has(compat.ConstantColumns) {
 			notes[spec.Column] = &t.fitted[i]
 		}
 	}
@@ -142,7 +142,7 @@ func (f *Fit) Revised(t *Transform) []coltype.Decision {
 func (f *Fit) momentsByColumn() map[string]*stats.ExactMoments {
 	all := map[string]*stats.ExactMoments{}
 	for i, spec := range f.plan.config.Features {
-		if spec.Kind == numeric && spec.Infinite == 0 {
+		if spec.Kind == numeric && !spec.isFlag() {
 			all[spec.Column] = &f.features[i].moments
 		}
 	}

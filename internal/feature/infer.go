@@ -130,7 +130,8 @@ func (f *Fit) reading(name string) cell.Reading {
 	}
 	auto := f.plan.auto.Of(name)
 	if auto >= 0 {
-		return f.profiles[i].Decide(f.plan.spec.Kinds[name], f.categoryStatsOf(i, auto))
+		r, _ := inferType(&f.profiles[i], f.plan.spec.Kinds[name], f.categoryStatsOf(i, auto))
+		return r
 	}
 	// The job has set the type, so only the notation is inferred. Labels may be numbers or strings.
 	r := f.profiles[i].DecideWithoutLimits(cell.Undecided, coltype.CategoryStats{})
@@ -145,6 +146,8 @@ func (f *Fit) reading(name string) cell.Reading {
 	case r.IsTime() && f.plan.config.Rules.Has(compat.NumericTimes) && f.plan.config.isNumeric(name):
 		return r
 	case r == cell.AsNumber && i == f.binding.label && f.profiles[i].Numbers > 0 && f.profiles[i].NonNumeric() > 0:
+		return r
+	case r == cell.AsCategory && i == f.binding.label && namesDigits(f):
 		return r
 	}
 	return cell.Undecided
@@ -233,6 +236,9 @@ func (f *Fit) Settle(readings map[string]cell.Reading) bool {
 			}
 			mixed[f.plan.auto.Of(name)] = true
 		}
+		if r == cell.AsCategory && i == f.binding.label {
+			return false
+		}
 		if p := &f.profiles[i]; r.HasFormat() || r == cell.AsTime || r == cell.AsNumber && (auto && p.Others > 0 || i == f.binding.label && p.NonNumeric() > 0) {
 			return false
 		}
@@ -261,7 +267,7 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 		} else if r == cell.Undecided && f.profileModes[i] == profileNumbers && i != f.binding.label {
 			r = cell.AsNumber
 		}
-		if r == cell.Undecided {
+		if r == cell.Undecided || r == cell.AsCategory && i == f.binding.label {
 			continue
 		}
 		profile := f.profiles[i]
@@ -278,10 +284,13 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 			} else if r == cell.AsTime && !auto {
 				d.Why = "its values are datetimes, converted to days since 1970"
 			}
+			if n := f.columns[i].unreadable; profile.AreMarkers(n) || slices.Contains(f.plan.spec.Marked, name) {
+				d.Why, d.Doubt = coltype.WhyMarked(name, n), false
+			}
 			all = append(all, *d)
 		}
 	}
-	return append(all, f.mergedLabels()...)
+	return append(all, f.labelClasses().decisions(f.rows)...)
 }
 
 // profileNumbers adds the cells of a column to its profile. In bad rows it only counts numbers that are parsed already.

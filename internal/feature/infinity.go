@@ -54,7 +54,8 @@ func (b *fittedFeature) standIn(x float64) float64 {
 func (f *Fit) finishInfinities(t *Transform) {
 	for i, spec := range slices.Clone(t.config.Features) {
 		for _, sign := range []int{-1, 1} {
-			if spec.Kind != numeric || spec.Infinite != 0 || !spec.takesInfinity(sign, t.config.Read[spec.Column], t.config.Rules) {
+			if spec.Kind != numeric || spec.isFlag() ||
+				!spec.takesInfinity(sign, t.config.Read[spec.Column], t.config.Rules) {
 				continue
 			}
 			b, end := &t.fitted[i], bit(float64(sign)*spec.Scale > 0)

@@ -27,6 +27,9 @@ func (b *columnBinding) labelValue(in *batchParser, row int) (value float32, isN
 	if l.Map != nil {
 		return b.mapped(in, row), true
 	}
+	if b.readings[column] == cell.AsCategory {
+		return 0, false
+	}
 	n := in.number(column)
 	switch x := n.values[row]; {
 	case n.states[row] == absent && b.readings[column].IsNumber():

@@ -186,7 +186,8 @@ func (e *MixedLabelsError) Error() string {
 
 // Text returns the message with locations formatted by where. Files count from 0.
 func (e *MixedLabelsError) Text(where func(file int, line int64) string) string {
-	return fmt.Sprintf("mixed label kinds: label %s (%s) is a number, but label %s (%s) is a name: use one kind, or data.label.map",
+	return fmt.Sprintf("mixed label kinds: label %s (%s) is a number, but label %s (%s) is a name: use one kind, or "+
+		"data.label.map; data.read.COLUMN=category makes each a class, and data.missing declares a missing label",
 		e.number.text, where(e.number.at.file, e.number.at.line), e.name.text, where(e.name.at.file, e.name.at.line))
 }
 
@@ -246,6 +247,9 @@ func (f *Fit) countLabels(in *batchParser, first BatchOrigin) {
 }
 
 func (f *Fit) countLabel(in *batchParser, first BatchOrigin, row int) {
+	if f.cases != nil && !in.bad[row] {
+		f.cases.add(in, first.position(row), row)
+	}
 	switch {
 	case in.bad[row]:
 	case f.numeric[row]:

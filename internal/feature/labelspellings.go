@@ -2,6 +2,7 @@ package feature
 
 import (
 	"fmt"
+	"slices"
 
 	"parley/internal/job/compat"
 	"parley/internal/param"
@@ -10,73 +11,201 @@ import (
 	"parley/internal/rows/table"
 )
 
-// classesOfLabels returns the class of each label of all rows, or nil if each is a class of its own. A warm start keeps
-// the earlier classes if each label is a spelling of one.
-func (f *Fit) classesOfLabels() map[string]string {
-	if !f.plan.config.Rules.Has(compat.LabelSpellings) {
+// If the first pass of a Fit finds labels that differ only in case, the second one samples their rows. Package coltype
+// then decides by their features whether they are one class.
+
+// spellings indexes the classes or the keys of the map.
+func (l *labelRule) spellings(names []string) *coltype.Spellings {
+	s := coltype.NewSpellings(names)
+	s.KeepsCase = l.Case == coltype.KeepCase
+	return s
+}
+
+// caseSample is the sample of the rows of Spec.CaseVariants.
+type caseSample struct {
+	coltype.LabelSample
+	columns []int // those of a batch that features are made of
+}
+
+// newCaseSample returns nil if there are no variants.
+func newCaseSample(variants []string, b *columnBinding) *caseSample {
+	if len(variants) == 0 || b.label < 0 {
 		return nil
 	}
-	var earlier *coltype.Spellings
-	if e := f.plan.Earlier(); e != nil {
-		earlier = coltype.NewSpellings(e.LabelNames)
+	s := &caseSample{LabelSample: coltype.NewLabelSample(variants)}
+	inputs := setOf((&featureConfig{Features: b.Features, Auto: b.Auto, Text: b.Text}).needs())
+	for column, name := range b.names {
+		if inputs[name] && b.readings[column] != cell.AsIgnored {
+			s.columns = append(s.columns, column)
+		}
 	}
-	rows, known := map[string]int64{}, map[string]string{}
-	for label, c := range f.AllRows().labels.names {
+	return s
+}
+
+func (s *caseSample) add(in *batchParser, position int64, row int) {
+	s.Add(string(in.cell(in.binding.label, row)), position, len(s.columns), func(i int) string {
+		return string(in.cell(s.columns[i], row))
+	})
+}
+
+// caseVariantsOf returns the labels of a Fit whose case is in question. Two spellings that data.label.map both lists
+// are not.
+func caseVariantsOf(f *Fit) []string {
+	l := f.plan.config.Label
+	if l == nil || l.Case != "" || !f.plan.config.Rules.Has(compat.LabelCase) || f.plan.spec.Target == NoTarget {
+		return nil
+	}
+	rows, listed := labelRows(f), map[string]int{}
+	for key := range l.Map {
+		listed[coltype.Fold(key)]++
+	}
+	for label := range f.exact.matched {
+		if listed[coltype.Fold(label)] == 1 {
+			rows[label] = 1
+		}
+	}
+	return coltype.CaseVariants(rows)
+}
+
+// namesDigits reports whether the numbers among the labels of a classifier are class names too, as in 4, f and r.
+// Beside as many numbers, a name may as well mark a missing label, which stays an error.
+func namesDigits(f *Fit) bool {
+	l, target := &f.labels, f.plan.spec.Target
+	return f.plan.config.Rules.Has(compat.DigitClasses) && (target == ForClasses || target == ForAny) &&
+		0 < len(l.numbers) && len(l.numbers) < len(l.names)
+}
+
+// labelRows returns the rows of each label that is a name.
+func labelRows(f *Fit) map[string]int64 {
+	rows := map[string]int64{}
+	for label, c := range f.labels.names {
 		rows[label] = c.rows
+	}
+	return rows
+}
+
+// labelClasses says which labels are spellings of one class.
+type labelClasses struct {
+	column string
+	of     map[string]string // the class of each label; nil if each is a class of its own
+	doubts []coltype.CaseDoubt
+	binary bool // the job takes only two classes, and merging has left as many
+}
+
+// labelClasses returns the classes of all rows. A warm start keeps the earlier classes if each label is a spelling of
+// one, unless the new rows tell two of them apart.
+func (f *Fit) labelClasses() *labelClasses {
+	all := f.AllRows()
+	if all.classes != nil {
+		return all.classes
+	}
+	c := &labelClasses{column: f.plan.LabelColumn()}
+	all.classes = c
+	if f.plan.config.Label == nil || !f.plan.config.Rules.Has(compat.LabelSpellings) {
+		return c
+	}
+	q := caseQuestion(all)
+	answer := q.Answer()
+	c.doubts, c.binary = answer.Doubts, f.plan.spec.Binary && f.plan.config.Label.Map == nil
+	if f.plan.config.Label.Map != nil {
+		return c
+	}
+	earlier, known := coltype.NewSpellings(q.Earlier), map[string]string{}
+	for label := range q.Rows {
+		earlier.KeepsCase = answer.Apart[coltype.Fold(label)]
 		if class, ok := earlier.Find(label); ok {
 			known[label] = class
 		}
 	}
-	if len(known) == len(rows) && len(rows) > 0 {
-		return known
+	switch {
+	case len(known) == len(q.Rows) && len(known) > 0:
+		c.of = known
+	case len(answer.Apart) == 0 || f.plan.config.Rules.Has(compat.LabelCase): // earlier rules merge all labels or none
+		c.of = coltype.MergeClasses(q.Rows, answer.Apart)
 	}
-	return coltype.MergeClasses(rows)
+	return c
 }
 
-// classLabels returns the statistics of the labels, with one entry for all spellings of a class.
-func (f *Fit) classLabels() *labelStats {
-	classes := f.classesOfLabels()
-	if classes == nil {
-		return &f.labels
+// caseQuestion returns what a Fit of all rows knows about the case of its labels.
+func caseQuestion(f *Fit) *coltype.CaseQuestion {
+	l := f.plan.config.Label
+	q := &coltype.CaseQuestion{Rows: labelRows(f), Given: l.Case, Binary: f.plan.spec.Binary, Mapped: l.Map != nil}
+	if e := f.plan.Earlier(); e != nil {
+		q.Earlier = e.LabelNames
 	}
-	merged := f.labels
+	if f.cases == nil {
+		return q
+	}
+	q.Sample = f.cases.LabelSample
+	if q.Mapped {
+		q.Rows = q.Sample.Rows()
+	}
+	for _, column := range f.cases.columns {
+		q.Readings = append(q.Readings, f.binding.readings[column])
+	}
+	return q
+}
+
+// merge returns statistics of labels with one entry for all spellings of a class.
+func (c *labelClasses) merge(l *labelStats) *labelStats {
+	if c.of == nil {
+		return l
+	}
+	merged := *l
 	merged.names = map[string]*labelCount{}
-	for label, c := range f.labels.names {
-		if have := merged.names[classes[label]]; have != nil {
-			have.merge(c)
+	for label, count := range l.names {
+		if have := merged.names[c.of[label]]; have != nil {
+			have.merge(count)
 		} else {
-			merged.names[classes[label]] = new(*c)
+			merged.names[c.of[label]] = new(*count)
 		}
 	}
 	return &merged
 }
 
-// mergedLabels returns a decision that says which spellings of labels were merged, if any were.
-func (f *Fit) mergedLabels() []coltype.Decision {
+// decisions returns a decision that says which spellings of labels were merged, if any were.
+func (c *labelClasses) decisions(rows int64) []coltype.Decision {
 	var merged []string
-	classes := f.classesOfLabels()
-	for _, label := range sortedKeys(classes) {
-		if label != classes[label] {
-			merged = append(merged, fmt.Sprintf("%s is %s", table.Quote(label), table.Quote(classes[label])))
+	for _, label := range sortedKeys(c.of) {
+		if label != c.of[label] {
+			merged = append(merged, fmt.Sprintf("%s is %s", table.Quote(label), table.Quote(c.of[label])))
 		}
 	}
 	if merged == nil {
 		return nil
 	}
-	return []coltype.Decision{{Column: f.plan.LabelColumn(), As: cell.AsCategory, Rows: f.rows,
-		Why: "labels that differ only in case or spaces are one class, unless data.label.map lists them: " + listOf(merged)}}
+	return []coltype.Decision{{Column: c.column, As: cell.AsCategory, Rows: rows,
+		Why: "labels that differ only in case or spaces are one class, unless data.label.case is keep: " +
+			listOf(merged)}}
 }
 
-// similarLabels warns of spellings of a label that remain classes of their own.
-func (f *Fit) similarLabels() []param.Warning {
-	seen := map[string]string{}
-	for _, class := range sortedKeys(f.classLabels().names) {
-		if first, ok := seen[coltype.Fold(class)]; ok {
-			return []param.Warning{param.Warningf("similar_categories",
-				"the labels %s and %s differ only in case or spaces, and are separate classes: if they mean the same, spell them alike",
-				table.Quote(first), table.Quote(class))}
+// warnings warns of the labels for which the other reading of their case is plausible too.
+func (c *labelClasses) warnings() (all []param.Warning) {
+	var apart, merged []string
+	for _, d := range c.doubts {
+		pair := table.Quote(d.Labels[0]) + " and " + table.Quote(d.Labels[1])
+		if d.Apart {
+			apart = append(apart, pair)
+		} else {
+			merged = append(merged, pair)
 		}
-		seen[coltype.Fold(class)] = class
 	}
-	return nil
+	if apart != nil {
+		all = append(all, param.Warningf("similar_categories", "labels of column %s differ only in case, and are "+
+			"separate classes, although their rows do not clearly differ: %s: if they mean the same, set "+
+			"data.label.case=merge; keep confirms that they differ", c.column, listOf(apart)))
+	}
+	if merged == nil {
+		return all
+	}
+	why, remedy := "both spellings are frequent", "data.label.case=keep"
+	if slices.ContainsFunc(c.doubts, func(d coltype.CaseDoubt) bool { return !d.Apart && d.Differ }) {
+		why = "their rows differ in some features"
+	}
+	if c.binary {
+		remedy += " and a model for several classes, such as softmax"
+	}
+	return append(all, param.Warningf("merged_classes", "labels of column %s differ only in case, and are taken "+
+		"for one class, although %s: %s: if they are different classes, set %s; merge confirms that they mean the same",
+		c.column, why, listOf(merged), remedy))
 }

@@ -31,7 +31,7 @@ func (f *Fit) Merge(g *Fit) error {
 
 // mergeTotals adds the statistics of the rows, labels and columns of g, but not those of its features. g stays as it is.
 func (f *Fit) mergeTotals(g *Fit) {
-	f.all = nil
+	f.all, f.classes = nil, nil
 	f.rows += g.rows
 	f.nonzeros += g.nonzeros
 	f.largestColumn = max(f.largestColumn, g.largestColumn)
@@ -41,6 +41,9 @@ func (f *Fit) mergeTotals(g *Fit) {
 	}
 	f.labels.merge(&g.labels)
 	f.exact.merge(&g.exact)
+	if f.cases != nil {
+		f.cases.Merge(g.cases.LabelSample)
+	}
 	f.largestValue.merge(&g.largestValue)
 	for i := range f.profiles {
 		f.profiles[i].Merge(&g.profiles[i])
@@ -60,6 +63,7 @@ func (c *columnStats) merge(d *columnStats) {
 	c.missing += d.missing
 	c.numbers += d.numbers
 	c.unreadable += d.unreadable
+	c.markers.merge(d.markers)
 	c.least, c.most = min(c.least, d.least), max(c.most, d.most)
 	c.total.Merge(&d.total)
 	c.times.merge(&d.times)

@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/stats"
+	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/rows/dictionary"
 )
@@ -278,6 +279,13 @@ func (f *Fit) AttachCategories(partition []byte) error {
 		described.Merge(s.dropped)
 		a.described = &described
 		err := a.values.extend(s)
+		if err == nil && a.reading == cell.Undecided { // a partition does not describe its markers
+			for name, rows := range s.run.All {
+				if described.AddMarker(name, rows); described.Markers > coltype.MostMarkers {
+					break
+				}
+			}
+		}
 		if a.values.full {
 			a.described = nil
 		}

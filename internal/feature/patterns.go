@@ -1,6 +1,7 @@
 package feature
 
 import (
+	"fmt"
 	"slices"
 
 	"parley/internal/param"
@@ -17,7 +18,13 @@ func (f *Fit) UnreadNotations(given map[string]cell.Reading) (all []param.Warnin
 			f.reading(name) != cell.AsCategory {
 			continue
 		}
-		if why := coltype.WhyPatterned(name, f.auto[i].values.sample()); why != "" {
+		why := coltype.WhyPatterned(name, f.auto[i].values.sample())
+		if why == "" && f.profiles[f.plan.index.Of(name)].MayHideMeasurements() {
+			why = fmt.Sprintf("column %s has many different numbers beside other values, so each is a category: "+
+				"data.read.%[1]s=number with data.unreadable=missing reads them as numbers; data.read.%[1]s=category "+
+				"confirms that they are names", name)
+		}
+		if why != "" {
 			all = append(all, param.Warning{Code: "unread_notation", Message: why})
 		}
 	}

@@ -97,7 +97,7 @@ func (f *Fit) precisionWarnings() []param.Warning {
 
 // Warnings warns of lost label precision, of similar classes, and of what a warm start does not keep.
 func (f *Fit) Warnings() []param.Warning {
-	return slices.Concat(f.plan.warm.warnings(), f.precisionWarnings(), f.similarLabels())
+	return slices.Concat(f.plan.warm.warnings(), f.precisionWarnings(), f.labelClasses().warnings())
 }
 
 // LabelCodes reports whether the classes of t are named by their numbers.

@@ -54,13 +54,19 @@ type QualityFault struct {
 func (f *Fit) Summary() Summary {
 	s := Summary{Rows: f.rows, Nonzeros: f.nonzeros, LargestColumn: f.largestColumn}
 	s.Bad = buffer.Map(sortedKeys(f.bad), func(code string) BadRowCount { return BadRowCount{code, f.bad[code]} })
-	s.Labels, s.MoreLabels = f.classLabels().list()
+	s.Labels, s.MoreLabels = f.labelClasses().merge(&f.labels).list()
 	s.Least, s.Largest = f.labels.smallest(), f.largestValue.largest()
 	for i := range f.columns {
 		s.Columns = append(s.Columns, ColumnSummary{f.plan.names[i], f.missing(i)})
 	}
 	s.Faults = f.faults()
 	return s
+}
+
+// SpelledLabels returns Summary.Labels with an entry for each spelling of a class.
+func (f *Fit) SpelledLabels() []Label {
+	labels, _ := f.labels.list()
+	return labels
 }
 
 // missing counts the missing values of a column. In numeric and datetime columns that includes NA and the like.

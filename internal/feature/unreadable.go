@@ -4,15 +4,29 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
 
 // With Spec.Tolerant, a feature takes a cell that is not the number or the datetime of its column for a missing value.
+// Without it, only the columns of Spec.Marked do (see markers.go).
 // A Transform does so by itself only in the columns whose training rows had such cells, of which the job has warned. So
 // a server or an export, which cannot warn, still rejects them elsewhere. A caller that reports them uses Tolerate.
 
 type cellPosition struct{ column, row int }
+
+// tolerated returns the columns in which a Fit takes an unreadable cell for a missing value. A warm start must accept
+// the markers that its model accepts.
+func (p *Plan) tolerated() []string {
+	switch e := p.Earlier(); {
+	case p.spec.Tolerant:
+		return p.names
+	case e != nil && e.Transform != nil && p.config.Rules.Has(compat.Markers):
+		return slices.Concat(p.spec.Marked, e.Transform.config.Unreadable)
+	}
+	return p.spec.Marked
+}
 
 // tolerates reports whether an unreadable cell is a missing value, and records it if so.
 func (in *batchParser) tolerates(column, row int) bool {

@@ -50,7 +50,7 @@ func (c *planCompiler) warmStart() {
 		if i, ok := unused[was.identity()]; ok {
 			delete(unused, was.identity())
 			c.add(paths[i], c.continued(paths[i], listed[i], &was))
-		} else if was.readsOnly(free, e.Transform.config.Read) || was.Infinite != 0 && r.isNumeric(was.Column) {
+		} else if was.readsOnly(free, e.Transform.config.Read) || was.isFlag() && r.isNumeric(was.Column) {
 			c.add(initPath, was)
 		} else {
 			w.dropped = append(w.dropped, was.name())
@@ -235,7 +235,8 @@ func (f *Fit) continueCategories(t *Transform, i int, d *categoryCounts) {
 	b.Other = b.Other || was.Other
 }
 
-// keepReadings copies to t what the new rows may not show: the earlier model's notations and rare fields.
+// keepReadings copies to t what the new rows may not show: the earlier model's notations, rare fields, and
+// columns with unreadable cells.
 func (w *warmStart) keepReadings(t *Transform) {
 	if len(w.fitted) == 0 {
 		return
@@ -247,8 +248,14 @@ func (w *warmStart) keepReadings(t *Transform) {
 			r.Read = with(r.Read, name, style)
 		}
 	}
-	rare := slices.DeleteFunc(slices.Concat(r.Rare, was.Rare), func(name string) bool { return !needs[name] })
-	r.Rare = slices.Compact(slices.Sorted(slices.Values(rare)))
+	union := func(a, b []string) []string {
+		needed := slices.DeleteFunc(slices.Concat(a, b), func(name string) bool { return !needs[name] })
+		return slices.Compact(slices.Sorted(slices.Values(needed)))
+	}
+	r.Rare = union(r.Rare, was.Rare)
+	if r.Rules.Has(compat.Markers) {
+		r.Unreadable = union(r.Unreadable, was.Unreadable)
+	}
 }
 
 // finishTerms returns the terms of the rows, together with those of the earlier model.

@@ -183,7 +183,7 @@ func (c *checker) labelKeys(d *Data, format string) {
 	case !beside && l.Column == "" && !c.isBad("data.label.column"):
 		c.fault("data.label.column", "is required; add it")
 	case !beside:
-	case l.Column != "" || l.Above != nil:
+	case l.Column != "" || l.Above != nil || l.Case != "":
 		c.fault("data.label", "takes only map for format %s, whose labels are in the file data.train.labels; remove the other keys", format)
 	case l.Map == nil:
 		c.fault("data.label.map", "is required for format %s; map each label to a number, such as {spam: 1, \"*\": 0}", format)
@@ -241,6 +241,8 @@ func (c *checker) label(d *Data) {
 		c.fault("data.label.map", "must not be empty; map each value to a label, such as {yes: 1, \"*\": 0}")
 	case d.Label.Above != nil && hasMap:
 		c.fault("data.label.map", "cannot be used together with data.label.above; keep one of them")
+	case d.Label.Above != nil && d.Label.Case != "":
+		c.fault("data.label.case", "does nothing with data.label.above, whose labels are numbers; remove it")
 	}
 	if d.Text != nil && d.Text.Label != "" && d.Label.Column != "" && d.Text.Label != d.Label.Column {
 		c.fault("data.text.label", "is %q and data.label.column is %q; keep one of them", shorten(d.Text.Label), shorten(d.Label.Column))

@@ -60,7 +60,7 @@ func TestFaultsOfLabels(t *testing.T) {
 			`label.map."c\n": a name must be printable text on one line`},
 		{"label: {column: a, map: [b]}", "label.map: must be a mapping of names to numbers, not a list"},
 		{"label: {column: a, above: x, map: {b: 1}}", `label.above: must be a number, not "x"`},
-		{"label: [a]", "label: must be a mapping of keys (column, above, map), not a list"},
+		{"label: [a]", "label: must be a mapping of keys (column, above, map, case), not a list"},
 		{"label: 3", "label.column: must be text, not 3; put it in quotes"},
 		{"exposure: {column: a}", "exposure: is only for model.kind poisson, gamma or tweedie, and for these values of model.loss; remove it, or set the kind"},
 		{"weight: {column: ''}", "weight.column: must not be empty"},

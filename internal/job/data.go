@@ -71,6 +71,7 @@ type Label struct {
 	Column string             `json:"column,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column name; not for uci-bow, matrix-market and idx, whose labels are in a separate file."`
 	Above  *float64           `json:"above,omitempty" jsonschema_description:"Threshold for binary labels: 1 above it, otherwise 0; cannot be used with map."`
 	Map    map[string]float64 `json:"map,omitempty" jsonschema_description:"Maps column values to labels; * matches all other values."`
+	Case   string             `json:"case,omitempty" jsonschema:"enum=merge,enum=keep" jsonschema_description:"Whether labels that differ only in case are one class (merge) or several (keep); by default their rows decide."`
 }
 
 // Column names a column.

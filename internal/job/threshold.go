@@ -54,6 +54,13 @@ func (c *checker) negativeRate(j *Job) {
 // Downsampled reports whether the training data lacks some of the negative rows of its population.
 func (d *Data) Downsampled() bool { return 0 < d.NegativeRate && d.NegativeRate < 1 }
 
+// NeedsTwoClasses reports whether the loss or another key of the job is only valid with two classes.
+func (j *Job) NeedsTwoClasses() bool {
+	m := &j.Model
+	named := m.OpenLoss == nil && j.AutoLoss == "" && m.RowLoss().Labels == objective.TwoClasses
+	return named || m.Threshold != nil || j.Data.Downsampled() || j.Data.Offset != nil
+}
+
 // mayBeBinary reports whether the model has two classes, or the labels may still decide so.
 func (j *Job) mayBeBinary() bool {
 	m := &j.Model

@@ -130,6 +130,7 @@ func CompileFor(s feature.Spec, m *plan.Manifest) (*feature.Plan, error) {
 	if m.Counted {
 		s.Rows = m.Rows
 	}
+	s.Marked, s.CaseVariants = m.Marked, m.CaseVariants
 	if m.Read != nil {
 		s.Read = readings(m.Read)
 		columns := table.NewIndex(m.Names)
@@ -337,8 +338,8 @@ func skippedBy(s feature.Spec, m *plan.Manifest) (all []coltype.Decision) {
 // Summary returns what was found.
 func (f *Collector) Summary() feature.Summary { return f.total().AllRows().Summary() }
 
-// Readings returns the inferred column types, and whether the statistics are valid under them. If not, the rows need a
-// second pass with these types in Manifest.Read. No parts may be added afterwards.
+// Readings returns the inferred column types, and whether the statistics are valid and complete under them. If not, the
+// rows need a second pass with these types in Manifest.Read, and with NextPass. No parts may be added afterwards.
 func (f *Collector) Readings() (read map[string]string, fits bool) {
 	all, changed := f.total().ReadingsOfAllRows()
 	if all == nil {
@@ -348,8 +349,12 @@ func (f *Collector) Readings() (read map[string]string, fits bool) {
 	for name, r := range all {
 		read[name] = string(r)
 	}
-	return read, !changed && f.total().Settle(all)
+	_, variants := f.NextPass()
+	return read, !changed && f.total().Settle(all) && variants == nil
 }
+
+// NextPass returns Manifest.Marked and Manifest.CaseVariants for the second pass.
+func (f *Collector) NextPass() (marked, caseVariants []string) { return feature.NextPass(f.total()) }
 
 // ConfirmsTimes reports whether Manifest.LikelyTimes were right. If not, the pass must be repeated without them.
 func (f *Collector) ConfirmsTimes() bool {
@@ -383,6 +388,8 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	f.complete(&final, &summary)
 	final.Lexicon, final.Languages = nil, f.languages
 	final.Read, _ = f.Readings()
+	final.Marked, _ = f.NextPass()
+	final.CaseVariants = nil
 	final.Warnings = slices.Concat(final.Warnings, f.total().MissingCodes(), f.total().AmbiguousNumbers(f.spec.Read),
 		f.total().Unreadable().Warnings(), f.total().UnreadNotations(f.spec.Read), undecomposedLabel(f.spec, m))
 	if final.Decisions, err = encode(f.Decisions()); err != nil {
@@ -447,6 +454,7 @@ func locationIn(m *plan.Manifest) func(file int, line int64) string {
 // Test completes the manifest of test data. like is the final manifest of the training data.
 func (f *Collector) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
 	summary := f.total().Summary()
+	summary.Labels = f.total().SpelledLabels() // the training data decides which of them are one class
 	if err := f.quality(m, &summary); err != nil {
 		return nil, err
 	}
@@ -457,7 +465,7 @@ func (f *Collector) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
 	f.complete(&final, &summary)
 	f.recode(&final, like.LabelCodes, like.LabelOffset)
 	final.Transform, final.Lists = like.Transform, like.Lists
-	if err := f.total().Unreadable().Check(m.Rows, nil); err != nil {
+	if err := f.total().Unreadable().Check(m.Rows, like.Marked); err != nil {
 		return nil, fmt.Errorf("%s: %w", m.Files[0].Path, err)
 	}
 	untold := slices.DeleteFunc(f.total().MissingCodes(), func(w param.Warning) bool {
@@ -467,7 +475,7 @@ func (f *Collector) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
 		final.Warnings = append(slices.Clip(final.Warnings), param.Warning{Code: w.Code, Message: "in the test data, " + w.Message})
 	}
 	final.Columns = max(like.Columns, m.Columns, summary.LargestColumn+1)
-	return &final, nameLabels(&final, like)
+	return &final, nameLabels(&final, like, f.spec.Label)
 }
 
 func (f *Collector) complete(m *plan.Manifest, s *feature.Summary) {

@@ -22,6 +22,7 @@ func SpecFor(j *job.Job) feature.Spec {
 	s.Target, s.Inference, s.Trees = targetOf(j), j.Model.Inference, j.Model.About().OrderOnly
 	s.FitsTrainingRows = !j.FitsHeldOutRows()
 	s.Decomposition = feature.DecompositionOf(j)
+	s.Binary = j.NeedsTwoClasses()
 	return s
 }
 
@@ -62,8 +63,8 @@ func (f *Collector) recode(m *plan.Manifest, codes bool, offset float64) {
 }
 
 // nameLabels gives the classes of test data the values that they have in the training data, and
-// feature.UnseenClass to those that it lacks.
-func nameLabels(m, like *plan.Manifest) error {
+// feature.UnseenClass to those that it lacks. It merges the spellings of a class. given is data.label, or nil.
+func nameLabels(m, like *plan.Manifest, given *job.Label) error {
 	values := map[string]float32{}
 	for _, l := range like.Labels {
 		if l.Name != "" {
@@ -71,11 +72,12 @@ func nameLabels(m, like *plan.Manifest) error {
 		}
 	}
 	classes := coltype.NewSpellings(slices.Collect(maps.Keys(values)))
+	classes.KeepsCase = given != nil && given.Case == coltype.KeepCase
+	if like.Rules.Has(compat.LabelSpellings) {
+		m.Labels = mergeSpellings(m.Labels, classes)
+	}
 	for i := range m.Labels {
 		l := &m.Labels[i]
-		if l.Name != "" && like.Rules.Has(compat.LabelSpellings) {
-			l.Name, _ = classes.Find(l.Name)
-		}
 		switch value, known := values[l.Name]; {
 		case like.MoreLabels || l.Name == "" && len(values) == 0:
 		case l.Name == "" && m.Classes != nil: // a file of labels, whose other names were not kept
@@ -90,6 +92,23 @@ func nameLabels(m, like *plan.Manifest) error {
 		}
 	}
 	return nil
+}
+
+// mergeSpellings gives labels the names of their classes, and adds up those of one class.
+func mergeSpellings(labels []plan.Label, classes *coltype.Spellings) (merged []plan.Label) {
+	at := map[string]int{}
+	for _, l := range labels {
+		if l.Name != "" {
+			l.Name, _ = classes.Find(l.Name)
+		}
+		if i, seen := at[l.Name]; seen && l.Name != "" {
+			merged[i].Rows += l.Rows
+			continue
+		}
+		at[l.Name] = len(merged)
+		merged = append(merged, l)
+	}
+	return merged
 }
 
 // UnmatchedKeys returns the warning about keys of data.label.map that no row of a dataset has.

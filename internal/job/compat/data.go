@@ -79,4 +79,7 @@ const (
 	AddedColumns   DataBehavior = 8 // a column that the first typed file lacks keeps the type that the others declare
 
 	ColumnsByName DataBehavior = 9 // names match in any case, a header overrides columns, and its repeats are no rows
+	Markers       DataBehavior = 9 // a few texts such as #DIV/0! among many numbers or times are missing values
+	LabelCase     DataBehavior = 9 // labels that differ only in case stay apart if the features of their rows differ
+	DigitClasses  DataBehavior = 9 // a few numbers among more names of classes are names too
 )

@@ -341,11 +341,13 @@ type CategoryStats struct {
 	Distinct     int64 // 0: not known
 	Words        int64 // of all cells
 	Bytes        int64
-	RowNumbers   bool // the column numbers the rows, from 0 or 1
-	IDName       bool // see IsIDName
-	CodeName     bool // see IsCodeName
-	RatioName    bool // see IsRatioName
-	DurationName bool // see IsDurationName
+	Markers      int64 // distinct values that may be markers, or MostMarkers + 1 if there are more
+	MarkerRows   int64 // their rows, or 0 in that case
+	RowNumbers   bool  // the column numbers the rows, from 0 or 1
+	IDName       bool  // see IsIDName
+	CodeName     bool  // see IsCodeName
+	RatioName    bool  // see IsRatioName
+	DurationName bool  // see IsDurationName
 }
 
 // Add counts a distinct value that occurs in a number of rows. The text may be truncated; size is its full length.
@@ -356,6 +358,7 @@ func (n *CategoryStats) Add(text []byte, size, rows int64) {
 	if rows > 1 && isName(text) {
 		n.Recurring++
 	}
+	n.AddMarker(text, rows)
 }
 
 // isName reports whether a cell is neither a number nor known to mark a missing value.
@@ -372,6 +375,7 @@ func (n *CategoryStats) Merge(other CategoryStats) {
 	n.Recurring += other.Recurring
 	n.Bytes += other.Bytes
 	n.Words += other.Words
+	n.addMarkers(other.Markers, other.MarkerRows)
 }
 
 // Words counts the whitespace-separated words of a text. In scripts without spaces, two characters count as one.

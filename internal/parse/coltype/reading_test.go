@@ -70,10 +70,10 @@ func TestWhatLooksLikeATime(t *testing.T) {
 }
 
 func TestMergeClassesKeepsThePositiveClass(t *testing.T) {
-	if got := MergeClasses(map[string]int64{"Yes": 9, "yes": 1, "no": 5}); got["Yes"] <= got["no"] {
+	if got := MergeClasses(map[string]int64{"Yes": 9, "yes": 1, "no": 5}, nil); got["Yes"] <= got["no"] {
 		t.Errorf("yes is not the later class: %v", got)
 	}
-	if got := MergeClasses(map[string]int64{"AA": 1, "Aa": 2, "aa": 1}); got != nil {
+	if got := MergeClasses(map[string]int64{"AA": 1, "Aa": 2, "aa": 1}, nil); got != nil {
 		t.Errorf("all labels became one class: %v", got)
 	}
 }

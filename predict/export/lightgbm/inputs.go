@@ -44,7 +44,9 @@ func (e *exporter) addInputs() error {
 		default:
 			e.inputs = append(e.inputs, e.categoryInput(name, f, &rules))
 		}
-		if rules.Read[f.Column] == cell.TimeOfDay {
+		if f.Marker != "" {
+			e.note("pass %s as 1 where %s is %q, and otherwise as 0", name, f.Column, f.Marker)
+		} else if rules.Read[f.Column] == cell.TimeOfDay {
 			e.note("pass %s as the time since midnight in days, such as 0.75 for 18:00", name)
 		} else if rules.Read[f.Column] == cell.Duration {
 			e.note("pass the duration %s in seconds", name)

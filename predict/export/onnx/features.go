@@ -163,6 +163,9 @@ func (g *featureGraph) scaled(f feature.Fitted) string {
 	if f.Infinite != 0 {
 		return g.cast(g.isInfinity(f, f.Infinite), doubleType)
 	}
+	if f.Marker != "" { // a number cannot be a marker, and nothing equals NaN
+		return g.cast(g.op("Equal", x, math.NaN()), doubleType)
+	}
 	if g.types[f.Column] == timeInput {
 		x = g.op("Div", g.localSeconds(f.Column), float64(cell.SecondsPerDay))
 	}
@@ -191,7 +194,7 @@ func (g *featureGraph) isInfinity(f feature.Fitted, sign int) string {
 // (feature.Fitted.StandIn). These get of(substitute).
 func (g *featureGraph) withStandIns(f feature.Fitted, x string, of func(standIn float64) float64) string {
 	for _, sign := range []int{-1, 1} {
-		if standIn, ok := f.StandIn(sign, &g.rules); ok && f.Infinite == 0 {
+		if standIn, ok := f.StandIn(sign, &g.rules); ok && f.Infinite == 0 && f.Marker == "" {
 			x = g.op("Where", g.isInfinity(f, sign), of(standIn), x)
 		}
 	}

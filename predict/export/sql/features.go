@@ -93,6 +93,9 @@ func (q *query) prepared(f feature.Fitted) (x term) {
 	if f.Infinite != 0 {
 		return q.let(sqlf("CAST(CASE WHEN %s THEN 1 ELSE 0 END AS FLOAT8)", q.isInfinity(f.Column, f.Infinite)))
 	}
+	if f.Marker != "" {
+		return q.let(sqlf("CAST(CASE WHEN %s = %s THEN 1 ELSE 0 END AS FLOAT8)", q.cell(f.Column), q.quote(f.Marker)))
+	}
 	var infinities, standIns []term
 	for _, sign := range []int{-1, 1} {
 		if standIn, ok := f.StandIn(sign, &q.rules); ok {

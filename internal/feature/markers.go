@@ -1,0 +1,142 @@
+package feature
+
+import (
+	"bytes"
+	"slices"
+	"unicode/utf8"
+
+	"parley/internal/job/compat"
+	"parley/internal/numeric/stats"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+)
+
+// The first pass of a Fit finds the inferred columns that have markers such as #DIV/0! among their numbers or times.
+// The second pass gets them in Spec.Marked, and takes their unreadable cells for missing values. Two markers may mean
+// opposite things, as "too low" and "too high" do, so each frequent one also gets a feature that flags its rows.
+
+// inferType returns the reading of an inferred column, and whether that takes its markers for missing values.
+func inferType(p *coltype.Profile, kind cell.Reading, names coltype.CategoryStats) (r cell.Reading, marked bool) {
+	if r = p.Decide(kind, names); r != cell.AsCategory {
+		return r, false
+	}
+	if other, mayBeCodes := p.BesideMarkers(kind, names); other != cell.Undecided && !mayBeCodes {
+		return other, true
+	}
+	return r, false
+}
+
+// markedColumns returns the inferred columns whose type rests on their markers, and those with many unreadable cells.
+func (f *Fit) markedColumns() (names []string) {
+	for i, name := range f.plan.names {
+		marked := slices.Contains(f.plan.spec.Marked, name) || f.profiles[i].AreMarkers(f.columns[i].unreadable)
+		auto := f.plan.auto.Of(name)
+		if auto >= 0 && f.plan.config.Read[name] == cell.Undecided && f.profiles[i].Others > 0 {
+			_, marked = inferType(&f.profiles[i], f.plan.spec.Kinds[name], f.categoryStatsOf(i, auto))
+		}
+		if marked {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// NextPass returns Spec.Marked and Spec.CaseVariants for a pass that follows f.
+func NextPass(f *Fit) (marked, caseVariants []string) {
+	if !f.plan.config.Rules.Has(compat.Markers) {
+		return nil, nil
+	}
+	marked = f.markedColumns()
+	if f.held != nil {
+		marked = slices.Compact(slices.Sorted(slices.Values(append(marked, f.AllRows().markedColumns()...))))
+	}
+	return marked, caseVariantsOf(f.AllRows())
+}
+
+// markerCounts counts the cells of each marker. It keeps the first ones in alphabetical order, so that their counts are
+// exact in whatever order the rows arrive.
+type markerCounts map[string]int64
+
+func (m *markerCounts) add(text []byte) {
+	const longest = 64 // a feature is named after it
+	if text = bytes.Trim(text, " "); len(text) <= longest && utf8.Valid(text) && coltype.IsMarker(text) {
+		m.count(string(text), 1)
+	}
+}
+
+func (m *markerCounts) count(marker string, n int64) {
+	const most = 4 * coltype.MostMarkers // with room for misspelled ones
+	*m = with(*m, marker, (*m)[marker]+n)
+	if len(*m) > most {
+		delete(*m, sortedKeys(*m)[most])
+	}
+}
+
+func (m *markerCounts) merge(other markerCounts) {
+	for marker, n := range other {
+		m.count(marker, n)
+	}
+}
+
+func (m *markerCounts) code(c *stats.Codec) {
+	if c.Decoding() {
+		*m = markerCounts{}
+	}
+	stats.CodeMap(c, *m, c.Text, c.Positive)
+}
+
+// flagMarkers adds a feature for each frequent marker of a numeric feature. A warm start keeps the features that it
+// has, and a stream has not seen all its rows.
+func (f *Fit) flagMarkers(t *Transform) {
+	const leastRows = 10 // fewer say little about the label
+	if s := &f.plan.spec; !t.config.Rules.Has(compat.Markers) || s.Stream || s.Decomposition != nil || s.Earlier != "" {
+		return
+	}
+	for i, spec := range slices.Clone(t.config.Features) {
+		if spec.Kind == category || spec.isFlag() || spec.Trend {
+			continue
+		}
+		column := f.plan.index.Of(spec.Column)
+		c := &f.columns[column]
+		isRare := func(marker string) bool { return c.markers[marker] < leastRows }
+		markers := slices.DeleteFunc(sortedKeys(c.markers), isRare)
+		if len(markers) == 0 || f.reading(spec.Column).IsTime() {
+			continue
+		}
+		others := f.missing(column) + c.unreadable
+		for _, marker := range markers {
+			others -= c.markers[marker]
+		}
+		switch {
+		case len(markers) == 1 && others < leastRows: // the missing indicator stands for it
+			continue
+		case others == 0 && !f.plan.spec.Trees: // it would be the sum of the flags
+			t.fitted[i].Indicator = false
+		}
+		for _, marker := range markers {
+			t.addMarkerFlag(spec.Column, marker, f.plan.spec.Trees)
+		}
+	}
+}
+
+// addMarkerFlag adds the feature that flags a marker, unless another feature of its column has added it.
+func (t *Transform) addMarkerFlag(column, marker string, trees bool) {
+	flagsIt := func(f featureSpec) bool { return f.Column == column && f.Marker == marker }
+	if slices.ContainsFunc(t.config.Features, flagsIt) {
+		return
+	}
+	b := fittedFeature{Deviation: 1, Range: []float64{0, 1}}
+	if trees {
+		b.markMissing(t.config.Rules)
+	}
+	t.config.Features = append(t.config.Features, featureSpec{Kind: numeric, Column: column, Scale: 1, Marker: marker})
+	t.fitted = append(t.fitted, b)
+}
+
+// flagMarker is prepare for a feature that flags a marker.
+func (f *featureSpec) flagMarker(in *batchParser, column int, out []float64) []float64 {
+	for row, state := range in.number(column).states {
+		out[row] = float64(bit(state == wrong && string(bytes.Trim(in.cell(column, row), " ")) == f.Marker))
+	}
+	return out
+}
