@@ -19,7 +19,8 @@ func TestFeatureThatIsSortedLikeTheLabelLeaks(t *testing.T) {
 	for i, y := range slices.Sorted(slices.Values(labels)) {
 		rows = append(rows, []float64{r.Float64(), float64(i), y})
 	}
-	if g := sampleOf(rows).Gap(); g == nil || g.Columns[0] != 1 || g.Warning([]string{"n"}, []string{"n"}).Code != "leakage" {
+	g, names := sampleOf(rows).Gap(), []string{"n"}
+	if g == nil || g.Columns[0] != 1 || g.Warning(names, names).Code != "leakage" {
 		t.Errorf("%+v", g)
 	}
 }
