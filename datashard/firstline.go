@@ -90,7 +90,7 @@ func (l *Listing) guessColumns(h csvHead) []string {
 
 // namesInput reports whether some cell is the name of a known column. That may be a number, as in a table of years.
 func (l *Listing) namesInput(cells []string) bool {
-	return slices.ContainsFunc(cells, func(name string) bool { return len(l.speller().Spellings(name)) > 0 })
+	return slices.ContainsFunc(cells, l.needsColumn)
 }
 
 // layoutWithColumns is layoutOf for a source that has Columns. They apply by position, unless a header has their names.

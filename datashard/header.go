@@ -176,6 +176,9 @@ func (d *decoder) readLayout(f *textFile, h *fileHeader, head []byte, separator 
 	if err != nil {
 		return err
 	}
+	if len(d.source.Columns) == 0 {
+		l.Names = d.listing.withoutCommentMark(l.Names)
+	}
 	rename, err := renamer(d.listing.speller(), l.Names)
 	if err != nil {
 		return err

@@ -148,8 +148,9 @@ func (s *Schema) warnings() (all []param.Warning) {
 	}
 	if s.unsureWords {
 		all = append(all, param.Warningf("vocabulary_order", "%s: its lines have numbers that are not the ids of the "+
-			"columns, so the first line names the first column, and so on: if the words are in another order, the terms "+
-			"have wrong names; write only the words in the order of the columns, or each with its id", s.source.Vocab))
+			"columns, so the first line names the first column, and so on: if the words are in another order, the "+
+			"terms have wrong names; write only the words in the order of the columns, or each with its id",
+			s.source.Vocab))
 	}
 	for _, name := range s.unpacked.Periods {
 		if s.source.Spec.Read[name] == cell.Undecided {

@@ -5,8 +5,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-
-	"parley/internal/feature"
 )
 
 // expectedSeparator returns the separator that a text file probably has, or 0 if only its rows can tell. head is its
@@ -15,28 +13,29 @@ import (
 func (l *Listing) expectedSeparator(head []byte) byte {
 	line, _, _ := bytes.Cut(bytes.TrimLeft(head, "\r\n"), []byte("\n"))
 	first := strings.TrimSpace(string(line))
-	if !strings.Contains(first, " ") || strings.ContainsAny(first, ",;|\t") || len(l.source.Columns) > 0 {
-		return l.stored.comma
-	}
-	uses := l.usesColumn()
+	isUsed := func(name string) bool { return l.needsColumn(name) || slices.Contains(l.source.Spellings, name) }
 	switch {
-	case uses(first) || uses(strings.Trim(first, `"`)):
+	case !strings.Contains(first, " ") || strings.ContainsAny(first, ",;|\t") || len(l.source.Columns) > 0:
+	case isUsed(strings.Trim(first, `"`)):
 		return cmp.Or(l.stored.comma, ',')
-	case slices.ContainsFunc(strings.Fields(first), uses):
+	case slices.ContainsFunc(strings.Fields(first), isUsed):
 		return ' '
 	}
 	return l.stored.comma
 }
 
-// usesColumn returns a function that reports whether the job, the model or the command names a column.
-func (l *Listing) usesColumn() func(name string) bool {
-	var inputs []feature.Input
-	if t := l.model(); t != nil {
-		inputs = t.Inputs()
+// needsColumn reports whether the job or the model names a column.
+func (l *Listing) needsColumn(name string) bool { return len(l.speller().Spellings(name)) > 0 }
+
+// withoutCommentMark returns the names of a header without the "# " that numpy.savetxt puts before the first, if only
+// the bare name is needed. Otherwise the mark is part of the name, as in "# of rooms".
+func (l *Listing) withoutCommentMark(names []string) []string {
+	if len(names) == 0 {
+		return names
 	}
-	return func(name string) bool {
-		s := l.source
-		return s.Spec.Mentions(name) || slices.Contains(s.Select, name) || slices.Contains(s.Keep, name) ||
-			slices.ContainsFunc(inputs, func(in feature.Input) bool { return in.Name == name })
+	bare, marked := strings.CutPrefix(names[0], "# ")
+	if !marked || !l.needsColumn(bare) || l.needsColumn(names[0]) || slices.Contains(names, bare) {
+		return names
 	}
+	return slices.Concat([]string{bare}, names[1:])
 }

@@ -27,7 +27,8 @@ import (
 // typed file.
 type cellScan func(columns []string, visit func(b *table.Batch, lines []int64) error) error
 
-// openWideText returns a text split as sparse rows if a wide vector holds its features, and otherwise s. It takes over s.
+// openWideText returns a text split as sparse rows if a wide vector holds its features, and otherwise s. It takes
+// over s.
 func (d *decoder) openWideText(ctx context.Context, s *openSplit, id plan.SplitID) (*openSplit, error) {
 	wide, err := d.listing.chooseWideText(s.header.measured, s.data.path)
 	if wide.Vector == "" && err == nil {
@@ -45,14 +46,16 @@ func (d *decoder) openWideText(ctx context.Context, s *openSplit, id plan.SplitI
 }
 
 // openWideStrings returns a typed file as sparse rows if wide vectors in strings hold its features, and otherwise nil.
-func (d *decoder) openWideStrings(ctx context.Context, c columnSource, id plan.SplitID, f *textFile) (*openSplit, error) {
+func (d *decoder) openWideStrings(ctx context.Context, c columnSource, id plan.SplitID,
+	f *textFile) (*openSplit, error) {
 	inStrings, err := d.measureStrings(ctx, c.Schema().Fields)
 	if err != nil || len(inStrings.Widths) == 0 {
 		return nil, err
 	}
 	fields := slices.Clone(c.Schema().Fields)
 	for i, f := range fields {
-		if fields[i].Width = 0; d.listing.wantsVector(f.Name) || d.listing.scoresSparseRows() {
+		fields[i].Width = 0 // readWide has decided against the vectors of Spark's own type
+		if d.listing.wantsVector(f.Name) || d.listing.scoresSparseRows() {
 			fields[i].Width = inStrings.Widths[f.Name]
 		}
 	}
@@ -140,7 +143,8 @@ func (d *decoder) convertWide(ctx context.Context, wide WideColumns, fields []co
 	if id.Parts > 1 {
 		return nil, errUndivided
 	}
-	w := wideWriter{WideColumns: wide, source: d.source, path: f.path, size: fields[positionOf(fields, wide.Vector)].Width}
+	w := wideWriter{WideColumns: wide, source: d.source, path: f.path}
+	w.size = fields[positionOf(fields, wide.Vector)].Width
 	if m := d.source.Fitted; m != nil && m.Columns > 0 && d.source.Spec.Hash == nil {
 		w.size = int(m.Columns)
 	}
@@ -150,7 +154,8 @@ func (d *decoder) convertWide(ctx context.Context, wide WideColumns, fields []co
 	}
 	for _, name := range columns {
 		if positionOf(fields, name) < 0 {
-			return nil, param.Errorf(param.Invalid, "%s: has no column %s%s", f.path, table.Quote(name), columnsHint(wide.all))
+			return nil, param.Errorf(param.Invalid, "%s: has no column %s%s", f.path, table.Quote(name),
+				columnsHint(wide.all))
 		}
 	}
 	return d.convertToText(ctx, f.path, f.size, func(to io.Writer) (unpackedInfo, error) {
@@ -207,11 +212,13 @@ func (w *wideWriter) parse(b *table.Batch, row int) (label float64, reason strin
 		return 0, b.Bad[0].Reason
 	}
 	err := w.vector.Parse(b.Columns[0].AppendText(nil, row))
+	isMissing := func(e cell.Element) bool { return math.IsNaN(e.Value) }
 	switch {
 	case err != nil:
 		return 0, table.WhyNoVector(w.Vector, err)
-	case w.vector.Size == 0 || slices.ContainsFunc(w.vector.Elements, func(e cell.Element) bool { return math.IsNaN(e.Value) }):
-		return 0, "vector " + table.Quote(w.Vector) + " has missing values, which sparse rows do not support: remove the row"
+	case w.vector.Size == 0 || slices.ContainsFunc(w.vector.Elements, isMissing):
+		return 0, "vector " + table.Quote(w.Vector) + " has missing values, which sparse rows do not support: " +
+			"remove the row"
 	case w.vector.Size != w.size:
 		return 0, table.WhyBadLength(w.Vector, w.vector.Size, w.size)
 	case w.Label == "":

@@ -73,8 +73,8 @@ func (m *shownModel) shapParts(c *cobra.Command, j *job.Job, data string) (_ []c
 		if test := j.Data.Test; test != nil && checkSmallAndLocal(test.Path) == nil {
 			s, about = test, "the test data."
 		}
-		from.Input = offline.Input{Path: s.Path, Format: s.Format, Columns: s.Columns, HasColumns: true, Vocab: s.MatchedVocab(),
-			Version: string(s.Version), AsOf: s.AsOf}
+		from.Input = offline.Input{Path: s.Path, Format: s.Format, Columns: s.Columns, HasColumns: true,
+			Vocab: s.MatchedVocab(), Version: string(s.Version), AsOf: s.AsOf}
 		from.LastPartitions, from.Pin = s.LastPartitions, s.Pin
 		from.store.Where, err = s.Where, checkSmallAndLocal(s.Path)
 	}

@@ -100,7 +100,8 @@ type rowScanner struct {
 }
 
 func newRowScanner(f io.ReaderAt, from, to int64, format string) *rowScanner {
-	return &rowScanner{r: bufio.NewReaderSize(io.NewSectionReader(f, from, to-from), int(min(to-from, 256<<10))), quotes: job.IsDelimited(format)}
+	r := bufio.NewReaderSize(io.NewSectionReader(f, from, to-from), int(min(to-from, 256<<10)))
+	return &rowScanner{r: r, quotes: job.IsDelimited(format)}
 }
 
 var errLongLine = param.Errorf(param.Invalid, "the line is longer than %d bytes: split it, or correct its line endings",

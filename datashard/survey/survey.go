@@ -135,6 +135,9 @@ func (p Profiler) Profile(ctx context.Context, source datashard.Source, options 
 	source.Spec = feature.Spec{}
 	if p.Given != nil {
 		source.Spec = feature.Spec{Text: p.Given.Data.Text, Features: p.Given.Data.Features}
+		if events := &p.Given.Data; events.User != "" && events.Item != "" {
+			source.Spellings = append(slices.Clip(source.Spellings), events.User, events.Item)
+		}
 	}
 	if p.Given != nil || p.Label != "" || p.Limit.Rows > 0 { // it is a draft
 		source.Spec.Label = &job.Label{Column: p.Label}

@@ -23,8 +23,9 @@ const Spaces = "spaces"
 // Formats by what their rows are made of.
 var (
 	delimitedFormats = []string{"csv", "tsv", Spaces}
-	columnFormats    = slices.Concat(delimitedFormats, []string{"jsonl", "arrow", "parquet", Documents}) // named cells
-	numberFormats    = []string{"libsvm", "uci-bow", MatrixMarket, "idx"}                                // numbered values
+	// columnFormats have named cells.
+	columnFormats    = slices.Concat(delimitedFormats, []string{"jsonl", "arrow", "parquet", Documents})
+	numberFormats    = []string{"libsvm", "uci-bow", MatrixMarket, "idx"} // numbered values
 	textFormats      = slices.Concat(columnFormats, []string{"text", "uci-bow", MatrixMarket})
 	hashFormats      = slices.Concat(columnFormats, []string{"libsvm", "vw", "text", "uci-bow", MatrixMarket})
 	labelFileFormats = []string{"uci-bow", MatrixMarket, "idx"} // labels in a file of their own
@@ -207,8 +208,8 @@ var (
 	}
 	sourceKeyFormats = []formatRule{
 		{"columns", delimitedFormats}, {"catalog", []string{"parquet"}}, {"version", []string{"parquet"}},
-		{"as_of", []string{"parquet"}}, {"where", columnFormats}, {"select", columnFormats}, {"labels", labelFileFormats},
-		{"vocab", slices.Concat(vocabFileFormats, []string{"libsvm"})},
+		{"as_of", []string{"parquet"}}, {"where", columnFormats}, {"select", columnFormats},
+		{"labels", labelFileFormats}, {"vocab", slices.Concat(vocabFileFormats, []string{"libsvm"})},
 	}
 	textKeyFormats = []formatRule{
 		{"field", columnFormats}, {"label", columnFormats}, {"max_terms", tokenFormats},

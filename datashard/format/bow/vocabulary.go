@@ -59,8 +59,8 @@ func checkWords(lines []string, name string, columns int64) error {
 	}
 	if int64(len(lines)) > columns {
 		return param.Errorf(param.Invalid, "%s:%d: has more words than the documents, which have %d: give the "+
-			"matching vocabulary, with one word per line. gensim records the number of all words only if it is given id2word",
-			name, columns+1, columns)
+			"matching vocabulary, with one word per line. gensim records the number of all words only if it is "+
+			"given id2word", name, columns+1, columns)
 	}
 	if first, again := repeated(lines); again > 0 {
 		return param.Errorf(param.Invalid, "%s:%d: word %s is repeated (also in line %d): words must be unique",

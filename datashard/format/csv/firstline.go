@@ -28,8 +28,9 @@ type FirstLine struct {
 	Cells []string
 	Width int // the number of cells in most rows
 
-	end  int // where in the text the next line begins
-	rows headSample
+	end     int  // where in the text the next line begins
+	comment bool // the line is a comment above a table with spaces
+	rows    headSample
 }
 
 // ReadFirstLine compares the first line of a file with the names that a header would have, and with the rows below it.
@@ -46,6 +47,9 @@ func ReadFirstLine(text []byte, cut bool, comma byte, names []string) FirstLine 
 		}
 	}
 	f.Kind = f.judge(names, f.countKnown(known))
+	if f.comment && f.countKnown(known) == 0 { // any remark may have as many words as there are columns
+		f.Kind = Row
+	}
 	return f
 }
 
@@ -59,7 +63,7 @@ func readFirstLine(text []byte, cut bool, comma byte, columns int) (f FirstLine)
 	if err != nil {
 		return f
 	}
-	f = FirstLine{Cells: cells, end: begin + next}
+	f = FirstLine{Cells: cells, end: begin + next, comment: l.Comments && text[begin] == '#'}
 	f.rows = sample(text[f.end:], l.Dialect, cut, sampleRows).withoutHeaders(cells)
 	f.Width = f.rows.width(len(cells))
 	return f

@@ -18,7 +18,8 @@ func (l *Layout) checkReportLines(text []byte, names []string, rows headSample, 
 	comma := strings.ReplaceAll(string(l.Comma), string(Blanks), " ")
 	switch {
 	case rows.title(names) || len(names) == 1 && hasHiddenSeparator(text[l.Next:], l.Comma, cut):
-		return param.Errorf(param.Invalid, "the first line, %s, looks like a title above the table: delete the lines above the header", table.Quote(strings.TrimRight(strings.Join(names, comma), comma)))
+		return param.Errorf(param.Invalid, "the first line, %s, looks like a title above the table: delete the "+
+			"lines above the header", table.Quote(strings.TrimRight(strings.Join(names, comma), comma)))
 	case rows.units():
 		return param.Errorf(param.Invalid, "the line below the header, which begins with %s, has text in columns that are otherwise numeric: if it holds units or a second header, delete it", table.Quote(rows[0].begin()))
 	}

@@ -81,6 +81,14 @@ func TestTablesWithSpaces(t *testing.T) {
 	}
 }
 
+func TestCommentAboveNamedColumns(t *testing.T) {
+	for text, want := range map[string]LineKind{"# new rows\n1 2\n3 4\n": Row, "# b a\n1 2\n3 4\n": KnownHeader} {
+		if got := ReadFirstLine([]byte(text), false, 0, []string{"a", "b"}).Kind; got != want {
+			t.Errorf("%q: kind %v, want %v", text, got, want)
+		}
+	}
+}
+
 // TestLatePadding has numbers of a fixed width, of which only one after the sampled rows is shorter.
 func TestLatePadding(t *testing.T) {
 	got := readTable(t, "a b\n"+strings.Repeat("10 20\n", sampleRows)+" 1  2\n", 0)

@@ -28,7 +28,8 @@ func (p *Parser) explain(line []byte) (code, reason string) {
 		return "label", `has "::" between its cells, like the MovieLens tables: use the format csv, and name the columns`
 	}
 	code, reason = p.explainTokens(tokens)
-	if isTable := len(tokens) > 2 || len(tokens) == 2 && code == "label"; isTable && !bytes.ContainsAny(text, ":|") {
+	isTable := len(tokens) > 2 || len(tokens) == 2 && code == "label"
+	if isTable && !bytes.ContainsAny(text, ":|") {
 		reason += " (for a table with spaces between its cells, use the format spaces)"
 	}
 	return code, reason

@@ -16,6 +16,9 @@ func looksSpaced(head []byte) bool {
 	if isBinary(head) {
 		return false
 	}
+	if !bytes.Contains(head, []byte("\n")) { // the lines of classic Mac OS
+		head = bytes.ReplaceAll(head, []byte("\r"), []byte("\n"))
+	}
 	var lines [][][]byte
 	var spaces []int // in each line, outside its quotes
 	for line := range bytes.Lines(bytes.TrimPrefix(head, []byte("\xEF\xBB\xBF"))) {

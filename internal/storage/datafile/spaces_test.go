@@ -16,6 +16,7 @@ func TestGuessSpaces(t *testing.T) {
 			" 0.006  18.00\n 0.027   0.00\n12.000   0.00\n",
 			"day time x\n2021-01-01 12:30 1\n2021-01-02 12:45 2\n",
 			"user item\nann tea\nann jam\nbob tea\ncy jam\ncy egg\n",
+			"a b\r1 2\r3 4\r",
 			long,
 		},
 		"uci-bow": {"3   \n5   \n50  \n" + strings.Repeat("1 2 7\n", 50)},
