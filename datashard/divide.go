@@ -34,10 +34,10 @@ func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 			large = append(large, i)
 		}
 	}
-	err := parallel.Try(ctx, len(large), func(_ context.Context, i int) error {
+	err := parallel.Try(ctx, len(large), func(ctx context.Context, i int) error {
 		f := &l.files[large[i]]
 		exceedsShare := f.stored*int64(l.options.Decoders) > total
-		parts[large[i]], byRows[large[i]] = l.partsOf(f, int((f.stored+size-1)/size), exceedsShare)
+		parts[large[i]], byRows[large[i]] = l.partsOf(ctx, f, int((f.stored+size-1)/size), exceedsShare)
 		return nil
 	})
 	m := &plan.Manifest{Table: l.lake.planTable(), Window: l.Window(), Pin: l.partitions.pin}
@@ -69,7 +69,8 @@ func (l *Listing) WorthSharing() bool {
 
 // partsOf returns into how many of the wanted parts a file can be divided. One that cannot be opened has a single part:
 // the scan reports its error. Parquet's row groups are only divided, byRows, if the file exceeds a decoder's share.
-func (l *Listing) partsOf(p *fileLocation, wanted int, exceedsShare bool) (parts int, byRows bool) {
+func (l *Listing) partsOf(ctx context.Context, p *fileLocation, wanted int,
+	exceedsShare bool) (parts int, byRows bool) {
 	f, codec, err := openPacked(*p, &l.options)
 	if err != nil {
 		return 1, false
@@ -84,7 +85,7 @@ func (l *Listing) partsOf(p *fileLocation, wanted int, exceedsShare bool) (parts
 	case l.stored.name == "parquet":
 		c, err := columnar.OpenPart(f.random(), f.size, f.path)
 		defer c.Close() // read only
-		if err != nil || l.hasSparseRows(c) {
+		if err != nil || l.hasSparseRows(c) || l.hasWideStrings(ctx, c) {
 			return 1, false
 		}
 		if exceedsShare && l.dividesRowGroups(p, c, wanted) {
@@ -96,7 +97,7 @@ func (l *Listing) partsOf(p *fileLocation, wanted int, exceedsShare bool) (parts
 	}
 	head, err := l.head(f, new([]byte))
 	isQuoted := l.stored.quotes && bytes.IndexByte(head, '"') >= 0
-	if err != nil || l.recoder(head, new(fileHeader)) != nil || isQuoted {
+	if err != nil || l.recoder(head, new(fileHeader)) != nil || isQuoted || l.mayHaveWideText(head) {
 		return 1, false
 	}
 	return wanted, false

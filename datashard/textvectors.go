@@ -105,35 +105,59 @@ func (l *Listing) wantsVector(name string) bool {
 	return explores || l.asksForNumbers(name)
 }
 
-// measureStrings finds the vectors among the strings of typed files, in the first rows of the first file. It reads
-// them once for all files, and only those that may be wanted as vectors. A job that infers its features warns
-// of any, but only in local files, since a remote one would have to be fetched although its rows are cached.
-func (d *decoder) measureStrings(ctx context.Context, fields []columnar.Field) (textVectors, error) {
-	l := d.listing
-	mayWarn := d.source.Fitted == nil && d.source.Spec.Automatic() && l.files[0].object == nil
-	looksAtAll := mayWarn || l.scoresSparseRows()
-	isOther := func(f columnar.Field) bool {
-		isString := f.Kind == table.Text && !f.Unsupported && !f.Bytes && !f.Categorical && !f.IsNumber()
-		return !isString || !d.source.selects(f.Name) || !looksAtAll && !l.wantsVector(f.Name)
+// mayBeVector reports whether a column of a typed file has strings that would be read as vectors if they held some.
+func (l *Listing) mayBeVector(f columnar.Field) bool {
+	return l.isString(f) && (l.wantsVector(f.Name) || l.scoresSparseRows())
+}
+
+// isString reports whether a column of a typed file is selected, and may have any text.
+func (l *Listing) isString(f columnar.Field) bool {
+	return f.Kind == table.Text && !f.Unsupported && !f.Bytes && !f.Categorical && !f.IsNumber() &&
+		l.source.selects(f.Name)
+}
+
+// measureTyped finds the vectors in the first batch of the chosen columns of a typed file. Its result is the zero value
+// if there are no such cells.
+func (l *Listing) measureTyped(ctx context.Context, c columnSource,
+	chosen func(columnar.Field) bool) (found textVectors, err error) {
+	var names []string
+	for _, f := range c.Schema().Fields {
+		if chosen(f) {
+			names = append(names, f.Name)
+		}
 	}
-	if l.stored.columnar == nil || !slices.ContainsFunc(fields, func(f columnar.Field) bool { return !isOther(f) }) {
+	if names == nil {
+		return found, nil
+	}
+	err = typedCells(ctx, c)(names, func(b *table.Batch, _ []int64) error {
+		found = l.measureCells(names, b)
+		return io.EOF // the first batch is enough
+	})
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return found, err
+}
+
+// measureStrings finds the vectors among the strings of typed files, in the first rows of the first file. It reads
+// them once for all files, and only those that may be wanted as vectors. A job that infers its features warns of any,
+// but only in local files, since a remote one would have to be fetched although its rows are cached.
+func (d *decoder) measureStrings(ctx context.Context, fields []columnar.Field) (textVectors, error) {
+	l, chosen := d.listing, d.listing.mayBeVector
+	if d.source.Fitted == nil && d.source.Spec.Automatic() && l.files[0].object == nil {
+		chosen = l.isString
+	}
+	if l.stored.columnar == nil || !slices.ContainsFunc(fields, chosen) {
 		return textVectors{}, nil
 	}
 	d.measuring.Lock()
 	defer d.measuring.Unlock()
 	for i := 0; i < len(l.files) && d.inStrings.Lengths == nil; i++ {
-		err := d.readTyped(ctx, l.files[i], func(c columnSource) error {
-			texts := slices.DeleteFunc(slices.Clone(c.Schema().Fields), isOther)
-			if len(texts) == 0 {
-				return nil
-			}
-			names := buffer.Map(texts, func(f columnar.Field) string { return f.Name })
-			return typedCells(ctx, c)(names, func(b *table.Batch, _ []int64) error {
-				d.inStrings = l.measureCells(names, b)
-				return io.EOF // the first batch is enough
-			})
+		err := d.readTyped(ctx, l.files[i], func(c columnSource) (err error) {
+			d.inStrings, err = l.measureTyped(ctx, c, chosen)
+			return err
 		})
-		if err != nil && !errors.Is(err, io.EOF) {
+		if err != nil {
 			return textVectors{}, err
 		}
 	}

@@ -74,6 +74,20 @@ func TestWideVectorsInStrings(t *testing.T) {
 	}
 }
 
+// TestWideTextIsNotDivided has files that are large enough for several splits.
+func TestWideTextIsNotDivided(t *testing.T) {
+	var vectors []string
+	for i := range 300 {
+		vectors = append(vectors, fmt.Sprintf("(262144,[%d],[1.0])", i))
+	}
+	for _, path := range stringVectorFiles(t, vectors...) {
+		m := newTrainers(t, Source{Path: path, Spec: listSpec(job.Feature{Numeric: "v"})}, 2, 2000).describe()
+		if m.Rows != 300 || m.Columns != 262144 {
+			t.Errorf("%s: %d rows of %d columns", path, m.Rows, m.Columns)
+		}
+	}
+}
+
 // TestUnlistedVectorsInStrings: a job that infers its features reads these columns as text, as it always has.
 func TestUnlistedVectorsInStrings(t *testing.T) {
 	for _, size := range []int{30, 262144} {

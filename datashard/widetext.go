@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 
@@ -26,6 +27,20 @@ import (
 // cellScan calls visit with each batch of some columns of a file. lines has the line of each row, and is nil for a
 // typed file.
 type cellScan func(columns []string, visit func(b *table.Batch, lines []int64) error) error
+
+// wideVectorStart matches the beginning of a sparse vector whose size has enough digits to be wide.
+var wideVectorStart = regexp.MustCompile(`\( *\d{4,} *, *[\[{]`)
+
+// mayHaveWideText reports whether a text file with some head may be converted to sparse rows, which takes all of it.
+func (l *Listing) mayHaveWideText(head []byte) bool {
+	return !l.stored.sparse && l.stored.name != "text" && (l.scoresSparseRows() || wideVectorStart.Match(head))
+}
+
+// hasWideStrings is mayHaveWideText for a typed file. It reads its first rows, and leaves errors to the scan.
+func (l *Listing) hasWideStrings(ctx context.Context, c columnSource) bool {
+	found, _ := l.measureTyped(ctx, c, l.mayBeVector)
+	return len(found.Widths) > 0
+}
 
 // openWideText returns a text split as sparse rows if a wide vector holds its features, and otherwise s. It takes
 // over s.
@@ -55,7 +70,7 @@ func (d *decoder) openWideStrings(ctx context.Context, c columnSource, id plan.S
 	fields := slices.Clone(c.Schema().Fields)
 	for i, f := range fields {
 		fields[i].Width = 0 // readWide has decided against the vectors of Spark's own type
-		if d.listing.wantsVector(f.Name) || d.listing.scoresSparseRows() {
+		if d.listing.mayBeVector(f) {
 			fields[i].Width = inStrings.Widths[f.Name]
 		}
 	}
