@@ -102,9 +102,8 @@ func (d *decoder) autoSettings(j *Job) *AutoSettings {
 			open.SelectedBy = "run.tolerance"
 		}
 		open.L2 = d.leavesObjective(j)
-		open.KeepEpochs = open.L2 && d.given("run.epochs")
 	case j.Optimizer.Kind == "lbfgs" && d.leavesObjective(j):
-		open.L2, open.KeepEpochs = true, d.given("run.epochs")
+		open.L2 = true
 	case j.Method().FullBatch():
 		return nil
 	default:
@@ -129,9 +128,11 @@ func (d *decoder) miniBatchSettings(j *Job, key string) *AutoSettings {
 }
 
 // leavesObjective reports whether a job with a full-batch optimizer may get an automatic penalty. One that has a
-// penalty, a tolerance or inference asks for the optimum of the objective that it states.
+// penalty, a tolerance or inference asks for the optimum of the objective that it states. A limit on the epochs
+// may leave no passes for a search.
 func (d *decoder) leavesObjective(j *Job) bool {
-	return !d.givenAny("model.l2", "run.tolerance") && j.Model.L1 == 0 && !j.Model.Inference && j.Model.Init == ""
+	m := &j.Model
+	return !d.givenAny("model.l2", "run.tolerance", "run.epochs") && m.L1 == 0 && !m.Inference && m.Init == ""
 }
 
 // openSteps returns the settings of a mini-batch optimizer that a job leaves to its data, apart from the penalty.

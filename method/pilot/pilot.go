@@ -18,8 +18,8 @@ import (
 	"parley/method"
 )
 
-// reducer is the hook of a model of which a pilot can fit only a part.
-type reducer interface {
+// Reducer is the hook of a model of which a pilot can fit only a part.
+type Reducer interface {
 	// LinearPart returns the job of that part, or nil if it has no settings to try.
 	LinearPart(j *job.Job) *job.Job
 }
@@ -28,7 +28,7 @@ type reducer interface {
 // or a warning. raw has the sampled rows with their offsets. It does nothing for a job that needs no pilot.
 func Run(ctx context.Context, s *choice.Sample, raw *batch.CSR, found *plan.SampleStatistics) error {
 	j := s.Job
-	h, partial := method.HooksOf(j).(reducer)
+	h, partial := method.HooksOf(j).(Reducer)
 	if partial {
 		j = h.LinearPart(j)
 	}

@@ -12,6 +12,7 @@ import (
 	"parley/internal/job/kind"
 	"parley/internal/plan/choice"
 	"parley/method"
+	"parley/method/pilot"
 )
 
 // allHooks has every hook that some package calls.
@@ -19,6 +20,7 @@ type allHooks interface {
 	warmstart.Offerer
 	choice.Shaper
 	preparer
+	pilot.Reducer
 	tuner
 	workerModeler
 	core.Checker

@@ -37,7 +37,7 @@ func penaltyAdvice(m *job.Model, overfits bool) string {
 	keys := strings.Join(penaltyKeys(m), " or ")
 	switch {
 	case keys == "":
-		return "set model.l2 above 0, or remove it and run.tolerance, so that it is selected from the data"
+		return "set model.l2 above 0, or remove it, run.tolerance and run.epochs, so that it is selected from the data"
 	case overfits:
 		return "raise " + keys + ", or set no penalty, so that one is selected from the data"
 	}

@@ -25,7 +25,7 @@ const (
 	wantedSteps, stepWorkerRows = 300, 512
 )
 
-// namedSolver completes a job that names newton or lbfgs, and sets neither a penalty nor a tolerance. With few rows for
+// namedSolver completes a job that names newton or lbfgs, and sets no penalty, tolerance or epochs. With few rows for
 // each parameter, the L2 strength is selected as in the default job. Otherwise the model needs none.
 func (x *Problem) namedSolver(j *job.Job, p *plan.Plan) []Decision {
 	searches := x.informative() < unpenalizedRows*x.keys && x.TrainRows < manyRows*x.keys
@@ -44,9 +44,6 @@ func (x *Problem) namedSolver(j *job.Job, p *plan.Plan) []Decision {
 		return nil
 	}
 	x.converge(j)
-	if p.Job.Open.KeepEpochs {
-		j.Run.Epochs = p.Job.Run.Epochs
-	}
 	x.searchPenalty(j)
 	if j.NeedsPath() {
 		x.followPath(j, p)

@@ -65,7 +65,10 @@ func TestNamedSolversSelectAPenaltyForFewRows(t *testing.T) {
 			rows     int64
 			keys     string
 			searches bool
-		}{{6000, "", true}, {600_000, "", false}, {6000, "model.l2=0", false}, {6000, "run.tolerance=1e-4", false}} {
+		}{
+			{6000, "", true}, {600_000, "", false},
+			{6000, "model.l2=0", false}, {6000, "run.tolerance=1e-4", false}, {6000, "run.epochs=5", false},
+		} {
 			j := completed(t, c.rows, job.RunRules, "optimizer="+name+" "+c.keys)
 			if j.Optimizer.Kind != name || (j.Run.Parts > 0) != c.searches || (j.Model.L2 > 0) != c.searches {
 				t.Errorf("%s, %+v: %s with %d folds and l2 %g", name, c, j.Optimizer.Kind, j.Run.Parts, j.Model.L2)
