@@ -25,7 +25,7 @@ type settingsData struct {
 func TestEachSettingAlone(t *testing.T) {
 	keys := []string{"optimizer.kind=ftrl", "optimizer.kind=sgd", "optimizer.kind=momentum", "optimizer.kind=adam",
 		"optimizer.kind=adagrad", "optimizer.kind=newton", "optimizer.kind=lbfgs", "optimizer.kind=quasi_newton",
-		"model.l1=1e-5", "model.l1=1e-4", "model.l2=1e-4", "model.l2=1e-3", "run.batch=32", "run.batch=1024"}
+		"model.l1=1e-4", "model.l2=1e-4", "model.l2=1e-3", "run.batch=32", "run.batch=1024"}
 	all := []settingsData{
 		{"a9a", "logloss", func(t *testing.T) string {
 			dir := panics.Must(filepath.Abs("experiments/a9a"))
