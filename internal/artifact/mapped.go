@@ -10,8 +10,8 @@ import (
 
 	"parley/internal/job/kind"
 	"parley/internal/param"
-	"parley/internal/process/panics"
 	"parley/internal/plan"
+	"parley/internal/process/panics"
 )
 
 // Mapped gives the parameters of single columns from the mapped files of a model, dense or sparse. If a file

@@ -48,6 +48,7 @@ type numberFeature struct {
 	Infinities *[2]float64 `json:"infinities,omitempty"` // stand in for -inf and inf
 	Indicator  bool        `json:"indicator,omitempty"`  // the next position is 1 for a missing value
 	Marks      int         `json:"marks,omitempty"`      // the feature is 1 for the infinity of this sign, and else 0
+	Marker     string      `json:"marker,omitempty"`     // the feature is 1 where the cell has this text, and else 0
 }
 
 // categoryFeature gives a row the position of its combination of values. That holds 1, or the product of Slopes.
@@ -203,7 +204,7 @@ func linkOf(m *artifact.Model, loss objective.Loss) string {
 
 func numberOf(f feature.Fitted, rules *feature.CellRules) numberFeature {
 	n := numberFeature{numberInput: numberInput{f.Column, f.Scale}, Logs: f.Logs, Fill: f.Mean, Indicator: f.Indicator,
-		Marks: f.Infinite}
+		Marks: f.Infinite, Marker: f.Marker}
 	n.Position, _ = f.Span()
 	if f.Standardize {
 		n.Limits = f.Limits

@@ -55,12 +55,15 @@ func withUnits(arrays []npz.Array, u units, params *artifact.TensorFile) ([]npz.
 
 // Warning returns what the user of an exported file must know before applying it to raw values, or "".
 func (f Format) Warning(m *artifact.Model) (string, error) {
-	if !slices.Contains([]string{"npz", "csv", "liblinear", "safetensors"}, f.Name) || m.Kind == "als" {
+	if !slices.Contains([]string{"npz", "csv", "liblinear", "safetensors", "onnx"}, f.Name) || m.Kind == "als" {
 		return "", nil
 	}
 	t, err := m.UnindexedTransform()
 	if err != nil || t == nil {
 		return "", err
+	}
+	if f.Name == "onnx" {
+		return warnOfMarkers(t), nil
 	}
 	const convert = "parley data convert --model writes the features"
 	if reasons := unsupported(t); f.Name == "npz" && reasons != nil {
@@ -73,4 +76,21 @@ func (f Format) Warning(m *artifact.Model) (string, error) {
 			display.Abbreviate(changed, 5), convert), nil
 	}
 	return "", nil
+}
+
+// warnOfMarkers names the features that flag a marker, which a numeric input of ONNX cannot hold. It returns "" if there
+// are none.
+func warnOfMarkers(t *feature.Transform) string {
+	var flags []string
+	for _, f := range t.Fitted() {
+		if f.Marker != "" {
+			flags = append(flags, fmt.Sprintf("%q in %s", f.Marker, f.Column))
+		}
+	}
+	if flags == nil {
+		return ""
+	}
+	return fmt.Sprintf("the model tells %s from other missing values, but ONNX gets NaN for all of them, and so predicts "+
+		"these rows differently: list the markers in data.missing and train again, or use --to sql",
+		display.Abbreviate(flags, 3))
 }

@@ -183,3 +183,14 @@ def test_saved_model_of_a_frame(estimator):
     for rows in (X, other, X.to_numpy(), "rows.csv"):
         np.testing.assert_allclose(model.transform(rows), expected, atol=1e-6)
     assert {term["feature"] for topic in model.topics(3) for term in topic["terms"]} == set(X.columns)
+
+
+def test_markers_with_features_of_their_own(check, command):
+    for name, rows, seed in (("homes.csv", 400, 0), ("customers.csv", 80, 1)):
+        X = homes(rows, seed)[["ratio", "size", "price"]][6:].reset_index(drop=True)
+        X.loc[::7, "size"] = "#DIV/0!"
+        X.loc[3::7, "size"] = "unknown"
+        X.to_csv(name, index=False)
+    recipe = check("homes.csv", "--label=price", "--model=linear")
+    assert [number["marker"] for number in recipe["numbers"] if "marker" in number] == ["#DIV/0!", "unknown"]
+    assert '"unknown" in size' in command("model", "export", "out", "--to=onnx", "--out=model.onnx").stderr
