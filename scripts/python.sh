@@ -61,6 +61,7 @@ if [[ $parts == *lint* ]]; then
 	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/linear/passes*.py || failed=1
 	MYPYPATH=python:experiments/sharding "$venv/bin/mypy" experiments/topics --exclude '/(exact|lsi|other_tools)\.py$' ||
 		failed=1
+	"$venv/bin/mypy" --follow-imports=silent experiments/defaults/settings.py || failed=1
 	"$venv/bin/mypy" experiments/readers --exclude '/lakes\.py$' || failed=1
 fi
 if [[ $parts == *wheel* ]]; then

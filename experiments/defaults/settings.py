@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Trains each set with one key set, and prints a table of the share of the default job's gain over a constant that is left.
+"""Trains each set with one key set, and prints the share of the default job's gain over a constant that is left.
 
     settings.py [--also KEY=VALUE] DATA [SET...]
 
@@ -7,6 +7,7 @@ With --also, the default job and all others get a further key, such as run.epoch
 PARLEY names the binary (default: parley). The exit code is 1 if a job fails, if one has less than 80% of the gain and
 no warning, or if more than a tenth have less.
 """
+
 import argparse
 import json
 import subprocess
@@ -14,18 +15,28 @@ import sys
 import tempfile
 from collections.abc import Callable
 
-from compare import METRIC, PARLEY, job
 from sets import SETS, Set, write
 
+from compare import METRIC, PARLEY, job
+
 OPTIMIZERS = ["adagrad", "sgd", "momentum", "adam", "ftrl", "newton", "quasi_newton", "lbfgs"]
-KEYS = [*(f"optimizer.kind={name}" for name in OPTIMIZERS),
-        "model.l1=1e-5", "model.l1=1e-4", "model.l2=1e-4", "model.l2=1e-3", "run.batch=32", "run.batch=1024"]
+KEYS = [
+    *(f"optimizer.kind={name}" for name in OPTIMIZERS),
+    "model.l1=1e-5",
+    "model.l1=1e-4",
+    "model.l2=1e-4",
+    "model.l2=1e-3",
+    "run.batch=32",
+    "run.batch=1024",
+]
 ENOUGH = 0.8
 
 
 def bikes(data: str, work: str) -> Set:
     """Every fifth hour is measured on. The columns that add up to the label are left out."""
-    text = subprocess.run(["zstd", "-dc", f"{data}/counts/bike_hour.csv.zst"], capture_output=True, text=True, check=True)
+    text = subprocess.run(
+        ["zstd", "-dc", f"{data}/counts/bike_hour.csv.zst"], capture_output=True, text=True, check=True
+    )
     header, *rows = (line.split(",") for line in text.stdout.splitlines())
     train = write(f"{work}/bikes-train.csv", header, (row for i, row in enumerate(rows) if i % 5))
     test = write(f"{work}/bikes-test.csv", header, rows[::5])
@@ -72,7 +83,7 @@ def main() -> None:
         columns = [shares(ALL[name](args.data, work), work, args.also) for name in args.sets]
     print("| key |", " | ".join(args.sets), "|")
     print("| --- " * (1 + len(args.sets)) + "|")
-    for key, row in zip(KEYS, zip(*columns)):
+    for key, row in zip(KEYS, zip(*columns, strict=True), strict=True):
         print(f"| `{key}` |", " | ".join(map(cell, row)), "|")
     results = [result for column in columns for result in column]
     short = [result for result in results if result is None or result[0] < ENOUGH]
