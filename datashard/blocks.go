@@ -69,7 +69,7 @@ func (l *Loader) TextBytes() (n int64) {
 
 // generation invalidates disk caches. Raise it when the same data and settings give different rows, blocks
 // or statistics.
-const generation = 12
+const generation = 13
 
 // blockKey hashes everything that the parsed rows depend on.
 func (l *Loader) blockKey() string {

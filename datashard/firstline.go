@@ -103,6 +103,9 @@ func (s *Source) layoutWithColumns(h csvHead) (layout csv.Layout, doubt string, 
 		return layout, "", err
 	}
 	layout, err = h.layout(names)
+	if s.Spec.Stream { // each message or line of a segment must be a row, or a bad one
+		layout.Header = nil
+	}
 	switch {
 	case err != nil:
 	case isSame:

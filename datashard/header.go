@@ -47,10 +47,10 @@ type fileHeader struct {
 	Rowless *big.Int `json:",omitempty"`
 	// Fields are the fields found in the beginning of a jsonl file. They are only set if the columns may be inferred
 	// without scanning all lines.
-	Fields []string `json:",omitempty"`
-	Twins  []string `json:",omitempty"` // see jsonl.Twins
-	Header []string `json:",omitempty"` // as in csv.Layout
-	Doubt  string   `json:",omitempty"` // the text of a HeaderWarning
+	Fields []string           `json:",omitempty"`
+	Twins  []string           `json:",omitempty"` // see jsonl.Twins
+	Header *csv.HeaderPattern `json:",omitempty"` // as in csv.Layout
+	Doubt  string             `json:",omitempty"` // the text of a HeaderWarning
 	textVectors
 
 	all      csv.Layout       // of a csv file, with the columns that are not read

@@ -49,6 +49,8 @@ func TestLaterFiles(t *testing.T) {
 		{"a.tsv", "Age\tage\tSIZE\n0\t3\t50\n0\t8\t70\n", rows + "[]", ""},
 		{"a.csv", "size,age\n50,3\nSize,Age\n70,8\n", rows + "[repeated_header]", ""},
 		{"a.csv", "size,age,rent\n50,3,1\nsize,age,rent\n70,8,2\n", rows + "[repeated_header]", ""},
+		{"a.csv", "50,3,1\nsize,age,rent\n70,8,2\n", rows + "[repeated_header]",
+			rows + "[repeated_header columns_by_position]"},
 		{"a.csv", "a,b,c\n50,3,1\n70,8,2\n", "is a header without any column", `no column "size"`},
 		{"a.csv", "sqm,age,rent\n50,3,1\n70,8,2\n", `no column "size"`, ""},
 		{"a.csv", "size,Age,AGE\n50,3,1\n70,8,2\n", `could both be "age"`, ""},
@@ -94,6 +96,7 @@ func TestFilesOfAJob(t *testing.T) {
 		{nil, []string{"a.csv", "AGE,Size,RENT\n3,50,1\n", "b.csv", "size,age,rent\n70,8,2\n"}, "[]"},
 		{nil, []string{"a.jsonl", `{"AGE":3,"Size":50,"rent":1}`, "b.jsonl", `{"size":70,"age":8,"Rent":2}`}, "[]"},
 		{columns, []string{"a.csv", "50,3,1\n", "b.csv", "Age,Size,Rent\n8,70,2\n"}, "[]"},
+		{columns, []string{"a.csv", "50,3,1\nsize,age,price\n70,8,2\n"}, "[repeated_header]"},
 		{columns, []string{"a.csv", "a,b,c\n50,3,1\n70,8,2\n"}, "[columns_by_position]"},
 		{columns, []string{"a.csv", "size,years,rent\n50,3,1\n70,8,2\n"}, "[columns_by_position]"},
 	} {

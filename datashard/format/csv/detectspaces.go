@@ -120,7 +120,7 @@ func orSpaces(text []byte, cut bool, usual byte, columns int) byte {
 func (t division) cannotBeOneColumn() bool {
 	first, rows := t.lines[0], t.rows()
 	numeric := 0
-	values := rows.withoutHeaders(buffer.Map(first, func(c sampledCell) string { return string(c.text) }))
+	_, values := rows.headerPattern(buffer.Map(first, func(c sampledCell) string { return string(c.text) }))
 	for i := range t.width {
 		if c := values.column(i, ""); c.numeric() {
 			numeric++

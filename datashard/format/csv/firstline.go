@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/decimal"
 	"parley/internal/rows/table"
@@ -28,19 +29,20 @@ type FirstLine struct {
 	Cells []string
 	Width int // the number of cells in most rows
 
-	end     int  // where in the text the next line begins
-	comment bool // the line is a comment above a table with spaces
-	rows    headSample
+	end     int            // where in the text the next line begins
+	comment bool           // the line is a comment above a table with spaces
+	rows    headSample     // below the line, without headers
+	pattern *HeaderPattern // of the line, if it is a header
 }
 
 // ReadFirstLine compares the first line of a file with the names that a header would have, and with the rows below it.
 // The arguments are those of DetectLayout.
 func ReadFirstLine(text []byte, cut bool, comma byte, names []string) FirstLine {
 	known := table.NewIndex(foldAll(names))
-	f := readFirstLine(text, cut, comma, len(names))
+	f := readFirstLine(text, cut, comma, len(names), names)
 	// A header may have more or fewer cells than there are names, and then their number does not tell the separator.
 	if len(f.Cells) != len(names) {
-		own := readFirstLine(text, cut, comma, 0)
+		own := readFirstLine(text, cut, comma, 0, names)
 		if n := own.countKnown(known); n > 1 && own.judge(names, n) == KnownHeader {
 			own.Kind = KnownHeader
 			return own
@@ -54,7 +56,7 @@ func ReadFirstLine(text []byte, cut bool, comma byte, names []string) FirstLine 
 }
 
 // readFirstLine splits the first line and samples the rows below it. It finds no cells if they cannot be names.
-func readFirstLine(text []byte, cut bool, comma byte, columns int) (f FirstLine) {
+func readFirstLine(text []byte, cut bool, comma byte, columns int, names []string) (f FirstLine) {
 	l, begin := detectDialect(text, cut, comma, columns)
 	if begin >= len(text) {
 		return f
@@ -64,7 +66,8 @@ func readFirstLine(text []byte, cut bool, comma byte, columns int) (f FirstLine)
 		return f
 	}
 	f = FirstLine{Cells: cells, end: begin + next, comment: l.Comments && text[begin] == '#'}
-	f.rows = sample(text[f.end:], l.Dialect, cut, sampleRows).withoutHeaders(cells)
+	_, f.rows = sample(text[f.end:], l.Dialect, cut, sampleRows).headerPattern(names)
+	f.pattern, f.rows = f.rows.headerPattern(cells)
 	f.Width = f.rows.width(len(cells))
 	return f
 }
@@ -86,7 +89,7 @@ func (f *FirstLine) Renames(names []string) bool {
 // Skip makes the rows of a layout begin below the line, which is a header.
 func (f *FirstLine) Skip(l *Layout) {
 	l.Next = f.end
-	l.Header = f.rows.recognizable(f.Cells)
+	l.Header = f.pattern
 }
 
 // String returns the beginning of the line in quotes, for messages.
@@ -185,6 +188,8 @@ func (r headSample) excludes(i int, text string) bool {
 	}
 	return total >= leastRows
 }
+
+func foldAll(names []string) []string { return buffer.Map(names, table.Fold) }
 
 // isWord reports whether a cell is neither a number nor a missing value.
 func isWord(text string) bool {

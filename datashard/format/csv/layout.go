@@ -16,9 +16,9 @@ type Layout struct {
 	Columns int      // the number of cells in a row, including those that are not read
 	Index   []string // the columns in which pandas has stored its row index
 	Next    int      // where in the text the records begin
-	// Header has the folded names by which Parser recognizes a repeated header. It is nil if the file has no header, or
-	// if a row could look like it.
-	Header []string
+	// Header is how Parser recognizes a header among the rows, also if the names were given and the first line is a
+	// row. It is nil if a row could look like a header.
+	Header *HeaderPattern
 }
 
 // separatorLine matches a first line such as "sep=;", with which a file tells Excel its separator.
@@ -72,7 +72,9 @@ func (l Layout) named(text []byte, begin int, cut bool, names []string) Layout {
 		l.Next = begin + next
 	}
 	l.Names, l.Columns = names, len(names)
-	if rows := sample(text[l.Next:], l.Dialect, cut, sampleRows); rows.width(l.Columns) > l.Columns && rows.empty(l.Columns) {
+	var rows headSample
+	l.Header, rows = sample(text[l.Next:], l.Dialect, cut, sampleRows).headerPattern(names)
+	if rows.width(l.Columns) > l.Columns && rows.empty(l.Columns) {
 		l.Columns = rows.width(l.Columns)
 		l.Cells = table.FirstColumns(len(names))
 	}
@@ -93,10 +95,13 @@ func (l Layout) headed(text []byte, begin int, cut bool) (Layout, error) {
 	}
 	l.Next = begin + next
 	rows := sample(text[l.Next:], l.Dialect, cut, sampleRows)
-	body := rows.withoutHeaders(names)
-	l.Header = body.recognizable(names)
-	if l.Header != nil && len(rows) > 0 && len(rows[:1].withoutHeaders(names)) == 0 {
-		rows = body // a part without rows was joined first, so the second line is no line of units
+	var body headSample
+	l.Header, body = rows.headerPattern(names)
+	// Without numbers, copies of the first line may show that it is a row. But one in the second line is no line of
+	// units: a part without rows was joined first.
+	secondIsHeader := len(rows) > len(body) && (len(body) == 0 || &rows[0][0] != &body[0][0])
+	if l.Header != nil && (secondIsHeader || body.hasNumbers(len(names))) {
+		rows = body
 	}
 	if err := l.checkReportLines(text, names, rows, cut); err != nil {
 		return l, err

@@ -18,7 +18,7 @@ type Parser struct {
 	// Skipped lists the lines of the last text that have commas but nothing else, by their numbers from 1.
 	Skipped []int
 	// Header is Layout.Header. The lines that repeat it are no rows, or bad rows if RejectsRepeats is set.
-	Header         []string
+	Header         *HeaderPattern
 	RejectsRepeats bool
 	// Repeats is what the last call of Rows has found.
 	Repeats Repeats
@@ -84,21 +84,22 @@ func (p *Parser) Parse(dst *table.Batch, at *table.RowOffsets, text []byte) {
 			i, line = end+1, line+1
 			continue
 		}
-		if repeat := p.repeatAt(text, i); repeat != noRepeat {
+		end := find(text, i, '\n')
+		if repeat := p.repeatIn(text[i : end+1]); repeat != noRepeat {
 			if repeat == otherOrder || p.RejectsRepeats {
 				at.Add(i, line)
 				p.flush(dst, text)
 				reserve(dst, dst.Rows+1)
 				dst.Reject("header", WhyReordered)
 			}
-			i, line = find(text, i, '\n')+1, line+1
+			i, line = end+1, line+1
 			continue
 		}
 		at.Add(i, line)
 		if quote < i {
 			quote = p.quote(text, i)
 		}
-		if end := find(text, i, '\n'); end < quote && p.Comma != Blanks {
+		if end < quote && p.Comma != Blanks {
 			p.plain(dst, text, i, end, p.split(i, end))
 			i, line = end+1, line+1
 			continue

@@ -4,23 +4,19 @@ package csv
 
 import (
 	"bytes"
-	"iter"
-	"slices"
-	"strings"
 	"unicode/utf8"
 
-	"parley/internal/linalg/buffer"
-	"parley/internal/rows/table"
+	"parley/internal/parse/decimal"
 )
 
-// WhyReordered is the reason of the bad row that has the names of the header in another order.
+// WhyReordered is the reason of the bad row that has names of the header in other places.
 const WhyReordered = "the line is a header with the columns in another order, so the rows below it do not fit the " +
 	"first one: do not join such files, but give their directory or a glob"
 
 // Repeats describes the lines of a text that have the names of the header. Lines are numbered from 1, and 0 is none.
 type Repeats struct {
 	Count, First int64 `json:",omitempty"` // of the lines that repeat the header
-	Reordered    int64 `json:",omitempty"` // the first line that has its names in another order
+	Reordered    int64 `json:",omitempty"` // the first line that has some of its names in other places
 }
 
 // Add adds the repeats of a later text, which has so many lines before it.
@@ -43,60 +39,6 @@ func (r *Repeats) note(kind repeatKind, line int) {
 	}
 }
 
-func foldAll(names []string) []string { return buffer.Map(names, table.Fold) }
-
-// namesIn returns the folded cells of a line, without the empty ones.
-func namesIn(cells []string) []string {
-	return slices.DeleteFunc(foldAll(cells), func(name string) bool { return name == "" })
-}
-
-// values yields the cells of column i that are not empty.
-func (r headSample) values(i int) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for _, row := range r {
-			if i < len(row) && len(row[i].text) > 0 && !yield(string(row[i].text)) {
-				return
-			}
-		}
-	}
-}
-
-// withoutHeaders returns the rows that have some cell which is not among the cells of the first line.
-func (r headSample) withoutHeaders(first []string) headSample {
-	names := table.NewIndex(foldAll(first))
-	return slices.DeleteFunc(slices.Clone(r), func(row sampledRow) bool {
-		seen := map[string]bool{}
-		for _, c := range row {
-			name := table.Fold(string(bytes.Trim(c.text, "\uFEFF\""))) // a byte order mark hides the quotes
-			if name != "" && (seen[name] || !names.Has(name) || !isWord(name) && !row.repeats(first)) {
-				return false
-			}
-			seen[name] = true
-		}
-		return true
-	})
-}
-
-// recognizable returns Layout.Header for a header above these rows, which do not repeat it. It is nil if a row could
-// have the same cells: if the names are numbers, or occur as values in all columns, or if the only column has words.
-func (r headSample) recognizable(header []string) []string {
-	names := namesIn(header)
-	known := table.NewIndex(names)
-	for i, name := range header {
-		resembles := !isWord(name)
-		for value := range r.values(i) {
-			if resembles = resembles || known.Has(table.Fold(value)); resembles {
-				break
-			}
-			resembles = len(names) == 1 && !hasDigit(value) && !strings.Contains(value, " ")
-		}
-		if !resembles {
-			return names
-		}
-	}
-	return nil
-}
-
 // repeatKind says whether a line has the names of the header.
 type repeatKind int
 
@@ -106,79 +48,131 @@ const (
 	otherOrder
 )
 
-// repeatFinder recognizes the lines that have the names of a header.
+// repeatFinder finds the lines of a text that match a HeaderPattern. It only splits those that begin or end like a
+// name, which rules out nearly all rows by four of their bytes.
 type repeatFinder struct {
-	header []string // as in Layout.Header
-	names  table.Index
-	// begins says which bytes may be the first and the second of a name. That rules out nearly all rows.
-	begins [2][256]bool
+	*headerMatcher
+	begins, ends pairSet
+	hasNumbers   bool // some name is no word
 }
 
-func newRepeatFinder(header []string) *repeatFinder {
-	f := &repeatFinder{header: header, names: table.NewIndex(header)}
-	for i, name := range header {
-		if i > 0 && !isWord(name) { // most rows would look like it
+// The classes of bytes that follow those of the letters, which are 1 to 26 in both cases. Any other byte has class 0.
+const (
+	firstDigitClass = 27
+	nonASCIIClass   = firstDigitClass + 10 // the encoding and the case decide such bytes, so they are all alike
+)
+
+var byteClass = func() (class [256]uint8) {
+	for b := range class {
+		switch lower := b | ' '; {
+		case b >= utf8.RuneSelf:
+			class[b] = nonASCIIClass
+		case 'a' <= lower && lower <= 'z':
+			class[b] = uint8(1 + lower - 'a')
+		case '0' <= b && b <= '9':
+			class[b] = uint8(firstDigitClass + b - '0')
+		}
+	}
+	return class
+}()
+
+// pairSet is a set of pairs of classes of bytes.
+type pairSet [64]uint64
+
+func (s *pairSet) add(a, b byte) { s[byteClass[a]] |= 1 << byteClass[b] }
+
+func (s *pairSet) has(a, b byte) bool { return s[byteClass[a]%64]>>(byteClass[b]%64)&1 != 0 }
+
+func newRepeatFinder(pattern *HeaderPattern) *repeatFinder {
+	f := &repeatFinder{headerMatcher: newHeaderMatcher(pattern)}
+	isPunctuation := func(r rune) bool { return r < utf8.RuneSelf && byteClass[r] == 0 }
+	first := true
+	for i, name := range pattern.Names {
+		f.hasNumbers = f.hasNumbers || name != "" && !isWord(name)
+		if !isWord(name) && (name == "" || !first) { // most rows would look like a number
 			continue
 		}
-		for k := range f.begins {
-			if k < len(name) && name[0] < utf8.RuneSelf && name[k] < utf8.RuneSelf {
-				f.begins[k][name[k]] = true
-				f.begins[k][strings.ToUpper(name[k : k+1])[0]] = true
+		first = false
+		for _, spelling := range []string{name, f.keys[i]} {
+			core := bytes.TrimFunc([]byte(spelling), isPunctuation)
+			if len(core) == 0 {
 				continue
 			}
-			for b := range f.begins[k] { // the encoding and the case decide the bytes
-				f.begins[k][b] = f.begins[k][b] || k > 0 || b >= utf8.RuneSelf
-			}
+			padded := []byte(" " + string(core) + " ") // a name of one letter has a separator beside it
+			f.begins.add(padded[1], padded[2])
+			f.ends.add(padded[len(core)-1], padded[len(core)])
 		}
 	}
 	return f
 }
 
-// findRepeats prepares p.repeatAt for the current p.Header.
+// findRepeats prepares p.repeatIn for the current p.Header.
 func (p *Parser) findRepeats() {
-	if len(p.Header) == 0 {
+	if p.Header == nil {
 		p.repeats = nil
-	} else if p.repeats == nil || &p.repeats.header[0] != &p.Header[0] {
+	} else if p.repeats == nil || p.repeats.pattern != p.Header {
 		p.repeats = newRepeatFinder(p.Header)
 	}
 }
 
-// repeatAt says whether the line at text[i] has the names of the header.
-func (p *Parser) repeatAt(text []byte, i int) repeatKind {
+// repeatIn says whether a line, which ends in its newline, is a header.
+func (p *Parser) repeatIn(line []byte) repeatKind {
 	f := p.repeats
 	if f == nil {
 		return noRepeat
 	}
-	if text[i] == byteOrderMark[0] && bytes.HasPrefix(text[i:], byteOrderMark) {
-		i += len(byteOrderMark)
+	if line[0] == byteOrderMark[0] {
+		line = bytes.TrimPrefix(line, byteOrderMark)
 	}
-	j := i
-	for text[j] == '"' || text[j] == ' ' || text[j] == '\t' || text[j] == p.Comma {
-		j++
-	}
-	if !f.begins[0][text[j]] || !f.begins[1][text[j+1]] {
+	if !f.mayMatch(line) || p.isComment(line, 0) || f.isPlainRow(line, p.Dialect) {
 		return noRepeat
 	}
-	return f.compare(text[i:find(text, i, '\n')+1], p.Dialect)
+	f.reset()
+	var c cellSpan
+	for i := 0; i < len(line); i = c.stop + 1 {
+		c.scan(line, i, p.Dialect)
+		if c.fault != wellFormed || !f.add(line[c.start:c.end], p.Latin) {
+			return noRepeat
+		}
+	}
+	return f.kind()
 }
 
-// compare compares a line with the header.
-func (f *repeatFinder) compare(line []byte, d Dialect) repeatKind {
-	var c cellSpan
-	c.scan(line, 0, d)
-	first := line[c.start:c.end]
-	if len(first) > 0 && !c.escaped && utf8.Valid(first) && !f.names.Has(table.Fold(string(first))) {
-		return noRepeat // without the cost of splitting the line
+// mayMatch reports whether a line begins like a name, or begins with another word and ends like a name.
+func (f *repeatFinder) mayMatch(line []byte) bool {
+	first, last := 0, len(line)-1
+	for first < last && byteClass[line[first]] == 0 {
+		first++
 	}
-	cells, _, err := readNames(line, d)
-	names := namesIn(cells)
 	switch {
-	case err != nil || len(names) != len(f.header):
-		return noRepeat
-	case slices.Equal(names, f.header):
-		return sameOrder
-	case slices.Equal(slices.Sorted(slices.Values(names)), slices.Sorted(slices.Values(f.header))):
-		return otherOrder
+	case first == last:
+		return false
+	case f.begins.has(line[first], line[first+1]):
+		return true
+	case '0' <= line[first] && line[first] <= '9':
+		return false
 	}
-	return noRepeat
+	for byteClass[line[last]] == 0 {
+		last--
+	}
+	return last > first && f.ends.has(line[last-1], line[last])
+}
+
+// isPlainRow reports whether a line has a number, or too many cells that do not begin like a name. That is several
+// times faster to find out than which names it has, and holds for most rows that begin like one by chance.
+func (f *repeatFinder) isPlainRow(line []byte, d Dialect) bool {
+	var c cellSpan
+	others := 0
+	for i := 0; i < len(line) && !f.hasNumbers; i = c.stop + 1 {
+		c.scan(line, i, d)
+		first := line[c.start]
+		if byteClass[first] == 0 || f.begins.has(first, line[c.start+1]) {
+			continue
+		}
+		others++
+		if _, isNumber := decimal.Float64(line[c.start:c.end]); isNumber || others > f.mostOthers() {
+			return true
+		}
+	}
+	return false
 }

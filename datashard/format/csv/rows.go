@@ -35,12 +35,12 @@ func (p *Parser) Rows(at *table.RowOffsets, text []byte) {
 	line, quote := 1, p.quote(text, 0)
 	for i := 0; i < len(text); {
 		next, lines := find(text, i, '\n')+1, 1
+		repeat := p.repeatIn(text[i:next])
 		if next > quote {
 			next, _ = skip(text, i, p.Dialect)
 			lines = bytes.Count(text[i:next], newline)
 			quote = p.quote(text, next)
 		}
-		repeat := p.repeatAt(text, i)
 		p.Repeats.note(repeat, line)
 		first := text[i]
 		if repeat != sameOrder && (first > '#' && first != p.Comma || !p.blank(text, i) && !p.isComment(text, i)) {
