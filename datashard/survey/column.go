@@ -2,6 +2,7 @@ package survey
 
 import (
 	"bytes"
+	"maps"
 	"math"
 	"slices"
 	"unicode/utf8"
@@ -299,7 +300,7 @@ func (c *columnAccumulator) column(names coltype.CategoryStats) Column {
 	out.magnitudes, out.code = c.profile.Magnitudes, c.profile.WhyCode()
 	out.decision = c.profile.Decision(c.name, c.schemaType, c.reading, names)
 	if c.marked {
-		out.decision.Why = coltype.WhyMarked(c.name, names.MarkerRows)
+		out.decision.Why = coltype.WhyMarked(c.name, names.MarkerRows, c.markers())
 	}
 	if c.reading != cell.AsCategory && out.decision != nil {
 		out.MissingTexts = out.decision.Spelled
@@ -363,6 +364,19 @@ func (c *columnAccumulator) describe(out *Column, all *cellStats) {
 	if out.Values > 0 && out.Type != Integer && out.Type != Number && out.Type != Time {
 		out.Texts = &TextStats{Bytes: float64(all.bytes) / float64(all.rows), Words: float64(all.words) / float64(all.rows), Most: all.longest}
 	}
+}
+
+// markers returns the number of cells of each marker.
+func (c *columnAccumulator) markers() map[string]int64 {
+	counts := map[string]int64{}
+	maps.Copy(counts, c.lateMarkers)
+	for i := range c.counter.entries {
+		e := &c.counter.entries[i]
+		if text := c.counter.textOf(e); coltype.IsMarker(text) {
+			counts[string(text)] += e.rows
+		}
+	}
+	return counts
 }
 
 // decide infers the column's type as training would, and parses its values again in that notation.

@@ -96,8 +96,12 @@ func TestMarkersBeyondTheCountedValues(t *testing.T) {
 	for range 100 {
 		c.add([]byte("#VALUE!"))
 	}
-	if got := c.finish(); got.Type != Number || got.mismatches != 100 {
+	got := c.finish()
+	if got.Type != Number || got.mismatches != 100 {
 		t.Errorf("%s with %d unreadable cells", got.Type, got.mismatches)
+	}
+	if !strings.Contains(got.decision.Why, `"#VALUE!"`) {
+		t.Errorf("the note lacks the marker: %s", got.decision.Why)
 	}
 }
 

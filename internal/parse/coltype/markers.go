@@ -2,7 +2,9 @@ package coltype
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"unicode"
 
@@ -109,10 +111,16 @@ func (p *Profile) AreMarkers(unreadable int64) bool {
 	return unreadable > 0 && !nearly(p.Values()-unreadable, p.Values())
 }
 
-// WhyMarked is the reason of the decision about a column in which so many markers count as missing values.
-func WhyMarked(column string, markers int64) string {
-	return fmt.Sprintf("%d of its cells are markers among measurements, and count as missing: if it is categorical, "+
-		"set data.read={%s: %s}", markers, column, cell.AsCategory)
+// WhyMarked is the reason of the decision about a column in which so many cells count as missing values. markers has
+// the number of cells of each marker that is known.
+func WhyMarked(column string, cells int64, markers map[string]int64) string {
+	example := ""
+	if len(markers) > 0 {
+		byCells := func(a, b string) int { return cmp.Compare(markers[a], markers[b]) }
+		example = fmt.Sprintf(", most often %.64q", slices.MaxFunc(slices.Sorted(maps.Keys(markers)), byCells))
+	}
+	return fmt.Sprintf("%d of its cells are markers among measurements%s, and count as missing: if it is categorical, "+
+		"set data.read={%s: %s}", cells, example, column, cell.AsCategory)
 }
 
 // MayHideMeasurements reports whether a good part of a categorical column is many different numbers with fractions.

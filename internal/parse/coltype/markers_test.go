@@ -2,6 +2,7 @@ package coltype
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"parley/internal/parse/cell"
@@ -38,5 +39,12 @@ func TestBesideMarkers(t *testing.T) {
 		if r, _ := p.BesideMarkers(cell.Undecided, names); r != cell.Undecided {
 			t.Errorf("%s: earlier rules have %q", c.name, r)
 		}
+	}
+}
+
+func TestWhyMarked(t *testing.T) {
+	why := WhyMarked("x", 12, map[string]int64{"absent": 2, "unknown": 5, "n.d.": 5})
+	if !strings.Contains(why, `most often "n.d.",`) {
+		t.Error(why)
 	}
 }
