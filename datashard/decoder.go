@@ -171,8 +171,13 @@ func (d *decoder) openSidecar(ctx context.Context, path string, do func(r io.Rea
 
 // readVocabulary reads Source.Vocab, which names the columns of a bag of words.
 func (d *decoder) readVocabulary(ctx context.Context, columns int64) (words bow.Vocabulary, err error) {
+	read := bow.ReadVocabulary
+	// A few new documents rarely have the last word. Training data does, unless the dictionary was filtered since.
+	if m := d.source.Fitted; m != nil && m.Bags && m.Words != nil {
+		read = bow.ReadLongerVocabulary
+	}
 	err = d.openSidecar(ctx, d.source.Vocab, func(r io.Reader, name string) (err error) {
-		words, err = bow.ReadVocabulary(r, name, columns)
+		words, err = read(r, name, columns)
 		return err
 	})
 	return words, err

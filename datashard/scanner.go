@@ -181,6 +181,9 @@ func (sc *Scanner) readSchema(ctx context.Context, headers []*fileHeader, fields
 			return nil, err
 		}
 		s.names, s.unsureWords = vocabulary.Words, vocabulary.Unsure
+		if vocabulary.Longer {
+			s.names, s.allWords = s.names[:s.unpacked.Columns], len(s.names)
+		}
 	}
 	return s, s.compile()
 }

@@ -34,6 +34,7 @@ type Schema struct {
 	speller     *table.Speller  // of the needed columns, including Source.Spellings
 	exactFields map[string]bool // the folded names of jsonl fields that match only as they are spelled
 	unsureWords bool            // as bow.Vocabulary.Unsure
+	allWords    int             // the size of a vocabulary that has more words than the documents declare, or 0
 }
 
 // Columns returns the names of the raw columns, or nil if the format has none.
@@ -145,6 +146,11 @@ func (s *Schema) warnings() (all []param.Warning) {
 	if slices.ContainsFunc(s.distinct, func(l *fileLayout) bool { return l.SharedIDs }) {
 		all = append(all, param.Warning{Code: "shared_feature_ids",
 			Message: s.source.Path + ": the fields of its libffm rows share feature ids, and fields are ignored, so such features are merged: give each field its own feature ids"})
+	}
+	if s.allWords > 0 {
+		all = append(all, param.Warningf(LongerVocabularyWarning, "%s: has %d words, but the documents declare only "+
+			"%d, as gensim does without id2word: the words are right only if the documents were written with this "+
+			"dictionary, and not with a filtered one", s.source.Vocab, s.allWords, len(s.names)))
 	}
 	if s.unsureWords {
 		all = append(all, param.Warningf("vocabulary_order", "%s: its lines have numbers that are not the ids of the "+

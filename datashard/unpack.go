@@ -12,6 +12,9 @@ import (
 	"parley/internal/param"
 )
 
+// LongerVocabularyWarning is the code of the warning that a vocabulary has more words than the documents declare.
+const LongerVocabularyWarning = "vocabulary_longer"
+
 // unpackedInfo describes a binary file that was decoded or converted to text.
 type unpackedInfo struct {
 	Format    string            `json:",omitempty"` // of the result: libsvm or typed

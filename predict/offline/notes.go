@@ -163,7 +163,7 @@ func (d *Dataset) fileWarnings() (lines []string) {
 	for _, w := range d.set.Manifest().Warnings {
 		switch w.Code {
 		case datashard.NumberFormatWarning, datashard.ZeroIDWarning,
-			datashard.HeaderWarning, datashard.RepeatedHeaderWarning:
+			datashard.HeaderWarning, datashard.RepeatedHeaderWarning, datashard.LongerVocabularyWarning:
 			lines = append(lines, w.Message)
 		}
 	}

@@ -15,6 +15,8 @@ type Vocabulary struct {
 	Lines []string
 	// Unsure says that the lines have numbers that are no ids, so that their order may not be that of the columns.
 	Unsure bool
+	// Longer says that there are more words than the documents declare: see ReadLongerVocabulary.
+	Longer bool
 }
 
 // AnyColumns stands for the number of columns of documents that do not declare it, as those of libsvm.
@@ -22,10 +24,20 @@ const AnyColumns = -1
 
 // ReadVocabulary reads the names of so many columns. The file has a word per line, in the order of the columns, or
 // words with their ids: see withIDs. Errors give name as the file's name, and the line.
-func ReadVocabulary(r io.Reader, name string, columns int64) (v Vocabulary, err error) {
+func ReadVocabulary(r io.Reader, name string, columns int64) (Vocabulary, error) {
+	return readVocabulary(r, name, columns, false)
+}
+
+// ReadLongerVocabulary is ReadVocabulary, but a dictionary of gensim may have more words than there are columns.
+// Without id2word, gensim declares only the columns up to the last one that occurs.
+func ReadLongerVocabulary(r io.Reader, name string, columns int64) (Vocabulary, error) {
+	return readVocabulary(r, name, columns, true)
+}
+
+func readVocabulary(r io.Reader, name string, columns int64, mayBeLonger bool) (v Vocabulary, err error) {
 	in := newLineReader(r, name)
 	// gensim's file has one line more than there are columns, and another one shows that a file is too long.
-	for columns < 0 || int64(len(v.Lines))-1 <= columns {
+	for columns < 0 || mayBeLonger || int64(len(v.Lines))-1 <= columns {
 		line, err := in.nextEntry("word")
 		if err == io.EOF {
 			break
@@ -40,6 +52,12 @@ func ReadVocabulary(r io.Reader, name string, columns int64) (v Vocabulary, err 
 	}
 	if columns < 0 {
 		columns = namedColumns(v.Lines)
+	}
+	if gensim, ok := gensimWords(v.Lines); ok && mayBeLonger {
+		named := slices.Max(gensim.ids) + 1
+		if v.Longer = named > columns && gensim.fit(0, named); v.Longer {
+			columns = named
+		}
 	}
 	if v.Words, err = withIDs(v.Lines, name, columns); v.Words != nil || err != nil {
 		return v, err

@@ -70,6 +70,21 @@ func TestVocabulariesWithNumbers(t *testing.T) {
 	}
 }
 
+func TestLongerVocabulary(t *testing.T) {
+	const dictionary = "9\n3\ta\t4\n2\tb\t1\n1\tc\t1\n0\td\t2\n"
+	for _, columns := range []int64{1, 3, 4} {
+		v, err := ReadLongerVocabulary(strings.NewReader(dictionary), "v", columns)
+		if err != nil || strings.Join(v.Words, "") != "dcba" || v.Longer != (columns < 4) {
+			t.Errorf("%d columns: %+v, %v", columns, v, err)
+		}
+	}
+	for text, columns := range map[string]int64{dictionary: 5, "a\nb\nc\n": 2} {
+		if _, err := ReadLongerVocabulary(strings.NewReader(text), "v", columns); err == nil {
+			t.Errorf("%q names %d columns", text, columns)
+		}
+	}
+}
+
 // TestWholeLinesOfEarlierModels: a model of version 0.6.0 has the whole lines of such a file as its words.
 func TestWholeLinesOfEarlierModels(t *testing.T) {
 	v, _ := ReadVocabulary(strings.NewReader("b\t1\na\t0\n"), "v", 2)
