@@ -68,7 +68,8 @@ func (s Settings) optim() optim.Settings {
 	}
 	settings := optim.Settings{Kind: o.Kind, Rate: o.Rate, L2: j.Model.L2, L1: j.Model.L1, Workers: j.Run.Workers, Damping: o.Damping,
 		Gradient: j.Model.About().Gradients, Adaptive: j.Model.Adapts(), Decay: j.Model.WeightDecay, Schedule: schedule,
-		Momentum: o.Momentum, Nesterov: o.Nesterov, Beta1: o.Beta1, Beta2: o.Beta2, Epsilon: o.Epsilon, Beta: o.Beta}
+		Momentum: o.Momentum, Nesterov: o.Nesterov, Beta1: o.Beta1, Beta2: o.Beta2, Epsilon: o.Epsilon, Beta: o.Beta,
+		Cooled: o.Cooled}
 	settings.SparseStream = j.IsStream() && j.Data.HasSparseRows()
 	if s.Layers.ClipsSums(j) {
 		settings.Clip = o.ClipNorm

@@ -13,7 +13,9 @@ type Optimizer struct {
 	Kind string  `json:"kind" jsonschema:"enum=adagrad,enum=sgd,enum=momentum,enum=adam,enum=ftrl,enum=lbfgs,enum=newton,enum=quasi_newton,enum=gibbs,enum=stagewise,default=adagrad" jsonschema_description:"Optimization algorithm."`
 	Rate float64 `json:"rate" jsonschema:"exclusiveMinimum=0,maximum=1e9" jsonschema_description:"Learning rate; the default, which linear models and fm adapt to the data, is 0.7 for adagrad (0.5 for softmax, 0.1 for fm regression), 0.5 for ftrl, 0.05 for sgd, 0.1 for momentum and 0.03 for adam; for mlp and wide_deep 0.001 for adam, 0.01 for momentum and adagrad, 0.1 for sgd; for gbdt 0.1 with model.trees, and otherwise chosen from the data."`
 	// Damping is added to the denominator of adagrad for softmax, whose rate then decays to 0. Package choice sets it.
-	Damping    float64 `json:"damping,omitempty" jsonschema:"-"`
+	Damping float64 `json:"damping,omitempty" jsonschema:"-"`
+	// Cooled says that the local steps of sgd count less and less in the last rounds. Package choice sets it.
+	Cooled     bool    `json:"cooled,omitempty" jsonschema:"-"`
 	ClipNorm   float64 `json:"clip_norm,omitempty" jsonschema:"minimum=0,maximum=1e9" jsonschema_description:"Gradient clipping: maximum norm of a round's mean gradient, or of each worker's gradient where no server has all of it; none by default."`
 	Schedule   string  `json:"schedule,omitempty" jsonschema:"enum=constant,enum=cooldown,enum=cosine,enum=step" jsonschema_description:"Learning rate schedule: constant (the usual default), cooldown (decays to 0 in the last third), cosine (decays to 0 at the last round) or step."`
 	Warmup     float64 `json:"warmup,omitempty" jsonschema:"minimum=0,maximum=1000000" jsonschema_description:"Epochs of linear learning rate warmup, which may be fractional; 0 by default."`

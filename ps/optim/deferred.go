@@ -57,6 +57,11 @@ func idleStepOf(rule Rule) idleStep {
 	switch r := rule.(type) {
 	case sgd:
 		return idleStep{func(n RoundInfo) float64 { return linalg.Log(1 + r.penalty.untouched(n)) }, 1, 0, 0}
+	case cooledSGD:
+		return idleStep{func(n RoundInfo) float64 {
+			_, rule := r.atRound(n.Turn)
+			return linalg.Log(1 + rule.penalty.untouched(n))
+		}, 1, 0, 0}
 	case adagrad:
 		return idleStep{r.penalty.untouched, 1, 1, r.epsilon}
 	case dampedAdaGrad:

@@ -123,7 +123,11 @@ func New(s Settings) (Rule, error) {
 		if s.Gradient {
 			return gradientSGD{g}, nil
 		}
-		return sgd{rate: s.Rate, penalty: newL2Step(s)}, nil
+		rule := sgd{rate: s.Rate, penalty: newL2Step(s)}
+		if s.Cooled {
+			return cooledSGD{rule, max(1, s.Schedule.Rounds)}, nil
+		}
+		return rule, nil
 	case "adagrad":
 		if s.Gradient {
 			return gradientAdaGrad{g, s.Epsilon}, nil

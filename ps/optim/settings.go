@@ -26,6 +26,7 @@ type Settings struct {
 	Workers      int     // W of the package comment; 0 if every worker touches all keys in every round
 	Adaptive     bool    // selects normalizedAdaGrad
 	Damping      float64 // the epsilon of dampedAdaGrad, which it selects if above 0
+	Cooled       bool    // selects cooledSGD
 	SparseStream bool    // the job trains on a stream of sparse rows or documents
 
 	// Gradient rules.

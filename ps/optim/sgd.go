@@ -1,6 +1,10 @@
 package optim
 
-import "parley/internal/linalg"
+import (
+	"slices"
+
+	"parley/internal/linalg"
+)
 
 // sgd is stochastic gradient descent at a constant learning rate.
 type sgd struct {
@@ -36,6 +40,29 @@ func (r sgd) Combine(dst, src, change []float32, touched []uint32, round RoundIn
 			linalg.Shrink(dst[lo:hi], touched[lo:hi], round.Factors.SquareTimes(lo, round.Steps*p.rate), p.shares)
 		})
 	}
+}
+
+// cooledSGD is sgd whose servers apply a falling share of the workers' changes in the last rounds. The model is then an
+// average over many batches, and not mostly a fit to the last one. The workers' own steps keep their rate.
+type cooledSGD struct {
+	sgd
+	rounds int64 // of the run
+}
+
+// atRound returns the share of the changes that a round applies, and the rule whose penalty is reduced to match.
+func (r cooledSGD) atRound(round int64) (share float64, rule sgd) {
+	share = min(1, Schedule{Kind: "cooldown", Rounds: r.rounds}.At(min(round, r.rounds-1)))
+	r.penalty.rate *= share
+	return share, r.sgd
+}
+
+func (r cooledSGD) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
+	share, rule := r.atRound(round.Turn)
+	if share < 1 {
+		change = slices.Clone(change) // it belongs to the caller
+		linalg.Scale(change, float32(share))
+	}
+	rule.Combine(dst, src, change, touched, round, penalized)
 }
 
 // gradientSGD is gradient descent with the round's mean gradient.

@@ -86,6 +86,9 @@ func (x *Problem) Steps(j *job.Job, open *job.AutoSettings) (all []Decision) {
 		j.Optimizer.Schedule = "cooldown"
 		all = append(all, Decision{"optimizer.schedule", j.Optimizer.Schedule, "it removes the noise of the last steps"})
 	}
+	if open.Rate && j.Optimizer.Kind == "sgd" && j.TakesLocalSteps() && j.Run.Stop == nil { // it may stop before the end
+		j.Optimizer.Cooled = true
+	}
 	all = append(all, chooseBeta(j, open, min(x.TrainRows, float64(j.Run.Batch*j.Run.Workers)))...)
 	return x.applyPilot(j, open, all)
 }
