@@ -12,6 +12,8 @@ import (
 const (
 	// referenceEpochs of referenceRounds each bring the reference within a few percent of the default job's gain.
 	referenceEpochs, referenceRounds = 3, 40
+	// With fewer than convergedRows for each parameter, the optimum without a penalty overfits, and is not worth its time.
+	convergedRows = 5
 	// A fit to at least wholeShare of the job's rows learns about as much as the job will.
 	wholeShare = 0.5
 	// A warning needs a difference of clearErrors standard errors. More would miss overconfident models, whose losses are
@@ -33,6 +35,9 @@ func (c comparison) check(ctx context.Context, own *fit, found *plan.SampleStati
 	if p.Job.Run.Stop != nil { // the job keeps the model of its best epoch, which the pilot does not know
 		return nil
 	}
+	if p.Job.Candidate { // nobody reads the warnings of a trial
+		return nil
+	}
 	best, err := fitReference(ctx, p, rows)
 	if best == nil {
 		return err
@@ -52,7 +57,7 @@ func (c comparison) check(ctx context.Context, own *fit, found *plan.SampleStati
 	case !p.Job.Method().FullBatch() && rows.share < wholeShare:
 		// The job has far more rows to learn from, so only its result can show whether it underfits.
 		if p.Job.Model.ClassWeight == "" && p.Scaling.Offset == nil { // the metrics' null model has neither
-			found.Statistics.AttainableGain = gain - clearErrors*best.losses.standardError(null)
+			found.Statistics.AttainableGain = gain - float64(clearErrors*best.losses.standardError(null))
 		}
 		return nil
 	case c.partial: // the rest of the model may learn what this part misses
@@ -66,8 +71,8 @@ func (c comparison) check(ctx context.Context, own *fit, found *plan.SampleStati
 	return nil
 }
 
-// fitReference fits a linear model with the job's loss by adam, which suits the most kinds of data. It returns nil if no
-// linear kind has that loss.
+// fitReference fits a linear model with the job's loss, starting with adam, which suits the most kinds of data. It
+// returns nil if no linear kind has that loss.
 func fitReference(ctx context.Context, p *plan.Plan, rows *subsample) (*fit, error) {
 	j := *p.Job
 	if !j.Model.About().IsConvex() {
@@ -90,5 +95,22 @@ func fitReference(ctx context.Context, p *plan.Plan, rows *subsample) (*fit, err
 	if err != nil {
 		return nil, err
 	}
-	return searchRate(ctx, first)
+	best, err := searchRate(ctx, first)
+	if err != nil {
+		return nil, err
+	}
+	return converged(best), nil
+}
+
+// converged returns the optimum near a fit if that validates better, and otherwise the fit. A few epochs stay far from
+// the optimum where columns are correlated, but the default job reaches it.
+func converged(f *fit) *fit {
+	x := f.problem
+	if len(x.parts[0].train) < convergedRows*x.keys {
+		return f
+	}
+	if optimum := f.penalized(&job.Model{}); optimum.losses.below(f.losses, 0) {
+		return optimum
+	}
+	return f
 }

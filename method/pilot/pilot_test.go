@@ -101,3 +101,25 @@ func TestPilotWarns(t *testing.T) {
 		}
 	}
 }
+
+// The label depends on the difference of two nearly equal columns, which a few epochs of any optimizer hardly find.
+func TestPilotKnowsTheOptimumOfCorrelatedColumns(t *testing.T) {
+	j, err := job.Parse("a.yaml", []byte("{data: a.svm, model: linear, optimizer: sgd, output: out}"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, rows := rand.New(rand.NewPCG(1, 2)), &batch.CSR{Offsets: []uint32{0}}
+	for range 1500 {
+		a, difference := r.NormFloat64(), r.NormFloat64()
+		rows.Columns, rows.Values = append(rows.Columns, 0, 1), append(rows.Values, float32(a), float32(a+difference/50))
+		rows.Labels = append(rows.Labels, float32(a+difference+r.NormFloat64()))
+		rows.Offsets = append(rows.Offsets, uint32(len(rows.Values)))
+	}
+	sample := &scaling.Sample{Rows: rows, Columns: 2}
+	m := &plan.Manifest{Rows: 1500, Columns: 2, Shards: plan.Shards{{Rows: 1500}}}
+	found := &plan.SampleStatistics{Statistics: scaling.Measure(sample)}
+	err = Run(t.Context(), &choice.Sample{Sample: sample, Job: j, Train: m}, rows, found)
+	if err != nil || len(found.Warnings) != 1 || !strings.Contains(found.Warnings[0].Message, "underfits") {
+		t.Errorf("the warnings are %v (%v)", found.Warnings, err)
+	}
+}
