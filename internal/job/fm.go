@@ -37,9 +37,10 @@ var regularizationKeys = []string{"model.l2", "model.init_scale", "model.penaliz
 // stepKeys are the keys that select a mini-batch optimizer for fm.
 var stepKeys = []string{"model.l1", "run.epochs", "run.batch", "run.consistency", "run.staleness", "run.wire"}
 
-func (d *decoder) givesOptimizer() bool {
+// tunesOptimizer reports whether the job sets a key of the optimizer other than its kind.
+func (d *decoder) tunesOptimizer() bool {
 	for path := range d.at {
-		if strings.HasPrefix(path, "optimizer.") {
+		if strings.HasPrefix(path, "optimizer.") && path != "optimizer.kind" {
 			return true
 		}
 	}
@@ -59,15 +60,19 @@ type AutoLossOptions struct {
 // the training settings that the job leaves unset to be chosen from the data.
 func (*FMOptions) applyDefaults(d *decoder, j *Job) {
 	m, regularized := &j.Model, d.givenAny(regularizationKeys...)
+	named, tuned := d.given("optimizer.kind"), regularized || d.tunesOptimizer()
 	if !d.namesLoss(j) && (!d.given("run.stop.metric") || m.Init != "") {
-		m.OpenLoss = &AutoLossOptions{Squared: regularized || d.givesOptimizer() && !j.Stagewise(), Rate: !d.given("optimizer.rate")}
+		// A mini-batch optimizer that is only named gets a rate that suits any loss, except in a stream.
+		adapts := !j.Method().FullBatch() && !j.IsStream()
+		squared := regularized || (tuned || named && !adapts) && !j.Stagewise()
+		m.OpenLoss = &AutoLossOptions{Squared: squared, Rate: !d.given("optimizer.rate")}
 	}
 	if m.VariancePower() > 1 && j.Optimizer.Kind == "sgd" && !d.given("optimizer.rate") {
 		j.Optimizer.Rate /= 10 // the gradient grows exponentially with the margin, so one step too far diverges
 	}
-	switch tuned := regularized || d.givesOptimizer(); {
+	switch {
 	case j.IsStream():
-	case j.Stagewise() || !tuned && !d.givenAny(stepKeys...):
+	case j.Stagewise() || !tuned && !named && !d.givenAny(stepKeys...):
 		j.Open = &AutoSettings{Rules: OpenRules}
 	case !j.Method().FullBatch():
 		j.Open = d.openSteps(j)

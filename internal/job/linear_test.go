@@ -62,3 +62,18 @@ func TestEarlierDefaultsMakeNoOtherJob(t *testing.T) {
 		t.Error("another batch size gives the same job")
 	}
 }
+
+// Under 0.6.0, the name of an optimizer gave an fm the squared loss, and denied a network its linear baseline.
+func TestEarlierLossAndBaselineMakeNoOtherJob(t *testing.T) {
+	for kind, asEarlier := range map[string]func(*Job){
+		"fm":  func(j *Job) { j.Open, j.Model.OpenLoss.Squared = nil, true },
+		"mlp": func(j *Job) { j.Search.Baseline = false },
+	} {
+		j, earlier := parsed(t, minimal, "model="+kind, "optimizer=adam"), parsed(t, minimal, "model="+kind, "optimizer=adam")
+		earlier.Run.Rules = 12
+		asEarlier(earlier)
+		if j.SameSettings(earlier) || !j.WithDefaultsOf(earlier).SameSettings(earlier) {
+			t.Errorf("%s: the job must differ from the earlier one only by the defaults", kind)
+		}
+	}
+}

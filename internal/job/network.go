@@ -68,8 +68,15 @@ func (d *decoder) defaultNetworkEpochs(j *Job) {
 		Workers:  !d.given("run.workers"),
 		Rate:     !d.given("optimizer.rate") && j.Optimizer.Kind == "adam",
 		Schedule: !d.given("optimizer.schedule"),
-		Baseline: d.methodKey(j) == "" && !d.givenAny(networkKeys...),
+		Baseline: !d.tunesNetwork(j) && !d.givenAny(networkKeys...),
 	}
+}
+
+// tunesNetwork reports whether a job says more about its training than the name of the optimizer and the batch size.
+// These two alone do not show that the user knows a network to suit the data.
+func (d *decoder) tunesNetwork(j *Job) bool {
+	return d.tunesOptimizer() || d.given("run.tolerance") || j.Model.L1 != 0 || j.Run.Consistency != "bsp" ||
+		j.Run.Wire != "f32"
 }
 
 // networkKeys are the keys that specify a network, so that the linear baseline may not replace it.

@@ -74,6 +74,14 @@ func (j *Job) WithDefaultsOf(earlier *Job) *Job {
 	if earlier.HasFixedDefaults() && j.Open != nil && j.Open.Given && (earlier.Open == nil || earlier.Open.Given) {
 		former.Open = earlier.Open
 	}
+	// The name of an optimizer was enough to give an fm the squared loss, and to deny a network its linear baseline.
+	if loss := j.Model.OpenLoss; earlier.HasFixedDefaults() && loss != nil && earlier.Model.OpenLoss != nil {
+		former.Model.OpenLoss = &AutoLossOptions{Squared: loss.Squared || earlier.Model.OpenLoss.Squared, Rate: loss.Rate}
+	}
+	if earlier.HasFixedDefaults() && j.Search != nil && earlier.Search != nil && !earlier.Search.Baseline {
+		former.Search = new(*j.Search)
+		former.Search.Baseline = false
+	}
 	return &former
 }
 

@@ -52,6 +52,8 @@ func TestFactorLoss(t *testing.T) {
 		{"-1 and 1, with epochs", numbers(-1, 1), []string{"run.epochs=3"}, "logistic", true},
 		{"a loss that is given", numbers(-1, 1), []string{"model.loss=logistic"}, "logistic", false},
 		{"a metric", numbers(0, 1), []string{"run.stop.metric=rmse"}, "squared", false},
+		{"only an optimizer", numbers(-1, 1), []string{"optimizer.kind=adam"}, "logistic", true},
+		{"gibbs", numbers(0, 1), []string{"optimizer.kind=gibbs"}, "squared", false},
 		{"a rate", numbers(0, 1), []string{"optimizer.rate=0.3"}, "squared", false},
 		{"a penalty", numbers(0, 1), []string{"model.l2=0.1"}, "squared", false},
 		{"class weights", numbers(0, 1), []string{"model.class_weight=balanced"}, "logistic", false},

@@ -22,6 +22,11 @@ func (Hooks) Prepare(_ context.Context, s *choice.Sample, found *plan.SampleStat
 		pilot := choice.Pilot{Rank: m.Rank, Rate: 0.1, Candidates: []float64{0, 8, 24}}
 		stats.Precision = pilot.Precision(s.Job, s.Sample, stats)
 	}
+	if s.Submitted.Model.OpenLoss != nil && m.RowLoss().IsLeastSquares() && len(s.Train.Labels) == 2 {
+		found.Warnings = append(found.Warnings, param.Warningf("squared_classes", "the labels have two values, but an fm "+
+			"whose job sets its optimizer, penalty or stopping rule has the squared loss, so its predictions are not "+
+			"probabilities: set model.loss to logistic, or to squared if that is intended"))
+	}
 	return nil
 }
 

@@ -48,6 +48,8 @@ func TestLinearBaseline(t *testing.T) {
 		{"numbers, clearly better", 10_000, 1, 0.99e-6, 1e-6, []string{"model.loss=mse"}, "mlp"},
 		{"wide_deep", 10_000, 1, 1100, 1000, []string{"model.kind=wide_deep", "model.loss=softmax"}, "softmax"},
 		{"hidden layers are asked for", 10_000, 1, 1100, 1000, []string{"model.hidden=[8]"}, "mlp"},
+		{"an optimizer is named", 10_000, 1, 1100, 1000, []string{"optimizer.kind=sgd"}, "logistic"},
+		{"a batch size is given", 10_000, 1, 1100, 1000, []string{"run.batch=64"}, "logistic"},
 		{"a rate is given", 10_000, 1, 1100, 1000, []string{"optimizer.rate=0.1"}, "mlp"},
 	} {
 		m := labelled(0, c.rows, c.rows)

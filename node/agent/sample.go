@@ -144,7 +144,8 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 		s.IllConditioned = selfcheck.Conditioning(shaped, train, sample, s)
 	}
 	s.Optimum = selfcheck.Optimum(shaped, sample, s)
-	drawn := &choice.Sample{Sample: sample, Job: shaped, Train: train, Transform: d.Transform(), MaxRows: datashard.SampleRows, Resample: draw}
+	drawn := &choice.Sample{Sample: sample, Job: shaped, Submitted: j, Train: train, Transform: d.Transform(),
+		MaxRows: datashard.SampleRows, Resample: draw}
 	drawn.StartDir = func() (string, func(), error) { return w.startDir(j) }
 	err = drawn.FitNull(s, raw)
 	if h, ok := hooks.(preparer); ok && err == nil {

@@ -83,6 +83,7 @@ type SearchStep struct {
 type Sample struct {
 	*scaling.Sample          // with the offsets of the rows removed
 	Job             *job.Job // after Shape
+	Submitted       *job.Job // before Shape
 	Train           *plan.Manifest
 	Transform       *feature.Transform
 	// MaxRows is the size that was asked for. Resample draws a sample of another size, whose rows keep their offsets.
