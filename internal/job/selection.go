@@ -6,6 +6,14 @@ type Selection struct {
 	// Key is a hash of the data and of the command line, from which the choice follows.
 	Key        string      `json:"key"`
 	Candidates []Candidate `json:"candidates"`
+	RuledOut   *RuledOut   `json:"ruled_out,omitempty"`
+}
+
+// RuledOut is a family that the user's training settings have excluded, and that validates far better than the chosen
+// candidate.
+type RuledOut struct {
+	Family Family  `json:"model"`
+	Share  float64 `json:"share"` // of its gain over a constant that the chosen candidate has
 }
 
 // Family is a type of model that a draft can have.
@@ -34,6 +42,8 @@ type Variant struct {
 	Days    bool       `json:"days,omitempty"` // dates of several years also give the day of the month
 	// Settings are further keys of the job, written as overrides.
 	Settings []string `json:"settings,omitempty"`
+	// Unrestricted says that the user's training settings do not apply. Such a variant is never a candidate.
+	Unrestricted bool `json:"-"`
 }
 
 // Candidate is a variant with its result in validation.

@@ -60,6 +60,9 @@ func (c *chooser) improve(ctx context.Context, j *draftedJob) (*draftedJob, erro
 	if j, err = c.load(ctx, *variant, c.limit.overrides()...); err == nil {
 		j.Selection = chosen
 	}
+	if err == nil && chosen != nil && chosen.RuledOut != nil {
+		j.warnings = append(j.warnings, c.ruledOutWarning(ctx, chosen))
+	}
 	return j, err
 }
 
@@ -68,11 +71,10 @@ func (c *chooser) improve(ctx context.Context, j *draftedJob) (*draftedJob, erro
 func (c *chooser) choose(ctx context.Context, j *job.Job) (*job.Variant, *job.Selection, error) {
 	j = new(*j)
 	j.Run.TimeLimit = "" // a job may be resumed with another limit
-	key := sha256.Sum256(append(j.Public().Canonical(), c.survey.SHA256...))
-	chosen := &job.Selection{Key: fmt.Sprintf("%.16x", key)}
+	key := fmt.Sprintf("%.16x", sha256.Sum256(append(j.Public().Canonical(), c.survey.SHA256...)))
 	if text, err := artifact.ReadJob(j.Output); err == nil && (c.Resume || c.Once != "") {
 		if earlier, err := job.Decode(text); err == nil && earlier.Selection != nil &&
-			earlier.Selection.Key == chosen.Key && earlier.Run.GivenCut().Choice == c.limit.cut {
+			earlier.Selection.Key == key && earlier.Run.GivenCut().Choice == c.limit.cut {
 			// The trials would give the same result again.
 			c.limit.steps, c.limit.reached = c.limit.cut, c.limit.cut > 0
 			return &earlier.Selection.Chosen().Variant, earlier.Selection, nil
@@ -83,8 +85,10 @@ func (c *chooser) choose(ctx context.Context, j *job.Job) (*job.Variant, *job.Se
 		return nil, nil, err
 	}
 	c.notef("Choosing the model by validation on %d of the training rows. --model skips this.", space.Rows)
+	chosen := new(job.Selection)
 	err = c.onSample(ctx, sample, func() (err error) {
-		chosen.Candidates, err = selection.Choose(ctx, space, c)
+		*chosen, err = selection.Choose(ctx, space, c)
+		chosen.Key = key
 		return err
 	})
 	if err != nil {
@@ -170,7 +174,7 @@ func (c *chooser) onSample(ctx context.Context, sample []byte, search func() err
 
 // load returns the job of a variant. The user's overrides take precedence over the variant's settings.
 func (c *chooser) load(ctx context.Context, v job.Variant, more ...string) (*draftedJob, error) {
-	return c.loadDraft(ctx, c.draft.With(v), slices.Concat(v.Settings, c.overrides, more))
+	return c.loadDraft(ctx, c.draft.With(v), slices.Concat(v.Settings, c.overridesFor(v), more))
 }
 
 // sets reports whether the user overrides a key, or any key of a section.
@@ -180,10 +184,13 @@ func (c *chooser) sets(key string) bool {
 
 // Accepts implements selection.Trainer.
 func (c *chooser) Accepts(ctx context.Context, v job.Variant) bool {
-	if v.Family == job.TreeFamily && c.given.Model.L2 != 0 && c.draft.Family() != v.Family {
+	switch {
+	case v.Unrestricted && (c.tuning || !slices.ContainsFunc(c.overrides, setsTraining)):
+		return false // no key is to blame, or nobody would get the warning
+	case v.Unrestricted:
+	case v.Family == job.TreeFamily && c.given.Model.L2 != 0 && c.draft.Family() != v.Family:
 		return false // model.l2 would mean something else than the user expects
-	}
-	if v.Family == job.ConstantFamily && (c.tuning || c.sets("model") || c.sets("optimizer") || c.sets("run.epochs")) {
+	case v.Family == job.ConstantFamily && (c.tuning || c.sets("model") || c.sets("optimizer") || c.sets("run.epochs")):
 		return false // these keys would have no effect
 	}
 	v.Settings = nil // they are valid only for a trial, which has a holdout

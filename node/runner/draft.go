@@ -80,7 +80,8 @@ func (r *run) draftJob(ctx context.Context, given *job.Job, overrides []string, 
 	if err != nil {
 		return nil, err
 	}
-	j.sampled, j.seen, j.warnings = s.IsSample(), j.draft.SampledColumns(), j.draft.Warnings()
+	j.sampled, j.seen = s.IsSample(), j.draft.SampledColumns()
+	j.warnings = append(j.draft.Warnings(), j.warnings...)
 	for _, note := range j.draft.Notes {
 		r.Observer.Note(note)
 	}

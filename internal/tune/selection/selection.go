@@ -116,8 +116,8 @@ func ChooseColumns(ctx context.Context, space Space, t Trainer) (v job.Variant, 
 }
 
 // Choose returns a constant model and the candidates in the order of their trials, of which one is chosen. It returns
-// none if no variant can be trained. With an error of the Trainer, it returns the result so far.
-func Choose(ctx context.Context, space Space, t Trainer) ([]job.Candidate, error) {
+// none if no variant can be trained. With an error of the Trainer, it returns the result so far. It sets no Key.
+func Choose(ctx context.Context, space Space, t Trainer) (job.Selection, error) {
 	s := newSearch(ctx, space, t)
 	var additive, trees *entry
 	if s.OnlyText {
@@ -135,13 +135,28 @@ func Choose(ctx context.Context, space Space, t Trainer) ([]job.Candidate, error
 		best = s.challengeBySquares(s.challengeBySplits(best))
 	}
 	if best == nil {
-		return nil, s.err
+		return job.Selection{}, s.err
 	}
+	trained := best
 	constant, wins := s.challengeByConstant(best)
 	if s.entries = slices.Insert(s.entries, 0, constant); wins {
 		best = constant
 	}
-	return s.candidates(best), s.err
+	found := job.Selection{Candidates: s.candidates(best)}
+	found.RuledOut = s.ruledOut(trained)
+	return found, s.err
+}
+
+// constantRival returns the constant model to compare an entry with. The mean of the latest rows would be an unfair
+// rival for a forecast, so there the constant is trained like the others.
+func (s *search) constantRival(e *entry) *entry {
+	constant := constantFor(e)
+	trained := &entry{Variant: constant.Variant}
+	trained.Unrestricted = e.Unrestricted
+	if s.ByTime && s.accepts(trained.Variant) && s.extend(trained, 1) == "" {
+		return trained
+	}
+	return constant
 }
 
 // challengeByConstant returns the constant model, and whether it wins against the best entry. It can win only on few
@@ -149,11 +164,7 @@ func Choose(ctx context.Context, space Space, t Trainer) ([]job.Candidate, error
 // if need be, and keeps effects that are too weak for a trial to show.
 func (s *search) challengeByConstant(best *entry) (constant *entry, wins bool) {
 	const beyondDoubt = 3
-	constant = constantFor(best)
-	// The mean of the latest rows would be an unfair rival for a forecast, so the constant is trained like the others.
-	if trained := (&entry{Variant: constant.Variant}); s.ByTime && s.accepts(trained.Variant) && s.extend(trained, 1) == "" {
-		return trained, false
-	}
+	constant = s.constantRival(best)
 	small := s.isSmall() && !s.ByTime
 	if d := s.compare(constant, best); !small || d.gain > beyondDoubt*d.standardError || !s.accepts(constant.Variant) {
 		return constant, false

@@ -30,7 +30,9 @@ type simulated struct {
 	calls        [][2][]Trial // the arguments of Train
 }
 
-func (s *simulated) Accepts(_ context.Context, v job.Variant) bool { return v.Family != s.refuse }
+func (s *simulated) Accepts(_ context.Context, v job.Variant) bool {
+	return v.Family != s.refuse || v.Unrestricted
+}
 
 func (s *simulated) Train(_ context.Context, trials, likely []Trial) (fits []Fit, err error) {
 	s.calls = append(s.calls, [2][]Trial{trials, likely})
@@ -128,8 +130,8 @@ func TestChoose(t *testing.T) {
 		if c.trainer.rows, c.space.Outputs = c.space.Rows, 1; c.trainer.signal == 0 {
 			c.trainer.signal = 2
 		}
-		all, err := Choose(t.Context(), c.space, &c.trainer)
-		chosen := (&job.Selection{Candidates: all}).Chosen()
+		found, err := Choose(t.Context(), c.space, &c.trainer)
+		all, chosen := found.Candidates, found.Chosen()
 		if err != nil || chosen.Name != c.want || all[0].Family != job.ConstantFamily {
 			t.Errorf("%s: %+v is chosen, want %s (%v)", name, chosen, c.want, err)
 		}

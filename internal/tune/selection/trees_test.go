@@ -33,7 +33,8 @@ func TestSizeAndNumberOfTrees(t *testing.T) {
 		"a lower rate":     {Space{}, 24, sizes{"gam": 0.4, usual: 0.5, "480 trees": 0}, usual, "optimizer.rate=0.05 "},
 	} {
 		c.space.Losses, c.space.Rows, c.space.Outputs = []string{""}, 10_000, max(1, c.space.Outputs)
-		all, err := Choose(t.Context(), c.space, &simulated{rows: 10_000, signal: 2, trees: c.trees, errors: c.errors})
+		found, err := Choose(t.Context(), c.space, &simulated{rows: 10_000, signal: 2, trees: c.trees, errors: c.errors})
+		all := found.Candidates
 		got := (&job.Selection{Candidates: all}).Chosen()
 		if err != nil || got.Name != c.want || !strings.Contains(strings.Join(got.Settings, " "), c.settings) ||
 			c.settings == "" && len(got.Settings) > 0 || got.AtCeiling != (c.trees > 80) {
@@ -58,7 +59,8 @@ func TestForecastIsNotStoppedByItsLevel(t *testing.T) {
 		trainer := &simulated{rows: 10_000, signal: 9, trees: 2, errors: map[string]float64{"gam": 5},
 			levels: map[job.Family]float64{job.TreeFamily: level}}
 		space := Space{Losses: []string{""}, Rows: 10_000, Outputs: 1, ByTime: true}
-		all, err := Choose(t.Context(), space, trainer)
+		found, err := Choose(t.Context(), space, trainer)
+		all := found.Candidates
 		got := (&job.Selection{Candidates: all}).Chosen()
 		if err != nil || !strings.Contains(strings.Join(got.Settings, " "), want) {
 			t.Errorf("level %v: %+v is chosen, want %s (%v)", level, got, want, err)
