@@ -65,7 +65,7 @@ func TestConsistency(t *testing.T) {
 // whose rate does not hang on how long the run was to be.
 func TestEarlyStopping(t *testing.T) {
 	longTest(t)
-	rule := []string{"optimizer=null", "optimizer.kind=sgd"}
+	rule := []string{"optimizer=null", "optimizer.kind=sgd", "optimizer.rate=0.05"}
 	stop := append(rule, "run.stop={metric: logloss, patience: 2}")
 	early := trainReport(t, append(stop, "run.epochs=40")...)
 	if early.Epochs >= 40 || early.Epochs < 2 {

@@ -59,6 +59,8 @@ func (x *Problem) miniBatch(j *job.Job, p *plan.Plan) (all []Decision) {
 	if j.TakesLocalSteps() {
 		all = x.chooseRounds(j, p.Job.Open, p)
 	}
+	// With early stopping, the run may end long before its last rounds.
+	j.Optimizer.Cooled = j.Optimizer.Kind == "sgd" && p.Job.Open.Rate && j.Run.Stop == nil
 	if o := &j.Optimizer; p.Job.Open.Rate && o.Kind == "momentum" && o.ClipNorm == 0 && !x.loss.Labels.AreClasses() {
 		o.ClipNorm = x.gradientBound()
 		all = append(all, Decision{"optimizer.clip_norm", o.ClipNorm, "so that an extreme row cannot ruin the model"})
@@ -85,9 +87,6 @@ func (x *Problem) Steps(j *job.Job, open *job.AutoSettings) (all []Decision) {
 	if open.Rate && j.TakesGradients() && j.Optimizer.Schedule == "" {
 		j.Optimizer.Schedule = "cooldown"
 		all = append(all, Decision{"optimizer.schedule", j.Optimizer.Schedule, "it removes the noise of the last steps"})
-	}
-	if open.Rate && j.Optimizer.Kind == "sgd" && j.TakesLocalSteps() && j.Run.Stop == nil { // it may stop before the end
-		j.Optimizer.Cooled = true
 	}
 	all = append(all, chooseBeta(j, open, min(x.TrainRows, float64(j.Run.Batch*j.Run.Workers)))...)
 	return x.applyPilot(j, open, all)

@@ -76,3 +76,12 @@ func TestNamedSolversSelectAPenaltyForFewRows(t *testing.T) {
 		}
 	}
 }
+
+func TestSGDCoolsDownOnlyAnAutomaticRate(t *testing.T) {
+	for keys, want := range map[string]bool{"optimizer=sgd": true, "optimizer=sgd run.batch=64": true,
+		"optimizer=sgd optimizer.rate=0.1": false, "optimizer=sgd model.init=/old": false, "optimizer=adagrad": false} {
+		if got := completed(t, 6000, job.RunRules, keys).Optimizer.Cooled; got != want {
+			t.Errorf("%s: cooled is %v", keys, got)
+		}
+	}
+}
