@@ -69,7 +69,8 @@ func TestEarlierLossAndBaselineMakeNoOtherJob(t *testing.T) {
 		"fm":  func(j *Job) { j.Open, j.Model.OpenLoss.Squared = nil, true },
 		"mlp": func(j *Job) { j.Search.Baseline = false },
 	} {
-		j, earlier := parsed(t, minimal, "model="+kind, "optimizer=adam"), parsed(t, minimal, "model="+kind, "optimizer=adam")
+		j := parsed(t, minimal, "model="+kind, "optimizer=adam")
+		earlier := parsed(t, minimal, "model="+kind, "optimizer=adam")
 		earlier.Run.Rules = 12
 		asEarlier(earlier)
 		if j.SameSettings(earlier) || !j.WithDefaultsOf(earlier).SameSettings(earlier) {

@@ -76,7 +76,8 @@ func (j *Job) WithDefaultsOf(earlier *Job) *Job {
 	}
 	// The name of an optimizer was enough to give an fm the squared loss, and to deny a network its linear baseline.
 	if loss := j.Model.OpenLoss; earlier.HasFixedDefaults() && loss != nil && earlier.Model.OpenLoss != nil {
-		former.Model.OpenLoss = &AutoLossOptions{Squared: loss.Squared || earlier.Model.OpenLoss.Squared, Rate: loss.Rate}
+		former.Model.OpenLoss = new(*loss)
+		former.Model.OpenLoss.Squared = loss.Squared || earlier.Model.OpenLoss.Squared
 	}
 	if earlier.HasFixedDefaults() && j.Search != nil && earlier.Search != nil && !earlier.Search.Baseline {
 		former.Search = new(*j.Search)

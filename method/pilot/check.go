@@ -12,7 +12,7 @@ import (
 const (
 	// referenceEpochs of referenceRounds each bring the reference within a few percent of the default job's gain.
 	referenceEpochs, referenceRounds = 3, 40
-	// With fewer than convergedRows for each parameter, the optimum without a penalty overfits, and is not worth its time.
+	// With fewer than convergedRows for each parameter, the optimum without a penalty overfits, so it is not sought.
 	convergedRows = 5
 	// A fit to at least wholeShare of the job's rows learns about as much as the job will.
 	wholeShare = 0.5

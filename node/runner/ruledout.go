@@ -36,7 +36,8 @@ func (c *chooser) excludingKeys(ctx context.Context, family job.Family) (keys []
 		alone := *c
 		alone.overrides = append(slices.Clip(others), override)
 		var err error
-		if alone.given, err = job.Given(alone.overrides); err != nil || !alone.Accepts(ctx, job.Variant{Family: family}) {
+		alone.given, err = job.Given(alone.overrides)
+		if err != nil || !alone.Accepts(ctx, job.Variant{Family: family}) {
 			key, _, _ := strings.Cut(override, "=")
 			keys = append(keys, key)
 		}
