@@ -284,7 +284,7 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 			} else if r == cell.AsTime && !auto {
 				d.Why = "its values are datetimes, converted to days since 1970"
 			}
-			if n := f.columns[i].unreadable; profile.AreMarkers(n) || slices.Contains(f.plan.spec.Marked, name) {
+			if n := f.columns[i].unreadable; profile.AreMarkers(n) || n > 0 && slices.Contains(f.plan.spec.Marked, name) {
 				d.Why, d.Doubt = coltype.WhyMarked(name, n, f.columns[i].markers), false
 			}
 			all = append(all, *d)
