@@ -77,8 +77,8 @@ func TestLinesAboutTreesGetRarer(t *testing.T) {
 
 func TestResidualIsShownOnlyOnceItIsMeasured(t *testing.T) {
 	p := new(progress)
-	if watchJob(t, "model: lsi", p); p.isMeasured(1) || !p.isMeasured(1e-5) {
-		t.Error("lsi shows the residual 1, or hides a measured one")
+	if watchJob(t, "model: lsi", p); p.isMeasured(1) || p.isMeasured(0) || !p.isMeasured(1e-5) {
+		t.Error("lsi shows the residual 1 or 0, or hides a measured one")
 	}
 	if watchJob(t, "model: linear", p); !p.isMeasured(1) {
 		t.Error("a loss of 1 is hidden")

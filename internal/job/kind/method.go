@@ -72,10 +72,11 @@ type Method struct {
 }
 
 // HasMeasured reports whether a reported loss is a measurement. A method with a residual reports its upper bound of 1
-// until it has an estimate, also when it starts over to find further topics.
+// until it has an estimate, also when it starts over to find further topics. It reports 0 in a pass that only
+// prepares a measurement.
 func (m *Method) HasMeasured(loss float64) bool {
 	const bound = 1 - 1e-6 // reports hold a sum over the rows, which is rounded
-	return !m.LossIsResidual || loss < bound
+	return !m.LossIsResidual || 0 < loss && loss < bound
 }
 
 // BatchGrowth lets batches grow as training proceeds. A batch is limited to the number of rows that its worker has
