@@ -26,10 +26,11 @@ func inferType(p *coltype.Profile, kind cell.Reading, names coltype.CategoryStat
 	return r, false
 }
 
-// markedColumns returns the inferred columns whose type rests on their markers, and those with many unreadable cells.
+// markedColumns returns the inferred columns whose type rests on their markers, and those with many markers. Other
+// unreadable cells do not count, since the first pass cannot read a notation that it has yet to find.
 func (f *Fit) markedColumns() (names []string) {
 	for i, name := range f.plan.names {
-		marked := slices.Contains(f.plan.spec.Marked, name) || f.profiles[i].AreMarkers(f.columns[i].unreadable)
+		marked := slices.Contains(f.plan.spec.Marked, name) || f.profiles[i].AreMarkers(f.columns[i].markers.rows())
 		auto := f.plan.auto.Of(name)
 		if auto >= 0 && f.plan.config.Read[name] == cell.Undecided && f.profiles[i].Others > 0 {
 			_, marked = inferType(&f.profiles[i], f.plan.spec.Kinds[name], f.categoryStatsOf(i, auto))
@@ -70,6 +71,14 @@ func (m *markerCounts) count(marker string, n int64) {
 	if len(*m) > most {
 		delete(*m, sortedKeys(*m)[most])
 	}
+}
+
+// rows returns the number of cells with the counted markers.
+func (m *markerCounts) rows() (sum int64) {
+	for _, n := range *m {
+		sum += n
+	}
+	return sum
 }
 
 func (m *markerCounts) merge(other markerCounts) {

@@ -148,7 +148,7 @@ func notConverged(r *Result, train *metric.Summary) *param.Warning {
 	if !isLarge(fall) || overfits(r, train, fall) {
 		return nil
 	}
-	return warning("not_converged", "the training loss was still falling in the last epoch, from %.4g to %.4g, so the model has not converged: raise run.epochs, or leave it out", r.Losses[n-2], r.Losses[n-1])
+	return warning("not_converged", "the training loss was still falling in the last epoch, from %.4g to %.4g, so the model has not converged: raise run.epochs, or leave the epochs and the optimizer to the defaults", r.Losses[n-2], r.Losses[n-1])
 }
 
 // underfits reports whether a model's loss (share) is clearly above that of the optimum. Both are fractions of the null

@@ -84,3 +84,11 @@ func TestMarkersAmongMeasurements(t *testing.T) {
 		t.Errorf("earlier rules have %v", names)
 	}
 }
+
+// The first pass cannot read these dates. If they counted as markers, test data could have any text in their place.
+func TestNotationIsNoMarker(t *testing.T) {
+	spec := feature.Spec{Label: &job.Label{Column: "y"}, Target: feature.ForNumbers, Tolerant: true}
+	spec.Features = []job.Feature{{Time: "x", Parts: []string{"weekday"}}}
+	dates := tableOf(100, func(row int) string { return fmt.Sprintf("%d/%d/2011,%d", 1+row%12, 1+row%28, row) })
+	equal(t, "marked columns", describe(t, "csv", dates, spec, nil).Marked, []string(nil))
+}

@@ -45,7 +45,7 @@ const (
 // adagrad. Its decisions also name the job key that selected adagrad, if one did.
 func adagrad(j *job.Job, open *job.AutoSettings, x *Problem, p *plan.Plan) (all []Decision) {
 	if open.SelectedBy != "" {
-		all = append(all, Decision{"optimizer.kind", "adagrad", fmt.Sprintf("%s selects it; without that key, newton trains until the model has converged", open.SelectedBy)})
+		all = append(all, Decision{"optimizer.kind", "adagrad", fmt.Sprintf("%s selects it; without that key, the default optimizer trains until the model has converged", open.SelectedBy)})
 	}
 	all = append(all, x.chooseRounds(j, open, p)...)
 	if j.Model.Init != "" { // large steps or a penalty would erase what the initial model has learned
