@@ -186,7 +186,9 @@ func (d *decoder) readLayout(f *textFile, h *fileHeader, head []byte, separator 
 	if rename != nil {
 		l.Names = buffer.Map(l.Names, rename)
 	}
-	h.all, h.Header, h.Doubt = l, l.Header, doubt
+	h.all = l
+	h.Header = l.Header
+	h.Doubt = doubt
 	h.Dropped = d.source.dropColumns(&l)
 	h.Names, h.Dialect, h.Cells, h.Positions = l.Names, l.Dialect, l.Columns, l.Cells
 	h.Blanks = int64(bytes.Count(head[:len(head)-len(bytes.TrimLeft(head, "\r\n"))], []byte{'\n'}))

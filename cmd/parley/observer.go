@@ -22,8 +22,11 @@ func (p *progress) Warn(message string) {
 }
 
 func (p *progress) Submitted(j *job.Job) {
-	p.job, p.stream, p.refitting = j, j.IsStream(), false
-	p.subject, p.printed, p.epochs = "", time.Now(), epochLog{}
+	p.job = j
+	p.stream = j.IsStream()
+	p.refitting = false
+	p.epochs = epochLog{}
+	p.subject, p.printed = "", time.Now()
 }
 
 // Progress shows an upload.

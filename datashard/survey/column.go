@@ -254,7 +254,9 @@ func (c *columnAccumulator) finish() Column {
 	out := c.column(names)
 	if r := c.quantityReading(&out, names); r != cell.Undecided {
 		out.asQuantity = func() Column {
-			c.reading, c.measured, c.marked = r, true, c.profile.Others > 0
+			c.reading = r
+			c.measured = true
+			c.marked = c.profile.Others > 0
 			names.IDName, names.RowNumbers = false, false
 			return c.column(names)
 		}

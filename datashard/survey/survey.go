@@ -187,7 +187,8 @@ func (p Profiler) profileRows(ctx context.Context, source datashard.Source, d *d
 	}
 	s := &Survey{Path: source.Path, Format: source.Format, Files: len(m.Files), Rows: m.Rows, SHA256: m.SHA256, Table: m.Table, source: source,
 		Reasons: []BadRowCount{}, Places: []BadRow{}, Columns: []Column{}, Decisions: []coltype.Decision{}}
-	s.scale, s.wide, s.given = d.Scale(), d.Schema().Wide(), p.Given
+	s.scale, s.wide = d.Scale(), d.Schema().Wide()
+	s.given = p.Given
 	for _, f := range m.Files {
 		s.Bytes += f.Bytes
 	}

@@ -38,6 +38,9 @@ func (c comparison) check(ctx context.Context, own *fit, found *plan.SampleStati
 	if p.Job.Candidate { // nobody reads the warnings of a trial
 		return nil
 	}
+	if chosen := p.Job.Selection.Chosen(); chosen != nil && chosen.Family == job.ConstantFamily {
+		return nil // validation has set that penalty, and not the user
+	}
 	best, err := fitReference(ctx, p, rows)
 	if best == nil {
 		return err
@@ -84,7 +87,9 @@ func fitReference(ctx context.Context, p *plan.Plan, rows *subsample) (*fit, err
 	j.Model.L1, j.Model.L2, j.Model.RawPenalty, j.Model.PenalizeBias = 0, 0, false, false
 	j.Optimizer = job.Optimizer{Kind: "adam", Rate: 0.03, Beta1: 0.9, Beta2: 0.999, Epsilon: 1e-8}
 	j.Run.ResolvedRun = job.ResolvedRun{Rules: j.Run.Rules}
-	j.Run.Epochs, j.Run.Workers, j.Run.Tolerance = referenceEpochs, 1, 0
+	j.Run.Epochs = referenceEpochs
+	j.Run.Workers = 1
+	j.Run.Tolerance = 0
 	j.Run.Batch = int(p.TrainRows)/referenceRounds + 1
 	j.Open = &job.AutoSettings{Rules: job.OpenRules, Given: true, L2: true, Rate: true}
 	train, stats := *p.Train, *p.Train.Statistics

@@ -123,3 +123,17 @@ func TestPilotKnowsTheOptimumOfCorrelatedColumns(t *testing.T) {
 		t.Errorf("the warnings are %v (%v)", found.Warnings, err)
 	}
 }
+
+// A draft makes its constant model by a huge penalty, which the user cannot lower.
+func TestPilotSparesTheConstantOfADraft(t *testing.T) {
+	s, found := sampleOf(t, "model.l2=1e9", 1, 1500)
+	if len(found.Warnings) != 1 {
+		t.Fatalf("the user's own penalty gives the warnings %v", found.Warnings)
+	}
+	constant := job.Candidate{Variant: job.Variant{Family: job.ConstantFamily}, Chosen: true}
+	s.Job.Selection = &job.Selection{Candidates: []job.Candidate{constant}}
+	found.Warnings = nil
+	if err := Run(t.Context(), s, s.Sample.Rows, found); err != nil || found.Warnings != nil {
+		t.Errorf("the warnings are %v (%v)", found.Warnings, err)
+	}
+}

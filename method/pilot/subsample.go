@@ -13,14 +13,18 @@ import (
 const (
 	// A pass over a subsample takes usualWork steps of single parameters, which is a few milliseconds. A long job can
 	// afford more: 1/jobPasses of its own work, up to maxWork. A pilot makes some 50 passes.
-	usualWork, jobPasses, maxWork = 400_000, 150, 1_500_000
+	usualWork = 400_000
+	jobPasses = 150
+	maxWork   = 1_500_000
 	// rowWork is the cost of a row beside that of its values.
 	rowWork = 10
 	// A job with more than usualEpochs gets fewer rows in proportion. A full-batch job counts as fullBatchPasses.
 	usualEpochs, fullBatchPasses = 5, 50
 	// More rows than enoughRows, and than rowsPerKey for each parameter, would hardly change a comparison. With fewer
 	// than leastRows nothing can be told from noise.
-	enoughRows, rowsPerKey, leastRows = 6000, 50, 50
+	enoughRows = 6000
+	rowsPerKey = 50
+	leastRows  = 50
 	// Further folds are validated until they have validationRows together, as far as the work allows.
 	validationRows = 1000
 )
