@@ -5,7 +5,6 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -15,6 +14,7 @@ import (
 	"parley/internal/net/wire"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/process/clock"
 	"parley/internal/process/panics"
 	"parley/method"
 	"parley/method/models"
@@ -147,7 +147,7 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	if err != nil {
 		return err
 	}
-	config := trainer.Config{Report: w.report, Now: time.Now, Memory: w.memory, OnPanic: w.group.OnPanic, Slow: w.agent.delay(w.ctx)}
+	config := trainer.Config{Report: w.report, Now: clock.Monotonic, Memory: w.memory, OnPanic: w.group.OnPanic, Slow: w.agent.delay(w.ctx)}
 	var train *plan.Manifest
 	if j.IsStream() {
 		train, err = w.openStream(j, m.GetTrain())

@@ -1,5 +1,5 @@
-// Package clock has the wait that drivers use between retries and polls, and the signal that wakes a waiting
-// goroutine. It is safe for concurrent use.
+// Package clock has the wait that drivers use between retries and polls, the signal that wakes a waiting
+// goroutine, and a cheap clock for intervals. It is safe for concurrent use.
 package clock
 
 import (
@@ -24,3 +24,10 @@ func Wake(c chan<- struct{}) {
 	default:
 	}
 }
+
+// began is an arbitrary origin for Monotonic.
+var began = time.Now()
+
+// Monotonic returns a time that is good only for measuring intervals. It reads one clock of the system where time.Now
+// reads two, which matters in rounds of a few microseconds.
+func Monotonic() time.Time { return began.Add(time.Since(began)) }
