@@ -70,6 +70,7 @@ def test_lsi_gives_data_frames():
 
 
 @pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+@pytest.mark.filterwarnings("ignore:with these settings the model underfits")  # One penalty is far too strong.
 def test_search_over_a_pipeline_in_other_processes(long_run):
     X, y = load_iris(return_X_y=True)
     pipeline = make_pipeline(StandardScaler(), LSI(), Classifier())

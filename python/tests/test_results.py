@@ -40,6 +40,7 @@ def test_hinge(matrix):
         (Regressor("poisson", l2=0.1, tolerance=1e-6), PoissonRegressor(alpha=0.1, tol=1e-10)),
     ],
 )
+@pytest.mark.filterwarnings("ignore:with these settings the model underfits")  # The penalties are strong.
 def test_regression(matrix, ours, theirs):
     X, y = matrix[0], matrix[1].clip(0).round()
     assert_allclose(ours.fit(X, y).coef_, theirs.fit(X, y).coef_, atol=1e-3)

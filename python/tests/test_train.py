@@ -21,6 +21,7 @@ def test_a_job_file_with_overrides(a9a, command, tmp_path):
     assert [event["epoch"] for event in run.events() if event["kind"] == "epoch"] == [1, 2, 3]
 
 
+@pytest.mark.filterwarnings("ignore:with these settings the model underfits")  # One penalty is strong.
 def test_overrides_keep_other_keys_and_force_keeps_earlier_runs(matrix, tmp_path):
     Path("jobs").mkdir()
     Path("jobs/a.yaml").write_text(

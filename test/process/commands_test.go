@@ -211,7 +211,8 @@ func TestPredictColumns(t *testing.T) {
 			t.Errorf("%q: %q, want %q", args, got, want)
 		}
 	}
-	p.refused(exitUsage, "new.csv:1: has 2 cells, but 3 columns are named: correct the row or the names", "predict", "bare", "new.csv")
+	p.write("towns.csv", "Rome\nOslo\n")
+	p.refused(exitUsage, "towns.csv:1: has 1 cell, but 3 columns are named: correct the row or the names", "predict", "bare", "towns.csv")
 }
 
 // TestPredict compares the metrics of the predictions with the report's.

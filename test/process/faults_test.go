@@ -235,7 +235,8 @@ func TestChangesResumed(t *testing.T) {
 	if err := os.WriteFile(data, []byte(wideRows()), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	settings := []string{"data={train: {path: " + data + "}}", "model={kind: logistic}", "run={epochs: 100, batch: 20, workers: 2, ranges: 2, checkpoint: {every: 1s, keep: 3}}"}
+	// A penalty would change all weights in every round.
+	settings := []string{"data={train: {path: " + data + "}}", "model={kind: logistic, l2: 0}", "run={epochs: 100, batch: 20, workers: 2, ranges: 2, checkpoint: {every: 1s, keep: 3}}"}
 	want := trainReport(t, settings...).ModelSHA256
 	for _, damage := range []bool{false, true} {
 		run := startTraining(t, append(settings, "--servers", "2", "--trainers", "1", "--chaos", "slow=trainer-0:1000x")...)
