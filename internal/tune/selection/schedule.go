@@ -25,6 +25,10 @@ func (s Space) isSmall() bool { return s.Rows < 1000 && s.Doublings == 0 }
 
 const mostTrialTrees = 500
 
+// A trial of trees on up to oneWorkerRows has a single worker. Its rounds are too short to be worth a second core, and
+// each further worker would add to their fixed cost. The trees do not depend on the number of workers.
+const oneWorkerRows = 4096
+
 // unstoppedTrees go about as far as the 100 trees at a rate of 0.1 that are the default of other tools.
 const unstoppedTrees = 48
 
@@ -84,6 +88,9 @@ func (s Space) trial(e *entry, fold int) Trial {
 		v.Settings = append(slices.Clip(v.Settings), fmt.Sprint("optimizer.rate=", s.trialRate(e)),
 			fmt.Sprint("model.trees=", trees*e.slowdown()), fmt.Sprint("model.row_fraction=", rowFraction),
 			stop, "model.min_rows=5", "run.curve=off")
+		if s.Rows <= oneWorkerRows {
+			v.Settings = append(v.Settings, "run.workers=1")
+		}
 	}
 	return Trial{v, fold}
 }
