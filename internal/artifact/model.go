@@ -43,12 +43,13 @@ const (
 	TransformFile  = "transform.json"
 	VocabularyFile = "vocabulary.txt"
 	BaselineFile   = "baseline.json"    // in the model's directory: histograms of the training data, for drift
+	CodeFile       = "code.zip"         // in the model's directory: the files of a user's own model (package code)
 	QuarantineFile = "quarantine.jsonl" // in the output directory: rows that were set aside
 )
 
 // Format is the highest version of model.json. A model has the lowest version that can hold it, so
 // that older builds open all that they can predict with.
-const Format = 7
+const Format = 8
 
 func (m *Model) format() int {
 	format := 1

@@ -33,6 +33,7 @@ type Model struct {
 	Threshold *Threshold `json:"threshold,omitempty" jsonschema_description:"Decision threshold of a binary classifier: a number, f1, {precision: P} or {recall: R}."`
 	AdditiveOptions
 	TreeOptions
+	CustomOptions
 	L2 float64 `json:"l2" jsonschema:"minimum=0,default=0" jsonschema_description:"L2 regularization strength: l2/2 · ‖w‖² is added to the mean loss. For gbdt it is added to the sum of the Hessians in each leaf, as lambda_l2 of LightGBM. For als, l2 · ‖w‖² is added to the summed loss."`
 	L1 float64 `json:"l1,omitempty" jsonschema:"minimum=0" jsonschema_description:"L1 regularization strength: l1 · ‖w‖₁ is added to the mean loss, for optimizer.kind lbfgs, quasi_newton and ftrl, and for nmf; 0 by default."`
 	// RawPenalty says that the job file gives L1 or L2, which then apply to the parameters for raw rows. A penalty
@@ -59,6 +60,7 @@ func (m *Model) options() any {
 		"als":       &m.ALSOptions,
 		"lsi":       &m.LSIOptions,
 		"lda":       &m.LDAOptions,
+		"custom":    &m.CustomOptions,
 	}[m.Kind]
 }
 
@@ -97,7 +99,8 @@ func (m *Model) Adapts() bool { return m.Adaptive || m.About().IsAdaptive(string
 // Layout returns where the model has its parameters, given the sizes that follow from the data.
 func (m *Model) Layout(columns int64, classes int, layers []int) *kind.Layout {
 	return m.About().Layout(kind.ModelSizes{Columns: columns, Classes: classes, Layers: layers,
-		Factors: m.Rank + m.Dim, Outputs: m.Outputs, Effects: m.Basis.Effects(), Components: m.Topics, Centered: m.Center})
+		Factors: m.Rank + m.Dim, Outputs: m.Outputs, Effects: m.Basis.Effects(), Components: m.Topics, Centered: m.Center,
+		Named: kind.ModuleTensors(m.Module)})
 }
 
 // PredictsMean reports whether a regression predicts the mean of its label, so that its residuals should sum to 0.

@@ -12,6 +12,8 @@ import (
 type Optimizer struct {
 	Kind string  `json:"kind" jsonschema:"enum=adagrad,enum=sgd,enum=momentum,enum=adam,enum=ftrl,enum=lbfgs,enum=newton,enum=quasi_newton,enum=gibbs,enum=stagewise,default=adagrad" jsonschema_description:"Optimization algorithm."`
 	Rate float64 `json:"rate" jsonschema:"exclusiveMinimum=0,maximum=1e9" jsonschema_description:"Learning rate; the default, which linear models and fm adapt to the data, is 0.7 for adagrad (0.5 for softmax, 0.1 for fm regression), 0.5 for ftrl, 0.05 for sgd, 0.1 for momentum and 0.03 for adam; for mlp and wide_deep 0.001 for adam, 0.01 for momentum and adagrad, 0.1 for sgd; for gbdt 0.1 with model.trees, and otherwise chosen from the data."`
+	// TableRate is 0 if the tables have the same rate as all other parameters.
+	TableRate float64 `json:"table_rate,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1e9" jsonschema_description:"Learning rate of model.tables, for a custom model; optimizer.rate by default."`
 	// Damping is added to the denominator of adagrad for softmax, whose rate then decays to 0. Package choice sets it.
 	Damping float64 `json:"damping,omitempty" jsonschema:"-"`
 	// Cooled says that the local steps of sgd count less and less in the last rounds. Package choice sets it.
@@ -137,6 +139,9 @@ func (d *decoder) needsCooldown(j *Job) bool {
 func (c *checker) optimizerKeys(j *Job) {
 	o := &j.Optimizer
 	v := reflect.ValueOf(o).Elem()
+	if _, hasTables := j.Model.About().Key("tables"); o.TableRate != 0 && !hasTables && !c.isBad("model.kind") {
+		c.idle("optimizer.table_rate", "does nothing for model.kind %s, only for custom; remove it", j.Model.Kind)
+	}
 	for _, k := range optimizerKeys {
 		path := join("optimizer", k.key)
 		switch used := c.uses("optimizer", v, k.key); {

@@ -38,6 +38,7 @@ func (c *checker) job(j *Job) {
 	c.fields("", reflect.ValueOf(j).Elem())
 	c.outputPath("output", j.Output)
 	c.events(j)
+	c.customData(j)
 	c.stream(j)
 	c.data(j)
 	c.train(j)

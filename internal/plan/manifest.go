@@ -22,6 +22,7 @@ import (
 	"parley/internal/rows/dictionary"
 	"parley/internal/stream/outlier"
 	"parley/internal/stream/segment"
+	"parley/internal/usermodel"
 )
 
 // Manifest describes a dataset, as it was found in its files. It does not depend on
@@ -119,6 +120,8 @@ type Manifest struct {
 	Additive *AdditiveSearch `json:",omitempty"`
 	// Prepared is what the Prepare hook of another kind has found, in the encoding of that kind.
 	Prepared []byte `json:",omitempty"`
+	// Encoding is that of the rows of a user's model, once the features are fitted. It is nil for other kinds.
+	Encoding *usermodel.Encoding `json:",omitempty"`
 	// CutTrial is as in SampleStatistics.
 	CutTrial int `json:",omitempty"`
 	// Baseline is a drift.Baseline as JSON. The fit begins it, and the sample completes it.

@@ -232,4 +232,4 @@ func (p *Plan) passStart(w, shards int) int {
 }
 
 // Bias returns the first key of the tail: the bias, or the later layers of a network.
-func (p *Plan) Bias() param.Key { return param.Key(p.Train.Columns) * param.Key(p.Width) }
+func (p *Plan) Bias() param.Key { return p.Layout.TailKey() }

@@ -62,6 +62,9 @@ type Kind struct {
 	ShortRuns bool
 	// IDsOnly says that the kind learns from the ids in data.user and data.item, and has no features.
 	IDsOnly bool
+	// RunsCode says that the model is the user's own program, which package usermodel describes. It names the columns
+	// that it reads, computes its own loss, and has named outputs.
+	RunsCode bool
 	// OrderOnly says that only the order of a feature's numbers matters, which selects the encoding feature.Spec.Trees.
 	OrderOnly bool
 

@@ -65,6 +65,11 @@ var kinds = []Kind{
 		Keys:         map[string]string{"topics": "100", "tolerance": "1e-5", "passes": "500"},
 		TrainingKeys: []string{"model.l1", "model.l2"}, Workers: 4,
 		Values: Nonnegative, Metrics: []string{"explained"}},
+
+	gradientSteps(Kind{Name: "custom", For: "your own model", RunsCode: true, tensors: namedTensors,
+		Keys: map[string]string{"torch": Optional, "command": Optional, "files": Optional, "python": Optional,
+			"tables": Optional, "lengths": Optional, "timeout": Optional, "weight_decay": Optional},
+		Batch: 128, Dense: true, LearnsIDs: true, NoWarmStart: true, Metrics: []string{"loss"}}),
 }
 
 // linear returns the entry of a linear kind with one output.
@@ -77,16 +82,22 @@ func linear(name, use, loss string, optionalKeys ...string) Kind {
 		Keys: keys, Streams: true, AutoTraining: true}
 }
 
-// network completes the entry of a neural network. A round is one step, with the batches of all workers.
+// network completes the entry of one of Parley's own neural networks.
 func network(k Kind) Kind {
 	maps.Copy(k.Keys, map[string]string{"activation": "relu", "initial": "", "dropout": Optional, "weight_decay": Optional,
 		"class_weight": Optional, "threshold": Optional})
+	k.OwnTail, k.OverfitsTrends = true, true
+	return gradientSteps(k)
+}
+
+// gradientSteps completes the entry of a kind for which a round is one gradient step, with the batches of all workers.
+func gradientSteps(k Kind) Kind {
 	k.Optimizer = "adam"
 	k.Rates = map[string]float64{"adagrad": 0.01, "sgd": 0.1, "momentum": 0.01, "adam": 0.001} // as in other libraries
 	k.Refuses = notConvex(k.Name, "all weights would start at 0 and stay identical", "adam")
 	k.Workers, k.FewRows = 4, FewNetworkRows
 	k.EagerL2Keys = 1 << 23
-	k.Gradients, k.RandomInit, k.OwnTail, k.OverfitsTrends = true, true, true, true
+	k.Gradients, k.RandomInit = true, true
 	return k
 }
 

@@ -25,6 +25,9 @@ func (k *Kind) Layout(s ModelSizes) *Layout {
 	if of == nil {
 		of = linearTensors
 	}
+	if k.RunsCode { // see namedTensors
+		s.Columns = 0
+	}
 	l := &Layout{Columns: s.Columns, Tensors: of(s)}
 	for i := range l.Tensors {
 		if t := &l.Tensors[i]; t.Width > 0 {
@@ -33,7 +36,7 @@ func (k *Kind) Layout(s ModelSizes) *Layout {
 		} else {
 			t.First = l.Tail
 			l.Tail += t.Elements()
-			if len(t.Shape) > 1 {
+			if len(t.Shape) > 1 && !t.Untrained {
 				l.Weights = l.Tail
 			}
 		}

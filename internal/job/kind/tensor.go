@@ -18,6 +18,8 @@ type ModelSizes struct {
 	Effects    int   // the number of parameters of an additive model's curves and pairs, for each output
 	Words      int   // the length of the encoded model in 32-bit words, if the kind has VariableSize
 	Layers     []int // units from the inputs, which are the columns, to the outputs
+
+	Named []Tensor // all tensors of a kind with RunsCode
 }
 
 // Tensor is a tensor of the parameter file, with the keys of its values.
@@ -32,6 +34,8 @@ type Tensor struct {
 	Across bool
 	// First is the offset of the tensor's first key: within each column if Width > 0, and otherwise within the tail.
 	First int
+	// Untrained says that the optimizer does not change the tensor, so it is not regularized either.
+	Untrained bool
 	// Format is the lowest version of model.json that may have the tensor, or 0 for any.
 	Format int
 }
@@ -170,6 +174,8 @@ func laterLayers(l []int) (tensors []Tensor) {
 // Read recovers sizes from a tensor of a kind's parameter file. Layers must start with the inputs, and be read in order.
 func (s *ModelSizes) Read(k *Kind, name string, shape []int64) {
 	switch {
+	case k.RunsCode:
+		s.Named = append(s.Named, Tensor{Name: name, Shape: shape})
 	case len(shape) == 2 && (name == "factors" || name == "embeddings"):
 		s.Factors = int(shape[1])
 	case len(shape) == 2 && name == "effects":

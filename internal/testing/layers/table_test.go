@@ -25,9 +25,9 @@ var order = [][]string{
 
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
 	{"internal/net/dial", "internal/process/garbage", "internal/process/kernelfile", "internal/process/panics", "internal/linalg/buffer", "internal/process/clock", "internal/testing/samebits", "internal/job/compat", "internal/storage/claim", "internal/storage/diskspace"},
-	{"internal/process/simd", "internal/process/offheap", "internal/storage/filelock", "internal/storage/scratch"},
+	{"internal/usermodel", "internal/process/simd", "internal/process/offheap", "internal/storage/filelock", "internal/storage/scratch"},
 	{"internal/param", "internal/numeric/basis", "internal/report/display", "internal/storage/checksum", "internal/parse/decimal", "internal/numeric/radix", "internal/storage/rowstore", "internal/parse/zone", "internal/tune/search", "internal/linalg/parallel", "internal/testing/fieldtest", "internal/testing/fuzztest", "internal/testing/eventqueue"},
-	{"internal/storage/datafile", "internal/process/memory", "internal/diagnostics/require", "internal/report/chart", "internal/stream/segment", "internal/rows/dictionary", "internal/net/protocol"},
+	{"internal/usermodel/code", "internal/storage/datafile", "internal/process/memory", "internal/diagnostics/require", "internal/report/chart", "internal/stream/segment", "internal/rows/dictionary", "internal/net/protocol"},
 	{"internal/linalg"},
 	{"internal/rows/table", "internal/linalg/gemm", "internal/linalg/gram"},
 	{"internal/parse/cell", "internal/linalg/topk"},

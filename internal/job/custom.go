@@ -1,0 +1,186 @@
+package job
+
+import (
+	"maps"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/internal/usermodel"
+)
+
+// CustomOptions are the keys of the kind custom, whose model is the user's own program.
+type CustomOptions struct {
+	Torch   string                 `json:"torch,omitempty" jsonschema:"minLength=1" jsonschema_description:"PyTorch module of a custom model, as FILE:NAME: a Python file, relative to the job file, and a class or function in it that makes the module without arguments."`
+	Command []string               `json:"command,omitempty" jsonschema:"minItems=1,minLength=1" jsonschema_description:"Program of a custom model with its arguments, in place of torch, such as [./my-model]."`
+	Files   []string               `json:"files,omitempty" jsonschema:"minLength=1" jsonschema_description:"Further files that a custom model imports or reads, relative to the job file."`
+	Python  string                 `json:"python,omitempty" affects:"placement" jsonschema:"minLength=1" jsonschema_description:"Python interpreter with PyTorch on the nodes, for model.torch; python3 by default."`
+	Tables  map[string]ColumnNames `json:"tables,omitempty" jsonschema:"minItems=1,minLength=1" jsonschema_description:"Embedding tables of a custom model that Parley sizes and shards, each with the columns whose ids index it, such as {item: [history, item]}."`
+	Lengths map[string]int         `json:"lengths,omitempty" jsonschema:"minimum=1,maximum=65536" jsonschema_description:"Length of each column of lists, for a custom model: a list keeps its last elements, and is padded on the left with 0."`
+	Timeout string                 `json:"timeout,omitempty" affects:"placement" jsonschema:"minLength=1" jsonschema_description:"Time after which the process of a custom model is taken to hang on a batch, such as 5m; 1m by default."`
+	// CodeSHA256 is the hash of the archive of CodeFiles (package code). The submitting command sets it, or else the
+	// trainer that first reads the files.
+	CodeSHA256 string `json:"code_sha256,omitempty" jsonschema:"-"`
+	// Module is nil in a submitted job. The coordinator completes it step by step.
+	Module *usermodel.Module `json:"module,omitempty" jsonschema:"-"`
+}
+
+// CodeKey is the key in Uploads.Inputs of the archive of a custom model's files.
+const CodeKey = "model.code"
+
+// defaultModelTimeout is the default of model.timeout. A batch usually takes less than a second.
+const defaultModelTimeout = time.Minute
+
+// BatchTimeout returns model.timeout. The job must be valid.
+func (o *CustomOptions) BatchTimeout() time.Duration {
+	if timeout, err := time.ParseDuration(o.Timeout); err == nil {
+		return timeout
+	}
+	return defaultModelTimeout
+}
+
+// TorchModule returns the two parts of model.torch, or two empty strings for a model with a command.
+func (o *CustomOptions) TorchModule() (file, name string) {
+	colon := strings.LastIndexByte(o.Torch, ':')
+	if colon < 0 {
+		return o.Torch, ""
+	}
+	return o.Torch[:colon], o.Torch[colon+1:]
+}
+
+// CodeFiles returns the paths of all files of the model. They include the program of model.command only if Load has
+// found it to be one of the user's files.
+func (o *CustomOptions) CodeFiles() []string {
+	if file, _ := o.TorchModule(); file != "" {
+		return append([]string{file}, o.Files...)
+	}
+	return o.Files
+}
+
+// WithModule returns a copy of the job that has the description of its model.
+func (j *Job) WithModule(m *usermodel.Module, codeSHA256 string) *Job {
+	other := *j
+	other.Model.Module = m
+	other.Model.CodeSHA256 = codeSHA256
+	return &other
+}
+
+// resolveCode makes the paths of the model's files absolute. folder is the directory of the job file.
+//
+// The program of model.command travels with the job if its path is relative, or is below that directory. A bare name, and
+// any other absolute path, is a program that is installed on the nodes.
+func (o *CustomOptions) resolveCode(folder string) {
+	resolve := func(path string) string {
+		if home, err := AtHome(path); err == nil {
+			path = home
+		}
+		return resolvePath(folder, path)
+	}
+	if file, name := o.TorchModule(); file != "" {
+		o.Torch = resolve(file) + ":" + name
+	}
+	for i, file := range o.Files {
+		o.Files[i] = resolve(file)
+	}
+	if strings.Contains(o.Python, "/") {
+		o.Python = resolve(o.Python)
+	}
+	if len(o.Command) == 0 || !strings.Contains(o.Command[0], "/") {
+		return
+	}
+	program := resolve(o.Command[0])
+	isOwn := !filepath.IsAbs(o.Command[0]) || isBelow(program, folder)
+	if isOwn && !slices.Contains(o.Files, program) {
+		o.Files = append(o.Files, program)
+	}
+	o.Command[0] = program
+}
+
+func (*CustomOptions) applyDefaults(d *decoder, j *Job) {
+	if j.Run.Stop != nil && !d.given("run.epochs") {
+		d.defaultNetworkEpochs(j)
+	}
+	j.AutoRounds = !d.givenAny(roundKeys...)
+}
+
+// pythonName matches the name of a class or a function.
+var pythonName = regexp.MustCompile(`^[\pL_][\pL\pN_]*$`)
+
+// notForCustom lists the keys below data that a custom model rejects, each with advice for the message.
+var notForCustom = []struct{ key, advice string }{
+	{"label", "name the label as an argument of the model's loss"},
+	{"weight", "name the column as an argument of the model's loss, and apply it there"},
+	{"exposure", "name the column as an argument of the model, and apply it there"},
+	{"offset", "name the column as an argument of the model, and apply it there"},
+	{"text", "store the tokens as a column of lists, and name that in model.tables and model.lengths"},
+	{"hash", "remove it, and raise data.min_count if the tables are too large"},
+	{"group", "remove it"},
+	{"negative_rate", "remove it, and correct the output in the model"},
+}
+
+// customData checks the data keys of a custom model. It precedes the general checks, since the first fault of a key stands.
+func (c *checker) customData(j *Job) {
+	if c.isBad("model.kind") || !j.Model.About().RunsCode {
+		return
+	}
+	d, name := &j.Data, j.Model.Kind
+	if format := c.format("data.train", &d.Train); format == Documents || format == "text" || format != "" && !slices.Contains(columnFormats, format) {
+		c.fault("data.train.format", "model.kind %s needs a table with named columns, such as csv or parquet, not %s", name, format)
+	}
+	for _, k := range notForCustom {
+		if c.uses("data", reflect.ValueOf(d).Elem(), k.key) {
+			c.fault(join("data", k.key), "is not for model.kind %s, whose functions name their columns; %s", name, k.advice)
+		}
+	}
+	if d.Quality != nil && len(d.Quality.Labels) > 0 {
+		c.idle("data.quality.labels", "does nothing for model.kind %s; use data.quality.range", name)
+	}
+	if d.MinCount != 0 && len(j.Model.Tables) == 0 {
+		c.idle("data.min_count", "does nothing without model.tables; remove it")
+	}
+	for i, f := range d.Features {
+		if f.Numeric == "" || f.Bins != 0 || f.Spline != 0 || f.Monotone != "" {
+			c.fault(itemOf("data.features", i), "model.kind %s takes only numeric features without bins or curves, which it "+
+				"standardizes; name categorical columns in model.tables", name)
+		}
+	}
+	for _, k := range []struct{ key, path string }{{"model.init", j.Model.Init}, {"model.start_from", j.Model.StartFrom}} {
+		if k.path != "" {
+			c.fault(k.key, "model.kind %s has no warm start; let the module load its dense weights from one of model.files", name)
+		}
+	}
+}
+
+func (o *CustomOptions) check(c *checker, j *Job) {
+	o.checkProgram(c)
+	for _, table := range slices.Sorted(maps.Keys(o.Tables)) {
+		c.distinct(join("model.tables", printable(table)), o.Tables[table])
+	}
+	if timeout, err := time.ParseDuration(o.Timeout); o.Timeout != "" && (err != nil || timeout < time.Second) {
+		c.fault("model.timeout", "must be a duration of at least 1s, such as 30s or 5m, not %q", shorten(o.Timeout))
+	}
+	if j.Run.Batch < 2 {
+		c.fault("run.batch", "must be at least 2 for model.kind %s, since layers such as BatchNorm refuse a single row", j.Model.Kind)
+	}
+	if j.Optimizer.TableRate != 0 && len(o.Tables) == 0 {
+		c.idle("optimizer.table_rate", "does nothing without model.tables; remove it")
+	}
+}
+
+// checkProgram checks the keys that say which code runs.
+func (o *CustomOptions) checkProgram(c *checker) {
+	switch file, name := o.TorchModule(); {
+	case c.isBad("model.torch") || c.isBad("model.command"):
+	case o.Torch == "" && len(o.Command) == 0:
+		c.fault("model.torch", "is required for model.kind custom, or else model.command; add it, such as model.py:Net")
+	case o.Torch != "" && len(o.Command) > 0:
+		c.fault("model.command", "cannot be used together with model.torch; keep one of them")
+	case o.Torch != "" && (file == "" || !pythonName.MatchString(name)):
+		c.fault("model.torch", "must be a Python file and a class or function in it, such as model.py:Net, not %q", shorten(o.Torch))
+	case o.Torch == "" && o.Python != "":
+		c.idle("model.python", "does nothing with model.command; remove it")
+	}
+}

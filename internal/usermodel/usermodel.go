@@ -1,0 +1,104 @@
+// Package usermodel describes a model that its user has written, which the kind custom trains (docs/guides/own-models.md).
+// The user's program runs in a model process, and Parley knows only the Module: which columns the program reads, and
+// which parameters and outputs it has.
+//
+// A Module is completed in three steps. The model process gives the arguments, tables and tensors before any data is
+// read. Fitting the features gives the Encoding of the rows. A probe batch then gives the outputs.
+//
+// The packages below this one have the user's files (code), the messages to a model process (message), and the
+// processes themselves (modelprocess). All values here are plain data, and are not changed once they are shared.
+package usermodel
+
+import "slices"
+
+// Module is what Parley knows of a user's model.
+type Module struct {
+	// Arguments are the columns that the model reads, in the order in which its functions name them.
+	Arguments []Argument `json:"arguments"`
+	// Tables are the embeddings that model.tables names, sorted by name.
+	Tables []Table `json:"tables,omitempty"`
+	// Tensors are all other parameters and buffers, in the order in which messages have them.
+	Tensors []Tensor `json:"tensors,omitempty"`
+	// Encoding is nil until the features are fitted.
+	Encoding *Encoding `json:"encoding,omitempty"`
+	// Outputs are what the model predicts for each row. They are nil until the probe batch has run.
+	Outputs []Output `json:"outputs,omitempty"`
+}
+
+// Argument is a column that a function of the model names.
+type Argument struct {
+	Name string `json:"name"`
+	// LossOnly says that only the loss reads the column, as it does a label. Prediction does not need it.
+	LossOnly bool `json:"loss_only,omitempty"`
+	// Optional says that the argument has a default value, which applies if the training data has no such column.
+	Optional bool `json:"optional,omitempty"`
+}
+
+// Table is an embedding table that Parley sizes and stores. A model process sees only the rows of one batch.
+type Table struct {
+	Name  string `json:"name"`  // of the embedding within the model, as in model.tables
+	Width int    `json:"width"` // the number of values in a row
+	// Mean and Spread are the mean and the standard deviation of the model's own initial weights. Rows are drawn with them.
+	Mean   float64 `json:"mean,omitempty"`
+	Spread float64 `json:"spread"`
+	// Padded says that PaddingRow is 0 and is never trained, as with padding_idx=0 in PyTorch.
+	Padded bool `json:"padded,omitempty"`
+}
+
+// TensorName returns the name of the table in a saved model, which is that of PyTorch's state_dict.
+func (t *Table) TensorName() string { return t.Name + ".weight" }
+
+// The rows of a table. The ids of its dictionary follow from FirstIDRow on, in bytewise order.
+const (
+	PaddingRow = iota // pads lists, and stands for a missing id
+	UnseenRow         // is shared by the ids that are not in the dictionary
+	FirstIDRow
+)
+
+// Tensor is a dense parameter or buffer. Its values are float32.
+type Tensor struct {
+	Name  string  `json:"name"`
+	Shape []int64 `json:"shape"` // empty for a scalar
+	Role  Role    `json:"role"`
+}
+
+// Role says how training changes a Tensor.
+type Role string
+
+// The roles of tensors.
+const (
+	Parameter Role = "parameter" // the optimizer follows its gradient
+	Buffer    Role = "buffer"    // the model changes it itself, and the changes are averaged over the workers
+	Frozen    Role = "frozen"    // it never changes
+)
+
+// Output is a named prediction of the model.
+type Output struct {
+	Name  string  `json:"name"`
+	Shape []int64 `json:"shape"` // for one row; empty for a single number
+}
+
+// Elements returns the number of values in an array of the given shape.
+func Elements(shape []int64) int {
+	n := 1
+	for _, length := range shape {
+		n *= int(length)
+	}
+	return n
+}
+
+// DictionaryOf returns the position in Encoding.Dictionaries of the dictionary of a table, or -1 if there is none.
+func (m *Module) DictionaryOf(table string) int {
+	if m.Encoding == nil {
+		return -1
+	}
+	return slices.IndexFunc(m.Encoding.Dictionaries, func(d Dictionary) bool { return slices.Contains(d.Tables, table) })
+}
+
+// TableRows returns the number of rows of a table, or 0 while the features are not fitted.
+func (m *Module) TableRows(table string) int64 {
+	if i := m.DictionaryOf(table); i >= 0 {
+		return FirstIDRow + m.Encoding.Dictionaries[i].IDs
+	}
+	return 0
+}
