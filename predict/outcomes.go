@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/numeric/metric"
+	"parley/internal/param"
 	"parley/internal/rows/batch"
 )
 
@@ -11,6 +12,9 @@ import (
 // training. A binary classifier predicts the positive class above the threshold: see artifact.Model.DecisionThreshold.
 // Predictions and labels are without the model's label offset. The error is that of Score.
 func (s *Scorer) Outcomes(dst []metric.Outcome, rows *batch.CSR, threshold float64) ([]metric.Outcome, error) {
+	if s.Output == Named {
+		return nil, param.Errorf(param.Invalid, "a %s model has no label, so only its own loss can be measured", s.Stored.Kind)
+	}
 	var err error
 	dst = s.OutcomesOf(dst, s.centers.Apply(rows), threshold, func(rows *batch.CSR, into *metric.Summary) {
 		err = s.parameters.with(rows, func(rows *batch.CSR, weights []float32) {

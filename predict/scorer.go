@@ -1,6 +1,7 @@
 package predict
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 
@@ -11,6 +12,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan/scaling"
 	"parley/internal/rows/batch"
+	"parley/internal/usermodel"
 	"parley/method/models"
 	"parley/predict/recommend"
 	"parley/trainer"
@@ -25,6 +27,7 @@ const (
 	Class
 	Vector // a number for each component, such as a topic
 	Items  // a list of recommendations
+	Named  // the outputs of the user's own model, each a number or an array
 )
 
 // Scorer computes predictions from feature rows.
@@ -41,7 +44,14 @@ type Scorer struct {
 	Threshold *float64
 	// Recommender is nil unless Output is Items. Such a model has Recommend in place of Score.
 	Recommender *recommend.Model
+	// Outputs are nil unless Output is Named. Such a model contains code, and needs AllowExec and Close.
+	Outputs []usermodel.Output
+	// OnPrint, unless it is nil, gets each line that the model's code prints, from any goroutine. It must be set before the
+	// Scorer is used.
+	OnPrint func(line string)
 
+	program             program // nil unless Output is Named, and then model is nil
+	allowsExec          bool
 	model               trainer.Model
 	classifier          models.Classifier  // nil unless each class has a probability
 	transformer         models.Transformer // nil unless Output is Vector
@@ -61,6 +71,9 @@ func NewScorer(stored *artifact.Model) (*Scorer, error) {
 		s.Output = Items
 		s.Recommender, err = recommend.Open(stored)
 		return s, err
+	}
+	if kind.Of(stored.Kind).RunsCode {
+		return s, s.openProgram()
 	}
 	if s.model, err = models.Open(stored, j); err != nil {
 		return nil, err
@@ -103,6 +116,8 @@ func (s *Scorer) DescribeOutput() string {
 	switch {
 	case s.Output == Vector:
 		return fmt.Sprintf("a vector of %d %ss", s.Dim, s.Component)
+	case s.Output == Named:
+		return "named outputs"
 	case s.Output == Items:
 		return "the best items for a user"
 	case s.Job.Model.RowLoss().Ranks:
@@ -135,9 +150,18 @@ func CheckValues(m *artifact.Model, rows *batch.CSR) (row int, err error) {
 }
 
 // Score sets dst to the predictions for some rows. It adds the probabilities of all classes if they are asked for
-// and the model has them. It fails only for a large model whose files have been changed, with param.Corrupt.
+// and the model has them. It fails only for a large model whose files have been changed, with param.Corrupt, and
+// for a model that contains code: see CheckExec.
 func (s *Scorer) Score(dst *Scores, rows *batch.CSR, probabilities bool) error {
+	return s.ScoreContext(context.Background(), dst, rows, probabilities)
+}
+
+// ScoreContext is Score with a context, whose end stops the wait for a model's code. Other models ignore it.
+func (s *Scorer) ScoreContext(ctx context.Context, dst *Scores, rows *batch.CSR, probabilities bool) error {
 	s.reset(dst, rows)
+	if s.Output == Named {
+		return s.scoreNamed(ctx, dst, rows)
+	}
 	return s.parameters.with(s.centers.Apply(rows), func(rows *batch.CSR, weights []float32) { s.score(dst, rows, weights, probabilities) })
 }
 

@@ -15,6 +15,7 @@ type Scores struct {
 	Classes       []int              // one for each row
 	Probabilities []float32          // [rows, classes]
 	Vectors       []float64          // [rows, Scorer.Dim]
+	Named         [][]float32        // for each of Scorer.Outputs, [rows, elements]
 	Items         [][]Recommendation // a list for each row
 	// NoExponent writes large numbers as 1202228.4, not as 1.2022284e+06. Score resets it.
 	NoExponent bool

@@ -1,0 +1,90 @@
+package predict
+
+import (
+	"context"
+	"errors"
+
+	"parley/internal/param"
+	"parley/internal/rows/batch"
+)
+
+// ErrExecNotAllowed is wrapped by the error of every use of a model that would run its code without AllowExec.
+var ErrExecNotAllowed = errors.New("the model contains code")
+
+// program is a model whose code runs in model processes.
+type program interface {
+	Start(ctx context.Context) error
+	Outputs(ctx context.Context, rows *batch.CSR) ([][]float32, error)
+	Loss(ctx context.Context, rows *batch.CSR, seed uint64) (float64, error)
+	Close()
+}
+
+// openProgram prepares a model that is the user's own program. It runs none of its code.
+func (s *Scorer) openProgram() (err error) {
+	module := s.Job.Model.Module
+	if module == nil || module.Encoding == nil || len(module.Outputs) == 0 {
+		return param.Errorf(param.Corrupt, "%s: model.json does not describe the model's inputs and outputs: "+
+			"train the model again", s.Stored.Dir())
+	}
+	s.Output = Named
+	s.Outputs = module.Outputs
+	return param.Errorf(param.Invalid, "%s: this build cannot run a model of the kind %s", s.Stored.Dir(), s.Stored.Kind)
+}
+
+func (s *Scorer) print(line string) {
+	if s.OnPrint != nil {
+		s.OnPrint(line)
+	}
+}
+
+// AllowExec gives consent to running the code that the model contains. It does nothing for a model without code. It must
+// be called before the Scorer is shared, and the caller must then call Close.
+func (s *Scorer) AllowExec() { s.allowsExec = true }
+
+// CheckExec returns a param.Invalid error that wraps ErrExecNotAllowed if the model contains code, and AllowExec has not
+// been called.
+func (s *Scorer) CheckExec() error {
+	if s.Output != Named || s.allowsExec {
+		return nil
+	}
+	return param.Errorf(param.Invalid, "%s: %w, which would run on this machine with your permissions: "+
+		"add --allow-exec if you trust its author", s.Stored.Dir(), ErrExecNotAllowed)
+}
+
+// Start starts the first process of a model that contains code, so that a fault such as a missing interpreter shows
+// before the first prediction. Calling it is optional. It does nothing for other models.
+func (s *Scorer) Start(ctx context.Context) error {
+	if err := s.CheckExec(); err != nil || s.program == nil {
+		return err
+	}
+	return s.program.Start(ctx)
+}
+
+// Loss returns the mean loss of one batch of good rows, as the model's own code computes it in eval mode. seed seeds the
+// random numbers that the code may draw. Output must be Named.
+func (s *Scorer) Loss(ctx context.Context, rows *batch.CSR, seed uint64) (float64, error) {
+	if s.program == nil {
+		return 0, param.Errorf(param.Invalid, "a %s model has no loss function of its own", s.Stored.Kind)
+	}
+	if err := s.CheckExec(); err != nil {
+		return 0, err
+	}
+	return s.program.Loss(ctx, rows, seed)
+}
+
+// Close ends the processes of a model that contains code, and removes its temporary files. Predictions fail from then
+// on. It does nothing for other models, or if s is nil, and may be called more than once.
+func (s *Scorer) Close() {
+	if s != nil && s.program != nil {
+		s.program.Close()
+	}
+}
+
+// scoreNamed sets dst.Named.
+func (s *Scorer) scoreNamed(ctx context.Context, dst *Scores, rows *batch.CSR) (err error) {
+	if err := s.CheckExec(); err != nil {
+		return err
+	}
+	dst.Named, err = s.program.Outputs(ctx, rows)
+	return err
+}
