@@ -38,6 +38,8 @@ const (
 	Projection Kind = "projection"
 	// Completion is some tokens of a document, predicted from the others.
 	Completion Kind = "completion"
+	// Batches is a loss that a user's own model computes for whole batches.
+	Batches Kind = "batches"
 )
 
 // Summary holds the sufficient statistics of the metrics of some rows. Kind says which fields are
@@ -411,6 +413,8 @@ func (s *Summary) Metrics() map[string]float64 {
 		put("precision", precision, 1)
 		put("recall", recall, 1)
 		put("f1", f1, 1)
+	case Batches:
+		put("loss", s.Loss, s.Weight)
 	case Grades:
 		return s.Groups.Metrics()
 	case Projection:

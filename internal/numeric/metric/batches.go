@@ -1,0 +1,12 @@
+package metric
+
+// AddBatch adds a batch of which only the mean loss is known, as with a user's own model. The loss of a row may depend on
+// the other rows of its batch, so the batches and not the rows count as independent for LossError.
+func (s *Summary) AddBatch(rows int, meanLoss float64) {
+	s.become(Batches)
+	weight := float64(rows)
+	s.Rows += int64(rows)
+	s.Weight += weight
+	s.Loss += float64(weight * meanLoss)
+	s.Spread.add(spreadOf(float64(weight*weight), meanLoss))
+}
