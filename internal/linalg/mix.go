@@ -9,6 +9,15 @@ func Mix(z uint64) uint64 {
 	return z ^ (z >> 31)
 }
 
+// Shuffle puts the items in a random order that depends only on their number, and returns them (Fisher and Yates).
+func Shuffle[T any](items []T) []T {
+	for i := range items {
+		k := Mix(uint64(i)) % uint64(i+1)
+		items[i], items[k] = items[k], items[i]
+	}
+	return items
+}
+
 // HashedNormal returns an approximately standard normal number for a key and a pass: the scaled sum of four
 // uniform ones.
 func HashedNormal(seed, round uint64, key uint32) float64 {

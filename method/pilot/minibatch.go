@@ -84,7 +84,7 @@ func (r *run) fitRows(rows []batch.Row) []float32 {
 	var b batch.Block
 	for round := range r.perEpoch * r.job.Run.Epochs {
 		if round%r.perEpoch == 0 {
-			rows = shuffled(rows)
+			rows = linalg.Shuffle(slices.Clone(rows))
 		}
 		clear(sums)
 		clear(touched)

@@ -1,8 +1,6 @@
 package pilot
 
 import (
-	"slices"
-
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
@@ -51,7 +49,7 @@ func newSubsample(p *plan.Plan, sampled *batch.CSR) *subsample {
 	n := min(sampled.Rows(), int(min(affordable, max(enoughRows, rowsPerKey*float64(stats.Used)*width))))
 
 	rows := &batch.CSR{Offsets: []uint32{0}}
-	for _, i := range shuffled(buffer.Sequence[int](sampled.Rows()))[:n] {
+	for _, i := range linalg.Shuffle(buffer.Sequence[int](sampled.Rows()))[:n] {
 		if batch.Weight(sampled.Weights, i) > 0 {
 			columns, values, _ := sampled.Known(i, int(p.Train.Columns))
 			rows.AddRow(sampled, i, columns, values)
@@ -75,14 +73,4 @@ func (s *subsample) split(fold int) (train, validation []batch.Row) {
 		}
 	}
 	return train, validation
-}
-
-// shuffled returns a copy of the items in a random order that depends only on their number.
-func shuffled[T any](items []T) []T {
-	items = slices.Clone(items)
-	for i := range items {
-		k := linalg.Mix(uint64(i)) % uint64(i+1)
-		items[i], items[k] = items[k], items[i]
-	}
-	return items
 }

@@ -85,12 +85,7 @@ func (s *Sample) newKeyScreen() *keyScreen {
 	}
 	pairs := len(x.columns) * (len(x.columns) - 1) / 2
 	x.rows = min(max(screenBudget*n/pairs, leastScreenRows), mostScreenRows, n)
-	x.shuffled = make([]int, n)
-	for i := range n {
-		at := linalg.Mix(uint64(i)) % uint64(i+1)
-		x.shuffled[i] = x.shuffled[at]
-		x.shuffled[at] = i
-	}
+	x.shuffled = linalg.Shuffle(buffer.Sequence[int](n))
 	x.latest, x.unexplained = make([]int32, values(x.columns[0])), make([]float64, len(s.Columns))
 	some := x.newRuns([][]int{x.shuffled[:min(n, mostScreenRows)]})
 	for _, column := range x.columns {
