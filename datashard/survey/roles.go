@@ -133,7 +133,8 @@ func (c *Column) mayRiseWith(exposure *Column) bool {
 	const leastShare, standardErrors = 0.2, 3
 	var rows, exposures, counts, squares [2]float64
 	for _, row := range c.sample.present() {
-		x, y, half := exposure.sample.numbers[row], c.sample.numbers[row], 0
+		x, y := exposure.sample.numbers[row], c.sample.numbers[row]
+		half := 0
 		if x > exposure.Numbers.Quartiles[1] {
 			half = 1
 		}

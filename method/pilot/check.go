@@ -31,7 +31,8 @@ type comparison struct {
 
 // check adds a warning or the attainable gain to found. own is the fit of the job's mini-batch optimizer, or nil.
 func (c comparison) check(ctx context.Context, own *fit, found *plan.SampleStatistics) error {
-	p, rows := c.plan, c.rows
+	p := c.plan
+	rows := c.rows
 	if p.Job.Run.Stop != nil { // the job keeps the model of its best epoch, which the pilot does not know
 		return nil
 	}
@@ -52,7 +53,8 @@ func (c comparison) check(ctx context.Context, own *fit, found *plan.SampleStati
 	if own == nil {
 		own = best.penalized(&p.Job.Model)
 	}
-	gain, shortfall := null.mean()-best.losses.mean(), own.losses.mean()-best.losses.mean()
+	gain := null.mean() - best.losses.mean()
+	shortfall := own.losses.mean() - best.losses.mean()
 	overfits := own.trainingLoss() < best.trainingLoss()
 	switch {
 	case overfits: // the cost of overfitting falls in proportion to the rows
@@ -84,7 +86,8 @@ func fitReference(ctx context.Context, p *plan.Plan, rows *subsample) (*fit, err
 	if j.Model.Kind == "" {
 		return nil, nil
 	}
-	j.Model.L1, j.Model.L2, j.Model.RawPenalty, j.Model.PenalizeBias = 0, 0, false, false
+	j.Model.L1, j.Model.L2 = 0, 0
+	j.Model.RawPenalty, j.Model.PenalizeBias = false, false
 	j.Optimizer = job.Optimizer{Kind: "adam", Rate: 0.03, Beta1: 0.9, Beta2: 0.999, Epsilon: 1e-8}
 	j.Run.ResolvedRun = job.ResolvedRun{Rules: j.Run.Rules}
 	j.Run.Epochs = referenceEpochs
@@ -93,7 +96,8 @@ func fitReference(ctx context.Context, p *plan.Plan, rows *subsample) (*fit, err
 	j.Run.Batch = int(p.TrainRows)/referenceRounds + 1
 	j.Open = &job.AutoSettings{Rules: job.OpenRules, Given: true, L2: true, Rate: true}
 	train, stats := *p.Train, *p.Train.Statistics
-	train.Statistics, stats.RateFactor = &stats, 0 // that factor is for the job's own optimizer
+	train.Statistics = &stats
+	stats.RateFactor = 0 // that factor is for the job's own optimizer
 	p = plan.New(&j, &train)
 	completed, _ := choice.Of(nil, p)
 	first, err := newProblem(p.For(completed), rows).train(ctx, 1)

@@ -68,7 +68,9 @@ func newProblem(p *plan.Plan, rows *subsample) *problem {
 
 // weighClasses multiplies the weights of the rows by those of model.class_weight.
 func (x *problem) weighClasses() {
-	byClass, labels, rows := x.plan.ClassWeights(), x.plan.Train.LabelValues(), x.standardized
+	byClass := x.plan.ClassWeights()
+	labels := x.plan.Train.LabelValues()
+	rows := x.standardized
 	if byClass == nil {
 		return
 	}

@@ -82,7 +82,8 @@ func (c *cellSpan) scanQuoted(text []byte, quotes Quotes) int {
 		c.end = c.close(text)
 	}
 	if c.end < 0 {
-		c.end, c.stop, c.fault = len(text), len(text), unclosed
+		c.end, c.stop = len(text), len(text)
+		c.fault = unclosed
 	}
 	return c.end + 1
 }

@@ -175,7 +175,9 @@ func (f *FirstLine) numbersColumns() bool {
 func (r headSample) excludes(i int, text string) bool {
 	// Without a single unique value among so many, the chance of a new one is below 5% (Good and Turing).
 	const leastRows = 20
-	counts, total, digits := map[string]int{}, 0, !hasDigit(text)
+	counts := map[string]int{}
+	total := 0
+	digits := !hasDigit(text)
 	for value := range r.values(i) {
 		counts[value]++
 		total++

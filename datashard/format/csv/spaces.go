@@ -87,7 +87,8 @@ func (l *Layout) skipComments(text []byte, begin int, cut bool) int {
 		return begin
 	}
 	l.Next = afterComments(text, begin)
-	rows, header := sample(text[l.Next:], l.Dialect, cut, sampleRows), l.Next
+	rows := sample(text[l.Next:], l.Dialect, cut, sampleRows)
+	header := l.Next
 	if len(rows) == 0 || rows[1:].isHeader(rows[0], false) {
 		return header
 	}

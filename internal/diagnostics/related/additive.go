@@ -115,7 +115,9 @@ func (f *foldTerm) fit(residuals []float64, training int) {
 func validate(terms []term, targets [][]float64, foldOf []int, folds int) [][]float64 {
 	const sweeps, mostRows = 2, 5000
 	unseen := buffer.Map(targets, func(target []float64) []float64 { return make([]float64, len(target)) })
-	model, rows, residuals := make([]foldTerm, len(terms)), make([]int, 0, len(foldOf)), []float64(nil)
+	model := make([]foldTerm, len(terms))
+	rows := make([]int, 0, len(foldOf))
+	var residuals []float64
 	for fold := range folds {
 		rows = rows[:0]
 		for row := 0; row < len(foldOf); row += 1 + len(foldOf)/mostRows {

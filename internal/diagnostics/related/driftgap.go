@@ -13,7 +13,9 @@ func (c Column) present() []float64 { return slices.DeleteFunc(slices.Clone(c.Nu
 
 // isSorted reports whether the rows are in ascending or descending order of a number.
 func (c Column) isSorted() bool {
-	rises, falls, present, last := false, false, 0, math.NaN()
+	rises, falls := false, false
+	present := 0
+	last := math.NaN()
 	for _, x := range c.Numbers {
 		rises, falls = rises || x > last, falls || x < last
 		if rises && falls {
@@ -54,7 +56,9 @@ func (s *Sample) withoutOutliers() *Sample {
 // driftGap predicts the latest rows in random folds, and from the earlier rows alone.
 func (s *Sample) driftGap(column int) (least *Gap) {
 	const rowsPerBin, manyPeriods = 25, 10
-	n, others, leastShare := len(s.Labels), s.termsWithout(column), 0.12
+	n := len(s.Labels)
+	others := s.termsWithout(column)
+	leastShare := 0.12
 	if len(slices.Compact(s.Columns[column].present())) < manyPeriods { // these may as well be the levels of an experiment
 		leastShare *= 2
 	}

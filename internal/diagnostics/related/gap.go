@@ -148,12 +148,14 @@ func (g *Gap) Cause(names []string) string {
 	if last := len(names) - 1; last > 0 {
 		name, values = strings.Join(names[:last], ", ")+" and "+names[last], "known combinations"
 	}
-	relation, known, unknown := "the rows of one "+name+" have similar labels", values, "new ones"
+	relation := "the rows of one " + name + " have similar labels"
+	known, unknown := values, "new ones"
 	switch {
 	case g.Compete:
 		return "the rows of one " + name + " have labels that exclude each other"
 	case g.Drift:
-		relation, known, unknown = "the rows are in the order of "+name+", and change with it", "known periods", "later ones"
+		relation = "the rows are in the order of " + name + ", and change with it"
+		known, unknown = "known periods", "later ones"
 	case g.hidden:
 		relation = "the rows of one " + name + " share an effect that other columns do not explain"
 	case g.GivesAway:

@@ -90,7 +90,8 @@ func (g *Groups) Determines(other *Groups) bool { return g.agreement(other, leas
 // Recur reports whether the rows from an index on are in the groups of earlier rows at least half as often as the
 // earlier rows are in those of each other.
 func (g *Groups) Recur(from int) bool {
-	earlier, known, alone := make([]int, len(g.sizes)), 0, 0
+	earlier := make([]int, len(g.sizes))
+	known, alone := 0, 0
 	for row, group := range g.of {
 		if row < from {
 			earlier[group]++
