@@ -11,7 +11,8 @@ import (
 )
 
 // EnoughGain is the share of a pilot fit's gain over the null model below which a job's settings get a warning. The job
-// should keep 80% of the default job's gain, and a pilot fit gains a little less than that job.
+// should keep 80% of the default job's gain, and a pilot fit gains a little less than that job. So does the first trial of
+// a family in model selection, which uses the same share.
 const EnoughGain = 0.87
 
 // PoorSettings returns the warning for a completed job whose settings give only a share of the attainable gain over the

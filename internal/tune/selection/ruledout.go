@@ -3,18 +3,14 @@ package selection
 import (
 	"slices"
 
+	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/job"
 )
 
 // A key such as model.l1 suits only some families. This file finds out whether that has cost the user a better model.
 
-const (
-	// A job should keep 80% of the default job's gain over a constant. The first trial of a family gains less than its
-	// job would, so the chosen model needs enoughGain of that.
-	enoughGain = 0.87
-	// A shortfall counts from clearErrors standard errors.
-	clearErrors = 2
-)
+// A shortfall counts from clearErrors standard errors.
+const clearErrors = 2
 
 // ruledOut tries the families that the user's training settings have excluded, without these settings. It returns the
 // first that is far better than the chosen entry, or nil.
@@ -50,7 +46,7 @@ func (s *search) fallsShort(chosen, rival *entry) (share float64, short bool) {
 		// The credits of a contest are guesses, which may spare the user a warning, but must not cause one.
 		lead := float64(min(d.gain, s.contest(chosen, rival).gain) * d.loss)
 		doubt, gain := float64(clearErrors*d.standardError*d.loss), float64(null.gain*null.loss)
-		allowed := float64((1 - enoughGain) * gain)
+		allowed := float64((1 - selfcheck.EnoughGain) * gain)
 		if gain > 0 && lead > max(allowed, doubt) {
 			return max(0, 1-lead/gain), true
 		}
