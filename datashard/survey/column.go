@@ -411,10 +411,7 @@ func (c *columnAccumulator) decide() coltype.CategoryStats {
 		c.reading = r
 	}
 	// A label has no label to tell codes from quantities, and a classifier would not have so many classes.
-	r, mayBeCodes := c.profile.BesideMarkers(c.schemaType, names)
-	if c.reading == cell.AsCategory && r != cell.Undecided && (!mayBeCodes || c.isLabel) {
-		c.reading, c.marked = r, true
-	}
+	c.reading, c.marked = c.profile.WithMarkers(c.reading, c.schemaType, names, c.isLabel)
 	if r := c.digitTimes(names); r != cell.Undecided {
 		c.reading = r
 	}

@@ -17,13 +17,7 @@ import (
 
 // inferType returns the reading of an inferred column, and whether that takes its markers for missing values.
 func inferType(p *coltype.Profile, kind cell.Reading, names coltype.CategoryStats) (r cell.Reading, marked bool) {
-	if r = p.Decide(kind, names); r != cell.AsCategory {
-		return r, false
-	}
-	if other, mayBeCodes := p.BesideMarkers(kind, names); other != cell.Undecided && !mayBeCodes {
-		return other, true
-	}
-	return r, false
+	return p.WithMarkers(p.Decide(kind, names), kind, names, false)
 }
 
 // markedColumns returns the inferred columns whose type rests on their markers, and those with many markers. Other

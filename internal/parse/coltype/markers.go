@@ -63,6 +63,20 @@ func (n *CategoryStats) addMarkers(markers, rows int64) {
 	}
 }
 
+// WithMarkers revises the reading that was decided for a column. A categorical one gets the reading of BesideMarkers,
+// and marked says that its markers are then missing values. Integers that may be codes stay categorical, unless they are
+// known to be quantities.
+func (p *Profile) WithMarkers(decided, kind cell.Reading, names CategoryStats, quantities bool) (r cell.Reading, marked bool) {
+	if decided != cell.AsCategory {
+		return decided, false
+	}
+	r, mayBeCodes := p.BesideMarkers(kind, names)
+	if r == cell.Undecided || mayBeCodes && !quantities {
+		return decided, false
+	}
+	return r, true
+}
+
 // BesideMarkers returns the reading of a column that Decide finds categorical, if its other cells than a few markers
 // are many different numbers or times. Otherwise it returns cell.Undecided. mayBeCodes says that the numbers are
 // integers which recur as codes do, so that only the label can tell.
