@@ -2,7 +2,8 @@
 //
 // [Open] loads a model written by parley train. [Model.Predict] takes a raw [Row], applies the same feature
 // transform as in training, and returns exactly what parley predict prints for that row. [Model.Recommend] does the
-// same for parley recommend.
+// same for parley recommend. A model of the kind custom contains code: open it with [OpenWith], and call
+// [Model.PredictNamed].
 //
 // A Model is safe for concurrent use. Predicting [Sparse], [Dense] and [Text] rows of numbered features does not
 // allocate, except for neural networks.
@@ -18,18 +19,14 @@ import (
 	"parley/predict"
 )
 
-// Model is a trained model. It needs no closing, and its files may be renamed or deleted. A model of more than 2²⁴
-// parameters is mapped into memory: if its files are overwritten, predictions return an error.
+// Model is a trained model. It needs no closing unless it contains code, and its files may be renamed or deleted. A model
+// of more than 2²⁴ parameters is mapped into memory: if its files are overwritten, predictions return an error.
 type Model struct{ m *predict.Model }
 
 // Open loads the model in dir, which is a job's output directory or its model subdirectory. It verifies the
-// checksums of all files.
+// checksums of all files. A model that contains code needs [OpenWith].
 func Open(dir string) (*Model, error) {
-	m, err := predict.Open(dir)
-	if err != nil {
-		return nil, err
-	}
-	return &Model{m}, nil
+	return OpenWith(dir, Options{})
 }
 
 // Kind returns model.kind of the job, such as "logistic".
@@ -77,6 +74,9 @@ func (m *Model) Predict(row Row) (p Prediction, err error) {
 	}
 	if m.m.Output == predict.Items {
 		return p, fmt.Errorf("an %s model ranks items: use Recommend", m.Kind())
+	}
+	if m.m.Output == predict.Named {
+		return p, fmt.Errorf("this %s model predicts %s: use PredictNamed", m.Kind(), m.m.DescribeOutput())
 	}
 	err = m.score(row, false, func(s *predict.Scores) {
 		if m.m.Output == predict.Class || s.Decided() {

@@ -15,7 +15,8 @@ type Row interface{ isRow() }
 
 // Fields is a row of a table, by the names of its columns. Values are strings, numbers, bools, time.Time, or
 // pointers to them. nil and NaN are missing values. A map[string]any has nested fields, such as user.age,
-// a slice of numbers is a vector, and a []string has the tags of a text field.
+// a slice of numbers is a vector, and a []string has the tags of a text field. A list of ids for a custom model is a
+// slice of strings or integers.
 // All of [Model.Fields] must be there, except the exposure. Others are ignored.
 type Fields map[string]any
 
@@ -85,6 +86,10 @@ func (c *scratch) fields(m *predict.Model, prefix string, row map[string]any) {
 				continue
 			}
 		}
+		if v := reflect.ValueOf(value); v.Kind() == reflect.Slice && m.TakesArray(c.name) {
+			c.list(v)
+			continue
+		}
 		if tags, ok := value.([]string); ok && m.TakesTags(c.name) {
 			value = strings.Join(tags, "|")
 		}
@@ -94,6 +99,19 @@ func (c *scratch) fields(m *predict.Model, prefix string, row map[string]any) {
 		}
 		c.rows.Set(c.name, cell)
 	}
+}
+
+// list sets the field c.name to a list of ids.
+func (c *scratch) list(v reflect.Value) {
+	for i := range v.Len() {
+		element := v.Index(i).Interface()
+		cell, ok := c.cell(reflect.ValueOf(element))
+		if !ok {
+			c.rows.Reject("field %q has an element of type %T: give strings or integers", c.name, element)
+		}
+		c.rows.AddElement(cell)
+	}
+	c.rows.SetArray(c.name)
 }
 
 // members returns the fields of a nested row, or the elements of a slice by their positions.

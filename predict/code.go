@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
+	"parley/internal/usermodel"
 )
 
 // ErrExecNotAllowed is wrapped by the error of every use of a model that would run its code without AllowExec.
-var ErrExecNotAllowed = errors.New("the model contains code")
+var ErrExecNotAllowed = errors.New("the model contains code, which would run with your permissions: " +
+	"add --allow-exec if you trust its author")
 
 // program is a model whose code runs in model processes.
 type program interface {
@@ -28,6 +31,7 @@ func (s *Scorer) openProgram() (err error) {
 	}
 	s.Output = Named
 	s.Outputs = module.Outputs
+	s.quotedOutputs = quoteAll(buffer.Map(s.Outputs, func(o usermodel.Output) string { return o.Name }))
 	return param.Errorf(param.Invalid, "%s: this build cannot run a model of the kind %s", s.Stored.Dir(), s.Stored.Kind)
 }
 
@@ -47,8 +51,7 @@ func (s *Scorer) CheckExec() error {
 	if s.Output != Named || s.allowsExec {
 		return nil
 	}
-	return param.Errorf(param.Invalid, "%s: %w, which would run on this machine with your permissions: "+
-		"add --allow-exec if you trust its author", s.Stored.Dir(), ErrExecNotAllowed)
+	return param.Errorf(param.Invalid, "%s: %w", s.Stored.Dir(), ErrExecNotAllowed)
 }
 
 // Start starts the first process of a model that contains code, so that a fault such as a missing interpreter shows

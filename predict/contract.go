@@ -113,10 +113,11 @@ func (m *Model) checkInputs(old *Model) (added []feature.Input, err error) {
 	return added, m.checkNesting(added, old)
 }
 
-// check returns an error if an input of a new model is a number or time that clients send with another type or format.
+// check returns an error if an input of a new model is a number, time or list that clients send with another type or format.
 func (c *inputContract) check(in feature.Input) error {
 	switch sent, ok := c.sent[in.Name]; {
-	case !ok || in.Type != "number" && in.Type != "time": // any value can be read as a category
+	case !ok:
+	case in.Type != "number" && in.Type != "time" && in.Type != listType && sent.Type != listType: // any single value can be read as a category
 	case in.Type != sent.Type:
 		return fmt.Errorf("its field %q has type %s, but in the served model it has type %s", in.Name, in.Type, sent.Type)
 	case in.Written != sent.Written:

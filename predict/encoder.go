@@ -64,6 +64,7 @@ type RowEncoder struct {
 	sparse      sparseBuffer
 	requests    requestBuffer
 	text        []byte // the cells of the batch
+	array       []byte // the values that AddElement has got, each after a comma
 	encoded     batch.CSR
 	maxRowBytes int // the size limit of a row
 	unseen      *feature.UnseenCounter
@@ -104,6 +105,7 @@ func (s *Schema) Rows() *RowEncoder {
 	r := s.pool.Get().(*RowEncoder)
 	r.first, r.count, r.begin, r.added = 0, 0, 0, 0
 	r.fault, r.unknown, r.text = "", r.unknown[:0], r.text[:0]
+	r.array = r.array[:0]
 	r.OnIgnored = nil
 	r.sparse.row = sparseRowForm{}
 	r.requests = requestBuffer{}

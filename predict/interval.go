@@ -13,7 +13,7 @@ func (s *Scorer) CheckInterval(level float64) error {
 	switch c := s.Stored.Intervals; {
 	case !(level > 0 && level <= conformal.MaxLevel):
 		return param.Errorf(param.Invalid, "the interval is %v: give a coverage above 0 and up to %v, such as 0.9", level, conformal.MaxLevel)
-	case !s.Job.Model.IsRegression():
+	case s.Output == Named || !s.Job.Model.IsRegression():
 		return param.Errorf(param.Invalid, "intervals require a regression, but this %s model predicts %s: omit the interval", s.Stored.Kind, s.DescribeOutput())
 	case s.Job.IsStream():
 		return param.Errorf(param.Invalid, "the model of a stream has no intervals: train on files, with data.holdout=0.2")

@@ -5,6 +5,9 @@
 // with the input Schema. Its RowEncoder takes raw rows cell by cell, and applies the same parsers and feature
 // transform as training.
 //
+// A model of the kind custom contains its user's code. Opening it runs none of that. Predicting does, in model processes,
+// and fails unless Scorer.AllowExec has been called. Scorer.Close ends these processes.
+//
 // A Scorer and a Model are safe for concurrent use; Scores and a RowEncoder are not.
 package predict
 
@@ -35,7 +38,11 @@ func New(stored *artifact.Model) (*Model, error) {
 	if err != nil {
 		return nil, err
 	}
-	return scorer.WithSchema()
+	m, err := scorer.WithSchema()
+	if err != nil {
+		scorer.Close()
+	}
+	return m, err
 }
 
 // WithSchema reads the model's input schema, and returns a Model that predicts from raw rows.
@@ -70,6 +77,9 @@ func Open(path string) (*Model, error) {
 		}
 		if Stamp(path) == before {
 			return m, err
+		}
+		if m != nil {
+			m.Close()
 		}
 	}
 	return nil, param.Errorf(param.Retryable, "%s: the model files changed while they were read: retry when they are complete", path)

@@ -40,6 +40,7 @@ type Schema struct {
 	firstID   int             // the feature id of the first column
 	hashBits  int
 	vw        bool
+	hasArrays bool      // see HasArrays
 	pool      sync.Pool // holds released RowEncoders
 
 	// These are nil unless events is set.
@@ -62,6 +63,7 @@ func newSchema(stored *artifact.Model, j *job.Job) (*Schema, error) {
 	if s.Sparse {
 		s.describeSparse(stored, j)
 	}
+	s.hasArrays = hasLists(s.Inputs)
 	s.offset = columnName(j.Data.Offset)
 	s.indexInputs(slices.Concat(stored.TableColumns, j.Data.Train.Columns))
 	s.inputContract = newInputContract(s.Inputs, s.columns, j.Data.Train.Columns)

@@ -50,7 +50,8 @@ type Scorer struct {
 	// Scorer is used.
 	OnPrint func(line string)
 
-	program             program // nil unless Output is Named, and then model is nil
+	program             program  // nil unless Output is Named, and then model is nil
+	quotedOutputs       []string // the names of Outputs in JSON
 	allowsExec          bool
 	model               trainer.Model
 	classifier          models.Classifier  // nil unless each class has a probability
@@ -117,7 +118,7 @@ func (s *Scorer) DescribeOutput() string {
 	case s.Output == Vector:
 		return fmt.Sprintf("a vector of %d %ss", s.Dim, s.Component)
 	case s.Output == Named:
-		return "named outputs"
+		return describeOutputs(s.Outputs)
 	case s.Output == Items:
 		return "the best items for a user"
 	case s.Job.Model.RowLoss().Ranks:
@@ -198,6 +199,7 @@ func (s *Scorer) ScoreProbabilities(dst *Scores, rows *batch.CSR) error {
 func (s *Scorer) reset(dst *Scores, rows *batch.CSR) {
 	*dst = Scores{Numbers: dst.Numbers[:0], Classes: dst.Classes[:0], Vectors: dst.Vectors[:0], Probabilities: dst.Probabilities[:0],
 		Rows: rows.Rows(), output: s.Output, threshold: s.Threshold, offset: s.Stored.LabelOffset, names: s.Classes, quoted: s.quoted,
-		quotedNames: s.quotedNames, calibration: s.Stored.Intervals, horizons: dst.horizons[:0]}
+		quotedNames: s.quotedNames, calibration: s.Stored.Intervals, horizons: dst.horizons[:0],
+		outputs: s.Outputs, quotedOutputs: s.quotedOutputs}
 	dst.setHorizons(rows)
 }

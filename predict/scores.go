@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"parley/internal/numeric/conformal"
+	"parley/internal/usermodel"
 )
 
 // Scores are the predictions for a batch of rows. The next Score reuses their memory.
@@ -30,6 +31,8 @@ type Scores struct {
 	offset        float64  // the label offset, which is added to each number
 	names, quoted []string // the labels of the classes, as plain text and as JSON
 	quotedNames   []string // Scorer.ClassNames as JSON
+	outputs       []usermodel.Output
+	quotedOutputs []string // their names as JSON
 }
 
 // classify sets the class of each row by comparing its margin with the decision threshold.
@@ -83,7 +86,8 @@ func part[T any](all []T, i, parts int) []T {
 	return all[i*n : (i+1)*n]
 }
 
-// Overflow returns the first row whose prediction is infinite or NaN, or -1 if there is none.
+// Overflow returns the first row whose prediction is infinite or NaN, or -1 if there is none. Named outputs have
+// CheckNamed instead.
 func (s *Scores) Overflow() int {
 	return max(overflow(s.Numbers, s.Rows), overflow(s.Probabilities, s.Rows), overflow(s.Vectors, s.Rows))
 }
@@ -99,6 +103,8 @@ func overflow[T float32 | float64](all []T, rows int) int {
 // AppendText appends a row's prediction as plain text. Probabilities take the place of the class, if they were asked for.
 func (s *Scores) AppendText(dst []byte, row int, separator byte) []byte {
 	switch {
+	case s.output == Named:
+		return s.appendAllValues(dst, row, separator)
 	case s.output == Vector:
 		return appendNumbers(dst, s.Vector(row), separator)
 	case len(s.Probabilities) > 0:
@@ -109,9 +115,11 @@ func (s *Scores) AppendText(dst []byte, row int, separator byte) []byte {
 	return append(dst, s.Class(row)...)
 }
 
-// AppendValue appends a row's prediction as JSON: a number, a label, or an array.
+// AppendValue appends a row's prediction as JSON: a number, a label, an array, or an object with the named outputs.
 func (s *Scores) AppendValue(dst []byte, row int) []byte {
 	switch s.output {
+	case Named:
+		return s.appendNamed(dst, row)
 	case Vector:
 		return append(s.AppendText(append(dst, '['), row, ','), ']')
 	case Class:

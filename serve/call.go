@@ -54,8 +54,21 @@ var calls = sync.Pool{New: func() any {
 	return c
 }}
 
-// predict handles a prediction request.
-func (s *Server) predict(w http.ResponseWriter, q *http.Request, m *servedModel, v *version, read requestParser) error {
+// predict handles a prediction request for a model. name and number are those of find.
+func (s *Server) predict(w http.ResponseWriter, q *http.Request, name, number string, read requestParser) error {
+	for {
+		m, v, err := s.find(name, number)
+		if err != nil {
+			return err
+		}
+		if v.hold() {
+			defer v.release()
+			return s.predictWith(w, q, m, v, read)
+		}
+	}
+}
+
+func (s *Server) predictWith(w http.ResponseWriter, q *http.Request, m *servedModel, v *version, read requestParser) error {
 	began := time.Now()
 	v.identify(w.Header())
 	if s.rate != nil && !s.rate.AllowN(began, 1) {
@@ -199,6 +212,12 @@ func (c *call) score(features *batch.CSR, err error) error {
 		c.version.Recommend(&c.scores, c.sink.Rows, c.top, c.includeSeen)
 		return c.each(c, features)
 	}
+	if c.version.Output == predict.Named {
+		if err := c.scoreNamed(features); err != nil {
+			return err
+		}
+		return c.each(c, features)
+	}
 	if row, err := predict.CheckValues(c.version.Stored, features); err != nil {
 		return fmt.Errorf("row %d: %w", int(features.FirstRow)+row+1, err)
 	}
@@ -238,6 +257,7 @@ func (c *call) release() {
 	}
 	if cap(c.body) <= keptBytes && c.bytes()+c.recording.bytes() <= 2*keptBytes {
 		c.scores.Items = nil
+		c.scores.Named = nil
 		*c = call{body: c.body[:0], outputs: c.outputs[:0], scores: c.scores, sink: decode.Sink{End: c.sink.End},
 			recording: c.recording}
 		calls.Put(c)

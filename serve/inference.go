@@ -50,7 +50,7 @@ func inference(c *call, q *http.Request) error {
 		return err
 	}
 	c.source = decode.Tensors(request.inputs, binary)
-	return errors.Join(c.readParameters(request.parameters, clientParameters), c.addTensorOutputs(request.id.String(), outputNames(request.outputs)))
+	return errors.Join(c.readParameters(request.parameters, clientParameters), c.addTensorOutputs(request.id.String(), c.version.outputNames(request.outputs)))
 }
 
 var inferenceKeys = []string{"id", "inputs", "outputs", "parameters", "model_name", "model_version"}
@@ -60,16 +60,17 @@ var clientParameters = []string{"binary_data_output", "content_type", "headers",
 	"sequence_id", "sequence_start", "sequence_end"}
 
 // outputNames returns the requested outputs.
-func outputNames(c jsonl.Cursor) (wanted []signature) {
+func (v *version) outputNames(c jsonl.Cursor) (wanted []signature) {
+	most := max(len(signatures), len(v.Outputs))
 	if c.Peek() == '[' {
-		for c.Enter(); len(wanted) <= len(signatures) && c.More(); c.Skip() { // one more is enough to reject the request
+		for c.Enter(); len(wanted) <= most && c.More(); c.Skip() { // one more is enough to reject the request
 			wanted = append(wanted, signature(c.Member("name").String()))
 		}
 	}
-	if wanted == nil {
-		return signatures[:1]
+	if wanted != nil {
+		return wanted
 	}
-	return wanted
+	return buffer.Map(v.outputTensors(prediction), func(t tensor) signature { return signature(t.Name) })
 }
 
 // maxIDBytes bounds the ID of a request, which the response echoes.
@@ -91,13 +92,20 @@ func (c *call) addTensorOutputs(id string, wanted []signature) error {
 	head += `"outputs":[`
 	for i, s := range wanted {
 		t, tail := c.version.outputTensor(c.version.resolve(s)), "]}"
-		if len(t.Shape) > 1 {
-			tail = "," + strconv.Itoa(t.Shape[1]) + tail
+		for _, length := range slices.Backward(t.Shape[1:]) {
+			tail = "," + strconv.Itoa(length) + tail
 		}
 		if i == len(wanted)-1 {
 			tail += "]" + jsonEnd
 		}
-		if err := c.addOutput(s, inTensor, head+`{"name":"`+t.Name+`","datatype":"`+t.Datatype+`","data":[`, tail); err != nil {
+		head += `{"name":` + string(appendJSON(nil, t.Name)) + `,"datatype":"` + t.Datatype + `","data":[`
+		var err error
+		if c.version.Output == predict.Named {
+			err = c.addNamedOutput(t.Name, inTensor, head, tail)
+		} else {
+			err = c.addOutput(s, inTensor, head, tail)
+		}
+		if err != nil {
 			return err
 		}
 		head = ","
@@ -120,6 +128,9 @@ func (v *version) inputTensors() (tensors []tensor) {
 		if in.Type == "number" || isList && in.Name == predict.WeightsField.String() {
 			t.Datatype = "FP64"
 		}
+		if v.takesIntegers(in.Name) {
+			t.Datatype = "INT64"
+		}
 		if isList {
 			t.Shape = append(t.Shape, -1)
 		}
@@ -133,8 +144,19 @@ func (v *version) inputTensors() (tensors []tensor) {
 		})
 }
 
+// outputTensors returns the tensors of a signature. Only named outputs have more than one.
+func (v *version) outputTensors(s signature) []tensor {
+	if v.Output == predict.Named {
+		return v.namedTensors()
+	}
+	return []tensor{v.outputTensor(s)}
+}
+
+// outputTensor returns the tensor that a request names.
 func (v *version) outputTensor(s signature) tensor {
-	switch {
+	switch k := v.OutputIndex(string(s)); {
+	case k >= 0:
+		return v.namedTensors()[k]
 	case s != prediction && !s.isBound() || v.Output == predict.Class:
 		return tensor{string(s), "BYTES", []int{-1}}
 	case v.Output == predict.Vector:
@@ -148,7 +170,7 @@ func inferenceMetadata(name string, v *version) object {
 	var outputs []tensor
 	for _, s := range v.signatures() {
 		if s != explanation {
-			outputs = append(outputs, v.outputTensor(s))
+			outputs = append(outputs, v.outputTensors(s)...)
 		}
 	}
 	return object{"name": name, "versions": []string{v.String()}, "platform": "parley", "inputs": v.inputTensors(), "outputs": outputs}

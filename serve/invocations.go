@@ -23,11 +23,7 @@ func (s *Server) invoke(w http.ResponseWriter, q *http.Request) error {
 		}
 		name = s.models[0].name
 	}
-	m, v, err := s.find(name, "")
-	if err != nil {
-		return err
-	}
-	return s.predict(w, q, m, v, invocations)
+	return s.predict(w, q, name, "", invocations)
 }
 
 // invocations implements the MLflow and SageMaker API.

@@ -48,6 +48,9 @@ func (v *version) check(s signature) error {
 	switch {
 	case !slices.Contains(signatures[:], s):
 		return fmt.Errorf("unknown signature or output %.40q: use one of %q", s, v.signatures())
+	case s != prediction && v.Output == predict.Named:
+		return fmt.Errorf("%s does not apply to this %s model, which predicts %s: request the prediction",
+			s, v.Stored.Kind, v.DescribeOutput())
 	case s == recommendations && v.Output != predict.Items:
 		return fmt.Errorf("recommendations require an als model, but this %s model predicts %s: request the prediction", v.Stored.Kind, v.DescribeOutput())
 	case s != recommendations && v.Output == predict.Items:
@@ -81,6 +84,7 @@ const (
 type output struct {
 	signature signature
 	layout    layout
+	named     int // the position of the one named output that it has, or -1 if it has the whole result
 	text      []byte
 	tail      string // what follows the rows; in a tensor, it follows the row count of the shape
 }
@@ -101,10 +105,16 @@ func (c *call) addOutput(s signature, l layout, head, tail string) error {
 	if c.hasOutput(s) {
 		return fmt.Errorf("the output %s is requested twice: remove one", s)
 	}
+	c.appendOutput(s, l, head, tail)
+	return nil
+}
+
+// appendOutput is addOutput without the checks.
+func (c *call) appendOutput(s signature, l layout, head, tail string) *output {
 	c.outputs = slices.Grow(c.outputs, 1)[:len(c.outputs)+1]
 	o := &c.outputs[len(c.outputs)-1]
-	*o = output{signature: s, layout: l, text: append(o.text[:0], head...), tail: tail}
-	return nil
+	*o = output{signature: s, layout: l, named: -1, text: append(o.text[:0], head...), tail: tail}
+	return o
 }
 
 func (c *call) hasOutput(s signature) bool {
@@ -144,6 +154,12 @@ func (c *call) writeRow(o *output, features *batch.CSR, row int) error {
 			return err
 		}
 		o.text = append(o.text, text...)
+	case o.named >= 0 && o.layout == inTensor:
+		o.text = s.AppendValues(o.text, o.named, row, ',')
+	case o.named >= 0:
+		o.text = s.AppendOutput(o.text, o.named, row)
+	case c.version.Output == predict.Named && o.layout == inLines:
+		o.text = s.AppendValue(o.text, row)
 	case o.signature == lowerBound:
 		lower, _ := s.Bounds(row)
 		o.text = s.AppendNumber(o.text, lower)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parley/internal/feature"
+	"parley/internal/usermodel"
 )
 
 //go:embed web
@@ -39,19 +40,20 @@ func sendFile(w http.ResponseWriter, name string) error {
 
 // modelInfo is the description of a model in /v1/models, from which the web page is built.
 type modelInfo struct {
-	Kind       string      `json:"kind"`
-	Version    int         `json:"version"`
-	Published  int         `json:"published_version,omitempty"`
-	Since      time.Time   `json:"since"`
-	SHA256     string      `json:"model_sha256"`
-	Answers    string      `json:"answers"`
-	Classes    []string    `json:"classes,omitempty"`
-	Inputs     []inputInfo `json:"inputs"`
-	Order      []string    `json:"order"`
-	Signatures []signature `json:"signatures"`
-	Refused    *string     `json:"refused,omitempty"`
-	Corpus     *corpusInfo `json:"corpus,omitempty"`
-	Shadow     *modelInfo  `json:"shadow,omitempty"`
+	Kind       string             `json:"kind"`
+	Version    int                `json:"version"`
+	Published  int                `json:"published_version,omitempty"`
+	Since      time.Time          `json:"since"`
+	SHA256     string             `json:"model_sha256"`
+	Answers    string             `json:"answers"`
+	Classes    []string           `json:"classes,omitempty"`
+	Inputs     []inputInfo        `json:"inputs"`
+	Outputs    []usermodel.Output `json:"outputs,omitempty"`
+	Order      []string           `json:"order"`
+	Signatures []signature        `json:"signatures"`
+	Refused    *string            `json:"refused,omitempty"`
+	Corpus     *corpusInfo        `json:"corpus,omitempty"`
+	Shadow     *modelInfo         `json:"shadow,omitempty"`
 }
 
 type inputInfo struct {
@@ -76,7 +78,7 @@ func (s *Server) catalog() any {
 func (w *reloadingModel) info() *modelInfo {
 	v := w.current.Load()
 	a := &modelInfo{Kind: v.Stored.Kind, Version: v.number, Since: v.since, SHA256: v.Stored.SHA256(), Answers: v.DescribeOutput(), Classes: v.Classes,
-		Published: v.Published, Order: v.Order(), Signatures: v.signatures(), Refused: w.rejected.Load()}
+		Outputs: v.Outputs, Published: v.Published, Order: v.Order(), Signatures: v.signatures(), Refused: w.rejected.Load()}
 	baseline := baselineOf(v.Stored)
 	for _, in := range v.Inputs {
 		a.Inputs = append(a.Inputs, inputInfo{in, in.Known, typicalValue(in, baseline[in.Name])})

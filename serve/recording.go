@@ -123,6 +123,8 @@ func (c *call) appendPrediction(dst []byte, row int) []byte {
 	answer := c.recording.answers[0].of(row)
 	isValue := o.signature == prediction && o.layout != inLines && c.interval == 0 && !s.Decided()
 	switch kind := c.version.Output; {
+	case kind == predict.Named: // nested, since an output may be named like any key of the record
+		return s.AppendValue(append(dst, key...), row)
 	case o.signature == recommendations, isValue && kind == predict.Number,
 		isValue && o.layout == inArray && kind == predict.Vector:
 		return append(append(dst, key...), answer...)

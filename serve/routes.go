@@ -122,11 +122,7 @@ func (s *Server) describe(response func(name string, v *version) object) handler
 // predictions responds with predictions of the model named in the path.
 func (s *Server) predictions(read requestParser) handler {
 	return post(func(w http.ResponseWriter, q *http.Request) error {
-		m, v, err := s.find(q.PathValue("name"), q.PathValue("version"))
-		if err != nil {
-			return err
-		}
-		return s.predict(w, q, m, v, read)
+		return s.predict(w, q, q.PathValue("name"), q.PathValue("version"), read)
 	})
 }
 

@@ -88,7 +88,7 @@ type Server struct {
 	recorder *record.Recorder // nil without a record
 }
 
-// New loads the models.
+// New loads the models. The caller closes the Server.
 func New(ctx context.Context, config Config) (*Server, error) {
 	s := &Server{config: config, memory: memoryBudget{most: 4 * int64(config.Limits.Body)}, shadows: make(chan *call, shadowQueue),
 		medium: make(chan struct{}, 4*runtime.GOMAXPROCS(0)),
@@ -105,13 +105,14 @@ func New(ctx context.Context, config Config) (*Server, error) {
 	}
 	for _, entry := range config.Models {
 		m, err := s.load(ctx, entry)
-		if err != nil {
-			return nil, err
-		}
-		if s.named(m.name) != nil {
-			return nil, param.Errorf(param.Invalid, "two models are named %s: give them distinct names, as in other=%s", m.name, entry.Loader)
+		if err == nil && s.named(m.name) != nil {
+			err = param.Errorf(param.Invalid, "two models are named %s: give them distinct names, as in other=%s", m.name, entry.Loader)
 		}
 		s.models = append(s.models, m)
+		if err != nil {
+			s.Close()
+			return nil, err
+		}
 	}
 	return s, nil
 }

@@ -8,6 +8,7 @@ import (
 	"math"
 	"time"
 
+	"parley/internal/linalg"
 	"parley/internal/rows/batch"
 	"parley/predict"
 )
@@ -36,6 +37,11 @@ func (s *recordedPredictions) add(scores *predict.Scores) {
 	if len(scores.Classes) == 0 {
 		for row := range scores.Numbers {
 			s.numbers = append(s.numbers, scores.Number(row))
+		}
+	}
+	for row := 0; scores.Named != nil && row < scores.Rows; row++ {
+		for k := range scores.Named {
+			s.numbers = linalg.AppendDoubles(s.numbers, scores.Values(k, row))
 		}
 	}
 	for _, x := range scores.Vectors {
@@ -72,7 +78,7 @@ func (s *Server) runShadows(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case c := <-s.shadows:
-			c.ctx, c.version, c.deadline = ctx, c.model.shadow.current.Load(), time.Now().Add(s.config.Limits.Time)
+			c.ctx, c.version, c.deadline = ctx, c.model.shadow.hold(), time.Now().Add(s.config.Limits.Time)
 			if err := c.run((*call).compareWithLive, false); err != nil && ctx.Err() == nil {
 				c.model.metrics.shadow.failed.Inc()
 				if time.Since(warned) > time.Minute {
@@ -80,6 +86,7 @@ func (s *Server) runShadows(ctx context.Context) {
 					s.config.Logger.Warn("the shadow model failed on a request that the live model served", "model", c.model.name, "error", err)
 				}
 			}
+			c.version.release()
 			c.release()
 		}
 	}

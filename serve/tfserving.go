@@ -23,6 +23,9 @@ func tfServing(c *call, _ *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if e.columns && e.signature == prediction && c.version.Output == predict.Named {
+		return c.addNamedColumns()
+	}
 	if e.columns {
 		return c.addOutput(e.signature, inArray, `{"outputs":[`, jsonEnd)
 	}
@@ -81,7 +84,7 @@ func tfStatus(name string, v *version) object {
 func tfMetadata(name string, v *version) object {
 	all := object{}
 	for _, s := range v.signatures() {
-		def := object{"inputs": tfTensors(v.inputTensors()...), "outputs": tfTensors(v.outputTensor(s)), "method_name": "tensorflow/serving/predict"}
+		def := object{"inputs": tfTensors(v.inputTensors()...), "outputs": tfTensors(v.outputTensors(s)...), "method_name": "tensorflow/serving/predict"}
 		if s != prediction {
 			all[string(s)] = def
 		}
@@ -94,7 +97,7 @@ func tfMetadata(name string, v *version) object {
 }
 
 func tfTensors(tensors ...tensor) object {
-	all, types := object{}, map[string]string{"FP64": "DT_DOUBLE", "BYTES": "DT_STRING"}
+	all, types := object{}, map[string]string{"FP32": "DT_FLOAT", "FP64": "DT_DOUBLE", "INT64": "DT_INT64", "BYTES": "DT_STRING"}
 	for _, t := range tensors {
 		dimensions := buffer.Map(t.Shape, func(n int) object { return object{"size": strconv.Itoa(n), "name": ""} })
 		all[t.Name] = object{"name": t.Name, "dtype": types[t.Datatype], "tensor_shape": object{"dim": dimensions, "unknown_rank": false}}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -28,6 +29,7 @@ type Loader interface {
 	// Stamp returns a string that changes whenever the model's files do.
 	Stamp(ctx context.Context) (string, error)
 	// Load reads the current model and verifies its checksums. The error is require.ErrUnmet if it fails a requirement.
+	// The server closes the model.
 	Load(ctx context.Context) (Loaded, error)
 }
 
@@ -46,6 +48,7 @@ type version struct {
 	Loaded
 	number int
 	since  time.Time
+	calls  *sync.RWMutex // each call has a read lock; nil unless the model contains code
 
 	documents *corpus.Snapshot // nil without a corpus
 	readAt    time.Time        // when these were read
@@ -105,15 +108,15 @@ type reloadingModel struct {
 	allowNewFields bool // as in Config
 }
 
-// load loads the first version of a model, and of its shadow.
+// load loads the first version of a model, and of its shadow. The caller closes the result, even after an error.
 func (s *Server) load(ctx context.Context, e Entry) (*servedModel, error) {
 	m := &servedModel{live: &reloadingModel{loader: e.Loader, allowNewFields: s.config.AllowNewFields}}
 	if _, err := m.live.update(ctx); err != nil {
-		return nil, err
+		return m, err
 	}
 	first := m.live.current.Load()
 	if m.name = cmp.Or(e.Name, first.Job.Name); strings.Trim(m.name, ".") == "" || strings.ContainsAny(m.name, "/:?#%") {
-		return nil, param.Errorf(param.Invalid, "%q is not valid in a URL path: give the model a name, as in name=%s", m.name, e.Loader)
+		return m, param.Errorf(param.Invalid, "%q is not valid in a URL path: give the model a name, as in name=%s", m.name, e.Loader)
 	}
 	m.metrics, m.live.metrics = s.metrics.ofModel(m.name), s.metrics.ofVersions(m.name, "live")
 	if first.Corpus != nil {
@@ -127,10 +130,10 @@ func (s *Server) load(ctx context.Context, e Entry) (*servedModel, error) {
 		allowNewFields: s.config.AllowNewFields}
 	m.metrics.shadow = s.metrics.ofShadow(m.name)
 	if _, err := m.shadow.update(ctx); err != nil {
-		return nil, err
+		return m, err
 	}
 	if err := m.shadow.current.Load().inherit(first, s.config.AllowNewFields); err != nil {
-		return nil, param.Errorf(param.Invalid, "%s cannot be the shadow of %s: %w", e.Shadow, m.name, err)
+		return m, param.Errorf(param.Invalid, "%s cannot be the shadow of %s: %w", e.Shadow, m.name, err)
 	}
 	return m, nil
 }
@@ -220,20 +223,35 @@ func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 		freeMemory() // free an earlier version that a slow request kept alive at the last reload
 	}
 	loaded, err := w.loader.Load(ctx)
-	if err == nil || param.KindOf(err) == param.Corrupt || errors.Is(err, require.ErrUnmet) { // other errors may be transient
+	isFinal := param.KindOf(err) == param.Corrupt || errors.Is(err, require.ErrUnmet) || errors.Is(err, predict.ErrExecNotAllowed)
+	if err == nil || isFinal { // other errors may be transient
 		w.stamp = stamp
 	}
 	if err != nil {
 		return false, err
 	}
+	swapped, err = w.replace(ctx, old, loaded)
+	if now := w.current.Load(); now == nil || now.Model != loaded.Model {
+		loaded.Close()
+	} else if old != nil {
+		old.retire()
+	}
+	return swapped, err
+}
+
+// replace serves a model in place of old, unless it is incompatible or the same. old is nil for the first version.
+func (w *reloadingModel) replace(ctx context.Context, old *version, loaded Loaded) (swapped bool, err error) {
 	next := &version{Loaded: loaded, number: 1, since: time.Now()}
+	if loaded.Output == predict.Named {
+		next.calls = new(sync.RWMutex)
+	}
 	if old != nil {
 		if err := next.inherit(old, w.allowNewFields); err != nil {
 			return false, fmt.Errorf("it is incompatible: %w. Serve it under another name, or restart parley serve", err)
 		}
 		next.number += old.number
 	}
-	if err := warmUp(next.Model); err != nil {
+	if err := warmUp(ctx, next.Model); err != nil {
 		return false, err
 	}
 	if old != nil && sameModel(old.Model, next.Model) {
@@ -254,10 +272,13 @@ func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 }
 
 // warmUp initializes what the first request would wait for, and checks that the model's output is finite.
-func warmUp(m *predict.Model) error {
+func warmUp(ctx context.Context, m *predict.Model) error {
 	m.Rows().Release()
 	if m.Output == predict.Items { // which was prepared and checked when it was opened
 		return nil
+	}
+	if m.Output == predict.Named { // no row is known to be valid for it
+		return m.Start(ctx)
 	}
 	var scores predict.Scores
 	if err := m.Score(&scores, &batch.CSR{Labels: []float32{0}, Offsets: []uint32{0, 0}}, true); err != nil {

@@ -23,6 +23,9 @@ func (a allowExec) apply(scorer *predict.Scorer) error {
 	if a {
 		scorer.AllowExec()
 	}
-	scorer.OnPrint = func(line string) { display.Fprintf(os.Stderr, "model: %s\n", line) }
+	scorer.OnPrint = printOfModel
 	return scorer.CheckExec()
 }
+
+// printOfModel shows a line that a model's code has printed.
+func printOfModel(line string) { display.Fprintf(os.Stderr, "model: %s\n", line) }

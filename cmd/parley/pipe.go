@@ -71,6 +71,11 @@ type pipeModels map[int]*pipeModel
 
 // serve answers requests until the input ends, or a model cannot be loaded.
 func (models pipeModels) serve(in *bufio.Reader, out *json.Encoder) error {
+	defer func() {
+		for _, m := range models {
+			m.Close()
+		}
+	}()
 	for {
 		line, err := in.ReadBytes('\n')
 		if err != nil {
@@ -88,6 +93,9 @@ func (models pipeModels) serve(in *bufio.Reader, out *json.Encoder) error {
 			}
 		}
 		for _, number := range r.Release {
+			if m := models[number]; m != nil {
+				m.Close()
+			}
 			delete(models, number)
 		}
 		if models[r.Model] == nil {
@@ -105,6 +113,9 @@ func (models pipeModels) serve(in *bufio.Reader, out *json.Encoder) error {
 
 // answer scores the streams in parallel.
 func (m *pipeModel) answer(r *pipeRequest, streams [][]byte) *pipeResponse {
+	if m.Output == predict.Named { // only the ordinary command has the consent to run a model's code
+		return nil
+	}
 	m.readers = buffer.Resize(m.readers, len(streams))
 	parts, errs := make([]pipePart, len(streams)), make([]error, len(streams))
 	parallel.Do(len(parts), math.MaxInt32, func(i int) { parts[i], errs[i] = m.score(r, i, streams[i]) })

@@ -21,6 +21,7 @@ per line:
                  tab-separated, in the order of the labels in model.json
   fm, mlp,       as the kind that is named like their loss, and as linear for squared and mse
   wide_deep
+  custom         a table with the model's outputs by name
 
 With --json each line is an object: {"prediction": NUMBER or LABEL}. --probabilities adds
 "probabilities", keyed by label. Without --json, control characters in a label are escaped, as in
@@ -36,6 +37,11 @@ with a null prediction and the reason in the column error. A directory, or an s3
 parts and then _manifest.json. The output appears only when it is complete. With --cluster the
 trainers share the work, and write the same bytes.
 
+A custom model contains code, which runs only with --allow-exec. With --cluster, the agents need
+that flag too. Its output is always a table, with a column for each output in place of prediction,
+and with --json an object for each row. An array is a list in Parquet, Arrow and jsonl, and the
+columns NAME.0, NAME.1 and so on in csv and tsv.
+
 Labels in the input are ignored. Unknown features and unseen categories are ignored and counted.
 Rows without any value are predicted and counted. If PATH is -, rows are read from standard input.
 
@@ -44,6 +50,7 @@ not found, or the rows cannot be read; 3 cluster unreachable.`,
 		Example: `  parley predict runs/a9a a9a.t.svm.zst --out predictions.txt
   parley predict runs/a9a 'new/*.svm.gz' | head
   parley predict runs/prices houses.csv --interval 0.9
+  parley predict runs/interest visits.parquet --allow-exec --keep user --out scores.parquet
   zcat new.svm.gz | parley predict runs/a9a -
   parley predict runs/churn customers.csv --keep id,day --explain 3 --out scores.parquet
   parley predict runs/churn s3://lake/customers/ --keep id --out s3://lake/scores/ --cluster parley:7700`,
@@ -51,6 +58,7 @@ not found, or the rows cannot be read; 3 cluster unreachable.`,
 		ValidArgsFunction: completeArgs(directories, anyFile),
 	}
 	f.add(c)
+	f.allowExec.add(c)
 	c.Flags().BoolVar(&f.Probabilities, "probabilities", false, "print the probabilities of all classes instead of the label (softmax, mlp); in a table, add a column for each class")
 	c.Flags().BoolVar(&f.JSON, "json", false, "print one JSON object per line")
 	c.Flags().IntVar(&f.Explain, "explain", 0, "add the `N` features that contribute most to each prediction")

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"parley/internal/job"
+	"parley/predict"
 	"parley/predict/scoring"
 )
 
@@ -51,22 +52,47 @@ func (f *scoreFlags) namesDirectory() bool {
 // chooseFormat completes the options from the name of the output.
 func (f *scoreFlags) chooseFormat() error {
 	f.Directory = f.namesDirectory()
-	name := strings.ToLower(path.Base(f.out))
-	compression := path.Ext(name)
-	if !slices.Contains(compressions, compression) {
-		compression = ""
-	}
-	named, err := f.namedFormat(strings.TrimSuffix(name, compression))
+	name, compression := f.outName()
+	named, err := f.namedFormat(name)
 	if err != nil {
 		return err
 	}
 	if !f.wantsTable() && !f.Directory && !isBinaryFormat(named) {
 		f.Format = scoring.Lines
-		if compression != "" {
-			warnf("--out %s gets plain text, since only a table is compressed: add --out-format csv for that", f.out)
-		}
 		return nil
 	}
+	return f.chooseTable(named, compression)
+}
+
+// fitFormat completes chooseFormat once the model is known. Named outputs are always a table, since bare lines would lose
+// the names.
+func (f *scoreFlags) fitFormat(scorer *predict.Scorer) error {
+	if f.Format != scoring.Lines {
+		return nil
+	}
+	name, compression := f.outName()
+	if scorer.Output == predict.Named {
+		f.Format = ""
+		named, _ := f.namedFormat(name) // chooseFormat has checked it
+		return f.chooseTable(named, compression)
+	}
+	if compression != "" {
+		warnf("--out %s gets plain text, since only a table is compressed: add --out-format csv for that", f.out)
+	}
+	return nil
+}
+
+// outName returns the name of the output in lower case and without the extension of a compression, and that extension.
+func (f *scoreFlags) outName() (name, compression string) {
+	name = strings.ToLower(path.Base(f.out))
+	if compression = path.Ext(name); !slices.Contains(compressions, compression) {
+		return name, ""
+	}
+	return strings.TrimSuffix(name, compression), compression
+}
+
+// chooseTable sets the format of a table. named is the result of namedFormat.
+func (f *scoreFlags) chooseTable(named, compression string) error {
 	fallback := "csv"
 	if f.JSON {
 		fallback = "jsonl"

@@ -34,6 +34,7 @@ type scoreFlags struct {
 	out        string
 	maxBadRows int64
 	task       taskFlags
+	allowExec  allowExec
 	// prepare, if not nil, completes the options and the input once the model is known to fit them.
 	prepare func(*cobra.Command, *predict.Scorer) error
 }
@@ -64,7 +65,6 @@ func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
 	if err := cmp.Or(f.chooseFormat(), f.check(), access.CheckNotInput("--out", f.out, data)); err != nil {
 		return exit.With(exit.Usage, err)
 	}
-	f.ForPeople = f.out == "" && terminalWidth() > 0 && !f.JSON && f.Format != "jsonl"
 	model, release := f.task.pin(c.Context(), model)
 	defer release()
 	scorer, done, err := storage.OpenScorer(c.Context(), model)
@@ -72,7 +72,11 @@ func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
 		return err
 	}
 	defer done()
-	err = f.Check(scorer)
+	if err := f.fitFormat(scorer); err != nil {
+		return exit.With(exit.Usage, err)
+	}
+	f.ForPeople = f.out == "" && terminalWidth() > 0 && !f.JSON && f.Format != "jsonl"
+	err = cmp.Or(f.Check(scorer), f.allowExec.apply(scorer))
 	if err == nil && f.prepare != nil {
 		err = f.prepare(c, scorer)
 	}
@@ -229,7 +233,8 @@ func (f *scoreFlags) scoreOnCluster(ctx context.Context, remote *node.Remote, co
 	f.Claim = claim
 	options, _ := json.Marshal(f.Options) // Check has rejected a threshold that is not finite
 	models := []job.TaskModel{offline.TaskModel(scorer.Stored, model, f.rows.Input)}
-	j, err := f.task.job(job.Task{Kind: command, Models: models, Options: options, NoRows: f.lacksRows()}, f.rows, f.out)
+	j, err := f.task.job(job.Task{Kind: command, Models: models, Options: options, NoRows: f.lacksRows(),
+		AllowExec: bool(f.allowExec)}, f.rows, f.out)
 	if err != nil {
 		return nil, err
 	}

@@ -33,6 +33,7 @@ type serveOptions struct {
 	require, rows    []string
 	watch            time.Duration
 	allowNewFields   bool
+	allowExec        allowExec
 	limits           serve.Limits
 	body             sizeValue
 	recordDir        string
@@ -56,6 +57,9 @@ It implements three standard inference APIs, and a few routes of its own:
   POST /v2/models/NAME/infer     the Open Inference Protocol (Triton, KServe)
   GET  /                         a web page for trying out a row
   GET  /v1/models, /metrics, /readyz
+
+A custom model contains code, which runs only with --allow-exec. The flag also covers shadows, and
+every version that --watch finds later. The prediction of such a model has its outputs by name.
 
 On a non-loopback address it uses HTTPS and requires a token, as cluster nodes do. On SIGTERM or
 Ctrl-C it completes the requests in flight, writes the rest of --record, and exits.
@@ -93,6 +97,7 @@ func (o *serveOptions) register(c *cobra.Command) {
 		"and load them, such as 10s (default: never)")
 	f.BoolVar(&o.allowNewFields, "allow-new-fields", false, "accept new versions and shadows that need more fields "+
 		"than the first version; where a request lacks such a field, it is a missing value")
+	o.allowExec.add(c)
 	f.StringArrayVar(&o.models, "model", nil, "`[NAME=]MODEL` to serve, like a positional argument; for containers whose command line must end in serve, as on SageMaker")
 	completeFlag(c, "model", directories)
 	f.StringArrayVar(&o.shadows, "shadow", nil, "`[NAME=]MODEL` to run as a shadow of model NAME: it receives the same rows, and /metrics reports how the predictions differ")
@@ -176,6 +181,7 @@ func (o *serveOptions) run(ctx context.Context, args []string) (err error) {
 	if err != nil {
 		return err
 	}
+	defer server.Close()
 	l, err := net.Listen("tcp", o.bind)
 	if err != nil {
 		return exit.Usagef("%w: choose another address with --http", err)

@@ -53,9 +53,10 @@ func (o *serveOptions) entries(args []string, remote *node.Remote) ([]serve.Entr
 	entries := make([]serve.Entry, len(args))
 	for i := range entries {
 		entries[i] = serve.Entry{Name: names[i], Loader: loader.Loader{Store: remote, Path: paths[i], Corpus: corpora[i], Warn: printWarning,
-			Keep: kept[i], Cache: cache, Require: required[i], RequireData: rows[i]}}
+			Keep: kept[i], Cache: cache, Require: required[i], RequireData: rows[i],
+			AllowExec: bool(o.allowExec), Print: printOfModel}}
 		if shadows[i] != "" {
-			entries[i].Shadow = loader.Loader{Store: remote, Path: shadows[i]}
+			entries[i].Shadow = loader.Loader{Store: remote, Path: shadows[i], AllowExec: bool(o.allowExec), Print: printOfModel}
 		}
 	}
 	return entries, nil

@@ -16,6 +16,8 @@ type Task struct {
 	Options json.RawMessage `json:"options"` // of the kind
 	// NoRows says that the task needs only its model. The source of the job is empty.
 	NoRows bool `json:"no_rows,omitempty"`
+	// AllowExec is the user's consent to running the code that the models contain. Each agent must allow that too.
+	AllowExec bool `json:"allow_exec,omitempty"`
 }
 
 // TaskModel is a model that every trainer of a task reads.

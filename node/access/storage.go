@@ -94,15 +94,19 @@ func (s *Storage) OpenModel(ctx context.Context, path string) (m *artifact.Model
 	return m, done, nil
 }
 
-// OpenScorer reads a model, which may be at a URL. Its files are there until done is called.
+// OpenScorer reads a model, which may be at a URL. Its files are there until done is called, which also
+// closes the scorer.
 func (s *Storage) OpenScorer(ctx context.Context, path string) (scorer *predict.Scorer, done func(), err error) {
-	m, done, err := s.OpenModel(ctx, path)
+	m, release, err := s.OpenModel(ctx, path)
 	if err != nil {
 		return nil, nil, err
 	}
 	if scorer, err = predict.NewScorer(m); err != nil {
-		done()
+		release()
 		return nil, nil, err
 	}
-	return scorer, done, nil
+	return scorer, func() {
+		scorer.Close()
+		release()
+	}, nil
 }

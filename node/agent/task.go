@@ -33,12 +33,14 @@ type taskState struct {
 type taskModel struct {
 	*artifact.Model
 	input    offline.Input
-	cleanups []func() // remove its local copy and its pin
+	scorer   *predict.Scorer // set when the task is made
+	cleanups []func()        // remove its local copy and its pin
 }
 
 // close releases the models.
 func (t *taskState) close() {
 	for _, m := range t.models {
+		m.scorer.Close()
 		for _, cleanup := range m.cleanups {
 			cleanup()
 		}
@@ -145,24 +147,43 @@ func (w *jobData) newTask(j *job.Job, data []*offline.Dataset) (offline.Task, er
 	case "predict", "transform", "recommend":
 		return w.scoringTask(j, data[0])
 	case "evaluate":
-		return evaluationTask(w.ctx, j, data)
+		return w.evaluationTask(j, data)
 	}
 	return nil, param.Errorf(param.Invalid, "this node cannot run parley %s as a job: upgrade it", j.Task.Kind)
 }
 
-func evaluationTask(ctx context.Context, j *job.Job, data []*offline.Dataset) (offline.Task, error) {
+// taskScorer returns the scorer of one of a task's models. Its code may run only with the consent of both the user and
+// this node's operator, since anyone who can submit a job can claim the first.
+func (w *jobData) taskScorer(j *job.Job, i int) (_ *predict.Scorer, err error) {
+	m := &w.task.models[i]
+	m.scorer.Close() // of an attempt that has failed
+	if m.scorer, err = predict.NewScorer(m.Model); err != nil {
+		return nil, err
+	}
+	if m.scorer.Output == predict.Named && !w.agent.config.Exec {
+		return nil, param.Errorf(param.Invalid, "the model contains code, and this node does not allow jobs to run any: "+
+			"start its agent with --allow-exec, or run parley %s without --cluster", j.Task.Kind)
+	}
+	if j.Task.AllowExec {
+		m.scorer.AllowExec()
+	}
+	m.scorer.OnPrint = func(line string) { w.agent.config.Logger.Info("the model printed", "line", line) }
+	return m.scorer, m.scorer.CheckExec()
+}
+
+func (w *jobData) evaluationTask(j *job.Job, data []*offline.Dataset) (offline.Task, error) {
 	var o evaluate.Options
 	if err := json.Unmarshal(j.Task.Options, &o); err != nil {
 		return nil, param.Errorf(param.Invalid, "the options of the task are malformed: %w", err)
 	}
-	model, err := predict.NewScorer(data[0].Model)
+	model, err := w.taskScorer(j, 0)
 	if err == nil && len(data) > 1 {
-		o.Against, err = predict.NewScorer(data[1].Model)
+		o.Against, err = w.taskScorer(j, 1)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return evaluate.NewTask(ctx, model, data, o)
+	return evaluate.NewTask(w.ctx, model, data, o)
 }
 
 func (w *jobData) scoringTask(j *job.Job, data *offline.Dataset) (offline.Task, error) {
@@ -170,7 +191,7 @@ func (w *jobData) scoringTask(j *job.Job, data *offline.Dataset) (offline.Task, 
 	if err != nil {
 		return nil, err
 	}
-	model, err := predict.NewScorer(w.task.models[0].Model)
+	model, err := w.taskScorer(j, 0)
 	if err != nil {
 		return nil, err
 	}

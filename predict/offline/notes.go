@@ -32,6 +32,9 @@ type Notes struct {
 
 	Unreadable feature.UnreadableCells `json:",omitempty"`
 
+	NotFinite      int64  `json:",omitempty"` // rows with a named output that is NaN or infinite
+	FirstNotFinite string `json:",omitempty"`
+
 	Swapped      int64       `json:",omitempty"` // bad rows with a date that is valid in the other order of day and month
 	FirstSwapped plan.BadRow `json:",omitzero"`
 
@@ -56,11 +59,15 @@ func NotesOf(m *artifact.Model, t *feature.Transform, b *Batch) Notes {
 	n.Lacking, n.Unreadable = b.Lacking, b.Unreadable
 	rows := &b.Features
 	unseen := t.NewUnseen()
+	hasColumns := !kind.Of(m.Kind).RunsCode // the rows of a user's model are words, as in usermodel.Encoding
 	for row := range rows.Rows() {
 		if b.BadRow(row) != nil {
 			continue
 		}
 		unseen.Add(rows, row)
+		if !hasColumns {
+			continue
+		}
 		known, _, unknown := rows.Known(row, int(m.Columns))
 		if n.Unknown += int64(unknown); len(known) == 0 {
 			n.Empty++
@@ -82,6 +89,8 @@ func (n *Notes) Add(next Notes) {
 		n.FirstSwapped = next.FirstSwapped
 	}
 	n.Omitted += next.Omitted
+	n.NotFinite += next.NotFinite
+	n.FirstNotFinite = cmp.Or(n.FirstNotFinite, next.FirstNotFinite)
 	n.Swapped, n.Huge = n.Swapped+next.Swapped, n.Huge+next.Huge
 	n.Lacking, n.Unreadable = addCounts(n.Lacking, next.Lacking), addCounts(n.Unreadable, next.Unreadable)
 	n.Bad, n.Blank, n.Empty, n.Unknown = n.Bad+next.Bad, n.Blank+next.Blank, n.Empty+next.Empty, n.Unknown+next.Unknown
@@ -216,6 +225,10 @@ func (n Notes) ValueWarnings(m *artifact.Model, t *feature.Transform) (lines []s
 		lines = append(lines, fmt.Sprintf("%d predictions are over %d times the largest training label, %.6g, since "+
 			"this loss multiplies the effects of unusual values: check these rows, or train with the squared loss",
 			n.Huge, HugeFactor, m.LargestLabel))
+	}
+	if n.NotFinite > 0 {
+		lines = append(lines, fmt.Sprintf("rows with outputs that are NaN or infinite: %d; the first is %s: "+
+			"check these rows for missing or extremely large values", n.NotFinite, n.FirstNotFinite))
 	}
 	for _, w := range n.Unreadable.Warnings() {
 		lines = append(lines, w.Message)

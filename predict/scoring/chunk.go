@@ -87,7 +87,7 @@ func (o *Options) newTableWriter(to *bytes.Buffer, fields []columnar.Field) (con
 	case "arrow":
 		return columnar.NewArrowWriter(to, columnar.Schema{Fields: fields})
 	}
-	return newTextWriter(to, o.Format, fields), nil
+	return newTextWriter(to, o.Format, fields, o.VectorColumn == ""), nil
 }
 
 // encode scores the rows of a chunk. Once they contradict the guess, it only collects their evidence.
@@ -109,13 +109,13 @@ func (s *scorer) encode(ctx context.Context, guess evidence, u offline.Unit) (c 
 	}
 	c = &chunk{summary: summary{Seen: guess.union(evidence{})}}
 	var scores predict.Scores
-	var huge int64
+	var scored offline.Notes
 	c.Notes, err = s.data.Read(ctx, u, func(b *offline.Batch) error {
 		s.observe(&c.Seen, b)
 		if !s.sameColumns(guess, c.Seen) {
 			return nil
 		}
-		if err := s.score(&scores, b, &huge); err != nil {
+		if err := s.score(ctx, &scores, b, &scored); err != nil {
 			return err
 		}
 		if err := rows.fill(ctx, b, &scores); err != nil {
@@ -127,7 +127,8 @@ func (s *scorer) encode(ctx context.Context, guess evidence, u offline.Unit) (c 
 		return w.Table(&rows.Batch)
 	})
 	err = errors.Join(err, w.Close())
-	c.data, c.Notes.Huge = out.Bytes(), huge
+	c.data = out.Bytes()
+	c.Notes.Add(scored)
 	return c, err
 }
 

@@ -37,6 +37,8 @@ func (s *scorer) outputFields(errors bool) (all []columnar.Field) {
 		number = float32Type
 	}
 	switch {
+	case s.model.Output == predict.Named:
+		all = s.namedFields()
 	case s.VectorColumn != "":
 		all = append(all, field(s.VectorColumn, columnar.Type{ID: columnar.VectorType}))
 	case s.Vectors:
@@ -64,7 +66,7 @@ func (s *scorer) outputFields(errors bool) (all []columnar.Field) {
 		all = append(all, field(fmt.Sprint("feature_", k+1), stringType), field(fmt.Sprint("contribution_", k+1), float32Type))
 	}
 	if errors {
-		all = append(all, field(errorColumn, stringType))
+		all = append(all, field(s.errorName(), stringType))
 	}
 	return all
 }
@@ -75,7 +77,7 @@ func (s *scorer) checkNames() error {
 	for _, k := range s.kept {
 		if slices.ContainsFunc(output, func(f columnar.Field) bool { return strings.EqualFold(f.Name, k.name) }) {
 			hint := ""
-			if strings.EqualFold(k.name, errorColumn) {
+			if strings.EqualFold(k.name, s.errorName()) {
 				hint = ", or set --max-bad-rows 0"
 			}
 			return param.Errorf(param.Invalid, "--keep %s: the output has a column of this name already: rename it in the data, or omit it%s", k.name, hint)
@@ -90,7 +92,7 @@ type tableBuilder struct {
 	s             *scorer
 	next          int // the column that gets the next cell
 	contributions []predict.Contribution
-	vector        []byte // scratch for a cell of Options.VectorColumn
+	vector        []byte // scratch for a cell with a vector
 }
 
 func newTableBuilder(s *scorer, e evidence) *tableBuilder {
@@ -129,6 +131,8 @@ func (t *tableBuilder) fill(ctx context.Context, b *offline.Batch, scores *predi
 
 func (t *tableBuilder) addPrediction(scores *predict.Scores, row int) {
 	switch s := t.s; {
+	case s.model.Output == predict.Named:
+		t.addNamed(scores, row)
 	case s.VectorColumn != "":
 		t.vector = appendFloat32s(t.vector[:0], scores.Vector(row))
 		t.Columns[t.next].AddText(t.vector)

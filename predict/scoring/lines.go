@@ -21,7 +21,7 @@ func BatchLines(model *predict.Model, b *offline.Batch, notes *offline.Notes, o 
 	if err := cmp.Or(o.Check(model.Scorer), undefined); err != nil {
 		return nil, err
 	}
-	return (&scorer{Options: o, model: model}).appendLines(nil, b, &notes.Huge)
+	return (&scorer{Options: o, model: model}).appendLines(context.Background(), nil, b, notes)
 }
 
 // BatchWarnings returns the warnings of [Write] for so many rows, none of them bad, given the sum of their notes.
@@ -33,18 +33,18 @@ func BatchWarnings(model *predict.Model, notes offline.Notes, rows int64, o Opti
 // encodeLines scores the rows of a chunk as bare lines.
 func (s *scorer) encodeLines(ctx context.Context, u offline.Unit) (c *chunk, err error) {
 	c = &chunk{data: make([]byte, 0, 12*u.Rows)}
-	var huge int64
+	var scored offline.Notes
 	c.Notes, err = s.data.Read(ctx, u, func(b *offline.Batch) (err error) {
-		c.data, err = s.appendLines(c.data, b, &huge)
+		c.data, err = s.appendLines(ctx, c.data, b, &scored)
 		return err
 	})
-	c.Notes.Huge = huge
+	c.Notes.Add(scored)
 	return c, err
 }
 
-func (s *scorer) appendLines(dst []byte, b *offline.Batch, huge *int64) ([]byte, error) {
+func (s *scorer) appendLines(ctx context.Context, dst []byte, b *offline.Batch, notes *offline.Notes) ([]byte, error) {
 	var scores predict.Scores
-	if err := s.score(&scores, b, huge); err != nil {
+	if err := s.score(ctx, &scores, b, notes); err != nil {
 		return nil, err
 	}
 	scores.NoExponent = s.ForPeople

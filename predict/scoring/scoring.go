@@ -84,6 +84,9 @@ func defaultMaxBadRows(rows int64) int64 { return min(max(1000, rows/100), rows/
 
 // Check returns an Invalid error if the options do not fit a model.
 func (o *Options) Check(s *predict.Scorer) error {
+	if s.Output == predict.Named {
+		return o.checkNamed(s)
+	}
 	if o.Interval != nil {
 		if err := s.CheckInterval(*o.Interval); err != nil {
 			return err
@@ -152,6 +155,9 @@ func newWriter(ctx context.Context, d *offline.Dataset, model *predict.Scorer, o
 	if err := o.Check(model); err != nil {
 		return nil, err
 	}
+	if err := model.CheckExec(); err != nil {
+		return nil, err
+	}
 	if o.Recommend != nil {
 		r, err := newRecommender(ctx, d, model.Recommender, o)
 		if err != nil {
@@ -205,7 +211,7 @@ func newScorer(d *offline.Dataset, model *predict.Scorer, o Options) (s *scorer,
 		return nil, err
 	}
 	s.chunks = s.units(s.chunkRows())
-	return s, s.checkNames()
+	return s, cmp.Or(s.checkOutputNames(), s.checkNames())
 }
 
 // chunkBytes is about the most that a chunk holds. batchBytes bounds the rows that are encoded at once, in several copies.
@@ -217,7 +223,7 @@ const maxChunkRows = 128 << 10
 // chunkRows returns the size of chunks, which are the row groups of Parquet, for rows of average width. Small
 // datasets have several for the sake of parallelism.
 func (s *scorer) chunkRows() int64 {
-	values := len(s.outputFields(false))
+	values := max(len(s.outputFields(false)), s.namedValues())
 	if s.VectorColumn != "" {
 		values = s.model.Dim
 	}
@@ -264,18 +270,19 @@ func (s *scorer) units(most int64) (units []offline.Unit) {
 	return append(units, u)
 }
 
-// score sets dst to the predictions for a batch, and adds to huge what offline.Notes.Huge counts.
-func (s *scorer) score(dst *predict.Scores, b *offline.Batch, huge *int64) error {
+// score sets dst to the predictions for a batch, and counts the unusual ones in notes.
+func (s *scorer) score(ctx context.Context, dst *predict.Scores, b *offline.Batch, notes *offline.Notes) error {
 	if s.Format == Lines && s.Probabilities && !s.JSON {
 		return s.model.ScoreProbabilities(dst, &b.Features)
 	}
-	if err := s.model.Score(dst, &b.Features, s.Probabilities); err != nil {
+	if err := s.model.ScoreContext(ctx, dst, &b.Features, s.Probabilities); err != nil {
 		return err
 	}
+	noteNotFinite(notes, b, dst)
 	limit := offline.HugeFactor * s.model.Stored.LargestLabel
 	for row, x := range dst.Numbers {
 		if 0 < limit && limit < float64(x) && b.BadRow(row) == nil {
-			*huge++
+			notes.Huge++
 		}
 	}
 	if s.Interval != nil {

@@ -19,10 +19,12 @@ import (
 type cellFormatter struct {
 	fields  []columnar.Field
 	scratch []byte
+	// arraysAreJSON says that the cells of columnar.VectorType are JSON already. Named outputs may have nested arrays.
+	arraysAreJSON bool
 }
 
-func newTextWriter(to io.Writer, format string, fields []columnar.Field) *convert.TextWriter {
-	f := &cellFormatter{fields: fields}
+func newTextWriter(to io.Writer, format string, fields []columnar.Field, arraysAreJSON bool) *convert.TextWriter {
+	f := &cellFormatter{fields: fields, arraysAreJSON: arraysAreJSON}
 	w := convert.NewTextWriter(to, format, namesOf(fields))
 	w.Value = f.appendText
 	if format == "jsonl" {
@@ -51,6 +53,9 @@ func (f *cellFormatter) appendText(dst []byte, i int, c *table.Column, row int) 
 func (f *cellFormatter) appendJSON(dst []byte, i int, c *table.Column, row int) (_ []byte, err error) {
 	if c.IsMissing(row) {
 		return append(dst, "null"...), nil
+	}
+	if f.arraysAreJSON && f.fields[i].Exact.ID == columnar.VectorType {
+		return append(dst, c.Cell(row)...), nil
 	}
 	f.scratch, err = f.appendText(f.scratch[:0], i, c, row)
 	if err != nil {

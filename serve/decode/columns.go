@@ -45,7 +45,7 @@ func (s *Sink) element(name []byte, c *jsonl.Cursor) {
 		s.Rows.BeginList(name)
 	}
 	switch {
-	case c.Peek() == '[' && !s.Model.ReadsWithin(name) && length(*c) == 1:
+	case c.Peek() == '[' && !s.Model.ReadsWithin(name) && !s.Model.TakesArray(name) && length(*c) == 1:
 		c.Enter()
 		c.More()
 		s.element(name, c)

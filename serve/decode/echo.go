@@ -177,6 +177,8 @@ func (e *Echo) instance(start, end jsonl.Cursor) {
 			e.key(start.Key())
 			e.value(&start)
 		}
+	case start.Peek() == '[' && onlyArray(e.model) != nil:
+		e.field(onlyArray(e.model), start, end)
 	case e.model.Sparse:
 		e.key([]byte(predict.FeaturesField))
 		e.value(&start)
@@ -215,7 +217,8 @@ func (e *Echo) element(name []byte, start, end jsonl.Cursor) {
 	if e == nil {
 		return
 	}
-	for start.Peek() == '[' && !e.model.ReadsWithin(name) && !e.model.IsList(name) && length(start) == 1 {
+	for start.Peek() == '[' && !e.model.ReadsWithin(name) && !e.model.IsList(name) &&
+		!e.model.TakesArray(name) && length(start) == 1 {
 		start.Enter()
 		start.More()
 		end = start

@@ -150,6 +150,10 @@ func (s *Sink) row(c *jsonl.Cursor) {
 }
 
 func (s *Sink) instance(c *jsonl.Cursor) {
+	if c.Peek() == '[' && s.Model.HasArrays() {
+		s.unnamedArrays(c)
+		return
+	}
 	if c.Peek() != '{' || isBase64(*c) {
 		s.unnamed(c)
 		return
@@ -181,6 +185,8 @@ func (s *Sink) field(name []byte, c *jsonl.Cursor) {
 		s.Rows.Set(name, s.cell(name, c))
 	case first == '[' && s.Model.IsList(name):
 		s.list(name, c)
+	case first == '[' && s.Model.TakesArray(name):
+		s.array(name, c)
 	case first == '[' && s.Model.TakesTags(name):
 		var tags []byte
 		for c.Enter(); c.More(); {

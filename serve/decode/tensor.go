@@ -42,6 +42,13 @@ func Tensors(inputs jsonl.Cursor, binary []byte) Source {
 
 // tensorRow reads the values of a tensor for one row. alone says that there is no other tensor.
 func (s *Sink) tensorRow(t *tensor, alone bool) {
+	if name := onlyArray(s.Model); name != nil && alone && t.matrix {
+		t.name = name
+	}
+	if s.Model.TakesArray(t.name) {
+		s.tensorArray(t)
+		return
+	}
 	unnamed := alone && t.matrix && !s.knows(t.name) || s.Model.Sparse && t.width > 1 && string(t.name) == predict.FeaturesField
 	if t.list { // a row that has nothing but padding is an empty list
 		s.Rows.BeginList(t.name)
@@ -99,7 +106,7 @@ func (s *Sink) tensorsOf(c jsonl.Cursor, binary []byte) (tensors []tensor, err e
 	}
 	for c.Enter(); c.More(); c.Skip() {
 		t := tensor{name: []byte(c.Member("name").String())}
-		t.list = s.Model.IsList(t.name)
+		t.list = s.Model.IsList(t.name) || s.Model.TakesArray(t.name)
 		if binary, err = t.read(c, binary); err != nil {
 			return nil, fmt.Errorf("input %.64q: %w", t.name, err)
 		}

@@ -49,6 +49,10 @@ type Loader struct {
 	// Require is what each version must meet on the labelled rows at RequireData, which are read anew each time.
 	Require     require.List
 	RequireData string
+
+	// AllowExec is the consent to running the code of any model that appears at Path. Without it, such a model is refused.
+	AllowExec bool
+	Print     func(line string) // receives what that code prints; nil discards it
 }
 
 // String returns the location without credentials.
@@ -102,6 +106,15 @@ func (l Loader) Load(ctx context.Context) (m serve.Loaded, err error) {
 	if m.Model, err = predict.Open(dir); err != nil { // name the URL instead of its temporary directory
 		return m, param.Errorf(param.KindOf(err), "%s", strings.ReplaceAll(err.Error(), dir, job.Shown(location)))
 	}
+	model := m.Model
+	defer func() {
+		if err != nil {
+			model.Close()
+		}
+	}()
+	if err := l.start(ctx, m.Scorer); err != nil {
+		return m, err
+	}
 	m.Published = published
 	if published == 0 { // a first publication may be under way, or the store may have failed to list the versions
 		if _, now := l.locate(ctx); now != 0 {
@@ -126,6 +139,18 @@ func (l Loader) Load(ctx context.Context) (m serve.Loaded, err error) {
 			"retry when they are complete", l)
 	}
 	return m, err
+}
+
+// start starts the code of a model that has any, while the files of a download are still there.
+func (l Loader) start(ctx context.Context, m *predict.Scorer) error {
+	m.OnPrint = l.Print
+	if l.AllowExec {
+		m.AllowExec()
+	}
+	if m.CheckExec() != nil { // its message would name the temporary directory of a URL
+		return param.Errorf(param.Invalid, "%s: %w", l, predict.ErrExecNotAllowed)
+	}
+	return m.Start(ctx)
 }
 
 // check evaluates a model. The error is require.ErrUnmet if it fails a requirement.

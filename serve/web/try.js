@@ -19,7 +19,8 @@ const tasks = [
     hint: "The fields start with an example row. An empty field is a missing value.",
   },
 ];
-const taskOf = (model) => tasks.find((task) => model.signatures.includes(task.signature));
+const namedTask = { ...tasks.at(-1), heading: "Outputs", show: showOutputs };
+const taskOf = (model) => model.outputs ? namedTask : tasks.find((task) => model.signatures.includes(task.signature));
 
 function element(tag, properties, ...children) {
   const made = Object.assign(document.createElement(tag), properties);
@@ -96,6 +97,7 @@ function showModel() {
 function field(input, i) {
   const long = ["text", "libsvm", "vw"].includes(input.type);
   const control = element(long ? "textarea" : "input", { input, id: `field-${i}`, placeholder: examples[input.written] ?? examples[input.type] ?? "" });
+  if (input.type === "list" && !input.optional) control.placeholder = input.examples?.slice(0, 3).join(", ") ?? "1, 2, 3";
   control.value = input.typical ?? (input.optional ? "" : (input.examples?.[0] ?? control.placeholder));
   const known = element("datalist", { id: `known-${i}` }, ...(input.examples ?? []).map((name) => new Option(name)));
   control.setAttribute("list", known.id);
@@ -105,7 +107,8 @@ function field(input, i) {
 function readRow(model) {
   const needed = (input) => !input.optional && taskOf(model).signature !== "recommendations";
   const given = [...$("fields").querySelectorAll("input, textarea")].filter((control) => control.value || needed(control.input));
-  const valueOf = ({ input, value }) => (input.type === "list" ? value.split(",").map((each) => each.trim()) : value || null);
+  const listOf = (text) => (text ? text.split(",").map((each) => each.trim()) : []);
+  const valueOf = ({ input, value }) => (input.type === "list" ? listOf(value) : value || null);
   return Object.fromEntries(given.map((control) => [control.input.name, valueOf(control)]));
 }
 
@@ -150,6 +153,17 @@ async function showPrediction(model, answerOf) {
   showEffects(explanation);
 }
 
+// showOutputs lists the named outputs of a custom model, and the first elements of its arrays.
+async function showOutputs(model, answerOf) {
+  const most = 32;
+  const answer = await answerOf("prediction");
+  const cut = model.outputs.filter(({ name }) => [answer[name]].flat(Infinity).length > most).map(({ name }) => name);
+  const linesOf = ({ name, shape }) =>
+    [answer[name]].flat(Infinity).slice(0, most).map((value, i) => [shape?.length ? `${name}.${i}` : name, value]);
+  fill("more", ["output", "value"], model.outputs.flatMap(linesOf));
+  say("answer", cut.length ? `Only the first ${most} values of ${cut.join(", ")} are shown.` : "");
+}
+
 async function showRecommendations(model, answerOf) {
   const items = await answerOf("recommendations");
   fill("more", ["item", "score"], items.map(({ item, score }) => [item, score]));
@@ -176,7 +190,7 @@ async function predict() {
   describe(model);
   await task.show(model, answerOf);
   say("heading", task.heading);
-  $("contributions").hidden = task.signature !== "prediction";
+  $("contributions").hidden = task.show !== showPrediction;
   const token = $("token").value ? ` -H "Authorization: Bearer $TOKEN"` : "";
   const body = task.signature === "similar" ? { instances, params: { similar: true, ...filter } } : { instances };
   say("command", `curl ${new URL(path, location)}${token} -d '${JSON.stringify(body).replaceAll("'", "'\\''")}'`);
