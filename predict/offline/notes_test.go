@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/artifact"
 	"parley/internal/feature"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -33,7 +34,7 @@ func TestManySwappedDatesRefuseAFile(t *testing.T) {
 	b := &Batch{Bad: []plan.BadRow{{Code: feature.DateOrderCode}}}
 	var all Notes
 	for typos := 1; typos <= 3; typos++ {
-		if err := d.Merge(&all, NotesOf(nil, nil, b)); (err != nil) != (typos == 3) {
+		if err := d.Merge(&all, NotesOf(&artifact.Model{}, nil, b)); (err != nil) != (typos == 3) {
 			t.Errorf("after %d such dates in 100 rows: %v", typos, err)
 		}
 	}
