@@ -26,9 +26,9 @@ var order = [][]string{
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
 	{"internal/net/dial", "internal/process/garbage", "internal/process/kernelfile", "internal/process/panics", "internal/linalg/buffer", "internal/process/clock", "internal/testing/samebits", "internal/job/compat", "internal/storage/claim", "internal/storage/diskspace"},
 	{"internal/usermodel", "internal/process/simd", "internal/process/offheap", "internal/storage/filelock", "internal/storage/scratch"},
-	{"internal/param", "internal/numeric/basis", "internal/report/display", "internal/storage/checksum", "internal/parse/decimal", "internal/numeric/radix", "internal/storage/rowstore", "internal/parse/zone", "internal/tune/search", "internal/linalg/parallel", "internal/testing/fieldtest", "internal/testing/fuzztest", "internal/testing/eventqueue"},
+	{"internal/usermodel/message", "internal/param", "internal/numeric/basis", "internal/report/display", "internal/storage/checksum", "internal/parse/decimal", "internal/numeric/radix", "internal/storage/rowstore", "internal/parse/zone", "internal/tune/search", "internal/linalg/parallel", "internal/testing/fieldtest", "internal/testing/fuzztest", "internal/testing/eventqueue"},
 	{"internal/usermodel/code", "internal/storage/datafile", "internal/process/memory", "internal/diagnostics/require", "internal/report/chart", "internal/stream/segment", "internal/rows/dictionary", "internal/net/protocol"},
-	{"internal/linalg"},
+	{"internal/linalg", "internal/usermodel/modelprocess"},
 	{"internal/rows/table", "internal/linalg/gemm", "internal/linalg/gram"},
 	{"internal/parse/cell", "internal/linalg/topk"},
 	{"internal/parse/condition"},
@@ -91,7 +91,7 @@ var order = [][]string{
 // drivers own time, network and goroutines. All other packages are cores: they are
 // stepped or called, without sockets, clocks and chance.
 var drivers = below("internal/process/clock", "internal/net/pki", "internal/storage/permit", "internal/net/rpc", "internal/storage/source", "internal/storage/checkpoint", "internal/artifact/versions",
-	"internal/process/garbage", "internal/process/memory", "internal/storage/scratch", "internal/net/dial", "internal/net/reach",
+	"internal/process/garbage", "internal/process/memory", "internal/storage/scratch", "internal/net/dial", "internal/net/reach", "internal/usermodel/modelprocess",
 	"ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "datashard/store", "datashard/stage", "datashard/stream", "datashard/lake/catalog", "node", "serve", "cmd")
 
 // wired are the packages that may know gRPC and its messages.
@@ -207,7 +207,7 @@ var dependencies = []dependency{
 	{"github.com/prometheus/client_model", below("node"), "the messages in which members send their metrics"},
 	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
 	{"golang.org/x/sync", not(but(below("proto", "internal"), below("internal/process/panics"))), "groups of goroutines that end together"},
-	{"golang.org/x/sys", below("node", "internal/storage/rowstore", "internal/storage/scratch", "internal/artifact", "internal/process/simd", "internal/net/rpc"), "renames that exchange, early writeback, passing open files, TCP options, and what the processor can do"},
+	{"golang.org/x/sys", below("node", "internal/storage/rowstore", "internal/storage/scratch", "internal/artifact", "internal/process/simd", "internal/net/rpc", "internal/usermodel/modelprocess"), "renames that exchange, early writeback, passing open files, TCP options, and what the processor can do"},
 }
 
 // testDependencies may be imported by tests of any package, beside what the
