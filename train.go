@@ -42,6 +42,9 @@ type Request struct {
 	// otherwise starts it.
 	Resume bool
 	Force  bool // replace a finished model in the output
+	// AllowExec lets a job with run.publish run the code of its output's current version, even if that is not the code
+	// of the job's own custom model. The job's own code needs no consent.
+	AllowExec bool
 
 	Cluster string // the host:port of any agent of a cluster; by default the job runs in this process
 	Token   string // for Cluster, or @FILE; by default $PARLEY_TOKEN, or the token of parley login
@@ -161,6 +164,7 @@ func (r Request) forRunner() runner.Request {
 		Path: cmp.Or(r.JobFile, r.Data), Overrides: r.Overrides, Output: r.Output, Test: r.Test, Ignore: r.Ignore,
 		Draft: runner.Draft{Label: r.Label, Model: r.Model, Task: r.Task, AllRows: r.AllRows},
 		Folds: r.Folds, Resume: r.Resume, Force: r.Force, Once: r.Once, HowToResume: "the same request and Resume",
+		AllowExec: r.AllowExec,
 	}
 }
 

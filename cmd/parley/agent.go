@@ -107,7 +107,7 @@ cluster to join has a different label.`,
 	f.StringVar(&o.mlflow, "mlflow", "", "log jobs to the MLflow tracking server at this `URL`; give it to every coordinator")
 	f.BoolVar(&o.pprof, "pprof", false, "serve Go profiles of this process under /debug/pprof/ on the --http address")
 	f.StringVar(&o.label, "label", defaultLabel, "name of the cluster; nodes with a different label are rejected")
-	f.BoolVar(&o.exec, "allow-exec", false, "allow jobs whose data is exec:COMMAND. Anyone who can submit a job can then run any command as this user")
+	f.BoolVar(&o.exec, "allow-exec", false, "allow jobs that run code: custom models, and data from exec:COMMAND. Anyone who can submit a job can then run any command as this user")
 	f.Float64Var(&o.stageLimit, "stage-limit", node.DefaultStageLimit>>30, "size limit in GiB for database rows staged on disk and kept for later jobs; above it, the oldest are evicted first")
 	o.data.addFlags(c, "data directory, for models, the coordinator's jobs, temporary files and the cache of parsed rows (default: parley-data/PORT in the user's cache directory; with port 0, a temporary directory)")
 	o.membershipFlags(c, "can read data, modify models, and submit jobs that read this user's files. Use it only on fully trusted networks")

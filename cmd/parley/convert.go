@@ -214,6 +214,10 @@ func (o convertOptions) source(path string) (s datashard.Source, labels objectiv
 	if model.About().IDsOnly {
 		return s, labels, exit.Usagef("model.kind %s has no features: convert the events without --job and --model, or get the vectors with parley model export --to npz", model.Kind)
 	}
+	if model.About().RunsCode {
+		return s, labels, exit.Usagef("model.kind %s has no features, since its code reads the columns themselves: "+
+			"convert the rows without --job and --model", model.Kind)
+	}
 	labels = model.RowLoss().Labels
 	s.Path, s.Unlabeled = path, o.unlabeled
 	o.tableSelection.applyTo(&s)

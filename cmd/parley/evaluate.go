@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -32,6 +33,7 @@ type evaluateFlags struct {
 	require   []string
 	json      bool
 	html      string
+	exec      allowExec
 }
 
 func evaluateCommand() *cobra.Command {
@@ -43,6 +45,8 @@ func evaluateCommand() *cobra.Command {
 lift and calibration tables, and the drift of each input column from the training data. The metrics
 are those of report.json, plus pr_auc, mean_prediction and mean_label. Topic models need no labels.
 An als model is measured on later events, by ranking metrics beside those of popularity.
+A custom model is measured by its own loss, on random batches of its run.batch rows. That runs its
+code, and so needs --allow-exec.
 If PATH is -, rows are read from standard input. docs/guides/evaluation.md explains the results.
 
 --predictions measures the predictions that PATH has in a column, such as those that parley serve
@@ -97,6 +101,7 @@ read; 3 cluster unreachable; 4 a requirement is not met.`,
 func (f *evaluateFlags) register(c *cobra.Command) {
 	rowFlags(c, &f.rows)
 	f.task.add(c)
+	f.exec.add(c)
 	flags := c.Flags()
 	flags.StringVar(&f.rows.Labels, "labels", "", "label file of idx, uci-bow or matrix-market data")
 	flags.StringSliceVar(&f.By, "by", nil, "also give the metrics for each value of these columns (comma-separated, or repeated)")
@@ -161,12 +166,17 @@ func (f *evaluateFlags) evaluate(c *cobra.Command, path string) (result *evaluat
 		return nil, err
 	}
 	defer done()
+	defer model.Close()
 	warnTrainingData(model, path, f.rows.Path)
 	if c.Flags().Changed("against") {
 		if f.Against, done, err = storage.OpenScorer(c.Context(), f.against); err != nil {
 			return nil, fmt.Errorf("--against: %w", err)
 		}
 		defer done()
+		defer f.Against.Close()
+	}
+	if err := f.allowCode(model); err != nil {
+		return nil, err
 	}
 	if f.task.cluster != "" {
 		return f.evaluateOnCluster(c.Context(), path, model)
@@ -178,6 +188,25 @@ func (f *evaluateFlags) evaluate(c *cobra.Command, path string) (result *evaluat
 		})
 	})
 	return result, err
+}
+
+// allowCode passes --allow-exec on to the models. Options that do not suit them are reported first, since the flag
+// would not help.
+func (f *evaluateFlags) allowCode(model *predict.Scorer) error {
+	if _, err := f.Inputs(model, f.rows.Input); err != nil && hasCode(f.Models(model)) {
+		return err
+	}
+	if err := f.exec.apply(model); err != nil || f.Against == nil {
+		return err
+	}
+	if err := f.exec.apply(f.Against); err != nil {
+		return fmt.Errorf("--against: %w", err)
+	}
+	return nil
+}
+
+func hasCode(models []*predict.Scorer) bool {
+	return slices.ContainsFunc(models, func(m *predict.Scorer) bool { return m.Output == predict.Named })
 }
 
 // warnTrainingData tells a person at a terminal if a model is measured on the file that it has learned from.
@@ -195,7 +224,7 @@ func (f *evaluateFlags) evaluateOnCluster(ctx context.Context, path string, mode
 	if err != nil {
 		return nil, err
 	}
-	task := job.Task{Kind: "evaluate"}
+	task := job.Task{Kind: "evaluate", AllowExec: bool(f.exec)}
 	task.Options, _ = json.Marshal(f.Options) // Inputs has rejected a threshold that is not finite
 	var models []*artifact.Model
 	for i, m := range f.Models(model) {

@@ -60,7 +60,7 @@ func printResult(out io.Writer, result *runner.Result, embedded bool) error {
 	if err := printMetrics(out, &r.Metrics); err != nil {
 		return err
 	}
-	if text := describeStandardError(r); text != "" {
+	if text := describeStandardError(r, j.Model.About().RunsCode); text != "" {
 		display.Fprintf(out, "\n%s\n", display.Raw(wrap(text, "", cmp.Or(columns, math.MaxInt))))
 	}
 	if r.Refit != nil && columns == 0 {
@@ -103,7 +103,7 @@ func printResult(out io.Writer, result *runner.Result, embedded bool) error {
 		display.Fprintf(out, "job     %s\n", result.JobFile)
 	}
 	model, arguments := access.Quoted(output), cmp.Or(words.Arguments, access.Quoted(access.ShortPath(job.Shown(testPath(j)))))
-	display.Fprintf(out, "\nnext: parley %s %s %s\n      parley %s %s\n", words.Use, model, arguments, words.Show, model)
+	display.Fprintf(out, "\nnext: parley %s %s %s%s\n      parley %s %s\n", words.Use, model, arguments, words.UseFlags, words.Show, model)
 	return nil
 }
 
@@ -144,7 +144,7 @@ func printVerdict(out io.Writer, result *runner.Result) {
 }
 
 // describeStandardError says how uncertain the loss of the held-out or test rows is, if they are few or it is large.
-func describeStandardError(r *artifact.Report) string {
+func describeStandardError(r *artifact.Report, hasOwnLoss bool) string {
 	const fewRows, largeShare = 1000, 0.05
 	e := r.StandardError
 	if e == nil {
@@ -154,6 +154,9 @@ func describeStandardError(r *artifact.Report) string {
 	text := fmt.Sprintf("On these %d %s rows, the %s has a standard error of about %s.", e.Rows, e.Set, e.Metric,
 		strconv.FormatFloat(e.Value, 'f', max(0, 1-int(math.Floor(linalg.Log(e.Value)/math.Ln10))), 64))
 	switch {
+	case hasOwnLoss && e.Rows >= fewRows: // the share means nothing, since such a loss may have any offset
+		return ""
+	case hasOwnLoss:
 	case e.Rows >= fewRows && e.Value < largeShare*loss:
 		return ""
 	case e.Value > loss/2:

@@ -20,7 +20,8 @@ run.consistency bsp, the model is bit-identical to that of an uninterrupted run.
 OUTPUT is the job's output directory or s3:// URL. The job's settings are read from there, or from
 the checkpoint in its checkpoints subdirectory. ID is a job that the cluster still retains. The data
 must be unchanged and in the same location. User names, passwords and signatures in data URLs are
-not stored in the output, so pass such a URL again as KEY=ADDRESS.
+not stored in the output, so pass such a URL again as KEY=ADDRESS. A custom model needs
+--allow-exec, and its files must be unchanged.
 
 The job continues in this process, or on a cluster with --cluster or --hosts. Checkpoints that
 the parameter servers do not see are uploaded.
@@ -58,7 +59,7 @@ func jobResumeCommand() *cobra.Command {
 		Short: "Resume a failed or stopped job on its cluster",
 		Long: `Resume resubmits a job of a cluster and follows it, as parley train does. The job gets a new ID and
 continues from its last complete checkpoint, or from the start if it has none. This is the same as
-parley resume ID --cluster.
+parley resume ID --cluster, except that the job's own code needs no --allow-exec.
 
 Exit codes: 0 success; 1 the job failed; 2 usage error, or the job is unknown, still running or
 already complete; 3 cluster unreachable; 130 interrupted, after writing a checkpoint.`,

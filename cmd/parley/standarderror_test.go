@@ -20,7 +20,7 @@ func TestDescribeStandardError(t *testing.T) {
 		{20_000, 0.3, 0.004, ""},
 	} {
 		got := describeStandardError(&artifact.Report{Metrics: artifact.Metrics{Holdout: artifact.MetricValues{"logloss": c.loss}},
-			StandardError: &artifact.StandardError{Set: plan.SetHoldout, Rows: c.rows, Metric: "logloss", Value: c.value}})
+			StandardError: &artifact.StandardError{Set: plan.SetHoldout, Rows: c.rows, Metric: "logloss", Value: c.value}}, false)
 		if !strings.HasSuffix(got, c.end) || (got == "") != (c.end == "") {
 			t.Errorf("%+v: %q", c, got)
 		}

@@ -57,9 +57,12 @@ func (o *trainOptions) addOutputFlags(c *cobra.Command, detach string) {
 	f.BoolVar(&o.Detach, "detach", false, detach)
 	f.BoolVar(&o.json, "json", false, "print only the report, as JSON, on standard output; with --detach, the job ID")
 	stream := "a stream job then starts from scratch"
+	code := "with run.publish, run the code of the output's current version although it is not that of the job's custom model"
 	if c.Name() == "resume" {
 		stream = "a stream job still continues (parley train --force starts it from scratch)"
+		code = "run the code of a custom model that the stored job names, and with run.publish that of the current version"
 	}
+	f.BoolVar(&o.AllowExec, "allow-exec", false, code)
 	f.BoolVar(&o.Force, "force", false, "overwrite an existing model in the output directory; with run.publish, train again "+
 		"although the job and the rows are those of a version; "+stream)
 }

@@ -51,6 +51,8 @@ type Publishing struct {
 	Identity string `json:"identity"`
 	// Current is the version that the new model is compared with. It is nil if the output has none.
 	Current *CurrentVersion `json:"current,omitempty"`
+	// AllowExec is the user's consent to running the code of Current, even if that is not the job's own.
+	AllowExec bool `json:"allow_exec,omitempty"`
 }
 
 // CurrentVersion describes the version of an output that is in use.
@@ -61,6 +63,12 @@ type CurrentVersion struct {
 	// trained on, as in plan.SplitSummary. Both are empty if its job had no such split.
 	TimeColumn   string `json:"time_column,omitempty"`
 	TrainedUntil string `json:"trained_until,omitempty"`
+}
+
+// OtherCode returns the error of a comparison that would run the version's code, for which it lacks consent.
+func (v *CurrentVersion) OtherCode() error {
+	return fmt.Errorf("version %d, the current one, has other code than this job, and the comparison would run that "+
+		"code: add --allow-exec if you trust it", v.Version)
 }
 
 // CurrentVersionKey is the key of the current version among Uploads.Inputs.
@@ -106,6 +114,7 @@ func (j *Job) Identity() string {
 	// publication, and a repeated command would learn the same rows twice.
 	same.Model.Init = j.relativeToOutput(j.Public().Model.Init)
 	same.Model.InitSHA256 = ""
+	same.Model.CustomOptions = same.Model.withArchiveNames()
 	return fmt.Sprintf("%x", sha256.Sum256(same.Canonical()))
 }
 

@@ -117,10 +117,14 @@ func (t *Tuner) defaultSpace() error {
 		key, _, _ := strings.Cut(text, "=")
 		space = slices.DeleteFunc(space, func(s string) bool { return strings.HasPrefix(s, strings.TrimSpace(key)+"=") })
 	}
-	if len(space) == 0 {
-		return errors.New("nothing to tune: give a job key with a range or a list of values, such as model.l2=1e-8..1e-2")
+	if len(space) > 0 {
+		return t.parseArgs(space)
 	}
-	return t.parseArgs(space)
+	example := "model.l2=1e-8..1e-2"
+	if t.job.Model.About().RunsCode {
+		example = "optimizer.rate=1e-4..1e-1"
+	}
+	return errors.New("nothing to tune: give a job key with a range or a list of values, such as " + example)
 }
 
 // load reads the job with the fixed overrides, followed by the given ones.

@@ -71,15 +71,52 @@ func (w *jobRunner) measureCandidate(ctx context.Context, m *parleyv1.Save) (*ar
 	if err != nil {
 		return nil, err
 	}
+	defer gate.Candidate.Close()
 	if current := j.Current(); current != nil {
 		var end func()
 		if gate.Current, end, err = w.openCurrent(ctx, j); err != nil {
 			return nil, fmt.Errorf("version %d of the output: %w", current.Version, err)
 		}
 		defer end()
+		defer gate.Current.Close()
 		gate.Version = current.Version
 	}
+	if err := w.allowGateCode(j, gate); err != nil {
+		return nil, err
+	}
 	return gate.Compare(ctx)
+}
+
+// allowGateCode lets the models of a gate run their code, if they have any. The current version needs the user's consent
+// unless it has the code of the job. Beside a candidate without code it is not compared, and so not run.
+func (w *jobRunner) allowGateCode(j *job.Job, gate evaluate.Gate) error {
+	if gate.Candidate.Output != predict.Named {
+		return nil
+	}
+	if err := w.allowCode(gate.Candidate); err != nil {
+		return err
+	}
+	current := gate.Current
+	if current == nil || current.Output != predict.Named {
+		return nil
+	}
+	own := gate.Candidate.Job.Model.CustomOptions
+	own.CodeSHA256 = gate.Candidate.Stored.Files[artifact.CodeFile]
+	isOwn := own.RunsSameCode(&current.Job.Model.CustomOptions, current.Stored.Files[artifact.CodeFile])
+	if !isOwn && !j.Publishing.AllowExec {
+		return param.Errorf(param.Invalid, "%w", j.Current().OtherCode())
+	}
+	return w.allowCode(current)
+}
+
+// allowCode lets a model of a gate run its code, if this node may run any.
+func (w *jobRunner) allowCode(model *predict.Scorer) error {
+	if !w.agent.config.Exec {
+		return param.Errorf(param.Invalid, "this node does not allow jobs to run code: start its agent with --allow-exec")
+	}
+	model.AllowExec()
+	model.OnPrint = func(line string) { w.agent.config.Logger.Info("the model printed", "line", line) }
+	return nil
 }
 
 // openCurrent opens the version that a job is compared with. end releases it.

@@ -42,7 +42,7 @@ func (r *run) checkFolds(j *job.Job) error {
 	case j.Run.TimeLimit != "":
 		return exit.Usagef("--folds cannot be combined with a time limit, since folds that are cut short would not " +
 			"measure the saved model: omit it, or add run.time_limit=null")
-	case !j.Model.About().Supervised():
+	case !j.Model.About().Supervised() && !j.Model.About().RunsCode:
 		return exit.Usagef("--folds requires a model that predicts a label, which %s does not: "+
 			"set data.holdout instead", j.Model.Kind)
 	case access.CheckNotInput("", filepath.Join(j.Output, artifact.FoldsFile), j.Data.Train.Path) != nil:
@@ -67,7 +67,7 @@ func (s *submission) crossValidate(ctx context.Context) (err error) {
 		return err
 	}
 	defer pool.close()
-	pool.keepsModels = true
+	pool.keepsModels = !s.job.Model.About().RunsCode
 	return pool.train(ctx, fits, func(fold int) error {
 		switch err := s.addFold(ctx, fits[fold]); {
 		case ctx.Err() != nil:
@@ -106,6 +106,10 @@ func (s *submission) addFold(ctx context.Context, fit *tune.Fit) error {
 	c.metrics = append(c.metrics, report.Metrics.Holdout)
 	if j.Data.Fold == 0 {
 		c.warnings = selfcheck.AboutHoldout(report.Warnings)
+	}
+	if j.Data.Fold == 0 && j.Model.About().RunsCode {
+		s.notef("%s is not written for a %s model, which has no label to set beside its outputs", artifact.FoldsFile, j.Model.Kind)
+		return nil
 	}
 	if j.Data.Fold > 0 && len(c.files) == 0 {
 		return nil

@@ -134,6 +134,9 @@ func (s *submission) howToResume() string {
 	if s.replaces && !s.job.IsStream() { // the finished model is still there
 		again += " --force"
 	}
+	if s.job.Model.About().RunsCode {
+		again += " --allow-exec"
+	}
 	return again
 }
 

@@ -34,7 +34,7 @@ func (s *submission) openVersions(ctx context.Context) (*Result, error) {
 	if s.history, err = output.Versions.History(ctx); err != nil {
 		return nil, err
 	}
-	j.Publishing = &job.Publishing{Identity: identity, Current: s.history.Current()}
+	j.Publishing = &job.Publishing{Identity: identity, Current: s.history.Current(), AllowExec: s.AllowExec}
 	if !s.Force {
 		if earlier := s.earlierRun(ctx); earlier != nil {
 			if result, err := s.repeat(ctx, earlier); result != nil || err != nil {
@@ -48,6 +48,9 @@ func (s *submission) openVersions(ctx context.Context) (*Result, error) {
 	if current := j.Current(); current != nil && current.ModelSHA256 == "" {
 		return nil, param.Errorf(param.Invalid, "version %d of %s, the current one, is damaged: return to another one with "+
 			"parley model rollback", current.Version, shortOutput(j))
+	}
+	if err := s.checkCurrentCode(ctx); err != nil {
+		return nil, err
 	}
 	return nil, output.ClearCandidate()
 }

@@ -32,6 +32,8 @@ type Request struct {
 	Once   string // a name that makes the submission idempotent
 	Detach bool   // return once the job is submitted
 	DryRun bool   // return the job instead of training it
+	// AllowExec is the consent to running stored code: that of a resumed job, or of the version that a gate compares with.
+	AllowExec bool
 
 	// HowToResume ends the sentence "continue with ..." in messages. The default is a command line.
 	HowToResume string
@@ -142,6 +144,10 @@ func (d Draft) given(path string, overrides []string) (*job.Job, error) {
 	j, err := job.Given(slices.Concat(flags, overrides))
 	if err != nil {
 		return nil, exit.Reword(err, "override model.kind="+d.Model+":", "--model:")
+	}
+	if j.Model.About().RunsCode {
+		return nil, exit.Usagef("a %s model needs a job file, since no job can be drafted for your own code: write one "+
+			"with data.train, model.kind and model.torch, as in docs/guides/own-models.md", j.Model.Kind)
 	}
 	if j.Run.TimeLimit != "" && j.Run.Limit() == 0 { // the job would say so only after its draft
 		return nil, exit.Usagef("run.time_limit: must be a positive duration in s, m or h, such as 30m, not %q",

@@ -38,6 +38,12 @@ func (r Runner) Continue(ctx context.Context, request Request) (*Result, error) 
 		return nil, exit.Usagef("%s contains a finished model, so there is nothing to resume: "+
 			"use parley train --force to retrain it", request.Path)
 	}
+	if err := run.checkStoredCode(j); err != nil {
+		return nil, err
+	}
+	if err := pinCode(j); err != nil {
+		return nil, err
+	}
 	return (&submission{run: run, job: j, continues: true}).train(ctx)
 }
 
@@ -48,6 +54,13 @@ func (r Runner) Resubmit(ctx context.Context, request Request) (*Result, error) 
 	j, err := run.jobOfID(ctx, request.Path)
 	if err != nil {
 		return nil, err
+	}
+	// The job needs no consent, since its code runs only on the cluster that has run it before. Files that are not on this
+	// machine are left to the nodes, which verify them.
+	if _, unreadable := hashCode(j); unreadable == nil {
+		if err := pinCode(j); err != nil {
+			return nil, err
+		}
 	}
 	return (&submission{run: run, job: j, continues: true}).train(ctx)
 }

@@ -100,7 +100,13 @@ func (r Runner) Train(ctx context.Context, request Request) (_ *Result, err erro
 		return nil, err
 	}
 	if request.DryRun {
+		if _, err := hashCode(j); err != nil { // the hash is no key of a job file, so it is not shown
+			return nil, err
+		}
 		return &Result{Job: j}, nil
+	}
+	if err := pinCode(j); err != nil {
+		return nil, err
 	}
 	return (&submission{run: run, job: j}).train(ctx)
 }

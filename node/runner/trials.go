@@ -24,6 +24,7 @@ type trialPool struct {
 	cluster     *connection
 	warm        *warmstart.Model // nil unless the jobs have yet to get their model.init
 	keepsModels bool             // each model is in the output of its job while its fit is reported
+	code        codePins
 	room        trialRoom
 	narrow      bool // see assumeSmall
 
@@ -37,7 +38,7 @@ type trialPool struct {
 
 // newTrialPool returns a pool, which the caller closes before the connection.
 func newTrialPool(cluster *connection) (*trialPool, error) {
-	p := &trialPool{cluster: cluster, trials: map[*tune.Fit]*trial{}, changed: make(chan struct{}, 1)}
+	p := &trialPool{cluster: cluster, code: codePins{}, trials: map[*tune.Fit]*trial{}, changed: make(chan struct{}, 1)}
 	if !p.isRemote() {
 		p.room.useProcess()
 	}
@@ -52,11 +53,16 @@ func (r *run) startTrials(ctx context.Context, j *job.Job, local bool) (p *trial
 	if err != nil {
 		return nil, err
 	}
+	j = new(*j)
+	pins := codePins{}
+	if err := pins.pin(j); err != nil {
+		return nil, err
+	}
 	cluster, err := r.connect(ctx, j, local)
 	if err != nil {
 		return nil, err
 	}
-	if err = cluster.prepare(ctx, new(*j)); err == nil { // or each trial would fail for it
+	if err = cluster.prepare(ctx, j); err == nil { // or each trial would fail for it
 		p, err = newTrialPool(cluster)
 	}
 	if err != nil {
@@ -64,6 +70,7 @@ func (r *run) startTrials(ctx context.Context, j *job.Job, local bool) (p *trial
 		return nil, err
 	}
 	p.warm = warm
+	p.code = pins
 	return p, nil
 }
 

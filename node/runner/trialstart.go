@@ -141,6 +141,9 @@ func (p *trialPool) submit(ctx context.Context, t *trial) (_ *client.Client, err
 	if err := p.warm.Apply(j); err != nil {
 		return nil, err
 	}
+	if err := p.code.pin(j); err != nil {
+		return nil, err
+	}
 	if err := p.cluster.prepare(ctx, j); err != nil {
 		return nil, err
 	}

@@ -60,6 +60,9 @@ func (r Runner) Tune(ctx context.Context, request Request, s Search) (_ *Tuned, 
 	if err == nil {
 		err = run.checkOut()
 	}
+	if err == nil && request.DryRun {
+		_, err = hashCode(t.Job())
+	}
 	if err != nil {
 		return nil, exit.With(exit.Usage, err)
 	}

@@ -64,7 +64,7 @@ func (r *run) unsupervisedKind(ctx context.Context, given *job.Job) string {
 	}
 	defer done()
 	earlier, err := m.MadeBy()
-	if err != nil || earlier.Model.About().Supervised() {
+	if err != nil || earlier.Model.About().Supervised() || earlier.Model.About().RunsCode {
 		return ""
 	}
 	return m.Kind
@@ -95,6 +95,9 @@ func (r *run) inherit(ctx context.Context, given *job.Job, task survey.Task) (in
 	earlier, err := m.MadeBy()
 	if err != nil || given.Model.Kind != "" && given.Model.Kind != m.Kind {
 		return in, err // the job reports another kind
+	}
+	if earlier.Model.About().RunsCode {
+		return in, exit.Usagef("model.init: %s is a %s model, from which no job can start: remove the key", job.Shown(path), m.Kind)
 	}
 	if !earlier.Model.About().Supervised() {
 		if findsTopics(given) {

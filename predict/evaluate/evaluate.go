@@ -84,7 +84,7 @@ func run(ctx context.Context, model *predict.Scorer, in offline.Input, o Options
 		defer d.Close()
 		data = append(data, d)
 	}
-	if model.Output == predict.Items || lossOf(model).Ranks {
+	if model.Output == predict.Items || model.Output == predict.Named || lossOf(model).Ranks {
 		return runTask(ctx, model, data, o)
 	}
 	e, err := New(ctx, model, data, o)
@@ -128,7 +128,7 @@ func (o *Options) Inputs(model *predict.Scorer, in offline.Input) (all []offline
 // readsLabels reports whether a model's rows are read with labels and sample weights. That includes a topic model with
 // data.weight, which ignores the labels but needs the weights.
 func (o *Options) readsLabels(m *predict.Scorer) bool {
-	return !o.Unlabeled && (lossOf(m).Labels != objective.Ignored || m.Job.Data.Weight != nil)
+	return !o.Unlabeled && (lossOf(m).Labels != objective.Ignored || m.Job.Data.Weight != nil || m.Output == predict.Named)
 }
 
 // New returns an Evaluator. data has a dataset for each of Options.Inputs, which the caller closes.
@@ -182,6 +182,11 @@ func distinct(names []string) (once []string) {
 func lossOf(m *predict.Scorer) objective.Loss { return m.Job.Model.RowLoss() }
 
 func (o *Options) check(model *predict.Scorer) error {
+	if model.Output == predict.Named {
+		if err := o.checkOwnLoss(model); err != nil {
+			return err
+		}
+	}
 	if o.Predictions != "" {
 		if err := o.checkStored(model); err != nil {
 			return err
@@ -208,6 +213,9 @@ func (o *Options) check(model *predict.Scorer) error {
 		return param.Errorf(param.Invalid, "--threshold applies to binary classifiers, but this %s model predicts %s", model.Stored.Kind, model.DescribeOutput())
 	case t != nil && (*t-*t != 0 || !loss.Margins && (*t < 0 || *t > 1)):
 		return param.Errorf(param.Invalid, "--threshold %v: must be a probability from 0 to 1, or a finite margin for hinge", *t)
+	case o.Against != nil && (model.Output == predict.Named) != (o.Against.Output == predict.Named):
+		return param.Errorf(param.Invalid, "--against: a %s model and a %s model cannot be compared, since a model with its "+
+			"own code has only its own loss: compare their predictions yourself", model.Stored.Kind, o.Against.Stored.Kind)
 	case o.Against != nil && (model.Output == predict.Items) != (o.Against.Output == predict.Items),
 		o.Against != nil && !slices.ContainsFunc(loss.Metrics, func(name string) bool { return slices.Contains(lossOf(o.Against).Metrics, name) }),
 		o.Against != nil && (loss.Labels == objective.Classes) != (lossOf(o.Against).Labels == objective.Classes) && len(model.Classes) != len(o.Against.Classes):

@@ -39,6 +39,9 @@ func (r *Result) Parts(data string) []chart.HTML {
 	}
 	tile := func(name string) chart.Tile { return chart.Tile{Name: name, Value: Number(r.Metrics[name])} }
 	tiles := buffer.Map(artifact.MetricNames(r.Metrics), tile)
+	if bounds, ok := r.Intervals["loss"]; ok {
+		tiles = append(tiles, chart.Tile{Name: "95% interval", Value: Number(bounds.Low) + " to " + Number(bounds.High)})
+	}
 	segments := buffer.Map(r.SegmentTables(), Table.card)
 	return append(parts,
 		chart.Section("Metrics", chart.Tiles(tiles)),

@@ -26,8 +26,11 @@ type Result struct {
 	BadRows     int64              `json:"bad_rows"`              // left out
 	Users       int64              `json:"users,omitzero"`        // evaluated, of a model that recommends
 	Groups      int64              `json:"groups,omitzero"`       // with a relevant row, of a model that ranks
+	Batches     int64              `json:"batches,omitzero"`      // of a model that computes its own loss
 	Threshold   *float64           `json:"threshold,omitzero"`    // of a binary classifier
 	Metrics     map[string]float64 `json:"metrics"`
+	// Intervals has the confidence interval of a loss that is a mean over at least two Batches.
+	Intervals map[string]Interval `json:"intervals,omitempty"`
 	// ErrorBounds has the most by which a metric can be off, where there were too many distinct scores to keep.
 	ErrorBounds  map[string]float64 `json:"error_bounds,omitempty"`
 	Segments     []Segment          `json:"segments"`

@@ -58,8 +58,14 @@ func (r *Result) MetricsTable() Table {
 	if r.Users > 0 {
 		t.Rows = append(t.Rows, []string{"users", count(r.Users)})
 	}
+	if r.Batches > 0 {
+		t.Rows = append(t.Rows, []string{"batches", count(r.Batches)})
+	}
 	for _, name := range artifact.MetricNames(r.Metrics) {
 		t.Rows = append(t.Rows, []string{name, Number(r.Metrics[name])})
+		if bounds, ok := r.Intervals[name]; ok {
+			t.Rows = append(t.Rows, []string{"95% low", Number(bounds.Low)}, []string{"95% high", Number(bounds.High)})
+		}
 	}
 	return t
 }

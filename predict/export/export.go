@@ -96,6 +96,10 @@ func (f Format) Write(w io.Writer, m *artifact.Model) error {
 	if m.Kind == "gbdt" && (f.Name == "csv" || f.Name == "liblinear") {
 		return param.Errorf(param.Invalid, "%s is not for the trees of %s: choose lightgbm, sql or onnx%s", f.Name, m.Kind, orLinear(m))
 	}
+	if kind.Of(m.Kind).RunsCode && f.Name != "safetensors" {
+		return param.Errorf(param.Invalid, "%s cannot represent a %s model, which only its own code can compute: choose "+
+			"safetensors for its parameters, or load a PyTorch module with parley.torch.load", f.Name, m.Kind)
+	}
 	if m.Kind == "als" {
 		if f.Name != "npz" {
 			return param.Errorf(param.Invalid, "%s has no place for the users and items of %s: choose npz, or use parley recommend or parley serve", f.Name, m.Kind)

@@ -7,6 +7,7 @@ import (
 	"parley/datashard/format/npz"
 	"parley/internal/artifact"
 	"parley/internal/feature"
+	"parley/internal/job/kind"
 	"parley/internal/report/display"
 )
 
@@ -58,6 +59,9 @@ func (f Format) Warning(m *artifact.Model) (string, error) {
 	if !slices.Contains([]string{"npz", "csv", "liblinear", "safetensors", "onnx"}, f.Name) || m.Kind == "als" {
 		return "", nil
 	}
+	if kind.Of(m.Kind).RunsCode {
+		return warnOfEncoding(m)
+	}
 	t, err := m.UnindexedTransform()
 	if err != nil || t == nil {
 		return "", err
@@ -93,4 +97,14 @@ func warnOfMarkers(t *feature.Transform) string {
 	return fmt.Sprintf("the model tells %s from other missing values, but ONNX gets NaN for all of them, and so predicts "+
 		"these rows differently: list the markers in data.missing and train again, or use --to sql",
 		display.Abbreviate(flags, 3))
+}
+
+// warnOfEncoding is Warning for a user's own model.
+func warnOfEncoding(m *artifact.Model) (string, error) {
+	j, err := m.MadeBy()
+	if err != nil || len(j.Model.Tables) == 0 && len(j.Data.Features) == 0 {
+		return "", err
+	}
+	return fmt.Sprintf("the tensors are not enough to apply the model to raw rows: the model's %s has the ids of its "+
+		"tables and the scales of its features, and parley.torch.load applies them", artifact.TransformFile), nil
 }

@@ -39,6 +39,14 @@ func Reread(ctx context.Context, m *artifact.Model, in Input, files *datashard.S
 // IsSubset reports whether only some of the dataset's rows are read.
 func (d *Dataset) IsSubset() bool { return d.held != nil }
 
+// ReadRows counts the rows that are read, whether they are good or bad.
+func (d *Dataset) ReadRows() int64 {
+	if d.held == nil {
+		return d.Rows
+	}
+	return d.held.Rows()
+}
+
 // Reads reports whether any of some consecutive rows is read. All are, unless the dataset is a subset.
 func (d *Dataset) Reads(first, rows int64) bool {
 	if d.held == nil {

@@ -40,6 +40,8 @@ func Of(name string) View {
 		return treeView{}
 	case name == "als":
 		return itemView{}
+	case kind.Of(name).RunsCode:
+		return moduleView{}
 	case kind.Of(name).HasTopics():
 		return topicView{}
 	}
@@ -56,6 +58,7 @@ type Words struct {
 	SizeSentence, SizePhrase string
 	// Use and Show are the commands that apply and display the model. Use takes Arguments, or else a data file.
 	Use, Arguments, Show string
+	UseFlags             string // what Use needs besides; it begins with a space
 }
 
 // Learned is what a model has learned. parley model show --json prints it.

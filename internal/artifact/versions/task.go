@@ -10,6 +10,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/rows/table"
+	"parley/internal/usermodel"
 )
 
 // task says what the predictions of a model mean, whatever its kind and its features.
@@ -41,6 +42,8 @@ func predicateOf(j *job.Job, classes int) string {
 	switch about, loss := j.Model.About(), j.Model.RowLoss(); {
 	case about.Recommends:
 		return "recommends items"
+	case about.RunsCode:
+		return "has the outputs " + strings.Join(outputsOf(j.Model.Module), " and ")
 	case !about.Supervised():
 		return "finds topics"
 	case loss.Ranks:
@@ -51,6 +54,16 @@ func predicateOf(j *job.Job, classes int) string {
 		return "predicts one of several classes"
 	}
 	return "predicts a number"
+}
+
+// outputsOf returns the sorted names of the outputs of a user's model. m may be nil.
+func outputsOf(m *usermodel.Module) []string {
+	if m == nil {
+		return nil
+	}
+	names := buffer.Map(m.Outputs, func(o usermodel.Output) string { return table.Quote(o.Name) })
+	slices.Sort(names)
+	return names
 }
 
 // decodeTask returns the task of the text of a model.json.

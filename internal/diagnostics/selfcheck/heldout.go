@@ -12,6 +12,9 @@ import (
 // StandardError returns the metric that measures the loss of some held-out rows, and its standard error, which is 0 if it
 // is not known.
 func StandardError(p *plan.Plan, s *metric.Summary) (name string, value float64) {
+	if s.Kind == metric.Batches {
+		return "loss", batchError(s)
+	}
 	c, _ := nullOf(p, plan.SetHoldout, s)
 	if s.Kind == metric.Regression && c.model > 0 {
 		return "rmse", s.LossError() / math.Sqrt(2*c.model)
@@ -26,6 +29,9 @@ func refitWorse(r *Result, train *metric.Summary) *param.Warning {
 	m, holdout := &r.Plan.Job.Model, r.Summaries[plan.SetHoldout]
 	if r.FirstTrain == nil || m.About().Recommends { // a recommender is judged by rankings, which its loss does not tell
 		return nil
+	}
+	if m.About().RunsCode {
+		return refitWorseOwnLoss(r.FirstTrain, holdout, train)
 	}
 	saved, known := nullOf(r.Plan, plan.SetTrain, train)
 	first, _ := nullOf(r.Plan, plan.SetTrain, r.FirstTrain)
@@ -44,10 +50,13 @@ func refitWorse(r *Result, train *metric.Summary) *param.Warning {
 	if !(saved.model > bound+margin+noise) {
 		return nil
 	}
+	return warnOfRefit(saved.metric, saved.model*saved.shown, first.model*first.shown, held.model*held.shown)
+}
+
+func warnOfRefit(name string, saved, first, held float64) *param.Warning {
 	return warning("refit_worse", "the model that was trained again on all rows has the training %s %.4g, clearly worse "+
 		"than the first fit's %.4g in training and %.4g on the holdout, so the holdout metrics do not hold for it: "+
-		"save the first fit instead, with data.refit=false",
-		saved.metric, saved.model*saved.shown, first.model*first.shown, held.model*held.shown)
+		"save the first fit instead, with data.refit=false", name, saved, first, held)
 }
 
 // Relevant removes the warning not_converged of trees that classify so well that their loss cannot be told from 0. That

@@ -78,6 +78,11 @@ func OfResult(r *Result) (all []param.Warning) {
 	if w := initForgotten(r.Plan); w != nil {
 		all = append(all, *w)
 	}
+	if r.Plan.Job.Model.About().RunsCode {
+		if w := overfitsOwnLoss(r, train); w != nil {
+			all = append(all, *w)
+		}
+	}
 	if r.Plan.Job.Model.About().Supervised() {
 		checks := []check{notConverged, learnedLittle, constantLabel, downsampledTest, worseThanNull, miscalibrated, savedWorse, localMinimum}
 		if r.fewShards() {

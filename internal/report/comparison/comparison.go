@@ -46,6 +46,7 @@ func New(name string, spec []byte, report *artifact.Report) (*Run, error) {
 	r := &Run{Name: name, Report: report, Settings: map[string]json.RawMessage{}, chosen: map[string]bool{}}
 	flatten(r.Settings, "", settings)
 	delete(r.Settings, "data.earlier") // long, and model.init_sha256 stands for it
+	maps.DeleteFunc(r.Settings, func(key string, _ json.RawMessage) bool { return strings.HasPrefix(key, "model.module.") })
 	var j job.Job
 	r.standardized = json.Unmarshal(spec, &j) == nil && !j.HasRawUnits() && !j.Model.RawPenalty && !j.Method().RawRows
 	if report != nil {
@@ -55,7 +56,7 @@ func New(name string, spec []byte, report *artifact.Report) (*Run, error) {
 		}
 		r.applyDecisions()
 	}
-	r.unsupervised = j.Model.Kind != "" && !j.Model.About().Supervised()
+	r.unsupervised = j.Model.Kind != "" && !j.Model.About().Supervised() && !j.Model.About().RunsCode
 	return r, nil
 }
 
