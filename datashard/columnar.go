@@ -139,6 +139,7 @@ type columnSource interface {
 	Rows() int64 // of the whole file, or -1 if that is unknown
 	ShowTypes()
 	ReadLists(field int)
+	ReadJSONLists(field int)
 	KeepCodes(rows int)
 	NextTable(dst *table.Batch, want []int) error
 }
@@ -179,6 +180,7 @@ func (d *decoder) describeColumns(schema columnar.Schema) unpackedInfo {
 			u.Unread = append(u.Unread, fmt.Sprintf("%s (%s)", table.Quote(f.Name), f.Type))
 		}
 	}
+	u.Declared = d.source.declaredTypes(schema)
 	return u
 }
 

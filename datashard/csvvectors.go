@@ -49,7 +49,7 @@ func (l *Listing) withElements(h *fileHeader, measured []*fileLayout) *fileHeade
 // splitVectors gives the wanted elements of vectors their numbers, in place of the text of the whole vector.
 func (r *rowParser) splitVectors(want []int, lengths map[string]int) {
 	var vectors []float64 // row by row
-	last := ""
+	last, declared := "", table.Undeclared
 	for i, column := range want {
 		c, vector := &r.table.Columns[i], table.VectorOf(r.names[column])
 		if lengths[vector] == 0 {
@@ -57,7 +57,9 @@ func (r *rowParser) splitVectors(want []int, lengths map[string]int) {
 		}
 		if vector != last {
 			last, vectors = vector, r.parseVectors(c, vector, lengths[vector])
+			declared = r.declaredByVectors(c)
 		}
+		c.Declared = declared
 		element, _ := strconv.Atoi(r.names[column][len(vector)+1:]) // VectorOf has found the digits
 		c.Kind, c.Numbers = table.Number, buffer.Resize(c.Numbers, r.table.Rows)
 		for row := range c.Numbers {

@@ -53,8 +53,10 @@ func (d *decoder) openDocuments(ctx context.Context, id plan.SplitID) (*openSpli
 }
 
 func (*documentReader) ReadLists(int) {}
-func (*documentReader) ShowTypes()    {}
-func (*documentReader) KeepCodes(int) {}
+
+func (*documentReader) ReadJSONLists(int) {}
+func (*documentReader) ShowTypes()        {}
+func (*documentReader) KeepCodes(int)     {}
 
 // Rows implements columnSource.
 func (*documentReader) Rows() int64 { return -1 }

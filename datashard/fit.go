@@ -38,7 +38,7 @@ func (sc *Scanner) Fitter(ctx context.Context, m *plan.Manifest) (*Fitter, error
 	if rows.options.Blocks != nil && sc.listing.stored.columnar != nil && m.FitUnits() <= maxCachedUnits {
 		anywhere := *m
 		anywhere.Splits = nil // splits name the trainers that hold them, which must not affect the key
-		f.key, err = keyOf([]any{rows.key, sc.source, &anywhere, p.FitHeader()})
+		f.key, err = keyOf(sc.schema.withDeclaredTypes(rows.key, sc.source, &anywhere, p.FitHeader()))
 	}
 	return f, err
 }

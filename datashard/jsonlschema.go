@@ -138,7 +138,7 @@ func (l *Listing) fieldsOf(schema *jsonl.Schema) *jsonFields {
 	isTags := func(name string) bool { return l.source.ShowTypes && schema.HasTags(name) }
 	spell := l.speller().Of
 	isWhole := func(name string) bool {
-		return l.source.ignores(spell(name)) || l.keepsArrays(spell(name)) || isTags(name)
+		return l.source.ignores(spell(name)) || l.keepsArrays(spell(name)) || l.keepsLists(spell(name)) || isTags(name)
 	}
 	names, unread := schema.Columns(isWhole)
 	found.Names = slices.DeleteFunc(names, func(name string) bool { return !l.source.selects(spell(name)) })

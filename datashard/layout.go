@@ -153,6 +153,7 @@ func (h fileHeader) withNames(rename func(string) string) *fileHeader {
 	}
 	u.Kinds, u.Types, u.Zones = withKeys(u.Kinds, rename), withKeys(u.Types, rename), withKeys(u.Zones, rename)
 	u.Vectors = withKeys(u.Vectors, func(name string) string { return table.VectorOf(rename(table.Element(name, 0))) })
+	u.Declared = withKeys(u.Declared, rename)
 	h.Lengths, h.Widths = withKeys(h.Lengths, rename), withKeys(h.Widths, rename)
 	return &h
 }

@@ -27,6 +27,9 @@ func (d *decoder) withLists(ctx context.Context, c columnSource) (columnSource, 
 		return nil, err
 	}
 	return withLists(c, func(f columnar.Field) (listUse, error) {
+		if d.listing.keepsLists(f.Name) {
+			return listUse{json: f.List != 0}, nil
+		}
 		length := d.listing.model().VectorLength(f.Name)
 		if length == 0 && inStrings.Lengths[f.Name] > 0 && d.listing.wantsVector(f.Name) {
 			length = inStrings.Lengths[f.Name]
@@ -39,7 +42,8 @@ func (d *decoder) withLists(ctx context.Context, c columnSource) (columnSource, 
 			return listUse{}, nil
 		}
 		if f.List == columnar.StringLists {
-			return listUse{tags: true}, nil
+			ofModule := d.source.Spec.Module != nil // whose fit then says what the column needs
+			return listUse{tags: !ofModule, json: ofModule}, nil
 		}
 		lengths, err := d.measure(ctx, f.Name)
 		if length, even := lengths.Usual(); length <= cell.MaxElements && (even || named) {
@@ -66,6 +70,9 @@ func (s *Source) explores(list string) bool {
 
 // asksFor reports whether the job or the model names a list, or some of its elements.
 func (l *Listing) asksFor(list string) bool {
+	if l.keepsLists(list) {
+		return false
+	}
 	s, is := l.source, namesList(list)
 	lists := func(f job.Feature) bool { return f.Ignore == "" && slices.ContainsFunc(f.Columns(), is) }
 	if t := l.model(); t != nil && slices.ContainsFunc(t.Inputs(), func(in feature.Input) bool { return is(in.Name) }) {
@@ -78,6 +85,9 @@ func (l *Listing) asksFor(list string) bool {
 // asksForNumbers is asksFor for a column of text, which is a vector only if it is named as a number or by its elements.
 func (l *Listing) asksForNumbers(list string) bool {
 	s, t := l.source, l.model()
+	if l.keepsLists(list) || s.Spec.Module.Names(list) {
+		return !l.keepsLists(list)
+	}
 	lists := func(f job.Feature) bool { return f.Numeric != "" && slices.ContainsFunc(f.Columns(), namesList(list)) }
 	isElement := func(in feature.Input) bool { return table.VectorOf(in.Name) == list }
 	return s.Spec.Read[list] == cell.AsNumber || s.GivenRead[list] == string(cell.AsNumber) ||

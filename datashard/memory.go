@@ -32,6 +32,9 @@ func (r *MemoryReader) Read(stream []byte, rows int) (*Batch, error) {
 	}
 	defer f.Close()                                                // read only
 	c, _ := withLists(f, func(f columnar.Field) (listUse, error) { // which never fails
+		if r.Transform.KeepsLists(f.Name) {
+			return listUse{json: f.List != 0}, nil
+		}
 		return listUse{length: r.Transform.VectorLength(f.Name), tags: f.List == columnar.StringLists}, nil
 	})
 	if err := r.bind(c.Schema()); err != nil {

@@ -48,6 +48,7 @@ func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
 	r.vw, r.csv = s.source.newVWParser(), s.source.newCSVParser()
 	r.jsonl.Arrays, r.jsonl.Vectors = s.listing.infersFields(), s.vectors
 	r.jsonl.Tags = func(name string) bool { return slices.Contains(s.Tags(), name) || s.listing.keepsArrays(name) }
+	r.jsonl.Lists = s.listing.keepsLists
 	r.jsonl.AnyCase = func(name string) bool { return s.listing.matchesNames && !s.exactFields[table.Fold(name)] }
 	r.jsonl.MarksPlain = s.source.Fitted != nil // the model may know a column with decimal commas
 	return r
@@ -155,6 +156,7 @@ func (r *rowParser) columns(run rowRun, want []int) error {
 	r.addKeys(run, want, others)
 	for i, column := range want {
 		r.table.Columns[i].Zone = run.layout.Unpacked.Zones[r.names[column]]
+		r.table.Columns[i].Declared = run.layout.Unpacked.Declared[r.names[column]]
 	}
 	if !run.typed() {
 		r.splitVectors(want, run.layout.Unpacked.Vectors)

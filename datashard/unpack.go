@@ -10,6 +10,7 @@ import (
 	"parley/datashard/format/bow"
 	"parley/datashard/format/idx"
 	"parley/internal/param"
+	"parley/internal/rows/table"
 )
 
 // LongerVocabularyWarning is the code of the warning that a vocabulary has more words than the documents declare.
@@ -28,6 +29,8 @@ type unpackedInfo struct {
 	Types     map[string]string `json:",omitempty"` // column types, as the file format names them
 	Zones     map[string]string `json:",omitempty"` // time zones by column, as in table.Column
 	Vectors   map[string]int    `json:",omitempty"` // the lengths of the vectors that are read
+
+	Declared map[string]table.Declared `json:",omitempty"` // for the fit of a user's model
 
 	Wide WideColumns `json:",omitzero"`
 

@@ -27,6 +27,7 @@ type elementOrigin struct{ field, element, length int }
 type listUse struct {
 	length int // of a vector
 	tags   bool
+	json   bool // each list is one cell with a JSON array
 }
 
 // withLists returns a file whose fields are read as useOf says.
@@ -39,6 +40,10 @@ func withLists(c columnSource, useOf func(columnar.Field) (listUse, error)) (col
 		if err != nil {
 			return nil, err
 		}
+		if use.json {
+			c.ReadJSONLists(i)
+			f.Type = jsonListType
+		}
 		if use != (listUse{}) {
 			c.ReadLists(i)
 			f.Unsupported, used = false, true
@@ -47,7 +52,8 @@ func withLists(c columnSource, useOf func(columnar.Field) (listUse, error)) (col
 			t.schema.Fields, t.origins = append(t.schema.Fields, f), append(t.origins, elementOrigin{field: i})
 		}
 		for k := range use.length {
-			e := columnar.Field{Name: table.Element(f.Name, k), Kind: table.Number, Type: "vector", Vector: true}
+			e := columnar.Field{Name: table.Element(f.Name, k), Kind: table.Number, Type: "vector", Vector: true,
+				IntegerElements: f.IntegerElements}
 			t.schema.Fields, t.origins = append(t.schema.Fields, e), append(t.origins, elementOrigin{i, k, use.length})
 		}
 	}

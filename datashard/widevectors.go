@@ -43,7 +43,7 @@ func (l *Listing) readWide(c *columnar.File) WideColumns {
 // other columns. isPair says that the file has only the vector and one numeric column.
 func (l *Listing) chooseWide(fields []columnar.Field, isPair bool) (w WideColumns) {
 	s := l.source
-	if !slices.ContainsFunc(fields, func(f columnar.Field) bool { return f.Width > 0 }) {
+	if !slices.ContainsFunc(fields, func(f columnar.Field) bool { return f.Width > 0 }) || s.Spec.Module != nil {
 		return w
 	}
 	scores := s.Fitted != nil && s.Fitted.Trained != nil

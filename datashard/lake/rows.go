@@ -95,7 +95,7 @@ func (r *RowReader) findColumns(fields []columnar.Field) {
 				field.Kind = fields[at].Kind
 			}
 		} else if at >= 0 {
-			field.List = fields[at].List
+			field.List, field.IntegerElements = fields[at].List, fields[at].IntegerElements
 		} else if field.Unsupported { // the column was added later, and may have lists in other files
 			field.List = columnar.NullLists
 		}
@@ -132,6 +132,13 @@ func (r *RowReader) ShowTypes() {
 func (r *RowReader) ReadLists(field int) {
 	if at := r.from[field]; at >= 0 {
 		r.file.ReadLists(at)
+	}
+}
+
+// ReadJSONLists is columnar.File.ReadJSONLists.
+func (r *RowReader) ReadJSONLists(field int) {
+	if at := r.from[field]; at >= 0 {
+		r.file.ReadJSONLists(at)
 	}
 }
 

@@ -28,6 +28,7 @@ type Applier struct {
 	hidden    []float32 // labels of the rows of weight 0
 	encoder   *text.Encoder
 	key       []byte
+	words     *wordEncoder // nil unless the model is the user's own
 	sorter    batch.RowSorter
 	tiles     *tileSorter         // nil if each row is sorted by itself, or not at all
 	hashes    []precomputedHashes // by feature; nil without hashing
@@ -40,6 +41,10 @@ type Applier struct {
 // prepare builds the lookup tables that all batches share.
 func (a *Applier) prepare() {
 	a.in.applies = true
+	if a.words = newWordEncoder(&a.binding); a.words != nil {
+		a.words.useFitted(a.t)
+		return
+	}
 	a.slots.layOut(a.t.fitted)
 	if a.t.terms != nil {
 		a.encoder = a.t.terms.NewEncoder()
@@ -75,6 +80,12 @@ func (a *Applier) Apply(dst *batch.CSR, b *table.Batch) {
 	in.begin(b, &a.binding)
 	if a.t.events != nil {
 		a.t.Events().appendRows(dst, in)
+		return
+	}
+	if a.words != nil {
+		a.binding.check(in)
+		a.words.read(in)
+		a.words.appendRows(dst, in, a.t.dictionaries)
 		return
 	}
 	a.checkRows(in)

@@ -17,7 +17,7 @@ func (t *Transform) KeepsColumns() bool { return t.sparse && t.config.HashBits =
 // Fields returns the fields of the features and of the terms, in ascending order. A numeric feature and its missing
 // indicator are separate fields. The result is nil for hashed or sparse input, whose fields are unknown.
 func (t *Transform) Fields() (fields []batch.Field) {
-	if t.sparse || t.config.HashBits > 0 {
+	if t.sparse || t.config.HashBits > 0 || t.config.hasModule() {
 		return nil
 	}
 	for i := range t.fitted {
@@ -49,12 +49,12 @@ func (t *Transform) Names() []string {
 
 // NamesAllColumns reports whether Names has one for each column, as it does for a table without hashing. t may be nil.
 func (t *Transform) NamesAllColumns() bool {
-	return t != nil && !t.sparse && t.events == nil && t.config.HashBits == 0
+	return t != nil && !t.sparse && t.events == nil && t.config.HashBits == 0 && !t.config.hasModule()
 }
 
 // EachName calls visit with each of Names, without making millions of strings. A name is valid during the call.
 func (t *Transform) EachName(visit func(name []byte)) {
-	if t.config.HashBits > 0 {
+	if t.config.HashBits > 0 || t.config.hasModule() {
 		return
 	}
 	for i := range t.fitted {

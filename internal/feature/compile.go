@@ -270,6 +270,9 @@ func (r *featureConfig) needs() []string {
 	for _, rule := range r.Ranges {
 		need = append(need, rule.Column)
 	}
+	for i := range r.Inputs {
+		need = append(need, r.Inputs[i].columns()...)
+	}
 	return append(need, r.Auto...)
 }
 

@@ -46,6 +46,8 @@ type featureConfig struct {
 	Zones map[string][]string `json:"zones,omitempty"`
 	// Vectors describes the inputs that are vectors, by name.
 	Vectors map[string]vectorRule `json:"vectors,omitempty"`
+	// Inputs are those of a user's model, in the order of their words. Its Features only standardize some of them.
+	Inputs []moduleInput `json:"inputs,omitempty"`
 	// Rules is data.rules. It is saved as the version of the Transform.
 	Rules compat.DataRules `json:"-"`
 }

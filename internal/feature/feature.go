@@ -87,6 +87,8 @@ type Spec struct {
 	Trees bool `json:",omitempty"`
 	// Decomposition is nil unless the model factorizes the matrix of the features.
 	Decomposition *Decomposition `json:",omitempty"`
+	// Module is nil unless the model is the user's own, which has inputs in place of features.
+	Module *ModuleSpec `json:",omitempty"`
 	// KeepsSingles says that the default min_count of inferred columns is 1.
 	KeepsSingles bool `json:",omitempty"`
 	// Earlier is the packed WarmStartModel, or empty. Words and ZeroBased say how the columns of sparse rows are named
@@ -130,6 +132,7 @@ type Plan struct {
 	warm    warmStart
 	crossed map[string]bool // the names in crosses, with compat.Products
 	ignored []string        // the columns that data.features ignores
+	tables  [][]string      // of a user's model, by dictionary
 	whyRest string          // why the remaining columns are not used
 }
 
@@ -150,8 +153,13 @@ func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
 	if s.Hash != nil {
 		c.hash(s.Hash.Bits, sparse)
 	}
-	if sparse {
+	if sparse && s.Module != nil {
+		c.fault("model.kind", "the model needs named columns, but the data has sparse rows: use a table such as csv or Parquet")
+	} else if sparse {
 		c.refuseColumns()
+	} else if s.Module != nil {
+		c.plan.config.Missing = s.Missing
+		c.module()
 	} else {
 		c.label()
 		c.plan.config.Missing = s.Missing
@@ -188,7 +196,7 @@ func (p *Plan) NeedsFit() bool {
 	if p.terms != nil && (p.sparse && p.terms.CountsNeedFit() || !p.sparse && p.terms.NeedsFit()) {
 		return true
 	}
-	return r.hasEvents() || len(r.Auto) > 0 || r.Label != nil && r.Label.named() || slices.ContainsFunc(r.Features, r.needsFit)
+	return p.spec.Module != nil || r.hasEvents() || len(r.Auto) > 0 || r.Label != nil && r.Label.named() || slices.ContainsFunc(r.Features, r.needsFit)
 }
 
 // Unfitted returns the Transform of a Plan that needs no fit.

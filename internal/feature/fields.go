@@ -13,7 +13,8 @@ import (
 // Applier.ApplyFields can be used. That holds for tables without text.
 func (t *Transform) HasFields() bool {
 	movesColumns := t.config.HashBits == 32 // see vacateColumn; coded.NoColumn may then be a column too
-	return len(t.fitted) > 0 && !t.sparse && t.events == nil && t.terms == nil && t.averaged == nil && !movesColumns
+	return len(t.fitted) > 0 && !t.sparse && t.events == nil && t.terms == nil && t.averaged == nil && !movesColumns &&
+		!t.config.hasModule()
 }
 
 // IsDense reports whether most features, and at least a few dozen, are numbers. Their columns are then best multiplied

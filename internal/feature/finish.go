@@ -21,6 +21,12 @@ func (f *Fit) Finish() (*Transform, error) {
 	if f.good() == f.weightless { // not Invalid, so that the job fails as it does when training finds this out
 		return nil, fmt.Errorf("data.weight: all %d training rows have sample weight 0, so there is nothing to learn: give some of them a positive weight", f.weightless)
 	}
+	if p.config.hasModule() {
+		return f.finishModule()
+	}
+	if p.spec.Module != nil {
+		return nil, param.Errorf(param.Invalid, "the columns of the model are not known before its program has described them")
+	}
 	if p.sparse {
 		t.columns = f.largestColumn + 1
 	}

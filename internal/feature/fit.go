@@ -81,6 +81,8 @@ type Fit struct {
 	classes *labelClasses // caches labelClasses, in the result of AllRows
 	some    rowSelection  // scratch for AddSplit
 
+	moduleStats
+
 	detaching *detachMemory // nil until DetachCategories is called
 }
 
@@ -157,6 +159,7 @@ func (p *Plan) newFit() *Fit {
 	if p.config.hasEvents() {
 		f.events = new(eventStats)
 	}
+	f.beginModule()
 	return f
 }
 
@@ -170,7 +173,11 @@ func (f *Fit) add(b *table.Batch, first BatchOrigin) {
 	f.profile(in)
 	f.countMissing(in)
 	f.addLabels(in)
-	f.binding.check(in)
+	if f.encoder != nil {
+		f.addInputs(in)
+	} else {
+		f.binding.check(in)
+	}
 	f.checkAuto(in)
 	for c := range in.unreadable {
 		f.columns[c.column].unreadable++

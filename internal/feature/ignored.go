@@ -23,13 +23,14 @@ const (
 	whyUnselected = "not selected, so ignored"
 	whyGroup      = "it is the column of data.split.group, so held-out rows have none of its training values: list it in data.features to use it"
 	whyNotOfEvent = "an event has only a user, an item and a weight (data.weight)"
+	whyNoArgument = "no function of the model has an argument of this name"
 	whyNoFeature  = "its values vary too little to make a feature"
 	whyConstant   = "constant in the training data, apart from rounding, so its values are ignored"
 )
 
 // expectedReasons are those of the decisions that are coltype.Decision.Expected.
 var expectedReasons = []string{coltype.WhyPlain, whyIgnored, whyUnlisted, whyUnselected, whyGroup, whyNotOfEvent,
-	whyConstant}
+	whyNoArgument, whyConstant}
 
 const whyProduct = "the cross multiplies by its continuous columns, whose values are too rare to be categories: give them bins to cross their ranges"
 
@@ -81,7 +82,7 @@ func (p *Plan) whyUnused(name string, ignored, auto bool) string {
 		return whyNoFeature
 	case name == "":
 		return whyUnnamed
-	case name == p.groupColumn():
+	case name == p.groupColumn() && p.spec.Module == nil:
 		return whyGroup
 	}
 	return p.whyRest
@@ -98,6 +99,9 @@ func setOf(names []string) map[string]bool {
 // Revised returns the Decisions, updated with what Finish has found in making t: constant columns, outliers, and
 // columns with too many categories.
 func (f *Fit) Revised(t *Transform) []coltype.Decision {
+	if t.config.hasModule() {
+		return f.moduleDecisions(t)
+	}
 	byColumn := map[string]coltype.Decision{}
 	for _, d := range f.Decisions() {
 		byColumn[d.Column] = d

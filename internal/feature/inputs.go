@@ -6,12 +6,13 @@ import (
 	"parley/internal/job/compat"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
+	"parley/internal/usermodel"
 )
 
 // Input is a column that the model reads for prediction.
 type Input struct {
 	Name string `json:"name"`
-	// Type is "number", "category", "time" or "text".
+	// Type is "number", "category", "time", "text" or "list". The cell of a list is a text that cell.List parses.
 	Type string `json:"type"`
 	// Written is the notation of formatted numbers, or the order of day and month, if the column needs one.
 	Written cell.Reading `json:"written,omitempty"`
@@ -44,6 +45,11 @@ func (t *Transform) Inputs() (inputs []Input) {
 			inputs = append(inputs, in)
 			listed[in.Name] = true
 		}
+	}
+	if r.hasModule() {
+		t.addModuleInputs(add)
+		r = new(*r)
+		r.skipLossInputs()
 	}
 	for i, f := range r.Features {
 		if f.Trend || r.Read[f.Column].IsTime() {
@@ -139,5 +145,8 @@ func (t *Transform) FeatureInputs() (names []string) {
 func (t *Transform) RefusesMissing(column string) bool {
 	r := &t.config
 	refuses := func(f featureSpec) bool { return f.Refuse && f.Column == column }
+	if i := r.inputOf(column); i >= 0 && r.Inputs[i].Type == usermodel.Integer && !r.Inputs[i].List {
+		return true
+	}
 	return column == r.Offset || column == r.Exposure || slices.ContainsFunc(r.Features, refuses)
 }

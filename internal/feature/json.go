@@ -30,6 +30,8 @@ type transformHead struct {
 	Classes binarySafeStrings `json:"classes,omitempty"`
 	Users   *categoryList     `json:"users,omitzero"`
 	Items   *categoryList     `json:"items,omitzero"`
+
+	Dictionaries []idDictionary `json:"dictionaries,omitempty"`
 }
 
 // transformJSON is the saved form of a Transform. Package json does not get to see the terms if that can be
@@ -88,6 +90,7 @@ func (v *binarySafeStrings) UnmarshalJSON(data []byte) error {
 
 func (t *Transform) head() *transformHead {
 	h := &transformHead{Version: t.config.Rules, Sparse: t.sparse, Recipe: t.config, Blocks: t.fitted, Classes: t.classes}
+	h.Dictionaries = t.dictionaries
 	if t.events != nil {
 		h.Users, h.Items = t.events.userIDs, t.events.itemIDs
 	}
@@ -181,6 +184,7 @@ func decode(data []byte) (*Transform, error) {
 func (j *transformJSON) transform() (*Transform, error) {
 	read := Transform{config: j.Recipe, sparse: j.Sparse, fitted: j.Blocks, classes: j.Classes, terms: j.Terms, columns: j.Columns}
 	read.config.Rules = j.Version
+	read.dictionaries = j.Dictionaries
 	if read.config.hasEvents() {
 		if err := read.setIDs(j.Users, j.Items); err != nil {
 			return nil, fmt.Errorf("read features: %w", err)
@@ -251,6 +255,9 @@ func (t *Transform) check(version compat.DataRules) error {
 		}
 	}
 	if err := r.checkZones(); err != nil {
+		return err
+	}
+	if err := t.checkModule(); err != nil {
 		return err
 	}
 	columns := t.columns

@@ -23,12 +23,16 @@ func (h *transformHead) lists() (fields []**categoryList) {
 	for i := range h.Blocks {
 		fields = append(fields, &h.Blocks[i].Values)
 	}
-	return append(fields, &h.Users, &h.Items)
+	fields = append(fields, &h.Users, &h.Items)
+	for i := range h.Dictionaries {
+		fields = append(fields, &h.Dictionaries[i].Values)
+	}
+	return fields
 }
 
 // detach replaces the chosen lists by references, and returns them.
 func (h *transformHead) detach(chosen func(*categoryList) bool) (lists []*categoryList) {
-	h.Blocks = slices.Clone(h.Blocks)
+	h.Blocks, h.Dictionaries = slices.Clone(h.Blocks), slices.Clone(h.Dictionaries)
 	for _, field := range h.lists() {
 		if l := *field; chosen(l) {
 			*field = &categoryList{reference: dictionary.Reference(len(lists))}

@@ -15,6 +15,7 @@ func (f *Fit) Merge(g *Fit) error {
 		f.features[i].merge(&g.features[i], f.binding.Features[i].Parts, f.binding.withBins(i))
 	}
 	parallel.Do(len(f.auto), int(g.rows), func(i int) { f.auto[i].merge(&g.auto[i]) })
+	parallel.Do(len(f.ids), int(g.rows), func(i int) { f.ids[i].merge(&g.ids[i]) })
 	if f.events != nil {
 		f.events.merge(g.events)
 	}
@@ -50,6 +51,9 @@ func (f *Fit) mergeTotals(g *Fit) {
 	}
 	for i := range f.columns {
 		f.columns[i].merge(&g.columns[i])
+	}
+	for i := range f.inputs {
+		f.inputs[i].merge(&g.inputs[i])
 	}
 	f.unique.merge(&g.unique)
 }

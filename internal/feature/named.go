@@ -12,7 +12,7 @@ import (
 // NamedColumns returns the columns that the spec names, in any role and in no particular order. Patterns are among
 // them as they are written.
 func (s *Spec) NamedColumns() []string {
-	names := slices.Concat([]string{s.User, s.Item, s.Group}, s.Split.Columns(), sortedKeys(s.Read))
+	names := slices.Concat([]string{s.User, s.Item, s.Group}, s.Split.Columns(), sortedKeys(s.Read), s.Module.Columns())
 	for _, c := range []*job.Column{s.Weight, s.Exposure, s.Offset} {
 		if c != nil {
 			names = append(names, c.Column)

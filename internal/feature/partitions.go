@@ -52,7 +52,8 @@ type partitionSection struct {
 	sizes []byte // scratch for code
 }
 
-// partitionSource names what is counted: an inferred column, a feature that the job lists, or the ids of events.
+// partitionSource names what is counted: an inferred column, a feature that the job lists, or the ids of events. Both
+// flags are set for a dictionary of a user's model.
 type partitionSource struct {
 	name        string
 	listed, ids bool
@@ -137,6 +138,9 @@ func (p *Plan) partitioned() map[partitionSource]int {
 	if p.spec.Earlier != "" || p.spec.Stream {
 		return nil
 	}
+	for i, tables := range p.tables {
+		all[idSource(tables)] = i
+	}
 	for i := range r.Auto {
 		all[partitionSource{name: r.Auto[i]}] = i
 	}
@@ -153,6 +157,9 @@ func (p *Plan) partitioned() map[partitionSource]int {
 
 // minCountAt returns the min_count of a source, given its position.
 func (p *Plan) minCountAt(source partitionSource, i int) int64 {
+	if source.ids {
+		return p.spec.MinCount
+	}
 	if source.listed {
 		return p.config.Features[i].MinCount
 	}
@@ -161,6 +168,9 @@ func (p *Plan) minCountAt(source partitionSource, i int) int64 {
 
 // countsAt returns the counts of a source, given its position.
 func (f *Fit) countsAt(source partitionSource, i int) *categoryCounts {
+	if source.ids {
+		return &f.ids[i]
+	}
 	if source.listed {
 		return &f.features[i].dictionary
 	}
@@ -245,6 +255,12 @@ func (f *Fit) Reuse(old *Fit) {
 		reuse(&f.features[i].dictionary, &old.features[i].dictionary)
 		f.binding.prepared[i], f.binding.dense[i] = old.binding.prepared[i], old.binding.dense[i]
 	}
+	for i := range f.ids {
+		reuse(&f.ids[i], &old.ids[i])
+	}
+	if f.encoder != nil {
+		f.encoder.words, f.counter = old.encoder.words, old.counter
+	}
 	if f.held != nil {
 		f.held.Reuse(old.held)
 	}
@@ -271,7 +287,7 @@ func (f *Fit) AttachCategories(partition []byte) error {
 			return errDamaged
 		}
 		if s.source.listed {
-			return side.features[i].dictionary.extend(s)
+			return side.countsAt(s.source, i).extend(s)
 		}
 		a := &side.auto[i]
 		described := a.categoryStats()

@@ -19,7 +19,7 @@ type featureEntry struct {
 
 // Automatic reports whether each column without another purpose is a feature.
 func (s *Spec) Automatic() bool {
-	if s.User != "" || slices.ContainsFunc(s.Features, func(f job.Feature) bool { return f.Ignore == "" }) {
+	if s.User != "" || s.Module != nil || slices.ContainsFunc(s.Features, func(f job.Feature) bool { return f.Ignore == "" }) {
 		return false
 	}
 	return s.Text == nil || len(s.Features) > 0 && s.Rules.Has(compat.ColumnSelection)
@@ -31,7 +31,7 @@ func (s *Spec) Mentions(name string) bool {
 	_, read := s.Read[name]
 	is := func(c *job.Column) bool { return c != nil && c.Column == name }
 	switch {
-	case read, is(s.Weight), is(s.Exposure), is(s.Offset), name != "" && (name == s.User || name == s.Item || name == s.Group),
+	case read, s.Module.Names(name), is(s.Weight), is(s.Exposure), is(s.Offset), name != "" && (name == s.User || name == s.Item || name == s.Group),
 		slices.Contains(s.Split.Columns(), name), s.Label != nil && s.Label.Column == name,
 		s.Text != nil && (s.Text.Label == name || slices.Contains(textFields(s.Text), name)):
 		return true

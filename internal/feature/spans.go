@@ -38,9 +38,10 @@ type Span struct {
 	fitted *fittedFeature
 }
 
-// Spans describes the features that have columns, in order. It is nil for hashed or sparse input. t may be nil.
+// Spans describes the features that have columns, in order. It is nil for hashed or sparse input, and for a
+// user's model. t may be nil.
 func (t *Transform) Spans() (spans []Span) {
-	if t == nil || t.sparse || t.config.HashBits > 0 {
+	if t == nil || t.sparse || t.config.HashBits > 0 || t.config.hasModule() {
 		return nil
 	}
 	for i := range t.fitted {

@@ -24,6 +24,8 @@ type Transform struct {
 	columns   int64    // 0 if unknown; see Columns
 	firstTerm uint32   // column of the first term
 
+	dictionaries []idDictionary // of a user's model
+
 	averaged []int // the features that have Averages
 }
 
@@ -138,6 +140,9 @@ func (t *Transform) layOut(paths []string) error {
 		t.columns = int64(t.events.itemIDs.len())
 		return nil
 	}
+	if t.config.hasModule() {
+		return t.layOutModule()
+	}
 	total, categorical := int64(0), []int(nil)
 	for i := range t.fitted {
 		b, f := &t.fitted[i], &t.config.Features[i]
@@ -182,11 +187,18 @@ func (t *Transform) layOut(paths []string) error {
 // BuildIndexes builds the indexes of all features now, on several cores, so that the first rows do not wait for them.
 func (t *Transform) BuildIndexes() {
 	parallel.Do(len(t.fitted), t.categoryWork(), func(i int) { t.fitted[i].index() })
+	parallel.Do(len(t.dictionaries), t.categoryWork(), func(i int) { t.dictionaries[i].index() })
 	t.Events()
 }
 
 // categoryWork estimates the nanoseconds that it takes to hash or sort all categories, for parallel.Do.
-func (t *Transform) categoryWork() int { return 100 * int(t.firstTerm) }
+func (t *Transform) categoryWork() int {
+	categories := int(t.firstTerm)
+	for _, d := range t.dictionaries {
+		categories += d.Values.len()
+	}
+	return 100 * categories
+}
 
 // prepareLookups sets up how the categories of feature i are found.
 func (t *Transform) prepareLookups(i int) {
@@ -259,8 +271,9 @@ func (b *fittedFeature) column(key string, parts int) uint32 {
 // the data can tell.
 func (t *Transform) Columns() int64 { return t.columns }
 
-// Features returns the number of features, without those of text. Each gives a row about one nonzero.
-func (t *Transform) Features() int { return len(t.fitted) }
+// Features returns the number of features, without those of text. Each gives a row about one nonzero. For a user's
+// model it returns the words of a row.
+func (t *Transform) Features() int { return max(len(t.fitted), t.config.words()) }
 
 // Classes returns the names of the label's classes, in the order of their labels
 // 0, 1, …; it is nil if labels are numbers. The caller must not change it.
@@ -273,7 +286,7 @@ func (t *Transform) Bind(columns []string) (*Applier, error) {
 }
 
 // BindUnlabeled is Bind for prediction: the columns of label and weight are not
-// read even if they are there. Events keep their weights.
+// read even if they are there. Events keep their weights. A user's model gets 0 for the inputs that only its loss has.
 func (t *Transform) BindUnlabeled(columns []string) (*Applier, error) {
 	if t.events != nil {
 		return t.Bind(columns)
@@ -284,6 +297,7 @@ func (t *Transform) BindUnlabeled(columns []string) (*Applier, error) {
 		return r.Label != nil && rule.Column == r.Label.Column || rule.Column == r.Weight
 	})
 	r.Label, r.Weight, r.Labels = nil, "", nil
+	r.skipLossInputs()
 	return t.bindTo(r, columns)
 }
 
@@ -297,7 +311,8 @@ func (t *Transform) bindTo(r featureConfig, columns []string) (*Applier, error) 
 	if err := c.checkVectors(&r); err != nil {
 		return nil, err
 	}
-	for i := range r.Features {
+	c.checkInputs(&r)
+	for i := 0; i < len(r.Features) && !r.hasModule(); i++ {
 		c.needs(r.Features[i].name(), r.Features[i].Column)
 		for _, p := range r.Features[i].Parts {
 			c.needs(r.Features[i].name(), p.Column)

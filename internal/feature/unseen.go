@@ -28,6 +28,7 @@ type CountedColumn struct {
 	low, high  float32 // values at or beyond these bounds are counted
 	// infinite has the values that stand for -inf and inf, which are not counted. It may be empty.
 	infinite []float32
+	ids      bool // the columns have the rows of a table of a user's model
 }
 
 // NewUnseen returns an empty counter. It skips hashed features, and those without any frequent category. t may be nil.
@@ -36,6 +37,7 @@ func (t *Transform) NewUnseen() *UnseenCounter {
 	if t == nil {
 		return u
 	}
+	u.Columns = t.idColumns()
 	for i := range t.fitted {
 		if b, f := &t.fitted[i], &t.config.Features[i]; f.isPlain() && b.Values.len() > 0 {
 			u.Columns = append(u.Columns, CountedColumn{Name: f.name(), first: b.base, end: b.base + uint32(b.Values.len())})
@@ -56,6 +58,10 @@ func (t *Transform) NewUnseen() *UnseenCounter {
 func (u *UnseenCounter) Add(rows *batch.CSR, row int) {
 	at, end := rows.Offsets[row], rows.Offsets[row+1]
 	for i, c := range u.Columns {
+		if c.ids {
+			u.Counts[i] += countUnseenIDs(rows.Values[min(at+c.first, end):min(at+c.end, end)])
+			continue
+		}
 		for at < end && rows.Columns[at] < c.first {
 			at++
 		}
@@ -165,7 +171,7 @@ func (f *Fit) UnseenIn(t *Transform, test *Fit) []param.Warning {
 	if test == nil || t.config.HashBits > 0 {
 		return nil
 	}
-	var parts []string
+	parts := f.unseenIDs(test, share)
 	trained, tested := f.dictionaries(), test.dictionaries()
 	for i := range t.fitted {
 		spec := &t.config.Features[i]

@@ -38,7 +38,8 @@ func openArrow(f *File) error {
 	for _, c := range schema.Fields() {
 		kind, ok := arrowKind(c.Type)
 		f.schema.Fields = append(f.schema.Fields,
-			Field{Name: c.Name, Kind: kind, Type: c.Type.String(), Unsupported: !ok, List: arrowListKind(c.Type)})
+			Field{Name: c.Name, Kind: kind, Type: c.Type.String(), Unsupported: !ok, List: arrowListKind(c.Type),
+				IntegerElements: hasIntegerElements(c.Type)})
 		f.bytes = append(f.bytes, isArrowBytes(c.Type))
 		types = append(types, arrowSparseType(c.Type))
 	}
@@ -113,7 +114,8 @@ func (s *arrowSource) cursors(want []int) (_ []*columnCursor, err error) {
 	for i, column := range want {
 		if s.f.isList(column) {
 			if s.lists[column] == nil {
-				s.lists[column] = arrowLists(s.batch.Column(column), s.f.schema.Fields[column].List)
+				s.lists[column] = arrowLists(s.batch.Column(column), s.f.listKind(column))
+				s.lists[column].next = s.f.enclosed(column, s.lists[column].next)
 			}
 			if cursors[i], err = s.lists[column].seek(s.f, int64(s.at), s.batch.NumRows()); err != nil {
 				return nil, err

@@ -28,6 +28,15 @@ func arrowListKind(t arrow.DataType) ListKind {
 	return 0
 }
 
+// hasIntegerElements returns Field.IntegerElements for a type.
+func hasIntegerElements(t arrow.DataType) bool {
+	if e, ok := t.(arrow.ExtensionType); ok {
+		t = e.StorageType()
+	}
+	list, ok := t.(arrow.ListLikeType)
+	return ok && isInteger(list.Elem().String())
+}
+
 // arrowLists returns a cursor over an array of lists.
 func arrowLists(a arrow.Array, kind ListKind) *listCursor {
 	if e, ok := a.(array.ExtensionArray); ok {

@@ -63,6 +63,8 @@ type Field struct {
 	Period bool
 	// List is set for a column that File.ReadLists can read.
 	List ListKind
+	// IntegerElements says that the elements of the lists have an integer type.
+	IntegerElements bool
 	// Width is the length of Spark's vectors if only File.ReadWide can read them, and otherwise 0.
 	Width int
 	// Vector marks a column that its reader has made of one element of a list of numbers.
@@ -110,6 +112,8 @@ type File struct {
 	rows   int64
 	next   int64 // position of the next row in the file
 	src    rowSource
+
+	jsonLists []int // the fields of ReadJSONLists
 
 	// A window is a run of rows whose column kinds are chosen together. NextTable returns it as one batch, or after
 	// KeepCodes as several.

@@ -49,6 +49,8 @@ type columnCursor struct {
 	vector cellVector
 	first  int // the current row's cell within vector
 	skip   int // how many more rows to return without trying dictionary encoding
+
+	element []byte // scratch for appendJSON
 }
 
 func (c *columnCursor) left() int { return c.vector.rows - c.first }

@@ -19,6 +19,10 @@ const (
 	// NullLists have no type: pandas and Polars write the type null for a column without values, and for the elements of
 	// lists that are all empty.
 	NullLists
+
+	// The elements of the fields of File.ReadJSONLists are appended in these forms.
+	jsonNumbers
+	jsonStrings
 )
 
 // HasNumbers reports whether the cells of such lists are read with Numbers.
@@ -48,6 +52,9 @@ func growNumbers(cell []byte, n int) ([]byte, []float64) {
 
 // appendElements appends the cursor's next n cells, which are elements of a list, to the cell of that list.
 func (c *columnCursor) appendElements(dst []byte, n int, kind ListKind) []byte {
+	if kind >= jsonNumbers {
+		return c.appendJSON(dst, n, kind)
+	}
 	v := &c.vector
 	if !kind.HasNumbers() {
 		for i := range n {

@@ -114,6 +114,8 @@ func (s *parquetSource) readSchema(root *schemaNode) (types []int, err error) {
 		}
 		field := Field{Name: column.Name, Kind: kind, Type: name, Unsupported: values == nil, ID: int(column.FieldID),
 			List: parquetListKind(column)}
+		_, element := listLevels(column)
+		field.IntegerElements = field.List == NumberLists && isInteger(typeName(element.SchemaElement))
 		if isVector(column) {
 			if err := s.describeVectors(&field, column); err != nil {
 				return nil, err
@@ -183,11 +185,12 @@ func (s *parquetSource) listCursor(column int) (*columnCursor, error) {
 		} else if field.List == SparkVectors {
 			open = s.openVectors
 		}
+		field.List = s.f.listKind(column)
 		next, err := open(field, s.columns[column].schemaNode)
 		if err != nil {
 			return nil, err
 		}
-		s.lists[column] = &listCursor{next: next}
+		s.lists[column] = &listCursor{next: s.f.enclosed(column, next)}
 	}
 	return s.lists[column].seek(s.f, s.row, s.rows)
 }

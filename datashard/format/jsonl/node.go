@@ -19,6 +19,7 @@ type pathNode struct {
 	items  []*pathNode // the kids that are elements of an array, by their position
 	leaves []pathLeaf
 	seen   uint64
+	isList bool // see Parser.Lists
 
 	// folded has the kids that lead to fields of Parser.AnyCase, by their folded keys. lengths has a bit for the length
 	// of each of these keys, modulo 64, so that most other keys need not be folded.
@@ -75,6 +76,7 @@ func (n *pathNode) newKid(key string) *pathNode {
 	if n.name != "" {
 		k.name = n.name + "." + key
 	}
+	k.isList = n.p.Lists != nil && n.p.Lists(k.name)
 	n.kids[key] = k
 	if i, err := strconv.Atoi(key); n.p.Arrays && err == nil && 0 <= i && i < maxFields && strconv.Itoa(i) == key {
 		n.items = append(n.items, make([]*pathNode, max(0, i+1-len(n.items)))...)
@@ -156,7 +158,9 @@ func (n *pathNode) value(s *scanner, depth int) bool {
 			n.checkLength(length)
 			return ok
 		}
-		if n.p.Tags != nil && n.p.Tags(n.name) {
+		if n.isList {
+			c.kind = simple
+		} else if n.p.Tags != nil && n.p.Tags(n.name) {
 			c.kind = escaped
 		}
 	case 'n', 'N':

@@ -21,6 +21,8 @@ type Parser struct {
 	Vectors map[string]int
 	// Tags, unless it is nil, reports whether a field may be an array of tags. Its cell is then the text of the array.
 	Tags func(name string) bool
+	// Lists is like Tags, but the strings of such an array keep their escapes, so that the cell is valid JSON.
+	Lists func(name string) bool
 	// AnyCase, unless it is nil, reports whether a line that lacks a field may have it under a name that table.Fold
 	// makes the same.
 	AnyCase func(name string) bool

@@ -92,7 +92,7 @@ func UsualLabel(s feature.Spec, names []string) string {
 }
 
 func namedLikeLabel(s feature.Spec, names []string) string {
-	if s.Label != nil || s.User != "" || s.Text != nil && s.Text.Label != "" {
+	if s.Label != nil || s.User != "" || s.Module != nil || s.Text != nil && s.Text.Label != "" {
 		return ""
 	}
 	for _, name := range usualLabels {
@@ -192,6 +192,7 @@ func labelsOf(l *job.Label) []plan.Label {
 
 func setTransform(m *plan.Manifest, s *feature.Spec, t *feature.Transform) (err error) {
 	m.Fields = t.Fields()
+	m.Encoding = t.Encoding()
 	m.Inputs = plan.NamesHash(t.FeatureInputs())
 	if spans := t.Spans(); len(spans) > 0 && int64(spans[len(spans)-1].End) == t.Columns() { // there are no terms of text
 		m.Features = len(spans)
@@ -377,6 +378,9 @@ func badRows(s *feature.Summary) (n int64) {
 // Train completes the manifest of training data; m is not changed. The error is
 // *QualityError if the data is not what the job asks for.
 func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
+	if err := f.total().CheckInputs(); err != nil {
+		return nil, fmt.Errorf("%s: %w", datasetName(m.Files), err)
+	}
 	summary := f.Summary()
 	if err := f.quality(m, &summary); err != nil {
 		return nil, err
@@ -465,6 +469,7 @@ func (f *Collector) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
 	f.complete(&final, &summary)
 	f.recode(&final, like.LabelCodes, like.LabelOffset)
 	final.Transform, final.Lists = like.Transform, like.Lists
+	final.Encoding = like.Encoding
 	if err := f.total().Unreadable().Check(m.Rows, like.Marked); err != nil {
 		return nil, fmt.Errorf("%s: %w", m.Files[0].Path, err)
 	}

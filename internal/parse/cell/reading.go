@@ -27,6 +27,8 @@ const (
 	TimeOfDay Reading = "h:m:s"
 	// Period is what AsTime becomes for months, quarters and weeks. Each counts as its first day.
 	Period Reading = "period"
+	// AsInteger is for the inputs of a user's model that have exact integers. It is only inferred, and no job sets it.
+	AsInteger Reading = "integer"
 	// Duration is a number of seconds, which may be written as 59:10 or 1:02:03.
 	Duration Reading = "m:s"
 )

@@ -22,6 +22,7 @@ func (b *Batch) Select(src *Batch, rows []int) {
 // Select sets c to the cells of some rows of src, whose numbers must ascend. c may be src itself.
 func (c *Column) Select(src *Column, rows []int) {
 	c.Kind, c.Zone, c.Text, c.Values = src.Kind, src.Zone, src.Text, src.Values
+	c.Declared = src.Declared
 	isCoded := src.Codes != nil
 	c.Codes = pick(c.Codes, src.Codes, rows)
 	switch {

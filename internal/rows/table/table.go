@@ -89,6 +89,8 @@ type Column struct {
 	// Zone is what the schema of a typed file says of times, which are given in UTC: the name or
 	// the offset of their zone, or WallClock. It is empty for other columns.
 	Zone string
+	// Declared is set only in the batches from which the inputs of a user's model are fitted.
+	Declared Declared
 
 	// Codes is not nil if the column is dictionary-encoded. Then cell i is cell Codes[i] of Values, a
 	// plain column of the same Kind, and the other slices and the methods on cells must not be used
@@ -96,6 +98,17 @@ type Column struct {
 	Codes  []uint16
 	Values *Column
 }
+
+// Declared is the type that a file gives the values of a column, or the elements of its lists, whatever their Kind.
+type Declared uint8
+
+// The declared types.
+const (
+	Undeclared Declared = iota // as in csv, where only the text of the cells tells
+	Integers
+	Floats    // and booleans
+	NoNumbers // such as strings and datetimes
+)
 
 // WallClock is the Zone of times that have none. They are given as if they were in UTC.
 const WallClock = "none"

@@ -1,0 +1,61 @@
+package datashard
+
+import (
+	"bytes"
+
+	"parley/datashard/format/columnar"
+	"parley/internal/rows/table"
+)
+
+// A user's own model needs two things of the readers that features do not: lists that keep their order, and the
+// difference between integers and floats.
+
+// jsonListType is the type of a field whose lists are read as JSON arrays. It tells their cached cells from tags.
+const jsonListType = "list as JSON"
+
+// keepsLists reports whether each list of a column is read as one cell, with a JSON array.
+func (l *Listing) keepsLists(column string) bool {
+	return l.source.Spec.Module.KeepsLists(column) || l.model().KeepsLists(column)
+}
+
+// declaredTypes returns the types of the columns of a typed file, if the inputs of a user's model are fitted to it.
+func (s *Source) declaredTypes(schema columnar.Schema) map[string]table.Declared {
+	if s.Spec.Module == nil {
+		return nil
+	}
+	types, fromText := map[string]table.Declared{}, table.NewIndex(schema.Cells)
+	for _, f := range schema.Fields {
+		if !fromText.Has(f.Name) {
+			types[f.Name] = f.Declared()
+		}
+	}
+	return types
+}
+
+// withDeclaredTypes adds the declared types to the parts of a cache key, since the data hash takes 1 and 1.0 for the same.
+func (s *Schema) withDeclaredTypes(parts ...any) []any {
+	for _, l := range s.distinct {
+		if len(l.Unpacked.Declared) > 0 {
+			parts = append(parts, l.Unpacked.Declared)
+		}
+	}
+	return parts
+}
+
+// declaredByVectors says how the numbers in a csv column of vectors are written, which their float64 no longer shows.
+func (r *rowParser) declaredByVectors(c *table.Column) table.Declared {
+	if r.schema.source.Spec.Module == nil {
+		return table.Undeclared
+	}
+	declared := table.Undeclared
+	for row := range r.table.Rows {
+		switch text := c.Cell(row); {
+		case c.IsMissing(row) || !bytes.ContainsAny(text, "0123456789"):
+		case bytes.ContainsAny(text, ".eEfF"): // f is for inf
+			return table.Floats
+		default:
+			declared = table.Integers
+		}
+	}
+	return declared
+}
