@@ -27,6 +27,8 @@ type jobContext struct {
 	incarnation int                         // the number of coordinators that the job has had before this one
 	// quarantineLogged says that the bad rows are in the events, where a job that starts over must not repeat them.
 	quarantineLogged bool
+	// nodeWarnings are those that nodes have sent in a NodeRemark.
+	nodeWarnings []param.Warning
 	lifecycle
 
 	now      time.Time // the time of the current input

@@ -75,7 +75,7 @@ func (p *jobParts) modelResult() Result {
 	if sum := r.Summaries[plan.SetTrain]; sum != nil {
 		r.Objective = sum.MeanLoss() + saved.Penalty
 	}
-	r.Warnings = append([]param.Warning{}, slices.Concat(p.job.KeyWarnings(), r.Train.Warnings)...)
+	r.Warnings = append([]param.Warning{}, slices.Concat(p.job.KeyWarnings(), r.Train.Warnings, p.nodeWarnings)...)
 	if r.Test != nil {
 		r.Warnings = append(r.Warnings, r.Test.Warnings...)
 	}

@@ -18,8 +18,7 @@ import (
 // baseline for drift. It is the last step of fitting, since it needs the final manifest.
 func (x *fitter) startSampling(train, test *plan.Manifest) {
 	x.begin(&featureFit{trainScan: train, testScan: test, concluding: true})
-	// Drift is measured on features, which a model of ids lacks.
-	if !x.job.Model.About().IDsOnly && !x.job.Candidate {
+	if x.job.Model.About().HasFeatures() && !x.job.Candidate { // drift is measured on features
 		x.units.push(plan.SetBaseline, 0, 0)
 	}
 	if x.job.Model.About().Tunes {
@@ -125,6 +124,7 @@ func (x *fitter) finishSampling(found *plan.SampleStatistics, baseline []byte) {
 	train.Expansion = found.Expansion
 	train.Baseline = nil
 	train.Additive, train.Prepared, train.CutTrial = found.Additive, found.Prepared, found.CutTrial
+	train.Probe = found.Probe
 	if len(baseline) > 0 {
 		train.Baseline = drift.WithRows(baseline, found.Rows)
 	}

@@ -126,6 +126,9 @@ func (s ScanResponse) apply(m *Machine, from *member) {
 	if tables := plan.TablesOf(s.Train, s.Test); tables != nil && m.scan.shared == nil {
 		m.job, m.submitted = tables.Pin(m.job), tables.Pin(m.submitted) // later writes to the tables do not affect the job
 	}
+	if program := s.Train.Program; program != nil { // other trainers can then read the data without waiting for a process
+		m.job = m.job.WithModule(program.Module, program.CodeSHA256)
+	}
 	m.units.reset()
 	m.scan.shared = nil
 	if s.Listed {

@@ -33,9 +33,10 @@ type PersistentState struct {
 	Bounds             NodeLimits
 	Epochs             int // the number of epochs that have been logged
 	Scores             []Score
-	Trial              bool      `json:",omitempty"` // the job is in a trial of its search
-	FirstFit           *FirstFit `json:",omitempty"` // the job is in the second fit of data.refit
-	Quarantined        bool      `json:",omitempty"` // the bad rows have been logged
+	Trial              bool            `json:",omitempty"` // the job is in a trial of its search
+	FirstFit           *FirstFit       `json:",omitempty"` // the job is in the second fit of data.refit
+	Quarantined        bool            `json:",omitempty"` // the bad rows have been logged
+	NodeWarnings       []param.Warning `json:",omitempty"`
 	Restarts           int
 	Repeated           param.Version `json:",omitempty"` // rounds
 	Incarnation        int           // how many coordinators the job has had before
@@ -84,7 +85,8 @@ func (m *Machine) State() PersistentState {
 	r, b, c := m.ranges, m.checkpoints, m.recovery
 	s := PersistentState{
 		Phase: m.phase, Incarnation: m.incarnation, Quarantined: m.quarantineLogged, Started: m.started, Times: m.times,
-		Trainers: m.placement.trainers(), Bounds: m.placement.bounds,
+		NodeWarnings: m.nodeWarnings,
+		Trainers:     m.placement.trainers(), Bounds: m.placement.bounds,
 		Era: r.era, Servers: r.servers, Copies: r.replicaStates(), Epochs: r.epochs,
 		Checkpoints: b.done, Off: b.off, Stop: b.stopReason, Resume: b.resume, From: b.from,
 		Restarts: c.restarts, Repeated: c.repeated, Outlived: c.outlived, Again: c.again, Rewinds: c.rollbacks, Takeovers: c.takeovers,
@@ -120,6 +122,7 @@ func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, no
 	m.started = cmp.Or(s.Started, s.Times[Waiting])
 	m.placement.bounds = s.Bounds
 	m.incarnation, m.quarantineLogged = s.Incarnation+1, s.Quarantined
+	m.nodeWarnings = s.NodeWarnings
 	b := m.checkpoints
 	b.resume, b.from = s.Resume, s.From
 	b.stopReason, b.asked = s.Stop, now

@@ -16,6 +16,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/method/als/alstrain"
+	"parley/method/custom"
 	"parley/method/fm"
 	"parley/method/gam"
 	"parley/method/gbdt/boost"
@@ -87,6 +88,7 @@ var hooks = map[string]kind.Hooks{
 	"lsi":       lanczos.Hooks{},
 	"lda":       onlineem.Hooks{},
 	"nmf":       hals.Hooks{},
+	"custom":    custom.Hooks{},
 }
 
 // HooksOf returns the hooks of a job's model, or nil.

@@ -12,6 +12,9 @@ import (
 type minibatch struct{ rule, server optim.Rule }
 
 func newMinibatch(s Settings) (Method, error) {
+	if s.Job.Model.About().RunsCode {
+		return newSectioned(s)
+	}
 	settings := s.optim()
 	rule, err := optim.New(settings)
 	// Streams publish an average of the weights, except with FTRL, whose exact zeros the average would lose.

@@ -6,6 +6,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
+	"parley/ps/optim"
 )
 
 // This file reads and sets weights in time and memory proportional to the columns in use.
@@ -85,12 +86,13 @@ func (r *Range) SetColumns(offsets []uint32, weights []float32) error {
 
 // checkInitial checks that n initial weights can be set.
 func (r *Range) checkInitial(w []float32, n int) error {
+	_, anyValue := r.spec.Method.(optim.MeanChange)
 	switch {
 	case r.applied > 0 || len(r.Missing()) < r.spec.Workers:
 		return r.spec.errorf(param.Invalid, "cannot set initial weights at version %d, after contributions have arrived", r.version)
 	case len(w) != n:
 		return r.spec.errorf(param.Invalid, "%d initial weights for parameters %v", len(w), r.spec.Span)
-	case !linalg.Finite(w):
+	case !anyValue && !linalg.Finite(w):
 		return r.spec.errorf(param.Invalid, "NaN or Inf in the initial weights")
 	}
 	return nil

@@ -75,7 +75,7 @@ func (f *batchSource) batch(ctx context.Context, round param.Round, dst *batch.B
 	if err != nil {
 		return err
 	}
-	if f.plan.Whole {
+	if f.plan.Whole || f.plan.Job.Model.About().RunsCode {
 		dst.Columns = nil
 	} else {
 		scratch.builder.Number(dst, bias)
@@ -89,15 +89,11 @@ func (f *batchSource) eachWindow(step int64, each func(n int, from, to int64) er
 	if f.plan.WindowIsBatch() && len(f.windows) > 0 {
 		return each(int(step), 0, f.windows[step].Rows)
 	}
-	size := int64(f.plan.Job.Run.Batch)
-	from, to := step*size, (step+1)*size
-	if f.plan.Job.Run.Consecutive { // every round must have rows of all workers, since they differ if the data is sorted
-		rows, steps := int64(0), int64(f.plan.PerEpoch)
-		for _, window := range f.windows {
-			rows += window.Rows
-		}
-		from, to = step*rows/steps, (step+1)*rows/steps
+	rows := int64(0)
+	for _, window := range f.windows {
+		rows += window.Rows
 	}
+	from, to := f.plan.BatchBounds(step, rows)
 	for n, window := range f.windows {
 		if to <= 0 {
 			return nil

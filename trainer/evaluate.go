@@ -18,6 +18,9 @@ func (h *Host) Evaluate(ctx context.Context, units []plan.Unit) error {
 	if len(units) == 0 {
 		return nil
 	}
+	if h.config.User != nil {
+		return h.evaluateBatches(ctx, h.config.User, units)
+	}
 	if model, ok := h.config.Model.(WorkerModel); ok {
 		return h.evaluateWorkers(ctx, model, units)
 	}

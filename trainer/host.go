@@ -25,6 +25,8 @@ type Config struct {
 	Held   *plan.Manifest
 	Model  Model
 	Pulled int // floats per parameter of what workers pull
+	// User replaces Model for a kind with kind.Kind.RunsCode. Pulled is then 1.
+	User UserModel
 	// Evaluator, if not nil, computes the metrics in place of Model.
 	Evaluator Model
 	// Finisher is nil unless the model needs one. A Model that is a Finisher is its own.

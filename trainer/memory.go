@@ -155,6 +155,9 @@ func (h *Host) blockLimit(batchBytes int64) int {
 // maxBatchKeys returns how many parameters a batch has if none of its rows share a column.
 func (h *Host) maxBatchKeys() int64 {
 	p := h.config.Plan
+	if h.config.User != nil { // BatchKeys assumes that half of the ids recur
+		return min(int64(p.Keys), 2*int64(p.BatchKeys()))
+	}
 	return min(int64(p.Keys), int64(p.Job.Run.Batch)*p.RowValues()*int64(p.Width))
 }
 

@@ -69,6 +69,9 @@ func (s *minibatchLoop) awaitBlock(ctx context.Context) error {
 
 // round learns from a block, unless the parameters say that training has stopped.
 func (s *minibatchLoop) round(ctx context.Context, block *batch.Block) (stopped bool, err error) {
+	if model := s.host.config.User; model != nil {
+		return false, s.userRound(ctx, model, block)
+	}
 	columns := s.partitionOf(block)
 	if s.host.config.Pulled == 0 {
 		return s.packedRound(ctx, block, columns)

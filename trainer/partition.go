@@ -54,6 +54,19 @@ func (r *Partitioner) Partition(columns []uint32) *ColumnPartition {
 	return c
 }
 
+// listed returns the partition with the given offsets in each range. A dense range always gets all of its columns.
+func (r *Partitioner) listed(offsets [][]uint32) *ColumnPartition {
+	c := r.None()
+	for i, x := range r.list {
+		c.offsets[i] = offsets[i]
+		if x.Dense {
+			c.offsets[i] = r.all[i]()
+		}
+		c.at[i+1] = c.at[i] + len(c.offsets[i])*x.Width
+	}
+	return c
+}
+
 // Keys is like Partition, but for the ranges of full-batch methods, which address single keys instead of columns. It
 // expands each of the ascending columns to its width keys.
 func (r *Partitioner) Keys(columns []uint32, width int) *ColumnPartition {

@@ -88,6 +88,8 @@ func (b *batchPrefetcher) build(ctx context.Context, lease *blockLease) (err err
 		err = b.feed.batch(ctx, lease.round, block)
 		if p, ok := b.host.config.Model.(BatchPreparer); ok && err == nil {
 			p.Prepare(block)
+		} else if b.host.config.User != nil && err == nil {
+			b.host.config.User.Prepare(block)
 		}
 	})
 	b.host.tickQueued(lease.round)

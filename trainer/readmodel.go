@@ -64,6 +64,8 @@ func (h *Host) evaluationBytes() int64 {
 	switch {
 	case h.config.Plan.Job.Model.About().PartsOnWorkers: // a few copies of one range, since the rest can be on disk
 		return 2 * readKeyBytes * int64(h.config.Plan.Ranges[0].Len())
+	case h.config.User != nil: // it reads one batch at a time
+		return readKeyBytes * int64(h.config.Plan.BatchKeys())
 	case h.inParts():
 		return min(h.wholeModelBytes(), h.topicBatchBytes())
 	case h.readsPerShard():

@@ -48,6 +48,8 @@ func (p *progress) Event(e artifact.Event) {
 	case artifact.EventFailure, artifact.EventRecovery, artifact.EventFenced, artifact.EventLeave, artifact.EventStop,
 		artifact.EventPublish:
 		p.line("%s", e.Message)
+	case artifact.EventModel:
+		p.line("model: %s", e.Message)
 	case artifact.EventResume, artifact.EventQuarantine:
 		if p.stream || p.resumes && e.Kind == artifact.EventResume {
 			p.line("%s", e.Message)

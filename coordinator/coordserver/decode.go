@@ -62,6 +62,8 @@ func decode(m *parleyv1.AgentMessage) (answer coordinator.Response, err error) {
 	case *parleyv1.AgentMessage_Refused:
 		r := b.Refused
 		answer = coordinator.WorkerRejected{Worker: param.Worker(r.GetWorker()), Term: param.Term(r.GetTerm()), Message: r.GetMessage()}
+	case *parleyv1.AgentMessage_Remark:
+		answer = coordinator.NodeRemark{Message: b.Remark.GetMessage(), Warning: b.Remark.GetWarning()}
 	default:
 		err = param.Errorf(param.Invalid, "unsupported message type: %T", b)
 	}

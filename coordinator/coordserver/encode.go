@@ -168,14 +168,14 @@ func (r *jobRecord) create(o *coordinator.CreateRangesOrder) *parleyv1.Create {
 // fillCreate returns a function that packs the large fields of an order without the lock, or nil.
 func (r *jobRecord) fillCreate(c *parleyv1.Create) func() {
 	p, columns := r.machine.Plan(), r.columns(c)
-	starts := p.Job.Method().HasTerms && c.GetFrom() == nil && r.machine.Seed() == nil
+	starts := (p.Job.Method().HasTerms || p.Train.Probe != nil) && c.GetFrom() == nil && r.machine.Seed() == nil
 	if !p.Job.HasPenaltyFactors() && !starts {
 		return columns
 	}
 	return func() {
 		if starts {
 			spans := buffer.Map(c.GetRanges(), func(r *parleyv1.Range) param.Span { return p.Ranges[r.GetRange()].Span })
-			c.Seed = rpc.Pack(plan.Seed{Weights: p.Train.Additive.Start.Within(spans)})
+			c.Seed = rpc.Pack(plan.Seed{Weights: p.Train.Start().Within(spans)})
 		} else if penalty := p.Scaling.Penalty(p.Keys); penalty != nil {
 			c.Penalty = rpc.Pack(penalty)
 		}

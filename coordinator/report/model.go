@@ -39,6 +39,9 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 	if h, ok := hooks.(Describer); ok {
 		h.Describe(m, p)
 	}
+	if p.Job.Model.About().RunsCode {
+		return artifact.ModelDescription{Model: m, Ranges: p.Ranges, CodeUpload: j.Uploads.Inputs[job.CodeKey]}
+	}
 	if linear {
 		return artifact.ModelDescription{Model: m, Scaling: p.Scaling, Linear: true}
 	}
@@ -49,7 +52,7 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 // of sparse rows. artifact.Save derives the vocabulary of a table from the transform. The files are valid while
 // train is reachable.
 func ModelFiles(k *kind.Kind, train *plan.Manifest) map[string][]byte {
-	if k.IDsOnly { // user and item ids get no vocabulary file, which would be slow to build
+	if !k.HasFeatures() { // ids get no vocabulary file, which would be slow to build
 		return map[string][]byte{artifact.TransformFile: train.WholeTransform()}
 	}
 	files := map[string][]byte{}

@@ -42,6 +42,7 @@ const (
 	EventPublish    EventKind = "publish"    // a model was published, or was checked against run.publish.require
 	EventEnd        EventKind = "end"        // the job is over
 	EventReplace    EventKind = "replace"    // the job may replace the model that is in its output
+	EventModel      EventKind = "model"      // the process of a user's own model has printed a line, or a warning concerns it
 	EventOutput     EventKind = "output"     // a node has written the results to the output, or could not
 )
 

@@ -20,6 +20,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
@@ -76,6 +77,10 @@ type ModelDescription struct {
 	Linear bool `json:"linear,omitempty"`
 	// Sparsely is nil unless the model may be saved in the sparse format.
 	Sparsely *plan.SparseSave `json:"sparsely,omitempty"`
+	// Ranges are those of the plan, for a user's own model. Its tensors are read one by one.
+	Ranges []plan.Range `json:"ranges,omitempty"`
+	// CodeUpload is the upload of such a model's files, if they were uploaded.
+	CodeUpload job.Upload `json:"code_upload,omitzero"`
 	// MeasureOnly says that the model is only assembled for its figures, and not written.
 	MeasureOnly bool `json:"measure_only,omitempty"`
 }
@@ -116,6 +121,9 @@ type Model struct {
 	// TableColumns is plan.Manifest.TableColumns of the training data.
 	TableColumns []string `json:"table_columns,omitempty"`
 
+	// EntryPoint is job.CustomOptions.EntryPoint of a user's own model, whose files are in CodeFile.
+	EntryPoint []string `json:"entry_point,omitempty"`
+
 	Files map[string]string `json:"files"` // SHA-256 by name of every other file; set by Save
 
 	dir      string
@@ -142,8 +150,12 @@ func (m *Model) Bytes() (n int64, err error) {
 }
 
 // SHA256 returns the hash of the parameters, the model_sha256 of reports. It does not depend on whether they
-// are stored densely.
+// are stored densely. For a user's own model it also covers the code, without which the parameters mean nothing.
 func (m *Model) SHA256() string {
+	if code := m.Files[CodeFile]; code != "" {
+		parts := append([]string{m.Files[ParamsFile], code}, m.EntryPoint...)
+		return hexSHA256([]byte(strings.Join(parts, "\n")))
+	}
 	if m.Sparse != nil && m.Sparse.DenseSHA256 != "" {
 		return m.Sparse.DenseSHA256
 	}

@@ -20,7 +20,7 @@ type Prepared struct {
 // They must stay valid while owner is reachable.
 func Prepare(files map[string][]byte, k *kind.Kind, columns int64, owner any) (*Prepared, error) {
 	p := &Prepared{files: maps.Clone(files), hashes: map[string]string{}, owner: owner}
-	if files[VocabularyFile] == nil && !k.IDsOnly {
+	if files[VocabularyFile] == nil && k.HasFeatures() {
 		t, err := namingTransform(files[TransformFile], columns)
 		if err != nil {
 			return nil, err

@@ -58,6 +58,16 @@ func (f *TensorFile) Close() error {
 	return f.file.Close()
 }
 
+// CheckUnchanged returns a param.Corrupt error if the file of a dense model has been written to since it was opened. What
+// was read before a call that succeeds is what was verified.
+func (f *TensorFile) CheckUnchanged() error {
+	info, err := f.file.Stat()
+	if err == nil && (info.Size() != f.info.Size() || !info.ModTime().Equal(f.info.ModTime())) {
+		return param.Errorf(param.Corrupt, "%s was changed while the model was in use: replace a model by renaming its directory", f.path)
+	}
+	return err
+}
+
 // Tensors returns the file's tensors in the order of their data.
 func (f *TensorFile) Tensors() []Tensor {
 	return buffer.Map(f.entries, func(e tensorEntry) Tensor { return e.Tensor })

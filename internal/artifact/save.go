@@ -178,7 +178,7 @@ func (m *Model) writeFiles(dir string, files map[string][]byte, fill parameterFi
 	}
 	var vocabularyHash string
 	var vocabularyErr error
-	if columns := m.Columns; files[VocabularyFile] == nil && !kind.Of(m.Kind).IDsOnly {
+	if columns := m.Columns; files[VocabularyFile] == nil && kind.Of(m.Kind).HasFeatures() {
 		hashing.Go(func() { vocabularyHash, vocabularyErr = writeVocabulary(dir, files[TransformFile], columns) })
 	}
 	err := fill(m, dir)

@@ -31,7 +31,7 @@ func VerifyPresent(path string, missing func(path string)) (*Model, error) {
 	return verify(path, func(m *Model, name string) bool {
 		file := filepath.Join(m.dir, name)
 		_, err := os.Stat(file)
-		absent := errors.Is(err, fs.ErrNotExist) && name != TransformFile && !slices.Contains(m.parameterNames(), name)
+		absent := errors.Is(err, fs.ErrNotExist) && name != TransformFile && name != CodeFile && !slices.Contains(m.parameterNames(), name)
 		if absent {
 			missing(file)
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"parley/internal/usermodel"
+	"parley/internal/usermodel/code"
 )
 
 // CustomOptions are the keys of the kind custom, whose model is the user's own program.
@@ -58,6 +59,37 @@ func (o *CustomOptions) CodeFiles() []string {
 		return append([]string{file}, o.Files...)
 	}
 	return o.Files
+}
+
+// codeSettings returns copies of CodeFiles with their keys.
+func (o *CustomOptions) codeSettings() (all []pathSetting) {
+	for i, file := range o.CodeFiles() {
+		key := "model.files"
+		if i == 0 && o.Torch != "" {
+			key = "model.torch"
+		}
+		all = append(all, pathSetting{key, &file})
+	}
+	return all
+}
+
+// EntryPoint returns model.torch or model.command, with the name in the archive in place of the path of a file of the
+// model. Together with CodeSHA256 it says which code runs.
+func (o *CustomOptions) EntryPoint() []string {
+	files := o.CodeFiles()
+	if file, name := o.TorchModule(); file != "" {
+		return []string{code.Name(file, files) + ":" + name}
+	}
+	command := slices.Clone(o.Command)
+	if len(command) > 0 && slices.Contains(files, command[0]) {
+		command[0] = "./" + code.Name(command[0], files)
+	}
+	return command
+}
+
+// WithoutPaths returns the options that determine the trained model, wherever its files and its interpreter are.
+func (o *CustomOptions) WithoutPaths() CustomOptions {
+	return CustomOptions{Command: o.EntryPoint(), Tables: o.Tables, Lengths: o.Lengths, CodeSHA256: o.CodeSHA256, Module: o.Module}
 }
 
 // WithModule returns a copy of the job that has the description of its model.

@@ -48,7 +48,7 @@ func (p pathSetting) isURLOrEmpty() bool {
 // file has no directory to resolve them against.
 func (j *Job) CheckSources() error {
 	var faults Faults
-	for _, p := range j.pathSettings() {
+	for _, p := range append(j.pathSettings(), j.Model.codeSettings()...) {
 		switch {
 		case p.isOutput() || p.isURLOrEmpty():
 		case !filepath.IsAbs(*p.path):

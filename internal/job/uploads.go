@@ -38,6 +38,12 @@ func (u Uploads) Has(path string) bool {
 	return false
 }
 
+// HasData reports whether any input was uploaded because the nodes do not see it. Code is uploaded in any case.
+func (u Uploads) HasData() bool {
+	_, hasCode := u.Inputs[CodeKey]
+	return len(u.Inputs) > 1 || len(u.Inputs) == 1 && !hasCode
+}
+
 // Names returns the names of all that the nodes keep for the job.
 func (u Uploads) Names() (names []string) {
 	for _, in := range u.Inputs {

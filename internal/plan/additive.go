@@ -70,13 +70,30 @@ func (p *Plan) pulledShare(key param.Key, n int64) int64 {
 	return max(all/8, fits, all*rows/(rows+skew*columns*(n-1)))
 }
 
-// WithoutStart returns the manifest without the starting point of an additive model. It is m itself if that has none.
+// Start returns the initial weights of an additive model or of a user's model, and nil for others.
+func (m *Manifest) Start() SparseWeights {
+	switch {
+	case m.Additive != nil:
+		return m.Additive.Start
+	case m.Probe != nil:
+		return m.Probe.Start
+	}
+	return nil
+}
+
+// WithoutStart returns the manifest without the weights of Start. It is m itself if that has none.
 func (m *Manifest) WithoutStart() *Manifest {
-	if m.Additive == nil || m.Additive.Start == nil {
+	if m.Start() == nil {
 		return m
 	}
-	without, found := *m, *m.Additive
-	without.Additive, found.Start = &found, nil
+	without := *m
+	if m.Additive != nil {
+		without.Additive = new(*m.Additive)
+		without.Additive.Start = nil
+	} else {
+		without.Probe = new(*m.Probe)
+		without.Probe.Start = nil
+	}
 	return &without
 }
 

@@ -8,7 +8,9 @@ func (m *Manifest) Describe() string {
 	if m.Users > 0 {
 		text = fmt.Sprintf("%d events, %d users, %d items", m.Rows, m.Users, m.Columns)
 	}
-	if m.Nonzeros > 0 {
+	if m.Encoding != nil {
+		text = fmt.Sprintf("%d rows, %d inputs", m.Rows, len(m.Encoding.Inputs))
+	} else if m.Nonzeros > 0 {
 		text += fmt.Sprintf(", %d nonzeros", m.Nonzeros)
 	}
 	if w := m.Window; w != nil && w.Partitions > 1 {

@@ -69,8 +69,9 @@ func writeString(h hash.Hash, text []byte) {
 
 func (p *Plan) hashedSettings() []byte {
 	model, wire := p.Job.Model, p.Job.Run.Wire
-	model.Init = ""            // a path: InitSHA256 stands for what is there
-	model.StartFrom = ""       // likewise, with StartingPoint
+	model.Init = ""      // a path: InitSHA256 stands for what is there
+	model.StartFrom = "" // likewise, with StartingPoint
+	model.CustomOptions = model.WithoutPaths()
 	if p.Job.Run.Stop == nil { // the threshold affects the parameters only through early stopping
 		model.Threshold = nil
 	}

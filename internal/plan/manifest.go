@@ -120,8 +120,11 @@ type Manifest struct {
 	Additive *AdditiveSearch `json:",omitempty"`
 	// Prepared is what the Prepare hook of another kind has found, in the encoding of that kind.
 	Prepared []byte `json:",omitempty"`
-	// Encoding is that of the rows of a user's model, once the features are fitted. It is nil for other kinds.
+	// Program, Encoding and Probe describe a user's own model. They are set by the scan, the fit and the sample of the
+	// training data, and are nil for other kinds.
+	Program  *Program            `json:",omitempty"`
 	Encoding *usermodel.Encoding `json:",omitempty"`
+	Probe    *Probe              `json:",omitempty"`
 	// CutTrial is as in SampleStatistics.
 	CutTrial int `json:",omitempty"`
 	// Baseline is a drift.Baseline as JSON. The fit begins it, and the sample completes it.

@@ -51,6 +51,7 @@ const (
 	forParts
 	forFolds
 	forWindows
+	forEvaluation
 )
 
 // Seed returns the random seed of a worker in a round.

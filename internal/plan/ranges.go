@@ -27,6 +27,9 @@ func (p *Plan) RangesFor(w param.Worker) []param.RangeID {
 // cutKeys divides the keys into ranges: as a full-batch method aligns them, or at whole columns.
 func (p *Plan) cutKeys() []Range {
 	n, method := p.Job.Run.Ranges, p.Job.Method()
+	if p.Job.Model.About().RunsCode {
+		return p.cutSections(n)
+	}
 	if method.Dense { // a contribution has two numbers per key, and a range's part must fit into one message
 		n = max(n, p.leastRanges(p.Keys, 2))
 	} else if method.FullBatch() && p.Job.Model.About().InParts && p.Bias() > MaxDenseKeys { // one range could not hold it
@@ -113,6 +116,9 @@ func (p *Plan) cutColumns(end param.Key, n int) []Range {
 
 // BatchKeys estimates how many keys a worker of a mini-batch method pulls in a round.
 func (p *Plan) BatchKeys() float64 {
+	if p.Job.Model.About().RunsCode {
+		return p.sectionTraffic()
+	}
 	if p.Whole {
 		return float64(p.Keys)
 	}

@@ -91,6 +91,9 @@ func (p *Plan) Hashed() bool { return p.Train.Hashed || p.Job.Data.Hash != nil }
 // counts the sample's columns, and most assumes that all other rows bring new columns at the same rate. If the columns
 // come from dictionaries, each occurs in some row, so both are the latter.
 func (p *Plan) UsedKeys() (least, most int64) {
+	if p.Job.Model.About().RunsCode { // its tables have only ids of the training rows
+		return int64(p.Keys), int64(p.Keys)
+	}
 	s, all := p.Train.Statistics, int64(p.Bias())
 	if s == nil || s.Rows == 0 {
 		return 0, int64(min(float64(all), float64(p.Train.Rows)*float64(p.RowValues())*float64(p.Width)))

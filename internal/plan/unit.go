@@ -115,7 +115,7 @@ const (
 // evaluatesByWorker reports whether each unit of a set's evaluation has shards of one worker, whose trainer has
 // parsed them already. Otherwise units have consecutive shards.
 func (p *Plan) evaluatesByWorker(set Set) bool {
-	return p.RowsOf(set) != SetTest && !p.redeals() || p.hasWorkerUnits()
+	return p.RowsOf(set) != SetTest && !p.redeals() || p.hasWorkerUnits() || p.Job.Model.About().RunsCode
 }
 
 // hasWorkerUnits reports whether a set has one unit for each worker, since workers own users or groups and not shards.
@@ -127,6 +127,9 @@ func (p *Plan) hasWorkerUnits() bool {
 func (p *Plan) EvaluationUnits(set Set, m *Manifest) int {
 	if !p.evaluatesByWorker(set) {
 		return Units(len(m.Shards))
+	}
+	if p.Job.Model.About().RunsCode {
+		return p.batchUnits(set, m)
 	}
 	workers := p.Job.Run.Workers
 	if p.hasWorkerUnits() {
@@ -148,6 +151,9 @@ func (p *Plan) WorkerOf(u Unit) (w param.Worker, ok bool) {
 
 // evaluationShards returns all data shards of an evaluation unit, by position.
 func (p *Plan) evaluationShards(u Unit, m *Manifest) (shards []Shard) {
+	if p.Job.Model.About().RunsCode {
+		return p.batchUnitShards(u, m)
+	}
 	w, ok := p.WorkerOf(u)
 	if !ok {
 		return u.Shards(m)
@@ -206,6 +212,7 @@ type SampleStatistics struct {
 	Expansion  *Expansion      `json:",omitempty"`
 	Additive   *AdditiveSearch `json:",omitempty"`
 	Prepared   []byte          `json:",omitempty"`
+	Probe      *Probe          `json:",omitempty"`
 	// Unfinished says that tuning needs another TuningRound. Trial is then the result of the unit's trial, if it had one.
 	Unfinished bool            `json:",omitempty"`
 	Trial      json.RawMessage `json:",omitempty"`

@@ -37,11 +37,12 @@ type ShuffleWindow struct {
 
 // WindowIsBatch reports whether each batch is one whole window, so that a worker holds no rows between its
 // rounds. Batches then have run.batch rows to within a shard or two. A batch of a few shards could lack most
-// classes of a sorted dataset, so multiclass models keep larger windows.
+// classes of a sorted dataset, so multiclass models keep larger windows. So does a user's model, whose
+// labels are unknown.
 func (p *Plan) WindowIsBatch() bool {
 	run := &p.Job.Run
 	return !p.Job.Method().FullBatch() && run.Batch >= minWindowRows && run.Workers >= manyWorkers &&
-		p.Train.Rows > fewRows && p.Job.Model.RowLoss().Labels != objective.Classes
+		p.Train.Rows > fewRows && p.Job.Model.RowLoss().Labels != objective.Classes && !p.Job.Model.About().RunsCode
 }
 
 // windowSize returns the least number of rows of a window, or 0 if it is a batch.

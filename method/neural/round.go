@@ -22,18 +22,15 @@ func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 	if j.Search != nil || p.TrainRows <= kind.FewNetworkRows {
 		return j, nil
 	}
-	var all []choice.Decision
-	if p.Job.AutoRounds {
-		all = growBatch(j, p.TrainRows)
-	}
-	return j, append(all, saveTraffic(j, p)...)
+	return j, append(GrowBatch(j, p), saveTraffic(j, p)...)
 }
 
-// growBatch gives a network larger batches. Every round sends the dense layers, so with the usual small batches a cluster
-// would spend most of its time on sending them.
-func growBatch(j *job.Job, rows int64) []choice.Decision {
+// GrowBatch gives a network on large data larger batches, if the plan's job leaves its rounds open. Every round sends the
+// dense layers, so with the usual small batches a cluster would spend most of its time on sending them.
+func GrowBatch(j *job.Job, p *plan.Plan) []choice.Decision {
+	rows := p.TrainRows
 	batch := min(mostGrowth*j.Run.Batch, int(rows/int64(leastRounds*j.Run.Workers)))
-	if batch <= j.Run.Batch {
+	if !p.Job.AutoRounds || rows <= kind.FewNetworkRows || batch <= j.Run.Batch {
 		return nil
 	}
 	// With k times the batch, Adam follows the same path at √k times the rate (Malladi et al., NeurIPS 2022). The cooldown

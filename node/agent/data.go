@@ -26,6 +26,7 @@ import (
 type jobData struct {
 	*jobScope
 	memory *trainerMemory
+	user   *userModel
 
 	opening     sync.Mutex // held while data is opened, so that it is opened once
 	mu          sync.Mutex // guards train and test until they are set
@@ -51,6 +52,7 @@ type jobData struct {
 }
 
 func (w *jobData) close() {
+	w.user.close()
 	w.task.close()
 	w.endFitting()
 	if w.train != nil {
@@ -63,6 +65,10 @@ func (w *jobData) close() {
 
 // open lists the data of a job, once.
 func (w *jobData) open(j *job.Job) error {
+	j, err := w.user.described(j)
+	if err != nil {
+		return err
+	}
 	w.opening.Lock()
 	defer w.opening.Unlock()
 	train, test := w.train, w.test

@@ -20,6 +20,8 @@ type DatasetCache struct {
 		sync.Mutex
 		entries map[string]*cachedDataset
 	}
+	// code has the archives of users' own models by their SHA-256. Only an embedded cluster keeps any.
+	code sync.Map
 	// last caches the large transform that was decoded most recently, for as long as a dataset uses it. The same
 	// transform arrives several times: with the test data, with the manifest after sampling, and once for each trainer
 	// of the process.

@@ -118,9 +118,13 @@ func (f *footprint) Admit(round, keys, evaluation int64, advice string) error {
 	wholeRound := float64(round) * max(1, float64(used)/float64(max(1, keys)))
 	share := max(float64(f.usable-round)/float64(max(1, f.ranges+ending)),
 		float64(f.usable)/(float64(f.ranges)+max(wholeRound, float64(ending))))
-	what := fmt.Sprintf("%d columns of %d parameters need about %d MB in all (%d for the parameters and the "+
+	size := fmt.Sprintf("%d columns of %d parameters", f.plan.Train.Columns, f.plan.Width)
+	if f.plan.Job.Model.About().RunsCode {
+		size = fmt.Sprintf("%d parameters", f.plan.Keys)
+	}
+	what := fmt.Sprintf("%s need about %d MB in all (%d for the parameters and the "+
 		"optimizer's state, and either %d for a round or %d to evaluate and save), but only %d MB are usable",
-		f.plan.Train.Columns, f.plan.Width, need/1e6, f.ranges/1e6, round/1e6, ending/1e6, f.usable/1e6)
+		size, need/1e6, f.ranges/1e6, round/1e6, ending/1e6, f.usable/1e6)
 	enough := (need + need/3 + otherBytes) / 1e6 // with the headroom, and a margin for the errors of the estimate
 	remedies := fmt.Sprintf("give the node %d MB, or %s", enough, f.smallerModel(share))
 	if f.ranges+ending-kept <= f.usable {
@@ -188,6 +192,8 @@ func (f *footprint) smallerModel(share float64) string {
 		columns = used / int64(p.Width)
 	}
 	switch {
+	case p.Job.Model.About().RunsCode:
+		return fmt.Sprintf("shrink the model to %.0f%% of its parameters (narrower tables, or a higher data.min_count)", 100*margin*share)
 	case p.Job.Model.About().IDsOnly:
 		return fmt.Sprintf("lower model.rank to %.0f", max(1, margin*share*float64(p.Width)))
 	case p.Layers.Count() > 1 && float64(p.Layers.Tail()) > share*float64(p.Keys): // the later layers alone are too large

@@ -53,6 +53,9 @@ func (g *parameterWriter) penalty() float64 {
 }
 
 func (g *parameterWriter) write(ctx context.Context, to *artifact.Writer) error {
+	if g.job.Model.About().RunsCode {
+		return g.writeTensors(ctx, to)
+	}
 	if err := g.read(ctx); err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ func (a *Agent) Holdings() (all []memory.Holding) {
 		all = append(all, memory.Holding{Job: id, Parameters: bytes, Activity: memory.Steady})
 	}
 	for _, w := range a.runners() {
-		h := memory.Holding{Job: w.id, Activity: memory.Growing}
+		h := memory.Holding{Job: w.id, Activity: memory.Growing, Processes: w.data.user.bytes()}
 		if host := w.trainer(); w.steady.Load() || host != nil && host.Plan().Job.IsStream() { // its steps are all alike
 			h.Activity = memory.Steady
 		}
@@ -59,7 +59,7 @@ func (a *Agent) StopForMemory(id param.JobID, u memory.Usage) {
 	w := a.mu.jobs[id]
 	a.mu.Unlock()
 	share := u.Jobs[id]
-	if w == nil || share.Parameters > share.Other || !slices.Contains(a.config.Roles, "trainer") {
+	if w == nil || share.Parameters > share.Other+share.Processes || !slices.Contains(a.config.Roles, "trainer") {
 		if a.config.Ranges.Bytes()[id] > 0 {
 			err := a.config.Ranges.OutOfMemory(u, id, 0)
 			a.failRanges(id, err)
@@ -75,6 +75,9 @@ func (a *Agent) StopForMemory(id param.JobID, u memory.Usage) {
 		advice += "divide the parameters among more machines, or "
 	}
 	what := fmt.Sprintf("it takes about %s, and %v", memory.Megabytes(share.Bytes()), u)
+	if share.Processes > share.Parameters+share.Other {
+		what = fmt.Sprintf("its model processes take %s, and %v", memory.Megabytes(share.Processes), u)
+	}
 	err := w.memory.outOfMemory(u, 0, what, advice+"lower run.batch, or make the model smaller "+memory.SizeKeys)
 	a.config.Ranges.StopGrowth(id, err)
 }

@@ -23,7 +23,7 @@ func leastModelBytes(p *plan.Plan) int64 {
 	if !about.VariableSize && (!p.MaySaveSparse() || p.Job.Model.L1 == 0) { // otherwise most parameters may end at 0
 		bytes += p.SavedBytes()
 	}
-	if p.Train.Lists != nil && !about.IDsOnly {
+	if p.Train.Lists != nil && about.HasFeatures() {
 		perName := meanColumnNameBytes(p) + len("=\n")
 		for _, l := range p.Train.Lists.Lists { // the vocabulary has a line for each category
 			bytes += int64(l.Bytes + l.Names*perName)

@@ -58,6 +58,7 @@ func newJobRunner(ctx context.Context, a *Agent, id param.JobID) *jobRunner {
 	w := &jobRunner{jobScope: scope, held: map[param.Worker]param.Term{}, orders: rpc.NewQueue[func()]()}
 	w.memory = &trainerMemory{jobScope: scope}
 	w.data = &jobData{jobScope: scope, memory: w.memory}
+	w.data.user = &userModel{jobScope: scope}
 	start := func(task func(context.Context)) { w.group.Go(func() { task(w.ctx) }) }
 	w.data.parts = &partRelay{self: a.config.Bind, ask: w.data.askForPiece, start: start}
 	w.storage = &jobStorage{jobScope: lasting, wrote: map[param.RangeID]lastWrittenPart{}}
@@ -169,7 +170,12 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 		return err
 	}
 	config.Pulled, config.OwnState, config.FullBatch = training.Pulled(), method.OwnState(training), training.Worker
-	if config.Model, err = modelOf(config.Plan, method.Rule(training)); err != nil {
+	if j.Model.About().RunsCode {
+		config.User, err = w.data.user.learner(&config, len(m.GetTrainers()))
+	} else {
+		config.Model, err = modelOf(config.Plan, method.Rule(training))
+	}
+	if err != nil {
 		return err
 	}
 	config.Evaluator, config.TempDir = models.Evaluator(config.Plan), w.agent.config.DataDir

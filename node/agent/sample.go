@@ -34,6 +34,10 @@ func (w *jobData) sampleUnits(j *job.Job, m *parleyv1.Fit) error {
 		case u.Set == plan.SetBaseline:
 			result, err = rows.Baseline(ctx)
 			return result, nil, wrap("data.train", err)
+		case j.Model.About().RunsCode:
+			if found, err = w.user.probe(ctx, j, train, rows); err != nil { // the error is the model's, not the data's
+				return nil, nil, err
+			}
 		case j.Model.About().Tunes:
 			found, err = w.tune(ctx, rows, j, train, m.GetResults(), u.Number)
 		default:

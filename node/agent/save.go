@@ -133,7 +133,7 @@ func (p *saveProgress) add(some, all int) {
 func (p *saveProgress) share() float64 { return min(1, float64(p.billionths.Load())/1e9) }
 
 // beginSave returns the writer of the parameters of an order's model, and its further files.
-func (w *jobRunner) beginSave(m *parleyv1.Save) (g *parameterWriter, files map[string][]byte, err error) {
+func (w *jobRunner) beginSave(ctx context.Context, m *parleyv1.Save) (g *parameterWriter, files map[string][]byte, err error) {
 	if g, err = w.agent.parametersOf(w.id, m); err != nil {
 		return nil, nil, err
 	}
@@ -149,6 +149,9 @@ func (w *jobRunner) beginSave(m *parleyv1.Save) (g *parameterWriter, files map[s
 		}
 	} else {
 		files, err = rpc.UnpackFiles(m.GetFiles())
+	}
+	if err == nil && g.job.Model.About().RunsCode {
+		files[artifact.CodeFile], err = w.agent.codeOf(ctx, &g.job.Model, g.described.CodeUpload)
 	}
 	for _, text := range files {
 		g.fileBytes += int64(len(text))
@@ -186,7 +189,7 @@ func (w *jobRunner) completionSteps(ctx context.Context, m *parleyv1.Save, g *pa
 
 // writeModel writes the model to output/model. It returns no model if the order only asks to measure it.
 func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output string) (*artifact.Model, *parameterWriter, error) {
-	g, files, err := w.beginSave(m)
+	g, files, err := w.beginSave(ctx, m)
 	if err != nil {
 		return nil, nil, err
 	}

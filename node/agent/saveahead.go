@@ -48,7 +48,7 @@ func (e *earlySave) wait(ctx context.Context) (*parleyv1.Save, error) {
 // writeAhead is writeModel for a model whose final order is still to come. It returns nil if the model cannot be written
 // ahead, and after any error. The caller then writes it with the final order, and reports the error if it persists.
 func (w *jobRunner) writeAhead(ctx context.Context, e *earlySave, output string) (*artifact.Model, *parameterWriter) {
-	g, files, err := w.beginSave(e.first)
+	g, files, err := w.beginSave(ctx, e.first)
 	if err != nil || g.described.Sparsely != nil || len(w.completionSteps(ctx, e.first, g, files)) > 0 || g.assemble(ctx) != nil {
 		return nil, nil
 	}

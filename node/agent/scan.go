@@ -33,11 +33,14 @@ func (w *jobData) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
 	if err != nil {
 		return nil, err
 	}
+	if j, err = w.user.described(j); err != nil {
+		return nil, err
+	}
 	if err := w.open(j); err != nil {
 		return nil, err
 	}
 	if m.GetTrain() == nil && w.scansInUnits() {
-		return w.listings()
+		return w.listings(j)
 	}
 	train, err := w.manifest(w.train, m.GetTrain(), w.tables[0])
 	if err == nil && j.MayHaveCounts() {
@@ -48,7 +51,8 @@ func (w *jobData) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
 	}
 	train.GuessTimes(w.ctx)
 	_, tunes := method.HooksOf(j).(tuner)
-	train.Manifest.Unsampled = j.Model.About().Supervised() || tunes
+	train.Manifest.Unsampled = j.Model.About().Supervised() || tunes || programOf(j) != nil
+	train.Manifest.Program = programOf(j)
 	response := &parleyv1.Scanned{Train: rpc.Pack(train.Manifest), Fit: train.NeedsFit()}
 	if w.test == nil {
 		return response, nil
@@ -91,12 +95,13 @@ func (w *jobData) holder() string {
 }
 
 // listings returns the listings of the datasets, with the versions of tables that all trainers must read.
-func (w *jobData) listings() (*parleyv1.Scanned, error) {
+func (w *jobData) listings(j *job.Job) (*parleyv1.Scanned, error) {
 	train, err := w.train.Listing().Divide(w.ctx)
 	if err != nil {
 		return nil, fmt.Errorf("data.train: %w", err)
 	}
 	train.SetTable(w.tables[0])
+	train.Program = programOf(j)
 	response := &parleyv1.Scanned{Train: rpc.Pack(train), Listed: true}
 	if w.test == nil {
 		return response, nil

@@ -105,6 +105,8 @@ func (r *run) embed(j *job.Job) (e *node.Embedded, stop func(), err error) {
 	case trainers > 0:
 	case j.ExpectsFullBatch() || j.IsStream(): // each trainer would hold a copy of all parameters, or read each segment
 		trainers = 1
+	case j.Model.About().RunsCode: // a trainer starts a model process for each core
+		trainers = 1
 	default:
 		trainers = min(runtime.NumCPU(), runtime.GOMAXPROCS(0))
 	}

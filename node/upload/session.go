@@ -75,19 +75,30 @@ func (s *Session) Prepare(ctx context.Context, j *job.Job, models ...*artifact.M
 		return err
 	}
 	before, uploads := len(s.temporary), map[string]job.Upload{}
-	for _, in := range inputs {
-		id := fmt.Sprintln(in.key, in.source.Path, in.source.Format)
+	add := func(key, id string, provide func() (job.Upload, error)) (err error) {
 		u, known := s.inputs[id]
 		if !known {
-			u, err = s.provide(ctx, in)
-			if err != nil {
+			if u, err = provide(); err != nil {
 				return err
 			}
 			s.inputs[id] = u
 		}
 		if u.Name != "" {
-			uploads[in.key] = u
+			uploads[key] = u
 			j.Uploads.Inputs = uploads
+		}
+		return nil
+	}
+	for _, in := range inputs {
+		id := fmt.Sprintln(in.key, in.source.Path, in.source.Format)
+		if err := add(in.key, id, func() (job.Upload, error) { return s.provide(ctx, in) }); err != nil {
+			return err
+		}
+	}
+	if files := j.Model.CodeFiles(); j.Task == nil && len(files) > 0 {
+		id := fmt.Sprintln(job.CodeKey, files, j.Model.CodeSHA256)
+		if err := add(job.CodeKey, id, func() (job.Upload, error) { return s.provideCode(ctx, j) }); err != nil {
+			return err
 		}
 	}
 	s.temporary = s.temporary[:before]
@@ -99,7 +110,7 @@ func (s *Session) Prepare(ctx context.Context, j *job.Job, models ...*artifact.M
 // nothing and sets its own location is assumed to mean a path on the cluster, and is left alone.
 func (s *Session) redirectCheckpoints(ctx context.Context, j *job.Job) error {
 	c := j.Run.Checkpoint
-	if c.Interval() == 0 || c.To != job.DefaultCheckpoints(j.Output) && j.Uploads.Inputs == nil {
+	if c.Interval() == 0 || c.To != job.DefaultCheckpoints(j.Output) && !j.Uploads.HasData() {
 		return nil
 	}
 	servers, err := s.probeOutput(ctx, c.To, server)

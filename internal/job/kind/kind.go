@@ -190,6 +190,9 @@ func With(key string) []string {
 // Supervised reports whether the kind learns from labels.
 func (k *Kind) Supervised() bool { return len(k.Losses) > 0 }
 
+// HasFeatures reports whether the columns of the kind's rows are features, which have names and a baseline for drift.
+func (k *Kind) HasFeatures() bool { return !k.IDsOnly && !k.RunsCode }
+
 // HasTopics reports whether the components of the model are topics, which have terms.
 func (k *Kind) HasTopics() bool { return k.Component == "topic" }
 

@@ -48,6 +48,9 @@ func PrefersOneNode(hooks kind.Hooks, p *plan.Plan, n Nodes) bool {
 	if values > mostGatheredValues || float64(keyBytes*p.Keys)+float64(valueBytes*values) > float64(n.BestMemory)/2 {
 		return false
 	}
+	if p.Job.Model.About().RunsCode { // its cost is unknown, so it gets all the cores that its workers can use
+		return n.BestCores >= workers
+	}
 	trainers, senders := min(float64(n.Trainers), workers), workers
 	if p.Job.Method().FullBatch() {
 		senders = trainers

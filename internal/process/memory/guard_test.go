@@ -52,7 +52,7 @@ func (p *process) StopForMemory(job param.JobID, u Usage) {
 // set says what a job does from now on, and how many MB of parameters it has.
 func (p *process) set(job param.JobID, a Activity, parameters int64) {
 	p.mu.Lock()
-	p.jobs[job] = Holding{job, parameters * 1e6, a}
+	p.jobs[job] = Holding{Job: job, Parameters: parameters * 1e6, Activity: a}
 	p.mu.Unlock()
 	p.Wake()
 	synctest.Wait()

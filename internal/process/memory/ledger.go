@@ -13,6 +13,7 @@ import (
 type Holding struct {
 	Job        param.JobID
 	Parameters int64 // as in Share
+	Processes  int64 // likewise
 	Activity   Activity
 }
 
@@ -62,7 +63,8 @@ func (l *ledger) update(now time.Time, holdings []Holding, used int64) (paramete
 	listed := map[param.JobID]Holding{}
 	for _, h := range holdings {
 		sum := listed[h.Job]
-		listed[h.Job] = Holding{h.Job, sum.Parameters + h.Parameters, max(sum.Activity, h.Activity)}
+		listed[h.Job] = Holding{Job: h.Job, Parameters: sum.Parameters + h.Parameters, Processes: sum.Processes + h.Processes,
+			Activity: max(sum.Activity, h.Activity)}
 		parameters += h.Parameters
 		if l.entries[h.Job] == nil {
 			l.entries[h.Job] = &entry{job: h.Job, began: now}
@@ -78,6 +80,7 @@ func (l *ledger) update(now time.Time, holdings []Holding, used int64) (paramete
 		l.unwritten += max(0, h.Parameters-e.Parameters)
 		e.Other += max(0, e.Parameters-h.Parameters) // until it is collected
 		e.Parameters = h.Parameters
+		e.Processes = h.Processes
 	}
 	written := min(l.unwritten, max(0, used-l.used))
 	l.divide(now, used-l.used-written)

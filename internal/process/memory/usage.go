@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/param"
+	"parley/internal/storage/rowstore"
 )
 
 // SizeKeys lists the job keys that determine the size of a model, for errors that know nothing of the job.
@@ -30,11 +31,13 @@ type Usage struct {
 type Share struct {
 	Parameters int64 // of its ranges and replicas, which count their bytes
 	Other      int64 // its part of the process's growth: see ledger
-	Promised   int64 // see Guard.Promise
+	// Processes is the memory of its model processes. It is not in Reading.Used, but lowers Reading.Limit.
+	Processes int64
+	Promised  int64 // see Guard.Promise
 }
 
 // Bytes returns what the job is taken to use.
-func (s Share) Bytes() int64 { return s.Parameters + s.Other }
+func (s Share) Bytes() int64 { return s.Parameters + s.Other + s.Processes }
 
 func (r Reading) headroom() int64 { return min(r.Limit/10, maxHeadroom) }
 
@@ -45,6 +48,9 @@ func (r Reading) Free() int64 {
 	}
 	return r.Limit - r.headroom() - r.Used
 }
+
+// FreeWithoutCaches is Free if all cached rows were moved to disk, as they are when memory gets short.
+func (r Reading) FreeWithoutCaches() int64 { return r.Free() + rowstore.Process.Evictable() }
 
 // untilFatal returns how much more may be used before the last moment to act. The margin is less than half of the
 // headroom.

@@ -48,6 +48,7 @@ type AgentMessage struct {
 	//	*AgentMessage_Copied
 	//	*AgentMessage_Promoted
 	//	*AgentMessage_Piece
+	//	*AgentMessage_Remark
 	//	*AgentMessage_Stream
 	Body          isAgentMessage_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
@@ -271,6 +272,15 @@ func (x *AgentMessage) GetPiece() *Piece {
 	return nil
 }
 
+func (x *AgentMessage) GetRemark() *Remark {
+	if x != nil {
+		if x, ok := x.Body.(*AgentMessage_Remark); ok {
+			return x.Remark
+		}
+	}
+	return nil
+}
+
 func (x *AgentMessage) GetStream() *StreamReport {
 	if x != nil {
 		if x, ok := x.Body.(*AgentMessage_Stream); ok {
@@ -364,6 +374,10 @@ type AgentMessage_Piece struct {
 	Piece *Piece `protobuf:"bytes,20,opt,name=piece,proto3,oneof"`
 }
 
+type AgentMessage_Remark struct {
+	Remark *Remark `protobuf:"bytes,21,opt,name=remark,proto3,oneof"`
+}
+
 type AgentMessage_Stream struct {
 	Stream *StreamReport `protobuf:"bytes,40,opt,name=stream,proto3,oneof"`
 }
@@ -407,6 +421,8 @@ func (*AgentMessage_Copied) isAgentMessage_Body() {}
 func (*AgentMessage_Promoted) isAgentMessage_Body() {}
 
 func (*AgentMessage_Piece) isAgentMessage_Body() {}
+
+func (*AgentMessage_Remark) isAgentMessage_Body() {}
 
 func (*AgentMessage_Stream) isAgentMessage_Body() {}
 
@@ -1808,6 +1824,67 @@ func (x *Prepared) GetFault() *Fault {
 	return nil
 }
 
+// Remark adds a line to the log of a job, such as one that the process of a user's model has printed.
+type Remark struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Message       string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	Warning       string                 `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"` // unless it is empty, the message is also a warning of the report, with this code
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Remark) Reset() {
+	*x = Remark{}
+	mi := &file_parley_v1_control_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Remark) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Remark) ProtoMessage() {}
+
+func (x *Remark) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_control_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Remark.ProtoReflect.Descriptor instead.
+func (*Remark) Descriptor() ([]byte, []int) {
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *Remark) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Remark) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *Remark) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
+}
+
 type Created struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
@@ -1819,7 +1896,7 @@ type Created struct {
 
 func (x *Created) Reset() {
 	*x = Created{}
-	mi := &file_parley_v1_control_proto_msgTypes[16]
+	mi := &file_parley_v1_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1831,7 +1908,7 @@ func (x *Created) String() string {
 func (*Created) ProtoMessage() {}
 
 func (x *Created) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[16]
+	mi := &file_parley_v1_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1844,7 +1921,7 @@ func (x *Created) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Created.ProtoReflect.Descriptor instead.
 func (*Created) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{16}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Created) GetJob() string {
@@ -1882,7 +1959,7 @@ type Probed struct {
 
 func (x *Probed) Reset() {
 	*x = Probed{}
-	mi := &file_parley_v1_control_proto_msgTypes[17]
+	mi := &file_parley_v1_control_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1894,7 +1971,7 @@ func (x *Probed) String() string {
 func (*Probed) ProtoMessage() {}
 
 func (x *Probed) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[17]
+	mi := &file_parley_v1_control_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1907,7 +1984,7 @@ func (x *Probed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Probed.ProtoReflect.Descriptor instead.
 func (*Probed) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{17}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Probed) GetJob() string {
@@ -1964,7 +2041,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_parley_v1_control_proto_msgTypes[18]
+	mi := &file_parley_v1_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1976,7 +2053,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[18]
+	mi := &file_parley_v1_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1989,7 +2066,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{18}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Found) GetName() *CheckpointName {
@@ -2065,7 +2142,7 @@ type CheckpointName struct {
 
 func (x *CheckpointName) Reset() {
 	*x = CheckpointName{}
-	mi := &file_parley_v1_control_proto_msgTypes[19]
+	mi := &file_parley_v1_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2077,7 +2154,7 @@ func (x *CheckpointName) String() string {
 func (*CheckpointName) ProtoMessage() {}
 
 func (x *CheckpointName) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[19]
+	mi := &file_parley_v1_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2090,7 +2167,7 @@ func (x *CheckpointName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointName.ProtoReflect.Descriptor instead.
 func (*CheckpointName) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{19}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CheckpointName) GetDir() string {
@@ -2119,7 +2196,7 @@ type Yielded struct {
 
 func (x *Yielded) Reset() {
 	*x = Yielded{}
-	mi := &file_parley_v1_control_proto_msgTypes[20]
+	mi := &file_parley_v1_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2131,7 +2208,7 @@ func (x *Yielded) String() string {
 func (*Yielded) ProtoMessage() {}
 
 func (x *Yielded) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[20]
+	mi := &file_parley_v1_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2144,7 +2221,7 @@ func (x *Yielded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Yielded.ProtoReflect.Descriptor instead.
 func (*Yielded) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{20}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Yielded) GetJob() string {
@@ -2181,7 +2258,7 @@ type Copied struct {
 
 func (x *Copied) Reset() {
 	*x = Copied{}
-	mi := &file_parley_v1_control_proto_msgTypes[21]
+	mi := &file_parley_v1_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2193,7 +2270,7 @@ func (x *Copied) String() string {
 func (*Copied) ProtoMessage() {}
 
 func (x *Copied) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[21]
+	mi := &file_parley_v1_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2206,7 +2283,7 @@ func (x *Copied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copied.ProtoReflect.Descriptor instead.
 func (*Copied) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{21}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Copied) GetJob() string {
@@ -2248,7 +2325,7 @@ type Promoted struct {
 
 func (x *Promoted) Reset() {
 	*x = Promoted{}
-	mi := &file_parley_v1_control_proto_msgTypes[22]
+	mi := &file_parley_v1_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2260,7 +2337,7 @@ func (x *Promoted) String() string {
 func (*Promoted) ProtoMessage() {}
 
 func (x *Promoted) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[22]
+	mi := &file_parley_v1_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2273,7 +2350,7 @@ func (x *Promoted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promoted.ProtoReflect.Descriptor instead.
 func (*Promoted) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{22}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Promoted) GetJob() string {
@@ -2303,7 +2380,7 @@ type Snapped struct {
 
 func (x *Snapped) Reset() {
 	*x = Snapped{}
-	mi := &file_parley_v1_control_proto_msgTypes[23]
+	mi := &file_parley_v1_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2315,7 +2392,7 @@ func (x *Snapped) String() string {
 func (*Snapped) ProtoMessage() {}
 
 func (x *Snapped) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[23]
+	mi := &file_parley_v1_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2328,7 +2405,7 @@ func (x *Snapped) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapped.ProtoReflect.Descriptor instead.
 func (*Snapped) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{23}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Snapped) GetJob() string {
@@ -2379,7 +2456,7 @@ type Committed struct {
 
 func (x *Committed) Reset() {
 	*x = Committed{}
-	mi := &file_parley_v1_control_proto_msgTypes[24]
+	mi := &file_parley_v1_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2391,7 +2468,7 @@ func (x *Committed) String() string {
 func (*Committed) ProtoMessage() {}
 
 func (x *Committed) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[24]
+	mi := &file_parley_v1_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2404,7 +2481,7 @@ func (x *Committed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Committed.ProtoReflect.Descriptor instead.
 func (*Committed) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{24}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Committed) GetJob() string {
@@ -2454,7 +2531,7 @@ type Delivered struct {
 
 func (x *Delivered) Reset() {
 	*x = Delivered{}
-	mi := &file_parley_v1_control_proto_msgTypes[25]
+	mi := &file_parley_v1_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2466,7 +2543,7 @@ func (x *Delivered) String() string {
 func (*Delivered) ProtoMessage() {}
 
 func (x *Delivered) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[25]
+	mi := &file_parley_v1_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2479,7 +2556,7 @@ func (x *Delivered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivered.ProtoReflect.Descriptor instead.
 func (*Delivered) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{25}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Delivered) GetJob() string {
@@ -2513,7 +2590,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_parley_v1_control_proto_msgTypes[26]
+	mi := &file_parley_v1_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2525,7 +2602,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[26]
+	mi := &file_parley_v1_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2538,7 +2615,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{26}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{27}
 }
 
 type Fenced struct {
@@ -2552,7 +2629,7 @@ type Fenced struct {
 
 func (x *Fenced) Reset() {
 	*x = Fenced{}
-	mi := &file_parley_v1_control_proto_msgTypes[27]
+	mi := &file_parley_v1_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2564,7 +2641,7 @@ func (x *Fenced) String() string {
 func (*Fenced) ProtoMessage() {}
 
 func (x *Fenced) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[27]
+	mi := &file_parley_v1_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2577,7 +2654,7 @@ func (x *Fenced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fenced.ProtoReflect.Descriptor instead.
 func (*Fenced) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{27}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Fenced) GetJob() string {
@@ -2612,7 +2689,7 @@ type Fence struct {
 
 func (x *Fence) Reset() {
 	*x = Fence{}
-	mi := &file_parley_v1_control_proto_msgTypes[28]
+	mi := &file_parley_v1_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2624,7 +2701,7 @@ func (x *Fence) String() string {
 func (*Fence) ProtoMessage() {}
 
 func (x *Fence) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[28]
+	mi := &file_parley_v1_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2637,7 +2714,7 @@ func (x *Fence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fence.ProtoReflect.Descriptor instead.
 func (*Fence) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{28}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Fence) GetWorker() uint32 {
@@ -2676,7 +2753,7 @@ type WorkerEnd struct {
 
 func (x *WorkerEnd) Reset() {
 	*x = WorkerEnd{}
-	mi := &file_parley_v1_control_proto_msgTypes[29]
+	mi := &file_parley_v1_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2688,7 +2765,7 @@ func (x *WorkerEnd) String() string {
 func (*WorkerEnd) ProtoMessage() {}
 
 func (x *WorkerEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[29]
+	mi := &file_parley_v1_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2701,7 +2778,7 @@ func (x *WorkerEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerEnd.ProtoReflect.Descriptor instead.
 func (*WorkerEnd) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{29}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *WorkerEnd) GetJob() string {
@@ -2764,7 +2841,7 @@ type Unit struct {
 
 func (x *Unit) Reset() {
 	*x = Unit{}
-	mi := &file_parley_v1_control_proto_msgTypes[30]
+	mi := &file_parley_v1_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2776,7 +2853,7 @@ func (x *Unit) String() string {
 func (*Unit) ProtoMessage() {}
 
 func (x *Unit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[30]
+	mi := &file_parley_v1_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2789,7 +2866,7 @@ func (x *Unit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unit.ProtoReflect.Descriptor instead.
 func (*Unit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{30}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Unit) GetSet() string {
@@ -2825,7 +2902,7 @@ type Evaluated struct {
 
 func (x *Evaluated) Reset() {
 	*x = Evaluated{}
-	mi := &file_parley_v1_control_proto_msgTypes[31]
+	mi := &file_parley_v1_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2837,7 +2914,7 @@ func (x *Evaluated) String() string {
 func (*Evaluated) ProtoMessage() {}
 
 func (x *Evaluated) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[31]
+	mi := &file_parley_v1_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2850,7 +2927,7 @@ func (x *Evaluated) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evaluated.ProtoReflect.Descriptor instead.
 func (*Evaluated) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{31}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Evaluated) GetJob() string {
@@ -2927,7 +3004,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_v1_control_proto_msgTypes[32]
+	mi := &file_parley_v1_control_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2939,7 +3016,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[32]
+	mi := &file_parley_v1_control_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2952,7 +3029,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{32}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Summary) GetKind() string {
@@ -3230,7 +3307,7 @@ type Saved struct {
 
 func (x *Saved) Reset() {
 	*x = Saved{}
-	mi := &file_parley_v1_control_proto_msgTypes[33]
+	mi := &file_parley_v1_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3242,7 +3319,7 @@ func (x *Saved) String() string {
 func (*Saved) ProtoMessage() {}
 
 func (x *Saved) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[33]
+	mi := &file_parley_v1_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3255,7 +3332,7 @@ func (x *Saved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Saved.ProtoReflect.Descriptor instead.
 func (*Saved) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{33}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Saved) GetJob() string {
@@ -3327,7 +3404,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_parley_v1_control_proto_msgTypes[34]
+	mi := &file_parley_v1_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3339,7 +3416,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[34]
+	mi := &file_parley_v1_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3352,7 +3429,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{34}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Refused) GetJob() string {
@@ -3421,7 +3498,7 @@ type CoordinatorMessage struct {
 
 func (x *CoordinatorMessage) Reset() {
 	*x = CoordinatorMessage{}
-	mi := &file_parley_v1_control_proto_msgTypes[35]
+	mi := &file_parley_v1_control_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3433,7 +3510,7 @@ func (x *CoordinatorMessage) String() string {
 func (*CoordinatorMessage) ProtoMessage() {}
 
 func (x *CoordinatorMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[35]
+	mi := &file_parley_v1_control_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3446,7 +3523,7 @@ func (x *CoordinatorMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorMessage.ProtoReflect.Descriptor instead.
 func (*CoordinatorMessage) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{35}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CoordinatorMessage) GetBody() isCoordinatorMessage_Body {
@@ -3862,7 +3939,7 @@ type Welcome struct {
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_parley_v1_control_proto_msgTypes[36]
+	mi := &file_parley_v1_control_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3874,7 +3951,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[36]
+	mi := &file_parley_v1_control_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3887,7 +3964,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{36}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Welcome) GetNode() string {
@@ -3932,7 +4009,7 @@ type HeartbeatAck struct {
 
 func (x *HeartbeatAck) Reset() {
 	*x = HeartbeatAck{}
-	mi := &file_parley_v1_control_proto_msgTypes[37]
+	mi := &file_parley_v1_control_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3944,7 +4021,7 @@ func (x *HeartbeatAck) String() string {
 func (*HeartbeatAck) ProtoMessage() {}
 
 func (x *HeartbeatAck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[37]
+	mi := &file_parley_v1_control_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3957,7 +4034,7 @@ func (x *HeartbeatAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatAck.ProtoReflect.Descriptor instead.
 func (*HeartbeatAck) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{37}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *HeartbeatAck) GetSequence() uint64 {
@@ -4014,7 +4091,7 @@ type Absent struct {
 
 func (x *Absent) Reset() {
 	*x = Absent{}
-	mi := &file_parley_v1_control_proto_msgTypes[38]
+	mi := &file_parley_v1_control_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4026,7 +4103,7 @@ func (x *Absent) String() string {
 func (*Absent) ProtoMessage() {}
 
 func (x *Absent) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[38]
+	mi := &file_parley_v1_control_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4039,7 +4116,7 @@ func (x *Absent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Absent.ProtoReflect.Descriptor instead.
 func (*Absent) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{38}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Absent) GetLeftOut() []string {
@@ -4071,7 +4148,7 @@ type Scan struct {
 
 func (x *Scan) Reset() {
 	*x = Scan{}
-	mi := &file_parley_v1_control_proto_msgTypes[39]
+	mi := &file_parley_v1_control_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4083,7 +4160,7 @@ func (x *Scan) String() string {
 func (*Scan) ProtoMessage() {}
 
 func (x *Scan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[39]
+	mi := &file_parley_v1_control_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4096,7 +4173,7 @@ func (x *Scan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scan.ProtoReflect.Descriptor instead.
 func (*Scan) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{39}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Scan) GetJob() string {
@@ -4145,7 +4222,7 @@ type SharedScan struct {
 
 func (x *SharedScan) Reset() {
 	*x = SharedScan{}
-	mi := &file_parley_v1_control_proto_msgTypes[40]
+	mi := &file_parley_v1_control_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4157,7 +4234,7 @@ func (x *SharedScan) String() string {
 func (*SharedScan) ProtoMessage() {}
 
 func (x *SharedScan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[40]
+	mi := &file_parley_v1_control_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4170,7 +4247,7 @@ func (x *SharedScan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedScan.ProtoReflect.Descriptor instead.
 func (*SharedScan) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{40}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SharedScan) GetListing() []byte {
@@ -4206,7 +4283,7 @@ type Fit struct {
 
 func (x *Fit) Reset() {
 	*x = Fit{}
-	mi := &file_parley_v1_control_proto_msgTypes[41]
+	mi := &file_parley_v1_control_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4218,7 +4295,7 @@ func (x *Fit) String() string {
 func (*Fit) ProtoMessage() {}
 
 func (x *Fit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[41]
+	mi := &file_parley_v1_control_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4231,7 +4308,7 @@ func (x *Fit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fit.ProtoReflect.Descriptor instead.
 func (*Fit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{41}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Fit) GetJob() string {
@@ -4320,7 +4397,7 @@ type Prepare struct {
 
 func (x *Prepare) Reset() {
 	*x = Prepare{}
-	mi := &file_parley_v1_control_proto_msgTypes[42]
+	mi := &file_parley_v1_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4332,7 +4409,7 @@ func (x *Prepare) String() string {
 func (*Prepare) ProtoMessage() {}
 
 func (x *Prepare) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[42]
+	mi := &file_parley_v1_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4345,7 +4422,7 @@ func (x *Prepare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prepare.ProtoReflect.Descriptor instead.
 func (*Prepare) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{42}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Prepare) GetJob() string {
@@ -4424,7 +4501,7 @@ type Create struct {
 
 func (x *Create) Reset() {
 	*x = Create{}
-	mi := &file_parley_v1_control_proto_msgTypes[43]
+	mi := &file_parley_v1_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4436,7 +4513,7 @@ func (x *Create) String() string {
 func (*Create) ProtoMessage() {}
 
 func (x *Create) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[43]
+	mi := &file_parley_v1_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4449,7 +4526,7 @@ func (x *Create) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Create.ProtoReflect.Descriptor instead.
 func (*Create) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{43}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Create) GetJob() string {
@@ -4585,7 +4662,7 @@ type Probe struct {
 
 func (x *Probe) Reset() {
 	*x = Probe{}
-	mi := &file_parley_v1_control_proto_msgTypes[44]
+	mi := &file_parley_v1_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4597,7 +4674,7 @@ func (x *Probe) String() string {
 func (*Probe) ProtoMessage() {}
 
 func (x *Probe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[44]
+	mi := &file_parley_v1_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4610,7 +4687,7 @@ func (x *Probe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Probe.ProtoReflect.Descriptor instead.
 func (*Probe) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{44}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Probe) GetJob() string {
@@ -4660,7 +4737,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_parley_v1_control_proto_msgTypes[45]
+	mi := &file_parley_v1_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4672,7 +4749,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[45]
+	mi := &file_parley_v1_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4685,7 +4762,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{45}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Route) GetJob() string {
@@ -4722,7 +4799,7 @@ type Yield struct {
 
 func (x *Yield) Reset() {
 	*x = Yield{}
-	mi := &file_parley_v1_control_proto_msgTypes[46]
+	mi := &file_parley_v1_control_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4734,7 +4811,7 @@ func (x *Yield) String() string {
 func (*Yield) ProtoMessage() {}
 
 func (x *Yield) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[46]
+	mi := &file_parley_v1_control_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4747,7 +4824,7 @@ func (x *Yield) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Yield.ProtoReflect.Descriptor instead.
 func (*Yield) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{46}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Yield) GetJob() string {
@@ -4796,7 +4873,7 @@ type CopyOrder struct {
 
 func (x *CopyOrder) Reset() {
 	*x = CopyOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[47]
+	mi := &file_parley_v1_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4808,7 +4885,7 @@ func (x *CopyOrder) String() string {
 func (*CopyOrder) ProtoMessage() {}
 
 func (x *CopyOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[47]
+	mi := &file_parley_v1_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4821,7 +4898,7 @@ func (x *CopyOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyOrder.ProtoReflect.Descriptor instead.
 func (*CopyOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{47}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CopyOrder) GetJob() string {
@@ -4899,7 +4976,7 @@ type Promote struct {
 
 func (x *Promote) Reset() {
 	*x = Promote{}
-	mi := &file_parley_v1_control_proto_msgTypes[48]
+	mi := &file_parley_v1_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4911,7 +4988,7 @@ func (x *Promote) String() string {
 func (*Promote) ProtoMessage() {}
 
 func (x *Promote) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[48]
+	mi := &file_parley_v1_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4924,7 +5001,7 @@ func (x *Promote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promote.ProtoReflect.Descriptor instead.
 func (*Promote) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{48}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Promote) GetJob() string {
@@ -4961,7 +5038,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_parley_v1_control_proto_msgTypes[49]
+	mi := &file_parley_v1_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4973,7 +5050,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[49]
+	mi := &file_parley_v1_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4986,7 +5063,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{49}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Snapshot) GetJob() string {
@@ -5030,7 +5107,7 @@ type Commit struct {
 
 func (x *Commit) Reset() {
 	*x = Commit{}
-	mi := &file_parley_v1_control_proto_msgTypes[50]
+	mi := &file_parley_v1_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5042,7 +5119,7 @@ func (x *Commit) String() string {
 func (*Commit) ProtoMessage() {}
 
 func (x *Commit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[50]
+	mi := &file_parley_v1_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5055,7 +5132,7 @@ func (x *Commit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Commit.ProtoReflect.Descriptor instead.
 func (*Commit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{50}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Commit) GetJob() string {
@@ -5095,7 +5172,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_parley_v1_control_proto_msgTypes[51]
+	mi := &file_parley_v1_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5107,7 +5184,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[51]
+	mi := &file_parley_v1_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5120,7 +5197,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{51}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{52}
 }
 
 type Range struct {
@@ -5136,7 +5213,7 @@ type Range struct {
 
 func (x *Range) Reset() {
 	*x = Range{}
-	mi := &file_parley_v1_control_proto_msgTypes[52]
+	mi := &file_parley_v1_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5148,7 +5225,7 @@ func (x *Range) String() string {
 func (*Range) ProtoMessage() {}
 
 func (x *Range) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[52]
+	mi := &file_parley_v1_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5161,7 +5238,7 @@ func (x *Range) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Range.ProtoReflect.Descriptor instead.
 func (*Range) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{52}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Range) GetRange() uint32 {
@@ -5210,7 +5287,7 @@ type FenceOrder struct {
 
 func (x *FenceOrder) Reset() {
 	*x = FenceOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[53]
+	mi := &file_parley_v1_control_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5222,7 +5299,7 @@ func (x *FenceOrder) String() string {
 func (*FenceOrder) ProtoMessage() {}
 
 func (x *FenceOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[53]
+	mi := &file_parley_v1_control_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5235,7 +5312,7 @@ func (x *FenceOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceOrder.ProtoReflect.Descriptor instead.
 func (*FenceOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{53}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *FenceOrder) GetJob() string {
@@ -5269,7 +5346,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_parley_v1_control_proto_msgTypes[54]
+	mi := &file_parley_v1_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5281,7 +5358,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[54]
+	mi := &file_parley_v1_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5294,7 +5371,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{54}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Assign) GetJob() string {
@@ -5323,7 +5400,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_parley_v1_control_proto_msgTypes[55]
+	mi := &file_parley_v1_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5335,7 +5412,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[55]
+	mi := &file_parley_v1_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5348,7 +5425,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{55}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Assignment) GetWorker() uint32 {
@@ -5389,7 +5466,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_parley_v1_control_proto_msgTypes[56]
+	mi := &file_parley_v1_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5401,7 +5478,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[56]
+	mi := &file_parley_v1_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5414,7 +5491,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{56}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Release) GetJob() string {
@@ -5441,7 +5518,7 @@ type Evaluate struct {
 
 func (x *Evaluate) Reset() {
 	*x = Evaluate{}
-	mi := &file_parley_v1_control_proto_msgTypes[57]
+	mi := &file_parley_v1_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5453,7 +5530,7 @@ func (x *Evaluate) String() string {
 func (*Evaluate) ProtoMessage() {}
 
 func (x *Evaluate) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[57]
+	mi := &file_parley_v1_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5466,7 +5543,7 @@ func (x *Evaluate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evaluate.ProtoReflect.Descriptor instead.
 func (*Evaluate) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{57}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Evaluate) GetJob() string {
@@ -5502,7 +5579,7 @@ type Save struct {
 
 func (x *Save) Reset() {
 	*x = Save{}
-	mi := &file_parley_v1_control_proto_msgTypes[58]
+	mi := &file_parley_v1_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5514,7 +5591,7 @@ func (x *Save) String() string {
 func (*Save) ProtoMessage() {}
 
 func (x *Save) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[58]
+	mi := &file_parley_v1_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5527,7 +5604,7 @@ func (x *Save) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Save.ProtoReflect.Descriptor instead.
 func (*Save) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{58}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Save) GetJob() string {
@@ -5602,7 +5679,7 @@ type Poll struct {
 
 func (x *Poll) Reset() {
 	*x = Poll{}
-	mi := &file_parley_v1_control_proto_msgTypes[59]
+	mi := &file_parley_v1_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5614,7 +5691,7 @@ func (x *Poll) String() string {
 func (*Poll) ProtoMessage() {}
 
 func (x *Poll) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[59]
+	mi := &file_parley_v1_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5627,7 +5704,7 @@ func (x *Poll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Poll.ProtoReflect.Descriptor instead.
 func (*Poll) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{59}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{60}
 }
 
 type End struct {
@@ -5643,7 +5720,7 @@ type End struct {
 
 func (x *End) Reset() {
 	*x = End{}
-	mi := &file_parley_v1_control_proto_msgTypes[60]
+	mi := &file_parley_v1_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5655,7 +5732,7 @@ func (x *End) String() string {
 func (*End) ProtoMessage() {}
 
 func (x *End) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[60]
+	mi := &file_parley_v1_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5668,7 +5745,7 @@ func (x *End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use End.ProtoReflect.Descriptor instead.
 func (*End) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{60}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *End) GetJob() string {
@@ -5717,7 +5794,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_parley_v1_control_proto_msgTypes[61]
+	mi := &file_parley_v1_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5729,7 +5806,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[61]
+	mi := &file_parley_v1_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5742,7 +5819,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{61}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Forget) GetJob() string {
@@ -5775,7 +5852,7 @@ type Deliver struct {
 
 func (x *Deliver) Reset() {
 	*x = Deliver{}
-	mi := &file_parley_v1_control_proto_msgTypes[62]
+	mi := &file_parley_v1_control_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5787,7 +5864,7 @@ func (x *Deliver) String() string {
 func (*Deliver) ProtoMessage() {}
 
 func (x *Deliver) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[62]
+	mi := &file_parley_v1_control_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5800,7 +5877,7 @@ func (x *Deliver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deliver.ProtoReflect.Descriptor instead.
 func (*Deliver) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{62}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Deliver) GetJob() string {
@@ -5858,7 +5935,7 @@ type StreamOrder struct {
 
 func (x *StreamOrder) Reset() {
 	*x = StreamOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[63]
+	mi := &file_parley_v1_control_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5870,7 +5947,7 @@ func (x *StreamOrder) String() string {
 func (*StreamOrder) ProtoMessage() {}
 
 func (x *StreamOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[63]
+	mi := &file_parley_v1_control_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5883,7 +5960,7 @@ func (x *StreamOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamOrder.ProtoReflect.Descriptor instead.
 func (*StreamOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{63}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *StreamOrder) GetJob() string {
@@ -5926,7 +6003,7 @@ type StreamReport struct {
 
 func (x *StreamReport) Reset() {
 	*x = StreamReport{}
-	mi := &file_parley_v1_control_proto_msgTypes[64]
+	mi := &file_parley_v1_control_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5938,7 +6015,7 @@ func (x *StreamReport) String() string {
 func (*StreamReport) ProtoMessage() {}
 
 func (x *StreamReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[64]
+	mi := &file_parley_v1_control_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5951,7 +6028,7 @@ func (x *StreamReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamReport.ProtoReflect.Descriptor instead.
 func (*StreamReport) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{64}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *StreamReport) GetJob() string {
@@ -5979,7 +6056,7 @@ var File_parley_v1_control_proto protoreflect.FileDescriptor
 
 const file_parley_v1_control_proto_rawDesc = "" +
 	"\n" +
-	"\x17parley/v1/control.proto\x12\tparley.v1\x1a\x14parley/v1/data.proto\x1a\x14parley/v1/rows.proto\"\x8a\b\n" +
+	"\x17parley/v1/control.proto\x12\tparley.v1\x1a\x14parley/v1/data.proto\x1a\x14parley/v1/rows.proto\"\xb7\b\n" +
 	"\fAgentMessage\x12(\n" +
 	"\x05hello\x18\x01 \x01(\v2\x10.parley.v1.HelloH\x00R\x05hello\x124\n" +
 	"\theartbeat\x18\x02 \x01(\v2\x14.parley.v1.HeartbeatH\x00R\theartbeat\x12.\n" +
@@ -6002,7 +6079,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\tdelivered\x18\x11 \x01(\v2\x14.parley.v1.DeliveredH\x00R\tdelivered\x12+\n" +
 	"\x06copied\x18\x12 \x01(\v2\x11.parley.v1.CopiedH\x00R\x06copied\x121\n" +
 	"\bpromoted\x18\x13 \x01(\v2\x13.parley.v1.PromotedH\x00R\bpromoted\x12(\n" +
-	"\x05piece\x18\x14 \x01(\v2\x10.parley.v1.PieceH\x00R\x05piece\x121\n" +
+	"\x05piece\x18\x14 \x01(\v2\x10.parley.v1.PieceH\x00R\x05piece\x12+\n" +
+	"\x06remark\x18\x15 \x01(\v2\x11.parley.v1.RemarkH\x00R\x06remark\x121\n" +
 	"\x06stream\x18( \x01(\v2\x17.parley.v1.StreamReportH\x00R\x06streamB\x06\n" +
 	"\x04body\"\x8d\x03\n" +
 	"\x05Hello\x12\x12\n" +
@@ -6152,7 +6230,11 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x06cached\x18\a \x01(\bR\x06cached\"D\n" +
 	"\bPrepared\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
-	"\x05fault\x18\x02 \x01(\v2\x10.parley.v1.FaultR\x05fault\"U\n" +
+	"\x05fault\x18\x02 \x01(\v2\x10.parley.v1.FaultR\x05fault\"N\n" +
+	"\x06Remark\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x18\n" +
+	"\awarning\x18\x03 \x01(\tR\awarning\"U\n" +
 	"\aCreated\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05fault\x18\x02 \x01(\v2\x10.parley.v1.FaultR\x05fault\x12\x10\n" +
@@ -6510,7 +6592,7 @@ func file_parley_v1_control_proto_rawDescGZIP() []byte {
 	return file_parley_v1_control_proto_rawDescData
 }
 
-var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 72)
+var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
 var file_parley_v1_control_proto_goTypes = []any{
 	(*AgentMessage)(nil),       // 0: parley.v1.AgentMessage
 	(*Hello)(nil),              // 1: parley.v1.Hello
@@ -6528,184 +6610,186 @@ var file_parley_v1_control_proto_goTypes = []any{
 	(*Scanned)(nil),            // 13: parley.v1.Scanned
 	(*Fitted)(nil),             // 14: parley.v1.Fitted
 	(*Prepared)(nil),           // 15: parley.v1.Prepared
-	(*Created)(nil),            // 16: parley.v1.Created
-	(*Probed)(nil),             // 17: parley.v1.Probed
-	(*Found)(nil),              // 18: parley.v1.Found
-	(*CheckpointName)(nil),     // 19: parley.v1.CheckpointName
-	(*Yielded)(nil),            // 20: parley.v1.Yielded
-	(*Copied)(nil),             // 21: parley.v1.Copied
-	(*Promoted)(nil),           // 22: parley.v1.Promoted
-	(*Snapped)(nil),            // 23: parley.v1.Snapped
-	(*Committed)(nil),          // 24: parley.v1.Committed
-	(*Delivered)(nil),          // 25: parley.v1.Delivered
-	(*Drain)(nil),              // 26: parley.v1.Drain
-	(*Fenced)(nil),             // 27: parley.v1.Fenced
-	(*Fence)(nil),              // 28: parley.v1.Fence
-	(*WorkerEnd)(nil),          // 29: parley.v1.WorkerEnd
-	(*Unit)(nil),               // 30: parley.v1.Unit
-	(*Evaluated)(nil),          // 31: parley.v1.Evaluated
-	(*Summary)(nil),            // 32: parley.v1.Summary
-	(*Saved)(nil),              // 33: parley.v1.Saved
-	(*Refused)(nil),            // 34: parley.v1.Refused
-	(*CoordinatorMessage)(nil), // 35: parley.v1.CoordinatorMessage
-	(*Welcome)(nil),            // 36: parley.v1.Welcome
-	(*HeartbeatAck)(nil),       // 37: parley.v1.HeartbeatAck
-	(*Absent)(nil),             // 38: parley.v1.Absent
-	(*Scan)(nil),               // 39: parley.v1.Scan
-	(*SharedScan)(nil),         // 40: parley.v1.SharedScan
-	(*Fit)(nil),                // 41: parley.v1.Fit
-	(*Prepare)(nil),            // 42: parley.v1.Prepare
-	(*Create)(nil),             // 43: parley.v1.Create
-	(*Probe)(nil),              // 44: parley.v1.Probe
-	(*Route)(nil),              // 45: parley.v1.Route
-	(*Yield)(nil),              // 46: parley.v1.Yield
-	(*CopyOrder)(nil),          // 47: parley.v1.CopyOrder
-	(*Promote)(nil),            // 48: parley.v1.Promote
-	(*Snapshot)(nil),           // 49: parley.v1.Snapshot
-	(*Commit)(nil),             // 50: parley.v1.Commit
-	(*Drained)(nil),            // 51: parley.v1.Drained
-	(*Range)(nil),              // 52: parley.v1.Range
-	(*FenceOrder)(nil),         // 53: parley.v1.FenceOrder
-	(*Assign)(nil),             // 54: parley.v1.Assign
-	(*Assignment)(nil),         // 55: parley.v1.Assignment
-	(*Release)(nil),            // 56: parley.v1.Release
-	(*Evaluate)(nil),           // 57: parley.v1.Evaluate
-	(*Save)(nil),               // 58: parley.v1.Save
-	(*Poll)(nil),               // 59: parley.v1.Poll
-	(*End)(nil),                // 60: parley.v1.End
-	(*Forget)(nil),             // 61: parley.v1.Forget
-	(*Deliver)(nil),            // 62: parley.v1.Deliver
-	(*StreamOrder)(nil),        // 63: parley.v1.StreamOrder
-	(*StreamReport)(nil),       // 64: parley.v1.StreamReport
-	nil,                        // 65: parley.v1.Heartbeat.FailedEntry
-	nil,                        // 66: parley.v1.Heartbeat.SavedEntry
-	nil,                        // 67: parley.v1.Heartbeat.HeardEntry
-	nil,                        // 68: parley.v1.Heartbeat.JobMemoryEntry
-	nil,                        // 69: parley.v1.Resources.StoredEntry
-	nil,                        // 70: parley.v1.Snapped.PartsEntry
-	nil,                        // 71: parley.v1.Summary.ConfusionEntry
-	(*Spent)(nil),              // 72: parley.v1.Spent
-	(*Fault)(nil),              // 73: parley.v1.Fault
-	(*Claim)(nil),              // 74: parley.v1.Claim
-	(*GetRowsRequest)(nil),     // 75: parley.v1.GetRowsRequest
-	(*GetRowsReply)(nil),       // 76: parley.v1.GetRowsReply
+	(*Remark)(nil),             // 16: parley.v1.Remark
+	(*Created)(nil),            // 17: parley.v1.Created
+	(*Probed)(nil),             // 18: parley.v1.Probed
+	(*Found)(nil),              // 19: parley.v1.Found
+	(*CheckpointName)(nil),     // 20: parley.v1.CheckpointName
+	(*Yielded)(nil),            // 21: parley.v1.Yielded
+	(*Copied)(nil),             // 22: parley.v1.Copied
+	(*Promoted)(nil),           // 23: parley.v1.Promoted
+	(*Snapped)(nil),            // 24: parley.v1.Snapped
+	(*Committed)(nil),          // 25: parley.v1.Committed
+	(*Delivered)(nil),          // 26: parley.v1.Delivered
+	(*Drain)(nil),              // 27: parley.v1.Drain
+	(*Fenced)(nil),             // 28: parley.v1.Fenced
+	(*Fence)(nil),              // 29: parley.v1.Fence
+	(*WorkerEnd)(nil),          // 30: parley.v1.WorkerEnd
+	(*Unit)(nil),               // 31: parley.v1.Unit
+	(*Evaluated)(nil),          // 32: parley.v1.Evaluated
+	(*Summary)(nil),            // 33: parley.v1.Summary
+	(*Saved)(nil),              // 34: parley.v1.Saved
+	(*Refused)(nil),            // 35: parley.v1.Refused
+	(*CoordinatorMessage)(nil), // 36: parley.v1.CoordinatorMessage
+	(*Welcome)(nil),            // 37: parley.v1.Welcome
+	(*HeartbeatAck)(nil),       // 38: parley.v1.HeartbeatAck
+	(*Absent)(nil),             // 39: parley.v1.Absent
+	(*Scan)(nil),               // 40: parley.v1.Scan
+	(*SharedScan)(nil),         // 41: parley.v1.SharedScan
+	(*Fit)(nil),                // 42: parley.v1.Fit
+	(*Prepare)(nil),            // 43: parley.v1.Prepare
+	(*Create)(nil),             // 44: parley.v1.Create
+	(*Probe)(nil),              // 45: parley.v1.Probe
+	(*Route)(nil),              // 46: parley.v1.Route
+	(*Yield)(nil),              // 47: parley.v1.Yield
+	(*CopyOrder)(nil),          // 48: parley.v1.CopyOrder
+	(*Promote)(nil),            // 49: parley.v1.Promote
+	(*Snapshot)(nil),           // 50: parley.v1.Snapshot
+	(*Commit)(nil),             // 51: parley.v1.Commit
+	(*Drained)(nil),            // 52: parley.v1.Drained
+	(*Range)(nil),              // 53: parley.v1.Range
+	(*FenceOrder)(nil),         // 54: parley.v1.FenceOrder
+	(*Assign)(nil),             // 55: parley.v1.Assign
+	(*Assignment)(nil),         // 56: parley.v1.Assignment
+	(*Release)(nil),            // 57: parley.v1.Release
+	(*Evaluate)(nil),           // 58: parley.v1.Evaluate
+	(*Save)(nil),               // 59: parley.v1.Save
+	(*Poll)(nil),               // 60: parley.v1.Poll
+	(*End)(nil),                // 61: parley.v1.End
+	(*Forget)(nil),             // 62: parley.v1.Forget
+	(*Deliver)(nil),            // 63: parley.v1.Deliver
+	(*StreamOrder)(nil),        // 64: parley.v1.StreamOrder
+	(*StreamReport)(nil),       // 65: parley.v1.StreamReport
+	nil,                        // 66: parley.v1.Heartbeat.FailedEntry
+	nil,                        // 67: parley.v1.Heartbeat.SavedEntry
+	nil,                        // 68: parley.v1.Heartbeat.HeardEntry
+	nil,                        // 69: parley.v1.Heartbeat.JobMemoryEntry
+	nil,                        // 70: parley.v1.Resources.StoredEntry
+	nil,                        // 71: parley.v1.Snapped.PartsEntry
+	nil,                        // 72: parley.v1.Summary.ConfusionEntry
+	(*Spent)(nil),              // 73: parley.v1.Spent
+	(*Fault)(nil),              // 74: parley.v1.Fault
+	(*Claim)(nil),              // 75: parley.v1.Claim
+	(*GetRowsRequest)(nil),     // 76: parley.v1.GetRowsRequest
+	(*GetRowsReply)(nil),       // 77: parley.v1.GetRowsReply
 }
 var file_parley_v1_control_proto_depIdxs = []int32{
 	1,   // 0: parley.v1.AgentMessage.hello:type_name -> parley.v1.Hello
 	5,   // 1: parley.v1.AgentMessage.heartbeat:type_name -> parley.v1.Heartbeat
 	13,  // 2: parley.v1.AgentMessage.scanned:type_name -> parley.v1.Scanned
 	15,  // 3: parley.v1.AgentMessage.prepared:type_name -> parley.v1.Prepared
-	16,  // 4: parley.v1.AgentMessage.created:type_name -> parley.v1.Created
-	27,  // 5: parley.v1.AgentMessage.fenced:type_name -> parley.v1.Fenced
-	29,  // 6: parley.v1.AgentMessage.worker_end:type_name -> parley.v1.WorkerEnd
-	31,  // 7: parley.v1.AgentMessage.evaluated:type_name -> parley.v1.Evaluated
-	33,  // 8: parley.v1.AgentMessage.saved:type_name -> parley.v1.Saved
-	34,  // 9: parley.v1.AgentMessage.refused:type_name -> parley.v1.Refused
+	17,  // 4: parley.v1.AgentMessage.created:type_name -> parley.v1.Created
+	28,  // 5: parley.v1.AgentMessage.fenced:type_name -> parley.v1.Fenced
+	30,  // 6: parley.v1.AgentMessage.worker_end:type_name -> parley.v1.WorkerEnd
+	32,  // 7: parley.v1.AgentMessage.evaluated:type_name -> parley.v1.Evaluated
+	34,  // 8: parley.v1.AgentMessage.saved:type_name -> parley.v1.Saved
+	35,  // 9: parley.v1.AgentMessage.refused:type_name -> parley.v1.Refused
 	14,  // 10: parley.v1.AgentMessage.fitted:type_name -> parley.v1.Fitted
-	17,  // 11: parley.v1.AgentMessage.probed:type_name -> parley.v1.Probed
-	20,  // 12: parley.v1.AgentMessage.yielded:type_name -> parley.v1.Yielded
-	23,  // 13: parley.v1.AgentMessage.snapped:type_name -> parley.v1.Snapped
-	24,  // 14: parley.v1.AgentMessage.committed:type_name -> parley.v1.Committed
-	26,  // 15: parley.v1.AgentMessage.drain:type_name -> parley.v1.Drain
-	25,  // 16: parley.v1.AgentMessage.delivered:type_name -> parley.v1.Delivered
-	21,  // 17: parley.v1.AgentMessage.copied:type_name -> parley.v1.Copied
-	22,  // 18: parley.v1.AgentMessage.promoted:type_name -> parley.v1.Promoted
+	18,  // 11: parley.v1.AgentMessage.probed:type_name -> parley.v1.Probed
+	21,  // 12: parley.v1.AgentMessage.yielded:type_name -> parley.v1.Yielded
+	24,  // 13: parley.v1.AgentMessage.snapped:type_name -> parley.v1.Snapped
+	25,  // 14: parley.v1.AgentMessage.committed:type_name -> parley.v1.Committed
+	27,  // 15: parley.v1.AgentMessage.drain:type_name -> parley.v1.Drain
+	26,  // 16: parley.v1.AgentMessage.delivered:type_name -> parley.v1.Delivered
+	22,  // 17: parley.v1.AgentMessage.copied:type_name -> parley.v1.Copied
+	23,  // 18: parley.v1.AgentMessage.promoted:type_name -> parley.v1.Promoted
 	3,   // 19: parley.v1.AgentMessage.piece:type_name -> parley.v1.Piece
-	64,  // 20: parley.v1.AgentMessage.stream:type_name -> parley.v1.StreamReport
-	4,   // 21: parley.v1.Hello.holds:type_name -> parley.v1.Holding
-	7,   // 22: parley.v1.Hello.counters:type_name -> parley.v1.Counters
-	2,   // 23: parley.v1.Hello.predecessor:type_name -> parley.v1.Death
-	9,   // 24: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
-	9,   // 25: parley.v1.Heartbeat.workers:type_name -> parley.v1.WorkerStatus
-	10,  // 26: parley.v1.Heartbeat.ranges:type_name -> parley.v1.RangeStatus
-	65,  // 27: parley.v1.Heartbeat.failed:type_name -> parley.v1.Heartbeat.FailedEntry
-	8,   // 28: parley.v1.Heartbeat.resources:type_name -> parley.v1.Resources
-	7,   // 29: parley.v1.Heartbeat.counters:type_name -> parley.v1.Counters
-	66,  // 30: parley.v1.Heartbeat.saved:type_name -> parley.v1.Heartbeat.SavedEntry
-	67,  // 31: parley.v1.Heartbeat.heard:type_name -> parley.v1.Heartbeat.HeardEntry
-	68,  // 32: parley.v1.Heartbeat.job_memory:type_name -> parley.v1.Heartbeat.JobMemoryEntry
-	6,   // 33: parley.v1.Heartbeat.unreached:type_name -> parley.v1.LinkFailure
-	69,  // 34: parley.v1.Resources.stored:type_name -> parley.v1.Resources.StoredEntry
-	72,  // 35: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
-	11,  // 36: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
-	12,  // 37: parley.v1.Tally.step:type_name -> parley.v1.Step
-	73,  // 38: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
-	30,  // 39: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
-	73,  // 40: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
-	30,  // 41: parley.v1.Fitted.merged:type_name -> parley.v1.Unit
-	73,  // 42: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
-	73,  // 43: parley.v1.Created.fault:type_name -> parley.v1.Fault
-	18,  // 44: parley.v1.Probed.found:type_name -> parley.v1.Found
-	73,  // 45: parley.v1.Probed.fault:type_name -> parley.v1.Fault
-	19,  // 46: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
-	73,  // 47: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
-	73,  // 48: parley.v1.Copied.fault:type_name -> parley.v1.Fault
-	73,  // 49: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
-	19,  // 50: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
-	70,  // 51: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
-	73,  // 52: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
-	19,  // 53: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
-	73,  // 54: parley.v1.Committed.fault:type_name -> parley.v1.Fault
-	73,  // 55: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
-	28,  // 56: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
-	73,  // 57: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
-	73,  // 58: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
-	72,  // 59: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
-	30,  // 60: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
-	32,  // 61: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
-	73,  // 62: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
-	71,  // 63: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
-	73,  // 64: parley.v1.Saved.fault:type_name -> parley.v1.Fault
-	36,  // 65: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
-	37,  // 66: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
-	39,  // 67: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
-	42,  // 68: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
-	43,  // 69: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
-	53,  // 70: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
-	54,  // 71: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
-	56,  // 72: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
-	57,  // 73: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
-	58,  // 74: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
-	60,  // 75: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
-	59,  // 76: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
-	41,  // 77: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
-	44,  // 78: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
-	45,  // 79: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
-	46,  // 80: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
-	49,  // 81: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
-	50,  // 82: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
-	51,  // 83: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
-	61,  // 84: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
-	62,  // 85: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
-	47,  // 86: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
-	48,  // 87: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
-	3,   // 88: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
-	38,  // 89: parley.v1.CoordinatorMessage.absent:type_name -> parley.v1.Absent
-	63,  // 90: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
-	40,  // 91: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
-	40,  // 92: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
-	30,  // 93: parley.v1.Fit.units:type_name -> parley.v1.Unit
-	52,  // 94: parley.v1.Create.ranges:type_name -> parley.v1.Range
-	19,  // 95: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
-	19,  // 96: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
-	19,  // 97: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
-	28,  // 98: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
-	55,  // 99: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
-	55,  // 100: parley.v1.Release.workers:type_name -> parley.v1.Assignment
-	30,  // 101: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
-	74,  // 102: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
-	58,  // 103: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
-	73,  // 104: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
-	73,  // 105: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
-	0,   // 106: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
-	75,  // 107: parley.v1.Control.GetDictionary:input_type -> parley.v1.GetRowsRequest
-	35,  // 108: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
-	76,  // 109: parley.v1.Control.GetDictionary:output_type -> parley.v1.GetRowsReply
-	108, // [108:110] is the sub-list for method output_type
-	106, // [106:108] is the sub-list for method input_type
-	106, // [106:106] is the sub-list for extension type_name
-	106, // [106:106] is the sub-list for extension extendee
-	0,   // [0:106] is the sub-list for field type_name
+	16,  // 20: parley.v1.AgentMessage.remark:type_name -> parley.v1.Remark
+	65,  // 21: parley.v1.AgentMessage.stream:type_name -> parley.v1.StreamReport
+	4,   // 22: parley.v1.Hello.holds:type_name -> parley.v1.Holding
+	7,   // 23: parley.v1.Hello.counters:type_name -> parley.v1.Counters
+	2,   // 24: parley.v1.Hello.predecessor:type_name -> parley.v1.Death
+	9,   // 25: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
+	9,   // 26: parley.v1.Heartbeat.workers:type_name -> parley.v1.WorkerStatus
+	10,  // 27: parley.v1.Heartbeat.ranges:type_name -> parley.v1.RangeStatus
+	66,  // 28: parley.v1.Heartbeat.failed:type_name -> parley.v1.Heartbeat.FailedEntry
+	8,   // 29: parley.v1.Heartbeat.resources:type_name -> parley.v1.Resources
+	7,   // 30: parley.v1.Heartbeat.counters:type_name -> parley.v1.Counters
+	67,  // 31: parley.v1.Heartbeat.saved:type_name -> parley.v1.Heartbeat.SavedEntry
+	68,  // 32: parley.v1.Heartbeat.heard:type_name -> parley.v1.Heartbeat.HeardEntry
+	69,  // 33: parley.v1.Heartbeat.job_memory:type_name -> parley.v1.Heartbeat.JobMemoryEntry
+	6,   // 34: parley.v1.Heartbeat.unreached:type_name -> parley.v1.LinkFailure
+	70,  // 35: parley.v1.Resources.stored:type_name -> parley.v1.Resources.StoredEntry
+	73,  // 36: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
+	11,  // 37: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
+	12,  // 38: parley.v1.Tally.step:type_name -> parley.v1.Step
+	74,  // 39: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
+	31,  // 40: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
+	74,  // 41: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
+	31,  // 42: parley.v1.Fitted.merged:type_name -> parley.v1.Unit
+	74,  // 43: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
+	74,  // 44: parley.v1.Created.fault:type_name -> parley.v1.Fault
+	19,  // 45: parley.v1.Probed.found:type_name -> parley.v1.Found
+	74,  // 46: parley.v1.Probed.fault:type_name -> parley.v1.Fault
+	20,  // 47: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
+	74,  // 48: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
+	74,  // 49: parley.v1.Copied.fault:type_name -> parley.v1.Fault
+	74,  // 50: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
+	20,  // 51: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
+	71,  // 52: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
+	74,  // 53: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
+	20,  // 54: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
+	74,  // 55: parley.v1.Committed.fault:type_name -> parley.v1.Fault
+	74,  // 56: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
+	29,  // 57: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
+	74,  // 58: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
+	74,  // 59: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
+	73,  // 60: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
+	31,  // 61: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
+	33,  // 62: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
+	74,  // 63: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
+	72,  // 64: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
+	74,  // 65: parley.v1.Saved.fault:type_name -> parley.v1.Fault
+	37,  // 66: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
+	38,  // 67: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
+	40,  // 68: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
+	43,  // 69: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
+	44,  // 70: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
+	54,  // 71: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
+	55,  // 72: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
+	57,  // 73: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
+	58,  // 74: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
+	59,  // 75: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
+	61,  // 76: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
+	60,  // 77: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
+	42,  // 78: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
+	45,  // 79: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
+	46,  // 80: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
+	47,  // 81: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
+	50,  // 82: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
+	51,  // 83: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
+	52,  // 84: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
+	62,  // 85: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
+	63,  // 86: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
+	48,  // 87: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
+	49,  // 88: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
+	3,   // 89: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
+	39,  // 90: parley.v1.CoordinatorMessage.absent:type_name -> parley.v1.Absent
+	64,  // 91: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
+	41,  // 92: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
+	41,  // 93: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
+	31,  // 94: parley.v1.Fit.units:type_name -> parley.v1.Unit
+	53,  // 95: parley.v1.Create.ranges:type_name -> parley.v1.Range
+	20,  // 96: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
+	20,  // 97: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
+	20,  // 98: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
+	29,  // 99: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
+	56,  // 100: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
+	56,  // 101: parley.v1.Release.workers:type_name -> parley.v1.Assignment
+	31,  // 102: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
+	75,  // 103: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
+	59,  // 104: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
+	74,  // 105: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
+	74,  // 106: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
+	0,   // 107: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
+	76,  // 108: parley.v1.Control.GetDictionary:input_type -> parley.v1.GetRowsRequest
+	36,  // 109: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
+	77,  // 110: parley.v1.Control.GetDictionary:output_type -> parley.v1.GetRowsReply
+	109, // [109:111] is the sub-list for method output_type
+	107, // [107:109] is the sub-list for method input_type
+	107, // [107:107] is the sub-list for extension type_name
+	107, // [107:107] is the sub-list for extension extendee
+	0,   // [0:107] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_control_proto_init() }
@@ -6736,10 +6820,11 @@ func file_parley_v1_control_proto_init() {
 		(*AgentMessage_Copied)(nil),
 		(*AgentMessage_Promoted)(nil),
 		(*AgentMessage_Piece)(nil),
+		(*AgentMessage_Remark)(nil),
 		(*AgentMessage_Stream)(nil),
 	}
 	file_parley_v1_control_proto_msgTypes[8].OneofWrappers = []any{}
-	file_parley_v1_control_proto_msgTypes[35].OneofWrappers = []any{
+	file_parley_v1_control_proto_msgTypes[36].OneofWrappers = []any{
 		(*CoordinatorMessage_Welcome)(nil),
 		(*CoordinatorMessage_Ack)(nil),
 		(*CoordinatorMessage_Scan)(nil),
@@ -6773,7 +6858,7 @@ func file_parley_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_control_proto_rawDesc), len(file_parley_v1_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   72,
+			NumMessages:   73,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,0 +1,107 @@
+package custom
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/internal/job/kind"
+	"parley/internal/param"
+	"parley/internal/plan/choice"
+	"parley/internal/report/display"
+	"parley/internal/usermodel"
+)
+
+// keyMap says which keys the tables and the dense tensors of a model have. It follows from kind.Sections.
+type keyMap struct {
+	module *usermodel.Module
+	tables []tableKeys // in the order of their keys
+	// dense is the first key after the tables. The trained parameters come first, then the buffers, and then the frozen
+	// tensors. trained and changing count the keys up to the end of the first two groups, and all those of the three.
+	dense                  param.Key
+	trained, changing, all int
+	tensorAt               []int // by Module.Tensors: the first key of each, counted from dense
+}
+
+// tableKeys is a table with its keys.
+type tableKeys struct {
+	usermodel.Table
+	param.Span
+	position   int // in Module.Tables
+	dictionary int // in Encoding.Dictionaries
+}
+
+func newKeyMap(module *usermodel.Module) *keyMap {
+	k := &keyMap{module: module, tensorAt: make([]int, len(module.Tensors))}
+	positions := map[string]int{}
+	for i, t := range module.Tensors {
+		positions[t.Name] = i
+	}
+	for _, section := range kind.Sections(module) {
+		for _, tensor := range section.Tensors {
+			if section.Width > 0 {
+				k.addTable(&tensor)
+				continue
+			}
+			k.tensorAt[positions[tensor.Name]] = k.all
+			k.all += tensor.Elements()
+		}
+		if section.Role == usermodel.Parameter {
+			k.trained = k.all
+		}
+		if section.Role != usermodel.Frozen {
+			k.changing = k.all
+		}
+	}
+	return k
+}
+
+func (k *keyMap) addTable(tensor *kind.Tensor) {
+	at := slices.IndexFunc(k.module.Tables, func(t usermodel.Table) bool { return t.TensorName() == tensor.Name })
+	table, keys := k.module.Tables[at], param.Span{Lo: k.dense, Hi: k.dense + param.Key(tensor.Elements())}
+	k.tables = append(k.tables, tableKeys{Table: table, Span: keys, position: at, dictionary: k.module.DictionaryOf(table.Name)})
+	k.dense = keys.Hi
+}
+
+// tensors returns the parts of values that belong to each of Module.Tensors. values begins with the key dense, and may
+// end after the buffers. The frozen tensors are then nil.
+func (k *keyMap) tensors(values []float32) [][]float32 {
+	all := make([][]float32, len(k.tensorAt))
+	for i, at := range k.tensorAt {
+		if end := at + usermodel.Elements(k.module.Tensors[i].Shape); at < end && end <= len(values) {
+			all[i] = values[at:end]
+		}
+	}
+	return all
+}
+
+// splitTables returns the parts of values that have a batch's rows of each of Module.Tables, and what follows them.
+func (k *keyMap) splitTables(values []float32, b *modelBatch) (tables [][]float32, rest []float32) {
+	tables = make([][]float32, len(k.tables))
+	for _, t := range k.tables {
+		n := len(b.tableRows[t.dictionary]) * t.Width
+		tables[t.position], values = values[:n], values[n:]
+	}
+	return tables, values
+}
+
+// tableValues returns the number of values in a batch's rows of all tables.
+func (k *keyMap) tableValues(b *modelBatch) (n int) {
+	for _, t := range k.tables {
+		n += len(b.tableRows[t.dictionary]) * t.Width
+	}
+	return n
+}
+
+// describeTables tells the user how the tables are sized and initialized. Many tables share one line.
+func describeTables(module *usermodel.Module) []choice.Decision {
+	const mostNamed = 6
+	var sizes []string
+	for _, t := range module.Tables {
+		sizes = append(sizes, fmt.Sprintf("%s %d×%d (spread %g)", t.Name, module.TableRows(t.Name), t.Width, t.Spread))
+	}
+	if sizes == nil {
+		return nil
+	}
+	return []choice.Decision{choice.Decide("model.tables", display.Abbreviate(sizes, mostNamed),
+		"the rows are drawn with the spread of the model's initial weights, whose values are discarded")}
+}

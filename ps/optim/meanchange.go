@@ -1,0 +1,19 @@
+package optim
+
+// MeanChange is the rule of values that a model sets itself, such as the statistics of BatchNorm. Each worker pushes by
+// how much its batch has changed them, times its rows, and the server adds the mean. Unlike a mean of the new values,
+// that keeps the bits of a value that no worker has changed. Such a value may be infinite, as in a mask of attention.
+type MeanChange struct{ gradientRule }
+
+// Slots implements Rule.
+func (MeanChange) Slots() int { return 1 }
+
+// Combine implements Rule.
+func (MeanChange) Combine(dst, src, change []float32, _ []uint32, round RoundInfo, _ int) {
+	copy(dst, src)
+	for i, sum := range change {
+		if sum != 0 {
+			dst[i] += sum / float32(round.Rows)
+		}
+	}
+}

@@ -1,0 +1,152 @@
+package trainer
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/process/panics"
+	"parley/internal/rows/batch"
+)
+
+// UserModel is a model that runs in other processes, and computes one loss for a whole batch. The columns of its rows do
+// not select its parameters, so it says itself which ones a block needs. It is safe for concurrent use.
+type UserModel interface {
+	BatchPreparer
+	// Offsets returns, for each range, the columns that a prepared block pulls and pushes. Dense ranges have none listed.
+	Offsets(b *batch.Block) [][]uint32
+	// Gradients fills change with the contribution of a prepared block, and returns the sum of its losses. state has the
+	// pulled parameters, and is as long as change. It may wait for a process, and for servers.
+	Gradients(ctx context.Context, servers ServerClient, b *batch.Block, state, change []float32) (loss float64, err error)
+	// Evaluation reads the dense parameters that the servers have at the end of training, and returns a function that
+	// gives the mean loss of a prepared block. That function is safe for concurrent use.
+	Evaluation(ctx context.Context, servers ServerClient) (func(context.Context, *batch.Block) (float64, error), error)
+}
+
+// userRound is like round, but for a UserModel.
+func (s *minibatchLoop) userRound(ctx context.Context, model UserModel, block *batch.Block) error {
+	host, columns := s.host, s.host.ranges.None()
+	if block.Rows() > 0 {
+		columns = host.ranges.listed(model.Offsets(block))
+	}
+	keys := columns.keys()
+	if err := host.admitBatch(host.batchBytes(int64(keys), block.Rows()), keys); err != nil {
+		return err
+	}
+	state := host.states.Get(keys)
+	defer host.states.Put(state)
+	s.worker.state = state
+	defer func() { s.worker.state = nil }()
+	if err := s.pull(ctx, columns); err != nil {
+		return err
+	}
+	change := host.states.Get(keys)
+	defer host.states.Put(change) // the push copies it
+	var loss float64
+	var err error
+	if block.Rows() > 0 {
+		host.config.Slow(func() {
+			host.compute(func() { loss, err = model.Gradients(ctx, host.config.Servers, block, state, change) })
+		})
+	}
+	if param.KindOf(err) == param.Diverged {
+		rows := newBatchSource(host.config.Plan, nil, s.worker.ID).provenance(s.worker.Round())
+		return fmt.Errorf("round %d (%s): %w", s.worker.Round(), rows, err)
+	}
+	if err != nil {
+		return err
+	}
+	s.run.ticks.Add(1)
+	s.push(ctx, s.worker.Push(change, int64(block.Rows()), loss))
+	return nil
+}
+
+// evaluateBatches is Evaluate for a UserModel.
+func (h *Host) evaluateBatches(ctx context.Context, model UserModel, units []plan.Unit) error {
+	h.states.Clear()
+	meanLoss, err := model.Evaluation(ctx, h.config.Servers)
+	if err != nil {
+		return err
+	}
+	group, ctx := panics.WithContext(ctx)
+	group.SetLimit(2 * runtime.GOMAXPROCS(0)) // one unit reads its parameters while another one computes
+	for _, u := range units {
+		group.Go(func() error {
+			sum, batches := h.NewSummary(u.Set), 0
+			err := h.eachRandomBatch(ctx, u, func(b *batch.Block) (err error) {
+				b.Seed = plan.EvaluationSeed(u, batches)
+				batches++
+				model.Prepare(b)
+				var loss float64
+				h.compute(func() { loss, err = meanLoss(ctx, b) })
+				sum.AddBatch(b.Rows(), loss)
+				return err
+			})
+			if err == nil {
+				h.config.Report(Outcome{Unit: &u, Summary: sum})
+			}
+			return err
+		})
+	}
+	return group.Wait()
+}
+
+// evaluationWindowRows is how many rows of an evaluation unit are shuffled together, as in the windows of training.
+const evaluationWindowRows = 32 << 10
+
+// eachRandomBatch calls use with the rows of an evaluation unit in random batches of run.batch rows. The last batch has
+// the rest, unless that would be a single row.
+func (h *Host) eachRandomBatch(ctx context.Context, u plan.Unit, use func(*batch.Block) error) error {
+	p := h.config.Plan
+	manifest, loader := h.dataOf(u.Set)
+	if manifest == nil || u.Number < 0 {
+		return param.Errorf(param.Invalid, "invalid evaluation unit %d of the %s data", u.Number, u.Set)
+	}
+	shards, size := p.Measured(u, manifest), p.Job.Run.Batch
+	plan.ShuffleForEvaluation(shards, u, 0)
+	var window batch.CSR
+	var spare batch.RowBuffer
+	var block batch.Block
+	for i, s := range shards {
+		rows, err := loader.Load(ctx, s.ID, &spare)
+		if err != nil {
+			return fmt.Errorf("load data shard %d: %w", s.ID, err)
+		}
+		collectRows(&window, rows, s, h.rowFilter(u.Set, rows))
+		isLast := i+1 == len(shards)
+		if !isLast && window.Rows() < max(evaluationWindowRows, 2*size) {
+			continue
+		}
+		order := make([]batch.Row, window.Rows())
+		for row := range order {
+			order[row].Row = uint32(row)
+		}
+		plan.ShuffleForEvaluation(order, u, 1+i)
+		for len(order) >= size+2 || isLast && len(order) > 0 {
+			n := size
+			if len(order) < size+2 {
+				n = len(order)
+			}
+			block.Reset()
+			block.Append([]*batch.CSR{&window}, order[:n], uint32(p.Train.Columns))
+			if err := use(&block); err != nil {
+				return err
+			}
+			order = order[n:]
+		}
+		window = selectedRows(&window, order)
+	}
+	return nil
+}
+
+// selectedRows returns a copy of some rows.
+func selectedRows(rows *batch.CSR, selected []batch.Row) (some batch.CSR) {
+	some.Reserve(0, 0)
+	for _, r := range selected {
+		lo, hi := rows.Offsets[r.Row], rows.Offsets[r.Row+1]
+		some.AddRow(rows, int(r.Row), rows.Columns[lo:hi], rows.Values[lo:hi])
+	}
+	return some
+}
