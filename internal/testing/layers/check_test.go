@@ -91,7 +91,12 @@ func stairs() string {
 	return strings.Join(names, " → ")
 }
 
+// folderOf returns the top-level folder of a package. The test model is a user's program that only tests import, so it
+// stands with them.
 func folderOf(pkg string) string {
+	if within(pkg, "internal/testing/testmodel") {
+		return "test"
+	}
 	folder, _, _ := strings.Cut(pkg, "/")
 	return folder
 }

@@ -10,7 +10,7 @@ const module = "parley"
 var floors = [][]string{
 	{"proto"},
 	{"internal"},
-	{"ps", "trainer", "datashard", "coordinator"},
+	{"ps", "trainer", "datashard", "coordinator", "custom"},
 	{"method"},
 	{"predict"},
 	{"node", "serve", "model"},
@@ -47,6 +47,11 @@ var order = [][]string{
 	{"internal/artifact", "internal/feature/datastats", "internal/plan/choice", "internal/diagnostics/selfcheck"},
 	{"internal/report/comparison", "internal/report/explain", "internal/artifact/inference", "internal/tune", "internal/tune/selection", "internal/artifact/warmstart", "internal/stream/streamjob", "internal/artifact/versions"},
 	{"internal/report/topics", "internal/report/effects", "internal/report/retraining"},
+
+	// The other side of a model process: what a user's program links, and such programs.
+	{"custom"},
+	{"internal/testing/testmodel"},
+	{"internal/testing/testmodel/program"},
 
 	// The wings: parameters, models, data, and the one who says what happens next.
 	{"ps/optim",
@@ -118,7 +123,7 @@ var bans = []ban{
 	{"net", not(drivers), "a core is stepped: its driver owns the network"},
 	{"internal/process/clock", not(drivers), "a core is stepped: its driver owns the clock and passes the time in"},
 	{"os/signal", not(below("cmd")), "only the command line handles signals; everything else has a context"},
-	{"math/rand", but(not(drivers), below("test/sim", "internal/tune/search", "internal/testing/eventqueue")), "chance comes from (seed, purpose, position), as in internal/plan"},
+	{"math/rand", but(not(drivers), below("test/sim", "internal/tune/search", "internal/testing/eventqueue", "internal/testing/testmodel", "custom")), "chance comes from (seed, purpose, position), as in internal/plan"},
 	{"golang.org/x/sync/errgroup", below("ps", "trainer", "datashard", "predict", "method", "internal/artifact", "node/agent"),
 		"a panic in its goroutines would end the node with all jobs: use internal/process/panics"},
 	{"C", everywhere, "the binary is static: no cgo"},
@@ -156,6 +161,10 @@ var forbiddenUses = []forbidden{
 var excepted = map[string]string{
 	"datashard/parsebench time.Now":   "a benchmark measures time",
 	"datashard/parsebench time.Since": "a benchmark measures time",
+
+	"custom os.Exit":                        "Serve is the main function of a user's program",
+	"internal/testing/testmodel os.Exit":    "the model exits when a test asks for it",
+	"internal/testing/testmodel time.Sleep": "the model hangs when a test asks for it",
 }
 
 // A third-party module, the folders that may import it, and why it is there at all.
