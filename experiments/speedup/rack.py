@@ -147,6 +147,7 @@ def start_agents(o: Options, agents: list[Machine]) -> None:
     for number, m in enumerate(agents):
         roles = ["trainer,ps", "--join", f"{agents[0].address}:{PORT}"] if number else ["coordinator"]
         place = ["--bind", f"{m.address}:{PORT}", "--data-dir", f"{m.work}/node"]
+        place += ["--allow-exec"] if o.allow_exec else []
         log = m.stack.enter_context((o.logs / f"{number}.log").open("w")) if o.logs else subprocess.DEVNULL
         m.start([o.parley, "agent", "--insecure", *place, "--roles", *roles], subprocess.PIPE, log)
     if not all(m.process.stdout and m.process.stdout.readline() for m in agents):
@@ -243,6 +244,7 @@ def parse_options(arguments: list[str]) -> Options:
         when = f"{what} when the command logs TEXT; 0 is the coordinator"
         add(f"--{kind}", type=node_and_text, action="append", default=[], metavar="N:TEXT", help=when)
     add("--restart", action="store_true", help="start a killed node again, with its directory")
+    add("--allow-exec", action="store_true", help="let the nodes run the code of a custom model")
     add("--logs", type=Path, help="a directory for the nodes' logs")
     add("--seconds", type=float, default=600, help="the time limit")
     add("--ceiling", action="store_true", help="print the speed-up of independent copies of the job, one on each node")
