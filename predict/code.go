@@ -8,31 +8,26 @@ import (
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 	"parley/internal/usermodel"
+	"parley/method/custom"
 )
 
 // ErrExecNotAllowed is wrapped by the error of every use of a model that would run its code without AllowExec.
 var ErrExecNotAllowed = errors.New("the model contains code, which would run with your permissions: " +
 	"add --allow-exec if you trust its author")
 
-// program is a model whose code runs in model processes.
-type program interface {
-	Start(ctx context.Context) error
-	Outputs(ctx context.Context, rows *batch.CSR) ([][]float32, error)
-	Loss(ctx context.Context, rows *batch.CSR, seed uint64) (float64, error)
-	Close()
-}
-
 // openProgram prepares a model that is the user's own program. It runs none of its code.
 func (s *Scorer) openProgram() (err error) {
-	module := s.Job.Model.Module
-	if module == nil || module.Encoding == nil || len(module.Outputs) == 0 {
-		return param.Errorf(param.Corrupt, "%s: model.json does not describe the model's inputs and outputs: "+
-			"train the model again", s.Stored.Dir())
+	if s.program, err = custom.Open(s.Stored, s.Job, s.print); err != nil {
+		return err
 	}
 	s.Output = Named
-	s.Outputs = module.Outputs
+	s.Outputs = s.Job.Model.Module.Outputs
+	if len(s.Outputs) == 0 {
+		s.Close()
+		return param.Errorf(param.Corrupt, "%s: the model describes no outputs: copy the model again", s.Stored.Dir())
+	}
 	s.quotedOutputs = quoteAll(buffer.Map(s.Outputs, func(o usermodel.Output) string { return o.Name }))
-	return param.Errorf(param.Invalid, "%s: this build cannot run a model of the kind %s", s.Stored.Dir(), s.Stored.Kind)
+	return nil
 }
 
 func (s *Scorer) print(line string) {

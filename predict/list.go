@@ -1,12 +1,10 @@
 package predict
 
 import (
-	"encoding/json"
 	"slices"
-	"unicode/utf8"
 
 	"parley/internal/feature"
-	"parley/internal/rows/table"
+	"parley/internal/parse/cell"
 )
 
 // listType is the feature.Input.Type of a list of ids.
@@ -40,11 +38,8 @@ func (r *RowEncoder) AddElement(c Cell) {
 		r.array = append(r.array, "null"...)
 	case c.Plain: // the digits are kept, since a float64 would round long ids
 		r.array = append(r.array, c.Text...)
-	case !utf8.Valid(c.Text): // JSON would replace the bytes, and so give another id
-		r.Reject("the id %s in a list is not UTF-8: send ids as text or as integers", table.Quote(c.Text))
 	default:
-		quoted, _ := json.Marshal(string(c.Text)) // marshaling a string never fails
-		r.array = append(r.array, quoted...)
+		r.array = cell.AppendListString(r.array, c.Text)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"parley/internal/plan/scaling"
 	"parley/internal/rows/batch"
 	"parley/internal/usermodel"
+	"parley/method/custom"
 	"parley/method/models"
 	"parley/predict/recommend"
 	"parley/trainer"
@@ -50,8 +51,8 @@ type Scorer struct {
 	// Scorer is used.
 	OnPrint func(line string)
 
-	program             program  // nil unless Output is Named, and then model is nil
-	quotedOutputs       []string // the names of Outputs in JSON
+	program             *custom.Saved // nil unless Output is Named, and then model is nil
+	quotedOutputs       []string      // the names of Outputs in JSON
 	allowsExec          bool
 	model               trainer.Model
 	classifier          models.Classifier  // nil unless each class has a probability

@@ -64,8 +64,7 @@ func (v *version) takesIntegers(name string) bool {
 
 // scoreNamed runs the model's code on a batch.
 func (c *call) scoreNamed(features *batch.CSR) error {
-	// Giving up on a batch costs the restart of a process, so a client that disconnects does not cancel it.
-	ctx, cancel := context.WithDeadline(context.WithoutCancel(c.ctx), c.deadline)
+	ctx, cancel := context.WithDeadline(c.ctx, c.deadline)
 	defer cancel()
 	err := c.version.ScoreContext(ctx, &c.scores, features, false)
 	switch {

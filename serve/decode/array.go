@@ -2,6 +2,7 @@ package decode
 
 import (
 	"encoding/json"
+	"unicode/utf8"
 
 	"parley/datashard/format/jsonl"
 	"parley/predict"
@@ -81,6 +82,16 @@ func (e *Echo) arrayElement(c predict.Cell) {
 func (e *Echo) endArray() {
 	if e != nil {
 		e.text = append(e.text, ']')
+	}
+}
+
+// arrayText adds a list that has been written as JSON. If that is not strict JSON, it becomes a string, which the model
+// reads in the same way.
+func (e *Echo) arrayText(text []byte) {
+	if isVerbatim(text) && utf8.Valid(text) && json.Valid(text) {
+		e.text = append(e.text, text...)
+	} else {
+		e.text = jsonl.AppendQuoted(e.text, text)
 	}
 }
 

@@ -81,6 +81,8 @@ func (e *Echo) tableRow(b *table.Batch, row int, fields []columnar.Field, want [
 		switch {
 		case c.IsMissing(row):
 			e.text = append(e.text, "null"...)
+		case field.List != 0 && e.model.TakesArray([]byte(field.Name)):
+			e.arrayText(c.Cell(row))
 		case field.List != 0:
 			e.list(c.Cell(row), field.List)
 		case c.Kind == table.Number || c.Kind == table.Time:

@@ -28,7 +28,10 @@ func Parquet(file []byte, most int64) Source {
 		for i, field := range f.Schema().Fields {
 			name := []byte(field.Name)
 			isVector := field.List != 0 || s.Model.Transform().VectorLength(string(s.Model.Spelling(name))) > 0
-			if isVector && s.Model.ReadsWithin(name) || !field.List.HasNumbers() && s.Model.Reads(name) {
+			if s.Model.TakesArray(name) {
+				f.ReadJSONLists(i)
+				want = append(want, i)
+			} else if isVector && s.Model.ReadsWithin(name) || !field.List.HasNumbers() && s.Model.Reads(name) {
 				f.ReadLists(i)
 				want = append(want, i)
 			}
@@ -56,7 +59,7 @@ func (s *Sink) table(b *table.Batch, fields []columnar.Field, want []int, ignore
 	for row := range b.Rows {
 		for i, at := range want {
 			c, field := &b.Columns[i], &fields[at]
-			if field.List.HasNumbers() {
+			if field.List.HasNumbers() && !s.Model.TakesArray([]byte(field.Name)) {
 				s.Rows.SetVector(field.Name, columnar.Numbers(c.Cell(row)))
 				continue
 			}
