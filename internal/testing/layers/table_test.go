@@ -14,7 +14,7 @@ var floors = [][]string{
 	{"method"},
 	{"predict"},
 	{"node", "serve", "model"},
-	{"cmd", "test", "."},
+	{"cmd", "test", "examples", "."},
 }
 
 // order has every package of the module, the lowest rows first. A package imports
@@ -50,8 +50,8 @@ var order = [][]string{
 
 	// The other side of a model process: what a user's program links, and such programs.
 	{"custom"},
-	{"internal/testing/testmodel"},
-	{"internal/testing/testmodel/program"},
+	{"custom/graph", "internal/testing/testmodel"},
+	{"examples/gorgonia", "internal/testing/testmodel/program"},
 
 	// The wings: parameters, models, data, and the one who says what happens next.
 	{"ps/optim",
@@ -207,8 +207,8 @@ var dependencies = []dependency{
 	{"github.com/aws/smithy-go", below("internal/storage/source"), "the logger of the AWS SDK"},
 	{"github.com/colinmarc/hdfs/v2", below("internal/storage/source"), "files in HDFS, by its own protocol"},
 	{"golang.org/x/oauth2", below("internal/storage/source"), "logs in to Google as its own clients do"},
-	{"gorgonia.org/gorgonia", below("method/neural/mlp", "internal/numeric/expression/symbolic"), "differentiates networks and custom losses"},
-	{"gorgonia.org/tensor", below("method/neural/mlp"), "shapes and types of gorgonia's values"},
+	{"gorgonia.org/gorgonia", below("method/neural/mlp", "internal/numeric/expression/symbolic", "custom/graph", "examples/gorgonia"), "differentiates networks, custom losses and users' graphs"},
+	{"gorgonia.org/tensor", below("method/neural/mlp", "custom/graph"), "shapes and types of gorgonia's values"},
 	{"github.com/chewxy/hm", below("method/neural/mlp"), "types of gorgonia's operations"},
 	{"gonum.org/v1/gonum", below("internal/numeric/smallfit", "internal/tune", "internal/artifact/inference", "internal/diagnostics/selfcheck", "internal/diagnostics/leakage",
 		"datashard/survey", "predict/evaluate"), "statistics and linear algebra on which no model hash depends"},
