@@ -69,6 +69,7 @@ func (r Runner) Tune(ctx context.Context, request Request, s Search) (_ *Tuned, 
 	if request.DryRun {
 		return &Tuned{Tuner: t}, nil
 	}
+	run.warnOfOtherLosses(t)
 	switch err := run.search(ctx, t, s.OnTrial); {
 	case errors.As(err, new(rejectedInput)):
 		return nil, fmt.Errorf("%w%s", err, sampleHint(run.config.Path))
@@ -78,6 +79,23 @@ func (r Runner) Tune(ctx context.Context, request Request, s Search) (_ *Tuned, 
 		return nil, exit.Failuref("all trials failed; the last one: %s", t.Trials()[len(t.Trials())-1].Error)
 	}
 	return &Tuned{t, run.out, run.trainCommandLine(t.Job())}, exit.With(exit.Failed, run.writeBest(t))
+}
+
+// warnOfOtherLosses warns of tuned keys that may change what the loss of a user's own model measures. Only its author
+// knows whether they do.
+func (r *tuning) warnOfOtherLosses(t *tune.Tuner) {
+	if !t.Job().Model.About().RunsCode {
+		return
+	}
+	for _, d := range t.Dimensions() {
+		switch d.Key {
+		case "run.batch":
+			r.warnf("if the loss of a row depends on its batch, as with in-batch negatives, trials with another " +
+				"run.batch cannot be compared, and the smallest batch will seem best")
+		case "model.torch":
+			r.warnf("trials with another model.torch can be compared only if all of these modules have the same loss")
+		}
+	}
 }
 
 func (r *tuning) search(ctx context.Context, t *tune.Tuner, onTrial func(*tune.Tuner, *tune.Trial)) error {

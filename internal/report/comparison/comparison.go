@@ -46,7 +46,6 @@ func New(name string, spec []byte, report *artifact.Report) (*Run, error) {
 	r := &Run{Name: name, Report: report, Settings: map[string]json.RawMessage{}, chosen: map[string]bool{}}
 	flatten(r.Settings, "", settings)
 	delete(r.Settings, "data.earlier") // long, and model.init_sha256 stands for it
-	maps.DeleteFunc(r.Settings, func(key string, _ json.RawMessage) bool { return strings.HasPrefix(key, "model.module.") })
 	var j job.Job
 	r.standardized = json.Unmarshal(spec, &j) == nil && !j.HasRawUnits() && !j.Model.RawPenalty && !j.Method().RawRows
 	if report != nil {
@@ -89,8 +88,8 @@ func flatten(into map[string]json.RawMessage, path string, object map[string]any
 // locationKeys are the settings that only name a run or its files.
 var locationKeys = []string{"name", "output", "run.checkpoint.to"}
 
-// isInternal reports whether a setting is derived by Parley, and is not a key of the job file. The exception is the
-// hash of a warm start's model, which identifies the model where its path does not.
+// isInternal reports whether a setting is derived by Parley, and is not a key of the job file. The exceptions are the
+// hashes of a warm start's model and of a user's code, which identify them where their paths do not.
 func isInternal(key string) bool {
 	t := reflect.TypeFor[job.Job]()
 	for name := range strings.SplitSeq(key, ".") {
@@ -99,7 +98,7 @@ func isInternal(key string) bool {
 			return false
 		}
 		if field.Tag.Get("jsonschema") == "-" {
-			return key != "model.init_sha256"
+			return key != "model.init_sha256" && key != "model.code_sha256"
 		}
 		t = field.Type
 	}

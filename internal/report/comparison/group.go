@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -106,6 +107,7 @@ type dependency struct {
 var dependencies = []dependency{
 	{"tweedie_deviance d2", false, "the distribution (model.kind and model.power)", func(r *Run, _ string) any { return r.settingsWith("model.kind", "model.power") }},
 	{"loss", false, "model.loss", func(r *Run, _ string) any { return r.settingsWith("model.loss") }},
+	{"loss", false, "the code that defines the loss", func(r *Run, _ string) any { return r.program() }},
 	{"pinball_loss", false, "model.quantile", func(r *Run, _ string) any { return r.Setting("model.quantile") }},
 	{"precision recall f1", false, "whether they are of the positive class or averaged over all classes", func(r *Run, set string) any { return has(r.metrics(set), "auc") }},
 	{"perplexity explained", false, "the vocabulary and the term weights", func(r *Run, _ string) any {
@@ -113,6 +115,11 @@ var dependencies = []dependency{
 	}},
 	{"logloss hinge_loss", true, "model.class_weight", func(r *Run, _ string) any { return r.Setting("model.class_weight") }},
 	{"", true, "the sample of rows that they were computed on", func(r *Run, set string) any { return r.metrics(set)["rows"] }},
+}
+
+// program identifies the code of a user's own model, wherever its files were.
+func (r *Run) program() []string {
+	return []string{r.Setting("model.code_sha256"), filepath.Base(r.Setting("model.torch")), r.Setting("model.command")}
 }
 
 // conflict returns what makes a metric mean different things in the group's runs, or "" if they can be compared by it.
