@@ -64,6 +64,11 @@ func checkData(ctx context.Context, o checkOptions, path string, j *job.Job) err
 	remote := storage.Remote()
 	defer remote.Close()
 	c := &dataCheck{data: j.Data, remote: remote}
+	if j.Model.About().RunsCode {
+		c.module = datastats.SpecFor(j).Module
+		warnf("the model's code is not run, so only the columns that the job file names are checked as its inputs: " +
+			"training may find further bad rows, such as those with a missing integer")
+	}
 	if c.data.Quality == nil {
 		c.data.Quality = &job.Quality{}
 	}
@@ -83,6 +88,7 @@ func checkData(ctx context.Context, o checkOptions, path string, j *job.Job) err
 // dataCheck is one run of parley data check.
 type dataCheck struct {
 	data        job.Data
+	module      *feature.ModuleSpec // nil unless the model is the user's own
 	remote      datashard.Remote
 	bad         *json.Encoder // writes the quarantine file; nil without one
 	train, test *checkedSet
@@ -139,6 +145,16 @@ func (c *dataCheck) run(ctx context.Context) error {
 	return err
 }
 
+// spec says how the rows are read.
+func (c *dataCheck) spec() feature.Spec {
+	spec := datastats.SpecOf(&c.data)
+	if c.module != nil {
+		spec.Module = c.module
+		spec.Target = feature.NoTarget
+	}
+	return spec
+}
+
 // checkSet checks a dataset. For test data, like is the manifest of the training data.
 func (c *dataCheck) checkSet(ctx context.Context, set plan.Set, s job.Source, like *plan.Manifest, to **checkedSet) (*plan.Manifest, error) {
 	if s.Catalog != "" {
@@ -149,6 +165,7 @@ func (c *dataCheck) checkSet(ctx context.Context, set plan.Set, s job.Source, li
 		s = found.Pin(s)
 	}
 	source := stage.DatasetSource(s, &c.data)
+	source.Spec = c.spec()
 	if like != nil && !like.Sparse {
 		source.Spellings = like.Names
 	}
@@ -182,6 +199,10 @@ func (c *dataCheck) checkSet(ctx context.Context, set plan.Set, s job.Source, li
 			}
 		}
 	}
+	if c.module != nil { // the model may read any of the columns that seem to be ignored
+		r.ModelColumns = 0
+		r.Decisions = slices.DeleteFunc(r.Decisions, func(d coltype.Decision) bool { return !c.module.Names(d.Column) })
+	}
 	r.Reasons, r.Places, r.Faults = orEmpty(r.Reasons), orEmpty(r.Places), orEmpty(r.Faults)
 	r.Columns, r.Decisions = orEmpty(r.Columns), orEmpty(r.Decisions)
 	*to = r
@@ -199,7 +220,7 @@ func (c *dataCheck) findings(ctx context.Context, d *datashard.Scanner, set plan
 	if err != nil {
 		return nil, nil, err
 	}
-	spec := datastats.WithoutAbsentIgnored(datastats.SpecOf(&c.data), m.Names) // the scan has checked the training data
+	spec := datastats.WithoutAbsentIgnored(c.spec(), m.Names) // the scan has checked the training data
 	found, err = datastats.New(set, spec, m)
 	for i := 0; err == nil && i < m.FitUnits(); i++ {
 		var part *datastats.UnitStats

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"parley/datashard"
-	"parley/datashard/stage"
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/plan"
@@ -123,7 +122,8 @@ func (r *run) finishedReport(ctx context.Context, j *job.Job) (report *artifact.
 	if !same || saved != model.SHA256() {
 		return nil, false, another("another job")
 	}
-	j = new(*j)
+	trained, _ := model.MadeBy() // verifyFinished reports a damaged model
+	j = new(*withModuleOf(j, trained))
 	j.Data.Rules = earlier.Data.Rules // its hashes are those of the rows as its release has read them
 	if changed, err := r.dataChanged(ctx, j, j.Data.Train, model.DataSHA256, began, trainMoved); err != nil || changed {
 		return nil, false, cmp.Or(err, another("other data"))
@@ -213,7 +213,7 @@ func (r *run) dataChanged(ctx context.Context, j *job.Job, s job.Source, hash st
 	moved bool) (bool, error) {
 	remote := r.storage.Remote()
 	defer remote.Close()
-	source := stage.DatasetSource(s, &j.Data)
+	source := hashedSource(s, j)
 	scanner, err := datashard.Start(ctx, source, datashard.Options{Remote: remote, CacheBytes: -1})
 	if err == nil {
 		defer scanner.Close()

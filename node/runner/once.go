@@ -62,6 +62,7 @@ func (s *submission) isSuperseded(ctx context.Context, known *parleyv1.JobStatus
 		return false
 	}
 	id, data := known.GetJob(), job.Shown(s.job.Data.Train.Path)
+	s.rows.readAs(trainedJob(s.job.Output))
 	same, err := s.rows.match(ctx, report)
 	switch {
 	case ctx.Err() != nil: // following the job reports the interruption

@@ -62,6 +62,9 @@ func (s *submission) earlierRun(ctx context.Context) *artifact.Report {
 		if report.Publication.Identity != s.job.Publishing.Identity {
 			continue
 		}
+		if s.job.Model.About().RunsCode {
+			s.rows.readAs(s.output.Versions.JobOf(ctx, report))
+		}
 		if same, _ := s.rows.match(ctx, report); same {
 			return report
 		}

@@ -9,6 +9,7 @@ import (
 	"parley/datashard"
 	"parley/datashard/stage"
 	"parley/internal/artifact"
+	"parley/internal/feature/datastats"
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/node"
@@ -30,6 +31,28 @@ type presentDataset struct {
 
 func (r *run) presentRows(j *job.Job) *presentRows {
 	return &presentRows{job: j, remote: r.storage.Remote()}
+}
+
+// readAs has the rows read for the model of an earlier run of the job, which may be nil. It has no effect once they are
+// listed.
+func (p *presentRows) readAs(trained *job.Job) { p.job = withModuleOf(p.job, trained) }
+
+// withModuleOf returns a job with the description of its own model, if an earlier job has the same code. Only that code
+// could tell which columns are vectors, and the hash of the rows depends on it.
+func withModuleOf(j, trained *job.Job) *job.Job {
+	if trained == nil || trained.Model.Module == nil || trained.Model.CodeSHA256 != j.Model.CodeSHA256 {
+		return j
+	}
+	return j.WithModule(trained.Model.Module, j.Model.CodeSHA256)
+}
+
+// hashedSource returns a source whose rows have the hash that the job gives them.
+func hashedSource(s job.Source, j *job.Job) datashard.Source {
+	source := stage.DatasetSource(s, &j.Data)
+	if j.Model.About().RunsCode {
+		source.Spec = datastats.SpecFor(j)
+	}
+	return source
 }
 
 // close releases the files. Further calls do nothing.
@@ -62,7 +85,7 @@ func (p *presentRows) list(ctx context.Context, d *presentDataset, s job.Source)
 	}
 	if d.err == nil {
 		options := datashard.Options{Remote: p.remote, CacheBytes: -1}
-		d.scanner, d.err = datashard.Start(ctx, stage.DatasetSource(s, &p.job.Data), options)
+		d.scanner, d.err = datashard.Start(ctx, hashedSource(s, p.job), options)
 	}
 	return d.err
 }

@@ -4,6 +4,7 @@ package versions
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"time"
 
@@ -41,6 +42,20 @@ func (o *Output) Submit(ctx context.Context, e Entry, settings *job.Publish, for
 		return e.Report, o.Reject(ctx, e)
 	}
 	return e.Report, o.publishAs(ctx, e, h.newest().Number+1, settings.Keep)
+}
+
+// JobOf returns the job in the model.json of one of History.Runs, or nil if that cannot be read.
+func (o *Output) JobOf(ctx context.Context, run *artifact.Report) *job.Job {
+	dir := artifact.RejectedDir
+	if run.Publication.Published {
+		dir = nameOf(run.Publication.Version)
+	}
+	m := new(artifact.Model)
+	if json.Unmarshal(o.modelFile(ctx, dir), m) != nil {
+		return nil
+	}
+	j, _ := m.MadeBy()
+	return j
 }
 
 // isRepeat reports whether two runs have had the same job and rows. The hashes do not cover the values of partition keys.
