@@ -226,12 +226,11 @@ func (t *batchTask) losses(ctx context.Context, w *window, rows []int, seed uint
 		for _, row := range rows {
 			copyRow(&b, &w[i], row)
 		}
-		if losses[i], err = m.Loss(ctx, &b, seed); err != nil {
+		losses[i], err = m.Loss(ctx, &b, seed)
+		if param.KindOf(err) == param.Diverged { // nothing is trained here, so the rows do not suit the model
+			return losses, param.Errorf(param.Invalid, "%s%v", prefixOf[i], err)
+		} else if err != nil {
 			return losses, fmt.Errorf("%s%w", prefixOf[i], err)
-		}
-		if !linalg.FiniteScalar(losses[i]) {
-			return losses, param.Errorf(param.Invalid, "%sthe model's loss is %v on a batch of %d rows: look for missing "+
-				"numbers, which reach the model as NaN, and for extreme values", prefixOf[i], losses[i], len(rows))
 		}
 	}
 	return losses, nil
