@@ -135,8 +135,10 @@ func (l *Listing) fieldsOf(schema *jsonl.Schema) *jsonFields {
 	}
 	found := new(jsonFields)
 	schema.SetVectors(l.vectorLength)
-	isTags := func(name string) bool { return l.source.ShowTypes && schema.HasTags(name) }
 	spell := l.speller().Of
+	isTags := func(name string) bool {
+		return (l.source.ShowTypes || l.source.Spec.Module.Names(spell(name))) && schema.HasTags(name)
+	}
 	isWhole := func(name string) bool {
 		return l.source.ignores(spell(name)) || l.keepsArrays(spell(name)) || l.keepsLists(spell(name)) || isTags(name)
 	}

@@ -25,7 +25,8 @@ func (s *Source) declaredTypes(schema columnar.Schema) map[string]table.Declared
 	}
 	types, fromText := map[string]table.Declared{}, table.NewIndex(schema.Cells)
 	for _, f := range schema.Fields {
-		if !fromText.Has(f.Name) {
+		holdsLists := f.List == 0 && s.Spec.Module.Lengths[f.Name] > 0 // as a string such as 1|2 does
+		if !fromText.Has(f.Name) && !holdsLists {
 			types[f.Name] = f.Declared()
 		}
 	}

@@ -24,8 +24,8 @@ func (f *Fit) Finish() (*Transform, error) {
 	if p.config.hasModule() {
 		return f.finishModule()
 	}
-	if p.spec.Module != nil {
-		return nil, param.Errorf(param.Invalid, "the columns of the model are not known before its program has described them")
+	if p.spec.Module != nil { // the rows are only checked, and the job file names none of the model's columns
+		return t, nil
 	}
 	if p.sparse {
 		t.columns = f.largestColumn + 1

@@ -261,7 +261,7 @@ func (f *Fit) Settle(readings map[string]cell.Reading) bool {
 // Decisions explains how the columns were read, in the data's order. It leaves out the obvious ones.
 func (f *Fit) Decisions() (all []coltype.Decision) {
 	for i, name := range f.plan.names {
-		if f.profileModes[i] == notProfiled {
+		if _, isInput := f.inputReading(name); isInput || f.profileModes[i] == notProfiled {
 			continue
 		}
 		r, names := f.reading(name), coltype.CategoryStats{}

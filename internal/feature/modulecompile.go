@@ -3,6 +3,7 @@ package feature
 import (
 	"slices"
 
+	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 	"parley/internal/usermodel"
@@ -15,9 +16,7 @@ func (c *planCompiler) module() {
 	c.plan.tables = m.dictionaries()
 	arguments := m.Arguments
 	if arguments == nil {
-		for _, name := range slices.Compact(slices.Sorted(slices.Values(m.Columns()))) {
-			arguments = append(arguments, usermodel.Argument{Name: name})
-		}
+		arguments = c.presumedArguments()
 	}
 	c.checkModuleKeys(arguments)
 	for _, a := range arguments {
@@ -32,6 +31,16 @@ func (c *planCompiler) module() {
 	}
 	c.standardizedInputs()
 	c.inputReadings()
+}
+
+// presumedArguments returns the columns that the job file says the model reads.
+func (c *planCompiler) presumedArguments() []usermodel.Argument {
+	names := c.spec.Module.Columns()
+	for _, f := range c.spec.Features {
+		names = append(names, slices.DeleteFunc(slices.Clone(f.Columns()), c.isPattern)...)
+	}
+	slices.Sort(names)
+	return buffer.Map(slices.Compact(names), func(name string) usermodel.Argument { return usermodel.Argument{Name: name} })
 }
 
 // checkModuleKeys records a fault for each column of model.tables and model.lengths that the model does not read.

@@ -121,7 +121,7 @@ func (s *inputStats) addLists(in *batchParser, c *inputColumn, e *wordEncoder) {
 			continue
 		}
 		declared := cells.Declared
-		if declared == table.NoNumbers { // a string such as 1|2 may hold a list of numbers
+		if c.Type == usermodel.Float { // data.read overrides the schema
 			declared = table.Undeclared
 		}
 		for i := range e.list.Len() {
@@ -170,7 +170,7 @@ func (f *Fit) inputReading(name string) (r cell.Reading, ok bool) {
 		return given, true
 	}
 	s := &f.AllRows().inputs[c.input]
-	if s.declaresStrings && c.Type == "" && !c.List { // a second pass must not take them for numbers
+	if s.declaresStrings && c.Type == "" { // a second pass must not take them for numbers
 		return cell.Undecided, true
 	}
 	if p := &f.profiles[column]; f.profileModes[column] == profileNumbers {

@@ -14,7 +14,6 @@ import (
 	"parley/internal/parse/coltype"
 	"parley/internal/plan"
 	"parley/internal/report/display"
-	"parley/internal/usermodel"
 )
 
 // SpecFor is SpecOf for the rows that a job trains on, whose labels are kept exact.
@@ -24,12 +23,8 @@ func SpecFor(j *job.Job) feature.Spec {
 	s.FitsTrainingRows = !j.FitsHeldOutRows()
 	s.Decomposition = feature.DecompositionOf(j)
 	s.Binary = j.NeedsTwoClasses()
-	if j.Model.About().RunsCode {
+	if s.Module = moduleOf(j); s.Module != nil {
 		s.Target = feature.NoTarget
-		s.Module = &feature.ModuleSpec{Tables: j.Model.Tables, Lengths: j.Model.Lengths}
-		if m := j.Model.Module; m != nil {
-			s.Module.Arguments = append([]usermodel.Argument{}, m.Arguments...)
-		}
 	}
 	return s
 }

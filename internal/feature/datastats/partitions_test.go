@@ -18,6 +18,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/process/panics"
+	"parley/internal/usermodel"
 )
 
 // idTable returns a csv text whose columns have few values, many rare ones, and only new ones. Some look like numbers.
@@ -95,14 +96,18 @@ func reduce(t *testing.T, pass *datashard.FitPass, train, test *datastats.Collec
 func TestReducedCategoriesGiveTheSameManifest(t *testing.T) {
 	const rows = 120_000
 	trainText, testText := idTable(0, rows), idTable(1, rows/2)
+	tables := &feature.ModuleSpec{Arguments: []usermodel.Argument{{Name: "few"}, {Name: "rare"}, {Name: "fresh"}},
+		Tables: map[string]job.ColumnNames{"a": {"rare", "fresh"}, "b": {"few"}}}
 	for name, spec := range map[string]feature.Spec{
 		"test data": {Rules: feature.Rules},
 		"holdout":   {Rules: feature.Rules, Holdout: 0.4, FitsTrainingRows: true},
 		"trees":     {Rules: feature.Rules, Trees: true, MinCount: 2},
 		"listed": {Rules: feature.Rules, Holdout: 0.1, FitsTrainingRows: true, Features: []job.Feature{
 			{Category: "rare", MinCount: 2}, {Category: "few"}, {Cross: []string{"few", "rare"}, MinCount: 2}}},
-		"events":    {Rules: feature.Rules, Holdout: 0.2, FitsTrainingRows: true, User: "fresh", Item: "rare", Quality: &job.Quality{MaxBadRows: 1}},
-		"min_count": {Rules: feature.Rules, MinCount: 1},
+		"events":                {Rules: feature.Rules, Holdout: 0.2, FitsTrainingRows: true, User: "fresh", Item: "rare", Quality: &job.Quality{MaxBadRows: 1}},
+		"tables":                {Rules: feature.Rules, Holdout: 0.2, FitsTrainingRows: true, Module: tables},
+		"tables with min_count": {Rules: feature.Rules, MinCount: 2, Module: tables},
+		"min_count":             {Rules: feature.Rules, MinCount: 1},
 		"listed with singles": {Rules: feature.Rules, Holdout: 0.3, FitsTrainingRows: true, Inference: true,
 			Features: []job.Feature{{Category: "rare"}, {Category: "fresh"}, {Cross: []string{"few", "rare"}}}},
 	} {
