@@ -26,8 +26,8 @@ import (
 //go:embed torch_server.py
 var torchServer string
 
-// drainTime is how long the output of a dead process is read. Only a child that has left the process group can keep the
-// pipe open that long.
+// drainTime is how long the pipes of a dead process are read. Only a child that has left the process group can keep
+// them open that long.
 const drainTime = 500 * time.Millisecond
 
 // command returns the command that runs the program, without its pipes.
@@ -80,8 +80,10 @@ func (p *Program) startError(err error) error {
 // pipes are the ends of the three pipes that one side holds.
 type pipes struct{ requests, replies, output *os.File }
 
+func (p *pipes) all() []*os.File { return []*os.File{p.requests, p.replies, p.output} }
+
 func (p *pipes) close() {
-	for _, f := range []*os.File{p.requests, p.replies, p.output} {
+	for _, f := range p.all() {
 		_ = f.Close() // nothing is buffered, and closing nil is harmless
 	}
 }
@@ -138,8 +140,12 @@ func (p *Process) run(ours, theirs pipes, started chan<- error) {
 	// Linux sends the signal for the parent's death when the thread ends that has started the process.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	defer close(p.ended)
-	defer ours.close()
+	defer func() {
+		close(p.ended)
+		p.exchanging.Lock()
+		defer p.exchanging.Unlock()
+		ours.close()
+	}()
 	cmd, err := p.execute(theirs)
 	if err != nil {
 		started <- p.pool.program.startError(err)
@@ -169,7 +175,9 @@ func (p *Process) run(ours, theirs pipes, started chan<- error) {
 	_ = cmd.Wait() // the state says more than the error
 	p.stop(deathOf(cmd.ProcessState))
 	<-watched
-	_ = ours.output.SetDeadline(time.Now().Add(drainTime)) // cannot fail for an open pipe
+	for _, pipe := range ours.all() {
+		_ = pipe.SetDeadline(time.Now().Add(drainTime)) // cannot fail for an open pipe
+	}
 	<-read
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,6 +28,8 @@ type Process struct {
 	writer            *message.Writer
 	reader            *message.Reader
 	output            *output
+	// exchanging keeps the pipes open during an exchange, since a process may exit right after it has sent an error.
+	exchanging sync.Mutex
 	// abandoned says that the reply to the last request is still to come, and that nobody wants it.
 	abandoned bool
 	// lost is the error of the request during which the process has died or hung.
@@ -63,6 +66,8 @@ func (p *Process) exchange(ctx context.Context, h message.Header, body message.B
 	if _, err := body.Check(); err != nil {
 		return err
 	}
+	p.exchanging.Lock()
+	defer p.exchanging.Unlock()
 	if p.abandoned && ctx.Err() == nil {
 		p.discardReply()
 	}

@@ -13,6 +13,7 @@ sys.path[:] = [entry for entry in sys.path if entry]
 import ctypes
 import dataclasses
 import faulthandler
+import gc
 import importlib.machinery
 import importlib.util
 import inspect
@@ -704,6 +705,7 @@ def main() -> None:
         read_header()  # Parley ends the process when it has read the error
         return
     send({"type": "result", "module": model.describe(), "runtime": runtime()}, [])
+    gc.freeze()  # or else each full collection would visit all of PyTorch's objects
     while True:
         header = read_header()
         inputs = model.receive(header)

@@ -1,0 +1,241 @@
+"""Tests of the rules by which torch_server.py reads a module. TestTorchServer runs them in this directory."""
+
+from __future__ import annotations
+
+import builtins
+import collections
+import pathlib
+import sys
+import tempfile
+import unittest
+from collections.abc import Callable
+from typing import Any
+
+import torch
+from torch import Tensor, nn
+
+sys.path.insert(0, "..")
+import torch_server
+
+X = torch.tensor([[1.0, 2.0], [3.0, 5.0]])
+
+
+class Base(nn.Module):
+    """A working module, to which a test adds layers, buffers and methods."""
+
+    def __init__(self, buffers: dict[str, Tensor] | None = None, **attributes: Any) -> None:
+        super().__init__()
+        self.linear = nn.Linear(2, 1)
+        for name, value in attributes.items():
+            setattr(self, name, value)
+        for name, value in (buffers or {}).items():
+            self.register_buffer(name, value)
+
+    def forward(self, x: Tensor) -> Any:
+        return self.linear(x)
+
+    def loss(self, out: Any) -> Any:
+        return out.mean()
+
+
+def start(make: Callable[[], Any], name: str = "make", **fields: Any) -> Any:
+    vars(builtins)["make_test_module"] = make
+    sys.modules.pop("modules", None)
+    return torch_server.Model({"torch": {"file": "modules.py", "name": name}, **fields})
+
+
+def changing(change: Callable[[Any], Any], **attributes: Any) -> Any:
+    """Returns a model whose forward first calls change with the module."""
+    module = Base(**attributes)
+    module.register_forward_pre_hook(lambda *_: (change(module), None)[1])
+    return start(lambda: module)
+
+
+def answer(model: Any, task: str = "gradients", **inputs: Tensor) -> dict[str, Any]:
+    return {name: values.tolist() for name, values in model.answer({"type": task}, inputs or {"x": X.clone()})}
+
+
+def message_of(action: Callable[[], Any]) -> str:
+    try:
+        action()
+    except BaseException as error:
+        return str(torch_server.Sources("modules.py", {"modules.py": "own/modules.py"}).describe(error))
+    return "no error"
+
+
+def embedding(values: list[list[float]], **options: Any) -> Any:
+    return nn.Embedding.from_pretrained(torch.tensor(values), freeze=False, **options)
+
+
+class Description(unittest.TestCase):
+    def test_arguments(self) -> None:
+        def forward(a: Any, b: Any = None, c: Any = None, **rest: Any) -> None: ...
+
+        def loss(out: Any, c: Any, d: Any, e: Any = None) -> None: ...
+
+        model = start(lambda: Base(forward=forward, loss=loss), columns=["a", "d", "z"])
+        got = [(a["name"], a["loss_only"], a["optional"]) for a in model.describe()["arguments"]]
+        want = [("a", 0, 0), ("b", 0, 1), ("c", 0, 0), ("z", 0, 0), ("d", 1, 0), ("e", 1, 1)]
+        self.assertEqual(got, want)
+
+    def test_roles(self) -> None:
+        def make() -> Base:
+            buffers = {
+                "mean": torch.zeros(2, dtype=torch.float64),
+                "count": torch.tensor(0),
+                "mask": torch.tensor([True, False]),
+                "positions": torch.arange(3).expand(2, 3),
+                "primes": torch.tensor([2**31 - 1, 3]),
+                "causal": torch.tensor([0, -torch.inf]),
+                "graph": torch.eye(2).to_sparse(),
+            }
+            module = Base(buffers, tied=nn.Linear(2, 1), fixed=nn.Parameter(torch.ones(1), requires_grad=False))
+            module.tied.weight = module.linear.weight
+            return module
+
+        model = start(make)
+        roles = {tensor["name"]: tensor["role"] for tensor in model.describe()["tensors"]}
+        trained = dict.fromkeys(["linear.weight", "linear.bias", "tied.bias"], "parameter")
+        frozen = dict.fromkeys(["fixed", "mask", "positions"], "frozen")
+        self.assertEqual(roles, {**trained, **frozen, "mean": "buffer", "count": "buffer"})
+        self.assertEqual(answer(model)["tensor/tied.bias"], [0])
+
+    def test_initial_values_are_those_under_the_seed(self) -> None:
+        torch.manual_seed(7)
+        want = Base().linear.weight.tolist()
+        self.assertEqual(answer(start(Base, seed=7), "initial")["tensor/linear.weight"], want)
+
+    def test_distribution_of_tables(self) -> None:
+        def distribution(layer: nn.Module) -> tuple[float, float]:
+            table = start(lambda: Base(t=nn.ModuleList([layer])), tables=["t.0"]).describe()["tables"][0]
+            return table["mean"], table["spread"]
+
+        self.assertEqual(distribution(embedding([[0, 0], [0.1, 0.1]], padding_idx=0)), (0.1, 0))
+        self.assertEqual(distribution(embedding([[0.0], [0.0]])), (0, 0))
+        self.assertEqual(distribution(embedding([[1.0]])), (1, 0))
+        self.assertEqual(distribution(embedding([[-0.73519]])), (0, 0.735))
+        self.assertEqual(distribution(embedding([[0.25, -0.25], [0.25, 0.25]])), (0, 0.25))
+        self.assertEqual(distribution(embedding([[1.25, 0.75]] * 10)), (1, 0.25))
+        self.assertEqual(distribution(nn.Embedding(1, 4, padding_idx=0)), (0, 0.1))
+
+    def test_mistakes(self) -> None:
+        def tied() -> Base:
+            module = Base(t=nn.Embedding(1, 2))
+            module.linear.weight = module.t.weight
+            return module
+
+        def aliased() -> Base:
+            values = torch.ones(2)
+            return Base(a=nn.Parameter(values), b=nn.Parameter(values))
+
+        shared = nn.Embedding(2, 2)
+        cases: list[tuple[str, Callable[[], Any], list[str]]] = [
+            ("embeddings: item", lambda: Base(item=nn.Embedding(2, 2)), ["items"]),
+            ("is a Linear", Base, ["linear"]),
+            ("is frozen", lambda: Base(t=nn.Embedding(2, 2).requires_grad_(False)), ["t"]),
+            ("use padding_idx=0", lambda: Base(t=nn.Embedding(2, 2, padding_idx=-1)), ["t"]),
+            ("tied to linear.weight", tied, ["t"]),
+            ("a and b are one embedding", lambda: Base(a=shared, b=shared), ["a", "b"]),
+            ("share their memory", aliased, []),
+            ("must be float32", lambda: Base().double(), []),
+            ("lazy layer", lambda: Base(lazy=nn.LazyLinear(2)), []),
+            ("starts with NaN", lambda: Base(p=nn.Parameter(torch.tensor(torch.nan))), []),
+            ("has no method loss", lambda: nn.Linear(2, 1), []),
+            ("has no method forward", nn.Module, []),
+            ("must first take", lambda: Base(loss=lambda: 0), []),
+            ("takes no column", lambda: Base(forward=lambda **columns: 0), []),
+            ("must return a torch.nn.Module", list, []),
+            ("model.files", lambda: open("weights.pt"), []),  # noqa: SIM115
+            ("model.files", lambda: __import__("my_layers"), []),
+            ("SystemExit: 2", lambda: sys.exit(2), []),
+        ]
+        for want, make, tables in cases:
+            with self.subTest(want):
+                self.assertIn(want, message_of(lambda: start(make, tables=tables)))  # noqa: B023
+        self.assertIn("its modules: Failing", message_of(lambda: start(Base, "Missing")))
+        self.assertRegex(message_of(lambda: start(Base, "needs_size")), r"^own/modules.py:\d+: .* without arguments")
+
+    def test_syntax_error_has_its_line(self) -> None:
+        with tempfile.TemporaryDirectory() as directory:
+            path = pathlib.Path(directory, "broken.py")
+            path.write_text("import torch\nclass Net(:\n")
+            sources = torch_server.Sources("broken.py", {})
+            sources.directory = directory + "/"
+            with self.assertRaises(SyntaxError) as caught:
+                torch_server.import_file(str(path))
+        self.assertRegex(sources.describe(caught.exception), "^broken.py:2: SyntaxError")
+
+
+class Batches(unittest.TestCase):
+    def test_names_of_outputs(self) -> None:
+        pair = collections.namedtuple("pair", "mean scale")
+        for out, want in [
+            (X, ["output"]),
+            ((X, None, X), ["output_0", "output_2"]),
+            (pair(X, X), ["mean", "scale"]),
+            ({"b": X, "a": [X], "prior": torch.distributions.Normal(0, 1), "n": X.long()}, ["b", "a_0", "n"]),
+        ]:
+            model = start(lambda: Base(forward=lambda x: out))  # noqa: B023
+            self.assertEqual(answer(model, "outputs"), {"output/" + name: X.tolist() for name in want})
+
+    def test_loss_gets_the_input_that_forward_has_changed(self) -> None:
+        model = start(lambda: Base(forward=lambda x: x.zero_(), loss=lambda out, x: x.sum()))
+        self.assertEqual(answer(model, "loss")["loss"], 11)
+
+    def test_no_state_is_kept(self) -> None:
+        def change(module: Any) -> None:
+            module.mean = module.mean + 1
+            module.count += 1
+            module.linear.weight.data.mul_(2)
+            module.linear.bias.data = module.linear.bias.data + 1
+
+        model = changing(change, buffers={"mean": torch.zeros(1), "count": torch.tensor(0)})
+        model.tensors["count"].received.fill_(4.9999)
+        first = answer(model)
+        self.assertEqual((first["tensor/mean"], first["tensor/count"]), ([1], 6))
+        self.assertEqual(answer(model), first)
+
+    def test_table_follows_the_batch(self) -> None:
+        model = start(Base, "Failing", tables=["item"])
+        model.tables["item"].load(torch.ones(4, 2))
+        got = answer(model, x=torch.tensor([3, 1, 3]))
+        self.assertEqual(got, {"loss": 6, "table/item": [[0, 0], [1, 1], [0, 0], [2, 2]]})
+        self.assertEqual(model.module.item.num_embeddings, 4)
+
+    def test_mistakes(self) -> None:
+        def frozen(size: int) -> nn.Parameter:
+            return nn.Parameter(torch.ones(size), requires_grad=False)
+
+        def with_loss(loss: Callable[[Any], Any]) -> Any:
+            return start(lambda: Base(loss=loss))
+
+        for want, model in [
+            ("has changed key", changing(lambda m: m.key.data.mul_(2), key=frozen(2))),
+            ("has changed key", changing(lambda m: m.key.data.mul_(2), key=frozen(100_000))),
+            ("has changed key", changing(lambda m: setattr(m.key, "data", m.key + 1), key=frozen(2))),
+            ("has changed seen", changing(lambda m: m.seen.add_(1), buffers={"seen": torch.arange(2)})),
+            ("must keep its shape", changing(lambda m: setattr(m, "queue", X), buffers={"queue": X[0]})),
+            ("such as its .mean()", with_loss(lambda out: out)),
+            ("without .item()", with_loss(lambda out: out.mean().item())),
+            ("has no gradient", with_loss(lambda out: out.mean().detach())),
+        ]:
+            with self.subTest(want):
+                self.assertIn(want, message_of(lambda: answer(model)))  # noqa: B023
+        large = start(lambda: Base(forward=lambda x: torch.tensor([2**24 + 1])))
+        self.assertIn("cannot hold", message_of(lambda: answer(large, "outputs")))
+
+    def test_exceptions_have_the_line_and_a_hint(self) -> None:
+        lines = pathlib.Path("modules.py").read_text().splitlines()
+        line = 1 + next(i for i, text in enumerate(lines) if "the deepest line" in text)
+        model = start(Base, "Failing")
+        text = message_of(lambda: answer(model, x=torch.tensor([5])))
+        self.assertRegex(text, rf"^own/modules.py:{line}: IndexError: .*\nHint: an embedding that is not in model.tables")
+        self.assertIn("arrives as float32", message_of(lambda: answer(model)))
+        self.assertIn("data.read", message_of(lambda: answer(start(Base), x=X.long())))
+        bag = nn.EmbeddingBag(2, 2)
+        self.assertIn("not in model.tables", message_of(lambda: bag(X.long())))
+        self.assertIn("arrives as float32", message_of(lambda: nn.functional.cross_entropy(X, X[0])))
+
+
+if __name__ == "__main__":
+    unittest.main()
