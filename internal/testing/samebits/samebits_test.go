@@ -18,6 +18,8 @@ import (
 // exempt lists the directories and files on which no model depends, with the reason. All others are checked.
 var exempt = map[string]string{
 	"coordinator/loss.go":                    "estimates the progress for display",
+	"custom/custom.go":                       "draws the initial values of a user's model, whose bits a probe batch compares between nodes",
+	"internal/testing/testmodel":             "is a user's model, whose bits a probe batch compares between nodes",
 	"datashard/parsebench":                   "generates data for a benchmark",
 	"datashard/survey":                       "profiles data and drafts a job file, which is an input of training",
 	"internal/report/chart":                  "draws charts",

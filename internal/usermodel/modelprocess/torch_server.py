@@ -3,6 +3,8 @@
 Parley embeds this program, and passes it to Python on its standard input. It needs Python 3.9 and torch, but not numpy.
 """
 
+# ruff: noqa: E402
+
 from __future__ import annotations
 
 import sys
@@ -180,7 +182,7 @@ def hint_for(error: BaseException) -> str:
         return "the model runs in a private copy of its files. List every file that it reads in model.files."
     if isinstance(error, ImportError) and "relative import" in text:
         return "the model's file is not imported as part of a package. Import your other files by their plain names."
-    if isinstance(error, IndexError) and "index out of range in self" in text or "embedding_bag" in text.lower():
+    if "index out of range in self" in text or "the valid range of" in text or "idx < num_embeddings" in text:
         return (
             "an embedding that is not in model.tables gets the data's own ids, which must be below its size. "
             "Name it in model.tables to have Parley size it. Ids of a table may only be looked up as they arrive."
@@ -189,7 +191,9 @@ def hint_for(error: BaseException) -> str:
         return ""
     integers_wanted = ("'indices'", "expected scalar type Long", "used as indices", "to be Long", "LongTensor")
     if any(words in text for words in integers_wanted):
-        return "a column of numbers arrives as float32. Name a column of ids in model.tables, or convert it with .long()."
+        return (
+            "a column of numbers arrives as float32. Name a column of ids in model.tables, or convert it with .long()."
+        )
     if "Long" in text or "long int" in text or "int64" in text:
         return (
             "a column of integers arrives as int64. To get float32, set data.read: {COLUMN: number} in the job, "
@@ -411,7 +415,7 @@ class Table:
 
 
 def shares_memory(a: torch.Tensor, b: torch.Tensor) -> bool:
-    return a.layout == b.layout == torch.strided and a.numel() > 0 and a.data_ptr() == b.data_ptr()
+    return bool(a.layout == b.layout == torch.strided and a.numel() > 0 and a.data_ptr() == b.data_ptr())
 
 
 def role_of(name: str, tensor: torch.Tensor) -> str | None:
@@ -529,7 +533,7 @@ def named_outputs(name: str, value: object) -> Iterator[tuple[str, torch.Tensor]
     if dataclasses.is_dataclass(value) and not isinstance(value, Mapping):
         value = {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     elif isinstance(value, tuple) and hasattr(value, "_fields"):
-        value = dict(zip(value._fields, value))
+        value = {field: getattr(value, field) for field in value._fields}
     if isinstance(value, torch.Tensor):
         yield name or "output", value
     elif isinstance(value, Mapping):
@@ -565,12 +569,18 @@ class Model:
         for name, table in self.tables.items():
             first = names.setdefault(id(table.layer), name)
             if first != name:
-                raise UsageError(f"{first} and {name} are one embedding: name it once in model.tables, with all columns")
+                raise UsageError(
+                    f"{first} and {name} are one embedding: name it once in model.tables, with all columns"
+                )
 
     def describe(self) -> Header:
         forward, loss = self.forward.columns, self.loss.columns
         arguments = [
-            {"name": name, "loss_only": name not in forward, "optional": forward.get(name, True) and loss.get(name, True)}
+            {
+                "name": name,
+                "loss_only": name not in forward,
+                "optional": forward.get(name, True) and loss.get(name, True),
+            }
             for name in {**forward, **loss}
         ]
         return {

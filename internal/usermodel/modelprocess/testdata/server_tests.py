@@ -1,5 +1,8 @@
 """Tests of the rules by which torch_server.py reads a module. TestTorchServer runs them in this directory."""
 
+# They use unittest, since the interpreter may have nothing but PyTorch.
+# ruff: noqa: PT009, PT027
+
 from __future__ import annotations
 
 import builtins
@@ -229,7 +232,9 @@ class Batches(unittest.TestCase):
         line = 1 + next(i for i, text in enumerate(lines) if "the deepest line" in text)
         model = start(Base, "Failing")
         text = message_of(lambda: answer(model, x=torch.tensor([5])))
-        self.assertRegex(text, rf"^own/modules.py:{line}: IndexError: .*\nHint: an embedding that is not in model.tables")
+        self.assertRegex(
+            text, rf"^own/modules.py:{line}: IndexError: .*\nHint: an embedding that is not in model.tables"
+        )
         self.assertIn("arrives as float32", message_of(lambda: answer(model)))
         self.assertIn("data.read", message_of(lambda: answer(start(Base), x=X.long())))
         bag = nn.EmbeddingBag(2, 2)
