@@ -188,7 +188,7 @@ func (f *Fitter) fitCells(ctx context.Context, shards []plan.Shard, add func(*ro
 	err = f.rows.eachCells(ctx, shards, f.plan.Want(), func(r *rowParser, run rowRun) error {
 		add(r, run)
 		for _, b := range r.table.Bad[:min(int64(len(r.table.Bad)), limit-int64(len(bad)))] {
-			bad = append(bad, run.badRow(&r.at, b))
+			bad = append(bad, run.badRow(&r.at, f.rows.source.withListAdvice(b)))
 		}
 		return nil
 	})

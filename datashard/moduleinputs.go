@@ -43,6 +43,14 @@ func (s *Schema) withDeclaredTypes(parts ...any) []any {
 	return parts
 }
 
+// withListAdvice completes the reason of a bad row whose vector has another length, since it may be meant as a list.
+func (s *Source) withListAdvice(bad table.BadRow) table.BadRow {
+	if s.Spec.Module != nil && bad.Code == table.BadLength {
+		bad.Reason += "; lists of different lengths need their column in model.lengths"
+	}
+	return bad
+}
+
 // declaredByVectors says how the numbers in a csv column of vectors are written, which their float64 no longer shows.
 func (r *rowParser) declaredByVectors(c *table.Column) table.Declared {
 	if r.schema.source.Spec.Module == nil {

@@ -137,6 +137,7 @@ func specOfV(changes ...func(*feature.Spec)) feature.Spec {
 func asTable(s *feature.Spec)        { s.Module.Tables = map[string]job.ColumnNames{"t": {"v"}} }
 func asList(s *feature.Spec)         { s.Module.Lengths = map[string]int{"v": 2} }
 func asStandardized(s *feature.Spec) { s.Features = []job.Feature{{Numeric: "v"}} }
+func holdout(s *feature.Spec)        { s.Holdout = 0.5 }
 func withBadRow(s *feature.Spec)     { s.Quality = &job.Quality{MaxBadRows: 1} }
 
 func readAs(r cell.Reading) func(*feature.Spec) {
@@ -202,7 +203,6 @@ func readV(t *testing.T, file [2]string, spec feature.Spec, like *plan.Manifest)
 }
 
 func TestModuleTypes(t *testing.T) {
-	holdout := func(s *feature.Spec) { s.Holdout = 0.5 }
 	byTime := func(s *feature.Spec) { s.Holdout, s.Split = 0.5, &job.Split{Time: "k"} }
 	logarithm := func(s *feature.Spec) { s.Features[0].Transform = []string{"log"} }
 	tolerant := func(s *feature.Spec) { s.Tolerant = true }
@@ -300,7 +300,7 @@ func TestModuleErrors(t *testing.T) {
 		{jsonOfV("[1,2]", "null"), specOfV(asTable), needsLength},
 		{csvOfV("[1,2]", "[3]"), specOfV(asTable), needsLength},
 		{parquetOfV([]int64{1, 2}, []int64{3}), specOfV(), needsLength},
-		{jsonOfV("[1,2]", "[3]"), specOfV(), needsLength},
+		{jsonOfV("[1,2]", "[3]"), specOfV(holdout), needsLength},
 		{csvOfV("[1,2]", "[3]"), specOfV(), needsLength},
 		{parquetOfV(1, 2), specOfV(asList), "model.lengths.v: the column has single values"},
 		{csvOfV("a", "b"), specOfV(asList, asTable), "model.lengths.v: the column has single values"},
@@ -350,6 +350,17 @@ func TestModuleCountsUnseenIDs(t *testing.T) {
 	}
 	if got := unseen.List(false); got != "3 of v" {
 		t.Errorf("the unseen ids are %s", got)
+	}
+}
+
+func TestModuleWarnsOfUnseenHeldOutIDs(t *testing.T) {
+	for by, warns := range map[string]bool{"v": true, "k": false} {
+		spec := specOfV(asTable, holdout, func(s *feature.Spec) { s.Split = &job.Split{Group: by} })
+		file := [2]string{"a.csv", linesOf("k,v\n", 1000, func(i int) string { return fmt.Sprint(i, ",u", i%50) })}
+		_, m := readV(t, file, spec, nil)
+		if got := fmt.Sprint(m.Warnings); strings.Contains(got, "ids for the table t") != warns {
+			t.Errorf("a split by %s has the warnings %s", by, got)
+		}
 	}
 }
 

@@ -119,7 +119,7 @@ func (f *Fit) code(c *stats.Codec) {
 		}
 	}
 	f.unique.code(c)
-	f.codeModule(c)
+	f.module.code(c)
 	if f.held != nil {
 		f.held.code(c)
 		c.Require(f.held.good() >= 0)

@@ -22,7 +22,7 @@ func (f *Fit) Finish() (*Transform, error) {
 		return nil, fmt.Errorf("data.weight: all %d training rows have sample weight 0, so there is nothing to learn: give some of them a positive weight", f.weightless)
 	}
 	if p.config.hasModule() {
-		return f.finishModule()
+		return f.module.finish(f)
 	}
 	if p.spec.Module != nil { // the rows are only checked, and the job file names none of the model's columns
 		return t, nil

@@ -81,7 +81,7 @@ type Fit struct {
 	classes *labelClasses // caches labelClasses, in the result of AllRows
 	some    rowSelection  // scratch for AddSplit
 
-	moduleStats
+	module moduleStats
 
 	detaching *detachMemory // nil until DetachCategories is called
 }
@@ -159,7 +159,7 @@ func (p *Plan) newFit() *Fit {
 	if p.config.hasEvents() {
 		f.events = new(eventStats)
 	}
-	f.beginModule()
+	f.module.begin(f)
 	return f
 }
 
@@ -173,8 +173,8 @@ func (f *Fit) add(b *table.Batch, first BatchOrigin) {
 	f.profile(in)
 	f.countMissing(in)
 	f.addLabels(in)
-	if f.encoder != nil {
-		f.addInputs(in)
+	if f.module.encoder != nil {
+		f.module.add(in)
 	} else {
 		f.binding.check(in)
 	}

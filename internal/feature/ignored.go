@@ -100,7 +100,7 @@ func setOf(names []string) map[string]bool {
 // columns with too many categories.
 func (f *Fit) Revised(t *Transform) []coltype.Decision {
 	if t.config.hasModule() {
-		return f.moduleDecisions(t)
+		return moduleDecisions(f, t)
 	}
 	byColumn := map[string]coltype.Decision{}
 	for _, d := range f.Decisions() {

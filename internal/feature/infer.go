@@ -111,7 +111,7 @@ func (in *batchParser) profileTimes(p *coltype.Profile, column int, assumed bool
 
 // reading returns the type and notation of a column: those of the Spec, or else the inferred ones.
 func (f *Fit) reading(name string) cell.Reading {
-	if r, ok := f.inputReading(name); ok {
+	if r, ok := f.module.reading(f, name); ok {
 		return r
 	}
 	i, given := f.plan.index.Of(name), cmp.Or(f.plan.config.Read[name], f.settled[name])
@@ -222,7 +222,7 @@ func (f *Fit) Readings() map[string]cell.Reading {
 // statistics are not valid for these types, because they include rows that would now be bad or lack needed category
 // counts. The rows then need a second pass with the readings in Spec.Read.
 func (f *Fit) Settle(readings map[string]cell.Reading) bool {
-	if f.held != nil && !f.held.Settle(readings) || !f.settlesInputs(readings) {
+	if f.held != nil && !f.held.Settle(readings) || !f.module.settles(readings) {
 		return false
 	}
 	mixed := map[int]bool{} // the inferred columns that are categorical and have numbers
@@ -261,7 +261,7 @@ func (f *Fit) Settle(readings map[string]cell.Reading) bool {
 // Decisions explains how the columns were read, in the data's order. It leaves out the obvious ones.
 func (f *Fit) Decisions() (all []coltype.Decision) {
 	for i, name := range f.plan.names {
-		if _, isInput := f.inputReading(name); isInput || f.profileModes[i] == notProfiled {
+		if _, isInput := f.module.reading(f, name); isInput || f.profileModes[i] == notProfiled {
 			continue
 		}
 		r, names := f.reading(name), coltype.CategoryStats{}

@@ -15,7 +15,7 @@ func (f *Fit) Merge(g *Fit) error {
 		f.features[i].merge(&g.features[i], f.binding.Features[i].Parts, f.binding.withBins(i))
 	}
 	parallel.Do(len(f.auto), int(g.rows), func(i int) { f.auto[i].merge(&g.auto[i]) })
-	parallel.Do(len(f.ids), int(g.rows), func(i int) { f.ids[i].merge(&g.ids[i]) })
+	parallel.Do(len(f.module.ids), int(g.rows), func(i int) { f.module.ids[i].merge(&g.module.ids[i]) })
 	if f.events != nil {
 		f.events.merge(g.events)
 	}
@@ -52,8 +52,8 @@ func (f *Fit) mergeTotals(g *Fit) {
 	for i := range f.columns {
 		f.columns[i].merge(&g.columns[i])
 	}
-	for i := range f.inputs {
-		f.inputs[i].merge(&g.inputs[i])
+	for i := range f.module.inputs {
+		f.module.inputs[i].merge(&g.module.inputs[i])
 	}
 	f.unique.merge(&g.unique)
 }

@@ -141,7 +141,8 @@ func (c *planCompiler) readInput(path string, in *moduleInput, column string, re
 	switch {
 	case in.Type == usermodel.ID && reading == cell.AsCategory:
 	case in.Type == usermodel.ID:
-		c.fault(path, "%s has the ids of a table in model.tables, so it cannot be read as %s: remove one of the two", in.Name, reading)
+		c.fault(path, "%s has the ids of a table in model.tables, so it cannot be read as %s: remove one of the two",
+			in.Name, reading)
 		return false
 	case reading == cell.AsInteger && in.Type != usermodel.Float:
 		in.Type = usermodel.Integer

@@ -14,7 +14,8 @@ import (
 	"parley/internal/usermodel"
 )
 
-// moduleStats is the part of a Fit for a user's model. It is the zero value for other models.
+// moduleStats is the part of a Fit for a user's model. It is the zero value for other models. Methods that take
+// a Fit expect the one that it is a part of.
 type moduleStats struct {
 	encoder *wordEncoder
 	inputAt []*inputColumn   // by column of a batch; nil for those that no input reads
@@ -23,38 +24,38 @@ type moduleStats struct {
 	counter idCounter
 }
 
-// beginModule prepares a new Fit for the inputs of its plan, if it has any.
-func (f *Fit) beginModule() {
-	if f.encoder = newWordEncoder(&f.binding); f.encoder == nil {
+// begin prepares a new Fit for the inputs of its plan, if it has any.
+func (m *moduleStats) begin(f *Fit) {
+	if m.encoder = newWordEncoder(&f.binding); m.encoder == nil {
 		return
 	}
-	f.inputs = make([]inputStats, len(f.binding.Inputs))
-	f.inputAt = make([]*inputColumn, len(f.plan.names))
-	for i := range f.encoder.columns {
-		c := &f.encoder.columns[i]
-		f.inputAt[c.column] = c
+	m.inputs = make([]inputStats, len(f.binding.Inputs))
+	m.inputAt = make([]*inputColumn, len(f.plan.names))
+	for i := range m.encoder.columns {
+		c := &m.encoder.columns[i]
+		m.inputAt[c.column] = c
 		if c.Type != usermodel.ID && !c.List { // the profile finds notations, and codes for missing values
 			f.profileModes[c.column] = profileNumbers
 		}
 	}
 	for range f.plan.tables {
-		f.ids = append(f.ids, newCategoryCounts(maxIDs))
+		m.ids = append(m.ids, newCategoryCounts(maxIDs))
 	}
 }
 
-// addInputs describes the cells of a batch, marks its unusable rows, and counts the ids of the others.
-func (f *Fit) addInputs(in *batchParser) {
-	f.describeInputs(in)
-	f.binding.check(in)
-	f.encoder.read(in)
-	for i := range f.encoder.columns {
-		if c := &f.encoder.columns[i]; c.Type == usermodel.ID {
-			f.counter.add(&f.ids[c.Dictionary], &c.ids, in)
+// add describes the cells of a batch, marks its unusable rows, and counts the ids of the others.
+func (m *moduleStats) add(in *batchParser) {
+	m.describe(in)
+	in.binding.check(in)
+	m.encoder.read(in)
+	for i := range m.encoder.columns {
+		if c := &m.encoder.columns[i]; c.Type == usermodel.ID {
+			m.counter.add(&m.ids[c.Dictionary], &c.ids, in)
 		}
 	}
 }
 
-func (m *moduleStats) codeModule(c *stats.Codec) {
+func (m *moduleStats) code(c *stats.Codec) {
 	for i := range m.inputs {
 		m.inputs[i].code(c)
 	}
@@ -68,9 +69,9 @@ func idSource(tables []string) partitionSource {
 	return partitionSource{name: tables[0], listed: true, ids: true}
 }
 
-// finishModule is Finish for a user's model.
-func (f *Fit) finishModule() (*Transform, error) {
-	if err := f.CheckInputs(); err != nil {
+// finish is Fit.Finish for a user's model.
+func (m *moduleStats) finish(f *Fit) (*Transform, error) {
+	if err := CheckInputs(f); err != nil {
 		return nil, err
 	}
 	t := &Transform{config: f.plan.config, fitted: make([]fittedFeature, len(f.features))}
@@ -87,21 +88,22 @@ func (f *Fit) finishModule() (*Transform, error) {
 		}
 	}
 	for i := range t.fitted {
-		b, m := &t.fitted[i], &f.features[i].moments
-		if m.Present == 0 {
+		b, moments := &t.fitted[i], &f.features[i].moments
+		if moments.Present == 0 {
 			return nil, param.Errorf(param.Invalid, "%s: column %s has no numbers in the training rows: remove the feature",
 				f.plan.paths[i], t.config.Features[i].Column)
 		}
-		if b.Mean, b.Deviation = m.MeanDeviation(); b.Deviation == 0 || m.Constant() {
+		if b.Mean, b.Deviation = moments.MeanDeviation(); b.Deviation == 0 || moments.Constant() {
 			b.Deviation = 1
 		}
 	}
 	for i, tables := range f.plan.tables {
-		if f.ids[i].full {
-			return nil, param.Errorf(param.Invalid, "model.tables.%s: has more than %d distinct ids: hash them to fewer", tables[0], maxIDs)
+		if m.ids[i].full {
+			return nil, param.Errorf(param.Invalid, "model.tables.%s: has more than %d distinct ids: hash them to fewer",
+				tables[0], maxIDs)
 		}
 		var chosen fittedFeature
-		chosen.choose(&f.ids[i], 1, max(1, f.plan.spec.MinCount))
+		chosen.choose(&m.ids[i], 1, max(1, f.plan.spec.MinCount))
 		t.dictionaries = append(t.dictionaries, idDictionary{Tables: tables, Values: chosen.Values})
 	}
 	t.config.Read = formatsOf(readings, t.config.needs())
@@ -112,7 +114,7 @@ func (f *Fit) finishModule() (*Transform, error) {
 }
 
 // moduleDecisions says how each input reaches the model.
-func (f *Fit) moduleDecisions(t *Transform) (all []coltype.Decision) {
+func moduleDecisions(f *Fit, t *Transform) (all []coltype.Decision) {
 	rows := f.AllRows()
 	for _, in := range t.config.Inputs {
 		first := in.columns()[0]
@@ -150,13 +152,13 @@ func (t *Transform) describeInput(in *moduleInput) string {
 	return text
 }
 
-// unseenIDs describes the dictionaries that lack surprisingly many of the ids of test, for Fit.UnseenIn.
-func (f *Fit) unseenIDs(test *Fit, share float64) (parts []string) {
-	for i, tables := range f.plan.tables {
-		trained := f.ids[i].tally()
+// unseen describes the dictionaries that lack surprisingly many of the ids of test, for Fit.UnseenIn.
+func (m *moduleStats) unseen(test *moduleStats, dictionaries [][]string, share float64) (parts []string) {
+	for i, tables := range dictionaries {
+		trained := m.ids[i].tally()
 		n := unseenCategoryStats{trained: trained.Rows, once: trained.Once, rows: test.ids[i].tally().Rows}
 		n.unseen = test.ids[i].singles.Distinct
-		test.ids[i].eachAbsentFrom(&f.ids[i], n.add)
+		test.ids[i].eachAbsentFrom(&m.ids[i], n.add)
 		if n.notable(share) {
 			parts = append(parts, fmt.Sprintf("%d of the %d ids for the table %s (such as %s)",
 				n.unseen, n.rows, tables[0], table.Quote(n.example)))

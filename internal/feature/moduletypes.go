@@ -79,17 +79,17 @@ func (s *inputStats) addText(text []byte, declared table.Declared) {
 	s.values++
 }
 
-// describeInputs updates the inputStats, before any row is marked as bad.
-func (f *Fit) describeInputs(in *batchParser) {
-	for i := range f.encoder.columns {
-		c := &f.encoder.columns[i]
-		s, declared := &f.inputs[c.input], in.b.Columns[c.column].Declared
+// describe updates the inputStats, before any row is marked as bad.
+func (m *moduleStats) describe(in *batchParser) {
+	for i := range m.encoder.columns {
+		c := &m.encoder.columns[i]
+		s, declared := &m.inputs[c.input], in.b.Columns[c.column].Declared
 		s.integers = s.integers || declared == table.Integers
 		s.floats = s.floats || declared == table.Floats
 		s.declaresStrings = s.declaresStrings || declared == table.NoNumbers
 		switch {
 		case c.List:
-			s.addLists(in, c, f.encoder)
+			s.addLists(in, c, m.encoder)
 		case c.Type == usermodel.ID:
 			s.addIDs(in, c.column)
 		case c.feature < 0:
@@ -158,18 +158,18 @@ func (s *inputStats) addNumbers(in *batchParser, c *inputColumn) {
 	}
 }
 
-// inputReading returns the type and notation of a column of a user's model. ok is false for other columns, and for
+// reading returns the type and notation of a column of a user's model. ok is false for other columns, and for
 // standardized ones, which are read like any numeric feature.
-func (f *Fit) inputReading(name string) (r cell.Reading, ok bool) {
+func (m *moduleStats) reading(f *Fit, name string) (r cell.Reading, ok bool) {
 	column := f.plan.index.Of(name)
-	if f.encoder == nil || f.inputAt[column] == nil || f.inputAt[column].feature >= 0 {
+	if m.encoder == nil || m.inputAt[column] == nil || m.inputAt[column].feature >= 0 {
 		return cell.Undecided, false
 	}
-	c := f.inputAt[column]
+	c := m.inputAt[column]
 	if given := f.plan.config.Read[name]; given != cell.Undecided && given != cell.AsNumber || c.Type == usermodel.ID {
 		return given, true
 	}
-	s := &f.AllRows().inputs[c.input]
+	s := &f.AllRows().module.inputs[c.input]
 	if s.declaresStrings && c.Type == "" { // a second pass must not take them for numbers
 		return cell.Undecided, true
 	}
@@ -185,21 +185,21 @@ func (f *Fit) inputReading(name string) (r cell.Reading, ok bool) {
 	return cell.AsNumber, true
 }
 
-// settlesInputs reports whether the same rows are bad if the inputs have the given types.
-func (f *Fit) settlesInputs(readings map[string]cell.Reading) bool {
-	return f.encoder == nil || !slices.ContainsFunc(f.encoder.columns, func(c inputColumn) bool {
+// settles reports whether the same rows are bad if the inputs have the given types.
+func (m *moduleStats) settles(readings map[string]cell.Reading) bool {
+	return m.encoder == nil || !slices.ContainsFunc(m.encoder.columns, func(c inputColumn) bool {
 		r := readings[c.name]
-		return r == cell.AsInteger && c.Type != usermodel.Integer && f.inputs[c.input].unlikeInteger ||
+		return r == cell.AsInteger && c.Type != usermodel.Integer && m.inputs[c.input].unlikeInteger ||
 			r != cell.AsInteger && c.Type == usermodel.Integer
 	})
 }
 
 // CheckInputs returns an Invalid error if whole columns do not suit a user's model, such as strings that index no table.
 // That error says more than those of their bad rows.
-func (f *Fit) CheckInputs() error {
+func CheckInputs(f *Fit) error {
 	var faults []string
 	for i, in := range f.plan.config.Inputs {
-		if fault := f.AllRows().inputs[i].fault(&in); fault != "" {
+		if fault := f.AllRows().module.inputs[i].fault(&in); fault != "" {
 			faults = append(faults, fault)
 		}
 	}
@@ -215,16 +215,19 @@ func (s *inputStats) fault(in *moduleInput) string {
 	_, isTime := cell.ParseTime(example, cell.AsTime)
 	switch hasStrings := 2*s.strings > s.values; {
 	case in.List && s.cells > 0 && s.lists == 0:
-		return fmt.Sprintf("model.lengths.%s: the column has single values, and no lists such as [1, 2] or a|b: remove it", in.Name)
+		return fmt.Sprintf("model.lengths.%s: the column has single values, and no lists such as [1, 2] or a|b: remove it",
+			in.Name)
 	case !in.List && (s.cells > 0 && s.lists == s.cells || hasStrings && cell.IsBracketed(example)):
 		return fmt.Sprintf("column %s has lists: say how many of their last elements the model gets, such as "+
 			"model.lengths: {%[1]s: 20}", in.Name)
 	case hasStrings && isTime && cell.HasDateShape(example):
 		return fmt.Sprintf("column %s has datetimes, such as %s, but a model gets only numbers: list it in data.features as "+
-			"{numeric: %[1]s} for standardized days, or name it in model.tables as the ids of an embedding", in.Name, table.Quote(example))
+			"{numeric: %[1]s} for standardized days, or name it in model.tables as the ids of an embedding",
+			in.Name, table.Quote(example))
 	case hasStrings:
 		return fmt.Sprintf("column %s has strings, such as %s, which index no table: name it in model.tables as the ids of an "+
-			"embedding, such as {TABLE: [%[1]s]}, or set data.read: {%[1]s: number} if they are numbers", in.Name, table.Quote(example))
+			"embedding, such as {TABLE: [%[1]s]}, or set data.read: {%[1]s: number} if they are numbers",
+			in.Name, table.Quote(example))
 	}
 	return ""
 }

@@ -69,11 +69,6 @@ func (e *wordEncoder) useFitted(t *Transform) {
 
 // read sets the words of all numbers, collects the ids, and marks the unusable rows. It follows columnBinding.check.
 func (e *wordEncoder) read(in *batchParser) {
-	for i, bad := range in.b.Bad {
-		if bad.Code == table.BadLength {
-			in.b.Bad[i].Reason += "; lists of different lengths need their column in model.lengths"
-		}
-	}
 	e.words = buffer.Zeros(e.words, in.b.Rows*e.width)
 	for i := range e.columns {
 		switch c := &e.columns[i]; {
@@ -243,7 +238,8 @@ func (e *wordEncoder) readStandardized(in *batchParser, c *inputColumn) {
 		case c.fitted != nil:
 			word, fault := floatWord((x - c.fitted.Mean) / c.fitted.Deviation)
 			if fault != noFault {
-				in.mark(row, "number", fmt.Sprintf("%s %s is too far outside the range of the training data", c.name, in.cell(c.column, row)))
+				in.mark(row, "number", fmt.Sprintf("%s %s is too far outside the range of the training data",
+					c.name, in.cell(c.column, row)))
 			}
 			e.words[row*e.width+c.word] = word
 		}
@@ -339,7 +335,8 @@ func (e *wordEncoder) element(in *batchParser, i int) []byte {
 		return text
 	}
 	x, isNumber := decimal.Float64(text)
-	if slices.Contains(in.binding.Missing, string(text)) || isNumber && slices.Contains(in.binding.codes, x) && !cell.IsPadded(text) {
+	isCode := isNumber && slices.Contains(in.binding.codes, x) && !cell.IsPadded(text)
+	if isCode || slices.Contains(in.binding.Missing, string(text)) {
 		return nil
 	}
 	return text

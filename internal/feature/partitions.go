@@ -169,7 +169,7 @@ func (p *Plan) minCountAt(source partitionSource, i int) int64 {
 // countsAt returns the counts of a source, given its position.
 func (f *Fit) countsAt(source partitionSource, i int) *categoryCounts {
 	if source.ids {
-		return &f.ids[i]
+		return &f.module.ids[i]
 	}
 	if source.listed {
 		return &f.features[i].dictionary
@@ -255,11 +255,12 @@ func (f *Fit) Reuse(old *Fit) {
 		reuse(&f.features[i].dictionary, &old.features[i].dictionary)
 		f.binding.prepared[i], f.binding.dense[i] = old.binding.prepared[i], old.binding.dense[i]
 	}
-	for i := range f.ids {
-		reuse(&f.ids[i], &old.ids[i])
+	for i := range f.module.ids {
+		reuse(&f.module.ids[i], &old.module.ids[i])
 	}
-	if f.encoder != nil {
-		f.encoder.words, f.counter = old.encoder.words, old.counter
+	if f.module.encoder != nil {
+		f.module.encoder.words = old.module.encoder.words
+		f.module.counter = old.module.counter
 	}
 	if f.held != nil {
 		f.held.Reuse(old.held)

@@ -286,7 +286,8 @@ func (t *Transform) Bind(columns []string) (*Applier, error) {
 }
 
 // BindUnlabeled is Bind for prediction: the columns of label and weight are not
-// read even if they are there. Events keep their weights. A user's model gets 0 for the inputs that only its loss has.
+// read even if they are there. Events keep their weights. A user's model gets 0 for the inputs that only
+// its loss has.
 func (t *Transform) BindUnlabeled(columns []string) (*Applier, error) {
 	if t.events != nil {
 		return t.Bind(columns)

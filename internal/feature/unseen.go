@@ -171,7 +171,7 @@ func (f *Fit) UnseenIn(t *Transform, test *Fit) []param.Warning {
 	if test == nil || t.config.HashBits > 0 {
 		return nil
 	}
-	parts := f.unseenIDs(test, share)
+	parts := f.module.unseen(&test.module, f.plan.tables, share)
 	trained, tested := f.dictionaries(), test.dictionaries()
 	for i := range t.fitted {
 		spec := &t.config.Features[i]

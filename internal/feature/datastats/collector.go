@@ -378,7 +378,7 @@ func badRows(s *feature.Summary) (n int64) {
 // Train completes the manifest of training data; m is not changed. The error is
 // *QualityError if the data is not what the job asks for.
 func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
-	if err := f.total().CheckInputs(); err != nil {
+	if err := feature.CheckInputs(f.total()); err != nil {
 		return nil, fmt.Errorf("%s: %w", datasetName(m.Files), err)
 	}
 	summary := f.Summary()
