@@ -81,20 +81,16 @@ func (p *Process) Initial(ctx context.Context) ([][]float32, error) {
 
 // Compute has the model compute a batch. After an error, the destinations may be partly written.
 func (p *Process) Compute(ctx context.Context, r *Request, into *Result) error {
-	err := p.checkLengths(r, into)
-	if err == nil {
-		header := message.Header{Type: message.Type(r.Task), Rows: r.Rows, Seed: r.Seed}
-		err = p.exchange(ctx, header, p.bodyOf(r), func(h *message.Header) error {
-			if r.Task == Outputs {
-				return p.receiveOutputs(h.Arrays, into)
-			}
-			return p.receiveLoss(h.Arrays, r.Task, into)
-		})
+	if err := p.checkLengths(r, into); err != nil {
+		return err
 	}
-	if err != nil {
-		p.Loaded = nil
-	}
-	return err
+	header := message.Header{Type: message.Type(r.Task), Rows: r.Rows, Seed: r.Seed}
+	return p.exchange(ctx, header, p.bodyOf(r), func(h *message.Header) error {
+		if r.Task == Outputs {
+			return p.receiveOutputs(h.Arrays, into)
+		}
+		return p.receiveLoss(h.Arrays, r.Task, into)
+	})
 }
 
 // checkLengths finds mistakes of the caller, for which the model must not be blamed.

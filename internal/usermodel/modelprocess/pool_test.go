@@ -244,7 +244,7 @@ func TestCancelledBatchKeepsItsProcess(t *testing.T) {
 	do(t, pool, func(p *Process) {
 		// This would get the reply to the cancelled request, if that were still in the pipe.
 		outputs := compute(t, p, testmodel.Batch(Outputs, 3)).Outputs
-		if p != first || p.Loaded != nil || len(outputs) != 2 {
+		if p != first || p.Loaded == nil || len(outputs) != 2 {
 			t.Errorf("process %d follows %d, with %v and %d outputs", p.PID(), first.PID(), p.Loaded, len(outputs))
 		}
 	})

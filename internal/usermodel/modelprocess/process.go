@@ -15,8 +15,8 @@ import (
 
 // Process is a running model.
 type Process struct {
-	// Loaded is where the user of the process notes which tensors it has got. A Compute that fails sets it to nil, since
-	// the process may or may not have got those of the request.
+	// Loaded is where the user of the process notes which tensors it has got. After a Compute that has failed or was
+	// cancelled, the process may or may not have got those of the request.
 	Loaded any
 
 	pool    *Pool
