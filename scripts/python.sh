@@ -44,6 +44,7 @@ if [[ $parts == *lint* ]]; then
 	"$venv/bin/ruff" check . || failed=1
 	"$venv/bin/ruff" format --check . || failed=1
 	"$venv/bin/mypy" || failed=1
+	MYPYPATH=python "$venv/bin/mypy" --follow-imports=silent --allow-subclassing-any examples/two-tower || failed=1
 	"$venv/bin/mypy" examples/machines experiments/overview.py || failed=1
 	"$python" experiments/overview.py --check || failed=1
 	"$venv/bin/mypy" --follow-imports=silent --allow-untyped-calls experiments/cluster/kill.py || failed=1

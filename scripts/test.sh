@@ -10,9 +10,9 @@
 #                                     selected, and why. tools/affected has the rules.
 #
 # --all and --changed skip what the machine cannot run: the race detector without a C compiler, Python without python3,
-# the browser tests without Chromium, the networks without root, ip and nft, and a nested module whose dependencies
-# cannot be downloaded. They end with a list of the steps and tests that were skipped. If PARLEY_SKIPPED names a file,
-# the list is appended to that instead.
+# PyTorch models unless PARLEY_TEST_PYTHON names an interpreter (scripts/torch.sh), the browser tests without Chromium,
+# the networks without root, ip and nft, and a nested module whose dependencies cannot be downloaded. They end with a
+# list of the steps and tests that were skipped. If PARLEY_SKIPPED names a file, the list is appended to that instead.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 
@@ -286,6 +286,7 @@ other_modules() {
 	step_if ./examples/go "Go example" nested examples/go
 	step_if "./$s3_tests" "S3" nested "$s3_tests"
 	step_if "./$browser_tests" "browser" nested "$browser_tests"
+	step_if python-tests "PyTorch tests" scripts/torch.sh
 }
 
 if [ "${1:-}" = --changed ]; then

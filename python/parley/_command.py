@@ -2,6 +2,7 @@
 
 import functools
 import importlib.metadata
+import importlib.util
 import os
 import select
 import signal
@@ -42,12 +43,13 @@ def run(
     on_warning: Callable[[str], None] = warn,
     accept: int = 0,
     cores: int | None = None,
+    own_python: bool = False,
 ) -> bytes:
     """Run the binary until it exits, and return its standard output.
 
     Its error becomes an exception, and its warnings go to `on_warning`. `scratch` is removed from both.
     The exit code `accept` counts as success if there is output, and its error is then dropped. `cores` limits the
-    threads that compute.
+    threads that compute. With `own_python`, PyTorch modules run in this interpreter by default, if it has PyTorch.
     """
     output = Progress(progress)
     command = [binary(), *arguments]
@@ -55,6 +57,8 @@ def run(
     env = os.environ | {"PARLEY_BAR": "1"} if progress and can_redraw() else None
     if cores is not None:
         env = {**(env or os.environ), "GOMAXPROCS": str(cores)}
+    if own_python and sys.executable and ("torch" in sys.modules or importlib.util.find_spec("torch")):
+        env = {"PARLEY_PYTHON": sys.executable, **(env or os.environ)}
     reader, writer = os.pipe()
     with open(reader, "rb"), open(writer, "wb") as stderr, tempfile.TemporaryFile() as stdout:
         child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr, env=env)

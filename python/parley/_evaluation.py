@@ -58,10 +58,12 @@ class RequirementError(ParleyError):
     evaluation: Evaluation
 
 
-def evaluation_of(arguments: Sequence[StrPath], scratch: Path) -> Evaluation:
+def evaluation_of(arguments: Sequence[StrPath], scratch: Path, own_python: bool = False) -> Evaluation:
     """Run the command, and issue its warnings with their codes."""
     printed: list[str] = []
-    output = _command.run("evaluate", *arguments, scratch=scratch, on_warning=printed.append, accept=UNMET)
+    output = _command.run(
+        "evaluate", *arguments, scratch=scratch, on_warning=printed.append, accept=UNMET, own_python=own_python
+    )
     result = Evaluation(json.loads(output))
     for warning in result["warnings"]:
         warning["message"] = _command.strip_scratch(warning["message"], scratch)

@@ -20,6 +20,8 @@ SOURCES = {"data", "data.train", "data.test"}
 PATHS = re.compile(
     r"output|model\.(init|start_from)|run\.checkpoint\.to|data(\.stage|\.(train|test)(\.(path|labels|vocab))?)?"
 )
+# These name the files and programs of a custom model.
+CODE = {"model.command", "model.files", "model.python", "model.torch"}
 # The keys within these are names from the data, which may have any character.
 NAMED = {
     "data.label.map",
@@ -27,7 +29,9 @@ NAMED = {
     "data.quality.range",
     "data.quality.max_missing",
     "model.class_weight",
+    "model.lengths",
     "model.monotone",
+    "model.tables",
 }
 
 
@@ -48,6 +52,7 @@ class Job:
 
     def __init__(self, job: StrPath | Mapping[str, Any], overrides: Mapping[str, Any], scratch: Path) -> None:
         self._scratch = scratch
+        self._folder = os.path.abspath(scratch if isinstance(job, Mapping) else Path(job).parent)
         #: The sets that came from memory, with the number of columns if they are a matrix.
         self.in_memory: dict[str, int | None] = {}
         if isinstance(job, Draft):
@@ -77,6 +82,8 @@ class Job:
         """Return a value in which paths are absolute, and rows in memory have become files."""
         if isinstance(value, Mapping):
             return {_plain(k): self._resolve(f"{key}.{k}" if key else k, v) for k, v in value.items()}
+        if key in CODE:
+            return self._resolve_code(key, value)
         if isinstance(value, str | os.PathLike):
             return absolute(os.fspath(value)) if PATHS.fullmatch(key) else os.fspath(value)
         if key not in SOURCES or value is None:
@@ -84,6 +91,27 @@ class Job:
         if key == "data":
             return {"train": self._write("train", value)}
         return self._write(key.removeprefix("data."), value)
+
+    def _resolve_code(self, key: str, value: Any) -> Any:
+        """Return the value of a key in CODE, whose paths the command would take to be relative to the job file."""
+        if key == "model.torch" and callable(value):
+            raise InputError('model.torch must name a file and the class in it, like "model.py:Net": save the class')
+        if isinstance(value, list | tuple):
+            if key == "model.files":
+                return [self._resolve_code(key, file) for file in value]
+            arguments = [os.fspath(item) if isinstance(item, os.PathLike) else item for item in value[1:]]
+            return [self._resolve_code(key, program) for program in value[:1]] + arguments
+        if not isinstance(value, str | os.PathLike):
+            return value
+        path = os.fspath(value)
+        if key in ("model.command", "model.python") and isinstance(value, str) and "/" not in path:
+            return path  # It is a program on the PATH.
+        if key == "model.command" and not os.path.isabs(os.path.expanduser(path)):
+            return "./" + os.path.relpath(path, self._folder)  # With an absolute path it would not travel with the job.
+        if key == "model.torch":
+            file, colon, name = path.rpartition(":")
+            return os.path.abspath(os.path.expanduser(file)) + colon + name if file else path
+        return absolute(path)
 
     def _write(self, name: str, rows: Any) -> Replacement:
         path = self._scratch / f"{name}.arrow"

@@ -14,6 +14,8 @@ AUTO, GAM = "auto", "gam"
 
 def check_kind(kind: str, own: tuple[str, ...]) -> None:
     """Reject the kinds of other estimators. The command rejects unknown ones."""
+    if kind == "custom":
+        raise InputError("a custom model has its own loss and outputs, so no estimator fits it: use parley.train")
     if kind not in own and kind in (*CLASSIFIERS, *REGRESSORS, *TOPIC_MODELS, "als"):
         raise InputError(f"kind must be one of {', '.join(own)}, or one with any loss, such as fm or mlp, not {kind!r}")
 

@@ -8,6 +8,7 @@ import importlib
 import io
 import json
 import os
+import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Literal
@@ -27,6 +28,7 @@ from ._matrix import Matrix, numbers_of
 from ._predictor import predictor
 from ._scoring import check_keep, frame_of, result_like
 from ._scratch import StrPath, scratch_directory
+from ._stored import local_path
 from ._table import collected, is_table, table_of
 from ._terms import Vocabulary, lines_of
 
@@ -42,7 +44,13 @@ class Model:
     Arrow table, or a dict for one row, and matches columns by name, in any case. A model of numbered features takes a
     NumPy or SciPy matrix. A text model also takes a list of documents. Every model takes a path or URL. A topic model
     also takes any iterable of documents: strings, lists of tokens or bags of words, as in training.
+
+    A model of the kind custom contains code. `predict`, `predict_table` and `evaluate` run it with your permissions,
+    and so need `allow_exec=True`. Loading the model runs nothing.
     """
+
+    #: Whether the code of a custom model may run, as with the flag --allow-exec.
+    allow_exec = False
 
     _target = Target()
     # What ALS knows about its events, and its model does not: the types of users and items, and of the frame.
@@ -54,10 +62,11 @@ class Model:
     _has_ids = True
     _weighted = False
 
-    def __init__(self, path: StrPath, *, version: int | Literal["rejected"] | None = None) -> None:
-        if "://" in os.fspath(path):
-            raise InputError(f"{path}: Python opens only local models: copy it to a local directory")
-        directory = Path(path).expanduser()
+    def __init__(
+        self, path: StrPath, *, version: int | Literal["rejected"] | None = None, allow_exec: bool = False
+    ) -> None:
+        self.allow_exec = allow_exec
+        directory = local_path(path)
         if version is not None:
             directory = version_directory(directory, version)
         _command.run("model", "verify", "--", directory)
@@ -86,8 +95,35 @@ class Model:
 
     @property
     def sha256(self) -> str:
-        """The hash of the parameters, which `parley train` prints."""
-        return str(self.info.get("sparse", {}).get("dense_sha256") or self.info["files"]["params.safetensors"])
+        """The hash of the parameters, and of a custom model's code, which `parley train` prints."""
+        files = self.info["files"]
+        if self._has_code:
+            parts = [files["params.safetensors"], files["code.zip"], *self.info["entry_point"]]
+            return hashlib.sha256("\n".join(parts).encode()).hexdigest()
+        return str(self.info.get("sparse", {}).get("dense_sha256") or files["params.safetensors"])
+
+    @property
+    def _has_code(self) -> bool:
+        return "code.zip" in self.info["files"]
+
+    def _consent(self) -> list[str]:
+        """Return the flags of a command that predicts. Raise an error if that would run code without consent."""
+        if self._has_code and not self.allow_exec:
+            raise InputError(
+                "the model contains code, which would run on this machine with your permissions: if you trust its "
+                "author, pass allow_exec=True to parley.Model or parley.train, or set model.allow_exec = True"
+            )
+        return ["--allow-exec"] if self._has_code else []
+
+    @property
+    def _runs_in_own_python(self) -> bool:
+        """Whether the model is a PyTorch module whose job names no interpreter that this machine has."""
+        model = self.info["job"]["model"]
+        return bool(model.get("torch")) and not shutil.which(model.get("python", ""))
+
+    def _check_no_code(self, method: str) -> None:
+        if self._has_code:
+            raise InputError(f"{method} is not for a model of kind {self.kind}: use predict, which gives its outputs")
 
     @property
     def classes(self) -> NDArray[Any]:
@@ -135,12 +171,15 @@ class Model:
             return {"identity": "squared", "log": "poisson", "logit": "logistic"}[loss["link"]]
         return str(loss)
 
-    def predict(self, rows: Any) -> NDArray[Any]:
+    def predict(self, rows: Any) -> Any:
         """Return what `parley predict` prints for each row.
 
         That is a label for the losses hinge and softmax, the probability of the second class for the
-        logistic loss, and a number for the others.
+        logistic loss, and a number for the others. The result is a NumPy array. For a custom model it is a dict with
+        an array for each output.
         """
+        if self._has_code:
+            return self._outputs(rows)
         if self._loss not in ("hinge", "softmax"):
             return self._numbers(rows, 1, "predict")[:, 0]
         lines = self._lines(rows, "predict", "--json").splitlines()
@@ -148,8 +187,20 @@ class Model:
         labels = {line: parse(json.loads(line)["prediction"]) for line in set(lines)}
         return np.array([labels[line] for line in lines], dtype=self.classes.dtype)
 
+    def _outputs(self, rows: Any) -> dict[str, NDArray[np.float32]]:
+        """Return the named outputs of a custom model, with the shapes that its code gives them."""
+        table = self._scores("predict", rows, ["--max-bad-rows=0"])
+        outputs = {}
+        for output in self.info["job"]["model"]["module"]["outputs"]:
+            shape = output.get("shape") or []
+            values = table[output["name"]].combine_chunks()
+            flat = values.flatten() if shape else values
+            outputs[output["name"]] = np.array(flat, np.float32).reshape(table.num_rows, *shape)
+        return outputs
+
     def predict_proba(self, rows: Any) -> NDArray[np.float64]:
         """Return the probabilities of `classes`, with the shape (rows, classes)."""
+        self._check_no_code("predict_proba")
         if self._loss == "softmax":
             return self._numbers(rows, len(self.classes), "predict", "--probabilities")
         if self._loss != "logistic":
@@ -162,6 +213,7 @@ class Model:
 
         The model must be a regression that was trained with `data.holdout` or `data.test`.
         """
+        self._check_no_code("predict_interval")
         if not 0 < coverage < 1:
             raise InputError(f"coverage must be between 0 and 1, such as 0.9, not {coverage}")
         return self._numbers(rows, 3, "predict", interval=float(coverage))[:, 1:]
@@ -200,10 +252,15 @@ class Model:
         command = "transform" if self.info["job"]["model"].get("topics") else "predict"
         if vector_column is not None and command != "transform":
             raise InputError(f"vector_column is for topic models, and this one has the kind {self.kind}: omit it")
+        scores = self._scores(command, rows, flags)
+        return frame_of(scores) if is_path else result_like(rows, keep, scores)
+
+    def _scores(self, command: str, rows: Any, flags: Sequence[str]) -> pa.Table:
+        """Return the table that a command writes for rows."""
+        flags = [*flags, *self._consent()]
         with self._on_disk() as scratch:
             source = self._source(rows, scratch)
-            scores = _table_from(scratch, command, *flags, scratch, "--", source)
-        return frame_of(scores) if is_path else result_like(rows, keep, scores)
+            return _table_from(scratch, command, *flags, scratch, "--", source, own_python=self._runs_in_own_python)
 
     def recommend(
         self,
@@ -308,8 +365,12 @@ class Model:
             flags.append(f"--threshold={float(threshold)!r}")
         if html is not None:
             flags.append(f"--html={Path(html).expanduser()}")
+        if self._has_code and (y is not None or sample_weight is not None):
+            raise InputError("the loss of a custom model names its own columns: put y and sample_weight into the table")
+        flags += self._consent()
         with self._on_disk() as scratch:
             if isinstance(against, Model):
+                against._consent()  # The one flag of the command covers both models.
                 against.save(scratch / "against")
                 against = scratch / "against"
             if against is not None:
@@ -319,7 +380,7 @@ class Model:
             else:
                 flags.append(f"--predictions={predictions}")
                 source = self._with_predictions(rows, y, sample_weight, scratch)
-            return evaluation_of([*flags, "--", scratch / "model", source], scratch)
+            return evaluation_of([*flags, "--", scratch / "model", source], scratch, self._runs_in_own_python)
 
     def _with_predictions(self, rows: Any, y: Any, weights: Any, scratch: Path) -> StrPath:
         """Return the path of a table with stored predictions, labels and weights."""
@@ -361,6 +422,7 @@ class Model:
 
     def transform(self, rows: Any) -> NDArray[np.float64]:
         """Return what `parley transform` prints, with the shape (rows, topics)."""
+        self._check_no_code("transform")
         return self._numbers(rows, self.info["job"]["model"].get("topics", 0), "transform")
 
     def topics(
@@ -510,6 +572,7 @@ class Model:
 
     def features(self, rows: Any) -> Any:
         """Return the features that the model computes from rows, as a SciPy CSR matrix."""
+        self._check_no_code("features")
         return self._features_of(self._convert(rows))
 
     def _features_of(self, rows: Rows | StrPath) -> Any:
@@ -580,7 +643,8 @@ class Model:
         return source_of(self._convert(rows), scratch)
 
     def __repr__(self) -> str:
-        return f"<parley.Model {self.kind}: {self.info['columns']} columns, SHA-256 {self.sha256[:12]}>"
+        what = " ".join(self.info["entry_point"]) if self._has_code else f"{self.info['columns']} columns"
+        return f"<parley.Model {self.kind}: {what}, SHA-256 {self.sha256[:12]}>"
 
 
 def _sparse_matrix(arrays: Sequence[str | None], columns: int) -> Any:
@@ -617,9 +681,9 @@ def _files_of(directory: Path) -> dict[str, bytes]:
             return files | {"model.json": about}
 
 
-def _table_from(scratch: Path, command: str, *arguments: StrPath) -> pa.Table:
+def _table_from(scratch: Path, command: str, *arguments: StrPath, own_python: bool = False) -> pa.Table:
     """Run a command that writes a table, and return that."""
     out = scratch / "scores.arrow"
-    _command.run(command, f"--out={out}", *arguments, scratch=scratch)
+    _command.run(command, f"--out={out}", *arguments, scratch=scratch, own_python=own_python)
     with pa.OSFile(str(out)) as file:
         return pa.ipc.open_file(file).read_all()

@@ -66,7 +66,7 @@ class Ranker(Supervised):
         """
         if pred_contrib:
             return self._contributions(X)
-        return self.model_.predict(self._rows(X))
+        return np.asarray(self.model_.predict(self._rows(X)))
 
     def score(self, X: Any, y: Any = None, *, group: Any = None, qid: Any = None) -> float:
         """Return the mean NDCG@10 of the groups. By default, grades and groups are in the columns that `fit` named."""

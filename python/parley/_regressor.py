@@ -84,7 +84,7 @@ class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
         """
         if pred_contrib:
             return self._contributions(X)
-        return self.model_.predict(self._rows(X))
+        return np.asarray(self.model_.predict(self._rows(X)))
 
     def predict_interval(self, X: Any, coverage: float = 0.9) -> NDArray[np.float64]:
         """Return the lower and upper bound for each row. The fit needs `holdout`, which the kind auto sets."""

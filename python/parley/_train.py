@@ -24,7 +24,7 @@ UNCACHED_BYTES = 100 << 20
 class Run:
     """A finished job. It keeps its model and events in memory, independent of the output directory."""
 
-    def __init__(self, report: dict[str, Any], output: str, temporary: bool) -> None:
+    def __init__(self, report: dict[str, Any], output: str, temporary: bool, allow_exec: bool = False) -> None:
         #: All of report.json.
         self.report = report
         #: The final metrics by set and name, as in `metrics["test"]["auc"]`.
@@ -34,6 +34,8 @@ class Run:
         #: The output directory or URL. It is None if the job named none.
         self.output = None if temporary else output
         self._results = None if "://" in output else self._load(Path(output), temporary)
+        if self._results and allow_exec:
+            self.model.allow_exec = True
 
     def _load(self, output: Path, temporary: bool) -> tuple[Model, bytes]:
         """Read the model of the report, which is not the output's current one after a rejection or a repetition."""
@@ -96,6 +98,7 @@ def train(
     resume: bool | None = None,
     progress: bool = True,
     n_jobs: int | None = None,
+    allow_exec: bool = False,
     **overrides: Any,
 ) -> Run: ...
 def train(
@@ -108,6 +111,7 @@ def train(
     resume: bool | None = None,
     progress: bool = True,
     n_jobs: int | None = None,
+    allow_exec: bool = False,
     **overrides: Any,
 ) -> Run | None:
     """Run a job to completion, as `parley train` does.
@@ -124,10 +128,13 @@ def train(
             there. The default is True with "env://", and False otherwise.
         progress: Whether to show progress on standard error.
         n_jobs: The most cores of this machine to train on. -1 means all, and -2 all but one.
+        allow_exec: Whether stored code of a custom model may run: that of the result's `model` when it predicts, and
+            with `run.publish` that of a current version with other code. Training the job's own code needs no consent.
         **overrides: Job keys. `run={"epochs": 3}` changes only that key, and None removes a key.
 
     `data.train` and `data.test` may be a table, or a tuple (X, y) of a matrix and its labels. Paths that are given
-    in Python are relative to the working directory, and those in a job file to the file.
+    in Python are relative to the working directory, and those in a job file to the file. On this machine, the module of
+    `model.torch` runs in the calling interpreter if that has PyTorch, unless `model.python` names another.
 
     With `run.publish`, the model becomes the next version of the output, or `RejectedError` is raised.
     """
@@ -139,6 +146,8 @@ def train(
             overrides["output"] = scratch / "output"
         prepared = Job(job, overrides, scratch)
         flags = ["--json", f"--force={bool(force)}"]
+        if allow_exec:
+            flags.append("--allow-exec")
         if resume is not None:
             flags.append(f"--resume={bool(resume)}")
         if cluster is not None:
@@ -160,9 +169,15 @@ def train(
         printed: list[str] = []
         arguments = ["train", *flags, *prepared.arguments]
         report = _command.run(
-            *arguments, progress=progress, scratch=hidden, on_warning=printed.append, accept=UNMET, cores=cores
+            *arguments,
+            progress=progress,
+            scratch=hidden,
+            on_warning=printed.append,
+            accept=UNMET,
+            cores=cores,
+            own_python=local or cluster == SCHEDULER,
         )
-        run = Run(json.loads(report), output, temporary) if report or cluster != SCHEDULER else None
+        run = Run(json.loads(report), output, temporary, allow_exec) if report or cluster != SCHEDULER else None
     try:
         _issue_warnings(run.warnings if run else [], printed, hidden)
     finally:  # A warning that is raised as an error must not hide a rejection.

@@ -22,7 +22,7 @@ var (
 	pythonTests = inputs{
 		imports: []string{"cmd/parley"},
 		reads: []string{"python", "pyproject.toml", "LICENSE", "scripts/python.sh", "scripts/licences.sh",
-			"docs/guides", "examples", "experiments", "test/process/testdata/conformance"},
+			"scripts/torch.sh", "docs/guides", "examples", "experiments", "test/process/testdata/conformance"},
 	}
 	// It also reads every Python file.
 	pythonLint = inputs{reads: []string{"python", "pyproject.toml", "scripts/python.sh", "experiments"}}
