@@ -55,6 +55,15 @@ func TestModuleRowsAreThoseOfANaiveEncoder(t *testing.T) {
 	}
 }
 
+// The users are dictionary-encoded, and about half of them reach this count.
+func TestModuleCountsEachRowOfACode(t *testing.T) {
+	rows, spec := visits(4, 1000), visitSpec()
+	spec.MinCount = 23
+	d := openAs(t, Source{Path: visitFiles(t, "parquet", rows, len(rows)), Spec: spec}, Options{})
+	manifestOf(t, d)
+	fitNaively(rows, spec).check(t, "parquet", rows, true, loadAll(t, d))
+}
+
 // Words are no numbers, so a cache or a peer must not drop a zero, flush a denormal or change a NaN.
 func TestModuleWordsSurviveCachesAndPeers(t *testing.T) {
 	rows, spec := visits(3, 600), visitSpec()
