@@ -12,6 +12,9 @@ func withKind(name string) []string {
 	if kind.Of(name).IDsOnly {
 		return []string{"model.kind=" + name, "data.train.format=csv", "data.user=u", "data.item=i"}
 	}
+	if kind.Of(name).RunsCode {
+		return []string{"model.kind=" + name, "data.train.format=csv", "model.torch=model.py:Net"}
+	}
 	return []string{"model.kind=" + name}
 }
 

@@ -163,6 +163,7 @@ func (j *Job) StreamSettings() map[string]string {
 	d.ResolvedData = ResolvedData{}
 	m.Init, m.InitSHA256 = "", ""
 	m.Threshold, m.OpenLoss = nil, nil
+	m.Python, m.Timeout = "", ""
 	o.Rate = 0
 	all := map[string]string{"model.init": fmt.Sprint(j.Model.Init != "")}
 	// The extra key makes releases without penalty factors refuse to continue this stream.

@@ -19,6 +19,7 @@ var unhashed = map[string]string{
 	"they follow from the data and the settings":  "Run.Parts Run.Validation Run.Rounds Run.Solver",
 	"they count only together with other keys":    "Model.Threshold Run.Ranges Refitted",
 	"StartingPoint stands for what is there":      "Model.StartFrom",
+	"Model.CodeSHA256 stands for their content":   "Model.Files",
 	"each fit has a plan of its own":              "Data.Refit",
 	"such jobs do not resume by the hash":         "Task Run.Until Run.Publish",
 }

@@ -125,6 +125,26 @@ func (l *sectionLoad) pulledBelow(keys int) (pulled float64) {
 	return pulled
 }
 
+// UntrainedRanges returns the ranges with the buffers and the frozen tensors of a user's model. A lossy run.wire must not
+// apply to them: they may hold counts or positions, and no later gradient would correct the rounding.
+func (p *Plan) UntrainedRanges() (ids []param.RangeID) {
+	if p.Job.Model.Module == nil {
+		return nil
+	}
+	trained := 0
+	for _, s := range kind.Sections(p.Job.Model.Module) {
+		if s.Role == usermodel.Parameter {
+			trained += s.Keys()
+		}
+	}
+	for id, r := range p.Ranges {
+		if r.Lo >= param.Key(trained) {
+			ids = append(ids, param.RangeID(id))
+		}
+	}
+	return ids
+}
+
 // sectionTraffic is BatchKeys for a user's model.
 func (p *Plan) sectionTraffic() (keys float64) {
 	for _, l := range p.sectionLoads() {

@@ -21,6 +21,9 @@ func TestEveryKind(t *testing.T) {
 		if k.Recommends { // it predicts no rows, and predict/recommend opens it
 			continue
 		}
+		if k.RunsCode { // the user's program computes it, through method/custom
+			continue
+		}
 		losses := k.Losses
 		if len(losses) == 0 {
 			losses = []string{""}

@@ -52,6 +52,9 @@ func TestEveryHookHasACaller(t *testing.T) {
 		if kind.Of(model).IDsOnly {
 			data = "{train: a.csv, user: u, item: i}"
 		}
+		if kind.Of(model).RunsCode {
+			model = "{kind: " + model + ", torch: model.py:Net}"
+		}
 		j, err := job.Parse("job.yaml", []byte("{data: "+data+", model: "+model+", output: out}"), nil)
 		if err != nil {
 			t.Fatal(err)

@@ -188,7 +188,7 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 		return err
 	}
 	client := psclient.New(psclient.Config{Job: w.id, Pass: m.GetPass(), Servers: m.GetRanges(), Encoding: encoding,
-		Dial: w.agent.dialer.data, Logger: w.agent.config.Logger})
+		Exact: config.Plan.UntrainedRanges(), Dial: w.agent.dialer.data, Logger: w.agent.config.Logger})
 	config.Servers, config.Networked = client, !w.agent.config.Embedded
 	w.setHost(newHost(config), client)
 	return nil

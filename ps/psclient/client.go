@@ -29,6 +29,8 @@ type Config struct {
 	// Encoding is the wire format of pulled and pushed values. The shorter formats lose precision, which affects the
 	// trained model. wire.Encoding.Round reproduces the rounding.
 	Encoding wire.Encoding
+	// Exact lists the ranges whose values travel as float32, whatever Encoding says.
+	Exact []param.RangeID
 	// Dial returns the connection to an address. Connections may be shared, and the Client never closes them.
 	Dial   func(address string) (grpc.ClientConnInterface, error)
 	Logger *slog.Logger

@@ -2,6 +2,7 @@ package psclient
 
 import (
 	"context"
+	"slices"
 
 	"google.golang.org/grpc"
 
@@ -85,6 +86,9 @@ func (o *frameSender) skipSent(r *wire.Request, push *exchange.Refs) {
 
 func (o *frameSender) encode(id uint64, r *exchange.Request) wire.Request {
 	encoding := o.link.client.config.Encoding
+	if slices.Contains(o.link.client.config.Exact, r.Range) {
+		encoding = wire.F32
+	}
 	if !r.Push {
 		encoding = encoding.Pulled()
 	}

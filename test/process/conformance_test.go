@@ -90,7 +90,7 @@ func TestConformance(t *testing.T) {
 func TestConformanceHasAllKindsAndMethods(t *testing.T) {
 	full, _ := readConformanceCases(t)
 	stored := readStoredResults(t)
-	for column, names := range map[string][]string{"kind": kind.Names(kind.All), "method": kind.MethodNames()} {
+	for column, names := range map[string][]string{"kind": builtInKinds(), "method": kind.MethodNames()} {
 		covered := map[string]bool{}
 		for name := range full {
 			covered[stored[name][column]] = true
@@ -101,6 +101,12 @@ func TestConformanceHasAllKindsAndMethods(t *testing.T) {
 			}
 		}
 	}
+}
+
+// builtInKinds returns the kinds that run no code of the user. The cases run in virtual time, which cannot wait for a
+// model process, so custom_test.go checks the same promises for the kind custom.
+func builtInKinds() []string {
+	return kind.Names(func(k *kind.Kind) bool { return !k.RunsCode })
 }
 
 // conformanceResult has a value for each of resultColumns.

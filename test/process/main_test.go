@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"parley/internal/process/panics"
+	"parley/internal/testing/testmodel"
 )
 
 // root is the root of the module, from the directory in which go test runs these tests.
@@ -24,7 +25,10 @@ var (
 	builtBinary string
 )
 
-func TestMain(m *testing.M) { os.Exit(runTests(m)) }
+func TestMain(m *testing.M) {
+	testmodel.ServeIfAsked()
+	os.Exit(runTests(m))
+}
 
 func runTests(m *testing.M) int {
 	if err := selectQuickTests(); err != nil {

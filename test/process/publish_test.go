@@ -18,7 +18,6 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/artifact/versions"
 	"parley/internal/job"
-	"parley/internal/job/kind"
 )
 
 // dailyLake is a directory with a job that publishes to m, and with a lake to which a test adds days.
@@ -282,7 +281,7 @@ func TestPublishEveryKind(t *testing.T) {
 	longTest(t)
 	cases, variants := readConformanceCases(t)
 	maps.Copy(cases, variants)
-	missing := kind.Names(kind.All)
+	missing := builtInKinds()
 	for _, name := range strings.Fields(`als-defaults logistic-downsampled logistic-defaults softmax linear-gam hinge poisson
 		gamma-inference tweedie-local-steps quantile fm mlp wide_deep gbdt-softmax-stop gbdt-ranking lsi lda nmf`) {
 		l, c := dailyLake{newPlace(t)}, cases[name]

@@ -80,6 +80,9 @@ func TestQualityTableHasAllKindsAndOptimizers(t *testing.T) {
 			t.Errorf("the schema lists no %s.kind", section)
 		}
 		for _, kind := range kinds {
+			if kind == "custom" { // its quality is that of the user's model
+				continue
+			}
 			if !regexp.MustCompile(section + `: \{kind: ` + kind + `\b`).MatchString(table) {
 				t.Errorf("%s has no job with %s.kind %s", qualityTable, section, kind)
 			}

@@ -15,7 +15,7 @@ func TestRows(t *testing.T) {
 		if k.Name == "" || k.For == "" || slices.Contains(names[:i], k.Name) || Of(k.Name) != &kinds[i] {
 			t.Errorf("row %d: %q for %q", i, k.Name, k.For)
 		}
-		if len(k.Losses) == 0 && k.Method == "" || k.Method != "" && k.MethodFor("newton").Name != k.Method {
+		if len(k.Losses) == 0 && k.Method == "" && !k.RunsCode || k.Method != "" && k.MethodFor("newton").Name != k.Method {
 			t.Errorf("%s: the losses %q, and the method %q", k.Name, k.Losses, k.Method)
 		}
 		for _, loss := range k.Losses {
@@ -51,6 +51,9 @@ var some = ModelSizes{Columns: 11, Classes: 3, Factors: 4, Components: 6, Layers
 // TestLayouts: every key belongs to one tensor, and the shapes say how many there are.
 func TestLayouts(t *testing.T) {
 	for _, k := range kinds {
+		if k.RunsCode { // it has no columns; TestSections covers it
+			continue
+		}
 		l := k.Layout(some)
 		column, tail := make([]int, l.Width), make([]int, l.Tail)
 		for _, x := range l.Tensors {

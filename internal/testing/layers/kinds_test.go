@@ -66,7 +66,8 @@ var kindReaders = map[string][]string{
 	module + "/method/gbdt": {"predict/trees", "predict/export/lightgbm", "predict/export/onnx", "predict/export/sql"},
 	module + "/method/als":  {"predict/recommend"},
 
-	module + "/method/linear/newton": {"test/sim"}, // its example of a full-batch method
+	module + "/method/custom":        {"predict", "node/agent"}, // they own its model processes, which no hook could
+	module + "/method/linear/newton": {"test/sim"},              // its example of a full-batch method
 }
 
 // A kindCheck is a name or a mark by which code tells kinds apart.

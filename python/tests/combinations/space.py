@@ -110,7 +110,8 @@ def models():
     keys = schema["properties"]["model"]["properties"]
     # The generator has no groups, and no expressions, which are the second alternative. Both have tests of their own.
     losses = [loss for loss in keys["loss"]["anyOf"][0]["enum"] if loss != "lambdarank"]
-    return [model for kind in keys["kind"]["enum"] for model in variants(kind, losses)]
+    kinds = [kind for kind in keys["kind"]["enum"] if kind != "custom"]  # it needs a program, and has its own tests too
+    return [model for kind in kinds for model in variants(kind, losses)]
 
 
 def variants(kind, losses=()):

@@ -1,0 +1,50 @@
+package job
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestKeysOfACustomModel(t *testing.T) {
+	const text = "{data: a.csv, model: {kind: custom, torch: model.py:Net}, output: out}"
+	for override, want := range map[string]string{
+		"model.torch=null":              "model.torch: is required",
+		"model.torch=model.py":          "such as model.py:Net",
+		"model.command=[./net]":         "cannot be used together with model.torch",
+		"model.tables={item: [a, a]}":   "model.tables.item",
+		"model.timeout=5":               "model.timeout",
+		"model.init=earlier":            "has no warm start",
+		"data.train=a.svm":              "needs a table with named columns",
+		"data.label=y":                  "as an argument of the model's loss",
+		"data.features=[{category: c}]": "name categorical columns in model.tables",
+		"data.min_count=2":              "does nothing without model.tables",
+		"optimizer.table_rate=0.1":      "does nothing without model.tables",
+		"optimizer.kind=lbfgs":          "optimizer.kind",
+		"run.batch=1":                   "must be at least 2",
+	} {
+		if _, err := Parse("j.yaml", []byte(text), []string{override}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", override, err, want)
+		}
+	}
+}
+
+// A program beside the job file travels with the job, and an installed one does not. Neither's entry point has a path of
+// the user's machine.
+func TestProgramOfACustomModel(t *testing.T) {
+	for _, c := range []struct {
+		program, entryPoint string
+		files               []string
+	}{
+		{"./net", "./net", []string{"/jobs/net"}},
+		{"/jobs/bin/net", "./net", []string{"/jobs/bin/net"}},
+		{"/usr/bin/net", "/usr/bin/net", nil},
+		{"net", "net", nil},
+	} {
+		o := CustomOptions{Command: []string{c.program, "-v"}}
+		o.resolveCode("/jobs")
+		if got := o.EntryPoint(); !slices.Equal(got, []string{c.entryPoint, "-v"}) || !slices.Equal(o.CodeFiles(), c.files) {
+			t.Errorf("%s: the entry point is %v, and the files are %v", c.program, got, o.CodeFiles())
+		}
+	}
+}
