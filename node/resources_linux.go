@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"parley/internal/process/kernelfile"
+	"parley/internal/usermodel/modelprocess"
 )
 
 // interfaceOf returns the name of the network interface that has the host of an address, or "" if none has.
@@ -32,13 +33,13 @@ func interfaceOf(address string) string {
 	return ""
 }
 
-// processorTime returns the user and system time of the process, or -1.
+// processorTime returns the user and system time of the process and of its model processes, or -1.
 func processorTime() time.Duration {
 	var r syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &r) != nil {
 		return -1
 	}
-	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
+	return time.Duration(r.Utime.Nano() + r.Stime.Nano()) + modelprocess.ProcessorTime()
 }
 
 // machineIdle returns the summed idle time of the cores on which the process may run, or 0 if it is unknown.

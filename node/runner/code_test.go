@@ -117,6 +117,20 @@ func TestGateChecksConsentItself(t *testing.T) {
 	}
 }
 
+// The hash of the rows depends on which of their columns the model reads as vectors.
+func TestRepeatedJobWithVectors(t *testing.T) {
+	rows := read("testdata/vectors.parquet")
+	f := newCodeFixture(t)
+	f.write("rows.parquet", rows)
+	f.train(ofJob("data.train=rows.parquet"))
+	f.train(ofJob("data.train=rows.parquet").resuming())
+	f.says("has already finished", true)
+	published := ofJob("data.train=rows.parquet", "run.publish={}").into("versions")
+	f.train(published)
+	f.train(published)
+	f.says("nothing is trained", true)
+}
+
 func TestFoldsAndTuningByOwnLoss(t *testing.T) {
 	f := newCodeFixture(t)
 	folds := f.train(ofJob().folded(2)).Report.Folds

@@ -5,8 +5,10 @@ package evaluate
 // And it has a sketch of a sample of its rows, which recognizes them anywhere, unless most rows equal others anyway.
 
 import (
+	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/drift"
@@ -41,6 +43,9 @@ func sharesFiles(d *offline.Dataset, own *job.Data) bool {
 	for _, f := range d.Data().Manifest().Files {
 		if f.Rows == 0 {
 			continue
+		}
+		if full, err := filepath.Abs(f.Path); err == nil && !strings.Contains(f.Path, "://") {
+			f.Path = full // as in the job, whose fingerprint has the name of the directory
 		}
 		at := slices.Index(trained, f.Fingerprint())
 		if positionsMatter && at == 0 && heldOutAlike {

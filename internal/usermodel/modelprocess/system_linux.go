@@ -1,7 +1,9 @@
 package modelprocess
 
 import (
+	"maps"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -54,12 +56,15 @@ func tieToParent(group int) (untie func()) {
 type memoryMeter struct {
 	pid    int
 	family []int
+	ticks  map[int]int64 // the processor time that has been counted, by pid
 }
 
-// resident returns the bytes that are not backed by files. It looks for new descendants only in a survey.
+// resident returns the bytes that are not backed by files. It looks for new descendants only in a survey. It also
+// counts their processor time.
 func (m *memoryMeter) resident(survey bool) (bytes int64) {
 	if survey {
 		m.family = familyOf(m.pid)
+		maps.DeleteFunc(m.ticks, func(pid int, _ int64) bool { return !slices.Contains(m.family, pid) })
 	}
 	for _, pid := range m.family {
 		status, _ := os.ReadFile(procPath(pid, "status")) // a process that has ended has no memory
@@ -67,6 +72,7 @@ func (m *memoryMeter) resident(survey bool) (bytes int64) {
 		private, _ := kernelfile.Field(text, "RssAnon:")
 		shared, _ := kernelfile.Field(text, "RssShmem:")
 		bytes += (private + shared) << 10
+		m.countTime(pid)
 	}
 	return bytes
 }
