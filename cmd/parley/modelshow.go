@@ -31,6 +31,7 @@ For an additive model (model.gam) it ranks the features and pairs by importance 
 draws the effect of each feature and pair of a linear or additive model.
 For boosted trees, both rank the features by their share of the gain. The page also has a SHAP
 summary and dependence plots, for a sample of the job's local test or training data, or of --data.
+For a custom model, both list its code, inputs, tables and outputs, without running it.
 For als, both list the most popular items, each with those that are most similar to it.
 MODEL is a job's output directory or its model subdirectory; either may be an s3:// URL.
 
@@ -103,7 +104,7 @@ func (m shownModel) describe(j *job.Job) string {
 		classes = m.Classes()
 	}
 	text := fmt.Sprintf("This is %s, with %d features.", words.Model, cmp.Or(m.Learned.Features, m.Columns))
-	if j.Model.About().IDsOnly {
+	if !j.Model.About().HasFeatures() {
 		text = fmt.Sprintf("This is %s.", words.Model)
 	} else if m.TellsClasses() {
 		text += " Its classes are " + someNames(classes) + "."

@@ -243,6 +243,11 @@ func (c *planCompiler) wanted() {
 	}
 	need = append(need, c.plan.unique, c.spec.Group)
 	need = append(need, c.plan.spec.Split.Columns()...)
+	if c.spec.Module != nil { // a later pass has only the wanted columns, and checks data.read against them again
+		for name := range c.spec.Read {
+			need = append(append(need, name), c.index.Elements(name)...)
+		}
+	}
 	c.plan.want, c.plan.names = c.find(need)
 	c.plan.index, c.plan.auto = table.NewIndex(c.plan.names), table.NewIndex(c.plan.config.Auto)
 }

@@ -176,6 +176,9 @@ func (j *Job) ShortCause() string { return causeNoise.ReplaceAllString(j.Cause, 
 // Recommends reports whether the model of a job ranks items.
 func (j *Job) Recommends() bool { return kind.Of(j.Kind).Recommends }
 
+// RunsCode reports whether the model of a job is the user's own program.
+func (j *Job) RunsCode() bool { return kind.Of(j.Kind).RunsCode }
+
 // Model names the kind of a job's model and its method, or what a task does.
 func (j *Job) Model() string {
 	if j.Task != "" || j.Method == "" || j.Method == j.Kind {

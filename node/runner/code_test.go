@@ -122,6 +122,7 @@ func TestRepeatedJobWithVectors(t *testing.T) {
 	rows := read("testdata/vectors.parquet")
 	f := newCodeFixture(t)
 	f.write("rows.parquet", rows)
+	f.train(ofJob("data.train=rows.parquet", "data.read.unused=ignore").into("ignoring"))
 	f.train(ofJob("data.train=rows.parquet"))
 	f.train(ofJob("data.train=rows.parquet").resuming())
 	f.says("has already finished", true)

@@ -38,7 +38,7 @@ func (moduleView) Read(m *artifact.Model, _ int, _ bool) (Learned, error) {
 		return Learned{}, err
 	}
 	module := j.Model.Module
-	l := Learned{Subject: "Model", Features: int64(len(module.Encoding.Inputs))}
+	l := Learned{Subject: "Model"}
 	add := func(title string, header []string, rows [][]string) {
 		if len(rows) == 0 {
 			return

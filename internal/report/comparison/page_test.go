@@ -47,6 +47,25 @@ func TestBestRuns(t *testing.T) {
 	}
 }
 
+func TestNoBestLossAcrossDifferentCode(t *testing.T) {
+	run := func(torch, hash string, loss float64) *Run {
+		spec := fmt.Sprintf(`{"model": {"kind": "custom", "torch": %q, "code_sha256": %q}}`, torch, hash)
+		return scored(t, fmt.Sprint(loss), spec, values{"loss": loss})
+	}
+	first := run("/a/net.py:Net", "1", 2)
+	if got := leaders(first, run("/b/net.py:Net", "1", -1)); len(got) != 1 || !strings.HasSuffix(got[0], " -1") {
+		t.Errorf("with the same code, the best are %q", got)
+	}
+	for _, other := range []*Run{run("/a/net.py:Net", "2", 1), run("/a/net.py:Other", "1", 1)} {
+		if got := leaders(first, other); got != nil {
+			t.Errorf("with other code, the best are %q", got)
+		}
+	}
+	if first.Effective().Setting("model.code_sha256") != "1" {
+		t.Error("the hash of the code is not among the settings that are logged")
+	}
+}
+
 func TestNoBestAcrossDifferentData(t *testing.T) {
 	other := func(spec string, change func(*artifact.Report)) *Run {
 		r := scored(t, "b", spec, values{"auc": 0.8})

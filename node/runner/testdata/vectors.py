@@ -12,5 +12,6 @@ columns = {
     "history": [[1, i % 3] for i in ROWS],
     "x": [[0.5, float(i % 4), 1.0] for i in ROWS],
     "click": [float(i % 2) for i in ROWS],
+    "unused": list(ROWS),
 }
 pq.write_table(pa.table(columns), pathlib.Path(__file__).with_suffix(".parquet"))
