@@ -122,7 +122,7 @@ func TestMemoryIsCountedAndLimited(t *testing.T) {
 }
 
 // startChild is a script that leaves a child running, which has all the pipes, and prints its id.
-const startChild = "sleep 600 & echo $!"
+const startChild = "sleep 60 & echo $!"
 
 func TestChildrenEndWithTheProcess(t *testing.T) {
 	for _, arguments := range [][]string{nil, {"-fault=exit"}} {

@@ -428,7 +428,9 @@ def role_of(name: str, tensor: torch.Tensor) -> str | None:
             return None
         is_counter = not is_parameter and tensor.dim() == 0 and tensor.dtype != torch.bool
         return "buffer" if is_counter else "frozen"
-    is_finite = bool(tensor.detach().float().isfinite().all())
+    values = tensor.detach().float()
+    # The extremes show NaN too, and need no copy of a large pretrained tensor.
+    is_finite = values.numel() == 0 or math.isfinite(values.min().item() + values.max().item())
     if is_parameter and tensor.requires_grad:
         if not is_finite:
             raise UsageError(f"the parameter {name} starts with NaN or infinite values: initialize it")
@@ -436,6 +438,11 @@ def role_of(name: str, tensor: torch.Tensor) -> str | None:
     if not is_finite:
         return None  # such as an attention mask, whose changes could not be averaged
     return "frozen" if is_parameter else "buffer"
+
+
+def is_aligned(tensor: torch.Tensor) -> bool:
+    """Reports whether a tensor is laid out like a new one from PyTorch's allocator."""
+    return bool(tensor.is_contiguous() and tensor.data_ptr() % 64 == 0)
 
 
 class Dense:
@@ -448,8 +455,8 @@ class Dense:
         self.tensor: torch.Tensor = holder[key]
         self.role = role_of(name, self.tensor)
         self.is_constant = self.role in ("frozen", None)
-        if self.tensor.layout == torch.strided:
-            # Memory from PyTorch's allocator is aligned, and the order of a kernel's sums depends on the alignment.
+        # A tensor that changes must share no memory, and the order of a kernel's sums depends on the alignment.
+        if self.tensor.layout == torch.strided and not (self.is_constant and is_aligned(self.tensor)):
             self.tensor.data = self.tensor.data.clone(memory_format=torch.contiguous_format)
         self.memory = self.tensor.data
         # The value that Parley has last sent. A batch cannot change a constant one, so that needs no second copy.
@@ -464,6 +471,8 @@ class Dense:
     def restore(self) -> None:
         """Gives the tensor the value last received, whatever an earlier batch has done to it."""
         self.holder[self.key] = self.tensor
+        if self.tensor.grad_fn is not None:  # a buffer that was updated outside no_grad holds on to that batch's graph
+            self.tensor.detach_()
         self.tensor.grad = None
         self.tensor.data = self.memory
         if self.received is not self.memory:

@@ -198,6 +198,12 @@ class Batches(unittest.TestCase):
         self.assertEqual((first["tensor/mean"], first["tensor/count"]), ([1], 6))
         self.assertEqual(answer(model), first)
 
+    def test_buffer_keeps_no_graph(self) -> None:
+        module = Base({"center": torch.zeros(1)})
+        vars(module)["loss"] = lambda out: module.center.add_(out.square().mean()).sum()
+        model = start(lambda: module)
+        self.assertEqual(answer(model), answer(model))
+
     def test_table_follows_the_batch(self) -> None:
         model = start(Base, "Failing", tables=["item"])
         model.tables["item"].load(torch.ones(4, 2))
