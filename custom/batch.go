@@ -98,7 +98,8 @@ func (a *Array) GradientRow(i int64) []float32 { return a.row(a.Gradient, i) }
 
 func (a *Array) row(values []float32, i int64) []float32 {
 	if len(a.Shape) == 0 || i < 0 || i >= int64(a.Shape[0]) {
-		panic(fmt.Sprintf("an array of the shape %v has no row %d: a table's rows are the ids of its columns in model.tables", a.Shape, i))
+		panic(fmt.Sprintf("an array of the shape %v has no row %d: a table's rows are the ids of its columns in model.tables",
+			a.Shape, i))
 	}
 	width := int64(len(values) / a.Shape[0])
 	return values[i*width : (i+1)*width : (i+1)*width]

@@ -134,7 +134,11 @@ func TestExampleHasTheRightGradients(t *testing.T) {
 
 func TestBatchesLeaveNoState(t *testing.T) {
 	err := run(t, "stateful", 0, func(p *modelprocess.Process) error {
-		arguments := []usermodel.Argument{{Name: "item"}, {Name: "rating", LossOnly: true}, {Name: "weight", LossOnly: true, Optional: true}}
+		arguments := []usermodel.Argument{
+			{Name: "item"},
+			{Name: "rating", LossOnly: true},
+			{Name: "weight", LossOnly: true, Optional: true},
+		}
 		if !slices.Equal(p.Module().Arguments, arguments) || !strings.Contains(p.Runtime(), runtime.GOARCH) {
 			t.Errorf("the model reads %v on %q", p.Module().Arguments, p.Runtime())
 		}
@@ -148,7 +152,8 @@ func TestBatchesLeaveNoState(t *testing.T) {
 				return err
 			}
 			// The residuals are 1.5, -1.5 and -1.5, and the second is that of the padding.
-			want := &modelprocess.Result{Loss: 2.25, Tables: [][]float32{{0, 0}}, Tensors: [][]float32{{-1}, {0, 0}, nil, {float32(1 + weight)}}}
+			want := &modelprocess.Result{Loss: 2.25, Tables: [][]float32{{0, 0}}}
+			want.Tensors = [][]float32{{-1}, {0, 0}, nil, {float32(1 + weight)}}
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Error(diff)
 			}

@@ -1,6 +1,7 @@
 package graph
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -47,7 +48,7 @@ func newSchedule(g *Graph, results gorgonia.Nodes) (*schedule, error) {
 			continue
 		}
 		if remedy := unusable[reflect.Indirect(reflect.ValueOf(node.Op())).Type().Name()]; remedy != "" {
-			return nil, fmt.Errorf("%s", remedy)
+			return nil, errors.New(remedy)
 		}
 		s.steps = append(s.steps, step{node: node, operands: operandsOf(g.Expr, node)})
 	}

@@ -57,7 +57,8 @@ func TestEnvironmentHasNoSecrets(t *testing.T) {
 	do(t, pool, func(*Process) {})
 	pool.Close()
 	lib, _ := filepath.Abs("lib")
-	for _, want := range []string{"HF_HUB_OFFLINE=1", "ATEN_CPU_CAPABILITY=avx2", "PYTHONHASHSEED=0", "OMP_NUM_THREADS=1", "PYTHONPATH=" + lib} {
+	wanted := []string{"HF_HUB_OFFLINE=1", "ATEN_CPU_CAPABILITY=avx2", "PYTHONHASHSEED=0", "OMP_NUM_THREADS=1"}
+	for _, want := range append(wanted, "PYTHONPATH="+lib) {
 		if !slices.Contains(out.all(), want) {
 			t.Errorf("the environment lacks %s", want)
 		}

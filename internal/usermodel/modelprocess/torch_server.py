@@ -3,8 +3,6 @@
 Parley embeds this program, and passes it to Python on its standard input. It needs Python 3.9 and torch, but not numpy.
 """
 
-# ruff: noqa: E402
-
 from __future__ import annotations
 
 import sys
