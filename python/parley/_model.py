@@ -189,13 +189,14 @@ class Model:
 
     def _outputs(self, rows: Any) -> dict[str, NDArray[np.float32]]:
         """Return the named outputs of a custom model, with the shapes that its code gives them."""
+        shapes = {output["name"]: output["shape"] or [] for output in self.info["job"]["model"]["module"]["outputs"]}
+        if is_table(rows) and len(rows := table_of(rows)) == 0:  # The command refuses data without rows.
+            return {name: np.empty((0, *shape), np.float32) for name, shape in shapes.items()}
         table = self._scores("predict", rows, ["--max-bad-rows=0"])
         outputs = {}
-        for output in self.info["job"]["model"]["module"]["outputs"]:
-            shape = output.get("shape") or []
-            values = table[output["name"]].combine_chunks()
-            flat = values.flatten() if shape else values
-            outputs[output["name"]] = np.array(flat, np.float32).reshape(table.num_rows, *shape)
+        for name, shape in shapes.items():
+            values = table[name].combine_chunks()
+            outputs[name] = np.array(values.flatten() if shape else values, np.float32).reshape(len(table), *shape)
         return outputs
 
     def predict_proba(self, rows: Any) -> NDArray[np.float64]:
@@ -532,6 +533,7 @@ class Model:
 
         With `html`, also draw them into that file. A plain linear model is drawn too, but has no ranking.
         """
+        self._check_no_code("effects")
         flags = [] if html is None else [f"--html={Path(html).absolute()}"]
         return list(self._show(*flags).get("effects", []))
 

@@ -95,9 +95,10 @@ def _set_tensors(module: Any, tables: list[str], saved: dict[str, NDArray[np.flo
     """Give a new module its trained values. Its tensors stay the same objects, so tied ones stay tied."""
     import torch
 
-    own = dict(module.named_parameters()) | dict(module.named_buffers())
+    own = dict(module.named_parameters(remove_duplicate=False)) | dict(module.named_buffers(remove_duplicate=False))
     rows = {f"{table}.weight" for table in tables}
-    lacking = [name for name, tensor in module.named_parameters() if tensor.requires_grad and name not in saved]
+    found = {id(own[name]) for name in saved if name in own}
+    lacking = [name for name, tensor in own.items() if tensor.requires_grad and id(tensor) not in found]
     if lacking:
         raise _other_module(f"it has the parameter {lacking[0]}, which the saved model lacks")
     for name, array in saved.items():

@@ -53,6 +53,7 @@ def test_predict_equals_the_loaded_module(run, loaded):
     assert {name: values.shape for name, values in predicted.items()} == {"score": (150,), "grid": (150, 2, 3)}
     for name, values in own.items():
         np.testing.assert_allclose(predicted[name], values, rtol=0, atol=1e-5)
+    assert model.predict(NEW[:0])["grid"].shape == (0, 2, 3)
     frame = model.predict_table(NEW, keep="number")
     assert frame["number"].equals(NEW["number"])
     np.testing.assert_allclose(frame["score"], own["score"], rtol=0, atol=1e-5)
@@ -156,7 +157,8 @@ def test_what_does_not_apply(run):
     for method in (model.predict_proba, model.predict_interval, model.transform, model.features, model.recommend):
         with pytest.raises(parley.InputError, match="custom"):
             method(NEW)
-    for method in (model.to_sql, model.to_onnx, model.to_lightgbm, model.arrays, model.topics, model.summary):
+    exports = model.to_sql, model.to_onnx, model.to_lightgbm, model.arrays
+    for method in (*exports, model.topics, model.summary, model.effects):
         with pytest.raises(parley.InputError, match="custom"):
             method()
     with pytest.raises(parley.InputError, match=r"use parley\.train"):
