@@ -13,6 +13,8 @@ from parley._job import Job
 def resolved(command, tmp_path):
     """Return the section `model` as the command understands it, if it is given in a dict or overrides a job file."""
     Path("rows.csv").write_text("a,b\n1,2\n")
+    for name in ("net.py", "parts.py", "program"):
+        Path(name).touch()
     Path("jobs").mkdir()
     Path("jobs/job.yaml").write_text("data: ../rows.csv\nmodel: custom\noutput: out\n")
 
