@@ -43,7 +43,8 @@ const startFactor = 5
 type Options struct {
 	// Most returns how many processes may run now. The limit is 1 if it is nil or returns less.
 	Most func() int
-	// Print gets what the processes print, one line at a time. Lines of a flood are left out. It may be nil.
+	// Print gets what the processes print, one line at a time. Lines of a flood are left out. It also gets a line when
+	// a process is replaced in the middle of its work. It may be nil.
 	Print func(line string)
 	// Started is called for each new process before its first use. It may be nil.
 	Started func(ctx context.Context, p *Process) error

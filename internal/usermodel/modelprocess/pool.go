@@ -67,6 +67,7 @@ func (p *Pool) Do(ctx context.Context, use func(*Process) error) error {
 		if deaths == triesOfDeaths || hangs == triesOfHangs {
 			return lost.after(deaths + hangs)
 		}
+		p.print("(its process " + lost.how + ", and another one takes over)")
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -105,10 +106,15 @@ func TestLostProcessIsReplaced(t *testing.T) {
 			started.Add(1)
 			return nil
 		}
-		pool := poolOf(t, Program{Command: command, Tables: tables, Timeout: 500 * time.Millisecond}, Options{Started: count})
+		var out printed
+		program := Program{Command: command, Tables: tables, Timeout: 500 * time.Millisecond}
+		pool := poolOf(t, program, Options{Started: count, Print: out.add})
 		pids, err := trainOnce(t.Context(), pool)
 		if err != nil || len(pids) != 2 || isRunning(pids[0]) || started.Load() != 2 {
 			t.Errorf("%s: got %v with the processes %v, and %d calls of Started", fault, err, pids, started.Load())
+		}
+		if !strings.Contains(strings.Join(out.all(), "\n"), "another one takes over") {
+			t.Errorf("%s: the log has %q", fault, out.all())
 		}
 	}
 }

@@ -125,6 +125,8 @@ func TestMemoryIsCountedAndLimited(t *testing.T) {
 // startChild is a script that leaves a child running, which has all the pipes, and prints its id.
 const startChild = "sleep 60 & echo $!"
 
+func isNumber(line string) bool { return strings.Trim(line, "0123456789") == "" }
+
 func TestChildrenEndWithTheProcess(t *testing.T) {
 	for _, arguments := range [][]string{nil, {"-fault=exit"}} {
 		var out printed
@@ -134,7 +136,7 @@ func TestChildrenEndWithTheProcess(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 		pool.Close()
-		child, err := strconv.Atoi(out.all()[0])
+		child, err := strconv.Atoi(out.all()[slices.IndexFunc(out.all(), isNumber)])
 		must(t, err)
 		eventually(t, "the child has ended", func() bool { return !isRunning(child) })
 	}
