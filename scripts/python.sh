@@ -57,6 +57,8 @@ if [[ $parts == *lint* ]]; then
 		MYPYPATH=experiments/sharding "$venv/bin/mypy" "experiments/$experiment" || failed=1
 	done
 	MYPYPATH=experiments/sharding:experiments/als "$venv/bin/mypy" experiments/speedup || failed=1
+	MYPYPATH=experiments/sharding:experiments/als:experiments/speedup \
+		"$venv/bin/mypy" --allow-subclassing-any experiments/custom || failed=1
 	MYPYPATH=python:experiments/sharding:experiments/gam "$venv/bin/mypy" experiments/gbdt || failed=1
 	MYPYPATH=experiments/sharding:experiments/gam:experiments/gbdt "$venv/bin/mypy" experiments/choice || failed=1
 	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/linear/passes*.py || failed=1

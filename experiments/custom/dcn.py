@@ -9,7 +9,7 @@ WIDTH, CROSS_RANK, SPREAD = 16, 64, 0.01
 
 
 class DCN(nn.Module):
-    """Has a table for each categorical column, three low-rank cross layers and two hidden layers: 0.3 million dense weights."""
+    """Has a table for each categorical column, 3 low-rank cross layers and 2 hidden layers: 0.3M dense weights."""
 
     def __init__(self, rows: dict[str, int] | None = None, width: int = WIDTH) -> None:
         """Makes tables with the given numbers of rows. Parley sizes them itself."""

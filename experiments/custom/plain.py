@@ -1,4 +1,4 @@
-"""Trains the DCN in plain PyTorch, with SparseAdam on tensors in memory: alone, or as a rank of DistributedDataParallel.
+"""Trains the DCN in plain PyTorch, with SparseAdam on tensors in memory: alone, or with DistributedDataParallel.
 
 Each rank is a process that runs this file. Encoding the rows is not timed, and neither is loading them.
 """
