@@ -180,7 +180,7 @@ func (f *scoreFlags) scoreHere(c *cobra.Command, scorer *predict.Scorer, out *sc
 func (f *scoreFlags) write(ctx context.Context, d *offline.Dataset, scorer *predict.Scorer, out *scoring.Output) (*scoring.Result, error) {
 	switch {
 	case f.writesToPipe():
-		return scoring.Write(ctx, d, scorer, f.Options, f.writeStream)
+		return scoring.Write(ctx, d, scorer, f.Options, func(write func(io.Writer) error) error { return f.writeStream(scorer, write) })
 	case !f.Directory:
 		return scoring.Write(ctx, d, scorer, f.Options, func(write func(io.Writer) error) error { return out.WriteFile(ctx, write) })
 	}
@@ -193,7 +193,7 @@ func (f *scoreFlags) write(ctx context.Context, d *offline.Dataset, scorer *pred
 
 // writeStream writes to standard output or a device. A table of predictions goes to a temporary file first, since it may
 // be written twice. So does a matrix, whose header must not announce rows that never come.
-func (f *scoreFlags) writeStream(write func(io.Writer) error) (err error) {
+func (f *scoreFlags) writeStream(scorer *predict.Scorer, write func(io.Writer) error) (err error) {
 	to := os.Stdout
 	if f.Format != scoring.Lines && f.Recommend == nil {
 		spool, err := os.CreateTemp("", "parley-output-*")
@@ -204,6 +204,7 @@ func (f *scoreFlags) writeStream(write func(io.Writer) error) (err error) {
 		if err := cmp.Or(os.Remove(spool.Name()), write(spool)); err != nil {
 			return err
 		}
+		scorer.Close() // now, since a reader such as head ends this process by SIGPIPE
 		write = func(w io.Writer) error {
 			_, err := io.Copy(w, io.NewSectionReader(spool, 0, 1<<62))
 			return err
