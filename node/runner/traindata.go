@@ -153,7 +153,7 @@ func (r *run) earlierDraft(ctx context.Context, file string, saved []byte, given
 	}
 	earlier := r.ofEarlierRelease(ctx, given.Output)
 	drafted, err := job.Load(file, nil, r.storage.FormatDetector(ctx))
-	if earlier == nil || err != nil {
+	if earlier == nil || err != nil || drafted.Model.About().RunsCode { // no draft has code, so such a file is not one
 		return nil
 	}
 	j, _, err := job.LoadDraft(text, append(flags, overrides...), r.storage.FormatDetector(ctx))

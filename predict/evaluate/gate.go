@@ -54,6 +54,9 @@ func (g Gate) Compare(ctx context.Context) (*artifact.Comparison, error) {
 	r, err := g.evaluate(ctx, against)
 	if against != nil && param.KindOf(err) == param.Invalid {
 		c.Incomparable = strings.TrimPrefix(err.Error(), prefixOf[1])
+		if against.Output == predict.Named { // a traceback may follow, which parley evaluate shows
+			c.Incomparable, _, _ = strings.Cut(c.Incomparable, "\n")
+		}
 		c.Warnings = append(c.Warnings, param.Warningf(NotCompared, "the model was not compared with version %d: %s",
 			g.Version, c.Incomparable))
 		r, err = g.evaluate(ctx, nil)
