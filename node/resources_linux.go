@@ -39,7 +39,7 @@ func processorTime() time.Duration {
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &r) != nil {
 		return -1
 	}
-	return time.Duration(r.Utime.Nano() + r.Stime.Nano()) + modelprocess.ProcessorTime()
+	return time.Duration(r.Utime.Nano()+r.Stime.Nano()) + modelprocess.ProcessorTime()
 }
 
 // machineIdle returns the summed idle time of the cores on which the process may run, or 0 if it is unknown.
