@@ -67,7 +67,7 @@ func (p *Program) startError(err error) error {
 	}
 	if p.TorchFile != "" {
 		return param.Errorf(param.Invalid, "cannot run %s: %w; install Python with PyTorch (pip install torch) on every node, "+
-			"or name an interpreter that has it in model.python", p.python(), err)
+			"or name an interpreter that has it in model.python or in the variable PARLEY_PYTHON", p.python(), err)
 	}
 	name := p.Command[0]
 	if inDir, err := filepath.Rel(p.Dir, name); err == nil && filepath.IsLocal(inDir) {

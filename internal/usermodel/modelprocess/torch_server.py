@@ -708,7 +708,7 @@ def main() -> None:
     if TORCH_ERROR:
         text = (
             f"{sys.executable} cannot import torch ({TORCH_ERROR}): install PyTorch for it on every node "
-            "(pip install torch), or name an interpreter that has it in model.python"
+            "(pip install torch), or name an interpreter that has it in model.python or in the variable PARLEY_PYTHON"
         )
         send({"type": "error", "error": text}, [])
         read_header()
