@@ -65,15 +65,11 @@ def describe(report: dict[str, Any]) -> str:
 
 def one_core(o: Options, directory: Path) -> None:
     seconds, report = speedup.train_alone(o.parley, write_job(o, directory, workers=1))
-    print(
-        f"Parley: {seconds:.1f} processor seconds for the whole command, {o.rows / seconds:.0f} rows/s, {describe(report)}"
-    )
+    print(f"Parley's whole command: {seconds:.1f} processor seconds, {o.rows / seconds:.0f} rows/s, {describe(report)}")
     print(f"  seconds by phase: {report['seconds']}", flush=True)
     lines = subprocess.check_output([*write_order(o, directory, ranks=1), "0"], text=True).splitlines()
     loop = json.loads(lines[1])["processor"]
-    print(
-        f"PyTorch: {loop:.1f} processor seconds for the loop, {o.rows / loop:.0f} rows/s, test loss {float(lines[2]):.4f}"
-    )
+    print(f"PyTorch's loop: {loop:.1f} processor seconds, {o.rows / loop:.0f} rows/s, test loss {float(lines[2]):.4f}")
     print(f"Parley's rows per second over PyTorch's: {loop / seconds:.2f}")
 
 

@@ -68,36 +68,3 @@ func (e *ModelError) Error() string { return e.Message }
 func modelErrorf(format string, args ...any) error {
 	return &param.Error{Kind: param.Invalid, Err: &ModelError{Message: fmt.Sprintf(format, args...)}}
 }
-
-// A death may be caused from outside, as by an operator or the kernel, so it gets more tries than a hang, of which each
-// costs the whole timeout.
-const (
-	triesOfDeaths = 3
-	triesOfHangs  = 2
-)
-
-// lostError says that a process has died or hung. Another process may succeed.
-type lostError struct {
-	hung   bool
-	how    string // such as "exited with status 3"
-	advice string // may be empty
-	output string // the last lines that it has printed
-}
-
-func (e *lostError) Error() string { return e.describe("") }
-
-// after returns the error with which a Pool gives up.
-func (e *lostError) after(tries int) error {
-	return param.Errorf(param.Invalid, "%s", e.describe(fmt.Sprintf(" (tried %d times)", tries)))
-}
-
-func (e *lostError) describe(tries string) string {
-	text := "the model's process " + e.how + tries
-	if e.advice != "" {
-		text += ": " + e.advice
-	}
-	if e.output != "" {
-		text += "\nIts last output:\n" + e.output
-	}
-	return text
-}

@@ -22,6 +22,7 @@ type Pool struct {
 	printing   sync.Mutex // serializes Options.Print
 	bytes      atomic.Int64
 	count      atomic.Int64
+	series     lossSeries
 
 	mu struct {
 		sync.Mutex
@@ -52,20 +53,20 @@ func NewPool(program Program, options Options) *Pool {
 // If the process dies or hangs, use is called again with another one. After some tries the error is param.Invalid, and
 // says how the process has ended. An exception of the model is not tried again.
 func (p *Pool) Do(ctx context.Context, use func(*Process) error) error {
-	var deaths, hangs int
+	var ofBatch losses
 	for {
 		err := p.try(ctx, use)
 		lost, isLost := errors.AsType[*lostError](err)
-		switch {
-		case !isLost:
+		if !isLost {
+			p.series.finishBatch()
 			return err
-		case lost.hung:
-			hangs++
-		default:
-			deaths++
 		}
-		if deaths == triesOfDeaths || hangs == triesOfHangs {
-			return lost.after(deaths + hangs)
+		ofBatch.add(lost)
+		switch series := p.series.add(lost); {
+		case ofBatch.reach(limitOfBatch, 1):
+			return lost.after("tried %d times", ofBatch)
+		case series.reach(limitOfSeries, p.most()):
+			return lost.after("%d processes were lost in close succession", series)
 		}
 		p.print("(its process " + lost.how + ", and another one takes over)")
 	}
@@ -147,12 +148,17 @@ func (p *Pool) release(process *Process) {
 	})
 }
 
+// most returns how many processes may run. It must be called without the lock.
+func (p *Pool) most() int {
+	if p.options.Most == nil {
+		return 1
+	}
+	return max(1, p.options.Most())
+}
+
 // update calls change under the lock. It then lends, stops and starts processes as the new state requires.
 func (p *Pool) update(change func(most int)) {
-	most := 1
-	if p.options.Most != nil {
-		most = max(1, p.options.Most())
-	}
+	most := p.most()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.idle = slices.DeleteFunc(p.mu.idle, (*Process).hasEnded)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -138,6 +139,20 @@ func TestHangsEndWithAnError(t *testing.T) {
 	program = Program{Command: []string{"sleep", "60"}, Timeout: 20 * time.Millisecond}
 	_, err = trainOnce(t.Context(), poolOf(t, program, Options{}))
 	wantInvalid(t, err, "did not start within 100ms", "model.timeout")
+}
+
+// Each process computes one batch, and is lost in its second. So no batch fails twice, but hardly any progress is made.
+func TestRecurringLossesEndWithAnError(t *testing.T) {
+	t.Parallel()
+	for fault, want := range map[string]int{"exit": 10, "hang": 3} {
+		program := Program{Command: testmodel.Command("-fault="+fault, "-from=2"), Tables: tables, Timeout: time.Second}
+		pool, batches := poolOf(t, program, Options{}), 0
+		var err error
+		for ; err == nil && batches < 20; batches++ {
+			_, err = trainOnce(t.Context(), pool)
+		}
+		wantInvalid(t, err, strconv.Itoa(want)+" processes were lost")
+	}
 }
 
 func TestDeathWhileIdleCostsNoTry(t *testing.T) {
