@@ -42,7 +42,7 @@ func (s *Session) provideCode(ctx context.Context, j *job.Job) (u job.Upload, er
 		return u, err
 	}
 	u.Path = artifact.CodeFile
-	u.Name, err = s.upload(ctx, dir, []string{file})
+	u.Name, err = s.upload(ctx, file, []string{file})
 	if param.KindOf(err) == param.Full { // the nodes check that their files are the same
 		s.observer.Warn(fmt.Sprintf("the nodes read %s themselves, so do not change it while the job runs. "+
 			"It cannot be uploaded, because %v", files[0], err))

@@ -2,6 +2,7 @@ package process
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -219,6 +220,23 @@ func checkHashThroughFaults(p customPlace) {
 	}
 	finish(p.start(slices.Concat([]string{"train", "job.yaml", "output=resumed", "--resume"}, keys)...))
 	check("resumed")
+}
+
+// The hosts have Python with PyTorch, but neither Parley, nor the module, nor the data.
+func TestTorchModuleOnSSHHosts(t *testing.T) {
+	longTest(t)
+	local := newTorchPlace(t)
+	if err := exec.Command("unshare", "-rm", "true").Run(); err != nil {
+		t.Skipf("mount namespaces are not available: %v", err)
+	}
+	h := startSSHD(t)(t)
+	for _, name := range []string{"job.yaml", "model.py", "data.jsonl"} {
+		h.write(name, local.read(name))
+	}
+	h.ends(h.start("train", "job.yaml", "run.epochs=1", "--hosts", "blind1,blind2"), exitDone, "uploaded code.zip")
+	if got, want := h.report("run").ModelSHA256, local.train("run", "run.epochs=1").ModelSHA256; got != want {
+		t.Errorf("hash %s, want %s", got, want)
+	}
 }
 
 func TestOtherInstructionSetIsReported(t *testing.T) {
