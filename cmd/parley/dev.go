@@ -33,7 +33,7 @@ import (
 type devOptions struct {
 	nodes, coordinators int
 	bind, http          string
-	secure              bool
+	secure, exec        bool
 }
 
 func devCommand() *cobra.Command {
@@ -58,6 +58,7 @@ to start.`,
 	c.Flags().StringVar(&o.bind, "bind", defaultCluster, "address of the first agent; the others use free ports")
 	c.Flags().StringVar(&o.http, "http", "127.0.0.1:0", "address of the web UI and the HTTP API; port 0 picks a free one")
 	c.Flags().BoolVar(&o.secure, "secure", false, "enable TLS and authentication, as on a cluster of several machines")
+	c.Flags().BoolVar(&o.exec, "allow-exec", false, "allow jobs that run code: custom models, and data from exec:COMMAND. Without --secure, every user of this machine can then run any command as this user")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if o.nodes < 1 || o.nodes > 64 {
 			return exit.Usagef("--nodes must be between 1 and 64")
@@ -93,6 +94,9 @@ func (o *devOptions) agent(i int, join string) []string {
 	}
 	if o.secure {
 		args = append(args, "--secure")
+	}
+	if o.exec {
+		args = append(args, "--allow-exec")
 	}
 	return args
 }

@@ -58,26 +58,22 @@ func (p *Plan) sectionLoads() (loads []sectionLoad) {
 // width returns the keys that go together: those of a table's row, or one.
 func (l *sectionLoad) width() int { return max(1, l.Width) }
 
-// cutSections divides the keys of a user's model into n ranges, or into more if its sections need that. No range spans two
-// sections. Each further range goes to the section whose ranges have the most traffic.
+// cutSections divides the keys of a user's model into ranges, of which none spans two sections. n is usually the number of
+// servers, to which consecutive ranges are dealt out. So a section is cut into a multiple of n ranges, which gives every
+// server the same share of the tables' memory and of the dense traffic. Only a small section with little traffic gets
+// fewer, since every range costs two messages for each worker and round.
 func (p *Plan) cutSections(n int) (ranges []Range) {
-	loads := p.sectionLoads()
+	const leastTraffic = 1 << 11 // the keys that are worth a message
+	loads, mostTraffic := p.sectionLoads(), 0.0
 	for _, l := range loads {
-		n -= l.ranges
+		mostTraffic = max(mostTraffic, l.traffic)
 	}
-	for ; n > 0; n-- {
-		var busiest *sectionLoad
-		for i := range loads {
-			l := &loads[i]
-			divisible := l.traffic > 0 && l.ranges < l.Keys()/l.width()
-			if divisible && (busiest == nil || l.traffic/float64(l.ranges) > busiest.traffic/float64(busiest.ranges)) {
-				busiest = l
-			}
+	for i := range loads {
+		l, even := &loads[i], (loads[i].ranges+n-1)/n*n
+		if l.ranges == 1 && l.traffic < mostTraffic {
+			even = min(even, max(1, int(l.traffic/leastTraffic)))
 		}
-		if busiest == nil {
-			break
-		}
-		busiest.ranges++
+		l.ranges = min(even, l.Keys()/l.width())
 	}
 	first := param.Key(0)
 	for _, l := range loads {

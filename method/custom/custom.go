@@ -32,7 +32,7 @@ func (Hooks) Shape(j *job.Job, train *plan.Manifest) (*job.Job, []choice.Decisio
 		return j, nil
 	}
 	module := train.Module()
-	return j.WithModule(module, train.Program.CodeSHA256), describeTables(module)
+	return j.WithModule(module, train.Program.CodeSHA256), append(describeTables(module), describeAbsentColumns(module)...)
 }
 
 // Defaults chooses the rounds as for Parley's own networks.

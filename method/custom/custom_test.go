@@ -169,6 +169,28 @@ func TestRangesFollowTheSections(t *testing.T) {
 	}
 }
 
+func TestEveryServerGetsAnEqualShareOfLargeSections(t *testing.T) {
+	const servers = 8
+	m := &usermodel.Module{
+		Tables: []usermodel.Table{{Name: "item", Width: 64}},
+		Tensors: []usermodel.Tensor{
+			{Name: "weight", Shape: []int64{1000, 1000}, Role: usermodel.Parameter},
+			{Name: "mean", Shape: []int64{100}, Role: usermodel.Buffer},
+		},
+		Encoding: &usermodel.Encoding{
+			Inputs:       []usermodel.Input{{Type: usermodel.ID}},
+			Dictionaries: []usermodel.Dictionary{{Tables: []string{"item"}, IDs: 3_700_000}},
+		},
+	}
+	byWidth := map[int]int{}
+	for _, r := range planOf(t, m, servers).Ranges {
+		byWidth[r.Width]++
+	}
+	if byWidth[64] != 4*servers || byWidth[1] != servers+1 {
+		t.Errorf("the table has %d ranges, and the dense tensors have %d", byWidth[64], byWidth[1])
+	}
+}
+
 func TestTablesStartWithTheSpreadOfTheModule(t *testing.T) {
 	const width, ids = 4, 5000
 	m := &usermodel.Module{

@@ -105,3 +105,14 @@ func describeTables(module *usermodel.Module) []choice.Decision {
 	return []choice.Decision{choice.Decide("model.tables", display.Abbreviate(sizes, mostNamed),
 		"the rows are drawn with the spread of the model's initial weights, whose values are discarded")}
 }
+
+// describeAbsentColumns tells the user of optional arguments that have no column, since that may be a misspelling.
+func describeAbsentColumns(module *usermodel.Module) (decisions []choice.Decision) {
+	for _, a := range module.Arguments {
+		isRead := func(in usermodel.Input) bool { return in.Name == a.Name }
+		if module.Encoding != nil && !slices.ContainsFunc(module.Encoding.Inputs, isRead) {
+			decisions = append(decisions, choice.Decide(a.Name, "absent", "the data has no such column, so the argument keeps its default"))
+		}
+	}
+	return decisions
+}

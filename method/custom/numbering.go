@@ -139,7 +139,8 @@ func dependsOnNumbering(tables []string, effect string) error {
 	return param.Errorf(param.Invalid, "model.tables.%s: the model depends on how the ids of %s are numbered: under another "+
 		"numbering, %s. Each batch has only its own rows of a table, so ids may only be looked up in it, or compared with 0 or "+
 		"with each other. A tied output layer, log_q[id] or id %% 10 would train wrongly: leave %[2]s out of model.tables. "+
-		"If the ids index another embedding too, or another column indexes this one, add that to model.tables instead",
+		"If the ids index another embedding too, or another column indexes this one, add that to model.tables instead. "+
+		"For a penalty on the whole table, use model.l2",
 		tables[0], names, effect)
 }
 

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"parley/internal/job"
@@ -164,8 +165,40 @@ func (p *probeBatch) run(ctx context.Context, process *modelprocess.Process, fou
 	if err := p.checkNumbering(ctx, process, first, second); err != nil {
 		return err
 	}
-	found.Probe.Outputs, err = p.rowOutputs(ctx, process, first.outputs)
+	if found.Probe.Outputs, err = p.rowOutputs(ctx, process, first.outputs); err != nil {
+		return err
+	}
+	isSum, err := p.sumsItsLoss(ctx, process)
+	if isSum {
+		found.Warnings = append(found.Warnings, param.Warningf("summed_loss", "the model's loss is a sum over the batch, but "+
+			"Parley takes it for a mean, so the reported loss and the size of the gradients depend on the batch size: "+
+			"return the mean"))
+	}
 	return err
+}
+
+// sumsItsLoss reports whether three copies of some rows have three times their loss. Two copies would not tell, since a
+// softmax over a batch of four rows has twice the loss of one over two.
+func (p *probeBatch) sumsItsLoss(ctx context.Context, process *modelprocess.Process) (bool, error) {
+	const copies, tolerance = 3, 0.05
+	some := p.batch.starts[:max(2, p.batch.rows/copies)]
+	var losses []float64
+	for _, starts := range [][]uint32{some, slices.Repeat(some, copies)} {
+		var b modelBatch
+		b.set(p.module.Encoding, p.rows.Values, starts)
+		request := b.request(p.module.Encoding, modelprocess.Loss, probeSeed)
+		request.Tables = p.initialRows(&b)
+		var result modelprocess.Result
+		err := process.Compute(ctx, request, &result)
+		if _, refuses := errors.AsType[*modelprocess.ModelError](err); refuses { // it may need more rows, or distinct ones
+			return false, nil
+		}
+		if err != nil {
+			return false, err
+		}
+		losses = append(losses, result.Loss)
+	}
+	return math.Abs(losses[1]/losses[0]-copies) < tolerance, nil
 }
 
 func (p *probeBatch) hasFiniteGradients(result *modelprocess.Result) bool {

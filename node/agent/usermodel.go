@@ -40,7 +40,7 @@ func (u *userModel) open(j *job.Job) (*custom.Runner, error) {
 	config := &u.agent.config
 	if !config.Exec {
 		return nil, param.Errorf(param.Invalid, "model.kind %s runs your code, which this node does not allow: "+
-			"start its agent with --allow-exec, or train without --cluster", j.Model.Kind)
+			"start its agent, or parley dev, with --allow-exec, or train without --cluster", j.Model.Kind)
 	}
 	archive, err := u.agent.codeOf(u.ctx, &j.Model, j.Uploads.Inputs[job.CodeKey])
 	if err != nil {

@@ -79,11 +79,20 @@ func (t *batchTask) addComparison(r *Result, sums *batchSums) {
 	if sharesFiles(t.data[1], &own.Job.Data) {
 		r.Warnings = append(r.Warnings, artifact.WarnOfTrainingRows(otherModel))
 	}
-	// Whether two programs compute the same loss cannot be decided, but with other labels they hardly do.
+	// Whether two programs compute the same loss cannot be decided. With other labels they hardly do, and a mere factor
+	// or temperature in other code would let an untrained model win.
 	if a, b := labelsOf(own), labelsOf(other); a != b {
 		r.Warnings = append(r.Warnings, param.Warningf("unlike_metrics", "the loss of the model reads %s, and that of the "+
 			"other one %s, so their difference means nothing unless both measure the same", a, b))
+	} else if !hasSameCode(own.Stored, other.Stored) {
+		r.Warnings = append(r.Warnings, param.Warningf("unlike_metrics", "the two models have different code, and each has "+
+			"computed its own loss. Their difference means nothing if the edit has changed the loss, as by a factor, a "+
+			"temperature or a penalty: compare their predictions then"))
 	}
+}
+
+func hasSameCode(a, b *artifact.Model) bool {
+	return a.Files[artifact.CodeFile] == b.Files[artifact.CodeFile] && slices.Equal(a.EntryPoint, b.EntryPoint)
 }
 
 // labelsOf names the columns that only the loss of a model reads.

@@ -116,6 +116,10 @@ def _set_tensors(module: Any, tables: list[str], saved: dict[str, NDArray[np.flo
     for table in tables:
         layer = module.get_submodule(table)
         layer.num_embeddings = len(layer.weight)
+    # Training rescales the rows of an embedding with max_norm at each lookup, but the servers keep them unscaled.
+    for layer in module.modules():
+        if isinstance(layer, (torch.nn.Embedding, torch.nn.EmbeddingBag)) and layer.max_norm is not None:
+            layer.weight.data.renorm_(layer.norm_type, 0, layer.max_norm)
 
 
 def _other_module(difference: str) -> ParleyError:

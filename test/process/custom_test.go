@@ -298,6 +298,18 @@ func TestCustomModelSurvivesAccidents(t *testing.T) {
 	}
 }
 
+func TestSummedLossIsReported(t *testing.T) {
+	longTest(t)
+	p := newTorchPlace(t)
+	if r := p.train("mean", "run.epochs=1"); len(r.Warnings) > 0 {
+		t.Errorf("a mean loss has the warnings %v", r.Warnings)
+	}
+	p.write("model.py", strings.Replace(p.read("model.py"), ", click)\n", ", click, reduction='sum')\n", 1))
+	if r := p.train("sum", "run.epochs=1"); !hasWarning(r, "summed_loss") {
+		t.Errorf("the warnings are %v", r.Warnings)
+	}
+}
+
 func TestModelThatComputesWithIDsIsRefused(t *testing.T) {
 	p := newCustomPlace(t, "-use-id")
 	if o := p.run("train", "job.yaml"); o.code != exitUsage || !strings.Contains(o.stderr, "model.tables.item: the model depends on how") {

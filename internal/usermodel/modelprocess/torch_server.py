@@ -382,6 +382,8 @@ class Table:
         self.description = {"name": name, "width": weight.shape[1], "mean": mean, "spread": spread, "padded": padded}
         # A batch has only rows that it uses, so a dense gradient is the smaller one.
         self.layer.sparse = False
+        # Each batch has a new weight, which must get the hooks of the module's own.
+        self.gradient_hooks = list((weight._backward_hooks or {}).values())
 
     def check(self, module: torch.nn.Module, weight: torch.Tensor | None) -> None:
         name = self.name
@@ -408,8 +410,25 @@ class Table:
 
     def load(self, rows: torch.Tensor) -> None:
         self.weight = torch.nn.Parameter(rows)
+        for hook in self.gradient_hooks:
+            self.weight.register_hook(hook)
         self.layer._parameters["weight"] = self.weight
         self.layer.num_embeddings = rows.shape[0]
+
+
+def limited_weights(module: torch.nn.Module) -> set[int]:
+    """Returns the ids of the weights of embeddings with max_norm. Their rows are rescaled in place by each lookup."""
+    layers = [m for m in module.modules() if isinstance(m, (torch.nn.Embedding, torch.nn.EmbeddingBag))]
+    return {id(layer.weight) for layer in layers if layer.max_norm is not None}
+
+
+def check_parameter(name: str, now: object, parameter: torch.Tensor, received: torch.Tensor) -> None:
+    """Fails if a batch has changed a trained parameter. Only its gradient is sent, so the change would be lost."""
+    if now is not parameter or not torch.equal(parameter.data, received):
+        raise UsageError(
+            f"a batch has changed the parameter {name} itself, but only Parley's optimizer can do that: compute with a "
+            "changed copy, such as w.clamp(-1, 1) or normalize(w), and set initial values in __init__"
+        )
 
 
 def shares_memory(a: torch.Tensor, b: torch.Tensor) -> bool:
@@ -568,6 +587,13 @@ class Model:
         self.tensors = {d.name: d for d in dense if d.role is not None}
         self.constants = [d for d in dense if d.is_constant]
         self.variables = [d for d in dense if not d.is_constant]
+        self.limited = limited_weights(self.module)
+        self.empty_buffers = [
+            (f"{prefix}.{key}" if prefix else key, layer._buffers, key)
+            for prefix, layer in self.module.named_modules()
+            for key, value in layer._buffers.items()
+            if value is None and key not in layer._non_persistent_buffers_set
+        ]
         self.training: bool | None = None
         self.batches = {False: 0, True: 0}  # by the mode
 
@@ -670,14 +696,31 @@ class Model:
             for name in self.loss.columns
             if name in inputs
         }
+        rows = {name: table.weight.detach().clone() for name, table in self.tables.items() if training}
         loss = self.module.loss(self.call_forward(inputs), **columns)
         self.check_loss(loss, training)
         arrays = [("loss", loss.detach().double().reshape(()).resolve_neg())]
         if training:
             loss.backward()
+            self.check_state(rows)
             arrays += [("table/" + name, gradient_of(table.weight)) for name, table in self.tables.items()]
             arrays += [("tensor/" + dense.name, dense.result()) for dense in self.variables]
         return arrays
+
+    def check_state(self, rows: dict[str, torch.Tensor]) -> None:
+        """Fails if a training batch has changed what no reply has. rows are those of the tables before the batch."""
+        for name, table in self.tables.items():
+            if table.layer.max_norm is None:
+                check_parameter(f"{name}.weight", table.layer.weight, table.weight, rows[name])
+        for dense in self.variables:
+            if dense.role == "parameter" and id(dense.tensor) not in self.limited:
+                check_parameter(dense.name, dense.holder.get(dense.key), dense.tensor, dense.received)
+        for name, holder, key in self.empty_buffers:
+            if holder.get(key) is not None:
+                raise UsageError(
+                    f"a batch has filled the buffer {name}, which began as None and so is not saved: register it with "
+                    "its final shape, or with persistent=False if it is only a cache"
+                )
 
     def check_loss(self, loss: object, training: bool) -> None:
         if not isinstance(loss, torch.Tensor):

@@ -189,8 +189,6 @@ class Batches(unittest.TestCase):
         def change(module: Any) -> None:
             module.mean = module.mean + 1
             module.count += 1
-            module.linear.weight.data.mul_(2)
-            module.linear.bias.data = module.linear.bias.data + 1
 
         model = changing(change, buffers={"mean": torch.zeros(1), "count": torch.tensor(0)})
         model.tensors["count"].received.fill_(4.9999)
@@ -203,6 +201,20 @@ class Batches(unittest.TestCase):
         vars(module)["loss"] = lambda out: module.center.add_(out.square().mean()).sum()
         model = start(lambda: module)
         self.assertEqual(answer(model), answer(model))
+
+    def test_table_keeps_its_hooks_and_its_rows(self) -> None:
+        def model_with(change: Callable[[Any], Any], **options: Any) -> Any:
+            item = nn.Embedding(2, 1, **options)
+            item.weight.register_hook(lambda gradient: 5 * gradient)
+            model = start(lambda: Base(item=item, forward=lambda x: (change(item), item(x))[1]), tables=["item"])
+            model.tables["item"].load(torch.full((2, 1), 2.0))
+            return model
+
+        ids = torch.tensor([1])
+        self.assertEqual(answer(model_with(id), x=ids)["table/item"], [[0], [5]])
+        self.assertAlmostEqual(answer(model_with(id, max_norm=1), x=ids)["loss"], 1, places=5)
+        scaling = model_with(lambda item: item.weight.data.mul_(2))
+        self.assertIn("the parameter item.weight", message_of(lambda: answer(scaling, x=ids)))
 
     def test_table_follows_the_batch(self) -> None:
         model = start(Base, "Failing", tables=["item"])
@@ -223,6 +235,9 @@ class Batches(unittest.TestCase):
             ("has changed key", changing(lambda m: m.key.data.mul_(2), key=frozen(100_000))),
             ("has changed key", changing(lambda m: setattr(m.key, "data", m.key + 1), key=frozen(2))),
             ("has changed seen", changing(lambda m: m.seen.add_(1), buffers={"seen": torch.arange(2)})),
+            ("the parameter linear.weight", changing(lambda m: m.linear.weight.data.clamp_(0, 0))),
+            ("the parameter linear.bias", changing(lambda m: setattr(m.linear.bias, "data", torch.ones(1)))),
+            ("began as None", changing(lambda m: setattr(m, "mean", X), buffers={"mean": None})),
             ("must keep its shape", changing(lambda m: setattr(m, "queue", X), buffers={"queue": X[0]})),
             ("such as its .mean()", with_loss(lambda out: out)),
             ("without .item()", with_loss(lambda out: out.mean().item())),
