@@ -514,6 +514,7 @@ func TestStopWideModel(t *testing.T) {
 		f.reach(4)
 		p := f.data.plan
 		p.Keys, p.Train.Columns, p.Train.Statistics = 1<<32, 1<<32-1, &scaling.Statistics{Rows: p.Train.Rows, Used: 1e9}
+		p.Layout.Columns = p.Train.Columns
 		f.Stop(f.now, "enough")
 		f.pass(c.writes)
 		if f.Phase() != Stopped {
