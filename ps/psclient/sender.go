@@ -86,8 +86,8 @@ func (o *frameSender) skipSent(r *wire.Request, push *exchange.Refs) {
 
 func (o *frameSender) encode(id uint64, r *exchange.Request) wire.Request {
 	encoding := o.link.client.config.Encoding
-	if slices.Contains(o.link.client.config.Exact, r.Range) {
-		encoding = wire.F32
+	if encoding == wire.F32 || slices.Contains(o.link.client.config.Exact, r.Range) {
+		encoding = wire.Masked
 	}
 	if !r.Push {
 		encoding = encoding.Pulled()

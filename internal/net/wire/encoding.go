@@ -21,6 +21,8 @@ const (
 	F16                  // 2: IEEE 754 binary16, with its subnormals; largest 65504
 	BF16                 // 2: the upper half of a float32
 	Int8                 // 1 + 4/256: -127 to 127 times the block's scale
+	// Masked is F32 without the zeros (masked.go). A Sender sends F32 in its place if that would save little.
+	Masked
 	encodings
 )
 
@@ -29,13 +31,19 @@ const block = 256
 
 var encodingNames = [...]string{"f32", "f16", "bf16", "int8"}
 
-// String returns the name by which a job asks for the encoding.
+// String returns the name of the encoding. A job can ask for all but Masked.
 func (e Encoding) String() string {
-	if e < encodings {
+	switch {
+	case e == Masked:
+		return "masked"
+	case e < Masked:
 		return encodingNames[e]
 	}
 	return "unknown"
 }
+
+// isExact reports whether values arrive with the bits that they had.
+func (e Encoding) isExact() bool { return e == F32 || e == Masked }
 
 // Pulled returns the encoding for pulls when pushes use e. That is e, except that Int8 becomes BF16: the parameters and
 // accumulators in a block differ by orders of magnitude, so they cannot share one scale.
@@ -55,7 +63,7 @@ func ParseEncoding(name string) (Encoding, error) {
 	return F32, param.Errorf(param.Invalid, "unknown wire encoding %q: use f32, f16, bf16 or int8", name)
 }
 
-// Size returns the bytes that n values take.
+// Size returns the bytes that n values take, which for Masked is an upper bound.
 func (e Encoding) Size(n int) int {
 	switch e {
 	case F16, BF16:

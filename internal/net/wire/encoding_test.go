@@ -153,7 +153,7 @@ func TestInt8(t *testing.T) {
 
 // TestRound: Round says what decode of encode gives.
 func TestRound(t *testing.T) {
-	for e := range encodings {
+	for e := range Masked {
 		for _, n := range []int{0, 1, 255, 256, 257, 1000} {
 			x := floats(n)
 			b, got, want := make([]byte, e.Size(n)), make([]float32, n), make([]float32, n)

@@ -68,6 +68,7 @@ func FuzzFrame(f *testing.F) {
 	f.Add(encoded(f, &Frame{Requests: small, Sender: s}))
 	f.Add(encoded(f, &Frame{Requests: []Request{{Offsets: random(1, 300, 1<<20)}, {Push: true, Encoding: Int8, Offsets: random(1, 300, 1<<20), Values: floats(300)}}, Sender: NewSender()}))
 	f.Add(encoded(f, &Frame{Replies: []Reply{{Values: floats(5)}, {Unknown: true}, {Refused: param.Errorf(param.Stale, "old")}}, Sender: s}))
+	f.Add(encoded(f, &Frame{Replies: []Reply{{Encoding: Masked, Values: sparseFloats(leastMasked+1, 0.1)}}, Sender: s}))
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		v := NewReceiver()

@@ -134,7 +134,7 @@ func newHold(b *Body) *BufferRef {
 // borrow returns in-process values as their encoding would round them, valid until Release. It does not copy if the
 // encoding is lossless and there is a lender.
 func (h *BufferRef) borrow(values []float32, e Encoding, lender ReleaseFunc) []float32 {
-	if e == F32 && lender != nil {
+	if e.isExact() && lender != nil {
 		h.lender = lender
 		return values
 	}

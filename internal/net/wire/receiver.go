@@ -140,6 +140,18 @@ func (v *Receiver) Request(f *Frame, r *Request) error {
 // values reads n values. They lie in the frame's memory if they can, else they
 // are unpacked beside it.
 func (f *Frame) values(e Encoding, n int) ([]float32, *BufferRef, error) {
+	if e == Masked {
+		values, err := f.maskedValues(n)
+		if err == nil {
+			_, err = f.next(-f.read & 7)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		h := newHold(f.body)
+		h.values = values
+		return values, h, nil
+	}
 	b, err := f.next(e.Size(n))
 	if err != nil {
 		return nil, nil, err

@@ -190,7 +190,10 @@ func (s *Sender) request(h []byte, r *Request) ([]byte, error) {
 			s.lists.add(named, nil)
 		}
 	}
-	return s.values(s.pad(h), r.Encoding, r.Values, r.Done), nil
+	if !r.Push { // its encoding is the one that it asks for
+		return s.values(s.pad(h), r.Encoding, r.Values, r.Done), nil
+	}
+	return s.maskOrAppend(s.pad(h), at+37, r.Values, r.Done), nil
 }
 
 // isRun reports whether a strictly ascending list has no gaps, which its ends tell.
@@ -243,7 +246,7 @@ func (s *Sender) reply(h []byte, r *Reply) []byte {
 	default:
 		b[10] = byte(r.Encoding)
 		le.PutUint32(b[12:], uint32(len(r.Values)))
-		return s.values(h, r.Encoding, r.Values, r.home())
+		return s.maskOrAppend(h, at+10, r.Values, r.home())
 	}
 	return h
 }
@@ -254,6 +257,21 @@ const (
 	statusRefused
 	statusUnknown
 )
+
+// maskOrAppend appends values in the encoding that h has at encodingAt. If that is Masked and they have too few zeros, it
+// changes it to F32.
+func (s *Sender) maskOrAppend(h []byte, encodingAt int, x []float32, home BufferOwner) []byte {
+	if Encoding(h[encodingAt]) == Masked {
+		if masked := maskValues(x); masked != nil {
+			home.Put(owned(x))
+			h = s.endSegment(h, x)
+			s.add(Segment{masked, &Buffers})
+			return s.pad(h)
+		}
+		h[encodingAt] = byte(F32)
+	}
+	return s.values(h, Encoding(h[encodingAt]), x, home)
+}
 
 // values appends values, padded to eight bytes.
 func (s *Sender) values(h []byte, e Encoding, x []float32, home BufferOwner) []byte {

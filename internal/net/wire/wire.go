@@ -6,7 +6,7 @@
 // psclient and psserver own them, and internal/net/rpc carries the frames between processes. Within one
 // process, frames are copied without encoding.
 //
-// Malformed input makes a Receiver return an error, and it allocates at most a small multiple of the
+// Malformed input makes a Receiver return an error, and it allocates at most a fixed multiple of the
 // bytes received.
 package wire
 
