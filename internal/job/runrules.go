@@ -40,9 +40,11 @@ func (j *Job) SparseCounts() bool {
 	return j.Model.About().Values == kind.TermCounts && j.Run.Rules >= 3 && !j.IsStream()
 }
 
-// MayHaveShortState reports whether the job's checkpoints may be from release 0.2.1 or earlier, and so lack the parts
-// of a range's state that were added later.
-func (j *Job) MayHaveShortState() bool { return j.Run.Rules < 3 }
+// MayHaveShortState reports whether the job's checkpoints may lack the parts of a range's state that were added later.
+// That is so for all of release 0.2.1 and earlier, and for those of nmf from before it extrapolated.
+func (j *Job) MayHaveShortState() bool {
+	return j.Run.Rules < 3 || j.Run.Rules < 14 && j.Method().Name == "hals"
+}
 
 // HasRoughTopics reports whether the job's saved nmf model finds a row's topic weights by coordinate descent alone.
 func (j *Job) HasRoughTopics() bool { return j.Run.Rules < 9 }

@@ -13,10 +13,11 @@ import (
 
 // This file is the servers' half of the migration in coordinator/migrate.go.
 
-// migrateSnapshot adapts a snapshot of release 0.2.1 or earlier to a range that continues at the given version.
+// migrateSnapshot adapts a snapshot of an earlier release (job.Job.MayHaveShortState) to a range that continues at the given version.
 func migrateSnapshot(s *ps.Snapshot, spec ps.Spec, version param.Version) {
 	// State that later releases added comes at the end of a range's state and starts at 0, so padding suffices. That
-	// covers the momentum for many workers, the clock of lazy L2, and the Hessian and the prior of nmf.
+	// covers the momentum for many workers, the clock of lazy L2, and the Hessian, the prior and the extrapolation
+	// of nmf.
 	pad := func(x []float32, n int) []float32 { return append(x, make([]float32, max(0, n-len(x)))...) }
 	if spec.FullBatch() != nil {
 		s.Memory = pad(s.Memory, len(ps.NewRange(spec).Snapshot().Memory))

@@ -2,7 +2,7 @@
 // solved by sweeps of coordinate descent (hierarchical alternating least squares; Cichocki and Phan, 2009).
 //
 // In each pass workers pull H, solve for their rows of W, and push XᵀW and WᵀW. From these sums each range updates its
-// columns of H. For n rows and m columns the objective is
+// columns of H, and moves them on in the direction of their change (extrapolate.go). For n rows and m columns the objective is
 //
 //	½‖X - WH‖² + m·(l1·‖W‖₁ + l2/2·‖W‖²) + n·(l1·‖H‖₁ + l2/2·‖H‖²)
 //
@@ -102,12 +102,13 @@ func (m Method) Worker(h *trainer.Host) trainer.FullBatch {
 	return &workers{Method: m, config: h.Config(), DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}}
 }
 
-// Bytes implements ps.FullBatch. A range has H, solver.spare, and WᵀW in four forms. A prior adds float64s of both sizes.
+// Bytes implements ps.FullBatch. A range has H, solver.spare, extrapolation.solved, and WᵀW in four forms. A prior adds
+// float64s of both sizes.
 func (m Method) Bytes(spec ps.Spec) int64 {
 	if m.updates() {
-		return 4*spec.FullBytes() + 5*m.gramBytes()
+		return 5*spec.FullBytes() + 5*m.gramBytes()
 	}
-	return 2*spec.FullBytes() + 4*m.gramBytes()
+	return 3*spec.FullBytes() + 4*m.gramBytes()
 }
 
 func (m Method) gramBytes() int64 { return 8 * int64(m.topics()*m.topics()) }

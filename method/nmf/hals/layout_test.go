@@ -11,7 +11,7 @@ import (
 )
 
 // TestLayout pins the order of the values in snapshots and handovers: H, the objective, and whether training has ended.
-// A snapshot also has the Hessian.
+// A snapshot also has the Hessian, and then the stride, the slow steps and the solution of the extrapolation.
 func TestLayout(t *testing.T) {
 	m := Method{Job: new(job.Job), Tail: 2, ChunkCount: 1}
 	m.Job.Model.Topics = 1
@@ -25,7 +25,8 @@ func TestLayout(t *testing.T) {
 	}
 	h := r.Handover()
 	got := slices.Concat(h.Undo.Values, h.Snapshot.State, h.Snapshot.Memory)
-	want := slices.Concat(linalg.AppendWords([]float32{2, 4}, []float64{8, 0}), linalg.AppendWords([]float32{2, 4, 7}, []float64{8, 1, 2}))
+	want := slices.Concat(linalg.AppendWords([]float32{2, 4}, []float64{8, 0}),
+		linalg.AppendWords([]float32{2, 4, 7}, []float64{8, 1, 2, 1, 0}), []float32{2, 4})
 	if !slices.Equal(got, want) {
 		t.Errorf("the previous and the current version are %v, want %v", got, want)
 	}

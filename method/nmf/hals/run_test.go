@@ -18,7 +18,7 @@ import (
 	"parley/trainer"
 )
 
-const testTopics, testPasses = 3, 4
+const testTopics, testPasses = 3, 8
 
 // testJob runs the real workers and ranges without a network.
 type testJob struct {

@@ -28,6 +28,8 @@ type solver struct {
 	sums    sums
 	prior   prior
 	hessian []float64 // the last pass's WᵀW + n·l2·I, which is saved for later updates
+
+	extrapolation extrapolation
 }
 
 // NewState implements ps.FullBatch. H starts with random numbers.
@@ -35,6 +37,7 @@ func (m Method) NewState(spec ps.Spec) ps.State {
 	n := int(min(spec.Span.Hi, m.Tail) - spec.Span.Lo)
 	s := &solver{Method: m, span: spec.Span, columns: n / m.topics(), h: make([]float32, spec.Span.Len()),
 		spare: make([]float32, n), words: m.zeroSums(), sums: newSums(m.topics())}
+	s.extrapolation.solved = make([]float32, n)
 	s.prior = m.newPrior(len(s.h))
 	s.hessian = make([]float64, len(s.sums.gram))
 	if m.Job.Model.Init == "" { // in a warm start, new terms start at 0
@@ -76,7 +79,7 @@ func (s *solver) Memory() record.Fields {
 	if s.ChunkCount > 1 { // a checkpoint may be in the middle of a pass
 		fields = append(fields, s.spare, s.words)
 	}
-	return fields
+	return append(fields, s.extrapolation.fields())
 }
 
 // Attachment has the progress. In an update, the last range adds what the prior has beside H₀.
@@ -139,6 +142,10 @@ func (s *solver) update(pass int) {
 		s.hessian[i] += float64(l2 * weight)
 	}
 	scales := s.scales(pass)
+	objective := s.sums.loss + float64(weight*s.sums.penalty)
+	next := s.nextStage(pass, objective)
+	// A rise of the objective shows that the last step has overshot. While the scales change, the solutions have no direction.
+	share := s.extrapolation.next(next != fast || pass == 0 || s.balances(pass) || objective > s.objective)
 	parallel.Spans(s.columns, 8*topicmath.Lanes, len(s.h)*k, func(first, end int) {
 		x, b := make([]float32, k*topicmath.Lanes), make([]float32, k*topicmath.Lanes)
 		var xtw []float32
@@ -154,16 +161,17 @@ func (s *solver) update(pass int) {
 			toLanes(b, xtw, k, float32(l1*weight))
 			nnls.Solve(x, b, 0.01, 10)
 			fromLanes(s.h[lo:hi], x, scales)
+			s.extrapolation.move(s.h[lo:hi], lo, share)
 		}
 	})
 	tail := s.h[s.columns*k:]
 	for i := range tail {
 		tail[i] = float32(s.sums.totals[i]) / scales[i]
 	}
-	objective := s.sums.loss + float64(weight*s.sums.penalty)
-	restarted := s.restartUnused(pass)
-	if !restarted {
-		s.stage = s.nextStage(pass, objective)
+	if s.restartUnused(pass) {
+		s.extrapolation.stride = 0
+	} else {
+		s.stage = next
 	}
 	s.objective = objective
 }
@@ -192,8 +200,14 @@ func (s *solver) nextStage(pass int, objective float64) stage {
 			return s.stage + 1
 		}
 		return done
-	// Exact steps never raise the objective, so a rise shows that coordinate descent has failed.
-	case objective < nmf.CloseFit*s.sums.squares || fall < -negligible:
+	case objective < nmf.CloseFit*s.sums.squares:
+		return exact
+	case s.extrapolation.isAhead():
+		if s.extrapolation.judge(fall, negligible) {
+			return done
+		}
+	// A plain step that is exact never raises the objective, so a rise shows that coordinate descent has failed.
+	case fall < -negligible:
 		return exact
 	case fall <= negligible:
 		return done
