@@ -74,12 +74,21 @@ func (s *sample) thinned() *sample {
 	if stride < 2 {
 		return s
 	}
-	return &sample{s.config, s.every * stride, s.events, []*group{{train: g.train.strided(stride), held: g.held.strided(stride)}}}
+	var users []int
+	for u := 0; u < g.users(); u += stride {
+		users = append(users, u)
+	}
+	return &sample{s.config, s.every * stride, s.events, []*group{g.ofUsers(users)}}
 }
 
-func (h *history) strided(stride int) history {
+// ofUsers returns a fold with copies of the pairs of some users.
+func (g *group) ofUsers(users []int) *group {
+	return &group{train: g.train.ofUsers(users), held: g.held.ofUsers(users)}
+}
+
+func (h *history) ofUsers(users []int) history {
 	some := history{offsets: []uint32{0}}
-	for u := 0; u < len(h.offsets)-1; u += stride {
+	for _, u := range users {
 		some.items, some.weights = append(some.items, h.itemsOf(u)...), append(some.weights, h.weightsOf(u)...)
 		some.offsets = append(some.offsets, uint32(len(some.items)))
 	}
@@ -116,18 +125,36 @@ func (s *sample) validate(ctx context.Context, o settings) (*metric.Ranking, err
 		var indexing panics.WaitGroup // indexing runs on one core, so the others solve the users meanwhile
 		weights := items.Weights()
 		indexing.Go(func() { index = als.NewIndex(weights, o.Rank, g.popularity(everyItem(len(s.events))), nil) })
-		items.whitened(items.vectors).finishUsers(g, trainingTolerance/10)
-		indexing.Wait()
-		// Users without training events get the popular items under any settings, so they cannot tell settings apart.
-		cases := slices.DeleteFunc(o.heldCases(g), func(c als.Case) bool { return len(c.Seen) == 0 })
-		var some []als.Case
-		for i := 0; i < len(cases); i += max(1, len(cases)/(2*enoughCases)) {
-			some = append(some, cases[i])
+		judged := fold.validationUsers()
+		err := judged.prepare(s.config, o, chunks)
+		if err == nil {
+			items.whitened(items.vectors).finishUsers(judged, trainingTolerance/10)
 		}
-		total.Merge(rank(ctx, index, some))
+		indexing.Wait()
+		if err != nil {
+			return nil, err
+		}
+		total.Merge(rank(ctx, index, o.heldCases(judged)))
 		runtime.KeepAlive(g)
+		runtime.KeepAlive(judged)
 	}
 	return total, context.Cause(ctx)
+}
+
+// validationUsers returns up to enoughCases of a fold's users, evenly spaced. Ranking all items for them takes about as
+// long as a trial's fit. Users without training events are left out, since they get the popular items under any settings.
+func (g *group) validationUsers() *group {
+	var users []int
+	for u := range g.users() {
+		if len(g.train.itemsOf(u)) > 0 && len(g.held.itemsOf(u)) > 0 {
+			users = append(users, u)
+		}
+	}
+	some := make([]int, min(len(users), enoughCases))
+	for i := range some {
+		some[i] = users[i*len(users)/len(some)]
+	}
+	return g.ofUsers(some)
 }
 
 func everyItem(items int) *itemSet {

@@ -48,9 +48,9 @@ const (
 	rankBudget = 32 * originRank
 	// A move must raise the NDCG by the fraction leastGain. Doubling the rank must gain leastRankGain, which is more,
 	// since it costs twice the time and memory.
-	leastGain, leastRankGain = 0.001, 0.005
-	// Trials have fewer epochs and a looser tolerance than the final fit, to save time.
-	trialEpochs, trialTolerance = 12, 0.005
+	leastGain, leastRankGain = 0.002, 0.005
+	// A trial has only trialEpochs epochs, to save time. More have chosen no better settings, and three sometimes worse ones.
+	trialEpochs = 4
 	// With fewer than leastCases validation users the NDCG is too noisy to search by, so the origin is used.
 	leastCases = 30
 )
@@ -107,7 +107,7 @@ func newSearch(whole *sample, given settings) *search {
 	case uniform:
 		given.Confidence = cmp.Or(given.Confidence, als.Binary)
 	}
-	given.Epochs, given.Tolerance = min(given.Epochs, trialEpochs), max(given.Tolerance, trialTolerance)
+	given.Epochs = min(given.Epochs, trialEpochs)
 	pairs := float64(max(1, len(weights)))
 	x := &search{sample: s, whole: whole, given: given, means: map[string]float64{},
 		noise: math.Sqrt(pairs/float64(users)) + math.Sqrt(pairs/float64(len(s.events)))}
@@ -232,6 +232,9 @@ func (x *search) refine(axes ...axis) {
 		}
 		// A higher rank may need a stronger penalty, the more so the further the current one has fallen below the origin.
 		center, higher := x.best, axis{{rank: 1}, {rank: 1, l2: max(1, -x.best.l2/2)}}
+		if higher[1].l2 == 1 && !slices.Contains(axes, fineL2Axis) { // the two are closer than the moves of this step
+			higher[0] = higher[1]
+		}
 		if x.at(center.plus(higher[0])) == x.at(center) { // the rank is given, or at its limit
 			higher = axis{}
 		}
@@ -248,6 +251,17 @@ func (x *search) refine(axes ...axis) {
 		}
 		x.climb(nil, l2Axis, alphaAxis)
 	}
+}
+
+// peakAlongL2 returns by how many steps of l2 the NDCG's peak differs from the best point, according to a parabola through
+// that point and its neighbors on l2Axis. That spares the trials between them. It is 0 unless both neighbors are worse.
+func (x *search) peakAlongL2() float64 {
+	above, below := x.score(x.best.plus(l2Axis[0])), x.score(x.best.plus(l2Axis[1]))
+	best := x.score(x.best)
+	if min(above, below) == 0 || max(above, below) >= best {
+		return 0
+	}
+	return float64(l2Axis[0].l2) * (above - below) / (2 * ((best - above) + (best - below)))
 }
 
 // use continues the search on a sample.
@@ -268,6 +282,7 @@ func (x *search) optimize() {
 // choose works on a copy of the search, which can therefore be repeated. It gets the results of trials from resultsOf.
 func (x search) choose(resultsOf trialRunner) (*outcome, error) {
 	thin, s, power := x.sample, x.whole, 0.25
+	between := 0.0 // the steps of l2 from the best point to the peak
 	x.resultsOf = resultsOf
 	x.use(thin)
 	x.optimize()
@@ -278,15 +293,16 @@ func (x search) choose(resultsOf trialRunner) (*outcome, error) {
 		before, doublings := x.best.l2, linalg.Log(float64(thin.every/s.every))/math.Ln2
 		x.best.l2 += int(doublings)
 		x.use(s)
-		x.refine(l2Axis, fineL2Axis)
-		power = max(0, min(0.5, float64(x.best.l2-before)/4/doublings))
+		x.refine(l2Axis)
+		between = x.peakAlongL2()
+		power = max(0, min(0.5, (float64(x.best.l2-before)+between)/4/doublings))
 	}
 	if x.err != nil && x.err != errCut {
 		return nil, x.err
 	}
 	o := x.at(x.best)
 	best := x.trials[o]
-	o.L2 = rounded(o.L2 * linalg.Exp(float64(power*linalg.Log(float64(s.every)))))
+	o.L2 = rounded(o.L2 * linalg.Exp(float64(between*math.Ln2/4)+float64(power*linalg.Log(float64(s.every)))))
 	found := &outcome{Objective: o.Objective, Rank: o.Rank, Trials: x.count, Every: s.every}
 	if best != nil { // a cut may precede the first trial on a sample
 		found.Cases, found.Metrics, found.GainError = best.Users, best.Metrics(), best.GainError()

@@ -124,13 +124,46 @@ func TestGridOfTheSearch(t *testing.T) {
 func TestMovesNeedAGain(t *testing.T) {
 	x := gridSearch(settings{})
 	x.trials = map[settings]*metric.Ranking{}
-	for l2, ndcg := range []float64{90, 100, 110, 110.2, 110.25, 200} {
+	for l2, ndcg := range []float64{90, 100, 110, 110.4, 110.5, 200} {
 		trial := &metric.Ranking{Users: leastCases}
 		trial.Model.NDCG = ndcg
 		x.trials[x.at(point{l2: l2 - 1})] = trial
 	}
 	if x.climb(nil, fineL2Axis); x.best != (point{l2: 2}) {
 		t.Errorf("the search climbs to %+v", x.best)
+	}
+}
+
+func TestPeakBetweenTrials(t *testing.T) {
+	for peak, want := range map[float64]float64{0: 0, 0.7: 0.7, -0.9: -0.9, 1.5: 0} { // beyond 1, a neighbor is better
+		x := gridSearch(settings{})
+		x.trials = map[settings]*metric.Ranking{}
+		for _, l2 := range []int{-2, 0, 2} {
+			x.trials[x.at(point{l2: l2})] = &metric.Ranking{Users: leastCases, Model: metric.RankingSums{NDCG: 100 - math.Pow(float64(l2)-peak, 2)}}
+		}
+		if got := x.peakAlongL2(); math.Abs(got-want) > 1e-9 {
+			t.Errorf("the peak at %g is found at %g, want %g", peak, got, want)
+		}
+	}
+}
+
+// Users 0, 3, 6 and so on have no training pairs, and users 1, 4, 7 and so on no held-out ones.
+func TestValidationUsers(t *testing.T) {
+	const users = 6 * enoughCases
+	g := &group{train: history{offsets: []uint32{0}}, held: history{offsets: []uint32{0}}}
+	for u := range users {
+		for lacking, h := range []*history{&g.train, &g.held} {
+			if u%3 != lacking {
+				h.items, h.weights = append(h.items, uint32(u)), append(h.weights, 1)
+			}
+			h.offsets = append(h.offsets, uint32(len(h.items)))
+		}
+	}
+	some := g.validationUsers()
+	for i := range enoughCases {
+		if want := []uint32{uint32(6*i + 2)}; some.users() != enoughCases || !slices.Equal(some.train.itemsOf(i), want) || !slices.Equal(some.held.itemsOf(i), want) {
+			t.Fatalf("user %d of %d has the items %v and %v, want %v", i, some.users(), some.train.itemsOf(i), some.held.itemsOf(i), want)
+		}
 	}
 }
 
