@@ -173,12 +173,20 @@ func (p *Process) run(ours, theirs pipes, started chan<- error) {
 		p.watch()
 	})
 	_ = cmd.Wait() // the state says more than the error
+	removeOpenMPMarker(p.pid)
 	p.stop(deathOf(cmd.ProcessState))
 	<-watched
 	for _, pipe := range ours.all() {
 		_ = pipe.SetDeadline(time.Now().Add(drainTime)) // cannot fail for an open pipe
 	}
 	<-read
+}
+
+// removeOpenMPMarker removes the shared memory with which LLVM's OpenMP library looks for a second copy of itself, and
+// which it leaves behind when its process is killed. torch_server.py removes it earlier, in case the node is killed too,
+// but only once it has imported its libraries.
+func removeOpenMPMarker(pid int) {
+	_ = os.Remove(fmt.Sprintf("/dev/shm/__KMP_REGISTERED_LIB_%d_%d", pid, os.Getuid())) // most programs have none
 }
 
 func (p *Process) execute(theirs pipes) (*exec.Cmd, error) {

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -120,6 +121,34 @@ func TestMemoryIsCountedAndLimited(t *testing.T) {
 	if len(pids) != 1 || pool.Bytes() != 0 {
 		t.Errorf("the processes were %v, and %d bytes are still counted", pids, pool.Bytes())
 	}
+}
+
+func TestKilledProcessLeavesNoOpenMPMarker(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux has /dev/shm")
+	}
+	pool := poolOf(t, Program{Command: inShell(`: >/dev/shm/__KMP_REGISTERED_LIB_$$_$(id -u) && exec "$@"`), Tables: tables}, Options{})
+	var marker string
+	do(t, pool, func(p *Process) { marker = fmt.Sprintf("/dev/shm/__KMP_REGISTERED_LIB_%d_%d", p.PID(), os.Getuid()) })
+	_, err := os.Stat(marker)
+	must(t, err)
+	if pool.Close(); os.Remove(marker) == nil {
+		t.Errorf("%s is left", marker)
+	}
+}
+
+// A node may need more memory for a while, as for a checkpoint. The limit then falls below what the process has.
+func TestProcessThatKeepsItsSizeSurvivesALowerLimit(t *testing.T) {
+	var limit atomic.Int64
+	limit.Store(1 << 40)
+	pool := poolOf(t, Program{Command: inShell(`exec "$@"`), Tables: tables}, Options{MemoryLimit: limit.Load})
+	do(t, pool, func(p *Process) {
+		eventually(t, "the memory is measured", func() bool { return pool.Bytes() > 0 || runtime.GOOS != "linux" })
+		limit.Store(1)
+		for began := time.Now(); time.Since(began) < 100*time.Millisecond; {
+			must(t, train(t.Context(), p))
+		}
+	})
 }
 
 // startChild is a script that leaves a child running, which has all the pipes, and prints its id.

@@ -10,6 +10,7 @@ import sys
 # The working directory has the user's files, which must not hide the modules that this program and PyTorch import.
 sys.path[:] = [entry for entry in sys.path if entry]
 
+import contextlib
 import ctypes
 import dataclasses
 import faulthandler
@@ -743,6 +744,12 @@ def runtime() -> str:
     return f"PyTorch {torch.__version__} with {capability}{settings}"
 
 
+def remove_openmp_marker() -> None:
+    """Removes the shared memory that LLVM's OpenMP library would leave behind if this process were killed."""
+    with contextlib.suppress(OSError):  # other builds of PyTorch have none
+        os.remove(f"/dev/shm/__KMP_REGISTERED_LIB_{os.getpid()}_{os.getuid()}")
+
+
 def main() -> None:
     faulthandler.enable()
     os.set_inheritable(REQUESTS, False)
@@ -764,6 +771,7 @@ def main() -> None:
         send({"type": "error", "error": sources.describe(error)}, [])
         read_header()  # Parley ends the process when it has read the error
         return
+    remove_openmp_marker()
     send({"type": "result", "module": model.describe(), "runtime": runtime()}, [])
     gc.freeze()  # or else each full collection would visit all of PyTorch's objects
     while True:

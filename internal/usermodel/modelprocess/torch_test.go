@@ -60,6 +60,9 @@ func TestTorch(t *testing.T) {
 			t.Errorf("the runtime is %q", p.Runtime())
 		}
 		first = compute(t, p, torchBatch(Gradients))
+		if files, _ := filepath.Glob(fmt.Sprintf("/dev/shm/*_%d_*", p.PID())); files != nil {
+			t.Errorf("if its node were killed, it would leave the shared memory %v", files)
+		}
 		columns := compute(t, p, torchBatch(Outputs)).Outputs[1]
 		if columns.Name != "columns" || !slices.Equal(columns.Shape, []int64{4, 8}) {
 			t.Errorf("the second output is %v", columns)
