@@ -14,7 +14,9 @@ import (
 // listenAt listens on a host and port. Port 0 picks one, which it returns.
 func listenAt(t *testing.T, host, port string) (*net.TCPListener, string) {
 	t.Helper()
-	l, err := net.Listen("tcp", net.JoinHostPort(host, port))
+	var config net.ListenConfig
+	config.SetMultipathTCP(false) // which Go prefers where the kernel has it, and which does not take the filter of setSilent
+	l, err := config.Listen(t.Context(), "tcp", net.JoinHostPort(host, port))
 	if err != nil && host == "::1" {
 		t.Skipf("this machine has no IPv6: %v", err)
 	}
