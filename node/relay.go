@@ -33,6 +33,7 @@ func (r *modelRelay) Fetch(q *parleyv1.FetchRequest, stream grpc.ServerStreaming
 	if err := n.mayFetch(pki.CallerOf(stream.Context()), q); err != nil {
 		return err
 	}
+	rpc.CompressReplies(stream.Context())
 	id, number, isVersion := strings.Cut(q.GetJob(), "/"+artifact.VersionsDir+"/")
 	if isVersion {
 		return r.fetchVersion(q, id, number, stream)

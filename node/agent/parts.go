@@ -54,7 +54,7 @@ func (p *remotePart) Read(dst []byte) (int, error) {
 }
 
 // ModelPart responds to the request of a remotePart. It is an rpc.RowsFunc.
-func (a *Agent) ModelPart(_ context.Context, m *parleyv1.GetRowsRequest, buffer *[]byte) (_ *parleyv1.GetRowsReply, err error) {
+func (a *Agent) ModelPart(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]byte) (_ *parleyv1.GetRowsReply, err error) {
 	w, err := a.enterFor(m)
 	if err != nil {
 		return nil, err
@@ -70,6 +70,7 @@ func (a *Agent) ModelPart(_ context.Context, m *parleyv1.GetRowsRequest, buffer 
 	if !ok || want == nil || want.GetFrom() < 0 || want.GetTo() < want.GetFrom() {
 		return nil, param.Errorf(param.Invalid, "the model of job %s has no such part", w.id)
 	}
+	rpc.CompressReplies(ctx)
 	size := int(min(want.GetTo()-want.GetFrom(), fetchPiece))
 	*buffer = slices.Grow((*buffer)[:0], size)[:size]
 	n, err := model.ReadPart(*buffer, param.Worker(want.GetWorker()), want.GetFrom())
