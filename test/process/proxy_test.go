@@ -151,11 +151,12 @@ func TestProxyEndsCalls(t *testing.T) {
 	f.check(t, 0, 0)
 }
 
-// By default nginx accepts a megabyte for each call. A larger push can never pass.
+// By default nginx accepts a megabyte for each call. A larger push can never pass. The batch is large, since the
+// gradient of a small one is mostly zeros, which are not sent.
 func TestProxyLimitsSize(t *testing.T) {
 	longTest(t)
 	c := startProxiedCluster(t, "", throttle{}, "coordinator,ps", "trainer")
-	job := startTraining(t, "model={kind: mlp, hidden: [4096]}", "run={epochs: 1, workers: 1, ranges: 1}",
+	job := startTraining(t, "model={kind: mlp, hidden: [4096]}", "run={epochs: 1, workers: 1, ranges: 1, batch: 4096}",
 		"--cluster", c.address())
 	o := waitFor(t, job.background, patience)
 	if o.code == exitDone || !strings.Contains(o.stderr, "client_max_body_size 0") {

@@ -144,8 +144,7 @@ func (s *solver) update(pass int) {
 	scales := s.scales(pass)
 	objective := s.sums.loss + float64(weight*s.sums.penalty)
 	next := s.nextStage(pass, objective)
-	// A rise of the objective shows that the last step has overshot. While the scales change, the solutions have no direction.
-	share := s.extrapolation.next(next != fast || pass == 0 || s.balances(pass) || objective > s.objective)
+	share := s.extrapolation.next(!s.extrapolates(pass, next, objective))
 	parallel.Spans(s.columns, 8*topicmath.Lanes, len(s.h)*k, func(first, end int) {
 		x, b := make([]float32, k*topicmath.Lanes), make([]float32, k*topicmath.Lanes)
 		var xtw []float32
@@ -174,6 +173,14 @@ func (s *solver) update(pass int) {
 		s.stage = next
 	}
 	s.objective = objective
+}
+
+// extrapolates reports whether a pass moves H beyond its solution. next is the stage that follows it.
+func (s *solver) extrapolates(pass int, next stage, objective float64) bool {
+	hasDirection := pass > 0 && !s.balances(pass) // a change of the scales is none
+	overshot := objective > s.objective
+	isChecked := next == fast && pass+1 < s.Job.Run.Epochs // by a further pass, which would notice that it has overshot
+	return hasDirection && !overshot && isChecked
 }
 
 // solveExactly updates some columns of H in float64, and multiplies each by scales.

@@ -37,6 +37,27 @@ func TestNextStage(t *testing.T) {
 	}
 }
 
+func TestWhichPassesExtrapolate(t *testing.T) {
+	for name, c := range map[string]struct {
+		pass      int
+		next      stage
+		objective float64
+		want      bool
+	}{
+		"falls":          {10, fast, 49, true},
+		"rises":          {10, fast, 51, false},
+		"balances":       {4, fast, 49, false},
+		"has converged":  {10, done, 49, false},
+		"is the last":    {499, fast, 49, false},
+		"turns to exact": {10, exact, 49, false},
+	} {
+		s := twoTopics()
+		if s.objective = 50; s.extrapolates(c.pass, c.next, c.objective) != c.want {
+			t.Errorf("a pass that %s: extrapolates is not %v", name, c.want)
+		}
+	}
+}
+
 func TestUnusedTopicIsRestarted(t *testing.T) {
 	for round, want := range map[param.Round]bool{1: true, 100: false} {
 		s := twoTopics()
