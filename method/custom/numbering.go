@@ -180,7 +180,7 @@ const lossTolerance, arrayTolerance = 1e-6, 1e-4
 
 // areClose reports whether two arrays are equal apart from rounding, and from an absolute error.
 func areClose(a, b []float32, noise float64) bool {
-	tolerance := arrayTolerance*largest(a) + noise
+	tolerance := float64(arrayTolerance*largest(a)) + noise
 	return slices.EqualFunc(a, b, func(x, y float32) bool {
 		return math.Float32bits(x) == math.Float32bits(y) || math.Abs(float64(x)-float64(y)) <= tolerance
 	})

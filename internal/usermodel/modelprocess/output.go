@@ -45,7 +45,7 @@ func (o *output) read(pipe io.Reader) {
 // Write takes the next bytes. A carriage return also ends a line, since progress bars print no others.
 func (o *output) Write(text []byte) (int, error) {
 	now := clock.Monotonic()
-	o.credit = min(burstLines, o.credit+now.Sub(o.updated).Seconds()*linesPerSecond)
+	o.credit = min(burstLines, o.credit+float64(now.Sub(o.updated).Seconds()*linesPerSecond))
 	o.updated = now
 	for rest := text; ; {
 		end := bytes.IndexAny(rest, "\r\n")

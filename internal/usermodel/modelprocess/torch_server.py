@@ -425,7 +425,7 @@ def limited_weights(module: torch.nn.Module) -> set[int]:
 
 def check_parameter(name: str, now: object, parameter: torch.Tensor, received: torch.Tensor) -> None:
     """Fails if a batch has changed a trained parameter. Only its gradient is sent, so the change would be lost."""
-    if now is not parameter or not torch.equal(parameter.data, received):
+    if not torch.equal(parameter.data, received) or now is not parameter:
         raise UsageError(
             f"a batch has changed the parameter {name} itself, but only Parley's optimizer can do that: compute with a "
             "changed copy, such as w.clamp(-1, 1) or normalize(w), and set initial values in __init__"
