@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -66,6 +67,45 @@ func TestLSIOracle(t *testing.T) {
 		if got := r.Metrics.Train["explained"]; math.Abs(got-square/want.Frobenius) > 1e-6 {
 			t.Errorf("%d topics explain %v, want %v", k, got, square/want.Frobenius)
 		}
+	}
+}
+
+// TestLSIRecordedFit: a large model takes the metric of its training rows from its singular values. That must equal the
+// metric of the same rows as test data, which are projected onto the saved vectors.
+func TestLSIRecordedFit(t *testing.T) {
+	t.Parallel()
+	write := func(rows, different int) string {
+		b := bytes.NewBufferString("text,weight\n")
+		for row := range rows {
+			g := rand.New(rand.NewPCG(uint64(row%different), 1))
+			for range 10 {
+				fmt.Fprintf(b, "topic%dterm%d rare%d ", row%different%12, g.IntN(20), g.IntN(1000))
+			}
+			fmt.Fprintf(b, ",%d\n", row%4)
+		}
+		path := filepath.Join(t.TempDir(), "documents.csv")
+		if err := os.WriteFile(path, b.Bytes(), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	varied := write(3000, 3000)
+	for name, c := range map[string]struct{ path, setting string }{
+		"plain":       {varied, "run.seed=1"},
+		"weights":     {varied, "data.weight=weight"},
+		"centered":    {varied, "model.center=true"},
+		"unconverged": {varied, "model.passes=4"},
+		"of low rank": {write(3000, 8), "run.seed=1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := embedded(t, 2, 3, c.path, "model={kind: lsi, topics: 8}", "run={workers: 3}", "data.test={path: "+c.path+"}",
+				"data.text={field: text}", "data.hash={bits: 17}", c.setting)
+			got, want := r.Metrics.Train["explained"], r.Metrics.Test["explained"]
+			if !(math.Abs(got-want) < 1e-6 && got > 0.01 && got <= 1 && r.Objective >= 0) {
+				t.Errorf("the topics explain %v of the training rows, but %v of them as test data; the objective is %v", got, want, r.Objective)
+			}
+		})
 	}
 }
 

@@ -25,6 +25,10 @@ func (h *Host) Evaluate(ctx context.Context, units []plan.Unit) error {
 		return h.evaluateWorkers(ctx, model, units)
 	}
 	h.states.Clear() // the evaluation and the saved model need the memory of the batches
+	units, err := h.evaluateRecordedFit(ctx, units)
+	if err != nil || len(units) == 0 {
+		return err
+	}
 	model, err := h.readModel(ctx, h.readsPerShard(), units[0].Number)
 	if err != nil {
 		return err
@@ -32,11 +36,20 @@ func (h *Host) Evaluate(ctx context.Context, units []plan.Unit) error {
 	if h.config.Plan.Job.Model.RowLoss().Ranks {
 		return h.evaluateGroups(ctx, model, units)
 	}
+	return h.evaluateEach(ctx, units, model, nil)
+}
+
+// evaluateEach evaluates units on several cores, and reports each. amend, unless it is nil, may change a unit's summary
+// before that.
+func (h *Host) evaluateEach(ctx context.Context, units []plan.Unit, model evaluationModel, amend func(plan.Unit, *metric.Summary) error) error {
 	group, ctx := panics.WithContext(ctx)
 	group.SetLimit(h.evaluationsAtOnce(model))
 	for _, u := range units {
 		group.Go(func() error {
 			sum, err := h.evaluate(ctx, u, model)
+			if err == nil && amend != nil {
+				err = amend(u, sum)
+			}
 			if err == nil {
 				h.config.Report(Outcome{Unit: &u, Summary: sum})
 			}

@@ -268,6 +268,13 @@ func (s *Summary) AddProjected(length, projected, weight float64) {
 	s.addOrRecord(Outcome{Kind: Projection, Weight: weight, Loss: rest, Size: length, Residual: rest})
 }
 
+// SubtractProjected completes rows that AddProjected has added without their projections, given the weighted sum of
+// the squared norms of those. The rows may be in other summaries, so this one may be meaningless until they are merged.
+func (s *Summary) SubtractProjected(projected float64) {
+	s.Loss -= projected
+	s.SquaredError -= projected
+}
+
 // AddReconstructed adds a row by its squared norm and its squared reconstruction error. Its
 // loss is half of the latter, plus a penalty.
 func (s *Summary) AddReconstructed(length, rest, penalty, weight float64) {
@@ -385,6 +392,9 @@ func (s *Summary) MeanLoss() float64 {
 	if s.Custom.Rows > 0 {
 		return s.Custom.Excess / s.Weight
 	}
+	if s.Kind == Projection { // for a perfect fit, SubtractProjected may leave a negative rounding error
+		return max(s.Loss, 0) / s.Weight
+	}
 	return s.Loss / s.Weight
 }
 
@@ -418,7 +428,7 @@ func (s *Summary) Metrics() map[string]float64 {
 	case Grades:
 		return s.Groups.Metrics()
 	case Projection:
-		put("explained", s.M2-s.SquaredError, s.M2)
+		put("explained", s.M2-max(s.SquaredError, 0), s.M2) // see MeanLoss
 	case Completion:
 		if s.Weight > 0 {
 			put("perplexity", linalg.Exp(s.MeanLoss()), 1)

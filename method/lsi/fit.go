@@ -1,0 +1,37 @@
+package lsi
+
+import (
+	"parley/internal/linalg"
+	"parley/internal/numeric/metric"
+	"parley/internal/plan"
+	"parley/internal/rows/batch"
+)
+
+// This file implements trainer.FitRecorder. The last passes of training measure each singular value σ as ‖A·v‖, with the
+// vector v that is saved. So the squared norms of the projections of all training rows add up to Σσ².
+
+// recordedKeys is the number of parameters from which Σσ² replaces a pass with the model. A smaller model is quick to
+// read. It is also more likely to explain nearly all of its rows, and float32 values of σ are too coarse for the rest.
+const recordedKeys = 1 << 20
+
+// RecordsFit reports whether a large model has decomposed exactly the rows that a job evaluates. A centered model would
+// also need the mean of each column, and the singular values of an update include the rows of the earlier model.
+func (m *Model) RecordsFit(p *plan.Plan) bool {
+	j := p.Job
+	return p.Keys >= recordedKeys && !j.Model.Center && j.Model.Init == "" && p.Scaling == nil && j.WeightsSVD()
+}
+
+// AddUnfitted adds rows of which nothing is explained.
+func (m *Model) AddUnfitted(rows *batch.CSR, keep func(i int) bool, into *metric.Summary) {
+	for i := range rows.Rows() {
+		if keep(i) {
+			length := linalg.SumSquares(rows.Values[rows.Offsets[i]:rows.Offsets[i+1]])
+			into.AddProjected(length, 0, batch.Weight(rows.Weights, i))
+		}
+	}
+}
+
+// CreditFit subtracts Σσ² from the squared error of the rows.
+func (m *Model) CreditFit(tail []float32, from *metric.Summary) {
+	from.SubtractProjected(linalg.SumSquares(tail[:m.topics]))
+}
