@@ -68,9 +68,13 @@ func setTarget() {
 // those bytes the collector must scan. Parameters and rows need no scanning, so frequent collections are cheap however
 // large they are. A heap of mostly pointers, such as categories, is slow to collect, and gets up to Go's default of
 // 100.
+//
+// More than byDefault is meant for large jobs, so it applies only up to twice the live heap. Otherwise garbage would be
+// most of the memory of a node with a small job.
 func garbagePercent(garbage, live, pointers int64) int {
 	const least = 4 << 20 // Go's minimum heap size
 	live = max(least, live)
+	garbage = min(garbage, max(byDefault, 2*live))
 	garbage = max(garbage, min(live, 3*(pointers-garbage)))
 	return max(minGCPercent, int(garbage*100/live))
 }
