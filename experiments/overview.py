@@ -54,9 +54,10 @@ def panels() -> dict[str, list[Bar]]:
     rack_lsi = ratio("speedup", "| Spark, `computeSVD`", "lsi, 20 topics, 25,000", 2)
     scaled = {
         "logistic-12m": "Logistic regression, 12 million clicks",
-        "lsi": "LSI, 400,000 documents",
+        "lsi-large": "LSI, 1.6 million documents",
         "gbdt-clicks": "Boosted trees, 4 million clicks",
         "default": "Automatic model choice, 4 million clicks",
+        "als": "Recommender, 8 million events",
     }
     return {
         "One machine": [

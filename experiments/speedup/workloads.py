@@ -95,9 +95,10 @@ class Workload:
 WORKLOADS = {
     "logistic-4m": Workload(clicks, 4_000_000, {"label": "label"}, {"kind": "logistic"}),
     "lsi": Workload(documents, 400_000, {}, {"kind": "lsi", "topics": 100}),
-    "lda": Workload(documents, 400_000, {}, {"kind": "lda", "topics": 100}),
+    "lsi-large": Workload(documents, 1_600_000, {}, {"kind": "lsi", "topics": 100}),
+    "lda": Workload(documents, 100_000, {}, {"kind": "lda", "topics": 100}),
     "nmf": Workload(documents, 400_000, {}, {"kind": "nmf", "topics": 100}),
-    "als": Workload(events, 20_000_000, {"user": "user", "item": "item"}, {"kind": "als"}),
+    "als": Workload(events, 8_000_000, {"user": "user", "item": "item"}, {"kind": "als"}),
     "default": Workload(clicks, 4_000_000, {"label": "label"}, {}),
     "gbdt-clicks": Workload(clicks, 4_000_000, {"label": "label"}, {"kind": "gbdt", "trees": 30}),
     "gbdt-numbers": Workload(numbers, 5_000_000, {"label": "y"}, {"kind": "gbdt", "trees": 30}),
