@@ -15,7 +15,7 @@ import (
 	"parley/node/access"
 	"parley/node/client"
 	"parley/node/exit"
-	"parley/node/runner"
+	"parley/runner"
 )
 
 // Request says what to train. It needs either JobFile or Data. Its other fields are optional, and mean the same as the

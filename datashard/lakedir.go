@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"parley/datashard/lake"
+	"parley/datashard/connector/lake"
 	"parley/internal/param"
 )
 

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"parley/datashard/lake"
-	"parley/datashard/lake/delta"
-	"parley/datashard/lake/iceberg"
+	"parley/datashard/connector/lake"
+	"parley/datashard/connector/lake/delta"
+	"parley/datashard/connector/lake/iceberg"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/table"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/datashard/lake"
+	"parley/datashard/connector/lake"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"

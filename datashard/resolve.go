@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"unicode/utf8"
 
+	"parley/datashard/connector/lake"
 	"parley/datashard/format/columnar"
-	"parley/datashard/lake"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/table"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/datashard/lake"
+	"parley/datashard/connector/lake"
 	"parley/internal/linalg/buffer"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/datashard/lake"
+	"parley/datashard/connector/lake"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/storage/datafile"

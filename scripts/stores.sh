@@ -85,7 +85,7 @@ jars() {
 }
 
 tests() {
-	local what=("./datashard/store/$name")
+	local what=("./datashard/connector/store/$name")
 	[[ $name =~ ^(hdfs|azure|google)$ ]] && what=(-run TestReal ./internal/storage/source)
 	(cd "$repo" && go test -trimpath -count=1 -v "${what[@]}")
 }

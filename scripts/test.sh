@@ -35,11 +35,11 @@ export GOFLAGS
 
 # --all runs each test once. The packages that are not named here have the race detector if they are concurrent.
 # The tests of these packages depend on real time. They run one package at a time, so that they always find a free core.
-real_time=(. ./node/... ./serve/... ./ps/ps... ./internal/net/{pki,reach,rpc})
+real_time=(. ./node/... ./runner ./serve/... ./ps/ps... ./internal/net/{pki,reach,rpc})
 # These are CPU-bound and many times slower under the race detector, which sees their code in their callers' tests.
 # They have no timeouts, so they run in the background.
 cpu_bound=(./test/sim ./ps ./internal/{linalg,plan,text,net/wire,testing/...,numeric/expression/symbolic}
-	./datashard/{convert,format/columnar,format/csv,survey} ./method/linear/quasinewton)
+	./datashard/{convert,format/columnar,format/csv} ./runner/survey ./method/linear/quasinewton)
 # These also run with the portable kernels.
 portable=(./internal/linalg ./trainer ./ps/optim ./method/neural/mlp ./method/neural)
 cpu_bound_tests=$(grep ^Test scripts/cpu-bound-tests.txt | paste -sd '|' -)

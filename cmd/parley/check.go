@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
-	"parley/datashard/stage"
+	"parley/datashard/connector/stage"
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
 	"parley/internal/job"

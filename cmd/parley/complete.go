@@ -10,8 +10,8 @@ import (
 
 	"parley/coordinator"
 	"parley/node/access"
-	"parley/node/runner"
 	parleyv1 "parley/proto/parley/v1"
+	"parley/runner"
 )
 
 // Shell completions for paths.

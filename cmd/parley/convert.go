@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
+	"parley/datashard/connector/stage"
 	"parley/datashard/convert"
-	"parley/datashard/stage"
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/numeric/objective"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"parley/datashard"
+	"parley/datashard/connector/stage"
 	"parley/datashard/convert"
-	"parley/datashard/stage"
 	"parley/internal/report/display"
 	"parley/node"
 )

@@ -10,12 +10,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
-	"parley/datashard/survey"
 	"parley/internal/job"
 	"parley/internal/report/display"
 	"parley/node/access"
 	"parley/node/exit"
-	"parley/node/runner"
+	"parley/runner"
+	"parley/runner/survey"
 )
 
 // profileOptions are the flags of parley data profile.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"parley/internal/process/panics"
-	"parley/node/runner"
+	"parley/runner"
 )
 
 // draftStep is a step of a draft, of which a share is done. The share is 0 if it is not known.

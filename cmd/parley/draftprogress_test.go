@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"parley/node/runner"
+	"parley/runner"
 )
 
 func TestDraftProgress(t *testing.T) {

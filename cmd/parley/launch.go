@@ -19,7 +19,7 @@ import (
 	"parley/node/client"
 	"parley/node/exit"
 	"parley/node/launch"
-	"parley/node/runner"
+	"parley/runner"
 )
 
 // schedulerCluster is the value of --cluster for a command that a scheduler starts several times.

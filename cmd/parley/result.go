@@ -17,8 +17,8 @@ import (
 	"parley/internal/report/display"
 	"parley/node/access"
 	"parley/node/exit"
-	"parley/node/runner"
 	"parley/predict/view"
+	"parley/runner"
 )
 
 // printReport prints the result of a job that is done. embedded says that its nodes were in this process.

@@ -5,7 +5,7 @@ import (
 
 	"parley/node/access"
 	"parley/node/exit"
-	"parley/node/runner"
+	"parley/runner"
 )
 
 func resumeCommand() *cobra.Command {

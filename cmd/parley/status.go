@@ -18,8 +18,8 @@ import (
 	"parley/node"
 	"parley/node/client"
 	"parley/node/httpapi"
-	"parley/node/runner"
 	parleyv1 "parley/proto/parley/v1"
+	"parley/runner"
 )
 
 func statusCommand() *cobra.Command {

@@ -10,7 +10,7 @@ import (
 	"parley/internal/job"
 	"parley/node/access"
 	"parley/node/exit"
-	"parley/node/runner"
+	"parley/runner"
 )
 
 // taskFlags are the flags of a command that can run as a job on a cluster.

@@ -19,7 +19,7 @@ import (
 	"parley/node/access"
 	"parley/node/client"
 	"parley/node/exit"
-	"parley/node/runner"
+	"parley/runner"
 )
 
 // trainOptions are the flags of parley train.

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/process/memory"
-	"parley/internal/tune"
 	"parley/node/exit"
-	"parley/node/runner"
+	"parley/runner"
+	"parley/runner/tune"
 )
 
 // tuneOptions are the flags of parley tune.

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"parley/internal/report/display"
-	"parley/internal/tune"
+	"parley/runner/tune"
 )
 
 // tuneTable prints a line for each trial as soon as it completes.

@@ -16,8 +16,8 @@ import (
 	"parley/internal/report/display"
 	"parley/node/client"
 	"parley/node/exit"
-	"parley/node/runner"
 	parleyv1 "parley/proto/parley/v1"
+	"parley/runner"
 )
 
 func waitCommand() *cobra.Command {

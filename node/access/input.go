@@ -13,8 +13,8 @@ import (
 	"runtime"
 	"strings"
 
-	"parley/datashard/stage"
-	"parley/datashard/store"
+	"parley/datashard/connector/stage"
+	"parley/datashard/connector/store"
 	"parley/internal/job"
 	"parley/internal/storage/datafile"
 	"parley/internal/storage/scratch"

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"parley/datashard"
-	"parley/datashard/stage"
+	"parley/datashard/connector/stage"
 	"parley/internal/feature/datastats"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 
 	"parley/datashard"
-	"parley/datashard/feed"
+	"parley/datashard/connector/feed"
 	"parley/internal/diagnostics/selfcheck"
 	"parley/internal/feature/datastats"
 	"parley/internal/job"

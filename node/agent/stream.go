@@ -8,9 +8,9 @@ import (
 	"sync"
 
 	"parley/datashard"
-	"parley/datashard/feed"
-	"parley/datashard/stage"
-	"parley/datashard/stream"
+	"parley/datashard/connector/feed"
+	"parley/datashard/connector/stage"
+	"parley/datashard/connector/stream"
 	"parley/internal/job"
 	"parley/internal/net/rpc"
 	"parley/internal/param"

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"parley/datashard/feed"
+	"parley/datashard/connector/feed"
 	"parley/internal/linalg"
 	"parley/internal/linalg/buffer"
 	"parley/internal/numeric/metric"

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"parley/datashard"
-	"parley/datashard/feed"
-	"parley/datashard/stream"
+	"parley/datashard/connector/feed"
+	"parley/datashard/connector/stream"
 	"parley/internal/artifact"
 	"parley/internal/artifact/versions"
 	"parley/internal/job"

@@ -10,8 +10,8 @@ import (
 
 	"parley/coordinator"
 	"parley/datashard"
-	"parley/datashard/feed"
-	"parley/datashard/stream"
+	"parley/datashard/connector/feed"
+	"parley/datashard/connector/stream"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/stream/segment"

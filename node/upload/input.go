@@ -12,7 +12,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"parley/datashard"
-	"parley/datashard/stage"
+	"parley/datashard/connector/stage"
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/storage/permit"

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"syscall"
 
-	"parley/datashard/stage"
+	"parley/datashard/connector/stage"
 	"parley/internal/param"
 	"parley/internal/storage/checkpoint"
 	"parley/internal/storage/datafile"

@@ -13,7 +13,7 @@ import org.apache.hadoop.hbase.util.Bytes;
 import org.apache.hadoop.hbase.zookeeper.MiniZooKeeperCluster;
 
 /**
- * HBase for the tests of datashard/store/hbase: ZooKeeper, a master, a region server and the REST gateway in one
+ * HBase for the tests of datashard/connector/store/hbase: ZooKeeper, a master, a region server and the REST gateway in one
  * process, on loopback. Arguments: a folder, the port of the gateway and that of ZooKeeper. The table "split" is
  * there, in four regions.
  */

@@ -15,7 +15,7 @@ import org.apache.kudu.client.PartialRow;
 import org.apache.kudu.client.SessionConfiguration;
 
 /**
- * Makes the tables of Kudu that the tests of datashard/store/kudu read, with Kudu's own client.
+ * Makes the tables of Kudu that the tests of datashard/connector/store/kudu read, with Kudu's own client.
  * Arguments: MASTER fill, or MASTER change, which changes three rows of the table "changing".
  */
 public class Kudu {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/datashard/survey"
+	"parley/runner/survey"
 )
 
 // visits is a table with a column of each kind; the label is pages > 3, written as

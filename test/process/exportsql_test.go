@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"parley/datashard/store/postgres/postgrestest"
+	"parley/datashard/connector/store/postgres/postgrestest"
 )
 
 func TestSQLOfNestedFieldsMoneyAndManyClasses(t *testing.T) {

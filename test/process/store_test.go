@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"parley/datashard/store/postgres/postgrestest"
+	"parley/datashard/connector/store/postgres/postgrestest"
 )
 
 // TestPostgres: a job on a table gives the model of a job on the same rows as a file, and nothing

@@ -7,7 +7,7 @@
 // logic: a comparison with a missing value is unknown, and a row matches only if the condition is
 // true.
 //
-// A Condition is for tables, whose columns have types, and datashard/lake uses it. Untyped is the same
+// A Condition is for tables, whose columns have types, and datashard/connector/lake uses it. Untyped is the same
 // language for files, and datashard uses it. Goroutines may share both.
 package condition
 

@@ -16,7 +16,7 @@ var fileSchemes = []string{"s3", "gs", "az", "hdfs", "webhdfs"}
 
 // safeOptions are those in addresses of databases that do not lead to another server, database or file.
 var safeOptions = []string{"user", "password", "sslmode", "ssl", "tls", "authsource", "authmechanism", "replicaset", "directconnection", "readpreference", "connect_timeout",
-	"sasl", "region", "registry"} // datashard/stream checks the URL of a registry
+	"sasl", "region", "registry"} // datashard/connector/stream checks the URL of a registry
 
 type parsedURL struct {
 	scheme string

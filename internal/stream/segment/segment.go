@@ -1,4 +1,4 @@
-// Package segment has the positions and segments of a stream. Package datashard/stream cuts and reads
+// Package segment has the positions and segments of a stream. Package datashard/connector/stream cuts and reads
 // segments, and the coordinator records them. All types are plain values that encode as JSON.
 package segment
 

@@ -14,6 +14,7 @@ var floors = [][]string{
 	{"method"},
 	{"predict"},
 	{"node", "serve", "model"},
+	{"runner"},
 	{"cmd", "test", "examples", "."},
 }
 
@@ -26,7 +27,7 @@ var order = [][]string{
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
 	{"internal/net/dial", "internal/process/garbage", "internal/process/kernelfile", "internal/process/panics", "internal/linalg/buffer", "internal/process/clock", "internal/testing/samebits", "internal/job/compat", "internal/storage/claim", "internal/storage/diskspace"},
 	{"internal/usermodel", "internal/process/simd", "internal/process/offheap", "internal/storage/filelock", "internal/storage/scratch"},
-	{"internal/usermodel/message", "internal/param", "internal/numeric/basis", "internal/report/display", "internal/storage/checksum", "internal/parse/decimal", "internal/numeric/radix", "internal/storage/rowstore", "internal/parse/zone", "internal/tune/search", "internal/linalg/parallel", "internal/testing/fieldtest", "internal/testing/fuzztest", "internal/testing/eventqueue"},
+	{"internal/usermodel/message", "internal/param", "internal/numeric/basis", "internal/report/display", "internal/storage/checksum", "internal/parse/decimal", "internal/numeric/radix", "internal/storage/rowstore", "internal/parse/zone", "internal/linalg/parallel", "internal/testing/fieldtest", "internal/testing/fuzztest", "internal/testing/eventqueue"},
 	{"internal/usermodel/code", "internal/storage/datafile", "internal/process/memory", "internal/diagnostics/require", "internal/report/chart", "internal/stream/segment", "internal/rows/dictionary", "internal/net/protocol"},
 	{"internal/linalg", "internal/usermodel/modelprocess"},
 	{"internal/rows/table", "internal/linalg/gemm", "internal/linalg/gram"},
@@ -45,7 +46,7 @@ var order = [][]string{
 	{"internal/feature", "internal/net/rpc"},
 	{"internal/diagnostics/drift", "internal/net/reach"},
 	{"internal/artifact", "internal/feature/datastats", "internal/plan/choice", "internal/diagnostics/selfcheck"},
-	{"internal/report/comparison", "internal/report/explain", "internal/artifact/inference", "internal/tune", "internal/tune/selection", "internal/artifact/warmstart", "internal/stream/streamjob", "internal/artifact/versions"},
+	{"internal/report/comparison", "internal/report/explain", "internal/artifact/inference", "internal/artifact/warmstart", "internal/stream/streamjob", "internal/artifact/versions"},
 	{"internal/report/topics", "internal/report/effects", "internal/report/retraining"},
 
 	// The other side of a model process: what a user's program links, and such programs.
@@ -56,13 +57,13 @@ var order = [][]string{
 	// The wings: parameters, models, data, and the one who says what happens next.
 	{"ps/optim",
 		"datashard/format/libsvm", "datashard/format/vw", "datashard/format/csv", "datashard/format/jsonl", "datashard/format/bow", "datashard/format/idx",
-		"datashard/format/columnar", "datashard/format/npz", "datashard/format/gunzip", "datashard/shardcache", "datashard/lake/avro"},
-	{"datashard/lake", "datashard/store"},
-	{"datashard/lake/delta", "datashard/lake/iceberg", "datashard/lake/laketest", "datashard/store/protobuf", "datashard/store/rest", "datashard/store/storetest", "datashard/store/postgres/postgrestest"},
-	{"datashard/store/postgres", "datashard/store/kudu", "datashard/store/hbase", "datashard/store/mongodb", "datashard/store/neo4j", "datashard/lake/catalog"},
+		"datashard/format/columnar", "datashard/format/npz", "datashard/format/gunzip", "datashard/shardcache", "datashard/format/avro"},
+	{"datashard/connector/lake", "datashard/connector/store"},
+	{"datashard/connector/lake/delta", "datashard/connector/lake/iceberg", "datashard/connector/lake/laketest", "datashard/connector/store/protobuf", "datashard/connector/store/rest", "datashard/connector/store/storetest", "datashard/connector/store/postgres/postgrestest"},
+	{"datashard/connector/store/postgres", "datashard/connector/store/kudu", "datashard/connector/store/hbase", "datashard/connector/store/mongodb", "datashard/connector/store/neo4j", "datashard/connector/lake/catalog"},
 	{"ps", "trainer", "datashard", "coordinator", "coordinator/reachability"},
-	{"ps/psserver", "ps/psclient", "datashard/convert", "datashard/survey", "datashard/parsebench", "datashard/stage", "datashard/stream", "coordinator/report"},
-	{"ps/psbench", "datashard/feed", "coordinator/coordserver"},
+	{"ps/psserver", "ps/psclient", "datashard/convert", "datashard/parsebench", "datashard/connector/stage", "datashard/connector/stream", "coordinator/report"},
+	{"ps/psbench", "datashard/connector/feed", "coordinator/coordserver"},
 
 	// Model kinds and training methods, which join code for servers and for trainers.
 	{"method/linear", "method/softmax", "method/fm", "method/neural", "method/lsi", "method/lda", "method/nmf", "method/topic", "method/gbdt", "method/als"},
@@ -77,7 +78,7 @@ var order = [][]string{
 	{"predict/export/sql", "predict/export/onnx", "predict/export/lightgbm"},
 	{"predict", "predict/export", "predict/view", "serve/record"},
 	{"predict/offline", "model", "serve/decode"},
-	{"predict/crossval", "predict/evaluate", "predict/scoring"},
+	{"predict/evaluate", "predict/scoring"},
 	{"predict/corpus"},
 	{"serve"},
 	{"serve/loader"},
@@ -89,23 +90,28 @@ var order = [][]string{
 	{"node"},
 	{"node/backup", "node/rollback", "node/launch", "node/exit"},
 	{"node/access"},
-	{"node/runner"},
+
+	// What turns a request into jobs: drafting, choosing, folds and tuning.
+	{"runner/tune/search", "runner/selection", "runner/crossval"},
+	{"runner/tune", "runner/survey"},
+	{"runner"},
+
 	{".", "cmd/parley", "test/process", "test/networks"},
 }
 
 // drivers own time, network and goroutines. All other packages are cores: they are
 // stepped or called, without sockets, clocks and chance.
-var drivers = below("internal/process/clock", "internal/net/pki", "internal/storage/permit", "internal/net/rpc", "internal/storage/source", "internal/storage/checkpoint", "internal/artifact/versions",
+var drivers = either(only("runner"), below("internal/process/clock", "internal/net/pki", "internal/storage/permit", "internal/net/rpc", "internal/storage/source", "internal/storage/checkpoint", "internal/artifact/versions",
 	"internal/process/garbage", "internal/process/memory", "internal/storage/scratch", "internal/net/dial", "internal/net/reach", "internal/usermodel/modelprocess",
-	"ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "datashard/store", "datashard/stage", "datashard/stream", "datashard/lake/catalog", "node", "serve", "cmd")
+	"ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "datashard/connector/store", "datashard/connector/stage", "datashard/connector/stream", "datashard/connector/lake/catalog", "node", "serve", "cmd"))
 
 // wired are the packages that may know gRPC and its messages.
-var wired = but(below("proto", "internal/net/rpc", "internal/net/reach", "ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "node", "cmd", "."),
+var wired = but(either(only("runner"), below("proto", "internal/net/rpc", "internal/net/reach", "ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "node", "cmd", ".")),
 	below("node/gossip", "node/httpapi"))
 
-// messaged are the packages that may use the module of protobuf. datashard/store/protobuf takes its
+// messaged are the packages that may use the module of protobuf. datashard/connector/store/protobuf takes its
 // encoding alone.
-var messaged = not(but(not(wired), below("datashard/store/protobuf", "datashard/store/kudu", "predict/export")))
+var messaged = not(but(not(wired), below("datashard/connector/store/protobuf", "datashard/connector/store/kudu", "predict/export")))
 
 // A ban keeps imports out of packages although floors and order would allow them.
 // Paths of this module are written without its name. Each path, of what is imported
@@ -123,8 +129,8 @@ var bans = []ban{
 	{"net", not(drivers), "a core is stepped: its driver owns the network"},
 	{"internal/process/clock", not(drivers), "a core is stepped: its driver owns the clock and passes the time in"},
 	{"os/signal", not(below("cmd")), "only the command line handles signals; everything else has a context"},
-	{"math/rand", but(not(drivers), below("test/sim", "internal/tune/search", "internal/testing/eventqueue", "internal/testing/testmodel", "custom")), "chance comes from (seed, purpose, position), as in internal/plan"},
-	{"golang.org/x/sync/errgroup", below("ps", "trainer", "datashard", "predict", "method", "internal/artifact", "node/agent"),
+	{"math/rand", but(not(drivers), below("test/sim", "runner/tune/search", "internal/testing/eventqueue", "internal/testing/testmodel", "custom")), "chance comes from (seed, purpose, position), as in internal/plan"},
+	{"golang.org/x/sync/errgroup", below("ps", "trainer", "datashard", "predict", "method", "internal/artifact", "node/agent", "runner/survey", "runner/crossval"),
 		"a panic in its goroutines would end the node with all jobs: use internal/process/panics"},
 	{"C", everywhere, "the binary is static: no cgo"},
 
@@ -187,8 +193,8 @@ var dependencies = []dependency{
 	{"golang.org/x/term", below("cmd/parley"), "is this a terminal, and how wide"},
 	{"go.yaml.in/yaml", below("internal/job", "cmd/parley"), "the job file with line numbers"},
 	{"github.com/invopop/jsonschema", below("internal/job"), "the schema of the job file from its types"},
-	{"github.com/klauspost/compress", below("datashard", "node/runner", "internal/net/rpc", "internal/storage/checkpoint", "internal/storage/source"), "zstd, and a faster gzip"},
-	{"github.com/google/renameio", below("node/access", "node/runner", "internal/artifact", "internal/storage/checkpoint", "coordinator/coordserver", "node/launch", "cmd/parley"), "files that are replaced in one step"},
+	{"github.com/klauspost/compress", below("datashard", "runner", "internal/net/rpc", "internal/storage/checkpoint", "internal/storage/source"), "zstd, and a faster gzip"},
+	{"github.com/google/renameio", below("node/access", "runner", "internal/artifact", "internal/storage/checkpoint", "coordinator/coordserver", "node/launch", "cmd/parley"), "files that are replaced in one step"},
 	{"github.com/zeebo/xxh3", below("datashard", "predict/corpus", "internal/net/wire", "internal/feature/datastats", "node/agent", "node/upload", "node/launch"), "hashes rows, key lists, orders and uploads at memory speed"},
 	{"golang.org/x/text", below("internal/text", "internal/feature", "internal/feature/datastats", "datashard", "cmd/parley"), "Unicode normalization, Windows-1252 and display widths"},
 	{"github.com/blevesearch/snowballstem", below("internal/text"), "stemmers"},
@@ -197,21 +203,21 @@ var dependencies = []dependency{
 	{"github.com/apache/arrow-go/v18", below("datashard/format/columnar", "datashard/shardcache"), "Arrow IPC files"},
 	{"github.com/andybalholm/brotli", below("datashard/format/columnar"), "Parquet pages"},
 	{"github.com/pierrec/lz4/v4", below("datashard/format/columnar"), "Parquet pages"},
-	{"github.com/RoaringBitmap/roaring/v2", below("datashard/lake"), "deletion vectors"},
+	{"github.com/RoaringBitmap/roaring/v2", below("datashard/connector/lake"), "deletion vectors"},
 	{"github.com/parquet-go/parquet-go", below("datashard/format/columnar"), "Parquet files"},
-	{"github.com/jackc/pgx/v5", below("datashard/store/postgres"), "the protocol of PostgreSQL"},
-	{"go.mongodb.org/mongo-driver/v2", below("datashard/store/mongodb"), "the protocol of MongoDB"},
+	{"github.com/jackc/pgx/v5", below("datashard/connector/store/postgres"), "the protocol of PostgreSQL"},
+	{"go.mongodb.org/mongo-driver/v2", below("datashard/connector/store/mongodb"), "the protocol of MongoDB"},
 	{"github.com/minio/minio-go/v7", below("internal/storage/source"), "objects in S3"},
-	{"github.com/twmb/franz-go", below("datashard/stream"), "the protocol of Kafka"},
-	{"github.com/aws/aws-sdk-go-v2", below("datashard/stream", "internal/storage/source"), "Kinesis, and the credential chain of AWS"},
+	{"github.com/twmb/franz-go", below("datashard/connector/stream"), "the protocol of Kafka"},
+	{"github.com/aws/aws-sdk-go-v2", below("datashard/connector/stream", "internal/storage/source"), "Kinesis, and the credential chain of AWS"},
 	{"github.com/aws/smithy-go", below("internal/storage/source"), "the logger of the AWS SDK"},
 	{"github.com/colinmarc/hdfs/v2", below("internal/storage/source"), "files in HDFS, by its own protocol"},
 	{"golang.org/x/oauth2", below("internal/storage/source"), "logs in to Google as its own clients do"},
 	{"gorgonia.org/gorgonia", below("method/neural/mlp", "internal/numeric/expression/symbolic", "custom/graph", "examples/gorgonia"), "differentiates networks, custom losses and users' graphs"},
 	{"gorgonia.org/tensor", below("method/neural/mlp", "custom/graph"), "shapes and types of gorgonia's values"},
 	{"github.com/chewxy/hm", below("method/neural/mlp"), "types of gorgonia's operations"},
-	{"gonum.org/v1/gonum", below("internal/numeric/smallfit", "internal/tune", "internal/artifact/inference", "internal/diagnostics/selfcheck", "internal/diagnostics/leakage",
-		"datashard/survey", "predict/evaluate"), "statistics and linear algebra on which no model hash depends"},
+	{"gonum.org/v1/gonum", below("internal/numeric/smallfit", "runner/tune", "internal/artifact/inference", "internal/diagnostics/selfcheck", "internal/diagnostics/leakage",
+		"runner/survey", "predict/evaluate"), "statistics and linear algebra on which no model hash depends"},
 	{"github.com/prometheus/client_golang", below("node/httpapi", "serve"), "metrics, and what the Go runtime and the process say of themselves"},
 	{"github.com/prometheus/client_model", below("node"), "the messages in which members send their metrics"},
 	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
@@ -243,6 +249,14 @@ func below(folders ...string) scope {
 		return slices.ContainsFunc(folders, func(f string) bool { return within(pkg, f) })
 	}
 }
+
+// only chooses one package, without those below it.
+func only(folder string) scope {
+	mentioned = append(mentioned, folder)
+	return func(pkg string) bool { return pkg == folder }
+}
+
+func either(a, b scope) scope { return func(pkg string) bool { return a(pkg) || b(pkg) } }
 
 func not(s scope) scope { return func(pkg string) bool { return !s(pkg) } }
 

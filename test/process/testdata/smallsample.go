@@ -3,7 +3,7 @@ package main
 import (
 	"os"
 
-	"parley/datashard/survey"
+	"parley/runner/survey"
 )
 
 // TestMain adds this file to the command, so that the tests of sampling do not need a million rows.

@@ -1,0 +1,221 @@
+// Package stage extracts the rows of a database to Parquet files, which are then read as a dataset.
+// The output directory has one file per part, and a manifest that says where the rows come from. It
+// appears atomically, when it is complete.
+package stage
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"parley/datashard"
+	"parley/datashard/connector/store"
+	"parley/datashard/format/columnar"
+	"parley/internal/linalg/buffer"
+	"parley/internal/param"
+	"parley/internal/process/clock"
+	"parley/internal/process/panics"
+	"parley/internal/rows/table"
+	"parley/internal/storage/checkpoint"
+)
+
+// ManifestFile is the name of the manifest in a directory.
+const ManifestFile = "_manifest.json"
+
+// Manifest describes a staged directory: its schema, its rows and their origin.
+type Manifest struct {
+	Source   Source  `json:"source"`
+	Snapshot *string `json:"snapshot"` // the store's snapshot that was read; null if it has none
+	// Version is the store's identifier of the state of the rows, which changes whenever they do. It is empty if the
+	// store has none.
+	Version string   `json:"version,omitempty"`
+	Schema  []Column `json:"schema"`
+	Rows    int64    `json:"rows"`
+	// SHA256 is the hash of the rows in their order, as docs/formats/data.md has it for staged data. It does not
+	// depend on the number of parts.
+	SHA256 string `json:"sha256"`
+	// Warnings say why the rows may not be all that the store has.
+	Warnings []param.Warning `json:"warnings,omitempty"`
+}
+
+// Source says what was read, without any password.
+type Source struct {
+	Path   string   `json:"path"`
+	Table  string   `json:"table,omitempty"`
+	Query  string   `json:"query,omitempty"`
+	Select []string `json:"select,omitempty"`
+	Where  string   `json:"where,omitempty"`
+	Order  string   `json:"order,omitempty"`
+}
+
+// Column is a column with its type in the files.
+type Column struct {
+	Name string `json:"name"`
+	Type string `json:"type"`
+}
+
+// Progress is called with the number of rows written so far.
+type Progress func(rows int64)
+
+// progressEvery is the time between two calls of a Progress.
+const progressEvery = time.Second
+
+// readConcurrency is how many parts are read at a time. More would only wait for the same processors.
+const readConcurrency = 4
+
+// Extract writes the parts of a table to files in dir, which must be there, and returns the
+// number of rows.
+func Extract(ctx context.Context, t store.Table, dir string, tell Progress) (rows int64, err error) {
+	var written atomic.Int64
+	group, ctx := panics.WithContext(ctx)
+	group.SetLimit(readConcurrency)
+	for part := range t.Parts() {
+		group.Go(func() error { return writePart(ctx, t, part, dir, &written) })
+	}
+	go func() {
+		for clock.Sleep(ctx, progressEvery) { // ctx ends with group.Wait
+			if n := written.Load(); n > 0 {
+				tell(n)
+			}
+		}
+	}()
+	if err := group.Wait(); err != nil {
+		return 0, err
+	}
+	return written.Load(), nil
+}
+
+func create(dir string, part int) (*os.File, error) {
+	return os.Create(filepath.Join(dir, fmt.Sprintf("part-%05d.parquet", part)))
+}
+
+func writePart(ctx context.Context, t store.Table, part int, dir string, written *atomic.Int64) (err error) {
+	f, err := create(dir, part)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	w, err := columnar.NewParquetWriter(f, t.Schema())
+	if err != nil {
+		return err
+	}
+	if err := t.Read(ctx, part, func(b *table.Batch) error {
+		written.Add(int64(b.Rows))
+		return w.Table(b)
+	}); err != nil {
+		return err
+	}
+	if err := w.Close(); err != nil {
+		return err
+	}
+	return f.Sync()
+}
+
+// OutputDir is a directory that is being written. Its parts stay in a temporary directory until
+// End.
+type OutputDir struct {
+	to, Temporary string
+	locked        *os.File
+	force         bool
+	store         checkpoint.Store // the destination, if that is an object store
+	shared        bool             // the destination is in an Area, so it needs a usedFile
+}
+
+// NewOutputDir starts writing the directory to. If that already has staged data, force must be set to replace it.
+func NewOutputDir(to string, force bool) (*OutputDir, error) {
+	to = filepath.Clean(to)
+	if info, err := os.Stat(to); err == nil && !info.IsDir() {
+		return nil, param.Errorf(param.Invalid, "%s: is a file, but the parts need a directory: give another name", to)
+	}
+	if entries, err := os.ReadDir(to); err == nil && len(entries) > 0 {
+		if _, err := ReadManifest(to); err != nil {
+			return nil, param.Errorf(param.Invalid, "%s: is a directory with other files: give a new one", to)
+		}
+		if !force {
+			return nil, param.Errorf(param.Invalid, "%s: already exists: give another directory, or --force to replace it", to)
+		}
+	}
+	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
+		return nil, param.Errorf(param.Invalid, "%s: cannot be created: %w", to, err)
+	}
+	temporary, locked, err := newUnfinished(to)
+	if err != nil {
+		return nil, param.Errorf(param.Invalid, "%s: cannot write to its parent directory: %w", to, err)
+	}
+	return &OutputDir{to: to, Temporary: temporary, locked: locked, force: force}, os.Chmod(temporary, 0o755)
+}
+
+// Create makes the file of a part.
+func (f *OutputDir) Create(part int) (*os.File, error) { return create(f.Temporary, part) }
+
+// End adds the hash of the rows to the manifest, writes it, and puts the directory into its place.
+func (f *OutputDir) End(ctx context.Context, m *Manifest) (err error) {
+	if m.SHA256, err = f.hash(ctx, m.Rows); err != nil {
+		return err
+	}
+	text, err := json.MarshalIndent(m, "", "  ")
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(filepath.Join(f.Temporary, ManifestFile), append(text, '\n'), 0o644); err != nil {
+		return err
+	}
+	if f.store != nil {
+		return f.send(ctx)
+	}
+	if !f.force {
+		return os.Rename(f.Temporary, f.to)
+	}
+	return f.replace()
+}
+
+// hash returns the hash of the rows, "" if there are none.
+func (f *OutputDir) hash(ctx context.Context, rows int64) (string, error) {
+	if rows == 0 {
+		return "", nil
+	}
+	entries, err := os.ReadDir(f.Temporary) // sorted
+	if err != nil {
+		return "", err
+	}
+	parts := buffer.Map(entries, func(e os.DirEntry) string { return filepath.Join(f.Temporary, e.Name()) })
+	return datashard.HashParts(ctx, parts)
+}
+
+// replace moves the finished directory to its destination, replacing what is there. If that fails, the old directory is
+// restored.
+func (f *OutputDir) replace() error {
+	old := strings.TrimSuffix(f.Temporary, unfinished) + "-old" + unfinished
+	if err := os.Rename(f.to, old); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := os.Rename(f.Temporary, f.to); err != nil {
+		return errors.Join(err, os.Rename(old, f.to))
+	}
+	return os.RemoveAll(old)
+}
+
+// Drop removes the temporary directory, unless End has moved it into place, and releases its lock.
+func (f *OutputDir) Drop() {
+	os.RemoveAll(f.Temporary)
+	f.locked.Close()
+}
+
+// ColumnsOf returns the columns for a manifest.
+func ColumnsOf(s columnar.Schema) (all []Column) {
+	for _, f := range s.Fields {
+		kind := f.Type
+		if kind == "" {
+			kind = map[table.Kind]string{table.Number: "double", table.Time: "timestamp", table.Text: "string"}[f.Kind]
+		}
+		all = append(all, Column{f.Name, kind})
+	}
+	return all
+}

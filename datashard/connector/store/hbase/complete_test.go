@@ -1,0 +1,84 @@
+package hbase
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/datashard/connector/store"
+	"parley/datashard/connector/store/storetest"
+	"parley/internal/rows/table"
+)
+
+// filled returns a gateway with the rows 10 to 99, and a request for them.
+func filled(t *testing.T) (*gateway, store.Request) {
+	g := newGateway(t)
+	for i := 10; i < 100; i++ {
+		g.rows[fmt.Sprint(i)] = map[string]string{"f:x": "1", "f:y": "2"}
+	}
+	return g, store.Request{URL: g.address(), Table: "t"}
+}
+
+// TestScannerEndsEarly: the gateway answers a failed scanner as one that has no more rows.
+func TestScannerEndsEarly(t *testing.T) {
+	for _, key := range []string{"10", "25", "30", "99"} {
+		g, r := filled(t)
+		r.Parts = 3
+		x := opener.Open(t, r)
+		g.broken = map[string]int{key: 1}
+		if got := storetest.Rows(t, x); len(got) != 90 || !slices.IsSorted(got) {
+			t.Errorf("a passing failure at %s: %d rows of 90", key, len(got))
+		}
+		g.broken[key] = 100
+		var failed []string
+		for part := range x.Parts() {
+			if err := x.Read(t.Context(), part, func(*table.Batch) error { return nil }); err != nil {
+				failed = append(failed, err.Error())
+			}
+		}
+		if len(failed) == 0 || !strings.Contains(failed[0], `but there are rows up to "99": a file may be corrupt`) {
+			t.Errorf("a lasting failure at %s: %q", key, failed)
+		}
+	}
+}
+
+func TestFilteredScannerEndsEarly(t *testing.T) {
+	g, r := filled(t)
+	if w := opener.Open(t, r).(*Table).Warnings(); w != nil {
+		t.Errorf("without a filter: %v", w)
+	}
+	r.Where, r.Parts = anyRow, 2
+	x := opener.Open(t, r)
+	g.broken = map[string]int{"45": 1}
+	if got, w := storetest.Rows(t, x), x.(*Table).Warnings(); len(got) != 90 || len(w) != 1 {
+		t.Errorf("%d rows of 90; warnings: %v", len(got), w)
+	}
+}
+
+func TestEmptyTable(t *testing.T) {
+	if got := storetest.Rows(t, opener.Open(t, store.Request{URL: newGateway(t).address(), Table: "t", Parts: 3})); len(got) != 0 {
+		t.Errorf("got %q", got)
+	}
+}
+
+// TestTimestampsOfTheFuture: clients may give cells any timestamp. Such a table has no snapshot.
+func TestTimestampsOfTheFuture(t *testing.T) {
+	for _, keep := range []string{"TRUE", "FALSE"} {
+		for _, stamp := range []int64{time.Now().UnixMicro(), time.Now().Add(time.Hour).UnixMilli()} {
+			g, r := filled(t)
+			g.keep, g.stamps = keep, map[string]int64{"50": stamp}
+			x := opener.Open(t, r)
+			if got := storetest.Rows(t, x); len(got) != 90 || x.Snapshot() != "" {
+				t.Errorf("KEEP_DELETED_CELLS %s, timestamp %d: %d rows of 90, snapshot %q", keep, stamp, len(got), x.Snapshot())
+			}
+		}
+	}
+}
+
+func TestReadOnlyGateway(t *testing.T) {
+	g, r := filled(t)
+	g.readOnly = true
+	opener.Fails(t, r.URL, map[string]store.Request{"the gateway forbids scanners, as a read-only gateway does: use a gateway without hbase.rest.readonly": r})
+}

@@ -1,0 +1,158 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"parley/datashard"
+	"parley/internal/job"
+	"parley/internal/linalg/buffer"
+	"parley/internal/param"
+	"parley/internal/process/garbage"
+	"parley/runner/survey"
+)
+
+// A draft that is done before FirstDraftLine is not worth a line of a log. A longer one gets a line every
+// NextDraftLine.
+const FirstDraftLine, NextDraftLine = 2 * time.Second, 20 * time.Second
+
+// draftedJob is a draft with the user's overrides.
+type draftedJob struct {
+	*job.Job
+	draft   *survey.Draft
+	text    []byte // of its job file
+	sampled bool   // the draft has not seen all rows
+
+	seen     survey.SampledColumns // nil unless the features were drafted from a sample
+	warnings []param.Warning
+}
+
+func (r *run) loadDraft(ctx context.Context, draft *survey.Draft, overrides []string) (*draftedJob, error) {
+	j, text, err := job.LoadDraft(draft.Text, slices.Concat(overrides, draft.Overrides), r.storage.FormatDetector(ctx))
+	return &draftedJob{Job: j, draft: draft, text: text}, err
+}
+
+// draftJob profiles the data, drafts a job, and lets validation choose what the user has left open. tuning says
+// that the job is for Runner.Tune.
+func (r *run) draftJob(ctx context.Context, given *job.Job, overrides []string, tuning bool) (*draftedJob, error) {
+	draft := r.Draft
+	in, err := r.inherit(ctx, given, survey.Task(draft.Task))
+	if err != nil {
+		return nil, err
+	}
+	if in.overrides != nil {
+		overrides, draft.Task = slices.Concat(in.overrides, overrides), "" // the model decides the task
+		own := given
+		if given, err = draft.given(own.Data.Train.Path, overrides); err != nil {
+			return nil, err
+		}
+		given.Data.Train = own.Data.Train // its format may be a second guess
+	}
+	report, stop := r.Observer.Drafting("sampling", FirstDraftLine)
+	var s *survey.Survey
+	err = r.withinLimit(ctx, given, "drafting the job", func(ctx context.Context) (err error) {
+		s, err = r.profile(ctx, given, in.columns, report)
+		return err
+	})
+	if err == nil && r.DryRun { // a job that runs checks this itself
+		err = s.CheckReadings(given.Data.Read)
+	}
+	if err != nil {
+		stop()
+		return nil, err
+	}
+	s.Continue(in.columns)
+	report("choosing the features", 0)
+	j, err := r.firstValid(ctx, s, survey.Task(draft.Task), given, overrides)
+	stop()
+	if err == nil && j.draft.HasVariants() {
+		if s.IsSample() {
+			defer garbage.Allow(garbage.ForTrials)()
+		}
+		c := &chooser{run: r, survey: s, draft: j.draft, given: given, overrides: overrides, tuning: tuning}
+		c.local = r.Detach || r.Once != "" || r.DryRun // those do not wait for trials in the cluster's queue
+		c.limit = c.limitChoice(ctx, j.Job)
+		j, err = c.improve(ctx, j)
+	}
+	if err != nil {
+		return nil, err
+	}
+	j.sampled, j.seen = s.IsSample(), j.draft.SampledColumns()
+	j.warnings = append(j.draft.Warnings(), j.warnings...)
+	for _, note := range j.draft.Notes {
+		r.Observer.Note(note)
+	}
+	j.draft = nil // the garbage collector would scan its sample again and again in training
+	return j, nil
+}
+
+// firstValid returns the first draft that accepts the overrides, since one such as model.l1 applies only to some
+// models. If there is none, it returns the error with the fewest faults, whose draft is probably for the model that
+// the user meant.
+func (r *run) firstValid(ctx context.Context, s *survey.Survey, task survey.Task, given *job.Job,
+	overrides []string) (*draftedJob, error) {
+	var shortest error
+	for model := survey.AnyModel; model <= survey.TreeModel; model++ {
+		draft, err := s.DraftFor(given, task, model)
+		if err != nil {
+			return nil, cmp.Or(shortest, err)
+		}
+		j, err := r.loadDraft(ctx, draft, overrides)
+		if err == nil {
+			return j, nil
+		}
+		if shortest == nil || countFaults(err) < countFaults(shortest) {
+			shortest = err
+		}
+	}
+	return nil, shortest
+}
+
+// profile surveys the data of a command line. earlier are the columns of the model that the job continues, if any.
+func (r *run) profile(ctx context.Context, given *job.Job, earlier []string,
+	report func(string, float64)) (*survey.Survey, error) {
+	remote := r.storage.Remote()
+	defer remote.Close()
+	options := datashard.Options{Remote: remote, CacheBytes: 64 << 20}
+	hasTrials := given.Model.Init == "" && (given.Model.Kind == "" || given.Model.About().Supervised())
+	profiler := survey.Profiler{Label: given.Data.Label.Column, Trials: hasTrials, Given: given, Progress: report}
+	if !r.Draft.AllRows {
+		profiler.Limit = survey.DraftLimit
+	}
+	if given.Model.Kind != "" { // only the choice of the model needs so many cells
+		profiler.Limit.WideCells = profiler.Limit.Cells / 4
+	}
+	train := sourceOf(&given.Data.Train)
+	train.GivenRead, train.Spellings = given.Data.Read, earlier
+	s, err := profiler.Profile(ctx, train, options)
+	if test := given.Data.Test; err == nil && test != nil && checkRereadable(test.Path) == nil {
+		source := sourceOf(test)
+		source.Spellings = buffer.Map(s.Columns, func(c survey.Column) string { return c.Name })
+		if source.Path, err = job.AtHome(source.Path); err != nil {
+			return nil, err
+		}
+		own := job.FormatAt(source.Path, source.Partitions())
+		if source.Format == "" && own != job.FormatAt(s.Path, train.Partitions()) { // as in a job
+			source.Format = own
+		}
+		source.Format = cmp.Or(source.Format, s.Format)
+		if source.Columns == nil && source.Format == s.Format {
+			source.Columns = given.Data.Train.Columns
+		}
+		err = s.CompareTest(ctx, source, options, given.Data.Split == nil)
+	}
+	return s, err
+}
+
+func countFaults(err error) int {
+	faults, _ := errors.AsType[job.Faults](err)
+	return max(1, len(faults))
+}
+
+func sourceOf(t *job.Source) datashard.Source {
+	return datashard.Source{Path: t.Path, Format: t.Format, Columns: t.Columns, Labels: t.Labels, Vocab: t.Vocab,
+		Version: t.Version, AsOf: t.AsOf, Where: t.Where, LastPartitions: t.LastPartitions, Select: t.Select}
+}
