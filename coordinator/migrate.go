@@ -107,7 +107,7 @@ func (t *trainingWorkflow) keepWeights(earlier *plan.Plan, f FoundCheckpoint) {
 	case earlier.Job.Method().HasTerms, p.Job.Method().HasTerms:
 		from = "its fit to the sample"
 	// If L2 is still to be chosen, weights trained on all rows would leak into the validation folds.
-	case p.Wide(), t.submitted.Open != nil && t.submitted.Open.L2:
+	case p.Wide(), t.submitted.Auto != nil && t.submitted.Auto.L2:
 		from = "scratch"
 	default:
 		t.seed = &plan.Seed{Dir: f.Dir, Leaf: earlier.Job.Method().Alignment(p.Width), From: earlier.Scaling, To: p.Scaling}

@@ -41,7 +41,7 @@ func (s *streamWorkflow) open() {
 		servers[0].storage, b.writer = storageProbing, servers[0].Node
 		s.send(b.writer, Order{Probe: &ProbeStorageOrder{Write: true, Find: true, Restart: s.Restart}})
 	case s.recalled && !s.source.request.open() && !s.now.Before(s.source.next):
-		fit := &streamjob.Fit{Origin: s.Origin}
+		fit := &streamjob.FitHead{Origin: s.Origin}
 		if s.Head == nil && s.awaitsHead() {
 			fit.MinRows = enoughHeadRows
 		}

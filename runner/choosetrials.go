@@ -22,11 +22,11 @@ import (
 // earlyTrial is a trial that the pool may run before the search asks for it.
 type earlyTrial struct {
 	selection.Trial
-	fit *tune.Fit
+	fit *tune.FoldRun
 }
 
 // trainAnywhere runs trials on the cluster, or else in this process.
-func (c *chooser) trainAnywhere(ctx context.Context, trials, likely []selection.Trial) ([]selection.Fit, error) {
+func (c *chooser) trainAnywhere(ctx context.Context, trials, likely []selection.Trial) ([]selection.TrialResult, error) {
 	step := "trying " + selection.Name(trials[0].Variant)
 	c.report(step, 0)
 	results, err := c.trainAndValidate(ctx, trials, likely)
@@ -66,8 +66,8 @@ func (c *chooser) trialJob(ctx context.Context, t selection.Trial) (*job.Job, er
 // trainAndValidate runs trials. On a cluster any failure is an error. In this process, one that the data or the
 // settings have caused is the result of its trial.
 func (c *chooser) trainAndValidate(ctx context.Context,
-	trials, likely []selection.Trial) (_ []selection.Fit, err error) {
-	fits, results := make([]*tune.Fit, len(trials)), make([]selection.Fit, len(trials))
+	trials, likely []selection.Trial) (_ []selection.TrialResult, err error) {
+	fits, results := make([]*tune.FoldRun, len(trials)), make([]selection.TrialResult, len(trials))
 	for i, t := range trials {
 		if fits[i] = c.fitOf(ctx, t); fits[i].Job == nil {
 			results[i].Error = fits[i].Err.Error()
@@ -110,12 +110,12 @@ func (c *chooser) trainAndValidate(ctx context.Context,
 }
 
 // fitOf returns the fit of a trial, which is the same one until the search has asked for it.
-func (c *chooser) fitOf(ctx context.Context, t selection.Trial) *tune.Fit {
+func (c *chooser) fitOf(ctx context.Context, t selection.Trial) *tune.FoldRun {
 	if i := slices.IndexFunc(c.early, func(e earlyTrial) bool { return e.Equal(t) }); i >= 0 {
 		return c.early[i].fit
 	}
 	j, err := c.trialJob(ctx, t)
-	c.early = append(c.early, earlyTrial{t, &tune.Fit{Job: j, Err: err}})
+	c.early = append(c.early, earlyTrial{t, &tune.FoldRun{Job: j, Err: err}})
 	return c.early[len(c.early)-1].fit
 }
 
@@ -127,7 +127,7 @@ func (c *chooser) disconnect() {
 }
 
 // validate predicts the rows that a finished trial has held out.
-func validate(ctx context.Context, j *job.Job, report *artifact.Report) (fit selection.Fit, err error) {
+func validate(ctx context.Context, j *job.Job, report *artifact.Report) (fit selection.TrialResult, err error) {
 	model, err := predict.Open(j.Output)
 	if err != nil {
 		return fit, err

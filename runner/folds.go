@@ -56,9 +56,9 @@ func (s *submission) crossValidate(ctx context.Context) (err error) {
 	if s.folds.dir, err = os.MkdirTemp(scratch.TempDir(), "parley-folds-"); err != nil {
 		return err
 	}
-	fits := make([]*tune.Fit, s.Folds)
+	fits := make([]*tune.FoldRun, s.Folds)
 	for fold := range fits {
-		fits[fold] = &tune.Fit{Job: foldJob(*s.job, fold, s.Folds)}
+		fits[fold] = &tune.FoldRun{Job: foldJob(*s.job, fold, s.Folds)}
 	}
 	const awaited = "cross-validation: fit %d of %d"
 	s.notef(awaited, 1, s.Folds)
@@ -95,7 +95,7 @@ func foldJob(j job.Job, fold, folds int) *job.Job {
 }
 
 // addFold records the metrics of a trained fold, and predicts the rows that it has held out.
-func (s *submission) addFold(ctx context.Context, fit *tune.Fit) error {
+func (s *submission) addFold(ctx context.Context, fit *tune.FoldRun) error {
 	c, j, report := s.folds, fit.Job, fit.Report
 	if fit.Err != nil {
 		return fit.Err

@@ -81,7 +81,7 @@ func (c *chooser) limitChoice(ctx context.Context, j *job.Job) *choiceLimit {
 }
 
 // Train implements selection.Trainer. After errOutOfTime the search returns its best candidate so far.
-func (c *chooser) Train(ctx context.Context, trials, likely []selection.Trial) (fits []selection.Fit, err error) {
+func (c *chooser) Train(ctx context.Context, trials, likely []selection.Trial) (fits []selection.TrialResult, err error) {
 	c.limit.steps++
 	if c.limit.steps != c.limit.cut {
 		fits, err = c.trainAnywhere(ctx, trials, likely)

@@ -33,7 +33,7 @@ type trial struct {
 
 	began  time.Time     // when it left the coordinator's queue
 	ended  chan struct{} // closed when result is final
-	result tune.Fit
+	result tune.FoldRun
 }
 
 // errAbandoned stops a trial whose result is no longer needed.

@@ -68,7 +68,7 @@ func (s trialSize) bytes() int64 {
 }
 
 // learn notes the size of a trial that has succeeded.
-func (r *trialRoom) learn(f *tune.Fit, features int64) {
+func (r *trialRoom) learn(f *tune.FoldRun, features int64) {
 	rows := f.Report.Rows
 	r.need, r.untimed = max(r.need, trialSize{rows, features, f.Report.Columns}.bytes()), false
 	r.large = r.large || f.Seconds > smallTrialSeconds || rows > smallTrialRows

@@ -30,15 +30,15 @@ type trialPool struct {
 
 	dir      string // has the outputs of the trials
 	outputs  int    // how many were named
-	trials   map[*tune.Fit]*trial
-	expected []*tune.Fit // see expect
+	trials   map[*tune.FoldRun]*trial
+	expected []*tune.FoldRun // see expect
 	running  panics.WaitGroup
 	changed  chan struct{} // says that some trial has ended or has a new status
 }
 
 // newTrialPool returns a pool, which the caller closes before the connection.
 func newTrialPool(cluster *connection) (*trialPool, error) {
-	p := &trialPool{cluster: cluster, code: codePins{}, trials: map[*tune.Fit]*trial{}, changed: make(chan struct{}, 1)}
+	p := &trialPool{cluster: cluster, code: codePins{}, trials: map[*tune.FoldRun]*trial{}, changed: make(chan struct{}, 1)}
 	if !p.isRemote() {
 		p.room.useProcess()
 	}
@@ -103,7 +103,7 @@ func (p *trialPool) assumeSmall(ctx context.Context) {
 
 // expect names the fits that later calls of train will probably ask for, the most urgent first. They run on nodes that
 // would be idle otherwise. Those of an earlier call that are not among them are stopped.
-func (p *trialPool) expect(fits []*tune.Fit) {
+func (p *trialPool) expect(fits []*tune.FoldRun) {
 	for _, f := range p.expected {
 		if t := p.trials[f]; t != nil && t.isRunning() && !slices.Contains(fits, f) {
 			p.abandon(f)
@@ -114,8 +114,8 @@ func (p *trialPool) expect(fits []*tune.Fit) {
 
 // train trains fits as a tune.TrainFunc does. On a cluster, further trials start while done runs, which is then in
 // another goroutine.
-func (p *trialPool) train(ctx context.Context, fits []*tune.Fit, done func(i int) error) error {
-	isNeeded := func(f *tune.Fit) bool { return slices.Contains(fits, f) }
+func (p *trialPool) train(ctx context.Context, fits []*tune.FoldRun, done func(i int) error) error {
+	isNeeded := func(f *tune.FoldRun) bool { return slices.Contains(fits, f) }
 	p.expected = slices.DeleteFunc(slices.Clone(p.expected), isNeeded)
 	for i, f := range fits {
 		output := ""
@@ -146,7 +146,7 @@ func (p *trialPool) train(ctx context.Context, fits []*tune.Fit, done func(i int
 }
 
 // finish gets the result of the first fit, and starts others meanwhile.
-func (p *trialPool) finish(ctx context.Context, fits []*tune.Fit) {
+func (p *trialPool) finish(ctx context.Context, fits []*tune.FoldRun) {
 	f, needed := fits[0], p.trialsOf(fits)
 	t := needed[0]
 	if p.runUntil(ctx, needed, t.ended); t.needsRepeat() && ctx.Err() == nil {
@@ -175,7 +175,7 @@ func (p *trialPool) finish(ctx context.Context, fits []*tune.Fit) {
 }
 
 // trialsOf returns the trials of those fits that have no error, and adds the missing ones.
-func (p *trialPool) trialsOf(fits []*tune.Fit) (trials []*trial) {
+func (p *trialPool) trialsOf(fits []*tune.FoldRun) (trials []*trial) {
 	wake := func() { clock.Wake(p.changed) }
 	for _, f := range fits {
 		if f.Err != nil {
@@ -194,7 +194,7 @@ func (p *trialPool) trialsOf(fits []*tune.Fit) (trials []*trial) {
 }
 
 // abandon forgets the trial of a fit, and stops it if it still runs.
-func (p *trialPool) abandon(f *tune.Fit) {
+func (p *trialPool) abandon(f *tune.FoldRun) {
 	if t := p.trials[f]; t != nil && t.isStarted() {
 		t.stop(errAbandoned)
 	}

@@ -59,15 +59,17 @@ func (f *fixture) usePool() (*trialPool, *client.Client) {
 }
 
 // fit returns a quick fit, and endless one that runs until it is stopped.
-func (f *fixture) fit(overrides ...string) *tune.Fit { return &tune.Fit{Job: f.load(overrides...)} }
-func (f *fixture) endless() *tune.Fit                { return f.fit("optimizer.kind=sgd", "run.epochs=100000") }
+func (f *fixture) fit(overrides ...string) *tune.FoldRun {
+	return &tune.FoldRun{Job: f.load(overrides...)}
+}
+func (f *fixture) endless() *tune.FoldRun { return f.fit("optimizer.kind=sgd", "run.epochs=100000") }
 
 func TestTrialsRunSideBySideWithTheSameResults(t *testing.T) {
 	f := newFixture(t)
 	pool, cl := f.usePool()
 	results := func(alone bool) (all []string) {
 		pool.room.alone = alone
-		fits := []*tune.Fit{f.fit("model.l2=1"), f.fit("data.label=absent"), f.fit("model.l2=2"),
+		fits := []*tune.FoldRun{f.fit("model.l2=1"), f.fit("data.label=absent"), f.fit("model.l2=2"),
 			{Err: errors.New("left out")}, f.fit("model.l2=3")}
 		f.must(pool.train(t.Context(), fits, func(i int) error {
 			f.equal("the order", i, len(all))
@@ -94,7 +96,7 @@ func TestTrialsRunSideBySideWithTheSameResults(t *testing.T) {
 func TestTrialsDoNotWaitForTheSlowest(t *testing.T) {
 	f := newFixture(t)
 	pool, cl := f.usePool()
-	fits := []*tune.Fit{f.fit(), f.endless(), f.fit("model.l2=2"), f.fit("model.l2=3")}
+	fits := []*tune.FoldRun{f.fit(), f.endless(), f.fit("model.l2=2"), f.fit("model.l2=3")}
 	last, enough := pool.trialsOf(fits)[3], errors.New("enough")
 	f.equal("the error", pool.train(t.Context(), fits, func(int) error {
 		select {
@@ -112,13 +114,13 @@ func TestExpectedTrialsRunEarlyAndOnlyOnce(t *testing.T) {
 	f := newFixture(t)
 	pool, _ := f.usePool()
 	early, needless, ignore := f.fit("model.l2=2"), f.endless(), func(int) error { return nil }
-	pool.expect([]*tune.Fit{early, needless})
+	pool.expect([]*tune.FoldRun{early, needless})
 	trials := pool.trialsOf(pool.expected)
-	f.must(pool.train(t.Context(), []*tune.Fit{f.fit()}, ignore))
+	f.must(pool.train(t.Context(), []*tune.FoldRun{f.fit()}, ignore))
 	f.equal("it has started", trials[0].isStarted(), true)
-	f.must(pool.train(t.Context(), []*tune.Fit{early}, ignore))
+	f.must(pool.train(t.Context(), []*tune.FoldRun{early}, ignore))
 	f.equal("its result is used", early.Report == trials[0].result.Report && early.Report != nil, true)
-	f.must(pool.train(t.Context(), []*tune.Fit{f.fit()}, ignore))
+	f.must(pool.train(t.Context(), []*tune.FoldRun{f.fit()}, ignore))
 	pool.expect(nil)
 	pool.running.Wait()
 	f.equal("the other is stopped", errors.Is(trials[1].result.Err, errAbandoned), true)
@@ -129,11 +131,11 @@ func TestTrialsBeginBesideTheFirstOnceItsSizeIsKnown(t *testing.T) {
 	pool, _ := f.usePool()
 	pool.room.need, pool.room.large = 0, false
 	first := f.endless()
-	pool.expect([]*tune.Fit{f.fit("model.l2=2"), f.fit("model.l2=3")})
+	pool.expect([]*tune.FoldRun{f.fit("model.l2=2"), f.fit("model.l2=3")})
 	beside := pool.trialsOf(pool.expected)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	pool.runUntil(ctx, pool.trialsOf([]*tune.Fit{first}), beside[1].ended)
+	pool.runUntil(ctx, pool.trialsOf([]*tune.FoldRun{first}), beside[1].ended)
 	f.must(ctx.Err())
 	f.equal("the trainers of each trial", []int{pool.trials[first].trainers, beside[0].trainers, beside[1].trainers}, []int{2, 1, 1})
 
@@ -145,7 +147,7 @@ func TestTrialsBeginBesideTheFirstOnceItsSizeIsKnown(t *testing.T) {
 func TestTrialThatFailsOnAPartIsRepeatedAlone(t *testing.T) {
 	f := newFixture(t)
 	pool, _ := f.usePool()
-	fits := []*tune.Fit{f.fit(), f.fit("model.l2=2"), f.fit("model.l2=3")}
+	fits := []*tune.FoldRun{f.fit(), f.fit("model.l2=2"), f.fit("model.l2=3")}
 	failed := pool.trialsOf(fits)[1]
 	failed.stop, failed.shared, failed.result.Err = func(error) {}, true, param.Errorf(param.Full, "out of memory")
 	close(failed.ended)
@@ -162,7 +164,7 @@ func TestTrialsDivideTheFreeNodes(t *testing.T) {
 		trials, want int
 	}{{false, 1, 2}, {false, 2, 1}, {true, 1, 1}} {
 		pool.narrow = c.narrow
-		fits := []*tune.Fit{f.fit(), f.fit()}[:c.trials]
+		fits := []*tune.FoldRun{f.fit(), f.fit()}[:c.trials]
 		first := pool.trialsOf(fits)[0]
 		f.must(pool.train(t.Context(), fits, func(i int) error { return fits[i].Err }))
 		f.equal(fmt.Sprint("the trainers of ", c), first.trainers, c.want)
@@ -191,7 +193,7 @@ func TestTrialRoom(t *testing.T) {
 		if room.places() != 1 {
 			t.Errorf("%s: the first trial does not run alone", name)
 		}
-		fit := &tune.Fit{Job: new(job.Job), Seconds: c.seconds, Report: &artifact.Report{Rows: c.rows}}
+		fit := &tune.FoldRun{Job: new(job.Job), Seconds: c.seconds, Report: &artifact.Report{Rows: c.rows}}
 		fit.Job.Data.Train.Path = c.path
 		if room.learn(fit, c.features); room.places() != c.places {
 			t.Errorf("%s: %d places, want %d", name, room.places(), c.places)

@@ -104,7 +104,7 @@ func (r *tuning) search(ctx context.Context, t *tune.Tuner, onTrial func(*tune.T
 		return err
 	}
 	defer pool.disconnect()
-	train := func(ctx context.Context, fits, later []*tune.Fit, done func(int) error) error {
+	train := func(ctx context.Context, fits, later []*tune.FoldRun, done func(int) error) error {
 		if later != nil {
 			pool.expect(later)
 		}

@@ -56,7 +56,7 @@ func (s columnSet) gather(dst, src []float32, width int) {
 	var memory [64 * chunkWords]uint32
 	first, members := 0, 0
 	if width == 1 {
-		first, members = s.wideGather(dst, src)
+		first, members = s.simdGather(dst, src)
 	}
 	for dst = dst[members:]; first < len(s); first += chunkWords {
 		positions := s[first:min(len(s), first+chunkWords)].appendPositions(memory[:0])
@@ -130,7 +130,7 @@ func unite(dst, left, right columnSet) (a, b, both int) {
 func addUnion(dst, a, b []float32, left, right columnSet, width int) {
 	done := 0
 	if width == 1 {
-		done = wideAddUnion(dst, a, b, left, right)
+		done = simdAddUnion(dst, a, b, left, right)
 	}
 	// The other words are taken from the end, where the positions of their values are known.
 	var places [2][64*chunkWords + 1]uint32

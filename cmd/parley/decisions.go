@@ -20,7 +20,7 @@ func isRoutine(e artifact.Event, j *job.Job) bool {
 		return e.Code == artifact.CodeTrial
 	case d.Subject == "optimizer.kind" && d.Value == "adagrad": // unlike the other defaults, it stops short of the optimum
 		return false
-	case j != nil && j.Open != nil && j.Open.SelectedBy != "" && strings.Contains(d.Why, j.Open.SelectedBy):
+	case j != nil && j.Auto != nil && j.Auto.SelectedBy != "" && strings.Contains(d.Why, j.Auto.SelectedBy):
 		return false // a key of the user's has switched off a default
 	default:
 		return routineSetting.MatchString(d.Subject)

@@ -117,7 +117,7 @@ func (d *decoder) defaultRun(j *Job) {
 	}
 	if !d.given("run.workers") {
 		r.Workers = cmp.Or(method.Workers, r.Workers)
-		if adaptive || j.Open != nil && !j.Open.Given || j.IsStream() {
+		if adaptive || j.Auto != nil && !j.Auto.Given || j.IsStream() {
 			r.Workers = 4
 		}
 	}

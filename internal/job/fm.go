@@ -73,10 +73,10 @@ func (*FMOptions) applyDefaults(d *decoder, j *Job) {
 	switch {
 	case j.IsStream():
 	case j.Stagewise() || !tuned && !named && !d.givenAny(stepKeys...):
-		j.Open = &AutoSettings{Rules: OpenRules}
+		j.Auto = &AutoSettings{Rules: AutoRules}
 	case !j.Method().FullBatch():
-		j.Open = d.openSteps(j)
-		j.Open.L2 = !regularized && !d.given("optimizer.rate") && j.Optimizer.Kind == "adagrad" && j.Run.Consistency == "bsp"
+		j.Auto = d.autoSteps(j)
+		j.Auto.L2 = !regularized && !d.given("optimizer.rate") && j.Optimizer.Kind == "adagrad" && j.Run.Consistency == "bsp"
 	}
 }
 

@@ -42,7 +42,7 @@ func TestUntuned(t *testing.T) {
 		false: {"run.epochs=5", "run.batch=64", "optimizer.rate=0.1", "optimizer.kind=adagrad", "model.l2=0", "model.init_scale=0.1", "run.consistency=asp", "run.wire=f16"},
 	} {
 		for _, override := range overrides {
-			if j, err := Parse("j.yaml", []byte(fm), []string{override}); err != nil || (j.Open != nil && !j.Open.Given) != open {
+			if j, err := Parse("j.yaml", []byte(fm), []string{override}); err != nil || (j.Auto != nil && !j.Auto.Given) != open {
 				t.Errorf("%s: %+v, %v", override, j, err)
 			}
 		}

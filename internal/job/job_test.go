@@ -29,7 +29,7 @@ func TestDefaults(t *testing.T) {
 		Optimizer: Optimizer{Kind: "adagrad", Rate: 0.7},
 		Run:       Run{ResolvedRun: ResolvedRun{Rules: RunRules}, Epochs: 5, Batch: 8192, Workers: 4, Ranges: 4, Seed: 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: &Checkpoint{"30s", 3, "runs/a/checkpoints"}},
 		Output:    "runs/a",
-		Resolved:  Resolved{Open: &AutoSettings{Rules: OpenRules, L2: true}, AutoWorkers: true, AutoRanges: true},
+		Resolved:  Resolved{Auto: &AutoSettings{Rules: AutoRules, L2: true}, AutoWorkers: true, AutoRanges: true},
 	}
 	if diff := cmp.Diff(want, parsed(t, minimal)); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
@@ -87,12 +87,12 @@ func TestOverrides(t *testing.T) {
 		{[]string{"run={epochs: 2}"}, func(j *Job) {
 			j.Run = Run{ResolvedRun: ResolvedRun{Rules: RunRules}, Epochs: 2, Batch: 1024, Workers: 8, Ranges: 4, Seed: 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: j.Run.Checkpoint}
 			j.AutoWorkers, j.AutoRanges = true, true
-			j.Open = &AutoSettings{Rules: OpenRules, Given: true, Batch: true, Workers: true}
+			j.Auto = &AutoSettings{Rules: AutoRules, Given: true, Batch: true, Workers: true}
 		}},
 		{[]string{"run.epochs=null", "run=~"}, func(j *Job) {
 			j.Run = Run{ResolvedRun: ResolvedRun{Rules: RunRules}, Epochs: 5, Batch: 1024, Workers: 8, Ranges: 4, Seed: 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: j.Run.Checkpoint}
 			j.AutoWorkers, j.AutoRanges = true, true
-			j.Open = &AutoSettings{Rules: OpenRules, Given: true, Batch: true, Workers: true}
+			j.Auto = &AutoSettings{Rules: AutoRules, Given: true, Batch: true, Workers: true}
 		}},
 		{[]string{"data.test=null", "data.holdout=0.5"}, func(j *Job) { j.Data.Test, j.Data.Holdout = nil, 0.5 }},
 		{[]string{"data.train.path=*.gz"}, func(j *Job) { j.Data.Train.Path = "*.gz" }},

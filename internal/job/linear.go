@@ -54,7 +54,7 @@ func (d *decoder) needsMiniBatches(j *Job) bool {
 func (*LinearOptions) applyDefaults(d *decoder, j *Job) {
 	d.defaultChosenFTRL(j)
 	if j.Model.About().AutoTraining {
-		j.Open = d.autoSettings(j)
+		j.Auto = d.autoSettings(j)
 	}
 	if j.Additive() && j.Method().Optimizer && !d.given("run.tolerance") {
 		j.Run.Tolerance = additiveTolerance
@@ -82,7 +82,7 @@ func (d *decoder) defaultChosenFTRL(j *Job) {
 
 // autoSettings returns the settings of a linear model that are chosen from the data, or nil.
 func (d *decoder) autoSettings(j *Job) *AutoSettings {
-	open := &AutoSettings{Rules: OpenRules, Given: true}
+	open := &AutoSettings{Rules: AutoRules, Given: true}
 	switch key := d.methodKey(j); {
 	case j.IsStream() && j.Optimizer.Kind == "adagrad":
 		open.Rate = !d.given("optimizer.rate")
@@ -91,10 +91,10 @@ func (d *decoder) autoSettings(j *Job) *AutoSettings {
 	case j.IsStream():
 		return nil
 	case key == "" || j.Additive():
-		return &AutoSettings{Rules: OpenRules, L2: !d.given("model.l2"), KeepEpochs: d.given("run.epochs")}
+		return &AutoSettings{Rules: AutoRules, L2: !d.given("model.l2"), KeepEpochs: d.given("run.epochs")}
 	case j.NamesPath(): // naming quasi_newton gives the same defaults as when it is chosen automatically
 		lasso := j.Model.L1 != 0
-		return &AutoSettings{Rules: OpenRules, L2: !lasso && !d.given("model.l2"), KeepEpochs: lasso || d.given("run.epochs")}
+		return &AutoSettings{Rules: AutoRules, L2: !lasso && !d.given("model.l2"), KeepEpochs: lasso || d.given("run.epochs")}
 	case key == "model.l1" && j.Optimizer.Kind == "lbfgs":
 		open.SelectedBy = key
 	case j.Optimizer.Kind == "newton":
@@ -115,7 +115,7 @@ func (d *decoder) autoSettings(j *Job) *AutoSettings {
 // miniBatchSettings returns the open settings of a linear model with a mini-batch optimizer, or nil. key is the one that
 // has turned off the automatic choice of the optimizer.
 func (d *decoder) miniBatchSettings(j *Job, key string) *AutoSettings {
-	open, named := d.openSteps(j), d.given("optimizer.kind")
+	open, named := d.autoSteps(j), d.given("optimizer.kind")
 	if named && !open.Rate && !open.Batch {
 		return nil
 	}
@@ -135,9 +135,9 @@ func (d *decoder) leavesObjective(j *Job) bool {
 	return !d.givenAny("model.l2", "run.tolerance", "run.epochs") && m.L1 == 0 && !m.Inference && m.Init == ""
 }
 
-// openSteps returns the settings of a mini-batch optimizer that a job leaves to its data, apart from the penalty.
-func (d *decoder) openSteps(j *Job) *AutoSettings {
-	return &AutoSettings{Rules: OpenRules, Given: true, Batch: !d.given("run.batch"), Rate: !d.given("optimizer.rate"),
+// autoSteps returns the settings of a mini-batch optimizer that a job leaves to its data, apart from the penalty.
+func (d *decoder) autoSteps(j *Job) *AutoSettings {
+	return &AutoSettings{Rules: AutoRules, Given: true, Batch: !d.given("run.batch"), Rate: !d.given("optimizer.rate"),
 		Workers: !d.given("run.workers"), Beta: d.leavesBeta(j)}
 }
 
@@ -194,5 +194,5 @@ func (j *Job) linearMethod() string {
 // ExpectsFullBatch reports whether the job has a full-batch method, or will probably get one. A linear model gets its
 // optimizer only after the data has been sampled, but nearly always such a one.
 func (j *Job) ExpectsFullBatch() bool {
-	return j.Method().FullBatch() || j.Model.About().AutoTraining && j.Open != nil && !j.Open.Given
+	return j.Method().FullBatch() || j.Model.About().AutoTraining && j.Auto != nil && !j.Auto.Given
 }

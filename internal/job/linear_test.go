@@ -38,13 +38,13 @@ func TestOpen(t *testing.T) {
 		"model.l1=0.1 run.batch=8":                    {Given: true, Rate: true, Workers: true, Beta: true, SelectedBy: "run.batch"},
 	} {
 		if want != nil {
-			want.Rules = OpenRules
+			want.Rules = AutoRules
 		}
 		j, err := Decode(parsed(t, minimal, strings.Fields(override)...).Canonical())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(want, j.Open); diff != "" {
+		if diff := cmp.Diff(want, j.Auto); diff != "" {
 			t.Errorf("%s: -want +got\n%s", override, diff)
 		}
 	}
@@ -54,7 +54,7 @@ func TestOpen(t *testing.T) {
 func TestEarlierDefaultsMakeNoOtherJob(t *testing.T) {
 	j := parsed(t, minimal, "optimizer=ftrl")
 	earlier := *j
-	earlier.Open, earlier.Run.Rules = nil, 12
+	earlier.Auto, earlier.Run.Rules = nil, 12
 	if !j.WithDefaultsOf(&earlier).SameSettings(&earlier) {
 		t.Error("the same job file gives another job")
 	}
@@ -66,7 +66,7 @@ func TestEarlierDefaultsMakeNoOtherJob(t *testing.T) {
 // Under 0.6.0, the name of an optimizer gave an fm the squared loss, and denied a network its linear baseline.
 func TestEarlierLossAndBaselineMakeNoOtherJob(t *testing.T) {
 	for kind, asEarlier := range map[string]func(*Job){
-		"fm":  func(j *Job) { j.Open, j.Model.OpenLoss.Squared = nil, true },
+		"fm":  func(j *Job) { j.Auto, j.Model.OpenLoss.Squared = nil, true },
 		"mlp": func(j *Job) { j.Search.Baseline = false },
 	} {
 		j := parsed(t, minimal, "model="+kind, "optimizer=adam")

@@ -80,7 +80,7 @@ func (j *Job) File() (text string, exact bool) {
 // evidentKeys returns the main keys of which the derived settings show that the user has given them. Such a key matters
 // even if its value is the default.
 func (j *Job) evidentKeys() (keys []string) {
-	open, isLinear := cmp.Or(j.Open, &AutoSettings{Given: true}), j.Model.About().AutoTraining
+	open, isLinear := cmp.Or(j.Auto, &AutoSettings{Given: true}), j.Model.About().AutoTraining
 	hasSteps := isLinear && open.Given && !j.Method().FullBatch() && !j.IsStream()
 	for key, given := range map[string]bool{
 		"optimizer.rate": hasSteps && !open.Rate,

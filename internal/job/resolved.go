@@ -16,8 +16,8 @@ import (
 // and package choice from the data. They are part of the canonical JSON, whose layout the hashes of jobs depend on,
 // so each section embeds its own: see also ResolvedData, ResolvedRun and ResolvedFM.
 type Resolved struct {
-	// Open says which training settings are chosen from the data. It is nil for none.
-	Open *AutoSettings `json:"open,omitempty" jsonschema:"-"`
+	// Auto says which training settings are chosen from the data. It is nil for none.
+	Auto *AutoSettings `json:"open,omitempty" jsonschema:"-"`
 	// AutoLoss is AnyLoss or ClassLoss while model.loss of a network or of trees is a placeholder until the labels are known.
 	AutoLoss string `json:"auto_loss,omitempty" jsonschema:"-"`
 	// AutoWorkers says that run.workers is the default for small data, and grows with larger data.
@@ -80,7 +80,7 @@ type ResolvedRun struct {
 // The versions of the rules that new jobs have. Package compat names what they change.
 const (
 	Rules     = 9 // Data.Rules, for vw and the formats with columns
-	OpenRules = 1 // AutoSettings.Rules
+	AutoRules = 1 // AutoSettings.Rules
 )
 
 // AutoSettings says which settings package choice chooses from the data. Unless Given is set, they include the

@@ -73,8 +73,8 @@ func (j *Job) WithDefaultsOf(earlier *Job) *Job {
 	if earlier.Run.Rules < 9 && j.Model.Block != 0 && earlier.Model.Passes == then && j.Model.Passes == now {
 		former.Model.Passes, former.Run.Epochs = then, then
 	}
-	if earlier.HasFixedDefaults() && j.Open != nil && j.Open.Given && (earlier.Open == nil || earlier.Open.Given) {
-		former.Open = earlier.Open
+	if earlier.HasFixedDefaults() && j.Auto != nil && j.Auto.Given && (earlier.Auto == nil || earlier.Auto.Given) {
+		former.Auto = earlier.Auto
 	}
 	// The name of an optimizer was enough to give an fm the squared loss, and to deny a network its linear baseline.
 	if loss := j.Model.OpenLoss; earlier.HasFixedDefaults() && loss != nil && earlier.Model.OpenLoss != nil {
@@ -97,8 +97,8 @@ func (j *Job) Renewed() *Job {
 	renewed.Run.Rules = RunRules
 	if j.HasRawUnits() { // jobs of these rules lack settings that the parser now derives, so add them
 		renewed.Model.RawPenalty = j.Model.L1 != 0 || j.Model.L2 != 0
-		if j.Open == nil && j.Optimizer.Kind == "newton" {
-			renewed.Open = &AutoSettings{Rules: OpenRules, Given: true}
+		if j.Auto == nil && j.Optimizer.Kind == "newton" {
+			renewed.Auto = &AutoSettings{Rules: AutoRules, Given: true}
 		}
 	}
 	return &renewed
@@ -133,6 +133,6 @@ func (j *Job) MayComplete(completed *Job) bool {
 	}
 	samePenalty := m.L1 == c.L1 && (m.L2 == c.L2 || m.L2 == 0)
 	sameOptimizer := j.AutoRounds || j.Optimizer == completed.Optimizer
-	sameSteps := j.Open != nil || j.AutoTopics != nil || sameOptimizer && j.Run.Epochs == completed.Run.Epochs
+	sameSteps := j.Auto != nil || j.AutoTopics != nil || sameOptimizer && j.Run.Epochs == completed.Run.Epochs
 	return samePenalty && sameSteps
 }

@@ -49,7 +49,7 @@ func wholePower(x float64, n int64) float64 {
 func Adam(dst, src [3][]float32, sum []float32, touched []uint32, s AdamStep) {
 	n := len(touched)
 	checkSlots(n, sum, dst[:], src[:])
-	for i := wideAdam(dst, src, sum, touched, s); i < n; i++ {
+	for i := simdAdam(dst, src, sum, touched, s); i < n; i++ {
 		w, m, v := src[0][i], src[1][i], src[2][i]
 		if !s.rests(touched[i]) {
 			g := s.of(sum[i], w)
@@ -83,7 +83,7 @@ type FTRLStep struct {
 func FTRL(dst, src [3][]float32, sum []float32, touched []uint32, s FTRLStep) {
 	n := len(touched)
 	checkSlots(n, sum, dst[:], src[:])
-	for i := wideFTRL(dst, src, sum, touched, s); i < n; i++ {
+	for i := simdFTRL(dst, src, sum, touched, s); i < n; i++ {
 		w, z, a := src[0][i], src[1][i], src[2][i]
 		if touched[i] > 0 {
 			g := float32(sum[i] * s.Scale)

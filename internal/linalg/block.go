@@ -14,7 +14,7 @@ func MulTransposedSingles(product, a []float32, m int, b []float32, n int) {
 	}
 	tall, broad := 0, 0
 	if rows > 0 {
-		tall, broad = wideMulTransposedSingles(product, a, m, b, n, rows)
+		tall, broad = simdMulTransposedSingles(product, a, m, b, n, rows)
 	}
 	for i := range m {
 		from := 0
@@ -51,7 +51,7 @@ func AddMulSingles(b, a []float32, m int, h []float32, n int) {
 	for lo := 0; lo < m; lo += together {
 		hi, tall, broad := min(m, lo+together), 0, 0
 		if hi-lo == together && rows > 0 {
-			tall, broad = wideAddMulSingles(b, a[lo:], m, h[lo*n:], n, rows)
+			tall, broad = simdAddMulSingles(b, a[lo:], m, h[lo*n:], n, rows)
 		}
 		if tall == rows && broad == n {
 			continue

@@ -71,7 +71,7 @@ func ScatterRowsAdaGrad(weights, squares []float32, index []uint32, values, grad
 		x := values[j]
 		w, squares := rowOf(weights, i, len(gradients)), rowOf(squares, i, len(gradients))
 		slots, step := [2][]float32{w, squares}, AdaGradStep{GradientScale{Scale: x, All: true}, rate, epsilon}
-		for k := wideAdaGrad(slots, slots, gradients, ignored, step); k < len(gradients); k++ {
+		for k := simdAdaGrad(slots, slots, gradients, ignored, step); k < len(gradients); k++ {
 			adaGradKey(&w[k], &squares[k], float32(gradients[k]*x), rate, epsilon)
 		}
 	}
@@ -83,7 +83,7 @@ func ScatterRowsAdaGrad(weights, squares []float32, index []uint32, values, grad
 func ScatterRows(sum []float64, index []uint32, values []float32, gradients []float64) {
 	checkLength(len(index), len(values))
 	checkRows(index, len(gradients), len(sum))
-	done := wideScatterRows(sum, index, values, gradients)
+	done := simdScatterRows(sum, index, values, gradients)
 	if done == len(gradients) {
 		return
 	}
@@ -110,19 +110,19 @@ func Softmax(p, margins []float64) (logSum float64) {
 	}
 	top, done := math.Inf(-1), 0
 	if len(margins) >= 32 { // for fewer, combining the lanes would cost more than they save
-		done = wideBounds(new(float64), &top, margins)
+		done = simdBounds(new(float64), &top, margins)
 	}
 	for _, m := range margins[done:] {
 		if m > top { // a NaN spreads through the sum
 			top = m
 		}
 	}
-	for k := wideSubtractScalar(p, margins, top); k < len(p); k++ {
+	for k := simdSubtractScalar(p, margins, top); k < len(p); k++ {
 		p[k] = margins[k] - top
 	}
 	ExpAll(p)
 	sum := Sum(p)
-	for k := wideDivideScalar(p, sum); k < len(p); k++ {
+	for k := simdDivideScalar(p, sum); k < len(p); k++ {
 		p[k] /= sum
 	}
 	return top + Log(sum)

@@ -7,7 +7,7 @@ import "math"
 // Bounds returns the smallest and the largest of some numbers. Both are NaN if any number is, and neither is -0.
 func Bounds(x []float64) (least, most float64) {
 	least, most = math.Inf(1), math.Inf(-1)
-	for _, value := range x[wideBounds(&least, &most, x):] {
+	for _, value := range x[simdBounds(&least, &most, x):] {
 		least, most = min(least, value), max(most, value)
 	}
 	return least + 0, most + 0
@@ -15,7 +15,7 @@ func Bounds(x []float64) (least, most float64) {
 
 // LeadingBetween returns how many numbers at the start of x lie strictly between low and high.
 func LeadingBetween(x []float64, low, high float64) int {
-	n := wideLeadingBetween(x, low, high)
+	n := simdLeadingBetween(x, low, high)
 	for n < len(x) && low < x[n] && x[n] < high {
 		n++
 	}
@@ -30,7 +30,7 @@ const (
 // LeadingWithMoreDecimals returns how many numbers at the start of x certainly have more decimals than a power of ten has
 // zeros. It also stops at a few numbers that do, and at all beyond 10¹⁵/power, but needs no division.
 func LeadingWithMoreDecimals(x []float64, power float64) int {
-	n := wideLeadingWithMoreDecimals(x, power)
+	n := simdLeadingWithMoreDecimals(x, power)
 	for ; n < len(x); n++ {
 		scaled := float64(x[n] * power)
 		if fraction := scaled - (scaled + roundToInteger - roundToInteger); !(fraction*fraction > scaled*scaled*decimalNoise) {
@@ -47,7 +47,7 @@ func LeadingWithMoreDecimals(x []float64, power float64) int {
 func CutHigh(rest, x []float64, pivot float64) (sum float64, remains bool) {
 	checkLength(len(x), len(rest))
 	var bits uint64
-	for i := wideCutHigh(&sum, &bits, rest, x, pivot); i < len(x); i++ {
+	for i := simdCutHigh(&sum, &bits, rest, x, pivot); i < len(x); i++ {
 		high := (x[i] + pivot) - pivot
 		sum += high
 		rest[i] = x[i] - high
@@ -58,7 +58,7 @@ func CutHigh(rest, x []float64, pivot float64) (sum float64, remains bool) {
 
 // SplitSquares sets high to the rounded squares of some numbers, and low to what the rounding has lost.
 func SplitSquares(high, low, x []float64) {
-	for i := wideSplitSquares(high[:len(x)], low[:len(x)], x); i < len(x); i++ {
+	for i := simdSplitSquares(high[:len(x)], low[:len(x)], x); i < len(x); i++ {
 		high[i] = float64(x[i] * x[i])
 		low[i] = math.FMA(x[i], x[i], -high[i])
 	}
@@ -67,7 +67,7 @@ func SplitSquares(high, low, x []float64) {
 // Standardize sets dst[i] = (x[i] - center) / scale, with 0 in place of -0.
 func Standardize(dst []float32, x []float64, center, scale float64) {
 	checkLength(len(x), len(dst))
-	for i := wideStandardize(dst, x, center, scale); i < len(x); i++ {
+	for i := simdStandardize(dst, x, center, scale); i < len(x); i++ {
 		dst[i] = float32((x[i]-center)/scale) + 0
 	}
 }
@@ -77,7 +77,7 @@ const ColumnGroup = 4
 
 // AddColumns adds each column times its weight to dst, one column after another.
 func AddColumns(dst []float64, columns [][]float32, weights []float32) {
-	done := wideAddColumns(dst, columns, weights)
+	done := simdAddColumns(dst, columns, weights)
 	for j, column := range columns {
 		for i, x := range column[done:len(dst)] {
 			dst[done+i] += product(weights[j], x)
@@ -89,7 +89,7 @@ func AddColumns(dst []float64, columns [][]float32, weights []float32) {
 // Each sum has four lanes, so that an addition need not wait for the one before.
 func DotColumns(factors []float64, columns [][]float32, squared bool) (sums [ColumnGroup]float64) {
 	var lanes [ColumnGroup][4]float64
-	done := wideDotColumns(&lanes, factors, columns, squared)
+	done := simdDotColumns(&lanes, factors, columns, squared)
 	for j, column := range columns {
 		for i := done; i < len(factors); i++ {
 			term := float64(factors[i] * float64(column[i]))

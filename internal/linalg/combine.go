@@ -8,7 +8,7 @@ import "math"
 func Add(dst, a, b []float32) {
 	checkLength(len(dst), len(a))
 	checkLength(len(dst), len(b))
-	for i := wideAdd(dst, a, b); i < len(dst); i++ {
+	for i := simdAdd(dst, a, b); i < len(dst); i++ {
 		dst[i] = a[i] + b[i]
 	}
 }
@@ -21,7 +21,7 @@ func AddMean(dst, src, change []float32, touched []uint32) {
 	if len(dst) != len(src) || len(dst) != len(change) || len(dst) != len(touched) {
 		panic(badLength)
 	}
-	for i := wideAddMean(dst, src, change, touched); i < len(dst); i++ {
+	for i := simdAddMean(dst, src, change, touched); i < len(dst); i++ {
 		v := src[i]
 		if m := touched[i]; m > 0 {
 			v += change[i] / float32(m)
@@ -36,7 +36,7 @@ func AddMean(dst, src, change []float32, touched []uint32) {
 //	w[i] = w[i] / (1 + amount*shares[touched[i]])
 func Shrink(w []float32, touched []uint32, amount float64, shares []float64) {
 	checkLength(len(w), len(touched))
-	for i := wideShrink(w, touched, amount, shares); i < len(w); i++ {
+	for i := simdShrink(w, touched, amount, shares); i < len(w); i++ {
 		w[i] = float32(float64(w[i]) / (1 + float64(amount*share(shares, touched[i]))))
 	}
 }
@@ -48,7 +48,7 @@ func Shrink(w []float32, touched []uint32, amount float64, shares []float64) {
 func ShrinkAdaGrad(w, squares []float32, touched []uint32, amount, epsilon float64, shares []float64) {
 	checkLength(len(w), len(squares))
 	checkLength(len(w), len(touched))
-	for i := wideShrinkAdaGrad(w, squares, touched, amount, epsilon, shares); i < len(w); i++ {
+	for i := simdShrinkAdaGrad(w, squares, touched, amount, epsilon, shares); i < len(w); i++ {
 		if s := squares[i]; s > 0 {
 			step := float64(amount*share(shares, touched[i])) / (math.Sqrt(float64(s)) + epsilon)
 			w[i] = float32(float64(w[i]) / (1 + step))

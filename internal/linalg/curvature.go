@@ -13,7 +13,7 @@ func AddCurvature(sums []float64, stride int, x float64, twice []float64, gradie
 	n, across := len(twice)/2, float64(hessian*x)
 	sums[0] += float64(gradient * x)
 	sums[stride] += float64(across * x)
-	done := wideAddCurvature(sums[1:], stride, twice, gradient, across, hessian)
+	done := simdAddCurvature(sums[1:], stride, twice, gradient, across, hessian)
 	if done == n {
 		return
 	}

@@ -80,7 +80,7 @@ func TestFactorHoldsOn(t *testing.T) {
 }
 
 func TestCurvatureKernelGivesTheBitsOfThePortableOne(t *testing.T) {
-	if !wide {
+	if !useSIMD {
 		t.Skip("the portable kernels are the only ones here")
 	}
 	for rank := 1; rank < 35; rank++ {

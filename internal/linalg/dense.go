@@ -15,7 +15,7 @@ func AddTo(dst, src []float32) { Add(dst, dst, src) }
 //	dst[i] -= src[i]
 func SubFrom(dst, src []float32) {
 	checkLength(len(dst), len(src))
-	for i := wideSub(dst, dst, src); i < len(dst); i++ {
+	for i := simdSub(dst, dst, src); i < len(dst); i++ {
 		dst[i] -= src[i]
 	}
 }
@@ -30,7 +30,7 @@ func Scale(x []float32, by float32) {
 // Finite reports whether x holds neither NaN nor an infinity.
 func Finite(x []float32) bool {
 	const exponent = 0x7f800000
-	k, finite := wideFinite(x)
+	k, finite := simdFinite(x)
 	bad := uint32(0)
 	for _, v := range x[k:] {
 		// The addition carries into the top bit if, and only if, all bits of
@@ -45,7 +45,7 @@ func Finite(x []float32) bool {
 //	dst[i] = 0 + x[i]
 func BeginSum(dst, x []float32) (finite bool) {
 	checkLength(len(dst), len(x))
-	k, finite := wideBeginSum(dst, x)
+	k, finite := simdBeginSum(dst, x)
 	for i, v := range x[k:] {
 		dst[k+i] = 0 + v // -0 becomes 0
 	}
@@ -54,7 +54,7 @@ func BeginSum(dst, x []float32) (finite bool) {
 
 // IsSum reports whether BeginSum would leave x unchanged and report it finite: x has no NaN, no infinity and no -0.
 func IsSum(x []float32) bool {
-	k, ok := wideIsSum(x)
+	k, ok := simdIsSum(x)
 	return ok && Finite(x[k:]) && !slices.ContainsFunc(x[k:], func(v float32) bool { return math.Float32bits(v) == 1<<31 })
 }
 
@@ -63,7 +63,7 @@ func Ascending(x []uint32) bool {
 	if len(x) == 0 {
 		return true
 	}
-	k, ok := wideAscending(x)
+	k, ok := simdAscending(x)
 	last, falls, all := x[k], uint32(0), x[k]
 	for _, v := range x[k+1:] {
 		falls |= v - last - 1 // the top bit is set if v is not above last
@@ -87,7 +87,7 @@ func Sum[T int64 | float32 | float64](x []T) (sum T) {
 // SumSquares returns the sum of x[i]² in float64, in 8 lanes.
 func SumSquares(x []float32) float64 {
 	var s [8]float64
-	x = x[wideSquares(x, &s):]
+	x = x[simdSquares(x, &s):]
 	s0, s1, s2, s3, s4, s5, s6, s7 := s[0], s[1], s[2], s[3], s[4], s[5], s[6], s[7]
 	for len(x) >= 8 {
 		s0 += square(x[0])

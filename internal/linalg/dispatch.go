@@ -6,13 +6,13 @@ import (
 	"parley/internal/process/simd"
 )
 
-// wide says that the SIMD kernels are used. It is set at start and by tests.
-var wide = simd.AVX2Floats || simd.NEON
+// useSIMD says that the SIMD kernels are used. It is set at start and by tests.
+var useSIMD = simd.AVX2Floats || simd.NEON
 
 // Kernels names the path that the kernels take in this process: "avx2", "neon" or
 // "portable". All give the same bits.
 func Kernels() string {
-	if wide {
+	if useSIMD {
 		return simdName
 	}
 	return "portable"

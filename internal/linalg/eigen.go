@@ -79,7 +79,7 @@ func changedDot(row, v, w, x []float64, a, b float64) float64 {
 		panic(badLength)
 	}
 	var lanes [8]float64
-	done := wideChangedDot(row, v, w, x, a, b, &lanes)
+	done := simdChangedDot(row, v, w, x, a, b, &lanes)
 	for i := done; i < len(row); i++ {
 		y := row[i] + float64(a*w[i]) + float64(b*v[i])
 		row[i] = y
@@ -162,7 +162,7 @@ func reflectRows(rows, v, next []float64, scales, sums *[turned]float64) {
 	if len(rows) != len(v)*turned || len(next) != len(v) {
 		panic(badMatrix)
 	}
-	if wideReflectRows(rows, v, next, scales, sums) {
+	if simdReflectRows(rows, v, next, scales, sums) {
 		return
 	}
 	clear(sums[:])
@@ -212,7 +212,7 @@ func Turn(rows []float64, low int, turns []float64) {
 	if low < len(turns)/2 || len(rows) < (low+1)*turned {
 		panic(badMatrix)
 	}
-	if wideTurn(rows, low, turns) {
+	if simdTurn(rows, low, turns) {
 		return
 	}
 	for ; len(turns) > 0; turns = turns[2:] {
@@ -295,7 +295,7 @@ func chase(d, off []float64, l, m int, turns []float64) []float64 {
 // AddScaled adds a multiple of a vector: dst[i] += scale * x[i].
 func AddScaled(dst, x []float64, scale float64) {
 	checkLength(len(x), len(dst))
-	done := wideAddScaled(dst, x, scale)
+	done := simdAddScaled(dst, x, scale)
 	dst, x = dst[done:], x[done:]
 	for i, v := range x {
 		dst[i] += float64(scale * v)
@@ -306,7 +306,7 @@ func AddScaled(dst, x []float64, scale float64) {
 func Dot(x, y []float64) float64 {
 	checkLength(len(x), len(y))
 	var lanes [8]float64
-	done := wideDot(x, y, &lanes)
+	done := simdDot(x, y, &lanes)
 	x, y = x[done:], y[done:]
 	for len(x) >= 8 && len(y) >= 8 {
 		for i := range 8 {

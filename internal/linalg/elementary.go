@@ -35,7 +35,7 @@ func Exp(x float64) float64 {
 
 // ExpAll replaces each element by its Exp.
 func ExpAll(x []float64) {
-	for i := wideExp(x); i < len(x); i++ {
+	for i := simdExp(x); i < len(x); i++ {
 		x[i] = Exp(x[i])
 	}
 }

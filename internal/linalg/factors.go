@@ -16,7 +16,7 @@ func FactorSums(sums, squares []float32, index []uint32, values, parameters []fl
 	clear(sums)
 	clear(squares)
 	width := 1 + len(sums)
-	done := wideFactorSums(sums, squares, index, values, parameters)
+	done := simdFactorSums(sums, squares, index, values, parameters)
 	if done == len(sums) { // the weights are left
 		values = values[:len(index)]
 		for j, i := range index {
@@ -57,7 +57,7 @@ func Pairs(sums, squares []float32) (pairs float64) {
 func FactorsSGD(parameters []float32, index []uint32, values, sums []float32, gradient, rate float32) {
 	checkLength(len(index), len(values))
 	width, scale := 1+len(sums), float32(rate*gradient)
-	done := wideFactorsSGD(parameters, index, values, sums, scale)
+	done := simdFactorsSGD(parameters, index, values, sums, scale)
 	for j, i := range index {
 		x, row := values[j], rowOf(parameters, i, width)
 		step := float32(scale * x)
@@ -78,7 +78,7 @@ func FactorsAdaGrad(parameters, squares []float32, index []uint32, values, sums 
 	checkLength(len(index), len(values))
 	checkLength(len(parameters), len(squares))
 	width := 1 + len(sums)
-	done := wideFactorsAdaGrad(parameters, squares, index, values, sums, gradient, rate, epsilon)
+	done := simdFactorsAdaGrad(parameters, squares, index, values, sums, gradient, rate, epsilon)
 	for j, i := range index {
 		x := values[j]
 		row, squares := rowOf(parameters, i, width), rowOf(squares, i, width)
@@ -151,7 +151,7 @@ type FactorDerivatives struct {
 //	diagonal += curvature * d²
 func (f *FactorDerivatives) Add(first int, index []uint32, values, sums []float32, slope, curvature float64) {
 	checkLength(len(index), len(values))
-	done := wideFactorDerivatives(f, first, index, values, sums, slope, curvature)
+	done := simdFactorDerivatives(f, first, index, values, sums, slope, curvature)
 	first, sums = first+done, sums[done:]
 	for j := 0; j < len(index) && len(sums) > 0; j++ {
 		x, at := values[j], int(index[j])*f.Width+first

@@ -48,7 +48,7 @@ func (r *factorRow) all() {
 }
 
 func TestFactorKernelsGiveTheBitsOfPortableOnes(t *testing.T) {
-	if !wide {
+	if !useSIMD {
 		t.Skip("the portable kernels are the only ones here")
 	}
 	rng := rand.New(rand.NewPCG(4, 4))

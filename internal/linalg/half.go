@@ -7,7 +7,7 @@ import "math"
 // A NaN keeps its sign and the top of its payload, and is quiet.
 func ToFloat16(dst []uint16, src []float32) {
 	checkLength(len(dst), len(src))
-	for i := widePack16(dst, src); i < len(src); i++ {
+	for i := simdPack16(dst, src); i < len(src); i++ {
 		dst[i] = toFloat16(src[i])
 	}
 }
@@ -15,7 +15,7 @@ func ToFloat16(dst []uint16, src []float32) {
 // FromFloat16 widens IEEE half precision, which is exact. A NaN becomes quiet.
 func FromFloat16(dst []float32, src []uint16) {
 	checkLength(len(dst), len(src))
-	for i := wideUnpack16(dst, src); i < len(src); i++ {
+	for i := simdUnpack16(dst, src); i < len(src); i++ {
 		dst[i] = fromFloat16(src[i])
 	}
 }
@@ -24,7 +24,7 @@ func FromFloat16(dst []float32, src []uint16) {
 // to even. A NaN keeps its sign and the top of its payload, and is quiet.
 func ToBFloat16(dst []uint16, src []float32) {
 	checkLength(len(dst), len(src))
-	for i := widePackB16(dst, src); i < len(src); i++ {
+	for i := simdPackB16(dst, src); i < len(src); i++ {
 		dst[i] = toBFloat16(src[i])
 	}
 }
@@ -32,7 +32,7 @@ func ToBFloat16(dst []uint16, src []float32) {
 // FromBFloat16 widens bfloat16, which keeps its bits as the top ones.
 func FromBFloat16(dst []float32, src []uint16) {
 	checkLength(len(dst), len(src))
-	for i := wideUnpackB16(dst, src); i < len(src); i++ {
+	for i := simdUnpackB16(dst, src); i < len(src); i++ {
 		dst[i] = math.Float32frombits(uint32(src[i]) << 16)
 	}
 }

@@ -27,7 +27,7 @@ func dotSinglesSIMD(x, y *float32, n int, lanes *[8]float64)
 //go:noescape
 func finiteSIMD(x *float32, n int) (bits uint64)
 
-// adamSIMD is Adam. wideAdam lists the constants c.
+// adamSIMD is Adam. simdAdam lists the constants c.
 //
 //go:noescape
 func adamSIMD(dst, src *[3]*float32, sum *float32, touched *uint32, n int, c *[10]float32)

@@ -40,7 +40,7 @@ func MulRows(dst Strided, rows SparseRows, matrix Strided, width int) {
 	if rows.N > dst.height(width) || rows.Step < 1 || (rows.N-1)*rows.Step+2 > len(rows.Bounds) || len(rows.Index) != len(rows.Values) {
 		panic(badLength)
 	}
-	if wideMulRows(dst, &rows, matrix, width) {
+	if simdMulRows(dst, &rows, matrix, width) {
 		return
 	}
 	data := matrix.Data[:len(matrix.Data):len(matrix.Data)]
@@ -59,7 +59,7 @@ func MulRows(dst Strided, rows SparseRows, matrix Strided, width int) {
 // ReLU sets dst, which may be x, to max(x, 0). NaN stays.
 func ReLU(dst, x []float32) {
 	checkLength(len(dst), len(x))
-	for i := wideReLU(dst, x); i < len(x); i++ {
+	for i := simdReLU(dst, x); i < len(x); i++ {
 		dst[i] = max(x[i], 0)
 	}
 }
@@ -68,7 +68,7 @@ func ReLU(dst, x []float32) {
 func ReLUGradient(dst, dy, y []float32) {
 	checkLength(len(dst), len(y))
 	checkLength(len(dy), len(y))
-	for i := wideReLUGradient(dst, dy, y); i < len(y); i++ {
+	for i := simdReLUGradient(dst, dy, y); i < len(y); i++ {
 		bits := math.Float32bits(dy[i]) // as an integer it is chosen without a branch, which no processor would predict
 		if !(y[i] > 0) {
 			bits = 0

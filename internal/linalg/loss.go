@@ -59,7 +59,7 @@ func logistic(margin float64, positive bool) (loss, gradient, e float64) {
 // LogisticAll is LogisticDerivatives for many rows, with other rounding errors. It replaces their margins by the gradients.
 func LogisticAll(losses, margins, curvatures []float64, labels []float32, positive float32) {
 	losses, curvatures, labels = losses[:len(margins)], curvatures[:len(margins)], labels[:len(margins)]
-	first := wideLogistic(losses, margins, curvatures, labels, positive)
+	first := simdLogistic(losses, margins, curvatures, labels, positive)
 	for i := first; i < len(margins); i++ {
 		curvatures[i] = Exp(-math.Abs(margins[i]))
 	}

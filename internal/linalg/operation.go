@@ -70,7 +70,7 @@ func (op Operation) Of(a, b float64) float64 {
 // All sets dst[i] to op.Of(a[i], b[i]). dst must not overlap the operands.
 func (op Operation) All(dst, a, b []float64) {
 	a, b = a[:len(dst)], b[:len(dst)]
-	for i := wideOperation(op, dst, a, b); i < len(dst); i++ {
+	for i := simdOperation(op, dst, a, b); i < len(dst); i++ {
 		switch op { // the most frequent operations are not worth a call
 		case OpAdd:
 			dst[i] = a[i] + b[i]

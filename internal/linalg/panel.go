@@ -22,7 +22,7 @@ func AddMulTransposed[T float32 | float64](sum []float64, a []T, stride, m int, 
 	if len(sum) != m*n {
 		panic(badPanel)
 	}
-	done := wideMulTransposed(sum, a, stride, m, b, n, rows)
+	done := simdMulTransposed(sum, a, stride, m, b, n, rows)
 	if done == n {
 		return
 	}
@@ -47,7 +47,7 @@ func AddMul[T float32 | float64](b []float64, a []T, stride, m int, h []float64,
 	if len(h) != m*n {
 		panic(badPanel)
 	}
-	done := wideMul(b, a, stride, m, h, n, rows)
+	done := simdMul(b, a, stride, m, h, n, rows)
 	if done == n {
 		return
 	}
@@ -81,7 +81,7 @@ func Doubles(x []float32) []float64 { return AppendDoubles(make([]float64, 0, le
 func AppendDoubles(dst []float64, x []float32) []float64 {
 	dst = slices.Grow(dst, len(x))
 	to := dst[len(dst):][:len(x)]
-	for i := wideDoubles(to, x); i < len(x); i++ {
+	for i := simdDoubles(to, x); i < len(x); i++ {
 		to[i] = float64(x[i])
 	}
 	return dst[:len(dst)+len(x)]
@@ -100,7 +100,7 @@ func AppendSingles(dst []float32, x []float64) []float32 {
 // Round sets float32s to float64s, rounded.
 func Round(dst []float32, x []float64) {
 	checkLength(len(x), len(dst))
-	for i := wideRound(dst, x); i < len(x); i++ {
+	for i := simdRound(dst, x); i < len(x); i++ {
 		dst[i] = float32(x[i])
 	}
 }

@@ -34,7 +34,7 @@ func (r Rows) AddProduct(sums []float64, lo, hi int, matrix []float32, width int
 		panic(badLength)
 	}
 	offsets := r.offsets[lo : hi+1]
-	done := wideAddRows(sums, offsets, r.index, r.values, matrix, width)
+	done := simdAddRows(sums, offsets, r.index, r.values, matrix, width)
 	if done == width {
 		return
 	}
@@ -58,7 +58,7 @@ func (r Rows) AddGramRow(sum, y []float64, i int, matrix []float32, weight float
 		panic(badLength)
 	}
 	lo, hi := r.offsets[i], r.offsets[i+1]
-	if weight == 1 && wideGramRow(sum, y, r.index[lo:], r.values[lo:hi], matrix) {
+	if weight == 1 && simdGramRow(sum, y, r.index[lo:], r.values[lo:hi], matrix) {
 		return
 	}
 	r.AddProduct(y, i, i+1, matrix, len(y))

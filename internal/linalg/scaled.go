@@ -14,7 +14,7 @@ type ScaledWeight struct {
 // ScaledDot is GatherDot with the weights of state.
 func ScaledDot(index []uint32, values []float32, state []ScaledWeight) float64 {
 	checkLength(len(index), len(values))
-	if sum, taken := wideScaledDot(index, values, state); taken {
+	if sum, taken := simdScaledDot(index, values, state); taken {
 		return sum
 	}
 	var s [8]float64
@@ -33,7 +33,7 @@ func ScaledDot(index []uint32, values []float32, state []ScaledWeight) float64 {
 // The columns of index must differ from one another.
 func ScatterScaled(state []ScaledWeight, index []uint32, values []float32, gradient, rate, epsilon float32) {
 	checkLength(len(index), len(values))
-	for j := wideScatterScaled(state, index, values, gradient, rate, epsilon); j < len(index); j++ {
+	for j := simdScatterScaled(state, index, values, gradient, rate, epsilon); j < len(index); j++ {
 		g, s := gradient*values[j], &state[index[j]]
 		s.Squares += float32(float32(g*g) * s.Scale)
 		s.Weight -= float32(rate*g) / (sqrt(s.Squares) + epsilon)
@@ -47,7 +47,7 @@ func ScatterScaled(state []ScaledWeight, index []uint32, values []float32, gradi
 // It is fastest where few of them rise. No element may be above math.MaxInt32.
 func MaxMagnitudes(largest, index []uint32, values []float32) {
 	checkLength(len(index), len(values))
-	for j := wideMaxMagnitudes(largest, index, values); j < len(index); j++ {
+	for j := simdMaxMagnitudes(largest, index, values); j < len(index); j++ {
 		if bits := math.Float32bits(values[j]) & math.MaxInt32; bits > largest[index[j]] {
 			largest[index[j]] = bits
 		}

@@ -4,7 +4,7 @@ package linalg
 func DotSingles(x, y []float32) float64 {
 	checkLength(len(x), len(y))
 	var s [8]float64
-	for i := wideDotSingles(x, y, &s); i < len(x); i++ {
+	for i := simdDotSingles(x, y, &s); i < len(x); i++ {
 		s[i&7] += product(x[i], y[i])
 	}
 	return tree(s[0], s[1], s[2], s[3], s[4], s[5], s[6], s[7])
@@ -16,7 +16,7 @@ func DotSingles(x, y []float32) float64 {
 func Axpy(dst, y, x []float32, scale float32) {
 	checkLength(len(dst), len(y))
 	checkLength(len(dst), len(x))
-	for i := wideAxpy(dst, y, x, scale); i < len(dst); i++ {
+	for i := simdAxpy(dst, y, x, scale); i < len(dst); i++ {
 		dst[i] = y[i] + float32(scale*x[i])
 	}
 }
@@ -25,14 +25,14 @@ func Axpy(dst, y, x []float32, scale float32) {
 func Multiply(dst, a, b []float32) {
 	checkLength(len(dst), len(a))
 	checkLength(len(dst), len(b))
-	for i := wideMultiply(dst, a, b); i < len(dst); i++ {
+	for i := simdMultiply(dst, a, b); i < len(dst); i++ {
 		dst[i] = a[i] * b[i]
 	}
 }
 
 // Invert replaces each element by its reciprocal.
 func Invert(x []float32) {
-	for i := wideInvert(x); i < len(x); i++ {
+	for i := simdInvert(x); i < len(x); i++ {
 		x[i] = 1 / x[i]
 	}
 }

@@ -11,7 +11,7 @@ import "math"
 // gather instructions were slower (Zen 3 and 5), and there are none that scatter.
 func GatherDot(index []uint32, values, weights []float32) float64 {
 	checkLength(len(index), len(values))
-	if sum, taken := wideGatherDot(index, values, weights); taken {
+	if sum, taken := simdGatherDot(index, values, weights); taken {
 		return sum
 	}
 	var s0, s1, s2, s3, s4, s5, s6, s7 float64
@@ -91,7 +91,7 @@ func sqrt(x float32) float32 { return float32(math.Sqrt(float64(x))) }
 // index and values must be as long as one another.
 func ScatterAxpy(dst []float64, index []uint32, values []float32, scale float64) {
 	checkLength(len(index), len(values))
-	n := wideScatterAxpy(dst, index, values, scale)
+	n := simdScatterAxpy(dst, index, values, scale)
 	index, values = index[n:], values[n:]
 	for j, i := range index {
 		dst[i] += float64(scale * float64(values[j]))
@@ -142,7 +142,7 @@ func ScatterOuter(matrix []float64, n int, index []uint32, values []float32, sca
 // index and values must be as long as one another.
 func ScatterSquares(dst []float64, index []uint32, values []float32, scale float64) {
 	checkLength(len(index), len(values))
-	n := wideScatterSquares(dst, index, values, scale)
+	n := simdScatterSquares(dst, index, values, scale)
 	index, values = index[n:], values[n:]
 	for j, i := range index {
 		dst[i] += float64(scale * product(values[j], values[j]))

@@ -9,7 +9,7 @@ import (
 
 // Sparse kernels go over a row 8 nonzeros at a time, up to a column that there is none of.
 func TestWideSparseKernelsGiveTheBitsOfPortableOnes(t *testing.T) {
-	if !wide {
+	if !useSIMD {
 		t.Skip("the portable kernels are the only ones here")
 	}
 	const columns = 50
@@ -86,7 +86,7 @@ func TestScatterOuter(t *testing.T) {
 
 // The columns of a row differ here.
 func TestWideScatterScaledGivesTheBitsOfThePortableOne(t *testing.T) {
-	if !wide {
+	if !useSIMD {
 		t.Skip("the portable kernels are the only ones here")
 	}
 	rng := rand.New(rand.NewPCG(15, 16))

@@ -48,7 +48,7 @@ func (t Table) begin(kernel rowKernel, index []uint32, packed []float32) int {
 	if t.Width < 1 || len(packed) != len(index)*t.Width {
 		panic(badLength)
 	}
-	if !wide || kernel == nil || len(index) == 0 || len(t.Data) == 0 {
+	if !useSIMD || kernel == nil || len(index) == 0 || len(t.Data) == 0 {
 		return 0
 	}
 	return kernel(&t.Data[0], len(t.Data)/t.Width, &index[0], t.First, &packed[0], t.Width, len(index))

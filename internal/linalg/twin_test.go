@@ -76,8 +76,8 @@ func (o operands) differs(p operands) string {
 
 // portably runs f on the portable path.
 func portably(f func()) {
-	defer func(was bool) { wide = was }(wide)
-	wide = false
+	defer func(was bool) { useSIMD = was }(useSIMD)
+	useSIMD = false
 	f()
 }
 
@@ -160,7 +160,7 @@ func adamOf(o operands, s AdamStep)         { Adam(o.triple(0), o.triple(3), o.f
 func ftrlOf(o operands, s FTRLStep)         { FTRL(o.triple(0), o.triple(3), o.f[6], o.u, s) }
 
 func TestWideKernelsGiveTheBitsOfPortableOnes(t *testing.T) {
-	if !wide {
+	if !useSIMD {
 		t.Skip("the portable kernels are the only ones here")
 	}
 	rng := rand.New(rand.NewPCG(9, 10))

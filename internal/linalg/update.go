@@ -27,7 +27,7 @@ func GradientDescent(dst, src, sum []float32, touched []uint32, mean GradientSca
 	if len(dst) != n || len(src) != n || len(sum) != n {
 		panic(badLength)
 	}
-	for i := wideGradientDescent(dst, src, sum, touched, mean, rate); i < n; i++ {
+	for i := simdGradientDescent(dst, src, sum, touched, mean, rate); i < n; i++ {
 		w := src[i]
 		if !mean.rests(touched[i]) {
 			w -= float32(rate * mean.of(sum[i], w))
@@ -53,7 +53,7 @@ type MomentumStep struct {
 func Momentum(dst, src [2][]float32, sum []float32, touched []uint32, s MomentumStep) {
 	n := len(touched)
 	checkSlots(n, sum, dst[:], src[:])
-	for i := wideMomentum(dst, src, sum, touched, s); i < n; i++ {
+	for i := simdMomentum(dst, src, sum, touched, s); i < n; i++ {
 		w, b := src[0][i], src[1][i]
 		if !s.rests(touched[i]) {
 			g := s.of(sum[i], w)
@@ -83,7 +83,7 @@ type AdaGradStep struct {
 func AdaGrad(dst, src [2][]float32, sum []float32, touched []uint32, s AdaGradStep) {
 	n := len(touched)
 	checkSlots(n, sum, dst[:], src[:])
-	for i := wideAdaGrad(dst, src, sum, touched, s); i < n; i++ {
+	for i := simdAdaGrad(dst, src, sum, touched, s); i < n; i++ {
 		w, a := src[0][i], src[1][i]
 		if !s.rests(touched[i]) {
 			adaGradKey(&w, &a, s.of(sum[i], w), s.Rate, s.Epsilon)

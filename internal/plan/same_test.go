@@ -15,7 +15,7 @@ var unhashed = map[string]string{
 	"they shape the manifest": `Data.Train Data.Test Data.Hash Data.Text Data.Label Data.User Data.Item Data.Weight
 		Data.Exposure Data.Offset Data.Features Data.MinCount Data.Missing Data.Read Data.Rules Data.Earlier Data.Scale
 		Data.Quality Data.Unreadable`,
-	"they say how the hashed settings are chosen": "Open AutoLoss AutoWorkers AutoTopics AutoRanges AutoRounds AutoHash Search",
+	"they say how the hashed settings are chosen": "Auto AutoLoss AutoWorkers AutoTopics AutoRanges AutoRounds AutoHash Search",
 	"they follow from the data and the settings":  "Run.Parts Run.Validation Run.Rounds Run.Solver",
 	"they count only together with other keys":    "Model.Threshold Run.Ranges Refitted",
 	"StartingPoint stands for what is there":      "Model.StartFrom",

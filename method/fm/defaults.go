@@ -138,9 +138,9 @@ func largeCategories(m *plan.Manifest) (n int) {
 func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 	rows, x := p.TrainRows, choice.NewProblem(p)
 	switch {
-	case p.Job.Open == nil:
+	case p.Job.Auto == nil:
 		return j, nil
-	case p.Job.Open.Given:
+	case p.Job.Auto.Given:
 		return j, miniBatch(j, p, x)
 	case j.Stagewise():
 		return stagewise(j, p), nil
@@ -165,7 +165,7 @@ func miniBatch(j *job.Job, p *plan.Plan, x *choice.Problem) []choice.Decision {
 	if j.Model.Init != "" { // more or larger steps would erase what the initial model has learned
 		return nil
 	}
-	all := x.Steps(j, p.Job.Open)
+	all := x.Steps(j, p.Job.Auto)
 	if x.Precision == 0 || p.Keys > choice.MaxPenalizedKeys {
 		return all
 	}

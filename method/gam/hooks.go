@@ -68,7 +68,7 @@ func (Hooks) Conversion(j *job.Job) trainer.Finisher {
 // Defaults completes a job with the terms and penalties that Prepare has found. Without any, it is a plain linear job.
 func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 	found := p.Train.Additive
-	if p.Job.Open == nil || found == nil {
+	if p.Job.Auto == nil || found == nil {
 		return choice.Linear(j, p)
 	}
 	j.Model.Basis = found.Basis

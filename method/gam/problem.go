@@ -174,7 +174,7 @@ func (s *Sample) problemOf(b *basis.Basis, times []*feature.Span) *problem {
 	if len(p.null) != p.outputs {
 		p.null = make([]float64, p.outputs)
 	}
-	if j.Model.RawPenalty || j.Open != nil && !j.Open.L2 {
+	if j.Model.RawPenalty || j.Auto != nil && !j.Auto.L2 {
 		p.l2 = max(j.Model.L2, 1e-12) * float64(s.Plan.TrainRows)
 	}
 	p.setGroups()

@@ -139,12 +139,12 @@ func checkMargins(t *testing.T, s *scorer, rows *batch.CSR) {
 			want[i*s.Outputs+j%s.Outputs] += expectation(s.Forest, tree, 0, row, math.MaxUint)
 		}
 	}
-	for _, wide = range []bool{false, wide} {
+	for _, useSIMD = range []bool{false, useSIMD} {
 		for _, s.minBlockRows = range []int{1, blockRows, blockRows + 1} {
 			got := make([]float64, len(want))
 			s.addMargins(got, inputRows{CSR: rows})
 			if !slices.Equal(got, want) {
-				t.Errorf("%d trees, SIMD %v, blocks from %d rows: the margins differ", len(s.Trees), wide, s.minBlockRows)
+				t.Errorf("%d trees, SIMD %v, blocks from %d rows: the margins differ", len(s.Trees), useSIMD, s.minBlockRows)
 			}
 		}
 	}

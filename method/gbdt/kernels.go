@@ -2,7 +2,7 @@ package gbdt
 
 // runSplits executes the program of a blockTree.
 func runSplits(sets, byCode []rowSet, program []uint32) {
-	if wideRunSplits(sets, byCode, program) {
+	if simdRunSplits(sets, byCode, program) {
 		return
 	}
 	for len(program) > 0 {
@@ -39,7 +39,7 @@ func addLeaves(sums []float64, indexes *[planes]rowSet, values []float64) {
 	transpose(low)
 	if len(values) > 256 {
 		transpose(high)
-	} else if wideAddLeaves(sums, low, values) {
+	} else if simdAddLeaves(sums, low, values) {
 		return
 	}
 	for i := range len(sums) / 8 {

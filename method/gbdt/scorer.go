@@ -42,7 +42,7 @@ func minBlockRows(f *Forest, e *encoder) int {
 	for n := range f.Splits {
 		block += perSplit + perCategory*len(n.Categories)
 	}
-	if !wide {
+	if !useSIMD {
 		block *= withoutSIMD
 	}
 	for _, t := range f.Trees {

@@ -10,7 +10,7 @@ import (
 )
 
 // Fit returns the estimates and their covariance, from the result of the range. The error is param.Invalid.
-func (m *Method) Fit(result []float64) (*inference.Fit, error) {
+func (m *Method) Fit(result []float64) (*inference.FittedGLM, error) {
 	s := m.newSolver()
 	if err := s.Memory().Decode(linalg.AppendWords(nil, result)); err != nil {
 		return nil, param.Errorf(param.Invalid, "model.inference: the result of the server: %w", err)
@@ -24,7 +24,7 @@ func (m *Method) Fit(result []float64) (*inference.Fit, error) {
 		return nil, param.Errorf(param.Invalid, "model.inference: %.0f rows leave no degrees of freedom to estimate the dispersion of %d coefficients: add rows, or use fewer features",
 			t.rows, n)
 	}
-	f := &inference.Fit{Columns: parameters[1:], Rows: int64(t.rows), Deviance: 2 * t.loss, NullDeviance: 2 * t.nullLoss,
+	f := &inference.FittedGLM{Columns: parameters[1:], Rows: int64(t.rows), Deviance: 2 * t.loss, NullDeviance: 2 * t.nullLoss,
 		Dispersion: s.estimateDispersion(n), Likelihood: t.likelihood, Parameters: float64(n),
 		Pearson: t.pearson, Combination: s.combination(parameters)}
 	if m.normal { // add the terms that depend on the variance, at its maximum likelihood estimate
@@ -52,7 +52,7 @@ func (s *solver) combination(parameters []int) func(column int) []float64 {
 
 // covariances sets the model-based and the robust (sandwich) covariance. The bread of the sandwich is the observed
 // Hessian rather than the Fisher information, since that is valid even if the assumed distribution is wrong.
-func (s *solver) covariances(f *inference.Fit, parameters []int) error {
+func (s *solver) covariances(f *inference.FittedGLM, parameters []int) error {
 	n := len(parameters)
 	invert := func(matrix task) ([]float64, error) {
 		factor, dependent := s.factorize(matrix, parameters)

@@ -36,7 +36,7 @@ func (Hooks) Check(p *plan.Plan) error {
 
 // Defaults stores the columns' roles, such as reference levels, in the job, from which parameter servers read them.
 func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
-	if p.Job.Open == nil {
+	if p.Job.Auto == nil {
 		return j, nil
 	}
 	j.Run.Solver = &param.NewtonSettings{Rows: float64(p.TrainRows), Roles: choice.NewProblem(p).Roles}

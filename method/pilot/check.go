@@ -94,7 +94,7 @@ func fitReference(ctx context.Context, p *plan.Plan, rows *subsample) (*fit, err
 	j.Run.Workers = 1
 	j.Run.Tolerance = 0
 	j.Run.Batch = int(p.TrainRows)/referenceRounds + 1
-	j.Open = &job.AutoSettings{Rules: job.OpenRules, Given: true, L2: true, Rate: true}
+	j.Auto = &job.AutoSettings{Rules: job.AutoRules, Given: true, L2: true, Rate: true}
 	train, stats := *p.Train, *p.Train.Statistics
 	train.Statistics = &stats
 	stats.RateFactor = 0 // that factor is for the job's own optimizer

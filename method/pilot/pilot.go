@@ -50,13 +50,13 @@ func Run(ctx context.Context, s *choice.Sample, raw *batch.CSR, found *plan.Samp
 		if own, err = newProblem(p, rows).train(ctx, 1); err != nil {
 			return err
 		}
-		if j.Open != nil && j.Open.Rate && found.Prepared == nil { // many classes have a pilot of their own
+		if j.Auto != nil && j.Auto.Rate && found.Prepared == nil { // many classes have a pilot of their own
 			if own, err = chooseRate(ctx, own, found); err != nil {
 				return err
 			}
 		}
 	}
-	c := comparison{plan: p, open: j.Open, partial: partial, rows: rows}
+	c := comparison{plan: p, open: j.Auto, partial: partial, rows: rows}
 	return c.check(ctx, own, found)
 }
 
@@ -74,5 +74,5 @@ func needed(j *job.Job, s *choice.Sample) bool {
 	case !s.SuitsLoss() || m.RowLoss().Labels.AreClasses() && s.Train.MoreLabels:
 		return false
 	}
-	return j.Open == nil || j.Open.Given || k.IsConvex() && !j.Open.L2
+	return j.Auto == nil || j.Auto.Given || k.IsConvex() && !j.Auto.L2
 }

@@ -140,7 +140,7 @@ func (w *jobRunner) streamReport(r streamjob.Report, err error) {
 }
 
 // fitHead fits the features and the scales of a job to the head of its stream.
-func (w *jobRunner) fitHead(spec []byte, order *streamjob.Fit) (streamjob.Report, error) {
+func (w *jobRunner) fitHead(spec []byte, order *streamjob.FitHead) (streamjob.Report, error) {
 	j, err := job.Decode(spec)
 	if err != nil {
 		return streamjob.Report{}, err

@@ -14,8 +14,8 @@ import (
 // entry is a variant with its fits, which are those of the first few folds.
 type entry struct {
 	job.Variant
-	fits    []Fit
-	ahead   []Fit // those of the next folds, which extend has yet to accept
+	fits    []TrialResult
+	ahead   []TrialResult // those of the next folds, which extend has yet to accept
 	failure string
 	patient bool // its trees have a lower rate than those of other trials
 }
@@ -59,7 +59,7 @@ func (s *search) trainAhead(folds int, entries ...*entry) {
 	if trials == nil || s.err != nil {
 		return
 	}
-	var fits []Fit
+	var fits []TrialResult
 	s.asked = append(s.asked, trials...)
 	fits, s.err = s.train(trials, s.likely(entries))
 	for i, fit := range fits {
@@ -97,7 +97,7 @@ func (s Space) iterationWork() int {
 }
 
 // workOf estimates the work of a fit. An additive model takes about as long as additiveTrees trees.
-func (s *search) workOf(fit Fit) int {
+func (s *search) workOf(fit TrialResult) int {
 	const additiveTrees = 100
 	return s.iterationWork() * max(fit.Trees, additiveTrees)
 }
@@ -311,7 +311,7 @@ func constantFor(e *entry) *entry {
 		for i := range rows {
 			rows[i].Prediction, rows[i].Loss = labels/weight, -linalg.Log(classes[rows[i].Actual]/weight)
 		}
-		constant.fits = append(constant.fits, Fit{Rows: rows})
+		constant.fits = append(constant.fits, TrialResult{Rows: rows})
 	}
 	return constant
 }

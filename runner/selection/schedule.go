@@ -66,7 +66,7 @@ func (e *entry) slowdown() int {
 // damping returns the factor by which the steps of a variant's trees are shorter than their rate says. Small samples
 // can afford to ignore it.
 func (s Space) damping(v job.Variant) float64 {
-	if cmp.Or(v.Loss, s.namedLoss) == "poisson" && s.isLarge() {
+	if cmp.Or(v.Loss, s.commonLoss) == "poisson" && s.isLarge() {
 		return 2
 	}
 	return 1

@@ -48,8 +48,10 @@ type Space struct {
 	// recur in the sample, so no trial shows it.
 	IDGain float64
 
-	namedLoss string // that of all variants in ChooseTrees
-	unstopped bool   // trials of trees have a fixed length: see search.ignoreLevel
+	// commonLoss is the loss that every variant has when only the settings of trees are chosen (ChooseTrees), so that
+	// the variants do not name it. It is empty when the model kind is chosen too.
+	commonLoss string
+	unstopped  bool // trials of trees have a fixed length: see search.ignoreLevel
 }
 
 // Trial is a variant that is trained without one fold.
@@ -58,8 +60,8 @@ type Trial struct {
 	Fold    int
 }
 
-// Fit is the result of a Trial.
-type Fit struct {
+// TrialResult is the result of a Trial.
+type TrialResult struct {
 	Rows     []metric.Outcome // those of the fold, in the same order for all variants; with Space.ByTime, by time
 	Job      *job.Job         // with the defaults that were chosen from the data
 	Trees    int
@@ -75,13 +77,13 @@ type Trainer interface {
 	Accepts(ctx context.Context, v job.Variant) bool
 	// Train returns a fit for each trial, and may run them side by side. An error ends the search. Later calls
 	// will probably ask for the likely trials, which may be started early, and in their order.
-	Train(ctx context.Context, trials, likely []Trial) ([]Fit, error)
+	Train(ctx context.Context, trials, likely []Trial) ([]TrialResult, error)
 }
 
 // search is the state of one call of Choose.
 type search struct {
 	Space
-	train   func(trials, likely []Trial) ([]Fit, error)
+	train   func(trials, likely []Trial) ([]TrialResult, error)
 	accepts func(job.Variant) bool
 	entries []*entry
 	work    int   // the work of all fits so far: see workOf
@@ -95,7 +97,7 @@ type search struct {
 func newSearch(ctx context.Context, space Space, t Trainer) *search {
 	s := &search{Space: space}
 	s.accepts = func(v job.Variant) bool { return t.Accepts(ctx, v) }
-	s.train = func(trials, likely []Trial) ([]Fit, error) { return t.Train(ctx, trials, likely) }
+	s.train = func(trials, likely []Trial) ([]TrialResult, error) { return t.Train(ctx, trials, likely) }
 	return s
 }
 

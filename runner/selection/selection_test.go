@@ -34,7 +34,7 @@ func (s *simulated) Accepts(_ context.Context, v job.Variant) bool {
 	return v.Family != s.refuse || v.Unrestricted
 }
 
-func (s *simulated) Train(_ context.Context, trials, likely []Trial) (fits []Fit, err error) {
+func (s *simulated) Train(_ context.Context, trials, likely []Trial) (fits []TrialResult, err error) {
 	s.calls = append(s.calls, [2][]Trial{trials, likely})
 	for _, trial := range trials {
 		fit, err := s.fit(trial.Variant, trial.Fold)
@@ -46,18 +46,18 @@ func (s *simulated) Train(_ context.Context, trials, likely []Trial) (fits []Fit
 	return fits, nil
 }
 
-func (s *simulated) fit(v job.Variant, fold int) (Fit, error) {
+func (s *simulated) fit(v job.Variant, fold int) (TrialResult, error) {
 	size, listed := s.errors[Name(v)]
 	if !listed {
 		size = 1
 	} else if size < 0 {
-		return Fit{Error: "it diverges"}, s.err
+		return TrialResult{Error: "it diverges"}, s.err
 	}
 	j, err := job.Given(append([]string{"model.leaves=48"}, v.Settings...))
 	if err != nil {
-		return Fit{}, err
+		return TrialResult{}, err
 	}
-	fit := Fit{Job: j, Trees: min(cmp.Or(s.trees, 80), j.Model.Trees), TrainingLoss: s.trainingLoss}
+	fit := TrialResult{Job: j, Trees: min(cmp.Or(s.trees, 80), j.Model.Trees), TrainingLoss: s.trainingLoss}
 	if j.Run.Stop == nil {
 		fit.Trees = j.Model.Trees
 	} else if s.trees > j.Model.Trees {
@@ -149,7 +149,7 @@ func TestChoose(t *testing.T) {
 
 func TestPoissonDoesNotWinInDoubt(t *testing.T) {
 	withErrors := func(loss string, errors ...float64) *entry {
-		e := &entry{Variant: job.Variant{Family: job.AdditiveFamily, Loss: loss}, fits: make([]Fit, Folds)}
+		e := &entry{Variant: job.Variant{Family: job.AdditiveFamily, Loss: loss}, fits: make([]TrialResult, Folds)}
 		for _, x := range errors {
 			for fold := range e.fits {
 				e.fits[fold].Rows = append(e.fits[fold].Rows, metric.Outcome{Kind: metric.Regression, Weight: 1, Prediction: x})
@@ -182,7 +182,7 @@ func TestCompareIsThePairedTest(t *testing.T) {
 		gains = append(gains, first*first-second*second)
 	}
 	mean, deviation := stat.PopMeanStdDev(gains, nil)
-	d := new(search).compare(&entry{fits: []Fit{a}}, &entry{fits: []Fit{b, b}})
+	d := new(search).compare(&entry{fits: []TrialResult{a}}, &entry{fits: []TrialResult{b, b}})
 	if math.Abs(d.gain*d.loss-mean) > 1e-12 || math.Abs(d.standardError*d.loss-stat.StdErr(deviation, 100)) > 1e-12 {
 		t.Errorf("got %+v, want a gain of %v with the deviation %v", d, mean, deviation)
 	}
@@ -225,7 +225,7 @@ func TestCopiesOfOneRowDoNotDecide(t *testing.T) {
 	}
 	for _, copies := range []bool{false, true} {
 		s := search{Space: Space{ByCopies: copies}}
-		if d := s.compare(&entry{fits: []Fit{a}}, &entry{fits: []Fit{b}}); d.gain > 0 != copies {
+		if d := s.compare(&entry{fits: []TrialResult{a}}, &entry{fits: []TrialResult{b}}); d.gain > 0 != copies {
 			t.Errorf("if the rows are copies (%t), the gain is %v", copies, d.gain)
 		}
 	}

@@ -18,7 +18,7 @@ const largeTrees, largestTrees = 127, 255
 // if the default size and early stopping are best.
 func ChooseTrees(ctx context.Context, space Space, loss string, codes []string,
 	t Trainer) ([]job.Candidate, error) {
-	space.namedLoss = loss
+	space.commonLoss = loss
 	s := newSearch(ctx, space, t)
 	usual := s.tryTrees(s.firstTrees("", codes), nil)
 	s.ignoreLevel(usual)

@@ -15,7 +15,7 @@ import (
 // A sampleModel is a generalized linear model of the sampled rows. The draft asks it which of two
 // forms of a job fits the data better.
 type sampleModel struct {
-	*smallfit.Fit
+	*smallfit.Solution
 	residuals  []float64 // prediction minus label
 	dispersion float64   // how much more the labels vary than the loss assumes
 }
@@ -39,7 +39,7 @@ func fitModel(lossName string, x [][]float64, y, exposure []float64) *sampleMode
 	problem := smallfit.Problem{Loss: loss, Rows: rows, Offset: loss.NullMargin(labels), L2: slices.Repeat([]float64{ridge}, len(x)),
 		Converged: func(before, after float64) bool { return !(before-after > 0.05) }}
 	problem.L2[0] = 0
-	m := &sampleModel{Fit: problem.Minimize(len(x)), residuals: make([]float64, len(y)), dispersion: 1}
+	m := &sampleModel{Solution: problem.Minimize(len(x)), residuals: make([]float64, len(y)), dispersion: 1}
 	if !loss.Labels.AreClasses() {
 		variances := make([]float64, len(y))
 		// The links are canonical, so the gradient is the residual, and the Hessian is the variance.

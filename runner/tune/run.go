@@ -16,8 +16,8 @@ import (
 	"parley/runner/tune/search"
 )
 
-// Fit is the job of one fold of a trial, with its result once it is trained.
-type Fit struct {
+// FoldRun is the job of one fold of a trial, with its result once it is trained.
+type FoldRun struct {
 	Job     *job.Job
 	Report  *artifact.Report
 	Err     error
@@ -27,7 +27,7 @@ type Fit struct {
 // TrainFunc trains those fits that have no error yet, perhaps several at a time, and may change the outputs of their
 // jobs. It calls done for every fit in their order, and stops at the first error of done. later are fits that later calls
 // will ask for, which it may begin on idle nodes.
-type TrainFunc func(ctx context.Context, fits, later []*Fit, done func(i int) error) error
+type TrainFunc func(ctx context.Context, fits, later []*FoldRun, done func(i int) error) error
 
 // run is the state of one call of Tuner.Run.
 type run struct {
@@ -36,8 +36,8 @@ type run struct {
 	onTrial func(*Trial)
 	output  string // temporary output directory of all trials
 
-	fits   []*Fit   // the folds that are trained next
-	owners []*Trial // the trial of each of them
+	fits   []*FoldRun // the folds that are trained next
+	owners []*Trial   // the trial of each of them
 }
 
 // IsRepeatable reports whether a job has failed because of its settings or its data, as it would on any machine. Only
@@ -95,7 +95,7 @@ func (r *run) newTrial(x search.Settings) *Trial {
 
 // firstFolds returns the first folds of the distinct, valid trials. These do not depend on the baseline, so they may begin
 // beside it.
-func firstFolds(trials []*Trial) (fits []*Fit) {
+func firstFolds(trials []*Trial) (fits []*FoldRun) {
 	for i, trial := range trials {
 		if trial.first.Err == nil && !slices.ContainsFunc(trials[:i], trial.hasSameValues) {
 			fits = append(fits, trial.first)
@@ -107,7 +107,7 @@ func firstFolds(trials []*Trial) (fits []*Fit) {
 func (t *Trial) hasSameValues(other *Trial) bool { return slices.Equal(t.Values, other.Values) }
 
 // evaluateBaseline runs the trial of the job as it is. Its first fold may decide the number of folds.
-func (r *run) evaluateBaseline(ctx context.Context, later []*Fit) error {
+func (r *run) evaluateBaseline(ctx context.Context, later []*FoldRun) error {
 	baseline := new(Trial)
 	r.planFolds(baseline, 0, 1)
 	if err := r.trainPlanned(ctx, later); err != nil {
@@ -139,7 +139,7 @@ func (r *run) planFolds(trial *Trial, from, to int) {
 var errNeedless = errors.New("an earlier fold has failed")
 
 // trainPlanned trains the planned folds, and records each trial after its last one. An error ends the search.
-func (r *run) trainPlanned(ctx context.Context, later []*Fit) error {
+func (r *run) trainPlanned(ctx context.Context, later []*FoldRun) error {
 	fits, owners := r.fits, r.owners
 	r.fits, r.owners = nil, nil
 	return r.train(ctx, fits, later, func(i int) error {
@@ -167,9 +167,9 @@ func (r *run) trainPlanned(ctx context.Context, later []*Fit) error {
 }
 
 // newFit loads the job that trains a trial and validates it on one fold.
-func (r *run) newFit(trial *Trial, fold int) *Fit {
+func (r *run) newFit(trial *Trial, fold int) *FoldRun {
 	j, err := r.loadTrial(trial, FoldOverrides(fold, r.fraction, r.output)...)
-	return &Fit{Job: j, Err: err}
+	return &FoldRun{Job: j, Err: err}
 }
 
 // FoldOverrides turn a job into a trial that is validated on one fold, which has the given share of the rows.

@@ -14,7 +14,7 @@ type Trial struct {
 	Values []string `json:"-"`
 
 	unset []string // keys of the job file that have no effect given the settings
-	first *Fit     // its first fold, until that is planned
+	first *FoldRun // its first fold, until that is planned
 	folds int      // how many are done
 	sum   float64  // of their metrics; NaN once one has failed
 }

@@ -28,7 +28,7 @@ func newTuner(t *testing.T, config Config) (*Tuner, error) {
 
 // inTurn returns a TrainFunc that trains one job after the other.
 func inTurn(train func(context.Context, *job.Job) (*artifact.Report, error)) TrainFunc {
-	return func(ctx context.Context, fits, _ []*Fit, done func(int) error) error {
+	return func(ctx context.Context, fits, _ []*FoldRun, done func(int) error) error {
 		for i, f := range fits {
 			if f.Err == nil {
 				f.Report, f.Err = train(ctx, f.Job)
@@ -219,8 +219,8 @@ func TestTrialsThatMayBeginEarlyAreAskedForLater(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	announced, asked := map[*Fit]bool{}, 0
-	train := func(ctx context.Context, fits, later []*Fit, done func(int) error) error {
+	announced, asked := map[*FoldRun]bool{}, 0
+	train := func(ctx context.Context, fits, later []*FoldRun, done func(int) error) error {
 		for _, f := range fits {
 			if asked++; announced[f] != (f.Job.Data.Fold == 0 && f.Job.Model.L2 != 8) {
 				t.Errorf("fold %d with l2 %v was announced: %t", f.Job.Data.Fold, f.Job.Model.L2, announced[f])

@@ -27,7 +27,7 @@ func small(t testing.TB, overrides ...string) (*job.Job, *plan.Manifest) {
 	}
 	if j.Method().FullBatch() { // three ranges need more columns, and conjugate gradients in place of the exact Hessian
 		m.Columns = 520
-		j.Open, j.Run.Solver = nil, &param.NewtonSettings{Rows: float64(m.Rows), NullLoss: 0.5, Thorough: true}
+		j.Auto, j.Run.Solver = nil, &param.NewtonSettings{Rows: float64(m.Rows), NullLoss: 0.5, Thorough: true}
 	}
 	return j, m
 }

@@ -27,7 +27,7 @@ const HeadRows = 1 << 17
 // Head fits the job's features to the head of the stream: its first rows, which Head cuts unless the order already
 // names their segments. It calls sample with a loader of these rows, to complete the manifest. The report has no
 // manifest if the head has too few rows.
-func (f *Feed) Head(ctx context.Context, j *job.Job, hooks kind.Hooks, order *streamjob.Fit,
+func (f *Feed) Head(ctx context.Context, j *job.Job, hooks kind.Hooks, order *streamjob.FitHead,
 	sample func(*datashard.Loader, *plan.Manifest) error) (r streamjob.Report, err error) {
 	if r.Origin, err = f.origin(ctx, j, order.Origin); err != nil {
 		return streamjob.Report{}, err

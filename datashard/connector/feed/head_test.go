@@ -33,7 +33,7 @@ func TestHeadSpansSegmentsWithFewRows(t *testing.T) {
 		}
 		f := New(t.Context(), source, datashard.Options{})
 		t.Cleanup(f.Close)
-		order := new(streamjob.Fit)
+		order := new(streamjob.FitHead)
 		for range 2 { // the second time from the stored origin
 			r, err := f.Head(t.Context(), j, nil, order, func(*datashard.Loader, *plan.Manifest) error { return nil })
 			if err != nil || r.Manifest == nil || r.Manifest.Rows != int64(100+early) {

@@ -80,7 +80,7 @@ func (k *topicJob) send(template string, headers ...kgo.RecordHeader) {
 // begin fits the head, and uses its manifest as a checkpoint stores it.
 func (k *topicJob) begin(origin streamjob.Origin) (head *plan.Manifest) {
 	k.t.Helper()
-	r, err := k.feed.Head(k.t.Context(), k.job, nil, &streamjob.Fit{Origin: origin}, func(*datashard.Loader, *plan.Manifest) error { return nil })
+	r, err := k.feed.Head(k.t.Context(), k.job, nil, &streamjob.FitHead{Origin: origin}, func(*datashard.Loader, *plan.Manifest) error { return nil })
 	k.check(err)
 	text, err := json.Marshal(r.Manifest)
 	k.check(err)

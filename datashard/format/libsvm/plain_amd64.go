@@ -8,8 +8,8 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// wide and wider say that the kernels for AVX2 and for AVX-512 are used. They are set at start and by tests.
-var wide, wider = simd.AVX2Bits, simd.AVX512
+// useSIMD and useAVX512 say that the kernels for AVX2 and for AVX-512 are used. They are set at start and by tests.
+var useSIMD, useAVX512 = simd.AVX2Bits, simd.AVX512
 
 var powers = [9]float64{1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8}
 
@@ -18,11 +18,11 @@ var powers = [9]float64{1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8}
 // eight digits in a run. It appends each feature with its id in the high bits and its value in the low bits, and
 // returns the index at which it stopped. The caller parses the rest of the line, and finds all errors.
 func (p *Parser) plainFeatures(dst []uint64, text []byte, i int, least uint64) ([]uint64, int) {
-	if dst = dst[:0]; wider && i >= 8 {
+	if dst = dst[:0]; useAVX512 && i >= 8 {
 		dst, i = p.markedFeatures(dst, text, i, least)
 	}
 	n := len(dst)
-	if !wide || n == cap(dst) || text[i] != ' ' {
+	if !useSIMD || n == cap(dst) || text[i] != ' ' {
 		return dst, i
 	}
 	if n > 0 {
@@ -70,12 +70,12 @@ const maxHashedRow = 64
 // nothing and returns false for a row that is long or has a column twice, and without AVX2. bits is below 32.
 func appendHashed(dst *batch.CSR, features []uint64, bits int) bool {
 	n, have := len(features), len(dst.Columns)
-	if !wide || n == 0 || n > maxHashedRow || !wider && cap(features) < n+7 {
+	if !useSIMD || n == 0 || n > maxHashedRow || !useAVX512 && cap(features) < n+7 {
 		return false
 	}
 	columns, values := slices.Grow(dst.Columns, n)[:have+n], slices.Grow(dst.Values, n)[:have+n]
 	kernel := hashedRowAVX2
-	if wider {
+	if useAVX512 {
 		kernel = hashedRowAVX512
 	}
 	if kernel(&features[0], n, uint64(64-bits), &columns[have], &values[have]) != 0 {

@@ -39,15 +39,15 @@ func nearlyPlainLines(r *rand.Rand, lines int) (text []byte) {
 }
 
 func TestPlainFeaturesChangeNothing(t *testing.T) {
-	if !wide {
+	if !useSIMD {
 		t.Skip("the processor lacks AVX2")
 	}
-	has512 := wider
-	defer func() { wide, wider = true, has512 }()
+	has512 := useAVX512
+	defer func() { useSIMD, useAVX512 = true, has512 }()
 	text := nearlyPlainLines(rand.New(rand.NewPCG(1, 2)), 20_000)
 	for _, p := range []Parser{{Base: ZeroBased}, {Base: OneBased}, {HashBits: 18}, {HashBits: 7}} {
 		parse := func(avx2, avx512 bool) (rows batch.CSR, bad table.BadRows) {
-			wide, wider = avx2, avx512
+			useSIMD, useAVX512 = avx2, avx512
 			p.Parse(&rows, nil, &bad, text)
 			return rows, bad
 		}
@@ -63,7 +63,7 @@ func TestPlainFeaturesChangeNothing(t *testing.T) {
 }
 
 func TestMarkedFeaturesTakeTheUsualForms(t *testing.T) {
-	if !wider {
+	if !useAVX512 {
 		t.Skip("the processor lacks AVX-512")
 	}
 	var p Parser
@@ -78,11 +78,11 @@ func TestMarkedFeaturesTakeTheUsualForms(t *testing.T) {
 }
 
 func TestAppendHashed(t *testing.T) {
-	if !wide {
+	if !useSIMD {
 		t.Skip("the processor lacks AVX2")
 	}
-	has512 := wider
-	defer func() { wider = has512 }()
+	has512 := useAVX512
+	defer func() { useAVX512 = has512 }()
 	r := rand.New(rand.NewPCG(3, 4))
 	for i := range 20_000 {
 		p, features := Parser{HashBits: 1 + r.IntN(31)}, make([]uint64, 1+r.IntN(maxHashedRow+1), maxHashedRow+8)
@@ -93,18 +93,18 @@ func TestAppendHashed(t *testing.T) {
 			pairs = append(pairs, p.hashedColumn(features[k]>>32)<<32|features[k]&math.MaxUint32)
 		}
 		p.sorter.Append(&want, pairs, p.HashBits)
-		wider = has512 && i%2 == 0
+		useAVX512 = has512 && i%2 == 0
 		if len(features) > maxHashedRow || len(want.Columns) < len(features) {
 			want = batch.CSR{}
 		}
 		if taken := appendHashed(&got, features, p.HashBits); taken != (want.Columns != nil) || !reflect.DeepEqual(got, want) {
-			t.Fatalf("%d features, %d bits, AVX-512 %v: taken %v, %v, want %v", len(features), p.HashBits, wider, taken, got, want)
+			t.Fatalf("%d features, %d bits, AVX-512 %v: taken %v, %v, want %v", len(features), p.HashBits, useAVX512, taken, got, want)
 		}
 	}
 }
 
 func TestPlainFeaturesTakeTheUsualForms(t *testing.T) {
-	if !wide {
+	if !useSIMD {
 		t.Skip("the processor lacks AVX2")
 	}
 	const plain = " 1:1 20:-0.25 300:12 99999999:1.5"

@@ -1,6 +1,6 @@
 // Package inference has the coefficient table of a model that was trained with model.inference.
 //
-// The node that saves a model gives a Fit to AddFiles, which converts it to the units of the data and adds
+// The node that saves a model gives a FittedGLM to AddFiles, which converts it to the units of the data and adds
 // inference.json and covariance.safetensors (docs/formats/model.md). parley model summary calls Read, and
 // then Table.Summary. All values are plain data.
 package inference
@@ -26,8 +26,8 @@ const (
 	CovarianceFile = "covariance.safetensors"
 )
 
-// Fit is a fitted generalized linear model, in the units of training (see package scaling).
-type Fit struct {
+// FittedGLM is a fitted generalized linear model, in the units of training (see package scaling).
+type FittedGLM struct {
 	Columns            []int     // the columns that have an estimate, ascending
 	Estimates          []float64 // of the bias, and then of Columns
 	Covariance, Robust []float64 // ordinary and sandwich covariance matrices of Estimates
@@ -84,7 +84,7 @@ func finite(x float64) *float64 {
 }
 
 // AddFiles adds the table and the covariances to the files of a model. t is its transform, or nil. It changes f.
-func AddFiles(files map[string][]byte, f *Fit, j *job.Job, m artifact.ModelDescription, t *feature.Transform) (err error) {
+func AddFiles(files map[string][]byte, f *FittedGLM, j *job.Job, m artifact.ModelDescription, t *feature.Transform) (err error) {
 	vocabulary := files[artifact.VocabularyFile]
 	if vocabulary == nil {
 		vocabulary = artifact.VocabularyOf(t)
@@ -159,7 +159,7 @@ func leftOut(names []string, estimated []int, roles string) (references, omitted
 
 // toData converts the estimates and their covariances to the units of the raw data. It undoes the centering of columns
 // in training, which does not rescale them in such a model, and the standardization of the features.
-func (f *Fit) toData(m artifact.ModelDescription, units []feature.ColumnUnit) {
+func (f *FittedGLM) toData(m artifact.ModelDescription, units []feature.ColumnUnit) {
 	for at, column := range f.Columns {
 		for _, term := range units[column].Terms {
 			f.moveTerm(at+1, term)
@@ -176,7 +176,7 @@ func (f *Fit) toData(m artifact.ModelDescription, units []feature.ColumnUnit) {
 
 // moveTerm adds term.Factor times estimate from to the estimate of term.Column. If that column has no estimate, the
 // amount is distributed over those of the columns that it is a linear combination of.
-func (f *Fit) moveTerm(from int, term feature.ColumnTerm) {
+func (f *FittedGLM) moveTerm(from int, term feature.ColumnTerm) {
 	if at, ok := slices.BinarySearch(f.Columns, int(term.Column)); ok {
 		f.combine(at+1, 1, from, term.Factor)
 		return
@@ -189,7 +189,7 @@ func (f *Fit) moveTerm(from int, term feature.ColumnTerm) {
 }
 
 // combine replaces estimate i by a times itself plus b times estimate j, and updates the covariances.
-func (f *Fit) combine(i int, a float64, j int, b float64) {
+func (f *FittedGLM) combine(i int, a float64, j int, b float64) {
 	n := len(f.Estimates)
 	apply := func(x []float64, stride int) { x[i*stride] = float64(a*x[i*stride]) + float64(b*x[j*stride]) }
 	apply(f.Estimates, 1)
@@ -203,7 +203,7 @@ func (f *Fit) combine(i int, a float64, j int, b float64) {
 	}
 }
 
-func (f *Fit) encode() ([]byte, error) {
+func (f *FittedGLM) encode() ([]byte, error) {
 	shape := []int64{int64(len(f.Estimates)), int64(len(f.Estimates))}
 	out := bytes.NewBuffer(make([]byte, 0, 16*len(f.Covariance)+1024))
 	w, err := artifact.NewWriter(out, []artifact.Tensor{{Name: "covariance", DType: artifact.Float64, Shape: shape}, {Name: "robust_covariance", DType: artifact.Float64, Shape: shape}})

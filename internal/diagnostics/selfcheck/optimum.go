@@ -29,7 +29,7 @@ func Optimum(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics) floa
 	switch {
 	case stats.Used > fitColumns || !isGLM:
 		return 0
-	case j.Method().FullBatch() || j.Search != nil || j.Open != nil && !j.Open.Given || m.ClassWeight != "" || m.Init != "":
+	case j.Method().FullBatch() || j.Search != nil || j.Auto != nil && !j.Auto.Given || m.ClassWeight != "" || m.Init != "":
 		return 0
 	case m.RawPenalty && !j.HasPenaltyFactors():
 		return 0
@@ -128,7 +128,7 @@ func (r *reference) penalize(m *job.Model, s *scaling.Scaling) {
 
 // bound returns the ratio of a model's loss to the null model's, plus the optimism of a fit to these very
 // rows, plus three standard errors if they are only a part of the sample.
-func (r *reference) bound(fit, null *smallfit.Fit) float64 {
+func (r *reference) bound(fit, null *smallfit.Solution) float64 {
 	share, squares := fit.Objective/null.Objective, 0.0
 	for i, loss := range fit.Losses {
 		residual := loss - share*null.Losses[i]

@@ -164,7 +164,7 @@ func expandCodes(dense []float32, bitmap, codes []byte, scale float32) {
 
 // Prefetch starts to load the row into the cache.
 func (r CompactRow) Prefetch() {
-	if words, start := buffer.View[float32](r), uint32(0); wide && len(words) > 0 {
+	if words, start := buffer.View[float32](r), uint32(0); useSIMD && len(words) > 0 {
 		prefetchSIMD(&words[0], &start, len(words), 1)
 	}
 }

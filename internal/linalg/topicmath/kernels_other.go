@@ -2,7 +2,7 @@
 
 package topicmath
 
-// These are never called, since wide is false.
+// These are never called, since useSIMD is false.
 
 func expectSIMD(_, _, _ *float32, _ *uint32, _, _ *float32, _, _ int, _ *float32, _ *[4]float32) {}
 func scatterSIMD(_ *float32, _ *uint32, _, _ *float32, _, _ int)                                 {}

@@ -39,7 +39,7 @@ func (s *LeastSquares) Sweep(x, b []float32) (change, largest float32) {
 	if len(x) != n*Lanes || len(b) != len(x) {
 		panic(badLength)
 	}
-	if wide {
+	if useSIMD {
 		var lanes [2][8]float32
 		sweepSIMD(&x[0], &b[0], &s.gram[0], &s.inverse[0], n, n, &lanes)
 		return slices.Max(lanes[0][:]), slices.Max(lanes[1][:])

@@ -53,7 +53,7 @@ func (s *Selection) Pack(packed, table []float32, t *Terms, terms int, eta float
 	width := Padded(len(s.Topics))
 	switch {
 	case !s.check(t, terms, table, packed):
-	case wide:
+	case useSIMD:
 		packSIMD(&packed[0], &table[0], &t.starts[0], &s.windows[0].first, len(s.windows), width, terms, &eta)
 	default:
 		clear(packed[:terms*width])
@@ -74,7 +74,7 @@ func (s *Selection) Unpack(table, packed []float32, t *Terms, terms int, weight 
 	width := Padded(len(s.Topics))
 	switch {
 	case !s.check(t, terms, table, packed):
-	case wide:
+	case useSIMD:
 		unpackSIMD(&packed[0], &table[0], &t.starts[0], &s.windows[0].first, &t.Counts[0], len(s.windows), width, terms, &weight)
 	default:
 		for i, start := range t.starts[:terms] {

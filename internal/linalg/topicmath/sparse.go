@@ -124,7 +124,7 @@ func (r *SparseRows) AppendCounts(counts []float32, topics []uint32, by Rounding
 	if by.Least < tiny {
 		by.Least = tiny
 	}
-	if wide && len(topics) > 0 {
+	if useSIMD && len(topics) > 0 {
 		kept = roundSIMD(&row[1], &counts[0], &topics[0], len(topics), &by.Scale, &roundingTables.noise[0])
 	} else {
 		kept = by.round(row[1:], counts, topics)

@@ -8,14 +8,14 @@ import (
 )
 
 func TestRoundingHasTheSameBitsWithoutSIMD(t *testing.T) {
-	if !wide {
+	if !useSIMD {
 		t.Skip("no SIMD")
 	}
-	defer func() { wide = true }()
+	defer func() { useSIMD = true }()
 	for _, topics := range []int{0, 1, 7, 8, 9, 50, MaxTopics} {
 		var results [2]SparseRows
 		for i := range results {
-			wide = i == 0
+			useSIMD = i == 0
 			rng, rows := rand.New(rand.NewPCG(uint64(topics), 1)), &results[i]
 			for _, least := range []float32{0, 1e-3, 0.3} {
 				rows.AppendDense(draw(rng, topics, topics), Rounding{Scale: 1.7, Least: least, Seed: rng.Uint32()})

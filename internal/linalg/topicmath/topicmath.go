@@ -8,8 +8,8 @@ package topicmath
 
 import "parley/internal/linalg"
 
-// wide says that the SIMD kernels are used.
-var wide = linalg.Kernels() != "portable"
+// useSIMD says that the SIMD kernels are used.
+var useSIMD = linalg.Kernels() != "portable"
 
 const badLength = "topicmath: slices differ in length"
 
@@ -62,7 +62,7 @@ func (t *Terms) Expect(sums, table, theta []float32, shift float32) float32 {
 	var lanes [4]float32
 	switch {
 	case !t.check(table, theta):
-	case wide:
+	case useSIMD:
 		expectSIMD(&sums[0], &t.Ratios[0], &table[0], &t.starts[0], &t.Counts[0], &theta[0], len(theta), len(t.starts)/4, &shift, &lanes)
 	default:
 		t.expect(sums, table, theta, shift, &lanes)
@@ -84,7 +84,7 @@ func (t *Terms) expect(sums, table, theta []float32, shift float32, lanes *[4]fl
 func (t *Terms) Gather(sums, table []float32) {
 	switch {
 	case !t.check(table, sums):
-	case wide:
+	case useSIMD:
 		gatherSIMD(&sums[0], &table[0], &t.starts[0], &t.Ratios[0], len(sums), len(t.starts)/4)
 	default:
 		for at := 0; at < len(t.starts); at += 4 {
@@ -100,7 +100,7 @@ func (t *Terms) Gather(sums, table []float32) {
 // Prefetch starts to load the rows of the first terms, in a table of some width, into the cache. Of long rows
 // the processor loads the rest by itself.
 func (t *Terms) Prefetch(table []float32, width, terms int) {
-	if wide && terms > 0 {
+	if useSIMD && terms > 0 {
 		prefetchSIMD(&table[0], &t.starts[:terms][0], min(width+15, 128), terms)
 	}
 }
@@ -123,7 +123,7 @@ func sumLanes(s *[8]float32) float32 {
 func (t *Terms) Scatter(table, x []float32) {
 	switch {
 	case !t.check(table, x):
-	case wide:
+	case useSIMD:
 		scatterSIMD(&table[0], &t.starts[0], &t.Ratios[0], &x[0], len(x), len(t.starts))
 	default:
 		for i, start := range t.starts {
@@ -137,7 +137,7 @@ func (t *Terms) Scatter(table, x []float32) {
 
 // vectors returns how many of n leading elements the SIMD kernels take.
 func vectors(n int) int {
-	if wide {
+	if useSIMD {
 		return n &^ 7
 	}
 	return 0
@@ -178,7 +178,7 @@ func Assign(shares, topics, weights, table, counts, prior []float32) {
 	if n == 0 || n%8 != 0 || len(prior) != n || len(weights) != len(counts) || len(table) != n*len(counts) || len(shares) != len(table) {
 		panic(badLength)
 	}
-	if wide && len(counts) > 0 {
+	if useSIMD && len(counts) > 0 {
 		assignSIMD(&shares[0], &topics[0], &weights[0], &table[0], &counts[0], &prior[0], n, len(counts))
 		return
 	}

@@ -39,15 +39,15 @@ func gramOf(rng *rand.Rand, n int) []float64 {
 }
 
 func TestPortableKernelsGiveTheSameBits(t *testing.T) {
-	if !wide {
+	if !useSIMD {
 		t.Skip("no SIMD")
 	}
-	defer func() { wide = true }()
+	defer func() { useSIMD = true }()
 	for _, topics := range []int{1, 7, 8, 9, 50} {
 		for terms := range 10 {
 			var results [2][]float32
 			for i := range results {
-				wide = i == 0
+				useSIMD = i == 0
 				rng := rand.New(rand.NewPCG(uint64(topics), uint64(terms)))
 				doc, _, table := document(rng, terms, topics)
 				theta, sums, other := draw(rng, topics, Padded(topics)), make([]float32, Padded(topics)), draw(rng, len(table), len(table))
@@ -100,9 +100,9 @@ func TestExpectKeepsTokens(t *testing.T) {
 }
 
 func TestPackAndUnpack(t *testing.T) {
-	defer func(was bool) { wide = was }(wide)
+	defer func(was bool) { useSIMD = was }(useSIMD)
 	const terms, eta, weight = 6, 0.25, 3
-	for _, wide = range slices.Compact([]bool{wide, false}) {
+	for _, useSIMD = range slices.Compact([]bool{useSIMD, false}) {
 		for seed := range uint64(200) {
 			rng := rand.New(rand.NewPCG(seed, 5))
 			topics := 1 + rng.IntN(70)
@@ -127,7 +127,7 @@ func TestPackAndUnpack(t *testing.T) {
 			s.Pack(packed, table, doc, terms, eta)
 			s.Unpack(table, packed, doc, terms, weight)
 			if !slices.Equal(packed, want) || !slices.Equal(table, wantTable) {
-				t.Fatalf("seed %d, SIMD %v: topics %v of %d: packed %v, want %v", seed, wide, s.Topics, topics, packed, want)
+				t.Fatalf("seed %d, SIMD %v: topics %v of %d: packed %v, want %v", seed, useSIMD, s.Topics, topics, packed, want)
 			}
 		}
 	}

@@ -62,7 +62,7 @@ func (q *quantized) set(i int, elements []int32, step float32) {
 // memory. It does nothing on processors without the SIMD kernel, on which a matrix product of the exact vectors is
 // faster. Searches may run meanwhile.
 func (b *Block) Quantize() {
-	if !wide || b.quantized.Load() != nil {
+	if !useSIMD || b.quantized.Load() != nil {
 		return
 	}
 	n := len(b.norms) * panelSize

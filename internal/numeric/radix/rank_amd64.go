@@ -2,8 +2,8 @@ package radix
 
 import "parley/internal/process/simd"
 
-// wide says that the AVX2 kernel is used. It is set at start and by tests.
-var wide = simd.AVX2
+// useSIMD says that the AVX2 kernel is used. It is set at start and by tests.
+var useSIMD = simd.AVX2
 
 // rank compares keys as non-negative int32s: the leading rankBits of the key, followed by indexBits with its position,
 // which makes all of them distinct and the sort stable.
@@ -22,7 +22,7 @@ type ranks struct {
 // rank sorts a short list by comparing each key with all others, which needs no branches. It returns false and does
 // nothing if the list is too long or AVX2 is not available.
 func (s *Sorter) rank(keys []uint64, low, width int) bool {
-	if !wide || len(keys) > most {
+	if !useSIMD || len(keys) > most {
 		return false
 	}
 	rest := max(0, width-rankBits) // bits that are not compared

@@ -4,10 +4,10 @@ import "testing"
 
 // TestPortable sorts as processors without the kernel do.
 func TestPortable(t *testing.T) {
-	if !wide {
+	if !useSIMD {
 		t.Skip("TestSort does")
 	}
-	wide = false
-	defer func() { wide = true }()
+	useSIMD = false
+	defer func() { useSIMD = true }()
 	TestSort(t)
 }

@@ -29,8 +29,8 @@ type Problem struct {
 	Converged func(before, after float64) bool
 }
 
-// Fit is a model of a Problem.
-type Fit struct {
+// Solution is a fitted model of a Problem.
+type Solution struct {
 	Weights   []float64
 	Margins   []float64 // by row
 	Losses    []float64 // half the weighted deviance of each row
@@ -40,7 +40,7 @@ type Fit struct {
 }
 
 // Minimize fits the weights of the first n columns, and ignores the others.
-func (p *Problem) Minimize(n int) *Fit {
+func (p *Problem) Minimize(n int) *Solution {
 	fit := p.at(make([]float64, n))
 	for range maxSteps {
 		step, hessian := p.newtonStep(fit)
@@ -58,9 +58,9 @@ func (p *Problem) Minimize(n int) *Fit {
 }
 
 // at returns the model with some weights.
-func (p *Problem) at(weights []float64) *Fit {
+func (p *Problem) at(weights []float64) *Solution {
 	family := p.Loss.Function.(objective.Family)
-	f := &Fit{Weights: weights, Margins: make([]float64, p.Rows.Rows()), Losses: make([]float64, p.Rows.Rows())}
+	f := &Solution{Weights: weights, Margins: make([]float64, p.Rows.Rows()), Losses: make([]float64, p.Rows.Rows())}
 	for i, label := range p.Rows.Labels {
 		margin := linalg.WithExposure(p.Offset, p.Rows.Exposure, i)
 		columns, values, _ := p.Rows.Known(i, len(weights))
@@ -81,7 +81,7 @@ func (p *Problem) at(weights []float64) *Fit {
 }
 
 // newtonStep returns H⁻¹·g and the factorization of H, or nil if H is not positive definite.
-func (p *Problem) newtonStep(f *Fit) ([]float64, *mat.Cholesky) {
+func (p *Problem) newtonStep(f *Solution) ([]float64, *mat.Cholesky) {
 	n, rows := len(f.Weights), p.Rows.Rows()
 	gradients, hessians := make([]float64, rows), make([]float64, rows)
 	p.Loss.Derive(gradients, hessians, f.Margins, p.Rows.Labels, p.Rows.Weights)
@@ -109,7 +109,7 @@ func (p *Problem) newtonStep(f *Fit) ([]float64, *mat.Cholesky) {
 }
 
 // lineSearch halves a step until it lowers the objective. It returns f if none does.
-func (p *Problem) lineSearch(f *Fit, step []float64) *Fit {
+func (p *Problem) lineSearch(f *Solution, step []float64) *Solution {
 	for length := 1.0; length > 1e-6; length /= 2 {
 		weights := slices.Clone(f.Weights)
 		linalg.AddScaled(weights, step, -length)
@@ -122,7 +122,7 @@ func (p *Problem) lineSearch(f *Fit, step []float64) *Fit {
 
 // Wald returns the Wald statistic of each column for the dispersion 1: about how much the deviance grows without
 // the column. All are 0 if the Hessian is singular.
-func (f *Fit) Wald() []float64 {
+func (f *Solution) Wald() []float64 {
 	statistics := make([]float64, len(f.Weights))
 	var covariance mat.SymDense
 	if f.hessian != nil && f.hessian.InverseTo(&covariance) == nil {

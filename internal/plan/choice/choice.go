@@ -1,4 +1,4 @@
-// Package choice picks the hyperparameters that a job leaves unset (job.Open): optimizer, epochs,
+// Package choice picks the hyperparameters that a job leaves unset (Job.Auto): optimizer, epochs,
 // regularization, loss, layers and the number of workers. Of takes the plan of such a job, and returns a
 // complete job with the decisions and their reasons. The coordinator calls it once the data is known. This
 // package has the rules for linear models and those that all kinds share; other kinds add theirs by hooks.
@@ -50,14 +50,14 @@ func Of(hooks kind.Hooks, p *plan.Plan) (*job.Job, []Decision) {
 		return stream(p)
 	}
 	isNetwork := p.Job.Model.About().Gradients // whose division of the rows is always chosen
-	if p.Job.Open == nil && !p.Job.AutoWorkers && !isNetwork && p.Job.AutoTopics == nil && !p.Job.NeedsPath() {
+	if p.Job.Auto == nil && !p.Job.AutoWorkers && !isNetwork && p.Job.AutoTopics == nil && !p.Job.NeedsPath() {
 		return p.Job, nil
 	}
 	j := *p.Job
 	if j.AutoWorkers {
 		j.Run.Workers = max(j.Run.Workers, generalWorkers(p))
 	}
-	j.Open, j.AutoWorkers = nil, false
+	j.Auto, j.AutoWorkers = nil, false
 	j.AutoRounds = j.AutoRounds && j.Search != nil // a search chooses the rounds later
 	complete, decisions := chooseMethod(hooks, &j, p)
 	if p.Job.AutoWorkers {

@@ -33,7 +33,7 @@ const (
 // for one worker of plain softmax, and a job with its own penalty expects the optimum.
 func (x *Problem) pathLimit(j *job.Job) int64 {
 	onlyText := x.documents(j) && len(j.Data.Features) == 0
-	plain := j.Open.L2 && j.Model.ClassWeight == "" && !x.Weighted && !j.Model.OneAgainstRest()
+	plain := j.Auto.L2 && j.Model.ClassWeight == "" && !x.Weighted && !j.Model.OneAgainstRest()
 	if onlyText && plain && x.width > manyClasses && j.AutoWorkers && x.TrainRows <= classWorkerRows {
 		return maxDocumentPathBytes
 	}
@@ -65,7 +65,7 @@ func (x *Problem) classAdaGrad(j *job.Job, p *plan.Plan, why string) []Decision 
 		j.Run.Epochs = minClassEpochs
 	}
 	all := []Decision{{"optimizer.kind", "adagrad", why}, {"run.epochs", j.Run.Epochs, "further passes gain little"}}
-	open := &job.AutoSettings{Batch: true, Rate: true, Workers: p.Job.AutoWorkers, L2: p.Job.Open.L2}
+	open := &job.AutoSettings{Batch: true, Rate: true, Workers: p.Job.AutoWorkers, L2: p.Job.Auto.L2}
 	return append(all, adagrad(j, open, x, p)...)
 }
 

@@ -30,7 +30,7 @@ func (s *Sample) ClassPilot(stats *scaling.Statistics) []byte {
 	x := &Problem{Statistics: stats, loss: j.Model.RowLoss(), TrainRows: float64(s.Train.Rows)}
 	x.width = float64(len(s.Labels))
 	x.keys = float64(stats.Used+1) * x.width
-	if j.Open == nil || j.Open.Given && !(j.Open.Rate && j.Optimizer.Kind == "adagrad") || j.IsStream() ||
+	if j.Auto == nil || j.Auto.Given && !(j.Auto.Rate && j.Optimizer.Kind == "adagrad") || j.IsStream() ||
 		j.Model.Init != "" || !x.sparse() || x.width <= 2 || s.Columns*int64(x.width)*pathKeyBytes <= x.pathLimit(&j) {
 		return nil
 	}

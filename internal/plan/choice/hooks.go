@@ -55,7 +55,7 @@ const MaxEmbeddedKeys = 1 << 26
 func Baseline(p *plan.Plan, v *job.TrialFold) (*job.Job, []Decision) {
 	j := *p.Job
 	j.Model = LinearModel(&j.Model)
-	j.Search, j.Open, j.Run.Validation = nil, &job.AutoSettings{Rules: job.OpenRules, L2: true}, v
+	j.Search, j.Auto, j.Run.Validation = nil, &job.AutoSettings{Rules: job.AutoRules, L2: true}, v
 	return Of(nil, p.For(&j))
 }
 

@@ -114,7 +114,7 @@ func (x *Problem) asymptotic() bool {
 
 // Linear chooses the optimizer and the penalty of a linear model. It changes j, which is a copy of the plan's job.
 func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
-	open := p.Job.Open
+	open := p.Job.Auto
 	if updatesWithPenalty(j, p) {
 		return j, NewProblem(p).penalizedUpdate(j, p)
 	}

@@ -57,15 +57,15 @@ func (x *Problem) miniBatch(j *job.Job, p *plan.Plan) (all []Decision) {
 		return nil
 	}
 	if j.TakesLocalSteps() {
-		all = x.chooseRounds(j, p.Job.Open, p)
+		all = x.chooseRounds(j, p.Job.Auto, p)
 	}
 	// With early stopping, the run may end long before its last rounds.
-	j.Optimizer.Cooled = j.Optimizer.Kind == "sgd" && p.Job.Open.Rate && j.Run.Stop == nil
-	if o := &j.Optimizer; p.Job.Open.Rate && o.Kind == "momentum" && o.ClipNorm == 0 && !x.loss.Labels.AreClasses() {
+	j.Optimizer.Cooled = j.Optimizer.Kind == "sgd" && p.Job.Auto.Rate && j.Run.Stop == nil
+	if o := &j.Optimizer; p.Job.Auto.Rate && o.Kind == "momentum" && o.ClipNorm == 0 && !x.loss.Labels.AreClasses() {
 		o.ClipNorm = x.gradientBound()
 		all = append(all, Decision{"optimizer.clip_norm", o.ClipNorm, "so that an extreme row cannot ruin the model"})
 	}
-	return slices.Concat(all, x.Steps(j, p.Job.Open), x.choosePenalty(j, p.Job.Open, p))
+	return slices.Concat(all, x.Steps(j, p.Job.Auto), x.choosePenalty(j, p.Job.Auto, p))
 }
 
 // gradientBound returns about the norm of the gradient of a typical row under the null model, for numbers and counts.

@@ -14,7 +14,7 @@ import (
 // run.tolerance is reached. If lbfgs was only implied by model.l1 and the data is large, it uses the looser stopping
 // rule of quasi_newton, as a job without L1 would.
 func (x *Problem) lbfgs(j *job.Job, p *plan.Plan) (decisions []Decision) {
-	if open := p.Job.Open; open != nil && open.SelectedBy != "" && x.PassWork() > smallPassWork {
+	if open := p.Job.Auto; open != nil && open.SelectedBy != "" && x.PassWork() > smallPassWork {
 		j.Optimizer.Kind, j.Run.Tolerance = "quasi_newton", 0
 		decisions = []Decision{{"optimizer.kind", j.Optimizer.Kind, "until the loss has converged; set run.tolerance for more digits"}}
 	}

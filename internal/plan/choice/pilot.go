@@ -29,7 +29,7 @@ var LinearPilot = Pilot{Rate: 0.3, Candidates: []float64{sparsePrecision, 2, 0.5
 // Precision returns the best candidate. It is 0 if the job needs no pilot, or none is clearly better than the default.
 func (c Pilot) Precision(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics) float64 {
 	x := Problem{Statistics: stats}
-	if j.Open == nil || !j.Open.Given || !j.Open.L2 || j.Method().FullBatch() || j.Model.Init != "" ||
+	if j.Auto == nil || !j.Auto.Given || !j.Auto.L2 || j.Method().FullBatch() || j.Model.Init != "" ||
 		j.Data.Offset != nil || j.Data.Text != nil || stats.Documents || !x.sparse() {
 		return 0
 	}

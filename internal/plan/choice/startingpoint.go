@@ -22,7 +22,7 @@ func ScaledL2(s *job.Searched, p *plan.Plan) float64 {
 // one.
 func (x *Problem) reusePenalty(j *job.Job, p *plan.Plan) []Decision {
 	searched, solver := p.Searched(), j.Run.Solver
-	if searched == nil || searched.L2 == 0 || !p.Job.Open.L2 {
+	if searched == nil || searched.L2 == 0 || !p.Job.Auto.L2 {
 		return nil
 	}
 	if searched.Epochs > 0 { // it is the penalty of a network, and this job is the baseline of a new search

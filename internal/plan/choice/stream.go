@@ -24,9 +24,9 @@ func stream(p *plan.Plan) (*job.Job, []Decision) {
 		all = append(all, Decision{"data.hash.bits", j.Data.Hash.Bits, "feature hashing lets the model learn categories, terms and feature ids that first occur later in the stream"})
 	}
 	switch x := NewProblem(p); {
-	case j.Open != nil && !j.TakesLocalSteps():
+	case j.Auto != nil && !j.TakesLocalSteps():
 		all = append(all, streamSteps(&j)...)
-	case j.Open == nil || !j.Open.Rate:
+	case j.Auto == nil || !j.Auto.Rate:
 	case x.loss.Labels == objective.Classes:
 		for _, d := range x.chooseRate(&j, p.Train) {
 			all = append(all, Decision{d.Key, d.Value, "it suits the norm of the rows"})
@@ -35,7 +35,7 @@ func stream(p *plan.Plan) (*job.Job, []Decision) {
 		j.Optimizer.Rate *= logisticBoost
 		all = append(all, Decision{"optimizer.rate", j.Optimizer.Rate, "it suits one pass whose weights are averaged"})
 	}
-	j.Open, j.AutoHash = nil, false
+	j.Auto, j.AutoHash = nil, false
 	return &j, all
 }
 
@@ -45,9 +45,9 @@ func streamSteps(j *job.Job) (all []Decision) {
 	if j.HasFixedDefaults() || j.Model.Init != "" {
 		return nil
 	}
-	if j.Open.Batch {
+	if j.Auto.Batch {
 		j.Run.Batch = streamBatch
 		all = []Decision{{"run.batch", streamBatch, "so that one pass gives enough updates"}}
 	}
-	return append(all, chooseBeta(j, j.Open, float64(j.Run.Batch*j.Run.Workers))...)
+	return append(all, chooseBeta(j, j.Auto, float64(j.Run.Batch*j.Run.Workers))...)
 }

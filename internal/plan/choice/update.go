@@ -14,7 +14,7 @@ import (
 // updatesWithPenalty reports whether a job is a warm start that sets a penalty, and leaves its optimizer open or names
 // quasi_newton. Only that method has both penalties.
 func updatesWithPenalty(j *job.Job, p *plan.Plan) bool {
-	open := p.Job.Open
+	open := p.Job.Auto
 	if j.Model.Init == "" || open == nil || open.L2 || open.Given && open.SelectedBy != "model.l1" {
 		return false
 	}
@@ -32,7 +32,7 @@ func (x *Problem) penalizedUpdate(j *job.Job, p *plan.Plan) []Decision {
 	j.Optimizer = job.Optimizer{Kind: "quasi_newton", Rate: 1}
 	j.Run.Solver = x.solver(math.Inf(1), true)
 	x.converge(j)
-	if open := p.Job.Open; open.Given || open.KeepEpochs {
+	if open := p.Job.Auto; open.Given || open.KeepEpochs {
 		j.Run.Epochs = epochs
 	}
 	j.Run.Tolerance = 0

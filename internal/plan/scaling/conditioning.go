@@ -50,7 +50,7 @@ func CheckConditioning(j *job.Job, sample *Sample, s *Statistics) *IllConditioni
 		return &IllConditioning{Ratio: ratios[0], Outliers: true}
 	}
 	// A search for the penalty keeps it as strong as the solver needs, and L1 drops one of two nearly equal columns.
-	if j.Open != nil && j.Open.L2 && !j.Open.Given || j.Model.L1 > 0 {
+	if j.Auto != nil && j.Auto.L2 && !j.Auto.Given || j.Model.L1 > 0 {
 		return nil
 	}
 	ratio := collinearRatio(sample, s, j.Model.L2)

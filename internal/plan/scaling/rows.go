@@ -141,7 +141,7 @@ func standardize(values []float32, center, scale float64) []float32 {
 // scaleAll sets dst to the values, each divided by the scale of its column.
 func (r *RowScaler) scaleAll(dst []float32, columns []uint32, values []float32) {
 	dst, values = dst[:len(columns)], values[:len(columns)]
-	taken := r.wideScale(dst, columns, values)
+	taken := r.simdScale(dst, columns, values)
 	dst, columns, values = dst[taken:], columns[taken:], values[taken:]
 	tabled, pages, inverses := r.tabled, r.pages, r.inverses
 	for i, c := range columns {

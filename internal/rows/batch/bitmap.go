@@ -13,7 +13,7 @@ type bitmapWord struct {
 
 // mark adds columns; those that are beyond the bitmap are left out.
 func (m bitmap) mark(columns []uint32) {
-	for _, c := range columns[m.wideMark(columns):] {
+	for _, c := range columns[m.simdMark(columns):] {
 		if w := int(c >> 6); w < len(m) {
 			m[w].present |= 1 << (c & 63)
 		}
@@ -25,7 +25,7 @@ const listRoom = 2
 
 // list computes the ranks, writes the columns to dst in ascending order, and returns their number.
 func (m bitmap) list(dst []uint32) (n int) {
-	if n, taken := m.wideList(dst); taken {
+	if n, taken := m.simdList(dst); taken {
 		return n
 	}
 	for i := range m {
@@ -48,7 +48,7 @@ func (m bitmap) list(dst []uint32) (n int) {
 // rank sets dst, which may be columns, to their ranks. Columns outside the bitmap get the value beyond.
 func (m bitmap) rank(dst, columns []uint32, beyond uint32) {
 	dst = dst[:len(columns)]
-	for j := m.wideRank(dst, columns); j < len(columns); j++ {
+	for j := m.simdRank(dst, columns); j < len(columns); j++ {
 		c, place := columns[j], beyond
 		if at := int(c >> 6); at < len(m) {
 			w := &m[at]

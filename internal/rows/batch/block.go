@@ -99,7 +99,7 @@ func copyRows(index []uint32, values []float32, parts []*CSR, rows []Row, bias u
 		spans[i] = rowSpan{unsafe.SliceData(p.Columns[lo:hi]), unsafe.SliceData(p.Values[lo:hi]), int(hi - lo)}
 	}
 	n := min(len(rows), copiedRows)
-	if wideCopyRows(index, values, &spans, n, bias) {
+	if simdCopyRows(index, values, &spans, n, bias) {
 		return
 	}
 	fetch(spans[:n])

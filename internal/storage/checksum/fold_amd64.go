@@ -8,7 +8,7 @@ import (
 	"parley/internal/process/simd"
 )
 
-var wide = simd.AVX512Carryless
+var useSIMD = simd.AVX512Carryless
 
 const (
 	foldBytes = 256 // the distance over which data is folded
@@ -40,7 +40,7 @@ var states = sync.Pool{New: func() any { return new([foldBytes]byte) }}
 // modulo the CRC's polynomial, and adding the product to the next block. One block remains, whose CRC is that of all
 // the data.
 func fold(sum uint32, p []byte) (uint32, []byte) {
-	if !wide || len(p) < leastBytes {
+	if !useSIMD || len(p) < leastBytes {
 		return sum, p
 	}
 	state := states.Get().(*[foldBytes]byte)

@@ -82,7 +82,7 @@ func (o Outliers) With(later Outliers) Outliers {
 type Order struct {
 	Ticket uint64
 
-	Fit      *Fit        `json:",omitempty"`
+	Fit      *FitHead    `json:",omitempty"`
 	Cut      *Cut        `json:",omitempty"`
 	Prefetch *Entry      `json:",omitempty"` // a step will soon need this segment
 	Step     *Step       `json:",omitempty"`
@@ -102,8 +102,8 @@ type Origin struct {
 	HeadRest []segment.Segment `json:",omitempty"`
 }
 
-// Fit asks a trainer for the manifest of the head of the stream. It returns none for fewer than MinRows rows.
-type Fit struct {
+// FitHead asks a trainer for the manifest of the head of the stream. It returns none for fewer than MinRows rows.
+type FitHead struct {
 	Origin
 	MinRows int64
 }
@@ -142,9 +142,9 @@ type Report struct {
 	// Waiting marks an interim report: the node has met the error that accompanies it, and is retrying the order.
 	Waiting bool `json:",omitempty"`
 
-	Origin   Origin         `json:",omitzero"`  // for Fit and Cut orders
-	Manifest *plan.Manifest `json:",omitempty"` // for Fit
-	Entry    *Entry         `json:",omitempty"` // for Cut; for Fit, it has the head's row count
+	Origin   Origin         `json:",omitzero"`  // for FitHead and Cut orders
+	Manifest *plan.Manifest `json:",omitempty"` // for FitHead
+	Entry    *Entry         `json:",omitempty"` // for Cut; for FitHead, it has the head's row count
 	Unit     *plan.Unit     `json:",omitempty"` // for Score
 	Scored   Scored         `json:",omitzero"`  // for Score and Test
 	Version  int            `json:",omitempty"` // for Install; 0 if a newer model is published

@@ -34,7 +34,7 @@ func (f fusedLoss) derive(dst []derivatives, margins []float64, labels, weights 
 		return total, false
 	}
 	var sums laneSums
-	for i := wideDerive(f, dst, margins, labels, weights, &sums); i < len(dst); i++ {
+	for i := simdDerive(f, dst, margins, labels, weights, &sums); i < len(dst); i++ {
 		loss, gradient, hessian := f.row(margins[i], labels[i])
 		dst[i] = derivatives{float32(gradient * weights[i]), float32(hessian * weights[i])}
 		sums.loss[i%lanes] += float32(loss * weights[i])

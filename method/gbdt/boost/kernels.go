@@ -5,14 +5,14 @@ const wordColumns = 8
 
 // quantize converts derivatives to fixed point.
 func quantize(dst []sums, rows []derivatives, q *quantizer) {
-	for i := wideQuantize(dst, rows, q); i < len(rows); i++ {
+	for i := simdQuantize(dst, rows, q); i < len(rows); i++ {
 		dst[i] = q.of(rows[i])
 	}
 }
 
 // gather sets dst[i] to src[rows[i]·stride].
 func gather(dst, src []uint64, rows []uint16, stride int) {
-	for i := wideGather(dst, src, rows, stride); i < len(rows); i++ {
+	for i := simdGather(dst, src, rows, stride); i < len(rows); i++ {
 		dst[i] = src[int(rows[i])*stride]
 	}
 }
@@ -26,7 +26,7 @@ func gatherWords(dst []wordChunk, at int, src []uint64, rows []uint16, stride in
 	for first := 0; first < len(dst); first += 4 {
 		done := 0
 		if first+4 <= len(dst) {
-			done = wideGatherFour(dst[first:], at, src[first:], rows, stride)
+			done = simdGatherFour(dst[first:], at, src[first:], rows, stride)
 		}
 		for w := first; w < min(first+4, len(dst)) && done < len(rows); w++ {
 			gather(dst[w][at+done:], src[w:], rows[done:], stride)
@@ -37,7 +37,7 @@ func gatherWords(dst []wordChunk, at int, src []uint64, rows []uint16, stride in
 // accumulate adds rows to the histograms of up to wordColumns columns. Row i adds values[i] to one bin of each column
 // j: the bin at offsets[j] plus byte j of words[i].
 func accumulate(histogram []sums, offsets []int, words []uint64, values []sums) {
-	for i := wideAccumulate(histogram, offsets, words, values, 1); i < len(words); i++ {
+	for i := simdAccumulate(histogram, offsets, words, values, 1); i < len(words); i++ {
 		word, value := words[i], values[i]
 		for _, offset := range offsets {
 			bin := &histogram[offset+int(uint8(word))]
@@ -49,7 +49,7 @@ func accumulate(histogram []sums, offsets []int, words []uint64, values []sums) 
 
 // accumulateBundles is like accumulate, for up to wordBundles bundles.
 func accumulateBundles(histogram []sums, offsets []int, words []uint64, values []sums) {
-	for i := wideAccumulate(histogram, offsets, words, values, 2); i < len(words); i++ {
+	for i := simdAccumulate(histogram, offsets, words, values, 2); i < len(words); i++ {
 		word, value := words[i], values[i]
 		for _, offset := range offsets {
 			bin := &histogram[offset+int(uint16(word)/binBytes)]
@@ -64,7 +64,7 @@ func accumulateBundles(histogram []sums, offsets []int, words []uint64, values [
 func partition[Code uint8 | uint16](rows, scratch []uint16, codes []Code, goesLeft []uint32) int {
 	done, left := 0, 0
 	if bytes, ok := any(codes).([]uint8); ok {
-		done, left = widePartition(rows, scratch, bytes, goesLeft)
+		done, left = simdPartition(rows, scratch, bytes, goesLeft)
 	}
 	right := done - left
 	for _, row := range rows[done:] {
@@ -78,14 +78,14 @@ func partition[Code uint8 | uint16](rows, scratch []uint16, codes []Code, goesLe
 
 // add sets dst to x + y.
 func add(dst, x, y []int64) {
-	for i := wideAdd(dst, x, y); i < len(dst); i++ {
+	for i := simdAdd(dst, x, y); i < len(dst); i++ {
 		dst[i] = x[i] + y[i]
 	}
 }
 
 // subtract sets dst to dst - x.
 func subtract(dst, x []int64) {
-	for i := wideSubtract(dst, x); i < len(dst); i++ {
+	for i := simdSubtract(dst, x); i < len(dst); i++ {
 		dst[i] -= x[i]
 	}
 }

@@ -10,15 +10,15 @@ import (
 )
 
 func TestKernelsHaveTheBitsOfTheirTwins(t *testing.T) {
-	if !wide {
+	if !useSIMD {
 		t.Skip("the processor runs only the portable kernels")
 	}
-	defer func() { wide = true }()
+	defer func() { useSIMD = true }()
 	for name, run := range kernelCases {
 		for n := 1; n < 300; n += 1 + n/10 {
 			var results [2]any
 			for i := range results {
-				wide = i == 0
+				useSIMD = i == 0
 				results[i] = run(rand.New(rand.NewPCG(1, uint64(n))), n)
 			}
 			if !reflect.DeepEqual(results[0], results[1]) {

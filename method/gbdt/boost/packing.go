@@ -84,7 +84,7 @@ func (f *scale) pack(dst []byte, histogram []int64) []byte {
 
 // describe returns groupHeader.present, and the bits that any bin needs for its gradient and for its packed word.
 func describe(bins []sums) (present, gradients, packed uint64) {
-	i, present, gradients, packed := wideDescribe(bins)
+	i, present, gradients, packed := simdDescribe(bins)
 	for ; i < len(bins); i++ {
 		bin := bins[i]
 		gradients, packed = gradients|magnitude(bin.gradient), packed|bin.packed

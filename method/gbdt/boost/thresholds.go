@@ -10,10 +10,10 @@ func (s *searcher) searchOrdered(bins []sums, left sums) uint16 {
 	if s.random {
 		return s.searchRandom(bins, left, &test)
 	}
-	const vector = 4 // the bins that wideSkip tests together
+	const vector = 4 // the bins that simdSkip tests together
 	below := 0
 	for i := 0; i < len(bins); {
-		i += wideSkip(bins[i:], &left, &test)
+		i += simdSkip(bins[i:], &left, &test)
 		for end := min(len(bins), i+vector); i < end; i++ {
 			// The test for an empty bin comes second, since that branch is often mispredicted in small nodes.
 			if left = left.plus(bins[i]); test.passes(left) && bins[i].packed != 0 && s.improves(left, s.MinRows) {

@@ -15,7 +15,7 @@ func Dense(f *File) {
 		"sets the lanes of DotSingles.", func(k *kernel) { dot(k, single) })
 	f.function("finiteSIMD", "(x *float32, n int) (bits uint64)", "returns 0 if all elements are finite.", finite)
 	f.function("adamSIMD", "(dst, src *[3]*float32, sum *float32, touched *uint32, n int, c *[10]float32)",
-		"is Adam. wideAdam lists the constants c.", adam)
+		"is Adam. simdAdam lists the constants c.", adam)
 }
 
 // elementwise sets dst to a function of x and y.

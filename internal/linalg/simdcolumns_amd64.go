@@ -1,0 +1,105 @@
+package linalg
+
+import "math"
+
+// These functions run the kernels of columns.go on as many leading rows as they take, and return that number.
+
+func simdBounds(least, most *float64, x []float64) int {
+	k := whole(len(x))
+	if k > 0 {
+		var lanes [12]float64
+		boundsAVX2(&lanes, &x[0], k)
+		nanOrZero := Sum(lanes[8:])
+		*least = min(lanes[0], lanes[1], lanes[2], lanes[3]) + nanOrZero
+		*most = max(lanes[4], lanes[5], lanes[6], lanes[7]) + nanOrZero
+	}
+	return k
+}
+
+func simdCutHigh(sum *float64, bits *uint64, rest, x []float64, pivot float64) int {
+	k := whole(len(x))
+	if k > 0 {
+		var lanes [12]float64
+		cutHighAVX2(&lanes, &rest[0], &x[0], pivot, k)
+		*sum = Sum(lanes[:8])
+		for _, lane := range lanes[8:] {
+			*bits |= math.Float64bits(lane)
+		}
+	}
+	return k
+}
+
+func simdSplitSquares(high, low, x []float64) int {
+	k := whole(len(x))
+	if k > 0 {
+		splitSquaresAVX2(&high[0], &low[0], &x[0], k)
+	}
+	return k
+}
+
+func simdStandardize(dst []float32, x []float64, center, scale float64) int {
+	k := whole(len(x))
+	if k > 0 {
+		standardizeAVX2(&dst[0], &x[0], center, scale, k)
+	}
+	return k
+}
+
+// groupOf returns the addresses of columns of at least so many rows. It repeats them to fill a group.
+func groupOf(columns [][]float32, rows int) (group [ColumnGroup]*float32) {
+	for j := range group {
+		group[j] = &columns[j%len(columns)][:rows][0]
+	}
+	return group
+}
+
+func simdAddColumns(dst []float64, columns [][]float32, weights []float32) int {
+	k := whole(len(dst))
+	if k == 0 || len(columns) != ColumnGroup {
+		return 0
+	}
+	var doubles [ColumnGroup]float64
+	AppendDoubles(doubles[:0], weights[:ColumnGroup])
+	addColumnsAVX2(&dst[0], new(groupOf(columns, k)), &doubles, k)
+	return k
+}
+
+func simdDotColumns(lanes *[ColumnGroup][4]float64, factors []float64, columns [][]float32, squared bool) int {
+	k := whole(len(factors))
+	if k > 0 && squared {
+		dotSquaresAVX2(lanes, &factors[0], new(groupOf(columns, k)), k)
+	} else if k > 0 {
+		dotColumnsAVX2(lanes, &factors[0], new(groupOf(columns, k)), k)
+	}
+	return k
+}
+
+func simdLeadingBetween(x []float64, low, high float64) int {
+	if k := whole(len(x)); k > 0 {
+		return leadingBetweenAVX2(&x[0], low, high, k)
+	}
+	return 0
+}
+
+func simdLeadingWithMoreDecimals(x []float64, power float64) int {
+	if k := whole(len(x)); k > 0 {
+		return leadingWithMoreDecimalsAVX2(&x[0], power, roundToInteger, decimalNoise, k)
+	}
+	return 0
+}
+
+func simdSubtractScalar(dst, x []float64, y float64) int {
+	k := whole(len(x))
+	if k > 0 {
+		subtractScalarAVX2(&dst[0], &x[0], y, k)
+	}
+	return k
+}
+
+func simdDivideScalar(x []float64, y float64) int {
+	k := whole(len(x))
+	if k > 0 {
+		divideScalarAVX2(&x[0], &x[0], y, k)
+	}
+	return k
+}

@@ -1,0 +1,23 @@
+//go:build !amd64
+
+package linalg
+
+func simdBounds(least, most *float64, x []float64) int { return 0 }
+
+func simdCutHigh(sum *float64, bits *uint64, rest, x []float64, pivot float64) int { return 0 }
+
+func simdSplitSquares(high, low, x []float64) int { return 0 }
+
+func simdStandardize(dst []float32, x []float64, center, scale float64) int { return 0 }
+
+func simdAddColumns([]float64, [][]float32, []float32) int { return 0 }
+
+func simdDotColumns(*[ColumnGroup][4]float64, []float64, [][]float32, bool) int { return 0 }
+
+func simdLeadingBetween(x []float64, low, high float64) int { return 0 }
+
+func simdLeadingWithMoreDecimals(x []float64, power float64) int { return 0 }
+
+func simdSubtractScalar(dst, x []float64, y float64) int { return 0 }
+
+func simdDivideScalar(x []float64, y float64) int { return 0 }

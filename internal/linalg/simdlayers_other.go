@@ -1,0 +1,13 @@
+//go:build !amd64
+
+package linalg
+
+var gatherRows, takeRows, putRows, addToRows rowKernel
+
+func simdReLU(_, _ []float32) int { return 0 }
+
+func simdReLUGradient(_, _, _ []float32) int { return 0 }
+
+func simdIsSum([]float32) (int, bool) { return 0, true }
+
+func simdMulRows(Strided, *SparseRows, Strided, int) bool { return false }

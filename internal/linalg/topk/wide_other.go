@@ -1,9 +1,0 @@
-//go:build !amd64
-
-package topk
-
-const wide = false
-
-func boundScores(dst *[panelSize]float32, x []int16, codes []int8, steps *[panelSize]float32, margin float32) {
-	boundScoresPortable(dst, x, codes, steps, margin)
-}

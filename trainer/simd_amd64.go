@@ -1,0 +1,61 @@
+package trainer
+
+import (
+	"math/bits"
+
+	"parley/internal/process/simd"
+)
+
+// useSIMD says that the AVX2 kernels are used.
+var useSIMD = simd.AVX2Bits
+
+// For each byte of a set, spreading has the rank of each member among the members, and -1 for the others. packing lists
+// the members. The kernels move 8 values at a time by these permutations.
+var spreading, packing = func() (spreading, packing [256][8]int8) {
+	for members := range 256 {
+		rank := int8(0)
+		for lane := range int8(8) {
+			spreading[members][lane] = -1
+			if members>>lane&1 == 1 {
+				spreading[members][lane], packing[members][rank] = rank, lane
+				rank++
+			}
+		}
+	}
+	return spreading, packing
+}()
+
+// simdWords returns how many of the first words of a set have at least 8 members behind them, so that a kernel stays
+// within the values of the set. It also returns the members of the other words.
+func (s columnSet) simdWords() (words, rest int) {
+	for words = len(s); words > 0 && rest < 8; words-- {
+		rest += bits.OnesCount64(s[words-1])
+	}
+	return words, rest
+}
+
+// simdGather does the work of gather for the first words of the set, and returns their number and their members.
+func (s columnSet) simdGather(dst, src []float32) (words, members int) {
+	const mostSparse = 32 // the kernel reads all of src, which does not pay for fewer members
+	if !useSIMD || len(dst) < len(src)/mostSparse {
+		return 0, 0
+	}
+	words, rest := s.simdWords()
+	if words > 0 {
+		gatherMembersAVX2(&dst[0], &src[0], &s[0], words, &packing[0][0])
+	}
+	return words, len(dst) - rest
+}
+
+// simdAddUnion does the work of addUnion for the first words of the sets, and returns their number.
+func simdAddUnion(dst, a, b []float32, left, right columnSet) (words int) {
+	if !useSIMD {
+		return 0
+	}
+	ofLeft, _ := left.simdWords()
+	ofRight, _ := right.simdWords()
+	if words = min(ofLeft, ofRight); words > 0 {
+		addUnionAVX2(&dst[0], &a[0], &b[0], &left[0], &right[0], words, &spreading[0][0])
+	}
+	return words
+}
