@@ -72,7 +72,7 @@ func TestBadVersions(t *testing.T) {
 		{"dearer", "model.json", func(b []byte) []byte { return b[:100] }, "unexpected end"},
 		{"dearer", "model.json", func(b []byte) []byte { return bytes.Replace(b, []byte(`"format": 1`), []byte(`"format": 9`), 1) }, "format 9 is newer"},
 		{"cities", "model.json", bytes.Clone, "it predicts the most probable class"},
-		{"../../test/process/testdata/617e3c4/trained/model", "model.json", bytes.Clone, "it requires the field"},
+		{"../../test/process/testdata/0.1.0/trained/model", "model.json", bytes.Clone, "it requires the field"},
 	} {
 		put(t, dir, c.model)
 		content, err := os.ReadFile(filepath.Join(dir, c.file))

@@ -13,7 +13,7 @@ import (
 // A version may have only the files of its model, and a report.
 func TestRunsOfVersions(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("../../test/process/testdata/536dfbeb/linear")); err != nil {
+	if err := os.CopyFS(dir, os.DirFS("../../test/process/testdata/0.6.0/linear")); err != nil {
 		t.Fatal(err)
 	}
 	report := `{"window": {"key": "dt", "first": "1", "last": "5"}, "publication": {"published": false}}`

@@ -1,6 +1,6 @@
 """Estimators that an earlier release has pickled give the results that they gave there.
 
-To add a release, install it and run `python test_old_pickles.py COMMIT`.
+To add a release, install it and run `python test_old_pickles.py RELEASE`, where RELEASE is such as 0.6.0.
 """
 
 import pickle

@@ -55,7 +55,7 @@ func TestInterruptedJobs(t *testing.T) {
 				ratio = got.Metrics.Train[metric] / want.Metrics.Train[metric] // their objectives have a penalty that they choose
 			}
 			t.Logf("the loss is %.4f times that of the earlier release", ratio)
-			searchesAgain := name == "default" && (release == "dfe018b" || release == "225cd29") // and may find a better penalty
+			searchesAgain := name == "default" && (release == "0.2.0" || release == "0.2.1") // and may find a better penalty
 			if got.Rows != want.Rows || !(ratio <= 1.01 && (ratio >= 0.99 || searchesAgain)) {
 				t.Errorf("%d rows and the objective %v, but the earlier release has %+v", got.Rows, got.Objective, want)
 			}
@@ -65,11 +65,11 @@ func TestInterruptedJobs(t *testing.T) {
 				}
 			}
 			round := want.Checkpoint
-			if name == "adagrad-large" && (release == "617e3c4" || release == "dfe018b") { // which had another order of rows
+			if name == "adagrad-large" && (release == "0.1.0" || release == "0.2.0") { // which had another order of rows
 				round -= round % (int64(got.Rounds) / int64(got.Epochs))
 			}
 			kept := regexp.MustCompile(fmt.Sprintf(`(from|to) the (checkpoint|weights) of round %d\b`, round)).MatchString(log)
-			if name == "additive" && (release == "225cd29" || release == "3337e27") { // today's search chooses other terms
+			if name == "additive" && (release == "0.2.1" || release == "0.3.0") { // today's search chooses other terms
 				kept = strings.Contains(log, "today's solver starts from its fit to the sample")
 			}
 			if kept == searchesAgain || strings.Contains(log, "cannot be used") {
@@ -82,7 +82,7 @@ func TestInterruptedJobs(t *testing.T) {
 // TestResumeEarlierDefault: a job file that leaves model.passes open is still the job that 0.5.0 has begun.
 func TestResumeEarlierDefault(t *testing.T) {
 	longTest(t)
-	p := placeInterrupted(t, "4066534c", "lsi")
+	p := placeInterrupted(t, "0.5.0", "lsi")
 	p.write("job.yaml", "{data: {train: {path: /proc/self/cwd/documents.csv}, text: {field: text, max_terms: 40}}, "+
 		"model: {kind: lsi, topics: 5}, run: {ranges: 2}, output: /proc/self/cwd/out}")
 	for _, want := range []string{"from the checkpoint of round", "has already finished"} {
@@ -135,7 +135,7 @@ func TestResumeEarlierDraft(t *testing.T) {
 // TestRetiredSolverKeepsWeights: the first pass of today's solver has a lower loss than without the checkpoint.
 func TestRetiredSolverKeepsWeights(t *testing.T) {
 	longTest(t)
-	for release, name := range map[string]string{"617e3c4": "newton-wide", "225cd29": "newton-softmax", "3337e27": "lbfgs"} {
+	for release, name := range map[string]string{"0.1.0": "newton-wide", "0.2.1": "newton-softmax", "0.3.0": "lbfgs"} {
 		var losses []float64
 		for _, keep := range []bool{true, false} {
 			p := placeInterrupted(t, release, name)
@@ -248,13 +248,13 @@ func finishInterrupted(p *place, name string) string {
 func TestInterruptedJobThatChanged(t *testing.T) {
 	longTest(t)
 	for _, c := range []struct{ release, file, was, is string }{
-		{"3337e27", "table.csv", "-0.73,", "-0.74,"},
-		{"3337e27", "out/job.json", `"l2":0.001`, `"l2":0.002`},
-		{"607495f", "table.csv", "-0.73,", "-0.74,"},
-		{"4066534c", "table.csv", "-0.73,", "-0.74,"},
-		{"536dfbeb", "table.csv", "-0.73,", "-0.74,"},
-		{"617e3c4", "table.csv", "Oslo", "Bern"},
-		{"617e3c4", "out/job.json", `"epochs":8`, `"epochs":9`},
+		{"0.3.0", "table.csv", "-0.73,", "-0.74,"},
+		{"0.3.0", "out/job.json", `"l2":0.001`, `"l2":0.002`},
+		{"0.4.0", "table.csv", "-0.73,", "-0.74,"},
+		{"0.5.0", "table.csv", "-0.73,", "-0.74,"},
+		{"0.6.0", "table.csv", "-0.73,", "-0.74,"},
+		{"0.1.0", "table.csv", "Oslo", "Bern"},
+		{"0.1.0", "out/job.json", `"epochs":8`, `"epochs":9`},
 	} {
 		p := placeInterrupted(t, c.release, "adagrad")
 		p.write(c.file, strings.Replace(p.read(c.file), c.was, c.is, 1))

@@ -199,7 +199,7 @@ func TestStreamOfEarlierRelease(t *testing.T) {
 	t.Parallel()
 	s := clickStream{newPlace(t)}
 	_ = os.Remove(s.path("job.yaml"))
-	if err := os.CopyFS(s.dir, os.DirFS("testdata/225cd29/stream")); err != nil {
+	if err := os.CopyFS(s.dir, os.DirFS("testdata/0.2.1/stream")); err != nil {
 		t.Fatal(err)
 	}
 	s.add(2, 100, -2)

@@ -10,42 +10,42 @@ import (
 	"parley/internal/artifact"
 )
 
-// The models in testdata/3337e27 and their predictions are those of release 0.3.0, with transform 5. It read the rent
+// The models in testdata/0.3.0 and their predictions are those of that release, with transform 5. It read the rent
 // 1.042 as about 1, took inf and 9:30 for categories, and gave trees the mean for a missing number. Newer rules do not,
 // but a stored model must keep its own.
 func TestModelsOfTransform5PredictAsBefore(t *testing.T) {
 	t.Parallel()
-	checkStoredPredictions(t, "3337e27", "trees", "linear")
+	checkStoredPredictions(t, "0.3.0", "trees", "linear")
 }
 
-// The models in testdata/607495f are those of release 0.4.0, with transform 6. They read infinities, times without a
+// The models in testdata/0.4.0 have transform 6. They read infinities, times without a
 // date and missing numbers. The trees have format 7, with splits on the statistics of a feature with many categories.
 func TestModelsOfTransform6PredictAsBefore(t *testing.T) {
 	t.Parallel()
-	checkStoredPredictions(t, "607495f", "trees", "linear", "additive")
+	checkStoredPredictions(t, "0.4.0", "trees", "linear", "additive")
 }
 
-// The models in testdata/4066534c are those of release 0.5.0, with transform 7: see generate.py there. They read months,
+// The models in testdata/0.5.0 have transform 7: see generate.py there. They read months,
 // durations, limits, and codes that have lost their zeros. The PCA has indicators of missing cells.
 func TestModelsOfTransform7PredictAsBefore(t *testing.T) {
 	t.Parallel()
-	checkStoredPredictions(t, "4066534c", "trees", "linear", "additive", "fm", "network")
-	checkStoredOutputs(t, "transform", "4066534c", "lsi", "pca", "lda", "nmf")
+	checkStoredPredictions(t, "0.5.0", "trees", "linear", "additive", "fm", "network")
+	checkStoredOutputs(t, "transform", "0.5.0", "lsi", "pca", "lda", "nmf")
 }
 
-// The models in testdata/536dfbeb are those of release 0.6.0, with transform 8: see generate.py there. The topic models
+// The models in testdata/0.6.0 have transform 8: see generate.py there. The topic models
 // read a table with missing numbers, booleans, an outlier and an infinity.
 func TestModelsOfTransform8PredictAsBefore(t *testing.T) {
 	t.Parallel()
-	checkStoredPredictions(t, "536dfbeb", "trees", "linear", "poisson", "additive", "fm", "network")
-	checkStoredOutputs(t, "transform", "536dfbeb", "lsi", "pca", "lda", "nmf")
+	checkStoredPredictions(t, "0.6.0", "trees", "linear", "poisson", "additive", "fm", "network")
+	checkStoredOutputs(t, "transform", "0.6.0", "lsi", "pca", "lda", "nmf")
 }
 
 // TestBackupOfEarlierRelease restores a backup of each release from 0.5.0 on, and fetches its job with the model and the
 // typed events.
 func TestBackupOfEarlierRelease(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"4066534c", "536dfbeb"} {
+	for _, release := range []string{"0.5.0", "0.6.0"} {
 		t.Run(release, func(t *testing.T) { checkStoredBackup(t, "testdata/"+release+"/") })
 	}
 }

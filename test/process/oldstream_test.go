@@ -14,7 +14,7 @@ import (
 // and version 2 another 1,500 with inverted labels. Version 3 is a rollback to version 1 that skips those, and version 4
 // has learned 400 more good rows. Each version has its checkpoint in out/rollback.
 func placeStoredStream(t *testing.T) clickStream {
-	return clickStream{placeArchive(t, "testdata/536dfbeb/stream.zip")}
+	return clickStream{placeArchive(t, "testdata/0.6.0/stream.zip")}
 }
 
 // versionReport returns the report of a published version.

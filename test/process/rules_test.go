@@ -45,7 +45,7 @@ func TestRulesOfVersion1(t *testing.T) {
 		predictions = "a1076c02d710553733d2d44437ae9843083f22541dc492f2504b64cab9953bc4"
 	)
 	p := newPlace(t)
-	if err := os.CopyFS(p.dir, os.DirFS(filepath.Join("testdata", "617e3c4"))); err != nil {
+	if err := os.CopyFS(p.dir, os.DirFS(filepath.Join("testdata", "0.1.0"))); err != nil {
 		t.Fatal(err)
 	}
 	p.write("cars.csv", cars())

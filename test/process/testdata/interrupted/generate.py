@@ -1,6 +1,6 @@
-"""Interrupts jobs of an earlier release, and stores what each leaves behind as COMMIT/CASE.zip.
+"""Interrupts jobs of an earlier release, and stores what each leaves behind as RELEASE/CASE.zip.
 
-    python3 generate.py COMMIT BINARY [CASE...]
+    python3 generate.py RELEASE BINARY [CASE...]
 
 TestInterruptedJobs finishes them. result.json in an archive has what the release reports when nobody interrupts it.
 Jobs name their files by way of /proc/self/cwd, so that they run in any directory on Linux.
@@ -21,7 +21,7 @@ from typing import Any
 
 HERE = Path(__file__).resolve().parent
 CWD = "/proc/self/cwd/"
-RELEASES = ["617e3c4", "dfe018b", "225cd29", "3337e27", "607495f", "4066534c", "536dfbeb"]
+RELEASES = ["0.1.0", "0.2.0", "0.2.1", "0.3.0", "0.4.0", "0.5.0", "0.6.0"]
 
 Job = dict[str, Any]
 
@@ -212,17 +212,17 @@ def make(folder: Path, spec: Job) -> None:
     result = {"checkpoint": at} | {key: report.get(key) for key in ["rows", "objective", "metrics"]}
     if spec["model"]["kind"] == "lsi":
         result["values"] = values
-    with zipfile.ZipFile(HERE / COMMIT / f"{folder.name}.zip", "w", zipfile.ZIP_DEFLATED) as archive:
+    with zipfile.ZipFile(HERE / RELEASE / f"{folder.name}.zip", "w", zipfile.ZIP_DEFLATED) as archive:
         for path, content in (files | {"result.json": json.dumps(result).encode()}).items():
             archive.writestr(path, content)
 
 
 CLUSTERS = ["coordinator", "coordinator-large", "coordinator-where", "raft", "unshared"]
-COMMIT, BINARY = sys.argv[1], str(Path(sys.argv[2]).resolve())
-(HERE / COMMIT).mkdir(exist_ok=True)
-if RELEASES.index(COMMIT) >= RELEASES.index("536dfbeb"):
+RELEASE, BINARY = sys.argv[1], str(Path(sys.argv[2]).resolve())
+(HERE / RELEASE).mkdir(exist_ok=True)
+if RELEASES.index(RELEASE) >= RELEASES.index("0.6.0"):
     del CASES["lsi"]  # which ends before its first checkpoint, unlike the other three cases of lsi
-names = sys.argv[3:] or [name for name, (first, _) in CASES.items() if first <= RELEASES.index(COMMIT)]
+names = sys.argv[3:] or [name for name, (first, _) in CASES.items() if first <= RELEASES.index(RELEASE)]
 with tempfile.TemporaryDirectory() as scratch, ThreadPoolExecutor(5) as pool:
     made = [pool.submit(make, Path(scratch) / name, CASES[name][1]) for name in names]
 sys.exit("\n".join(str(future.exception()) for future in made if future.exception()) or None)
