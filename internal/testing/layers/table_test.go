@@ -57,7 +57,7 @@ var order = [][]string{
 	// The wings: parameters, models, data, and the one who says what happens next.
 	{"ps/optim",
 		"datashard/format/libsvm", "datashard/format/vw", "datashard/format/csv", "datashard/format/jsonl", "datashard/format/bow", "datashard/format/idx",
-		"datashard/format/columnar", "datashard/format/npz", "datashard/format/gunzip", "datashard/shardcache", "datashard/format/avro"},
+		"datashard/format/columnar", "datashard/format/npz", "datashard/shardcache", "datashard/format/avro"},
 	{"datashard/connector/lake", "datashard/connector/store"},
 	{"datashard/connector/lake/delta", "datashard/connector/lake/iceberg", "datashard/connector/lake/laketest", "datashard/connector/store/protobuf", "datashard/connector/store/rest", "datashard/connector/store/storetest", "datashard/connector/store/postgres/postgrestest"},
 	{"datashard/connector/store/postgres", "datashard/connector/store/kudu", "datashard/connector/store/hbase", "datashard/connector/store/mongodb", "datashard/connector/store/neo4j", "datashard/connector/lake/catalog"},
