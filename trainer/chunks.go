@@ -70,7 +70,7 @@ func (t *fullBatchDriver) selectChunks(method ChunkPuller, runs []*activeWorker)
 	if len(runs) == 1 {
 		advice = "raise run.workers and " + advice
 	}
-	if _, err := t.host.requireRound(bytes, int64(p.Keys), "those of the %d parameters that its rows use", advice); err != nil {
+	if _, err := t.host.memory.requireRound(bytes, int64(p.Keys), "those of the %d parameters that its rows use", advice); err != nil {
 		return nil, err
 	}
 	return method.Chunks(runs[0])

@@ -35,7 +35,7 @@ type codedRows struct {
 	first  []int          // worker w has the blocks from first[w] up to first[w+1]
 	items  []atomic.Pointer[rowstore.Item]
 	// scaled has what is stored of each block in standardized units: its targets, or all of it if it has many dense
-	// columns. See Host.withStandardized.
+	// columns. See datasets.withStandardized.
 	scaled []atomic.Pointer[rowstore.Item]
 	mu     struct {
 		sync.Mutex
@@ -154,17 +154,17 @@ func (c *codedRows) release(w param.Worker) {
 }
 
 // HasBlocks reports whether the host keeps the training data as coded blocks. That is the same on all trainers.
-func (h *Host) HasBlocks() bool { return h.coded != nil }
+func (h *Host) HasBlocks() bool { return h.data.coded != nil }
 
 // EachBlock calls visit with each coded block of a worker, standardized and with class weights, as Assignment.Load
 // returns its shards. Unlike there, rows of weight 0 may have nonzeros. A block is valid during the call. HasBlocks must
 // be true.
 func (h *Host) EachBlock(a Assignment, visit func(i int, b *coded.Block)) error {
-	c, worker := h.coded, a.(*activeWorker)
+	c, worker := h.data.coded, a.(*activeWorker)
 	first := c.first[a.Worker()]
 	var buffer rowstore.Buffer[coded.Block]
 	for n := first; n < c.first[a.Worker()+1]; n++ {
-		err := h.withStandardized(a.Context(), n, &buffer, func(b *coded.Block) {
+		err := h.data.withStandardized(a.Context(), n, &buffer, func(b *coded.Block) {
 			worker.noteLoaded(b.Rows())
 			visit(n-first, b)
 		})
@@ -177,12 +177,12 @@ func (h *Host) EachBlock(a Assignment, visit func(i int, b *coded.Block)) error 
 
 // withStandardized calls use with block n as EachBlock gives it. To scale many columns takes far longer than a pass over
 // them, so such blocks are stored with the result, and in their original units only if the evaluation needs them.
-func (h *Host) withStandardized(ctx context.Context, n int, buffer *rowstore.Buffer[coded.Block], use func(*coded.Block)) error {
+func (d *datasets) withStandardized(ctx context.Context, n int, buffer *rowstore.Buffer[coded.Block], use func(*coded.Block)) error {
 	const manyColumns = 16
-	c := h.coded
-	if s := h.config.Plan.Train.Statistics; s == nil || !s.Dense || len(s.Columns) < manyColumns {
+	c := d.coded
+	if s := d.config.Plan.Train.Statistics; s == nil || !s.Dense || len(s.Columns) < manyColumns {
 		return c.with(ctx, n, func(r *blockReader) {
-			use(&coded.Block{CSR: h.targetsOf(r), Fields: h.scaler.ApplyToFields(r.block)})
+			use(&coded.Block{CSR: d.targetsOf(r), Fields: d.scaler.ApplyToFields(r.block)})
 		})
 	}
 	b := rowstore.Get(c.scaled[n].Load(), buffer)
@@ -194,7 +194,7 @@ func (h *Host) withStandardized(ctx context.Context, n int, buffer *rowstore.Buf
 		if err != nil {
 			return err
 		}
-		b = &coded.Block{CSR: h.scaler.ApplyToTargets(&h.weighClasses(raw).CSR), Fields: h.scaler.ApplyToFields(raw)}
+		b = &coded.Block{CSR: d.scaler.ApplyToTargets(&d.weighClasses(raw).CSR), Fields: d.scaler.ApplyToFields(raw)}
 		c.scaled[n].Swap(c.store.Put(b)).Free()
 	}
 	use(b)
@@ -203,7 +203,7 @@ func (h *Host) withStandardized(ctx context.Context, n int, buffer *rowstore.Buf
 
 // BlockRows returns the most rows that LoadSetBlock takes, or 0 if it cannot be used.
 func (h *Host) BlockRows() int64 {
-	if loader, ok := h.held.(BlockLoader); ok {
+	if loader, ok := h.data.unweighted.(BlockLoader); ok {
 		return loader.BlockRows()
 	}
 	return 0
@@ -212,34 +212,34 @@ func (h *Host) BlockRows() int64 {
 // LoadSetBlock is like LoadSet for consecutive shards of the training rows or the holdout. It is for methods that read
 // their rows only once, so the block is not stored.
 func (h *Host) LoadSetBlock(a Assignment, set plan.Set, shards []plan.Shard) (*coded.Block, error) {
-	b, err := h.held.(BlockLoader).LoadBlock(a.Context(), shards)
+	b, err := h.data.unweighted.(BlockLoader).LoadBlock(a.Context(), shards)
 	if err != nil {
 		return nil, fmt.Errorf("load data shard %d: %w", shards[0].ID, err)
 	}
 	a.(*activeWorker).noteLoaded(b.Rows())
 	if set == plan.SetTrain || h.config.Plan.WeighsStop() {
-		b = h.weighClasses(b)
+		b = h.data.weighClasses(b)
 	}
 	return b, nil
 }
 
 // targetsOf returns the standardized labels, weights and exposures of a reader's block. They are stored if computing them
 // would take a good part of each pass.
-func (h *Host) targetsOf(r *blockReader) batch.CSR {
-	item := &h.coded.scaled[r.number]
+func (d *datasets) targetsOf(r *blockReader) batch.CSR {
+	item := &d.coded.scaled[r.number]
 	if stored := rowstore.Get(item.Load(), &r.targets); stored != nil {
 		return stored.CSR
 	}
-	rows := h.scaler.ApplyToTargets(&h.weighClasses(r.block).CSR)
-	if j := h.config.Plan.Job; j.Data.Offset != nil || j.Model.ClassWeight != "" {
-		item.Swap(h.coded.store.Put(&coded.Block{CSR: rows})).Free()
+	rows := d.scaler.ApplyToTargets(&d.weighClasses(r.block).CSR)
+	if j := d.config.Plan.Job; j.Data.Offset != nil || j.Model.ClassWeight != "" {
+		item.Swap(d.coded.store.Put(&coded.Block{CSR: rows})).Free()
 	}
 	return rows
 }
 
 // weighClasses returns a block with the class weights of the job, if it has any.
-func (h *Host) weighClasses(b *coded.Block) *coded.Block {
-	p := h.config.Plan
+func (d *datasets) weighClasses(b *coded.Block) *coded.Block {
+	p := d.config.Plan
 	weights := p.ClassWeights()
 	if weights == nil {
 		return b

@@ -97,7 +97,7 @@ func TestRowsOfAPass(t *testing.T) {
 			}
 			h.store.Close()
 			if h.HasBlocks() {
-				h.coded.store.Close()
+				h.data.coded.store.Close()
 			}
 			checkPass(t, w, a)
 		})

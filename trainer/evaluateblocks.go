@@ -11,31 +11,31 @@ import (
 )
 
 // evaluatesBlocks reports whether evaluateBlocks can take a unit.
-func (h *Host) evaluatesBlocks(u plan.Unit, model evaluationModel) bool {
+func (e *evaluator) evaluatesBlocks(u plan.Unit, model evaluationModel) bool {
 	_, takesBlocks := model.Model.(BlockEvaluator)
-	if !takesBlocks || h.coded == nil || u.Number < 0 || model.weights == nil || model.centers != nil {
+	if !takesBlocks || e.data.coded == nil || u.Number < 0 || model.weights == nil || model.centers != nil {
 		return false
 	}
 	if u.Set == plan.SetTest { // with run.stop it is evaluated in every epoch, so its shards are worth caching
-		_, hasBlocks := h.config.Test.(BlockLoader)
-		return hasBlocks && !h.unseen && h.config.Plan.Job.Run.Stop == nil
+		_, hasBlocks := e.config.Test.(BlockLoader)
+		return hasBlocks && !e.data.hasUnseenClasses && e.config.Plan.Job.Run.Stop == nil
 	}
 	// A unit of small data crosses the workers' blocks, and a sample of the shards has no whole ones.
-	p := h.config.Plan
-	return (u.Set == plan.SetTrain || u.Set == plan.SetHoldout) && h.coded.areWholeBlocks(p.Measured(u, p.Train))
+	p := e.config.Plan
+	return (u.Set == plan.SetTrain || u.Set == plan.SetHoldout) && e.data.coded.areWholeBlocks(p.Measured(u, p.Train))
 }
 
 // evaluateBlocks is evaluate for a model that takes coded blocks.
-func (h *Host) evaluateBlocks(ctx context.Context, u plan.Unit, model evaluationModel) (*metric.Summary, error) {
+func (e *evaluator) evaluateBlocks(ctx context.Context, u plan.Unit, model evaluationModel) (*metric.Summary, error) {
 	weights := model.weightsFor(u.Set)
-	sum := h.NewSummary(u.Set)
+	sum := e.data.newSummary(u.Set)
 	var scores []metric.Histogram // of each block
-	manifest, _ := h.dataOf(u.Set)
-	for shards := h.config.Plan.Measured(u, manifest); len(shards) > 0; {
-		taken, err := h.withFirstBlock(ctx, u.Set, shards, func(b *coded.Block) {
-			belongs, given := h.rowFilter(u.Set, &b.CSR), b.Weights
+	manifest, _ := e.data.dataOf(u.Set)
+	for shards := e.config.Plan.Measured(u, manifest); len(shards) > 0; {
+		taken, err := e.withFirstBlock(ctx, u.Set, shards, func(b *coded.Block) {
+			belongs, given := e.data.rowFilter(u.Set, &b.CSR), b.Weights
 			if u.Set == plan.SetTrain {
-				b = h.weighClasses(b)
+				b = e.data.weighClasses(b)
 			}
 			keep := func(i int) bool { return belongs(i) && batch.Weight(given, i) != 0 } // see measuredRows
 			model.Model.(BlockEvaluator).EvaluateBlock(b, keep, weights, sum)
@@ -50,12 +50,12 @@ func (h *Host) evaluateBlocks(ctx context.Context, u plan.Unit, model evaluation
 }
 
 // withFirstBlock calls use with the block that begins the remaining shards of a unit, and returns its number of shards.
-func (h *Host) withFirstBlock(ctx context.Context, set plan.Set, shards []plan.Shard, use func(*coded.Block)) (int, error) {
+func (e *evaluator) withFirstBlock(ctx context.Context, set plan.Set, shards []plan.Shard, use func(*coded.Block)) (int, error) {
 	if set != plan.SetTest {
-		n := h.coded.blockOf(shards[0].ID)
-		return len(h.coded.shards[n]), h.coded.with(ctx, n, func(r *blockReader) { use(r.block) })
+		n := e.data.coded.blockOf(shards[0].ID)
+		return len(e.data.coded.shards[n]), e.data.coded.with(ctx, n, func(r *blockReader) { use(r.block) })
 	}
-	loader := h.config.Test.(BlockLoader)
+	loader := e.config.Test.(BlockLoader)
 	taken := min(len(shards), int(loader.BlockRows()/shards[0].Rows))
 	b, err := loader.LoadBlock(ctx, shards[:taken])
 	if err == nil {

@@ -30,9 +30,9 @@ func (m unfittedModel) Evaluate(rows *batch.CSR, keep func(i int) bool, _ []floa
 }
 
 // evaluateRecordedFit evaluates and reports those units for which the model has recorded its fit, and returns the others.
-func (h *Host) evaluateRecordedFit(ctx context.Context, units []plan.Unit) (others []plan.Unit, err error) {
-	recorder, ok := h.config.Model.(FitRecorder)
-	if !ok || !recorder.RecordsFit(h.config.Plan) {
+func (e *evaluator) evaluateRecordedFit(ctx context.Context, units []plan.Unit) (others []plan.Unit, err error) {
+	recorder, ok := e.config.Model.(FitRecorder)
+	if !ok || !recorder.RecordsFit(e.config.Plan) {
 		return units, nil
 	}
 	var training []plan.Unit
@@ -45,12 +45,12 @@ func (h *Host) evaluateRecordedFit(ctx context.Context, units []plan.Unit) (othe
 	}
 	// Weights that are not nil tell evaluate that it need not fetch any.
 	unfitted := evaluationModel{Model: unfittedModel{recorder}, weights: []float32{}}
-	return others, h.evaluateEach(ctx, training, unfitted, func(u plan.Unit, sum *metric.Summary) error {
+	return others, e.evaluateEach(ctx, training, unfitted, func(u plan.Unit, sum *metric.Summary) error {
 		// The coordinator adds up the summaries of all units, so exactly one of them must have the gain.
 		if u.Number != 0 {
 			return nil
 		}
-		tail, err := h.values(ctx, nil)
+		tail, err := e.reader.values(ctx, nil)
 		if err == nil {
 			recorder.CreditFit(tail, sum)
 		}

@@ -184,7 +184,7 @@ func (t *fullBatchDriver) drop(m GroupMember) {
 func (t *fullBatchDriver) releaseDropped(round param.Round) {
 	t.dropped = slices.DeleteFunc(t.dropped, func(m GroupMember) bool {
 		if m.Round <= round && !t.host.isMember(m.ID) {
-			t.host.coded.release(m.ID)
+			t.host.data.coded.release(m.ID)
 		}
 		return m.Round <= round
 	})

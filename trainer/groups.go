@@ -30,8 +30,14 @@ type GroupRows struct {
 // ReadGroups reads those rows of some sets whose groups belong to some distinct workers. A group's rows may be anywhere, so
 // that takes one pass over each dataset. add gets the rows in any order, and concurrently only for different workers.
 // They are valid during the call.
-func (h *Host) ReadGroups(ctx context.Context, sets []plan.Set, workers []param.Worker, add func(*GroupRows) error) error {
-	r := &groupReader{host: h, workers: workers, add: add, adding: make([]sync.Mutex, h.config.Plan.Job.Run.Workers)}
+func (h *Host) ReadGroups(ctx context.Context, sets []plan.Set, workers []param.Worker,
+	add func(*GroupRows) error) error {
+	return h.data.readGroups(ctx, sets, workers, add)
+}
+
+// readGroups implements Host.ReadGroups.
+func (d *datasets) readGroups(ctx context.Context, sets []plan.Set, workers []param.Worker, add func(*GroupRows) error) error {
+	r := &groupReader{data: d, workers: workers, add: add, adding: make([]sync.Mutex, d.config.Plan.Job.Run.Workers)}
 	r.buffers.New = func() any { return new(GroupRows) }
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -44,7 +50,7 @@ func (h *Host) ReadGroups(ctx context.Context, sets []plan.Set, workers []param.
 		if len(r.sets) == 0 {
 			continue
 		}
-		_, shards := h.dataOf(r.sets[0])
+		_, shards := d.dataOf(r.sets[0])
 		err := shards.(shuffler).EachRun(ctx, batch.KeySet(wanted), func(rows batch.Selection) {
 			if err := r.divide(rows.CSR); err != nil {
 				fail(err)
@@ -59,7 +65,7 @@ func (h *Host) ReadGroups(ctx context.Context, sets []plan.Set, workers []param.
 
 // groupReader is a call of ReadGroups.
 type groupReader struct {
-	host    *Host
+	data    *datasets
 	sets    []plan.Set // those of the dataset that is being read
 	workers []param.Worker
 	add     func(*GroupRows) error
@@ -72,7 +78,7 @@ func (r *groupReader) divide(rows *batch.CSR) error {
 	own := r.buffers.Get().(*GroupRows)
 	defer r.buffers.Put(own)
 	for _, own.Set = range r.sets {
-		lists, belongs := make([][]int, len(r.adding)), r.host.rowFilter(own.Set, rows)
+		lists, belongs := make([][]int, len(r.adding)), r.data.rowFilter(own.Set, rows)
 		for i, group := range rows.Groups {
 			if w := group % uint64(len(lists)); belongs(i) {
 				lists[w] = append(lists[w], i)
@@ -120,19 +126,19 @@ type groupUnit struct {
 }
 
 // evaluateGroups is Evaluate for a job with data.group.
-func (h *Host) evaluateGroups(ctx context.Context, model evaluationModel, units []plan.Unit) error {
+func (e *evaluator) evaluateGroups(ctx context.Context, model evaluationModel, units []plan.Unit) error {
 	var sets []plan.Set
 	var workers []param.Worker
 	found := map[plan.Unit]*groupUnit{}
 	for _, u := range units {
 		sets, workers = append(sets, u.Set), append(workers, param.Worker(u.Number))
-		found[plan.Unit{Set: u.Set, Number: u.Number}] = &groupUnit{sum: h.NewSummary(u.Set)}
+		found[plan.Unit{Set: u.Set, Number: u.Number}] = &groupUnit{sum: e.data.newSummary(u.Set)}
 	}
 	slices.Sort(sets)
 	slices.Sort(workers)
-	err := h.ReadGroups(ctx, slices.Compact(sets), slices.Compact(workers), func(rows *GroupRows) error {
+	err := e.data.readGroups(ctx, slices.Compact(sets), slices.Compact(workers), func(rows *GroupRows) error {
 		if u := found[plan.Unit{Set: rows.Set, Number: int(rows.Worker)}]; u != nil {
-			return u.score(&h.config, model, &rows.CSR)
+			return u.score(e.config, model, &rows.CSR)
 		}
 		return nil
 	})
@@ -145,7 +151,7 @@ func (h *Host) evaluateGroups(ctx context.Context, model evaluationModel, units 
 		for _, g := range metric.GroupsOf(u.rows.Items) {
 			u.sum.AddGroup(g)
 		}
-		h.config.Report(Outcome{Unit: &units[i], Summary: u.sum})
+		e.config.Report(Outcome{Unit: &units[i], Summary: u.sum})
 		return nil
 	})
 }

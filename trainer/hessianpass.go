@@ -65,7 +65,7 @@ func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 
 // addHessians adds a shard to the sums of all models, and returns the number of its training rows.
 func (p *optimizerWorkers) addHessians(models []hessianSums, data *batch.CSR) (rows int64) {
-	model, trains := p.Model.(DampedHessian), p.host.rowFilter(plan.SetTrain, data)
+	model, trains := p.Model.(DampedHessian), p.host.data.rowFilter(plan.SetTrain, data)
 	folds := make([]int8, data.Rows()) // -1 outside of the training set
 	for i := range folds {
 		if !trains(i) {

@@ -7,12 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"parley/internal/job/kind"
 	"parley/internal/net/exchange"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/plan/scaling"
 	"parley/internal/process/panics"
 	"parley/internal/storage/rowstore"
 )
@@ -86,23 +84,21 @@ type WorkerStatus struct {
 type Host struct {
 	askedToFinish atomic.Bool
 
-	config   Config
-	held     ShardLoader // the training data as it is, for rows that are held out
-	raw      ShardLoader // the training data with class weights, but not standardized
-	budget   *rowstore.Budget
-	store    *rowstore.Store // of the current or next fullBatchDriver, which replaces it when it ends
-	coded    *codedRows      // nil unless the training data is kept as coded blocks
-	scaler   *scaling.RowScaler
-	data     atomic.Pointer[epochData] // of the current step of a stream, else nil
-	builders chan struct{}             // a semaphore that limits how many batches are built at once
-	blocks   *blockPool
-	states   BufferPool[float32] // of what workers pull and push
-	memory   memoryBudget
-	ranges   *Partitioner
-	unseen   bool         // the test data has classes that the model lacks
-	busy     atomic.Int32 // computations in progress
-	group    panics.WaitGroup
-	mu       struct {
+	config    Config
+	budget    *rowstore.Budget
+	store     *rowstore.Store // of the current or next fullBatchDriver, which replaces it when it ends
+	data      *datasets
+	reader    *modelReader
+	evaluator *evaluator
+	step      atomic.Pointer[epochData] // of the current step of a stream, else nil
+	builders  chan struct{}             // a semaphore that limits how many batches are built at once
+	blocks    *blockPool
+	states    BufferPool[float32] // of what workers pull and push
+	memory    *memoryBudget
+	ranges    *Partitioner
+	busy      atomic.Int32 // computations in progress
+	group     panics.WaitGroup
+	mu        struct {
 		sync.Mutex
 		workers map[param.Worker]*activeWorker
 		driver  *fullBatchDriver // of a full-batch method, while there are workers
@@ -135,29 +131,22 @@ func newHost(config Config, budget *rowstore.Budget) *Host {
 	if config.Slow == nil {
 		config.Slow = func(compute func()) { compute() }
 	}
-	blocks := newCodedRows(config.Plan, config.Train, budget, config.TempDir)
-	if blocks != nil {
-		config.Train = blocks
+	cores := runtime.GOMAXPROCS(0)
+	h := &Host{
+		config:   config,
+		ranges:   NewPartitioner(config.Plan.Ranges),
+		builders: make(chan struct{}, cores),
+		budget:   budget,
 	}
-	if k := config.Plan.Job.Model.About(); k.Values != kind.AnyValues {
-		config.Train = onlyNonnegative(config.Train, config.Plan.Train, k.Name)
-		config.Test = onlyNonnegative(config.Test, config.Held, k.Name)
-	}
-	// Building more batches at once than there are cores would only delay the workers whose batches are ready.
-	h := &Host{config: config, held: config.Train, builders: make(chan struct{}, runtime.GOMAXPROCS(0)),
-		ranges: NewPartitioner(config.Plan.Ranges), scaler: config.Plan.Scaling.Rows(), budget: budget, store: budget.NewStore(config.TempDir), coded: blocks}
-	h.memory.guard = config.Memory
-	if config.Memory != nil {
-		h.memory.limit = config.Memory.Limit()
-	}
-	h.memory.room = h.memory.limit
-	if config.Footprint != nil {
-		h.memory.room = config.Footprint.Room()
-	}
+	h.data = newDatasets(&h.config, budget)
+	h.store = budget.NewStore(config.TempDir)
+	h.memory = newMemoryBudget(&h.config, cores)
+	h.reader = &modelReader{config: &h.config, ranges: h.ranges, memory: h.memory}
+	h.memory.evaluationBytes = h.reader.evaluationBytes
+	h.evaluator = &evaluator{config: &h.config, data: h.data, reader: h.reader, memory: h.memory, compute: h.compute}
 	// Assume the largest possible batch until admitBatch has seen a real one.
-	h.blocks = &blockPool{limit: h.blockLimit(h.batchBytes(h.maxBatchKeys(), config.Plan.Job.Run.Batch))}
-	h.raw, h.config.Train = h.forTraining(config.Train)
-	h.unseen = config.Plan.UnseenClasses(config.Held) != nil
+	largestBatch := h.memory.batchBytes(h.memory.maxBatchKeys(), config.Plan.Job.Run.Batch)
+	h.blocks = &blockPool{limit: h.memory.blockLimit(largestBatch)}
 	h.group.OnPanic = config.OnPanic
 	h.mu.workers = map[param.Worker]*activeWorker{}
 	return h
@@ -251,9 +240,7 @@ func (h *Host) Close() {
 	h.mu.Unlock()
 	h.group.Wait()
 	h.store.Close()
-	if h.coded != nil {
-		h.coded.store.Close()
-	}
+	h.data.close()
 }
 
 // Status returns where each worker is, in no particular order.

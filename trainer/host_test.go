@@ -226,7 +226,7 @@ func TestErrors(t *testing.T) {
 func TestShardFails(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *hostFixture) {
 		broke := errors.New("cable")
-		b.host.config.Train, b.host.raw = syntheticShards{b.plan, broke}, syntheticShards{b.plan, broke}
+		b.host.config.Train, b.host.data.weighted = syntheticShards{b.plan, broke}, syntheticShards{b.plan, broke}
 		b.host.Assign(t.Context(), 0, 1, 0, b.plan.Rounds)
 		got := b.told()
 		if len(got) != 1 || !errors.Is(got[0].Err, broke) {
@@ -267,16 +267,16 @@ func TestOwnParameters(t *testing.T) {
 	}
 	h := NewHost(Config{Plan: p, Train: all, Model: dotProductModel{}, Servers: f})
 	u := plan.Unit{Set: plan.SetTrain}
-	want, err := h.evaluate(t.Context(), u, evaluationModel{Model: dotProductModel{}, weights: f.weights})
+	want, err := h.evaluator.evaluate(t.Context(), u, evaluationModel{Model: dotProductModel{}, weights: f.weights})
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := h.evaluate(t.Context(), u, evaluationModel{Model: dotProductModel{}})
+	got, err := h.evaluator.evaluate(t.Context(), u, evaluationModel{Model: dotProductModel{}})
 	if err != nil || got.Loss != want.Loss || got.Loss == 0 || got.Unknown != want.Unknown {
 		t.Errorf("loss %v and %d unknown, %v; want %v and %d", got.Loss, got.Unknown, err, want.Loss, want.Unknown)
 	}
 	f.fail = errors.New("cable")
-	if _, err := h.evaluate(t.Context(), u, evaluationModel{Model: dotProductModel{}}); !errors.Is(err, f.fail) {
+	if _, err := h.evaluator.evaluate(t.Context(), u, evaluationModel{Model: dotProductModel{}}); !errors.Is(err, f.fail) {
 		t.Errorf("%v", err)
 	}
 }

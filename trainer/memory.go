@@ -43,7 +43,7 @@ type WorkerSizer interface {
 
 // concurrency returns how many of some members compute at a time.
 func (t *fullBatchDriver) concurrency(members int) int {
-	return min(members, t.host.atOnce(t.workerBytes()))
+	return min(members, t.host.memory.atOnce(t.workerBytes()))
 }
 
 // workerBytes returns the memory that a worker needs while it computes, or 0 if that is little.
@@ -56,36 +56,41 @@ func (t *fullBatchDriver) workerBytes() int64 {
 
 // atOnce returns how many tasks of so many bytes run at a time: one on each core, unless they would take more than a
 // quarter of the host's memory.
-func (h *Host) atOnce(bytes int64) int {
-	if h.memory.limit == 0 || bytes == 0 {
+func (b *memoryBudget) atOnce(bytes int64) int {
+	if b.limit == 0 || bytes == 0 {
 		return runtime.GOMAXPROCS(0)
 	}
-	return int(max(1, min(int64(runtime.GOMAXPROCS(0)), h.memory.room/4/bytes)))
+	return int(max(1, min(int64(runtime.GOMAXPROCS(0)), b.room/4/bytes)))
 }
 
 // readKeyBytes is the memory for reading a parameter: it is in a response, and in the joined result.
 const readKeyBytes = 2 * 4
 
-// evaluationsAtOnce returns how many units are evaluated at a time.
-func (h *Host) evaluationsAtOnce(model evaluationModel) int {
-	switch {
-	case model.weights != nil:
-		return h.atOnce(0)
-	case h.inParts():
-		return h.atOnce(h.topicBatchBytes())
-	}
-	return h.atOnce(h.evaluationBytes())
-}
-
 // memoryBudget asks a host's MemoryGuard before the large allocations of its rounds. Their buffers are reused,
 // so it asks only for what exceeds the largest round so far. It is safe for concurrent use.
 type memoryBudget struct {
-	guard MemoryGuard // nil: there is no limit
-	limit int64       // of the guard when the job began, or 0
-	room  int64       // how much of the limit is left for rounds
-	mu    sync.Mutex
-	round int64 // bytes of the largest round
-	err   error // of a round that did not fit
+	config          *Config
+	cores           int
+	evaluationBytes func() int64
+	guard           MemoryGuard // nil: there is no limit
+	limit           int64       // of the guard when the job began, or 0
+	room            int64       // how much of the limit is left for rounds
+	mu              sync.Mutex
+	round           int64 // bytes of the largest round
+	err             error // of a round that did not fit
+}
+
+// newMemoryBudget returns the budget of a host with so many cores. The caller must set its evaluationBytes.
+func newMemoryBudget(config *Config, cores int) *memoryBudget {
+	b := &memoryBudget{config: config, cores: cores, guard: config.Memory}
+	if config.Memory != nil {
+		b.limit = config.Memory.Limit()
+	}
+	b.room = b.limit
+	if config.Footprint != nil {
+		b.room = config.Footprint.Room()
+	}
+	return b
 }
 
 func (b *memoryBudget) require(bytes int64, purpose, advice string) error {
@@ -97,12 +102,11 @@ func (b *memoryBudget) require(bytes int64, purpose, advice string) error {
 
 // requireRound checks the memory for a round that needs the given bytes, and returns the bytes of the largest round so
 // far. purpose is a format for the error message, with a verb for keys.
-func (h *Host) requireRound(bytes, keys int64, purpose, advice string) (largest int64, err error) {
-	b := &h.memory
+func (b *memoryBudget) requireRound(bytes, keys int64, purpose, advice string) (largest int64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if f := h.config.Footprint; f != nil && b.err == nil && bytes > b.round {
-		b.err = f.Admit(bytes, keys, h.evaluationBytes(), advice)
+	if f := b.config.Footprint; f != nil && b.err == nil && bytes > b.round {
+		b.err = f.Admit(bytes, keys, b.evaluationBytes(), advice)
 	}
 	if b.err == nil && bytes > b.round {
 		b.err = b.require(bytes-b.round, fmt.Sprintf(purpose, keys), advice)
@@ -133,9 +137,9 @@ type ActivationSizer interface {
 }
 
 // batchBytes returns the memory for learning from a batch with so many parameters and rows.
-func (h *Host) batchBytes(keys int64, rows int) int64 {
-	bytes := batchCopies * 4 * keys * int64(h.config.Pulled)
-	if model, ok := h.config.Model.(ActivationSizer); ok {
+func (b *memoryBudget) batchBytes(keys int64, rows int) int64 {
+	bytes := batchCopies * 4 * keys * int64(b.config.Pulled)
+	if model, ok := b.config.Model.(ActivationSizer); ok {
 		bytes += model.ActivationBytes(rows)
 	}
 	return bytes
@@ -143,19 +147,19 @@ func (h *Host) batchBytes(keys int64, rows int) int64 {
 
 // blockLimit returns how many batches of a size the host works on at a time. That is at least one for each core, unless
 // they would take more than a third of the host's memory.
-func (h *Host) blockLimit(batchBytes int64) int {
-	cores := cap(h.builders)
+func (b *memoryBudget) blockLimit(batchBytes int64) int {
+	cores := b.cores
 	room := int64(cores) * max(batchBytes, batchBytesPerCore)
-	if h.memory.limit > 0 {
-		room = min(room, h.memory.room/3)
+	if b.limit > 0 {
+		room = min(room, b.room/3)
 	}
-	return int(max(1, min(int64(blocksFor(h.config.Plan.Job.Run.Batch, cores)), room/max(1, batchBytes))))
+	return int(max(1, min(int64(blocksFor(b.config.Plan.Job.Run.Batch, cores)), room/max(1, batchBytes))))
 }
 
 // maxBatchKeys returns how many parameters a batch has if none of its rows share a column.
-func (h *Host) maxBatchKeys() int64 {
-	p := h.config.Plan
-	if h.config.User != nil { // BatchKeys assumes that half of the ids recur
+func (b *memoryBudget) maxBatchKeys() int64 {
+	p := b.config.Plan
+	if b.config.User != nil { // BatchKeys assumes that half of the ids recur
 		return min(int64(p.Keys), 2*int64(p.BatchKeys()))
 	}
 	return min(int64(p.Keys), int64(p.Job.Run.Batch)*p.RowValues()*int64(p.Width))
@@ -167,9 +171,9 @@ func (h *Host) admitBatch(bytes int64, keys int) error {
 	if fits := h.memory.room / 3; 0 < fits && fits < bytes { // fewer rows share fewer columns, and the servers need room too
 		advice += fmt.Sprintf(" to %d", max(1, int64(h.config.Plan.Job.Run.Batch)*fits/bytes/2))
 	}
-	largest, err := h.requireRound(bytes, int64(keys), "the %d parameters of a batch", advice)
+	largest, err := h.memory.requireRound(bytes, int64(keys), "the %d parameters of a batch", advice)
 	if err == nil && largest > 0 {
-		h.blocks.setLimit(h.blockLimit(largest))
+		h.blocks.setLimit(h.memory.blockLimit(largest))
 	}
 	return err
 }
@@ -183,11 +187,11 @@ func PartialSums(workers, concurrent int) int64 {
 // admitFullBatch checks the memory for a round of a full-batch method that pulls the given number of keys. Each key
 // needs its offset, two copies of its pulled floats (the response and the state), and up to three pushed floats. A sum
 // that waits has been rounded, which leaves about a third of workerBytes.
-func (h *Host) admitFullBatch(keys int64, workers int, workerBytes int64) error {
-	concurrent := min(workers, h.atOnce(workerBytes))
+func (b *memoryBudget) admitFullBatch(keys int64, workers int, workerBytes int64) error {
+	concurrent := min(workers, b.atOnce(workerBytes))
 	waiting := PartialSums(workers, concurrent) - int64(concurrent)
-	bytes := keys*int64(4+2*4*h.config.Pulled+3*4) + int64(concurrent)*workerBytes + waiting*workerBytes/3
-	_, err := h.requireRound(bytes, keys, "the %d parameters that a full-batch method has on each trainer",
+	bytes := keys*int64(4+2*4*b.config.Pulled+3*4) + int64(concurrent)*workerBytes + waiting*workerBytes/3
+	_, err := b.requireRound(bytes, keys, "the %d parameters that a full-batch method has on each trainer",
 		"use a mini-batch optimizer such as adagrad where the model has one")
 	return err
 }
@@ -197,10 +201,10 @@ func (t *fullBatchDriver) admitRound(keys int) error {
 	present, _ := t.group.Present()
 	method, ok := t.method().(MemoryEstimator)
 	if !ok {
-		return t.host.admitFullBatch(int64(keys), len(present), t.workerBytes())
+		return t.host.memory.admitFullBatch(int64(keys), len(present), t.workerBytes())
 	}
 	bytes := method.RoundBytes(len(present), t.concurrency(len(present)))
-	_, err := t.host.requireRound(bytes, int64(t.host.config.Plan.Keys), "its copies and sums of the %d parameters",
+	_, err := t.host.memory.requireRound(bytes, int64(t.host.config.Plan.Keys), "its copies and sums of the %d parameters",
 		"make the model smaller (model.topics, model.rank)")
 	return err
 }

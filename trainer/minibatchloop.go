@@ -76,7 +76,7 @@ func (s *minibatchLoop) round(ctx context.Context, block *batch.Block) (stopped 
 	if s.host.config.Pulled == 0 {
 		return s.packedRound(ctx, block, columns)
 	}
-	if err := s.host.admitBatch(s.host.batchBytes(int64(columns.keys()), block.Rows()), columns.keys()); err != nil {
+	if err := s.host.admitBatch(s.host.memory.batchBytes(int64(columns.keys()), block.Rows()), columns.keys()); err != nil {
 		return false, err
 	}
 	state := s.host.states.Get(columns.keys() * s.host.config.Pulled)

@@ -129,7 +129,7 @@ func (p *optimizerWorkers) learn(a Assignment) (*Contribution, error) {
 		loss += l
 		weight += weightOf(data.Weights, n, keep)
 		if p.part > 0 { // report held-out rows too, so that every epoch counts all rows
-			n = count(data.Rows(), p.host.rowFilter(plan.SetTrain, data))
+			n = count(data.Rows(), p.host.data.rowFilter(plan.SetTrain, data))
 		}
 		rows += n
 	})
@@ -171,7 +171,7 @@ func (p *optimizerWorkers) finish(pass *SparsePass, rows int64, sums []float64, 
 
 // rowFilter returns which rows of a data shard the task is for.
 func (p *optimizerWorkers) rowFilter(rows *batch.CSR) func(i int) bool {
-	all := p.host.rowFilter(plan.SetTrain, rows)
+	all := p.host.data.rowFilter(plan.SetTrain, rows)
 	if p.part == 0 {
 		return all
 	}

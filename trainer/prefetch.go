@@ -25,7 +25,7 @@ type batchPrefetcher struct {
 }
 
 func newBatchPrefetcher(h *Host, w param.Worker, until param.Round) *batchPrefetcher {
-	data := cmp.Or(h.data.Load(), &epochData{plan: h.config.Plan, rows: h.config.Train})
+	data := cmp.Or(h.step.Load(), &epochData{plan: h.config.Plan, rows: h.config.Train})
 	return &batchPrefetcher{host: h, until: until, feed: newBatchSource(data.plan, data.rows, w), ended: make(chan error, 1)}
 }
 

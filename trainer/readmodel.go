@@ -16,6 +16,18 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// modelReader reads the parameters of a job from its servers, for evaluations and for a Scorer. It converts them to
+// those of the saved model, and decides whether to read all at once or only those that some rows use. It is safe for
+// concurrent use.
+type modelReader struct {
+	// config is the host's configuration.
+	config *Config
+	// ranges splits the columns to be read by range.
+	ranges *Partitioner
+	// memory is asked before each large allocation.
+	memory *memoryBudget
+}
+
 // evaluationModel is the model as it would be saved, which is what evaluations measure.
 type evaluationModel struct {
 	Model
@@ -26,24 +38,34 @@ type evaluationModel struct {
 	centers    *scaling.RowScaler
 }
 
+// maxWholeModelKeys is the largest model without topics that a trainer reads whole if it has the choice.
+const maxWholeModelKeys = 1 << 24
+
+// Small shards are collected up to readBatchNonzeros before their parameters are read, to save round trips.
+const readBatchNonzeros = 1 << 16
+
+// partKeys bounds the parameters that an evaluation reads at a time, except those of topics. It does not follow the
+// memory, since some metrics are summed part by part.
+const partKeys = 1 << 22
+
 // readModel returns the current model. With perShard it leaves the parameters to be read as rows need them. reader
 // is as for Config.ReadWeights.
-func (h *Host) readModel(ctx context.Context, perShard bool, reader int) (e evaluationModel, err error) {
-	p := h.config.Plan
-	e.Model = cmp.Or(h.config.Evaluator, h.config.Model)
+func (r *modelReader) readModel(ctx context.Context, perShard bool, reader int) (e evaluationModel, err error) {
+	p := r.config.Plan
+	e.Model = cmp.Or(r.config.Evaluator, r.config.Model)
 	if p.Scaling != nil {
 		e.conversion, e.centers = p.Scaling.ToRaw(), scaling.Centering(p.Scaling.Kept)
 	}
 	if perShard {
-		if err := h.sumColumns(ctx, &e); err != nil {
+		if err := r.sumColumns(ctx, &e); err != nil {
 			return e, err
 		}
-		return e, h.observe(ctx, e.conversion)
+		return e, r.observe(ctx, e.conversion)
 	}
-	if h.config.Assemble != nil {
-		err = h.assemble(ctx, &e)
+	if r.config.Assemble != nil {
+		err = r.assemble(ctx, &e)
 	} else {
-		err = h.readWeights(ctx, &e, reader)
+		err = r.readWeights(ctx, &e, reader)
 	}
 	if err != nil {
 		return e, err
@@ -60,37 +82,37 @@ func (h *Host) readModel(ctx context.Context, perShard bool, reader int) (e eval
 }
 
 // evaluationBytes returns the least memory with which the model can be evaluated.
-func (h *Host) evaluationBytes() int64 {
+func (r *modelReader) evaluationBytes() int64 {
 	switch {
-	case h.config.Plan.Job.Model.About().PartsOnWorkers: // a few copies of one range, since the rest can be on disk
-		return 2 * readKeyBytes * int64(h.config.Plan.Ranges[0].Len())
-	case h.config.User != nil: // it reads one batch at a time
-		return readKeyBytes * int64(h.config.Plan.BatchKeys())
-	case h.inParts():
-		return min(h.wholeModelBytes(), h.topicBatchBytes())
-	case h.readsPerShard():
-		return readKeyBytes * int64(min(h.readColumns(), h.partColumns())*h.config.Plan.Width)
+	case r.config.Plan.Job.Model.About().PartsOnWorkers: // a few copies of one range, since the rest can be on disk
+		return 2 * readKeyBytes * int64(r.config.Plan.Ranges[0].Len())
+	case r.config.User != nil: // it reads one batch at a time
+		return readKeyBytes * int64(r.config.Plan.BatchKeys())
+	case r.inParts():
+		return min(r.wholeModelBytes(), r.topicBatchBytes())
+	case r.readsPerShard():
+		return readKeyBytes * int64(min(r.readColumns(), r.partColumns())*r.config.Plan.Width)
 	}
-	return h.wholeModelBytes()
+	return r.wholeModelBytes()
 }
 
 // wholeModelBytes returns the memory that it takes to read the whole model.
-func (h *Host) wholeModelBytes() int64 {
+func (r *modelReader) wholeModelBytes() int64 {
 	const keysInTransit = 1 << 24
-	return 4 * int64(h.config.Plan.Keys+min(h.config.Plan.Keys, keysInTransit))
+	return 4 * int64(r.config.Plan.Keys+min(r.config.Plan.Keys, keysInTransit))
 }
 
 // readWeights reads all parameters, and converts them to those of the saved model.
-func (h *Host) readWeights(ctx context.Context, e *evaluationModel, reader int) (err error) {
-	if err := h.memory.require(h.wholeModelBytes(), "the model that it evaluates", "make the model smaller"); err != nil {
+func (r *modelReader) readWeights(ctx context.Context, e *evaluationModel, reader int) (err error) {
+	if err := r.memory.require(r.wholeModelBytes(), "the model that it evaluates", "make the model smaller"); err != nil {
 		return err
 	}
-	if e.weights, err = h.config.ReadWeights(ctx, reader); err != nil {
+	if e.weights, err = r.config.ReadWeights(ctx, reader); err != nil {
 		return err
 	}
-	own, _ := h.config.Model.(Finisher)
-	if f := cmp.Or(own, h.config.Finisher); f != nil {
-		FinishAll(f, e.weights, h.config.Plan.Layout.Tail)
+	own, _ := r.config.Model.(Finisher)
+	if f := cmp.Or(own, r.config.Finisher); f != nil {
+		FinishAll(f, e.weights, r.config.Plan.Layout.Tail)
 	}
 	if e.conversion != nil {
 		e.conversion.All(e.weights)
@@ -136,9 +158,9 @@ func (c *Config) ReadRange(ctx context.Context, dst []float32, id param.RangeID)
 }
 
 // assemble reads a model of variable size.
-func (h *Host) assemble(ctx context.Context, e *evaluationModel) (err error) {
-	result := func(id param.RangeID) ([]float32, error) { return h.config.Servers.Result(ctx, id) }
-	if e.weights, _, err = h.config.Assemble(result, len(h.config.Plan.Ranges)); err != nil {
+func (r *modelReader) assemble(ctx context.Context, e *evaluationModel) (err error) {
+	result := func(id param.RangeID) ([]float32, error) { return r.config.Servers.Result(ctx, id) }
+	if e.weights, _, err = r.config.Assemble(result, len(r.config.Plan.Ranges)); err != nil {
 		return err
 	}
 	e.Model, err = e.Model.(Compiler).Compile(e.weights)
@@ -147,19 +169,19 @@ func (h *Host) assemble(ctx context.Context, e *evaluationModel) (err error) {
 
 // observe reads the parameters that c needs in order to convert weights to the original units, and passes them to it in
 // batches.
-func (h *Host) observe(ctx context.Context, c *scaling.Conversion) error {
+func (r *modelReader) observe(ctx context.Context, c *scaling.Conversion) error {
 	if c == nil {
 		return nil
 	}
-	most := uint32(max(1, min(h.readColumns(), h.partColumns())))
+	most := uint32(max(1, min(r.readColumns(), r.partColumns())))
 	for _, span := range c.Needs() {
 		for first := span.First; first < span.End; first += min(most, span.End-first) {
 			columns := buffer.Consecutive(nil, first, first+min(most, span.End-first))
-			weights, err := h.values(ctx, columns)
+			weights, err := r.values(ctx, columns)
 			if err != nil {
 				return err
 			}
-			c.Observe(first, weights[:len(columns)*h.config.Plan.Width])
+			c.Observe(first, weights[:len(columns)*r.config.Plan.Width])
 		}
 	}
 	c.Finish()
@@ -168,23 +190,23 @@ func (h *Host) observe(ctx context.Context, c *scaling.Conversion) error {
 
 // values returns the parameters of some columns, followed by the tail: the parameters that belong to no column, such as
 // the biases.
-func (h *Host) values(ctx context.Context, columns []uint32) ([]float32, error) {
-	p := h.config.Plan
+func (r *modelReader) values(ctx context.Context, columns []uint32) ([]float32, error) {
+	p := r.config.Plan
 	columns = append(slices.Clone(columns), uint32(p.Train.Columns))
 	var needed *ColumnPartition
 	if p.Job.Method().FullBatch() {
 		for i := 1; i*p.Width < p.Layout.Tail; i++ { // the tail may be wider than a column
 			columns = append(columns, uint32(p.Train.Columns)+uint32(i))
 		}
-		needed = h.ranges.Keys(columns, p.Width)
+		needed = r.ranges.Keys(columns, p.Width)
 	} else {
-		needed = h.ranges.Partition(columns)
+		needed = r.ranges.Partition(columns)
 	}
 	const purpose = "the parameters of the rows that it evaluates"
-	if err := h.memory.require(readKeyBytes*int64(needed.keys()), purpose, "make the model smaller"); err != nil {
+	if err := r.memory.require(readKeyBytes*int64(needed.keys()), purpose, "make the model smaller"); err != nil {
 		return nil, err
 	}
-	weights, err := h.config.Servers.Values(ctx, needed.offsets)
+	weights, err := r.config.Servers.Values(ctx, needed.offsets)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("read the model: %w", err)
@@ -195,9 +217,9 @@ func (h *Host) values(ctx context.Context, columns []uint32) ([]float32, error) 
 }
 
 // readUsedWeights returns the parameters for rows that batch.CSR.Own has renumbered.
-func (h *Host) readUsedWeights(ctx context.Context, rows *batch.CSR, model evaluationModel) ([]float32, error) {
-	p, c := h.config.Plan, model.conversion
-	weights, err := h.values(ctx, rows.Names)
+func (r *modelReader) readUsedWeights(ctx context.Context, rows *batch.CSR, model evaluationModel) ([]float32, error) {
+	p, c := r.config.Plan, model.conversion
+	weights, err := r.values(ctx, rows.Names)
 	if err == nil && model.finish != nil {
 		model.finish(weights)
 	}
@@ -209,4 +231,56 @@ func (h *Host) readUsedWeights(ctx context.Context, rows *batch.CSR, model evalu
 	}
 	c.Tail(weights[len(rows.Names)*p.Width:])
 	return weights, nil
+}
+
+// readsPerShard reports whether evaluations read only the parameters that each shard needs.
+func (r *modelReader) readsPerShard() bool {
+	p := r.config.Plan
+	if r.inParts() {
+		return !r.holdsTopics()
+	}
+	return p.Keys > maxWholeModelKeys && r.config.Assemble == nil && !p.Whole && (!p.Job.Method().FullBatch() || p.MaySaveSparse())
+}
+
+// partColumns returns how many distinct columns an evaluation reads at a time.
+func (r *modelReader) partColumns() int {
+	if r.inParts() {
+		return r.topicBatchColumns()
+	}
+	return max(1, partKeys/r.config.Plan.Width)
+}
+
+// readColumns returns how many nonzeros an evaluation collects, which is fewer if a column has many parameters.
+func (r *modelReader) readColumns() int {
+	const mostKeys = 1 << 25
+	return max(1, min(readBatchNonzeros, mostKeys/r.config.Plan.Width))
+}
+
+// withWeights calls use with rows of a set, and the parameters with which to evaluate them. If the model was not read
+// whole, it takes the rows in parts, fetches only the parameters that each uses, and renumbers its columns to match.
+func (r *modelReader) withWeights(ctx context.Context, model evaluationModel, set plan.Set, rows *batch.CSR, use func(*batch.CSR, []float32)) error {
+	p := r.config.Plan
+	if model.weights != nil {
+		use(rows, model.weightsFor(set))
+		return nil
+	}
+	return rows.OwnParts(p.Train.Columns, r.partColumns(), func(part *batch.CSR) error {
+		weights, err := r.readUsedWeights(ctx, part, model)
+		if err != nil {
+			return err
+		}
+		if set == plan.SetTest {
+			plan.Correct(weights, p.Layout, plan.Correction(p.Job))
+		}
+		use(part, weights)
+		return nil
+	})
+}
+
+// weightsFor returns the parameters of a model that was read whole, for rows of a set.
+func (e *evaluationModel) weightsFor(set plan.Set) []float32 {
+	if set == plan.SetTest {
+		return e.corrected()
+	}
+	return e.weights
 }

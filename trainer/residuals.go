@@ -11,13 +11,13 @@ import (
 )
 
 // residualShare returns the share of a set's rows that calibrate prediction intervals. It may exceed 1.
-func (h *Host) residualShare(set plan.Set) float64 {
-	switch p := h.config.Plan; {
+func (e *evaluator) residualShare(set plan.Set) float64 {
+	switch p := e.config.Plan; {
 	case !p.Job.Model.IsRegression():
 	case set == plan.SetHoldout:
 		return conformal.SampleRows / float64(p.HeldOut)
-	case set == plan.SetTest && h.config.Held != nil:
-		return conformal.SampleRows / float64(h.config.Held.Rows)
+	case set == plan.SetTest && e.config.Held != nil:
+		return conformal.SampleRows / float64(e.config.Held.Rows)
 	}
 	return 0
 }
@@ -28,12 +28,12 @@ func isSampled(row int64, share float64) bool {
 }
 
 // addResiduals predicts the sampled rows of a set, and adds them to sum.Residuals.
-func (h *Host) addResiduals(ctx context.Context, sum *metric.Summary, model evaluationModel, set plan.Set, rows *batch.CSR) error {
+func (e *evaluator) addResiduals(ctx context.Context, sum *metric.Summary, model evaluationModel, set plan.Set, rows *batch.CSR) error {
 	if rows.Rows() == 0 {
 		return nil
 	}
 	var outcomes []metric.Outcome
-	err := h.withWeights(ctx, model, set, rows, func(rows *batch.CSR, weights []float32) {
+	err := e.reader.withWeights(ctx, model, set, rows, func(rows *batch.CSR, weights []float32) {
 		model.Evaluate(rows, func(int) bool { return true }, weights, metric.NewRecorder(&outcomes))
 	})
 	if err != nil {

@@ -135,7 +135,7 @@ func (a *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 	for _, o := range workers {
 		a.widest = max(a.widest, o.within.count())
 	}
-	if a.host.admitFullBatch(int64(pulled)*int64(p.Width), len(workers), a.workerBytes()) != nil {
+	if a.host.memory.admitFullBatch(int64(pulled)*int64(p.Width), len(workers), a.workerBytes()) != nil {
 		return a.host.ranges.None(), true // the driver ends the workers
 	}
 	if a.places == nil {

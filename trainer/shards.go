@@ -23,21 +23,6 @@ func (s mappedShards) Load(ctx context.Context, id param.ShardID, spare *batch.R
 	return s.apply(rows, spare)
 }
 
-// forTraining applies the class weights to rows. It returns two loaders of the result: one in the original units, and
-// one standardized.
-func (h *Host) forTraining(rows ShardLoader) (raw, standardized ShardLoader) {
-	p := h.config.Plan
-	if weights := p.ClassWeights(); weights != nil {
-		rows = withClassWeights(rows, p.Train.LabelValues(), weights)
-	}
-	if h.scaler == nil {
-		return rows, rows
-	}
-	return rows, mappedShards{rows, func(rows *batch.CSR, spare *batch.RowBuffer) (*batch.CSR, error) {
-		return h.scaler.ApplyIn(spare, rows).WithoutWeightless(), nil
-	}}
-}
-
 // withClassWeights applies ClassWeighted to the rows of a loader.
 func withClassWeights(shards ShardLoader, labels, weights []float32) ShardLoader {
 	return mappedShards{shards, func(shared *batch.CSR, _ *batch.RowBuffer) (*batch.CSR, error) {

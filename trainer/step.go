@@ -20,8 +20,8 @@ type epochData struct {
 // SetStep gives the workers that are assigned from now on the plan and the rows of a step of a stream. A shard of
 // rows may be shorter than the plan says, because it lacks its bad rows.
 func (h *Host) SetStep(step *plan.Plan, rows ShardLoader, bounds linalg.MeanBounds) {
-	_, standardized := h.forTraining(rows)
-	h.data.Store(&epochData{step, standardized, bounds})
+	_, standardized := h.data.forTraining(rows)
+	h.step.Store(&epochData{step, standardized, bounds})
 }
 
 // Scorer measures the model that the servers have on rows of a stream. No round may run while it is used. It
@@ -38,7 +38,7 @@ func (h *Host) NewScorer(ctx context.Context, set plan.Set, rows int64) (*Scorer
 	p := h.config.Plan
 	_, finishes := h.config.Model.(Finisher)
 	few := !finishes && 4*rows*p.RowValues()*int64(p.Width) < int64(p.Keys)
-	model, err := h.readModel(ctx, few || h.readsPerShard(), 0)
+	model, err := h.reader.readModel(ctx, few || h.reader.readsPerShard(), 0)
 	return &Scorer{h, model, set}, err
 }
 
@@ -55,7 +55,7 @@ func (s *Scorer) Add(ctx context.Context, shards []*batch.CSR, into *metric.Summ
 			}
 			rows, own = own, new(batch.CSR)
 		}
-		err := s.host.withWeights(ctx, s.model, s.set, rows, func(rows *batch.CSR, weights []float32) {
+		err := s.host.reader.withWeights(ctx, s.model, s.set, rows, func(rows *batch.CSR, weights []float32) {
 			if rows.Rows() > 0 {
 				s.host.config.Model.Evaluate(rows, all, weights, into)
 			}
@@ -70,7 +70,7 @@ func (s *Scorer) Add(ctx context.Context, shards []*batch.CSR, into *metric.Summ
 // boundsOf returns the limits on the predicted mean for a block of a stream, or the zero value for none. The upper
 // limit is raised to the block's largest label, since labels may have grown since the limits were set.
 func (h *Host) boundsOf(b *batch.Block) (bounds linalg.MeanBounds) {
-	step := h.data.Load()
+	step := h.step.Load()
 	if step == nil || step.bounds == bounds || b.Rows() == 0 {
 		return bounds
 	}

@@ -13,45 +13,45 @@ import (
 // pulledKeyBytes is the memory for a parameter of a batch: readKeyBytes, and its offset in the request.
 const pulledKeyBytes = readKeyBytes + 4
 
-func (h *Host) inParts() bool { return h.config.Plan.Job.Model.About().InParts }
+func (r *modelReader) inParts() bool { return r.config.Plan.Job.Model.About().InParts }
 
 // topicBatchColumns returns how many distinct columns a batch may have. They take at most a tenth of the memory.
-func (h *Host) topicBatchColumns() int {
+func (r *modelReader) topicBatchColumns() int {
 	keys := int64(1 << 24)
-	if h.memory.limit > 0 {
-		keys = min(keys, h.memory.limit/10/pulledKeyBytes)
+	if r.memory.limit > 0 {
+		keys = min(keys, r.memory.limit/10/pulledKeyBytes)
 	}
-	return int(keys) / h.config.Plan.Width
+	return int(keys) / r.config.Plan.Width
 }
 
 // topicBatchBytes returns the memory of a batch. Long rows, and a run of sumColumns, may exceed topicBatchColumns.
-func (h *Host) topicBatchBytes() int64 {
-	p := h.config.Plan
-	return pulledKeyBytes * int64(p.Width) * max(int64(h.topicBatchColumns()), 2*p.RowValues(), ScanAlignment)
+func (r *modelReader) topicBatchBytes() int64 {
+	p := r.config.Plan
+	return pulledKeyBytes * int64(p.Width) * max(int64(r.topicBatchColumns()), 2*p.RowValues(), ScanAlignment)
 }
 
 // holdsTopics reports whether an evaluation that begins now reads the whole model.
-func (h *Host) holdsTopics() bool {
-	bytes, f := h.wholeModelBytes(), h.config.Footprint
-	return h.config.Plan.Bias() <= plan.MaxHeldKeys && (bytes <= h.topicBatchBytes() || f == nil || f.Spares(bytes))
+func (r *modelReader) holdsTopics() bool {
+	bytes, f := r.wholeModelBytes(), r.config.Footprint
+	return r.config.Plan.Bias() <= plan.MaxHeldKeys && (bytes <= r.topicBatchBytes() || f == nil || f.Spares(bytes))
 }
 
 // sumColumns gives e what it needs to know of all columns, if anything, by one pass over them.
-func (h *Host) sumColumns(ctx context.Context, e *evaluationModel) (err error) {
-	p := h.config.Plan
-	scan := ScanColumns(p.Train.Columns, p.Width, func(columns []uint32) ([]float32, error) { return h.values(ctx, columns) })
+func (r *modelReader) sumColumns(ctx context.Context, e *evaluationModel) (err error) {
+	p := r.config.Plan
+	scan := ScanColumns(p.Train.Columns, p.Width, func(columns []uint32) ([]float32, error) { return r.values(ctx, columns) })
 	switch model := e.Model.(type) {
 	case ColumnSummer:
 		e.Model, err = model.WithSums(scan)
 	case Finisher:
-		e.finish, err = h.finisher(ctx, model, scan)
+		e.finish, err = r.finisher(ctx, model, scan)
 	}
 	return err
 }
 
 // finisher returns a function that converts a result of values to parameters of the saved model.
-func (h *Host) finisher(ctx context.Context, f Finisher, scan ColumnScan) (func(weights []float32), error) {
-	tail, err := h.values(ctx, nil)
+func (r *modelReader) finisher(ctx context.Context, f Finisher, scan ColumnScan) (func(weights []float32), error) {
+	tail, err := r.values(ctx, nil)
 	if err != nil {
 		return nil, err
 	}

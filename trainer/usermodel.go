@@ -32,7 +32,7 @@ func (s *minibatchLoop) userRound(ctx context.Context, model UserModel, block *b
 		columns = host.ranges.listed(model.Offsets(block))
 	}
 	keys := columns.keys()
-	if err := host.admitBatch(host.batchBytes(int64(keys), block.Rows()), keys); err != nil {
+	if err := host.admitBatch(host.memory.batchBytes(int64(keys), block.Rows()), keys); err != nil {
 		return err
 	}
 	state := host.states.Get(keys)
@@ -64,9 +64,8 @@ func (s *minibatchLoop) userRound(ctx context.Context, model UserModel, block *b
 }
 
 // evaluateBatches is Evaluate for a UserModel.
-func (h *Host) evaluateBatches(ctx context.Context, model UserModel, units []plan.Unit) error {
-	h.states.Clear()
-	meanLoss, err := model.Evaluation(ctx, h.config.Servers)
+func (e *evaluator) evaluateBatches(ctx context.Context, model UserModel, units []plan.Unit) error {
+	meanLoss, err := model.Evaluation(ctx, e.config.Servers)
 	if err != nil {
 		return err
 	}
@@ -74,18 +73,18 @@ func (h *Host) evaluateBatches(ctx context.Context, model UserModel, units []pla
 	group.SetLimit(2 * runtime.GOMAXPROCS(0)) // one unit reads its parameters while another one computes
 	for _, u := range units {
 		group.Go(func() error {
-			sum, batches := h.NewSummary(u.Set), 0
-			err := h.eachRandomBatch(ctx, u, func(b *batch.Block) (err error) {
+			sum, batches := e.data.newSummary(u.Set), 0
+			err := e.eachRandomBatch(ctx, u, func(b *batch.Block) (err error) {
 				b.Seed = plan.EvaluationSeed(u, batches)
 				batches++
 				model.Prepare(b)
 				var loss float64
-				h.compute(func() { loss, err = meanLoss(ctx, b) })
+				e.compute(func() { loss, err = meanLoss(ctx, b) })
 				sum.AddBatch(b.Rows(), loss)
 				return err
 			})
 			if err == nil {
-				h.config.Report(Outcome{Unit: &u, Summary: sum})
+				e.config.Report(Outcome{Unit: &u, Summary: sum})
 			}
 			return err
 		})
@@ -98,9 +97,9 @@ const evaluationWindowRows = 32 << 10
 
 // eachRandomBatch calls use with the rows of an evaluation unit in random batches of run.batch rows. The last batch has
 // the rest, unless that would be a single row.
-func (h *Host) eachRandomBatch(ctx context.Context, u plan.Unit, use func(*batch.Block) error) error {
-	p := h.config.Plan
-	manifest, loader := h.dataOf(u.Set)
+func (e *evaluator) eachRandomBatch(ctx context.Context, u plan.Unit, use func(*batch.Block) error) error {
+	p := e.config.Plan
+	manifest, loader := e.data.dataOf(u.Set)
 	if manifest == nil || u.Number < 0 {
 		return param.Errorf(param.Invalid, "invalid evaluation unit %d of the %s data", u.Number, u.Set)
 	}
@@ -114,7 +113,7 @@ func (h *Host) eachRandomBatch(ctx context.Context, u plan.Unit, use func(*batch
 		if err != nil {
 			return fmt.Errorf("load data shard %d: %w", s.ID, err)
 		}
-		collectRows(&window, rows, s, h.rowFilter(u.Set, rows))
+		collectRows(&window, rows, s, e.data.rowFilter(u.Set, rows))
 		isLast := i+1 == len(shards)
 		if !isLast && window.Rows() < max(evaluationWindowRows, 2*size) {
 			continue
