@@ -228,3 +228,6 @@ func (t *solverState) PendingKeyBytes() int64 {
 
 // L2 implements Range.L2.
 func (t *solverState) L2() float64 { return t.solver.Penalty() }
+
+// Progress implements ProgressReporter.
+func (t *solverState) Progress(rows int64) optim.Progress { return t.solver.Progress(rows) }

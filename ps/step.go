@@ -113,6 +113,3 @@ func (r *Range) loadProgress(text json.RawMessage) {
 		r.restoredProgress = saved.Current
 	}
 }
-
-// Progress implements ProgressReporter.
-func (t *solverState) Progress(rows int64) optim.Progress { return t.solver.Progress(rows) }

@@ -79,8 +79,8 @@ tested_replicas() { tested ./coordinator 'TestCop(ies|iesTakeOver)' "$@"; }
 
 sim_rounds "reads of the previous version" ps/pull.go 'r.round.parameters.readPrevious(values[:n], p.Offsets)' 'r.parameters.read(values[:n], p.Offsets)'
 sim_rounds "fencing" ps/range.go 'if term < r.terms[w] {' 'if false {'
-sim_rounds "the duplicate check" ps/round.go 'if p.Round < r.next(p.Worker+param.Worker(i)) {' 'if i >= 0 && p.Round < param.Round(r.version) {'
-simulated ./test/sim TestSameBitsTogether "the check that no contribution of a team is a duplicate" ps/round.go 'if known > 0 && known < team.Size {' 'if false {'
+sim_rounds "the duplicate check" ps/push.go 'if p.Round < r.next(p.Worker+param.Worker(i)) {' 'if i >= 0 && p.Round < param.Round(r.version) {'
+simulated ./test/sim TestSameBitsTogether "the check that no contribution of a team is a duplicate" ps/push.go 'if known > 0 && known < team.Size {' 'if false {'
 
 sim_streams "the search in a stream's recovered log" coordinator/streamrun.go 'return s.Log[first:]' 'if len(s.Log) > 0 { first = min(len(s.Log), int(s.at.Segment-s.Log[0].Number)) }; return s.Log[first:]'
 sim_streams "a stream's wait for restarted nodes" coordinator/prepare.go 'restarted := m.incarnation > 0' 'restarted := false'

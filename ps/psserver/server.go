@@ -320,3 +320,28 @@ func (s *Server) findRangeLocked(job param.JobID, id param.RangeID) (*hostedRang
 func (s *Server) unknown(job param.JobID) error {
 	return param.Errorf(param.NotOwner, "no ranges of job %s are on this node", job)
 }
+
+// findRanges returns the given ranges of a job. The error is NotOwner when one of them is
+// not here.
+func (s *Server) findRanges(job param.JobID, ids []param.RangeID) (map[param.RangeID]*hostedRange, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.jobs[job] == nil {
+		return nil, s.unknown(job)
+	}
+	found := map[param.RangeID]*hostedRange{}
+	for _, id := range ids {
+		h, err := s.findRangeLocked(job, id)
+		if err != nil {
+			return nil, err
+		}
+		found[id] = h
+	}
+	return found, nil
+}
+
+func (s *Server) pass(job param.JobID) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.passes[job]
+}

@@ -1,0 +1,208 @@
+package ps
+
+import (
+	"math"
+
+	"parley/internal/linalg"
+	"parley/internal/param"
+)
+
+// Push takes a contribution. A second contribution of the same worker and round
+// is acknowledged and changes nothing, whatever its content: the first may have
+// been applied, and a worker recomputes the same bits. When the contribution
+// completes the round, the version advances and the pulls held for it are
+// answered; answers also holds rejections of pulls that a newer term fenced.
+//
+// In ssp and asp a contribution is applied at once; workers contribute to one
+// round after the other.
+//
+// Errors: Stale for an older term, or a team of which some have contributed; Invalid for a malformed contribution or one
+// for a round whose version the worker cannot have read; Diverged for NaN or
+// Inf. A rejected contribution leaves the range as it was.
+func (r *Range) Push(p Push) (answers []PullResponse, err error) {
+	answers, err = r.admitTeam(&p)
+	known := false
+	if err == nil {
+		known, err = r.isDuplicate(&p)
+	}
+	if err == nil && !known {
+		err = r.check(&p)
+	}
+	if err != nil || known {
+		p.Release()
+		return answers, err
+	}
+	advanced := r.accept(&p)
+	if advanced {
+		answers = append(answers, r.releasePulls()...)
+	}
+	return answers, nil
+}
+
+// accept accepts a contribution and reports whether there is a new version.
+func (r *Range) accept(p *Push) (advanced bool) {
+	if r.async != nil {
+		r.logUpdate(p)
+		return r.applyAsync(p)
+	}
+	if r.spec.isRelay(p.Round) {
+		r.round.addTotal(p)
+	} else if !r.round.accept(p) {
+		return false
+	}
+	switch {
+	case !r.replicating:
+		r.apply()
+	case r.round.teams != nil:
+		r.updates = append(r.updates, r.round.lastSum)
+		r.round.lastSum = Push{}
+		r.apply()
+	default:
+		r.updates = append(r.updates, r.applyAsUpdate())
+	}
+	return true
+}
+
+// isTeam reports whether the workers of a contribution form a team.
+func (r *Range) isTeam(p *Push) bool {
+	if r.round != nil && r.round.teams != nil {
+		return r.round.teams.Takes(p.team())
+	}
+	return p.team().Valid(r.spec.Workers)
+}
+
+// admitTeam calls admit for each worker of a contribution.
+func (r *Range) admitTeam(p *Push) (refused []PullResponse, err error) {
+	if len(p.Others) > 0 && (r.round == nil || r.round.teams == nil || !r.isTeam(p)) {
+		return nil, r.spec.errorf(param.Invalid, "%d workers starting at worker %d cannot contribute as a team", p.team().Size, p.Worker)
+	}
+	refused, err = r.admit(p.Worker, p.Term)
+	for i, term := range p.Others {
+		if err != nil {
+			break
+		}
+		var more []PullResponse
+		more, err = r.admit(p.Worker+1+param.Worker(i), term)
+		refused = append(refused, more...)
+	}
+	return refused, err
+}
+
+// isDuplicate reports whether the contribution was accepted before. If only part of a team's was, that part
+// cannot be separated from the sum: the error is then Stale, and each member may contribute alone.
+func (r *Range) isDuplicate(p *Push) (bool, error) {
+	team, known := p.team(), 0
+	for i := range team.Size {
+		if p.Round < r.next(p.Worker+param.Worker(i)) {
+			known++
+		}
+	}
+	if known > 0 && known < team.Size {
+		return false, r.spec.errorf(param.Stale, "%d of %d workers starting at worker %d have already contributed to round %d",
+			known, team.Size, p.Worker, p.Round)
+	}
+	return known > 0, nil
+}
+
+// check reports what is wrong with a contribution.
+func (r *Range) check(p *Push) error {
+	if err := r.checkRound(p); err != nil {
+		return err
+	}
+	values := p.Change
+	if state := stateOf(r.parameters); state != nil {
+		if !state.Accepts(p) || p.Rows < 0 {
+			return r.spec.errorf(param.Invalid, "worker %d: %d values for %d parameters are not a valid contribution to round %d",
+				p.Worker, len(p.Change), len(p.Offsets), p.Round)
+		}
+		values = state.Floats(p)
+	} else if err := r.checkValues(p); err != nil {
+		return err
+	}
+	if !p.Checked {
+		if err := r.checkOffsets(p.Worker, p.Offsets); err != nil {
+			return err
+		}
+	}
+	if !linalg.FiniteScalar(p.Loss) || !r.finite(p, values) {
+		return r.spec.errorf(param.Diverged, "worker %d: NaN or Inf in the contribution to round %d", p.Worker, p.Round)
+	}
+	return nil
+}
+
+// finite reports whether a contribution has no NaN or Inf. It must be the last check, since it may begin the sum.
+func (r *Range) finite(p *Push, values []float32) bool {
+	if t, ok := r.parameters.(*denseParameters); ok && r.round.next == int(p.Worker) {
+		return t.finite(p)
+	}
+	return linalg.Finite(values)
+}
+
+// checkValues checks the length of a contribution to an update rule.
+func (r *Range) checkValues(p *Push) error {
+	pushed := r.spec.rule().Pushed()
+	switch {
+	case len(p.Change) != len(p.Offsets)*r.spec.Width*pushed || p.Rows < 0:
+		return r.spec.errorf(param.Invalid, "worker %d: %d values for %d columns of %d parameters with %d floats each",
+			p.Worker, len(p.Change), len(p.Offsets), r.spec.Width, pushed)
+	case p.Rows == 0 && len(p.Offsets) > 0 && !r.spec.rule().Local():
+		return r.spec.errorf(param.Invalid, "worker %d: a gradient over zero rows", p.Worker)
+	}
+	return nil
+}
+
+// checkRound rejects a contribution to a round whose version the worker cannot have pulled.
+func (r *Range) checkRound(p *Push) error {
+	ahead := p.Round - param.Round(r.version) // earlier rounds were handled as duplicates
+	switch {
+	case r.async == nil && ahead > 0:
+		return r.spec.errorf(param.Invalid, "worker %d contributes to round %d at version %d", p.Worker, p.Round, r.version)
+	case r.spec.isRelay(p.Round) && (p.Worker > 0 || len(p.Others) > 0):
+		return r.spec.errorf(param.Invalid, "only worker 0 may contribute to round %d, which relays sums", p.Round)
+	case r.async != nil && p.Round > r.next(p.Worker):
+		return r.spec.errorf(param.Invalid, "worker %d contributes to round %d before round %d", p.Worker, p.Round, r.next(p.Worker))
+	case r.spec.Mode == SSP && ahead > r.spec.Staleness:
+		return r.spec.errorf(param.Invalid, "worker %d contributes to round %d at version %d, more than %d rounds ahead",
+			p.Worker, p.Round, r.version, r.spec.Staleness)
+	}
+	return nil
+}
+
+func (r *Range) checkOffsets(w param.Worker, offsets []uint32) error {
+	switch {
+	case ascending(offsets, r.spec.Columns()):
+		return nil
+	case !ascending(offsets, math.MaxInt):
+		return r.spec.errorf(param.Invalid, "worker %d: columns are not ascending", w)
+	}
+	return r.spec.errorf(param.Invalid, "worker %d: column %d is beyond the %d of %v", w, offsets[len(offsets)-1], r.spec.Columns(), r.spec.Span)
+}
+
+// apply computes the next version, and keeps the current one for undo.
+func (r *Range) apply() {
+	round := r.round.roundInfo()
+	round.Number = r.applied
+	round.Turn = r.applied
+	round.Seen = r.total.Rows + r.round.tally.Rows
+	before := r.progress()
+	r.round.parameters.apply(round, r.spec.penalized())
+	r.round.undo = true
+	r.applied++
+	r.total.add(r.round.tally)
+	r.advance()
+	r.recordStep(before)
+	r.round.reset()
+}
+
+func (t *LossTally) add(x LossTally) {
+	t.Rows += x.Rows
+	t.Loss += x.Loss
+}
+
+// advance increments the version, and records the tally at the end of an epoch.
+func (r *Range) advance() {
+	r.version++
+	if param.Round(r.version)%r.spec.PerTally == 0 {
+		r.tallies = append(r.tallies, r.total)
+	}
+}

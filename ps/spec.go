@@ -1,0 +1,134 @@
+package ps
+
+import (
+	"fmt"
+
+	"parley/internal/param"
+	"parley/internal/plan/scaling"
+)
+
+// ConsistencyMode says how stale the parameters may be that a worker computes with.
+type ConsistencyMode int
+
+const (
+	// BSP computes round r with version r, so the state has the same bits in every run.
+	BSP ConsistencyMode = iota
+	// SSP computes round r with the latest parameters, once every worker has contributed to round r-1-Staleness (Ho et
+	// al., "More effective distributed ML via a stale synchronous parallel parameter server", NIPS 2013).
+	SSP
+	// ASP uses the latest parameters without waiting.
+	ASP
+)
+
+// Spec is the configuration of a range. It never changes while the job runs.
+type Spec struct {
+	ID        param.RangeID
+	Span      param.Span
+	Width     int              // keys per column; messages list columns, not keys
+	Workers   int              // each contributes once a round
+	Penalized param.Key        // keys below this one, whole columns, are subject to l2
+	Penalty   *scaling.Penalty // the factors of l2 and l1; nil for none
+	PerTally  param.Round      // the number of rounds in an epoch; a LossTally is recorded after each
+	Method    Method
+	Relays    bool            // as in kind.Method: only worker 0 contributes to the rounds after the first of an epoch
+	Dense     bool            // rounds update most keys
+	Wide      bool            // the model is too large to allocate memory for keys that are not in use
+	Initial   Initializer     // the initial weights under an update rule; nil for zeros
+	Admission AdmissionPolicy // only for BSP with a lazy rule
+	Mode      ConsistencyMode
+	Staleness param.Round // SSP: how many rounds a worker may be ahead of the slowest
+}
+
+// Initializer provides the initial weights of a model.
+type Initializer interface {
+	// Draw sets values to the weights of the keys from lo on. It is deterministic and safe for concurrent use.
+	Draw(values []float32, lo param.Key)
+}
+
+// draw sets values to the initial weights from an offset on.
+func (s Spec) draw(values []float32, offset uint32) {
+	if s.Initial == nil {
+		clear(values)
+		return
+	}
+	s.Initial.Draw(values, s.Span.Lo+param.Key(offset))
+}
+
+// Limits that keep a malformed message from exhausting memory: the keys of a dense and of a sparse range, and the
+// workers of a job.
+const (
+	MaxKeys     = 1<<28 + 1
+	MaxWideKeys = 1 << 31
+	MaxWorkers  = 1 << 16
+)
+
+// Validate checks the preconditions of NewRange. The error is Invalid.
+func (s Spec) Validate() error {
+	rule, fullBatch := s.rule(), s.FullBatch()
+	most := param.Key(MaxKeys)
+	if _, sparse := fullBatch.(interface{ sparse() }); s.Wide && (sparse || rule != nil && rule.Lazy() && !s.Dense) {
+		most = MaxWideKeys
+	}
+	_, packed := fullBatch.(interface{ packed() })
+	switch {
+	case s.Span.Lo >= s.Span.Hi || s.Span.Hi-s.Span.Lo > most:
+		return s.errorf(param.Invalid, "parameters %v: a range must have between 1 and %d", s.Span, most)
+	case s.Width < 1 || s.Width > 1 && (rule == nil && !packed || s.Span.Len()%s.Width != 0 || s.penalized()%s.Width != 0):
+		return s.errorf(param.Invalid, "parameters %v, %d of them regularized, do not fit the column width %d: columns must be whole, and a full-batch method needs width 1",
+			s.Span, s.penalized(), s.Width)
+	case s.Workers < 1 || s.Workers > MaxWorkers:
+		return s.errorf(param.Invalid, "%d workers: must be between 1 and %d", s.Workers, MaxWorkers)
+	case s.PerTally < 1:
+		return s.errorf(param.Invalid, "the tally interval must be at least 1 round")
+	case rule == nil && fullBatch == nil:
+		return s.errorf(param.Invalid, "%T is neither an update rule nor a full-batch method", s.Method)
+	case fullBatch == nil && s.Relays:
+		return s.errorf(param.Invalid, "only a full-batch method has rounds that relay sums")
+	case fullBatch != nil && s.Mode != BSP:
+		return s.errorf(param.Invalid, "a full-batch method needs synchronous rounds, not mode %d", s.Mode)
+	case s.Admission.bounded() && (s.Mode != BSP || s.Dense || rule == nil || !rule.Lazy()):
+		return s.errorf(param.Invalid, "feature admission and expiry require synchronous rounds and sparse updates")
+	case s.Mode < BSP || s.Mode > ASP:
+		return s.errorf(param.Invalid, "consistency mode %d: must be between 0 and %d", s.Mode, ASP)
+	case fullBatch != nil:
+		if err := fullBatch.Check(s); err != nil {
+			return s.errorf(param.Invalid, "%w", err)
+		}
+	}
+	return nil
+}
+
+// errorf returns an error that names the range.
+func (s Spec) errorf(kind param.ErrorKind, format string, args ...any) error {
+	return param.Errorf(kind, "range %d: %w", s.ID, fmt.Errorf(format, args...))
+}
+
+// isRelay reports whether worker 0 is the only one that contributes to a round.
+func (s Spec) isRelay(round param.Round) bool { return s.Relays && round%s.PerTally != 0 }
+
+// Slots returns the number of floats stored for each key.
+func (s Spec) Slots() int { return s.Method.Slots() }
+
+// Pulled returns the number of leading slots that workers read.
+func (s Spec) Pulled() int { return s.Method.Pulled() }
+
+// Columns returns how many columns the span has.
+func (s Spec) Columns() int { return s.Span.Len() / s.Width }
+
+// keysOf returns the number of keys in a list of columns, where nil stands for all columns.
+func (s Spec) keysOf(offsets []uint32) int {
+	if offsets == nil {
+		return s.Span.Len()
+	}
+	return len(offsets) * s.Width
+}
+
+func (s Spec) layout() columnLayout { return columnLayout{s.Span.Len(), s.Width} }
+
+// penalized returns the number of leading keys that are regularized.
+func (s Spec) penalized() int {
+	if s.Penalized <= s.Span.Lo {
+		return 0
+	}
+	return int(min(s.Penalized, s.Span.Hi) - s.Span.Lo)
+}
