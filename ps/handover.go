@@ -43,7 +43,7 @@ type PartialSum struct {
 
 // Handover returns a copy of the range, in whatever state it is.
 func (r *Range) Handover() *Handover {
-	h := &Handover{Snapshot: r.Snapshot(), Terms: slices.Clone(r.terms)}
+	h := &Handover{Snapshot: r.Snapshot(), Terms: slices.Clone(r.workers.terms)}
 	if r.round != nil {
 		r.round.handOver(h)
 	}
@@ -64,7 +64,7 @@ func (r *Range) ReplicaState(s *Snapshot, undo bool) *Handover {
 // happen before workers learn of a move, if the range has returned to its former server. A replica would lack
 // what was acknowledged then.
 func (r *Range) CheckNoRequests() error {
-	if r.contacted {
+	if r.workers.contacted {
 		return param.Errorf(param.Retryable, "range %d received requests on its new server before its replica was ready", r.spec.ID)
 	}
 	return nil
@@ -105,7 +105,7 @@ func Adopt(spec Spec, h *Handover) (*Range, error) {
 	if h.Undo != nil && !r.acceptUndo(h.Undo) {
 		return nil, mismatch("handover", spec, r.version, "the undo record of the previous version is malformed")
 	}
-	copy(r.terms, h.Terms)
+	copy(r.workers.terms, h.Terms)
 	if r.round != nil {
 		r.round.adopt(h)
 	}

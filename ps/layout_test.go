@@ -86,7 +86,7 @@ func layoutChecksum(t *testing.T, method OptimizerMethod, kind string, moves boo
 			push.Offsets, push.Change = all, leastSquares(task, fold, linalg.Doubles(pulled[:layoutKeys]), kind == "stagewise")
 		}
 		mustPush(t, r, push)
-		h, p := r.Handover(), r.progress()
+		h, p := r.Handover(), r.progress.current(r.solver(), r.round.tally.Rows)
 		sum = checksum.Update(sum, bytesOf(h.Snapshot.State))
 		sum = checksum.Update(sum, bytesOf(h.Snapshot.Memory))
 		sum = checksum.Update(sum, bytesOf(h.Undo.Values))

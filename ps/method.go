@@ -195,6 +195,6 @@ func (t *fullBatchParameters) sum() PartialSum {
 	return PartialSum{Offsets: []uint32{}, Counts: []uint32{}, Values: []float32{}}
 }
 
-// load and resume do nothing. Loading a State can fail, so Range does it: see loadState and acceptUndo.
+// load and resume do nothing. Loading a State can fail, so Range does it: see Snapshot.loadInto and acceptUndo.
 func (t *fullBatchParameters) load(*Snapshot)                  {}
 func (t *fullBatchParameters) resume(*PartialSum, *UndoRecord) {}

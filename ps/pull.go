@@ -9,7 +9,7 @@ import (
 // releasePulls responds to the held pulls whose version now exists.
 func (r *Range) releasePulls() (answers []PullResponse) {
 	var shared []float32
-	for w, held := range r.held {
+	for w, held := range r.workers.held {
 		still := held[:0]
 		for _, h := range held {
 			if r.mustWait(h.pull.Round) {
@@ -26,7 +26,7 @@ func (r *Range) releasePulls() (answers []PullResponse) {
 			answers = append(answers, PullResponse{Ticket: h.ticket, Values: shared, Done: func() {}})
 		}
 		clear(held[len(still):])
-		r.held[w] = still
+		r.workers.held[w] = still
 	}
 	return answers
 }
@@ -56,9 +56,9 @@ func (r *Range) mustWait(round param.Round) bool {
 // Errors in responses: Stale for an older term or a version that is gone; Invalid
 // for malformed columns or a version that the worker cannot need yet.
 func (r *Range) Pull(p Pull, ticket PullTicket) (answers []PullResponse) {
-	answers, err := r.admit(p.Worker, p.Term)
+	answers, err := r.workers.admit(p.Worker, p.Term)
 	if err == nil && !p.Checked {
-		err = r.checkOffsets(p.Worker, p.Offsets)
+		err = r.spec.checkOffsets(p.Worker, p.Offsets)
 	}
 	if err == nil && r.isPast(&p) {
 		return append(answers, PullResponse{Ticket: ticket})
@@ -70,7 +70,7 @@ func (r *Range) Pull(p Pull, ticket PullTicket) (answers []PullResponse) {
 		return append(answers, PullResponse{Ticket: ticket, Err: err})
 	}
 	if r.mustWait(p.Round) {
-		return append(answers, r.hold(p, ticket)...)
+		return append(answers, r.workers.hold(p, ticket)...)
 	}
 	return append(answers, r.respond(&p, ticket))
 }
@@ -100,17 +100,6 @@ func (r *Range) checkPull(p *Pull) error {
 		return nil
 	}
 	return r.spec.errorf(param.Stale, "worker %d pulls version %d, which is no longer available at version %d", p.Worker, p.Round, r.version)
-}
-
-// hold keeps a pull until its version exists.
-func (r *Range) hold(p Pull, ticket PullTicket) (answers []PullResponse) {
-	held := append(r.held[p.Worker], heldPull{ticket: ticket, pull: p})
-	if len(held) > maxHeld {
-		answers = append(answers, PullResponse{Ticket: held[0].ticket, Superseded: true})
-		held = held[1:]
-	}
-	r.held[p.Worker] = held
-	return answers
 }
 
 // respond returns the response to a pull whose version is there.

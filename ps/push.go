@@ -1,8 +1,6 @@
 package ps
 
 import (
-	"math"
-
 	"parley/internal/linalg"
 	"parley/internal/param"
 )
@@ -42,7 +40,7 @@ func (r *Range) Push(p Push) (answers []PullResponse, err error) {
 // accept accepts a contribution and reports whether there is a new version.
 func (r *Range) accept(p *Push) (advanced bool) {
 	if r.async != nil {
-		r.logUpdate(p)
+		r.updates.recordCopy(p)
 		return r.applyAsync(p)
 	}
 	if r.spec.isRelay(p.Round) {
@@ -51,14 +49,14 @@ func (r *Range) accept(p *Push) (advanced bool) {
 		return false
 	}
 	switch {
-	case !r.replicating:
+	case !r.updates.enabled:
 		r.apply()
 	case r.round.teams != nil:
-		r.updates = append(r.updates, r.round.lastSum)
+		r.updates.record(r.round.lastSum)
 		r.round.lastSum = Push{}
 		r.apply()
 	default:
-		r.updates = append(r.updates, r.applyAsUpdate())
+		r.updates.record(r.applyAsUpdate())
 	}
 	return true
 }
@@ -76,13 +74,13 @@ func (r *Range) admitTeam(p *Push) (refused []PullResponse, err error) {
 	if len(p.Others) > 0 && (r.round == nil || r.round.teams == nil || !r.isTeam(p)) {
 		return nil, r.spec.errorf(param.Invalid, "%d workers starting at worker %d cannot contribute as a team", p.team().Size, p.Worker)
 	}
-	refused, err = r.admit(p.Worker, p.Term)
+	refused, err = r.workers.admit(p.Worker, p.Term)
 	for i, term := range p.Others {
 		if err != nil {
 			break
 		}
 		var more []PullResponse
-		more, err = r.admit(p.Worker+1+param.Worker(i), term)
+		more, err = r.workers.admit(p.Worker+1+param.Worker(i), term)
 		refused = append(refused, more...)
 	}
 	return refused, err
@@ -116,11 +114,11 @@ func (r *Range) check(p *Push) error {
 				p.Worker, len(p.Change), len(p.Offsets), p.Round)
 		}
 		values = state.Floats(p)
-	} else if err := r.checkValues(p); err != nil {
+	} else if err := r.spec.checkValues(p); err != nil {
 		return err
 	}
 	if !p.Checked {
-		if err := r.checkOffsets(p.Worker, p.Offsets); err != nil {
+		if err := r.spec.checkOffsets(p.Worker, p.Offsets); err != nil {
 			return err
 		}
 	}
@@ -136,19 +134,6 @@ func (r *Range) finite(p *Push, values []float32) bool {
 		return t.finite(p)
 	}
 	return linalg.Finite(values)
-}
-
-// checkValues checks the length of a contribution to an update rule.
-func (r *Range) checkValues(p *Push) error {
-	pushed := r.spec.rule().Pushed()
-	switch {
-	case len(p.Change) != len(p.Offsets)*r.spec.Width*pushed || p.Rows < 0:
-		return r.spec.errorf(param.Invalid, "worker %d: %d values for %d columns of %d parameters with %d floats each",
-			p.Worker, len(p.Change), len(p.Offsets), r.spec.Width, pushed)
-	case p.Rows == 0 && len(p.Offsets) > 0 && !r.spec.rule().Local():
-		return r.spec.errorf(param.Invalid, "worker %d: a gradient over zero rows", p.Worker)
-	}
-	return nil
 }
 
 // checkRound rejects a contribution to a round whose version the worker cannot have pulled.
@@ -168,29 +153,21 @@ func (r *Range) checkRound(p *Push) error {
 	return nil
 }
 
-func (r *Range) checkOffsets(w param.Worker, offsets []uint32) error {
-	switch {
-	case ascending(offsets, r.spec.Columns()):
-		return nil
-	case !ascending(offsets, math.MaxInt):
-		return r.spec.errorf(param.Invalid, "worker %d: columns are not ascending", w)
-	}
-	return r.spec.errorf(param.Invalid, "worker %d: column %d is beyond the %d of %v", w, offsets[len(offsets)-1], r.spec.Columns(), r.spec.Span)
-}
-
 // apply computes the next version, and keeps the current one for undo.
 func (r *Range) apply() {
 	round := r.round.roundInfo()
 	round.Number = r.applied
 	round.Turn = r.applied
 	round.Seen = r.total.Rows + r.round.tally.Rows
-	before := r.progress()
+	before := r.progress.current(r.solver(), r.round.tally.Rows)
 	r.round.parameters.apply(round, r.spec.penalized())
 	r.round.undo = true
 	r.applied++
 	r.total.add(r.round.tally)
 	r.advance()
-	r.recordStep(before)
+	if r.spec.endsEpoch(r.version) {
+		r.progress.recordEpoch(r.solver(), len(r.tallies), r.round.tally.Rows, before)
+	}
 	r.round.reset()
 }
 
@@ -202,7 +179,7 @@ func (t *LossTally) add(x LossTally) {
 // advance increments the version, and records the tally at the end of an epoch.
 func (r *Range) advance() {
 	r.version++
-	if param.Round(r.version)%r.spec.PerTally == 0 {
+	if r.spec.endsEpoch(r.version) {
 		r.tallies = append(r.tallies, r.total)
 	}
 }

@@ -18,7 +18,6 @@ package ps
 
 import (
 	"parley/internal/param"
-	"parley/ps/optim"
 )
 
 // LossTally is the number of rows and the sum of their training losses up to a version. Each row counts
@@ -28,41 +27,36 @@ type LossTally struct {
 	Loss float64
 }
 
-// Range holds one range of parameters at its current version. It can also read the previous version, and
-// holds the contributions to the next one.
+// Range holds one contiguous range of a job's parameters at its current version. It can also read the previous version,
+// and holds the contributions to the next one. Package psserver calls it with each pull (pull.go) and push (push.go),
+// one at a time.
 type Range struct {
-	spec             Spec
-	version          param.Version
-	applied          int64           // updates so far
-	parameters       parameterStore  // the store of round or async
-	round            *roundCollector // in bsp
-	async            *asyncClocks    // in ssp and asp
-	terms            []param.Term
-	held             [][]heldPull // by worker; at most maxHeld each
-	total            LossTally
-	tallies          []LossTally
-	steps            []Step
-	restoredProgress optim.Progress // from a snapshot; it counts in that epoch while the method reports none
-	lastFullSnapshot param.Version  // the base of delta snapshots
-	contacted        bool           // a worker has pulled or pushed since the range came to its server
-	replicating      bool           // updates are recorded for a replica
-	updates          []Push
-}
+	spec Spec // the configuration, which never changes
+	// version is the number of rounds that all workers have completed.
+	version param.Version
+	// applied counts the updates of the parameters: one for each round in BSP, and one for each contribution in SSP and
+	// ASP.
+	applied int64
 
-// heldPull is a pull that waits for its version.
-type heldPull struct {
-	ticket PullTicket
-	pull   Pull
-}
+	// Exactly one of round and async is set, and parameters is the store that this one updates.
+	round      *roundCollector // sums the contributions to the current round in BSP
+	async      *asyncClocks    // tracks the round of each worker in SSP and ASP
+	parameters parameterStore
 
-// maxHeld bounds the held pulls of a worker, which are retries over new connections. They can arrive out of order, so
-// the range cannot tell which connection is alive, and answers the last few.
-const maxHeld = 4
+	workers  workerTable // the workers' terms and held pulls
+	total    LossTally   // the rows and loss of all contributions that were applied
+	tallies  []LossTally // total as it was at the end of each epoch
+	progress progressLog // the progress of a full-batch method, for display
+	updates  updateLog   // the updates that the driver has yet to send to the replica
+
+	// lastFullSnapshot is the version at which Freeze last froze all columns. A delta snapshot has the changes since.
+	lastFullSnapshot param.Version
+}
 
 // NewRange returns the range at version 0, with the initial weights. The spec must be
 // valid.
 func NewRange(spec Spec) *Range {
-	r := &Range{spec: spec, terms: make([]param.Term, spec.Workers), held: make([][]heldPull, spec.Workers)}
+	r := &Range{spec: spec, workers: newWorkerTable(spec)}
 	if spec.Mode == BSP {
 		r.round = newRoundCollector(spec)
 		r.parameters = r.round.parameters
@@ -114,16 +108,10 @@ func (r *Range) Weights(dst []float32) []float32 {
 // the rejections of pulls that were held for an older term. An older or equal
 // term changes nothing.
 func (r *Range) Fence(w param.Worker, term param.Term) (next param.Round, refused []PullResponse, err error) {
-	if int(w) >= r.spec.Workers {
-		return 0, nil, r.unknownWorker(w)
+	if err := r.workers.checkWorker(w); err != nil {
+		return 0, nil, err
 	}
-	if term > r.terms[w] {
-		r.terms[w] = term
-		for _, h := range r.held[w] {
-			refused = append(refused, PullResponse{Ticket: h.ticket, Err: r.stale(w, h.pull.Term)})
-		}
-		r.held[w] = nil
-	}
+	refused = r.workers.fence(w, term)
 	return r.resumeRound(w), refused, nil
 }
 
@@ -141,29 +129,8 @@ func (r *Range) next(w param.Worker) param.Round {
 // resumeRound returns the round at which a worker resumes under a new term. With a replica this is the round
 // in progress, because the replica lacks the contributions to it. Duplicates count once.
 func (r *Range) resumeRound(w param.Worker) param.Round {
-	if r.replicating && r.round != nil {
+	if r.updates.enabled && r.round != nil {
 		return param.Round(r.version)
 	}
 	return r.next(w)
-}
-
-// admit checks the worker and term of a request. A newer term acts as a Fence, which the request may have overtaken.
-func (r *Range) admit(w param.Worker, term param.Term) (refused []PullResponse, err error) {
-	if int(w) >= r.spec.Workers {
-		return nil, r.unknownWorker(w)
-	}
-	if term < r.terms[w] {
-		return nil, r.stale(w, term)
-	}
-	r.contacted = true
-	_, refused, err = r.Fence(w, term)
-	return refused, err
-}
-
-func (r *Range) unknownWorker(w param.Worker) error {
-	return r.spec.errorf(param.Invalid, "worker %d is not one of the job's %d", w, r.spec.Workers)
-}
-
-func (r *Range) stale(w param.Worker, term param.Term) error {
-	return r.spec.errorf(param.Stale, "worker %d has term %d now, not %d", w, r.terms[w], term)
 }

@@ -11,11 +11,33 @@ import (
 // same bits. In BSP an update is the sum of all workers' contributions to a round, as one Push. In SSP and
 // ASP it is a single contribution, and updates arrive in the order in which they were applied.
 
-// SetReplicating starts or stops recording the update that produces each version. DrainUpdates returns the
-// records.
+// updateLog records the updates of a primary range until its driver sends them to the replica.
+type updateLog struct {
+	enabled bool   // the range has a replica; otherwise nothing is recorded
+	pending []Push // the updates since the last drain, in the order in which they were applied
+}
+
+// recordCopy records a copy of a contribution, before applying it releases its memory.
+func (l *updateLog) recordCopy(p *Push) {
+	if l.enabled {
+		l.record(p.clone())
+	}
+}
+
+// record records an update, and takes ownership of its memory.
+func (l *updateLog) record(update Push) { l.pending = append(l.pending, update) }
+
+// drain removes and returns the recorded updates.
+func (l *updateLog) drain() []Push {
+	updates := l.pending
+	l.pending = nil
+	return updates
+}
+
+// SetReplicating starts or stops recording the update that produces each version, and discards earlier records.
+// DrainUpdates returns the records.
 func (r *Range) SetReplicating(on bool) {
-	r.replicating = on
-	r.updates = nil
+	r.updates = updateLog{enabled: on}
 	if r.round != nil {
 		r.round.replicating = on
 	}
@@ -23,18 +45,7 @@ func (r *Range) SetReplicating(on bool) {
 
 // DrainUpdates returns the updates since the last call, in order, for ApplyReplicated. The caller owns their
 // memory.
-func (r *Range) DrainUpdates() []Push {
-	shipped := r.updates
-	r.updates = nil
-	return shipped
-}
-
-// logUpdate records a contribution for the replica, before it is applied.
-func (r *Range) logUpdate(p *Push) {
-	if r.replicating {
-		r.updates = append(r.updates, p.clone())
-	}
-}
+func (r *Range) DrainUpdates() []Push { return r.updates.drain() }
 
 // clone returns a deep copy without Done.
 func (p *Push) clone() Push {
@@ -50,7 +61,7 @@ func (p *Push) clone() Push {
 // with the number of contributions to each column appended to Change. If every contribution had all columns, the update
 // has no offsets and a single count.
 func (r *Range) applyAsUpdate() Push {
-	p := Push{Term: r.terms[0], Others: slices.Clone(r.terms[1:]), Round: param.Round(r.version), Rows: r.round.tally.Rows, Loss: r.round.tally.Loss}
+	p := Push{Term: r.workers.terms[0], Others: slices.Clone(r.workers.terms[1:]), Round: param.Round(r.version), Rows: r.round.tally.Rows, Loss: r.round.tally.Loss}
 	sum := r.applySum()
 	p.Offsets, p.Change = sum.Offsets, sum.Values
 	for _, n := range sum.Counts {
@@ -84,9 +95,9 @@ func (r *Range) ApplyReplicated(p *Push) error {
 		p.Release()
 		return nil
 	}
-	p.Term = max(p.Term, r.terms[p.Worker]) // the primary has accepted it, so it must not be fenced here
+	p.Term = max(p.Term, r.workers.terms[p.Worker]) // the primary has accepted it, so it must not be fenced here
 	for i, term := range p.Others {
-		p.Others[i] = max(term, r.terms[int(p.Worker)+1+i])
+		p.Others[i] = max(term, r.workers.terms[int(p.Worker)+1+i])
 	}
 	if r.async != nil || r.round.teams != nil {
 		_, err := r.Push(*p)
@@ -104,7 +115,7 @@ func (r *Range) ApplyReplicated(p *Push) error {
 		return r.spec.errorf(param.Invalid, "invalid replicated update: %d values for %d columns from %d workers, for version %d at version %d",
 			len(p.Change), m, 1+len(p.Others), p.Round+1, r.version)
 	}
-	if err := r.checkOffsets(0, p.Offsets); err != nil {
+	if err := r.spec.checkOffsets(0, p.Offsets); err != nil {
 		return err
 	}
 	if !linalg.FiniteScalar(p.Loss) || !linalg.Finite(p.Change) {
@@ -119,8 +130,8 @@ func (r *Range) ApplyReplicated(p *Push) error {
 		}
 		r.round.parameters.resume(&PartialSum{Offsets: p.Offsets, Counts: counts, Values: p.Change[:pushed]}, nil)
 	}
-	r.terms[0] = p.Term
-	copy(r.terms[1:], p.Others)
+	r.workers.terms[0] = p.Term
+	copy(r.workers.terms[1:], p.Others)
 	r.round.tally = LossTally{p.Rows, p.Loss}
 	r.apply()
 	return nil

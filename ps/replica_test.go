@@ -120,7 +120,7 @@ func TestFollowAll(t *testing.T) {
 					}
 					mustPush(t, f.r, p)
 				}
-				offsets := f.r.updates[len(f.r.updates)-1].Offsets
+				offsets := f.r.updates.pending[len(f.r.updates.pending)-1].Offsets
 				f.follow()
 				if got, want := f.copy.Digest(nil), f.r.Digest(offsets); len(offsets) == 0 && got != want {
 					t.Errorf("round %d: digest %08x of the copy, %08x of the range", round, got, want)

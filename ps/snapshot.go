@@ -47,7 +47,7 @@ func (r *Range) SnapshotInto(s *Snapshot) {
 func (r *Range) saveCounters(s *Snapshot) {
 	s.Version, s.Applied, s.Total = r.version, r.applied, r.total
 	s.Tallies = append(s.Tallies[:0], r.tallies...)
-	s.Progress = r.saveProgress()
+	s.Progress = r.progress.save(r.solver(), len(r.tallies))
 	if t, ok := r.parameters.(*sparseParameters); ok {
 		s.L2Clock = t.clocks
 	}
@@ -145,9 +145,9 @@ func (r *Range) ApplyDelta(s *Snapshot) error {
 	}
 	r.version, r.applied, r.total = s.Version, s.Applied, s.Total
 	r.tallies = slices.Clone(s.Tallies)
-	r.loadProgress(s.Progress)
+	r.progress.load(s.Progress, len(r.tallies))
 	if state := stateOf(r.parameters); state != nil {
-		return r.loadState(state, s)
+		return s.loadInto(state, r.spec)
 	}
 	r.parameters.load(s)
 	if r.async != nil {
@@ -156,12 +156,13 @@ func (r *Range) ApplyDelta(s *Snapshot) error {
 	return nil
 }
 
-func (r *Range) loadState(state State, s *Snapshot) error {
+// loadInto restores the State of a full-batch method from a snapshot that has passed validate.
+func (s *Snapshot) loadInto(state State, spec Spec) error {
 	if _, sparse := state.(growingState); !sparse && s.Offsets != nil {
-		return s.mismatch(r.spec, "the state has only %d of the parameters", len(s.Offsets))
+		return s.mismatch(spec, "the state has only %d of the parameters", len(s.Offsets))
 	}
 	if err := state.Load(s); err != nil {
-		return s.mismatch(r.spec, "%w", err)
+		return s.mismatch(spec, "%w", err)
 	}
 	return nil
 }
@@ -231,8 +232,8 @@ func ascending(offsets []uint32, n int) bool {
 
 // SetTerms raises all terms to a floor, so that a restored range rejects earlier workers. It must hold no pulls yet.
 func (r *Range) SetTerms(floor param.Term) {
-	for w := range r.terms {
-		r.terms[w] = max(r.terms[w], floor)
+	for w := range r.workers.terms {
+		r.workers.terms[w] = max(r.workers.terms[w], floor)
 	}
 }
 

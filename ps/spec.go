@@ -2,6 +2,7 @@ package ps
 
 import (
 	"fmt"
+	"math"
 
 	"parley/internal/param"
 	"parley/internal/plan/scaling"
@@ -100,11 +101,42 @@ func (s Spec) Validate() error {
 
 // errorf returns an error that names the range.
 func (s Spec) errorf(kind param.ErrorKind, format string, args ...any) error {
-	return param.Errorf(kind, "range %d: %w", s.ID, fmt.Errorf(format, args...))
+	return rangeErrorf(s.ID, kind, format, args...)
+}
+
+func rangeErrorf(id param.RangeID, kind param.ErrorKind, format string, args ...any) error {
+	return param.Errorf(kind, "range %d: %w", id, fmt.Errorf(format, args...))
 }
 
 // isRelay reports whether worker 0 is the only one that contributes to a round.
 func (s Spec) isRelay(round param.Round) bool { return s.Relays && round%s.PerTally != 0 }
+
+// endsEpoch reports whether the round that led to a version was the last of an epoch.
+func (s Spec) endsEpoch(v param.Version) bool { return param.Round(v)%s.PerTally == 0 }
+
+// checkOffsets returns an Invalid error unless the columns of a worker's request ascend and lie within the range.
+func (s Spec) checkOffsets(w param.Worker, offsets []uint32) error {
+	switch {
+	case ascending(offsets, s.Columns()):
+		return nil
+	case !ascending(offsets, math.MaxInt):
+		return s.errorf(param.Invalid, "worker %d: columns are not ascending", w)
+	}
+	return s.errorf(param.Invalid, "worker %d: column %d is beyond the %d of %v", w, offsets[len(offsets)-1], s.Columns(), s.Span)
+}
+
+// checkValues returns an Invalid error unless the number of values and rows of a contribution suit the update rule.
+func (s Spec) checkValues(p *Push) error {
+	pushed := s.rule().Pushed()
+	switch {
+	case len(p.Change) != len(p.Offsets)*s.Width*pushed || p.Rows < 0:
+		return s.errorf(param.Invalid, "worker %d: %d values for %d columns of %d parameters with %d floats each",
+			p.Worker, len(p.Change), len(p.Offsets), s.Width, pushed)
+	case p.Rows == 0 && len(p.Offsets) > 0 && !s.rule().Local():
+		return s.errorf(param.Invalid, "worker %d: a gradient over zero rows", p.Worker)
+	}
+	return nil
+}
 
 // Slots returns the number of floats stored for each key.
 func (s Spec) Slots() int { return s.Method.Slots() }

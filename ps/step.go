@@ -43,46 +43,62 @@ type Step struct {
 
 // Steps returns a Step for each of the Tallies, or none unless the state reports progress, a validation or an outcome.
 // The caller must not change them.
-func (r *Range) Steps() []Step { return r.steps }
+func (r *Range) Steps() []Step { return r.progress.steps }
 
-// progress returns nil for a method that reports none.
-func (r *Range) progress() *optim.Progress {
-	if state, ok := r.solver().(ProgressReporter); ok {
-		return new(cmp.Or(state.Progress(r.round.tally.Rows), r.restoredProgress))
+// progressLog keeps the Steps of a range. Its methods take the solver of the range's full-batch method (Range.solver),
+// which is nil under an update rule, and ask it through whichever of the reporter interfaces it implements. Their
+// parameter epochs is the number of epochs that have ended.
+type progressLog struct {
+	// steps has an element for each epoch up to the last one for which the solver has reported anything.
+	steps []Step
+	// restored is the progress that a snapshot had. It stands in for the solver's own until the end of that epoch, as
+	// long as the solver reports the zero value.
+	restored optim.Progress
+}
+
+// current returns the solver's progress in a round of so many rows, or nil if it is not a ProgressReporter.
+func (l *progressLog) current(solver any, rows int64) *optim.Progress {
+	if reporter, ok := solver.(ProgressReporter); ok {
+		return new(cmp.Or(reporter.Progress(rows), l.restored))
 	}
 	return nil
 }
 
-// recordStep appends a Step if the round that was just applied has ended an epoch. before is the method's progress
-// before that round.
-func (r *Range) recordStep(before *optim.Progress) {
-	if param.Round(r.version)%r.spec.PerTally != 0 {
-		return
+// recordEpoch appends the Step of the epoch that has just ended. rows are those of its last round, and before is the
+// result of current before that round was applied.
+func (l *progressLog) recordEpoch(solver any, epochs int, rows int64, before *optim.Progress) {
+	if reporter, ok := solver.(ValidationReporter); ok && reporter.Validation() != "" {
+		l.appendStep(epochs, Step{Known: true, Accepted: true, Validation: reporter.Validation()})
 	}
-	if state, ok := r.solver().(ValidationReporter); ok && state.Validation() != "" {
-		r.appendStep(Step{Known: true, Accepted: true, Validation: state.Validation()})
-	}
-	if state, ok := r.solver().(OutcomeReporter); ok && state.Outcome() != (param.Outcome{}) {
-		r.appendStep(Step{Known: true, Accepted: true, Outcome: state.Outcome()})
+	if reporter, ok := solver.(OutcomeReporter); ok && reporter.Outcome() != (param.Outcome{}) {
+		l.appendStep(epochs, Step{Known: true, Accepted: true, Outcome: reporter.Outcome()})
 	}
 	if before == nil {
 		return
 	}
-	r.restoredProgress = optim.Progress{}
-	now := r.progress()
-	step := Step{Known: true, Accepted: !before.Auxiliary && now.Objective != before.Objective, Fold: before.Fold, Weight: before.Weight, Done: now.Done}
+	l.restored = optim.Progress{}
+	now := l.current(solver, rows)
+	step := Step{
+		Known:    true,
+		Accepted: !before.Auxiliary && now.Objective != before.Objective, // only an accepted point changes it
+		Fold:     before.Fold,
+		Weight:   before.Weight,
+		Done:     now.Done,
+	}
 	if now.Measure == 0 && before.Objective != 0 {
 		now.Measure = before.Objective - now.Objective
 	}
+	// Without a threshold the quotient is infinite or NaN, and Excess stays 0.
 	if excess := now.Measure / now.Threshold; step.Accepted && excess > 0 && excess <= math.MaxFloat64 {
 		step.Excess = excess
 	}
-	r.appendStep(step)
+	l.appendStep(epochs, step)
 }
 
 // appendStep adds the step of the last epoch, after unknown ones for the earlier epochs that lack theirs.
-func (r *Range) appendStep(step Step) {
-	r.steps = append(append(r.steps, make([]Step, max(0, len(r.tallies)-1-len(r.steps)))...), step)
+func (l *progressLog) appendStep(epochs int, step Step) {
+	unknown := make([]Step, max(0, epochs-1-len(l.steps)))
+	l.steps = append(append(l.steps, unknown...), step)
 }
 
 // savedProgress is what a snapshot has for display. Without it, the losses of the epochs around a move or a rollback
@@ -92,24 +108,27 @@ type savedProgress struct {
 	Current optim.Progress
 }
 
-// saveProgress returns the JSON of a savedProgress, or nil.
-func (r *Range) saveProgress() json.RawMessage {
-	const mostSteps = 64
-	saved := savedProgress{Steps: r.steps[max(0, len(r.steps)-mostSteps):]}
-	if state, ok := r.solver().(ProgressReporter); ok {
-		saved.Current = cmp.Or(state.Progress(0), r.restoredProgress) // a snapshot has no rows of the next round
-	} else if len(r.steps) < max(1, len(r.tallies)) { // the last epoch has no step
+// maxSavedSteps bounds the steps in a snapshot, so that its header stays small in a long run. The coordinator learns of
+// steps from heartbeats, so it can lack only the latest.
+const maxSavedSteps = 64
+
+// save returns the JSON of a savedProgress, or nil if there is nothing to save.
+func (l *progressLog) save(solver any, epochs int) json.RawMessage {
+	saved := savedProgress{Steps: l.steps[max(0, len(l.steps)-maxSavedSteps):]}
+	if reporter, ok := solver.(ProgressReporter); ok {
+		saved.Current = cmp.Or(reporter.Progress(0), l.restored) // a snapshot has no rows of the next round
+	} else if len(l.steps) < max(1, epochs) { // the last epoch has no step
 		return nil
 	}
 	text, _ := json.Marshal(saved) // nil if a number is not finite
 	return text
 }
 
-// loadProgress is the inverse of saveProgress, once the tallies are restored.
-func (r *Range) loadProgress(text json.RawMessage) {
+// load is the inverse of save. It ignores text that is missing or malformed, since training does not depend on it.
+func (l *progressLog) load(text json.RawMessage, epochs int) {
 	var saved savedProgress
-	if json.Unmarshal(text, &saved) == nil && len(saved.Steps) <= len(r.tallies) {
-		r.steps = append(make([]Step, len(r.tallies)-len(saved.Steps)), saved.Steps...)
-		r.restoredProgress = saved.Current
+	if json.Unmarshal(text, &saved) == nil && len(saved.Steps) <= epochs {
+		l.steps = append(make([]Step, epochs-len(saved.Steps)), saved.Steps...)
+		l.restored = saved.Current
 	}
 }

@@ -78,7 +78,7 @@ tested() {
 tested_replicas() { tested ./coordinator 'TestCop(ies|iesTakeOver)' "$@"; }
 
 sim_rounds "reads of the previous version" ps/pull.go 'r.round.parameters.readPrevious(values[:n], p.Offsets)' 'r.parameters.read(values[:n], p.Offsets)'
-sim_rounds "fencing" ps/range.go 'if term < r.terms[w] {' 'if false {'
+sim_rounds "fencing" ps/workers.go 'if term < t.terms[w] {' 'if false {'
 sim_rounds "the duplicate check" ps/push.go 'if p.Round < r.next(p.Worker+param.Worker(i)) {' 'if i >= 0 && p.Round < param.Round(r.version) {'
 simulated ./test/sim TestSameBitsTogether "the check that no contribution of a team is a duplicate" ps/push.go 'if known > 0 && known < team.Size {' 'if false {'
 
