@@ -55,7 +55,7 @@ func (t *trainingWorkflow) placeUnits() {
 		return
 	}
 	read := t.units.distribute(t.placement.trainers(), func(list []plan.Unit) Order { return Order{Evaluate: list} })
-	if !read && settled && !t.inTrial() && !t.validates() && !t.job.Refits() {
+	if !read && settled && !t.inTrial() && !t.validates() && !t.job.Data.Refits() {
 		t.model.saveAhead()
 	}
 	if !read || !settled {
@@ -126,7 +126,7 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 // endFit has the evaluated model written, or goes on to the second fit of data.refit.
 func (t *trainingWorkflow) endFit() {
 	_, chooses := t.hooks.(EpochChooser)
-	refits := t.job.Refits() && t.model.sums[plan.SetHoldout] != nil
+	refits := t.job.Data.Refits() && t.model.sums[plan.SetHoldout] != nil
 	t.refitSkipped = refits && t.skipsRefit(0)
 	switch {
 	case !refits || t.refitSkipped:

@@ -26,7 +26,7 @@ func (t *trainingWorkflow) migrate(found []FoundCheckpoint) bool {
 		if earlier == nil {
 			continue
 		}
-		if earlier.Job.HasRawUnits() {
+		if earlier.Job.Run.HasRawUnits() {
 			t.logf("resume", "", "the checkpoint is from release 0.2.0 or earlier, whose data hash cannot be compared: only the size of the data was checked")
 		}
 		if earlier.Job.HasRetiredSolver() {
@@ -52,7 +52,7 @@ func (t *trainingWorkflow) planOf(f FoundCheckpoint) *plan.Plan {
 	}
 	// Releases up to 0.2.0 hashed the data differently, so only the sizes can be compared. That check is too weak to
 	// accept an optional checkpoint, which may belong to another run.
-	if completed.HasRawUnits() && !f.Optional && p.Keys == f.Keys && p.Rounds == f.Rounds {
+	if completed.Run.HasRawUnits() && !f.Optional && p.Keys == f.Keys && p.Rounds == f.Rounds {
 		return p
 	}
 	return nil
@@ -82,7 +82,7 @@ func (t *trainingWorkflow) keepState(earlier *plan.Plan, last FoundCheckpoint, f
 	}
 	scores := slices.Clone(last.Scores)
 	// Releases that fitted features to held-out rows stored unweighted scores, which are not comparable.
-	if earlier.WeighsStop() && t.job.FitsHeldOutRows() {
+	if earlier.WeighsStop() && t.job.Run.FitsHeldOutRows() {
 		buffer.Fill(scores, Score(math.NaN())) // any later score beats NaN
 	}
 	if t.trials.scores = scores; len(scores) == 0 {

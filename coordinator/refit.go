@@ -42,7 +42,7 @@ type FirstFit struct {
 
 // keepChoices records the settings that the first fit has chosen. j is its completed job.
 func (f *FirstFit) keepChoices(j *job.Job, chosen []choice.Decision) {
-	f.Refitted.Settings = j.SettingsToKeep()
+	f.Refitted.Settings = j.Model.SettingsToKeep()
 	f.Logged = map[string]string{}
 	for _, d := range chosen {
 		f.Logged[d.Key] = d.ValueText()
@@ -90,7 +90,7 @@ func (t *trainingWorkflow) endFirstFit(measured []float64) {
 func (t *trainingWorkflow) resumeSecondFit(found []FoundCheckpoint) bool {
 	for _, f := range slices.Backward(found) {
 		first := f.FirstFit
-		if first == nil || !t.job.Refits() || !t.comparesAlike(first) {
+		if first == nil || !t.job.Data.Refits() || !t.comparesAlike(first) {
 			continue
 		}
 		if first.Plan == t.planAfter(first.Scores).Hash() && reflect.DeepEqual(first.Goal, t.job.Model.Threshold) {

@@ -153,7 +153,7 @@ func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, no
 // Restart returns a new machine for the same job, as if the coordinator had been restarted.
 func (m *Machine) Restart(now time.Time) *Machine {
 	j := cmp.Or(m.restartJob, m.job)
-	if m.submitted.Refits() { // the second fit must not inherit the settings that were chosen for the first
+	if m.submitted.Data.Refits() { // the second fit must not inherit the settings that were chosen for the first
 		j = m.submitted
 	}
 	next := recoverWith(m.id, j, m.hooks, m.limits, now, m.State(), m.data)

@@ -202,7 +202,7 @@ func (t *trainingWorkflow) secondsOfRefit(more float64) float64 {
 	if from := float64(t.checkpoints.from); from > 0 { // add the rounds before the job was resumed
 		first += t.secondsIn(Training) * from / max(1, float64(t.ranges.version())-from)
 	}
-	if t.job.SettingsToKeep() != nil { // the search is not repeated
+	if t.job.Model.SettingsToKeep() != nil { // the search is not repeated
 		first = max(0, first-t.fitter.tuned.Seconds())
 	}
 	return first / (1 - t.job.Data.Holdout)
@@ -223,7 +223,7 @@ func (t *trainingWorkflow) skipsRefit(more float64) bool {
 func (t *trainingWorkflow) leftOfJob(ofFit time.Duration) time.Duration {
 	const longest = 1e9 // seconds; avoids overflow
 	left := ofFit.Seconds()
-	if left > 0 && t.job.Refits() && !t.skipsRefit(left) {
+	if left > 0 && t.job.Data.Refits() && !t.skipsRefit(left) {
 		left += min(t.secondsOfRefit(left), longest)
 	}
 	if t.hasTimeLimit() {

@@ -29,7 +29,7 @@ func newNewton(s Settings) (Method, error) {
 }
 
 func newQuasiNewton(s Settings) (Method, error) {
-	if !s.Job.FollowsPath() {
+	if !s.Job.Run.FollowsPath() {
 		return nil, param.Errorf(param.Invalid, "optimizer %s lacks the settings that are chosen from the data", s.Job.Optimizer.Kind)
 	}
 	return quasinewton.New(s.Job), nil

@@ -63,7 +63,7 @@ func (s jobServer) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (*parl
 func (s jobServer) unseenPaths(j *job.Job, claim string) []string {
 	policy := s.node.permit.ForModels()
 	paths := []string{j.Data.Train.Path, j.Model.Init}
-	if j.StartUse() != "" {
+	if j.StartingPoint.Use() != "" {
 		paths = append(paths, j.Model.StartFrom)
 	}
 	if j.Data.Test != nil {

@@ -34,7 +34,7 @@ func (r Runner) Continue(ctx context.Context, request Request) (*Result, error) 
 		return nil, err
 	}
 	_, unfinished := artifact.Open(j.Output)
-	if unfinished == nil && !request.Force && !request.Resume && !j.KeepsVersions() && !client.Replaces(j.Output) {
+	if unfinished == nil && !request.Force && !request.Resume && !j.Run.KeepsVersions() && !client.Replaces(j.Output) {
 		return nil, exit.Usagef("%s contains a finished model, so there is nothing to resume: "+
 			"use parley train --force to retrain it", request.Path)
 	}

@@ -92,7 +92,7 @@ func (s *submission) close(fresh bool) {
 
 // resumes reports whether Request.Resume applies. It does not to a stream, which always continues, nor to a batch job
 // with run.publish, which does whenever it can.
-func (s *submission) resumes() bool { return s.Resume && !s.job.KeepsVersions() }
+func (s *submission) resumes() bool { return s.Resume && !s.job.Run.KeepsVersions() }
 
 // plan decides where the job begins, and whether it may replace a model. It returns a result if nothing is left to do.
 func (s *submission) plan(ctx context.Context) (*Result, error) {

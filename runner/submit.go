@@ -94,7 +94,7 @@ func (s *submission) warnUnseen(reply *parleyv1.SubmitReply) {
 
 // warnResumable warns if a job that starts over could be resumed instead.
 func (s *submission) warnResumable() {
-	if _, err := artifact.Open(s.job.Output); err == nil || s.continues || s.job.KeepsVersions() {
+	if _, err := artifact.Open(s.job.Output); err == nil || s.continues || s.job.Run.KeepsVersions() {
 		return
 	}
 	if found, _ := filepath.Glob(filepath.Join(job.DefaultCheckpoints(s.job.Output), "*",

@@ -140,7 +140,7 @@ const refitSentence = "The holdout metrics are those of a first fit. The model w
 
 // describeHoldout returns a space and sentences about the rows on which a model is measured, or "".
 func describeHoldout(j *job.Job, words view.Words) string {
-	if j.Refitted != nil || j.Refits() {
+	if j.Refitted != nil || j.Data.Refits() {
 		first := *j
 		if first.Data.Refit, first.Refitted = false, nil; j.Refitted != nil {
 			first.Data.Holdout, first.Data.Fold = j.Refitted.Holdout, j.Refitted.Fold

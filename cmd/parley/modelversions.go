@@ -87,7 +87,7 @@ func streamRequirements(ctx context.Context, output string, remote *node.Remote)
 		return nil
 	}
 	j, err := job.Decode(spec)
-	if err != nil || !j.KeepsVersions() {
+	if err != nil || !j.Run.KeepsVersions() {
 		return nil
 	}
 	return j.Run.Publish.Requirements()

@@ -188,7 +188,7 @@ func (r *jobRecord) fillCreate(c *parleyv1.Create) func() {
 // columns returns a function that adds the model's columns, or nil unless the servers read an earlier model.
 func (r *jobRecord) columns(c *parleyv1.Create) (fill func()) {
 	p := r.machine.Plan()
-	shortcut := p.ServersReadEarlier()
+	shortcut := p.Reuse().ServersReadEarlier()
 	if c.GetFrom() != nil || r.machine.Job().Model.Init == "" && !shortcut {
 		return nil
 	}
@@ -199,7 +199,7 @@ func (r *jobRecord) columns(c *parleyv1.Create) (fill func()) {
 	return func() {
 		manifest, _ := packed.manifests()
 		c.Columns = model()
-		c.Seed = rpc.Pack(plan.Seed{Earlier: &plan.EarlierSeed{Manifest: manifest, AlignOnly: p.WhyNotParameters() != ""}})
+		c.Seed = rpc.Pack(plan.Seed{Earlier: &plan.EarlierSeed{Manifest: manifest, AlignOnly: p.Reuse().WhyNotParameters() != ""}})
 	}
 }
 
@@ -219,10 +219,10 @@ func (r *jobRecord) checkpoint(o *coordinator.CommitCheckpointOrder) func() []by
 	m := checkpoint.Manifest{Job: r.id, Name: r.job.Name, Spec: r.machine.Job().Public().Canonical(), DataHash: p.Train.SHA256,
 		Version: o.Version, Epoch: epoch, Rounds: p.Rounds, Keys: p.Keys, Created: time.Now().UTC(), Run: string(r.id)}
 	extra := checkpointExtra{Scores: o.Scores, FirstFit: o.FirstFit}
-	if r.job.Refits() {
+	if r.job.Data.Refits() {
 		extra.Submitted = r.job.Public().Canonical()
 	}
-	if len(o.Scores) > 0 || r.job.Refits() {
+	if len(o.Scores) > 0 || r.job.Data.Refits() {
 		m.Extra = mustMarshal(extra)
 	}
 	if o.Stream != nil { // parley resume needs the job as it was submitted

@@ -101,7 +101,7 @@ func (s *Server) packAheadLocked(r *jobRecord) {
 		s.tasks.Go(func() {
 			err := s.catch(r.id, func() {
 				p.Hash()
-				if !p.Job.Refits() { // the model of a first fit is rarely saved
+				if !p.Job.Data.Refits() { // the model of a first fit is rarely saved
 					_, _ = packed.prepared() // saving reports the error
 				}
 			})

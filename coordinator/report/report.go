@@ -61,10 +61,10 @@ func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nod
 
 // startFrom returns what a job has taken from model.start_from, or nil if it has started from scratch.
 func startFrom(p *plan.Plan) *artifact.StartFrom {
-	if p.WhyFromScratch() != "" {
+	if p.Reuse().WhyFromScratch() != "" {
 		return nil
 	}
-	return &artifact.StartFrom{ModelSHA256: p.Job.StartSHA256(), Parameters: p.WhyNotParameters() == "", Searched: p.Searched()}
+	return &artifact.StartFrom{ModelSHA256: p.Job.StartingPoint.SHA256(), Parameters: p.Reuse().WhyNotParameters() == "", Searched: p.Reuse().Searched()}
 }
 
 // hashOf returns the hash of a dataset's rows, "" if there is no such dataset.

@@ -28,7 +28,7 @@ func DecompositionOf(j *job.Job) *Decomposition {
 		return nil
 	}
 	return &Decomposition{Nonnegative: k.Values != kind.AnyValues, Centered: j.Model.Center,
-		Standardize: j.Model.Standardize, NeedsLabel: j.TopicsNeedLabel()}
+		Standardize: j.Model.Standardize, NeedsLabel: j.Run.TopicsNeedLabel()}
 }
 
 func (d *Decomposition) isNonnegative() bool { return d != nil && d.Nonnegative }

@@ -22,34 +22,34 @@ func setting(key string, values ...string) []string {
 }
 
 // faultOr is fault for a text that ends with an alternative.
-func (c *checker) faultOr(overrides []string, path, format string, args ...any) {
-	if overrides != nil && !c.isBad(path) && !c.full() {
-		c.alternatives = append(c.alternatives, alternative{len(c.faults), path, overrides})
+func (r *faultCollector) faultOr(overrides []string, path, format string, args ...any) {
+	if overrides != nil && !r.isBad(path) && !r.full() {
+		r.alternatives = append(r.alternatives, alternative{len(r.faults), path, overrides})
 	}
-	c.fault(path, format, args...)
+	r.fault(path, format, args...)
 }
 
 // idle is fault for a key that has no effect in the job, which is valid without it: see Idle.
-func (c *checker) idle(path, format string, args ...any) { c.idleOr(nil, path, format, args...) }
+func (r *faultCollector) idle(path, format string, args ...any) { r.idleOr(nil, path, format, args...) }
 
 // idleOr is idle for a text that ends with an alternative.
-func (c *checker) idleOr(overrides []string, path, format string, args ...any) {
-	n := len(c.faults)
-	c.faultOr(overrides, path, format, args...)
-	if len(c.faults) > n {
-		c.faults[n].fault.IdleKey = path
+func (r *faultCollector) idleOr(overrides []string, path, format string, args ...any) {
+	n := len(r.faults)
+	r.faultOr(overrides, path, format, args...)
+	if len(r.faults) > n {
+		r.faults[n].fault.IdleKey = path
 	}
 }
 
 // pruneAdvice cuts an alternative from its fault's text if following it would not fix the fault, or would cause a new
 // one. retry checks the job with one more override.
-func (c *checker) pruneAdvice(retry func(override string) *checker) {
-	for _, a := range c.alternatives {
+func (r *faultCollector) pruneAdvice(retry func(override string) *checker) {
+	for _, a := range r.alternatives {
 		works := func(override string) bool {
 			bad := slices.Collect(maps.Keys(retry(override).bad))
-			return !slices.ContainsFunc(bad, func(key string) bool { return key == a.path || !c.isBad(key) })
+			return !slices.ContainsFunc(bad, func(key string) bool { return key == a.path || !r.isBad(key) })
 		}
-		if f := &c.faults[a.fault].fault; !slices.ContainsFunc(a.overrides, works) {
+		if f := &r.faults[a.fault].fault; !slices.ContainsFunc(a.overrides, works) {
 			f.Text = f.Text[:strings.LastIndex(f.Text, ", or ")]
 		}
 	}
@@ -57,8 +57,8 @@ func (c *checker) pruneAdvice(retry func(override string) *checker) {
 
 // isDefault reports whether the user is known not to have set a key, so that error messages do not tell them to remove
 // it. It is false for a job that was not parsed, where this is unknown.
-func (c *checker) isDefault(path string) bool {
-	return c.at != nil && !c.given(path)
+func (r *faultCollector) isDefault(path string) bool {
+	return r.at != nil && !r.given(path)
 }
 
 // optimizerName names the optimizer in a message, by the key that has selected it.

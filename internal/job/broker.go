@@ -20,7 +20,8 @@ func (s *Source) RowFormat() string {
 }
 
 // broker checks what depends on whether a source has messages.
-func (c *checker) broker(path string, s *Source) {
+func (c sourceChecker) broker() {
+	path, s := c.path, c.source
 	switch {
 	case c.isBad(join(path, "format")):
 	case !IsBroker(s.Path):

@@ -66,6 +66,13 @@ func isStaged(path string) bool {
 	return is || IsStore(path)
 }
 
+// sourceChecker checks the keys of one source that depend on its kind: a catalog, a database or a message broker.
+type sourceChecker struct {
+	*faultCollector
+	path   string // data.train or data.test
+	source *Source
+}
+
 func (c *checker) source(path string, s *Source) {
 	v := reflect.ValueOf(s).Elem()
 	for _, key := range []string{"path", "labels", "vocab"} {
@@ -74,12 +81,13 @@ func (c *checker) source(path string, s *Source) {
 			c.fault(join(path, key), "URLs of %s are not supported; use %s, or a file or directory", found, orList(schemes))
 		}
 	}
+	byKind := sourceChecker{c.faultCollector, path, s}
 	if s.Catalog != "" {
-		c.catalog(path, s)
+		byKind.catalog()
 	} else {
-		c.store(path, s)
+		byKind.store()
 	}
-	c.broker(path, s)
+	byKind.broker()
 	c.distinct(join(path, "columns"), s.Columns)
 	c.distinct(join(path, "select"), s.Select)
 	if _, err := table.ParseTime(s.AsOf); s.AsOf != "" && err != nil {
@@ -108,7 +116,8 @@ func (c *checker) lastPartitions(j *Job) {
 }
 
 // catalog checks the keys of a table in an Iceberg catalog.
-func (c *checker) catalog(path string, s *Source) {
+func (c sourceChecker) catalog() {
+	path, s := c.path, c.source
 	if found := scheme.FindString(s.Catalog); found != "https://" && found != "http://" {
 		c.fault(join(path, "catalog"), "must be the URL of a catalog, such as https://catalog.example, not %s", printable(s.Catalog))
 	}
@@ -126,7 +135,8 @@ func (c *checker) catalog(path string, s *Source) {
 }
 
 // store checks the keys that depend on whether the source is a database.
-func (c *checker) store(path string, s *Source) {
+func (c sourceChecker) store() {
+	path, s := c.path, c.source
 	if s.Path == "" {
 		c.fault(join(path, "path"), "is required; add it")
 	}
@@ -203,9 +213,9 @@ func (c *checker) formatRules(path string, v reflect.Value, rules []formatRule, 
 
 // uses reports whether a key of the struct v at path was given. In a job that was not parsed, it reports whether the
 // value differs from the default.
-func (c *checker) uses(path string, v reflect.Value, key string) bool {
-	if c.at != nil {
-		return c.given(join(path, key))
+func (r *faultCollector) uses(path string, v reflect.Value, key string) bool {
+	if r.at != nil {
+		return r.given(join(path, key))
 	}
 	f, _ := findKey(fieldsOf(v.Type()), key)
 	value := fieldOf(v, key)
@@ -218,13 +228,13 @@ func (c *checker) uses(path string, v reflect.Value, key string) bool {
 }
 
 // distinct reports the duplicates in a list.
-func (c *checker) distinct(path string, list []string) {
+func (r *faultCollector) distinct(path string, list []string) {
 	seen := make(map[string]int, len(list))
 	for i, s := range list {
 		first, ok := seen[s]
 		switch {
 		case ok && s != "":
-			c.fault(itemOf(path, i), "%q is a duplicate of item [%d]; keep one of them", shorten(s), first)
+			r.fault(itemOf(path, i), "%q is a duplicate of item [%d]; keep one of them", shorten(s), first)
 		case !ok:
 			seen[s] = i
 		}
@@ -260,6 +270,6 @@ func (c *checker) quality(q *Quality) {
 }
 
 // pairIsBad reports whether one of the two items of a list was rejected.
-func (c *checker) pairIsBad(path string) bool {
-	return c.isBad(itemOf(path, 0)) || c.isBad(itemOf(path, 1))
+func (r *faultCollector) pairIsBad(path string) bool {
+	return r.isBad(itemOf(path, 0)) || r.isBad(itemOf(path, 1))
 }

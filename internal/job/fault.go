@@ -97,6 +97,8 @@ type faultCollector struct {
 	more   int             // faults beyond maxFaults
 	bad    map[string]bool // keys whose value was rejected; they get no further faults
 	unseen error           // why the format of the training data could not be detected, or nil
+	// alternatives are the faults whose advice pruneAdvice can test.
+	alternatives []alternative
 }
 
 // positionedFault is a Fault with the position by which it is sorted.
@@ -179,4 +181,16 @@ func printable(s string) string {
 		return strconv.Quote(s)
 	}
 	return s
+}
+
+// fault reports a fault of the key at path, unless it has one already.
+func (r *faultCollector) fault(path, format string, args ...any) {
+	if r.isBad(path) {
+		return
+	}
+	at := path
+	for at != "" && !r.given(at) {
+		at = parentOf(at)
+	}
+	r.reject(r.at[at], path, format, args...)
 }

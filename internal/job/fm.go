@@ -64,7 +64,7 @@ func (*FMOptions) applyDefaults(d *decoder, j *Job) {
 	if !d.namesLoss(j) && (!d.given("run.stop.metric") || m.Init != "") {
 		// A mini-batch optimizer that is only named gets a rate that suits any loss, except in a stream.
 		adapts := !j.Method().FullBatch() && !j.IsStream()
-		squared := regularized || (tuned || named && !adapts) && !j.Stagewise()
+		squared := regularized || (tuned || named && !adapts) && !j.Optimizer.Stagewise()
 		m.OpenLoss = &AutoLossOptions{Squared: squared, Rate: !d.given("optimizer.rate")}
 	}
 	if m.VariancePower() > 1 && j.Optimizer.Kind == "sgd" && !d.given("optimizer.rate") {
@@ -72,7 +72,7 @@ func (*FMOptions) applyDefaults(d *decoder, j *Job) {
 	}
 	switch {
 	case j.IsStream():
-	case j.Stagewise() || !tuned && !named && !d.givenAny(stepKeys...):
+	case j.Optimizer.Stagewise() || !tuned && !named && !d.givenAny(stepKeys...):
 		j.Auto = &AutoSettings{Rules: AutoRules}
 	case !j.Method().FullBatch():
 		j.Auto = d.autoSteps(j)
@@ -101,11 +101,11 @@ func (j *Job) SetLoss(loss string, expectedLabel bool) {
 }
 
 // Samples reports whether the model is a posterior mean, found by Gibbs sampling.
-func (j *Job) Samples() bool { return j.Optimizer.Kind == "gibbs" }
+func (o *Optimizer) Samples() bool { return o.Kind == "gibbs" }
 
 // Stagewise reports whether a factorization machine is trained as a linear model first, and gets
 // pairs only if they help on validation rows.
-func (j *Job) Stagewise() bool { return j.Optimizer.Kind == "stagewise" }
+func (o *Optimizer) Stagewise() bool { return o.Kind == "stagewise" }
 
 // selfTuningMethod checks the keys of gibbs and stagewise, which choose the regularization and when to
 // stop.
@@ -121,7 +121,7 @@ func (c *checker) selfTuningMethod(j *Job) {
 			c.idleOr(setting("optimizer.kind", "adagrad"), path, "does nothing for optimizer.kind %s, which chooses the regularization and when to stop; remove it, or set another kind", method)
 		}
 	}
-	if j.Stagewise() {
+	if j.Optimizer.Stagewise() {
 		if c.given("run.epochs") {
 			c.idleOr(setting("optimizer.kind", "adagrad"), "run.epochs",
 				"does nothing for optimizer.kind %s, which chooses the regularization and when to stop; remove it, or set another kind", method)

@@ -28,10 +28,6 @@ func (o *LinearOptions) optimizer(d *decoder, j *Job) string {
 	return fullBatch
 }
 
-// EpochsSelectOptimizer reports whether run.epochs without optimizer.kind may select adagrad, so that advice to raise
-// run.epochs has to name the optimizer too.
-func (j *Job) EpochsSelectOptimizer() bool { return !j.Additive() }
-
 // fullBatchKey returns the key that has selected a full-batch optimizer, for a message, or "".
 func (c *checker) fullBatchKey(j *Job) string {
 	switch {
@@ -92,7 +88,7 @@ func (d *decoder) autoSettings(j *Job) *AutoSettings {
 		return nil
 	case key == "" || j.Additive():
 		return &AutoSettings{Rules: AutoRules, L2: !d.given("model.l2"), KeepEpochs: d.given("run.epochs")}
-	case j.NamesPath(): // naming quasi_newton gives the same defaults as when it is chosen automatically
+	case j.Optimizer.NamesPath(): // naming quasi_newton gives the same defaults as when it is chosen automatically
 		lasso := j.Model.L1 != 0
 		return &AutoSettings{Rules: AutoRules, L2: !lasso && !d.given("model.l2"), KeepEpochs: lasso || d.given("run.epochs")}
 	case key == "model.l1" && j.Optimizer.Kind == "lbfgs":
@@ -151,17 +147,10 @@ func (d *decoder) leavesBeta(j *Job) bool {
 func (m *Model) OneAgainstRest() bool { return m.MultiClass == "ovr" }
 
 // FollowsPath reports whether the quasi-Newton method trains the job.
-func (j *Job) FollowsPath() bool { return j.Run.Solver != nil && j.Run.Solver.Path != nil }
-
-// HasConvexSolver reports whether a completed job of a linear kind is trained to its optimum by a method that can start
-// at any weights.
-func (j *Job) HasConvexSolver() bool {
-	name := j.Method().Name
-	return name == "newton" || name == "quasi_newton"
-}
+func (r *Run) FollowsPath() bool { return r.Solver != nil && r.Solver.Path != nil }
 
 // NamesPath reports whether optimizer.kind is quasi_newton.
-func (j *Job) NamesPath() bool { return j.Optimizer.Kind == "quasi_newton" }
+func (o *Optimizer) NamesPath() bool { return o.Kind == "quasi_newton" }
 
 // NeedsPath reports whether the job has the optimizer lbfgs, and still lacks the settings of the quasi-Newton method
 // that implements it.
@@ -169,7 +158,7 @@ func (j *Job) NeedsPath() bool { return j.Method().Name == "lbfgs" }
 
 // WithoutPath returns the job without the settings of that method, which a saved model does not need.
 func (j *Job) WithoutPath() *Job {
-	if !j.FollowsPath() {
+	if !j.Run.FollowsPath() {
 		return j
 	}
 	saved, solver := *j, *j.Run.Solver
@@ -185,7 +174,7 @@ func (j *Job) linearMethod() string {
 		return "irls"
 	case j.Model.Basis.HasPenalties():
 		return "additive"
-	case j.FollowsPath():
+	case j.Run.FollowsPath():
 		return "quasi_newton"
 	}
 	return ""

@@ -43,7 +43,7 @@ func (p *Publish) GatesLastModel() bool { return p.Always != nil && !*p.Always }
 func (j *Job) Publishes() bool { return j.Run.Publish != nil && !j.IsStream() }
 
 // KeepsVersions reports whether the job's output holds numbered versions: it is a stream, or a batch job that Publishes.
-func (j *Job) KeepsVersions() bool { return j.Run.Publish != nil }
+func (r *Run) KeepsVersions() bool { return r.Publish != nil }
 
 // Publishing is what the command has found out when it submitted a batch job with run.publish.
 type Publishing struct {
@@ -75,11 +75,11 @@ func (v *CurrentVersion) OtherCode() error {
 const CurrentVersionKey = "output.current"
 
 // Current returns the version that the job's model is compared with, or nil.
-func (j *Job) Current() *CurrentVersion {
-	if j.Publishing == nil {
+func (r *Resolved) Current() *CurrentVersion {
+	if r.Publishing == nil {
 		return nil
 	}
-	return j.Publishing.Current
+	return r.Publishing.Current
 }
 
 // AsWritten returns the job without what its command has added from this machine and from the state of the output. Two
@@ -103,8 +103,8 @@ func (j *Job) Identity() string {
 	for _, s := range []*Source{&same.Data.Train, same.Data.Test} { // Public has copied the test source
 		if s != nil {
 			s.Path = ""
-			s.Labels = j.relativeToOutput(s.Labels)
-			s.Vocab = j.relativeToOutput(s.Vocab)
+			s.Labels = relativeToOutput(j.Output, s.Labels)
+			s.Vocab = relativeToOutput(j.Output, s.Vocab)
 		}
 	}
 	if same.Model.StartFrom != "" {
@@ -112,15 +112,15 @@ func (j *Job) Identity() string {
 	}
 	// The earlier model counts by its path, and not by its hash. If it is the job's own output, the hash changes with each
 	// publication, and a repeated command would learn the same rows twice.
-	same.Model.Init = j.relativeToOutput(j.Public().Model.Init)
+	same.Model.Init = relativeToOutput(j.Output, j.Public().Model.Init)
 	same.Model.InitSHA256 = ""
 	same.Model.CustomOptions = same.Model.withArchiveNames()
 	return fmt.Sprintf("%x", sha256.Sum256(same.Canonical()))
 }
 
-// relativeToOutput returns a path as it is seen from the job's output. It leaves it alone unless both are on a disk.
-func (j *Job) relativeToOutput(path string) string {
-	if relative, err := filepath.Rel(j.Output, path); err == nil && filepath.IsAbs(path) {
+// relativeToOutput returns a path as it is seen from a job's output. It leaves it alone unless both are on a disk.
+func relativeToOutput(output, path string) string {
+	if relative, err := filepath.Rel(output, path); err == nil && filepath.IsAbs(path) {
 		return filepath.ToSlash(relative)
 	}
 	return path

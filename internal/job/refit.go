@@ -32,9 +32,8 @@ func (s *KeptSettings) String() string {
 	return fmt.Sprintf("model.rank=%d model.l2=%v model.alpha=%v model.confidence=%s", s.Rank, s.L2, s.Alpha, s.Confidence)
 }
 
-// SettingsToKeep returns Refitted.Settings for the completed job of a first fit.
-func (j *Job) SettingsToKeep() *KeptSettings {
-	m := &j.Model
+// SettingsToKeep returns Refitted.Settings for the completed model of a first fit.
+func (m *Model) SettingsToKeep() *KeptSettings {
 	if !m.About().Recommends {
 		return nil
 	}
@@ -42,7 +41,7 @@ func (j *Job) SettingsToKeep() *KeptSettings {
 }
 
 // Refits reports whether the job is followed by a second fit. Without a holdout, data.refit has no effect.
-func (j *Job) Refits() bool { return j.Data.Refit && j.Data.Holdout > 0 }
+func (d *Data) Refits() bool { return d.Refit && d.Holdout > 0 }
 
 // SecondFit returns the job that trains on all rows. j is the job as it was submitted, so that the settings that it
 // leaves open are chosen again, except those of first.Settings.
@@ -63,11 +62,11 @@ func (j *Job) SecondFit(first Refitted) *Job {
 }
 
 // ChosenEpochs returns Refitted.Epochs for a second fit, and 0 for all other jobs.
-func (j *Job) ChosenEpochs() int {
-	if j.Refitted == nil {
+func (r *Resolved) ChosenEpochs() int {
+	if r.Refitted == nil {
 		return 0
 	}
-	return j.Refitted.Epochs
+	return r.Refitted.Epochs
 }
 
 // HoldsOut reports whether the job has a holdout, or had one in its first fit.

@@ -11,10 +11,10 @@ const RunRules = 14
 // rows and features their parameters belong to, and in which units and layout they are stored. Version 1 is written as 0.
 
 // RoundsLabels reports whether labels are only rounded to float32, instead of being read as the loss needs them.
-func (j *Job) RoundsLabels() bool { return j.Run.Rules < 2 }
+func (r *Run) RoundsLabels() bool { return r.Rules < 2 }
 
 // FitsHeldOutRows reports whether the rows of a random holdout count in the statistics of the features.
-func (j *Job) FitsHeldOutRows() bool { return j.Run.Rules < 4 }
+func (r *Run) FitsHeldOutRows() bool { return r.Rules < 4 }
 
 // MayHaveCounts reports whether the job has weights, and could treat them as counts.
 func (j *Job) MayHaveCounts() bool {
@@ -23,10 +23,10 @@ func (j *Job) MayHaveCounts() bool {
 }
 
 // WeightsSVD reports whether the sample weights count in the matrix that lsi decomposes.
-func (j *Job) WeightsSVD() bool { return j.Run.Rules >= 9 }
+func (r *Run) WeightsSVD() bool { return r.Rules >= 9 }
 
 // HasRawUnits reports whether the parameters are those of raw rows, whatever the method and the penalty.
-func (j *Job) HasRawUnits() bool { return j.Run.Rules < 2 }
+func (r *Run) HasRawUnits() bool { return r.Rules < 2 }
 
 // HasPenaltyFactors reports whether the job's explicit penalty is solved in standardized units, with a factor for
 // each parameter. Otherwise its rows are not scaled, as in the solvers of inference and additive models.
@@ -47,11 +47,11 @@ func (j *Job) MayHaveShortState() bool {
 }
 
 // HasRoughTopics reports whether the job's saved nmf model finds a row's topic weights by coordinate descent alone.
-func (j *Job) HasRoughTopics() bool { return j.Run.Rules < 9 }
+func (r *Run) HasRoughTopics() bool { return r.Rules < 9 }
 
 // HasUndividedPasses reports whether the job's rounds are counted as for a small vocabulary, whatever its size: a pass
 // of nmf is one round, and lsi leaves one pass for every MeasuredTogether topics.
-func (j *Job) HasUndividedPasses() bool { return j.Run.Rules < 9 }
+func (r *Run) HasUndividedPasses() bool { return r.Rules < 9 }
 
 // HasEvenRanges reports whether the ranges of a mini-batch method have equal sizes, and the tail of a network has one
 // range. Otherwise they follow the traffic.
@@ -59,11 +59,11 @@ func (j *Job) HasEvenRanges() bool { return j.Run.Rules < 11 || j.IsStream() }
 
 // TopicsNeedLabel reports whether a topic model takes a column that is named like a label for one. It is then a part of
 // the transform, and so of the plan that the checkpoints belong to.
-func (j *Job) TopicsNeedLabel() bool { return j.Run.Rules < 12 }
+func (r *Run) TopicsNeedLabel() bool { return r.Rules < 12 }
 
 // HasFixedDefaults reports whether the job has begun under a release that chose hardly any settings of a named optimizer
 // from the data. A stream stores no such choices, so it must do without them for good.
-func (j *Job) HasFixedDefaults() bool { return j.Run.Rules < 13 }
+func (r *Run) HasFixedDefaults() bool { return r.Rules < 13 }
 
 // WithDefaultsOf returns j as the release that has begun an earlier job would have read it, so that a changed default
 // does not make it another job.
@@ -73,15 +73,15 @@ func (j *Job) WithDefaultsOf(earlier *Job) *Job {
 	if earlier.Run.Rules < 9 && j.Model.Block != 0 && earlier.Model.Passes == then && j.Model.Passes == now {
 		former.Model.Passes, former.Run.Epochs = then, then
 	}
-	if earlier.HasFixedDefaults() && j.Auto != nil && j.Auto.Given && (earlier.Auto == nil || earlier.Auto.Given) {
+	if earlier.Run.HasFixedDefaults() && j.Auto != nil && j.Auto.Given && (earlier.Auto == nil || earlier.Auto.Given) {
 		former.Auto = earlier.Auto
 	}
 	// The name of an optimizer was enough to give an fm the squared loss, and to deny a network its linear baseline.
-	if loss := j.Model.OpenLoss; earlier.HasFixedDefaults() && loss != nil && earlier.Model.OpenLoss != nil {
+	if loss := j.Model.OpenLoss; earlier.Run.HasFixedDefaults() && loss != nil && earlier.Model.OpenLoss != nil {
 		former.Model.OpenLoss = new(*loss)
 		former.Model.OpenLoss.Squared = loss.Squared || earlier.Model.OpenLoss.Squared
 	}
-	if earlier.HasFixedDefaults() && j.Search != nil && earlier.Search != nil && !earlier.Search.Baseline {
+	if earlier.Run.HasFixedDefaults() && j.Search != nil && earlier.Search != nil && !earlier.Search.Baseline {
 		former.Search = new(*j.Search)
 		former.Search.Baseline = false
 	}
@@ -95,7 +95,7 @@ func (j *Job) Renewed() *Job {
 	}
 	renewed := *j
 	renewed.Run.Rules = RunRules
-	if j.HasRawUnits() { // jobs of these rules lack settings that the parser now derives, so add them
+	if j.Run.HasRawUnits() { // jobs of these rules lack settings that the parser now derives, so add them
 		renewed.Model.RawPenalty = j.Model.L1 != 0 || j.Model.L2 != 0
 		if j.Auto == nil && j.Optimizer.Kind == "newton" {
 			renewed.Auto = &AutoSettings{Rules: AutoRules, Given: true}

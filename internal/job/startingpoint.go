@@ -68,25 +68,25 @@ func (j *Job) WithoutResolvedStart() *Job {
 	return &without
 }
 
-// StartSHA256 returns the hash of the model that the job has found at model.start_from, or "".
-func (j *Job) StartSHA256() string {
-	if j.StartingPoint == nil {
+// SHA256 returns the hash of the model that the job has found at model.start_from, or "" if s is nil.
+func (s *StartingPoint) SHA256() string {
+	if s == nil {
 		return ""
 	}
-	return j.StartingPoint.ModelSHA256
+	return s.ModelSHA256
 }
 
-// StartUse returns where the job may read the model at model.start_from.
-func (j *Job) StartUse() ParameterUse {
-	if j.StartingPoint == nil {
+// Use returns where the job may read the model at model.start_from, or "" if s is nil.
+func (s *StartingPoint) Use() ParameterUse {
+	if s == nil {
 		return ""
 	}
-	return j.StartingPoint.Parameters
+	return s.Parameters
 }
 
 // AlignsVectors reports whether a completed job of als saves its vectors in the basis of the earlier model.
 func (j *Job) AlignsVectors() bool {
-	return j.StartUse() == OnServers && j.Model.About().Recommends && j.StartingPoint.Rank == j.Model.Rank
+	return j.StartingPoint.Use() == OnServers && j.Model.About().Recommends && j.StartingPoint.Rank == j.Model.Rank
 }
 
 // startFrom checks model.start_from.

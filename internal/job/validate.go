@@ -25,17 +25,22 @@ func (j *Job) Validate() error {
 	return c.err()
 }
 
-// checker validates a Job: the constraints of each key, and the rules that involve several keys.
+// checker validates a Job. It has the rules that involve several keys, and leaves the constraints of single keys to
+// tagChecker.
 type checker struct {
 	*faultCollector
-	alternatives []alternative
+}
+
+// tagChecker walks through the values of a job, and checks each against the constraints in its struct tag.
+type tagChecker struct {
+	*faultCollector
 }
 
 // outputScheme begins the URLs that results can be written to.
 const outputScheme = "s3://"
 
 func (c *checker) job(j *Job) {
-	c.fields("", reflect.ValueOf(j).Elem())
+	tagChecker{c.faultCollector}.fields("", reflect.ValueOf(j).Elem())
 	c.outputPath("output", j.Output)
 	c.events(j)
 	c.customData(j)
@@ -44,19 +49,7 @@ func (c *checker) job(j *Job) {
 	c.train(j)
 }
 
-// fault reports a fault of the key at path, unless it has one already.
-func (c *checker) fault(path, format string, args ...any) {
-	if c.isBad(path) {
-		return
-	}
-	at := path
-	for at != "" && !c.given(at) {
-		at = parentOf(at)
-	}
-	c.reject(c.at[at], path, format, args...)
-}
-
-func (c *checker) fields(path string, v reflect.Value) {
+func (c tagChecker) fields(path string, v reflect.Value) {
 	for _, f := range fieldsOf(v.Type()) {
 		p := join(path, f.key)
 		given := c.given(p)
@@ -84,7 +77,7 @@ func allowedValues(r valueConstraints) string {
 	return ": " + orList(r.enum)
 }
 
-func (c *checker) value(path string, v reflect.Value, r valueConstraints) {
+func (c tagChecker) value(path string, v reflect.Value, r valueConstraints) {
 	text := ""
 	switch v.Kind() {
 	case reflect.Struct:
@@ -124,7 +117,7 @@ func (c *checker) value(path string, v reflect.Value, r valueConstraints) {
 }
 
 // names checks a mapping of names to values, in the order of the names.
-func (c *checker) names(path string, v reflect.Value, r valueConstraints) {
+func (c tagChecker) names(path string, v reflect.Value, r valueConstraints) {
 	keys := v.MapKeys()
 	slices.SortFunc(keys, func(a, b reflect.Value) int { return cmp.Compare(a.String(), b.String()) })
 	for _, key := range keys {

@@ -40,11 +40,23 @@ func AdditiveBlocks(b *basis.Basis, outputs int) (blocks []AdditiveBlock) {
 	return blocks
 }
 
-// cutAtBlocks divides the keys of an additive model into n ranges with about equal traffic, or into all its blocks if
+// additiveCutter divides the keys of an additive model into ranges.
+type additiveCutter struct {
+	basis   *basis.Basis
+	outputs int       // the keys of a column
+	keys    param.Key // of the whole model
+	rows    int64     // of the training data
+}
+
+func newAdditiveCutter(p *Plan) additiveCutter {
+	return additiveCutter{basis: p.Job.Model.Basis, outputs: p.Width, keys: p.Keys, rows: p.Train.Rows}
+}
+
+// cut divides the keys of an additive model into n ranges with about equal traffic, or into all its blocks if
 // these are fewer.
-func (p *Plan) cutAtBlocks(n int) (ranges []Range) {
-	blocks := AdditiveBlocks(p.Job.Model.Basis, p.Width)
-	costs := buffer.Map(blocks, func(b AdditiveBlock) int64 { return int64(b.Len()) * p.pulledShare(b.Lo, int64(n)) })
+func (c additiveCutter) cut(n int) (ranges []Range) {
+	blocks := AdditiveBlocks(c.basis, c.outputs)
+	costs := buffer.Map(blocks, func(b AdditiveBlock) int64 { return int64(b.Len()) * c.pulledShare(b.Lo, int64(n)) })
 	for left := min(n, len(blocks)); left > 0; left-- {
 		end, room := 1, linalg.Sum(costs)/int64(left)-costs[0]
 		for ; end <= len(blocks)-left && costs[end] < 2*room; end++ {
@@ -58,15 +70,15 @@ func (p *Plan) cutAtBlocks(n int) (ranges []Range) {
 
 // pulledShare estimates how many thousandths of n trainers pull and push a key of an additive model. All have the
 // effects and the columns of small features. A column of a large feature is in few rows, and so on few trainers.
-func (p *Plan) pulledShare(key param.Key, n int64) int64 {
+func (c additiveCutter) pulledShare(key param.Key, n int64) int64 {
 	const all, skew = 1000, 2
-	groups, column := p.Job.Model.Basis.Groups, uint32(key/param.Key(p.Width))
+	groups, column := c.basis.Groups, uint32(key/param.Key(c.outputs))
 	at := sort.Search(len(groups), func(i int) bool { return groups[i].End > column })
 	if at == len(groups) {
 		return all
 	}
-	rows, columns := max(1, p.Train.Rows), int64(groups[at].End-groups[at].First)
-	fits := all * 2 * int64(p.Keys) / (n * rangeKeys) // with this share, a range still fits into a message
+	rows, columns := max(1, c.rows), int64(groups[at].End-groups[at].First)
+	fits := all * 2 * int64(c.keys) / (n * rangeKeys) // with this share, a range still fits into a message
 	return max(all/8, fits, all*rows/(rows+skew*columns*(n-1)))
 }
 

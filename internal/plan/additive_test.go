@@ -21,7 +21,7 @@ func TestAdditiveRangesShareTraffic(t *testing.T) {
 	j.Model.Basis = b
 	p := &Plan{Job: j, Train: &Manifest{Rows: rows}, Width: 1, Keys: ids + 2*small + small*small + 1}
 	pulledBefore := func(key param.Key) float64 { return float64(min(key, ids))/4 + float64(max(key, ids)-ids) }
-	ranges, next := p.cutAtBlocks(trainers), param.Key(0)
+	ranges, next := newAdditiveCutter(p).cut(trainers), param.Key(0)
 	for _, r := range ranges {
 		share := (pulledBefore(r.Hi) - pulledBefore(r.Lo)) / pulledBefore(p.Keys)
 		if r.Lo != next || share > 1.5/trainers {

@@ -23,7 +23,7 @@ import (
 func (p *Plan) ClassWeights() []float32 {
 	m := &p.Job.Model
 	if given, _ := p.GivenClassWeights(); given != nil { // the coordinator has checked them
-		return p.withMeanOne(given)
+		return p.Train.withMeanOne(given)
 	}
 	if m.ClassWeight != job.Balanced || m.OneAgainstRest() {
 		return nil
@@ -52,7 +52,7 @@ func (p *Plan) GivenClassWeights() ([]float64, error) {
 	}
 	weights := slices.Repeat([]float64{1}, len(p.Train.Labels))
 	for _, name := range slices.Sorted(maps.Keys(given)) {
-		k := p.classNamed(name)
+		k := p.Train.classNamed(name, p.Job.Data.Label)
 		if k < 0 {
 			return nil, param.Errorf(param.Invalid, "model.class_weight: the training data has no class %q", name)
 		}
@@ -62,16 +62,16 @@ func (p *Plan) GivenClassWeights() ([]float64, error) {
 }
 
 // classNamed returns the index of a class by its name, its number or a key of data.label.map, or -1.
-// The numbers of false and true are 0 and 1.
-func (p *Plan) classNamed(name string) int {
-	labels := p.Train.Labels
+// The numbers of false and true are 0 and 1. label is data.label, and may be nil.
+func (m *Manifest) classNamed(name string, label *job.Label) int {
+	labels := m.Labels
 	if k := slices.IndexFunc(labels, func(l Label) bool { return l.Text() == name }); k >= 0 {
 		return k
 	}
 	x, err := strconv.ParseFloat(name, 64)
 	known := err == nil
-	if l := p.Job.Data.Label; !known && l != nil {
-		x, known = l.Map[name]
+	if !known && label != nil {
+		x, known = label.Map[name]
 	}
 	if known && (x == 0 || x == 1) {
 		name = strconv.FormatBool(x == 1)
@@ -81,10 +81,10 @@ func (p *Plan) classNamed(name string) int {
 	})
 }
 
-func (p *Plan) withMeanOne(given []float64) []float32 {
-	shares := sharesOf(p.Train)
-	if s := p.Train.Statistics; s != nil && len(s.Classes) == len(shares) {
-		shares = s.Shares(p.Train.LabelRows())
+func (m *Manifest) withMeanOne(given []float64) []float32 {
+	shares := sharesOf(m)
+	if s := m.Statistics; s != nil && len(s.Classes) == len(shares) {
+		shares = s.Shares(m.LabelRows())
 	}
 	mean := linalg.Dot(shares, given)
 	return buffer.Map(given, func(w float64) float32 { return float32(w / mean) })

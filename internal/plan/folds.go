@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
@@ -134,7 +135,7 @@ func (p *Plan) Members(set Set, first int64, folds []uint8) func(i int) bool {
 	if p.Train.HasFolds() {
 		heldOut = func(i int) bool { return folds[i] == FoldHeldOut }
 		training = func(i int) bool { return folds[i] < FoldHeldOut }
-		validates = func(i int) bool { return int(folds[i]) == p.trialFold() }
+		validates = func(i int) bool { return int(folds[i]) == trialFold(&p.Job.Run) }
 	}
 	switch set {
 	case SetHoldout:
@@ -178,8 +179,8 @@ func (p *Plan) TrainingParts(dst []uint8, rows *batch.CSR, first int, withParts 
 }
 
 // trialFold returns the fold that a trial is scored on under data.split, or 0 if the job is no trial.
-func (p *Plan) trialFold() int {
-	if v := p.Job.Run.Validation; v != nil {
+func trialFold(r *job.Run) int {
+	if v := r.Validation; v != nil {
 		return v.Fold + 1
 	}
 	return 0

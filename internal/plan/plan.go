@@ -58,7 +58,7 @@ func newPlan(j *job.Job, train *Manifest, data *dataHash, kept []int64) *Plan {
 	m := &j.Model
 	p.Layout = m.Layout(train.Columns, max(1, len(train.Labels)), p.Layers)
 	p.Width = p.Layout.Width
-	if !j.Method().RawRows && !j.HasRawUnits() {
+	if !j.Method().RawRows && !j.Run.HasRawUnits() {
 		p.Scaling = scaling.New(j, train.Statistics, scaling.ShapeOf(p.Layout, train.Fields, m.FM), train.LabelRows())
 	}
 	p.Whole = p.Layers.whole(m)
@@ -93,10 +93,10 @@ func (p *Plan) TrainRowsOf(id param.ShardID) int64 { return p.kept[id] }
 
 func (p *Plan) keptRows(s Shard) int64 {
 	if e := p.Train.Expansion; e != nil {
-		return rowsWithout(e.FoldCounts, s.ID, p.trialFold())
+		return rowsWithout(e.FoldCounts, s.ID, trialFold(&p.Job.Run))
 	}
 	if f := p.Train.Folds; f != nil {
-		return rowsWithout(f.Counts, s.ID, p.trialFold())
+		return rowsWithout(f.Counts, s.ID, trialFold(&p.Job.Run))
 	}
 	if p.Job.Data.Holdout <= 0 && p.Job.Run.Validation == nil && len(p.Train.BadIn(s.FirstRow, s.Rows)) == 0 {
 		return s.Rows
@@ -122,7 +122,7 @@ func (p *Plan) Trains(row int64) bool {
 func (p *Plan) perEpoch() param.Round {
 	if method := p.Job.Method(); method.FullBatch() {
 		rounds := max(method.Rounds, p.Job.Run.Rounds)
-		if method.ChunkKeys > 0 && !p.Job.HasUndividedPasses() {
+		if method.ChunkKeys > 0 && !p.Job.Run.HasUndividedPasses() {
 			rounds = max(rounds, (int(p.Bias())+method.ChunkKeys-1)/method.ChunkKeys)
 		}
 		return param.Round(rounds)
@@ -150,14 +150,14 @@ func (p *Plan) Position(r param.Round) (epoch int, step int64) {
 // dataset better, and every trainer can afford to parse all of it.
 const redealtRows = 1 << 16
 
-func (p *Plan) redeals() bool { return p.Train.Rows <= redealtRows }
+func (m *Manifest) redeals() bool { return m.Rows <= redealtRows }
 
 // shardsOf returns a worker's data shards in the order of an epoch. The workers take turns at the shards of a random
 // permutation. Unless the data is small (see redealtRows), a worker keeps its shards from the first epoch and only
 // reorders them, so that its trainer fetches, parses and caches no other rows.
 func (p *Plan) shardsOf(epoch int, w param.Worker) (own []param.ShardID) {
 	var order []param.ShardID
-	redealt := p.redeals()
+	redealt := p.Train.redeals()
 	if redealt {
 		order = p.permutation(epoch)
 	} else {
@@ -177,7 +177,7 @@ func (p *Plan) shardsOf(epoch int, w param.Worker) (own []param.ShardID) {
 func (p *Plan) consecutiveOrder() []param.ShardID {
 	order, workers := make([]param.ShardID, len(p.Train.Shards)), p.Job.Run.Workers
 	for w := range workers {
-		first, end := p.consecutiveRun(w, workers)
+		first, end := consecutiveRun(w, workers, len(p.kept))
 		own := buffer.Sequence[int](end - first)
 		shuffle(newGenerator(p.Job.Run.Seed, forShards, 0, uint64(w)), own)
 		for turn, i := range own {
@@ -188,8 +188,8 @@ func (p *Plan) consecutiveOrder() []param.ShardID {
 }
 
 // consecutiveRun returns the bounds of a worker's shards under job.ResolvedRun.Consecutive.
-func (p *Plan) consecutiveRun(w, workers int) (first, end int) {
-	each, more := len(p.kept)/workers, len(p.kept)%workers
+func consecutiveRun(w, workers, shards int) (first, end int) {
+	each, more := shards/workers, shards%workers
 	return w*each + min(w, more), (w+1)*each + min(w+1, more)
 }
 
@@ -199,7 +199,7 @@ func (p *Plan) HasEvenRuns(workers int) bool {
 	const leastShare = 0.9
 	rows := make([]int64, workers)
 	for w := range rows {
-		first, end := p.consecutiveRun(w, workers)
+		first, end := consecutiveRun(w, workers, len(p.kept))
 		rows[w] = linalg.Sum(p.kept[first:end])
 	}
 	return float64(slices.Min(rows)) >= leastShare*float64(slices.Max(rows))

@@ -93,7 +93,7 @@ func (p *Plan) Part(rows *batch.CSR, i int) int {
 		return randomPart(partsSeed(p.Job.Run.Seed), rows.FirstRow+int64(i))
 	}
 	fold := int(rows.Folds[i])
-	if trial := p.trialFold(); 0 < trial && trial < fold {
+	if trial := trialFold(&p.Job.Run); 0 < trial && trial < fold {
 		return fold - 1
 	}
 	return fold

@@ -28,7 +28,7 @@ func (p *Plan) RangesFor(w param.Worker) []param.RangeID {
 func (p *Plan) cutKeys() []Range {
 	n, method := p.Job.Run.Ranges, p.Job.Method()
 	if p.Job.Model.About().RunsCode {
-		return p.cutSections(n)
+		return newSectionLoads(p.Job.Model.Module, p.Job.Run.Batch).cut(n)
 	}
 	if method.Dense { // a contribution has two numbers per key, and a range's part must fit into one message
 		n = max(n, p.leastRanges(p.Keys, 2))
@@ -38,10 +38,10 @@ func (p *Plan) cutKeys() []Range {
 	switch {
 	case p.Job.Run.Solver != nil && p.Job.Run.Solver.Exact:
 		return cut(p.Keys, 1, 1, Range{Width: 1, Dense: true})
-	case p.Job.FollowsPath():
+	case p.Job.Run.FollowsPath():
 		return cut(p.Keys, n, uint64(p.Job.Run.Solver.Path.BlockKeys()), Range{Width: 1, Dense: true})
 	case method.HasTerms:
-		return p.cutAtBlocks(n)
+		return newAdditiveCutter(p).cut(n)
 	case method.FullBatch():
 		return cut(p.Keys, n, method.Alignment(p.Width), Range{Width: 1, Dense: method.Dense})
 	case p.Layers.ClipsSums(p.Job):
@@ -117,7 +117,7 @@ func (p *Plan) cutColumns(end param.Key, n int) []Range {
 // BatchKeys estimates how many keys a worker of a mini-batch method pulls in a round.
 func (p *Plan) BatchKeys() float64 {
 	if p.Job.Model.About().RunsCode {
-		return p.sectionTraffic()
+		return newSectionLoads(p.Job.Model.Module, p.Job.Run.Batch).traffic()
 	}
 	if p.Whole {
 		return float64(p.Keys)

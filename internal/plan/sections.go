@@ -22,15 +22,18 @@ type sectionLoad struct {
 	ranges  int // into how many it is cut
 }
 
-// sectionLoads returns the sections that have keys, each with the fewest ranges that its size allows.
-func (p *Plan) sectionLoads() (loads []sectionLoad) {
-	module := p.Job.Model.Module
+// sectionLoads are the sections of a user's model that have keys, in the order of their keys.
+type sectionLoads []sectionLoad
+
+// newSectionLoads returns the sections that have keys, each with the fewest ranges that its size allows.
+// batch is run.batch.
+func newSectionLoads(module *usermodel.Module, batch int) (loads sectionLoads) {
 	lookups := map[string]float64{} // of a batch, by the tensor of a table
 	for _, t := range module.Tables {
 		dictionary := module.DictionaryOf(t.Name)
 		for i := 0; dictionary >= 0 && i < len(module.Encoding.Inputs); i++ {
 			if in := &module.Encoding.Inputs[i]; in.Type == usermodel.ID && in.Dictionary == dictionary {
-				lookups[t.TensorName()] += float64(in.Elements() * p.Job.Run.Batch)
+				lookups[t.TensorName()] += float64(in.Elements() * batch)
 			}
 		}
 	}
@@ -58,13 +61,13 @@ func (p *Plan) sectionLoads() (loads []sectionLoad) {
 // width returns the keys that go together: those of a table's row, or one.
 func (l *sectionLoad) width() int { return max(1, l.Width) }
 
-// cutSections divides the keys of a user's model into ranges, of which none spans two sections. n is usually the number of
+// cut divides the keys of a user's model into ranges, of which none spans two sections. n is usually the number of
 // servers, to which consecutive ranges are dealt out. So a section is cut into a multiple of n ranges, which gives every
 // server the same share of the tables' memory and of the dense traffic. Only a small section with little traffic gets
 // fewer, since every range costs two messages for each worker and round.
-func (p *Plan) cutSections(n int) (ranges []Range) {
+func (loads sectionLoads) cut(n int) (ranges []Range) {
 	const leastTraffic = 1 << 11 // the keys that are worth a message
-	loads, mostTraffic := p.sectionLoads(), 0.0
+	mostTraffic := 0.0
 	for _, l := range loads {
 		mostTraffic = max(mostTraffic, l.traffic)
 	}
@@ -141,9 +144,9 @@ func (p *Plan) UntrainedRanges() (ids []param.RangeID) {
 	return ids
 }
 
-// sectionTraffic is BatchKeys for a user's model.
-func (p *Plan) sectionTraffic() (keys float64) {
-	for _, l := range p.sectionLoads() {
+// traffic is Plan.BatchKeys for a user's model.
+func (loads sectionLoads) traffic() (keys float64) {
+	for _, l := range loads {
 		keys += l.traffic
 	}
 	return keys

@@ -41,37 +41,47 @@ func (p *Plan) SearchRows() int64 {
 	return p.TrainRows
 }
 
+// Reuse decides what a job takes from the model at model.start_from: its settings, its parameters, both or nothing.
+type Reuse struct {
+	job        *job.Job
+	train      *Manifest
+	searchRows int64 // as Plan.SearchRows returns them
+}
+
+// Reuse returns the decisions about the model at model.start_from.
+func (p *Plan) Reuse() Reuse { return Reuse{job: p.Job, train: p.Train, searchRows: p.SearchRows()} }
+
 // WhyFromScratch says why the job takes nothing from an earlier model, or returns "" if that model suits it.
-func (p *Plan) WhyFromScratch() string {
-	s, classes := p.Job.StartingPoint, ""
-	if p.Job.Model.RowLoss().Labels.AreClasses() {
-		classes = ClassesHash(p.Train.LabelValues(), p.Train.LabelNames())
+func (r Reuse) WhyFromScratch() string {
+	s, classes := r.job.StartingPoint, ""
+	if r.job.Model.RowLoss().Labels.AreClasses() {
+		classes = ClassesHash(r.train.LabelValues(), r.train.LabelNames())
 	}
 	switch {
 	case s == nil:
 		return "the submitting command has not looked for the earlier model"
 	case s.Unusable != "":
 		return s.Unusable
-	case s.Inputs != p.Train.Inputs:
+	case s.Inputs != r.train.Inputs:
 		return "the features are made of other columns than those of the earlier model"
 	case s.Classes != classes:
 		return "the earlier model has other classes"
 	// The linear baseline of a network or an fm has no model.loss, and the job that it stands in for was compared.
-	case s.Loss != p.Job.Model.Loss && p.Job.Model.Loss != "":
+	case s.Loss != r.job.Model.Loss && r.job.Model.Loss != "":
 		return "the earlier model has another loss"
 	}
 	return ""
 }
 
 // WhySearch says why the job does not take the settings of an earlier search, or returns "" if it does.
-func (p *Plan) WhySearch() string {
-	if why := p.WhyFromScratch(); why != "" {
+func (r Reuse) WhySearch() string {
+	if why := r.WhyFromScratch(); why != "" {
 		return why
 	}
-	switch s, rows := p.Job.StartingPoint.Searched, p.SearchRows(); {
+	switch s, rows := r.job.StartingPoint.Searched, r.searchRows; {
 	case s == nil:
-		return p.Job.StartingPoint.NoSearch
-	case p.Train.Statistics != nil && p.Train.Statistics.Drifts:
+		return r.job.StartingPoint.NoSearch
+	case r.train.Statistics != nil && r.train.Statistics.Drifts:
 		// On flight delays, the best model.l2 then varies by five orders of magnitude within a month.
 		return "the labels drift over time, so validation on the latest rows has another result every day"
 	case s.Runs > MaxReuses:
@@ -83,26 +93,26 @@ func (p *Plan) WhySearch() string {
 }
 
 // Searched returns the settings that the job takes in place of searching for them, or nil.
-func (p *Plan) Searched() *job.Searched {
-	if p.WhySearch() != "" {
+func (r Reuse) Searched() *job.Searched {
+	if r.WhySearch() != "" {
 		return nil
 	}
-	return p.Job.StartingPoint.Searched
+	return r.job.StartingPoint.Searched
 }
 
 // WhyNotParameters says why a completed job does not start at the earlier parameters, or returns "" if it does.
 //
 // The earlier model has usually trained on most of the job's rows. So only a fit that runs to an optimum may start
 // there, and only if no row judges it: the earlier fit leaves a trace even after many passes.
-func (p *Plan) WhyNotParameters() string {
-	if why := p.WhyFromScratch(); why != "" {
+func (r Reuse) WhyNotParameters() string {
+	if why := r.WhyFromScratch(); why != "" {
 		return why
 	}
-	j := p.Job
-	switch use := j.StartUse(); {
+	j := r.job
+	switch use := j.StartingPoint.Use(); {
 	case use == "":
 		return "this kind of model is always trained from its usual start"
-	case j.Data.Holdout > 0 && !p.holdsOutLaterRows():
+	case j.Data.Holdout > 0 && !r.holdsOutLaterRows():
 		return "the earlier model may have trained on the held-out rows"
 	case j.Run.Stop != nil:
 		return "run.stop chooses the epochs by validation"
@@ -112,7 +122,7 @@ func (p *Plan) WhyNotParameters() string {
 		}
 		return ""
 	case use == job.InSearch || j.Method().HasTerms:
-		if found := p.Train.Additive; found == nil || !found.FromEarlier {
+		if found := r.train.Additive; found == nil || !found.FromEarlier {
 			return "the fit to the sample of the rows takes their place"
 		}
 		return ""
@@ -123,7 +133,7 @@ func (p *Plan) WhyNotParameters() string {
 // whyNotLinear is WhyNotParameters for a linear model.
 func whyNotLinear(j *job.Job) string {
 	switch {
-	case !j.HasConvexSolver():
+	case j.Method().Name != "newton" && j.Method().Name != "quasi_newton":
 		return "only newton and quasi_newton reach the same optimum from any start"
 	case j.Run.Parts > 0 || j.Run.Solver.Criterion:
 		return "the search for model.l2 must not see them"
@@ -135,23 +145,23 @@ func whyNotLinear(j *job.Job) string {
 }
 
 // MayStartAtEarlier reports whether the rows allow the job to start at the earlier parameters.
-func (p *Plan) MayStartAtEarlier() bool {
-	return p.WhyFromScratch() == "" && (p.Job.Data.Holdout == 0 || p.holdsOutLaterRows())
+func (r Reuse) MayStartAtEarlier() bool {
+	return r.WhyFromScratch() == "" && (r.job.Data.Holdout == 0 || r.holdsOutLaterRows())
 }
 
 // ServersReadEarlier reports whether the servers of a completed job read the model at model.start_from.
-func (p *Plan) ServersReadEarlier() bool {
-	j := p.Job
-	return j.StartUse() == job.OnServers && p.WhyFromScratch() == "" &&
-		(j.AlignsVectors() || p.WhyNotParameters() == "")
+func (r Reuse) ServersReadEarlier() bool {
+	j := r.job
+	return j.StartingPoint.Use() == job.OnServers && r.WhyFromScratch() == "" &&
+		(j.AlignsVectors() || r.WhyNotParameters() == "")
 }
 
 // holdsOutLaterRows reports whether all held-out rows are later than those that the earlier model has trained on.
-func (p *Plan) holdsOutLaterRows() bool {
-	folds := p.Train.Folds
+func (r Reuse) holdsOutLaterRows() bool {
+	folds := r.train.Folds
 	if folds == nil || !folds.ByTime() {
 		return false
 	}
-	isLater, _ := folds.HoldsOutAfter(p.Job.StartingPoint.TrainedTo)
+	isLater, _ := folds.HoldsOutAfter(r.job.StartingPoint.TrainedTo)
 	return isLater
 }

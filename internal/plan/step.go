@@ -57,7 +57,7 @@ func (p *Plan) NextStep(segment, rows int64, first int, learned int64, round par
 	} else if p.Job.TakesLocalSteps() {
 		batch = min(batch, max(minStreamBatch, learned/workers/batchGrowth))
 	}
-	size := p.segmentShardRows(rows)
+	size := segmentShardRows(rows, p.Job.Run.Workers)
 	left := (rows+size-1)/size - int64(first)
 	each := (min(max(learned/growth, minStepRows), most) + size*workers - 1) / (size * workers)
 	shards := max(1, each) * workers
@@ -68,9 +68,9 @@ func (p *Plan) NextStep(segment, rows int64, first int, learned int64, round par
 }
 
 // segmentShardRows returns the size of the shards of a segment with so many rows.
-func (p *Plan) segmentShardRows(rows int64) int64 {
+func segmentShardRows(rows int64, workers int) int64 {
 	size := int64(16)
-	for size < 1024 && size*32*int64(p.Job.Run.Workers) <= rows {
+	for size < 1024 && size*32*int64(workers) <= rows {
 		size *= 2
 	}
 	return size
@@ -79,7 +79,7 @@ func (p *Plan) segmentShardRows(rows int64) int64 {
 // ForStep returns the plan of a step, which is one epoch from the round s.Round on, and where each of its shards
 // is in the segment. A step without rows has one empty round, so that no two steps end at the same version.
 func (p *Plan) ForStep(s Step) (*Plan, []Shard) {
-	size := p.segmentShardRows(s.Rows)
+	size := segmentShardRows(s.Rows, p.Job.Run.Workers)
 	all := make([]Shard, (s.Rows+size-1)/size)
 	for i := range all {
 		all[i] = Shard{FirstRow: int64(i) * size, Rows: min(size, s.Rows-int64(i)*size)}

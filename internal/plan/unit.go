@@ -115,12 +115,12 @@ const (
 // evaluatesByWorker reports whether each unit of a set's evaluation has shards of one worker, whose trainer has
 // parsed them already. Otherwise units have consecutive shards.
 func (p *Plan) evaluatesByWorker(set Set) bool {
-	return p.RowsOf(set) != SetTest && !p.redeals() || p.hasWorkerUnits() || p.Job.Model.About().RunsCode
+	return p.RowsOf(set) != SetTest && !p.Train.redeals() || hasWorkerUnits(&p.Job.Model) || p.Job.Model.About().RunsCode
 }
 
 // hasWorkerUnits reports whether a set has one unit for each worker, since workers own users or groups and not shards.
-func (p *Plan) hasWorkerUnits() bool {
-	return p.Job.Model.About().PartsOnWorkers || p.Job.Model.RowLoss().Ranks
+func hasWorkerUnits(m *job.Model) bool {
+	return m.About().PartsOnWorkers || m.RowLoss().Ranks
 }
 
 // EvaluationUnits returns the number of units in which a set is evaluated. m is the manifest of its data.
@@ -132,7 +132,7 @@ func (p *Plan) EvaluationUnits(set Set, m *Manifest) int {
 		return p.batchUnits(set, m)
 	}
 	workers := p.Job.Run.Workers
-	if p.hasWorkerUnits() {
+	if hasWorkerUnits(&p.Job.Model) {
 		return workers
 	}
 	if p.Job.Method().FullBatch() {

@@ -55,7 +55,7 @@ func factorLoss(j *job.Job, train *plan.Manifest) (loss, why string) {
 	switch {
 	// Gibbs sampling has no softmax, so it gets the logistic loss, and the check of the labels later rejects more than
 	// two classes.
-	case classes && (n <= 2 && !train.MoreLabels || j.Samples()):
+	case classes && (n <= 2 && !train.MoreLabels || j.Optimizer.Samples()):
 		return "logistic", "the labels are two classes"
 	case classes:
 		return "softmax", fmt.Sprintf("the labels are %d classes", n)
@@ -142,7 +142,7 @@ func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 		return j, nil
 	case p.Job.Auto.Given:
 		return j, miniBatch(j, p, x)
-	case j.Stagewise():
+	case j.Optimizer.Stagewise():
 		return stagewise(j, p), nil
 	case rows > mostSampled, x.TrainRows >= largeRows && x.PassWork() > mostPairWork:
 		return fewPasses(j, p, fmt.Sprintf("%d rows are too many for hundreds of passes", rows))

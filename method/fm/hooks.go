@@ -41,7 +41,7 @@ func (Hooks) Check(p *plan.Plan) error {
 
 // Init draws the factors, and leaves the weights and the bias 0. With stagewise all parameters start at 0.
 func (Hooks) Init(j *job.Job, _ plan.Layers, penalized param.Key) func(values []float32, lo param.Key) {
-	if j.Stagewise() {
+	if j.Optimizer.Stagewise() {
 		return nil
 	}
 	width, weights := j.Model.FactorWidth()

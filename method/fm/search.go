@@ -87,7 +87,7 @@ func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 
 // choose returns the final job, which trains on all rows. The result is meaningful only if no trial is pending.
 func (s *factorSearch) choose() (*job.Job, []choice.Decision) {
-	if searched := s.plan.Searched(); searched != nil && searched.Linear {
+	if searched := s.plan.Reuse().Searched(); searched != nil && searched.Linear {
 		j, more := linearTwin(s.plan, nil)
 		return j, append([]choice.Decision{choice.Reuse("model", "linear", searched)}, more...)
 	}

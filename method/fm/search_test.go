@@ -30,7 +30,7 @@ func TestNeedsTrials(t *testing.T) {
 		"a warm start": completed(t, clicks(), "model.init=earlier"),
 		"asked for":    completed(t, clicks(), "optimizer.kind=stagewise"),
 	} {
-		if j.Search != nil || !j.Stagewise() {
+		if j.Search != nil || !j.Optimizer.Stagewise() {
 			t.Errorf("%s: %s, search %v", name, j.Optimizer.Kind, j.Search)
 		}
 	}

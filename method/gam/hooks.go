@@ -29,7 +29,7 @@ func (Hooks) Prepare(ctx context.Context, s *choice.Sample, found *plan.SampleSt
 		}
 	}
 	own := &Sample{Plan: p, Rows: sample.Rows, Spans: s.Transform.Spans(), Raw: sample.Raw}
-	if searched := p.Searched(); searched != nil {
+	if searched := p.Reuse().Searched(); searched != nil {
 		found.Additive, err = repeatSearch(ctx, own, s, searched)
 		return err
 	}

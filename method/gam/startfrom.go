@@ -68,7 +68,7 @@ func repeatSearch(ctx context.Context, s *Sample, drawn *choice.Sample,
 	found := c.result()
 	found.Summary = fmt.Sprintf("%d curves and %d pairs, with penalties %s", len(f.lines), len(f.pairs()), source)
 	// The fit to the sample is the better start if that has all rows. A forecast builds on the weights of that fit.
-	if s.Plan.MayStartAtEarlier() && int64(s.Rows.Rows()) < s.Plan.TrainRows && len(p.times) == 0 {
+	if s.Plan.Reuse().MayStartAtEarlier() && int64(s.Rows.Rows()) < s.Plan.TrainRows && len(p.times) == 0 {
 		e.startAt(found, f, s.Plan.Job)
 	}
 	return found, nil
@@ -87,7 +87,7 @@ func openPrevious(s *choice.Sample) (*previous, error) {
 		return nil, err
 	}
 	defer end()
-	m, err := warmstart.OpenPinned(dir, s.Job.Model.StartFrom, s.Job.StartSHA256())
+	m, err := warmstart.OpenPinned(dir, s.Job.Model.StartFrom, s.Job.StartingPoint.SHA256())
 	if err != nil {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ const recordedKeys = 1 << 20
 // also need the mean of each column, and the singular values of an update include the rows of the earlier model.
 func (m *Model) RecordsFit(p *plan.Plan) bool {
 	j := p.Job
-	return p.Keys >= recordedKeys && !j.Model.Center && j.Model.Init == "" && p.Scaling == nil && j.WeightsSVD()
+	return p.Keys >= recordedKeys && !j.Model.Center && j.Model.Init == "" && p.Scaling == nil && j.Run.WeightsSVD()
 }
 
 // AddUnfitted adds rows of which nothing is explained.

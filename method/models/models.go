@@ -80,7 +80,7 @@ type Settings struct {
 	Units   objective.Units // of a custom loss
 	// MaxGradient clips the gradient of each row; 0 for no bound.
 	MaxGradient float64
-	// RoughTopics is job.Job.HasRoughTopics of a saved model.
+	// RoughTopics is job.Run.HasRoughTopics of a saved model.
 	RoughTopics bool
 	// Rule is nil if the model takes no local steps.
 	Rule Rule

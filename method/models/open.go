@@ -44,7 +44,7 @@ func Open(stored *artifact.Model, j *job.Job) (_ trainer.Model, err error) {
 		return nil, param.Errorf(param.Corrupt, "%s: the curves and pairs of the model's job do not match its tensors: copy the model again", stored.Dir())
 	}
 	s := Settings{Model: j.Model, Offset: j.Data.Offset != nil, Columns: stored.Columns, Layers: stored.Sizes().Layers, Labels: stored.Labels, Clip: stored.Clip,
-		RoughTopics: j.HasRoughTopics()}
+		RoughTopics: j.Run.HasRoughTopics()}
 	s.Model.Topics, s.Model.Center = stored.Sizes().Components, stored.Sizes().Centered
 	if j.Model.Dim > 0 {
 		if s.Fields, err = stored.Fields(); err != nil {

@@ -37,7 +37,7 @@ func (Hooks) Offer(earlier *warmstart.EarlierJob, j *job.Job) (o warmstart.Offer
 
 // reuse returns the final job if an earlier search has found all that this one would. decisions are those of setSteps.
 func (s *networkSearch) reuse(p *plan.Plan, decisions []choice.Decision) (step choice.SearchStep, ok bool) {
-	searched := p.Searched()
+	searched := p.Reuse().Searched()
 	switch {
 	case searched == nil:
 		return step, false

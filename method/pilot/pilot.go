@@ -67,7 +67,7 @@ func needed(j *job.Job, s *choice.Sample) bool {
 	switch {
 	case !k.Supervised() || k.Gradients || !k.IsConvex() && j.Method().FullBatch():
 		return false
-	case j.IsStream() || m.Init != "" || j.Search != nil || j.Run.Validation != nil || j.HasRawUnits():
+	case j.IsStream() || m.Init != "" || j.Search != nil || j.Run.Validation != nil || j.Run.HasRawUnits():
 		return false
 	case j.Method().Unscaled: // a method for inference, which needs exactly the objective that the job states
 		return false

@@ -34,7 +34,7 @@ func (w *jobRanges) startFromEarlier(m *parleyv1.Create, seed *plan.EarlierSeed,
 		return err
 	}
 	defer end()
-	earlier, err := warmstart.OpenPinned(dir, j.Model.StartFrom, j.StartSHA256())
+	earlier, err := warmstart.OpenPinned(dir, j.Model.StartFrom, j.StartingPoint.SHA256())
 	if err != nil {
 		return err
 	}

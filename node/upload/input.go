@@ -36,7 +36,7 @@ func inputsOf(j *job.Job, models []*artifact.Model) (all []input, err error) {
 		path := artifact.VersionPath(j.Output, current.Version)
 		all = append(all, input{job.CurrentVersionKey, trainer, datashard.Source{Path: path}, true})
 	}
-	if use := j.StartUse(); use != "" {
+	if use := j.StartingPoint.Use(); use != "" {
 		role := server
 		if use == job.InSearch {
 			role = trainer

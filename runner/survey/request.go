@@ -163,7 +163,7 @@ func (d *jobDraft) followGiven() {
 	classes := d.task == Classification || d.given.Data.Read[c.Name] == "category" ||
 		d.given.Model.ClassWeight != "" && c.Type == Integer
 	// An exposure, an offset and Gibbs sampling need a model with one output.
-	if !classes && d.task == "" && d.exposure == nil && d.given.Data.Offset == nil && !d.given.Samples() {
+	if !classes && d.task == "" && d.exposure == nil && d.given.Data.Offset == nil && !d.given.Optimizer.Samples() {
 		classes, d.doubt = d.guessClasses()
 	}
 	switch {

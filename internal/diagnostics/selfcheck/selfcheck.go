@@ -115,7 +115,7 @@ func warning(code, format string, args ...any) *param.Warning {
 func notConverged(r *Result, train *metric.Summary) *param.Warning {
 	j, n := r.Plan.Job, len(r.Losses)
 	advice := "raise run.epochs"
-	if j.EpochsSelectOptimizer() {
+	if !j.Additive() { // run.epochs without optimizer.kind may select adagrad
 		advice += ", with optimizer.kind set to " + j.Optimizer.Kind
 	}
 	switch ill := illConditioned(r); {
@@ -322,7 +322,7 @@ func wrongCoverage(r *Result, s *metric.Summary) *param.Warning {
 func savedWorse(r *Result, train *metric.Summary) *param.Warning {
 	null, ok := nullOf(r.Plan, plan.SetTrain, train)
 	// Weighted jobs under the oldest training rules logged losses that are not means.
-	if !ok || len(r.Losses) == 0 || r.Plan.Job.HasRawUnits() && r.Plan.Job.Data.Weight != nil {
+	if !ok || len(r.Losses) == 0 || r.Plan.Job.Run.HasRawUnits() && r.Plan.Job.Data.Weight != nil {
 		return nil
 	}
 	if r.Plan.Job.Method().Validates { // the saved model is that of an earlier epoch

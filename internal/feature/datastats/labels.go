@@ -20,7 +20,7 @@ import (
 func SpecFor(j *job.Job) feature.Spec {
 	s := SpecOf(&j.Data)
 	s.Target, s.Inference, s.Trees = targetOf(j), j.Model.Inference, j.Model.About().OrderOnly
-	s.FitsTrainingRows = !j.FitsHeldOutRows()
+	s.FitsTrainingRows = !j.Run.FitsHeldOutRows()
 	s.Decomposition = feature.DecompositionOf(j)
 	s.Binary = j.NeedsTwoClasses()
 	if s.Module = moduleOf(j); s.Module != nil {
@@ -31,7 +31,7 @@ func SpecFor(j *job.Job) feature.Spec {
 
 func targetOf(j *job.Job) feature.LabelUse {
 	switch labels := j.Model.RowLoss().Labels; {
-	case j.RoundsLabels() || labels == objective.Ignored:
+	case j.Run.RoundsLabels() || labels == objective.Ignored:
 		return feature.NoTarget
 	case j.AutoLoss == job.AnyLoss:
 		return feature.ForAny

@@ -135,7 +135,7 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 		return j, x.miniBatch(j, p)
 	}
 	fullBatch := j.Method().FullBatch() // other keys of the job have selected such an optimizer, with its defaults
-	solver, named := x.solver(float64(p.Keys), open.L2), j.NamesPath()
+	solver, named := x.solver(float64(p.Keys), open.L2), j.Optimizer.NamesPath()
 	if named {
 		solver = x.solver(math.Inf(1), open.L2)
 	}

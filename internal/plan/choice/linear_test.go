@@ -17,7 +17,7 @@ func method(j *job.Job) string {
 		return fmt.Sprintf("%s, %d epochs, %d workers, batch %d, l2 %g", j.Optimizer.Kind, j.Run.Epochs, j.Run.Workers, j.Run.Batch, j.Model.L2)
 	}
 	text := map[bool]string{true: "exact", false: "iterative"}[s.Exact]
-	if j.FollowsPath() {
+	if j.Run.FollowsPath() {
 		text = j.Optimizer.Kind
 		if s.Path.Tolerance > 0 {
 			text += fmt.Sprintf(" to %g in %d epochs", s.Path.Tolerance, j.Run.Epochs)
@@ -75,7 +75,7 @@ func TestLinear(t *testing.T) {
 		if got := method(chosen); got != c.want || chosen.Validate() != nil {
 			t.Errorf("%+v: %s (%v)", c, got, chosen.Validate())
 		}
-		if chosen.NamesPath() {
+		if chosen.Optimizer.NamesPath() {
 			named, err := job.Parse("a.yaml", []byte("{data: a.svm, model: logistic, optimizer: quasi_newton, output: out}"), strings.Fields(c.keys))
 			if err != nil {
 				t.Fatal(err)

@@ -21,7 +21,7 @@ func ScaledL2(s *job.Searched, p *plan.Plan) float64 {
 // reusePenalty replaces the search for model.l2 that j is set up for by the result of an earlier search, if there is
 // one.
 func (x *Problem) reusePenalty(j *job.Job, p *plan.Plan) []Decision {
-	searched, solver := p.Searched(), j.Run.Solver
+	searched, solver := p.Reuse().Searched(), j.Run.Solver
 	if searched == nil || searched.L2 == 0 || !p.Job.Auto.L2 {
 		return nil
 	}
@@ -50,11 +50,11 @@ func StartFrom(p *plan.Plan) []Decision {
 	if p.Job.Model.StartFrom == "" {
 		return nil
 	}
-	if why := p.WhyFromScratch(); why != "" {
+	if why := p.Reuse().WhyFromScratch(); why != "" {
 		return []Decision{{key, "from scratch", why}}
 	}
-	whySearch, whyNot := p.WhySearch(), p.WhyNotParameters()
-	taken, why := "settings and parameters", fmt.Sprintf("the earlier model is %.12s", p.Job.StartSHA256())
+	whySearch, whyNot := p.Reuse().WhySearch(), p.Reuse().WhyNotParameters()
+	taken, why := "settings and parameters", fmt.Sprintf("the earlier model is %.12s", p.Job.StartingPoint.SHA256())
 	switch {
 	case whySearch != "" && whyNot != "":
 		taken = "nothing"

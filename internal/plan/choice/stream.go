@@ -42,7 +42,7 @@ func stream(p *plan.Plan) (*job.Job, []Decision) {
 // streamSteps chooses the unset batch size and beta of a stream where a round is a single gradient step. A warm start
 // keeps its few, small steps, which do not overwrite the initial weights.
 func streamSteps(j *job.Job) (all []Decision) {
-	if j.HasFixedDefaults() || j.Model.Init != "" {
+	if j.Run.HasFixedDefaults() || j.Model.Init != "" {
 		return nil
 	}
 	if j.Auto.Batch {

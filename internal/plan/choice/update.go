@@ -28,7 +28,7 @@ func updatesWithPenalty(j *job.Job, p *plan.Plan) bool {
 func (x *Problem) penalizedUpdate(j *job.Job, p *plan.Plan) []Decision {
 	own := j.Model.L2
 	epochs := j.Run.Epochs
-	named := j.NamesPath()
+	named := j.Optimizer.NamesPath()
 	j.Optimizer = job.Optimizer{Kind: "quasi_newton", Rate: 1}
 	j.Run.Solver = x.solver(math.Inf(1), true)
 	x.converge(j)

@@ -131,7 +131,7 @@ func Ranges(hooks kind.Hooks, p *plan.Plan, servers, cores int) int {
 		servers = (max(1, j.Run.Ranges-1)+servers-1)/servers*servers + 1
 	}
 	least := 0
-	if j.FollowsPath() {
+	if j.Run.FollowsPath() {
 		keys, _ := p.UsedKeys()
 		least = int(1 + keys/messageKeys)
 	} else if n := len(p.Ranges); j.Method().FullBatch() && j.Model.About().InParts && n > j.Run.Ranges && servers > 0 {

@@ -47,7 +47,7 @@ func New(name string, spec []byte, report *artifact.Report) (*Run, error) {
 	flatten(r.Settings, "", settings)
 	delete(r.Settings, "data.earlier") // long, and model.init_sha256 stands for it
 	var j job.Job
-	r.standardized = json.Unmarshal(spec, &j) == nil && !j.HasRawUnits() && !j.Model.RawPenalty && !j.Method().RawRows
+	r.standardized = json.Unmarshal(spec, &j) == nil && !j.Run.HasRawUnits() && !j.Model.RawPenalty && !j.Method().RawRows
 	if report != nil {
 		// The job file has only placeholders for these keys, and the reports of earlier releases lack some of the values.
 		for _, key := range j.Model.AutoKeys {

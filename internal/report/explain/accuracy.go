@@ -19,7 +19,7 @@ func AccuracyWarning(m *artifact.Model, topics []Topic) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if j.Data.Weight != nil && !j.WeightsSVD() {
+	if j.Data.Weight != nil && !j.Run.WeightsSVD() {
 		return "the release that trained this model ignored data.weight: train it again", nil
 	}
 	file, err := m.Params()

@@ -140,7 +140,7 @@ func setExplained(topics []Topic, m *artifact.Model) error {
 	if err != nil {
 		return err
 	}
-	if j.Data.Weight != nil && !j.WeightsSVD() { // the solver ignored the weights, and took rows of weight 0 for zeros
+	if j.Data.Weight != nil && !j.Run.WeightsSVD() { // the solver ignored the weights, and took rows of weight 0 for zeros
 		return nil
 	}
 	squares := buffer.Map(topics, func(t Topic) float64 { return float64(t.SingularValue) * float64(t.SingularValue) })

@@ -42,7 +42,7 @@ func (Hooks) Offer(earlier *warmstart.EarlierJob, j *job.Job) warmstart.Offer {
 
 // reusedOutcome returns the outcome of an earlier search, or nil unless that has all settings that the job leaves out.
 func reusedOutcome(p *plan.Plan, given settings) *outcome {
-	s := p.Searched()
+	s := p.Reuse().Searched()
 	if s == nil {
 		return nil
 	}

@@ -41,7 +41,7 @@ func (Hooks) Offer(earlier *warmstart.EarlierJob, j *job.Job) (o warmstart.Offer
 
 // reusedTrees returns the earlier search from which a job takes its number of trees, or nil.
 func reusedTrees(p *plan.Plan) *job.Searched {
-	searched := p.Searched()
+	searched := p.Reuse().Searched()
 	if searched == nil || searched.Epochs == 0 || !isAuto(p.Job, "model.trees") {
 		return nil
 	}

@@ -104,7 +104,7 @@ func (r *reference) newCluster(t *testing.T, overrides ...string) *cluster {
 	train.Statistics.Frequent = sample.Frequent(sample.Counts())
 	large := *train
 	large.Rows, large.Shards = 1e6, plan.Shards{{Rows: 1e6}}
-	if j, _ = choice.Of(nil, plan.New(j, &large)); !j.FollowsPath() {
+	if j, _ = choice.Of(nil, plan.New(j, &large)); !j.Run.FollowsPath() {
 		t.Fatalf("the job has the method %+v", j.Method())
 	}
 	j.Run.Solver.Path.SampleRate = 1

@@ -78,7 +78,7 @@ func newFit(t *testing.T, rows *batch.CSR, overrides ...string) *fit {
 	train.Statistics = scaling.Measure(sample)
 	train.Statistics.Frequent = sample.Frequent(sample.Counts())
 	j, _ = choice.Of(nil, plan.New(j, train))
-	if !j.FollowsPath() || j.Method().Rounds != rounds {
+	if !j.Run.FollowsPath() || j.Method().Rounds != rounds {
 		t.Fatalf("the job has the method %+v", j.Method())
 	}
 	p := plan.New(j, train)

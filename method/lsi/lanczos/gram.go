@@ -76,7 +76,7 @@ func (g *gramMultiplier) add(to, rows *batch.CSR) {
 
 // rowWeight returns the sample weight of a row. The row counts that many times in AᵀA and in the mean.
 func rowWeight(p *plan.Plan, rows *batch.CSR, i int) float64 {
-	if !p.Job.WeightsSVD() {
+	if !p.Job.Run.WeightsSVD() {
 		return 1
 	}
 	return batch.Weight(rows.Weights, i)

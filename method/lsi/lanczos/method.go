@@ -35,7 +35,7 @@ func (l *Lanczos) measuresByBlock(j *job.Job, keys param.Key) bool {
 	const manyColumns = 1 << 17
 	left := l.Passes - (l.Topics+l.Block-1)/l.Block
 	affordable := left >= l.amplePasses() || keys > plan.MaxDenseKeys && left >= j.Model.PassesToVectors()
-	return affordable && int(keys)/l.stride() > manyColumns && !j.HasUndividedPasses()
+	return affordable && int(keys)/l.stride() > manyColumns && !j.Run.HasUndividedPasses()
 }
 
 // Server returns the part of the method that runs on parameter servers, which is l itself for every range.
