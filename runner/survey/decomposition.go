@@ -1,15 +1,11 @@
 package survey
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"parley/internal/feature"
-	"parley/internal/feature/datastats"
-	"parley/internal/job/kind"
 	"parley/internal/parse/coltype"
-	"parley/internal/report/display"
 )
 
 // tableMatrix is the part of a table that a drafted topic model or PCA decomposes.
@@ -99,46 +95,6 @@ func (d *jobDraft) standardizes() bool {
 	return d.choosesMatrix() && d.given.Model.Center && slices.ContainsFunc(d.matrix.numbers, func(c *Column) bool { return !c.inVector() })
 }
 
-// unsupervised writes the columns and the model of a job without labels.
-func (d *jobDraft) unsupervised() {
-	if len(d.texts) > 0 && d.survey.Format != "text" { // its lines are the documents
-		d.line("  text: {field: %s}   # stop words, and very rare and very common terms, are left out", d.textField())
-	}
-	if d.choosesMatrix() {
-		d.matrixFeatures()
-	}
-	options, why := "", "more topics are more specific"
-	if d.given.Model.Center {
-		options, why = ", center: true", "the topics are the principal components"
-	}
-	if d.given.Model.Center && d.choosesMatrix() {
-		options += fmt.Sprintf(", standardize: %t", d.standardizes())
-	}
-	d.line("model: {kind: %s, topics: %d%s}   # %s", d.given.Model.Kind, d.topics(), options, why)
-}
-
-// matrixFeatures writes data.features. A wide table gets a pattern, since the size of a job file is limited.
-func (d *jobDraft) matrixFeatures() {
-	const mostListed = 1000
-	item := func(key string, names []string) {
-		for _, entry := range appendNames(nil, key, names) {
-			d.line("    - {%s}", entry)
-		}
-	}
-	d.line("  features:")
-	numbers := wholeNames(d.matrix.numbers)
-	if len(numbers) > mostListed {
-		label := datastats.UsualLabel(feature.Spec{Rules: feature.Rules}, numbers)
-		numbers = []string{"*"}
-		if label != "" { // no pattern matches it
-			numbers = append(numbers, label)
-		}
-		item("ignore", wholeNames(d.matrix.others))
-	}
-	item("numeric", numbers)
-	item("category", namesOf(d.matrix.categories))
-}
-
 // wholeNames returns the names of columns, with that of a vector in place of all its elements.
 func wholeNames(columns []*Column) (names []string) {
 	elements := map[string]int{}
@@ -153,37 +109,4 @@ func wholeNames(columns []*Column) (names []string) {
 		}
 	}
 	return slices.Compact(names)
-}
-
-// matrixNotes says which columns are decomposed, and in which units.
-func (d *jobDraft) matrixNotes() (notes []string) {
-	note := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
-	switch m := &d.given.Model; {
-	case m.About().Values != kind.AnyValues, d.matrix == nil && !m.Center:
-	case len(d.texts) > 0:
-		note("The term weights of %s are centered, and not standardized.", d.textField())
-	case d.matrix == nil:
-		note("The columns are centered, and not standardized, since the rows are sparse.")
-	case m.Init != "":
-		note("The columns are standardized only if those of model.init are.")
-	case d.standardizes() && d.given.Data.Weight != nil:
-		note("The columns are standardized by their unweighted deviations. To keep their units, add model.standardize=false.")
-	case d.standardizes():
-		note("The columns are standardized, so each counts the same. To keep their units, add model.standardize=false.")
-	case !d.choosesMatrix():
-		note("data.features decides which columns are standardized. For all, add model.standardize=true.")
-	case m.Center:
-		note("The columns are not standardized, so those that vary most count most. To change that, add model.standardize=true.")
-	default:
-		note("The columns are neither centered nor standardized. For a principal component analysis, use --model pca.")
-	}
-	if !d.choosesMatrix() {
-		return notes
-	}
-	others := slices.DeleteFunc(wholeNames(d.matrix.others), func(name string) bool { return d.given.Data.Read[name] != "" })
-	if len(others) > 0 {
-		note("The model leaves out %s. To use a column, add data.read.COLUMN=number or =category, or data.text=COLUMN "+
-			"for its words alone.", display.Abbreviate(others, 5))
-	}
-	return notes
 }

@@ -27,8 +27,7 @@ func (s *Survey) Draft() ([]byte, error) {
 	if d.supervised() {
 		d.choose()
 	}
-	d.write()
-	return d.text, nil
+	return d.jobFile(), nil
 }
 
 // CanDraft reports whether Draft succeeds, and takes less time.
@@ -104,86 +103,49 @@ func (s *Survey) firstReason() string {
 	return fmt.Sprintf("the first: %s:%d: %s", p.File, p.Line, p.Reason)
 }
 
-// jobDraft is a job file that is being drafted.
+// jobDraft holds the decisions about a job that is being drafted: the roles of the columns, the validation split and
+// the model. prepare and choose make them, and a jobWriter and a noteWriter put them into words.
 type jobDraft struct {
-	survey *Survey
-	given  *job.Job // the settings that the user has chosen already
-	direct bool     // the job is trained at once, without the user's review
-	curves bool     // the model of a table is additive
-	trees  bool     // the model is gbdt
-	hashed bool     // the draft sets data.hash
-	goal   learningTask
-	text   []byte
+	survey *Survey      // the profile of the data, which several drafts may share
+	given  *job.Job     // the settings that the user has chosen already
+	direct bool         // the job is trained at once, without the user's review
+	curves bool         // the model of a table is additive
+	trees  bool         // the model is gbdt
+	hashed bool         // the draft sets data.hash; jobFile decides that
+	goal   learningTask // the model kind and the label's options; zero for a job without labels
 
 	task      Task         // what the user says that the labels are
 	doubt     taskDoubt    // about the guessed task
 	wordPairs bool         // the variant has pairs of words
 	variant   *job.Variant // nil unless validation chooses among several drafts
 
-	events, ratings *eventLog // nil unless the model is als, or fm for ratings
-	gap             splitGap
-	copies          *rowCopies // nil unless the rows are split by them
-	mayFactorize    bool       // the user's settings allow the kind fm
+	events       *eventLog  // nil unless the model is als
+	ratings      *eventLog  // nil unless the model is fm for ratings
+	gap          splitGap   // the groups or the drift that a random holdout would hide
+	copies       *rowCopies // nil unless the rows are split by them
+	mayFactorize bool       // the user's settings allow the kind fm
 
 	matrix *tableMatrix // nil unless a job without labels decomposes other columns than text
 
-	exposure, weight *Column   // nil for none
-	counted          bool      // the weights are counts
-	texts            []*Column // the longest first
-	inputs           []*Column // all columns without another role
-	compressed       []*Column // inputs whose logarithm or bin is the feature
+	exposure   *Column   // the column that is guessed to be data.exposure, or nil
+	weight     *Column   // the column that is guessed to be data.weight, or nil
+	counted    bool      // the weights are counts
+	texts      []*Column // the columns of data.text, the longest first
+	inputs     []*Column // all columns without another role
+	compressed []*Column // inputs whose logarithm or bin is the feature
 
 	idleKeys map[string]string // the partition keys that are not features, with the reasons
 }
 
-func (d *jobDraft) line(format string, args ...any) {
-	d.text = fmt.Appendf(d.text, format+"\n", args...)
-}
-
-func (d *jobDraft) write() {
-	s := d.survey
-	rows := thousands(s.Rows)
-	if s.IsSample() {
-		rows = sampleOf + thousands(roundCount(s.Rows))
+// jobFile returns the text of the job. It first decides on hashing, which depends on the features of the variant.
+func (d *jobDraft) jobFile() []byte {
+	d.hashed = d.supervised() && d.survey.Sparse == nil && d.hashes()
+	if d.hashed {
+		d.curves = false // additive models need dictionaries
 	}
-	d.line("# A starter job, drafted from %s rows of %s.", rows, oneLine(path.Base(job.Shown(s.Path))))
-	name, again := nameOf(s.Path), ""
-	if d.direct {
-		name, again = nameOf(Stem(s.Path)), " --force"
-	}
-	d.line("# Train with: parley train job.yaml%s (docs/reference/job.md explains all keys)", again)
-	d.line("name: %s", scalar(name))
-	d.line("data:")
-	d.line("  # A relative path is resolved from the directory of this file.")
-	d.line("  train: %s", d.source())
-	if share := d.holdout(); share > 0 {
-		share = min(share, d.sufficientHoldout())
-		d.line("  holdout: %v   # fraction of the rows held out for validation; alternatively: test: {path: ...}", share)
-		if (d.supervised() || d.events != nil) && (share > negligibleHoldout || d.given.Data.Holdout > 0) {
-			d.line("  refit: true   # after that, the saved model is trained on all rows")
-		}
-	}
-	if d.validates() {
-		d.split()
-	}
-	if d.toleratesCells() {
-		d.line("  unreadable: missing   # a feature's cell that is no number or time is a missing value, with a warning")
-	}
-	if bad := d.allowedBadRows(); bad > 0 {
-		d.line("  # Bad and unlabeled rows are skipped; the job fails if there are more than this.")
-		d.line("  quality: {max_bad_rows: %d}", bad)
-	}
-	d.wideVector()
-	switch {
-	case d.events != nil:
-		d.recommender()
-	case d.supervised():
-		d.inputKeys()
-		d.model()
-	default:
-		d.unsupervised()
-	}
-	d.line("output: %s", scalar(cmp.Or(d.given.Output, "runs/"+name)))
+	w := jobWriter{draft: d}
+	w.write()
+	return w.text
 }
 
 // validates reports whether the job has a holdout, or test data in its place. With either, the draft decides how the
@@ -218,31 +180,6 @@ func (d *jobDraft) calibratesIntervals() bool {
 	return label.isNumeric() && label.Distinct > fewClasses && !d.mapsLabel()
 }
 
-// inputKeys writes the keys that make labels and features of the rows.
-func (d *jobDraft) inputKeys() {
-	s := d.survey
-	if s.Sparse == nil {
-		d.missing()
-		d.label()
-		d.factors()
-		if d.hashed = d.hashes(); d.hashed {
-			d.curves = false // additive models need dictionaries
-			d.line("  hash: {bits: %d}   # some column has too many distinct values for a dictionary", hashBits)
-		}
-		d.features()
-	} else {
-		if d.goal.option != "" {
-			d.line("  label: {%s}", d.goal.option)
-		}
-		switch most := s.Sparse.Most; {
-		case s.Format == "uci-bow":
-			d.line("  text: {weight: tfidf}")
-		case s.Format == "idx" && most > 1:
-			d.line("  scale: %s   # scales the values, up to %s, to the range 0 to 1", plainNumber(1/most), plainNumber(most))
-		}
-	}
-}
-
 // datesRows reports whether the column could be the timestamp of the rows: nearly all have a datetime in it, these are
 // spread over its range, and it is not when a person or a thing began, such as a date of birth or of hiring.
 func (c *Column) datesRows() bool {
@@ -251,34 +188,6 @@ func (c *Column) datesRows() bool {
 	}
 	return c.Distinct >= 10 && 20*(c.Missing+c.mismatches) <= c.Values &&
 		c.Numbers.Quartiles[0] < c.Numbers.Quartiles[2] && c.Numbers.Quartiles[2] < c.Numbers.Max
-}
-
-// factors writes data.exposure and data.weight.
-func (d *jobDraft) factors() {
-	if c := d.exposure; c != nil {
-		d.line("  exposure: {column: %s}   # guessed from its name; the expected count is proportional to it, so it is not a feature", scalar(c.Name))
-	}
-	if c := d.weight; d.counted {
-		d.line("  weight: {column: %s, counts: true}   # the rows look like the result of GROUP BY, and each stands for so many", scalar(c.Name))
-	} else if c != nil {
-		d.line("  weight: {column: %s}   # guessed from its name; it is the sample weight, so it is not a feature", scalar(c.Name))
-	}
-}
-
-// missing writes data.missing.
-func (d *jobDraft) missing() {
-	var texts []string
-	for i := range d.survey.Columns {
-		for _, text := range d.survey.Columns[i].MissingTexts {
-			text = quoted(text)
-			if !slices.Contains(texts, text) {
-				texts = append(texts, text)
-			}
-		}
-	}
-	if len(texts) > 0 {
-		d.line("  missing: [%s]   # found in numeric columns, so they are treated as missing values", strings.Join(texts, ", "))
-	}
 }
 
 // badRows bounds the rows that training rejects: malformed and unlabeled ones, and those with a value of the wrong type
@@ -300,102 +209,8 @@ func (d *jobDraft) badRows() int64 {
 	return n
 }
 
-// toleratesCells reports whether the draft sets data.unreadable. A draft for review has the key only if its rows need it.
-func (d *jobDraft) toleratesCells() bool {
-	return slices.ContainsFunc(d.inputs, func(c *Column) bool { return d.direct || c.mismatches > 0 })
-}
-
-func (d *jobDraft) source() string {
-	s := d.survey
-	keys := []string{"path: " + scalar(s.Path), "format: " + s.Format}
-	if s.Catalog != "" {
-		keys = []string{"catalog: " + scalar(s.Catalog), "table: " + scalar(s.Path)}
-	}
-	add := func(key, value string) {
-		if value != "" {
-			keys = append(keys, key+": "+scalar(value))
-		}
-	}
-	keys = appendNames(keys, "columns", s.source.Columns)
-	add("version", string(s.source.Version))
-	add("as_of", s.source.AsOf)
-	add("where", s.source.Where)
-	if n := s.source.LastPartitions; n > 0 {
-		keys = append(keys, fmt.Sprintf("last_partitions: %d", n))
-	}
-	keys = appendNames(keys, "select", s.source.Select)
-	add("labels", s.source.Labels)
-	add("vocab", s.source.Vocab)
-	return "{" + strings.Join(keys, ", ") + "}"
-}
-
-// appendNames appends a key with a list of names, if there are some.
-func appendNames(keys []string, key string, names []string) []string {
-	if len(names) == 0 {
-		return keys
-	}
-	written := buffer.Map(names, scalar)
-	return append(keys, key+": ["+strings.Join(written, ", ")+"]")
-}
-
-func (d *jobDraft) label() {
-	l := d.survey.Label
-	if l.Why != givenLabel {
-		d.line("  # The label is a guess: %s.", l.Why)
-		d.line("  # To predict another column, draft again with --label COLUMN.")
-	}
-	option := ""
-	if d.goal.option != "" {
-		option = ", " + d.goal.option
-	}
-	// Training only warns if a key of a map matches another class.
-	if _, hasRest := d.givenMap()["*"]; l.Values.keepsCase && (hasRest || d.goal.option == oneOf(l.Values)) {
-		option += ", case: keep"
-	}
-	d.line("  label: {column: %s%s}   # %s", scalar(l.Column), option, d.goal.about)
-	if d.goal.kind == "softmax" && !l.Values.isNumeric() {
-		d.line("  # label: {column: %s, %s}   # with %s logistic: one class versus the rest", scalar(l.Column), oneOf(l.Values), d.lossKey())
-	}
-	numeric := l.Values.isNumeric() && l.Values.Distinct > 2 && d.exposure == nil
-	if numeric {
-		d.line("  # label: {column: %s, above: %s}   # with %s logistic: is it above this threshold?", scalar(l.Column), plainNumber(d.goal.above), d.lossKey())
-	}
-	if c := l.Values; numeric && c.Type == Integer && c.Distinct <= fewClasses {
-		d.line("  # label: {column: %s, map: {%s: 1, \"*\": 0}}   # with %s logistic: this value versus the rest",
-			scalar(l.Column), quoted(c.Top[0].Text), d.lossKey())
-	}
-}
-
 // fewClasses is the number of distinct integers up to which they may be class codes.
 const fewClasses = 20
-
-func (d *jobDraft) model() {
-	g := &d.goal
-	if d.survey.Sparse != nil {
-		d.line("# The labels: %s.", g.about)
-	}
-	if d.ratings != nil {
-		d.ratingModel()
-		return
-	}
-	if d.trees {
-		d.treeModel()
-		return
-	}
-	if d.variant != nil && d.variant.Family == job.ConstantFamily {
-		d.line("# No model has clearly beaten a constant in validation, so l2 leaves only the intercept. Remove it to fit weights.")
-	}
-	if d.given.Model.Kind != "" && g.loss != "" {
-		d.line("model: {kind: %s, loss: %s}   # %s", g.kind, g.loss, g.why)
-		return
-	}
-	if d.survey.Sparse != nil || len(d.texts) > 0 && !d.hasFeature() || !d.curves {
-		d.line("model: {kind: %s}   # %s; the optimizer is chosen from the data", g.kind, g.why)
-		return
-	}
-	d.line("# gam adds curves and interactions where they predict better. Remove it for a plain linear model.")
-	d.line("model: {kind: %s, gam: true}   # %s", g.kind, g.why)
-}
 
 // learningTask is the model kind and the label options that are guessed for a dataset.
 type learningTask struct {

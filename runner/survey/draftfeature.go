@@ -1,7 +1,6 @@
 package survey
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -11,76 +10,8 @@ import (
 	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
-	"parley/internal/rows/table"
 	"parley/runner/selection"
 )
-
-// features writes data.features and data.text. Excluded columns appear as comments, with the reason.
-func (d *jobDraft) features() {
-	d.documents()
-	if !d.canListFeatures() {
-		d.inferredFeatures()
-		return
-	}
-	d.readings(true)
-	if d.hasFeature() {
-		d.line("  features:")
-	} else if len(d.inputs) > 0 {
-		d.line("  # no other column is a feature:")
-	}
-	for _, c := range d.inputs {
-		if d.isWhole(c) && c.Name != table.Element(c.vector, 0) {
-			continue
-		}
-		made, note := d.feature(c)
-		if made == "" {
-			d.line("    # %s is excluded: %s", scalar(cmp.Or(c.vector, c.Name)), note)
-			continue
-		}
-		if slices.Contains(d.survey.Label.Leaks, c.Name) {
-			d.line("    # Suspected leakage: %s alone predicts the label almost perfectly. Remove it if it is not known at prediction time.", scalar(c.Name))
-		}
-		d.line("    - %s   # %s%s", made, note, d.otherRole(c))
-	}
-	if d.variant != nil {
-		for _, columns := range d.variant.Crosses {
-			d.line("    - {%s, min_count: %d}   # validation has favored these combinations", appendNames(nil, "cross", columns)[0], d.minCount(new(Column)))
-		}
-	}
-}
-
-// otherRole is a note on a feature that may be meant as the exposure or the weight.
-func (d *jobDraft) otherRole(c *Column) string {
-	switch name := plainName(c.Name); {
-	case c.namedExposure() && d.goal.kind == "poisson":
-		return "; if it is the exposure, move it to data.exposure, which needs a positive number in every row"
-	case c.namedWeight(), c.isNumeric() && (name == "weight" || name == "weights"):
-		return "; if it is the sample weight, move it to data.weight"
-	}
-	return ""
-}
-
-// documents writes data.text.
-func (d *jobDraft) documents() {
-	// Titles have so few words that a small table can afford all of them. They are not normalized, because the known
-	// words of a new title would then grow with each word that the model does not know.
-	const smallTable, longText = 50_000, 8
-	isLong := func(c *Column) bool { return c.Texts == nil || c.Texts.Words > longText }
-	pairs := ""
-	if d.wordPairs {
-		pairs = ", ngrams: [1, 2]"
-	}
-	switch {
-	case len(d.texts) == 0:
-	case d.hasOnlyLists():
-		d.line("  text: {field: %s, analyzer: tags, min_df: %d, weight: binary}   # each item of a list is a feature",
-			d.textField(), d.minDF())
-	case d.variant != nil && d.choosesWords() && d.survey.Rows < smallTable && !slices.ContainsFunc(d.texts, isLong):
-		d.line("  text: {field: %s, min_df: 1, weight: binary%s}   # words become features", d.textField(), pairs)
-	default:
-		d.line("  text: {field: %s, min_df: %d, weight: tfidf%s}   # words become features", d.textField(), d.minDF(), pairs)
-	}
-}
 
 func (d *jobDraft) textField() string {
 	names := buffer.Map(d.texts, func(c *Column) string { return scalar(c.Name) })
@@ -88,17 +19,6 @@ func (d *jobDraft) textField() string {
 		return names[0]
 	}
 	return "[" + strings.Join(names, ", ") + "]"
-}
-
-// minDF is how many documents must have a term. More than 2 costs accuracy unless there are very many.
-func (d *jobDraft) minDF() int {
-	switch rows := d.survey.Rows; {
-	case rows < 1000:
-		return 1
-	case rows < 200_000:
-		return 2
-	}
-	return 5
 }
 
 // feature returns the entry of data.features for a column, or "" to exclude it, and a comment.

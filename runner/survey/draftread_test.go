@@ -28,7 +28,7 @@ func TestPathsAreNoNotation(t *testing.T) {
 	for i := range s.Columns {
 		d.inputs = append(d.inputs, &s.Columns[i])
 	}
-	if notes := strings.Join(d.unreadNotations(), " "); notes != "" {
+	if notes := strings.Join((&noteWriter{draft: d}).unreadNotations(), " "); notes != "" {
 		t.Error(notes)
 	}
 }

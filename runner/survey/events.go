@@ -159,24 +159,6 @@ func (e *eventLog) badRows() int64 {
 	return n
 }
 
-// recommender writes the columns and the model of a log of events.
-func (d *jobDraft) recommender() {
-	e := d.events
-	d.line("  # Each row is taken for an event: a user has had an item. To predict a column instead, draft again with --label COLUMN.")
-	d.line("  user: %s   # %s distinct values", scalar(e.user.Name), distinct(e.user))
-	d.line("  item: %s   # %s distinct values", scalar(e.item.Name), distinct(e.item))
-	if e.strength != nil {
-		d.line("  weight: {column: %s}   # the strength of an event; without it, each counts 1", scalar(e.strength.Name))
-	}
-	d.line("model: {kind: als}   # for parley recommend; rank, l2 and alpha are chosen from the data")
-}
-
-// ratingModel writes the model of a table of ratings.
-func (d *jobDraft) ratingModel() {
-	d.line("# This predicts ratings. For each user's top items instead: parley train DATA --model als")
-	d.line("model: {kind: fm}   # a factorization machine learns which users like which items")
-}
-
 // notes names the guesses about a log of events.
 func (e *eventLog) notes(given *job.Data) (notes []string) {
 	if given.User == "" || given.Item == "" {

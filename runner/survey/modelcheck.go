@@ -21,30 +21,46 @@ const (
 	testedClasses = 3
 )
 
-// design returns the design matrix of some sampled rows, by column: a constant, the compressed form of each of
+// modelCheck fits small generalized linear models to the sampled rows. They tell jobDraft.choose which numbers to
+// compress, and whether a count needs the Poisson loss.
+type modelCheck struct {
+	kind     string    // of the job's model: linear, poisson, logistic or softmax
+	rows     []int     // the sampled rows whose labels may be used
+	label    *Column   // what the models predict
+	exposure *Column   // nil for none
+	inputs   []*Column // the columns that may be features
+}
+
+// newModelCheck returns a check of the model kind that the draft has now.
+func (d *jobDraft) newModelCheck() *modelCheck {
+	return &modelCheck{kind: d.goal.kind, rows: d.trainingRows(), label: d.survey.Label.Values, exposure: d.exposure,
+		inputs: d.inputs}
+}
+
+// design returns the design matrix of the rows, by column: a constant, the compressed form of each of
 // compressed (followed by its plain form if both is set), the other numeric inputs, and the frequent categories.
-func (d *jobDraft) design(rows []int, compressed []*Column, both bool) [][]float64 {
-	x := [][]float64{slices.Repeat([]float64{1}, len(rows))}
+func (m *modelCheck) design(compressed []*Column, both bool) [][]float64 {
+	x := [][]float64{slices.Repeat([]float64{1}, len(m.rows))}
 	for _, c := range compressed {
-		numbers := pick(c.sample.numbers, rows)
+		numbers := pick(c.sample.numbers, m.rows)
 		x = append(x, standardized(c.compress(numbers)))
 		if both {
 			x = append(x, standardized(numbers))
 		}
 	}
-	room := min(maxFeatures, len(rows)/5)
-	for _, c := range d.inputs {
+	room := min(maxFeatures, len(m.rows)/5)
+	for _, c := range m.inputs {
 		if c.sample.numbers != nil && !c.huge() && !slices.Contains(compressed, c) && len(x) < room {
-			x = append(x, standardized(pick(c.sample.numbers, rows)))
+			x = append(x, standardized(pick(c.sample.numbers, m.rows)))
 		}
 	}
-	for _, c := range d.inputs {
+	for _, c := range m.inputs {
 		if c.Type != Category && c.Type != Boolean {
 			continue
 		}
 		for _, v := range c.Top[1:] {
 			if len(x) < room && 50*v.Rows >= c.Values {
-				x = append(x, oneHot(pick(c.sample.cells, rows), v.Text))
+				x = append(x, oneHot(pick(c.sample.cells, m.rows), v.Text))
 			}
 		}
 	}
@@ -99,24 +115,23 @@ func oneHot(cells []string, value string) []float64 {
 
 // models fits small models that approximate the job's model: one-versus-rest models of the most frequent classes for
 // softmax, and otherwise a single one.
-func (d *jobDraft) models(rows []int, x [][]float64) (all []*sampleModel) {
-	label := d.survey.Label.Values
-	switch d.goal.kind {
+func (m *modelCheck) models(x [][]float64) (all []*sampleModel) {
+	switch m.kind {
 	case "linear":
-		all = append(all, fitModel("squared", x, standardized(pick(label.sample.numbers, rows)), nil))
+		all = append(all, fitModel("squared", x, standardized(pick(m.label.sample.numbers, m.rows)), nil))
 	case "poisson":
 		var exposure []float64
-		if d.exposure != nil {
-			exposure = pick(d.exposure.sample.numbers, rows)
+		if m.exposure != nil {
+			exposure = pick(m.exposure.sample.numbers, m.rows)
 		}
-		all = append(all, fitModel("poisson", x, pick(label.sample.numbers, rows), exposure))
+		all = append(all, fitModel("poisson", x, pick(m.label.sample.numbers, m.rows), exposure))
 	default:
-		classes := label.Top[:1]
-		if d.goal.kind == "softmax" {
-			classes = label.Top[:testedClasses]
+		classes := m.label.Top[:1]
+		if m.kind == "softmax" {
+			classes = m.label.Top[:testedClasses]
 		}
 		for _, v := range classes {
-			all = append(all, fitModel("logistic", x, oneHot(pick(label.sample.cells, rows), v.Text), nil))
+			all = append(all, fitModel("logistic", x, oneHot(pick(m.label.sample.cells, m.rows), v.Text), nil))
 		}
 	}
 	return all
@@ -125,11 +140,10 @@ func (d *jobDraft) models(rows []int, x [][]float64) (all []*sampleModel) {
 // chooseCompressed returns the columns that predict the label clearly better as a logarithm or bins than as plain
 // numbers. A single model has both forms of every candidate, so that no column gets credit for what others explain. In
 // doubt a column stays plain, as it would in a job without data.features.
-func (d *jobDraft) chooseCompressed() (chosen []*Column) {
-	rows := d.trainingRows()
+func (m *modelCheck) chooseCompressed() (chosen []*Column) {
 	var tails []*Column
-	for _, c := range d.inputs {
-		if c.compressible() && 2*len(tails) < min(maxFeatures, len(rows)/5) {
+	for _, c := range m.inputs {
+		if c.compressible() && 2*len(tails) < min(maxFeatures, len(m.rows)/5) {
 			tails = append(tails, c)
 		}
 	}
@@ -137,10 +151,10 @@ func (d *jobDraft) chooseCompressed() (chosen []*Column) {
 		return nil
 	}
 	gains := make([]float64, len(tails))
-	for _, m := range d.models(rows, d.design(rows, tails, true)) {
-		wald := m.Wald()
+	for _, model := range m.models(m.design(tails, true)) {
+		wald := model.Wald()
 		for i := range gains {
-			gains[i] += (wald[1+2*i] - wald[2+2*i]) / m.dispersion
+			gains[i] += (wald[1+2*i] - wald[2+2*i]) / model.dispersion
 		}
 	}
 	for i, c := range tails {
@@ -152,17 +166,16 @@ func (d *jobDraft) chooseCompressed() (chosen []*Column) {
 }
 
 // linearFitsBetter reports whether a linear model has clearly smaller squared errors than the
-// Poisson model, as where the effects on a count add up.
-func (d *jobDraft) linearFitsBetter() bool {
-	rows := d.trainingRows()
-	poisson := d.models(rows, d.design(rows, d.compressed, false))[0]
-	linear := fitModel("squared", d.design(rows, nil, false), pick(d.survey.Label.Values.sample.numbers, rows), nil)
-	gains := make([]float64, len(rows))
+// Poisson model with some compressed inputs, as where the effects on a count add up. The kind must be poisson.
+func (m *modelCheck) linearFitsBetter(compressed []*Column) bool {
+	poisson := m.models(m.design(compressed, false))[0]
+	linear := fitModel("squared", m.design(nil, false), pick(m.label.sample.numbers, m.rows), nil)
+	gains := make([]float64, len(m.rows))
 	for i := range gains {
 		a, b := poisson.residuals[i], linear.residuals[i]
 		gains[i] = float64(a*a) - float64(b*b)
 	}
 	mean, variance := stat.PopMeanVariance(gains, nil)
 	errors := linear.dispersion
-	return mean > errors || mean > 0.01*errors && mean > linearEvidence*math.Sqrt(variance/float64(len(rows)))
+	return mean > errors || mean > 0.01*errors && mean > linearEvidence*math.Sqrt(variance/float64(len(m.rows)))
 }

@@ -3,10 +3,8 @@ package survey
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"os"
 	"slices"
-	"strings"
 
 	"parley/internal/job"
 	"parley/internal/numeric/objective"
@@ -104,10 +102,12 @@ func asRanking(given job.Job) *job.Job {
 	return &given
 }
 
+// finish returns the Draft with the job file and the notes for the decisions so far.
 func (d *jobDraft) finish() *Draft {
-	d.text = nil
-	d.write()
-	x := &Draft{Text: d.text, Notes: d.notes(), draft: d}
+	x := &Draft{Text: d.jobFile(), draft: d}
+	notes := noteWriter{draft: d}
+	notes.write()
+	x.Notes = notes.notes
 	if d.variant != nil && !d.canListFeatures() {
 		for _, name := range d.variant.Codes {
 			x.Overrides = append(x.Overrides, job.ReadOverride(name, "category"))
@@ -224,22 +224,6 @@ func (d *jobDraft) namedLoss() string {
 	return "squared"
 }
 
-// inferredFeatures writes a data.features that only lists the ignored columns. The others keep their inferred types,
-// which data.read can only override for columns that are not listed.
-func (d *jobDraft) inferredFeatures() {
-	d.readings(false)
-	if d.survey.continued != nil {
-		d.line("  # The columns keep the notations and the features that they have in the model of model.init.")
-	}
-	d.line("  features:   # all other columns are features")
-	d.line("    - {ignore: %s}   # the label", scalar(d.survey.Label.Column))
-	for _, c := range d.inputs {
-		if made, why := d.feature(c); made == "" && d.given.Data.Read[c.Name] == "" && checkColumnName(c.Name) == "" {
-			d.line("    - {ignore: %s}   # %s", scalar(c.Name), why)
-		}
-	}
-}
-
 // checkBadRows rejects data with so many bad rows that they are more likely misread than dirty.
 func (d *jobDraft) checkBadRows() error {
 	s := d.survey
@@ -248,76 +232,4 @@ func (d *jobDraft) checkBadRows() error {
 	}
 	return param.Errorf(param.Invalid, "%d of %d rows are bad (%s): correct them, or skip them with data.quality.max_bad_rows=%d",
 		s.BadRows, s.Rows, s.firstReason(), d.badRows())
-}
-
-func (d *jobDraft) notes() (notes []string) {
-	note := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
-	if d.survey.IsSample() {
-		note("The job is drafted from a sample of the about %s rows. --all-rows reads them all for that.",
-			thousands(roundCount(d.survey.Rows)))
-	}
-	if file := d.survey.queryFile(); file != "" && !ranks(d.given) {
-		note("%s is not read. To rank the rows within its groups, add --task ranking.", file)
-	}
-	if wide := d.survey.wide; len(wide.Unused) > 0 && d.given.Data.Features == nil {
-		note("The vectors of column %s are too long to be combined with other features, such as %s. To use those "+
-			"instead, add --ignore %[1]s.", wide.Vector, wide.Unused[0])
-	}
-	if d.events != nil {
-		return append(notes, d.events.notes(&d.given.Data)...)
-	}
-	if !d.supervised() {
-		return append(notes, d.matrixNotes()...)
-	}
-	switch {
-	case d.ratings != nil:
-		note("The rows are ratings, so the model is fm, and predicts column %s. For each user's top items, use --model als without --label.", d.ratings.rating.Name)
-	case d.doubt == slightDoubt && d.taskAdvice() != "":
-		note("The labels are %s.", d.taskAdvice())
-	}
-	if d.exposure != nil {
-		note("Column %s is taken for the exposure, so it is not a feature.", d.exposure.Name)
-	}
-	if d.weight != nil {
-		note("Column %s is taken for the weight of each row, so it is not a feature.", d.weight.Name)
-	}
-	if v := d.variant; v != nil && v.Codes != nil {
-		note("The integers of %s are used as categories, since their exact values say more about the label than their "+
-			"order. To use them as numbers, add %s.", strings.Join(v.Codes, ", "), job.ReadOverride(v.Codes[0], "number"))
-	}
-	notes = append(notes, d.splitNotes()...)
-	if c := d.splitTime(); c != nil && d.validates() {
-		note("Validation uses the latest rows by column %s, as for a forecast. To predict rows of the same period, "+
-			"add data.split=null.", c.Name)
-	}
-	if !d.validates() && d.given.Data.Test == nil {
-		note("There are too few rows to hold some out, so the metrics are too optimistic.")
-	}
-	return slices.Concat(notes, d.exclusions(), d.unreadNotations())
-}
-
-// exclusions returns a note for each reason why columns that vary are not features.
-func (d *jobDraft) exclusions() (notes []string) {
-	if d.given.Data.Features != nil {
-		return nil
-	}
-	byReason := map[string][]string{}
-	for _, c := range d.inputs {
-		mayVary := (c.Distinct > 1 || d.survey.IsSample() || c.Type == Unread) && d.given.Data.Read[c.vector] == ""
-		if made, why := d.feature(c); made == "" && c.Name != "" && mayVary && d.given.Data.Read[c.Name] == "" {
-			byReason[why] = append(byReason[why], c.Name)
-		}
-	}
-	for why, names := range byReason {
-		subject := "Column " + names[0] + " is not a feature"
-		if len(names) > 1 {
-			subject = fmt.Sprintf("Columns %s and %d more are not features", names[0], len(names)-1)
-		}
-		notes = append(notes, subject+": "+why+".")
-	}
-	slices.Sort(notes)
-	if most := 4; len(notes) > most {
-		return append(notes[:most], "The saved job lists more columns that are not features.")
-	}
-	return notes
 }

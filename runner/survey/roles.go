@@ -171,11 +171,12 @@ func (d *jobDraft) choose() {
 	if s.Sparse != nil {
 		return
 	}
-	d.compressed = d.chooseCompressed()
-	if d.goal.kind == "poisson" && d.exposure == nil && d.linearFitsBetter() {
+	check := d.newModelCheck()
+	d.compressed = check.chooseCompressed()
+	if d.goal.kind == "poisson" && d.exposure == nil && check.linearFitsBetter(d.compressed) {
 		d.goal = plain
 		d.goal.why = "the label may be a count, but this fits a sample of the rows better than poisson"
-		d.compressed = d.chooseCompressed()
+		d.compressed = d.newModelCheck().chooseCompressed()
 	}
 }
 

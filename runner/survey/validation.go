@@ -52,23 +52,6 @@ func (d *jobDraft) splitTime() *Column {
 	return nil
 }
 
-// split writes data.split, if the rows are dated, grouped or copied.
-func (d *jobDraft) split() {
-	for _, note := range d.splitNotes() {
-		d.line("  # %s", note)
-	}
-	if d.gap.heldOut && len(d.gap.columns) == 1 {
-		d.line("  split: {group: %s}", scalar(d.gap.columns[0].Name))
-	} else if d.gap.heldOut {
-		d.line("  split: {%s}", appendNames(nil, "copies", namesOf(d.gap.columns))[0])
-	} else if d.copies.heldOut() {
-		d.line("  split: {%s}", appendNames(nil, "copies", d.copies.names)[0])
-	} else if time := d.splitTime(); time != nil {
-		d.line("  # The latest rows are held out, as for a forecast. Remove split to hold out random rows instead.")
-		d.line("  split: {time: %s}", scalar(time.Name))
-	}
-}
-
 // negligibleHoldout is the share of the rows that adds too little to a model to be worth a refit.
 const negligibleHoldout = 0.03
 

@@ -70,14 +70,3 @@ func (s Survey) WithVectorsAndElements() *Survey {
 	both.Columns = append(both.Columns, elements...)
 	return both
 }
-
-// wideVector names the vector and the label of Spark's sparse rows, if the data has those.
-func (d *jobDraft) wideVector() {
-	wide := d.survey.wide
-	if wide.Vector != "" {
-		d.line("  features: [{numeric: %s}]   # too long to be combined with other columns", scalar(wide.Vector))
-	}
-	if l := d.survey.source.Spec.Label; wide.Vector != "" && l != nil && l.Column != "" {
-		d.line("  label: {column: %s}", scalar(l.Column))
-	}
-}

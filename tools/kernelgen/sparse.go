@@ -47,29 +47,42 @@ func (k *kernel) checked(index reg.Register, body func()) {
 	k.finishWith(k.index)
 }
 
+// A rowKernel reads or updates the elements of a dense array that the nonzeros of one sparse row name.
+type rowKernel struct {
+	*kernel
+	columns reg.Register // points to the row's column indices, which are uint32
+	values  reg.Register // points to the row's values, which are float32
+}
+
+// loadRow loads the parameters index and values.
+func (k *rowKernel) loadRow() {
+	k.columns = k.pointer("index")
+	k.values = k.pointer("values")
+}
+
 // wholeRow is like the method checked, but handles any number of nonzeros. body gets the address of 8 columns, and
 // their values. In its last call, the unused lanes repeat the row's last nonzero, and mask selects the used ones. In
 // earlier calls mask is nil. The caller emits the function's return.
-func (k *kernel) wholeRow(index, values reg.Register, body func(columns operand.Mem, values, mask reg.VecVirtual)) {
+func (k *rowKernel) wholeRow(body func(columns operand.Mem, values, mask reg.VecVirtual)) {
 	limit, left := k.limit(), k.GP64()
 	k.XORQ(k.index, k.index)
 	k.Label("loop")
 	k.MOVQ(k.count, left)
 	k.SUBQ(k.index, left)
 	k.jumpIf(k.JLE, left, operand.U8(8), "rest")
-	k.check(k.load(index), limit)
-	body(k.at(index, 4), k.load(values), nil)
+	k.check(k.load(k.columns), limit)
+	body(k.at(k.columns, 4), k.load(k.values), nil)
 	k.ADDQ(operand.U8(8), k.index)
 	k.JMP(operand.LabelRef("loop"))
 
 	k.Label("rest")
 	lanes, mask := k.lanesBelow(left)
 	columns, x, spilled := k.YMM(), k.YMM(), k.AllocLocal(32)
-	k.VPMASKMOVD(k.at(index, 4), mask, columns)
+	k.VPMASKMOVD(k.at(k.columns, 4), mask, columns)
 	k.VPERMD(columns, lanes, columns)
 	k.check(columns, limit)
 	k.VMOVDQU(columns, spilled)
-	k.VMASKMOVPS(k.at(values, 4), mask, x)
+	k.VMASKMOVPS(k.at(k.values, 4), mask, x)
 	k.VPERMPS(x, lanes, x)
 	body(spilled, x, mask)
 	k.MOVQ(k.count, k.index)
@@ -78,7 +91,7 @@ func (k *kernel) wholeRow(index, values reg.Register, body func(columns operand.
 }
 
 // lanesBelow returns min(i, n-1) for each lane i, and a mask of the lanes below n.
-func (k *kernel) lanesBelow(n reg.GPVirtual) (lanes, mask reg.VecVirtual) {
+func (k *rowKernel) lanesBelow(n reg.GPVirtual) (lanes, mask reg.VecVirtual) {
 	r, x, numbers := k.GP64(), k.XMM(), k.YMM()
 	lanes, mask = k.YMM(), k.YMM()
 	k.MOVQ(operand.U64(0x0706050403020100), r)
@@ -93,7 +106,7 @@ func (k *kernel) lanesBelow(n reg.GPVirtual) (lanes, mask reg.VecVirtual) {
 }
 
 // element returns the address of the element, of 4 or 16 bytes, of one of 8 columns.
-func (k *kernel) element(array reg.Register, size int, columns operand.Mem, lane int) operand.Mem {
+func (k *rowKernel) element(array reg.Register, size int, columns operand.Mem, lane int) operand.Mem {
 	r := k.loadUint32(columns.Offset(4 * lane))
 	if size == 4 {
 		return operand.Mem{Base: array, Index: r, Scale: 4}
@@ -103,7 +116,7 @@ func (k *kernel) element(array reg.Register, size int, columns operand.Mem, lane
 }
 
 // gather returns the first float32 of the elements of 4 columns.
-func (k *kernel) gather(array reg.Register, size int, columns operand.Mem) reg.VecVirtual {
+func (k *rowKernel) gather(array reg.Register, size int, columns operand.Mem) reg.VecVirtual {
 	x := k.xmm(k.VMOVSS, k.element(array, size, columns, 0))
 	for lane := 1; lane < 4; lane++ {
 		// A broadcast and a blend leave the shuffle unit to the conversions.
@@ -114,7 +127,7 @@ func (k *kernel) gather(array reg.Register, size int, columns operand.Mem) reg.V
 }
 
 // half returns the lower (0) or the upper (1) 4 lanes.
-func (k *kernel) half(y reg.VecVirtual, i int) reg.Register {
+func (k *rowKernel) half(y reg.VecVirtual, i int) reg.Register {
 	if i == 0 {
 		return y.AsX()
 	}
@@ -124,18 +137,19 @@ func (k *kernel) half(y reg.VecVirtual, i int) reg.Register {
 }
 
 func gatherDot(ctx *build.Context, name, of string, size int) {
-	k := begin(ctx, name, "func(weights *float32, index *uint32, values *float32, n int, last uint32) (taken int, sum float64)",
-		name+" is "+of+", if it has taken all nonzeros.")
-	weights, index, values := k.pointer("weights"), k.pointer("index"), k.pointer("values")
+	k := &rowKernel{kernel: begin(ctx, name, "func(weights *float32, index *uint32, values *float32, n int, last uint32) (taken int, sum float64)",
+		name+" is "+of+", if it has taken all nonzeros.")}
+	weights := k.pointer("weights")
+	k.loadRow()
 	sums := k.cleared(k.VXORPD, 2, k.YMM)
 	low, high := sums[0], sums[1]
 	if size == scaledSize { // the rows that follow pass once, and must not evict the weights
 		for line := range 3 {
-			k.PREFETCHNTA(operand.Mem{Base: index, Disp: 512 + 64*line})
-			k.PREFETCHNTA(operand.Mem{Base: values, Disp: 512 + 64*line})
+			k.PREFETCHNTA(operand.Mem{Base: k.columns, Disp: 512 + 64*line})
+			k.PREFETCHNTA(operand.Mem{Base: k.values, Disp: 512 + 64*line})
 		}
 	}
-	k.wholeRow(index, values, func(columns operand.Mem, values, mask reg.VecVirtual) {
+	k.wholeRow(func(columns operand.Mem, values, mask reg.VecVirtual) {
 		for i, sum := range sums {
 			x, y := k.YMM(), k.YMM()
 			k.VCVTPS2PD(k.gather(weights, size, columns.Offset(16*i)), x)
@@ -162,13 +176,14 @@ func (k *kernel) column(index reg.Register, behind int) reg.GPVirtual {
 }
 
 func scatterScaled(ctx *build.Context) {
-	k := begin(ctx, "scatterScaledAVX2", "func(state *float32, index *uint32, values *float32, n int, last uint32, c *[3]float32) (taken int)",
-		"scatterScaledAVX2 is ScatterScaled; c has gradient, rate and epsilon.")
-	state, index, values := k.pointer("state"), k.pointer("index"), k.pointer("values")
+	k := &rowKernel{kernel: begin(ctx, "scatterScaledAVX2", "func(state *float32, index *uint32, values *float32, n int, last uint32, c *[3]float32) (taken int)",
+		"scatterScaledAVX2 is ScatterScaled; c has gradient, rate and epsilon.")}
+	state := k.pointer("state")
+	k.loadRow()
 	c := k.constants(3)
 	gradient, rate, epsilon := c[0], c[1], c[2]
 	// The mask is not needed: the lanes that repeat the last nonzero all store the same result.
-	k.wholeRow(index, values, func(columns operand.Mem, g, _ reg.VecVirtual) {
+	k.wholeRow(func(columns operand.Mem, g, _ reg.VecVirtual) {
 		var places [8]operand.Mem
 		for lane := range places {
 			places[lane] = k.element(state, scaledSize, columns, lane)
@@ -198,7 +213,7 @@ func scatterScaled(ctx *build.Context) {
 }
 
 // loadScaled loads 8 of linalg.ScaledWeight, and returns their fields.
-func (k *kernel) loadScaled(places [8]operand.Mem) (weights, squares, scales reg.VecVirtual) {
+func (k *rowKernel) loadScaled(places [8]operand.Mem) (weights, squares, scales reg.VecVirtual) {
 	var fronts, backs [2]reg.VecVirtual
 	for i := range 2 {
 		var y [2]reg.VecVirtual
@@ -218,26 +233,28 @@ func (k *kernel) loadScaled(places [8]operand.Mem) (weights, squares, scales reg
 }
 
 func maxMagnitudes(ctx *build.Context) {
-	k := begin(ctx, "maxMagnitudesAVX2", "func(largest *uint32, index *uint32, values *float32, n int, last uint32) (taken int)", "maxMagnitudesAVX2 is MaxMagnitudes.")
-	largest, index, values, unsigned := k.pointer("largest"), k.pointer("index"), k.pointer("values"), k.all(1<<31-1)
-	k.checked(index, func() {
+	k := &rowKernel{kernel: begin(ctx, "maxMagnitudesAVX2", "func(largest *uint32, index *uint32, values *float32, n int, last uint32) (taken int)", "maxMagnitudesAVX2 is MaxMagnitudes.")}
+	largest := k.pointer("largest")
+	k.loadRow()
+	unsigned := k.all(1<<31 - 1)
+	k.checked(k.columns, func() {
 		magnitudes, known, other, rising := k.YMM(), k.YMM(), k.YMM(), k.GP32()
 		for lane := range 8 {
-			if element := k.element(largest, 4, k.at(index, 4), lane); lane == 0 {
+			if element := k.element(largest, 4, k.at(k.columns, 4), lane); lane == 0 {
 				k.VPBROADCASTD(element, known)
 			} else {
 				k.VPBROADCASTD(element, other)
 				k.VPBLENDD(operand.U8(1<<lane), other, known, known)
 			}
 		}
-		k.VPAND(k.at(values, 4), unsigned, magnitudes)
+		k.VPAND(k.at(k.values, 4), unsigned, magnitudes)
 		k.VPCMPGTD(known, magnitudes, other)
 		k.VMOVMSKPS(other, rising)
 		k.TESTL(rising, rising)
 		k.JEQ(operand.LabelRef("done"))
 		for lane := range 8 { // one by one, since two may be of one column
-			element, bits := k.element(largest, 4, k.at(index, 4), lane), k.GP32()
-			k.MOVL(k.at(values, 4).Offset(4*lane), bits)
+			element, bits := k.element(largest, 4, k.at(k.columns, 4), lane), k.GP32()
+			k.MOVL(k.at(k.values, 4).Offset(4*lane), bits)
 			k.ANDL(operand.U32(1<<31-1), bits)
 			k.CMPL(bits, element)
 			k.CMOVLCS(element, bits)

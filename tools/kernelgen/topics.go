@@ -36,23 +36,36 @@ func (k *kernel) repeat(times string, body, end func()) {
 	k.finish()
 }
 
-// rowAt returns the address of the row of a table that starts[i] names.
-func (k *kernel) rowAt(table, starts reg.Register, i int) reg.Register {
-	row := k.loadUint32(operand.Mem{Base: starts, Disp: 4 * i})
-	k.LEAQ(operand.Mem{Base: table, Index: row, Scale: 4}, row)
+// A tableKernel visits some rows of a table of terms by topics.
+type tableKernel struct {
+	*kernel
+	table  reg.Register // points to the table's first float32
+	starts reg.Register // points to the offsets of the next rows, in elements; the kernel advances it
+}
+
+// loadTable loads the parameters table and starts.
+func (k *tableKernel) loadTable() {
+	k.table = k.pointer("table")
+	k.starts = k.pointer("starts")
+}
+
+// rowAt returns the address of the row that starts[i] names.
+func (k *tableKernel) rowAt(i int) reg.Register {
+	row := k.loadUint32(operand.Mem{Base: k.starts, Disp: 4 * i})
+	k.LEAQ(operand.Mem{Base: k.table, Index: row, Scale: 4}, row)
 	return row
 }
 
 // group returns the addresses of the next 4 rows.
-func (k *kernel) group(table, starts reg.Register) (rows []reg.Register) {
+func (k *tableKernel) group() (rows []reg.Register) {
 	for i := range 4 {
-		rows = append(rows, k.rowAt(table, starts, i))
+		rows = append(rows, k.rowAt(i))
 	}
 	return rows
 }
 
 // addRows adds 4 rows, each times its ratio, to sums.
-func (k *kernel) addRows(sums, ratios reg.Register, rows []reg.Register) {
+func (k *tableKernel) addRows(sums, ratios reg.Register, rows []reg.Register) {
 	each := k.broadcastAll(k.VBROADCASTSS, ratios, 4, 4)
 	k.scan("sums", 8, func() {
 		var y []reg.VecVirtual
@@ -68,32 +81,36 @@ func (k *kernel) addRows(sums, ratios reg.Register, rows []reg.Register) {
 }
 
 func gatherRows(c *build.Context) {
-	k := begin(c, "gatherSIMD", "func(sums, table *float32, starts *uint32, ratios *float32, n, groups int)", "gatherSIMD is Gather for groups of 4 terms.")
-	sums, table, starts, ratios := k.pointer("sums"), k.pointer("table"), k.pointer("starts"), k.pointer("ratios")
+	k := &tableKernel{kernel: begin(c, "gatherSIMD", "func(sums, table *float32, starts *uint32, ratios *float32, n, groups int)", "gatherSIMD is Gather for groups of 4 terms.")}
+	sums := k.pointer("sums")
+	k.loadTable()
+	ratios := k.pointer("ratios")
 	k.repeat("groups", func() {
-		k.addRows(sums, ratios, k.group(table, starts))
-		k.ADDQ(operand.U8(16), starts)
+		k.addRows(sums, ratios, k.group())
+		k.ADDQ(operand.U8(16), k.starts)
 		k.ADDQ(operand.U8(16), ratios)
 	}, nil)
 }
 
 func prefetchRows(c *build.Context) {
-	k := begin(c, "prefetchSIMD", "func(table *float32, starts *uint32, n, rows int)", "prefetchSIMD prefetches the first n floats of some rows.")
-	table, starts := k.pointer("table"), k.pointer("starts")
+	k := &tableKernel{kernel: begin(c, "prefetchSIMD", "func(table *float32, starts *uint32, n, rows int)", "prefetchSIMD prefetches the first n floats of some rows.")}
+	k.loadTable()
 	k.repeat("rows", func() {
-		row := k.rowAt(table, starts, 0)
+		row := k.rowAt(0)
 		k.scan("line", 16, func() { k.PREFETCHT1(k.at(row, 4)) })
-		k.ADDQ(operand.U8(4), starts)
+		k.ADDQ(operand.U8(4), k.starts)
 	}, nil)
 }
 
 func expect(c *build.Context) {
-	k := begin(c, "expectSIMD", "func(sums, ratios, table *float32, starts *uint32, counts, theta *float32, n, groups int, c *float32, lanes *[4]float32)",
-		"expectSIMD is Expect for groups of 4 terms. c is the shift, and lanes are set to the partial sums of the ratios.")
-	sums, ratios, table, starts, counts, theta := k.pointer("sums"), k.pointer("ratios"), k.pointer("table"), k.pointer("starts"), k.pointer("counts"), k.pointer("theta")
+	k := &tableKernel{kernel: begin(c, "expectSIMD", "func(sums, ratios, table *float32, starts *uint32, counts, theta *float32, n, groups int, c *float32, lanes *[4]float32)",
+		"expectSIMD is Expect for groups of 4 terms. c is the shift, and lanes are set to the partial sums of the ratios.")}
+	sums, ratios := k.pointer("sums"), k.pointer("ratios")
+	k.loadTable()
+	counts, theta := k.pointer("counts"), k.pointer("theta")
 	shift, total := k.constants(1)[0], k.zeros(1, k.YMM)[0]
 	k.repeat("groups", func() {
-		rows := k.group(table, starts)
+		rows := k.group()
 		dots := k.zeros(4, k.YMM)
 		k.scan("dots", 8, func() {
 			x := k.load(theta)
@@ -114,23 +131,24 @@ func expect(c *build.Context) {
 		k.VMOVUPS(ratio.AsX(), operand.Mem{Base: ratios})
 		k.add(total, total, ratio)
 		k.addRows(sums, ratios, rows)
-		for _, p := range []reg.Register{starts, counts, ratios} {
+		for _, p := range []reg.Register{k.starts, counts, ratios} {
 			k.ADDQ(operand.U8(16), p)
 		}
 	}, func() { k.VMOVUPS(total.AsX(), operand.Mem{Base: k.pointer("lanes")}) })
 }
 
 func scatterOuter(c *build.Context) {
-	k := begin(c, "scatterSIMD", "func(table *float32, starts *uint32, values, x *float32, n, rows int)", "scatterSIMD is Scatter.")
-	table, starts, values, x := k.pointer("table"), k.pointer("starts"), k.pointer("values"), k.pointer("x")
+	k := &tableKernel{kernel: begin(c, "scatterSIMD", "func(table *float32, starts *uint32, values, x *float32, n, rows int)", "scatterSIMD is Scatter.")}
+	k.loadTable()
+	values, x := k.pointer("values"), k.pointer("x")
 	k.repeat("rows", func() {
-		row, value := k.rowAt(table, starts, 0), k.broadcastSingle(operand.Mem{Base: values})
+		row, value := k.rowAt(0), k.broadcastSingle(operand.Mem{Base: values})
 		k.scan("row", 8, func() {
 			y := k.op(k.VMULPS, value, k.at(x, 4))
 			k.add(y, y, k.at(row, 4))
 			k.store(row, y)
 		})
-		k.ADDQ(operand.U8(4), starts)
+		k.ADDQ(operand.U8(4), k.starts)
 		k.ADDQ(operand.U8(4), values)
 	}, nil)
 }
@@ -197,7 +215,7 @@ func assign(c *build.Context) {
 const windowFirst, windowPacked, windowPick, windowScale, windowPlace, windowMask, windowSize = 0, 4, 8, 40, 72, 104, 136
 
 // eachWindow runs the body for each of n windows, with its fields and its lanes in a row of the table and in a packed row.
-func (k *kernel) eachWindow(row, packed reg.Register, body func(field func(int) operand.Mem, inRow, inPacked operand.Mem)) {
+func (k *tableKernel) eachWindow(row, packed reg.Register, body func(field func(int) operand.Mem, inRow, inPacked operand.Mem)) {
 	w, first, at := k.pointer("windows"), k.GP64(), k.GP64()
 	field := func(offset int) operand.Mem { return operand.Mem{Base: w, Disp: offset} }
 	k.scan("window", 1, func() {
@@ -209,12 +227,14 @@ func (k *kernel) eachWindow(row, packed reg.Register, body func(field func(int) 
 }
 
 func pack(c *build.Context) {
-	k := begin(c, "packSIMD", "func(packed, table *float32, starts, windows *uint32, n, width, rows int, c *float32)", "packSIMD is Pack for n windows. c is eta.")
-	packed, table, starts, width := k.pointer("packed"), k.pointer("table"), k.pointer("starts"), k.pointer("width")
+	k := &tableKernel{kernel: begin(c, "packSIMD", "func(packed, table *float32, starts, windows *uint32, n, width, rows int, c *float32)", "packSIMD is Pack for n windows. c is eta.")}
+	packed := k.pointer("packed")
+	k.loadTable()
+	width := k.pointer("width")
 	eta, zero := k.constants(1)[0], k.zeros(1, k.YMM)[0]
 	k.repeat("rows", func() {
 		k.VMOVUPS(zero, operand.Mem{Base: packed, Index: width, Scale: 4, Disp: -32}) // the last window may end before the padding does
-		k.eachWindow(k.rowAt(table, starts, 0), packed, func(field func(int) operand.Mem, inRow, inPacked operand.Mem) {
+		k.eachWindow(k.rowAt(0), packed, func(field func(int) operand.Mem, inRow, inPacked operand.Mem) {
 			y := k.loadIntegers(field(windowPick))
 			k.VPERMPS(inRow, y, y)
 			k.add(y, y, eta)
@@ -222,18 +242,20 @@ func pack(c *build.Context) {
 			k.VMOVUPS(y, inPacked)
 		})
 		k.LEAQ(operand.Mem{Base: packed, Index: width, Scale: 4}, packed)
-		k.ADDQ(operand.U8(4), starts)
+		k.ADDQ(operand.U8(4), k.starts)
 	}, nil)
 }
 
 func unpack(c *build.Context) {
-	k := begin(c, "unpackSIMD", "func(packed, table *float32, starts, windows *uint32, counts *float32, n, width, rows int, c *float32)", "unpackSIMD is Unpack for n windows. c is the weight.")
-	packed, table, starts, counts, width := k.pointer("packed"), k.pointer("table"), k.pointer("starts"), k.pointer("counts"), k.pointer("width")
+	k := &tableKernel{kernel: begin(c, "unpackSIMD", "func(packed, table *float32, starts, windows *uint32, counts *float32, n, width, rows int, c *float32)", "unpackSIMD is Unpack for n windows. c is the weight.")}
+	packed := k.pointer("packed")
+	k.loadTable()
+	counts, width := k.pointer("counts"), k.pointer("width")
 	weight := k.constants(1)[0]
 	k.repeat("rows", func() {
 		count := k.broadcastSingle(operand.Mem{Base: counts})
 		k.mul(count, count, weight)
-		k.eachWindow(k.rowAt(table, starts, 0), packed, func(field func(int) operand.Mem, inRow, inPacked operand.Mem) {
+		k.eachWindow(k.rowAt(0), packed, func(field func(int) operand.Mem, inRow, inPacked operand.Mem) {
 			y := k.loadIntegers(field(windowPlace))
 			k.VPERMPS(inPacked, y, y)
 			k.mul(y, y, count)
@@ -242,7 +264,7 @@ func unpack(c *build.Context) {
 			k.VMOVUPS(y, inRow)
 		})
 		k.LEAQ(operand.Mem{Base: packed, Index: width, Scale: 4}, packed)
-		k.ADDQ(operand.U8(4), starts)
+		k.ADDQ(operand.U8(4), k.starts)
 		k.ADDQ(operand.U8(4), counts)
 	}, nil)
 }
