@@ -22,21 +22,21 @@ import (
 const archiveAfter = 2 * time.Second
 
 // noteEndLocked has a job archived later. Without a store it stays whole.
-func (s *Server) noteEndLocked(r *jobRecord) {
-	if s.store.dir != "" {
-		s.mu.ended = append(s.mu.ended, r)
+func (jd *jobDriver) noteEndLocked(r *jobRecord) {
+	if jd.persists() {
+		jd.ended = append(jd.ended, r)
 	}
 }
 
 // archiveEndedLocked shrinks the records of the jobs that have ended a while ago.
-func (s *Server) archiveEndedLocked(now time.Time) {
-	s.mu.ended = slices.DeleteFunc(s.mu.ended, func(r *jobRecord) bool {
-		if !s.mu.jobs.has(r) {
+func (jd *jobDriver) archiveEndedLocked(now time.Time) {
+	jd.ended = slices.DeleteFunc(jd.ended, func(r *jobRecord) bool {
+		if !jd.jobs.has(r) {
 			return true
 		}
 		ready := r.written.outcome && !r.dirty && r.unconfirmed == 0 && !r.delivery.pending() && now.Sub(r.ended) >= archiveAfter
 		if ready {
-			s.guardLocked(r, r.archive)
+			jd.guardLocked(r, r.archive)
 		}
 		return ready
 	})
@@ -70,7 +70,7 @@ func (s *Server) wholeLocked(r *jobRecord) (*jobRecord, error) {
 	whole := newRecord(r.id, placeholderJob(r.id), s.config, now, now)
 	var err error
 	panicked := s.catch(r.id, func() {
-		_, err = s.loadJob(dir, whole)
+		_, err = s.store.loadJob(dir, whole)
 		whole.loadEvents(dir)
 	})
 	s.mu.Lock()

@@ -40,7 +40,7 @@ func TestArchivedJobTellsTheSame(t *testing.T) {
 		before := ask()
 		w.pass(2 * archiveAfter)
 		w.server.mu.Lock()
-		r := w.server.mu.jobs.all[0]
+		r := w.server.jobs.all[0]
 		if !r.archived || r.events != nil || r.outcome.GetReport() != nil {
 			t.Errorf("the record still has %d events, and a report of %d bytes", len(r.events), len(r.outcome.GetReport()))
 		}
@@ -95,7 +95,7 @@ func TestOnlyCopiesOutlastTheLimitOfModels(t *testing.T) {
 		for i, delivery := range []*resultDelivery{{Stays: true}, {Client: true, deliveryResult: deliveryResult{Done: true}}} {
 			w.end(ids[i])
 			w.server.mu.Lock()
-			r := w.server.mu.jobs.byID[param.JobID(ids[i])]
+			r := w.server.jobs.byID[param.JobID(ids[i])]
 			r.bytes, r.delivery, r.outcome = 5e6, delivery, new(parleyv1.Outcome)
 			w.server.mu.Unlock()
 		}
@@ -105,7 +105,7 @@ func TestOnlyCopiesOutlastTheLimitOfModels(t *testing.T) {
 		}
 		w.server.mu.Lock()
 		defer w.server.mu.Unlock()
-		if hint := w.server.mu.jobs.onlyModelsHint(); !strings.Contains(hint, "5 MB") || !strings.Contains(hint, "parley job rm "+ids[0]) {
+		if hint := w.server.jobs.onlyModelsHint(); !strings.Contains(hint, "5 MB") || !strings.Contains(hint, "parley job rm "+ids[0]) {
 			t.Errorf("the hint is %q", hint)
 		}
 	})
@@ -147,7 +147,7 @@ func TestScoreOfAnEndedJob(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := newRecord("JOB", placeholderJob("JOB"), s.config, time.Now(), time.Now())
-		if _, err := s.loadJob(dir, r); err != nil {
+		if _, err := s.store.loadJob(dir, r); err != nil {
 			t.Fatal(err)
 		}
 		r.written = writtenState{}

@@ -21,13 +21,13 @@ const backupPiece = 1 << 20
 
 // Backup streams the files of all jobs. Those of one job are consistent with each other.
 func (s *Server) Backup(_ *parleyv1.BackupRequest, stream grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
-	if s.store.dir == "" {
+	if !s.persists() {
 		return param.Errorf(param.Invalid, "this coordinator does not persist jobs: there is nothing to back up")
 	}
 	s.awaitRecovery(stream.Context())
-	s.writeAll(true)
+	s.writer.writeAll(true)
 	s.mu.Lock()
-	jobs, err := slices.Clone(s.mu.jobs.all), s.mu.lead.check() // a follower has no jobs, so its backup would be empty
+	jobs, err := slices.Clone(s.jobs.all), s.lead.check() // a follower has no jobs, so its backup would be empty
 	s.mu.Unlock()
 	if err != nil {
 		return err

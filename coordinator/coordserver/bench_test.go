@@ -59,7 +59,7 @@ func BenchmarkRestart(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		if all := New(config).mu.jobs.all; len(all) != jobs || !all[0].archived || all[0].score == nil {
+		if all := New(config).jobs.all; len(all) != jobs || !all[0].archived || all[0].score == nil {
 			b.Fatal("the jobs were not loaded")
 		}
 	}

@@ -159,7 +159,7 @@ func ApplyEntry(dir string, entry []byte) (c StoreChange, err error) {
 // commit persists a change, through the Raft group if there is one.
 func (st *jobStore) commit(c StoreChange, commit CommitFunc) error {
 	for _, piece := range c.split(pieceBytes) {
-		if !st.replicated {
+		if !st.replicated() {
 			if err := diskspace.Retry(st.dir, func() error { return piece.Apply(st.dir) }); err != nil {
 				return err
 			}

@@ -43,22 +43,7 @@ const (
 	refusedFor = 5 * time.Second
 )
 
-// nowLocked returns the time for leases and deadlines.
-func (s *Server) nowLocked() time.Time { return s.mu.clock.at(time.Now()) }
-
 // justResumed reports whether a pause of the coordinator may explain the end of a session.
 func (c *pausableClock) justResumed(now time.Time) bool {
 	return !c.woke.IsZero() && now.Sub(c.woke) < reconnectWindow
-}
-
-// resumeAfterPauseLocked takes all jobs over as after a restart, since their rounds have continued during the pause.
-func (s *Server) resumeAfterPauseLocked(now time.Time) {
-	s.mu.clock.woke = time.Time{}
-	s.config.Logger.Warn("the coordinator's process was paused and its sessions timed out: waiting for the nodes to reconnect")
-	s.mu.nodes.disconnect("the coordinator was paused: register again")
-	for _, r := range s.mu.jobs.active {
-		if !r.over {
-			s.guardLocked(r, func() { s.setMachineLocked(r, r.machine.Restart(now)) })
-		}
-	}
 }

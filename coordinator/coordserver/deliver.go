@@ -67,7 +67,7 @@ func (d *resultDelivery) order(r *jobRecord, done bool) *parleyv1.CoordinatorMes
 }
 
 // deliverLocked asks the next node whether it finds the claim of a job that is over.
-func (s *Server) deliverLocked(now time.Time, r *jobRecord) {
+func (jd *jobDriver) deliverLocked(now time.Time, r *jobRecord) {
 	d := r.delivery
 	if d == nil || d.Done || !r.over {
 		return
@@ -75,10 +75,10 @@ func (s *Server) deliverLocked(now time.Time, r *jobRecord) {
 	if d.Client && d.pending() {
 		d.until = cmp.Or(d.until, now.Add(clientLease))
 		if now.After(d.until) {
-			s.undeliveredLocked(r, "the command that submitted the job has not confirmed that the results are in "+r.job.Output)
+			jd.undeliveredLocked(r, "the command that submitted the job has not confirmed that the results are in "+r.job.Output)
 		}
 	}
-	if d.File == "" || d.node != nil && s.mu.nodes.has(d.node) {
+	if d.File == "" || d.node != nil && jd.nodes.has(d.node) {
 		return
 	}
 	if !d.again.IsZero() {
@@ -90,8 +90,8 @@ func (s *Server) deliverLocked(now time.Time, r *jobRecord) {
 	if d.asked == nil {
 		d.asked = map[param.NodeID]bool{}
 	}
-	home := s.mu.nodes.byNode[s.config.Node] // has the model
-	for _, x := range append([]*session{home}, s.mu.nodes.filter(every)...) {
+	home := jd.nodes.byNode[jd.config.Node] // has the model
+	for _, x := range append([]*session{home}, jd.nodes.filter(every)...) {
 		if x != nil && !d.asked[x.member.Node] {
 			d.node = x
 			x.out.Put(d.order(r, false))
@@ -100,24 +100,24 @@ func (s *Server) deliverLocked(now time.Time, r *jobRecord) {
 	}
 	d.node = nil
 	switch {
-	case len(s.mu.nodes.byNode) == 0 || now.Before(d.until):
+	case len(jd.nodes.byNode) == 0 || now.Before(d.until):
 	case d.fault != nil:
 		d.Failed = true
-		s.undeliveredLocked(r, fmt.Sprintf("the results could not be written to %s: %v", r.job.Output, d.fault))
+		jd.undeliveredLocked(r, fmt.Sprintf("the results could not be written to %s: %v", r.job.Output, d.fault))
 	default: // a backup may predate the delivery, which removes the claim
 		d.Failed = false
-		s.undeliveredLocked(r, "no node sees the output "+r.job.Output+", or the job's claim file there is gone, as after a restore from backup")
+		jd.undeliveredLocked(r, "no node sees the output "+r.job.Output+", or the job's claim file there is gone, as after a restore from backup")
 	}
 }
 
 // undeliveredLocked ends an attempt that has failed, and schedules the next one.
-func (s *Server) undeliveredLocked(r *jobRecord, why string) {
+func (jd *jobDriver) undeliveredLocked(r *jobRecord, why string) {
 	d := r.delivery
 	d.Undelivered = why
 	d.node = nil
 	d.pause = min(max(2*d.pause, deliverFirst), deliverLast)
-	d.again = s.nowLocked().Add(d.pause)
-	s.markDirtyLocked(r)
+	d.again = jd.nowLocked().Add(d.pause)
+	jd.markDirtyLocked(r)
 }
 
 // Copying takes the report of a client that writes the results of its job.
@@ -128,7 +128,7 @@ func (s *Server) Copying(ctx context.Context, q *parleyv1.CopyingRequest) (*parl
 		case !q.GetEnded():
 			d.until = s.nowLocked().Add(clientLease)
 		case q.GetError() != "":
-			s.undeliveredLocked(r, fmt.Sprintf("the results could not be written to %s: %.1000s", r.job.Output, display.Escape(q.GetError())))
+			s.driver.undeliveredLocked(r, fmt.Sprintf("the results could not be written to %s: %.1000s", r.job.Output, display.Escape(q.GetError())))
 		default:
 			d.deliveryResult = deliveryResult{Done: true}
 		}
@@ -137,7 +137,7 @@ func (s *Server) Copying(ctx context.Context, q *parleyv1.CopyingRequest) (*parl
 }
 
 // deliveredLocked takes a node's response to the order to deliver.
-func (s *Server) deliveredLocked(now time.Time, r *jobRecord, x *session, m *parleyv1.Delivered) {
+func (jd *jobDriver) deliveredLocked(now time.Time, r *jobRecord, x *session, m *parleyv1.Delivered) {
 	if r.delivery == nil || r.delivery.node != x {
 		return
 	}
@@ -158,12 +158,12 @@ func (s *Server) deliveredLocked(now time.Time, r *jobRecord, x *session, m *par
 		if r.machine.Phase() == coordinator.Done {
 			r.notice(coordinator.Event{Kind: "output", Node: x.member.Node, Message: "the results are in " + r.job.Output})
 		}
-		if s.store.dir == "" {
+		if !jd.persists() {
 			d.removeClaim(r)
 		}
 	}
-	s.markDirtyLocked(r)
-	s.deliverLocked(now, r)
+	jd.markDirtyLocked(r)
+	jd.deliverLocked(now, r)
 }
 
 // removeClaim ends a delivery that is persisted. Until then, the next coordinator needs the claim to find the results.

@@ -52,7 +52,7 @@ func (s *Server) GetDictionary(ctx context.Context, m *parleyv1.GetRowsRequest) 
 func (s *Server) currentManifests(id param.JobID, pass string) *packedManifests {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := s.mu.jobs.byID[id]
+	r := s.jobs.byID[id]
 	switch {
 	case r == nil || r.over || r.pass != pass:
 		return nil

@@ -38,7 +38,7 @@ func TestLargeTransformIsSplitOnce(t *testing.T) {
 	if files, err := rpc.UnpackFiles(packed.packedFiles()); err != nil || !bytes.HasSuffix(files[artifact.TransformFile], []byte(`x",["a","b"]]`)) {
 		t.Errorf("the model gets another transform; error %v", err)
 	}
-	store := &jobStore{dir: t.TempDir()}
+	store := &jobStore{environment: new(environment), dir: t.TempDir()}
 	panics.Must(0, store.commitParts("job", first, nil))
 	a, b := packed.manifests()
 	loaded := []*plan.Manifest{unpackManifest(a), unpackManifest(b)}
@@ -60,7 +60,7 @@ func (w *world) startWithParts() *parleyv1.Prepare {
 	w.pass(time.Second)
 	w.withRecord(id, func(r *jobRecord) {
 		r.machine.Step(time.Now(), "n", coordinator.ScanResponse{Train: manifestWithParts()})
-		w.server.dispatchLocked(r)
+		w.server.driver.dispatchLocked(r)
 	})
 	w.pass(time.Second)
 	return a.orders(func(m *parleyv1.CoordinatorMessage) bool { return m.GetPrepare() != nil })[0].GetPrepare()
@@ -100,7 +100,7 @@ func TestPartsSurviveTheCoordinator(t *testing.T) {
 				if own, others := w.servedParts(order, order.GetPass()), w.servedParts(order, "wrong"); own != 3 || others != 0 {
 					t.Errorf("%d parts are served, and %d with a wrong pass", own, others)
 				}
-				w.withRecord(order.GetJob(), func(r *jobRecord) { w.server.abortLocked(r, param.Errorf(param.Invalid, "enough")) })
+				w.withRecord(order.GetJob(), func(r *jobRecord) { w.server.driver.abortLocked(r, param.Errorf(param.Invalid, "enough")) })
 			})
 			if left := partFilesIn(dirs[0]); len(left) > 0 {
 				t.Errorf("an ended job has left %v", left)

@@ -34,17 +34,17 @@ func (x *session) acknowledge(now time.Time, sequence uint64, silent, vacant []s
 // leaseOf returns how long a node may be silent before it counts as failed. Without load, two kinds of node get the
 // longer ServerLease. An idle node sends heartbeats less often, and nothing waits for it. A trainer without workers
 // delays no round, and dropping it would waste the data that it has decoded.
-func (s *Server) leaseOf(x *session) time.Duration {
+func (ms *membership) leaseOf(x *session) time.Duration {
 	if x.underLoad() {
-		return max(s.config.ServerLease, loadedLease)
+		return max(ms.config.ServerLease, loadedLease)
 	}
 	if x.idle || x.noWorkers && !x.member.Server {
-		return s.config.ServerLease
+		return ms.config.ServerLease
 	}
 	if !x.member.Server {
-		return s.config.Lease
+		return ms.config.Lease
 	}
-	return min(s.config.ServerLease, time.Second+4*x.heartbeat.gap)
+	return min(ms.config.ServerLease, time.Second+4*x.heartbeat.gap)
 }
 
 // replicatedLease is the lease of a server whose ranges all have replicas. It is fixed, since a false alarm costs no
@@ -109,21 +109,21 @@ func (t *sessionTable) overloadExcuses(now time.Time, silence time.Duration) boo
 // leaseExpiredLocked reports whether a node has been silent for too long. A node does not count as silent while one of
 // its messages waits to be processed. Otherwise a coordinator that is busy with the loss of many nodes would declare
 // the remaining ones dead too.
-func (s *Server) leaseExpiredLocked(now time.Time, x *session) bool {
+func (ms *membership) leaseExpiredLocked(now time.Time, x *session) bool {
 	if x.messagePending.Load() {
 		return false
 	}
 	silent := now.Sub(x.heartbeat.last)
 	outlasts := func(lease time.Duration) bool {
-		lease = s.mu.nodes.expired.extend(x.member.Node, lease)
+		lease = ms.expired.extend(x.member.Node, lease)
 		return silent > lease && !x.witnessed(now, lease)
 	}
-	if outlasts(s.leaseOf(x)) {
-		return !s.mu.nodes.overloadExcuses(now, silent)
+	if outlasts(ms.leaseOf(x)) {
+		return !ms.nodes.overloadExcuses(now, silent)
 	}
 	has := func(m *coordinator.Machine) bool { return m.Placement().Serves(x.member.Node) }
 	needs := func(m *coordinator.Machine) bool { return !m.Placement().CanFailOver(x.member.Node) }
-	return outlasts(replicatedLease) && s.anyJobLocked(has) && !s.anyJobLocked(needs)
+	return outlasts(replicatedLease) && ms.driver.anyJobLocked(has) && !ms.driver.anyJobLocked(needs)
 }
 
 // noteHeartbeat keeps what a heartbeat says of the node.
@@ -146,6 +146,17 @@ func (t *sessionTable) ackDelayed(now time.Time) {
 	for _, x := range t.byNode {
 		if now.Sub(x.acked) > silentFor/2 && (x.messagePending.Load() || x.heartbeat.last.After(x.acked)) {
 			x.acknowledge(now, 0, t.silentAddresses(), nil)
+		}
+	}
+}
+
+// expireLeasesLocked ends the sessions of the nodes that have been silent for too long.
+func (ms *membership) expireLeasesLocked(now time.Time) {
+	silent := func(x *session) bool { return ms.leaseExpiredLocked(now, x) }
+	for _, x := range ms.nodes.filter(silent) {
+		if silent(x) { // a failover from the previous node may have changed its lease
+			ms.expired.add(now, x.member.Node)
+			ms.endSessionLocked(x, param.Errorf(param.Stale, "lease expired: no heartbeat for %v", now.Sub(x.heartbeat.last).Round(10*time.Millisecond)))
 		}
 	}
 }

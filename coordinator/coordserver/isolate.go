@@ -9,76 +9,58 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/process/panics"
 	parleyv1 "parley/proto/parley/v1"
 )
 
 // A bug that one job runs into must not end the process: the next coordinator would load the same job and end too.
 // So all work on a job, except for reading a field, runs inside guardLocked or catch.
 
-// catch returns a panic of f as an error, and logs its stack.
-func (s *Server) catch(id param.JobID, f func()) error {
-	p := panics.Catch(f)
-	if p == nil {
-		return nil
-	}
-	s.config.Logger.Error("panic in a job", "job", id, "panic", fmt.Sprint(p.Value), "stack", p.Stack)
-	return fmt.Errorf("internal error on coordinator %s: panic: %v (the stack is in its log)", s.config.Node, p.Value)
-}
-
 // guardLocked calls f. If that panics, it aborts the job and returns false.
-func (s *Server) guardLocked(r *jobRecord, f func()) bool {
-	err := s.catch(r.id, f)
+func (jd *jobDriver) guardLocked(r *jobRecord, f func()) bool {
+	err := jd.catch(r.id, f)
 	if err != nil {
-		s.abortLocked(r, err)
+		jd.abortLocked(r, err)
 	}
 	return err == nil
 }
 
-// stepLocked gives a job's machine an input, and persists and dispatches what follows from it.
-func (s *Server) stepLocked(r *jobRecord, input func()) {
-	s.guardLocked(r, input)
-	s.markDirtyLocked(r)
-	s.dispatchLocked(r)
-}
-
 // anyJobLocked reports whether a condition holds for the machine of an active job.
-func (s *Server) anyJobLocked(holds func(*coordinator.Machine) bool) (found bool) {
-	for _, r := range s.mu.jobs.active {
-		s.guardLocked(r, func() { found = found || holds(r.machine) })
+func (jd *jobDriver) anyJobLocked(holds func(*coordinator.Machine) bool) (found bool) {
+	for _, r := range jd.jobs.active {
+		jd.guardLocked(r, func() { found = found || holds(r.machine) })
 	}
 	return found
 }
 
 // abortLocked fails a job without relying on its machine, which it replaces. A job that has an outcome keeps it, and
 // gets a warning. No other job is touched, because the caller may be in the middle of one.
-func (s *Server) abortLocked(r *jobRecord, cause error) {
+func (jd *jobDriver) abortLocked(r *jobRecord, cause error) {
 	last := coordinator.Status{Elapsed: time.Since(r.submitted)}
-	_ = s.catch(r.id, func() { // the machine may still know how far it has come
-		x := r.machine.Status(s.nowLocked())
+	_ = jd.catch(r.id, func() { // the machine may still know how far it has come
+		x := r.machine.Status(jd.nowLocked())
 		last = coordinator.Status{Elapsed: x.Elapsed, Rows: x.Rows, Restarts: x.Restarts, Stream: x.Stream}
 	})
 	if r.over {
 		last.Warning = cause.Error()
 		if r.delivery.pending() {
 			r.delivery.Failed = true
-			s.undeliveredLocked(r, cause.Error())
+			jd.undeliveredLocked(r, cause.Error())
 		}
 	} else {
 		r.end(&parleyv1.Outcome{Fault: &parleyv1.Fault{Message: cause.Error()}, NoCheckpoint: new(false)})
 		r.appendEvents([]coordinator.Event{{Kind: "end", Code: artifact.CodeFailed, Message: cause.Error()}})
-		s.noteEndLocked(r)
-		s.config.Logger.Error("job ended", "job", r.id, "phase", coordinator.Failed, "cause", cause)
+		jd.noteEndLocked(r)
+		jd.config.Logger.Error("job ended", "job", r.id, "phase", coordinator.Failed, "cause", cause)
 	}
 	r.machine = r.endedMachine(last)
 	clear(r.orders) // blank them but keep their number, which a write in progress has recorded
-	for node := range s.mu.nodes.byNode {
+	for node := range jd.nodes.byNode {
 		r.orders = append(r.orders, coordinator.Order{To: node, End: &coordinator.EndJobOrder{Reason: cause.Error()}})
 	}
-	if !s.mustPersistFirstLocked(r) {
-		s.releaseOrdersLocked(r, len(r.orders))
+	if !jd.mustPersistFirstLocked(r) {
+		jd.releaseOrdersLocked(r, len(r.orders))
 	}
-	s.markDirtyLocked(r)
+	jd.markDirtyLocked(r)
 }
 
 // endedMachine returns a machine that only reports the job's outcome.
@@ -102,11 +84,11 @@ func placeholderJob(id param.JobID) *job.Job {
 
 // setAsideLocked fails a job whose stored state cannot be used. Each coordinator moves its own copy of that state away
 // before it writes the failure.
-func (s *Server) setAsideLocked(r *jobRecord, cause error) {
+func (jd *jobDriver) setAsideLocked(r *jobRecord, cause error) {
 	r.setAside = string(r.id) + time.Now().UTC().Format(".20060102T150405")
 	r.written = writtenState{}
 	r.over = false
-	s.abortLocked(r, fmt.Errorf("the job's stored state cannot be loaded: %w. It was moved to %s%s/%s; "+
+	jd.abortLocked(r, fmt.Errorf("the job's stored state cannot be loaded: %w. It was moved to %s%s/%s; "+
 		"parley resume %s continues from the last checkpoint",
-		cause, s.store.dir, BrokenSuffix, r.setAside, cmp.Or(job.Shown(r.job.Output), "OUTPUT")))
+		cause, jd.store.dir, BrokenSuffix, r.setAside, cmp.Or(job.Shown(r.job.Output), "OUTPUT")))
 }

@@ -61,7 +61,7 @@ func aloneAndInGroup(t *testing.T, name string, f func(t *testing.T, dirs stores
 func (w *world) withRecord(id string, f func(r *jobRecord)) {
 	w.server.mu.Lock()
 	defer w.server.mu.Unlock()
-	f(w.server.mu.jobs.byID[param.JobID(id)])
+	f(w.server.jobs.byID[param.JobID(id)])
 }
 
 func (w *world) expect(id, phase, text string) {
@@ -94,33 +94,33 @@ func TestPanicFailsOneJob(t *testing.T) {
 		"tick":   broken(func(w *world, _ *agent, _ string) { w.pass(tickEvery) }),
 		"step":   broken(saved),
 		"status": broken(func(w *world, _ *agent, _ string) { w.status("") }),
-		"store":  broken(locked((*Server).markDirtyLocked)),
+		"store":  broken(locked(func(s *Server, r *jobRecord) { s.driver.markDirtyLocked(r) })),
 		"join":   broken(func(w *world, _ *agent, _ string) { w.connect("m") }),
 		"stop": broken(func(w *world, _ *agent, id string) {
 			_, _ = w.server.Stop(w.t.Context(), &parleyv1.StopRequest{Job: id})
 		}),
 		"load": broken(locked(func(s *Server, r *jobRecord) {
-			s.mu.loads.changed[r] = true
-			s.loadExcludingLocked(nil, "n")
+			s.driver.loads.changed[r] = true
+			s.driver.loadExcludingLocked(nil, "n")
 		})),
 		"report": func(w *world, n *agent, id string) {
 			w.withRecord(id, func(r *jobRecord) {
 				r.machine.Step(time.Now(), "n", coordinator.SaveModelResponse{})
 				r.machine.ReleaseData()
-				w.server.dispatchLocked(r)
+				w.server.driver.dispatchLocked(r)
 			})
 		},
 		"encode": locked(func(s *Server, r *jobRecord) {
 			r.nodes = nil
 			r.orders = append(r.orders, coordinator.Order{To: "n"})
-			s.dispatchLocked(r)
+			s.driver.dispatchLocked(r)
 		}),
 		"fill": locked(func(s *Server, r *jobRecord) {
-			s.postLocked(r, outgoingOrder{to: s.mu.nodes.byNode["n"], fill: func() { panic("injected") }})
+			s.driver.postLocked(r, outgoingOrder{to: s.nodes.byNode["n"], fill: func() { panic("injected") }})
 		}),
 		"task": locked(func(s *Server, r *jobRecord) {
 			r.tasks = append(r.tasks, coordinator.BackgroundTask{Do: func() error { panic("injected") }})
-			s.dispatchLocked(r)
+			s.driver.dispatchLocked(r)
 		}),
 	} {
 		aloneAndInGroup(t, name, func(t *testing.T, dirs stores) {

@@ -39,42 +39,42 @@ func (s *Server) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (reply *
 		return nil, err
 	}
 	// Persist now, so that the job survives a restart. A failed write is retried later.
-	if !s.replicated() && s.store.dir != "" {
-		s.writeAll(false)
+	if !s.replicated() && s.persists() {
+		s.writer.writeAll(false)
 	}
 	return reply, nil
 }
 
 func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Caller) (*parleyv1.SubmitReply, error) {
-	if err := s.mu.lead.check(); err != nil {
+	if err := s.lead.check(); err != nil {
 		return nil, err
 	}
-	j, err := s.mu.jobs.restoreHidden(j, r.GetResume(), by)
+	j, err := s.jobs.restoreHidden(j, r.GetResume(), by)
 	if err != nil {
 		return nil, err
 	}
 	now := s.nowLocked()
 	user, owner := ownerOf(r.GetUser(), by)
-	if rec := s.mu.jobs.ofRun(r.GetRun(), owner, j); rec != nil {
+	if rec := s.jobs.ofRun(r.GetRun(), owner, j); rec != nil {
 		if !rec.wasSubmittedAs(j.AsWritten().Canonical()) {
 			return nil, param.Errorf(param.Invalid, "run %q was already submitted with a different job, %s: use another run id", rec.run, rec.id)
 		}
 		return &parleyv1.SubmitReply{Job: string(rec.id), Known: true}, nil
 	}
-	if rec := s.mu.jobs.orphanOf(r, owner, j); rec != nil {
+	if rec := s.jobs.orphanOf(r, owner, j); rec != nil {
 		return &parleyv1.SubmitReply{Job: string(rec.id), Known: true}, nil
 	}
-	if err := s.mu.jobs.checkResume(r, owner, j); err != nil {
+	if err := s.jobs.checkResume(r, owner, j); err != nil {
 		return nil, err
 	}
-	rec := newRecord(s.mu.jobs.newID(j.Name), j, s.config, s.mu.jobs.nextSubmission(), now)
+	rec := newRecord(s.jobs.newID(j.Name), j, s.config, s.jobs.nextSubmission(), now)
 	rec.run, rec.delivery = r.GetRun(), deliveryOf(r, j)
 	rec.user, rec.owner = user, owner
-	waits, err := s.admitLocked(now, rec)
+	waits, err := s.driver.admitLocked(now, rec)
 	if err != nil {
 		return nil, err
 	}
-	beside := s.mu.jobs.withOutput(owner, j)
+	beside := s.jobs.withOutput(owner, j)
 	s.config.Logger.Info("job submitted", "job", rec.id, "by", cmp.Or(rec.owner, rec.user))
 	if r.GetResume() {
 		rec.machine.Resume()
@@ -86,8 +86,8 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 		rec.machine.Enqueue()
 	}
 	s.addLocked(rec)
-	s.stepLocked(rec, func() { rec.join(now, s.mu.nodes.filter(isChecked)) })
-	s.expireJobsLocked(time.Now())
+	s.driver.stepLocked(rec, func() { rec.join(now, s.nodes.filter(isChecked)) })
+	s.retention.expireJobsLocked(time.Now())
 	return &parleyv1.SubmitReply{Job: string(rec.id), Beside: string(beside)}, nil
 }
 
@@ -101,7 +101,7 @@ func (s *Server) change(ctx context.Context, id, what string, doLocked func(*job
 		if err != nil {
 			return err
 		}
-		s.stepLocked(rec, func() { err = doLocked(rec) })
+		s.driver.stepLocked(rec, func() { err = doLocked(rec) })
 		return err
 	})
 }
@@ -134,8 +134,8 @@ func (s *Server) Stop(ctx context.Context, r *parleyv1.StopRequest) (*parleyv1.S
 // Remove deletes an ended job.
 func (s *Server) Remove(ctx context.Context, r *parleyv1.RemoveRequest) (*parleyv1.RemoveReply, error) {
 	return &parleyv1.RemoveReply{}, s.commitChange(ctx, func() error {
-		if r.GetMissingOk() && s.mu.jobs.byID[param.JobID(r.GetJob())] == nil {
-			return s.mu.lead.check() // commitChange still waits for a removal that is not committed yet
+		if r.GetMissingOk() && s.jobs.byID[param.JobID(r.GetJob())] == nil {
+			return s.lead.check() // commitChange still waits for a removal that is not committed yet
 		}
 		rec, err := s.authorizeLocked(ctx, r.GetJob(), "remove")
 		if err != nil {
@@ -144,7 +144,7 @@ func (s *Server) Remove(ctx context.Context, r *parleyv1.RemoveRequest) (*parley
 		if !rec.over {
 			return param.Errorf(param.Invalid, "job %s has not ended (%s): stop it first", rec.id, rec.machine.Phase())
 		}
-		s.removeLocked(rec)
+		s.retention.removeLocked(rec)
 		return nil
 	})
 }
@@ -165,7 +165,7 @@ func ownerOf(user string, by *pki.Caller) (name, owner string) {
 func (s *Server) Opens(job param.JobID, pass string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := s.mu.jobs.byID[job]
+	r := s.jobs.byID[job]
 	return r != nil && r.pass != "" && r.pass == pass
 }
 
@@ -193,10 +193,10 @@ func (r *jobRecord) mayChange(by *pki.Caller) bool {
 
 // findLocked returns the job that a client asks for.
 func (s *Server) findLocked(id string) (*jobRecord, error) {
-	if err := s.mu.lead.check(); err != nil {
+	if err := s.lead.check(); err != nil {
 		return nil, err
 	}
-	if r := s.mu.jobs.byID[param.JobID(id)]; r != nil {
+	if r := s.jobs.byID[param.JobID(id)]; r != nil {
 		return r, nil
 	}
 	return nil, param.Errorf(param.Invalid, "no job %q here: parley status lists the jobs of this cluster", id)

@@ -214,7 +214,7 @@ func TestForgotten(t *testing.T) {
 				t.Fatal(err)
 			}
 			w.server.mu.Lock()
-			w.server.mu.jobs.byID[param.JobID(id)].bytes = bytes
+			w.server.jobs.byID[param.JobID(id)].bytes = bytes
 			w.server.mu.Unlock()
 		}
 		have := func() (have []string) {
@@ -323,7 +323,7 @@ func TestLargeEvents(t *testing.T) {
 		id := w.submit()
 		w.server.mu.Lock()
 		for range 5 {
-			w.server.mu.jobs.byID[param.JobID(id)].appendEvents([]coordinator.Event{{Kind: "quarantine", Rows: []plan.BadRow{{Reason: strings.Repeat("x", watchBytes*2/3)}}}})
+			w.server.jobs.byID[param.JobID(id)].appendEvents([]coordinator.Event{{Kind: "quarantine", Rows: []plan.BadRow{{Reason: strings.Repeat("x", watchBytes*2/3)}}}})
 		}
 		w.server.mu.Unlock()
 		watcher := w.watch(t.Context(), id)

@@ -20,9 +20,6 @@ type leadership struct {
 // the leader's term has ended.
 type CommitFunc func(entry []byte) error
 
-// replicated reports whether this coordinator is a member of a Raft group.
-func (s *Server) replicated() bool { return s.config.Group != nil }
-
 // Lead tells the server that it has become the Raft leader, or with nil that it has lost leadership. A new
 // leader recovers the jobs from the store, as after a restart. A former leader drops them, and its nodes
 // reconnect to the next one. Lead returns at once, because the leader must keep sending heartbeats and
@@ -30,35 +27,33 @@ func (s *Server) replicated() bool { return s.config.Group != nil }
 func (s *Server) Lead(commit CommitFunc) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.mu.lead.term++
-	s.mu.lead.commit = commit
-	s.mu.lead.signalRecovered()
-	if commit != nil && !s.mu.stopped {
-		term := s.mu.lead.term
-		s.mu.lead.recovered = make(chan struct{})
+	s.lead.term++
+	s.lead.commit = commit
+	s.lead.signalRecovered()
+	if commit != nil && !s.stopped {
+		term := s.lead.term
+		s.lead.recovered = make(chan struct{})
 		s.tasks.Go(func() { s.recoverJobs(term) })
 		return
 	}
-	s.mu.lead.standby = true
-	s.mu.nodes.disconnect("another coordinator is now the leader")
-	s.mu.nodes.leaving, s.mu.nodes.coming = nil, nil
-	s.mu.forgotten, s.mu.unwritten, s.mu.dropped, s.mu.ended = nil, nil, nil, nil
-	s.mu.jobs = newJobTable()
-	s.mu.loads = newLoadTracker()
+	s.lead.standby = true
+	s.members.resetLocked()
+	s.retention.resetLocked()
+	s.driver.resetLocked()
 }
 
 // recoverJobs loads the stored jobs and continues them, if this coordinator is still the leader.
 func (s *Server) recoverJobs(term int) {
-	jobs := s.load()
+	jobs := s.store.load()
 	roster := s.store.loadRoster(s.config.Limits.Takeover)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.lead.term == term {
-		s.mu.nodes.lost = roster
-		s.mu.clock = pausableClock{} // pauses from its time as a follower do not concern any job
+	if s.lead.term == term {
+		s.members.roster.lost = roster
+		s.clock = pausableClock{} // pauses from its time as a follower do not concern any job
 		s.recoverJobsLocked(jobs)
-		s.mu.lead.standby = false
-		s.mu.lead.signalRecovered()
+		s.lead.standby = false
+		s.lead.signalRecovered()
 	}
 }
 
@@ -73,7 +68,7 @@ func (l *leadership) signalRecovered() {
 // awaitRecovery waits until a new leader has recovered the jobs, so that nodes need not keep retrying.
 func (s *Server) awaitRecovery(ctx context.Context) {
 	s.mu.Lock()
-	begins := s.mu.lead.recovered
+	begins := s.lead.recovered
 	s.mu.Unlock()
 	if begins != nil {
 		select {
@@ -104,7 +99,7 @@ func (l *leadership) check() error {
 func (s *Server) commitChange(ctx context.Context, changeLocked func() error) error {
 	s.awaitRecovery(ctx)
 	s.mu.Lock()
-	term := s.mu.lead.term
+	term := s.lead.term
 	var err error
 	panicked := s.catch("", func() { err = changeLocked() }) // a panic must not leave the lock held
 	s.mu.Unlock()
@@ -112,10 +107,10 @@ func (s *Server) commitChange(ctx context.Context, changeLocked func() error) er
 	if err != nil || !s.replicated() {
 		return err
 	}
-	err = s.writeAll(true)
+	err = s.writer.writeAll(true)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err != nil || s.mu.lead.term != term {
+	if err != nil || s.lead.term != term {
 		return param.Errorf(param.Retryable, "a quorum of the coordinators has not confirmed this: try again")
 	}
 	return nil

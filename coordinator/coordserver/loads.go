@@ -18,15 +18,15 @@ func newLoadTracker() *loadTracker {
 }
 
 // loadExcludingLocked returns a node's load from all jobs but r.
-func (s *Server) loadExcludingLocked(r *jobRecord, node param.NodeID) coordinator.NodeLoad {
-	l := s.mu.loads
+func (jd *jobDriver) loadExcludingLocked(r *jobRecord, node param.NodeID) coordinator.NodeLoad {
+	l := jd.loads
 	for other := range l.changed {
 		if other == r { // it is in the middle of a step, and its own load cancels out
 			continue
 		}
 		l.add(l.of[other], -1)
 		l.of[other] = nil
-		s.guardLocked(other, func() { l.of[other] = other.machine.Placement().Loads() })
+		jd.guardLocked(other, func() { l.of[other] = other.machine.Placement().Loads() })
 		l.add(l.of[other], 1)
 		if len(l.of[other]) == 0 {
 			delete(l.of, other)

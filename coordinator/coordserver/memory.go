@@ -11,7 +11,10 @@ import (
 
 // memoryHolder lets Config.Memory stop a job that fills the coordinator's process, as its dictionaries may.
 type memoryHolder struct {
-	server   *Server
+	*environment
+	jobs   *jobTable  // the jobs that may be stopped
+	driver *jobDriver // fails them
+
 	holdings atomic.Value // the result of Holdings, which must not wait for the server's lock
 }
 
@@ -22,9 +25,8 @@ func (h *memoryHolder) Holdings() []memory.Holding {
 }
 
 func (h *memoryHolder) updateLocked() {
-	s := h.server
 	var holdings []memory.Holding
-	for _, r := range s.mu.jobs.active {
+	for _, r := range h.jobs.active {
 		if r.running() && r.machine.Phase() == coordinator.Training {
 			holdings = append(holdings, memory.Holding{Job: r.id, Activity: memory.Steady})
 		} else if r.running() {
@@ -33,19 +35,18 @@ func (h *memoryHolder) updateLocked() {
 	}
 	if before := h.Holdings(); !slices.Equal(before, holdings) {
 		h.holdings.Store(holdings)
-		s.config.Memory.Wake()
+		h.config.Memory.Wake()
 	}
 }
 
 // StopForMemory implements memory.Holder.
 func (h *memoryHolder) StopForMemory(id param.JobID, u memory.Usage) {
-	s := h.server
-	err := u.Errorf(s.config.Node, id, 0, "job %s is out of memory on the coordinator %s: it takes about %s, and %v: "+
+	err := u.Errorf(h.config.Node, id, 0, "job %s is out of memory on the coordinator %s: it takes about %s, and %v: "+
 		"give the coordinator more memory, or keep fewer columns (data.hash.bits, data.min_count, data.text.max_terms)",
-		id, s.config.Node, memory.Megabytes(u.Jobs[id].Bytes()), u)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if r := s.mu.jobs.byID[id]; r != nil && r.running() {
-		s.stepLocked(r, func() { r.machine.Fail(s.nowLocked(), err) })
+		id, h.config.Node, memory.Megabytes(u.Jobs[id].Bytes()), u)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if r := h.jobs.byID[id]; r != nil && r.running() {
+		h.driver.stepLocked(r, func() { r.machine.Fail(h.nowLocked(), err) })
 	}
 }

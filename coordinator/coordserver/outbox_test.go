@@ -45,7 +45,7 @@ func TestSlowOrder(t *testing.T) {
 		id, s := w.submit(), w.server
 		s.mu.Lock()
 		slow := &parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Drained{Drained: &parleyv1.Drained{}}}
-		s.postLocked(s.mu.jobs.byID[param.JobID(id)], outgoingOrder{s.mu.nodes.byNode["a"], slow, func() { <-time.After(time.Minute) }, nil})
+		s.driver.postLocked(s.jobs.byID[param.JobID(id)], outgoingOrder{s.nodes.byNode["a"], slow, func() { <-time.After(time.Minute) }, nil})
 		s.mu.Unlock()
 		w.pass(time.Second)
 		if _, err := w.jobs().Stop(t.Context(), &parleyv1.StopRequest{Job: id}); err != nil {

@@ -95,20 +95,20 @@ func packFiles(files map[string][]byte) []byte {
 }
 
 // packAheadLocked hashes the plan of a large transform and makes the model's files during training, to speed up saving.
-func (s *Server) packAheadLocked(r *jobRecord) {
-	if p := r.machine.Plan(); p != nil && p.Train.HasLargeTransform() && !s.mu.stopped {
+func (jd *jobDriver) packAheadLocked(r *jobRecord) {
+	if p := r.machine.Plan(); p != nil && p.Train.HasLargeTransform() && !jd.stopped {
 		packed := r.final()
-		s.tasks.Go(func() {
-			err := s.catch(r.id, func() {
+		jd.tasks.Go(func() {
+			err := jd.catch(r.id, func() {
 				p.Hash()
 				if !p.Job.Data.Refits() { // the model of a first fit is rarely saved
 					_, _ = packed.prepared() // saving reports the error
 				}
 			})
 			if err != nil {
-				s.mu.Lock()
-				defer s.mu.Unlock()
-				s.abortLocked(r, err)
+				jd.mu.Lock()
+				defer jd.mu.Unlock()
+				jd.abortLocked(r, err)
 			}
 		})
 	}
@@ -124,7 +124,7 @@ func (r *jobRecord) final() *packedManifests {
 func (s *Server) ModelFiles(id param.JobID) (*artifact.Prepared, error) {
 	var packed *packedManifests
 	s.mu.Lock()
-	if r := s.mu.jobs.byID[id]; r != nil && !r.over && r.machine.Manifest() != nil {
+	if r := s.jobs.byID[id]; r != nil && !r.over && r.machine.Manifest() != nil {
 		packed = r.final()
 	}
 	s.mu.Unlock()

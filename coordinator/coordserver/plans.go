@@ -11,7 +11,7 @@ func WithPlans(s *Server, use func([]*plan.Plan)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var plans []*plan.Plan
-	s.anyJobLocked(func(m *coordinator.Machine) bool {
+	s.driver.anyJobLocked(func(m *coordinator.Machine) bool {
 		if p := m.Plan(); p != nil && p.Job != nil && p.Train != nil { // the plan of a job that has ended is bare
 			plans = append(plans, p)
 		}

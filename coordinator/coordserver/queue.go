@@ -98,11 +98,11 @@ func (t *jobTable) hasRoom(limits QueueLimits, p pool) bool {
 
 // admitLocked reports whether a new job has to wait, and rejects it when its token has no place left in the queue. Its
 // owner is "" in a cluster without authentication.
-func (s *Server) admitLocked(now time.Time, next *jobRecord) (waits bool, err error) {
-	s.startLocked(now) // those that wait come first
-	t, limits, owner, p := &s.mu.jobs, s.config.Room, next.owner, poolOf(next.job)
+func (jd *jobDriver) admitLocked(now time.Time, next *jobRecord) (waits bool, err error) {
+	jd.startLocked(now) // those that wait come first
+	t, limits, owner, p := jd.jobs, jd.config.Room, next.owner, poolOf(next.job)
 	_, flag := limits.slots(p)
-	if t.hasRoom(limits, p) && s.startRulesLocked().obstacle(next) == "" {
+	if t.hasRoom(limits, p) && jd.startRulesLocked().obstacle(next) == "" {
 		return false, nil
 	}
 	own := t.count(func(r *jobRecord) bool { return r.queued() && r.owner == owner && poolOf(r.job) == p })
@@ -118,19 +118,19 @@ func (s *Server) admitLocked(now time.Time, next *jobRecord) (waits bool, err er
 }
 
 // startLocked starts the first jobs of the queue, as many as there is room for.
-func (s *Server) startLocked(now time.Time) {
+func (jd *jobDriver) startLocked(now time.Time) {
 	for p := range pools {
-		for s.mu.jobs.hasQueued(p) && s.mu.jobs.hasRoom(s.config.Room, p) {
-			queue, rules := s.mu.jobs.queue(s.nowLocked(), p), s.startRulesLocked()
+		for jd.jobs.hasQueued(p) && jd.jobs.hasRoom(jd.config.Room, p) {
+			queue, rules := jd.jobs.queue(jd.nowLocked(), p), jd.startRulesLocked()
 			first := slices.IndexFunc(queue, func(r *jobRecord) bool { return rules.obstacle(r) == "" })
 			if first < 0 {
 				break
 			}
 			r := queue[first]
 			r.sharing.Rivals, r.sharing.Reason = nil, ""
-			s.guardLocked(r, func() { r.machine.Start(now) })
-			s.mu.jobs.noteStart(r)
-			s.dispatchLocked(r)
+			jd.guardLocked(r, func() { r.machine.Start(now) })
+			jd.jobs.noteStart(r)
+			jd.dispatchLocked(r)
 		}
 	}
 }

@@ -140,7 +140,7 @@ func TestQueueIsKept(t *testing.T) {
 // the coordinator died before, nobody would have anything of a job that it goes on with.
 func TestEndIsWrittenFirst(t *testing.T) {
 	s := New(Config{Node: "c", Leader: func() (string, bool) { return "", true }, Limits: coordinator.DefaultLimits, Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
-	x, _ := s.open(&parleyv1.Hello{Node: "n", Bind: "n:1", Roles: []string{"ps", "trainer"}, Protocol: protocol.Version, Rules: job.RunRules}, func(error) {})
+	x, _ := s.members.open(&parleyv1.Hello{Node: "n", Bind: "n:1", Roles: []string{"ps", "trainer"}, Protocol: protocol.Version, Rules: job.RunRules}, func(error) {})
 	ended := func() (ended bool) {
 		s.tasks.Wait() // orders may be sent in the background
 		last := &parleyv1.CoordinatorMessage{}
@@ -169,7 +169,7 @@ func TestEndIsWrittenFirst(t *testing.T) {
 	if ended() {
 		t.Error("the node was told the end of a job that a coordinator would take over")
 	}
-	if s.writeAll(true); !ended() {
+	if s.writer.writeAll(true); !ended() {
 		t.Error("the node was not told the end")
 	}
 }

@@ -43,7 +43,7 @@ func (s *Server) receive(stream parleyv1.Control_SessionServer, x *session) erro
 // handle processes one message of an agent. It drops those of a session that has ended.
 func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 	if m.GetDrain() != nil {
-		s.drain(x)
+		s.members.drain(x)
 		return nil
 	}
 	id := jobOf(m)
@@ -58,7 +58,7 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.mu.nodes.has(x) {
+	if !s.nodes.has(x) {
 		return nil
 	}
 	now := s.nowLocked()
@@ -66,22 +66,22 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 		x.overload.note(now, now.Sub(x.heartbeat.last))
 	}
 	x.heartbeat.beat(now)
-	switch r := s.mu.jobs.byID[id]; {
+	switch r := s.jobs.byID[id]; {
 	case m.GetPiece() != nil || err != nil:
 	case m.GetHeartbeat() != nil:
-		vacant := s.mu.nodes.reach.Report(now, x.member.Node, buffer.Map(m.GetHeartbeat().GetUnreached(), decodeLinkFailure))
-		x.acknowledge(now, m.GetHeartbeat().GetSequence(), s.mu.nodes.silentAddresses(), vacant)
+		vacant := s.nodes.reach.Report(now, x.member.Node, buffer.Map(m.GetHeartbeat().GetUnreached(), decodeLinkFailure))
+		x.acknowledge(now, m.GetHeartbeat().GetSequence(), s.nodes.silentAddresses(), vacant)
 		x.noteHeartbeat(now, m.GetHeartbeat())
-		s.mu.nodes.noteHeard(now, m.GetHeartbeat().GetHeard())
-		for _, active := range s.mu.jobs.active { // an idle node's heartbeat mentions no job
+		s.nodes.noteHeard(now, m.GetHeartbeat().GetHeard())
+		for _, active := range s.jobs.active { // an idle node's heartbeat mentions no job
 			active.machine.Measure(x.member)
 		}
 		s.progressLocked(now, x, news, m.GetHeartbeat().GetStore())
 	case r == nil:
 	case m.GetDelivered() != nil:
-		s.guardLocked(r, func() { s.deliveredLocked(now, r, x, m.GetDelivered()) })
+		s.driver.guardLocked(r, func() { s.driver.deliveredLocked(now, r, x, m.GetDelivered()) })
 	case panicked != nil:
-		s.abortLocked(r, panicked)
+		s.driver.abortLocked(r, panicked)
 	default:
 		if saved := m.GetSaved(); saved != nil && len(saved.GetComparison()) == 0 {
 			r.bytes = saved.GetBytes()
@@ -93,10 +93,10 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 
 // respondLocked passes a node's response to its job.
 func (s *Server) respondLocked(now time.Time, r *jobRecord, x *session, answer coordinator.Response) {
-	if slices.Contains(s.mu.nodes.coming, x) { // the jobs must know the node first
-		s.announceJoinsLocked(now)
+	if slices.Contains(s.members.links.coming, x) { // the jobs must know the node first
+		s.members.links.announceJoinsLocked(now)
 	}
-	s.stepLocked(r, func() {
+	s.driver.stepLocked(r, func() {
 		before := r.machine.Job()
 		pins := !r.machine.SharesScan()
 		r.machine.Step(now, x.member.Node, answer)
@@ -105,13 +105,13 @@ func (s *Server) respondLocked(now time.Time, r *jobRecord, x *session, answer c
 			r.pin(scanned)
 		}
 	})
-	s.releaseLocked()
+	s.members.releaseLocked()
 }
 
 // progressLocked passes a heartbeat to the jobs that it mentions, and a wait for a data store to all jobs.
 func (s *Server) progressLocked(now time.Time, x *session, news map[param.JobID]coordinator.NodeProgress, store string) {
 	if x.store+store != "" {
-		for _, r := range s.mu.jobs.active {
+		for _, r := range s.jobs.active {
 			p := news[r.id]
 			p.Store = store
 			news[r.id] = p
@@ -119,9 +119,9 @@ func (s *Server) progressLocked(now time.Time, x *session, news map[param.JobID]
 	}
 	x.store = store
 	for _, id := range slices.Sorted(maps.Keys(news)) {
-		if r := s.mu.jobs.byID[id]; r != nil {
-			s.guardLocked(r, func() { r.machine.Step(now, x.member.Node, news[id]) })
-			s.dispatchLocked(r)
+		if r := s.jobs.byID[id]; r != nil {
+			s.driver.guardLocked(r, func() { r.machine.Step(now, x.member.Node, news[id]) })
+			s.driver.dispatchLocked(r)
 		}
 	}
 }

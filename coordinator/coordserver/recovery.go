@@ -29,21 +29,21 @@ type recoveredJob struct {
 }
 
 // load reads the jobs that an earlier process has left.
-func (s *Server) load() (jobs []recoveredJob) {
-	entries, err := os.ReadDir(s.store.dir)
+func (st *jobStore) load() (jobs []recoveredJob) {
+	entries, err := os.ReadDir(st.dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.config.Logger.Error("cannot read the stored jobs", "error", err)
+		st.config.Logger.Error("cannot read the stored jobs", "error", err)
 	}
 	for _, e := range entries {
-		dir := filepath.Join(s.store.dir, e.Name())
+		dir := filepath.Join(st.dir, e.Name())
 		if !holdsJob(dir) {
 			continue
 		}
 		id, now := param.JobID(e.Name()), time.Now()
-		r := recoveredJob{jobRecord: newRecord(id, placeholderJob(id), s.config, now, now)}
+		r := recoveredJob{jobRecord: newRecord(id, placeholderJob(id), st.config, now, now)}
 		r.spec = nil
-		panicked := s.catch(id, func() {
-			if r.begin, r.err = s.loadJob(dir, r.jobRecord); r.err == nil && r.over {
+		panicked := st.catch(id, func() {
+			if r.begin, r.err = st.loadJob(dir, r.jobRecord); r.err == nil && r.over {
 				r.archive()
 			}
 		})
@@ -72,31 +72,31 @@ func (s *Server) recoverJobsLocked(jobs []recoveredJob) {
 		}
 		r.committed = committedState{len(r.events), r.over && r.err == nil}
 		if r.err != nil {
-			s.setAsideLocked(r.jobRecord, r.err)
+			s.driver.setAsideLocked(r.jobRecord, r.err)
 		}
 		if d := r.delivery; d != nil && !d.Client && r.over {
 			d.until = s.nowLocked().Add(s.config.Limits.Takeover)
 		}
 		s.addLocked(r.jobRecord)
 		if r.over && !r.archived {
-			s.noteEndLocked(r.jobRecord)
+			s.driver.noteEndLocked(r.jobRecord)
 		}
 	}
-	for i := range s.mu.nodes.lost {
-		if l := &s.mu.nodes.lost[i]; l.Leader {
-			l.Leader, l.suspects = false, s.suspectsLocked(nil)
+	for i := range s.members.roster.lost {
+		if l := &s.members.roster.lost[i]; l.Leader {
+			l.Leader, l.suspects = false, s.driver.suspectsLocked(nil)
 		}
 	}
 }
 
 // loadJob fills a record with as much as can be read, except for its events, and returns recoveredJob.begin.
-func (s *Server) loadJob(dir string, r *jobRecord) (begin func(time.Time), err error) {
+func (st *jobStore) loadJob(dir string, r *jobRecord) (begin func(time.Time), err error) {
 	x, err := r.loadState(dir)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", stateFile, err)
 	}
 	j := r.job
-	r.hooks = s.config.hooksOf(j)
+	r.hooks = st.config.hooksOf(j)
 	r.outcome, err = loadOutcome(dir)
 	if err == nil {
 		r.over = true
@@ -105,7 +105,7 @@ func (s *Server) loadJob(dir string, r *jobRecord) (begin func(time.Time), err e
 		if r.ended.IsZero() { // versions up to 0.1.0 have not written it down
 			r.ended = time.Now()
 		}
-		r.machine = coordinator.Ended(x.ID, j, s.config.Limits, x.State)
+		r.machine = coordinator.Ended(x.ID, j, st.config.Limits, x.State)
 		if r.summary = x.Summary; !x.State.Phase.IsEnd() {
 			r.summary = summaryOf(r.outcome)
 		}
@@ -125,16 +125,16 @@ func (s *Server) loadJob(dir string, r *jobRecord) (begin func(time.Time), err e
 		train = nil
 	}
 	if err := loadDictionaries(dir, train, test); err != nil {
-		s.config.Logger.Warn("cannot read the stored dictionaries of a job, so it fits them again", "job", x.ID, "error", err)
+		st.config.Logger.Warn("cannot read the stored dictionaries of a job, so it fits them again", "job", x.ID, "error", err)
 		train = nil
 	}
 	return func(now time.Time) {
-		r.machine = coordinator.Recover(x.ID, j, r.hooks, s.config.Limits, now, x.State, train, test)
+		r.machine = coordinator.Recover(x.ID, j, r.hooks, st.config.Limits, now, x.State, train, test)
 		r.written.manifests = r.machine.Manifest() != nil
 		if !r.written.manifests {
 			r.manifests = [2][]byte{}
 		}
-		s.config.Logger.Info("recovered job", "job", x.ID, "phase", x.State.Phase)
+		st.config.Logger.Info("recovered job", "job", x.ID, "phase", x.State.Phase)
 	}, nil
 }
 

@@ -21,9 +21,9 @@ func TestRunIsKnownAfterItsTableIsPinned(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := s.mu.jobs.ofRun("nightly", "", nil)
+	r := s.jobs.ofRun("nightly", "", nil)
 	r.pin(coordinator.ScanResponse{Train: &plan.Manifest{Table: &plan.TableVersion{Kind: "postgres", Staged: "/staged", Format: "libsvm"}}})
-	s.markDirtyLocked(r)
+	s.driver.markDirtyLocked(r)
 	j.Run.Seed++
 	for range 2 {
 		if again, err := s.Submit(t.Context(), request); err != nil || !again.GetKnown() || again.GetJob() != first.GetJob() {

@@ -9,6 +9,28 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
+// retention removes ended jobs: those beyond the RetentionPolicy, when the Server calls expireJobsLocked, and those
+// that a user removes. The storeWriter then deletes the job's directory, and the nodes are told to delete its model and
+// its checkpoints.
+type retention struct {
+	*environment
+	jobs   *jobTable     // from which it removes jobs
+	nodes  *sessionTable // the nodes that are told to delete files
+	driver *jobDriver    // sends the last orders of a removed job
+
+	// forgotten has the removed jobs whose directories still have to be deleted. The storeWriter takes them.
+	forgotten []*parleyv1.Forget
+	// dropped has the latest maxDropped removed jobs that had checkpoints on the nodes. They are repeated to every node
+	// that registers, since it may have been away at the time.
+	dropped []*parleyv1.Forget
+}
+
+// resetLocked forgets all removals, since another coordinator now leads.
+func (rt *retention) resetLocked() {
+	rt.forgotten = nil
+	rt.dropped = nil
+}
+
 // RetentionPolicy says how long the cluster keeps ended jobs and their models.
 type RetentionPolicy struct {
 	Models int64         // the total bytes of models, beyond which the oldest jobs are removed
@@ -32,69 +54,56 @@ func (r *jobRecord) hasOnlyCheckpoint() bool {
 }
 
 // expireJobsLocked drops ended jobs that are beyond the limits, the oldest first. Only age removes an only copy.
-func (s *Server) expireJobsLocked(now time.Time) {
+func (rt *retention) expireJobsLocked(now time.Time) {
 	ended, bytes := 0, int64(0)
-	for _, r := range s.mu.jobs.byID {
+	for _, r := range rt.jobs.byID {
 		if r.over {
 			ended, bytes = ended+1, bytes+r.bytes
 		}
 	}
-	keep := s.config.Keep
-	for _, r := range slices.Clone(s.mu.jobs.all) {
+	keep := rt.config.Keep
+	for _, r := range slices.Clone(rt.jobs.all) {
 		fits := ended <= maxRetainedJobs && (r.bytes == 0 || bytes <= keep.Models) || r.hasOnlyModel() || r.hasOnlyCheckpoint()
 		if !r.over || r.delivery.pending() || fits && now.Sub(r.ended) < keep.For {
 			continue
 		}
 		ended, bytes = ended-1, bytes-r.bytes
-		s.removeLocked(r)
+		rt.removeLocked(r)
 	}
 }
 
 // removeLocked deletes a job, and its model and checkpoints on the nodes.
-func (s *Server) removeLocked(r *jobRecord) {
-	s.releaseOrdersLocked(r, len(r.orders))
-	s.mu.jobs.remove(r)
+func (rt *retention) removeLocked(r *jobRecord) {
+	rt.driver.releaseOrdersLocked(r, len(r.orders))
+	rt.jobs.remove(r)
 	forget := &parleyv1.Forget{Job: string(r.id)}
 	if r.outcome.GetFault() != nil { // a job that is done has removed them itself
 		forget.Checkpoints = r.job.Uploads.Checkpoints
 	}
-	s.mu.forgotten = append(s.mu.forgotten, forget)
-	if !s.replicated() {
-		s.dropFilesLocked(forget)
+	rt.forgotten = append(rt.forgotten, forget)
+	if !rt.replicated() {
+		rt.dropFilesLocked(forget)
 	}
-	s.markDirtyLocked(r)
-}
-
-// removed drops a job's files once the Raft group has committed its removal, or schedules a retry. Before that, the
-// next leader might still have the job.
-func (s *Server) removed(forget *parleyv1.Forget, term int, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case err == nil:
-		s.dropFilesLocked(forget)
-	case s.mu.lead.term == term:
-		s.mu.forgotten = append(s.mu.forgotten, forget)
-	}
+	rt.driver.markDirtyLocked(r)
 }
 
 // maxDropped is how many removals of checkpoints are remembered for the nodes that are away.
 const maxDropped = 100
 
-func (s *Server) dropFilesLocked(forget *parleyv1.Forget) {
+func (rt *retention) dropFilesLocked(forget *parleyv1.Forget) {
 	if forget.GetCheckpoints() != "" {
-		s.mu.dropped = append(s.mu.dropped[max(0, len(s.mu.dropped)-maxDropped+1):], forget)
+		rt.dropped = append(rt.dropped[max(0, len(rt.dropped)-maxDropped+1):], forget)
 	}
-	s.sendForgetLocked(forget, s.mu.nodes.filter(every)...)
+	rt.sendForgetLocked(forget, rt.nodes.filter(every)...)
 }
 
 // sendForgetLocked has nodes drop the files of a removed job. A job that is resumed shares its checkpoints with the
 // earlier one, so they stay while another job may need them.
-func (s *Server) sendForgetLocked(forget *parleyv1.Forget, nodes ...*session) {
+func (rt *retention) sendForgetLocked(forget *parleyv1.Forget, nodes ...*session) {
 	needs := func(r *jobRecord) bool {
 		return r.job.Uploads.Checkpoints == forget.GetCheckpoints() && (!r.over || r.outcome.GetFault() != nil)
 	}
-	if forget.GetCheckpoints() != "" && slices.ContainsFunc(s.mu.jobs.all, needs) {
+	if forget.GetCheckpoints() != "" && slices.ContainsFunc(rt.jobs.all, needs) {
 		forget = &parleyv1.Forget{Job: forget.GetJob()}
 	}
 	for _, x := range nodes {

@@ -16,6 +16,14 @@ import (
 // earlier, or together with the previous coordinator.
 const rosterSuffix = ".nodes"
 
+// roster remembers the nodes that were lost, which Server.Status lists. membership updates it under the lock, and the
+// storeWriter persists it together with the current members.
+type roster struct {
+	lost      []lostNode // the oldest first
+	dirty     bool       // the members or the lost nodes have changed since the last write
+	wakeStore func()     // has the storeWriter look for changes; it does not block
+}
+
 // lostNode is a session that has ended, or an entry of the roster.
 type lostNode struct {
 	Status   *parleyv1.MemberStatus
@@ -28,26 +36,26 @@ type lostNode struct {
 // Status lists up to maxLost lost nodes, each for lostFor.
 const maxLost, lostFor = 100, time.Hour
 
-// rosterChanged has the roster persisted, after a node has joined, begun to drain, or left.
-func (t *sessionTable) rosterChanged(x *session) {
-	t.lost = slices.DeleteFunc(t.lost, func(l lostNode) bool {
+// noteChange has the roster persisted, after a node has joined, begun to drain, or left.
+func (r *roster) noteChange(x *session) {
+	r.lost = slices.DeleteFunc(r.lost, func(l lostNode) bool {
 		return l.Status.GetNode() == string(x.member.Node) || time.Since(l.Heard) > lostFor
 	})
-	t.rosterDirty = true
-	t.wakeStore()
+	r.dirty = true
+	r.wakeStore()
 }
 
-func (t *sessionTable) noteLost(now time.Time, x *session, cause error) *lostNode {
-	t.rosterChanged(x)
+func (r *roster) noteLost(now time.Time, x *session, cause error) *lostNode {
+	r.noteChange(x)
 	l := lostNode{Status: x.status(now), Heard: time.Now().Add(x.heartbeat.last.Sub(now))}
 	l.Status.Cause, l.Status.Drained = cause.Error(), x.draining
-	t.lost = append(t.lost[max(0, len(t.lost)-maxLost+1):], l)
-	return &t.lost[len(t.lost)-1]
+	r.lost = append(r.lost[max(0, len(r.lost)-maxLost+1):], l)
+	return &r.lost[len(r.lost)-1]
 }
 
 // recentlyLost returns the nodes that were lost recently and have not come back, the latest first.
-func (t *sessionTable) recentlyLost() (list []*parleyv1.MemberStatus) {
-	for _, l := range slices.Backward(t.lost) {
+func (r *roster) recentlyLost() (list []*parleyv1.MemberStatus) {
+	for _, l := range slices.Backward(r.lost) {
 		silent := max(0, time.Since(l.Heard))
 		if silent < lostFor && time.Now().After(l.due) && len(list) < maxLost {
 			m := proto.CloneOf(l.Status)
@@ -59,50 +67,50 @@ func (t *sessionTable) recentlyLost() (list []*parleyv1.MemberStatus) {
 }
 
 // writeRoster persists the roster if it has changed.
-func (s *Server) writeRoster() {
-	s.mu.Lock()
-	if !s.mu.nodes.rosterDirty || s.mu.lead.standby {
-		s.mu.Unlock()
+func (w *storeWriter) writeRoster() {
+	w.mu.Lock()
+	if !w.members.roster.dirty || w.lead.standby {
+		w.mu.Unlock()
 		return
 	}
-	s.mu.nodes.rosterDirty = false
-	roster := slices.Clone(s.mu.nodes.lost)
-	for _, x := range s.mu.nodes.filter(every) {
+	w.members.roster.dirty = false
+	nodes := slices.Clone(w.members.roster.lost)
+	for _, x := range w.nodes.filter(every) {
 		m := &parleyv1.MemberStatus{Node: string(x.member.Node), Bind: x.member.Bind, Roles: x.roles, Version: x.version, Drained: x.draining}
-		roster = append(roster, lostNode{Status: m, Leader: x.member.Home})
+		nodes = append(nodes, lostNode{Status: m, Leader: x.member.Home})
 	}
-	commit := s.mu.lead.commit
-	leaving := slices.Clone(s.mu.nodes.leaving)
-	s.mu.Unlock()
-	text, err := json.Marshal(roster)
+	commit := w.lead.commit
+	leaving := slices.Clone(w.members.leaving)
+	w.mu.Unlock()
+	text, err := json.Marshal(nodes)
 	if err == nil {
-		err = s.store.commit(StoreChange{Roster: text}, commit)
+		err = w.store.commit(StoreChange{Roster: text}, commit)
 	}
 	if err != nil {
-		s.config.Logger.Warn("cannot persist the list of nodes", "error", err)
+		w.config.Logger.Warn("cannot persist the list of nodes", "error", err)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	for _, x := range leaving {
 		x.drainStored = true
 	}
-	s.releaseLocked()
+	w.members.releaseLocked()
 }
 
 // loadRoster returns all nodes of the stored roster as lost. Those that were still members are not reported until grace
 // has passed, which gives them time to register again.
-func (st *jobStore) loadRoster(grace time.Duration) (roster []lostNode) {
+func (st *jobStore) loadRoster(grace time.Duration) (nodes []lostNode) {
 	text, err := os.ReadFile(st.dir + rosterSuffix)
-	if err != nil || json.Unmarshal(text, &roster) != nil {
+	if err != nil || json.Unmarshal(text, &nodes) != nil {
 		return nil // no job depends on it
 	}
-	roster = slices.DeleteFunc(roster, func(l lostNode) bool { return l.Status == nil })
-	for i := range roster {
-		if l := &roster[i]; l.Heard.IsZero() {
+	nodes = slices.DeleteFunc(nodes, func(l lostNode) bool { return l.Status == nil })
+	for i := range nodes {
+		if l := &nodes[i]; l.Heard.IsZero() {
 			l.Heard = time.Now()
 			l.due = l.Heard.Add(grace)
 			l.Status.Cause = "it has not registered since the coordinator changed or restarted"
 		}
 	}
-	return roster
+	return nodes
 }

@@ -13,9 +13,7 @@ package coordserver
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
@@ -83,50 +81,74 @@ const (
 // tickEvery is how often leases and deadlines are checked.
 const tickEvery = 100 * time.Millisecond
 
-// Server is the coordinator of a cluster.
+// Server is the coordinator of a cluster. Package node creates it, and registers it as the gRPC services Control, for
+// agents, and Jobs, for clients. It answers their calls and runs the periodic tick, and leaves the rest to its parts.
 type Server struct {
 	parleyv1.UnimplementedControlServer
 	parleyv1.UnimplementedJobsServer
-	config Config
-	store  jobStore
-	tasks  sync.WaitGroup // background work for jobs
-	used   chan struct{}  // closed with the first job
-	use    sync.Once
-	large  sendLimiter
-	memory memoryHolder
-	links  linkWatcher
-	mu     struct {
-		sync.Mutex
-		nodes     sessionTable
-		jobs      jobTable
-		loads     *loadTracker // of the active jobs
-		lead      leadership
-		clock     pausableClock
-		unwritten []*jobRecord       // jobs that have to be persisted
-		forgotten []*parleyv1.Forget // jobs whose directories have to be removed
-		dropped   []*parleyv1.Forget // the latest removed jobs with checkpoints on the nodes
-		ended     []*jobRecord       // jobs that are over, and not archived yet
-		swept     time.Time          // when old jobs were last removed
-		stopped   bool               // no more tasks are started
-		running   context.Context    // of Run
-	}
+	*environment
+
+	// The parts share these. The lock guards them.
+	jobs  *jobTable     // all jobs, whether queued, running or ended
+	nodes *sessionTable // the sessions of the live nodes
+	lead  *leadership   // this coordinator's role in its Raft group
+
+	store     *jobStore     // reads and writes the files of jobs
+	driver    *jobDriver    // steps the machines of jobs, and sends their orders
+	retention *retention    // removes ended jobs
+	members   *membership   // opens and ends sessions
+	writer    *storeWriter  // persists what the other parts have changed
+	memory    *memoryHolder // represents the jobs to Config.Memory
+
+	large sendLimiter   // bounds the large orders that are being sent, over all sessions
+	used  chan struct{} // closed when the first job is added
+	use   sync.Once     // closes used
+	swept time.Time     // the system time of the last sweep; guarded by the lock
 }
 
 // New returns a coordinator without members. Unless it is in a Raft group, it has loaded the stored jobs.
 func New(config Config) *Server {
-	config.Room, config.Keep = cmp.Or(config.Room, DefaultQueueLimits), cmp.Or(config.Keep, DefaultRetention)
-	s := &Server{config: config, used: make(chan struct{}), large: make(sendLimiter, largeSends)}
-	s.links = linkWatcher{server: s, dialing: make(chan struct{}, maxDialBacks), lostAt: map[string]time.Time{}}
-	s.store = jobStore{dir: config.Dir, replicated: s.replicated(), changed: make(chan struct{}, 1)}
-	s.mu.nodes = sessionTable{byNode: map[param.NodeID]*session{}, sought: map[param.NodeID]bool{}, expired: expiredLeases{},
-		reach: reachability.New(config.Node), wakeStore: s.store.wake}
-	s.memory.server, s.mu.jobs = s, newJobTable()
-	s.mu.loads = newLoadTracker()
-	s.mu.running = context.Background()
-	s.mu.lead = leadership{leader: config.Leader, standby: s.replicated()}
-	if config.Dir != "" && !s.replicated() {
-		s.mu.nodes.lost = s.store.loadRoster(s.config.Limits.Takeover)
-		s.recoverJobsLocked(s.load())
+	config.Room = cmp.Or(config.Room, DefaultQueueLimits)
+	config.Keep = cmp.Or(config.Keep, DefaultRetention)
+	env := &environment{config: config, running: context.Background()}
+	s := &Server{
+		environment: env,
+		jobs:        new(newJobTable()),
+		nodes:       &sessionTable{byNode: map[param.NodeID]*session{}, reach: reachability.New(config.Node)},
+		lead:        &leadership{leader: config.Leader, standby: env.replicated()},
+		store:       &jobStore{environment: env, dir: config.Dir, changed: make(chan struct{}, 1)},
+		large:       make(sendLimiter, largeSends),
+		used:        make(chan struct{}),
+	}
+	// Each part refers only to those that are created before it.
+	s.driver = &jobDriver{environment: env, jobs: s.jobs, nodes: s.nodes, store: s.store, loads: newLoadTracker()}
+	s.retention = &retention{environment: env, jobs: s.jobs, nodes: s.nodes, driver: s.driver}
+	s.members = &membership{
+		environment: env,
+		jobs:        s.jobs,
+		nodes:       s.nodes,
+		lead:        s.lead,
+		driver:      s.driver,
+		retention:   s.retention,
+		links:       newLinkWatcher(env, s.jobs, s.nodes, s.driver),
+		roster:      roster{wakeStore: s.store.wake},
+		expired:     expiredLeases{},
+		sought:      map[param.NodeID]bool{},
+	}
+	s.writer = &storeWriter{
+		environment: env,
+		jobs:        s.jobs,
+		nodes:       s.nodes,
+		lead:        s.lead,
+		store:       s.store,
+		driver:      s.driver,
+		retention:   s.retention,
+		members:     s.members,
+	}
+	s.memory = &memoryHolder{environment: env, jobs: s.jobs, driver: s.driver}
+	if env.persists() && !env.replicated() { // nobody else knows s yet, so no lock is needed
+		s.members.roster.lost = s.store.loadRoster(config.Limits.Takeover)
+		s.recoverJobsLocked(s.store.load())
 	}
 	return s
 }
@@ -134,14 +156,14 @@ func New(config Config) *Server {
 // Run checks leases and deadlines and persists jobs until ctx ends. It then waits for its background tasks.
 func (s *Server) Run(ctx context.Context) error {
 	s.mu.Lock()
-	s.mu.running = ctx
+	s.running = ctx
 	s.mu.Unlock()
 	var keeping sync.WaitGroup
 	defer keeping.Wait()
-	keeping.Go(func() { s.runStore(ctx.Done()) })
+	keeping.Go(func() { s.writer.runStore(ctx.Done()) })
 	defer s.stopTasks()
 	if s.config.Memory != nil {
-		defer s.config.Memory.Watch(&s.memory)()
+		defer s.config.Memory.Watch(s.memory)()
 	}
 	ticker := time.NewTicker(tickEvery)
 	defer ticker.Stop()
@@ -155,129 +177,53 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 }
 
-// shuttingDownLocked reports whether Run's context has ended. The sessions that end from then on are closed by this
-// node, so they are no failures: the next coordinator takes the jobs over with all their nodes.
-func (s *Server) shuttingDownLocked() bool { return s.mu.running.Err() != nil }
-
 // tick expires leases, and ticks the active jobs.
 func (s *Server) tick(at time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := s.mu.clock.at(at)
-	silent := func(x *session) bool { return s.leaseExpiredLocked(now, x) }
-	for _, x := range s.mu.nodes.filter(silent) {
-		if silent(x) { // a failover from the previous node may have changed its lease
-			s.mu.nodes.expired.add(now, x.member.Node)
-			s.endSessionLocked(x, param.Errorf(param.Stale, "lease expired: no heartbeat for %v", now.Sub(x.heartbeat.last).Round(10*time.Millisecond)))
-		}
-	}
-	s.mu.nodes.findSilent(now)
-	s.excuseSilentLocked(now)
-	s.mu.nodes.ackDelayed(now)
-	s.mu.jobs.retire()
-	s.announceJoinsLocked(now)
-	s.links.reviewLocked(now)
-	for _, r := range s.mu.jobs.active {
-		s.guardLocked(r, func() {
+	now := s.clock.at(at)
+	s.members.expireLeasesLocked(now)
+	s.nodes.findSilent(now)
+	s.members.excuseSilentLocked(now)
+	s.nodes.ackDelayed(now)
+	s.jobs.retire()
+	s.members.links.announceJoinsLocked(now)
+	s.members.links.reviewLocked(now)
+	for _, r := range s.jobs.active {
+		s.driver.guardLocked(r, func() {
 			r.machine.Tick(now)
-			s.reviewSharingLocked(r)
-			s.dispatchLocked(r)
-			s.probeAbsentLocked(r)
-			s.deliverLocked(now, r)
+			s.driver.reviewSharingLocked(r)
+			s.driver.dispatchLocked(r)
+			s.members.probeAbsentLocked(r)
+			s.driver.deliverLocked(now, r)
 		})
 	}
-	s.startLocked(now)
-	s.releaseLocked()
-	s.archiveEndedLocked(at)
+	s.driver.startLocked(now)
+	s.members.releaseLocked()
+	s.driver.archiveEndedLocked(at)
 	if s.config.Memory != nil {
 		s.memory.updateLocked()
 	}
-	if at.Sub(s.mu.swept) >= time.Minute {
-		s.mu.swept = at
-		s.expireJobsLocked(at)
-		s.mu.nodes.expired.forget(now)
+	if at.Sub(s.swept) >= time.Minute {
+		s.swept = at
+		s.retention.expireJobsLocked(at)
+		s.members.expired.forget(now)
 		// Persist each job again: the trainers that it may use also depend on other jobs.
-		for _, r := range s.mu.jobs.active {
-			s.markDirtyLocked(r)
+		for _, r := range s.jobs.active {
+			s.driver.markDirtyLocked(r)
 		}
 	}
-}
-
-// endSessionLocked removes a node from the cluster and its jobs, and ends its stream with the cause.
-func (s *Server) endSessionLocked(x *session, cause error) {
-	if !s.mu.nodes.has(x) {
-		return
-	}
-	delete(s.mu.nodes.byNode, x.member.Node)
-	s.links.leaveLocked(s.nowLocked(), x)
-	x.cancel(cause)
-	if s.shuttingDownLocked() {
-		return
-	}
-	if released := x.draining && !slices.Contains(s.mu.nodes.leaving, x); released {
-		s.config.Logger.Info("node left", "member", x.member.Node, "cause", "it has drained")
-	} else {
-		s.config.Logger.Warn("node left", "member", x.member.Node, "cause", cause)
-	}
-	now := s.nowLocked()
-	if s.mu.clock.justResumed(now) {
-		s.resumeAfterPauseLocked(now)
-		return
-	}
-	suspects := s.suspectsLocked(x)
-	if x.outOfMemory != nil {
-		cause = fmt.Errorf("%w; %w", cause, x.outOfMemory)
-	}
-	lost := s.mu.nodes.noteLost(now, x, cause)
-	for _, r := range s.mu.jobs.active {
-		s.stepLocked(r, func() { r.machine.Leave(now, x.member.Node, cause.Error()) })
-	}
-	if x.outOfMemory != nil && !x.draining {
-		s.blameLocked(x, suspects, true)
-	} else {
-		lost.suspects = suspects
-	}
-}
-
-// runTasks runs a job's background tasks in order, without the lock: merging large dictionaries outlasts a lease.
-func (s *Server) runTasks(r *jobRecord) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for len(r.tasks) > 0 && !r.over && !s.mu.stopped {
-		c := r.tasks[0]
-		r.tasks = r.tasks[1:]
-		s.mu.Unlock()
-		var err error
-		panicked := s.catch(r.id, func() { err = c.Do() })
-		s.mu.Lock()
-		if panicked != nil {
-			s.abortLocked(r, panicked)
-		}
-		if !r.over {
-			s.guardLocked(r, func() { c.Then(s.nowLocked(), err) })
-		}
-		s.dispatchLocked(r)
-	}
-	r.tasks, r.busy = nil, false
-}
-
-// stopTasks prevents new tasks, and waits for the running ones.
-func (s *Server) stopTasks() {
-	s.mu.Lock()
-	s.mu.stopped = true
-	s.mu.Unlock()
-	s.tasks.Wait()
 }
 
 // addLocked registers a submitted or recovered job.
 func (s *Server) addLocked(r *jobRecord) {
 	s.use.Do(func() { close(s.used) })
-	s.mu.jobs.add(r)
+	s.jobs.add(r)
 	if !r.archived {
-		s.setMachineLocked(r, r.machine)
+		s.driver.setMachineLocked(r, r.machine)
 	}
 	if s.config.Observe != nil && r.spec != nil {
-		s.config.Observe(JobLog{s, r, s.mu.lead.term})
+		s.config.Observe(JobLog{s, r, s.lead.term})
 	}
 }
 

@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"parley/coordinator"
-	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/net/pki"
 	"parley/internal/net/protocol"
@@ -67,7 +64,7 @@ func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 	s.awaitRecovery(stream.Context())
 	ctx, cancel := context.WithCancelCause(stream.Context())
 	defer cancel(nil)
-	x, err := s.open(hello, cancel)
+	x, err := s.members.open(hello, cancel)
 	if param.KindOf(err) == param.Invalid {
 		clock.Sleep(ctx, refusedFor) // old builds ask again at once
 	}
@@ -77,7 +74,7 @@ func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 	defer x.out.Close()
 	broke := make(chan error, 2) // one of the sender, one of the receiver
 	go func() {
-		s.links.watch(ctx, x) // the welcome waits for it
+		s.members.links.watch(ctx, x) // the welcome waits for it
 		broke <- x.out.Each(ctx, func(m *parleyv1.CoordinatorMessage) error { return s.large.send(ctx, stream, m) })
 	}()
 	go func() { broke <- s.receive(stream, x) }()
@@ -88,7 +85,7 @@ func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.endSessionLocked(x, sessionError(err))
+	s.members.endSessionLocked(x, sessionError(err))
 	if errors.Is(err, io.EOF) { // the agent has closed it
 		return nil
 	}
@@ -153,70 +150,6 @@ func sessionError(err error) error {
 	return err
 }
 
-// open makes a node a member. If it has reconnected, its old session ends first.
-func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*session, error) {
-	x := &session{build: protocol.Of(hello), version: hello.GetVersion(), roles: hello.GetRoles(), cancel: cancel}
-	x.member = coordinator.Member{Node: param.NodeID(hello.GetNode()), Bind: hello.GetBind(),
-		Trainer: slices.Contains(x.roles, "trainer"), Server: slices.Contains(x.roles, "ps"),
-		Home: hello.GetNode() == string(s.config.Node), OtherRules: hello.GetRules() != job.RunRules,
-		Memory: max(0, hello.GetMemoryLimit())}
-	if cores := hello.GetCores(); cores > 0 && cores <= math.MaxInt32 { // not NaN, which would upset the placement
-		x.member.Cores = cores
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.shuttingDownLocked() {
-		return nil, param.Errorf(param.Retryable, "the coordinator is shutting down")
-	}
-	if err := s.mu.lead.check(); err != nil {
-		return nil, err
-	}
-	if err := protocol.Check(x.build, s.mu.nodes.builds(protocol.Own(s.config.Node, s.config.Version), x.build.Node)...); err != nil {
-		s.config.Logger.Warn("rejected a node", "error", err)
-		return nil, err
-	}
-	x.out = rpc.NewQueue[*parleyv1.CoordinatorMessage]()
-	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Welcome{Welcome: &parleyv1.Welcome{
-		Node: string(s.config.Node), Version: s.config.Version, Protocol: protocol.Version, Pieces: true}}})
-	now := s.nowLocked()
-	x.member.Counters = decodeCounters(now, hello.GetCounters())
-	x.heartbeat, x.acked = heartbeatTracker{last: now, gap: time.Second}, now
-	if old := s.mu.nodes.byNode[x.member.Node]; old != nil {
-		s.endSessionLocked(old, param.Errorf(param.Stale, "the node has reconnected"))
-	}
-	// A predecessor that has died a moment ago may still have its session.
-	if old := s.mu.nodes.byNode[param.NodeID(hello.GetPredecessor().GetNode())]; old != nil && old.member.Bind == x.member.Bind {
-		s.endSessionLocked(old, errors.New("it has been restarted"))
-	}
-	s.mu.nodes.byNode[x.member.Node] = x
-	for _, forget := range s.mu.dropped {
-		s.sendForgetLocked(forget, x)
-	}
-	if death := hello.GetPredecessor(); death != nil {
-		s.predecessorDiedLocked(x, death.GetNode(), death.GetOutOfMemory())
-	}
-	s.mu.nodes.rosterChanged(x)
-	s.config.Logger.Info("node joined", "member", x.member.Node, "bind", x.member.Bind, "roles", x.roles)
-	x.held = s.reconcileHoldingsLocked(x, hello.GetHolds())
-	s.links.joinLocked(now, x)
-	return x, nil
-}
-
-// announceJoinsLocked tells the jobs of new nodes. Joins are batched, since each makes a job visit all its nodes, and
-// all nodes connect at once to a new coordinator.
-func (s *Server) announceJoinsLocked(now time.Time) {
-	nodes := slices.DeleteFunc(s.mu.nodes.coming, func(x *session) bool { return !s.mu.nodes.has(x) })
-	s.mu.nodes.coming = nil
-	if len(nodes) == 0 {
-		return
-	}
-	s.mu.nodes.came = now
-	s.links.tellAbsentLocked(now)
-	for _, r := range s.mu.jobs.active {
-		s.stepLocked(r, func() { r.welcome(now, nodes) })
-	}
-}
-
 func (r *jobRecord) welcome(now time.Time, nodes []*session) {
 	rest := nodes
 	for ; len(rest) > 0 && r.machine.TakingOver(); rest = rest[1:] {
@@ -252,19 +185,4 @@ func (r *jobRecord) join(now time.Time, nodes []*session) {
 			r.machine.Drain(now, x.member.Node)
 		}
 	}
-}
-
-// reconcileHoldingsLocked returns what a node has of jobs that this coordinator takes over, and
-// ends its work on all others: they have gone on without it.
-func (s *Server) reconcileHoldingsLocked(x *session, list []*parleyv1.Holding) map[param.JobID]coordinator.NodeInventory {
-	held := map[param.JobID]coordinator.NodeInventory{}
-	for _, h := range list {
-		id := param.JobID(h.GetJob())
-		if r := s.mu.jobs.byID[id]; r != nil && r.machine.TakingOver() {
-			held[id] = decodeHeld(h)
-			continue
-		}
-		x.disown(h.GetJob())
-	}
-	return held
 }

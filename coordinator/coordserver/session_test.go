@@ -184,11 +184,11 @@ func TestCoordinatorBusy(t *testing.T) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		go a.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Heartbeat{Heartbeat: &parleyv1.Heartbeat{}}})
-		for !s.mu.nodes.byNode["a"].messagePending.Load() { // the time of the bubble stands while somebody waits for a lock
+		for !s.nodes.byNode["a"].messagePending.Load() { // the time of the bubble stands while somebody waits for a lock
 			runtime.Gosched()
 		}
 		late := s.nowLocked().Add(time.Minute)
-		if s.leaseExpiredLocked(late, s.mu.nodes.byNode["a"]) || !s.leaseExpiredLocked(late, s.mu.nodes.byNode["b"]) {
+		if s.members.leaseExpiredLocked(late, s.nodes.byNode["a"]) || !s.members.leaseExpiredLocked(late, s.nodes.byNode["b"]) {
 			t.Error("the node that has spoken is given up, or the silent one is not")
 		}
 	})

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"parley/coordinator"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/process/memory"
@@ -43,41 +42,33 @@ const (
 )
 
 // requeueLocked puts a job that runs, or has just failed, back into the queue.
-func (s *Server) requeueLocked(r *jobRecord, reason string) {
-	now := s.nowLocked()
+func (jd *jobDriver) requeueLocked(r *jobRecord, reason string) {
+	now := jd.nowLocked()
 	reached, _ := r.machine.Position()
 	r.sharing.Reason, r.sharing.Reached, r.sharing.requeued = reason, max(r.sharing.Reached, reached), now
-	s.config.Logger.Warn("job returns to the queue", "job", r.id, "reason", reason)
+	jd.config.Logger.Warn("job returns to the queue", "job", r.id, "reason", reason)
 	clear(r.orders) // their plan is gone; their number stays, which a write in progress has recorded
-	s.setMachineLocked(r, r.machine.Requeue(now, reason))
+	jd.setMachineLocked(r, r.machine.Requeue(now, reason))
 	r.packed = nil
-	r.join(now, s.mu.nodes.filter(isChecked))
-}
-
-// setMachineLocked gives a job another machine.
-func (s *Server) setMachineLocked(r *jobRecord, m *coordinator.Machine) {
-	r.machine, r.tasks = m, nil
-	m.SetOtherLoad(func(node param.NodeID) coordinator.NodeLoad { return s.loadExcludingLocked(r, node) })
-	m.SetSaverCheck(s.config.CheckSaver)
-	s.markDirtyLocked(r)
+	r.join(now, jd.nodes.filter(isChecked))
 }
 
 // retryShortageLocked requeues a job that has just failed for lack of memory, if it may fit later or on larger nodes.
-func (s *Server) retryShortageLocked(r *jobRecord, shortage *param.Shortage) {
+func (jd *jobDriver) retryShortageLocked(r *jobRecord, shortage *param.Shortage) {
 	_, cause := r.machine.Ended()
-	node, x := s.mu.nodes.byNode[shortage.Node], &r.sharing
+	node, x := jd.nodes.byNode[shortage.Node], &r.sharing
 	if node != nil {
-		node.shortage = s.nowLocked()
+		node.shortage = jd.nowLocked()
 	}
 	switch {
 	// A job that has had the cluster to itself several times is too large, whatever the nodes estimate.
 	case len(shortage.Rivals) > 0 && x.Shortages < 3*maxShortages:
 		x.Shortages++
 		x.Rivals, x.Alone = shortage.Rivals, x.Suspect || x.Shortages >= maxShortages
-		s.requeueLocked(r, fmt.Sprintf("node %s has no memory for it beside %s", shortage.Node, listJobs(x.Rivals)))
-	case node != nil && r.mayUse(node) && s.mu.nodes.hasLarger(node):
+		jd.requeueLocked(r, fmt.Sprintf("node %s has no memory for it beside %s", shortage.Node, listJobs(x.Rivals)))
+	case node != nil && r.mayUse(node) && jd.nodes.hasLarger(node):
 		x.TooSmall, x.Rivals, x.Deaths = node.member.Memory, nil, nil
-		s.requeueLocked(r, fmt.Sprintf("from now on it leaves out the nodes with up to %s of memory, because %v",
+		jd.requeueLocked(r, fmt.Sprintf("from now on it leaves out the nodes with up to %s of memory, because %v",
 			memory.Megabytes(x.TooSmall), cause))
 	}
 }
@@ -111,8 +102,8 @@ type startRules struct {
 	soloist  *jobRecord // see jobTable.soloist
 }
 
-func (s *Server) startRulesLocked() startRules {
-	return startRules{&s.mu.jobs, &s.mu.nodes, s.config.Room.PerToken, s.nowLocked(), s.mu.jobs.soloist(s.config.Room)}
+func (jd *jobDriver) startRulesLocked() startRules {
+	return startRules{jd.jobs, jd.nodes, jd.config.Room.PerToken, jd.nowLocked(), jd.jobs.soloist(jd.config.Room)}
 }
 
 // present returns those of some jobs that run, or whose memory a node has not freed yet.
@@ -179,7 +170,7 @@ func hasOrHave(ids []param.JobID) string {
 
 // reviewSharingLocked lifts the measures for a job that has come further than where it had trouble. A suspect then makes
 // way for the next one, which costs little, since it has just written a checkpoint.
-func (s *Server) reviewSharingLocked(r *jobRecord) {
+func (jd *jobDriver) reviewSharingLocked(r *jobRecord) {
 	x := &r.sharing
 	if !r.running() || !x.Alone && len(x.Deaths) == 0 {
 		return
@@ -189,8 +180,8 @@ func (s *Server) reviewSharingLocked(r *jobRecord) {
 	}
 	wasSuspect := x.Suspect
 	*x = sharing{TooSmall: x.TooSmall}
-	s.markDirtyLocked(r)
-	if next := s.mu.jobs.soloist(s.config.Room); wasSuspect && next != nil && next.sharing.Suspect {
-		s.requeueLocked(r, "no node has died while it ran alone, and it is the turn of job "+string(next.id))
+	jd.markDirtyLocked(r)
+	if next := jd.jobs.soloist(jd.config.Room); wasSuspect && next != nil && next.sharing.Suspect {
+		jd.requeueLocked(r, "no node has died while it ran alone, and it is the turn of job "+string(next.id))
 	}
 }

@@ -78,7 +78,7 @@ func TestJobWaitsForTheMemoryOfOthers(t *testing.T) {
 		if ends := node.orders(func(m *parleyv1.CoordinatorMessage) bool { return m.GetEnd() != nil }); len(ends) != 1 || !ends[0].GetEnd().GetAgain() {
 			t.Errorf("the node was told %v", ends)
 		}
-		if x := New(w.server.config).mu.jobs.byID[param.JobID(second)]; !x.queued() || len(x.sharing.Rivals) != 1 {
+		if x := New(w.server.config).jobs.byID[param.JobID(second)]; !x.queued() || len(x.sharing.Rivals) != 1 {
 			t.Errorf("a restarted coordinator has %s and %+v", x.machine.Phase(), x.sharing)
 		}
 		w.end(first)
@@ -215,7 +215,7 @@ func TestJobThatKillsTheCoordinator(t *testing.T) {
 		inBubbleWith(t, func(c *Config) { c.Dir, c.Node = dir, param.NodeID(name) }, func(t *testing.T, w *world) {
 			w.pass(time.Duration(i) * 2 * time.Second) // each bubble's clock begins at the same time
 			w.server.mu.Lock()
-			for l := range slices.Values(w.server.mu.nodes.lost) {
+			for l := range slices.Values(w.server.members.roster.lost) {
 				for k := range l.suspects {
 					l.suspects[k].At = time.Now()
 				}
@@ -273,7 +273,7 @@ func TestLoneJobBehindAnEndlessStream(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			x := newTeam(t, QueueLimits{Jobs: 1, Queued: 9})
 			x.submit(0, "a1", "a2")
-			stream, lone := x.server.mu.jobs.all[0], x.server.mu.jobs.all[1]
+			stream, lone := x.server.jobs.all[0], x.server.jobs.all[1]
 			stream.job.Run.Until, lone.sharing.Alone, x.server.config.Room = job.UntilForever, true, c.limits
 			if c.endless {
 				lone.job.Run.Until = job.UntilForever

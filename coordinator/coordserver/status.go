@@ -35,9 +35,9 @@ func (s *Server) nextWatchReply(job string, told int) (*parleyv1.WatchReply, <-c
 	if err != nil {
 		return nil, nil, err
 	}
-	reply := &parleyv1.WatchReply{Status: s.statusLocked(rec, s.nowLocked(), false)}
+	reply := &parleyv1.WatchReply{Status: s.driver.statusLocked(rec, s.nowLocked(), false)}
 	sure := committedState{len(rec.events), rec.over}
-	s.startRulesLocked().addPositions(reply.GetStatus())
+	s.driver.startRulesLocked().addPositions(reply.GetStatus())
 	if s.replicated() {
 		reply.Group, sure = s.config.Group(), rec.committed
 	}
@@ -92,7 +92,7 @@ const latestMeasured = 10
 func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1.StatusReply, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.mu.lead.check(); err != nil {
+	if err := s.lead.check(); err != nil {
 		return nil, err
 	}
 	now := s.nowLocked()
@@ -105,40 +105,40 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 		if err != nil {
 			return nil, err
 		}
-		reply.Jobs = append(reply.Jobs, s.statusLocked(rec, now, true))
+		reply.Jobs = append(reply.Jobs, s.driver.statusLocked(rec, now, true))
 		if r.GetHistory() {
-			s.guardLocked(rec, func() { reply.Jobs[0].History = rec.history(now) })
+			s.driver.guardLocked(rec, func() { reply.Jobs[0].History = rec.history(now) })
 		}
 	} else {
-		for i, rec := range s.mu.jobs.all {
-			status := s.statusLocked(rec, now, false)
-			if !rec.over || i >= len(s.mu.jobs.all)-latestMeasured {
-				s.guardLocked(rec, func() {
+		for i, rec := range s.jobs.all {
+			status := s.driver.statusLocked(rec, now, false)
+			if !rec.over || i >= len(s.jobs.all)-latestMeasured {
+				s.driver.guardLocked(rec, func() {
 					status.Timing = encodeTiming(coordinator.Timing{Utilization: rec.machine.Timing().Utilization})
 				})
 			}
 			reply.Jobs = append(reply.Jobs, status)
 		}
 	}
-	s.startRulesLocked().addPositions(reply.GetJobs()...)
-	reply.Members, reply.Lost = s.membersLocked(now), s.mu.nodes.recentlyLost()
+	s.driver.startRulesLocked().addPositions(reply.GetJobs()...)
+	reply.Members, reply.Lost = s.members.membersLocked(now), s.members.roster.recentlyLost()
 	if r.GetJob() == "" {
-		s.mu.jobs.storedByJob(reply.Members)
+		s.jobs.storedByJob(reply.Members)
 	}
 	return reply, nil
 }
 
 // statusLocked returns the status of a job, or that of its failure if asking for it panics.
-func (s *Server) statusLocked(r *jobRecord, now time.Time, events bool) *parleyv1.JobStatus {
+func (jd *jobDriver) statusLocked(r *jobRecord, now time.Time, events bool) *parleyv1.JobStatus {
 	m := &parleyv1.JobStatus{Job: string(r.id), Phase: string(coordinator.Failed)}
-	describe := func() { m = r.describe(&s.config, now, events) }
-	ok := s.guardLocked(r, describe)
+	describe := func() { m = r.describe(&jd.config, now, events) }
+	ok := jd.guardLocked(r, describe)
 	if !ok {
 		m.Cause = r.outcome.GetFault().GetMessage()
-		_ = s.catch(r.id, describe) // the job is aborted already
+		_ = jd.catch(r.id, describe) // the job is aborted already
 	}
 	if m.GetPhase() == string(coordinator.Saving) && m.GetStore() != "" { // it waits for room on the disk
-		m.Why += s.mu.jobs.onlyModelsHint()
+		m.Why += jd.jobs.onlyModelsHint()
 	}
 	return m
 }
@@ -272,7 +272,7 @@ func (l JobLog) Read(from int) *parleyv1.WatchReply {
 	s, r := l.server, l.record
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.lead.term != l.term {
+	if s.lead.term != l.term {
 		return nil
 	}
 	r, err := s.wholeLocked(r)
@@ -280,10 +280,10 @@ func (l JobLog) Read(from int) *parleyv1.WatchReply {
 		return nil
 	}
 	sure := committedState{len(r.events), r.over}
-	if s.replicated() && s.mu.jobs.has(r) {
+	if s.replicated() && s.jobs.has(r) {
 		sure = r.committed
 	}
-	reply := &parleyv1.WatchReply{Status: s.statusLocked(r, s.nowLocked(), true), Events: r.events[min(from, sure.events):sure.events]}
+	reply := &parleyv1.WatchReply{Status: s.driver.statusLocked(r, s.nowLocked(), true), Events: r.events[min(from, sure.events):sure.events]}
 	if sure.over {
 		reply.Outcome = r.outcome
 	}

@@ -27,7 +27,7 @@ func TestStatusArrives(t *testing.T) {
 	s := New(Config{Limits: coordinator.DefaultLimits})
 	r := newRecord("a", j, s.config, time.Time{}, time.Time{})
 	r.machine = coordinator.Ended("a", j, coordinator.DefaultLimits, restored)
-	m := s.statusLocked(r, time.Time{}, true)
+	m := s.driver.statusLocked(r, time.Time{}, true)
 	fieldtest.Copy{
 		Renamed: map[string]string{"Version": "Round", "Elapsed": "Seconds"},
 		Left: map[string]string{"Left": "a job that is over has none", "LeftAtMost": "the same", "Stage": "the same",
@@ -40,7 +40,7 @@ func TestStatusArrives(t *testing.T) {
 			"Place":    "the queue", "Timing": "Machine.Timing, which is looked at below"},
 	}.Check(t, status, m)
 	r.machine = coordinator.Ended("a", j, coordinator.DefaultLimits, state) // this one has not lost its activity
-	fieldtest.Copy{}.Check(t, status.Activity, s.statusLocked(r, time.Time{}, true).GetActivity())
+	fieldtest.Copy{}.Check(t, status.Activity, s.driver.statusLocked(r, time.Time{}, true).GetActivity())
 	asJSON := map[string]string{"Utilization": "it travels as JSON, see below"}
 	fieldtest.Copy{Left: asJSON, Other: asJSON}.Check(t, timing, m.GetTiming())
 	if got, want := string(m.GetTiming().GetUtilization()), string(mustMarshal(timing.Utilization)); got != want {

@@ -64,147 +64,16 @@ type pendingWrite struct {
 // jobStore persists the state of jobs. State that is lost in a crash is reported again by the nodes or
 // recomputed, so only the release of a finished job has to wait for the write.
 type jobStore struct {
-	dir        string // empty: nothing is persisted
-	replicated bool   // changes go through a Raft group
-	// flushing serializes writeAll, so that earlier changes are on disk when it returns
-	flushing sync.Mutex
+	*environment
+	dir string // Config.Dir; if it is empty, nothing is persisted
 	// writing is held while files of jobs are written, and while they are read for a backup
 	writing sync.Mutex
 	changed chan struct{} // wakes runStore
 }
 
-// markDirtyLocked notes that a record may have changed. Only such records are persisted.
-func (s *Server) markDirtyLocked(r *jobRecord) {
-	s.mu.loads.changed[r] = true
-	if s.store.dir != "" && !r.dirty {
-		r.dirty, s.mu.unwritten = true, append(s.mu.unwritten, r)
-	}
-	s.store.wake()
-}
-
 // wake signals runStore.
 func (st *jobStore) wake() {
 	clock.Wake(st.changed)
-}
-
-// runStore persists changes as they occur, until done is closed.
-func (s *Server) runStore(done <-chan struct{}) {
-	if s.store.dir == "" {
-		return
-	}
-	for {
-		select {
-		case <-s.store.changed:
-			s.writeAll(false)
-			s.writeRoster()
-		case <-done:
-			s.writeAll(true)
-			s.writeRoster()
-			return
-		}
-	}
-}
-
-// writeAll persists all changes. Unless urgent, it skips jobs that are backing off after a failed write.
-func (s *Server) writeAll(urgent bool) (failed error) {
-	s.store.flushing.Lock()
-	defer s.store.flushing.Unlock()
-	s.mu.Lock()
-	list := s.takeWritesLocked(urgent)
-	commit, term := s.mu.lead.commit, s.mu.lead.term
-	s.mu.Unlock()
-	for _, p := range list {
-		s.store.writing.Lock()
-		c, err := p.change()
-		if err == nil { // first, so that a stored manifest always has its parts
-			err = s.store.commitParts(p.job, p.parts, commit)
-		}
-		if err == nil {
-			err = s.store.commit(c, commit)
-		}
-		s.store.writing.Unlock()
-		if err != nil {
-			failed = err
-			s.config.Logger.Error("cannot persist the state of a job, will retry: a coordinator restart before then loses it", "error", err)
-		}
-		switch {
-		case p.gone == nil:
-			s.finishWrite(p, err)
-		case s.replicated():
-			s.removed(p.gone, term, err)
-		}
-	}
-	return failed
-}
-
-// takeWritesLocked captures the changes for writeAll.
-func (s *Server) takeWritesLocked(urgent bool) (list []pendingWrite) {
-	unwritten := s.mu.unwritten
-	s.mu.unwritten = nil
-	for _, r := range unwritten {
-		if !urgent && time.Now().Before(r.written.again) {
-			s.mu.unwritten = append(s.mu.unwritten, r)
-			continue
-		}
-		var p pendingWrite
-		var binds, changed bool
-		capture := func() {
-			binds = s.mustPersistFirstLocked(r)
-			p, changed = r.nextWrite(s.replicated())
-		}
-		ok := s.guardLocked(r, capture)
-		if !ok {
-			s.guardLocked(r, capture) // the failure is written instead
-		}
-		r.dirty = false
-		switch {
-		case !s.mu.jobs.has(r): // it was removed
-		case !changed:
-			s.releaseOrdersLocked(r, len(r.orders))
-		default:
-			if binds {
-				p.orders, r.writing = len(r.orders), true
-			}
-			r.unconfirmed++
-			list = append(list, p)
-		}
-	}
-	for _, forget := range s.mu.forgotten {
-		list = append(list, pendingWrite{job: param.JobID(forget.GetJob()), gone: forget})
-	}
-	s.mu.forgotten = nil
-	return list
-}
-
-// rewriteAfter is the backoff after a failed write.
-const rewriteAfter = 10 * time.Second
-
-// finishWrite sends the orders that have waited for a write, or schedules its retry. An ended job releases its nodes
-// even after a failure, unless another coordinator might continue it.
-func (s *Server) finishWrite(p pendingWrite, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	r := p.record
-	r.writing = false
-	r.unconfirmed--
-	if !s.mu.jobs.has(r) { // it was removed, or another coordinator leads by now
-		return
-	}
-	if err == nil && s.replicated() && r.committed != p.committed {
-		r.committed = p.committed
-		r.wakeWatchers()
-	}
-	if err != nil {
-		r.written = writtenState{outcome: r.archived, again: time.Now().Add(rewriteAfter), failed: true}
-		s.markDirtyLocked(r)
-		time.AfterFunc(rewriteAfter, s.store.wake)
-	}
-	if p.delivered && (err == nil || !s.replicated()) {
-		r.delivery.removeClaim(r)
-	}
-	if err == nil || p.outcome != nil && !s.replicated() {
-		s.releaseOrdersLocked(r, p.orders)
-	}
 }
 
 // nextWrite returns the job's unwritten changes, and marks them as written. The replicas are stored only if binding is

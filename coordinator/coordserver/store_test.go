@@ -36,15 +36,15 @@ func TestWrittenLater(t *testing.T) {
 	if _, err := s.Stop(t.Context(), &parleyv1.StopRequest{Job: reply.GetJob()}); err != nil {
 		t.Fatal(err)
 	}
-	s.writeAll(false)
-	s.writeAll(false) // too early for another try
+	s.writer.writeAll(false)
+	s.writer.writeAll(false) // too early for another try
 	if info, err := os.Stat(folder); err != nil || info.IsDir() {
 		t.Fatalf("it is written all the time: %v", err)
 	}
 	if err := os.Remove(folder); err != nil {
 		t.Fatal(err)
 	}
-	s.writeAll(true)
+	s.writer.writeAll(true)
 	status, err := New(config).Status(t.Context(), &parleyv1.StatusRequest{Job: reply.GetJob()})
 	if err != nil {
 		t.Fatal(err)
@@ -65,7 +65,7 @@ func TestRecoveredJobHasItsHooks(t *testing.T) {
 	}
 	id := param.JobID(reply.GetJob())
 	r := newRecord(id, placeholderJob(id), config, time.Time{}, time.Time{})
-	if _, err := New(config).loadJob(filepath.Join(config.Dir, string(id)), r); err != nil || r.hooks != j.Model.Kind {
+	if _, err := New(config).store.loadJob(filepath.Join(config.Dir, string(id)), r); err != nil || r.hooks != j.Model.Kind {
 		t.Errorf("the hooks are those of %q, error %v", r.hooks, err)
 	}
 }
@@ -76,7 +76,7 @@ func TestFileAndStopReasonAreStored(t *testing.T) {
 	s, j := New(config), testJob(t)
 	id := panics.Must(s.Submit(t.Context(), &parleyv1.SubmitRequest{Spec: j.Canonical(), File: j.Origin.Text})).GetJob()
 	panics.Must(s.Stop(t.Context(), &parleyv1.StopRequest{Job: id, Reason: "enough"}))
-	s.writeAll(true)
+	s.writer.writeAll(true)
 	status := panics.Must(New(config).Status(t.Context(), &parleyv1.StatusRequest{Job: id})).GetJobs()[0]
 	outcome := panics.Must(loadOutcome(filepath.Join(config.Dir, id)))
 	if status.GetFile() != j.Origin.Text || outcome.GetStopReason() != "enough" || outcome.NoCheckpoint == nil {

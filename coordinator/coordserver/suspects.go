@@ -38,12 +38,12 @@ const (
 
 // suspectsLocked returns the jobs that may be the reason for the loss of a node, before they learn of it. For nil, that is
 // the previous coordinator, which had a part in all.
-func (s *Server) suspectsLocked(x *session) (all []suspect) {
-	if x != nil && s.nowLocked().Sub(x.shortage) < sameIncident { // the job that it has just stopped was the reason
+func (jd *jobDriver) suspectsLocked(x *session) (all []suspect) {
+	if x != nil && jd.nowLocked().Sub(x.shortage) < sameIncident { // the job that it has just stopped was the reason
 		return nil
 	}
-	for _, r := range s.mu.jobs.active {
-		s.guardLocked(r, func() {
+	for _, r := range jd.jobs.active {
+		jd.guardLocked(r, func() {
 			if !r.running() || r.machine.AwaitsRows() {
 				return
 			}
@@ -67,30 +67,30 @@ func (s *Server) suspectsLocked(x *session) (all []suspect) {
 }
 
 // predecessorDiedLocked takes a new node's report that its predecessor has died.
-func (s *Server) predecessorDiedLocked(x *session, predecessor string, outOfMemory bool) {
+func (ms *membership) predecessorDiedLocked(x *session, predecessor string, outOfMemory bool) {
 	var suspects []suspect
-	if i := slices.IndexFunc(s.mu.nodes.lost, func(l lostNode) bool { return l.Status.GetNode() == predecessor }); i >= 0 {
-		suspects, s.mu.nodes.lost[i].suspects = s.mu.nodes.lost[i].suspects, nil
+	if i := slices.IndexFunc(ms.roster.lost, func(l lostNode) bool { return l.Status.GetNode() == predecessor }); i >= 0 {
+		suspects, ms.roster.lost[i].suspects = ms.roster.lost[i].suspects, nil
 	}
-	s.blameLocked(x, suspects, outOfMemory)
+	ms.driver.blameLocked(x, suspects, outOfMemory)
 }
 
 // blameLocked counts a death against its suspects. It fails one that keeps killing nodes alone, and separates several after
 // the second incident. x is the dead node or its successor.
-func (s *Server) blameLocked(x *session, suspects []suspect, outOfMemory bool) {
+func (jd *jobDriver) blameLocked(x *session, suspects []suspect, outOfMemory bool) {
 	alone := len(suspects) == 1
-	suspects = slices.DeleteFunc(suspects, func(c suspect) bool { return c.job.over || !s.mu.jobs.has(c.job) })
+	suspects = slices.DeleteFunc(suspects, func(c suspect) bool { return c.job.over || !jd.jobs.has(c.job) })
 	repeated := false
 	for _, c := range suspects {
 		c.Bind, c.OutOfMemory, c.Alone = x.member.Bind, outOfMemory, alone
 		deaths := &c.job.sharing.Deaths
 		*deaths = append(slices.DeleteFunc(*deaths, func(d nodeDeath) bool { return !d.OutOfMemory && d.Round != c.Round }), c.nodeDeath)
 		repeated = repeated || c.At.Sub((*deaths)[0].At) > sameIncident
-		s.markDirtyLocked(c.job)
+		jd.markDirtyLocked(c.job)
 	}
 	switch {
 	case alone && len(suspects) == 1:
-		s.judgeLocked(x, suspects[0].job)
+		jd.judgeLocked(x, suspects[0].job)
 	case repeated:
 		ids := make([]param.JobID, len(suspects))
 		for i, c := range suspects {
@@ -99,8 +99,8 @@ func (s *Server) blameLocked(x *session, suspects []suspect, outOfMemory bool) {
 		for _, c := range suspects {
 			c.job.sharing.Rivals = ids
 			if c.job.running() {
-				s.stepLocked(c.job, func() {
-					s.requeueLocked(c.job, fmt.Sprintf("nodes have died repeatedly, the last one at %s. The jobs %s "+
+				jd.stepLocked(c.job, func() {
+					jd.requeueLocked(c.job, fmt.Sprintf("nodes have died repeatedly, the last one at %s. The jobs %s "+
 						"had work there, and now run one at a time", x.member.Bind, listJobs(ids)))
 				})
 			}
@@ -109,7 +109,7 @@ func (s *Server) blameLocked(x *session, suspects []suspect, outOfMemory bool) {
 }
 
 // judgeLocked fails a job that has killed enough nodes alone, which clears all other suspects.
-func (s *Server) judgeLocked(x *session, r *jobRecord) {
+func (jd *jobDriver) judgeLocked(x *session, r *jobRecord) {
 	var alone, outOfMemory, here int
 	for _, d := range r.sharing.Deaths {
 		alone, outOfMemory = alone+linalg.OneIf(d.Alone), outOfMemory+linalg.OneIf(d.Alone && d.OutOfMemory)
@@ -127,13 +127,13 @@ func (s *Server) judgeLocked(x *session, r *jobRecord) {
 	default:
 		return
 	}
-	for _, other := range s.mu.jobs.active {
+	for _, other := range jd.jobs.active {
 		if y := &other.sharing; other != r && y.Suspect {
 			y.Alone, y.Suspect, y.Deaths, y.Rivals = false, false, nil, nil
-			s.markDirtyLocked(other)
+			jd.markDirtyLocked(other)
 		}
 	}
-	s.stepLocked(r, func() { r.machine.Fail(s.nowLocked(), err) })
+	jd.stepLocked(r, func() { r.machine.Fail(jd.nowLocked(), err) })
 }
 
 // bytesAtDeath returns the job's memory on the last node that has died with it.

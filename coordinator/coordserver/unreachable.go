@@ -36,24 +36,41 @@ const (
 
 // linkWatcher is the part of a Server that checks its nodes' addresses, and acts on broken links.
 type linkWatcher struct {
-	server  *Server
+	*environment
+	jobs   *jobTable     // whose active jobs are told of nodes
+	nodes  *sessionTable // has the reachability.Table
+	driver *jobDriver    // steps the machines of the jobs
+
 	dialing chan struct{} // has an element for each dial-back in progress
 
 	// The server's lock guards these.
 	lostAt map[string]time.Time // when nodes were lost, by the addresses at which no other one has registered since
 	told   *parleyv1.Absent     // what all nodes were last told; nil before the first time
+	coming []*session           // the new sessions that jobs may use, but have not been told of
+	came   time.Time            // when the jobs were last told of new sessions
+}
+
+func newLinkWatcher(env *environment, jobs *jobTable, nodes *sessionTable, driver *jobDriver) *linkWatcher {
+	return &linkWatcher{
+		environment: env,
+		jobs:        jobs,
+		nodes:       nodes,
+		driver:      driver,
+		dialing:     make(chan struct{}, maxDialBacks),
+		lostAt:      map[string]time.Time{},
+	}
 }
 
 // dialsBack reports whether the coordinator checks a node's address. Its own node has registered at that address.
 func (w *linkWatcher) dialsBack(x *session) bool {
-	return w.server.config.DialBack != nil && !x.member.Home
+	return w.config.DialBack != nil && !x.member.Home
 }
 
 // joinLocked begins to watch the links of a new session. A node that brings work to a takeover was reachable a moment
 // ago, and its jobs should not wait for a check. Any other one is announced to the jobs after its first dial-back.
 func (w *linkWatcher) joinLocked(now time.Time, x *session) {
 	m := x.member
-	w.server.mu.nodes.reach.Join(reachability.Node{Name: m.Node, Address: m.Bind, Home: m.Home,
+	w.nodes.reach.Join(reachability.Node{Name: m.Node, Address: m.Bind, Home: m.Home,
 		Trainer: m.Trainer && !m.OtherRules, Server: m.Server && !m.OtherRules})
 	delete(w.lostAt, m.Bind)
 	if len(w.told.GetAddresses()) > 0 {
@@ -67,19 +84,17 @@ func (w *linkWatcher) joinLocked(now time.Time, x *session) {
 
 // leaveLocked forgets the links of a session that has ended. A node that has left on request is not waited for anyway.
 func (w *linkWatcher) leaveLocked(now time.Time, x *session) {
-	t := &w.server.mu.nodes
-	t.reach.Leave(x.member.Node)
-	if !x.draining && !t.reach.HasNodeAt(x.member.Bind) {
+	w.nodes.reach.Leave(x.member.Node)
+	if !x.draining && !w.nodes.reach.HasNodeAt(x.member.Bind) {
 		w.lostAt[x.member.Bind] = now
 	}
 }
 
 // admitLocked has the jobs told of a new node.
 func (w *linkWatcher) admitLocked(now time.Time, x *session) {
-	t := &w.server.mu.nodes
-	t.coming = append(t.coming, x)
-	if now.Sub(t.came) >= tickEvery { // otherwise the next tick announces it, with any others
-		w.server.announceJoinsLocked(now)
+	w.coming = append(w.coming, x)
+	if now.Sub(w.came) >= tickEvery { // otherwise the next tick announces it, with any others
+		w.announceJoinsLocked(now)
 	}
 }
 
@@ -112,39 +127,38 @@ func (w *linkWatcher) redialAfter(failed bool) time.Duration {
 	if failed {
 		return redialFailed
 	}
-	w.server.mu.Lock()
-	defer w.server.mu.Unlock()
-	return max(redialIdle, time.Duration(len(w.server.mu.nodes.byNode))*redialSpacing)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return max(redialIdle, time.Duration(len(w.nodes.byNode))*redialSpacing)
 }
 
 func (w *linkWatcher) isIdle(x *session) bool {
-	w.server.mu.Lock()
-	defer w.server.mu.Unlock()
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	return x.idle
 }
 
 // dialBack calls a node at its advertised address, and reports whether that has failed.
 func (w *linkWatcher) dialBack(ctx context.Context, x *session) (failed bool) {
-	s := w.server
 	select {
 	case w.dialing <- struct{}{}:
 	case <-ctx.Done():
 		return false
 	}
-	result := s.config.DialBack(ctx, x.member.Bind, x.member.Node)
+	result := w.config.DialBack(ctx, x.member.Bind, x.member.Node)
 	<-w.dialing
 
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if ctx.Err() != nil || !s.mu.nodes.has(x) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if ctx.Err() != nil || !w.nodes.has(x) {
 		return false
 	}
 	var failure *reachability.Failure
 	if result != nil {
 		failure = new(decodeLinkFailure(result))
 	}
-	now := s.nowLocked()
-	s.mu.nodes.reach.DialedBack(now, x.member.Node, failure, x.unchecked)
+	now := w.nowLocked()
+	w.nodes.reach.DialedBack(now, x.member.Node, failure, x.unchecked)
 	if x.unchecked {
 		if failure != nil {
 			w.reviewLocked(now)
@@ -162,21 +176,19 @@ func decodeLinkFailure(m *parleyv1.LinkFailure) reachability.Failure {
 // reviewLocked takes the work away from the nodes that have become unreachable, and lets those return that can be
 // reached again.
 func (w *linkWatcher) reviewLocked(now time.Time) {
-	s := w.server
-	t := &s.mu.nodes
-	changed := t.reach.Tick(now, func(node param.NodeID) reachability.Condition { return t.byNode[node].condition(now) })
+	changed := w.nodes.reach.Tick(now, func(node param.NodeID) reachability.Condition { return w.nodes.byNode[node].condition(now) })
 	var announced []*session
 	for _, node := range changed {
-		x := t.byNode[node]
-		why := reachability.Describe(t.reach.LeftOut(node))
+		x := w.nodes.byNode[node]
+		why := reachability.Describe(w.nodes.reach.LeftOut(node))
 		switch {
 		case why == "":
-			s.config.Logger.Info("node is reachable again", "member", node)
+			w.config.Logger.Info("node is reachable again", "member", node)
 		case x.member.Unreachable == "":
-			s.config.Logger.Warn("node gets no work", "member", node, "cause", why)
+			w.config.Logger.Warn("node gets no work", "member", node, "cause", why)
 		}
 		x.member.Unreachable = why
-		if !x.unchecked && !slices.Contains(t.coming, x) {
+		if !x.unchecked && !slices.Contains(w.coming, x) {
 			announced = append(announced, x)
 		}
 	}
@@ -184,27 +196,26 @@ func (w *linkWatcher) reviewLocked(now time.Time) {
 	if len(announced) == 0 {
 		return
 	}
-	for _, r := range s.mu.jobs.active {
-		s.stepLocked(r, func() { r.join(now, announced) })
+	for _, r := range w.jobs.active {
+		w.driver.stepLocked(r, func() { r.join(now, announced) })
 	}
 }
 
 // tellAbsentLocked sends the list of absent nodes to all nodes, if it has changed. It is called before the jobs learn of
 // a node's return, so that the list arrives before their orders.
 func (w *linkWatcher) tellAbsentLocked(now time.Time) {
-	t := &w.server.mu.nodes
 	maps.DeleteFunc(w.lostAt, func(_ string, lost time.Time) bool { return now.Sub(lost) > absentFor })
 	absent := &parleyv1.Absent{Addresses: slices.Collect(maps.Keys(w.lostAt))}
-	for _, node := range t.reach.AllLeftOut() {
+	for _, node := range w.nodes.reach.AllLeftOut() {
 		absent.LeftOut = append(absent.LeftOut, string(node))
-		absent.Addresses = append(absent.Addresses, t.byNode[node].member.Bind)
+		absent.Addresses = append(absent.Addresses, w.nodes.byNode[node].member.Bind)
 	}
 	slices.Sort(absent.Addresses)
 	if slices.Equal(absent.LeftOut, w.told.GetLeftOut()) && slices.Equal(absent.Addresses, w.told.GetAddresses()) {
 		return
 	}
 	w.told = absent
-	for _, x := range t.byNode {
+	for _, x := range w.nodes.byNode {
 		x.tellAbsent(absent)
 	}
 }
@@ -242,4 +253,19 @@ func (t *sessionTable) brokenLinks(node param.NodeID) []*parleyv1.BrokenLink {
 	return buffer.Map(links[:min(len(links), maxListedLinks)], func(l reachability.Link) *parleyv1.BrokenLink {
 		return &parleyv1.BrokenLink{From: string(l.From), Address: l.Address, Error: l.Error}
 	})
+}
+
+// announceJoinsLocked tells the jobs of new nodes. Joins are batched, since each makes a job visit all its nodes, and
+// all nodes connect at once to a new coordinator.
+func (w *linkWatcher) announceJoinsLocked(now time.Time) {
+	nodes := slices.DeleteFunc(w.coming, func(x *session) bool { return !w.nodes.has(x) })
+	w.coming = nil
+	if len(nodes) == 0 {
+		return
+	}
+	w.came = now
+	w.tellAbsentLocked(now)
+	for _, r := range w.jobs.active {
+		w.driver.stepLocked(r, func() { r.welcome(now, nodes) })
+	}
 }

@@ -16,14 +16,14 @@ func (s *Server) UploadsInUse(ctx context.Context, _ *parleyv1.UploadsInUseReque
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	reply := new(parleyv1.UploadsInUseReply)
-	for _, r := range s.mu.jobs.all {
+	for _, r := range s.jobs.all {
 		if !r.over {
 			reply.Names = append(reply.Names, r.job.Uploads.Names()...)
 		} else if r.hasOnlyCheckpoint() {
 			reply.Names = append(reply.Names, r.job.Uploads.Checkpoints)
 		}
 	}
-	return reply, cmp.Or(ctx.Err(), s.mu.lead.check())
+	return reply, cmp.Or(ctx.Err(), s.lead.check())
 }
 
 // inheritUploads completes the uploads of a resumed job, whose client need not have the files, by those of the earlier one.

@@ -61,11 +61,11 @@ func (x *session) witnessed(now time.Time, lease time.Duration) bool {
 }
 
 // excuseSilentLocked pauses the timeouts of the jobs on nodes that others hear, which cannot report progress.
-func (s *Server) excuseSilentLocked(now time.Time) {
-	for _, x := range s.mu.nodes.silent {
+func (ms *membership) excuseSilentLocked(now time.Time) {
+	for _, x := range ms.nodes.silent {
 		if x.heardAt.Sub(x.heartbeat.last) > askAfter && x.witnessed(now, heardFor) {
-			for _, r := range s.mu.jobs.active {
-				s.guardLocked(r, func() { r.machine.NoteBusy(now, x.member.Node) })
+			for _, r := range ms.jobs.active {
+				ms.driver.guardLocked(r, func() { r.machine.NoteBusy(now, x.member.Node) })
 			}
 		}
 	}

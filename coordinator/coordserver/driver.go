@@ -1,0 +1,115 @@
+package coordserver
+
+import (
+	"slices"
+
+	"parley/coordinator"
+	"parley/internal/param"
+)
+
+// jobDriver drives the coordinator.Machine of each job. The Server and its other parts call stepLocked to give a
+// machine an input. The driver then takes the machine's output: it records the events, sends the orders, runs the
+// background tasks, and starts a queued job when another one has ended. A panic in any of this fails only that job.
+//
+// Its other methods are in the files of their subjects, which the package comment lists.
+type jobDriver struct {
+	*environment
+	jobs  *jobTable     // shared with the Server
+	nodes *sessionTable // where orders go
+	store *jobStore     // is woken when a job has changed
+
+	loads     *loadTracker // the load that the active jobs put on each node
+	unwritten []*jobRecord // the jobs that are dirty, each once; the storeWriter takes them
+	ended     []*jobRecord // the jobs that are over, and not archived yet
+}
+
+// resetLocked drops all jobs without ending them, since another coordinator now leads and continues them.
+func (jd *jobDriver) resetLocked() {
+	*jd.jobs = newJobTable()
+	jd.loads = newLoadTracker()
+	jd.unwritten = nil
+	jd.ended = nil
+}
+
+// stepLocked gives a job's machine an input, and persists and dispatches what follows from it.
+func (jd *jobDriver) stepLocked(r *jobRecord, input func()) {
+	jd.guardLocked(r, input)
+	jd.markDirtyLocked(r)
+	jd.dispatchLocked(r)
+}
+
+// markDirtyLocked notes that a record may have changed. Only such records are persisted.
+func (jd *jobDriver) markDirtyLocked(r *jobRecord) {
+	jd.loads.changed[r] = true
+	if jd.persists() && !r.dirty {
+		r.dirty, jd.unwritten = true, append(jd.unwritten, r)
+	}
+	jd.store.wake()
+}
+
+// setMachineLocked gives a job another machine.
+func (jd *jobDriver) setMachineLocked(r *jobRecord, m *coordinator.Machine) {
+	r.machine, r.tasks = m, nil
+	m.SetOtherLoad(func(node param.NodeID) coordinator.NodeLoad { return jd.loadExcludingLocked(r, node) })
+	m.SetSaverCheck(jd.config.CheckSaver)
+	jd.markDirtyLocked(r)
+}
+
+// dispatchLocked sends a machine's orders and records its events.
+func (jd *jobDriver) dispatchLocked(r *jobRecord) {
+	jd.guardLocked(r, func() { jd.takeOutputLocked(r) })
+}
+
+func (jd *jobDriver) takeOutputLocked(r *jobRecord) {
+	if shortage := r.machine.Shortage(); shortage != nil && !r.over {
+		jd.retryShortageLocked(r, shortage)
+	}
+	orders, events := r.machine.TakeOutput()
+	r.appendEvents(events)
+	if slices.ContainsFunc(orders, coordinator.Order.EndsFirstFit) {
+		clear(r.orders) // their plan is gone; their number stays, which a write in progress has recorded
+	}
+	r.orders = append(r.orders, orders...)
+	if !jd.mustPersistFirstLocked(r) {
+		jd.releaseOrdersLocked(r, len(r.orders))
+	}
+	if len(orders)+len(events) > 0 {
+		jd.markDirtyLocked(r)
+	}
+	if over, _ := r.machine.Ended(); over && !r.over {
+		r.finish(jd.config)
+		jd.noteEndLocked(r)
+		jd.startLocked(jd.nowLocked())
+	}
+	if r.packDue && !r.over && r.machine.Phase() != coordinator.Preparing { // until then, nodes wait for the coordinator
+		r.packDue = false
+		jd.packAheadLocked(r)
+	}
+	r.tasks = append(r.tasks, r.machine.TakeTasks()...)
+	if len(r.tasks) > 0 && !r.busy && !jd.stopped {
+		r.busy = true
+		jd.tasks.Go(func() { jd.runTasks(r) })
+	}
+}
+
+// runTasks runs a job's background tasks in order, without the lock: merging large dictionaries outlasts a lease.
+func (jd *jobDriver) runTasks(r *jobRecord) {
+	jd.mu.Lock()
+	defer jd.mu.Unlock()
+	for len(r.tasks) > 0 && !r.over && !jd.stopped {
+		c := r.tasks[0]
+		r.tasks = r.tasks[1:]
+		jd.mu.Unlock()
+		var err error
+		panicked := jd.catch(r.id, func() { err = c.Do() })
+		jd.mu.Lock()
+		if panicked != nil {
+			jd.abortLocked(r, panicked)
+		}
+		if !r.over {
+			jd.guardLocked(r, func() { c.Then(jd.nowLocked(), err) })
+		}
+		jd.dispatchLocked(r)
+	}
+	r.tasks, r.busy = nil, false
+}

@@ -1,0 +1,237 @@
+package coordserver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/coordinator"
+	"parley/internal/job"
+	"parley/internal/net/protocol"
+	"parley/internal/net/rpc"
+	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// membership decides which nodes are members of the cluster, and tells the jobs when one leaves. A node is a member
+// from open, which Server.Session calls, until its stream breaks or its lease expires (heartbeat.go). A node that wants
+// to leave is first drained: its work is moved away. See docs/adr/0004-membership.md.
+type membership struct {
+	*environment
+	jobs      *jobTable     // whose active jobs learn of each change
+	nodes     *sessionTable // to which it adds sessions, and from which it removes them
+	lead      *leadership   // only the leader accepts nodes
+	driver    *jobDriver    // steps the machines of the jobs
+	retention *retention    // knows the removals that a new node may have missed
+
+	links   *linkWatcher          // checks that nodes can be reached, and announces new ones to the jobs
+	roster  roster                // the nodes that were lost
+	expired expiredLeases         // the recent expiries of each node, which lengthen its lease
+	leaving []*session            // the sessions that are draining, and have not been told that they may go
+	sought  map[param.NodeID]bool // the absent nodes whose addresses are being probed
+}
+
+// resetLocked ends all sessions, so that their nodes register with the coordinator that now leads.
+func (ms *membership) resetLocked() {
+	ms.nodes.disconnect("another coordinator is now the leader")
+	ms.leaving = nil
+	ms.links.coming = nil
+}
+
+// open makes a node a member. If it has reconnected, its old session ends first.
+func (ms *membership) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*session, error) {
+	x := &session{build: protocol.Of(hello), version: hello.GetVersion(), roles: hello.GetRoles(), cancel: cancel}
+	x.member = coordinator.Member{Node: param.NodeID(hello.GetNode()), Bind: hello.GetBind(),
+		Trainer: slices.Contains(x.roles, "trainer"), Server: slices.Contains(x.roles, "ps"),
+		Home: hello.GetNode() == string(ms.config.Node), OtherRules: hello.GetRules() != job.RunRules,
+		Memory: max(0, hello.GetMemoryLimit())}
+	if cores := hello.GetCores(); cores > 0 && cores <= math.MaxInt32 { // not NaN, which would upset the placement
+		x.member.Cores = cores
+	}
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	if ms.shuttingDownLocked() {
+		return nil, param.Errorf(param.Retryable, "the coordinator is shutting down")
+	}
+	if err := ms.lead.check(); err != nil {
+		return nil, err
+	}
+	if err := protocol.Check(x.build, ms.nodes.builds(protocol.Own(ms.config.Node, ms.config.Version), x.build.Node)...); err != nil {
+		ms.config.Logger.Warn("rejected a node", "error", err)
+		return nil, err
+	}
+	x.out = rpc.NewQueue[*parleyv1.CoordinatorMessage]()
+	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Welcome{Welcome: &parleyv1.Welcome{
+		Node: string(ms.config.Node), Version: ms.config.Version, Protocol: protocol.Version, Pieces: true}}})
+	now := ms.nowLocked()
+	x.member.Counters = decodeCounters(now, hello.GetCounters())
+	x.heartbeat, x.acked = heartbeatTracker{last: now, gap: time.Second}, now
+	if old := ms.nodes.byNode[x.member.Node]; old != nil {
+		ms.endSessionLocked(old, param.Errorf(param.Stale, "the node has reconnected"))
+	}
+	// A predecessor that has died a moment ago may still have its session.
+	if old := ms.nodes.byNode[param.NodeID(hello.GetPredecessor().GetNode())]; old != nil && old.member.Bind == x.member.Bind {
+		ms.endSessionLocked(old, errors.New("it has been restarted"))
+	}
+	ms.nodes.byNode[x.member.Node] = x
+	for _, forget := range ms.retention.dropped {
+		ms.retention.sendForgetLocked(forget, x)
+	}
+	if death := hello.GetPredecessor(); death != nil {
+		ms.predecessorDiedLocked(x, death.GetNode(), death.GetOutOfMemory())
+	}
+	ms.roster.noteChange(x)
+	ms.config.Logger.Info("node joined", "member", x.member.Node, "bind", x.member.Bind, "roles", x.roles)
+	x.held = ms.reconcileHoldingsLocked(x, hello.GetHolds())
+	ms.links.joinLocked(now, x)
+	return x, nil
+}
+
+// reconcileHoldingsLocked returns what a node has of jobs that this coordinator takes over, and
+// ends its work on all others: they have gone on without it.
+func (ms *membership) reconcileHoldingsLocked(x *session, list []*parleyv1.Holding) map[param.JobID]coordinator.NodeInventory {
+	held := map[param.JobID]coordinator.NodeInventory{}
+	for _, h := range list {
+		id := param.JobID(h.GetJob())
+		if r := ms.jobs.byID[id]; r != nil && r.machine.TakingOver() {
+			held[id] = decodeHeld(h)
+			continue
+		}
+		x.disown(h.GetJob())
+	}
+	return held
+}
+
+// endSessionLocked removes a node from the cluster and its jobs, and ends its stream with the cause.
+func (ms *membership) endSessionLocked(x *session, cause error) {
+	if !ms.nodes.has(x) {
+		return
+	}
+	delete(ms.nodes.byNode, x.member.Node)
+	ms.links.leaveLocked(ms.nowLocked(), x)
+	x.cancel(cause)
+	if ms.shuttingDownLocked() {
+		return
+	}
+	if released := x.draining && !slices.Contains(ms.leaving, x); released {
+		ms.config.Logger.Info("node left", "member", x.member.Node, "cause", "it has drained")
+	} else {
+		ms.config.Logger.Warn("node left", "member", x.member.Node, "cause", cause)
+	}
+	now := ms.nowLocked()
+	if ms.clock.justResumed(now) {
+		ms.resumeAfterPauseLocked(now)
+		return
+	}
+	suspects := ms.driver.suspectsLocked(x)
+	if x.outOfMemory != nil {
+		cause = fmt.Errorf("%w; %w", cause, x.outOfMemory)
+	}
+	lost := ms.roster.noteLost(now, x, cause)
+	for _, r := range ms.jobs.active {
+		ms.driver.stepLocked(r, func() { r.machine.Leave(now, x.member.Node, cause.Error()) })
+	}
+	if x.outOfMemory != nil && !x.draining {
+		ms.driver.blameLocked(x, suspects, true)
+	} else {
+		lost.suspects = suspects
+	}
+}
+
+// resumeAfterPauseLocked takes all jobs over as after a restart, since their rounds have continued during the pause.
+func (ms *membership) resumeAfterPauseLocked(now time.Time) {
+	ms.clock.woke = time.Time{}
+	ms.config.Logger.Warn("the coordinator's process was paused and its sessions timed out: waiting for the nodes to reconnect")
+	ms.nodes.disconnect("the coordinator was paused: register again")
+	for _, r := range ms.jobs.active {
+		if !r.over {
+			ms.driver.guardLocked(r, func() { ms.driver.setMachineLocked(r, r.machine.Restart(now)) })
+		}
+	}
+}
+
+// probeAbsentLocked tries to connect to the nodes that a takeover waits for, with one attempt at a time for each. A
+// node that died together with the previous coordinator is never reported as lost. If nothing listens at its address,
+// the job stops waiting for it. A node that accepts the connection may only be slow, and is still awaited.
+func (ms *membership) probeAbsentLocked(r *jobRecord) {
+	if ms.config.Vanished == nil || ms.stopped {
+		return
+	}
+	for _, node := range r.machine.Absent() {
+		if ms.sought[node] {
+			continue
+		}
+		ms.sought[node] = true
+		ms.tasks.Go(func() { ms.probeAbsent(node) })
+	}
+}
+
+func (ms *membership) probeAbsent(node param.NodeID) {
+	// A node's name is HOST:PORT-SUFFIX, and both HOST and SUFFIX may contain dashes.
+	bind := strings.TrimSuffix(regexp.MustCompile(`^.*?:\d+-`).FindString(string(node)), "-")
+	vanished := ms.config.Vanished(bind)
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	delete(ms.sought, node)
+	if !vanished || ms.nodes.byNode[node] != nil {
+		return
+	}
+	for _, r := range ms.jobs.active {
+		ms.driver.stepLocked(r, func() { r.machine.Gone(ms.nowLocked(), node) })
+	}
+}
+
+// drain starts moving all work away from a node that wants to leave.
+func (ms *membership) drain(x *session) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	if !ms.nodes.has(x) {
+		return
+	}
+	if !x.draining {
+		x.draining, ms.leaving = true, append(ms.leaving, x)
+		ms.roster.noteChange(x)
+	}
+	now := ms.nowLocked()
+	x.heartbeat.beat(now)
+	for _, r := range ms.jobs.active {
+		ms.driver.stepLocked(r, func() {
+			r.machine.Drain(now, x.member.Node)
+			if ms.endsWith(x) {
+				r.machine.RequestCheckpoint(now)
+			}
+		})
+	}
+	ms.releaseLocked()
+}
+
+// endsWith reports whether a node hosts the only coordinator, so that all jobs stop with it.
+func (ms *membership) endsWith(x *session) bool {
+	return x.member.Node == ms.config.Node && !ms.replicated()
+}
+
+// releaseLocked lets draining nodes leave once they have no work. If the node hosts the only coordinator, it waits just
+// for pending checkpoints, since the jobs cannot be scheduled without it anyway.
+func (ms *membership) releaseLocked() {
+	ms.leaving = slices.DeleteFunc(ms.leaving, func(x *session) bool {
+		if !ms.nodes.has(x) {
+			return true
+		}
+		// The coordinator's own node waits until its drain is in the roster, or it would later be listed as lost.
+		unstored := x.member.Node == ms.config.Node && ms.persists() && !x.drainStored
+		busy := func(m *coordinator.Machine) bool {
+			return m.CheckpointPending() || !ms.endsWith(x) && m.Placement().Busy(x.member.Node)
+		}
+		if unstored || ms.driver.anyJobLocked(busy) {
+			x.drainDelayed = ms.driver.anyJobLocked(func(m *coordinator.Machine) bool { return m.Placement().DrainDelayed(x.member.Node) })
+			return false
+		}
+		x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Drained{Drained: &parleyv1.Drained{}}})
+		return true
+	})
+}

@@ -1,0 +1,162 @@
+package coordserver
+
+import (
+	"sync"
+	"time"
+
+	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// storeWriter persists the jobs that have changed, the removals of jobs, and the roster. It captures the changes under
+// the lock, writes them to the jobStore without it, and then sends the orders that have waited for the write.
+//
+// Server.Run runs it in the background. Calls that must not return before their change is stored, such as Submit, also
+// call writeAll themselves. Most writes hold up nothing, because state that is lost in a crash is reported again by the
+// nodes or recomputed. jobDriver.mustPersistFirstLocked names the exceptions.
+type storeWriter struct {
+	*environment
+	jobs      *jobTable     // tells whether a job still exists after its write
+	nodes     *sessionTable // the members, for the roster
+	lead      *leadership   // has the function that commits to the Raft log
+	store     *jobStore     // where changes go
+	driver    *jobDriver    // lists the changed jobs
+	retention *retention    // lists the removed jobs
+	members   *membership   // has the roster
+
+	// flushing serializes writeAll, so that earlier changes are stored when it returns. It is taken before the lock.
+	flushing sync.Mutex
+}
+
+// runStore persists changes as they occur, until done is closed.
+func (w *storeWriter) runStore(done <-chan struct{}) {
+	if !w.persists() {
+		return
+	}
+	for {
+		select {
+		case <-w.store.changed:
+			w.writeAll(false)
+			w.writeRoster()
+		case <-done:
+			w.writeAll(true)
+			w.writeRoster()
+			return
+		}
+	}
+}
+
+// writeAll persists all changes. Unless urgent, it skips jobs that are backing off after a failed write.
+func (w *storeWriter) writeAll(urgent bool) (failed error) {
+	w.flushing.Lock()
+	defer w.flushing.Unlock()
+	w.mu.Lock()
+	list := w.takeWritesLocked(urgent)
+	commit, term := w.lead.commit, w.lead.term
+	w.mu.Unlock()
+	for _, p := range list {
+		w.store.writing.Lock()
+		c, err := p.change()
+		if err == nil { // first, so that a stored manifest always has its parts
+			err = w.store.commitParts(p.job, p.parts, commit)
+		}
+		if err == nil {
+			err = w.store.commit(c, commit)
+		}
+		w.store.writing.Unlock()
+		if err != nil {
+			failed = err
+			w.config.Logger.Error("cannot persist the state of a job, will retry: a coordinator restart before then loses it", "error", err)
+		}
+		switch {
+		case p.gone == nil:
+			w.finishWrite(p, err)
+		case w.replicated():
+			w.removed(p.gone, term, err)
+		}
+	}
+	return failed
+}
+
+// takeWritesLocked captures the changes for writeAll.
+func (w *storeWriter) takeWritesLocked(urgent bool) (list []pendingWrite) {
+	unwritten := w.driver.unwritten
+	w.driver.unwritten = nil
+	for _, r := range unwritten {
+		if !urgent && time.Now().Before(r.written.again) {
+			w.driver.unwritten = append(w.driver.unwritten, r)
+			continue
+		}
+		var p pendingWrite
+		var binds, changed bool
+		capture := func() {
+			binds = w.driver.mustPersistFirstLocked(r)
+			p, changed = r.nextWrite(w.replicated())
+		}
+		ok := w.driver.guardLocked(r, capture)
+		if !ok {
+			w.driver.guardLocked(r, capture) // the failure is written instead
+		}
+		r.dirty = false
+		switch {
+		case !w.jobs.has(r): // it was removed
+		case !changed:
+			w.driver.releaseOrdersLocked(r, len(r.orders))
+		default:
+			if binds {
+				p.orders, r.writing = len(r.orders), true
+			}
+			r.unconfirmed++
+			list = append(list, p)
+		}
+	}
+	for _, forget := range w.retention.forgotten {
+		list = append(list, pendingWrite{job: param.JobID(forget.GetJob()), gone: forget})
+	}
+	w.retention.forgotten = nil
+	return list
+}
+
+// rewriteAfter is the backoff after a failed write.
+const rewriteAfter = 10 * time.Second
+
+// finishWrite sends the orders that have waited for a write, or schedules its retry. An ended job releases its nodes
+// even after a failure, unless another coordinator might continue it.
+func (w *storeWriter) finishWrite(p pendingWrite, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	r := p.record
+	r.writing = false
+	r.unconfirmed--
+	if !w.jobs.has(r) { // it was removed, or another coordinator leads by now
+		return
+	}
+	if err == nil && w.replicated() && r.committed != p.committed {
+		r.committed = p.committed
+		r.wakeWatchers()
+	}
+	if err != nil {
+		r.written = writtenState{outcome: r.archived, again: time.Now().Add(rewriteAfter), failed: true}
+		w.driver.markDirtyLocked(r)
+		time.AfterFunc(rewriteAfter, w.store.wake)
+	}
+	if p.delivered && (err == nil || !w.replicated()) {
+		r.delivery.removeClaim(r)
+	}
+	if err == nil || p.outcome != nil && !w.replicated() {
+		w.driver.releaseOrdersLocked(r, p.orders)
+	}
+}
+
+// removed drops a job's files once the Raft group has committed its removal, or schedules a retry. Before that, the
+// next leader might still have the job.
+func (w *storeWriter) removed(forget *parleyv1.Forget, term int, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case err == nil:
+		w.retention.dropFilesLocked(forget)
+	case w.lead.term == term:
+		w.retention.forgotten = append(w.retention.forgotten, forget)
+	}
+}
