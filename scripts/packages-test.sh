@@ -3,12 +3,13 @@
 # During the job all of them are upgraded and then restarted at once; the model must match a single-process run.
 # The packages are then removed and purged. The .rpm is tested on a fourth machine. Takes a few minutes.
 #
-#   scripts/packages-test.sh DIR [BEFORE]         DIR is the output of scripts/package.sh for this commit. BEFORE is a .deb to upgrade from
-#                                                 (default: the new one, with version 0.0.1)
+#   scripts/packages-test.sh DIR [BEFORE]       DIR is the output of scripts/package.sh for this commit. BEFORE is a .deb
+#                                               to upgrade from (default: the new one, with version 0.0.1)
+#   scripts/packages-test.sh --rebuild DIR      only checks that another clone builds the same bytes; needs no containers
 #
-# Needs Docker, debootstrap and root, and skips the container tests without them. The Debian image, parley-test-systemd,
-# is built once and kept. Use a disposable machine: under cgroup v1, the containers' systemd adds empty directories to the
-# host's /sys/fs/cgroup, and leaves that mounted read-only.
+# Needs Debian, root, debootstrap, and a Docker engine with cgroup v2. Without the last three it exits at once with 2.
+# Packages are installed only in the containers. These have cgroup namespaces of their own, and see nothing of the host's
+# files but a temporary directory. That directory, the containers, their network and their image are removed at the end.
 set -euo pipefail
 export LC_ALL=C
 
@@ -17,7 +18,33 @@ fail() {
 	exit 1
 }
 
-[ $# -ge 1 ] && [ $# -le 2 ] || { sed -n '6,7s/^# *//p' "$0" >&2; exit 2; }
+refuse() {
+	echo "cannot test the packages here: $*" >&2
+	exit 2
+}
+
+# require_isolation ends the script unless systemd can run in a container without changing the host.
+require_isolation() {
+	local tool version
+	for tool in docker debootstrap unshare; do
+		command -v "$tool" >/dev/null || refuse "$tool is not installed"
+	done
+	version=$(docker info --format '{{.CgroupVersion}}' 2>/dev/null) || refuse "no Docker engine answers"
+	# Only with the single hierarchy of v2 is all that systemd creates certain to be below its container's own cgroup.
+	[ "$version" = 2 ] || refuse "Docker does not use cgroup v2, so systemd in a container could change the host's cgroups"
+	unshare --mount --pid --fork true 2>/dev/null || refuse "debootstrap needs root, and the right to create namespaces"
+}
+
+only_rebuild=false
+if [ "${1:-}" = --rebuild ]; then
+	only_rebuild=true
+	shift
+fi
+if [ $# -lt 1 ] || [ $# -gt 2 ] || [[ $1 == -* ]]; then
+	sed -n '6,8s/^#   //p' "$0" >&2
+	exit 2
+fi
+"$only_rebuild" || require_isolation
 packages=$(cd "$1" && pwd) before=$(realpath "${2:-/}")
 cd "$(dirname "$0")/.."
 architecture=$(go env GOARCH)
@@ -34,31 +61,32 @@ rm "$work/again/SHA256SUMS"
 for file in "$work/again"/*; do cmp "$file" "$packages/${file##*/}" || fail "$1 is not of this commit, or the bytes depend on the folder"; done
 rm -rf "$work/clone" "$work/again"
 
-for tool in docker debootstrap; do
-	command -v "$tool" >/dev/null || { echo "skipped: there is no $tool here"; exit 0; }
-done
-docker info >/dev/null 2>&1 || { echo "skipped: no Docker engine answers"; exit 0; }
+if "$only_rebuild"; then exit 0; fi
 
-image=parley-test-systemd project=pkg-test-$$ epochs=${EPOCHS:-2500}
+project=pkg-test-$$
+image=parley-$project
+epochs=${EPOCHS:-2500}
 machines=(one two three rpm)
 finish() {
 	local machine
 	for machine in "${machines[@]}"; do docker rm -fv "$project-$machine" >/dev/null 2>&1 || true; done
 	docker network rm "$project" >/dev/null 2>&1 || true
+	docker image rm "$image" >/dev/null 2>&1 || true
 	rm -rf "$work"
 }
 trap finish EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
-if ! docker image inspect "$image" >/dev/null 2>&1; then
-	echo "== make an image of Debian with systemd"
-	mirror=$(apt-get indextargets --format '$(SITE)' | head -n 1)
+echo "== make an image of Debian with systemd"
+# shellcheck disable=SC2016 # $(SITE) is a field of apt
+mirror=$(apt-get indextargets --format '$(SITE)' | sed -n 1p)
+# debootstrap mounts /proc and /sys in the new root, and runs programs there. Both end with these namespaces.
+unshare --mount --pid --fork --kill-child --mount-proc \
 	debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,rpm bookworm "$work/debian" "$mirror" >"$work/debootstrap.log" ||
-		fail "debootstrap: $(tail -n 3 "$work/debootstrap.log")"
-	tar -C "$work/debian" --exclude './var/cache/apt/archives/*.deb' -c . | docker import - "$image" >/dev/null
-	rm -rf "$work/debian"
-fi
+	fail "debootstrap: $(tail -n 3 "$work/debootstrap.log")"
+tar -C "$work/debian" --exclude './var/cache/apt/archives/*.deb' -c . | docker import - "$image" >/dev/null
+rm -rf "$work/debian"
 
 # on MACHINE COMMAND... The token is that of the cluster's first machine.
 on() { docker exec --env PARLEY_TOKEN=@/var/lib/parley/security/admin.token "$project-$1" "${@:2}"; }
@@ -106,11 +134,16 @@ fi
 chmod 1777 "$work" "$work/shared"
 
 echo "== start four machines"
+# Docker mounts a container's own cgroup read-only, but systemd must create cgroups below it. A remount with "bind" changes
+# only the container's mount. It is made only at the root of a cgroup v2 namespace.
+boot='grep -qx 0::/ /proc/self/cgroup && mount -o remount,bind,rw /sys/fs/cgroup && exec /sbin/init'
 docker network create "$project" >/dev/null
 for machine in "${machines[@]}"; do
-	# These rights are for systemd, which needs them to shut services in.
-	docker run -d --name "$project-$machine" --network "$project" --cap-add SYS_ADMIN --security-opt seccomp=unconfined --security-opt apparmor=unconfined \
-		--tmpfs /run --tmpfs /run/lock --tmpfs /tmp:exec,mode=1777 -v /sys/fs/cgroup:/sys/fs/cgroup:rw -v "$work/shared:/shared" -e container=docker "$image" /sbin/init >/dev/null
+	# systemd needs these rights to put services into sandboxes.
+	docker run -d --name "$project-$machine" --network "$project" --cgroupns private \
+		--cap-add SYS_ADMIN --security-opt seccomp=unconfined --security-opt apparmor=unconfined \
+		--tmpfs /run --tmpfs /run/lock --tmpfs /tmp:exec,mode=1777 -v "$work/shared:/shared" \
+		-e container=docker "$image" sh -c "$boot" >/dev/null
 done
 for machine in "${machines[@]}"; do within 60 "systemd of machine $machine" on "$machine" systemctl is-system-running; done
 
