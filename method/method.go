@@ -7,6 +7,10 @@
 //
 // node/agent calls New for the ranges and the trainer of a job. Nodes pass the result of HooksOf to the packages that
 // call hooks. Methods and hooks are immutable.
+//
+// The table of each kind's hooks is in method.go (docs/adr/0036-training-methods.md#hooks). Their code is in hooks.go
+// of the package of the kind or of its method, and package topic has what the topic models share. Package models lists
+// the models.
 package method
 
 import (

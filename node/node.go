@@ -3,6 +3,9 @@
 // cluster of several nodes in one process, on an in-memory network; parley train uses it when no cluster is
 // given. All nodes run the same code.
 //
+// ownname.go resolves the host names in a node's own flags to the addresses at which it listens and which it
+// advertises.
+//
 // New and NewEmbedded bind their addresses but start nothing. Run owns all goroutines, and returns after the
 // last one.
 package node

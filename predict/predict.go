@@ -8,6 +8,9 @@
 // A model of the kind custom contains its user's code. Opening it runs none of that. Predicting does, in model processes,
 // and fails unless Scorer.AllowExec has been called. Scorer.Close ends these processes.
 //
+// requests.go reads the rows that ask for recommendations, which package recommend answers. batchsearch.go finds the
+// similar documents of many queries at once, for package corpus.
+//
 // A Scorer and a Model are safe for concurrent use; Scores and a RowEncoder are not.
 package predict
 

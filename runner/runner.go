@@ -2,8 +2,18 @@
 // of a choice, of cross-validation and of tuning, applies warm starts and the rules of resuming, and follows the job on
 // a cluster or in this process. The command line and the package parley are thin layers over [Runner].
 //
-// It prints nothing and handles no signals: progress goes to an [Observer], and errors carry their code of package
-// exit.
+// The files by subject:
+//
+//   - runner.go and request.go: a run, from its request to its result.
+//   - draft.go: drafting a job for data that has no job file, with package survey.
+//   - choose.go: choosing among the variants of a draft, with package selection.
+//   - folds.go and tune.go: cross-validation and tuning, with the packages crossval and tune.
+//   - trials.go and trialstart.go: the pool that trains the trials of these three, and when each trial starts.
+//   - resume.go and finished.go: resuming a job, and recognizing one that has finished.
+//   - publish.go: the versions of an output with run.publish, and runs that only repeat one.
+//
+// The package prints nothing and handles no signals: progress goes to an [Observer], and errors carry their code of
+// package exit.
 package runner
 
 import (

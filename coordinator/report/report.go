@@ -1,6 +1,8 @@
 // Package report assembles what the coordinator knows of a job into the contents of report.json
 // (New) and of the model directory (Model, ModelFiles). Package coordserver calls it. It keeps
 // no state and does no I/O.
+//
+// history.go folds the events of a job into a history of bounded size, for its web page.
 package report
 
 import (

@@ -18,6 +18,8 @@
 // two, so a corrupt file cannot mislead a parser. Files are not synced: the checksum detects one
 // that a power loss has corrupted.
 //
+// limit.go derives the size limit of the cache from the free space of its disk (see internal/storage/diskspace).
+//
 // A Cache is safe for concurrent use by goroutines and by processes. Files are immutable, are
 // created and removed atomically, and need no lock on disk. A Cache starts no goroutines.
 package shardcache

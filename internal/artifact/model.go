@@ -6,6 +6,9 @@
 // model is written under a temporary name and then renamed, so a directory with a model.json is
 // complete. The package does not know how a model was trained.
 //
+// sparse.go has the models that store only their nonzero columns (docs/adr/0044-sparse-models.md), and mapped.go reads
+// single columns from memory-mapped files. Package coordinator/report assembles the contents of the report.
+//
 // Values are not safe for concurrent use unless their comment says so.
 package artifact
 

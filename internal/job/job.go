@@ -9,6 +9,9 @@
 // Validate and Schema all read them (see keyspec.go). docs/reference/job.md is the reference for the keys.
 // Fields with the tag jsonschema:"-" are not keys, but derived settings (see Resolved). Model says how to add keys
 // for a model kind. The tag affects defines when two jobs are the same (see same.go).
+//
+// runrules.go has RunRules, the version of the training rules, by which the jobs of earlier releases are recognized and
+// migrated (docs/adr/0050-one-implementation.md). Package kind lists the model kinds and training methods.
 package job
 
 // Job is one training run: data, model, optimizer and run settings.

@@ -21,6 +21,9 @@
 // NEON. Go does the rest. It does everything on other processors, and with
 // PARLEY_KERNELS=portable in the environment. The tests compare the two with ==.
 //
+// columns.go has the kernels over the dense columns of a table. Package topk has the search for the largest dot
+// products.
+//
 // The comment of each kernel is the loop that it equals, in which products are rounded
 // before they are added. Destinations come first. Slices of wrong lengths are programming
 // errors, and panic. The functions hold no state. Any goroutine may call them, on data

@@ -5,6 +5,10 @@
 // A plan does not depend on the nodes, so the plan and the model are the same on any number of them. The
 // coordinator and every trainer compute the same plan independently.
 //
+// size.go has the limits on the size of a model, expansion.go expands rows whose weights are counts
+// (docs/adr/0045-counts.md), and sections.go cuts the tensors of a user's own model into ranges. Package choice fills
+// in the settings that a job leaves unset, and package scaling standardizes the features.
+//
 // All functions are pure. Manifests and Plans are immutable, so goroutines may share them.
 package plan
 

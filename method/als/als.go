@@ -5,6 +5,9 @@
 // Training saves the item factors as the model's parameters, and the users as Data. Package predict/recommend opens the
 // result as a Model. Users and items are indexes here; the feature transform maps their ids to these.
 //
+// index.go finds the top items with package internal/linalg/topk. solve.go computes a user's factors, which also folds
+// in a user whom training has not seen.
+//
 // All types but IndexBuilder are safe for concurrent use.
 package als
 

@@ -1,5 +1,8 @@
 // Package gbdt is the model of gradient-boosted trees. A Forest has the trees, and a Model predicts with one.
 // Package boost trains it. Both types are immutable once built, and safe for concurrent use.
+//
+// block.go scores a block of rows at a time, walker.go a single row, and shap.go computes SHAP values. Package
+// predict/trees describes a saved model, with the importances of its features, and predict/export/lightgbm exports it.
 package gbdt
 
 import "slices"

@@ -3,6 +3,17 @@
 // parameter ranges, and writes checkpoints and models. When the session with the coordinator ends, the work
 // continues for a grace period. A restarted coordinator takes it over, and any other coordinator ends it.
 //
+// The files by subject:
+//
+//   - lease.go: the node's side of its lease, which allows for heartbeats that are stuck behind data.
+//   - fit.go: fitting the features, which includes fetching the categories that other trainers have counted.
+//   - partrelay.go: fetching the parts of large dictionaries, and passing them on to other trainers.
+//   - peers.go: getting rows from other trainers.
+//   - footprint.go: the estimate of the memory that a job needs in this process.
+//   - task.go: jobs that apply a model, such as batch scoring.
+//   - usermodel.go: the code and the processes of a user's own model.
+//   - migrate.go: adapting the ranges in the checkpoints of earlier releases.
+//
 // The package wires together datashard, trainer, the models and the optimizers, which do not import each
 // other. Package node creates one Agent per node. Its methods are safe for concurrent use.
 package agent

@@ -4,6 +4,9 @@
 // Something else starts the processes. With [Hosts] that is the system's ssh, which runs [ServeHost] on each machine.
 // Or a scheduler starts the same command several times, and describes each process as a [Rank]: rank 0 then calls
 // [Lead], and the others call [Follow]. See docs/adr/0053-launching.md.
+//
+// member.go runs the node of a member. hosts.go is the command's side of a launch by ssh, and host.go the side of each
+// machine. lead.go has rank 0 of a launch by a scheduler, and follow.go the other ranks.
 package launch
 
 import (

@@ -8,6 +8,9 @@
 // The same service carries the [Checkpoints] of a job whose servers share no storage. A [Mirror] copies them to the
 // command's machine, and a Session sends them back. See docs/adr/0060-checkpoints-on-nodes.md.
 //
+// checkpoints.go has the store of these checkpoints, replicate.go writes and repairs its copies, mirror.go fetches them
+// for the command, and resume.go sends them back.
+//
 // All types but Session are safe for concurrent use.
 package upload
 

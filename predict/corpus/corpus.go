@@ -3,6 +3,8 @@
 // only for what the cache lacks. The command searches a Corpus block by block, in little memory. The server holds a
 // Snapshot of it, with an index, and makes the next one from the changes alone.
 //
+// queries.go answers many queries in one pass over the corpus, and snapshot.go has the form that the server holds.
+//
 // A Corpus is not safe for concurrent use, but processes may share a cache.
 package corpus
 

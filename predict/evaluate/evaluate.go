@@ -5,6 +5,9 @@
 // accumulators are merged in the order of the parts, and their sum gives a [Result]. So the result does not depend on the
 // cores or nodes that read the parts. parley evaluate and serve/loader use this package.
 //
+// gate.go measures the model of a training job for run.publish, beside the output's current version
+// (docs/adr/0064-versions.md).
+//
 // An Evaluator is safe for concurrent use; an Accumulator is not.
 package evaluate
 

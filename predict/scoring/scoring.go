@@ -8,6 +8,9 @@
 //
 // The types of columns from text files, and whether there is a column for errors, follow from all rows. They are
 // guessed from the first rows. If the guess is wrong, the output is written once more: see [evidence].
+//
+// download.go returns the output to a client that shares no storage with the cluster, and recommend.go writes the table
+// of recommendations.
 package scoring
 
 import (

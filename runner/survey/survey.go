@@ -11,6 +11,9 @@
 // estimates. Relations between columns and the label are estimated from a sample of up to 20,000
 // rows.
 //
+// draft.go drafts the job, and variants.go lists the variants of a draft among which package selection chooses.
+// events.go recognizes a log of events, for a recommender.
+//
 // Profile runs in the caller's goroutine. Any number of goroutines may read a Survey.
 package survey
 

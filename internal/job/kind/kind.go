@@ -2,6 +2,8 @@
 // settings and defaults from it, the coordinator the label type that a kind requires, and plans and model
 // files its tensors.
 //
+// kinds.go has the table of kinds, and method.go that of methods. module.go lays out the tensors of a user's own model.
+//
 // CONTRIBUTING.md has the steps for adding a kind. The tables are read-only and safe for concurrent use.
 package kind
 

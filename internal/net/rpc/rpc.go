@@ -6,6 +6,9 @@
 // command line see only a Conn. Errors of package param keep their kind and message on either network: Error
 // encodes them on the server, and FromError decodes them on the client.
 //
+// exchange.go carries the frames of pulls and pushes, which package wire encodes. hearing.go notes from which peers
+// bytes arrive, so that a node whose heartbeats are stuck behind its data keeps its lease.
+//
 // Networks, connections and servers are safe for concurrent use. Listen and Dial do not wait for a peer.
 // Server.Run owns a server's goroutines, and a Conn owns its own until Close.
 package rpc

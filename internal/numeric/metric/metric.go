@@ -3,6 +3,8 @@
 // merges the summaries in shard order, so the result of Metrics does not depend on which node
 // evaluated which shard.
 //
+// ndcg.go has the metrics of models that rank the rows of a group, and ranking.go those of recommendations.
+//
 // A Summary is plain data and is not safe for concurrent modification.
 package metric
 

@@ -4,6 +4,9 @@
 // settings of a job, and returns an Objective, which computes the loss of a row and its derivatives. Models
 // get their Objective once, when they are made.
 //
+// custom.go has the losses that users write as expressions (docs/adr/0057-loss-expressions.md), and nullfit.go measures
+// their null model and units. lambdarank.go has the gradients of ranking, which depend on all rows of a group.
+//
 // A margin is a model's output for a row before the inverse link, with any offset and the logarithm of any
 // exposure. Gradient and Hessian are the first and second derivative with respect to it. Results have the same
 // bits on all processors. Objectives are immutable, so goroutines may share them.

@@ -1,5 +1,7 @@
 // Package stats has accumulators for the statistics of a column: moments, quantiles, outliers and value counts.
 //
+// dense.go is the fast path for a column that has a number in every row.
+//
 // Those with a Merge method give the same bits for the same values, in any order and grouping, so nodes can collect them
 // from disjoint rows and exchange them through a [Codec]. Models depend on the results, which are therefore the same
 // on all processors. Zero values are empty and ready to use. No type is safe for concurrent use.

@@ -5,6 +5,10 @@
 //
 // The choice follows from job and data alone, so it is the same on any number of nodes, and
 // when the job is restarted.
+//
+// path.go has the settings of the quasi-Newton solver, which is the default for large linear models
+// (docs/adr/0046-quasi-newton.md). nodes.go estimates whether a small job is faster on one node. Package method/pilot
+// tries settings on a sample of the rows.
 package choice
 
 import (

@@ -3,6 +3,8 @@
 // and each nonzero has an index into that list, so a worker pulls and pushes each parameter once per
 // batch. A Builder makes Blocks from CSRs.
 //
+// event.go says how an event of a recommender, with its user, item and weight, is stored as a row.
+//
 // A CSR and a Block are not modified once built, so goroutines may share them. A Builder is not safe
 // for concurrent use.
 package batch

@@ -5,6 +5,8 @@
 // A Block depends only on its rows' columns and values, and not on how the files encoded or divided them. So neither
 // does the rounding of a sum over it.
 //
+// coded.go has the layout of a Block, multiply.go the products for one output, and matrix.go those for many classes.
+//
 // A Block is not modified once it is built, so goroutines may share it. The other types are not safe for concurrent use.
 package coded
 

@@ -7,6 +7,9 @@
 // Large dictionaries are stored and sent as Parts that hold Runs. Lists says which of them make up each sorted list of a
 // feature transform (docs/adr/0061-dictionaries-in-parts.md).
 //
+// run.go has the sorted runs, frozen.go the index over a finished list, and lists.go the format of a dictionary in
+// parts.
+//
 // Several goroutines may read a Dictionary at once, unless it was filled by Append.
 package dictionary
 

@@ -9,6 +9,10 @@
 // An event is one row of the data. A pair is a user and an item, with all their events added up. X and Y are the
 // matrices of the user and item vectors. For SIMD, vectors are padded with zeros to a multiple of lanes, and the padded
 // length is called their width.
+//
+// users.go solves the users, items.go improves the items, and gram.go sums their Gram matrix. workers.go is the
+// trainer's side of a round, and state.go the range's side. search.go has the hyperparameter search, and tuning.go
+// divides its trials among the trainers.
 package alstrain
 
 import (

@@ -17,6 +17,14 @@
 //	step    the rounds in which a group of trees grows; an iteration has one or more steps
 //	column  one or several features whose bins are stored as a single integer, the code
 //	bundle  three columns that a trainer stores as one, since they all follow from a category
+//
+// The files by subject:
+//
+//   - booster.go, workers.go and server.go: the state machine, the trainer's side and the range's side.
+//   - tally.go, statistics.go and inherit.go: the statistics of features with many categories
+//     (docs/adr/0052-category-statistics.md), which are their sums, their values and bins, and their warm start.
+//   - linesearch.go: the values of leaves under a custom loss whose Hessian gives only a first guess.
+//   - groups.go: the index of a trainer's rows by group, for ranking (docs/adr/0058-ranking.md).
 package boost
 
 import (
