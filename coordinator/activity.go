@@ -19,12 +19,22 @@ type JobActivity struct {
 
 // activityMeter measures the pace of the current activity, and notices when a job stands still.
 type activityMeter struct {
-	name            string
-	share           float64
-	pace            pace
-	began, measured time.Time
-	alive           time.Time // the last sign of work
-	pass            passStart
+	jobParts
+	flow  workflow    // supplies the progress of training and scoring
+	usage *usageMeter // tells whether the nodes use their processors
+
+	current  measuredActivity // what the job did at the last measurement
+	measured time.Time        // when that measurement was made
+	pass     passStart        // of the epoch that was in progress then
+}
+
+// measuredActivity has the measurements of one activity. They start anew when the job turns to another.
+type measuredActivity struct {
+	name  string    // as in JobActivity
+	share float64   // its last known progress, from 0 to 1
+	pace  pace      // of that progress
+	began time.Time // when it was first seen
+	alive time.Time // the last sign of work
 }
 
 // passStart has the rows that the workers had loaded when an epoch, counted from 0, began.
@@ -51,10 +61,10 @@ var unitActivities = map[plan.Set]string{
 
 // currentActivity returns the name and the progress of what the job does. The name is "" for streams, and for jobs that
 // have not started or are recovering. s has the outlook of the workflow.
-func (m *Machine) currentActivity(s *Status) (name string, progress *float64) {
+func (m *activityMeter) currentActivity(s *Status) (name string, progress *float64) {
 	t, trains := m.flow.(*trainingWorkflow)
 	switch {
-	case m.job.IsStream() || m.takeover != nil:
+	case m.job.IsStream():
 		return "", nil
 	case m.phase == Scanning:
 		return "reading the data", m.units.progress()
@@ -75,7 +85,7 @@ func (m *Machine) currentActivity(s *Status) (name string, progress *float64) {
 			return "loading the rows", &share
 		}
 		if share, ok := m.earlyPassShare(s); ok {
-			return fmt.Sprintf("reading the rows for epoch %d", m.activity.pass.epoch+1), &share
+			return fmt.Sprintf("reading the rows for epoch %d", m.pass.epoch+1), &share
 		}
 		return "training", s.Progress
 	case m.phase == Evaluating:
@@ -91,7 +101,7 @@ func (m *Machine) currentActivity(s *Status) (name string, progress *float64) {
 
 // loadedShare returns the share of the rows that the workers of a full-batch method have loaded for their first pass.
 // It is 1 after that pass, and for other methods, which train while they load.
-func (m *Machine) loadedShare() float64 {
+func (m *activityMeter) loadedShare() float64 {
 	p := m.data.plan
 	if !m.job.Method().FullBatch() || m.ranges.version() >= m.checkpoints.from+param.Version(p.PerEpoch) {
 		return 1
@@ -100,7 +110,7 @@ func (m *Machine) loadedShare() float64 {
 }
 
 // loadedRows returns the rows that the workers have loaded in all passes so far.
-func (m *Machine) loadedRows() (rows int64) {
+func (m *activityMeter) loadedRows() (rows int64) {
 	for _, w := range m.workers.all {
 		rows += w.status.Loaded
 	}
@@ -112,33 +122,34 @@ var longPassRows int64 = 1 << 24
 
 // earlyPassShare returns how far the current pass of a converging method is. ok is false if passes are short, or once
 // the convergence so far tells the time left for all training.
-func (m *Machine) earlyPassShare(s *Status) (share float64, ok bool) {
+func (m *activityMeter) earlyPassShare(s *Status) (share float64, ok bool) {
 	rows, method := m.data.plan.Train.Rows, m.job.Method()
 	isEarly := s.Converges && (s.Progress == nil || *s.Progress < earlyConvergence)
 	if !isEarly || m.phase != Training || rows < longPassRows || !method.FullBatch() || method.ReadsOnce {
 		return 0, false
 	}
 	// The first pass follows the loading of all rows. A worker that moves counts from 0 again.
-	read := m.loadedRows() - max(rows, m.activity.pass.loaded)
+	read := m.loadedRows() - max(rows, m.pass.loaded)
 	return min(1, float64(read)/float64(rows)), read > 0
 }
 
-// measureActivity notes the progress of the current activity, and any sign of work.
-func (m *Machine) measureActivity() {
-	a := &m.activity
-	if m.now.Sub(a.measured) < measureEvery || m.job.IsStream() {
+// measure notes the progress of the current activity, and any sign of work. coordinatorWorks says that the job waits
+// for a BackgroundTask.
+func (m *activityMeter) measure(coordinatorWorks bool) {
+	a := &m.current
+	if m.now.Sub(m.measured) < measureEvery || m.job.IsStream() {
 		return
 	}
 	var s Status
 	m.flow.describe(&s, m.now)
 	if m.phase == Training {
-		if epoch := int64(m.ranges.version()) / int64(m.data.plan.PerEpoch); epoch != a.pass.epoch {
-			a.pass = passStart{epoch, m.loadedRows()}
+		if epoch := int64(m.ranges.version()) / int64(m.data.plan.PerEpoch); epoch != m.pass.epoch {
+			m.pass = passStart{epoch, m.loadedRows()}
 		}
 	}
 	name, progress := m.currentActivity(&s)
 	if name != a.name {
-		*a = activityMeter{name: name, began: m.now, alive: m.now, pass: a.pass}
+		*a = measuredActivity{name: name, began: m.now, alive: m.now}
 	}
 	if progress != nil {
 		if *progress > 0 || name != "training" { // the first epoch includes the start-up
@@ -148,32 +159,29 @@ func (m *Machine) measureActivity() {
 			a.share, a.alive = *progress, m.now
 		}
 	}
-	if m.workedSince(a.measured) {
+	if m.workedSince(m.measured, coordinatorWorks) {
 		a.alive = m.now
 	}
-	a.measured = m.now
+	m.measured = m.now
 }
 
 // workedSince reports whether any node has worked on the job since a time. Only workers and ranges report their work,
 // so outside of training the processor use of the nodes stands in for it.
-func (m *Machine) workedSince(then time.Time) bool {
+func (m *activityMeter) workedSince(then time.Time, coordinatorWorks bool) bool {
 	if m.phase == Training {
 		moved := func(w *worker) bool { return !w.moved.Before(then) }
 		return !m.computed.Before(then) || slices.ContainsFunc(m.workers.all, moved)
 	}
-	return m.wait.owner == "coordinator" || m.members.any(func(x *member) bool {
-		p := m.processes[x.Counters.Process]
-		return p != nil && p.rate.busy >= busyCores && !p.Counters.At.Before(then)
-	})
+	return coordinatorWorks || m.usage.isBusySince(then)
 }
 
 // earlyConvergence is the progress of a converging method below which it says too little about the time left.
 const earlyConvergence = 0.15
 
-// describeActivity returns the activity for a status, or nil if the job lacks nodes or stands still.
-func (m *Machine) describeActivity(s *Status, now time.Time) *JobActivity {
+// describe returns the activity for a status, or nil if the job lacks nodes or stands still.
+func (m *activityMeter) describe(s *Status, now time.Time) *JobActivity {
 	name, progress := m.currentActivity(s)
-	switch a := &m.activity; {
+	switch a := &m.current; {
 	case name == "" || s.Owner == cluster:
 		return nil
 	case name != a.name: // it has only just begun
@@ -185,7 +193,7 @@ func (m *Machine) describeActivity(s *Status, now time.Time) *JobActivity {
 	default:
 		left := a.pace.until(now, 1)
 		if name == "training" {
-			left = m.flow.(*trainingWorkflow).leftOfJob(left)
+			left = m.flow.(*trainingWorkflow).budget.leftOfJob(left)
 		}
 		return &JobActivity{Name: name, Progress: progress, Left: left, Elapsed: now.Sub(a.began)}
 	}

@@ -21,13 +21,15 @@ const (
 // coordinatorTakeover is the state of a restarted or newly elected coordinator while it waits for the nodes
 // to reconnect.
 type coordinatorTakeover struct {
+	jobParts
+
 	until time.Time
 	// soon is when the wait ends early, provided that replicas can replace the ranges of all absent nodes.
-	soon  time.Time
-	nodes []param.NodeID // the nodes that are waited for
-	mode  takeoverMode
-	phase Phase // in which the last coordinator left the job
-	held  map[param.NodeID]NodeInventory
+	soon   time.Time
+	nodes  []param.NodeID // the nodes that are waited for
+	mode   takeoverMode
+	leftIn Phase // in which the last coordinator left the job
+	held   map[param.NodeID]NodeInventory
 	// deferred replays the responses that have arrived during the takeover.
 	deferred []func()
 }
@@ -74,11 +76,11 @@ func (m *Machine) reconcile() {
 		m.fail(fmt.Errorf("the cluster was restarted, and run.resume is never: continue with parley job resume %s", m.id))
 	case !t.known() && !m.recovery.survivesRestart():
 		m.fail(fmt.Errorf("the cluster was restarted %d times, and the job has written no new checkpoint since: unless the job itself crashes its nodes, continue with parley job resume %s", m.recovery.again, m.id))
-	case m.recovery.countTakeover(t, m.reached(t)):
+	case m.recovery.countTakeover(t, t.reached()):
 	case t.mode != adoptWork:
-		m.startOver(t.mode)
+		t.startOver()
 	default:
-		m.adopt(t)
+		t.adopt()
 	}
 	for _, take := range t.deferred {
 		take()
@@ -123,21 +125,21 @@ func (c *recovery) survivesRestart() bool {
 }
 
 // adopt continues with the workers and ranges that the nodes report. The server of a missing range counts as lost.
-func (m *Machine) adopt(t *coordinatorTakeover) {
-	for _, x := range m.members {
+func (t *coordinatorTakeover) adopt() {
+	for _, x := range t.members {
 		h := t.held[x.Node]
 		x.held = h.Any
-		m.ranges.era = max(m.ranges.era, h.Era)
+		t.ranges.era = max(t.ranges.era, h.Era)
 		if len(h.Ranges) > 0 {
 			x.storage = storageVisible
 		}
 		if h.Prepared {
 			x.trainer = prepared
-			m.workers.adopt(x.Node, h.Workers)
+			t.workers.adopt(x.Node, h.Workers)
 		}
 	}
-	m.emit(Event{Kind: "recovery", Message: "the coordinator was away, and has taken the job over"})
-	r := m.ranges
+	t.emit(Event{Kind: "recovery", Message: "the coordinator was away, and has taken the job over"})
+	r := t.ranges
 	r.asked, r.made = true, map[param.NodeID]bool{}
 	t.forget(r.era)
 	r.settleMove(t)
@@ -152,28 +154,28 @@ func (m *Machine) adopt(t *coordinatorTakeover) {
 	}
 	const why = "it was missing or had different ranges when the coordinator returned"
 	lose := func(node param.NodeID) {
-		m.recovery.from = m.reached(t)
-		m.recovery.loseServer(node, why)
+		t.recovery.from = t.reached()
+		t.recovery.loseServer(node, why)
 	}
-	if m.phase == Recovering {
+	if t.phase == Recovering {
 		lose(r.servers[0])
 		return
 	}
 	for _, node := range slices.Sorted(maps.Keys(missing)) {
-		if !m.recovery.promoteReplicas(node, missing[node], why) {
+		if !t.recovery.promoteReplicas(node, missing[node], why) {
 			lose(node)
 			return
 		}
 	}
-	m.startTraining()
-	m.ranges.route()
+	t.startTraining()
+	t.ranges.route()
 }
 
 // reached estimates the job's version during a takeover: the round of the slowest worker, or else the end of the last
 // logged epoch.
-func (m *Machine) reached(t *coordinatorTakeover) param.Version {
+func (t *coordinatorTakeover) reached() param.Version {
 	if t.mode != adoptWork {
-		if c := m.checkpoints.newest(); c != nil {
+		if c := t.checkpoints.newest(); c != nil {
 			return c.Version
 		}
 		return 0
@@ -185,25 +187,25 @@ func (m *Machine) reached(t *coordinatorTakeover) param.Version {
 		}
 	}
 	if len(rounds) == 0 {
-		return param.Version(m.data.plan.PerEpoch) * param.Version(m.ranges.epochs)
+		return param.Version(t.data.plan.PerEpoch) * param.Version(t.ranges.epochs)
 	}
 	return param.Version(slices.Min(rounds))
 }
 
 // startOver has all nodes drop the job, and returns to Waiting.
-func (m *Machine) startOver(mode takeoverMode) {
+func (t *coordinatorTakeover) startOver() {
 	text := "the coordinator was away before training had begun: the job starts over"
-	if mode == replayLog {
+	if t.mode == replayLog {
 		text = "the coordinator was away: the job repeats its segments since the last checkpoint"
-		m.recovery.restarts++
-	} else if m.checkpoints.resume {
+		t.recovery.restarts++
+	} else if t.checkpoints.resume {
 		text = "the coordinator was away: the job reads its data again, and continues from its last checkpoint"
 	}
-	m.emit(Event{Kind: "recovery", Message: text})
-	for _, x := range m.members {
-		m.send(x.Node, Order{End: &EndJobOrder{Reason: "the coordinator was away", Again: true}})
+	t.emit(Event{Kind: "recovery", Message: text})
+	for _, x := range t.members {
+		t.send(x.Node, Order{End: &EndJobOrder{Reason: "the coordinator was away", Again: true}})
 	}
-	m.enter(Waiting)
+	t.enter(Waiting)
 }
 
 // forget removes the ranges of eras other than the given one from the nodes' inventories, since they are stale.

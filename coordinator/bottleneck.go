@@ -54,7 +54,7 @@ type delay struct {
 	explain   func() string // gives the evidence and the advice
 }
 
-func (m *Machine) newDiagnosis(all []processUse, clock phaseSeconds, workers []WorkerTiming) *diagnosis {
+func (m *usageMeter) newDiagnosis(all []processUse, clock phaseSeconds, workers []WorkerTiming) *diagnosis {
 	d := &diagnosis{jobParts: m.jobParts, all: all, clock: clock, link: busiestLink(all),
 		rounds: map[param.NodeID]roundShares{}, stalled: m.recovery.stalled}
 	var computing phaseSeconds // the least that the busiest node has computed, as a share

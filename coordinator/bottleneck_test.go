@@ -84,7 +84,7 @@ func replay(t *testing.T, name string, edits ...func(*Machine)) *artifact.Utiliz
 	for _, edit := range edits {
 		edit(m)
 	}
-	return m.utilization(workers)
+	return m.usage.utilization(workers)
 }
 
 // TestFailuresAreNamed: the wait for a silent node counts too, and is not blamed on the links or the job's settings.
@@ -161,7 +161,7 @@ func TestAdviceFitsTheCluster(t *testing.T) {
 		}
 		s.ranges.servers, s.placement.bounds.Servers, s.sending = c.ranges, c.limit, []int64{5e6, 1e6, 1e6, 1e6}
 		s.spend(Training, 10, 0.4, 0.4, 0.4, 0.4)
-		u := s.utilization(nil)
+		u := s.usage.utilization(nil)
 		if u.LimitedBy != "network" || !strings.HasSuffix(u.Summary, c.advice) ||
 			!strings.Contains(u.Summary, "node, n0, sent 2.5 times the mean, at up to 40 Mbit/s") {
 			t.Errorf("%s: limited by %q: %s", name, u.LimitedBy, u.Summary)

@@ -18,6 +18,15 @@ import (
 	"parley/internal/plan/choice"
 )
 
+// validationCurve schedules the pauses of one fit, for its trainingWorkflow.
+type validationCurve struct {
+	jobParts
+	stopping *earlyStopping // the workflow's, which knows where training ends
+	budget   *timeBudget    // the workflow's, which knows the speed of the rounds
+
+	pause curvePause // the next or current pause
+}
+
 // curvePause is the next pause of a fit.
 type curvePause struct {
 	round param.Round  // at which the workers were ordered to end; 0 until then
@@ -42,79 +51,79 @@ func (d *jobData) validationRows() int64 {
 }
 
 // mayPause reports whether a job needs pauses, and is not busy with its end or with moving a range.
-func (t *trainingWorkflow) mayPause() bool {
-	return t.job.PausesForCurve() && t.job.Run.Curve != job.CurveOff && !t.inTrial() && t.data.validationRows() > 0 &&
-		t.stopping.timeCut == 0 && t.stopping.ended == 0 && t.checkpoints.stopReason == "" && t.ranges.moving == nil
+func (v *validationCurve) mayPause() bool {
+	return v.job.PausesForCurve() && v.job.Run.Curve != job.CurveOff && !v.inTrial() && v.data.validationRows() > 0 &&
+		v.stopping.timeCut == 0 && v.stopping.ended == 0 && v.checkpoints.stopReason == "" && v.ranges.moving == nil
 }
 
 // schedulePause orders a pause at the end of the next epoch that the order can reach, if one is due by then.
-func (t *trainingWorkflow) schedulePause() {
-	c, p, perRound := &t.pause, t.data.plan, t.clock.rounds.secondsEach()
+func (v *validationCurve) schedulePause() {
+	c, p, perRound := &v.pause, v.data.plan, v.budget.rounds.secondsEach()
 	isUnsettled := func(w *worker) bool { return w.state != assigned }
-	if c.round > 0 || perRound == 0 || !t.mayPause() || t.checkpoints.running != nil ||
-		slices.ContainsFunc(t.workers.all, isUnsettled) {
+	if c.round > 0 || perRound == 0 || !v.mayPause() || v.checkpoints.running != nil ||
+		slices.ContainsFunc(v.workers.all, isUnsettled) {
 		return
 	}
-	since, cost := cmp.Or(c.since, t.changed), c.cost
+	since, cost := cmp.Or(c.since, v.changed), c.cost
 	if cost == 0 { // the rows may have to be read as in the phase Fitting, and predicting is half of training
-		ofAllRows := t.secondsIn(Fitting) + perRound*float64(p.PerEpoch)/2
-		cost = ofAllRows * float64(t.data.validationRows()) / float64(p.TrainRows)
+		ofAllRows := v.secondsIn(Fitting) + perRound*float64(p.PerEpoch)/2
+		cost = ofAllRows * float64(v.data.validationRows()) / float64(p.TrainRows)
 	}
-	round := t.reachableRound()
+	round := v.budget.reachableRound()
 	round += (p.PerEpoch - round%p.PerEpoch) % p.PerEpoch
-	trained := t.now.Sub(since).Seconds() + float64(perRound*float64(round-t.furthestRound()))
-	if c.since.IsZero() && !t.converges() { // the first point matters most, so the whole fit may pay for it
-		trained = perRound * float64(t.stopping.target())
+	trained := v.now.Sub(since).Seconds() + float64(perRound*float64(round-v.workers.furthestRound()))
+	if c.since.IsZero() && !v.converges() { // the first point matters most, so the whole fit may pay for it
+		trained = perRound * float64(v.stopping.target())
 	}
-	due := t.job.Run.Curve == job.CurveFull || trained >= trainingPerPause*(cost+restartSeconds)
-	if due && round < t.stopping.target() {
-		c.round, c.terms = round, buffer.Map(t.workers.all, func(w *worker) param.Term { return w.term })
-		t.releaseAt(round)
+	due := v.job.Run.Curve == job.CurveFull || trained >= trainingPerPause*(cost+restartSeconds)
+	if due && round < v.stopping.target() {
+		c.round, c.terms = round, buffer.Map(v.workers.all, func(w *worker) param.Term { return w.term })
+		v.workers.releaseAt(round)
 	}
 }
 
 // checkPause gives up a pause at which some worker will not end.
-func (t *trainingWorkflow) checkPause() {
-	c := &t.pause
-	if c.round == 0 || t.phase != Training {
+func (v *validationCurve) checkPause() {
+	c := &v.pause
+	if c.round == 0 || v.phase != Training {
 		return
 	}
 	hasOrder := func(w *worker, term param.Term) bool {
 		return w.term == term && (w.state == assigned || w.state == finished)
 	}
-	if !t.mayPause() || t.furthestRound() > c.round || !slices.EqualFunc(t.workers.all, c.terms, hasOrder) {
-		t.endPause(c.cost)
+	if !v.mayPause() || v.workers.furthestRound() > c.round || !slices.EqualFunc(v.workers.all, c.terms, hasOrder) {
+		v.endPause(c.cost)
 	}
 }
 
 // endPause has the workers go on that have paused. The others are assigned again once they report their release.
-func (t *trainingWorkflow) endPause(cost float64) {
-	for _, w := range t.workers.all {
-		if w.state == finished && w.status.Round == t.pause.round {
+func (v *validationCurve) endPause(cost float64) {
+	for _, w := range v.workers.all {
+		if w.state == finished && w.status.Round == v.pause.round {
 			w.unassign()
 		}
 	}
-	t.pause = curvePause{since: t.now, cost: cost}
+	v.pause = curvePause{since: v.now, cost: cost}
 }
 
 // reportPause logs the result of a pause, and resumes training. sums is nil if the model cannot be evaluated yet.
-func (t *trainingWorkflow) reportPause(sums map[plan.Set]*metric.Summary) {
-	if set := plan.StopSet(t.job); sums != nil {
-		choice.ApplyThreshold(t.job, sums)
-		t.ranges.emitValidation(int(t.pause.round/t.data.plan.PerEpoch), set, sums[set].Metrics())
+func (v *validationCurve) reportPause(sums map[plan.Set]*metric.Summary) {
+	if set := plan.StopSet(v.job); sums != nil {
+		choice.ApplyThreshold(v.job, sums)
+		v.ranges.emitValidation(int(v.pause.round/v.data.plan.PerEpoch), set, sums[set].Metrics())
 	}
-	t.endPause(t.now.Sub(t.changed).Seconds())
-	t.units.reset()
-	t.enter(Training)
+	v.endPause(v.now.Sub(v.changed).Seconds())
+	v.units.reset()
+	v.enter(Training)
 }
 
 // validates reports whether the next or current evaluation is that of an epoch, after which training goes on.
-func (t *trainingWorkflow) validates() bool { return t.stopping.active() || t.pause.round > 0 }
+func (t *trainingWorkflow) validates() bool { return t.stopping.active() || t.curve.pause.round > 0 }
 
 // nextHalt returns the round at which the workers will next end.
 func (t *trainingWorkflow) nextHalt() param.Round {
-	if t.pause.round > 0 {
-		return t.pause.round
+	if t.curve.pause.round > 0 {
+		return t.curve.pause.round
 	}
 	return t.stopping.target()
 }

@@ -11,8 +11,8 @@ import (
 func beforePause(t *testing.T, overrides ...string) (*fixture, param.Round) {
 	keys := []string{"run.epochs=50", "data.holdout=0.1", "run.checkpoint=off"}
 	f := start(t, parse(t, append(keys, overrides...)...), 2, 2)
-	f.trainUntil(func() bool { return f.training().pause.round > 0 })
-	return f, f.training().pause.round
+	f.trainUntil(func() bool { return f.training().curve.pause.round > 0 })
+	return f, f.training().curve.pause.round
 }
 
 func TestPausesValidateAndAreSpacedByTheirCost(t *testing.T) {
@@ -29,8 +29,8 @@ func TestPausesValidateAndAreSpacedByTheirCost(t *testing.T) {
 	if f.settle(); f.phase != Training || f.ranges.validation == nil || f.workers.any(finished) {
 		t.Fatalf("phase %s with %+v after the pause", f.phase, f.ranges.validation)
 	}
-	f.trainUntil(func() bool { return f.training().pause.round > 0 })
-	if next := f.training().pause.round; next < round+40 || next > round+50 || next%f.Plan().PerEpoch != 0 {
+	f.trainUntil(func() bool { return f.training().curve.pause.round > 0 })
+	if next := f.training().curve.pause.round; next < round+40 || next > round+50 || next%f.Plan().PerEpoch != 0 {
 		t.Errorf("a pause of 2 s at round %d is followed by one at %d", round, next)
 	}
 }

@@ -74,24 +74,24 @@ func (j *earlyStopping) last() param.Round {
 
 // releaseAt has the workers end at an earlier round. They keep running until then, since a new assignment would have
 // those of a full-batch method load their rows again.
-func (t *trainingWorkflow) releaseAt(round param.Round) {
+func (c *workerSet) releaseAt(round param.Round) {
 	ends := map[param.NodeID][]Assignment{}
-	for _, w := range t.workers.all {
+	for _, w := range c.all {
 		if w.hosted() {
 			ends[w.node] = append(ends[w.node], Assignment{Worker: w.id, Term: w.term, Until: round})
 		}
 	}
-	for _, x := range t.members {
+	for _, x := range c.members {
 		if ends[x.Node] != nil {
-			t.send(x.Node, Order{Release: ends[x.Node]})
+			c.send(x.Node, Order{Release: ends[x.Node]})
 		}
 	}
 }
 
 // furthestRound returns the latest round that any worker or range is known to have reached.
-func (t *trainingWorkflow) furthestRound() param.Round {
-	round := param.Round(t.ranges.newest())
-	for _, w := range t.workers.all {
+func (c *workerSet) furthestRound() param.Round {
+	round := param.Round(c.ranges.newest())
+	for _, w := range c.all {
 		round = max(round, w.status.Round)
 	}
 	return round
@@ -101,10 +101,10 @@ func (t *trainingWorkflow) furthestRound() param.Round {
 // has been. All workers are assigned again, since they may have ended at the old one.
 func (t *trainingWorkflow) postponeCut() {
 	switch j := &t.stopping; {
-	case j.timeCut == 0 || t.pause.round > 0 || t.phase != Training && t.phase != Evaluating:
+	case j.timeCut == 0 || t.curve.pause.round > 0 || t.phase != Training && t.phase != Evaluating:
 		return
-	case t.furthestRound() > j.timeCut:
-		j.timeCut = j.boundary(t.furthestRound())
+	case t.workers.furthestRound() > j.timeCut:
+		j.timeCut = j.boundary(t.workers.furthestRound())
 	case j.timeCut < j.uncutTarget() && t.ranges.settledAt(j.timeCut) && t.ranges.status[0].hasStartedOver():
 		j.timeCut = j.boundary(j.timeCut + 1)
 	default:

@@ -84,7 +84,7 @@ func (t *trainingWorkflow) scoreEpoch(sums map[plan.Set]*metric.Summary) {
 	n := len(j.scores)
 	t.ranges.emitValidation(n, set, metrics)
 	t.units.reset()
-	returns := t.limitStopping(j.exhausted())
+	returns := t.budget.limitStopping(j.exhausted())
 	if !returns {
 		t.workers.unassignAll() // the next epoch begins on the ranges as they are
 		t.enter(Training)

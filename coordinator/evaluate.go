@@ -1,5 +1,9 @@
 package coordinator
 
+// This file runs the phase Evaluating of a trainingWorkflow. The rows are divided into work units, trainers measure the
+// model on them, and the merged metrics decide what follows: more training, the next trial, or the phase Saving. The
+// same steps serve the validation of an epoch, a trial of a search, and the final evaluation.
+
 import (
 	"cmp"
 	"fmt"
@@ -51,20 +55,20 @@ func (t *trainingWorkflow) addEvaluation(set plan.Set, data *plan.Manifest) {
 // placeUnits distributes the units of an evaluation, and acts on its result when all are done.
 func (t *trainingWorkflow) placeUnits() {
 	settled := t.ranges.settledAt(t.nextHalt())
-	if !settled && (t.stopping.timeCut > 0 || t.pause.round > 0) { // released workers do not wait for the last version
+	if !settled && (t.stopping.timeCut > 0 || t.curve.pause.round > 0) { // released workers do not wait for the last version
 		return
 	}
-	read := t.units.distribute(t.placement.trainers(), func(list []plan.Unit) Order { return Order{Evaluate: list} })
-	if !read && settled && !t.inTrial() && !t.validates() && !t.job.Data.Refits() {
+	evaluated := t.units.distribute(t.placement.trainers(), func(list []plan.Unit) Order { return Order{Evaluate: list} })
+	if !evaluated && settled && !t.inTrial() && !t.validates() && !t.job.Data.Refits() {
 		t.model.saveAhead()
 	}
-	if !read || !settled {
+	if !evaluated || !settled {
 		return
 	}
 	sums, err := t.units.merge(&t.data)
 	switch {
-	case t.pause.round > 0:
-		t.reportPause(sums)
+	case t.curve.pause.round > 0:
+		t.curve.reportPause(sums)
 	case err != nil:
 		t.checkpoints.failAfterCheckpoint(err)
 	case t.inTrial():
@@ -76,6 +80,7 @@ func (t *trainingWorkflow) placeUnits() {
 	}
 }
 
+// apply records the metrics of a unit. After a transient error the unit is distributed again.
 func (e EvaluateResponse) apply(m *Machine, from *member) {
 	u := m.units.held(e.Unit, from.Node)
 	switch {
@@ -90,7 +95,8 @@ func (e EvaluateResponse) apply(m *Machine, from *member) {
 	}
 }
 
-// save checks that every row was counted exactly once, and has the model written.
+// save checks that every row was counted exactly once, and has the model written. sums has the merged final evaluation.
+// A job with run.publish first has the model compared with the current version.
 func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 	rows := t.data.plan.TrainRows * int64(t.stopping.epochs())
 	if t.stopping.target()%t.data.plan.PerEpoch != 0 { // an epoch was cut short, so the ranges only have to agree
@@ -127,12 +133,12 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 func (t *trainingWorkflow) endFit() {
 	_, chooses := t.hooks.(EpochChooser)
 	refits := t.job.Data.Refits() && t.model.sums[plan.SetHoldout] != nil
-	t.refitSkipped = refits && t.skipsRefit(0)
+	t.refitSkipped = refits && t.budget.skipsRefit(0)
 	switch {
 	case !refits || t.refitSkipped:
 		t.announceVerdict()
 		t.model.save(t.stopping.epochs())
-	case chooses:
+	case chooses: // the second fit needs the number of epochs, which only the assembled model tells
 		t.model.measureOnly = true
 		t.model.askToSave()
 	default:

@@ -69,7 +69,7 @@ func (c *usageCourse) at(interval int) usage {
 }
 
 // lanes returns the lanes of the processes that this coordinator has measured.
-func (m *Machine) lanes() (l Lanes) {
+func (m *usageMeter) lanes() (l Lanes) {
 	all, now := m.measuredProcesses()
 	for i := range all {
 		all[i].course.cover(elapsed(m.begun(), now))

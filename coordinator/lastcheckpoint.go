@@ -48,18 +48,18 @@ func (b *checkpointer) failAfterCheckpoint(err error) {
 
 // finishFailure is the only step of a job with a deferredFailure. It tries the checkpoint several times, since the
 // memory or the disk space of the failed work may take a moment to be freed.
-func (m *Machine) finishFailure() {
+func (b *checkpointer) finishFailure(p progress) {
 	const pause = time.Second
-	b, f, p := m.checkpoints, m.checkpoints.failure, m.flow.progress()
-	last := max(cmp.Or(p.pause, p.target), param.Round(m.ranges.newest()))
+	f := b.failure
+	last := max(cmp.Or(p.pause, p.target), param.Round(b.ranges.newest()))
 	b.dropUnreachable(last)
 	switch {
-	case b.has(last) || !b.atRest() || m.now.Sub(f.since) > writeFactor*m.limits.Checkpoint:
-		m.fail(f.cause)
-	case b.running != nil || m.ranges.moving != nil:
-	case f.tries >= m.limits.Tries:
-		m.fail(fmt.Errorf("%w; the last checkpoint has failed too: %s", f.cause, cmp.Or(b.failed, "it was interrupted")))
-	case f.tries == 0 || m.now.Sub(b.last) >= pause:
+	case b.has(last) || !b.atRest() || b.now.Sub(f.since) > writeFactor*b.limits.Checkpoint:
+		b.fail(f.cause)
+	case b.running != nil || b.ranges.moving != nil:
+	case f.tries >= b.limits.Tries:
+		b.fail(fmt.Errorf("%w; the last checkpoint has failed too: %s", f.cause, cmp.Or(b.failed, "it was interrupted")))
+	case f.tries == 0 || b.now.Sub(b.last) >= pause:
 		f.tries++
 		b.beginAt(param.Version(last))
 	}

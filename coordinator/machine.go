@@ -19,14 +19,11 @@ type Machine struct {
 	idle  bool      // the steps have found nothing to do: see isIdle
 	tried time.Time // when all steps last ran
 
-	wait      waitReason
-	activity  activityMeter
-	timeline  timelineRecorder
-	processes map[uint64]*processUse // of all nodes that have been members, by Counters.Process
-	created   time.Time              // when this coordinator got the job
-	finished  finishedJob
-	upgrading time.Time // when the job last waited for nodes that needed an upgrade; zero if it never did
-	stranded  time.Time // since when the job has had a false start (see checkFalseStart); zero if it does not
+	wait     waitTracker      // whom the job waits for
+	usage    usageMeter       // how busy its nodes are
+	activity activityMeter    // what it is doing, and how long that will take
+	timeline timelineRecorder // how many rows it has learned from when
+	finished finishedJob      // what is left of these once its data is released; zero before
 }
 
 // New returns the machine of a submitted job. Join tells it which nodes are there.
@@ -35,10 +32,13 @@ func New(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.T
 	d.unreachable = map[param.NodeID]Member{}
 	d.lifecycle = lifecycle{started: now, times: map[Phase]time.Time{}}
 	parts := jobParts{jobContext: d, fitState: newFitState(d), reopen: &reopenRetry{jobContext: d}}
-	m := &Machine{jobParts: parts, wait: waitReason{since: now}, processes: map[uint64]*processUse{}, created: now}
+	m := &Machine{jobParts: parts}
 	m.flow = newWorkflow(m.jobParts)
 	m.idler, _ = m.flow.(idler)
 	m.recovery.flow = m.flow
+	m.wait = waitTracker{jobParts: parts, flow: m.flow, waitReason: waitReason{since: now}}
+	m.usage = usageMeter{jobParts: parts, processes: map[uint64]*processUse{}, created: now}
+	m.activity = activityMeter{jobParts: parts, flow: m.flow, usage: &m.usage}
 	m.timeline = timelineRecorder{jobParts: parts}
 	m.placement.bounds = NodeLimits{Servers: j.Run.MaxServers, Trainers: j.Run.MaxTrainers}
 	if j.Run.Checkpoint.Interval() == 0 {
@@ -76,8 +76,16 @@ func (m *Machine) Tick(now time.Time) {
 	if m.takeover == nil && !m.over() { // a takeover has its own deadline
 		m.timeline.record(m.flow.progress())
 		for _, check := range []func(){
-			m.checkStart, m.checkFalseStart, m.placement.checkTrainers, m.placement.checkServers, m.checkMove, m.checkWorkers,
-			m.checkpoints.checkWrite, m.checkpoints.checkStop, m.flow.tick, m.measureActivity,
+			m.wait.checkStart,
+			m.wait.checkFalseStart,
+			m.placement.checkTrainers,
+			m.placement.checkServers,
+			m.recovery.checkMove,
+			func() { m.recovery.checkWorkers(m.placement) },
+			m.checkpoints.checkWrite,
+			m.checkpoints.checkStop,
+			m.flow.tick,
+			func() { m.activity.measure(m.wait.owner == "coordinator") },
 		} {
 			if !m.over() {
 				check()
@@ -116,7 +124,7 @@ func (m *Machine) try() {
 		m.idle = false
 	}
 	m.idle = m.phase == began && len(m.orders)+len(m.events) == output
-	m.updateWaitReason()
+	m.wait.update(m.takeover)
 }
 
 // runSteps runs the steps of the current phase in order, and reports whether one has entered a phase, which ends the
@@ -128,7 +136,7 @@ func (m *Machine) runSteps() bool {
 	case m.takeover != nil:
 		steps = []func(){m.reconcile}
 	case m.checkpoints.failure != nil:
-		steps = []func(){m.finishFailure}
+		steps = []func(){func() { m.checkpoints.finishFailure(m.flow.progress()) }}
 	case m.idle && m.idler != nil:
 		steps = []func(){m.idler.whileIdle}
 	case m.phase == Preparing:
@@ -136,7 +144,13 @@ func (m *Machine) runSteps() bool {
 	case m.phase == Recovering:
 		steps = []func(){m.prepareServers, m.prepareTrainers, m.restored}
 	case m.phase == Training || m.phase == Evaluating:
-		steps = []func(){m.prepareServers, m.prepareTrainers, m.moveRanges, m.maintainReplicas, m.flow.advance}
+		steps = []func(){
+			m.prepareServers,
+			m.prepareTrainers,
+			func() { m.placement.moveRanges(m.flow.progress().holdsRanges) },
+			m.placement.maintainReplicas,
+			m.flow.advance,
+		}
 	default:
 		steps = []func(){m.flow.advance}
 	}

@@ -640,7 +640,7 @@ func TestSavesAtHome(t *testing.T) {
 	asked := func(n param.NodeID) bool {
 		return slices.ContainsFunc(f.rules[n].inbox, func(o Order) bool { return o.Save != nil })
 	}
-	if at, _ := f.waitsFor(); !asked("c") || at != "c" {
+	if at, _ := f.wait.waitsFor(f.takeover); !asked("c") || at != "c" {
 		t.Fatalf("the node of the coordinator was not asked; the job waits for %s", at)
 	}
 	f.leave("c")

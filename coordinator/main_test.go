@@ -285,7 +285,7 @@ func (f *fixture) done() {
 	}
 	f.settle()
 	if over, err := f.Ended(); !over || err != nil {
-		owner, why := f.waitsFor()
+		owner, why := f.wait.waitsFor(f.takeover)
 		f.t.Fatalf("phase %s, error %v, waits for %s: %s", f.Phase(), err, owner, why)
 	}
 }

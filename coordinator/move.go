@@ -12,16 +12,16 @@ import (
 
 // moveRanges balances the ranges over the servers, one at a time, and empties draining servers. A range moves in
 // mid-round with its partial sums, without a rollback. Moves never overlap with fences, which must reach every range.
-func (m *Machine) moveRanges() {
-	committing := m.checkpoints.running != nil && m.checkpoints.running.committing
-	busy := m.ranges.moving != nil || m.ranges.anyPromoting() || m.workers.any(fencing) || committing
-	if busy || m.flow.progress().holdsRanges || !m.ranges.ready() || m.now.Before(m.ranges.pausedUntil) {
+func (p *Placement) moveRanges(held bool) {
+	committing := p.checkpoints.running != nil && p.checkpoints.running.committing
+	busy := p.ranges.moving != nil || p.ranges.anyPromoting() || p.workers.any(fencing) || committing
+	if busy || held || !p.ranges.ready() || p.now.Before(p.ranges.pausedUntil) {
 		return
 	}
-	pool := m.placement.serverPool()
-	mustMove := slices.ContainsFunc(m.ranges.servers, func(node param.NodeID) bool { return !slices.Contains(pool, node) })
-	if len(pool) > 0 && (mustMove || !m.now.Before(m.ranges.balanceAfter)) && m.ranges.balance(pool) {
-		m.checkpoints.running = nil // the checkpoint is retried after the move
+	pool := p.serverPool()
+	mustMove := slices.ContainsFunc(p.ranges.servers, func(node param.NodeID) bool { return !slices.Contains(pool, node) })
+	if len(pool) > 0 && (mustMove || !p.now.Before(p.ranges.balanceAfter)) && p.ranges.balance(pool) {
+		p.checkpoints.running = nil // the checkpoint is retried after the move
 	}
 }
 
@@ -48,15 +48,15 @@ func (y MoveRangeResponse) apply(m *Machine, from *member) {
 }
 
 // checkMove treats a server as lost if its handover times out, since the range's location is then unknown.
-func (m *Machine) checkMove() {
-	v := m.ranges.moving
-	if v == nil || m.now.Sub(v.began) <= m.limits.Move || !m.idleFor(m.limits.Move) {
+func (c *recovery) checkMove() {
+	v := c.ranges.moving
+	if v == nil || c.now.Sub(v.began) <= c.limits.Move || !c.idleFor(c.limits.Move) {
 		return
 	}
-	if why := fmt.Errorf("its replica did not reach node %s within %v", v.replica.node, m.limits.Move); v.there {
-		m.ranges.finish(v, why)
+	if why := fmt.Errorf("its replica did not reach node %s within %v", v.replica.node, c.limits.Move); v.there {
+		c.ranges.finish(v, why)
 	} else {
-		m.recovery.loseServer(v.from, fmt.Sprintf("range %d did not reach node %s within %v", v.id, v.to, m.limits.Move))
+		c.loseServer(v.from, fmt.Sprintf("range %d did not reach node %s within %v", v.id, v.to, c.limits.Move))
 	}
 }
 

@@ -129,8 +129,8 @@ func (t *trainingWorkflow) work() (done, whole float64, limit bool) {
 }
 
 // converges reports whether the job may end before its last epoch.
-func (t *trainingWorkflow) converges() bool {
-	j := t.job
+func (d *jobContext) converges() bool {
+	j := d.job
 	return j.ChosenEpochs() == 0 && (j.Run.Stop != nil || j.Method().Optimizer || j.Model.Tolerance > 0 || j.Model.ChoosesEpochs())
 }
 
@@ -151,9 +151,9 @@ func (t *trainingWorkflow) describe(o *Status, now time.Time) {
 	switch {
 	case !t.working():
 	case limit:
-		o.LeftAtMost = t.leftOfJob(t.pace.until(now, whole))
+		o.LeftAtMost = t.budget.leftOfJob(t.pace.until(now, whole))
 	default:
-		o.Left = t.leftOfJob(t.pace.until(now, whole))
+		o.Left = t.budget.leftOfJob(t.pace.until(now, whole))
 	}
 }
 

@@ -84,7 +84,7 @@ func (p PrepareResponse) apply(m *Machine, from *member) {
 
 // checkStart ends a job for which no server or no trainer has come. It waits longer while nodes are being upgraded
 // or restarted.
-func (m *Machine) checkStart() {
+func (m *waitTracker) checkStart() {
 	if m.phase != Waiting {
 		return
 	}
@@ -110,8 +110,8 @@ func (m *Machine) checkStart() {
 }
 
 // giveUp fails a job that has waited too long for its first nodes.
-func (m *Machine) giveUp(waited time.Duration) {
-	_, why := m.waitsFor()
+func (m *waitTracker) giveUp(waited time.Duration) {
+	_, why := m.waitsFor(nil) // deadlines are not checked during a takeover
 	m.fail(fmt.Errorf("gave up after %v: %s", waited, why))
 }
 
@@ -124,11 +124,11 @@ func (m *Machine) restored() {
 	}
 }
 
-func (m *Machine) startTraining() {
-	m.enter(Training)
-	m.checkpoints.start()
-	if m.ranges.era > 0 {
-		m.ranges.route()
+func (p *jobParts) startTraining() {
+	p.enter(Training)
+	p.checkpoints.start()
+	if p.ranges.era > 0 {
+		p.ranges.route()
 	}
 }
 

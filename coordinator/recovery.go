@@ -82,6 +82,9 @@ func (r *recoveryStats) forgive() {
 	r.rollbacks, r.takeovers, r.steps = RetryCounter{}, RetryCounter{}, nil
 }
 
+// furthestVersion returns the highest version that a range has now, or had before the rollback that is in progress.
+func (c *recovery) furthestVersion() param.Version { return max(c.ranges.newest(), c.from) }
+
 // reassign releases the workers and units of a lost trainer, and reports whether it had any.
 func (c *recovery) reassign(node param.NodeID, reason string) bool {
 	workers := c.workers.lose(node)

@@ -49,28 +49,28 @@ const (
 // maintainReplicas replicates each range to another server if run.replicas asks for it, and replaces lost
 // replicas. One on the machine of its range is replaced once there is another machine. New replicas start only while no
 // range is moving.
-func (m *Machine) maintainReplicas() {
-	r := m.ranges
-	if m.job.Run.Replicas < 2 || !r.ready() {
+func (p *Placement) maintainReplicas() {
+	r := p.ranges
+	if p.job.Run.Replicas < 2 || !r.ready() {
 		return
 	}
 	patience := minReplicaWait
-	if rate := m.checkpoints.rate.perSecond(m.now, r.version()); rate != 0 {
+	if rate := p.checkpoints.rate.perSecond(p.now, r.version()); rate != 0 {
 		rounds := time.Duration(replicaWaitRounds / rate * float64(time.Second))
 		patience = min(max(minReplicaWait, rounds), maxReplicaWait)
 	}
 	for _, id := range r.ids() {
 		moves := r.moving != nil && r.moving.id == id
-		late := r.status[id].Waited > patience && m.idleFor(patience) // a replica repeats the computation of its range
+		late := r.status[id].Waited > patience && p.idleFor(patience) // a replica repeats the computation of its range
 		if c := r.replicas[id]; c.node != "" && late && !r.promoting(id) && !moves {
 			r.abandonReplica(id, fmt.Sprintf("the replica on node %s is not keeping up", c.node))
 		}
 	}
-	pool := m.placement.serverPool()
+	pool := p.serverPool()
 	if v := r.moving; v != nil && v.there && v.replica.node == "" {
 		r.arrived(v, pool)
 	}
-	if r.moving != nil || m.now.Before(r.pausedUntil) {
+	if r.moving != nil || p.now.Before(r.pausedUntil) {
 		return
 	}
 	for _, id := range r.ids() {

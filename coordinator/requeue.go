@@ -55,9 +55,9 @@ func (m *Machine) Position() (reached, saved param.Version) {
 		saved = c.Version
 	}
 	if m.takeover != nil {
-		return m.reached(m.takeover), saved
+		return m.takeover.reached(), saved
 	}
-	return max(m.ranges.newest(), m.recovery.from), saved
+	return m.recovery.furthestVersion(), saved
 }
 
 // AwaitsRows reports whether the job is a stream that has learned from all rows that have arrived.

@@ -150,9 +150,7 @@ func (m *Machine) ReleaseData() {
 	last := m.Status(m.now)
 	timeline := m.Timeline(m.now)
 	m.finished.slices, m.finished.lanes = timeline.Slices, timeline.Lanes
-	for _, p := range m.processes {
-		p.course = usageCourse{}
-	}
+	m.usage.release()
 	m.finished.status = &last
 	m.timeline = timelineRecorder{}
 	m.data.forget()

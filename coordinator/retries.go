@@ -58,7 +58,7 @@ func (c *recovery) countInterruption(node param.NodeID, step, reason string) (fa
 // countTakeover counts a takeover at a version, and reports whether the job has failed for it.
 func (c *recovery) countTakeover(t *coordinatorTakeover, version param.Version) (failed bool) {
 	return c.countRetry(&c.takeovers, version, "the job was taken over",
-		fmt.Sprintf("the coordinator was paused, was restarted or lost leadership in the phase %s", t.phase))
+		fmt.Sprintf("the coordinator was paused, was restarted or lost leadership in the phase %s", t.leftIn))
 }
 
 // reopenRetry decides whether to retry errors in reopening the checkpoints or the data after a failure.

@@ -94,7 +94,7 @@ func (p NodeProgress) apply(m *Machine, from *member) {
 	}
 	version := m.ranges.version()
 	if took, ended := m.recovery.ends(m.now, version, param.Version(m.flow.progress().target)); ended {
-		m.noteRecovery(took)
+		m.recovery.noteRecovery(took)
 		m.emit(Event{Kind: "recovery", Round: param.Round(version), Message: fmt.Sprintf("training resumed %.2f s after the failure", took.Seconds()),
 			Metrics: map[string]float64{"seconds": took.Seconds()}})
 	}
@@ -106,14 +106,14 @@ func (r WorkerRejected) apply(m *Machine, from *member) {
 }
 
 // checkWorkers moves stalled workers to other nodes.
-func (m *Machine) checkWorkers() {
-	if m.phase != Training || !slices.ContainsFunc(m.workers.all, func(w *worker) bool { return m.workers.overdue(w) || m.workers.stalled(w) }) {
+func (c *recovery) checkWorkers(p *Placement) {
+	if c.phase != Training || !slices.ContainsFunc(c.workers.all, func(w *worker) bool { return c.workers.overdue(w) || c.workers.stalled(w) }) {
 		return
 	}
-	if trainers := m.placement.trainers(); len(trainers) > 0 {
-		if n := m.workers.evictStalled(trainers); n > 0 {
-			m.recovery.restarts += n
-			m.recovery.lose(m.now)
+	if trainers := p.trainers(); len(trainers) > 0 {
+		if n := c.workers.evictStalled(trainers); n > 0 {
+			c.restarts += n
+			c.lose(c.now)
 		}
 	}
 }

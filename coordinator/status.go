@@ -48,9 +48,9 @@ func (m *Machine) Status(now time.Time) Status {
 	if m.over() { // the clock stops at the end
 		now = m.times[m.phase]
 	}
-	m.updateWaitReason() // heartbeats of an idle job do not update it
+	m.wait.update(m.takeover) // heartbeats of an idle job do not update it
 	s := Status{Phase: m.phase, Owner: m.wait.owner, Why: m.wait.why, Since: elapsed(m.wait.since, now),
-		Epochs: m.job.Run.Epochs, Elapsed: elapsed(m.begun(), now), Restarts: m.recovery.restarts, Warning: m.warning(), Interval: m.checkpoints.interval()}
+		Epochs: m.job.Run.Epochs, Elapsed: elapsed(m.begun(), now), Restarts: m.recovery.restarts, Warning: m.placement.riskWarning(), Interval: m.checkpoints.interval()}
 	if s.Store = m.members.busyStore(s.Owner); s.Store != "" {
 		s.Why += ", and waits for the store: " + s.Store
 	}
@@ -65,7 +65,9 @@ func (m *Machine) Status(now time.Time) Status {
 		m.describeRounds(&s, now)
 	}
 	m.flow.describe(&s, now)
-	s.Activity = m.describeActivity(&s, now)
+	if m.takeover == nil {
+		s.Activity = m.activity.describe(&s, now)
+	}
 	if m.phase == Done || m.phase == Saving {
 		s.Progress = new(1.0)
 	}
@@ -99,17 +101,17 @@ func (m *Machine) describeRounds(s *Status, now time.Time) {
 	s.Pushed, s.Pulled = m.ranges.transferred()
 }
 
-// warning returns the warning in the status of a running job, or "".
-func (m *Machine) warning() string {
-	b := m.checkpoints
+// riskWarning returns the warning in the status of a running job, or "".
+func (p *Placement) riskWarning() string {
+	b := p.checkpoints
 	switch {
-	case m.over() || m.data.plan == nil:
+	case p.over() || p.data.plan == nil:
 		return ""
-	case b.off != "" && m.job.Run.Checkpoint.Interval() > 0: // else the job wants none, as the trials of a search
+	case b.off != "" && p.job.Run.Checkpoint.Interval() > 0: // else the job wants none, as the trials of a search
 		return "no checkpoints: " + b.off
 	case b.failed != "":
 		return "the last checkpoint failed: " + b.failed
-	case m.phase == Training && m.placement.lacksServers():
+	case p.phase == Training && p.lacksServers():
 		return noReplicasWarning
 	}
 	return ""

@@ -134,7 +134,7 @@ func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, no
 		m.times = s.Times
 		return m
 	}
-	m.takeover = &coordinatorTakeover{mode: mode, until: now.Add(limits.Takeover), soon: now.Add(limits.Return), phase: s.Phase,
+	m.takeover = &coordinatorTakeover{jobParts: m.jobParts, mode: mode, until: now.Add(limits.Takeover), soon: now.Add(limits.Return), leftIn: s.Phase,
 		held: map[param.NodeID]NodeInventory{}}
 	if mode != adoptWork {
 		return m

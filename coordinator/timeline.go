@@ -89,9 +89,9 @@ func (r *timelineRecorder) merge() {
 const maxRecoveries = 32
 
 // noteRecovery adds a recovery that has just ended to the timeline, if it has interrupted training.
-func (m *Machine) noteRecovery(took time.Duration) {
-	c, at := m.recovery, elapsed(m.begun(), m.now)
-	if m.phase == Training && took <= m.now.Sub(m.times[Training]) && len(c.phases) < 2*maxRecoveries {
+func (c *recovery) noteRecovery(took time.Duration) {
+	at := elapsed(c.begun(), c.now)
+	if c.phase == Training && took <= c.now.Sub(c.times[Training]) && len(c.phases) < 2*maxRecoveries {
 		c.phases = append(c.phases, PhaseStart{Recovering, at - took}, PhaseStart{Training, at})
 	}
 }
@@ -112,7 +112,7 @@ func (m *Machine) Timeline(now time.Time) (t Timeline) {
 	t.Slices, t.Lanes = m.finished.slices, m.finished.lanes
 	if m.finished.status == nil && t.Slices == nil && m.phase != Queued {
 		t.Slices = append(slices.Clone(m.timeline.slices), m.timeline.openSlice(elapsed(m.begun(), now), m.flow.progress()))
-		t.Lanes = m.lanes()
+		t.Lanes = m.usage.lanes()
 	}
 	return t
 }

@@ -39,7 +39,7 @@ func TestTimeShares(t *testing.T) {
 			s.sending = step.sending
 			s.spend(Training, 10, step.cores...)
 		}
-		got := *s.utilization(nil).ByNode[0].TimeShares
+		got := *s.usage.utilization(nil).ByNode[0].TimeShares
 		near := cmp.Comparer(func(a, b float64) bool { return max(a-b, b-a) < 0.015 })
 		if !cmp.Equal(got, c.want, near) {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
@@ -60,10 +60,10 @@ func TestLateHeartbeats(t *testing.T) {
 		c.At, c.Uptime, c.CPU, c.Sent = s.now, c.Uptime+time.Second/4, c.CPU+time.Second/8, c.Sent+250e3
 		s.Measure(x)
 	}
-	if peak := s.utilization(nil).BusiestLink.PeakRate; peak != 1e6 {
+	if peak := s.usage.utilization(nil).BusiestLink.PeakRate; peak != 1e6 {
 		t.Errorf("a peak of %d bytes per second", peak)
 	}
-	if got := s.lanes().Nodes[0].Percents; !slices.Equal(got, slices.Repeat([][2]int{{50, 50}}, 16)) {
+	if got := s.usage.lanes().Nodes[0].Percents; !slices.Equal(got, slices.Repeat([][2]int{{50, 50}}, 16)) {
 		t.Errorf("lane %v", got)
 	}
 }
@@ -102,7 +102,7 @@ func TestLanesAreBounded(t *testing.T) {
 		cores[i] = float64(i) / 50
 	}
 	s.spend(Training, 500, cores...)
-	l := s.lanes()
+	l := s.usage.lanes()
 	text, _ := json.Marshal(l)
 	if len(l.Nodes) != maxLanes || l.Omitted != 30 || l.Step != 8*time.Second || len(text) > 40_000 {
 		t.Fatalf("%d lanes without %d, in steps of %v and %d bytes", len(l.Nodes), l.Omitted, l.Step, len(text))

@@ -33,7 +33,7 @@ func (m *Machine) Timing() Timing {
 	for _, w := range m.workers.all {
 		t.Workers = append(t.Workers, WorkerTiming{w.id, w.host, w.total()})
 	}
-	t.Utilization = m.utilization(t.Workers)
+	t.Utilization = m.usage.utilization(t.Workers)
 	return t
 }
 

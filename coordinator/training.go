@@ -17,8 +17,8 @@ type trainingWorkflow struct {
 	stopping earlyStopping
 	trials   trialSearch
 	pace     pace
-	clock    fitClock
-	pause    curvePause
+	budget   timeBudget
+	curve    validationCurve
 
 	refitSkipped bool // the job ends with its first fit, despite data.refit
 
@@ -28,6 +28,8 @@ type trainingWorkflow struct {
 // reset gives the workflow the state with which a fit begins, and returns it.
 func (t *trainingWorkflow) reset(p jobParts) *trainingWorkflow {
 	*t = trainingWorkflow{jobParts: p, stopping: earlyStopping{data: &p.data}, fitter: fitter{jobParts: p, done: t.prepare}}
+	t.budget = timeBudget{jobParts: p, stopping: &t.stopping, fitter: &t.fitter}
+	t.curve = validationCurve{jobParts: p, stopping: &t.stopping, budget: &t.budget}
 	return t
 }
 
@@ -40,7 +42,7 @@ func (t *trainingWorkflow) advance() {
 	case Fitting:
 		t.fitter.advance()
 	default:
-		t.checkPause()
+		t.curve.checkPause()
 		t.postponeCut()
 		t.checkpoints.takePeriodic(t.nextHalt())
 		switch { // the job may have stopped
@@ -66,11 +68,11 @@ func (t *trainingWorkflow) tick() {
 		t.pace.note(t.now, done)
 	}
 	if t.working() && t.ranges.version() > 0 {
-		t.clock.rounds.note(t.now, float64(t.ranges.version()))
+		t.budget.rounds.note(t.now, float64(t.ranges.version()))
 	}
 	t.watchTimeLimit()
 	if t.phase == Training {
-		t.schedulePause()
+		t.curve.schedulePause()
 	}
 }
 
@@ -108,14 +110,14 @@ func (t *trainingWorkflow) handle(from *member, r Response) {
 func (t *trainingWorkflow) progress() progress {
 	p := progress{scores: t.scores(), continued: t.checkpoints.from > 0}
 	if len(t.ranges.status) > 0 {
-		p.target, p.pause = t.stopping.target(), t.pause.round
+		p.target, p.pause = t.stopping.target(), t.curve.pause.round
 		p.learned = EpochTotals{Rows: t.ranges.status[0].Rows, Loss: t.ranges.status[0].Loss}
 	}
 	return p
 }
 
 func (t *trainingWorkflow) lose(param.NodeID) {}
-func (t *trainingWorkflow) rewind()           { t.model.sums, t.pause.round = nil, 0 }
+func (t *trainingWorkflow) rewind()           { t.model.sums, t.curve.pause.round = nil, 0 }
 func (t *trainingWorkflow) release() {
 	t.trials, t.fitter.fitting, t.firstFit = trialSearch{}, nil, nil
 }

@@ -95,10 +95,10 @@ func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
 	t, ok := m.flow.(*trainingWorkflow)
 	if !ok || t.trials.open == nil || m.job.Model.Kind == t.trials.open.Job.Model.Kind {
 		p := *m.data.plan
-		p.Job = m.asSaved(m.job) // with the penalty that was found
+		p.Job = m.planner.asSaved(m.job, ok && t.refitSkipped) // with the penalty that was found
 		return &p, false
 	}
-	p = m.data.plan.For(m.asSaved(t.trials.searcher.SavedAs(t.trials.open, m.job)))
+	p = m.data.plan.For(m.planner.asSaved(t.trials.searcher.SavedAs(t.trials.open, m.job), t.refitSkipped))
 	if trained := m.data.plan.Scaling; trained != nil {
 		s := *trained
 		s.Shape, p.Scaling = p.Scaling.Shape, &s
@@ -108,10 +108,10 @@ func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
 
 // asSaved returns a job as its model stores it, which must depend neither on the cluster nor on the clock. It has the
 // run.ranges from before they followed the servers, and no data.refit if that was skipped.
-func (m *Machine) asSaved(j *job.Job) *job.Job {
+func (x *planner) asSaved(j *job.Job, refitSkipped bool) *job.Job {
 	saved := *j
-	saved.Run.Ranges, saved.Spent = cmp.Or(m.planner.ownRanges, j.Run.Ranges), 0
-	if t, ok := m.flow.(*trainingWorkflow); ok && t.refitSkipped {
+	saved.Run.Ranges, saved.Spent = cmp.Or(x.ownRanges, j.Run.Ranges), 0
+	if refitSkipped {
 		saved.Data.Refit = false
 	}
 	return &saved
@@ -123,7 +123,7 @@ func (t *trainingWorkflow) nextTrial(score Score) {
 	t.emit(t.searchFrom(append(slices.Clip(t.trials.scores), score))...)
 	t.units.reset()
 	t.ranges.epochs, t.stopping.ended = 0, 0
-	t.clock = fitClock{longestTrial: t.clock.longestTrial}
+	t.budget.beginTrial()
 	for i := range t.ranges.status {
 		t.ranges.status[i].Tallies, t.ranges.status[i].Version = nil, 0
 	}

@@ -32,28 +32,27 @@ func (m *Machine) leaveOut(x Member) {
 
 // readmit prepares the return of a node, if it was left out. A range that was on its way there may have arrived after
 // the node dropped the job, so it drops the job once more.
-func (m *Machine) readmit(node param.NodeID) {
-	if _, known := m.unreachable[node]; known {
-		delete(m.unreachable, node)
-		m.disown(node)
+func (d *jobContext) readmit(node param.NodeID) {
+	if _, known := d.unreachable[node]; known {
+		delete(d.unreachable, node)
+		d.disown(node)
 	}
 }
 
 // disown has a node drop its part of the job, which goes on without it.
-func (m *Machine) disown(node param.NodeID) {
-	if m.phase != Queued {
-		m.send(node, Order{End: &EndJobOrder{Reason: "other nodes could not reach the node", Disowned: true}})
+func (d *jobContext) disown(node param.NodeID) {
+	if d.phase != Queued {
+		d.send(node, Order{End: &EndJobOrder{Reason: "other nodes could not reach the node", Disowned: true}})
 	}
 }
 
 // checkFalseStart ends a job whose only servers or trainers have proved unreachable as soon as it used them. A link between
 // two nodes is not tested earlier. Such a job has never had usable nodes, so it waits no longer than in checkStart.
-func (m *Machine) checkFalseStart() {
-	falseStart := len(m.unreachable) > 0 && m.phase != Waiting && m.wait.owner == cluster &&
+func (m *waitTracker) checkFalseStart() {
+	falseStart := len(m.unreachable) > 0 && m.phase != Waiting && m.owner == cluster &&
 		m.incarnation == 0 && !m.isEndless() && m.unreachableHint() != ""
 	if falseStart {
-		reached, _ := m.Position()
-		falseStart = reached == 0
+		falseStart = m.recovery.furthestVersion() == 0
 	}
 	limit := m.limits.Start
 	if since(&m.stranded, falseStart, m.now) > limit && m.stranded.Sub(m.started) < limit {

@@ -10,6 +10,29 @@ import (
 	"parley/internal/linalg"
 )
 
+// usageMeter measures how busy the processes of a job's nodes are, from the counters in their heartbeats. The Machine
+// asks it for the utilization in the report, and for the lanes of the timeline. Nothing is scheduled by it.
+type usageMeter struct {
+	jobParts
+	processes map[uint64]*processUse // of all nodes that have been members, by Counters.Process
+	created   time.Time              // when this coordinator got the job, and began to measure
+}
+
+// isBusySince reports whether the process of any member has used its processors in a reading from then on.
+func (m *usageMeter) isBusySince(then time.Time) bool {
+	return m.members.any(func(x *member) bool {
+		p := m.processes[x.Counters.Process]
+		return p != nil && p.rate.busy >= busyCores && !p.Counters.At.Before(then)
+	})
+}
+
+// release frees the usage over time of a job that has ended. The sums by phase remain.
+func (m *usageMeter) release() {
+	for _, p := range m.processes {
+		p.course = usageCourse{}
+	}
+}
+
 // Counters are what the process of a node has used since it started.
 type Counters struct {
 	Process        uint64    // the same for nodes that share a process; 0 if the node has no counters
@@ -51,7 +74,10 @@ const minReadingGap = 100 * time.Millisecond
 const obtainedFor = time.Minute
 
 // Measure records the counters of a member's heartbeat.
-func (m *Machine) Measure(x Member) {
+func (m *Machine) Measure(x Member) { m.usage.measure(x) }
+
+// measure adds the usage between a process's last reading and the counters of x.
+func (m *usageMeter) measure(x Member) {
 	c := x.Counters
 	if c.Process == 0 || m.over() || m.members.find(x.Node) == nil {
 		return
@@ -98,7 +124,7 @@ func (p *processUse) rateUntil(c Counters) usage {
 }
 
 // advanceUse adds the time since a process's last reading to the phases and to its course, at its current rate.
-func (m *Machine) advanceUse(p *processUse, now time.Time) {
+func (m *usageMeter) advanceUse(p *processUse, now time.Time) {
 	clock := m.phaseClock(now)
 	for i := range clock {
 		p.phases[i].add(p.rate, max(0, clock[i]-p.clock[i]))
@@ -111,7 +137,7 @@ func (m *Machine) advanceUse(p *processUse, now time.Time) {
 
 // measuredProcesses returns copies of the processes, by name, and the time up to which they are measured. Those that
 // are still members are taken to have been as busy since their last heartbeat as before it.
-func (m *Machine) measuredProcesses() (all []processUse, now time.Time) {
+func (m *usageMeter) measuredProcesses() (all []processUse, now time.Time) {
 	now = m.now // the time of the last step, which may precede the last reading
 	for _, p := range m.processes {
 		if p.read.After(now) {
@@ -205,7 +231,7 @@ func rounded(x float64) float64 {
 
 // utilization returns how busy the nodes have been under this coordinator, or nil if none has been measured. Stream
 // jobs have none: their source sets their pace.
-func (m *Machine) utilization(workers []WorkerTiming) *artifact.Utilization {
+func (m *usageMeter) utilization(workers []WorkerTiming) *artifact.Utilization {
 	all, now := m.measuredProcesses()
 	if len(all) == 0 || m.job.IsStream() {
 		return nil

@@ -99,7 +99,7 @@ func TestBottleneck(t *testing.T) {
 			s.sending = []int64{2e6, 2e6, 2e6, 2e6}
 		}
 		s.spend(Training, c.training, c.cores...)
-		if u := s.utilization(c.workers); u.LimitedBy != c.limitedBy || !strings.Contains(u.Summary, c.says) {
+		if u := s.usage.utilization(c.workers); u.LimitedBy != c.limitedBy || !strings.Contains(u.Summary, c.says) {
 			t.Errorf("%s: limited by %q: %s", name, u.LimitedBy, u.Summary)
 		}
 	}
@@ -110,11 +110,11 @@ func TestSlowedNode(t *testing.T) {
 	s, sends := newLoadScript(t, 3), [3]time.Duration{3, 6, 1}
 	s.spend(Training, 10, 1, 0.4, 1)
 	s.members.find("n1").speed = 0.2
-	if u := s.utilization(workersWith(sends, sends, sends)); u.LimitedBy != "network" {
+	if u := s.usage.utilization(workersWith(sends, sends, sends)); u.LimitedBy != "network" {
 		t.Errorf("n1 was only late at reading, but: %s", u.Summary)
 	}
 	s.members.find("n1").latestSpeed = 0.2
-	if u := s.utilization(workersWith(sends, sends, sends)); u.LimitedBy != "node" || !strings.Contains(u.Summary, "Node n1 ") {
+	if u := s.usage.utilization(workersWith(sends, sends, sends)); u.LimitedBy != "node" || !strings.Contains(u.Summary, "Node n1 ") {
 		t.Errorf("limited by %q: %s", u.LimitedBy, u.Summary)
 	}
 }
@@ -140,7 +140,7 @@ func TestOverloadedMachines(t *testing.T) {
 			s.members[0].speed, s.members[0].latestSpeed = 0.2, 0.2
 		}
 		s.spend(Training, 10, []float64{0.4, 0.4, 0.4}[:c.trainers]...)
-		if u := s.utilization(workersWith(sends, sends, sends)[:c.trainers]); !strings.Contains(u.Summary, c.says) {
+		if u := s.usage.utilization(workersWith(sends, sends, sends)[:c.trainers]); !strings.Contains(u.Summary, c.says) {
 			t.Errorf("%d trainers, %g idle cores: %s", c.trainers, c.idleCores, u.Summary)
 		}
 	}
@@ -152,7 +152,7 @@ func TestUtilization(t *testing.T) {
 	s := newLoadScript(t, 2)
 	s.add(Member{Cores: 8}, 3)
 	s.spend(Waiting, 60, 2, 2, 2)
-	if u := s.utilization(nil); u != nil {
+	if u := s.usage.utilization(nil); u != nil {
 		t.Errorf("before the job began: %+v", u)
 	}
 	s.spend(Training, 4, 2, 1, 4)
@@ -195,7 +195,7 @@ func TestSharedProcess(t *testing.T) {
 		s.add(x, 7)
 	}
 	s.spend(Training, 5, 1, 1, 1)
-	u := s.utilization(workersWith([3]time.Duration{1, 9, 0}))
+	u := s.usage.utilization(workersWith([3]time.Duration{1, 9, 0}))
 	if want := (artifact.Load{Seconds: 5, BusyCores: 1, Cores: 4, BusyNodes: 0.25, Nodes: 1}); u.Load != want || len(u.ByNode) != 1 || u.LimitedBy != "phase" {
 		t.Errorf("%+v", u)
 	}
@@ -208,7 +208,7 @@ func TestUtilizationAfterRestart(t *testing.T) {
 	s.Machine, s.nodes = s.Restart(s.now), nil
 	s.add(Member{Trainer: true, Cores: 2}, 1)
 	s.spend(Fitting, 4, 1)
-	if u := s.utilization(nil); u.From != 30 || u.Seconds != 4 || u.BusyCores != 1 {
+	if u := s.usage.utilization(nil); u.From != 30 || u.Seconds != 4 || u.BusyCores != 1 {
 		t.Errorf("%+v", u)
 	}
 }
@@ -221,7 +221,7 @@ func TestReadingAfterLastStep(t *testing.T) {
 	c := &s.nodes[0].Counters
 	c.At, c.CPU = s.now.Add(time.Second), c.CPU+time.Second
 	s.Measure(s.nodes[0])
-	if got, want := s.utilization(nil).Load, (artifact.Load{Seconds: 1, BusyCores: 1, Cores: 2, BusyNodes: 0.5, Nodes: 1}); got != want {
+	if got, want := s.usage.utilization(nil).Load, (artifact.Load{Seconds: 1, BusyCores: 1, Cores: 2, BusyNodes: 0.5, Nodes: 1}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 }

@@ -11,6 +11,17 @@ import (
 	"parley/internal/param"
 )
 
+// waitTracker works out whom a job waits for, for its Status, and fails a job whose first nodes do not come. The Machine
+// updates it after each input, and has it check its deadlines with each Tick.
+type waitTracker struct {
+	jobParts
+	flow workflow // knows the waits that are particular to the kind of job
+
+	waitReason           // the current wait
+	upgrading  time.Time // when the job last waited for nodes that needed an upgrade; zero if it never did
+	stranded   time.Time // since when the job has had a false start (see checkFalseStart); zero if it does not
+}
+
 // waitReason says whom a job is waiting for, why, and since when. During training the timer restarts with
 // each version that all ranges reach.
 type waitReason struct {
@@ -26,17 +37,17 @@ func (w *waitReason) begin(v param.Version, now time.Time) {
 	}
 }
 
-// updateWaitReason restarts the timer of the wait if its owner or reason has changed.
-func (m *Machine) updateWaitReason() {
-	w := waitReason{since: m.wait.since}
-	w.owner, w.why = m.waitsFor()
+// update restarts the timer of the wait if its owner or reason has changed. takeover is nil unless one is in progress.
+func (m *waitTracker) update(takeover *coordinatorTakeover) {
+	w := waitReason{since: m.since}
+	w.owner, w.why = m.waitsFor(takeover)
 	if m.phase == Training {
 		w.version = m.ranges.version()
 	}
-	if w != m.wait {
+	if w != m.waitReason {
 		w.since = m.now
 	}
-	m.wait = w
+	m.waitReason = w
 }
 
 // cluster is the owner (Status.Owner) that is reported when the job waits for a node to join.
@@ -47,9 +58,9 @@ const (
 )
 
 // waitsFor returns who the job waits for, and what for.
-func (m *Machine) waitsFor() (owner, why string) {
-	owner, why = m.waitsForInPhase()
-	if owner == cluster && m.takeover == nil {
+func (m *waitTracker) waitsFor(takeover *coordinatorTakeover) (owner, why string) {
+	owner, why = m.waitsForInPhase(takeover)
+	if owner == cluster && takeover == nil {
 		why += m.placement.upgradeHint() + m.unreachableHint()
 	}
 	return owner, why
@@ -63,14 +74,14 @@ func (p *Placement) upgradeHint() string {
 	return "; nodes of another release cannot run this job: upgrade them"
 }
 
-func (m *Machine) waitsForInPhase() (owner, why string) {
+func (m *waitTracker) waitsForInPhase(takeover *coordinatorTakeover) (owner, why string) {
 	switch {
 	case m.over():
 		return "", ""
 	case !m.placement.trainerless.IsZero():
 		return cluster, needsTrainer
-	case m.takeover != nil:
-		return cmp.Or(joined(m.takeover.absent()), cluster), "registers with the coordinator, which was away"
+	case takeover != nil:
+		return cmp.Or(joined(takeover.absent()), cluster), "registers with the coordinator, which was away"
 	}
 	owner, why = m.flow.waitsFor()
 	if why != "" {

@@ -136,8 +136,8 @@ tested ./coordinator TestStopOutlivesCoordinator "the stop request in the persis
 transcript trainer-dies-between-pushes "the earliest round that is needed" coordinator/workers.go 'min(w.next, f.Next)' 'f.Next'
 transcript trainer-joins "the round boundary" coordinator/workers.go 'w.state, w.target, w.asked = releasing, node, c.now' 'w.target = node; c.fence(w); return true'
 transcript server-dies-during-move "the check of which server has the range" coordinator/move.go 'case m.members.find(v.to) == nil:' 'case false:'
-transcript stop-while-recovering "the immediate stop" coordinator/checkpoint.go '(m.phase == Training || m.phase == Evaluating)' 'true'
+transcript stop-while-recovering "the immediate stop" coordinator/checkpoint.go '(m.phase == Training || m.phase == Evaluating || b.atRest())' 'true'
 transcript stop-while-training "the last checkpoint" coordinator/checkpoint.go 'if b.stopReason == "" && b.off == ""' 'if false'
-transcript coordinator-comes-back "adopting the workers that nodes report" coordinator/adopt.go 'm.workers.adopt(x.Node, h.Workers)' ''
+transcript coordinator-comes-back "adopting the workers that nodes report" coordinator/adopt.go 't.workers.adopt(x.Node, h.Workers)' ''
 
 exit $((unnoticed > 0))
