@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/plan"
 )
@@ -186,7 +186,7 @@ func (x *fitter) mergeCategories(f *featureFit) {
 			x.units.reopen(plan.SetCategories)
 			return
 		}
-		for number := range feature.CategoryPartitions {
+		for number := range fitting.CategoryPartitions {
 			x.units.push(plan.SetCategories, number, 0)
 		}
 	})

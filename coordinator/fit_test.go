@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -106,7 +106,7 @@ func TestMalformedBadRows(t *testing.T) {
 func TestManyBadRows(t *testing.T) {
 	const n = 2*quarantineRows + 7
 	f := start(t, parse(t), 1, 1)
-	spec := feature.Spec{Quality: &job.Quality{MaxBadRows: n}}
+	spec := fitting.Spec{Quality: &job.Quality{MaxBadRows: n}}
 	m := manifest(2*n, 1, 2)
 	m.Sparse = true
 	findings, err := datastats.New(plan.SetTest, spec, m)

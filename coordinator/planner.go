@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"parley/internal/artifact"
-	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
@@ -179,7 +179,7 @@ const maxDecisionEvents = 20
 
 // emitDecisions logs how columns are transformed, and which are ignored.
 func (x *planner) emitDecisions(all []json.RawMessage) {
-	used, ignored := feature.Folded(datastats.DecisionsOf(all))
+	used, ignored := fitting.Folded(datastats.DecisionsOf(all))
 	if x.job.Data.Train.Format == job.Documents && len(x.job.Data.Features) == 0 {
 		ignored = nil // the reader adds the columns path and folder, so nobody misses them
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/numeric/objective"
 	"parley/internal/param"
@@ -106,7 +106,7 @@ func (s *streamWorkflow) prepare(from *member, head *plan.Manifest) {
 	err := checkManifest(head)
 	if err == nil {
 		own := *head
-		own.Transform, err = feature.WithQuality(head.Transform, s.job.Data.Quality, head.Names)
+		own.Transform, err = fitting.WithQuality(head.Transform, s.job.Data.Quality, head.Names)
 		head = &own
 	}
 	if err == nil {

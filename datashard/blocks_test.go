@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard/shardcache"
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -26,7 +26,7 @@ var _ BlockCache = (*shardcache.Cache)(nil)
 func TestBlocksOfBadRows(t *testing.T) {
 	path := filepath.Join(write(t, "x", generate(100, 2)+"1 9:nan\n"+generate(100, 3)), "x")
 	options := Options{CacheBytes: -1, Blocks: &disk{blocks: map[string]*batch.CSR{}}}
-	spec := feature.Spec{Hash: &job.Hash{Bits: 10}, Quality: &job.Quality{MaxBadRows: 1}}
+	spec := fitting.Spec{Hash: &job.Hash{Bits: 10}, Quality: &job.Quality{MaxBadRows: 1}}
 	allows := openAs(t, Source{Path: path, Spec: spec}, options)
 	if m := manifestOf(t, allows); !cmp.Equal(m.Bad, []int64{100}) {
 		t.Fatalf("bad rows %v", m.Bad)
@@ -47,7 +47,7 @@ func TestBlocksOfBadRows(t *testing.T) {
 // where, is not in the text of rows, but the rows depend on it.
 func TestBlocksOfLayouts(t *testing.T) {
 	rows := strings.Repeat("1,2,0\n3,4,1\n", 20)
-	spec := feature.Spec{Label: &job.Label{Column: "label"}, Hash: &job.Hash{Bits: 20}, Features: []job.Feature{{Category: "x"}, {Category: "y"}}}
+	spec := fitting.Spec{Label: &job.Label{Column: "label"}, Hash: &job.Hash{Bits: 20}, Features: []job.Feature{{Category: "x"}, {Category: "y"}}}
 	for name, c := range map[string]struct {
 		features []job.Feature
 		files    [2][]string
@@ -103,7 +103,7 @@ func TestUseOfDamage(t *testing.T) {
 
 // TestLoadUnfitted: the manifest that units are fitted by makes no rows yet.
 func TestLoadUnfitted(t *testing.T) {
-	d := openAs(t, Source{Path: write(t, "a.csv", "x,label\n1,0\n2,1\n"), Format: "csv", Spec: feature.Spec{Features: []job.Feature{{Numeric: "x"}}}}, Options{})
+	d := openAs(t, Source{Path: write(t, "a.csv", "x,label\n1,0\n2,1\n"), Format: "csv", Spec: fitting.Spec{Features: []job.Feature{{Numeric: "x"}}}}, Options{})
 	m, err := d.Scan(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job/compat"
 	"parley/internal/parse/cell"
 )
@@ -15,7 +16,7 @@ import (
 func TestPandasCategorical(t *testing.T) {
 	wants := map[compat.DataRules]cell.Reading{3: cell.AsNumber, 6: cell.AsCategory, feature.Rules: cell.OfLevels}
 	for rules, want := range wants {
-		kinds := openAs(t, Source{Path: "testdata/categorical.parquet", Format: "parquet", Spec: feature.Spec{Rules: rules}}, Options{}).schema.allKinds()
+		kinds := openAs(t, Source{Path: "testdata/categorical.parquet", Format: "parquet", Spec: fitting.Spec{Rules: rules}}, Options{}).schema.allKinds()
 		if cell.Reading(kinds["zone"]) != want || cell.Reading(kinds["size"]) != cell.AsNumber {
 			t.Errorf("rules %d: %v, want zone as %s and size as a number", rules, kinds, want)
 		}

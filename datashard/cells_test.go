@@ -15,6 +15,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/parse/cell"
@@ -36,7 +37,7 @@ func linesOf(header string, n int, line func(i int) string) string {
 }
 
 // trainedOn opens and describes a file, under the newest rules unless the spec has others.
-func trainedOn(t *testing.T, name, content string, spec feature.Spec) (*Scanner, *plan.Manifest) {
+func trainedOn(t *testing.T, name, content string, spec fitting.Spec) (*Scanner, *plan.Manifest) {
 	t.Helper()
 	if spec.Rules == 0 {
 		spec.Rules = feature.Rules
@@ -85,7 +86,7 @@ func TestLateFields(t *testing.T) {
 		return fmt.Sprintf(`{"x":1,"y":1,"late":{"coupon":%d}}`, i%3)
 	}))
 	for rules, want := range map[compat.DataRules][]string{3: {"x"}, feature.Rules: {"x", "late.coupon", "late.coupon missing"}} {
-		m := manifestOf(t, openAs(t, Source{Path: dir, Spec: feature.Spec{Rules: rules, JSON: true}}, Options{}))
+		m := manifestOf(t, openAs(t, Source{Path: dir, Spec: fitting.Spec{Rules: rules, JSON: true}}, Options{}))
 		if diff := cmp.Diff(want, namesOf(t, m)); diff != "" {
 			t.Errorf("rules %d: %s", rules, diff)
 		}
@@ -98,7 +99,7 @@ func TestLateFields(t *testing.T) {
 func TestArraysAndUnreadFields(t *testing.T) {
 	d, m := trainedOn(t, "a.jsonl", linesOf("", 4, func(i int) string {
 		return fmt.Sprintf(`{"e":[%d,%d],"u":{"a.b":1},"tags":["a"],"ids":[1%s],"%s":1,"y":%d}`, i%2*2, -i/2*2, strings.Repeat(",1", i), strings.Repeat("k", 1001), i%2)
-	}), feature.Spec{})
+	}), fitting.Spec{})
 	if diff := cmp.Diff([]float32{-1, 1, 1, 1, -1, -1, 1, -1}, all(t, d).Values); diff != "" || !slices.Equal(namesOf(t, m), []string{"e.0", "e.1"}) {
 		t.Errorf("%q: %s", namesOf(t, m), diff)
 	}
@@ -106,7 +107,7 @@ func TestArraysAndUnreadFields(t *testing.T) {
 		t.Error(diff)
 	}
 	_, m = trainedOn(t, "a.jsonl", linesOf("", 10_001, func(i int) string { return fmt.Sprintf(`{"y":%d,"f%d":%d}`, i%2, i, i) }),
-		feature.Spec{Features: []job.Feature{{Numeric: "f0"}}})
+		fitting.Spec{Features: []job.Feature{{Numeric: "f0"}}})
 	if len(m.Warnings) == 0 || m.Warnings[0].Code != "field_not_read" || !strings.Contains(m.Warnings[0].Message, "f9999 ") {
 		t.Errorf("the warnings of too many fields are %v", m.Warnings)
 	}
@@ -140,17 +141,17 @@ func TestZones(t *testing.T) {
 		"berlin.csv": text(zone.Load("Europe/Berlin"), time.RFC3339), "local.parquet": typed(columnar.UTCTime, "America/Denver"),
 		"utc.parquet": typed(columnar.UTCTime, ""), "wall.parquet": typed(columnar.LocalTime, ""),
 	}
-	d, _ := trainedOn(t, "wall.csv", files["wall.csv"], feature.Spec{})
+	d, _ := trainedOn(t, "wall.csv", files["wall.csv"], fitting.Spec{})
 	want := all(t, d)
 	for _, train := range []string{"local.csv", "local.parquet"} {
-		_, m := trainedOn(t, train, files[train], feature.Spec{})
+		_, m := trainedOn(t, train, files[train], fitting.Spec{})
 		for name, content := range files {
 			if got := predicted(t, m, name, content); !slices.Equal(got.Columns, want.Columns) || !slices.Equal(got.Values, want.Values) {
 				t.Errorf("the model of %s makes other features of %s", train, name)
 			}
 		}
 	}
-	_, m := trainedOn(t, "local.parquet", files["local.parquet"], feature.Spec{Rules: 3})
+	_, m := trainedOn(t, "local.parquet", files["local.parquet"], fitting.Spec{Rules: 3})
 	if got := predicted(t, m, "local.parquet", files["local.parquet"]); namesOf(t, m)[got.Columns[0]] != "at.hour=0" {
 		t.Errorf("rules 3 read midnight in UTC as %s", namesOf(t, m)[got.Columns[0]])
 	}
@@ -162,7 +163,7 @@ func TestTrend(t *testing.T) {
 		return linesOf("date,y\n", n, func(i int) string { return fmt.Sprintf("%s,%d", day(i), i) })
 	}
 	for _, c := range []struct{ days, horizon int }{{74, 15}, {500, 499}} {
-		_, m := trainedOn(t, "a.csv", daily(c.days), feature.Spec{})
+		_, m := trainedOn(t, "a.csv", daily(c.days), fitting.Spec{})
 		rows := predicted(t, m, "p.csv", "date\n"+day(c.days-2)+"\n"+day(c.days-1)+"\n"+day(5000)+"\n")
 		trend := func(row int) float64 { return float64(rows.Values[rows.Offsets[row+1]-1]) }
 		if got := (trend(2) - trend(1)) / (trend(1) - trend(0)); !(math.Abs(got-float64(c.horizon)) < 1) {
@@ -173,11 +174,11 @@ func TestTrend(t *testing.T) {
 		days  int
 		rules compat.DataRules
 	}{{366, feature.Rules}, {8, feature.Rules}, {500, 3}} {
-		if _, m := trainedOn(t, "a.csv", daily(c.days), feature.Spec{Rules: c.rules}); slices.Contains(namesOf(t, m), "date.trend") {
+		if _, m := trainedOn(t, "a.csv", daily(c.days), fitting.Spec{Rules: c.rules}); slices.Contains(namesOf(t, m), "date.trend") {
 			t.Errorf("%d days have a trend under rules %d", c.days, c.rules)
 		}
 	}
-	_, m := trainedOn(t, "a.csv", daily(10), feature.Spec{Features: []job.Feature{{Numeric: "date"}}})
+	_, m := trainedOn(t, "a.csv", daily(10), fitting.Spec{Features: []job.Feature{{Numeric: "date"}}})
 	if got := predicted(t, m, "p.csv", "date\n"+day(0)+"\n"+day(1000)+" 12:00\n").Values; len(got) != 2 || got[1]-got[0] != 1000.5 {
 		t.Errorf("the numbers of two times 1000.5 days apart are %v", got)
 	}
@@ -185,31 +186,31 @@ func TestTrend(t *testing.T) {
 
 func TestMissingByValue(t *testing.T) {
 	text := written(strings.Fields("1 2 3 4 5 6 7 8 -999.0 -9.99e2")...)
-	_, m := trainedOn(t, "a.csv", text, feature.Spec{})
+	_, m := trainedOn(t, "a.csv", text, fitting.Spec{})
 	if !slices.Equal(warningCodes(m), []string{"missing_value_code"}) || !strings.Contains(m.Warnings[0].Message, `data.missing=["-999"]`) {
 		t.Errorf("the warnings are %v", m.Warnings)
 	}
 	for rules, want := range map[compat.DataRules][]string{3: {"x"}, feature.Rules: {"x", "x missing"}} {
-		if _, m := trainedOn(t, "a.csv", text, feature.Spec{Rules: rules, Missing: []string{"-999"}}); !slices.Equal(namesOf(t, m), want) || m.Warnings != nil {
+		if _, m := trainedOn(t, "a.csv", text, fitting.Spec{Rules: rules, Missing: []string{"-999"}}); !slices.Equal(namesOf(t, m), want) || m.Warnings != nil {
 			t.Errorf("rules %d: columns %q, warnings %v", rules, namesOf(t, m), m.Warnings)
 		}
 	}
 }
 
 func TestLibffm(t *testing.T) {
-	d, m := trainedOn(t, "a.txt", "1 1:7:0.5 2:3:1 2:3:2\n\n0 1:1:1 2:9:1 # note\r\n", feature.Spec{})
+	d, m := trainedOn(t, "a.txt", "1 1:7:0.5 2:3:1 2:3:2\n\n0 1:1:1 2:9:1 # note\r\n", fitting.Spec{})
 	rows := all(t, d)
 	if !slices.Equal(rows.Columns, []uint32{3, 7, 1, 9}) || !slices.Equal(rows.Values, []float32{3, 0.5, 1, 1}) || !slices.Equal(ignored(t, m), []string{"field"}) || m.Warnings != nil {
 		t.Errorf("rows %+v, decisions %s, warnings %v", rows, m.Decisions, m.Warnings)
 	}
-	if _, m := trainedOn(t, "a.txt", "1 0:1:1 1:2:1\n0 0:2:1 1:1:1\n", feature.Spec{}); !slices.Equal(warningCodes(m), []string{"shared_feature_ids"}) {
+	if _, m := trainedOn(t, "a.txt", "1 0:1:1 1:2:1\n0 0:2:1 1:1:1\n", fitting.Spec{}); !slices.Equal(warningCodes(m), []string{"shared_feature_ids"}) {
 		t.Errorf("the warnings of ids that fields share are %v", m.Warnings)
 	}
 }
 
 func TestColons(t *testing.T) {
 	path := write(t, "movies.dat", "1::Heat (1995)::4\n2::Birds, \"The\"::5\n3::::3\n") + "/movies.dat"
-	spec := feature.Spec{Rules: feature.Rules, Features: []job.Feature{{Category: "title"}}}
+	spec := fitting.Spec{Rules: feature.Rules, Features: []job.Feature{{Category: "title"}}}
 	m := manifestOf(t, openAs(t, Source{Path: path, Columns: []string{"item", "title", "y"}, Spec: spec}, Options{}))
 	if diff := cmp.Diff([]string{"title=(missing)", `title=Birds, "The"`, "title=Heat (1995)"}, namesOf(t, m)); diff != "" {
 		t.Error(diff)

@@ -11,6 +11,7 @@ import (
 
 	"parley/datashard/format/bow"
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/rows/table"
 )
@@ -54,7 +55,7 @@ func (d *decoder) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 	}
 	return func(dst, label []byte) ([]byte, string) {
 		i, ok := slices.BinarySearch(d.classes, string(label))
-		if !ok && (d.source.Spec.Target != feature.NoTarget || d.source.Evaluation) { // test data may have new classes
+		if !ok && (d.source.Spec.Target != fitting.NoTarget || d.source.Evaluation) { // test data may have new classes
 			i, ok = feature.UnseenClass, true
 		}
 		if !ok {

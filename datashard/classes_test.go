@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/plan"
 )
@@ -40,9 +40,9 @@ func TestLabelsOfAFile(t *testing.T) {
 		{"names", Source{Path: rows, Format: "uci-bow", Labels: train}, []plan.Label{{Value: 0, Name: "atheism", Rows: 1}, {Value: 1, Name: "space", Rows: 2}}, ""},
 		{"of other data", Source{Path: rows, Format: "uci-bow", Labels: test, Classes: train}, []plan.Label{{Value: 1, Name: "space", Rows: 3}}, ""},
 		{"unknown", Source{Path: rows, Format: "uci-bow", Labels: others, Classes: train}, nil, "others.txt:2: label \"med\" is not one of the 2 classes of the training data"},
-		{"map", Source{Path: rows, Format: "uci-bow", Labels: others, Classes: train, Spec: feature.Spec{Label: rest}}, []plan.Label{{Value: 0, Rows: 1}, {Value: 1, Rows: 2}}, ""},
-		{"map of numbers", Source{Path: images, Format: "idx", Labels: digits, Spec: feature.Spec{Label: three}}, []plan.Label{{Value: -1, Rows: 2}, {Value: 1, Rows: 1}}, ""},
-		{"not in map", Source{Path: rows, Format: "uci-bow", Labels: train, Spec: feature.Spec{Label: three}}, nil, "train.txt:1: label \"space\" is not in data.label.map: add it, or add * for all other labels"},
+		{"map", Source{Path: rows, Format: "uci-bow", Labels: others, Classes: train, Spec: fitting.Spec{Label: rest}}, []plan.Label{{Value: 0, Rows: 1}, {Value: 1, Rows: 2}}, ""},
+		{"map of numbers", Source{Path: images, Format: "idx", Labels: digits, Spec: fitting.Spec{Label: three}}, []plan.Label{{Value: -1, Rows: 2}, {Value: 1, Rows: 1}}, ""},
+		{"not in map", Source{Path: rows, Format: "uci-bow", Labels: train, Spec: fitting.Spec{Label: three}}, nil, "train.txt:1: label \"space\" is not in data.label.map: add it, or add * for all other labels"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d, err := Open(t.Context(), c.source, Options{})

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
@@ -27,7 +27,7 @@ func stored(name string) string {
 }
 
 // file is damage of one file with a name.
-func named(name, content, format string, spec feature.Spec, want string) damageCase {
+func named(name, content, format string, spec fitting.Spec, want string) damageCase {
 	return damageCase{files: []string{name, content}, source: Source{Format: format, Spec: spec}, want: want}
 }
 
@@ -107,11 +107,11 @@ var damagedFiles = []damageCase{
 	named("x.parquet", stored("list.parquet"), "parquet", label(job.Feature{Numeric: "box.a"}), `x.parquet: data.features[0].numeric: no column "box.a"; the columns are y; columns of unsupported types are not read: "tags" (list), "box" (struct): store them as numbers, text or timestamps`),
 	named("x.parquet", stored("list.parquet"), "parquet", label(numberX), `x.parquet: data.features[0].numeric: no column "x"; did you mean y? the columns are y; columns of unsupported types are not read: "tags" (list), "box" (struct): store them as numbers, text or timestamps`),
 	named("x.parquet", stored("time.parquet"), "parquet", label(job.Feature{Time: "t", Parts: []string{"hour"}}), `x.parquet:1: t "00:00:00.001" is not a time: write it as 2001-01-31 07:05 or 2001-01-31T07:05:09Z, or as 10 digits of seconds since 1970`),
-	named("x.parquet", sparseOf(columnar.Schema{}, two), "parquet", feature.Spec{}, ""),
-	named("x.parquet", sparseOf(columnar.Schema{Columns: 3}, two), "parquet", feature.Spec{}, "x.parquet: row 1: index 5 exceeds the 3 columns of the file: correct parley.columns"),
+	named("x.parquet", sparseOf(columnar.Schema{}, two), "parquet", fitting.Spec{}, ""),
+	named("x.parquet", sparseOf(columnar.Schema{Columns: 3}, two), "parquet", fitting.Spec{}, "x.parquet: row 1: index 5 exceeds the 3 columns of the file: correct parley.columns"),
 	named("x.parquet", sparseOf(columnar.Schema{}, two), "parquet", label(numberX), "x.parquet: data.label: this format has no named columns: remove the key, or use a format with columns such as csv\ndata.features: this format has no named columns: remove the key, or use a format with columns such as csv"),
-	named("x.parquet", sparseOf(columnar.Schema{Fields: []columnar.Field{{Name: "exposure"}}}, two), "parquet", feature.Spec{}, "x.parquet: the exposure column of sparse rows is not supported: remove it"),
-	named("x.parquet", sparseOf(columnar.Schema{}, &batch.CSR{Labels: []float32{1}, Offsets: []uint32{0, 2}, Columns: []uint32{4, 2}, Values: []float32{1, 2}}), "parquet", feature.Spec{}, "x.parquet: row 1: index 3 comes after 5: sort the indices of a row"),
+	named("x.parquet", sparseOf(columnar.Schema{Fields: []columnar.Field{{Name: "exposure"}}}, two), "parquet", fitting.Spec{}, "x.parquet: the exposure column of sparse rows is not supported: remove it"),
+	named("x.parquet", sparseOf(columnar.Schema{}, &batch.CSR{Labels: []float32{1}, Offsets: []uint32{0, 2}, Columns: []uint32{4, 2}, Values: []float32{1, 2}}), "parquet", fitting.Spec{}, "x.parquet: row 1: index 3 comes after 5: sort the indices of a row"),
 
 	named("x.arrow", "y,x\n1,2\n", "arrow", label(numberX), "x.arrow: is not Arrow IPC data: correct the file's suffix or the format"),
 	named("x.arrow", damageAt(stored("list.arrow"), -8), "arrow", label(numberX), "x.arrow: the file is corrupt: copy or write it again (refers to 16711976 bytes at -16710992, but the file has 994)").of(param.Corrupt),
@@ -126,15 +126,15 @@ var damagedFiles = []damageCase{
 	named("x.arrow", stored("bytes.arrow"), "arrow", label(job.Feature{Category: "raw"}), ""),
 	named("x.arrow", stored("lines.arrow"), "arrow", label(numberX), `x.arrow:3: x "abc" is not a number: write it in plain decimal digits`),
 
-	named("x", "\x00\x00\x07\x01abcd", "idx", feature.Spec{}, "x: has the unknown idx element type 07: give a file of type 08, 09, 0B, 0C, 0D or 0E"),
-	named("x", "1 1:1\n", "idx", feature.Spec{}, "x: is not an idx file: it begins with the bytes 31 20 31 3A, not with 00 00: give a file such as train-images-idx3-ubyte"),
-	named("x", "\x00\x00", "idx", feature.Spec{}, "x: ends within the header, at byte 2: copy or download it again"),
-	named("x", images[:len(images)-1], "idx", feature.Spec{}, "x: ends within row 2 of 2, at byte 19: copy or download it again"),
-	named("x", images+"\x05", "idx", feature.Spec{}, "x: has trailing bytes after its 2 x 1 x 2 elements, from byte 20 on: copy or download it again"),
-	named("x", arrayOf(8, []uint32{2}, "\x01\x02"), "idx", feature.Spec{}, "x: has one dimension, like a label file: give the image file, with 2 to 4 dimensions"),
-	named("x", arrayOf(8, []uint32{0, 2}, ""), "idx", feature.Spec{}, "x: no rows: give data with at least one"),
-	named("x", arrayOf(8, []uint32{1 << 31, 1 << 14, 1 << 14}, ""), "idx", feature.Spec{}, "x: has rows of 16384 x 16384 elements, more than the limit of 268435455"),
-	named("x", arrayOf(0x0D, []uint32{1, 1}, "\x7F\x80\x00\x00"), "idx", feature.Spec{}, "x: element 1 of row 1 is not finite (+Inf): remove the row"),
+	named("x", "\x00\x00\x07\x01abcd", "idx", fitting.Spec{}, "x: has the unknown idx element type 07: give a file of type 08, 09, 0B, 0C, 0D or 0E"),
+	named("x", "1 1:1\n", "idx", fitting.Spec{}, "x: is not an idx file: it begins with the bytes 31 20 31 3A, not with 00 00: give a file such as train-images-idx3-ubyte"),
+	named("x", "\x00\x00", "idx", fitting.Spec{}, "x: ends within the header, at byte 2: copy or download it again"),
+	named("x", images[:len(images)-1], "idx", fitting.Spec{}, "x: ends within row 2 of 2, at byte 19: copy or download it again"),
+	named("x", images+"\x05", "idx", fitting.Spec{}, "x: has trailing bytes after its 2 x 1 x 2 elements, from byte 20 on: copy or download it again"),
+	named("x", arrayOf(8, []uint32{2}, "\x01\x02"), "idx", fitting.Spec{}, "x: has one dimension, like a label file: give the image file, with 2 to 4 dimensions"),
+	named("x", arrayOf(8, []uint32{0, 2}, ""), "idx", fitting.Spec{}, "x: no rows: give data with at least one"),
+	named("x", arrayOf(8, []uint32{1 << 31, 1 << 14, 1 << 14}, ""), "idx", fitting.Spec{}, "x: has rows of 16384 x 16384 elements, more than the limit of 268435455"),
+	named("x", arrayOf(0x0D, []uint32{1, 1}, "\x7F\x80\x00\x00"), "idx", fitting.Spec{}, "x: element 1 of row 1 is not finite (+Inf): remove the row"),
 	named("x", images, "idx", label(numberX), "x: data.label: this format has no named columns: remove the key, or use a format with columns such as csv\ndata.features: this format has no named columns: remove the key, or use a format with columns such as csv"),
 	labelled([]string{"x", images, "labels", arrayOf(8, []uint32{3}, "\x00\x01\x02")}, "idx", "labels: has 3 labels, but x has 2 rows: give the matching labels"),
 	labelled([]string{"x", images, "labels", images}, "idx", "labels: has 3 dimensions, but labels have one: give the label file"),
@@ -142,20 +142,20 @@ var damagedFiles = []damageCase{
 	labelled([]string{"x", images, "nothing", ""}, "idx", "labels: no such file or directory: correct the path"),
 	labelled([]string{"x", images, "labels/a", "", "labels/b", ""}, "idx", "labels: matches 2 files: give exactly one"),
 
-	named("x", "2\n3\n3\n1 1 1\n2 3 4\n", "uci-bow", feature.Spec{}, "x: has 2 counts, but the header declares 3: copy or download it again, or correct the header"),
-	named("x", "2\n3\n1\n1 1 1\n2 3 4\n", "uci-bow", feature.Spec{}, "x:5: exceeds the 1 counts that the header declares"),
-	named("x", "1\n3\n2\n1 1 1\n2 3 4\n", "uci-bow", feature.Spec{}, "x:5: document 2 exceeds the 1 that the header declares"),
-	named("x", "2\n2\n2\n1 1 1\n2 3 4\n", "uci-bow", feature.Spec{}, "x:5: word 3 exceeds the 2 that the header declares"),
-	named("x", "2\n3\n2\n2 1 1\n1 3 4\n", "uci-bow", feature.Spec{}, "x:5: document 1 comes after 2: sort the lines by document"),
-	named("x", "2\n3\n2\n1 1 1\n1 1 4\n", "uci-bow", feature.Spec{}, "x:5: word 1 of document 1 is repeated (also in line 4): sum the two counts"),
-	named("x", "2\n3\n2\n1 1 1e999\n2 3 4\n", "uci-bow", feature.Spec{}, `x:4: count "1e999" is not an integer: write it in plain decimal digits`),
-	named("x", "2\n3\n2\n1 1 １２\n2 3 4\n", "uci-bow", feature.Spec{}, `x:4: count "１２" is not an integer: write it in plain decimal digits`),
-	named("x", "2\n3\n2\n1 1\n2 3 4\n", "uci-bow", feature.Spec{}, "x:4: has 2 fields: expected document, word and count, separated by spaces"),
-	named("x", "9999999999\n3\n0\n", "uci-bow", feature.Spec{}, "x:3: the header declares 9999999999 documents, more than the limit of 2147483647"),
-	named("x", "a b c\n", "uci-bow", feature.Spec{}, `x:1: number of documents "a b c" is not an integer: write it in plain decimal digits (the first three lines are the numbers of documents, words and counts)`),
-	named("x", "2\n", "uci-bow", feature.Spec{}, "x:1: ends within the header: the first three lines are the numbers of documents, words and counts"),
-	named("x", "", "uci-bow", feature.Spec{}, "x:1: ends within the header: the first three lines are the numbers of documents, words and counts"),
-	named("x", "0\n0\n0\n", "uci-bow", feature.Spec{}, "x: no rows: give data with at least one"),
+	named("x", "2\n3\n3\n1 1 1\n2 3 4\n", "uci-bow", fitting.Spec{}, "x: has 2 counts, but the header declares 3: copy or download it again, or correct the header"),
+	named("x", "2\n3\n1\n1 1 1\n2 3 4\n", "uci-bow", fitting.Spec{}, "x:5: exceeds the 1 counts that the header declares"),
+	named("x", "1\n3\n2\n1 1 1\n2 3 4\n", "uci-bow", fitting.Spec{}, "x:5: document 2 exceeds the 1 that the header declares"),
+	named("x", "2\n2\n2\n1 1 1\n2 3 4\n", "uci-bow", fitting.Spec{}, "x:5: word 3 exceeds the 2 that the header declares"),
+	named("x", "2\n3\n2\n2 1 1\n1 3 4\n", "uci-bow", fitting.Spec{}, "x:5: document 1 comes after 2: sort the lines by document"),
+	named("x", "2\n3\n2\n1 1 1\n1 1 4\n", "uci-bow", fitting.Spec{}, "x:5: word 1 of document 1 is repeated (also in line 4): sum the two counts"),
+	named("x", "2\n3\n2\n1 1 1e999\n2 3 4\n", "uci-bow", fitting.Spec{}, `x:4: count "1e999" is not an integer: write it in plain decimal digits`),
+	named("x", "2\n3\n2\n1 1 １２\n2 3 4\n", "uci-bow", fitting.Spec{}, `x:4: count "１２" is not an integer: write it in plain decimal digits`),
+	named("x", "2\n3\n2\n1 1\n2 3 4\n", "uci-bow", fitting.Spec{}, "x:4: has 2 fields: expected document, word and count, separated by spaces"),
+	named("x", "9999999999\n3\n0\n", "uci-bow", fitting.Spec{}, "x:3: the header declares 9999999999 documents, more than the limit of 2147483647"),
+	named("x", "a b c\n", "uci-bow", fitting.Spec{}, `x:1: number of documents "a b c" is not an integer: write it in plain decimal digits (the first three lines are the numbers of documents, words and counts)`),
+	named("x", "2\n", "uci-bow", fitting.Spec{}, "x:1: ends within the header: the first three lines are the numbers of documents, words and counts"),
+	named("x", "", "uci-bow", fitting.Spec{}, "x:1: ends within the header: the first three lines are the numbers of documents, words and counts"),
+	named("x", "0\n0\n0\n", "uci-bow", fitting.Spec{}, "x: no rows: give data with at least one"),
 	labelled([]string{"x", docword, "labels", "1\n"}, "uci-bow", "labels: has 1 labels, but x has 2 documents: give one label per document"),
 	labelled([]string{"x", docword, "labels", "1\nspam\n"}, "uci-bow", `mixed label types: label 1 (labels:1) is a number, but label "spam" (labels:2) is a string: use one type, or data.label.map`),
 	labelled([]string{"x", docword, "labels", "1\n0\n1\n"}, "uci-bow", "labels:3: has more labels than x has documents (2)"),

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/param"
 )
 
@@ -20,7 +20,7 @@ import (
 type hugeInput struct {
 	name   string
 	format string
-	spec   feature.Spec
+	spec   fitting.Spec
 	head   string
 	holes  int64
 	part   string

@@ -3,18 +3,18 @@ package datashard
 import (
 	"strings"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 )
 
 // row is damage of one file of a text format.
-func row(format, text string, spec feature.Spec, want string) damageCase {
+func row(format, text string, spec fitting.Spec, want string) damageCase {
 	return damageCase{files: []string{"x", text}, source: Source{Format: format, Spec: spec}, want: want}
 }
 
 // label is a spec of a label column y and features.
-func label(features ...job.Feature) feature.Spec {
-	return feature.Spec{Label: &job.Label{Column: "y"}, Features: features}
+func label(features ...job.Feature) fitting.Spec {
+	return fitting.Spec{Label: &job.Label{Column: "y"}, Features: features}
 }
 
 var (
@@ -25,36 +25,36 @@ var (
 )
 
 // asking is a spec with numberX that asks for quality.
-func asking(q job.Quality) feature.Spec {
+func asking(q job.Quality) fitting.Spec {
 	s := label(numberX)
 	s.Quality = &q
 	return s
 }
 
-var hashed = feature.Spec{Hash: &job.Hash{Bits: 10}}
+var hashed = fitting.Spec{Hash: &job.Hash{Bits: 10}}
 
-var documentsSpec = feature.Spec{Text: &job.Text{MinDF: 1, MaxDF: 1, Stop: job.StopWords{Language: "none"}, IDF: "smooth", Weight: "count", NGrams: []int{1, 1}}}
+var documentsSpec = fitting.Spec{Text: &job.Text{MinDF: 1, MaxDF: 1, Stop: job.StopWords{Language: "none"}, IDF: "smooth", Weight: "count", NGrams: []int{1, 1}}}
 
 // damagedRows are bad rows, and columns that are not as the job has them.
 var damagedRows = []damageCase{
-	row("libsvm", "1 1:1\n1 2:1e999\n", feature.Spec{}, `x:2: value "1e999" is outside the range of 32-bit floats`),
-	row("libsvm", "1 1:1\n1 2:0x1p3\n", feature.Spec{}, `x:2: value "0x1p3" is not a number: write it in plain decimal digits`),
-	row("libsvm", "1 1:1\n1 2:１２\n", feature.Spec{}, `x:2: value "１２" is not a number: write it in plain decimal digits`),
-	row("libsvm", "1 1:1\n１ 2:1\n", feature.Spec{}, `x:2: label "１" is not a number: write it in plain decimal digits`),
-	row("libsvm", "1 1:1\n1 2:1_000\n", feature.Spec{}, `x:2: value "1_000" is not a number: write it in plain decimal digits`),
-	row("libsvm", "1 1:1\n1 2:1,5\n", feature.Spec{}, `x:2: value "1,5" is not a number: write it in plain decimal digits`),
-	row("libsvm", "1 1:1\n1 2:\x00\n", feature.Spec{}, "x:2: is binary data, not libsvm text: give rows such as 1 3:0.5 7:1"),
+	row("libsvm", "1 1:1\n1 2:1e999\n", fitting.Spec{}, `x:2: value "1e999" is outside the range of 32-bit floats`),
+	row("libsvm", "1 1:1\n1 2:0x1p3\n", fitting.Spec{}, `x:2: value "0x1p3" is not a number: write it in plain decimal digits`),
+	row("libsvm", "1 1:1\n1 2:１２\n", fitting.Spec{}, `x:2: value "１２" is not a number: write it in plain decimal digits`),
+	row("libsvm", "1 1:1\n１ 2:1\n", fitting.Spec{}, `x:2: label "１" is not a number: write it in plain decimal digits`),
+	row("libsvm", "1 1:1\n1 2:1_000\n", fitting.Spec{}, `x:2: value "1_000" is not a number: write it in plain decimal digits`),
+	row("libsvm", "1 1:1\n1 2:1,5\n", fitting.Spec{}, `x:2: value "1,5" is not a number: write it in plain decimal digits`),
+	row("libsvm", "1 1:1\n1 2:\x00\n", fitting.Spec{}, "x:2: is binary data, not libsvm text: give rows such as 1 3:0.5 7:1"),
 	row("libsvm", "1 1:1\n1 1:nan\n", hashed, `x:2: value "nan" is not finite: remove the row or the feature`),
-	row("libsvm", "y,x\n1,2\n", feature.Spec{}, "x: 2 of 2 rows are bad (label 2), and data.quality.max_bad_rows is 0: correct them, or allow more\n  x:1: label \"y,x\" is not a number: write it in plain decimal digits\n  x:2: label \"1,2\" is not a number: write it in plain decimal digits"),
+	row("libsvm", "y,x\n1,2\n", fitting.Spec{}, "x: 2 of 2 rows are bad (label 2), and data.quality.max_bad_rows is 0: correct them, or allow more\n  x:1: label \"y,x\" is not a number: write it in plain decimal digits\n  x:2: label \"1,2\" is not a number: write it in plain decimal digits"),
 	row("libsvm", "1 1:1\n", label(), "x: data.label: this format has no named columns: remove the key, or use a format with columns such as csv"),
-	row("vw", "1 | a:1\n1 | a:1e999\n", feature.Spec{}, `x:2: value "1e999" is outside the range of 32-bit floats`),
-	row("vw", "1 | a:1\n1 | a:0x1p3\n", feature.Spec{}, `x:2: value "0x1p3" is not a number: write it in plain decimal digits, or make a string value part of the name, as name=text`),
-	row("vw", "1 | a:1\n1 | a:１２\n", feature.Spec{}, `x:2: value "１２" is not a number: write it in plain decimal digits, or make a string value part of the name, as name=text`),
-	row("vw", "1 | a:1\nred | a:1\n", feature.Spec{}, `x:2: label "red" is not a number: write it in plain decimal digits`),
-	row("vw", "1 | a:1\n1 2 a:1\n", feature.Spec{}, "x:2: has no bar: write rows such as 1 | price:0.23 2006"),
-	row("vw", "1 | a:1\n1 -2 | a:1\n", feature.Spec{}, `x:2: importance "-2" is negative: write 0 or more`),
-	row("vw", "1 | a:1\n1 | a\x00:1\n", feature.Spec{}, "x:2: is binary data, not vw text: give rows such as 1 | price:0.23 2006"),
-	row("vw", "1 1:2 3:4\n", feature.Spec{}, "x:1: has no bar: write rows such as 1 | price:0.23 2006"),
+	row("vw", "1 | a:1\n1 | a:1e999\n", fitting.Spec{}, `x:2: value "1e999" is outside the range of 32-bit floats`),
+	row("vw", "1 | a:1\n1 | a:0x1p3\n", fitting.Spec{}, `x:2: value "0x1p3" is not a number: write it in plain decimal digits, or make a string value part of the name, as name=text`),
+	row("vw", "1 | a:1\n1 | a:１２\n", fitting.Spec{}, `x:2: value "１２" is not a number: write it in plain decimal digits, or make a string value part of the name, as name=text`),
+	row("vw", "1 | a:1\nred | a:1\n", fitting.Spec{}, `x:2: label "red" is not a number: write it in plain decimal digits`),
+	row("vw", "1 | a:1\n1 2 a:1\n", fitting.Spec{}, "x:2: has no bar: write rows such as 1 | price:0.23 2006"),
+	row("vw", "1 | a:1\n1 -2 | a:1\n", fitting.Spec{}, `x:2: importance "-2" is negative: write 0 or more`),
+	row("vw", "1 | a:1\n1 | a\x00:1\n", fitting.Spec{}, "x:2: is binary data, not vw text: give rows such as 1 | price:0.23 2006"),
+	row("vw", "1 1:2 3:4\n", fitting.Spec{}, "x:1: has no bar: write rows such as 1 | price:0.23 2006"),
 
 	row("csv", "y,x\n1,2\n0,1e999\n", label(numberX), `x:3: x "1e999" is beyond the range of 64-bit floats: correct it, or remove the row`),
 	row("csv", "y,x\n1,2\n0,0x1p3\n", label(numberX), `x:3: x "0x1p3" is not a number: write it in plain decimal digits`),
@@ -86,13 +86,13 @@ var damagedRows = []damageCase{
 	row("csv", "y,c\n1,a\n0,b\n", label(numberX), `x: data.features[0].numeric: no column "x"; did you mean y? the columns are y, c`),
 	row("csv", "label,x\n1,2\n0,b\n", label(numberX, categoryC), "x: data.label.column: no column \"y\"; did you mean x? the columns are label, x\ndata.features[1].category: no column \"c\"; did you mean x? the columns are label, x"),
 	row("csv", "y,x\n1,2\nspam,3\n0,4\n", label(numberX), `mixed label kinds: label 1 (x:2) is a number, but label "spam" (x:3) is a name: use one kind, or data.label.map; data.read.COLUMN=category makes each a class, and data.missing declares a missing label`),
-	row("csv", "y,x\n0,2\n2,3\n", feature.Spec{Label: &job.Label{Column: "y", Map: map[string]float64{"0": 0, "1": 1}}, Features: []job.Feature{numberX}}, `x:3: label "2" is not in data.label.map: add it, or * for all others`),
+	row("csv", "y,x\n0,2\n2,3\n", fitting.Spec{Label: &job.Label{Column: "y", Map: map[string]float64{"0": 0, "1": 1}}, Features: []job.Feature{numberX}}, `x:3: label "2" is not in data.label.map: add it, or * for all others`),
 	row("csv", "y,t\n1,2001-01-31 07:05\n0,2001-02-30 07:05\n", label(timeT), `x:3: t "2001-02-30 07:05" is not a time: write it as 2001-01-31 07:05 or 2001-01-31T07:05:09Z, or as 10 digits of seconds since 1970`),
 	row("csv", "y,t\n1,07:05\n", label(timeT), `x:2: t "07:05" is not a time: write it as 2001-01-31 07:05 or 2001-01-31T07:05:09Z, or as 10 digits of seconds since 1970`),
 	row("csv", "y,t\n1,2001-01-31 25:00\n", label(timeT), `x:2: t "2001-01-31 25:00" is not a time: write it as 2001-01-31 07:05 or 2001-01-31T07:05:09Z, or as 10 digits of seconds since 1970`),
 	row("csv", "y,x\n1,\n0,\n", label(numberX), "x: data.features[0].numeric: column x has no numbers: remove the feature"),
-	row("csv", "y,x\nabc,1\ndef,1e999\n", feature.Spec{Label: &job.Label{Column: "y", Above: new(float64)}, Features: []job.Feature{numberX}}, "x: 2 of 2 rows are bad (label 2), and data.quality.max_bad_rows is 0: correct them, or allow more\n  x:2: label \"abc\" is not a number: write it in plain decimal digits\n  x:3: label \"def\" is not a number: write it in plain decimal digits"),
-	row("csv", "y,x,w\n1,2,1\n0,3,-1\n", feature.Spec{Label: &job.Label{Column: "y"}, Weight: &job.Column{Column: "w"}, Features: []job.Feature{numberX}}, "x:3: weight w is -1: it must be at least 0: to leave such rows out, filter with 'data.train.where=w >= 0' or --where"),
+	row("csv", "y,x\nabc,1\ndef,1e999\n", fitting.Spec{Label: &job.Label{Column: "y", Above: new(float64)}, Features: []job.Feature{numberX}}, "x: 2 of 2 rows are bad (label 2), and data.quality.max_bad_rows is 0: correct them, or allow more\n  x:2: label \"abc\" is not a number: write it in plain decimal digits\n  x:3: label \"def\" is not a number: write it in plain decimal digits"),
+	row("csv", "y,x,w\n1,2,1\n0,3,-1\n", fitting.Spec{Label: &job.Label{Column: "y"}, Weight: &job.Column{Column: "w"}, Features: []job.Feature{numberX}}, "x:3: weight w is -1: it must be at least 0: to leave such rows out, filter with 'data.train.where=w >= 0' or --where"),
 	row("csv", "y,x\n1,2\n0,30\n", asking(job.Quality{Range: map[string][]float64{"x": {0, 10}}}), "x:3: x 30 is not between 0 and 10, as data.quality.range requires"),
 	row("csv", "y,x\n1,2\n0,30\n", asking(job.Quality{MinRows: 3}), "x: data.quality.min_rows: 2 rows are usable, but at least 3 are required"),
 	row("csv", "y,x\n1,2\n0,\n0,\n", asking(job.Quality{MaxMissing: map[string]float64{"x": 0.5}}), "x: data.quality.max_missing.x: 2 of 3 rows (66.67%) have no x, but at most 50% are allowed"),
@@ -129,5 +129,5 @@ var damagedRows = []damageCase{
 	row("text", "", documentsSpec, "x: no rows: give data with at least one"),
 	row("text", "\n\n", documentsSpec, "x: data.text: no term in 2 documents: a word has at least two letters or digits, and stop words are left out"),
 	row("text", "a b\n", label(numberX), "x: data.label.column: no column \"y\"; the columns are text\ndata.features[0].numeric: no column \"x\"; the columns are text"),
-	row("xml", "<a/>", feature.Spec{}, `x: unknown format "xml": the formats are arrow, csv, documents, idx, jsonl, libsvm, matrix-market, parquet, spaces, text, tsv, uci-bow, vw`),
+	row("xml", "<a/>", fitting.Spec{}, `x: unknown format "xml": the formats are arrow, csv, documents, idx, jsonl, libsvm, matrix-market, parquet, spaces, text, tsv, uci-bow, vw`),
 }

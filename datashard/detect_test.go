@@ -7,14 +7,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/rows/batch"
 )
 
 // TestFirstBytesTell reads files whose names do not say how they are written.
 func TestFirstBytesTell(t *testing.T) {
-	spec := feature.Spec{Label: &job.Label{Column: "y"}, Features: []job.Feature{{Numeric: "x", Scale: 1, Missing: "mean"}}}
+	spec := fitting.Spec{Label: &job.Label{Column: "y"}, Features: []job.Feature{{Numeric: "x", Scale: 1, Missing: "mean"}}}
 	lines, table := `{"y":1,"x":2}`+"\n"+`{"y":0,"x":3}`+"\n", "y,x\n1,2\n0,3\n"
 	zeros := strings.Repeat("\x00", 5000)
 	for _, c := range []struct{ name, text, format string }{
@@ -64,7 +64,7 @@ func TestForeignFilesAreNamed(t *testing.T) {
 func TestLettersAreText(t *testing.T) {
 	for _, name := range []string{"ORC", "PAR1", "RDX", "BZh9"} {
 		dir := folder(t, "rows.csv", name+",y\n5,1\n6,0\n")
-		spec := feature.Spec{Label: &job.Label{Column: "y"}, Features: []job.Feature{{Numeric: name, Scale: 1, Missing: "mean"}}}
+		spec := fitting.Spec{Label: &job.Label{Column: "y"}, Features: []job.Feature{{Numeric: name, Scale: 1, Missing: "mean"}}}
 		d := openAs(t, Source{Path: dir, Spec: spec}, Options{})
 		manifestOf(t, d)
 		if diff := cmp.Diff([]float32{5, 6}, all(t, d).Values); diff != "" {

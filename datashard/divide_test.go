@@ -9,6 +9,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/process/panics"
@@ -29,8 +30,8 @@ func TestDividedRowGroups(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a.parquet")
 	panics.Must(0, parquet.WriteFile(path, rows, parquet.MaxRowsPerRowGroup(6000), parquet.PageBufferSize(8<<10)))
 	for _, where := range []string{"", "Word = 'a'"} {
-		read := func(decoders int) (m *plan.Manifest, summary feature.Summary, filled int) {
-			spec := feature.Spec{Rules: feature.Rules, Label: &job.Label{Column: "Y"}}
+		read := func(decoders int) (m *plan.Manifest, summary fitting.Summary, filled int) {
+			spec := fitting.Spec{Rules: feature.Rules, Label: &job.Label{Column: "Y"}}
 			source := Source{Path: path, Format: "parquet", InOrder: true, Where: where, Spec: spec}
 			sc := panics.Must(Start(t.Context(), source, Options{Decoders: decoders}))
 			defer sc.Close()

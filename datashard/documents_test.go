@@ -42,7 +42,7 @@ func fitFolder(t *testing.T, files map[string]string, overrides ...string) (*pla
 	check(err)
 	var transform feature.Transform
 	check(json.Unmarshal(rows.Manifest().Transform, &transform))
-	return rows.Manifest(), strings.Join(transform.Names(), "|")
+	return rows.Manifest(), strings.Join(transform.Layout().Names(), "|")
 }
 
 func TestFolderOfDocuments(t *testing.T) {

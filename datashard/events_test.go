@@ -9,13 +9,14 @@ import (
 	"testing"
 
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
 )
 
-func eventSpec() feature.Spec {
-	return feature.Spec{User: "u", Item: "i", Weight: &job.Column{Column: "w"}, Rules: feature.Rules}
+func eventSpec() fitting.Spec {
+	return fitting.Spec{User: "u", Item: "i", Weight: &job.Column{Column: "w"}, Rules: feature.Rules}
 }
 
 // eventsText lists rows as user/item/weight, with ? for an unknown id.

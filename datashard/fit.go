@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 	"parley/internal/plan"
@@ -19,9 +19,9 @@ import (
 // process and in any order; internal/feature/datastats merges their results.
 type Fitter struct {
 	rows  *Loader
-	plan  *feature.Plan
+	plan  *fitting.Plan
 	key   string    // the hash of all that the statistics depend on; empty if they are not cached
-	spent sync.Pool // of *feature.Fit, which are encoded, and whose memory can be reused
+	spent sync.Pool // of *fitting.Fit, which are encoded, and whose memory can be reused
 }
 
 // Fitter returns a fitter for the manifest of a scan. The errors are those of Scanner.Loader.
@@ -77,7 +77,7 @@ func (f *Fitter) MergedUnits() int {
 func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64, detach bool) (encoded []byte, bad []plan.BadRow, err error) {
 	var keep func([]byte)
 	if f.key != "" {
-		key, _ := keyOf([]any{f.key, units, limit, detach, feature.PartitionLayout}) // these types always marshal
+		key, _ := keyOf([]any{f.key, units, limit, detach, fitting.PartitionLayout}) // these types always marshal
 		encoded, keep = f.rows.options.recall(key, time.Time{})
 	}
 	if encoded != nil {
@@ -129,7 +129,7 @@ func (f *Fitter) fitMerged(ctx context.Context, units []int, limit int64) (sum *
 // bad rows.
 func (f *Fitter) Fit(ctx context.Context, unit plan.Unit, limit int64) (*datastats.UnitStats, error) {
 	part := &datastats.UnitStats{Fit: f.plan.NewFit()}
-	if old, ok := f.spent.Get().(*feature.Fit); ok {
+	if old, ok := f.spent.Get().(*fitting.Fit); ok {
 		part.Fit.Reuse(old)
 	}
 	return part, f.addUnit(ctx, part, unit, limit)
@@ -173,7 +173,7 @@ func (f *Fitter) addUnit(ctx context.Context, part *datastats.UnitStats, unit pl
 
 // fitBlock parses a block of a sparse format. It caches the rows if they need no transform and are not for other
 // trainers.
-func (f *Fitter) fitBlock(ctx context.Context, n int, fit *feature.Fit) ([]plan.BadRow, error) {
+func (f *Fitter) fitBlock(ctx context.Context, n int, fit *fitting.Fit) ([]plan.BadRow, error) {
 	block, bad, err := f.rows.parseBlock(ctx, f.rows.shards(n), fit, new(batch.CSR))
 	if err == nil && !f.rows.schema.plan.NeedsFit() && !f.rows.shared {
 		f.rows.cache.put(n, block)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/numeric/metric"
 	"parley/internal/param"
@@ -33,7 +33,7 @@ func (s *Schema) columnIndex(name string) int {
 }
 
 // appendGroupedRows is appendModelRows for data with data.group. It also appends to block.Groups.
-func (r *rowParser) appendGroupedRows(block *batch.CSR, run rowRun, fit *feature.Fit) error {
+func (r *rowParser) appendGroupedRows(block *batch.CSR, run rowRun, fit *fitting.Fit) error {
 	before := block.Rows()
 	groups, err := r.appendGroups(block.Groups, run) // comes first, since callers use the cells that were parsed last
 	if err == nil {

@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/plan"
 )
 
 // describeHeldOut fits a table of 200 rows of which a quarter is held out. row gives the cells between the semicolons.
-func describeHeldOut(t *testing.T, spec feature.Spec, header string, row func(i int, held bool) string) *plan.Manifest {
+func describeHeldOut(t *testing.T, spec fitting.Spec, header string, row func(i int, held bool) string) *plan.Manifest {
 	t.Helper()
 	lines := []string{header + ";label"}
 	for i := range 200 {
@@ -45,7 +46,7 @@ func TestHeldOutRowsStayReadable(t *testing.T) {
 		{only("#", ""), []job.Feature{{Numeric: "a"}, {Numeric: "x", Bins: 3}}, "a"},
 		{only("#", ""), []job.Feature{{Category: "x"}}, "x=(missing)"},
 	} {
-		names := namesOf(t, describeHeldOut(t, feature.Spec{Features: c.features}, "a;x", c.row))
+		names := namesOf(t, describeHeldOut(t, fitting.Spec{Features: c.features}, "a;x", c.row))
 		if !slices.Contains(names, c.want) || slices.Contains(names, "x=code1") {
 			t.Errorf("%+v: the columns are %q, want %q", c.features, names, c.want)
 		}
@@ -53,7 +54,7 @@ func TestHeldOutRowsStayReadable(t *testing.T) {
 }
 
 func TestRowNumbersAreFoundBesideAHoldout(t *testing.T) {
-	m := describeHeldOut(t, feature.Spec{}, "id", func(i int, _ bool) string { return fmt.Sprint(i + 1) })
+	m := describeHeldOut(t, fitting.Spec{}, "id", func(i int, _ bool) string { return fmt.Sprint(i + 1) })
 	if names := namesOf(t, m); !slices.Equal(names, []string{"id"}) {
 		t.Errorf("the columns are %q", names)
 	}

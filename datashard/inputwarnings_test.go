@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 )
 
@@ -21,7 +21,7 @@ func forModel(t *testing.T, trained, text string) *Scanner {
 }
 
 func labeledByY(path, format string) Source {
-	return Source{Path: path, Format: format, Spec: feature.Spec{Rules: job.Rules, Label: &job.Label{Column: "y"}}}
+	return Source{Path: path, Format: format, Spec: fitting.Spec{Rules: job.Rules, Label: &job.Label{Column: "y"}}}
 }
 
 // sizeTable returns a table with the cells in its column size.

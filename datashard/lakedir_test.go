@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/rows/batch"
 )
@@ -31,7 +31,7 @@ func folder(t *testing.T, files ...string) string {
 // without a byte, and a folder for the rows without a value.
 func TestFolderOfHadoop(t *testing.T) {
 	dir := folder(t, "_SUCCESS", "", "_committed_1", "{}", "n=7/part-0.csv", "y,x\n1,2\n", "n=7/part-1.csv", "", "n=__HIVE_DEFAULT_PARTITION__/part-0.csv", "y,x\n0,3\n")
-	spec := feature.Spec{Label: &job.Label{Column: "y"}, Features: []job.Feature{{Numeric: "x", Scale: 1, Missing: "mean"}, {Numeric: "n", Scale: 1, Missing: "mean"}}}
+	spec := fitting.Spec{Label: &job.Label{Column: "y"}, Features: []job.Feature{{Numeric: "x", Scale: 1, Missing: "mean"}, {Numeric: "n", Scale: 1, Missing: "mean"}}}
 	for _, path := range []string{dir, filepath.Join(dir, "*/*")} {
 		d := openAs(t, Source{Path: path, Format: "csv", Spec: spec}, Options{})
 		manifestOf(t, d)

@@ -16,7 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/rows/table"
@@ -259,7 +259,7 @@ func TestSelect(t *testing.T) {
 	if !strings.HasSuffix(*rows[0][0], "|") {
 		t.Errorf("the first list of tags is %q", *rows[0][0])
 	}
-	refused(t, Source{Path: dir + "/x.csv", Select: []string{"a"}, Spec: feature.Spec{Label: &job.Label{Column: "b"}}}, `"b"`)
+	refused(t, Source{Path: dir + "/x.csv", Select: []string{"a"}, Spec: fitting.Spec{Label: &job.Label{Column: "b"}}}, `"b"`)
 }
 
 // TestWhere compares every column of the tables with every value that it has. The rows must be

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -133,7 +133,7 @@ func (l *Loader) keepBlock(n int, block *batch.CSR, bad []int64) {
 
 // parseBlock parses consecutive shards into model rows, in the memory of dst, and describes the bad
 // ones. fit, if not nil, sees the rows before features are made of them.
-func (l *Loader) parseBlock(ctx context.Context, shards []plan.Shard, fit *feature.Fit, dst *batch.CSR) (*batch.CSR, []plan.BadRow, error) {
+func (l *Loader) parseBlock(ctx context.Context, shards []plan.Shard, fit *fitting.Fit, dst *batch.CSR) (*batch.CSR, []plan.BadRow, error) {
 	r := l.readers.Get().(*rowParser)
 	defer l.readers.Put(r)
 	block := dst
@@ -163,7 +163,7 @@ func (l *Loader) parseBlock(ctx context.Context, shards []plan.Shard, fit *featu
 }
 
 // appendRun appends the model rows of a run to block, and the descriptions of its bad rows to bad.
-func (r *rowParser) appendRun(block *batch.CSR, bad []plan.BadRow, run rowRun, fit *feature.Fit) ([]plan.BadRow, error) {
+func (r *rowParser) appendRun(block *batch.CSR, bad []plan.BadRow, run rowRun, fit *fitting.Fit) ([]plan.BadRow, error) {
 	before, appendRows := block.Rows(), r.appendModelRows
 	if r.schema.source.Spec.Group != "" {
 		appendRows = r.appendGroupedRows
@@ -181,7 +181,7 @@ func (r *rowParser) appendRun(block *batch.CSR, bad []plan.BadRow, run rowRun, f
 }
 
 // appendModelRows parses a run, and appends its feature rows to block. It leaves the run's bad rows in r.bad.
-func (r *rowParser) appendModelRows(block *batch.CSR, run rowRun, fit *feature.Fit) error {
+func (r *rowParser) appendModelRows(block *batch.CSR, run rowRun, fit *fitting.Fit) error {
 	switch {
 	case r.schema.format.sparse && block.Rows() == 0:
 		r.sparseRows(block, run, fit)
@@ -200,7 +200,7 @@ func (r *rowParser) appendModelRows(block *batch.CSR, run rowRun, fit *feature.F
 }
 
 // sparseRows sets rows to the model rows of a run of a sparse format.
-func (r *rowParser) sparseRows(rows *batch.CSR, run rowRun, fit *feature.Fit) {
+func (r *rowParser) sparseRows(rows *batch.CSR, run rowRun, fit *fitting.Fit) {
 	rows.Reset()
 	r.at.Reset()
 	r.bad = r.bad[:0]
@@ -218,8 +218,8 @@ func (r *rowParser) sparseRows(rows *batch.CSR, run rowRun, fit *feature.Fit) {
 }
 
 // locateRows says where the rows of a run are.
-func (r *rowParser) locateRows(run rowRun) feature.BatchOrigin {
-	return feature.BatchOrigin{Row: run.first, File: run.index, Line: func(i int) int64 { return run.line + int64(r.at.Lines[i]) - 1 }}
+func (r *rowParser) locateRows(run rowRun) fitting.BatchOrigin {
+	return fitting.BatchOrigin{Row: run.first, File: run.index, Line: func(i int) int64 { return run.line + int64(r.at.Lines[i]) - 1 }}
 }
 
 // compact reallocates slices that have much unused capacity.

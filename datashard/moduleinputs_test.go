@@ -16,6 +16,7 @@ import (
 	"parley/datashard/shardcache"
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/parse/cell"
 	"parley/internal/plan"
@@ -121,7 +122,7 @@ func TestModuleDecisionsAndInputs(t *testing.T) {
 // parley data check does not run the model, so it knows only the columns that the job file names.
 func TestModuleWithUnknownArguments(t *testing.T) {
 	file := csvOfV("a", "b")
-	for want, spec := range map[string]feature.Spec{"": specOfV(), "model.lengths.v": specOfV(asTable, asList)} {
+	for want, spec := range map[string]fitting.Spec{"": specOfV(), "model.lengths.v": specOfV(asTable, asList)} {
 		spec.Module.Arguments = nil
 		m, found, err := openAs(t, Source{Path: write(t, file[:]...), Spec: spec}, Options{}).Findings(t.Context(), nil)
 		if err == nil {
@@ -134,27 +135,27 @@ func TestModuleWithUnknownArguments(t *testing.T) {
 }
 
 // specOfV returns the settings of a model whose only argument is v, after some changes.
-func specOfV(changes ...func(*feature.Spec)) feature.Spec {
-	s := feature.Spec{Rules: feature.Rules, FitsTrainingRows: true,
-		Module: &feature.ModuleSpec{Arguments: []usermodel.Argument{{Name: "v"}}}}
+func specOfV(changes ...func(*fitting.Spec)) fitting.Spec {
+	s := fitting.Spec{Rules: feature.Rules, FitsTrainingRows: true,
+		Module: &fitting.ModuleSpec{Arguments: []usermodel.Argument{{Name: "v"}}}}
 	for _, change := range changes {
 		change(&s)
 	}
 	return s
 }
 
-func asTable(s *feature.Spec)        { s.Module.Tables = map[string]job.ColumnNames{"t": {"v"}} }
-func asList(s *feature.Spec)         { s.Module.Lengths = map[string]int{"v": 2} }
-func asStandardized(s *feature.Spec) { s.Features = []job.Feature{{Numeric: "v"}} }
-func holdout(s *feature.Spec)        { s.Holdout = 0.5 }
-func withBadRow(s *feature.Spec)     { s.Quality = &job.Quality{MaxBadRows: 1} }
+func asTable(s *fitting.Spec)        { s.Module.Tables = map[string]job.ColumnNames{"t": {"v"}} }
+func asList(s *fitting.Spec)         { s.Module.Lengths = map[string]int{"v": 2} }
+func asStandardized(s *fitting.Spec) { s.Features = []job.Feature{{Numeric: "v"}} }
+func holdout(s *fitting.Spec)        { s.Holdout = 0.5 }
+func withBadRow(s *fitting.Spec)     { s.Quality = &job.Quality{MaxBadRows: 1} }
 
-func readAs(r cell.Reading) func(*feature.Spec) {
-	return func(s *feature.Spec) { s.Read = map[string]cell.Reading{"v": r} }
+func readAs(r cell.Reading) func(*fitting.Spec) {
+	return func(s *fitting.Spec) { s.Read = map[string]cell.Reading{"v": r} }
 }
 
-func missingAs(text string) func(*feature.Spec) {
-	return func(s *feature.Spec) { s.Missing = []string{text} }
+func missingAs(text string) func(*fitting.Spec) {
+	return func(s *fitting.Spec) { s.Missing = []string{text} }
 }
 
 // csvOfV and the next two functions return the name and the content of a file with the columns k and v.
@@ -181,7 +182,7 @@ func parquetOfV[T any](values ...T) [2]string {
 }
 
 // readV returns the type of v and its values in each row, or the error. like is nil for training data.
-func readV(t *testing.T, file [2]string, spec feature.Spec, like *plan.Manifest) (string, *plan.Manifest) {
+func readV(t *testing.T, file [2]string, spec fitting.Spec, like *plan.Manifest) (string, *plan.Manifest) {
 	t.Helper()
 	d, err := Open(t.Context(), Source{Path: filepath.Join(write(t, file[:]...), file[0]), Spec: spec}, Options{})
 	if err != nil {
@@ -212,12 +213,12 @@ func readV(t *testing.T, file [2]string, spec feature.Spec, like *plan.Manifest)
 }
 
 func TestModuleTypes(t *testing.T) {
-	byTime := func(s *feature.Spec) { s.Holdout, s.Split = 0.5, &job.Split{Time: "k"} }
-	logarithm := func(s *feature.Spec) { s.Features[0].Transform = []string{"log"} }
-	tolerant := func(s *feature.Spec) { s.Tolerant = true }
+	byTime := func(s *fitting.Spec) { s.Holdout, s.Split = 0.5, &job.Split{Time: "k"} }
+	logarithm := func(s *fitting.Spec) { s.Features[0].Transform = []string{"log"} }
+	tolerant := func(s *fitting.Spec) { s.Tolerant = true }
 	for i, c := range []struct {
 		file [2]string
-		spec feature.Spec
+		spec fitting.Spec
 		want string
 	}{
 		{csvOfV("1", "-9007199254740993"), specOfV(), "integer [1] [-9007199254740993]"},
@@ -281,13 +282,13 @@ func TestModuleTestDataHasTheTrainingTypes(t *testing.T) {
 }
 
 func TestModuleErrors(t *testing.T) {
-	named := func(name string) func(*feature.Spec) {
-		return func(s *feature.Spec) { s.Module.Arguments[0].Name = name }
+	named := func(name string) func(*fitting.Spec) {
+		return func(s *fitting.Spec) { s.Module.Arguments[0].Name = name }
 	}
 	const needsLength, needsTable = "model.lengths", "name it in model.tables"
 	for i, c := range []struct {
 		file [2]string
-		spec feature.Spec
+		spec fitting.Spec
 		want string
 	}{
 		{csvOfV("1", ""), specOfV(), "a.csv:3: v is missing, but the model gets it as an integer: fill it in, or train with data.read: {v: number}"},
@@ -364,7 +365,7 @@ func TestModuleCountsUnseenIDs(t *testing.T) {
 
 func TestModuleWarnsOfUnseenHeldOutIDs(t *testing.T) {
 	for by, warns := range map[string]bool{"v": true, "k": false} {
-		spec := specOfV(asTable, holdout, func(s *feature.Spec) { s.Split = &job.Split{Group: by} })
+		spec := specOfV(asTable, holdout, func(s *fitting.Spec) { s.Split = &job.Split{Group: by} })
 		file := [2]string{"a.csv", linesOf("k,v\n", 1000, func(i int) string { return fmt.Sprint(i, ",u", i%50) })}
 		_, m := readV(t, file, spec, nil)
 		if got := fmt.Sprint(m.Warnings); strings.Contains(got, "ids for the table t") != warns {

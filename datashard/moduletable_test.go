@@ -16,6 +16,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/process/panics"
@@ -41,8 +42,8 @@ type visit struct {
 
 const historyLength, tagsLength, stepsLength = 4, 2, 3
 
-func visitSpec() feature.Spec {
-	m := &feature.ModuleSpec{
+func visitSpec() fitting.Spec {
+	m := &fitting.ModuleSpec{
 		Tables:  map[string]job.ColumnNames{"user": {"user"}, "item": {"history", "item"}, "bias": {"item"}, "tag": {"tags"}},
 		Lengths: map[string]int{"history": historyLength, "tags": tagsLength, "steps": stepsLength},
 	}
@@ -50,7 +51,7 @@ func visitSpec() feature.Spec {
 		m.Arguments = append(m.Arguments, usermodel.Argument{Name: name, LossOnly: name == "label" || name == "pair"})
 	}
 	m.Arguments = append(m.Arguments, usermodel.Argument{Name: "mask", Optional: true})
-	return feature.Spec{Rules: feature.Rules, Module: m, Features: []job.Feature{{Numeric: "age"}}, FitsTrainingRows: true}
+	return fitting.Spec{Rules: feature.Rules, Module: m, Features: []job.Feature{{Numeric: "age"}}, FitsTrainingRows: true}
 }
 
 func visits(seed uint64, n int) (rows []visit) {
@@ -136,7 +137,7 @@ func (v *visit) user() []string {
 	return []string{*v.User}
 }
 
-func fitNaively(rows []visit, spec feature.Spec) *naiveEncoder {
+func fitNaively(rows []visit, spec fitting.Spec) *naiveEncoder {
 	var items, tags, users []string
 	var n, sum, squares float64
 	for i, v := range rows {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/plan"
@@ -190,7 +191,7 @@ func TestKeysInThePath(t *testing.T) {
 	lake := dailyLake(t, 1, 2)
 	day := filepath.Join(lake, "dt=2026-03-02")
 	features := []job.Feature{{Category: "dt"}, {Numeric: "x"}}
-	m := describeSource(t, Source{Path: lake, Spec: feature.Spec{Features: features}})
+	m := describeSource(t, Source{Path: lake, Spec: fitting.Spec{Features: features}})
 	score := func(path, where string) string {
 		fitted := &FittedInput{Transform: m.Transform, Columns: m.Columns}
 		d := openAs(t, Source{Path: path, Where: where, Fitted: fitted}, Options{})
@@ -214,7 +215,7 @@ func TestKeysInThePath(t *testing.T) {
 }
 
 func TestOnlyTestDataMayLackIgnoredColumns(t *testing.T) {
-	spec := feature.Spec{Rules: feature.Rules, Features: []job.Feature{{Ignore: "dt", More: []string{"id", "note_*"}}}}
+	spec := fitting.Spec{Rules: feature.Rules, Features: []job.Feature{{Ignore: "dt", More: []string{"id", "note_*"}}}}
 	source := Source{Path: filepath.Join(write(t, "a.csv", "y,x,id\n0,1,1\n1,2,2\n"), "a.csv"), Spec: spec}
 	if _, err := Open(t.Context(), source, Options{}); err == nil || !strings.Contains(err.Error(), `no column "dt"`) {
 		t.Errorf("training data: %v", err)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/rows/table"
 )
@@ -177,13 +177,13 @@ func TestPartsDiffer(t *testing.T) {
 func TestIndexOfPandas(t *testing.T) {
 	path := write(t, "a.csv", "Unnamed: 0,a,label,__index_level_0__\n0,5,1,7\n1,6,0,9\n2,6,1,8\n")
 	for _, c := range []struct {
-		spec feature.Spec
+		spec fitting.Spec
 		want []string
 	}{
-		{feature.Spec{Rules: 2}, []string{"a", "label"}},
-		{feature.Spec{}, []string{"Unnamed: 0", "a", "label", "__index_level_0__"}},
-		{feature.Spec{Rules: 2, Features: []job.Feature{{Ignore: "Unnamed: 0"}}}, []string{"Unnamed: 0", "a", "label"}},
-		{feature.Spec{Rules: 2, Features: []job.Feature{{Numeric: "__index_level_0__", Scale: 1}}}, []string{"Unnamed: 0", "a", "label", "__index_level_0__"}},
+		{fitting.Spec{Rules: 2}, []string{"a", "label"}},
+		{fitting.Spec{}, []string{"Unnamed: 0", "a", "label", "__index_level_0__"}},
+		{fitting.Spec{Rules: 2, Features: []job.Feature{{Ignore: "Unnamed: 0"}}}, []string{"Unnamed: 0", "a", "label"}},
+		{fitting.Spec{Rules: 2, Features: []job.Feature{{Numeric: "__index_level_0__", Scale: 1}}}, []string{"Unnamed: 0", "a", "label", "__index_level_0__"}},
 	} {
 		d := openAs(t, Source{Path: path, Format: "csv", Spec: c.spec}, Options{})
 		if got := d.Schema().Columns(); !slices.Equal(got, c.want) {
@@ -191,7 +191,7 @@ func TestIndexOfPandas(t *testing.T) {
 		}
 	}
 	path = write(t, "a.csv", "Unnamed: 0,a,label\nx,5,1\nx,6,0\n")
-	if got := openAs(t, Source{Path: path, Format: "csv", Spec: feature.Spec{Rules: 2}}, Options{}).Schema().Columns(); len(got) != 3 {
+	if got := openAs(t, Source{Path: path, Format: "csv", Spec: fitting.Spec{Rules: 2}}, Options{}).Schema().Columns(); len(got) != 3 {
 		t.Errorf("names that repeat are no names of rows: %q", got)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -26,7 +27,7 @@ func namesOf(t testing.TB, m *plan.Manifest) []string {
 	if err := json.Unmarshal(m.Transform, f); err != nil {
 		t.Fatal(err)
 	}
-	return f.Names()
+	return f.Layout().Names()
 }
 
 // written makes a table with a column x of some cells, and one of labels.
@@ -45,7 +46,7 @@ func TestStrayCells(t *testing.T) {
 	numbers := strings.Fields("1 2 3 4 5 6 7 8 9 10")
 	with := append([]string{"4O"}, numbers...)
 	path := write(t, "a.csv", written(with...)) + "/a.csv"
-	spec := feature.Spec{Rules: feature.Rules}
+	spec := fitting.Spec{Rules: feature.Rules}
 	_, err := openAs(t, Source{Path: path, Format: "csv", Spec: spec}, Options{}).Describe(t.Context())
 	if want := path + `:2: x "4O" is not a number: correct it,`; param.KindOf(err) != param.Invalid || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("%v\nwant %s", err, want)
@@ -63,7 +64,7 @@ func TestStrayCells(t *testing.T) {
 func TestDataThatGoesWithOther(t *testing.T) {
 	dir := write(t, "train.csv", written(strings.Fields("1.200,5 1.300 400 5,5 6,5 7,5 8,5 9,5")...), "test.csv", written("1.200", "NA"),
 		"bare.csv", "x;Label\n1;0\n", "stray.csv", written("5,5", "?!"))
-	spec := feature.Spec{Rules: feature.Rules}
+	spec := fitting.Spec{Rules: feature.Rules}
 	as := func(name string) *Scanner {
 		return openAs(t, Source{Path: dir + "/" + name, Format: "csv", Spec: spec}, Options{})
 	}
@@ -126,7 +127,7 @@ func typedFile(t testing.TB, rows int) string {
 // TestTypedColumns: what the schema of a file says of a column holds.
 func TestTypedColumns(t *testing.T) {
 	path := typedFile(t, 30)
-	spec := feature.Spec{Rules: feature.Rules}
+	spec := fitting.Spec{Rules: feature.Rules}
 	m := manifestOf(t, openAs(t, Source{Path: path, Format: "parquet", Spec: spec}, Options{}))
 	want := []string{"n", "n missing", "code=00", "code=02", "code=20", "at.weekday=0", "at.weekday=1", "at.weekday=2", "at.weekday=3", "at.weekday=4", "at.weekday=5", "at.weekday=6", "at.trend"}
 	if diff := cmp.Diff(want, namesOf(t, m)); diff != "" || m.Label != "LABEL" {
@@ -143,7 +144,7 @@ func TestTypedColumns(t *testing.T) {
 // Elsewhere 1,234 is two numbers, and nobody guesses.
 func TestThousands(t *testing.T) {
 	dir := write(t, "a.csv", "x,label\n\"1,234\",0\n\"2,345\",1\n\"4,567\",1\n", "b.csv", "x;label\n1,234;0\n2,345;1\n4,567;1\n")
-	spec := feature.Spec{Rules: feature.Rules}
+	spec := fitting.Spec{Rules: feature.Rules}
 	m := manifestOf(t, openAs(t, Source{Path: dir + "/a.csv", Format: "csv", Spec: spec}, Options{}))
 	if want := `"mean":2715.33`; !strings.Contains(string(m.Transform), want) {
 		t.Errorf("no %s in %s", want, m.Transform)

@@ -24,8 +24,8 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 	m := l.manifest
 	s := &scaling.Sample{Rows: &batch.CSR{Offsets: []uint32{0}}, Columns: m.Columns, Labels: m.LabelValues(), Raw: m.Sparse && data.Text == nil}
 	if t := l.transform; t != nil {
-		s.Numbers, s.Dense = t.RawNumbers(), l.isDense()
-		t.OneHot(func(first, end uint32) {
+		s.Numbers, s.Dense = t.Layout().RawNumbers(), l.isDense()
+		t.Layout().OneHot(func(first, end uint32) {
 			s.Categories = append(s.Categories, scaling.ColumnSpan{First: first, End: end})
 		})
 	}
@@ -160,7 +160,7 @@ func sampleRow(to, rows *batch.CSR, i int) (weighs int) {
 // IsTime reports whether a column is derived from a datetime.
 func (l *Loader) IsTime(column uint32) (time bool) {
 	if t := l.transform; t != nil {
-		_, time = t.FeatureAt(column)
+		_, time = t.Layout().FeatureAt(column)
 	}
 	return time
 }
@@ -168,13 +168,13 @@ func (l *Loader) IsTime(column uint32) (time bool) {
 // TextColumns returns the names of the table's text columns, and a function that maps a column of the model to the
 // index of the text column that its term comes from, or to -1. It returns no columns if terms are hashed.
 func (l *Loader) TextColumns() (names []string, of func(column uint32) int) {
-	return l.transform.TextColumns()
+	return l.transform.Layout().TextColumns()
 }
 
 // FeatureName returns what the feature of a column is called in messages.
 func (l *Loader) FeatureName(column uint32) string {
 	if l.transform != nil {
-		if name, _ := l.transform.FeatureAt(column); name != "" {
+		if name, _ := l.transform.Layout().FeatureAt(column); name != "" {
 			return "column " + name
 		}
 	}

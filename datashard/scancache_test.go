@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -48,7 +48,7 @@ func TestScanOnce(t *testing.T) {
 	if m := scan(options); m.SHA256 == want.SHA256 {
 		t.Error("the files were read again")
 	}
-	if m, err := openAs(t, Source{Path: dir, Spec: feature.Spec{Hash: &job.Hash{Bits: 9}}}, options).Scan(t.Context()); err != nil || m.Manifest.SHA256 != want.SHA256 {
+	if m, err := openAs(t, Source{Path: dir, Spec: fitting.Spec{Hash: &job.Hash{Bits: 9}}}, options).Scan(t.Context()); err != nil || m.Manifest.SHA256 != want.SHA256 {
 		t.Errorf("with other settings: %v, %v", m, err)
 	}
 	for key := range kept.texts {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -94,7 +94,7 @@ func (s *ScanResult) NeedsFit() bool {
 	if spec.Quality != nil || spec.Split != nil || spec.Earlier != "" || s.schema.plan.NeedsFit() {
 		return true
 	}
-	if spec.Target != feature.NoTarget && (spec.Label == nil || spec.Label.Above == nil) && !s.plainLabels() { // labels may need recoding
+	if spec.Target != fitting.NoTarget && (spec.Label == nil || spec.Label.Above == nil) && !s.plainLabels() { // labels may need recoding
 		return true
 	}
 	if s.schema.format.sparse {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/param"
@@ -24,7 +24,7 @@ type Schema struct {
 	distinct  []*fileLayout     // layouts without repetitions
 	names     []string          // the raw columns or the vocabulary; nil for other sparse rows
 	keys      int               // how many of the last names are partition keys
-	plan      *feature.Plan     // nil if the features are fitted already
+	plan      *fitting.Plan     // nil if the features are fitted already
 	unpacked  unpackedInfo      // merged from all binary files
 	kinds     map[string]string // the declared kinds of columns, as in plan.Manifest
 	vectors   map[string]int    // the lengths of the vectors, by name

@@ -7,6 +7,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/param"
@@ -52,7 +53,7 @@ type Source struct {
 	// Classes is the training data's label file, which defines the classes. Empty means Labels.
 	Classes string
 	// Spec defines the features and the label.
-	Spec feature.Spec
+	Spec fitting.Spec
 	// ReadOnce says that training reads each row only once, so that caching may not pay. ShortRuns makes samples
 	// consist of many short runs of rows instead of whole shards, which represents sorted data better.
 	ReadOnce, ShortRuns bool
@@ -138,7 +139,7 @@ func (s *Source) ignores(name string) bool {
 }
 
 // specFor returns Spec for data with some columns. For test data, it leaves out the ignored columns that are not there.
-func (s *Source) specFor(columns []string) feature.Spec {
+func (s *Source) specFor(columns []string) fitting.Spec {
 	if s.Test {
 		return datastats.WithoutAbsentIgnored(s.Spec, columns)
 	}
@@ -164,7 +165,7 @@ func (s *Source) isOptIn(f columnar.Field) bool {
 
 // labelBits is the precision of labels in generated libsvm text. That text is hashed, so older jobs keep 32 bits.
 func (s *Source) labelBits() int {
-	if s.Spec.Target == feature.NoTarget && !s.Evaluation {
+	if s.Spec.Target == fitting.NoTarget && !s.Evaluation {
 		return 32
 	}
 	return 64

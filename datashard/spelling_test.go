@@ -7,15 +7,15 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/plan"
 )
 
 // flatsSpec leaves the numbers of the columns size and age as they are.
-func flatsSpec() feature.Spec {
-	return feature.Spec{Label: &job.Label{Column: "rent"}, Rules: job.Rules,
+func flatsSpec() fitting.Spec {
+	return fitting.Spec{Label: &job.Label{Column: "rent"}, Rules: job.Rules,
 		Features: []job.Feature{{Numeric: "size", Scale: 1, Missing: "mean"}, {Numeric: "age", Scale: 1, Missing: "mean"}}}
 }
 
@@ -105,7 +105,7 @@ func TestFilesOfAJob(t *testing.T) {
 			t.Errorf("%q: %s", c.files, got)
 		}
 	}
-	inferred := feature.Spec{Label: &job.Label{Column: "y"}, Rules: job.Rules}
+	inferred := fitting.Spec{Label: &job.Label{Column: "y"}, Rules: job.Rules}
 	dir := write(t, "a.jsonl", `{"x":1,"k":1,"K":2,"y":1}`, "b.jsonl", `{"X":2,"k":3,"y":2}`)
 	if got := openAs(t, Source{Path: dir, Spec: inferred}, Options{}).Schema().Columns(); fmt.Sprint(got) != "[x k K y]" {
 		t.Errorf("the fields of two files are %q", got)
@@ -114,7 +114,7 @@ func TestFilesOfAJob(t *testing.T) {
 
 // TestSpellLike: test data gets the names of the training data, also in a process that only has its manifest.
 func TestSpellLike(t *testing.T) {
-	source := Source{Path: write(t, "a.csv", "X,Y\n1,2\n"), Test: true, Spec: feature.Spec{Rules: job.Rules}}
+	source := Source{Path: write(t, "a.csv", "X,Y\n1,2\n"), Test: true, Spec: fitting.Spec{Rules: job.Rules}}
 	start := func() *Scanner {
 		d, err := Start(t.Context(), source, Options{})
 		if err != nil {

@@ -16,8 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/parquet-go/parquet-go"
 
-	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/param"
@@ -163,8 +163,8 @@ func salesAs(format string, rows []saleRow) string {
 	return b.String()
 }
 
-func salesSpec() feature.Spec {
-	return feature.Spec{Rules: job.Rules, Label: &job.Label{Column: "label"}}
+func salesSpec() fitting.Spec {
+	return fitting.Spec{Rules: job.Rules, Label: &job.Label{Column: "label"}}
 }
 
 // TestSharedScan: however files are divided and dealt, the manifest and the rows are those that one

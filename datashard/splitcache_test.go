@@ -15,8 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard/shardcache"
-	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/parse/cell"
 	"parley/internal/plan"
@@ -166,7 +166,7 @@ func TestSecondJobDecodesNothing(t *testing.T) {
 	}
 	s.Spec.Holdout = 0.3
 	c.check("a holdout", c.open(s), false)
-	s.Spec.Target, s.Spec.Hash = feature.ForNumbers, &job.Hash{Bits: 8}
+	s.Spec.Target, s.Spec.Hash = fitting.ForNumbers, &job.Hash{Bits: 8}
 	c.check("another model", c.open(s), false)
 	s.Where = "label = 1"
 	c.check("a filter", c.open(s), true)

@@ -15,17 +15,17 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
 )
 
 // fields is the spec of the tables below.
-func fields() feature.Spec {
+func fields() fitting.Spec {
 	above := 0.0
-	return feature.Spec{
+	return fitting.Spec{
 		Label: &job.Label{Column: "y", Above: &above}, Weight: &job.Column{Column: "w"},
 		Features: []job.Feature{
 			{Numeric: "x", Scale: 1, Transform: []string{"standardize"}, Missing: "mean"},
@@ -187,7 +187,7 @@ func TestFoldersAreColumns(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	spec := feature.Spec{Label: &job.Label{Column: "y"}, Features: []job.Feature{
+	spec := fitting.Spec{Label: &job.Label{Column: "y"}, Features: []job.Feature{
 		{Category: "year", MinCount: 1}, {Category: "month", MinCount: 1}, {Numeric: "x", Scale: 1, Missing: "mean"}}}
 	d := openAs(t, Source{Path: dir, Format: "csv", Spec: spec}, Options{})
 	manifestOf(t, d)
@@ -201,7 +201,7 @@ func TestFoldersAreColumns(t *testing.T) {
 // TestQuality sets bad rows aside, or refuses the data.
 func TestQuality(t *testing.T) {
 	text := "y,x\n1,2\n0,abc\n1,3\n0\n0,4\n"
-	spec := feature.Spec{Label: &job.Label{Column: "y"}, Features: []job.Feature{{Numeric: "x", Scale: 1, Missing: "mean"}}}
+	spec := fitting.Spec{Label: &job.Label{Column: "y"}, Features: []job.Feature{{Numeric: "x", Scale: 1, Missing: "mean"}}}
 	dir := write(t, "a.csv", text)
 	path := filepath.Join(dir, "a.csv")
 	d := openAs(t, Source{Path: path, Format: "csv", Spec: spec}, Options{})
@@ -236,7 +236,7 @@ func TestQuality(t *testing.T) {
 // a bad row ends the load of its shard.
 func TestFast(t *testing.T) {
 	path := filepath.Join(write(t, "x", "1 5:1\n0 9:nan\n"), "x")
-	spec := feature.Spec{Hash: &job.Hash{Bits: 10}}
+	spec := fitting.Spec{Hash: &job.Hash{Bits: 10}}
 	d := openAs(t, Source{Path: path, Spec: spec}, Options{})
 	m := manifestOf(t, d)
 	if m.Columns != 1024 || m.Rows != 2 || len(m.Labels) != 2 || m.Nonzeros != 0 {
@@ -301,7 +301,7 @@ func TestBlocks(t *testing.T) {
 	if diff := cmp.Diff(want, loadAll(t, again)); diff != "" || len(kept.blocks) != n {
 		t.Errorf("%d blocks, then %d; %s", n, len(kept.blocks), diff)
 	}
-	other := openAs(t, Source{Path: write(t, "x", text), Spec: feature.Spec{Hash: &job.Hash{Bits: 9}}}, options)
+	other := openAs(t, Source{Path: write(t, "x", text), Spec: fitting.Spec{Hash: &job.Hash{Bits: 9}}}, options)
 	manifestOf(t, other)
 	if loadAll(t, other); len(kept.blocks) != 2*n {
 		t.Errorf("hashed rows took blocks of others: %d, had %d", len(kept.blocks), n)

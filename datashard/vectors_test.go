@@ -12,6 +12,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
@@ -49,8 +50,8 @@ func listFiles(t *testing.T, format string, rows []listRow, each int) string {
 	return write(t, files...)
 }
 
-func listSpec(features ...job.Feature) feature.Spec {
-	return feature.Spec{Rules: feature.Rules, Label: &job.Label{Column: "y"}, Features: features}
+func listSpec(features ...job.Feature) fitting.Spec {
+	return fitting.Spec{Rules: feature.Rules, Label: &job.Label{Column: "y"}, Features: features}
 }
 
 func TestListsGiveTheRowsOfPlainColumns(t *testing.T) {
@@ -181,7 +182,7 @@ func TestWideVectorsBesideOtherColumns(t *testing.T) {
 		Y  int32       `parquet:"y"`
 	}
 	train := sparkFile(t, func(i int32, v sparkVector) labeled { return labeled{i + 10, v, i % 2} })
-	for _, spec := range []feature.Spec{{}, listSpec(), listSpec(job.Feature{Numeric: "v", Scale: 1})} {
+	for _, spec := range []fitting.Spec{{}, listSpec(), listSpec(job.Feature{Numeric: "v", Scale: 1})} {
 		d := openAs(t, Source{Path: train, Select: []string{"id", "v", "y"}, Spec: spec}, Options{})
 		manifestOf(t, d)
 		if rows := all(t, d); fmt.Sprint(rows.Labels, rows.Columns) != "[0 1 0 1 0] [0 1000 2000 3000 4000]" {
@@ -190,7 +191,7 @@ func TestWideVectorsBesideOtherColumns(t *testing.T) {
 	}
 
 	fresh := sparkFile(t, func(i int32, v sparkVector) unlabeled { return unlabeled{i + 10, v} })
-	_, err := Open(t.Context(), Source{Path: fresh, Spec: feature.Spec{Target: feature.ForAny}}, Options{})
+	_, err := Open(t.Context(), Source{Path: fresh, Spec: fitting.Spec{Target: fitting.ForAny}}, Options{})
 	if err == nil || !strings.Contains(err.Error(), "has no label") {
 		t.Errorf("a lone id as the label: %v", err)
 	}
@@ -236,7 +237,7 @@ func TestWideVectorsThatAreRefused(t *testing.T) {
 	besideWide := func(second string) string { return write(t, "a.parquet", wideFile(t), "b.parquet", second) }
 	listed := []job.Feature{{Numeric: "v"}}
 	for want, source := range map[string]Source{
-		"has no label beside": {Path: withAge, Spec: feature.Spec{Features: listed}},
+		"has no label beside": {Path: withAge, Spec: fitting.Spec{Features: listed}},
 		`b.parquet: has the vectors "v" and the label "age"`: {
 			Path: besideWide(sparkRows(t, func(i int32, v sparkVector) otherLabel { return otherLabel{v, i % 2} }))},
 		`b.parquet: has the vectors "w" and the label "y"`: {
@@ -244,7 +245,7 @@ func TestWideVectorsThatAreRefused(t *testing.T) {
 		`"idd" does not exist (the columns are id, v, y)`: {
 			Path: besideWide(wideFile(t)), Select: []string{"v", "y", "idd"}},
 	} {
-		source.Spec.Target = feature.ForAny
+		source.Spec.Target = fitting.ForAny
 		d, err := Open(t.Context(), source, Options{})
 		if err == nil {
 			_ = d.Close()
@@ -253,7 +254,7 @@ func TestWideVectorsThatAreRefused(t *testing.T) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}
-	openAs(t, Source{Path: withAge, Spec: feature.Spec{Features: listed, Target: feature.NoTarget}}, Options{})
+	openAs(t, Source{Path: withAge, Spec: fitting.Spec{Features: listed, Target: fitting.NoTarget}}, Options{})
 }
 
 func TestWideVectorsAreNotDivided(t *testing.T) {

@@ -9,12 +9,13 @@ import (
 	"testing"
 
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 )
 
 // filtered returns the labels of the rows that match a condition, and how many others there are.
 func filtered(t *testing.T, source Source) (string, error) {
-	source.Spec = feature.Spec{Rules: feature.Rules, Features: []job.Feature{{Category: "x"}}, Missing: []string{"-9"}}
+	source.Spec = fitting.Spec{Rules: feature.Rules, Features: []job.Feature{{Category: "x"}}, Missing: []string{"-9"}}
 	d, err := Open(context.Background(), source, Options{})
 	if err != nil {
 		return "", err

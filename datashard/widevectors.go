@@ -9,6 +9,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
@@ -70,7 +71,7 @@ func (l *Listing) chooseWide(fields []columnar.Field, isPair bool) (w WideColumn
 		}
 	}
 	given := s.Spec.Label != nil && s.Spec.Label.Column != ""
-	w.Label = datastats.UsualLabel(feature.Spec{}, numeric)
+	w.Label = datastats.UsualLabel(fitting.Spec{}, numeric)
 	if given {
 		w.Label = s.Spec.Label.Column
 	} else if len(numeric) == 1 && len(others) <= 1 { // any other column might be the label as well
@@ -104,7 +105,7 @@ func isUnchanged(f job.Feature, column string) bool {
 // checkLabels returns an error if labels are needed, but the first rows of a wide file have none. A column that the job
 // does not name is an id and no label, if its values are distinct, and it is named like one or counts the rows.
 func (w WideColumns) checkLabels(s *Source, path string, labels []float32) error {
-	if w.Vector == "" || s.Unlabeled || s.Spec.Target == feature.NoTarget && !s.Evaluation {
+	if w.Vector == "" || s.Unlabeled || s.Spec.Target == fitting.NoTarget && !s.Evaluation {
 		return nil
 	}
 	n := len(labels)

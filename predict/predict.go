@@ -58,9 +58,9 @@ func (s *Scorer) WithSchema() (*Model, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &Model{Scorer: s, Schema: schema, spans: map[uint32]*feature.Span{}, vectors: schema.transform.VectorColumns()}
+	m := &Model{Scorer: s, Schema: schema, spans: map[uint32]*feature.Span{}, vectors: schema.transform.Layout().VectorColumns()}
 	if _, ok := s.model.(models.SHAPExplainer); ok {
-		for _, span := range schema.transform.Spans() {
+		for _, span := range schema.transform.Layout().Spans() {
 			m.spans[span.First] = &span
 		}
 	}

@@ -15,8 +15,8 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/connector/stage"
-	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/parse/coltype"
 	"parley/internal/plan"
@@ -88,7 +88,7 @@ func checkData(ctx context.Context, o checkOptions, path string, j *job.Job) err
 // dataCheck is one run of parley data check.
 type dataCheck struct {
 	data        job.Data
-	module      *feature.ModuleSpec // nil unless the model is the user's own
+	module      *fitting.ModuleSpec // nil unless the model is the user's own
 	remote      datashard.Remote
 	bad         *json.Encoder // writes the quarantine file; nil without one
 	train, test *checkedSet
@@ -146,11 +146,11 @@ func (c *dataCheck) run(ctx context.Context) error {
 }
 
 // spec says how the rows are read.
-func (c *dataCheck) spec() feature.Spec {
+func (c *dataCheck) spec() fitting.Spec {
 	spec := datastats.SpecOf(&c.data)
 	if c.module != nil {
 		spec.Module = c.module
-		spec.Target = feature.NoTarget
+		spec.Target = fitting.NoTarget
 	}
 	return spec
 }
@@ -190,7 +190,7 @@ func (c *dataCheck) checkSet(ctx context.Context, set plan.Set, s job.Source, li
 	if r.Passed && like == nil { // the feature definitions may be invalid too
 		if fitted, err := found.Train(m); err != nil {
 			r.Passed = false
-			r.Faults = append(r.Faults, feature.QualityFault{Key: "data", Text: err.Error()})
+			r.Faults = append(r.Faults, fitting.QualityFault{Key: "data", Text: err.Error()})
 		} else {
 			r.ModelColumns = fitted.Columns
 			r.Decisions = datastats.DecisionsOf(fitted.Decisions)
@@ -284,7 +284,7 @@ func (r *checkedSet) describe(b *strings.Builder) {
 	for _, fault := range r.Faults {
 		display.Fprintf(b, "  %s: %s\n", fault.Key, fault.Text)
 	}
-	for _, d := range slices.Concat(feature.Grouped(r.Decisions)) {
+	for _, d := range slices.Concat(fitting.Grouped(r.Decisions)) {
 		if !d.Plain() {
 			display.Fprintf(b, "  column %s\n", d.String())
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/internal/artifact"
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/plan/choice"
@@ -33,7 +33,7 @@ func TestDecisionSentences(t *testing.T) {
 		all = append(all, coltype.Decision{Column: name, As: cell.AsNumber, Missing: 1, Rows: 5, Why: coltype.WhyPlain},
 			coltype.Decision{Column: name + "2", As: cell.AsCategory, Why: "it is unique: exclude it with {ignore: " + name + "2}"})
 	}
-	folded, _ := feature.Folded(all)
+	folded, _ := fitting.Folded(all)
 	sentence := func(message string) string { // reading an event of an earlier release splits its message
 		e := artifact.Event{Kind: artifact.EventDecision, Message: message}
 		if err := e.UnmarshalJSON([]byte("{}")); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"parley/datashard"
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/parse/cell"
 )
@@ -103,7 +104,7 @@ func TestSameRows(t *testing.T) {
 		fmt.Fprintf(&text, "%s,%s,%s,%03d,2020-01-%02d %02d:00,\"word%d, both\"\n", []string{"no", "yes"}[i%2], age, city, i%13, 1+i%28, i%24, i%9)
 	}
 	source := datashard.Source{Path: put(t, "s.csv", text.String())}
-	for name, spec := range map[string]feature.Spec{
+	for name, spec := range map[string]fitting.Spec{
 		"auto":  {Label: &job.Label{Column: "y"}},
 		"text":  {Label: &job.Label{Column: "y"}, Text: &job.Text{Field: job.ColumnNames{"note"}, Weight: "count", IDF: "smooth", NGrams: []int{1, 1}, Stop: job.StopWords{Language: "none"}, MinDF: 1, MaxDF: 1}},
 		"named": {Label: &job.Label{Column: "y", Map: map[string]float64{"yes": 1, "*": 0}}, Hash: &job.Hash{Bits: 8}},
@@ -142,7 +143,7 @@ func TestPredictionsOfConverted(t *testing.T) {
 	for i := range 40 {
 		fmt.Fprintf(&text, "%d,\"1.%d,125\"\n", i%2, 100+i)
 	}
-	spec := feature.Spec{Label: &job.Label{Column: "y"}, Rules: feature.Rules}
+	spec := fitting.Spec{Label: &job.Label{Column: "y"}, Rules: feature.Rules}
 	source := datashard.Source{Path: put(t, "s.csv", text.String()), Spec: spec}
 	m, _ := rowsOf(t, source)
 	fitted := &datashard.FittedInput{Transform: m.Transform, Columns: m.Columns}

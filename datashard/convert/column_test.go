@@ -11,6 +11,7 @@ import (
 	"parley/datashard"
 	"parley/datashard/format/columnar"
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/parse/cell"
 )
 
@@ -133,7 +134,7 @@ func TestCategoricalStaysCategorical(t *testing.T) {
 	path := "../testdata/categorical.parquet"
 	for _, target := range []string{"x.arrow", "x.parquet"} {
 		_, path = convert(t, datashard.Source{Path: path}, target, Options{})
-		kinds := open(t, datashard.Source{Path: path, Spec: feature.Spec{Rules: feature.Rules}}).Schema().Kinds()
+		kinds := open(t, datashard.Source{Path: path, Spec: fitting.Spec{Rules: feature.Rules}}).Schema().Kinds()
 		if kinds["zone"] != string(cell.AsCategory) || kinds["size"] != string(cell.AsNumber) {
 			t.Errorf("%s: %v, want zone categorical and size numeric", target, kinds)
 		}

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"parley/datashard"
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/param"
 )
@@ -71,10 +71,10 @@ func TestErrors(t *testing.T) {
 		{name: "s.vw", text: "1 | a\n1 | a:b\n", target: "x.npz", want: `s.vw:2: `},
 		{name: "s.vw", text: "1 2 | a\n", target: "x.svm", want: "x.svm: the rows have sample weights or exposures, which the libsvm format cannot store: write .arrow, .parquet or .npz"},
 		{name: "s.csv", text: "label,e,a\n1,2,3\n", target: "x.vw", options: Options{Features: true},
-			source: datashard.Source{Spec: feature.Spec{Exposure: &job.Column{Column: "e"}}}, want: "x.vw: the rows have exposures, which the vw format cannot store: write .arrow, .parquet or .npz"},
+			source: datashard.Source{Spec: fitting.Spec{Exposure: &job.Column{Column: "e"}}}, want: "x.vw: the rows have exposures, which the vw format cannot store: write .arrow, .parquet or .npz"},
 		{name: "s.svm", text: "\n", target: "x.arrow", want: "s.svm: no rows: give data with at least one"},
 		{name: "s.csv", text: "y,a\n1,2\nz,3\n", target: "x.svm", options: Options{Features: true},
-			source: datashard.Source{Spec: feature.Spec{Label: &job.Label{Column: "y", Map: map[string]float64{"1": 1}}}}, want: `s.csv:3: label "z" `},
+			source: datashard.Source{Spec: fitting.Spec{Label: &job.Label{Column: "y", Map: map[string]float64{"1": 1}}}}, want: `s.csv:3: label "z" `},
 	} {
 		c.source.Path = put(t, c.name, c.text)
 		_, _, err := run(t, c.source, c.target, c.options)

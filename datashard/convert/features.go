@@ -24,7 +24,7 @@ func (c *conversion) features(ctx context.Context) error {
 	c.result.Left = int64(len(c.manifest.Bad))
 	names := c.manifest.Names
 	if t := rows.Transform(); t != nil {
-		names = t.Names()
+		names = t.Layout().Names()
 	}
 	if int64(len(names)) == c.manifest.Columns {
 		c.result.Names = names

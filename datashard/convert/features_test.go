@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard"
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -46,9 +46,9 @@ func sparseSources(t testing.TB) map[string]datashard.Source {
 	return map[string]datashard.Source{
 		"from 1":  {Path: put(t, "s.svm", one.String())},
 		"from 0":  {Path: put(t, "s.svm", zero.String())},
-		"hashed":  {Path: put(t, "s.svm", one.String()), Spec: feature.Spec{Hash: &job.Hash{Bits: 4}}},
+		"hashed":  {Path: put(t, "s.svm", one.String()), Spec: fitting.Spec{Hash: &job.Hash{Bits: 4}}},
 		"vw":      {Path: put(t, "s.vw", vw.String())},
-		"vw 5":    {Path: put(t, "s.vw", vw.String()), Spec: feature.Spec{Hash: &job.Hash{Bits: 5}}},
+		"vw 5":    {Path: put(t, "s.vw", vw.String()), Spec: fitting.Spec{Hash: &job.Hash{Bits: 5}}},
 		"idx":     {Path: put(t, "s", idx), Format: "idx", Labels: put(t, "l", "\x00\x00\x08\x01\x00\x00\x00\x02\x07\x01")},
 		"uci-bow": {Path: put(t, "s.txt", "2\n5\n3\n1 1 2\n1 4 1\n2 2 3\n"), Format: "uci-bow", Labels: put(t, "l", "1\n0\n"), Vocab: put(t, "v", "a\nb\nc\nd\ne\n")},
 	}
@@ -81,7 +81,7 @@ func checkText(t *testing.T, name string, source datashard.Source, m *plan.Manif
 	if strings.HasPrefix(name, "vw") && source.Spec.Hash != nil {
 		hash = source.Spec.Hash
 	}
-	for target, spec := range map[string]feature.Spec{"x.svm": {}, "x.svm.gz": {}, "x.svm.zst": {}, "x.vw": {Hash: hash}, "x.vw.zst": {Hash: hash}} {
+	for target, spec := range map[string]fitting.Spec{"x.svm": {}, "x.svm.gz": {}, "x.svm.zst": {}, "x.vw": {Hash: hash}, "x.vw.zst": {Hash: hash}} {
 		if strings.HasPrefix(name, "vw") && strings.HasPrefix(target, "x.svm") {
 			continue
 		}
@@ -202,7 +202,7 @@ func people(t testing.TB) datashard.Source {
 		text += fmt.Sprintf("%d,%d,%s\n", i%2, 20+i, []string{"Bonn", "Ulm", "K\"\"oln"}[i%3])
 	}
 	text = strings.ReplaceAll(text, "K\"\"oln", "\"K\nöln\"") + "x,1,Ulm\n0,old,Ulm\n"
-	return datashard.Source{Path: put(t, "s.csv", text), Spec: feature.Spec{
+	return datashard.Source{Path: put(t, "s.csv", text), Spec: fitting.Spec{
 		Label:    &job.Label{Column: "y", Map: map[string]float64{"0": 0, "1": 1}},
 		Features: []job.Feature{{Numeric: "age", Transform: []string{"standardize"}, Scale: 1}, {Category: "city", MinCount: 1}},
 		Quality:  &job.Quality{MaxBadRows: 2},
@@ -266,7 +266,7 @@ func TestBags(t *testing.T) {
 
 // TestExposure writes the factors of rows where the format has a place for them.
 func TestExposure(t *testing.T) {
-	source := datashard.Source{Path: put(t, "s.csv", "y,w,e,a\n1,2,0.5,3\n0,1,1,4\n"), Spec: feature.Spec{
+	source := datashard.Source{Path: put(t, "s.csv", "y,w,e,a\n1,2,0.5,3\n0,1,1,4\n"), Spec: fitting.Spec{
 		Label: &job.Label{Column: "y"}, Weight: &job.Column{Column: "w"}, Exposure: &job.Column{Column: "e"}, Features: []job.Feature{{Numeric: "a", Missing: "refuse", Scale: 1}}}}
 	for target, want := range map[string]string{
 		"x.jsonl": `{"label":1,"weight":2,"exposure":0.5,"c0":3}` + "\n" + `{"label":0,"weight":1,"exposure":1,"c0":4}` + "\n",

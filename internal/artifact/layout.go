@@ -47,7 +47,7 @@ func (m *Model) Fields() ([]batch.Field, error) {
 	if t == nil {
 		return batch.FieldsOrOne(nil), nil
 	}
-	return batch.FieldsOrOne(t.Fields()), nil
+	return batch.FieldsOrOne(t.Layout().Fields()), nil
 }
 
 // Transform returns the feature transform that turns raw rows into the model's columns, or nil if rows need none.

@@ -28,12 +28,12 @@ func Prepare(files map[string][]byte, k *kind.Kind, columns int64, owner any) (*
 		if t != nil {
 			var line []byte
 			size := 0
-			t.EachName(func(name []byte) {
+			t.Layout().EachName(func(name []byte) {
 				line = AppendName(line[:0], name)
 				size += len(line)
 			})
 			p.files[VocabularyFile], p.vocabulary = scratch.Make(size, func(text []byte) {
-				t.EachName(func(name []byte) {
+				t.Layout().EachName(func(name []byte) {
 					line = AppendName(line[:0], name)
 					text = text[copy(text, line):]
 				})

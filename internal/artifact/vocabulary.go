@@ -42,8 +42,8 @@ func AppendName[T string | []byte](text []byte, name T) []byte {
 
 // VocabularyOf returns the vocabulary file of a transform that names all columns, or else nil. t may be nil.
 func VocabularyOf(t *feature.Transform) (text []byte) {
-	if t.NamesAllColumns() {
-		t.EachName(func(name []byte) { text = AppendName(text, name) })
+	if t.Layout().NamesAllColumns() {
+		t.Layout().EachName(func(name []byte) { text = AppendName(text, name) })
 	}
 	return text
 }
@@ -57,7 +57,7 @@ func namingTransform(transform []byte, columns int64) (*feature.Transform, error
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", TransformFile, err)
 	}
-	if !t.NamesAllColumns() || t.Columns() != columns {
+	if !t.Layout().NamesAllColumns() || t.Columns() != columns {
 		return nil, nil
 	}
 	return t, nil
@@ -76,7 +76,7 @@ func writeVocabulary(dir string, transform []byte, columns int64) (hash string, 
 	}
 	sum := sha256.New()
 	out := bufio.NewWriterSize(io.MultiWriter(file, sum), 256<<10)
-	t.EachName(func(name []byte) {
+	t.Layout().EachName(func(name []byte) {
 		_, _ = out.Write(AppendName(out.AvailableBuffer(), name)) // Flush returns the first error
 	})
 	err = cmp.Or(out.Flush(), file.Close())

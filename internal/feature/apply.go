@@ -17,8 +17,8 @@ import (
 type Applier struct {
 	t         *Transform
 	want      []int
-	binding   columnBinding
-	in        batchParser
+	binding   Binding
+	in        Parser
 	slots     slotMatrix
 	coded     coded.Cells   // scratch for fill
 	fields    []coded.Cells // by feature, for ApplyFields; without Codes if the cells are in slots
@@ -28,7 +28,7 @@ type Applier struct {
 	hidden    []float32 // labels of the rows of weight 0
 	encoder   *text.Encoder
 	key       []byte
-	words     *wordEncoder // nil unless the model is the user's own
+	words     *WordEncoder // nil unless the model is the user's own
 	sorter    batch.RowSorter
 	tiles     *tileSorter         // nil if each row is sorted by itself, or not at all
 	hashes    []precomputedHashes // by feature; nil without hashing
@@ -41,31 +41,31 @@ type Applier struct {
 // prepare builds the lookup tables that all batches share.
 func (a *Applier) prepare() {
 	a.in.applies = true
-	if a.words = newWordEncoder(&a.binding); a.words != nil {
+	if a.words = NewWordEncoder(&a.binding); a.words != nil {
 		a.words.useFitted(a.t)
 		return
 	}
-	a.slots.layOut(a.t.fitted)
-	if a.t.terms != nil {
-		a.encoder = a.t.terms.NewEncoder()
+	a.slots.layOut(a.t.def.States)
+	if a.t.def.Terms != nil {
+		a.encoder = a.t.def.Terms.NewEncoder()
 	}
-	if a.t.classes != nil {
-		a.classes = make(map[string]float32, len(a.t.classes))
-		for i, name := range a.t.classes {
+	if a.t.def.Classes != nil {
+		a.classes = make(map[string]float32, len(a.t.def.Classes))
+		for i, name := range a.t.def.Classes {
 			a.classes[name] = float32(i)
 		}
-		if a.t.config.Rules.Has(compat.LabelSpellings) && a.binding.label >= 0 {
-			a.spellings = a.binding.Label.spellings(a.t.classes)
+		if a.t.def.Config.Rules.Has(compat.LabelSpellings) && a.binding.LabelAt >= 0 {
+			a.spellings = a.binding.Label.spellings(a.t.def.Classes)
 		}
 	}
-	if a.t.config.HashBits == 0 || a.t.sparse {
+	if a.t.def.Config.HashBits == 0 || a.t.def.Sparse {
 		return
 	}
 	if a.encoder == nil {
-		a.tiles = newTileSorter(a.slots.slots, a.t.config.HashBits)
+		a.tiles = newTileSorter(a.slots.slots, a.t.def.Config.HashBits)
 	}
-	for i := range a.t.fitted {
-		a.hashes = append(a.hashes, a.t.hashesOf(i))
+	for i := range a.t.def.States {
+		a.hashes = append(a.hashes, a.t.def.hashesOf(i))
 	}
 }
 
@@ -77,20 +77,20 @@ func (a *Applier) Want() []int { return a.want }
 // A bad row is empty, with label 0, weight 1 and exposure 1. A row of weight 0 is empty too.
 func (a *Applier) Apply(dst *batch.CSR, b *table.Batch) {
 	in := &a.in
-	in.begin(b, &a.binding)
-	if a.t.events != nil {
+	in.Begin(b, &a.binding)
+	if a.t.def.events != nil {
 		a.t.Events().appendRows(dst, in)
 		return
 	}
 	if a.words != nil {
-		a.binding.check(in)
-		a.words.read(in)
-		a.words.appendRows(dst, in, a.t.dictionaries)
+		a.binding.Check(in)
+		a.words.Read(in)
+		a.words.appendRows(dst, in, a.t.def.Dictionaries)
 		return
 	}
 	a.checkRows(in)
 	a.slots.resize(b.Rows)
-	for i := range a.t.fitted {
+	for i := range a.t.def.States {
 		a.fill(in, i)
 	}
 	a.fillSlopes()
@@ -100,19 +100,19 @@ func (a *Applier) Apply(dst *batch.CSR, b *table.Batch) {
 }
 
 // checkRows reads the labels, hides the rows of weight 0, and validates the cells of the others.
-func (a *Applier) checkRows(in *batchParser) {
+func (a *Applier) checkRows(in *Parser) {
 	a.readLabels(in)
 	a.hideWeightless(in)
-	a.binding.check(in)
+	a.binding.Check(in)
 }
 
 // readLabels fills a.labels, and marks rows without a valid label as bad.
-func (a *Applier) readLabels(in *batchParser) {
-	a.labels = buffer.Zeros(a.labels, in.b.Rows)
-	if a.binding.label < 0 {
+func (a *Applier) readLabels(in *Parser) {
+	a.labels = buffer.Zeros(a.labels, in.Batch.Rows)
+	if a.binding.LabelAt < 0 {
 		return
 	}
-	for row, bad := range in.bad {
+	for row, bad := range in.Bad {
 		if !bad {
 			a.labels[row] = a.label(in, row)
 		}
@@ -120,36 +120,36 @@ func (a *Applier) readLabels(in *batchParser) {
 }
 
 // label returns the label of a row, or marks the row as bad.
-func (a *Applier) label(in *batchParser, row int) float32 {
+func (a *Applier) label(in *Parser, row int) float32 {
 	b := &a.binding
 	if a.classes != nil && !b.LabelCodes {
 		return a.class(in, row)
 	}
-	value, isNumber := b.labelValue(in, row)
+	value, isNumber := b.LabelValue(in, row)
 	switch {
 	case !isNumber && b.LabelCodes:
 		return a.class(in, row)
 	case !isNumber:
 		return a.booleanLabel(in, row)
-	case !in.bad[row] && a.recodes():
+	case !in.Bad[row] && a.recodes():
 		var ok bool
-		if value, ok = a.recode(b.exactLabel(in, row)); !ok {
-			in.mark(row, badLabel, a.noClass(in.cell(b.label, row)))
+		if value, ok = a.recode(b.ExactLabel(in, row)); !ok {
+			in.mark(row, BadLabelCode, a.noClass(in.Cell(b.LabelAt, row)))
 		}
 	}
 	return value
 }
 
 // class returns the class of a row whose label is a string.
-func (a *Applier) class(in *batchParser, row int) float32 {
-	if in.column(a.binding.label).IsMissing(row) {
-		in.mark(row, badLabel, fmt.Sprintf("label %s is missing", a.binding.Label.Column))
+func (a *Applier) class(in *Parser, row int) float32 {
+	if in.Column(a.binding.LabelAt).IsMissing(row) {
+		in.mark(row, BadLabelCode, fmt.Sprintf("label %s is missing", a.binding.Label.Column))
 		return 0
 	}
-	cell := in.cell(a.binding.label, row)
+	cell := in.Cell(a.binding.LabelAt, row)
 	value, ok := a.classOf(a.asInTraining(cell))
 	if !ok {
-		in.mark(row, badLabel, a.noClass(cell))
+		in.mark(row, BadLabelCode, a.noClass(cell))
 	}
 	return value
 }
@@ -159,14 +159,14 @@ func (a *Applier) noClass(cell []byte) string {
 }
 
 // appendFactors appends labels, weights and exposures.
-func (a *Applier) appendFactors(dst *batch.CSR, in *batchParser) {
-	if a.binding.weight >= 0 {
-		dst.Weights = appendFactor(dst.Weights, in, in.weights().values)
+func (a *Applier) appendFactors(dst *batch.CSR, in *Parser) {
+	if a.binding.WeightAt >= 0 {
+		dst.Weights = appendFactor(dst.Weights, in, in.Weights().Values)
 	}
-	if a.binding.exposure >= 0 {
-		dst.Exposure = appendFactor(dst.Exposure, in, in.number(a.binding.exposure).values)
+	if a.binding.ExposureAt >= 0 {
+		dst.Exposure = appendFactor(dst.Exposure, in, in.Numbers(a.binding.ExposureAt).Values)
 	}
-	for row, bad := range in.bad {
+	for row, bad := range in.Bad {
 		if bad {
 			a.labels[row] = 0
 		}
@@ -174,8 +174,8 @@ func (a *Applier) appendFactors(dst *batch.CSR, in *batchParser) {
 	dst.Labels = append(dst.Labels, a.labels...)
 }
 
-func appendFactor(dst []float32, in *batchParser, values []float64) []float32 {
-	for row, bad := range in.bad {
+func appendFactor(dst []float32, in *Parser, values []float64) []float32 {
+	for row, bad := range in.Bad {
 		if bad {
 			dst = append(dst, 1)
 		} else {

@@ -21,7 +21,7 @@ type slotMatrix struct {
 	values       []float32 // likewise; 1 unless a feature sets them
 }
 
-func (m *slotMatrix) layOut(features []fittedFeature) {
+func (m *slotMatrix) layOut(features []State) {
 	for i := range features {
 		m.first = append(m.first, m.slots)
 		m.slots += 1 + int(bit(features[i].Indicator))
@@ -60,18 +60,18 @@ func (m *slotMatrix) copyRow(columns []uint32, values []float32, row int) (n int
 }
 
 // assemble appends the nonzeros of all rows.
-func (a *Applier) assemble(dst *batch.CSR, in *batchParser) {
+func (a *Applier) assemble(dst *batch.CSR, in *Parser) {
 	if len(dst.Offsets) == 0 {
 		dst.Offsets = append(dst.Offsets, 0)
 	}
-	tiled := a.tiles != nil && in.b.Rows >= tileRows/4
-	for row, bad := range in.bad {
+	tiled := a.tiles != nil && in.Batch.Rows >= tileRows/4
+	for row, bad := range in.Bad {
 		if tiled && row%tileRows == 0 {
 			a.tiles.sort(&a.slots, row)
 		}
 		if !bad {
 			a.appendRow(dst, in, row, tiled)
-			if a.binding.offset >= 0 {
+			if a.binding.OffsetAt >= 0 {
 				a.appendOffset(dst, in, row)
 			}
 		}
@@ -79,7 +79,7 @@ func (a *Applier) assemble(dst *batch.CSR, in *batchParser) {
 	}
 }
 
-func (a *Applier) appendRow(dst *batch.CSR, in *batchParser, row int, tiled bool) {
+func (a *Applier) appendRow(dst *batch.CSR, in *Parser, row int, tiled bool) {
 	m, begin := &a.slots, len(dst.Columns)
 	if room := min(cap(dst.Columns), cap(dst.Values)) - begin; room < m.slots {
 		dst.Columns, dst.Values = slices.Grow(dst.Columns, m.slots), slices.Grow(dst.Values, m.slots)
@@ -94,12 +94,12 @@ func (a *Applier) appendRow(dst *batch.CSR, in *batchParser, row int, tiled bool
 	}
 	dst.Columns, dst.Values = dst.Columns[:begin+n], dst.Values[:begin+n]
 	if a.encoder != nil {
-		dst.Columns, dst.Values = a.encoder.AppendFields(dst.Columns, dst.Values, a.binding.text.of(in, row))
-		for i := begin + n; a.t.firstTerm > 0 && i < len(dst.Columns); i++ {
-			dst.Columns[i] += a.t.firstTerm
+		dst.Columns, dst.Values = a.encoder.AppendFields(dst.Columns, dst.Values, a.binding.Documents.Of(in, row))
+		for i := begin + n; a.t.layout.firstTerm > 0 && i < len(dst.Columns); i++ {
+			dst.Columns[i] += a.t.layout.firstTerm
 		}
 	}
-	averaged := a.t.averaged != nil && a.appendAverages(dst, in, row)
+	averaged := a.t.layout.averaged != nil && a.appendAverages(dst, in, row)
 	if averaged || a.hashes != nil && !sorted {
 		n, _ = a.sorter.Sort(dst.Columns[begin:], dst.Values[begin:])
 		dst.Columns, dst.Values = dst.Columns[:begin+n], dst.Values[:begin+n]
@@ -107,11 +107,11 @@ func (a *Applier) appendRow(dst *batch.CSR, in *batchParser, row int, tiled bool
 }
 
 // appendOffset appends data.offset to a row as its last column, even if it is 0. See scaling.RowOffset.
-func (a *Applier) appendOffset(dst *batch.CSR, in *batchParser, row int) {
-	column := uint32(a.t.columns - 1)
+func (a *Applier) appendOffset(dst *batch.CSR, in *Parser, row int) {
+	column := uint32(a.t.layout.columns - 1)
 	vacateColumn(dst, column)
 	dst.Columns = append(dst.Columns, column)
-	dst.Values = append(dst.Values, float32(in.number(a.binding.offset).values[row]))
+	dst.Values = append(dst.Values, float32(in.Numbers(a.binding.OffsetAt).Values[row]))
 }
 
 // vacateColumn frees the model's last column for data.offset in the row that is being appended to dst, by moving a
@@ -129,4 +129,4 @@ func vacateColumn(dst *batch.CSR, column uint32) {
 }
 
 // offsetName is the name of the offset's column among those of the model.
-func (r *featureConfig) offsetName() string { return r.Offset + " (offset)" }
+func (r *Config) offsetName() string { return r.Offset + " (offset)" }

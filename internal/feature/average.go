@@ -31,15 +31,15 @@ type Averages struct {
 }
 
 // prepareAverages gives categorical feature i its Averages, if it has any.
-func (t *Transform) prepareAverages(i int) {
-	b, f := &t.fitted[i], &t.config.Features[i]
-	if f.isCross() && !b.Other && b.categories(f) <= maxPatterns>>len(f.Parts) {
+func (l *Layout) prepareAverages(i int) {
+	b, f := &l.def.States[i], &l.def.Config.Features[i]
+	if f.IsCross() && !b.Other && b.categories(f) <= maxPatterns>>len(f.Parts) {
 		b.averages = sync.OnceValue(func() *Averages { return newAverages(b, f) })
-		t.averaged = append(t.averaged, i)
+		l.averaged = append(l.averaged, i)
 	}
 }
 
-func newAverages(b *fittedFeature, f *featureSpec) *Averages {
+func newAverages(b *State, f *Feature) *Averages {
 	v := &Averages{Cells: map[string][]uint32{}}
 	parts := len(f.Parts)
 	for range parts {
@@ -81,14 +81,14 @@ func (v *Averages) Share(pattern string) float32 {
 }
 
 // appendAverages appends the nonzeros of a row's combinations that have unseen values, and reports whether it has any.
-func (a *Applier) appendAverages(dst *batch.CSR, in *batchParser, row int) bool {
+func (a *Applier) appendAverages(dst *batch.CSR, in *Parser, row int) bool {
 	before := len(dst.Columns)
-	for _, i := range a.t.averaged {
+	for _, i := range a.t.layout.averaged {
 		columns, values := a.slots.slot(a.slots.first[i])
 		if columns[row] != noColumn || values[row] == 0 {
 			continue
 		}
-		b := &a.t.fitted[i]
+		b := &a.t.def.States[i]
 		a.key = a.key[:0]
 		for j, known := range b.averages().Known {
 			value := a.valueOf(in, i, j, row)

@@ -11,12 +11,12 @@ import (
 	"parley/internal/storage/scratch"
 )
 
-// categoryList has the categories of a fitted feature. At first it only refers to where they already are: the sorted runs
+// CategoryList has the categories of a fitted feature. At first it only refers to where they already are: the sorted runs
 // of a fit, or the JSON of a Transform. It copies them when one is first needed by its position. So a process that only
 // passes millions of categories on, as the coordinator does, has no further copy of them.
 //
 // A nil list is empty. A list is safe for concurrent use.
-type categoryList struct {
+type CategoryList struct {
 	n, bytes  int  // the number of names, and their total length
 	ascending bool // the names are known to be distinct and sorted
 	load      panics.Once
@@ -29,18 +29,18 @@ type categoryList struct {
 	reference string             // if not empty, the list has no names, and this dictionary.Reference stands for it in JSON
 }
 
-// categoriesOf returns a list of copies of the names.
-func categoriesOf(names []string) *categoryList { return categoriesIn(dictionary.ListOf(names)) }
+// CategoriesOf returns a list of copies of the names.
+func CategoriesOf(names []string) *CategoryList { return categoriesIn(dictionary.ListOf(names)) }
 
 // categoriesIn returns a list that shares the memory of the names.
-func categoriesIn(names dictionary.List) *categoryList {
-	return &categoryList{n: names.Len(), bytes: names.Bytes(), loaded: names}
+func categoriesIn(names dictionary.List) *CategoryList {
+	return &CategoryList{n: names.Len(), bytes: names.Bytes(), loaded: names}
 }
 
 // parseCategories returns a list that refers to JSON strings with commas between them, or nil for any other text.
 // memory is the owner of text.
-func parseCategories(text []byte, memory *scratch.Region) *categoryList {
-	l := &categoryList{ascending: true}
+func parseCategories(text []byte, memory *scratch.Region) *CategoryList {
+	l := &CategoryList{ascending: true}
 	var previous []byte
 	valid := dictionary.EachJSON(text, func(name []byte) bool {
 		l.ascending = l.ascending && (l.n == 0 || string(previous) < string(name))
@@ -57,14 +57,14 @@ func parseCategories(text []byte, memory *scratch.Region) *categoryList {
 	return l
 }
 
-// mergedCategories returns a list that refers to sorted runs.
-func mergedCategories(list *dictionary.Merged) *categoryList {
-	l := &categoryList{n: list.Names, bytes: list.Bytes, ascending: true, merged: list}
+// MergedCategories returns a list that refers to sorted runs.
+func MergedCategories(list *dictionary.Merged) *CategoryList {
+	l := &CategoryList{n: list.Names, bytes: list.Bytes, ascending: true, merged: list}
 	l.mu.source = list.All
 	return l
 }
 
-func (l *categoryList) len() int {
+func (l *CategoryList) len() int {
 	if l == nil {
 		return 0
 	}
@@ -72,7 +72,7 @@ func (l *categoryList) len() int {
 }
 
 // all yields the names in order, without loading them. A name is valid until the next one.
-func (l *categoryList) all(yield func(name []byte) bool) {
+func (l *CategoryList) all(yield func(name []byte) bool) {
 	if l == nil {
 		return
 	}
@@ -84,14 +84,14 @@ func (l *categoryList) all(yield func(name []byte) bool) {
 	}
 }
 
-func (l *categoryList) source() iter.Seq[[]byte] {
+func (l *CategoryList) source() iter.Seq[[]byte] {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.mu.source
 }
 
 // first returns up to n names, without loading the others.
-func (l *categoryList) first(n int) (names []string) {
+func (l *CategoryList) first(n int) (names []string) {
 	for name := range l.all {
 		if len(names) == n {
 			break
@@ -102,7 +102,7 @@ func (l *categoryList) first(n int) (names []string) {
 }
 
 // list loads the names, and returns them. The caller must not change them.
-func (l *categoryList) list() *dictionary.List {
+func (l *CategoryList) list() *dictionary.List {
 	if l == nil {
 		return new(dictionary.List)
 	}
@@ -123,12 +123,12 @@ func (l *categoryList) list() *dictionary.List {
 	return &l.loaded
 }
 
-func (l *categoryList) at(i int) string { return string(l.list().Key(i)) }
+func (l *CategoryList) at(i int) string { return string(l.list().Key(i)) }
 
-func (l *categoryList) strings() []string { return l.list().Strings() }
+func (l *CategoryList) Strings() []string { return l.list().Strings() }
 
 // combination returns the names of category i of a feature with so many parts.
-func (l *categoryList) combination(i, parts int) []string {
+func (l *CategoryList) combination(i, parts int) []string {
 	names := make([]string, parts)
 	for j := range names {
 		names[j] = l.at(i*parts + j)
@@ -137,7 +137,7 @@ func (l *categoryList) combination(i, parts int) []string {
 }
 
 // ascends reports whether the categories of a feature with so many parts are distinct and sorted.
-func (l *categoryList) ascends(parts int) bool {
+func (l *CategoryList) ascends(parts int) bool {
 	if l == nil || l.ascending {
 		return true
 	}
@@ -155,10 +155,10 @@ func (l *categoryList) ascends(parts int) bool {
 }
 
 // IsZero makes package json leave out an empty list.
-func (l *categoryList) IsZero() bool { return l == nil || l.n == 0 && l.reference == "" }
+func (l *CategoryList) IsZero() bool { return l == nil || l.n == 0 && l.reference == "" }
 
 // MarshalJSON writes the names as binarySafeStrings does.
-func (l *categoryList) MarshalJSON() ([]byte, error) {
+func (l *CategoryList) MarshalJSON() ([]byte, error) {
 	if l.reference != "" {
 		return []byte(l.reference), nil
 	}
@@ -167,7 +167,7 @@ func (l *categoryList) MarshalJSON() ([]byte, error) {
 }
 
 // UnmarshalJSON reads what MarshalJSON wrote.
-func (l *categoryList) UnmarshalJSON(data []byte) (err error) {
+func (l *CategoryList) UnmarshalJSON(data []byte) (err error) {
 	if bytes.HasPrefix(data, []byte(dictionary.ReferencePrefix)) {
 		l.reference = string(data)
 		return nil
@@ -186,7 +186,7 @@ func (l *categoryList) UnmarshalJSON(data []byte) (err error) {
 }
 
 // measured returns the names with their sizes.
-func (l *categoryList) measured() dictionary.Names {
+func (l *CategoryList) measured() dictionary.Names {
 	names := dictionary.Names{All: l.all}
 	if l.merged != nil {
 		names.Totals = l.merged.Totals

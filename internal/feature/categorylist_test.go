@@ -25,10 +25,10 @@ func TestCanonicalSpellingsEqualAMap(t *testing.T) {
 				meanings[string(key)] = append(meanings[string(key)], i)
 			}
 		}
-		index := categoryIndex{names: dictionaryOf(categoriesOf(names), 1)}
+		index := categoryIndex{names: dictionaryOf(CategoriesOf(names), 1)}
 		index.respelled = respellingsOf(index.names)
 		for _, name := range all {
-			key, want := appendCanonical(nil, []byte(name)), -1
+			key, want := AppendCanonical(nil, []byte(name)), -1
 			if at := meanings[string(key)]; len(at) == 1 {
 				want = at[0]
 			}
@@ -41,14 +41,13 @@ func TestCanonicalSpellingsEqualAMap(t *testing.T) {
 
 // idTransform returns the JSON of a Transform with n numeric ids of 7 digits.
 func idTransform(n int) []byte {
-	d := newCategoryCounts(maxCategories)
-	for i := range n {
-		d.addNew(fmt.Append(nil, 1_000_000+i), 1)
+	ids := make([]string, n)
+	for i := range ids {
+		ids[i] = fmt.Sprint(1_000_000 + i)
 	}
-	t := &Transform{fitted: make([]fittedFeature, 1), columns: int64(n)}
-	t.config = featureConfig{Rules: Rules, Features: []featureSpec{categorySpec("id", "", 1)}}
-	t.fitted[0].choose(&d, 1, 1)
-	return panics.Must(t.MarshalJSON())
+	def := Definition{States: []State{{Values: CategoriesOf(ids)}}}
+	def.Config = Config{Rules: Rules, Features: []Feature{categorical("id")}}
+	return panics.Must(panics.Must(def.Build(nil, false)).MarshalJSON())
 }
 
 func TestMemoryOfManyCategories(t *testing.T) {
@@ -64,12 +63,12 @@ func TestMemoryOfManyCategories(t *testing.T) {
 	var decoded *Transform
 	listing := bytesEach(func() {
 		decoded = panics.Must(Decode(text))
-		decoded.EachName(func([]byte) { names++ })
+		decoded.Layout().EachName(func([]byte) { names++ })
 	})
 	if indexing := bytesEach(decoded.BuildIndexes); listing > 1 || indexing > 24 || names != n {
 		t.Errorf("each of %d categories takes %d bytes to list, and %d to index", names, listing, indexing)
 	}
-	same(t, decoded.fitted[0].index().find([]byte("1234567.0")), 234567)
+	same(t, decoded.def.States[0].index().find([]byte("1234567.0")), 234567)
 	if panics.Must(Decode(slices.Clone(text))) != decoded {
 		t.Error("the same text is decoded twice")
 	}

@@ -17,30 +17,30 @@ import (
 	"parley/internal/rows/table"
 )
 
-// columnBinding is a featureConfig with the positions of its columns in a batch. Absent columns have -1.
-type columnBinding struct {
-	*featureConfig
-	label, weight, exposure int
-	offset, user, item      int
-	text                    textColumns
-	ranges                  []int
-	features                []int             // column of each feature
-	parts                   [][]int           // by feature: the columns of its parts
-	timeParts               [][]cell.TimePart // by feature: the datetime component of each part, or 0
-	auto                    []int
-	names                   []string           // by column
-	readings                []cell.Reading     // by column; Undecided before type inference
-	prepared                [][]float64        // by feature: numbers after scale and logarithms; NaN is missing
-	preparedValues          [][]float64        // the same for the values of a dictionary-encoded column, or empty
-	dense                   []*stats.Dense     // by feature: set if its prepared numbers are those of the batch itself
-	zones                   [][]*time.Location // of the columns, in the training data
-	binary                  map[string]bool    // the columns of Binary features
-	codes                   []float64          // numbers that mark a missing value
-	labelKeys, weightKeys   *coltype.Spellings // of data.label.map and data.weight.map; nil where only exact keys match
+// Binding is a Config with the positions of its columns in a batch. Absent columns have -1.
+type Binding struct {
+	*Config
+	LabelAt, WeightAt, ExposureAt int
+	OffsetAt, userAt, itemAt      int
+	Documents                     TextColumns
+	RangesAt                      []int
+	FeatureAt                     []int             // column of each feature
+	PartsAt                       [][]int           // by feature: the columns of its parts
+	TimeParts                     [][]cell.TimePart // by feature: the datetime component of each part, or 0
+	AutoAt                        []int
+	Names                         []string           // by column
+	Readings                      []cell.Reading     // by column; Undecided before type inference
+	Prepared                      [][]float64        // by feature: numbers after scale and logarithms; NaN is missing
+	preparedValues                [][]float64        // the same for the values of a dictionary-encoded column, or empty
+	Dense                         []*stats.Dense     // by feature: set if its prepared numbers are those of the batch itself
+	zones                         [][]*time.Location // of the columns, in the training data
+	binary                        map[string]bool    // the columns of Binary features
+	codes                         []float64          // numbers that mark a missing value
+	LabelKeys, weightKeys         *coltype.Spellings // of data.label.map and data.weight.map; nil where only exact keys match
 }
 
-// bind finds the columns of r among the column names of a batch.
-func (r *featureConfig) bind(names []string) columnBinding {
+// Bind finds the columns of r among the column names of a batch.
+func (r *Config) Bind(names []string) Binding {
 	index := table.NewIndex(names)
 	at := func(name string) int {
 		if name == "" {
@@ -48,88 +48,88 @@ func (r *featureConfig) bind(names []string) columnBinding {
 		}
 		return index.Of(name)
 	}
-	b := columnBinding{featureConfig: r, names: names, text: bindDocuments(r.Text, names),
-		label: at(r.labelColumn()), weight: at(r.Weight), exposure: at(r.Exposure), offset: at(r.Offset),
-		user: at(r.User), item: at(r.Item)}
-	b.ranges = buffer.Map(r.Ranges, func(rule rangeRule) int { return at(rule.Column) })
+	b := Binding{Config: r, Names: names, Documents: bindDocuments(r.Text, names),
+		LabelAt: at(r.LabelColumn()), WeightAt: at(r.Weight), ExposureAt: at(r.Exposure), OffsetAt: at(r.Offset),
+		userAt: at(r.User), itemAt: at(r.Item)}
+	b.RangesAt = buffer.Map(r.Ranges, func(rule RangeRule) int { return at(rule.Column) })
 	for i := range r.Features {
 		var parts []int
 		var clocks []cell.TimePart
 		for _, p := range r.Features[i].Parts {
 			parts, clocks = append(parts, at(p.Column)), append(clocks, cell.TimeParts[p.Time])
 		}
-		b.timeParts = append(b.timeParts, clocks)
+		b.TimeParts = append(b.TimeParts, clocks)
 		if r.Features[i].Binary {
 			b.binary = with(b.binary, r.Features[i].Column, true)
 		}
-		b.features, b.parts = append(b.features, at(r.Features[i].Column)), append(b.parts, parts)
+		b.FeatureAt, b.PartsAt = append(b.FeatureAt, at(r.Features[i].Column)), append(b.PartsAt, parts)
 	}
-	b.auto = buffer.Map(r.Auto, at)
+	b.AutoAt = buffer.Map(r.Auto, at)
 	for _, name := range names {
-		b.readings = append(b.readings, r.Read[name])
-		b.zones = append(b.zones, loadZones(r.Zones[name]))
+		b.Readings = append(b.Readings, r.Read[name])
+		b.zones = append(b.zones, LoadZones(r.Zones[name]))
 	}
 	if r.Rules.Has(compat.LabelSpellings) && r.Label != nil && r.Label.Map != nil {
-		b.labelKeys = r.Label.spellings(sortedKeys(r.Label.Map))
+		b.LabelKeys = r.Label.spellings(sortedKeys(r.Label.Map))
 	}
 	if r.WeightMap != nil {
 		b.weightKeys = coltype.NewSpellings(sortedKeys(r.WeightMap))
 	}
 	b.codes = cell.MissingNumbers(r.Missing, r.Rules)
-	b.dense = make([]*stats.Dense, len(r.Features))
-	b.prepared, b.preparedValues = make([][]float64, len(r.Features)), make([][]float64, len(r.Features))
+	b.Dense = make([]*stats.Dense, len(r.Features))
+	b.Prepared, b.preparedValues = make([][]float64, len(r.Features)), make([][]float64, len(r.Features))
 	return b
 }
 
-// check validates all cells but the label, marks unusable rows as bad, and fills b.prepared. Fit and Applier both call
+// Check validates all cells but the label, marks unusable rows as bad, and fills b.prepared. Fit and Applier both call
 // it, so that they reject the same rows for the same reasons.
-func (b *columnBinding) check(in *batchParser) {
-	if b.hasEvents() {
-		in.readIDs(&in.users, b.user, "user")
-		in.readIDs(&in.items, b.item, "item")
+func (b *Binding) Check(in *Parser) {
+	if b.HasEvents() {
+		in.readIDs(&in.Users, b.userAt, "user")
+		in.readIDs(&in.Items, b.itemAt, "item")
 	}
 	if b.WeightMap != nil {
 		in.checkMappedWeights()
 	} else {
-		in.checkRequired(b.weight, "weight", nonNegative)
+		in.checkRequired(b.WeightAt, "weight", nonNegative)
 	}
-	in.checkRequired(b.exposure, "exposure", positive)
-	in.checkRequired(b.offset, "offset", anySign)
-	for i, column := range b.ranges {
+	in.checkRequired(b.ExposureAt, "exposure", positive)
+	in.checkRequired(b.OffsetAt, "offset", anySign)
+	for i, column := range b.RangesAt {
 		if column >= 0 {
 			b.Ranges[i].check(in, column)
 		}
 	}
 	for i := range b.Features {
 		f := &b.Features[i]
-		if f.Kind != category {
+		if f.Kind != CategoryKind {
 			b.prepare(in, i)
 			continue
 		}
 		for j := range f.Parts {
 			if f.Parts[j].Time != "" {
-				in.checkTimes(b.parts[i][j])
+				in.CheckTimes(b.PartsAt[i][j])
 			}
 		}
 	}
 }
 
 // prepare sets the prepared numbers of a feature.
-func (b *columnBinding) prepare(in *batchParser, i int) {
-	f, column := &b.Features[i], b.features[i]
-	if b.dense[i] != nil {
-		b.prepared[i] = nil // it is the memory of an earlier batch
+func (b *Binding) prepare(in *Parser, i int) {
+	f, column := &b.Features[i], b.FeatureAt[i]
+	if b.Dense[i] != nil {
+		b.Prepared[i] = nil // it is the memory of an earlier batch
 	}
-	if b.dense[i] = f.denseInput(in, column); b.dense[i] != nil {
-		b.prepared[i], b.preparedValues[i] = b.dense[i].Values, b.preparedValues[i][:0]
+	if b.Dense[i] = f.denseInput(in, column); b.Dense[i] != nil {
+		b.Prepared[i], b.preparedValues[i] = b.Dense[i].Values, b.preparedValues[i][:0]
 		return
 	}
 	b.preparedValues[i] = f.prepareValues(in, column, b.preparedValues[i])
 	if len(b.preparedValues[i]) > 0 {
-		b.prepared[i] = buffer.Gather(b.prepared[i], b.preparedValues[i], in.coded[column].codes)
+		b.Prepared[i] = buffer.Gather(b.Prepared[i], b.preparedValues[i], in.coded[column].codes)
 		return
 	}
-	b.prepared[i] = f.prepare(in, column, buffer.Resize(b.prepared[i], in.b.Rows))
+	b.Prepared[i] = f.prepare(in, column, buffer.Resize(b.Prepared[i], in.Batch.Rows))
 }
 
 // signRule restricts the sign of a number, in the words of error messages.
@@ -138,25 +138,25 @@ type signRule string
 const anySign, nonNegative, positive signRule = "", "at least 0", "above 0"
 
 // checkRequired marks rows as bad that lack a valid number in the column of a role. The column may be -1.
-func (in *batchParser) checkRequired(column int, role string, sign signRule) {
+func (in *Parser) checkRequired(column int, role string, sign signRule) {
 	if column < 0 {
 		return
 	}
-	n, name := in.number(column), in.binding.names[column]
-	for row, state := range n.states {
-		switch x := n.values[row]; {
-		case in.bad[row]:
-		case state == absent:
+	n, name := in.Numbers(column), in.Binding.Names[column]
+	for row, state := range n.States {
+		switch x := n.Values[row]; {
+		case in.Bad[row]:
+		case state == CellAbsent:
 			in.mark(row, role, fmt.Sprintf("%s %s is missing", role, name))
-		case state == wrong:
+		case state == CellWrong:
 			in.mark(row, role, in.notNumber(name, column, row))
 		case sign == nonNegative && x < 0:
 			in.mark(row, role, fmt.Sprintf("%s %s is %s: it must be %s: to leave such rows out, filter with %s or --where",
-				role, name, in.cell(column, row), sign, nonNegativeFilter(name)))
+				role, name, in.Cell(column, row), sign, nonNegativeFilter(name)))
 		case sign != anySign && x < 0 || sign == positive && float32(x) == 0:
-			in.mark(row, role, fmt.Sprintf("%s %s is %s: it must be %s", role, name, in.cell(column, row), sign))
+			in.mark(row, role, fmt.Sprintf("%s %s is %s: it must be %s", role, name, in.Cell(column, row), sign))
 		case cell.TooLarge(x):
-			in.mark(row, role, fmt.Sprintf("%s %s is beyond the range of 32-bit floats", name, in.cell(column, row)))
+			in.mark(row, role, fmt.Sprintf("%s %s is beyond the range of 32-bit floats", name, in.Cell(column, row)))
 		}
 	}
 }
@@ -172,71 +172,71 @@ func nonNegativeFilter(column string) string {
 	return "'data.train.where=" + column + " >= 0'"
 }
 
-func (r *rangeRule) check(in *batchParser, column int) {
-	n := in.number(column)
-	for row, state := range n.states {
-		switch x := n.values[row]; {
-		case in.bad[row] || state == absent:
-		case state == wrong:
+func (r *RangeRule) check(in *Parser, column int) {
+	n := in.Numbers(column)
+	for row, state := range n.States {
+		switch x := n.Values[row]; {
+		case in.Bad[row] || state == CellAbsent:
+		case state == CellWrong:
 			in.mark(row, "number", in.notNumber(r.Column, column, row))
 		case x < r.Least || x > r.Most:
-			in.mark(row, "range", fmt.Sprintf("%s %s is not between %v and %v, as data.quality.range requires", r.Column, in.cell(column, row), r.Least, r.Most))
+			in.mark(row, "range", fmt.Sprintf("%s %s is not between %v and %v, as data.quality.range requires", r.Column, in.Cell(column, row), r.Least, r.Most))
 		}
 	}
 }
 
 // prepare fills out with the numbers of a column after scale and logarithms, and with NaN for missing ones. They
 // may be infinite. It marks rows with an invalid number as bad.
-func (f *featureSpec) prepare(in *batchParser, column int, out []float64) []float64 {
+func (f *Feature) prepare(in *Parser, column int, out []float64) []float64 {
 	if f.Infinite != 0 {
 		return f.markInfinite(in, column, out)
 	}
 	if f.Marker != "" {
 		return f.flagMarker(in, column, out)
 	}
-	var n *numericCells
+	var n *NumericCells
 	if f.Trend {
-		in.checkTimes(column)
+		in.CheckTimes(column)
 		n = in.timeNumbers(&in.trend, column)
 	} else {
-		n = in.number(column)
+		n = in.Numbers(column)
 	}
 	if len(f.Logs) == 0 && !f.Refuse && n.scaled(out, f.Scale) {
 		return out
 	}
-	for row, state := range n.states {
-		if in.bad[row] {
+	for row, state := range n.States {
+		if in.Bad[row] {
 			continue
 		}
-		if state == present {
-			x := f.Logarithms(float64(n.values[row] * f.Scale))
+		if state == CellPresent {
+			x := f.Logarithms(float64(n.Values[row] * f.Scale))
 			if math.Abs(x) <= math.MaxFloat32 {
 				out[row] = x
 				continue
 			}
 		}
-		if sign := f.infinity(in, column, row); sign != 0 {
+		if sign := f.Infinity(in, column, row); sign != 0 {
 			out[row] = math.Inf(sign) * f.Scale
 			continue
 		}
 		out[row] = math.NaN()
-		f.reject(in, column, row, state)
+		f.Reject(in, column, row, state)
 	}
 	return out
 }
 
 // scaled sets out to the numbers times a factor, and to NaN where there are none. It reports whether
 // no cell is wrong and all results fit a float32. Missing cells cost it no branch.
-func (n *numericCells) scaled(out []float64, factor float64) bool {
-	values, states, nan := n.values[:len(out)], n.states[:len(out)], math.Float64bits(math.NaN())
+func (n *NumericCells) scaled(out []float64, factor float64) bool {
+	values, states, nan := n.Values[:len(out)], n.States[:len(out)], math.Float64bits(math.NaN())
 	var largest uint64
 	for row, x := range values {
-		known := -uint64(bit(states[row] == present))
+		known := -uint64(bit(states[row] == CellPresent))
 		b := math.Float64bits(float64(x*factor)) & known
 		out[row] = math.Float64frombits(b | nan&^known)
 		largest = max(largest, b<<1)
 	}
-	return largest>>1 <= math.Float64bits(math.MaxFloat32) && bytes.IndexByte(states, wrong) < 0
+	return largest>>1 <= math.Float64bits(math.MaxFloat32) && bytes.IndexByte(states, CellWrong) < 0
 }
 
 // logarithm applies log or log1p. The result is NaN or -Inf outside their domain.
@@ -247,13 +247,13 @@ func logarithm(step string, x float64) float64 {
 	return linalg.Log1p(x)
 }
 
-// reject marks a row without a usable number as bad, unless the number is missing and may be imputed.
-func (f *featureSpec) reject(in *batchParser, column, row int, state cellState) {
+// Reject marks a row without a usable number as bad, unless the number is missing and may be imputed.
+func (f *Feature) Reject(in *Parser, column, row int, state CellState) {
 	switch {
-	case state == absent && f.Refuse:
+	case state == CellAbsent && f.Refuse:
 		in.mark(row, "missing", fmt.Sprintf("%s is missing: fill it in, or set missing: mean for the feature", f.Column))
-	case state == absent, state == wrong && !f.Refuse && in.tolerates(column, row):
-	case state == wrong:
+	case state == CellAbsent, state == CellWrong && !f.Refuse && in.tolerates(column, row):
+	case state == CellWrong:
 		in.mark(row, "number", in.notNumber(f.Column, column, row))
 	default:
 		in.mark(row, "number", f.unusable(in, column, row))
@@ -261,8 +261,8 @@ func (f *featureSpec) reject(in *batchParser, column, row int, state cellState) 
 }
 
 // unusable says why a number cannot go through scale and logarithms.
-func (f *featureSpec) unusable(in *batchParser, column, row int) string {
-	cell, x := in.cell(column, row), float64(in.number(column).values[row]*f.Scale)
+func (f *Feature) unusable(in *Parser, column, row int) string {
+	cell, x := in.Cell(column, row), float64(in.Numbers(column).Values[row]*f.Scale)
 	for _, step := range f.Logs {
 		least := 0
 		if step == "log1p" {
@@ -276,15 +276,15 @@ func (f *featureSpec) unusable(in *batchParser, column, row int) string {
 	return fmt.Sprintf("%s %s is beyond the range of 32-bit floats", f.Column, cell)
 }
 
-// checkTimes marks rows as bad whose cell is neither missing nor a datetime.
-func (in *batchParser) checkTimes(column int) {
-	for row, state := range in.time(column).states {
-		if state == wrong && !in.bad[row] && !in.tolerates(column, row) {
+// CheckTimes marks rows as bad whose cell is neither missing nor a datetime.
+func (in *Parser) CheckTimes(column int) {
+	for row, state := range in.Times(column).States {
+		if state == CellWrong && !in.Bad[row] && !in.tolerates(column, row) {
 			code := "time"
 			if in.hasOtherOrder(column, row) {
 				code = DateOrderCode
 			}
-			in.mark(row, code, in.notTime(in.binding.names[column], column, row))
+			in.mark(row, code, in.notTime(in.Binding.Names[column], column, row))
 		}
 	}
 }
@@ -293,25 +293,25 @@ func (in *batchParser) checkTimes(column int) {
 const DateOrderCode = "date_order"
 
 // hasOtherOrder reports whether a cell that is no date in the order of its column is one in the other order.
-func (in *batchParser) hasOtherOrder(column, row int) bool {
-	other := in.binding.readings[column].OtherOrder()
-	_, ok := other.Time(in.cell(column, row))
+func (in *Parser) hasOtherOrder(column, row int) bool {
+	other := in.Binding.Readings[column].OtherOrder()
+	_, ok := other.Time(in.Cell(column, row))
 	return ok && other != cell.Undecided
 }
 
 // notTime says what is wrong with a cell that should be a time.
-func (in *batchParser) notTime(name string, column, row int) string {
-	if in.binding.readings[column] == cell.TimeOfDay {
-		return fmt.Sprintf("%s %s is not a time of day: write it without a date, as 18:34, 18:34:07 or 6:34 PM", name, table.Quote(in.cell(column, row)))
+func (in *Parser) notTime(name string, column, row int) string {
+	if in.Binding.Readings[column] == cell.TimeOfDay {
+		return fmt.Sprintf("%s %s is not a time of day: write it without a date, as 18:34, 18:34:07 or 6:34 PM", name, table.Quote(in.Cell(column, row)))
 	}
-	if r := in.binding.readings[column]; in.hasOtherOrder(column, row) {
+	if r := in.Binding.Readings[column]; in.hasOtherOrder(column, row) {
 		return fmt.Sprintf("%s %s has the order %s, but the training data has %s: write all its dates as %s or as 2024-01-31",
-			name, table.Quote(in.cell(column, row)), r.OtherOrder(), r, r.Example())
+			name, table.Quote(in.Cell(column, row)), r.OtherOrder(), r, r.Example())
 	}
-	if in.binding.readings[column] == cell.Period {
+	if in.Binding.Readings[column] == cell.Period {
 		return fmt.Sprintf("%s %s is not a month, quarter or week: write it as 2001-01, 2001-Q1 or 2001-W05",
-			name, table.Quote(in.cell(column, row)))
+			name, table.Quote(in.Cell(column, row)))
 	}
 	return fmt.Sprintf("%s %s is not a time: write it as 2001-01-31 07:05 or 2001-01-31T07:05:09Z, or as 10 digits of seconds since 1970",
-		name, table.Quote(in.cell(column, row)))
+		name, table.Quote(in.Cell(column, row)))
 }

@@ -9,21 +9,21 @@ import (
 )
 
 // TakesSparse reports whether the input rows are sparse, as in libsvm, rather than a table.
-func (t *Transform) TakesSparse() bool { return t.sparse }
+func (t *Transform) TakesSparse() bool { return t.def.Sparse }
 
 // KeepsColumns reports whether rows are sparse and keep their columns.
-func (t *Transform) KeepsColumns() bool { return t.sparse && t.config.HashBits == 0 }
+func (t *Transform) KeepsColumns() bool { return t.def.Sparse && t.def.Config.HashBits == 0 }
 
 // Fields returns the fields of the features and of the terms, in ascending order. A numeric feature and its missing
 // indicator are separate fields. The result is nil for hashed or sparse input, whose fields are unknown.
-func (t *Transform) Fields() (fields []batch.Field) {
-	if t.sparse || t.config.HashBits > 0 || t.config.hasModule() {
+func (l *Layout) Fields() (fields []batch.Field) {
+	if l.def.Sparse || l.def.Config.HashBits > 0 || l.def.Config.HasModule() {
 		return nil
 	}
-	for i := range t.fitted {
-		b, f := &t.fitted[i], &t.config.Features[i]
+	for i := range l.def.States {
+		b, f := &l.def.States[i], &l.def.Config.Features[i]
 		switch n := uint32(b.width(f)); {
-		case f.Kind == numeric:
+		case f.Kind == NumericKind:
 			for c := range n {
 				fields = append(fields, batch.Field{First: b.base + c, Number: true, Trend: f.Trend})
 			}
@@ -31,8 +31,8 @@ func (t *Transform) Fields() (fields []batch.Field) {
 			fields = append(fields, batch.Field{First: b.base})
 		}
 	}
-	if int64(t.firstTerm) < t.columns {
-		fields = append(fields, batch.Field{First: t.firstTerm})
+	if int64(l.firstTerm) < l.columns {
+		fields = append(fields, batch.Field{First: l.firstTerm})
 	}
 	return fields
 }
@@ -41,46 +41,46 @@ func (t *Transform) Fields() (fields []batch.Field) {
 // "date.hour=7", "origin×date.hour=SFO×7", "distance missing",
 // "distance bin 3 [1.5,2)", or terms. It is nil where columns are hashed or have
 // no names.
-func (t *Transform) Names() []string {
+func (l *Layout) Names() []string {
 	var names dictionary.List
-	t.EachName(names.Append)
+	l.EachName(names.Append)
 	return names.Strings()
 }
 
-// NamesAllColumns reports whether Names has one for each column, as it does for a table without hashing. t may be nil.
-func (t *Transform) NamesAllColumns() bool {
-	return t != nil && !t.sparse && t.events == nil && t.config.HashBits == 0 && !t.config.hasModule()
+// NamesAllColumns reports whether Names has one for each column, as it does for a table without hashing. l may be nil.
+func (l *Layout) NamesAllColumns() bool {
+	return l != nil && !l.def.Sparse && l.def.events == nil && l.def.Config.HashBits == 0 && !l.def.Config.HasModule()
 }
 
 // EachName calls visit with each of Names, without making millions of strings. A name is valid during the call.
-func (t *Transform) EachName(visit func(name []byte)) {
-	if t.config.HashBits > 0 || t.config.hasModule() {
+func (l *Layout) EachName(visit func(name []byte)) {
+	if l.def.Config.HashBits > 0 || l.def.Config.HasModule() {
 		return
 	}
-	for i := range t.fitted {
-		t.fitted[i].eachName(&t.config.Features[i], t.fitted, visit)
+	for i := range l.def.States {
+		l.def.States[i].eachName(&l.def.Config.Features[i], l.def.States, visit)
 	}
-	if t.terms != nil {
-		terms := t.terms.Vocabulary()
+	if l.def.Terms != nil {
+		terms := l.def.Terms.Vocabulary()
 		for i := range terms.Len() {
 			visit(terms.Key(i))
 		}
 	}
-	if t.config.Offset != "" {
-		visit([]byte(t.config.offsetName()))
+	if l.def.Config.Offset != "" {
+		visit([]byte(l.def.Config.offsetName()))
 	}
 }
 
-func (b *fittedFeature) eachName(f *featureSpec, all []fittedFeature, visit func(name []byte)) {
-	name := f.name()
+func (b *State) eachName(f *Feature, all []State, visit func(name []byte)) {
+	name := f.Name()
 	switch f.Kind {
-	case numeric:
+	case NumericKind:
 		visit([]byte(name))
-	case binned:
+	case BinnedKind:
 		for bin := range b.bins() {
 			visit([]byte(name + " " + b.binName(bin)))
 		}
-	case category:
+	case CategoryKind:
 		text, part := []byte(name+"="), 0
 		for value := range b.Values.all {
 			text = appendPartName(text, &f.Parts[part], value, all)
@@ -96,7 +96,7 @@ func (b *fittedFeature) eachName(f *featureSpec, all []fittedFeature, visit func
 	switch {
 	case b.Indicator:
 		visit([]byte(missingName(name)))
-	case f.isProduct():
+	case f.IsProduct():
 		visit([]byte(name))
 	case b.Other:
 		visit([]byte(name + "=" + other))
@@ -106,7 +106,7 @@ func (b *fittedFeature) eachName(f *featureSpec, all []fittedFeature, visit func
 func missingName(name string) string { return name + " missing" }
 
 // binName says which numbers a bin holds: bin 3 [1.5,2).
-func (b *fittedFeature) binName(bin int) string {
+func (b *State) binName(bin int) string {
 	name := "bin " + strconv.Itoa(bin)
 	if len(b.Edges) < 2 {
 		return name
@@ -119,7 +119,7 @@ func (b *fittedFeature) binName(bin int) string {
 }
 
 // appendPartName appends the name of a value in one part of a feature.
-func appendPartName(text []byte, p *categorySource, value []byte, all []fittedFeature) []byte {
+func appendPartName(text []byte, p *Part, value []byte, all []State) []byte {
 	if p.Bins != nil {
 		if bin, err := strconv.Atoi(string(value)); err == nil && bin >= 0 && bin < all[*p.Bins].bins() {
 			return append(text, all[*p.Bins].binName(bin)...)

@@ -1,6 +1,7 @@
 package feature
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -8,22 +9,42 @@ import (
 	"parley/internal/job/compat"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
-	"parley/internal/rows/table"
+	"parley/internal/report/display"
 )
 
-// featureConfig is the part of a Transform that comes from the job rather than from the data, with
+// Needs returns the names of the columns that r reads. The list may contain duplicates and empty names.
+func (r *Config) Needs() []string {
+	need := r.Reserved()
+	for i := range r.Features {
+		need = append(need, r.Features[i].Column)
+		for _, p := range r.Features[i].Parts {
+			need = append(need, p.Column)
+		}
+	}
+	for _, rule := range r.Ranges {
+		need = append(need, rule.Column)
+	}
+	for i := range r.Inputs {
+		need = append(need, r.Inputs[i].Columns()...)
+	}
+	return append(need, r.Auto...)
+}
+
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+
+// Config is the part of a Transform that comes from the job rather than from the data, with
 // columns by name.
-type featureConfig struct {
-	Label    *labelRule      `json:"label,omitempty"`
+type Config struct {
+	Label    *LabelRule      `json:"label,omitempty"`
 	Weight   string          `json:"weight,omitempty"`
 	Exposure string          `json:"exposure,omitempty"`
 	Offset   string          `json:"offset,omitempty"` // it is the last column of the rows
-	Features []featureSpec   `json:"features,omitempty"`
+	Features []Feature       `json:"features,omitempty"`
 	Auto     []string        `json:"auto,omitempty"` // columns whose type is inferred; none in a Transform
 	Text     job.ColumnNames `json:"text,omitempty"` // columns of documents
 	HashBits int             `json:"hash_bits,omitempty"`
 	Scale    float64         `json:"scale"` // the factor for the values of sparse input
-	Ranges   []rangeRule     `json:"ranges,omitempty"`
+	Ranges   []RangeRule     `json:"ranges,omitempty"`
 	Labels   []float64       `json:"labels,omitempty"`  // the labels allowed; none: all
 	Missing  []string        `json:"missing,omitempty"` // cells that mark a missing value
 	// Unreadable lists the columns in which a feature takes an unreadable cell for missing: see unreadable.go.
@@ -45,51 +66,51 @@ type featureConfig struct {
 	// data. A datetime whose offset fits none of them is converted to the first.
 	Zones map[string][]string `json:"zones,omitempty"`
 	// Vectors describes the inputs that are vectors, by name.
-	Vectors map[string]vectorRule `json:"vectors,omitempty"`
+	Vectors map[string]VectorRule `json:"vectors,omitempty"`
 	// Inputs are those of a user's model, in the order of their words. Its Features only standardize some of them.
-	Inputs []moduleInput `json:"inputs,omitempty"`
+	Inputs []ModuleInput `json:"inputs,omitempty"`
 	// Rules is data.rules. It is saved as the version of the Transform.
 	Rules compat.DataRules `json:"-"`
 }
 
-// labelColumn returns the name of the label column, or "".
-func (r *featureConfig) labelColumn() string {
+// LabelColumn returns the name of the label column, or "".
+func (r *Config) LabelColumn() string {
 	if r.Label == nil {
 		return ""
 	}
 	return r.Label.Column
 }
 
-// labelRule says how labels are read.
-type labelRule struct {
+// LabelRule says how labels are read.
+type LabelRule struct {
 	Column string             `json:"column"`
 	Above  *float64           `json:"above,omitempty"`
 	Map    map[string]float64 `json:"map,omitempty"`
 	Case   string             `json:"case,omitempty"`
 }
 
-// named reports whether the labels may be class names. Only a fit can tell whether they are.
-func (l *labelRule) named() bool { return l.Above == nil && l.Map == nil }
+// MayBeNamed reports whether the labels may be class names. Only a fit can tell whether they are.
+func (l *LabelRule) MayBeNamed() bool { return l.Above == nil && l.Map == nil }
 
-// rangeRule says which numbers are allowed.
-type rangeRule struct {
+// RangeRule says which numbers are allowed.
+type RangeRule struct {
 	Column string  `json:"column"`
 	Least  float64 `json:"least"`
 	Most   float64 `json:"most"`
 }
 
-// featureKind says whether a feature is numeric, binned or categorical.
-type featureKind string
+// Kind says whether a feature is numeric, binned or categorical.
+type Kind string
 
 const (
-	numeric  featureKind = "numeric"
-	binned   featureKind = "bins"
-	category featureKind = "category"
+	NumericKind  Kind = "numeric"
+	BinnedKind   Kind = "bins"
+	CategoryKind Kind = "category"
 )
 
-// featureSpec describes one feature, which occupies consecutive columns of the model.
-type featureSpec struct {
-	Kind featureKind `json:"kind"`
+// Feature describes one feature, which occupies consecutive columns of the model.
+type Feature struct {
+	Kind Kind `json:"kind"`
 	// Column, Scale, Logs, Standardize, Refuse and Bins apply to numeric and binned features.
 	Column      string   `json:"column,omitempty"`
 	Scale       float64  `json:"scale,omitempty"`
@@ -115,31 +136,22 @@ type featureSpec struct {
 	// Marker is a text for a feature that is 1 where its column has that text in place of a number, and 0 elsewhere.
 	Marker string `json:"marker,omitempty"`
 	// Parts and MinCount apply to categorical features. A cross has several parts.
-	Parts    []categorySource `json:"parts,omitempty"`
-	MinCount int64            `json:"min_count,omitempty"`
+	Parts    []Part `json:"parts,omitempty"`
+	MinCount int64  `json:"min_count,omitempty"`
 	// ReferenceLevel is the reference category, if the job names one.
 	ReferenceLevel string `json:"reference,omitempty"`
 }
 
-// categorySource is one component of a categorical or crossed feature: a column, a datetime part, or
+// Part is one component of a categorical or crossed feature: a column, a datetime part, or
 // the bins of a numeric feature.
-type categorySource struct {
+type Part struct {
 	Name   string `json:"name"`
 	Column string `json:"column,omitempty"`
 	Time   string `json:"time,omitempty"` // the datetime part, such as hour
 	Bins   *int   `json:"bins,omitempty"` // the index of the binned feature
 }
 
-// categorySpec returns the categorical feature of a column, or of its datetime part unless that is empty.
-func categorySpec(column, part string, minCount int64) featureSpec {
-	source := categorySource{Name: column, Column: column, Time: part}
-	if part != "" {
-		source.Name += "." + part
-	}
-	return featureSpec{Kind: category, Parts: []categorySource{source}, MinCount: max(1, minCount)}
-}
-
-func (f *featureSpec) name() string {
+func (f *Feature) Name() string {
 	if f.Trend {
 		return f.Column + "." + coltype.TrendPart
 	}
@@ -149,7 +161,7 @@ func (f *featureSpec) name() string {
 	if f.Marker != "" {
 		return f.Column + "=" + f.Marker
 	}
-	if f.Kind != category {
+	if f.Kind != CategoryKind {
 		return f.Column
 	}
 	names := f.Numbers()
@@ -159,55 +171,38 @@ func (f *featureSpec) name() string {
 	return strings.Join(names, cross)
 }
 
-// isFlag reports whether a numeric feature only marks the rows with an infinity or a marker.
-func (f *featureSpec) isFlag() bool { return f.Infinite != 0 || f.Marker != "" }
+// IsFlag reports whether a numeric feature only marks the rows with an infinity or a marker.
+func (f *Feature) IsFlag() bool { return f.Infinite != 0 || f.Marker != "" }
 
 // cross joins the parts of a crossed feature in names.
 const cross = "×"
 
 // The categories of missing values, and of values that are rarer than min_count.
 const (
-	missing = coltype.MissingCategory
-	other   = "(other)"
+	MissingCategory = coltype.MissingCategory
+	other           = "(other)"
 )
 
-// needsFit reports whether a feature depends on the data.
-func (r *featureConfig) needsFit(f featureSpec) bool {
-	switch {
-	case r.Rules.Has(compat.TimeZones) && (f.readsTimes() || r.Read[f.Column].IsTime()):
-		return true // the fit infers the column's time zone
-	case r.Rules.Has(compat.Products) && (f.Slope != "" || f.MinCount > 1 || slices.ContainsFunc(f.Parts, r.mayMultiply)):
-		return true // the fit centers slopes, finds numeric products, and counts categories for warnings
-	case f.Kind == numeric:
-		return f.Standardize || !f.Refuse
-	}
-	return f.Kind == binned || r.HashBits == 0
-}
+// MaxClock exceeds the values of all datetime parts except the year.
+const MaxClock = 60
 
-// maxClock exceeds the values of all datetime parts except the year.
-const maxClock = 60
-
-// isClock reports whether the feature is a single datetime part other than the year.
-func (f *featureSpec) isClock() bool {
+// IsClock reports whether the feature is a single datetime part other than the year.
+func (f *Feature) IsClock() bool {
 	return len(f.Parts) == 1 && f.Parts[0].Time != "" && f.Parts[0].Time != "year"
 }
 
 // Rules is the current version of data.rules. Package compat lists the differences between versions.
 const Rules = job.Rules
 
-// formatsOf returns the readings of the given columns that include a notation. A Transform needs no others.
-func formatsOf(all map[string]cell.Reading, columns []string) map[string]cell.Reading {
-	var out map[string]cell.Reading
-	wanted := table.NewIndex(columns)
-	for name, r := range all {
-		if r.HasFormat() && wanted.Has(name) {
-			out = with(out, name, r)
-		}
-	}
-	return out
-}
-
-// isPlain reports whether the feature is a single categorical column, without datetime part or slope.
-func (f *featureSpec) isPlain() bool {
+// IsPlain reports whether the feature is a single categorical column, without datetime part or slope.
+func (f *Feature) IsPlain() bool {
 	return len(f.Parts) == 1 && f.Parts[0].Time == "" && f.Slope == ""
 }
+
+// Reserved returns the columns of label, weight, exposure, offset, user, item and text.
+func (r *Config) Reserved() []string {
+	return append([]string{r.LabelColumn(), r.Weight, r.Exposure, r.Offset, r.User, r.Item}, r.Text...)
+}
+
+// ListOf joins names for a message, and abbreviates a long list.
+func ListOf(names []string) string { return display.Abbreviate(names, 20) }

@@ -13,14 +13,14 @@ import (
 // column of a batch is dense: vector kernels take it where it is, without a state for each cell. This is only an
 // optimization, and the general path gives the same results.
 
-// dense returns the numbers of a column, or nil unless it is dense and all rows are still good.
-func (in *batchParser) dense(column int) *stats.Dense {
+// Dense returns the numbers of a column, or nil unless it is dense and all rows are still good.
+func (in *Parser) Dense(column int) *stats.Dense {
 	n := &in.numbers[column]
-	if !in.allGood() || in.counts != nil {
+	if !in.AllGood() || in.Counts != nil {
 		return nil
 	}
-	if r := in.binding.readings[column]; !n.probed && !r.IsTime() && !r.IsFormattedNumber() {
-		n.probed, n.dense = true, denseOf(&in.b.Columns[column], in.b.Rows, in.applies)
+	if r := in.Binding.Readings[column]; !n.probed && !r.IsTime() && !r.IsFormattedNumber() {
+		n.probed, n.dense = true, denseOf(&in.Batch.Columns[column], in.Batch.Rows, in.applies)
 	}
 	if n.dense.Values == nil {
 		return nil
@@ -47,17 +47,17 @@ func denseOf(c *table.Column, rows int, repeats bool) (d stats.Dense) {
 }
 
 // denseInput returns the numbers of a feature's column if that is dense and the feature takes them as they are.
-func (f *featureSpec) denseInput(in *batchParser, column int) *stats.Dense {
-	if f.Kind != numeric || f.isFlag() || f.Trend || len(f.Logs) > 0 || f.Scale != 1 {
+func (f *Feature) denseInput(in *Parser, column int) *stats.Dense {
+	if f.Kind != NumericKind || f.IsFlag() || f.Trend || len(f.Logs) > 0 || f.Scale != 1 {
 		return nil
 	}
-	return in.dense(column)
+	return in.Dense(column)
 }
 
 // denseScaling returns what feature i subtracts from its numbers and divides them by. ok says that its input is dense,
 // and that this gives a valid value in each row.
 func (a *Applier) denseScaling(i int) (center, scale float64, ok bool) {
-	d := a.binding.dense[i]
-	center, scale, ok = a.t.fitted[i].ordinaryScaling(&a.binding.Features[i])
+	d := a.binding.Dense[i]
+	center, scale, ok = a.t.def.States[i].ordinaryScaling(&a.binding.Features[i])
 	return center, scale, ok && d != nil && (d.Magnitude()+math.Abs(center))/scale < math.MaxFloat32/2
 }

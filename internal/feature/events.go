@@ -21,7 +21,7 @@ type Events struct {
 	// Users and Items have the ids of the training data in bytewise order, with those of held-out rows.
 	Users, Items *dictionary.Frozen
 
-	userIDs, itemIDs *categoryList
+	userIDs, itemIDs *CategoryList
 	index            panics.Once // makes the dictionaries and indexes of these lists
 	users, items     idIndex
 	rules            compat.DataRules
@@ -34,7 +34,7 @@ func (e *Events) ID(text []byte) []byte { return idOf(text, e.rules) }
 
 // MappedWeight returns the weight that data.weight.map gives to a text, if there is one.
 func (e *Events) MappedWeight(text []byte) (float64, bool) {
-	key, ok := mapKey(e.weights, e.weightKeys, text)
+	key, ok := MapKey(e.weights, e.weightKeys, text)
 	return e.weights[key], ok
 }
 
@@ -47,7 +47,7 @@ func idOf(text []byte, rules compat.DataRules) []byte {
 
 // Events returns the columns and ids of events, or nil for other rows. The caller must not change them.
 func (t *Transform) Events() *Events {
-	e := t.events
+	e := t.def.events
 	if e != nil {
 		e.index.Do(func() {
 			e.Users, e.Items = e.userIDs.list().Freeze(), e.itemIDs.list().Freeze()
@@ -59,8 +59,8 @@ func (t *Transform) Events() *Events {
 
 // EachItem visits the id of each item, which names its column. It visits none if the rows are no events.
 func (t *Transform) EachItem(visit func(id []byte)) {
-	if t.events != nil {
-		for id := range t.events.itemIDs.all {
+	if t.def.events != nil {
+		for id := range t.def.events.itemIDs.all {
 			visit(id)
 		}
 	}
@@ -68,74 +68,50 @@ func (t *Transform) EachItem(visit func(id []byte)) {
 
 // Users returns the number of users, or 0 if the rows are no events. Unlike Events, it does not load their ids.
 func (t *Transform) Users() int {
-	if t.events == nil {
+	if t.def.events == nil {
 		return 0
 	}
-	return t.events.userIDs.len()
+	return t.def.events.userIDs.len()
 }
 
-// hasEvents reports whether the rows are events.
-func (r *featureConfig) hasEvents() bool { return r.User != "" }
+// HasEvents reports whether the rows are events.
+func (r *Config) HasEvents() bool { return r.User != "" }
 
-// ValuesRecur reports whether the large dictionaries of different rows overlap much. That is so for terms and for the
-// ids of events, but the values of a large categorical column rarely recur.
-func (s *Spec) ValuesRecur() bool { return s.Text != nil || s.User != "" }
-
-// events compiles data.user and data.item.
-func (c *planCompiler) events() {
-	c.has("data.user", c.spec.User)
-	c.has("data.item", c.spec.Item)
-	c.plan.config.User, c.plan.config.Item = c.spec.User, c.spec.Item
-	c.plan.whyRest = whyNotOfEvent
-}
-
-// setIDs gives t the dictionaries of its events.
-func (t *Transform) setIDs(users, items *categoryList) error {
-	r := &t.config
-	if t.sparse || r.Item == "" || users.len() == 0 || items.len() == 0 || !users.ascends(1) || !items.ascends(1) {
+// SetIDs gives def the dictionaries of its events.
+func (def *Definition) SetIDs(users, items *CategoryList) error {
+	r := &def.Config
+	if def.Sparse || r.Item == "" || users.len() == 0 || items.len() == 0 || !users.ascends(1) || !items.ascends(1) {
 		return param.Errorf(param.Corrupt, "the ids of users and items are missing or not sorted")
 	}
 	e := &Events{User: r.User, Item: r.Item, Weight: r.Weight, userIDs: users, itemIDs: items, rules: r.Rules}
 	e.weights, e.weightKeys = r.WeightMap, coltype.NewSpellings(sortedKeys(r.WeightMap))
-	t.events = e
+	def.events = e
 	return nil
 }
 
 // readIDs reads the ids of a column, and marks the rows without one as bad.
-func (in *batchParser) readIDs(ids *idCells, column int, role string) {
-	ids.set(in.column(column), in.b.Rows, in.binding.Rules)
-	for i, row := range ids.rows {
-		if !in.bad[row] && len(ids.others.Key(i)) == 0 {
-			in.mark(row, role, fmt.Sprintf("the %s id in column %s is missing: fill it in, or remove the row", role, in.binding.names[column]))
+func (in *Parser) readIDs(ids *IDCells, column int, role string) {
+	ids.set(in.Column(column), in.Batch.Rows, in.Binding.Rules)
+	for i, row := range ids.Rows {
+		if !in.Bad[row] && len(ids.Others.Key(i)) == 0 {
+			in.mark(row, role, fmt.Sprintf("the %s id in column %s is missing: fill it in, or remove the row", role, in.Binding.Names[column]))
 		}
 	}
 }
 
-// eventStats has the ids of some events.
-type eventStats struct{ users, items idSet }
-
-var userSource, itemSource = partitionSource{name: "user", ids: true}, partitionSource{name: "item", ids: true}
-
-func (e *eventStats) of(source partitionSource) *idSet {
-	if source == userSource {
-		return &e.users
-	}
-	return &e.items
-}
-
 // appendRows appends the events of a batch. A bad row, and one of weight 0, has neither user nor item.
-func (e *Events) appendRows(dst *batch.CSR, in *batchParser) {
-	in.findWeightless()
-	for _, row := range in.weightless {
-		in.bad[row] = true
+func (e *Events) appendRows(dst *batch.CSR, in *Parser) {
+	in.FindWeightless()
+	for _, row := range in.Weightless {
+		in.Bad[row] = true
 	}
-	in.binding.check(in)
+	in.Binding.Check(in)
 	var weights []float64
-	if in.binding.weight >= 0 {
-		weights = in.weights().values
+	if in.Binding.WeightAt >= 0 {
+		weights = in.Weights().Values
 	}
-	users, items := e.users.find(&in.users), e.items.find(&in.items)
-	for row, bad := range in.bad {
+	users, items := e.users.find(&in.Users), e.items.find(&in.Items)
+	for row, bad := range in.Bad {
 		if bad {
 			dst.AppendNoEvent()
 			continue

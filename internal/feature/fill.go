@@ -10,7 +10,7 @@ import (
 )
 
 // fill computes the slots of a feature. What they hold for bad rows is undefined.
-func (a *Applier) fill(in *batchParser, i int) {
+func (a *Applier) fill(in *Parser, i int) {
 	f, slot := &a.binding.Features[i], a.slots.first[i]
 	columns, values := a.slots.slot(slot)
 	if a.skipped[i] {
@@ -20,20 +20,20 @@ func (a *Applier) fill(in *batchParser, i int) {
 	switch {
 	case a.convertValues(&a.coded, in, i):
 		buffer.Gather(columns, a.coded.Columns, a.coded.Codes)
-		if f.Kind == numeric {
+		if f.Kind == NumericKind {
 			buffer.Gather(values, a.coded.Values, a.coded.Codes)
 		}
-	case f.Kind == category:
+	case f.Kind == CategoryKind:
 		a.fillCategorical(in, i, columns)
-	case f.Kind == numeric:
+	case f.Kind == NumericKind:
 		a.fillNumbers(in, i, columns, values)
 	default:
 		a.fillBins(in, i, columns)
 	}
-	if f.Kind != category && a.t.fitted[i].Indicator {
+	if f.Kind != CategoryKind && a.t.def.States[i].Indicator {
 		column := a.indicatorColumn(i)
 		columns, _ = a.slots.slot(slot + 1)
-		for row, x := range a.binding.prepared[i] {
+		for row, x := range a.binding.Prepared[i] {
 			columns[row] = columnIf(x != x, column)
 		}
 	}
@@ -44,7 +44,7 @@ func (a *Applier) numberColumn(i int) uint32 {
 	if a.hashes != nil {
 		return a.hashes[i].number
 	}
-	return a.t.fitted[i].base
+	return a.t.def.States[i].base
 }
 
 // indicatorColumn returns the column of a feature's missing indicator.
@@ -52,32 +52,32 @@ func (a *Applier) indicatorColumn(i int) uint32 {
 	if a.hashes != nil {
 		return a.hashes[i].indicator
 	}
-	b := &a.t.fitted[i]
+	b := &a.t.def.States[i]
 	return b.base + uint32(b.width(&a.binding.Features[i])) - 1
 }
 
 // columnIf returns the column, or noColumn if there is no nonzero. It takes no branch.
 func columnIf(nonzero bool, column uint32) uint32 { return column | (uint32(bit(nonzero)) - 1) }
 
-func (a *Applier) fillNumbers(in *batchParser, i int, columns []uint32, values []float32) {
-	f, b := &a.binding.Features[i], &a.t.fitted[i]
+func (a *Applier) fillNumbers(in *Parser, i int, columns []uint32, values []float32) {
+	f, b := &a.binding.Features[i], &a.t.def.States[i]
 	column := a.numberColumn(i)
-	if b.fillOrdinary(f, a.binding.prepared[i], column, columns, values) {
+	if b.fillOrdinary(f, a.binding.Prepared[i], column, columns, values) {
 		return
 	}
-	for row, x := range a.binding.prepared[i] {
-		if in.bad[row] {
+	for row, x := range a.binding.Prepared[i] {
+		if in.Bad[row] {
 			continue
 		}
 		if math.IsInf(x, 0) {
-			x = b.standIn(x)
+			x = b.FiniteFor(x)
 		}
 		v := b.mean(f)
-		if b.usesValue(x, a.binding.Rules) {
+		if b.UsesValue(x, a.binding.Rules) {
 			v = b.value(f, x)
 		}
 		if cell.TooLarge(v) {
-			in.mark(row, "number", fmt.Sprintf("%s %s is too far outside the range of the training data", f.Column, in.cell(a.binding.features[i], row)))
+			in.mark(row, "number", fmt.Sprintf("%s %s is too far outside the range of the training data", f.Column, in.Cell(a.binding.FeatureAt[i], row)))
 			continue
 		}
 		columns[row], values[row] = columnIf(float32(v) != 0, column), float32(v)
@@ -86,7 +86,7 @@ func (a *Applier) fillNumbers(in *batchParser, i int, columns []uint32, values [
 
 // fillOrdinary is a faster fillNumbers for features without outliers or limits. It is false for
 // others, and if some value is out of range.
-func (b *fittedFeature) fillOrdinary(f *featureSpec, prepared []float64, column uint32, columns []uint32, values []float32) bool {
+func (b *State) fillOrdinary(f *Feature, prepared []float64, column uint32, columns []uint32, values []float32) bool {
 	center, scale, ok := b.ordinaryScaling(f)
 	if !ok {
 		return false
@@ -104,7 +104,7 @@ func (b *fittedFeature) fillOrdinary(f *featureSpec, prepared []float64, column 
 }
 
 // ordinaryScaling returns what a numeric feature subtracts from a number and divides it by. ok says that it does no more.
-func (b *fittedFeature) ordinaryScaling(f *featureSpec) (center, scale float64, ok bool) {
+func (b *State) ordinaryScaling(f *Feature) (center, scale float64, ok bool) {
 	ok = !b.Constant && b.Far <= 0 && b.Limits == nil
 	if f.Standardize {
 		return b.Mean, b.Deviation, ok
@@ -112,24 +112,24 @@ func (b *fittedFeature) ordinaryScaling(f *featureSpec) (center, scale float64, 
 	return 0, 1, ok
 }
 
-func (a *Applier) fillBins(in *batchParser, i int, columns []uint32) {
-	b := &a.t.fitted[i]
-	for row, x := range a.binding.prepared[i] {
+func (a *Applier) fillBins(in *Parser, i int, columns []uint32) {
+	b := &a.t.def.States[i]
+	for row, x := range a.binding.Prepared[i] {
 		columns[row] = noColumn
 		switch {
-		case in.bad[row] || x != x:
+		case in.Bad[row] || x != x:
 		case a.hashes != nil:
-			columns[row] = a.hashes[i].bins[b.binOf(x)]
+			columns[row] = a.hashes[i].bins[b.BinOf(x)]
 		default:
-			columns[row] = b.base + uint32(b.binOf(x))
+			columns[row] = b.base + uint32(b.BinOf(x))
 		}
 	}
 }
 
 // fillCategorical sets the column of each row's category, by lookup or by hashing.
-func (a *Applier) fillCategorical(in *batchParser, i int, columns []uint32) {
-	f, b := &a.binding.Features[i], &a.t.fitted[i]
-	if f.isProduct() {
+func (a *Applier) fillCategorical(in *Parser, i int, columns []uint32) {
+	f, b := &a.binding.Features[i], &a.t.def.States[i]
+	if f.IsProduct() {
 		buffer.Fill(columns, a.numberColumn(i))
 		return
 	}
@@ -145,12 +145,12 @@ func (a *Applier) fillCategorical(in *batchParser, i int, columns []uint32) {
 	if b.Other {
 		rest = b.base + uint32(b.Values.len()/len(f.Parts))
 	}
-	if f.isPlain() {
-		a.fillCategories(in, b, a.binding.parts[i][0], columns, rest)
+	if f.IsPlain() {
+		a.fillCategories(in, b, a.binding.PartsAt[i][0], columns, rest)
 		return
 	}
 	index := b.index()
-	for row, bad := range in.bad {
+	for row, bad := range in.Bad {
 		if !bad {
 			columns[row] = a.lookUp(index, b.base, a.keyOf(in, i, row), rest)
 		}
@@ -158,10 +158,10 @@ func (a *Applier) fillCategorical(in *batchParser, i int, columns []uint32) {
 }
 
 // fillCategories is fillCategorical for the cells of one column.
-func (a *Applier) fillCategories(in *batchParser, b *fittedFeature, column int, columns []uint32, rest uint32) {
+func (a *Applier) fillCategories(in *Parser, b *State, column int, columns []uint32, rest uint32) {
 	index := b.index()
-	rows := in.countedRows(column, nil, allCells)
-	keys, first := in.categoryKeys(column, rows)
+	rows := in.CountedRows(column, nil, AllCells)
+	keys, first := in.CategoryKeys(column, rows)
 	in.ids = index.names.FindAll(in.ids, keys)
 	for at, row := range rows {
 		if first != nil {
@@ -188,7 +188,7 @@ func (a *Applier) lookUpCanonical(index categoryIndex, base uint32, key []byte, 
 	if index.respelled == nil {
 		return rest
 	}
-	if usual := appendCanonical(a.key[:0], key); usual != nil {
+	if usual := AppendCanonical(a.key[:0], key); usual != nil {
 		a.key = usual
 		if id := index.findCanonical(usual); id >= 0 {
 			return base + uint32(id)
@@ -198,49 +198,49 @@ func (a *Applier) lookUpCanonical(index categoryIndex, base uint32, key []byte, 
 }
 
 // fillTimePart is fillCategorical for a datetime part other than the year.
-func (a *Applier) fillTimePart(in *batchParser, i int, columns []uint32) {
-	b, t := &a.t.fitted[i], in.time(a.binding.parts[i][0])
-	part, without := a.binding.timeParts[i][0], b.column(missing, 1)
-	for row, state := range t.states {
+func (a *Applier) fillTimePart(in *Parser, i int, columns []uint32) {
+	b, t := &a.t.def.States[i], in.Times(a.binding.PartsAt[i][0])
+	part, without := a.binding.TimeParts[i][0], b.column(MissingCategory, 1)
+	for row, state := range t.States {
 		switch {
-		case in.bad[row]:
+		case in.Bad[row]:
 			columns[row] = noColumn
-		case state != present:
+		case state != CellPresent:
 			columns[row] = without
 		default:
-			columns[row] = b.byTimePart[t.values[row].Part(part)]
+			columns[row] = b.byTimePart[t.Values[row].Part(part)]
 		}
 	}
 }
 
 // keyOf returns the dictionary key of a row's category of feature i.
-func (a *Applier) keyOf(in *batchParser, i, row int) []byte {
+func (a *Applier) keyOf(in *Parser, i, row int) []byte {
 	parts := a.binding.Features[i].Parts
 	if len(parts) == 1 {
 		return a.valueOf(in, i, 0, row)
 	}
 	a.key = a.key[:0]
 	for j := range parts {
-		a.key = appendPart(a.key, a.valueOf(in, i, j, row))
+		a.key = AppendPart(a.key, a.valueOf(in, i, j, row))
 	}
 	return a.key
 }
 
 // valueOf returns a row's value of part j of feature i.
-func (a *Applier) valueOf(in *batchParser, i, j, row int) []byte {
+func (a *Applier) valueOf(in *Parser, i, j, row int) []byte {
 	bins := a.binding.Features[i].Parts[j].Bins
 	if bins == nil {
-		value := a.binding.partValue(in, i, j, row)
-		if aliases := a.t.fitted[i].index().aliases; aliases != nil && aliases[j][string(value)] != "" {
+		value := a.binding.PartValue(in, i, j, row)
+		if aliases := a.t.def.States[i].index().aliases; aliases != nil && aliases[j][string(value)] != "" {
 			in.scratch = append(in.scratch[:0], aliases[j][string(value)]...)
 			return in.scratch
 		}
 		return value
 	}
-	x := a.binding.prepared[*bins][row]
+	x := a.binding.Prepared[*bins][row]
 	if x != x {
-		return append(in.scratch[:0], missing...)
+		return append(in.scratch[:0], MissingCategory...)
 	}
-	in.scratch = strconv.AppendInt(in.scratch[:0], int64(a.t.fitted[*bins].binOf(x)), 10)
+	in.scratch = strconv.AppendInt(in.scratch[:0], int64(a.t.def.States[*bins].BinOf(x)), 10)
 	return in.scratch
 }

@@ -13,35 +13,32 @@ import (
 // Fitted describes a feature of a Transform, for code that computes it in another language. Its fields are
 // those of transform.json, and must not be changed.
 type Fitted struct {
-	*featureSpec
-	*fittedFeature
+	*Feature
+	*State
 }
 
 // Fitted returns the features of t, without those of text.
 func (t *Transform) Fitted() []Fitted {
-	all := make([]Fitted, len(t.fitted))
+	all := make([]Fitted, len(t.def.States))
 	for i := range all {
-		all[i] = Fitted{&t.config.Features[i], &t.fitted[i]}
+		all[i] = Fitted{&t.def.Config.Features[i], &t.def.States[i]}
 	}
 	return all
 }
 
-// Name is the feature's name in messages.
-func (f Fitted) Name() string { return f.name() }
-
 // IsNumeric reports whether the feature is a number, and not bins or categories.
-func (f Fitted) IsNumeric() bool { return f.Kind == numeric }
+func (f Fitted) IsNumeric() bool { return f.Kind == NumericKind }
 
 // IsBinned reports whether the feature is the bins of a number.
-func (f Fitted) IsBinned() bool { return f.Kind == binned }
+func (f Fitted) IsBinned() bool { return f.Kind == BinnedKind }
 
 // Span returns the first of the model's columns that the feature has, and their number. The missing
 // indicator and the column of other categories come last.
-func (f Fitted) Span() (first, columns int) { return int(f.base), int(f.width(f.featureSpec)) }
+func (f Fitted) Span() (first, columns int) { return int(f.base), int(f.width(f.Feature)) }
 
 // Categories returns a copy of the sorted categories that have a column. A combination of a cross takes one entry for
 // each part.
-func (f Fitted) Categories() []string { return f.Values.strings() }
+func (f Fitted) Categories() []string { return f.Values.Strings() }
 
 // NumericOf returns the numeric feature of a column that Numbers lists.
 func NumericOf(all []Fitted, column string) Fitted {
@@ -49,7 +46,7 @@ func NumericOf(all []Fitted, column string) Fitted {
 }
 
 // Logarithms applies those of the feature to a scaled number. The result is NaN or -Inf outside their domain.
-func (f *featureSpec) Logarithms(x float64) float64 {
+func (f *Feature) Logarithms(x float64) float64 {
 	for _, step := range f.Logs {
 		x = logarithm(step, x)
 	}
@@ -76,13 +73,13 @@ func Spellings(name string) []string {
 func (f Fitted) Category(part int, text string, rules *CellRules) string {
 	x, isNumber := rules.Read[f.Parts[part].Column].Number([]byte(text))
 	if slices.Contains(rules.Markers, text) || isNumber && slices.Contains(rules.Codes, x) && !cell.IsPadded([]byte(text)) {
-		return missing
+		return MissingCategory
 	}
 	if rules.Version.Has(compat.UnicodeNFC) {
 		text = norm.NFC.String(text)
 	}
 	switch {
-	case f.isPlain():
+	case f.IsPlain():
 		if at := f.index().find([]byte(text)); at >= 0 {
 			return f.Values.at(at)
 		}
@@ -130,7 +127,7 @@ func (f Fitted) ByCanonical() map[string]uint32 {
 // Aliases returns pairs (alias, known) for one part of a feature: a spelling that the training data lacks, such as 1 or
 // 2138, and the one that it has instead, such as true or 02138. Of a plain feature it returns only codes.
 func (f Fitted) Aliases(part int) (pairs [][2]string) {
-	if f.isPlain() {
+	if f.IsPlain() {
 		for _, alias := range sortedKeys(codeAliases(f.Values, 0, 1)) {
 			if at := f.index().findCanonical([]byte(alias)); at >= 0 {
 				pairs = append(pairs, [2]string{alias, f.Values.at(at)})
@@ -152,9 +149,6 @@ func (f Fitted) Averages() *Averages {
 	return f.averages()
 }
 
-// MissingCategory is the category of a missing value.
-const MissingCategory = missing
-
 // CellRules are the settings by which a Transform reads cells. Its fields must not be changed.
 type CellRules struct {
 	Version  compat.DataRules // of the rules
@@ -174,15 +168,15 @@ type CellRules struct {
 
 // SparseSteps returns the factor of the values of sparse rows, and whether they are first weighted as counts of terms.
 func (t *Transform) SparseSteps() (scale float32, weighted bool) {
-	return float32(t.config.Scale), t.terms != nil
+	return float32(t.def.Config.Scale), t.def.Terms != nil
 }
 
 // HasLegacyNumbers reports whether t knows binary numbers by the text of table.AppendLegacyNumber.
-func (t *Transform) HasLegacyNumbers() bool { return !t.config.Rules.Has(compat.PlainLongNumbers) }
+func (t *Transform) HasLegacyNumbers() bool { return !t.def.Config.Rules.Has(compat.PlainLongNumbers) }
 
 // CellRules returns how t reads cells.
 func (t *Transform) CellRules() CellRules {
-	r := &t.config
+	r := &t.def.Config
 	rules := CellRules{Version: r.Rules, HashBits: r.HashBits, Text: r.Text, Exposure: r.Exposure, Offset: r.Offset, Markers: r.Missing,
 		Codes: cell.MissingNumbers(r.Missing, r.Rules), Read: r.Read, Zones: r.Zones, Unreadable: r.Unreadable,
 		Units: slices.Clone(cell.Symbols[cell.Percent:])}

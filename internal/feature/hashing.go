@@ -3,24 +3,22 @@ package feature
 import (
 	"encoding/binary"
 	"math/bits"
-	"slices"
 
 	"github.com/twmb/murmur3"
 
-	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 )
 
 // fillHashes sets the hashed column of each row's category of feature i.
-func (a *Applier) fillHashes(in *batchParser, i int, columns []uint32) {
-	f, column := &a.binding.Features[i], a.binding.parts[i][0]
-	if plain := f.isPlain() && f.Parts[0].Bins == nil; !plain || in.column(column).Kind != table.Text {
+func (a *Applier) fillHashes(in *Parser, i int, columns []uint32) {
+	f, column := &a.binding.Features[i], a.binding.PartsAt[i][0]
+	if plain := f.IsPlain() && f.Parts[0].Bins == nil; !plain || in.Column(column).Kind != table.Text {
 		var first []int32
 		if plain {
 			first = in.repeats(column)
 		}
-		for row, bad := range in.bad {
+		for row, bad := range in.Bad {
 			if first != nil && int(first[row]) < row {
 				columns[row] = columns[first[row]]
 			} else if !bad {
@@ -29,37 +27,25 @@ func (a *Applier) fillHashes(in *batchParser, i int, columns []uint32) {
 		}
 		return
 	}
-	c, h := in.column(column), &a.hashes[i]
+	c, h := in.Column(column), &a.hashes[i]
 	h.start.hashShortCells(columns, c, h.mask)
 	for row, is := range c.Missing {
 		columns[row] ^= (columns[row] ^ h.missing) & -uint32(bit(is))
 	}
 	for row, hash := range columns {
-		if hash == noColumn && !in.bad[row] {
+		if hash == noColumn && !in.Bad[row] {
 			columns[row] = a.hashName(in, i, row)
 		}
 	}
 }
 
 // hashName returns the hashed column of a row's category of feature i.
-func (a *Applier) hashName(in *batchParser, i, row int) uint32 {
+func (a *Applier) hashName(in *Parser, i, row int) uint32 {
 	h := &a.hashes[i]
-	for j := range a.binding.timeParts[i] {
+	for j := range a.binding.TimeParts[i] {
 		a.key = h.appendValue(a.key, j, a.valueOf(in, i, j, row))
 	}
 	return h.column(a.key)
-}
-
-// maxHashedCategories bounds the categories that are counted under hashing, which is meant to save memory.
-const maxHashedCategories = 1 << 16
-
-// countsHashed reports whether a Fit counts the categories of feature i although hashing needs no dictionary. The
-// counts are needed by findProduct, and for the warnings about the first rows of a stream.
-func (p *Plan) countsHashed(i int) bool {
-	r := &p.config
-	parts := r.Features[i].Parts
-	isNumber := func(part categorySource) bool { return r.numberOf(part.Name) >= 0 }
-	return r.HashBits > 0 && r.Rules.Has(compat.Products) && (p.spec.Stream || len(parts) > 1 && slices.ContainsFunc(parts, isNumber))
 }
 
 // murmurPrefix is the state of MurmurHash3 (x86, 32 bits) after a prefix.
@@ -141,15 +127,15 @@ type precomputedHashes struct {
 }
 
 // hashesOf returns the hashes of feature i.
-func (t *Transform) hashesOf(i int) precomputedHashes {
-	b, f := &t.fitted[i], &t.config.Features[i]
-	name := f.name()
-	h := precomputedHashes{prefix: []byte(name + "="), mask: 1<<t.config.HashBits - 1}
+func (def *Definition) hashesOf(i int) precomputedHashes {
+	b, f := &def.States[i], &def.Config.Features[i]
+	name := f.Name()
+	h := precomputedHashes{prefix: []byte(name + "="), mask: 1<<def.Config.HashBits - 1}
 	h.start = newMurmurPrefix(h.prefix)
-	h.missing = h.column(h.appendValue(nil, 0, []byte(missing)))
+	h.missing = h.column(h.appendValue(nil, 0, []byte(MissingCategory)))
 	h.number = h.column([]byte(name))
 	h.indicator = h.column([]byte(missingName(name)))
-	if f.Kind == binned {
+	if f.Kind == BinnedKind {
 		for bin := range b.bins() {
 			h.bins = append(h.bins, h.column([]byte(name+" "+b.binName(bin))))
 		}

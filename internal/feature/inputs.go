@@ -1,9 +1,11 @@
 package feature
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
-	"parley/internal/job/compat"
+	"parley/internal/param"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 	"parley/internal/usermodel"
@@ -32,10 +34,10 @@ const KnownExamples = 20
 // Inputs returns the columns that BindUnlabeled looks for, in the order of the features. Optional ones
 // follow, and the exposure is the last of them. There are none where rows are sparse.
 func (t *Transform) Inputs() (inputs []Input) {
-	if t.sparse {
+	if t.def.Sparse {
 		return nil
 	}
-	r, listed := &t.config, map[string]bool{"": true}
+	r, listed := &t.def.Config, map[string]bool{"": true}
 	add := func(in Input) {
 		if !listed[in.Name] {
 			if r.Read[in.Name].HasFormat() {
@@ -46,8 +48,8 @@ func (t *Transform) Inputs() (inputs []Input) {
 			listed[in.Name] = true
 		}
 	}
-	if r.hasModule() {
-		t.addModuleInputs(add)
+	if r.HasModule() {
+		t.def.addModuleInputs(add)
 		r = new(*r)
 		r.skipLossInputs()
 	}
@@ -61,7 +63,7 @@ func (t *Transform) Inputs() (inputs []Input) {
 			if p.Time != "" {
 				in.Type = "time"
 			} else if len(f.Parts) == 1 {
-				in.Known = t.fitted[i].Values.first(KnownExamples)
+				in.Known = t.def.States[i].Values.first(KnownExamples)
 			}
 			add(in)
 		}
@@ -73,7 +75,7 @@ func (t *Transform) Inputs() (inputs []Input) {
 	add(Input{Name: r.Item, Type: "category"})
 	add(Input{Name: r.Offset, Type: "number"})
 	for _, rule := range r.Ranges {
-		if c := rule.Column; c != r.Exposure && c != r.Weight && c != r.labelColumn() {
+		if c := rule.Column; c != r.Exposure && c != r.Weight && c != r.LabelColumn() {
 			add(Input{Name: c, Type: "number", Optional: true})
 		}
 	}
@@ -84,38 +86,23 @@ func (t *Transform) Inputs() (inputs []Input) {
 // FeatureOf returns the name of the feature that has given a column to a row of the last batch. It is empty for
 // terms and sparse rows. Hashed columns have no other name.
 func (a *Applier) FeatureOf(row int, column uint32) string {
-	if r := &a.t.config; r.Offset != "" && int64(column) == a.t.columns-1 {
+	if r := &a.t.def.Config; r.Offset != "" && int64(column) == a.t.layout.columns-1 {
 		return r.offsetName()
 	}
 	for s := range a.slots.slots {
 		if columns, _ := a.slots.slot(s); row < len(columns) && columns[row] == column {
 			next, _ := slices.BinarySearch(a.slots.first, s+1)
-			return a.t.config.Features[next-1].name()
+			return a.t.def.Config.Features[next-1].Name()
 		}
 	}
 	return ""
 }
 
-// rare returns those of the columns that are JSON fields and missing in most rows.
-func (f *Fit) rare(columns []string) (names []string) {
-	if !f.plan.spec.JSON || !f.plan.config.Rules.Has(compat.AllJSONFields) {
-		return nil
-	}
-	wanted := table.NewIndex(columns)
-	for i, name := range f.plan.names {
-		if 2*f.columns[i].missing > f.rows && wanted.Has(name) {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
-}
-
 // Clipped returns the limits of the numeric columns whose values are clipped.
 func (t *Transform) Clipped() map[string][]float64 {
 	all := map[string][]float64{}
-	for i, f := range t.config.Features {
-		if limits := t.fitted[i].Limits; limits != nil && !f.Trend {
+	for i, f := range t.def.Config.Features {
+		if limits := t.def.States[i].Limits; limits != nil && !f.Trend {
 			a, b := limits[0]/f.Scale, limits[1]/f.Scale
 			all[f.Column] = []float64{min(a, b), max(a, b)}
 		}
@@ -143,10 +130,47 @@ func (t *Transform) FeatureInputs() (names []string) {
 
 // RefusesMissing reports whether a missing value in one of the Inputs makes a bad row.
 func (t *Transform) RefusesMissing(column string) bool {
-	r := &t.config
-	refuses := func(f featureSpec) bool { return f.Refuse && f.Column == column }
-	if i := r.inputOf(column); i >= 0 && r.Inputs[i].Type == usermodel.Integer && !r.Inputs[i].List {
+	r := &t.def.Config
+	refuses := func(f Feature) bool { return f.Refuse && f.Column == column }
+	if i := r.InputOf(column); i >= 0 && r.Inputs[i].Type == usermodel.Integer && !r.Inputs[i].List {
 		return true
 	}
 	return column == r.Offset || column == r.Exposure || slices.ContainsFunc(r.Features, refuses)
+}
+
+// NeededColumns returns the columns that t reads, including the label, in no particular order. t may be nil.
+func (t *Transform) NeededColumns() []string {
+	if t == nil || t.def.Sparse {
+		return nil
+	}
+	return WithVectors(t.def.Config.Needs())
+}
+
+// WithVectors adds the vectors whose elements are among some names, one by one or as the pattern vector.*.
+func WithVectors(names []string) []string {
+	last := ""
+	for _, name := range names {
+		vector, isPattern := strings.CutSuffix(name, ".*")
+		if !isPattern {
+			vector = table.VectorOf(name)
+		}
+		if vector != "" && vector != last {
+			names = append(names, vector)
+			last = vector
+		}
+	}
+	return names
+}
+
+// Reused warns of the column of exposure, weight or offset if data.features names it too. That is allowed,
+// but is mostly a line that was forgotten when the column got its role.
+func (t *Transform) Reused() (all []param.Warning) {
+	features := (&Config{Features: t.def.Config.Features}).Needs()
+	for _, role := range [][2]string{{"exposure", t.def.Config.Exposure}, {"weight", t.def.Config.Weight}, {"offset", t.def.Config.Offset}} {
+		if key, column := role[0], role[1]; column != "" && slices.Contains(features, column) {
+			all = append(all, param.Warning{Code: key + "_is_feature",
+				Message: fmt.Sprintf("column %s is data.%s and also a feature: unless that is intended, remove it from data.features", column, key)})
+		}
+	}
+	return all
 }

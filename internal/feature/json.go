@@ -25,13 +25,13 @@ import (
 type transformHead struct {
 	Version compat.DataRules  `json:"version"` // of the rules
 	Sparse  bool              `json:"sparse,omitempty"`
-	Recipe  featureConfig     `json:"recipe"`
-	Blocks  []fittedFeature   `json:"blocks,omitempty"`
+	Recipe  Config            `json:"recipe"`
+	Blocks  []State           `json:"blocks,omitempty"`
 	Classes binarySafeStrings `json:"classes,omitempty"`
-	Users   *categoryList     `json:"users,omitzero"`
-	Items   *categoryList     `json:"items,omitzero"`
+	Users   *CategoryList     `json:"users,omitzero"`
+	Items   *CategoryList     `json:"items,omitzero"`
 
-	Dictionaries []idDictionary `json:"dictionaries,omitempty"`
+	Dictionaries []IDDictionary `json:"dictionaries,omitempty"`
 }
 
 // transformJSON is the saved form of a Transform. Package json does not get to see the terms if that can be
@@ -88,11 +88,11 @@ func (v *binarySafeStrings) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-func (t *Transform) head() *transformHead {
-	h := &transformHead{Version: t.config.Rules, Sparse: t.sparse, Recipe: t.config, Blocks: t.fitted, Classes: t.classes}
-	h.Dictionaries = t.dictionaries
-	if t.events != nil {
-		h.Users, h.Items = t.events.userIDs, t.events.itemIDs
+func (def *Definition) head() *transformHead {
+	h := &transformHead{Version: def.Config.Rules, Sparse: def.Sparse, Recipe: def.Config, Blocks: def.States, Classes: def.Classes}
+	h.Dictionaries = def.Dictionaries
+	if def.events != nil {
+		h.Users, h.Items = def.events.userIDs, def.events.itemIDs
 	}
 	return h
 }
@@ -103,11 +103,11 @@ func (t *Transform) marshalWith(h *transformHead) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	head, tail := head[:len(head)-1], fmt.Append(nil, columnsKey, t.columns, "}")
-	if t.terms == nil {
+	head, tail := head[:len(head)-1], fmt.Append(nil, columnsKey, t.layout.columns, "}")
+	if t.def.Terms == nil {
 		return append(head, tail...), nil
 	}
-	return t.terms.JSONBetween(append(head, termsKey...), tail)
+	return t.def.Terms.JSONBetween(append(head, termsKey...), tail)
 }
 
 // cutTerms returns the terms of a Transform's JSON, and the JSON without them. It returns nil and data
@@ -130,7 +130,7 @@ func (t *Transform) UnmarshalJSON(data []byte) error {
 	if err != nil {
 		return err
 	}
-	*t = *read
+	t.set(read.def, read.layout)
 	t.BuildIndexes()
 	return nil
 }
@@ -182,22 +182,36 @@ func decode(data []byte) (*Transform, error) {
 
 // transform validates j, and returns the Transform that it describes.
 func (j *transformJSON) transform() (*Transform, error) {
-	read := Transform{config: j.Recipe, sparse: j.Sparse, fitted: j.Blocks, classes: j.Classes, terms: j.Terms, columns: j.Columns}
-	read.config.Rules = j.Version
-	read.dictionaries = j.Dictionaries
-	if read.config.hasEvents() {
-		if err := read.setIDs(j.Users, j.Items); err != nil {
+	def := Definition{
+		Config:        j.Recipe,
+		States:        j.Blocks,
+		Sparse:        j.Sparse,
+		SparseColumns: j.Columns,
+		Terms:         j.Terms,
+		Classes:       j.Classes,
+		Dictionaries:  j.Dictionaries,
+	}
+	def.Config.Rules = j.Version
+	if def.Config.HasEvents() {
+		if err := def.SetIDs(j.Users, j.Items); err != nil {
 			return nil, fmt.Errorf("read features: %w", err)
 		}
 	}
-	if err := read.check(j.Version); err != nil {
+	if err := def.check(j.Version, j.Columns); err != nil {
 		return nil, param.Errorf(param.Corrupt, "read features: %v", err)
 	}
-	return &read, nil
+	t, err := def.Build(nil, false)
+	if err != nil {
+		return nil, param.Errorf(param.Corrupt, "read features: %v", err)
+	}
+	if t.Columns() != j.Columns {
+		return nil, param.Errorf(param.Corrupt, "read features: %d columns, but the features make %d", j.Columns, t.Columns())
+	}
+	return t, nil
 }
 
 // decodeTransform parses the JSON of a Transform. terms and lists are those that were cut from it, or nil.
-func decodeTransform(data []byte, terms *text.Vectorizer, lists []*categoryList) (j transformJSON, err error) {
+func decodeTransform(data []byte, terms *text.Vectorizer, lists []*CategoryList) (j transformJSON, err error) {
 	j.Terms = terms
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()
@@ -213,28 +227,28 @@ func decodeTransform(data []byte, terms *text.Vectorizer, lists []*categoryList)
 	return j, nil
 }
 
-// check validates a decoded Transform, and lays out its columns.
-func (t *Transform) check(version compat.DataRules) error {
-	r := &t.config
+// check validates a decoded Definition, given the version and the number of columns that were saved with it.
+func (def *Definition) check(version compat.DataRules, columns int64) error {
+	r := &def.Config
 	switch {
 	case version < 1 || version > Rules || !version.Has(compat.TypeInference) && len(r.Read) > 0:
 		return fmt.Errorf("version %d is unsupported", version)
-	case len(t.fitted) != len(r.Features):
-		return fmt.Errorf("%d blocks for %d features", len(t.fitted), len(r.Features))
+	case len(def.States) != len(r.Features):
+		return fmt.Errorf("%d blocks for %d features", len(def.States), len(r.Features))
 	case len(r.Auto) > 0 || r.HashBits < 0 || r.HashBits > param.MaxHashBits:
 		return fmt.Errorf("the recipe is not complete")
-	case t.sparse && (len(r.Features) > 0 || r.Label != nil || r.Weight+r.Exposure+r.Offset != "" || len(r.Text) > 0 || len(r.Ranges) > 0):
+	case def.Sparse && (len(r.Features) > 0 || r.Label != nil || r.Weight+r.Exposure+r.Offset != "" || len(r.Text) > 0 || len(r.Ranges) > 0):
 		return fmt.Errorf("sparse rows have no named columns")
-	case !t.sparse && ((len(r.Text) == 0) != (t.terms == nil) || slices.Contains(r.Text, "")):
+	case !def.Sparse && ((len(r.Text) == 0) != (def.Terms == nil) || slices.Contains(r.Text, "")):
 		return fmt.Errorf("documents without terms, or terms without documents")
-	case t.terms != nil && (t.sparse && !t.terms.TakesBags() || !t.sparse && !t.terms.TakesDocuments()):
+	case def.Terms != nil && (def.Sparse && !def.Terms.TakesBags() || !def.Sparse && !def.Terms.TakesDocuments()):
 		return fmt.Errorf("the vocabulary is for a different data format")
-	case !t.sparse && t.terms != nil && (t.terms.Vocabulary().Len() == 0) != (r.HashBits > 0),
-		!t.sparse && t.terms != nil && r.HashBits > 0 && t.terms.Columns() != param.HashedColumns(r.HashBits):
+	case !def.Sparse && def.Terms != nil && (def.Terms.Vocabulary().Len() == 0) != (r.HashBits > 0),
+		!def.Sparse && def.Terms != nil && r.HashBits > 0 && def.Terms.Columns() != param.HashedColumns(r.HashBits):
 		return fmt.Errorf("the terms are not hashed as the features are")
-	case t.columns < 0 || t.columns > math.MaxUint32+1:
-		return fmt.Errorf("%d columns", t.columns)
-	case t.classes != nil && !t.hasValidClasses(), t.classes == nil && r.LabelCodes:
+	case columns < 0 || columns > math.MaxUint32+1:
+		return fmt.Errorf("%d columns", columns)
+	case def.Classes != nil && !def.hasValidClasses(), def.Classes == nil && r.LabelCodes:
 		return fmt.Errorf("the classes are not sorted, or need a label")
 	}
 	for _, text := range sortedKeys(r.WeightMap) {
@@ -249,37 +263,27 @@ func (t *Transform) check(version compat.DataRules) error {
 			}
 		}
 	}
-	for i := range t.fitted {
-		if err := t.fitted[i].check(r, i); err != nil {
-			return fmt.Errorf("feature %s: %v", r.Features[i].name(), err)
+	for i := range def.States {
+		if err := def.States[i].check(r, i); err != nil {
+			return fmt.Errorf("feature %s: %v", r.Features[i].Name(), err)
 		}
 	}
 	if err := r.checkZones(); err != nil {
 		return err
 	}
-	if err := t.checkModule(); err != nil {
-		return err
-	}
-	columns := t.columns
-	if err := t.layOut(nil); err != nil {
-		return err
-	}
-	if columns != t.columns {
-		return fmt.Errorf("%d columns, but the features make %d", columns, t.columns)
-	}
-	return nil
+	return def.checkModule()
 }
 
 // check validates the decoded state of feature i.
-func (b *fittedFeature) check(r *featureConfig, i int) error {
+func (b *State) check(r *Config, i int) error {
 	f := &r.Features[i]
 	switch f.Kind {
-	case numeric, binned:
+	case NumericKind, BinnedKind:
 		if err := f.checkNumeric(); err != nil {
 			return err
 		}
 		return b.checkNumeric(f)
-	case category:
+	case CategoryKind:
 		if err := f.checkParts(r); err != nil {
 			return err
 		}
@@ -288,23 +292,23 @@ func (b *fittedFeature) check(r *featureConfig, i int) error {
 	return fmt.Errorf("unknown kind %q", f.Kind)
 }
 
-func (f *featureSpec) checkNumeric() error {
+func (f *Feature) checkNumeric() error {
 	bad := func(step string) bool { return step != "log" && step != "log1p" }
 	switch {
 	case f.Column == "" || len(f.Parts) > 0 || f.Slope != "" || slices.ContainsFunc(f.Logs, bad) || f.Infinite < -1 || f.Infinite > 1:
 		return fmt.Errorf("a numeric feature needs a column and known transformations")
-	case (f.Kind == binned) != (f.Bins >= 2) || f.Bins > 65536 || f.Kind == binned && f.Standardize:
+	case (f.Kind == BinnedKind) != (f.Bins >= 2) || f.Bins > 65536 || f.Kind == BinnedKind && f.Standardize:
 		return fmt.Errorf("%d bins", f.Bins)
 	}
 	return nil
 }
 
-func (b *fittedFeature) checkNumeric(f *featureSpec) error {
+func (b *State) checkNumeric(f *Feature) error {
 	switch {
 	case b.Values.len() > 0 || b.Other:
 		return fmt.Errorf("a numeric feature has categories")
 	case cell.TooLarge(b.Mean) || cell.TooLarge(b.Far) || b.Far < 0 || !(b.Deviation >= 0) ||
-		f.Kind == numeric && !(b.Deviation > 0) || cell.TooLarge(b.Deviation):
+		f.Kind == NumericKind && !(b.Deviation > 0) || cell.TooLarge(b.Deviation):
 		return fmt.Errorf("mean %v and deviation %v", b.Mean, b.Deviation)
 	case b.Limits != nil && (len(b.Limits) != 2 || b.Limits[0] > b.Limits[1]):
 		return fmt.Errorf("limits %v", b.Limits)
@@ -312,7 +316,7 @@ func (b *fittedFeature) checkNumeric(f *featureSpec) error {
 		return fmt.Errorf("infinities %v", b.Infinities)
 	case b.Range != nil && (len(b.Range) != 2 || b.Range[0] > b.Range[1]):
 		return fmt.Errorf("range %v", b.Range)
-	case len(b.Edges) > f.Bins+1 || f.Kind == numeric && len(b.Edges) > 0 || f.Kind == binned && len(b.Edges) == 0:
+	case len(b.Edges) > f.Bins+1 || f.Kind == NumericKind && len(b.Edges) > 0 || f.Kind == BinnedKind && len(b.Edges) == 0:
 		return fmt.Errorf("%d edges of %d bins", len(b.Edges), f.Bins)
 	}
 	for j, edge := range b.Edges {
@@ -323,12 +327,12 @@ func (b *fittedFeature) checkNumeric(f *featureSpec) error {
 	return nil
 }
 
-func (f *featureSpec) checkParts(r *featureConfig) error {
-	if len(f.Parts) == 0 && !f.isProduct() || f.Column != "" {
+func (f *Feature) checkParts(r *Config) error {
+	if len(f.Parts) == 0 && !f.IsProduct() || f.Column != "" {
 		return fmt.Errorf("a category needs parts")
 	}
 	for _, column := range f.Numbers() {
-		if r.numberOf(column) < 0 {
+		if r.NumberOf(column) < 0 {
 			return fmt.Errorf("its slopes are of %q, which is no numeric feature", column)
 		}
 	}
@@ -336,19 +340,19 @@ func (f *featureSpec) checkParts(r *featureConfig) error {
 		switch {
 		case p.Name == "" || (p.Column == "") == (p.Bins == nil) || p.Time != "" && (cell.TimeParts[p.Time] == 0 || p.Column == ""):
 			return fmt.Errorf("part %q", p.Name)
-		case p.Bins != nil && (len(f.Parts) == 1 || *p.Bins < 0 || *p.Bins >= len(r.Features) || r.Features[*p.Bins].Kind != binned):
+		case p.Bins != nil && (len(f.Parts) == 1 || *p.Bins < 0 || *p.Bins >= len(r.Features) || r.Features[*p.Bins].Kind != BinnedKind):
 			return fmt.Errorf("part %q has no bins", p.Name)
 		}
 	}
 	return nil
 }
 
-func (b *fittedFeature) checkValues(f *featureSpec, hashed bool) error {
+func (b *State) checkValues(f *Feature, hashed bool) error {
 	n := max(1, len(f.Parts))
 	switch {
 	case (b.Centers != nil || f.Factors != nil) && (len(b.Centers) != len(f.Factors)+1 || !(b.Deviation > 0)):
 		return fmt.Errorf("centers %v and deviation %v", b.Centers, b.Deviation)
-	case f.isProduct() && (b.Values.len() > 0 || !b.Other):
+	case f.IsProduct() && (b.Values.len() > 0 || !b.Other):
 		return fmt.Errorf("a product has one column")
 	case len(b.Edges) > 0 || b.Indicator:
 		return fmt.Errorf("a categorical feature has bins or an indicator")
@@ -356,7 +360,7 @@ func (b *fittedFeature) checkValues(f *featureSpec, hashed bool) error {
 		return fmt.Errorf("%d categories of %d parts each", b.Values.len(), n)
 	case b.Reference < 0 || b.Reference > b.Values.len()/n:
 		return fmt.Errorf("there is no category %d for the reference level", b.Reference)
-	case hashed && (b.Values.len() > 0 || b.Other) && !f.isProduct():
+	case hashed && (b.Values.len() > 0 || b.Other) && !f.IsProduct():
 		return fmt.Errorf("a hashed feature has categories")
 	case !b.Values.ascends(n):
 		return fmt.Errorf("categories are not sorted")

@@ -10,38 +10,39 @@ import (
 	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
 	"parley/internal/rows/table"
 )
 
-// badLabel is the error code of rows without a usable label.
-const badLabel = "label"
+// BadLabelCode is the error code of rows without a usable label.
+const BadLabelCode = "label"
 
-// labelValue parses the label of a row, and marks the row as bad if it is invalid. isNumber is false for a class name,
+// LabelValue parses the label of a row, and marks the row as bad if it is invalid. isNumber is false for a class name,
 // which is only possible without data.label.above and data.label.map.
-func (b *columnBinding) labelValue(in *batchParser, row int) (value float32, isNumber bool) {
-	l, column := b.Label, b.label
-	if in.column(column).IsMissing(row) {
-		in.mark(row, badLabel, fmt.Sprintf("label %s is missing", l.Column))
+func (b *Binding) LabelValue(in *Parser, row int) (value float32, isNumber bool) {
+	l, column := b.Label, b.LabelAt
+	if in.Column(column).IsMissing(row) {
+		in.mark(row, BadLabelCode, fmt.Sprintf("label %s is missing", l.Column))
 		return 0, true
 	}
 	if l.Map != nil {
 		return b.mapped(in, row), true
 	}
-	if b.readings[column] == cell.AsCategory {
+	if b.Readings[column] == cell.AsCategory {
 		return 0, false
 	}
-	n := in.number(column)
-	switch x := n.values[row]; {
-	case n.states[row] == absent && b.readings[column].IsNumber():
-		in.mark(row, badLabel, fmt.Sprintf("label %s is missing: it is %s", l.Column, table.Quote(in.cell(column, row))))
+	n := in.Numbers(column)
+	switch x := n.Values[row]; {
+	case n.States[row] == CellAbsent && b.Readings[column].IsNumber():
+		in.mark(row, BadLabelCode, fmt.Sprintf("label %s is missing: it is %s", l.Column, table.Quote(in.Cell(column, row))))
 		return 0, true
-	case n.states[row] != present && b.readings[column].IsNumber():
-		in.mark(row, badLabel, fmt.Sprintf("label %s is not a number, as nearly all others are: correct it, or use data.label.map",
-			table.Quote(in.cell(column, row))))
+	case n.States[row] != CellPresent && b.Readings[column].IsNumber():
+		in.mark(row, BadLabelCode, fmt.Sprintf("label %s is not a number, as nearly all others are: correct it, or use data.label.map",
+			table.Quote(in.Cell(column, row))))
 		return 0, true
-	case n.states[row] != present: // None or NA may be the name of a class
+	case n.States[row] != CellPresent: // None or NA may be the name of a class
 		if l.Above != nil {
-			in.mark(row, badLabel, in.notNumber("label", column, row))
+			in.mark(row, BadLabelCode, in.notNumber("label", column, row))
 			return 0, true
 		}
 		return 0, false
@@ -49,7 +50,7 @@ func (b *columnBinding) labelValue(in *batchParser, row int) (value float32, isN
 		value = 1
 	case l.Above != nil:
 	case math.Abs(x) > math.MaxFloat32:
-		in.mark(row, badLabel, fmt.Sprintf("label %s is beyond the range of 32-bit floats", in.cell(column, row)))
+		in.mark(row, BadLabelCode, fmt.Sprintf("label %s is beyond the range of 32-bit floats", in.Cell(column, row)))
 	default:
 		value = float32(x) + 0 // -0 is 0
 	}
@@ -58,11 +59,11 @@ func (b *columnBinding) labelValue(in *batchParser, row int) (value float32, isN
 }
 
 // booleanLabel reads false and true for a model of numeric labels, and marks a row with any other text as bad.
-func (a *Applier) booleanLabel(in *batchParser, row int) float32 {
+func (a *Applier) booleanLabel(in *Parser, row int) float32 {
 	b := &a.binding
-	value := slices.Index([]string{"false", "true"}, string(cell.AppendCanonical(nil, in.cell(b.label, row))))
+	value := slices.Index([]string{"false", "true"}, string(cell.AppendCanonical(nil, in.Cell(b.LabelAt, row))))
 	if value < 0 || a.recodes() || !b.Rules.Has(compat.BooleanDigits) {
-		in.mark(row, badLabel, in.notNumber("label", b.label, row))
+		in.mark(row, BadLabelCode, in.notNumber("label", b.LabelAt, row))
 		return 0
 	}
 	b.allowed(in, row, float32(value))
@@ -89,12 +90,12 @@ func (a *Applier) asInTraining(name []byte) []byte {
 }
 
 // mapped reads a label through data.label.map.
-func (b *columnBinding) mapped(in *batchParser, row int) float32 {
-	cell := in.cell(b.label, row)
-	key, ok := mapKey(b.Label.Map, b.labelKeys, cell)
+func (b *Binding) mapped(in *Parser, row int) float32 {
+	cell := in.Cell(b.LabelAt, row)
+	key, ok := MapKey(b.Label.Map, b.LabelKeys, cell)
 	v := b.Label.Map[key]
 	if !ok {
-		in.mark(row, badLabel, fmt.Sprintf("label %s is not in data.label.map: add it, or * for all others", table.Quote(cell)))
+		in.mark(row, BadLabelCode, fmt.Sprintf("label %s is not in data.label.map: add it, or * for all others", table.Quote(cell)))
 		return 0
 	}
 	b.allowed(in, row, float32(v))
@@ -102,17 +103,24 @@ func (b *columnBinding) mapped(in *batchParser, row int) float32 {
 }
 
 // allowed marks a row whose label data.quality.labels does not list.
-func (b *columnBinding) allowed(in *batchParser, row int, value float32) {
-	if reason := b.featureConfig.notAllowed(value); reason != "" && !in.bad[row] {
-		in.mark(row, badLabel, reason)
+func (b *Binding) allowed(in *Parser, row int, value float32) {
+	if reason := b.Config.NotAllowed(value); reason != "" && !in.Bad[row] {
+		in.mark(row, BadLabelCode, reason)
 	}
 }
 
-// notAllowed says why a label is not allowed, if it is not.
-func (r *featureConfig) notAllowed(value float32) string {
+// NotAllowed says why a label is not allowed, if it is not.
+func (r *Config) NotAllowed(value float32) string {
 	if len(r.Labels) == 0 || slices.ContainsFunc(r.Labels, func(l float64) bool { return float32(l) == value }) {
 		return ""
 	}
 	texts := buffer.Map(r.Labels, func(l float64) string { return strconv.FormatFloat(l, 'g', -1, 64) })
 	return fmt.Sprintf("label %v is not one of %s, which data.quality.labels allows", value, strings.Join(texts, ", "))
+}
+
+// spellings indexes the classes or the keys of the map.
+func (l *LabelRule) spellings(names []string) *coltype.Spellings {
+	s := coltype.NewSpellings(names)
+	s.KeepsCase = l.Case == coltype.KeepCase
+	return s
 }

@@ -19,7 +19,7 @@ import (
 const longList = 1 << 12
 
 // lists returns the fields of h that hold categories or ids, in the order of their JSON.
-func (h *transformHead) lists() (fields []**categoryList) {
+func (h *transformHead) lists() (fields []**CategoryList) {
 	for i := range h.Blocks {
 		fields = append(fields, &h.Blocks[i].Values)
 	}
@@ -31,11 +31,11 @@ func (h *transformHead) lists() (fields []**categoryList) {
 }
 
 // detach replaces the chosen lists by references, and returns them.
-func (h *transformHead) detach(chosen func(*categoryList) bool) (lists []*categoryList) {
+func (h *transformHead) detach(chosen func(*CategoryList) bool) (lists []*CategoryList) {
 	h.Blocks, h.Dictionaries = slices.Clone(h.Blocks), slices.Clone(h.Dictionaries)
 	for _, field := range h.lists() {
 		if l := *field; chosen(l) {
-			*field = &categoryList{reference: dictionary.Reference(len(lists))}
+			*field = &CategoryList{reference: dictionary.Reference(len(lists))}
 			lists = append(lists, l)
 		}
 	}
@@ -43,7 +43,7 @@ func (h *transformHead) detach(chosen func(*categoryList) bool) (lists []*catego
 }
 
 // attach is the inverse of detach. It reports whether there was exactly one reference to each list, and no other.
-func (h *transformHead) attach(lists []*categoryList) bool {
+func (h *transformHead) attach(lists []*CategoryList) bool {
 	next := 0
 	for _, field := range h.lists() {
 		if *field == nil || (*field).reference == "" {
@@ -58,12 +58,12 @@ func (h *transformHead) attach(lists []*categoryList) bool {
 	return next == len(lists)
 }
 
-func (l *categoryList) isLong() bool { return l.len() >= longList }
+func (l *CategoryList) isLong() bool { return l.len() >= longList }
 
 // MarshalJSON writes t. Floats come back with the same bits.
 func (t *Transform) MarshalJSON() ([]byte, error) {
-	head := t.head()
-	lists := buffer.Map(head.detach((*categoryList).isLong), (*categoryList).measured)
+	head := t.def.head()
+	lists := buffer.Map(head.detach((*CategoryList).isLong), (*CategoryList).measured)
 	text, err := t.marshalWith(head)
 	if err != nil || len(lists) == 0 {
 		return text, err
@@ -76,9 +76,9 @@ func (t *Transform) MarshalJSON() ([]byte, error) {
 // MarshalParts is MarshalJSON for a Transform that has just been fitted, but leaves long lists in the parts in which they
 // were sorted. The Lists are nil if that would save little. DecodeParts reads the result.
 func (t *Transform) MarshalParts() ([]byte, *dictionary.Lists, error) {
-	head, size := t.head(), 0
+	head, size := t.def.head(), 0
 	var lists []*dictionary.Merged
-	for _, l := range head.detach(func(l *categoryList) bool { return l.isLong() && l.merged != nil }) {
+	for _, l := range head.detach(func(l *CategoryList) bool { return l.isLong() && l.merged != nil }) {
 		lists, size = append(lists, l.merged), size+l.merged.JSONBytes
 	}
 	if size < plan.LargeTransform {
@@ -99,7 +99,7 @@ func DecodeParts(text []byte, lists *dictionary.Lists) (*Transform, error) {
 		return nil, err
 	}
 	terms, text := cutTerms(text)
-	j, err := decodeTransform(text, terms, buffer.Map(merged, mergedCategories))
+	j, err := decodeTransform(text, terms, buffer.Map(merged, MergedCategories))
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +141,7 @@ func listEnd(text []byte) int {
 // cutLongLists parses the long lists of categories in the JSON of a Transform, and returns them and the JSON with their
 // references. The lists refer to data, whose owner is memory.
 // It only guesses where they are, so the caller must confirm that by attach.
-func cutLongLists(data []byte, memory *scratch.Region) (lists []*categoryList, short []byte) {
+func cutLongLists(data []byte, memory *scratch.Region) (lists []*CategoryList, short []byte) {
 	var spans [][2]int
 	for at := 0; ; {
 		start := listStart(data[at:])
@@ -157,7 +157,7 @@ func cutLongLists(data []byte, memory *scratch.Region) (lists []*categoryList, s
 			spans = append(spans, [2]int{start, at})
 		}
 	}
-	parsed := make([]*categoryList, len(spans))
+	parsed := make([]*CategoryList, len(spans))
 	parallel.Do(len(spans), len(data), func(i int) { parsed[i] = parseCategories(data[spans[i][0]:spans[i][1]], memory) })
 	at := 0
 	for i, names := range parsed {

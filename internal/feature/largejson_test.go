@@ -27,11 +27,11 @@ func TestLongListsHaveOrdinaryJSON(t *testing.T) {
 	} {
 		var head transformHead
 		for _, list := range lists {
-			head.Blocks = append(head.Blocks, fittedFeature{Values: categoriesOf(list)})
-			same(t, string(panics.Must(json.Marshal(categoriesOf(list)))), string(panics.Must(json.Marshal(list))))
+			head.Blocks = append(head.Blocks, State{Values: CategoriesOf(list)})
+			same(t, string(panics.Must(json.Marshal(CategoriesOf(list)))), string(panics.Must(json.Marshal(list))))
 		}
 		want, _ := json.Marshal(transformJSON{transformHead: head})
-		if got, err := (&Transform{fitted: head.Blocks}).MarshalJSON(); err != nil || string(got) != string(want) {
+		if got, err := (&Transform{def: Definition{States: head.Blocks}}).MarshalJSON(); err != nil || string(got) != string(want) {
 			t.Errorf("%s: the JSON differs: %v", name, err)
 		}
 		cut, short := cutLongLists(want, nil)
@@ -43,9 +43,22 @@ func TestLongListsHaveOrdinaryJSON(t *testing.T) {
 			t.Errorf("%s: references are accepted without their lists", name)
 		}
 		for i := range lists {
-			if !slices.Equal(j.Blocks[i].Values.strings(), lists[i]) {
+			if !slices.Equal(j.Blocks[i].Values.Strings(), lists[i]) {
 				t.Errorf("%s: list %d has changed", name, i)
 			}
 		}
 	}
+}
+
+func TestNamesOfAnyBytesAreSaved(t *testing.T) {
+	want := binarySafeStrings{"", "a", "\xFF\x00\xFE", "é", "<&>", "\u2028", "{"}
+	text, err := json.Marshal(want)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got binarySafeStrings
+	if err := json.Unmarshal(text, &got); err != nil {
+		t.Fatal(err)
+	}
+	same(t, got, want)
 }

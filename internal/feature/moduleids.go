@@ -10,10 +10,7 @@ import (
 	"parley/internal/usermodel"
 )
 
-// maxIDs bounds the ids that are counted for one dictionary. A dictionary.Frozen takes fewer than 2³¹.
-const maxIDs = 1<<31 - 1 - usermodel.FirstIDRow
-
-func (d *idDictionary) prepare() {
+func (d *IDDictionary) prepare() {
 	values := d.Values
 	d.index = sync.OnceValue(func() *dictionary.Frozen {
 		index := values.list().Freeze()
@@ -22,39 +19,39 @@ func (d *idDictionary) prepare() {
 	})
 }
 
-// idKeys are the ids of a column of a batch, spelled as those of Events. A missing id is empty.
+// IDKeys are the ids of a column of a batch, spelled as those of Events. A missing id is empty.
 //
 // A column of single ids has a key for each row. If it is dictionary-encoded, it has one for each value instead, and codes.
 // The keys of the list in row i are those from starts[i] to starts[i+1].
-type idKeys struct {
-	keys   dictionary.Keys
-	codes  []uint16
-	starts []int32
+type IDKeys struct {
+	Keys   dictionary.Keys
+	Codes  []uint16
+	Starts []int32
 	text   []byte // the memory of keys that are not in the batch as they are
 }
 
-func (k *idKeys) add(id []byte) {
-	k.keys.Start = append(k.keys.Start, uint32(len(k.text)))
+func (k *IDKeys) add(id []byte) {
+	k.Keys.Start = append(k.Keys.Start, uint32(len(k.text)))
 	k.text = append(k.text, id...)
-	k.keys.End = append(k.keys.End, uint32(len(k.text)))
-	k.keys.Text = k.text
+	k.Keys.End = append(k.Keys.End, uint32(len(k.text)))
+	k.Keys.Text = k.text
 }
 
-func (k *idKeys) reset() {
-	k.keys = dictionary.Keys{Start: k.keys.Start[:0], End: k.keys.End[:0]}
-	k.text, k.starts = k.text[:0], k.starts[:0]
+func (k *IDKeys) reset() {
+	k.Keys = dictionary.Keys{Start: k.Keys.Start[:0], End: k.Keys.End[:0]}
+	k.text, k.Starts = k.text[:0], k.Starts[:0]
 }
 
 // readSingles sets k to a column with one id in each row.
-func (k *idKeys) readSingles(in *batchParser, column int) {
-	values, codes := in.valuesOf(column)
-	c, n := values.column(column), values.b.Rows
+func (k *IDKeys) readSingles(in *Parser, column int) {
+	values, codes := in.ValuesOf(column)
+	c, n := values.Column(column), values.Batch.Rows
 	k.reset()
-	k.codes = codes
-	starts, ends := buffer.Resize(k.keys.Start, n), buffer.Resize(k.keys.End, n)
-	k.keys.Start, k.keys.End = starts, ends
+	k.Codes = codes
+	starts, ends := buffer.Resize(k.Keys.Start, n), buffer.Resize(k.Keys.End, n)
+	k.Keys.Start, k.Keys.End = starts, ends
 	if c.Kind == table.Text {
-		k.keys.Text = c.Text
+		k.Keys.Text = c.Text
 		for i := range n {
 			starts[i], ends[i] = 0, 0
 			if !c.IsMissing(i) {
@@ -70,91 +67,46 @@ func (k *idKeys) readSingles(in *batchParser, column int) {
 		}
 		ends[i] = uint32(len(k.text))
 	}
-	k.keys.Text = k.text
+	k.Keys.Text = k.text
 }
 
 // readIDLists collects the ids of a column of lists, without those that its length cuts off.
-func (e *wordEncoder) readIDLists(in *batchParser, c *inputColumn) {
-	k := &c.ids
+func (e *WordEncoder) readIDLists(in *Parser, c *InputColumn) {
+	k := &c.IDs
 	k.reset()
-	k.starts = append(k.starts, 0)
-	for row := range in.b.Rows {
-		for i := e.readList(in, c, row); i < e.list.Len(); i++ {
-			k.add(cell.TrimZeroFraction(e.element(in, i)))
+	k.Starts = append(k.Starts, 0)
+	for row := range in.Batch.Rows {
+		for i := e.readList(in, c, row); i < e.List.Len(); i++ {
+			k.add(cell.TrimZeroFraction(e.Element(in, i)))
 		}
-		k.starts = append(k.starts, int32(len(k.keys.Start)))
+		k.Starts = append(k.Starts, int32(len(k.Keys.Start)))
 	}
 }
 
 // lookUpIDs sets the words of a column of ids.
-func (e *wordEncoder) lookUpIDs(in *batchParser, c *inputColumn, index *dictionary.Frozen) {
-	k := &c.ids
-	in.ids = index.FindAll(in.ids, &k.keys)
+func (e *WordEncoder) lookUpIDs(in *Parser, c *InputColumn, index *dictionary.Frozen) {
+	k := &c.IDs
+	in.ids = index.FindAll(in.ids, &k.Keys)
 	rows := in.ids
 	for i := range rows {
 		rows[i] += usermodel.FirstIDRow // -1 becomes UnseenRow
-		if k.keys.Start[i] == k.keys.End[i] {
+		if k.Keys.Start[i] == k.Keys.End[i] {
 			rows[i] = usermodel.PaddingRow
 		}
 	}
 	switch {
 	case c.List:
-		for row := range in.b.Rows {
-			list := buffer.View[uint32](rows[k.starts[row]:k.starts[row+1]])
+		for row := range in.Batch.Rows {
+			list := buffer.View[uint32](rows[k.Starts[row]:k.Starts[row+1]])
 			copy(e.at(c, row)[c.Length-len(list):], list)
 		}
-	case k.codes != nil:
-		for row, code := range k.codes {
-			e.words[row*e.width+c.word] = uint32(rows[code])
+	case k.Codes != nil:
+		for row, code := range k.Codes {
+			e.Words[row*e.width+c.word] = uint32(rows[code])
 		}
 	default:
 		for row, id := range rows {
-			e.words[row*e.width+c.word] = uint32(id)
-		}
-	}
-}
-
-// idCounter counts the ids of a batch, and keeps its memory for the next one.
-type idCounter struct {
-	uses []int64 // by key: how many good rows have it
-	used dictionary.Keys
-}
-
-// add counts the ids of the good rows.
-func (n *idCounter) add(d *categoryCounts, k *idKeys, in *batchParser) {
-	if d.full {
-		return
-	}
-	n.countUses(k, in.bad)
-	starts, ends := buffer.Resize(n.used.Start, len(n.uses)), buffer.Resize(n.used.End, len(n.uses))
-	used := 0
-	for i, uses := range n.uses {
-		starts[used], ends[used], n.uses[used] = k.keys.Start[i], k.keys.End[i], uses
-		used += int(bit(uses > 0) & bit(starts[used] < ends[used]))
-	}
-	n.used = dictionary.Keys{Text: k.keys.Text, Start: starts[:used], End: ends[:used]}
-	in.ids = d.names.AddAll(in.ids, &n.used)
-	for id := len(d.byID); id < d.names.Len(); id++ {
-		if !d.admit(d.names.Key(id)) {
-			return
-		}
-	}
-	for i, id := range in.ids {
-		d.byID[id] += n.uses[i]
-	}
-}
-
-func (n *idCounter) countUses(k *idKeys, bad []bool) {
-	n.uses = buffer.Zeros(n.uses, len(k.keys.Start))
-	for row, isBad := range bad {
-		switch {
-		case isBad:
-		case len(k.starts) > 0:
-			buffer.Fill(n.uses[k.starts[row]:k.starts[row+1]], 1)
-		case k.codes != nil:
-			n.uses[k.codes[row]]++
-		default:
-			n.uses[row] = 1
+			e.Words[row*e.width+c.word] = uint32(id)
 		}
 	}
 }

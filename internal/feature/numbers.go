@@ -11,65 +11,62 @@ import (
 	"parley/internal/rows/table"
 )
 
-// numericCells are the cells of a column parsed as numbers.
-type numericCells struct {
+// NumericCells are the cells of a column parsed as numbers.
+type NumericCells struct {
 	fresh  bool // parsed for the current batch
-	typed  bool // the values are those of a Number column
-	values []float64
-	states []cellState
+	Typed  bool // the values are those of a Number column
+	Values []float64
+	States []CellState
 	// unusual are the rows whose text a coltype.Profile must look at. The others are missing, bad,
 	// typed numbers, integers in their shortest form, or certainly names (see isPlainName).
-	unusual []int32
+	Unusual []int32
 
-	counted bool // all is valid for the current batch
-	all     valueCounts
-
-	probed bool        // batchParser.dense has looked at the current batch
+	probed bool        // Parser.Dense has looked at the current batch
 	dense  stats.Dense // without values unless it has found the column dense
 }
 
-// number returns the cells of a column as numbers. The values of bad rows are undefined.
-func (in *batchParser) number(column int) *numericCells {
+// Numbers returns the cells of a column as numbers. The values of bad rows are undefined.
+func (in *Parser) Numbers(column int) *NumericCells {
 	if n := &in.numbers[column]; n.fresh {
 		return n
 	}
 	return in.parseNumbers(column)
 }
 
-func (in *batchParser) parseNumbers(column int) *numericCells {
-	n, r := &in.numbers[column], in.binding.readings[column]
-	n.values, n.states, n.unusual = buffer.Resize(n.values, in.b.Rows), buffer.Resize(n.states, in.b.Rows), n.unusual[:0]
-	n.fresh, n.typed = true, false
-	if r.IsTime() && in.binding.Rules.Has(compat.NumericTimes) {
+func (in *Parser) parseNumbers(column int) *NumericCells {
+	n, r := &in.numbers[column], in.Binding.Readings[column]
+	n.Values, n.States, n.Unusual = buffer.Resize(n.Values, in.Batch.Rows), buffer.Resize(n.States, in.Batch.Rows), n.Unusual[:0]
+	n.fresh, n.Typed = true, false
+	if r.IsTime() && in.Binding.Rules.Has(compat.NumericTimes) {
 		return in.timeNumbers(n, column)
 	}
-	if values, codes := in.valuesOf(column); codes != nil {
-		n.expand(values.number(column), codes, in)
+	if values, codes := in.ValuesOf(column); codes != nil {
+		n.expand(values.Numbers(column), codes, in)
 		return n
 	}
-	c := in.column(column)
-	in.skipAbsent(n.states, c)
+	c := in.Column(column)
+	in.skipAbsent(n.States, c)
 	short := c.Kind == table.Text && !r.IsFormattedNumber()
-	n.typed = c.Kind == table.Number && !r.IsFormattedNumber()
-	if n.typed {
+	n.Typed = c.Kind == table.Number && !r.IsFormattedNumber()
+	if n.Typed {
 		n.copyTyped(c.Numbers)
 	} else if short {
 		n.parseWide(c)
 	}
-	for row := nextUnparsed(n.states, 0); row >= 0; row = nextUnparsed(n.states, row+1) {
+	for row := nextUnparsed(n.States, 0); row >= 0; row = nextUnparsed(n.States, row+1) {
 		if !short || !n.parseShort(c, row) {
-			n.values[row], n.states[row] = in.parseNumber(column, row)
-			n.unusual = append(n.unusual, int32(row))
+			n.Values[row], n.States[row] = in.parseNumber(column, row)
+			n.Unusual = append(n.Unusual, int32(row))
 		}
 	}
-	if in.binding.binary[in.binding.names[column]] {
+	if in.Binding.binary[in.Binding.Names[column]] {
 		n.readBooleans(in, column)
 	}
 	return n
 }
 
 // skipAbsent makes the cells absent that are missing or in a bad row, and all others unparsed.
-func (in *batchParser) skipAbsent(states []cellState, c *table.Column) {
+func (in *Parser) skipAbsent(states []CellState, c *table.Column) {
 	if c.Missing == nil && len(states) > 0 {
 		states[0] = unparsed
 		for n := 1; n < len(states); n *= 2 {
@@ -77,25 +74,25 @@ func (in *batchParser) skipAbsent(states []cellState, c *table.Column) {
 		}
 	}
 	for row, is := range c.Missing {
-		states[row] = unparsed - bit(is)*(unparsed-absent)
+		states[row] = unparsed - bit(is)*(unparsed-CellAbsent)
 	}
 	in.skipBad(states)
 }
 
 // skipBad makes the cells of bad rows absent.
-func (in *batchParser) skipBad(states []cellState) {
-	if in.allGood() {
+func (in *Parser) skipBad(states []CellState) {
+	if in.AllGood() {
 		return
 	}
-	for row, bad := range in.bad {
+	for row, bad := range in.Bad {
 		if bad {
-			states[row] = absent
+			states[row] = CellAbsent
 		}
 	}
 }
 
 // nextUnparsed returns the first unparsed row at or after row, or -1.
-func nextUnparsed(states []cellState, row int) int {
+func nextUnparsed(states []CellState, row int) int {
 	if row < len(states) && states[row] == unparsed {
 		return row
 	}
@@ -106,8 +103,8 @@ func nextUnparsed(states []cellState, row int) int {
 }
 
 // copyTyped takes the numbers of a typed column. Those that are not finite stay unparsed.
-func (n *numericCells) copyTyped(numbers []float64) {
-	values, states := n.values, n.states[:len(n.values)]
+func (n *NumericCells) copyTyped(numbers []float64) {
+	values, states := n.Values, n.States[:len(n.Values)]
 	for row, x := range numbers[:len(values)] {
 		values[row] = x + 0 // -0 is written as 0
 		if state := states[row]; x-x == 0 {
@@ -117,7 +114,7 @@ func (n *numericCells) copyTyped(numbers []float64) {
 }
 
 // parseShort parses a cell of a Text column if its first 8 bytes show that it is a small integer or no number.
-func (n *numericCells) parseShort(c *table.Column, row int) bool {
+func (n *NumericCells) parseShort(c *table.Column, row int) bool {
 	start, size := int(c.Start[row]), c.End[row]-c.Start[row]
 	if size == 0 || start+8 > len(c.Text) {
 		return false
@@ -127,9 +124,9 @@ func (n *numericCells) parseShort(c *table.Column, row int) bool {
 	case word&highBits != 0:
 		return false
 	case size <= 8 && digits == highBits&lowBytes[size] && (byte(word) != '0' || size == 1):
-		n.values[row], n.states[row] = float64(digitsValue(word, size)), present
+		n.Values[row], n.States[row] = float64(digitsValue(word, size)), CellPresent
 	case isPlainName(word, digits, c.Text[c.End[row]-1]):
-		n.states[row] = wrong
+		n.States[row] = CellWrong
 	default:
 		return false
 	}
@@ -137,24 +134,24 @@ func (n *numericCells) parseShort(c *table.Column, row int) bool {
 }
 
 // parseNumber reads any cell that is not missing.
-func (in *batchParser) parseNumber(column, row int) (float64, cellState) {
-	c, r := in.column(column), in.binding.readings[column]
+func (in *Parser) parseNumber(column, row int) (float64, CellState) {
+	c, r := in.Column(column), in.Binding.Readings[column]
 	if c.Kind == table.Time {
-		return 0, wrong
+		return 0, CellWrong
 	}
 	var x float64
 	var ok bool
-	text, formatted := in.cell(column, row), r.IsFormattedNumber()
+	text, formatted := in.Cell(column, row), r.IsFormattedNumber()
 	if formatted && (c.Plain == nil || !c.Plain[row]) {
-		x, ok = r.FormattedNumber(text, !in.binding.Rules.Has(compat.MoreNotations))
+		x, ok = r.FormattedNumber(text, !in.Binding.Rules.Has(compat.MoreNotations))
 	} else {
 		x, ok = decimal.Float64(text)
 	}
 	switch {
 	case ok:
-		return x, present
-	case (formatted || in.binding.Rules.Has(compat.TypeInference)) && r.IsMissing(text):
-		return 0, absent
+		return x, CellPresent
+	case (formatted || in.Binding.Rules.Has(compat.TypeInference)) && r.IsMissing(text):
+		return 0, CellAbsent
 	}
-	return 0, wrong
+	return 0, CellWrong
 }

@@ -2,7 +2,6 @@ package feature
 
 import (
 	"parley/internal/job/compat"
-	"parley/internal/linalg/parallel"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 )
@@ -23,11 +22,11 @@ func (a *Applier) TakeTermCounts() (terms, dropped int64) {
 }
 
 // Names returns the names of the columns of Want. The caller must not change them.
-func (a *Applier) Names() []string { return a.binding.names }
+func (a *Applier) Names() []string { return a.binding.Names }
 
 // Targets returns the columns of the label, the sample weight and the exposure. Each is empty if there is none.
 func (t *Transform) Targets() (label, weight, exposure string) {
-	return t.config.labelColumn(), t.config.Weight, t.config.Exposure
+	return t.def.Config.LabelColumn(), t.def.Config.Weight, t.def.Config.Exposure
 }
 
 // ValueState says what a model knows of a value.
@@ -71,7 +70,7 @@ func (v *InputValues) Reset() {
 
 // NewInputValues returns values without rows for each input that features are made of.
 func (a *Applier) NewInputValues() (all []InputValues) {
-	columns, features := table.NewIndex(a.binding.names), a.t.dictionaryFeatures()
+	columns, features := table.NewIndex(a.binding.Names), a.t.def.DictionaryFeatures()
 	for _, in := range a.t.Inputs() {
 		if in.Optional {
 			continue
@@ -86,11 +85,11 @@ func (a *Applier) NewInputValues() (all []InputValues) {
 	return all
 }
 
-// dictionaryFeatures returns the positions of the categorical features that list their values, by column.
-func (t *Transform) dictionaryFeatures() map[string]int {
+// DictionaryFeatures returns the positions of the categorical features that list their values, by column.
+func (def *Definition) DictionaryFeatures() map[string]int {
 	all := map[string]int{}
-	for i := range t.config.Features {
-		if f := &t.config.Features[i]; f.isPlain() && f.Parts[0].Bins == nil && t.config.HashBits == 0 {
+	for i := range def.Config.Features {
+		if f := &def.Config.Features[i]; f.IsPlain() && f.Parts[0].Bins == nil && def.Config.HashBits == 0 {
 			all[f.Parts[0].Column] = i
 		}
 	}
@@ -116,13 +115,13 @@ func (a *Applier) Observe(all []InputValues) {
 		before := len(v.States)
 		switch v.Type {
 		case "number":
-			n := a.in.number(v.column)
-			v.appendStates(n.states)
-			v.Numbers = append(v.Numbers, n.values...)
+			n := a.in.Numbers(v.column)
+			v.appendStates(n.States)
+			v.Numbers = append(v.Numbers, n.Values...)
 		case "time":
-			t := a.in.time(v.column)
-			v.appendStates(t.states)
-			for _, at := range t.values {
+			t := a.in.Times(v.column)
+			v.appendStates(t.States)
+			for _, at := range t.Values {
 				v.Numbers = append(v.Numbers, float64(24*at.Part(cell.Weekday)+at.Part(cell.Hour)))
 				v.Seconds = append(v.Seconds, at.Seconds())
 			}
@@ -131,10 +130,10 @@ func (a *Applier) Observe(all []InputValues) {
 		default:
 			a.observeCategories(v)
 		}
-		if a.in.allGood() {
+		if a.in.AllGood() {
 			continue
 		}
-		for row, bad := range a.in.bad {
+		for row, bad := range a.in.Bad {
 			if bad {
 				v.States[before+row] = IgnoredValue
 			}
@@ -142,18 +141,18 @@ func (a *Applier) Observe(all []InputValues) {
 	}
 }
 
-func (v *InputValues) appendStates(states []cellState) {
+func (v *InputValues) appendStates(states []CellState) {
 	for _, s := range states {
-		v.States = append(v.States, MissingValue*ValueState(bit(s != present)))
+		v.States = append(v.States, MissingValue*ValueState(bit(s != CellPresent)))
 	}
 }
 
 func (a *Applier) observeTexts(v *InputValues) {
-	c := a.in.column(v.column)
-	for row := range a.in.bad {
+	c := a.in.Column(v.column)
+	for row := range a.in.Bad {
 		state, size := MissingValue, 0
 		if !c.IsMissing(row) {
-			size = len(a.in.cell(v.column, row))
+			size = len(a.in.Cell(v.column, row))
 		}
 		if size > 0 {
 			state = KnownValue
@@ -163,14 +162,14 @@ func (a *Applier) observeTexts(v *InputValues) {
 }
 
 func (a *Applier) observeCategories(v *InputValues) {
-	c := a.in.column(v.column)
+	c := a.in.Column(v.column)
 	var columns []uint32
-	var b *fittedFeature
+	var b *State
 	if v.Dictionary {
-		b = &a.t.fitted[v.feature]
+		b = &a.t.def.States[v.feature]
 		columns, _ = a.slots.slot(a.slots.first[v.feature])
 	}
-	for row, bad := range a.in.bad {
+	for row, bad := range a.in.Bad {
 		state := UnknownValue
 		switch {
 		case bad || c.IsMissing(row):
@@ -195,31 +194,4 @@ type Frequencies struct {
 	Rows, Missing int64
 	Values        []string // the most frequent first, and equally frequent ones in ascending order
 	Counts        []int64
-}
-
-// Frequencies returns up to top values of each input that has a dictionary in t, the result of Finish. Values of more
-// than longest bytes are left out.
-func (f *Fit) Frequencies(t *Transform, top, longest int) (all []Frequencies) {
-	features, counts := t.dictionaryFeatures(), f.dictionaries()
-	var columns []*categoryCounts
-	for _, in := range t.Inputs() {
-		i, ok := features[in.Name]
-		if !ok || in.Type != "category" {
-			continue
-		}
-		if d := counts[t.config.Features[i].name()]; d != nil && d.named() > 0 {
-			all, columns = append(all, Frequencies{Name: in.Name}), append(columns, d)
-		}
-	}
-	parallel.Do(len(all), t.categoryWork(), func(i int) {
-		all[i] = columns[i].frequencies(all[i].Name, top, longest)
-	})
-	return all
-}
-
-func (d *categoryCounts) frequencies(name string, top, longest int) Frequencies {
-	out := Frequencies{Name: name, Rows: d.tally().Rows, Missing: d.rowsOf([]byte(missing))}
-	eligible := func(value []byte) bool { return len(value) <= longest && string(value) != missing }
-	out.Values, out.Counts = d.mostFrequent(top, eligible)
-	return out
 }

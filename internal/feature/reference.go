@@ -13,24 +13,27 @@ import (
 )
 
 // setReferences gives each categorical feature its reference level. paths are for messages.
-func (t *Transform) setReferences(paths []string) error {
-	for i := range t.fitted {
-		b, f := &t.fitted[i], &t.config.Features[i]
-		b.Reference = b.mostFrequent()
+func (l *Layout) setReferences(paths []string) error {
+	for i := range l.def.States {
+		b, f := &l.def.States[i], &l.def.Config.Features[i]
+		b.Reference = 0
+		if b.MostFrequent != nil {
+			b.Reference = 1 + b.index().names.Find([]byte(b.MostFrequent()))
+		}
 		if f.ReferenceLevel == "" {
 			continue
 		}
 		column := (&Applier{}).lookUp(b.index(), b.base, []byte(f.ReferenceLevel), noColumn)
 		if column == noColumn {
 			return param.Errorf(param.Invalid, "%s: the reference level %q is not a category of %s, or is rarer than min_count: use one of %s",
-				paths[i], f.ReferenceLevel, f.name(), listOf(b.Values.strings()))
+				paths[i], f.ReferenceLevel, f.Name(), ListOf(b.Values.Strings()))
 		}
 		b.Reference = int(column-b.base) + 1
 	}
-	for i := range t.fitted { // slopes have the reference level of their main effect
-		b := &t.fitted[i]
-		t.eachMainEffect(i, func(main *fittedFeature, category, slope int) {
-			if t.config.Rules.Has(compat.CenteredSlopes) && category == main.Reference-1 && slope < b.categories(&t.config.Features[i]) {
+	for i := range l.def.States { // slopes have the reference level of their main effect
+		b := &l.def.States[i]
+		l.eachMainEffect(i, func(main *State, category, slope int) {
+			if l.def.Config.Rules.Has(compat.CenteredSlopes) && category == main.Reference-1 && slope < b.categories(&l.def.Config.Features[i]) {
 				b.Reference = slope + 1
 			}
 		})
@@ -38,15 +41,15 @@ func (t *Transform) setReferences(paths []string) error {
 	return nil
 }
 
-// Roles returns the param.ColumnRole of each of the model's columns. t may be nil. Columns that the user has
+// Roles returns the param.ColumnRole of each of the model's columns. l may be nil. Columns that the user has
 // asked for are Required. Those that Parley has added, such as missing indicators, are Optional.
-func (t *Transform) Roles(columns int64) string {
+func (l *Layout) Roles(columns int64) string {
 	roles := bytes.Repeat([]byte{param.Required}, int(columns))
-	if t == nil || t.sparse {
+	if l == nil || l.def.Sparse {
 		return string(roles)
 	}
-	for i := range t.fitted {
-		b, f := &t.fitted[i], &t.config.Features[i]
+	for i := range l.def.States {
+		b, f := &l.def.States[i], &l.def.Config.Features[i]
 		own := roles[b.base:][:b.width(f)]
 		if len(own) == 0 {
 			continue
@@ -55,19 +58,19 @@ func (t *Transform) Roles(columns int64) string {
 			own[len(own)-1] = param.Optional
 		}
 		switch {
-		case f.isProduct(): // it has no reference level
-		case f.Kind == binned:
+		case f.IsProduct(): // it has no reference level
+		case f.Kind == BinnedKind:
 			own[0] = param.Reference
-		case f.Kind == category && len(f.Parts) > 1:
-			t.cellRoles(own, i)
-		case f.Kind == category:
-			if at := slices.Index(b.Values.strings(), missing); at >= 0 {
+		case f.Kind == CategoryKind && len(f.Parts) > 1:
+			l.cellRoles(own, i)
+		case f.Kind == CategoryKind:
+			if at := slices.Index(b.Values.Strings(), MissingCategory); at >= 0 {
 				own[at] = param.Optional
 			}
 			own[cmp.Or(b.Reference, len(own))-1] = param.Reference
 		}
 	}
-	if t.config.Offset != "" {
+	if l.def.Config.Offset != "" {
 		roles[columns-1] = param.Reference
 	}
 	return string(roles)
@@ -75,20 +78,20 @@ func (t *Transform) Roles(columns int64) string {
 
 // cellRoles sets the roles of a cross's combinations. With main effects, only combinations without a reference level
 // are estimated, as in treatment coding. Without them, only the combination of all reference levels is left out.
-func (t *Transform) cellRoles(roles []byte, i int) {
-	b, parts := &t.fitted[i], t.config.Features[i].Parts
+func (l *Layout) cellRoles(roles []byte, i int) {
+	b, parts := &l.def.States[i], l.def.Config.Features[i].Parts
 	if b.Reference == 0 {
 		return
 	}
 	levels := b.Values.combination(b.Reference-1, len(parts))
-	for k := range t.fitted {
-		main, f := &t.fitted[k], &t.config.Features[k]
+	for k := range l.def.States {
+		main, f := &l.def.States[k], &l.def.Config.Features[k]
 		for j, p := range parts {
 			if p.Bins != nil && *p.Bins == k {
 				levels[j] = "0"
 			} else if len(f.Parts) == 1 && f.Parts[0].Name == p.Name && p.Bins == nil && main.Reference > 0 {
 				levels[j] = main.Values.at(main.Reference - 1)
-				if t.config.Rules.Has(compat.CenteredSlopes) {
+				if l.def.Config.Rules.Has(compat.CenteredSlopes) {
 					levels[j] = string(cell.Normalize([]byte(levels[j])))
 				}
 			}
@@ -110,15 +113,15 @@ func (t *Transform) cellRoles(roles []byte, i int) {
 
 // eachMainEffect visits the categories of the main effect of feature i, which is the feature with the same parts but no
 // slope. category and slope are the positions of matching columns within the two features.
-func (t *Transform) eachMainEffect(i int, visit func(main *fittedFeature, category, slope int)) {
-	b, f := &t.fitted[i], &t.config.Features[i]
-	if f.Slope == "" || len(f.Factors) > 0 || t.config.categoryOf(f.Parts) < 0 {
+func (l *Layout) eachMainEffect(i int, visit func(main *State, category, slope int)) {
+	b, f := &l.def.States[i], &l.def.Config.Features[i]
+	if f.Slope == "" || len(f.Factors) > 0 || l.def.Config.CategoryOf(f.Parts) < 0 {
 		return
 	}
-	at, parts := t.config.categoryOf(f.Parts), len(f.Parts)
-	main, spec := &t.fitted[at], &t.config.Features[at]
+	at, parts := l.def.Config.CategoryOf(f.Parts), len(f.Parts)
+	main, spec := &l.def.States[at], &l.def.Config.Features[at]
 	for category := range main.categories(spec) {
-		key := f.keyFrom(spec, main.Values.combination(category, parts))
+		key := f.KeyFrom(spec, main.Values.combination(category, parts))
 		if parts == 1 {
 			key = string(cell.Normalize([]byte(key)))
 		}
@@ -144,25 +147,25 @@ type ColumnTerm struct {
 	Factor float64
 }
 
-// Units returns the unit of each model column, given the names of all. t may be nil.
-func (t *Transform) Units(names []string) []ColumnUnit {
-	if t == nil {
+// Units returns the unit of each model column, given the names of all. l may be nil.
+func (l *Layout) Units(names []string) []ColumnUnit {
+	if l == nil {
 		return slices.Repeat([]ColumnUnit{{Scale: 1}}, len(names))
 	}
-	units := slices.Repeat([]ColumnUnit{{Scale: 1 / t.config.Scale}}, len(names))
-	for i := range t.fitted {
-		if b, f := &t.fitted[i], &t.config.Features[i]; f.Kind == numeric {
-			units[b.base] = t.numberUnit(i)
+	units := slices.Repeat([]ColumnUnit{{Scale: 1 / l.def.Config.Scale}}, len(names))
+	for i := range l.def.States {
+		if b, f := &l.def.States[i], &l.def.Config.Features[i]; f.Kind == NumericKind {
+			units[b.base] = l.numberUnit(i)
 		} else if f.Slope != "" {
-			t.slopeUnits(units[b.base:][:b.width(f)], names[b.base:], i)
+			l.slopeUnits(units[b.base:][:b.width(f)], names[b.base:], i)
 		}
 	}
 	return units
 }
 
-func (t *Transform) numberUnit(i int) ColumnUnit {
-	b, f := &t.fitted[i], &t.config.Features[i]
-	u := ColumnUnit{Scale: 1, Of: f.name()}
+func (l *Layout) numberUnit(i int) ColumnUnit {
+	b, f := &l.def.States[i], &l.def.Config.Features[i]
+	u := ColumnUnit{Scale: 1, Of: f.Name()}
 	if f.Standardize {
 		u.Center, u.Scale = b.Mean, b.Deviation
 	}
@@ -181,25 +184,25 @@ func (t *Transform) numberUnit(i int) ColumnUnit {
 // slopeUnits sets the ColumnUnits of feature i, which has slopes. A centered slope column is (x - center) * indicator,
 // so it includes a multiple of the category's main effect, which goes into Terms. If there is no main effect, the
 // center cannot be separated out, and appears in ColumnUnit.Of instead.
-func (t *Transform) slopeUnits(units []ColumnUnit, names []string, i int) {
-	b, f := &t.fitted[i], &t.config.Features[i]
+func (l *Layout) slopeUnits(units []ColumnUnit, names []string, i int) {
+	b, f := &l.def.States[i], &l.def.Config.Features[i]
 	var of []string
 	var shifts []ColumnTerm // the column of each number, and its centered value where the data has 0
 	scale := 1.0
 	for k, column := range f.Numbers() {
-		at := t.config.numberOf(column)
-		u := t.numberUnit(at)
-		shift := ColumnTerm{t.fitted[at].base, -u.Center / u.Scale}
+		at := l.def.Config.NumberOf(column)
+		u := l.numberUnit(at)
+		shift := ColumnTerm{l.def.States[at].base, -u.Center / u.Scale}
 		if b.Centers != nil {
 			shift.Factor -= b.Centers[k]
 		}
 		of, shifts = append(of, u.Of), append(shifts, shift)
 		scale *= u.Scale
 	}
-	t.eachMainEffect(i, func(main *fittedFeature, category, slope int) {
+	l.eachMainEffect(i, func(main *State, category, slope int) {
 		units[slope].Terms = append(units[slope].Terms, ColumnTerm{main.base + uint32(category), shifts[0].Factor})
 	})
-	if f.isProduct() && len(shifts) == 2 {
+	if f.IsProduct() && len(shifts) == 2 {
 		x, y := shifts[0], shifts[1]
 		units[0].Terms = []ColumnTerm{{x.Column, y.Factor}, {y.Column, x.Factor}}
 		units[0].Center = scale * (float64(x.Factor*y.Factor) + float64(y.Factor*b.Centers[0]) + float64(x.Factor*b.Centers[1]))

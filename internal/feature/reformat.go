@@ -14,7 +14,7 @@ import (
 // RestyledInputs returns the input columns whose notation can be inferred: numbers, and dates such as 3/4/2024.
 func (t *Transform) RestyledInputs() (names []string) {
 	for _, in := range t.Inputs() {
-		if (in.Type == "number" || in.Written.OtherOrder() != cell.Undecided) && t.config.Rules.Has(compat.TypeInference) {
+		if (in.Type == "number" || in.Written.OtherOrder() != cell.Undecided) && t.def.Config.Rules.Has(compat.TypeInference) {
 			names = append(names, in.Name)
 		}
 	}
@@ -25,16 +25,17 @@ func (t *Transform) RestyledInputs() (names []string) {
 // or the month first, and a note for each column whose notation differs from the training data's. names are the
 // columns of the sample, which must be RestyledInputs. commas says that the files are comma-separated.
 func (t *Transform) Restyled(sample *table.Batch, names []string, commas bool) (*Transform, []string) {
-	restyled, notes := *t, []string(nil)
-	restyled.config.Read = map[string]cell.Reading{}
-	maps.Copy(restyled.config.Read, t.config.Read)
+	restyled := new(Transform).set(t.def, t.layout)
+	var notes []string
+	restyled.def.Config.Read = map[string]cell.Reading{}
+	maps.Copy(restyled.def.Config.Read, t.def.Config.Read)
 	profiles := make([]coltype.Profile, len(names))
 	var locale coltype.Locale // of the sample, if some column shows that it is not that of the training data
 	for i, name := range names {
-		profiles[i] = coltype.Profile{Commas: commas, Rules: t.config.Rules}
+		profiles[i] = coltype.Profile{Commas: commas, Rules: t.def.Config.Rules}
 		profiles[i].AddColumn(sample, i)
-		switch was, r := t.config.Read[name], profiles[i].Restyle(t.config.Read[name]); {
-		case !t.config.Rules.Has(compat.SharedNotation) || r.HasDecimalComma() == was.HasDecimalComma():
+		switch was, r := t.def.Config.Read[name], profiles[i].Restyle(t.def.Config.Read[name]); {
+		case !t.def.Config.Rules.Has(compat.SharedNotation) || r.HasDecimalComma() == was.HasDecimalComma():
 		case r.HasDecimalComma():
 			locale = coltype.DecimalComma
 		default:
@@ -42,26 +43,26 @@ func (t *Transform) Restyled(sample *table.Batch, names []string, commas bool) (
 		}
 	}
 	hasCommas := func(p coltype.Profile) bool { return p.Comma > p.Point }
-	if commas && t.config.Rules.Has(compat.SharedNotation) && !slices.ContainsFunc(profiles, hasCommas) {
+	if commas && t.def.Config.Rules.Has(compat.SharedNotation) && !slices.ContainsFunc(profiles, hasCommas) {
 		locale = coltype.DecimalPoint // comma-separated files rarely have decimal commas, and this one shows none
 	}
 	for i, name := range names {
 		profiles[i].Locale = locale
-		if r := profiles[i].Restyle(t.config.Read[name]); r != t.config.Read[name] {
-			restyled.config.Read[name] = r
+		if r := profiles[i].Restyle(t.def.Config.Read[name]); r != t.def.Config.Read[name] {
+			restyled.def.Config.Read[name] = r
 			notes = append(notes, fmt.Sprintf("%s (as in %s)", name, r.Example()))
 		}
 	}
-	return &restyled, notes
+	return restyled, notes
 }
 
 // Blank returns the rows of the last batch in which all feature columns are empty, such as a line of units.
 func (a *Applier) Blank() (rows []int) {
 	in := &a.in
-	for row := range in.b.Rows {
-		blank := !in.bad[row]
-		for i := 0; blank && i < len(in.b.Columns); i++ {
-			blank = in.lacks(i, row) || i == a.binding.exposure
+	for row := range in.Batch.Rows {
+		blank := !in.Bad[row]
+		for i := 0; blank && i < len(in.Batch.Columns); i++ {
+			blank = in.lacks(i, row) || i == a.binding.ExposureAt
 		}
 		if blank {
 			rows = append(rows, row)
@@ -72,16 +73,16 @@ func (a *Applier) Blank() (rows []int) {
 
 // EmptyInputs returns the columns that have no value in any row of the last batch.
 func (a *Applier) EmptyInputs() (names []string) {
-	for i, name := range a.binding.names {
-		cells, codes := a.in.valuesOf(i)
+	for i, name := range a.binding.Names {
+		cells, codes := a.in.ValuesOf(i)
 		row := 0
-		for codes == nil && row < a.in.b.Rows && (a.in.bad[row] || cells.lacks(i, row)) {
+		for codes == nil && row < a.in.Batch.Rows && (a.in.Bad[row] || cells.lacks(i, row)) {
 			row++
 		}
-		for row < len(codes) && cells.column(i).IsMissing(int(codes[row])) {
+		for row < len(codes) && cells.Column(i).IsMissing(int(codes[row])) {
 			row++
 		}
-		if row == a.in.b.Rows {
+		if row == a.in.Batch.Rows {
 			names = append(names, name)
 		}
 	}
@@ -90,14 +91,14 @@ func (a *Applier) EmptyInputs() (names []string) {
 
 // lacks reports whether a cell has no value. In a categorical column NA and None may be
 // categories, but a dash is hardly one if the rest of the row is empty too.
-func (in *batchParser) lacks(column, row int) bool {
-	switch c := in.column(column); {
+func (in *Parser) lacks(column, row int) bool {
+	switch c := in.Column(column); {
 	case c.IsMissing(row):
 		return true
-	case in.isNumeric(column):
-		return in.number(column).states[row] == absent
+	case in.ParsedAsNumbers(column):
+		return in.Numbers(column).States[row] == CellAbsent
 	case in.times[column].fresh:
-		return in.times[column].states[row] == absent
+		return in.times[column].States[row] == CellAbsent
 	default:
 		return c.Kind == table.Text && (len(c.Cell(row)) == 0 || string(c.Cell(row)) == "-")
 	}
@@ -106,9 +107,9 @@ func (in *batchParser) lacks(column, row int) bool {
 // Typed gives the Applier the column types of a typed file. Its numeric columns are read as plain numbers, whatever the
 // notation of the training data: 1.125 does not become 1125.
 func (a *Applier) Typed(kinds map[string]string) {
-	for i, name := range a.binding.names {
-		if cell.Reading(kinds[name]) == cell.AsNumber && a.binding.readings[i].IsFormattedNumber() {
-			a.binding.readings[i] = cell.AsNumber
+	for i, name := range a.binding.Names {
+		if cell.Reading(kinds[name]) == cell.AsNumber && a.binding.Readings[i].IsFormattedNumber() {
+			a.binding.Readings[i] = cell.AsNumber
 		}
 	}
 }

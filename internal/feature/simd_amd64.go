@@ -25,9 +25,9 @@ func (p murmurPrefix) hashWide(dst []uint32, c *table.Column, mask uint32) int {
 }
 
 // parseWide does what parseShort would for many of the unparsed cells of a Text column.
-func (n *numericCells) parseWide(c *table.Column) {
-	if rows := len(n.states) &^ 3; useSIMD && rows > 0 && len(c.Text) >= 8 {
-		parseShortAVX2(&n.states[0], &n.values[:rows][0], &c.Text[0], &c.Start[:rows][0], &c.End[:rows][0], lastWord(c), rows)
+func (n *NumericCells) parseWide(c *table.Column) {
+	if rows := len(n.States) &^ 3; useSIMD && rows > 0 && len(c.Text) >= 8 {
+		parseShortAVX2(&n.States[0], &n.Values[:rows][0], &c.Text[0], &c.Start[:rows][0], &c.End[:rows][0], lastWord(c), rows)
 	}
 }
 

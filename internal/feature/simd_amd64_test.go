@@ -9,6 +9,6 @@ func TestPortable(t *testing.T) {
 	}
 	useSIMD = false
 	defer func() { useSIMD = true }()
-	TestShortCellsAreProfiledAsOthers(t)
+	TestShortCellsAreParsedAsOthers(t)
 	TestShortCellsAreHashedAsOthers(t)
 }

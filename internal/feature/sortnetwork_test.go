@@ -8,7 +8,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/job"
 	"parley/internal/rows/batch"
 )
 
@@ -29,21 +28,20 @@ func TestMergeExchange(t *testing.T) {
 func TestRowsAreSortedAlike(t *testing.T) {
 	r := rand.New(rand.NewPCG(2, 7))
 	for _, c := range []struct{ columns, bits int }{{1, 8}, {9, 5}, {40, 22}, {85, maxSortedBits}, {40, maxSortedBits + 1}, {100, 12}} {
-		d := &data{rows: make([][]string, 2*tileRows+5)}
-		for i := range c.columns {
-			d.columns = append(d.columns, "c"+strconv.Itoa(i))
-			for row := range d.rows {
-				d.rows[row] = append(d.rows[row], []string{"", "0", strconv.Itoa(r.IntN(50))}[r.IntN(3)]+[]string{"", "x"}[i%2])
+		rows := make([][]string, 2*tileRows+5)
+		features := make([]Feature, c.columns)
+		for i := range features {
+			name := "c" + strconv.Itoa(i)
+			features[i] = []Feature{{Kind: NumericKind, Column: name, Scale: 1}, categorical(name)}[i%2]
+			for row := range rows {
+				rows[row] = append(rows[row], []string{"", "0", strconv.Itoa(r.IntN(50))}[r.IntN(3)]+[]string{"", "x"}[i%2])
 			}
 		}
-		a, err := d.transform(t, Spec{Rules: 4, Hash: &job.Hash{Bits: c.bits}}).Bind(d.columns)
-		if err != nil {
-			t.Fatal(err)
-		}
+		a := hashing(4, c.bits, features...)
 		var got, want batch.CSR
-		a.Apply(&got, d.batch(a.Want(), d.all()))
-		for row := range d.rows {
-			a.Apply(&want, d.batch(a.Want(), []int{row}))
+		a.Apply(&got, textBatch(c.columns, rows))
+		for row := range rows {
+			a.Apply(&want, textBatch(c.columns, rows[row:row+1]))
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%+v:\n%s", c, diff)

@@ -34,27 +34,27 @@ type Span struct {
 	Time   bool
 	Months []uint32 // of a time, the column of each month, if these are a feature
 
-	spec   *featureSpec
-	fitted *fittedFeature
+	spec   *Feature
+	fitted *State
 }
 
 // Spans describes the features that have columns, in order. It is nil for hashed or sparse input, and for a
-// user's model. t may be nil.
-func (t *Transform) Spans() (spans []Span) {
-	if t == nil || t.sparse || t.config.HashBits > 0 || t.config.hasModule() {
+// user's model. l may be nil.
+func (l *Layout) Spans() (spans []Span) {
+	if l == nil || l.def.Sparse || l.def.Config.HashBits > 0 || l.def.Config.HasModule() {
 		return nil
 	}
-	for i := range t.fitted {
-		b, f := &t.fitted[i], &t.config.Features[i]
-		s := Span{Name: f.name(), Column: f.Column, First: b.base, End: b.base + uint32(b.width(f)), Numeric: f.Kind == numeric, Order: b.order(f),
-			OneHot: f.Kind == binned || len(f.Parts) == 1 && f.Slope == "", Product: f.isProduct(), Spline: f.Spline, Trend: f.Trend,
-			Time: f.Trend || t.config.Read[f.Column].IsTime(), spec: f, fitted: b}
+	for i := range l.def.States {
+		b, f := &l.def.States[i], &l.def.Config.Features[i]
+		s := Span{Name: f.Name(), Column: f.Column, First: b.base, End: b.base + uint32(b.width(f)), Numeric: f.Kind == NumericKind, Order: b.order(f),
+			OneHot: f.Kind == BinnedKind || len(f.Parts) == 1 && f.Slope == "", Product: f.IsProduct(), Spline: f.Spline, Trend: f.Trend,
+			Time: f.Trend || l.def.Config.Read[f.Column].IsTime(), spec: f, fitted: b}
 		// Times of day recur daily, so later rows are no extrapolation, and the feature is not treated as a timeline.
-		if t.config.Read[f.Column] == cell.TimeOfDay {
+		if l.def.Config.Read[f.Column] == cell.TimeOfDay {
 			s.Trend, s.Time = false, false
 		}
 		s.Inputs = f.Numbers()
-		if f.Kind != category {
+		if f.Kind != CategoryKind {
 			s.Inputs = []string{f.Column}
 		}
 		for _, part := range f.Parts {
@@ -62,9 +62,9 @@ func (t *Transform) Spans() (spans []Span) {
 		}
 		s.Complete = s.Numeric && b.Complete
 		s.Constrain(f.Monotone)
-		for j := 0; s.Time && j < len(t.fitted); j++ {
-			if g := &t.config.Features[j]; g.isClock() && g.Slope == "" && g.Parts[0].Column == f.Column && g.Parts[0].Time == "month" {
-				s.Months = t.fitted[j].byTimePart[1:13]
+		for j := 0; s.Time && j < len(l.def.States); j++ {
+			if g := &l.def.Config.Features[j]; g.IsClock() && g.Slope == "" && g.Parts[0].Column == f.Column && g.Parts[0].Time == "month" {
+				s.Months = l.def.States[j].byTimePart[1:13]
 			}
 		}
 		if s.End > s.First {
@@ -83,8 +83,8 @@ func (s *Span) Constrain(direction string) {
 }
 
 // order returns Span.Order.
-func (b *fittedFeature) order(f *featureSpec) (columns []uint32) {
-	if f.Kind == binned {
+func (b *State) order(f *Feature) (columns []uint32) {
+	if f.Kind == BinnedKind {
 		for bin := range b.bins() {
 			columns = append(columns, uint32(bin))
 		}
@@ -93,7 +93,7 @@ func (b *fittedFeature) order(f *featureSpec) (columns []uint32) {
 		return columns
 	}
 	numbers := make([]int, b.Values.len())
-	for i, name := range b.Values.strings() {
+	for i, name := range b.Values.Strings() {
 		if n, err := strconv.Atoi(name); err == nil {
 			columns = append(columns, uint32(i))
 			numbers[i] = n
@@ -167,4 +167,20 @@ func (s *Span) MonthWeight(weights []float64, value float32) float64 {
 		return weights[s.Months[month]]
 	}
 	return 0
+}
+
+// NewCategories returns the columns of s, relative to First, whose categories a warm start has added. before is the
+// same feature in the earlier model. other reports whether that model put such categories in (other), which is the last
+// column of both spans.
+func (s *Span) NewCategories(before *Span) (added []uint32, other bool) {
+	now, known := s.fitted.index().names, before.fitted.index().names
+	if now == nil {
+		return nil, false
+	}
+	for id := range now.Len() {
+		if known.Find(now.Key(id)) < 0 {
+			added = append(added, uint32(id))
+		}
+	}
+	return added, before.fitted.Other
 }

@@ -9,15 +9,15 @@ import (
 // ApplySparse transforms sparse rows in place: it weights term counts, scales values and hashes columns. It adds rows
 // whose label is not allowed to bad, and empties all bad rows.
 func (a *Applier) ApplySparse(rows *batch.CSR, bad *table.BadRows) {
-	r := a.binding.featureConfig
+	r := a.binding.Config
 	write, begin := uint32(0), uint32(0)
 	for row := range rows.Rows() {
 		end := rows.Offsets[row+1]
 		columns, values := rows.Columns[begin:end], rows.Values[begin:end]
 		begin = end
 		if !bad.Has(row) {
-			if reason := r.notAllowed(rows.Labels[row]); reason != "" {
-				bad.Mark(row, badLabel, reason)
+			if reason := r.NotAllowed(rows.Labels[row]); reason != "" {
+				bad.Mark(row, BadLabelCode, reason)
 			}
 		}
 		if bad.Has(row) {
@@ -34,7 +34,7 @@ func (a *Applier) ApplySparse(rows *batch.CSR, bad *table.BadRows) {
 
 // transformRow transforms the nonzeros of one row in place.
 func (a *Applier) transformRow(columns []uint32, values []float32) ([]uint32, []float32) {
-	r := &a.t.config
+	r := &a.t.def.Config
 	if a.encoder != nil {
 		columns, values = a.encoder.Weigh(columns, values)
 	}

@@ -15,9 +15,9 @@ import (
 
 // category returns a cell as a category, which is valid until the next call. With compat.UnicodeNFC it is normalized,
 // so that ü equals u followed by a combining mark.
-func (in *batchParser) category(column, row int) []byte {
-	text := in.cell(column, row)
-	if !in.binding.Rules.Has(compat.UnicodeNFC) || cell.IsASCII(text) || norm.NFC.QuickSpan(text) == len(text) {
+func (in *Parser) category(column, row int) []byte {
+	text := in.Cell(column, row)
+	if !in.Binding.Rules.Has(compat.UnicodeNFC) || cell.IsASCII(text) || norm.NFC.QuickSpan(text) == len(text) {
 		return text
 	}
 	in.normal = norm.NFC.Append(in.normal[:0], text...)
@@ -25,16 +25,16 @@ func (in *batchParser) category(column, row int) []byte {
 }
 
 // verbatim returns a column if its cells need no normalization as categories, else nil.
-func (in *batchParser) verbatim(column int) *table.Column {
+func (in *Parser) verbatim(column int) *table.Column {
 	const shortCell = 64
-	c := in.column(column)
+	c := in.Column(column)
 	switch {
 	case c.Kind != table.Text:
 		return nil
-	case !in.binding.Rules.Has(compat.UnicodeNFC) || len(c.Text) <= shortCell*in.b.Rows && cell.IsASCII(c.Text):
+	case !in.Binding.Rules.Has(compat.UnicodeNFC) || len(c.Text) <= shortCell*in.Batch.Rows && cell.IsASCII(c.Text):
 		return c
 	}
-	for row, bad := range in.bad { // the text is shared with other columns
+	for row, bad := range in.Bad { // the text is shared with other columns
 		if !bad && !c.IsMissing(row) && !cell.IsASCII(c.Cell(row)) {
 			return nil
 		}
@@ -42,12 +42,12 @@ func (in *batchParser) verbatim(column int) *table.Column {
 	return c
 }
 
-// booleanAliases has the other spelling of each boolean.
-var booleanAliases = map[string]string{"true": "1", "1": "true", "false": "0", "0": "false"}
+// BooleanAliases has the other spelling of each boolean.
+var BooleanAliases = map[string]string{"true": "1", "1": "true", "false": "0", "0": "false"}
 
 // aliasBooleans lets an index find booleans in the spelling that the training data lacks.
 func (x categoryIndex) aliasBooleans() {
-	for name, alias := range booleanAliases {
+	for name, alias := range BooleanAliases {
 		if at := x.findCanonical([]byte(alias)); at >= 0 && x.findCanonical([]byte(name)) < 0 {
 			x.respelled[name] = at
 		}
@@ -55,7 +55,7 @@ func (x categoryIndex) aliasBooleans() {
 }
 
 // aliasCodes lets an index find the codes among its names with their leading zeros lost or restored.
-func (x *categoryIndex) aliasCodes(values *categoryList) {
+func (x *categoryIndex) aliasCodes(values *CategoryList) {
 	for alias, name := range codeAliases(values, 0, 1) {
 		if x.findCanonical([]byte(alias)) < 0 {
 			x.respelled = with(x.respelled, alias, x.names.Find([]byte(name)))
@@ -66,13 +66,13 @@ func (x *categoryIndex) aliasCodes(values *categoryList) {
 // codeAliases maps another spelling to each code of digits in one part of a feature: 2138 to 02138, since spreadsheets
 // and pandas drop the zeros, or 02138 to 2138, if the training data has lost them. Codes have one length, so there are
 // no aliases if some have leading zeros and others are shorter: their zeros then mean something.
-func codeAliases(values *categoryList, part, parts int) (aliases map[string]string) {
+func codeAliases(values *CategoryList, part, parts int) (aliases map[string]string) {
 	const longestCode = 15    // digits that a float64 keeps
 	const mostCodes = 1 << 17 // millions of ids would make every trainer wait for their aliases
 	if values.len()-part > mostCodes*parts {
 		return nil
 	}
-	names := values.strings()
+	names := values.Strings()
 	isCode := func(name string) bool {
 		_, digits := cell.Digits([]byte(name), 0, len(name))
 		return digits && name != "" && len(name) <= longestCode
@@ -100,7 +100,7 @@ func codeAliases(values *categoryList, part, parts int) (aliases map[string]stri
 }
 
 // aliasesOfCross returns the aliases of the booleans and the codes in each part of a crossed feature.
-func aliasesOfCross(values *categoryList, f *featureSpec, rules compat.DataRules) []map[string]string {
+func aliasesOfCross(values *CategoryList, f *Feature, rules compat.DataRules) []map[string]string {
 	parts := len(f.Parts)
 	aliases := make([]map[string]string, parts)
 	for j := range min(parts, values.len()) {
@@ -110,7 +110,7 @@ func aliasesOfCross(values *categoryList, f *featureSpec, rules compat.DataRules
 	}
 	names := values.list()
 	for i := range names.Len() {
-		if alias, ok := booleanAliases[string(names.Key(i))]; ok {
+		if alias, ok := BooleanAliases[string(names.Key(i))]; ok {
 			aliases[i%parts] = with(aliases[i%parts], alias, string(names.Key(i)))
 		}
 	}
@@ -120,8 +120,8 @@ func aliasesOfCross(values *categoryList, f *featureSpec, rules compat.DataRules
 	return aliases
 }
 
-// appendCanonical is cell.AppendCanonical, but keeps a code with leading zeros, which an index may have as an alias.
-func appendCanonical(dst, name []byte) []byte {
+// AppendCanonical is cell.AppendCanonical, but keeps a code with leading zeros, which an index may have as an alias.
+func AppendCanonical(dst, name []byte) []byte {
 	if cell.IsPadded(name) {
 		return append(dst, name...)
 	}
@@ -129,26 +129,13 @@ func appendCanonical(dst, name []byte) []byte {
 }
 
 // readBooleans reads false and true as 0 and 1, in a column whose numbers are parsed.
-func (n *numericCells) readBooleans(in *batchParser, column int) {
-	for row, state := range n.states {
-		if state != wrong {
+func (n *NumericCells) readBooleans(in *Parser, column int) {
+	for row, state := range n.States {
+		if state != CellWrong {
 			continue
 		}
-		if x, ok := decimal.Float64(cell.BooleanDigit(cell.Normalize(in.cell(column, row)))); ok {
-			n.values[row], n.states[row] = x, present
-		}
-	}
-}
-
-// markBinary sets Binary of the numeric features of t.
-func (f *Fit) markBinary(t *Transform) {
-	for i := range t.config.Features {
-		spec := &t.config.Features[i]
-		if spec.Binary && f.plan.spec.Decomposition != nil { // it has read booleans in the fit already
-			continue
-		}
-		if at := f.plan.index.Of(spec.Column); at >= 0 && f.columns[at].least == 0 && f.columns[at].most == 1 {
-			spec.Binary = t.config.Rules.Has(compat.BooleanDigits) && f.profiles[at].Fractions+f.profiles[at].Others == 0
+		if x, ok := decimal.Float64(cell.BooleanDigit(cell.Normalize(in.Cell(column, row)))); ok {
+			n.Values[row], n.States[row] = x, CellPresent
 		}
 	}
 }
@@ -184,7 +171,7 @@ func isCanonical(name []byte) bool {
 	return len(name) > 0 && string(cell.AppendCanonical(memory[:0], name)) == string(name)
 }
 
-// findCanonical returns the position of the category that a result of appendCanonical means, or -1.
+// findCanonical returns the position of the category that a result of AppendCanonical means, or -1.
 func (x categoryIndex) findCanonical(key []byte) int {
 	if x.respelled == nil {
 		return -1
@@ -203,5 +190,5 @@ func (x categoryIndex) find(name []byte) int {
 	if at := x.names.Find(name); at >= 0 {
 		return at
 	}
-	return x.findCanonical(appendCanonical(nil, name))
+	return x.findCanonical(AppendCanonical(nil, name))
 }

@@ -16,26 +16,26 @@ const sparseLabelColumn = "label"
 // Sparse rows have no named columns, and t may be nil for them. Their labels are then read by the job's rule, which may
 // be nil too. classes are the model's names of the labels, if it has any.
 func (t *Transform) WithoutFeatures(label *job.Label, classes []string) *Transform {
-	from := featureConfig{Rules: Rules}
+	from := Config{Rules: Rules}
 	if t != nil {
-		from = t.config
+		from = t.def.Config
 	}
 	// A transform must have columns. Hashed ones exist without any features, and stay empty.
-	only := &Transform{classes: classes, columns: param.HashedColumns(1), config: featureConfig{HashBits: 1,
+	only := Definition{Classes: classes, Config: Config{HashBits: 1,
 		Rules: from.Rules, Scale: 1, Missing: from.Missing,
 		Label: from.Label, Labels: from.Labels, LabelCodes: from.LabelCodes, LabelOffset: from.LabelOffset,
 		Weight: from.Weight, WeightMap: from.WeightMap, Exposure: from.Exposure, Read: from.Read}}
 	if from.Label != nil {
-		only.classes = t.classes
+		only.Classes = t.def.Classes
 	} else {
 		label = cmp.Or(label, new(job.Label))
-		only.config.Label = &labelRule{Column: cmp.Or(label.Column, sparseLabelColumn), Above: label.Above,
+		only.Config.Label = &LabelRule{Column: cmp.Or(label.Column, sparseLabelColumn), Above: label.Above,
 			Map: label.Map}
 	}
 	for _, rule := range from.Ranges {
-		if c := rule.Column; c == from.labelColumn() || c == from.Weight || c == from.Exposure {
-			only.config.Ranges = append(only.config.Ranges, rule)
+		if c := rule.Column; c == from.LabelColumn() || c == from.Weight || c == from.Exposure {
+			only.Config.Ranges = append(only.Config.Ranges, rule)
 		}
 	}
-	return only
+	return new(Transform).set(only, Layout{columns: param.HashedColumns(1)})
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 )
@@ -14,54 +13,31 @@ import (
 // A Transform does so by itself only in the columns whose training rows had such cells, of which the job has warned. So
 // a server or an export, which cannot warn, still rejects them elsewhere. A caller that reports them uses Tolerate.
 
-type cellPosition struct{ column, row int }
-
-// tolerated returns the columns in which a Fit takes an unreadable cell for a missing value. A warm start must accept
-// the markers that its model accepts.
-func (p *Plan) tolerated() []string {
-	switch e := p.Earlier(); {
-	case p.spec.Tolerant:
-		return p.names
-	case e != nil && e.Transform != nil && p.config.Rules.Has(compat.Markers):
-		return slices.Concat(p.spec.Marked, e.Transform.config.Unreadable)
-	}
-	return p.spec.Marked
-}
+type CellPosition struct{ Column, Row int }
 
 // tolerates reports whether an unreadable cell is a missing value, and records it if so.
-func (in *batchParser) tolerates(column, row int) bool {
-	if !in.tolerant && !slices.Contains(in.binding.Unreadable, in.binding.names[column]) {
+func (in *Parser) tolerates(column, row int) bool {
+	if !in.Tolerant && !slices.Contains(in.Binding.Unreadable, in.Binding.Names[column]) {
 		return false
 	}
-	if in.unreadable == nil {
-		in.unreadable = map[cellPosition]bool{}
+	if in.Unreadable == nil {
+		in.Unreadable = map[CellPosition]bool{}
 	}
-	in.unreadable[cellPosition{column, row}] = true
+	in.Unreadable[CellPosition{column, row}] = true
 	return true
 }
 
 // Tolerate says whether the features of all columns take unreadable cells for missing values.
-func (a *Applier) Tolerate(all bool) { a.in.tolerant = all }
+func (a *Applier) Tolerate(all bool) { a.in.Tolerant = all }
 
 // UnreadableCells counts, by column, the unreadable cells that were taken for missing values.
 type UnreadableCells map[string]int64
 
 // CountUnreadable adds the unreadable cells of the last batch to dst.
 func (a *Applier) CountUnreadable(dst UnreadableCells) {
-	for c := range a.in.unreadable {
-		dst[a.binding.names[c.column]]++
+	for c := range a.in.Unreadable {
+		dst[a.binding.Names[c.Column]]++
 	}
-}
-
-// Unreadable returns the unreadable cells of all rows, including held-out ones.
-func (f *Fit) Unreadable() UnreadableCells {
-	u := UnreadableCells{}
-	for i, name := range f.plan.names {
-		if n := f.AllRows().columns[i].unreadable; n > 0 {
-			u[name] = n
-		}
-	}
-	return u
 }
 
 // Warnings returns the warning about the cells, if there are any.
@@ -71,7 +47,7 @@ func (u UnreadableCells) Warnings() []param.Warning {
 	}
 	counts := buffer.Map(sortedKeys(u), func(name string) string { return fmt.Sprint(u[name], " of ", name) })
 	return []param.Warning{param.Warningf("unreadable_cells", "cells that are not the number or the time of their "+
-		"column count as missing values: %s: correct them, or train with their spellings in data.missing", listOf(counts))}
+		"column count as missing values: %s: correct them, or train with their spellings in data.missing", ListOf(counts))}
 }
 
 // Check returns an Invalid error if over a tenth of some new rows are unreadable in a column other than the expected

@@ -29,7 +29,7 @@ type WarmStartModel struct {
 	LabelCodes  bool      `json:",omitempty"` // see Transform.LabelCodes
 	LabelOffset float64   `json:",omitempty"` // see Transform.LabelOffset
 	Clip        []float32 `json:",omitempty"` // least and greatest prediction
-	// FixedFields says that the model cannot take another field (see Transform.Fields).
+	// FixedFields says that the model cannot take another field (see Layout.Fields).
 	FixedFields bool            `json:",omitempty"`
 	Rows        *related.Sketch `json:",omitempty"` // of its training rows
 	// Partitions is nil unless these rows were partitions of a dataset.
@@ -81,10 +81,6 @@ func UnpackEarlier(packed string) (*WarmStartModel, error) {
 	}
 	return e, nil
 }
-
-// Earlier returns the model that the Plan continues, nil without a warm start. The caller must
-// not change it.
-func (p *Plan) Earlier() *WarmStartModel { return p.warm.WarmStartModel }
 
 // Place maps the earlier model's sparse columns to those of the new rows. words is the new vocabulary, or nil for
 // numbered features, which keep their ids. lacking lists the earlier words that are not in it; their columns come last.

@@ -95,9 +95,9 @@ type Manifest struct {
 	// Kinds are what the schema of the files says of the columns, by name, and Read how they
 	// are read once that is settled: both as in cell.Reading.
 	Kinds, Read map[string]string `json:",omitempty"`
-	// Marked and CaseVariants are those of feature.Spec. They are set together with Read.
+	// Marked and CaseVariants are those of fitting.Spec. They are set together with Read.
 	Marked, CaseVariants []string `json:",omitempty"`
-	// LikelyTimes is feature.Spec.LikelyTimes. Only the manifest of a scan has any.
+	// LikelyTimes is fitting.Spec.LikelyTimes. Only the manifest of a scan has any.
 	LikelyTimes []string `json:",omitempty"`
 	// Commas says that commas stand between the cells of the files.
 	Commas bool `json:",omitempty"`

@@ -48,7 +48,7 @@ func (p *Plan) RowsOf(set Set) Set {
 // SetSplit are the units of the training data while the boundaries of data.split are searched.
 const SetSplit Set = "split"
 
-// SetCategories are the units that merge the counts of categories, one for each of feature.CategoryPartitions.
+// SetCategories are the units that merge the counts of categories, one for each of fitting.CategoryPartitions.
 const SetCategories Set = "categories"
 
 // SetSample is the one unit that computes the statistics of the training data, and SetBaseline the one that

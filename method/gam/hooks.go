@@ -28,7 +28,7 @@ func (Hooks) Prepare(ctx context.Context, s *choice.Sample, found *plan.SampleSt
 			return err
 		}
 	}
-	own := &Sample{Plan: p, Rows: sample.Rows, Spans: s.Transform.Spans(), Raw: sample.Raw}
+	own := &Sample{Plan: p, Rows: sample.Rows, Spans: s.Transform.Layout().Spans(), Raw: sample.Raw}
 	if searched := p.Reuse().Searched(); searched != nil {
 		found.Additive, err = repeatSearch(ctx, own, s, searched)
 		return err

@@ -106,8 +106,8 @@ func openPrevious(s *choice.Sample) (*previous, error) {
 			e.Sources[column] = m.ColumnOfID(int64(column), s.Train.ZeroBased)
 		}
 	}
-	earlier := was.Transform.Spans()
-	for _, span := range s.Transform.Spans() {
+	earlier := was.Transform.Layout().Spans()
+	for _, span := range s.Transform.Layout().Spans() {
 		if i := slices.IndexFunc(earlier, func(x feature.Span) bool { return x.Name == span.Name }); i >= 0 {
 			if e.firsts == nil {
 				e.firsts = map[uint32]uint32{}

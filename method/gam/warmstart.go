@@ -27,7 +27,7 @@ func Continue(ctx context.Context, s *Sample, e *feature.WarmStartModel,
 		b := &basis.Basis{Columns: uint32(s.Plan.Train.Columns)}
 		return &plan.AdditiveSearch{Basis: b, Summary: "the model is linear, since that of model.init is"}, nil
 	}
-	c, err := s.carry(e.Additive, e.Transform.Names(), t.Names())
+	c, err := s.carry(e.Additive, e.Transform.Layout().Names(), t.Layout().Names())
 	if err != nil {
 		return nil, err
 	}

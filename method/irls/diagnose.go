@@ -20,7 +20,7 @@ func involved(p *plan.Plan, direction []float64, share float64) (names []string)
 	direction = slices.Clone(direction[:train.Columns])
 	all := train.Names
 	if t.UnmarshalJSON(train.WholeTransform()) == nil && !t.KeepsColumns() {
-		all = t.Names()
+		all = t.Layout().Names()
 		for _, f := range t.Fitted() {
 			if first, n := f.Span(); f.Reference > 0 && n > 2 {
 				center(direction[first : first+n])

@@ -21,7 +21,7 @@ type Hooks struct{}
 
 // Prepare finds the columns that are reference levels.
 func (Hooks) Prepare(_ context.Context, s *choice.Sample, found *plan.SampleStatistics) error {
-	found.Statistics.Roles = s.Transform.Roles(s.Train.Columns)
+	found.Statistics.Roles = s.Transform.Layout().Roles(s.Train.Columns)
 	return nil
 }
 

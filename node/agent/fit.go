@@ -10,8 +10,8 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"parley/datashard"
-	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/net/rpc"
 	"parley/internal/param"
@@ -93,7 +93,7 @@ func (w *jobData) mergeCategories(ctx context.Context, pass *datashard.FitPass, 
 		return nil, param.Errorf(param.Invalid, "the order to merge categories has no valid sources: install the same version on all nodes")
 	}
 	var merging sync.Mutex // the order of the sources does not matter
-	var reducer feature.CategoryReducer
+	var reducer fitting.CategoryReducer
 	merge := func(source datastats.CategorySource, data []byte) error {
 		merging.Lock()
 		defer merging.Unlock()
@@ -101,7 +101,7 @@ func (w *jobData) mergeCategories(ctx context.Context, pass *datashard.FitPass, 
 	}
 	// Several requests are under way at once, since a holder may be busy. Each partition begins with another source.
 	const mostRequests = 16
-	requests, first := max(1, min(mostRequests, w.peers.count())), partition*len(sources)/feature.CategoryPartitions
+	requests, first := max(1, min(mostRequests, w.peers.count())), partition*len(sources)/fitting.CategoryPartitions
 	group, ctx := panics.WithContext(ctx)
 	for lane := range requests {
 		group.Go(func() (err error) {

@@ -77,7 +77,7 @@ func withFeatures(arrays []npz.Array, m *artifact.Model, params *artifact.Tensor
 	if err != nil {
 		return nil, err
 	}
-	if t.NamesAllColumns() && t.Columns() != m.Columns {
+	if t.Layout().NamesAllColumns() && t.Columns() != m.Columns {
 		return nil, param.Errorf(param.Corrupt, "%s has %d columns, but the model has %d",
 			artifact.TransformFile, t.Columns(), m.Columns)
 	}

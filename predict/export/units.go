@@ -22,7 +22,7 @@ func unitsOf(t *feature.Transform, columns int64) (u units) {
 		factor, _ := t.SparseSteps()
 		scale = 1 / float64(factor)
 	}
-	if !t.NamesAllColumns() && scale == 1 {
+	if !t.Layout().NamesAllColumns() && scale == 1 {
 		return u
 	}
 	u = units{make([]float64, columns), slices.Repeat([]float64{scale}, int(columns))}

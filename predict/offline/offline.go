@@ -16,7 +16,7 @@ import (
 
 	"parley/datashard"
 	"parley/internal/artifact"
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
@@ -131,7 +131,7 @@ func Source(m *artifact.Model) (s datashard.Source, err error) {
 		fitted.TableColumns = j.Data.Train.Columns
 	}
 	fitted.Trained = &datashard.Source{Select: j.Data.Train.Select}
-	fitted.Trained.Spec = feature.Spec{Label: j.Data.Label, Features: j.Data.Features}
+	fitted.Trained.Spec = fitting.Spec{Label: j.Data.Label, Features: j.Data.Features}
 	if fitted.Bags {
 		names, err := m.ColumnNames()
 		if err != nil {
@@ -140,7 +140,7 @@ func Source(m *artifact.Model) (s datashard.Source, err error) {
 		fitted.Words = buffer.Map(names.List(), func(name []byte) string { return string(name) })
 	}
 	return datashard.Source{Format: j.Data.Train.RowFormat(), Columns: j.Data.Train.Columns, InheritsColumns: true,
-		Spec: feature.Spec{Hash: j.Data.Hash}, Fitted: fitted}, nil
+		Spec: fitting.Spec{Hash: j.Data.Hash}, Fitted: fitted}, nil
 }
 
 // WithPaths returns the input with Keep set to the column "path", which names each document's file. Inputs that are not

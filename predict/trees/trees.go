@@ -54,7 +54,7 @@ func Read(stored *artifact.Model) (*Model, error) {
 func (m *Model) IsSparse() bool { return m.Transform == nil || m.Transform.TakesSparse() }
 
 func (m *Model) setSpans() error {
-	m.Spans = m.Transform.Spans()
+	m.Spans = m.Transform.Layout().Spans()
 	if m.IsSparse() {
 		names, err := m.Stored.ColumnNames()
 		if err != nil {

@@ -17,8 +17,8 @@ import (
 	"parley/datashard/convert"
 	"parley/datashard/format/csv"
 	"parley/internal/artifact"
-	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/numeric/metric"
 	"parley/internal/plan"
@@ -89,7 +89,7 @@ func (f Fold) header() []byte {
 func (f Fold) heldOut(b *offline.Batch, total int64) []int64 {
 	data, counts := &f.Model.Job.Data, make([]int64, b.Features.Rows())
 	if held := f.Report.HoldoutKeys; held != nil {
-		keys := datastats.NewSplitKeys(&feature.Spec{Missing: data.Missing}, &plan.Folds{Reading: held.Reading, SplitSummary: *f.Report.Split})
+		keys := datastats.NewSplitKeys(&fitting.Spec{Missing: data.Missing}, &plan.Folds{Reading: held.Reading, SplitSummary: *f.Report.Split})
 		cells := b.Cells // Read marks bad rows, which must not stay for the next batch
 		keys.Read(&cells)
 		for i, key := range keys.Keys {

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/numeric/metric"
 	"parley/internal/plan"
@@ -160,7 +160,7 @@ func TestFoldOfGroups(t *testing.T) {
 	_, err := d.Read(t.Context(), offline.Unit{Rows: 10}, func(b *offline.Batch) error {
 		held := f.Report.HoldoutKeys
 		folds := &plan.Folds{Reading: held.Reading, SplitSummary: *f.Report.Split}
-		keys := datastats.NewSplitKeys(new(feature.Spec), folds)
+		keys := datastats.NewSplitKeys(new(fitting.Spec), folds)
 		keys.Read(&b.Cells)
 		held.Least, held.Most = keys.Keys[0], keys.Keys[0]
 		same(t, "the rows of one key", f.heldOut(b, d.Rows), []int64{1, 1, 1, 1, 1, 0, 0, 0, 0, 0})

@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/diagnostics/related"
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/numeric/stats"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -337,9 +338,9 @@ func (c *columnAccumulator) ignored(out *Column, names coltype.CategoryStats) *c
 	rows := out.Values + out.Missing
 	switch {
 	case c.reading.IsNumber() && out.Numbers != nil && out.Missing+out.infinities() == 0 && c.scale <= 1:
-		return feature.Constant(c.name, out.Numbers.Min, out.Numbers.Max, rows)
+		return fitting.Constant(c.name, out.Numbers.Min, out.Numbers.Max, rows)
 	case c.reading == cell.AsCategory:
-		return feature.TooManyIDs(c.name, names, rows)
+		return fitting.TooManyIDs(c.name, names, rows)
 	}
 	return nil
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/linalg/buffer"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
@@ -84,13 +84,13 @@ func (d *jobDraft) minCount(c *Column) int64 {
 	if k := d.outputs(); !d.trees && k > 1 && c.Distinct*k > 1<<hashBits {
 		return 1 + c.Values*k>>hashBits
 	}
-	if d.trees && d.survey.Rows <= feature.MostRowsWithSingles {
+	if d.trees && d.survey.Rows <= fitting.MostRowsWithSingles {
 		return 1
 	}
 	if !d.trees && d.ratings == nil && !c.About && c.Values >= 5*fewRows && 2*c.Distinct > c.Values {
 		return 1
 	}
-	return feature.AutoMinCount
+	return fitting.AutoMinCount
 }
 
 // isUnreadable reports whether type inference ignores a column although it has several values. That excludes

@@ -8,6 +8,7 @@ import (
 	"parley/datashard"
 	"parley/internal/diagnostics/related"
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/parse/cell"
 	"parley/internal/parse/coltype"
 	"parley/internal/rows/table"
@@ -85,7 +86,7 @@ func (c *Column) isUselessID() bool {
 func (d *jobDraft) idGain() (most float64) {
 	for _, c := range d.inputs {
 		if r := c.idLabels.Agreement; r > 0 && d.isFeature(c) {
-			m, beyondTrees := float64(c.Values)/float64(c.Distinct), 1-feature.MaxTreeCategories/float64(c.Distinct)
+			m, beyondTrees := float64(c.Values)/float64(c.Distinct), 1-fitting.MaxTreeCategories/float64(c.Distinct)
 			most = max(most, beyondTrees*r*m*r/(1+float64((m-1)*r)))
 		}
 	}
@@ -131,7 +132,7 @@ const hashBits = 24
 
 // needsHashing reports whether a categorical column is too large for a dictionary.
 func (c *Column) needsHashing() bool {
-	return c.Type == Category && !feature.FitsDictionary(c.Distinct, c.Texts.Bytes)
+	return c.Type == Category && !fitting.FitsDictionary(c.Distinct, c.Texts.Bytes)
 }
 
 // mayHash reports whether the model can have hashed features. With several outputs it would be too large.

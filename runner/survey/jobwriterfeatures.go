@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
 )
@@ -161,7 +162,7 @@ func (w *jobWriter) matrixFeatures() {
 	w.line("  features:")
 	numbers := wholeNames(d.matrix.numbers)
 	if len(numbers) > mostListed {
-		label := datastats.UsualLabel(feature.Spec{Rules: feature.Rules}, numbers)
+		label := datastats.UsualLabel(fitting.Spec{Rules: feature.Rules}, numbers)
 		numbers = []string{"*"}
 		if label != "" { // no pattern matches it
 			numbers = append(numbers, label)

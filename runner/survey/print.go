@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/linalg/buffer"
 	"parley/internal/report/display"
 )
@@ -21,7 +21,7 @@ const Width = 100
 func (s *Survey) Print(w io.Writer, width int) error {
 	if width > 0 {
 		s = new(*s)
-		s.Decisions = slices.Concat(feature.Folded(s.Decisions))
+		s.Decisions = slices.Concat(fitting.Folded(s.Decisions))
 	}
 	width = cmp.Or(width, Width)
 	var b strings.Builder

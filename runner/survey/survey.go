@@ -24,7 +24,7 @@ import (
 	"slices"
 
 	"parley/datashard"
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
@@ -135,9 +135,9 @@ func (p Profiler) Profile(ctx context.Context, source datashard.Source, options 
 	if p.Progress == nil {
 		p.Progress = func(string, float64) {}
 	}
-	source.Spec = feature.Spec{}
+	source.Spec = fitting.Spec{}
 	if p.Given != nil {
-		source.Spec = feature.Spec{Text: p.Given.Data.Text, Features: p.Given.Data.Features}
+		source.Spec = fitting.Spec{Text: p.Given.Data.Text, Features: p.Given.Data.Features}
 		if events := &p.Given.Data; events.User != "" && events.Item != "" {
 			source.Spellings = append(slices.Clip(source.Spellings), events.User, events.Item)
 		}
@@ -256,7 +256,7 @@ func open(source datashard.Source,
 		return nil, err
 	}
 	if wide := d.Schema().Wide(); wide.Vector != "" {
-		bare.Spec = feature.Spec{Label: &job.Label{Column: wide.Label}, Features: []job.Feature{{Numeric: wide.Vector}}}
+		bare.Spec = fitting.Spec{Label: &job.Label{Column: wide.Label}, Features: []job.Feature{{Numeric: wide.Vector}}}
 	}
 	return with(bare)
 }

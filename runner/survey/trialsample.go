@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"parley/datashard/format/csv"
-	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/plan"
@@ -82,7 +82,7 @@ func (t *trialSample) followSplit(data *job.Data) {
 		}
 		cells.Columns = append(cells.Columns, column)
 	}
-	keys := datastats.NewSplitKeys(&feature.Spec{Missing: data.Missing}, folds)
+	keys := datastats.NewSplitKeys(&fitting.Spec{Missing: data.Missing}, folds)
 	keys.Read(cells)
 	slices.SortStableFunc(t.rows, func(a, b int) int { return cmp.Compare(keys.Keys[a], keys.Keys[b]) })
 	if data.Holdout == 0 {

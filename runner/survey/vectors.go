@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"parley/datashard"
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/rows/table"
 )
 
@@ -59,7 +59,7 @@ func (s Survey) WithWholeVectors() *Survey {
 				Distinct: max(sum.Distinct, c.Distinct), About: true, Top: []ValueCount{}}
 		}
 	})
-	s.Decisions = feature.FoldDecisions(s.Decisions, func(column string) string { return vectors[column] })
+	s.Decisions = fitting.FoldDecisions(s.Decisions, func(column string) string { return vectors[column] })
 	return &s
 }
 

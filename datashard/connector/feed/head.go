@@ -10,7 +10,7 @@ import (
 	"parley/datashard"
 	"parley/datashard/connector/stream"
 	"parley/datashard/format/avro"
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/job/kind"
 	"parley/internal/param"
@@ -66,7 +66,7 @@ func (f *Feed) Head(ctx context.Context, j *job.Job, hooks kind.Hooks, order *st
 }
 
 // emptyColumns warns of the columns that get no feature because the head has no value of theirs.
-func emptyColumns(m *plan.Manifest, spec *feature.Spec) []param.Warning {
+func emptyColumns(m *plan.Manifest, spec *fitting.Spec) []param.Warning {
 	var names []string
 	isMetadata := eventMetadata(m.Names)
 	for _, text := range m.Decisions {

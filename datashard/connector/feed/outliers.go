@@ -26,7 +26,7 @@ func SchemaOf(j *job.Job, head *plan.Manifest, t *feature.Transform) outlier.Sch
 		s.Positive = head.Labels[n-1].Value
 	}
 	if t != nil {
-		t.Numbers(func(_ string, column uint32, zero float32) { s.Zeros[column] = zero })
+		t.Layout().Numbers(func(_ string, column uint32, zero float32) { s.Zeros[column] = zero })
 	}
 	return s
 }
@@ -48,7 +48,7 @@ func newClipper(j *job.Job, head *plan.Manifest, t *feature.Transform) *outlier.
 		trust(d.Exposure.Column, outlier.Exposure)
 	}
 	if t != nil {
-		t.Numbers(func(name string, column uint32, _ float32) { trust(name, outlier.Key(column)) })
+		t.Layout().Numbers(func(name string, column uint32, _ float32) { trust(name, outlier.Key(column)) })
 	}
 	schema := SchemaOf(j, head, t)
 	limits := head.Limits

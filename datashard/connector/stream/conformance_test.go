@@ -13,7 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"parley/datashard"
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/param"
 	"parley/internal/rows/table"
 	"parley/internal/stream/segment"
@@ -66,7 +66,7 @@ func decode(ctx context.Context, data *Data, columns []string, column string) (r
 	if data.Empty() {
 		return nil, nil
 	}
-	d, err := data.Start(ctx, datashard.Source{Columns: columns, Unlabeled: true, Spec: feature.Spec{Rules: 4}}, datashard.Options{})
+	d, err := data.Start(ctx, datashard.Source{Columns: columns, Unlabeled: true, Spec: fitting.Spec{Rules: 4}}, datashard.Options{})
 	if err != nil {
 		return nil, err
 	}

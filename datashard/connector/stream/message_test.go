@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard"
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/param"
 )
 
@@ -79,7 +79,7 @@ func TestMessageIsOneRow(t *testing.T) {
 func TestErrorsNameTheOffset(t *testing.T) {
 	for format, row := range map[string]string{"libsvm": "1 3:1", "vw": "1 | a"} {
 		data := must(encodeMessages(t, Config{Format: format}, "", row+"\n", row+"\n"+row, "# comment", "-"+row, "x:y:z"+row))(t)
-		d := must(data.Start(t.Context(), datashard.Source{Spec: feature.Spec{Rules: 4}}, datashard.Options{}))(t)
+		d := must(data.Start(t.Context(), datashard.Source{Spec: fitting.Spec{Rules: 4}}, datashard.Options{}))(t)
 		loader, err := d.Describe(t.Context())
 		if err == nil {
 			_, err = loader.Load(t.Context(), 0, nil)

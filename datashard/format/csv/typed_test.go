@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"parley/internal/feature"
+	featurefit "parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/parse/cell"
@@ -92,11 +93,11 @@ func (t *typedTable) batch(i int, want []int, typed bool) *table.Batch {
 	return b
 }
 
-func randomSpec(r *rand.Rand) feature.Spec {
+func randomSpec(r *rand.Rand) featurefit.Spec {
 	above := 0.5
-	s := feature.Spec{Rules: pick(r, compat.DataRules(1+r.IntN(feature.Rules)), feature.Rules), Holdout: pick(r, 0, 0.3), Read: map[string]cell.Reading{},
+	s := featurefit.Spec{Rules: pick(r, compat.DataRules(1+r.IntN(feature.Rules)), feature.Rules), Holdout: pick(r, 0, 0.3), Read: map[string]cell.Reading{},
 		Label:   pick(r, &job.Label{Column: "y"}, &job.Label{Column: "y", Above: &above}, &job.Label{Column: "y", Map: map[string]float64{"1": 1, "1e+15": 2, "*": 0}}),
-		Target:  pick(r, feature.NoTarget, feature.ForClasses, feature.ForNumbers),
+		Target:  pick(r, featurefit.NoTarget, featurefit.ForClasses, featurefit.ForNumbers),
 		Hash:    pick(r, nil, &job.Hash{Bits: pick(r, 3, 22)}),
 		Weight:  pick(r, nil, nil, &job.Column{Column: "w"}),
 		Missing: pick(r, nil, nil, []string{"-999", "-999.9", "1125", "NaN", "1e300", "0", "1970-01-01T00:00:00Z"}),
@@ -119,17 +120,17 @@ func randomSpec(r *rand.Rand) feature.Spec {
 }
 
 // outcome writes down all that a job makes of a training and a test table, as training does it.
-func outcome(s feature.Spec, train, test *typedTable, typed bool) (out []byte, applied bool) {
-	var fit *feature.Fit
+func outcome(s featurefit.Spec, train, test *typedTable, typed bool) (out []byte, applied bool) {
+	var fit *featurefit.Fit
 	for range 2 { // the second time with the inferred types
-		p, err := feature.Compile(s, typedNames, false)
+		p, err := featurefit.Compile(s, typedNames, false)
 		if err != nil {
 			return fmt.Appendln(out, err), false
 		}
 		fit = p.NewFit()
 		for i := range train.rows {
 			b := train.batch(i, p.Want(), typed)
-			fit.Add(b, feature.BatchOrigin{Row: int64(100 * i)})
+			fit.Add(b, featurefit.BatchOrigin{Row: int64(100 * i)})
 			out = fmt.Appendln(out, b.Bad)
 		}
 		encoded, err := fit.MarshalBinary()

@@ -90,7 +90,7 @@ func AddFiles(files map[string][]byte, f *FittedGLM, j *job.Job, m artifact.Mode
 		vocabulary = artifact.VocabularyOf(t)
 	}
 	names := columnNames(m.Model, vocabulary)
-	units := t.Units(names)
+	units := t.Layout().Units(names)
 	f.toData(m, units)
 	n := len(f.Estimates)
 	table := Table{Format: 1, Statistics: Statistics{Deviance: f.Deviance, NullDeviance: f.NullDeviance, Dispersion: f.Dispersion,

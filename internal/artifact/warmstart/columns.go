@@ -59,8 +59,8 @@ func ColumnsOfData(train *plan.Manifest, t *feature.Transform) Columns {
 // eachName visits the name of each column in order. It visits none if the columns are only numbered.
 func (c Columns) eachName(visit func(name []byte)) {
 	switch t := c.Transform; {
-	case t.NamesAllColumns():
-		t.EachName(visit)
+	case t.Layout().NamesAllColumns():
+		t.Layout().EachName(visit)
 	case t != nil && !t.TakesSparse():
 		t.EachItem(visit)
 	case int64(len(c.Words)) == c.Count:
@@ -88,7 +88,7 @@ func MatchColumns(earlier, now Columns) (matched artifact.ColumnMap) {
 		matched.Sources = append(matched.Sources, byName[hashOf(name)]-1)
 	})
 	if matched.Sources != nil {
-		matched.Units = unitsOf(earlier.Transform.Spans(), now.Transform.Spans(), matched.Sources)
+		matched.Units = unitsOf(earlier.Transform.Layout().Spans(), now.Transform.Layout().Spans(), matched.Sources)
 	}
 	return matched
 }

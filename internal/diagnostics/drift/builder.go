@@ -17,10 +17,11 @@ import (
 )
 
 // OfFit returns the histograms of the categorical columns that a fit has counted in all rows. A sample would miss
-// categories where the data is sorted by them.
-func OfFit(f *feature.Fit, t *feature.Transform) *Baseline {
+// categories where the data is sorted by them. frequencies is fitting.Fit.Frequencies for the fit and its
+// Transform. It is passed in because prediction links this package, and must not link the fitting.
+func OfFit(frequencies func(top, longest int) []feature.Frequencies) *Baseline {
 	b := new(Baseline)
-	for _, found := range f.Frequencies(t, maxValues, maxValueBytes) {
+	for _, found := range frequencies(maxValues, maxValueBytes) {
 		c := categoryColumn(found)
 		c.Complete = c.Counts[len(c.Values)] == 0
 		b.Columns = append(b.Columns, c)

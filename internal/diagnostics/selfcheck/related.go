@@ -30,7 +30,7 @@ func OfHoldout(j *job.Job, train *plan.Manifest, t *feature.Transform,
 	}
 	var all []param.Warning
 	if j.Data.Holdout > 0 && j.Data.Split == nil {
-		all = relatedRows(j, sample, t.Spans(), train.Sparse,
+		all = relatedRows(j, sample, t.Layout().Spans(), train.Sparse,
 			min(1, float64(sample.Rows.Rows())/float64(train.Rows)))
 	}
 	names := columnNames(t, sample.Columns)
@@ -73,7 +73,7 @@ func WarnOfRepeats() param.Warning {
 // to their numbers if they have no names, or so many that this would take long.
 func columnNames(t *feature.Transform, columns int64) (names []uint64) {
 	if t != nil && columns <= 1<<20 {
-		t.EachName(func(name []byte) { names = append(names, uint64(crc32.ChecksumIEEE(name))) })
+		t.Layout().EachName(func(name []byte) { names = append(names, uint64(crc32.ChecksumIEEE(name))) })
 	}
 	return names
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/parse/cell"
 	"parley/internal/rows/table"
@@ -14,7 +14,7 @@ import (
 
 // WithoutAbsentIgnored returns a spec that no longer ignores what is not among some columns. Test data is read with it,
 // since it need not have the columns that the job ignores. In training data such a name is probably misspelled.
-func WithoutAbsentIgnored(s feature.Spec, columns []string) feature.Spec {
+func WithoutAbsentIgnored(s fitting.Spec, columns []string) fitting.Spec {
 	index := table.NewIndex(columns)
 	isAbsent := func(name string) bool {
 		if index.Has(name) || index.Elements(name) != nil {

@@ -18,6 +18,7 @@ import (
 
 	"parley/internal/diagnostics/drift"
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
@@ -31,19 +32,19 @@ import (
 
 // UnitStats holds the statistics of one unit of a dataset.
 type UnitStats struct {
-	Fit   *feature.Fit
+	Fit   *fitting.Fit
 	Bad   []plan.BadRow // the first ones
 	Split *SplitStats   // nil without data.split
 }
 
 // SpecOf returns the feature settings of a job's data section.
-func SpecOf(d *job.Data) feature.Spec {
+func SpecOf(d *job.Data) fitting.Spec {
 	var weight *job.Column
 	var weightMap map[string]float64
 	if d.Weight != nil {
 		weight, weightMap = &job.Column{Column: d.Weight.Column}, d.Weight.Map
 	}
-	return feature.Spec{Label: d.Label, Weight: weight, WeightMap: weightMap, MinCount: d.MinCount, Tolerant: d.Unreadable == "missing",
+	return fitting.Spec{Label: d.Label, Weight: weight, WeightMap: weightMap, MinCount: d.MinCount, Tolerant: d.Unreadable == "missing",
 		Exposure: d.Exposure, Offset: d.Offset, Features: d.Features, Selects: len(d.Train.Select) > 0,
 		Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality, User: d.User, Item: d.Item, Group: d.Group,
 		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier, JSON: d.Train.RowFormat() == "jsonl", Holdout: d.Holdout, Fold: d.Fold, Split: d.Split}
@@ -64,14 +65,14 @@ func readings(read map[string]string) map[string]cell.Reading {
 // usualLabels are the columns that are taken for the label if a job names none.
 var usualLabels = []string{"label", "target", "y"}
 
-// Compile is feature.Compile for a dataset with these columns. hashed says that
+// Compile is fitting.Compile for a dataset with these columns. hashed says that
 // the reader of its format does the hashing.
-func Compile(s feature.Spec, names []string, sparse, hashed bool) (*feature.Plan, error) {
+func Compile(s fitting.Spec, names []string, sparse, hashed bool) (*fitting.Plan, error) {
 	if hashed {
 		s.Hash = nil
 	}
 	if sparse {
-		return feature.Compile(s, nil, true)
+		return fitting.Compile(s, nil, true)
 	}
 	if s.Lexicon == nil {
 		s.Lexicon = lexicon.Initial(lexiconOptions(s))
@@ -79,19 +80,19 @@ func Compile(s feature.Spec, names []string, sparse, hashed bool) (*feature.Plan
 	if name := UsualLabel(s, names); name != "" {
 		s.Label = &job.Label{Column: name}
 	}
-	return feature.Compile(withoutUnusedLabel(s, names), names, false)
+	return fitting.Compile(withoutUnusedLabel(s, names), names, false)
 }
 
 // UsualLabel returns the column that is taken for the label because of its name, or "" if
 // there is none, the job names the label, or its model has no labels.
-func UsualLabel(s feature.Spec, names []string) string {
+func UsualLabel(s fitting.Spec, names []string) string {
 	if ignoresLabels(s) && (!s.Decomposition.NeedsLabel || s.Text == nil && UnusedLabel(s, names) == "") {
 		return ""
 	}
 	return namedLikeLabel(s, names)
 }
 
-func namedLikeLabel(s feature.Spec, names []string) string {
+func namedLikeLabel(s fitting.Spec, names []string) string {
 	if s.Label != nil || s.User != "" || s.Module != nil || s.Text != nil && s.Text.Label != "" {
 		return ""
 	}
@@ -112,7 +113,7 @@ func namedLikeLabel(s feature.Spec, names []string) string {
 }
 
 // CompileFor is Compile for the dataset of a manifest, with the column types that this has.
-func CompileFor(s feature.Spec, m *plan.Manifest) (*feature.Plan, error) {
+func CompileFor(s fitting.Spec, m *plan.Manifest) (*fitting.Plan, error) {
 	if m.Lexicon != nil {
 		if err := json.Unmarshal(m.Lexicon, &s.Lexicon); err != nil {
 			return nil, param.Errorf(param.Corrupt, "the lexicon of the manifest: %w", err)
@@ -126,7 +127,7 @@ func CompileFor(s feature.Spec, m *plan.Manifest) (*feature.Plan, error) {
 		return Compile(s, m.Names, m.Sparse, m.Hashed)
 	}
 	s.Kinds, s.Commas, s.Locale, s.Counted = readings(m.Kinds), m.Commas, coltype.Locale(m.Locale), m.Counted
-	s.KeepsSingles = s.Trees && s.Rules.Has(compat.CategoryStatistics) && m.Rows <= feature.MostRowsWithSingles
+	s.KeepsSingles = s.Trees && s.Rules.Has(compat.CategoryStatistics) && m.Rows <= fitting.MostRowsWithSingles
 	if m.Counted {
 		s.Rows = m.Rows
 	}
@@ -145,12 +146,12 @@ func CompileFor(s feature.Spec, m *plan.Manifest) (*feature.Plan, error) {
 }
 
 // isUntransformed reports that sparse rows are taken as they are.
-func isUntransformed(s feature.Spec, hashed bool) bool {
+func isUntransformed(s fitting.Spec, hashed bool) bool {
 	return s.Text == nil && (s.Scale == 0 || s.Scale == 1) && (s.Hash == nil || hashed)
 }
 
 // Unfitted completes the manifest of a dataset whose features need no fit.
-func Unfitted(s feature.Spec, p *feature.Plan, m *plan.Manifest) (err error) {
+func Unfitted(s fitting.Spec, p *fitting.Plan, m *plan.Manifest) (err error) {
 	if m.Decisions, err = encode(skippedBy(s, m)); err != nil {
 		return err
 	}
@@ -190,11 +191,11 @@ func labelsOf(l *job.Label) []plan.Label {
 	return buffer.Map(slices.Compact(values), func(v float32) plan.Label { return plan.Label{Value: v} })
 }
 
-func setTransform(m *plan.Manifest, s *feature.Spec, t *feature.Transform) (err error) {
-	m.Fields = t.Fields()
+func setTransform(m *plan.Manifest, s *fitting.Spec, t *feature.Transform) (err error) {
+	m.Fields = t.Layout().Fields()
 	m.Encoding = t.Encoding()
 	m.Inputs = plan.NamesHash(t.FeatureInputs())
-	if spans := t.Spans(); len(spans) > 0 && int64(spans[len(spans)-1].End) == t.Columns() { // there are no terms of text
+	if spans := t.Layout().Spans(); len(spans) > 0 && int64(spans[len(spans)-1].End) == t.Columns() { // there are no terms of text
 		m.Features = len(spans)
 	}
 	m.Users = int64(t.Users())
@@ -210,9 +211,9 @@ func setTransform(m *plan.Manifest, s *feature.Spec, t *feature.Transform) (err 
 // Collector merges the UnitStats of one dataset.
 type Collector struct {
 	set   plan.Set
-	spec  feature.Spec
-	plan  *feature.Plan
-	fit   *feature.Fit  // see total
+	spec  fitting.Spec
+	plan  *fitting.Plan
+	fit   *fitting.Fit  // see total
 	bad   []plan.BadRow // the first ones by row
 	limit int64
 	aside []coltype.Decision // about columns that were not read
@@ -229,7 +230,7 @@ type Collector struct {
 const shownPlaces = 5
 
 // New returns an empty Collector for a dataset, given the manifest of its scan.
-func New(set plan.Set, s feature.Spec, m *plan.Manifest) (*Collector, error) {
+func New(set plan.Set, s fitting.Spec, m *plan.Manifest) (*Collector, error) {
 	p, err := CompileFor(s, m)
 	if err != nil {
 		return nil, err
@@ -244,7 +245,7 @@ func New(set plan.Set, s feature.Spec, m *plan.Manifest) (*Collector, error) {
 
 // sum returns the Fit into which the units are merged, and creates it on first use. A Fit takes kilobytes for each
 // column, too much to allocate in New, which the coordinator calls while it holds its lock.
-func (f *Collector) sum() *feature.Fit {
+func (f *Collector) sum() *fitting.Fit {
 	if f.fit == nil {
 		f.fit = f.plan.NewFit()
 	}
@@ -252,17 +253,17 @@ func (f *Collector) sum() *feature.Fit {
 }
 
 // total returns the sum of all parts.
-func (f *Collector) total() *feature.Fit {
-	if len(f.sources) > 0 && f.reduced != feature.CategoryPartitions { // the features would silently lack these categories
+func (f *Collector) total() *fitting.Fit {
+	if len(f.sources) > 0 && f.reduced != fitting.CategoryPartitions { // the features would silently lack these categories
 		panic("datastats: the partitions of the categories are not all merged")
 	}
 	return f.sum()
 }
 
 // Limit returns how many bad rows are worth describing.
-func Limit(s feature.Spec) int64 { return allowed(s) + shownPlaces }
+func Limit(s fitting.Spec) int64 { return allowed(s) + shownPlaces }
 
-func allowed(s feature.Spec) int64 {
+func allowed(s fitting.Spec) int64 {
 	if s.Quality == nil {
 		return 0
 	}
@@ -316,7 +317,7 @@ func (f *Collector) Decisions() []coltype.Decision {
 }
 
 // skippedBy describes what the scan has left out: unlabeled vw rows, and unsupported columns of typed files.
-func skippedBy(s feature.Spec, m *plan.Manifest) (all []coltype.Decision) {
+func skippedBy(s fitting.Spec, m *plan.Manifest) (all []coltype.Decision) {
 	if m.FFM {
 		return []coltype.Decision{coltype.WithoutFields(m.Rows)}
 	}
@@ -337,7 +338,7 @@ func skippedBy(s feature.Spec, m *plan.Manifest) (all []coltype.Decision) {
 }
 
 // Summary returns what was found.
-func (f *Collector) Summary() feature.Summary { return f.total().AllRows().Summary() }
+func (f *Collector) Summary() fitting.Summary { return f.total().AllRows().Summary() }
 
 // Readings returns the inferred column types, and whether the statistics are valid and complete under them. If not, the
 // rows need a second pass with these types in Manifest.Read, and with NextPass. No parts may be added afterwards.
@@ -355,7 +356,7 @@ func (f *Collector) Readings() (read map[string]string, fits bool) {
 }
 
 // NextPass returns Manifest.Marked and Manifest.CaseVariants for the second pass.
-func (f *Collector) NextPass() (marked, caseVariants []string) { return feature.NextPass(f.total()) }
+func (f *Collector) NextPass() (marked, caseVariants []string) { return f.total().NextPass() }
 
 // ConfirmsTimes reports whether Manifest.LikelyTimes were right. If not, the pass must be repeated without them.
 func (f *Collector) ConfirmsTimes() bool {
@@ -368,7 +369,7 @@ func (f *Collector) Fits(read map[string]string) bool {
 }
 
 // badRows counts the rows that were skipped.
-func badRows(s *feature.Summary) (n int64) {
+func badRows(s *fitting.Summary) (n int64) {
 	for _, c := range s.Bad {
 		n += c.Rows
 	}
@@ -378,7 +379,7 @@ func badRows(s *feature.Summary) (n int64) {
 // Train completes the manifest of training data; m is not changed. The error is
 // *QualityError if the data is not what the job asks for.
 func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
-	if err := feature.CheckInputs(f.total()); err != nil {
+	if err := f.total().CheckInputs(); err != nil {
 		return nil, fmt.Errorf("%s: %w", datasetName(m.Files), err)
 	}
 	summary := f.Summary()
@@ -399,7 +400,7 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	if final.Decisions, err = encode(f.Decisions()); err != nil {
 		return nil, err
 	}
-	codes, offset := f.total().AllRows().Coding()
+	codes, offset := f.total().AllRows().Labels().Coding()
 	f.recode(&final, codes, offset)
 	final.Folds = f.folds
 	if f.spec.HoldsOut() {
@@ -417,7 +418,7 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 		return &final, nil
 	}
 	t, err := f.total().Finish()
-	var mixed *feature.MixedLabelsError
+	var mixed *fitting.MixedLabelsError
 	if errors.As(err, &mixed) {
 		return nil, param.Errorf(param.Invalid, "%s", mixed.Text(locationIn(m)))
 	}
@@ -428,7 +429,8 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 		return nil, err
 	}
 	if m.Unsampled { // the sample completes it
-		final.Baseline = drift.OfFit(f.total(), t).Encode()
+		frequencies := func(top, longest int) []feature.Frequencies { return f.total().Frequencies(t, top, longest) }
+		final.Baseline = drift.OfFit(frequencies).Encode()
 	}
 	return &final, setTransform(&final, &f.spec, t)
 }
@@ -458,7 +460,7 @@ func locationIn(m *plan.Manifest) func(file int, line int64) string {
 // Test completes the manifest of test data. like is the final manifest of the training data.
 func (f *Collector) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
 	summary := f.total().Summary()
-	summary.Labels = f.total().SpelledLabels() // the training data decides which of them are one class
+	summary.Labels = f.total().Labels().SpelledLabels() // the training data decides which of them are one class
 	if err := f.quality(m, &summary); err != nil {
 		return nil, err
 	}
@@ -483,9 +485,9 @@ func (f *Collector) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
 	return &final, nameLabels(&final, like, f.spec.Label)
 }
 
-func (f *Collector) complete(m *plan.Manifest, s *feature.Summary) {
+func (f *Collector) complete(m *plan.Manifest, s *fitting.Summary) {
 	m.Nonzeros, m.MoreLabels, m.Labels = s.Nonzeros, s.MoreLabels, manifestLabels(s.Labels)
-	m.Warnings = slices.Concat(m.Warnings, UnmatchedKeys(m.Files[0].Path, f.total().AllRows().UnmatchedKeys()))
+	m.Warnings = slices.Concat(m.Warnings, UnmatchedKeys(m.Files[0].Path, f.total().AllRows().Labels().UnmatchedKeys()))
 	m.NameLabels()
 	m.Least, m.LikelyTimes = nil, nil
 	if l := s.Least; l != nil {

@@ -13,13 +13,14 @@ import (
 	"parley/datashard"
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
 
 // open opens a csv file of some text.
-func open(t *testing.T, text string, spec feature.Spec) *datashard.Scanner {
+func open(t *testing.T, text string, spec fitting.Spec) *datashard.Scanner {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "a.csv")
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
@@ -36,7 +37,7 @@ func open(t *testing.T, text string, spec feature.Spec) *datashard.Scanner {
 // TestTestLabels: classes of the test data are those of the training data, whatever
 // their own order is; a class that is not there has a label of its own.
 func TestTestLabels(t *testing.T) {
-	spec := feature.Spec{Features: []job.Feature{{Numeric: "x"}}}
+	spec := fitting.Spec{Features: []job.Feature{{Numeric: "x"}}}
 	named, err := open(t, "x,label\n1,ham\n2,spam\n3,ham\n", spec).Describe(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -95,7 +96,7 @@ func TestRuleLabels(t *testing.T) {
 		"negative": {job.Label{Column: "label", Map: map[string]float64{"b": 0, "a": negativeZero()}}, []plan.Label{{Value: 0}}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := open(t, "x,label\n1,a\n", feature.Spec{Label: &c.label, Features: []job.Feature{{Category: "x"}}, Hash: &job.Hash{Bits: 4}})
+			d := open(t, "x,label\n1,a\n", fitting.Spec{Label: &c.label, Features: []job.Feature{{Category: "x"}}, Hash: &job.Hash{Bits: 4}})
 			m, err := d.Scan(t.Context())
 			if err != nil {
 				t.Fatal(err)
@@ -119,7 +120,7 @@ func negativeZero() float64 { return math.Copysign(0, -1) }
 
 // TestQualityErrors are of the data: Invalid, and found as what they are.
 func TestQualityErrors(t *testing.T) {
-	spec := feature.Spec{Features: []job.Feature{{Numeric: "x"}}, Quality: &job.Quality{MaxBadRows: 1, MinRows: 2}}
+	spec := fitting.Spec{Features: []job.Feature{{Numeric: "x"}}, Quality: &job.Quality{MaxBadRows: 1, MinRows: 2}}
 	_, err := open(t, "x,label\n1,0\na,\nb,1\nc,1\n", spec).Describe(t.Context())
 	var quality *datastats.QualityError
 	if !errors.As(err, &quality) || param.KindOf(err) != param.Invalid {
@@ -133,7 +134,7 @@ func TestQualityErrors(t *testing.T) {
 // TestPartsAddUp: parts come over the wire. A row that is missing or there twice, or
 // a bad row that nobody described or that cannot be, is no manifest.
 func TestPartsAddUp(t *testing.T) {
-	spec := feature.Spec{Features: []job.Feature{{Numeric: "x"}}, Quality: &job.Quality{MaxBadRows: 2}}
+	spec := fitting.Spec{Features: []job.Feature{{Numeric: "x"}}, Quality: &job.Quality{MaxBadRows: 2}}
 	d := open(t, "x,label\n1,0\n2,1\nc,1\n3,1\n", spec)
 	m, err := d.Scan(t.Context())
 	if err != nil {
@@ -178,7 +179,7 @@ func TestPartsAddUp(t *testing.T) {
 
 // TestVocabulary: numbers of bags of words mean the same in both data.
 func TestVocabulary(t *testing.T) {
-	spec := feature.Spec{}
+	spec := fitting.Spec{}
 	words := func(list string) *datashard.Scanner {
 		dir := t.TempDir()
 		source := datashard.Source{Path: filepath.Join(dir, "docword.txt"), Format: "uci-bow", Vocab: filepath.Join(dir, "vocab.txt"), Spec: spec}

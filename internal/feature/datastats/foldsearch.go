@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/param"
@@ -17,7 +18,7 @@ import (
 // the split column counts the rows in some ranges of keys, so memory does not grow with the rows. Most
 // data takes one pass, and millions of distinct times take two or three.
 type FoldSearch struct {
-	spec    feature.Spec
+	spec    fitting.Spec
 	folds   plan.Folds
 	buckets []keyBucket // of all rows, after the first pass
 	before  []int64     // the rows before each bucket, and then all rows
@@ -27,7 +28,7 @@ type FoldSearch struct {
 }
 
 // NewFoldSearch begins the search for the training data with the manifest of a scan. s must have a split.
-func NewFoldSearch(s feature.Spec, m *plan.Manifest) (*FoldSearch, error) {
+func NewFoldSearch(s fitting.Spec, m *plan.Manifest) (*FoldSearch, error) {
 	for _, column := range s.Split.Columns() {
 		if !slices.Contains(m.Names, column) && (column != s.Group || column != job.QueryColumn) { // libsvm has qid, but no names
 			return nil, param.Errorf(param.Invalid, "%s: no column %q; %s", s.Split.Key(), column, feature.Suggest(column, m.Names))

@@ -10,14 +10,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/rows/table"
 )
 
 // splitCells searches the folds of a column whose cells come in units of a size, and returns the fold of each row.
-func splitCells(s feature.Spec, cells []string, unit int) (*plan.Folds, []uint8, error) {
+func splitCells(s fitting.Spec, cells []string, unit int) (*plan.Folds, []uint8, error) {
 	m := &plan.Manifest{Names: []string{"c"}}
 	search, err := NewFoldSearch(s, m)
 	keysOf := func(cells []string) *SplitKeys {
@@ -70,7 +70,7 @@ func TestSplitByTime(t *testing.T) {
 		"one value":        {"1;1;", 0.5, 0, "too few distinct values"},
 		"names":            {"a;b", 0.5, 0, "neither datetimes nor numbers"},
 	} {
-		_, folds, err := splitCells(feature.Spec{Holdout: c.holdout, Fold: c.fold, Split: &job.Split{Time: "c"}}, strings.Split(c.cells, ";"), 2)
+		_, folds, err := splitCells(fitting.Spec{Holdout: c.holdout, Fold: c.fold, Split: &job.Split{Time: "c"}}, strings.Split(c.cells, ";"), 2)
 		got := strings.NewReplacer(" ", "", "[", "", "]", "").Replace(fmt.Sprint(folds))
 		if got != c.want && (err == nil || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: folds %s, error %v, want %s", name, got, err, c.want)
@@ -86,7 +86,7 @@ func TestSplitByTimeIsExact(t *testing.T) {
 	for _, rank := range ranks {
 		cells = append(cells, fmt.Sprint(math.Exp(float64(rank)/100)))
 	}
-	spec := feature.Spec{Holdout: 0.123, Split: &job.Split{Time: "c"}}
+	spec := fitting.Spec{Holdout: 0.123, Split: &job.Split{Time: "c"}}
 	f, folds, err := splitCells(spec, cells, 5000)
 	if err != nil {
 		t.Fatal(err)
@@ -105,7 +105,7 @@ func TestSplitByGroup(t *testing.T) {
 	groups := [][]string{{"7", "7.0"}, {"True", "true"}, {"", "NA"}, {"\u00fc", "u\u0308"}, {"9007199254740992"}, {"9007199254740993"}, slices.Repeat([]string{"large"}, 50)}
 	cells, held := slices.Concat(groups...), map[string]int{}
 	for fold := range len(groups) {
-		_, folds, err := splitCells(feature.Spec{Holdout: 1 / float64(len(groups)), Fold: fold, Split: &job.Split{Group: "c"}}, cells, 3)
+		_, folds, err := splitCells(fitting.Spec{Holdout: 1 / float64(len(groups)), Fold: fold, Split: &job.Split{Group: "c"}}, cells, 3)
 		if err != nil {
 			t.Fatal(fold, err)
 		}

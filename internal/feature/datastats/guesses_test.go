@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 )
 
@@ -26,7 +27,7 @@ func classesOf(rows int, labels ...string) string {
 }
 
 func TestClassesThatDifferInCase(t *testing.T) {
-	spec := feature.Spec{Label: &job.Label{Column: "y"}, Target: feature.ForClasses}
+	spec := fitting.Spec{Label: &job.Label{Column: "y"}, Target: fitting.ForClasses}
 	spec.Holdout, spec.FitsTrainingRows = 0.2, true
 	text := classesOf(200, "hid", "hId", "had", "hId ")
 	train := describe(t, "csv", text, spec, nil)
@@ -49,14 +50,14 @@ func TestClassesThatDifferInCase(t *testing.T) {
 
 func TestMapKeyThatMatchesAnotherClass(t *testing.T) {
 	label := &job.Label{Column: "y", Map: map[string]float64{"hid": 1, "*": 0}}
-	spec, text := feature.Spec{Label: label, Target: feature.ForClasses}, classesOf(150, "hid", "hId", "had")
+	spec, text := fitting.Spec{Label: label, Target: fitting.ForClasses}, classesOf(150, "hid", "hId", "had")
 	equal(t, "a warning", describe(t, "csv", text, spec, nil).warns("merged_classes"), true)
 	label.Case = "keep"
 	equal(t, "labels", describe(t, "csv", text, spec, nil).rows.Labels[:3], []float32{1, 0, 0})
 }
 
 func TestDigitAmongClassNames(t *testing.T) {
-	spec := feature.Spec{Label: &job.Label{Column: "y"}, Target: feature.ForClasses}
+	spec := fitting.Spec{Label: &job.Label{Column: "y"}, Target: fitting.ForClasses}
 	equal(t, "labels", describe(t, "csv", classesOf(30, "f", "4", "r"), spec, nil).rows.Labels[:3], []float32{1, 0, 2})
 }
 
@@ -69,25 +70,25 @@ func TestMarkersAmongMeasurements(t *testing.T) {
 			return fmt.Sprintf("%d.5,%d", row, row)
 		})
 	}
-	spec := feature.Spec{Label: &job.Label{Column: "y"}, Target: feature.ForNumbers}
+	spec := fitting.Spec{Label: &job.Label{Column: "y"}, Target: fitting.ForNumbers}
 	one := describe(t, "csv", marked("#DIV/0!"), spec, nil)
-	equal(t, "one marker", one.transform(t).Names(), []string{"x", "x missing"})
+	equal(t, "one marker", one.transform(t).Layout().Names(), []string{"x", "x missing"})
 
 	train := describe(t, "csv", marked("high", "low"), spec, nil)
-	equal(t, "two markers", train.transform(t).Names(), []string{"x", "x=high", "x=low"})
+	equal(t, "two markers", train.transform(t).Layout().Names(), []string{"x", "x=high", "x=low"})
 	equal(t, "a warning", train.warns("unreadable_cells"), true)
 	test := describe(t, "csv", "x,y\nhigh,1\nlow,1\nother,1\n", spec, train)
 	equal(t, "columns of the test rows", test.rows.Columns, []uint32{1, 2})
 
 	spec.Rules = 8
-	if names := describe(t, "csv", marked("high", "low"), spec, nil).transform(t).Names(); slices.Contains(names, "x") {
+	if names := describe(t, "csv", marked("high", "low"), spec, nil).transform(t).Layout().Names(); slices.Contains(names, "x") {
 		t.Errorf("earlier rules have %v", names)
 	}
 }
 
 // The first pass cannot read these dates. If they counted as markers, test data could have any text in their place.
 func TestNotationIsNoMarker(t *testing.T) {
-	spec := feature.Spec{Label: &job.Label{Column: "y"}, Target: feature.ForNumbers, Tolerant: true}
+	spec := fitting.Spec{Label: &job.Label{Column: "y"}, Target: fitting.ForNumbers, Tolerant: true}
 	spec.Features = []job.Feature{{Time: "x", Parts: []string{"weekday"}}}
 	dates := tableOf(100, func(row int) string { return fmt.Sprintf("%d/%d/2011,%d", 1+row%12, 1+row%28, row) })
 	equal(t, "marked columns", describe(t, "csv", dates, spec, nil).Marked, []string(nil))

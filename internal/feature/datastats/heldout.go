@@ -76,7 +76,7 @@ func (f *Collector) addSplit(s *SplitStats) error {
 func (f *Collector) countHeldLabels(m *plan.Manifest) {
 	labels := f.total().Summary().Labels
 	if m.LabelCodes {
-		labels, _ = f.total().Codes()
+		labels, _ = f.total().Labels().Codes()
 	}
 	named := plan.Manifest{Labels: manifestLabels(labels), Classes: m.Classes}
 	named.NameLabels() // the rows have only the numbers of the classes in a file of labels

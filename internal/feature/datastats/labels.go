@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
@@ -17,36 +18,36 @@ import (
 )
 
 // SpecFor is SpecOf for the rows that a job trains on, whose labels are kept exact.
-func SpecFor(j *job.Job) feature.Spec {
+func SpecFor(j *job.Job) fitting.Spec {
 	s := SpecOf(&j.Data)
 	s.Target, s.Inference, s.Trees = targetOf(j), j.Model.Inference, j.Model.About().OrderOnly
 	s.FitsTrainingRows = !j.Run.FitsHeldOutRows()
-	s.Decomposition = feature.DecompositionOf(j)
+	s.Decomposition = fitting.DecompositionOf(j)
 	s.Binary = j.NeedsTwoClasses()
 	if s.Module = moduleOf(j); s.Module != nil {
-		s.Target = feature.NoTarget
+		s.Target = fitting.NoTarget
 	}
 	return s
 }
 
-func targetOf(j *job.Job) feature.LabelUse {
+func targetOf(j *job.Job) fitting.LabelUse {
 	switch labels := j.Model.RowLoss().Labels; {
 	case j.Run.RoundsLabels() || labels == objective.Ignored:
-		return feature.NoTarget
+		return fitting.NoTarget
 	case j.AutoLoss == job.AnyLoss:
-		return feature.ForAny
+		return fitting.ForAny
 	case j.Model.ClassWeight != "":
-		return feature.ForClasses
+		return fitting.ForClasses
 	case labels == objective.Counts, labels == objective.Numbers && !j.Model.RowLoss().ShiftInvariant():
-		return feature.ForCounts
+		return fitting.ForCounts
 	case labels == objective.Numbers:
-		return feature.ForNumbers
+		return fitting.ForNumbers
 	}
-	return feature.ForClasses
+	return fitting.ForClasses
 }
 
-func manifestLabels(labels []feature.Label) []plan.Label {
-	return buffer.Map(labels, func(l feature.Label) plan.Label {
+func manifestLabels(labels []fitting.Label) []plan.Label {
+	return buffer.Map(labels, func(l fitting.Label) plan.Label {
 		return plan.Label{Value: l.Value, Name: l.Name, Rows: l.Rows, File: l.File, Line: l.Line}
 	})
 }
@@ -57,7 +58,7 @@ func (f *Collector) recode(m *plan.Manifest, codes bool, offset float64) {
 	m.LabelCodes, m.LabelOffset = codes, offset
 	switch {
 	case codes:
-		labels, more := f.total().AllRows().Codes()
+		labels, more := f.total().AllRows().Labels().Codes()
 		m.Labels, m.MoreLabels, m.Least = manifestLabels(labels), more, nil
 	case offset != 0 && m.Least != nil: // the label counts are of values rounded without the offset: drop them
 		m.Labels, m.MoreLabels = nil, true

@@ -12,6 +12,7 @@ import (
 
 	"parley/datashard"
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -25,7 +26,7 @@ type described struct {
 }
 
 // describe reads some text as training data, or as the test data of like.
-func describe(t *testing.T, format, text string, spec feature.Spec, like *described) *described {
+func describe(t *testing.T, format, text string, spec fitting.Spec, like *described) *described {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "rows")
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
@@ -93,7 +94,7 @@ func labelled(format string, labels ...string) string {
 
 func TestClassCodesStayDistinct(t *testing.T) {
 	for _, format := range []string{"csv", "jsonl", "libsvm", "vw"} {
-		spec := feature.Spec{Target: feature.ForClasses}
+		spec := fitting.Spec{Target: fitting.ForClasses}
 		train := describe(t, format, labelled(format, "43211504", "1234567890123456789", "7", "43211503.0", "1234567890123456790", "-43211503", "43211503"), spec, nil)
 		equal(t, format, train.LabelNames(), []string{"-43211503", "7", "43211503", "43211504", "1234567890123456789", "1234567890123456790"})
 		equal(t, format, train.rows.Labels, []float32{3, 4, 1, 2, 5, 0, 2})
@@ -106,20 +107,20 @@ func TestClassCodesStayDistinct(t *testing.T) {
 func TestLabelsFarFromZeroHaveAnOffset(t *testing.T) {
 	for _, format := range []string{"csv", "libsvm", "vw"} {
 		text := labelled(format, "999999990", "1000000000.25", "1000000010")
-		numbers := describe(t, format, text, feature.Spec{Target: feature.ForNumbers}, nil)
+		numbers := describe(t, format, text, fitting.Spec{Target: fitting.ForNumbers}, nil)
 		equal(t, format, numbers.LabelOffset, 1e9)
 		equal(t, format, numbers.rows.Labels, []float32{-10, 0.25, 10})
-		counts := describe(t, format, text, feature.Spec{Target: feature.ForCounts}, nil)
+		counts := describe(t, format, text, fitting.Spec{Target: fitting.ForCounts}, nil)
 		if counts.LabelOffset != 0 || !counts.warns("label_precision") || numbers.warns("label_precision") {
 			t.Errorf("%s: offset %v and warnings %v of counts, %v of numbers", format, counts.LabelOffset, counts.Warnings, numbers.Warnings)
 		}
-		near := describe(t, format, labelled(format, "1e9", "2e9"), feature.Spec{Target: feature.ForNumbers}, nil)
+		near := describe(t, format, labelled(format, "1e9", "2e9"), fitting.Spec{Target: fitting.ForNumbers}, nil)
 		equal(t, format, near.rows.Labels, []float32{1e9, 2e9})
 	}
 }
 
 func TestUnmatchedKeysOfEachDataset(t *testing.T) {
-	spec := feature.Spec{Target: feature.ForClasses, Label: &job.Label{Column: "label", Map: map[string]float64{">50K": 1, "*": 0}}, Hash: &job.Hash{Bits: 4}, Features: []job.Feature{{Category: "x"}}}
+	spec := fitting.Spec{Target: fitting.ForClasses, Label: &job.Label{Column: "label", Map: map[string]float64{">50K": 1, "*": 0}}, Hash: &job.Hash{Bits: 4}, Features: []job.Feature{{Category: "x"}}}
 	train := describe(t, "csv", labelled("csv", ">50K", "<=50K"), spec, nil)
 	test := describe(t, "csv", labelled("csv", ">50K.", "<=50K."), spec, train)
 	if train.warns("label_map_unmatched") || !test.warns("label_map_unmatched") {

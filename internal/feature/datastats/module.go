@@ -1,18 +1,18 @@
 package datastats
 
 import (
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/usermodel"
 )
 
-// moduleOf returns feature.Spec.Module for a job, which is nil unless its model is the user's own. The arguments are
+// moduleOf returns fitting.Spec.Module for a job, which is nil unless its model is the user's own. The arguments are
 // unknown until the coordinator has put the model's description into the job.
-func moduleOf(j *job.Job) *feature.ModuleSpec {
+func moduleOf(j *job.Job) *fitting.ModuleSpec {
 	if !j.Model.About().RunsCode {
 		return nil
 	}
-	m := &feature.ModuleSpec{Tables: j.Model.Tables, Lengths: j.Model.Lengths}
+	m := &fitting.ModuleSpec{Tables: j.Model.Tables, Lengths: j.Model.Lengths}
 	if j.Model.Module != nil {
 		m.Arguments = append([]usermodel.Argument{}, j.Model.Module.Arguments...)
 	}

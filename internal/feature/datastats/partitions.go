@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"slices"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/numeric/stats"
 	"parley/internal/param"
 	"parley/internal/process/panics"
 )
 
-// A trainer may keep the categories of its units, in partitions (see feature.Fit.DetachCategories). The statistics that
+// A trainer may keep the categories of its units, in partitions (see fitting.Fit.DetachCategories). The statistics that
 // it sends then begin with a CategorySource. When all units are read, each partition is merged by one trainer, which
 // gets it from all sources. Only the merged partitions reach the Collector.
 
@@ -62,8 +62,8 @@ func (u *UnitStats) EncodeDetached() ([]byte, error) {
 // CutPartitions divides a result of EncodeDetached into the partitions, which the source is to hold, and the statistics
 // for Collector.Decode.
 func CutPartitions(detached []byte, source CategorySource) (partitions [][]byte, encoded []byte, err error) {
-	list, err := decodeList(detached, feature.CategoryPartitions+1)
-	partitions, encoded = list[:feature.CategoryPartitions], list[feature.CategoryPartitions]
+	list, err := decodeList(detached, fitting.CategoryPartitions+1)
+	partitions, encoded = list[:fitting.CategoryPartitions], list[fitting.CategoryPartitions]
 	if slices.ContainsFunc(partitions, func(p []byte) bool { return len(p) > 0 }) {
 		encoded = encodeList([]byte(sourceMagic), panics.Must(json.Marshal(source)), encoded)
 	}
@@ -99,7 +99,7 @@ func Sources(train, test *Collector) []byte {
 }
 
 // EncodeReduced returns a merged partition in the form that AddReduced takes.
-func EncodeReduced(r *feature.CategoryReducer) []byte {
+func EncodeReduced(r *fitting.CategoryReducer) []byte {
 	train, test := r.Finish()
 	return encodeList(nil, train, test)
 }

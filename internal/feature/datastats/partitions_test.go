@@ -15,6 +15,7 @@ import (
 	"parley/datashard"
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/process/panics"
@@ -42,7 +43,7 @@ type dataset struct {
 	manifest *plan.Manifest
 }
 
-func scanned(t *testing.T, text string, spec feature.Spec) dataset {
+func scanned(t *testing.T, text string, spec fitting.Spec) dataset {
 	d := open(t, text, spec)
 	m := *panics.Must(d.Scan(t.Context())).Manifest
 	m.Unsampled = true // so that it gets a baseline for drift
@@ -50,7 +51,7 @@ func scanned(t *testing.T, text string, spec feature.Spec) dataset {
 }
 
 // collect returns a Collector with all units of a dataset. With a pass they come as they do from trainers.
-func collect(t *testing.T, set plan.Set, d dataset, spec feature.Spec, pass *datashard.FitPass) *datastats.Collector {
+func collect(t *testing.T, set plan.Set, d dataset, spec fitting.Spec, pass *datashard.FitPass) *datastats.Collector {
 	t.Helper()
 	c, err := datastats.New(set, spec, d.manifest)
 	for n := 0; err == nil && n < d.manifest.FitUnits(); n++ {
@@ -76,8 +77,8 @@ func reduce(t *testing.T, pass *datashard.FitPass, train, test *datastats.Collec
 	}
 	var sources []datastats.CategorySource
 	err := json.Unmarshal(text, &sources)
-	for number := range feature.CategoryPartitions {
-		var r feature.CategoryReducer
+	for number := range fitting.CategoryPartitions {
+		var r fitting.CategoryReducer
 		for _, s := range slices.Backward(sources) {
 			err = errors.Join(err, pass.Hold(t.Context(), s))
 			partition := panics.Must(pass.Partition(s, number, new([]byte)))
@@ -96,9 +97,9 @@ func reduce(t *testing.T, pass *datashard.FitPass, train, test *datastats.Collec
 func TestReducedCategoriesGiveTheSameManifest(t *testing.T) {
 	const rows = 120_000
 	trainText, testText := idTable(0, rows), idTable(1, rows/2)
-	tables := &feature.ModuleSpec{Arguments: []usermodel.Argument{{Name: "few"}, {Name: "rare"}, {Name: "fresh"}},
+	tables := &fitting.ModuleSpec{Arguments: []usermodel.Argument{{Name: "few"}, {Name: "rare"}, {Name: "fresh"}},
 		Tables: map[string]job.ColumnNames{"a": {"rare", "fresh"}, "b": {"few"}}}
-	for name, spec := range map[string]feature.Spec{
+	for name, spec := range map[string]fitting.Spec{
 		"test data": {Rules: feature.Rules},
 		"holdout":   {Rules: feature.Rules, Holdout: 0.4, FitsTrainingRows: true},
 		"trees":     {Rules: feature.Rules, Trees: true, MinCount: 2},
@@ -149,7 +150,7 @@ func TestReducedCategoriesGiveTheSameManifest(t *testing.T) {
 // Terms that trainers merge give the same vocabulary and IDF, without those of the test data. Categories beside them keep
 // the values that occur once, if min_count asks for that.
 func TestReducedTermsGiveTheSameManifest(t *testing.T) {
-	spec := feature.Spec{Rules: feature.Rules, Label: &job.Label{Column: "label"}, Text: &job.Text{Field: job.ColumnNames{"rare"},
+	spec := fitting.Spec{Rules: feature.Rules, Label: &job.Label{Column: "label"}, Text: &job.Text{Field: job.ColumnNames{"rare"},
 		Weight: "tfidf", IDF: "smooth", NGrams: []int{1, 1}, Stop: job.StopWords{Language: "none"}, MinDF: 2, MaxDF: 1}}
 	spec.MinCount, spec.Features = 1, []job.Feature{{Ignore: "few"}}
 	large := strings.ReplaceAll(idTable(0, 70_000), ",k", ","+strings.Repeat("k", 480))
@@ -168,7 +169,7 @@ func TestReducedTermsGiveTheSameManifest(t *testing.T) {
 
 func TestMalformedPartitions(t *testing.T) {
 	for _, input := range []string{"\x05ab", "\x03\x01a\x07\x00"} {
-		if err := new(feature.CategoryReducer).Add([]byte(input), false); err == nil {
+		if err := new(fitting.CategoryReducer).Add([]byte(input), false); err == nil {
 			t.Errorf("%q is accepted", input)
 		}
 	}

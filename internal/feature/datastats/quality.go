@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -23,9 +23,9 @@ type QualityReport struct {
 	Rows    int64                  `json:"rows"`
 	BadRows int64                  `json:"bad_rows"`
 	Allowed int64                  `json:"max_bad_rows"`
-	Reasons []feature.BadRowCount  `json:"reasons"` // bad rows by code
+	Reasons []fitting.BadRowCount  `json:"reasons"` // bad rows by code
 	Places  []plan.BadRow          `json:"places"`  // the first five bad rows
-	Faults  []feature.QualityFault `json:"faults"`  // of the dataset as a whole
+	Faults  []fitting.QualityFault `json:"faults"`  // of the dataset as a whole
 	Passed  bool                   `json:"passed"`
 
 	dataset string   // its name in messages
@@ -38,7 +38,7 @@ func (f *Collector) Report(m *plan.Manifest) QualityReport {
 	return f.report(m, &s)
 }
 
-func (f *Collector) report(m *plan.Manifest, s *feature.Summary) QualityReport {
+func (f *Collector) report(m *plan.Manifest, s *fitting.Summary) QualityReport {
 	r := QualityReport{Set: f.set, Path: m.Files[0].Path, Rows: m.Rows, BadRows: badRows(s), Allowed: allowed(f.spec), Reasons: s.Bad, Faults: s.Faults}
 	r.dataset = datasetName(m.Files)
 	r.Places = f.Bad()[:min(len(f.bad), shownPlaces)]
@@ -69,7 +69,7 @@ func datasetName(files []plan.File) string {
 
 // checkCoverage verifies that the statistics cover each row exactly once. They come from other nodes, and the plan
 // depends on them.
-func (f *Collector) checkCoverage(m *plan.Manifest, s *feature.Summary) error {
+func (f *Collector) checkCoverage(m *plan.Manifest, s *fitting.Summary) error {
 	ok, last := s.Rows == m.Rows && int64(len(f.bad)) == min(badRows(s), f.limit), int64(-1)
 	for _, b := range f.bad {
 		ok = ok && b.Row > last && b.Row < m.Rows
@@ -83,7 +83,7 @@ func (f *Collector) checkCoverage(m *plan.Manifest, s *feature.Summary) error {
 }
 
 // quality returns the QualityError of data that does not pass.
-func (f *Collector) quality(m *plan.Manifest, s *feature.Summary) error {
+func (f *Collector) quality(m *plan.Manifest, s *fitting.Summary) error {
 	if err := f.checkCoverage(m, s); err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (r *QualityReport) tooManyBadRows() string {
 
 func describe(b plan.BadRow) string { return fmt.Sprintf("%s:%d: %s", b.File, b.Line, b.Reason) }
 
-func counts(reasons []feature.BadRowCount) string {
-	parts := buffer.Map(reasons, func(c feature.BadRowCount) string { return fmt.Sprintf("%s %d", c.Code, c.Rows) })
+func counts(reasons []fitting.BadRowCount) string {
+	parts := buffer.Map(reasons, func(c fitting.BadRowCount) string { return fmt.Sprintf("%s %d", c.Code, c.Rows) })
 	return strings.Join(parts, ", ")
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"parley/datashard"
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/plan"
 )
 
@@ -37,7 +37,7 @@ func TestHeldClassesOfLabelsFile(t *testing.T) {
 	m, err := manifestOfSource(t, datashard.Source{
 		Path:   fileOf(t, "a.mtx", "%%MatrixMarket matrix array real general\n200 1\n"+strings.Repeat("1\n", 200)),
 		Labels: fileOf(t, "labels.txt", strings.Repeat("ham\nspam\n", 100)),
-		Spec:   feature.Spec{Holdout: 0.2, FitsTrainingRows: true, Scale: 2, Target: feature.ForClasses},
+		Spec:   fitting.Spec{Holdout: 0.2, FitsTrainingRows: true, Scale: 2, Target: fitting.ForClasses},
 	})
 	if err != nil || len(m.Labels) != 2 {
 		t.Fatal(m, err)

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/linalg"
 	"parley/internal/parse/cell"
 	"parley/internal/plan"
@@ -45,13 +46,13 @@ type SplitKeys struct {
 }
 
 // NewSplitKeys returns the keys of a split of data with these settings.
-func NewSplitKeys(s *feature.Spec, folds *plan.Folds) *SplitKeys {
+func NewSplitKeys(s *fitting.Spec, folds *plan.Folds) *SplitKeys {
 	codes := cell.MissingNumbers(s.Missing, feature.Rules)
 	return &SplitKeys{folds: folds, reading: cell.Reading(folds.Reading), markers: s.Missing, codes: codes, tolerant: s.Tolerant}
 }
 
 // Read sets Keys from the split's columns, and adds to Kinds. Without their positions, these are all columns of the
-// batch. It marks the rows whose cell is neither missing nor a valid time as bad, unless feature.Spec.Tolerant makes it
+// batch. It marks the rows whose cell is neither missing nor a valid time as bad, unless fitting.Spec.Tolerant makes it
 // missing. Bad rows have MissingKey.
 func (k *SplitKeys) Read(b *table.Batch, positions ...int) {
 	k.Keys = slices.Grow(k.Keys[:0], b.Rows)[:b.Rows]

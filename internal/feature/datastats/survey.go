@@ -4,13 +4,13 @@ import (
 	"encoding/json"
 	"slices"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/plan"
 	"parley/internal/text/lexicon"
 )
 
-func lexiconOptions(s feature.Spec) lexicon.Options {
-	return lexicon.Options{Text: s.Text, Rules: s.Rules, Supervised: s.Target != feature.NoTarget}
+func lexiconOptions(s fitting.Spec) lexicon.Options {
+	return lexicon.Options{Text: s.Text, Rules: s.Rules, Supervised: s.Target != fitting.NoTarget}
 }
 
 // AfterSurvey returns the manifest for another pass over the training rows if the pass over m has only collected the

@@ -7,11 +7,12 @@ import (
 	"testing"
 
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 )
 
 // after returns spec for a warm start from the model of some data.
-func (d *described) after(t *testing.T, spec feature.Spec) feature.Spec {
+func (d *described) after(t *testing.T, spec fitting.Spec) fitting.Spec {
 	t.Helper()
 	e := feature.WarmStartModel{Transform: d.transform(t), Columns: d.Columns, ZeroBased: d.ZeroBased, Labels: d.LabelValues(), LabelNames: d.LabelNames(), LabelCodes: d.LabelCodes, LabelOffset: d.LabelOffset}
 	var err error
@@ -23,7 +24,7 @@ func (d *described) after(t *testing.T, spec feature.Spec) feature.Spec {
 
 // named returns the nonzeros of all rows by the names of their columns.
 func (d *described) named(t *testing.T) (all []string) {
-	names := d.transform(t).Names()
+	names := d.transform(t).Layout().Names()
 	for i, column := range d.rows.Columns {
 		all = append(all, fmt.Sprint(names[column], ":", d.rows.Values[i]))
 	}
@@ -50,13 +51,13 @@ func TestWarmStartKeepsRows(t *testing.T) {
 		"other order": {listed, []job.Feature{listed[2], listed[1], listed[0]}, nil, []string{"n missing", "code=3", "n×code=(missing)×3", "n×code=bin 0 [0,217.75)×3"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			first := describe(t, "csv", year, feature.Spec{Features: c.first, Text: c.text}, nil)
-			spec := first.after(t, feature.Spec{Features: c.then, Text: c.text})
+			first := describe(t, "csv", year, fitting.Spec{Features: c.first, Text: c.text}, nil)
+			spec := first.after(t, fitting.Spec{Features: c.then, Text: c.text})
 			then := describe(t, "csv", week, spec, nil)
 			equal(t, "classes", then.LabelNames(), []string{"a", "b", "c"})
 			equal(t, "labels", then.rows.Labels, []float32{2, 2, 1})
-			was := first.transform(t).Names()
-			equal(t, "new columns", slices.DeleteFunc(then.transform(t).Names(), func(name string) bool { return slices.Contains(was, name) }), c.added)
+			was := first.transform(t).Layout().Names()
+			equal(t, "new columns", slices.DeleteFunc(then.transform(t).Layout().Names(), func(name string) bool { return slices.Contains(was, name) }), c.added)
 			again := describe(t, "csv", strings.Replace(strings.ReplaceAll(year, "\n", ",\n"), ",\n", ",extra\n", 1), spec, then)
 			equal(t, "earlier rows", again.named(t), first.named(t))
 		})
@@ -64,18 +65,18 @@ func TestWarmStartKeepsRows(t *testing.T) {
 }
 
 func TestWarmStartKeepsIDsAndClasses(t *testing.T) {
-	first := describe(t, "libsvm", "1 0:1 9:1\n2 3:1\n3 4:1\n", feature.Spec{}, nil)
-	then := describe(t, "libsvm", "3 3:1\n", first.after(t, feature.Spec{}), nil)
+	first := describe(t, "libsvm", "1 0:1 9:1\n2 3:1\n3 4:1\n", fitting.Spec{}, nil)
+	then := describe(t, "libsvm", "3 3:1\n", first.after(t, fitting.Spec{}), nil)
 	equal(t, "columns", then.Columns, int64(10))
 	equal(t, "row", then.rows.Columns, []uint32{3})
 	equal(t, "classes", then.LabelValues(), []float32{1, 2, 3})
 
-	oneBased := describe(t, "libsvm", "1 9:1\n", feature.Spec{}, nil)
-	equal(t, "columns from id 0", describe(t, "libsvm", "1 0:1\n", oneBased.after(t, feature.Spec{}), nil).Columns, int64(10))
+	oneBased := describe(t, "libsvm", "1 9:1\n", fitting.Spec{}, nil)
+	equal(t, "columns from id 0", describe(t, "libsvm", "1 0:1\n", oneBased.after(t, fitting.Spec{}), nil).Columns, int64(10))
 }
 
 func TestWarmStartKeepsLabelCoding(t *testing.T) {
-	classes, numbers := feature.Spec{Target: feature.ForClasses}, feature.Spec{Target: feature.ForNumbers}
+	classes, numbers := fitting.Spec{Target: fitting.ForClasses}, fitting.Spec{Target: fitting.ForNumbers}
 	codes := describe(t, "csv", labelled("csv", "5", "7", "43211503"), classes, nil)
 	equal(t, "codes", describe(t, "csv", labelled("csv", "7", "7"), codes.after(t, classes), nil).rows.Labels, []float32{1, 1})
 	far := describe(t, "csv", labelled("csv", "999999990", "1000000010"), numbers, nil)
@@ -83,12 +84,12 @@ func TestWarmStartKeepsLabelCoding(t *testing.T) {
 }
 
 func TestWarmStartWithoutAColumn(t *testing.T) {
-	first := describe(t, "csv", "a,b,label\n1,2,0\n2,1,1\n", feature.Spec{}, nil)
-	if then := describe(t, "csv", "a,label\n1,0\n3,1\n", first.after(t, feature.Spec{}), nil); !then.warns("init_features_dropped") {
+	first := describe(t, "csv", "a,b,label\n1,2,0\n2,1,1\n", fitting.Spec{}, nil)
+	if then := describe(t, "csv", "a,label\n1,0\n3,1\n", first.after(t, fitting.Spec{}), nil); !then.warns("init_features_dropped") {
 		t.Errorf("warnings %v", then.Warnings)
 	}
 	common := labelled("jsonl", "0", "1", "0")
-	first = describe(t, "jsonl", common+`{"x": 1, "rare": 2, "label": 1}`+"\n", feature.Spec{}, nil)
-	then := describe(t, "jsonl", common, first.after(t, feature.Spec{}), nil)
-	equal(t, "columns of jsonl", then.transform(t).Names(), first.transform(t).Names())
+	first = describe(t, "jsonl", common+`{"x": 1, "rare": 2, "label": 1}`+"\n", fitting.Spec{}, nil)
+	then := describe(t, "jsonl", common, first.after(t, fitting.Spec{}), nil)
+	equal(t, "columns of jsonl", then.transform(t).Layout().Names(), first.transform(t).Layout().Names())
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/parse/cell"
 	"parley/internal/plan"
@@ -38,7 +38,7 @@ func TestWideTableIsNotQuadratic(t *testing.T) {
 	cost := func(tables int) time.Duration {
 		m, begin := wideManifest(columns/tables), processorTime(t)
 		for range tables {
-			if _, err := CompileFor(feature.Spec{Rules: job.Rules}, m); err != nil {
+			if _, err := CompileFor(fitting.Spec{Rules: job.Rules}, m); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -56,7 +56,7 @@ func TestNewIsLight(t *testing.T) {
 	m.Read = nil
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	if _, err := New(plan.SetTrain, feature.Spec{Rules: job.Rules}, m); err != nil {
+	if _, err := New(plan.SetTrain, fitting.Spec{Rules: job.Rules}, m); err != nil {
 		t.Fatal(err)
 	}
 	runtime.ReadMemStats(&after)

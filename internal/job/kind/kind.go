@@ -67,7 +67,7 @@ type Kind struct {
 	// RunsCode says that the model is the user's own program, which package usermodel describes. It names the columns
 	// that it reads, computes its own loss, and has named outputs.
 	RunsCode bool
-	// OrderOnly says that only the order of a feature's numbers matters, which selects the encoding feature.Spec.Trees.
+	// OrderOnly says that only the order of a feature's numbers matters, which selects the encoding fitting.Spec.Trees.
 	OrderOnly bool
 
 	// LearnsIDs says that the kind is meant for ids that it will meet again, such as users and items.

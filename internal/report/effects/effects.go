@@ -60,7 +60,7 @@ func Read(stored *artifact.Model) (*Model, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &Model{stored: stored, basis: basis.NewLocator(cmp.Or(j.Model.Basis, new(basis.Basis))), outputs: stored.Layout().Width, spans: t.Spans()}
+	m := &Model{stored: stored, basis: basis.NewLocator(cmp.Or(j.Model.Basis, new(basis.Basis))), outputs: stored.Layout().Width, spans: t.Layout().Spans()}
 	switch large := stored.Layout().Keys() > maxKeys; {
 	case !stored.IsLinear() && !stored.IsAdditive():
 		return nil, param.Errorf(param.Invalid, "only linear and additive models have effects to draw, and this is a %s model: see parley evaluate --importance", stored.Kind)
@@ -99,8 +99,8 @@ func (m *Model) unhash(t *feature.Transform) {
 	plain, columns := t.Unhashed(m.drift.Categories(), func(column uint32) bool {
 		return slices.ContainsFunc(weights(column), func(w float32) bool { return w != 0 })
 	})
-	m.spans, m.keys = plain.Spans(), nil
-	m.names = artifact.NamesIn(artifact.Vocabulary(plain.Names()))
+	m.spans, m.keys = plain.Layout().Spans(), nil
+	m.names = artifact.NamesIn(artifact.Vocabulary(plain.Layout().Names()))
 	for _, column := range columns[:m.names.Len()] {
 		m.keys = append(m.keys, weights(column)...)
 	}

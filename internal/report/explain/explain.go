@@ -47,7 +47,7 @@ func Heaviest(m *artifact.Model, top int) ([]OutputWeights, error) {
 		return nil, err
 	}
 	defer l.Close()
-	outputs, vectors := make([]OutputWeights, len(l.Bias)), t.VectorColumns()
+	outputs, vectors := make([]OutputWeights, len(l.Bias)), t.Layout().VectorColumns()
 	for k, bias := range l.Bias {
 		outputs[k] = OutputWeights{Bias: float32(bias), Positive: []Weight{}, Negative: []Weight{},
 			Vectors: map[string]float64{}}

@@ -36,7 +36,7 @@ func nameHashed(m *artifact.Model, t *feature.Transform, weights map[int64][]*We
 	if offset := t.CellRules().Offset; offset != "" {
 		names[m.Columns-1] = []string{offset + " (offset)"}
 	}
-	for i, name := range plain.Names() {
+	for i, name := range plain.Layout().Names() {
 		if column := int64(columns[i]); len(names[column]) < mostNames {
 			names[column] = append(names[column], name)
 		}

@@ -44,7 +44,7 @@ var order = [][]string{
 	{"internal/linalg/topicmath", "internal/storage/permit", "internal/plan", "internal/text"},
 	{"internal/parse/coltype", "internal/text/lexicon"},
 	{"internal/feature", "internal/net/rpc"},
-	{"internal/diagnostics/drift", "internal/net/reach"},
+	{"internal/diagnostics/drift", "internal/feature/fitting", "internal/net/reach"},
 	{"internal/artifact", "internal/feature/datastats", "internal/plan/choice", "internal/diagnostics/selfcheck"},
 	{"internal/report/comparison", "internal/report/explain", "internal/artifact/inference", "internal/artifact/warmstart", "internal/stream/streamjob", "internal/artifact/versions"},
 	{"internal/report/topics", "internal/report/effects", "internal/report/retraining"},

@@ -59,7 +59,7 @@ func newAudit(t *testing.T, p *problem) *audit {
 }
 
 func (a *audit) decodeFeatures() (features []naiveFeature) {
-	for i, span := range a.transform.Spans() {
+	for i, span := range a.transform.Layout().Spans() {
 		f := naiveFeature{values: make([]float64, a.all.Rows()), monotone: float64(span.Monotone), order: span.Order}
 		if !span.Numeric && f.order == nil {
 			f.categories = int(span.End - span.First)

@@ -50,7 +50,7 @@ const maxBins, byteBins = 4096, 256
 
 // spansOf returns the input columns of each feature. In sparse input, each column is a numeric feature of its own.
 func spansOf(s *choice.Sample) []feature.Span {
-	spans := s.Transform.Spans()
+	spans := s.Transform.Layout().Spans()
 	if s.Train.Sparse {
 		for column := range uint32(s.Columns) {
 			spans = append(spans, feature.Span{First: column, End: column + 1, Numeric: true})

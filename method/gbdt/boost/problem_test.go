@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -166,15 +167,15 @@ func batchOf(cells map[string][]float64, want []int) *table.Batch {
 // preprocess fits the features of the job to the table, and applies them.
 func (p *problem) preprocess(t *testing.T) {
 	cells, data := p.draw(), &p.given.Data
-	spec := feature.Spec{Label: data.Label, Exposure: data.Exposure, Features: data.Features, Rules: feature.Rules, Trees: true,
+	spec := fitting.Spec{Label: data.Label, Exposure: data.Exposure, Features: data.Features, Rules: feature.Rules, Trees: true,
 		Offset: data.Offset, Earlier: data.Earlier}
 	if p.weighted {
 		spec.Weight = &job.Column{Column: data.Weight.Column}
 	}
-	compiled, err := feature.Compile(spec, testColumns, false)
+	compiled, err := fitting.Compile(spec, testColumns, false)
 	check(t, err)
 	fit := compiled.NewFit()
-	fit.Add(batchOf(cells, compiled.Want()), feature.BatchOrigin{Line: func(i int) int64 { return int64(i) }})
+	fit.Add(batchOf(cells, compiled.Want()), fitting.BatchOrigin{Line: func(i int) int64 { return int64(i) }})
 	p.transform, err = fit.Finish()
 	check(t, err)
 	p.apply(t, cells)

@@ -52,7 +52,7 @@ func newWarmStart(sample *choice.Sample, spans []feature.Span) (*warmStart, erro
 	if earlier == nil {
 		return nil, err
 	}
-	w, before := &warmStart{Correction: plan.Correction(sample.Job)}, earlier.Transform.Spans()
+	w, before := &warmStart{Correction: plan.Correction(sample.Job)}, earlier.Transform.Layout().Spans()
 	if earlier.Omitted || sample.Train.Sparse != (before == nil) {
 		return nil, param.Errorf(param.Invalid, "the trees of model.init are for another data format, or their dictionaries are too large to send with a job: remove model.init")
 	}

@@ -26,7 +26,7 @@ func (e *exporter) addInputs() error {
 	if e.IsSparse() {
 		return e.addSparseInputs()
 	}
-	rules, names, columns := e.Transform.CellRules(), e.inputNames(), e.Transform.Names()
+	rules, names, columns := e.Transform.CellRules(), e.inputNames(), e.Transform.Layout().Names()
 	for i, f := range e.Fitted() {
 		span, name := &e.Spans[i], names[i]
 		switch {

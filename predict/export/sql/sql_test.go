@@ -12,6 +12,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/feature"
+	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/rows/table"
@@ -21,7 +22,7 @@ var update = flag.Bool("update", false, "rewrite the statements in testdata; che
 
 // fitted saves a logistic model whose features are fitted to rows, the first of which has the names. Weight
 // j is j/4, and the bias -1.
-func fitted(t *testing.T, spec feature.Spec, rows ...[]string) *artifact.Model {
+func fitted(t *testing.T, spec fitting.Spec, rows ...[]string) *artifact.Model {
 	t.Helper()
 	must := func(err error) {
 		t.Helper()
@@ -30,7 +31,7 @@ func fitted(t *testing.T, spec feature.Spec, rows ...[]string) *artifact.Model {
 		}
 	}
 	spec.Rules = feature.Rules
-	p, err := feature.Compile(spec, rows[0], false)
+	p, err := fitting.Compile(spec, rows[0], false)
 	must(err)
 	b := table.Batch{Rows: len(rows) - 1}
 	for _, i := range p.Want() {
@@ -42,7 +43,7 @@ func fitted(t *testing.T, spec feature.Spec, rows ...[]string) *artifact.Model {
 		b.Columns = append(b.Columns, c)
 	}
 	fit := p.NewFit()
-	fit.Add(&b, feature.BatchOrigin{})
+	fit.Add(&b, fitting.BatchOrigin{})
 	transform, err := fit.Finish()
 	must(err)
 	text, err := transform.MarshalJSON()
@@ -59,7 +60,7 @@ func fitted(t *testing.T, spec feature.Spec, rows ...[]string) *artifact.Model {
 }
 
 func TestStatements(t *testing.T) {
-	m := fitted(t, feature.Spec{Features: []job.Feature{
+	m := fitted(t, fitting.Spec{Features: []job.Feature{
 		{Numeric: `a"b`, Scale: 1, Transform: []string{"log", "standardize"}}, {Numeric: `a"b`, Scale: 1, Bins: 2},
 		{Category: "city"}, {Time: "at", Parts: []string{"weekday"}}, {Cross: []string{"city", "at.weekday"}}}},
 		[]string{`a"b`, "city", "at"}, []string{"1", "O'Hare", "2024-01-01"}, []string{"2.5", `c\d`, "2024-01-02 07:05"}, []string{"", "7", ""})
@@ -68,7 +69,7 @@ func TestStatements(t *testing.T) {
 
 func TestHashedStatements(t *testing.T) {
 	features := []job.Feature{{Numeric: "x", Scale: 1}, {Category: "a"}, {Cross: []string{"a", "b"}}}
-	m := fitted(t, feature.Spec{Features: features, Hash: &job.Hash{Bits: 3}}, []string{"x", "a", "b"}, []string{"1", "p", "q"}, []string{"2", "r", "s"})
+	m := fitted(t, fitting.Spec{Features: features, Hash: &job.Hash{Bits: 3}}, []string{"x", "a", "b"}, []string{"1", "p", "q"}, []string{"2", "r", "s"})
 	checkStatements(t, m, "hashed-")
 }
 
@@ -93,7 +94,7 @@ func checkStatements(t *testing.T, m *artifact.Model, prefix string) {
 }
 
 func TestBooleanColumnsKeepTheirCategories(t *testing.T) {
-	m := fitted(t, feature.Spec{Features: []job.Feature{{Category: "a"}}}, []string{"a"}, []string{"Yes"}, []string{"no"}, []string{"N"})
+	m := fitted(t, fitting.Spec{Features: []job.Feature{{Category: "a"}}}, []string{"a"}, []string{"Yes"}, []string{"no"}, []string{"N"})
 	var got strings.Builder
 	if err := Write(&got, m, Options{}); err != nil {
 		t.Fatal(err)
@@ -114,13 +115,13 @@ func TestRefusals(t *testing.T) {
 		return all
 	}
 	for _, c := range []struct {
-		spec          feature.Spec
+		spec          fitting.Spec
 		dialect, want string
 	}{
-		{feature.Spec{Text: &job.Text{Field: []string{"a"}, Stop: job.StopWords{Language: "none"}, Weight: "count", IDF: "smooth", MinDF: 1, MaxDF: 1}}, "", "the text features of a"},
-		{feature.Spec{Features: categories("a", "A")}, "duckdb", `cannot tell the columns "a" and "A" apart`},
-		{feature.Spec{Features: categories(long+"1", long+"2")}, "postgres", "only 63 bytes"},
-		{feature.Spec{Features: categories("a")}, "oracle", "choose one of duckdb, postgres"},
+		{fitting.Spec{Text: &job.Text{Field: []string{"a"}, Stop: job.StopWords{Language: "none"}, Weight: "count", IDF: "smooth", MinDF: 1, MaxDF: 1}}, "", "the text features of a"},
+		{fitting.Spec{Features: categories("a", "A")}, "duckdb", `cannot tell the columns "a" and "A" apart`},
+		{fitting.Spec{Features: categories(long+"1", long+"2")}, "postgres", "only 63 bytes"},
+		{fitting.Spec{Features: categories("a")}, "oracle", "choose one of duckdb, postgres"},
 	} {
 		var out strings.Builder
 		err := Write(&out, fitted(t, c.spec, []string{"a", "A", long + "1", long + "2"}, []string{"one", "two", "three", "four"}), Options{Dialect: c.dialect})

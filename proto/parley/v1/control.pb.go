@@ -1684,7 +1684,7 @@ type Fitted struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	Unit          *Unit                  `protobuf:"bytes,2,opt,name=unit,proto3" json:"unit,omitempty"`
-	Fit           []byte                 `protobuf:"bytes,3,opt,name=fit,proto3" json:"fit,omitempty"` // of feature.Fit, or the result of a unit of a scan
+	Fit           []byte                 `protobuf:"bytes,3,opt,name=fit,proto3" json:"fit,omitempty"` // of fitting.Fit, or the result of a unit of a scan
 	Bad           []byte                 `protobuf:"bytes,4,opt,name=bad,proto3" json:"bad,omitempty"` // packed []plan.BadRow
 	Fault         *Fault                 `protobuf:"bytes,5,opt,name=fault,proto3" json:"fault,omitempty"`
 	Merged        []*Unit                `protobuf:"bytes,6,rep,name=merged,proto3" json:"merged,omitempty"`  // further units of the same set that fit and bad include

@@ -1,0 +1,133 @@
+package fitting
+
+import (
+	"math"
+
+	"parley/internal/feature"
+	"parley/internal/job/compat"
+	"parley/internal/numeric/stats"
+	"parley/internal/parse/coltype"
+)
+
+// columnFit is the part of a Fit that describes the columns of the data, whatever features are made of them. Type
+// inference (infer.go), the Summary and the checks of data.quality read it. Its slices are indexed by the columns of a
+// batch.
+type columnFit struct {
+	plan    *Plan
+	binding *feature.Binding // that of the Fit
+
+	stats    []columnStats     // missing cells, ranges and sums
+	modes    []profileMode     // whether a column is profiled, and as what; they never change
+	profiles []coltype.Profile // what the cells look like; empty for a column that is notProfiled
+	unique   uniquenessCheck   // the cells of the column of data.quality.unique, if there is one
+}
+
+func newColumnFit(p *Plan, b *feature.Binding) columnFit {
+	cf := columnFit{
+		plan:     p,
+		binding:  b,
+		stats:    make([]columnStats, len(p.names)),
+		modes:    profileModes(b),
+		profiles: make([]coltype.Profile, len(p.names)),
+	}
+	for i := range cf.stats {
+		cf.stats[i].least, cf.stats[i].most = math.Inf(1), math.Inf(-1)
+		cf.profiles[i].Rules = p.config.Rules
+		cf.profiles[i].Commas = p.spec.Commas
+		cf.profiles[i].Locale = p.spec.Locale
+	}
+	return cf
+}
+
+// countMissing counts the missing cells, and collects the values for data.quality.unique.
+func (cf *columnFit) countMissing(in *batchCounter) {
+	for i := range cf.stats {
+		unique := cf.plan.names[i] == cf.plan.unique
+		if !unique && (in.AllGood() || in.Column(i).Missing == nil) {
+			cf.stats[i].missing += in.countMissing(i)
+			continue
+		}
+		c := in.Column(i)
+		for row, bad := range in.Bad {
+			switch {
+			case bad:
+			case c.IsMissing(row):
+				cf.stats[i].missing++
+			case unique:
+				cf.unique.add(in.Cell(i, row))
+			}
+		}
+	}
+}
+
+// countNumbers updates the statistics of the columns that were parsed as numbers.
+func (cf *columnFit) countNumbers(in *batchCounter) {
+	for i := range cf.stats {
+		if !in.ParsedAsNumbers(i) {
+			continue
+		}
+		if c, d := &cf.stats[i], in.Dense(i); d != nil {
+			c.numbers, c.least, c.most = c.numbers+int64(len(d.Values)), min(c.least, d.Least), max(c.most, d.Most)
+			c.total.AddDense(d)
+		} else {
+			c.add(in.count(i).values)
+		}
+	}
+}
+
+// countTimes updates the statistics of the columns that were parsed as datetimes.
+func (cf *columnFit) countTimes(in *batchCounter) {
+	for i := range cf.stats {
+		if in.ParsedAsTimes(i) && cf.binding.Rules.Has(compat.TimeZones) {
+			cf.stats[i].times.add(in, i)
+		}
+	}
+}
+
+// merge adds the statistics of other, which stays as it is.
+func (cf *columnFit) merge(other *columnFit) {
+	for i := range cf.stats {
+		cf.profiles[i].Merge(&other.profiles[i])
+		cf.stats[i].merge(&other.stats[i])
+	}
+	cf.unique.merge(&other.unique)
+}
+
+// columnStats holds what a Summary reports about a column.
+type columnStats struct {
+	missing, numbers int64
+	unreadable       int64
+	markers          markerCounts // of the unreadable cells
+	least, most      float64
+	total            stats.ExactSum
+	times            timeRangeStats
+}
+
+func (c *columnStats) add(values []stats.ValueCount) {
+	for _, v := range values {
+		c.numbers += v.Rows
+		if v.Value <= c.least || v.Value >= c.most { // which is faster than min and max
+			c.least, c.most = min(c.least, v.Value), max(c.most, v.Value)
+		}
+	}
+	c.total.AddAll(values)
+}
+
+func (c *columnStats) merge(d *columnStats) {
+	c.missing += d.missing
+	c.numbers += d.numbers
+	c.unreadable += d.unreadable
+	c.markers.merge(d.markers)
+	c.least, c.most = min(c.least, d.least), max(c.most, d.most)
+	c.total.Merge(&d.total)
+	c.times.merge(&d.times)
+}
+
+// counts reports whether a column of integers has the range and the mean of row numbers that begin at 0 or 1.
+func (c *columnStats) counts() bool {
+	n := float64(c.numbers)
+	if c.least != 0 && c.least != 1 || c.most-c.least != n-1 {
+		return false
+	}
+	return c.total.Over(c.numbers) == (c.least+c.most)/2
+}

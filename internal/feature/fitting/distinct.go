@@ -1,0 +1,191 @@
+package fitting
+
+import (
+	"bytes"
+	"math"
+
+	"parley/internal/feature"
+	"parley/internal/linalg/buffer"
+	"parley/internal/numeric/stats"
+	"parley/internal/rows/table"
+)
+
+// Most columns have far fewer distinct values than rows. So a Fit first counts the values of a batch,
+// and updates its statistics, which cost much more, once for each.
+
+// valueCounts summarizes the NumericCells of some rows. A value may be listed more than once.
+type valueCounts struct {
+	values        []stats.ValueCount
+	absent, wrong int64
+}
+
+// batchCounter is the Parser of a Fit. It also counts the values of each column, at most once for a batch however
+// many statistics use them. It reuses its buffers.
+type batchCounter struct {
+	feature.Parser
+	columns []countedColumn   // by column of the current batch
+	counter valueCounter      // scratch for counting numbers
+	ids     []int32           // scratch for the ids of keys in a dictionary
+	texts   stats.TextCounter // scratch for profileNumbers
+}
+
+// countedColumn caches the counts of a column of the current batch.
+type countedColumn struct {
+	counted bool        // all is valid
+	all     valueCounts // see countAll
+	ofCodes []int64     // the rows of each value of a dictionary-encoded column; empty until they are counted
+}
+
+// start begins a batch with the columns of a binding.
+func (in *batchCounter) start(b *table.Batch, of *feature.Binding) {
+	in.Begin(b, of)
+	in.columns = buffer.Resize(in.columns, len(b.Columns))
+	for i := range in.columns {
+		c := &in.columns[i]
+		c.counted = false
+		c.ofCodes = c.ofCodes[:0]
+	}
+}
+
+// valueCounter is the memory for counting numbers.
+type valueCounter struct {
+	// slots maps the hash of a value to its likely position in the list of counts. It is never cleared, since each hit
+	// is verified.
+	slots  []uint32
+	chosen []float64   // the numbers that are being counted
+	good   valueCounts // the result of batchCounter.count, if it is not that of countAll
+}
+
+// count returns the values with their counts, in the memory of dst.
+func (c *valueCounter) count(dst []stats.ValueCount, chosen []float64) []stats.ValueCount {
+	c.slots = buffer.Resize(c.slots, 1<<feature.RecentBits)
+	slots, dst, n := (*[1 << feature.RecentBits]uint32)(c.slots), buffer.Resize(dst, len(chosen)), 0
+	for _, x := range chosen {
+		b := math.Float64bits(x)
+		slot := &slots[feature.RecentSlot(b)]
+		// The test i < n comes last because its branch is hard to predict.
+		if i := int(*slot); i < len(dst) && math.Float64bits(dst[i].Value) == b && i < n {
+			dst[i].Rows++
+			continue
+		}
+		*slot, dst[n] = uint32(n), stats.ValueCount{Value: x, Rows: 1}
+		n++
+	}
+	return dst[:n]
+}
+
+// countAll counts the numbers of a column in all rows, also those that became bad after they were parsed.
+func (in *batchCounter) countAll(column int) *valueCounts {
+	n, c := &in.columns[column], &in.counter
+	if n.counted {
+		return &n.all
+	}
+	n.counted = true
+	if values, rows := in.frequenciesOf(column); rows != nil {
+		n.all.setWeighted(values.Numbers(column), rows)
+		return &n.all
+	}
+	cells := in.Numbers(column)
+	n.all.absent = int64(bytes.Count(cells.States, []byte{feature.CellAbsent}))
+	n.all.wrong = int64(bytes.Count(cells.States, []byte{feature.CellWrong}))
+	chosen := cells.Values
+	if n.all.absent+n.all.wrong > 0 {
+		c.chosen = buffer.Resize(c.chosen, len(cells.States))
+		chosen = choosePresent(c.chosen, cells.Values, cells.States)
+	}
+	n.all.values = c.count(n.all.values, chosen)
+	return &n.all
+}
+
+func choosePresent(dst, values []float64, states []feature.CellState) []float64 {
+	size := 0
+	for row, state := range states[:len(values)] {
+		dst[size] = values[row]
+		size += int(bit(state == feature.CellPresent))
+	}
+	return dst[:size]
+}
+
+// count counts the numbers of a column in the good rows. The result is valid until the next call.
+func (in *batchCounter) count(column int) *valueCounts {
+	if in.AllGood() {
+		return in.countAll(column)
+	}
+	n, c := in.Numbers(column), &in.counter
+	var states [feature.CellWrong + 1]int64
+	c.chosen = c.chosen[:0]
+	for row, state := range n.States {
+		if in.Bad[row] {
+			continue
+		}
+		states[state]++
+		if state == feature.CellPresent {
+			c.chosen = append(c.chosen, n.Values[row])
+		}
+	}
+	c.good = valueCounts{c.count(c.good.values, c.chosen), states[feature.CellAbsent], states[feature.CellWrong]}
+	return &c.good
+}
+
+// countPrepared is count for the prepared numbers of a feature, of which NaN is missing. It leaves out infinities.
+func (in *batchCounter) countPrepared(prepared []float64) (values []stats.ValueCount, missing int64) {
+	c := &in.counter
+	c.chosen = buffer.Resize(c.chosen, len(prepared))
+	chosen, size := c.chosen, 0
+	for row, x := range prepared {
+		good, known := 1-bit(in.Bad[row]), bit(x == x)
+		chosen[size] = x
+		size += int(good & bit(x-x == 0))
+		missing += int64(good &^ known)
+	}
+	c.good.values = c.count(c.good.values, chosen[:size])
+	return c.good.values, missing
+}
+
+// frequenciesOf is ValuesOf, but returns how many rows have each value. If some rows are bad or
+// hidden, it treats the column as a plain one.
+func (in *batchCounter) frequenciesOf(column int) (values *feature.Parser, rows feature.RowCounts) {
+	values, codes := in.ValuesOf(column)
+	if codes == nil || !in.AllGood() || in.Binding.Readings[column].IsTime() {
+		return &in.Parser, nil
+	}
+	c := &in.columns[column]
+	if values.Batch.Rows == 1 {
+		c.ofCodes = append(c.ofCodes[:0], int64(len(codes)))
+	} else if len(c.ofCodes) == 0 {
+		counts := buffer.Zeros(c.ofCodes, values.Batch.Rows)
+		for _, code := range codes {
+			counts[code]++
+		}
+		c.ofCodes = counts
+	}
+	return values, c.ofCodes
+}
+
+// countMissing returns how many rows of a column have no value, bad ones included.
+func (in *batchCounter) countMissing(column int) (n int64) {
+	if c := &in.Batch.Columns[column]; c.Codes != nil && c.Values.Missing == nil {
+		return 0
+	}
+	values, rows := in.frequenciesOf(column)
+	if rows == nil {
+		return in.Column(column).CountMissing()
+	}
+	for i, is := range values.Column(column).Missing {
+		n += rows[i] * int64(bit(is))
+	}
+	return n
+}
+
+// setWeighted sets c to the counts of numbers that have frequencies.
+func (c *valueCounts) setWeighted(n *feature.NumericCells, rows feature.RowCounts) {
+	var states [feature.CellWrong + 1]int64
+	c.values = c.values[:0]
+	for i, state := range n.States {
+		states[state] += rows[i]
+		if state == feature.CellPresent && rows[i] > 0 {
+			c.values = append(c.values, stats.ValueCount{Value: n.Values[i], Rows: rows[i]})
+		}
+	}
+	c.absent, c.wrong = states[feature.CellAbsent], states[feature.CellWrong]
+}

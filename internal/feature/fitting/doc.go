@@ -1,0 +1,2 @@
+// Package fitting fits a feature.Transform to the training data.
+package fitting
