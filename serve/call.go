@@ -2,9 +2,11 @@ package serve
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"parley/internal/rows/batch"
@@ -79,6 +81,7 @@ func (s *Server) predictWith(w http.ResponseWriter, q *http.Request, m *servedMo
 	c.top, c.contentType = defaultTop, jsonType
 	if err := c.process(w, q, read, began); err != nil {
 		c.release()
+		s.logFailure(m, v, err)
 		return err
 	}
 	parts := make([][]byte, 0, len(signatures))
@@ -96,6 +99,21 @@ func (s *Server) predictWith(w http.ResponseWriter, q *http.Request, m *servedMo
 		c.release()
 	}
 	return nil
+}
+
+// logFailure logs an error that is the model's fault and not the client's, at most once a minute: a broken model fails
+// every request.
+func (s *Server) logFailure(m *servedModel, v *version, err error) {
+	failure, ok := errors.AsType[*httpError](err)
+	if ok && failure.status == http.StatusInternalServerError && isDueForLog(&s.failed, time.Now()) {
+		s.config.Logger.Error("the model has failed on a request", "model", m.name, "version", v.number, "error", err)
+	}
+}
+
+// isDueForLog reports whether a minute has passed since the Unix time in last, and if so sets that to now.
+func isDueForLog(last *atomic.Int64, now time.Time) bool {
+	then := last.Load()
+	return now.Unix()-then >= 60 && last.CompareAndSwap(then, now.Unix())
 }
 
 // process reads a request, computes its outputs, and records it if the server has a record.

@@ -172,7 +172,7 @@ func (c *call) reportWarnings(w http.ResponseWriter, now time.Time) {
 	for _, text := range c.warnings {
 		w.Header().Add("Parley-Warning", text)
 	}
-	if last := c.server.warned.Load(); now.Unix()-last >= 60 && c.server.warned.CompareAndSwap(last, now.Unix()) {
+	if isDueForLog(&c.server.warned, now) {
 		c.server.config.Logger.Warn("a request was answered with warnings", "model", c.model.name, "warnings", c.warnings)
 	}
 }

@@ -84,6 +84,7 @@ type Server struct {
 	medium  chan struct{} // semaphore for medium-sized requests
 	shadows chan *call    // completed calls queued for a shadow model
 	warned  atomic.Int64  // when the warnings of a request were last logged, in Unix seconds
+	failed  atomic.Int64  // the same for the failure of a model
 
 	recorder *record.Recorder // nil without a record
 }

@@ -129,3 +129,22 @@ func TestUnseenCategoriesAreCounted(t *testing.T) {
 	}
 	s.metric(`unseen_categories_total{column="city",model="homes"} 302` + "\n")
 }
+
+func TestFailuresOfAModelAreLogged(t *testing.T) {
+	var log strings.Builder
+	s := newTested(t, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+	fail := func(status int, text string) {
+		q := httptest.NewRequest(http.MethodPost, homes, strings.NewReader(oslo))
+		read := func(*call, *http.Request) error { return httpErrorf(status, "%s", text) }
+		if s.predict(httptest.NewRecorder(), q, "homes", "", read) == nil {
+			t.Fatal("the request has succeeded")
+		}
+	}
+	fail(http.StatusRequestEntityTooLarge, "the client's fault")
+	fail(http.StatusInternalServerError, "first")
+	fail(http.StatusInternalServerError, "second")
+	got := log.String()
+	if strings.Count(got, "has failed") != 1 || !strings.Contains(got, "model=homes version=1 error=first") {
+		t.Errorf("the log has:\n%s", got)
+	}
+}

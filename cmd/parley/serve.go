@@ -182,7 +182,7 @@ func (o *serveOptions) run(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	defer server.Close()
-	l, err := net.Listen("tcp", o.bind)
+	l, err := net.Listen("tcp", o.listenAddress(ctx, config.Logger))
 	if err != nil {
 		return exit.Usagef("%w: choose another address with --http", err)
 	}
@@ -191,6 +191,13 @@ func (o *serveOptions) run(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	return server.Run(ctx, l)
+}
+
+// listenAddress replaces a host name in --http by an IP address, as an agent does. The system would take 127.0.1.1 for
+// the machine's own name on Debian and Ubuntu, which no other machine reaches.
+func (o *serveOptions) listenAddress(ctx context.Context, logger *slog.Logger) string {
+	names := node.Gossip{Join: o.join}
+	return names.ResolveHTTP(ctx, o.bind, logger)
 }
 
 // serveReady is the line that parley serve prints when all models are loaded.
