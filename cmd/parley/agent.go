@@ -197,34 +197,43 @@ func runAgent(ctx context.Context, o agentOptions, bindGiven bool) error {
 	if err != nil {
 		return err
 	}
-	guard, faults := blindGuard(o.chaos)
 	config := o.nodeConfig(logger)
 	config.Gossip = gossip
-	config.Memory = guard
 	config.Secrets = secrets
 	config.Tracker = tracker
 	if m != nil {
 		config.Keys = m.identity
 	}
-	n, err := node.New(config)
-	if errors.Is(err, rpc.ErrInUse) || errors.Is(err, node.ErrGossipInUse) {
-		return fmt.Errorf("%w. An agent also takes the port after that of --bind, for gossip, so leave a gap between the ports of agents", err)
-	}
+	n, err := o.newNode(ctx, config)
 	if err != nil {
-		return err
-	}
-	if err := slowDownAgent(n, faults); err != nil {
-		n.Close()
-		return exit.With(exit.Usage, err)
-	}
-	if err := n.CheckSeeds(ctx); err != nil {
-		n.Close()
 		return err
 	}
 	if m != nil && m.ca != nil && len(o.join) == 0 {
 		m.printJoinInstructions(os.Stderr, term.IsTerminal(int(os.Stderr.Fd())), n.Address(), &o.memberOptions, o.coordinators)
 	}
 	return o.runNode(ctx, n, logger)
+}
+
+// newNode creates the agent's node with the faults of --chaos, and checks its seeds.
+func (o *agentOptions) newNode(ctx context.Context, config node.Config) (*node.Node, error) {
+	guard, faults := blindGuard(o.chaos)
+	config.Memory = guard
+	n, err := node.New(config)
+	if errors.Is(err, rpc.ErrInUse) || errors.Is(err, node.ErrGossipInUse) {
+		return nil, fmt.Errorf("%w. An agent also takes the port after that of --bind, for gossip, so leave a gap between the ports of agents", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := slowDownAgent(n, faults); err != nil {
+		n.Close()
+		return nil, exit.With(exit.Usage, err)
+	}
+	if err := n.CheckSeeds(ctx); err != nil {
+		n.Close()
+		return nil, err
+	}
+	return n, nil
 }
 
 // nodeConfig returns the settings of the node that follow directly from the options.

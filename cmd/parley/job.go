@@ -99,7 +99,7 @@ func statusOf(text func(*parleyv1.JobStatus, []*parleyv1.MemberStatus)) jobActio
 }
 
 func showJob(j *parleyv1.JobStatus, members []*parleyv1.MemberStatus) {
-	hideLimit := terminalWidth() > 0 && (j.GetConverges() || j.GetRounds() == 0)
+	hideLimit := hidesTotals(terminalWidth() > 0, j.GetConverges(), j.GetRounds())
 	epoch, loss := "epoch", "progressive, this epoch"
 	if name := kind.EpochName(j.GetKind()); name != epoch && terminalWidth() > 0 {
 		epoch, loss = name, "training rows"

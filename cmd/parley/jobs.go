@@ -80,8 +80,13 @@ Exit codes: 0 success; 2 usage error; 3 cluster unreachable.`,
 	})
 }
 
-// outOf formats a count of epochs or rounds with its total, or alone if hideTotal is set. Callers hide the total on a
-// terminal if it is only an upper limit, or if the rounds are not known yet, since it may then be a placeholder.
+// hidesTotals reports whether a job's epochs and rounds are shown without their totals. A terminal omits them if they
+// are only upper limits, or if the rounds are not known yet, since the epochs may then be a placeholder.
+func hidesTotals(terminal, converges bool, rounds uint64) bool {
+	return terminal && (converges || rounds == 0)
+}
+
+// outOf formats a count of epochs or rounds with its total, or alone if hideTotal is set.
 func outOf(done, total any, separator string, hideTotal bool) string {
 	if hideTotal {
 		return fmt.Sprint(done)
@@ -104,7 +109,7 @@ func printJobs(out io.Writer, jobs []httpapi.Job, terminal bool) error {
 			kept = j.KeptUntil.Local().Format(time.DateOnly)
 		}
 		display.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%d\t%s\t%s\n", j.ID, cmp.Or(j.User, "-"), j.Submitted.Local().Format("2006-01-02 15:04"),
-			phaseCell(&j, terminal), outOf(j.Epoch, j.Epochs, "/", terminal && (j.Converges || j.Rounds == 0)),
+			phaseCell(&j, terminal), outOf(j.Epoch, j.Epochs, "/", hidesTotals(terminal, j.Converges, j.Rounds)),
 			digits(j.Loss, 5), took, j.Restarts, kept,
 			end.cells(&j, formatWaitReason(j.Cause, j.Owner, j.Why, j.Since, timeLeft(j.Left))))
 	}

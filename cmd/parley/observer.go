@@ -23,7 +23,6 @@ func (p *progress) Warn(message string) {
 
 func (p *progress) Submitted(j *job.Job) {
 	p.job = j
-	p.stream = j.IsStream()
 	p.refitting = false
 	p.epochs = epochLog{}
 	p.subject, p.printed = "", time.Now()

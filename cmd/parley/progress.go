@@ -23,7 +23,6 @@ type progress struct {
 	out       io.Writer
 	live      bool
 	embedded  bool // the nodes are in this process, so joins are not reported
-	stream    bool // the job trains on a stream
 	resumes   bool // say whether the job continues from a checkpoint
 	width     int
 	drawing   sync.Mutex // guards drawn, since notes and warnings come from any goroutine
@@ -44,6 +43,9 @@ func newProgress(f *os.File) *progress {
 	live := widthOf(f) > 0 || os.Getenv("PARLEY_BAR") != "" // the Python package reads the bar from a pipe
 	return &progress{out: f, live: live, width: widthOf(f), loss: "progressive loss", printed: time.Now()}
 }
+
+// isStream reports whether the job is known, and trains on a stream.
+func (p *progress) isStream() bool { return p.job != nil && p.job.IsStream() }
 
 // line prints a line of its own.
 func (p *progress) line(format string, args ...any) {
@@ -91,11 +93,11 @@ func (p *progress) printStatus(s *parleyv1.JobStatus, wait string) {
 	subject, silence := cmp.Or(wait, phaseOf(s)), time.Since(p.printed)
 	lasts := p.subject == "" || elapsedOf(s) >= shortSilence.Seconds()
 	isNew := subject != p.subject && (wait != "" || silence >= shortSilence && lasts)
-	isRepeated := silence >= longSilence && !p.stream // a stream may be idle for days
+	isRepeated := silence >= longSilence && !p.isStream() // a stream may be idle for days
 	if !isNew && !isRepeated || hasEnded(s.GetPhase()) {
 		return
 	}
-	if p.stream && subject == "training" { // its events show its progress
+	if p.isStream() && subject == "training" { // its events show its progress
 		p.subject = subject
 		return
 	}
@@ -159,7 +161,7 @@ func (p *progress) waitOf(s *parleyv1.JobStatus) string {
 		return ""
 	case s.GetActivity() != nil && !blocked:
 		return ""
-	case !p.embedded || s.GetOwner() == "cluster" || p.stream && !s.GetInRound():
+	case !p.embedded || s.GetOwner() == "cluster" || p.isStream() && !s.GetInRound():
 		return describeWait(s.GetOwner(), s.GetWhy())
 	case blocked:
 		return "waits for the store: " + s.GetStore()

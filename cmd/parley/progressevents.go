@@ -51,7 +51,7 @@ func (p *progress) Event(e artifact.Event) {
 	case artifact.EventModel:
 		p.line("model: %s", e.Message)
 	case artifact.EventResume, artifact.EventQuarantine:
-		if p.stream || p.resumes && e.Kind == artifact.EventResume {
+		if p.isStream() || p.resumes && e.Kind == artifact.EventResume {
 			p.line("%s", e.Message)
 		} else if len(e.Rows) > 0 {
 			first := e.Rows[0]
@@ -94,7 +94,7 @@ const firstEpochInterval, lastEpochInterval = time.Second, 8 * time.Second
 
 // isSupervised reports whether a script may follow the job by its lines "epoch N: …", to stop it or to see where it
 // has resumed. That is how jobs on other machines and streams are watched, so their lines keep their wording and pace.
-func (p *progress) isSupervised() bool { return !p.embedded || p.stream || p.job == nil }
+func (p *progress) isSupervised() bool { return !p.embedded || p.isStream() || p.job == nil }
 
 // epochName returns what plain lines call an epoch, such as "tree".
 func (p *progress) epochName() string {

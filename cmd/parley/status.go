@@ -94,7 +94,7 @@ func printStatus(out io.Writer, s *parleyv1.StatusReply, terminal bool) error {
 		display.Fprintln(w, "no jobs")
 	}
 	for i, j := range jobs {
-		hideLimit := terminal && (j.GetConverges() || j.GetRounds() == 0)
+		hideLimit := hidesTotals(terminal, j.GetConverges(), j.GetRounds())
 		display.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%s\n",
 			j.GetJob(), phaseCell(&described[i], terminal), outOf(j.GetEpoch(), j.GetEpochs(), "/", hideLimit),
 			outOf(j.GetRound(), j.GetRounds(), "/", hideLimit), j.GetRestarts(),
