@@ -166,9 +166,7 @@ func (d Draft) given(path string, overrides []string) (*job.Job, error) {
 	mayBeText := train.Format == "" && len(train.Columns) == 0
 	train.Format = cmp.Or(train.Format, job.GuessAt(train.Path, j.Data.Partitions(train)))
 	mayBeText = mayBeText && (train.Format == "" || train.Format == job.Spaces)
-	if train.Format == "" && len(train.Columns) > 0 {
-		train.Format = "csv" // whose reader finds the separator that gives so many columns
-	}
+	train.Format = cmp.Or(train.Format, train.FormatByColumns())
 	if mayBeText && findsTopics(j) && datafile.IsProse(datafile.Head(train.Path)) {
 		train.Format = "text"
 	}

@@ -36,8 +36,8 @@ func (d *decoder) defaultData(j *Job) {
 		if l := j.Data.Label; l != nil && l.Column == "folder" && d.holdsDocuments(j, train, l.Column) {
 			train.Format = Documents
 		}
-		if train.Format == "" && len(train.Columns) > 0 && d.unseen == nil {
-			train.Format = "csv" // whose reader finds the separator that gives so many columns
+		if train.Format == "" && d.unseen == nil {
+			train.Format = train.FormatByColumns()
 		}
 		if train.Format == "" {
 			train.Format = cmp.Or(d.emptyStreamFormat(j), "libsvm")

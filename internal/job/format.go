@@ -228,3 +228,12 @@ func compatibleFormats(a, b string, text bool) bool {
 func (d *Data) HasSparseRows() bool {
 	return d.Text != nil || !slices.Contains(columnFormats, d.Train.RowFormat())
 }
+
+// FormatByColumns returns the format of a source whose name and content do not tell it: csv if it names its columns,
+// since that reader finds the separator that gives so many, and otherwise "".
+func (s *Source) FormatByColumns() string {
+	if len(s.Columns) == 0 {
+		return ""
+	}
+	return "csv"
+}

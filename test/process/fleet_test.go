@@ -356,7 +356,11 @@ func (n *fleetNode) obey(m *parleyv1.CoordinatorMessage) {
 	answer := &parleyv1.AgentMessage{}
 	switch b := m.GetBody().(type) {
 	case *parleyv1.CoordinatorMessage_Ack:
-		took := int64(time.Since(n.beats[b.Ack.GetSequence()]))
+		sent, known := n.beats[b.Ack.GetSequence()]
+		if !known { // the coordinator may acknowledge a heartbeat more than once
+			return
+		}
+		took := int64(time.Since(sent))
 		delete(n.beats, b.Ack.GetSequence())
 		for old := n.slowest.Load(); took > old && !n.slowest.CompareAndSwap(old, took); old = n.slowest.Load() {
 		}

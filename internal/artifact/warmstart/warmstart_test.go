@@ -3,6 +3,8 @@ package warmstart
 import (
 	"os"
 	"path/filepath"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -54,5 +56,41 @@ func TestCheckFeatures(t *testing.T) {
 	}
 	if err := checkFeatures("m", was, []job.Feature{{Numeric: "age"}, {Numeric: "size", Bins: 8}}); err == nil || !strings.Contains(err.Error(), "data.features[1]") {
 		t.Errorf("different bins: %v", err)
+	}
+}
+
+// TestChangedKeyKnowsAllDataKeys fails for a new key of data until changedKey compares it, or it is listed here.
+func TestChangedKeyKnowsAllDataKeys(t *testing.T) {
+	ignored := strings.Fields("train test holdout fold refit split missing unreadable cache stage quality")
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[job.Data]()) {
+		key, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		if field.Anonymous || len(field.Index) > 1 || slices.Contains(ignored, key) { // ResolvedData has no keys of users
+			continue
+		}
+		var changed job.Job
+		setNonzero(reflect.ValueOf(&changed.Data).Elem().Field(field.Index[0]))
+		if got := changedKey(new(job.Job), &changed); got != "data."+key {
+			t.Errorf("a change of data.%s is reported as %q", key, got)
+		}
+	}
+}
+
+// setNonzero changes a zero value. Of a struct it sets the first field.
+func setNonzero(v reflect.Value) {
+	switch v.Kind() {
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		setNonzero(v.Elem())
+	case reflect.Struct:
+		setNonzero(v.Field(0))
+	case reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+	case reflect.Map:
+		v.Set(reflect.MakeMap(v.Type()))
+		v.SetMapIndex(reflect.Zero(v.Type().Key()), reflect.Zero(v.Type().Elem()))
+	case reflect.String:
+		v.SetString("x")
+	default:
+		v.Set(reflect.ValueOf(1).Convert(v.Type()))
 	}
 }

@@ -43,4 +43,10 @@ func TestPiecesAreJoinedOnlyWhereTheyFit(t *testing.T) {
 	piece, _ := send(0, 0, 10, true)
 	v.Forget(&piece)
 	mustEnd("a rejected piece", 10, false)
+
+	send(0, 0, 10, true)
+	v.Close()
+	if len(v.pieces) > 0 {
+		t.Error("Close has kept a piece")
+	}
 }

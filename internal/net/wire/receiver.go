@@ -22,8 +22,14 @@ func NewReceiver() *Receiver {
 	return &Receiver{lists: newCache(), pieces: map[pieceTarget][]float32{}}
 }
 
-// Close releases the cached key lists. Those that requests still hold stay valid.
-func (v *Receiver) Close() { v.lists.clear() }
+// Close releases the cached key lists, and the pieces of unfinished pushes. What requests still hold stays valid.
+func (v *Receiver) Close() {
+	v.lists.clear()
+	for _, values := range v.pieces {
+		FreeFloats(values)
+	}
+	clear(v.pieces)
+}
 
 // packedKeys are a request's keys as they came.
 type packedKeys struct {

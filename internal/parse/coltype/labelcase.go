@@ -125,6 +125,9 @@ func (q *CaseQuestion) Answer() CaseAnswer {
 
 // weigh sets the evidence of the pairs that the sample has.
 func (q *CaseQuestion) weigh(pairs []spellingPair) {
+	if len(q.Sample) == 0 {
+		return
+	}
 	c := newContrast(q.Sample, q.Readings)
 	for i, p := range pairs {
 		if q.Sample[p.labels[0]] != nil && q.Sample[p.labels[1]] != nil {
