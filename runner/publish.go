@@ -156,8 +156,8 @@ func (s *submission) withVerdict(result *Result) (*Result, error) {
 	}
 	doubt := ""
 	if p.MayBeUnfair() {
-		doubt = " That comparison is unfair, since the current version was trained on its rows. Late data does that, " +
-			"and so do new rows with wrong times."
+		doubt = " That comparison is unfair, since the current version was trained on its rows. " +
+			"That happens if only the job has changed, with late data, and with new rows that have wrong times."
 	}
 	output := shortOutput(s.job)
 	return result, exit.With(exit.Unmet, fmt.Errorf("the model is rejected, and %s: %w.%s To publish it anyway, run parley "+

@@ -125,7 +125,8 @@ func unreachable(address string, err error) error {
 		return fmt.Errorf("%w: %w", ErrUnreachable, lookup)
 	}
 	if param.KindOf(err) == param.Retryable {
-		return fmt.Errorf("%w: no response from %s: is an agent running there?", ErrUnreachable, address)
+		return fmt.Errorf("%w: no response from %s: is an agent running there? Use the port of its --bind, not that of --http",
+			ErrUnreachable, address)
 	}
 	return fmt.Errorf("%w: %s: %w", ErrUnreachable, address, err)
 }

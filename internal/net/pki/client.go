@@ -21,6 +21,9 @@ const (
 	requestTimeout = 3 * time.Second
 	// probeTimeout bounds a call of Wanted in the same way.
 	probeTimeout = 500 * time.Millisecond
+	// tokenProbeTimeout replaces it if there are tokens to choose from, since a timeout then loses the user's login. It
+	// leaves time for TCP to resend a lost SYN, which it does after a second.
+	tokenProbeTimeout = 1500 * time.Millisecond
 )
 
 // credentialClient calls the credential service of a node. It authenticates with a token or a node
@@ -161,7 +164,11 @@ func Wanted(ctx context.Context, address string, tokens ...Token) (wanted bool, 
 	if err != nil {
 		return false, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	timeout := probeTimeout
+	if len(tokens) > 0 {
+		timeout = tokenProbeTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	conn, err := dialCredentialService(ctx, numeric, &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{credentialProtocol}, InsecureSkipVerify: true})
 	if err != nil {

@@ -405,3 +405,33 @@ func parse(t *testing.T, der []byte) *x509.Certificate {
 	}
 	return c
 }
+
+// TestSavedLoginSurvivesADelay reaches a node through a proxy that connects late, as after a lost SYN.
+func TestSavedLoginSurvivesADelay(t *testing.T) {
+	t.Parallel()
+	a := create(t)
+	secure := serve(t, node(t, a))
+	proxy, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer proxy.Close()
+	go func() {
+		in, err := proxy.Accept()
+		if err != nil {
+			return
+		}
+		defer in.Close()
+		time.Sleep(probeTimeout + 10*time.Millisecond)
+		out, err := net.Dial("tcp", secure)
+		if err != nil {
+			return
+		}
+		defer out.Close()
+		go func() { _, _ = io.Copy(in, out) }()
+		_, _ = io.Copy(out, in)
+	}()
+	if _, fits := Wanted(t.Context(), proxy.Addr().String(), tokenOf(t, a, Admin)); fits == nil {
+		t.Error("the token does not fit")
+	}
+}
