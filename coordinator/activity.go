@@ -59,6 +59,9 @@ var unitActivities = map[plan.Set]string{
 	plan.SetSample:     "sampling the rows",
 }
 
+// trainingActivity is the name of the activity in which workers run their rounds. Clients test for this text too.
+const trainingActivity = "training"
+
 // currentActivity returns the name and the progress of what the job does. The name is "" for streams, and for jobs that
 // have not started or are recovering. s has the outlook of the workflow.
 func (m *activityMeter) currentActivity(s *Status) (name string, progress *float64) {
@@ -87,7 +90,7 @@ func (m *activityMeter) currentActivity(s *Status) (name string, progress *float
 		if share, ok := m.earlyPassShare(s); ok {
 			return fmt.Sprintf("reading the rows for epoch %d", m.pass.epoch+1), &share
 		}
-		return "training", s.Progress
+		return trainingActivity, s.Progress
 	case m.phase == Evaluating:
 		return "evaluating", m.units.progress()
 	case m.phase == Saving:
@@ -152,7 +155,7 @@ func (m *activityMeter) measure(coordinatorWorks bool) {
 		*a = measuredActivity{name: name, began: m.now, alive: m.now}
 	}
 	if progress != nil {
-		if *progress > 0 || name != "training" { // the first epoch includes the start-up
+		if *progress > 0 || name != trainingActivity { // the first epoch includes the start-up
 			a.pace.note(m.now, *progress)
 		}
 		if *progress != a.share {
@@ -188,11 +191,11 @@ func (m *activityMeter) describe(s *Status, now time.Time) *JobActivity {
 		return &JobActivity{Name: name, Progress: progress}
 	case now.Sub(a.alive) > stalledAfter:
 		return nil
-	case progress == nil, name == "training" && s.Converges && *progress < earlyConvergence:
+	case progress == nil, name == trainingActivity && s.Converges && *progress < earlyConvergence:
 		return &JobActivity{Name: name, Progress: progress, Elapsed: now.Sub(a.began)}
 	default:
 		left := a.pace.until(now, 1)
-		if name == "training" {
+		if name == trainingActivity {
 			left = m.flow.(*trainingWorkflow).budget.leftOfJob(left)
 		}
 		return &JobActivity{Name: name, Progress: progress, Left: left, Elapsed: now.Sub(a.began)}

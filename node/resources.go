@@ -11,7 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"parley/coordinator/coordserver"
 	"parley/internal/process/clock"
 	"parley/internal/storage/diskspace"
 	"parley/node/upload"
@@ -49,7 +48,7 @@ func (n *Node) measureResources(ctx context.Context) {
 		r.Stored = stored.measure(n.config.DataDir, r.DiskFree)
 		n.resources.Store(r)
 		if n.coord != nil {
-			coordserver.WithPlans(n.coord, n.agent.ExpectModels)
+			n.coord.WithPlans(n.agent.ExpectModels)
 		}
 		n.noteRunning()
 	}

@@ -5,9 +5,9 @@ import (
 	"parley/internal/plan"
 )
 
-// WithPlans calls use with the plans of a server's jobs that have yet to save their models. No job gets a plan, or
+// WithPlans calls use with the plans of the jobs that have yet to save their models. No job gets a plan, or
 // passes Config.CheckSaver, during the call, which must not block.
-func WithPlans(s *Server, use func([]*plan.Plan)) {
+func (s *Server) WithPlans(use func([]*plan.Plan)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var plans []*plan.Plan

@@ -110,6 +110,9 @@ func (st *jobStore) loadRoster(grace time.Duration) (nodes []lostNode) {
 			l.Heard = time.Now()
 			l.due = l.Heard.Add(grace)
 			l.Status.Cause = "it has not registered since the coordinator changed or restarted"
+			if l.Status.Drained {
+				l.Status.Cause = "it was draining when the coordinator changed or restarted"
+			}
 		}
 	}
 	return nodes

@@ -357,7 +357,7 @@ func (n *fleetNode) obey(m *parleyv1.CoordinatorMessage) {
 	switch b := m.GetBody().(type) {
 	case *parleyv1.CoordinatorMessage_Ack:
 		sent, known := n.beats[b.Ack.GetSequence()]
-		if !known { // the coordinator may acknowledge a heartbeat more than once
+		if !known { // it acknowledges an attachment, or a heartbeat that was forgotten with its session
 			return
 		}
 		took := int64(time.Since(sent))
