@@ -14,35 +14,53 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// batchSource cuts a worker's stream of rows into mini-batches. A batch is a function of plan, worker and
-// round. The only state is a cache of the last shuffle window, if later batches need it.
+// batchSource cuts a worker's stream of rows into mini-batches. A batch is a function of plan, worker and round. The
+// only state is a cache of the last shuffle window, if later batches need it. A shuffle window (plan.ShuffleWindow) is
+// a group of shards whose rows are shuffled together.
+//
+// A batchPrefetcher owns the source, and calls it from one goroutine at a time.
 type batchSource struct {
-	plan   *plan.Plan
+	// plan fixes the windows of each epoch and the order of their rows.
+	plan *plan.Plan
+	// shards loads the rows. It is nil in a source that is made only for provenance.
 	shards ShardLoader
+	// worker is the worker whose batches these are.
 	worker param.Worker
-	loaded func() // is called after each shard that is loaded
+	// loaded is called after each shard that is loaded, to report progress.
+	loaded func()
 
-	epoch   int // the epoch that windows is for; -1 at first
+	// epoch is the epoch that windows is for, or -1 before the first batch.
+	epoch int
+	// windows are the worker's shuffle windows in that epoch, in order.
 	windows []plan.ShuffleWindow
-	cached  int // number of the window in rows; -1 for none
-	rows    windowRows
+	// cached is the index of the window that rows holds, or -1 for none.
+	cached int
+	// rows is the cache of one window.
+	rows windowRows
 }
 
 // windowRows holds the rows of a shuffle window.
 type windowRows struct {
-	parts  []*batch.CSR
-	memory []*batch.RowBuffer // for the parts
-	order  []batch.Row
+	// parts has the rows of each shard of the window.
+	parts []*batch.CSR
+	// memory has a buffer for each part, which the next window reuses.
+	memory []*batch.RowBuffer
+	// order lists the rows of the parts in their shuffled order.
+	order []batch.Row
 }
 
 // batchScratch is memory that is needed only while a batch is built.
 type batchScratch struct {
+	// builder numbers the distinct columns of the batch.
 	builder batch.Builder
-	window  windowRows // used if a window is one batch
+	// window replaces batchSource.rows if each window is a single batch, so that no worker keeps one.
+	window windowRows
 }
 
+// batchScratches is a pool of *batchScratch. Workers share it, since only a few of them build at a time.
 var batchScratches = sync.Pool{New: func() any { return new(batchScratch) }}
 
+// newBatchSource returns the source of a worker's batches, with an empty cache.
 func newBatchSource(p *plan.Plan, shards ShardLoader, w param.Worker) *batchSource {
 	return &batchSource{plan: p, shards: shards, worker: w, loaded: func() {}, epoch: -1, cached: -1}
 }
@@ -75,12 +93,15 @@ func (f *batchSource) batch(ctx context.Context, round param.Round, dst *batch.B
 	if err != nil {
 		return err
 	}
+	// A round that updates all parameters needs no list of columns, and a user's model makes its own.
 	if f.plan.Whole || f.plan.Job.Model.About().RunsCode {
 		dst.Columns = nil
 	} else {
 		scratch.builder.Number(dst, bias)
 	}
-	dst.Seed, dst.Round, dst.Worker = f.plan.Seed(round, f.worker), int64(round), int(f.worker)
+	dst.Seed = f.plan.Seed(round, f.worker)
+	dst.Round = int64(round)
+	dst.Worker = int(f.worker)
 	return nil
 }
 
@@ -93,6 +114,7 @@ func (f *batchSource) eachWindow(step int64, each func(n int, from, to int64) er
 	for _, window := range f.windows {
 		rows += window.Rows
 	}
+	// The bounds are relative to the start of the window at hand, so they fall as the loop passes windows.
 	from, to := f.plan.BatchBounds(step, rows)
 	for n, window := range f.windows {
 		if to <= 0 {
@@ -131,7 +153,9 @@ func (f *batchSource) load(ctx context.Context, n int, dst *windowRows) error {
 	f.cached = n
 	dst.order = f.plan.Order(f.epoch, f.worker, n, window, dst.parts)
 	if f.plan.Job.IsStream() { // a stream's shards omit bad rows, so they may be shorter than planned
-		dst.order = slices.DeleteFunc(dst.order, func(r batch.Row) bool { return int(r.Row) >= dst.parts[r.Part].Rows() })
+		dst.order = slices.DeleteFunc(dst.order, func(r batch.Row) bool {
+			return int(r.Row) >= dst.parts[r.Part].Rows()
+		})
 	}
 	return nil
 }
@@ -144,8 +168,8 @@ func inFileOrder(shards []param.ShardID) []int {
 	return positions
 }
 
-// namedShards bounds the data shards that a message names: a window may have
-// thousands.
+// namedShards is the most shards that an error message lists. A window may have thousands, and a few are enough to find
+// the rows.
 const namedShards = 8
 
 // provenance says which rows a round's batch was drawn from, for messages.

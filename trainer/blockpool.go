@@ -17,31 +17,42 @@ import (
 // A holder may wait for a version that needs the contribution of a worker without a block, as after a failover.
 // So a round that is earlier than those of all holders gets a block even beyond the limit.
 type blockPool struct {
-	limit int // guarded by mu
+	// limit is the number of blocks that are lent at a time, and at least 1. It is guarded by mu.
+	limit int
 	mu    struct {
 		sync.Mutex
-		free          []*batch.Block
-		held, waiting []*blockLease // in the order of compareLeases
+		// free has the blocks that were returned, the most recent one last.
+		free []*batch.Block
+		// held has the leases that have a block, in the order of compareLeases.
+		held []*blockLease
+		// waiting has the leases that have none yet, in the same order.
+		waiting []*blockLease
 	}
 }
 
-// blockLease is a request for a block.
+// blockLease is a batchPrefetcher's request for a block, which is the memory of one mini-batch.
 type blockLease struct {
-	round   param.Round
-	worker  param.Worker
-	granted chan struct{} // closed when block is set
-	block   *batch.Block
+	// round is the round that the batch is for. With worker it gives the priority of the request.
+	round param.Round
+	// worker is the worker that asks.
+	worker param.Worker
+	// granted is closed when block is set.
+	granted chan struct{}
+	// block is nil until the request is granted.
+	block *batch.Block
 }
 
 // blocksFor returns how many blocks are needed to keep the cores busy. Each core gets four: one being built, one being
 // learned from, and two waiting for the servers. Small batches get more, since they take little memory and spend most
-// of their time waiting.
+// of their time waiting. Together they may have 65,536 rows.
 func blocksFor(batchRows, cores int) int { return max(4*cores, (64<<10)/max(1, batchRows)) }
 
+// compareLeases orders leases by priority: by round, and then by worker.
 func compareLeases(a, b *blockLease) int {
 	return cmp.Or(cmp.Compare(a.round, b.round), cmp.Compare(a.worker, b.worker))
 }
 
+// insertLease inserts a lease into a list that is in the order of compareLeases.
 func insertLease(list []*blockLease, l *blockLease) []*blockLease {
 	at, _ := slices.BinarySearchFunc(list, l, compareLeases)
 	return slices.Insert(list, at, l)
@@ -78,6 +89,8 @@ func (p *blockPool) release(l *blockLease) {
 	p.grantLocked()
 }
 
+// grantLocked gives blocks to waiting leases in the order of their priority, as far as the limit allows. A lease for an
+// earlier round than those of all holders is exempt from the limit.
 func (p *blockPool) grantLocked() {
 	for len(p.mu.waiting) > 0 {
 		l := p.mu.waiting[0]
@@ -85,7 +98,8 @@ func (p *blockPool) grantLocked() {
 			return
 		}
 		if last := len(p.mu.free) - 1; last >= 0 { // the one that is most likely in a processor's cache
-			l.block, p.mu.free = p.mu.free[last], p.mu.free[:last]
+			l.block = p.mu.free[last]
+			p.mu.free = p.mu.free[:last]
 		} else {
 			l.block = new(batch.Block)
 		}

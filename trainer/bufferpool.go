@@ -6,9 +6,15 @@ import (
 	"sync"
 )
 
-// BufferPool is a pool of reusable slices. It is safe for concurrent use.
+// This file has two pools of slices, which spare the rounds from allocating their large buffers again and again. The
+// host and the training methods use BufferPool for messages. SparseWorkers uses sizedPool for the sums of its workers.
+
+// BufferPool is a pool of reusable slices of similar lengths. Unlike a sync.Pool, it keeps them through garbage
+// collections. The zero value is an empty pool, and it is safe for concurrent use.
 type BufferPool[T any] struct {
-	mu   sync.Mutex
+	// mu guards free.
+	mu sync.Mutex
+	// free has the buffers that were put back, the most recent one last.
 	free [][]T
 }
 
@@ -45,12 +51,17 @@ func (b *BufferPool[T]) Clear() {
 // sizedPool is a pool of slices of very different lengths. It keeps them apart by their size, so that a short request
 // never takes a long buffer. The garbage collector frees those that are not in use for a while.
 type sizedPool[T any] struct {
-	pools [bits.UintSize * sizesPerDoubling]sync.Pool // of *[]T
+	// pools has a pool of *[]T for each size class. All buffers of a class have the same capacity.
+	pools [bits.UintSize * sizesPerDoubling]sync.Pool
 }
 
+// sizesPerDoubling is the number of size classes between one power of two and the next, and must be a power of two.
+// With four, a long buffer is at most a quarter larger than the request. More classes would waste less memory, but
+// reuse fewer buffers.
 const sizesPerDoubling = 4
 
-// poolFor returns the pool for n elements, and the capacity of its buffers.
+// poolFor returns the pool for n elements, and the capacity of its buffers. The size class is given by the position of
+// the highest bit of n and by the two bits after it, and the capacity exceeds every n of the class.
 func (s *sizedPool[T]) poolFor(n int) (pool *sync.Pool, capacity int) {
 	shift := max(0, bits.Len(uint(n))-bits.Len(sizesPerDoubling))
 	return &s.pools[shift*sizesPerDoubling+n>>shift], (n>>shift + 1) << shift

@@ -10,6 +10,11 @@ import (
 	"parley/internal/storage/scratch"
 )
 
+// This file gives memory to training methods that keep their rows in a form of their own, such as boosted trees, als
+// and nmf. They change that memory in place, so it cannot move to disk later as the items of a rowstore.Store can. It
+// is either reserved in the process's budget (rowstore.Process), or mapped from a temporary file from the start. In
+// both cases it is released when the garbage collector finds its owner unreachable.
+
 // CacheMemory returns size zeroed bytes for data that a training method derives from its rows. If the node is short of
 // memory, they are backed by a temporary file and onDisk is true. They are valid only while owner is reachable. what
 // names the contents in the error message.
@@ -22,7 +27,7 @@ func (h *Host) MemoryLimit() int64 { return h.memory.limit }
 
 // HostedRows estimates how many rows of the training data the host's workers have.
 func (h *Host) HostedRows() int64 {
-	return h.config.Plan.Train.Rows / int64(h.config.Plan.Job.Run.Workers) * int64(h.hosted())
+	return h.config.Plan.Train.Rows / int64(h.config.Plan.Job.Run.Workers) * int64(h.workerCount())
 }
 
 // PinMemory reserves size bytes for as long as owner is reachable, and reports whether it could. It does so only if
@@ -56,11 +61,14 @@ func CacheMemoryLeaving[T any](c *Config, owner *T, size int, headroom int64, wh
 
 // CacheList is a list of values without pointers in CacheMemory. Items is valid only while the list is reachable.
 type CacheList[T any] struct {
+	// Items are the values. The caller appends to them, within the room that Grow has made.
 	Items []T
+	// owner keeps the memory of Items alive. Grow replaces it, which releases the former memory.
 	owner *[]byte
 }
 
-// Grow makes room for appending n items. what is as for CacheMemory.
+// Grow makes room for appending n items. what is as for CacheMemory. It allocates half as much again as is needed, so
+// that appending takes amortized constant time.
 func (l *CacheList[T]) Grow(c *Config, n int, what string) error {
 	if len(l.Items)+n <= cap(l.Items) {
 		return nil

@@ -10,6 +10,9 @@ import (
 	"parley/internal/param"
 )
 
+// This file has the part of fullBatchDriver that pulls parameters in chunks, between FullBatch.Read and the
+// contributions of a round. It serves methods such as als and nmf, whose parameters may be too large for one response.
+
 // ChunkPuller is a FullBatch that pulls the columns of its own rows after Read, in chunks. Only a few chunks are
 // in transit at a time, so neither the trainer nor a server holds a second copy of them. Its ranges are a
 // ps.PackedState, or have a ps.ChunkedSolver.
@@ -22,19 +25,27 @@ type ChunkPuller interface {
 
 // Chunk is one pull of a ChunkPuller.
 type Chunk struct {
-	Range   param.RangeID
-	Offsets []uint32  // must never change, since requests share them
-	Dst     []float32 // receives the response
-	// Then, unless it is nil, computes with this chunk and those before it. Later pulls wait for it, and so may reuse Dst.
+	// Range is the range that is asked.
+	Range param.RangeID
+	// Offsets are sent as the offsets of the pull. They must never change, since requests share them.
+	Offsets []uint32
+	// Dst receives the response, which must have exactly its length.
+	Dst []float32
+	// Then, unless it is nil, computes with this chunk and those before it. Later pulls wait for it, and so may reuse
+	// Dst.
 	Then func()
 }
 
+// chunksInTransit is the most chunks that are requested and not yet received. More would hide more of the network's
+// latency, but each takes the memory of a response on a server or on the trainer.
 const chunksInTransit = 8
 
 // pullChunks runs the pulls of a ChunkPuller. It returns false if the round has to begin again.
-func (t *fullBatchDriver) pullChunks(ctx context.Context, method ChunkPuller, present []*GroupMember) bool {
-	runs := buffer.Map(present, func(m *GroupMember) *activeWorker { return t.runs[m.ID] })
-	chunks, err := t.selectChunks(method, runs)
+func (d *fullBatchDriver) pullChunks(ctx context.Context, method ChunkPuller, present []*GroupMember) bool {
+	runs := buffer.Map(present, func(m *GroupMember) *activeWorker { return d.workers[m.ID] })
+	chunks, err := d.selectChunks(method, runs)
+	// enter ends a phase of the time accounting for all workers, counts as their progress, and says whether they wait
+	// for servers from now on.
 	enter := func(ended timePhase, waiting bool) {
 		for _, r := range runs {
 			r.ticks.Add(1)
@@ -44,25 +55,27 @@ func (t *fullBatchDriver) pullChunks(ctx context.Context, method ChunkPuller, pr
 	}
 	complete := err == nil
 	for ended := reading; complete && len(chunks) > 0; ended = computing {
+		// Pull up to and including the next chunk that has a computation, or all that are left.
 		n := cmp.Or(1+slices.IndexFunc(chunks, func(c Chunk) bool { return c.Then != nil }), len(chunks))
 		enter(ended, true)
-		complete, err = t.receiveChunks(ctx, chunks[:n])
+		complete, err = d.receiveChunks(ctx, chunks[:n])
 		enter(pulling, false)
 		if then := chunks[n-1].Then; complete && then != nil {
-			t.host.compute(then)
+			d.host.compute(then)
 		}
 		chunks = chunks[n:]
 	}
+	// An error may merely result from a canceled assignment. The round then begins again without that worker.
 	if err != nil && !slices.ContainsFunc(runs, func(r *activeWorker) bool { return r.ctx.Err() != nil }) {
-		t.end(present[0], Outcome{Err: err})
+		d.endMember(present[0], Outcome{Err: err})
 	}
 	return complete
 }
 
 // selectChunks returns the chunks of the round, if there is memory for them.
-func (t *fullBatchDriver) selectChunks(method ChunkPuller, runs []*activeWorker) ([]Chunk, error) {
-	p := t.host.config.Plan
-	bytes, err := method.Select(buffer.Map(t.group.Teams(p.Job.Method().Exact), t.assignments))
+func (d *fullBatchDriver) selectChunks(method ChunkPuller, runs []*activeWorker) ([]Chunk, error) {
+	p := d.host.config.Plan
+	bytes, err := method.Select(buffer.Map(d.group.Teams(p.Job.Method().Exact), d.assignments))
 	if err != nil {
 		return nil, err
 	}
@@ -70,28 +83,34 @@ func (t *fullBatchDriver) selectChunks(method ChunkPuller, runs []*activeWorker)
 	if len(runs) == 1 {
 		advice = "raise run.workers and " + advice
 	}
-	if _, err := t.host.memory.requireRound(bytes, int64(p.Keys), "those of the %d parameters that its rows use", advice); err != nil {
+	const purpose = "those of the %d parameters that its rows use"
+	_, err = d.host.memory.requireRound(bytes, int64(p.Keys), purpose, advice)
+	if err != nil {
 		return nil, err
 	}
 	return method.Chunks(runs[0])
 }
 
-func (t *fullBatchDriver) assignments(team []*GroupMember) []Assignment {
-	return buffer.Map(team, func(m *GroupMember) Assignment { return t.runs[m.ID] })
+// assignments returns the members of a team as a FullBatch sees them.
+func (d *fullBatchDriver) assignments(team []*GroupMember) []Assignment {
+	return buffer.Map(team, func(m *GroupMember) Assignment { return d.workers[m.ID] })
 }
 
-// receiveChunks pulls the chunks. It stops early if the group has to be updated.
-func (t *fullBatchDriver) receiveChunks(ctx context.Context, chunks []Chunk) (complete bool, err error) {
+// receiveChunks pulls the chunks into their Dst. Meanwhile it handles the replies to earlier pushes. It stops early,
+// with complete false, if the members of the group may have changed.
+func (d *fullBatchDriver) receiveChunks(ctx context.Context, chunks []Chunk) (complete bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	replies, open := make(chan exchange.Reply, chunksInTransit), map[*exchange.Request][]float32{}
+	replies := make(chan exchange.Reply, chunksInTransit)
+	open := map[*exchange.Request][]float32{}
 	for len(chunks)+len(open) > 0 {
 		var requests []*exchange.Request
 		for ; len(chunks) > 0 && len(open) < chunksInTransit; chunks = chunks[1:] {
-			r := t.group.Front().request(int(chunks[0].Range), exchange.Request{Offsets: chunks[0].Offsets})
-			requests, open[r] = append(requests, r), chunks[0].Dst
+			r := d.group.Front().request(int(chunks[0].Range), exchange.Request{Offsets: chunks[0].Offsets})
+			requests = append(requests, r)
+			open[r] = chunks[0].Dst
 		}
-		t.host.send(ctx, requests, replies)
+		d.host.send(ctx, requests, replies)
 		select {
 		case r := <-replies:
 			if dst, ok := open[r.Request]; ok {
@@ -100,23 +119,26 @@ func (t *fullBatchDriver) receiveChunks(ctx context.Context, chunks []Chunk) (co
 					return false, err
 				}
 			}
-		case r := <-t.replies:
-			if _, changed := t.handle(r); changed {
+		case r := <-d.replies:
+			if _, changed := d.handleReply(r); changed {
 				return false, nil
 			}
-		case <-t.wakeup:
+		case <-d.wakeup:
 			return false, nil
 		}
 	}
 	return true, nil
 }
 
+// copyReply copies the values of a reply to dst, and releases its memory. It returns the error of the reply, or
+// param.Invalid if the lengths differ.
 func copyReply(dst []float32, r exchange.Reply) error {
 	if r.Done != nil {
 		defer r.Done()
 	}
 	if r.Err == nil && len(r.Values) != len(dst) {
-		return param.Errorf(param.Invalid, "range %d: a pull returned %d values, not %d", r.Request.Range, len(r.Values), len(dst))
+		return param.Errorf(param.Invalid, "range %d: a pull returned %d values, not %d",
+			r.Request.Range, len(r.Values), len(dst))
 	}
 	copy(dst, r.Values)
 	return r.Err

@@ -17,6 +17,10 @@ import (
 	"parley/internal/storage/rowstore"
 )
 
+// This file keeps a large table as coded blocks between the passes of a full-batch method. A coded block (coded.Block)
+// stores many rows by feature, as dictionaries and short codes, in a fraction of the memory of sparse rows. Methods
+// read the blocks through Host.EachBlock, and evaluations through codedRows.withBlock.
+
 // BlockLoader is a ShardLoader that can also load the rows of a table as coded blocks.
 type BlockLoader interface {
 	// BlockRows returns the most rows of a block, or 0 if the data has no coded blocks.
@@ -29,27 +33,38 @@ type BlockLoader interface {
 // (docs/adr/0059-coded-blocks.md). A block is built when it is first needed, and again if the store has lost it. For
 // methods without kernels for blocks, codedRows is a ShardLoader that expands them. It is safe for concurrent use.
 type codedRows struct {
+	// loader builds the blocks from the data.
 	loader BlockLoader
-	store  *rowstore.Store
-	shards [][]plan.Shard // of each block, in the order of the rows
-	first  []int          // worker w has the blocks from first[w] up to first[w+1]
-	items  []atomic.Pointer[rowstore.Item]
-	// scaled has what is stored of each block in standardized units: its targets, or all of it if it has many dense
-	// columns. See datasets.withStandardized.
+	// store holds the blocks in memory or on disk. It may lose any of them.
+	store *rowstore.Store
+	// shards has the shards of each block. Blocks are numbered in the order of the rows.
+	shards [][]plan.Shard
+	// first divides the blocks among the workers: worker w has those from first[w] up to first[w+1].
+	first []int
+	// items has the stored form of each block, or nil if it is not stored.
+	items []atomic.Pointer[rowstore.Item]
+	// scaled has what is stored of each block in standardized units: nothing, its targets, or all of it if it has many
+	// dense columns. See datasets.withStandardized.
 	scaled []atomic.Pointer[rowstore.Item]
 	mu     struct {
 		sync.Mutex
-		idle []*blockReader // the least recently used first
+		// idle has the readers that are not in use, the least recently used one first.
+		idle []*blockReader
 	}
 }
 
 // blockReader holds a block for one user. It stays with that block while it is idle, so that loading the block's shards
 // one after another reads it only once.
 type blockReader struct {
-	number   int
-	block    *coded.Block
-	buffer   rowstore.Buffer[coded.Block]
-	targets  rowstore.Buffer[coded.Block]
+	// number is the number of the block, or -1 in a new reader.
+	number int
+	// block is that block in its original units.
+	block *coded.Block
+	// buffer is the memory for a block that is read from disk.
+	buffer rowstore.Buffer[coded.Block]
+	// targets is the same for the block's standardized targets (see datasets.targetsOf).
+	targets rowstore.Buffer[coded.Block]
+	// expander turns rows of the block into sparse rows.
 	expander coded.Expander
 }
 
@@ -92,11 +107,13 @@ func (c *codedRows) areWholeBlocks(shards []plan.Shard) bool {
 	return true
 }
 
-// with calls use with a reader that has block n.
-func (c *codedRows) with(ctx context.Context, n int, use func(*blockReader)) (err error) {
+// withBlock calls use with a reader that has block n. It takes the block from the store, or else builds and stores it.
+// Blocks are mostly read in order, so it prefetches the next one.
+func (c *codedRows) withBlock(ctx context.Context, n int, use func(*blockReader)) (err error) {
 	r := c.takeReader(n)
 	if r.number != n {
-		r.number, r.block = n, rowstore.Get(c.items[n].Load(), &r.buffer)
+		r.number = n
+		r.block = rowstore.Get(c.items[n].Load(), &r.buffer)
 		if n+1 < len(c.items) {
 			c.items[n+1].Load().Prefetch()
 		}
@@ -115,9 +132,11 @@ func (c *codedRows) with(ctx context.Context, n int, use func(*blockReader)) (er
 	return nil
 }
 
-// takeReader returns the idle reader that has block n, or else another one.
+// takeReader returns the idle reader that has block n. If there is none, it returns a new reader, or the least recently
+// used one if enough are idle.
 func (c *codedRows) takeReader(n int) *blockReader {
-	const readersPerCore = 3 // two workers prepare on a core at a time
+	// Each of the workers that prepare on a core at a time keeps its block in a reader, and one more is spare.
+	const readersPerCore = preparersPerCore + 1
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	at := slices.IndexFunc(c.mu.idle, func(r *blockReader) bool { return r.number == n })
@@ -135,7 +154,7 @@ func (c *codedRows) Load(ctx context.Context, id param.ShardID, spare *batch.Row
 	n := c.blockOf(id)
 	shard := c.shards[n][id-c.shards[n][0].ID]
 	rows := cmp.Or(spare, new(batch.RowBuffer))
-	err := c.with(ctx, n, func(r *blockReader) {
+	err := c.withBlock(ctx, n, func(r *blockReader) {
 		first := int(shard.FirstRow - r.block.FirstRow)
 		r.expander.Expand(&rows.Rows, r.block, first, first+int(shard.Rows))
 	})
@@ -157,10 +176,11 @@ func (c *codedRows) release(w param.Worker) {
 func (h *Host) HasBlocks() bool { return h.data.coded != nil }
 
 // EachBlock calls visit with each coded block of a worker, standardized and with class weights, as Assignment.Load
-// returns its shards. Unlike there, rows of weight 0 may have nonzeros. A block is valid during the call. HasBlocks must
-// be true.
+// returns its shards. Unlike there, rows of weight 0 may have nonzeros. A block is valid during the call. HasBlocks
+// must be true.
 func (h *Host) EachBlock(a Assignment, visit func(i int, b *coded.Block)) error {
-	c, worker := h.data.coded, a.(*activeWorker)
+	c := h.data.coded
+	worker := a.(*activeWorker)
 	first := c.first[a.Worker()]
 	var buffer rowstore.Buffer[coded.Block]
 	for n := first; n < c.first[a.Worker()+1]; n++ {
@@ -175,13 +195,15 @@ func (h *Host) EachBlock(a Assignment, visit func(i int, b *coded.Block)) error 
 	return nil
 }
 
-// withStandardized calls use with block n as EachBlock gives it. To scale many columns takes far longer than a pass over
-// them, so such blocks are stored with the result, and in their original units only if the evaluation needs them.
-func (d *datasets) withStandardized(ctx context.Context, n int, buffer *rowstore.Buffer[coded.Block], use func(*coded.Block)) error {
+// withStandardized calls use with block n as EachBlock gives it. To scale many columns takes far longer than a pass
+// over them, so such blocks are stored with the result, and in their original units only if the evaluation needs them.
+func (d *datasets) withStandardized(ctx context.Context, n int, buffer *rowstore.Buffer[coded.Block],
+	use func(*coded.Block)) error {
+	// The threshold weighs scaling in every pass against building the block once more for the evaluation.
 	const manyColumns = 16
 	c := d.coded
 	if s := d.config.Plan.Train.Statistics; s == nil || !s.Dense || len(s.Columns) < manyColumns {
-		return c.with(ctx, n, func(r *blockReader) {
+		return c.withBlock(ctx, n, func(r *blockReader) {
 			use(&coded.Block{CSR: d.targetsOf(r), Fields: d.scaler.ApplyToFields(r.block)})
 		})
 	}
@@ -223,8 +245,8 @@ func (h *Host) LoadSetBlock(a Assignment, set plan.Set, shards []plan.Shard) (*c
 	return b, nil
 }
 
-// targetsOf returns the standardized labels, weights and exposures of a reader's block. They are stored if computing them
-// would take a good part of each pass.
+// targetsOf returns the standardized labels, weights and exposures of a reader's block. They are stored if computing
+// them would take a good part of each pass. That is so with an offset or with class weights.
 func (d *datasets) targetsOf(r *blockReader) batch.CSR {
 	item := &d.coded.scaled[r.number]
 	if stored := rowstore.Get(item.Load(), &r.targets); stored != nil {

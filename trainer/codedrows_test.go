@@ -48,7 +48,7 @@ func (s *syntheticBlocks) Load(ctx context.Context, id param.ShardID, spare *bat
 
 // checkPass checks that a pass has each of a worker's rows once, with the place of its column, and returns their number.
 func checkPass(t *testing.T, w *SparseWorkers, a Assignment) (rows int) {
-	pass := &SparsePass{workers: w, of: a, rows: w.rows.mu.workers[a.Worker()]}
+	pass := &SparsePass{workers: w, assignment: a, rows: w.rows.mu.workers[a.Worker()]}
 	shards, columns := w.Plan.PassOf(a.Worker(), w.Plan.Train.Shards), pass.rows.columns.decode()
 	var sparse batch.CSR
 	err := pass.EachBlock(func(b *coded.Block) {
@@ -157,7 +157,7 @@ func TestStoreEndsWithItsMethod(t *testing.T) {
 		if o := <-outcomes; !errors.Is(o.Err, errStored) {
 			t.Fatal(o.Err)
 		}
-		h.group.Wait()
+		h.goroutines.Wait()
 		if pause == 0 {
 			taken = budget.Taken()
 		} else if budget.Taken() != taken || loader.loaded > 0 {

@@ -12,6 +12,9 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// This file chooses the columns that each pass of the Gibbs sampler of factorization machines updates. optimizerWorkers
+// uses it for the tasks of param.Blocks.
+
 // columnGroups partitions the columns into the groups that the Gibbs sampler updates together (param.Blocks).
 // Ideally no row has two columns of one group, so that they are conditionally independent. So each large
 // categorical feature is a group. Numeric and small categorical features share groups, since each group costs
@@ -19,29 +22,39 @@ import (
 //
 // The groups depend only on the data, so they are the same on all trainers.
 type columnGroups struct {
-	starts []uint32 // the first column of each run of adjacent columns, such as a feature; ascending
-	of     []int    // the group of each run
-	count  int
-	// withBias is the group in whose pass the bias is updated too: that of the first large categorical feature. It is
-	// -1 if the bias has a pass of its own.
+	// starts has the first column of each run, in ascending order. A run is a set of adjacent columns that stay in one
+	// group, such as those of a categorical feature.
+	starts []uint32
+	// groupOfRun has the group of each run.
+	groupOfRun []int
+	// count is the number of groups, at most param.MostGroups.
+	count int
+	// withBias is the group in whose pass the bias is updated too: that of the first large run with at most one nonzero
+	// per row, as a categorical feature has. It is -1 if the bias has a pass of its own.
 	withBias int
 }
 
 const (
-	// sampledShards is the size of the sample that shows which columns occur together.
+	// sampledShards is the size of the sample that shows which columns occur together. Every trainer reads it, so a
+	// larger one would find rarer pairs but delay the first pass.
 	sampledShards = 16
-	// A field of largeField columns or more gets a group of its own.
+	// largeField is the number of columns from which a run gets a group of its own. A lower value would give more
+	// groups, and so more passes.
 	largeField = 64
-	// maxGroupNonzeros is how many nonzeros a row may have in a group of small fields, on average.
+	// maxGroupNonzeros is how many nonzeros a row may have in a group of small runs, on average. A higher value would
+	// save passes, but update more dependent columns at once.
 	maxGroupNonzeros = 4
 )
 
 // lazyColumnGroups computes the columnGroups of a host's data once, on first use.
 type lazyColumnGroups struct {
-	mu    sync.Mutex
+	// mu is held while the groups are computed, since workers prepare concurrently.
+	mu sync.Mutex
+	// found is nil until find has succeeded, and does not change afterwards.
 	found *columnGroups
 }
 
+// find computes the groups, unless an earlier call has done so.
 func (f *lazyColumnGroups) find(ctx context.Context, h *Host) (err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -51,11 +64,13 @@ func (f *lazyColumnGroups) find(ctx context.Context, h *Host) (err error) {
 	return err
 }
 
-// findGroups derives the groups from a sample of the rows.
+// findGroups derives the groups from a sample of the rows. The sample has evenly spaced shards. The runs are the
+// features of a table. Data without features is divided into runs by the columns that occur together.
 func findGroups(ctx context.Context, p *plan.Plan, data ShardLoader) (*columnGroups, error) {
 	var together []adjacentColumns
 	columns := map[uint32]int{} // how many rows have each
-	rows, shards := 0, len(p.Train.Shards)
+	rows := 0
+	shards := len(p.Train.Shards)
 	for i := range min(sampledShards, shards) {
 		some, err := data.Load(ctx, param.ShardID(i*shards/min(sampledShards, shards)), nil)
 		if err != nil {
@@ -79,7 +94,7 @@ func findGroups(ctx context.Context, p *plan.Plan, data ShardLoader) (*columnGro
 	}
 	nonzeros := make([]float64, len(g.starts)) // per row
 	for c, n := range columns {
-		nonzeros[g.run(c)] += float64(n) // exact, so the order does not matter
+		nonzeros[g.runOf(c)] += float64(n) // exact, so the order does not matter
 	}
 	for i := range nonzeros {
 		nonzeros[i] /= float64(max(1, rows))
@@ -88,11 +103,12 @@ func findGroups(ctx context.Context, p *plan.Plan, data ShardLoader) (*columnGro
 	return g, nil
 }
 
-// adjacentColumns is two neighbouring columns of a row.
+// adjacentColumns are the columns of two consecutive nonzeros of a row, with left < right.
 type adjacentColumns struct{ left, right uint32 }
 
 // splitIntoRuns divides the columns into the fewest runs of adjacent columns such that the two columns of each pair are
-// in different runs. It returns the first column of each run.
+// in different runs. It returns the first column of each run. It is the greedy algorithm for stabbing intervals: it
+// takes the pairs by their right column, and begins a run there unless the pair is already separated.
 func splitIntoRuns(pairs []adjacentColumns) []uint32 {
 	slices.SortFunc(pairs, func(a, b adjacentColumns) int { return int(a.right) - int(b.right) })
 	starts := []uint32{0}
@@ -104,8 +120,8 @@ func splitIntoRuns(pairs []adjacentColumns) []uint32 {
 	return starts
 }
 
-// run returns which run a column is in.
-func (g *columnGroups) run(column uint32) int {
+// runOf returns the index of the run that has a column.
+func (g *columnGroups) runOf(column uint32) int {
 	i, found := slices.BinarySearch(g.starts, column)
 	if !found {
 		i--
@@ -113,15 +129,17 @@ func (g *columnGroups) run(column uint32) int {
 	return i
 }
 
-// end returns the first column after a run.
-func (g *columnGroups) end(run int, columns uint32) uint32 {
+// runEnd returns the first column after a run. columns is the number of all columns.
+func (g *columnGroups) runEnd(run int, columns uint32) uint32 {
 	if run+1 < len(g.starts) {
 		return g.starts[run+1]
 	}
 	return columns
 }
 
-// selectionIndex returns the index into selections for a pass.
+// selectionIndex returns which of the selections the pass with a number updates. Pass 0 takes the extra selection at
+// the end. Later passes cycle through the groups, beginning with withBias. If the bias has a pass of its own, that ends
+// each cycle.
 func (g *columnGroups) selectionIndex(number int) int {
 	switch {
 	case number == 0:
@@ -132,38 +150,46 @@ func (g *columnGroups) selectionIndex(number int) int {
 	return number % (1 + g.count)
 }
 
-// assignGroups puts runs into groups, given their mean nonzeros per row.
+// assignGroups puts runs into groups, given their mean nonzeros per row. If that gives too many groups, it doubles both
+// thresholds and tries again.
 func (g *columnGroups) assignGroups(nonzeros []float64, columns uint32) {
 	most := float64(maxGroupNonzeros)
-	for limit := uint32(largeField); ; limit, most = limit*2, most*2 {
-		g.of, g.count, g.withBias = g.of[:0], 0, -1
-		shared, in := -1, 0.0 // the group that small fields are put into, and its nonzeros
+	for limit := uint32(largeField); ; limit *= 2 {
+		g.groupOfRun = g.groupOfRun[:0]
+		g.count = 0
+		g.withBias = -1
+		shared := -1 // the group that small runs are put into
+		in := 0.0    // its nonzeros per row
 		for i, n := range nonzeros {
-			if g.end(i, columns)-g.starts[i] >= limit {
+			if g.runEnd(i, columns)-g.starts[i] >= limit {
 				if n <= 1 && g.withBias < 0 {
 					g.withBias = g.count
 				}
-				g.of = append(g.of, g.count)
+				g.groupOfRun = append(g.groupOfRun, g.count)
 				g.count++
 				continue
 			}
 			if shared < 0 || in+n > most {
-				shared, in = g.count, 0
+				shared = g.count
+				in = 0
 				g.count++
 			}
-			g.of = append(g.of, shared)
+			g.groupOfRun = append(g.groupOfRun, shared)
 			in += n
 		}
 		if g.count <= param.MostGroups {
 			return
 		}
+		most *= 2
 	}
 }
 
 // columnSelection is the columns that one round of the Gibbs sampler updates.
 type columnSelection struct {
+	// set has the selected columns, as positions among those that the host pulls.
 	set columnSet
-	// places maps each column of a worker's rows, and then the bias, to its position in the selection or to NoPlace.
+	// places maps each column of a worker's rows, and then the bias, to its position in the selection or to
+	// param.NoPlace.
 	places []uint32
 }
 
@@ -172,7 +198,8 @@ type columnSelection struct {
 // the bias but lists all columns, so that the servers allocate them.
 func (g *columnGroups) selections(columns []uint32, n uint32, setOf func([]uint32) columnSet) []columnSelection {
 	lists := make([][]uint32, 2+g.count)
-	all, first := make([]columnSelection, len(lists)), 1+g.count
+	all := make([]columnSelection, len(lists))
+	first := 1 + g.count
 	present := int(n)
 	if columns != nil {
 		present = len(columns)
@@ -185,9 +212,10 @@ func (g *columnGroups) selections(columns []uint32, n uint32, setOf func([]uint3
 		if columns != nil {
 			column = columns[i]
 		}
-		group := 1 + g.of[g.run(column)]
+		group := 1 + g.groupOfRun[g.runOf(column)]
 		all[group].places[i] = uint32(len(lists[group]))
-		lists[group], lists[first] = append(lists[group], column), append(lists[first], column)
+		lists[group] = append(lists[group], column)
+		lists[first] = append(lists[first], column)
 	}
 	for i := range all {
 		if i == 0 || i == first || i == 1+g.withBias {
@@ -199,7 +227,9 @@ func (g *columnGroups) selections(columns []uint32, n uint32, setOf func([]uint3
 	return all
 }
 
-// addSquares adds the squares and the count of each column's values, which the first pass reports.
+// addSquares adds the sum of squares and the count of each column's values, which the first pass reports. sums is
+// slot-major, with stride values in a slot and width in a column. The squares go to the column's first value in slot 0,
+// and the count to that in slot 1.
 func addSquares(rows *batch.CSR, keep func(i int) bool, sums []float64, width, stride int) {
 	columns := uint32(stride/width - 1) // the last is that of the bias
 	for i := range rows.Rows() {

@@ -56,7 +56,7 @@ func TestGroups(t *testing.T) {
 	}
 	for _, known := range [][]batch.Field{nil, fields} {
 		g := groupsOf(t, rows, 900, known)
-		if !slices.Equal(g.starts, starts) || !slices.Equal(g.of, []int{0, 1, 1, 2, 3}) || g.count != 4 || g.withBias != 0 {
+		if !slices.Equal(g.starts, starts) || !slices.Equal(g.groupOfRun, []int{0, 1, 1, 2, 3}) || g.count != 4 || g.withBias != 0 {
 			t.Errorf("with %d known fields: %+v", len(known), g)
 		}
 	}
@@ -84,8 +84,8 @@ func TestDivide(t *testing.T) {
 		}
 		g := &columnGroups{starts: splitIntoRuns(pairs)}
 		for _, p := range pairs {
-			if g.run(p.left) == g.run(p.right) {
-				t.Fatalf("columns %v are both in run %d of %v", p, g.run(p.left), g.starts)
+			if g.runOf(p.left) == g.runOf(p.right) {
+				t.Fatalf("columns %v are both in run %d of %v", p, g.runOf(p.left), g.starts)
 			}
 		}
 	}

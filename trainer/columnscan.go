@@ -2,18 +2,24 @@ package trainer
 
 import "parley/internal/linalg/buffer"
 
+// This file lets a model compute sums over all its columns although its parameters are not in memory together, as those
+// of a large topic model may not be. The evaluation (topicmodel.go) uses it, and so does code that saves or loads such
+// a model.
+
 // ColumnScan passes the parameters of all columns of a model to visit, in order and in runs of whole columns. A run is
 // valid only during the call. It lets a model sum over parameters that are not in memory together.
 type ColumnScan func(visit func(columns []float32)) error
 
-// ScanAlignment divides the number of columns in each run of ScanColumns, except the last. Models may round their
-// sums after so many columns, so it is part of their arithmetic.
+// ScanAlignment divides the number of columns in each run of ScanColumns, except the last. Models may round their sums
+// after so many columns, so it is part of their arithmetic. Changing it would change the bits of such models.
 const ScanAlignment = 1024
 
 // ScanColumns returns the ColumnScan of a model with so many columns of a width. read returns the parameters of the
 // columns that it is given, which others may follow.
 func ScanColumns(columns int64, width int, read func(columns []uint32) ([]float32, error)) ColumnScan {
-	const runKeys = 1 << 16 // narrow columns come in longer runs, which saves round trips
+	// A run has about runKeys parameters, or ScanAlignment columns if those have more. Narrow columns thus come in
+	// longer runs, which saves round trips.
+	const runKeys = 1 << 16
 	step := int64(ScanAlignment * max(1, runKeys/ScanAlignment/width))
 	return func(visit func([]float32)) error {
 		for first := int64(0); first < columns; first += step {
@@ -36,7 +42,8 @@ type ColumnSummer interface {
 	WithSums(scan ColumnScan) (Model, error)
 }
 
-// FinishAll converts all parameters of the servers to those of the saved model. The last tail of them belong to no column.
+// FinishAll converts all parameters of the servers to those of the saved model. The last tail of them belong to no
+// column.
 func FinishAll(f Finisher, parameters []float32, tail int) {
 	columns := parameters[:len(parameters)-tail]
 	convert, _ := f.Finish(parameters[len(columns):], func(visit func([]float32)) error {

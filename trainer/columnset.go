@@ -9,8 +9,13 @@ import (
 	"parley/internal/linalg/parallel"
 )
 
+// This file has the sparse vectors of SparseWorkers. A columnSet says which columns a worker or a team has, and
+// columnValues holds their sums. Most of the code adds two such vectors over the union of their columns, which the host
+// does for every worker in every pass.
+
 // columnSet is a subset of the columns that a host pulls, as a bitmap of their positions in that list. It takes one bit
-// for each pulled column, so a host can afford one for each of hundreds of workers. A set never changes once it is made.
+// for each pulled column, so a host can afford one for each of hundreds of workers. A set never changes once it is
+// made.
 type columnSet []uint64
 
 // newColumnSet returns the set of some positions below n.
@@ -38,6 +43,7 @@ func (s columnSet) addRun(first, end int) {
 	}
 }
 
+// count returns the number of members.
 func (s columnSet) count() (n int) {
 	for _, word := range s {
 		n += bits.OnesCount64(word)
@@ -49,12 +55,16 @@ func (s columnSet) count() (n int) {
 func (s columnSet) appendPositions(dst []uint32) []uint32 { return buffer.AppendSetBits(dst, s, 0) }
 
 // chunkWords is the number of words of a set that are processed together, so that their lists stay in the CPU cache.
+// They cover 2,048 columns, so a list of positions takes 8 KiB.
 const chunkWords = 32
 
-// gather copies the values of the members from src, which has width values for each pulled column, to dst.
+// gather copies the values of the members from src, which has width values for each pulled column, to dst. dst must
+// have exactly the length for all members. The SIMD kernel takes the first words if it can, and the loop takes the
+// rest.
 func (s columnSet) gather(dst, src []float32, width int) {
 	var memory [64 * chunkWords]uint32
-	first, members := 0, 0
+	first := 0
+	members := 0
 	if width == 1 {
 		first, members = s.simdGather(dst, src)
 	}
@@ -73,9 +83,13 @@ func (s columnSet) gather(dst, src []float32, width int) {
 
 // columnValues are float32s for the members of a set: width for each column in each of several slots, slot-major.
 type columnValues struct {
-	set    columnSet
-	width  int
-	slots  int
+	// set has the columns.
+	set columnSet
+	// width is the number of values of a column in each slot.
+	width int
+	// slots is the number of vectors, such as 2 for a gradient and the diagonal of a Hessian.
+	slots int
+	// values has slots × members × width elements, in memory from a sizedPool.
 	values []float32
 }
 
@@ -93,11 +107,14 @@ func (v *columnValues) add(other *columnValues, pool *sizedPool[float32]) {
 		addFloats(v.values, other.values)
 		return
 	}
-	// starts has, for each task, the number of columns before it in the two terms and in their union.
+	// A task of the parallel sum covers 32,768 columns. Smaller tasks would balance better, but cost more to hand out.
 	const taskWords = 16 * chunkWords
-	union, starts := make(columnSet, len(v.set)), [][3]int{{}}
+	// starts has, for each task, the number of columns before it in v, in other and in their union.
+	union := make(columnSet, len(v.set))
+	starts := [][3]int{{}}
 	for first := 0; first < len(union); first += taskWords {
-		end, before := min(len(union), first+taskWords), starts[len(starts)-1]
+		end := min(len(union), first+taskWords)
+		before := starts[len(starts)-1]
 		a, b, both := unite(union[first:end], v.set[first:end], other.set[first:end])
 		starts = append(starts, [3]int{before[0] + a, before[1] + b, before[2] + both})
 	}
@@ -121,7 +138,9 @@ func unite(dst, left, right columnSet) (a, b, both int) {
 	dst, right = dst[:len(left)], right[:len(left)]
 	for i, l := range left {
 		dst[i] = l | right[i]
-		a, b, both = a+bits.OnesCount64(l), b+bits.OnesCount64(right[i]), both+bits.OnesCount64(l|right[i])
+		a = a + bits.OnesCount64(l)
+		b = b + bits.OnesCount64(right[i])
+		both = both + bits.OnesCount64(l|right[i])
 	}
 	return a, b, both
 }
@@ -132,7 +151,8 @@ func addUnion(dst, a, b []float32, left, right columnSet, width int) {
 	if width == 1 {
 		done = simdAddUnion(dst, a, b, left, right)
 	}
-	// The other words are taken from the end, where the positions of their values are known.
+	// The words that the SIMD kernel has left are taken from the end, where the positions of their values are known.
+	// Each list has one spare element, since placesInUnion also writes behind its last member.
 	var places [2][64*chunkWords + 1]uint32
 	for end := len(left); end > done; end -= chunkWords {
 		first := max(done, end-chunkWords)
@@ -161,7 +181,9 @@ func placesInUnion(places *[2][64*chunkWords + 1]uint32, left, right columnSet) 
 		for rest := l | r; rest != 0; rest &= rest - 1 {
 			bit := bits.TrailingZeros64(rest) & 63
 			places[0][a], places[1][b] = rank, rank
-			a, b, rank = a+l>>bit&1, b+r>>bit&1, rank+1
+			a = a + l>>bit&1
+			b = b + r>>bit&1
+			rank = rank + 1
 		}
 	}
 	return int(a), int(b), int(rank)
@@ -178,6 +200,11 @@ func scatterAdd(dst []float32, places []uint32, rows []float32, width int) {
 
 // addFloats adds x to dst, on several cores if they are long.
 func addFloats(dst, x []float32) {
-	const span, floatsPerNanosecond = 1 << 16, 4
+	const (
+		// span is the number of floats in one task, 256 KiB, which is long enough to repay handing it out.
+		span = 1 << 16
+		// floatsPerNanosecond is a rough speed, from which parallel.Spans decides whether more cores would help.
+		floatsPerNanosecond = 4
+	)
 	parallel.Spans(len(x), span, len(x)/floatsPerNanosecond, func(lo, hi int) { linalg.AddTo(dst[lo:hi], x[lo:hi]) })
 }

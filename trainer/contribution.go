@@ -9,29 +9,38 @@ import (
 	"parley/internal/param"
 )
 
-// Contribution is what a team of workers gives to a round of a full-batch method.
+// Contribution is what a team of workers gives to a round of a full-batch method. A FullBatch returns it, and the
+// FullBatchGroup adds those of sibling teams (param.WorkerTeam) and pushes the sum.
 type Contribution struct {
-	Parts [][]float32 // by range: float32s, followed by scalars
+	// Parts has the message for each range: float32 values, followed by the scalars.
+	Parts [][]float32
 	// Deferred, unless it is nil, computes the part for a range, whose element of Parts is empty until then. A trainer
 	// can thus send the sums for one range while it computes those for the next. It is called once for each range, and
 	// for one range at a time. cores limits how many workers' parts it may compute, and so hold, at the same time.
 	Deferred func(id, cores int) []float32
-	// Offsets, unless it is nil, lists the columns of each part in place of the pulled ones. It is for a TeamContributor.
+	// Offsets, unless it is nil, lists the columns of each part in place of the pulled ones. It is for a
+	// TeamContributor.
 	Offsets [][]uint32
 	// Scalars is the number of float64s at the end of each part (linalg.AppendWords). A part that is too short for that
 	// many consists entirely of float64s.
 	Scalars int
-	Rows    int64
-	Loss    float64
-	Pool    *BufferPool[float32] // recycles the Parts once they are added to others, or pushed; may be nil
-	Refs    *exchange.Refs       // in place of Pool: one for each part, released when its range has it; may be nil
+	// Rows is the number of training rows that the contribution covers.
+	Rows int64
+	// Loss is the sum of their losses, for reports.
+	Loss float64
+	// Pool, unless it is nil, takes back the Parts once they are added to others or pushed.
+	Pool *BufferPool[float32]
+	// Refs may be set in place of Pool. It counts one reference for each part, which is released when the part's range
+	// has acknowledged it.
+	Refs *exchange.Refs
 
 	// sparse has the sums of a pass of SparseWorkers. The Parts then hold only scalars, until they are pushed.
 	sparse *sparseSums
-	team   param.WorkerTeam
+	// team has the workers whose contributions are summed in this one. The FullBatchGroup sets it.
+	team param.WorkerTeam
 }
 
-// Append appends the words of some scalars to each part.
+// Append appends scalars to each part, as the words that linalg.AppendWords has made of them, and sets Scalars.
 func (c *Contribution) Append(words []float32) {
 	c.Scalars = len(words) / 2
 	for i, part := range c.Parts {
@@ -39,7 +48,8 @@ func (c *Contribution) Append(words []float32) {
 	}
 }
 
-// join adds the contribution of the sibling team. Either may have empty parts.
+// join adds the contribution of the right sibling team to c, and returns c. Either may have empty parts. If either is
+// deferred, so is the sum, and each side then gets half of the cores.
 func (c *Contribution) join(right *Contribution) *Contribution {
 	if c.sparse != nil {
 		c.sparse.add(right.sparse)
@@ -87,8 +97,9 @@ func (c *Contribution) addTo(sum, part []float32, scalars int) []float32 {
 	return sum
 }
 
-// seal completes the Parts for pushing, and returns their keys. pulled are the keys of the round.
-func (c *Contribution) seal(pulled *ColumnPartition) (keys *ColumnPartition) {
+// finishParts completes the Parts for pushing, and returns their keys. pulled are the keys that the round has pulled,
+// which are also pushed unless the contribution has keys of its own.
+func (c *Contribution) finishParts(pulled *ColumnPartition) (keys *ColumnPartition) {
 	keys = pulled
 	if c.Offsets != nil {
 		keys = &ColumnPartition{offsets: c.Offsets}
@@ -113,16 +124,17 @@ func (c *Contribution) countReferences() {
 }
 
 // pieceWords is the least that is sent ahead at a time. Smaller pieces would cost more in system calls than they gain.
+// It is in float32 words, so a piece has at least 32 KiB.
 const pieceWords = 8 << 10
 
-// SenderAhead lets a TeamContributor that only appends to its Parts send while it computes. It returns a function to call
-// when the part for a range has grown, which reports whether it has sent something. Calls for one range must not
+// SenderAhead lets a TeamContributor that only appends to its Parts send while it computes. It returns a function to
+// call when the part for a range has grown, which reports whether it has sent something. Calls for one range must not
 // overlap with each other, or with changes of that part. c must have a Pool and no keys.
 //
 // The result is nil if nothing would be gained. That includes a host with several teams, whose pieces would displace
 // each other.
 func (h *Host) SenderAhead(team []Assignment, c *Contribution) func(id int) bool {
-	if !h.config.Networked || len(team) < h.hosted() {
+	if !h.config.Networked || len(team) < h.workerCount() {
 		return nil
 	}
 	c.countReferences()

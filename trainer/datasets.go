@@ -62,7 +62,7 @@ func (d *datasets) close() {
 }
 
 // forTraining applies the class weights to rows. It returns two loaders of the result: one in the original units, and
-// one standardized.
+// one standardized. They are the same if the job does not standardize.
 func (d *datasets) forTraining(rows ShardLoader) (raw, standardized ShardLoader) {
 	p := d.config.Plan
 	if weights := p.ClassWeights(); weights != nil {
@@ -96,7 +96,8 @@ func (h *Host) NewSummary(set plan.Set) *metric.Summary { return h.data.newSumma
 // newSummary returns an empty summary for rows of a set.
 func (d *datasets) newSummary(set plan.Set) *metric.Summary {
 	manifest, _ := d.dataOf(set)
-	sum, p := metric.NewSummary(manifest.Rows), d.config.Plan
+	sum := metric.NewSummary(manifest.Rows)
+	p := d.config.Plan
 	// With class weights, the weights of training rows are no longer counts.
 	sum.ByCount = p.Train.Counted && (set == plan.SetTest || set == plan.SetHoldout || p.Job.Model.ClassWeight == "")
 	return sum
@@ -105,7 +106,8 @@ func (d *datasets) newSummary(set plan.Set) *metric.Summary {
 // LoadSet returns an unstandardized shard of a data set, for a method that computes its own validation metrics. The
 // returned filter selects the rows that belong to the set, except test rows of classes that the model lacks. The rows
 // for run.stop get class weights if Plan.WeighsStop is true.
-func (h *Host) LoadSet(a Assignment, set plan.Set, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, func(i int) bool, error) {
+func (h *Host) LoadSet(a Assignment, set plan.Set, id param.ShardID,
+	spare *batch.RowBuffer) (*batch.CSR, func(i int) bool, error) {
 	_, shards := h.data.dataOf(set)
 	if p := h.config.Plan; set == plan.StopSet(p.Job) && p.WeighsStop() {
 		_, shards = h.data.dataOf(plan.SetWeighted)
@@ -122,7 +124,7 @@ func (h *Host) LoadSet(a Assignment, set plan.Set, id param.ShardID, spare *batc
 	return rows, func(i int) bool { return belongs(i) && slices.Contains(classes, rows.Labels[i]) }, nil
 }
 
-// rowFilter tells which rows of a data shard belong to a set.
+// rowFilter tells which rows of a data shard belong to a set. Bad rows, which could not be parsed, belong to none.
 func (d *datasets) rowFilter(set plan.Set, rows *batch.CSR) func(i int) bool {
 	first := rows.FirstRow
 	if set != plan.SetTest {
@@ -131,8 +133,8 @@ func (d *datasets) rowFilter(set plan.Set, rows *batch.CSR) func(i int) bool {
 	return func(i int) bool { return !d.config.Held.IsBad(first + int64(i)) }
 }
 
-// measuredRows is rowFilter for metrics. It leaves out a table's rows of weight 0: their features were not read, so they
-// would count in auc and accuracy with a false prediction.
+// measuredRows is rowFilter for metrics. It leaves out a table's rows of weight 0: their features were not read, so
+// they would count in auc and accuracy with a false prediction.
 func (d *datasets) measuredRows(set plan.Set, rows *batch.CSR) func(i int) bool {
 	belongs := d.rowFilter(set, rows)
 	if !slices.Contains(rows.Weights, 0) {

@@ -6,17 +6,20 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// DenseWorkers is the common part of the worker halves whose messages list no keys, such as those of a
-// ps.DenseState. A FullBatch embeds it, and adds Read and Contribute.
+// DenseWorkers is the common part of the full-batch methods whose pulls and pushes list no keys, such as those with a
+// ps.DenseState on the servers. Their parameters arrive as the attachments of the responses (Worker.Attachment). A
+// method's FullBatch embeds it, and adds Read and Contribute.
 type DenseWorkers struct {
-	Plan  *plan.Plan
-	Round param.Round // in progress
+	// Plan is the plan of the job. The method sets it.
+	Plan *plan.Plan
+	// Round is the round in progress. Keys sets it, before the host calls Read and Contribute.
+	Round param.Round
 }
 
 // Prepare implements FullBatch for a method that caches nothing.
 func (*DenseWorkers) Prepare(Assignment) error { return nil }
 
-// Keys implements FullBatch.
+// Keys implements FullBatch. It records the round, and lists no keys.
 func (w *DenseWorkers) Keys(round param.Round) *ColumnPartition {
 	w.Round = round
 	return emptyPartition(len(w.Plan.Ranges))

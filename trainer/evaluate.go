@@ -12,20 +12,24 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// Evaluate evaluates units and reports each. It returns when all are done or one
-// has failed.
+// This file computes the metrics of a model. node/agent calls Host.Evaluate when the coordinator assigns evaluation
+// units to the trainer. The general path is here, and the other files of evaluator have those for special models and
+// data.
+
+// Evaluate evaluates units with the parameters that the servers have, and gives the summary of each to Config.Report.
+// It returns when all are done or one has failed.
 func (h *Host) Evaluate(ctx context.Context, units []plan.Unit) error {
 	if len(units) == 0 {
 		return nil
 	}
 	if h.config.User != nil {
-		h.states.Clear()
+		h.buffers.Clear()
 		return h.evaluator.evaluateBatches(ctx, h.config.User, units)
 	}
 	if model, ok := h.config.Model.(WorkerModel); ok {
 		return h.evaluateWorkers(ctx, model, units)
 	}
-	h.states.Clear() // the evaluation and the saved model need the memory of the batches
+	h.buffers.Clear() // the evaluation and the saved model need the memory of the batches
 	return h.evaluator.evaluateUnits(ctx, units)
 }
 
@@ -63,7 +67,8 @@ func (e *evaluator) evaluateUnits(ctx context.Context, units []plan.Unit) error 
 
 // evaluateEach evaluates units on several cores, and reports each. amend, unless it is nil, may change a unit's summary
 // before that.
-func (e *evaluator) evaluateEach(ctx context.Context, units []plan.Unit, model evaluationModel, amend func(plan.Unit, *metric.Summary) error) error {
+func (e *evaluator) evaluateEach(ctx context.Context, units []plan.Unit, model evaluationModel,
+	amend func(plan.Unit, *metric.Summary) error) error {
 	group, ctx := panics.WithContext(ctx)
 	group.SetLimit(e.evaluationsAtOnce(model))
 	for _, u := range units {
@@ -81,7 +86,8 @@ func (e *evaluator) evaluateEach(ctx context.Context, units []plan.Unit, model e
 	return group.Wait()
 }
 
-// evaluate computes the metrics of one unit, shard by shard in order.
+// evaluate computes the metrics of one unit, shard by shard in order, so that the sums are the same on any trainer. For
+// a regression model it also samples the residuals that calibrate prediction intervals.
 func (e *evaluator) evaluate(ctx context.Context, u plan.Unit, model evaluationModel) (*metric.Summary, error) {
 	manifest, shards := e.data.dataOf(u.Set)
 	share := e.residualShare(u.Set)
@@ -95,10 +101,12 @@ func (e *evaluator) evaluate(ctx context.Context, u plan.Unit, model evaluationM
 	sum := e.data.newSummary(u.Set)
 	var scores []metric.Histogram // of each data shard
 	var spare batch.RowBuffer
-	var own, sample batch.CSR
+	var collected batch.CSR // the rows that wait to be evaluated together
+	var sample batch.CSR    // the rows for addResiduals
 	measured := e.config.Plan.Measured(u, manifest)
+	// The plan may measure only a run of rows from each shard.
 	runs := slices.ContainsFunc(measured, func(s plan.Shard) bool { return s.Rows < manifest.Shards[s.ID].Rows })
-	// Trees take as long for a few rows as for hundreds, so small shards are joined.
+	// Trees take as long for a few rows as for hundreds, so shards of fewer rows than this are joined.
 	const smallShard = 2048
 	joined := e.config.Assemble != nil && len(measured) > 1 && measured[0].Rows < smallShard
 	for i, s := range measured {
@@ -109,14 +117,17 @@ func (e *evaluator) evaluate(ctx context.Context, u plan.Unit, model evaluationM
 		keep := e.data.measuredRows(u.Set, rows)
 		rows = model.centers.Apply(rows)
 		if share > 0 {
-			collectRows(&sample, rows, s, func(i int) bool { return keep(i) && isSampled(rows.FirstRow+int64(i), share) })
+			sampled := func(i int) bool { return keep(i) && isSampled(rows.FirstRow+int64(i), share) }
+			collectRows(&sample, rows, s, sampled)
 		}
+		// Rows are also collected if their parameters must be fetched, which saves round trips.
 		if model.weights == nil || runs || joined {
-			collectRows(&own, rows, s, keep)
-			if own.Rows() == 0 || len(own.Columns) < e.reader.readColumns() && i+1 < len(measured) {
+			collectRows(&collected, rows, s, keep)
+			if collected.Rows() == 0 || len(collected.Columns) < e.reader.collectedNonzeros() && i+1 < len(measured) {
 				continue
 			}
-			rows, keep = &own, func(int) bool { return true }
+			rows = &collected
+			keep = func(int) bool { return true }
 		}
 		err = e.reader.withWeights(ctx, model, u.Set, rows, func(rows *batch.CSR, weights []float32) {
 			e.measure(model, u.Set, rows, keep, weights, sum)
@@ -124,8 +135,10 @@ func (e *evaluator) evaluate(ctx context.Context, u plan.Unit, model evaluationM
 		if err != nil {
 			return nil, err
 		}
-		scores, sum.Scores = append(scores, sum.Scores), metric.Histogram{}
-		own.Reset()
+		// The histograms of scores are set aside, and merged once at the end.
+		scores = append(scores, sum.Scores)
+		sum.Scores = metric.Histogram{}
+		collected.Reset()
 	}
 	sum.Scores = metric.Union(scores)
 	return sum, e.addResiduals(ctx, sum, model, u.Set, &sample)
@@ -136,8 +149,10 @@ type runLoader interface {
 	LoadRun(ctx context.Context, run plan.Shard, spare *batch.RowBuffer) (*batch.CSR, error)
 }
 
-// loadMeasured returns at least the rows of s, which is a shard or a run of its rows.
-func loadMeasured(ctx context.Context, shards ShardLoader, s plan.Shard, run bool, spare *batch.RowBuffer) (*batch.CSR, error) {
+// loadMeasured returns at least the rows of s, which is a shard or a run of its rows. If run is set, it loads only
+// these rows where the loader can.
+func loadMeasured(ctx context.Context, shards ShardLoader, s plan.Shard, run bool,
+	spare *batch.RowBuffer) (*batch.CSR, error) {
 	if l, ok := shards.(runLoader); ok && run {
 		return l.LoadRun(ctx, s, spare)
 	}
@@ -156,9 +171,11 @@ func collectRows(dst, rows *batch.CSR, s plan.Shard, keep func(i int) bool) {
 	}
 }
 
-// measure adds the rows of a set for which keep holds to a summary. Test rows of a class that the
-// model does not have count as errors.
-func (e *evaluator) measure(model Model, set plan.Set, rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
+// measure adds the rows of a set for which keep holds to a summary. Test rows of a class that the model does not have
+// count as errors. The model cannot evaluate their labels, so they are evaluated as rows of its first class, in a
+// summary of their own that metric.Summary.AddUnseen then adds.
+func (e *evaluator) measure(model Model, set plan.Set, rows *batch.CSR, keep func(i int) bool, weights []float32,
+	into *metric.Summary) {
 	if set != plan.SetTest || !e.data.hasUnseenClasses {
 		model.Evaluate(rows, keep, weights, into)
 		return
@@ -169,7 +186,8 @@ func (e *evaluator) measure(model Model, set plan.Set, rows *batch.CSR, keep fun
 		return ok
 	}
 	model.Evaluate(rows, func(i int) bool { return keep(i) && known(i) }, weights, into)
-	asFirst, unseen := *rows, metric.NewSummary(0)
+	asFirst := *rows
+	unseen := metric.NewSummary(0)
 	unseen.ByCount = into.ByCount
 	if !e.config.Plan.Job.Model.ExpectedLabel { // expected labels must be compared with the real ones
 		asFirst.Labels = slices.Repeat(classes[:1], rows.Rows())
@@ -178,7 +196,8 @@ func (e *evaluator) measure(model Model, set plan.Set, rows *batch.CSR, keep fun
 	into.AddUnseen(unseen, len(classes))
 }
 
-// evaluationsAtOnce returns how many units are evaluated at a time.
+// evaluationsAtOnce returns how many units are evaluated at a time. If the model was read whole, they need little
+// memory of their own, and each core gets one.
 func (e *evaluator) evaluationsAtOnce(model evaluationModel) int {
 	switch {
 	case model.weights != nil:

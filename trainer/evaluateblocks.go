@@ -10,7 +10,11 @@ import (
 	"parley/internal/rows/coded"
 )
 
-// evaluatesBlocks reports whether evaluateBlocks can take a unit.
+// This file evaluates a unit directly on coded blocks (see codedrows.go), which spares expanding them to sparse rows.
+// evaluator.evaluate takes this path where evaluatesBlocks allows it.
+
+// evaluatesBlocks reports whether evaluateBlocks can take a unit. That needs a BlockEvaluator whose parameters were
+// read whole, and rows that need no centering.
 func (e *evaluator) evaluatesBlocks(u plan.Unit, model evaluationModel) bool {
 	_, takesBlocks := model.Model.(BlockEvaluator)
 	if !takesBlocks || e.data.coded == nil || u.Number < 0 || model.weights == nil || model.centers != nil {
@@ -33,27 +37,34 @@ func (e *evaluator) evaluateBlocks(ctx context.Context, u plan.Unit, model evalu
 	manifest, _ := e.data.dataOf(u.Set)
 	for shards := e.config.Plan.Measured(u, manifest); len(shards) > 0; {
 		taken, err := e.withFirstBlock(ctx, u.Set, shards, func(b *coded.Block) {
-			belongs, given := e.data.rowFilter(u.Set, &b.CSR), b.Weights
+			belongs := e.data.rowFilter(u.Set, &b.CSR)
+			given := b.Weights
 			if u.Set == plan.SetTrain {
 				b = e.data.weighClasses(b)
 			}
-			keep := func(i int) bool { return belongs(i) && batch.Weight(given, i) != 0 } // see measuredRows
+			// Rows that the data gives the weight 0 are left out, for the reason given at datasets.measuredRows.
+			keep := func(i int) bool { return belongs(i) && batch.Weight(given, i) != 0 }
 			model.Model.(BlockEvaluator).EvaluateBlock(b, keep, weights, sum)
 		})
 		if err != nil {
 			return nil, fmt.Errorf("load data shard %d: %w", shards[0].ID, err)
 		}
-		scores, sum.Scores, shards = append(scores, sum.Scores), metric.Histogram{}, shards[taken:]
+		// The histograms of scores are set aside, and merged once at the end.
+		scores = append(scores, sum.Scores)
+		sum.Scores = metric.Histogram{}
+		shards = shards[taken:]
 	}
 	sum.Scores = metric.Union(scores)
 	return sum, nil
 }
 
 // withFirstBlock calls use with the block that begins the remaining shards of a unit, and returns its number of shards.
-func (e *evaluator) withFirstBlock(ctx context.Context, set plan.Set, shards []plan.Shard, use func(*coded.Block)) (int, error) {
+// Blocks of the training data come from the host's store. Those of the test data are built for this call only.
+func (e *evaluator) withFirstBlock(ctx context.Context, set plan.Set, shards []plan.Shard,
+	use func(*coded.Block)) (int, error) {
 	if set != plan.SetTest {
 		n := e.data.coded.blockOf(shards[0].ID)
-		return len(e.data.coded.shards[n]), e.data.coded.with(ctx, n, func(r *blockReader) { use(r.block) })
+		return len(e.data.coded.shards[n]), e.data.coded.withBlock(ctx, n, func(r *blockReader) { use(r.block) })
 	}
 	loader := e.config.Test.(BlockLoader)
 	taken := min(len(shards), int(loader.BlockRows()/shards[0].Rows))

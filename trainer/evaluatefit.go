@@ -23,13 +23,18 @@ type FitRecorder interface {
 }
 
 // unfittedModel is the Model that evaluates rows with FitRecorder.AddUnfitted.
-type unfittedModel struct{ recorder FitRecorder }
+type unfittedModel struct {
+	// recorder is the job's model.
+	recorder FitRecorder
+}
 
+// Evaluate implements Model. It needs no parameters.
 func (m unfittedModel) Evaluate(rows *batch.CSR, keep func(i int) bool, _ []float32, into *metric.Summary) {
 	m.recorder.AddUnfitted(rows, keep, into)
 }
 
-// evaluateRecordedFit evaluates and reports those units for which the model has recorded its fit, and returns the others.
+// evaluateRecordedFit evaluates and reports those units for which the model has recorded its fit, and returns the
+// others. evaluateUnits calls it before it reads the model.
 func (e *evaluator) evaluateRecordedFit(ctx context.Context, units []plan.Unit) (others []plan.Unit, err error) {
 	recorder, ok := e.config.Model.(FitRecorder)
 	if !ok || !recorder.RecordsFit(e.config.Plan) {
@@ -50,7 +55,7 @@ func (e *evaluator) evaluateRecordedFit(ctx context.Context, units []plan.Unit) 
 		if u.Number != 0 {
 			return nil
 		}
-		tail, err := e.reader.values(ctx, nil)
+		tail, err := e.reader.readValues(ctx, nil)
 		if err == nil {
 			recorder.CreditFit(tail, sum)
 		}

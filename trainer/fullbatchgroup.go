@@ -17,27 +17,46 @@ import (
 // members but worker 0 go from one pass straight to the next.
 //
 // A FullBatchGroup has no goroutines and is not safe for concurrent use. Requests may be retried any number
-// of times.
+// of times. A fullBatchDriver steps it, and so does the simulation in test/sim. A round consists of Begin, Pulled for
+// each range, Add or AddTeam for the members, Push, and Pushed or Rejected for each push.
 type FullBatchGroup struct {
-	workers  int            // of the job
-	stride   param.Round    // workers other than 0 take part only in the rounds that are multiples of it
-	members  []*GroupMember // by ID
-	present  []*GroupMember // that are in the round, by ID
-	front    *Worker        // pulls for all members
-	sum      *param.TreeSum[*Contribution]
-	unmerged []*Contribution                     // finished sums, and contributions of members that push alone
-	pushes   []*exchange.Request                 // not acknowledged
-	deferred map[*exchange.Request]*Contribution // the pushes whose values Complete has yet to compute
+	// workers is the number of workers of the whole job, which gives the shape of the tree.
+	workers int
+	// stride is the number of rounds in an epoch if the method relays, and otherwise 1. Workers other than 0 take part
+	// only in the rounds that are multiples of it.
+	stride param.Round
+	// members has all members, in the order of their IDs.
+	members []*GroupMember
+	// present has the members that take part in the current round, in the same order. It is empty between Push and
+	// Begin.
+	present []*GroupMember
+	// front pulls for all members, under the ID and the term of the first one that is present.
+	front *Worker
+	// sum has the round's contributions that wait for those of their sibling teams.
+	sum *param.TreeSum[*Contribution]
+	// unmerged has the round's contributions that are pushed as they are: the sum of all workers, those from AddTeam,
+	// and those of members that push alone.
+	unmerged []*Contribution
+	// pushes has the pushes that are not yet acknowledged.
+	pushes []*exchange.Request
+	// deferred has the pushes whose values Complete has yet to compute.
+	deferred map[*exchange.Request]*Contribution
 }
 
 // GroupMember is a worker in a FullBatchGroup, under one term.
 type GroupMember struct {
-	ID     param.Worker
-	Term   param.Term
-	Round  param.Round // its next round
-	Until  param.Round // it ends before this one
-	Leaves bool        // it is to leave at the next round boundary
-	alone  bool        // it must push separately, since its team's contribution was rejected
+	// ID is the number of the worker.
+	ID param.Worker
+	// Term is the term of its assignment.
+	Term param.Term
+	// Round is its next round.
+	Round param.Round
+	// Until is the round before which its assignment ends.
+	Until param.Round
+	// Leaves says that it takes part in no further round, and leaves once its pushes are acknowledged.
+	Leaves bool
+	// alone says that it must push this round separately, since its team's contribution was rejected.
+	alone bool
 }
 
 // NewFullBatchGroup returns an empty group. pulled is the number of floats per pulled parameter.
@@ -51,24 +70,25 @@ func NewFullBatchGroup(p *plan.Plan, ranges *Partitioner, pulled int) *FullBatch
 }
 
 // advance moves a member to the first round from the given one on in which it takes part.
-func (c *FullBatchGroup) advance(m *GroupMember, round param.Round) {
-	m.Round, m.alone = round, false
-	for m.ID > 0 && m.Round%c.stride != 0 && !m.ended() {
+func (g *FullBatchGroup) advance(m *GroupMember, round param.Round) {
+	m.Round = round
+	m.alone = false
+	for m.ID > 0 && m.Round%g.stride != 0 && !m.ended() {
 		m.Round++
 	}
 }
 
 // Join adds a member, or replaces the one with its ID. The caller must then restart the round with Begin.
-func (c *FullBatchGroup) Join(m GroupMember) {
-	c.Drop(m.ID)
-	c.advance(&m, m.Round)
-	c.members = append(c.members, &m)
-	slices.SortFunc(c.members, func(a, b *GroupMember) int { return int(a.ID) - int(b.ID) })
+func (g *FullBatchGroup) Join(m GroupMember) {
+	g.Drop(m.ID)
+	g.advance(&m, m.Round)
+	g.members = append(g.members, &m)
+	slices.SortFunc(g.members, func(a, b *GroupMember) int { return int(a.ID) - int(b.ID) })
 }
 
 // Member returns the member of an ID, nil if there is none.
-func (c *FullBatchGroup) Member(id param.Worker) *GroupMember {
-	for _, m := range c.members {
+func (g *FullBatchGroup) Member(id param.Worker) *GroupMember {
+	for _, m := range g.members {
 		if m.ID == id {
 			return m
 		}
@@ -77,169 +97,186 @@ func (c *FullBatchGroup) Member(id param.Worker) *GroupMember {
 }
 
 // Drop removes a member. The caller must then restart the round with Begin.
-func (c *FullBatchGroup) Drop(id param.Worker) {
-	c.members = slices.DeleteFunc(c.members, func(m *GroupMember) bool { return m.ID == id })
+func (g *FullBatchGroup) Drop(id param.Worker) {
+	g.members = slices.DeleteFunc(g.members, func(m *GroupMember) bool { return m.ID == id })
 }
 
 // Empty reports that there are no members.
-func (c *FullBatchGroup) Empty() bool { return len(c.members) == 0 }
+func (g *FullBatchGroup) Empty() bool { return len(g.members) == 0 }
 
 // RemoveLeavers removes and returns the members that leave and whose contributions are
 // acknowledged.
-func (c *FullBatchGroup) RemoveLeavers() (left []*GroupMember) {
-	for _, m := range c.members {
-		if c.leaves(m) {
+func (g *FullBatchGroup) RemoveLeavers() (left []*GroupMember) {
+	for _, m := range g.members {
+		if g.leaves(m) {
 			left = append(left, m)
 		}
 	}
-	c.members = slices.DeleteFunc(c.members, c.leaves)
+	g.members = slices.DeleteFunc(g.members, g.leaves)
 	return left
 }
 
 // HasLeavers reports whether there is a member for RemoveLeavers.
-func (c *FullBatchGroup) HasLeavers() bool { return slices.ContainsFunc(c.members, c.leaves) }
+func (g *FullBatchGroup) HasLeavers() bool { return slices.ContainsFunc(g.members, g.leaves) }
 
-func (c *FullBatchGroup) leaves(m *GroupMember) bool {
-	return m.Leaves && !slices.ContainsFunc(c.pushes, func(r *exchange.Request) bool { return r.From(m.ID) })
+// leaves reports whether a member is to leave, and has no push that awaits its acknowledgement.
+func (g *FullBatchGroup) leaves(m *GroupMember) bool {
+	return m.Leaves && !slices.ContainsFunc(g.pushes, func(r *exchange.Request) bool { return r.From(m.ID) })
 }
 
 // Begin starts the round of the members that are furthest behind, and returns its pulls, or none if all members are
-// leaving. It abandons a round in progress, except for its pushes.
-func (c *FullBatchGroup) Begin(keys func(round param.Round, last bool) *ColumnPartition) []*exchange.Request {
-	c.present = c.present[:0]
-	for _, m := range c.members {
-		if !m.Leaves && (len(c.present) == 0 || m.Round < c.present[0].Round) {
-			c.present = append(c.present[:0], m)
-		} else if !m.Leaves && m.Round == c.present[0].Round && m.ended() == c.present[0].ended() {
-			c.present = append(c.present, m)
+// leaving. It abandons a round in progress, except for its pushes. keys returns what the round pulls. Its argument last
+// says that the members have reached the end of their assignments, and only wait for the final version.
+func (g *FullBatchGroup) Begin(keys func(round param.Round, last bool) *ColumnPartition) []*exchange.Request {
+	g.present = g.present[:0]
+	for _, m := range g.members {
+		if !m.Leaves && (len(g.present) == 0 || m.Round < g.present[0].Round) {
+			g.present = append(g.present[:0], m)
+		} else if !m.Leaves && m.Round == g.present[0].Round && m.ended() == g.present[0].ended() {
+			g.present = append(g.present, m)
 		}
 	}
-	if len(c.present) == 0 {
+	if len(g.present) == 0 {
 		return nil
 	}
-	c.sum = param.NewTreeSum[*Contribution](c.workers)
-	c.unmerged = nil
-	first := c.present[0]
-	c.front.ID, c.front.Term, c.front.round = first.ID, first.Term, first.Round
-	return c.front.Pull(keys(first.Round, first.ended()))
+	g.sum = param.NewTreeSum[*Contribution](g.workers)
+	g.unmerged = nil
+	first := g.present[0]
+	g.front.ID = first.ID
+	g.front.Term = first.Term
+	g.front.round = first.Round
+	return g.front.Pull(keys(first.Round, first.ended()))
 }
 
+// ended reports whether the member has done all rounds of its assignment.
 func (m *GroupMember) ended() bool { return m.Round >= m.Until }
 
 // Present returns the members in the round, and whether they have reached the end of their assignments.
-func (c *FullBatchGroup) Present() (members []*GroupMember, ended bool) {
-	return c.present, len(c.present) > 0 && c.present[0].ended()
+func (g *FullBatchGroup) Present() (members []*GroupMember, ended bool) {
+	return g.present, len(g.present) > 0 && g.present[0].ended()
 }
 
 // Front returns the worker that holds the pulled values.
-func (c *FullBatchGroup) Front() *Worker { return c.front }
+func (g *FullBatchGroup) Front() *Worker { return g.front }
 
 // SkipPast takes a range's response before Pulled does. An empty one to a method that relays says that all ranges have
 // completed the round. The members then leave it out, and SkipPast returns true: the caller must call Begin again.
-func (c *FullBatchGroup) SkipPast(r *exchange.Request, values []float32) bool {
-	if c.stride == 1 || len(values) > 0 || len(c.present) == 0 || c.front.pulls[r.Range] != r || c.present[0].ended() {
+func (g *FullBatchGroup) SkipPast(r *exchange.Request, values []float32) bool {
+	if g.stride == 1 || len(values) > 0 || len(g.present) == 0 || g.front.pulls[r.Range] != r || g.present[0].ended() {
 		return false
 	}
-	for _, m := range c.present {
-		c.advance(m, m.Round+1)
+	for _, m := range g.present {
+		g.advance(m, m.Round+1)
 	}
-	c.present = c.present[:0]
+	g.present = g.present[:0]
 	return true
 }
 
 // Pulled takes a range's response, and reports whether all ranges have responded. That also acknowledges all pushes of
 // earlier rounds.
-func (c *FullBatchGroup) Pulled(r *exchange.Request, values []float32) (complete bool) {
-	if len(c.present) == 0 || c.front.pulls[r.Range] != r {
+func (g *FullBatchGroup) Pulled(r *exchange.Request, values []float32) (complete bool) {
+	if len(g.present) == 0 || g.front.pulls[r.Range] != r {
 		return false
 	}
-	c.front.Pulled(r.Range, r.Round, values)
-	if !c.front.Complete() {
+	g.front.Pulled(r.Range, r.Round, values)
+	if !g.front.Complete() {
 		return false
 	}
-	c.pushes = slices.DeleteFunc(c.pushes, func(p *exchange.Request) bool { return p.Round < r.Round })
+	g.pushes = slices.DeleteFunc(g.pushes, func(p *exchange.Request) bool { return p.Round < r.Round })
 	return true
 }
 
 // Contribution divides slot-major values of the round's keys among the ranges, and appends scalars to each part.
-func (c *FullBatchGroup) Contribution(change []float32, scalars []float64) *Contribution {
-	return &Contribution{Parts: c.front.partition.parts(nil, change, scalars), Scalars: len(scalars)}
+func (g *FullBatchGroup) Contribution(change []float32, scalars []float64) *Contribution {
+	return &Contribution{Parts: g.front.partition.parts(nil, change, scalars), Scalars: len(scalars)}
 }
 
 // Add takes the contribution of a member in the round.
-func (c *FullBatchGroup) Add(m *GroupMember, x *Contribution) { c.add(m, x, (*Contribution).join) }
+func (g *FullBatchGroup) Add(m *GroupMember, x *Contribution) { g.add(m, x, (*Contribution).join) }
 
 // add is like Add, but sums two teams' contributions with join. While join runs, other goroutines may use the group, so
 // join can release the caller's lock.
-func (c *FullBatchGroup) add(m *GroupMember, x *Contribution, join func(left, right *Contribution) *Contribution) {
+func (g *FullBatchGroup) add(m *GroupMember, x *Contribution, join func(left, right *Contribution) *Contribution) {
 	x.team = param.WorkerTeam{First: m.ID, Size: 1}
 	if m.alone {
-		c.unmerged = append(c.unmerged, x)
+		g.unmerged = append(g.unmerged, x)
 		return
 	}
-	if all, complete := c.sum.Add(x.team, x, join); complete {
-		c.unmerged = append(c.unmerged, all)
+	if all, complete := g.sum.Add(x.team, x, join); complete {
+		g.unmerged = append(g.unmerged, all)
 	}
 }
 
 // Teams divides the members in the round into the largest teams. If the sums are exact, any run of workers is one.
-func (c *FullBatchGroup) Teams(exact bool) (teams [][]*GroupMember) {
-	for rest := c.present; len(rest) > 0; {
+func (g *FullBatchGroup) Teams(exact bool) (teams [][]*GroupMember) {
+	for rest := g.present; len(rest) > 0; {
 		size := 1
 		for n, m := range rest {
 			if m.alone || int(m.ID-rest[0].ID) != n {
 				break
 			}
-			if exact || (param.WorkerTeam{First: rest[0].ID, Size: n + 1}).Valid(c.workers) {
+			if exact || (param.WorkerTeam{First: rest[0].ID, Size: n + 1}).Valid(g.workers) {
 				size = n + 1
 			}
 		}
-		teams, rest = append(teams, rest[:size]), rest[size:]
+		teams = append(teams, rest[:size])
+		rest = rest[size:]
 	}
 	return teams
 }
 
 // AddTeam takes the contribution of one of the Teams, in place of those of its members.
-func (c *FullBatchGroup) AddTeam(team []*GroupMember, x *Contribution) {
+func (g *FullBatchGroup) AddTeam(team []*GroupMember, x *Contribution) {
 	x.team = param.WorkerTeam{First: team[0].ID, Size: len(team)}
-	c.unmerged = append(c.unmerged, x)
+	g.unmerged = append(g.unmerged, x)
 }
 
-// Push returns the pushes to be sent: one of each team to each range. The members that have contributed go on to the next
-// round. The others are still in this one, for which the caller must call Begin again. If contributions may be
+// Push returns the pushes to be sent: one of each team to each range. The members that have contributed go on to the
+// next round. The others are still in this one, for which the caller must call Begin again. If contributions may be
 // Deferred, the caller must call Complete for each push before it sends that.
-func (c *FullBatchGroup) Push() (requests []*exchange.Request) {
-	for _, x := range append(c.unmerged, c.sum.Parts()...) {
-		at := slices.IndexFunc(c.present, func(m *GroupMember) bool { return m.ID == x.team.First })
-		team, cut := c.present[at:at+x.team.Size], x.seal(c.front.partition)
+func (g *FullBatchGroup) Push() (requests []*exchange.Request) {
+	for _, x := range append(g.unmerged, g.sum.Parts()...) {
+		at := slices.IndexFunc(g.present, func(m *GroupMember) bool { return m.ID == x.team.First })
+		team := g.present[at : at+x.team.Size]
+		keys := x.finishParts(g.front.partition)
 		for i, part := range x.Parts {
-			r := &exchange.Request{Push: true, Range: param.RangeID(i), Worker: team[0].ID, Term: team[0].Term, Round: team[0].Round,
-				Offsets: cut.offsets[i], Change: part, Refs: x.Refs, Rows: x.Rows, Loss: x.Loss}
+			r := &exchange.Request{
+				Push:    true,
+				Range:   param.RangeID(i),
+				Worker:  team[0].ID,
+				Term:    team[0].Term,
+				Round:   team[0].Round,
+				Offsets: keys.offsets[i],
+				Change:  part,
+				Refs:    x.Refs,
+				Rows:    x.Rows,
+				Loss:    x.Loss,
+			}
 			r.Others = buffer.Map(team[1:], func(m *GroupMember) param.Term { return m.Term })
 			requests = append(requests, r)
 			if x.Deferred != nil {
-				c.deferred[r] = x
+				g.deferred[r] = x
 			}
 		}
 		for _, m := range team {
-			c.advance(m, m.Round+1)
+			g.advance(m, m.Round+1)
 		}
 	}
-	if len(c.deferred) > 0 { // each trainer begins with another range, so that all servers receive all the time
-		ranges := len(c.front.pulls)
-		behind := func(r *exchange.Request) int { return (int(r.Range) + int(c.front.ID)*ranges/c.workers) % ranges }
-		slices.SortStableFunc(requests, func(a, b *exchange.Request) int { return behind(a) - behind(b) })
+	if len(g.deferred) > 0 { // each trainer begins with another range, so that all servers receive all the time
+		ranges := len(g.front.pulls)
+		turn := func(r *exchange.Request) int { return (int(r.Range) + int(g.front.ID)*ranges/g.workers) % ranges }
+		slices.SortStableFunc(requests, func(a, b *exchange.Request) int { return turn(a) - turn(b) })
 	}
-	c.present = c.present[:0]
-	c.pushes = append(c.pushes, requests...)
+	g.present = g.present[:0]
+	g.pushes = append(g.pushes, requests...)
 	return requests
 }
 
 // Complete computes the values of a push if they were deferred, and reports whether they were.
-func (c *FullBatchGroup) Complete(r *exchange.Request) bool {
-	x := c.deferred[r]
+func (g *FullBatchGroup) Complete(r *exchange.Request) bool {
+	x := g.deferred[r]
 	if x != nil {
-		delete(c.deferred, r)
+		delete(g.deferred, r)
 		x.Parts[r.Range] = x.Deferred(int(r.Range), runtime.GOMAXPROCS(0))
 		r.Change = x.Parts[r.Range]
 	}
@@ -247,33 +284,34 @@ func (c *FullBatchGroup) Complete(r *exchange.Request) bool {
 }
 
 // Pushed takes a range's acknowledgement.
-func (c *FullBatchGroup) Pushed(r *exchange.Request) {
-	if r.Refs != nil && slices.Contains(c.pushes, r) {
+func (g *FullBatchGroup) Pushed(r *exchange.Request) {
+	if r.Refs != nil && slices.Contains(g.pushes, r) {
 		r.Refs.Release()
 	}
-	c.pushes = slices.DeleteFunc(c.pushes, func(p *exchange.Request) bool { return p == r })
+	g.pushes = slices.DeleteFunc(g.pushes, func(p *exchange.Request) bool { return p == r })
 }
 
 // Rejected takes a range's rejection. If again is true the caller must restart the round: either a member has failed
-// and was dropped, or a team was split up.
-func (c *FullBatchGroup) Rejected(r *exchange.Request) (failed *GroupMember, again bool) {
-	if r.Push && !slices.Contains(c.pushes, r) || !r.Push && c.front.pulls[r.Range] != r {
+// and was dropped, or a team was split up. It ignores the rejection of a request that is no longer outstanding.
+func (g *FullBatchGroup) Rejected(r *exchange.Request) (failed *GroupMember, again bool) {
+	if r.Push && !slices.Contains(g.pushes, r) || !r.Push && g.front.pulls[r.Range] != r {
 		return nil, false
 	}
 	if len(r.Others) == 0 {
-		failed = c.Member(r.Worker)
+		failed = g.Member(r.Worker)
 		if failed == nil || failed.Term != r.Term {
-			c.Pushed(r)
+			g.Pushed(r)
 			return nil, false
 		}
-		c.Drop(r.Worker)
+		g.Drop(r.Worker)
 		return failed, true
 	}
-	c.pushes = slices.DeleteFunc(c.pushes, func(p *exchange.Request) bool { // the team's pushes to all ranges
+	g.pushes = slices.DeleteFunc(g.pushes, func(p *exchange.Request) bool { // the team's pushes to all ranges
 		return p.Worker == r.Worker && p.Round == r.Round && p.Term == r.Term && slices.Equal(p.Others, r.Others)
 	})
+	// The rejection does not say which member caused it, so all go back to the round and push alone.
 	for i, term := range append([]param.Term{r.Term}, r.Others...) {
-		if m := c.Member(r.Worker + param.Worker(i)); m != nil && m.Term == term {
+		if m := g.Member(r.Worker + param.Worker(i)); m != nil && m.Term == term {
 			m.Round = r.Round
 			m.alone = true
 			again = true
@@ -282,10 +320,10 @@ func (c *FullBatchGroup) Rejected(r *exchange.Request) (failed *GroupMember, aga
 	return nil, again
 }
 
-// awaits says what the members that are present wait for.
-func (c *FullBatchGroup) awaits() timePhase {
-	if len(c.pushes) > 0 {
+// waitPhase returns the phase to which the present members' wait for the servers is accounted.
+func (g *FullBatchGroup) waitPhase() timePhase {
+	if len(g.pushes) > 0 {
 		return pushing
 	}
-	return c.front.awaits()
+	return g.front.waitPhase()
 }

@@ -14,37 +14,49 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// This file reads and evaluates the data of ranking jobs (data.group), whose loss and metrics need all rows of a group,
+// such as a query, together. Boosted trees call Host.ReadGroups for their training rows, and evaluator calls
+// evaluateGroups. See docs/adr/0058-ranking.md.
+
 // shuffler is a ShardLoader that can get the rows of some groups from the trainers that have parsed them.
 type shuffler interface {
+	// EachRun calls add, possibly concurrently, with runs of rows that include those of the wanted groups.
 	EachRun(ctx context.Context, wanted batch.KeySet, add func(batch.Selection)) error
 }
 
 // GroupRows are some rows of a job with data.group that belong to one set and one worker.
 type GroupRows struct {
+	// CSR has the rows, with the key of each row's group in Groups.
 	batch.CSR
-	Set       plan.Set
-	Worker    param.Worker
-	Positions []int64 // of each row in its dataset
+	// Set is the set that the rows belong to.
+	Set plan.Set
+	// Worker is the worker that their groups belong to.
+	Worker param.Worker
+	// Positions has the number of each row in its dataset.
+	Positions []int64
 }
 
-// ReadGroups reads those rows of some sets whose groups belong to some distinct workers. A group's rows may be anywhere, so
-// that takes one pass over each dataset. add gets the rows in any order, and concurrently only for different workers.
-// They are valid during the call.
+// ReadGroups reads those rows of some sets whose groups belong to some distinct workers. A group's rows may be
+// anywhere, so that takes one pass over each dataset. add gets the rows in any order, and concurrently only for
+// different workers. They are valid during the call.
 func (h *Host) ReadGroups(ctx context.Context, sets []plan.Set, workers []param.Worker,
 	add func(*GroupRows) error) error {
 	return h.data.readGroups(ctx, sets, workers, add)
 }
 
 // readGroups implements Host.ReadGroups.
-func (d *datasets) readGroups(ctx context.Context, sets []plan.Set, workers []param.Worker, add func(*GroupRows) error) error {
+func (d *datasets) readGroups(ctx context.Context, sets []plan.Set, workers []param.Worker,
+	add func(*GroupRows) error) error {
 	r := &groupReader{data: d, workers: workers, add: add, adding: make([]sync.Mutex, d.config.Plan.Job.Run.Workers)}
 	r.buffers.New = func() any { return new(GroupRows) }
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
+	// The KeySet has a character for each worker of the job, which is '1' if its groups are wanted.
 	wanted := slices.Repeat([]byte{'0'}, len(r.adding))
 	for _, w := range workers {
 		wanted[w] = '1'
 	}
+	// All sets but the test set are in the training data, so one pass serves them together.
 	for _, test := range []bool{false, true} {
 		r.sets = slices.DeleteFunc(slices.Clone(sets), func(s plan.Set) bool { return (s == plan.SetTest) != test })
 		if len(r.sets) == 0 {
@@ -63,14 +75,20 @@ func (d *datasets) readGroups(ctx context.Context, sets []plan.Set, workers []pa
 	return nil
 }
 
-// groupReader is a call of ReadGroups.
+// groupReader is the state of one call of ReadGroups. Several goroutines may call divide at once.
 type groupReader struct {
-	data    *datasets
-	sets    []plan.Set // those of the dataset that is being read
+	// data says which rows belong to a set.
+	data *datasets
+	// sets are the wanted sets of the dataset that is being read.
+	sets []plan.Set
+	// workers are the workers whose groups are wanted.
 	workers []param.Worker
-	add     func(*GroupRows) error
-	adding  []sync.Mutex // one for each worker of the job
-	buffers sync.Pool    // of *GroupRows
+	// add is the caller's function that receives the rows.
+	add func(*GroupRows) error
+	// adding has a lock for each worker of the job, which is held while add runs for that worker.
+	adding []sync.Mutex
+	// buffers is a pool of *GroupRows.
+	buffers sync.Pool
 }
 
 // divide passes rows on by set and worker. A group belongs to a worker by its key, which is a hash.
@@ -78,7 +96,8 @@ func (r *groupReader) divide(rows *batch.CSR) error {
 	own := r.buffers.Get().(*GroupRows)
 	defer r.buffers.Put(own)
 	for _, own.Set = range r.sets {
-		lists, belongs := make([][]int, len(r.adding)), r.data.rowFilter(own.Set, rows)
+		lists := make([][]int, len(r.adding))
+		belongs := r.data.rowFilter(own.Set, rows)
 		for i, group := range rows.Groups {
 			if w := group % uint64(len(lists)); belongs(i) {
 				lists[w] = append(lists[w], i)
@@ -115,23 +134,28 @@ func (g *GroupRows) take(rows *batch.CSR, list []int) {
 	for _, i := range list {
 		lo, hi := rows.Offsets[i], rows.Offsets[i+1]
 		g.AddRow(rows, i, rows.Columns[lo:hi], rows.Values[lo:hi])
-		g.Groups, g.Positions = append(g.Groups, rows.Groups[i]), append(g.Positions, rows.FirstRow+int64(i))
+		g.Groups = append(g.Groups, rows.Groups[i])
+		g.Positions = append(g.Positions, rows.FirstRow+int64(i))
 	}
 }
 
 // groupUnit is an evaluation unit of a job with data.group. It has the groups of the worker with its number.
 type groupUnit struct {
+	// rows has the scored rows in their order of arrival. A group is complete only after the whole pass.
 	rows CacheList[metric.GradedRow]
-	sum  *metric.Summary
+	// sum receives the metrics of the groups.
+	sum *metric.Summary
 }
 
-// evaluateGroups is Evaluate for a job with data.group.
+// evaluateGroups is Host.Evaluate for a job with data.group. It scores the rows of all units in one pass, and then
+// computes the metrics of each unit group by group.
 func (e *evaluator) evaluateGroups(ctx context.Context, model evaluationModel, units []plan.Unit) error {
 	var sets []plan.Set
 	var workers []param.Worker
 	found := map[plan.Unit]*groupUnit{}
 	for _, u := range units {
-		sets, workers = append(sets, u.Set), append(workers, param.Worker(u.Number))
+		sets = append(sets, u.Set)
+		workers = append(workers, param.Worker(u.Number))
 		found[plan.Unit{Set: u.Set, Number: u.Number}] = &groupUnit{sum: e.data.newSummary(u.Set)}
 	}
 	slices.Sort(sets)
@@ -147,6 +171,7 @@ func (e *evaluator) evaluateGroups(ctx context.Context, model evaluationModel, u
 	}
 	return parallel.Try(ctx, len(units), func(_ context.Context, i int) error {
 		u := found[plan.Unit{Set: units[i].Set, Number: units[i].Number}]
+		// The memory of u.rows is valid only while u is reachable.
 		defer runtime.KeepAlive(u)
 		for _, g := range metric.GroupsOf(u.rows.Items) {
 			u.sum.AddGroup(g)

@@ -10,6 +10,9 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// This file has the pass of optimizerWorkers for Newton's method with a damped exact Hessian. One pass can serve the
+// models of all cross-validation folds at once (param.FoldHessians).
+
 // DampedHessian is a linear model that supports param.NewtonSettings.Damped.
 type DampedHessian interface {
 	GradientAccumulator
@@ -20,25 +23,46 @@ type DampedHessian interface {
 		hessian *gram.Sum) (n int64, loss float64)
 }
 
-// hessianSums are a worker's sums for one point.
+// hessianSums are a worker's sums for one model with d parameters. With cross-validation, the model's training rows are
+// those outside its fold, and its held-out rows are those of its fold.
 type hessianSums struct {
-	loss, weight               float64
-	heldOutLoss, heldOutWeight float64
-	point                      []float32
-	gradient, hessian, heldOut []float64 // heldOut is the gradient of the fold's own rows
-	gram                       *gram.Sum
+	// loss is the sum of the weighted losses of the training rows.
+	loss float64
+	// weight is the sum of their sample weights.
+	weight float64
+	// heldOutLoss is like loss, for the held-out rows.
+	heldOutLoss float64
+	// heldOutWeight is like weight, for the held-out rows.
+	heldOutWeight float64
+	// point has the d parameters at which the sums are taken.
+	point []float32
+	// gradient has the d elements of the training rows' gradient. Like hessian and heldOut, it is a part of the sums
+	// that the pass pushes.
+	gradient []float64
+	// hessian is the row-major d×d Hessian of the training rows.
+	hessian []float64
+	// heldOut is the gradient of the held-out rows. It is nil without cross-validation.
+	heldOut []float64
+	// gram accumulates hessian, which is complete only after gram.Finish.
+	gram *gram.Sum
 }
 
-// hessianPass replaces learn for the tasks Hessian and FoldHessians, if the model is a DampedHessian.
+// hessianPass replaces taskPass for the tasks Hessian and FoldHessians, if the model is a DampedHessian. Each fold's
+// model has d·(d+2) sums: its gradient, its Hessian and its held-out gradient.
 func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 	pass := p.Begin(a, p.state) // an exact Hessian has all columns
 	d := int(p.Plan.Keys)
-	sums, models := p.Sums(d*p.task.Pushed(d)), make([]hessianSums, max(1, p.task.Folds()))
+	sums := p.Sums(d * p.task.Pushed(d))
+	models := make([]hessianSums, max(1, p.task.Folds()))
 	for k := range models {
-		m, own := &models[k], sums[k*d*(d+2):]
-		m.point, m.gradient, m.hessian = slices.Clone(p.state[:d]), own[:d], own[d:][:d*d]
+		m := &models[k]
+		own := sums[k*d*(d+2):]
+		m.point = slices.Clone(p.state[:d])
+		m.gradient = own[:d]
+		m.hessian = own[d:][:d*d]
 		m.gram = gram.New(m.hessian, d, p.Plan.Width)
 		if p.task.Folds() > 0 {
+			// A fold's model is pulled as its difference from slot 0.
 			linalg.AddTo(m.point, p.state[(param.FoldSlot+k)*d:][:d])
 			m.heldOut = own[d+d*d:][:d]
 		}
@@ -65,8 +89,11 @@ func (p *optimizerWorkers) hessianPass(a Assignment) (*Contribution, error) {
 
 // addHessians adds a shard to the sums of all models, and returns the number of its training rows.
 func (p *optimizerWorkers) addHessians(models []hessianSums, data *batch.CSR) (rows int64) {
-	model, trains := p.Model.(DampedHessian), p.host.data.rowFilter(plan.SetTrain, data)
-	folds := make([]int8, data.Rows()) // -1 outside of the training set
+	model := p.Model.(DampedHessian)
+	trains := p.host.data.rowFilter(plan.SetTrain, data)
+	// folds has the fold of each row, counted from 1. It is 0 without cross-validation, and -1 outside the training
+	// set.
+	folds := make([]int8, data.Rows())
 	for i := range folds {
 		if !trains(i) {
 			folds[i] = -1
@@ -78,7 +105,8 @@ func (p *optimizerWorkers) addHessians(models []hessianSums, data *batch.CSR) (r
 		}
 	}
 	for k := range models {
-		m, fold := &models[k], int8(k+1)
+		m := &models[k]
+		fold := int8(k + 1)
 		keep := func(i int) bool { return folds[i] >= 0 && folds[i] != fold }
 		n, loss := model.DampedHessian(data, keep, m.point, p.damping, m.gradient, m.gram)
 		m.loss += loss

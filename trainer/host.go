@@ -15,32 +15,49 @@ import (
 	"parley/internal/storage/rowstore"
 )
 
+// This file has Host, which node/agent makes for each job on a trainer. The agent passes it the coordinator's orders
+// (Assign, Release, Revoke and Evaluate), and passes its Status and its outcomes back.
+
 // Config has what a Host needs for one job.
 type Config struct {
-	Plan   *plan.Plan
-	Train  ShardLoader
-	Test   ShardLoader // nil where the job has no test data
-	Held   *plan.Manifest
-	Model  Model
-	Pulled int // floats per parameter of what workers pull
+	// Plan is the plan of the job.
+	Plan *plan.Plan
+	// Train loads the training data, including the holdout. In the result of Host.Config, it also applies class weights
+	// and standardizes the rows.
+	Train ShardLoader
+	// Test loads the test data. It may be used only if Held is not nil.
+	Test ShardLoader
+	// Held is the manifest of the test data, or nil if the job has none.
+	Held *plan.Manifest
+	// Model computes the contributions and the metrics.
+	Model Model
+	// Pulled is the number of floats that workers pull for each parameter, which are called its slots. It is 0 for a
+	// PackedLearner.
+	Pulled int
 	// User replaces Model for a kind with kind.Kind.RunsCode. Pulled is then 1.
 	User UserModel
 	// Evaluator, if not nil, computes the metrics in place of Model.
 	Evaluator Model
-	// Finisher is nil unless the model needs one. A Model that is a Finisher is its own.
+	// Finisher converts the servers' parameters to those of the saved model. It is nil if they are the same, and is not
+	// needed if Model is a Finisher itself.
 	Finisher Finisher
 	// Assemble builds the parameters of a variable-size model (a Compiler), such as boosted trees, from the results of
 	// its ranges (ps.ResultState). It is nil for other models.
-	Assemble func(result func(param.RangeID) ([]float32, error), ranges int) (tail []float32, measured []float64, err error)
-	// TempDir is for caches that do not fit into memory.
+	Assemble func(result func(param.RangeID) ([]float32, error), ranges int) (
+		tail []float32, measured []float64, err error)
+	// TempDir is the directory for caches that do not fit into memory.
 	TempDir string
 	// OwnState turns what a worker has pulled into the state that Model learns from, and returns its floats per
 	// parameter. It is nil if they are the same.
-	OwnState  func(pulled []float32) ([]float32, int)
-	Servers   ServerClient
-	Networked bool        // the servers are in other processes, so sending takes time
-	Memory    MemoryGuard // nil: there is no limit
-	Footprint Footprint   // nil: the host is alone in its process
+	OwnState func(pulled []float32) ([]float32, int)
+	// Servers reaches the job's parameter servers.
+	Servers ServerClient
+	// Networked says that the servers are in other processes, so that sending takes time.
+	Networked bool
+	// Memory keeps the host within its node's memory. It is nil if there is no limit.
+	Memory MemoryGuard
+	// Footprint knows the job's other memory in this process. It is nil if the host is alone there.
+	Footprint Footprint
 	// FullBatch returns the worker half of a full-batch method. Only such jobs need it.
 	FullBatch func(*Host) FullBatch
 	// Slow, if not nil, wraps every computation. Experiments use it to simulate a slow trainer.
@@ -55,78 +72,132 @@ type Config struct {
 
 // Outcome is the end of a worker's assignment, or the result of an evaluated unit.
 type Outcome struct {
-	Worker   param.Worker
-	Term     param.Term
-	Round    param.Round      // the worker's next round; before the last one if the method has converged
-	Released bool             // left at a round boundary, as asked
-	Spent    param.WorkerTime // under this assignment
-	Unit     *plan.Unit       // evaluated, with its Summary; Worker has no meaning then
-	Summary  *metric.Summary
-	Err      error
+	// Worker is the worker whose assignment has ended.
+	Worker param.Worker
+	// Term is the term of that assignment.
+	Term param.Term
+	// Round is the worker's next round. It is before the end of the assignment if the worker was released or has
+	// failed, or if the method has converged.
+	Round param.Round
+	// Released says that the worker has left at a round boundary, as Release asked.
+	Released bool
+	// Spent is the worker's time under this assignment.
+	Spent param.WorkerTime
+	// Unit is the unit that was evaluated, or nil in the outcome of a worker. If it is set, the fields above have no
+	// meaning.
+	Unit *plan.Unit
+	// Summary has the metrics of Unit.
+	Summary *metric.Summary
+	// Err is why the worker has failed, or nil.
+	Err error
 }
 
 // WorkerStatus is the progress of a worker, as heartbeats report it to the coordinator.
 type WorkerStatus struct {
-	Worker  param.Worker
-	Term    param.Term
-	Round   param.Round
-	Waiting bool // for the servers or other workers, so it is not stalled
-	Ticks   uint64
-	Loaded  int64            // the rows that it has loaded under this assignment, which shows how far the first pass is
-	Spent   param.WorkerTime // under this assignment
+	// Worker is the number of the worker.
+	Worker param.Worker
+	// Term is the term of its assignment.
+	Term param.Term
+	// Round is the round that it is in.
+	Round param.Round
+	// Waiting says that it waits for the servers or for other workers, so it is not stalled.
+	Waiting bool
+	// Ticks counts its activity. The value has no unit: any change shows progress within a round.
+	Ticks uint64
+	// Loaded is the number of rows that it has loaded under this assignment, which shows how far the first pass is.
+	Loaded int64
+	// Spent is its time under this assignment.
+	Spent param.WorkerTime
 	// Busy is how long the host has computed, for all its workers, in the rounds that this one has finished under this
 	// assignment. Only full-batch methods measure it. It is updated after the first round of each epoch, so that the
 	// trainers of an epoch report the same rounds, whenever their heartbeats come.
 	Busy time.Duration
 }
 
-// Host runs the workers and evaluations of one job on one trainer.
+// Host runs the workers and evaluations of one job on one trainer. It keeps the assignments and owns their goroutines,
+// and leaves the rows to datasets, the metrics to evaluator, and the memory checks to memoryBudget. It is safe for
+// concurrent use.
 type Host struct {
+	// config does not change after newHost. The host's parts point to it.
+	config Config
+	// data has the rows of the job's sets.
+	data *datasets
+	// ranges splits lists of columns by range.
+	ranges *Partitioner
+	// memory decides how much runs at a time, and refuses rounds that do not fit.
+	memory *memoryBudget
+	// reader reads the parameters for evaluator and for a Scorer.
+	reader *modelReader
+	// evaluator computes the metrics.
+	evaluator *evaluator
+
+	// step has the data of the current step of a stream. It is nil in other jobs.
+	step atomic.Pointer[stepData]
+	// builders is a semaphore with a slot for each core, which limits how many mini-batches are built at once. More
+	// would only delay the workers whose batches are ready.
+	builders chan struct{}
+	// blocks lends the memory of mini-batches to the workers.
+	blocks *blockPool
+	// buffers has the memory for what the workers of a mini-batch method pull and push.
+	buffers BufferPool[float32]
+
+	// budget is the memory that the stores of rows share, which is that of the process except in tests.
+	budget *rowstore.Budget
+	// store belongs to the current or the next fullBatchDriver. A driver that ends replaces it under mu, when no worker
+	// is left that could use it.
+	store *rowstore.Store
+	// askedToFinish is set by AskToFinish.
 	askedToFinish atomic.Bool
 
-	config    Config
-	budget    *rowstore.Budget
-	store     *rowstore.Store // of the current or next fullBatchDriver, which replaces it when it ends
-	data      *datasets
-	reader    *modelReader
-	evaluator *evaluator
-	step      atomic.Pointer[epochData] // of the current step of a stream, else nil
-	builders  chan struct{}             // a semaphore that limits how many batches are built at once
-	blocks    *blockPool
-	states    BufferPool[float32] // of what workers pull and push
-	memory    *memoryBudget
-	ranges    *Partitioner
-	busy      atomic.Int32 // computations in progress
-	group     panics.WaitGroup
-	mu        struct {
+	// computations is the number of calls of compute that are in progress.
+	computations atomic.Int32
+	// goroutines has the goroutines of the workers and of the driver, for which Close waits.
+	goroutines panics.WaitGroup
+	mu         struct {
 		sync.Mutex
+		// workers has the newest assignment of each worker, until it ends or is revoked.
 		workers map[param.Worker]*activeWorker
-		driver  *fullBatchDriver // of a full-batch method, while there are workers
+		// driver runs the workers of a full-batch method. It is nil while there are none, and under a mini-batch
+		// method.
+		driver *fullBatchDriver
 	}
 }
 
-// activeWorker is the host's handle on a running worker. It implements Assignment.
+// activeWorker is one assignment of a worker to the host. It implements Assignment. The worker's goroutine or the
+// fullBatchDriver advances it, and its atomic fields let the host read its status and ask it to leave.
 type activeWorker struct {
-	host    *Host
-	worker  param.Worker
-	ctx     context.Context // of the assignment
-	term    param.Term
-	cancel  context.CancelFunc
-	release atomic.Bool
-	leaveAt atomic.Uint64 // the round before which it leaves; 0 unless Release has named one
+	// host is the host that runs the worker.
+	host *Host
+	// worker is the number of the worker.
+	worker param.Worker
+	// term is the term of the assignment.
+	term param.Term
+	// ctx ends with the assignment.
+	ctx context.Context
+	// cancel ends ctx. A worker that is still running then stops without a report.
+	cancel context.CancelFunc
+	// leaveNow says that the worker is to leave at its next round boundary.
+	leaveNow atomic.Bool
+	// leaveAt is the round before which it leaves, or 0 unless Release has named one.
+	leaveAt atomic.Uint64
+
+	// These are the fields of WorkerStatus with the same names. busy is in nanoseconds.
 	round   atomic.Uint64
 	ticks   atomic.Uint64
-	loaded  atomic.Int64 // see WorkerStatus.Loaded
+	loaded  atomic.Int64
 	waiting atomic.Bool
-	busy    atomic.Int64 // see WorkerStatus.Busy
-	clock   phaseTimer
+	busy    atomic.Int64
 
-	computed time.Duration // is like busy, but the driver of a full-batch method updates it in every round
+	// clock accounts for the worker's time.
+	clock phaseTimer
+	// busySoFar is like busy, but up to date after every round. Only the fullBatchDriver uses it.
+	busySoFar time.Duration
 }
 
 // NewHost returns a host without work. Close ends it.
 func NewHost(config Config) *Host { return newHost(config, &rowstore.Process) }
 
+// newHost is NewHost with a given budget for stored rows.
 func newHost(config Config, budget *rowstore.Budget) *Host {
 	if config.Slow == nil {
 		config.Slow = func(compute func()) { compute() }
@@ -147,7 +218,7 @@ func newHost(config Config, budget *rowstore.Budget) *Host {
 	// Assume the largest possible batch until admitBatch has seen a real one.
 	largestBatch := h.memory.batchBytes(h.memory.maxBatchKeys(), config.Plan.Job.Run.Batch)
 	h.blocks = &blockPool{limit: h.memory.blockLimit(largestBatch)}
-	h.group.OnPanic = config.OnPanic
+	h.goroutines.OnPanic = config.OnPanic
 	h.mu.workers = map[param.Worker]*activeWorker{}
 	return h
 }
@@ -186,7 +257,7 @@ func (h *Host) Assign(ctx context.Context, w param.Worker, term param.Term, star
 		return
 	}
 	batches := newBatchPrefetcher(h, w, until) // here, since SetStep may be called before the goroutine runs
-	h.group.Go(func() { h.work(ctx, w, r, batches, start, until) })
+	h.goroutines.Go(func() { h.runMinibatchWorker(ctx, w, r, batches, start, until) })
 }
 
 // Release asks a worker to stop before the round until, and to report so. If until is 0 or has passed, it stops at its
@@ -199,7 +270,7 @@ func (h *Host) Release(w param.Worker, term param.Term, until param.Round) {
 			r.leaveAt.Store(uint64(until))
 			return
 		}
-		r.release.Store(true)
+		r.leaveNow.Store(true)
 		if h.mu.driver != nil {
 			h.mu.driver.releasing.Store(true)
 			h.mu.driver.wake()
@@ -216,7 +287,7 @@ func (h *Host) AskedToFinish() bool { return h.askedToFinish.Load() }
 // leaves reports whether a worker has been asked to stop before a round.
 func (r *activeWorker) leaves(round param.Round) bool {
 	at := param.Round(r.leaveAt.Load())
-	return r.release.Load() || at > 0 && round >= at
+	return r.leaveNow.Load() || at > 0 && round >= at
 }
 
 // Revoke ends all workers of terms below the floor, without a report.
@@ -238,7 +309,7 @@ func (h *Host) Close() {
 		r.cancel()
 	}
 	h.mu.Unlock()
-	h.group.Wait()
+	h.goroutines.Wait()
 	h.store.Close()
 	h.data.close()
 }
@@ -249,52 +320,63 @@ func (h *Host) Status() []WorkerStatus {
 	defer h.mu.Unlock()
 	var out []WorkerStatus
 	for w, r := range h.mu.workers {
-		out = append(out, WorkerStatus{Worker: w, Term: r.term, Round: param.Round(r.round.Load()), Waiting: r.waiting.Load(),
-			Ticks: r.ticks.Load(), Loaded: r.loaded.Load(), Spent: r.clock.total(), Busy: time.Duration(r.busy.Load())})
+		out = append(out, WorkerStatus{
+			Worker:  w,
+			Term:    r.term,
+			Round:   param.Round(r.round.Load()),
+			Waiting: r.waiting.Load(),
+			Ticks:   r.ticks.Load(),
+			Loaded:  r.loaded.Load(),
+			Spent:   r.clock.total(),
+			Busy:    time.Duration(r.busy.Load()),
+		})
 	}
 	return out
 }
 
-// isMember reports whether a worker is in the group of a full-batch method. Only the driver's goroutine may call it.
+// isMember reports whether a worker is in the group of a full-batch method, or is assigned and about to join it. Only
+// the driver's goroutine may call it.
 func (h *Host) isMember(w param.Worker) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.mu.driver.group.Member(w) != nil || h.mu.workers[w] != nil
 }
 
-// hosted returns the number of workers on the host, and at least 1.
-func (h *Host) hosted() int {
+// workerCount returns the number of workers on the host, and at least 1.
+func (h *Host) workerCount() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return max(1, len(h.mu.workers))
 }
 
 // Computing reports whether a worker is in a computation now.
-func (h *Host) Computing() bool { return h.busy.Load() > 0 }
+func (h *Host) Computing() bool { return h.computations.Load() > 0 }
 
 // compute runs f, which must not wait for I/O. Meanwhile Computing reports true, so that a long computation is not
 // taken for a stall.
 func (h *Host) compute(f func()) {
-	h.busy.Add(1)
-	defer h.busy.Add(-1)
+	h.computations.Add(1)
+	defer h.computations.Add(-1)
 	f()
 }
 
-// work runs a worker to its end and reports it.
-func (h *Host) work(ctx context.Context, w param.Worker, r *activeWorker, batches *batchPrefetcher, start, until param.Round) {
-	s := &minibatchLoop{host: h, run: r, until: until, batches: batches,
+// runMinibatchWorker is the goroutine of a worker under a mini-batch method. It runs the worker to its end and reports
+// the outcome.
+func (h *Host) runMinibatchWorker(ctx context.Context, w param.Worker, r *activeWorker, batches *batchPrefetcher,
+	start, until param.Round) {
+	s := &minibatchLoop{host: h, assignment: r, until: until, batches: batches,
 		worker: NewWorker(w, r.term, start, h.ranges, h.config.Pulled)}
-	s.worker.buffers = &h.states
+	s.worker.buffers = &h.buffers
 	// As many replies as a worker can have open: a push and a pull to each range.
 	s.replies = make(chan exchange.Reply, 2*len(h.config.Plan.Ranges))
 	defer batches.close()
 	r.clock.start()
-	released, err := s.rounds(ctx)
-	h.finish(r, Outcome{Worker: w, Term: r.term, Round: s.worker.Round(), Released: released, Err: err})
+	released, err := s.runRounds(ctx)
+	h.endAssignment(r, Outcome{Worker: w, Term: r.term, Round: s.worker.Round(), Released: released, Err: err})
 }
 
-// finish ends an assignment and reports what became of it, unless it was cancelled.
-func (h *Host) finish(r *activeWorker, o Outcome) {
+// endAssignment ends an assignment and reports its outcome, unless it was canceled.
+func (h *Host) endAssignment(r *activeWorker, o Outcome) {
 	h.mu.Lock()
 	if h.mu.workers[o.Worker] == r {
 		delete(h.mu.workers, o.Worker)

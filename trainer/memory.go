@@ -7,6 +7,10 @@ import (
 	"sync"
 )
 
+// This file keeps a host within its node's memory. memoryBudget estimates what a round needs, decides from that how
+// many workers or batches run at a time, and fails the job with advice if even one round does not fit. minibatchLoop
+// and fullBatchDriver ask it in each round. None of these decisions changes a result.
+
 // MemoryGuard keeps a host within the memory of its node.
 type MemoryGuard interface {
 	// Limit returns how many bytes the node may use in all, or 0 if that is unknown.
@@ -42,13 +46,13 @@ type WorkerSizer interface {
 }
 
 // concurrency returns how many of some members compute at a time.
-func (t *fullBatchDriver) concurrency(members int) int {
-	return min(members, t.host.memory.atOnce(t.workerBytes()))
+func (d *fullBatchDriver) concurrency(members int) int {
+	return min(members, d.host.memory.atOnce(d.workerBytes()))
 }
 
 // workerBytes returns the memory that a worker needs while it computes, or 0 if that is little.
-func (t *fullBatchDriver) workerBytes() int64 {
-	if method, ok := t.method().(WorkerSizer); ok {
+func (d *fullBatchDriver) workerBytes() int64 {
+	if method, ok := d.method().(WorkerSizer); ok {
 		return method.WorkerBytes()
 	}
 	return 0
@@ -63,21 +67,32 @@ func (b *memoryBudget) atOnce(bytes int64) int {
 	return int(max(1, min(int64(runtime.GOMAXPROCS(0)), b.room/4/bytes)))
 }
 
-// readKeyBytes is the memory for reading a parameter: it is in a response, and in the joined result.
+// readKeyBytes is the memory for reading a parameter: it is in a response, and in the joined result. Each is a float32.
 const readKeyBytes = 2 * 4
 
 // memoryBudget asks a host's MemoryGuard before the large allocations of its rounds. Their buffers are reused,
 // so it asks only for what exceeds the largest round so far. It is safe for concurrent use.
 type memoryBudget struct {
-	config          *Config
-	cores           int
+	// config is the host's configuration.
+	config *Config
+	// cores is the number of cores when the job began.
+	cores int
+	// evaluationBytes returns the least memory that evaluating the model will take. A round is admitted only if the
+	// evaluation fits too, so that a job fails at its start and not at its end.
 	evaluationBytes func() int64
-	guard           MemoryGuard // nil: there is no limit
-	limit           int64       // of the guard when the job began, or 0
-	room            int64       // how much of the limit is left for rounds
-	mu              sync.Mutex
-	round           int64 // bytes of the largest round
-	err             error // of a round that did not fit
+	// guard is nil if there is no limit.
+	guard MemoryGuard
+	// limit is the guard's limit in bytes when the job began, or 0 if there is none or it is unknown.
+	limit int64
+	// room is how many bytes of the limit the job's Footprint leaves for rounds.
+	room int64
+
+	// mu guards the fields below.
+	mu sync.Mutex
+	// round is the number of bytes of the largest round so far.
+	round int64
+	// err is the error of the first round that did not fit. All later rounds get it too.
+	err error
 }
 
 // newMemoryBudget returns the budget of a host with so many cores. The caller must set its evaluationBytes.
@@ -93,6 +108,7 @@ func newMemoryBudget(config *Config, cores int) *memoryBudget {
 	return b
 }
 
+// require is MemoryGuard.Require, and succeeds if there is no guard.
 func (b *memoryBudget) require(bytes int64, purpose, advice string) error {
 	if b.guard == nil {
 		return nil
@@ -126,7 +142,8 @@ const (
 	// batchCopies counts the copies of a batch's parameters: the responses, the model's state before and after its
 	// steps, and the pushes.
 	batchCopies = 4
-	// batchBytesPerCore is what the batches of a core may take together.
+	// batchBytesPerCore is what the batches of a core may take together. That leaves a core its four batches (see
+	// blocksFor) at the usual size of about 20 MB, and fewer if they are larger.
 	batchBytesPerCore = 96 << 20
 )
 
@@ -136,7 +153,8 @@ type ActivationSizer interface {
 	ActivationBytes(rows int) int64
 }
 
-// batchBytes returns the memory for learning from a batch with so many parameters and rows.
+// batchBytes returns the memory for learning from a batch with so many parameters and rows. A pulled float takes 4
+// bytes.
 func (b *memoryBudget) batchBytes(keys int64, rows int) int64 {
 	bytes := batchCopies * 4 * keys * int64(b.config.Pulled)
 	if model, ok := b.config.Model.(ActivationSizer); ok {
@@ -148,12 +166,11 @@ func (b *memoryBudget) batchBytes(keys int64, rows int) int64 {
 // blockLimit returns how many batches of a size the host works on at a time. That is at least one for each core, unless
 // they would take more than a third of the host's memory.
 func (b *memoryBudget) blockLimit(batchBytes int64) int {
-	cores := b.cores
-	room := int64(cores) * max(batchBytes, batchBytesPerCore)
+	room := int64(b.cores) * max(batchBytes, batchBytesPerCore)
 	if b.limit > 0 {
 		room = min(room, b.room/3)
 	}
-	return int(max(1, min(int64(blocksFor(b.config.Plan.Job.Run.Batch, cores)), room/max(1, batchBytes))))
+	return int(max(1, min(int64(blocksFor(b.config.Plan.Job.Run.Batch, b.cores)), room/max(1, batchBytes))))
 }
 
 // maxBatchKeys returns how many parameters a batch has if none of its rows share a column.
@@ -168,7 +185,10 @@ func (b *memoryBudget) maxBatchKeys() int64 {
 // admitBatch checks the memory for a batch with so many parameters, and adapts the number of batches at a time to it.
 func (h *Host) admitBatch(bytes int64, keys int) error {
 	advice := "lower run.batch"
-	if fits := h.memory.room / 3; 0 < fits && fits < bytes { // fewer rows share fewer columns, and the servers need room too
+	// The advised batch is half of the size that would just fit, since fewer rows share fewer columns, and the servers
+	// need room too.
+	fits := h.memory.room / 3 // the share of blockLimit
+	if 0 < fits && fits < bytes {
 		advice += fmt.Sprintf(" to %d", max(1, int64(h.config.Plan.Job.Run.Batch)*fits/bytes/2))
 	}
 	largest, err := h.memory.requireRound(bytes, int64(keys), "the %d parameters of a batch", advice)
@@ -197,14 +217,14 @@ func (b *memoryBudget) admitFullBatch(keys int64, workers int, workerBytes int64
 }
 
 // admitRound checks the memory for a round that pulls so many parameters by key.
-func (t *fullBatchDriver) admitRound(keys int) error {
-	present, _ := t.group.Present()
-	method, ok := t.method().(MemoryEstimator)
+func (d *fullBatchDriver) admitRound(keys int) error {
+	present, _ := d.group.Present()
+	method, ok := d.method().(MemoryEstimator)
 	if !ok {
-		return t.host.memory.admitFullBatch(int64(keys), len(present), t.workerBytes())
+		return d.host.memory.admitFullBatch(int64(keys), len(present), d.workerBytes())
 	}
-	bytes := method.RoundBytes(len(present), t.concurrency(len(present)))
-	_, err := t.host.memory.requireRound(bytes, int64(t.host.config.Plan.Keys), "its copies and sums of the %d parameters",
-		"make the model smaller (model.topics, model.rank)")
+	bytes := method.RoundBytes(len(present), d.concurrency(len(present)))
+	_, err := d.host.memory.requireRound(bytes, int64(d.host.config.Plan.Keys),
+		"its copies and sums of the %d parameters", "make the model smaller (model.topics, model.rank)")
 	return err
 }

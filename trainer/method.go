@@ -8,6 +8,9 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// This file has the interfaces between a host and a full-batch training method. The packages below method implement
+// FullBatch, and fullBatchDriver calls it. In return the method gets an Assignment for each worker.
+
 // FullBatch is the worker half of a full-batch training method, for all workers of a host. In
 // each round the host calls Keys, pulls once, calls Read, and then calls Contribute for each worker.
 //
@@ -30,12 +33,14 @@ type FullBatch interface {
 type TeamContributor interface {
 	// Resume precedes each Read, with the first worker of the round. Unlike Read it may wait for servers.
 	Resume(a Assignment) error
+	// ContributeTeam returns the sum of the parts that a team of consecutive workers has in the round.
 	ContributeTeam(team []Assignment) (*Contribution, error)
 }
 
 // Assignment is a worker on this host, as a FullBatch sees it. Load and Compute show the
 // coordinator that the worker makes progress, and measure where its time goes.
 type Assignment interface {
+	// Worker returns the number of the worker.
 	Worker() param.Worker
 	// Round returns the worker's current round. That is not 0 at the start if it takes over, or the job is resumed.
 	Round() param.Round
@@ -43,20 +48,25 @@ type Assignment interface {
 	Context() context.Context
 	// Load returns a shard of the training data, as ShardLoader.Load does.
 	Load(id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error)
-	// Compute runs a computation.
+	// Compute runs a computation, which must not wait for I/O. The worker does not count as stalled meanwhile.
 	Compute(f func())
 }
 
+// Worker implements Assignment.
 func (r *activeWorker) Worker() param.Worker { return r.worker }
 
+// Round implements Assignment.
 func (r *activeWorker) Round() param.Round { return param.Round(r.round.Load()) }
 
+// Context implements Assignment.
 func (r *activeWorker) Context() context.Context { return r.ctx }
 
+// Load implements Assignment. The rows are standardized, and have their class weights.
 func (r *activeWorker) Load(id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
 	return r.loadFrom(r.host.config.Train, id, spare)
 }
 
+// loadFrom loads a shard from any loader, and counts that as the worker's progress.
 func (r *activeWorker) loadFrom(shards ShardLoader, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
 	rows, err := shards.Load(r.ctx, id, spare)
 	if err != nil {
@@ -73,6 +83,7 @@ func (r *activeWorker) noteLoaded(rows int) {
 	r.ticks.Add(1)
 }
 
+// Compute implements Assignment.
 func (r *activeWorker) Compute(f func()) {
 	r.host.config.Slow(func() { r.host.compute(f) })
 	r.clock.lap(computing)

@@ -10,21 +10,29 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// minibatchLoop runs the rounds of one worker under a mini-batch method.
+// minibatchLoop runs the rounds of one worker under a mini-batch method, on the goroutine that Host.Assign starts for
+// it. In each round it takes a batch, pulls the batch's parameters, has the model compute a contribution, and pushes
+// that. It does not wait for the acknowledgements, but handles them during the next round.
 type minibatchLoop struct {
-	host    *Host
-	run     *activeWorker
-	until   param.Round
+	// host has the configuration and the memory that workers share.
+	host *Host
+	// assignment receives the worker's progress, and says when it is to leave.
+	assignment *activeWorker
+	// until is the round before which the assignment ends.
+	until param.Round
+	// batches builds the worker's batches, one round ahead.
 	batches *batchPrefetcher
-	worker  *Worker
+	// worker is the state machine, which makes the requests and takes their replies.
+	worker *Worker
+	// replies receives the replies of the servers.
 	replies chan exchange.Reply
 }
 
-// rounds goes through the rounds until the last or until the worker is released
-// at a boundary.
-func (s *minibatchLoop) rounds(ctx context.Context) (released bool, err error) {
+// runRounds runs the rounds until the assignment ends, the model has converged, or the worker is released. A released
+// worker first waits until all its pushes are acknowledged.
+func (s *minibatchLoop) runRounds(ctx context.Context) (released bool, err error) {
 	for s.worker.Round() < s.until {
-		if s.run.leaves(s.worker.Round()) {
+		if s.assignment.leaves(s.worker.Round()) {
 			return true, s.await(ctx, s.worker.Settled)
 		}
 		if err := s.awaitBlock(ctx); err != nil {
@@ -34,13 +42,13 @@ func (s *minibatchLoop) rounds(ctx context.Context) (released bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		s.run.clock.lap(reading)
-		s.run.ticks.Add(1)
-		if stopped, err := s.round(ctx, block); stopped || err != nil {
+		s.assignment.clock.lap(reading)
+		s.assignment.ticks.Add(1)
+		if stopped, err := s.runRound(ctx, block); stopped || err != nil {
 			return false, err
 		}
 		s.batches.release()
-		s.run.round.Store(uint64(s.worker.Round()))
+		s.assignment.round.Store(uint64(s.worker.Round()))
 	}
 	// An empty pull of the final version waits until every range has applied all contributions.
 	return false, s.pull(ctx, s.host.ranges.None())
@@ -50,15 +58,15 @@ func (s *minibatchLoop) rounds(ctx context.Context) (released bool, err error) {
 // it must not be taken for stalled.
 func (s *minibatchLoop) awaitBlock(ctx context.Context) error {
 	granted := s.batches.request(ctx, s.worker.Round())
-	s.run.waiting.Store(true)
-	defer s.run.waiting.Store(false)
+	s.assignment.waiting.Store(true)
+	defer s.assignment.waiting.Store(false)
 	for {
 		select {
 		case <-granted:
-			s.run.clock.lap(waiting)
+			s.assignment.clock.lap(waiting)
 			return nil
 		case r := <-s.replies: // an acknowledged push needs no memory any more
-			if err := s.handle(r); err != nil {
+			if err := s.handleReply(r); err != nil {
 				return err
 			}
 		case <-ctx.Done():
@@ -67,8 +75,9 @@ func (s *minibatchLoop) awaitBlock(ctx context.Context) error {
 	}
 }
 
-// round learns from a block, unless the parameters say that training has stopped.
-func (s *minibatchLoop) round(ctx context.Context, block *batch.Block) (stopped bool, err error) {
+// runRound pulls the parameters of a block, learns from it and pushes the contribution. It pushes nothing and returns
+// stopped if the parameters say that training has ended.
+func (s *minibatchLoop) runRound(ctx context.Context, block *batch.Block) (stopped bool, err error) {
 	if model := s.host.config.User; model != nil {
 		return false, s.userRound(ctx, model, block)
 	}
@@ -76,11 +85,12 @@ func (s *minibatchLoop) round(ctx context.Context, block *batch.Block) (stopped 
 	if s.host.config.Pulled == 0 {
 		return s.packedRound(ctx, block, columns)
 	}
-	if err := s.host.admitBatch(s.host.memory.batchBytes(int64(columns.keys()), block.Rows()), columns.keys()); err != nil {
+	keys := columns.keyCount()
+	if err := s.host.admitBatch(s.host.memory.batchBytes(int64(keys), block.Rows()), keys); err != nil {
 		return false, err
 	}
-	state := s.host.states.Get(columns.keys() * s.host.config.Pulled)
-	defer s.host.states.Put(state)
+	state := s.host.buffers.Get(keys * s.host.config.Pulled)
+	defer s.host.buffers.Put(state)
 	s.worker.state = state // until the push, which copies it
 	defer func() { s.worker.state = nil }()
 	if err := s.pull(ctx, columns); err != nil {
@@ -89,10 +99,12 @@ func (s *minibatchLoop) round(ctx context.Context, block *batch.Block) (stopped 
 	if m, ok := s.host.config.Model.(SelfStopper); ok && m.Stopped(state) {
 		return true, nil
 	}
-	scaling, slots := s.host.config.Plan.Scaling, s.host.config.Pulled
+	scaling := s.host.config.Plan.Scaling
+	slots := s.host.config.Pulled
 	if own := s.host.config.OwnState; own != nil {
 		state, slots = own(state)
 	}
+	// The servers hold the output biases relative to the null model, and the model needs the whole ones in slot 0.
 	scaling.AddOffsets(state[:len(state)/slots])
 	block.Bounds = s.host.boundsOf(block)
 	var change []float32
@@ -100,7 +112,8 @@ func (s *minibatchLoop) round(ctx context.Context, block *batch.Block) (stopped 
 	s.host.config.Slow(func() {
 		s.host.compute(func() { change, loss = s.host.config.Model.(Learner).Learn(block, state) })
 	})
-	s.run.ticks.Add(1)
+	s.assignment.ticks.Add(1)
+	// Workers clip their gradients, unless the server clips the sum.
 	if p := s.host.config.Plan; !p.Layers.ClipsSums(p.Job) {
 		Clip(change, block.Rows(), p.Job.Optimizer.ClipNorm)
 	}
@@ -113,12 +126,14 @@ func (s *minibatchLoop) round(ctx context.Context, block *batch.Block) (stopped 
 	return false, nil
 }
 
-// packedRound is like round, but for a PackedLearner, which decodes the raw pull responses itself.
-func (s *minibatchLoop) packedRound(ctx context.Context, block *batch.Block, columns *ColumnPartition) (stopped bool, err error) {
+// packedRound is like runRound, but for a PackedLearner, which decodes the raw pull responses itself.
+func (s *minibatchLoop) packedRound(ctx context.Context, block *batch.Block,
+	columns *ColumnPartition) (stopped bool, err error) {
 	if err := s.pull(ctx, columns); err != nil {
 		return false, err
 	}
-	model, words := s.host.config.Model.(PackedLearner), 0
+	model := s.host.config.Model.(PackedLearner)
+	words := 0
 	for _, response := range s.worker.attachments {
 		words += len(response)
 	}
@@ -133,9 +148,11 @@ func (s *minibatchLoop) packedRound(ctx context.Context, block *batch.Block, col
 	var parts [][]float32
 	var loss float64
 	s.host.config.Slow(func() {
-		s.host.compute(func() { parts, loss, err = model.LearnPacked(block, columns.offsets, s.worker.attachments, allocate) })
+		s.host.compute(func() {
+			parts, loss, err = model.LearnPacked(block, columns.offsets, s.worker.attachments, allocate)
+		})
 	})
-	s.run.ticks.Add(1)
+	s.assignment.ticks.Add(1)
 	if parts != nil {
 		s.push(ctx, s.worker.pushParts(parts, memory, int64(block.Rows()), loss))
 	}
@@ -152,13 +169,15 @@ func Clip(gradient []float32, rows int, most float64) {
 	}
 }
 
-// diverged is the error of a contribution with NaN or Inf.
+// diverged returns the error for a contribution with NaN or Inf, which names the rows of the batch. where is empty, or
+// names a part of the model in the form " of ...".
 func (h *Host) diverged(w param.Worker, round param.Round, where string) error {
 	rows := "the newest segment of the stream"
 	if !h.config.Plan.Job.IsStream() {
 		rows = newBatchSource(h.config.Plan, nil, w).provenance(round)
 	}
-	return param.Errorf(param.Diverged, "NaN or Inf in the contribution to round %d%s (%s): the model has diverged: lower optimizer.rate or scale the features%s",
+	return param.Errorf(param.Diverged, "NaN or Inf in the contribution to round %d%s (%s): "+
+		"the model has diverged: lower optimizer.rate or scale the features%s",
 		round, where, rows, h.config.Plan.Train.Far())
 }
 
@@ -174,17 +193,17 @@ func (s *minibatchLoop) partitionOf(block *batch.Block) *ColumnPartition {
 // pull waits until the state of the keys has come from all ranges.
 func (s *minibatchLoop) pull(ctx context.Context, keys *ColumnPartition) error {
 	s.host.send(ctx, s.worker.Pull(keys), s.replies)
-	s.run.waiting.Store(true)
-	defer s.run.waiting.Store(false)
+	s.assignment.waiting.Store(true)
+	defer s.assignment.waiting.Store(false)
 	return s.await(ctx, s.worker.Complete)
 }
 
 // push sends a contribution, and ends the timing of its computation.
 func (s *minibatchLoop) push(ctx context.Context, requests []*exchange.Request) {
-	s.run.clock.lap(computing)
-	s.run.clock.rounds.Add(1)
+	s.assignment.clock.lap(computing)
+	s.assignment.clock.rounds.Add(1)
 	s.host.send(ctx, requests, s.replies)
-	s.run.clock.lap(pushing)
+	s.assignment.clock.lap(pushing)
 }
 
 // await handles replies until the condition holds or the assignment ends.
@@ -192,8 +211,8 @@ func (s *minibatchLoop) await(ctx context.Context, until func() bool) error {
 	for !until() {
 		select {
 		case r := <-s.replies:
-			s.run.clock.lap(s.worker.awaits())
-			if err := s.handle(r); err != nil {
+			s.assignment.clock.lap(s.worker.waitPhase())
+			if err := s.handleReply(r); err != nil {
 				return err
 			}
 		case <-ctx.Done():
@@ -206,7 +225,7 @@ func (s *minibatchLoop) await(ctx context.Context, until func() bool) error {
 // checkPullLength returns an error if the response to a pull has the wrong number of values, for which the
 // worker would wait forever. Under a full-batch method an attachment may follow the values.
 func (h *Host) checkPullLength(r *exchange.Reply) error {
-	more := len(r.Values) - len(r.Request.Offsets)*h.ranges.list[r.Request.Range].Width*h.config.Pulled
+	more := len(r.Values) - len(r.Request.Offsets)*h.ranges.ranges[r.Request.Range].Width*h.config.Pulled
 	if more == 0 || more > 0 && (h.config.Pulled == 0 || h.config.Plan.Job.Method().FullBatch()) {
 		return nil
 	}
@@ -214,7 +233,9 @@ func (h *Host) checkPullLength(r *exchange.Reply) error {
 		r.Request.Range, len(r.Request.Offsets), h.config.Pulled, len(r.Values))
 }
 
-func (s *minibatchLoop) handle(r exchange.Reply) error {
+// handleReply passes a reply to the worker. It returns the error of a request that has failed, which ends the
+// assignment.
+func (s *minibatchLoop) handleReply(r exchange.Reply) error {
 	switch {
 	case r.Err != nil && param.KindOf(r.Err) == param.Diverged:
 		return s.host.diverged(s.worker.ID, r.Request.Round, "")

@@ -12,19 +12,37 @@ import (
 // optimizerWorkers is the worker half of an optim.FullBatchOptimizer. Its rounds come in pairs: the first is
 // a pass over the rows at the current trial point, and the second carries the sum of all ranges' terms back
 // to each range.
+//
+// The optimizer runs on the servers. With each response it attaches the task of the next pass (param.FullBatchTask),
+// such as a gradient or a Hessian-vector product. Its terms are sums over all parameters, such as dot products, of
+// which each range can compute only its own part. Worker 0 relays their totals.
+//
+// The fullBatchDriver calls Keys and Read, which set the fields. The concurrent calls of Contribute only read them.
 type optimizerWorkers struct {
+	// SparseWorkers has the workers' rows and columns.
 	*SparseWorkers
-	host    *Host
-	terms   int // see NewOptimizerWorkers
-	gathers bool
-	groups  lazyColumnGroups
-	number  int       // the index of the current pair of rounds
-	state   []float32 // of the keys, slot-major
-	task    param.FullBatchTask
-	part    int       // the fold that the task holds out or validates on
-	damping float64   // of the Hessian
-	loss    float64   // of all rows at the last trial point
-	totals  []float64 // over all keys
+	// host is the host of the workers.
+	host *Host
+	// terms is the number of sums that the ranges attach to a response.
+	terms int
+	// isPass says that the current round is the first of its pair.
+	isPass bool
+	// groups divides the columns for a BlockAccumulator. Other models do not use it.
+	groups lazyColumnGroups
+	// passNumber is the index of the current pair of rounds.
+	passNumber int
+	// state has the pulled values of the host's keys, slot-major.
+	state []float32
+	// task is what the optimizer asks the pass to sum.
+	task param.FullBatchTask
+	// fold is the fold that the task holds out or validates on, counted from 1, or 0 for none.
+	fold int
+	// damping is the argument for DampedHessian.
+	damping float64
+	// loss is the loss of all rows at the last trial point, as the ranges report it.
+	loss float64
+	// totals has the terms, summed over all ranges.
+	totals []float64
 }
 
 // NewOptimizerWorkers returns the worker half of an optim.FullBatchOptimizer with the given number of terms.
@@ -32,29 +50,32 @@ func NewOptimizerWorkers(h *Host, terms int) FullBatch {
 	return &optimizerWorkers{SparseWorkers: NewSparseWorkers(h, false), host: h, terms: terms}
 }
 
+// Keys implements FullBatch.
 func (p *optimizerWorkers) Keys(round param.Round) *ColumnPartition {
-	p.gathers = round%2 == 0
-	p.number = int(round / 2)
-	return p.Partition(p.gathers)
+	p.isPass = round%2 == 0
+	p.passNumber = int(round / 2)
+	return p.Partition(p.isPass)
 }
 
-// Read decodes the task, and adds up the ranges' partial sums.
+// Read implements FullBatch. It decodes the task, and adds up the ranges' partial sums. An attachment has float64s: the
+// task, into which the fold, the stage of smoothing and the damping are packed, then the loss, and then the range's
+// parts of a linalg.TreeSum.
 func (p *optimizerWorkers) Read(front *Worker) (over bool, err error) {
 	p.state = front.State()
 	sum := linalg.NewTreeSum(p.terms)
-	for id := range p.host.ranges.list {
+	for id := range p.host.ranges.ranges {
 		attachment := linalg.FromWords(nil, front.Attachment(param.RangeID(id)))
 		if len(attachment) < 2 {
 			return false, param.Errorf(param.Invalid, "range %d: the response lacks its partial sums", id)
 		}
 		p.loss = attachment[1]
-		p.task, p.part = param.TaskIn(int(attachment[0]))
+		p.task, p.fold = param.TaskIn(int(attachment[0]))
 		if err := sum.Merge(attachment[2:]); err != nil {
 			return false, param.Errorf(param.Invalid, "range %d: %w", id, err)
 		}
 	}
 	var stage int
-	p.part, stage = param.SplitStage(p.part)
+	p.fold, stage = param.SplitStage(p.fold)
 	stage, p.damping = param.SplitDamping(stage)
 	p.smooth(stage)
 	p.totals = sum.Total()
@@ -70,7 +91,8 @@ func (p *optimizerWorkers) smooth(stage int) {
 	}
 }
 
-// addOffsets adds the null model to the point at which the task is evaluated.
+// addOffsets adds the null model to the point at which the task is evaluated. The servers hold the output biases
+// relative to it. The point is slot 0, or slot 1 for a Hessian-vector product, whose slot 0 is the direction.
 func (p *optimizerWorkers) addOffsets() {
 	d := len(p.state) / p.host.config.Pulled
 	point := p.state[:d]
@@ -80,6 +102,7 @@ func (p *optimizerWorkers) addOffsets() {
 	p.Plan.Scaling.AddOffsets(point)
 }
 
+// Prepare implements FullBatch.
 func (p *optimizerWorkers) Prepare(a Assignment) error {
 	if _, ok := p.Model.(BlockAccumulator); ok {
 		if err := p.groups.find(a.Context(), p.host); err != nil {
@@ -97,29 +120,32 @@ func (p *optimizerWorkers) selection(own *workerRowCache) *columnSelection {
 	if own.selections == nil {
 		own.selections = p.groups.found.selections(own.columns.decode(), uint32(p.Plan.Train.Columns), p.rows.setOf)
 	}
-	return &own.selections[p.groups.found.selectionIndex(p.number)]
+	return &own.selections[p.groups.found.selectionIndex(p.passNumber)]
 }
 
+// Contribute implements FullBatch.
 func (p *optimizerWorkers) Contribute(a Assignment) (*Contribution, error) {
 	switch solver := p.Plan.Job.Run.Solver; {
-	case p.gathers && solver != nil && solver.Damped:
+	case p.isPass && solver != nil && solver.Damped:
 		return p.hessianPass(a)
-	case p.gathers:
-		return p.learn(a)
+	case p.isPass:
+		return p.taskPass(a)
 	}
 	return p.Relay(p.totals), nil
 }
 
-// learn is a pass over a worker's rows for the current task.
-func (p *optimizerWorkers) learn(a Assignment) (*Contribution, error) {
+// taskPass is a pass over a worker's rows for the current task.
+func (p *optimizerWorkers) taskPass(a Assignment) (*Contribution, error) {
 	pass := p.Begin(a, p.state)
-	d, selection := len(pass.State)/p.host.config.Pulled, p.selection(pass.rows)
+	d := len(pass.State) / p.host.config.Pulled
+	selection := p.selection(pass.rows)
 	if selection != nil {
 		pass.set = selection.set
 	}
 	sums := p.Sums(pass.set.count() * p.Plan.Width * p.task.Pushed(d))
 	var rows int64
 	var loss, weight float64
+	// Only Hessian-vector products stay at the point of the pass before them.
 	if p.task != param.Product {
 		pass.rows.invalidateCurvatures()
 	}
@@ -128,8 +154,8 @@ func (p *optimizerWorkers) learn(a Assignment) (*Contribution, error) {
 		n, l := p.accumulate(pass, data, keep, i, sums)
 		loss += l
 		weight += weightOf(data.Weights, n, keep)
-		if p.part > 0 { // report held-out rows too, so that every epoch counts all rows
-			n = count(data.Rows(), p.host.data.rowFilter(plan.SetTrain, data))
+		if p.fold > 0 { // report held-out rows too, so that every epoch counts all rows
+			n = countKept(data.Rows(), p.host.data.rowFilter(plan.SetTrain, data))
 		}
 		rows += n
 	})
@@ -143,7 +169,9 @@ func (p *optimizerWorkers) learn(a Assignment) (*Contribution, error) {
 // optimizer backtracks. more has further pairs of a loss and a weight.
 func (p *optimizerWorkers) finish(pass *SparsePass, rows int64, sums []float64, loss, weight float64,
 	more ...float64) (*Contribution, error) {
-	d, selection := len(pass.State)/p.host.config.Pulled, p.selection(pass.rows)
+	d := len(pass.State) / p.host.config.Pulled
+	selection := p.selection(pass.rows)
+	// Models fill only the upper triangle of a Hessian.
 	if p.task == param.Hessian {
 		mirror(sums[d:], d)
 	} else if each := p.task.KeysPerWeight(); each > 0 {
@@ -158,7 +186,7 @@ func (p *optimizerWorkers) finish(pass *SparsePass, rows int64, sums []float64, 
 	scalars := append([]float64{loss, weight}, more...)
 	c, finite := pass.Finish(rows, loss, sums, nil)
 	if !finite && selection != nil { // the Gibbs sampler cannot backtrack
-		return nil, p.host.diverged(pass.of.Worker(), param.Round(2*p.number), "")
+		return nil, p.host.diverged(pass.assignment.Worker(), param.Round(2*p.passNumber), "")
 	}
 	for i := 0; i < len(scalars); i += 2 {
 		if !finite || !(math.Abs(scalars[i]) < OverflowLoss) {
@@ -169,19 +197,21 @@ func (p *optimizerWorkers) finish(pass *SparsePass, rows int64, sums []float64, 
 	return c, nil
 }
 
-// rowFilter returns which rows of a data shard the task is for.
+// rowFilter returns which rows of a shard the task is for: the training rows of the fold for a validation loss, and
+// otherwise those outside it.
 func (p *optimizerWorkers) rowFilter(rows *batch.CSR) func(i int) bool {
 	all := p.host.data.rowFilter(plan.SetTrain, rows)
-	if p.part == 0 {
+	if p.fold == 0 {
 		return all
 	}
-	its := p.task == param.ValidationLoss
+	validates := p.task == param.ValidationLoss
 	return func(i int) bool {
-		return all(i) && (p.Plan.Part(rows, i) == p.part) == its
+		return all(i) && (p.Plan.Part(rows, i) == p.fold) == validates
 	}
 }
 
-func count(rows int, keep func(i int) bool) (n int64) {
+// countKept returns how many of so many rows keep selects.
+func countKept(rows int, keep func(i int) bool) (n int64) {
 	for i := range rows {
 		if keep(i) {
 			n++
@@ -202,11 +232,13 @@ func mirror(matrix []float64, n int) {
 // accumulate computes the task for one shard, and adds it to the sums.
 func (p *optimizerWorkers) accumulate(pass *SparsePass, data *batch.CSR, keep func(i int) bool, shard int,
 	sums []float64) (rows int64, loss float64) {
-	model, own, state := p.Model, pass.rows, pass.State
+	model := p.Model
+	own := pass.rows
+	state := pass.State
 	d := len(state) / p.host.config.Pulled
 	if selection := p.selection(own); selection != nil {
 		rows, loss = model.(BlockAccumulator).AccumulateBlocks(data, keep, state[:d], selection.places, sums)
-		if p.number == 0 {
+		if p.passNumber == 0 {
 			addSquares(data, keep, sums, p.task.Block(), len(sums)/p.task.Pushed(d))
 		}
 		return rows, loss

@@ -10,15 +10,21 @@ import (
 	"parley/internal/plan"
 )
 
+// This file translates lists of the model's columns into the offsets that pulls and pushes send to each range. A column
+// has one key, or parameter, for each unit of the model's width. Workers use it in every round.
+
 // Partitioner splits lists of columns by the ranges of a job. Workers share it.
 type Partitioner struct {
-	list []plan.Range
-	all  []func() []uint32 // by range: the offsets of all columns
+	// ranges are the job's ranges, in the order of their keys.
+	ranges []plan.Range
+	// all returns, for each range, the offsets of all its columns. They are computed on first use, and shared by all
+	// partitions.
+	all []func() []uint32
 }
 
 // NewPartitioner returns a Partitioner for the given ranges.
 func NewPartitioner(list []plan.Range) *Partitioner {
-	r := &Partitioner{list: list, all: make([]func() []uint32, len(list))}
+	r := &Partitioner{ranges: list, all: make([]func() []uint32, len(list))}
 	for i, x := range list {
 		r.all[i] = sync.OnceValue(func() []uint32 { return buffer.Sequence[uint32](int(x.Columns())) })
 	}
@@ -27,8 +33,11 @@ func NewPartitioner(list []plan.Range) *Partitioner {
 
 // ColumnPartition is a list of columns split by range. It is immutable.
 type ColumnPartition struct {
-	at      []int      // keys at[i] to at[i+1]-1 of the list belong to range i
-	offsets [][]uint32 // by range, shared by requests: never changed
+	// starts has one element more than there are ranges. Among the keys of the listed columns, those from starts[i] up
+	// to starts[i+1] belong to range i.
+	starts []int
+	// offsets has the columns of each range, relative to its start. Requests share them, so they never change.
+	offsets [][]uint32
 }
 
 // All is the partition of all columns of ranges that are dense.
@@ -37,7 +46,7 @@ func (r *Partitioner) All() *ColumnPartition { return r.Partition(nil) }
 // Partition splits ascending columns by range. A dense range always gets all of its columns.
 func (r *Partitioner) Partition(columns []uint32) *ColumnPartition {
 	c := r.None()
-	for i, x := range r.list {
+	for i, x := range r.ranges {
 		if x.Dense {
 			c.offsets[i] = r.all[i]()
 		} else {
@@ -49,7 +58,7 @@ func (r *Partitioner) Partition(columns []uint32) *ColumnPartition {
 			}
 			columns = columns[n:]
 		}
-		c.at[i+1] = c.at[i] + len(c.offsets[i])*x.Width
+		c.starts[i+1] = c.starts[i] + len(c.offsets[i])*x.Width
 	}
 	return c
 }
@@ -57,12 +66,12 @@ func (r *Partitioner) Partition(columns []uint32) *ColumnPartition {
 // listed returns the partition with the given offsets in each range. A dense range always gets all of its columns.
 func (r *Partitioner) listed(offsets [][]uint32) *ColumnPartition {
 	c := r.None()
-	for i, x := range r.list {
+	for i, x := range r.ranges {
 		c.offsets[i] = offsets[i]
 		if x.Dense {
 			c.offsets[i] = r.all[i]()
 		}
-		c.at[i+1] = c.at[i] + len(c.offsets[i])*x.Width
+		c.starts[i+1] = c.starts[i] + len(c.offsets[i])*x.Width
 	}
 	return c
 }
@@ -70,8 +79,9 @@ func (r *Partitioner) listed(offsets [][]uint32) *ColumnPartition {
 // Keys is like Partition, but for the ranges of full-batch methods, which address single keys instead of columns. It
 // expands each of the ascending columns to its width keys.
 func (r *Partitioner) Keys(columns []uint32, width int) *ColumnPartition {
-	c, w := r.None(), param.Key(width)
-	for i, x := range r.list {
+	c := r.None()
+	w := param.Key(width)
+	for i, x := range r.ranges {
 		columns = columns[countBelow(columns, x.Lo/w):]
 		some := columns[:countBelow(columns, (x.Hi+w-1)/w)]
 		offsets := make([]uint32, 0, len(some)*width)
@@ -81,38 +91,45 @@ func (r *Partitioner) Keys(columns []uint32, width int) *ColumnPartition {
 				offsets = append(offsets, uint32(key-x.Lo))
 			}
 		}
-		c.offsets[i], c.at[i+1] = offsets, c.at[i]+len(offsets)
+		c.offsets[i] = offsets
+		c.starts[i+1] = c.starts[i] + len(offsets)
 	}
 	return c
 }
 
+// countBelow returns how many of the ascending columns are below end.
 func countBelow(columns []uint32, end param.Key) int {
 	return sort.Search(len(columns), func(j int) bool { return param.Key(columns[j]) >= end })
 }
 
 // None is the partition of a round that needs no parameters.
-func (r *Partitioner) None() *ColumnPartition { return emptyPartition(len(r.list)) }
+func (r *Partitioner) None() *ColumnPartition { return emptyPartition(len(r.ranges)) }
 
+// emptyPartition returns a partition without columns, for so many ranges.
 func emptyPartition(ranges int) *ColumnPartition {
-	return &ColumnPartition{at: make([]int, ranges+1), offsets: make([][]uint32, ranges)}
+	return &ColumnPartition{starts: make([]int, ranges+1), offsets: make([][]uint32, ranges)}
 }
 
-func (c *ColumnPartition) keys() int { return c.at[len(c.at)-1] }
+// keyCount returns the number of keys in all ranges.
+func (c *ColumnPartition) keyCount() int { return c.starts[len(c.starts)-1] }
 
 // parts divides a slot-major contribution among the ranges, and appends scalars to each part. It uses memory for the
 // parts, unless that is nil.
 func (c *ColumnPartition) parts(memory, change []float32, scalars []float64) [][]float32 {
-	parts, n := make([][]float32, len(c.offsets)), c.keys()
-	pushed := len(change) / max(1, n)
+	parts := make([][]float32, len(c.offsets))
+	n := c.keyCount()
+	slots := len(change) / max(1, n)
 	for i := range parts {
-		lo, hi := c.at[i], c.at[i+1]
+		lo, hi := c.starts[i], c.starts[i+1]
 		var part []float32
-		if size := (hi-lo)*pushed + 2*len(scalars); memory == nil {
+		size := (hi-lo)*slots + 2*len(scalars) // a scalar is a float64, and takes two words
+		if memory == nil {
 			part = make([]float32, 0, size)
 		} else {
-			part, memory = memory[:0:size], memory[size:]
+			part = memory[:0:size]
+			memory = memory[size:]
 		}
-		for s := range pushed {
+		for s := range slots {
 			part = append(part, change[s*n+lo:s*n+hi]...)
 		}
 		parts[i] = linalg.AppendWords(part, scalars)

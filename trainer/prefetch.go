@@ -13,31 +13,44 @@ import (
 // prefetching changes no result: an error is reported in the round that it belongs to, or never if that round
 // is not requested.
 //
-// It is not safe for concurrent use.
+// Only the worker's minibatchLoop calls it. Each build runs on a goroutine of its own, one at a time.
 type batchPrefetcher struct {
-	host    *Host
-	feed    *batchSource // owned by the running build, if there is one
-	until   param.Round  // the end of the worker's rounds
-	current *blockLease  // of the batch that next has returned, until release
-	ahead   *blockLease  // of the build whose result is pending
-	cancel  context.CancelFunc
-	ended   chan error // the result of the build; buffered, so that it never blocks
+	// host lends the blocks, and limits the concurrent builds.
+	host *Host
+	// source makes the batches. While a build is running, only that may use it.
+	source *batchSource
+	// until is the round before which the worker's assignment ends.
+	until param.Round
+	// current is the lease of the batch that next has returned. It is nil after release.
+	current *blockLease
+	// ahead is the lease of the build whose result has not been taken, or nil if there is none.
+	ahead *blockLease
+	// cancel stops that build.
+	cancel context.CancelFunc
+	// built receives the result of that build. It has room for it, so the build never blocks.
+	built chan error
 }
 
+// newBatchPrefetcher returns the prefetcher of a worker, for the current step of a stream or else for the job's data.
 func newBatchPrefetcher(h *Host, w param.Worker, until param.Round) *batchPrefetcher {
-	data := cmp.Or(h.step.Load(), &epochData{plan: h.config.Plan, rows: h.config.Train})
-	return &batchPrefetcher{host: h, until: until, feed: newBatchSource(data.plan, data.rows, w), ended: make(chan error, 1)}
+	data := cmp.Or(h.step.Load(), &stepData{plan: h.config.Plan, rows: h.config.Train})
+	return &batchPrefetcher{
+		host:   h,
+		until:  until,
+		source: newBatchSource(data.plan, data.rows, w),
+		built:  make(chan error, 1),
+	}
 }
 
 // request starts building the batch of a round, unless that has begun. The channel is closed when it has a block.
 func (b *batchPrefetcher) request(ctx context.Context, round param.Round) <-chan struct{} {
 	if b.ahead == nil || b.ahead.round != round {
 		b.abandon()
-		lease := b.host.blocks.lease(round, b.feed.worker)
+		lease := b.host.blocks.lease(round, b.source.worker)
 		ctx, b.cancel = context.WithCancel(ctx)
 		b.ahead = lease
 		go func() {
-			b.ended <- b.host.group.Do(func() error { return b.build(ctx, lease) })
+			b.built <- b.host.goroutines.Do(func() error { return b.build(ctx, lease) })
 		}()
 	}
 	return b.ahead.granted
@@ -48,9 +61,10 @@ func (b *batchPrefetcher) request(ctx context.Context, round param.Round) <-chan
 func (b *batchPrefetcher) next(ctx context.Context, round param.Round) (*batch.Block, error) {
 	b.release()
 	b.request(ctx, round)
-	err := <-b.ended
+	err := <-b.built
 	b.cancel()
-	b.current, b.ahead = b.ahead, nil
+	b.current = b.ahead
+	b.ahead = nil
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +82,8 @@ func (b *batchPrefetcher) release() {
 	}
 }
 
-// build waits for its block, and then for its turn among the host's builders.
+// build waits for its block and then for its turn among the host's builders, and fills the block with the batch of the
+// lease's round.
 func (b *batchPrefetcher) build(ctx context.Context, lease *blockLease) (err error) {
 	select {
 	case <-lease.granted:
@@ -83,9 +98,9 @@ func (b *batchPrefetcher) build(ctx context.Context, lease *blockLease) (err err
 	}
 	block := lease.block
 	// Report progress after each shard, since loading a whole window can exceed the stall timeout.
-	b.feed.loaded = func() { b.host.tickQueued(lease.round) }
+	b.source.loaded = func() { b.host.tickQueued(lease.round) }
 	b.host.config.Slow(func() {
-		err = b.feed.batch(ctx, lease.round, block)
+		err = b.source.batch(ctx, lease.round, block)
 		if p, ok := b.host.config.Model.(BatchPreparer); ok && err == nil {
 			p.Prepare(block)
 		} else if b.host.config.User != nil && err == nil {
@@ -113,7 +128,7 @@ func (h *Host) tickQueued(built param.Round) {
 func (b *batchPrefetcher) abandon() {
 	if b.ahead != nil {
 		b.cancel()
-		<-b.ended
+		<-b.built
 		b.host.blocks.release(b.ahead)
 		b.ahead = nil
 	}

@@ -57,7 +57,7 @@ func TestBatchesEqualTheFeeds(t *testing.T) {
 			t.Fatal(err)
 		}
 		if b.ahead != nil { // let it end, so that it would be seen in the block
-			b.ended <- <-b.ended
+			b.built <- <-b.built
 		}
 		want, err := built(t.Context(), f, round)
 		if err != nil {

@@ -30,22 +30,31 @@ type modelReader struct {
 
 // evaluationModel is the model as it would be saved, which is what evaluations measure.
 type evaluationModel struct {
+	// Model computes the metrics.
 	Model
-	weights    []float32           // of all keys; nil if they are read as rows need them
-	corrected  func() []float32    // weights, corrected for data.negative_rate as those of the saved model are
-	conversion *scaling.Conversion // to the original units, for parameters that are read on demand; may be nil
-	finish     func([]float32)     // does the work of a Finisher for parameters that are read on demand; may be nil
-	centers    *scaling.RowScaler
+	// weights has the parameters of all keys. It is nil if they are read as rows need them.
+	weights []float32
+	// corrected returns weights with the biases corrected for data.negative_rate, as those of the saved model are. Test
+	// rows need that, since they are not downsampled. It is nil if weights is.
+	corrected func() []float32
+	// conversion turns parameters for standardized rows into those for the original units. It may be nil.
+	conversion *scaling.Conversion
+	// finish does the work of a Finisher for parameters that are read as rows need them. It may be nil.
+	finish func([]float32)
+	// centers subtracts from rows the centers that the saved model does not fold into its biases. It may be nil.
+	centers *scaling.RowScaler
 }
 
-// maxWholeModelKeys is the largest model without topics that a trainer reads whole if it has the choice.
+// maxWholeModelKeys is the largest model without topics that a trainer reads whole if it has the choice. That is 64 MiB
+// of weights. Reading it whole takes more memory, but fetches no parameter twice.
 const maxWholeModelKeys = 1 << 24
 
-// Small shards are collected up to readBatchNonzeros before their parameters are read, to save round trips.
+// readBatchNonzeros is the number of nonzeros up to which small shards are collected before their parameters are read.
+// That saves round trips, at the price of a copy of these rows.
 const readBatchNonzeros = 1 << 16
 
 // partKeys bounds the parameters that an evaluation reads at a time, except those of topics. It does not follow the
-// memory, since some metrics are summed part by part.
+// memory, since some metrics are summed part by part. A part has 16 MiB of weights.
 const partKeys = 1 << 22
 
 // readModel returns the current model. With perShard it leaves the parameters to be read as rows need them. reader
@@ -54,13 +63,14 @@ func (r *modelReader) readModel(ctx context.Context, perShard bool, reader int) 
 	p := r.config.Plan
 	e.Model = cmp.Or(r.config.Evaluator, r.config.Model)
 	if p.Scaling != nil {
-		e.conversion, e.centers = p.Scaling.ToRaw(), scaling.Centering(p.Scaling.Kept)
+		e.conversion = p.Scaling.ToRaw()
+		e.centers = scaling.Centering(p.Scaling.Kept)
 	}
 	if perShard {
 		if err := r.sumColumns(ctx, &e); err != nil {
 			return e, err
 		}
-		return e, r.observe(ctx, e.conversion)
+		return e, r.prepareConversion(ctx, e.conversion)
 	}
 	if r.config.Assemble != nil {
 		err = r.assemble(ctx, &e)
@@ -71,7 +81,8 @@ func (r *modelReader) readModel(ctx context.Context, perShard bool, reader int) 
 		return e, err
 	}
 	e.corrected = sync.OnceValue(func() []float32 {
-		weights, correction := e.weights, plan.Correction(p.Job)
+		weights := e.weights
+		correction := plan.Correction(p.Job)
 		if correction != 0 {
 			weights = slices.Clone(weights)
 		}
@@ -91,20 +102,22 @@ func (r *modelReader) evaluationBytes() int64 {
 	case r.inParts():
 		return min(r.wholeModelBytes(), r.topicBatchBytes())
 	case r.readsPerShard():
-		return readKeyBytes * int64(min(r.readColumns(), r.partColumns())*r.config.Plan.Width)
+		return readKeyBytes * int64(min(r.collectedNonzeros(), r.partColumns())*r.config.Plan.Width)
 	}
 	return r.wholeModelBytes()
 }
 
 // wholeModelBytes returns the memory that it takes to read the whole model.
 func (r *modelReader) wholeModelBytes() int64 {
+	// Beside the float32 weights, allow for up to 64 MiB in the responses that are being received.
 	const keysInTransit = 1 << 24
 	return 4 * int64(r.config.Plan.Keys+min(r.config.Plan.Keys, keysInTransit))
 }
 
 // readWeights reads all parameters, and converts them to those of the saved model.
 func (r *modelReader) readWeights(ctx context.Context, e *evaluationModel, reader int) (err error) {
-	if err := r.memory.require(r.wholeModelBytes(), "the model that it evaluates", "make the model smaller"); err != nil {
+	err = r.memory.require(r.wholeModelBytes(), "the model that it evaluates", "make the model smaller")
+	if err != nil {
 		return err
 	}
 	if e.weights, err = r.config.ReadWeights(ctx, reader); err != nil {
@@ -126,8 +139,10 @@ func (r *modelReader) readWeights(ctx context.Context, e *evaluationModel, reade
 // reader is any number that differs between the trainers, and selects the range to begin with. If all began with the
 // same one, they would wait for one server at a time.
 func (c *Config) ReadWeights(ctx context.Context, reader int) ([]float32, error) {
+	// The number is a compromise between the two concerns above.
 	const rangesAtOnce = 3
-	weights, ranges := make([]float32, c.Plan.Keys), c.Plan.Ranges
+	weights := make([]float32, c.Plan.Keys)
+	ranges := c.Plan.Ranges
 	first := int(linalg.Mix(uint64(reader)) % uint64(len(ranges)))
 	atOnce := 1 // a server copies what is read, which would only cost memory in one process
 	if c.Networked {
@@ -167,17 +182,17 @@ func (r *modelReader) assemble(ctx context.Context, e *evaluationModel) (err err
 	return err
 }
 
-// observe reads the parameters that c needs in order to convert weights to the original units, and passes them to it in
-// batches.
-func (r *modelReader) observe(ctx context.Context, c *scaling.Conversion) error {
+// prepareConversion reads the parameters that c needs in order to convert weights to the original units, and passes
+// them to it in batches. c may be nil.
+func (r *modelReader) prepareConversion(ctx context.Context, c *scaling.Conversion) error {
 	if c == nil {
 		return nil
 	}
-	most := uint32(max(1, min(r.readColumns(), r.partColumns())))
+	most := uint32(max(1, min(r.collectedNonzeros(), r.partColumns())))
 	for _, span := range c.Needs() {
 		for first := span.First; first < span.End; first += min(most, span.End-first) {
 			columns := buffer.Consecutive(nil, first, first+min(most, span.End-first))
-			weights, err := r.values(ctx, columns)
+			weights, err := r.readValues(ctx, columns)
 			if err != nil {
 				return err
 			}
@@ -188,9 +203,9 @@ func (r *modelReader) observe(ctx context.Context, c *scaling.Conversion) error 
 	return nil
 }
 
-// values returns the parameters of some columns, followed by the tail: the parameters that belong to no column, such as
-// the biases.
-func (r *modelReader) values(ctx context.Context, columns []uint32) ([]float32, error) {
+// readValues returns the parameters of some ascending columns, followed by the tail: the parameters that belong to no
+// column, such as the biases. They are as the servers have them, without any conversion.
+func (r *modelReader) readValues(ctx context.Context, columns []uint32) ([]float32, error) {
 	p := r.config.Plan
 	columns = append(slices.Clone(columns), uint32(p.Train.Columns))
 	var needed *ColumnPartition
@@ -203,23 +218,26 @@ func (r *modelReader) values(ctx context.Context, columns []uint32) ([]float32, 
 		needed = r.ranges.Partition(columns)
 	}
 	const purpose = "the parameters of the rows that it evaluates"
-	if err := r.memory.require(readKeyBytes*int64(needed.keys()), purpose, "make the model smaller"); err != nil {
+	if err := r.memory.require(readKeyBytes*int64(needed.keyCount()), purpose, "make the model smaller"); err != nil {
 		return nil, err
 	}
 	weights, err := r.config.Servers.Values(ctx, needed.offsets)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("read the model: %w", err)
-	case len(weights) != needed.keys():
-		return nil, param.Errorf(param.Invalid, "the servers returned %d of %d parameters", len(weights), needed.keys())
+	case len(weights) != needed.keyCount():
+		return nil, param.Errorf(param.Invalid, "the servers returned %d of %d parameters",
+			len(weights), needed.keyCount())
 	}
 	return weights, nil
 }
 
-// readUsedWeights returns the parameters for rows that batch.CSR.Own has renumbered.
+// readUsedWeights returns the parameters for rows that batch.CSR.Own has renumbered. They are converted to those of the
+// saved model.
 func (r *modelReader) readUsedWeights(ctx context.Context, rows *batch.CSR, model evaluationModel) ([]float32, error) {
-	p, c := r.config.Plan, model.conversion
-	weights, err := r.values(ctx, rows.Names)
+	p := r.config.Plan
+	c := model.conversion
+	weights, err := r.readValues(ctx, rows.Names)
 	if err == nil && model.finish != nil {
 		model.finish(weights)
 	}
@@ -233,13 +251,15 @@ func (r *modelReader) readUsedWeights(ctx context.Context, rows *batch.CSR, mode
 	return weights, nil
 }
 
-// readsPerShard reports whether evaluations read only the parameters that each shard needs.
+// readsPerShard reports whether evaluations read only the parameters that each shard needs. A topic model does so if it
+// does not fit. Another model does so if it is large, and if its rows use only some of its parameters.
 func (r *modelReader) readsPerShard() bool {
 	p := r.config.Plan
 	if r.inParts() {
 		return !r.holdsTopics()
 	}
-	return p.Keys > maxWholeModelKeys && r.config.Assemble == nil && !p.Whole && (!p.Job.Method().FullBatch() || p.MaySaveSparse())
+	return p.Keys > maxWholeModelKeys && r.config.Assemble == nil && !p.Whole &&
+		(!p.Job.Method().FullBatch() || p.MaySaveSparse())
 }
 
 // partColumns returns how many distinct columns an evaluation reads at a time.
@@ -250,15 +270,18 @@ func (r *modelReader) partColumns() int {
 	return max(1, partKeys/r.config.Plan.Width)
 }
 
-// readColumns returns how many nonzeros an evaluation collects, which is fewer if a column has many parameters.
-func (r *modelReader) readColumns() int {
+// collectedNonzeros returns how many nonzeros an evaluation collects before it reads their parameters. That is fewer if
+// a column has many parameters.
+func (r *modelReader) collectedNonzeros() int {
+	// The collected rows then use at most 128 MiB of weights.
 	const mostKeys = 1 << 25
 	return max(1, min(readBatchNonzeros, mostKeys/r.config.Plan.Width))
 }
 
 // withWeights calls use with rows of a set, and the parameters with which to evaluate them. If the model was not read
 // whole, it takes the rows in parts, fetches only the parameters that each uses, and renumbers its columns to match.
-func (r *modelReader) withWeights(ctx context.Context, model evaluationModel, set plan.Set, rows *batch.CSR, use func(*batch.CSR, []float32)) error {
+func (r *modelReader) withWeights(ctx context.Context, model evaluationModel, set plan.Set, rows *batch.CSR,
+	use func(*batch.CSR, []float32)) error {
 	p := r.config.Plan
 	if model.weights != nil {
 		use(rows, model.weightsFor(set))

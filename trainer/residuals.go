@@ -10,7 +10,11 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// residualShare returns the share of a set's rows that calibrate prediction intervals. It may exceed 1.
+// This file samples the predictions and labels of a regression model on the holdout and the test data, as a part of
+// evaluator.evaluate. They calibrate the model's prediction intervals (internal/numeric/conformal).
+
+// residualShare returns the share of a set's rows that is sampled, so that the sample has about conformal.SampleRows
+// rows. It exceeds 1 for a smaller set, and is 0 if the set or the model has no sample.
 func (e *evaluator) residualShare(set plan.Set) float64 {
 	switch p := e.config.Plan; {
 	case !p.Job.Model.IsRegression():
@@ -23,12 +27,15 @@ func (e *evaluator) residualShare(set plan.Set) float64 {
 }
 
 // isSampled selects a share of the rows by their position, so that the sample does not depend on the division of work.
+// The upper 53 bits of a hash, which a float64 holds exactly, serve as a uniform random number.
 func isSampled(row int64, share float64) bool {
 	return float64(linalg.Mix(uint64(row)+1)>>11) < share*(1<<53)
 }
 
-// addResiduals predicts the sampled rows of a set, and adds them to sum.Residuals.
-func (e *evaluator) addResiduals(ctx context.Context, sum *metric.Summary, model evaluationModel, set plan.Set, rows *batch.CSR) error {
+// addResiduals predicts the sampled rows of a set, and adds them to sum.Residuals. It leaves out rows without weight,
+// and predictions that are not finite.
+func (e *evaluator) addResiduals(ctx context.Context, sum *metric.Summary, model evaluationModel, set plan.Set,
+	rows *batch.CSR) error {
 	if rows.Rows() == 0 {
 		return nil
 	}

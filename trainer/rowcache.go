@@ -13,26 +13,44 @@ import (
 
 // hostRowCache caches the rows of a host's workers under a full-batch method, and knows which columns they have. With
 // feature hashing or large ids most columns may be unused, and these are never pulled, summed or pushed.
+//
+// It belongs to a SparseWorkers. Workers are added concurrently as they prepare. Between passes, the driver's goroutine
+// calls partition, which sets pulled, places, current and widest. Passes only read these.
 type hostRowCache struct {
-	host    *Host
-	exact   bool                             // workers list only the columns that they use, even if that is nearly all
-	pulled  []uint32                         // those that the host pulls, and then the tail; nil if it pulls all
-	places  *batch.ColumnIndex               // numbers those columns; nil if it pulls all
-	current map[param.Worker]*workerRowCache // the workers that these columns are for
-	widest  int                              // the largest number of columns of one worker
-	buffers sync.Pool                        // of *readBuffers
+	// host loads the rows, and has the store for them.
+	host *Host
+	// exact says that a worker lists only the columns that it uses, even if that is nearly all.
+	exact bool
 	// readsBlocks says that passes take the coded blocks of the host as they are, and not their sparse rows.
 	readsBlocks bool
-	always      []uint32 // columns that every worker has, whatever its rows
-	tail        int      // how many columns the keys after those of the data fill; every worker has them all
-	mu          struct {
+	// always has the columns that every worker has, whatever its rows.
+	always []uint32
+	// tail is how many columns the keys after those of the data fill, such as 1 for the biases. Every worker has them
+	// all.
+	tail int
+
+	// pulled has the columns that the host pulls, and then those of the tail. It is nil if the host pulls all.
+	pulled []uint32
+	// places gives the position of a column in pulled. It is nil if pulled is.
+	places *batch.ColumnIndex
+	// current has the workers for which pulled was computed.
+	current map[param.Worker]*workerRowCache
+	// widest is the largest number of columns of one of these workers.
+	widest int
+
+	// buffers is a pool of *readBuffers.
+	buffers sync.Pool
+	mu      struct {
 		sync.Mutex
-		workers  map[param.Worker]*workerRowCache // all that have been read
-		replaced []*workerRowCache                // those that a running pass may still use
+		// workers has all workers that have been prepared and not yet forgotten.
+		workers map[param.Worker]*workerRowCache
+		// replaced has the former caches of workers that were prepared again. A running pass may still use them.
+		replaced []*workerRowCache
 	}
 }
 
-// A model of up to fewKeys parameters is always pulled whole.
+// fewKeys is the number of parameters up to which a model is always pulled whole. Such a model has at most 16 KiB in a
+// slot, so renumbering the columns of all rows would save little.
 const fewKeys = 1 << 12
 
 // skipsUnusedColumns reports whether workers leave out the columns that no row has. An exact Hessian needs all.
@@ -40,9 +58,11 @@ func skipsUnusedColumns(p *plan.Plan) bool {
 	return p.Keys > fewKeys && (p.Job.Run.Solver == nil || !p.Job.Run.Solver.Exact)
 }
 
-// nearlyAll reports whether so many columns are in use that leaving out the others would save little.
+// nearlyAll reports whether so many columns are in use that leaving out the others would save little. That is so from
+// 15 of 16 columns on.
 func nearlyAll(used int, p *plan.Plan) bool { return int64(used) >= p.Train.Columns/16*15 }
 
+// newHostRowCache returns an empty cache whose tail has only the biases.
 func newHostRowCache(h *Host, exact bool) *hostRowCache {
 	a := &hostRowCache{host: h, exact: exact, tail: 1}
 	a.buffers.New = func() any { return new(readBuffers) }
@@ -52,121 +72,131 @@ func newHostRowCache(h *Host, exact bool) *hostRowCache {
 
 // keepsShards reports whether workers keep their sparse rows in memory. Rows that are expanded from coded blocks take
 // several times the memory of these, and would push them to disk unless there is plenty.
-func (a *hostRowCache) keepsShards() bool {
-	const nonzeroBytes, leastBytes, shareOfMemory = 8, 256 << 20, 4
-	bytes := a.host.HostedRows() * (1 + a.host.config.Plan.RowValues()) * nonzeroBytes
-	return !a.host.HasBlocks() || bytes <= max(leastBytes, a.host.memory.limit/shareOfMemory)
+func (c *hostRowCache) keepsShards() bool {
+	const (
+		nonzeroBytes  = 4 + 4     // a column and a value
+		leastBytes    = 256 << 20 // are allowed in any case, also if the limit is unknown
+		shareOfMemory = 4         // a quarter of the limit counts as plenty
+	)
+	bytes := c.host.HostedRows() * (1 + c.host.config.Plan.RowValues()) * nonzeroBytes
+	return !c.host.HasBlocks() || bytes <= max(leastBytes, c.host.memory.limit/shareOfMemory)
 }
 
 // read stores a worker's rows, and records their columns.
-func (a *hostRowCache) read(of Assignment) error {
-	o := &workerRowCache{shards: a.host.config.Plan.Pass(of.Worker())}
-	r := a.newReader(of, o)
+func (c *hostRowCache) read(of Assignment) error {
+	o := &workerRowCache{shards: c.host.config.Plan.Pass(of.Worker())}
+	r := c.newReader(of, o)
 	defer r.close()
 	if err := r.prepare(); err != nil {
 		o.free()
 		return err
 	}
-	a.add(of.Worker(), o)
+	c.add(of.Worker(), o)
 	return nil
 }
 
 // add records a worker that has been prepared.
-func (a *hostRowCache) add(w param.Worker, o *workerRowCache) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if old := a.mu.workers[w]; old != nil {
-		a.mu.replaced = append(a.mu.replaced, old)
+func (c *hostRowCache) add(w param.Worker, o *workerRowCache) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if old := c.mu.workers[w]; old != nil {
+		c.mu.replaced = append(c.mu.replaced, old)
 	}
-	a.mu.workers[w] = o
+	c.mu.workers[w] = o
 }
 
 // forgetDepartedLocked frees the rows of the workers that have left the host, or that were read again.
-func (a *hostRowCache) forgetDepartedLocked() {
-	for w, o := range a.mu.workers {
-		if !a.host.isMember(w) {
+func (c *hostRowCache) forgetDepartedLocked() {
+	for w, o := range c.mu.workers {
+		if !c.host.isMember(w) {
 			o.free()
-			delete(a.mu.workers, w)
+			delete(c.mu.workers, w)
 		}
 	}
-	for _, o := range a.mu.replaced {
+	for _, o := range c.mu.replaced {
 		o.free()
 	}
-	a.mu.replaced = nil
+	c.mu.replaced = nil
 }
 
 // partition returns the keys that the host pulls, if workers have come or gone since the last call.
 // No worker may be running.
-func (a *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.forgetDepartedLocked()
-	if maps.Equal(a.current, a.mu.workers) {
+func (c *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.forgetDepartedLocked()
+	if maps.Equal(c.current, c.mu.workers) {
 		return nil, false
 	}
-	a.current = maps.Clone(a.mu.workers)
-	p, workers := a.host.config.Plan, slices.Collect(maps.Values(a.mu.workers))
-	a.places, a.pulled = nil, nil
-	pulled := int(p.Train.Columns) + a.tail
+	c.current = maps.Clone(c.mu.workers)
+	p := c.host.config.Plan
+	workers := slices.Collect(maps.Values(c.mu.workers))
+	c.places = nil
+	c.pulled = nil
+	pulled := int(p.Train.Columns) + c.tail
+	// The host pulls the union of its workers' columns, unless one of them has all, or the union has nearly all.
 	if !slices.ContainsFunc(workers, func(o *workerRowCache) bool { return o.columns == nil }) {
 		places := batch.NewColumnIndex(p.Train.Columns)
 		for _, o := range workers {
 			places.Mark(o.columns.decode())
 		}
 		if columns := places.Number(); !nearlyAll(len(columns), p) {
-			a.places, a.pulled = places, columns
-			for i := range a.tail {
-				a.pulled = append(a.pulled, uint32(p.Train.Columns)+uint32(i))
+			c.places = places
+			c.pulled = columns
+			for i := range c.tail {
+				c.pulled = append(c.pulled, uint32(p.Train.Columns)+uint32(i))
 			}
-			pulled = len(a.pulled)
+			pulled = len(c.pulled)
 		}
 	}
+	// The positions of the pulled columns have changed, so each worker's sets are made again.
 	parallel.Do(len(workers), len(workers)*pulled, func(i int) {
 		o := workers[i]
 		o.selections = nil
 		if o.columns == nil {
-			o.within = fullColumnSet(pulled)
+			o.pulledSet = fullColumnSet(pulled)
 		} else {
-			o.within = a.setOf(o.columns.decode())
-			o.within.addRun(pulled-a.tail, pulled)
+			o.pulledSet = c.setOf(o.columns.decode())
+			o.pulledSet.addRun(pulled-c.tail, pulled)
 		}
 	})
-	a.widest = 0
+	c.widest = 0
 	for _, o := range workers {
-		a.widest = max(a.widest, o.within.count())
+		c.widest = max(c.widest, o.pulledSet.count())
 	}
-	if a.host.memory.admitFullBatch(int64(pulled)*int64(p.Width), len(workers), a.workerBytes()) != nil {
-		return a.host.ranges.None(), true // the driver ends the workers
+	if c.host.memory.admitFullBatch(int64(pulled)*int64(p.Width), len(workers), c.workerBytes()) != nil {
+		return c.host.ranges.None(), true // the driver ends the workers
 	}
-	if a.places == nil {
-		return a.host.ranges.All(), true
+	if c.places == nil {
+		return c.host.ranges.All(), true
 	}
-	return a.host.ranges.Keys(a.pulled, p.Width), true
+	return c.host.ranges.Keys(c.pulled, p.Width), true
 }
 
 // setOf returns the set of some pulled columns, among which may be the bias. It overwrites the list.
-func (a *hostRowCache) setOf(columns []uint32) columnSet {
-	if a.places == nil {
-		return newColumnSet(int(a.host.config.Plan.Train.Columns)+a.tail, columns)
+func (c *hostRowCache) setOf(columns []uint32) columnSet {
+	if c.places == nil {
+		return newColumnSet(int(c.host.config.Plan.Train.Columns)+c.tail, columns)
 	}
-	return newColumnSet(len(a.pulled), a.places.Of(columns[:0], columns))
+	return newColumnSet(len(c.pulled), c.places.Of(columns[:0], columns))
 }
 
 // keysOf returns the keys of a set, given those that the host pulls.
-func (a *hostRowCache) keysOf(set columnSet, pulled *ColumnPartition) *ColumnPartition {
-	width, n := a.host.config.Plan.Width, set.count()
-	if n*width == pulled.keys() {
+func (c *hostRowCache) keysOf(set columnSet, pulled *ColumnPartition) *ColumnPartition {
+	width := c.host.config.Plan.Width
+	n := set.count()
+	if n*width == pulled.keyCount() {
 		return pulled
 	}
 	columns := set.appendPositions(make([]uint32, 0, n))
-	for i := 0; i < n && a.places != nil; i++ {
-		columns[i] = a.pulled[columns[i]]
+	for i := 0; i < n && c.places != nil; i++ {
+		columns[i] = c.pulled[columns[i]]
 	}
-	return a.host.ranges.Keys(columns, width)
+	return c.host.ranges.Keys(columns, width)
 }
 
 // workerBytes returns the most memory that a worker needs in a pass. It has the pulled values of its keys, and
 // typically up to three sums for each, as float64s and rounded.
-func (a *hostRowCache) workerBytes() int64 {
-	return int64(a.widest) * int64(a.host.config.Plan.Width) * (4 + 3*(8+4))
+func (c *hostRowCache) workerBytes() int64 {
+	return int64(c.widest) * int64(c.host.config.Plan.Width) * (4 + 3*(8+4))
 }

@@ -9,12 +9,18 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// This file has ShardLoaders that wrap another one, to weight, standardize or check its rows as they are loaded.
+// datasets chains them.
+
 // mappedShards applies a function to the rows that a ShardLoader returns. The function may use the memory of spare.
 type mappedShards struct {
+	// ShardLoader loads the original rows, which may be shared and must not be changed.
 	ShardLoader
+	// apply returns the rows that Load gives in their place.
 	apply func(rows *batch.CSR, spare *batch.RowBuffer) (*batch.CSR, error)
 }
 
+// Load implements ShardLoader.
 func (s mappedShards) Load(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
 	rows, err := s.ShardLoader.Load(ctx, id, spare)
 	if err != nil {
@@ -30,7 +36,8 @@ func withClassWeights(shards ShardLoader, labels, weights []float32) ShardLoader
 	}}
 }
 
-// ClassWeighted returns a copy of rows with each row's weight multiplied by that of its class. The labels ascend.
+// ClassWeighted returns a shallow copy of rows in which each row's weight is multiplied by that of its class. labels
+// has the classes in ascending order, and weights has their weights.
 func ClassWeighted(shared *batch.CSR, labels, weights []float32) *batch.CSR {
 	rows := *shared
 	rows.Weights = make([]float32, len(rows.Labels))
@@ -49,11 +56,15 @@ func onlyNonnegative(shards ShardLoader, manifest *plan.Manifest, kind string) S
 		if i < 0 {
 			return rows, nil
 		}
-		row, files := rows.FirstRow+int64(i), manifest.Files
+		// Find the file of the row, and its number there.
+		row := rows.FirstRow + int64(i)
+		files := manifest.Files
 		for len(files) > 1 && row >= files[0].Rows {
-			row, files = row-files[0].Rows, files[1:]
+			row = row - files[0].Rows
+			files = files[1:]
 		}
-		return nil, param.Errorf(param.Invalid, "%s: row %d has the negative value %g in feature %d, but model.kind %s needs values of 0 or more: "+
-			"correct the data, or use lsi", files[0].Path, row+1, value, column+1, kind)
+		return nil, param.Errorf(param.Invalid, "%s: row %d has the negative value %g in feature %d, "+
+			"but model.kind %s needs values of 0 or more: correct the data, or use lsi",
+			files[0].Path, row+1, value, column+1, kind)
 	}}
 }

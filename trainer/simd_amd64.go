@@ -6,18 +6,24 @@ import (
 	"parley/internal/process/simd"
 )
 
+// This file calls the AVX2 kernels for columnSet.gather and addUnion (columnset.go), for columns with one value each. A
+// kernel moves 8 values at a time, and so touches up to 8 behind the last one. It therefore gets only the first words
+// of a set, and the portable code does the rest. Both give the same bits.
+
 // useSIMD says that the AVX2 kernels are used.
 var useSIMD = simd.AVX2Bits
 
-// For each byte of a set, spreading has the rank of each member among the members, and -1 for the others. packing lists
-// the members. The kernels move 8 values at a time by these permutations.
+// spreading and packing are the permutations by which the kernels move 8 values at a time. Both have a row for each
+// possible byte of a set. That of spreading has the rank of each member among the members, and -1 for the other
+// columns. That of packing lists the members.
 var spreading, packing = func() (spreading, packing [256][8]int8) {
 	for members := range 256 {
 		rank := int8(0)
 		for lane := range int8(8) {
 			spreading[members][lane] = -1
 			if members>>lane&1 == 1 {
-				spreading[members][lane], packing[members][rank] = rank, lane
+				spreading[members][lane] = rank
+				packing[members][rank] = lane
 				rank++
 			}
 		}
@@ -36,7 +42,8 @@ func (s columnSet) simdWords() (words, rest int) {
 
 // simdGather does the work of gather for the first words of the set, and returns their number and their members.
 func (s columnSet) simdGather(dst, src []float32) (words, members int) {
-	const mostSparse = 32 // the kernel reads all of src, which does not pay for fewer members
+	// The kernel reads all of src, which does not pay if fewer than one in so many columns are members.
+	const mostSparse = 32
 	if !useSIMD || len(dst) < len(src)/mostSparse {
 		return 0, 0
 	}

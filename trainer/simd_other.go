@@ -2,6 +2,11 @@
 
 package trainer
 
+// This file stands in for simd_amd64.go on processors without its kernels. The portable code in columnset.go then does
+// all the work.
+
+// simdGather reports that it has gathered no word of the set.
 func (columnSet) simdGather(_, _ []float32) (words, members int) { return 0, 0 }
 
+// simdAddUnion reports that it has added no word of the sets.
 func simdAddUnion(_, _, _ []float32, _, _ columnSet) (words int) { return 0 }

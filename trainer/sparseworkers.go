@@ -18,29 +18,47 @@ import (
 // cache, and the sum of a team has the union of its members' columns. So a worker costs little besides its rows, and a
 // job can have many (docs/adr/0051-blocks-and-shares.md).
 type SparseWorkers struct {
-	Plan  *plan.Plan
+	// Plan is the plan of the job.
+	Plan *plan.Plan
+	// Model is the model of the job.
 	Model Model
 	// ExtraOf, unless it is nil, takes the place of ExtraPart.
 	ExtraOf func(param.Span) (from, to int)
 
-	rows    *hostRowCache
-	none    *ColumnPartition
-	sums    sizedPool[float64] // its buffers are all zeros
-	floats  sizedPool[float32]
-	parts   BufferPool[float32]
-	pushed  map[param.WorkerTeam]pushedKeys // what each team has pushed last; only the driver's goroutine uses it
-	current *ColumnPartition                // the pulled keys, to which the sets in pushed refer
+	// rows has the workers' rows, and knows their columns.
+	rows *hostRowCache
+	// none is the empty partition, for the rounds that relay.
+	none *ColumnPartition
+	// sums has the memory in which passes sum. Its buffers are all zeros.
+	sums sizedPool[float64]
+	// floats has the memory for a worker's pulled values and for its rounded sums.
+	floats sizedPool[float32]
+	// parts has the memory of the pushes.
+	parts BufferPool[float32]
+	// pushed has the keys that each team has pushed last, which the next pass mostly pushes again. Only the driver's
+	// goroutine uses it.
+	pushed map[param.WorkerTeam]pushedKeys
+	// current has the keys that passes pull, to which the sets in pushed refer.
+	current *ColumnPartition
 }
 
 // pushedKeys are the keys of a set of columns.
 type pushedKeys struct {
-	set  columnSet
+	// set has the columns, as positions among those that the host pulls.
+	set columnSet
+	// keys has their keys, split by range.
 	keys *ColumnPartition
 }
 
-// NewSparseWorkers returns the SparseWorkers of a host. Unless exact is set, a worker lists all columns if few are unused.
+// NewSparseWorkers returns the SparseWorkers of a host. Unless exact is set, a worker lists all columns if few are
+// unused.
 func NewSparseWorkers(h *Host, exact bool) *SparseWorkers {
-	return &SparseWorkers{Plan: h.config.Plan, Model: h.config.Model, rows: newHostRowCache(h, exact), none: h.ranges.None()}
+	return &SparseWorkers{
+		Plan:  h.config.Plan,
+		Model: h.config.Model,
+		rows:  newHostRowCache(h, exact),
+		none:  h.ranges.None(),
+	}
 }
 
 // UseBlocks makes passes read coded blocks, if the host has them. They must then use SparsePass.EachBlock.
@@ -49,11 +67,12 @@ func (w *SparseWorkers) UseBlocks() { w.rows.readsBlocks = w.rows.host.HasBlocks
 // Include gives every worker some columns, even if its rows lack them, and all keys after those of the columns instead
 // of only the biases. It must precede Prepare.
 func (w *SparseWorkers) Include(columns []uint32) {
-	w.rows.always, w.rows.tail = columns, w.Plan.Layout.Tail/w.Plan.Width
+	w.rows.always = columns
+	w.rows.tail = w.Plan.Layout.Tail / w.Plan.Width
 }
 
-// PrepareColumns replaces Prepare for a worker whose rows the method keeps in a form of its own. It takes all columns of
-// the worker in ascending order, with those of Include. Its passes cannot read rows from a SparsePass.
+// PrepareColumns replaces Prepare for a worker whose rows the method keeps in a form of its own. It takes all columns
+// of the worker in ascending order, with those of Include. Its passes cannot read rows from a SparsePass.
 func (w *SparseWorkers) PrepareColumns(a Assignment, columns []uint32) {
 	w.rows.add(a.Worker(), &workerRowCache{columns: newColumnList(columns)})
 }
@@ -68,7 +87,8 @@ func (w *SparseWorkers) Partition(pass bool) *ColumnPartition {
 		return w.none
 	}
 	if keys, changed := w.rows.partition(); changed {
-		w.current, w.pushed = keys, map[param.WorkerTeam]pushedKeys{}
+		w.current = keys
+		w.pushed = map[param.WorkerTeam]pushedKeys{}
 	}
 	return w.current
 }
@@ -84,36 +104,44 @@ func (w *SparseWorkers) Relay(totals []float64) *Contribution {
 // Sums returns n zeros for the sums of a pass, which SparsePass.Finish takes back.
 func (w *SparseWorkers) Sums(n int) []float64 { return w.sums.Get(n) }
 
-// SparsePass is one worker's pass over its rows. Its columns are numbered from 0, and the bias follows them.
+// SparsePass is one worker's pass over its rows. Its columns are numbered from 0, and the bias follows them. A method's
+// Contribute gets it from SparseWorkers.Begin, visits the rows, and calls Finish.
 type SparsePass struct {
 	// State has the pulled values of the worker's keys, slot-major. It must not be changed.
 	State []float32
 
+	// workers has the pools and the keys of the host.
 	workers *SparseWorkers
-	of      Assignment
-	rows    *workerRowCache
-	set     columnSet // the columns that the sums are for
-	shared  bool      // State is that of the host
+	// assignment is the worker.
+	assignment Assignment
+	// rows has the worker's stored rows and its columns.
+	rows *workerRowCache
+	// set has the columns that the sums are for: all of the worker's, or a columnSelection.
+	set columnSet
+	// shared says that the worker has all pulled columns, so that State is that of the host and not a copy.
+	shared bool
 }
 
 // Begin starts a worker's pass, given the values that the host has pulled.
 func (w *SparseWorkers) Begin(a Assignment, state []float32) *SparsePass {
 	rows := w.rows.current[a.Worker()]
-	p := &SparsePass{State: state, workers: w, of: a, rows: rows, set: rows.within}
-	pulled, own := w.current.keys(), rows.within.count()*w.Plan.Width
+	p := &SparsePass{State: state, workers: w, assignment: a, rows: rows, set: rows.pulledSet}
+	pulled := w.current.keyCount()
+	own := rows.pulledSet.count() * w.Plan.Width
 	if p.shared = own == pulled; p.shared {
 		return p
 	}
 	p.State = w.floats.Get(len(state) / pulled * own)
 	for s := range len(state) / pulled {
-		rows.within.gather(p.State[s*own:(s+1)*own], state[s*pulled:(s+1)*pulled], w.Plan.Width)
+		rows.pulledSet.gather(p.State[s*own:(s+1)*own], state[s*pulled:(s+1)*pulled], w.Plan.Width)
 	}
 	return p
 }
 
 // Places returns the numbers that some columns have in the worker's rows, and -1 for those that no row has.
 func (p *SparsePass) Places(columns []uint32) []int {
-	own, places := p.rows.columns.decode(), make([]int, len(columns))
+	own := p.rows.columns.decode()
+	places := make([]int, len(columns))
 	for i, column := range columns {
 		switch at, found := slices.BinarySearch(own, column); {
 		case own == nil:
@@ -142,11 +170,11 @@ func (p *SparsePass) EachBlock(add func(b *coded.Block)) error {
 
 // EachCodedBlock is like EachBlock after SparseWorkers.UseBlocks, but also gives each block with its original columns.
 func (p *SparsePass) EachCodedBlock(add func(original, placed *coded.Block)) error {
-	r := p.workers.rows.newReader(p.of, p.rows)
+	r := p.workers.rows.newReader(p.assignment, p.rows)
 	defer r.close()
-	return r.host.EachBlock(p.of, func(i int, b *coded.Block) {
+	return r.host.EachBlock(p.assignment, func(i int, b *coded.Block) {
 		placed := r.placeBlock(i, b)
-		p.of.Compute(func() { add(b, placed) })
+		p.assignment.Compute(func() { add(b, placed) })
 	})
 }
 
@@ -155,22 +183,23 @@ func (p *SparsePass) EachShard(add func(rows *batch.CSR)) error {
 	return p.eachShard(func(_ int, rows *batch.CSR) { add(rows) })
 }
 
+// eachShard is like EachShard, but also gives the index of each shard among those of the worker.
 func (p *SparsePass) eachShard(add func(shard int, rows *batch.CSR)) error {
-	r := p.workers.rows.newReader(p.of, p.rows)
+	r := p.workers.rows.newReader(p.assignment, p.rows)
 	defer r.close()
 	for i := range p.rows.shards {
 		rows, err := r.shard(i)
 		if err != nil {
 			return err
 		}
-		p.of.Compute(func() { add(i, rows) })
+		p.assignment.Compute(func() { add(i, rows) })
 	}
 	return nil
 }
 
 const (
-	// OverflowLoss is reported as the loss at a point where the sums overflow, so that the solver rejects the
-	// point. It is small enough to be summed over all workers.
+	// OverflowLoss is reported as the loss at a point where the sums overflow, so that the solver rejects the point. It
+	// is small enough to be summed over all workers. Their number is far below the divisor of 2²⁰.
 	OverflowLoss = math.MaxFloat64 / (1 << 20)
 	// maxGradientNorm bounds a worker's gradient for the same reason.
 	maxGradientNorm = math.MaxFloat32 / (1 << 20)
@@ -185,6 +214,7 @@ func (p *SparsePass) Finish(rows int64, loss float64, sums, extra []float64) (c 
 		w.floats.Put(p.State)
 	}
 	values := w.floats.Get(len(sums))
+	// The sums are rounded and cleared in pieces of 32 KiB, so that each is cleared while it is in the CPU cache.
 	const cachedSums = 1 << 12
 	for at := 0; at < len(sums); at += cachedSums {
 		some := sums[at:min(len(sums), at+cachedSums)]
@@ -198,8 +228,12 @@ func (p *SparsePass) Finish(rows int64, loss float64, sums, extra []float64) (c 
 		clear(values)
 	}
 	slots := max(1, len(sums)/max(1, p.set.count()*w.Plan.Width))
-	return &Contribution{Parts: make([][]float32, len(w.Plan.Ranges)), Rows: rows, Loss: min(OverflowLoss, w.Plan.Scaling.RawLoss(loss)),
-		sparse: &sparseSums{columnValues{p.set, w.Plan.Width, slots, values}, extra, w}}, finite
+	return &Contribution{
+		Parts:  make([][]float32, len(w.Plan.Ranges)),
+		Rows:   rows,
+		Loss:   min(OverflowLoss, w.Plan.Scaling.RawLoss(loss)),
+		sparse: &sparseSums{columnValues{p.set, w.Plan.Width, slots, values}, extra, w},
+	}, finite
 }
 
 // ExtraPart returns which of the n extra sums of a pass go to the range with a span. Each range gets the same share as
@@ -210,17 +244,22 @@ func ExtraPart(n int, span param.Span, keys param.Key) (from, to int) {
 
 // sparseSums are the sums of a team in a pass.
 type sparseSums struct {
+	// columnValues has the rounded sums for the union of the members' columns.
 	columnValues
-	extra   []float64
+	// extra has the sums that belong to no column (see SparsePass.Finish). It may be empty.
+	extra []float64
+	// workers has the pools from which both come.
 	workers *SparseWorkers
 }
 
+// add adds the sums of a sibling team, and returns their memory to the pools.
 func (s *sparseSums) add(other *sparseSums) {
 	s.columnValues.add(&other.columnValues, &s.workers.floats)
 	linalg.AddScaled(s.extra, other.extra, 1)
 	other.freeExtra()
 }
 
+// freeExtra returns extra to its pool, whose buffers must be zeros.
 func (s *sparseSums) freeExtra() {
 	clear(s.extra)
 	s.workers.sums.Put(s.extra)
@@ -240,14 +279,15 @@ func (s *sparseSums) moveTo(c *Contribution) *ColumnPartition {
 			from, to = w.ExtraOf(w.Plan.Ranges[i].Span)
 		}
 		extra := s.extra[from:to]
-		lo, hi := last.keys.at[i], last.keys.at[i+1]
+		lo, hi := last.keys.starts[i], last.keys.starts[i+1]
 		part := w.parts.Get((hi-lo)*s.slots + len(scalars) + 2*len(extra))[:0]
 		for slot := range s.slots {
 			part = append(part, s.slot(slot)[lo:hi]...)
 		}
 		c.Parts[i] = linalg.AppendWords(append(part, scalars...), extra)
 	}
-	c.Pool, c.sparse = &w.parts, nil
+	c.Pool = &w.parts
+	c.sparse = nil
 	w.floats.Put(s.values)
 	s.freeExtra()
 	return last.keys

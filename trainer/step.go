@@ -10,10 +10,18 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// epochData is the plan and the training rows that batches are built from: those of the job, or of one step of a stream.
-type epochData struct {
-	plan   *plan.Plan
-	rows   ShardLoader
+// This file has what a host needs for stream jobs (docs/adr/0041-streams.md), which learn from one segment of rows
+// after another. node/agent scores each segment with a Scorer, and calls SetStep before it assigns the workers that
+// learn from it.
+
+// stepData is the plan and the training rows that batches are built from: those of one step of a stream, or else those
+// of the job.
+type stepData struct {
+	// plan divides the rows among the workers and rounds.
+	plan *plan.Plan
+	// rows loads them, standardized and with class weights.
+	rows ShardLoader
+	// bounds limits the logarithm of the predicted mean. It is the zero value if there are no limits.
 	bounds linalg.MeanBounds
 }
 
@@ -21,15 +29,18 @@ type epochData struct {
 // rows may be shorter than the plan says, because it lacks its bad rows.
 func (h *Host) SetStep(step *plan.Plan, rows ShardLoader, bounds linalg.MeanBounds) {
 	_, standardized := h.data.forTraining(rows)
-	h.step.Store(&epochData{step, standardized, bounds})
+	h.step.Store(&stepData{step, standardized, bounds})
 }
 
 // Scorer measures the model that the servers have on rows of a stream. No round may run while it is used. It
 // is safe for concurrent use.
 type Scorer struct {
-	host  *Host
+	// host has the model, and reads the parameters.
+	host *Host
+	// model has the parameters, or what is needed to read them as rows need them.
 	model evaluationModel
-	set   plan.Set
+	// set is the set that the rows belong to.
+	set plan.Set
 }
 
 // NewScorer returns a Scorer for a set. rows is about how many rows it will score. If they are few, it reads only the
@@ -37,6 +48,7 @@ type Scorer struct {
 func (h *Host) NewScorer(ctx context.Context, set plan.Set, rows int64) (*Scorer, error) {
 	p := h.config.Plan
 	_, finishes := h.config.Model.(Finisher)
+	// Rows are few if they can use less than a quarter of the parameters. A Finisher must see all columns anyway.
 	few := !finishes && 4*rows*p.RowValues()*int64(p.Width) < int64(p.Keys)
 	model, err := h.reader.readModel(ctx, few || h.reader.readsPerShard(), 0)
 	return &Scorer{h, model, set}, err
@@ -45,15 +57,17 @@ func (h *Host) NewScorer(ctx context.Context, set plan.Set, rows int64) (*Scorer
 // Add adds the rows of some shards to a summary.
 func (s *Scorer) Add(ctx context.Context, shards []*batch.CSR, into *metric.Summary) error {
 	all := func(int) bool { return true }
-	own := new(batch.CSR)
+	collected := new(batch.CSR)
 	for i, rows := range shards {
 		rows = s.model.centers.Apply(rows)
 		if s.model.weights == nil {
-			own.Add(rows, all)
-			if len(own.Columns) < readBatchNonzeros && i+1 < len(shards) {
+			// Small shards are collected before their parameters are read, which saves round trips.
+			collected.Add(rows, all)
+			if len(collected.Columns) < readBatchNonzeros && i+1 < len(shards) {
 				continue
 			}
-			rows, own = own, new(batch.CSR)
+			rows = collected
+			collected = new(batch.CSR)
 		}
 		err := s.host.reader.withWeights(ctx, s.model, s.set, rows, func(rows *batch.CSR, weights []float32) {
 			if rows.Rows() > 0 {

@@ -7,23 +7,30 @@ import (
 	"parley/internal/param"
 )
 
+// This file measures where a worker's time goes. The host reports the result in WorkerStatus and in Outcome.
+
 // timePhase is a category of a worker's time: see param.WorkerTime.
 type timePhase int
 
 const (
-	reading timePhase = iota
-	computing
-	pushing
-	waiting
-	pulling
-	phases
+	reading   timePhase = iota // loading rows, or waiting until a batch is built
+	computing                  // computing the contribution
+	pushing                    // until all ranges have acknowledged it
+	waiting                    // for the other workers: until the first range responds, or a block is free
+	pulling                    // from the first response until the last
+	phases                     // is the number of phases
 )
 
-// phaseTimer accumulates a worker's time by phase. Only the worker calls lap; any goroutine may call total.
+// phaseTimer accumulates a worker's time by phase. Only the goroutine that runs the worker calls start and lap. Any
+// goroutine may call total.
 type phaseTimer struct {
-	now    func() time.Time // nil: nothing is measured
-	last   time.Time
-	spent  [phases]atomic.Int64 // nanoseconds
+	// now is the clock. If it is nil, no time is measured.
+	now func() time.Time
+	// last is when the current lap began.
+	last time.Time
+	// spent has the nanoseconds of each phase.
+	spent [phases]atomic.Int64
+	// rounds counts the rounds that the worker has completed. The code that runs the worker adds to it.
 	rounds atomic.Uint64
 }
 
@@ -48,7 +55,15 @@ func (c *phaseTimer) lap(p timePhase) {
 	c.last = now
 }
 
+// total returns the times so far, without the current lap.
 func (c *phaseTimer) total() param.WorkerTime {
 	of := func(p timePhase) time.Duration { return time.Duration(c.spent[p].Load()) }
-	return param.WorkerTime{Rounds: c.rounds.Load(), Read: of(reading), Compute: of(computing), Push: of(pushing), Wait: of(waiting), Pull: of(pulling)}
+	return param.WorkerTime{
+		Rounds:  c.rounds.Load(),
+		Read:    of(reading),
+		Compute: of(computing),
+		Push:    of(pushing),
+		Wait:    of(waiting),
+		Pull:    of(pulling),
+	}
 }

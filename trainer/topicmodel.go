@@ -6,18 +6,20 @@ import (
 	"parley/internal/plan"
 )
 
-// This file evaluates topic models that a trainer has no room for.
-// Each batch of rows then pulls its own columns. That gives the same bits as the whole model, so memory may decide
-// between the two. The whole model is faster, since batches pull the frequent columns again and again.
+// This file has the part of modelReader for topic models that a trainer has no room for. During an evaluation, each
+// batch of rows then pulls its own columns. That gives the same bits as the whole model, so memory may decide between
+// the two. The whole model is faster, since batches pull the frequent columns again and again.
 
 // pulledKeyBytes is the memory for a parameter of a batch: readKeyBytes, and its offset in the request.
 const pulledKeyBytes = readKeyBytes + 4
 
+// inParts reports whether the job's model is of a kind that may be larger than the memory, as topic models are.
 func (r *modelReader) inParts() bool { return r.config.Plan.Job.Model.About().InParts }
 
 // topicBatchColumns returns how many distinct columns a batch may have. They take at most a tenth of the memory.
+// However much there is, a batch has no more parameters than the largest other model that is read whole.
 func (r *modelReader) topicBatchColumns() int {
-	keys := int64(1 << 24)
+	keys := int64(maxWholeModelKeys)
 	if r.memory.limit > 0 {
 		keys = min(keys, r.memory.limit/10/pulledKeyBytes)
 	}
@@ -30,28 +32,32 @@ func (r *modelReader) topicBatchBytes() int64 {
 	return pulledKeyBytes * int64(p.Width) * max(int64(r.topicBatchColumns()), 2*p.RowValues(), ScanAlignment)
 }
 
-// holdsTopics reports whether an evaluation that begins now reads the whole model.
+// holdsTopics reports whether an evaluation that begins now reads the whole model. It does if the kernels can address
+// the model, and if that takes no more memory than a batch or the job can spare the memory.
 func (r *modelReader) holdsTopics() bool {
-	bytes, f := r.wholeModelBytes(), r.config.Footprint
+	bytes := r.wholeModelBytes()
+	f := r.config.Footprint
 	return r.config.Plan.Bias() <= plan.MaxHeldKeys && (bytes <= r.topicBatchBytes() || f == nil || f.Spares(bytes))
 }
 
 // sumColumns gives e what it needs to know of all columns, if anything, by one pass over them.
 func (r *modelReader) sumColumns(ctx context.Context, e *evaluationModel) (err error) {
 	p := r.config.Plan
-	scan := ScanColumns(p.Train.Columns, p.Width, func(columns []uint32) ([]float32, error) { return r.values(ctx, columns) })
+	read := func(columns []uint32) ([]float32, error) { return r.readValues(ctx, columns) }
+	scan := ScanColumns(p.Train.Columns, p.Width, read)
 	switch model := e.Model.(type) {
 	case ColumnSummer:
 		e.Model, err = model.WithSums(scan)
 	case Finisher:
-		e.finish, err = r.finisher(ctx, model, scan)
+		e.finish, err = r.newFinishFunc(ctx, model, scan)
 	}
 	return err
 }
 
-// finisher returns a function that converts a result of values to parameters of the saved model.
-func (r *modelReader) finisher(ctx context.Context, f Finisher, scan ColumnScan) (func(weights []float32), error) {
-	tail, err := r.values(ctx, nil)
+// newFinishFunc scans the columns for f, and returns a function that converts a result of readValues to parameters of
+// the saved model, in place.
+func (r *modelReader) newFinishFunc(ctx context.Context, f Finisher, scan ColumnScan) (func(weights []float32), error) {
+	tail, err := r.readValues(ctx, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -1,15 +1,3 @@
-// Package trainer runs the workers of a job on one trainer. Its main types are Worker and Host. A Worker is the state
-// machine that takes one worker through its rounds. A Host runs the workers and evaluations assigned to its trainer.
-// Under a mini-batch method each worker has a goroutine, and another one prefetches its next batch into shared memory
-// (blockPool). Under a full-batch method the workers of a host run as one FullBatchGroup.
-//
-// Rows come from a ShardLoader, parameters are pulled and pushed through a ServerClient, and a Model computes
-// the contributions. node/agent connects the three.
-//
-// A contribution is a function of the job, the worker, the round and the pulled parameters, and of no other
-// state on the trainer. So another trainer can take over a worker at any time and compute the same result.
-//
-// A Host is safe for concurrent use; a Worker is not.
 package trainer
 
 import (
@@ -21,6 +9,14 @@ import (
 	"parley/internal/rows/batch"
 	"parley/internal/rows/coded"
 )
+
+// This file has the interfaces through which a host reaches the rest of Parley. Rows come from a ShardLoader, and
+// parameters from a ServerClient. The packages below method implement Model, and those of the further interfaces that
+// their training method needs, which the host finds by type assertions.
+//
+// A column is a feature of the model, and has one or more parameters. The tail is the parameters after the last column,
+// such as the biases. Values are slot-major if a parameter has several floats: all first floats come first, then all
+// second ones, and so on.
 
 // ShardLoader loads the rows of a dataset by shard.
 type ShardLoader interface {
@@ -52,9 +48,10 @@ type Learner interface {
 type PackedLearner interface {
 	// PackedBytes returns the memory that LearnPacked needs for responses of so many words.
 	PackedBytes(words int) int64
-	// LearnPacked gets the offsets of a block's columns and the response of each range. It returns a contribution for each
-	// in memory from allocate, which it calls once, or nil if training has stopped. The error is param.Invalid.
-	LearnPacked(b *batch.Block, offsets [][]uint32, pulled [][]float32, allocate func(n int) []float32) (parts [][]float32, loss float64, err error)
+	// LearnPacked gets the offsets of a block's columns and the response of each range. It returns a contribution for
+	// each in memory from allocate, which it calls once, or nil if training has stopped. The error is param.Invalid.
+	LearnPacked(b *batch.Block, offsets [][]uint32, pulled [][]float32,
+		allocate func(n int) []float32) (parts [][]float32, loss float64, err error)
 }
 
 // BatchPreparer is a Learner that preprocesses a batch before its parameters arrive.
@@ -105,18 +102,21 @@ type GradientAccumulator interface {
 	// Accumulate adds the gradient of the weighted losses of the rows that keep selects. Unless they are nil, it also
 	// adds to the Hessian's diagonal, and stores the curvatures of a HessianMultiplier. It returns the number of these
 	// rows and the sum of their losses. weights are laid out as for Evaluate.
-	Accumulate(rows *batch.CSR, keep func(i int) bool, weights []float32, gradient, diagonal, curvatures []float64) (n int64, loss float64)
+	Accumulate(rows *batch.CSR, keep func(i int) bool, weights []float32,
+		gradient, diagonal, curvatures []float64) (n int64, loss float64)
 }
 
 // HessianMultiplier is a GradientAccumulator that also computes Hessian-vector products, for second-order
 // methods. Points and sums are laid out as for Evaluate.
 type HessianMultiplier interface {
 	GradientAccumulator
-	// RowHessians stores what Product needs of each row's second derivatives at a point, in RowHessianSize numbers.
+	// RowHessianSize returns how many numbers RowHessians stores for each row.
 	RowHessianSize() int
+	// RowHessians stores what Product needs of each row's second derivatives at a point.
 	RowHessians(curvatures []float64, rows *batch.CSR, point []float32)
 	// Product adds the Hessian of the sum of the losses, times a direction.
-	Product(rows *batch.CSR, keep func(i int) bool, curvatures []float64, direction []float32, product []float64) (n int64)
+	Product(rows *batch.CSR, keep func(i int) bool, curvatures []float64, direction []float32,
+		product []float64) (n int64)
 }
 
 // Smoother is a GradientAccumulator whose loss may have a corner, as the pinball loss has. The corner is smoothed over
@@ -129,7 +129,8 @@ type Smoother interface {
 // ExactHessian is a model that computes the full Hessian matrix.
 type ExactHessian interface {
 	// Hessian adds the gradient and the row-major Hessian, of which only the upper triangle is required.
-	Hessian(rows *batch.CSR, keep func(i int) bool, point []float32, gradient, hessian []float64) (n int64, loss float64)
+	Hessian(rows *batch.CSR, keep func(i int) bool, point []float32,
+		gradient, hessian []float64) (n int64, loss float64)
 }
 
 // BlockAccumulator is a Model that supports block coordinate methods, which solve for one column's parameters
@@ -137,7 +138,8 @@ type ExactHessian interface {
 type BlockAccumulator interface {
 	// AccumulateBlocks adds the gradients and Hessian blocks of some columns (linalg.AddCurvature). places maps each
 	// column, and then the bias, to its position in sums or to param.NoPlace. The rest is as for Accumulate.
-	AccumulateBlocks(rows *batch.CSR, keep func(i int) bool, point []float32, places []uint32, sums []float64) (n int64, loss float64)
+	AccumulateBlocks(rows *batch.CSR, keep func(i int) bool, point []float32, places []uint32,
+		sums []float64) (n int64, loss float64)
 }
 
 // ServerClient sends a worker's requests to the parameter servers of its job.

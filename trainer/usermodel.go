@@ -11,39 +11,45 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// UserModel is a model that runs in other processes, and computes one loss for a whole batch. The columns of its rows do
-// not select its parameters, so it says itself which ones a block needs. It is safe for concurrent use.
+// This file trains and evaluates a user's own model (docs/adr/0068-own-models.md). It has the variants of
+// minibatchLoop's round and of the evaluation for such a model.
+
+// UserModel is a model that runs in other processes, and computes one loss for a whole batch. The columns of its rows
+// do not select its parameters, so it says itself which ones a block needs. It is safe for concurrent use.
 type UserModel interface {
 	BatchPreparer
-	// Offsets returns, for each range, the columns that a prepared block pulls and pushes. Dense ranges have none listed.
+	// Offsets returns, for each range, the columns that a prepared block pulls and pushes. Dense ranges have none
+	// listed.
 	Offsets(b *batch.Block) [][]uint32
-	// Gradients fills change with the contribution of a prepared block, and returns the sum of its losses. state has the
-	// pulled parameters, and is as long as change. It may wait for a process, and for servers.
-	Gradients(ctx context.Context, servers ServerClient, b *batch.Block, state, change []float32) (loss float64, err error)
+	// Gradients fills change with the contribution of a prepared block, and returns the sum of its losses. state has
+	// the pulled parameters, and is as long as change. It may wait for a process, and for servers.
+	Gradients(ctx context.Context, servers ServerClient, b *batch.Block,
+		state, change []float32) (loss float64, err error)
 	// Evaluation reads the dense parameters that the servers have at the end of training, and returns a function that
 	// gives the mean loss of a prepared block. That function is safe for concurrent use.
 	Evaluation(ctx context.Context, servers ServerClient) (func(context.Context, *batch.Block) (float64, error), error)
 }
 
-// userRound is like round, but for a UserModel.
+// userRound is like runRound, but for a UserModel.
 func (s *minibatchLoop) userRound(ctx context.Context, model UserModel, block *batch.Block) error {
-	host, columns := s.host, s.host.ranges.None()
+	host := s.host
+	columns := s.host.ranges.None()
 	if block.Rows() > 0 {
 		columns = host.ranges.listed(model.Offsets(block))
 	}
-	keys := columns.keys()
+	keys := columns.keyCount()
 	if err := host.admitBatch(host.memory.batchBytes(int64(keys), block.Rows()), keys); err != nil {
 		return err
 	}
-	state := host.states.Get(keys)
-	defer host.states.Put(state)
+	state := host.buffers.Get(keys)
+	defer host.buffers.Put(state)
 	s.worker.state = state
 	defer func() { s.worker.state = nil }()
 	if err := s.pull(ctx, columns); err != nil {
 		return err
 	}
-	change := host.states.Get(keys)
-	defer host.states.Put(change) // the push copies it
+	change := host.buffers.Get(keys)
+	defer host.buffers.Put(change) // the push copies it
 	var loss float64
 	var err error
 	if block.Rows() > 0 {
@@ -58,12 +64,13 @@ func (s *minibatchLoop) userRound(ctx context.Context, model UserModel, block *b
 	if err != nil {
 		return err
 	}
-	s.run.ticks.Add(1)
+	s.assignment.ticks.Add(1)
 	s.push(ctx, s.worker.Push(change, int64(block.Rows()), loss))
 	return nil
 }
 
-// evaluateBatches is Evaluate for a UserModel.
+// evaluateBatches is Host.Evaluate for a UserModel. Such a model gives only the mean loss of a batch, which may depend
+// on the other rows in it. So the rows are evaluated in random batches, as they were trained on.
 func (e *evaluator) evaluateBatches(ctx context.Context, model UserModel, units []plan.Unit) error {
 	meanLoss, err := model.Evaluation(ctx, e.config.Servers)
 	if err != nil {
@@ -73,7 +80,8 @@ func (e *evaluator) evaluateBatches(ctx context.Context, model UserModel, units 
 	group.SetLimit(2 * runtime.GOMAXPROCS(0)) // one unit reads its parameters while another one computes
 	for _, u := range units {
 		group.Go(func() error {
-			sum, batches := e.data.newSummary(u.Set), 0
+			sum := e.data.newSummary(u.Set)
+			batches := 0
 			err := e.eachRandomBatch(ctx, u, func(b *batch.Block) (err error) {
 				b.Seed = plan.EvaluationSeed(u, batches)
 				batches++
@@ -103,7 +111,8 @@ func (e *evaluator) eachRandomBatch(ctx context.Context, u plan.Unit, use func(*
 	if manifest == nil || u.Number < 0 {
 		return param.Errorf(param.Invalid, "invalid evaluation unit %d of the %s data", u.Number, u.Set)
 	}
-	shards, size := p.Measured(u, manifest), p.Job.Run.Batch
+	shards := p.Measured(u, manifest)
+	size := p.Job.Run.Batch
 	plan.ShuffleForEvaluation(shards, u, 0)
 	var window batch.CSR
 	var spare batch.RowBuffer
@@ -123,6 +132,7 @@ func (e *evaluator) eachRandomBatch(ctx context.Context, u plan.Unit, use func(*
 			order[row].Row = uint32(row)
 		}
 		plan.ShuffleForEvaluation(order, u, 1+i)
+		// A full batch is taken only if at least two rows remain after it. The remaining rows begin the next window.
 		for len(order) >= size+2 || isLast && len(order) > 0 {
 			n := size
 			if len(order) < size+2 {

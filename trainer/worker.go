@@ -15,28 +15,47 @@ import (
 //
 // Requests may be sent any number of times until they are answered. The ranges count each
 // contribution once, and the worker ignores second responses.
+//
+// Its owner is a minibatchLoop, or a FullBatchGroup, which uses it only to pull. Values are slot-major: with several
+// floats per parameter, the first floats of all parameters come first, then all second ones, and so on.
 type Worker struct {
-	ID      param.Worker
-	Term    param.Term
-	pulled  int                  // floats per parameter of pulls
-	buffers *BufferPool[float32] // for pushes; nil: they are not reused
+	// ID is the number of the worker.
+	ID param.Worker
+	// Term is the term of its assignment, by which ranges reject a former owner.
+	Term param.Term
+	// pulled is the number of floats per parameter in a response.
+	pulled int
+	// buffers has the memory for pushes. If it is nil, each push allocates its own.
+	buffers *BufferPool[float32]
 
-	round       param.Round
-	partition   *ColumnPartition // the round's columns
-	state       []float32
-	attachments [][]float32         // by range
-	pulls       []*exchange.Request // by range: not answered yet
-	pushes      []*exchange.Request
-	open        int // pulls not answered
+	// round is the round that the worker is in. A push advances it.
+	round param.Round
+	// partition has the round's columns. It is nil from a push until the next Pull.
+	partition *ColumnPartition
+	// state has the pulled values of these columns. Its owner may lend the memory before Pull.
+	state []float32
+	// attachments has, for each range, what followed the values in its last response.
+	attachments [][]float32
+	// pulls has the round's pull to each range, or nil once that is answered.
+	pulls []*exchange.Request
+	// pushes has the last push to each range, or nil once that is acknowledged.
+	pushes []*exchange.Request
+	// openPulls is the number of pulls that are not nil.
+	openPulls int
 }
 
 // NewWorker returns a worker that begins with the given round; pulled is the
 // floats per parameter of its pulls.
 func NewWorker(id param.Worker, term param.Term, start param.Round, ranges *Partitioner, pulled int) *Worker {
-	n := len(ranges.list)
+	n := len(ranges.ranges)
 	return &Worker{
-		ID: id, Term: term, round: start, pulled: pulled,
-		attachments: make([][]float32, n), pulls: make([]*exchange.Request, n), pushes: make([]*exchange.Request, n),
+		ID:          id,
+		Term:        term,
+		round:       start,
+		pulled:      pulled,
+		attachments: make([][]float32, n),
+		pulls:       make([]*exchange.Request, n),
+		pushes:      make([]*exchange.Request, n),
 	}
 }
 
@@ -47,17 +66,21 @@ func (w *Worker) Round() param.Round { return w.round }
 // pulls to be sent: one to each range, if only to wait for the version.
 func (w *Worker) Pull(columns *ColumnPartition) []*exchange.Request {
 	w.partition = columns
-	n := columns.keys() * w.pulled
+	n := columns.keyCount() * w.pulled
 	w.state = slices.Grow(w.state[:0], n)[:n]
-	w.open = len(w.pulls)
+	w.openPulls = len(w.pulls)
 	for i := range w.pulls {
 		w.pulls[i] = w.request(i, exchange.Request{Offsets: columns.offsets[i]})
 	}
 	return slices.Clone(w.pulls)
 }
 
+// request addresses r to range i, from this worker in its current round.
 func (w *Worker) request(i int, r exchange.Request) *exchange.Request {
-	r.Range, r.Worker, r.Term, r.Round = param.RangeID(i), w.ID, w.Term, w.round
+	r.Range = param.RangeID(i)
+	r.Worker = w.ID
+	r.Term = w.Term
+	r.Round = w.round
 	return &r
 }
 
@@ -68,21 +91,21 @@ func (w *Worker) Pulled(id param.RangeID, round param.Round, values []float32) {
 	if p == nil || p.Round != round {
 		return
 	}
-	lo := w.partition.at[id]
-	m := w.partition.at[id+1] - lo
+	lo := w.partition.starts[id]
+	m := w.partition.starts[id+1] - lo
 	if len(values) < m*w.pulled {
 		return
 	}
 	for s := range w.pulled {
-		copy(w.state[s*w.partition.keys()+lo:], values[s*m:(s+1)*m])
+		copy(w.state[s*w.partition.keyCount()+lo:], values[s*m:(s+1)*m])
 	}
 	w.attachments[id] = append(w.attachments[id][:0], values[m*w.pulled:]...)
 	w.pulls[id] = nil
-	w.open--
+	w.openPulls--
 }
 
 // Complete reports whether all ranges have answered the round's pulls.
-func (w *Worker) Complete() bool { return w.open == 0 }
+func (w *Worker) Complete() bool { return w.openPulls == 0 }
 
 // State returns the pulled values, slot-major. The caller may modify them.
 func (w *Worker) State() []float32 { return w.state }
@@ -107,14 +130,22 @@ func (w *Worker) Push(change []float32, rows int64, loss float64) []*exchange.Re
 	return w.pushParts(w.partition.parts(memory, change, nil), memory, rows, loss)
 }
 
-// pushParts is Push for a contribution that is divided among the ranges, in memory from the worker's buffers.
+// pushParts is Push for a contribution that is divided among the ranges, in memory from the worker's buffers. That
+// memory returns to the pool when all ranges have acknowledged their parts, and no sender uses them.
 func (w *Worker) pushParts(parts [][]float32, memory []float32, rows int64, loss float64) []*exchange.Request {
 	var refs *exchange.Refs
 	if pool := w.buffers; pool != nil {
 		refs = exchange.NewRefs(len(w.pushes), func() { pool.Put(memory) })
 	}
 	for i, part := range parts {
-		w.pushes[i] = w.request(i, exchange.Request{Push: true, Offsets: w.partition.offsets[i], Change: part, Refs: refs, Rows: rows, Loss: loss})
+		w.pushes[i] = w.request(i, exchange.Request{
+			Push:    true,
+			Offsets: w.partition.offsets[i],
+			Change:  part,
+			Refs:    refs,
+			Rows:    rows,
+			Loss:    loss,
+		})
 	}
 	w.round++
 	w.partition = nil
@@ -131,12 +162,12 @@ func (w *Worker) Pushed(id param.RangeID, round param.Round) {
 	}
 }
 
-// awaits returns the phase to which the current wait is accounted.
-func (w *Worker) awaits() timePhase {
+// waitPhase returns the phase to which the current wait is accounted.
+func (w *Worker) waitPhase() timePhase {
 	switch {
 	case !w.Settled():
 		return pushing
-	case w.open == len(w.pulls):
+	case w.openPulls == len(w.pulls):
 		return waiting
 	}
 	return pulling

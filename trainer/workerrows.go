@@ -11,18 +11,29 @@ import (
 	"parley/internal/storage/rowstore"
 )
 
+// This file has one worker's part of a hostRowCache. When the worker prepares, a workerReader finds the columns that
+// its rows use. In each pass (SparsePass), another one supplies the rows with these columns renumbered. It takes them
+// from the host's store if it can, and otherwise loads them again.
+
 // workerRowCache has what one worker keeps in the host's store between passes. A worker numbers the columns of its own
 // rows from 0, and these numbers are their places.
 type workerRowCache struct {
+	// shards are the worker's shards, in the order of a pass.
 	shards []param.ShardID
 	// items has each shard with its columns replaced by their places. If the method reads coded blocks, which the host
-	// keeps, it has only a placeList for each block.
-	items      []*rowstore.Item
-	columns    columnList  // nil if the worker has all, which are then their own places
-	within     columnSet   // its columns and the tail, among those that the host pulls
-	curvatures [][]float64 // the first shards' second derivatives for Hessian products; empty if unknown
-	scratch    []float64
-	selections []columnSelection // for tasks of param.Blocks; nil until they are needed
+	// keeps, it has only a placeList for each block. An element is nil if nothing is stored.
+	items []*rowstore.Item
+	// columns has the worker's columns. It is nil if the worker has all, which are then their own places.
+	columns columnList
+	// pulledSet has its columns and the tail, as positions among those that the host pulls.
+	pulledSet columnSet
+	// curvatures has the second derivatives of the rows' losses, for Hessian-vector products. It has an element for
+	// each of the first shards that fitted into memory, which is empty if they are unknown at the current point.
+	curvatures [][]float64
+	// scratch is the memory for the curvatures of another shard, which are computed in each pass.
+	scratch []float64
+	// selections has the worker's columns for the tasks of param.Blocks. It is nil until they are needed.
+	selections []columnSelection
 }
 
 // placeList has the places of the result of coded.Block.AppendColumns.
@@ -34,10 +45,13 @@ func (l *placeList) Code(c *rowstore.Codec) { rowstore.Array(c, (*[]uint32)(l)) 
 // columnList has ascending columns, as varints of their differences. They mostly take one byte each.
 type columnList []byte
 
+// newColumnList encodes ascending columns. It reserves an eighth more than one byte for each.
 func newColumnList(columns []uint32) columnList {
-	list, last := make(columnList, 0, len(columns)*9/8), uint32(0)
+	list := make(columnList, 0, len(columns)*9/8)
+	last := uint32(0)
 	for _, column := range columns {
-		list, last = binary.AppendUvarint(list, uint64(column-last)), column
+		list = binary.AppendUvarint(list, uint64(column-last))
+		last = column
 	}
 	return list
 }
@@ -47,12 +61,15 @@ func (l columnList) decode() []uint32 {
 	if l == nil {
 		return nil
 	}
-	columns, column, shift := make([]uint32, 0, len(l)+1), uint32(0), 0
+	columns := make([]uint32, 0, len(l)+1)
+	column := uint32(0)
+	shift := 0
 	for _, b := range l {
 		column += uint32(b&0x7F) << (shift & 31)
 		shift += 7
 		if b < 0x80 {
-			columns, shift = append(columns, column), 0
+			columns = append(columns, column)
+			shift = 0
 		}
 	}
 	return columns
@@ -60,26 +77,42 @@ func (l columnList) decode() []uint32 {
 
 // workerReader reads the rows of a worker during one pass, or while it prepares.
 type workerReader struct {
+	// hostRowCache has the host and the settings that all workers share.
 	*hostRowCache
+	// workerRowCache has what is stored for this worker.
 	*workerRowCache
-	of    Assignment
-	index *batch.ColumnIndex // gives the places of the worker's columns; nil until it is needed
-
+	// readBuffers is borrowed from the pool of the hostRowCache until close.
 	*readBuffers
+
+	// assignment is the worker, through which shards are loaded.
+	assignment Assignment
+	// index gives the places of the worker's columns. It is nil until it is needed.
+	index *batch.ColumnIndex
 }
 
 // readBuffers is the memory for rows that the store does not have in memory.
 type readBuffers struct {
-	loaded       batch.RowBuffer
-	storedShard  rowstore.Buffer[coded.Block]
+	// loaded is for a shard from the loader.
+	loaded batch.RowBuffer
+	// storedShard is for a shard from the store's file.
+	storedShard rowstore.Buffer[coded.Block]
+	// storedPlaces is for a block's places from the store's file.
 	storedPlaces rowstore.Buffer[placeList]
-	listed       []uint32
+	// listed is for the columns or the places of one shard or block.
+	listed []uint32
 }
 
-func (a *hostRowCache) newReader(of Assignment, o *workerRowCache) *workerReader {
-	return &workerReader{hostRowCache: a, workerRowCache: o, of: of, readBuffers: a.buffers.Get().(*readBuffers)}
+// newReader returns a reader of a worker's rows, which must be closed.
+func (c *hostRowCache) newReader(of Assignment, o *workerRowCache) *workerReader {
+	return &workerReader{
+		hostRowCache:   c,
+		workerRowCache: o,
+		assignment:     of,
+		readBuffers:    c.buffers.Get().(*readBuffers),
+	}
 }
 
+// close returns the reader's buffers to the pool.
 func (r *workerReader) close() { r.buffers.Put(r.readBuffers) }
 
 // newWorkerIndex returns an empty index for the columns of one worker.
@@ -89,15 +122,17 @@ func newWorkerIndex(p *plan.Plan) *batch.ColumnIndex {
 
 // prepare reads all rows of the worker, and finds its columns.
 func (r *workerReader) prepare() (err error) {
-	p, mark := r.host.config.Plan, func([]uint32) {}
+	p := r.host.config.Plan
+	mark := func([]uint32) {}
 	if skipsUnusedColumns(p) {
 		r.index = newWorkerIndex(p)
 		mark = r.index.Mark
 		mark(r.always)
 	}
 	if r.readsBlocks {
-		err = r.host.EachBlock(r.of, func(_ int, b *coded.Block) {
-			r.items, r.listed = append(r.items, nil), b.AppendColumns(r.listed[:0])
+		err = r.host.EachBlock(r.assignment, func(_ int, b *coded.Block) {
+			r.items = append(r.items, nil)
+			r.listed = b.AppendColumns(r.listed[:0])
 			mark(r.listed)
 		})
 	} else {
@@ -111,6 +146,8 @@ func (r *workerReader) prepare() (err error) {
 		return nil
 	}
 	r.columns = newColumnList(used)
+	// The shards were stored with their original columns. Those that are still in memory are stored again with places,
+	// and the first pass loads the others again.
 	for i, item := range r.items {
 		r.items[i] = nil
 		if b := rowstore.Get(item, &r.storedShard); b != nil && item.InMemory() {
@@ -128,10 +165,12 @@ func (r *workerReader) readShards(mark func([]uint32)) error {
 	keeps := r.keepsShards()
 	for i, id := range r.shards {
 		spare := &r.loaded
+		// curvatures has an element for each shard that was kept. While all were, the next one is loaded into memory of
+		// its own, which the store can keep.
 		if keeps && len(r.curvatures) == i {
 			spare = nil
 		}
-		rows, err := r.of.Load(id, spare)
+		rows, err := r.assignment.Load(id, spare)
 		if err != nil {
 			return err
 		}
@@ -158,6 +197,8 @@ func (r *workerReader) placesOf(dst, columns []uint32) []uint32 {
 
 // shard returns the worker's shard i, with places for columns. It is valid until the next call.
 func (r *workerReader) shard(i int) (*batch.CSR, error) {
+	// Shards on disk are prefetched so far ahead. A longer distance hides a slower disk, but holds more in the page
+	// cache.
 	const shardsAhead = 8
 	if i+shardsAhead < len(r.items) {
 		r.items[i+shardsAhead].Prefetch()
@@ -165,7 +206,7 @@ func (r *workerReader) shard(i int) (*batch.CSR, error) {
 	if b := rowstore.Get(r.items[i], &r.storedShard); b != nil {
 		return &b.CSR, nil
 	}
-	rows, err := r.of.Load(r.shards[i], &r.loaded)
+	rows, err := r.assignment.Load(r.shards[i], &r.loaded)
 	if err != nil {
 		return nil, err
 	}
@@ -194,6 +235,7 @@ func (r *workerReader) placeBlock(i int, b *coded.Block) *coded.Block {
 	return b.WithColumns(*places)
 }
 
+// free removes the worker's items from the store.
 func (o *workerRowCache) free() {
 	for _, item := range o.items {
 		item.Free()
@@ -222,7 +264,8 @@ func (o *workerRowCache) invalidateCurvatures() {
 	}
 }
 
-// curvaturesAt returns the curvatures at a point of the rows that load has returned for shard i.
+// curvaturesAt returns the curvatures at a point of the rows that workerReader.shard has returned for shard i. It
+// computes them, unless they are cached.
 func (o *workerRowCache) curvaturesAt(model HessianMultiplier, i int, rows *batch.CSR, point []float32) []float64 {
 	curvatures := &o.scratch
 	if i < len(o.curvatures) {

@@ -1,0 +1,48 @@
+// Package trainer runs the workers and the evaluations of a job on one trainer. node/agent makes a [Host] for each job,
+// and passes it the coordinator's orders. Rows come from a [ShardLoader], parameters are pulled and pushed through a
+// [ServerClient], and a [Model] from the packages below method computes contributions and metrics. trainer.go has these
+// interfaces.
+//
+// A contribution is a function of the job, the worker, the round and the pulled parameters, and of no other state on
+// the trainer. So another trainer can take over a worker at any time and compute the same result.
+//
+// # The host
+//
+// host.go has the assignments of workers, and their status. The host's parts are datasets, which has the rows of each
+// set (datasets.go, with the loaders of shards.go), and memoryBudget, which decides how much runs at a time
+// (memory.go). partition.go splits columns by range, timer.go accounts for a worker's time, and bufferpool.go reuses
+// memory.
+//
+// # Mini-batch methods
+//
+// [Worker] (worker.go) is the state machine that takes one worker through its rounds. Each has a goroutine that drives
+// it (minibatchloop.go). Another goroutine builds its next batch (prefetch.go and batchsource.go), in memory that the
+// workers share (blockpool.go). step.go has the steps of a stream, and usermodel.go the rounds of a user's own model.
+//
+// # Full-batch methods
+//
+// All workers of a host go through a round together. [FullBatchGroup] (fullbatchgroup.go) is their state machine, and
+// one goroutine drives it (fullbatchdriver.go, and chunks.go for large pulls). A method implements [FullBatch]
+// (method.go), and returns a [Contribution] (contribution.go) for each worker. It builds on one of two types:
+//
+//   - [DenseWorkers] (denseworkers.go), if its messages list no keys.
+//   - [SparseWorkers] (sparseworkers.go), if it pulls and pushes only the columns that rows have. rowcache.go and
+//     workerrows.go keep the rows and find these columns. columnset.go and the simd files add the sparse sums.
+//
+// optimizerworkers.go is the FullBatch of any optim.FullBatchOptimizer, with hessianpass.go for Newton's method and
+// columngroups.go for the Gibbs sampler. Between passes, a large table is kept as coded blocks (codedrows.go). A method
+// that keeps rows in a form of its own gets the memory from cachememory.go.
+//
+// # Evaluation
+//
+// evaluator (evaluate.go) computes the metrics of units of rows, with parameters from modelReader (readmodel.go, and
+// topicmodel.go and columnscan.go for models that do not fit into memory). There are special paths for coded blocks
+// (evaluateblocks.go), for models that record their fit (evaluatefit.go), for ranking (groups.go), and for models that
+// are partly on the trainers (workermodel.go). residuals.go samples the rows for prediction intervals.
+//
+// # Concurrency
+//
+// A Host is safe for concurrent use. Close waits for the goroutines of its workers, whereas an evaluation ends with
+// the call of Evaluate. Worker and FullBatchGroup have no goroutines, clocks or sockets, and only one goroutine at a
+// time may call them.
+package trainer
