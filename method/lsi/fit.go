@@ -7,8 +7,12 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// This file implements trainer.FitRecorder. The last passes of training measure each singular value σ as ‖A·v‖, with the
-// vector v that is saved. So the squared norms of the projections of all training rows add up to Σσ².
+// This file implements trainer.FitRecorder, by which a trainer evaluates the training rows of a large model without
+// reading its vectors. The metric is the squared error of the rows' projections onto the topics: the squared norm of
+// the rows minus that of their projections.
+//
+// The last passes of training measure each singular value σ as ‖A·v‖, with the vector v that is saved. So the squared
+// norms of the projections of all training rows add up to Σσ².
 
 // recordedKeys is the number of parameters from which Σσ² replaces a pass with the model. A smaller model is quick to
 // read. It is also more likely to explain nearly all of its rows, and float32 values of σ are too coarse for the rest.
@@ -31,7 +35,8 @@ func (m *Model) AddUnfitted(rows *batch.CSR, keep func(i int) bool, into *metric
 	}
 }
 
-// CreditFit subtracts Σσ² from the squared error of the rows.
+// CreditFit subtracts Σσ² from the squared error of the rows. The tail of the parameters begins with the singular
+// values.
 func (m *Model) CreditFit(tail []float32, from *metric.Summary) {
 	from.SubtractProjected(linalg.SumSquares(tail[:m.topics]))
 }

@@ -9,6 +9,9 @@
 //
 // With model.center the model is a principal component analysis. Each term's mean μ then follows its K topics, and the
 // vector is computed as Vᵀ·x - Vᵀ·μ, so that x stays sparse.
+//
+// lsi.go has Model, which trainers call to evaluate rows, and package predict to transform them. It is safe for
+// concurrent use. fit.go derives the training metric of a large model from its singular values.
 package lsi
 
 import (
@@ -27,12 +30,19 @@ const MaxTopics = 2000
 
 // Model evaluates and transforms. It holds no parameters, and is safe for concurrent use.
 type Model struct {
+	// topics is the number of topics, K.
 	topics int
-	stride int        // the number of parameters per column
-	summed *centering // from WithSums, or nil
-	mu     struct {
+	// stride is the number of parameters per column: K, or K+1 in a centered model.
+	stride int
+	// summed is the centering that WithSums has computed. It is nil in a model from New, which gets all parameters and
+	// computes its centering from them.
+	summed *centering
+	// mu guards the cache of the last centering.
+	mu struct {
 		sync.Mutex
-		of     *float32 // identifies the weights for which center is cached; they must not change
+		// of is the first element of the weights for which center is cached. These weights must not change.
+		of *float32
+		// center is their centering, or nil before the first call.
 		center *centering
 	}
 }
@@ -51,8 +61,10 @@ func New(topics int, centered bool) (*Model, error) {
 
 // centering is what a centered model needs to know of all its columns.
 type centering struct {
-	sums []float64 // Vᵀ·μ, followed by ‖μ‖²
-	mean []float32 // μ
+	// sums has the K elements of Vᵀ·μ, followed by ‖μ‖².
+	sums []float64
+	// mean is μ, with an element for each column.
+	mean []float32
 }
 
 // add takes the parameters of the next columns.
@@ -75,7 +87,8 @@ func (m *Model) WithSums(scan trainer.ColumnScan) (trainer.Model, error) {
 	return &Model{topics: m.topics, stride: m.stride, summed: c}, scan(c.add)
 }
 
-// center returns nil if the model is not centered.
+// center returns the centering of the weights, or nil if the model is not centered. It takes a pass over all columns,
+// so the result is cached.
 func (m *Model) center(weights []float32) *centering {
 	if m.stride == m.topics || m.summed != nil {
 		return m.summed
@@ -83,7 +96,9 @@ func (m *Model) center(weights []float32) *centering {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.mu.of != &weights[0] {
-		m.mu.of, m.mu.center = &weights[0], &centering{sums: make([]float64, m.stride)}
+		m.mu.of = &weights[0]
+		m.mu.center = &centering{sums: make([]float64, m.stride)}
+		// The last two rows are the singular values and the residuals.
 		m.mu.center.add(weights[:len(weights)-2*m.stride])
 	}
 	return m.mu.center
@@ -92,7 +107,9 @@ func (m *Model) center(weights []float32) *centering {
 // Evaluate adds the squared norms of the kept rows and of their projections to a summary. Values in unknown
 // columns count only in the row's norm.
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
-	k, y, center := m.topics, make([]float64, m.stride), m.center(weights)
+	k := m.topics
+	y := make([]float64, m.stride)
+	center := m.center(weights)
 	for i := range rows.Rows() {
 		if !keep(i) {
 			continue
@@ -102,7 +119,9 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 		length := linalg.SumSquares(rows.Values[rows.Offsets[i]:rows.Offsets[i+1]])
 		if center != nil { // ‖x - μ‖² = ‖x‖² - ‖μ‖² - 2·μᵀ(x - μ)
 			length -= center.sums[k] + float64(2*y[k])
-			if length < 1e-6*center.sums[k] { // cancellation has left too few digits, so compute it directly
+			// If the terms have cancelled to a millionth, too few digits are left, so the distance is computed
+			// directly.
+			if length < 1e-6*center.sums[k] {
 				length = center.distance(rows, i, m.summed != nil)
 			}
 		}
@@ -149,6 +168,7 @@ func (m *Model) Transform(dst []float64, rows *batch.CSR, weights []float32) []f
 // transform sets y to Vᵀ·x for row i. In a centered model it sets y to Vᵀ·(x - μ), followed by μᵀ(x - μ). It returns
 // the number of the row's nonzeros in unknown columns.
 func (m *Model) transform(y []float64, rows *batch.CSR, i int, weights []float32, center *centering) (unknown int) {
+	// All rows of the weights but the last two belong to columns.
 	index, values, unknown := rows.Known(i, len(weights)/m.stride-2)
 	clear(y)
 	linalg.PrefetchRows(weights, index, m.stride)

@@ -7,17 +7,26 @@ import (
 	"parley/trainer"
 )
 
-// centering corrects a worker's product with its sparse rows A, so that it equals the product with the centered rows A
-// - 1·μᵀ, which are never formed:
+// This file implements model.center, which makes the decomposition a principal component analysis. A first pass,
+// stageMean, finds the mean of each column: workers call sumColumns, and ranges call setMean. In later passes, workers
+// correct their products by a centering. The notation is that of Lanczos.
+
+// centering corrects a worker's product with its sparse rows A, so that it equals the product with the centered rows
+// A - 1·μᵀ. These would be dense, and are never formed:
 //
 //	Y = A·P - 1·(μᵀP),  W = AᵀY - μ·(1ᵀY)
 //
 // Both differences are taken in float64. Subtracting n·μ·μᵀP from the float32 products on the ranges would be simpler,
 // but loses all digits of a column whose mean is thousands of times its standard deviation.
+//
+// Without model.center all fields are nil.
 type centering struct {
-	mean  []float64 // the column means μ; without model.center all three fields are empty
-	shift []float64 // -μᵀP
-	total []float64 // -1ᵀY of the rows so far
+	// mean has the column means μ.
+	mean []float64
+	// shift is -μᵀP, from which each row of Y starts. It has an element for each column of P.
+	shift []float64
+	// total is -1ᵀY, the negated sum of the rows of Y so far.
+	total []float64
 }
 
 // newCentering returns the centering for a panel of n columns.
@@ -43,10 +52,11 @@ func (c centering) observe(y []float32) {
 	}
 }
 
-// sumColumns returns a worker's contribution to stageMean: the weighted sums of the columns, the total weight, and
-// the totals.
+// sumColumns returns a worker's contribution to stageMean. The part for a range has the weighted sums of its columns,
+// the total weight of the rows, and then the given result of hostWorkers.totals.
 func (p *hostWorkers) sumColumns(a trainer.Assignment, totals []float32) (*trainer.Contribution, error) {
-	sums, total := make([]float64, p.rows()), 0.0
+	sums := make([]float64, p.rows())
+	total := 0.0
 	c := &trainer.Contribution{Scalars: len(sums) + 1 + len(totals)/2}
 	err := p.EachShard(a, func(rows *batch.CSR, trains func(i int) bool) {
 		for i := range rows.Rows() {
@@ -66,10 +76,13 @@ func (p *hostWorkers) sumColumns(a trainer.Assignment, totals []float32) (*train
 	return c, err
 }
 
-// setMean computes the column means from the totals of sumColumns. In an update (see update.go), the totals are
-// followed by the diagonal of D, and the mean is over both the earlier and the new rows.
+// setMean computes the column means from the sum of the workers' results of sumColumns. In an update (see update.go),
+// that sum ends with the diagonal of D, whose last element is the weight of the earlier rows. The mean is then over
+// both the earlier and the new rows, and the last column of E becomes the earlier mean minus the new one.
 func (t *rangeState) setMean(totals []float64) {
-	k, rows, earlierRows := t.method.Topics, max(totals[t.rows], tiny), 0.0
+	k := t.method.Topics
+	rows := max(totals[t.rows], tiny)
+	earlierRows := 0.0
 	if t.method.Update {
 		earlierRows = totals[len(totals)-1]
 	}
@@ -81,7 +94,8 @@ func (t *rangeState) setMean(totals []float64) {
 			*earlier = float32(float64(*earlier) - t.mean[i])
 		}
 	}
-	if 0 <= t.values && t.values < t.rows {
-		t.mean[t.values] = rows + earlierRows
+	// The model saves the total weight in the row of the singular values, for a later update.
+	if 0 <= t.valuesRow && t.valuesRow < t.rows {
+		t.mean[t.valuesRow] = rows + earlierRows
 	}
 }

@@ -12,23 +12,35 @@ import (
 	"parley/trainer"
 )
 
+// This file computes a worker's product AᵀA·P, where A has the worker's rows and P is the panel. That is the only step
+// of the method that reads the data. hostWorkers.multiply calls gramMultiplier.begin for each stripe of the panel's
+// columns, and then halfProduct.finish for each range.
+
 // gramMultiplier multiplies panels by the Gram matrix AᵀA of a worker's rows A. It caches as many of the last shards as
 // fit in memory, both by row and by column. For those it can sum each row of the product in place, whereas the other
 // shards must scatter their additions over the whole product.
 type gramMultiplier struct {
-	plan    *plan.Plan
-	shards  []param.ShardID // the shards that are not cached
-	rows    linalg.Rows     // the training rows of the cached shards
-	columns linalg.Rows     // the same, transposed
-	weights []float32       // the sample weights of those rows
-	found   []float32       // the memory of halfProduct.found, for all stripes of a panel
+	// plan says which rows are trained on.
+	plan *plan.Plan
+	// shards are the worker's shards that are not cached, which each pass loads again.
+	shards []param.ShardID
+	// rows has the training rows of the cached shards.
+	rows linalg.Rows
+	// columns is the transpose of rows. It is the zero value if there are none.
+	columns linalg.Rows
+	// weights has the sample weight of each of these rows.
+	weights []float32
+	// rowProducts is the memory of halfProduct.rowProducts, for all stripes of a panel.
+	rowProducts []float32
 }
 
-// cachedRowBytes is the unit of memory for cached rows (see cacheLimit). Their transpose takes as much again.
+// cachedRowBytes is the memory for cached rows that a trainer spends for each core, unless hostWorkers.cacheLimit has a
+// reason for another amount. Their transpose takes as much again. More would speed up the passes of larger data, at the
+// price of memory.
 const cachedRowBytes = 32 << 20
 
-// With more than maxCachedColumns columns a worker caches all of its rows or none. A few rows would not repay the sweep
-// over the columns of their transpose.
+// maxCachedColumns is the number of columns above which a worker caches all of its rows or none. A few rows would not
+// repay the sweep over so many columns of their transpose.
 const maxCachedColumns = 1 << 16
 
 // newGramMultiplier reads and caches shards, up to most bytes.
@@ -47,11 +59,17 @@ func newGramMultiplier(p *plan.Plan, a trainer.Assignment, most int64) (*gramMul
 		last = append(last, rows)
 		g.shards = g.shards[:n-1]
 	}
-	rows, nonzeros := 0, 0
+	rows := 0
+	nonzeros := 0
 	for _, some := range last {
-		rows, nonzeros = rows+some.Rows(), nonzeros+len(some.Columns)
+		rows = rows + some.Rows()
+		nonzeros = nonzeros + len(some.Columns)
 	}
-	all := batch.CSR{Offsets: make([]uint32, 1, rows+1), Columns: make([]uint32, 0, nonzeros), Values: make([]float32, 0, nonzeros)}
+	all := batch.CSR{
+		Offsets: make([]uint32, 1, rows+1),
+		Columns: make([]uint32, 0, nonzeros),
+		Values:  make([]float32, 0, nonzeros),
+	}
 	for _, rows := range slices.Backward(last) {
 		g.add(&all, rows)
 	}
@@ -67,9 +85,11 @@ func (g *gramMultiplier) add(to, rows *batch.CSR) {
 	trains := g.plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
 	for i := range rows.Rows() {
 		if lo, hi := rows.Offsets[i], rows.Offsets[i+1]; trains(i) {
-			to.Columns, to.Values = append(to.Columns, rows.Columns[lo:hi]...), append(to.Values, rows.Values[lo:hi]...)
+			to.Columns = append(to.Columns, rows.Columns[lo:hi]...)
+			to.Values = append(to.Values, rows.Values[lo:hi]...)
 			g.weights = append(g.weights, float32(rowWeight(g.plan, rows, i)))
-			to.Labels, to.Offsets = append(to.Labels, 0), append(to.Offsets, uint32(len(to.Columns)))
+			to.Labels = append(to.Labels, 0)
+			to.Offsets = append(to.Offsets, uint32(len(to.Columns)))
 		}
 	}
 }
@@ -82,11 +102,15 @@ func rowWeight(p *plan.Plan, rows *batch.CSR, i int) float64 {
 	return batch.Weight(rows.Weights, i)
 }
 
-// stripe is where some rows of a product are stored: in a part with width columns, of which it fills some.
+// stripe is the destination of a product: a range's part of a contribution, of which a stripe of the panel fills some
+// columns.
 type stripe struct {
-	part  []float32
+	// part is the row-major matrix with the range's rows of the product.
+	part []float32
+	// width is its number of columns, which is that of the whole panel.
 	width int
-	words int // 1 for float32 elements, and 2 for float64
+	// words is the size of an element: 1 for float32, and 2 for float64.
+	words int
 }
 
 // store sets n columns of some rows, starting at row first and column from.
@@ -104,22 +128,37 @@ func (s stripe) store(first, from, n int, sums []float64) {
 	}
 }
 
-// halfProduct is a product AᵀA·P in which the cached rows have yet to be multiplied by Aᵀ. P has the n columns of a panel
-// that start at column from. A·P is rounded to float32, and sums are in float64.
+// halfProduct is a product AᵀA·P in which the cached rows have yet to be multiplied by Aᵀ. P is a stripe of the panel.
+// Stopping halfway lets a trainer finish and send the product range by range. A·P is rounded to float32, and sums are
+// in float64.
 type halfProduct struct {
+	// gramMultiplier has the rows A.
 	*gramMultiplier
-	from, n int
-	center  centering
-	learned int64     // the number of training rows
-	found   []float32 // A·P of the cached rows
-	sum     []float64 // AᵀA·P of the other rows; nil if there are none
+	// from is the first column of P in the panel.
+	from int
+	// n is the number of columns of P.
+	n int
+	// center has the corrections for model.center.
+	center centering
+	// trainingRows is the number of rows in the product, cached or not.
+	trainingRows int64
+	// rowProducts is A·P of the cached rows, with each row times its weight.
+	rowProducts []float32
+	// sum is AᵀA·P of the other rows, or nil if there are none.
+	sum []float64
 }
 
-// begin returns the halfProduct for n columns of a panel. The stripes of a panel must come in order, and are valid until
-// the next panel begins. A is centered unless mean is empty. The buffers in sums must be zeros.
+// begin returns the halfProduct for n columns of a panel. The stripes of a panel must come in order, and are valid
+// until the next panel begins. A is centered unless mean is empty. The buffers in sums must be zeros.
 func (g *gramMultiplier) begin(a trainer.Assignment, mean []float64, panel []float32, from, n int,
 	sums *trainer.BufferPool[float64]) (*halfProduct, error) {
-	x := &halfProduct{gramMultiplier: g, from: from, n: n, center: newCentering(mean, panel, n), learned: int64(g.rows.Len())}
+	x := &halfProduct{
+		gramMultiplier: g,
+		from:           from,
+		n:              n,
+		center:         newCentering(mean, panel, n),
+		trainingRows:   int64(g.rows.Len()),
+	}
 	if len(g.shards) > 0 {
 		x.sum = sums.Get(len(panel))
 		if err := x.scatter(a, panel); err != nil {
@@ -127,11 +166,12 @@ func (g *gramMultiplier) begin(a trainer.Assignment, mean []float64, panel []flo
 		}
 	}
 	if from == 0 || x.sum != nil { // a product with other rows is finished before the next stripe begins
-		g.found = g.found[:0]
+		g.rowProducts = g.rowProducts[:0]
 	}
-	at, size := len(g.found), g.rows.Len()*n
-	g.found = slices.Grow(g.found, size)[:at+size]
-	x.found = g.found[at:]
+	at := len(g.rowProducts)
+	size := g.rows.Len() * n
+	g.rowProducts = slices.Grow(g.rowProducts, size)[:at+size]
+	x.rowProducts = g.rowProducts[at:]
 	a.Compute(func() { x.multiplyCached(panel) })
 	return x, nil
 }
@@ -154,7 +194,7 @@ func (x *halfProduct) scatter(a trainer.Assignment, panel []float32) error {
 					copy(y, x.center.shift)
 					matrix.AddGramRow(x.sum, y, i, panel, float32(rowWeight(x.plan, rows, i)))
 					linalg.AddScaled(x.center.total, y[:len(x.center.total)], -1)
-					x.learned++
+					x.trainingRows++
 				}
 			}
 		})
@@ -162,7 +202,7 @@ func (x *halfProduct) scatter(a trainer.Assignment, panel []float32) error {
 	return nil
 }
 
-// sumBuffer holds the float64 sums of a few rows, which stay in the CPU cache until they are rounded.
+// sumBuffer holds the float64 sums of a few rows, which stay in the CPU cache until they are rounded. It has 8 KiB.
 type sumBuffer [1 << 10]float64
 
 // rows returns zeroed sums for as many rows of n columns as fit in the buffer: those from lo up to hi, with hi ≤ end.
@@ -172,7 +212,7 @@ func (b *sumBuffer) rows(n, lo, end int) (sums []float64, hi int) {
 	return sums, hi
 }
 
-// multiplyCached sets x.found to A·P for the cached rows, with each row times its weight.
+// multiplyCached sets x.rowProducts to A·P for the cached rows, with each row times its weight.
 func (x *halfProduct) multiplyCached(panel []float32) {
 	n := x.n
 	parallelRows(x.rows.Len(), func(lo, end int) {
@@ -183,20 +223,20 @@ func (x *halfProduct) multiplyCached(panel []float32) {
 				copy(sums[i:], x.center.shift)
 			}
 			x.rows.AddProduct(sums, lo, hi, panel, n)
-			linalg.Round(x.found[lo*n:hi*n], sums)
+			linalg.Round(x.rowProducts[lo*n:hi*n], sums)
 			lo = hi
 		}
 	})
 	for i, weight := range x.weights {
 		if weight != 1 {
-			linalg.Scale(x.found[i*n:][:n], weight)
+			linalg.Scale(x.rowProducts[i*n:][:n], weight)
 		}
 	}
-	x.center.observe(x.found)
+	x.center.observe(x.rowProducts)
 }
 
-// finish stores the rows of Aᵀ·found + sum from first on, as many as into has. It clears those of x.sum, a few at a time
-// while they are in the CPU cache.
+// finish stores the rows of Aᵀ·rowProducts + sum from first on, as many as into has. It clears those of x.sum, a few at
+// a time while they are in the CPU cache.
 func (x *halfProduct) finish(into stripe, first int) {
 	n := x.n
 	parallelRows(len(into.part)/into.width/into.words, func(lo, end int) {
@@ -209,9 +249,10 @@ func (x *halfProduct) finish(into stripe, first int) {
 			} else {
 				sums, _ = memory.rows(n, lo, hi)
 			}
+			// The rows after the data's columns, where the model saves its singular values, stay 0.
 			if last := min(hi, int(x.plan.Train.Columns)); lo < last {
 				if x.rows.Len() > 0 {
-					x.columns.AddProduct(sums[:(last-lo)*n], lo, last, x.found, n)
+					x.columns.AddProduct(sums[:(last-lo)*n], lo, last, x.rowProducts, n)
 				}
 				if x.center.mean != nil {
 					linalg.AddMul(sums[:(last-lo)*n], x.center.mean[lo:last], 1, 1, x.center.total, n)
@@ -226,5 +267,6 @@ func (x *halfProduct) finish(into stripe, first int) {
 	})
 }
 
-// parallelRows divides rows into spans, and calls f with each, on all cores.
+// parallelRows divides rows into spans, and calls f with each, on all cores. A span has 1,024 rows, and a row is taken
+// to cost 100 operations, which only decides how many cores are used.
 func parallelRows(rows int, f func(lo, end int)) { parallel.Spans(rows, 1024, rows*100, f) }

@@ -111,7 +111,7 @@ func testGram(t *testing.T, center float64) {
 		}
 		parts := [][]float32{make([]float32, 16*width), make([]float32, (all-16)*width)}
 		x, err := g.begin(a, mean, panel, from, n, new(trainer.BufferPool[float64]))
-		if err != nil || x.learned != learned {
+		if err != nil || x.trainingRows != learned {
 			t.Fatalf("%+v: not %d rows, %v", x, learned, err)
 		}
 		x.finish(stripe{parts[1], width, 1}, 16)

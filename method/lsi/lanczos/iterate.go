@@ -8,22 +8,31 @@ import (
 	"parley/internal/storage/record"
 )
 
-// This file has worker 0's decisions in phase 2 of stageIterate.
+// This file has worker 0's decision at the end of each epoch of the Lanczos iteration, in phase 2 of stageIterate. It
+// either extends the basis V by a block, restarts with the best vectors because V is full, or finishes because they
+// seem to have converged. The eigenvalues of the small matrix T = VᵀAᵀAV approximate those of AᵀA, and tell how far the
+// iteration is (ritz.go). Lanczos.decideRound calls decideIteration. The notation is that of Lanczos.
 
-// decide returns the next action, with H', S' and the panel's columns of T = VᵀAᵀAV. For restart and finish, a
+// decideIteration returns the next action, with H', S' and the panel's columns of T. For restart and finish, a
 // ritzPairs.combination follows. h and g are H' and G' (see Lanczos). It updates the control of the state.
-func (l *Lanczos) decide(p position, epoch int, h, g []float64, state *workerState, size shape) (
+func (l *Lanczos) decideIteration(p position, epoch int, h, g []float64, state *workerState, size shape) (
 	decision, record.Fields, error) {
-	b, m := l.Block, p.m
+	b := l.Block
+	m := p.m
 	r, s, rank := secondFactor(h, g, b)
+	// The first epoch only orthonormalizes the product of the random panel, which begins the basis.
 	if m == 0 {
-		state.progress.residual, state.reported = 1, 1
+		state.progress.residual = 1
+		state.reported = 1
 		return decision{action: extend}, record.Fields{s}, nil
 	}
-	// Undo the scaling of phase 1.
-	r, columns := product(r, state.r, b), product(h, state.r, b)
+	// Phase 1 has subtracted V·H and multiplied by the inverse of its factor R. So the panel's columns of T are
+	// H + H'·R, and the factor of the next panel is R'·R.
+	r = product(r, state.r, b)
+	columns := product(h, state.r, b)
 	linalg.AddScaled(columns, state.h, 1)
-	diagonal, newest := columns[(m-b)*b:], 0.0
+	diagonal := columns[(m-b)*b:] // the panel's block on the diagonal of T
+	newest := 0.0                 // the largest Rayleigh quotient in the panel
 	for j, empty := range state.empty {
 		if empty { // this column of W was a random direction, and not a product
 			clearColumn(r, j, b)
@@ -35,15 +44,18 @@ func (l *Lanczos) decide(p position, epoch int, h, g []float64, state *workerSta
 		state.vectors++
 	}
 	symmetrize(diagonal, b)
-	next, ritz, err := extend, []float64(nil), error(nil)
+	next := extend
+	var ritz []float64
+	var err error
 	if l.checkIsDue(p, epoch, &state.control) {
 		p.extra = l.extraColumns(epoch, size)
-		l.grow(state.t, m, m, columns)
+		l.extendT(state.t, m, m, columns)
 		next, ritz, err = l.check(p, epoch, r, state)
 	}
 	// The first check usually waits until the basis is full. It comes sooner if the spectrum is far too wide for one
-	// cycle, or if few topics are left to find. And there is always one when the Krylov space is exhausted.
-	tooWide := newest > 0 && state.largest > 16*reach*reach*newest
+	// cycle, that is four times maxCycleRatio in singular values, or if few topics are left to find. And there is
+	// always one when the Krylov space is exhausted.
+	tooWide := newest > 0 && state.largest > 16*maxCycleRatio*maxCycleRatio*newest
 	fewLeft := p.locked > 0 && state.vectors-p.locked >= 2*(l.Topics-p.locked+b)
 	if state.vectors+rank >= l.Topics && (rank == 0 || state.progress.next == 0 && (tooWide || fewLeft)) {
 		state.progress.next = epoch + 1
@@ -51,18 +63,24 @@ func (l *Lanczos) decide(p position, epoch int, h, g []float64, state *workerSta
 	return decision{action: next, extra: p.extra}, record.Fields{h, s, columns, ritz}, err
 }
 
+// clearColumn sets a column of a row-major matrix to 0.
 func clearColumn(a []float64, column, width int) {
 	for i := column; i < len(a); i += width {
 		a[i] = 0
 	}
 }
 
-// check decomposes T and chooses the next action. It also returns the ritzPairs.combination that the action needs.
+// check decomposes T and chooses the next action. It also returns the ritzPairs.combination that the action needs. The
+// method finishes if the estimates have converged, if its passes are used up, or if it was asked to. The error is
+// Invalid.
 func (l *Lanczos) check(p position, epoch int, r []float64, state *workerState) (action, []float64, error) {
-	full, end := l.full(p), l.last(epoch) || state.cut > 0
-	if state.vectors < l.Topics && l.last(epoch) {
-		return finish, nil, param.Errorf(param.Invalid, "model.passes %d: they have found only %d vectors for %d topics, "+
-			"since many singular values are equal or 0: raise it, or lower model.topics", l.Passes, state.vectors, l.Topics)
+	full := l.isBasisFull(p)
+	end := l.isLastEpoch(epoch) || state.cut > 0
+	if state.vectors < l.Topics && l.isLastEpoch(epoch) {
+		return finish, nil, param.Errorf(param.Invalid,
+			"model.passes %d: they have found only %d vectors for %d topics, "+
+				"since many singular values are equal or 0: raise it, or lower model.topics",
+			l.Passes, state.vectors, l.Topics)
 	}
 	s := newRitzPairs(p, state.t, r, l.Block, full || end)
 	if state.vectors >= l.Topics {
@@ -80,25 +98,34 @@ func (l *Lanczos) check(p position, epoch int, r []float64, state *workerState) 
 }
 
 // estimate records the estimated residuals, and reports whether the cycle has reached its goal or cannot come closer.
+// It also records how many topics are complete, and schedules the next check.
 func (l *Lanczos) estimate(p position, epoch int, s *ritzPairs, c *control) (ended bool) {
-	pairs, tolerance := s.descending(), l.Tolerance
-	first, last := pairs[0].value, pairs[l.Topics-1].value
+	pairs := s.descending()
+	tolerance := l.Tolerance
+	first := pairs[0].value
+	last := pairs[l.Topics-1].value
 	if p.precise {
 		tolerance /= 4 // a margin, so that the measurement does not miss again
 	}
 	needed, complete := l.goal(p, s, last)
-	worst, onlyRounding := 0.0, true
+	worst := 0.0
+	onlyRounding := true
 	c.reported = 0
 	for i, residual := range s.residuals[:needed] {
-		value, top := max(s.values[i], last), max(s.values[0], last)
+		value := max(s.values[i], last)
+		top := max(s.values[0], last)
 		relative := residual / residualUnit(value, top, ownScale)
-		worst, c.reported = max(worst, relative), max(c.reported, min(1, residual/math.Sqrt(value*first)))
-		// A locked vector is off by a rounding error, which leaves the square of that of its eigenvalue in the products.
-		if relative > tolerance && residual > rounding*(top+float64(16*rounding*first)) {
+		worst = max(worst, relative)
+		c.reported = max(c.reported, min(1, residual/math.Sqrt(value*first)))
+		// A locked vector is off by a rounding error, which leaves the square of that of its eigenvalue in the
+		// products.
+		if relative > tolerance && residual > unitRoundoff*(top+float64(16*unitRoundoff*first)) {
 			onlyRounding = false
 			complete = min(complete, i+countFrom(s.locked, s.values[i]+residual))
 		}
 	}
+	// A check has stalled if all that is left could be rounding errors, and has fallen by less than a tenth. The third
+	// such check ends the cycle.
 	stalled := onlyRounding && c.progress.epoch > 0 && worst > 0.9*c.progress.residual
 	c.complete = max(complete, min(c.best, p.locked)) // what earlier cycles have shown still holds
 	c.progress = c.progress.afterCheck(epoch, worst, tolerance)
@@ -112,28 +139,36 @@ func (l *Lanczos) estimate(p position, epoch int, s *ritzPairs, c *control) (end
 // convergenceProgress is the result of worker 0's last convergence check. Eigendecompositions are expensive,
 // so checks are scheduled for when convergence may be near.
 type convergenceProgress struct {
-	epoch    int     // the epoch of the last check, or 0
-	residual float64 // the largest residual at the last check, or 1
-	next     int     // the epoch of the next check, or 0
+	// epoch is the epoch of the last check, or 0 before the first one of a cycle.
+	epoch int
+	// residual is the largest relative residual at the last check, or 1 before the first.
+	residual float64
+	// next is the epoch of the next check, or 0 if none is scheduled.
+	next int
 }
 
+// fields lists the progress in the order of its record, which is a part of checkpoints.
 func (p *convergenceProgress) fields() record.Fields {
 	return record.Fields{&p.epoch, &p.residual, &p.next}
 }
 
-// checkIsDue reports whether worker 0 checks for convergence in phase 2 of an epoch.
+// checkIsDue reports whether worker 0 checks for convergence in phase 2 of an epoch. It does so as scheduled, when it
+// was asked to finish, when the basis is full, and in the last epoch. The first range calls it too, since it sends T
+// only for a check.
 func (l *Lanczos) checkIsDue(p position, epoch int, c *control) bool {
 	due := c.progress.next > 0 && epoch >= c.progress.next || c.cut > 0 && p.m >= l.Topics
-	return p.m > 0 && (due || l.full(p) || l.last(epoch))
+	return p.m > 0 && (due || l.isBasisFull(p) || l.isLastEpoch(epoch))
 }
 
-// full reports whether the basis has no room for another block.
-func (l *Lanczos) full(p position) bool { return p.m+l.Block > l.Basis+p.extra }
+// isBasisFull reports whether the basis has no room for another block.
+func (l *Lanczos) isBasisFull(p position) bool { return p.m+l.Block > l.Basis+p.extra }
 
-// These bound the extraColumns, and their elements on all ranges together.
+// These bound the extraColumns.
 const (
+	// maxExtraColumns bounds their number, since worker 0 alone decomposes T, in a time that is cubic in its size.
 	maxExtraColumns = 512
-	maxExtraFloats  = 8 << 20
+	// maxExtraFloats bounds their elements on all ranges together, to 32 MiB.
+	maxExtraFloats = 8 << 20
 )
 
 // extraColumns returns by how much the basis is enlarged. That happens once a job has taken clearly more passes than
@@ -145,13 +180,16 @@ func (l *Lanczos) extraColumns(epoch int, size shape) int {
 	return int(min(maxExtraColumns, maxExtraFloats/size.columns)) / l.Block * l.Block
 }
 
-// amplePasses returns clearly more passes than the iteration takes on text.
+// amplePasses returns clearly more passes than the iteration takes on text. That is 30 more than it takes to fill the
+// basis twice.
 func (l *Lanczos) amplePasses() int { return 30 + 2*l.Basis/l.Block }
 
-// last reports whether the iteration must end with this epoch, because all remaining passes are needed for measuring.
-func (l *Lanczos) last(epoch int) bool { return epoch+1+l.measuring() >= l.Passes }
+// isLastEpoch reports whether the iteration must end with this epoch, because all remaining passes are needed for
+// measuring.
+func (l *Lanczos) isLastEpoch(epoch int) bool { return epoch+1+l.measuringPasses() >= l.Passes }
 
-// longestSkip bounds the epochs between convergence checks. Restarts also check.
+// longestSkip bounds the epochs between convergence checks. Restarts also check. A longer gap would save
+// eigendecompositions, but could waste as many passes after convergence.
 const longestSkip = 32
 
 // afterCheck schedules the next check, by extrapolating the residual geometrically to the tolerance. Convergence tends
@@ -166,18 +204,21 @@ func (p convergenceProgress) afterCheck(epoch int, residual, tolerance float64) 
 	return next
 }
 
-// grow sets the last block of columns of the m×m matrix T, and mirrors it to the last rows. width is the row stride.
-func (l *Lanczos) grow(t []float64, width, m int, columns []float64) {
+// extendT sets the last block of columns of the m×m matrix T, and mirrors it to the last rows. width is the row stride.
+func (l *Lanczos) extendT(t []float64, width, m int, columns []float64) {
 	b := l.Block
 	for i := range m {
 		for j := range b {
-			t[i*width+m-b+j], t[(m-b+j)*width+i] = columns[i*b+j], columns[i*b+j]
+			t[i*width+m-b+j] = columns[i*b+j]
+			t[(m-b+j)*width+i] = columns[i*b+j]
 		}
 	}
 }
 
 // restartSize returns the number of vectors that a restart keeps, including the locked ones. More of them speed up
-// convergence, but make restarts more frequent. If all topics are locked, there must still be room for others.
+// convergence, but make restarts more frequent. If all topics are locked, there must still be room for others. Beside
+// the topics, it keeps a quarter of the other columns, or half in a later cycle or an enlarged basis. The result is a
+// whole number of blocks.
 func (l *Lanczos) restartSize(p position) int {
 	spare := (l.Basis + p.extra - l.Topics) / 4
 	if p.locked > 0 || p.extra > 0 {

@@ -5,15 +5,19 @@ import (
 	"parley/internal/linalg/buffer"
 )
 
-// This file has helpers for the small float64 matrices of worker 0. They are row-major.
+// This file has helpers for the small dense matrices with which worker 0 computes its decisions, such as projections
+// and Gram matrices. They are row-major float64 slices. The helpers use internal/linalg and explicit roundings, so that
+// every processor gives the same bits.
 
 // tiny stands for 0 where a number must be positive. It is below the square of any nonzero float32.
 const tiny = 1e-100
 
+// negated returns -x in new memory.
 func negated(x []float64) []float64 {
 	return buffer.Map(x, func(v float64) float64 { return -v })
 }
 
+// identity returns the n×n identity matrix.
 func identity(n int) []float64 {
 	a := make([]float64, n*n)
 	for i := range n {
@@ -50,7 +54,8 @@ func symmetrize(a []float64, n int) {
 	for i := range n {
 		for j := range i {
 			mean := float64((a[i*n+j] + a[j*n+i]) * 0.5)
-			a[i*n+j], a[j*n+i] = mean, mean
+			a[i*n+j] = mean
+			a[j*n+i] = mean
 		}
 	}
 }
@@ -59,6 +64,7 @@ func symmetrize(a []float64, n int) {
 // combinations of z's columns. An eigensolver's errors follow the largest value, so the values that are far below it
 // are computed again within their own subspace.
 func gradedEigen(a, z []float64, n int) (values, vectors []float64) {
+	// A value below this share of the largest has lost 6 of its 16 digits, and is left to the next turn of the loop.
 	const far = 1e-6
 	values = make([]float64, 0, n)
 	vectors = make([]float64, n*n)
@@ -68,7 +74,9 @@ func gradedEigen(a, z []float64, n int) (values, vectors []float64) {
 		for large < left && (some[large] > float64(far*some[0]) || some[0] <= 0) {
 			large++
 		}
-		y, z = product(z, y, left), nil
+		// Keep the eigenvectors of the large values. The others are the basis z of the next turn.
+		y = product(z, y, left)
+		z = nil
 		for i := range n {
 			copy(vectors[i*n+len(values):], y[i*left:][:large])
 			z = append(z, y[i*left+large:(i+1)*left]...)

@@ -1,9 +1,3 @@
-// Package lanczos is the training method of model.kind lsi: a truncated singular value decomposition by block Lanczos
-// (docs/adr/0017-block-lanczos.md).
-//
-// Lanczos has the settings and the small dense algebra, and its comment explains the algorithm and its notation. Each
-// parameter range holds some rows of the basis (rangeState, a ps.State). Workers multiply a panel, which is a block of
-// vectors, by AᵀA of their rows, and worker 0 decides what the ranges do next (hostWorkers, a trainer.FullBatch).
 package lanczos
 
 import (
@@ -15,6 +9,9 @@ import (
 	"parley/ps"
 	"parley/trainer"
 )
+
+// This file connects Lanczos to the rest of Parley. Package method calls ForJob, and node/agent then takes the two
+// halves of the method from Server and Worker. The servers call Check and Bytes before they create a range.
 
 // ForJob returns the method with the settings of a job whose columns have so many parameters. The error is Invalid.
 func ForJob(j *job.Job, keys param.Key) (*Lanczos, error) {
@@ -29,9 +26,11 @@ func ForJob(j *job.Job, keys param.Key) (*Lanczos, error) {
 }
 
 // measuresByBlock reports whether the last passes take only one block of vectors each. With many columns a wider panel
-// would decide the memory of a trainer, and save no work, since it is multiplied in stripes. But the further passes count
-// towards model.passes, so they must leave the iteration ample ones, or in a huge model at least enough for a result.
+// would decide the memory of a trainer, and save no work, since it is multiplied in stripes. But the further passes
+// count towards model.passes, so they must leave the iteration ample ones, or in a huge model at least enough for a
+// result.
 func (l *Lanczos) measuresByBlock(j *job.Job, keys param.Key) bool {
+	// With more columns than this, a panel of 64 vectors has over 32 MiB, of which a trainer holds several copies.
 	const manyColumns = 1 << 17
 	left := l.Passes - (l.Topics+l.Block-1)/l.Block
 	affordable := left >= l.amplePasses() || keys > plan.MaxDenseKeys && left >= j.Model.PassesToVectors()
@@ -53,7 +52,7 @@ func (l *Lanczos) Worker(h *trainer.Host) trainer.FullBatch {
 // Pulled returns 1, although workers pull no parameters: they get the panels as attachments.
 func (l *Lanczos) Pulled() int { return 1 }
 
-// Check implements ps.FullBatch.
+// Check implements ps.FullBatch. A range must have whole rows, and begin at a leaf (see leafRows).
 func (l *Lanczos) Check(spec ps.Spec) error {
 	if leaf := param.Key(leafRows * l.stride()); spec.Span.Lo%leaf != 0 {
 		return fmt.Errorf("parameters %v do not start at a multiple of %d", spec.Span, leaf)
@@ -67,8 +66,8 @@ func (l *Lanczos) Check(spec ps.Spec) error {
 // widestPanel returns the most columns that a panel has in any stage.
 func (l *Lanczos) widestPanel() int { return max(l.Block, min(l.Together, l.Topics)) }
 
-// Bytes implements ps.FullBatch. Beside its slots, a range has the panels of two versions, and the columns by which slow
-// convergence may enlarge its basis.
+// Bytes implements ps.FullBatch. Beside its slots, a range has the panels of two versions, and the columns by which
+// slow convergence may enlarge its basis.
 func (l *Lanczos) Bytes(spec ps.Spec) int64 {
 	extra := l.extraColumns(l.Passes, shape{columns: max(1, int64(spec.Penalized)/int64(l.stride()))})
 	bytes := spec.FullBytes() + 4*int64(spec.Span.Len()/l.stride()*(2*l.widestPanel()+extra))

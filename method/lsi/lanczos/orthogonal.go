@@ -7,8 +7,13 @@ import (
 	"parley/internal/linalg"
 )
 
-// This file has worker 0's part in making W orthonormal, and orthogonal to the basis. Both steps get the coefficients
-// h of a projection W ← W - V·h, and the b×b Gram matrix g = WᵀW before it. After it the Gram matrix is g - hᵀh.
+// This file has worker 0's part in turning the product W into the next block of the basis V, which must be orthonormal
+// and orthogonal to V. The rows of W are spread over the ranges, so the method is Cholesky QR, which needs only small
+// sums over them. It is applied twice, since rounding errors leave a single projection inaccurate where most of W
+// cancels. Lanczos.decideRound calls firstFactor in phase 1, and decideIteration calls secondFactor in phase 2.
+//
+// Both get the coefficients h of a projection W ← W - V·h, and the b×b Gram matrix g = WᵀW before it. Since V is
+// orthonormal, the Gram matrix after it is g - hᵀh.
 
 // firstFactor returns an upper triangular R with RᵀR ≈ g - hᵀh, and its inverse S.
 //
@@ -19,6 +24,8 @@ import (
 func firstFactor(h, g []float64, b int) (r, s []float64, illConditioned bool) {
 	rest := slices.Clone(g)
 	linalg.AddMulTransposed(rest, negated(h), b, b, h, b)
+	// The shift is relative to each column's squared length. The first try has 1e-5, well above the rounding errors of
+	// float32, and each further one has 100 times as much.
 	shift := 1e-7
 	for rank := 0; rank < b && shift < 1; {
 		shift *= 100
@@ -41,9 +48,11 @@ func secondFactor(h, g []float64, b int) (r, s []float64, rank int) {
 	// Below this share of the squared lengths that have cancelled in it, float64 knows a squared length less well than
 	// the float32 basis needs.
 	const cancelled = 1e-9
-	removed, rest := transposedProduct(h, h, b), slices.Clone(g)
+	removed := transposedProduct(h, h, b)
+	rest := slices.Clone(g)
 	linalg.AddScaled(rest, removed, -1)
-	r, s = make([]float64, b*b), make([]float64, b*b)
+	r = make([]float64, b*b)
+	s = make([]float64, b*b)
 	remainders := identity(b) // row j has the combination of W's columns that is left of column j
 	done := make([]bool, b)
 	for range b {
@@ -56,7 +65,8 @@ func secondFactor(h, g []float64, b int) (r, s []float64, rank int) {
 		done[j] = true
 		// If a second projection still removes most of a vector, then the vector lies in the basis (Daniel, Gragg,
 		// Kaufman, Stewart, 1976).
-		x, least := remainders[j*b:][:b], 0.0
+		x := remainders[j*b:][:b]
+		least := 0.0
 		for i, c := range x {
 			least += float64(c * (linalg.Dot(removed[i*b:][:b], x) + float64(cancelled*c*g[i*b+i])))
 		}
@@ -64,7 +74,8 @@ func secondFactor(h, g []float64, b int) (r, s []float64, rank int) {
 			continue
 		}
 		rank++
-		scale, row := 1/math.Sqrt(rest[j*b+j]), r[j*b:][:b]
+		scale := 1 / math.Sqrt(rest[j*b+j])
+		row := r[j*b:][:b]
 		linalg.AddScaled(row, rest[j*b:][:b], scale)
 		for i := range b {
 			s[i*b+j] = x[i] * scale

@@ -8,25 +8,37 @@ import (
 	"parley/trainer"
 )
 
-// This file tells singular values that are 0 from those that are merely too small to compute. A job is refused for the
-// first kind only. In doubt it saves its model, with a warning.
+// This file tells singular values that are 0 from those that are merely too small to compute. A job that asks for more
+// topics than the data's rank is refused, but only on clear evidence. In doubt it saves its model, with a warning.
+// Worker 0 calls shape.rank from Lanczos.checkSubspace, and all workers supply the scale of their data by
+// hostWorkers.smallness.
 
 // shape is the size of the data matrix.
-type shape struct{ rows, columns int64 }
+type shape struct {
+	// rows is the number of training rows.
+	rows int64
+	// columns is the number of columns of the data.
+	columns int64
+}
 
 // rank returns the number of nonzero eigenvalues among the descending values, or the number of all if that is in doubt.
 // smallness is the sum of hostWorkers.smallness over the workers.
 //
-// The rest counts as 0 if rounding the data to float32 explains it, and a wide gap separates it from the others. It must
-// also be far below the entries of every row and column. Otherwise a huge one may merely hide the others.
+// The rest counts as 0 if rounding the data to float32 explains it, and a wide gap separates it from the others. It
+// must also be far below the entries of every row and column. Otherwise a huge one may merely hide the others.
 func (s shape) rank(values []float64, smallness float64) int {
 	// This is about the norm of a matrix of independent rounding errors, relative to the Frobenius norm of the data.
-	noise := rounding * (1/math.Sqrt(float64(s.rows)) + 1/math.Sqrt(float64(s.columns)))
+	noise := unitRoundoff * (1/math.Sqrt(float64(s.rows)) + 1/math.Sqrt(float64(s.columns)))
 	n := countFrom(values, max(noise*noise*linalg.Sum(values), underflow))
 	if n == len(values) {
 		return n
 	}
-	const wideGap, farBelow = 1e4, 1e3 // ratios of squares
+	// Both are ratios of squares. Larger ones would refuse fewer jobs, and warn instead.
+	const (
+		wideGap  = 1e4 // the last nonzero singular value must be 100 times the rest
+		farBelow = 1e3 // the entries of each row and column must be about 30 times the rest
+	)
+	// A negative eigenvalue can only be a rounding error, so it shows how large these are.
 	rest := max(values[n], -values[len(values)-1], underflow)
 	if n > 0 && values[n-1] < wideGap*rest || farBelow*rest*smallness > 1 {
 		return len(values)
@@ -35,8 +47,14 @@ func (s shape) rank(values []float64, smallness float64) int {
 }
 
 // magnitude is the geometric mean of some nonzero numbers, by their binary exponents. A few huge ones hardly move it.
-type magnitude struct{ exponents, count int }
+type magnitude struct {
+	// exponents is the sum of the numbers' binary exponents.
+	exponents int
+	// count is how many numbers there are.
+	count int
+}
 
+// add includes a number, unless it is 0.
 func (m *magnitude) add(x float64) {
 	if x != 0 {
 		_, exponent := math.Frexp(x)

@@ -8,20 +8,33 @@ import (
 	"parley/internal/linalg"
 )
 
+// This file has the Rayleigh-Ritz step of the iteration. If T = VᵀAᵀAV has the eigenvalue θ with the eigenvector y,
+// then θ and V·y approximate an eigenvalue of AᵀA and its eigenvector, and are called a Ritz pair. Worker 0 computes
+// these pairs at each convergence check (Lanczos.check), and goal says which of them must converge. The notation is
+// that of Lanczos.
+
 // ritzPairs are the approximate eigenvalues and eigenvectors of AᵀA that the basis contains. The locked columns are
 // such vectors already. The others come from the part of T that belongs to the active columns: those that are neither
 // locked nor empty.
 type ritzPairs struct {
-	m         int
-	locked    []float64 // the eigenvalues of the locked columns
-	active    []int     // the indices of the active columns
-	spectrum  *linalg.Spectrum
-	values    []float64 // the eigenvalues of the active part, in descending order
-	vectors   []float64 // the last rows of its eigenvectors, or all of them
-	residuals []float64 // ‖AᵀA·x - θ·x‖ for each of the values θ and its vector x
+	// m is the number of columns of the basis.
+	m int
+	// locked has the eigenvalues of the locked columns.
+	locked []float64
+	// active has the indices of the active columns.
+	active []int
+	// spectrum decomposes the active part of T. It is nil if there is no active column, and so are the fields below.
+	spectrum *linalg.Spectrum
+	// values has the eigenvalues of the active part, in descending order.
+	values []float64
+	// vectors has its eigenvectors as columns: either all rows, or only the last ones, which suffice for the residuals.
+	vectors []float64
+	// residuals has ‖AᵀA·x - θ·x‖ for each of the values θ and its Ritz vector x.
+	residuals []float64
 }
 
 // newRitzPairs decomposes T. r is the b×b factor of the next panel. whole says that the vectors will surely be needed.
+// It overwrites t.
 func newRitzPairs(p position, t, r []float64, b int, whole bool) *ritzPairs {
 	s := &ritzPairs{m: p.m}
 	for i := range p.m {
@@ -59,14 +72,17 @@ func newRitzPairs(p position, t, r []float64, b int, whole bool) *ritzPairs {
 		s.residuals[i%n] += float64(x * x)
 	}
 	for i := range n {
-		s.values[i], s.residuals[i] = max(s.values[i], tiny), math.Sqrt(s.residuals[i])
+		s.values[i] = max(s.values[i], tiny)
+		s.residuals[i] = math.Sqrt(s.residuals[i])
 	}
 	return s
 }
 
-// ritzPair identifies a pair by its index among the locked pairs followed by the active ones.
+// ritzPair identifies one of the ritzPairs.
 type ritzPair struct {
+	// index is its position among the locked pairs followed by the active ones.
 	index int
+	// value is its eigenvalue.
 	value float64
 }
 
@@ -116,29 +132,36 @@ func countFrom(values []float64, least float64) (n int) {
 	return n
 }
 
-// reach is the largest ratio of singular values that one cycle resolves. The rounding errors of a float32 basis are
-// relative to its largest eigenvalue, so beside a smaller one they grow with the square of this ratio.
-const reach = 500
+// maxCycleRatio is the largest ratio of singular values that one cycle resolves. The rounding errors of a float32 basis
+// are relative to its largest eigenvalue, so beside a smaller one they grow with the square of this ratio.
+const maxCycleRatio = 500
 
 // goal returns how many of the active pairs must converge in this cycle, and how many leading topics are then complete,
 // so that no larger value can be missing. last is the eigenvalue of the last topic.
 func (l *Lanczos) goal(p position, s *ritzPairs, last float64) (needed, complete int) {
-	needed, complete = min(countFrom(s.values, last), l.Topics), l.Topics
+	needed = min(countFrom(s.values, last), l.Topics)
+	complete = l.Topics
 	if slices.Contains(s.locked, last) { // only a converged value below it shows that none will rise above it
 		needed = min(needed+1, len(s.values))
 	}
+	// endAt limits the goal to the first n active pairs, and leaves the rest to a later cycle.
 	endAt := func(n int) {
-		needed, complete = n, min(complete, n+countFrom(s.locked, s.values[n-1]))
+		needed = n
+		complete = min(complete, n+countFrom(s.locked, s.values[n-1]))
 	}
-	if needed > 0 && s.values[0] > reach*reach*last {
+	// If the topics span more than one cycle resolves, it aims only at those within ownScale of its largest singular
+	// value.
+	if needed > 0 && s.values[0] > maxCycleRatio*maxCycleRatio*last {
 		endAt(countFrom(s.values, s.values[0]/(ownScale*ownScale)))
 	}
+	// No more pairs can converge than a restart keeps.
 	if kept := l.restartSize(p) - p.locked; needed > kept {
 		endAt(kept)
 	}
 	// A Krylov space has at most Block copies of an eigenvalue, except by chance. So if it has about that many, others
 	// may be missing. That matters only if they would displace clearly smaller values.
-	copies, clearly := max(2, l.Block-l.Block/8), float64(last*(1+max(5e-5, l.Tolerance)))
+	copies := max(2, l.Block-l.Block/8)
+	clearly := float64(last * (1 + max(5e-5, l.Tolerance)))
 	for i, n := 0, needed; i < n && i+copies <= len(s.values) && s.values[i] > clearly; i++ {
 		if s.equal(i, i+copies-1) {
 			end := i + copies
@@ -151,9 +174,10 @@ func (l *Lanczos) goal(p position, s *ritzPairs, last float64) (needed, complete
 	return needed, complete
 }
 
-// equal reports whether the active values i and j, with i < j, are too close to be told apart at their residuals and
-// at the rounding errors of the cycle.
+// equal reports whether the active values i and j, with i < j, are too close to be told apart at their residuals and at
+// the rounding errors of the cycle. Values that differ by more than 0.2% never count as equal, however large their
+// residuals are.
 func (s *ritzPairs) equal(i, j int) bool {
-	uncertain := float64(50*slices.Max(s.residuals[i:j+1])) + float64(rounding*s.values[0])
+	uncertain := float64(50*slices.Max(s.residuals[i:j+1])) + float64(unitRoundoff*s.values[0])
 	return s.values[i]-s.values[j] <= min(uncertain+float64(1e-6*s.values[j]), 2e-3*s.values[j])
 }

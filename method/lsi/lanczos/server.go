@@ -10,6 +10,10 @@ import (
 	"parley/ps"
 )
 
+// This file has the servers' half of the method: the state of a range, what it sends to workers, and what it accepts
+// from them. ps.Range calls Attachment for each pull, Accepts for each push, and Apply with the sum of a round's
+// contributions. Apply takes the steps of steps.go, and prepares the next attachment with the sums of sums.go.
+
 // rangeState is the state of one range, in the notation of Lanczos. It implements ps.State directly instead of using
 // ps.DenseState, because worker 0 gets messages of its own, and panels are too large to copy. Row i of its matrices
 // belongs to the keys from i·stride up to (i+1)·stride. Its attachment to a pull has:
@@ -19,35 +23,56 @@ import (
 //	for worker 0:  the length of the partial sums and the sums, if any, and from the first range forWorker0
 //
 // In phase 0 all workers push AᵀA·P, followed by hostWorkers.totals. The other phases are only for worker 0, which
-// pushes Lanczos.answer.
+// pushes the result of Lanczos.decideRound.
 type rangeState struct {
-	method  *Lanczos
-	rows    int // the number of rows of the range's matrices
-	columns int // how many leading rows belong to columns of the data; the rest stay 0
-	values  int // the row that stores the singular values; out of bounds if another range has it
-	lowest  int // the global index of the range's first row
-	first   bool
+	// method has the settings.
+	method *Lanczos
+	// rows is the number of rows of the range's matrices.
+	rows int
+	// columns is how many leading rows belong to columns of the data. The rest stay 0.
+	columns int
+	// valuesRow is the row in which the model saves the singular values. It is out of bounds if another range has that.
+	valuesRow int
+	// firstRow is the index of the range's first row among those of all ranges.
+	firstRow int
+	// isFirst says that this is range 0, which also keeps worker 0's state.
+	isFirst bool
 
+	// position is how far the method has come.
 	position
-	basis   []float32 // V, as consecutive blocks of rows × Block, of which m/Block are in use
-	work    []float32 // W, which is rows × Block, or rows × Topics in stageMeasure
-	release func()    // releases the contribution whose memory work uses, or is nil
-	vectors []float32 // the Ritz vectors X, rows × Topics
-	// With Center, mean has the mean of each row's data column. The row of the singular values has the total weight
-	// of the documents instead.
-	mean        []float64
-	earlier     []float32 // with Update: the earlier model's parameters, rows × stride; E in update.go
-	measured    []singularValue
-	solverState workerState // worker 0's state, which only the first range keeps
-	decision    decision    // what worker 0 decided in this round
-	pushed      []float64   // the rest of worker 0's contribution to the round
+	// basis is V, as consecutive blocks of rows × Block, of which m/Block are in use. It is nil from the end of a
+	// cycle's iteration on, unless another cycle begins.
+	basis []float32
+	// work is W, which is rows × Block, or rows × Topics in stageMeasure.
+	work []float32
+	// release releases the contribution whose memory work uses. It is nil if work has memory of its own.
+	release func()
+	// vectors has the Ritz vectors X, rows × Topics. It is nil while the method iterates.
+	vectors []float32
+	// mean has the mean of each row's data column, and is nil without Center. The row of the singular values has the
+	// total weight of the documents instead.
+	mean []float64
+	// earlier has the earlier model's parameters, rows × stride, which are E in update.go. It is nil without Update.
+	earlier []float32
+	// measured has the result of the last measurement for each topic.
+	measured []singularValue
+	// solverState is worker 0's state. Only the first range keeps all of it.
+	solverState workerState
+	// decision is what worker 0 has decided in this round.
+	decision decision
+	// pushed is the rest of worker 0's contribution to the round: the matrices for the decision.
+	pushed []float64
 
-	// Reused buffers.
-	tree      linalg.TreeSum
-	treeParts []float64                 // the encoding of tree, which parts returns
-	sums      [maxPendingSums][]float64 // the encoded sums of groups of adjacent leaves
-	scratch   sync.Pool                 // a pool of *leafScratch
+	// tree is where partialSums adds up the leaves. It and the next three fields are only reused memory.
+	tree linalg.TreeSum
+	// treeParts is the encoding of tree, which partialSums returns.
+	treeParts []float64
+	// sums has the encoded sums of groups of adjacent leaves.
+	sums [maxPendingSums][]float64
+	// scratch is a pool of *leafScratch.
+	scratch sync.Pool
 
+	// version is the number of rounds that have been applied, and so the number of the current round.
 	version param.Version
 	// attachments has the data that pulls return: element 0 for the current version, and element 1 for the previous
 	// one, which a worker needs if it repeats a round after a failure.
@@ -57,16 +82,25 @@ type rangeState struct {
 // workerState is what worker 0 needs from earlier rounds. The first range stores it, so that the worker can move to
 // another trainer at any time.
 type workerState struct {
-	h         []float64 // the coefficients H of phase 1: capacity × Block, of which m rows are in use
-	r         []float64 // the Cholesky factor R of phase 1
-	t         []float64 // T = VᵀAᵀAV: capacity × capacity, of which m rows and columns are in use
-	empty     []bool    // which columns of the panel are empty; every range keeps this
-	smallness float64   // see shape.rank
+	// h has the coefficients H of phase 1: capacity × Block, of which m rows are in use.
+	h []float64
+	// r is the Cholesky factor R of phase 1, Block × Block.
+	r []float64
+	// t is T = VᵀAᵀAV: capacity × capacity, of which m rows and columns are in use. Worker 0 gets only those in use,
+	// and only for a convergence check.
+	t []float64
+	// empty says which columns of the panel are empty. Every range keeps this.
+	empty []bool
+	// smallness is the sum of the workers' results of hostWorkers.smallness, for shape.rank.
+	smallness float64
+	// control is what worker 0 remembers of its decisions.
 	control
 
-	// These follow from T, without the panel's columns.
-	largest float64 // its largest diagonal element that is not locked
-	vectors int     // the number of columns of V that are not empty
+	// largest is the largest diagonal element of T that is not locked. Like vectors, it is derived from T in each
+	// round, and does not include the panel's columns.
+	largest float64
+	// vectors is the number of columns of V that are not empty.
+	vectors int
 }
 
 // sent returns the fields that worker 0 pulls in a phase. When convergence is checked, T follows them.
@@ -79,28 +113,33 @@ func (s *workerState) sent(p position, phase int) record.Fields {
 
 // panelAttachment is the response to pulls of one version.
 type panelAttachment struct {
-	head  []float32
-	panel []float32 // For all workers. It may alias the basis, whose block stays intact for one more version.
-	sums  []float32 // the partial sums, for worker 0 only
+	// head has the position and, in phase 0, the mean.
+	head []float32
+	// panel has the range's rows of the panel in phase 0. It may alias the basis, whose block stays intact for one more
+	// version.
+	panel []float32
+	// sums has the partial sums and the workerState, which only worker 0 gets.
+	sums []float32
 }
 
 // NewState implements ps.FullBatch.
 func (l *Lanczos) NewState(spec ps.Spec) ps.State {
 	k := l.stride()
-	t := &rangeState{method: l, rows: spec.Span.Len() / k, lowest: int(spec.Span.Lo) / k, first: spec.Span.Lo == 0}
-	t.values = int(spec.Penalized)/k - t.lowest
-	t.columns = min(max(0, t.values), t.rows)
+	t := &rangeState{method: l, rows: spec.Span.Len() / k, firstRow: int(spec.Span.Lo) / k, isFirst: spec.Span.Lo == 0}
+	t.valuesRow = int(spec.Penalized)/k - t.firstRow
+	t.columns = min(max(0, t.valuesRow), t.rows)
 	t.basis = make([]float32, t.rows*l.Basis)
 	ps.AdviseHugePages(t.basis)
 	t.measured = make([]singularValue, l.Topics)
 	t.scratch.New = func() any { return new(leafScratch) }
 	if l.Center {
-		t.stage, t.mean = stageMean, make([]float64, t.rows)
+		t.stage = stageMean
+		t.mean = make([]float64, t.rows)
 	}
 	if l.Update {
 		t.earlier = make([]float32, spec.Span.Len())
 	}
-	if t.first {
+	if t.isFirst {
 		t.solverState = workerState{h: make([]float64, l.Basis*l.Block), r: make([]float64, l.Block*l.Block),
 			t: make([]float64, l.Basis*l.Basis)}
 	}
@@ -117,16 +156,20 @@ func (t *rangeState) enlarge(extra int) {
 	if extra == t.extra {
 		return
 	}
-	s, old, n := &t.solverState, t.capacity(), t.method.Basis+extra
+	s := &t.solverState
+	old := t.capacity()
+	n := t.method.Basis + extra
 	basis := make([]float32, t.rows*n)
 	copyInSteps(basis, t.basis)
-	t.extra, t.basis = extra, basis
-	if t.first {
+	t.extra = extra
+	t.basis = basis
+	if t.isFirst {
 		larger := make([]float64, n*n)
 		for i := range old {
 			copy(larger[i*n:], s.t[i*old:][:old])
 		}
-		s.t, s.h = larger, append(s.h, make([]float64, (n-old)*t.method.Block)...)
+		s.t = larger
+		s.h = append(s.h, make([]float64, (n-old)*t.method.Block)...)
 	}
 }
 
@@ -146,11 +189,13 @@ func (t *rangeState) initialPanel() []float32 {
 	return panel
 }
 
-// randomize sets a column of a block to a random direction, which depends only on the seed and the round.
+// randomize sets a column of a block to a random direction, which depends only on the seed and the round. Each element
+// is a hash of its global position, scaled to [-1, 1), so it is the same however the rows are divided among ranges.
 func (t *rangeState) randomize(block []float32, column int) {
-	b, seed := t.method.Block, linalg.Mix(t.method.Seed+uint64(t.version)<<40)
+	b := t.method.Block
+	seed := linalg.Mix(t.method.Seed + uint64(t.version)<<40)
 	for i := column; i < t.columns*b; i += b {
-		block[i] = float32(int32(linalg.Mix(seed^uint64(t.lowest*b+i))>>32)) * 0x1p-31
+		block[i] = float32(int32(linalg.Mix(seed^uint64(t.firstRow*b+i))>>32)) * 0x1p-31
 	}
 }
 
@@ -161,12 +206,13 @@ func (t *rangeState) attachment(sums []float32) (attachment panelAttachment) {
 		return attachment
 	}
 	if t.phase() == 0 {
-		attachment.head, attachment.panel = linalg.AppendWords(attachment.head, t.mean), t.panel()
+		attachment.head = linalg.AppendWords(attachment.head, t.mean)
+		attachment.panel = t.panel()
 	}
-	if t.method.terms(t.position, t.phase()) > 0 {
-		parts := t.parts(attachment.panel)
+	if t.method.sumCount(t.position, t.phase()) > 0 {
+		parts := t.partialSums(attachment.panel)
 		attachment.sums = record.Fields{new(len(parts)), parts}.Append(sums[:0])
-		if t.first && t.phase() > 0 {
+		if t.isFirst && t.phase() > 0 {
 			attachment.sums = t.forWorker0().Append(attachment.sums)
 		}
 	}
@@ -188,7 +234,8 @@ func (t *rangeState) panel() []float32 {
 
 // nextVectors returns the columns of X that are multiplied next.
 func (t *rangeState) nextVectors() []float32 {
-	k, n := t.method.Topics, t.method.width(t.position)
+	k := t.method.Topics
+	n := t.method.panelWidth(t.position)
 	panel := make([]float32, 0, t.rows*n)
 	for row := range t.rows {
 		panel = append(panel, t.vectors[row*k+t.near:][:n]...)
@@ -198,8 +245,10 @@ func (t *rangeState) nextVectors() []float32 {
 
 // forWorker0 returns the part of the workerState that worker 0 needs in this round.
 func (t *rangeState) forWorker0() record.Fields {
-	s, n := &t.solverState, t.capacity()
-	s.largest, s.vectors = 0, t.locked
+	s := &t.solverState
+	n := t.capacity()
+	s.largest = 0
+	s.vectors = t.locked
 	for i := t.locked; i < t.m; i++ {
 		if x := s.t[i*n+i]; x > 0 {
 			s.largest = max(s.largest, x)
@@ -207,7 +256,8 @@ func (t *rangeState) forWorker0() record.Fields {
 		}
 	}
 	fields := s.sent(t.position, t.phase())
-	if t.stage == stageIterate && t.phase() == 2 && t.method.checkIsDue(t.position, int(t.version)/PhaseRounds, &s.control) {
+	epoch := int(t.version) / PhaseRounds
+	if t.stage == stageIterate && t.phase() == 2 && t.method.checkIsDue(t.position, epoch, &s.control) {
 		for i := range t.m {
 			fields = append(fields, s.t[i*n:][:t.m])
 		}
@@ -215,6 +265,8 @@ func (t *rangeState) forWorker0() record.Fields {
 	return fields
 }
 
+// Attachment implements ps.State. It returns the pieces of the response to a worker's pull, for the current or the
+// previous version.
 func (t *rangeState) Attachment(w param.Worker, previous bool) [][]float32 {
 	attachment := t.attachments[0]
 	if previous {
@@ -226,6 +278,8 @@ func (t *rangeState) Attachment(w param.Worker, previous bool) [][]float32 {
 	return [][]float32{attachment.head, attachment.panel}
 }
 
+// Accepts implements ps.State. It reports whether a contribution has the length that the round needs, and whether
+// worker 0's decision is valid. A float64 takes two words.
 func (t *rangeState) Accepts(p *ps.Push) bool {
 	switch {
 	case len(p.Offsets) > 0:
@@ -233,46 +287,51 @@ func (t *rangeState) Accepts(p *ps.Push) bool {
 	case t.stage == stageDone:
 		return len(p.Change) == 0
 	case t.phase() == 0 && t.stage == stageMean:
-		return len(p.Change) == 2*(t.rows+2+t.method.terms(t.position, 0))
+		return len(p.Change) == 2*(t.rows+2+t.method.sumCount(t.position, 0))
 	case t.phase() == 0:
-		return len(p.Change) == t.rows*t.method.width(t.position)*t.productWords()+2*(1+t.method.terms(t.position, 0))
-	case t.method.terms(t.position, t.phase()) == 0:
+		product := t.rows * t.method.panelWidth(t.position) * t.productWords()
+		return len(p.Change) == product+2*(1+t.method.sumCount(t.position, 0))
+	case t.method.sumCount(t.position, t.phase()) == 0:
 		return len(p.Change) == 0
 	}
-	return t.decodeAnswer(p.Change)
+	return t.decodeDecision(p.Change)
 }
 
 // Floats returns the products of phase 0 in the first cycle. Other contributions are all float64s.
 func (t *rangeState) Floats(p *ps.Push) []float32 {
 	if t.phase() == 0 && t.stage != stageDone && !t.precise {
-		return p.Change[:t.rows*t.method.width(t.position)]
+		return p.Change[:t.rows*t.method.panelWidth(t.position)]
 	}
 	return nil
 }
 
-// decodeAnswer sets decision and pushed from worker 0's contribution, and reports whether that is well formed.
-func (t *rangeState) decodeAnswer(words []float32) bool {
+// decodeDecision sets decision and pushed from worker 0's contribution, and reports whether that is well formed.
+func (t *rangeState) decodeDecision(words []float32) bool {
 	words, err := t.decision.fields().Cut(words)
 	t.pushed = linalg.FromWords(t.pushed[:0], words)
-	return err == nil && len(words) == 2*t.answerLength() && linalg.FiniteScalar(t.decision.control.progress.residual) &&
+	return err == nil && len(words) == 2*t.decisionLength() &&
+		linalg.FiniteScalar(t.decision.control.progress.residual) &&
 		!slices.ContainsFunc(t.pushed, func(x float64) bool { return !linalg.FiniteScalar(x) })
 }
 
-// answerLength returns the number of values that worker 0 must push in this round, or -1 if its decision is invalid.
-func (t *rangeState) answerLength() int {
-	b, k, m := t.method.Block, t.method.Topics, t.m
-	n := 2*m*b + b*b
+// decisionLength returns the number of float64s that must follow worker 0's decision in this round, or -1 if the
+// decision is invalid.
+func (t *rangeState) decisionLength() int {
+	b := t.method.Block
+	k := t.method.Topics
+	m := t.m
+	n := 2*m*b + b*b // H', S' and the panel's columns of T
 	switch d := &t.decision; {
 	case t.stage == stageMeasure && t.phase() == 1:
-		return 4 * k
+		return 4 * k // the sums for Lanczos.singularValues
 	case t.stage == stageMeasure && d.action == accept:
 		return 0
 	case t.stage == stageMeasure && (d.action == refine || d.action == relock) && 0 <= d.locked && d.locked <= k:
-		return (2*k + 1) * k
-	case t.stage == stageMeasure:
+		return (2*k + 1) * k // subspace.improvement
+	case t.stage == stageMeasure: // any other action is invalid
 	case t.phase() == 1:
-		return t.near*b + 2*b*b
-	case d.extra < t.extra || d.extra > maxExtraColumns:
+		return t.near*b + 2*b*b // H, S and R
+	case d.extra < t.extra || d.extra > maxExtraColumns: // invalid
 	case d.action == extend:
 		return n
 	case d.action == restart:
@@ -283,13 +342,14 @@ func (t *rangeState) answerLength() int {
 	return -1
 }
 
-// add takes the sum of a round's contributions.
+// add takes the sum of a round's contributions. In phase 0 that is the column sums of stageMean or the product W, and
+// otherwise it is worker 0's decision.
 func (t *rangeState) add(p *ps.Push) {
 	defer p.Release()
 	switch {
 	case t.stage == stageDone:
 	case t.phase() > 0:
-		if len(p.Change) > 0 && t.decodeAnswer(p.Change) && t.first {
+		if len(p.Change) > 0 && t.decodeDecision(p.Change) && t.isFirst {
 			t.solverState.control = t.decision.control
 		}
 	case t.stage == stageMean:
@@ -298,7 +358,9 @@ func (t *rangeState) add(p *ps.Push) {
 		t.storeProduct(t.roundedProduct(p.Change))
 	default: // W takes over the memory of the contribution
 		t.releaseWork()
-		t.work, t.release, p.Done = t.roundedProduct(p.Change), p.Done, nil
+		t.work = t.roundedProduct(p.Change)
+		t.release = p.Done
+		p.Done = nil
 		for column, empty := range t.solverState.empty {
 			if empty {
 				t.randomize(t.work, column)
@@ -307,10 +369,12 @@ func (t *rangeState) add(p *ps.Push) {
 	}
 }
 
-// roundedProduct returns AᵀA·P in float32, from the sum of the contributions to phase 0, which it may overwrite.
+// roundedProduct returns AᵀA·P in float32, from the sum of the contributions to phase 0, which it may overwrite. In an
+// update it adds the product of the earlier model, before it rounds.
 func (t *rangeState) roundedProduct(words []float32) []float32 {
-	n := t.method.width(t.position)
-	rounded, totals := words[:t.rows*n], linalg.FromWords(nil, words[t.rows*n*t.productWords():])
+	n := t.method.panelWidth(t.position)
+	rounded := words[:t.rows*n]
+	totals := linalg.FromWords(nil, words[t.rows*n*t.productWords():])
 	t.solverState.smallness = max(t.solverState.smallness, totals[0])
 	if t.precise {
 		rounded = make([]float32, t.rows*n)
@@ -318,7 +382,7 @@ func (t *rangeState) roundedProduct(words []float32) []float32 {
 		return rounded
 	}
 	earlier := t.earlierCoefficients(totals[1:])
-	t.leaves(func(s *leafScratch, lo, hi int) {
+	t.eachLeaf(func(s *leafScratch, lo, hi int) {
 		if hi = min(hi, t.columns); lo >= hi {
 			return
 		}
@@ -337,7 +401,8 @@ func (t *rangeState) roundedProduct(words []float32) []float32 {
 
 // storeProduct takes the next columns of W.
 func (t *rangeState) storeProduct(columns []float32) {
-	k, n := t.method.Topics, t.method.width(t.position)
+	k := t.method.Topics
+	n := t.method.panelWidth(t.position)
 	if t.work == nil {
 		t.work = make([]float32, t.rows*k)
 	}
@@ -352,15 +417,19 @@ func (t *rangeState) releaseWork() {
 	if t.release != nil {
 		t.release()
 	}
-	t.work, t.release = nil, nil
+	t.work = nil
+	t.release = nil
 }
 
+// Apply implements ps.State. It takes the sum of a round's contributions, takes the step of the round's phase, and
+// makes the attachment of the next version.
 func (t *rangeState) Apply(sum *ps.Push) {
 	t.add(sum)
 	old := t.attachments[1].sums
 	t.attachments[1] = t.attachments[0]
 	switch {
 	case t.stage == stageDone || t.phase() == 0 || t.stage == stageMeasure && t.near < t.method.Topics:
+		// There is nothing to do beyond what add has done.
 	case t.stage == stageMean:
 		if t.phase() == 2 {
 			t.stage = stageIterate
@@ -382,7 +451,8 @@ func (t *rangeState) phase() int { return int(t.version % PhaseRounds) }
 // Read sets dst to some of the Weights, for evaluations. Pulls name no parameters, so the version is the current one.
 func (t *rangeState) Read(dst []float32, offsets []uint32, _ bool) {
 	var row []float32
-	first, stride := 0, t.method.stride() // first is the offset of row
+	first := 0 // the offset of row
+	stride := t.method.stride()
 	for i, offset := range offsets {
 		if int(offset) >= first+len(row) {
 			first = int(offset) / stride * stride
@@ -392,8 +462,8 @@ func (t *rangeState) Read(dst []float32, offsets []uint32, _ bool) {
 	}
 }
 
-// Weights are X, followed by a row of singular values and a row of residuals. The mean, if any, is a further column.
-// They are 0 until X is found.
+// Weights appends the model's parameters to dst: X, followed by a row of singular values and a row of residuals. The
+// mean, if any, is a further column. They are 0 until X is found.
 func (t *rangeState) Weights(dst []float32) []float32 {
 	dst = append(make([]float32, 0, len(dst)+t.rows*t.method.stride()), dst...) // make can be preempted
 	for row := range t.rows {
@@ -409,7 +479,7 @@ func (t *rangeState) appendRow(dst []float32, row int) []float32 {
 		return append(dst, make([]float32, t.method.stride())...)
 	case row < t.columns:
 		dst = append(dst, t.vectors[row*k:][:k]...)
-	case row == t.values:
+	case row == t.valuesRow:
 		for _, x := range t.measured {
 			dst = append(dst, float32(x.Value))
 		}

@@ -79,7 +79,7 @@ func (f *factorization) contribute(w param.Worker, round param.Round) (parts [2]
 	case at.stage == stageDone:
 		return parts, true
 	case phase == 0:
-		width := f.method.width(at)
+		width := f.method.panelWidth(at)
 		panel := linalg.Doubles(slices.Concat(rest[0], rest[1]))
 		sum := make([]float64, len(panel))
 		for _, row := range f.parts[w] {
@@ -95,7 +95,7 @@ func (f *factorization) contribute(w param.Worker, round param.Round) (parts [2]
 		}
 		parts[0], parts[1] = append(linalg.Singles(sum[:256*width]), 0, 0), append(linalg.Singles(sum[256*width:]), 0, 0)
 	case w == 0:
-		answer, _, err := f.method.answer(at, round, rest[:], shape{40, 300}, false)
+		answer, _, err := f.method.decideRound(at, round, rest[:], shape{40, 300}, false)
 		if err != nil {
 			f.t.Fatal(err)
 		}

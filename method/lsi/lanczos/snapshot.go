@@ -10,10 +10,15 @@ import (
 	"parley/ps"
 )
 
+// This file saves and restores a rangeState. ps.Range calls Save and Load for checkpoints, and also Undo and LoadUndo
+// when a range moves to another server with its previous version. The large matrices go into the State of a snapshot,
+// which has Lanczos.Slots floats for each parameter, and all else into its Memory.
+
 // memory lists the state that has no place in the slots. docs/formats/range.md describes snapshots and handovers.
 // It ends with extra, on which the sizes of the other fields depend.
 func (t *rangeState) memory() record.Fields {
-	s, extraBasis := &t.solverState, make([]float32, t.rows*t.extra)
+	s := &t.solverState
+	extraBasis := make([]float32, t.rows*t.extra)
 	if t.basis != nil {
 		extraBasis = t.basis[t.rows*t.method.Basis:]
 	}
@@ -27,24 +32,28 @@ func (t *rangeState) shortMemory() record.Fields {
 	for i := range t.measured {
 		fields = append(fields, &t.measured[i].Value, &t.measured[i].Residual)
 	}
-	if s := &t.solverState; t.first {
+	if s := &t.solverState; t.isFirst {
 		fields = append(fields, s.h, s.r, s.t, s.progress.fields())
 	}
 	return fields
 }
 
+// Save implements ps.State. The State has those of the earlier model, the mean, X, V and W that exist in the current
+// stage, one after another, and then zeros.
 func (t *rangeState) Save(s *ps.Snapshot) {
 	s.Offsets = nil
 	s.State = make([]float32, t.rows*t.method.stride()*t.method.Slots())
-	rest, basis := s.State, t.basis[:min(len(t.basis), t.rows*t.method.Basis)]
+	rest := s.State
+	basis := t.basis[:min(len(t.basis), t.rows*t.method.Basis)]
 	for _, matrix := range [][]float32{t.earlier, linalg.Singles(t.mean), t.vectors, basis, t.work} {
 		rest = rest[copyInSteps(rest[:len(matrix)], matrix):]
 	}
 	s.Memory = t.memory().Append(nil)
 }
 
-// copyInSteps is copy for a basis. Go cannot preempt a copy, so a garbage collection that begins during a long one stops
-// all other goroutines until it ends, and the node would miss its heartbeats.
+// copyInSteps is copy for a basis. Go cannot preempt a copy, so a garbage collection that begins during a long one
+// stops all other goroutines until it ends, and the node would miss its heartbeats. So it copies 4 MiB at a time, and
+// yields in between.
 func copyInSteps(dst, src []float32) (n int) {
 	for step := range slices.Chunk(src[:min(len(src), len(dst))], 1<<20) {
 		if n > 0 {
@@ -55,8 +64,11 @@ func copyInSteps(dst, src []float32) (n int) {
 	return n
 }
 
+// errPosition is the error for a snapshot whose position cannot be that of this job.
 var errPosition = errors.New("its stage or the size of its basis is invalid")
 
+// loadMemory decodes a memory or a shortMemory, which it tells apart by their length. Of a memory it first reads the
+// last field, extra, and enlarges the basis to match.
 func (t *rangeState) loadMemory(words []float32) error {
 	if short := t.shortMemory(); len(words) <= 2*short.Len() {
 		return short.Decode(words)
@@ -70,6 +82,7 @@ func (t *rangeState) loadMemory(words []float32) error {
 	return t.memory().Decode(words)
 }
 
+// Load implements ps.State. It is the inverse of Save, for a state from NewState.
 func (t *rangeState) Load(s *ps.Snapshot) error {
 	l := t.method
 	state := s.State[copy(t.earlier, s.State):]
@@ -87,7 +100,8 @@ func (t *rangeState) Load(s *ps.Snapshot) error {
 		n := copyInSteps(t.basis[:t.rows*l.Basis], state)
 		t.work = slices.Clone(state[n:][:t.rows*l.Block])
 	} else {
-		t.basis, t.vectors = nil, slices.Clone(state[:t.rows*l.Topics])
+		t.basis = nil
+		t.vectors = slices.Clone(state[:t.rows*l.Topics])
 	}
 	if t.stage == stageMeasure {
 		t.work = slices.Clone(state[len(t.vectors):][:len(t.vectors)])
@@ -105,6 +119,8 @@ func (t *rangeState) Undo() []float32 {
 	return slices.Concat(record.Fields{&common}.Append(nil), a.head, a.panel, a.sums)
 }
 
+// LoadUndo implements ps.State. It restores the previous version's attachment from a result of Undo, and reports
+// whether that is well formed.
 func (t *rangeState) LoadUndo(undo []float32) bool {
 	var common int
 	values, err := record.Fields{&common}.Cut(slices.Clone(undo))

@@ -12,6 +12,9 @@ import (
 // corresponding singular vectors of a matrix", 1981; Wu, Simon, "Thick-restart
 // Lanczos method for large symmetric eigenvalue problems", 2000).
 //
+// The eigenvectors of AᵀA are the right singular vectors of A, and its eigenvalues are the squared singular values.
+// The package comment says why each step is there.
+//
 // The ranges hold an orthonormal basis V, and W = AᵀA·P for the panel P, which is the last block of V. Both have a row
 // for each column of the data. Worker 0 adds up the ranges' partial sums and decides what they do next. An epoch has
 // PhaseRounds rounds, which are called its phases:
@@ -27,45 +30,62 @@ import (
 // others leaves an empty column in V, and in the next epoch a random direction takes the place of its product.
 //
 // The iteration ends by estimated residuals (iterate.go). The next epochs measure the result: they multiply the Ritz
-// vectors X, a few at a time. Only these products decide whether the job has converged (verdict.go).
+// vectors X, a few at a time. Only these products decide whether the job has converged (convergence.go).
 //
 // Iterating and measuring make one cycle, which is enough for most text. It is not if the values span a wider range
 // than float32 resolves, or if one occurs more often than a block has columns. Then the converged vectors are locked:
 // they become the first columns of V, and are projected out of every product. The next cycle starts from new random
 // directions, and finds the remaining values at their own scale.
 type Lanczos struct {
-	Topics    int     // the number of singular values and vectors wanted
-	Block     int     // the number of columns in a panel
-	Basis     int     // the most columns that V may have, unless convergence is slow
-	Tolerance float64 // the largest accepted residual ‖Aᵀu - σv‖/σ₁ of a singular triplet; see also ownScale
-	Passes    int     // the most passes over the rows, including those that measure the result
-	Together  int     // the columns of X measured per pass; all at once could dominate the memory
-	Seed      uint64  // the seed of the random first panel
-	Center    bool    // center A, after an extra pass that finds its mean; see centering
-	Update    bool    // A also includes the rows of an earlier model; see update.go
-	Cut       int     // unless 0, the round from which the method finishes as soon as it can (run.cut.round)
+	// Topics is the number of singular values and vectors wanted.
+	Topics int
+	// Block is the number of columns in a panel.
+	Block int
+	// Basis is the most columns that V may have, unless convergence is slow. New sets it, to a multiple of Block.
+	Basis int
+	// Tolerance is the largest accepted residual ‖Aᵀu - σv‖/σ₁ of a singular triplet. See also ownScale.
+	Tolerance float64
+	// Passes is the most passes over the rows, including those that measure the result.
+	Passes int
+	// Together is the number of columns of X that one pass measures. All at once could dominate the memory.
+	Together int
+	// Seed is the seed of the first panel, and of later random directions.
+	Seed uint64
+	// Center says to center A, after an extra pass that finds its mean. See center.go.
+	Center bool
+	// Update says that A also includes the rows of an earlier model. See update.go.
+	Update bool
+	// Cut, unless it is 0, is the round from which the method finishes as soon as it can (run.cut.round).
+	Cut int
 }
 
 // PhaseRounds is the number of rounds in an epoch. A round's phase is its number modulo PhaseRounds.
 const PhaseRounds = 3
 
+// stage says what the passes of the method are doing. Checkpoints store its values, so their order is fixed.
 type stage int
 
 const (
-	stageIterate stage = iota
-	stageMeasure
-	stageDone
-	stageMean // with Center, this stage comes first and computes the column means
+	stageIterate stage = iota // passes extend the basis
+	stageMeasure              // passes multiply the Ritz vectors X, to measure their residuals
+	stageDone                 // X is the result
+	stageMean                 // with Center, this stage comes first and computes the column means
 )
 
 // position is how far the method has come. It is the same on all ranges.
 type position struct {
+	// stage is the current stage.
 	stage stage
-	// In stageIterate, V has m columns, of which the last near form N. In stageMeasure, near is the number of columns
-	// of X that have been multiplied so far, and m is Topics if X is to be examined and otherwise 0.
-	m, near int
-	locked  int // the number of leading columns of V that are locked
-	extra   int // the number of columns that V may have beyond Basis; see extraColumns
+	// m is the number of columns of V in stageIterate, a multiple of Block. In stageMeasure it is Topics if X is to be
+	// examined, and otherwise 0.
+	m int
+	// near is the number of last columns of V that form N in stageIterate. In stageMeasure it is the number of columns
+	// of X that have been multiplied so far.
+	near int
+	// locked is the number of leading columns of V that are locked.
+	locked int
+	// extra is the number of columns that V may have beyond Basis. See extraColumns.
+	extra int
 	// precise is set after the first cycle. Workers then push float64, since beside large locked values their products
 	// are much larger than the sum. N is then all of V.
 	precise bool
@@ -73,6 +93,7 @@ type position struct {
 	illConditioned bool
 }
 
+// fields lists the position in the order in which it begins each attachment.
 func (p *position) fields() record.Fields {
 	return record.Fields{&p.stage, &p.m, &p.near, &p.locked, &p.extra, &p.precise, &p.illConditioned}
 }
@@ -103,38 +124,56 @@ const (
 
 // decision is the start of worker 0's contribution in phases 1 and 2.
 type decision struct {
-	action         action
-	illConditioned bool // see position
-	locked         int  // for relock
-	extra          int  // in phase 2 of stageIterate: the new position.extra
-	control        control
+	// action is what the ranges do. It has no meaning in phase 1 of stageIterate.
+	action action
+	// illConditioned is the new position.illConditioned, in phase 1 of stageIterate.
+	illConditioned bool
+	// locked is the number of vectors that relock locks.
+	locked int
+	// extra is the new position.extra, in phase 2 of stageIterate.
+	extra int
+	// control is worker 0's new state, which the first range stores.
+	control control
 }
 
+// fields lists the decision in the order of its message.
 func (d *decision) fields() record.Fields {
 	return record.Fields{&d.action, &d.illConditioned, &d.locked, &d.extra, d.control.fields()}
 }
 
 // control is what worker 0 remembers of its own decisions.
 type control struct {
+	// progress is the result of the last convergence check, and schedules the next.
 	progress convergenceProgress
-	reported float64  // the largest estimate of ‖Aᵀu - σv‖/σ₁ at the last check, for display
-	stalls   int      // the checks of this cycle that found no progress, at the level of rounding errors
-	complete int      // the number of leading topics among which the last cycle cannot have missed a value
-	refined  bool     // X has been refined in this cycle
-	best     int      // the most leading topics that any cycle has left both complete and converged
-	failures int      // the consecutive cycles that have not raised best
-	cut      int      // the round in which the method was asked to finish early, or 0
-	verified int      // the number of leading topics of the result that are complete and converged
-	obstacle obstacle // why the others are not
+	// reported is the largest estimate of ‖Aᵀu - σv‖/σ₁ at the last check, for display.
+	reported float64
+	// stalls counts the checks of this cycle that found no progress, at the level of rounding errors.
+	stalls int
+	// complete is the number of leading topics among which the last cycle cannot have missed a value.
+	complete int
+	// refined says that X has been refined in this cycle.
+	refined bool
+	// best is the most leading topics that any cycle has left both complete and converged.
+	best int
+	// failures counts the consecutive cycles that have not raised best.
+	failures int
+	// cut is the round in which the method was asked to finish early, or 0.
+	cut int
+	// verified is the number of leading topics of the result that are complete and converged.
+	verified int
+	// obstacle says why the other topics are not.
+	obstacle obstacle
 }
 
+// fields lists the control in the order in which messages and checkpoints have it.
 func (c *control) fields() record.Fields {
 	return record.Fields{c.progress.fields(), &c.reported, &c.stalls, &c.complete, &c.refined, &c.best, &c.failures,
 		&c.cut, &c.verified, &c.obstacle}
 }
 
 // leafRows is the number of rows of the basis that are summed as one leaf of a linalg.TreeSum. Ranges start at
-// multiples of it, so that sums do not depend on how the rows are divided among ranges.
+// multiples of it, so that sums do not depend on how the rows are divided among ranges. Changing it would change the
+// order of these sums, and so the model's bits.
 const leafRows = 256
 
 // New returns the method with the given settings; Basis follows from the
@@ -156,11 +195,15 @@ func New(l Lanczos) (*Lanczos, error) {
 	return &l, nil
 }
 
-// Bounds of the settings. One pass is needed to start, one to build a basis, and one to measure.
+// Bounds of the settings.
 const (
+	// MinPasses allows one pass to start, one to build a basis, and one to measure.
 	MinPasses = 3
+	// MaxTopics is the same as lsi.MaxTopics. The size of T grows with the square of the topics, and one worker
+	// decomposes it.
 	MaxTopics = 2000
-	MaxBlock  = 256
+	// MaxBlock is the largest model.block that a job file allows.
+	MaxBlock = 256
 )
 
 // stride returns the number of parameters of a row: the topics, and with Center the mean.
@@ -181,11 +224,11 @@ func (l *Lanczos) Slots() int {
 	return (floats + l.stride() - 1) / l.stride()
 }
 
-// measuring returns the epochs that it takes to measure X.
-func (l *Lanczos) measuring() int { return (l.Topics + l.Together - 1) / l.Together }
+// measuringPasses returns the epochs that it takes to measure X.
+func (l *Lanczos) measuringPasses() int { return (l.Topics + l.Together - 1) / l.Together }
 
-// width returns the number of columns in the panel that workers multiply next.
-func (l *Lanczos) width(p position) int {
+// panelWidth returns the number of columns in the panel that workers multiply next.
+func (l *Lanczos) panelWidth(p position) int {
 	switch p.stage {
 	case stageMean:
 		return 0
@@ -195,33 +238,36 @@ func (l *Lanczos) width(p position) int {
 	return l.Block
 }
 
-// terms returns the number of float64 values that are summed over all ranges for a round of the given phase.
-func (l *Lanczos) terms(p position, phase int) int {
+// sumCount returns the number of float64 values that are summed over all ranges for a round of the given phase.
+// rangeState.addTerms computes them. Worker 0 has nothing to decide in a round without any.
+func (l *Lanczos) sumCount(p position, phase int) int {
 	b := l.Block
 	switch {
 	case phase == 0 && l.Update:
-		return l.stride() * (1 + l.width(p))
+		return l.stride() * (1 + l.panelWidth(p)) // the diagonal of D, and EᵀP
 	case p.stage == stageIterate:
-		return []int{0, (p.near + b) * b, (p.m + b) * b}[phase]
+		return []int{0, (p.near + b) * b, (p.m + b) * b}[phase] // H and G, or H' and G'
 	case p.stage == stageMeasure && p.near >= l.Topics:
-		return []int{0, 4 * l.Topics, 3 * p.m * p.m}[phase]
+		return []int{0, 4 * l.Topics, 3 * p.m * p.m}[phase] // see rangeState.addMeasured
 	}
 	return 0
 }
 
-// answer returns worker 0's contribution in phases 1 and 2, from the ranges' attachments without their headers. Once
-// in each pass it also returns the largest residual, which is 1 if it is unknown. hurry asks the method to finish as
-// soon as it has a vector for each topic. The error is Invalid.
-func (l *Lanczos) answer(p position, round param.Round, attachments [][]float32, size shape, hurry bool) (
+// decideRound returns worker 0's contribution in phases 1 and 2, from the ranges' attachments without their headers.
+// Once in each pass it also returns the largest residual, which is 1 if it is unknown. hurry asks the method to finish
+// as soon as it has a vector for each topic. The error is Invalid.
+func (l *Lanczos) decideRound(p position, round param.Round, attachments [][]float32, size shape, hurry bool) (
 	answer record.Fields, residual float64, err error) {
-	b, epoch, phase := l.Block, int(round)/PhaseRounds, int(round)%PhaseRounds
+	b := l.Block
+	epoch := int(round) / PhaseRounds
+	phase := int(round) % PhaseRounds
 	if phase == 2 && (p.stage == stageMean || p.stage == stageMeasure && p.near < l.Topics) {
 		return nil, 1, nil
 	}
-	if l.terms(p, phase) == 0 {
+	if l.sumCount(p, phase) == 0 {
 		return nil, 0, nil
 	}
-	totals, rest, err := mergeSums(l.terms(p, phase), attachments)
+	totals, rest, err := mergeSums(l.sumCount(p, phase), attachments)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -235,18 +281,20 @@ func (l *Lanczos) answer(p position, round param.Round, attachments [][]float32,
 	var matrices record.Fields
 	switch n := len(totals) - b*b; {
 	case p.stage == stageMeasure && phase == 1:
-		d, matrices = l.judgeVectors(totals, epoch, &state.control), record.Fields{totals}
-		triplets, _ := l.measured(totals)
+		d = l.checkVectors(totals, epoch, &state.control)
+		matrices = record.Fields{totals}
+		triplets, _ := l.singularValues(totals)
 		for _, t := range triplets {
 			residual = max(residual, t.Residual)
 		}
 	case p.stage == stageMeasure:
-		d, matrices, err = l.judgeSubspace(p, totals, epoch, state, size)
+		d, matrices, err = l.checkSubspace(p, totals, epoch, state, size)
 	case phase == 1:
 		r, s, illConditioned := firstFactor(totals[:n], totals[n:], b)
-		d.illConditioned, matrices = illConditioned, record.Fields{totals[:n], s, r}
+		d.illConditioned = illConditioned
+		matrices = record.Fields{totals[:n], s, r}
 	default:
-		d, matrices, err = l.decide(p, epoch, totals[:n], totals[n:], state, size)
+		d, matrices, err = l.decideIteration(p, epoch, totals[:n], totals[n:], state, size)
 		residual = state.reported
 	}
 	// hurry depends on the clock, so a worker that repeats this round may see another value. It therefore takes effect

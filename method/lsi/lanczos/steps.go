@@ -8,22 +8,35 @@ import (
 	"parley/internal/linalg/parallel"
 )
 
-// This file applies worker 0's contributions to a rangeState.
+// This file has the steps by which a range carries out worker 0's decisions on its rows of the basis V, the product W
+// and the Ritz vectors X. rangeState.Apply calls project and applyDecision in phases 1 and 2 of the iteration, and
+// measure in stageMeasure. Each step multiplies the rows by small matrices that worker 0 has pushed
+// (rangeState.pushed), so no range needs the rows of another. The notation is that of Lanczos.
 
 // leafScratch is the working memory with which one goroutine processes a leaf: a group of leafRows consecutive rows of
 // the range's matrices, which is the unit of both parallel work and summation.
 type leafScratch struct {
-	w, product []float64 // the leaf's rows of W, before and after a multiplication
-	singles    []float32
-	terms      []float64 // the sums over the rows of one leaf
-	tree       linalg.TreeSum
+	// w has the leaf's rows of a matrix, usually W, in float64.
+	w []float64
+	// product has the result of a multiplication, before it is rounded.
+	product []float64
+	// singles has the result of a multiplication in float32.
+	singles []float32
+	// terms has the sums over the rows of one leaf.
+	terms []float64
+	// tree adds these sums for the adjacent leaves of a task.
+	tree linalg.TreeSum
 }
 
-// project replaces W by (W - N·H)·S.
+// project replaces W by (W - N·H)·S. It is the step of phase 1, for which worker 0 pushes H, S and R. The first range
+// stores H and R, from which worker 0 computes the new columns of T in phase 2.
 func (t *rangeState) project() {
-	b, far := t.method.Block, t.m-t.near
-	h, s, r := t.pushed[:t.near*b], t.pushed[t.near*b:(t.near+b)*b], t.pushed[(t.near+b)*b:]
-	if t.first {
+	b := t.method.Block
+	far := t.m - t.near
+	h := t.pushed[:t.near*b]
+	s := t.pushed[t.near*b : (t.near+b)*b]
+	r := t.pushed[(t.near+b)*b:]
+	if t.isFirst {
 		copy(t.solverState.r, r)
 		clear(t.solverState.h)
 		copy(t.solverState.h[far*b:], h)
@@ -34,8 +47,9 @@ func (t *rangeState) project() {
 
 // subtractPrecisely replaces W by (W - N·h)·s in float64, where N has the blocks of V from first on.
 func (t *rangeState) subtractPrecisely(first int, h, s []float64) {
-	b, negative := t.method.Block, negated(h)
-	t.leaves(func(x *leafScratch, lo, hi int) {
+	b := t.method.Block
+	negative := negated(h)
+	t.eachLeaf(func(x *leafScratch, lo, hi int) {
 		x.w = linalg.AppendDoubles(x.w[:0], t.work[lo*b:hi*b])
 		for i := range t.m/b - first {
 			linalg.AddMul(x.w, t.block(first+i, lo, hi), b, b, negative[i*b*b:(i+1)*b*b], b)
@@ -51,8 +65,8 @@ func (x *leafScratch) scale(rows []float32, s []float64, b int) {
 	linalg.Round(rows, x.product)
 }
 
-// leaves calls f with the bounds of each leaf of the rows, on all cores.
-func (t *rangeState) leaves(f func(s *leafScratch, lo, hi int)) {
+// eachLeaf calls f with the bounds of each leaf of the rows, on all cores.
+func (t *rangeState) eachLeaf(f func(s *leafScratch, lo, hi int)) {
 	parallel.Spans(t.rows, leafRows, t.rows*t.method.Block*t.method.Block, func(lo, hi int) {
 		s := t.scratch.Get().(*leafScratch)
 		defer t.scratch.Put(s)
@@ -60,14 +74,21 @@ func (t *rangeState) leaves(f func(s *leafScratch, lo, hi int)) {
 	})
 }
 
+// applyDecision is the step of phase 2 of the iteration. Worker 0 has pushed H', S' and the panel's columns of T, and
+// for restart and finish a ritzPairs.combination. With finish, the Ritz vectors X replace the basis. Otherwise (W -
+// V·H')·S' becomes the next block of V, and so the next panel.
 func (t *rangeState) applyDecision() {
-	b, m := t.method.Block, t.m
-	action, rest := t.decision.action, t.pushed
-	h, s, columns := rest[:m*b], rest[m*b:(m+b)*b], rest[(m+b)*b:(2*m+b)*b]
+	b := t.method.Block
+	m := t.m
+	action := t.decision.action
+	rest := t.pushed
+	h := rest[:m*b]
+	s := rest[m*b : (m+b)*b]
+	columns := rest[(m+b)*b : (2*m+b)*b]
 	rest = rest[(2*m+b)*b:]
 	t.enlarge(t.decision.extra)
-	if t.first {
-		t.method.grow(t.solverState.t, t.capacity(), m, columns)
+	if t.isFirst {
+		t.method.extendT(t.solverState.t, t.capacity(), m, columns)
 	}
 	if action == finish {
 		t.vectors = make([]float32, t.rows*t.method.Topics)
@@ -76,7 +97,9 @@ func (t *rangeState) applyDecision() {
 				copy(t.vectors[(lo+r)*t.method.Topics+column:(lo+r+1)*t.method.Topics], part[r*b:(r+1)*b])
 			}
 		})
-		t.stage, t.m, t.near = stageMeasure, 0, 0
+		t.stage = stageMeasure
+		t.m = 0
+		t.near = 0
 		t.basis = nil
 		t.releaseWork()
 		return
@@ -97,17 +120,19 @@ func (t *rangeState) applyDecision() {
 		empty[j] = s[j*b+j] == 0
 	}
 	t.m += b
+	// The next product is nearly orthogonal to all but the last two blocks, unless something has broken the Lanczos
+	// recurrence. Then phase 1 must project out all of V.
 	t.near = min(t.m, 2*b)
 	if action == restart || t.precise || t.illConditioned || slices.Contains(empty, true) {
 		t.near = t.m
 	}
 }
 
-// subtract replaces W by (W - V·h)·s.
+// subtract replaces W by (W - V·h)·s. The projection is in float32, which is enough because h is small after phase 1.
 func (t *rangeState) subtract(h, s []float64) {
 	b := t.method.Block
 	negative := linalg.Singles(negated(h))
-	t.leaves(func(x *leafScratch, lo, hi int) {
+	t.eachLeaf(func(x *leafScratch, lo, hi int) {
 		rows := t.work[lo*b : hi*b]
 		for i := range t.m / b {
 			linalg.AddMulSingles(rows, t.block(i, lo, hi), b, negative[i*b*b:(i+1)*b*b], b)
@@ -128,13 +153,14 @@ func (t *rangeState) combine(y []float64, n int, put func(lo, hi, column int, pa
 			weights[(j/b*t.m+i)*b+j%b] = float32(x)
 		}
 	}
-	t.leaves(func(s *leafScratch, lo, hi int) {
+	t.eachLeaf(func(s *leafScratch, lo, hi int) {
 		size := (hi - lo) * b
 		s.singles = buffer.Zeros(s.singles, parts*size)
 		leaf := s.singles
 		for part := range parts {
 			for i := range t.m / b {
-				linalg.AddMulSingles(leaf[part*size:(part+1)*size], t.block(i, lo, hi), b, weights[(part*t.m+i*b)*b:][:b*b], b)
+				square := weights[(part*t.m+i*b)*b:][:b*b]
+				linalg.AddMulSingles(leaf[part*size:(part+1)*size], t.block(i, lo, hi), b, square, b)
 			}
 		}
 		for part := range parts {
@@ -143,9 +169,11 @@ func (t *rangeState) combine(y []float64, n int, put func(lo, hi, column int, pa
 	})
 }
 
-// restart replaces the basis by the Ritz vectors, and T by their eigenvalues.
+// restart replaces the basis by the Ritz vectors, and T by their eigenvalues. rest is a ritzPairs.combination. Keeping
+// many vectors is what makes the restart thick: it frees columns of the basis, and loses little of the progress.
 func (t *rangeState) restart(rest []float64) {
-	n, b := t.method.restartSize(t.position), t.method.Block
+	n := t.method.restartSize(t.position)
+	b := t.method.Block
 	t.combine(rest, n, func(lo, hi, column int, part []float32) { copy(t.block(column/b, lo, hi), part) })
 	t.setEigenvalues(rest[t.m*n:])
 	t.m = n
@@ -153,7 +181,7 @@ func (t *rangeState) restart(rest []float64) {
 
 // setEigenvalues makes T a diagonal matrix.
 func (t *rangeState) setEigenvalues(values []float64) {
-	if t.first {
+	if t.isFirst {
 		clear(t.solverState.t)
 		for i, v := range values {
 			t.solverState.t[i*t.capacity()+i] = v
@@ -167,7 +195,7 @@ func (t *rangeState) measure() {
 	switch k := t.method.Topics; {
 	case t.phase() == 1:
 		var signs []float32
-		t.measured, signs = t.method.measured(t.pushed)
+		t.measured, signs = t.method.singularValues(t.pushed)
 		for row := range slices.Chunk(t.vectors, k) {
 			linalg.Multiply(row, row, signs)
 		}
@@ -182,7 +210,8 @@ func (t *rangeState) measure() {
 		t.releaseWork()
 	default:
 		t.improve(t.pushed[:k*k], t.pushed[k*k:2*k*k])
-		t.m, t.near = 0, 0
+		t.m = 0
+		t.near = 0
 		if t.decision.action == relock {
 			t.beginCycle(t.pushed[2*k*k:][:t.decision.locked])
 		}
@@ -192,7 +221,7 @@ func (t *rangeState) measure() {
 // improve replaces X by X·ofX + W·ofW.
 func (t *rangeState) improve(ofX, ofW []float64) {
 	k := t.method.Topics
-	t.leaves(func(s *leafScratch, lo, hi int) {
+	t.eachLeaf(func(s *leafScratch, lo, hi int) {
 		x := t.vectors[lo*k : hi*k]
 		s.product = buffer.Zeros(s.product, len(x))
 		linalg.AddMul(s.product, x, k, k, ofX, k)
@@ -204,7 +233,9 @@ func (t *rangeState) improve(ofX, ofW []float64) {
 // beginCycle locks the first columns of X, which have the given eigenvalues. The new basis ends with an empty panel, so
 // the next epoch continues it with random directions.
 func (t *rangeState) beginCycle(values []float64) {
-	l, b, n := t.method, t.method.Block, len(values)
+	l := t.method
+	b := t.method.Block
+	n := len(values)
 	t.releaseWork()
 	t.basis = make([]float32, t.rows*t.capacity())
 	for row := range t.rows {
@@ -213,7 +244,8 @@ func (t *rangeState) beginCycle(values []float64) {
 		}
 	}
 	m := (n+b-1)/b*b + b
-	t.vectors, t.position = nil, position{stage: stageIterate, m: m, near: m, locked: n, extra: t.extra, precise: true}
+	t.vectors = nil
+	t.position = position{stage: stageIterate, m: m, near: m, locked: n, extra: t.extra, precise: true}
 	t.solverState.empty = slices.Repeat([]bool{true}, b)
 	t.setEigenvalues(values)
 }

@@ -8,19 +8,27 @@ import (
 	"parley/internal/storage/record"
 )
 
-// leavesPerTask is the number of adjacent leaves that one goroutine adds up, and maxPendingSums the number of these
-// sums that are in memory at the same time. There are fewer if they would have more than maxPendingTerms elements.
+// This file computes the sums over all rows of the basis from which worker 0 decides, such as VᵀW and WᵀW. Each range
+// adds up its own rows in partialSums, and attaches the result to worker 0's pull. Worker 0 adds the ranges' results in
+// mergeSums. Both follow one binary tree over leaves of leafRows rows (linalg.TreeSum), so the total has the same bits
+// with any number of ranges and cores. The notation is that of Lanczos.
+
+// These divide the work of partialSums. They trade parallelism against memory, and do not change the result.
 const (
-	leavesPerTask   = 4
-	maxPendingSums  = 32
+	// leavesPerTask is the number of adjacent leaves that one goroutine adds up.
+	leavesPerTask = 4
+	// maxPendingSums is the most sums of tasks that are in memory at the same time, which also bounds the cores in use.
+	maxPendingSums = 32
+	// maxPendingTerms lowers that number, to no less than 2, if the sums would have more elements, or 32 MiB.
 	maxPendingTerms = 4 << 20
 )
 
-// parts returns the range's partial sums (linalg.TreeSum.Append). They are valid until the next call.
-func (t *rangeState) parts(panel []float32) []float64 {
-	terms := t.method.terms(t.position, t.phase())
+// partialSums returns the range's sums for the current round (linalg.TreeSum.Append). They are valid until the next
+// call. panel is needed only in phase 0 of an update.
+func (t *rangeState) partialSums(panel []float32) []float64 {
+	terms := t.method.sumCount(t.position, t.phase())
 	t.tree.Reset(terms)
-	first, end := t.lowest/leafRows, (t.lowest+t.rows+leafRows-1)/leafRows
+	first, end := t.firstRow/leafRows, (t.firstRow+t.rows+leafRows-1)/leafRows
 	pending := min(maxPendingSums, max(2, maxPendingTerms/terms))
 	for from := first / leavesPerTask; from*leavesPerTask < end; from += pending {
 		n := min(pending, (end+leavesPerTask-1)/leavesPerTask-from)
@@ -30,7 +38,7 @@ func (t *rangeState) parts(panel []float32) []float64 {
 			s.tree.Reset(terms)
 			for leaf := max(first, (from+i)*leavesPerTask); leaf < min(end, (from+i+1)*leavesPerTask); leaf++ {
 				s.terms = buffer.Zeros(s.terms, terms)
-				lo := leaf*leafRows - t.lowest
+				lo := leaf*leafRows - t.firstRow
 				t.addTerms(s, panel, lo, min(t.rows, lo+leafRows))
 				s.tree.Add(leaf, s.terms)
 			}
@@ -46,9 +54,13 @@ func (t *rangeState) parts(panel []float32) []float64 {
 	return t.treeParts
 }
 
-// addTerms adds the share of rows lo to hi-1 in this phase's sums to s.terms.
+// addTerms adds the share of rows lo to hi-1 in this phase's sums to s.terms. While the method iterates, these are the
+// products of W with blocks of V, followed by WᵀW. The products are in float32 in phase 2, where they are small, unless
+// W is ill-conditioned.
 func (t *rangeState) addTerms(s *leafScratch, panel []float32, lo, hi int) {
-	b, square, terms := t.method.Block, t.method.Block*t.method.Block, s.terms
+	b := t.method.Block
+	square := t.method.Block * t.method.Block
+	terms := s.terms
 	if t.phase() == 0 {
 		t.addEarlierTerms(s, panel, lo, hi)
 		return
@@ -77,7 +89,8 @@ func (t *rangeState) addTerms(s *leafScratch, panel []float32, lo, hi int) {
 // addMeasured adds the share of rows lo to hi-1 in the sums of stageMeasure. In phase 1 those are x², x·w, w² and x³
 // for each column of X, and in phase 2 they are XᵀX, XᵀW and WᵀW.
 func (t *rangeState) addMeasured(s *leafScratch, lo, hi int) {
-	k, terms := t.method.Topics, s.terms
+	k := t.method.Topics
+	terms := s.terms
 	if t.phase() == 2 {
 		x := t.vectors[lo*k : hi*k]
 		s.w = linalg.AppendDoubles(s.w[:0], x)
@@ -87,11 +100,15 @@ func (t *rangeState) addMeasured(s *leafScratch, lo, hi int) {
 		linalg.AddMulTransposed(terms[2*k*k:], s.w, k, k, s.w, k)
 		return
 	}
-	xx, xw, ww, cubes := terms[:k], terms[k:2*k], terms[2*k:3*k], terms[3*k:4*k]
+	xx := terms[:k]
+	xw := terms[k : 2*k]
+	ww := terms[2*k : 3*k]
+	cubes := terms[3*k : 4*k]
 	for r := lo; r < hi; r++ {
 		w := t.work[r*k : (r+1)*k]
 		for i, v := range t.vectors[r*k : (r+1)*k] {
-			x, y := float64(v), float64(w[i])
+			x := float64(v)
+			y := float64(w[i])
 			xx[i] += float64(x * x)
 			xw[i] += float64(x * y)
 			ww[i] += float64(y * y)

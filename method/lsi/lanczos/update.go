@@ -2,12 +2,16 @@ package lanczos
 
 import "parley/internal/linalg"
 
-// An update (model.init) appends the earlier model's Σ·Vᵀ to the rows A, so it decomposes AᵀA + E·D·Eᵀ with E = V and D
-// = Σ². With centering, E has one more column, the earlier mean minus the new one, whose element of D is the number of
-// earlier rows (Ross, Lim, Lin, Yang, "Incremental learning for robust visual tracking", 2008).
+// This file lets a job update an earlier model (model.init) with new rows A, without the earlier rows. It has the
+// ranges' part of that, in the notation of Lanczos.
+//
+// The update appends the earlier model's Σ·Vᵀ to A, so it decomposes AᵀA + E·D·Eᵀ with E = V and D = Σ². With
+// centering, E has one more column, the earlier mean minus the new one, whose element of D is the number of earlier
+// rows (Ross, Lim, Lin, Yang, "Incremental learning for robust visual tracking", 2008).
 //
 // E stays on the ranges. They attach their partial sums of EᵀP to the panel P, and worker 0 pushes the totals back
 // after its product. Only one range has the diagonal of D, so that is passed to the others in the same way.
+// rangeState.roundedProduct then adds E·D·EᵀP to the workers' product.
 
 // SetWeights stores the parameters of the earlier model.
 func (t *rangeState) SetWeights(w []float32) {
@@ -17,9 +21,10 @@ func (t *rangeState) SetWeights(w []float32) {
 
 // addEarlierTerms adds the share of rows lo to hi-1 in the diagonal of D, and then in EᵀP, to s.terms.
 func (t *rangeState) addEarlierTerms(s *leafScratch, panel []float32, lo, hi int) {
-	stride, n := t.method.stride(), t.method.width(t.position)
-	if lo <= t.values && t.values < hi {
-		linalg.AppendDoubles(s.terms[:0], t.earlier[t.values*stride:][:stride])
+	stride := t.method.stride()
+	n := t.method.panelWidth(t.position)
+	if lo <= t.valuesRow && t.valuesRow < hi {
+		linalg.AppendDoubles(s.terms[:0], t.earlier[t.valuesRow*stride:][:stride])
 		for i, value := range s.terms[:t.method.Topics] {
 			s.terms[i] = value * value
 		}
@@ -35,8 +40,10 @@ func (t *rangeState) earlierCoefficients(totals []float64) []float64 {
 	if !t.method.Update {
 		return nil
 	}
-	stride, n := t.method.stride(), t.method.width(t.position)
-	diagonal, projected := totals[:stride], totals[stride:]
+	stride := t.method.stride()
+	n := t.method.panelWidth(t.position)
+	diagonal := totals[:stride]
+	projected := totals[stride:]
 	for i := range projected {
 		projected[i] *= diagonal[i/n]
 	}

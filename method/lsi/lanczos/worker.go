@@ -12,21 +12,39 @@ import (
 	"parley/trainer"
 )
 
-// hostWorkers is the trainer's side of the method, shared by all workers on one trainer.
+// hostWorkers is the trainer's half of the method, shared by all workers on one trainer. It implements
+// trainer.FullBatch. In phase 0 of an epoch, each worker multiplies the panel by AᵀA of its rows. In phases 1 and 2,
+// worker 0 alone turns the ranges' sums into a decision. The notation is that of Lanczos.
+//
+// The host calls Read once in each round, which sets the position, the panel, the mean and the attachments. The
+// concurrent calls of Contribute only read these.
 type hostWorkers struct {
+	// DenseWorkers has the plan and the current round.
 	trainer.DenseWorkers
+	// position is how far the method has come, as the ranges have reported it.
 	position
-	host        *trainer.Host
-	solver      *Lanczos
-	panel       []float32   // the panel of phase 0, stored stripe by stripe; see sumsAtOnce
-	mean        []float64   // with Center, the mean of the data column of each row of the panel
-	attachments [][]float32 // each range's attachment, without the header and the panel
-	sums        trainer.BufferPool[float64]
-	parts       trainer.BufferPool[float32]
-	grams       sync.Map // of trainer.Assignment to *gramMultiplier
-	smallnesses sync.Map // of param.Worker to its result of smallness
+	// host tells the memory limit, the number of workers, and whether time is running out.
+	host *trainer.Host
+	// solver has the settings, and makes worker 0's decisions.
+	solver *Lanczos
+	// panel is the panel of phase 0. It is stored stripe by stripe (see sumsAtOnce), and each stripe is row-major.
+	panel []float32
+	// mean has the mean of the data column of each row of the panel. It is nil without Center.
+	mean []float64
+	// attachments has each range's attachment, without the position, the mean and the panel.
+	attachments [][]float32
+	// sums has the memory of halfProduct.sum. Its buffers are all zeros.
+	sums trainer.BufferPool[float64]
+	// parts has the memory of the pushed products.
+	parts trainer.BufferPool[float32]
+	// grams maps each trainer.Assignment to its *gramMultiplier, until the assignment ends.
+	grams sync.Map
+	// smallnesses maps a param.Worker to its result of smallness.
+	smallnesses sync.Map
 }
 
+// Read implements trainer.FullBatch. It decodes the ranges' attachments (see rangeState), and in phase 0 joins their
+// rows of the mean and of the panel.
 func (p *hostWorkers) Read(front *trainer.Worker) (done bool, err error) {
 	p.attachments = p.attachments[:0]
 	for id, span := range p.Plan.Ranges {
@@ -38,12 +56,15 @@ func (p *hostWorkers) Read(front *trainer.Worker) (done bool, err error) {
 		if p.Round%PhaseRounds > 0 || p.stage == stageDone {
 			continue
 		}
-		first, rows, width := int(span.Lo)/p.Plan.Width, span.Len()/p.Plan.Width, p.solver.width(p.position)
+		first := int(span.Lo) / p.Plan.Width
+		rows := span.Len() / p.Plan.Width
+		width := p.solver.panelWidth(p.position)
 		if p.solver.Center {
 			rest, err = record.Fields{p.mean[first : first+rows]}.Cut(rest)
 		}
 		if err != nil || len(rest) < rows*width || len(rest) > rows*width && !p.solver.Update {
-			return false, param.Errorf(param.Invalid, "range %d: the response has %d values for a panel of %d rows and %d columns",
+			return false, param.Errorf(param.Invalid,
+				"range %d: the response has %d values for a panel of %d rows and %d columns",
 				id, len(rest), rows, width)
 		}
 		p.attachments[id] = rest[rows*width:]
@@ -52,6 +73,7 @@ func (p *hostWorkers) Read(front *trainer.Worker) (done bool, err error) {
 	return p.stage == stageDone, nil
 }
 
+// Prepare implements trainer.FullBatch. It caches as many of the worker's rows as cacheLimit allows.
 func (p *hostWorkers) Prepare(a trainer.Assignment) error {
 	most, err := p.cacheLimit(a)
 	if err != nil {
@@ -63,8 +85,9 @@ func (p *hostWorkers) Prepare(a trainer.Assignment) error {
 	return err
 }
 
-// cacheLimit returns how many bytes of its rows a worker may cache. A trainer spends cachedRowBytes for each core, or on a
-// cluster a sixteenth of its memory, if all its rows then fit. Caching only some of them is not worth that much memory.
+// cacheLimit returns how many bytes of its rows a worker may cache. A trainer spends cachedRowBytes for each core, or
+// on a cluster a sixteenth of its memory, if all its rows then fit. Caching only some of them is not worth that much
+// memory.
 func (p *hostWorkers) cacheLimit(a trainer.Assignment) (int64, error) {
 	shards := p.Plan.Pass(a.Worker())
 	if len(shards) == 0 {
@@ -81,6 +104,7 @@ func (p *hostWorkers) cacheLimit(a trainer.Assignment) (int64, error) {
 		}
 		room = min(room, memory.Limit()/16)
 	}
+	// The first shard stands for the size of all.
 	switch share := room / int64(max(1, len(p.host.Status()))); {
 	case first.Bytes()*int64(len(shards)) <= share:
 		return share, nil
@@ -91,7 +115,8 @@ func (p *hostWorkers) cacheLimit(a trainer.Assignment) (int64, error) {
 }
 
 // sumsAtOnce limits the number of float64 sums that a worker holds. The wide panel of the last passes would dominate
-// its memory, so it is multiplied in stripes of at least Block columns. The rows are read again for each stripe.
+// its memory, so it is multiplied in stripes of at least Block columns. The rows are read again for each stripe. The
+// limit is 16 MiB of sums.
 const sumsAtOnce = 2 << 20
 
 // WorkerBytes implements trainer.WorkerSizer: a worker has float64 sums for a stripe, and its product with the panel.
@@ -113,7 +138,8 @@ func (p *hostWorkers) rows() int { return int(p.Plan.Keys) / p.Plan.Width }
 
 // setPanelRows copies the rows of a range into the panel, starting at row first.
 func (p *hostWorkers) setPanelRows(rows []float32, first int) {
-	width, all := p.solver.width(p.position), p.rows()
+	width := p.solver.panelWidth(p.position)
+	all := p.rows()
 	if len(p.panel) < all*width {
 		p.panel = make([]float32, all*width) // slices.Grow would clear it in one step: see copyInSteps
 	}
@@ -132,9 +158,11 @@ func (p *hostWorkers) setPanelRows(rows []float32, first int) {
 
 // stripes calls f with the column bounds of each stripe of the panel. They are aligned for the SIMD kernels.
 func (p *hostWorkers) stripes(f func(from, to int)) {
+	// The kernels take so many columns at once.
 	const together = 16
-	width := p.solver.width(p.position)
+	width := p.solver.panelWidth(p.position)
 	most := max(sumsAtOnce/p.rows()/together*together, p.solver.Block)
+	// Take the fewest stripes, and make them about equally wide.
 	n := max(1, (width+most-1)/most)
 	step := (width + n*together - 1) / (n * together) * together
 	for from := 0; from < width; from += step {
@@ -142,12 +170,15 @@ func (p *hostWorkers) stripes(f func(from, to int)) {
 	}
 }
 
+// Contribute implements trainer.FullBatch. In phase 0 it returns the worker's product, or its column sums in stageMean.
+// In the other phases it is called only for worker 0, and returns the same decision for every range.
 func (p *hostWorkers) Contribute(a trainer.Assignment) (_ *trainer.Contribution, err error) {
 	if p.Round%PhaseRounds == 0 {
 		totals, err := p.totals(a)
 		if err != nil {
 			return nil, err
-		} else if p.stage == stageMean {
+		}
+		if p.stage == stageMean {
 			return p.sumColumns(a, totals)
 		}
 		return p.multiply(a, totals)
@@ -156,7 +187,7 @@ func (p *hostWorkers) Contribute(a trainer.Assignment) (_ *trainer.Contribution,
 	var residual float64
 	size := shape{p.Plan.TrainRows, p.Plan.Train.Columns}
 	a.Compute(func() {
-		answer, residual, err = p.solver.answer(p.position, p.Round, p.attachments, size, p.host.AskedToFinish())
+		answer, residual, err = p.solver.decideRound(p.position, p.Round, p.attachments, size, p.host.AskedToFinish())
 	})
 	return &trainer.Contribution{
 		Parts:   slices.Repeat([][]float32{answer.Append(nil)}, len(p.Plan.Ranges)),
@@ -173,11 +204,14 @@ func (p *hostWorkers) multiply(a trainer.Assignment, totals []float32) (c *train
 	if !assigned {
 		return nil, context.Cause(a.Context())
 	}
-	g, width, all := found.(*gramMultiplier), p.solver.width(p.position), p.rows()
+	g := found.(*gramMultiplier)
+	width := p.solver.panelWidth(p.position)
+	all := p.rows()
 	c = &trainer.Contribution{Pool: &p.parts, Parts: make([][]float32, len(p.Plan.Ranges)), Scalars: len(totals) / 2}
 	if p.precise {
 		c.Scalars += all * width // at least as many as any part has
 	}
+	// store finishes a stripe of the product in the part for a range, which it allocates for the first stripe.
 	store := func(id int, part []float32, x *halfProduct) []float32 {
 		span := p.Plan.Ranges[id]
 		size := span.Len() / p.Plan.Width * width * p.productWords()
@@ -194,10 +228,12 @@ func (p *hostWorkers) multiply(a trainer.Assignment, totals []float32) (c *train
 			return
 		}
 		var x *halfProduct
-		if x, err = g.begin(a, p.mean, p.panel[from*all:to*all], from, to-from, &p.sums); err != nil {
+		x, err = g.begin(a, p.mean, p.panel[from*all:to*all], from, to-from, &p.sums)
+		if err != nil {
 			return
 		}
-		if c.Rows = x.learned; x.sum == nil {
+		c.Rows = x.trainingRows
+		if x.sum == nil {
 			halves = append(halves, x)
 			return
 		}
@@ -221,7 +257,8 @@ func (p *hostWorkers) multiply(a trainer.Assignment, totals []float32) (c *train
 // smallness, when a later cycle begins to measure. The second are the totals of addEarlierTerms, from worker 0.
 // Otherwise both are zeros.
 func (p *hostWorkers) totals(a trainer.Assignment) (words []float32, err error) {
-	smallness, totals := 0.0, make([]float64, p.solver.terms(p.position, 0))
+	smallness := 0.0
+	totals := make([]float64, p.solver.sumCount(p.position, 0))
 	switch {
 	case p.solver.Update && a.Worker() == 0:
 		totals, _, err = mergeSums(len(totals), p.attachments)

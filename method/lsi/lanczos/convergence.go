@@ -10,17 +10,23 @@ import (
 	"parley/internal/storage/record"
 )
 
-// This file has worker 0's decisions in stageMeasure. They rest on the vectors X as they would be saved, and on their
-// measured products W = AᵀA·X.
+// This file decides whether the job has converged. It has worker 0's decisions in stageMeasure, which
+// Lanczos.decideRound calls: checkVectors in phase 1 and, if that is in doubt, checkSubspace in phase 2. They accept
+// the result, refine it, or begin another cycle.
+//
+// The iteration only estimates residuals, and rounding errors can mislead its estimates. So these decisions rest on the
+// vectors X as they would be saved, and on their measured products W = AᵀA·X.
 
 const (
-	// rounding is the largest relative error of rounding to float32.
-	rounding = 0x1p-24
-	// The tolerance is relative to σ₁, but at most to ownScale times a topic's own singular value. A result is accepted
-	// at four times that, of which judgeSubspace gives half to each of its two errors. A singular value is off by less
-	// than half of its residual, so with the default tolerance by less than 1e-4 of itself.
+	// unitRoundoff is the largest relative error of rounding to float32.
+	unitRoundoff = 0x1p-24
+	// ownScale keeps small singular values accurate. The tolerance is relative to σ₁, but at most to ownScale times a
+	// topic's own singular value. A result is accepted at four times that, of which checkSubspace gives half to each of
+	// its two errors. A singular value is off by less than half of its residual, so with the default tolerance by less
+	// than 1e-4 of itself.
 	ownScale = 32
-	// Eigenvalues below underflow lose digits in float32.
+	// underflow is the eigenvalue below which products lose digits in float32, whose smallest normal number is about
+	// 1e-38.
 	underflow = 1e-36
 )
 
@@ -34,7 +40,7 @@ func residualUnit(value, largest, scale float64) float64 {
 // roundings that any saved vector has.
 func (l *Lanczos) converged(values, residuals []float64, scale float64) int {
 	for i, value := range values {
-		if !(value > underflow && residuals[i] <= (l.Tolerance+8*rounding)*residualUnit(value, values[0], scale)) {
+		if !(value > underflow && residuals[i] <= (l.Tolerance+8*unitRoundoff)*residualUnit(value, values[0], scale)) {
 			return i
 		}
 	}
@@ -52,13 +58,18 @@ func rayleigh(xx, xw, ww []float64, step int) (values, residuals []float64) {
 	return values, residuals
 }
 
-// singularValue is a singular value with the residual ‖Aᵀu - σv‖/σ₁ of its vectors.
-type singularValue struct{ Value, Residual float64 }
+// singularValue is the measured result for one topic.
+type singularValue struct {
+	// Value is the singular value σ.
+	Value float64
+	// Residual is ‖Aᵀu - σv‖/σ₁ for its vectors u and v, and at most 1.
+	Residual float64
+}
 
-// measured computes the singular values and residuals from the sums of x², x·w, w² and x³ over each column x of X and w
-// of W. signs has -1 for each vector whose sum of cubes is negative, and otherwise 1. Multiplying by it makes the
+// singularValues computes the singular values and residuals from the sums of x², x·w, w² and x³ over each column x of X
+// and w of W. signs has -1 for each vector whose sum of cubes is negative, and otherwise 1. Multiplying by it makes the
 // heaviest terms positive.
-func (l *Lanczos) measured(totals []float64) (triplets []singularValue, signs []float32) {
+func (l *Lanczos) singularValues(totals []float64) (triplets []singularValue, signs []float32) {
 	k := l.Topics
 	signs = slices.Repeat([]float32{1}, k)
 	values, residuals := rayleigh(totals[:k], totals[k:], totals[2*k:], 1)
@@ -75,9 +86,9 @@ func (l *Lanczos) measured(totals []float64) (triplets []singularValue, signs []
 	return triplets, signs
 }
 
-// judgeVectors decides in phase 1, from the same sums as measured. If these show that all is well, or nothing could be
-// done about it, the expensive sums of judgeSubspace are not needed.
-func (l *Lanczos) judgeVectors(totals []float64, epoch int, c *control) decision {
+// checkVectors decides in phase 1, from the same sums as singularValues. If these show that all is well, or nothing
+// could be done about it, the expensive sums of checkSubspace are not needed.
+func (l *Lanczos) checkVectors(totals []float64, epoch int, c *control) decision {
 	k := l.Topics
 	values, residuals := rayleigh(totals[:k], totals[k:], totals[2*k:], 1)
 	c.verified = min(c.complete, l.converged(values, residuals, 4*ownScale))
@@ -92,43 +103,56 @@ func (l *Lanczos) judgeVectors(totals []float64, epoch int, c *control) decision
 	return decision{action: accept}
 }
 
-// judgeSubspace decides in phase 2, from XᵀX, XᵀW and WᵀW. For refine and relock it also returns subspace.improvement.
+// checkSubspace decides in phase 2, from XᵀX, XᵀW and WᵀW. For refine and relock it also returns subspace.improvement.
 //
 // Rounding to float32 mixes a little of the leading vectors into the others, and AᵀA magnifies that until it dominates
 // their residuals, although it hardly changes their values. So residuals are judged without their part within X, and
 // that part by how far it has moved the value. The error is Invalid.
-func (l *Lanczos) judgeSubspace(p position, totals []float64, epoch int, state *workerState, size shape) (
+func (l *Lanczos) checkSubspace(p position, totals []float64, epoch int, state *workerState, size shape) (
 	decision, record.Fields, error) {
-	k, c := l.Topics, &state.control
-	xx, xw, ww := totals[:k*k], totals[k*k:2*k*k], totals[2*k*k:]
+	k := l.Topics
+	c := &state.control
+	xx := totals[:k*k]
+	xw := totals[k*k : 2*k*k]
+	ww := totals[2*k*k:]
 	s := newSubspace(xx, xw, ww, k)
 	// A rank counts only if a cycle has searched beyond it, from new random directions.
 	if rank := size.rank(s.values, state.smallness); rank < k && p.precise && rank <= p.locked && !l.Update {
 		return decision{}, nil, param.Errorf(param.Invalid,
-			"model.topics %d: the data has only %d nonzero singular values: set it to %d or less", k, rank, max(rank, 1))
+			"model.topics %d: the data has only %d nonzero singular values: set it to %d or less",
+			k, rank, max(rank, 1))
 	}
+	// These are the values and the residuals of the columns of X themselves, from the diagonals of the three matrices.
 	saved, plain := rayleigh(xx, xw, ww, k+1)
 	errors := make([]float64, k)
 	for i := range k {
 		errors[i] = max(s.residuals[i], math.Abs(saved[i]-s.values[i]))
 	}
 	c.verified = min(c.complete, l.converged(s.values, errors, 2*ownScale))
+	// found counts the topics that would be verified if X were replaced by the Ritz vectors. A vector is locked only if
+	// it meets a tighter bound, since its error stays in all later cycles.
 	found := min(c.complete, l.converged(s.values, s.residuals, 2*ownScale))
 	lockable := l.converged(s.values, s.residuals, ownScale)
 	if !c.refined {
 		c.failures++
 	}
 	if found > c.best {
-		c.best, c.failures = found, 0
+		c.best = found
+		c.failures = 0
 	}
 	// A cycle that ends too soon would leave worse vectors than these. It needs two passes for each block of them.
-	passesLeft := l.Passes - epoch - 1 - l.measuring()
+	passesLeft := l.Passes - epoch - 1 - l.measuringPasses()
 	cycleFits := c.cut == 0 && passesLeft >= 2*((k-lockable)/l.Block+2)
+	// Two cycles in a row without progress show that more would not help.
 	worthCycle := found < k && c.failures < 2
+	// mixed says that the columns of X miss the tolerance as they are, so that the Ritz vectors may be better.
 	mixed := c.verified < k || l.converged(saved, plain, math.MaxFloat32) < k
 	switch {
 	case worthCycle && cycleFits:
-		c.progress, c.stalls, c.refined, c.complete = convergenceProgress{residual: 1}, 0, false, found
+		c.progress = convergenceProgress{residual: 1}
+		c.stalls = 0
+		c.refined = false
+		c.complete = found
 		return decision{action: relock, locked: lockable}, s.improvement(lockable), nil
 	case mixed && !c.refined && c.cut == 0 && passesLeft >= 0:
 		c.refined = true
@@ -145,25 +169,34 @@ func (l *Lanczos) judgeSubspace(p position, totals []float64, epoch int, state *
 
 // subspace is the Rayleigh-Ritz decomposition of AᵀA within the span of X.
 type subspace struct {
-	k      int
-	values []float64 // the Ritz values, in descending order
-	z      []float64 // X·Z has the orthonormal Ritz vectors
-	// The deflated residuals of the Ritz vectors are the columns of W·Z - X·inside, which are orthogonal to X. gram is
-	// their Gram matrix, and residuals has their lengths.
-	inside, gram, residuals []float64
+	// k is the number of columns of X. The matrices below are k×k.
+	k int
+	// values has the Ritz values, in descending order.
+	values []float64
+	// z is the matrix Z for which X·Z has the orthonormal Ritz vectors.
+	z []float64
+	// inside has the coefficients of the part of W·Z that lies in the span of X. The columns of W·Z - X·inside are
+	// orthogonal to X, and are called the deflated residuals.
+	inside []float64
+	// gram is the Gram matrix of the deflated residuals.
+	gram []float64
+	// residuals has their lengths.
+	residuals []float64
 }
 
+// newSubspace computes the decomposition from the k×k matrices XᵀX, XᵀW and WᵀW.
 func newSubspace(xx, xw, ww []float64, k int) *subspace {
 	s := &subspace{k: k}
 	_, orthonormal, _ := linalg.Cholesky(xx, k, 0)
 	// Of xᵢ·wⱼ and xⱼ·wᵢ, the one with the shorter w has the smaller rounding error, and is in the upper triangle.
 	s.values, s.z = gradedEigen(mirror(xw, k), orthonormal, k)
 	within := inBasis(xw, s.z, k)
-	s.inside, s.gram = product(s.z, within, k), inBasis(ww, s.z, k)
+	s.inside = product(s.z, within, k)
+	s.gram = inBasis(ww, s.z, k)
 	linalg.AddMulTransposed(s.gram, negated(within), k, k, within, k)
 	for i := range k {
 		// The difference cannot show a residual that is below the rounding error of w.
-		least := rounding * rounding / 4 * ww[i*k+i]
+		least := unitRoundoff * unitRoundoff / 4 * ww[i*k+i]
 		s.residuals = append(s.residuals, math.Sqrt(max(s.gram[i*k+i], least)))
 	}
 	return s
@@ -176,7 +209,9 @@ func newSubspace(xx, xw, ww []float64, k int) *subspace {
 // would stay in the products of the next cycle.
 func (s *subspace) improvement(n int) record.Fields {
 	k := s.k
-	ofX, ofW, gram := slices.Clone(s.z), make([]float64, k*k), identity(k)
+	ofX := slices.Clone(s.z)
+	ofW := make([]float64, k*k)
+	gram := identity(k)
 	for i := range k {
 		for j, value := range s.values[:n] {
 			ofX[i*k+j] -= s.inside[i*k+j] / value
@@ -194,15 +229,17 @@ func (s *subspace) improvement(n int) record.Fields {
 type obstacle int
 
 const (
-	noObstacle obstacle = iota
-	tooFewPasses
-	tooLittlePrecision
+	noObstacle         obstacle = iota // the result has converged
+	tooFewPasses                       // model.passes or the time limit has ended the method
+	tooLittlePrecision                 // more passes would not help, since float32 cannot resolve the remaining values
 )
 
-// Outcome implements ps.OutcomeReporter.
+// Outcome implements ps.OutcomeReporter. The first range reports whether the job was cut short, and what to do if it
+// has not converged.
 func (t *rangeState) Outcome() (o param.Outcome) {
-	c, l := &t.solverState.control, t.method
-	if t.stage != stageDone || !t.first {
+	c := &t.solverState.control
+	l := t.method
+	if t.stage != stageDone || !t.isFirst {
 		return o
 	}
 	o.Cut = param.Round(c.cut)
@@ -214,10 +251,12 @@ func (t *rangeState) Outcome() (o param.Outcome) {
 	case c.obstacle == tooFewPasses:
 		o.NotConverged = which + ": raise model.passes or model.tolerance"
 	case c.obstacle == tooLittlePrecision && c.verified == 0:
-		o.NotConverged = which + ", since the data varies too little for float32: rescale it, and leave out constant columns"
+		o.NotConverged = which + ", since the data varies too little for float32: " +
+			"rescale it, and leave out constant columns"
 	case c.obstacle == tooLittlePrecision:
 		o.NotConverged = fmt.Sprintf("%s. Their values are 0, or too small for float32 beside the largest, %.3g: "+
-			"set model.topics to %d, or bring the columns and rows to similar scales", which, t.measured[0].Value, c.verified)
+			"set model.topics to %d, or bring the columns and rows to similar scales",
+			which, t.measured[0].Value, c.verified)
 	}
 	return o
 }
