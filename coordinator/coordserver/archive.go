@@ -34,7 +34,7 @@ func (jd *jobDriver) archiveEndedLocked(now time.Time) {
 		if !jd.jobs.has(r) {
 			return true
 		}
-		ready := r.written.outcome && !r.dirty && r.unconfirmed == 0 && !r.delivery.pending() && now.Sub(r.ended) >= archiveAfter
+		ready := r.written.outcome && !r.dirty && r.writesInFlight == 0 && !r.delivery.pending() && now.Sub(r.ended) >= archiveAfter
 		if ready {
 			jd.guardLocked(r, r.archive)
 		}
@@ -47,7 +47,7 @@ func (r *jobRecord) archive() {
 	if !r.job.IsStream() && len(r.events) < keepEvents { // otherwise they have events that the log has no room for
 		r.digest, r.recent = nil, r.recent[len(r.recent)-min(len(r.recent), r.notices):]
 	}
-	r.archived, r.events, r.nodes = true, nil, nil
+	r.archived, r.events, r.orderedNodes = true, nil, nil
 	r.outcome = &parleyv1.Outcome{Fault: r.outcome.GetFault(), Stopped: r.outcome.GetStopped(), Model: r.outcome.GetModel(),
 		Task: r.outcome.GetTask(), HasCheckpoint: r.outcome.GetHasCheckpoint()}
 	r.written.state, r.written.events = nil, 0
@@ -61,7 +61,7 @@ func (r *jobRecord) archive() {
 
 // wholeLocked returns the record of a job with all its details. For an archived job that is a temporary copy, for which it
 // releases the lock while it reads the disk.
-func (s *Server) wholeLocked(r *jobRecord) (*jobRecord, error) {
+func (s *Server) withDetailsLocked(r *jobRecord) (*jobRecord, error) {
 	if !r.archived {
 		return r, nil
 	}

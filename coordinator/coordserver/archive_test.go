@@ -96,7 +96,7 @@ func TestOnlyCopiesOutlastTheLimitOfModels(t *testing.T) {
 			w.end(ids[i])
 			w.server.mu.Lock()
 			r := w.server.jobs.byID[param.JobID(ids[i])]
-			r.bytes, r.delivery, r.outcome = 5e6, delivery, new(parleyv1.Outcome)
+			r.modelBytes, r.delivery, r.outcome = 5e6, delivery, new(parleyv1.Outcome)
 			w.server.mu.Unlock()
 		}
 		w.pass(2 * time.Minute)

@@ -9,9 +9,9 @@ import (
 // pausableClock is a clock that excludes the time during which the coordinator's process was suspended or
 // starved of CPU. No heartbeat could be received then, so that time does not count against any timeout.
 type pausableClock struct {
-	last  time.Time     // the system time of the last call
-	stood time.Duration // the total duration of the pauses
-	woke  time.Time     // the end of the last pause that may have made nodes disconnect, by this clock
+	last      time.Time     // the system time of the last call
+	paused    time.Duration // the total duration of the pauses
+	resumedAt time.Time     // the end of the last pause that may have made nodes disconnect, by this clock
 }
 
 // at converts a system time, and must be called at least once per tick. The result never decreases, although a caller
@@ -23,12 +23,12 @@ func (c *pausableClock) at(now time.Time) time.Time {
 	gap := now.Sub(c.last)
 	stood := gap > 4*tickEvery && !c.last.IsZero()
 	if stood {
-		c.stood += gap
+		c.paused += gap
 	}
 	c.last = now
-	now = now.Add(-c.stood)
-	if stood && gap > silentFor && gap < protocol.OrphanAge {
-		c.woke = now
+	now = now.Add(-c.paused)
+	if stood && gap > agentTimeout && gap < protocol.OrphanAge {
+		c.resumedAt = now
 	}
 	return now
 }
@@ -37,13 +37,13 @@ func (c *pausableClock) at(now time.Time) time.Time {
 // protocol.OrphanAge. For reconnectWindow after such a pause, the end of a session is therefore attributed to the
 // pause, not to a failure of the node.
 const (
-	silentFor       = 3 * time.Second
+	agentTimeout    = 3 * time.Second
 	reconnectWindow = 2 * time.Second
 	// refusedFor is how long the rejection of a node is delayed, because old builds retry without a backoff.
-	refusedFor = 5 * time.Second
+	rejectionDelay = 5 * time.Second
 )
 
 // justResumed reports whether a pause of the coordinator may explain the end of a session.
 func (c *pausableClock) justResumed(now time.Time) bool {
-	return !c.woke.IsZero() && now.Sub(c.woke) < reconnectWindow
+	return !c.resumedAt.IsZero() && now.Sub(c.resumedAt) < reconnectWindow
 }

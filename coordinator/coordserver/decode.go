@@ -37,7 +37,7 @@ func decode(m *parleyv1.AgentMessage) (answer coordinator.Response, err error) {
 		answer = decodeSnapped(b.Snapped)
 	case *parleyv1.AgentMessage_Committed:
 		c := b.Committed
-		answer = coordinator.CommitCheckpointResponse{Checkpoint: decodeName(c.GetName()), Kept: c.GetKept(),
+		answer = coordinator.CommitCheckpointResponse{Checkpoint: decodeCheckpointName(c.GetName()), Kept: c.GetKept(),
 			Unreplicated: c.GetUnreplicated(), Err: rpc.FromFault(c.GetFault())}
 	case *parleyv1.AgentMessage_Fenced:
 		answer = decodeFenced(b.Fenced)
@@ -150,7 +150,7 @@ func decodeProbed(m *parleyv1.Probed) coordinator.ProbeStorageResponse {
 	for _, f := range m.GetFound() {
 		var x checkpointExtra
 		json.Unmarshal(f.GetExtra(), &x) // a checkpoint may have none
-		p.Found = append(p.Found, coordinator.FoundCheckpoint{Ranges: int(f.GetRanges()), Checkpoint: decodeName(f.GetName()), PlanHash: f.GetPlanHash(), Scores: x.Scores,
+		p.Found = append(p.Found, coordinator.FoundCheckpoint{Ranges: int(f.GetRanges()), Checkpoint: decodeCheckpointName(f.GetName()), PlanHash: f.GetPlanHash(), Scores: x.Scores,
 			FirstFit: x.FirstFit, Stream: x.Stream, Head: unpackManifest(x.Head), Optional: f.GetOptional(),
 			Spec: f.GetSpec(), DataHash: f.GetDataHash(), Keys: param.Key(f.GetKeys()), Rounds: param.Round(f.GetRounds())})
 	}
@@ -167,7 +167,7 @@ func unpackManifest(packed []byte) *plan.Manifest {
 }
 
 func decodeSnapped(m *parleyv1.Snapped) coordinator.SnapshotResponse {
-	s := coordinator.SnapshotResponse{Checkpoint: decodeName(m.GetName()), Parts: map[param.RangeID][]byte{},
+	s := coordinator.SnapshotResponse{Checkpoint: decodeCheckpointName(m.GetName()), Parts: map[param.RangeID][]byte{},
 		Passed: m.GetPassed(), Err: rpc.FromFault(m.GetFault())}
 	for id, text := range m.GetParts() {
 		s.Parts[param.RangeID(id)] = text
@@ -217,11 +217,11 @@ func jobOf(m *parleyv1.AgentMessage) param.JobID {
 	return ""
 }
 
-func decodeHeld(m *parleyv1.Holding) coordinator.NodeInventory {
+func decodeInventory(m *parleyv1.Holding) coordinator.NodeInventory {
 	return coordinator.NodeInventory{Any: true, Era: int(m.GetEra()), Prepared: m.GetPrepared(),
 		Ranges: rpc.Numbers[param.RangeID](m.GetRanges()), Workers: buffer.Map(m.GetWorkers(), decodeWorker)}
 }
 
-func decodeName(m *parleyv1.CheckpointName) coordinator.Checkpoint {
+func decodeCheckpointName(m *parleyv1.CheckpointName) coordinator.Checkpoint {
 	return coordinator.Checkpoint{Dir: m.GetDir(), Version: param.Version(m.GetVersion())}
 }

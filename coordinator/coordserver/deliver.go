@@ -24,12 +24,12 @@ type resultDelivery struct {
 	Client, Stays bool   `json:",omitempty"` // SubmitRequest.copies and SubmitRequest.stays
 	deliveryResult
 
-	node  *session              // the node that is being asked, or whose delivery is being persisted
-	asked map[param.NodeID]bool // the nodes that have been tried in this attempt
-	fault error                 // the last write error
-	until time.Time             // how long the client is waited for, or the nodes after a restart
-	again time.Time             // the time of the next attempt
-	pause time.Duration         // the current backoff
+	node      *session              // the node that is being asked, or whose delivery is being persisted
+	asked     map[param.NodeID]bool // the nodes that have been tried in this attempt
+	fault     error                 // the last write error
+	waitUntil time.Time             // how long the client is waited for, or the nodes after a restart
+	retryAt   time.Time             // the time of the next attempt
+	backoff   time.Duration         // the current backoff
 }
 
 // deliveryResult is zero until the first attempt has ended.
@@ -44,8 +44,8 @@ const clientLease = 10 * time.Second
 
 // The bounds of the backoff between deliveries. A shared directory may be mounted late, or be full for a while.
 const (
-	deliverFirst = 15 * time.Second
-	deliverLast  = 10 * time.Minute
+	minDeliveryBackoff = 15 * time.Second
+	maxDeliveryBackoff = 10 * time.Minute
 )
 
 func deliveryOf(r *parleyv1.SubmitRequest, j *job.Job) *resultDelivery {
@@ -73,25 +73,25 @@ func (jd *jobDriver) deliverLocked(now time.Time, r *jobRecord) {
 		return
 	}
 	if d.Client && d.pending() {
-		d.until = cmp.Or(d.until, now.Add(clientLease))
-		if now.After(d.until) {
+		d.waitUntil = cmp.Or(d.waitUntil, now.Add(clientLease))
+		if now.After(d.waitUntil) {
 			jd.undeliveredLocked(r, "the command that submitted the job has not confirmed that the results are in "+r.job.Output)
 		}
 	}
 	if d.File == "" || d.node != nil && jd.nodes.has(d.node) {
 		return
 	}
-	if !d.again.IsZero() {
-		if now.Before(d.again) {
+	if !d.retryAt.IsZero() {
+		if now.Before(d.retryAt) {
 			return
 		}
-		d.again, d.asked = time.Time{}, nil
+		d.retryAt, d.asked = time.Time{}, nil
 	}
 	if d.asked == nil {
 		d.asked = map[param.NodeID]bool{}
 	}
 	home := jd.nodes.byNode[jd.config.Node] // has the model
-	for _, x := range append([]*session{home}, jd.nodes.filter(every)...) {
+	for _, x := range append([]*session{home}, jd.nodes.filter(anySession)...) {
 		if x != nil && !d.asked[x.member.Node] {
 			d.node = x
 			x.out.Put(d.order(r, false))
@@ -100,7 +100,7 @@ func (jd *jobDriver) deliverLocked(now time.Time, r *jobRecord) {
 	}
 	d.node = nil
 	switch {
-	case len(jd.nodes.byNode) == 0 || now.Before(d.until):
+	case len(jd.nodes.byNode) == 0 || now.Before(d.waitUntil):
 	case d.fault != nil:
 		d.Failed = true
 		jd.undeliveredLocked(r, fmt.Sprintf("the results could not be written to %s: %v", r.job.Output, d.fault))
@@ -115,18 +115,18 @@ func (jd *jobDriver) undeliveredLocked(r *jobRecord, why string) {
 	d := r.delivery
 	d.Undelivered = why
 	d.node = nil
-	d.pause = min(max(2*d.pause, deliverFirst), deliverLast)
-	d.again = jd.nowLocked().Add(d.pause)
+	d.backoff = min(max(2*d.backoff, minDeliveryBackoff), maxDeliveryBackoff)
+	d.retryAt = jd.nowLocked().Add(d.backoff)
 	jd.markDirtyLocked(r)
 }
 
 // Copying takes the report of a client that writes the results of its job.
 func (s *Server) Copying(ctx context.Context, q *parleyv1.CopyingRequest) (*parleyv1.CopyingReply, error) {
-	return &parleyv1.CopyingReply{}, s.change(ctx, q.GetJob(), "deliver", func(r *jobRecord) error {
+	return &parleyv1.CopyingReply{}, s.changeJob(ctx, q.GetJob(), "deliver", func(r *jobRecord) error {
 		switch d := r.delivery; {
 		case d == nil || !d.Client || !r.over:
 		case !q.GetEnded():
-			d.until = s.nowLocked().Add(clientLease)
+			d.waitUntil = s.nowLocked().Add(clientLease)
 		case q.GetError() != "":
 			s.driver.undeliveredLocked(r, fmt.Sprintf("the results could not be written to %s: %.1000s", r.job.Output, display.Escape(q.GetError())))
 		default:
@@ -149,14 +149,14 @@ func (jd *jobDriver) deliveredLocked(now time.Time, r *jobRecord, x *session, m 
 	case err != nil:
 		err = fmt.Errorf("node %s: %w", x.member.Node, err)
 		if d.fault == nil || d.fault.Error() != err.Error() {
-			r.notice(coordinator.Event{Kind: "output", Node: x.member.Node, Message: fmt.Sprintf("the results could not be written to %s: %v", r.job.Output, err)})
+			r.addNotice(coordinator.Event{Kind: "output", Node: x.member.Node, Message: fmt.Sprintf("the results could not be written to %s: %v", r.job.Output, err)})
 		}
 		d.fault = err
 	default:
 		d.deliveryResult = deliveryResult{Done: true}
 		d.node = x
 		if r.machine.Phase() == coordinator.Done {
-			r.notice(coordinator.Event{Kind: "output", Node: x.member.Node, Message: "the results are in " + r.job.Output})
+			r.addNotice(coordinator.Event{Kind: "output", Node: x.member.Node, Message: "the results are in " + r.job.Output})
 		}
 		if !jd.persists() {
 			d.removeClaim(r)

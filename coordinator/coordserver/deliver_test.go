@@ -60,7 +60,7 @@ func TestDoneAfterDelivery(t *testing.T) {
 			var n *agent
 			id, n = w.trained(detached())
 			w.delivers(n, id, false)
-			w.pass(deliverFirst + time.Second) // into the second attempt
+			w.pass(minDeliveryBackoff + time.Second) // into the second attempt
 			w.expect(id, "done", "no node sees")
 		})
 		dirs.run(t, len(dirs)-1, func(_ *testing.T, w *world) { w.expect(id, "done", "no node sees") })
@@ -90,7 +90,7 @@ func TestPanicInDelivery(t *testing.T) {
 		w.withRecord(id, func(r *jobRecord) { r.delivery.asked = nil })
 		w.delivers(n, id, true)
 		w.expect(id, "done", "panic")
-		w.pass(deliverFirst)
+		w.pass(minDeliveryBackoff)
 		w.delivers(n, id, true)
 		w.expect(id, "done", "")
 	})

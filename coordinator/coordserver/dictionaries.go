@@ -57,7 +57,7 @@ func (s *Server) currentManifests(id param.JobID, pass string) *packedManifests 
 	case r == nil || r.over || r.pass != pass:
 		return nil
 	case r.packed == nil: // the orders came from an earlier coordinator
-		return r.final()
+		return r.packedForTraining()
 	}
 	return r.packed
 }

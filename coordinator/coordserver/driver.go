@@ -79,15 +79,15 @@ func (jd *jobDriver) takeOutputLocked(r *jobRecord) {
 	if over, _ := r.machine.Ended(); over && !r.over {
 		r.finish(jd.config)
 		jd.noteEndLocked(r)
-		jd.startLocked(jd.nowLocked())
+		jd.startQueuedLocked(jd.nowLocked())
 	}
 	if r.packDue && !r.over && r.machine.Phase() != coordinator.Preparing { // until then, nodes wait for the coordinator
 		r.packDue = false
 		jd.packAheadLocked(r)
 	}
 	r.tasks = append(r.tasks, r.machine.TakeTasks()...)
-	if len(r.tasks) > 0 && !r.busy && !jd.stopped {
-		r.busy = true
+	if len(r.tasks) > 0 && !r.runningTasks && !jd.stopped {
+		r.runningTasks = true
 		jd.tasks.Go(func() { jd.runTasks(r) })
 	}
 }
@@ -111,5 +111,5 @@ func (jd *jobDriver) runTasks(r *jobRecord) {
 		}
 		jd.dispatchLocked(r)
 	}
-	r.tasks, r.busy = nil, false
+	r.tasks, r.runningTasks = nil, false
 }

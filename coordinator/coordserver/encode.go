@@ -20,14 +20,14 @@ import (
 // fields, such as manifests, and runs without the server's lock.
 func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage, fill func()) {
 	if o.End == nil {
-		r.nodes[o.To] = true
+		r.orderedNodes[o.To] = true
 	}
 	m = &parleyv1.CoordinatorMessage{}
 	id, spec := string(r.id), r.machine.Job().Canonical
 	switch {
 	case o.Scan != nil:
 		s := &parleyv1.Scan{Job: id, Spec: spec(), Pass: r.pass}
-		m.Body, fill = &parleyv1.CoordinatorMessage_Scan{Scan: s}, func() { s.Train, s.Test = sharedScan(o.Scan.Train), sharedScan(o.Scan.Test) }
+		m.Body, fill = &parleyv1.CoordinatorMessage_Scan{Scan: s}, func() { s.Train, s.Test = encodeSharedScan(o.Scan.Train), encodeSharedScan(o.Scan.Test) }
 	case o.Fit != nil:
 		f := &parleyv1.Fit{Job: id, Spec: spec(), Units: buffer.Map(o.Fit, rpc.Unit), Pass: r.pass,
 			Trainers: r.machine.Placement().TrainerAddresses()}
@@ -40,13 +40,13 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 	case o.Prepare != nil:
 		p := &parleyv1.Prepare{Job: id, Spec: spec(), Ranges: o.Prepare.Servers, Pass: r.pass,
 			Trainers: r.machine.Placement().TrainerAddresses()}
-		packed := r.final()
+		packed := r.packedForTraining()
 		m.Body, fill = &parleyv1.CoordinatorMessage_Prepare{Prepare: p}, func() {
 			p.Train, p.Test = packed.manifests()
 			packed.stored() // cache it now, since it will be needed under the lock
 		}
 	case o.Create != nil:
-		c := r.create(o.Create)
+		c := r.encodeCreate(o.Create)
 		if seed := r.machine.Seed(); seed != nil && c.From == nil {
 			c.Seed = rpc.Pack(seed)
 		}
@@ -58,10 +58,10 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		}
 	case o.Snapshot != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Snapshot{Snapshot: &parleyv1.Snapshot{Job: id,
-			Name: nameOf(o.Snapshot.Checkpoint), Ranges: rpc.Numbers[uint32](o.Ranges), Last: o.Snapshot.Last}}
+			Name: encodeCheckpointName(o.Snapshot.Checkpoint), Ranges: rpc.Numbers[uint32](o.Ranges), Last: o.Snapshot.Last}}
 	case o.Commit != nil:
-		c := &parleyv1.Commit{Job: id, Name: nameOf(o.Commit.Checkpoint), Keep: uint32(r.job.Run.Checkpoint.Keep)}
-		manifest := r.checkpoint(o.Commit)
+		c := &parleyv1.Commit{Job: id, Name: encodeCheckpointName(o.Commit.Checkpoint), Keep: uint32(r.job.Run.Checkpoint.Keep)}
+		manifest := r.packCheckpoint(o.Commit)
 		m.Body, fill = &parleyv1.CoordinatorMessage_Commit{Commit: c}, func() { c.Manifest = manifest() }
 	case o.Evaluate != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Evaluate{Evaluate: &parleyv1.Evaluate{Job: id, Units: buffer.Map(o.Evaluate, rpc.Unit)}}
@@ -69,10 +69,10 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		m.Body = &parleyv1.CoordinatorMessage_Poll{Poll: &parleyv1.Poll{}}
 	case o.Save != nil:
 		s := new(parleyv1.Save)
-		m.Body, fill = &parleyv1.CoordinatorMessage_Save{Save: s}, r.save(s, o.Save)
+		m.Body, fill = &parleyv1.CoordinatorMessage_Save{Save: s}, r.encodeSave(s, o.Save)
 	case o.Stream != nil:
 		s := &parleyv1.StreamOrder{Job: id}
-		m.Body, fill = &parleyv1.CoordinatorMessage_Stream{Stream: s}, r.streamOrder(s, o.Stream)
+		m.Body, fill = &parleyv1.CoordinatorMessage_Stream{Stream: s}, r.encodeStreamOrder(s, o.Stream)
 	case o.End != nil:
 		m.Body = &parleyv1.CoordinatorMessage_End{End: &parleyv1.End{Job: id, Reason: o.End.Reason, Again: o.End.Again,
 			Disowned: o.End.Disowned, DonePlan: o.End.DonePlan}}
@@ -112,13 +112,13 @@ func (r *jobRecord) encodePlacement(m *parleyv1.CoordinatorMessage, o coordinato
 }
 
 // save sets the fields of an order to write the model. fill is as for encode.
-func (r *jobRecord) save(s *parleyv1.Save, o *coordinator.SaveModelOrder) (fill func()) {
+func (r *jobRecord) encodeSave(s *parleyv1.Save, o *coordinator.SaveModelOrder) (fill func()) {
 	s.Job, s.Ranges, s.Trainers, s.Pass = string(r.id), o.Servers, o.Trainers, r.pass
 	s.Ahead, s.Era = o.Ahead, uint64(o.Era)
 	if o.Compare {
 		s.Compare = r.machine.Job().Canonical()
 	}
-	model, packed := r.packModel(o.Metrics, o.MeasureOnly), r.final()
+	model, packed := r.packModel(o.Metrics, o.MeasureOnly), r.packedForTraining()
 	if o.Home {
 		return func() { s.Model = model() }
 	}
@@ -126,19 +126,19 @@ func (r *jobRecord) save(s *parleyv1.Save, o *coordinator.SaveModelOrder) (fill 
 }
 
 // streamOrder sets the fields of a stream job's order. fill is as for encode.
-func (r *jobRecord) streamOrder(s *parleyv1.StreamOrder, o *coordinator.StreamOrder) (fill func()) {
+func (r *jobRecord) encodeStreamOrder(s *parleyv1.StreamOrder, o *coordinator.StreamOrder) (fill func()) {
 	if o.Fit != nil || o.Install != nil {
 		s.Spec = r.spec
 	}
 	if o.Install != nil {
-		o.Install.Report = mustMarshal(report.New(r.job, r.hooks, *o.Result, r.version, len(r.nodes)))
+		o.Install.Report = mustMarshal(report.New(r.job, r.hooks, *o.Result, r.version, len(r.orderedNodes)))
 	}
 	s.Order = mustMarshal(o.Order)
 	if o.Save == nil {
 		return nil
 	}
 	s.Save = new(parleyv1.Save)
-	return r.save(s.Save, o.Save)
+	return r.encodeSave(s.Save, o.Save)
 }
 
 func encodeAssignment(a coordinator.Assignment) *parleyv1.Assignment {
@@ -146,7 +146,7 @@ func encodeAssignment(a coordinator.Assignment) *parleyv1.Assignment {
 }
 
 // create describes ranges to a server, which knows nothing of data or plans.
-func (r *jobRecord) create(o *coordinator.CreateRangesOrder) *parleyv1.Create {
+func (r *jobRecord) encodeCreate(o *coordinator.CreateRangesOrder) *parleyv1.Create {
 	p := r.machine.Plan()
 	c := &parleyv1.Create{Job: string(r.id), Spec: r.machine.Job().Canonical(), Era: uint64(o.Era),
 		Floor: uint64(o.Floor), PerTally: uint64(p.PerEpoch), Penalized: uint64(p.Penalized()), Pass: r.pass, Wide: p.Wide(), Keys: uint64(p.Keys)}
@@ -156,7 +156,7 @@ func (r *jobRecord) create(o *coordinator.CreateRangesOrder) *parleyv1.Create {
 	}
 	c.Layers = rpc.Numbers[uint64](p.Layers)
 	if o.From != nil {
-		c.From = nameOf(*o.From)
+		c.From = encodeCheckpointName(*o.From)
 	}
 	for _, id := range o.Ranges {
 		r := p.Ranges[id]
@@ -167,7 +167,7 @@ func (r *jobRecord) create(o *coordinator.CreateRangesOrder) *parleyv1.Create {
 
 // fillCreate returns a function that packs the large fields of an order without the lock, or nil.
 func (r *jobRecord) fillCreate(c *parleyv1.Create) func() {
-	p, columns := r.machine.Plan(), r.columns(c)
+	p, columns := r.machine.Plan(), r.fillColumns(c)
 	starts := (p.Job.Method().HasTerms || p.Train.Probe != nil) && c.GetFrom() == nil && r.machine.Seed() == nil
 	if !p.Job.HasPenaltyFactors() && !starts {
 		return columns
@@ -186,13 +186,13 @@ func (r *jobRecord) fillCreate(c *parleyv1.Create) func() {
 }
 
 // columns returns a function that adds the model's columns, or nil unless the servers read an earlier model.
-func (r *jobRecord) columns(c *parleyv1.Create) (fill func()) {
+func (r *jobRecord) fillColumns(c *parleyv1.Create) (fill func()) {
 	p := r.machine.Plan()
 	shortcut := p.Reuse().ServersReadEarlier()
 	if c.GetFrom() != nil || r.machine.Job().Model.Init == "" && !shortcut {
 		return nil
 	}
-	model, packed := r.packModel(nil, false), r.final()
+	model, packed := r.packModel(nil, false), r.packedForTraining()
 	if !shortcut {
 		return func() { c.Columns, c.Vocabulary = model(), packed.vocabulary() }
 	}
@@ -213,7 +213,7 @@ func (r *jobRecord) packModel(metrics map[plan.Set]map[string]float64, measureOn
 }
 
 // checkpoint returns a function that encodes a checkpoint's manifest without the lock.
-func (r *jobRecord) checkpoint(o *coordinator.CommitCheckpointOrder) func() []byte {
+func (r *jobRecord) packCheckpoint(o *coordinator.CommitCheckpointOrder) func() []byte {
 	p := r.machine.Plan()
 	epoch, _ := p.Position(param.Round(o.Version))
 	m := checkpoint.Manifest{Job: r.id, Name: r.job.Name, Spec: r.machine.Job().Public().Canonical(), DataHash: p.Train.SHA256,
@@ -233,7 +233,7 @@ func (r *jobRecord) checkpoint(o *coordinator.CommitCheckpointOrder) func() []by
 		json.Unmarshal(text, &part) // written by a server; Commit rejects an invalid part
 		m.Parts = append(m.Parts, part)
 	}
-	packed := r.final()
+	packed := r.packedForTraining()
 	return func() []byte {
 		m.PlanHash = p.Hash()
 		if o.Stream != nil {
@@ -256,7 +256,7 @@ type checkpointExtra struct {
 // mustMarshal is for values that always have a JSON encoding. Metrics encode NaN as null.
 func mustMarshal(x any) []byte { return panics.Must(json.Marshal(x)) }
 
-func nameOf(c coordinator.Checkpoint) *parleyv1.CheckpointName {
+func encodeCheckpointName(c coordinator.Checkpoint) *parleyv1.CheckpointName {
 	return &parleyv1.CheckpointName{Dir: c.Dir, Version: uint64(c.Version)}
 }
 
@@ -271,7 +271,7 @@ func encodeTiming(t coordinator.Timing) *parleyv1.Timing {
 	return m
 }
 
-func sharedScan(s *coordinator.SharedScan) *parleyv1.SharedScan {
+func encodeSharedScan(s *coordinator.SharedScan) *parleyv1.SharedScan {
 	if s == nil {
 		return nil
 	}

@@ -25,7 +25,7 @@ func (p *heartbeatTracker) beat(now time.Time) {
 
 // acknowledge answers a heartbeat. With the sequence 0 it only shows that the coordinator is there.
 func (x *session) acknowledge(now time.Time, sequence uint64, silent, vacant []string) {
-	x.acked = now
+	x.ackedAt = now
 	ack := &parleyv1.HeartbeatAck{Sequence: sequence, DrainDelayed: x.drainDelayed, UnderLoad: x.underLoad(),
 		Silent: silent, Vacant: vacant}
 	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: ack}})
@@ -133,7 +133,7 @@ func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
 	x.load.note(x.member, h)
 	x.linkBusy = h.GetLinkBusy()
 	x.outOfMemory = nil
-	x.ends, x.late = h.GetCertificateEnds(), h.GetCertificateLate()
+	x.certificateEnds, x.certificateLate = h.GetCertificateEnds(), h.GetCertificateLate()
 	x.memory, x.jobMemory, x.resources = h.GetMemory(), h.GetJobMemory(), h.GetResources()
 	if used, limit := x.memory, x.member.MemoryLimit; limit > 0 && used > limit/10*9 {
 		x.outOfMemory = fmt.Errorf("it had used %.1f of %.1f GB of memory, so the system has probably killed it", float64(used)/1e9, float64(limit)/1e9)
@@ -144,7 +144,7 @@ func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
 // disconnect.
 func (t *sessionTable) ackDelayed(now time.Time) {
 	for _, x := range t.byNode {
-		if now.Sub(x.acked) > silentFor/2 && (x.messagePending.Load() || x.heartbeat.last.After(x.acked)) {
+		if now.Sub(x.ackedAt) > agentTimeout/2 && (x.messagePending.Load() || x.heartbeat.last.After(x.ackedAt)) {
 			x.acknowledge(now, 0, t.silentAddresses(), nil)
 		}
 	}

@@ -111,7 +111,7 @@ func TestPanicFailsOneJob(t *testing.T) {
 			})
 		},
 		"encode": locked(func(s *Server, r *jobRecord) {
-			r.nodes = nil
+			r.orderedNodes = nil
 			r.orders = append(r.orders, coordinator.Order{To: "n"})
 			s.driver.dispatchLocked(r)
 		}),

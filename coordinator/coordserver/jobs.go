@@ -95,7 +95,7 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 const maxScale = 1 << 16
 
 // change authorizes and applies a change to a job, and returns when it is committed.
-func (s *Server) change(ctx context.Context, id, what string, doLocked func(*jobRecord) error) error {
+func (s *Server) changeJob(ctx context.Context, id, what string, doLocked func(*jobRecord) error) error {
 	return s.commitChange(ctx, func() error {
 		rec, err := s.authorizeLocked(ctx, id, what)
 		if err != nil {
@@ -108,7 +108,7 @@ func (s *Server) change(ctx context.Context, id, what string, doLocked func(*job
 
 // Scale bounds how many nodes of the cluster a job uses.
 func (s *Server) Scale(ctx context.Context, r *parleyv1.ScaleRequest) (*parleyv1.ScaleReply, error) {
-	return &parleyv1.ScaleReply{}, s.change(ctx, r.GetJob(), "scale", func(rec *jobRecord) error {
+	return &parleyv1.ScaleReply{}, s.changeJob(ctx, r.GetJob(), "scale", func(rec *jobRecord) error {
 		switch {
 		case rec.over:
 			return param.Errorf(param.Invalid, "job %s has ended (%s): there is nothing to scale", rec.id, rec.machine.Phase())
@@ -123,7 +123,7 @@ func (s *Server) Scale(ctx context.Context, r *parleyv1.ScaleRequest) (*parleyv1
 // Stop ends a job on request. To stop one that has ended is no error.
 func (s *Server) Stop(ctx context.Context, r *parleyv1.StopRequest) (*parleyv1.StopReply, error) {
 	reply := new(parleyv1.StopReply)
-	return reply, s.change(ctx, r.GetJob(), "stop", func(rec *jobRecord) error {
+	return reply, s.changeJob(ctx, r.GetJob(), "stop", func(rec *jobRecord) error {
 		reply.Timeout = rec.machine.StopTimeout().Seconds()
 		// The reason is escaped because it becomes part of multi-line messages.
 		rec.machine.Stop(s.nowLocked(), display.Escape(r.GetReason()))

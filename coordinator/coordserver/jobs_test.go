@@ -214,7 +214,7 @@ func TestForgotten(t *testing.T) {
 				t.Fatal(err)
 			}
 			w.server.mu.Lock()
-			w.server.jobs.byID[param.JobID(id)].bytes = bytes
+			w.server.jobs.byID[param.JobID(id)].modelBytes = bytes
 			w.server.mu.Unlock()
 		}
 		have := func() (have []string) {

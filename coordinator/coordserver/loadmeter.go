@@ -14,7 +14,7 @@ import (
 type loadMeter struct {
 	since    coordinator.Counters // at the start of the current window
 	versions uint64               // the sum over the node's ranges, and of the rounds of its workers
-	loaded   time.Time            // the end of the last window with load
+	loadedAt time.Time            // the end of the last window with load
 }
 
 const (
@@ -47,12 +47,12 @@ func (l *loadMeter) note(m coordinator.Member, h *parleyv1.Heartbeat) {
 	cpu := (now.CPU - l.since.CPU).Seconds() / min(1, cmp.Or(m.Cores, 1))
 	bytes := float64(now.Sent - l.since.Sent + now.Received - l.since.Received)
 	if cpu/window.Seconds() >= loadedCPU || bytes/window.Seconds() >= loadedRate {
-		l.loaded = now.At
+		l.loadedAt = now.At
 	}
 	l.since = now
 }
 
 // underLoad reports whether the node was under load when it was last heard.
 func (x *session) underLoad() bool {
-	return !x.idle && x.heartbeat.last.Sub(x.load.loaded) <= loadMemory
+	return !x.idle && x.heartbeat.last.Sub(x.load.loadedAt) <= loadMemory
 }

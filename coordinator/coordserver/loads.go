@@ -8,8 +8,8 @@ import (
 // loadTracker sums the load of all jobs on each node. It recounts only the jobs that have changed, and only
 // on demand, because every job may query it for every lost node.
 type loadTracker struct {
-	all     map[param.NodeID]coordinator.NodeLoad
-	of      map[*jobRecord]map[param.NodeID]coordinator.NodeLoad
+	total   map[param.NodeID]coordinator.NodeLoad
+	byJob   map[*jobRecord]map[param.NodeID]coordinator.NodeLoad
 	changed map[*jobRecord]bool
 }
 
@@ -24,16 +24,16 @@ func (jd *jobDriver) loadExcludingLocked(r *jobRecord, node param.NodeID) coordi
 		if other == r { // it is in the middle of a step, and its own load cancels out
 			continue
 		}
-		l.add(l.of[other], -1)
-		l.of[other] = nil
-		jd.guardLocked(other, func() { l.of[other] = other.machine.Placement().Loads() })
-		l.add(l.of[other], 1)
-		if len(l.of[other]) == 0 {
-			delete(l.of, other)
+		l.add(l.byJob[other], -1)
+		l.byJob[other] = nil
+		jd.guardLocked(other, func() { l.byJob[other] = other.machine.Placement().Loads() })
+		l.add(l.byJob[other], 1)
+		if len(l.byJob[other]) == 0 {
+			delete(l.byJob, other)
 		}
 		delete(l.changed, other)
 	}
-	all, own := l.all[node], l.of[r][node]
+	all, own := l.total[node], l.byJob[r][node]
 	return coordinator.NodeLoad{Workers: all.Workers - own.Workers, Ranges: all.Ranges - own.Ranges,
 		Reservations: all.Reservations - own.Reservations}
 }
@@ -41,11 +41,11 @@ func (jd *jobDriver) loadExcludingLocked(r *jobRecord, node param.NodeID) coordi
 // add adds the loads of a job to the sums, or with the sign -1 takes them out.
 func (l *loadTracker) add(job map[param.NodeID]coordinator.NodeLoad, sign int) {
 	for node, x := range job {
-		sum := l.all[node]
-		l.all[node] = coordinator.NodeLoad{Workers: sum.Workers + sign*x.Workers, Ranges: sum.Ranges + sign*x.Ranges,
+		sum := l.total[node]
+		l.total[node] = coordinator.NodeLoad{Workers: sum.Workers + sign*x.Workers, Ranges: sum.Ranges + sign*x.Ranges,
 			Reservations: sum.Reservations + sign*x.Reservations}
-		if l.all[node] == (coordinator.NodeLoad{}) {
-			delete(l.all, node)
+		if l.total[node] == (coordinator.NodeLoad{}) {
+			delete(l.total, node)
 		}
 	}
 }

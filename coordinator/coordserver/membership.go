@@ -29,18 +29,18 @@ type membership struct {
 	driver    *jobDriver    // steps the machines of the jobs
 	retention *retention    // knows the removals that a new node may have missed
 
-	links   *linkWatcher          // checks that nodes can be reached, and announces new ones to the jobs
-	roster  roster                // the nodes that were lost
-	expired expiredLeases         // the recent expiries of each node, which lengthen its lease
-	leaving []*session            // the sessions that are draining, and have not been told that they may go
-	sought  map[param.NodeID]bool // the absent nodes whose addresses are being probed
+	links    *linkWatcher          // checks that nodes can be reached, and announces new ones to the jobs
+	roster   roster                // the nodes that were lost
+	expired  expiredLeases         // the recent expiries of each node, which lengthen its lease
+	draining []*session            // the sessions that are draining, and have not been told that they may go
+	probing  map[param.NodeID]bool // the absent nodes whose addresses are being probed
 }
 
 // resetLocked ends all sessions, so that their nodes register with the coordinator that now leads.
 func (ms *membership) resetLocked() {
 	ms.nodes.disconnect("another coordinator is now the leader")
-	ms.leaving = nil
-	ms.links.coming = nil
+	ms.draining = nil
+	ms.links.unannounced = nil
 }
 
 // open makes a node a member. If it has reconnected, its old session ends first.
@@ -70,7 +70,7 @@ func (ms *membership) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc
 		Node: string(ms.config.Node), Version: ms.config.Version, Protocol: protocol.Version, Pieces: true}}})
 	now := ms.nowLocked()
 	x.member.Counters = decodeCounters(now, hello.GetCounters())
-	x.heartbeat, x.acked = heartbeatTracker{last: now, gap: time.Second}, now
+	x.heartbeat, x.ackedAt = heartbeatTracker{last: now, gap: time.Second}, now
 	if old := ms.nodes.byNode[x.member.Node]; old != nil {
 		ms.endSessionLocked(old, param.Errorf(param.Stale, "the node has reconnected"))
 	}
@@ -79,7 +79,7 @@ func (ms *membership) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc
 		ms.endSessionLocked(old, errors.New("it has been restarted"))
 	}
 	ms.nodes.byNode[x.member.Node] = x
-	for _, forget := range ms.retention.dropped {
+	for _, forget := range ms.retention.checkpointRemovals {
 		ms.retention.sendForgetLocked(forget, x)
 	}
 	if death := hello.GetPredecessor(); death != nil {
@@ -87,7 +87,7 @@ func (ms *membership) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc
 	}
 	ms.roster.noteChange(x)
 	ms.config.Logger.Info("node joined", "member", x.member.Node, "bind", x.member.Bind, "roles", x.roles)
-	x.held = ms.reconcileHoldingsLocked(x, hello.GetHolds())
+	x.inventory = ms.reconcileHoldingsLocked(x, hello.GetHolds())
 	ms.links.joinLocked(now, x)
 	return x, nil
 }
@@ -99,7 +99,7 @@ func (ms *membership) reconcileHoldingsLocked(x *session, list []*parleyv1.Holdi
 	for _, h := range list {
 		id := param.JobID(h.GetJob())
 		if r := ms.jobs.byID[id]; r != nil && r.machine.TakingOver() {
-			held[id] = decodeHeld(h)
+			held[id] = decodeInventory(h)
 			continue
 		}
 		x.disown(h.GetJob())
@@ -118,7 +118,7 @@ func (ms *membership) endSessionLocked(x *session, cause error) {
 	if ms.shuttingDownLocked() {
 		return
 	}
-	if released := x.draining && !slices.Contains(ms.leaving, x); released {
+	if released := x.draining && !slices.Contains(ms.draining, x); released {
 		ms.config.Logger.Info("node left", "member", x.member.Node, "cause", "it has drained")
 	} else {
 		ms.config.Logger.Warn("node left", "member", x.member.Node, "cause", cause)
@@ -145,7 +145,7 @@ func (ms *membership) endSessionLocked(x *session, cause error) {
 
 // resumeAfterPauseLocked takes all jobs over as after a restart, since their rounds have continued during the pause.
 func (ms *membership) resumeAfterPauseLocked(now time.Time) {
-	ms.clock.woke = time.Time{}
+	ms.clock.resumedAt = time.Time{}
 	ms.config.Logger.Warn("the coordinator's process was paused and its sessions timed out: waiting for the nodes to reconnect")
 	ms.nodes.disconnect("the coordinator was paused: register again")
 	for _, r := range ms.jobs.active {
@@ -163,10 +163,10 @@ func (ms *membership) probeAbsentLocked(r *jobRecord) {
 		return
 	}
 	for _, node := range r.machine.Absent() {
-		if ms.sought[node] {
+		if ms.probing[node] {
 			continue
 		}
-		ms.sought[node] = true
+		ms.probing[node] = true
 		ms.tasks.Go(func() { ms.probeAbsent(node) })
 	}
 }
@@ -177,7 +177,7 @@ func (ms *membership) probeAbsent(node param.NodeID) {
 	vanished := ms.config.Vanished(bind)
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
-	delete(ms.sought, node)
+	delete(ms.probing, node)
 	if !vanished || ms.nodes.byNode[node] != nil {
 		return
 	}
@@ -194,7 +194,7 @@ func (ms *membership) drain(x *session) {
 		return
 	}
 	if !x.draining {
-		x.draining, ms.leaving = true, append(ms.leaving, x)
+		x.draining, ms.draining = true, append(ms.draining, x)
 		ms.roster.noteChange(x)
 	}
 	now := ms.nowLocked()
@@ -202,30 +202,30 @@ func (ms *membership) drain(x *session) {
 	for _, r := range ms.jobs.active {
 		ms.driver.stepLocked(r, func() {
 			r.machine.Drain(now, x.member.Node)
-			if ms.endsWith(x) {
+			if ms.hostsOnlyCoordinator(x) {
 				r.machine.RequestCheckpoint(now)
 			}
 		})
 	}
-	ms.releaseLocked()
+	ms.releaseDrainedLocked()
 }
 
 // endsWith reports whether a node hosts the only coordinator, so that all jobs stop with it.
-func (ms *membership) endsWith(x *session) bool {
+func (ms *membership) hostsOnlyCoordinator(x *session) bool {
 	return x.member.Node == ms.config.Node && !ms.replicated()
 }
 
 // releaseLocked lets draining nodes leave once they have no work. If the node hosts the only coordinator, it waits just
 // for pending checkpoints, since the jobs cannot be scheduled without it anyway.
-func (ms *membership) releaseLocked() {
-	ms.leaving = slices.DeleteFunc(ms.leaving, func(x *session) bool {
+func (ms *membership) releaseDrainedLocked() {
+	ms.draining = slices.DeleteFunc(ms.draining, func(x *session) bool {
 		if !ms.nodes.has(x) {
 			return true
 		}
 		// The coordinator's own node waits until its drain is in the roster, or it would later be listed as lost.
 		unstored := x.member.Node == ms.config.Node && ms.persists() && !x.drainStored
 		busy := func(m *coordinator.Machine) bool {
-			return m.CheckpointPending() || !ms.endsWith(x) && m.Placement().Busy(x.member.Node)
+			return m.CheckpointPending() || !ms.hostsOnlyCoordinator(x) && m.Placement().Busy(x.member.Node)
 		}
 		if unstored || ms.driver.anyJobLocked(busy) {
 			x.drainDelayed = ms.driver.anyJobLocked(func(m *coordinator.Machine) bool { return m.Placement().DrainDelayed(x.member.Node) })

@@ -30,12 +30,12 @@ func (jd *jobDriver) postLocked(r *jobRecord, o outgoingOrder) {
 		o.to.out.Put(o.message)
 	case !jd.stopped:
 		r.outbox = append(r.outbox, o)
-		jd.tasks.Go(func() { jd.flush(r) })
+		jd.tasks.Go(func() { jd.flushOutbox(r) })
 	}
 }
 
 // flush completes and sends the orders of a job that wait.
-func (jd *jobDriver) flush(r *jobRecord) {
+func (jd *jobDriver) flushOutbox(r *jobRecord) {
 	jd.mu.Lock()
 	defer jd.mu.Unlock()
 	for ; len(r.outbox) > 0; r.outbox = r.outbox[1:] {
@@ -76,7 +76,7 @@ func (jd *jobDriver) mustPersistFirstLocked(r *jobRecord) bool {
 		return false
 	}
 	over, _ := r.machine.Ended()
-	return r.writing || slices.ContainsFunc(r.orders, coordinator.Order.Durable) || over && !r.written.outcome ||
+	return r.ordersAwaitWrite || slices.ContainsFunc(r.orders, coordinator.Order.Durable) || over && !r.written.outcome ||
 		jd.replicated() && slices.ContainsFunc(r.orders, coordinator.Order.Binding)
 }
 

@@ -16,7 +16,7 @@ import (
 // packedManifests caches the large, serialized parts of orders that derive from a job's manifests. Each is
 // computed by its first call, which must not hold the lock.
 type packedManifests struct {
-	of          *plan.Manifest            // the training data
+	train       *plan.Manifest            // the training data
 	transform   func() []*dictionary.Part // rpc.SplitTransform of its Transform
 	parts       func() []*dictionary.Part // all that the packed manifests name
 	manifests   func() (train, test []byte)
@@ -32,7 +32,7 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 	if train == nil { // the job has ended or restarted while this order was waiting to be sent
 		train = &plan.Manifest{}
 	}
-	if r.packed != nil && r.packed.of == train {
+	if r.packed != nil && r.packed.train == train {
 		return r.packed
 	}
 	transform, about := r.splitTransform(train), r.job.Model.About()
@@ -50,7 +50,7 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 		}
 		return rpc.PackManifest(inParts(*train.WithoutStart())), rpc.PackManifest(inParts(*test))
 	})
-	r.packed = &packedManifests{of: train, transform: transform, manifests: manifests,
+	r.packed = &packedManifests{train: train, transform: transform, manifests: manifests,
 		parts: sync.OnceValue(func() []*dictionary.Part { return inParts(*train).Parts() }),
 		stored: sync.OnceValue(func() []byte {
 			if train.WithoutStart() != train {
@@ -80,7 +80,7 @@ func (r *jobRecord) splitTransform(train *plan.Manifest) func() []*dictionary.Pa
 	if len(text) == 0 || r.job.IsStream() { // the checkpoints of a stream contain the packed manifest
 		return func() []*dictionary.Part { return nil }
 	}
-	if p := r.packed; p != nil && len(p.of.Transform) == len(text) && &p.of.Transform[0] == &text[0] {
+	if p := r.packed; p != nil && len(p.train.Transform) == len(text) && &p.train.Transform[0] == &text[0] {
 		return p.transform
 	}
 	return sync.OnceValue(func() []*dictionary.Part { return rpc.SplitTransform(text) })
@@ -97,7 +97,7 @@ func packFiles(files map[string][]byte) []byte {
 // packAheadLocked hashes the plan of a large transform and makes the model's files during training, to speed up saving.
 func (jd *jobDriver) packAheadLocked(r *jobRecord) {
 	if p := r.machine.Plan(); p != nil && p.Train.HasLargeTransform() && !jd.stopped {
-		packed := r.final()
+		packed := r.packedForTraining()
 		jd.tasks.Go(func() {
 			err := jd.catch(r.id, func() {
 				p.Hash()
@@ -115,7 +115,7 @@ func (jd *jobDriver) packAheadLocked(r *jobRecord) {
 }
 
 // final returns the packed forms of the manifests that the job trains with.
-func (r *jobRecord) final() *packedManifests {
+func (r *jobRecord) packedForTraining() *packedManifests {
 	return r.packedOf(r.machine.Manifest(), r.machine.TestManifest())
 }
 
@@ -125,7 +125,7 @@ func (s *Server) ModelFiles(id param.JobID) (*artifact.Prepared, error) {
 	var packed *packedManifests
 	s.mu.Lock()
 	if r := s.jobs.byID[id]; r != nil && !r.over && r.machine.Manifest() != nil {
-		packed = r.final()
+		packed = r.packedForTraining()
 	}
 	s.mu.Unlock()
 	if packed == nil {

@@ -35,7 +35,7 @@ type pool int
 const (
 	finiteJobs pool = iota
 	endlessStreams
-	pools // their number
+	numPools // their number
 )
 
 func poolOf(j *job.Job) pool {
@@ -99,10 +99,10 @@ func (t *jobTable) hasRoom(limits QueueLimits, p pool) bool {
 // admitLocked reports whether a new job has to wait, and rejects it when its token has no place left in the queue. Its
 // owner is "" in a cluster without authentication.
 func (jd *jobDriver) admitLocked(now time.Time, next *jobRecord) (waits bool, err error) {
-	jd.startLocked(now) // those that wait come first
+	jd.startQueuedLocked(now) // those that wait come first
 	t, limits, owner, p := jd.jobs, jd.config.Room, next.owner, poolOf(next.job)
 	_, flag := limits.slots(p)
-	if t.hasRoom(limits, p) && jd.startRulesLocked().obstacle(next) == "" {
+	if t.hasRoom(limits, p) && jd.startRulesLocked().waitReason(next) == "" {
 		return false, nil
 	}
 	own := t.count(func(r *jobRecord) bool { return r.queued() && r.owner == owner && poolOf(r.job) == p })
@@ -118,11 +118,11 @@ func (jd *jobDriver) admitLocked(now time.Time, next *jobRecord) (waits bool, er
 }
 
 // startLocked starts the first jobs of the queue, as many as there is room for.
-func (jd *jobDriver) startLocked(now time.Time) {
-	for p := range pools {
+func (jd *jobDriver) startQueuedLocked(now time.Time) {
+	for p := range numPools {
 		for jd.jobs.hasQueued(p) && jd.jobs.hasRoom(jd.config.Room, p) {
 			queue, rules := jd.jobs.queue(jd.nowLocked(), p), jd.startRulesLocked()
-			first := slices.IndexFunc(queue, func(r *jobRecord) bool { return rules.obstacle(r) == "" })
+			first := slices.IndexFunc(queue, func(r *jobRecord) bool { return rules.waitReason(r) == "" })
 			if first < 0 {
 				break
 			}
@@ -201,7 +201,7 @@ func (q startRules) addPositions(jobs ...*parleyv1.JobStatus) {
 		return
 	}
 	t := q.jobs
-	for p := range pools {
+	for p := range numPools {
 		places := map[param.JobID]int{}
 		for i, r := range t.queue(q.now, p) {
 			places[r.id] = i + 1
@@ -210,7 +210,7 @@ func (q startRules) addPositions(jobs ...*parleyv1.JobStatus) {
 		for _, m := range jobs {
 			if place := places[param.JobID(m.GetJob())]; place > 0 {
 				m.Place = uint32(place)
-				why := q.obstacle(t.byID[param.JobID(m.GetJob())])
+				why := q.waitReason(t.byID[param.JobID(m.GetJob())])
 				m.Owner, m.Why, m.Since = "queue", cmp.Or(why, describeQueue(p, running, place)), m.GetSeconds()
 			}
 		}

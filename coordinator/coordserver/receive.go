@@ -84,7 +84,7 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 		s.driver.abortLocked(r, panicked)
 	default:
 		if saved := m.GetSaved(); saved != nil && len(saved.GetComparison()) == 0 {
-			r.bytes = saved.GetBytes()
+			r.modelBytes = saved.GetBytes()
 		}
 		s.respondLocked(now, r, x, answer)
 	}
@@ -93,7 +93,7 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 
 // respondLocked passes a node's response to its job.
 func (s *Server) respondLocked(now time.Time, r *jobRecord, x *session, answer coordinator.Response) {
-	if slices.Contains(s.members.links.coming, x) { // the jobs must know the node first
+	if slices.Contains(s.members.links.unannounced, x) { // the jobs must know the node first
 		s.members.links.announceJoinsLocked(now)
 	}
 	s.driver.stepLocked(r, func() {
@@ -102,22 +102,22 @@ func (s *Server) respondLocked(now time.Time, r *jobRecord, x *session, answer c
 		r.machine.Step(now, x.member.Node, answer)
 		// The machine has pinned the versions of the job's tables, so the stored job must do the same.
 		if scanned, ok := answer.(coordinator.ScanResponse); ok && pins && r.machine.Job() != before {
-			r.pin(scanned)
+			r.pinTables(scanned)
 		}
 	})
-	s.members.releaseLocked()
+	s.members.releaseDrainedLocked()
 }
 
 // progressLocked passes a heartbeat to the jobs that it mentions, and a wait for a data store to all jobs.
 func (s *Server) progressLocked(now time.Time, x *session, news map[param.JobID]coordinator.NodeProgress, store string) {
-	if x.store+store != "" {
+	if x.storeWait+store != "" {
 		for _, r := range s.jobs.active {
 			p := news[r.id]
 			p.Store = store
 			news[r.id] = p
 		}
 	}
-	x.store = store
+	x.storeWait = store
 	for _, id := range slices.Sorted(maps.Keys(news)) {
 		if r := s.jobs.byID[id]; r != nil {
 			s.driver.guardLocked(r, func() { r.machine.Step(now, x.member.Node, news[id]) })

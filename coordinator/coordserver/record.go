@@ -35,46 +35,46 @@ type jobRecord struct {
 	parts     []*dictionary.Part // that those name
 	outbox    []outgoingOrder    // orders that wait for the first of them to be completed
 
-	submitted time.Time
-	ended     time.Time // zero until it is over
-	bytes     int64     // the size of its stored model
-	user      string    // the submitter's name, if known
-	owner     string    // the submitter's token; "" without authentication
-	pass      string    // the secret that gives its nodes access to its parameters
-	written   writtenState
-	committed committedState
-	dirty     bool            // it may have changed, and has to be persisted
-	delivery  *resultDelivery // how its results reach the output; nil if that is not tracked
+	submitted  time.Time
+	ended      time.Time // zero until it is over
+	modelBytes int64     // the size of its stored model
+	user       string    // the submitter's name, if known
+	owner      string    // the submitter's token; "" without authentication
+	pass       string    // the secret that gives its nodes access to its parameters
+	written    writtenState
+	committed  committedState
+	dirty      bool            // it may have changed, and has to be persisted
+	delivery   *resultDelivery // how its results reach the output; nil if that is not tracked
 
-	tasks []coordinator.BackgroundTask // to be done, in order
-	busy  bool                         // runTasks is running
+	tasks        []coordinator.BackgroundTask // to be done, in order
+	runningTasks bool                         // runTasks is running
 
-	events  [][]byte           // JSON, lines of events.jsonl
-	recent  [][]byte           // the latest events that are not routine, for Status
-	digest  *report.Digest     // see eventDigest
-	score   *parleyv1.JobScore // of the outcome
-	summary jobSummary
-	changed chan struct{}
-	over    bool
-	outcome *parleyv1.Outcome
-	nodes   map[param.NodeID]bool // the nodes that have had orders
-	orders  []coordinator.Order   // not sent yet: see mustPersistFirstLocked
-	writing bool                  // the state that orders wait for is being written
+	events           [][]byte           // JSON, lines of events.jsonl
+	recent           [][]byte           // the latest events that are not routine, for Status
+	digest           *report.Digest     // see eventDigest
+	score            *parleyv1.JobScore // of the outcome
+	summary          jobSummary
+	changed          chan struct{}
+	over             bool
+	outcome          *parleyv1.Outcome
+	orderedNodes     map[param.NodeID]bool // the nodes that have had orders
+	orders           []coordinator.Order   // not sent yet: see mustPersistFirstLocked
+	ordersAwaitWrite bool                  // the state that orders wait for is being written
 
-	sharing     sharing
-	archived    bool // see archive
-	notices     int  // how many of the last recent events are not in the log
-	unconfirmed int  // the writes that are under way
+	sharing        sharingState
+	archived       bool // see archive
+	notices        int  // how many of the last recent events are not in the log
+	writesInFlight int  // the writes that are under way
 
-	setAside string // as in StoreChange
-	unpinned string // the digest of spec before pin changed it, if the job has a run
+	setAside       string // as in StoreChange
+	unpinnedDigest string // the digest of spec before pin changed it, if the job has a run
 }
 
 // pin fixes the table versions that a scan has found, so that later writes do not affect the job.
-func (r *jobRecord) pin(s coordinator.ScanResponse) {
+func (r *jobRecord) pinTables(s coordinator.ScanResponse) {
 	if tables := plan.TablesOf(s.Train, s.Test); tables != nil {
-		if r.run != "" && r.unpinned == "" {
-			r.unpinned = digestOf(r.job.AsWritten().Canonical())
+		if r.run != "" && r.unpinnedDigest == "" {
+			r.unpinnedDigest = digestOf(r.job.AsWritten().Canonical())
 		}
 		r.job = tables.Pin(r.job)
 		r.spec = r.job.Canonical()
@@ -85,7 +85,7 @@ func digestOf(spec []byte) string { return fmt.Sprintf("%x", sha256.Sum256(spec)
 
 // wasSubmittedAs reports whether a job file is the one that this job began with.
 func (r *jobRecord) wasSubmittedAs(spec []byte) bool {
-	return bytes.Equal(r.job.AsWritten().Canonical(), spec) || r.unpinned == digestOf(spec)
+	return bytes.Equal(r.job.AsWritten().Canonical(), spec) || r.unpinnedDigest == digestOf(spec)
 }
 
 // keepEvents is the length of a job's event log beyond which further routine events are dropped. A job of trees keeps
@@ -99,7 +99,7 @@ func newRecord(id param.JobID, j *job.Job, config Config, submitted, now time.Ti
 	hooks := config.hooksOf(j)
 	return &jobRecord{id: id, job: j, hooks: hooks, machine: coordinator.New(id, j, hooks, config.Limits, now),
 		version: config.Version, submitted: submitted, pass: rand.Text(),
-		spec: j.Canonical(), changed: make(chan struct{}), nodes: map[param.NodeID]bool{}}
+		spec: j.Canonical(), changed: make(chan struct{}), orderedNodes: map[param.NodeID]bool{}}
 }
 
 // appendEvents keeps events and wakes the watchers.
@@ -109,17 +109,17 @@ func (r *jobRecord) appendEvents(events []coordinator.Event) {
 	}
 	now := time.Now().UTC()
 	for _, e := range events {
-		r.eventDigest().Add(lineOf(now, e), e.Routine)
+		r.eventDigest().Add(eventLine(now, e), e.Routine)
 		if e.Routine && len(r.events) >= keepEvents && !r.job.Method().Validates {
 			continue
 		}
-		line := mustMarshal(lineOf(now, e))
+		line := mustMarshal(eventLine(now, e))
 		if !r.job.IsStream() || len(r.events) < keepStreamEvents || e.Kind == "end" {
 			r.events = append(r.events, line)
 		}
 		if len(e.Rows) > 0 { // the status omits the quarantined rows, which may be many
 			e.Rows = nil
-			line = mustMarshal(lineOf(now, e))
+			line = mustMarshal(eventLine(now, e))
 		}
 		if !e.Routine {
 			r.recent = append(r.recent[max(0, len(r.recent)-statusEvents+1):], line)
@@ -134,11 +134,11 @@ func (r *jobRecord) wakeWatchers() {
 }
 
 // notice adds a message about the delivery to the status, but not to the log, whose last event is the job's end.
-func (r *jobRecord) notice(e coordinator.Event) {
+func (r *jobRecord) addNotice(e coordinator.Event) {
 	now := time.Now().UTC()
-	r.recent = append(r.recent, mustMarshal(lineOf(now, e)))
+	r.recent = append(r.recent, mustMarshal(eventLine(now, e)))
 	if r.notices++; !r.archived || r.digest != nil {
-		r.eventDigest().Add(lineOf(now, e), false)
+		r.eventDigest().Add(eventLine(now, e), false)
 	}
 }
 
@@ -155,7 +155,7 @@ func (r *jobRecord) eventBatch(told, end int) [][]byte {
 	return r.events[told:n]
 }
 
-func lineOf(now time.Time, e coordinator.Event) artifact.Event {
+func eventLine(now time.Time, e coordinator.Event) artifact.Event {
 	line := artifact.Event{Time: now, Kind: artifact.EventKind(e.Kind), Message: e.Message, Node: e.Node, Workers: e.Workers, Set: string(e.Set)}
 	if e.Epoch > 0 {
 		line.Epoch = &e.Epoch
@@ -181,7 +181,7 @@ func (r *jobRecord) finish(config Config) {
 		outcome.Task, outcome.Report = true, r.machine.TaskResult()
 	case phase == coordinator.Done:
 		result := r.machine.Result()
-		outcome.Report = mustMarshal(report.New(r.job, r.hooks, result, r.version, len(r.nodes)))
+		outcome.Report = mustMarshal(report.New(r.job, r.hooks, result, r.version, len(r.orderedNodes)))
 		outcome.Model = r.machine.ModelAt()
 		if scores := report.Scores(result); scores != nil {
 			outcome.Scores = mustMarshal(scores)
@@ -204,7 +204,7 @@ func (r *jobRecord) end(outcome *parleyv1.Outcome) {
 	if r.delivery != nil && r.delivery.Client && outcome.GetFault() != nil { // there are no results to wait for
 		r.delivery = nil
 	}
-	r.over, r.ended, r.sharing = true, time.Now(), sharing{}
+	r.over, r.ended, r.sharing = true, time.Now(), sharingState{}
 	r.packed, r.manifests, r.parts = nil, [2][]byte{}, nil
 	r.wakeWatchers()
 }

@@ -24,8 +24,8 @@ import (
 // recoveredJob is a job that was loaded from the job store.
 type recoveredJob struct {
 	*jobRecord
-	begin func(now time.Time) // resumes the job
-	err   error               // why it cannot be resumed
+	resume func(now time.Time) // resumes the job
+	err    error               // why it cannot be resumed
 }
 
 // load reads the jobs that an earlier process has left.
@@ -43,7 +43,7 @@ func (st *jobStore) load() (jobs []recoveredJob) {
 		r := recoveredJob{jobRecord: newRecord(id, placeholderJob(id), st.config, now, now)}
 		r.spec = nil
 		panicked := st.catch(id, func() {
-			if r.begin, r.err = st.loadJob(dir, r.jobRecord); r.err == nil && r.over {
+			if r.resume, r.err = st.loadJob(dir, r.jobRecord); r.err == nil && r.over {
 				r.archive()
 			}
 		})
@@ -68,14 +68,14 @@ func holdsJob(dir string) bool {
 func (s *Server) recoverJobsLocked(jobs []recoveredJob) {
 	for _, r := range jobs {
 		if r.err == nil {
-			r.err = s.catch(r.id, func() { r.begin(s.nowLocked()) })
+			r.err = s.catch(r.id, func() { r.resume(s.nowLocked()) })
 		}
 		r.committed = committedState{len(r.events), r.over && r.err == nil}
 		if r.err != nil {
 			s.driver.setAsideLocked(r.jobRecord, r.err)
 		}
 		if d := r.delivery; d != nil && !d.Client && r.over {
-			d.until = s.nowLocked().Add(s.config.Limits.Takeover)
+			d.waitUntil = s.nowLocked().Add(s.config.Limits.Takeover)
 		}
 		s.addLocked(r.jobRecord)
 		if r.over && !r.archived {
@@ -101,7 +101,7 @@ func (st *jobStore) loadJob(dir string, r *jobRecord) (begin func(time.Time), er
 	if err == nil {
 		r.over = true
 		r.written.outcome, r.written.delivered = true, r.delivery.result()
-		r.ended, r.bytes = x.Ended, x.Bytes
+		r.ended, r.modelBytes = x.Ended, x.Bytes
 		if r.ended.IsZero() { // versions up to 0.1.0 have not written it down
 			r.ended = time.Now()
 		}
@@ -161,7 +161,7 @@ func (r *jobRecord) loadState(dir string) (x jobStateFile, err error) {
 		j, err = job.Decode(x.Spec)
 	}
 	if err == nil {
-		r.job, r.spec, r.unpinned = j, x.Spec, x.Unpinned
+		r.job, r.spec, r.unpinnedDigest = j, x.Spec, x.Unpinned
 		r.delivery, r.sharing, j.Origin.Text = x.Delivery, x.Sharing, x.File
 	}
 	return x, err
@@ -173,13 +173,13 @@ func (r *jobRecord) loadEvents(dir string) {
 	for line := range bytes.Lines(text) {
 		if line, whole := bytes.CutSuffix(line, []byte("\n")); whole && json.Valid(line) {
 			r.events = append(r.events, line)
-			r.written.bytes += int64(len(line)) + 1
+			r.written.eventBytes += int64(len(line)) + 1
 		}
 	}
 	r.recent = recentOf(r.events)
 	r.written.events = len(r.events)
-	if r.written.bytes != int64(len(text)) { // the file is written anew, without what is damaged
-		r.written.events, r.written.bytes = 0, 0
+	if r.written.eventBytes != int64(len(text)) { // the file is written anew, without what is damaged
+		r.written.events, r.written.eventBytes = 0, 0
 	}
 }
 

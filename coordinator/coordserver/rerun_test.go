@@ -22,7 +22,7 @@ func TestRunIsKnownAfterItsTableIsPinned(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := s.jobs.ofRun("nightly", "", nil)
-	r.pin(coordinator.ScanResponse{Train: &plan.Manifest{Table: &plan.TableVersion{Kind: "postgres", Staged: "/staged", Format: "libsvm"}}})
+	r.pinTables(coordinator.ScanResponse{Train: &plan.Manifest{Table: &plan.TableVersion{Kind: "postgres", Staged: "/staged", Format: "libsvm"}}})
 	s.driver.markDirtyLocked(r)
 	j.Run.Seed++
 	for range 2 {

@@ -19,16 +19,16 @@ type retention struct {
 	driver *jobDriver    // sends the last orders of a removed job
 
 	// forgotten has the removed jobs whose directories still have to be deleted. The storeWriter takes them.
-	forgotten []*parleyv1.Forget
+	pendingRemovals []*parleyv1.Forget
 	// dropped has the latest maxDropped removed jobs that had checkpoints on the nodes. They are repeated to every node
 	// that registers, since it may have been away at the time.
-	dropped []*parleyv1.Forget
+	checkpointRemovals []*parleyv1.Forget
 }
 
 // resetLocked forgets all removals, since another coordinator now leads.
 func (rt *retention) resetLocked() {
-	rt.forgotten = nil
-	rt.dropped = nil
+	rt.pendingRemovals = nil
+	rt.checkpointRemovals = nil
 }
 
 // RetentionPolicy says how long the cluster keeps ended jobs and their models.
@@ -45,7 +45,7 @@ const maxRetainedJobs = 10_000
 
 // hasOnlyModel reports whether the job is done, and its model has not reached its output.
 func (r *jobRecord) hasOnlyModel() bool {
-	return r.over && r.bytes > 0 && r.delivery != nil && !r.delivery.Done && r.outcome.GetFault() == nil
+	return r.over && r.modelBytes > 0 && r.delivery != nil && !r.delivery.Done && r.outcome.GetFault() == nil
 }
 
 // hasOnlyCheckpoint reports whether the job has ended early, and only the nodes have its work.
@@ -58,16 +58,16 @@ func (rt *retention) expireJobsLocked(now time.Time) {
 	ended, bytes := 0, int64(0)
 	for _, r := range rt.jobs.byID {
 		if r.over {
-			ended, bytes = ended+1, bytes+r.bytes
+			ended, bytes = ended+1, bytes+r.modelBytes
 		}
 	}
 	keep := rt.config.Keep
 	for _, r := range slices.Clone(rt.jobs.all) {
-		fits := ended <= maxRetainedJobs && (r.bytes == 0 || bytes <= keep.Models) || r.hasOnlyModel() || r.hasOnlyCheckpoint()
+		fits := ended <= maxRetainedJobs && (r.modelBytes == 0 || bytes <= keep.Models) || r.hasOnlyModel() || r.hasOnlyCheckpoint()
 		if !r.over || r.delivery.pending() || fits && now.Sub(r.ended) < keep.For {
 			continue
 		}
-		ended, bytes = ended-1, bytes-r.bytes
+		ended, bytes = ended-1, bytes-r.modelBytes
 		rt.removeLocked(r)
 	}
 }
@@ -80,7 +80,7 @@ func (rt *retention) removeLocked(r *jobRecord) {
 	if r.outcome.GetFault() != nil { // a job that is done has removed them itself
 		forget.Checkpoints = r.job.Uploads.Checkpoints
 	}
-	rt.forgotten = append(rt.forgotten, forget)
+	rt.pendingRemovals = append(rt.pendingRemovals, forget)
 	if !rt.replicated() {
 		rt.dropFilesLocked(forget)
 	}
@@ -88,13 +88,13 @@ func (rt *retention) removeLocked(r *jobRecord) {
 }
 
 // maxDropped is how many removals of checkpoints are remembered for the nodes that are away.
-const maxDropped = 100
+const maxCheckpointRemovals = 100
 
 func (rt *retention) dropFilesLocked(forget *parleyv1.Forget) {
 	if forget.GetCheckpoints() != "" {
-		rt.dropped = append(rt.dropped[max(0, len(rt.dropped)-maxDropped+1):], forget)
+		rt.checkpointRemovals = append(rt.checkpointRemovals[max(0, len(rt.checkpointRemovals)-maxCheckpointRemovals+1):], forget)
 	}
-	rt.sendForgetLocked(forget, rt.nodes.filter(every)...)
+	rt.sendForgetLocked(forget, rt.nodes.filter(anySession)...)
 }
 
 // sendForgetLocked has nodes drop the files of a removed job. A job that is resumed shares its checkpoints with the
@@ -136,7 +136,7 @@ func (t *jobTable) onlyModelsHint() string {
 	var bytes int64
 	for _, r := range t.all {
 		if r.hasOnlyModel() {
-			if bytes += r.bytes; largest == nil || r.bytes > largest.bytes {
+			if bytes += r.modelBytes; largest == nil || r.modelBytes > largest.modelBytes {
 				largest = r
 			}
 		}
@@ -145,5 +145,5 @@ func (t *jobTable) onlyModelsHint() string {
 		return ""
 	}
 	return fmt.Sprintf(". Models that have no other copy take %v there. The largest has %v: parley job fetch %s DIR "+
-		"copies it, and parley job rm %[3]s then frees its space", diskspace.Size(bytes), diskspace.Size(largest.bytes), largest.id)
+		"copies it, and parley job rm %[3]s then frees its space", diskspace.Size(bytes), diskspace.Size(largest.modelBytes), largest.id)
 }

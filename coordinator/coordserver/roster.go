@@ -26,11 +26,11 @@ type roster struct {
 
 // lostNode is a session that has ended, or an entry of the roster.
 type lostNode struct {
-	Status   *parleyv1.MemberStatus
-	Heard    time.Time `json:",omitzero"`  // zero for a member
-	Leader   bool      `json:",omitempty"` // it has written the roster
-	due      time.Time // it is not reported as lost before this time
-	suspects []suspect // the jobs to blame if it turns out to have died
+	Status      *parleyv1.MemberStatus
+	Heard       time.Time `json:",omitzero"`  // zero for a member
+	Leader      bool      `json:",omitempty"` // it has written the roster
+	reportAfter time.Time // it is not reported as lost before this time
+	suspects    []suspect // the jobs to blame if it turns out to have died
 }
 
 // Status lists up to maxLost lost nodes, each for lostFor.
@@ -57,7 +57,7 @@ func (r *roster) noteLost(now time.Time, x *session, cause error) *lostNode {
 func (r *roster) recentlyLost() (list []*parleyv1.MemberStatus) {
 	for _, l := range slices.Backward(r.lost) {
 		silent := max(0, time.Since(l.Heard))
-		if silent < lostFor && time.Now().After(l.due) && len(list) < maxLost {
+		if silent < lostFor && time.Now().After(l.reportAfter) && len(list) < maxLost {
 			m := proto.CloneOf(l.Status)
 			m.Silent = silent.Seconds()
 			list = append(list, m)
@@ -75,12 +75,12 @@ func (w *storeWriter) writeRoster() {
 	}
 	w.members.roster.dirty = false
 	nodes := slices.Clone(w.members.roster.lost)
-	for _, x := range w.nodes.filter(every) {
+	for _, x := range w.nodes.filter(anySession) {
 		m := &parleyv1.MemberStatus{Node: string(x.member.Node), Bind: x.member.Bind, Roles: x.roles, Version: x.version, Drained: x.draining}
 		nodes = append(nodes, lostNode{Status: m, Leader: x.member.Home})
 	}
 	commit := w.lead.commit
-	leaving := slices.Clone(w.members.leaving)
+	leaving := slices.Clone(w.members.draining)
 	w.mu.Unlock()
 	text, err := json.Marshal(nodes)
 	if err == nil {
@@ -94,7 +94,7 @@ func (w *storeWriter) writeRoster() {
 	for _, x := range leaving {
 		x.drainStored = true
 	}
-	w.members.releaseLocked()
+	w.members.releaseDrainedLocked()
 }
 
 // loadRoster returns all nodes of the stored roster as lost. Those that were still members are not reported until grace
@@ -108,7 +108,7 @@ func (st *jobStore) loadRoster(grace time.Duration) (nodes []lostNode) {
 	for i := range nodes {
 		if l := &nodes[i]; l.Heard.IsZero() {
 			l.Heard = time.Now()
-			l.due = l.Heard.Add(grace)
+			l.reportAfter = l.Heard.Add(grace)
 			l.Status.Cause = "it has not registered since the coordinator changed or restarted"
 			if l.Status.Drained {
 				l.Status.Cause = "it was draining when the coordinator changed or restarted"

@@ -100,10 +100,10 @@ type Server struct {
 	writer    *storeWriter  // persists what the other parts have changed
 	memory    *memoryHolder // represents the jobs to Config.Memory
 
-	large sendLimiter   // bounds the large orders that are being sent, over all sessions
-	used  chan struct{} // closed when the first job is added
-	use   sync.Once     // closes used
-	swept time.Time     // the system time of the last sweep; guarded by the lock
+	largeOrders sendLimiter   // bounds the large orders that are being sent, over all sessions
+	used        chan struct{} // closed when the first job is added
+	closeUsed   sync.Once     // closes used
+	sweptAt     time.Time     // the system time of the last sweep; guarded by the lock
 }
 
 // New returns a coordinator without members. Unless it is in a Raft group, it has loaded the stored jobs.
@@ -117,7 +117,7 @@ func New(config Config) *Server {
 		nodes:       &sessionTable{byNode: map[param.NodeID]*session{}, reach: reachability.New(config.Node)},
 		lead:        &leadership{leader: config.Leader, standby: env.replicated()},
 		store:       &jobStore{environment: env, dir: config.Dir, changed: make(chan struct{}, 1)},
-		large:       make(sendLimiter, largeSends),
+		largeOrders: make(sendLimiter, largeSends),
 		used:        make(chan struct{}),
 	}
 	// Each part refers only to those that are created before it.
@@ -133,7 +133,7 @@ func New(config Config) *Server {
 		links:       newLinkWatcher(env, s.jobs, s.nodes, s.driver),
 		roster:      roster{wakeStore: s.store.wake},
 		expired:     expiredLeases{},
-		sought:      map[param.NodeID]bool{},
+		probing:     map[param.NodeID]bool{},
 	}
 	s.writer = &storeWriter{
 		environment: env,
@@ -160,7 +160,7 @@ func (s *Server) Run(ctx context.Context) error {
 	s.mu.Unlock()
 	var keeping sync.WaitGroup
 	defer keeping.Wait()
-	keeping.Go(func() { s.writer.runStore(ctx.Done()) })
+	keeping.Go(func() { s.writer.run(ctx.Done()) })
 	defer s.stopTasks()
 	if s.config.Memory != nil {
 		defer s.config.Memory.Watch(s.memory)()
@@ -198,14 +198,14 @@ func (s *Server) tick(at time.Time) {
 			s.driver.deliverLocked(now, r)
 		})
 	}
-	s.driver.startLocked(now)
-	s.members.releaseLocked()
+	s.driver.startQueuedLocked(now)
+	s.members.releaseDrainedLocked()
 	s.driver.archiveEndedLocked(at)
 	if s.config.Memory != nil {
 		s.memory.updateLocked()
 	}
-	if at.Sub(s.swept) >= time.Minute {
-		s.swept = at
+	if at.Sub(s.sweptAt) >= time.Minute {
+		s.sweptAt = at
 		s.retention.expireJobsLocked(at)
 		s.members.expired.forget(now)
 		// Persist each job again: the trainers that it may use also depend on other jobs.
@@ -217,7 +217,7 @@ func (s *Server) tick(at time.Time) {
 
 // addLocked registers a submitted or recovered job.
 func (s *Server) addLocked(r *jobRecord) {
-	s.use.Do(func() { close(s.used) })
+	s.closeUsed.Do(func() { close(s.used) })
 	s.jobs.add(r)
 	if !r.archived {
 		s.driver.setMachineLocked(r, r.machine)

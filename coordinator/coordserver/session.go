@@ -26,29 +26,29 @@ type session struct {
 	heartbeat      heartbeatTracker
 	overload       overloadMeter
 	load           loadMeter
-	acked          time.Time   // the time of the last acknowledgement
+	ackedAt        time.Time   // the time of the last acknowledgement
 	heardAt        time.Time   // when another node last received a byte from it, if it was asked
 	messagePending atomic.Bool // a received message has not been handled yet
-	store          string      // as in parleyv1.Heartbeat
+	storeWait      string      // as in parleyv1.Heartbeat
 	out            *rpc.Queue[*parleyv1.CoordinatorMessage]
 	cancel         context.CancelCauseFunc
 
-	unchecked    bool      // it gets no work until its first dial-back has ended
-	linkBusy     bool      // as in parleyv1.Heartbeat
-	idle         bool      // it had no work at its last heartbeat
-	noWorkers    bool      // it had no workers at its last heartbeat
-	outOfMemory  error     // set if it was near its memory limit at its last heartbeat
-	shortage     time.Time // when a job was last out of memory there
-	ends         int64     // when its certificate expires; late is set if the renewal is overdue
-	late         bool
-	version      string           // of Parley
-	memory       int64            // as in parleyv1.Heartbeat
-	jobMemory    map[string]int64 // likewise
-	resources    *parleyv1.Resources
-	draining     bool                                      // it wants to leave
-	drainDelayed bool                                      // as in parleyv1.HeartbeatAck
-	drainStored  bool                                      // writing its drain to the roster was attempted
-	held         map[param.JobID]coordinator.NodeInventory // its state of the jobs that are being taken over
+	unchecked       bool      // it gets no work until its first dial-back has ended
+	linkBusy        bool      // as in parleyv1.Heartbeat
+	idle            bool      // it had no work at its last heartbeat
+	noWorkers       bool      // it had no workers at its last heartbeat
+	outOfMemory     error     // set if it was near its memory limit at its last heartbeat
+	shortageAt      time.Time // when a job was last out of memory there
+	certificateEnds int64     // when its certificate expires; late is set if the renewal is overdue
+	certificateLate bool
+	version         string           // of Parley
+	memory          int64            // as in parleyv1.Heartbeat
+	jobMemory       map[string]int64 // likewise
+	resources       *parleyv1.Resources
+	draining        bool                                      // it wants to leave
+	drainDelayed    bool                                      // as in parleyv1.HeartbeatAck
+	drainStored     bool                                      // writing its drain to the roster was attempted
+	inventory       map[param.JobID]coordinator.NodeInventory // its state of the jobs that are being taken over
 }
 
 // Session serves one agent.
@@ -66,7 +66,7 @@ func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 	defer cancel(nil)
 	x, err := s.members.open(hello, cancel)
 	if param.KindOf(err) == param.Invalid {
-		clock.Sleep(ctx, refusedFor) // old builds ask again at once
+		clock.Sleep(ctx, rejectionDelay) // old builds ask again at once
 	}
 	if err != nil {
 		return err
@@ -75,7 +75,7 @@ func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 	broke := make(chan error, 2) // one of the sender, one of the receiver
 	go func() {
 		s.members.links.watch(ctx, x) // the welcome waits for it
-		broke <- x.out.Each(ctx, func(m *parleyv1.CoordinatorMessage) error { return s.large.send(ctx, stream, m) })
+		broke <- x.out.Each(ctx, func(m *parleyv1.CoordinatorMessage) error { return s.largeOrders.send(ctx, stream, m) })
 	}()
 	go func() { broke <- s.receive(stream, x) }()
 	select {
@@ -150,15 +150,15 @@ func sessionError(err error) error {
 	return err
 }
 
-func (r *jobRecord) welcome(now time.Time, nodes []*session) {
+func (r *jobRecord) announceNodes(now time.Time, nodes []*session) {
 	rest := nodes
 	for ; len(rest) > 0 && r.machine.TakingOver(); rest = rest[1:] {
 		r.join(now, rest[:1])
-		r.machine.Step(now, rest[0].member.Node, rest[0].held[r.id])
+		r.machine.Step(now, rest[0].member.Node, rest[0].inventory[r.id])
 	}
 	for _, x := range rest {
 		// The takeover has just ended without this node, so its state of the job is stale.
-		if x.held[r.id].Any {
+		if x.inventory[r.id].Any {
 			x.disown(string(r.id))
 		}
 	}

@@ -277,7 +277,7 @@ func TestOtherBuilds(t *testing.T) {
 		}
 		refused := func(name string, version uint32) error {
 			a := say(name, version)
-			w.pass(refusedFor)
+			w.pass(rejectionDelay)
 			return a.end()
 		}
 		if err := refused("1.0", 0); param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "0.1.0 (protocol 0)") {

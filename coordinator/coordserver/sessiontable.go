@@ -48,22 +48,22 @@ func (ms *membership) membersLocked(now time.Time) (list []*parleyv1.MemberStatu
 		for node, h := range holdings {
 			// An unreachable server is still named as the place of its ranges, until the job has another one.
 			if m := members[node]; m != nil && len(m.Unreachable) == 0 {
-				m.Workers = append(m.Workers, qualify(r.id, h.Workers)...)
-				m.Ranges = append(m.Ranges, qualify(r.id, h.Ranges)...)
-				m.Copies = append(m.Copies, qualify(r.id, h.Copies)...)
+				m.Workers = append(m.Workers, withJobID(r.id, h.Workers)...)
+				m.Ranges = append(m.Ranges, withJobID(r.id, h.Ranges)...)
+				m.Copies = append(m.Copies, withJobID(r.id, h.Copies)...)
 			}
 		}
 	}
 	return list
 }
 
-func qualify[T param.Worker | param.RangeID](id param.JobID, numbers []T) []string {
+func withJobID[T param.Worker | param.RangeID](id param.JobID, numbers []T) []string {
 	return buffer.Map(numbers, func(n T) string { return fmt.Sprintf("%s/%d", id, n) })
 }
 
 func (x *session) status(now time.Time) *parleyv1.MemberStatus {
 	return &parleyv1.MemberStatus{Node: string(x.member.Node), Bind: x.member.Bind, Roles: x.roles, Silent: now.Sub(x.heartbeat.last).Seconds(),
-		CertificateEnds: x.ends, CertificateLate: x.late, Version: x.version, Memory: x.memory, MemoryLimit: x.member.MemoryLimit, Resources: x.resources,
+		CertificateEnds: x.certificateEnds, CertificateLate: x.certificateLate, Version: x.version, Memory: x.memory, MemoryLimit: x.member.MemoryLimit, Resources: x.resources,
 		JobMemory: x.jobMemory}
 }
 
@@ -90,7 +90,7 @@ func (t *sessionTable) builds(own protocol.Build, but string) []protocol.Build {
 	return builds
 }
 
-func every(*session) bool { return true }
+func anySession(*session) bool { return true }
 
 // isChecked reports whether jobs and users may know of a node: it no longer waits for its first dial-back.
 func isChecked(x *session) bool { return !x.unchecked }

@@ -15,7 +15,7 @@ import (
 )
 
 // sharing is what a job has learned from sharing nodes with others. It is persisted with the job.
-type sharing struct {
+type sharingState struct {
 	// Rivals are the jobs that must have left the nodes before it starts again.
 	Rivals []param.JobID `json:",omitempty"`
 	Reason string        `json:",omitempty"` // why it is in the queue again
@@ -29,7 +29,7 @@ type sharing struct {
 	Deaths   []nodeDeath `json:",omitempty"`
 	Suspect  bool        `json:",omitempty"` // it is Alone because of Deaths
 
-	requeued time.Time
+	requeuedAt time.Time
 }
 
 const (
@@ -45,7 +45,7 @@ const (
 func (jd *jobDriver) requeueLocked(r *jobRecord, reason string) {
 	now := jd.nowLocked()
 	reached, _ := r.machine.Position()
-	r.sharing.Reason, r.sharing.Reached, r.sharing.requeued = reason, max(r.sharing.Reached, reached), now
+	r.sharing.Reason, r.sharing.Reached, r.sharing.requeuedAt = reason, max(r.sharing.Reached, reached), now
 	jd.config.Logger.Warn("job returns to the queue", "job", r.id, "reason", reason)
 	clear(r.orders) // their plan is gone; their number stays, which a write in progress has recorded
 	jd.setMachineLocked(r, r.machine.Requeue(now, reason))
@@ -58,7 +58,7 @@ func (jd *jobDriver) retryShortageLocked(r *jobRecord, shortage *param.Shortage)
 	_, cause := r.machine.Ended()
 	node, x := jd.nodes.byNode[shortage.Node], &r.sharing
 	if node != nil {
-		node.shortage = jd.nowLocked()
+		node.shortageAt = jd.nowLocked()
 	}
 	switch {
 	// A job that has had the cluster to itself several times is too large, whatever the nodes estimate.
@@ -95,19 +95,19 @@ func (t *sessionTable) hasLarger(small *session) bool {
 
 // startRules decides which queued jobs may start. It is valid while the Server's lock is held.
 type startRules struct {
-	jobs     *jobTable
-	nodes    *sessionTable
-	perToken int
-	now      time.Time
-	soloist  *jobRecord // see jobTable.soloist
+	jobs      *jobTable
+	nodes     *sessionTable
+	perToken  int
+	now       time.Time
+	exclusive *jobRecord // see jobTable.soloist
 }
 
 func (jd *jobDriver) startRulesLocked() startRules {
-	return startRules{jd.jobs, jd.nodes, jd.config.Room.PerToken, jd.nowLocked(), jd.jobs.soloist(jd.config.Room)}
+	return startRules{jd.jobs, jd.nodes, jd.config.Room.PerToken, jd.nowLocked(), jd.jobs.exclusiveJob(jd.config.Room)}
 }
 
 // present returns those of some jobs that run, or whose memory a node has not freed yet.
-func (q startRules) present(ids ...param.JobID) (present []param.JobID) {
+func (q startRules) stillOnNodes(ids ...param.JobID) (present []param.JobID) {
 	for _, id := range ids {
 		holds := func(x *session) bool { _, has := x.jobMemory[string(id)]; return has }
 		if r := q.jobs.byID[id]; r != nil && r.running() || len(q.nodes.filter(holds)) > 0 {
@@ -129,7 +129,7 @@ func (t *jobTable) waitsForStream(r *jobRecord, limits QueueLimits) bool {
 
 // soloist returns the job for which all others have to wait, or nil. One that waits for an endless stream does not
 // count. Among suspects the largest comes first, since it is the most likely to end the suspicion.
-func (t *jobTable) soloist(limits QueueLimits) (first *jobRecord) {
+func (t *jobTable) exclusiveJob(limits QueueLimits) (first *jobRecord) {
 	for _, r := range t.active {
 		switch {
 		case r.over || !r.sharing.Alone:
@@ -144,16 +144,16 @@ func (t *jobTable) soloist(limits QueueLimits) (first *jobRecord) {
 }
 
 // obstacle says what a queued job waits for apart from a slot, or returns "" if there is nothing.
-func (q startRules) obstacle(r *jobRecord) string {
-	x, soloist, most := &r.sharing, q.soloist, q.perToken
-	switch rivals := q.present(x.Rivals...); {
+func (q startRules) waitReason(r *jobRecord) string {
+	x, soloist, most := &r.sharing, q.exclusive, q.perToken
+	switch rivals := q.stillOnNodes(x.Rivals...); {
 	case soloist != nil && soloist != r && soloist.sharing.Suspect:
 		return fmt.Sprintf("it waits while job %s runs alone, since nodes have died and it may be the reason", soloist.id)
 	case len(rivals) > 0 && !x.Suspect:
 		return fmt.Sprintf("it waits for memory until %s %s ended: %s", listJobs(rivals), hasOrHave(rivals), x.Reason)
 	case soloist != nil && soloist != r:
 		return fmt.Sprintf("it waits behind job %s, which has lacked memory beside other jobs", soloist.id)
-	case x.Reason != "" && (q.now.Sub(x.requeued) < requeuePause || len(rivals)+len(q.present(r.id)) > 0):
+	case x.Reason != "" && (q.now.Sub(x.requeuedAt) < requeuePause || len(rivals)+len(q.stillOnNodes(r.id)) > 0):
 		return "it starts again in a moment: " + x.Reason
 	case most > 0 && q.jobs.runningOf(r.owner) >= most:
 		return fmt.Sprintf("it waits for a job of its token to end, which may run %d at a time (--max-jobs-per-token)", most)
@@ -179,9 +179,9 @@ func (jd *jobDriver) reviewSharingLocked(r *jobRecord) {
 		return
 	}
 	wasSuspect := x.Suspect
-	*x = sharing{TooSmall: x.TooSmall}
+	*x = sharingState{TooSmall: x.TooSmall}
 	jd.markDirtyLocked(r)
-	if next := jd.jobs.soloist(jd.config.Room); wasSuspect && next != nil && next.sharing.Suspect {
+	if next := jd.jobs.exclusiveJob(jd.config.Room); wasSuspect && next != nil && next.sharing.Suspect {
 		jd.requeueLocked(r, "no node has died while it ran alone, and it is the turn of job "+string(next.id))
 	}
 }

@@ -30,7 +30,7 @@ func (s *Server) nextWatchReply(job string, told int) (*parleyv1.WatchReply, <-c
 	defer s.mu.Unlock()
 	rec, err := s.findLocked(job)
 	if err == nil {
-		rec, err = s.wholeLocked(rec)
+		rec, err = s.withDetailsLocked(rec)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -100,7 +100,7 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 	if r.GetJob() != "" {
 		rec, err := s.findLocked(r.GetJob())
 		if err == nil {
-			rec, err = s.wholeLocked(rec)
+			rec, err = s.withDetailsLocked(rec)
 		}
 		if err != nil {
 			return nil, err
@@ -275,7 +275,7 @@ func (l JobLog) Read(from int) *parleyv1.WatchReply {
 	if s.lead.term != l.term {
 		return nil
 	}
-	r, err := s.wholeLocked(r)
+	r, err := s.withDetailsLocked(r)
 	if err != nil {
 		return nil
 	}

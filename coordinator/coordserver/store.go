@@ -42,23 +42,23 @@ type jobStateFile struct {
 	State     coordinator.PersistentState
 	Delivery  *resultDelivery `json:",omitempty"`
 	Unpinned  string          `json:",omitempty"` // as in jobRecord
-	Sharing   sharing         `json:",omitzero"`
+	Sharing   sharingState    `json:",omitzero"`
 }
 
 // pendingWrite is the unwritten state of a job, captured under the lock.
 type pendingWrite struct {
-	job         param.JobID
-	state       []byte             // nil if unchanged
-	train, test []byte             // nil if unchanged or not known yet
-	parts       []*dictionary.Part // that train and test name
-	events      [][]byte
-	at          int64 // the offset of the events in their file
-	outcome     *parleyv1.Outcome
-	committed   committedState // what watchers may see after the write
-	orders      int            // the number of orders that may be sent after the write
-	record      *jobRecord
-	delivered   bool
-	gone        *parleyv1.Forget // set if the job is removed
+	job          param.JobID
+	state        []byte             // nil if unchanged
+	train, test  []byte             // nil if unchanged or not known yet
+	parts        []*dictionary.Part // that train and test name
+	events       [][]byte
+	eventsOffset int64 // the offset of the events in their file
+	outcome      *parleyv1.Outcome
+	committed    committedState // what watchers may see after the write
+	orders       int            // the number of orders that may be sent after the write
+	record       *jobRecord
+	delivered    bool
+	removal      *parleyv1.Forget // set if the job is removed
 }
 
 // jobStore persists the state of jobs. State that is lost in a crash is reported again by the nodes or
@@ -90,7 +90,7 @@ func (r *jobRecord) nextWrite(binding bool) (p pendingWrite, changed bool) {
 		now.Copies = nil
 	}
 	state := mustMarshal(jobStateFile{ID: r.id, Run: r.run, User: r.user, Owner: r.owner, Pass: r.pass, Spec: r.spec, SpecLost: r.spec == nil,
-		Unpinned: r.unpinned, Submitted: r.submitted, Ended: r.ended, Bytes: r.bytes, State: now, Delivery: r.delivery,
+		Unpinned: r.unpinnedDigest, Submitted: r.submitted, Ended: r.ended, Bytes: r.modelBytes, State: now, Delivery: r.delivery,
 		File: r.job.Origin.Text, Sharing: r.sharing, Score: r.score, Summary: r.summary})
 	if !bytes.Equal(state, r.written.state) {
 		p.state, r.written.state = state, state
@@ -101,9 +101,9 @@ func (r *jobRecord) nextWrite(binding bool) (p pendingWrite, changed bool) {
 	}
 	r.written.delivered, r.written.failed = delivered, false
 	p.delivered = delivered.Done
-	p.events, p.at = r.events[r.written.events:], r.written.bytes
+	p.events, p.eventsOffset = r.events[r.written.events:], r.written.eventBytes
 	for _, line := range p.events {
-		r.written.bytes += int64(len(line)) + 1
+		r.written.eventBytes += int64(len(line)) + 1
 	}
 	r.written.events = len(r.events)
 	p.committed = committedState{len(r.events), r.over}
@@ -120,8 +120,8 @@ type writtenState struct {
 	failed             bool // the last write has failed
 	delivered          deliveryResult
 	events             int
-	bytes              int64     // of the events
-	again              time.Time // when it is tried again, after a failure
+	eventBytes         int64     // of the events
+	retryAt            time.Time // when it is tried again, after a failure
 }
 
 // committedState is the part of a job's history that the Raft group has committed. Watchers see no more
@@ -132,9 +132,9 @@ type committedState struct {
 }
 
 func (p pendingWrite) change() (StoreChange, error) {
-	c := StoreChange{Job: string(p.job), Remove: p.gone != nil}
+	c := StoreChange{Job: string(p.job), Remove: p.removal != nil}
 	if len(p.events) > 0 {
-		c.Files = append(c.Files, FileWrite{Name: eventsFile, At: p.at, Data: append(bytes.Join(p.events, []byte("\n")), '\n')})
+		c.Files = append(c.Files, FileWrite{Name: eventsFile, At: p.eventsOffset, Data: append(bytes.Join(p.events, []byte("\n")), '\n')})
 	}
 	var outcome []byte
 	if p.outcome != nil {

@@ -39,7 +39,7 @@ const (
 // suspectsLocked returns the jobs that may be the reason for the loss of a node, before they learn of it. For nil, that is
 // the previous coordinator, which had a part in all.
 func (jd *jobDriver) suspectsLocked(x *session) (all []suspect) {
-	if x != nil && jd.nowLocked().Sub(x.shortage) < sameIncident { // the job that it has just stopped was the reason
+	if x != nil && jd.nowLocked().Sub(x.shortageAt) < sameIncident { // the job that it has just stopped was the reason
 		return nil
 	}
 	for _, r := range jd.jobs.active {
@@ -90,7 +90,7 @@ func (jd *jobDriver) blameLocked(x *session, suspects []suspect, outOfMemory boo
 	}
 	switch {
 	case alone && len(suspects) == 1:
-		jd.judgeLocked(x, suspects[0].job)
+		jd.failIfCauseLocked(x, suspects[0].job)
 	case repeated:
 		ids := make([]param.JobID, len(suspects))
 		for i, c := range suspects {
@@ -109,7 +109,7 @@ func (jd *jobDriver) blameLocked(x *session, suspects []suspect, outOfMemory boo
 }
 
 // judgeLocked fails a job that has killed enough nodes alone, which clears all other suspects.
-func (jd *jobDriver) judgeLocked(x *session, r *jobRecord) {
+func (jd *jobDriver) failIfCauseLocked(x *session, r *jobRecord) {
 	var alone, outOfMemory, here int
 	for _, d := range r.sharing.Deaths {
 		alone, outOfMemory = alone+linalg.OneIf(d.Alone), outOfMemory+linalg.OneIf(d.Alone && d.OutOfMemory)
@@ -137,7 +137,7 @@ func (jd *jobDriver) judgeLocked(x *session, r *jobRecord) {
 }
 
 // bytesAtDeath returns the job's memory on the last node that has died with it.
-func (x *sharing) bytesAtDeath() int64 {
+func (x *sharingState) bytesAtDeath() int64 {
 	if len(x.Deaths) == 0 {
 		return 0
 	}

@@ -44,10 +44,10 @@ type linkWatcher struct {
 	dialing chan struct{} // has an element for each dial-back in progress
 
 	// The server's lock guards these.
-	lostAt map[string]time.Time // when nodes were lost, by the addresses at which no other one has registered since
-	told   *parleyv1.Absent     // what all nodes were last told; nil before the first time
-	coming []*session           // the new sessions that jobs may use, but have not been told of
-	came   time.Time            // when the jobs were last told of new sessions
+	lostAt      map[string]time.Time // when nodes were lost, by the addresses at which no other one has registered since
+	sentAbsent  *parleyv1.Absent     // what all nodes were last told; nil before the first time
+	unannounced []*session           // the new sessions that jobs may use, but have not been told of
+	announcedAt time.Time            // when the jobs were last told of new sessions
 }
 
 func newLinkWatcher(env *environment, jobs *jobTable, nodes *sessionTable, driver *jobDriver) *linkWatcher {
@@ -73,10 +73,10 @@ func (w *linkWatcher) joinLocked(now time.Time, x *session) {
 	w.nodes.reach.Join(reachability.Node{Name: m.Node, Address: m.Bind, Home: m.Home,
 		Trainer: m.Trainer && !m.OtherRules, Server: m.Server && !m.OtherRules})
 	delete(w.lostAt, m.Bind)
-	if len(w.told.GetAddresses()) > 0 {
-		x.tellAbsent(w.told)
+	if len(w.sentAbsent.GetAddresses()) > 0 {
+		x.tellAbsent(w.sentAbsent)
 	}
-	x.unchecked = w.dialsBack(x) && len(x.held) == 0
+	x.unchecked = w.dialsBack(x) && len(x.inventory) == 0
 	if !x.unchecked {
 		w.admitLocked(now, x)
 	}
@@ -92,8 +92,8 @@ func (w *linkWatcher) leaveLocked(now time.Time, x *session) {
 
 // admitLocked has the jobs told of a new node.
 func (w *linkWatcher) admitLocked(now time.Time, x *session) {
-	w.coming = append(w.coming, x)
-	if now.Sub(w.came) >= tickEvery { // otherwise the next tick announces it, with any others
+	w.unannounced = append(w.unannounced, x)
+	if now.Sub(w.announcedAt) >= tickEvery { // otherwise the next tick announces it, with any others
 		w.announceJoinsLocked(now)
 	}
 }
@@ -188,7 +188,7 @@ func (w *linkWatcher) reviewLocked(now time.Time) {
 			w.config.Logger.Warn("node gets no work", "member", node, "cause", why)
 		}
 		x.member.Unreachable = why
-		if !x.unchecked && !slices.Contains(w.coming, x) {
+		if !x.unchecked && !slices.Contains(w.unannounced, x) {
 			announced = append(announced, x)
 		}
 	}
@@ -211,10 +211,10 @@ func (w *linkWatcher) tellAbsentLocked(now time.Time) {
 		absent.Addresses = append(absent.Addresses, w.nodes.byNode[node].member.Bind)
 	}
 	slices.Sort(absent.Addresses)
-	if slices.Equal(absent.LeftOut, w.told.GetLeftOut()) && slices.Equal(absent.Addresses, w.told.GetAddresses()) {
+	if slices.Equal(absent.LeftOut, w.sentAbsent.GetLeftOut()) && slices.Equal(absent.Addresses, w.sentAbsent.GetAddresses()) {
 		return
 	}
-	w.told = absent
+	w.sentAbsent = absent
 	for _, x := range w.nodes.byNode {
 		x.tellAbsent(absent)
 	}
@@ -258,14 +258,14 @@ func (t *sessionTable) brokenLinks(node param.NodeID) []*parleyv1.BrokenLink {
 // announceJoinsLocked tells the jobs of new nodes. Joins are batched, since each makes a job visit all its nodes, and
 // all nodes connect at once to a new coordinator.
 func (w *linkWatcher) announceJoinsLocked(now time.Time) {
-	nodes := slices.DeleteFunc(w.coming, func(x *session) bool { return !w.nodes.has(x) })
-	w.coming = nil
+	nodes := slices.DeleteFunc(w.unannounced, func(x *session) bool { return !w.nodes.has(x) })
+	w.unannounced = nil
 	if len(nodes) == 0 {
 		return
 	}
-	w.came = now
+	w.announcedAt = now
 	w.tellAbsentLocked(now)
 	for _, r := range w.jobs.active {
-		w.driver.stepLocked(r, func() { r.welcome(now, nodes) })
+		w.driver.stepLocked(r, func() { r.announceNodes(now, nodes) })
 	}
 }

@@ -29,7 +29,7 @@ type storeWriter struct {
 }
 
 // runStore persists changes as they occur, until done is closed.
-func (w *storeWriter) runStore(done <-chan struct{}) {
+func (w *storeWriter) run(done <-chan struct{}) {
 	if !w.persists() {
 		return
 	}
@@ -69,10 +69,10 @@ func (w *storeWriter) writeAll(urgent bool) (failed error) {
 			w.config.Logger.Error("cannot persist the state of a job, will retry: a coordinator restart before then loses it", "error", err)
 		}
 		switch {
-		case p.gone == nil:
+		case p.removal == nil:
 			w.finishWrite(p, err)
 		case w.replicated():
-			w.removed(p.gone, term, err)
+			w.finishRemoval(p.removal, term, err)
 		}
 	}
 	return failed
@@ -83,7 +83,7 @@ func (w *storeWriter) takeWritesLocked(urgent bool) (list []pendingWrite) {
 	unwritten := w.driver.unwritten
 	w.driver.unwritten = nil
 	for _, r := range unwritten {
-		if !urgent && time.Now().Before(r.written.again) {
+		if !urgent && time.Now().Before(r.written.retryAt) {
 			w.driver.unwritten = append(w.driver.unwritten, r)
 			continue
 		}
@@ -104,16 +104,16 @@ func (w *storeWriter) takeWritesLocked(urgent bool) (list []pendingWrite) {
 			w.driver.releaseOrdersLocked(r, len(r.orders))
 		default:
 			if binds {
-				p.orders, r.writing = len(r.orders), true
+				p.orders, r.ordersAwaitWrite = len(r.orders), true
 			}
-			r.unconfirmed++
+			r.writesInFlight++
 			list = append(list, p)
 		}
 	}
-	for _, forget := range w.retention.forgotten {
-		list = append(list, pendingWrite{job: param.JobID(forget.GetJob()), gone: forget})
+	for _, forget := range w.retention.pendingRemovals {
+		list = append(list, pendingWrite{job: param.JobID(forget.GetJob()), removal: forget})
 	}
-	w.retention.forgotten = nil
+	w.retention.pendingRemovals = nil
 	return list
 }
 
@@ -126,8 +126,8 @@ func (w *storeWriter) finishWrite(p pendingWrite, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r := p.record
-	r.writing = false
-	r.unconfirmed--
+	r.ordersAwaitWrite = false
+	r.writesInFlight--
 	if !w.jobs.has(r) { // it was removed, or another coordinator leads by now
 		return
 	}
@@ -136,7 +136,7 @@ func (w *storeWriter) finishWrite(p pendingWrite, err error) {
 		r.wakeWatchers()
 	}
 	if err != nil {
-		r.written = writtenState{outcome: r.archived, again: time.Now().Add(rewriteAfter), failed: true}
+		r.written = writtenState{outcome: r.archived, retryAt: time.Now().Add(rewriteAfter), failed: true}
 		w.driver.markDirtyLocked(r)
 		time.AfterFunc(rewriteAfter, w.store.wake)
 	}
@@ -150,13 +150,13 @@ func (w *storeWriter) finishWrite(p pendingWrite, err error) {
 
 // removed drops a job's files once the Raft group has committed its removal, or schedules a retry. Before that, the
 // next leader might still have the job.
-func (w *storeWriter) removed(forget *parleyv1.Forget, term int, err error) {
+func (w *storeWriter) finishRemoval(forget *parleyv1.Forget, term int, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
 	case err == nil:
 		w.retention.dropFilesLocked(forget)
 	case w.lead.term == term:
-		w.retention.forgotten = append(w.retention.forgotten, forget)
+		w.retention.pendingRemovals = append(w.retention.pendingRemovals, forget)
 	}
 }
