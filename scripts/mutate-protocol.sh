@@ -130,7 +130,7 @@ tested ./node/raftgroup TestOldJobsAfterRestart "the snapshot of jobs that preda
 tested ./node/raftgroup TestCutOffLeader "the term of a proposal" node/raftgroup/leader.go '!c.mu.leads || c.mu.term != term' '!c.mu.leads'
 tested ./node/raftgroup TestCutOffLeader "the early step-down of an isolated leader" node/raftgroup/group.go 'c.checkQuorumLocked()' ''
 tested ./coordinator/coordserver TestCutOffLeaderPromisesNothing "the quorum before a response" coordinator/coordserver/leader.go 'if err != nil || s.lead.term != term' 'if s.lead.term != term'
-tested ./coordinator/coordserver TestWatchersHearWhatIsAgreed "the quorum before an event is published" coordinator/coordserver/status.go 'reply.Group, sure = s.config.Group(), rec.committed' 'reply.Group = s.config.Group()'
+tested ./coordinator/coordserver TestWatchersHearWhatIsAgreed "the quorum before an event is published" coordinator/coordserver/status.go 'visible = rec.committed' '_ = rec.committed'
 tested ./coordinator TestStopOutlivesCoordinator "the stop request in the persisted state" coordinator/takeover.go 'Stop: b.stopReason, ' ''
 
 transcript trainer-dies-between-pushes "the earliest round that is needed" coordinator/workers.go 'min(w.next, f.Next)' 'f.Next'

@@ -1,7 +1,8 @@
 package coordserver
 
-// A coordinator retains thousands of ended jobs. Once a job's end is on disk, its record keeps only what the list of jobs
-// shows. Whoever asks for more gets it from the job's directory.
+// This file keeps ended jobs small in memory, since a coordinator retains thousands of them. Once a job's end is on
+// disk, Server.tick has its record archived: it keeps only what the list of jobs shows. A call that asks for more gets
+// it from the job's directory, through withDetailsLocked.
 
 import (
 	"cmp"
@@ -18,23 +19,26 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// archiveAfter is how long an ended job stays whole, so that those who follow it need not read the disk.
+// archiveAfter is how long an ended job keeps its details, so that the clients that follow it need not have the disk
+// read. It is several messages of Watch.
 const archiveAfter = 2 * time.Second
 
-// noteEndLocked has a job archived later. Without a store it stays whole.
+// noteEndLocked has a job archived later. Without a store it is never archived.
 func (jd *jobDriver) noteEndLocked(r *jobRecord) {
 	if jd.persists() {
 		jd.ended = append(jd.ended, r)
 	}
 }
 
-// archiveEndedLocked shrinks the records of the jobs that have ended a while ago.
+// archiveEndedLocked archives the jobs that have ended a while ago, are completely written, and have no delivery under
+// way. now is the system time.
 func (jd *jobDriver) archiveEndedLocked(now time.Time) {
 	jd.ended = slices.DeleteFunc(jd.ended, func(r *jobRecord) bool {
 		if !jd.jobs.has(r) {
 			return true
 		}
-		ready := r.written.outcome && !r.dirty && r.writesInFlight == 0 && !r.delivery.pending() && now.Sub(r.ended) >= archiveAfter
+		ready := r.written.outcome && !r.dirty && r.writesInFlight == 0 &&
+			!r.delivery.pending() && now.Sub(r.ended) >= archiveAfter
 		if ready {
 			jd.guardLocked(r, r.archive)
 		}
@@ -42,48 +46,66 @@ func (jd *jobDriver) archiveEndedLocked(now time.Time) {
 	})
 }
 
-// archive drops what the job's directory has. The state stays whole while a delivery may still have it written again.
+// archive drops from the record what can be read from the job's directory. The machine's state is shrunk only if no
+// delivery is outstanding, since a change of the delivery would write state.json again.
 func (r *jobRecord) archive() {
-	if !r.job.IsStream() && len(r.events) < keepEvents { // otherwise they have events that the log has no room for
-		r.digest, r.recent = nil, r.recent[len(r.recent)-min(len(r.recent), r.notices):]
+	// The digest and the recent events can be rebuilt from the log, except the notices. That is not so if the log may
+	// have had no room for some events.
+	if !r.job.IsStream() && len(r.events) < keepEvents {
+		r.digest = nil
+		r.recent = r.recent[len(r.recent)-min(len(r.recent), r.notices):]
 	}
-	r.archived, r.events, r.orderedNodes = true, nil, nil
-	r.outcome = &parleyv1.Outcome{Fault: r.outcome.GetFault(), Stopped: r.outcome.GetStopped(), Model: r.outcome.GetModel(),
-		Task: r.outcome.GetTask(), HasCheckpoint: r.outcome.GetHasCheckpoint()}
-	r.written.state, r.written.events = nil, 0
+	r.archived = true
+	r.events = nil
+	r.orderedNodes = nil
+	r.outcome = &parleyv1.Outcome{
+		Fault:         r.outcome.GetFault(),
+		Stopped:       r.outcome.GetStopped(),
+		Model:         r.outcome.GetModel(),
+		Task:          r.outcome.GetTask(),
+		HasCheckpoint: r.outcome.GetHasCheckpoint(),
+	}
+	r.written.state = nil
+	r.written.events = 0
 	state := r.machine.State()
 	if d := r.delivery; d == nil || d.Done || d.Stays {
-		state.Slices, state.Lanes, state.Stalls = nil, coordinator.Lanes{}, nil
+		state.Slices = nil
+		state.Lanes = coordinator.Lanes{}
+		state.Stalls = nil
 		state.Timing = &coordinator.Timing{Utilization: r.machine.Timing().Utilization}
 		r.machine = coordinator.Ended(r.id, r.job, coordinator.Limits{}, state)
 	}
 }
 
-// wholeLocked returns the record of a job with all its details. For an archived job that is a temporary copy, for which it
-// releases the lock while it reads the disk.
+// withDetailsLocked returns the record of a job with all its details. For an archived job that is a temporary copy, for
+// which it releases the lock while it reads the disk. So anything may have changed when it returns.
 func (s *Server) withDetailsLocked(r *jobRecord) (*jobRecord, error) {
 	if !r.archived {
 		return r, nil
 	}
 	s.mu.Unlock()
-	dir, now := filepath.Join(s.store.dir, string(r.id)), time.Now()
-	whole := newRecord(r.id, placeholderJob(r.id), s.config, now, now)
+	dir := filepath.Join(s.store.dir, string(r.id))
+	now := time.Now()
+	full := newRecord(r.id, placeholderJob(r.id), s.config, now, now)
 	var err error
 	panicked := s.catch(r.id, func() {
-		_, err = s.store.loadJob(dir, whole)
-		whole.loadEvents(dir)
+		_, err = s.store.loadJob(dir, full)
+		full.loadEvents(dir)
 	})
 	s.mu.Lock()
 	if err = cmp.Or(panicked, err); err != nil {
-		return nil, param.Errorf(param.Invalid, "job %s has ended, and its files in %s are gone or damaged: %v", r.id, dir, err)
+		return nil, param.Errorf(param.Invalid,
+			"job %s has ended, and its files in %s are gone or damaged: %v", r.id, dir, err)
 	}
-	whole.delivery, whole.committed = r.delivery, committedState{len(whole.events), true}
+	full.delivery = r.delivery
+	full.committed = committedState{events: len(full.events), over: true}
 	if r.digest != nil {
-		whole.digest, whole.recent = r.digest, r.recent
+		full.digest = r.digest
+		full.recent = r.recent
 	} else {
-		whole.recent = append(whole.recent, r.recent...)
+		full.recent = append(full.recent, r.recent...) // the notices, which are not in the log
 	}
-	return whole, nil
+	return full, nil
 }
 
 // recentOf returns the last events of a log that are not routine, without their quarantined rows.

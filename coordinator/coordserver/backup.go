@@ -1,5 +1,8 @@
 package coordserver
 
+// This file streams the files of the job store: for a user's backup (Backup), and for the snapshot that brings another
+// member of a Raft group up to date (Stored). Each message has a piece of one file, under the name JOB/FILE.
+
 import (
 	"errors"
 	"io/fs"
@@ -16,10 +19,12 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// backupPiece is the number of bytes in one message of Backup.
+// backupPiece is the most bytes of a file in one message. That is far below the limit of a message, and large enough to
+// make the overhead of each negligible.
 const backupPiece = 1 << 20
 
-// Backup streams the files of all jobs. Those of one job are consistent with each other.
+// Backup writes all pending changes, and then streams the files of all jobs. Those of one job are consistent with each
+// other. Only the leader serves it.
 func (s *Server) Backup(_ *parleyv1.BackupRequest, stream grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
 	if !s.persists() {
 		return param.Errorf(param.Invalid, "this coordinator does not persist jobs: there is nothing to back up")
@@ -27,7 +32,8 @@ func (s *Server) Backup(_ *parleyv1.BackupRequest, stream grpc.ServerStreamingSe
 	s.awaitRecovery(stream.Context())
 	s.writer.writeAll(true)
 	s.mu.Lock()
-	jobs, err := slices.Clone(s.jobs.all), s.lead.check() // a follower has no jobs, so its backup would be empty
+	jobs := slices.Clone(s.jobs.all)
+	err := s.lead.check() // a follower has no jobs, so its backup would be empty
 	s.mu.Unlock()
 	if err != nil {
 		return err
@@ -94,7 +100,8 @@ func (s *Server) Stored(send func(*parleyv1.FetchReply) error) error {
 	return nil
 }
 
-// readJobDir reads the files of a job, including incomplete ones, but not the parts of its dictionaries.
+// readJobDir reads the files of a job, including those whose pieces are still arriving, but not the parts of its
+// dictionaries. It starts over if a file vanishes meanwhile, and returns nil if the directory is gone.
 func readJobDir(dir string) (map[string][]byte, error) {
 	for {
 		entries, err := os.ReadDir(dir)
@@ -134,6 +141,7 @@ func (st *jobStore) sendJob(job string, files map[string][]byte, send func(*parl
 	})
 }
 
+// sendFiles sends files in the order of their names, in pieces of backupPiece. An empty file gets one message too.
 func sendFiles(job string, files map[string][]byte, send func(*parleyv1.FetchReply) error) error {
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		data := files[name]

@@ -1,5 +1,9 @@
 package coordserver
 
+// This file writes to the job store. The storeWriter passes each StoreChange to jobStore.commit. A single coordinator
+// applies it directly. In a Raft group it becomes a log entry, as JSON, and package node/rafthost calls ApplyEntry with
+// it on every coordinator, the leader included.
+
 import (
 	"encoding/json"
 	"errors"
@@ -15,11 +19,12 @@ import (
 	"parley/internal/storage/diskspace"
 )
 
-// StoreChange is an update of the files in a job's directory of the job store. Applying it is idempotent.
+// StoreChange is an update of the files in a job's directory of the job store. Applying it is idempotent, since a Raft
+// log may be replayed.
 type StoreChange struct {
-	Job    string      `json:"job"`
-	Remove bool        `json:"remove,omitempty"` // the directory
-	Files  []FileWrite `json:"files,omitempty"`
+	Job    string      `json:"job"`              // the job's ID, which is the name of its directory
+	Remove bool        `json:"remove,omitempty"` // the directory is deleted
+	Files  []FileWrite `json:"files,omitempty"`  // are written in this order
 	// SetAside, if not empty, moves the job's directory away before the files are written. It is the new name, within
 	// the directory that ends in BrokenSuffix.
 	SetAside string `json:"set_aside,omitempty"`
@@ -32,30 +37,33 @@ const BrokenSuffix = ".broken"
 
 // FileWrite writes a file in a job's directory, or a piece of one.
 type FileWrite struct {
-	Name string `json:"name"`
+	Name string `json:"name"`           // the file's name in the job's directory
 	At   int64  `json:"at,omitempty"`   // the offset of the piece, at which the file is truncated
 	More bool   `json:"more,omitempty"` // more pieces follow
-	Of   string `json:"of,omitempty"`   // checksum of the whole file, if this is a piece
-	Data []byte `json:"data"`
+	Of   string `json:"of,omitempty"`   // the checksum of the whole file if this is a piece, else ""
+	Data []byte `json:"data"`           // the whole file, the piece, or the new events
 }
 
 // pieceBytes bounds the size of the file pieces in one change. Raft's heartbeats queue behind a log entry, so an entry
 // must be sent, logged and applied well within the election timeout.
 const pieceBytes = 1 << 20
 
-// split cuts files above a size into pieces, in changes that follow each other.
+// split cuts each file above size bytes into pieces, and returns the changes to apply in order. The last one has the
+// final piece of every file, so the files are still completed together and in their order. Events are never cut, since
+// they are appended in place.
 func (c StoreChange) split(size int) (all []StoreChange) {
-	rest := StoreChange{Job: c.Job, Remove: c.Remove, Roster: c.Roster}
+	last := StoreChange{Job: c.Job, Remove: c.Remove, Roster: c.Roster}
 	for _, f := range c.Files {
 		if f.Name != eventsFile && len(f.Data) > size {
 			f.Of = fmt.Sprintf("%016x", crc64.Checksum(f.Data, crc64.MakeTable(crc64.ECMA)))
 			for ; len(f.Data) > size; f.At, f.Data = f.At+int64(size), f.Data[size:] {
-				all = append(all, StoreChange{Job: c.Job, Files: []FileWrite{{Name: f.Name, At: f.At, More: true, Of: f.Of, Data: f.Data[:size]}}})
+				piece := FileWrite{Name: f.Name, At: f.At, More: true, Of: f.Of, Data: f.Data[:size]}
+				all = append(all, StoreChange{Job: c.Job, Files: []FileWrite{piece}})
 			}
 		}
-		rest.Files = append(rest.Files, f)
+		last.Files = append(last.Files, f)
 	}
-	all = append(all, rest)
+	all = append(all, last)
 	all[0].SetAside = c.SetAside
 	return all
 }
@@ -87,7 +95,8 @@ func (c StoreChange) Apply(dir string) error {
 		}
 	}
 	if c.Ends() {
-		for _, name := range []string{trainFile, testFile} { // they may have dictionaries, and only a running job needs them
+		// Only a running job needs its manifests and dictionaries, which may be large.
+		for _, name := range []string{trainFile, testFile} {
 			if err := os.Remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 				return err
 			}
@@ -109,12 +118,14 @@ func moveOnce(from, to string) error {
 	return err
 }
 
+// apply writes to a job's directory. Events are appended in place, and any other file is replaced atomically. Pieces
+// are collected in a temporary file whose name has the checksum, so that those of two versions never mix.
 func (f FileWrite) apply(dir string) error {
 	path := filepath.Join(dir, f.Name)
 	switch {
 	case f.Name == eventsFile:
 		return writeAt(path, f.At, f.Data, 0o644)
-	case f.Of == "": // private, since it has the job's secret
+	case f.Of == "": // readable only by its owner, since state.json has the job's secret
 		return renameio.WriteFile(path, f.Data, 0o600, renameio.WithTempDir(dir))
 	}
 	part := path + "." + f.Of + ".part"
@@ -156,7 +167,7 @@ func ApplyEntry(dir string, entry []byte) (c StoreChange, err error) {
 	return c, diskspace.Retry(dir, func() error { return c.Apply(dir) })
 }
 
-// commit persists a change, through the Raft group if there is one.
+// commit persists a change, through the Raft group if there is one. The function commit is unused without a group.
 func (st *jobStore) commit(c StoreChange, commit CommitFunc) error {
 	for _, piece := range c.split(pieceBytes) {
 		if !st.replicated() {

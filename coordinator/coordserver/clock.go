@@ -6,8 +6,9 @@ import (
 	"parley/internal/net/protocol"
 )
 
-// pausableClock is a clock that excludes the time during which the coordinator's process was suspended or
-// starved of CPU. No heartbeat could be received then, so that time does not count against any timeout.
+// pausableClock is a clock that excludes the time during which the coordinator's process was suspended or starved of
+// CPU. No heartbeat could be received then, so that time does not count against any timeout. All parts of the Server
+// read it under the lock, through environment.nowLocked.
 type pausableClock struct {
 	last      time.Time     // the system time of the last call
 	paused    time.Duration // the total duration of the pauses
@@ -21,26 +22,29 @@ func (c *pausableClock) at(now time.Time) time.Time {
 		now = c.last
 	}
 	gap := now.Sub(c.last)
-	stood := gap > 4*tickEvery && !c.last.IsZero()
-	if stood {
+	wasPaused := gap > minPause && !c.last.IsZero()
+	if wasPaused {
 		c.paused += gap
 	}
 	c.last = now
 	now = now.Add(-c.paused)
-	if stood && gap > agentTimeout && gap < protocol.OrphanAge {
+	if wasPaused && gap > safeSilence && gap < protocol.OrphanAge {
 		c.resumedAt = now
 	}
 	return now
 }
 
-// Nodes disconnect from a coordinator that has been silent for longer than silentFor, but keep their work for
-// protocol.OrphanAge. For reconnectWindow after such a pause, the end of a session is therefore attributed to the
-// pause, not to a failure of the node.
 const (
-	agentTimeout    = 3 * time.Second
+	// minPause is the gap between two calls from which the process counts as paused. Ticks call the clock every
+	// tickEvery, and one that is merely late is no pause.
+	minPause = 4 * tickEvery
+	// safeSilence is how long the coordinator may be silent without losing its nodes. It is a little less than the 4 s
+	// for which an agent waits for an acknowledgement. After that, agents disconnect, but keep their work for
+	// protocol.OrphanAge.
+	safeSilence = 3 * time.Second
+	// reconnectWindow is the time after a longer pause in which the end of a session is attributed to the pause, and
+	// not to a failure of the node. It must suffice to notice the streams that were closed meanwhile.
 	reconnectWindow = 2 * time.Second
-	// refusedFor is how long the rejection of a node is delayed, because old builds retry without a backoff.
-	rejectionDelay = 5 * time.Second
 )
 
 // justResumed reports whether a pause of the coordinator may explain the end of a session.

@@ -1,5 +1,9 @@
 package coordserver
 
+// This file sees to it that the results of an ended job reach its output directory, and says in the job's status
+// whether they have. Server.tick calls deliverLocked, a node's response goes to deliveredLocked, and a client that
+// writes the results itself calls Copying.
+
 import (
 	"cmp"
 	"context"
@@ -14,40 +18,48 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// resultDelivery copies the results of a detached job to its output directory, where the client has left a
-// claim file. The nodes are asked in turn, and the one that finds the claim writes the results.
-// The results of other jobs are written by their client, or by nobody.
+// resultDelivery tracks who writes a job's results to its output. There are three cases. With Client, the submitting
+// command does. With Stays, nobody does. Otherwise the job is detached, and its client has left a claim file in the
+// output. The nodes are then asked in turn, and one that finds the claim, which proves that it sees the same directory,
+// writes the results. If none succeeds, all are asked again after a backoff.
+//
+// The exported fields are stored in state.json.
 type resultDelivery struct {
-	File          string // name of the claim; empty: the client could not write to the output
-	Force, Fresh  bool   // see parleyv1.Claim
-	Resume        bool   // the job was resumed from a checkpoint
-	Client, Stays bool   `json:",omitempty"` // SubmitRequest.copies and SubmitRequest.stays
+	File   string // the name of the claim file; empty if there is none, as when the client could not write it
+	Force  bool   // the results may replace a finished model
+	Fresh  bool   // the client has created the output directory
+	Resume bool   // the job was resumed from a checkpoint, so the output's earlier events stay
+	Client bool   `json:",omitempty"` // the client copies the results
+	Stays  bool   `json:",omitempty"` // the results stay on the cluster
 	deliveryResult
 
-	node      *session              // the node that is being asked, or whose delivery is being persisted
-	asked     map[param.NodeID]bool // the nodes that have been tried in this attempt
-	fault     error                 // the last write error
-	waitUntil time.Time             // how long the client is waited for, or the nodes after a restart
-	retryAt   time.Time             // the time of the next attempt
-	backoff   time.Duration         // the current backoff
+	node      *session              // the node that is being asked, or whose delivery is being persisted; else nil
+	asked     map[param.NodeID]bool // the nodes that have answered in this attempt
+	fault     error                 // the last error of a node that has found the claim
+	waitUntil time.Time             // until when the client is waited for, or the nodes after a restart
+	retryAt   time.Time             // when the next attempt begins; zero during an attempt
+	backoff   time.Duration         // the pause before that attempt
 }
 
-// deliveryResult is zero until the first attempt has ended.
+// deliveryResult is the state of a delivery. It is zero until the first attempt has ended.
 type deliveryResult struct {
-	Done        bool
+	Done        bool   // the results are in the output
 	Undelivered string `json:",omitempty"` // why the delivery has failed
 	Failed      bool   `json:",omitempty"` // the output is there, but cannot be written
 }
 
-// clientLease is how long a client that copies results may be silent.
+// clientLease is how long a client that copies results may be silent before the job shows them as undelivered. It is
+// generous, since only that status waits for it.
 const clientLease = 10 * time.Second
 
-// The bounds of the backoff between deliveries. A shared directory may be mounted late, or be full for a while.
+// The backoff between attempts doubles from the first of these to the second. A shared directory may be mounted late,
+// or be full for a while, so the attempts never end, but they become rare.
 const (
 	minDeliveryBackoff = 15 * time.Second
 	maxDeliveryBackoff = 10 * time.Minute
 )
 
+// deliveryOf returns the delivery that a submission asks for, or nil if there is none to track.
 func deliveryOf(r *parleyv1.SubmitRequest, j *job.Job) *resultDelivery {
 	c := r.GetClaim()
 	switch {
@@ -61,12 +73,18 @@ func deliveryOf(r *parleyv1.SubmitRequest, j *job.Job) *resultDelivery {
 	return &resultDelivery{File: c.GetFile(), Force: c.GetForce(), Fresh: c.GetFresh(), Resume: r.GetResume()}
 }
 
+// order returns the order to write the results or, with done, only to remove the claim file.
 func (d *resultDelivery) order(r *jobRecord, done bool) *parleyv1.CoordinatorMessage {
 	return &parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Deliver{Deliver: &parleyv1.Deliver{
-		Job: string(r.id), Output: r.job.Output, Claim: &parleyv1.Claim{File: d.File, Force: d.Force, Fresh: d.Fresh}, Resume: d.Resume, Done: done, Pass: r.pass}}}
+		Job: string(r.id), Output: r.job.Output, Claim: &parleyv1.Claim{
+			File:  d.File,
+			Force: d.Force,
+			Fresh: d.Fresh,
+		}, Resume: d.Resume, Done: done, Pass: r.pass}}}
 }
 
-// deliverLocked asks the next node whether it finds the claim of a job that is over.
+// deliverLocked advances the delivery of a job that is over. It gives up on a silent client, or asks the next node
+// whether it finds the claim. When all have been asked in vain, it ends the attempt.
 func (jd *jobDriver) deliverLocked(now time.Time, r *jobRecord) {
 	d := r.delivery
 	if d == nil || d.Done || !r.over {
@@ -75,7 +93,8 @@ func (jd *jobDriver) deliverLocked(now time.Time, r *jobRecord) {
 	if d.Client && d.pending() {
 		d.waitUntil = cmp.Or(d.waitUntil, now.Add(clientLease))
 		if now.After(d.waitUntil) {
-			jd.undeliveredLocked(r, "the command that submitted the job has not confirmed that the results are in "+r.job.Output)
+			jd.undeliveredLocked(r,
+				"the command that submitted the job has not confirmed that the results are in "+r.job.Output)
 		}
 	}
 	if d.File == "" || d.node != nil && jd.nodes.has(d.node) {
@@ -85,12 +104,13 @@ func (jd *jobDriver) deliverLocked(now time.Time, r *jobRecord) {
 		if now.Before(d.retryAt) {
 			return
 		}
-		d.retryAt, d.asked = time.Time{}, nil
+		d.retryAt = time.Time{}
+		d.asked = nil
 	}
 	if d.asked == nil {
 		d.asked = map[param.NodeID]bool{}
 	}
-	home := jd.nodes.byNode[jd.config.Node] // has the model
+	home := jd.nodes.byNode[jd.config.Node] // is asked first, since it has the model
 	for _, x := range append([]*session{home}, jd.nodes.filter(anySession)...) {
 		if x != nil && !d.asked[x.member.Node] {
 			d.node = x
@@ -100,13 +120,14 @@ func (jd *jobDriver) deliverLocked(now time.Time, r *jobRecord) {
 	}
 	d.node = nil
 	switch {
-	case len(jd.nodes.byNode) == 0 || now.Before(d.waitUntil):
+	case len(jd.nodes.byNode) == 0 || now.Before(d.waitUntil): // more nodes may register
 	case d.fault != nil:
 		d.Failed = true
 		jd.undeliveredLocked(r, fmt.Sprintf("the results could not be written to %s: %v", r.job.Output, d.fault))
 	default: // a backup may predate the delivery, which removes the claim
 		d.Failed = false
-		jd.undeliveredLocked(r, "no node sees the output "+r.job.Output+", or the job's claim file there is gone, as after a restore from backup")
+		jd.undeliveredLocked(r, "no node sees the output "+r.job.Output+
+			", or the job's claim file there is gone, as after a restore from backup")
 	}
 }
 
@@ -120,7 +141,8 @@ func (jd *jobDriver) undeliveredLocked(r *jobRecord, why string) {
 	jd.markDirtyLocked(r)
 }
 
-// Copying takes the report of a client that writes the results of its job.
+// Copying takes the report of a client that writes the results of its job: that it is still at it, which renews its
+// lease, that it has failed, or that it is done.
 func (s *Server) Copying(ctx context.Context, q *parleyv1.CopyingRequest) (*parleyv1.CopyingReply, error) {
 	return &parleyv1.CopyingReply{}, s.changeJob(ctx, q.GetJob(), "deliver", func(r *jobRecord) error {
 		switch d := r.delivery; {
@@ -128,7 +150,8 @@ func (s *Server) Copying(ctx context.Context, q *parleyv1.CopyingRequest) (*parl
 		case !q.GetEnded():
 			d.waitUntil = s.nowLocked().Add(clientLease)
 		case q.GetError() != "":
-			s.driver.undeliveredLocked(r, fmt.Sprintf("the results could not be written to %s: %.1000s", r.job.Output, display.Escape(q.GetError())))
+			s.driver.undeliveredLocked(r, fmt.Sprintf("the results could not be written to %s: %.1000s",
+				r.job.Output, display.Escape(q.GetError())))
 		default:
 			d.deliveryResult = deliveryResult{Done: true}
 		}
@@ -141,7 +164,8 @@ func (jd *jobDriver) deliveredLocked(now time.Time, r *jobRecord, x *session, m 
 	if r.delivery == nil || r.delivery.node != x {
 		return
 	}
-	d, err := r.delivery, rpc.FromFault(m.GetFault())
+	d := r.delivery
+	err := rpc.FromFault(m.GetFault())
 	d.node = nil
 	d.asked[x.member.Node] = true
 	switch {
@@ -149,14 +173,22 @@ func (jd *jobDriver) deliveredLocked(now time.Time, r *jobRecord, x *session, m 
 	case err != nil:
 		err = fmt.Errorf("node %s: %w", x.member.Node, err)
 		if d.fault == nil || d.fault.Error() != err.Error() {
-			r.addNotice(coordinator.Event{Kind: "output", Node: x.member.Node, Message: fmt.Sprintf("the results could not be written to %s: %v", r.job.Output, err)})
+			r.addNotice(coordinator.Event{
+				Kind:    "output",
+				Node:    x.member.Node,
+				Message: fmt.Sprintf("the results could not be written to %s: %v", r.job.Output, err),
+			})
 		}
 		d.fault = err
 	default:
 		d.deliveryResult = deliveryResult{Done: true}
-		d.node = x
+		d.node = x // it removes the claim once this is persisted
 		if r.machine.Phase() == coordinator.Done {
-			r.addNotice(coordinator.Event{Kind: "output", Node: x.member.Node, Message: "the results are in " + r.job.Output})
+			r.addNotice(coordinator.Event{
+				Kind:    "output",
+				Node:    x.member.Node,
+				Message: "the results are in " + r.job.Output,
+			})
 		}
 		if !jd.persists() {
 			d.removeClaim(r)
@@ -174,6 +206,7 @@ func (d *resultDelivery) removeClaim(r *jobRecord) {
 	}
 }
 
+// result returns the state of the delivery, which is zero for nil.
 func (d *resultDelivery) result() deliveryResult {
 	if d == nil {
 		return deliveryResult{}
@@ -181,7 +214,8 @@ func (d *resultDelivery) result() deliveryResult {
 	return d.deliveryResult
 }
 
-// pending reports whether the results of a job that is over may be in its output in a moment.
+// pending reports whether a delivery is worth waiting for: its first attempt has not ended, or it has succeeded and the
+// claim file is still to be removed. d may be nil.
 func (d *resultDelivery) pending() bool {
 	if d == nil || d.File == "" && !d.Client {
 		return false
@@ -189,15 +223,17 @@ func (d *resultDelivery) pending() bool {
 	return !d.Done && d.Undelivered == "" || d.Done && d.node != nil
 }
 
-// describe completes the status of a job that is over. It is done only when its results are in the output, or
-// when it can say why they are not.
+// describe completes the status of a job that is over. The job is shown as done only when its results are in the
+// output, or when the status can say why they are not. d may be nil.
 func (d *resultDelivery) describe(m *parleyv1.JobStatus, output string) {
 	m.Delivering = d.pending()
 	fetch := fmt.Sprintf(": parley job fetch %s DIR copies the results", m.GetJob())
 	switch {
 	case d == nil || m.GetPhase() != string(coordinator.Done):
 	case m.GetDelivering():
-		m.Phase, m.Owner, m.Why = string(coordinator.Saving), "cluster", "writes the results to "+output
+		m.Phase = string(coordinator.Saving)
+		m.Owner = "cluster"
+		m.Why = "writes the results to " + output
 		if d.Client {
 			m.Owner = "the command that submitted it"
 		} else if d.node != nil {

@@ -1,5 +1,10 @@
 package coordserver
 
+// This file serves and stores large dictionaries (docs/adr/0061-dictionaries-in-parts.md). They are not in a job's
+// packed manifests, which only name their parts, so trainers fetch the parts with GetDictionary. The storeWriter writes
+// each part to a file in the job's directory, where it stays until the job ends. So it survives whatever the manifests
+// do: a restart, a Raft failover, and a backup.
+
 import (
 	"context"
 	"errors"
@@ -17,22 +22,27 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// Large dictionaries are not in a job's packed manifests, which only name their parts. Each part is a file in the job's
-// directory until the job ends, so it survives whatever the manifests do: a restart, a Raft failover, and a backup.
+// The name of a part's file is its SHA-256 between these. A file therefore never changes, and writing it twice is
+// harmless.
+const (
+	partPrefix = "dictionary-"
+	partSuffix = ".bin"
+)
 
-// The name of a part's file is its SHA-256 between these.
-const partPrefix, partSuffix = "dictionary-", ".bin"
-
+// partFile returns the name of a part's file in its job's directory.
 func partFile(name dictionary.PartName) string { return partPrefix + name.SHA256 + partSuffix }
 
+// isPartFile reports whether a file name is one that partFile returns.
 func isPartFile(name string) bool {
 	return strings.HasPrefix(name, partPrefix) && strings.HasSuffix(name, partSuffix)
 }
 
-// GetDictionary gives a trainer a piece of a part of a job's dictionaries.
+// GetDictionary gives a trainer a piece of a part of a job's dictionaries. The request names the part by its hash, and
+// must have the job's secret.
 func (s *Server) GetDictionary(ctx context.Context, m *parleyv1.GetRowsRequest) (_ *parleyv1.GetRowsReply, err error) {
 	s.awaitRecovery(ctx)
-	id, want := param.JobID(m.GetJob()), m.GetDictionary()
+	id := param.JobID(m.GetJob())
+	want := m.GetDictionary()
 	var parts []*dictionary.Part
 	if packed := s.currentManifests(id, m.GetPass()); packed != nil {
 		err = s.catch(id, func() { parts = packed.parts() })
@@ -64,7 +74,7 @@ func (s *Server) currentManifests(id param.JobID, pass string) *packedManifests 
 
 // commitParts persists parts. Each is a change of its own, so that Raft's log entries stay small.
 func (st *jobStore) commitParts(id param.JobID, parts []*dictionary.Part, commit CommitFunc) error {
-	defer runtime.KeepAlive(parts)
+	defer runtime.KeepAlive(parts) // their bytes may be a mapping, which lasts only while they are reachable
 	for _, p := range parts {
 		c := StoreChange{Job: string(id), Files: []FileWrite{{Name: partFile(p.PartName), Data: p.Bytes()}}}
 		if err := st.commit(c, commit); err != nil {
@@ -74,7 +84,8 @@ func (st *jobStore) commitParts(id param.JobID, parts []*dictionary.Part, commit
 	return nil
 }
 
-// loadDictionaries completes the unpacked manifests of a job, either of which may be nil.
+// loadDictionaries completes the unpacked manifests of a job, either of which may be nil, with the parts in its
+// directory.
 func loadDictionaries(dir string, train, test *plan.Manifest) error {
 	if train == nil {
 		return nil
@@ -83,8 +94,10 @@ func loadDictionaries(dir string, train, test *plan.Manifest) error {
 		return errors.New("the training data and the test data have different ones")
 	}
 	err := loadParts(dir, train)
-	if test != nil && len(test.Parts()) > 0 {
-		test.Transform, test.Lists, test.TransformParts = train.Transform, train.Lists, nil
+	if test != nil && len(test.Parts()) > 0 { // it has the same transform, so the two share one copy
+		test.Transform = train.Transform
+		test.Lists = train.Lists
+		test.TransformParts = nil
 	}
 	return err
 }

@@ -38,28 +38,34 @@ func (jd *jobDriver) stepLocked(r *jobRecord, input func()) {
 	jd.dispatchLocked(r)
 }
 
-// markDirtyLocked notes that a record may have changed. Only such records are persisted.
+// markDirtyLocked notes that a job may have changed, so that it is persisted and its load on the nodes is counted
+// again.
 func (jd *jobDriver) markDirtyLocked(r *jobRecord) {
 	jd.loads.changed[r] = true
 	if jd.persists() && !r.dirty {
-		r.dirty, jd.unwritten = true, append(jd.unwritten, r)
+		r.dirty = true
+		jd.unwritten = append(jd.unwritten, r)
 	}
 	jd.store.wake()
 }
 
-// setMachineLocked gives a job another machine.
+// setMachineLocked gives a job its first machine, or another one. It drops the pending background tasks of the former
+// machine.
 func (jd *jobDriver) setMachineLocked(r *jobRecord, m *coordinator.Machine) {
-	r.machine, r.tasks = m, nil
+	r.machine = m
+	r.tasks = nil
 	m.SetOtherLoad(func(node param.NodeID) coordinator.NodeLoad { return jd.loadExcludingLocked(r, node) })
 	m.SetSaverCheck(jd.config.CheckSaver)
 	jd.markDirtyLocked(r)
 }
 
-// dispatchLocked sends a machine's orders and records its events.
+// dispatchLocked acts on the output of a job's machine. It must follow every input that may lead to orders or events.
 func (jd *jobDriver) dispatchLocked(r *jobRecord) {
 	jd.guardLocked(r, func() { jd.takeOutputLocked(r) })
 }
 
+// takeOutputLocked is dispatchLocked without the guard against panics. It records the events, sends or holds back the
+// orders, finishes a job that has ended, and starts the background tasks.
 func (jd *jobDriver) takeOutputLocked(r *jobRecord) {
 	if shortage := r.machine.Shortage(); shortage != nil && !r.over {
 		jd.retryShortageLocked(r, shortage)
@@ -67,7 +73,7 @@ func (jd *jobDriver) takeOutputLocked(r *jobRecord) {
 	orders, events := r.machine.TakeOutput()
 	r.appendEvents(events)
 	if slices.ContainsFunc(orders, coordinator.Order.EndsFirstFit) {
-		clear(r.orders) // their plan is gone; their number stays, which a write in progress has recorded
+		r.blankOrders() // they belong to the plan of the first fit, which is gone
 	}
 	r.orders = append(r.orders, orders...)
 	if !jd.mustPersistFirstLocked(r) {
@@ -81,7 +87,8 @@ func (jd *jobDriver) takeOutputLocked(r *jobRecord) {
 		jd.noteEndLocked(r)
 		jd.startQueuedLocked(jd.nowLocked())
 	}
-	if r.packDue && !r.over && r.machine.Phase() != coordinator.Preparing { // until then, nodes wait for the coordinator
+	// Packing ahead must not compete with the phase preparing, in which the nodes wait for the coordinator.
+	if r.packDue && !r.over && r.machine.Phase() != coordinator.Preparing {
 		r.packDue = false
 		jd.packAheadLocked(r)
 	}
@@ -92,24 +99,26 @@ func (jd *jobDriver) takeOutputLocked(r *jobRecord) {
 	}
 }
 
-// runTasks runs a job's background tasks in order, without the lock: merging large dictionaries outlasts a lease.
+// runTasks runs a job's background tasks in order, in a goroutine of its own. It releases the lock for each Do, since
+// merging large dictionaries outlasts a lease, and holds it for Then, which gives the machine the result.
 func (jd *jobDriver) runTasks(r *jobRecord) {
 	jd.mu.Lock()
 	defer jd.mu.Unlock()
 	for len(r.tasks) > 0 && !r.over && !jd.stopped {
-		c := r.tasks[0]
+		task := r.tasks[0]
 		r.tasks = r.tasks[1:]
 		jd.mu.Unlock()
 		var err error
-		panicked := jd.catch(r.id, func() { err = c.Do() })
+		panicked := jd.catch(r.id, func() { err = task.Do() })
 		jd.mu.Lock()
 		if panicked != nil {
 			jd.abortLocked(r, panicked)
 		}
 		if !r.over {
-			jd.guardLocked(r, func() { c.Then(jd.nowLocked(), err) })
+			jd.guardLocked(r, func() { task.Then(jd.nowLocked(), err) })
 		}
 		jd.dispatchLocked(r)
 	}
-	r.tasks, r.runningTasks = nil, false
+	r.tasks = nil
+	r.runningTasks = false
 }

@@ -1,5 +1,10 @@
 package coordserver
 
+// This file converts the orders of a coordinator.Machine to protocol buffers, and adds what the machine leaves out: the
+// job file, the job's secret and the manifests. jobDriver.releaseOrdersLocked calls jobRecord.encode under the lock.
+// Whatever may take long is left to a function fill, which outbox.go calls without the lock, and which therefore must
+// not read the record or the machine.
+
 import (
 	"encoding/json"
 	"time"
@@ -23,25 +28,44 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		r.orderedNodes[o.To] = true
 	}
 	m = &parleyv1.CoordinatorMessage{}
-	id, spec := string(r.id), r.machine.Job().Canonical
+	id := string(r.id)
+	spec := r.machine.Job().Canonical
 	switch {
 	case o.Scan != nil:
 		s := &parleyv1.Scan{Job: id, Spec: spec(), Pass: r.pass}
-		m.Body, fill = &parleyv1.CoordinatorMessage_Scan{Scan: s}, func() { s.Train, s.Test = encodeSharedScan(o.Scan.Train), encodeSharedScan(o.Scan.Test) }
+		m.Body = &parleyv1.CoordinatorMessage_Scan{Scan: s}
+		fill = func() {
+			s.Train = encodeSharedScan(o.Scan.Train)
+			s.Test = encodeSharedScan(o.Scan.Test)
+		}
 	case o.Fit != nil:
-		f := &parleyv1.Fit{Job: id, Spec: spec(), Units: buffer.Map(o.Fit, rpc.Unit), Pass: r.pass,
-			Trainers: r.machine.Placement().TrainerAddresses()}
-		f.Merge, f.Results = true, o.Inputs
+		f := &parleyv1.Fit{
+			Job:      id,
+			Spec:     spec(),
+			Units:    buffer.Map(o.Fit, rpc.Unit),
+			Pass:     r.pass,
+			Trainers: r.machine.Placement().TrainerAddresses(),
+		}
+		f.Merge = true
+		f.Results = o.Inputs
 		if o.Task != nil {
-			f.State, f.Results = o.Task.State, o.Task.Results
+			f.State = o.Task.State
+			f.Results = o.Task.Results
 		}
 		packed := r.packedOf(r.machine.Scans())
-		m.Body, fill = &parleyv1.CoordinatorMessage_Fit{Fit: f}, func() { f.Train, f.Test = packed.manifests() }
+		m.Body = &parleyv1.CoordinatorMessage_Fit{Fit: f}
+		fill = func() { f.Train, f.Test = packed.manifests() }
 	case o.Prepare != nil:
-		p := &parleyv1.Prepare{Job: id, Spec: spec(), Ranges: o.Prepare.Servers, Pass: r.pass,
-			Trainers: r.machine.Placement().TrainerAddresses()}
+		p := &parleyv1.Prepare{
+			Job:      id,
+			Spec:     spec(),
+			Ranges:   o.Prepare.Servers,
+			Pass:     r.pass,
+			Trainers: r.machine.Placement().TrainerAddresses(),
+		}
 		packed := r.packedForTraining()
-		m.Body, fill = &parleyv1.CoordinatorMessage_Prepare{Prepare: p}, func() {
+		m.Body = &parleyv1.CoordinatorMessage_Prepare{Prepare: p}
+		fill = func() {
 			p.Train, p.Test = packed.manifests()
 			packed.stored() // cache it now, since it will be needed under the lock
 		}
@@ -50,32 +74,58 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		if seed := r.machine.Seed(); seed != nil && c.From == nil {
 			c.Seed = rpc.Pack(seed)
 		}
-		m.Body, fill = &parleyv1.CoordinatorMessage_Create{Create: c}, r.fillCreate(c)
+		m.Body = &parleyv1.CoordinatorMessage_Create{Create: c}
+		fill = r.fillCreate(c)
 	case o.Probe != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Probe{Probe: &parleyv1.Probe{Job: id, Spec: spec(), Write: o.Probe.Write, Find: o.Probe.Find, Restart: o.Probe.Restart}}
+		m.Body = &parleyv1.CoordinatorMessage_Probe{Probe: &parleyv1.Probe{
+			Job:     id,
+			Spec:    spec(),
+			Write:   o.Probe.Write,
+			Find:    o.Probe.Find,
+			Restart: o.Probe.Restart,
+		}}
 		if p := r.machine.Plan(); o.Probe.Find && p != nil {
 			fill = func() { p.Hash() } // cache the hash now, since the machine will need it under the lock
 		}
 	case o.Snapshot != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Snapshot{Snapshot: &parleyv1.Snapshot{Job: id,
-			Name: encodeCheckpointName(o.Snapshot.Checkpoint), Ranges: rpc.Numbers[uint32](o.Ranges), Last: o.Snapshot.Last}}
+		m.Body = &parleyv1.CoordinatorMessage_Snapshot{Snapshot: &parleyv1.Snapshot{
+			Job:    id,
+			Name:   encodeCheckpointName(o.Snapshot.Checkpoint),
+			Ranges: rpc.Numbers[uint32](o.Ranges),
+			Last:   o.Snapshot.Last,
+		}}
 	case o.Commit != nil:
-		c := &parleyv1.Commit{Job: id, Name: encodeCheckpointName(o.Commit.Checkpoint), Keep: uint32(r.job.Run.Checkpoint.Keep)}
+		c := &parleyv1.Commit{
+			Job:  id,
+			Name: encodeCheckpointName(o.Commit.Checkpoint),
+			Keep: uint32(r.job.Run.Checkpoint.Keep),
+		}
 		manifest := r.packCheckpoint(o.Commit)
-		m.Body, fill = &parleyv1.CoordinatorMessage_Commit{Commit: c}, func() { c.Manifest = manifest() }
+		m.Body = &parleyv1.CoordinatorMessage_Commit{Commit: c}
+		fill = func() { c.Manifest = manifest() }
 	case o.Evaluate != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Evaluate{Evaluate: &parleyv1.Evaluate{Job: id, Units: buffer.Map(o.Evaluate, rpc.Unit)}}
+		m.Body = &parleyv1.CoordinatorMessage_Evaluate{Evaluate: &parleyv1.Evaluate{
+			Job:   id,
+			Units: buffer.Map(o.Evaluate, rpc.Unit),
+		}}
 	case o.Poll:
 		m.Body = &parleyv1.CoordinatorMessage_Poll{Poll: &parleyv1.Poll{}}
 	case o.Save != nil:
 		s := new(parleyv1.Save)
-		m.Body, fill = &parleyv1.CoordinatorMessage_Save{Save: s}, r.encodeSave(s, o.Save)
+		m.Body = &parleyv1.CoordinatorMessage_Save{Save: s}
+		fill = r.encodeSave(s, o.Save)
 	case o.Stream != nil:
 		s := &parleyv1.StreamOrder{Job: id}
-		m.Body, fill = &parleyv1.CoordinatorMessage_Stream{Stream: s}, r.encodeStreamOrder(s, o.Stream)
+		m.Body = &parleyv1.CoordinatorMessage_Stream{Stream: s}
+		fill = r.encodeStreamOrder(s, o.Stream)
 	case o.End != nil:
-		m.Body = &parleyv1.CoordinatorMessage_End{End: &parleyv1.End{Job: id, Reason: o.End.Reason, Again: o.End.Again,
-			Disowned: o.End.Disowned, DonePlan: o.End.DonePlan}}
+		m.Body = &parleyv1.CoordinatorMessage_End{End: &parleyv1.End{
+			Job:      id,
+			Reason:   o.End.Reason,
+			Again:    o.End.Again,
+			Disowned: o.End.Disowned,
+			DonePlan: o.End.DonePlan,
+		}}
 	default:
 		r.encodePlacement(m, o)
 	}
@@ -84,19 +134,39 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 
 // encodePlacement is encode for the orders that move ranges and workers. They leave nothing to fill.
 func (r *jobRecord) encodePlacement(m *parleyv1.CoordinatorMessage, o coordinator.Order) {
-	id, spec := string(r.id), r.machine.Job().Canonical
+	id := string(r.id)
+	spec := r.machine.Job().Canonical
 	switch {
 	case o.Route != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Route{Route: &parleyv1.Route{Job: id, Ranges: o.Route.Servers, Floor: uint64(o.Route.Floor)}}
+		m.Body = &parleyv1.CoordinatorMessage_Route{Route: &parleyv1.Route{
+			Job:    id,
+			Ranges: o.Route.Servers,
+			Floor:  uint64(o.Route.Floor),
+		}}
 	case o.Yield != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Yield{Yield: &parleyv1.Yield{Job: id, Spec: spec(), Range: uint32(o.Yield.Range), To: o.Yield.To}}
+		m.Body = &parleyv1.CoordinatorMessage_Yield{Yield: &parleyv1.Yield{
+			Job:   id,
+			Spec:  spec(),
+			Range: uint32(o.Yield.Range),
+			To:    o.Yield.To,
+		}}
 	case o.Copy != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Copy{Copy: &parleyv1.CopyOrder{Job: id, Spec: spec(),
-			Range: uint32(o.Copy.Range), Ranges: uint32(len(r.machine.Plan().Ranges)), To: o.Copy.To,
-			View: uint32(o.Copy.View), Whole: o.Copy.Whole, Forget: o.Copy.Forget}}
+		m.Body = &parleyv1.CoordinatorMessage_Copy{Copy: &parleyv1.CopyOrder{
+			Job:    id,
+			Spec:   spec(),
+			Range:  uint32(o.Copy.Range),
+			Ranges: uint32(len(r.machine.Plan().Ranges)),
+			To:     o.Copy.To,
+			View:   uint32(o.Copy.View),
+			Whole:  o.Copy.Whole,
+			Forget: o.Copy.Forget,
+		}}
 	case o.Promote != nil:
-		p := &parleyv1.Promote{Job: id, Copies: rpc.Numbers[uint32](o.Promote.Copies),
-			Terms: rpc.Numbers[uint64](o.Promote.Terms)}
+		p := &parleyv1.Promote{
+			Job:    id,
+			Copies: rpc.Numbers[uint32](o.Promote.Copies),
+			Terms:  rpc.Numbers[uint64](o.Promote.Terms),
+		}
 		m.Body = &parleyv1.CoordinatorMessage_Promote{Promote: p}
 	case o.Fence != nil:
 		f := &parleyv1.FenceOrder{Job: id, Ranges: rpc.Numbers[uint32](o.Ranges)}
@@ -105,27 +175,41 @@ func (r *jobRecord) encodePlacement(m *parleyv1.CoordinatorMessage, o coordinato
 		}
 		m.Body = &parleyv1.CoordinatorMessage_Fence{Fence: f}
 	case o.Assign != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Assign{Assign: &parleyv1.Assign{Job: id, Workers: buffer.Map(o.Assign, encodeAssignment)}}
+		m.Body = &parleyv1.CoordinatorMessage_Assign{Assign: &parleyv1.Assign{
+			Job:     id,
+			Workers: buffer.Map(o.Assign, encodeAssignment),
+		}}
 	case o.Release != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Release{Release: &parleyv1.Release{Job: id, Workers: buffer.Map(o.Release, encodeAssignment)}}
+		m.Body = &parleyv1.CoordinatorMessage_Release{Release: &parleyv1.Release{
+			Job:     id,
+			Workers: buffer.Map(o.Release, encodeAssignment),
+		}}
 	}
 }
 
-// save sets the fields of an order to write the model. fill is as for encode.
+// encodeSave sets the fields of an order to write the model. fill is as for encode.
 func (r *jobRecord) encodeSave(s *parleyv1.Save, o *coordinator.SaveModelOrder) (fill func()) {
-	s.Job, s.Ranges, s.Trainers, s.Pass = string(r.id), o.Servers, o.Trainers, r.pass
-	s.Ahead, s.Era = o.Ahead, uint64(o.Era)
+	s.Job = string(r.id)
+	s.Ranges = o.Servers
+	s.Trainers = o.Trainers
+	s.Pass = r.pass
+	s.Ahead = o.Ahead
+	s.Era = uint64(o.Era)
 	if o.Compare {
 		s.Compare = r.machine.Job().Canonical()
 	}
-	model, packed := r.packModel(o.Metrics, o.MeasureOnly), r.packedForTraining()
-	if o.Home {
+	model := r.packModel(o.Metrics, o.MeasureOnly)
+	packed := r.packedForTraining()
+	if o.Home { // the coordinator's own node gets the other files from ModelFiles
 		return func() { s.Model = model() }
 	}
-	return func() { s.Model, s.Files = model(), packed.packedFiles() }
+	return func() {
+		s.Model = model()
+		s.Files = packed.packedFiles()
+	}
 }
 
-// streamOrder sets the fields of a stream job's order. fill is as for encode.
+// encodeStreamOrder sets the fields of a stream job's order. fill is as for encode.
 func (r *jobRecord) encodeStreamOrder(s *parleyv1.StreamOrder, o *coordinator.StreamOrder) (fill func()) {
 	if o.Fit != nil || o.Install != nil {
 		s.Spec = r.spec
@@ -141,17 +225,33 @@ func (r *jobRecord) encodeStreamOrder(s *parleyv1.StreamOrder, o *coordinator.St
 	return r.encodeSave(s.Save, o.Save)
 }
 
+// encodeAssignment converts the assignment of a worker to a trainer.
 func encodeAssignment(a coordinator.Assignment) *parleyv1.Assignment {
-	return &parleyv1.Assignment{Worker: uint32(a.Worker), Term: uint64(a.Term), Round: uint64(a.Round), Until: uint64(a.Until)}
+	return &parleyv1.Assignment{
+		Worker: uint32(a.Worker),
+		Term:   uint64(a.Term),
+		Round:  uint64(a.Round),
+		Until:  uint64(a.Until),
+	}
 }
 
-// create describes ranges to a server, which knows nothing of data or plans.
+// encodeCreate describes ranges to a server, which knows nothing of data or plans. fillCreate adds the large fields.
 func (r *jobRecord) encodeCreate(o *coordinator.CreateRangesOrder) *parleyv1.Create {
 	p := r.machine.Plan()
-	c := &parleyv1.Create{Job: string(r.id), Spec: r.machine.Job().Canonical(), Era: uint64(o.Era),
-		Floor: uint64(o.Floor), PerTally: uint64(p.PerEpoch), Penalized: uint64(p.Penalized()), Pass: r.pass, Wide: p.Wide(), Keys: uint64(p.Keys)}
+	c := &parleyv1.Create{
+		Job:       string(r.id),
+		Spec:      r.machine.Job().Canonical(),
+		Era:       uint64(o.Era),
+		Floor:     uint64(o.Floor),
+		PerTally:  uint64(p.PerEpoch),
+		Penalized: uint64(p.Penalized()),
+		Pass:      r.pass,
+		Wide:      p.Wide(),
+		Keys:      uint64(p.Keys),
+	}
 	used, _ := p.UsedKeys()
-	if p.Hashed() || !p.Train.Sparse || len(o.Ranges) == len(p.Ranges) { // else the server cannot tell its share
+	// A server can derive its share of the used keys only if they are evenly spread, or if it has all ranges.
+	if p.Hashed() || !p.Train.Sparse || len(o.Ranges) == len(p.Ranges) {
 		c.Used = uint64(used)
 	}
 	c.Layers = rpc.Numbers[uint64](p.Layers)
@@ -160,64 +260,97 @@ func (r *jobRecord) encodeCreate(o *coordinator.CreateRangesOrder) *parleyv1.Cre
 	}
 	for _, id := range o.Ranges {
 		r := p.Ranges[id]
-		c.Ranges = append(c.Ranges, &parleyv1.Range{Range: uint32(id), Lo: uint64(r.Lo), Hi: uint64(r.Hi), Dense: r.Dense, Width: uint32(r.Width)})
+		c.Ranges = append(c.Ranges, &parleyv1.Range{
+			Range: uint32(id),
+			Lo:    uint64(r.Lo),
+			Hi:    uint64(r.Hi),
+			Dense: r.Dense,
+			Width: uint32(r.Width),
+		})
 	}
 	return c
 }
 
-// fillCreate returns a function that packs the large fields of an order without the lock, or nil.
+// fillCreate returns the fill function of an order to create ranges, or nil if it needs none. The function adds either
+// the initial weights of an additive model or a user's model, or the factors of the penalty, and then whatever
+// fillColumns adds.
 func (r *jobRecord) fillCreate(c *parleyv1.Create) func() {
-	p, columns := r.machine.Plan(), r.fillColumns(c)
-	starts := (p.Job.Method().HasTerms || p.Train.Probe != nil) && c.GetFrom() == nil && r.machine.Seed() == nil
-	if !p.Job.HasPenaltyFactors() && !starts {
-		return columns
+	p := r.machine.Plan()
+	addColumns := r.fillColumns(c)
+	// Ranges that start from a checkpoint, or from the machine's seed, need no initial weights.
+	hasInitialWeights := (p.Job.Method().HasTerms || p.Train.Probe != nil) &&
+		c.GetFrom() == nil && r.machine.Seed() == nil
+	if !p.Job.HasPenaltyFactors() && !hasInitialWeights {
+		return addColumns
 	}
 	return func() {
-		if starts {
-			spans := buffer.Map(c.GetRanges(), func(r *parleyv1.Range) param.Span { return p.Ranges[r.GetRange()].Span })
+		if hasInitialWeights {
+			spans := buffer.Map(c.GetRanges(), func(r *parleyv1.Range) param.Span {
+				return p.Ranges[r.GetRange()].Span
+			})
 			c.Seed = rpc.Pack(plan.Seed{Weights: p.Train.Start().Within(spans)})
 		} else if penalty := p.Scaling.Penalty(p.Keys); penalty != nil {
 			c.Penalty = rpc.Pack(penalty)
 		}
-		if columns != nil {
-			columns()
+		if addColumns != nil {
+			addColumns()
 		}
 	}
 }
 
-// columns returns a function that adds the model's columns, or nil unless the servers read an earlier model.
+// fillColumns returns a function that describes the model's columns to the servers, so that they can match them with
+// those of an earlier model: model.init or model.start_from. It returns nil if they read neither, or start from a
+// checkpoint.
 func (r *jobRecord) fillColumns(c *parleyv1.Create) (fill func()) {
 	p := r.machine.Plan()
-	shortcut := p.Reuse().ServersReadEarlier()
-	if c.GetFrom() != nil || r.machine.Job().Model.Init == "" && !shortcut {
+	startsFrom := p.Reuse().ServersReadEarlier()
+	if c.GetFrom() != nil || r.machine.Job().Model.Init == "" && !startsFrom {
 		return nil
 	}
-	model, packed := r.packModel(nil, false), r.packedForTraining()
-	if !shortcut {
-		return func() { c.Columns, c.Vocabulary = model(), packed.vocabulary() }
+	model := r.packModel(nil, false)
+	packed := r.packedForTraining()
+	if !startsFrom {
+		return func() {
+			c.Columns = model()
+			c.Vocabulary = packed.vocabulary()
+		}
 	}
 	return func() {
 		manifest, _ := packed.manifests()
 		c.Columns = model()
-		c.Seed = rpc.Pack(plan.Seed{Earlier: &plan.EarlierSeed{Manifest: manifest, AlignOnly: p.Reuse().WhyNotParameters() != ""}})
+		earlier := &plan.EarlierSeed{Manifest: manifest, AlignOnly: p.Reuse().WhyNotParameters() != ""}
+		c.Seed = rpc.Pack(plan.Seed{Earlier: earlier})
 	}
 }
 
 // packModel returns a function that packs model.json without the lock.
 func (r *jobRecord) packModel(metrics map[plan.Set]map[string]float64, measureOnly bool) func() []byte {
-	model, p := report.Model(r.job, r.hooks, r.machine, r.version, metrics), r.machine.Plan()
+	model := report.Model(r.job, r.hooks, r.machine, r.version, metrics)
+	p := r.machine.Plan()
 	return func() []byte {
-		model.PlanSHA256, model.MeasureOnly = p.Hash(), measureOnly
+		model.PlanSHA256 = p.Hash()
+		model.MeasureOnly = measureOnly
 		return rpc.Pack(model)
 	}
 }
 
-// checkpoint returns a function that encodes a checkpoint's manifest without the lock.
+// packCheckpoint returns a function that encodes a checkpoint's manifest without the lock. The manifest lists the parts
+// that the servers have written, and has what parley resume needs to continue the job.
 func (r *jobRecord) packCheckpoint(o *coordinator.CommitCheckpointOrder) func() []byte {
 	p := r.machine.Plan()
 	epoch, _ := p.Position(param.Round(o.Version))
-	m := checkpoint.Manifest{Job: r.id, Name: r.job.Name, Spec: r.machine.Job().Public().Canonical(), DataHash: p.Train.SHA256,
-		Version: o.Version, Epoch: epoch, Rounds: p.Rounds, Keys: p.Keys, Created: time.Now().UTC(), Run: string(r.id)}
+	m := checkpoint.Manifest{
+		Job:      r.id,
+		Name:     r.job.Name,
+		Spec:     r.machine.Job().Public().Canonical(),
+		DataHash: p.Train.SHA256,
+		Version:  o.Version,
+		Epoch:    epoch,
+		Rounds:   p.Rounds,
+		Keys:     p.Keys,
+		Created:  time.Now().UTC(),
+		Run:      string(r.id),
+	}
 	extra := checkpointExtra{Scores: o.Scores, FirstFit: o.FirstFit}
 	if r.job.Data.Refits() {
 		extra.Submitted = r.job.Public().Canonical()
@@ -244,33 +377,43 @@ func (r *jobRecord) packCheckpoint(o *coordinator.CommitCheckpointOrder) func() 
 	}
 }
 
-// checkpointExtra is the coordinator's part of a checkpoint manifest.
+// checkpointExtra is the coordinator's part of a checkpoint manifest. decodeProbed reads it back.
 type checkpointExtra struct {
-	Scores []coordinator.Score `json:"scores,omitempty"` // of the epochs of run.stop, or of the trials of a search
+	// Scores are those of the epochs of run.stop, or of the trials of a search.
+	Scores []coordinator.Score `json:"scores,omitempty"`
 	// Submitted is the job as it was submitted, if it has two fits. The manifest's own job describes only one of them.
-	Submitted json.RawMessage       `json:"submitted,omitempty"`
-	FirstFit  *coordinator.FirstFit `json:"first_fit,omitempty"`
+	Submitted json.RawMessage `json:"submitted,omitempty"`
+	// FirstFit is the result of the first fit of data.refit. It is nil except in the second one.
+	FirstFit *coordinator.FirstFit `json:"first_fit,omitempty"`
+	// CheckpointExtra is set only for a stream job.
 	streamjob.CheckpointExtra
 }
 
 // mustMarshal is for values that always have a JSON encoding. Metrics encode NaN as null.
 func mustMarshal(x any) []byte { return panics.Must(json.Marshal(x)) }
 
+// encodeCheckpointName converts the name of a checkpoint.
 func encodeCheckpointName(c coordinator.Checkpoint) *parleyv1.CheckpointName {
 	return &parleyv1.CheckpointName{Dir: c.Dir, Version: uint64(c.Version)}
 }
 
+// encodeTiming converts a job's timing for its status.
 func encodeTiming(t coordinator.Timing) *parleyv1.Timing {
 	m := &parleyv1.Timing{PerEpoch: uint64(t.PerEpoch)}
 	if t.Utilization != nil {
 		m.Utilization = mustMarshal(t.Utilization)
 	}
 	for _, w := range t.Workers {
-		m.Workers = append(m.Workers, &parleyv1.WorkerTiming{Worker: uint32(w.Worker), Node: string(w.Node), Spent: rpc.Spent(w.Spent)})
+		m.Workers = append(m.Workers, &parleyv1.WorkerTiming{
+			Worker: uint32(w.Worker),
+			Node:   string(w.Node),
+			Spent:  rpc.Spent(w.Spent),
+		})
 	}
 	return m
 }
 
+// encodeSharedScan converts a data set's listing and the results of its scan. It returns nil for nil.
 func encodeSharedScan(s *coordinator.SharedScan) *parleyv1.SharedScan {
 	if s == nil {
 		return nil

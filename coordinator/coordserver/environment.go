@@ -31,14 +31,14 @@ func (e *environment) persists() bool { return e.config.Dir != "" }
 // replicated reports whether this coordinator is a member of a Raft group.
 func (e *environment) replicated() bool { return e.config.Group != nil }
 
-// nowLocked returns the time for leases and deadlines.
+// nowLocked returns the time for leases and deadlines, which leaves out the pauses of this process.
 func (e *environment) nowLocked() time.Time { return e.clock.at(time.Now()) }
 
 // shuttingDownLocked reports whether Run's context has ended. The sessions that end from then on are closed by this
 // node, so they are no failures: the next coordinator takes the jobs over with all their nodes.
 func (e *environment) shuttingDownLocked() bool { return e.running.Err() != nil }
 
-// stopTasks prevents new tasks, and waits for the running ones.
+// stopTasks prevents new background goroutines, and waits for the running ones.
 func (e *environment) stopTasks() {
 	e.mu.Lock()
 	e.stopped = true
@@ -46,7 +46,8 @@ func (e *environment) stopTasks() {
 	e.tasks.Wait()
 }
 
-// catch returns a panic of f as an error, and logs its stack.
+// catch returns a panic of f as an error, and logs its stack. id is the job that f works for, or "". It may be called
+// with or without the lock.
 func (e *environment) catch(id param.JobID, f func()) error {
 	p := panics.Catch(f)
 	if p == nil {

@@ -1,5 +1,9 @@
 package coordserver
 
+// This file decides when a silent node has failed. Server.tick calls expireLeasesLocked, and Server.handle records each
+// message. A node's lease depends on its roles and its work (leaseOf), and is lengthened by evidence that the node is
+// only slow. docs/adr/0004-membership.md has a table of all cases.
+
 import (
 	"fmt"
 	"maps"
@@ -13,21 +17,29 @@ import (
 // heartbeatTracker measures how regularly a node sends heartbeats. The more regular they are, the sooner
 // silence indicates a failure (as in Hayashibara et al., "The φ accrual failure detector", 2004).
 type heartbeatTracker struct {
-	last time.Time
+	last time.Time     // when the last message of any kind arrived
 	gap  time.Duration // a decaying maximum of the time between messages
 }
 
-// beat records a message from the node.
+// beat records a message from the node. The gap loses a sixteenth with each, so that one long silence is forgotten
+// after some seconds of regular heartbeats.
 func (p *heartbeatTracker) beat(now time.Time) {
 	p.gap = max(now.Sub(p.last), p.gap-p.gap/16)
 	p.last = now
 }
 
-// acknowledge answers a heartbeat. With the sequence 0 it only shows that the coordinator is there.
+// acknowledge answers a heartbeat. With the sequence 0 it only shows that the coordinator is there. silent has the
+// addresses about which the node is asked (witness.go), and vacant those that it has failed to reach and at which the
+// cluster has no node.
 func (x *session) acknowledge(now time.Time, sequence uint64, silent, vacant []string) {
 	x.ackedAt = now
-	ack := &parleyv1.HeartbeatAck{Sequence: sequence, DrainDelayed: x.drainDelayed, UnderLoad: x.underLoad(),
-		Silent: silent, Vacant: vacant}
+	ack := &parleyv1.HeartbeatAck{
+		Sequence:     sequence,
+		DrainDelayed: x.drainDelayed,
+		UnderLoad:    x.underLoad(),
+		Silent:       silent,
+		Vacant:       vacant,
+	}
 	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: ack}})
 }
 
@@ -44,11 +56,12 @@ func (ms *membership) leaseOf(x *session) time.Duration {
 	if !x.member.Server {
 		return ms.config.Lease
 	}
+	// A server with regular heartbeats, every 250 ms, gets 2 s. Each late one lengthens its lease for a while.
 	return min(ms.config.ServerLease, time.Second+4*x.heartbeat.gap)
 }
 
-// replicatedLease is the lease of a server whose ranges all have replicas. It is fixed, since a false alarm costs no
-// round.
+// replicatedLease is the lease of a server whose ranges all have replicas. It is as short as that of a server with
+// regular heartbeats, and does not grow with load, since a false alarm costs no round.
 const replicatedLease = 2 * time.Second
 
 // expiredLeases counts how often each node has recently lost its lease. A node that comes back under the same name was
@@ -56,40 +69,49 @@ const replicatedLease = 2 * time.Second
 // doubles its lease (Chandra and Toueg, "Unreliable failure detectors for reliable distributed systems", 1996).
 type expiredLeases map[param.NodeID]leaseExpiries
 
+// leaseExpiries are the recent expiries of one node's lease.
 type leaseExpiries struct {
-	count int
-	last  time.Time
+	count int       // how many there were
+	last  time.Time // when the latest one was
 }
 
 const (
 	// maxExtendedLease caps a doubled lease. It is shorter than the time after which a worker counts as stalled.
 	maxExtendedLease = 15 * time.Second
-	// expiryMemory is how long after its last expiry a node has the usual lease again.
+	// expiryMemory is how long after its last expiry a node has the usual lease again. A longer time
+	// would spare a slow node more false alarms, and delay the detection of its real failure for longer.
 	expiryMemory = 10 * time.Minute
 )
 
+// add counts an expiry.
 func (e expiredLeases) add(now time.Time, node param.NodeID) {
 	e[node] = leaseExpiries{e[node].count + 1, now}
 }
 
+// forget drops the nodes whose last expiry is older than expiryMemory.
 func (e expiredLeases) forget(now time.Time) {
 	maps.DeleteFunc(e, func(_ param.NodeID, x leaseExpiries) bool { return now.Sub(x.last) > expiryMemory })
 }
 
-// extend doubles a lease for each recent expiry.
+// extend doubles a lease for each recent expiry, up to maxExtendedLease. It never shortens one. The count is capped so
+// that the shift cannot overflow.
 func (e expiredLeases) extend(node param.NodeID, lease time.Duration) time.Duration {
 	return max(lease, min(lease<<min(e[node].count, 8), maxExtendedLease))
 }
 
 // overloadMeter keeps the longest recent silence after which a working node was heard from again.
 type overloadMeter struct {
-	silence time.Duration
-	ended   time.Time
+	silence time.Duration // its length
+	ended   time.Time     // when the node was heard from again
 }
 
-// Such a silence is remembered for overloadMemory, and excuses one that is overloadFactor times as long.
-const overloadMemory, overloadFactor = 10 * time.Second, 4
+// Larger values of these tolerate more overload, and delay the detection of a real failure in an overloaded cluster.
+const (
+	overloadMemory = 10 * time.Second // how long such a silence is remembered
+	overloadFactor = 4                // it excuses a silence of another node that is this many times as long
+)
 
+// note records a silence that has just ended, unless a longer one is still remembered.
 func (o *overloadMeter) note(now time.Time, silence time.Duration) {
 	if silence >= o.silence || now.Sub(o.ended) > overloadMemory {
 		*o = overloadMeter{silence, now}
@@ -121,22 +143,30 @@ func (ms *membership) leaseExpiredLocked(now time.Time, x *session) bool {
 	if outlasts(ms.leaseOf(x)) {
 		return !ms.nodes.overloadExcuses(now, silent)
 	}
-	has := func(m *coordinator.Machine) bool { return m.Placement().Serves(x.member.Node) }
-	needs := func(m *coordinator.Machine) bool { return !m.Placement().CanFailOver(x.member.Node) }
-	return outlasts(replicatedLease) && ms.driver.anyJobLocked(has) && !ms.driver.anyJobLocked(needs)
+	// A server may be given up earlier if it has ranges, and all jobs can fail over to their replicas.
+	serves := func(m *coordinator.Machine) bool { return m.Placement().Serves(x.member.Node) }
+	rollsBack := func(m *coordinator.Machine) bool { return !m.Placement().CanFailOver(x.member.Node) }
+	return outlasts(replicatedLease) && ms.driver.anyJobLocked(serves) && !ms.driver.anyJobLocked(rollsBack)
 }
 
 // noteHeartbeat keeps what a heartbeat says of the node.
 func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
-	x.idle, x.noWorkers = h.GetIdle(), len(h.GetWorkers()) == 0
-	x.member.Counters, x.member.MemoryLimit = decodeCounters(now, h.GetCounters()), h.GetMemoryLimit()
+	x.idle = h.GetIdle()
+	x.noWorkers = len(h.GetWorkers()) == 0
+	x.member.Counters = decodeCounters(now, h.GetCounters())
+	x.member.MemoryLimit = h.GetMemoryLimit()
 	x.load.note(x.member, h)
 	x.linkBusy = h.GetLinkBusy()
 	x.outOfMemory = nil
-	x.certificateEnds, x.certificateLate = h.GetCertificateEnds(), h.GetCertificateLate()
-	x.memory, x.jobMemory, x.resources = h.GetMemory(), h.GetJobMemory(), h.GetResources()
+	x.certificateEnds = h.GetCertificateEnds()
+	x.certificateLate = h.GetCertificateLate()
+	x.memory = h.GetMemory()
+	x.jobMemory = h.GetJobMemory()
+	x.resources = h.GetResources()
+	// Above nine tenths of its limit, a node may well reach the limit before its next heartbeat.
 	if used, limit := x.memory, x.member.MemoryLimit; limit > 0 && used > limit/10*9 {
-		x.outOfMemory = fmt.Errorf("it had used %.1f of %.1f GB of memory, so the system has probably killed it", float64(used)/1e9, float64(limit)/1e9)
+		x.outOfMemory = fmt.Errorf("it had used %.1f of %.1f GB of memory, so the system has probably killed it",
+			float64(used)/1e9, float64(limit)/1e9)
 	}
 }
 
@@ -144,7 +174,7 @@ func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
 // disconnect.
 func (t *sessionTable) ackDelayed(now time.Time) {
 	for _, x := range t.byNode {
-		if now.Sub(x.ackedAt) > agentTimeout/2 && (x.messagePending.Load() || x.heartbeat.last.After(x.ackedAt)) {
+		if now.Sub(x.ackedAt) > safeSilence/2 && (x.messagePending.Load() || x.heartbeat.last.After(x.ackedAt)) {
 			x.acknowledge(now, 0, t.silentAddresses(), nil)
 		}
 	}
@@ -156,7 +186,8 @@ func (ms *membership) expireLeasesLocked(now time.Time) {
 	for _, x := range ms.nodes.filter(silent) {
 		if silent(x) { // a failover from the previous node may have changed its lease
 			ms.expired.add(now, x.member.Node)
-			ms.endSessionLocked(x, param.Errorf(param.Stale, "lease expired: no heartbeat for %v", now.Sub(x.heartbeat.last).Round(10*time.Millisecond)))
+			silence := now.Sub(x.heartbeat.last).Round(10 * time.Millisecond)
+			ms.endSessionLocked(x, param.Errorf(param.Stale, "lease expired: no heartbeat for %v", silence))
 		}
 	}
 }

@@ -1,5 +1,9 @@
 package coordserver
 
+// This file confines a panic to the job that has caused it. A bug that one job runs into must not end the process: the
+// next coordinator would load the same job and end too. So all work on a job, except for reading a field, runs inside
+// guardLocked, or inside environment.catch if the lock is not held.
+
 import (
 	"cmp"
 	"fmt"
@@ -11,9 +15,6 @@ import (
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
-
-// A bug that one job runs into must not end the process: the next coordinator would load the same job and end too.
-// So all work on a job, except for reading a field, runs inside guardLocked or catch.
 
 // guardLocked calls f. If that panics, it aborts the job and returns false.
 func (jd *jobDriver) guardLocked(r *jobRecord, f func()) bool {
@@ -53,7 +54,8 @@ func (jd *jobDriver) abortLocked(r *jobRecord, cause error) {
 		jd.config.Logger.Error("job ended", "job", r.id, "phase", coordinator.Failed, "cause", cause)
 	}
 	r.machine = r.endedMachine(last)
-	clear(r.orders) // blank them but keep their number, which a write in progress has recorded
+	// The old machine cannot be trusted to know which nodes have work, so all are told of the end.
+	r.blankOrders()
 	for node := range jd.nodes.byNode {
 		r.orders = append(r.orders, coordinator.Order{To: node, End: &coordinator.EndJobOrder{Reason: cause.Error()}})
 	}
@@ -63,7 +65,8 @@ func (jd *jobDriver) abortLocked(r *jobRecord, cause error) {
 	jd.markDirtyLocked(r)
 }
 
-// endedMachine returns a machine that only reports the job's outcome.
+// endedMachine returns a machine that only reports the job's outcome. last has whatever else is still known of the
+// job's status.
 func (r *jobRecord) endedMachine(last coordinator.Status) *coordinator.Machine {
 	last.Phase = coordinator.Done
 	if fault := r.outcome.GetFault(); fault != nil {
@@ -83,7 +86,7 @@ func placeholderJob(id param.JobID) *job.Job {
 }
 
 // setAsideLocked fails a job whose stored state cannot be used. Each coordinator moves its own copy of that state away
-// before it writes the failure.
+// before it writes the failure, so that it can still be examined.
 func (jd *jobDriver) setAsideLocked(r *jobRecord, cause error) {
 	r.setAside = string(r.id) + time.Now().UTC().Format(".20060102T150405")
 	r.written = writtenState{}

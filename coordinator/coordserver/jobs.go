@@ -1,5 +1,8 @@
 package coordserver
 
+// This file has the calls of the Jobs service with which clients change jobs: Submit, Scale, Stop and Remove. Each goes
+// through commitChange, so that in a Raft group it returns only when a quorum has the change.
+
 import (
 	"cmp"
 	"context"
@@ -11,6 +14,10 @@ import (
 	"parley/internal/report/display"
 	parleyv1 "parley/proto/parley/v1"
 )
+
+// maxOriginBytes bounds the text of a job file that is kept for display. It is stored with each change of the job's
+// state and is not essential, so a larger one is dropped.
+const maxOriginBytes = 1 << 20
 
 // Submit starts or queues a job, unless its run ID is known already. If the queue is full, the error is param.Full.
 func (s *Server) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (reply *parleyv1.SubmitReply, err error) {
@@ -24,11 +31,13 @@ func (s *Server) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (reply *
 	if err != nil {
 		return nil, err
 	}
-	if j.Publishes() && (j.Publishing == nil || r.GetStays()) { // only a command has looked at the output, and sees that it is written
-		return nil, param.Errorf(param.Invalid, "run.publish: the model of a job that is submitted over HTTP stays on the "+
-			"cluster, so it cannot be published: submit the job with parley train --detach, or remove the key")
+	// Publishing needs a command, which has looked at the output before, and sees to it that the model is written there.
+	if j.Publishes() && (j.Publishing == nil || r.GetStays()) {
+		return nil, param.Errorf(param.Invalid,
+			"run.publish: the model of a job that is submitted over HTTP stays on the cluster, "+
+				"so it cannot be published: submit the job with parley train --detach, or remove the key")
 	}
-	if len(r.GetFile()) <= 1<<20 { // it is stored with each change of the job's state, and is not essential
+	if len(r.GetFile()) <= maxOriginBytes {
 		j.Origin.Text = r.GetFile()
 	}
 	err = s.commitChange(ctx, func() (err error) {
@@ -45,6 +54,8 @@ func (s *Server) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (reply *
 	return reply, nil
 }
 
+// submitLocked adds a decoded job, and starts or queues it. If the request only repeats an earlier one, it returns that
+// job instead. by is nil in a cluster without authentication.
 func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Caller) (*parleyv1.SubmitReply, error) {
 	if err := s.lead.check(); err != nil {
 		return nil, err
@@ -57,7 +68,8 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 	user, owner := ownerOf(r.GetUser(), by)
 	if rec := s.jobs.ofRun(r.GetRun(), owner, j); rec != nil {
 		if !rec.wasSubmittedAs(j.AsWritten().Canonical()) {
-			return nil, param.Errorf(param.Invalid, "run %q was already submitted with a different job, %s: use another run id", rec.run, rec.id)
+			return nil, param.Errorf(param.Invalid,
+				"run %q was already submitted with a different job, %s: use another run id", rec.run, rec.id)
 		}
 		return &parleyv1.SubmitReply{Job: string(rec.id), Known: true}, nil
 	}
@@ -68,13 +80,15 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 		return nil, err
 	}
 	rec := newRecord(s.jobs.newID(j.Name), j, s.config, s.jobs.nextSubmission(), now)
-	rec.run, rec.delivery = r.GetRun(), deliveryOf(r, j)
-	rec.user, rec.owner = user, owner
+	rec.run = r.GetRun()
+	rec.delivery = deliveryOf(r, j)
+	rec.user = user
+	rec.owner = owner
 	waits, err := s.driver.admitLocked(now, rec)
 	if err != nil {
 		return nil, err
 	}
-	beside := s.jobs.withOutput(owner, j)
+	beside := s.jobs.withOutput(owner, j) // the client is told of another job that writes to the same output
 	s.config.Logger.Info("job submitted", "job", rec.id, "by", cmp.Or(rec.owner, rec.user))
 	if r.GetResume() {
 		rec.machine.Resume()
@@ -94,7 +108,8 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 // maxScale caps the arguments of Scale, far above the size of any cluster.
 const maxScale = 1 << 16
 
-// change authorizes and applies a change to a job, and returns when it is committed.
+// changeJob authorizes and applies a change to a job, and returns when it is committed. what is a verb for the log and
+// for errors, such as "stop".
 func (s *Server) changeJob(ctx context.Context, id, what string, doLocked func(*jobRecord) error) error {
 	return s.commitChange(ctx, func() error {
 		rec, err := s.authorizeLocked(ctx, id, what)
@@ -111,7 +126,8 @@ func (s *Server) Scale(ctx context.Context, r *parleyv1.ScaleRequest) (*parleyv1
 	return &parleyv1.ScaleReply{}, s.changeJob(ctx, r.GetJob(), "scale", func(rec *jobRecord) error {
 		switch {
 		case rec.over:
-			return param.Errorf(param.Invalid, "job %s has ended (%s): there is nothing to scale", rec.id, rec.machine.Phase())
+			return param.Errorf(param.Invalid,
+				"job %s has ended (%s): there is nothing to scale", rec.id, rec.machine.Phase())
 		case r.GetServers() == 0 && r.GetTrainers() == 0:
 			return param.Errorf(param.Invalid, "job %s: specify the number of servers or trainers", rec.id)
 		}
@@ -131,7 +147,7 @@ func (s *Server) Stop(ctx context.Context, r *parleyv1.StopRequest) (*parleyv1.S
 	})
 }
 
-// Remove deletes an ended job.
+// Remove deletes an ended job, with its model and checkpoints on the nodes.
 func (s *Server) Remove(ctx context.Context, r *parleyv1.RemoveRequest) (*parleyv1.RemoveReply, error) {
 	return &parleyv1.RemoveReply{}, s.commitChange(ctx, func() error {
 		if r.GetMissingOk() && s.jobs.byID[param.JobID(r.GetJob())] == nil {
@@ -191,7 +207,7 @@ func (r *jobRecord) mayChange(by *pki.Caller) bool {
 	return by == nil || by.Name == r.owner || by.May(string(pki.Admin))
 }
 
-// findLocked returns the job that a client asks for.
+// findLocked returns the job that a client asks for. It fails if this coordinator is not the leader.
 func (s *Server) findLocked(id string) (*jobRecord, error) {
 	if err := s.lead.check(); err != nil {
 		return nil, err

@@ -15,19 +15,22 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// jobTable holds the jobs, and decides which of the queued ones start. There may be thousands of ended jobs, so
-// frequent operations look only at the active ones.
+// jobTable holds the jobs of a Server. This file has its lookups, most of which Server.submitLocked uses to relate a
+// new job to the earlier ones, and queue.go decides which queued jobs start. The lock guards it.
+//
+// There may be thousands of ended jobs, so frequent operations look only at the active ones.
 type jobTable struct {
-	byID    map[param.JobID]*jobRecord
-	all     []*jobRecord         // in the order of submission
-	active  []*jobRecord         // in the same order
-	started map[string]time.Time // when the latest job of each token started
+	byID    map[param.JobID]*jobRecord // all jobs
+	all     []*jobRecord               // the same jobs, in the order of submission
+	active  []*jobRecord               // those that were active at the last tick or were added since, in the same order
+	started map[string]time.Time       // when the latest job of each token started, for fair scheduling
 }
 
 func newJobTable() jobTable {
 	return jobTable{byID: map[param.JobID]*jobRecord{}, started: map[string]time.Time{}}
 }
 
+// add appends a job, which must be the latest by submission.
 func (t *jobTable) add(r *jobRecord) {
 	t.byID[r.id] = r
 	t.all = append(t.all, r)
@@ -37,6 +40,7 @@ func (t *jobTable) add(r *jobRecord) {
 	t.noteStart(r)
 }
 
+// remove takes a job out of the table.
 func (t *jobTable) remove(r *jobRecord) {
 	delete(t.byID, r.id)
 	t.all = slices.DeleteFunc(t.all, func(x *jobRecord) bool { return x == r })
@@ -51,20 +55,21 @@ func (r *jobRecord) active() bool {
 	return !r.over || r.delivery.pending() || r.delivery != nil && r.delivery.File != "" && !r.delivery.Done
 }
 
-// retire drops the jobs that are no longer active from that list.
+// retire drops the jobs that are no longer active from the list of active ones.
 func (t *jobTable) retire() {
 	t.active = slices.DeleteFunc(t.active, func(r *jobRecord) bool { return !r.active() })
 }
 
-// sharesOutput reports whether a token's new job has the same output as this one. The machines of different tokens may
-// have equal paths on separate disks, as containers of one image do. So these are the same only if the nodes see them,
-// which they do not if they have had to hold the checkpoints or the results.
+// sharesOutput reports whether a new job j of the token owner has the same output as this one. For one token, equal
+// paths suffice. The machines of different tokens may have equal paths on separate disks, as containers of one image
+// do. So their outputs are the same only if the nodes see both, which they do not if they have had to hold the
+// checkpoints or the results.
 func (r *jobRecord) sharesOutput(owner string, j *job.Job) bool {
-	seen := func(j *job.Job) bool {
+	nodesSee := func(j *job.Job) bool {
 		return strings.Contains(j.Output, "://") || j.IsStream() ||
 			j.Uploads.Checkpoints+j.Uploads.Results == "" && (j.Uploads.Inputs == nil || j.Run.Checkpoint.Interval() > 0)
 	}
-	return r.job.Output == j.Output && (r.owner == owner || seen(r.job) && seen(j))
+	return r.job.Output == j.Output && (r.owner == owner || nodesSee(r.job) && nodesSee(j))
 }
 
 // withOutput returns a job that is not over and has the same output as a new one, "" if there is none.
@@ -77,15 +82,17 @@ func (t *jobTable) withOutput(owner string, j *job.Job) param.JobID {
 	return ""
 }
 
-// orphanOf returns the running job that a new one with run.publish only repeats, if the command that followed it is
-// gone. The new command holds the lock of the output, which the earlier one would still hold if it were alive.
+// orphanOf returns the running job that a new one with run.publish only repeats, or nil. The command that followed that
+// job must be gone: the new command holds the lock of the output, which the earlier one would still hold if it were
+// alive.
 func (t *jobTable) orphanOf(r *parleyv1.SubmitRequest, owner string, j *job.Job) *jobRecord {
 	if j.Publishing == nil || !r.GetCopies() || !r.GetResume() {
 		return nil
 	}
 	for _, other := range t.active {
 		followed := other.delivery != nil && other.delivery.Client
-		if !other.over && followed && other.sharesOutput(owner, j) && reflect.DeepEqual(other.job.Publishing, j.Publishing) &&
+		if !other.over && followed && other.sharesOutput(owner, j) &&
+			reflect.DeepEqual(other.job.Publishing, j.Publishing) &&
 			reflect.DeepEqual(other.job.Run.Publish, j.Run.Publish) {
 			return other
 		}
@@ -93,7 +100,9 @@ func (t *jobTable) orphanOf(r *parleyv1.SubmitRequest, owner string, j *job.Job)
 	return nil
 }
 
-// checkResume rejects a job that would run twice, or share its output with one that publishes versions.
+// checkResume rejects a new job that cannot run beside one that has the same output and has not ended: if either is a
+// stream or publishes versions, or if the new one would resume the other while that still runs. It also rejects a
+// scoring job that asks for what only training has.
 func (t *jobTable) checkResume(r *parleyv1.SubmitRequest, owner string, j *job.Job) error {
 	if err := j.CheckTrains(); err != nil && (r.GetResume() || r.GetClaim() != nil) {
 		return err
@@ -103,14 +112,19 @@ func (t *jobTable) checkResume(r *parleyv1.SubmitRequest, owner string, j *job.J
 			continue
 		}
 		if j.IsStream() || other.job.IsStream() {
-			return param.Errorf(param.Invalid, "job %s has this output and has not ended (%s), and a stream job cannot share its output: stop it with parley job stop %[1]s, or choose another output", other.id, other.machine.Phase())
+			return param.Errorf(param.Invalid, "job %s has this output and has not ended (%s), and a stream job "+
+				"cannot share its output: stop it with parley job stop %[1]s, or choose another output",
+				other.id, other.machine.Phase())
 		}
 		if j.Publishes() || other.job.Publishes() {
-			return param.Errorf(param.Invalid, "job %s has this output and has not ended (%s), and a job with run.publish cannot "+
-				"share its output: wait for it with parley wait %[1]s, or stop it with parley job stop %[1]s", other.id, other.machine.Phase())
+			return param.Errorf(param.Invalid, "job %s has this output and has not ended (%s), and a job with "+
+				"run.publish cannot share its output: wait for it with parley wait %[1]s, or stop it with "+
+				"parley job stop %[1]s", other.id, other.machine.Phase())
 		}
 		if o := other.job; r.GetResume() && o.Name == j.Name && o.Run.Checkpoint.To == j.Run.Checkpoint.To {
-			return param.Errorf(param.Invalid, "job %s has this output and has not ended (%s), so there is nothing to resume: parley wait %[1]s waits for it, and parley job fetch %[1]s DIR then copies its results",
+			return param.Errorf(param.Invalid, "job %s has this output and has not ended (%s), so there is "+
+				"nothing to resume: parley wait %[1]s waits for it, and parley job fetch %[1]s DIR then copies "+
+				"its results",
 				other.id, other.machine.Phase())
 		}
 	}
@@ -127,6 +141,7 @@ func (t *jobTable) ofRun(run, owner string, j *job.Job) *jobRecord {
 	return nil
 }
 
+// newID returns an unused ID: the job's name and six random hexadecimal digits, which are few enough to type.
 func (t *jobTable) newID(name string) param.JobID {
 	for {
 		var b [3]byte

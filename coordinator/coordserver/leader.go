@@ -1,5 +1,9 @@
 package coordserver
 
+// This file follows the coordinator's role in a Raft group (docs/adr/0031-raft.md). Package node/rafthost calls
+// Server.Lead after each election. Only the leader has jobs and sessions in memory, and the others just apply its log
+// to their stores. Without a group, the coordinator always counts as the leader here.
+
 import (
 	"cmp"
 	"context"
@@ -7,13 +11,18 @@ import (
 	"parley/internal/param"
 )
 
-// leadership is this coordinator's role in its Raft group.
+// leadership is this coordinator's role in its Raft group. The lock guards it.
 type leadership struct {
-	leader    func() (bind string, self bool) // Config.Leader
-	standby   bool                            // another coordinator leads, or this one has not recovered the jobs yet
-	term      int                             // counts the calls of Lead
-	commit    CommitFunc                      // of the last call
-	recovered chan struct{}                   // closed when the jobs are recovered or leadership is lost; nil if neither is pending
+	leader  func() (bind string, self bool) // Config.Leader
+	standby bool                            // another coordinator leads, or this one has not recovered the jobs yet
+	// term counts the calls of Lead. Code that has released the lock compares it to notice an election meanwhile. It is
+	// not Raft's term.
+	term int
+	// commit is the argument of the last call of Lead. It is nil on a follower, and without a group.
+	commit CommitFunc
+	// recovered is closed when a new leader has recovered the jobs, or has lost its leadership before. It is nil unless
+	// a recovery is under way.
+	recovered chan struct{}
 }
 
 // CommitFunc commits an entry to the Raft log; each coordinator then passes it to ApplyEntry. It fails once
@@ -45,11 +54,11 @@ func (s *Server) Lead(commit CommitFunc) {
 // recoverJobs loads the stored jobs and continues them, if this coordinator is still the leader.
 func (s *Server) recoverJobs(term int) {
 	jobs := s.store.load()
-	roster := s.store.loadRoster(s.config.Limits.Takeover)
+	lost := s.store.loadRoster(s.config.Limits.Takeover)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.lead.term == term {
-		s.members.roster.lost = roster
+		s.members.roster.lost = lost
 		s.clock = pausableClock{} // pauses from its time as a follower do not concern any job
 		s.recoverJobsLocked(jobs)
 		s.lead.standby = false
@@ -68,11 +77,11 @@ func (l *leadership) signalRecovered() {
 // awaitRecovery waits until a new leader has recovered the jobs, so that nodes need not keep retrying.
 func (s *Server) awaitRecovery(ctx context.Context) {
 	s.mu.Lock()
-	begins := s.lead.recovered
+	recovered := s.lead.recovered
 	s.mu.Unlock()
-	if begins != nil {
+	if recovered != nil {
 		select {
-		case <-begins:
+		case <-recovered:
 		case <-ctx.Done():
 		}
 	}
@@ -85,7 +94,8 @@ func (l *leadership) check() error {
 	}
 	switch bind, self := l.leader(); {
 	case bind == "":
-		return param.Errorf(param.Retryable, "the coordinators have no leader at the moment: a quorum (majority) of them must be running")
+		return param.Errorf(param.Retryable,
+			"the coordinators have no leader at the moment: a quorum (majority) of them must be running")
 	case self:
 		return param.Errorf(param.Retryable, "this coordinator has just become the leader and is loading the jobs")
 	default:
@@ -93,9 +103,9 @@ func (l *leadership) check() error {
 	}
 }
 
-// commitChange applies a caller's change and returns when the Raft group has committed it, so that it
-// survives the loss of any coordinator. A leader that has lost its quorum takes a moment to notice, and
-// then returns a param.Retryable error.
+// commitChange calls changeLocked under the lock. In a Raft group it returns only when the change is committed, so that
+// it survives the loss of any coordinator. A leader that has lost its quorum takes a moment to notice, and then returns
+// a param.Retryable error.
 func (s *Server) commitChange(ctx context.Context, changeLocked func() error) error {
 	s.awaitRecovery(ctx)
 	s.mu.Lock()

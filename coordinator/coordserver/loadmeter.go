@@ -1,5 +1,8 @@
 package coordserver
 
+// This file tells from a node's heartbeats whether it is under load, in which case membership.leaseOf gives it a longer
+// lease. session.noteHeartbeat feeds the meter.
+
 import (
 	"cmp"
 	"time"
@@ -12,33 +15,42 @@ import (
 // heartbeats of such a node compete with its work for the processor and the link, and may be seconds late. Rounds that take
 // milliseconds cause no such bursts, however busy they keep it.
 type loadMeter struct {
-	since    coordinator.Counters // at the start of the current window
-	versions uint64               // the sum over the node's ranges, and of the rounds of its workers
+	since    coordinator.Counters // the node's counters at the start of the current window
+	versions uint64               // the sum of its ranges' versions and its workers' rounds; it changes with any round
 	loadedAt time.Time            // the end of the last window with load
 }
 
+// A window without a round shows load if the node has reached loadedCPU or loadedRate in it. Lower thresholds and a
+// longer memory would cause fewer false alarms, and make more real failures wait for loadedLease.
 const (
-	// A window of loadWindow without a round shows load if the node has used loadedCPU of a core, or of its quota if that is
-	// less, or if its link has carried loadedRate bytes per second. That is remembered for loadMemory.
-	loadWindow, loadMemory = time.Second, time.Minute
-	loadedCPU, loadedRate  = 0.5, 256 << 10
-	// loadedLease is the lease of a node under load. A rollback of long rounds, or reading a trainer's rows again, costs
-	// far more than this wait.
+	// loadWindow is the shortest window. It spans four heartbeats, and many of the rounds that take milliseconds.
+	loadWindow = time.Second
+	// loadMemory is how long a node counts as under load after such a window, since its next burst comes without
+	// warning.
+	loadMemory = time.Minute
+	// loadedCPU is a share of one core, or of the node's quota if that is less.
+	loadedCPU = 0.5
+	// loadedRate is in bytes per second, sent and received together.
+	loadedRate = 256 << 10
+	// loadedLease is the lease of a node under load. A rollback of long rounds, or reading a trainer's rows again,
+	// costs far more than this wait.
 	loadedLease = 13 * time.Second
 )
 
-// note takes a heartbeat, whose counters the member has already.
+// note takes a heartbeat, whose counters m has already. A completed round starts a new window.
 func (l *loadMeter) note(m coordinator.Member, h *parleyv1.Heartbeat) {
-	now, versions := m.Counters, uint64(0)
+	now := m.Counters
+	versions := uint64(0)
 	for _, r := range h.GetRanges() {
 		versions += r.GetVersion()
 	}
 	for _, w := range h.GetWorkers() {
 		versions += w.GetRound()
 	}
-	// What a mere trainer does before it has workers says nothing about its rounds.
+	// The work of a trainer that has no workers and is no server says nothing about its rounds, so it is not measured.
 	if versions != l.versions || l.since.At.IsZero() || !m.Server && len(h.GetWorkers()) == 0 {
-		l.since, l.versions = now, versions
+		l.since = now
+		l.versions = versions
 	}
 	window := now.At.Sub(l.since.At)
 	if window < loadWindow {

@@ -43,13 +43,19 @@ func (ms *membership) resetLocked() {
 	ms.links.unannounced = nil
 }
 
-// open makes a node a member. If it has reconnected, its old session ends first.
+// open makes a node a member, and queues its welcome. If it has reconnected, its old session ends first. cancel ends
+// the node's stream. The error is param.Invalid if the node's build is incompatible with the cluster.
 func (ms *membership) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*session, error) {
 	x := &session{build: protocol.Of(hello), version: hello.GetVersion(), roles: hello.GetRoles(), cancel: cancel}
-	x.member = coordinator.Member{Node: param.NodeID(hello.GetNode()), Bind: hello.GetBind(),
-		Trainer: slices.Contains(x.roles, "trainer"), Server: slices.Contains(x.roles, "ps"),
-		Home: hello.GetNode() == string(ms.config.Node), OtherRules: hello.GetRules() != job.RunRules,
-		Memory: max(0, hello.GetMemoryLimit())}
+	x.member = coordinator.Member{
+		Node:       param.NodeID(hello.GetNode()),
+		Bind:       hello.GetBind(),
+		Trainer:    slices.Contains(x.roles, "trainer"),
+		Server:     slices.Contains(x.roles, "ps"),
+		Home:       hello.GetNode() == string(ms.config.Node),
+		OtherRules: hello.GetRules() != job.RunRules,
+		Memory:     max(0, hello.GetMemoryLimit()),
+	}
 	if cores := hello.GetCores(); cores > 0 && cores <= math.MaxInt32 { // not NaN, which would upset the placement
 		x.member.Cores = cores
 	}
@@ -61,7 +67,8 @@ func (ms *membership) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc
 	if err := ms.lead.check(); err != nil {
 		return nil, err
 	}
-	if err := protocol.Check(x.build, ms.nodes.builds(protocol.Own(ms.config.Node, ms.config.Version), x.build.Node)...); err != nil {
+	others := ms.nodes.builds(protocol.Own(ms.config.Node, ms.config.Version), x.build.Node)
+	if err := protocol.Check(x.build, others...); err != nil {
 		ms.config.Logger.Warn("rejected a node", "error", err)
 		return nil, err
 	}
@@ -70,12 +77,14 @@ func (ms *membership) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc
 		Node: string(ms.config.Node), Version: ms.config.Version, Protocol: protocol.Version, Pieces: true}}})
 	now := ms.nowLocked()
 	x.member.Counters = decodeCounters(now, hello.GetCounters())
-	x.heartbeat, x.ackedAt = heartbeatTracker{last: now, gap: time.Second}, now
+	x.heartbeat = heartbeatTracker{last: now, gap: time.Second} // a long gap, until heartbeats have proved regular
+	x.ackedAt = now
 	if old := ms.nodes.byNode[x.member.Node]; old != nil {
 		ms.endSessionLocked(old, param.Errorf(param.Stale, "the node has reconnected"))
 	}
 	// A predecessor that has died a moment ago may still have its session.
-	if old := ms.nodes.byNode[param.NodeID(hello.GetPredecessor().GetNode())]; old != nil && old.member.Bind == x.member.Bind {
+	predecessor := param.NodeID(hello.GetPredecessor().GetNode())
+	if old := ms.nodes.byNode[predecessor]; old != nil && old.member.Bind == x.member.Bind {
 		ms.endSessionLocked(old, errors.New("it has been restarted"))
 	}
 	ms.nodes.byNode[x.member.Node] = x
@@ -92,9 +101,12 @@ func (ms *membership) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc
 	return x, nil
 }
 
-// reconcileHoldingsLocked returns what a node has of jobs that this coordinator takes over, and
-// ends its work on all others: they have gone on without it.
-func (ms *membership) reconcileHoldingsLocked(x *session, list []*parleyv1.Holding) map[param.JobID]coordinator.NodeInventory {
+// reconcileHoldingsLocked goes through the work that a registering node still has from an earlier session. It returns
+// the node's inventory of the jobs that this coordinator is taking over, and ends its work on all others, which have
+// gone on without it.
+func (ms *membership) reconcileHoldingsLocked(
+	x *session, list []*parleyv1.Holding,
+) map[param.JobID]coordinator.NodeInventory {
 	held := map[param.JobID]coordinator.NodeInventory{}
 	for _, h := range list {
 		id := param.JobID(h.GetJob())
@@ -107,7 +119,8 @@ func (ms *membership) reconcileHoldingsLocked(x *session, list []*parleyv1.Holdi
 	return held
 }
 
-// endSessionLocked removes a node from the cluster and its jobs, and ends its stream with the cause.
+// endSessionLocked removes a node from the cluster and its jobs, and ends its stream with the cause. It does nothing if
+// the session has ended already.
 func (ms *membership) endSessionLocked(x *session, cause error) {
 	if !ms.nodes.has(x) {
 		return
@@ -124,7 +137,7 @@ func (ms *membership) endSessionLocked(x *session, cause error) {
 		ms.config.Logger.Warn("node left", "member", x.member.Node, "cause", cause)
 	}
 	now := ms.nowLocked()
-	if ms.clock.justResumed(now) {
+	if ms.clock.justResumed(now) { // the node has not failed: it has given up on this coordinator
 		ms.resumeAfterPauseLocked(now)
 		return
 	}
@@ -139,14 +152,15 @@ func (ms *membership) endSessionLocked(x *session, cause error) {
 	if x.outOfMemory != nil && !x.draining {
 		ms.driver.blameLocked(x, suspects, true)
 	} else {
-		lost.suspects = suspects
+		lost.suspects = suspects // they are blamed only if a successor reports that the process has died
 	}
 }
 
 // resumeAfterPauseLocked takes all jobs over as after a restart, since their rounds have continued during the pause.
 func (ms *membership) resumeAfterPauseLocked(now time.Time) {
 	ms.clock.resumedAt = time.Time{}
-	ms.config.Logger.Warn("the coordinator's process was paused and its sessions timed out: waiting for the nodes to reconnect")
+	ms.config.Logger.Warn("the coordinator's process was paused and its sessions timed out: " +
+		"waiting for the nodes to reconnect")
 	ms.nodes.disconnect("the coordinator was paused: register again")
 	for _, r := range ms.jobs.active {
 		if !r.over {
@@ -171,6 +185,7 @@ func (ms *membership) probeAbsentLocked(r *jobRecord) {
 	}
 }
 
+// probeAbsent checks one address for probeAbsentLocked, in the background, and tells the jobs if the node is gone.
 func (ms *membership) probeAbsent(node param.NodeID) {
 	// A node's name is HOST:PORT-SUFFIX, and both HOST and SUFFIX may contain dashes.
 	bind := strings.TrimSuffix(regexp.MustCompile(`^.*?:\d+-`).FindString(string(node)), "-")
@@ -194,7 +209,8 @@ func (ms *membership) drain(x *session) {
 		return
 	}
 	if !x.draining {
-		x.draining, ms.draining = true, append(ms.draining, x)
+		x.draining = true
+		ms.draining = append(ms.draining, x)
 		ms.roster.noteChange(x)
 	}
 	now := ms.nowLocked()
@@ -210,13 +226,14 @@ func (ms *membership) drain(x *session) {
 	ms.releaseDrainedLocked()
 }
 
-// endsWith reports whether a node hosts the only coordinator, so that all jobs stop with it.
+// hostsOnlyCoordinator reports whether a node hosts this coordinator and there is no Raft group, so that all jobs stop
+// with it.
 func (ms *membership) hostsOnlyCoordinator(x *session) bool {
 	return x.member.Node == ms.config.Node && !ms.replicated()
 }
 
-// releaseLocked lets draining nodes leave once they have no work. If the node hosts the only coordinator, it waits just
-// for pending checkpoints, since the jobs cannot be scheduled without it anyway.
+// releaseDrainedLocked lets draining nodes leave once they have no work. If the node hosts the only coordinator, it
+// waits just for pending checkpoints, since the jobs cannot be scheduled without it anyway.
 func (ms *membership) releaseDrainedLocked() {
 	ms.draining = slices.DeleteFunc(ms.draining, func(x *session) bool {
 		if !ms.nodes.has(x) {
@@ -228,7 +245,8 @@ func (ms *membership) releaseDrainedLocked() {
 			return m.CheckpointPending() || !ms.hostsOnlyCoordinator(x) && m.Placement().Busy(x.member.Node)
 		}
 		if unstored || ms.driver.anyJobLocked(busy) {
-			x.drainDelayed = ms.driver.anyJobLocked(func(m *coordinator.Machine) bool { return m.Placement().DrainDelayed(x.member.Node) })
+			delayed := func(m *coordinator.Machine) bool { return m.Placement().DrainDelayed(x.member.Node) }
+			x.drainDelayed = ms.driver.anyJobLocked(delayed)
 			return false
 		}
 		x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Drained{Drained: &parleyv1.Drained{}}})

@@ -9,13 +9,14 @@ import (
 	"parley/internal/process/memory"
 )
 
-// memoryHolder lets Config.Memory stop a job that fills the coordinator's process, as its dictionaries may.
+// memoryHolder lets Config.Memory stop a job that fills the coordinator's process, as its dictionaries may. Server.Run
+// registers it with that guard, which calls Holdings and StopForMemory from a goroutine of its own.
 type memoryHolder struct {
 	*environment
 	jobs   *jobTable  // the jobs that may be stopped
 	driver *jobDriver // fails them
 
-	holdings atomic.Value // the result of Holdings, which must not wait for the server's lock
+	holdings atomic.Value // the []memory.Holding for Holdings, which must not wait for the lock
 }
 
 // Holdings implements memory.Holder, with the jobs as of the last tick.
@@ -24,6 +25,8 @@ func (h *memoryHolder) Holdings() []memory.Holding {
 	return holdings
 }
 
+// updateLocked publishes the running jobs at each tick, and wakes the guard if they have changed. The guard attributes
+// growth to the jobs that are not training, since the coordinator takes no part in rounds.
 func (h *memoryHolder) updateLocked() {
 	var holdings []memory.Holding
 	for _, r := range h.jobs.active {
@@ -39,10 +42,13 @@ func (h *memoryHolder) updateLocked() {
 	}
 }
 
-// StopForMemory implements memory.Holder.
+// StopForMemory implements memory.Holder. It fails the job with a shortage, so the job may be requeued: see
+// retryShortageLocked.
 func (h *memoryHolder) StopForMemory(id param.JobID, u memory.Usage) {
-	err := u.Errorf(h.config.Node, id, 0, "job %s is out of memory on the coordinator %s: it takes about %s, and %v: "+
-		"give the coordinator more memory, or keep fewer columns (data.hash.bits, data.min_count, data.text.max_terms)",
+	err := u.Errorf(h.config.Node, id, 0,
+		"job %s is out of memory on the coordinator %s: it takes about %s, and %v: "+
+			"give the coordinator more memory, or keep fewer columns "+
+			"(data.hash.bits, data.min_count, data.text.max_terms)",
 		id, h.config.Node, memory.Megabytes(u.Jobs[id].Bytes()), u)
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -1,5 +1,14 @@
 package coordserver
 
+// This file sends a job's orders to the nodes, in their sequence. The jobDriver calls it with a machine's output, and
+// the storeWriter after a write. An order may have to wait twice.
+//
+// First, some orders wait in jobRecord.orders until the job's state is persisted: see mustPersistFirstLocked.
+//
+// Second, a manifest contains the dictionaries of the data, which may take hundreds of megabytes. Packing or hashing
+// them can take longer than a node's lease, so such orders are completed in the background, without the lock. Later
+// orders of the same job wait behind them in jobRecord.outbox.
+
 import (
 	"bytes"
 	"slices"
@@ -9,22 +18,18 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// A manifest contains the dictionaries of the data, which may take hundreds of megabytes. Packing or hashing them can
-// take longer than a node's lease, so orders are completed without the server's lock. To keep their sequence, later
-// orders of the same job wait in its outbox.
-
 // outgoingOrder is an order that is waiting to be sent to a session.
 type outgoingOrder struct {
-	to      *session
-	message *parleyv1.CoordinatorMessage
-	fill    func()           // completes the message, without the lock; nil if it is complete
-	packed  *packedManifests // from which fill takes the manifests, if the message has any
+	to      *session                     // the receiver, whose session may end meanwhile
+	message *parleyv1.CoordinatorMessage // the encoded order
+	fill    func()                       // completes the message, without the lock; nil if it is complete
+	packed  *packedManifests             // from which fill takes the manifests, if the message has any
 }
 
 // postLocked sends an order when it is complete, and after all earlier ones of its job.
 func (jd *jobDriver) postLocked(r *jobRecord, o outgoingOrder) {
 	switch {
-	case len(r.outbox) > 0:
+	case len(r.outbox) > 0: // flushOutbox is running
 		r.outbox = append(r.outbox, o)
 	case o.fill == nil:
 		o.to.out.Put(o.message)
@@ -34,7 +39,9 @@ func (jd *jobDriver) postLocked(r *jobRecord, o outgoingOrder) {
 	}
 }
 
-// flush completes and sends the orders of a job that wait.
+// flushOutbox completes and sends the orders in a job's outbox, in a goroutine of its own. An order stays in the outbox
+// until it is sent, so that later ones queue behind it while the lock is released. An incomplete order that nobody
+// needs any more is dropped.
 func (jd *jobDriver) flushOutbox(r *jobRecord) {
 	jd.mu.Lock()
 	defer jd.mu.Unlock()
@@ -63,14 +70,18 @@ func (jd *jobDriver) flushOutbox(r *jobRecord) {
 // keepManifestsLocked schedules the packed manifests of a Prepare order to be persisted, unless they are unchanged.
 func (jd *jobDriver) keepManifestsLocked(r *jobRecord, packed [2][]byte, parts []*dictionary.Part) {
 	if !r.over && jd.jobs.has(r) && !slices.EqualFunc(r.manifests[:], packed[:], bytes.Equal) {
-		r.manifests, r.parts, r.written.manifests = packed, parts, false
+		r.manifests = packed
+		r.parts = parts
+		r.written.manifests = false
 		jd.markDirtyLocked(r)
 		r.packDue = true
 	}
 }
 
-// mustPersistFirstLocked reports whether a job's orders must wait until the state that led to them is
-// persisted. Nodes release a finished job only after that.
+// mustPersistFirstLocked reports whether a job's orders must wait until the state that led to them is persisted. They
+// must if earlier orders still wait for a write, or if the next coordinator could not continue correctly without
+// knowing of them (see coordinator.Order.Durable and Binding). They also must at the job's end: nodes then drop their
+// work, which a coordinator that did not know of the end would try to take over.
 func (jd *jobDriver) mustPersistFirstLocked(r *jobRecord) bool {
 	if !jd.persists() {
 		return false
@@ -80,17 +91,17 @@ func (jd *jobDriver) mustPersistFirstLocked(r *jobRecord) bool {
 		jd.replicated() && slices.ContainsFunc(r.orders, coordinator.Order.Binding)
 }
 
-// releaseOrdersLocked sends the first n pending orders.
+// releaseOrdersLocked encodes and posts the first n orders in r.orders. Those for nodes that have left are dropped.
 func (jd *jobDriver) releaseOrdersLocked(r *jobRecord, n int) {
-	var orders []coordinator.Order
-	orders, r.orders = r.orders[:n], slices.Clone(r.orders[n:])
+	orders := r.orders[:n]
+	r.orders = slices.Clone(r.orders[n:])
 	jd.guardLocked(r, func() {
 		for _, o := range orders {
 			// A stream's orders often wait for a write. If the job has ended since, their data is already freed.
 			obsolete := r.over && o.End == nil && r.job.IsStream()
 			if x := jd.nodes.byNode[o.To]; x != nil && !obsolete {
 				m, fill := r.encode(o)
-				jd.postLocked(r, outgoingOrder{x, m, fill, r.packed})
+				jd.postLocked(r, outgoingOrder{to: x, message: m, fill: fill, packed: r.packed})
 			}
 		}
 	})

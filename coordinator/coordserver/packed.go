@@ -1,5 +1,8 @@
 package coordserver
 
+// This file serializes a job's manifests and the files of its model once, although orders carry them to every node.
+// encode.go takes a packedManifests under the lock, and calls its functions later, without the lock.
+
 import (
 	"bytes"
 	"maps"
@@ -13,21 +16,31 @@ import (
 	"parley/internal/rows/dictionary"
 )
 
-// packedManifests caches the large, serialized parts of orders that derive from a job's manifests. Each is
-// computed by its first call, which must not hold the lock.
+// packedManifests caches the large, serialized parts of orders that derive from a job's manifests. Each function
+// computes its result in its first call, which must not hold the lock. They are safe for concurrent use.
 type packedManifests struct {
-	train       *plan.Manifest            // the training data
-	transform   func() []*dictionary.Part // rpc.SplitTransform of its Transform
-	parts       func() []*dictionary.Part // all that the packed manifests name
-	manifests   func() (train, test []byte)
-	stored      func() []byte                      // the training manifest with its starting point, which no node needs whole
-	prepared    func() (*artifact.Prepared, error) // the files of ModelFiles, for the coordinator's own node
-	packedFiles func() []byte                      // the same for another node
-	vocabulary  func() []byte                      // the vocabulary file alone; returns nil if the columns have no names
+	// train is the manifest of the training data, and the key of the cache.
+	train *plan.Manifest
+	// transform returns the parts into which train.Transform is cut, or nil if it stays whole.
+	transform func() []*dictionary.Part
+	// parts returns all parts of dictionaries that the packed manifests name.
+	parts func() []*dictionary.Part
+	// manifests returns the packed manifests for orders, without the model's initial weights. test is nil without test
+	// data.
+	manifests func() (train, test []byte)
+	// stored returns the packed training manifest for the job store. It has the initial weights, which no node needs
+	// whole.
+	stored func() []byte
+	// prepared returns the result of ModelFiles, for the coordinator's own node.
+	prepared func() (*artifact.Prepared, error)
+	// packedFiles returns the same files for another node.
+	packedFiles func() []byte
+	// vocabulary returns the packed names of the columns, or nil if they have none.
+	vocabulary func() []byte
 }
 
-// packedOf returns the training and test manifests in the serialized form that orders carry. It caches the result for
-// the latest training manifest, since every node gets the same bytes.
+// packedOf returns the cache for a training and a test manifest, which may be nil. It packs nothing yet. Only the cache
+// of the latest training manifest is kept.
 func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 	if train == nil { // the job has ended or restarted while this order was waiting to be sent
 		train = &plan.Manifest{}
@@ -35,12 +48,15 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 	if r.packed != nil && r.packed.train == train {
 		return r.packed
 	}
-	transform, about := r.splitTransform(train), r.job.Model.About()
+	transform := r.splitTransform(train)
+	about := r.job.Model.About()
 	// These are the model's files other than model.json and the parameters. They must not be changed.
 	files := sync.OnceValue(func() map[string][]byte { return report.ModelFiles(about, train) })
+	// inParts returns a copy of a manifest that names the parts of the transform, if that is cut, in place of having it.
 	inParts := func(m plan.Manifest) *plan.Manifest {
 		if transform() != nil && bytes.Equal(m.Transform, train.Transform) {
-			m.Transform, m.TransformParts = nil, transform()
+			m.Transform = nil
+			m.TransformParts = transform()
 		}
 		return &m
 	}
@@ -50,8 +66,11 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 		}
 		return rpc.PackManifest(inParts(*train.WithoutStart())), rpc.PackManifest(inParts(*test))
 	})
-	r.packed = &packedManifests{train: train, transform: transform, manifests: manifests,
-		parts: sync.OnceValue(func() []*dictionary.Part { return inParts(*train).Parts() }),
+	r.packed = &packedManifests{
+		train:     train,
+		transform: transform,
+		manifests: manifests,
+		parts:     sync.OnceValue(func() []*dictionary.Part { return inParts(*train).Parts() }),
 		stored: sync.OnceValue(func() []byte {
 			if train.WithoutStart() != train {
 				return rpc.PackManifest(inParts(*train))
@@ -86,7 +105,8 @@ func (r *jobRecord) splitTransform(train *plan.Manifest) func() []*dictionary.Pa
 	return sync.OnceValue(func() []*dictionary.Part { return rpc.SplitTransform(text) })
 }
 
-// packFiles packs the further files of a model.
+// packFiles packs a model's files other than model.json and the parameters. It compresses the values of the map in
+// place.
 func packFiles(files map[string][]byte) []byte {
 	for name, text := range files {
 		files[name] = rpc.Compress(text)
@@ -94,7 +114,8 @@ func packFiles(files map[string][]byte) []byte {
 	return rpc.PackFiles(files)
 }
 
-// packAheadLocked hashes the plan of a large transform and makes the model's files during training, to speed up saving.
+// packAheadLocked hashes the plan and prepares the model's files in the background while the job trains, so that saving
+// need not wait for them. That is worthwhile only if the transform is large.
 func (jd *jobDriver) packAheadLocked(r *jobRecord) {
 	if p := r.machine.Plan(); p != nil && p.Train.HasLargeTransform() && !jd.stopped {
 		packed := r.packedForTraining()
@@ -114,7 +135,7 @@ func (jd *jobDriver) packAheadLocked(r *jobRecord) {
 	}
 }
 
-// final returns the packed forms of the manifests that the job trains with.
+// packedForTraining returns the cache for the manifests that the job trains with, as opposed to those of the scan.
 func (r *jobRecord) packedForTraining() *packedManifests {
 	return r.packedOf(r.machine.Manifest(), r.machine.TestManifest())
 }

@@ -1,5 +1,8 @@
 package coordserver
 
+// This file shows the coordinator's own node which models it will have to save. Package node calls WithPlans to keep
+// room for them on its disk.
+
 import (
 	"parley/coordinator"
 	"parley/internal/plan"
@@ -12,10 +15,10 @@ func (s *Server) WithPlans(use func([]*plan.Plan)) {
 	defer s.mu.Unlock()
 	var plans []*plan.Plan
 	s.driver.anyJobLocked(func(m *coordinator.Machine) bool {
-		if p := m.Plan(); p != nil && p.Job != nil && p.Train != nil { // the plan of a job that has ended is bare
+		if p := m.Plan(); p != nil && p.Job != nil && p.Train != nil { // an ended job's plan has neither
 			plans = append(plans, p)
 		}
-		return false
+		return false // so that anyJobLocked visits all jobs
 	})
 	_ = s.catch("", func() { use(plans) }) // it logs a panic, for which no single job is to blame
 }

@@ -1,5 +1,10 @@
 package coordserver
 
+// This file decides when jobs start (docs/adr/0019-several-jobs.md). Server.submitLocked calls admitLocked, and
+// startQueuedLocked runs at each tick and when a job ends. The queue is not stored as a list: it is computed from the
+// jobs whose phase is queued. The tokens, which identify submitters, take turns, and each token's jobs go by priority.
+// sharing.go has the other reasons for which a job may wait.
+
 import (
 	"cmp"
 	"fmt"
@@ -25,7 +30,9 @@ type QueueLimits struct {
 	ByShare bool
 }
 
-// DefaultQueueLimits applies unless the agent's flags say otherwise.
+// DefaultQueueLimits applies unless the agent's flags say otherwise. More jobs at a time would shorten the wait in the
+// queue, and leave each less of the nodes' cores and memory. The queue is bounded so that one client cannot fill the
+// coordinator.
 var DefaultQueueLimits = QueueLimits{Jobs: 4, Queued: 100, ByShare: true}
 
 // pool is a class of jobs with a limit and a queue of its own. An endless stream never frees its slot, so it must not
@@ -33,11 +40,12 @@ var DefaultQueueLimits = QueueLimits{Jobs: 4, Queued: 100, ByShare: true}
 type pool int
 
 const (
-	finiteJobs pool = iota
-	endlessStreams
-	numPools // their number
+	finiteJobs     pool = iota // batch jobs, and streams that end by themselves
+	endlessStreams             // streams with run.until: forever
+	numPools                   // the number of pools
 )
 
+// poolOf returns the pool whose slots a job takes.
 func poolOf(j *job.Job) pool {
 	if j.Run.Until == job.UntilForever {
 		return endlessStreams
@@ -53,8 +61,10 @@ func (l QueueLimits) slots(p pool) (n int, flag string) {
 	return l.Jobs, "--max-jobs"
 }
 
+// queued reports whether the job waits in the queue.
 func (r *jobRecord) queued() bool { return r.machine.Phase() == coordinator.Queued }
 
+// running reports whether the job has left the queue, and is not over.
 func (r *jobRecord) running() bool { return !r.over && !r.queued() }
 
 // count returns the number of active jobs for which a condition holds.
@@ -75,11 +85,12 @@ func (t *jobTable) runningIn(p pool) int {
 	return t.count(func(r *jobRecord) bool { return r.running() && poolOf(r.job) == p })
 }
 
+// hasQueued reports whether a job of a pool waits.
 func (t *jobTable) hasQueued(p pool) bool {
 	return slices.ContainsFunc(t.active, func(r *jobRecord) bool { return r.queued() && poolOf(r.job) == p })
 }
 
-// hasRoom reports whether a further job of a pool may run.
+// hasRoom reports whether a further job of a pool may run. Any free fraction of a slot is enough.
 func (t *jobTable) hasRoom(limits QueueLimits, p pool) bool {
 	slots, _ := limits.slots(p)
 	free := float64(slots)
@@ -92,7 +103,7 @@ func (t *jobTable) hasRoom(limits QueueLimits, p pool) bool {
 			free--
 		}
 	}
-	const rounding = 1e-9 // three thirds fill a slot
+	const rounding = 1e-9 // so that three thirds fill a slot, although their sum in floating point may fall short
 	return free > rounding
 }
 
@@ -100,7 +111,10 @@ func (t *jobTable) hasRoom(limits QueueLimits, p pool) bool {
 // owner is "" in a cluster without authentication.
 func (jd *jobDriver) admitLocked(now time.Time, next *jobRecord) (waits bool, err error) {
 	jd.startQueuedLocked(now) // those that wait come first
-	t, limits, owner, p := jd.jobs, jd.config.Room, next.owner, poolOf(next.job)
+	t := jd.jobs
+	limits := jd.config.Room
+	owner := next.owner
+	p := poolOf(next.job)
 	_, flag := limits.slots(p)
 	if t.hasRoom(limits, p) && jd.startRulesLocked().waitReason(next) == "" {
 		return false, nil
@@ -113,21 +127,25 @@ func (jd *jobDriver) admitLocked(now time.Time, next *jobRecord) (waits bool, er
 	if owner != "" {
 		full = fmt.Sprintf("%d queued for the token %s, which is the limit per token", own, owner)
 	}
-	return true, param.Errorf(param.Full, "the job queue is full: %s, and %s: submit the job again when one has ended, stop one (parley status lists them), or start the coordinator with larger %s or --max-queued",
+	return true, param.Errorf(param.Full, "the job queue is full: %s, and %s: submit the job again when one has "+
+		"ended, stop one (parley status lists them), or start the coordinator with larger %s or --max-queued",
 		display.Plural(t.runningIn(p), "job")+" running", full, flag)
 }
 
-// startLocked starts the first jobs of the queue, as many as there is room for.
+// startQueuedLocked starts queued jobs in their order, as many as there is room for. It passes over those that wait for
+// something other than a slot.
 func (jd *jobDriver) startQueuedLocked(now time.Time) {
 	for p := range numPools {
 		for jd.jobs.hasQueued(p) && jd.jobs.hasRoom(jd.config.Room, p) {
-			queue, rules := jd.jobs.queue(jd.nowLocked(), p), jd.startRulesLocked()
+			queue := jd.jobs.queue(jd.nowLocked(), p)
+			rules := jd.startRulesLocked()
 			first := slices.IndexFunc(queue, func(r *jobRecord) bool { return rules.waitReason(r) == "" })
 			if first < 0 {
 				break
 			}
 			r := queue[first]
-			r.sharing.Rivals, r.sharing.Reason = nil, ""
+			r.sharing.Rivals = nil
+			r.sharing.Reason = ""
 			jd.guardLocked(r, func() { r.machine.Start(now) })
 			jd.jobs.noteStart(r)
 			jd.dispatchLocked(r)
@@ -144,15 +162,19 @@ func (t *jobTable) noteStart(r *jobRecord) {
 
 // ownerShare holds the running and queued jobs of one token, for fair scheduling.
 type ownerShare struct {
-	running int
+	running int          // how many of its jobs in the pool run
 	started time.Time    // when its latest job started; zero if none has
 	queued  []*jobRecord // by priority, then in the order of submission
 }
 
-// compareShares puts the token first whose turn it is: the one with the fewest running jobs, then
-// the one that has gone longest without a start. Both must have queued jobs.
+// compareShares puts the token first whose turn it is: the one with the fewest running jobs, then the one that has gone
+// longest without a start, then the one whose next job was submitted first. Both must have queued jobs.
 func compareShares(a, b *ownerShare) int {
-	return cmp.Or(cmp.Compare(a.running, b.running), a.started.Compare(b.started), a.queued[0].submitted.Compare(b.queued[0].submitted))
+	return cmp.Or(
+		cmp.Compare(a.running, b.running),
+		a.started.Compare(b.started),
+		a.queued[0].submitted.Compare(b.queued[0].submitted),
+	)
 }
 
 // shares returns the shares of the tokens that have queued jobs.
@@ -174,7 +196,9 @@ func (t *jobTable) shares(p pool) (waiting []*ownerShare) {
 	}
 	for _, x := range byOwner {
 		if len(x.queued) > 0 {
-			slices.SortStableFunc(x.queued, func(a, b *jobRecord) int { return cmp.Compare(b.job.Run.Priority, a.job.Run.Priority) })
+			slices.SortStableFunc(x.queued, func(a, b *jobRecord) int {
+				return cmp.Compare(b.job.Run.Priority, a.job.Run.Priority)
+			})
 			waiting = append(waiting, x)
 		}
 	}
@@ -188,8 +212,8 @@ func (t *jobTable) queue(now time.Time, p pool) (queue []*jobRecord) {
 		x := slices.MinFunc(shares, compareShares)
 		queue = append(queue, x.queued[0])
 		x.queued = x.queued[1:]
-		x.running = x.running + 1
-		x.started = now.Add(time.Duration(len(queue)))
+		x.running++
+		x.started = now.Add(time.Duration(len(queue))) // later than all starts so far, real or simulated
 		shares = slices.DeleteFunc(shares, func(x *ownerShare) bool { return len(x.queued) == 0 })
 	}
 	return queue
@@ -197,7 +221,8 @@ func (t *jobTable) queue(now time.Time, p pool) (queue []*jobRecord) {
 
 // addPositions completes the statuses of queued jobs with their places in the queue.
 func (q startRules) addPositions(jobs ...*parleyv1.JobStatus) {
-	if !slices.ContainsFunc(jobs, func(m *parleyv1.JobStatus) bool { return m.GetPhase() == string(coordinator.Queued) }) {
+	isQueued := func(m *parleyv1.JobStatus) bool { return m.GetPhase() == string(coordinator.Queued) }
+	if !slices.ContainsFunc(jobs, isQueued) {
 		return
 	}
 	t := q.jobs
@@ -211,7 +236,9 @@ func (q startRules) addPositions(jobs ...*parleyv1.JobStatus) {
 			if place := places[param.JobID(m.GetJob())]; place > 0 {
 				m.Place = uint32(place)
 				why := q.waitReason(t.byID[param.JobID(m.GetJob())])
-				m.Owner, m.Why, m.Since = "queue", cmp.Or(why, describeQueue(p, running, place)), m.GetSeconds()
+				m.Owner = "queue"
+				m.Why = cmp.Or(why, describeQueue(p, running, place))
+				m.Since = m.GetSeconds()
 			}
 		}
 	}
@@ -224,7 +251,8 @@ func describeQueue(p pool, running, place int) string {
 		why = "waits for the running job to end"
 	}
 	if p == endlessStreams {
-		why = fmt.Sprintf("all slots for endless streams are taken (%d): stop one, or start the coordinator with a larger --max-streams", running)
+		why = fmt.Sprintf("all slots for endless streams are taken (%d): "+
+			"stop one, or start the coordinator with a larger --max-streams", running)
 	}
 	switch before := place - 1; before {
 	case 0:

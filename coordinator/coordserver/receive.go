@@ -1,5 +1,8 @@
 package coordserver
 
+// This file handles the messages that an agent sends after its hello: heartbeats, responses to orders, and requests to
+// drain. Server.Session runs receive in a goroutine for each node.
+
 import (
 	"maps"
 	"slices"
@@ -12,6 +15,9 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
+// receive handles a node's messages until its stream breaks or a message is invalid. A large message arrives in pieces,
+// or with its bulk sent ahead as an attachment, and is put together first. Every piece is also passed to handle, where
+// it counts as a sign of life.
 func (s *Server) receive(stream parleyv1.Control_SessionServer, x *session) error {
 	var pieces rpc.Reassembler
 	var attached rpc.Attachment
@@ -24,7 +30,8 @@ func (s *Server) receive(stream parleyv1.Control_SessionServer, x *session) erro
 		switch p := m.GetPiece(); {
 		case p.GetAttachment() > 0:
 			err = attached.Add(p)
-			x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: &parleyv1.HeartbeatAck{Attachment: true}}})
+			ack := &parleyv1.HeartbeatAck{Attachment: true}
+			x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: ack}})
 		case p != nil:
 			err = pieces.Add(p, m)
 		default:
@@ -40,21 +47,22 @@ func (s *Server) receive(stream parleyv1.Control_SessionServer, x *session) erro
 	}
 }
 
-// handle processes one message of an agent. It drops those of a session that has ended.
+// handle processes one message of an agent, and renews its lease. It drops the messages of a session that has ended. An
+// error ends the session.
 func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 	if m.GetDrain() != nil {
 		s.members.drain(x)
 		return nil
 	}
 	id := jobOf(m)
-	var answer coordinator.Response
-	var news map[param.JobID]coordinator.NodeProgress
+	var response coordinator.Response
+	var progress map[param.JobID]coordinator.NodeProgress
 	var err, panicked error
 	switch { // decode before taking the lock, since the message may be large
 	case m.GetHeartbeat() != nil:
-		news = decodeHeartbeat(m.GetHeartbeat())
+		progress = decodeHeartbeat(m.GetHeartbeat())
 	case m.GetDelivered() == nil && m.GetPiece() == nil:
-		panicked = s.catch("", func() { answer, err = decode(m) })
+		panicked = s.catch("", func() { response, err = decode(m) })
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -67,60 +75,64 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 	}
 	x.heartbeat.beat(now)
 	switch r := s.jobs.byID[id]; {
-	case m.GetPiece() != nil || err != nil:
+	case m.GetPiece() != nil || err != nil: // the message is incomplete or invalid
 	case m.GetHeartbeat() != nil:
-		vacant := s.nodes.reach.Report(now, x.member.Node, buffer.Map(m.GetHeartbeat().GetUnreached(), decodeLinkFailure))
+		failures := buffer.Map(m.GetHeartbeat().GetUnreached(), decodeLinkFailure)
+		vacant := s.nodes.reach.Report(now, x.member.Node, failures)
 		x.acknowledge(now, m.GetHeartbeat().GetSequence(), s.nodes.silentAddresses(), vacant)
 		x.noteHeartbeat(now, m.GetHeartbeat())
 		s.nodes.noteHeard(now, m.GetHeartbeat().GetHeard())
 		for _, active := range s.jobs.active { // an idle node's heartbeat mentions no job
 			active.machine.Measure(x.member)
 		}
-		s.progressLocked(now, x, news, m.GetHeartbeat().GetStore())
-	case r == nil:
+		s.progressLocked(now, x, progress, m.GetHeartbeat().GetStore())
+	case r == nil: // the job has been removed, or is unknown here
 	case m.GetDelivered() != nil:
 		s.driver.guardLocked(r, func() { s.driver.deliveredLocked(now, r, x, m.GetDelivered()) })
 	case panicked != nil:
 		s.driver.abortLocked(r, panicked)
 	default:
-		if saved := m.GetSaved(); saved != nil && len(saved.GetComparison()) == 0 {
+		if saved := m.GetSaved(); saved != nil && len(saved.GetComparison()) == 0 { // a comparison saves nothing
 			r.modelBytes = saved.GetBytes()
 		}
-		s.respondLocked(now, r, x, answer)
+		s.respondLocked(now, r, x, response)
 	}
 	return err
 }
 
 // respondLocked passes a node's response to its job.
-func (s *Server) respondLocked(now time.Time, r *jobRecord, x *session, answer coordinator.Response) {
+func (s *Server) respondLocked(now time.Time, r *jobRecord, x *session, response coordinator.Response) {
 	if slices.Contains(s.members.links.unannounced, x) { // the jobs must know the node first
 		s.members.links.announceJoinsLocked(now)
 	}
 	s.driver.stepLocked(r, func() {
 		before := r.machine.Job()
 		pins := !r.machine.SharesScan()
-		r.machine.Step(now, x.member.Node, answer)
+		r.machine.Step(now, x.member.Node, response)
 		// The machine has pinned the versions of the job's tables, so the stored job must do the same.
-		if scanned, ok := answer.(coordinator.ScanResponse); ok && pins && r.machine.Job() != before {
+		if scanned, ok := response.(coordinator.ScanResponse); ok && pins && r.machine.Job() != before {
 			r.pinTables(scanned)
 		}
 	})
-	s.members.releaseDrainedLocked()
+	s.members.releaseDrainedLocked() // the response may have completed the move of a draining node's last work
 }
 
-// progressLocked passes a heartbeat to the jobs that it mentions, and a wait for a data store to all jobs.
-func (s *Server) progressLocked(now time.Time, x *session, news map[param.JobID]coordinator.NodeProgress, store string) {
-	if x.storeWait+store != "" {
+// progressLocked passes a heartbeat to the jobs that it mentions. storeWait says why the node waits for an object store
+// or the like. It names no job, so all active jobs are told of it.
+func (s *Server) progressLocked(
+	now time.Time, x *session, progress map[param.JobID]coordinator.NodeProgress, storeWait string,
+) {
+	if x.storeWait+storeWait != "" { // the node waits now, or has just stopped waiting
 		for _, r := range s.jobs.active {
-			p := news[r.id]
-			p.Store = store
-			news[r.id] = p
+			p := progress[r.id]
+			p.Store = storeWait
+			progress[r.id] = p
 		}
 	}
-	x.storeWait = store
-	for _, id := range slices.Sorted(maps.Keys(news)) {
+	x.storeWait = storeWait
+	for _, id := range slices.Sorted(maps.Keys(progress)) {
 		if r := s.jobs.byID[id]; r != nil {
-			s.driver.guardLocked(r, func() { r.machine.Step(now, x.member.Node, news[id]) })
+			s.driver.guardLocked(r, func() { r.machine.Step(now, x.member.Node, progress[id]) })
 			s.driver.dispatchLocked(r)
 		}
 	}

@@ -1,5 +1,8 @@
 package coordserver
 
+// This file has jobRecord, which is all that the coordinator knows of one job, and keeps the job's events and its
+// outcome. Server.submitLocked and jobStore.load create records, and the jobDriver updates them.
+
 import (
 	"bytes"
 	"crypto/rand"
@@ -20,57 +23,69 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// jobRecord is a job's state machine together with its events, owner and persistence state.
+// jobRecord is a job's state machine together with its events, its owner, and the state of its orders and of its
+// persistence. The lock guards it once it is in the jobTable.
 type jobRecord struct {
-	id        param.JobID
-	run       string // the client's run ID, if any
-	job       *job.Job
-	hooks     kind.Hooks
-	machine   *coordinator.Machine
-	version   string
-	spec      []byte             // canonical JSON; nil if it was lost with the stored state
-	packed    *packedManifests   // nil before an order has needed it
+	id        param.JobID // the job's name and a random suffix
+	run       string      // the client's run ID, by which a repeated submission is recognized; may be empty
+	user      string      // the submitter's name, if known
+	owner     string      // the name of the submitter's token; "" without authentication
+	pass      string      // the secret that gives the job's nodes access to its parameters
+	version   string      // the coordinator's version of Parley, for reports
+	submitted time.Time   // the system time of the submission; it orders the jobs
+
+	// job is the job as it was submitted, with the versions of its tables once they are pinned. The machine has its
+	// own, with the automatic settings filled in.
+	job            *job.Job
+	spec           []byte     // the canonical JSON of job; nil if it was lost with the stored state
+	unpinnedDigest string     // the digest of the job before pinTables changed it; "" until then, or without a run ID
+	hooks          kind.Hooks // those of the job's model kind; may be nil
+	// machine is replaced when the job is recovered, requeued, restarted after a pause, aborted or archived.
+	machine *coordinator.Machine
+	sharing sharingState // what the job has learned from sharing nodes with others
+
+	// An order is first in orders, then, encoded, in outbox if it has to wait there, and then in its session's queue.
+	orders           []coordinator.Order   // those that wait for a write: see mustPersistFirstLocked
+	ordersAwaitWrite bool                  // the state that some of them wait for is being written
+	outbox           []outgoingOrder       // those that wait for the first of them to be completed
+	orderedNodes     map[param.NodeID]bool // the nodes that have had orders, which the report counts
+
+	packed    *packedManifests   // caches the large fields of orders; nil before an order has needed it
 	packDue   bool               // packAheadLocked has not run for the latest manifests
-	manifests [2][]byte          // of the training and the test data, packed, to be persisted
-	parts     []*dictionary.Part // that those name
-	outbox    []outgoingOrder    // orders that wait for the first of them to be completed
+	manifests [2][]byte          // the packed manifests of the training and the test data, to be persisted
+	parts     []*dictionary.Part // the parts of dictionaries that those manifests name
 
-	submitted  time.Time
-	ended      time.Time // zero until it is over
-	modelBytes int64     // the size of its stored model
-	user       string    // the submitter's name, if known
-	owner      string    // the submitter's token; "" without authentication
-	pass       string    // the secret that gives its nodes access to its parameters
-	written    writtenState
-	committed  committedState
-	dirty      bool            // it may have changed, and has to be persisted
-	delivery   *resultDelivery // how its results reach the output; nil if that is not tracked
+	tasks        []coordinator.BackgroundTask // the machine's tasks that have not begun, in order
+	runningTasks bool                         // a goroutine is in runTasks
 
-	tasks        []coordinator.BackgroundTask // to be done, in order
-	runningTasks bool                         // runTasks is running
+	events  [][]byte       // the event log: the JSON lines of events.jsonl, without their newlines
+	recent  [][]byte       // the latest events that are not routine, for Status
+	notices int            // how many of the last recent events are from addNotice, and so not in the log
+	digest  *report.Digest // summarizes the events; nil until eventDigest has built it
+	changed chan struct{}  // is closed and replaced when watchers have something new to read
 
-	events           [][]byte           // JSON, lines of events.jsonl
-	recent           [][]byte           // the latest events that are not routine, for Status
-	digest           *report.Digest     // see eventDigest
-	score            *parleyv1.JobScore // of the outcome
-	summary          jobSummary
-	changed          chan struct{}
-	over             bool
-	outcome          *parleyv1.Outcome
-	orderedNodes     map[param.NodeID]bool // the nodes that have had orders
-	orders           []coordinator.Order   // not sent yet: see mustPersistFirstLocked
-	ordersAwaitWrite bool                  // the state that orders wait for is being written
+	over       bool               // the job has ended, and has an outcome
+	ended      time.Time          // the system time of its end; zero until it is over
+	outcome    *parleyv1.Outcome  // its report or its fault; nil until it is over
+	score      *parleyv1.JobScore // the main metric of the outcome; nil if that has none
+	summary    jobSummary         // what else the list of jobs shows of the outcome
+	modelBytes int64              // the size of its stored model; 0 if it has none
+	delivery   *resultDelivery    // how its results reach the output; nil if that is not tracked
+	archived   bool               // the events and most of the outcome are only on disk: see archive
 
-	sharing        sharingState
-	archived       bool // see archive
-	notices        int  // how many of the last recent events are not in the log
-	writesInFlight int  // the writes that are under way
-
-	setAside       string // as in StoreChange
-	unpinnedDigest string // the digest of spec before pin changed it, if the job has a run
+	dirty          bool           // it may have changed, and is in jobDriver.unwritten
+	written        writtenState   // what has been handed to the store
+	writesInFlight int            // the writes that were captured, and have not finished
+	committed      committedState // what the Raft group has committed; unused without a group
+	setAside       string         // the StoreChange.SetAside for the write of its outcome; usually empty
 }
 
-// pin fixes the table versions that a scan has found, so that later writes do not affect the job.
+// blankOrders cancels the orders that wait for a write. Their number stays the same, because a write in progress has
+// recorded how many it will release. A blank order names no node, so it is never sent.
+func (r *jobRecord) blankOrders() { clear(r.orders) }
+
+// pinTables fixes the versions of the tables that a scan has found, so that later writes to these tables do not affect
+// the job.
 func (r *jobRecord) pinTables(s coordinator.ScanResponse) {
 	if tables := plan.TablesOf(s.Train, s.Test); tables != nil {
 		if r.run != "" && r.unpinnedDigest == "" {
@@ -81,28 +96,43 @@ func (r *jobRecord) pinTables(s coordinator.ScanResponse) {
 	}
 }
 
+// digestOf returns the SHA-256 of a job's canonical JSON, in hexadecimal.
 func digestOf(spec []byte) string { return fmt.Sprintf("%x", sha256.Sum256(spec)) }
 
-// wasSubmittedAs reports whether a job file is the one that this job began with.
+// wasSubmittedAs reports whether spec, the canonical JSON of a job as it was written, is what this job began with.
 func (r *jobRecord) wasSubmittedAs(spec []byte) bool {
 	return bytes.Equal(r.job.AsWritten().Canonical(), spec) || r.unpinnedDigest == digestOf(spec)
 }
 
-// keepEvents is the length of a job's event log beyond which further routine events are dropped. A job of trees keeps
-// them all: programs read its validation curve from them, and model.trees bounds their number.
+// keepEvents is the length of a job's event log beyond which further routine events, such as those of epochs, are
+// dropped. It bounds the log's memory, at the cost of the late epochs of a very long job. A job of trees keeps them
+// all: programs read its validation curve from them, and model.trees bounds their number.
 const keepEvents = 20000
 
-// keepStreamEvents bounds the events of all kinds of a stream job. Its status still has the latest ones.
+// keepStreamEvents bounds the events of all kinds of a stream job, which may run forever. Only its end is logged beyond
+// that. Its status still has the latest events.
 const keepStreamEvents = 5000
 
+// newRecord returns the record of a job with a new machine and a new secret. submitted is a system time, and now is the
+// time for the machine.
 func newRecord(id param.JobID, j *job.Job, config Config, submitted, now time.Time) *jobRecord {
 	hooks := config.hooksOf(j)
-	return &jobRecord{id: id, job: j, hooks: hooks, machine: coordinator.New(id, j, hooks, config.Limits, now),
-		version: config.Version, submitted: submitted, pass: rand.Text(),
-		spec: j.Canonical(), changed: make(chan struct{}), orderedNodes: map[param.NodeID]bool{}}
+	return &jobRecord{
+		id:           id,
+		job:          j,
+		hooks:        hooks,
+		machine:      coordinator.New(id, j, hooks, config.Limits, now),
+		version:      config.Version,
+		submitted:    submitted,
+		pass:         rand.Text(),
+		spec:         j.Canonical(),
+		changed:      make(chan struct{}),
+		orderedNodes: map[param.NodeID]bool{},
+	}
 }
 
-// appendEvents keeps events and wakes the watchers.
+// appendEvents adds a machine's events to the digest, to the log while that has room, and to the recent ones unless
+// they are routine. It then wakes the watchers.
 func (r *jobRecord) appendEvents(events []coordinator.Event) {
 	if len(events) == 0 {
 		return
@@ -128,43 +158,59 @@ func (r *jobRecord) appendEvents(events []coordinator.Event) {
 	r.wakeWatchers()
 }
 
+// wakeWatchers wakes the calls of Watch that wait for the job.
 func (r *jobRecord) wakeWatchers() {
 	close(r.changed)
 	r.changed = make(chan struct{})
 }
 
-// notice adds a message about the delivery to the status, but not to the log, whose last event is the job's end.
+// addNotice adds a message about the delivery to the status, but not to the log, whose last event is the job's end.
 func (r *jobRecord) addNotice(e coordinator.Event) {
 	now := time.Now().UTC()
 	r.recent = append(r.recent, mustMarshal(eventLine(now, e)))
-	if r.notices++; !r.archived || r.digest != nil {
+	r.notices++
+	if !r.archived || r.digest != nil { // otherwise the events that a digest needs are only on disk
 		r.eventDigest().Add(eventLine(now, e), false)
 	}
 }
 
-// watchBytes bounds the events of one message of Watch, unless it is a single one.
+// watchBytes bounds the events of one message of Watch, unless it is a single one. A long log is thus sent in several
+// messages, each within gRPC's limit.
 const watchBytes = 4 << 20
 
-// eventBatch returns events from number told on and before number end, as many as a message takes.
-func (r *jobRecord) eventBatch(told, end int) [][]byte {
-	n, bytes := told, 0
-	for n < end && (n == told || bytes+len(r.events[n]) <= watchBytes) {
-		bytes += len(r.events[n])
+// eventBatch returns the events with numbers in [from, end), or as many of the first ones as a message takes.
+func (r *jobRecord) eventBatch(from, end int) [][]byte {
+	n := from
+	size := 0
+	for n < end && (n == from || size+len(r.events[n]) <= watchBytes) {
+		size += len(r.events[n])
 		n++
 	}
-	return r.events[told:n]
+	return r.events[from:n]
 }
 
+// eventLine converts a machine's event to its form in events.jsonl.
 func eventLine(now time.Time, e coordinator.Event) artifact.Event {
-	line := artifact.Event{Time: now, Kind: artifact.EventKind(e.Kind), Message: e.Message, Node: e.Node, Workers: e.Workers, Set: string(e.Set)}
+	line := artifact.Event{
+		Time:    now,
+		Kind:    artifact.EventKind(e.Kind),
+		Message: e.Message,
+		Node:    e.Node,
+		Workers: e.Workers,
+		Set:     string(e.Set),
+	}
 	if e.Epoch > 0 {
 		line.Epoch = &e.Epoch
 	}
 	if e.Round > 0 || len(e.Workers) > 0 {
 		line.Round = &e.Round
 	}
-	line.Metrics, line.Rows, line.Tables = artifact.MetricValues(e.Metrics), e.Rows, e.Tables
-	line.Code, line.ModelSHA256, line.Decision = e.Code, e.ModelSHA256, e.Decision
+	line.Metrics = artifact.MetricValues(e.Metrics)
+	line.Rows = e.Rows
+	line.Tables = e.Tables
+	line.Code = e.Code
+	line.ModelSHA256 = e.ModelSHA256
+	line.Decision = e.Decision
 	return line
 }
 
@@ -172,13 +218,15 @@ func eventLine(now time.Time, e coordinator.Event) artifact.Event {
 func (r *jobRecord) finish(config Config) {
 	outcome := &parleyv1.Outcome{}
 	if c := r.machine.Newest(); c != nil {
-		outcome.HasCheckpoint, outcome.Checkpoint = true, uint64(c.Version)
+		outcome.HasCheckpoint = true
+		outcome.Checkpoint = uint64(c.Version)
 	}
 	phase := r.machine.Phase()
 	_, cause := r.machine.Ended()
 	switch {
 	case phase == coordinator.Done && r.job.Task != nil:
-		outcome.Task, outcome.Report = true, r.machine.TaskResult()
+		outcome.Task = true
+		outcome.Report = r.machine.TaskResult()
 	case phase == coordinator.Done:
 		result := r.machine.Result()
 		outcome.Report = mustMarshal(report.New(r.job, r.hooks, result, r.version, len(r.orderedNodes)))
@@ -188,8 +236,10 @@ func (r *jobRecord) finish(config Config) {
 		}
 	default:
 		stop, _ := errors.AsType[coordinator.StopError](cause)
-		outcome.Fault, outcome.NoCheckpoint = rpc.Fault(cause), new(errors.Is(cause, coordinator.ErrNoCheckpoint))
-		outcome.Stopped, outcome.StopReason = phase == coordinator.Stopped, stop.Reason
+		outcome.Fault = rpc.Fault(cause)
+		outcome.NoCheckpoint = new(errors.Is(cause, coordinator.ErrNoCheckpoint))
+		outcome.Stopped = phase == coordinator.Stopped
+		outcome.StopReason = stop.Reason
 		outcome.Early = r.machine.FailedOnInput()
 	}
 	r.end(outcome)
@@ -198,17 +248,24 @@ func (r *jobRecord) finish(config Config) {
 	config.Logger.Info("job ended", "job", r.id, "phase", phase, "cause", cause)
 }
 
+// end marks the job as over with an outcome, and frees what only a running job needs.
 func (r *jobRecord) end(outcome *parleyv1.Outcome) {
-	r.outcome, r.score = outcome, scoreOf(outcome)
+	r.outcome = outcome
+	r.score = scoreOf(outcome)
 	r.summary = summaryOf(outcome)
 	if r.delivery != nil && r.delivery.Client && outcome.GetFault() != nil { // there are no results to wait for
 		r.delivery = nil
 	}
-	r.over, r.ended, r.sharing = true, time.Now(), sharingState{}
-	r.packed, r.manifests, r.parts = nil, [2][]byte{}, nil
+	r.over = true
+	r.ended = time.Now()
+	r.sharing = sharingState{}
+	r.packed = nil
+	r.manifests = [2][]byte{}
+	r.parts = nil
 	r.wakeWatchers()
 }
 
+// hooksOf returns the hooks of a job's model kind, or nil.
 func (c *Config) hooksOf(j *job.Job) kind.Hooks {
 	if c.Hooks == nil {
 		return nil

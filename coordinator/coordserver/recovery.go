@@ -1,5 +1,9 @@
 package coordserver
 
+// This file loads the jobs that an earlier coordinator has stored (docs/adr/0015-coordinator-state.md). New calls it
+// after a restart, and Server.recoverJobs after an election. jobStore.load reads the disk without the lock, and
+// recoverJobsLocked then continues the jobs. A job that cannot be loaded fails alone.
+
 import (
 	"bytes"
 	"cmp"
@@ -21,14 +25,16 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// recoveredJob is a job that was loaded from the job store.
+// recoveredJob is a job that was loaded from the job store, and is not in the jobTable yet.
 type recoveredJob struct {
 	*jobRecord
-	resume func(now time.Time) // resumes the job
-	err    error               // why it cannot be resumed
+	// resume gives a job that is not over the machine that takes it over. It is separate from loading, because the
+	// machine's timeouts should begin only when all jobs are loaded. It is valid only if err is nil.
+	resume func(now time.Time)
+	err    error // why the job cannot be resumed; nil if it can
 }
 
-// load reads the jobs that an earlier process has left.
+// load reads all stored jobs, and returns them in the order of submission. Those that are over are archived at once.
 func (st *jobStore) load() (jobs []recoveredJob) {
 	entries, err := os.ReadDir(st.dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -39,15 +45,18 @@ func (st *jobStore) load() (jobs []recoveredJob) {
 		if !holdsJob(dir) {
 			continue
 		}
-		id, now := param.JobID(e.Name()), time.Now()
+		id := param.JobID(e.Name())
+		now := time.Now()
 		r := recoveredJob{jobRecord: newRecord(id, placeholderJob(id), st.config, now, now)}
 		r.spec = nil
 		panicked := st.catch(id, func() {
-			if r.resume, r.err = st.loadJob(dir, r.jobRecord); r.err == nil && r.over {
+			r.resume, r.err = st.loadJob(dir, r.jobRecord)
+			if r.err == nil && r.over {
 				r.archive()
 			}
 		})
-		if r.err = cmp.Or(panicked, r.err); !r.archived {
+		r.err = cmp.Or(panicked, r.err)
+		if !r.archived {
 			r.loadEvents(dir)
 		}
 		jobs = append(jobs, r)
@@ -64,17 +73,19 @@ func holdsJob(dir string) bool {
 	})
 }
 
-// recoverJobsLocked goes on with the jobs that an earlier process has left.
+// recoverJobsLocked adds the loaded jobs to the table, and continues those that are not over. The roster must have been
+// loaded.
 func (s *Server) recoverJobsLocked(jobs []recoveredJob) {
 	for _, r := range jobs {
 		if r.err == nil {
 			r.err = s.catch(r.id, func() { r.resume(s.nowLocked()) })
 		}
-		r.committed = committedState{len(r.events), r.over && r.err == nil}
+		r.committed = committedState{events: len(r.events), over: r.over && r.err == nil}
 		if r.err != nil {
 			s.driver.setAsideLocked(r.jobRecord, r.err)
 		}
 		if d := r.delivery; d != nil && !d.Client && r.over {
+			// The nodes get time to register, before the delivery fails for lack of one that sees the output.
 			d.waitUntil = s.nowLocked().Add(s.config.Limits.Takeover)
 		}
 		s.addLocked(r.jobRecord)
@@ -82,92 +93,111 @@ func (s *Server) recoverJobsLocked(jobs []recoveredJob) {
 			s.driver.noteEndLocked(r.jobRecord)
 		}
 	}
+	// The previous coordinator's process may have been killed by a job. Its successor's hello will tell.
 	for i := range s.members.roster.lost {
 		if l := &s.members.roster.lost[i]; l.Leader {
-			l.Leader, l.suspects = false, s.driver.suspectsLocked(nil)
+			l.Leader = false
+			l.suspects = s.driver.suspectsLocked(nil)
 		}
 	}
 }
 
-// loadJob fills a record with as much as can be read, except for its events, and returns recoveredJob.begin.
-func (st *jobStore) loadJob(dir string, r *jobRecord) (begin func(time.Time), err error) {
-	x, err := r.loadState(dir)
+// loadJob fills a record from a job's directory with as much as can be read, except for its events, and returns
+// recoveredJob.resume.
+func (st *jobStore) loadJob(dir string, r *jobRecord) (resume func(time.Time), err error) {
+	stored, err := r.loadState(dir)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", stateFile, err)
 	}
 	j := r.job
 	r.hooks = st.config.hooksOf(j)
 	r.outcome, err = loadOutcome(dir)
-	if err == nil {
+	if err == nil { // the job is over
 		r.over = true
-		r.written.outcome, r.written.delivered = true, r.delivery.result()
-		r.ended, r.modelBytes = x.Ended, x.Bytes
+		r.written.outcome = true
+		r.written.delivered = r.delivery.result()
+		r.ended = stored.Ended
+		r.modelBytes = stored.Bytes
 		if r.ended.IsZero() { // versions up to 0.1.0 have not written it down
 			r.ended = time.Now()
 		}
-		r.machine = coordinator.Ended(x.ID, j, st.config.Limits, x.State)
-		if r.summary = x.Summary; !x.State.Phase.IsEnd() {
+		r.machine = coordinator.Ended(stored.ID, j, st.config.Limits, stored.State)
+		r.summary = stored.Summary
+		if !stored.State.Phase.IsEnd() { // the state is older than the outcome
 			r.summary = summaryOf(r.outcome)
 		}
-		if r.score = x.Score; r.score == nil { // versions up to 0.5.0 have not written it down
+		r.score = stored.Score
+		if r.score == nil { // versions up to 0.5.0 have not written it down
 			r.score = scoreOf(r.outcome)
 		}
-		if !x.State.Phase.IsEnd() { // the process died between writing the outcome and the state
+		if !stored.State.Phase.IsEnd() { // the process died between writing the outcome and the state
 			r.machine = r.endedMachine(coordinator.Status{})
 		}
 		return func(time.Time) {}, nil
 	}
-	if x.State.Phase.IsEnd() || !errors.Is(err, fs.ErrNotExist) {
+	if stored.State.Phase.IsEnd() || !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s: %w", outcomeFile, err)
 	}
-	train, test := r.loadManifest(dir, trainFile, 0), r.loadManifest(dir, testFile, 1)
+	// The job is not over. Without its complete manifests, it reads its data again.
+	train := r.loadManifest(dir, trainFile, 0)
+	test := r.loadManifest(dir, testFile, 1)
 	if j.Data.Test != nil && test == nil {
 		train = nil
 	}
 	if err := loadDictionaries(dir, train, test); err != nil {
-		st.config.Logger.Warn("cannot read the stored dictionaries of a job, so it fits them again", "job", x.ID, "error", err)
+		st.config.Logger.Warn("cannot read the stored dictionaries of a job, so it fits them again",
+			"job", stored.ID, "error", err)
 		train = nil
 	}
 	return func(now time.Time) {
-		r.machine = coordinator.Recover(x.ID, j, r.hooks, st.config.Limits, now, x.State, train, test)
+		r.machine = coordinator.Recover(stored.ID, j, r.hooks, st.config.Limits, now, stored.State, train, test)
 		r.written.manifests = r.machine.Manifest() != nil
 		if !r.written.manifests {
 			r.manifests = [2][]byte{}
 		}
-		st.config.Logger.Info("recovered job", "job", x.ID, "phase", x.State.Phase)
+		st.config.Logger.Info("recovered job", "job", stored.ID, "phase", stored.State.Phase)
 	}, nil
 }
 
-func (r *jobRecord) loadState(dir string) (x jobStateFile, err error) {
+// loadState reads state.json, and sets the record's identity, job, delivery and sharing state from it. If the job file
+// was lost before, the record keeps its placeholder.
+func (r *jobRecord) loadState(dir string) (stored jobStateFile, err error) {
 	text, err := os.ReadFile(filepath.Join(dir, stateFile))
 	if err == nil {
-		err = json.Unmarshal(text, &x)
+		err = json.Unmarshal(text, &stored)
 	}
 	if err != nil {
-		return x, err
+		return stored, err
 	}
-	if x.ID != r.id {
-		return x, fmt.Errorf("it belongs to job %q", x.ID)
+	if stored.ID != r.id {
+		return stored, fmt.Errorf("it belongs to job %q", stored.ID)
 	}
-	r.submitted, r.run = x.Submitted, x.Run
-	r.user, r.owner, r.pass = x.User, x.Owner, x.Pass
-	if x.SpecLost {
-		return x, nil
+	r.submitted = stored.Submitted
+	r.run = stored.Run
+	r.user = stored.User
+	r.owner = stored.Owner
+	r.pass = stored.Pass
+	if stored.SpecLost {
+		return stored, nil
 	}
 	j := new(job.Job)
-	if x.State.Phase.IsEnd() { // it is only shown, and validating thousands of them would take a third of a restart
-		err = json.Unmarshal(x.Spec, j)
+	if stored.State.Phase.IsEnd() { // it is only shown, and validating thousands of them would take a third of a restart
+		err = json.Unmarshal(stored.Spec, j)
 	} else {
-		j, err = job.Decode(x.Spec)
+		j, err = job.Decode(stored.Spec)
 	}
 	if err == nil {
-		r.job, r.spec, r.unpinnedDigest = j, x.Spec, x.Unpinned
-		r.delivery, r.sharing, j.Origin.Text = x.Delivery, x.Sharing, x.File
+		r.job = j
+		r.spec = stored.Spec
+		r.unpinnedDigest = stored.Unpinned
+		r.delivery = stored.Delivery
+		r.sharing = stored.Sharing
+		j.Origin.Text = stored.File
 	}
-	return x, err
+	return stored, err
 }
 
-// loadEvents parses the stored events, without a torn last line.
+// loadEvents reads the stored events, without damaged lines such as a torn last one.
 func (r *jobRecord) loadEvents(dir string) {
 	text, _ := os.ReadFile(filepath.Join(dir, eventsFile)) // a job can do without them
 	for line := range bytes.Lines(text) {
@@ -179,12 +209,13 @@ func (r *jobRecord) loadEvents(dir string) {
 	r.recent = recentOf(r.events)
 	r.written.events = len(r.events)
 	if r.written.eventBytes != int64(len(text)) { // the file is written anew, without what is damaged
-		r.written.events, r.written.eventBytes = 0, 0
+		r.written.events = 0
+		r.written.eventBytes = 0
 	}
 }
 
-// Models returns, for each stored job that has trained a model and for which interest returns true, the address of the
-// node that wrote the model (parleyv1.Outcome.Model).
+// Models returns, for each job in the store at dir that has trained a model and for which interest returns true, the
+// address of the node that wrote the model. A member of a Raft group uses it to fetch the models that it lacks.
 func Models(dir string, interest func(param.JobID) bool) map[param.JobID]string {
 	entries, _ := os.ReadDir(dir) // there may be none
 	models := map[param.JobID]string{}
@@ -198,6 +229,7 @@ func Models(dir string, interest func(param.JobID) bool) map[param.JobID]string 
 	return models
 }
 
+// loadOutcome reads a job's outcome. The error is fs.ErrNotExist if none has been stored.
 func loadOutcome(dir string) (*parleyv1.Outcome, error) {
 	text, err := os.ReadFile(filepath.Join(dir, outcomeFile))
 	if err != nil {
@@ -210,7 +242,8 @@ func loadOutcome(dir string) (*parleyv1.Outcome, error) {
 	return o, proto.Unmarshal(text, o)
 }
 
-// loadManifest returns nil if the manifest is unusable. The job then starts over.
+// loadManifest reads a packed manifest, and keeps its bytes in r.manifests[i]. It returns nil if the file is missing or
+// unusable.
 func (r *jobRecord) loadManifest(dir, name string, i int) *plan.Manifest {
 	text, err := os.ReadFile(filepath.Join(dir, name))
 	if err != nil {

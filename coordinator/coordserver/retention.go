@@ -18,9 +18,9 @@ type retention struct {
 	nodes  *sessionTable // the nodes that are told to delete files
 	driver *jobDriver    // sends the last orders of a removed job
 
-	// forgotten has the removed jobs whose directories still have to be deleted. The storeWriter takes them.
+	// pendingRemovals has the removed jobs whose directories still have to be deleted. The storeWriter takes them.
 	pendingRemovals []*parleyv1.Forget
-	// dropped has the latest maxDropped removed jobs that had checkpoints on the nodes. They are repeated to every node
+	// checkpointRemovals has the latest removed jobs that had checkpoints on the nodes. They are repeated to every node
 	// that registers, since it may have been away at the time.
 	checkpointRemovals []*parleyv1.Forget
 }
@@ -34,13 +34,15 @@ func (rt *retention) resetLocked() {
 // RetentionPolicy says how long the cluster keeps ended jobs and their models.
 type RetentionPolicy struct {
 	Models int64         // the total bytes of models, beyond which the oldest jobs are removed
-	For    time.Duration // since the end of a job
+	For    time.Duration // how long a job is kept after its end
 }
 
-// DefaultRetention applies unless the agent's flags say otherwise.
+// DefaultRetention applies unless the agent's flags say otherwise. It trades the coordinator's disk against the time
+// that users have to fetch their results.
 var DefaultRetention = RetentionPolicy{Models: 50 << 30, For: 30 * 24 * time.Hour}
 
-// maxRetainedJobs bounds the number of ended jobs that are kept, apart from those with an only copy.
+// maxRetainedJobs bounds the number of ended jobs that are kept, apart from those with the only copy of a model or a
+// checkpoint. Each takes some memory, a line in the list of jobs, and time at a restart.
 const maxRetainedJobs = 10_000
 
 // hasOnlyModel reports whether the job is done, and its model has not reached its output.
@@ -53,21 +55,27 @@ func (r *jobRecord) hasOnlyCheckpoint() bool {
 	return r.outcome.GetFault() != nil && r.outcome.GetHasCheckpoint() && r.job.Uploads.Checkpoints != ""
 }
 
-// expireJobsLocked drops ended jobs that are beyond the limits, the oldest first. Only age removes an only copy.
+// expireJobsLocked removes the ended jobs that are beyond the limits, in the order of submission. A job that has the
+// only copy of its model or checkpoint is removed only for its age. now is the system time.
 func (rt *retention) expireJobsLocked(now time.Time) {
-	ended, bytes := 0, int64(0)
+	ended := 0
+	bytes := int64(0)
 	for _, r := range rt.jobs.byID {
 		if r.over {
-			ended, bytes = ended+1, bytes+r.modelBytes
+			ended++
+			bytes += r.modelBytes
 		}
 	}
 	keep := rt.config.Keep
 	for _, r := range slices.Clone(rt.jobs.all) {
-		fits := ended <= maxRetainedJobs && (r.modelBytes == 0 || bytes <= keep.Models) || r.hasOnlyModel() || r.hasOnlyCheckpoint()
-		if !r.over || r.delivery.pending() || fits && now.Sub(r.ended) < keep.For {
+		// Removing a job without a model would free none of the bytes.
+		withinLimits := ended <= maxRetainedJobs && (r.modelBytes == 0 || bytes <= keep.Models)
+		mayStay := withinLimits || r.hasOnlyModel() || r.hasOnlyCheckpoint()
+		if !r.over || r.delivery.pending() || mayStay && now.Sub(r.ended) < keep.For {
 			continue
 		}
-		ended, bytes = ended-1, bytes-r.modelBytes
+		ended--
+		bytes -= r.modelBytes
 		rt.removeLocked(r)
 	}
 }
@@ -81,18 +89,22 @@ func (rt *retention) removeLocked(r *jobRecord) {
 		forget.Checkpoints = r.job.Uploads.Checkpoints
 	}
 	rt.pendingRemovals = append(rt.pendingRemovals, forget)
-	if !rt.replicated() {
+	if !rt.replicated() { // otherwise storeWriter.finishRemoval does it
 		rt.dropFilesLocked(forget)
 	}
 	rt.driver.markDirtyLocked(r)
 }
 
-// maxDropped is how many removals of checkpoints are remembered for the nodes that are away.
+// maxCheckpointRemovals is how many removals of checkpoints are remembered for the nodes that are away. It is small,
+// since each costs a message to every node that registers.
 const maxCheckpointRemovals = 100
 
+// dropFilesLocked tells all nodes to delete the files of a removed job, and remembers its checkpoints for the nodes
+// that are away.
 func (rt *retention) dropFilesLocked(forget *parleyv1.Forget) {
 	if forget.GetCheckpoints() != "" {
-		rt.checkpointRemovals = append(rt.checkpointRemovals[max(0, len(rt.checkpointRemovals)-maxCheckpointRemovals+1):], forget)
+		excess := max(0, len(rt.checkpointRemovals)+1-maxCheckpointRemovals)
+		rt.checkpointRemovals = append(rt.checkpointRemovals[excess:], forget)
 	}
 	rt.sendForgetLocked(forget, rt.nodes.filter(anySession)...)
 }
@@ -111,8 +123,8 @@ func (rt *retention) sendForgetLocked(forget *parleyv1.Forget, nodes ...*session
 	}
 }
 
-// storedByJob divides the files that nodes report among the jobs. What several jobs share, such as an upload, counts for
-// the latest one.
+// storedByJob sets JobDisk in the status of each node, by dividing the files that the node reports among the jobs. What
+// several jobs share, such as an upload, counts for the latest one.
 func (t *jobTable) storedByJob(members []*parleyv1.MemberStatus) {
 	owners := map[string]string{}
 	for _, r := range t.all {
@@ -130,13 +142,15 @@ func (t *jobTable) storedByJob(members []*parleyv1.MemberStatus) {
 	}
 }
 
-// onlyModelsHint says what takes the space on the coordinator's disk and cannot give way, or returns "".
+// onlyModelsHint returns a sentence for the status of a job that waits for room on the coordinator's disk. It says how
+// much is taken by models that cannot be evicted, since they have no other copy. It is "" if there are none.
 func (t *jobTable) onlyModelsHint() string {
 	var largest *jobRecord
 	var bytes int64
 	for _, r := range t.all {
 		if r.hasOnlyModel() {
-			if bytes += r.modelBytes; largest == nil || r.modelBytes > largest.modelBytes {
+			bytes += r.modelBytes
+			if largest == nil || r.modelBytes > largest.modelBytes {
 				largest = r
 			}
 		}
@@ -145,5 +159,6 @@ func (t *jobTable) onlyModelsHint() string {
 		return ""
 	}
 	return fmt.Sprintf(". Models that have no other copy take %v there. The largest has %v: parley job fetch %s DIR "+
-		"copies it, and parley job rm %[3]s then frees its space", diskspace.Size(bytes), diskspace.Size(largest.modelBytes), largest.id)
+		"copies it, and parley job rm %[3]s then frees its space",
+		diskspace.Size(bytes), diskspace.Size(largest.modelBytes), largest.id)
 }

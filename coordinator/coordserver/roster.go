@@ -11,9 +11,9 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// rosterSuffix is appended to the name of the job directory to name the roster, a file that lists the current members
-// and the lost nodes. It is persisted like the jobs, so that the next coordinator can report nodes that were lost
-// earlier, or together with the previous coordinator.
+// rosterSuffix is appended to the name of the directory of jobs to name the file of the roster, which lists the current
+// members and the lost nodes. It is persisted like the jobs, so that the next coordinator can report nodes that were
+// lost earlier, or together with the previous coordinator.
 const rosterSuffix = ".nodes"
 
 // roster remembers the nodes that were lost, which Server.Status lists. membership updates it under the lock, and the
@@ -24,19 +24,26 @@ type roster struct {
 	wakeStore func()     // has the storeWriter look for changes; it does not block
 }
 
-// lostNode is a session that has ended, or an entry of the roster.
+// lostNode is a node whose session has ended. The roster's file is a JSON list of these, in which the members have
+// entries too: to the next coordinator they are lost, until they register again.
 type lostNode struct {
-	Status      *parleyv1.MemberStatus
-	Heard       time.Time `json:",omitzero"`  // zero for a member
-	Leader      bool      `json:",omitempty"` // it has written the roster
+	Status *parleyv1.MemberStatus // the node's last status, with the cause of its loss
+	Heard  time.Time              `json:",omitzero"`  // the system time of its last message; zero for a member
+	Leader bool                   `json:",omitempty"` // it has hosted the coordinator that wrote the file
+
 	reportAfter time.Time // it is not reported as lost before this time
 	suspects    []suspect // the jobs to blame if it turns out to have died
 }
 
-// Status lists up to maxLost lost nodes, each for lostFor.
-const maxLost, lostFor = 100, time.Hour
+// These bound the lost nodes that Server.Status lists. They let an operator look into a recent failure, and keep the
+// list short in a cluster whose nodes come and go.
+const (
+	maxLost = 100       // the number of nodes
+	lostFor = time.Hour // the time since a node was last heard
+)
 
-// noteChange has the roster persisted, after a node has joined, begun to drain, or left.
+// noteChange has the roster persisted, after a node has joined, begun to drain, or left. It drops an earlier entry of
+// that node, and those that are too old.
 func (r *roster) noteChange(x *session) {
 	r.lost = slices.DeleteFunc(r.lost, func(l lostNode) bool {
 		return l.Status.GetNode() == string(x.member.Node) || time.Since(l.Heard) > lostFor
@@ -45,10 +52,14 @@ func (r *roster) noteChange(x *session) {
 	r.wakeStore()
 }
 
+// noteLost adds a node whose session has ended. now is by the pausableClock. The result is valid until the roster
+// changes again.
 func (r *roster) noteLost(now time.Time, x *session, cause error) *lostNode {
 	r.noteChange(x)
+	// Heard is stored, so it is converted from the pausableClock to the system time.
 	l := lostNode{Status: x.status(now), Heard: time.Now().Add(x.heartbeat.last.Sub(now))}
-	l.Status.Cause, l.Status.Drained = cause.Error(), x.draining
+	l.Status.Cause = cause.Error()
+	l.Status.Drained = x.draining
 	r.lost = append(r.lost[max(0, len(r.lost)-maxLost+1):], l)
 	return &r.lost[len(r.lost)-1]
 }
@@ -66,7 +77,8 @@ func (r *roster) recentlyLost() (list []*parleyv1.MemberStatus) {
 	return list
 }
 
-// writeRoster persists the roster if it has changed.
+// writeRoster persists the roster if it has changed. A failure is only logged, since no job depends on the roster. The
+// coordinator's own node may leave afterwards, if it has waited for this write.
 func (w *storeWriter) writeRoster() {
 	w.mu.Lock()
 	if !w.members.roster.dirty || w.lead.standby {
@@ -76,7 +88,13 @@ func (w *storeWriter) writeRoster() {
 	w.members.roster.dirty = false
 	nodes := slices.Clone(w.members.roster.lost)
 	for _, x := range w.nodes.filter(anySession) {
-		m := &parleyv1.MemberStatus{Node: string(x.member.Node), Bind: x.member.Bind, Roles: x.roles, Version: x.version, Drained: x.draining}
+		m := &parleyv1.MemberStatus{
+			Node:    string(x.member.Node),
+			Bind:    x.member.Bind,
+			Roles:   x.roles,
+			Version: x.version,
+			Drained: x.draining,
+		}
 		nodes = append(nodes, lostNode{Status: m, Leader: x.member.Home})
 	}
 	commit := w.lead.commit

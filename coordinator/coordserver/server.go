@@ -1,14 +1,6 @@
-// Package coordserver is the cluster coordinator as a gRPC service. It drives one coordinator.Machine per
-// job.
-//
-// Its main type is Server, which package node creates. Agents register with it and receive orders (service
-// Control). Clients submit, watch and stop jobs (service Jobs). The Server owns what the machines lack:
-// sessions and their leases, the clock, the job queue, and the job store, a directory that survives
-// restarts and is replicated by Raft if there are several coordinators.
-//
-// A Server is safe for concurrent use. One lock guards the sessions and machines, and no file or network
-// I/O happens under it.
 package coordserver
+
+// This file has the Server, its settings, and its main loop. Package node calls New and Run.
 
 import (
 	"cmp"
@@ -29,9 +21,9 @@ import (
 
 // Config holds the coordinator's identity, timeouts and limits.
 type Config struct {
-	Node    param.NodeID
-	Label   string // of the cluster; sessions of another one are rejected
-	Version string // of Parley, for reports
+	Node    param.NodeID // the name of the node that hosts this coordinator
+	Label   string       // the cluster's label; nodes with another one are rejected
+	Version string       // the version of Parley, for reports and for the nodes
 	// Leader returns the address of the coordinator that jobs go to, and whether
 	// that is this one. Others reject jobs and name it.
 	Leader func() (bind string, self bool)
@@ -41,7 +33,8 @@ type Config struct {
 	// ServerLease is the longest that a parameter server may be silent before it counts as failed. That makes its jobs
 	// roll back, unless they have replicas.
 	ServerLease time.Duration
-	Limits      coordinator.Limits
+	// Limits has the timeouts that every job's machine gets.
+	Limits coordinator.Limits
 	// Hooks returns the hooks of a job's model kind. It may be nil.
 	Hooks func(*job.Job) kind.Hooks
 	// Room limits the running and queued jobs; the zero value is DefaultQueueLimits.
@@ -69,17 +62,26 @@ type Config struct {
 	// Observe, unless nil, is told of each job that is submitted or recovered. It is called under the Server's
 	// lock, so it must neither block nor read the log.
 	Observe func(JobLog)
-	Logger  *slog.Logger
+	// Logger gets the changes of members and jobs, and errors of the store. It must not be nil.
+	Logger *slog.Logger
 }
 
-// Leases of a cluster: heartbeats come four times a second.
+// The values of Config.Lease and Config.ServerLease in a cluster, where a working node sends four heartbeats a second.
 const (
-	DefaultLease       = 1500 * time.Millisecond
+	// DefaultLease lets a trainer miss a few heartbeats in a row. It is short, since all rounds wait for a dead
+	// trainer.
+	DefaultLease = 1500 * time.Millisecond
+	// DefaultServerLease is longer, since a false alarm about a server costs the rounds since the last checkpoint.
 	DefaultServerLease = 5 * time.Second
 )
 
-// tickEvery is how often leases and deadlines are checked.
-const tickEvery = 100 * time.Millisecond
+const (
+	// tickEvery is how often leases and deadlines are checked. It is small against the shortest lease, so it adds
+	// little to the time in which a failure is noticed.
+	tickEvery = 100 * time.Millisecond
+	// sweepEvery is the interval of the work that is not urgent, and that visits all retained jobs.
+	sweepEvery = time.Minute
+)
 
 // Server is the coordinator of a cluster. Package node creates it, and registers it as the gRPC services Control, for
 // agents, and Jobs, for clients. It answers their calls and runs the periodic tick, and leaves the rest to its parts.
@@ -158,9 +160,9 @@ func (s *Server) Run(ctx context.Context) error {
 	s.mu.Lock()
 	s.running = ctx
 	s.mu.Unlock()
-	var keeping sync.WaitGroup
-	defer keeping.Wait()
-	keeping.Go(func() { s.writer.run(ctx.Done()) })
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	writer.Go(func() { s.writer.run(ctx.Done()) })
 	defer s.stopTasks()
 	if s.config.Memory != nil {
 		defer s.config.Memory.Watch(s.memory)()
@@ -177,7 +179,8 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 }
 
-// tick expires leases, and ticks the active jobs.
+// tick expires leases, ticks the active jobs, starts queued ones, and tidies up ended ones. at is the system time,
+// which retention goes by. Leases and machines go by the pausableClock.
 func (s *Server) tick(at time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -204,7 +207,7 @@ func (s *Server) tick(at time.Time) {
 	if s.config.Memory != nil {
 		s.memory.updateLocked()
 	}
-	if at.Sub(s.sweptAt) >= time.Minute {
+	if at.Sub(s.sweptAt) >= sweepEvery {
 		s.sweptAt = at
 		s.retention.expireJobsLocked(at)
 		s.members.expired.forget(now)
@@ -215,7 +218,7 @@ func (s *Server) tick(at time.Time) {
 	}
 }
 
-// addLocked registers a submitted or recovered job.
+// addLocked registers a submitted or recovered job, and tells Config.Observe of it.
 func (s *Server) addLocked(r *jobRecord) {
 	s.closeUsed.Do(func() { close(s.used) })
 	s.jobs.add(r)
@@ -223,9 +226,9 @@ func (s *Server) addLocked(r *jobRecord) {
 		s.driver.setMachineLocked(r, r.machine)
 	}
 	if s.config.Observe != nil && r.spec != nil {
-		s.config.Observe(JobLog{s, r, s.lead.term})
+		s.config.Observe(JobLog{server: s, record: r, term: s.lead.term})
 	}
 }
 
-// Used is closed when the coordinator has a job for the first time.
+// Used returns a channel that is closed when the coordinator has a job for the first time.
 func (s *Server) Used() <-chan struct{} { return s.used }

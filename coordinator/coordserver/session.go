@@ -1,5 +1,8 @@
 package coordserver
 
+// This file serves the stream between a node's agent and the coordinator. gRPC calls Server.Session for each agent.
+// Messages from the node go on to receive.go, and messages to it come from the session's queue.
+
 import (
 	"context"
 	"errors"
@@ -18,40 +21,55 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// session is a node's stream to the coordinator. The node is a member as long as it lasts.
+// session is a node's stream to the coordinator. The node is a member as long as it lasts. The lock guards the fields,
+// except messagePending and those that never change.
 type session struct {
-	member         coordinator.Member
-	build          protocol.Build
-	roles          []string
-	heartbeat      heartbeatTracker
-	overload       overloadMeter
-	load           loadMeter
-	ackedAt        time.Time   // the time of the last acknowledgement
-	heardAt        time.Time   // when another node last received a byte from it, if it was asked
-	messagePending atomic.Bool // a received message has not been handled yet
-	storeWait      string      // as in parleyv1.Heartbeat
-	out            *rpc.Queue[*parleyv1.CoordinatorMessage]
-	cancel         context.CancelCauseFunc
+	// member describes the node to the jobs. Its counters, memory limit and reachability change, and the rest does not.
+	member  coordinator.Member
+	build   protocol.Build                           // what decides which other nodes it can work with
+	version string                                   // the node's version of Parley
+	roles   []string                                 // the roles that its hello has named
+	out     *rpc.Queue[*parleyv1.CoordinatorMessage] // the messages to send; putting one never blocks
+	cancel  context.CancelCauseFunc                  // ends the stream
 
-	unchecked       bool      // it gets no work until its first dial-back has ended
-	linkBusy        bool      // as in parleyv1.Heartbeat
-	idle            bool      // it had no work at its last heartbeat
-	noWorkers       bool      // it had no workers at its last heartbeat
-	outOfMemory     error     // set if it was near its memory limit at its last heartbeat
-	shortageAt      time.Time // when a job was last out of memory there
-	certificateEnds int64     // when its certificate expires; late is set if the renewal is overdue
-	certificateLate bool
-	version         string           // of Parley
-	memory          int64            // as in parleyv1.Heartbeat
-	jobMemory       map[string]int64 // likewise
-	resources       *parleyv1.Resources
-	draining        bool                                      // it wants to leave
-	drainDelayed    bool                                      // as in parleyv1.HeartbeatAck
-	drainStored     bool                                      // writing its drain to the roster was attempted
-	inventory       map[param.JobID]coordinator.NodeInventory // its state of the jobs that are being taken over
+	// inventory is the work that the node has brought along, for the jobs that were being taken over when it
+	// registered.
+	inventory map[param.JobID]coordinator.NodeInventory
+	// unchecked says that the node gets no work yet, because its first dial-back has not ended: see linkWatcher.
+	unchecked bool
+
+	// These decide whether the node's lease has expired.
+	heartbeat      heartbeatTracker // when its last message arrived, and how regular they are
+	overload       overloadMeter    // its longest recent silence
+	load           loadMeter        // whether it is under load
+	ackedAt        time.Time        // when the coordinator last acknowledged a heartbeat
+	heardAt        time.Time        // when another node last received a byte from it; zero if none was asked
+	messagePending atomic.Bool      // a received message has not been handled yet
+
+	// These are from the node's last heartbeat.
+	idle            bool                // it had no work
+	noWorkers       bool                // it had no workers
+	linkBusy        bool                // its network interface had so much traffic that calls may time out
+	storeWait       string              // why it waited for an object store or the like; "" if it did not
+	memory          int64               // the bytes that it used
+	jobMemory       map[string]int64    // the bytes of each job, also shortly after the job's end
+	outOfMemory     error               // set if it was near its memory limit, as the likely cause should it die
+	resources       *parleyv1.Resources // its measured resources; nil until it has measured them
+	certificateEnds int64               // when its certificate expires, in seconds since 1970; 0 without TLS
+	certificateLate bool                // the renewal of that certificate is overdue
+
+	shortageAt time.Time // when a job last failed for lack of memory on the node
+
+	draining     bool // it wants to leave
+	drainDelayed bool // its work cannot move until a computation has ended
+	drainStored  bool // a write of the roster that says so has been attempted
 }
 
-// Session serves one agent.
+// rejectionDelay is how long the rejection of an incompatible node is delayed. Old builds retry without a backoff, so
+// this sets their pace.
+const rejectionDelay = 5 * time.Second
+
+// Session serves one agent, from its hello until its stream breaks or the coordinator ends the session.
 func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 	first, err := stream.Recv()
 	if err != nil {
@@ -72,14 +90,14 @@ func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 		return err
 	}
 	defer x.out.Close()
-	broke := make(chan error, 2) // one of the sender, one of the receiver
+	failed := make(chan error, 2) // has room for the sender and the receiver, so that neither blocks
 	go func() {
-		s.members.links.watch(ctx, x) // the welcome waits for it
-		broke <- x.out.Each(ctx, func(m *parleyv1.CoordinatorMessage) error { return s.largeOrders.send(ctx, stream, m) })
+		s.members.links.watch(ctx, x) // the welcome is sent only when the first dial-back has ended, or is overdue
+		failed <- x.out.Each(ctx, func(m *parleyv1.CoordinatorMessage) error { return s.largeOrders.send(ctx, stream, m) })
 	}()
-	go func() { broke <- s.receive(stream, x) }()
+	go func() { failed <- s.receive(stream, x) }()
 	select {
-	case err = <-broke:
+	case err = <-failed:
 	case <-ctx.Done():
 		err = context.Cause(ctx)
 	}
@@ -92,13 +110,15 @@ func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 	return err
 }
 
-// checkHello rejects a node of another cluster, or one whose certificate is not its own.
+// checkHello rejects a node of another cluster, or one whose certificate is not its own. by is nil in a cluster without
+// authentication.
 func (s *Server) checkHello(hello *parleyv1.Hello, by *pki.Caller) error {
 	if hello == nil {
 		return param.Errorf(param.Invalid, "the first message of a session must be a hello")
 	}
 	if hello.GetLabel() != s.config.Label {
-		s.config.Logger.Warn("rejected a node of another cluster", "member", hello.GetNode(), "its_label", hello.GetLabel(), "label", s.config.Label)
+		s.config.Logger.Warn("rejected a node of another cluster",
+			"member", hello.GetNode(), "its_label", hello.GetLabel(), "label", s.config.Label)
 		return param.Errorf(param.Invalid, "this is cluster %q, not %q", s.config.Label, hello.GetLabel())
 	}
 	if hello.GetNode() == "" || hello.GetBind() == "" {
@@ -106,7 +126,8 @@ func (s *Server) checkHello(hello *parleyv1.Hello, by *pki.Caller) error {
 	}
 	if by != nil {
 		if err := by.Is(hello.GetBind(), hello.GetRoles()); err != nil {
-			s.config.Logger.Warn("rejected a node whose certificate does not match its identity", "member", hello.GetNode(), "error", err)
+			s.config.Logger.Warn("rejected a node whose certificate does not match its identity",
+				"member", hello.GetNode(), "error", err)
 			return err
 		}
 		if !strings.HasPrefix(hello.GetNode(), hello.GetBind()+"-") {
@@ -121,14 +142,18 @@ func (s *Server) checkHello(hello *parleyv1.Hello, by *pki.Caller) error {
 type sendLimiter chan struct{}
 
 const (
+	// largeSends is the number of slots. More would send large orders sooner, and leave less processor time to the
+	// small messages.
 	largeSends = 4
 	// largeWait is how long a send waits for a slot before it goes ahead without one. The sends that hold the slots may
 	// be blocked on a dead node.
 	largeWait = time.Second
 )
 
-// send sends a message to a node, when it is its turn.
-func (l sendLimiter) send(ctx context.Context, stream parleyv1.Control_SessionServer, m *parleyv1.CoordinatorMessage) error {
+// send sends a message to a node, in pieces if it is large. An order with manifests first waits for a slot.
+func (l sendLimiter) send(
+	ctx context.Context, stream parleyv1.Control_SessionServer, m *parleyv1.CoordinatorMessage,
+) error {
 	if m.GetPrepare() != nil || m.GetFit() != nil {
 		select {
 		case l <- struct{}{}:
@@ -150,6 +175,9 @@ func sessionError(err error) error {
 	return err
 }
 
+// announceNodes tells a job of new members. While its machine is taking the job over from an earlier coordinator, each
+// node joins alone and is followed by its inventory, since any of them may complete the takeover. The others join
+// together.
 func (r *jobRecord) announceNodes(now time.Time, nodes []*session) {
 	rest := nodes
 	for ; len(rest) > 0 && r.machine.TakingOver(); rest = rest[1:] {
@@ -167,17 +195,19 @@ func (r *jobRecord) announceNodes(now time.Time, nodes []*session) {
 	}
 }
 
-// disown ends a node's work on a job.
+// disown ends a node's work on a job that goes on without it.
 func (x *session) disown(job string) {
 	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_End{End: &parleyv1.End{
 		Job: job, Reason: "the node's session had ended", Disowned: true}}})
 }
 
-// join tells a job of members.
+// join tells a job's machine of members, or of changes to them. A node that is too small for the job joins without its
+// roles, and one that is draining is drained at once.
 func (r *jobRecord) join(now time.Time, nodes []*session) {
 	r.machine.Join(now, buffer.Map(nodes, func(x *session) coordinator.Member {
 		member := x.member
-		member.Trainer, member.Server = member.Trainer && r.mayUse(x), member.Server && r.mayUse(x)
+		member.Trainer = member.Trainer && r.mayUse(x)
+		member.Server = member.Server && r.mayUse(x)
 		return member
 	})...)
 	for _, x := range nodes {

@@ -34,13 +34,15 @@ func (t *sessionTable) disconnect(why string) {
 	clear(t.byNode)
 }
 
-// membersLocked returns all nodes in the order of their names, with what they have of each job.
+// membersLocked returns the status of all nodes in the order of their names, with the workers, ranges and replicas that
+// each has of the active jobs. It leaves out nodes that wait for their first dial-back.
 func (ms *membership) membersLocked(now time.Time) (list []*parleyv1.MemberStatus) {
 	members := map[param.NodeID]*parleyv1.MemberStatus{}
 	for _, x := range ms.nodes.filter(isChecked) {
 		m := x.status(now)
 		m.Unreachable = ms.nodes.brokenLinks(x.member.Node)
-		list, members[x.member.Node] = append(list, m), m
+		list = append(list, m)
+		members[x.member.Node] = m
 	}
 	for _, r := range ms.jobs.active {
 		var holdings map[param.NodeID]coordinator.NodeAssignment
@@ -57,14 +59,26 @@ func (ms *membership) membersLocked(now time.Time) (list []*parleyv1.MemberStatu
 	return list
 }
 
+// withJobID returns the names by which a status lists workers or ranges, such as "job/3".
 func withJobID[T param.Worker | param.RangeID](id param.JobID, numbers []T) []string {
 	return buffer.Map(numbers, func(n T) string { return fmt.Sprintf("%s/%d", id, n) })
 }
 
+// status describes the node, without its work.
 func (x *session) status(now time.Time) *parleyv1.MemberStatus {
-	return &parleyv1.MemberStatus{Node: string(x.member.Node), Bind: x.member.Bind, Roles: x.roles, Silent: now.Sub(x.heartbeat.last).Seconds(),
-		CertificateEnds: x.certificateEnds, CertificateLate: x.certificateLate, Version: x.version, Memory: x.memory, MemoryLimit: x.member.MemoryLimit, Resources: x.resources,
-		JobMemory: x.jobMemory}
+	return &parleyv1.MemberStatus{
+		Node:            string(x.member.Node),
+		Bind:            x.member.Bind,
+		Roles:           x.roles,
+		Silent:          now.Sub(x.heartbeat.last).Seconds(),
+		CertificateEnds: x.certificateEnds,
+		CertificateLate: x.certificateLate,
+		Version:         x.version,
+		Memory:          x.memory,
+		MemoryLimit:     x.member.MemoryLimit,
+		Resources:       x.resources,
+		JobMemory:       x.jobMemory,
+	}
 }
 
 // filter returns the sessions for which a condition holds, in the order of their nodes.
@@ -78,18 +92,19 @@ func (t *sessionTable) filter(holds func(*session) bool) (list []*session) {
 	return list
 }
 
-// builds returns own, and the builds of all nodes except the one named but. Trainers and servers also talk to each
+// builds returns own, and the builds of all nodes but the one named except. Trainers and servers also talk to each
 // other, so a joining node must be compatible with all of them, not only with the coordinator.
-func (t *sessionTable) builds(own protocol.Build, but string) []protocol.Build {
+func (t *sessionTable) builds(own protocol.Build, except string) []protocol.Build {
 	builds := []protocol.Build{own}
 	for _, x := range t.byNode {
-		if x.build.Node != but {
+		if x.build.Node != except {
 			builds = append(builds, x.build)
 		}
 	}
 	return builds
 }
 
+// anySession is the condition with which filter returns all sessions.
 func anySession(*session) bool { return true }
 
 // isChecked reports whether jobs and users may know of a node: it no longer waits for its first dial-back.

@@ -1,7 +1,8 @@
 package coordserver
 
-// This file returns jobs to the queue when they lack memory, and says when they may start again. See
-// docs/adr/0063-jobs-that-share-nodes.md.
+// This file returns a job to the queue when it lacks memory, and says when it may start again
+// (docs/adr/0063-jobs-that-share-nodes.md). jobDriver.takeOutputLocked calls retryShortageLocked, the queue asks
+// startRules, and Server.tick calls reviewSharingLocked. suspects.go uses the same state for jobs that kill nodes.
 
 import (
 	"fmt"
@@ -14,30 +15,42 @@ import (
 	"parley/internal/process/memory"
 )
 
-// sharing is what a job has learned from sharing nodes with others. It is persisted with the job.
+// sharingState is what a job has learned from sharing nodes with others. It is zero for a job that has had no trouble.
+// The exported fields are stored in state.json.
 type sharingState struct {
-	// Rivals are the jobs that must have left the nodes before it starts again.
+	// Rivals are the jobs that must have left the nodes before this one starts again.
 	Rivals []param.JobID `json:",omitempty"`
-	Reason string        `json:",omitempty"` // why it is in the queue again
-	// Shortages counts how often it has lacked memory because of others.
+	// Reason says why the job is in the queue again. It is empty once the job runs.
+	Reason string `json:",omitempty"`
+	// Shortages counts how often the job has lacked memory because of others.
 	Shortages int `json:",omitempty"`
-	// While a job with Alone waits or runs, no other one starts. That ends when it has a checkpoint beyond Reached.
-	Alone   bool          `json:",omitempty"`
+	// Alone says that no other job starts while this one waits or runs. That ends when it has a checkpoint beyond
+	// Reached.
+	Alone bool `json:",omitempty"`
+	// Reached is the furthest round at which the job was requeued or has lost a node.
 	Reached param.Version `json:",omitempty"`
-	// TooSmall is the memory of the largest node that was too small for it. It gets no such nodes.
-	TooSmall int64       `json:",omitempty"`
-	Deaths   []nodeDeath `json:",omitempty"`
-	Suspect  bool        `json:",omitempty"` // it is Alone because of Deaths
+	// TooSmall is the memory in bytes of the largest node that was too small for the job, or 0. It gets no such nodes.
+	TooSmall int64 `json:",omitempty"`
+	// Deaths are the deaths of nodes that the job may have caused, the oldest first.
+	Deaths []nodeDeath `json:",omitempty"`
+	// Suspect says that the job is Alone because of Deaths, and not because of Shortages.
+	Suspect bool `json:",omitempty"`
 
-	requeuedAt time.Time
+	requeuedAt time.Time // when the job last returned to the queue
 }
 
 const (
-	// maxShortages is the number of shortages from which other jobs wait for this one, so that it does not starve.
+	// maxShortages is the number of shortages from which other jobs wait for this one, so that it does not starve. A
+	// single one may be bad timing, which is not worth holding up the cluster.
 	maxShortages = 2
-	// requeuePause is the least time in the queue, in which heartbeats about the job's last run arrive.
+	// maxRivalRetries is the number of shortages after which rivals are no longer taken for the cause. The job has then
+	// had the cluster to itself several times, so it is too large, whatever the nodes estimate.
+	maxRivalRetries = 3 * maxShortages
+	// requeuePause is the least time in the queue, in which heartbeats about the job's last run arrive. Even an idle
+	// node sends one in a second.
 	requeuePause = time.Second
-	// A node counts as larger than another if it has a tenth more memory.
+	// largerFactor is how much more memory a node needs to count as larger than another. Nodes of nearly equal size
+	// would fail alike.
 	largerFactor = 1.1
 )
 
@@ -45,45 +58,54 @@ const (
 func (jd *jobDriver) requeueLocked(r *jobRecord, reason string) {
 	now := jd.nowLocked()
 	reached, _ := r.machine.Position()
-	r.sharing.Reason, r.sharing.Reached, r.sharing.requeuedAt = reason, max(r.sharing.Reached, reached), now
+	r.sharing.Reason = reason
+	r.sharing.Reached = max(r.sharing.Reached, reached)
+	r.sharing.requeuedAt = now
 	jd.config.Logger.Warn("job returns to the queue", "job", r.id, "reason", reason)
-	clear(r.orders) // their plan is gone; their number stays, which a write in progress has recorded
+	r.blankOrders() // they belong to the plan of the old machine
 	jd.setMachineLocked(r, r.machine.Requeue(now, reason))
 	r.packed = nil
 	r.join(now, jd.nodes.filter(isChecked))
 }
 
 // retryShortageLocked requeues a job that has just failed for lack of memory, if it may fit later or on larger nodes.
+// Otherwise the failure stands.
 func (jd *jobDriver) retryShortageLocked(r *jobRecord, shortage *param.Shortage) {
 	_, cause := r.machine.Ended()
-	node, x := jd.nodes.byNode[shortage.Node], &r.sharing
+	node := jd.nodes.byNode[shortage.Node]
+	state := &r.sharing
 	if node != nil {
 		node.shortageAt = jd.nowLocked()
 	}
 	switch {
-	// A job that has had the cluster to itself several times is too large, whatever the nodes estimate.
-	case len(shortage.Rivals) > 0 && x.Shortages < 3*maxShortages:
-		x.Shortages++
-		x.Rivals, x.Alone = shortage.Rivals, x.Suspect || x.Shortages >= maxShortages
-		jd.requeueLocked(r, fmt.Sprintf("node %s has no memory for it beside %s", shortage.Node, listJobs(x.Rivals)))
+	case len(shortage.Rivals) > 0 && state.Shortages < maxRivalRetries:
+		state.Shortages++
+		state.Rivals = shortage.Rivals
+		state.Alone = state.Suspect || state.Shortages >= maxShortages
+		jd.requeueLocked(r, fmt.Sprintf("node %s has no memory for it beside %s", shortage.Node, listJobs(state.Rivals)))
 	case node != nil && r.mayUse(node) && jd.nodes.hasLarger(node):
-		x.TooSmall, x.Rivals, x.Deaths = node.member.Memory, nil, nil
+		state.TooSmall = node.member.Memory
+		state.Rivals = nil
+		state.Deaths = nil
 		jd.requeueLocked(r, fmt.Sprintf("from now on it leaves out the nodes with up to %s of memory, because %v",
-			memory.Megabytes(x.TooSmall), cause))
+			memory.Megabytes(state.TooSmall), cause))
 	}
 }
 
+// listJobs lists job IDs for a message.
 func listJobs(ids []param.JobID) string { return strings.Join(buffer.Strings(ids), ", ") }
 
 // mayUse reports whether a node is not known to be too small for the job.
 func (r *jobRecord) mayUse(x *session) bool { return isLarger(x, r.sharing.TooSmall) }
 
+// isLarger reports whether a node has clearly more memory than so many bytes. A node whose memory is unknown counts as
+// larger.
 func isLarger(x *session, bytes int64) bool {
 	return x.member.Memory == 0 || float64(x.member.Memory) >= largerFactor*float64(bytes)
 }
 
-// hasLarger reports whether a trainer and a server remain without a node that has one of these roles, and without those of
-// its size.
+// hasLarger reports whether a job could do without the node small and all others of its size: a larger trainer and a
+// larger server are usable. It is false if the node's memory is unknown, or if it has neither role.
 func (t *sessionTable) hasLarger(small *session) bool {
 	larger := t.filter(func(x *session) bool {
 		return isLarger(x, small.member.Memory) && !x.draining && x.member.Unreachable == ""
@@ -93,20 +115,28 @@ func (t *sessionTable) hasLarger(small *session) bool {
 		slices.ContainsFunc(larger, func(x *session) bool { return x.member.Server })
 }
 
-// startRules decides which queued jobs may start. It is valid while the Server's lock is held.
+// startRules decides which queued jobs may start, apart from the slots. It is valid until the lock is released or a job
+// starts.
 type startRules struct {
-	jobs      *jobTable
-	nodes     *sessionTable
-	perToken  int
-	now       time.Time
-	exclusive *jobRecord // see jobTable.soloist
+	jobs      *jobTable     // the running and the queued jobs
+	nodes     *sessionTable // tells which jobs still hold memory on the nodes
+	perToken  int           // QueueLimits.PerToken
+	now       time.Time     // by the pausableClock
+	exclusive *jobRecord    // the job for which all others have to wait, or nil
 }
 
+// startRulesLocked returns the rules for the present state of the jobs.
 func (jd *jobDriver) startRulesLocked() startRules {
-	return startRules{jd.jobs, jd.nodes, jd.config.Room.PerToken, jd.nowLocked(), jd.jobs.exclusiveJob(jd.config.Room)}
+	return startRules{
+		jobs:      jd.jobs,
+		nodes:     jd.nodes,
+		perToken:  jd.config.Room.PerToken,
+		now:       jd.nowLocked(),
+		exclusive: jd.jobs.exclusiveJob(jd.config.Room),
+	}
 }
 
-// present returns those of some jobs that run, or whose memory a node has not freed yet.
+// stillOnNodes returns those of some jobs that run, or whose memory a node has not freed yet.
 func (q startRules) stillOnNodes(ids ...param.JobID) (present []param.JobID) {
 	for _, id := range ids {
 		holds := func(x *session) bool { _, has := x.jobMemory[string(id)]; return has }
@@ -127,8 +157,9 @@ func (t *jobTable) waitsForStream(r *jobRecord, limits QueueLimits) bool {
 		poolOf(r.job) == endlessStreams && !t.hasRoom(limits, endlessStreams)
 }
 
-// soloist returns the job for which all others have to wait, or nil. One that waits for an endless stream does not
-// count. Among suspects the largest comes first, since it is the most likely to end the suspicion.
+// exclusiveJob returns the job for which all others have to wait, or nil. That is a job with Alone, preferably one that
+// runs. One that waits for an endless stream does not count. Among suspects the largest comes first, since it is the
+// most likely to end the suspicion.
 func (t *jobTable) exclusiveJob(limits QueueLimits) (first *jobRecord) {
 	for _, r := range t.active {
 		switch {
@@ -143,24 +174,29 @@ func (t *jobTable) exclusiveJob(limits QueueLimits) (first *jobRecord) {
 	return first
 }
 
-// obstacle says what a queued job waits for apart from a slot, or returns "" if there is nothing.
+// waitReason says what a queued job waits for apart from a slot, or returns "" if there is nothing.
 func (q startRules) waitReason(r *jobRecord) string {
-	x, soloist, most := &r.sharing, q.exclusive, q.perToken
-	switch rivals := q.stillOnNodes(x.Rivals...); {
-	case soloist != nil && soloist != r && soloist.sharing.Suspect:
-		return fmt.Sprintf("it waits while job %s runs alone, since nodes have died and it may be the reason", soloist.id)
-	case len(rivals) > 0 && !x.Suspect:
-		return fmt.Sprintf("it waits for memory until %s %s ended: %s", listJobs(rivals), hasOrHave(rivals), x.Reason)
-	case soloist != nil && soloist != r:
-		return fmt.Sprintf("it waits behind job %s, which has lacked memory beside other jobs", soloist.id)
-	case x.Reason != "" && (q.now.Sub(x.requeuedAt) < requeuePause || len(rivals)+len(q.stillOnNodes(r.id)) > 0):
-		return "it starts again in a moment: " + x.Reason
-	case most > 0 && q.jobs.runningOf(r.owner) >= most:
-		return fmt.Sprintf("it waits for a job of its token to end, which may run %d at a time (--max-jobs-per-token)", most)
+	state := &r.sharing
+	exclusive := q.exclusive
+	perToken := q.perToken
+	switch rivals := q.stillOnNodes(state.Rivals...); {
+	case exclusive != nil && exclusive != r && exclusive.sharing.Suspect:
+		return fmt.Sprintf("it waits while job %s runs alone, since nodes have died and it may be the reason",
+			exclusive.id)
+	case len(rivals) > 0 && !state.Suspect:
+		return fmt.Sprintf("it waits for memory until %s %s ended: %s", listJobs(rivals), hasOrHave(rivals), state.Reason)
+	case exclusive != nil && exclusive != r:
+		return fmt.Sprintf("it waits behind job %s, which has lacked memory beside other jobs", exclusive.id)
+	case state.Reason != "" && (q.now.Sub(state.requeuedAt) < requeuePause || len(rivals)+len(q.stillOnNodes(r.id)) > 0):
+		return "it starts again in a moment: " + state.Reason
+	case perToken > 0 && q.jobs.runningOf(r.owner) >= perToken:
+		return fmt.Sprintf("it waits for a job of its token to end, which may run %d at a time (--max-jobs-per-token)",
+			perToken)
 	}
 	return ""
 }
 
+// hasOrHave returns the verb that agrees with a list of jobs.
 func hasOrHave(ids []param.JobID) string {
 	if len(ids) == 1 {
 		return "has"
@@ -168,18 +204,20 @@ func hasOrHave(ids []param.JobID) string {
 	return "have"
 }
 
-// reviewSharingLocked lifts the measures for a job that has come further than where it had trouble. A suspect then makes
-// way for the next one, which costs little, since it has just written a checkpoint.
+// reviewSharingLocked clears the sharing state of a job that runs alone and has come further than where it had trouble.
+// Only TooSmall stays. A suspect then makes way for the next one, which costs little, since it has just written a
+// checkpoint.
 func (jd *jobDriver) reviewSharingLocked(r *jobRecord) {
-	x := &r.sharing
-	if !r.running() || !x.Alone && len(x.Deaths) == 0 {
+	state := &r.sharing
+	if !r.running() || !state.Alone && len(state.Deaths) == 0 {
 		return
 	}
-	if _, saved := r.machine.Position(); !r.machine.AwaitsRows() && (!x.Alone || saved <= x.Reached) {
+	// A stream that has learned from all its rows has come as far as it can.
+	if _, saved := r.machine.Position(); !r.machine.AwaitsRows() && (!state.Alone || saved <= state.Reached) {
 		return
 	}
-	wasSuspect := x.Suspect
-	*x = sharingState{TooSmall: x.TooSmall}
+	wasSuspect := state.Suspect
+	*state = sharingState{TooSmall: state.TooSmall}
 	jd.markDirtyLocked(r)
 	if next := jd.jobs.exclusiveJob(jd.config.Room); wasSuspect && next != nil && next.sharing.Suspect {
 		jd.requeueLocked(r, "no node has died while it ran alone, and it is the turn of job "+string(next.id))

@@ -1,5 +1,8 @@
 package coordserver
 
+// This file has the calls that only read: Status and Watch for clients, and JobLog for code in the coordinator's
+// process. All of them describe a job through jobRecord.describe.
+
 import (
 	"cmp"
 	"context"
@@ -19,13 +22,13 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// watchEvery is the longest time between two messages of Watch, so that silence
-// means a dead coordinator.
+// watchEvery is the longest time between two messages of Watch, so that silence means a dead coordinator. It also keeps
+// the progress that a client shows current when there are no events.
 const watchEvery = 500 * time.Millisecond
 
-// nextWatchReply returns a job's status and its events from number told on, and a channel that is closed
-// when there are more. The channel is nil if more are available now.
-func (s *Server) nextWatchReply(job string, told int) (*parleyv1.WatchReply, <-chan struct{}, error) {
+// nextWatchReply returns a job's status and its events from number sent on, and a channel that is closed when there are
+// more. The channel is nil if more are available now. In a Raft group, only committed events and outcomes are visible.
+func (s *Server) nextWatchReply(job string, sent int) (*parleyv1.WatchReply, <-chan struct{}, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	rec, err := s.findLocked(job)
@@ -36,32 +39,35 @@ func (s *Server) nextWatchReply(job string, told int) (*parleyv1.WatchReply, <-c
 		return nil, nil, err
 	}
 	reply := &parleyv1.WatchReply{Status: s.driver.statusLocked(rec, s.nowLocked(), false)}
-	sure := committedState{len(rec.events), rec.over}
+	visible := committedState{events: len(rec.events), over: rec.over}
 	s.driver.startRulesLocked().addPositions(reply.GetStatus())
 	if s.replicated() {
-		reply.Group, sure = s.config.Group(), rec.committed
+		reply.Group = s.config.Group()
+		visible = rec.committed
 	}
-	reply.Events = rec.eventBatch(min(told, sure.events), sure.events)
-	if told+len(reply.GetEvents()) < sure.events {
+	reply.Events = rec.eventBatch(min(sent, visible.events), visible.events)
+	if sent+len(reply.GetEvents()) < visible.events {
 		return reply, nil, nil
 	}
-	if sure.over {
+	if visible.over {
 		reply.Outcome = rec.outcome
 	}
 	return reply, rec.changed, nil
 }
 
-// Watch streams all events of a job, its status, and finally its outcome.
+// Watch streams all events of a job, its status, and finally its outcome. The request's pace is the least time between
+// two messages, except while a backlog of events is sent.
 func (s *Server) Watch(r *parleyv1.WatchRequest, stream grpc.ServerStreamingServer[parleyv1.WatchReply]) error {
-	told, pace := 0, min(time.Duration(r.GetPace())*time.Millisecond, watchEvery)
+	sent := 0
+	pace := min(time.Duration(r.GetPace())*time.Millisecond, watchEvery)
 	timer := time.NewTicker(watchEvery)
 	defer timer.Stop()
 	for {
-		reply, changed, err := s.nextWatchReply(r.GetJob(), told)
+		reply, changed, err := s.nextWatchReply(r.GetJob(), sent)
 		if err != nil {
 			return err
 		}
-		told += len(reply.GetEvents())
+		sent += len(reply.GetEvents())
 		if err := stream.Send(reply); err != nil || reply.GetOutcome() != nil {
 			return err
 		}
@@ -80,15 +86,15 @@ func (s *Server) Watch(r *parleyv1.WatchRequest, stream grpc.ServerStreamingServ
 	}
 }
 
-// statusEvents is the number of recent events in a job's status. Routine events would crowd out the others, and are
-// omitted.
+// statusEvents is the number of recent events in a job's status: enough to show what has just happened, while Watch has
+// them all. Routine events would crowd out the others, and are omitted.
 const statusEvents = 40
 
-// The list of all jobs has the utilization of those that have not ended, and of the latestMeasured ones that were
-// submitted last. That of all retained jobs would make the list, and the metrics, grow with jobs times nodes.
+// latestMeasured is the number of last submitted jobs whose utilization the list of all jobs has even if they have
+// ended. That of all retained jobs would make the list, and the metrics, grow with jobs times nodes.
 const latestMeasured = 10
 
-// Status returns the members, and one job or all.
+// Status returns the members and the lost nodes, and either one job with its details or a line for every job.
 func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1.StatusReply, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -121,66 +127,108 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 		}
 	}
 	s.driver.startRulesLocked().addPositions(reply.GetJobs()...)
-	reply.Members, reply.Lost = s.members.membersLocked(now), s.members.roster.recentlyLost()
+	reply.Members = s.members.membersLocked(now)
+	reply.Lost = s.members.roster.recentlyLost()
 	if r.GetJob() == "" {
 		s.jobs.storedByJob(reply.Members)
 	}
 	return reply, nil
 }
 
-// statusLocked returns the status of a job, or that of its failure if asking for it panics.
-func (jd *jobDriver) statusLocked(r *jobRecord, now time.Time, events bool) *parleyv1.JobStatus {
+// statusLocked returns the status of a job, or that of its failure if asking for it panics. detailed is as for
+// describe.
+func (jd *jobDriver) statusLocked(r *jobRecord, now time.Time, detailed bool) *parleyv1.JobStatus {
 	m := &parleyv1.JobStatus{Job: string(r.id), Phase: string(coordinator.Failed)}
-	describe := func() { m = r.describe(&jd.config, now, events) }
+	describe := func() { m = r.describe(&jd.config, now, detailed) }
 	ok := jd.guardLocked(r, describe)
 	if !ok {
 		m.Cause = r.outcome.GetFault().GetMessage()
 		_ = jd.catch(r.id, describe) // the job is aborted already
 	}
-	if m.GetPhase() == string(coordinator.Saving) && m.GetStore() != "" { // it waits for room on the disk
+	if m.GetPhase() == string(coordinator.Saving) && m.GetStore() != "" { // it may wait for room on the disk
 		m.Why += jd.jobs.onlyModelsHint()
 	}
 	return m
 }
 
-func (r *jobRecord) describe(config *Config, now time.Time, events bool) *parleyv1.JobStatus {
-	x := r.machine.Status(now)
-	m := &parleyv1.JobStatus{Job: string(r.id), Name: r.job.Name, Phase: string(x.Phase), Owner: x.Owner, Why: x.Why, Since: x.Since.Seconds(),
-		Round: uint64(x.Version), Rounds: uint64(x.Rounds), Epoch: uint32(x.Epoch), Epochs: uint32(x.Epochs), Rows: x.Rows, Loss: x.Loss,
-		Seconds: x.Elapsed.Seconds(), Restarts: uint32(x.Restarts), Cause: x.Cause, Warning: x.Warning, Pushed: x.Pushed, Pulled: x.Pulled,
-		Unsaved: x.Unsaved.Seconds(), Interval: x.Interval.Seconds(), Quarantined: x.Quarantined, User: r.user, Submitted: r.submitted.UnixMilli(),
-		Left: x.Left.Seconds(), LeftAtMost: x.LeftAtMost.Seconds(), Progress: x.Progress, Converges: x.Converges, Stage: x.Stage,
-		Kind: r.job.Model.Kind, Method: x.Method, Data: dataOf(r.job), Score: r.score,
-		Store: x.Store, InRound: x.InRound}
-	if r.job.Task != nil {
-		m.Task, m.Kind = r.job.Task.Kind, ""
+// describe returns the job's status. With detailed, it also has what is too large for a list or for every message of
+// Watch: the recent events, the job file, the timing and the report.
+func (r *jobRecord) describe(config *Config, now time.Time, detailed bool) *parleyv1.JobStatus {
+	status := r.machine.Status(now)
+	m := &parleyv1.JobStatus{
+		Job:         string(r.id),
+		Name:        r.job.Name,
+		Phase:       string(status.Phase),
+		Owner:       status.Owner,
+		Why:         status.Why,
+		Since:       status.Since.Seconds(),
+		Round:       uint64(status.Version),
+		Rounds:      uint64(status.Rounds),
+		Epoch:       uint32(status.Epoch),
+		Epochs:      uint32(status.Epochs),
+		Rows:        status.Rows,
+		Loss:        status.Loss,
+		Seconds:     status.Elapsed.Seconds(),
+		Restarts:    uint32(status.Restarts),
+		Cause:       status.Cause,
+		Warning:     status.Warning,
+		Pushed:      status.Pushed,
+		Pulled:      status.Pulled,
+		Unsaved:     status.Unsaved.Seconds(),
+		Interval:    status.Interval.Seconds(),
+		Quarantined: status.Quarantined,
+		User:        r.user,
+		Submitted:   r.submitted.UnixMilli(),
+		Left:        status.Left.Seconds(),
+		LeftAtMost:  status.LeftAtMost.Seconds(),
+		Progress:    status.Progress,
+		Converges:   status.Converges,
+		Stage:       status.Stage,
+		Kind:        r.job.Model.Kind,
+		Method:      status.Method,
+		Data:        dataOf(r.job),
+		Score:       r.score,
+		Store:       status.Store,
+		InRound:     status.InRound,
 	}
-	if v := x.Validation; v != nil {
+	if r.job.Task != nil {
+		m.Task = r.job.Task.Kind
+		m.Kind = ""
+	}
+	if v := status.Validation; v != nil {
 		m.Validation = &parleyv1.JobScore{Set: string(v.Set), Metric: v.Metric, Value: v.Value}
 	}
-	if a := x.Activity; a != nil {
-		m.Activity = &parleyv1.Activity{Name: a.Name, Progress: a.Progress, Left: a.Left.Seconds(),
-			Elapsed: a.Elapsed.Seconds()}
+	if a := status.Activity; a != nil {
+		m.Activity = &parleyv1.Activity{
+			Name:     a.Name,
+			Progress: a.Progress,
+			Left:     a.Left.Seconds(),
+			Elapsed:  a.Elapsed.Seconds(),
+		}
 	}
-	m.Stream = x.Stream
-	if events && x.Stream != nil {
+	m.Stream = status.Stream
+	if detailed && status.Stream != nil {
 		m.Stream = r.machine.StreamDetails()
 	}
 	if r.over {
 		r.delivery.describe(m, job.Shown(r.job.Output))
-		m.Ended, m.KeptUntil = r.ended.UnixMilli(), r.ended.Add(config.Keep.For).UnixMilli()
+		m.Ended = r.ended.UnixMilli()
+		m.KeptUntil = r.ended.Add(config.Keep.For).UnixMilli()
 	}
 	r.describeSummary(m)
 	// Until the end is committed, the next leader could continue the job.
 	if config.Group != nil && r.over && !r.committed.over {
-		m.Phase, m.Owner, m.Why = string(coordinator.Saving), "the coordinators", "commit the end of the job"
+		m.Phase = string(coordinator.Saving)
+		m.Owner = "the coordinators"
+		m.Why = "commit the end of the job"
 	}
 	if m.Warning == "" {
 		m.Warning = r.diskSpaceWarning(config)
 	}
-	if events {
+	if detailed {
 		m.Events = r.recent
-		m.Spec, m.File = r.job.Public().Canonical(), r.job.Origin.Text
+		m.Spec = r.job.Public().Canonical()
+		m.File = r.job.Origin.Text
 		m.Timing = encodeTiming(r.machine.Timing())
 		m.Report = r.outcome.GetReport()
 	}
@@ -225,18 +273,20 @@ func (r *jobRecord) history(now time.Time) []byte {
 	return mustMarshal(h)
 }
 
-// scoreOf returns the main metric in the report of a job or an evaluation, or nil.
+// scoreOf returns the main metric in the report of a training job or an evaluation, or nil.
 func scoreOf(o *parleyv1.Outcome) *parleyv1.JobScore {
 	var trained struct{ Metrics artifact.Metrics }
 	var evaluated struct {
 		Result struct{ Metrics artifact.MetricValues }
 	}
-	if json.Unmarshal(o.GetReport(), &trained) != nil || o.GetTask() && json.Unmarshal(o.GetReport(), &evaluated) != nil {
+	if json.Unmarshal(o.GetReport(), &trained) != nil ||
+		o.GetTask() && json.Unmarshal(o.GetReport(), &evaluated) != nil {
 		return nil
 	}
 	set, metrics := report.MainSet(&trained.Metrics)
 	if o.GetTask() {
-		set, metrics = plan.SetTest, evaluated.Result.Metrics
+		set = plan.SetTest
+		metrics = evaluated.Result.Metrics
 	}
 	if name := report.MainMetric(metrics); name != "" {
 		return &parleyv1.JobScore{Set: string(set), Metric: name, Value: metrics[name]}
@@ -257,9 +307,9 @@ func dataOf(j *job.Job) string {
 // JobLog reads the events and the outcome of a job from within the coordinator's process. Unlike Watch, it
 // still works after the job was removed, unless it was archived before. It is safe for concurrent use.
 type JobLog struct {
-	server *Server
-	record *jobRecord
-	term   int
+	server *Server    // whose lock guards the record
+	record *jobRecord // the job, which may have left the jobTable
+	term   int        // leadership.term when the job was observed
 }
 
 // ID returns the job's id.
@@ -269,7 +319,8 @@ func (l JobLog) ID() param.JobID { return l.record.id }
 // ended. In a Raft group these are the committed ones. It returns nil once this coordinator has lost its
 // leadership, since the next leader observes the job anew, and when the job's files are gone.
 func (l JobLog) Read(from int) *parleyv1.WatchReply {
-	s, r := l.server, l.record
+	s := l.server
+	r := l.record
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.lead.term != l.term {
@@ -279,12 +330,15 @@ func (l JobLog) Read(from int) *parleyv1.WatchReply {
 	if err != nil {
 		return nil
 	}
-	sure := committedState{len(r.events), r.over}
+	visible := committedState{events: len(r.events), over: r.over}
 	if s.replicated() && s.jobs.has(r) {
-		sure = r.committed
+		visible = r.committed
 	}
-	reply := &parleyv1.WatchReply{Status: s.driver.statusLocked(r, s.nowLocked(), true), Events: r.events[min(from, sure.events):sure.events]}
-	if sure.over {
+	reply := &parleyv1.WatchReply{
+		Status: s.driver.statusLocked(r, s.nowLocked(), true),
+		Events: r.events[min(from, visible.events):visible.events],
+	}
+	if visible.over {
 		reply.Outcome = r.outcome
 	}
 	return reply

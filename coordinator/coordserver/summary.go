@@ -1,5 +1,9 @@
 package coordserver
 
+// This file keeps the two things that the list of jobs shows from an ended job's report besides its score: which
+// partitions it has trained on, and whether run.publish has accepted its model. jobRecord.end extracts them, and
+// jobRecord.describe shows them.
+
 import (
 	"encoding/json"
 
@@ -9,12 +13,12 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// jobSummary is what the list of jobs shows of an ended job's data and verdict. It is stored with the job's state, since
-// the record of an archived job has no report.
+// jobSummary is what the list of jobs shows of an ended job's data and publication. It is stored with the job's state,
+// since the record of an archived job has no report.
 type jobSummary struct {
-	Window  *plan.Window `json:",omitempty"`
-	Judged  bool         `json:",omitempty"` // the report has a Publication
-	Refusal string       `json:",omitempty"` // as in that Publication
+	Window  *plan.Window `json:",omitempty"` // the partitions that the job has read; may be nil
+	Judged  bool         `json:",omitempty"` // the model was checked against run.publish
+	Refusal string       `json:",omitempty"` // why it was rejected; "" if it was not
 }
 
 // summaryOf returns the summary of a job that is done, and otherwise the zero value.
@@ -42,7 +46,8 @@ func windowOf(m *coordinator.Machine) *plan.Window {
 	return nil
 }
 
-// describeSummary adds the window and the verdict to a status that has the state of the delivery already.
+// describeSummary adds the window and the result of run.publish to a status that has the state of the delivery already.
+// An accepted model counts as published only once it has reached the output.
 func (r *jobRecord) describeSummary(m *parleyv1.JobStatus) {
 	s := r.summary
 	if !r.over {

@@ -1,7 +1,10 @@
 package coordserver
 
-// This file finds the job that kills nodes. A lost node counts as dead only if its successor reports that the process has
-// died while the machine went on, or if its memory was full. Machines that are taken away raise no suspicion.
+// This file finds the job that kills nodes (docs/adr/0063-jobs-that-share-nodes.md). When membership loses a node, the
+// jobs that had a part on it are its suspects. They are blamed only if the node counts as dead: its memory was full, or
+// its successor reports that the process has died while the machine went on. Machines that are taken away raise no
+// suspicion. Jobs that are blamed together repeatedly then run one at a time, and one that keeps killing nodes alone
+// fails.
 
 import (
 	"fmt"
@@ -12,34 +15,39 @@ import (
 	"parley/internal/param"
 )
 
-// nodeDeath is the death of a node that had a part in a job.
+// nodeDeath is the death of a node that had a part in a job. It is stored with that job, in sharingState.Deaths.
 type nodeDeath struct {
-	Bind        string
-	At          time.Time
-	Round       param.Version // from which the job went on
-	Bytes       int64         `json:",omitempty"` // the job's memory there
-	OutOfMemory bool          `json:",omitempty"` // otherwise the reason is unknown, and somebody may have killed it
+	Bind        string        // the node's address, which its successor shares
+	At          time.Time     // the system time at which it was lost
+	Round       param.Version // the round from which the job went on
+	Bytes       int64         `json:",omitempty"` // the job's memory on the node
+	OutOfMemory bool          `json:",omitempty"` // if false, the reason is unknown, and somebody may have killed it
 	Alone       bool          `json:",omitempty"` // no other job was a suspect
 }
 
 // suspect is a job that had a part on a node when that was lost.
 type suspect struct {
-	job *jobRecord
-	nodeDeath
+	job       *jobRecord // it may have ended since
+	nodeDeath            // is added to the job's deaths if it is blamed
 }
 
 const (
-	// A job fails when maxDeaths nodes have run out of memory with it alone. If the reason is unknown, the same node must
-	// also have died maxUnexplained times without progress of the job.
-	maxDeaths, maxUnexplained = 2, 4
-	// Deaths within sameIncident count as one before jobs are separated.
+	// maxDeaths is the number of nodes that must have died with a job alone before it fails. One may be chance, and
+	// each further one costs a node.
+	maxDeaths = 2
+	// maxUnexplained applies if these nodes have not run out of memory: the same node must then also have died so many
+	// times without progress of the job. It is higher, because people kill nodes too.
+	maxUnexplained = 4
+	// sameIncident is the time within which deaths count as one before jobs are separated, since one burst of work may
+	// kill several nodes together.
 	sameIncident = time.Second
 )
 
-// suspectsLocked returns the jobs that may be the reason for the loss of a node, before they learn of it. For nil, that is
-// the previous coordinator, which had a part in all.
+// suspectsLocked returns the jobs that may be the reason for the loss of the node x. It must be called before they
+// learn of the loss. A nil x stands for the previous coordinator, which had a part in all running jobs.
 func (jd *jobDriver) suspectsLocked(x *session) (all []suspect) {
-	if x != nil && jd.nowLocked().Sub(x.shortageAt) < sameIncident { // the job that it has just stopped was the reason
+	// If the node has just stopped a job for lack of memory, that job was the reason, and has been dealt with.
+	if x != nil && jd.nowLocked().Sub(x.shortageAt) < sameIncident {
 		return nil
 	}
 	for _, r := range jd.jobs.active {
@@ -48,7 +56,8 @@ func (jd *jobDriver) suspectsLocked(x *session) (all []suspect) {
 				return
 			}
 			reached, saved := r.machine.Position()
-			death, involved := nodeDeath{At: time.Now(), Round: reached}, true
+			death := nodeDeath{At: time.Now(), Round: reached}
+			involved := true
 			if x != nil {
 				death.Bytes, involved = x.jobMemory[string(r.id)]
 				_, works := r.machine.Placement().Loads()[x.member.Node]
@@ -66,11 +75,14 @@ func (jd *jobDriver) suspectsLocked(x *session) (all []suspect) {
 	return all
 }
 
-// predecessorDiedLocked takes a new node's report that its predecessor has died.
+// predecessorDiedLocked takes a new node's report that its predecessor has died, and blames the suspects that were
+// noted when that was lost.
 func (ms *membership) predecessorDiedLocked(x *session, predecessor string, outOfMemory bool) {
 	var suspects []suspect
-	if i := slices.IndexFunc(ms.roster.lost, func(l lostNode) bool { return l.Status.GetNode() == predecessor }); i >= 0 {
-		suspects, ms.roster.lost[i].suspects = ms.roster.lost[i].suspects, nil
+	isPredecessor := func(l lostNode) bool { return l.Status.GetNode() == predecessor }
+	if i := slices.IndexFunc(ms.roster.lost, isPredecessor); i >= 0 {
+		suspects = ms.roster.lost[i].suspects
+		ms.roster.lost[i].suspects = nil
 	}
 	ms.driver.blameLocked(x, suspects, outOfMemory)
 }
@@ -82,9 +94,13 @@ func (jd *jobDriver) blameLocked(x *session, suspects []suspect, outOfMemory boo
 	suspects = slices.DeleteFunc(suspects, func(c suspect) bool { return c.job.over || !jd.jobs.has(c.job) })
 	repeated := false
 	for _, c := range suspects {
-		c.Bind, c.OutOfMemory, c.Alone = x.member.Bind, outOfMemory, alone
+		c.Bind = x.member.Bind
+		c.OutOfMemory = outOfMemory
+		c.Alone = alone
 		deaths := &c.job.sharing.Deaths
-		*deaths = append(slices.DeleteFunc(*deaths, func(d nodeDeath) bool { return !d.OutOfMemory && d.Round != c.Round }), c.nodeDeath)
+		// A death of unknown reason counts only while the job makes no progress.
+		outdated := func(d nodeDeath) bool { return !d.OutOfMemory && d.Round != c.Round }
+		*deaths = append(slices.DeleteFunc(*deaths, outdated), c.nodeDeath)
 		repeated = repeated || c.At.Sub((*deaths)[0].At) > sameIncident
 		jd.markDirtyLocked(c.job)
 	}
@@ -94,7 +110,9 @@ func (jd *jobDriver) blameLocked(x *session, suspects []suspect, outOfMemory boo
 	case repeated:
 		ids := make([]param.JobID, len(suspects))
 		for i, c := range suspects {
-			ids[i], c.job.sharing.Alone, c.job.sharing.Suspect = c.job.id, true, true
+			ids[i] = c.job.id
+			c.job.sharing.Alone = true
+			c.job.sharing.Suspect = true
 		}
 		for _, c := range suspects {
 			c.job.sharing.Rivals = ids
@@ -108,35 +126,45 @@ func (jd *jobDriver) blameLocked(x *session, suspects []suspect, outOfMemory boo
 	}
 }
 
-// judgeLocked fails a job that has killed enough nodes alone, which clears all other suspects.
+// failIfCauseLocked fails a job if it has killed enough nodes alone, which clears all other suspects. x is the last
+// dead node or its successor.
 func (jd *jobDriver) failIfCauseLocked(x *session, r *jobRecord) {
-	var alone, outOfMemory, here int
+	alone := 0       // the deaths with no other suspect
+	outOfMemory := 0 // those of them for lack of memory
+	here := 0        // all deaths at the address of x
 	for _, d := range r.sharing.Deaths {
-		alone, outOfMemory = alone+linalg.OneIf(d.Alone), outOfMemory+linalg.OneIf(d.Alone && d.OutOfMemory)
+		alone += linalg.OneIf(d.Alone)
+		outOfMemory += linalg.OneIf(d.Alone && d.OutOfMemory)
 		here += linalg.OneIf(d.Bind == x.member.Bind)
 	}
 	err := &param.Error{Kind: param.Unknown}
 	switch {
 	case outOfMemory >= maxDeaths:
-		err.Kind, err.Shortage = param.Full, &param.Shortage{Node: x.member.Node}
-		err.Err = fmt.Errorf("%d nodes ran out of memory while working on job %s alone; the last one was at %s: add nodes "+
-			"or use nodes with more memory, and continue with parley job resume %[2]s", outOfMemory, r.id, x.member.Bind)
+		err.Kind = param.Full
+		err.Shortage = &param.Shortage{Node: x.member.Node}
+		err.Err = fmt.Errorf("%d nodes ran out of memory while working on job %s alone; the last one was at %s: "+
+			"add nodes or use nodes with more memory, and continue with parley job resume %[2]s",
+			outOfMemory, r.id, x.member.Bind)
 	case alone >= maxDeaths && here >= maxUnexplained:
-		err.Err = fmt.Errorf("the node at %s has died %d times without progress of job %s, the last %d times with that job alone: "+
-			"look for the reason in its log, and continue with parley job resume %[3]s", x.member.Bind, here, r.id, alone)
+		err.Err = fmt.Errorf("the node at %s has died %d times without progress of job %s, the last %d times with "+
+			"that job alone: look for the reason in its log, and continue with parley job resume %[3]s",
+			x.member.Bind, here, r.id, alone)
 	default:
 		return
 	}
 	for _, other := range jd.jobs.active {
 		if y := &other.sharing; other != r && y.Suspect {
-			y.Alone, y.Suspect, y.Deaths, y.Rivals = false, false, nil, nil
+			y.Alone = false
+			y.Suspect = false
+			y.Deaths = nil
+			y.Rivals = nil
 			jd.markDirtyLocked(other)
 		}
 	}
 	jd.stepLocked(r, func() { r.machine.Fail(jd.nowLocked(), err) })
 }
 
-// bytesAtDeath returns the job's memory on the last node that has died with it.
+// bytesAtDeath returns the job's memory on the last node that has died with it, or 0.
 func (x *sharingState) bytesAtDeath() int64 {
 	if len(x.Deaths) == 0 {
 		return 0

@@ -1,7 +1,9 @@
 package coordserver
 
-// This file keeps work away from nodes that others cannot reach. It dials each node back, passes the results and the
-// nodes' own reports to a reachability.Table, and tells the jobs and the nodes what that has decided.
+// This file keeps work away from nodes that others cannot reach (docs/adr/0067-unreachable-nodes.md). The coordinator
+// dials each node back at its advertised address. It passes the results and the nodes' own reports to a
+// reachability.Table, and tells the jobs and the nodes what that has decided. membership calls it when a session begins
+// or ends, and Server.tick calls reviewLocked.
 
 import (
 	"context"
@@ -22,19 +24,25 @@ const (
 	welcomeWithin = 1500 * time.Millisecond
 	// maxDialBacks bounds the connections that are open for dial-backs, since all nodes come at once to a new leader.
 	maxDialBacks = 64
-	// A node that has failed a dial-back is dialed again after redialFailed. An idle one is dialed again after
-	// redialIdle, and in a large cluster after redialSpacing for each node. Working nodes are watched by their peers.
-	redialFailed  = time.Second
-	redialIdle    = 10 * time.Second
+	// redialFailed is the pause after a failed dial-back. It is short, so that a node returns soon after its link
+	// works.
+	redialFailed = time.Second
+	// redialIdle is the pause between the dial-backs of an idle node, for which no job waits. Working nodes are not
+	// dialed again, since their peers watch them.
+	redialIdle = 10 * time.Second
+	// redialSpacing, times the number of nodes, replaces redialIdle in a large cluster, so that the coordinator dials
+	// at most two idle nodes a second on average.
 	redialSpacing = 500 * time.Millisecond
 	// absentFor is how long nodes are told of a lost one. Its jobs have long replaced its rows and files by then.
 	absentFor = 10 * time.Minute
-	// A node is overdue after lateWorking without a heartbeat, or after lateIdle if it sends only one a second.
+	// lateWorking is the silence after which a working node is overdue. It is three heartbeats.
 	lateWorking = 750 * time.Millisecond
-	lateIdle    = 1500 * time.Millisecond
+	// lateIdle is the same for an idle node, which sends only one heartbeat a second.
+	lateIdle = 1500 * time.Millisecond
 )
 
-// linkWatcher is the part of a Server that checks its nodes' addresses, and acts on broken links.
+// linkWatcher decides when the jobs may use a node. It checks the addresses of nodes, announces new ones to the jobs,
+// and acts on broken links.
 type linkWatcher struct {
 	*environment
 	jobs   *jobTable     // whose active jobs are told of nodes
@@ -43,7 +51,7 @@ type linkWatcher struct {
 
 	dialing chan struct{} // has an element for each dial-back in progress
 
-	// The server's lock guards these.
+	// The lock guards these.
 	lostAt      map[string]time.Time // when nodes were lost, by the addresses at which no other one has registered since
 	sentAbsent  *parleyv1.Absent     // what all nodes were last told; nil before the first time
 	unannounced []*session           // the new sessions that jobs may use, but have not been told of
@@ -70,8 +78,13 @@ func (w *linkWatcher) dialsBack(x *session) bool {
 // ago, and its jobs should not wait for a check. Any other one is announced to the jobs after its first dial-back.
 func (w *linkWatcher) joinLocked(now time.Time, x *session) {
 	m := x.member
-	w.nodes.reach.Join(reachability.Node{Name: m.Node, Address: m.Bind, Home: m.Home,
-		Trainer: m.Trainer && !m.OtherRules, Server: m.Server && !m.OtherRules})
+	w.nodes.reach.Join(reachability.Node{
+		Name:    m.Node,
+		Address: m.Bind,
+		Home:    m.Home,
+		Trainer: m.Trainer && !m.OtherRules,
+		Server:  m.Server && !m.OtherRules,
+	})
 	delete(w.lostAt, m.Bind)
 	if len(w.sentAbsent.GetAddresses()) > 0 {
 		x.tellAbsent(w.sentAbsent)
@@ -90,7 +103,7 @@ func (w *linkWatcher) leaveLocked(now time.Time, x *session) {
 	}
 }
 
-// admitLocked has the jobs told of a new node.
+// admitLocked has the jobs told of a new node, at once unless they have just been told of others.
 func (w *linkWatcher) admitLocked(now time.Time, x *session) {
 	w.unannounced = append(w.unannounced, x)
 	if now.Sub(w.announcedAt) >= tickEvery { // otherwise the next tick announces it, with any others
@@ -123,6 +136,7 @@ func (w *linkWatcher) watch(ctx context.Context, x *session) {
 	}
 }
 
+// redialAfter returns the pause before a node's next dial-back, given whether the last one has failed.
 func (w *linkWatcher) redialAfter(failed bool) time.Duration {
 	if failed {
 		return redialFailed
@@ -132,13 +146,15 @@ func (w *linkWatcher) redialAfter(failed bool) time.Duration {
 	return max(redialIdle, time.Duration(len(w.nodes.byNode))*redialSpacing)
 }
 
+// isIdle reads x.idle for a caller that does not hold the lock.
 func (w *linkWatcher) isIdle(x *session) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return x.idle
 }
 
-// dialBack calls a node at its advertised address, and reports whether that has failed.
+// dialBack calls a node at its advertised address, and reports whether that has failed. After its first dial-back a
+// node is announced to the jobs in any case, but as unreachable if the reachability.Table has decided so.
 func (w *linkWatcher) dialBack(ctx context.Context, x *session) (failed bool) {
 	select {
 	case w.dialing <- struct{}{}:
@@ -169,6 +185,7 @@ func (w *linkWatcher) dialBack(ctx context.Context, x *session) (failed bool) {
 	return failure != nil
 }
 
+// decodeLinkFailure converts the report of a failed connection, from a dial-back or from a node's heartbeat.
 func decodeLinkFailure(m *parleyv1.LinkFailure) reachability.Failure {
 	return reachability.Failure{Address: m.GetAddress(), Error: m.GetError(), Refused: m.GetRefused(), Heard: m.GetHeard()}
 }
@@ -176,7 +193,8 @@ func decodeLinkFailure(m *parleyv1.LinkFailure) reachability.Failure {
 // reviewLocked takes the work away from the nodes that have become unreachable, and lets those return that can be
 // reached again.
 func (w *linkWatcher) reviewLocked(now time.Time) {
-	changed := w.nodes.reach.Tick(now, func(node param.NodeID) reachability.Condition { return w.nodes.byNode[node].condition(now) })
+	conditionOf := func(node param.NodeID) reachability.Condition { return w.nodes.byNode[node].condition(now) }
+	changed := w.nodes.reach.Tick(now, conditionOf)
 	var announced []*session
 	for _, node := range changed {
 		x := w.nodes.byNode[node]
@@ -211,7 +229,8 @@ func (w *linkWatcher) tellAbsentLocked(now time.Time) {
 		absent.Addresses = append(absent.Addresses, w.nodes.byNode[node].member.Bind)
 	}
 	slices.Sort(absent.Addresses)
-	if slices.Equal(absent.LeftOut, w.sentAbsent.GetLeftOut()) && slices.Equal(absent.Addresses, w.sentAbsent.GetAddresses()) {
+	if slices.Equal(absent.LeftOut, w.sentAbsent.GetLeftOut()) &&
+		slices.Equal(absent.Addresses, w.sentAbsent.GetAddresses()) {
 		return
 	}
 	w.sentAbsent = absent
@@ -220,6 +239,7 @@ func (w *linkWatcher) tellAbsentLocked(now time.Time) {
 	}
 }
 
+// tellAbsent sends the node the list of those that are left out or were recently lost.
 func (x *session) tellAbsent(absent *parleyv1.Absent) {
 	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Absent{Absent: absent}})
 }
@@ -247,7 +267,8 @@ func (x *session) condition(now time.Time) reachability.Condition {
 // maxListedLinks bounds the broken links in a node's status. Behind a firewall, it has one for every other node.
 const maxListedLinks = 8
 
-// brokenLinks returns parleyv1.MemberStatus.Unreachable.
+// brokenLinks returns the broken links because of which a node gets no work, for its status. It is empty for a usable
+// node.
 func (t *sessionTable) brokenLinks(node param.NodeID) []*parleyv1.BrokenLink {
 	links := t.reach.LeftOut(node)
 	return buffer.Map(links[:min(len(links), maxListedLinks)], func(l reachability.Link) *parleyv1.BrokenLink {

@@ -1,5 +1,8 @@
 package coordserver
 
+// This file deals with uploads: the files that nodes hold for a job whose data or output they cannot reach themselves
+// (docs/adr/0047-uploads.md). Nodes call UploadsInUse before they evict any.
+
 import (
 	"cmp"
 	"context"
@@ -26,7 +29,8 @@ func (s *Server) UploadsInUse(ctx context.Context, _ *parleyv1.UploadsInUseReque
 	return reply, cmp.Or(ctx.Err(), s.lead.check())
 }
 
-// inheritUploads completes the uploads of a resumed job, whose client need not have the files, by those of the earlier one.
+// inheritUploads completes the uploads of a resumed job, whose client need not have the files, by those of the earlier
+// one. Its own inputs take precedence, but the checkpoints are the earlier job's, since it continues from them.
 func inheritUploads(own, earlier job.Uploads) job.Uploads {
 	if earlier.Inputs != nil {
 		inputs := maps.Clone(earlier.Inputs)

@@ -1,7 +1,8 @@
 package coordserver
 
-// This file keeps a node whose heartbeats are stuck on a saturated link, as long as other nodes receive its data. The
-// coordinator names the silent nodes in its acknowledgements, and each node responds with when it last heard them.
+// This file keeps a node whose heartbeats are stuck on a saturated link, as long as other nodes receive its data.
+// Server.tick finds the silent nodes, the coordinator names them in its acknowledgements, and each node says in its
+// next heartbeat when it last heard them. membership.leaseExpiredLocked then asks session.witnessed.
 
 import (
 	"slices"
@@ -16,6 +17,7 @@ const (
 	// leaves time for their responses within the shortest lease.
 	askAfter = 500 * time.Millisecond
 	// maxSilentNamed bounds the nodes that an acknowledgement names, since all may be late at once.
+	// Without a bound, the size of all acknowledgements together would grow with the square of the nodes.
 	maxSilentNamed = 64
 	// heardFor is the longest that a byte counts as a sign of life. It is shorter than loadedLease, because the kernel
 	// of a suspended process takes some seconds to send what is left in its sockets.
@@ -41,11 +43,13 @@ func (t *sessionTable) isSuperseded(x *session) bool {
 	return false
 }
 
+// silentAddresses returns the addresses of the silent nodes, for an acknowledgement.
 func (t *sessionTable) silentAddresses() []string {
 	return buffer.Map(t.silent, func(x *session) string { return x.member.Bind })
 }
 
-// noteHeard takes what a heartbeat says about the silent nodes: parleyv1.Heartbeat.Heard.
+// noteHeard takes what a heartbeat says about the silent nodes. heard has, by address, the nanoseconds since its sender
+// last received a byte from there.
 func (t *sessionTable) noteHeard(now time.Time, heard map[string]int64) {
 	for _, x := range t.silent {
 		ago, ok := heard[x.member.Bind]
@@ -55,12 +59,14 @@ func (t *sessionTable) noteHeard(now time.Time, heard map[string]int64) {
 	}
 }
 
-// witnessed reports whether another node has heard this one so recently that it outlasts a lease.
+// witnessed reports whether another node has heard this one so recently that it outlasts a lease. That holds for at
+// most protocol.MaxSilence after its own last message.
 func (x *session) witnessed(now time.Time, lease time.Duration) bool {
 	return now.Sub(x.heardAt) <= min(lease, heardFor) && now.Sub(x.heartbeat.last) <= protocol.MaxSilence
 }
 
-// excuseSilentLocked pauses the timeouts of the jobs on nodes that others hear, which cannot report progress.
+// excuseSilentLocked pauses the timeouts of rounds for the silent nodes that others have heard well after their last
+// message. Such a node is at work, but its reports of progress do not arrive.
 func (ms *membership) excuseSilentLocked(now time.Time) {
 	for _, x := range ms.nodes.silent {
 		if x.heardAt.Sub(x.heartbeat.last) > askAfter && x.witnessed(now, heardFor) {

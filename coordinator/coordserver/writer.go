@@ -28,7 +28,7 @@ type storeWriter struct {
 	flushing sync.Mutex
 }
 
-// runStore persists changes as they occur, until done is closed.
+// run persists changes as they occur, until done is closed. It then writes what is left.
 func (w *storeWriter) run(done <-chan struct{}) {
 	if !w.persists() {
 		return
@@ -46,13 +46,15 @@ func (w *storeWriter) run(done <-chan struct{}) {
 	}
 }
 
-// writeAll persists all changes. Unless urgent, it skips jobs that are backing off after a failed write.
+// writeAll persists the changes of all jobs, and returns the last error. Unless urgent, it skips jobs that are backing
+// off after a failed write. The caller must not hold the lock.
 func (w *storeWriter) writeAll(urgent bool) (failed error) {
 	w.flushing.Lock()
 	defer w.flushing.Unlock()
 	w.mu.Lock()
 	list := w.takeWritesLocked(urgent)
-	commit, term := w.lead.commit, w.lead.term
+	commit := w.lead.commit
+	term := w.lead.term
 	w.mu.Unlock()
 	for _, p := range list {
 		w.store.writing.Lock()
@@ -66,7 +68,8 @@ func (w *storeWriter) writeAll(urgent bool) (failed error) {
 		w.store.writing.Unlock()
 		if err != nil {
 			failed = err
-			w.config.Logger.Error("cannot persist the state of a job, will retry: a coordinator restart before then loses it", "error", err)
+			w.config.Logger.Error("cannot persist the state of a job, will retry: "+
+				"a coordinator restart before then loses it", "error", err)
 		}
 		switch {
 		case p.removal == nil:
@@ -78,7 +81,8 @@ func (w *storeWriter) writeAll(urgent bool) (failed error) {
 	return failed
 }
 
-// takeWritesLocked captures the changes for writeAll.
+// takeWritesLocked captures the changes for writeAll. A dirty job that turns out to be unchanged needs no write, so its
+// waiting orders are sent at once.
 func (w *storeWriter) takeWritesLocked(urgent bool) (list []pendingWrite) {
 	unwritten := w.driver.unwritten
 	w.driver.unwritten = nil
@@ -88,9 +92,9 @@ func (w *storeWriter) takeWritesLocked(urgent bool) (list []pendingWrite) {
 			continue
 		}
 		var p pendingWrite
-		var binds, changed bool
+		var ordersWait, changed bool
 		capture := func() {
-			binds = w.driver.mustPersistFirstLocked(r)
+			ordersWait = w.driver.mustPersistFirstLocked(r)
 			p, changed = r.nextWrite(w.replicated())
 		}
 		ok := w.driver.guardLocked(r, capture)
@@ -103,8 +107,9 @@ func (w *storeWriter) takeWritesLocked(urgent bool) (list []pendingWrite) {
 		case !changed:
 			w.driver.releaseOrdersLocked(r, len(r.orders))
 		default:
-			if binds {
-				p.orders, r.ordersAwaitWrite = len(r.orders), true
+			if ordersWait {
+				p.orders = len(r.orders)
+				r.ordersAwaitWrite = true
 			}
 			r.writesInFlight++
 			list = append(list, p)
@@ -117,7 +122,8 @@ func (w *storeWriter) takeWritesLocked(urgent bool) (list []pendingWrite) {
 	return list
 }
 
-// rewriteAfter is the backoff after a failed write.
+// rewriteAfter is the backoff after a failed write. The retry writes all files of the job again, and the cause, such as
+// a full disk, rarely passes at once.
 const rewriteAfter = 10 * time.Second
 
 // finishWrite sends the orders that have waited for a write, or schedules its retry. An ended job releases its nodes
@@ -136,6 +142,7 @@ func (w *storeWriter) finishWrite(p pendingWrite, err error) {
 		r.wakeWatchers()
 	}
 	if err != nil {
+		// Nothing counts as written any more, except the outcome of an archived job, which is no longer in memory.
 		r.written = writtenState{outcome: r.archived, retryAt: time.Now().Add(rewriteAfter), failed: true}
 		w.driver.markDirtyLocked(r)
 		time.AfterFunc(rewriteAfter, w.store.wake)
@@ -148,8 +155,8 @@ func (w *storeWriter) finishWrite(p pendingWrite, err error) {
 	}
 }
 
-// removed drops a job's files once the Raft group has committed its removal, or schedules a retry. Before that, the
-// next leader might still have the job.
+// finishRemoval has the nodes drop a job's files once the Raft group has committed its removal, or schedules a retry.
+// Before that, the next leader might still have the job. term is that of the write.
 func (w *storeWriter) finishRemoval(forget *parleyv1.Forget, term int, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
