@@ -1,20 +1,3 @@
-// Package survey profiles a dataset for which there is no job yet. It reports each column's type,
-// distribution and missing values, the bad rows, and the probable label column. It renders the
-// profile as text for a terminal or as an HTML page, and drafts a job that trains on the data.
-//
-// The main function is Profile. parley data profile calls it. It reads all rows of a datashard.Scanner
-// once, in order, and returns a Survey. A Survey is plain data, and its JSON is an interface for
-// other programs. The result is deterministic. For a draft of large data, a Profiler reads only an excerpt.
-//
-// Memory is bounded. Up to 100,000 distinct values per column are counted exactly, or fewer if
-// those of all columns exceed 128 MiB. Beyond that, statistics are estimated, and marked as
-// estimates. Relations between columns and the label are estimated from a sample of up to 20,000
-// rows.
-//
-// draft.go drafts the job, and variants.go lists the variants of a draft among which package selection chooses.
-// events.go recognizes a log of events, for a recommender.
-//
-// Profile runs in the caller's goroutine. Any number of goroutines may read a Survey.
 package survey
 
 import (
