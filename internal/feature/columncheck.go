@@ -17,9 +17,10 @@ type ColumnChecker struct {
 	Columns []string    // the names of the data's columns, in its order
 	Index   table.Index // of columns
 
-	twice   map[string]bool // the names that several columns have
-	lacking int             // how often a column was not found
-	faults  []string        // each begins with its key path
+	twice      map[string]bool // the names that several columns have
+	lacking    int             // how often a column was not found
+	faults     []string        // each begins with its key path
+	misspelled []string        // the names that were not found, but resemble those of columns; each has one fault
 }
 
 // NewColumnChecker returns a checker without faults for the columns of some data.
@@ -51,6 +52,9 @@ func (c *ColumnChecker) Has(path, name string) bool {
 		c.lacking++
 		if c.lacking <= mostLacking {
 			c.Fault(path, "no column %q; %s", name, Suggest(name, c.Columns))
+			if len(name) > 1 && closestColumn(name, c.Columns) != "" { // any two letters resemble each other
+				c.misspelled = append(c.misspelled, name)
+			}
 		}
 	case c.twice[name]:
 		c.Fault(path, "the data has more than one column %q: rename the others", name)
@@ -111,8 +115,25 @@ func (c *ColumnChecker) Err() error {
 	if c.lacking > mostLacking {
 		faults = append(faults, fmt.Sprintf("and %d more columns are not found", c.lacking-mostLacking))
 	}
-	return param.Errorf(param.Invalid, "%s", display.Join(faults))
+	err := param.Errorf(param.Invalid, "%s", display.Join(faults))
+	if len(c.misspelled) == len(faults) {
+		return &MisspellingError{Names: c.misspelled, err: err}
+	}
+	return err
 }
+
+// MisspellingError is the error of a ColumnChecker whose faults are all names that resemble those of columns. It
+// suggests these columns, so callers need not add other possible causes.
+type MisspellingError struct {
+	Names []string // the names that were not found
+	err   error    // the faults; its kind is Invalid
+}
+
+// Error implements error.
+func (e *MisspellingError) Error() string { return e.err.Error() }
+
+// Unwrap returns the error with the kind.
+func (e *MisspellingError) Unwrap() error { return e.err }
 
 // Suggest returns the end of a message about an unknown column: the closest name, and the available ones.
 func Suggest(name string, columns []string) string {
@@ -125,6 +146,15 @@ func Suggest(name string, columns []string) string {
 	if len(columns) == 1 && slices.Contains(strings.Fields(columns[0]), name) {
 		return "the only column is " + columns[0] + ": if spaces separate the cells, use the format spaces"
 	}
+	best := closestColumn(name, columns)
+	if best != "" {
+		best = "did you mean " + best + "? "
+	}
+	return best + "the columns are " + ListOf(columns)
+}
+
+// closestColumn returns the column that a name may be a misspelling of, or "".
+func closestColumn(name string, columns []string) string {
 	const longest = 64 // the edit distance takes quadratic time
 	best, least := "", max(1, min(3, len(name)/3))+1
 	for _, column := range columns {
@@ -135,8 +165,5 @@ func Suggest(name string, columns []string) string {
 			best, least = column, d
 		}
 	}
-	if best != "" {
-		best = "did you mean " + best + "? "
-	}
-	return best + "the columns are " + ListOf(columns)
+	return best
 }

@@ -50,7 +50,7 @@ func (f *Fit) CategoryWarnings(t *feature.Transform) (all []param.Warning) {
 		}
 	}
 	warn(similar, "similar_categories", "some categories differ only in case or spelling, and are learned separately: %s: if they mean the same, spell them alike")
-	warn(unique, "sparse_cross", "many rows have a combination of their own in the cross %s, which does not generalize: list its numeric columns as numeric features, and set slope: true for their product or give them bins; otherwise cross fewer columns")
+	warn(unique, "sparse_cross", "many rows have a combination of their own in the cross %s, which does not generalize: cross fewer columns; if it has numeric ones, you can instead list them as numeric features, and set slope: true for their product or give them bins")
 	warn(many, "many_categories", fmt.Sprintf("trees tell only the %d most frequent categories of %%s apart, and treat the others as one: if these matter, add features that describe them, or use fm", f.plan.maxTreeCategories()))
 	warn(unmerged, "min_count_unused", "min_count of %s has no effect, since hashed features (data.hash, the default of streams) and products have no dictionary of categories: remove it")
 	return all
