@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -256,5 +257,21 @@ func TestCancel(t *testing.T) {
 	}
 	if _, err := Open(ctx, Source{Path: filepath.Join(write(t, "x.gz", gzipped("1 1:1\n")), "x.gz")}, Options{}); !errors.Is(err, context.Canceled) && !errors.Is(err, stopped) {
 		t.Errorf("Open: %v", err)
+	}
+}
+
+func TestSkippedFieldsAreNotNamedForAMisspelling(t *testing.T) {
+	path := filepath.Join(write(t, "x.jsonl", `{"y":1,"size":2,"sizes":[[1],{"a":2}]}`+"\n"), "x.jsonl")
+	for name, want := range map[string]bool{"sise": false, "sizes": true, "other": true} {
+		source := Source{Path: path, Format: "jsonl", Spec: label(job.Feature{Numeric: name, Scale: 1})}
+		source.Spec.Rules = job.Rules
+		d, err := Open(t.Context(), source, Options{})
+		if err == nil {
+			_, err = d.Describe(t.Context())
+			d.Close()
+		}
+		if err == nil || strings.Contains(err.Error(), "field sizes is not read") != want {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }

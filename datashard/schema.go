@@ -1,10 +1,12 @@
 package datashard
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"strings"
 
+	"parley/internal/feature"
 	"parley/internal/feature/datastats"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
@@ -197,9 +199,22 @@ func (s *Schema) compile() (err error) {
 		spec = spec.ForWideVector()
 	}
 	if s.plan, err = datastats.Compile(spec, s.names, s.format.sparse, s.hashed() > 0); err != nil {
+		if s.isMisspelling(err) {
+			return param.Errorf(param.Invalid, "%s: %w", s.source.Path, err)
+		}
 		return param.Errorf(param.Invalid, "%s: %w%s", s.source.Path, err, s.unpacked.hint()+s.unreadHint())
 	}
 	return nil
+}
+
+// isMisspelling reports whether an error is only about names that resemble those of columns, and that are not those of
+// skipped columns. A list of the skipped ones would then only distract.
+func (s *Schema) isMisspelling(err error) bool {
+	e, ok := errors.AsType[*feature.MisspellingError](err)
+	return ok && !slices.ContainsFunc(e.Names, func(name string) bool {
+		_, skipped := s.kinds[name]
+		return skipped || slices.Contains(s.unpacked.Schema, name)
+	})
 }
 
 // checkSelected rejects selected columns that are not there.
