@@ -22,14 +22,14 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 	if err := sc.listing.checkFiltered(m, scans); err != nil {
 		return nil, err
 	}
-	if err := sc.adopt(ctx, headers, sc.listing.fieldsOf(all.Fields)); err != nil {
+	if err := sc.adopt(ctx, headers, sc.listing.heads().fieldsOf(all.Fields, len(sc.listing.keyNames))); err != nil {
 		return nil, err
 	}
 	if skipped := sc.schema.documentWarnings(); m.Rows+m.Filtered == 0 && skipped != nil {
 		return nil, noDocuments(sc.source.Path, skipped)
 	}
 	if err := sc.source.checkRows(m); err != nil {
-		return nil, sc.listing.explainNoRows(err)
+		return nil, sc.listing.lake.explainNoRows(err)
 	}
 	// The label counts of the first scan are complete, since a rescan of these formats only serves to report an error.
 	if sc.schema.format.name == "libsvm" || sc.schema.format.name == "vw" {

@@ -6,6 +6,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"parley/datashard/format/csv"
+	"parley/datashard/format/jsonl"
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/vw"
 	"parley/internal/rows/table"
@@ -53,9 +54,9 @@ type scanChunk struct {
 	copied []byte   // the memory of canonical, if that is not the text itself
 }
 
-func (st *SplitStore) newScanChunk(s *decodedSplit) *scanChunk {
-	c := &scanChunk{format: st.listing.formatOfRows(&s.header.Unpacked),
-		vw: st.listing.source.newVWParser(), csv: st.listing.source.newCSVParser()}
+func (ts *textScanner) newScanChunk(s *decodedSplit) *scanChunk {
+	c := &scanChunk{format: s.header.Unpacked.formatOfRows(ts.stored),
+		vw: ts.policy.newVWParser(), csv: ts.policy.newCSVParser()}
 	c.csv.Dialect, c.csv.Columns = s.header.Dialect, s.header.Cells
 	c.csv.Quotes, c.csv.Header = s.scan.Quotes, s.header.Header
 	return c
@@ -65,7 +66,25 @@ func (st *SplitStore) newScanChunk(s *decodedSplit) *scanChunk {
 func (c *scanChunk) findRows() {
 	c.at.Reset()
 	c.labels.reset()
-	c.format.rows(c)
+	switch {
+	case c.format.quotes:
+		c.csv.Rows(&c.at, c.lines.text)
+	case c.format.name == "jsonl":
+		jsonl.Rows(&c.at, c.lines.text)
+	case c.format.name == "text":
+		lineRows(&c.at, c.lines.text)
+	case c.format.name == "vw":
+		vwRows(c)
+	default:
+		libsvmRows(c)
+	}
+}
+
+// rowsOf returns where the rows of some whole lines begin. The result is valid until the next call.
+func (c *scanChunk) rowsOf(text []byte) *table.RowOffsets {
+	c.lines.text = endLine(text)
+	c.findRows()
+	return &c.at
 }
 
 // hashRows sets c.hash, once the rows are found.

@@ -20,7 +20,7 @@ import (
 // says why it cannot; nil if the labels are numeric already. Classes are numbered from 0 in the
 // order of d.classes, which is that of the training data.
 func (d *decoder) numberLabel(ctx context.Context) (func(dst, label []byte) ([]byte, string), error) {
-	if rule := d.source.Spec.Label; rule != nil {
+	if rule := d.policy.Spec.Label; rule != nil {
 		return func(dst, label []byte) ([]byte, string) {
 			value, ok := rule.Map[string(label)]
 			if ok {
@@ -31,22 +31,22 @@ func (d *decoder) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 			if !ok {
 				return dst, fmt.Sprintf("label %s is not in data.label.map: add it, or add * for all other labels", table.Quote(label))
 			}
-			return strconv.AppendFloat(dst, value, 'g', -1, d.source.labelBits()), ""
+			return strconv.AppendFloat(dst, value, 'g', -1, d.policy.labelBits()), ""
 		}, nil
 	}
-	path := cmp.Or(d.source.Classes, d.source.Labels)
-	if !job.HasVocabFile(d.listing.stored.name) {
+	path := cmp.Or(d.classFile, d.labels)
+	if !job.HasVocabFile(d.stored.name) {
 		return nil, nil
 	}
 	err := d.openSidecar(ctx, path, func(r io.Reader, name string) (err error) {
-		if d.source.Evaluation {
-			d.classes = d.source.Fitted.Classes
+		if d.policy.Evaluation {
+			d.classes = d.policy.Fitted.Classes
 			return nil
 		}
 		if d.classes, err = bow.ReadClasses(r, name); err != nil {
 			return err
 		}
-		earlier, err := feature.UnpackEarlier(d.source.Spec.Earlier)
+		earlier, err := feature.UnpackEarlier(d.policy.Spec.Earlier)
 		d.classes = earlier.Classes(d.classes)
 		return err
 	})
@@ -55,7 +55,7 @@ func (d *decoder) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 	}
 	return func(dst, label []byte) ([]byte, string) {
 		i, ok := slices.BinarySearch(d.classes, string(label))
-		if !ok && (d.source.Spec.Target != fitting.NoTarget || d.source.Evaluation) { // test data may have new classes
+		if !ok && (d.policy.Spec.Target != fitting.NoTarget || d.policy.Evaluation) { // test data may have new classes
 			i, ok = feature.UnseenClass, true
 		}
 		if !ok {
@@ -67,8 +67,8 @@ func (d *decoder) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 
 // unmatchedKeys returns the keys of data.label.map that no line of the file of labels has.
 func (d *decoder) unmatchedKeys() []string {
-	rule := d.source.Spec.Label
-	if rule == nil || d.source.Labels == "" {
+	rule := d.policy.Spec.Label
+	if rule == nil || d.labels == "" {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(rule.Map)), func(key string) bool {

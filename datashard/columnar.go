@@ -24,15 +24,15 @@ import (
 
 // openColumnar decodes a split of an Arrow or Parquet file. Sparse rows become libsvm text.
 func (d *decoder) openColumnar(ctx context.Context, f *textFile, id plan.SplitID) (*openSplit, error) {
-	c, err := d.listing.stored.columnar(f.random(), f.size, f.path)
+	c, err := d.stored.columnar(f.random(), f.size, f.path)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close() // read only
-	if runs := d.listing.files[id.File].runs; runs != nil {
+	if runs := d.files[id.File].runs; runs != nil {
 		c.Only(runs)
 	}
-	wide := d.listing.readWide(c)
+	wide := d.policy.readWide(c)
 	if !c.Schema().Sparse {
 		if s, err := d.openWideStrings(ctx, c, id, f); s != nil || err != nil {
 			return s, err
@@ -44,7 +44,7 @@ func (d *decoder) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 	} else if id.Parts > 1 && (c.Schema().Sparse || !c.Restrict(id.Part, id.Parts)) {
 		return nil, errUndivided
 	}
-	if c.Schema().Sparse && d.listing.where != nil {
+	if c.Schema().Sparse && d.where != nil {
 		return nil, noColumnsToFilter(f.path)
 	}
 	if c.Schema().Sparse {
@@ -59,33 +59,31 @@ func (d *decoder) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 
 // openTable decodes the needed columns of a table. size is that of its file.
 func (d *decoder) openTable(ctx context.Context, c columnSource, id plan.SplitID, size int64) (*openSplit, error) {
-	if d.source.ShowTypes {
+	if d.policy.ShowTypes {
 		c.ShowTypes()
 	}
-	chosen, err := d.columnsOf(c.Schema(), d.listing.files[id.File].path)
+	chosen, err := d.columnsOf(c.Schema(), d.files[id.File].path)
 	if err != nil {
 		return nil, err
 	}
 	s, want := &openSplit{header: chosen.header}, chosen.want
-	t := tableWriters.Get().(*tableWriter)
-	defer tableWriters.Put(t)
-	*t = tableWriter{header: s.header, rows: d.rowsPerBlock(c, size, len(want)), lines: t.lines, block: t.block}
-	t.lines.numbers = asShortestText
-	if d.source.LocalHash || d.source.Spec.Rules.Has(compat.BinaryNumbers) {
-		t.lines.numbers = longAsBits
-		if d.source.LocalHash || slices.ContainsFunc(want, func(i int) bool { return chosen.schema.Fields[i].Vector }) {
-			t.lines.numbers = allAsBits
+	t := tableLayout{header: s.header, want: want, rows: d.rowsPerBlock(c, size, len(want)), numbers: asShortestText}
+	if d.localHash || d.policy.Spec.Rules.Has(compat.BinaryNumbers) {
+		t.numbers = longAsBits
+		if d.localHash || slices.ContainsFunc(want, func(i int) bool { return chosen.schema.Fields[i].Vector }) {
+			t.numbers = allAsBits
 		}
 	}
+	index := new(tableIndex)
 	// The length of long blocks follows the size of the dataset, but any length will do. It stays out of the key, so that
 	// a file is found again when others come and go.
-	s.data, err = d.convertOnce(conversion{id: id, size: size, index: &t.tableIndex,
-		settings: []any{s.header, want, d.source.ShowTypes, t.lines.numbers, t.rows > blockRows},
-		write:    func(w *bufio.Writer) error { return t.decode(ctx, c, want, w) }})
+	s.data, err = d.convertOnce(conversion{id: id, size: size, index: index,
+		settings: []any{s.header, want, d.policy.ShowTypes, t.numbers, t.rows > blockRows},
+		write:    func(w *bufio.Writer) error { return index.write(ctx, c, t, w) }})
 	if err != nil {
 		return nil, err
 	}
-	s.table, s.filtered = t.split(s), t.Filter
+	s.table, s.filtered = index.split(s), index.Filter
 	return s, nil
 }
 
@@ -103,10 +101,13 @@ func (d *decoder) columnsOf(schema columnar.Schema, path string) (*chosenColumns
 	if c != nil && slices.Equal(c.schema.Fields, schema.Fields) && slices.Equal(c.schema.Cells, schema.Cells) {
 		return c, nil
 	}
-	u := d.describeColumns(schema)
-	names, want, err := d.chooseColumns(schema.Fields, path, &u)
-	if err != nil {
-		return nil, err
+	u := d.heads.describeColumns(schema)
+	names, want := d.policy.chooseColumns(schema.Fields, d.keys)
+	if len(names) == 0 && len(d.policy.Select) > 0 {
+		return nil, u.lacks(path, d.policy.Select[0])
+	}
+	if len(names) == 0 {
+		return nil, param.Errorf(param.Invalid, "%s: has no numeric, text or timestamp column%s", path, u.hint())
 	}
 	h := &fileHeader{Names: names, Cells: len(want), Unpacked: u}
 	d.measuring.Lock()
@@ -125,7 +126,7 @@ func (d *decoder) openSparse(ctx context.Context, c *columnar.File, wide WideCol
 		u, err = d.unpackSparse(ctx, c, wide, f.path, w)
 		return err
 	}
-	settings := []any{d.source.labelBits(), wide, d.source.Keep, d.source.Spec.Label}
+	settings := []any{d.policy.labelBits(), wide, d.policy.Keep, d.policy.Spec.Label}
 	text, err := d.convertOnce(conversion{id: id, size: f.size, index: &u, settings: settings, write: write})
 	if err != nil {
 		return nil, err
@@ -145,7 +146,7 @@ type columnSource interface {
 }
 
 // describeColumns returns what a schema says about the columns of a table.
-func (d *decoder) describeColumns(schema columnar.Schema) unpackedInfo {
+func (hr *headReader) describeColumns(schema columnar.Schema) unpackedInfo {
 	u := unpackedInfo{Format: typedFormat.name, Kinds: map[string]string{}, Types: map[string]string{},
 		Zones: map[string]string{}, Vectors: map[string]int{}}
 	cells := table.NewIndex(schema.Cells)
@@ -159,7 +160,7 @@ func (d *decoder) describeColumns(schema columnar.Schema) unpackedInfo {
 		if cells.Has(f.Name) {
 			u.Kinds[f.Name] = string(cell.Undecided)
 		}
-		if f.Categorical && kindOf(f) == cell.AsNumber && d.listing.rules().Has(compat.TypedCategories) {
+		if f.Categorical && kindOf(f) == cell.AsNumber && hr.policy.rules().Has(compat.TypedCategories) {
 			u.Kinds[f.Name] = string(cell.AsCategory)
 		}
 		if f.Categorical {
@@ -180,7 +181,7 @@ func (d *decoder) describeColumns(schema columnar.Schema) unpackedInfo {
 			u.Unread = append(u.Unread, fmt.Sprintf("%s (%s)", table.Quote(f.Name), f.Type))
 		}
 	}
-	u.Declared = d.source.declaredTypes(schema)
+	u.Declared = hr.policy.declaredTypes(schema)
 	return u
 }
 
@@ -236,14 +237,14 @@ func (d *decoder) unpackSparse(ctx context.Context, c *columnar.File, wide WideC
 			return u, nil
 		}
 		if err == nil && rows.FirstRow == 0 {
-			err = wide.checkLabels(d.source, path, rows.Labels)
+			err = d.policy.checkLabels(wide, path, rows.Labels)
 		}
 		if err != nil {
 			return u, err
 		}
 		for i := range rows.Rows() {
 			line = libsvm.AppendWeighted(line[:0], &rows, i, base, u.Weighted)
-			if x, ok := c.ExactLabel(i); ok && d.source.labelBits() == 64 {
+			if x, ok := c.ExactLabel(i); ok && d.policy.labelBits() == 64 {
 				line = slices.Replace(line, 0, bytes.IndexAny(line, " \n"), table.AppendNumber(nil, x)...)
 			}
 			if _, err := to.Write(appendKept(line, c.Kept(), i)); err != nil {
@@ -263,56 +264,59 @@ func sparseText(s columnar.Schema) (base libsvm.Base, weighted bool) {
 }
 
 // chooseColumns returns the names of a table's columns in the dataset, and the positions of the fields to decode.
-// Ignored columns come last, and are not decoded.
-func (d *decoder) chooseColumns(fields []columnar.Field, path string, u *unpackedInfo) (chosen []string, want []int, err error) {
+// Ignored columns come last, and are not decoded. Both results are nil if no column can be read.
+func (p *columnPolicy) chooseColumns(fields []columnar.Field, keys partitionKeys) (chosen []string, want []int) {
 	var all []int
 	var names, ignored []string
-	unused := table.NewIndex(d.ignoredOf(fields))
+	unused := table.NewIndex(p.ignoredOf(fields, keys))
 	for i, f := range fields {
-		if !d.source.selects(f.Name) {
+		if !p.selects(f.Name) {
 			continue
 		}
-		if unused.Has(f.Name) || f.Unsupported && d.source.Spec.Read[f.Name] == cell.AsIgnored {
+		if unused.Has(f.Name) || f.Unsupported && p.Spec.Read[f.Name] == cell.AsIgnored {
 			ignored = append(ignored, f.Name)
-		} else if (!f.Unsupported || d.source.ShowTypes) && !d.source.isOptIn(f) {
+		} else if (!f.Unsupported || p.ShowTypes) && !p.isOptIn(f) {
 			all, names = append(all, i), append(names, f.Name)
 		}
 	}
-	if len(all) == 0 && len(d.source.Select) > 0 {
-		return nil, nil, u.lacks(path, d.source.Select[0])
-	}
 	if len(all) == 0 {
-		return nil, nil, param.Errorf(param.Invalid, "%s: has no numeric, text or timestamp column%s", path, u.hint())
+		return nil, nil
 	}
-	for _, n := range d.needed(names, ignored) {
+	for _, n := range p.needed(names, ignored, keys) {
 		want, chosen = append(want, all[n]), append(chosen, names[n])
 	}
-	return append(chosen, ignored...), want, nil
+	return append(chosen, ignored...), want
+}
+
+// partitionKeys are the columns that a dataset has in the key=value directories of its paths.
+type partitionKeys struct {
+	names []string // the selected keys below the dataset's path
+	outer []string // the keys within and above that path, which are columns only if they are needed
 }
 
 // needed returns the positions of the columns that the features use. It returns all if the job does not compile.
-func (d *decoder) needed(names, ignored []string) []int {
-	known := slices.Concat(names, ignored, d.listing.keyNames)
-	known = append(known, d.listing.neededOuterKeys(known)...)
+func (p *columnPolicy) needed(names, ignored []string, keys partitionKeys) []int {
+	known := slices.Concat(names, ignored, keys.names)
+	known = append(known, p.neededOuterKeys(keys.outer, known)...)
 	var want []int
-	if d.source.Fitted == nil {
-		if p, err := datastats.Compile(d.source.specFor(known), known, false, false); err == nil {
-			want = p.Want()
+	if p.Fitted == nil {
+		if compiled, err := datastats.Compile(p.specFor(known), known, false, false); err == nil {
+			want = compiled.Want()
 		}
 		// Up to 0.6.0 this column was the label, so it is in the data hashes and transforms of interrupted jobs.
-		if i := slices.Index(known, datastats.UnusedLabel(d.source.Spec, known)); i >= 0 && known[i] != "" && want != nil {
+		if i := slices.Index(known, datastats.UnusedLabel(p.Spec, known)); i >= 0 && known[i] != "" && want != nil {
 			want = slices.Sorted(slices.Values(append(slices.Clip(want), i)))
 		}
-	} else if t := d.listing.model(); t != nil {
-		if a, err := d.source.bind(t, known); err == nil {
+	} else if t := p.model(); t != nil {
+		if a, err := p.bind(t, known); err == nil {
 			want = a.Want()
 		}
 	}
 	var positions []int
-	kept := table.NewSpeller(d.source.Keep, nil)
+	kept := table.NewSpeller(p.Keep, nil)
 	for i, name := range names {
 		_, wanted := slices.BinarySearch(want, i)
-		if wanted || len(want) == 0 || len(kept.Spellings(name)) > 0 || name != "" && name == d.source.Spec.Group {
+		if wanted || len(want) == 0 || len(kept.Spellings(name)) > 0 || name != "" && name == p.Spec.Group {
 			positions = append(positions, i)
 		}
 	}
@@ -320,17 +324,17 @@ func (d *decoder) needed(names, ignored []string) []int {
 }
 
 // ignoredOf returns the columns that the job ignores, by name or by a pattern, and has no other use for.
-func (d *decoder) ignoredOf(fields []columnar.Field) []string {
-	if d.source.Fitted != nil || !slices.ContainsFunc(d.source.Spec.Features, func(f job.Feature) bool { return f.Ignore != "" }) {
+func (p *columnPolicy) ignoredOf(fields []columnar.Field, keys partitionKeys) []string {
+	if p.Fitted != nil || !slices.ContainsFunc(p.Spec.Features, func(f job.Feature) bool { return f.Ignore != "" }) {
 		return nil
 	}
-	names := slices.Clone(d.listing.keyNames)
+	names := slices.Clone(keys.names)
 	for _, f := range fields {
 		names = append(names, f.Name)
 	}
-	if p, err := datastats.Compile(d.source.specFor(names), names, false, false); err == nil {
-		label := datastats.UnusedLabel(d.source.Spec, names) // it is read, for the reason that needed gives
-		return slices.DeleteFunc(slices.Clone(p.Ignored()), func(name string) bool { return name == label })
+	if compiled, err := datastats.Compile(p.specFor(names), names, false, false); err == nil {
+		label := datastats.UnusedLabel(p.Spec, names) // it is read, for the reason that needed gives
+		return slices.DeleteFunc(slices.Clone(compiled.Ignored()), func(name string) bool { return name == label })
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return !d.source.ignores(name) })
+	return slices.DeleteFunc(names, func(name string) bool { return !p.ignores(name) })
 }

@@ -116,7 +116,7 @@ func (h *hugeInput) check(t *testing.T, before uint64) {
 
 // TestBomb counts the bytes that a file may become.
 func TestBomb(t *testing.T) {
-	d := newSpooler(Options{MemoryLimit: 1 << 20}.withDefaults(), 100)
+	d := newSpooler("", 1<<20, 100, func() {})
 	for size, limit := range map[int64]int64{0: 100, 3: 100 + 3*bombRatio, -1: math.MaxInt64} {
 		if s := d.newSpool("x", size); s.limit != limit {
 			t.Errorf("%d bytes may become %d, want %d", size, s.limit, limit)

@@ -11,51 +11,89 @@ import (
 
 	"parley/datashard/format/bow"
 	"parley/internal/param"
+	"parley/internal/parse/condition"
 	"parley/internal/plan"
 	"parley/internal/rows/table"
 	"parley/internal/storage/datafile"
 )
 
-// decoder opens splits. It decompresses, transcodes and filters their files, so that the rest of the package sees only
-// UTF-8 lines or blocks of typed rows.
+// decoderConfig describes the dataset whose splits a decoder opens.
+type decoderConfig struct {
+	files     []fileLocation     // in their order; the caller closes them
+	stored    *formatSpec        // their format
+	lake      *lakeTable         // the table whose data files they are, or nil
+	keys      partitionKeys      // the columns in their paths
+	labels    string             // the path of a separate label file, or empty
+	vocab     string             // the path of a vocabulary file, or empty
+	classFile string             // the path of the training data's label file; empty means labels
+	policy    *columnPolicy      // which columns are read, and how
+	where     *condition.Untyped // the parsed policy.Where; nil if no row has to be tested
+	inOrder   bool               // long runs of rows will be read, so that typed rows may have long blocks
+	localHash bool               // the data hash stays in this process, and may take numbers by their bits
+
+	access   *fileAccess // opens the files
+	sizes    *sizeLimits // how text is cut into chunks, and how long a row may be
+	spooler  *spooler    // holds what is decompressed or converted
+	cache    fileCache   // keeps the decoded splits of typed files on disk; nil for none
+	trainers func() int  // returns how many trainers share the dataset; may be nil
+	progress func()      // is called often while a split is decoded
+}
+
+// decoder opens splits. It decompresses, transcodes and filters their files, so that its callers see only UTF-8 lines or
+// blocks of typed rows. It is safe for concurrent use.
 type decoder struct {
-	source  *Source
-	listing *Listing
-	spooler *spooler
+	decoderConfig
+	heads       *headReader
+	excerpt     *excerptPlan                  // nil unless only some runs of the rows are read
+	storedBytes func() int64                  // returns the size of all files, which it computes once
+	lastColumns atomic.Pointer[chosenColumns] // the last result of columnsOf
 
-	storedBytes func() int64 // caches Listing.StoredBytes
-	lastColumns atomic.Pointer[chosenColumns]
+	cachedSplits atomic.Int64 // how many splits have asked for the cache
+	cacheFailed  atomic.Bool  // further splits are decoded without the cache
 
-	cachedSplits atomic.Int64
-	cacheFailed  atomic.Bool // further splits are decoded without the cache
-
-	measuring sync.Mutex
+	measuring sync.Mutex                   // guards measured and inStrings
 	measured  map[string]table.ListLengths // the results of measure, by column
 	inStrings textVectors                  // the result of measureStrings
 
-	// These fields describe the separate label file Source.Labels, if there is one.
+	// These fields describe the separate label file, if there is one.
 	number  func(dst, label []byte) ([]byte, string) // see numberLabel
 	classes []string                                 // nil if the labels are numeric
 	matched sync.Map                                 // the keys of data.label.map that occur in the label file
 }
 
-func newDecoder(ctx context.Context, l *Listing) (d *decoder, err error) {
-	d = &decoder{source: l.source, listing: l, spooler: newSpooler(l.options, l.sizes.bomb),
-		storedBytes: sync.OnceValue(l.StoredBytes), measured: map[string]table.ListLengths{}}
-	if l.source.Labels != "" {
+// newDecoder returns a decoder of a dataset. It reads only the separate label file, if that defines classes.
+func newDecoder(ctx context.Context, c decoderConfig) (d *decoder, err error) {
+	d = &decoder{decoderConfig: c, measured: map[string]table.ListLengths{}}
+	d.heads = &headReader{policy: c.policy, stored: c.stored, sizes: c.sizes}
+	d.storedBytes = sync.OnceValue(func() int64 { return storedBytes(d.files) })
+	if c.labels != "" {
 		d.number, err = d.numberLabel(ctx)
 	}
 	return d, err
 }
 
+// useExcerpt restricts the decoder to the files that an excerpt has chosen. It must be called before any split is opened.
+func (d *decoder) useExcerpt(e *excerptPlan, files []fileLocation) {
+	d.excerpt = e
+	d.files = files
+}
+
+// avoidCache makes the decoder do without its cache from now on, after a file in that has become unreadable.
+func (d *decoder) avoidCache() { d.cacheFailed.Store(true) }
+
+// textScanner returns the scanner for the splits of text that the decoder opens.
+func (d *decoder) textScanner() *textScanner {
+	return &textScanner{policy: d.policy, stored: d.stored, sizes: d.sizes, files: len(d.files), progress: d.progress}
+}
+
 // openSplit opens the file of a split. It decompresses and converts it if necessary.
 func (d *decoder) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, error) {
-	p := d.listing.files[id.File]
+	p := d.files[id.File]
 	if p.documents != nil {
 		return d.openDocuments(ctx, id)
 	}
 	if p.part != nil {
-		rows, err := d.listing.lake.Open(ctx, d.listing.lake.folder, p.part)
+		rows, err := d.lake.Open(ctx, d.lake.folder, p.part)
 		if err != nil {
 			return nil, err
 		}
@@ -76,14 +114,14 @@ func (d *decoder) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, e
 	if p.queries != nil && p.runs == nil {
 		return d.openWithQueries(ctx, f, id)
 	}
-	if d.listing.stored.unpack == nil && d.listing.stored.columnar == nil {
+	if d.stored.hasLines() {
 		if disk, ok := f.at.(*os.File); ok && id.File >= maxOpenSplits {
-			f.at, f.end = reopenedFile(func() (*os.File, error) { return d.listing.options.open(p.path) }), nil
+			f.at, f.end = reopenedFile(func() (*os.File, error) { return d.access.open(p.path) }), nil
 			_ = disk.Close() // read only
 		}
 		s, err := d.openText(ctx, f, unpackedInfo{}, id.Separator)
-		if err == nil && d.listing.where != nil {
-			s, err = d.filterText(ctx, s, &d.listing.files[id.File])
+		if err == nil && d.where != nil {
+			s, err = d.filterText(ctx, s, &d.files[id.File])
 		}
 		if err != nil {
 			return nil, err
@@ -94,7 +132,7 @@ func (d *decoder) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, e
 	if err := d.checkStored(f); err != nil {
 		return nil, err
 	}
-	if d.listing.stored.columnar != nil {
+	if d.stored.columnar != nil {
 		s, err := d.openColumnar(ctx, f, id)
 		if errors.Is(err, errNotCached) {
 			d.cacheFailed.Store(true)
@@ -102,21 +140,21 @@ func (d *decoder) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, e
 		}
 		return s, err
 	}
-	return d.convertToText(ctx, f.path, f.size, func(w io.Writer) (unpackedInfo, error) { return d.listing.stored.unpack(ctx, d, f, w) })
+	return d.convertToText(ctx, f.path, f.size, func(w io.Writer) (unpackedInfo, error) { return unpackers[d.stored.name](ctx, d, f, w) })
 }
 
 // openPlain opens a file and decompresses it if its suffix or its first bytes say so.
 func (d *decoder) openPlain(ctx context.Context, p fileLocation, watch watchFunc) (*textFile, error) {
-	if p.runs != nil && d.listing.stored.columnar == nil {
-		return d.openRuns(ctx, p)
+	if p.runs != nil && d.stored.columnar == nil {
+		return d.excerpt.openRuns(ctx, p, d.spooler)
 	}
-	f, codec, err := openPacked(p, &d.listing.options)
+	f, codec, err := openPacked(p, d.access)
 	if err != nil {
 		return nil, err
 	}
 	sequential := p.object != nil && p.object.Sequential()
 	if codec == nil && !sequential {
-		codec, err = f.isPacked(p)
+		codec, err = p.isPacked(f)
 		if codec == nil || err != nil {
 			return f, err
 		}
@@ -127,7 +165,7 @@ func (d *decoder) openPlain(ctx context.Context, p fileLocation, watch watchFunc
 	if sequential {
 		size = -1 // not known
 	}
-	stored, end := f.stream(ctx, p)
+	stored, end := p.stream(ctx, f)
 	defer end()
 	to := d.spooler.newSpool(p.path, size)
 	return decompress(ctx, codec, stored, to, watch(ctx, to))
@@ -135,7 +173,7 @@ func (d *decoder) openPlain(ctx context.Context, p fileLocation, watch watchFunc
 
 // checkType rejects a file whose signature belongs to another format, or to an unsupported one.
 func (d *decoder) checkType(f *textFile, head []byte) error {
-	return datafile.TypeOf(head[:min(len(head), datafile.HeadBytes)]).Check(f.path, d.listing.stored.name)
+	return datafile.TypeOf(head[:min(len(head), datafile.HeadBytes)]).Check(f.path, d.stored.name)
 }
 
 // checkStored is checkType for a file that is not text.
@@ -153,7 +191,7 @@ func (d *decoder) openSidecar(ctx context.Context, path string, do func(r io.Rea
 	if path == "" {
 		return do(nil, "")
 	}
-	found, err := resolve(ctx, path, &d.listing.options)
+	found, err := resolve(ctx, path, d.access)
 	if err != nil {
 		return err
 	}
@@ -173,10 +211,10 @@ func (d *decoder) openSidecar(ctx context.Context, path string, do func(r io.Rea
 func (d *decoder) readVocabulary(ctx context.Context, columns int64) (words bow.Vocabulary, err error) {
 	read := bow.ReadVocabulary
 	// A few new documents rarely have the last word. Training data does, unless the dictionary was filtered since.
-	if m := d.source.Fitted; m != nil && m.Bags && m.Words != nil {
+	if m := d.policy.Fitted; m != nil && m.Bags && m.Words != nil {
 		read = bow.ReadLongerVocabulary
 	}
-	err = d.openSidecar(ctx, d.source.Vocab, func(r io.Reader, name string) (err error) {
+	err = d.openSidecar(ctx, d.vocab, func(r io.Reader, name string) (err error) {
 		words, err = read(r, name, columns)
 		return err
 	})

@@ -81,7 +81,7 @@ func openBzip2(r io.Reader) (io.Reader, func(), error) { return bzip2.NewReader(
 
 // decompress reads all of a compressed file into the spool. It writes through watched, which may stop it with an error.
 func decompress(ctx context.Context, c *compressionCodec, compressed io.Reader, to *spool, watched io.Writer) (*textFile, error) {
-	source := bufio.NewReaderSize(&contextReader{ctx: ctx, r: compressed}, 256<<10)
+	source := bufio.NewReaderSize(readerWithContext(ctx, compressed), 256<<10)
 	if c == plainCopy {
 		c = cmp.Or(codecInside(peek(source)), c)
 	}
@@ -124,6 +124,9 @@ type contextReader struct {
 	ctx context.Context
 	r   io.Reader
 }
+
+// readerWithContext returns a reader of r that fails once ctx is done.
+func readerWithContext(ctx context.Context, r io.Reader) io.Reader { return &contextReader{ctx, r} }
 
 func (c *contextReader) Read(p []byte) (int, error) {
 	if c.ctx.Err() != nil {

@@ -15,19 +15,19 @@ import (
 // FormatOf detects the format of the data at a path: from the file names, else from the first file's content, else from
 // the path. The fallback is libsvm. Only the selected partitions are looked at. The errors are those of Open.
 func FormatOf(ctx context.Context, path string, selected *partition.Selector, options Options) (string, error) {
-	if options.holdsDocuments(path, selected) {
+	access := options.access()
+	if holdsDocuments(access, path, selected) {
 		return job.Documents, nil
 	}
-	r := resolver{options: &options, selected: selected}
-	found, folder, err := r.locate(ctx, path)
+	found, err := findFiles(ctx, path, selected, access)
 	if err != nil {
 		return "", err
 	}
-	if folder != nil {
+	if found.table != nil {
 		return "parquet", nil
 	}
-	defer closeLocations(found)
-	return formatOf(ctx, path, found, &options)
+	defer closeLocations(found.files)
+	return formatOf(ctx, path, found.files, access)
 }
 
 func closeLocations(found []fileLocation) {
@@ -44,8 +44,8 @@ func closeLocations(found []fileLocation) {
 	}
 }
 
-func formatOf(ctx context.Context, path string, found []fileLocation, options *Options) (string, error) {
-	if isURL.MatchString(path) && len(found) > 1 && areDocuments(ctx, found, options) {
+func formatOf(ctx context.Context, path string, found []fileLocation, access *fileAccess) (string, error) {
+	if isURL(path) && len(found) > 1 && areDocuments(ctx, found, access) {
 		return job.Documents, nil
 	}
 	for _, p := range found {
@@ -53,7 +53,7 @@ func formatOf(ctx context.Context, path string, found []fileLocation, options *O
 			return format, nil
 		}
 	}
-	head, err := headOf(ctx, found[0], options)
+	head, err := headOf(ctx, found[0], access)
 	if err != nil {
 		return "", err
 	}
@@ -61,27 +61,27 @@ func formatOf(ctx context.Context, path string, found []fileLocation, options *O
 }
 
 // holdsDocuments is job.HoldsDocuments for a path that may be read.
-func (o *Options) holdsDocuments(path string, selected *partition.Selector) bool {
-	return o.Permit.Read(path) == nil && job.HoldsDocuments(path, selected)
+func holdsDocuments(access *fileAccess, path string, selected *partition.Selector) bool {
+	return access.Permit.Read(path) == nil && job.HoldsDocuments(path, selected)
 }
 
 // areDocuments is job.AreDocuments for remote objects.
-func areDocuments(ctx context.Context, found []fileLocation, options *Options) bool {
+func areDocuments(ctx context.Context, found []fileLocation, access *fileAccess) bool {
 	names := buffer.Map(found, func(p fileLocation) string { return p.path })
 	return job.AreDocuments(names, func(i int) []byte {
-		head, _ := headOf(ctx, found[i], options) // the scan reports the error
+		head, _ := headOf(ctx, found[i], access) // the scan reports the error
 		return head
 	})
 }
 
 // headOf returns the first decompressed bytes of a file. Decompression errors are left for the scan to report.
-func headOf(ctx context.Context, p fileLocation, options *Options) ([]byte, error) {
-	f, codec, err := openPacked(p, options)
+func headOf(ctx context.Context, p fileLocation, access *fileAccess) ([]byte, error) {
+	f, codec, err := openPacked(p, access)
 	if err != nil {
 		return nil, err
 	}
 	defer f.close() // read only
-	source, end := f.stream(ctx, p)
+	source, end := p.stream(ctx, f)
 	defer end()
 	r := bufio.NewReaderSize(source, 64<<10)
 	if codec == nil {
@@ -115,21 +115,21 @@ func codecInside(head []byte) *compressionCodec {
 }
 
 // openPacked opens a file without decompressing it, and returns the codec of its suffix, or nil.
-func openPacked(p fileLocation, options *Options) (*textFile, *compressionCodec, error) {
+func openPacked(p fileLocation, access *fileAccess) (*textFile, *compressionCodec, error) {
 	codec, err := codecOf(p.path)
 	if err != nil {
 		return nil, nil, err
 	}
 	f := &textFile{path: p.path}
 	if p.object != nil {
-		f.size, f.at = p.object.Size(), cachingEnds(p, options.Blocks) // closeLocations closes the object
+		f.size, f.at = p.object.Size(), cachingEnds(p, access.Cache) // closeLocations closes the object
 		return f, codec, nil
 	}
-	return f, codec, f.openLocal(options)
+	return f, codec, f.openLocal(access.open)
 }
 
-// stream returns a sequential reader of the stored bytes, and a function that closes it.
-func (f *textFile) stream(ctx context.Context, p fileLocation) (io.Reader, func()) {
+// stream returns a sequential reader of the stored bytes of f, which is the open file of p, and a function that closes it.
+func (p *fileLocation) stream(ctx context.Context, f *textFile) (io.Reader, func()) {
 	if p.object != nil {
 		r := p.object.Stream(ctx)
 		return r, func() { _ = r.Close() } // read only
@@ -137,9 +137,9 @@ func (f *textFile) stream(ctx context.Context, p fileLocation) (io.Reader, func(
 	return io.NewSectionReader(f.at, 0, f.size), func() {}
 }
 
-// isPacked detects compression by content. It skips URLs with a known suffix, to save a request.
-func (f *textFile) isPacked(p fileLocation) (*compressionCodec, error) {
-	if p.object != nil && isURL.MatchString(p.path) && job.FormatOf(p.path) != "" {
+// isPacked detects compression by the content of f, which is the open file of p. It skips URLs with a known suffix, to save a request.
+func (p *fileLocation) isPacked(f *textFile) (*compressionCodec, error) {
+	if p.object != nil && isURL(p.path) && job.FormatOf(p.path) != "" {
 		return nil, nil
 	}
 	var scratch []byte

@@ -52,9 +52,12 @@ func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 }
 
 // StoredBytes is the size of all files whose size is known.
-func (l *Listing) StoredBytes() (n int64) {
-	for _, f := range l.files {
-		n += f.stored
+func (l *Listing) StoredBytes() int64 { return storedBytes(l.files) }
+
+// storedBytes returns the total size of those files whose size is known.
+func storedBytes(files []fileLocation) (n int64) {
+	for i := range files {
+		n += files[i].stored
 	}
 	return n
 }
@@ -71,45 +74,57 @@ func (l *Listing) WorthSharing() bool {
 // the scan reports its error. Parquet's row groups are only divided, byRows, if the file exceeds a decoder's share.
 func (l *Listing) partsOf(ctx context.Context, p *fileLocation, wanted int,
 	exceedsShare bool) (parts int, byRows bool) {
-	f, codec, err := openPacked(*p, &l.options)
+	f, codec, err := openPacked(*p, l.access)
 	if err != nil {
 		return 1, false
 	}
 	defer f.close() // read only
 	if codec == nil {
-		codec, err = f.isPacked(*p)
+		codec, err = p.isPacked(f)
 	}
 	switch {
 	case codec != nil || err != nil:
 		return 1, false
 	case l.stored.name == "parquet":
-		c, err := columnar.OpenPart(f.random(), f.size, f.path)
-		defer c.Close() // read only
-		if err != nil || l.hasSparseRows(c) || l.hasWideStrings(ctx, c) {
-			return 1, false
-		}
-		if exceedsShare && l.dividesRowGroups(p, c, wanted) {
-			return wanted, true
-		}
-		return max(1, min(wanted, c.RowGroups())), false
-	case l.stored.rows == nil || l.stored.unpack != nil || l.where != nil: // filtered text is rewritten
+		// A part that is divided by rows reads the headers of the pages before it, which in a remote file would take a
+		// request each.
+		mayCutGroups := exceedsShare && p.object == nil && (l.source.InOrder || l.source.ByRuns)
+		return parquetParts(ctx, f, l.policy, wanted, mayCutGroups)
+	case !l.stored.hasLines() || l.where != nil: // filtered text is rewritten
 		return 1, false
 	}
-	head, err := l.head(f, new([]byte))
-	isQuoted := l.stored.quotes && bytes.IndexByte(head, '"') >= 0
-	if err != nil || l.recoder(head, new(fileHeader)) != nil || isQuoted || l.mayHaveWideText(head) {
+	if !l.heads().isDivisible(f) {
 		return 1, false
 	}
 	return wanted, false
 }
 
-// dividesRowGroups reports whether a Parquet file has too few row groups for its parts, and can be divided by rows.
-// Each part then reads the headers of the pages before it, which in a remote file would take a request each. Vectors
-// cannot be skipped at all. And under older rules, the hash of a long integer depends on the rows that are read with it.
-func (l *Listing) dividesRowGroups(p *fileLocation, c *columnar.File, parts int) bool {
-	if p.object != nil || !l.source.InOrder && !l.source.ByRuns || !l.rules().Has(compat.BinaryNumbers) {
-		return false
+// isDivisible reports whether a text file can be read from any of its lines on, as far as its first bytes tell. That is
+// not so if it has quotes, or has to be converted.
+func (hr *headReader) isDivisible(f *textFile) bool {
+	head, err := hr.head(f, new([]byte))
+	isQuoted := hr.stored.quotes && bytes.IndexByte(head, '"') >= 0
+	return err == nil && hr.recoder(head, new(fileHeader)) == nil && !isQuoted && !hr.mayHaveWideText(head)
+}
+
+// parquetParts returns into how many of the wanted parts a Parquet file can be divided. They are whole row groups, unless
+// byRows is set, which mayCutGroups allows. A file that cannot be opened has a single part: the scan reports its error.
+func parquetParts(ctx context.Context, f *textFile, policy *columnPolicy, wanted int, mayCutGroups bool) (parts int, byRows bool) {
+	c, err := columnar.OpenPart(f.random(), f.size, f.path)
+	defer c.Close() // read only
+	if err != nil || policy.hasSparseRows(c) || policy.hasWideStrings(ctx, c) {
+		return 1, false
 	}
+	// Under older rules, the hash of a long integer depends on the rows that are read with it.
+	if mayCutGroups && policy.rules().Has(compat.BinaryNumbers) && dividesRowGroups(c, wanted) {
+		return wanted, true
+	}
+	return max(1, min(wanted, c.RowGroups())), false
+}
+
+// dividesRowGroups reports whether a Parquet file has too few row groups for its parts, and can be divided by rows. That
+// excludes files with vectors, which cannot be skipped.
+func dividesRowGroups(c *columnar.File, parts int) bool {
 	hasVectors := slices.ContainsFunc(c.Schema().Fields, func(f columnar.Field) bool { return f.List.HasNumbers() })
 	return 2*c.RowGroups() <= parts && c.Rows() >= int64(parts) && !hasVectors
 }

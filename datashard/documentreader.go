@@ -13,6 +13,7 @@ import (
 	"golang.org/x/text/encoding/charmap"
 
 	"parley/datashard/format/columnar"
+	"parley/internal/linalg/buffer"
 	"parley/internal/plan"
 	"parley/internal/process/panics"
 	"parley/internal/rows/table"
@@ -26,37 +27,57 @@ const (
 	windows1252   = "Windows-1252"
 )
 
-// documentReader is the columnSource of a group of documents.
+// documentReader reads a group of documents as a table with the columns path, folder and text. It implements
+// columnSource.
 type documentReader struct {
-	ctx     context.Context
-	options *Options
-	left    []document
-	notes   fileNotes
+	names    []string                    // of all documents of the group, below the root of the dataset
+	read     func(i int) ([]byte, error) // returns the content of document i; it is called concurrently
+	progress func()                      // is called after each batch of files
 
-	next    int     // the position of left[0] in the group
-	batch   []int   // the positions of the documents in the last batch
-	rowless big.Int // see fileHeader.Rowless
+	next    int       // the position of the next document to read
+	batch   []int     // the positions of the documents in the last batch
+	notes   fileNotes // about the documents so far
+	rowless big.Int   // has a bit for each document so far that was skipped or filtered out
 }
 
+// newDocumentReader returns a reader of the named documents. read returns the content of one, and is called
+// concurrently. progress is called after each batch.
+func newDocumentReader(names []string, read func(i int) ([]byte, error), progress func()) *documentReader {
+	return &documentReader{names: names, read: read, progress: progress, notes: fileNotes{}}
+}
+
+// summary returns what was unusual about the documents that have been read, and a bit for each that has given no row.
+// rowless is nil if all have given one.
+func (r *documentReader) summary() (notes fileNotes, rowless *big.Int) {
+	if r.rowless.Sign() == 0 {
+		return r.notes, nil
+	}
+	return r.notes, &r.rowless
+}
+
+// openDocuments decodes a group of documents.
 func (d *decoder) openDocuments(ctx context.Context, id plan.SplitID) (*openSplit, error) {
-	group := &d.listing.files[id.File]
-	r := &documentReader{ctx: ctx, options: &d.listing.options, left: group.documents, notes: fileNotes{}}
+	group := &d.files[id.File]
+	names := buffer.Map(group.documents, func(f document) string { return f.name })
+	read := func(i int) ([]byte, error) { return readDocument(ctx, group.documents[i].fileLocation, d.access) }
+	r := newDocumentReader(names, read, d.progress)
 	s, err := d.openFiltered(ctx, r, id, group.stored)
-	if err == nil {
-		s.header = new(*s.header) // it was shared with the other groups
-		s.header.Notes, s.table.scan.header = r.notes, s.header
+	if err != nil {
+		return nil, err
 	}
-	if err == nil && r.rowless.Sign() != 0 {
-		s.header.Rowless = &r.rowless
-	}
-	return s, err
+	s.header = new(*s.header) // it was shared with the other groups
+	s.header.Notes, s.header.Rowless = r.summary()
+	s.table.scan.header = s.header
+	return s, nil
 }
 
 func (*documentReader) ReadLists(int) {}
 
 func (*documentReader) ReadJSONLists(int) {}
-func (*documentReader) ShowTypes()        {}
-func (*documentReader) KeepCodes(int)     {}
+
+func (*documentReader) ShowTypes() {}
+
+func (*documentReader) KeepCodes(int) {}
 
 // Rows implements columnSource.
 func (*documentReader) Rows() int64 { return -1 }
@@ -72,24 +93,23 @@ func (r *documentReader) NextTable(dst *table.Batch, want []int) error {
 	*dst = table.Batch{Columns: make([]table.Column, len(want))}
 	r.batch = r.batch[:0]
 	for dst.Rows == 0 {
-		if len(r.left) == 0 {
+		if r.next == len(r.names) {
 			return io.EOF
 		}
-		files := r.left[:min(len(r.left), documentBatch)]
-		r.left = r.left[len(files):]
+		files := r.names[r.next:min(len(r.names), r.next+documentBatch)]
 		contents, reading := make([][]byte, len(files)), panics.NewGroup()
 		for i := range files {
 			reading.Go(func() (err error) {
-				contents[i], err = r.read(files[i].fileLocation)
+				contents[i], err = r.read(r.next + i)
 				return err
 			})
 		}
 		if err := reading.Wait(); err != nil {
 			return err
 		}
-		r.options.Progress()
+		r.progress()
 		for i := range files {
-			r.addRow(dst, want, files[i].name, contents[i])
+			r.addRow(dst, want, files[i], contents[i])
 			r.next++
 		}
 	}
@@ -127,16 +147,16 @@ func (r *documentReader) noteFiltered(passed []int) {
 	}
 }
 
-// read returns the decompressed content of a file, up to one byte more than a document may have.
-func (r *documentReader) read(p fileLocation) ([]byte, error) {
+// readDocument returns the decompressed content of a file, up to one byte more than a document may have.
+func readDocument(ctx context.Context, p fileLocation, access *fileAccess) ([]byte, error) {
 	f := &textFile{path: p.path}
 	if p.object == nil {
-		if err := f.openLocal(r.options); err != nil {
+		if err := f.openLocal(access.open); err != nil {
 			return nil, err
 		}
 		defer f.close() // read only
 	}
-	stored, end := f.stream(r.ctx, p)
+	stored, end := p.stream(ctx, f)
 	defer end()
 	content := bytes.NewBuffer(make([]byte, 0, min(p.stored, maxDocumentBytes)+bytes.MinRead))
 	if _, err := content.ReadFrom(io.LimitReader(stored, maxDocumentBytes+1)); err != nil {

@@ -26,16 +26,28 @@ type document struct {
 }
 
 // listDocuments sets the files of the listing to the groups of the source's documents.
-func (l *Listing) listDocuments(ctx context.Context) error {
+func (l *Listing) listDocuments(ctx context.Context) (err error) {
 	if l.source.LastPartitions > 0 {
 		return param.Errorf(param.Invalid, "%s: documents have no partitions: remove last_partitions", l.source.Path)
 	}
-	found, root, err := l.findDocuments(ctx)
+	l.files, l.unlisted, err = documentGroups(ctx, l.source.Path, l.access)
 	if err != nil {
 		return err
 	}
+	l.source.Format = job.Documents
+	l.source.FormatByName = false
+	return l.prepare(ctx, nil)
+}
+
+// documentGroups returns the documents at a path in groups, and warnings about the files that are skipped. It is an error
+// if there are none.
+func documentGroups(ctx context.Context, path string, access *fileAccess) (groups []fileLocation, skipped []param.Warning, err error) {
+	found, root, skipped, err := findDocuments(ctx, path, access)
+	if err != nil {
+		return nil, nil, err
+	}
 	if len(found) == 0 {
-		return noDocuments(l.source.Path, l.unlisted)
+		return nil, nil, noDocuments(path, skipped)
 	}
 	slices.SortFunc(found, func(a, b fileLocation) int { return strings.Compare(a.path, b.path) })
 	for len(found) > 0 {
@@ -48,39 +60,35 @@ func (l *Listing) listDocuments(ctx context.Context) error {
 		if n := len(group.documents); n > 1 {
 			group.path = fmt.Sprintf("%s and the next %d files", strings.ToValidUTF8(group.path, "\uFFFD"), n-1)
 		}
-		l.files = append(l.files, group)
+		groups = append(groups, group)
 	}
-	l.source.Format, l.source.FormatByName = job.Documents, false
-	return l.prepare(ctx, nil)
+	return groups, skipped, nil
 }
 
-// findDocuments returns the files of the source, and the prefix of their paths that is not part of their names.
-func (l *Listing) findDocuments(ctx context.Context) (found []fileLocation, root string, err error) {
-	path := l.source.Path
-	if u := l.options.uploaded(path); u != nil {
-		l.unlisted = u.Warnings
-		return u.locations(), u.documentRoot(), nil
+// findDocuments returns the files at a path, and the prefix of their paths that is not part of their names.
+func findDocuments(ctx context.Context, path string, access *fileAccess) (found []fileLocation, root string, skipped []param.Warning, err error) {
+	if u := access.uploaded(path); u != nil {
+		return uploadLocations(u), documentRoot(u), u.Warnings, nil
 	}
-	if isURL.MatchString(path) {
-		objects, err := l.options.list(ctx, path)
+	if isURL(path) {
+		objects, err := access.list(ctx, path)
 		found = buffer.Map(objects, func(o Object) fileLocation { return locationOf(o, path) })
-		return found, fixedDirectory(path), err
+		return found, fixedDirectory(path), nil, err
 	}
-	if err := l.options.Permit.Read(path); err != nil {
-		return nil, "", err
+	if err := access.Permit.Read(path); err != nil {
+		return nil, "", nil, err
 	}
 	path = filepath.Clean(path)
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
-		found, err = resolve(ctx, path, &l.options)
-		return found, fixedDirectory(filepath.ToSlash(path)), err
+		found, err = resolve(ctx, path, access)
+		return found, fixedDirectory(filepath.ToSlash(path)), nil, err
 	}
 	notes := fileNotes{}
 	names, err := datafile.Documents(path, notes.add)
 	if err != nil {
-		return nil, "", param.Errorf(param.Invalid, "%s: cannot be listed: %w", path, err)
+		return nil, "", nil, param.Errorf(param.Invalid, "%s: cannot be listed: %w", path, err)
 	}
-	l.unlisted = notes.warnings()
-	return buffer.Map(names, localFile), filepath.ToSlash(path) + "/", nil
+	return buffer.Map(names, localFile), filepath.ToSlash(path) + "/", notes.warnings(), nil
 }
 
 // storedFiles returns the files of the listing, with their documents in place of groups.

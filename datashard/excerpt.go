@@ -33,15 +33,49 @@ var ErrNoExcerpt = errors.New("datashard: the data has no excerpt")
 // excerptPlan describes the part of a dataset that OpenExcerpt reads. Its unit is the row for typed files, and the
 // stored byte for text.
 type excerptPlan struct {
+	heads  *headReader // finds where the rows of a text file begin
+	access *fileAccess
+
 	total     int64        // the units of the dataset
 	covered   atomic.Int64 // those that have been read
 	runLength int64        // the stored bytes of a run of text
 	runBytes  int64        // the text of a run, after decompression
 
-	work     int64 // the stored bytes of text files up to the ends of their last runs
+	// work counts the stored bytes of text files up to the ends of their last runs, and done those that have been read.
+	work     int64
 	done     atomic.Int64
-	progress func(share float64)
+	progress func(share float64) // is called with done/work
 }
+
+// newExcerptPlan returns a plan without runs. progress is called concurrently as files are decompressed.
+func newExcerptPlan(heads *headReader, access *fileAccess, progress func(share float64)) *excerptPlan {
+	return &excerptPlan{heads: heads, access: access, progress: progress}
+}
+
+// choose sets the runs of the files, and returns those that have some. It closes the others, and reuses the slice. shapeOf
+// reads the footer of a typed file. After an error, such as ErrNoExcerpt, all files are still open.
+func (e *excerptPlan) choose(ctx context.Context, files []fileLocation, limit ExcerptLimit, shapeOf shapeFunc) (_ []fileLocation, err error) {
+	if e.heads.stored.columnar != nil {
+		err = e.planRowRuns(ctx, files, limit, shapeOf)
+	} else {
+		err = e.planTextRuns(ctx, files, limit)
+	}
+	if err != nil {
+		return files, err
+	}
+	return slices.DeleteFunc(files, func(f fileLocation) bool {
+		if f.runs == nil {
+			closeLocations([]fileLocation{f})
+		}
+		return f.runs == nil
+	}), nil
+}
+
+// scale returns how many rows of the dataset each row of the excerpt stands for, once all runs have been read.
+func (e *excerptPlan) scale() float64 { return float64(e.total) / float64(max(1, e.covered.Load())) }
+
+// shapeFunc returns the size of a typed file.
+type shapeFunc func(context.Context, fileLocation) (fileShape, error)
 
 // OpenExcerpt is Open for a bounded part of a large dataset: ExcerptRuns runs of consecutive rows, of which the first
 // begins with the first row, and the last ends with the last. The scanner takes them for the whole data, so its row
@@ -56,19 +90,10 @@ func OpenExcerpt(ctx context.Context, source Source, options Options, limit Exce
 		return nil, err
 	}
 	l := sc.listing
-	l.excerpt = &excerptPlan{progress: progress}
-	if l.stored.columnar != nil {
-		err = l.planRowRuns(ctx, sc.decoder, limit)
-	} else {
-		err = l.planTextRuns(ctx, limit)
-	}
+	l.excerpt = newExcerptPlan(l.heads(), l.access, progress)
+	l.files, err = l.excerpt.choose(ctx, l.files, limit, sc.decoder.shapeOf)
 	if err == nil {
-		l.files = slices.DeleteFunc(l.files, func(f fileLocation) bool {
-			if f.runs == nil {
-				closeLocations([]fileLocation{f})
-			}
-			return f.runs == nil
-		})
+		sc.decoder.useExcerpt(l.excerpt, l.files)
 		err = sc.openAll(ctx)
 	}
 	if err != nil {
@@ -83,13 +108,13 @@ func (sc *Scanner) Scale() float64 {
 	if e == nil {
 		return 1
 	}
-	return float64(e.total) / float64(max(1, e.covered.Load()))
+	return e.scale()
 }
 
 // placeRuns gives files their parts of the runs. sizes has the units of each file, and total is their sum. Each run
 // lies in a stratum of its own, at an offset that follows the golden ratio, so that no period of the data matches
 // them.
-func (l *Listing) placeRuns(sizes []int64, total, length int64) {
+func placeRuns(files []fileLocation, sizes []int64, total, length int64) {
 	stratum := total / ExcerptRuns
 	file, begin := 0, int64(0)
 	for i := range int64(ExcerptRuns) {
@@ -102,7 +127,7 @@ func (l *Listing) placeRuns(sizes []int64, total, length int64) {
 				begin += sizes[file]
 			}
 			end := min(to, begin+sizes[file])
-			l.files[file].runs = append(l.files[file].runs, columnar.Run{From: from - begin, To: end - begin})
+			files[file].runs = append(files[file].runs, columnar.Run{From: from - begin, To: end - begin})
 			from = end
 		}
 	}
@@ -110,14 +135,14 @@ func (l *Listing) placeRuns(sizes []int64, total, length int64) {
 
 // planRowRuns places the runs of typed files by row numbers, so that they do not depend on the division into files. Of
 // very many files, only some evenly spread ones take part.
-func (l *Listing) planRowRuns(ctx context.Context, d *decoder, limit ExcerptLimit) error {
+func (e *excerptPlan) planRowRuns(ctx context.Context, files []fileLocation, limit ExcerptLimit, shapeOf shapeFunc) error {
 	const mostFooters = 1024
-	files, measured := len(l.files), min(len(l.files), mostFooters)
-	sizes, columns := make([]int64, files), make([]int64, files)
+	count, measured := len(files), min(len(files), mostFooters)
+	sizes, columns := make([]int64, count), make([]int64, count)
 	var rows, bytes atomic.Int64
 	err := parallel.Try(ctx, measured, func(ctx context.Context, n int) error {
-		i := n * (files - 1) / max(1, measured-1)
-		shape, err := l.shapeOf(ctx, d, l.files[i])
+		i := n * (count - 1) / max(1, measured-1)
+		shape, err := shapeOf(ctx, files[i])
 		sizes[i], columns[i] = shape.rows, shape.columns
 		rows.Add(shape.rows)
 		bytes.Add(shape.bytes)
@@ -126,16 +151,16 @@ func (l *Listing) planRowRuns(ctx context.Context, d *decoder, limit ExcerptLimi
 	if err != nil {
 		return err
 	}
-	l.excerpt.total = rows.Load() * int64(files) / int64(measured)
+	e.total = rows.Load() * int64(count) / int64(measured)
 	widest := slices.Index(columns, slices.Max(columns))
 	most := limit.rows(columns[widest], bytes.Load()/max(1, rows.Load()))
-	if l.excerpt.total <= most {
+	if e.total <= most {
 		return ErrNoExcerpt
 	}
-	l.files[widest].runs = []columnar.Run{} // the other files may lack some of its columns
+	files[widest].runs = []columnar.Run{} // the other files may lack some of its columns
 	length := min(most/4, rows.Load()) / ExcerptRuns
-	l.placeRuns(sizes, rows.Load(), length)
-	l.excerpt.covered.Store(length * ExcerptRuns)
+	placeRuns(files, sizes, rows.Load(), length)
+	e.covered.Store(length * ExcerptRuns)
 	return nil
 }
 
@@ -143,7 +168,7 @@ func (l *Listing) planRowRuns(ctx context.Context, d *decoder, limit ExcerptLimi
 type fileShape struct{ rows, columns, bytes int64 }
 
 // shapeOf reads the footer of a typed file.
-func (l *Listing) shapeOf(ctx context.Context, d *decoder, p fileLocation) (fileShape, error) {
+func (d *decoder) shapeOf(ctx context.Context, p fileLocation) (fileShape, error) {
 	shape := func(file columnSource, size int64) (fileShape, error) {
 		c, err := d.withLists(ctx, file)
 		if err != nil {
@@ -152,20 +177,20 @@ func (l *Listing) shapeOf(ctx context.Context, d *decoder, p fileLocation) (file
 		return fileShape{c.Rows(), int64(len(c.Schema().Fields)), size}, nil
 	}
 	if p.part != nil {
-		r, err := l.lake.Open(ctx, l.lake.folder, p.part)
+		r, err := d.lake.Open(ctx, d.lake.folder, p.part)
 		if err != nil {
 			return fileShape{}, err
 		}
 		defer r.Close() // read only
 		return shape(r, r.Size())
 	}
-	f, _, err := openPacked(p, &l.options)
+	f, _, err := openPacked(p, d.access)
 	if err != nil {
 		return fileShape{}, err
 	}
 	defer f.close() // read only
-	open := l.stored.columnar
-	if l.stored.name == "parquet" {
+	open := d.stored.columnar
+	if d.stored.name == "parquet" {
 		open = columnar.OpenPart // which reads no column
 	}
 	c, err := open(f.random(), f.size, f.path)
@@ -173,7 +198,7 @@ func (l *Listing) shapeOf(ctx context.Context, d *decoder, p fileLocation) (file
 		return fileShape{}, errors.Join(ErrNoExcerpt, err)
 	}
 	defer c.Close() // read only
-	if c.Rows() < 0 || l.hasSparseRows(c) {
+	if c.Rows() < 0 || d.policy.hasSparseRows(c) {
 		return fileShape{}, ErrNoExcerpt
 	}
 	return shape(c, f.size)

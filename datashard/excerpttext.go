@@ -16,21 +16,20 @@ import (
 
 // planTextRuns places the runs of text files by their stored bytes. The beginning of the largest file tells how many
 // rows these have.
-func (l *Listing) planTextRuns(ctx context.Context, limit ExcerptLimit) error {
+func (e *excerptPlan) planTextRuns(ctx context.Context, files []fileLocation, limit ExcerptLimit) error {
 	const probeBytes, leastRunBytes = 4 << 20, 1 << 10
-	e := l.excerpt
-	e.total = l.StoredBytes()
-	if l.stored.rows == nil || l.stored.unpack != nil || e.total <= max(limit.Rows, 4*ExcerptRuns*leastRunBytes) {
+	e.total = storedBytes(files)
+	if !e.heads.stored.hasLines() || e.total <= max(limit.Rows, 4*ExcerptRuns*leastRunBytes) {
 		return ErrNoExcerpt
 	}
-	sizes := make([]int64, len(l.files))
-	for i, f := range l.files {
+	sizes := make([]int64, len(files))
+	for i, f := range files {
 		if f.stored == 0 && !f.empty {
 			return ErrNoExcerpt
 		}
 		sizes[i] = f.stored
 	}
-	t, err := l.openRunReader(ctx, l.files[slices.Index(sizes, slices.Max(sizes))], probeBytes)
+	t, err := e.openRunReader(ctx, files[slices.Index(sizes, slices.Max(sizes))], probeBytes)
 	if err != nil {
 		return err
 	}
@@ -45,11 +44,11 @@ func (l *Listing) planTextRuns(ctx context.Context, limit ExcerptLimit) error {
 	}
 	e.runLength = max(leastRunBytes, stored/4/ExcerptRuns)
 	e.runBytes = e.runLength * int64(len(t.head)) / max(1, t.stored.n)
-	l.placeRuns(sizes, e.total, e.runLength)
-	for i, f := range l.files {
+	placeRuns(files, sizes, e.total, e.runLength)
+	for i, f := range files {
 		// Of many compressed files only the last is read through, and the runs of the others move to their beginnings.
 		const manyFiles, depth = 8, 16 << 20
-		if t.sequential && len(l.files) >= manyFiles && i < len(l.files)-1 && f.stored > depth {
+		if t.sequential && len(files) >= manyFiles && i < len(files)-1 && f.stored > depth {
 			for k, r := range f.runs {
 				from := r.From / (1 + f.stored/depth)
 				f.runs[k] = columnar.Run{From: from, To: from + r.To - r.From}
@@ -91,29 +90,29 @@ func (c *countingReader) Read(p []byte) (int, error) {
 }
 
 // openRunReader opens a file, and reads up to headSize bytes of its text. The caller closes the reader.
-func (l *Listing) openRunReader(ctx context.Context, p fileLocation, headSize int64) (*runReader, error) {
-	f, codec, err := openPacked(p, &l.options)
+func (e *excerptPlan) openRunReader(ctx context.Context, p fileLocation, headSize int64) (*runReader, error) {
+	f, codec, err := openPacked(p, e.access)
 	if err != nil {
 		return nil, err
 	}
 	t := &runReader{file: f, sequential: p.object != nil && p.object.Sequential()}
 	if codec == nil && !t.sequential {
-		codec, err = f.isPacked(p)
+		codec, err = p.isPacked(f)
 	}
 	t.sequential = t.sequential || codec != nil
 	var stored io.Reader = io.NewSectionReader(f.at, 0, min(f.size, headSize))
 	if t.sequential {
-		stream, end := f.stream(ctx, p)
+		stream, end := p.stream(ctx, f)
 		stored, t.closers = stream, append(t.closers, end)
 	} else {
 		headSize = min(headSize, f.size+1)
 	}
-	t.stored.r = bufio.NewReaderSize(&contextReader{ctx: ctx, r: stored}, int(headSize))
+	t.stored.r = bufio.NewReaderSize(readerWithContext(ctx, stored), int(headSize))
 	text, release, codecErr := cmp.Or(codec, plainCopy).open(&t.stored)
 	t.closers = append(t.closers, release)
 	if err = cmp.Or(err, codecErr); err == nil {
 		t.text = bufio.NewReaderSize(text, int(headSize))
-		err = t.readHead(l)
+		err = t.readHead(e.heads)
 	}
 	if err != nil {
 		t.close()
@@ -130,39 +129,39 @@ func (t *runReader) close() {
 }
 
 // readHead finds where the rows begin, and how they are quoted.
-func (t *runReader) readHead(l *Listing) (err error) {
+func (t *runReader) readHead(heads *headReader) (err error) {
 	t.head, err = t.text.Peek(t.text.Size())
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
 	cut, h := err == nil, new(fileHeader)
-	if l.recoder(t.head, h) != nil && !h.FFM || codecInside(t.head) != nil { // its lines are not its rows
+	if heads.recoder(t.head, h) != nil && !h.FFM || codecInside(t.head) != nil { // its lines are not its rows
 		return ErrNoExcerpt
 	}
 	t.parser.Quotes = csv.Plain
 	text := bytes.TrimPrefix(t.head, byteOrderMark)
-	if !l.stored.quotes || len(bytes.TrimSpace(text)) == 0 {
+	if !heads.stored.quotes || len(bytes.TrimSpace(text)) == 0 {
 		return nil
 	}
 	first := text[:min(len(text), headBytes)]
 	cut = cut || len(first) < len(text)
-	layout, _, err := l.layoutOf(csvHead{endLine(first), cut, l.expectedSeparator(first)})
+	layout, _, err := heads.layoutOf(csvHead{endLine(first), cut, heads.expectedSeparator(first)})
 	t.begin = len(t.head) - len(text) + min(layout.Next, len(text))
 	t.parser = csv.Parser{Dialect: layout.Dialect, Columns: layout.Columns}
 	return err
 }
 
 // openRuns returns the text of a file's header and runs.
-func (d *decoder) openRuns(ctx context.Context, p fileLocation) (*textFile, error) {
-	t, err := d.listing.openRunReader(ctx, p, headBytes)
+func (e *excerptPlan) openRuns(ctx context.Context, p fileLocation, spooler *spooler) (*textFile, error) {
+	t, err := e.openRunReader(ctx, p, headBytes)
 	if err != nil {
 		return nil, err
 	}
 	defer t.close()
-	return d.spooler.spool(p.path, -1, func(w *bufio.Writer) error {
+	return spooler.spool(p.path, -1, func(w *bufio.Writer) error {
 		w.Write(endLine(t.head[:t.begin])) // w keeps its errors
 		if t.sequential {
-			return t.streamRuns(w, p.runs, d.listing.excerpt)
+			return t.streamRuns(w, p.runs, e)
 		}
 		var lines lineRange
 		var buffer []byte
@@ -172,7 +171,7 @@ func (d *decoder) openRuns(ctx context.Context, p fileLocation) (*textFile, erro
 			if r.To <= from {
 				continue
 			}
-			if err := lines.read(t.file, &buffer, from, r.To, d.listing.sizes.line); err != nil {
+			if err := lines.read(t.file, &buffer, from, r.To, e.heads.sizes.line); err != nil {
 				return err
 			}
 			text := lines.text
@@ -180,7 +179,7 @@ func (d *decoder) openRuns(ctx context.Context, p fileLocation) (*textFile, erro
 				text = t.synchronize(text)
 			}
 			text = text[:csv.CompleteLength(text, t.parser.Dialect)]
-			d.listing.excerpt.covered.Add(from - r.From + int64(len(text)))
+			e.covered.Add(from - r.From + int64(len(text)))
 			w.Write(text)
 		}
 		return nil

@@ -2,6 +2,7 @@ package datashard
 
 import (
 	"context"
+	"iter"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -22,9 +23,30 @@ const (
 
 // Expand reads all rows, whose weights are counts, and plans how they are repeated. It returns nil if all counts are 0.
 func (l *Loader) Expand(ctx context.Context) (*plan.Expansion, error) {
-	m := l.manifest
+	return planExpansion(ctx, l, l.source.Spec.Holdout, l.source.Spec.Fold)
+}
+
+// LoadAll yields the rows of all shards in their order. They are valid until the next ones.
+func (l *Loader) LoadAll(ctx context.Context) iter.Seq2[*batch.CSR, error] {
+	return l.loadEach(ctx, l.manifest.Shards)
+}
+
+// countedData has the rows whose weights are counts. datashard.Loader implements it.
+type countedData interface {
+	// Manifest describes the rows before they are repeated.
+	Manifest() *plan.Manifest
+	// Load returns the rows of one shard. If spare is nil, they stay valid.
+	Load(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error)
+	// LoadAll yields the rows of all shards in their order. They are valid until the next ones.
+	LoadAll(ctx context.Context) iter.Seq2[*batch.CSR, error]
+}
+
+// planExpansion reads all rows, and plans how they are repeated. holdout and fold are data.holdout and data.fold. It returns
+// nil if all counts are 0.
+func planExpansion(ctx context.Context, data countedData, holdout float64, fold int) (*plan.Expansion, error) {
+	m := data.Manifest()
 	var total, nonzeros int64
-	for rows, err := range l.loadEach(ctx, m.Shards) {
+	for rows, err := range data.LoadAll(ctx) {
 		if err != nil {
 			return nil, err
 		}
@@ -36,14 +58,14 @@ func (l *Loader) Expand(ctx context.Context) (*plan.Expansion, error) {
 	if total == 0 {
 		return nil, nil
 	}
-	e := &plan.Expansion{Holdout: l.source.Spec.Holdout, Fold: l.source.Spec.Fold, GroupShards: 1}
+	e := &plan.Expansion{Holdout: holdout, Fold: fold, GroupShards: 1}
 	e.MaxWeight = max(1, total/max(minCopies, copiesPerRow*m.Rows))
 	e.ShardRows = plan.ShardRows(total / e.MaxWeight)
 	if m.Rows <= groupRows && nonzeros <= groupNonzeros {
 		e.GroupShards = len(m.Shards)
 	}
 	for n := range len(m.Shards) / e.GroupShards {
-		g, err := l.expandGroup(ctx, e, n)
+		g, err := expandGroup(ctx, data, e, n)
 		if err != nil {
 			return nil, err
 		}
@@ -59,16 +81,16 @@ type expandedGroup struct {
 	copies []plan.Copy
 }
 
-func (l *Loader) expandGroup(ctx context.Context, e *plan.Expansion, number int) (*expandedGroup, error) {
+func expandGroup(ctx context.Context, data countedData, e *plan.Expansion, number int) (*expandedGroup, error) {
 	g := &expandedGroup{number: number}
 	for i := range e.GroupShards {
-		rows, err := l.Load(ctx, param.ShardID(number*e.GroupShards+i), nil)
+		rows, err := data.Load(ctx, param.ShardID(number*e.GroupShards+i), nil)
 		if err != nil {
 			return nil, err
 		}
 		g.rows.Add(rows, func(int) bool { return true })
 	}
-	g.copies = e.Copies(l.manifest, &g.rows)
+	g.copies = e.Copies(data.Manifest(), &g.rows)
 	return g, nil
 }
 
@@ -92,18 +114,19 @@ func (g *expandedGroup) countInto(e *plan.Expansion) {
 func appendCopies(dst, rows *batch.CSR, copies []plan.Copy, factor float64) {
 	for _, c := range copies {
 		last := dst.Rows()
-		sampleRow(dst, rows, int(c.Row))
+		dst.AddSampled(rows, int(c.Row))
 		dst.Weights[last] = float32(float64(c.Weight) * factor)
 		dst.Folds = append(dst.Folds[:last], c.Fold)
 	}
 }
 
 // sampleExpanded appends about size training rows, drawn by count and shuffled. Each gets the mean weight of a copy.
-func (l *Loader) sampleExpanded(ctx context.Context, dst *batch.CSR, e *plan.Expansion, size int) error {
-	m := l.manifest
+// There are fewer if they would have more than about nonzeros values.
+func sampleExpanded(ctx context.Context, data countedData, dst *batch.CSR, e *plan.Expansion, size int, nonzeros float64) error {
+	m := data.Manifest()
 	drawn := &batch.CSR{Offsets: []uint32{0}}
-	share := min(1, float64(size)/float64(e.TrainRows), sampleNonzeros/e.TrainNonzeros)
-	for rows, err := range l.loadEach(ctx, m.Shards) {
+	share := min(1, float64(size)/float64(e.TrainRows), nonzeros/e.TrainNonzeros)
+	for rows, err := range data.LoadAll(ctx) {
 		if err != nil {
 			return err
 		}
@@ -120,7 +143,7 @@ func (l *Loader) sampleExpanded(ctx context.Context, dst *batch.CSR, e *plan.Exp
 
 // ExpandedRows loads the shards of an expansion. It is safe for concurrent use.
 type ExpandedRows struct {
-	data     *Loader
+	data     countedData
 	manifest *plan.Manifest // expanded
 	starts   []int64        // the first row of each group
 	cache    *shardCache
@@ -130,7 +153,12 @@ type ExpandedRows struct {
 
 // Expanded returns the rows of the manifest's Expansion.
 func (l *Loader) Expanded() *ExpandedRows {
-	x := &ExpandedRows{data: l, manifest: l.manifest.Expanded(), starts: []int64{0}, cache: newShardCache(l.options.CacheBytes)}
+	return newExpandedRows(l, l.options.CacheBytes)
+}
+
+// newExpandedRows returns the rows of the Expansion in the data's manifest. It keeps up to cacheBytes of them in memory.
+func newExpandedRows(data countedData, cacheBytes int64) *ExpandedRows {
+	x := &ExpandedRows{data: data, manifest: data.Manifest().Expanded(), starts: []int64{0}, cache: newShardCache(cacheBytes)}
 	for i, copies := range x.manifest.Expansion.Groups {
 		x.starts = append(x.starts, x.starts[i]+copies)
 	}
@@ -142,7 +170,7 @@ func (x *ExpandedRows) Load(ctx context.Context, id param.ShardID, _ *batch.RowB
 	// Expand the first group only once, since all workers start with it and it may be large. An error is ignored here,
 	// because the load below meets it again.
 	x.first.Do(func() {
-		g, _ := x.data.expandGroup(ctx, x.manifest.Expansion, 0)
+		g, _ := expandGroup(ctx, x.data, x.manifest.Expansion, 0)
 		x.recent.Store(g)
 	})
 	return x.cache.get(ctx, int(id), func() (_ *batch.CSR, err error) {
@@ -150,7 +178,7 @@ func (x *ExpandedRows) Load(ctx context.Context, id param.ShardID, _ *batch.RowB
 		g := x.recent.Load()
 		next, _ := slices.BinarySearch(x.starts, s.FirstRow+1)
 		if g == nil || g.number != next-1 {
-			if g, err = x.data.expandGroup(ctx, x.manifest.Expansion, next-1); err != nil {
+			if g, err = expandGroup(ctx, x.data, x.manifest.Expansion, next-1); err != nil {
 				return nil, err
 			}
 			x.recent.Store(g)

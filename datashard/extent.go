@@ -125,14 +125,13 @@ func (st *SplitStore) trim(s *decodedSplit, e *Extent, marks []rowMark) error {
 	var c *scanChunk
 	locate := func(i int, row int64) (offset, line int64, ok bool) {
 		if c == nil {
-			c = st.newScanChunk(s)
+			c = st.decoder.textScanner().newScanChunk(s)
 		}
-		c.lines.text = endLine(segment(data, marks, i))
-		c.findRows()
-		if int64(len(c.at.Starts)) != marks[i+1].row-marks[i].row {
+		at := c.rowsOf(segment(data, marks, i))
+		if int64(len(at.Starts)) != marks[i+1].row-marks[i].row {
 			return 0, 0, false
 		}
-		return marks[i].offset - marks[0].offset + int64(c.at.Starts[row]), int64(c.at.Lines[row]) - 1, true
+		return marks[i].offset - marks[0].offset + int64(at.Starts[row]), int64(at.Lines[row]) - 1, true
 	}
 	last := len(marks) - 2
 	to := marks[0].row + e.Skip + e.Rows

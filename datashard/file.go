@@ -133,8 +133,9 @@ func endLine(text []byte) []byte {
 	return text
 }
 
-func (f *textFile) openLocal(options *Options) error {
-	disk, err := options.open(f.path)
+// openLocal makes f read the local file at its path, which open opens.
+func (f *textFile) openLocal(open func(path string) (*os.File, error)) error {
+	disk, err := open(f.path)
 	if err != nil {
 		return openError(f.path, err)
 	}
@@ -164,7 +165,7 @@ func (f *textFile) reader(ctx context.Context) io.Reader {
 	if f.at == nil {
 		return bytes.NewReader(f.mem)
 	}
-	return bufio.NewReaderSize(&contextReader{ctx: ctx, r: io.NewSectionReader(f.at, 0, f.size)}, 1<<20)
+	return bufio.NewReaderSize(readerWithContext(ctx, io.NewSectionReader(f.at, 0, f.size)), 1<<20)
 }
 
 // random returns random access to a file.
@@ -177,7 +178,7 @@ func (f *textFile) random() io.ReaderAt {
 
 // eachChunk calls do with the lines of a split, a chunk at a time. cuts are the chunk boundaries of a file with quotes, or
 // nil if every newline ends a row. The text is valid during the call.
-func (f *textFile) eachChunk(ctx context.Context, id plan.SplitID, cuts []int64, sizes sizeLimits, do func(lineRange) error) error {
+func (f *textFile) eachChunk(ctx context.Context, id plan.SplitID, cuts []int64, sizes *sizeLimits, do func(lineRange) error) error {
 	var lines lineRange
 	var buffer []byte
 	for _, read := range f.chunks(id, cuts, sizes) {
@@ -195,7 +196,7 @@ func (f *textFile) eachChunk(ctx context.Context, id plan.SplitID, cuts []int64,
 type chunkReader func(ctx context.Context, lines *lineRange, buffer *[]byte) error
 
 // chunks returns a reader for each chunk of eachChunk. They may be called concurrently.
-func (f *textFile) chunks(id plan.SplitID, cuts []int64, sizes sizeLimits) (all []chunkReader) {
+func (f *textFile) chunks(id plan.SplitID, cuts []int64, sizes *sizeLimits) (all []chunkReader) {
 	for next, end := f.byteRange(id); next < end; {
 		lo, hi, read := next, min(next+sizes.chunk, end), (*lineRange).read
 		if cuts != nil {

@@ -40,14 +40,14 @@ func (h csvHead) firstLine(names []string) csv.FirstLine {
 }
 
 // layoutOf returns the layout of a csv or tsv file. doubt is the text of a HeaderWarning, or empty.
-func (l *Listing) layoutOf(h csvHead) (layout csv.Layout, doubt string, err error) {
-	s := l.source
-	if !l.matchesNames {
+func (hr *headReader) layoutOf(h csvHead) (layout csv.Layout, doubt string, err error) {
+	s := hr.policy
+	if !hr.policy.matchesNames {
 		layout, err = h.layout(s.Columns)
 		layout.Header = nil
 		return layout, "", err
 	}
-	if names := l.guessColumns(h); names != nil {
+	if names := hr.guessColumns(h); names != nil {
 		layout, err = h.layout(names)
 		return layout, fmt.Sprintf("has no header, so its columns are taken to be %s, in the order of the "+
 			"training data: if they are others, add a header or give --columns", nameList(names)), err
@@ -56,21 +56,21 @@ func (l *Listing) layoutOf(h csvHead) (layout csv.Layout, doubt string, err erro
 		layout, err = h.layout(nil)
 		return layout, "", err
 	}
-	return s.layoutWithColumns(h)
+	return hr.layoutWithColumns(h)
 }
 
 // guessColumns returns the columns of a file without a header that a model reads, if its job does not name them: those
 // of a training file with a header, or all but the label. It returns nil for other files.
-func (l *Listing) guessColumns(h csvHead) []string {
-	s := l.source
-	if !s.InheritsColumns || l.model() == nil || len(s.Fitted.TableColumns) == 0 {
+func (hr *headReader) guessColumns(h csvHead) []string {
+	s := hr.policy
+	if !s.InheritsColumns || hr.policy.model() == nil || len(s.Fitted.TableColumns) == 0 {
 		return nil
 	}
 	all := s.Fitted.TableColumns
 	expectsHeader := len(s.Columns) == 0
 	fits := func(first csv.FirstLine, names []string) bool {
 		isRow := first.Kind == csv.Row || first.Kind == csv.ProbableRow && !expectsHeader
-		return isRow && len(first.Cells) == len(names) && first.Width == len(names) && !l.namesInput(first.Cells)
+		return isRow && len(first.Cells) == len(names) && first.Width == len(names) && !hr.namesInput(first.Cells)
 	}
 	first := h.firstLine(all)
 	if expectsHeader && fits(first, all) {
@@ -79,7 +79,7 @@ func (l *Listing) guessColumns(h csvHead) []string {
 	if len(first.Cells) == len(all) || first.Kind == csv.KnownHeader {
 		return nil
 	}
-	label, _, _ := l.model().Targets()
+	label, _, _ := hr.policy.model().Targets()
 	unlabeled := without(all, []string{label})
 	mayLackLabel := s.Unlabeled && 0 < len(unlabeled) && len(unlabeled) < len(all)
 	if mayLackLabel && fits(h.firstLine(unlabeled), unlabeled) {
@@ -89,12 +89,13 @@ func (l *Listing) guessColumns(h csvHead) []string {
 }
 
 // namesInput reports whether some cell is the name of a known column. That may be a number, as in a table of years.
-func (l *Listing) namesInput(cells []string) bool {
-	return slices.ContainsFunc(cells, l.needsColumn)
+func (hr *headReader) namesInput(cells []string) bool {
+	return slices.ContainsFunc(cells, hr.policy.needsColumn)
 }
 
 // layoutWithColumns is layoutOf for a source that has Columns. They apply by position, unless a header has their names.
-func (s *Source) layoutWithColumns(h csvHead) (layout csv.Layout, doubt string, err error) {
+func (hr *headReader) layoutWithColumns(h csvHead) (layout csv.Layout, doubt string, err error) {
+	s := hr.policy
 	first, names := h.firstLine(s.Columns), s.Columns
 	isSame := first.Is(names)
 	// Whoever gives the names for this very file may mean to replace some of those in its header.

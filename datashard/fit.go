@@ -30,7 +30,7 @@ func (sc *Scanner) Fitter(ctx context.Context, m *plan.Manifest) (*Fitter, error
 	if err != nil {
 		return nil, err
 	}
-	p, err := datastats.CompileFor(sc.source.specFor(m.Names), rows.manifest)
+	p, err := datastats.CompileFor(sc.listing.policy.specFor(m.Names), rows.manifest)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", sc.source.Path, err)
 	}
@@ -188,7 +188,7 @@ func (f *Fitter) fitCells(ctx context.Context, shards []plan.Shard, add func(*ro
 	err = f.rows.eachCells(ctx, shards, f.plan.Want(), func(r *rowParser, run rowRun) error {
 		add(r, run)
 		for _, b := range r.table.Bad[:min(int64(len(r.table.Bad)), limit-int64(len(bad)))] {
-			bad = append(bad, run.badRow(&r.at, f.rows.source.withListAdvice(b)))
+			bad = append(bad, run.badRow(&r.at, f.rows.schema.policy.withListAdvice(b)))
 		}
 		return nil
 	})

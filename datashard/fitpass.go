@@ -40,9 +40,8 @@ func NewFitPass(train, test *Fitter, limit int64) *FitPass {
 	p := &FitPass{Train: train, Test: test, limit: limit}
 	manyTerms := train.plan.TermsRecur() && train.rows.TextBytes() > littleText
 	if (train.plan.HasPartitions() || manyTerms) && train.rows.manifest.Rows > fewRows {
-		options := *train.rows.options
-		options.MemoryLimit = min(options.MemoryLimit, maxHeldMemory)
-		p.spooler = newSpooler(options, 0)
+		o := train.rows.options
+		p.spooler = newSpooler(o.TempDir, min(o.MemoryLimit, maxHeldMemory), 0, o.Progress)
 	}
 	return p
 }

@@ -8,53 +8,58 @@ import (
 	"slices"
 
 	"parley/datashard/format/columnar"
-	"parley/datashard/format/jsonl"
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/vw"
 	"parley/internal/rows/table"
 )
 
-// formatSpec describes an input format: how its rows are found, or how its files are decoded.
+// formatSpec describes an input format. There is one value for each, so pointers can be compared.
 type formatSpec struct {
-	name   string
-	sparse bool // rows are sparse features, not raw columns
-	quotes bool // quoted cells may contain newlines
-	comma  byte // the separator; 0 if it is detected from the first file
-	// rows notes where the rows of c's text begin.
-	rows func(c *scanChunk)
-	// unpack converts a file that cannot be read by lines to text.
-	unpack unpacker
-	// columnar opens a file of typed columns.
+	name   string // as in the job file
+	sparse bool   // rows are sparse features, not raw columns
+	quotes bool   // it is csv or a variant, whose quoted cells may contain newlines
+	comma  byte   // the separator of such a format; 0 if it is detected from the first file
+	// converted says that a file cannot be read by lines, and is converted to libsvm text as a whole.
+	converted bool
+	// columnar opens a file of typed columns. It is nil for other formats.
 	columnar func(r io.ReaderAt, size int64, name string) (*columnar.File, error)
 }
 
-// formats has all formats by name. Those with unpack or columnar are decoded to another one: see formatOfRows.
+// hasLines reports whether the stored files are text whose lines are the rows, so that a part of one can be read.
+func (f *formatSpec) hasLines() bool {
+	return !f.converted && f.columnar == nil && f.name != "documents"
+}
+
+// formats has all formats by name. Those without lines are decoded to libsvm text or to typed rows.
 var formats = map[string]*formatSpec{
-	"libsvm":  {name: "libsvm", sparse: true, rows: libsvmRows},
-	"vw":      {name: "vw", sparse: true, rows: vwRows},
-	"csv":     {name: "csv", quotes: true, rows: csvRows},
-	"tsv":     {name: "tsv", comma: '\t', quotes: true, rows: csvRows},
-	"spaces":  {name: "spaces", comma: ' ', quotes: true, rows: csvRows},
-	"jsonl":   {name: "jsonl", rows: func(c *scanChunk) { jsonl.Rows(&c.at, c.lines.text) }},
-	"text":    {name: "text", rows: func(c *scanChunk) { lineRows(&c.at, c.lines.text) }},
-	"uci-bow": {name: "uci-bow", sparse: true, rows: libsvmRows, unpack: unpackBow},
-	"idx":     {name: "idx", sparse: true, rows: libsvmRows, unpack: unpackIdx},
+	"libsvm":  {name: "libsvm", sparse: true},
+	"vw":      {name: "vw", sparse: true},
+	"csv":     {name: "csv", quotes: true},
+	"tsv":     {name: "tsv", comma: '\t', quotes: true},
+	"spaces":  {name: "spaces", comma: ' ', quotes: true},
+	"jsonl":   {name: "jsonl"},
+	"text":    {name: "text"},
+	"uci-bow": {name: "uci-bow", sparse: true, converted: true},
+	"idx":     {name: "idx", sparse: true, converted: true},
 	"arrow":   {name: "arrow", columnar: columnar.OpenArrow},
 	"parquet": {name: "parquet", columnar: columnar.OpenParquet},
 
-	"matrix-market": {name: "matrix-market", sparse: true, rows: libsvmRows, unpack: unpackMatrix},
-	"documents":     {name: "documents"}, // see documents.go
+	"matrix-market": {name: "matrix-market", sparse: true, converted: true},
+	"documents":     {name: "documents"},
 }
+
+// formatNamed returns the format with a name, or nil if there is none.
+func formatNamed(name string) *formatSpec { return formats[name] }
 
 // typedFormat is that of the decoded rows of Parquet and Arrow tables: see typed.go.
 var typedFormat = &formatSpec{name: "typed"}
 
-// formatOfRows returns the format of a file's data once it is opened.
-func (l *Listing) formatOfRows(u *unpackedInfo) *formatSpec {
+// formatOfRows returns the format of a file's data once it is opened. stored is that of the file itself.
+func (u *unpackedInfo) formatOfRows(stored *formatSpec) *formatSpec {
 	if u.Format == typedFormat.name {
 		return typedFormat
 	}
-	return cmp.Or(formats[u.Format], l.stored)
+	return cmp.Or(formatNamed(u.Format), stored)
 }
 
 // detectsSeparator reports whether the first file says what separates cells.
@@ -81,10 +86,6 @@ func vwRows(c *scanChunk) {
 	}
 }
 
-func csvRows(c *scanChunk) {
-	c.csv.Rows(&c.at, c.lines.text)
-}
-
 // lineRows takes every line as a row, empty ones too.
 func lineRows(at *table.RowOffsets, text []byte) {
 	for i := 0; i < len(text); i += bytes.IndexByte(text[i:], '\n') + 1 {
@@ -93,8 +94,8 @@ func lineRows(at *table.RowOffsets, text []byte) {
 	}
 }
 
-func (s *Source) vwBits() int {
-	if h := s.Spec.Hash; h != nil {
+func (r *request) vwBits() int {
+	if h := r.Spec.Hash; h != nil {
 		return h.Bits
 	}
 	return vw.DefaultBits

@@ -57,6 +57,13 @@ type fileHeader struct {
 	measured []columnar.Field // the columns of a text file that has Widths
 }
 
+// headReader finds the fileHeader of a file in its first bytes or in its schema. It is immutable.
+type headReader struct {
+	policy *columnPolicy // which columns are wanted, and under which names
+	stored *formatSpec   // the format of the files
+	sizes  *sizeLimits   // bound the length of a line
+}
+
 // fits reports whether a file was read with the dataset's separator. It is false for a nil header.
 func (h *fileHeader) fits(separator byte) bool {
 	if h == nil {
@@ -111,18 +118,28 @@ func (d *decoder) openText(ctx context.Context, f *textFile, unpacked unpackedIn
 	if err != nil {
 		return nil, err
 	}
+	if err := d.heads.readHeader(h, f, head, separator, len(d.files) > 1); err != nil {
+		_ = f.close() // read only
+		return nil, err
+	}
+	return &openSplit{header: h, data: f}, nil
+}
+
+// readHeader completes h from head, the first bytes of the UTF-8 text f, and makes f begin at its first row. separator is
+// that of the dataset's csv files, or 0 to detect it. isPart says that the dataset has other files. The error is a
+// headerError.
+func (hr *headReader) readHeader(h *fileHeader, f *textFile, head []byte, separator byte, isPart bool) error {
 	if bytes.HasPrefix(head, byteOrderMark) {
 		f.begin = int64(len(byteOrderMark))
 		head = head[f.begin:]
 	}
-	if len(d.listing.files) > 1 && d.listing.formatOfRows(&unpacked).quotes && len(bytes.TrimLeft(head, "\r\n ")) == 0 {
+	if isPart && h.Unpacked.formatOfRows(hr.stored).quotes && len(bytes.TrimLeft(head, "\r\n ")) == 0 {
 		f.begin = f.size
 		h.Blank = true // jobs that write partitioned output often leave empty files
-	} else if err := d.readColumns(f, h, head, separator); err != nil {
-		_ = f.close() // read only
-		return nil, headerError{param.Errorf(param.Invalid, "%s: %w", h.position(f.path, head), err)}
+	} else if err := hr.readColumns(f, h, head, separator); err != nil {
+		return headerError{param.Errorf(param.Invalid, "%s: %w", h.position(f.path, head), err)}
 	}
-	return &openSplit{header: h, data: f}, nil
+	return nil
 }
 
 // position says where a file's header is, for messages.
@@ -135,20 +152,20 @@ func (h *fileHeader) position(path string, head []byte) string {
 }
 
 // readColumns finds the columns of a file; head is its beginning.
-func (d *decoder) readColumns(f *textFile, h *fileHeader, head []byte, separator byte) error {
-	switch format := d.listing.formatOfRows(&h.Unpacked); {
+func (hr *headReader) readColumns(f *textFile, h *fileHeader, head []byte, separator byte) error {
+	switch format := h.Unpacked.formatOfRows(hr.stored); {
 	case format.name == "text":
-		h.Names = []string{cmp.Or(d.source.LineColumn, "text")}
+		h.Names = []string{cmp.Or(hr.policy.LineColumn, "text")}
 	case format.name == "jsonl":
-		return d.readFirstFields(f, h, head)
+		return hr.readFirstFields(f, h, head)
 	case format.quotes:
-		return d.readLayout(f, h, head, cmp.Or(separator, d.listing.expectedSeparator(head)))
+		return hr.readLayout(f, h, head, cmp.Or(separator, hr.expectedSeparator(head)))
 	}
 	return nil
 }
 
 // readFirstFields finds the fields in the beginning of a jsonl file.
-func (d *decoder) readFirstFields(f *textFile, h *fileHeader, head []byte) error {
+func (hr *headReader) readFirstFields(f *textFile, h *fileHeader, head []byte) error {
 	if int64(len(head)) < f.size { // the last line may be cut
 		head = head[:bytes.LastIndexByte(head, '\n')+1]
 	}
@@ -156,30 +173,30 @@ func (d *decoder) readFirstFields(f *textFile, h *fileHeader, head []byte) error
 	if jsonl.ByColumns(head, names) {
 		return param.Errorf(param.Invalid, "has a single object keyed by column, as pandas writes by default: write one object per row, with orient=\"records\" and lines=True")
 	}
-	if d.listing.matchesNames {
+	if hr.policy.matchesNames {
 		h.Twins = jsonl.Twins(endLine(head), names)
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return !d.source.selects(name) })
-	d.listing.measureJSON(h, names, endLine(head))
-	if !d.listing.infersFields() || d.source.Unlabeled || d.source.Spec.Stream && d.source.Like != nil {
+	names = slices.DeleteFunc(names, func(name string) bool { return !hr.policy.selects(name) })
+	hr.measureJSON(h, names, endLine(head))
+	if !hr.infersFields() || hr.policy.Unlabeled || hr.policy.Spec.Stream && hr.policy.Like != nil {
 		h.Fields = names
 	}
 	return nil
 }
 
 // readLayout reads the header of a csv or tsv file.
-func (d *decoder) readLayout(f *textFile, h *fileHeader, head []byte, separator byte) error {
-	l, doubt, err := d.listing.layoutOf(csvHead{endLine(head), int64(len(head)) < f.size-f.begin, separator})
+func (hr *headReader) readLayout(f *textFile, h *fileHeader, head []byte, separator byte) error {
+	l, doubt, err := hr.layoutOf(csvHead{endLine(head), int64(len(head)) < f.size-f.begin, separator})
 	if err != nil && h.Colons {
 		return fmt.Errorf(`%w; its cells are separated by "::", and such MovieLens files have no header: for ratings.dat, set columns: [user, item, rating, timestamp]`, err)
 	}
 	if err != nil {
 		return err
 	}
-	if len(d.source.Columns) == 0 {
-		l.Names = d.listing.withoutCommentMark(l.Names)
+	if len(hr.policy.Columns) == 0 {
+		l.Names = hr.withoutCommentMark(l.Names)
 	}
-	rename, err := renamer(d.listing.speller(), l.Names)
+	rename, err := renamer(hr.policy.speller(), l.Names)
 	if err != nil {
 		return err
 	}
@@ -189,19 +206,20 @@ func (d *decoder) readLayout(f *textFile, h *fileHeader, head []byte, separator 
 	h.all = l
 	h.Header = l.Header
 	h.Doubt = doubt
-	h.Dropped = d.source.dropColumns(&l)
+	h.Dropped = hr.dropColumns(&l)
 	h.Names, h.Dialect, h.Cells, h.Positions = l.Names, l.Dialect, l.Columns, l.Cells
 	h.Blanks = int64(bytes.Count(head[:len(head)-len(bytes.TrimLeft(head, "\r\n"))], []byte{'\n'}))
 	if next := min(l.Next, len(head)); next > 0 {
 		h.skip(f, head[:next])
 		h.Lines = int64(bytes.Count(head[:next], []byte{'\n'}))
 	}
-	d.listing.measureCSV(h, head[min(l.Next, len(head)):])
+	hr.measureCSV(h, head[min(l.Next, len(head)):])
 	return nil
 }
 
 // dropColumns removes unselected columns, and pandas index columns that the job does not name. It returns their kinds.
-func (s *Source) dropColumns(l *csv.Layout) map[string]string {
+func (hr *headReader) dropColumns(l *csv.Layout) map[string]string {
+	s := hr.policy
 	var names []string
 	var cells []int
 	dropped := map[string]string{}

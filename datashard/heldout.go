@@ -31,7 +31,12 @@ func (sc *Scanner) Holdout(ctx context.Context, fraction float64, fold int) (*Ho
 	if l == nil {
 		return nil, param.Errorf(param.Retryable, "%s: is not open on this trainer", sc.source.Path)
 	}
-	m := l.manifest
+	return findHoldout(ctx, l.manifest, fraction, fold, l.readFolds)
+}
+
+// findHoldout finds the held-out rows of a dataset. fraction and fold are data.holdout and data.fold. Under data.split it
+// calls readFolds concurrently, which returns the fold of each row of a shard.
+func findHoldout(ctx context.Context, m *plan.Manifest, fraction float64, fold int, readFolds func(context.Context, plan.Shard) ([]uint8, error)) (*Holdout, error) {
 	h := &Holdout{EndFile: len(m.Files), manifest: m, fraction: fraction, fold: fold}
 	if m.Folds == nil {
 		return h, nil
@@ -39,7 +44,7 @@ func (sc *Scanner) Holdout(ctx context.Context, fraction float64, fold int) (*Ho
 	shards := m.ShardsWithHoldout()
 	h.held = make([][]uint64, len(m.Shards))
 	err := parallel.Try(ctx, len(shards), func(ctx context.Context, i int) error {
-		folds, err := l.readFolds(ctx, shards[i])
+		folds, err := readFolds(ctx, shards[i])
 		bits := make([]uint64, (len(folds)+63)/64)
 		for row, fold := range folds {
 			if fold == plan.FoldHeldOut {

@@ -32,14 +32,14 @@ type jsonFields struct {
 
 // infersFields reports whether the columns of jsonl data are inferred from all lines, including the elements of arrays.
 // Under older data rules they come from the beginning of each file only.
-func (l *Listing) infersFields() bool {
-	return l.source.Format == "jsonl" && l.rules().Has(compat.AllJSONFields)
+func (hr *headReader) infersFields() bool {
+	return hr.stored.name == "jsonl" && hr.policy.rules().Has(compat.AllJSONFields)
 }
 
 // mergeFields sets the columns of jsonl files. If fields is nil, it first reads all lines to find them, unless the
 // beginnings of the files already have all inputs of the model.
 func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *jsonFields) (err error) {
-	if fields == nil && sc.listing.infersFields() && !s.hasModelInputs() {
+	if fields == nil && sc.listing.heads().infersFields() && !s.hasModelInputs() {
 		if fields, err = sc.readFields(ctx); err != nil {
 			return err
 		}
@@ -47,7 +47,7 @@ func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *jsonField
 	if fields != nil {
 		s.names, s.kinds, s.unpacked.Tags = slices.Clip(fields.Names), fields.Kinds, fields.Tags
 	}
-	if sc.listing.matchesNames {
+	if sc.listing.policy.matchesNames {
 		if err := s.respellFields(); err != nil {
 			return err
 		}
@@ -58,7 +58,7 @@ func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *jsonField
 			return err
 		}
 		if earlier != nil && earlier.Transform != nil { // a warm start keeps the rare fields that no new row has
-			s.names = slices.DeleteFunc(s.withRare(earlier.Transform), func(name string) bool { return !sc.source.selects(name) })
+			s.names = slices.DeleteFunc(s.withRare(earlier.Transform), func(name string) bool { return !sc.listing.policy.selects(name) })
 		}
 	}
 	if len(s.names) == 0 && sc.source.Like == nil {
@@ -68,7 +68,7 @@ func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *jsonField
 	s.addNames(sc.listing.expectedNames())
 	known := table.NewIndex(s.names)
 	for _, name := range s.names {
-		if vector, first := strings.CutSuffix(name, ".0"); first && sc.source.selects(vector) {
+		if vector, first := strings.CutSuffix(name, ".0"); first && sc.listing.policy.selects(vector) {
 			s.vectors[vector] = len(known.Elements(vector))
 		}
 	}
@@ -77,11 +77,11 @@ func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *jsonField
 
 // withStringVectors returns the names of fields, with the elements in place of each string that is read as a vector.
 func (s *Schema) withStringVectors(names []string) (all []string) {
-	measured := slices.DeleteFunc(slices.Clone(s.distinct), func(l *fileLayout) bool { return len(l.Lengths) == 0 })
+	measured := s.headersWithVectors()
 	known := table.NewIndex(names)
 	for _, name := range names {
-		length := s.listing.vectorInCells(name, measured)
-		if length == 0 || !s.listing.infersFields() || known.Has(table.Element(name, 0)) {
+		length := s.listing.heads().vectorInCells(name, measured)
+		if length == 0 || !s.listing.heads().infersFields() || known.Has(table.Element(name, 0)) {
 			all = append(all, name)
 			continue
 		}
@@ -94,7 +94,7 @@ func (s *Schema) withStringVectors(names []string) (all []string) {
 
 // hasModelInputs reports whether the columns that are known include all inputs of the model that predicts.
 func (s *Schema) hasModelInputs() bool {
-	t := s.listing.model()
+	t := s.policy.model()
 	if t == nil || !s.source.Unlabeled || len(t.Inputs()) == 0 {
 		return false
 	}
@@ -111,7 +111,7 @@ func (sc *Scanner) readFields(ctx context.Context) (*jsonFields, error) {
 		err := parallel.Try(ctx, len(some), func(ctx context.Context, i int) error {
 			s, err := sc.splits.open(ctx, some[i].SplitID)
 			if err == nil {
-				schemas[i], err = sc.readSplitFields(ctx, s.data, some[i].SplitID)
+				schemas[i], err = sc.listing.heads().readSplitFields(ctx, s.data, some[i].SplitID)
 			}
 			return err
 		})
@@ -122,30 +122,31 @@ func (sc *Scanner) readFields(ctx context.Context) (*jsonFields, error) {
 			all.Merge(s)
 		}
 	}
-	return sc.listing.fieldsOf(all), nil
+	return sc.listing.heads().fieldsOf(all, len(sc.listing.keyNames)), nil
 }
 
-// fieldsOf returns the fields of a schema that are selected, nil without a schema.
-func (l *Listing) fieldsOf(schema *jsonl.Schema) *jsonFields {
-	if l.source.Like != nil {
-		return l.fieldsIn(l.source.Like)
+// fieldsOf returns the fields of a schema that are selected, nil without a schema. keys is the number of
+// partition keys.
+func (hr *headReader) fieldsOf(schema *jsonl.Schema, keys int) *jsonFields {
+	if hr.policy.Like != nil {
+		return hr.fieldsIn(hr.policy.Like, keys)
 	}
 	if schema == nil {
 		return nil
 	}
 	found := new(jsonFields)
-	schema.SetVectors(l.vectorLength)
-	spell := l.speller().Of
+	schema.SetVectors(hr.policy.vectorLength)
+	spell := hr.policy.speller().Of
 	isTags := func(name string) bool {
-		return (l.source.ShowTypes || l.source.Spec.Module.Names(spell(name))) && schema.HasTags(name)
+		return (hr.policy.ShowTypes || hr.policy.Spec.Module.Names(spell(name))) && schema.HasTags(name)
 	}
 	isWhole := func(name string) bool {
-		return l.source.ignores(spell(name)) || l.keepsArrays(spell(name)) || l.keepsLists(spell(name)) || isTags(name)
+		return hr.policy.ignores(spell(name)) || hr.policy.keepsArrays(spell(name)) || hr.policy.keepsLists(spell(name)) || isTags(name)
 	}
 	names, unread := schema.Columns(isWhole)
-	found.Names = slices.DeleteFunc(names, func(name string) bool { return !l.source.selects(spell(name)) })
+	found.Names = slices.DeleteFunc(names, func(name string) bool { return !hr.policy.selects(spell(name)) })
 	found.Tags = slices.DeleteFunc(slices.Clone(found.Names), func(name string) bool { return !isTags(name) })
-	maps.DeleteFunc(unread, func(name string, _ jsonl.SkipReason) bool { return !l.source.selects(name) })
+	maps.DeleteFunc(unread, func(name string, _ jsonl.SkipReason) bool { return !hr.policy.selects(name) })
 	if len(unread) > 0 {
 		found.Kinds = map[string]string{}
 	}
@@ -156,16 +157,16 @@ func (l *Listing) fieldsOf(schema *jsonl.Schema) *jsonFields {
 }
 
 // keepsArrays reports whether the arrays of a field are single cells, since it is text, or data.read ignores it.
-func (l *Listing) keepsArrays(name string) bool {
-	spec := &l.source.Spec
+func (p *columnPolicy) keepsArrays(name string) bool {
+	spec := &p.Spec
 	return spec.Read[name] == cell.AsIgnored || spec.Text != nil && slices.Contains(spec.Text.Field, name) ||
-		l.model() != nil && slices.Contains(l.model().CellRules().Text, name)
+		p.model() != nil && slices.Contains(p.model().CellRules().Text, name)
 }
 
 // readSplitFields finds the fields in all lines of a split.
-func (sc *Scanner) readSplitFields(ctx context.Context, f *textFile, id plan.SplitID) (*jsonl.Schema, error) {
+func (hr *headReader) readSplitFields(ctx context.Context, f *textFile, id plan.SplitID) (*jsonl.Schema, error) {
 	schema := new(jsonl.Schema)
-	return schema, f.eachChunk(ctx, id, nil, sc.listing.sizes, func(lines lineRange) error {
+	return schema, f.eachChunk(ctx, id, nil, hr.sizes, func(lines lineRange) error {
 		schema.Add(lines.text) // the scan rejects a line that is too long
 		return nil
 	})

@@ -14,8 +14,8 @@ import (
 
 // localDir is a local directory that holds a Delta or Iceberg table.
 type localDir struct {
-	options *Options
-	path    string
+	access *fileAccess
+	path   string
 }
 
 func (d localDir) Name() string { return d.path }
@@ -41,7 +41,7 @@ func (d localDir) Open(_ context.Context, path string) (lake.File, error) {
 	case !filepath.IsAbs(name):
 		name = filepath.Join(d.path, name)
 	}
-	f, err := d.options.open(name)
+	f, err := d.access.open(name)
 	if err != nil {
 		return nil, err
 	}
@@ -62,15 +62,15 @@ func (f *diskFile) Size() int64 { return f.size }
 
 // bucketDir is a prefix of an object store that holds a Delta or Iceberg table.
 type bucketDir struct {
-	options *Options
-	url     string // with a / at its end
+	access *fileAccess
+	url    string // with a / at its end
 }
 
 func (b *bucketDir) Name() string { return strings.TrimSuffix(b.url, "/") }
 
 func (b *bucketDir) List(ctx context.Context, folder string) (names []string, err error) {
 	at := b.url + folder + "/"
-	found, err := b.options.list(ctx, at)
+	found, err := b.access.list(ctx, at)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -94,7 +94,7 @@ func (b *bucketDir) Open(ctx context.Context, path string) (lake.File, error) {
 	default:
 		name = b.url + name
 	}
-	found, err := b.options.list(ctx, name)
+	found, err := b.access.list(ctx, name)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"parley/datashard/connector/lake"
 	"parley/datashard/connector/lake/delta"
 	"parley/datashard/connector/lake/iceberg"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/table"
@@ -25,11 +26,12 @@ type lakeDir struct {
 	records string // the metadata file that was asked for, or ""
 }
 
-// lakeTable is a Delta or Iceberg table at the selected version.
+// lakeTable is a Delta or Iceberg table at the selected version. Its Parts are the selected data files.
 type lakeTable struct {
 	*lake.Table
-	folder lake.Directory
-	all    []lake.DataFile // also those that are not selected
+	folder lake.Directory  // has its files
+	all    []lake.DataFile // the data files of the version, also those that are not selected
+	query  lakeQuery       // by which they were selected
 }
 
 // planTable describes the table for the manifest. t may be nil.
@@ -61,11 +63,11 @@ var readers = map[string]func(context.Context, lake.Directory, lake.VersionSelec
 
 // locate returns the files that a path stands for, or the directory of the table that it is.
 func (r *resolver) locate(ctx context.Context, name string) (found []fileLocation, folder *lakeDir, err error) {
-	options := r.options
+	access := r.access
 	// A URL is first tried as an object. Only if that is missing or empty (a directory marker) is it tried as a table.
-	object := isURL.MatchString(name) && !strings.HasSuffix(name, "/")
+	object := isURL(name) && !strings.HasSuffix(name, "/")
 	if file, _ := datafile.MetadataFile(name); !object || file != "" {
-		folder, err = lakeAt(ctx, name, options)
+		folder, err = lakeAt(ctx, name, access)
 		if folder != nil {
 			return nil, folder, err
 		}
@@ -73,7 +75,7 @@ func (r *resolver) locate(ctx context.Context, name string) (found []fileLocatio
 	// The error of resolve takes precedence, since it explains best what is wrong with a path.
 	found, resolveErr := r.resolve(ctx, name)
 	if object && (errors.Is(resolveErr, fs.ErrNotExist) || len(found) == 1 && found[0].empty) {
-		if folder, err := lakeAt(ctx, name, options); folder != nil {
+		if folder, err := lakeAt(ctx, name, access); folder != nil {
 			closeLocations(found)
 			return nil, folder, err
 		}
@@ -82,24 +84,24 @@ func (r *resolver) locate(ctx context.Context, name string) (found []fileLocatio
 }
 
 // lakeAt returns the table at a path, or nil. For an unsupported table format it returns the table and an error.
-func lakeAt(ctx context.Context, name string, options *Options) (folder *lakeDir, err error) {
+func lakeAt(ctx context.Context, name string, access *fileAccess) (folder *lakeDir, err error) {
 	folder = new(lakeDir)
 	if table, records := datafile.MetadataFile(name); table != "" {
 		name, folder.kind, folder.records = table, "Iceberg", records
 	}
-	if u := options.uploaded(name); u != nil {
+	if u := access.uploaded(name); u != nil {
 		folder.Directory, folder.kind = uploadedDir{name, u.Files}, u.Table
-	} else if !isURL.MatchString(name) {
-		if err := options.Permit.Read(name); err != nil {
+	} else if !isURL(name) {
+		if err := access.Permit.Read(name); err != nil {
 			return nil, err
 		}
-		folder.Directory = localDir{options, name}
+		folder.Directory = localDir{access, name}
 		folder.kind = cmp.Or(folder.kind, datafile.TableIn(name))
 	} else {
-		if scheme, _ := lake.Scheme(name); options.Remote == nil || scheme == "http" || scheme == "https" || strings.ContainsAny(name, "*?[") {
+		if scheme, _ := lake.Scheme(name); access.Remote == nil || scheme == "http" || scheme == "https" || strings.ContainsAny(name, "*?[") {
 			return nil, nil // HTTP servers and globs cannot be listed as a directory
 		}
-		folder.Directory = &bucketDir{options, strings.TrimRight(name, "/") + "/"}
+		folder.Directory = &bucketDir{access, strings.TrimRight(name, "/") + "/"}
 		for i := 0; i < len(datafile.MetadataDirs) && folder.kind == ""; i++ {
 			names, err := folder.List(ctx, datafile.MetadataDirs[i])
 			if err != nil {
@@ -120,7 +122,7 @@ func lakeAt(ctx context.Context, name string, options *Options) (folder *lakeDir
 }
 
 // checkPart rejects a URL that selects only part of a table: a glob in its directory, or a subdirectory.
-func checkPart(ctx context.Context, url string, options *Options) error {
+func checkPart(ctx context.Context, url string, access *fileAccess) error {
 	glob := strings.IndexAny(url, "*?[")
 	if glob < 0 && !strings.HasSuffix(url, "/") {
 		return nil // a single object may be read whatever it is
@@ -131,7 +133,7 @@ func checkPart(ctx context.Context, url string, options *Options) error {
 	folder := strings.TrimRight(url[:strings.LastIndexByte(url, '/')+1], "/")
 	for seen := glob < 0; ; seen = false { // without a glob, locate has checked the directory itself
 		if !seen {
-			if table, _ := lakeAt(ctx, folder, options); table != nil { // listing the files reports any error
+			if table, _ := lakeAt(ctx, folder, access); table != nil { // listing the files reports any error
 				return datafile.RefuseTable(url, table.kind)
 			}
 		}
@@ -143,18 +145,41 @@ func checkPart(ctx context.Context, url string, options *Options) error {
 	}
 }
 
-// openLake reads a table's metadata, and returns the locations of its data files.
-func (l *Listing) openLake(ctx context.Context, folder *lakeDir) ([]fileLocation, error) {
-	want := lake.VersionSelector{Records: folder.records, Known: l.source.Where != ""}
-	if n, ok := l.source.Version.Number(); ok {
+// openLake reads a table's metadata, and returns the locations of its selected data files.
+func (l *Listing) openLake(ctx context.Context, folder *lakeDir) (_ []fileLocation, err error) {
+	s := l.source
+	l.lake, err = folder.readTable(ctx, lakeQuery{path: s.Path, version: s.Version, asOf: s.AsOf, where: s.Where})
+	if err != nil {
+		return nil, err
+	}
+	choice, gaps, err := l.lake.choosePartitions(s.LastPartitions)
+	if err != nil {
+		return nil, err
+	}
+	l.partitions = describePartitions(s.Path, choice, gaps)
+	return lakeLocations(l.lake), nil
+}
+
+// lakeQuery says which version and which rows of a table are wanted.
+type lakeQuery struct {
+	path    string           // of the table, for messages
+	version job.TableVersion // a number or a name; empty for the newest version, or for that of asOf
+	asOf    string           // a time as the user wrote it, or empty
+	where   string           // a condition on the rows, or empty
+}
+
+// readTable reads the metadata of the table, and selects the data files that may have rows of the query.
+func (folder *lakeDir) readTable(ctx context.Context, q lakeQuery) (*lakeTable, error) {
+	want := lake.VersionSelector{Records: folder.records, Known: q.where != ""}
+	if n, ok := q.version.Number(); ok {
 		want.Version = &n
 	} else {
-		want.Name = string(l.source.Version)
+		want.Name = string(q.version)
 	}
-	if l.source.AsOf != "" {
-		at, err := table.ParseTime(l.source.AsOf)
+	if q.asOf != "" {
+		at, err := table.ParseTime(q.asOf)
 		if err != nil {
-			return nil, param.Errorf(param.Invalid, "%s: %s is not a valid time: write it as 2024-01-31 or 2024-01-31T07:05:00Z", l.source.Path, table.Quote(l.source.AsOf))
+			return nil, param.Errorf(param.Invalid, "%s: %s is not a valid time: write it as 2024-01-31 or 2024-01-31T07:05:00Z", q.path, table.Quote(q.asOf))
 		}
 		want.AsOf = new(at.UnixMilli())
 	}
@@ -162,29 +187,23 @@ func (l *Listing) openLake(ctx context.Context, folder *lakeDir) ([]fileLocation
 	if err != nil {
 		return nil, err
 	}
-	if err := l.useLake(t, folder); err != nil {
-		return nil, err
-	}
-	if err := l.chooseLakePartitions(); err != nil {
-		return nil, err
-	}
-	return l.lake.locations(), nil
+	return newLakeTable(t, folder, q)
 }
 
-// useLake makes a table the listing's, and applies Source.Where to it.
-func (l *Listing) useLake(t *lake.Table, folder lake.Directory) error {
-	l.lake = &lakeTable{Table: t, folder: folder, all: slices.Clone(t.Parts)}
-	if l.source.Where == "" {
-		return nil
+// newLakeTable applies the condition of a query to a table whose version is chosen already. That changes t.
+func newLakeTable(t *lake.Table, folder lake.Directory, q lakeQuery) (*lakeTable, error) {
+	selected := &lakeTable{Table: t, folder: folder, all: slices.Clone(t.Parts), query: q}
+	if q.where == "" {
+		return selected, nil
 	}
-	if err := t.Where(l.source.Where); err != nil {
-		return param.Errorf(param.Invalid, "%s: %w", l.source.Path, err)
+	if err := t.Where(q.where); err != nil {
+		return nil, param.Errorf(param.Invalid, "%s: %w", q.path, err)
 	}
-	return nil
+	return selected, nil
 }
 
-// locations returns those of the selected data files.
-func (t *lakeTable) locations() []fileLocation {
+// lakeLocations returns the locations of the selected data files of a table.
+func lakeLocations(t *lakeTable) []fileLocation {
 	if len(t.Parts) == 0 { // an empty table still has a schema
 		return []fileLocation{{path: t.folder.Name(), part: new(lake.DataFile)}}
 	}

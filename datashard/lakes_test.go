@@ -145,10 +145,13 @@ type storedObject struct {
 	size      int64
 }
 
-func (o *storedObject) Name() string     { return o.url }
-func (o *storedObject) Size() int64      { return o.size }
+func (o *storedObject) Name() string { return o.url }
+
+func (o *storedObject) Size() int64 { return o.size }
+
 func (o *storedObject) Sequential() bool { return false }
-func (o *storedObject) Close() error     { return nil }
+
+func (o *storedObject) Close() error { return nil }
 
 func (o *storedObject) ReadAt(p []byte, off int64) (int, error) {
 	f, err := os.Open(o.path)

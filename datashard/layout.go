@@ -46,7 +46,7 @@ func (l *fileLayout) cell(column int) int {
 
 // newSchema merges the headers of all files. Scanner.readSchema completes the result. spellings are as in Source.
 func newSchema(listing *Listing, headers []*fileHeader, spellings []string) (*Schema, error) {
-	s := &Schema{source: listing.source, listing: listing, vectors: map[string]int{}, speller: listing.speller()}
+	s := &Schema{source: listing.source, listing: listing, policy: listing.policy, vectors: map[string]int{}, speller: listing.policy.speller()}
 	byHeader := map[*fileHeader]*fileLayout{}
 	for i, h := range headers {
 		if byHeader[h] == nil {
@@ -56,7 +56,7 @@ func newSchema(listing *Listing, headers []*fileHeader, spellings []string) (*Sc
 		s.layouts = append(s.layouts, byHeader[h])
 	}
 	if len(spellings) > 0 {
-		s.speller = listing.newSpeller(spellings)
+		s.speller = listing.policy.newSpeller(spellings)
 		if err := s.respell(); err != nil {
 			return nil, err
 		}
@@ -64,15 +64,25 @@ func newSchema(listing *Listing, headers []*fileHeader, spellings []string) (*Sc
 	if !s.source.Spec.Stream || s.source.Like == nil { // later segments of a stream are spelled like its head
 		unifyCase(s.distinct)
 	}
-	measured := slices.DeleteFunc(slices.Clone(s.distinct), func(l *fileLayout) bool { return len(l.Lengths) == 0 })
+	measured := s.headersWithVectors()
 	for _, l := range s.distinct {
-		l.fileHeader = listing.withElements(l.fileHeader, measured)
+		l.fileHeader = listing.heads().withElements(l.fileHeader, measured)
 		l.order = l.Positions
 	}
 	if err := s.checkUnpacked(); err != nil {
 		return nil, err
 	}
 	return s, s.findColumns()
+}
+
+// headersWithVectors returns the distinct headers of the files whose first rows have vectors that are written as text.
+func (s *Schema) headersWithVectors() (found []*fileHeader) {
+	for _, l := range s.distinct {
+		if len(l.Lengths) > 0 {
+			found = append(found, l.fileHeader)
+		}
+	}
+	return found
 }
 
 // findColumns sets the names of the columns that the headers have.
@@ -174,7 +184,7 @@ func (s *Schema) absentColumns() (all []param.Warning) {
 	for _, l := range s.distinct {
 		var names []string
 		for k, cell := range l.order {
-			if cell == absent && !s.source.ignores(s.names[k]) {
+			if cell == absent && !s.policy.ignores(s.names[k]) {
 				names = append(names, s.names[k])
 			}
 		}
@@ -220,7 +230,7 @@ func (s *Schema) addKeys() error {
 		}
 		s.names = append(s.names, key)
 	}
-	outer := s.listing.neededOuterKeys(s.names)
+	outer := s.policy.neededOuterKeys(s.listing.outerKeys, s.names)
 	s.names = append(s.names, outer...)
 	s.keys = len(keys) + len(outer)
 	return nil
@@ -260,7 +270,7 @@ func (s *Schema) checkUnpacked() error {
 			}
 		}
 	}
-	s.format = s.listing.formatOfRows(&s.unpacked)
+	s.format = s.unpacked.formatOfRows(s.listing.stored)
 	return nil
 }
 
@@ -271,7 +281,7 @@ func (s *Schema) addKinds(kinds map[string]string) {
 		s.kinds = maps.Clone(kinds)
 		return
 	}
-	mayAdd := s.listing.rules().Has(compat.AddedColumns)
+	mayAdd := s.policy.rules().Has(compat.AddedColumns)
 	for name, kind := range kinds {
 		if known, isKnown := s.kinds[name]; known != kind && (isKnown || !mayAdd) {
 			kind = string(cell.Undecided)

@@ -11,12 +11,13 @@ import (
 	"parley/internal/rows/table"
 )
 
-// fieldsIn returns the jsonl fields of a manifest, which replace those that the rows have.
-func (l *Listing) fieldsIn(like *plan.Manifest) *jsonFields {
-	if !l.infersFields() {
+// fieldsIn returns the jsonl fields of a manifest, which replace those that the rows have. keys is the
+// number of partition keys, which are the last columns.
+func (hr *headReader) fieldsIn(like *plan.Manifest, keys int) *jsonFields {
+	if !hr.infersFields() {
 		return nil
 	}
-	return &jsonFields{Names: like.Names[:max(0, len(like.Names)-len(l.keyNames))], Kinds: like.Kinds}
+	return &jsonFields{Names: like.Names[:max(0, len(like.Names)-keys)], Kinds: like.Kinds}
 }
 
 // expectedNames returns the columns that a stream's rows must have even if their files lack them. For the head, the
@@ -29,7 +30,7 @@ func (l *Listing) expectedNames() (names []string) {
 	default:
 		names = slices.Sorted(maps.Keys(s.Spec.Read))
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(l.keyNames, name) || !l.source.selects(name) })
+	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(l.keyNames, name) || !l.policy.selects(name) })
 }
 
 // uniteColumns sets the columns to the union of those of the files. A file's values are missing in the columns that it
@@ -73,7 +74,7 @@ func (s *Schema) Unlike(t *feature.Transform) (added, lacking []string) {
 			continue
 		}
 		for _, name := range slices.Concat(l.Names, l.Fields) {
-			if _, unread := like.Kinds[name]; spec.Automatic() && name != "" && !known.Has(name) && !unread && !s.source.ignores(name) {
+			if _, unread := like.Kinds[name]; spec.Automatic() && name != "" && !known.Has(name) && !unread && !s.policy.ignores(name) {
 				added = append(added, name)
 			}
 		}

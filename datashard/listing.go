@@ -6,23 +6,20 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 
-	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/parse/condition"
 	"parley/internal/plan"
 	"parley/internal/rows/table"
-	"parley/internal/storage/datafile"
 )
 
 // Listing holds the files of a source and their format. It is immutable. NewScanner takes ownership of its files.
 type Listing struct {
-	source     *Source                   // with the detected format
-	rules      func() compat.DataRules   // caches Source.rules, which may have to parse a large transform
-	model      func() *feature.Transform // caches Source.transform
+	source     *Source // with the detected format
+	policy     *columnPolicy
+	access     *fileAccess
 	options    Options
 	sizes      sizeLimits
 	stored     *formatSpec // the format of the files, before decoding
@@ -34,30 +31,48 @@ type Listing struct {
 	lake       *lakeTable         // nil unless the source is a Delta or Iceberg table
 	where      *condition.Untyped // Source.Where, or nil if no row of plain files has to be tested
 	excerpt    *excerptPlan       // nil unless only some runs of the rows are read
-
-	// matchesNames says that the source has compat.ColumnsByName. Models of all versions do, but an interrupted job must
-	// find the rows that it has begun with. Reread keeps the setting of the job for the same reason.
-	matchesNames bool
-	speller      func() *table.Speller // caches newSpeller
 }
 
 func newListing(source Source, options Options) (*Listing, error) {
-	if formats[source.Format] == nil && source.Format != "" {
+	if formatNamed(source.Format) == nil && source.Format != "" {
 		return nil, param.Errorf(param.Invalid, "%s: unknown format %s: the formats are %s",
 			source.Path, table.Quote(source.Format), strings.Join(Formats(), ", "))
 	}
 	l := &Listing{options: options.withDefaults(), sizes: defaultLimits}
-	l.matchesNames = source.Fitted != nil || source.Spec.Stream || source.Spec.Rules.Has(compat.ColumnsByName)
-	l.setSource(&source)
+	l.access = l.options.access()
+	matchesNames := source.Fitted != nil || source.Spec.Stream || source.Spec.Rules.Has(compat.ColumnsByName)
+	l.source = &source
+	l.policy = newColumnPolicy(source.request(), matchesNames)
 	return l, nil
 }
 
-// setSource sets the source, and resets what is derived from it.
-func (l *Listing) setSource(s *Source) {
-	l.source = s
-	l.rules = sync.OnceValue(s.rules)
-	l.model = sync.OnceValue(s.transform)
-	l.speller = sync.OnceValue(func() *table.Speller { return l.newSpeller(nil) })
+// heads returns the reader of the files' headers.
+func (l *Listing) heads() *headReader {
+	return &headReader{policy: l.policy, stored: l.stored, sizes: &l.sizes}
+}
+
+// decoderConfig describes the files to the decoder that opens them.
+func (l *Listing) decoderConfig(spooler *spooler) decoderConfig {
+	cache, _ := l.options.Blocks.(fileCache) // not every cache keeps whole files
+	return decoderConfig{
+		files:     l.files,
+		stored:    l.stored,
+		lake:      l.lake,
+		keys:      partitionKeys{names: l.keyNames, outer: l.outerKeys},
+		labels:    l.source.Labels,
+		vocab:     l.source.Vocab,
+		classFile: l.source.Classes,
+		policy:    l.policy,
+		where:     l.where,
+		inOrder:   l.source.InOrder,
+		localHash: l.source.LocalHash,
+		access:    l.access,
+		sizes:     &l.sizes,
+		spooler:   spooler,
+		cache:     cache,
+		trainers:  l.options.Trainers,
+		progress:  l.options.Progress,
+	}
 }
 
 // List finds the files of a source, without reading their rows. The errors are Invalid and name the path.
@@ -66,27 +81,22 @@ func List(ctx context.Context, source Source, options Options) (*Listing, error)
 	if err != nil {
 		return nil, err
 	}
-	r := resolver{options: &l.options, selected: source.Partitions()}
-	if source.Format == job.Documents || source.Format == "" && options.holdsDocuments(source.Path, r.selected) {
+	selected := source.Partitions()
+	if source.Format == job.Documents || source.Format == "" && holdsDocuments(l.access, source.Path, selected) {
 		return l, l.listDocuments(ctx)
 	}
-	found, folder, err := r.locate(ctx, source.Path)
+	found, err := findFiles(ctx, source.Path, selected, l.access)
 	if err != nil {
 		return nil, err
 	}
-	l.files = found
-	if u := options.uploaded(source.Path); u != nil {
-		l.unlisted = u.Warnings
-	} else {
-		l.unlisted = datafile.SkippedWarning(datafile.WithFiles(r.others), "are not named key=value",
-			"rename them, or give a glob of the files to read")
-	}
-	if folder == nil {
-		err = l.choosePartitions(r.selected)
+	l.files = found.files
+	l.unlisted = found.skipped
+	if found.table == nil {
+		err = l.choosePartitions(selected)
 		l.findOuterKeys()
 	}
 	if err == nil {
-		err = l.prepare(ctx, folder)
+		err = l.prepare(ctx, found.table)
 	}
 	if err != nil {
 		closeLocations(l.files)
@@ -110,7 +120,7 @@ func (l *Listing) prepare(ctx context.Context, folder *lakeDir) (err error) {
 	}
 	var queryFiles map[string]fileLocation
 	if s.Format == "" || s.Format == "libsvm" {
-		queryFiles = l.takeQueryFiles()
+		l.files, queryFiles = takeQueryFiles(l.files)
 		defer func() { closeLocations(slices.Collect(maps.Values(queryFiles))) }()
 	}
 	switch {
@@ -118,21 +128,23 @@ func (l *Listing) prepare(ctx context.Context, folder *lakeDir) (err error) {
 		s.Format = "parquet"
 		l.files, err = l.openLake(ctx, folder)
 	case s.Format == "", s.FormatByName && slices.ContainsFunc(l.files, func(f fileLocation) bool { return job.FormatOf(f.path) != "" }):
-		s.Format, err = formatOf(ctx, s.Path, l.files, &l.options)
+		s.Format, err = formatOf(ctx, s.Path, l.files, l.access)
 	}
 	if err != nil {
 		return err
 	}
-	l.stored = formats[s.Format]
+	l.stored = formatNamed(s.Format)
 	if s.Where != "" && folder == nil {
-		if l.where, err = l.parseWhere(); err != nil {
+		if l.where, err = parseWhere(s.Path, s.Where, l.stored); err != nil {
 			return err
 		}
 		if l.partitionsMatch() {
 			l.where = nil
 		}
 	}
-	l.attachQueryFiles(ctx, queryFiles)
+	if s.Format == "libsvm" && (s.Spec.Group != "" || slices.Contains(s.Keep, job.QueryColumn)) {
+		attachQueryFiles(ctx, s.Path, l.files, queryFiles, l.access)
+	}
 	l.selectKeys()
 	return nil
 }
@@ -147,7 +159,7 @@ func (l *Listing) selectKeys() {
 		}
 		var keys, values []string
 		for k, key := range p.keys {
-			if l.source.selects(key) {
+			if l.policy.selects(key) {
 				keys, values = append(keys, key), append(values, p.values[k])
 			}
 		}

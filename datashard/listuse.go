@@ -27,22 +27,22 @@ func (d *decoder) withLists(ctx context.Context, c columnSource) (columnSource, 
 		return nil, err
 	}
 	return withLists(c, func(f columnar.Field) (listUse, error) {
-		if d.listing.keepsLists(f.Name) {
+		if d.policy.keepsLists(f.Name) {
 			return listUse{json: f.List != 0}, nil
 		}
-		length := d.listing.model().VectorLength(f.Name)
-		if length == 0 && inStrings.Lengths[f.Name] > 0 && d.listing.wantsVector(f.Name) {
+		length := d.policy.model().VectorLength(f.Name)
+		if length == 0 && inStrings.Lengths[f.Name] > 0 && d.policy.wantsVector(f.Name) {
 			length = inStrings.Lengths[f.Name]
 		}
 		if length > 0 || f.List == 0 {
 			return listUse{length: length}, nil
 		}
-		named := f.List == columnar.SparkVectors || d.listing.asksFor(f.Name)
-		if !named && !d.source.explores(f.Name) {
+		named := f.List == columnar.SparkVectors || d.policy.asksFor(f.Name)
+		if !named && !d.policy.explores(f.Name) {
 			return listUse{}, nil
 		}
 		if f.List == columnar.StringLists {
-			ofModule := d.source.Spec.Module != nil // whose fit then says what the column needs
+			ofModule := d.policy.Spec.Module != nil // whose fit then says what the column needs
 			return listUse{tags: !ofModule, json: ofModule}, nil
 		}
 		lengths, err := d.measure(ctx, f.Name)
@@ -54,28 +54,28 @@ func (d *decoder) withLists(ctx context.Context, c columnSource) (columnSource, 
 }
 
 // vectorLength decides the same for a field of jsonl whose arrays have some lengths. 0 leaves the field as it is.
-func (l *Listing) vectorLength(name string, lengths table.ListLengths) int {
-	name = l.speller().Of(name)
+func (p *columnPolicy) vectorLength(name string, lengths table.ListLengths) int {
+	name = p.speller().Of(name)
 	length, even := lengths.Usual()
-	if length > 0 && !(even && l.source.explores(name)) && !l.asksFor(name) {
+	if length > 0 && !(even && p.explores(name)) && !p.asksFor(name) {
 		length = 0
 	}
-	return cmp.Or(l.model().VectorLength(name), length)
+	return cmp.Or(p.model().VectorLength(name), length)
 }
 
 // explores reports whether a profile reads a list that nothing names. One that is ignored must not make rows bad.
-func (s *Source) explores(list string) bool {
-	return s.ShowTypes && s.GivenRead[list] != string(cell.AsIgnored)
+func (r *request) explores(list string) bool {
+	return r.ShowTypes && r.GivenRead[list] != string(cell.AsIgnored)
 }
 
 // asksFor reports whether the job or the model names a list, or some of its elements.
-func (l *Listing) asksFor(list string) bool {
-	if l.keepsLists(list) {
+func (p *columnPolicy) asksFor(list string) bool {
+	if p.keepsLists(list) {
 		return false
 	}
-	s, is := l.source, namesList(list)
+	s, is := p.request, namesList(list)
 	lists := func(f job.Feature) bool { return f.Ignore == "" && slices.ContainsFunc(f.Columns(), is) }
-	if t := l.model(); t != nil && slices.ContainsFunc(t.Inputs(), func(in feature.Input) bool { return is(in.Name) }) {
+	if t := p.model(); t != nil && slices.ContainsFunc(t.Inputs(), func(in feature.Input) bool { return is(in.Name) }) {
 		return true
 	}
 	return s.Spec.Mentions(list) && s.Spec.Read[list] != cell.AsIgnored || slices.ContainsFunc(s.Spec.Features, lists) ||
@@ -83,10 +83,10 @@ func (l *Listing) asksFor(list string) bool {
 }
 
 // asksForNumbers is asksFor for a column of text, which is a vector only if it is named as a number or by its elements.
-func (l *Listing) asksForNumbers(list string) bool {
-	s, t := l.source, l.model()
-	if l.keepsLists(list) || s.Spec.Module.Names(list) {
-		return !l.keepsLists(list)
+func (p *columnPolicy) asksForNumbers(list string) bool {
+	s, t := p.request, p.model()
+	if p.keepsLists(list) || s.Spec.Module.Names(list) {
+		return !p.keepsLists(list)
 	}
 	lists := func(f job.Feature) bool { return f.Numeric != "" && slices.ContainsFunc(f.Columns(), namesList(list)) }
 	isElement := func(in feature.Input) bool { return table.VectorOf(in.Name) == list }
@@ -106,16 +106,16 @@ func (d *decoder) measure(ctx context.Context, column string) (table.ListLengths
 	if lengths, ok := d.measured[column]; ok {
 		return lengths, nil
 	}
-	m := listMeter{column: column, left: measuredElements, lengths: table.ListLengths{}}
-	for i := 0; i < len(d.listing.files) && m.left > 0; i++ {
+	m := newListMeter(column)
+	for i := 0; i < len(d.files) && !m.done(); i++ {
 		read := func(c columnSource) error {
-			c, err := d.listing.respelled(c, d.listing.files[i].path)
+			c, err := d.policy.respelled(c, d.files[i].path)
 			if err != nil {
 				return err
 			}
 			return m.read(c)
 		}
-		if err := errors.Join(context.Cause(ctx), d.readTyped(ctx, d.listing.files[i], read)); err != nil {
+		if err := errors.Join(context.Cause(ctx), d.readTyped(ctx, d.files[i], read)); err != nil {
 			return nil, err
 		}
 	}
@@ -126,7 +126,7 @@ func (d *decoder) measure(ctx context.Context, column string) (table.ListLengths
 // readTyped opens a typed file or a data file of a table, and calls read.
 func (d *decoder) readTyped(ctx context.Context, p fileLocation, read func(columnSource) error) error {
 	if p.part != nil {
-		rows, err := d.listing.lake.Open(ctx, d.listing.lake.folder, p.part)
+		rows, err := d.lake.Open(ctx, d.lake.folder, p.part)
 		if err != nil {
 			return err
 		}
@@ -138,7 +138,7 @@ func (d *decoder) readTyped(ctx context.Context, p fileLocation, read func(colum
 		return err
 	}
 	defer f.close() // read only
-	c, err := d.listing.stored.columnar(f.random(), f.size, f.path)
+	c, err := d.stored.columnar(f.random(), f.size, f.path)
 	if err != nil {
 		return err
 	}
@@ -152,6 +152,14 @@ type listMeter struct {
 	left    int
 	lengths table.ListLengths
 }
+
+// newListMeter returns a meter for the lists of numbers in a column.
+func newListMeter(column string) *listMeter {
+	return &listMeter{column: column, left: measuredElements, lengths: table.ListLengths{}}
+}
+
+// done reports whether the meter has seen enough lists.
+func (m *listMeter) done() bool { return m.left <= 0 }
 
 func (m *listMeter) read(c columnSource) error {
 	isList := func(f columnar.Field) bool { return f.Name == m.column && f.List.HasNumbers() }

@@ -42,22 +42,22 @@ type watchFunc func(ctx context.Context, to *spool) io.Writer
 // watchRows returns the watchFunc for a data file. separator is as for openText.
 func (d *decoder) watchRows(separator byte) watchFunc {
 	return func(ctx context.Context, to *spool) io.Writer {
-		format := d.listing.stored
+		format := d.stored
 		if format.columnar != nil {
 			return to
 		}
-		if format.unpack != nil {
+		if format.converted {
 			return d.watchLines(ctx, to)
 		}
 		scan := func(start *textFile) error { return d.findLongRow(ctx, start, separator) }
-		return &rowWatcher{to: to, format: format, scan: scan, patience: d.listing.sizes.patience()}
+		return &rowWatcher{to: to, format: format, scan: scan, patience: d.sizes.patience()}
 	}
 }
 
 // watchLines is the watchFunc for a file that only consists of lines, such as one of labels.
 func (d *decoder) watchLines(ctx context.Context, to *spool) io.Writer {
 	scan := func(start *textFile) error { return d.findLongLine(ctx, start) }
-	return &rowWatcher{to: to, scan: scan, patience: d.listing.sizes.patience()}
+	return &rowWatcher{to: to, scan: scan, patience: d.sizes.patience()}
 }
 
 // patience returns how much of a row shows that it is too long. UTF-16 has two bytes for one, and cutQuoted looks twice
@@ -153,13 +153,13 @@ func (d *decoder) findLongRow(ctx context.Context, start *textFile, separator by
 		return err
 	}
 	defer opened.data.close() // read only
-	_, err = (&SplitStore{listing: d.listing}).scanText(ctx, plan.SplitID{Parts: 1}, opened)
+	_, err = d.textScanner().scanText(ctx, plan.SplitID{Parts: 1}, opened)
 	return err
 }
 
 // findLongLine returns the error of the first line of a file that is too long, or nil.
 func (d *decoder) findLongLine(ctx context.Context, f *textFile) error {
-	sizes, number := d.listing.sizes, int64(1)
+	sizes, number := d.sizes, int64(1)
 	return f.eachChunk(ctx, plan.SplitID{Parts: 1}, nil, sizes, func(chunk lineRange) error {
 		number += int64(bytes.Count(chunk.text, []byte{'\n'}))
 		if chunk.tooLong {

@@ -24,17 +24,17 @@ func unpackMatrix(ctx context.Context, d *decoder, f *textFile, to io.Writer) (u
 	if err != nil {
 		return u, err
 	}
-	runs := sortedRuns{tempDir: d.spooler.tempDir}
+	runs := d.spooler.newSortedRuns()
 	defer runs.close()
 	spill := bow.Spill{Entries: sortedEntries, Store: func(run []byte) (io.Reader, error) {
-		d.spooler.progress()
+		d.progress()
 		stored, err := runs.add(run)
 		if err != nil {
 			return nil, fmt.Errorf("%s: sort its entries in a temporary file (under --data-dir or TMPDIR): %w", f.path, err)
 		}
-		return &contextReader{ctx: ctx, r: stored}, nil
+		return readerWithContext(ctx, stored), nil
 	}}
-	return u, d.openSidecar(ctx, d.source.Labels, func(labels io.Reader, name string) error {
+	return u, d.openSidecar(ctx, d.labels, func(labels io.Reader, name string) error {
 		return matrix.Convert(to, spill, labels, name, d.number, numbers)
 	})
 }

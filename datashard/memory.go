@@ -25,7 +25,7 @@ type MemoryReader struct {
 }
 
 // Read returns the features of an Arrow stream with one batch of so many rows. It fails if a row is bad.
-func (r *MemoryReader) Read(stream []byte, rows int) (*Batch, error) {
+func (r *MemoryReader) Read(stream []byte, rows int) (*batch.CSR, error) {
 	f, err := columnar.OpenArrow(bytes.NewReader(stream), int64(len(stream)), "the rows")
 	if err != nil {
 		return nil, err
@@ -40,12 +40,12 @@ func (r *MemoryReader) Read(stream []byte, rows int) (*Batch, error) {
 	if err := r.bind(c.Schema()); err != nil {
 		return nil, err
 	}
-	b := new(Batch)
-	bad, err := r.apply(&b.Features, f, c)
-	if err == nil && (len(bad) > 0 || b.Features.Rows() != rows) {
+	features := new(batch.CSR)
+	bad, err := r.apply(features, f, c)
+	if err == nil && (len(bad) > 0 || features.Rows() != rows) {
 		err = errNeedsLoader
 	}
-	return b, err
+	return features, err
 }
 
 // bind prepares the applier for a schema, unless the last rows had the same.

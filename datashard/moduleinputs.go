@@ -14,18 +14,18 @@ import (
 const jsonListType = "list as JSON"
 
 // keepsLists reports whether each list of a column is read as one cell, with a JSON array.
-func (l *Listing) keepsLists(column string) bool {
-	return l.source.Spec.Module.KeepsLists(column) || l.model().KeepsLists(column)
+func (p *columnPolicy) keepsLists(column string) bool {
+	return p.Spec.Module.KeepsLists(column) || p.model().KeepsLists(column)
 }
 
 // declaredTypes returns the types of the columns of a typed file, if the inputs of a user's model are fitted to it.
-func (s *Source) declaredTypes(schema columnar.Schema) map[string]table.Declared {
-	if s.Spec.Module == nil {
+func (r *request) declaredTypes(schema columnar.Schema) map[string]table.Declared {
+	if r.Spec.Module == nil {
 		return nil
 	}
 	types, fromText := map[string]table.Declared{}, table.NewIndex(schema.Cells)
 	for _, f := range schema.Fields {
-		holdsLists := f.List == 0 && s.Spec.Module.Lengths[f.Name] > 0 // as a string such as 1|2 does
+		holdsLists := f.List == 0 && r.Spec.Module.Lengths[f.Name] > 0 // as a string such as 1|2 does
 		if !fromText.Has(f.Name) && !holdsLists {
 			types[f.Name] = f.Declared()
 		}
@@ -44,20 +44,17 @@ func (s *Schema) withDeclaredTypes(parts ...any) []any {
 }
 
 // withListAdvice completes the reason of a bad row whose vector has another length, since it may be meant as a list.
-func (s *Source) withListAdvice(bad table.BadRow) table.BadRow {
-	if s.Spec.Module != nil && bad.Code == table.BadLength {
+func (r *request) withListAdvice(bad table.BadRow) table.BadRow {
+	if r.Spec.Module != nil && bad.Code == table.BadLength {
 		bad.Reason += "; lists of different lengths need their column in model.lengths"
 	}
 	return bad
 }
 
 // declaredByVectors says how the numbers in a csv column of vectors are written, which their float64 no longer shows.
-func (r *rowParser) declaredByVectors(c *table.Column) table.Declared {
-	if r.schema.source.Spec.Module == nil {
-		return table.Undeclared
-	}
+func declaredByVectors(c *table.Column, rows int) table.Declared {
 	declared := table.Undeclared
-	for row := range r.table.Rows {
+	for row := range rows {
 		switch text := c.Cell(row); {
 		case c.IsMissing(row) || !bytes.ContainsAny(text, "0123456789"):
 		case bytes.ContainsAny(text, ".eEfF"): // f is for inf

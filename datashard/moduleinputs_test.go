@@ -144,11 +144,15 @@ func specOfV(changes ...func(*fitting.Spec)) fitting.Spec {
 	return s
 }
 
-func asTable(s *fitting.Spec)        { s.Module.Tables = map[string]job.ColumnNames{"t": {"v"}} }
-func asList(s *fitting.Spec)         { s.Module.Lengths = map[string]int{"v": 2} }
+func asTable(s *fitting.Spec) { s.Module.Tables = map[string]job.ColumnNames{"t": {"v"}} }
+
+func asList(s *fitting.Spec) { s.Module.Lengths = map[string]int{"v": 2} }
+
 func asStandardized(s *fitting.Spec) { s.Features = []job.Feature{{Numeric: "v"}} }
-func holdout(s *fitting.Spec)        { s.Holdout = 0.5 }
-func withBadRow(s *fitting.Spec)     { s.Quality = &job.Quality{MaxBadRows: 1} }
+
+func holdout(s *fitting.Spec) { s.Holdout = 0.5 }
+
+func withBadRow(s *fitting.Spec) { s.Quality = &job.Quality{MaxBadRows: 1} }
 
 func readAs(r cell.Reading) func(*fitting.Spec) {
 	return func(s *fitting.Spec) { s.Read = map[string]cell.Reading{"v": r} }

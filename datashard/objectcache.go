@@ -46,11 +46,11 @@ func (f *fileLocation) version() (version any, changed time.Time) {
 // and its footer, so one whose decoded splits are cached needs no request at all.
 type objectEnds struct {
 	file  fileLocation
-	cache BlockCache
+	cache recaller
 }
 
 // cachingEnds returns the reader of a location's object.
-func cachingEnds(f fileLocation, cache BlockCache) io.ReaderAt {
+func cachingEnds(f fileLocation, cache recaller) io.ReaderAt {
 	if version, _ := f.version(); version == nil || cache == nil {
 		return f.object
 	}

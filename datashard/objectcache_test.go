@@ -28,7 +28,8 @@ type taggedObject struct {
 	bucket *taggedBucket
 }
 
-func (o *taggedObject) Tag() string         { return o.tag }
+func (o *taggedObject) Tag() string { return o.tag }
+
 func (o *taggedObject) Modified() time.Time { return time.Time{} }
 
 func (o *taggedObject) ReadAt(p []byte, at int64) (int, error) {

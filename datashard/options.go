@@ -103,26 +103,47 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
+// access returns the part of the options that opening files needs.
+func (o *Options) access() *fileAccess {
+	return &fileAccess{Remote: o.Remote, Uploads: o.Uploads, Permit: o.Permit, Cache: o.Blocks}
+}
+
+// fileAccess says how the files of a dataset are reached, and which of them may be read. The zero value reads any local
+// file, and no URL.
+type fileAccess struct {
+	Remote  Remote         // opens URLs; nil if only local files are read
+	Uploads []*Uploaded    // the paths whose files come from another machine
+	Permit  *permit.Policy // which files and URLs may be read; nil for all
+	Cache   recaller       // keeps the first and last bytes of remote files; nil for none
+}
+
+// recaller is a cache of short texts that outlives the process, such as shardcache.Cache.
+type recaller interface {
+	// Recall returns the text cached under a key. On a miss it returns a function that stores one, unless the source
+	// file's modification time, changed, is too recent to be trusted.
+	Recall(key string, changed time.Time) (text []byte, keep func(text []byte))
+}
+
 // open opens a file on this machine, if it may be read. Datasets open all their files here.
-func (o *Options) open(path string) (*os.File, error) { return o.Permit.Open(path) }
+func (a *fileAccess) open(path string) (*os.File, error) { return a.Permit.Open(path) }
 
 // list returns the objects that a URL stands for, if it may be read. Datasets open all URLs here.
-func (o *Options) list(ctx context.Context, url string) ([]Object, error) {
-	return o.listPartitions(ctx, url, nil)
+func (a *fileAccess) list(ctx context.Context, url string) ([]Object, error) {
+	return a.listPartitions(ctx, url, nil)
 }
 
 // listPartitions is list for a URL of which only some partitions are wanted.
-func (o *Options) listPartitions(ctx context.Context, url string, selected *partition.Selector) ([]Object, error) {
-	if o.Remote == nil {
+func (a *fileAccess) listPartitions(ctx context.Context, url string, selected *partition.Selector) ([]Object, error) {
+	if a.Remote == nil {
 		return nil, param.Errorf(param.Invalid, "%s: URLs cannot be read here: give a file", url)
 	}
-	if err := o.Permit.Read(url); err != nil {
+	if err := a.Permit.Read(url); err != nil {
 		return nil, err
 	}
-	if lister, ok := o.Remote.(PartitionLister); ok && selected != nil {
+	if lister, ok := a.Remote.(PartitionLister); ok && selected != nil {
 		return lister.ListPartitions(ctx, url, selected)
 	}
-	return o.Remote.List(ctx, url)
+	return a.Remote.List(ctx, url)
 }
 
 // recall is BlockCache.Recall of o.Blocks.

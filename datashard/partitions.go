@@ -121,7 +121,7 @@ func (l *Listing) choosePartitions(selector *partition.Selector) error {
 // partitionOf returns the key=value directories of a file below the path of its dataset, or below the fixed part of a
 // glob. Those are its keys, except with some globs, which keep the columns that they have always had.
 func partitionOf(f *fileLocation, dataset string) partition.Path {
-	if !isURL.MatchString(dataset) {
+	if !isURL(dataset) {
 		dataset = filepath.ToSlash(filepath.Clean(dataset))
 	}
 	name := filepath.ToSlash(f.path)
@@ -149,13 +149,13 @@ func (l *Listing) findOuterKeys() {
 	for i := range l.files {
 		f := &l.files[i]
 		name := f.path
-		if !isURL.MatchString(name) && !filepath.IsAbs(name) {
+		if !isURL(name) && !filepath.IsAbs(name) {
 			name = filepath.Join(workingDir, name)
 		}
 		f.whole = partition.PathOf(name)
 		if i == 0 {
 			l.outerKeys = slices.Compact(slices.Sorted(slices.Values(without(f.whole.Keys, f.keys))))
-			l.outerKeys = slices.DeleteFunc(l.outerKeys, func(key string) bool { return !l.source.selects(key) })
+			l.outerKeys = slices.DeleteFunc(l.outerKeys, func(key string) bool { return !l.policy.selects(key) })
 		}
 		l.outerKeys = slices.DeleteFunc(l.outerKeys, func(k string) bool { return !slices.Contains(f.whole.Keys, k) })
 	}
@@ -164,13 +164,13 @@ func (l *Listing) findOuterKeys() {
 // neededOuterKeys returns the outer keys that are not among some columns, and that the model or the job uses. A job
 // that infers its features never trains on one. Its test data gets them all, since the training data may have any of
 // them.
-func (l *Listing) neededOuterKeys(columns []string) (needed []string) {
-	s, candidates := l.source, without(l.outerKeys, columns)
+func (p *columnPolicy) neededOuterKeys(outer, columns []string) (needed []string) {
+	s, candidates := p.request, without(outer, columns)
 	if len(candidates) == 0 {
 		return nil
 	}
 	var used []int
-	if t := l.model(); t != nil {
+	if t := p.model(); t != nil {
 		if a, err := s.bind(t, slices.Concat(columns, candidates)); err == nil {
 			used = a.Want()
 		} else {
@@ -204,39 +204,38 @@ func checkSameKeys(name string, keys []string, first string, firstKeys []string)
 		"but those of %s are %q: move the files to directories with the same keys", name, keys, first, firstKeys)
 }
 
-// chooseLakePartitions applies Source.LastPartitions to the data files of a table that its condition has left.
-func (l *Listing) chooseLakePartitions() error {
-	t, s := l.lake.Table, l.source
+// choosePartitions keeps the last partitions among the data files that the condition has left, or all if last is 0. It
+// also returns the partitions that are missing between them. The results are zero if the table has no partition key.
+func (t *lakeTable) choosePartitions(last int) (c partition.Choice, gaps []partition.Path, err error) {
 	key, whyNot := t.PartitionKey()
-	if key == "" && s.LastPartitions > 0 {
-		return param.Errorf(param.Invalid, "%s: last_partitions cannot apply, since the %s table %s: "+
-			"select rows with where", s.Path, t.Kind, whyNot)
+	if key == "" && last > 0 {
+		return c, nil, param.Errorf(param.Invalid, "%s: last_partitions cannot apply, since the %s table %s: "+
+			"select rows with where", t.query.path, t.Kind, whyNot)
 	}
 	if key == "" {
-		return nil
+		return c, nil, nil
 	}
 	files := make([]partition.File, len(t.Parts))
 	for i, p := range t.Parts {
 		files[i].Name = p.Path
 		files[i].Path = partition.Path{Keys: []string{key}, Values: []string{p.Partition}}
 	}
-	c, err := partition.NewSelector(partition.Rules{Last: s.LastPartitions}).Choose(s.Path, files)
+	c, err = partition.NewSelector(partition.Rules{Last: last}).Choose(t.query.path, files)
 	if err != nil {
-		return err
+		return c, nil, err
 	}
 	t.Parts, _ = chosen(c, t.Parts)
 	files, _ = chosen(c, files)
 	// The condition may have dropped partitions by their statistics. Those are not missing.
-	exists := table.NewIndex(l.lake.partitionValues())
-	gaps := partition.NewSelector(partition.Rules{Where: s.Where}).Gaps(pathsOf(files))
+	exists := table.NewIndex(t.partitionValues())
+	gaps = partition.NewSelector(partition.Rules{Where: t.query.where}).Gaps(pathsOf(files))
 	gaps = slices.DeleteFunc(gaps, func(p partition.Path) bool { return exists.Has(p.Values[0]) })
-	l.partitions = describePartitions(s.Path, c, gaps)
-	return nil
+	return c, gaps, nil
 }
 
 // explainNoRows adds the partitions of a table to the error that no row matches, if no data file can have one.
-func (l *Listing) explainNoRows(err error) error {
-	t := l.lake
+// t may be nil.
+func (t *lakeTable) explainNoRows(err error) error {
 	if t == nil || len(t.Parts) > 0 || len(t.all) == 0 || t.PartitionedBy == "" {
 		return err
 	}

@@ -6,15 +6,15 @@ import (
 	"parley/datashard/format/csv"
 )
 
-// cutQuoted reads a csv file with quotes sequentially, and returns offsets that cut it into chunks of whole rows, or
+// cutQuoted reads f, a csv file with this header and with quotes, sequentially, and returns offsets that cut it into chunks of whole rows, or
 // none for csv.Plain. If detect is set, it also infers the quoting style, and starts over if a chunk shows that it is
 // not csv.Doubled.
-func (o *openSplit) cutQuoted(ctx context.Context, s sizeLimits, quotes csv.Quotes, detect bool) (csv.Quotes, []int64, error) {
+func (h *fileHeader) cutQuoted(ctx context.Context, f *textFile, s *sizeLimits, quotes csv.Quotes, detect bool) (csv.Quotes, []int64, error) {
 	if quotes == csv.Plain {
 		return quotes, nil, nil
 	}
 	var buffer []byte
-	f, dialect := o.data, o.header.Dialect
+	dialect := h.Dialect
 	dialect.Quotes = quotes
 	cuts := []int64{f.begin}
 	for lo, size := f.begin, s.chunk; lo < f.size; {
@@ -32,10 +32,10 @@ func (o *openSplit) cutQuoted(ctx context.Context, s sizeLimits, quotes csv.Quot
 			if ahead == f.size {
 				view = endLine(view)
 			}
-			found, sure := csv.DetectQuotes(view, dialect.Comma, o.header.Cells, cut)
+			found, sure := csv.DetectQuotes(view, dialect.Comma, h.Cells, cut)
 			detect = !sure
 			if found != csv.Doubled {
-				return o.cutQuoted(ctx, s, found, false)
+				return h.cutQuoted(ctx, f, s, found, false)
 			}
 		}
 		n := int64(csv.CompleteLength(view[:hi-lo], dialect))

@@ -17,22 +17,22 @@ import (
 
 // recoder returns a function that normalizes a file, or nil if it needs none. It handles UTF-16, unusual line endings,
 // multi-line JSON, libffm and "::" separators, and notes the last two in h.
-func (l *Listing) recoder(head []byte, h *fileHeader) func(to *bufio.Writer, from *bufio.Reader) error {
+func (hr *headReader) recoder(head []byte, h *fileHeader) func(to *bufio.Writer, from *bufio.Reader) error {
 	order := utf16ByteOrder(head)
 	text := bytes.TrimPrefix(head, byteOrderMark)
 	switch {
 	case order != nil:
 		return func(to *bufio.Writer, from *bufio.Reader) error { return fromUTF16(to, from, order) }
-	case l.stored.name == "jsonl" && jsonl.IsMultiline(text):
+	case hr.stored.name == "jsonl" && jsonl.IsMultiline(text):
 		return jsonl.Lines
-	case oddLineEnds(head, l.stored.quotes):
+	case oddLineEnds(head, hr.stored.quotes):
 		return endLines
-	case l.stored.name == "libsvm" && libsvm.IsFFM(text):
+	case hr.stored.name == "libsvm" && libsvm.IsFFM(text):
 		h.FFM, h.SharedIDs = true, libsvm.SharesIDs(text)
-		return rewriteLines(libsvm.AppendWithoutFields, l.sizes.line)
-	case l.stored.name == "csv" && csv.HasColons(text, len(l.source.Columns)):
+		return rewriteLines(libsvm.AppendWithoutFields, hr.sizes.line)
+	case hr.stored.name == "csv" && csv.HasColons(text, len(hr.policy.Columns)):
 		h.Colons = true
-		return rewriteLines(csv.AppendFromColons, l.sizes.line)
+		return rewriteLines(csv.AppendFromColons, hr.sizes.line)
 	}
 	return nil
 }
@@ -40,7 +40,7 @@ func (l *Listing) recoder(head []byte, h *fileHeader) func(to *bufio.Writer, fro
 // recode returns a file as normalized text, and its first bytes. It closes f if it replaces it or fails.
 func (d *decoder) recode(ctx context.Context, f *textFile, h *fileHeader) (*textFile, []byte, error) {
 	converted := h.Unpacked.Format != ""
-	head, err := d.listing.head(f, new([]byte))
+	head, err := d.heads.head(f, new([]byte))
 	if err == nil && !converted {
 		err = d.checkType(f, head)
 	}
@@ -51,14 +51,14 @@ func (d *decoder) recode(ctx context.Context, f *textFile, h *fileHeader) (*text
 	if converted {
 		return f, head, nil
 	}
-	change := d.listing.recoder(head, h)
+	change := d.heads.recoder(head, h)
 	if change == nil {
 		return f, head, nil
 	}
 	defer f.close() // read only
 	text, err := d.spooler.spool(f.path, f.size, func(to *bufio.Writer) error { return change(to, bufio.NewReaderSize(f.reader(ctx), 128<<10)) })
 	if long, ok := errors.AsType[longLineError](err); ok {
-		err = errLongRow(f.path, long.number, d.listing.sizes.line, false)
+		err = errLongRow(f.path, long.number, d.sizes.line, false)
 	}
 	if err != nil {
 		return nil, nil, err

@@ -30,9 +30,12 @@ func (sc *Scanner) Reread(ctx context.Context, model Source, first, end int) (_ 
 	source.InOrder, source.ByRuns = false, false
 
 	l := *sc.listing
-	l.setSource(&source)
+	l.source = &source
+	// Names are matched as in the job, which must find the same rows again.
+	l.policy = newColumnPolicy(source.request(), sc.listing.policy.matchesNames)
 	o := &sc.listing.options
 	l.options = Options{TempDir: o.TempDir, Remote: o.Remote, Uploads: o.Uploads, Permit: o.Permit}.withDefaults()
+	l.access = l.options.access()
 	l.files = slices.Clone(sc.listing.files[first:end])
 	for i := range l.files {
 		f := &l.files[i]

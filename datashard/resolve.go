@@ -39,33 +39,61 @@ type fileLocation struct {
 	runs               []columnar.Run // its part of an excerpt, in rows or stored bytes; nil for all of the file
 }
 
-var isURL = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+.-]*://`)
+var urlStart = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+.-]*://`)
+
+// isURL reports whether a path begins with a scheme, such as s3://.
+func isURL(path string) bool { return urlStart.MatchString(path) }
 
 // resolve returns the files of a path, sorted by name. An existing name is never treated as a glob.
-func resolve(ctx context.Context, path string, options *Options) ([]fileLocation, error) {
-	r := resolver{options: options}
+func resolve(ctx context.Context, path string, access *fileAccess) ([]fileLocation, error) {
+	r := resolver{access: access}
 	return r.resolve(ctx, path)
+}
+
+// foundFiles is what a path stands for: either files or a table.
+type foundFiles struct {
+	files   []fileLocation  // sorted by name; nil for a table
+	table   *lakeDir        // the directory of a Delta or Iceberg table; nil for plain files
+	skipped []param.Warning // about the subdirectories that are not read
+}
+
+// findFiles returns the files of a path, or the table that it is. It does not list the partitions that are not selected,
+// but may still return some of their files. The caller closes the files.
+func findFiles(ctx context.Context, path string, selected *partition.Selector, access *fileAccess) (foundFiles, error) {
+	r := resolver{access: access, selected: selected}
+	files, table, err := r.locate(ctx, path)
+	if err != nil {
+		return foundFiles{}, err
+	}
+	found := foundFiles{files: files, table: table}
+	if u := access.uploaded(path); u != nil {
+		found.skipped = u.Warnings
+	} else {
+		found.skipped = datafile.SkippedWarning(datafile.WithFiles(r.others), "are not named key=value",
+			"rename them, or give a glob of the files to read")
+	}
+	return found, nil
 }
 
 // resolver is resolve for the selected partitions of a path. It lists no others, but may return more than is selected.
 type resolver struct {
-	options  *Options
+	access   *fileAccess
 	selected *partition.Selector
 	others   []string // the subdirectories that were passed over, since they are not partitions
 }
 
 func (r *resolver) resolve(ctx context.Context, path string) ([]fileLocation, error) {
-	options := r.options
+	access := r.access
 	if path == "" {
 		return nil, param.Errorf(param.Invalid, "no data path given")
 	}
-	if u := options.uploaded(path); u != nil {
-		return sameKeys(u.locations())
+	if u := access.uploaded(path); u != nil {
+		return sameKeys(uploadLocations(u))
 	}
-	if isURL.MatchString(path) {
+	if isURL(path) {
 		return r.objects(ctx, path)
 	}
-	if err := options.Permit.Read(path); err != nil { // before Stat, so that the existence of a file is not revealed
+	if err := access.Permit.Read(path); err != nil { // before Stat, so that the existence of a file is not revealed
 		return nil, err
 	}
 	info, err := os.Stat(path)
@@ -84,10 +112,10 @@ func (r *resolver) resolve(ctx context.Context, path string) ([]fileLocation, er
 
 // objects lists a URL.
 func (r *resolver) objects(ctx context.Context, url string) ([]fileLocation, error) {
-	if err := checkPart(ctx, url, r.options); err != nil {
+	if err := checkPart(ctx, url, r.access); err != nil {
 		return nil, err
 	}
-	found, err := r.options.listPartitions(ctx, url, r.selected)
+	found, err := r.access.listPartitions(ctx, url, r.selected)
 	if err != nil {
 		return nil, err
 	}

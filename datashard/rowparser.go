@@ -45,21 +45,21 @@ func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
 	if s.format.name == "libsvm" && s.source.Spec.Hash != nil {
 		r.libsvm.HashBits = s.source.Spec.Hash.Bits
 	}
-	r.vw, r.csv = s.source.newVWParser(), s.source.newCSVParser()
-	r.jsonl.Arrays, r.jsonl.Vectors = s.listing.infersFields(), s.vectors
-	r.jsonl.Tags = func(name string) bool { return slices.Contains(s.Tags(), name) || s.listing.keepsArrays(name) }
-	r.jsonl.Lists = s.listing.keepsLists
-	r.jsonl.AnyCase = func(name string) bool { return s.listing.matchesNames && !s.exactFields[table.Fold(name)] }
+	r.vw, r.csv = s.policy.newVWParser(), s.policy.newCSVParser()
+	r.jsonl.Arrays, r.jsonl.Vectors = s.listing.heads().infersFields(), s.vectors
+	r.jsonl.Tags = func(name string) bool { return slices.Contains(s.Tags(), name) || s.policy.keepsArrays(name) }
+	r.jsonl.Lists = s.policy.keepsLists
+	r.jsonl.AnyCase = func(name string) bool { return s.policy.matchesNames && !s.exactFields[table.Fold(name)] }
 	r.jsonl.MarksPlain = s.source.Fitted != nil // the model may know a column with decimal commas
 	return r
 }
 
-func (s *Source) newVWParser() vw.Parser {
-	return vw.Parser{Bits: s.vwBits(), Unlabeled: s.Unlabeled, Skips: !s.Unlabeled && s.Spec.Rules.Has(compat.SkipsUnlabeled)}
+func (r *request) newVWParser() vw.Parser {
+	return vw.Parser{Bits: r.vwBits(), Unlabeled: r.Unlabeled, Skips: !r.Unlabeled && r.Spec.Rules.Has(compat.SkipsUnlabeled)}
 }
 
-func (s *Source) newCSVParser() csv.Parser {
-	return csv.Parser{Named: len(s.Columns) > 0}
+func (r *request) newCSVParser() csv.Parser {
+	return csv.Parser{Named: len(r.Columns) > 0}
 }
 
 // bind prepares the parser to produce features with a transform, which may be nil.
@@ -79,7 +79,7 @@ func (r *rowParser) bind(t *feature.Transform) (err error) {
 	if r.schema.format.sparse {
 		names = nil
 	}
-	r.applier, err = r.schema.source.bind(t, names)
+	r.applier, err = r.schema.policy.bind(t, names)
 	if err == nil {
 		r.applier.Typed(r.schema.kinds)
 		r.applier.Tolerate(r.schema.source.Spec.Tolerant)
@@ -158,10 +158,11 @@ func (r *rowParser) columns(run rowRun, want []int) error {
 		r.table.Columns[i].Zone = run.layout.Unpacked.Zones[r.names[column]]
 		r.table.Columns[i].Declared = run.layout.Unpacked.Declared[r.names[column]]
 	}
+	name := func(i int) string { return r.names[want[i]] }
 	if !run.typed() {
-		r.splitVectors(want, run.layout.Unpacked.Vectors)
+		splitVectors(&r.table, name, run.layout.Unpacked.Vectors, r.schema.source.Spec.Module != nil)
 	}
-	markBadVectors(&r.table, func(i int) string { return r.names[want[i]] }, r.schema.VectorLength)
+	markBadVectors(&r.table, name, r.schema.VectorLength)
 	return nil
 }
 

@@ -127,11 +127,11 @@ func (r *rowRun) badRow(at *table.RowOffsets, b table.BadRow) plan.BadRow {
 	}
 	file, line := r.place(r.line + int64(at.Lines[b.Row]) - 1)
 	return plan.BadRow{Row: r.first + int64(b.Row), File: file, Line: line,
-		Offset: r.offset + int64(start), Code: b.Code, Reason: b.Reason, Excerpt: excerpt(text)}
+		Offset: r.offset + int64(start), Code: b.Code, Reason: b.Reason, Excerpt: linePrefix(text)}
 }
 
-// excerpt returns the beginning of a line as valid text.
-func excerpt(text []byte) string {
+// linePrefix returns the beginning of a line as valid text.
+func linePrefix(text []byte) string {
 	const most = 200
 	line := text[:bytes.IndexByte(text, '\n')]
 	line = bytes.TrimSuffix(line, []byte{'\r'})

@@ -31,7 +31,7 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 	}
 	s.Expanded, s.HeldOut.Offsets = e != nil, []uint32{0}
 	if s.Expanded {
-		return s, l.sampleExpanded(ctx, s.Rows, e, sampleRows)
+		return s, sampleExpanded(ctx, l, s.Rows, e, sampleRows, sampleNonzeros)
 	}
 	weighing := 0
 	for rows, err := range l.loadSample(ctx, int64(sampleRows)) {
@@ -46,10 +46,10 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 			switch {
 			case m.IsBad(rows.FirstRow + int64(i)):
 			case isTraining(rows, i, data):
-				weighing += sampleRow(s.Rows, rows, i)
+				weighing += s.Rows.AddSampled(rows, i)
 				s.Positions = append(s.Positions, rows.FirstRow+int64(i))
 			case data.Earlier != "" && len(s.HeldOut.Values) < sampleNonzeros/8:
-				sampleRow(&s.HeldOut, rows, i)
+				s.HeldOut.AddSampled(rows, i)
 			}
 		}
 		if weighing >= sampleRows || len(s.Rows.Values) >= sampleNonzeros {
@@ -141,20 +141,6 @@ func (l *Loader) loadOnce(ctx context.Context, s plan.Shard, spare *batch.RowBuf
 		return nil, err
 	}
 	return l.withFolds(ctx, s.ID, withoutOutliers(rows, l.manifest))
-}
-
-// sampleRow appends row i of rows to to, without its values if its weight is 0. It returns 1 if the weight is positive,
-// and otherwise 0.
-func sampleRow(to, rows *batch.CSR, i int) (weighs int) {
-	if rows.Groups != nil {
-		to.Groups = append(to.Groups, rows.Groups[i])
-	}
-	if lo, hi := rows.Offsets[i], rows.Offsets[i+1]; batch.Weight(rows.Weights, i) > 0 {
-		to.AddRow(rows, i, rows.Columns[lo:hi], rows.Values[lo:hi])
-		return 1
-	}
-	to.AddRow(rows, i, nil, nil)
-	return 0
 }
 
 // IsTime reports whether a column is derived from a datetime.

@@ -175,8 +175,8 @@ func (sc *Scanner) scanSplit(ctx context.Context, id plan.SplitID) (*unitScan, e
 		return nil, err
 	}
 	u := &unitScan{Headers: []*fileHeader{s.header}, Splits: []splitScan{s.scan}, Labels: s.scan.Labels}
-	if sc.listing.infersFields() && sc.listed == nil && sc.source.Like == nil {
-		u.Fields, err = sc.readSplitFields(ctx, s.data, id)
+	if sc.listing.heads().infersFields() && sc.listed == nil && sc.source.Like == nil {
+		u.Fields, err = sc.listing.heads().readSplitFields(ctx, s.data, id)
 	}
 	return u, err
 }

@@ -38,11 +38,12 @@ func (sc *Scanner) scanOnce(ctx context.Context, id plan.SplitID) (*unitScan, er
 // results.
 const fewFiles, tinyBytes = 16, 256 << 10
 
-// isCacheable reports whether what is made of a file may be cached under its version.
-func (l *Listing) isCacheable(f *fileLocation) bool {
+// isCacheable reports whether what is made of a file may be cached under its version. files is the number
+// of files in its dataset.
+func (f *fileLocation) isCacheable(files int) bool {
 	version, _ := f.version()
-	worthIt := f.object != nil || len(l.files) <= fewFiles || f.stored >= tinyBytes
-	return l.options.Blocks != nil && version != nil && worthIt
+	worthIt := f.object != nil || files <= fewFiles || f.stored >= tinyBytes
+	return version != nil && worthIt
 }
 
 // isUnchanged reports whether what was read is the version of the file that was listed.
@@ -62,7 +63,7 @@ func (sc *Scanner) recall(id plan.SplitID) (text []byte, keep func(text []byte))
 	if f.object == nil {
 		path, err = filepath.Abs(path)
 	}
-	if err != nil || !sc.listing.isCacheable(f) || sc.source.Labels != "" || sc.source.Vocab != "" {
+	if err != nil || sc.listing.options.Blocks == nil || !f.isCacheable(len(sc.listing.files)) || sc.source.Labels != "" || sc.source.Vocab != "" {
 		return nil, nil
 	}
 	source, err := sc.sourceKey()

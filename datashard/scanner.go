@@ -35,13 +35,14 @@ type Scanner struct {
 
 // NewScanner returns a scanner that owns the files of a listing. The caller closes it.
 func NewScanner(ctx context.Context, l *Listing) (*Scanner, error) {
-	d, err := newDecoder(ctx, l)
+	spooler := newSpooler(l.options.TempDir, l.options.MemoryLimit, l.sizes.bomb, l.options.Progress)
+	d, err := newDecoder(ctx, l.decoderConfig(spooler))
 	if err != nil {
 		closeLocations(l.files)
 		return nil, err
 	}
 	key := sync.OnceValues(func() (string, error) { return keyOf(l.source) })
-	return &Scanner{source: l.source, sourceKey: key, listing: l, decoder: d, splits: newSplitStore(d)}, nil
+	return &Scanner{source: l.source, sourceKey: key, listing: l, decoder: d, splits: newSplitStore(l, d, spooler)}, nil
 }
 
 // SpellLike sets Source.Spellings to the columns of a manifest, such as that of the training data. It has no effect
@@ -150,7 +151,7 @@ func (sc *Scanner) adoptManifest(ctx context.Context, m *plan.Manifest) error {
 	if sc.source.Test { // the process that has assembled it knew the names of the training data
 		sc.SpellLike(m)
 	}
-	return sc.adopt(ctx, headers, sc.listing.fieldsIn(m))
+	return sc.adopt(ctx, headers, sc.listing.heads().fieldsIn(m, len(sc.listing.keyNames)))
 }
 
 // adopt sets the schema from the header of each file. Equal headers must be the same pointer. fields is nil unless all

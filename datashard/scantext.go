@@ -36,43 +36,51 @@ type textScan struct {
 	offset  int64 // up to which the CRC of the last mark is computed
 }
 
+// textScanner scans the text splits of one dataset. It is immutable.
+type textScanner struct {
+	policy   *columnPolicy // configures the parsers
+	stored   *formatSpec   // the format of the files
+	sizes    *sizeLimits   // how text is cut into chunks, and how long a row may be
+	files    int           // the number of files in the dataset, which share the cores
+	progress func()        // is called for each group of chunks
+}
+
 // scanText scans a split of text. It finds the rows without parsing more than where they begin, and
 // the labels and first ids of libsvm and vw.
-func (st *SplitStore) scanText(ctx context.Context, id plan.SplitID, opened *openSplit) (*decodedSplit, error) {
-	s, err := st.scanTextAs(ctx, id, opened, opened.header.Dialect.Quotes, nil)
+func (ts *textScanner) scanText(ctx context.Context, id plan.SplitID, opened *openSplit) (*decodedSplit, error) {
+	s, err := ts.scanTextAs(ctx, id, opened, opened.header.Dialect.Quotes, nil)
 	if !errors.Is(err, errQuotes) {
 		return s, err
 	}
 	if id.Parts > 1 {
 		return nil, errUndivided
 	}
-	quotes, cuts, err := opened.cutQuoted(ctx, st.listing.sizes, csv.Doubled, true)
+	quotes, cuts, err := opened.header.cutQuoted(ctx, opened.data, ts.sizes, csv.Doubled, true)
 	if err != nil {
 		return nil, err
 	}
-	return st.scanTextAs(ctx, id, opened, quotes, cuts)
+	return ts.scanTextAs(ctx, id, opened, quotes, cuts)
 }
 
 // scanTextAs scans a split under one quoting style. cuts are the chunk boundaries of a file with quotes, or nil if
 // every newline ends a row.
-func (st *SplitStore) scanTextAs(ctx context.Context, id plan.SplitID, opened *openSplit, quotes csv.Quotes, cuts []int64) (*decodedSplit, error) {
+func (ts *textScanner) scanTextAs(ctx context.Context, id plan.SplitID, opened *openSplit, quotes csv.Quotes, cuts []int64) (*decodedSplit, error) {
 	f := opened.data
 	s := &decodedSplit{openSplit: opened, scan: splitScan{header: opened.header, Quotes: quotes}}
-	t := &textScan{longest: st.listing.sizes.line, id: id, split: s}
+	t := &textScan{longest: ts.sizes.line, id: id, split: s}
 	if id.Part == 0 {
 		s.scan.Bytes = f.size
 	}
 	cores := 1
-	switch f.at.(type) {
-	case pagedBytes, *spilledText: // a decompressed file is one split, so few such files would leave cores idle
-		cores = max(1, runtime.GOMAXPROCS(0)/len(st.listing.files))
+	if isLargeSpool(f) { // a decompressed file is one split, so few such files would leave cores idle
+		cores = max(1, runtime.GOMAXPROCS(0)/ts.files)
 	}
 	chunks, errs := make([]*scanChunk, cores), make([]error, cores)
-	for readers := range slices.Chunk(f.chunks(id, cuts, st.listing.sizes), cores) {
-		st.listing.options.Progress()
+	for readers := range slices.Chunk(f.chunks(id, cuts, ts.sizes), cores) {
+		ts.progress()
 		parallel.Do(len(readers), math.MaxInt32, func(i int) {
 			if chunks[i] == nil {
-				chunks[i] = st.newScanChunk(s)
+				chunks[i] = ts.newScanChunk(s)
 			}
 			if errs[i] = readers[i](ctx, &chunks[i].lines, &chunks[i].buffer); errs[i] == nil {
 				chunks[i].findRows()

@@ -20,6 +20,7 @@ import (
 // Schema describes the columns of a dataset, merged from the headers of all its files. It is immutable.
 type Schema struct {
 	source    *Source
+	policy    *columnPolicy
 	listing   *Listing
 	format    *formatSpec       // the format of the decoded rows
 	layouts   []*fileLayout     // by file
@@ -61,7 +62,7 @@ func (s *Schema) allKinds() map[string]string {
 
 // KindsWithLevels is Kinds, in which the columns of pandas' categorical dtype have the kind cell.OfLevels.
 func (s *Schema) KindsWithLevels() map[string]string {
-	if len(s.unpacked.Categorical) == 0 || !s.listing.rules().Has(compat.DecimalStrings) {
+	if len(s.unpacked.Categorical) == 0 || !s.policy.rules().Has(compat.DecimalStrings) {
 		return s.kinds
 	}
 	kinds := maps.Clone(s.kinds)
@@ -134,7 +135,7 @@ func (s *Schema) IsCategorical(column string) bool {
 func (s *Schema) hashed() int64 {
 	switch {
 	case s.format.name == "vw":
-		return param.HashedColumns(s.source.vwBits())
+		return param.HashedColumns(s.policy.vwBits())
 	case s.format.name == "libsvm" && s.source.Spec.Hash != nil:
 		return param.HashedColumns(s.source.Spec.Hash.Bits)
 	}
@@ -168,7 +169,7 @@ func (s *Schema) warnings() (all []param.Warning) {
 		}
 	}
 	for _, name := range widestOf(s.distinct).Unpacked.Schema {
-		if kind := cell.Reading(s.kinds[name]); kind.IsUnread() && s.source.selects(name) && s.plan.WouldUse(name) {
+		if kind := cell.Reading(s.kinds[name]); kind.IsUnread() && s.policy.selects(name) && s.plan.WouldUse(name) {
 			all = append(all, param.Warningf("field_not_read", "%s: column %s is left out: %s", s.source.Path,
 				table.Quote(name), strings.ReplaceAll(kind.WhyUnsupported(), "COLUMN", name)))
 		}
@@ -180,7 +181,7 @@ func (s *Schema) warnings() (all []param.Warning) {
 				"data.read.%s=number makes features of their elements", s.source.Path, table.Quote(name), name))
 		}
 		width := measured.Widths[name]
-		if width > 0 && s.plan != nil && !s.source.Spec.Mentions(name) && !s.source.ignores(name) {
+		if width > 0 && s.plan != nil && !s.source.Spec.Mentions(name) && !s.policy.ignores(name) {
 			all = append(all, param.Warningf("unread_notation", "%s: column %s has vectors of %d numbers, which are "+
 				"only read without other features: set data.features=[{numeric: %s}], or data.read.%[4]s=ignore",
 				s.source.Path, table.Quote(name), width, name))
@@ -194,7 +195,7 @@ func (s *Schema) compile() (err error) {
 	if s.source.Fitted != nil || s.source.Like != nil {
 		return nil
 	}
-	spec := s.source.specFor(s.names)
+	spec := s.policy.specFor(s.names)
 	if s.Wide().Vector != "" {
 		spec = spec.ForWideVector()
 	}

@@ -37,11 +37,13 @@ func ListSelection(ctx context.Context, source Source, options Options, files Se
 
 func (l *Listing) prepareSelection(ctx context.Context, files Selection) (err error) {
 	if files.Table != nil {
-		l.source.Format, l.stored = "parquet", formats["parquet"]
+		l.source.Format, l.stored = "parquet", formatNamed("parquet")
 		t := *files.Table // a condition changes it
 		t.Parts = slices.Clone(t.Parts)
-		err := l.useLake(&t, files.Directory)
-		l.files = l.lake.locations()
+		l.lake, err = newLakeTable(&t, files.Directory, lakeQuery{path: l.source.Path, where: l.source.Where})
+		if err == nil {
+			l.files = lakeLocations(l.lake)
+		}
 		return err
 	}
 	if len(l.files) == 0 {
@@ -67,7 +69,7 @@ func locationOf(o Object, root string) fileLocation {
 
 // TableAt returns the directory and the kind ("Delta" or "Iceberg") of the table at a path, or nil if there is none.
 func TableAt(ctx context.Context, path string, options Options) (dir lake.Directory, kind string, err error) {
-	found, err := lakeAt(ctx, path, &options)
+	found, err := lakeAt(ctx, path, options.access())
 	if found == nil || err != nil {
 		return nil, "", err
 	}

@@ -53,12 +53,12 @@ func (l *Loader) loadRuns(ctx context.Context, groups iter.Seq[[]plan.Shard]) it
 		var spare []batch.RowBuffer
 		for runs := range groups {
 			spare = append(spare, make([]batch.RowBuffer, max(0, len(runs)-len(spare)))...)
-			rows, errs, neighbors := make([]*batch.CSR, len(runs)), make([]error, len(runs)), l.neighbors(runs)
+			rows, errs, neighbors := make([]*batch.CSR, len(runs)), make([]error, len(runs)), l.locator.neighbors(runs)
 			err := parallel.TryAtOnce(ctx, len(neighbors), calls, func(ctx context.Context, n int) error {
 				files, err := l.parseRunsOnPeer(ctx, buffer.Map(neighbors[n], func(i int) plan.Shard { return runs[i] }))
 				for at, i := range neighbors[n] {
 					if at < len(files) {
-						rows[i] = l.decodeSelection(&spare[i], &Extent{Data: files[at], Rows: runs[i].Rows}, runs[i], l.runKey(runs[i])).CSR
+						rows[i] = l.keyedRun(runs[i]).decodeSelection(&spare[i], files[at], runs[i].Rows).CSR
 					}
 					if rows[i] == nil && err == nil {
 						rows[i], errs[i] = l.LoadRun(ctx, runs[i], &spare[i])
@@ -77,11 +77,11 @@ func (l *Loader) loadRuns(ctx context.Context, groups iter.Seq[[]plan.Shard]) it
 
 // neighbors divides the indexes of some runs into lists of up to runsTogether, which follow each other in one split. Any
 // few consecutive lists are far apart, so that they have different holders.
-func (l *Loader) neighbors(runs []plan.Shard) (lists [][]int) {
+func (l *rowLocator) neighbors(runs []plan.Shard) (lists [][]int) {
 	order := buffer.Sequence[int](len(runs))
 	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(runs[a].FirstRow, runs[b].FirstRow) })
 	for len(order) > 0 {
-		split, from := l.locator.splitOf(runs[order[0]].FirstRow)
+		split, from := l.splitOf(runs[order[0]].FirstRow)
 		n, end := 1, runs[order[0]].FirstRow-from+split.Rows
 		for n < min(runsTogether, len(order)) && runs[order[n]].FirstRow < end {
 			n++
@@ -129,7 +129,7 @@ func (l *Loader) serveRuns(ctx context.Context, r ExtentRequest, reply *[]byte) 
 			break
 		}
 		at := len(*reply)
-		*reply = appendSelection(append(*reply, 0, 0, 0, 0), batch.Selection{CSR: rows}, run, l.runKey(run))
+		*reply = l.keyedRun(run).appendSelection(append(*reply, 0, 0, 0, 0), batch.Selection{CSR: rows})
 		binary.LittleEndian.PutUint32((*reply)[at:], uint32(len(*reply)-at-4))
 	}
 	return &Extent{Data: *reply}

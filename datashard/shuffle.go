@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -28,23 +29,77 @@ const runShards = 16
 // maxShuffledBytes keeps a reply with very wide rows within the size of a message.
 const maxShuffledBytes = 48 << 20
 
-// keptRun is a run that this process has parsed for the shuffle.
+// runStore keeps the runs that this process has parsed, so that each is parsed once for all trainers. It is safe for
+// concurrent use.
+type runStore struct {
+	spooler *spooler // holds the encoded runs
+	path    string   // of the dataset, for messages
+	runs    sync.Map // from the key of a run to its *keptRun
+}
+
+// keptRun is a run in a runStore.
 type keptRun struct {
 	sync.Mutex           // held while the run is parsed, so that concurrent requests share that work
-	file       *textFile // the result of appendSelection; nil until then
+	file       *textFile // the encoded rows; nil until they are parsed
 }
+
+// newRunStore returns an empty store for the dataset at a path. The caller closes it.
+func newRunStore(spooler *spooler, path string) *runStore {
+	return &runStore{spooler: spooler, path: path}
+}
+
+// close frees the runs.
+func (s *runStore) close() error {
+	var errs []error
+	for _, kept := range s.runs.Range {
+		if file := kept.(*keptRun).file; file != nil {
+			errs = append(errs, file.close())
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// keyedRun is some consecutive rows, with all that encoding and decoding them takes.
+type keyedRun struct {
+	plan.Shard        // the rows; ID is that of their first shard, if they begin with one
+	key        string // the hash of all that the parsed rows and their folds depend on
+	hasFolds   bool   // each row has a fold, from data.split
+	hasGroups  bool   // each row has a group, from data.group
+}
+
+// parseFunc parses all rows of a run, in the memory of spare.
+type parseFunc func(spare *batch.RowBuffer) (*batch.CSR, error)
 
 var runBuffers = sync.Pool{New: func() any { return new(batch.RowBuffer) }}
 
 // EachRun calls add concurrently and in any order with each run of the dataset, without the row caches. Rows that are
 // not wanted may be left out or empty, as in batch.CSR.Select.
 func (l *Loader) EachRun(ctx context.Context, wanted batch.KeySet, add func(batch.Selection)) error {
+	trainer := shuffleTrainer{address: l.options.Address, hasPeers: l.shared}
+	return trainer.eachRun(ctx, l.manifest.Shards, func(ctx context.Context, run plan.Shard, spare *batch.RowBuffer) error {
+		rows, err := l.loadSelection(ctx, run, wanted, spare)
+		if err == nil {
+			add(rows)
+		}
+		return err
+	})
+}
+
+// shuffleTrainer is the trainer that collects its rows.
+type shuffleTrainer struct {
+	address  string // its own, which gives it an order of the runs that differs from that of the others
+	hasPeers bool   // other trainers hold some of the runs
+}
+
+// eachRun calls load concurrently with each run of a dataset's shards, and with memory that is valid during the call. It
+// returns the first error.
+func (t shuffleTrainer) eachRun(ctx context.Context, all plan.Shards, load func(ctx context.Context, run plan.Shard, spare *batch.RowBuffer) error) error {
 	const requestsPerCore = 4
-	runs := slices.Collect(slices.Chunk(l.manifest.Shards, runShards))
+	runs := slices.Collect(slices.Chunk(all, runShards))
 	group, ctx := panics.WithContext(ctx)
 	group.SetLimit(runtime.GOMAXPROCS(0))
-	if l.shared { // in the order of the rows, all trainers would wait for one holder at a time
-		rank := func(run plan.Shards) uint64 { return xxh3.HashStringSeed(l.options.Address, uint64(run[0].ID)) }
+	if t.hasPeers { // in the order of the rows, all trainers would wait for one holder at a time
+		rank := func(run plan.Shards) uint64 { return xxh3.HashStringSeed(t.address, uint64(run[0].ID)) }
 		slices.SortFunc(runs, func(a, b plan.Shards) int { return cmp.Compare(rank(a), rank(b)) })
 		group.SetLimit(requestsPerCore * runtime.GOMAXPROCS(0))
 	}
@@ -52,21 +107,25 @@ func (l *Loader) EachRun(ctx context.Context, wanted batch.KeySet, add func(batc
 		group.Go(func() error {
 			spare := runBuffers.Get().(*batch.RowBuffer)
 			defer runBuffers.Put(spare)
-			rows, err := l.loadSelection(ctx, l.runAt(shards[0].ID), wanted, spare)
+			err := load(ctx, runAt(all, shards[0].ID), spare)
 			if err != nil {
 				return fmt.Errorf("load data shards %d to %d: %w", shards[0].ID, shards[len(shards)-1].ID, err)
 			}
-			add(rows)
 			return nil
 		})
 	}
 	return group.Wait()
 }
 
-// runAt returns the rows of the run that begins with a shard.
-func (l *Loader) runAt(id param.ShardID) plan.Shard {
-	first, rows := rowSpan(l.manifest.Shards[id:min(int(id)+runShards, len(l.manifest.Shards))])
-	return plan.Shard{ID: id, FirstRow: first, Rows: rows}
+// runAt returns the rows of the run that begins with one of a dataset's shards.
+func runAt(all plan.Shards, id param.ShardID) plan.Shard {
+	first, last := all[id], all[min(int(id)+runShards, len(all))-1]
+	return plan.Shard{ID: id, FirstRow: first.FirstRow, Rows: last.FirstRow + last.Rows - first.FirstRow}
+}
+
+// keyedRun returns a run with what encoding it takes.
+func (l *Loader) keyedRun(run plan.Shard) keyedRun {
+	return keyedRun{Shard: run, key: l.runKey(run), hasFolds: l.manifest.Folds != nil, hasGroups: l.source.Spec.Group != ""}
 }
 
 // runKey returns the hash of all that a run's rows and folds depend on. It differs from the key of every shard.
@@ -85,16 +144,18 @@ func (l *Loader) loadSelection(ctx context.Context, run plan.Shard, wanted batch
 		buffer := shardFiles.Get().(*[]byte)
 		defer shardFiles.Put(buffer)
 		var e *Extent
-		key := l.runKey(run)
+		keyed := l.keyedRun(run)
 		split, _ := l.locator.splitOf(run.FirstRow)
-		r := ExtentRequest{Split: split.SplitID, Shard: run.ID, ShardKey: key, Wanted: wanted}
+		r := ExtentRequest{Split: split.SplitID, Shard: run.ID, ShardKey: keyed.key, Wanted: wanted}
 		if l.locator.store.Decoded(split.SplitID) {
 			e = l.serveSelection(ctx, r, buffer)
 		} else if e, err = l.options.Peers(ctx, split.Holder, r, buffer); err != nil {
 			return batch.Selection{}, err
 		}
-		if rows := l.decodeSelection(spare, e, run, key); rows.CSR != nil {
-			return rows, nil
+		if e != nil {
+			if rows := keyed.decodeSelection(spare, e.Data, e.Rows); rows.CSR != nil {
+				return rows, nil
+			}
 		}
 	}
 	rows, err := l.LoadRun(ctx, run, spare)
@@ -104,44 +165,55 @@ func (l *Loader) loadSelection(ctx context.Context, run plan.Shard, wanted batch
 // serveSelection answers a request for the wanted rows of a run. It returns nil if this loader has another runKey, or
 // after an error, which the trainer that needs the rows then finds and reports itself.
 func (l *Loader) serveSelection(ctx context.Context, r ExtentRequest, buffer *[]byte) *Extent {
-	run := l.runAt(r.Shard)
-	key := l.runKey(run)
-	if key != r.ShardKey {
+	run := l.keyedRun(runAt(l.manifest.Shards, r.Shard))
+	if run.key != r.ShardKey {
 		return nil
 	}
+	rows, ok := l.locator.store.runs.selectRows(run, r.Wanted, buffer, func(spare *batch.RowBuffer) (*batch.CSR, error) {
+		l.parsing <- struct{}{}
+		defer func() { <-l.parsing }()
+		return l.LoadRun(ctx, run.Shard, spare)
+	})
+	if !ok {
+		return nil
+	}
+	return &Extent{Data: *buffer, Rows: rows}
+}
+
+// selectRows sets *buffer to the encoding of the wanted rows of a run, and returns their number. It calls parse unless the
+// run is in the store. ok is false if that fails, or if the rows are too large for a message.
+func (s *runStore) selectRows(run keyedRun, wanted batch.KeySet, buffer *[]byte, parse parseFunc) (count int64, ok bool) {
 	spare := runBuffers.Get().(*batch.RowBuffer)
 	defer runBuffers.Put(spare)
-	rows := l.parseOnce(ctx, run, key, spare, buffer)
+	rows := s.parseOnce(run, spare, buffer, parse)
 	if rows == nil {
-		return nil
+		return 0, false
 	}
-	some := rows.Select(r.Wanted)
+	some := rows.Select(wanted)
 	if some.Bytes() > maxShuffledBytes {
-		return nil
+		return 0, false
 	}
-	*buffer = appendSelection((*buffer)[:0], some, run, key)
-	return &Extent{Data: *buffer, Rows: int64(some.Rows())}
+	*buffer = run.appendSelection((*buffer)[:0], some)
+	return int64(some.Rows()), true
 }
 
 // parseOnce returns the rows of a run in the memory of spare, or nil after an error. It overwrites *buffer.
-func (l *Loader) parseOnce(ctx context.Context, run plan.Shard, key string, spare *batch.RowBuffer, buffer *[]byte) *batch.CSR {
-	stored, _ := l.locator.store.runs.LoadOrStore(key, new(keptRun))
+func (s *runStore) parseOnce(run keyedRun, spare *batch.RowBuffer, buffer *[]byte, parse parseFunc) *batch.CSR {
+	stored, _ := s.runs.LoadOrStore(run.key, new(keptRun))
 	kept := stored.(*keptRun)
 	kept.Lock()
 	defer kept.Unlock()
 	if kept.file != nil {
 		data, _ := kept.file.view(buffer, 0, kept.file.size) // without data, decoding fails
-		return l.decodeSelection(spare, &Extent{Data: data, Rows: run.Rows}, run, key).CSR
+		return run.decodeSelection(spare, data, run.Rows).CSR
 	}
-	l.parsing <- struct{}{}
-	defer func() { <-l.parsing }()
-	rows, err := l.LoadRun(ctx, run, spare)
+	rows, err := parse(spare)
 	if err != nil {
 		return nil
 	}
-	*buffer = appendSelection((*buffer)[:0], batch.Selection{CSR: rows}, run, key)
+	*buffer = run.appendSelection((*buffer)[:0], batch.Selection{CSR: rows})
 	// If the disk is full, the next request parses the run again.
-	kept.file, _ = l.locator.store.decoder.spooler.spool(l.source.Path, -1, func(w *bufio.Writer) error {
+	kept.file, _ = s.spooler.spool(s.path, -1, func(w *bufio.Writer) error {
 		_, err := w.Write(*buffer)
 		return err
 	})
@@ -150,31 +222,31 @@ func (l *Loader) parseOnce(ctx context.Context, run plan.Shard, key string, spar
 
 // appendSelection encodes rows of a run as a cache file. Before that come the folds and the groups of the whole run,
 // and the positions if rows are left out.
-func appendSelection(dst []byte, rows batch.Selection, run plan.Shard, key string) []byte {
+func (run keyedRun) appendSelection(dst []byte, rows batch.Selection) []byte {
 	dst, _ = binary.Append(append(dst, rows.Folds...), binary.LittleEndian, rows.Groups) // integers always encode
 	if int64(rows.Rows()) < run.Rows {
 		dst, _ = binary.Append(dst, binary.LittleEndian, rows.Positions)
 	}
-	return shardcache.Append(dst, key, 0, rows.CSR)
+	return shardcache.Append(dst, run.key, 0, rows.CSR)
 }
 
-// decodeSelection reverses appendSelection, in the memory of dst. The result has no CSR if e has anything else.
-func (l *Loader) decodeSelection(dst *batch.RowBuffer, e *Extent, run plan.Shard, key string) (rows batch.Selection) {
-	if e == nil || e.Rows < 0 {
+// decodeSelection reverses appendSelection, in the memory of dst. selected is the number of rows that were
+// encoded. The result has no CSR if data is anything else.
+func (run keyedRun) decodeSelection(dst *batch.RowBuffer, data []byte, selected int64) (rows batch.Selection) {
+	if selected < 0 {
 		return rows
 	}
 	var folds []uint8
 	var groups []uint64
-	if l.manifest.Folds != nil {
+	if run.hasFolds {
 		folds = make([]uint8, run.Rows)
 	}
 	count := run.Rows
-	if l.source.Spec.Group != "" {
+	if run.hasGroups {
 		groups = make([]uint64, count)
-	} else if e.Rows < count {
-		count, rows.Positions = e.Rows, make([]uint32, e.Rows)
+	} else if selected < count {
+		count, rows.Positions = selected, make([]uint32, selected)
 	}
-	data := e.Data
 	for _, field := range []any{folds, groups, rows.Positions} {
 		n, err := binary.Decode(data, binary.LittleEndian, field)
 		if err != nil {
@@ -182,7 +254,7 @@ func (l *Loader) decodeSelection(dst *batch.RowBuffer, e *Extent, run plan.Shard
 		}
 		data = data[n:]
 	}
-	if rows.CSR = shardcache.Decode(dst, data, key, 0, run.FirstRow, count); rows.CSR != nil {
+	if rows.CSR = shardcache.Decode(dst, data, run.key, 0, run.FirstRow, count); rows.CSR != nil {
 		rows.Folds, rows.Groups = folds, groups
 	}
 	return rows

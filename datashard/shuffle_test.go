@@ -45,7 +45,7 @@ func TestShuffle(t *testing.T) {
 			case "not ready":
 				other.last = nil
 			case "full disk":
-				other.decoder.spooler.tempDir = source.Path
+				other.splits.runs = newRunStore(newSpooler(source.Path, -1, 0, func() {}), source.Path)
 			}
 			reader.options.Peers = func(ctx context.Context, _ string, r ExtentRequest, buffer *[]byte) (*Extent, error) {
 				if holder == "dead" {

@@ -3,6 +3,7 @@ package datashard
 import (
 	"encoding/json"
 	"slices"
+	"sync"
 
 	"parley/datashard/format/columnar"
 	"parley/internal/feature"
@@ -107,6 +108,94 @@ type FittedInput struct {
 	Trained *Source `json:",omitempty"`
 }
 
+// request returns the part of the source that decides how its columns are read.
+func (s *Source) request() *request {
+	r := &request{
+		Spec:            s.Spec,
+		Test:            s.Test,
+		Where:           s.Where,
+		Select:          s.Select,
+		Keep:            s.Keep,
+		Columns:         s.Columns,
+		InheritsColumns: s.InheritsColumns,
+		Spellings:       s.Spellings,
+		LineColumn:      s.LineColumn,
+		Like:            s.Like,
+		Evaluation:      s.Evaluation,
+		Unlabeled:       s.Unlabeled,
+		ShowTypes:       s.ShowTypes,
+		GivenRead:       s.GivenRead,
+	}
+	if f := s.Fitted; f != nil {
+		r.Fitted = &savedModel{
+			Transform:    f.Transform,
+			Columns:      f.Columns,
+			Bags:         f.Bags,
+			Words:        f.Words,
+			Classes:      f.Classes,
+			TableColumns: f.TableColumns,
+		}
+		if f.Trained != nil {
+			r.Fitted.Trained = f.Trained.request()
+		}
+	}
+	return r
+}
+
+// request is what a job, a trained model or a profile asks of the columns of a dataset. Each field is a copy of the
+// field of datashard.Source with the same name, which describes it in full.
+type request struct {
+	Spec            fitting.Spec      // the features and the label
+	Test            bool              // this is the test data of a job
+	Where           string            // the condition on the rows, or empty
+	Select          []string          // the columns to read; nil for all
+	Keep            []string          // the columns whose raw values are returned beside the features
+	Columns         []string          // the names of the columns of csv files without a header
+	InheritsColumns bool              // Columns describes the training data of Fitted, and not these files
+	Spellings       []string          // the names of columns in related data
+	LineColumn      string            // the name of the only column of the format text; empty for "text"
+	Fitted          *savedModel       // the model that reads the rows; nil while training
+	Like            *plan.Manifest    // the head of the stream of which this is a segment, or nil
+	Evaluation      bool              // the rows evaluate Fitted
+	Unlabeled       bool              // rows need no labels
+	ShowTypes       bool              // a profile reads all lists, and the columns of unsupported types
+	GivenRead       map[string]string // the user's data.read for a profile
+}
+
+// savedModel describes the input that a model was trained on, as datashard.FittedInput does.
+type savedModel struct {
+	Transform    json.RawMessage // as in plan.Manifest
+	Columns      int64           // the width of its sparse rows
+	Bags         bool            // the training data was a bag of words
+	Words        []string        // the vocabulary of that bag, or nil
+	Classes      []string        // the names in the training data's file of labels, or nil
+	TableColumns []string        // all columns of the training data in their order; nil if they are unknown
+	Trained      *request        // how the job chose among the columns of a file with wide vectors, or nil
+}
+
+// columnPolicy decides for a request which columns are read, under which names, and in which form. It is immutable.
+type columnPolicy struct {
+	*request
+	// rules returns data.rules of the job or the model. It caches the result, which may take parsing a large transform.
+	rules func() compat.DataRules
+	// model returns the decoded transform of Fitted or Like, or nil. It caches the result.
+	model func() *feature.Transform
+	// speller returns the spelling of each needed column. It caches the result.
+	speller func() *table.Speller
+	// matchesNames says that columns are matched by name and in any case (compat.ColumnsByName). Models of all versions
+	// do that, but an interrupted job must find the rows that it has begun with.
+	matchesNames bool
+}
+
+// newColumnPolicy returns the policy of a request, which must not change afterwards.
+func newColumnPolicy(r *request, matchesNames bool) *columnPolicy {
+	p := &columnPolicy{request: r, matchesNames: matchesNames}
+	p.rules = sync.OnceValue(r.readRules)
+	p.model = sync.OnceValue(r.transform)
+	p.speller = sync.OnceValue(func() *table.Speller { return p.newSpeller(nil) })
+	return p
+}
+
 // checkVersion rejects version and as_of together, and either one for data that is not a table.
 func (s *Source) checkVersion(isTable bool) error {
 	switch {
@@ -118,41 +207,41 @@ func (s *Source) checkVersion(isTable bool) error {
 	return nil
 }
 
-// rules returns data.rules of the job or the model, and 0 if there is neither.
-func (s *Source) rules() compat.DataRules {
-	if s.Fitted == nil {
-		return s.Spec.Rules
+// readRules returns data.rules of the job or the model, and 0 if there is neither.
+func (r *request) readRules() compat.DataRules {
+	if r.Fitted == nil {
+		return r.Spec.Rules
 	}
 	saved := struct{ Version compat.DataRules }{job.Rules}
-	_ = json.Unmarshal(s.Fitted.Transform, &saved) // Scanner.Loader reports a malformed transform
+	_ = json.Unmarshal(r.Fitted.Transform, &saved) // Scanner.Loader reports a malformed transform
 	return saved.Version
 }
 
 // selects reports whether a column is read.
-func (s *Source) selects(name string) bool {
-	return len(s.Select) == 0 || slices.Contains(s.Select, name) || slices.Contains(s.Select, table.VectorOf(name))
+func (r *request) selects(name string) bool {
+	return len(r.Select) == 0 || slices.Contains(r.Select, name) || slices.Contains(r.Select, table.VectorOf(name))
 }
 
 // ignores reports whether the job explicitly ignores a column.
-func (s *Source) ignores(name string) bool {
-	return s.Fitted == nil && slices.ContainsFunc(s.Spec.Features, func(f job.Feature) bool { return f.Ignore != "" && slices.Contains(f.Columns(), name) })
+func (r *request) ignores(name string) bool {
+	return r.Fitted == nil && slices.ContainsFunc(r.Spec.Features, func(f job.Feature) bool { return f.Ignore != "" && slices.Contains(f.Columns(), name) })
 }
 
 // specFor returns Spec for data with some columns. For test data, it leaves out the ignored columns that are not there.
-func (s *Source) specFor(columns []string) fitting.Spec {
-	if s.Test {
-		return datastats.WithoutAbsentIgnored(s.Spec, columns)
+func (r *request) specFor(columns []string) fitting.Spec {
+	if r.Test {
+		return datastats.WithoutAbsentIgnored(r.Spec, columns)
 	}
-	return s.Spec
+	return r.Spec
 }
 
 // isOptIn reports whether a column is a feature only if the job names it: binary columns, and
 // pandas index columns. Jobs under older rules include index columns, and exclude vectors and times of day.
-func (s *Source) isOptIn(f columnar.Field) bool {
-	spec := &s.Spec
+func (r *request) isOptIn(f columnar.Field) bool {
+	spec := &r.Spec
 	special := f.Bytes || f.Index && spec.Rules.Has(compat.SkipsIndexColumns) || f.Vector && !spec.Rules.Has(compat.VectorColumns) ||
 		f.IsTimeOfDay() && !spec.Rules.Has(compat.TimesOfDay)
-	if !special || s.Fitted != nil || len(s.Select) > 0 {
+	if !special || r.Fitted != nil || len(r.Select) > 0 {
 		return false
 	}
 	if spec.Rules.Has(compat.ColumnSelection) { // patterns do not match them either
@@ -164,8 +253,8 @@ func (s *Source) isOptIn(f columnar.Field) bool {
 }
 
 // labelBits is the precision of labels in generated libsvm text. That text is hashed, so older jobs keep 32 bits.
-func (s *Source) labelBits() int {
-	if s.Spec.Target == fitting.NoTarget && !s.Evaluation {
+func (r *request) labelBits() int {
+	if r.Spec.Target == fitting.NoTarget && !r.Evaluation {
 		return 32
 	}
 	return 64
@@ -173,20 +262,20 @@ func (s *Source) labelBits() int {
 
 // transform decodes the transform of the model Fitted, or of Like. It is nil if there is none, or if it is malformed,
 // which Scanner.Loader reports.
-func (s *Source) transform() *feature.Transform {
+func (r *request) transform() *feature.Transform {
 	var saved []byte
-	if s.Fitted != nil {
-		saved = s.Fitted.Transform
-	} else if s.Like != nil {
-		saved = s.Like.Transform
+	if r.Fitted != nil {
+		saved = r.Fitted.Transform
+	} else if r.Like != nil {
+		saved = r.Like.Transform
 	}
 	t, _ := feature.Decode(saved)
 	return t
 }
 
 // bind binds a transform to columns, which need not include the label if the source is Unlabeled.
-func (s *Source) bind(t *feature.Transform, columns []string) (*feature.Applier, error) {
-	if s.Unlabeled {
+func (r *request) bind(t *feature.Transform, columns []string) (*feature.Applier, error) {
+	if r.Unlabeled {
 		return t.BindUnlabeled(columns)
 	}
 	return t.Bind(columns)

@@ -1,8 +1,5 @@
 package datashard
 
-// The names of columns match in any case. Each file's columns are renamed to the spelling of the model or the job when
-// it is opened, so that all later steps compare names exactly.
-
 import (
 	"cmp"
 	"maps"
@@ -10,7 +7,6 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/internal/feature"
-	"parley/internal/job"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/rows/table"
@@ -18,12 +14,12 @@ import (
 
 // newSpeller returns the Speller of the columns that the source needs, and then of some more. Where several parts of
 // the source spell a name differently, the model's spelling goes before the job's, and that before an earlier model's.
-func (l *Listing) newSpeller(more []string) *table.Speller {
-	s := l.source
-	if !l.matchesNames {
+func (p *columnPolicy) newSpeller(more []string) *table.Speller {
+	s := p.request
+	if !p.matchesNames {
 		return table.NewSpeller(nil, nil)
 	}
-	needed := l.model().NeededColumns()
+	needed := p.model().NeededColumns()
 	add := func(names []string) {
 		known := table.NewSpeller(needed, nil)
 		for _, name := range names {
@@ -65,13 +61,13 @@ type respelledTable struct {
 func (t *respelledTable) Schema() columnar.Schema { return t.schema }
 
 // respelled returns a typed file whose fields have the needed names.
-func (l *Listing) respelled(c columnSource, path string) (columnSource, error) {
+func (p *columnPolicy) respelled(c columnSource, path string) (columnSource, error) {
 	schema := c.Schema()
-	rename, err := renamer(l.speller(), buffer.Map(schema.Fields, func(f columnar.Field) string { return f.Name }))
+	rename, err := renamer(p.speller(), buffer.Map(schema.Fields, func(f columnar.Field) string { return f.Name }))
 	if err != nil {
 		return nil, param.Errorf(param.Invalid, "%s: %w", path, err)
 	}
-	if rename == nil || l.source.Format == job.Documents {
+	if rename == nil {
 		return c, nil
 	}
 	schema.Fields, schema.Cells = slices.Clone(schema.Fields), buffer.Map(schema.Cells, rename)

@@ -16,14 +16,19 @@ type SplitStore struct {
 	listing  *Listing
 	decoder  *decoder
 	decoding chan struct{} // has a token for each split that is being decoded
-	runs     sync.Map      // maps a result of Loader.runKey to its *keptRun
+	runs     *runStore
 	mu       sync.Mutex
 	splits   map[plan.SplitID]*splitState
 }
 
-func newSplitStore(d *decoder) *SplitStore {
-	return &SplitStore{listing: d.listing, decoder: d,
-		decoding: make(chan struct{}, runtime.GOMAXPROCS(0)), splits: map[plan.SplitID]*splitState{}}
+func newSplitStore(l *Listing, d *decoder, spooler *spooler) *SplitStore {
+	return &SplitStore{
+		listing:  l,
+		decoder:  d,
+		decoding: make(chan struct{}, runtime.GOMAXPROCS(0)),
+		runs:     newRunStore(spooler, l.source.Path),
+		splits:   map[plan.SplitID]*splitState{},
+	}
 }
 
 // splitState is one split in the store. Errors are not kept: the next caller tries again.
@@ -75,12 +80,7 @@ func (st *SplitStore) close() error {
 			errs = append(errs, state.opened.data.close())
 		}
 	}
-	for _, kept := range st.runs.Range {
-		if file := kept.(*keptRun).file; file != nil {
-			errs = append(errs, file.close())
-		}
-	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, st.runs.close())...)
 }
 
 // holding calls do while it holds a token of a semaphore.
@@ -126,7 +126,7 @@ func (st *SplitStore) decode(ctx context.Context, id plan.SplitID) (*decodedSpli
 		}
 		s := opened.table
 		if s == nil {
-			s, err = st.scanText(ctx, id, opened)
+			s, err = st.decoder.textScanner().scanText(ctx, id, opened)
 		}
 		if err == nil {
 			s.scan.Filter = opened.filtered

@@ -41,22 +41,21 @@ type conversion struct {
 
 // convertOnce returns the data of a conversion and sets its index, from the cache if possible.
 func (d *decoder) convertOnce(c conversion) (*textFile, error) {
-	l, p := d.listing, &d.listing.files[c.id.File]
-	cache, ok := l.options.Blocks.(fileCache)
-	if !ok || !l.isCacheable(p) || d.cacheFailed.Load() || d.cachedSplits.Add(1) > maxOpenSplits {
+	p := &d.files[c.id.File]
+	if d.cache == nil || !p.isCacheable(len(d.files)) || d.cacheFailed.Load() || d.cachedSplits.Add(1) > maxOpenSplits {
 		return d.spooler.spool(p.path, c.size, c.write)
 	}
 	version, changed := p.version()
 	key, _ := keyOf([]any{generation, p.path, version, c.id.Part, c.id.Parts, c.id.ByRows, c.settings,
-		l.rules(), d.source.Where, l.keyNames, p.values}) // these types always marshal
+		d.policy.rules(), d.policy.Where, d.keys.names, p.values}) // these types always marshal
 	need := cachedPerStored * d.storedBytes()
-	if d.source.InOrder { // no parsed rows are cached
+	if d.inOrder { // no parsed rows are cached
 		need /= 2
 	}
-	if l.options.Trainers != nil {
-		need /= int64(max(1, l.options.Trainers()))
+	if d.trainers != nil {
+		need /= int64(max(1, d.trainers()))
 	}
-	f, size, err := cache.File(key, changed, need, func(w io.Writer) error { return d.writeCached(w, c) })
+	f, size, err := d.cache.File(key, changed, need, func(w io.Writer) error { return d.writeCached(w, c) })
 	if err != nil { // if the data is at fault, the retry without the cache reports it
 		return nil, errNotCached
 	}
@@ -64,7 +63,7 @@ func (d *decoder) convertOnce(c conversion) (*textFile, error) {
 		return d.spooler.spool(p.path, c.size, c.write)
 	}
 	data := &textFile{path: p.path, size: size, at: f, end: f, cached: true}
-	if err := data.cutIndex(c.index); err != nil {
+	if err := cutIndex(data, c.index); err != nil {
 		return nil, errors.Join(errNotCached, f.Close())
 	}
 	return data, nil
@@ -72,10 +71,8 @@ func (d *decoder) convertOnce(c conversion) (*textFile, error) {
 
 // writeCached writes the data of a conversion, and then its index.
 func (d *decoder) writeCached(w io.Writer, c conversion) error {
-	p := &d.listing.files[c.id.File]
-	s := d.spooler.newSpool(p.path, c.size)
-	s.out = w
-	if err := s.fill(c.write); err != nil {
+	p := &d.files[c.id.File]
+	if err := d.spooler.passThrough(w, p.path, c.size, c.write); err != nil {
 		return err
 	}
 	index, err := json.Marshal(c.index)
@@ -87,7 +84,7 @@ func (d *decoder) writeCached(w io.Writer, c conversion) error {
 }
 
 // cutIndex decodes and removes the index of writeCached.
-func (f *textFile) cutIndex(index any) error {
+func cutIndex(f *textFile, index any) error {
 	var size uint32
 	if err := binary.Read(io.NewSectionReader(f.at, f.size-indexSizeBytes, indexSizeBytes), binary.LittleEndian, &size); err != nil {
 		return err
@@ -98,7 +95,7 @@ func (f *textFile) cutIndex(index any) error {
 
 // dropDamaged forgets a split whose file in the cache has become unreadable, so that it is decoded again.
 func (st *SplitStore) dropDamaged(id plan.SplitID, s *decodedSplit) {
-	st.decoder.cacheFailed.Store(true)
+	st.decoder.avoidCache()
 	_ = s.data.close() // other readers fail too, and come here
 	st.mu.Lock()
 	defer st.mu.Unlock()

@@ -24,9 +24,11 @@ type spooler struct {
 	exceeded atomic.Bool
 }
 
-func newSpooler(o Options, bomb int64) *spooler {
-	p := &spooler{tempDir: o.TempDir, progress: o.Progress, bomb: bomb}
-	p.left.Store(o.MemoryLimit)
+// newSpooler returns a spooler that keeps up to memory bytes in memory, and the rest in a file in tempDir. bomb is the size
+// up to which any file may expand. progress is called on every write.
+func newSpooler(tempDir string, memory, bomb int64, progress func()) *spooler {
+	p := &spooler{tempDir: tempDir, progress: progress, bomb: bomb}
+	p.left.Store(memory)
 	return p
 }
 
@@ -66,6 +68,7 @@ func (e *spoolError) Error() string {
 	}
 	return text
 }
+
 func (e *spoolError) Unwrap() error { return e.err }
 
 // bombRatio limits decompression bombs: a file may expand by this factor, gzip's maximum, plus sizeLimits.bomb.
@@ -145,6 +148,15 @@ func (s *spool) finish() *textFile {
 	return f
 }
 
+// isLargeSpool reports whether a file is the result of a spool that has more than one page, or has spilled to disk.
+func isLargeSpool(f *textFile) bool {
+	switch f.at.(type) {
+	case pagedBytes, *spilledText:
+		return true
+	}
+	return false
+}
+
 // discard releases what was collected.
 func (s *spool) discard() {
 	s.release()
@@ -162,6 +174,16 @@ func (p *spooler) spool(path string, size int64, write func(w *bufio.Writer) err
 	}
 	return s.finish(), nil
 }
+
+// passThrough sends the output of write to out instead of collecting it, under the same limit on its size.
+func (p *spooler) passThrough(out io.Writer, path string, size int64, write func(w *bufio.Writer) error) error {
+	s := p.newSpool(path, size)
+	s.out = out
+	return s.fill(write)
+}
+
+// newSortedRuns returns an empty store for the runs of an external sort. The caller closes it.
+func (p *spooler) newSortedRuns() *sortedRuns { return &sortedRuns{tempDir: p.tempDir} }
 
 // spoolWriters are reused, since their buffers may be far larger than each of thousands of files.
 var spoolWriters = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, 128<<10) }}

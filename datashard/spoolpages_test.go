@@ -13,7 +13,7 @@ func TestSpoolPages(t *testing.T) {
 	_, _ = rand.NewChaCha8([32]byte{}).Read(data)
 	for _, size := range []int{0, 100, pageBytes, pageBytes + 1, len(data)} {
 		for _, budget := range []int64{50, 2 * pageBytes, 3 * pageBytes} {
-			d := newSpooler(Options{MemoryLimit: budget, TempDir: t.TempDir(), Progress: func() {}}, 0)
+			d := newSpooler(t.TempDir(), budget, 0, func() {})
 			s := d.newSpool("x", -1)
 			for rest := data[:size]; len(rest) > 0; {
 				n, err := s.Write(rest[:min(len(rest), r.IntN(1<<r.IntN(21)))])

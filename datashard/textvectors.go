@@ -23,17 +23,17 @@ type textVectors struct {
 }
 
 // measureCSV finds the vectors in the first rows of a csv file.
-func (l *Listing) measureCSV(h *fileHeader, rows []byte) {
+func (hr *headReader) measureCSV(h *fileHeader, rows []byte) {
 	var b table.Batch
 	p := csv.Parser{Dialect: h.Dialect, Columns: h.Cells, Header: h.Header,
 		Want: buffer.Map(table.FirstColumns(len(h.Names)), h.Positions.of)}
 	p.Parse(&b, nil, rows[:csv.CompleteLength(rows, h.Dialect)])
 	h.NoRows = len(bytes.TrimSpace(rows)) == 0
-	l.measureFile(h, h.Names, &b)
+	hr.measureFile(h, h.Names, &b)
 }
 
 // measureJSON finds the vectors in the strings of the first lines of a jsonl file, which have some fields.
-func (l *Listing) measureJSON(h *fileHeader, names []string, lines []byte) {
+func (hr *headReader) measureJSON(h *fileHeader, names []string, lines []byte) {
 	const enoughBytes = 64 << 10 // a few dozen rows tell as much as all of the head
 	if end := bytes.IndexByte(lines[min(len(lines), enoughBytes):], '\n'); end >= 0 {
 		lines = lines[:enoughBytes+end+1]
@@ -41,12 +41,12 @@ func (l *Listing) measureJSON(h *fileHeader, names []string, lines []byte) {
 	var b table.Batch
 	p := jsonl.Parser{Want: names}
 	p.Parse(&b, nil, lines)
-	l.measureFile(h, names, &b)
+	hr.measureFile(h, names, &b)
 }
 
 // measureFile notes the vectors of a text file's first rows in its header.
-func (l *Listing) measureFile(h *fileHeader, names []string, b *table.Batch) {
-	if h.textVectors = l.measureCells(names, b); len(h.Widths) == 0 {
+func (hr *headReader) measureFile(h *fileHeader, names []string, b *table.Batch) {
+	if h.textVectors = hr.policy.measureCells(names, b); len(h.Widths) == 0 {
 		return
 	}
 	for i, name := range names {
@@ -68,7 +68,7 @@ func hasOnlyNumbers(c *table.Column, rows int) bool {
 }
 
 // measureCells finds the vectors among the columns of a batch, which have text.
-func (l *Listing) measureCells(names []string, b *table.Batch) textVectors {
+func (p *columnPolicy) measureCells(names []string, b *table.Batch) textVectors {
 	const enoughScalars = 20
 	found := textVectors{Lengths: map[string]int{}, Widths: map[string]int{}}
 	for i, name := range names {
@@ -82,8 +82,8 @@ func (l *Listing) measureCells(names []string, b *table.Batch) textVectors {
 			delete(lengths, 0)
 		}
 		switch length, even := lengths.Usual(); {
-		case length <= 1 || !even && !l.asksForNumbers(name):
-		case length > columnar.MaxVectorElements && (sparse || l.scoresSparseRows()):
+		case length <= 1 || !even && !p.asksForNumbers(name):
+		case length > columnar.MaxVectorElements && (sparse || p.scoresSparseRows()):
 			found.Widths[name] = length
 		case length <= cell.MaxElements:
 			found.Lengths[name] = length
@@ -93,32 +93,32 @@ func (l *Listing) measureCells(names []string, b *table.Batch) textVectors {
 }
 
 // scoresSparseRows reports whether the rows are read for a model of sparse rows.
-func (l *Listing) scoresSparseRows() bool {
-	fitted := l.source.Fitted
-	return fitted != nil && fitted.Trained != nil && (l.model() == nil || l.model().TakesSparse())
+func (p *columnPolicy) scoresSparseRows() bool {
+	fitted := p.Fitted
+	return fitted != nil && fitted.Trained != nil && (p.model() == nil || p.model().TakesSparse())
 }
 
 // wantsVector reports whether a column of text is read as a vector if it seems to hold one.
-func (l *Listing) wantsVector(name string) bool {
-	s := l.source
+func (p *columnPolicy) wantsVector(name string) bool {
+	s := p.request
 	explores := s.ShowTypes && s.GivenRead[name] == "" && !s.Spec.Mentions(name)
-	return explores || l.asksForNumbers(name)
+	return explores || p.asksForNumbers(name)
 }
 
 // mayBeVector reports whether a column of a typed file has strings that would be read as vectors if they held some.
-func (l *Listing) mayBeVector(f columnar.Field) bool {
-	return l.isString(f) && (l.wantsVector(f.Name) || l.scoresSparseRows())
+func (p *columnPolicy) mayBeVector(f columnar.Field) bool {
+	return p.isString(f) && (p.wantsVector(f.Name) || p.scoresSparseRows())
 }
 
 // isString reports whether a column of a typed file is selected, and may have any text.
-func (l *Listing) isString(f columnar.Field) bool {
+func (p *columnPolicy) isString(f columnar.Field) bool {
 	return f.Kind == table.Text && !f.Unsupported && !f.Bytes && !f.Categorical && !f.IsNumber() &&
-		l.source.selects(f.Name)
+		p.selects(f.Name)
 }
 
 // measureTyped finds the vectors in the first batch of the chosen columns of a typed file. Its result is the zero value
 // if there are no such cells.
-func (l *Listing) measureTyped(ctx context.Context, c columnSource,
+func (p *columnPolicy) measureTyped(ctx context.Context, c columnSource,
 	chosen func(columnar.Field) bool) (found textVectors, err error) {
 	var names []string
 	for _, f := range c.Schema().Fields {
@@ -130,7 +130,7 @@ func (l *Listing) measureTyped(ctx context.Context, c columnSource,
 		return found, nil
 	}
 	err = typedCells(ctx, c)(names, func(b *table.Batch, _ []int64) error {
-		found = l.measureCells(names, b)
+		found = p.measureCells(names, b)
 		return io.EOF // the first batch is enough
 	})
 	if errors.Is(err, io.EOF) {
@@ -143,18 +143,18 @@ func (l *Listing) measureTyped(ctx context.Context, c columnSource,
 // them once for all files, and only those that may be wanted as vectors. A job that infers its features warns of any,
 // but only in local files, since a remote one would have to be fetched although its rows are cached.
 func (d *decoder) measureStrings(ctx context.Context, fields []columnar.Field) (textVectors, error) {
-	l, chosen := d.listing, d.listing.mayBeVector
-	if d.source.Fitted == nil && d.source.Spec.Automatic() && l.files[0].object == nil {
-		chosen = l.isString
+	chosen := d.policy.mayBeVector
+	if d.policy.Fitted == nil && d.policy.Spec.Automatic() && d.files[0].object == nil {
+		chosen = d.policy.isString
 	}
-	if l.stored.columnar == nil || !slices.ContainsFunc(fields, chosen) {
+	if d.stored.columnar == nil || !slices.ContainsFunc(fields, chosen) {
 		return textVectors{}, nil
 	}
 	d.measuring.Lock()
 	defer d.measuring.Unlock()
-	for i := 0; i < len(l.files) && d.inStrings.Lengths == nil; i++ {
-		err := d.readTyped(ctx, l.files[i], func(c columnSource) (err error) {
-			d.inStrings, err = l.measureTyped(ctx, c, chosen)
+	for i := 0; i < len(d.files) && d.inStrings.Lengths == nil; i++ {
+		err := d.readTyped(ctx, d.files[i], func(c columnSource) (err error) {
+			d.inStrings, err = d.policy.measureTyped(ctx, c, chosen)
 			return err
 		})
 		if err != nil {

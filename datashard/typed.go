@@ -30,7 +30,7 @@ const blockRows, longBlockRows = 512, 1 << 15
 func (d *decoder) rowsPerBlock(c columnSource, size int64, columns int) int {
 	const mostCells, mostStoredBytes, leastBlocks = 1 << 20, 4 << 20, 64
 	// Under older rules, the hash of a long integer depends on the others in its window of the file.
-	if !d.source.InOrder || !d.source.Spec.Rules.Has(compat.BinaryNumbers) || c.Rows() <= 0 || size <= 0 {
+	if !d.inOrder || !d.policy.Spec.Rules.Has(compat.BinaryNumbers) || c.Rows() <= 0 || size <= 0 {
 		return blockRows
 	}
 	rowBytes := float64(size) / float64(c.Rows())
@@ -65,6 +65,25 @@ func (x *tableIndex) split(s *openSplit) *decodedSplit {
 	scan := splitScan{header: s.header, Rows: rows, Lines: rows, Hash: x.Hash}
 	scan.Bytes = int64(len(csv.Header(s.header.Names, ','))) + x.Bytes
 	return &decodedSplit{openSplit: s, scan: scan, marks: append(marks, rowMark{row: rows, offset: size})}
+}
+
+// tableLayout says how the rows of a typed file are stored and hashed.
+type tableLayout struct {
+	header  *fileHeader    // of the file
+	want    []int          // the fields to store, which are the first columns of the header
+	rows    int            // the most rows of a block
+	numbers numberEncoding // how numbers count in the hash
+}
+
+// write decodes all rows of c, writes them as blocks, and sets x to their index.
+func (x *tableIndex) write(ctx context.Context, c columnSource, layout tableLayout, to io.Writer) error {
+	w := tableWriters.Get().(*tableWriter)
+	defer tableWriters.Put(w)
+	*w = tableWriter{header: layout.header, rows: layout.rows, lines: w.lines, block: w.block}
+	w.lines.numbers = layout.numbers
+	err := w.decode(ctx, c, layout.want, to)
+	*x = w.tableIndex
+	return err
 }
 
 // tableWriter stores, hashes and indexes the batches of a split.
@@ -103,9 +122,7 @@ func (w *tableWriter) decode(ctx context.Context, c columnSource, want []int, to
 	})
 	err := cmp.Or(readBatches(ctx, c, want, free, decoded), writing.Wait(), context.Cause(ctx))
 	w.Hash = w.hash.sum
-	if t, ok := c.(*filteredTable); ok {
-		w.Filter = t.filter.filterCounts
-	}
+	w.Filter = countsOf(c)
 	return err
 }
 

@@ -42,6 +42,9 @@ type unpackedInfo struct {
 // unpacker converts a binary file to text in one streaming pass.
 type unpacker func(ctx context.Context, d *decoder, f *textFile, to io.Writer) (unpackedInfo, error)
 
+// unpackers has the unpacker of each format that is converted, by its name.
+var unpackers = map[string]unpacker{"uci-bow": unpackBow, "idx": unpackIdx, "matrix-market": unpackMatrix}
+
 // convertToText spools the output of write, and opens it as a text split. size is that of the input file.
 func (d *decoder) convertToText(ctx context.Context, path string, size int64, write func(w io.Writer) (unpackedInfo, error)) (*openSplit, error) {
 	var what unpackedInfo
@@ -65,7 +68,7 @@ func unpackBow(ctx context.Context, d *decoder, f *textFile, to io.Writer) (u un
 	if err != nil {
 		return u, err
 	}
-	err = d.openSidecar(ctx, d.source.Labels, func(labels io.Reader, name string) error {
+	err = d.openSidecar(ctx, d.labels, func(labels io.Reader, name string) error {
 		return bow.Convert(to, f.reader(ctx), f.path, labels, name, d.number, numbers)
 	})
 	return u, err
@@ -73,11 +76,11 @@ func unpackBow(ctx context.Context, d *decoder, f *textFile, to io.Writer) (u un
 
 // numberWords maps a file's word ids to those of the model's vocabulary. It returns nil if they are the same.
 func (d *decoder) numberWords(ctx context.Context, path string, words int64) (numbers []uint64, err error) {
-	m := d.source.Fitted
+	m := d.policy.Fitted
 	switch {
 	case m == nil || !m.Bags || words <= 0:
 		return nil, nil
-	case d.source.Vocab != "" && m.Words != nil:
+	case d.vocab != "" && m.Words != nil:
 		own, err := d.readVocabulary(ctx, words)
 		return own.Numbers(m.Words), err
 	case words == m.Columns:
@@ -90,7 +93,7 @@ func (d *decoder) numberWords(ctx context.Context, path string, words int64) (nu
 
 func unpackIdx(ctx context.Context, d *decoder, f *textFile, to io.Writer) (u unpackedInfo, err error) {
 	u.Format = "libsvm"
-	err = d.openSidecar(ctx, d.source.Labels, func(labels io.Reader, name string) (err error) {
+	err = d.openSidecar(ctx, d.labels, func(labels io.Reader, name string) (err error) {
 		u.Columns, err = idx.Convert(to, f.reader(ctx), f.path, labels, name, d.number)
 		u.Pixels = u.Columns
 		return err

@@ -19,7 +19,7 @@ import (
 // except the data files that the source excludes.
 func ListUpload(ctx context.Context, s Source) (u job.Upload, files []string, err error) {
 	u.Path = s.Path
-	folder, err := lakeAt(ctx, s.Path, &Options{})
+	folder, err := lakeAt(ctx, s.Path, new(fileAccess))
 	if err != nil {
 		return u, nil, err
 	}
@@ -79,8 +79,8 @@ type Uploaded struct {
 }
 
 // uploaded returns the upload of a path, or nil. The path of a table may have been pinned to a metadata file since.
-func (o *Options) uploaded(path string) *Uploaded {
-	for _, u := range o.Uploads {
+func (a *fileAccess) uploaded(path string) *Uploaded {
+	for _, u := range a.Uploads {
 		if u.Path == path || u.Table != "" && tableRoot(u.Path) == tableRoot(path) {
 			return u
 		}
@@ -97,8 +97,8 @@ func (u *Uploaded) isDir() bool {
 	return strings.HasPrefix(u.Files[0].Name(), filepath.Clean(u.Path)+"/")
 }
 
-// locations returns the files with the partition keys that resolve gives them on their own machine.
-func (u *Uploaded) locations() []fileLocation {
+// uploadLocations returns the files of an upload with the partition keys that resolve gives them on their own machine.
+func uploadLocations(u *Uploaded) []fileLocation {
 	root := globRoot(u.Path)
 	if u.isDir() {
 		root = u.Path
@@ -109,7 +109,7 @@ func (u *Uploaded) locations() []fileLocation {
 }
 
 // documentRoot returns the prefix of the files' paths that is not part of their names as documents.
-func (u *Uploaded) documentRoot() string {
+func documentRoot(u *Uploaded) string {
 	if u.isDir() {
 		return filepath.Clean(u.Path) + "/"
 	}

@@ -132,6 +132,7 @@ const badLengthNaN = 0x7FFA_BAD1
 
 // errMalformedString stands for any error of cell.AppendVector, since a badVector cannot say which it was.
 var errMalformedString = errors.New("give a list of numbers, or (size,[indices],[values]) with a value for each " +
+
 	"index and distinct indices below the size")
 
 // badVector returns the elements that stand for a vector of the wrong length, which is 0 for a malformed string.

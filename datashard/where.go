@@ -11,6 +11,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/csv"
 	"parley/datashard/format/jsonl"
+	"parley/internal/job"
 	"parley/internal/job/compat"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
@@ -32,13 +33,24 @@ type filterCounts struct {
 	Has      []bool `json:",omitempty"` // whether the file has each column of the condition
 }
 
-func (l *Listing) parseWhere() (*condition.Untyped, error) {
-	if f := l.stored; f.sparse || f.name == "text" {
-		return nil, noColumnsToFilter(l.source.Path)
+// whereFilter applies a condition to the files of one dataset. It is immutable.
+type whereFilter struct {
+	where      *condition.Untyped // the condition
+	policy     *columnPolicy      // how the job writes missing values and numbers
+	stored     *formatSpec        // the format of the files
+	sizes      *sizeLimits        // how text is cut into chunks
+	singleFile bool               // the dataset has only one file, so that a column which it lacks is an error at once
+	progress   func()             // is called after each chunk of text
+}
+
+// parseWhere parses the condition on the rows of the dataset at a path, whose files have the format f.
+func parseWhere(path, text string, f *formatSpec) (*condition.Untyped, error) {
+	if f.sparse || f.name == "text" {
+		return nil, noColumnsToFilter(path)
 	}
-	where, err := condition.ParseUntyped(l.source.Where)
+	where, err := condition.ParseUntyped(text)
 	if err != nil {
-		return nil, param.Errorf(param.Invalid, "%s: where: %w", l.source.Path, err)
+		return nil, param.Errorf(param.Invalid, "%s: where: %w", path, err)
 	}
 	return where, nil
 }
@@ -77,10 +89,10 @@ type rowFilter struct {
 
 // newRowFilter finds the columns of the condition among those of a file and its partition keys. Case is
 // ignored if no name matches exactly.
-func (d *decoder) newRowFilter(file *fileLocation, columns []string) *rowFilter {
+func (wf *whereFilter) newRowFilter(file *fileLocation, columns []string) *rowFilter {
 	f := new(rowFilter)
 	all := slices.Concat(columns, file.allKeys)
-	names := slices.Clone(d.listing.where.Names)
+	names := slices.Clone(wf.where.Names)
 	for i, name := range names {
 		at := slices.Index(all, name)
 		if at < 0 {
@@ -99,13 +111,13 @@ func (d *decoder) newRowFilter(file *fileLocation, columns []string) *rowFilter 
 		f.fixed = append(f.fixed, value)
 	}
 	f.names = names
-	f.Matcher = d.matcher(names, d.source.Spec.Read)
+	f.Matcher = wf.matcher(names, wf.policy.Spec.Read)
 	return f
 }
 
 // matcher returns the Matcher of the condition for columns with these names and notations.
-func (d *decoder) matcher(names []string, read map[string]cell.Reading) *condition.Matcher {
-	return d.listing.where.Matcher(names, condition.Notation{Missing: d.source.Spec.Missing, Read: read, NoNull: d.listing.stored.quotes})
+func (wf *whereFilter) matcher(names []string, read map[string]cell.Reading) *condition.Matcher {
+	return wf.where.Matcher(names, condition.Notation{Missing: wf.policy.Spec.Missing, Read: read, NoNull: wf.stored.quotes})
 }
 
 // pass returns the rows of a batch that match, given its columns of want. Bad rows pass, so that they are
@@ -143,21 +155,37 @@ type filteredTable struct {
 	read   table.Batch
 }
 
+// filterTable returns a source with the rows of c that match. c is the content of the file.
+func (wf *whereFilter) filterTable(file *fileLocation, c columnSource) columnSource {
+	names := buffer.Map(c.Schema().Fields, func(f columnar.Field) string { return f.Name })
+	return &filteredTable{columnSource: c, filter: wf.newRowFilter(file, names), path: file.path}
+}
+
+// countsOf returns what the filter has found so far in a result of filterTable, and nothing for other sources.
+func countsOf(c columnSource) filterCounts {
+	if t, ok := c.(*filteredTable); ok {
+		return t.filter.filterCounts
+	}
+	return filterCounts{}
+}
+
 // openFiltered is openTable for the rows of a file that match, with the lists that the source asks for.
 func (d *decoder) openFiltered(ctx context.Context, c columnSource, id plan.SplitID, size int64) (*openSplit, error) {
-	c, err := d.listing.respelled(c, d.listing.files[id.File].path)
-	if err == nil {
-		c, err = d.withLists(ctx, c)
-	}
+	renamed, err := d.policy.respelled(c, d.files[id.File].path)
 	if err != nil {
 		return nil, err
 	}
-	if d.listing.where == nil {
+	if d.stored.name != job.Documents { // the columns of documents have fixed names
+		c = renamed
+	}
+	c, err = d.withLists(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	if d.where == nil {
 		return d.openTable(ctx, c, id, size)
 	}
-	names := buffer.Map(c.Schema().Fields, func(f columnar.Field) string { return f.Name })
-	file := &d.listing.files[id.File]
-	return d.openTable(ctx, &filteredTable{columnSource: c, filter: d.newRowFilter(file, names), path: file.path}, id, size)
+	return d.openTable(ctx, d.whereFilter().filterTable(&d.files[id.File], c), id, size)
 }
 
 func (t *filteredTable) NextTable(dst *table.Batch, want []int) error {
@@ -184,63 +212,77 @@ func (t *filteredTable) NextTable(dst *table.Batch, want []int) error {
 	}
 }
 
-// textFilter rewrites csv or jsonl text. Rows that do not match become empty lines, so that the others
-// keep their line numbers.
+// textFilter rewrites csv or jsonl text. Rows that do not match become empty lines, so that the others keep their line
+// numbers.
 type textFilter struct {
 	*rowFilter
-	d     *decoder
-	from  *openSplit
-	csv   *csv.Parser // nil for jsonl
-	jsonl jsonl.Parser
-	batch table.Batch
-	at    table.RowOffsets
-	lines int64 // before the current chunk
+	dataset *whereFilter
+	header  *fileHeader      // of the file
+	data    *textFile        // its text
+	csv     *csv.Parser      // nil for jsonl
+	jsonl   jsonl.Parser     // unused for csv
+	batch   table.Batch      // the columns of the condition in the current chunk
+	at      table.RowOffsets // where the rows of the current chunk begin
+	lines   int64            // the number of lines before the current chunk
 }
 
-// filterText returns a split with the rows of s that match. It takes over s.
-func (d *decoder) filterText(ctx context.Context, s *openSplit, file *fileLocation) (_ *openSplit, err error) {
-	if s.header.Blank {
-		return s, nil
-	}
-	defer s.data.close() // read only
-	t := &textFilter{d: d, from: s, lines: s.header.Lines}
+// filterText returns the text of the rows of a file that match. h is its header, and f its content, which it does not
+// close.
+func (wf *whereFilter) filterText(ctx context.Context, file *fileLocation, h *fileHeader, f *textFile, spooler *spooler) (_ *textFile, _ filterCounts, err error) {
+	t := &textFilter{dataset: wf, header: h, data: f, lines: h.Lines}
 	var cuts []int64
-	if d.listing.stored.quotes {
+	if wf.stored.quotes {
 		cuts, err = t.prepareCSV(ctx, file)
 	} else {
 		t.prepareJSON(file)
 	}
 	if err != nil {
-		return nil, err
+		return nil, filterCounts{}, err
 	}
-	data, err := d.spooler.spool(s.data.path, s.data.size, func(w *bufio.Writer) error { return t.copy(ctx, w, cuts) })
+	data, err := spooler.spool(f.path, f.size, func(w *bufio.Writer) error { return t.copy(ctx, w, cuts) })
+	return data, t.filterCounts, err
+}
+
+// filterText returns a split with the rows of s that match. It takes over s.
+func (d *decoder) filterText(ctx context.Context, s *openSplit, file *fileLocation) (*openSplit, error) {
+	if s.header.Blank {
+		return s, nil
+	}
+	defer s.data.close() // read only
+	data, counts, err := d.whereFilter().filterText(ctx, file, s.header, s.data, d.spooler)
 	if err != nil {
 		return nil, err
 	}
-	return &openSplit{header: s.header, data: data, filtered: t.filterCounts}, nil
+	return &openSplit{header: s.header, data: data, filtered: counts}, nil
+}
+
+// whereFilter returns the filter of the condition, which must not be nil.
+func (d *decoder) whereFilter() *whereFilter {
+	return &whereFilter{where: d.where, policy: d.policy, stored: d.stored, sizes: d.sizes,
+		singleFile: len(d.files) == 1, progress: d.progress}
 }
 
 // prepareCSV returns the boundaries of the file's chunks, as cutQuoted does.
 func (t *textFilter) prepareCSV(ctx context.Context, file *fileLocation) (cuts []int64, err error) {
-	h := t.from.header
-	t.rowFilter = t.d.newRowFilter(file, h.all.Names)
-	if i := slices.Index(t.Has, false); i >= 0 && len(t.d.listing.files) == 1 { // checkFiltered checks several files
-		return nil, noSuchColumn(file.path, t.d.listing.where.Names[i], h.all.Names)
+	h := t.header
+	t.rowFilter = t.dataset.newRowFilter(file, h.all.Names)
+	if i := slices.Index(t.Has, false); i >= 0 && t.dataset.singleFile { // checkFiltered checks several files
+		return nil, noSuchColumn(file.path, t.dataset.where.Names[i], h.all.Names)
 	}
 	t.csv = &csv.Parser{Dialect: h.Dialect, Columns: h.Cells, Want: buffer.Map(t.want, cellOrder(h.all.Cells).of)}
 	t.csv.Header, t.csv.RejectsRepeats = h.Header, true // bad rows pass, so that the scan counts these lines
-	t.csv.Quotes, cuts, err = t.from.cutQuoted(ctx, t.d.listing.sizes, h.Dialect.Quotes, true)
+	t.csv.Quotes, cuts, err = t.header.cutQuoted(ctx, t.data, t.dataset.sizes, h.Dialect.Quotes, true)
 	return cuts, err
 }
 
 // prepareJSON sets up the filter for jsonl. Any line may have any field, so every name in the condition that is not a
 // partition key is treated as one.
 func (t *textFilter) prepareJSON(file *fileLocation) {
-	fields := slices.DeleteFunc(slices.Clone(t.d.listing.where.Names), func(name string) bool { return slices.Contains(file.allKeys, name) })
-	t.rowFilter = t.d.newRowFilter(file, fields)
+	fields := slices.DeleteFunc(slices.Clone(t.dataset.where.Names), func(name string) bool { return slices.Contains(file.allKeys, name) })
+	t.rowFilter = t.dataset.newRowFilter(file, fields)
 	t.jsonl = jsonl.Parser{Want: fields, Arrays: true}
-	if t.d.listing.matchesNames {
-		t.jsonl.AnyCase = func(name string) bool { return !slices.Contains(t.from.header.Twins, name) }
+	if t.dataset.policy.matchesNames {
+		t.jsonl.AnyCase = func(name string) bool { return !slices.Contains(t.header.Twins, name) }
 	}
 	for i, value := range t.fixed {
 		t.Has[i] = value != nil
@@ -248,9 +290,9 @@ func (t *textFilter) prepareJSON(file *fileLocation) {
 }
 
 func (t *textFilter) copy(ctx context.Context, w *bufio.Writer, cuts []int64) error {
-	f, sizes := t.from.data, t.d.listing.sizes
+	f, sizes := t.data, t.dataset.sizes
 	return f.eachChunk(ctx, plan.SplitID{Parts: 1}, cuts, sizes, func(chunk lineRange) error {
-		if t.csv != nil && t.lines == t.from.header.Lines && t.d.source.rules().Has(compat.SharedNotation) {
+		if t.csv != nil && t.lines == t.header.Lines && t.dataset.policy.rules().Has(compat.SharedNotation) {
 			t.followDecimalCommas(chunk.text)
 		}
 		if err := t.copyChunk(w, chunk.text); err != nil {
@@ -259,7 +301,7 @@ func (t *textFilter) copy(ctx context.Context, w *bufio.Writer, cuts []int64) er
 		if chunk.tooLong {
 			return errLongRow(f.path, t.lines+1, sizes.line, cuts != nil)
 		}
-		t.d.listing.options.Progress()
+		t.dataset.progress()
 		return nil
 	})
 }
@@ -288,8 +330,8 @@ func (t *textFilter) followDecimalCommas(text []byte) {
 			read[name] = cell.CommaNumber
 		}
 	}
-	maps.Copy(read, t.d.source.Spec.Read)
-	t.Matcher = t.d.matcher(t.names, read)
+	maps.Copy(read, t.dataset.policy.Spec.Read)
+	t.Matcher = t.dataset.matcher(t.names, read)
 }
 
 // copyChunk writes the rows of whole lines that match. w keeps its errors.
@@ -301,7 +343,7 @@ func (t *textFilter) copyChunk(w *bufio.Writer, text []byte) error {
 	}
 	passed, row, err := t.pass(&t.batch, t.batch.Columns)
 	if err != nil {
-		return param.Errorf(param.Invalid, "%s:%d: where: %w", t.from.data.path, t.lines+int64(t.at.Lines[row]), err)
+		return param.Errorf(param.Invalid, "%s:%d: where: %w", t.data.path, t.lines+int64(t.at.Lines[row]), err)
 	}
 	t.noteFields(text)
 	t.at.Add(len(text), t.at.Total+1)
@@ -323,7 +365,7 @@ func (t *textFilter) copyChunk(w *bufio.Writer, text []byte) error {
 func (t *textFilter) noteFields(text []byte) {
 	for i, has := range t.Has {
 		if !has {
-			t.Has[i] = t.cells[i].CountMissing() < int64(t.batch.Rows) || bytes.Contains(text, []byte(`"`+t.d.listing.where.Names[i]+`":`))
+			t.Has[i] = t.cells[i].CountMissing() < int64(t.batch.Rows) || bytes.Contains(text, []byte(`"`+t.dataset.where.Names[i]+`":`))
 		}
 	}
 }

@@ -32,20 +32,20 @@ type cellScan func(columns []string, visit func(b *table.Batch, lines []int64) e
 var wideVectorStart = regexp.MustCompile(`\( *\d{4,} *, *[\[{]`)
 
 // mayHaveWideText reports whether a text file with some head may be converted to sparse rows, which takes all of it.
-func (l *Listing) mayHaveWideText(head []byte) bool {
-	return !l.stored.sparse && l.stored.name != "text" && (l.scoresSparseRows() || wideVectorStart.Match(head))
+func (hr *headReader) mayHaveWideText(head []byte) bool {
+	return !hr.stored.sparse && hr.stored.name != "text" && (hr.policy.scoresSparseRows() || wideVectorStart.Match(head))
 }
 
 // hasWideStrings is mayHaveWideText for a typed file. It reads its first rows, and leaves errors to the scan.
-func (l *Listing) hasWideStrings(ctx context.Context, c columnSource) bool {
-	found, _ := l.measureTyped(ctx, c, l.mayBeVector)
+func (p *columnPolicy) hasWideStrings(ctx context.Context, c columnSource) bool {
+	found, _ := p.measureTyped(ctx, c, p.mayBeVector)
 	return len(found.Widths) > 0
 }
 
 // openWideText returns a text split as sparse rows if a wide vector holds its features, and otherwise s. It takes
 // over s.
 func (d *decoder) openWideText(ctx context.Context, s *openSplit, id plan.SplitID) (*openSplit, error) {
-	wide, err := d.listing.chooseWideText(s.header.measured, s.data.path)
+	wide, err := d.policy.chooseWideText(s.header.measured, s.data.path)
 	if wide.Vector == "" && err == nil {
 		return s, nil
 	}
@@ -70,28 +70,28 @@ func (d *decoder) openWideStrings(ctx context.Context, c columnSource, id plan.S
 	fields := slices.Clone(c.Schema().Fields)
 	for i, f := range fields {
 		fields[i].Width = 0 // readWide has decided against the vectors of Spark's own type
-		if d.listing.mayBeVector(f) {
+		if d.policy.mayBeVector(f) {
 			fields[i].Width = inStrings.Widths[f.Name]
 		}
 	}
-	wide, err := d.listing.chooseWideText(fields, f.path)
+	wide, err := d.policy.chooseWideText(fields, f.path)
 	if err != nil || wide.Vector == "" {
 		return nil, err
 	}
-	if d.listing.where != nil {
+	if d.where != nil {
 		return nil, noColumnsToFilter(f.path)
 	}
 	return d.convertWide(ctx, wide, fields, id, f, typedCells(ctx, c))
 }
 
 // chooseWideText is chooseWide for vectors in text. A job that lists one that it cannot have is an error.
-func (l *Listing) chooseWideText(fields []columnar.Field, path string) (WideColumns, error) {
-	wide := l.chooseWide(fields, len(fields) == 2)
-	if spec := &l.source.Spec; spec.Mentions(wide.Vector) && !l.asksForNumbers(wide.Vector) { // it is text or a category
+func (p *columnPolicy) chooseWideText(fields []columnar.Field, path string) (WideColumns, error) {
+	wide := p.chooseWide(fields, len(fields) == 2)
+	if spec := &p.Spec; spec.Mentions(wide.Vector) && !p.asksForNumbers(wide.Vector) { // it is text or a category
 		wide = WideColumns{}
 	}
 	for _, f := range fields {
-		if f.Width > 0 && f.Name != wide.Vector && l.asksForNumbers(f.Name) && l.model() == nil {
+		if f.Width > 0 && f.Name != wide.Vector && p.asksForNumbers(f.Name) && p.model() == nil {
 			return wide, param.Errorf(param.Invalid, "%s: the vectors of column %s have %d elements, too many to be "+
 				"transformed or combined with other features: set data.features=[{numeric: %s}], or leave them out",
 				path, table.Quote(f.Name), f.Width, f.Name)
@@ -103,13 +103,13 @@ func (l *Listing) chooseWideText(fields []columnar.Field, path string) (WideColu
 // textCells returns the cellScan of a csv or jsonl file.
 func (d *decoder) textCells(ctx context.Context, s *openSplit) cellScan {
 	return func(columns []string, visit func(*table.Batch, []int64) error) (err error) {
-		h, sizes := s.header, d.listing.sizes
+		h, sizes := s.header, d.sizes
 		parse := (&jsonl.Parser{Want: columns}).Parse
 		var cuts []int64
-		if d.listing.stored.quotes {
+		if d.stored.quotes {
 			p := &csv.Parser{Dialect: h.Dialect, Columns: h.Cells, Header: h.Header}
 			p.Want = buffer.Map(columns, func(name string) int { return h.Positions.of(slices.Index(h.Names, name)) })
-			if p.Quotes, cuts, err = s.cutQuoted(ctx, sizes, h.Dialect.Quotes, true); err != nil {
+			if p.Quotes, cuts, err = s.header.cutQuoted(ctx, s.data, sizes, h.Dialect.Quotes, true); err != nil {
 				return err
 			}
 			parse = p.Parse
@@ -158,12 +158,13 @@ func (d *decoder) convertWide(ctx context.Context, wide WideColumns, fields []co
 	if id.Parts > 1 {
 		return nil, errUndivided
 	}
-	w := wideWriter{WideColumns: wide, source: d.source, path: f.path}
+	w := wideWriter{WideColumns: wide, path: f.path, kept: len(d.policy.Keep), labelBits: d.policy.labelBits()}
+	w.checkLabels = func(labels []float32) error { return d.policy.checkLabels(wide, f.path, labels) }
 	w.size = fields[positionOf(fields, wide.Vector)].Width
-	if m := d.source.Fitted; m != nil && m.Columns > 0 && d.source.Spec.Hash == nil {
+	if m := d.policy.Fitted; m != nil && m.Columns > 0 && d.policy.Spec.Hash == nil {
 		w.size = int(m.Columns)
 	}
-	columns := append([]string{wide.Vector}, d.source.Keep...)
+	columns := append([]string{wide.Vector}, d.policy.Keep...)
 	if wide.Label != "" {
 		columns = append(columns, wide.Label)
 	}
@@ -174,27 +175,37 @@ func (d *decoder) convertWide(ctx context.Context, wide WideColumns, fields []co
 		}
 	}
 	return d.convertToText(ctx, f.path, f.size, func(to io.Writer) (unpackedInfo, error) {
-		w.to = bufio.NewWriter(to)
 		u := unpackedInfo{Format: "libsvm", ZeroBased: true, Columns: int64(w.size), Schema: wide.all, Wide: wide}
-		if err := scan(columns, w.write); err != nil {
-			return u, err
-		}
-		return u, w.to.Flush()
+		return u, w.convert(to, scan, columns)
 	})
 }
 
-// wideWriter writes the lines of libsvm. Each has the line number of its row, for later messages.
+// wideWriter converts rows whose wide vectors are written as text, such as (262144,[7,90],[1.0,2.0]), to lines of libsvm.
+// Each line has the line number of its row, for later messages.
 type wideWriter struct {
 	WideColumns
-	source *Source
-	path   string
-	size   int           // of each vector
-	to     *bufio.Writer // keeps its errors
-	lines  int64         // that have been written
-	vector cell.SparseVector
+	path      string // of the file, for messages
+	size      int    // the number of elements that each vector must have
+	kept      int    // the number of columns whose cells are kept in the comment of each line
+	labelBits int    // the precision of the labels: 32 or 64
+	// checkLabels is called with the labels of the first batch. Its error ends the conversion.
+	checkLabels func(labels []float32) error
+
+	to     *bufio.Writer     // keeps its errors
+	lines  int64             // the number of lines that have been written
+	vector cell.SparseVector // that of the current row
 }
 
-// write writes a batch whose columns are the vector, those of Source.Keep, and the label if there is one.
+// convert writes all rows of a file. columns are the vector, the kept columns, and the label if there is one.
+func (w *wideWriter) convert(to io.Writer, scan cellScan, columns []string) error {
+	w.to = bufio.NewWriter(to)
+	if err := scan(columns, w.write); err != nil {
+		return err
+	}
+	return w.to.Flush()
+}
+
+// write writes a batch whose columns are the vector, the kept ones, and the label if there is one.
 func (w *wideWriter) write(b *table.Batch, lines []int64) error {
 	first := w.lines == 0
 	var line []byte
@@ -208,17 +219,17 @@ func (w *wideWriter) write(b *table.Batch, lines []int64) error {
 			return param.Errorf(param.Invalid, "%s:%d: %s", w.path, w.lines, reason)
 		}
 		labels = append(labels, float32(label))
-		line = strconv.AppendFloat(line[:0], label, 'g', -1, w.source.labelBits())
+		line = strconv.AppendFloat(line[:0], label, 'g', -1, w.labelBits)
 		for _, e := range w.vector.Elements {
 			line = strconv.AppendInt(append(line, ' '), int64(e.Index), 10)
 			line = strconv.AppendFloat(append(line, ':'), e.Value, 'g', -1, 32)
 		}
-		w.to.Write(appendKept(append(line, '\n'), b.Columns[1:][:len(w.source.Keep)], row))
+		w.to.Write(appendKept(append(line, '\n'), b.Columns[1:][:w.kept], row))
 	}
 	if !first {
 		return nil
 	}
-	return w.checkLabels(w.source, w.path, labels)
+	return w.checkLabels(labels)
 }
 
 // parse sets w.vector to that of a row, and returns its label, or the reason why it is malformed.

@@ -26,15 +26,15 @@ type WideColumns struct {
 }
 
 // hasSparseRows reports whether a typed file is read as sparse rows instead of a table.
-func (l *Listing) hasSparseRows(c *columnar.File) bool {
-	return l.readWide(c).Vector != "" || c.Schema().Sparse
+func (p *columnPolicy) hasSparseRows(c *columnar.File) bool {
+	return p.readWide(c).Vector != "" || c.Schema().Sparse
 }
 
 // readWide makes a file sparse if a wide vector of Spark's own type holds its features.
-func (l *Listing) readWide(c *columnar.File) WideColumns {
-	w := l.chooseWide(c.Schema().Fields, c.Schema().Sparse)
+func (p *columnPolicy) readWide(c *columnar.File) WideColumns {
+	w := p.chooseWide(c.Schema().Fields, c.Schema().Sparse)
 	if w.Vector != "" {
-		c.ReadWide(w.Vector, w.Label, l.source.Keep)
+		c.ReadWide(w.Vector, w.Label, p.Keep)
 	}
 	return w
 }
@@ -42,8 +42,8 @@ func (l *Listing) readWide(c *columnar.File) WideColumns {
 // chooseWide returns the columns of a file if a wide vector holds its features. That is so if the model takes sparse
 // rows, if the job lists just that vector, or if nothing else could be a feature. A draft also prefers the vector to
 // other columns. isPair says that the file has only the vector and one numeric column.
-func (l *Listing) chooseWide(fields []columnar.Field, isPair bool) (w WideColumns) {
-	s := l.source
+func (p *columnPolicy) chooseWide(fields []columnar.Field, isPair bool) (w WideColumns) {
+	s := p.request
 	if !slices.ContainsFunc(fields, func(f columnar.Field) bool { return f.Width > 0 }) || s.Spec.Module != nil {
 		return w
 	}
@@ -81,7 +81,7 @@ func (l *Listing) chooseWide(fields []columnar.Field, isPair bool) (w WideColumn
 	wanted := len(vectors) == 1 && (len(listed) > 0 || len(others) == 0)
 	switch {
 	case scores:
-		wanted = len(vectors) == 1 && l.scoresSparseRows()
+		wanted = len(vectors) == 1 && p.scoresSparseRows()
 	case s.ShowTypes: // a mere profile shows the table
 		prefers := given && slices.Contains(numeric, w.Label) && s.Where == "" && s.Spec.Text == nil
 		wanted = len(vectors) > 0 && s.Spec.Label != nil && (prefers || len(listed) > 0 || len(others) == 0)
@@ -90,7 +90,7 @@ func (l *Listing) chooseWide(fields []columnar.Field, isPair bool) (w WideColumn
 		return WideColumns{}
 	}
 	w.Vector, w.Unused = vectors[len(vectors)-1], others // a pipeline of Spark appends the result of each stage
-	if l.source.Unlabeled {
+	if p.Unlabeled {
 		w.Label = ""
 	}
 	return w
@@ -104,14 +104,14 @@ func isUnchanged(f job.Feature, column string) bool {
 
 // checkLabels returns an error if labels are needed, but the first rows of a wide file have none. A column that the job
 // does not name is an id and no label, if its values are distinct, and it is named like one or counts the rows.
-func (w WideColumns) checkLabels(s *Source, path string, labels []float32) error {
-	if w.Vector == "" || s.Unlabeled || s.Spec.Target == fitting.NoTarget && !s.Evaluation {
+func (r *request) checkLabels(w WideColumns, path string, labels []float32) error {
+	if w.Vector == "" || r.Unlabeled || r.Spec.Target == fitting.NoTarget && !r.Evaluation {
 		return nil
 	}
 	n := len(labels)
 	distinct := n > 2 && len(slices.Compact(slices.Sorted(slices.Values(labels)))) == n
 	isID := distinct && (coltype.IsIDName(w.Label, feature.Rules) || n > 20 && labels[n-1]-labels[0] == float32(n-1))
-	if w.Label == "" || s.Spec.Label == nil && isID {
+	if w.Label == "" || r.Spec.Label == nil && isID {
 		return param.Errorf(param.Invalid, "%s: has no label beside the vectors of column %s: name a numeric column "+
 			"with --label or data.label.column", path, table.Quote(w.Vector))
 	}

@@ -131,11 +131,12 @@ func (m *pipeModel) answer(r *pipeRequest, streams [][]byte) *pipeResponse {
 
 func (m *pipeModel) score(r *pipeRequest, part int, stream []byte) (pipePart, error) {
 	m.readers[part].Transform = m.Transform()
-	b, err := m.readers[part].Read(stream, r.Parts[part].Rows)
+	features, err := m.readers[part].Read(stream, r.Parts[part].Rows)
 	if err != nil {
 		return pipePart{}, err
 	}
-	if f := &b.Features; r.Features {
+	b := &datashard.Batch{Features: *features}
+	if f := features; r.Features {
 		arrays := [][]byte{buffer.View[byte](f.Values), buffer.View[byte](f.Columns), buffer.View[byte](f.Offsets)}
 		return pipePart{Features: arrays}, nil
 	}
