@@ -3,7 +3,15 @@ package datashard
 import (
 	"context"
 	"encoding/json"
+	"fmt"
+	"slices"
 
+	"parley/datashard/format/csv"
+	"parley/datashard/format/document"
+	"parley/datashard/format/fileheader"
+	"parley/datashard/rowfilter"
+	"parley/datashard/rowhash"
+	"parley/datashard/rowindex"
 	"parley/internal/feature/datastats"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
@@ -22,23 +30,23 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 	if err := sc.listing.checkFiltered(m, scans); err != nil {
 		return nil, err
 	}
-	if err := sc.adopt(ctx, headers, sc.listing.heads().fieldsOf(all.Fields, len(sc.listing.keyNames))); err != nil {
+	if err := sc.adopt(ctx, headers, sc.listing.heads().FieldsOf(all.Fields, len(sc.listing.keyNames))); err != nil {
 		return nil, err
 	}
 	if skipped := sc.schema.documentWarnings(); m.Rows+m.Filtered == 0 && skipped != nil {
-		return nil, noDocuments(sc.source.Path, skipped)
+		return nil, document.EmptyError(sc.source.Path, skipped)
 	}
 	if err := sc.source.checkRows(m); err != nil {
-		return nil, sc.listing.lake.explainNoRows(err)
+		return nil, sc.listing.lake.ExplainNoRows(err)
 	}
 	// The label counts of the first scan are complete, since a rescan of these formats only serves to report an error.
-	if sc.schema.format.name == "libsvm" || sc.schema.format.name == "vw" {
+	if sc.schema.format.Name == "libsvm" || sc.schema.format.Name == "vw" {
 		if len(splits) != len(scanned) {
 			return nil, param.Errorf(param.Corrupt, "%s: has changed while it was scanned: do not modify it while a job reads it, and restart the job", sc.source.Path)
 		}
-		labels := new(labelCounts)
-		labels.merge(&all.Labels, func(l plan.Label) (int, int64) { return splits[l.File].File, splits[l.File].Line + l.Line })
-		m.Labels, m.MoreLabels, m.Least = labels.sorted(), labels.More, labels.Least
+		labels := new(rowindex.LabelCounts)
+		labels.Merge(&all.Labels, func(l plan.Label) (int, int64) { return splits[l.File].File, splits[l.File].Line + l.Line })
+		m.Labels, m.MoreLabels, m.Least = labels.Sorted(), labels.More, labels.Least
 	}
 	m.Warnings = repeatWarnings(m, scans)
 	return sc.finish(ctx, m)
@@ -51,11 +59,11 @@ func (sc *Scanner) finish(ctx context.Context, m *plan.Manifest) (*ScanResult, e
 		return nil, err
 	}
 	m.Shards = plan.CutShards(m.Rows)
-	m.Classes = sc.decoder.classes
+	m.Classes = sc.decoder.Classes
 	m.Warnings = append(m.Warnings, sc.schema.warnings()...)
-	m.Warnings = append(m.Warnings, datastats.UnmatchedKeys(sc.source.Labels, sc.decoder.unmatchedKeys())...)
+	m.Warnings = append(m.Warnings, datastats.UnmatchedKeys(sc.source.Labels, sc.decoder.UnmatchedKeys())...)
 	m.Warnings = append(m.Warnings, sc.listing.warnOfEmptyPartitions(m)...)
-	m.Table = sc.listing.lake.planTable()
+	m.Table = sc.listing.lake.PlanVersion()
 	m.Window, m.Pin = sc.listing.Window(), sc.listing.partitions.pin
 	s := &ScanResult{Manifest: m, source: sc.source, schema: sc.schema, locator: locator}
 	return s, s.addColumns(ctx)
@@ -63,25 +71,25 @@ func (sc *Scanner) finish(ctx context.Context, m *plan.Manifest) (*ScanResult, e
 
 // rescan scans the files again that could not be read in splits, or whose separator is not that of the
 // first file. It returns the final splits and their scans.
-func (sc *Scanner) rescan(ctx context.Context, splits []plan.Split, scans []splitScan, holder string) ([]plan.Split, []splitScan, error) {
-	byID := map[plan.SplitID]splitScan{}
+func (sc *Scanner) rescan(ctx context.Context, splits []plan.Split, scans []rowindex.Scan, holder string) ([]plan.Split, []rowindex.Scan, error) {
+	byID := map[plan.SplitID]rowindex.Scan{}
 	for i, s := range scans {
 		byID[splits[i].SplitID] = s
 	}
-	splits = sc.listing.undivide(splits, func(id plan.SplitID) *fileHeader { return byID[id].header })
-	scans = make([]splitScan, len(splits))
+	splits = sc.listing.undivide(splits, func(id plan.SplitID) *fileheader.Header { return byID[id].Header })
+	scans = make([]rowindex.Scan, len(splits))
 	var again []int
 	for i, s := range splits {
 		scans[i] = byID[s.SplitID]
-		if scans[i].header == nil {
+		if scans[i].Header == nil {
 			again = append(again, i)
 		}
 	}
 	return splits, scans, parallel.Try(ctx, len(again), func(ctx context.Context, n int) error {
 		s, err := sc.splits.decode(ctx, splits[again[n]].SplitID)
 		if err == nil {
-			scans[again[n]] = s.scan
-			scans[again[n]].holder = holder
+			scans[again[n]] = s.Scan
+			scans[again[n]].Holder = holder
 		}
 		return err
 	})
@@ -89,24 +97,24 @@ func (sc *Scanner) rescan(ctx context.Context, splits []plan.Split, scans []spli
 
 // addSplits completes the splits and the files of a manifest, and sums up their rows. It returns the
 // header of each file.
-func (l *Listing) addSplits(m *plan.Manifest, scans []splitScan) []*fileHeader {
-	var hash rowsHash
+func (l *Listing) addSplits(m *plan.Manifest, scans []rowindex.Scan) []*fileheader.Header {
+	var hash rowhash.Hash
 	var lines int64
-	headers := make([]*fileHeader, len(l.files))
-	distinct := newHeaderSet()
+	headers := make([]*fileheader.Header, len(l.files))
+	distinct := fileheader.NewSet()
 	for i, scan := range scans {
 		s := &m.Splits[i]
 		f := &m.Files[s.File]
 		if s.Part == 0 {
-			*f = plan.File{Path: l.files[s.File].path, Stored: l.files[s.File].stored,
-				HeaderCRC32C: scan.header.CRC, Quotes: uint8(scan.Quotes), Header: distinct.add(scan.header)}
-			headers[s.File] = distinct.list[f.Header]
+			*f = plan.File{Path: l.files[s.File].Path, Stored: l.files[s.File].Stored,
+				HeaderCRC32C: scan.Header.CRC, Quotes: uint8(scan.Quotes), Header: distinct.Add(scan.Header)}
+			headers[s.File] = distinct.List[f.Header]
 			lines = 0
 		}
 		s.Rows = scan.Rows
 		s.Line = lines
-		s.Digest = scan.digest()
-		s.Holder = scan.holder
+		s.Digest = scan.Digest()
+		s.Holder = scan.Holder
 		lines += scan.Lines
 		f.Rows += scan.Rows
 		f.Bytes += scan.Bytes
@@ -115,10 +123,10 @@ func (l *Listing) addSplits(m *plan.Manifest, scans []splitScan) []*fileHeader {
 		m.Filtered += scan.Filter.Excluded
 		m.ZeroBased = m.ZeroBased || scan.ZeroID
 		m.ZeroRows += scan.ZeroRows
-		hash.join(scan.Hash, scan.Rows)
+		hash.Join(scan.Hash, scan.Rows)
 	}
-	m.SHA256 = hash.hex(m.Rows)
-	m.Headers, _ = json.Marshal(distinct.list) // these types always marshal
+	m.SHA256 = hash.Hex(m.Rows)
+	m.Headers, _ = json.Marshal(distinct.List) // these types always marshal
 	return headers
 }
 
@@ -133,4 +141,45 @@ func (s *Source) checkRows(m *plan.Manifest) error {
 		return param.Errorf(param.Invalid, "%s: %w that meets the condition %s", s.Path, ErrNoRows, where)
 	}
 	return noRows(s.Path)
+}
+
+// checkFiltered rejects a condition with a column that no file has, or that no row meets.
+func (l *Listing) checkFiltered(m *plan.Manifest, scans []rowindex.Scan) error {
+	if l.where == nil || m.Rows+m.Filtered == 0 {
+		return nil
+	}
+	for i, name := range l.where.Names {
+		if !slices.ContainsFunc(scans, func(s rowindex.Scan) bool { return i < len(s.Filter.Has) && s.Filter.Has[i] }) {
+			return rowfilter.NoSuchColumnError(l.source.Path, name, scans[0].Header.Unpacked.Schema)
+		}
+	}
+	return l.source.checkRows(m)
+}
+
+// repeatWarnings returns the warnings about headers within the files of a manifest, given the scans of its splits.
+func repeatWarnings(m *plan.Manifest, scans []rowindex.Scan) (all []param.Warning) {
+	var count int64
+	var first, reordered string
+	for i, scan := range scans {
+		split, r := m.Splits[i], scan.Repeats
+		place := func(line int64) string {
+			return fmt.Sprintf("%s:%d", m.Files[split.File].Path, scan.Header.Lines+split.Line+line)
+		}
+		if first == "" && r.First > 0 {
+			first = place(r.First)
+		}
+		if reordered == "" && r.Reordered > 0 {
+			reordered = place(r.Reordered)
+		}
+		count += r.Count
+	}
+	if count > 0 {
+		all = append(all, param.Warningf(RepeatedHeaderWarning, "lines that repeat the header, as in files that were "+
+			"joined, are not rows and are skipped: %d, the first at %s: remove them if you match results to lines by "+
+			"position", count, first))
+	}
+	if reordered != "" {
+		all = append(all, param.Warningf(ReorderedHeaderWarning, "%s: %s", reordered, csv.WhyReordered))
+	}
+	return all
 }

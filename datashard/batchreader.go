@@ -3,6 +3,7 @@ package datashard
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -88,30 +89,6 @@ func (l *Loader) NewBatchReader() (*BatchReader, error) {
 	return r, nil
 }
 
-// keptColumns returns the positions of the columns Source.Keep.
-func (s *Schema) keptColumns() (positions []int, err error) {
-	for i, name := range s.source.Keep {
-		at := s.columnIndex(name)
-		quoted := table.Quote(name)
-		switch {
-		case s.format.sparse && at < 0:
-			return nil, param.Errorf(param.Invalid, "%s: has no column %s, because %s rows have no named columns: identify the rows by their order", s.source.Path, quoted, s.source.Format)
-		case slices.Contains(s.source.Keep[:i], name):
-			return nil, param.Errorf(param.Invalid, "%s: the column %s is named twice: remove one", s.source.Path, quoted)
-		case at < 0 && slices.Contains(s.unpacked.Schema, name):
-			return nil, param.Errorf(param.Invalid, "%s: the column %s cannot be read%s", s.source.Path, quoted, s.unpacked.hint())
-		case at < 0:
-			names := s.names
-			if len(s.unpacked.Schema) > 0 {
-				names = slices.Concat(s.unpacked.Schema, s.listing.keyNames)
-			}
-			return nil, param.Errorf(param.Invalid, "%s: has no column %s (the columns are %s)%s", s.source.Path, quoted, nameList(names), s.unreadHint())
-		}
-		positions = append(positions, at)
-	}
-	return positions, nil
-}
-
 // Read returns the rows [first, first+rows) of the dataset. The batch is valid until the next call, and the caller may
 // modify it. The errors are those of Load, except that bad rows are no error.
 func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, error) {
@@ -127,7 +104,7 @@ func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, erro
 	err := r.loader.locator.runs(ctx, first, rows, &p.buffer, func(run rowRun) (err error) {
 		size += int64(len(run.text))
 		if size > math.MaxUint32 {
-			return param.Errorf(param.Invalid, "%s:%d: the %d rows around this one have more than 4 GiB: shorten them", run.file.path, run.line, rows)
+			return param.Errorf(param.Invalid, "%s:%d: the %d rows around this one have more than 4 GiB: shorten them", run.file.Path, run.line, rows)
 		}
 		before := b.Features.Rows()
 		if b.Bad, err = p.appendRun(&b.Features, b.Bad, run, nil); err != nil {
@@ -180,7 +157,7 @@ func (r *BatchReader) countBlank(run rowRun) {
 	}
 	skipped := func(first, count int64) {
 		b.Skipped += count
-		b.FirstSkipped = cmp.Or(b.FirstSkipped, fmt.Sprintf("%s:%d", run.file.path, first))
+		b.FirstSkipped = cmp.Or(b.FirstSkipped, fmt.Sprintf("%s:%d", run.file.Path, first))
 	}
 	// Lines that were skipped between the header and the first row belong to no run, so they are counted here. They
 	// may be headers instead, which have a warning of their own.
@@ -248,4 +225,80 @@ func appendFlags(dst []bool, before int, src []bool, rows int) []bool {
 	dst = append(dst, make([]bool, before+rows-len(dst))...)
 	copy(dst[before:], src)
 	return dst
+}
+
+// observeInputs makes the reader fill Batch.Inputs. A model that is evaluated reads its labels as it did in training.
+func (r *BatchReader) observeInputs() {
+	a := r.features.applier
+	if a == nil {
+		return
+	}
+	if r.features.schema.source.Evaluation {
+		a.ForEvaluation()
+	}
+	r.batch.Inputs = a.NewInputValues()
+}
+
+// appendInputs appends the values of the run that was parsed last to Batch.Inputs and Batch.Raw.
+func (r *BatchReader) appendInputs(run rowRun) {
+	p, b := r.features, &r.batch
+	if len(b.Inputs) == 0 {
+		return
+	}
+	p.applier.Observe(b.Inputs)
+	if r.raw {
+		b.Raw.Columns = slices.Grow(b.Raw.Columns, len(p.table.Columns))[:len(p.table.Columns)]
+		for i := range p.table.Columns {
+			appendColumn(&b.Raw.Columns[i], b.Raw.Rows, &p.table.Columns[i], int(run.rows))
+		}
+		b.Raw.Rows += int(run.rows)
+	}
+}
+
+// NewApplier returns the feature extractor for Batch.Raw, or nil if rows are sparse.
+func (l *Loader) NewApplier() *feature.Applier {
+	r, err := l.NewBatchReader()
+	if err != nil || l.schema.format.Sparse {
+		return nil
+	}
+	return r.features.applier
+}
+
+// featureNamer finds out which feature produced a hashed column of a row. Only the feature extractor knows that, and
+// only for the rows that it processed last, so the rows are parsed again on demand.
+type featureNamer struct {
+	loader     *Loader
+	parser     *rowParser
+	rows       batch.CSR
+	first, end int64 // the rows that parser has parsed last
+}
+
+var errFirstRunOnly = errors.New("datashard: stop after the first run")
+
+// FeatureOf returns the name of the feature that produced a model column in a row of the batch. The name is empty for
+// text terms and for sparse input. Calls are fast if the rows are asked for in order.
+func (b *Batch) FeatureOf(ctx context.Context, row int, column uint32) (string, error) {
+	n := &b.namer
+	at := b.Features.FirstRow + int64(row)
+	if n.parser == nil {
+		n.parser = n.loader.readers.Get().(*rowParser)
+	}
+	if n.parser.schema.format.Sparse {
+		return "", nil
+	}
+	if at < n.first || at >= n.end {
+		n.end = 0
+		err := n.loader.locator.runs(ctx, at, int64(b.Features.Rows()-row), &n.parser.buffer, func(run rowRun) error {
+			n.rows.Reset()
+			if err := n.parser.appendModelRows(&n.rows, run, nil); err != nil {
+				return err
+			}
+			n.first, n.end = run.first, run.first+run.rows
+			return errFirstRunOnly
+		})
+		if err != errFirstRunOnly {
+			return "", err
+		}
+	}
+	return n.parser.applier.FeatureOf(int(at-n.first), column), nil
 }

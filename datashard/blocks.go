@@ -3,10 +3,12 @@ package datashard
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"slices"
 
+	"parley/datashard/cachekey"
+	"parley/datashard/format"
+	"parley/datashard/rowcache"
 	"parley/internal/plan"
 	"parley/internal/process/panics"
 )
@@ -51,10 +53,10 @@ func (l *Loader) sizeCache(blockBytes int64) {
 	if l.bypassCache {
 		limit /= 32
 	}
-	l.cache = newShardCache(limit)
+	l.cache = rowcache.New(limit)
 	l.shardsPerBlock = l.shardsOfBlock(text, blockBytes)
 	// For a single pass, typed rows are converted faster than they are cached, unless shards are tiny.
-	if l.source.ReadOnce && l.schema.format == typedFormat && plan.ShardRows(l.manifest.Rows) >= blockRows/2 {
+	if l.source.ReadOnce && l.schema.format == format.Typed && plan.ShardRows(l.manifest.Rows) >= format.BlockRows/2 {
 		l.disk, l.bypassCache, l.shardsPerBlock = nil, true, 1
 	}
 }
@@ -67,14 +69,10 @@ func (l *Loader) TextBytes() (n int64) {
 	return n
 }
 
-// generation invalidates disk caches. Raise it when the same data and settings give different rows, blocks
-// or statistics.
-const generation = 13
-
 // blockKey hashes everything that the parsed rows depend on.
 func (l *Loader) blockKey() string {
 	m := l.manifest
-	return panics.Must(keyOf(struct {
+	return panics.Must(cachekey.Of(struct {
 		Generation      int
 		Data, Format    string
 		Columns         []string
@@ -86,18 +84,8 @@ func (l *Loader) blockKey() string {
 		Weighted        bool
 		Layout          []layoutKey
 		OfModel         bool `json:",omitempty"` // a trained model recodes labels differently from training
-	}{generation, m.SHA256, l.schema.format.name, l.schema.names, l.schema.hashed(), l.schema.zeroBased(m), l.source.Unlabeled, l.digest.Bytes(), l.shardsPerBlock,
+	}{cachekey.Generation, m.SHA256, l.schema.format.Name, l.schema.names, l.schema.hashed(), l.schema.zeroBased(m), l.source.Unlabeled, l.digest.Bytes(), l.shardsPerBlock,
 		l.schema.unpacked.Format, l.schema.unpacked.Weighted, l.schema.layout(m), l.source.Fitted != nil}))
-}
-
-// keyOf hashes some values to a BlockCache key.
-func keyOf(values any) (string, error) {
-	text, err := json.Marshal(values)
-	if err != nil {
-		return "", err
-	}
-	sum := sha256.Sum256(text)
-	return hex.EncodeToString(sum[:]), nil
 }
 
 // layoutKey has the properties of a file that affect its parsed rows but are not covered by the data hash, such as the
@@ -128,4 +116,14 @@ func (l *Loader) blockName(bad []int64) string {
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d", l.key, bad))
 	return hex.EncodeToString(sum[:])
+}
+
+// withDeclaredTypes adds the declared types to the parts of a cache key, since the data hash takes 1 and 1.0 for the same.
+func (s *Schema) withDeclaredTypes(parts ...any) []any {
+	for _, l := range s.distinct {
+		if len(l.Unpacked.Declared) > 0 {
+			parts = append(parts, l.Unpacked.Declared)
+		}
+	}
+	return parts
 }

@@ -66,3 +66,12 @@ func (l *Loader) eachCells(ctx context.Context, shards []plan.Shard, want []int,
 	defer l.readers.Put(r)
 	return l.locator.cells(ctx, r, shards, want, each)
 }
+
+// asText returns a column whose numbers or times are written as text.
+func asText(c table.Column, rows int) table.Column {
+	c.Expand()
+	if c.Kind != table.Text {
+		c.Rewrite(rows, c.AppendText)
+	}
+	return c
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"parley/datashard/format"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/coded"
@@ -79,7 +80,7 @@ func (l *Loader) addFields(r *rowParser, run rowRun) error {
 // shardsPerRead returns how many of n consecutive shards are read together. Text is parsed in parts that fit into the
 // processor's cache. Typed blocks are not aligned with shards, so all are read at once.
 func (l *Loader) shardsPerRead(n int) int {
-	if l.schema.format == typedFormat {
+	if l.schema.format == format.Typed {
 		return n
 	}
 	return l.shardsPerBlock

@@ -4,18 +4,17 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync/atomic"
 
+	"parley/datashard/expansion"
 	"parley/internal/feature/datastats"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rows/batch"
 )
 
 // Whether weights are counts is detected from a sample of countsSampleRows rows. Data with more than maxDetectedRows
 // rows is only treated as counted if the job says so, since its repeated rows would be shuffled only within each shard.
-const countsSampleRows, maxDetectedRows = 1 << 18, groupRows
+const countsSampleRows, maxDetectedRows = 1 << 18, expansion.GroupRows
 
 // indexNames are the usual names of a column that merely numbers the rows. It is ignored when rows are compared.
 var indexNames = []string{"", "id", "index", "unnamed: 0"}
@@ -80,29 +79,4 @@ func (s *ScanResult) grouping(ctx context.Context, weight string) (*datastats.Gr
 		}
 	}
 	return g, nil
-}
-
-// singleRowShare returns the sampling rate that keeps a ReadSample within size after rows are repeated by their counts.
-func (l *Loader) singleRowShare(ctx context.Context, size int64) (float64, error) {
-	if !l.manifest.Counted {
-		return 1, nil
-	}
-	var total atomic.Int64
-	err := l.ReadSample(ctx, size, false, func(_ int, b *Batch, good []int) {
-		for _, row := range good {
-			total.Add(batch.Count(batch.Weight(b.Features.Weights, row)))
-		}
-	})
-	return min(1, float64(size)/float64(total.Load())), err
-}
-
-// singleRows repeats each row about share times its count, by systematic sampling.
-func singleRows(b *Batch, rows []int, share float64) (repeated []int) {
-	due := 0.5
-	for _, row := range rows {
-		for due += float64(share * float64(batch.Count(batch.Weight(b.Features.Weights, row)))); due >= 1; due-- {
-			repeated = append(repeated, row)
-		}
-	}
-	return repeated
 }

@@ -78,7 +78,7 @@ func TestChanged(t *testing.T) {
 func checkChange(t *testing.T, name, content, after string, change func(path, text string) error, want string) {
 	path := filepath.Join(write(t, name, content), name)
 	d := openAs(t, Source{Path: path, Format: "csv", Spec: label(numberX)}, Options{CacheBytes: -1})
-	d.listing.sizes.block = 1
+	d.listing.sizes.Block = 1
 	err := steps(t, d, func(step string) {
 		if step != after {
 			return

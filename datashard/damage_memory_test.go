@@ -2,7 +2,6 @@ package datashard
 
 import (
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -111,23 +110,5 @@ func (h *hugeInput) check(t *testing.T, before uint64) {
 	t.Logf("took %d MiB of memory", took>>20)
 	if took > maxMemory {
 		t.Errorf("want at most %d MiB", maxMemory>>20)
-	}
-}
-
-// TestBomb counts the bytes that a file may become.
-func TestBomb(t *testing.T) {
-	d := newSpooler("", 1<<20, 100, func() {})
-	for size, limit := range map[int64]int64{0: 100, 3: 100 + 3*bombRatio, -1: math.MaxInt64} {
-		if s := d.newSpool("x", size); s.limit != limit {
-			t.Errorf("%d bytes may become %d, want %d", size, s.limit, limit)
-		}
-	}
-	s := d.newSpool("x", 0)
-	if _, err := s.Write(make([]byte, 100)); err != nil {
-		t.Error(err)
-	}
-	_, err := s.Write(make([]byte, 1))
-	if want := "x: decompresses to more than 100 bytes, which is implausible for its size: copy or write it again, or decompress it yourself"; err == nil || err.Error() != want || param.KindOf(err) != param.Invalid {
-		t.Errorf("got %v, want %s", err, want)
 	}
 }

@@ -71,7 +71,7 @@ func (sc *Scanner) fitAll(ctx context.Context, m *plan.Manifest) (*datastats.Col
 	if err != nil {
 		return nil, err
 	}
-	findings, err := datastats.New("", sc.listing.policy.specFor(m.Names), m)
+	findings, err := datastats.New("", sc.listing.policy.SpecFor(m.Names), m)
 	if err != nil {
 		return nil, err
 	}

@@ -19,6 +19,8 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"parley/datashard/format/libsvm"
+	"parley/datashard/rawfile"
+	"parley/datashard/rowcache"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -51,17 +53,17 @@ func TestLayoutsAgree(t *testing.T) {
 	want := rowsOfText(text)
 	for name, files := range layouts(text) {
 		dir := write(t, files...)
-		for _, chunk := range []int64{77, defaultLimits.chunk} {
+		for _, chunk := range []int64{77, rawfile.DefaultLimits.Chunk} {
 			for _, options := range []Options{{}, {MemoryLimit: 1000, CacheBytes: -1, TempDir: t.TempDir()}} {
 				d := open(t, dir, options)
-				d.listing.sizes.chunk = chunk
+				d.listing.sizes.Chunk = chunk
 				m := manifestOf(t, d)
 				if m.SHA256 != hashOf(text) || m.Rows != 200 || m.Nonzeros != int64(len(want.Columns)) {
 					t.Fatalf("%s: %d rows, %d nonzeros, SHA-256 %s", name, m.Rows, m.Nonzeros, m.SHA256)
 				}
 				checkShards(t, m)
 				checkRows(t, want, loadAll(t, d))
-				d.last.cache = newShardCache(-1) // parse again
+				d.last.cache = rowcache.New(-1) // parse again
 				checkRows(t, want, loadAll(t, d))
 			}
 		}
@@ -103,8 +105,8 @@ func checkRows(t *testing.T, want *batch.CSR, shards []*batch.CSR) {
 }
 
 // dataOf returns the text of a file that is one split.
-func dataOf(d *Scanner, file int) *textFile {
-	return d.splits.state(plan.SplitID{File: file, Parts: 1}).opened.data
+func dataOf(d *Scanner, file int) *rawfile.File {
+	return d.splits.state(plan.SplitID{File: file, Parts: 1}).opened.Data
 }
 
 // checkShards checks the shards' sizes.
@@ -130,7 +132,7 @@ func TestSameOnAnyCores(t *testing.T) {
 	for _, cores := range []int{1, 2, 12} { // the last has several for each decompressed file
 		runtime.GOMAXPROCS(cores)
 		d := open(t, dir, Options{MemoryLimit: 1000, TempDir: t.TempDir()})
-		d.listing.sizes.chunk = 1000
+		d.listing.sizes.Chunk = 1000
 		m := manifestOf(t, d)
 		if first == nil {
 			first = m
@@ -153,9 +155,9 @@ func TestManifestOfAwkwardText(t *testing.T) {
 		Shards: []plan.Shard{{Rows: 5}},
 	}
 	want.Sparse, want.SHA256 = true, hashOf("2 3:1 7:2\n-1\n0 1:1 # x\n-0 2:2\n2 5:1\n")
-	for _, chunk := range []int64{1, 5, defaultLimits.chunk} {
+	for _, chunk := range []int64{1, 5, rawfile.DefaultLimits.Chunk} {
 		d := open(t, dir, Options{})
-		d.listing.sizes.chunk = chunk
+		d.listing.sizes.Chunk = chunk
 		if diff := cmp.Diff(want, manifestOf(t, d), cmpopts.IgnoreFields(plan.Manifest{}, "Splits", "Headers"), cmpopts.IgnoreFields(plan.File{}, "Stored")); diff != "" {
 			t.Errorf("chunks of %d bytes: (-want +got)\n%s", chunk, diff)
 		}
@@ -191,7 +193,7 @@ func TestIndexBase(t *testing.T) {
 			if got := loadAll(t, d)[0].Columns[0]; got != c.first {
 				t.Errorf("%q: the first column is %d, want %d", c.text, got, c.first)
 			}
-			d.last.cache = newShardCache(-1)
+			d.last.cache = rowcache.New(-1)
 		}
 	}
 }
@@ -212,9 +214,9 @@ func TestManyLabels(t *testing.T) {
 			fmt.Fprintf(&b, "%d.5 1:1\n", (i*7+1)%n)
 		}
 		first := slices.Index(firstOf(strings.Split(b.String(), "\n")), "0.5")
-		for _, chunk := range []int64{30, defaultLimits.chunk} {
+		for _, chunk := range []int64{30, rawfile.DefaultLimits.Chunk} {
 			d := open(t, write(t, "x", b.String()), Options{})
-			d.listing.sizes.chunk = chunk
+			d.listing.sizes.Chunk = chunk
 			m := manifestOf(t, d)
 			if m.MoreLabels != (n > param.FewLabels) || !m.MoreLabels && len(m.Labels) != n || m.MoreLabels && len(m.Labels) != 0 {
 				t.Errorf("%d labels: %t, %d listed", n, m.MoreLabels, len(m.Labels))
@@ -223,7 +225,7 @@ func TestManyLabels(t *testing.T) {
 				t.Errorf("%d labels, chunks of %d: %s", n, chunk, diff)
 			}
 			d = open(t, write(t, "x", strings.ReplaceAll(b.String(), ".5", "")), Options{})
-			d.listing.sizes.chunk = chunk
+			d.listing.sizes.Chunk = chunk
 			if m := manifestOf(t, d); m.MoreLabels || len(m.Labels) != n || m.Labels[n-1].Value != float32(n-1) || m.Labels[n-1].Rows != 3 {
 				t.Errorf("%d whole numbers: %t, %d listed", n, m.MoreLabels, len(m.Labels))
 			}
@@ -246,7 +248,7 @@ func TestMarks(t *testing.T) {
 func TestBzip2AndSpool(t *testing.T) {
 	temp := t.TempDir()
 	d := open(t, filepath.Join(write(t, "x.bz2", twoRows), "x.bz2"), Options{MemoryLimit: -1, TempDir: temp})
-	if dataOf(d, 0).at == nil {
+	if dataOf(d, 0).At == nil {
 		t.Error("kept in memory beyond the limit")
 	}
 	if m := manifestOf(t, d); m.Rows != 2 || m.Columns != 3 {
@@ -255,8 +257,8 @@ func TestBzip2AndSpool(t *testing.T) {
 	if left, err := os.ReadDir(temp); err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
-	_, err := Open(context.Background(), Source{Path: d.listing.files[0].path}, Options{MemoryLimit: -1, TempDir: filepath.Join(temp, "gone")})
-	if err == nil || !strings.HasPrefix(err.Error(), d.listing.files[0].path+": decompress into a temporary file: open ") {
+	_, err := Open(context.Background(), Source{Path: d.listing.files[0].Path}, Options{MemoryLimit: -1, TempDir: filepath.Join(temp, "gone")})
+	if err == nil || !strings.HasPrefix(err.Error(), d.listing.files[0].Path+": decompress into a temporary file: open ") {
 		t.Errorf("no place for temporary files: %v", err)
 	}
 }

@@ -35,7 +35,7 @@ func TestDividedRowGroups(t *testing.T) {
 			source := Source{Path: path, Format: "parquet", InOrder: true, Where: where, Spec: spec}
 			sc := panics.Must(Start(t.Context(), source, Options{Decoders: decoders}))
 			defer sc.Close()
-			sc.listing.sizes.split = sc.listing.StoredBytes()/7 + 1
+			sc.listing.sizes.Split = sc.listing.StoredBytes()/7 + 1
 			m = panics.Must(sc.Scan(t.Context())).Manifest
 			for _, s := range m.Splits {
 				filled += int(min(1, s.Rows))

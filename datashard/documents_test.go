@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/datashard/format/document"
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
 	"parley/internal/job"
@@ -80,7 +81,7 @@ func TestVocabularyKeys(t *testing.T) {
 
 func TestDocumentsInABucket(t *testing.T) {
 	dir := t.TempDir()
-	for i := range 2*documentBatch + 1 {
+	for i := range 2*document.DocumentBatch + 1 {
 		if err := os.WriteFile(filepath.Join(dir, fmt.Sprint(i)), fmt.Append(nil, "note\nnumber ", i), 0o644); err != nil {
 			t.Fatal(err)
 		}

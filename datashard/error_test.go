@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"parley/datashard/rawfile"
+	"parley/datashard/rowcache"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -106,10 +108,10 @@ func TestFileErrors(t *testing.T) {
 
 func TestOtherErrors(t *testing.T) {
 	denied := &fs.PathError{Op: "open", Path: "a/x", Err: fs.ErrPermission} // root is never denied
-	if got := openError("a/x", denied).Error(); got != "a/x: permission denied" {
+	if got := rawfile.OpenError("a/x", denied).Error(); got != "a/x: permission denied" {
 		t.Error(got)
 	}
-	if got := openError("a/x", &fs.PathError{Op: "read", Path: "a/x", Err: errors.New("i/o error")}).Error(); got != "a/x: i/o error" {
+	if got := rawfile.OpenError("a/x", &fs.PathError{Op: "read", Path: "a/x", Err: errors.New("i/o error")}).Error(); got != "a/x: i/o error" {
 		t.Error(got)
 	}
 	for _, c := range []struct {
@@ -151,15 +153,15 @@ func TestLineTooLong(t *testing.T) {
 	} {
 		for _, chunk := range []int64{5000, longest} {
 			d := open(t, write(t, "x", "1 1:1\n1 #"+strings.Repeat(" ", c.comment)+"\n1 1:1\n"), Options{})
-			d.listing.sizes = sizeLimits{chunk: chunk, line: longest}
+			d.listing.sizes = rawfile.Limits{Chunk: chunk, Line: longest}
 			m, err := described(d.Describe(context.Background()))
-			if c.want == "" && (err != nil || m.Rows != 3) || c.want != "" && (err == nil || err.Error() != d.listing.files[0].path+c.want) {
+			if c.want == "" && (err != nil || m.Rows != 3) || c.want != "" && (err == nil || err.Error() != d.listing.files[0].Path+c.want) {
 				t.Errorf("%d bytes: %v", c.comment+3, err)
 			}
 		}
 	}
-	if defaultLimits.line != 64<<20 {
-		t.Errorf("lines of %d bytes are allowed, want 64 MiB", defaultLimits.line)
+	if rawfile.DefaultLimits.Line != 64<<20 {
+		t.Errorf("lines of %d bytes are allowed, want 64 MiB", rawfile.DefaultLimits.Line)
 	}
 }
 
@@ -171,7 +173,7 @@ func TestFirstErrors(t *testing.T) {
 	dir := write(t, "a", text, "b", bad, "c", "x\n", "d.gz", gzipped("y\n"))
 	for range 20 {
 		d := open(t, dir, Options{})
-		d.listing.sizes.chunk = 100
+		d.listing.sizes.Chunk = 100
 		_, err := d.Describe(context.Background())
 		want := `DIR: 203 of 1103 rows are bad (label 203), and data.quality.max_bad_rows is 0: correct them, or allow more
   DIR/b:301: label "first" is not a number: write it in plain decimal digits
@@ -200,7 +202,7 @@ func TestFirstFileError(t *testing.T) {
 func TestOneBasedTest(t *testing.T) {
 	d := open(t, write(t, "x", "1 1:1\n1 0:1 1:1\n"), Options{})
 	_, err := d.DescribeAs(context.Background(), &plan.Manifest{})
-	want := d.listing.files[0].path + `:2: feature id 0 in "0:1", but the training data is one-based: number the features the same way`
+	want := d.listing.files[0].Path + `:2: feature id 0 in "0:1", but the training data is one-based: number the features the same way`
 	if err == nil || err.Error() != want || param.KindOf(err) != param.Invalid {
 		t.Errorf("got %v, want %s", err, want)
 	}
@@ -245,13 +247,13 @@ func TestCancel(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	stopped := errors.New("stopped")
 	d := open(t, write(t, "x", generate(5000, 1)), Options{})
-	d.listing.sizes.chunk = 64
+	d.listing.sizes.Chunk = 64
 	cancel(stopped)
 	if _, err := d.Describe(ctx); !errors.Is(err, stopped) {
 		t.Errorf("Describe: %v", err)
 	}
 	manifestOf(t, d)
-	d.last.cache = newShardCache(0)
+	d.last.cache = rowcache.New(0)
 	if _, err := d.last.Load(ctx, 0, nil); !errors.Is(err, stopped) {
 		t.Errorf("Load: %v", err)
 	}

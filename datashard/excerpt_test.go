@@ -14,6 +14,7 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
+	"parley/datashard/excerpt"
 	"parley/internal/process/panics"
 	"parley/internal/rows/table"
 )
@@ -57,7 +58,7 @@ func numberedFiles(t *testing.T, suffix, text string, rows, files int) (dir stri
 // excerptRows returns the numbers of the rows in an excerpt of numberedFiles, counted from 0.
 func excerptRows(t *testing.T, dir, where string, most int64) (rows []int, scale float64, err error) {
 	sc, err := OpenExcerpt(t.Context(), Source{Path: dir, Where: where, Fitted: new(FittedInput)}, Options{},
-		ExcerptLimit{Rows: most, Cells: math.MaxInt32, Bytes: math.MaxInt32}, func(float64) {})
+		excerpt.Limit{Rows: most, Cells: math.MaxInt32, Bytes: math.MaxInt32}, func(float64) {})
 	if err != nil {
 		return nil, 0, err
 	}
@@ -97,7 +98,7 @@ func TestExcerptSpansTheData(t *testing.T) {
 				t.Errorf("%d rows from %d to %d, with the scale %v", n, rows[0], rows[n-1], scale)
 			}
 			for i := 1; i < n; i++ {
-				if gap := rows[i] - rows[i-1]; gap <= 0 || gap > 3*total/ExcerptRuns {
+				if gap := rows[i] - rows[i-1]; gap <= 0 || gap > 3*total/excerpt.Runs {
 					t.Fatalf("row %d follows row %d", rows[i], rows[i-1])
 				}
 			}
@@ -105,7 +106,7 @@ func TestExcerptSpansTheData(t *testing.T) {
 			if want := slices.DeleteFunc(rows, func(n int) bool { return n < 100_000 }); !slices.Equal(filtered, want) {
 				t.Errorf("the filter leaves %d rows, want %d (%v)", len(filtered), len(want), err)
 			}
-			if _, _, err := excerptRows(t, dir, "", total*5/4); !errors.Is(err, ErrNoExcerpt) {
+			if _, _, err := excerptRows(t, dir, "", total*5/4); !errors.Is(err, excerpt.ErrNoExcerpt) {
 				t.Errorf("data within the limit gives %v", err)
 			}
 		})

@@ -5,9 +5,13 @@ import (
 	"hash/crc32"
 	"sort"
 
+	"parley/datashard/format"
+	"parley/datashard/rowhash"
+	"parley/datashard/rowindex"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
 )
 
 // extentBytes bounds an extent, unless one segment is larger.
@@ -51,10 +55,10 @@ func (st *SplitStore) Extent(r ExtentRequest, buffer *[]byte) (*Extent, error) {
 		return nil, param.Errorf(param.NotOwner, "%s: the split is not decoded on this node", st.listing.source.Path)
 	}
 	e, err := st.readExtent(s, r, buffer)
-	if err != nil || s.table == nil || e.Rows >= max(blockRows, e.heldRows()/2) {
+	if err != nil || s.Table == nil || e.Rows >= max(format.BlockRows, e.heldRows()/2) {
 		return e, err
 	}
-	return e, trimBlocks(e, rowRun{file: &st.listing.files[r.Split.File], text: e.Data, skip: e.Skip, rows: e.Rows, line: e.Line}, s.header.Cells)
+	return e, trimBlocks(e, rowRun{file: &st.listing.files[r.Split.File], text: e.Data, skip: e.Skip, rows: e.Rows, line: e.Line}, s.Header.Cells)
 }
 
 // extent returns rows of a split of a manifest, from wherever it was decoded. They may be in *buffer.
@@ -69,14 +73,14 @@ func (st *SplitStore) extent(ctx context.Context, split plan.Split, from, to int
 		return e, nil
 	}
 	s, err := st.decode(ctx, split.SplitID)
-	if err != nil && err != errUndivided {
+	if err != nil && err != rowindex.ErrUndivided {
 		return nil, err
 	}
-	if s == nil || s.digest != split.Digest {
-		return nil, param.Errorf(param.Corrupt, "%s: the file has changed since it was scanned, or differs between nodes: give all nodes the same files, do not modify them while a job reads them, and restart the job", st.listing.files[split.File].path)
+	if s == nil || s.Digest != split.Digest {
+		return nil, param.Errorf(param.Corrupt, "%s: the file has changed since it was scanned, or differs between nodes: give all nodes the same files, do not modify them while a job reads them, and restart the job", st.listing.files[split.File].Path)
 	}
 	e, err = st.readExtent(s, r, buffer)
-	if err != nil && s.data.cached {
+	if err != nil && s.Data.Cached {
 		st.dropDamaged(split.SplitID, s)
 		return st.extent(ctx, split, from, to, buffer)
 	}
@@ -84,29 +88,29 @@ func (st *SplitStore) extent(ctx context.Context, split plan.Split, from, to int
 }
 
 // readExtent reads the segments that hold the requested rows, and checks that they are what was scanned.
-func (st *SplitStore) readExtent(s *decodedSplit, r ExtentRequest, buffer *[]byte) (*Extent, error) {
-	if r.From < 0 || r.From >= r.To || r.To > s.scan.Rows {
-		return nil, param.Errorf(param.Invalid, "%s: the split has %d rows, and not the rows from %d to %d", s.data.path, s.scan.Rows, r.From, r.To)
+func (st *SplitStore) readExtent(s *rowindex.DecodedSplit, r ExtentRequest, buffer *[]byte) (*Extent, error) {
+	if r.From < 0 || r.From >= r.To || r.To > s.Scan.Rows {
+		return nil, param.Errorf(param.Invalid, "%s: the split has %d rows, and not the rows from %d to %d", s.Data.Path, s.Scan.Rows, r.From, r.To)
 	}
-	first := sort.Search(len(s.marks), func(i int) bool { return s.marks[i].row > r.From }) - 1
+	first := sort.Search(len(s.Marks), func(i int) bool { return s.Marks[i].Row > r.From }) - 1
 	end := first + 1
-	for s.marks[end].row < r.To && s.marks[end+1].offset-s.marks[first].offset <= extentBytes {
+	for s.Marks[end].Row < r.To && s.Marks[end+1].Offset-s.Marks[first].Offset <= extentBytes {
 		end++
 	}
-	marks := s.marks[first : end+1]
-	lines := s.header.Lines + r.Line
-	data, err := s.data.view(buffer, marks[0].offset, s.marks[end].offset)
+	marks := s.Marks[first : end+1]
+	lines := s.Header.Lines + r.Line
+	data, err := s.Data.View(buffer, marks[0].Offset, s.Marks[end].Offset)
 	if err != nil {
 		return nil, err
 	}
 	for i, m := range marks[:len(marks)-1] {
-		if crc32.Checksum(segment(data, marks, i), castagnoli) != m.crc {
-			return nil, param.Errorf(param.Corrupt, "%s:%d: the file has changed since it was scanned, in the %d rows from here on: do not modify it while a job reads it, and restart the job", s.data.path, lines+m.line, marks[i+1].row-m.row)
+		if crc32.Checksum(segment(data, marks, i), rowhash.Castagnoli) != m.CRC {
+			return nil, param.Errorf(param.Corrupt, "%s:%d: the file has changed since it was scanned, in the %d rows from here on: do not modify it while a job reads it, and restart the job", s.Data.Path, lines+m.Line, marks[i+1].Row-m.Row)
 		}
 	}
-	e := &Extent{Data: data, Rows: min(r.To, s.marks[end].row) - r.From, Skip: r.From - marks[0].row,
-		Line: lines + marks[0].line, Offset: marks[0].offset, Digest: s.digest}
-	if s.table != nil {
+	e := &Extent{Data: data, Rows: min(r.To, s.Marks[end].Row) - r.From, Skip: r.From - marks[0].Row,
+		Line: lines + marks[0].Line, Offset: marks[0].Offset, Digest: s.Digest}
+	if s.Table != nil {
 		e.Line += e.Skip
 		e.Offset = 0
 		return e, nil
@@ -115,39 +119,70 @@ func (st *SplitStore) readExtent(s *decodedSplit, r ExtentRequest, buffer *[]byt
 }
 
 // segment returns the bytes between marks i and i+1. data begins at the offset of marks[0].
-func segment(data []byte, marks []rowMark, i int) []byte {
-	return data[marks[i].offset-marks[0].offset : marks[i+1].offset-marks[0].offset]
+func segment(data []byte, marks []rowindex.Mark, i int) []byte {
+	return data[marks[i].Offset-marks[0].Offset : marks[i+1].Offset-marks[0].Offset]
 }
 
 // trim removes the text of the rows that were not requested, from the first and the last segment.
-func (st *SplitStore) trim(s *decodedSplit, e *Extent, marks []rowMark) error {
+func (st *SplitStore) trim(s *rowindex.DecodedSplit, e *Extent, marks []rowindex.Mark) error {
 	data := e.Data
-	var c *scanChunk
+	var c *rowindex.Chunk
 	locate := func(i int, row int64) (offset, line int64, ok bool) {
 		if c == nil {
-			c = st.decoder.textScanner().newScanChunk(s)
+			c = st.decoder.TextScanner().NewChunk(s)
 		}
-		at := c.rowsOf(segment(data, marks, i))
-		if int64(len(at.Starts)) != marks[i+1].row-marks[i].row {
+		at := c.RowsOf(segment(data, marks, i))
+		if int64(len(at.Starts)) != marks[i+1].Row-marks[i].Row {
 			return 0, 0, false
 		}
-		return marks[i].offset - marks[0].offset + int64(at.Starts[row]), int64(at.Lines[row]) - 1, true
+		return marks[i].Offset - marks[0].Offset + int64(at.Starts[row]), int64(at.Lines[row]) - 1, true
 	}
 	last := len(marks) - 2
-	to := marks[0].row + e.Skip + e.Rows
+	to := marks[0].Row + e.Skip + e.Rows
 	begin, end, lines, ok := int64(0), int64(len(data)), int64(0), true
-	if to < marks[last+1].row {
-		end, _, ok = locate(last, to-marks[last].row)
+	if to < marks[last+1].Row {
+		end, _, ok = locate(last, to-marks[last].Row)
 	}
 	if ok && e.Skip > 0 {
 		begin, lines, ok = locate(0, e.Skip)
 	}
 	if !ok {
-		return param.Errorf(param.Corrupt, "%s:%d: the rows from here on are not those that were scanned", s.data.path, e.Line)
+		return param.Errorf(param.Corrupt, "%s:%d: the rows from here on are not those that were scanned", s.Data.Path, e.Line)
 	}
 	e.Data = data[begin:end]
 	e.Skip = 0
 	e.Line += lines
 	e.Offset += begin
 	return nil
+}
+
+// trimBlocks removes the rows that were not requested from an extent of typed blocks, which saves traffic when a shard
+// is smaller than a block. all is the extent as a rowRun.
+func trimBlocks(e *Extent, all rowRun, columns int) error {
+	var b table.Batch
+	want := table.FirstColumns(columns)
+	e.Data = make([]byte, 0, min(int64(len(all.text)), int64(len(all.text))/e.heldRows()*2*all.rows))
+	e.Skip = 0
+	return eachBlock(all, func(run rowRun) error {
+		if _, rows, _ := table.CutBlock(run.text); run.rows == int64(rows) {
+			e.Data = append(e.Data, run.text...)
+			return nil
+		}
+		if err := b.ReadBlock(run.text, want, int(run.skip), int(run.skip+run.rows)); err != nil {
+			return run.malformed(err)
+		}
+		e.Data = b.AppendBlock(e.Data, 0, b.Rows)
+		return nil
+	})
+}
+
+// heldRows returns the rows of all typed blocks of an extent, including those that were not requested.
+func (e *Extent) heldRows() (n int64) {
+	for data := e.Data; ; {
+		block, rows, err := table.CutBlock(data)
+		if err != nil {
+			return n
+		}
+		data, n = data[len(block):], n+int64(rows)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"parley/datashard/cachekey"
 	"parley/internal/feature/datastats"
 	"parley/internal/feature/fitting"
 	"parley/internal/linalg/buffer"
@@ -30,15 +31,15 @@ func (sc *Scanner) Fitter(ctx context.Context, m *plan.Manifest) (*Fitter, error
 	if err != nil {
 		return nil, err
 	}
-	p, err := datastats.CompileFor(sc.listing.policy.specFor(m.Names), rows.manifest)
+	p, err := datastats.CompileFor(sc.listing.policy.SpecFor(m.Names), rows.manifest)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", sc.source.Path, err)
 	}
 	f := &Fitter{rows: rows, plan: p}
-	if rows.options.Blocks != nil && sc.listing.stored.columnar != nil && m.FitUnits() <= maxCachedUnits {
+	if rows.options.Blocks != nil && sc.listing.stored.Columnar != nil && m.FitUnits() <= maxCachedUnits {
 		anywhere := *m
 		anywhere.Splits = nil // splits name the trainers that hold them, which must not affect the key
-		f.key, err = keyOf(sc.schema.withDeclaredTypes(rows.key, sc.source, &anywhere, p.FitHeader()))
+		f.key, err = cachekey.Of(sc.schema.withDeclaredTypes(rows.key, sc.source, &anywhere, p.FitHeader()))
 	}
 	return f, err
 }
@@ -77,7 +78,7 @@ func (f *Fitter) MergedUnits() int {
 func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64, detach bool) (encoded []byte, bad []plan.BadRow, err error) {
 	var keep func([]byte)
 	if f.key != "" {
-		key, _ := keyOf([]any{f.key, units, limit, detach, fitting.PartitionLayout}) // these types always marshal
+		key, _ := cachekey.Of([]any{f.key, units, limit, detach, fitting.PartitionLayout}) // these types always marshal
 		encoded, keep = f.rows.options.recall(key, time.Time{})
 	}
 	if encoded != nil {
@@ -152,7 +153,7 @@ func (f *Fitter) addUnit(ctx context.Context, part *datastats.UnitStats, unit pl
 		var bad []plan.BadRow
 		var err error
 		room := max(0, limit-int64(len(part.Bad)-before))
-		if f.rows.schema.format.sparse {
+		if f.rows.schema.format.Sparse {
 			bad, err = f.fitBlock(ctx, int(some[0].ID)/step, part.Fit)
 			if err == nil && split != nil {
 				err = split.addSparse(ctx, some, bad)
@@ -176,7 +177,7 @@ func (f *Fitter) addUnit(ctx context.Context, part *datastats.UnitStats, unit pl
 func (f *Fitter) fitBlock(ctx context.Context, n int, fit *fitting.Fit) ([]plan.BadRow, error) {
 	block, bad, err := f.rows.parseBlock(ctx, f.rows.shards(n), fit, new(batch.CSR))
 	if err == nil && !f.rows.schema.plan.NeedsFit() && !f.rows.shared {
-		f.rows.cache.put(n, block)
+		f.rows.cache.Put(n, block)
 		rows := buffer.Map(bad, func(b plan.BadRow) int64 { return b.Row })
 		f.rows.keepBlock(n, block, rows)
 	}
@@ -188,7 +189,7 @@ func (f *Fitter) fitCells(ctx context.Context, shards []plan.Shard, add func(*ro
 	err = f.rows.eachCells(ctx, shards, f.plan.Want(), func(r *rowParser, run rowRun) error {
 		add(r, run)
 		for _, b := range r.table.Bad[:min(int64(len(r.table.Bad)), limit-int64(len(bad)))] {
-			bad = append(bad, run.badRow(&r.at, f.rows.schema.policy.withListAdvice(b)))
+			bad = append(bad, run.badRow(&r.at, f.rows.schema.policy.WithListAdvice(b)))
 		}
 		return nil
 	})

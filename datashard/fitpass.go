@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 
+	"parley/datashard/rawfile"
+	"parley/datashard/spool"
 	"parley/internal/feature/datastats"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -16,15 +18,15 @@ import (
 type FitPass struct {
 	Train, Test *Fitter // Test is nil if the job has no test data
 
-	limit   int64    // of the bad rows that a unit describes
-	spooler *spooler // nil if the categories are sent with the other statistics
-	held    sync.Map // of *heldCategories, by heldKey
-	refits  sync.Map // of *sync.Mutex, by heldKey, which is locked while Hold reads the units
+	limit   int64          // of the bad rows that a unit describes
+	spooler *spool.Spooler // nil if the categories are sent with the other statistics
+	held    sync.Map       // of *heldCategories, by heldKey
+	refits  sync.Map       // of *sync.Mutex, by heldKey, which is locked while Hold reads the units
 }
 
 // heldCategories are the partitions of some units, one after the other.
 type heldCategories struct {
-	file   *textFile
+	file   *rawfile.File
 	bounds []int64 // partition i is the bytes from bounds[i] up to bounds[i+1]
 }
 
@@ -41,7 +43,7 @@ func NewFitPass(train, test *Fitter, limit int64) *FitPass {
 	manyTerms := train.plan.TermsRecur() && train.rows.TextBytes() > littleText
 	if (train.plan.HasPartitions() || manyTerms) && train.rows.manifest.Rows > fewRows {
 		o := train.rows.options
-		p.spooler = newSpooler(o.TempDir, min(o.MemoryLimit, maxHeldMemory), 0, o.Progress)
+		p.spooler = spool.NewSpooler(o.TempDir, min(o.MemoryLimit, maxHeldMemory), 0, o.Progress)
 	}
 	return p
 }
@@ -65,16 +67,16 @@ func (p *FitPass) Fit(ctx context.Context, s datastats.CategorySource) (encoded 
 	if err != nil {
 		return nil, nil, err
 	}
-	out, bounds := p.spooler.newSpool(f.rows.source.Path, -1), []int64{0}
+	out, bounds := p.spooler.NewSpool(f.rows.source.Path, -1), []int64{0}
 	for _, partition := range partitions {
 		if _, err := out.Write(partition); err != nil {
-			out.discard()
+			out.Discard()
 			return nil, nil, err
 		}
-		bounds = append(bounds, out.size)
+		bounds = append(bounds, out.Size)
 	}
-	if _, twice := p.held.LoadOrStore(heldKey(s), &heldCategories{out.finish(), bounds}); twice {
-		out.discard()
+	if _, twice := p.held.LoadOrStore(heldKey(s), &heldCategories{out.Finish(), bounds}); twice {
+		out.Discard()
 	}
 	return encoded, bad, nil
 }
@@ -97,13 +99,13 @@ func (p *FitPass) Partition(s datastats.CategorySource, number int, buffer *[]by
 	if h == nil || number < 0 || number+1 >= len(h.bounds) {
 		return nil, param.Errorf(param.NotOwner, "partition %d of the categories of the units %v is not on this node", number, s.Units)
 	}
-	return h.file.view(buffer, h.bounds[number], h.bounds[number+1])
+	return h.file.View(buffer, h.bounds[number], h.bounds[number+1])
 }
 
 // Close frees the categories.
 func (p *FitPass) Close() {
 	for key, h := range p.held.Range {
 		p.held.Delete(key)
-		_ = h.(*heldCategories).file.close() // it is unlinked, so there is nothing to save
+		_ = h.(*heldCategories).file.Close() // it is unlinked, so there is nothing to save
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"parley/datashard/holdout"
 	"parley/internal/feature/datastats"
-	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -32,11 +32,6 @@ func (f *Fitter) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) 
 		return nil, err
 	}
 	return datastats.CountKeys(all, keys.Kinds, f.rows.manifest.Folds.Pending)
-}
-
-// splitColumns returns the columnIndex of each column of data.split.
-func (s *Schema) splitColumns() []int {
-	return buffer.Map(s.source.Spec.Split.Columns(), s.columnIndex)
 }
 
 // eachKeys reads the data.split columns of consecutive shards into keys, one run of rows at a time. After each run it
@@ -142,4 +137,16 @@ func (l *Loader) readFolds(ctx context.Context, s plan.Shard) ([]uint8, error) {
 	keys := datastats.NewSplitKeys(&l.source.Spec, f)
 	err := l.eachKeys(ctx, []plan.Shard{s}, keys, func(_ *rowParser, first int64) { folds = appendFolds(folds, f, keys.Keys, first) })
 	return folds, err
+}
+
+// Holdout finds the held-out rows of the dataset that a trainer is training on. fraction and fold are data.holdout and
+// data.fold. Under data.split it reads the split's columns of the shards that may have such rows.
+func (sc *Scanner) Holdout(ctx context.Context, fraction float64, fold int) (*holdout.Set, error) {
+	sc.mu.Lock()
+	l := sc.last
+	sc.mu.Unlock()
+	if l == nil {
+		return nil, param.Errorf(param.Retryable, "%s: is not open on this trainer", sc.source.Path)
+	}
+	return holdout.Find(ctx, l.manifest, fraction, fold, l.readFolds)
 }

@@ -6,15 +6,17 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"parley/datashard/connector/objectstore"
 )
 
 // markedBucket has an empty object for each folder.
 type markedBucket struct{ bucket }
 
-func (b markedBucket) List(ctx context.Context, url string) ([]Object, error) {
+func (b markedBucket) List(ctx context.Context, url string) ([]objectstore.Object, error) {
 	_, key, _ := strings.Cut(url, "://bucket/")
 	if info, err := os.Stat(filepath.Join(string(b.bucket), key)); err == nil && info.IsDir() && !strings.HasSuffix(url, "/") {
-		return []Object{&storedObject{url: url, path: os.DevNull}}, nil
+		return []objectstore.Object{&storedObject{url: url, path: os.DevNull}}, nil
 	}
 	return b.bucket.List(ctx, url)
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"parley/datashard/connector/objectstore"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/param"
@@ -77,7 +78,7 @@ func expected(t *testing.T, name string) (all map[string]sparkRead) {
 }
 
 // compareLake holds a version of a table against what Spark reads.
-func compareLake(t *testing.T, path, version string, remote Remote, want sparkRead) {
+func compareLake(t *testing.T, path, version string, remote objectstore.Remote, want sparkRead) {
 	t.Helper()
 	source := Source{Path: path, Version: job.TableVersion(version), Fitted: &FittedInput{}}
 	columns, rows := lakeCells(t, openAs(t, source, Options{Remote: remote}))
@@ -118,12 +119,12 @@ func TestLakes(t *testing.T) {
 // bucket is a folder as a bucket of S3, or of another store.
 type bucket string
 
-func (b bucket) List(_ context.Context, url string) (found []Object, err error) {
+func (b bucket) List(_ context.Context, url string) (found []objectstore.Object, err error) {
 	root, key, _ := strings.Cut(url, "://bucket/")
 	path := filepath.Join(string(b), key)
 	if !strings.HasSuffix(url, "/") {
 		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
-			return []Object{&storedObject{url: url, path: path, size: info.Size()}}, nil
+			return []objectstore.Object{&storedObject{url: url, path: path, size: info.Size()}}, nil
 		}
 		return nil, fmt.Errorf("%s: %w", url, fs.ErrNotExist)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard/format/columnar"
+	"parley/datashard/rawfile"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/job/compat"
@@ -151,7 +152,7 @@ func TestAddedColumnKeepsItsType(t *testing.T) {
 // TestFilterOnAddedColumn: the rows of a file that lacks the column of a condition do not meet it.
 func TestFilterOnAddedColumn(t *testing.T) {
 	dir := write(t, "a.csv", "c,y\na,1\n", "b.csv", "c,y,fee\nb,1,5\nc,0,1\n")
-	if got := cellsOf(t, Source{Path: dir, Format: "csv", Where: "fee > 2"}, defaultLimits); !slices.Equal(got, []string{"b"}) {
+	if got := cellsOf(t, Source{Path: dir, Format: "csv", Where: "fee > 2"}, rawfile.DefaultLimits); !slices.Equal(got, []string{"b"}) {
 		t.Errorf("%q", got)
 	}
 }

@@ -2,9 +2,15 @@ package datashard
 
 import (
 	"context"
+	"iter"
+	"math"
+	"runtime"
 	"slices"
+	"sync/atomic"
 
+	"parley/datashard/expansion"
 	"parley/internal/feature/fitting"
+	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -61,8 +67,8 @@ func (l *Loader) load(ctx context.Context, id param.ShardID, spare *batch.RowBuf
 
 // checkTransform rejects data with columns for a model that has no transform.
 func (l *Loader) checkTransform() error {
-	if l.transform == nil && !l.schema.format.sparse {
-		return param.Errorf(param.Invalid, "%s: is %s, but the model was trained on sparse rows and has no transform for it: use the format of the training data", l.source.Path, l.schema.format.name)
+	if l.transform == nil && !l.schema.format.Sparse {
+		return param.Errorf(param.Invalid, "%s: is %s, but the model was trained on sparse rows and has no transform for it: use the format of the training data", l.source.Path, l.schema.format.Name)
 	}
 	return nil
 }
@@ -94,7 +100,7 @@ const maxBlockBytes = 8 << 30
 
 // cachedBlock returns a block from the memory cache, into which it loads it if necessary.
 func (l *Loader) cachedBlock(ctx context.Context, n int) (*batch.CSR, error) {
-	return l.cache.get(ctx, n, func() (*batch.CSR, error) { return l.loadBlock(ctx, n, new(batch.RowBuffer), true) })
+	return l.cache.Get(ctx, n, func() (*batch.CSR, error) { return l.loadBlock(ctx, n, new(batch.RowBuffer), true) })
 }
 
 // loadBlock reads a block into dst from the disk cache. On a miss it parses the block, and caches it if keep is set.
@@ -147,7 +153,7 @@ func (l *Loader) parseBlock(ctx context.Context, shards []plan.Shard, fit *fitti
 	err := l.locator.runs(ctx, first, rows, &r.buffer, func(run rowRun) (err error) {
 		size += int64(len(run.text))
 		if size > maxBlockBytes {
-			return param.Errorf(param.Invalid, "%s:%d: the data shard with this row has more than the limit of %d bytes", run.file.path, run.line, int64(maxBlockBytes))
+			return param.Errorf(param.Invalid, "%s:%d: the data shard with this row has more than the limit of %d bytes", run.file.Path, run.line, int64(maxBlockBytes))
 		}
 		all, err = r.appendRun(block, all, run, fit)
 		return err
@@ -162,75 +168,62 @@ func (l *Loader) parseBlock(ctx context.Context, shards []plan.Shard, fit *fitti
 	return dst, all, nil
 }
 
-// appendRun appends the model rows of a run to block, and the descriptions of its bad rows to bad.
-func (r *rowParser) appendRun(block *batch.CSR, bad []plan.BadRow, run rowRun, fit *fitting.Fit) ([]plan.BadRow, error) {
-	before, appendRows := block.Rows(), r.appendModelRows
-	if r.schema.source.Spec.Group != "" {
-		appendRows = r.appendGroupedRows
+// withoutOutliers replaces the values that plan.Manifest.Absurd reports by 0, in a copy of the rows.
+func withoutOutliers(rows *batch.CSR, m *plan.Manifest) *batch.CSR {
+	if m == nil || m.Absurd() == "" {
+		return rows
 	}
-	if err := appendRows(block, run, fit); err != nil {
-		return nil, err
+	absurd := func(v float32) bool { return math.Abs(float64(v)) >= plan.AbsurdValue }
+	if !slices.ContainsFunc(rows.Values, absurd) {
+		return rows
 	}
-	if err := run.checkRows(block.Rows() - before); err != nil {
-		return nil, err
+	clean := *rows
+	clean.Values = slices.Clone(rows.Values)
+	for i, v := range clean.Values {
+		if absurd(v) {
+			clean.Values[i] = 0
+		}
 	}
-	for _, b := range r.bad {
-		bad = append(bad, run.badRow(&r.at, b))
-	}
-	return bad, nil
+	return &clean
 }
 
-// appendModelRows parses a run, and appends its feature rows to block. It leaves the run's bad rows in r.bad.
-func (r *rowParser) appendModelRows(block *batch.CSR, run rowRun, fit *fitting.Fit) error {
-	switch {
-	case r.schema.format.sparse && block.Rows() == 0:
-		r.sparseRows(block, run, fit)
-		return nil
-	case r.schema.format.sparse:
-		r.sparseRows(&r.more, run, fit)
-		block.Add(&r.more, func(int) bool { return true })
-		return nil
+// ParseAhead parses shards into the caches, where Load finds them. It uses the cores that would otherwise wait for
+// the sample. It returns when stop is set, when the rows take maxBytes, or at an error, which that Load meets again and
+// reports.
+func (l *Loader) ParseAhead(ctx context.Context, shards []plan.Shard, maxBytes int64, stop *atomic.Bool) {
+	const samplingCores = 2 // for the statistics and for the baseline; in a cluster they often wait for other trainers
+	cores, blocks := runtime.GOMAXPROCS(0), len(shards)/l.shardsPerBlock
+	if !l.shared {
+		cores = max(0, cores-samplingCores)
 	}
-	if err := r.cells(run, r.applier.Want()); err != nil {
-		return err
+	if l.checkTransform() != nil || l.disk == nil && l.bypassCache {
+		return
 	}
-	r.applier.Apply(block, &r.table)
-	r.bad = r.table.Bad
-	return nil
+	var bytes atomic.Int64
+	parallel.Do(cores, math.MaxInt32, func(core int) {
+		for i := core * blocks / cores; i < (core+1)*blocks/cores && ctx.Err() == nil && !stop.Load() && bytes.Load() < maxBytes; i++ {
+			n := int(shards[i*l.shardsPerBlock].ID) / l.shardsPerBlock
+			block, err := l.cachedBlock(ctx, n)
+			if err != nil {
+				return
+			}
+			bytes.Add(block.Bytes())
+			runtime.Gosched() // requests for the sample go first
+		}
+	})
 }
 
-// sparseRows sets rows to the model rows of a run of a sparse format.
-func (r *rowParser) sparseRows(rows *batch.CSR, run rowRun, fit *fitting.Fit) {
-	rows.Reset()
-	r.at.Reset()
-	r.bad = r.bad[:0]
-	r.sparse(rows, run.text)
-	if fit != nil {
-		fit.AddSparse(rows, &r.bad, r.locateRows(run))
-		fit.AddSparseLabels(rows, &r.bad, r.locateRows(run), r.labelTexts(run.text))
-	}
-	if r.applier != nil {
-		r.applier.ApplySparse(rows, &r.bad)
-	}
-	if r.applier != nil && !r.schema.source.Unlabeled {
-		r.applier.RecodeSparse(rows, &r.bad, r.labelTexts(run.text))
-	}
+// LoadAll yields the rows of all shards in their order. They are valid until the next ones.
+func (l *Loader) LoadAll(ctx context.Context) iter.Seq2[*batch.CSR, error] {
+	return l.loadEach(ctx, l.manifest.Shards)
 }
 
-// locateRows says where the rows of a run are.
-func (r *rowParser) locateRows(run rowRun) fitting.BatchOrigin {
-	return fitting.BatchOrigin{Row: run.first, File: run.index, Line: func(i int) int64 { return run.line + int64(r.at.Lines[i]) - 1 }}
+// Expand reads all rows, whose weights are counts, and plans how they are repeated. It returns nil if all counts are 0.
+func (l *Loader) Expand(ctx context.Context) (*plan.Expansion, error) {
+	return expansion.Plan(ctx, l, l.source.Spec.Holdout, l.source.Spec.Fold)
 }
 
-// compact reallocates slices that have much unused capacity.
-func compact(c *batch.CSR) {
-	c.Labels, c.Offsets = compacted(c.Labels), compacted(c.Offsets)
-	c.Columns, c.Values = compacted(c.Columns), compacted(c.Values)
-}
-
-func compacted[T any](s []T) []T {
-	if cap(s)-len(s) > len(s)/16 {
-		return slices.Clone(s)
-	}
-	return s
+// Expanded returns the rows of the manifest's Expansion.
+func (l *Loader) Expanded() *expansion.Rows {
+	return expansion.NewRows(l, l.options.CacheBytes)
 }

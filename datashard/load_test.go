@@ -3,18 +3,14 @@ package datashard
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rows/batch"
 )
 
 // TestUseElsewhere loads from a copy of the data with a manifest that went over
@@ -91,7 +87,7 @@ func TestLoadChanged(t *testing.T) {
 	text := generate(100, 4)
 	dir := write(t, "a", text)
 	d := open(t, dir, Options{CacheBytes: -1})
-	d.listing.sizes.block = 1 // a block is a shard
+	d.listing.sizes.Block = 1 // a block is a shard
 	m := manifestOf(t, d)
 	path := filepath.Join(dir, "a")
 	overwrite := func(text string) {
@@ -118,7 +114,7 @@ func TestLoadConcurrently(t *testing.T) {
 	text := generate(2000, 5)
 	want := rowsOfText(text)
 	d := open(t, write(t, "a", text), Options{CacheBytes: 20 << 10})
-	d.listing.sizes.block = 1
+	d.listing.sizes.Block = 1
 	m := manifestOf(t, d)
 	var wait sync.WaitGroup
 	for g := range 8 {
@@ -134,114 +130,10 @@ func TestLoadConcurrently(t *testing.T) {
 		})
 	}
 	wait.Wait()
-	checkCache(t, d.last.cache)
-}
-
-// checkCache checks the bound and the account.
-func checkCache(t *testing.T, c *shardCache) {
-	t.Helper()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	bytes := int64(0)
-	for _, e := range c.mu.entries {
-		bytes += e.rows.Bytes()
-		if spare := int64(4*(cap(e.rows.Columns)+cap(e.rows.Values)+cap(e.rows.Labels)+cap(e.rows.Offsets))) - e.rows.Bytes(); spare > e.rows.Bytes()/8+64 {
-			t.Errorf("an entry of %d bytes holds %d more", e.rows.Bytes(), spare)
-		}
+	used, limit, err := d.last.cache.Audit()
+	if err != nil || used < limit/2 {
+		t.Errorf("%d bytes of %d are used: %v", used, limit, err)
 	}
-	if bytes != c.mu.bytes || bytes > c.limit || c.mu.recent.Len() != len(c.mu.entries) {
-		t.Errorf("%d bytes in %d entries, counted %d, limit %d", bytes, len(c.mu.entries), c.mu.bytes, c.limit)
-	}
-	if bytes < c.limit/2 {
-		t.Errorf("only %d bytes of %d are used", bytes, c.limit)
-	}
-}
-
-func rowsOf(n int) *batch.CSR { return &batch.CSR{Labels: make([]float32, n)} }
-
-func TestCacheEvictsOldest(t *testing.T) {
-	c := newShardCache(4 * 30)
-	var loads []int
-	get := func(id int, rows int) {
-		t.Helper()
-		if _, err := c.get(t.Context(), id, func() (*batch.CSR, error) { loads = append(loads, id); return rowsOf(rows), nil }); err != nil {
-			t.Fatal(err)
-		}
-	}
-	get(1, 10)
-	get(2, 10)
-	get(3, 10)
-	get(1, 10) // used again: 2 is the oldest
-	get(4, 10)
-	get(1, 10)
-	get(9, 31) // does not fit at all: nothing else has to go
-	get(3, 10)
-	get(2, 10)
-	checkCache(t, c)
-	if got, want := len(loads), 6; got != want || loads[5] != 2 {
-		t.Errorf("loaded %v", loads)
-	}
-}
-
-func TestCacheLoadsOnce(t *testing.T) {
-	c := newShardCache(1000)
-	var loads atomic.Int32
-	begun, goOn := make(chan struct{}), make(chan struct{})
-	load := func() (*batch.CSR, error) {
-		loads.Add(1)
-		close(begun)
-		<-goOn
-		return rowsOf(1), nil
-	}
-	var wait sync.WaitGroup
-	get := func() {
-		if rows, err := c.get(context.Background(), 1, load); err != nil || rows.Rows() != 1 {
-			t.Error(rows, err)
-		}
-	}
-	wait.Go(get)
-	<-begun
-	for range 5 {
-		wait.Go(get)
-	}
-	gone, cancel := context.WithCancel(context.Background())
-	cancel()
-	if _, err := c.get(gone, 1, load); !errors.Is(err, context.Canceled) {
-		t.Errorf("a caller that gave up: %v", err)
-	}
-	close(goOn)
-	wait.Wait()
-	if loads.Load() != 1 {
-		t.Errorf("%d loads", loads.Load())
-	}
-}
-
-// TestCacheFailures: an error is for those who waited, not kept; and a loader
-// that was cancelled does not fail the others.
-func TestCacheFailures(t *testing.T) {
-	c := newShardCache(1000)
-	failed := errors.New("failed")
-	if _, err := c.get(t.Context(), 1, func() (*batch.CSR, error) { return nil, failed }); !errors.Is(err, failed) {
-		t.Error(err)
-	}
-	synctest.Test(t, func(t *testing.T) {
-		goOn := make(chan struct{})
-		go func() {
-			_, _ = c.get(context.Background(), 2, func() (*batch.CSR, error) {
-				<-goOn
-				return nil, context.Canceled
-			})
-		}()
-		synctest.Wait()
-		go func() {
-			if _, err := c.get(context.Background(), 2, func() (*batch.CSR, error) { return rowsOf(1), nil }); err != nil {
-				t.Error(err)
-			}
-		}()
-		synctest.Wait() // it waits for the first
-		close(goOn)
-		synctest.Wait()
-	})
 }
 
 // TestSharedFolds: loaders of the same rows share cached folds only if their manifests split the rows alike.

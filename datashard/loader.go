@@ -2,12 +2,18 @@ package datashard
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"reflect"
 	"runtime"
 	"slices"
 	"sync"
 
+	"github.com/zeebo/xxh3"
+
+	"parley/datashard/columnuse"
+	"parley/datashard/rowcache"
+	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -26,7 +32,7 @@ type Loader struct {
 	parsing chan struct{}
 
 	// Parsed rows are cached in blocks of consecutive shards.
-	cache          *shardCache
+	cache          *rowcache.Cache
 	disk           BlockCache // or nil
 	folds          *foldCache
 	key            string // the hash of all that the blocks depend on
@@ -60,7 +66,7 @@ func (sc *Scanner) Loader(ctx context.Context, m *plan.Manifest, t *DecodedTrans
 	if err := l.bindParsers(); err != nil {
 		return nil, err
 	}
-	l.sizeCache(sc.listing.sizes.block)
+	l.sizeCache(sc.listing.sizes.Block)
 	l.key = l.blockKey()
 	sc.shareCaches(l)
 	return l, nil
@@ -78,11 +84,11 @@ func (sc *Scanner) checkManifest(ctx context.Context, m *plan.Manifest) error {
 	}
 	for i, l := range sc.schema.layouts {
 		if l.CRC != m.Files[i].HeaderCRC32C {
-			return param.Errorf(param.Corrupt, "%s: the header differs from that on the node where it was scanned: give all nodes the same files", sc.listing.files[i].path)
+			return param.Errorf(param.Corrupt, "%s: the header differs from that on the node where it was scanned: give all nodes the same files", sc.listing.files[i].Path)
 		}
 	}
 	if !slices.Equal(m.Names, sc.schema.names) {
-		return param.Errorf(param.Corrupt, "%s: the columns are %s, but %s where it was scanned: give all nodes the same files", sc.source.Path, nameList(sc.schema.names), nameList(m.Names))
+		return param.Errorf(param.Corrupt, "%s: the columns are %s, but %s where it was scanned: give all nodes the same files", sc.source.Path, columnuse.NameList(sc.schema.names), columnuse.NameList(m.Names))
 	}
 	return sc.schema.check(m)
 }
@@ -104,9 +110,9 @@ func (s *Schema) check(m *plan.Manifest) error {
 
 // bindParsers checks the transform against the columns, and sets up the pool of parsers.
 func (l *Loader) bindParsers() error {
-	if l.transform != nil && l.transform.TakesSparse() != l.schema.format.sparse {
+	if l.transform != nil && l.transform.TakesSparse() != l.schema.format.Sparse {
 		kinds := map[bool]string{true: "of sparse features (such as libsvm and uci-bow)", false: "with columns or documents (such as csv, jsonl and text)"}
-		return param.Errorf(param.Invalid, "%s: format %s: the features were fitted to rows %s: give data of that kind", l.source.Path, l.source.Format, kinds[!l.schema.format.sparse])
+		return param.Errorf(param.Invalid, "%s: format %s: the features were fitted to rows %s: give data of that kind", l.source.Path, l.source.Format, kinds[!l.schema.format.Sparse])
 	}
 	r := l.schema.newRowParser(l.manifest)
 	if err := r.bind(l.transform); err != nil {
@@ -140,3 +146,65 @@ func (l *Loader) Manifest() *plan.Manifest { return l.manifest }
 
 // Schema returns the columns of the raw data.
 func (l *Loader) Schema() *Schema { return l.schema }
+
+// ContentKey returns a hash of the rows and of how they become features.
+func (l *Loader) ContentKey() string { return l.key }
+
+// DecodedTransform is the transform of a manifest. A large vocabulary takes seconds to decode and hundreds of
+// megabytes to hold, so datasets may share one. It is immutable.
+type DecodedTransform struct {
+	transform *feature.Transform // nil if rows are used unchanged
+	digest    xxh3.Uint128       // of its JSON
+	large     bool               // its JSON has at least plan.LargeTransform bytes
+}
+
+// Transform returns the transform, or nil.
+func (t *DecodedTransform) Transform() *feature.Transform { return t.transform }
+
+// DecodeTransform decodes the Transform of a manifest, which may have none.
+func DecodeTransform(m *plan.Manifest) (*DecodedTransform, error) {
+	if m.Transform == nil {
+		return &DecodedTransform{}, nil
+	}
+	t, err := feature.DecodeParts(m.Transform, m.Lists)
+	if err != nil {
+		return nil, fmt.Errorf("features: %w", err)
+	}
+	t.BuildIndexes()
+	digest := xxh3.New()
+	_, _ = digest.Write(m.Transform) // a hash takes all bytes
+	if m.Lists != nil {
+		err = json.NewEncoder(digest).Encode(m.Lists) // which has the hashes of the parts
+	}
+	return &DecodedTransform{t, digest.Sum128(), m.HasLargeTransform()}, err
+}
+
+// IsTime reports whether a column is derived from a datetime.
+func (l *Loader) IsTime(column uint32) (time bool) {
+	if t := l.transform; t != nil {
+		_, time = t.Layout().FeatureAt(column)
+	}
+	return time
+}
+
+// TextColumns returns the names of the table's text columns, and a function that maps a column of the model to the
+// index of the text column that its term comes from, or to -1. It returns no columns if terms are hashed.
+func (l *Loader) TextColumns() (names []string, of func(column uint32) int) {
+	return l.transform.Layout().TextColumns()
+}
+
+// FeatureName returns what the feature of a column is called in messages.
+func (l *Loader) FeatureName(column uint32) string {
+	if l.transform != nil {
+		if name, _ := l.transform.Layout().FeatureAt(column); name != "" {
+			return "column " + name
+		}
+	}
+	switch m := l.manifest; {
+	case m.Hashed || l.source.Spec.Hash != nil:
+		return fmt.Sprintf("hashed column %d", column)
+	case m.ZeroBased:
+		return fmt.Sprintf("feature %d", column)
+	}
+	return fmt.Sprintf("feature %d", column+1)
+}

@@ -9,7 +9,7 @@ import (
 	"parley/internal/plan"
 )
 
-// openWithShortRows opens a compressed file whose rows may have 2 MiB, which is above headBytes, as the real limit is.
+// openWithShortRows opens a compressed file whose rows may have 2 MiB, which is above fileheader.HeadBytes, as the real limit is.
 func openWithShortRows(t *testing.T, name, format, content string) error {
 	source := Source{Path: filepath.Join(write(t, name, content), name), Format: format}
 	sc, err := Start(t.Context(), source, Options{MemoryLimit: 1 << 20})
@@ -17,10 +17,10 @@ func openWithShortRows(t *testing.T, name, format, content string) error {
 		t.Fatal(err)
 	}
 	defer sc.Close()
-	sc.listing.sizes.line = 2 << 20
-	s, err := sc.decoder.openSplit(context.Background(), plan.SplitID{Parts: 1})
+	sc.listing.sizes.Line = 2 << 20
+	s, err := sc.decoder.OpenSplit(context.Background(), plan.SplitID{Parts: 1})
 	if err == nil {
-		err = s.data.close()
+		err = s.Data.Close()
 	}
 	return err
 }

@@ -4,6 +4,8 @@ import (
 	"os"
 	"testing"
 
+	"parley/datashard/format/decoder"
+	"parley/datashard/format/fileheader"
 	"parley/internal/job"
 	"parley/internal/plan"
 )
@@ -15,13 +17,13 @@ func TestFilesShareTheirHeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.Close()
-	var headers [2]*fileHeader
+	var headers [2]*fileheader.Header
 	for i := range headers {
 		s, err := d.splits.open(t.Context(), plan.SplitID{File: i, Parts: 1})
 		if err != nil {
 			t.Fatal(err)
 		}
-		headers[i] = s.header
+		headers[i] = s.Header
 	}
 	if headers[0] != headers[1] {
 		t.Error("two files with one schema have a header each")
@@ -29,13 +31,13 @@ func TestFilesShareTheirHeader(t *testing.T) {
 }
 
 func TestManyTextFilesAreNotKeptOpen(t *testing.T) {
-	rows, spec := listRows(maxOpenSplits+10), listSpec(job.Feature{Numeric: "e"})
+	rows, spec := listRows(decoder.MaxOpenSplits+10), listSpec(job.Feature{Numeric: "e"})
 	many := openAs(t, Source{Path: listFiles(t, "jsonl", rows, 1), Spec: spec}, Options{})
 	one := openAs(t, Source{Path: listFiles(t, "jsonl", rows, len(rows)), Spec: spec}, Options{})
 	if a, b := manifestOf(t, many), manifestOf(t, one); a.SHA256 != b.SHA256 || string(a.Transform) != string(b.Transform) {
 		t.Error("many files give other rows than one")
 	}
-	if _, open := dataOf(many, len(rows)-1).at.(*os.File); open {
+	if _, open := dataOf(many, len(rows)-1).At.(*os.File); open {
 		t.Error("the last file is still open")
 	}
 }

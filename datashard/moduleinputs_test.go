@@ -150,7 +150,7 @@ func asList(s *fitting.Spec) { s.Module.Lengths = map[string]int{"v": 2} }
 
 func asStandardized(s *fitting.Spec) { s.Features = []job.Feature{{Numeric: "v"}} }
 
-func holdout(s *fitting.Spec) { s.Holdout = 0.5 }
+func withHoldout(s *fitting.Spec) { s.Holdout = 0.5 }
 
 func withBadRow(s *fitting.Spec) { s.Quality = &job.Quality{MaxBadRows: 1} }
 
@@ -228,8 +228,8 @@ func TestModuleTypes(t *testing.T) {
 		{csvOfV("1", "-9007199254740993"), specOfV(), "integer [1] [-9007199254740993]"},
 		{csvOfV("1", "2.0"), specOfV(), "float [1] [2]"},
 		{csvOfV("1", "2", "3", "4", "5", "6.5"), specOfV(byTime), "float [1] [2] [3] [4] [5] [6.5]"},
-		{csvOfV("1.5", "2", "3", "4"), specOfV(holdout), "float [1.5] [2] [3] [4]"},
-		{csvOfV("1", "2", "3", "4.5"), specOfV(holdout), "float [1] [2] [3] [4.5]"},
+		{csvOfV("1.5", "2", "3", "4"), specOfV(withHoldout), "float [1.5] [2] [3] [4]"},
+		{csvOfV("1", "2", "3", "4.5"), specOfV(withHoldout), "float [1] [2] [3] [4.5]"},
 		{csvOfV("1", "", "3"), specOfV(withBadRow), "integer [1] [] [3]"},
 		{csvOfV("1", "NA", "3"), specOfV(readAs(cell.AsNumber)), "float [1] [NaN] [3]"},
 		{csvOfV("0.5", "-inf", "-1"), specOfV(missingAs("-1")), "float [0.5] [-Inf] [NaN]"},
@@ -314,7 +314,7 @@ func TestModuleErrors(t *testing.T) {
 		{jsonOfV("[1,2]", "null"), specOfV(asTable), needsLength},
 		{csvOfV("[1,2]", "[3]"), specOfV(asTable), needsLength},
 		{parquetOfV([]int64{1, 2}, []int64{3}), specOfV(), needsLength},
-		{jsonOfV("[1,2]", "[3]"), specOfV(holdout), needsLength},
+		{jsonOfV("[1,2]", "[3]"), specOfV(withHoldout), needsLength},
 		{csvOfV("[1,2]", "[3]"), specOfV(), needsLength},
 		{parquetOfV(1, 2), specOfV(asList), "model.lengths.v: the column has single values"},
 		{csvOfV("a", "b"), specOfV(asList, asTable), "model.lengths.v: the column has single values"},
@@ -369,7 +369,7 @@ func TestModuleCountsUnseenIDs(t *testing.T) {
 
 func TestModuleWarnsOfUnseenHeldOutIDs(t *testing.T) {
 	for by, warns := range map[string]bool{"v": true, "k": false} {
-		spec := specOfV(asTable, holdout, func(s *fitting.Spec) { s.Split = &job.Split{Group: by} })
+		spec := specOfV(asTable, withHoldout, func(s *fitting.Spec) { s.Split = &job.Split{Group: by} })
 		file := [2]string{"a.csv", linesOf("k,v\n", 1000, func(i int) string { return fmt.Sprint(i, ",u", i%50) })}
 		_, m := readV(t, file, spec, nil)
 		if got := fmt.Sprint(m.Warnings); strings.Contains(got, "ids for the table t") != warns {

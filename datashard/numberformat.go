@@ -3,6 +3,8 @@ package datashard
 import (
 	"context"
 
+	"parley/datashard/columnuse"
+	"parley/datashard/format/fileheader"
 	"parley/internal/feature"
 	"parley/internal/job/compat"
 	"parley/internal/param"
@@ -37,7 +39,7 @@ func (s *ScanResult) DetectLocale(ctx context.Context) error {
 	m := s.Manifest
 	want, r := table.FirstColumns(len(s.schema.names)), s.schema.newRowParser(m)
 	profiles := make([]coltype.Profile, len(want))
-	rows := min(m.Rows, int64(localeRows(len(want))))
+	rows := min(m.Rows, int64(fileheader.LocaleRows(len(want))))
 	err := s.locator.cells(ctx, r, []plan.Shard{{Rows: rows}}, want, func(r *rowParser, _ rowRun) error {
 		r.table.Expand()
 		for i := range profiles {
@@ -51,15 +53,9 @@ func (s *ScanResult) DetectLocale(ctx context.Context) error {
 	return err
 }
 
-// localeRows returns how many rows of a file with so many columns are examined for its decimal mark.
-func localeRows(columns int) int {
-	const sampleCells = 50_000
-	return min(max(100, sampleCells/max(1, columns)), 2000)
-}
-
 // isDelimited reports whether there are rows, and they are those of csv or tsv files.
 func (s *ScanResult) isDelimited() bool {
-	return s.schema.format.quotes && s.schema.unpacked.Format == "" && len(s.Manifest.Shards) > 0
+	return s.schema.format.Quotes && s.schema.unpacked.Format == "" && len(s.Manifest.Shards) > 0
 }
 
 // detectNumberFormat makes the manifest's Transform read numbers and dates as a csv or tsv file writes them, such as
@@ -101,7 +97,7 @@ func (s *ScanResult) detectNumberFormat(ctx context.Context) error {
 	}
 	m.Warnings = append(m.Warnings, param.Warning{Code: NumberFormatWarning,
 		Message: "the format of these columns differs from the training data, and was detected from the input: " +
-			nameList(notes)})
+			columnuse.NameList(notes)})
 	m.Transform, err = t.MarshalJSON()
 	return err
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"parley/datashard/connector/objectstore"
 	"parley/datashard/shardcache"
 )
 
@@ -37,7 +38,7 @@ func (o *taggedObject) ReadAt(p []byte, at int64) (int, error) {
 	return o.storedObject.ReadAt(p, at)
 }
 
-func (b *taggedBucket) List(ctx context.Context, url string) ([]Object, error) {
+func (b *taggedBucket) List(ctx context.Context, url string) ([]objectstore.Object, error) {
 	found, err := bucket(b.dir).List(ctx, url)
 	for i, o := range found {
 		stored := o.(*storedObject)

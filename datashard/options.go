@@ -2,14 +2,10 @@ package datashard
 
 import (
 	"cmp"
-	"context"
-	"io"
-	"os"
 	"time"
 
-	"parley/internal/param"
+	"parley/datashard/connector/objectstore"
 	"parley/internal/rows/batch"
-	"parley/internal/storage/partition"
 	"parley/internal/storage/permit"
 )
 
@@ -28,9 +24,9 @@ type Options struct {
 	// Blocks keeps parsed rows on disk, nil for none.
 	Blocks BlockCache
 	// Remote opens URLs, or is nil if only local files are read.
-	Remote Remote
+	Remote objectstore.Remote
 	// Uploads are the paths whose files come from another machine.
-	Uploads []*Uploaded
+	Uploads []*objectstore.Uploaded
 	// Permit says which files and URLs may be read, nil for all.
 	Permit *permit.Policy
 	// Peers gets rows from other trainers, nil if this process decodes all that it reads.
@@ -58,32 +54,6 @@ type BlockCache interface {
 	Recall(key string, changed time.Time) (text []byte, keep func(text []byte))
 }
 
-// Remote lists the objects behind URLs.
-type Remote interface {
-	// List returns the objects that a URL stands for, sorted by name.
-	List(ctx context.Context, url string) ([]Object, error)
-}
-
-// PartitionLister is a Remote that can list without a request below the partitions that are not selected.
-type PartitionLister interface {
-	// ListPartitions is List. It may return objects that are not selected.
-	ListPartitions(ctx context.Context, url string, selected *partition.Selector) ([]Object, error)
-}
-
-// Object is a remote file. Reading a version other than the listed one is a Corrupt error.
-type Object interface {
-	io.ReaderAt
-	io.Closer
-	// Name is the URL, for messages.
-	Name() string
-	// Size in bytes.
-	Size() int64
-	// Sequential says that it has no random access, only Stream.
-	Sequential() bool
-	// Stream reads the object from its beginning.
-	Stream(ctx context.Context) io.ReadCloser
-}
-
 const (
 	defaultMemoryLimit = 64 << 20
 	defaultCacheBytes  = 256 << 20
@@ -104,46 +74,8 @@ func (o Options) withDefaults() Options {
 }
 
 // access returns the part of the options that opening files needs.
-func (o *Options) access() *fileAccess {
-	return &fileAccess{Remote: o.Remote, Uploads: o.Uploads, Permit: o.Permit, Cache: o.Blocks}
-}
-
-// fileAccess says how the files of a dataset are reached, and which of them may be read. The zero value reads any local
-// file, and no URL.
-type fileAccess struct {
-	Remote  Remote         // opens URLs; nil if only local files are read
-	Uploads []*Uploaded    // the paths whose files come from another machine
-	Permit  *permit.Policy // which files and URLs may be read; nil for all
-	Cache   recaller       // keeps the first and last bytes of remote files; nil for none
-}
-
-// recaller is a cache of short texts that outlives the process, such as shardcache.Cache.
-type recaller interface {
-	// Recall returns the text cached under a key. On a miss it returns a function that stores one, unless the source
-	// file's modification time, changed, is too recent to be trusted.
-	Recall(key string, changed time.Time) (text []byte, keep func(text []byte))
-}
-
-// open opens a file on this machine, if it may be read. Datasets open all their files here.
-func (a *fileAccess) open(path string) (*os.File, error) { return a.Permit.Open(path) }
-
-// list returns the objects that a URL stands for, if it may be read. Datasets open all URLs here.
-func (a *fileAccess) list(ctx context.Context, url string) ([]Object, error) {
-	return a.listPartitions(ctx, url, nil)
-}
-
-// listPartitions is list for a URL of which only some partitions are wanted.
-func (a *fileAccess) listPartitions(ctx context.Context, url string, selected *partition.Selector) ([]Object, error) {
-	if a.Remote == nil {
-		return nil, param.Errorf(param.Invalid, "%s: URLs cannot be read here: give a file", url)
-	}
-	if err := a.Permit.Read(url); err != nil {
-		return nil, err
-	}
-	if lister, ok := a.Remote.(PartitionLister); ok && selected != nil {
-		return lister.ListPartitions(ctx, url, selected)
-	}
-	return a.Remote.List(ctx, url)
+func (o *Options) access() *objectstore.Access {
+	return &objectstore.Access{Remote: o.Remote, Uploads: o.Uploads, Permit: o.Permit, Cache: o.Blocks}
 }
 
 // recall is BlockCache.Recall of o.Blocks.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/datashard/location"
 	"parley/internal/feature"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
@@ -240,9 +241,9 @@ func TestLastPartitionsOfTables(t *testing.T) {
 		t.Errorf("the window %+v has the rows %v, want %v of %v", w, got, want, whole)
 	}
 	_, uploaded, err := ListUpload(t.Context(), Source{Path: delta, LastPartitions: 2})
-	for i := range l.lake.all {
-		path := l.lake.pathOf(&l.lake.all[i])
-		isRead := slices.ContainsFunc(l.files, func(f fileLocation) bool { return f.path == path })
+	for i := range l.lake.All {
+		path := l.lake.PathOf(&l.lake.All[i])
+		isRead := slices.ContainsFunc(l.files, func(f location.File) bool { return f.Path == path })
 		if slices.Contains(uploaded, path) != isRead || err != nil {
 			t.Errorf("%s is read: %t, but not uploaded accordingly: %v", path, isRead, err)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/datashard/rawfile"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/rows/table"
@@ -15,7 +16,7 @@ import (
 
 // cellsOf returns the texts of the first column, as a dataset reads it that was given the
 // manifest of another one.
-func cellsOf(t *testing.T, source Source, s sizeLimits) (all []string) {
+func cellsOf(t *testing.T, source Source, s rawfile.Limits) (all []string) {
 	t.Helper()
 	first, second := openAs(t, source, Options{}), openAs(t, source, Options{})
 	first.listing.sizes, second.listing.sizes = s, s
@@ -67,8 +68,8 @@ func TestQuotesTellLate(t *testing.T) {
 		if c.separator == "\t" && strings.HasSuffix(c.want, "City") { // nothing is in quotes
 			text = strings.ReplaceAll(strings.ReplaceAll(text, `"cell`, "cell"), "\"\t", "\t")
 		}
-		for _, chunk := range []int64{100, defaultLimits.chunk} {
-			got := cellsOf(t, Source{Path: write(t, "a."+c.format, text), Format: c.format}, sizeLimits{chunk: chunk, line: defaultLimits.line, block: 1})
+		for _, chunk := range []int64{100, rawfile.DefaultLimits.Chunk} {
+			got := cellsOf(t, Source{Path: write(t, "a."+c.format, text), Format: c.format}, rawfile.Limits{Chunk: chunk, Line: rawfile.DefaultLimits.Line, Block: 1})
 			if !slices.Equal(want, got) {
 				t.Errorf("%s %s, chunks of %d: %d rows, %q", c.format, c.cell, chunk, len(got), got)
 			}
@@ -128,7 +129,7 @@ func TestQuotesRoundTrip(t *testing.T) {
 				}
 				r := rand.New(rand.NewPCG(seed, 0))
 				text, want := randomTable(r, style, comma, []float64{0, 0.01, 0.3}[seed%3])
-				limits := sizeLimits{chunk: 600 + r.Int64N(6000), line: defaultLimits.line, block: 1}
+				limits := rawfile.Limits{Chunk: 600 + r.Int64N(6000), Line: rawfile.DefaultLimits.Line, Block: 1}
 				got := cellsOf(t, Source{Path: write(t, "a."+format, text), Format: format, Select: []string{"c"}}, limits)
 				if !slices.Equal(want, got) {
 					t.Fatalf("seed %d, %s, separator %q: got %d rows, %q, want %q", seed, style, comma, len(got), got, want)
@@ -145,7 +146,7 @@ func TestStandardQuotesWin(t *testing.T) {
 		{"csv", `c,y` + "\n" + `"a\"",1` + "\n" + `b",2` + "\n", `a\",1` + "\nb"},
 		{"tsv", "c\ty\n\"a\"\t1\n", "a"},
 	} {
-		got := cellsOf(t, Source{Path: write(t, "a."+c.format, c.text), Format: c.format}, defaultLimits)
+		got := cellsOf(t, Source{Path: write(t, "a."+c.format, c.text), Format: c.format}, rawfile.DefaultLimits)
 		if !slices.Equal(got, []string{c.want}) {
 			t.Errorf("%q: got %q, want %q", c.text, got, c.want)
 		}
@@ -155,7 +156,7 @@ func TestStandardQuotesWin(t *testing.T) {
 // TestQuoteNeverClosed: a single quote in a long tsv file is a character.
 func TestQuoteNeverClosed(t *testing.T) {
 	text := "c\ty\n\"Rome\t1\n" + strings.Repeat(strings.Repeat("word ", 20)+"\t1\n", 12000)
-	if got := cellsOf(t, Source{Path: write(t, "a.tsv", text), Format: "tsv"}, defaultLimits); len(got) != 12001 {
+	if got := cellsOf(t, Source{Path: write(t, "a.tsv", text), Format: "tsv"}, rawfile.DefaultLimits); len(got) != 12001 {
 		t.Errorf("%d rows", len(got))
 	}
 }
@@ -167,7 +168,7 @@ func TestPartsDiffer(t *testing.T) {
 		t.Error("a part with another separator was taken")
 	}
 	dir = write(t, "0.csv", "", "1.csv", ",c,y\n0,a,1\n1,b,2\n", "3.csv", "y,c,\n3,c,\n", "4.csv", "c,y\n")
-	if got := cellsOf(t, Source{Path: dir, Format: "csv"}, defaultLimits); !slices.Equal(got, []string{"a", "b", "c"}) {
+	if got := cellsOf(t, Source{Path: dir, Format: "csv"}, rawfile.DefaultLimits); !slices.Equal(got, []string{"a", "b", "c"}) {
 		t.Errorf("%q", got)
 	}
 }

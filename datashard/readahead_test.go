@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"parley/datashard/rawfile"
 	"parley/internal/plan"
 )
 
@@ -39,7 +40,7 @@ func TestReadAhead(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				e.Data, e.Digest = endLine(e.Data), 0
+				e.Data, e.Digest = rawfile.EndLine(e.Data), 0
 				return e
 			}
 			shards := slices.Clone(m.Shards)

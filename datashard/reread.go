@@ -5,11 +5,10 @@ import (
 	"errors"
 	"slices"
 
+	"parley/datashard/columnuse"
+	"parley/datashard/location"
 	"parley/internal/param"
 )
-
-// Source returns the source that is scanned, with the format that was detected.
-func (sc *Scanner) Source() Source { return *sc.source }
 
 // Reread reads some files of a scanner again, as a trained model reads them. It takes the very files that the scanner
 // has listed, from number first to before number end, so files that have arrived since do not matter. Of the source
@@ -32,18 +31,18 @@ func (sc *Scanner) Reread(ctx context.Context, model Source, first, end int) (_ 
 	l := *sc.listing
 	l.source = &source
 	// Names are matched as in the job, which must find the same rows again.
-	l.policy = newColumnPolicy(source.request(), sc.listing.policy.matchesNames)
+	l.policy = columnuse.NewPolicy(source.request(), sc.listing.policy.MatchesNames)
 	o := &sc.listing.options
 	l.options = Options{TempDir: o.TempDir, Remote: o.Remote, Uploads: o.Uploads, Permit: o.Permit}.withDefaults()
 	l.access = l.options.access()
 	l.files = slices.Clone(sc.listing.files[first:end])
 	for i := range l.files {
 		f := &l.files[i]
-		if f.stamp != (FileStamp{}) && !f.isUnchanged() {
-			return nil, nil, param.Errorf(param.Corrupt, "%s has changed while the job was running: run it again", f.path)
+		if f.Stamp != (location.Stamp{}) && !f.IsUnchanged() {
+			return nil, nil, param.Errorf(param.Corrupt, "%s has changed while the job was running: run it again", f.Path)
 		}
-		if f.allKeys != nil {
-			f.keys, f.values = f.allKeys, f.allValues
+		if f.AllKeys != nil {
+			f.Keys, f.Values = f.AllKeys, f.AllValues
 		}
 	}
 	l.selectKeys()
@@ -62,6 +61,3 @@ func (sc *Scanner) Reread(ctx context.Context, model Source, first, end int) (_ 
 	}
 	return rows, func() { _ = again.splits.close() }, nil
 }
-
-// Files returns the number of files that are scanned.
-func (sc *Scanner) Files() int { return len(sc.listing.files) }

@@ -5,11 +5,12 @@ import (
 	"slices"
 
 	"parley/datashard/format/csv"
+	"parley/datashard/format/document"
 	"parley/datashard/format/jsonl"
 	"parley/datashard/format/libsvm"
+	"parley/datashard/format/vectorcell"
 	"parley/datashard/format/vw"
 	"parley/internal/feature"
-	"parley/internal/job/compat"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -42,24 +43,16 @@ func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
 	r := &rowParser{schema: s, manifest: m, names: s.names}
 	r.libsvm = libsvm.Parser{Unlabeled: s.source.Unlabeled, Weighted: s.unpacked.Weighted,
 		Queries: s.source.Spec.Group != "" || s.source.Fitted != nil || s.source.SkipsQueries}
-	if s.format.name == "libsvm" && s.source.Spec.Hash != nil {
+	if s.format.Name == "libsvm" && s.source.Spec.Hash != nil {
 		r.libsvm.HashBits = s.source.Spec.Hash.Bits
 	}
-	r.vw, r.csv = s.policy.newVWParser(), s.policy.newCSVParser()
-	r.jsonl.Arrays, r.jsonl.Vectors = s.listing.heads().infersFields(), s.vectors
-	r.jsonl.Tags = func(name string) bool { return slices.Contains(s.Tags(), name) || s.policy.keepsArrays(name) }
-	r.jsonl.Lists = s.policy.keepsLists
-	r.jsonl.AnyCase = func(name string) bool { return s.policy.matchesNames && !s.exactFields[table.Fold(name)] }
+	r.vw, r.csv = s.policy.NewVWParser(), s.policy.NewCSVParser()
+	r.jsonl.Arrays, r.jsonl.Vectors = s.listing.heads().InfersFields(), s.vectors
+	r.jsonl.Tags = func(name string) bool { return slices.Contains(s.Tags(), name) || s.policy.KeepsArrays(name) }
+	r.jsonl.Lists = s.policy.KeepsLists
+	r.jsonl.AnyCase = func(name string) bool { return s.policy.MatchesNames && !s.exactFields[table.Fold(name)] }
 	r.jsonl.MarksPlain = s.source.Fitted != nil // the model may know a column with decimal commas
 	return r
-}
-
-func (r *request) newVWParser() vw.Parser {
-	return vw.Parser{Bits: r.vwBits(), Unlabeled: r.Unlabeled, Skips: !r.Unlabeled && r.Spec.Rules.Has(compat.SkipsUnlabeled)}
-}
-
-func (r *request) newCSVParser() csv.Parser {
-	return csv.Parser{Named: len(r.Columns) > 0}
 }
 
 // bind prepares the parser to produce features with a transform, which may be nil.
@@ -76,10 +69,10 @@ func (r *rowParser) bind(t *feature.Transform) (err error) {
 	}
 	r.names = r.schema.withRare(t)
 	names := r.names
-	if r.schema.format.sparse {
+	if r.schema.format.Sparse {
 		names = nil
 	}
-	r.applier, err = r.schema.policy.bind(t, names)
+	r.applier, err = r.schema.policy.Bind(t, names)
 	if err == nil {
 		r.applier.Typed(r.schema.kinds)
 		r.applier.Tolerate(r.schema.source.Spec.Tolerant)
@@ -92,7 +85,7 @@ func (r *rowParser) bind(t *feature.Transform) (err error) {
 
 // sparse appends the rows of sparse text to dst, and records their offsets in r.at and the bad ones in r.bad.
 func (r *rowParser) sparse(dst *batch.CSR, text []byte) {
-	if r.schema.format.name == "vw" {
+	if r.schema.format.Name == "vw" {
 		r.vw.Parse(dst, &r.at, &r.bad, text)
 		return
 	}
@@ -110,15 +103,15 @@ func (r *rowParser) labelTexts(text []byte) feature.SparseLabels {
 // cells sets r.table to the wanted columns of a run, and r.at to the offsets of its rows.
 func (r *rowParser) cells(run rowRun, want []int) error {
 	r.at.Reset()
-	switch r.schema.format.name {
+	switch r.schema.format.Name {
 	case "libsvm":
 		libsvm.Queries(&r.table, &r.at, run.text)
 		if n := len(r.schema.source.Keep); n > 0 && r.schema.Wide().Vector != "" {
-			r.table.Columns = keptCells(run.text, n)
+			r.table.Columns = vectorcell.KeptCells(run.text, n)
 		}
 	case "text":
 		_, keys := r.split(want)
-		documents(&r.table, &r.at, run.text)
+		document.ParseLines(&r.table, &r.at, run.text)
 		r.addKeys(run, want, keys)
 	case "jsonl":
 		own, keys := r.split(want)
@@ -147,7 +140,7 @@ func (r *rowParser) columns(run rowRun, want []int) error {
 	}
 	if !run.typed() {
 		r.csv.Dialect, r.csv.Columns = run.layout.Dialect, run.layout.Cells
-		r.csv.Header = run.layout.Header
+		r.csv.Header = run.layout.Pattern
 		r.csv.Quotes = csv.Quotes(r.manifest.Files[run.index].Quotes)
 		r.csv.Parse(&r.table, &r.at, run.text)
 	} else if err := r.readBlock(run, r.csv.Want); err != nil {
@@ -160,9 +153,9 @@ func (r *rowParser) columns(run rowRun, want []int) error {
 	}
 	name := func(i int) string { return r.names[want[i]] }
 	if !run.typed() {
-		splitVectors(&r.table, name, run.layout.Unpacked.Vectors, r.schema.source.Spec.Module != nil)
+		vectorcell.Split(&r.table, name, run.layout.Unpacked.Vectors, r.schema.source.Spec.Module != nil)
 	}
-	markBadVectors(&r.table, name, r.schema.VectorLength)
+	vectorcell.MarkBad(&r.table, name, r.schema.VectorLength)
 	return nil
 }
 
@@ -201,23 +194,14 @@ func (r *rowParser) addKeys(run rowRun, want []int, keys bool) {
 	r.table.Columns = columns
 }
 
-// documents makes a column with one cell per line. Invalid UTF-8 is allowed (docs/guides/text.md), but NUL makes a row
-// bad.
-func documents(dst *table.Batch, at *table.RowOffsets, text []byte) {
-	if len(dst.Columns) != 1 {
-		dst.Columns = make([]table.Column, 1)
+// readBlock sets r.table to columns of a run of typed rows. A row's line is its number.
+func (r *rowParser) readBlock(run rowRun, columns []int) error {
+	if err := r.table.ReadBlock(run.text, columns, int(run.skip), int(run.skip+run.rows)); err != nil {
+		return run.malformed(err)
 	}
-	c := &dst.Columns[0]
-	c.Text, c.Start, c.End = text, c.Start[:0], c.End[:0]
-	dst.Rows, dst.Bad = 0, dst.Bad[:0]
-	for i := 0; i < len(text); dst.Rows++ {
-		end := i + bytes.IndexByte(text[i:], '\n')
-		at.Total++
-		at.Add(i, at.Total)
-		c.Start, c.End = append(c.Start, uint32(i)), append(c.End, uint32(i+len(bytes.TrimSuffix(text[i:end], []byte{'\r'}))))
-		if line := text[i:end]; bytes.IndexByte(line, 0) >= 0 {
-			dst.Bad.Mark(dst.Rows, "binary", "has a NUL byte, so it is binary data or UTF-16: convert it to text in UTF-8"+compressionHint(line))
-		}
-		i = end + 1
+	for row := range int(run.rows) {
+		r.at.Add(0, row+1)
 	}
+	r.at.Total = int(run.rows)
+	return nil
 }

@@ -2,11 +2,14 @@ package datashard
 
 import (
 	"bytes"
-	"context"
 	"fmt"
-	"sort"
+	"io"
+	"strings"
 	"unicode/utf8"
 
+	"parley/datashard/format"
+	"parley/datashard/location"
+	"parley/datashard/rowhash"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rows/table"
@@ -14,7 +17,7 @@ import (
 
 // rowRun holds consecutive rows of one file: lines of text, or a block of typed rows.
 type rowRun struct {
-	file   *fileLocation
+	file   *location.File
 	layout *fileLayout
 	index  int // of the file
 	text   []byte
@@ -26,88 +29,7 @@ type rowRun struct {
 	top    bool // it begins with the first row of the file
 }
 
-// rowLocator finds the rows of a manifest in its splits.
-type rowLocator struct {
-	store   *SplitStore
-	files   []fileLocation
-	layouts []*fileLayout
-	splits  []plan.Split
-	first   []int64 // position of each split's first row
-	rows    int64
-	ahead   readAhead
-}
-
-// locate returns the locator of a manifest.
-func (sc *Scanner) locate(m *plan.Manifest) (*rowLocator, error) {
-	l := &rowLocator{store: sc.splits, files: sc.listing.files, layouts: sc.schema.layouts}
-	for _, s := range m.Splits {
-		l.splits, l.first = append(l.splits, s), append(l.first, l.rows)
-		l.rows += s.Rows
-	}
-	if l.rows != m.Rows {
-		return nil, param.Errorf(param.Invalid, "%s: the manifest has %d rows, but its splits have %d", sc.source.Path, m.Rows, l.rows)
-	}
-	return l, nil
-}
-
-// splitOf returns the split that has a row of the dataset, and the row's position in it.
-func (l *rowLocator) splitOf(row int64) (plan.Split, int64) {
-	i := sort.Search(len(l.first), func(i int) bool { return l.first[i] > row }) - 1
-	return l.splits[i], row - l.first[i]
-}
-
-// extentBuffer is the memory of a reader of one rowLocator.
-type extentBuffer struct {
-	data []byte
-	// last is the latest extent of typed rows, including the rows of its blocks that were not requested. A long block
-	// is thus read once for all its shards. first is the position of its first row in the dataset.
-	last  Extent
-	first int64
-}
-
-// bufferedExtent is the method extent, but takes the rows from the buffer if they are still there.
-func (l *rowLocator) bufferedExtent(ctx context.Context, first, rows int64, b *extentBuffer) (*Extent, error) {
-	if skip := first - b.first; 0 <= skip && skip < b.last.Rows {
-		return &Extent{Data: b.last.Data, Rows: min(rows, b.last.Rows-skip), Skip: skip, Line: b.last.Line + skip}, nil
-	}
-	b.last = Extent{}
-	e, err := l.extent(ctx, first, rows, &b.data)
-	if split, _ := l.splitOf(first); err == nil && l.layouts[split.File].Unpacked.Format == typedFormat.name {
-		b.last, b.first = Extent{Data: e.Data, Rows: e.heldRows(), Line: e.Line - e.Skip}, first-e.Skip
-	}
-	return e, err
-}
-
-// runs calls each with the rows [first, first+rows), in order. A run is valid during the call.
-func (l *rowLocator) runs(ctx context.Context, first, rows int64, buffer *extentBuffer, each func(rowRun) error) error {
-	for end := first + rows; first < end; {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		split, from := l.splitOf(first)
-		e, err := l.bufferedExtent(ctx, first, end-first, buffer)
-		if err != nil {
-			return err
-		}
-		file := split.File
-		run := rowRun{file: &l.files[file], layout: l.layouts[file], index: file,
-			text: e.Data, skip: e.Skip, offset: e.Offset, line: e.Line, first: first, rows: e.Rows}
-		run.top = from == 0 && split.Part == 0
-		if run.typed() {
-			err = eachBlock(run, each)
-		} else {
-			run.text = endLine(run.text)
-			err = each(run)
-		}
-		if err != nil {
-			return err
-		}
-		first += e.Rows
-	}
-	return nil
-}
-
-func (r *rowRun) typed() bool { return r.layout.Unpacked.Format == typedFormat.name }
+func (r *rowRun) typed() bool { return r.layout.Unpacked.Format == format.Typed.Name }
 
 // checkRows returns an error unless parsing the run has given as many rows as the scan found.
 func (r *rowRun) checkRows(parsed int) error {
@@ -115,7 +37,36 @@ func (r *rowRun) checkRows(parsed int) error {
 		return nil
 	}
 	return param.Errorf(param.Corrupt, "%s:%d: there are %d rows from here on, but there were %d when the file was scanned",
-		r.file.path, r.line, parsed, r.rows)
+		r.file.Path, r.line, parsed, r.rows)
+}
+
+func (r *rowRun) malformed(err error) error {
+	return param.Errorf(param.Corrupt, "%s:%d: the decoded rows from here on are corrupt: %w", r.file.Path, r.line, err)
+}
+
+// eachBlock calls each with a run for every block of an extent, which is given as one run.
+func eachBlock(all rowRun, each func(rowRun) error) error {
+	for data := all.text; all.rows > 0; {
+		block, rows, err := table.CutBlock(data)
+		if err != nil {
+			return all.malformed(io.ErrUnexpectedEOF)
+		}
+		data = data[len(block):]
+		if int64(rows) <= all.skip {
+			all.skip -= int64(rows)
+			continue
+		}
+		run := all
+		run.text, run.rows = block, min(all.rows, int64(rows)-all.skip)
+		if err := each(run); err != nil {
+			return err
+		}
+		all.skip = 0
+		all.rows -= run.rows
+		all.first += run.rows
+		all.line += run.rows
+	}
+	return nil
 }
 
 // badRow describes a bad row of the run, for display.
@@ -128,6 +79,33 @@ func (r *rowRun) badRow(at *table.RowOffsets, b table.BadRow) plan.BadRow {
 	file, line := r.place(r.line + int64(at.Lines[b.Row]) - 1)
 	return plan.BadRow{Row: r.first + int64(b.Row), File: file, Line: line,
 		Offset: r.offset + int64(start), Code: b.Code, Reason: b.Reason, Excerpt: linePrefix(text)}
+}
+
+// place returns the file and line number that a message should give for a line of the run. In a group of documents each
+// row is a file of its own, so the result is that file and line 1.
+func (r *rowRun) place(line int64) (string, int64) {
+	left := line
+	for i, d := range r.file.Documents {
+		if r.layout.Rowless == nil || r.layout.Rowless.Bit(i) == 0 {
+			left--
+		}
+		if left == 0 {
+			return strings.ToValidUTF8(d.Path, "\uFFFD"), 1
+		}
+	}
+	return r.file.Path, line
+}
+
+// typedLine returns a row of a run of typed rows as a line of csv, for messages.
+func (r *rowRun) typedLine(row int) []byte {
+	columns := table.FirstColumns(r.layout.Cells)
+	var b table.Batch
+	if b.ReadBlock(r.text, columns, int(r.skip)+row, int(r.skip)+row+1) != nil {
+		return []byte{'\n'}
+	}
+	var lines rowhash.CSVLines
+	lines.Begin(&b)
+	return lines.Line(0, len(r.layout.Names)-len(columns))
 }
 
 // linePrefix returns the beginning of a line as valid text.
@@ -147,23 +125,3 @@ func linePrefix(text []byte) string {
 
 // describe formats a bad row for an error message.
 func describe(b plan.BadRow) string { return fmt.Sprintf("%s:%d: %s", b.File, b.Line, b.Reason) }
-
-// cells parses the wanted columns of consecutive shards into r.table, and calls each after every run.
-func (l *rowLocator) cells(ctx context.Context, r *rowParser, shards []plan.Shard, want []int, each func(*rowParser, rowRun) error) error {
-	first, rows := rowSpan(shards)
-	return l.runs(ctx, first, rows, &r.buffer, func(run rowRun) error {
-		if err := r.cells(run, want); err != nil {
-			return err
-		}
-		return each(r, run)
-	})
-}
-
-// rowSpan returns the first row of consecutive shards, and how many rows they have.
-func rowSpan(shards []plan.Shard) (first, rows int64) {
-	if len(shards) == 0 {
-		return 0, 0
-	}
-	last := shards[len(shards)-1]
-	return shards[0].FirstRow, last.FirstRow + last.Rows - shards[0].FirstRow
-}

@@ -2,11 +2,11 @@ package datashard
 
 import (
 	"context"
-	"fmt"
 	"iter"
 	"runtime"
 	"slices"
 
+	"parley/datashard/expansion"
 	"parley/internal/job"
 	"parley/internal/linalg/parallel"
 	"parley/internal/plan"
@@ -31,7 +31,7 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 	}
 	s.Expanded, s.HeldOut.Offsets = e != nil, []uint32{0}
 	if s.Expanded {
-		return s, sampleExpanded(ctx, l, s.Rows, e, sampleRows, sampleNonzeros)
+		return s, expansion.Sample(ctx, l, s.Rows, e, sampleRows, sampleNonzeros)
 	}
 	weighing := 0
 	for rows, err := range l.loadSample(ctx, int64(sampleRows)) {
@@ -90,7 +90,7 @@ func isTraining(rows *batch.CSR, i int, data *job.Data) bool {
 // loadEach yields the rows of shards in their order. It loads a few at a time, on several cores. The rows
 // are valid until the next ones. Those that are mostly for other trainers are not cached.
 func (l *Loader) loadEach(ctx context.Context, shards []plan.Shard) iter.Seq2[*batch.CSR, error] {
-	// Load two shards for each core that can parse them. Beyond a few, their raw rows must fit into groupBytes.
+	// Load two shards for each core that can parse them. Beyond a few, their raw rows must fit into location.groupBytes.
 	const few, groupBytes = 8, 16 << 20
 	group := 2 * runtime.GOMAXPROCS(0)
 	if l.parsesOnPeers() {
@@ -141,34 +141,4 @@ func (l *Loader) loadOnce(ctx context.Context, s plan.Shard, spare *batch.RowBuf
 		return nil, err
 	}
 	return l.withFolds(ctx, s.ID, withoutOutliers(rows, l.manifest))
-}
-
-// IsTime reports whether a column is derived from a datetime.
-func (l *Loader) IsTime(column uint32) (time bool) {
-	if t := l.transform; t != nil {
-		_, time = t.Layout().FeatureAt(column)
-	}
-	return time
-}
-
-// TextColumns returns the names of the table's text columns, and a function that maps a column of the model to the
-// index of the text column that its term comes from, or to -1. It returns no columns if terms are hashed.
-func (l *Loader) TextColumns() (names []string, of func(column uint32) int) {
-	return l.transform.Layout().TextColumns()
-}
-
-// FeatureName returns what the feature of a column is called in messages.
-func (l *Loader) FeatureName(column uint32) string {
-	if l.transform != nil {
-		if name, _ := l.transform.Layout().FeatureAt(column); name != "" {
-			return "column " + name
-		}
-	}
-	switch m := l.manifest; {
-	case m.Hashed || l.source.Spec.Hash != nil:
-		return fmt.Sprintf("hashed column %d", column)
-	case m.ZeroBased:
-		return fmt.Sprintf("feature %d", column)
-	}
-	return fmt.Sprintf("feature %d", column+1)
 }

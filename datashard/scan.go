@@ -6,50 +6,25 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path/filepath"
 
-	"github.com/zeebo/xxh3"
-
-	"parley/datashard/format/csv"
+	"parley/datashard/cachekey"
+	"parley/datashard/format/fileheader"
 	"parley/datashard/format/jsonl"
+	"parley/datashard/rowindex"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
 
-// splitScan is what the scan finds in one split.
-type splitScan struct {
-	Layout     int          `json:",omitempty"` // index of its header in unitScan.Headers
-	Rows       int64        `json:",omitempty"`
-	Lines      int64        `json:",omitempty"`
-	Unlabelled int64        `json:",omitempty"` // lines that were skipped for lack of a label
-	Bytes      int64        `json:",omitempty"` // its share of plan.File.Bytes
-	Hash       uint64       `json:",omitempty"` // the sum of a rowsHash
-	ZeroID     bool         `json:",omitempty"` // a libsvm row has the feature id 0
-	ZeroRows   int64        `json:",omitempty"` // how many have it, which earlier releases do not say
-	Quotes     csv.Quotes   `json:",omitempty"`
-	Filter     filterCounts `json:",omitzero"`
-	Repeats    csv.Repeats  `json:",omitzero"` // its lines count within the split
-	// Again says that its file has to be scanned again, as one split and with the dataset's separator.
-	Again bool `json:",omitempty"`
-
-	Labels labelCounts `json:"-"` // unitScan has those of all its splits
-	header *fileHeader
-	holder string
-}
-
-// digest identifies the header and the rows of a split.
-func (s *splitScan) digest() uint64 {
-	return xxh3.Hash(fmt.Appendf(nil, "%d %d %d %d %q", s.Hash, s.Rows, s.Lines, s.header.CRC, s.header.Names))
-}
-
 // unitScan is what the scan finds in consecutive splits. It goes to the trainer that assembles the
 // manifest, so whatever is the same for many splits is there once.
 type unitScan struct {
 	Holder  string `json:",omitempty"`
-	Headers []*fileHeader
-	Splits  []splitScan
-	Labels  labelCounts   // their File is an index into Splits, and their Line counts within that split
-	Fields  *jsonl.Schema `json:",omitempty"`
+	Headers []*fileheader.Header
+	Splits  []rowindex.Scan
+	Labels  rowindex.LabelCounts // their File is an index into Splits, and their Line counts within that split
+	Fields  *jsonl.Schema        `json:",omitempty"`
 }
 
 // ErrNoRows reports an empty dataset.
@@ -116,26 +91,26 @@ func decodeUnitScan(text []byte, splits int) (*unitScan, error) {
 	if err := json.Unmarshal(text, u); err != nil {
 		return nil, err
 	}
-	if len(u.Splits) != splits || !u.Labels.within(splits) {
+	if len(u.Splits) != splits || !u.Labels.Within(splits) {
 		return nil, fmt.Errorf("it does not have %d splits", splits)
 	}
 	for i := range u.Splits {
 		s := &u.Splits[i]
-		s.holder = u.Holder
+		s.Holder = u.Holder
 		if s.Again {
 			continue
 		}
 		if s.Layout < 0 || s.Layout >= len(u.Headers) || u.Headers[s.Layout] == nil || s.Rows < 0 {
 			return nil, fmt.Errorf("split %d has no header", i)
 		}
-		s.header = u.Headers[s.Layout]
+		s.Header = u.Headers[s.Layout]
 	}
 	return u, nil
 }
 
 // append adds the splits that follow, but not their headers.
 func (u *unitScan) append(next *unitScan) {
-	u.Labels.merge(&next.Labels, func(l plan.Label) (int, int64) { return len(u.Splits) + l.File, l.Line })
+	u.Labels.Merge(&next.Labels, func(l plan.Label) (int, int64) { return len(u.Splits) + l.File, l.Line })
 	u.Splits = append(u.Splits, next.Splits...)
 	if next.Fields != nil {
 		u.Fields = cmp.Or(u.Fields, new(jsonl.Schema))
@@ -154,29 +129,72 @@ func (sc *Scanner) scanSplits(ctx context.Context, splits []plan.Split) (*unitSc
 		return nil, err
 	}
 	all := new(unitScan)
-	headers := newHeaderSet()
+	headers := fileheader.NewSet()
 	for _, u := range each {
 		if s := &u.Splits[0]; !s.Again {
-			s.Layout = headers.add(s.header)
+			s.Layout = headers.Add(s.Header)
 		}
 		all.append(u)
 	}
-	all.Headers = headers.list
+	all.Headers = headers.List
 	return all, nil
 }
 
 // scanSplit scans one split.
 func (sc *Scanner) scanSplit(ctx context.Context, id plan.SplitID) (*unitScan, error) {
 	s, err := sc.splits.decode(ctx, id)
-	if errors.Is(err, errUndivided) || sc.listing.mayNeedSeparator(id, err) {
-		return &unitScan{Splits: []splitScan{{Again: true}}}, nil
+	if errors.Is(err, rowindex.ErrUndivided) || sc.listing.mayNeedSeparator(id, err) {
+		return &unitScan{Splits: []rowindex.Scan{{Again: true}}}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	u := &unitScan{Headers: []*fileHeader{s.header}, Splits: []splitScan{s.scan}, Labels: s.scan.Labels}
-	if sc.listing.heads().infersFields() && sc.listed == nil && sc.source.Like == nil {
-		u.Fields, err = sc.listing.heads().readSplitFields(ctx, s.data, id)
+	u := &unitScan{Headers: []*fileheader.Header{s.Header}, Splits: []rowindex.Scan{s.Scan}, Labels: s.Scan.Labels}
+	if sc.listing.heads().InfersFields() && sc.listed == nil && sc.source.Like == nil {
+		u.Fields, err = sc.listing.heads().ReadSplitFields(ctx, s.Data, id)
 	}
 	return u, err
+}
+
+// scanOnce returns the cached scan of a split if its file is unchanged since then, and scans it
+// otherwise. After a cached scan, the split is decoded only if rows are missing from the cache too.
+func (sc *Scanner) scanOnce(ctx context.Context, id plan.SplitID) (*unitScan, error) {
+	text, keep := sc.recall(id)
+	if u, err := decodeUnitScan(text, 1); err == nil {
+		return u, nil
+	}
+	u, err := sc.scanSplit(ctx, id)
+	if err != nil || keep == nil || !sc.listing.files[id.File].IsUnchanged() {
+		return u, err
+	}
+	hasVectors := len(u.Headers) > 0 && len(u.Headers[0].Unpacked.Vectors) > 0 // their lengths depend on other files
+	if text, err := json.Marshal(u); err == nil && !hasVectors {
+		keep(text)
+	}
+	return u, nil
+}
+
+// recall returns the cached scan of a split, as BlockCache.Recall does. Files with a separate file of labels or words
+// have none.
+func (sc *Scanner) recall(id plan.SplitID) (text []byte, keep func(text []byte)) {
+	f := &sc.listing.files[id.File]
+	path, err := f.Path, error(nil)
+	if f.Object == nil {
+		path, err = filepath.Abs(path)
+	}
+	if err != nil || sc.listing.options.Blocks == nil || !f.IsCacheable(len(sc.listing.files)) || sc.source.Labels != "" || sc.source.Vocab != "" {
+		return nil, nil
+	}
+	source, err := sc.sourceKey()
+	if err != nil { // Scanner.Loader reports the malformed transform
+		return nil, nil
+	}
+	version, changed := f.Version()
+	var spelled []string
+	if like := sc.source.Like; like != nil { // the names in the header depend on them
+		spelled = like.Names
+	}
+	key, _ := cachekey.Of([]any{cachekey.Generation, source, spelled, sc.listing.keyNames, len(sc.listing.files) > 1, sc.listed != nil,
+		path, version, id.Part, id.Parts, id.ByRows, id.Separator}) // these types always marshal
+	return sc.listing.options.recall(key, changed)
 }

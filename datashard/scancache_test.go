@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"parley/datashard/location"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/plan"
@@ -77,7 +78,7 @@ func TestScanOnce(t *testing.T) {
 		if err := os.Chtimes(path, info.ModTime(), info.ModTime()); err != nil {
 			t.Fatal(err)
 		}
-		if now, err := os.Stat(path); err != nil || StampOf(now) != StampOf(info) {
+		if now, err := os.Stat(path); err != nil || location.StampOf(now) != location.StampOf(info) {
 			break
 		}
 	}

@@ -9,7 +9,13 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"parley/datashard/cachekey"
+	"parley/datashard/excerpt"
 	"parley/datashard/format/bow"
+	"parley/datashard/format/decoder"
+	"parley/datashard/format/fileheader"
+	"parley/datashard/location"
+	"parley/datashard/spool"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -20,7 +26,7 @@ type Scanner struct {
 	source    *Source
 	sourceKey func() (string, error) // identifies the source in the scan cache
 	listing   *Listing
-	decoder   *decoder
+	decoder   *decoder.Decoder
 	splits    *SplitStore
 	listed    []plan.Split // the final splits, set by Open only
 
@@ -35,13 +41,13 @@ type Scanner struct {
 
 // NewScanner returns a scanner that owns the files of a listing. The caller closes it.
 func NewScanner(ctx context.Context, l *Listing) (*Scanner, error) {
-	spooler := newSpooler(l.options.TempDir, l.options.MemoryLimit, l.sizes.bomb, l.options.Progress)
-	d, err := newDecoder(ctx, l.decoderConfig(spooler))
+	spooler := spool.NewSpooler(l.options.TempDir, l.options.MemoryLimit, l.sizes.Bomb, l.options.Progress)
+	d, err := decoder.New(ctx, l.decoderConfig(spooler))
 	if err != nil {
-		closeLocations(l.files)
+		location.Close(l.files)
 		return nil, err
 	}
-	key := sync.OnceValues(func() (string, error) { return keyOf(l.source) })
+	key := sync.OnceValues(func() (string, error) { return cachekey.Of(l.source) })
 	return &Scanner{source: l.source, sourceKey: key, listing: l, decoder: d, splits: newSplitStore(l, d, spooler)}, nil
 }
 
@@ -77,7 +83,7 @@ func Open(ctx context.Context, source Source, options Options) (*Scanner, error)
 
 // Close releases all files, including temporary ones. Rows that were loaded stay valid.
 func (sc *Scanner) Close() error {
-	closeLocations(sc.listing.files)
+	location.Close(sc.listing.files)
 	return sc.splits.close()
 }
 
@@ -104,22 +110,22 @@ func (sc *Scanner) openAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	sc.listed = sc.listing.undivide(listing.Splits, func(id plan.SplitID) *fileHeader { return headers[id.File] })
+	sc.listed = sc.listing.undivide(listing.Splits, func(id plan.SplitID) *fileheader.Header { return headers[id.File] })
 	if headers, err = sc.openHeaders(ctx, sc.listed, false); err != nil {
 		return err
 	}
-	distinct := newHeaderSet()
+	distinct := fileheader.NewSet()
 	for i, h := range headers {
-		n := distinct.add(h)
-		headers[i] = distinct.list[n]
+		n := distinct.Add(h)
+		headers[i] = distinct.List[n]
 	}
 	return sc.adopt(ctx, headers, nil)
 }
 
 // openHeaders returns the header of each file. If lenient, that of a csv file is nil if it may be readable
 // with another separator.
-func (sc *Scanner) openHeaders(ctx context.Context, splits []plan.Split, lenient bool) ([]*fileHeader, error) {
-	headers := make([]*fileHeader, len(sc.listing.files))
+func (sc *Scanner) openHeaders(ctx context.Context, splits []plan.Split, lenient bool) ([]*fileheader.Header, error) {
+	headers := make([]*fileheader.Header, len(sc.listing.files))
 	return headers, parallel.Try(ctx, len(splits), func(ctx context.Context, i int) error {
 		id := splits[i].SplitID
 		if id.Part > 0 {
@@ -127,7 +133,7 @@ func (sc *Scanner) openHeaders(ctx context.Context, splits []plan.Split, lenient
 		}
 		s, err := sc.splits.open(ctx, id)
 		if err == nil {
-			headers[id.File] = s.header
+			headers[id.File] = s.Header
 		} else if lenient && sc.listing.mayNeedSeparator(id, err) {
 			return nil
 		}
@@ -137,11 +143,11 @@ func (sc *Scanner) openHeaders(ctx context.Context, splits []plan.Split, lenient
 
 // adoptManifest learns the columns from a manifest that another process has assembled.
 func (sc *Scanner) adoptManifest(ctx context.Context, m *plan.Manifest) error {
-	var distinct []*fileHeader
+	var distinct []*fileheader.Header
 	if err := json.Unmarshal(m.Headers, &distinct); err != nil || slices.Contains(distinct, nil) {
 		return param.Errorf(param.Invalid, "%s: the manifest has no valid headers: submit the job again", sc.source.Path)
 	}
-	headers := make([]*fileHeader, len(m.Files))
+	headers := make([]*fileheader.Header, len(m.Files))
 	for i, f := range m.Files {
 		if f.Header < 0 || f.Header >= len(distinct) {
 			return param.Errorf(param.Invalid, "%s: the manifest has no header of %s", sc.source.Path, f.Path)
@@ -151,20 +157,20 @@ func (sc *Scanner) adoptManifest(ctx context.Context, m *plan.Manifest) error {
 	if sc.source.Test { // the process that has assembled it knew the names of the training data
 		sc.SpellLike(m)
 	}
-	return sc.adopt(ctx, headers, sc.listing.heads().fieldsIn(m, len(sc.listing.keyNames)))
+	return sc.adopt(ctx, headers, sc.listing.heads().FieldsIn(m, len(sc.listing.keyNames)))
 }
 
 // adopt sets the schema from the header of each file. Equal headers must be the same pointer. fields is nil unless all
 // lines of jsonl files were read. Only the first call has an effect.
-func (sc *Scanner) adopt(ctx context.Context, headers []*fileHeader, fields *jsonFields) error {
+func (sc *Scanner) adopt(ctx context.Context, headers []*fileheader.Header, fields *fileheader.JSONFields) error {
 	sc.schemaOnce.Do(func() { sc.schema, sc.schemaErr = sc.readSchema(ctx, headers, fields) })
 	return sc.schemaErr
 }
 
 // readSchema determines the columns, and checks them against the job.
-func (sc *Scanner) readSchema(ctx context.Context, headers []*fileHeader, fields *jsonFields) (*Schema, error) {
+func (sc *Scanner) readSchema(ctx context.Context, headers []*fileheader.Header, fields *fileheader.JSONFields) (*Schema, error) {
 	s, err := newSchema(sc.listing, headers, *cmp.Or(sc.spellings.Load(), &sc.source.Spellings))
-	if err == nil && s.format.name == "jsonl" {
+	if err == nil && s.format.Name == "jsonl" {
 		err = sc.mergeFields(ctx, s, fields)
 	}
 	if err != nil {
@@ -177,7 +183,7 @@ func (sc *Scanner) readSchema(ctx context.Context, headers []*fileHeader, fields
 		return nil, err
 	}
 	if sc.source.Vocab != "" {
-		vocabulary, err := sc.decoder.readVocabulary(ctx, cmp.Or(s.unpacked.Columns, bow.AnyColumns))
+		vocabulary, err := sc.decoder.ReadVocabulary(ctx, cmp.Or(s.unpacked.Columns, bow.AnyColumns))
 		if err != nil {
 			return nil, err
 		}
@@ -188,3 +194,43 @@ func (sc *Scanner) readSchema(ctx context.Context, headers []*fileHeader, fields
 	}
 	return s, s.compile()
 }
+
+// OpenExcerpt is Open for a bounded part of a large dataset: excerpt.Runs runs of consecutive rows, of which the first
+// begins with the first row, and the last ends with the last. The scanner takes them for the whole data, so its row
+// and line numbers and its hash are not those of the dataset. progress is called concurrently as files are
+// decompressed.
+func OpenExcerpt(ctx context.Context, source Source, options Options, limit excerpt.Limit,
+	progress func(share float64)) (*Scanner, error) {
+	options.Blocks = nil // the cache would take the runs for their files
+	source.LocalHash = true
+	sc, err := Start(ctx, source, options)
+	if err != nil {
+		return nil, err
+	}
+	l := sc.listing
+	l.excerpt = excerpt.NewPlan(l.heads(), l.access, progress)
+	l.files, err = l.excerpt.Choose(ctx, l.files, limit, sc.decoder.ShapeOf)
+	if err == nil {
+		sc.decoder.UseExcerpt(l.excerpt, l.files)
+		err = sc.openAll(ctx)
+	}
+	if err != nil {
+		return nil, errors.Join(err, sc.Close())
+	}
+	return sc, nil
+}
+
+// Scale returns how many rows of the dataset each row of the scanner stands for. It is 1 unless that has an excerpt.
+func (sc *Scanner) Scale() float64 {
+	e := sc.listing.excerpt
+	if e == nil {
+		return 1
+	}
+	return e.Scale()
+}
+
+// Source returns the source that is scanned, with the format that was detected.
+func (sc *Scanner) Source() Source { return *sc.source }
+
+// Files returns the number of files that are scanned.
+func (sc *Scanner) Files() int { return len(sc.listing.files) }

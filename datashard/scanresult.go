@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"parley/datashard/columnuse"
 	"parley/internal/feature/datastats"
 	"parley/internal/feature/fitting"
 	"parley/internal/job/compat"
@@ -29,7 +30,7 @@ func (s *ScanResult) addColumns(ctx context.Context) error {
 	m.ZeroBased = m.ZeroBased || s.schema.unpacked.ZeroBased || s.schema.ffm
 	m.FFM = s.schema.ffm
 	m.Names = s.schema.names
-	m.Sparse = s.schema.format.sparse
+	m.Sparse = s.schema.format.Sparse
 	m.Hashed = s.schema.hashed() > 0
 	m.Columns = max(s.schema.hashed(), s.schema.unpacked.Columns)
 	m.Pixels = s.schema.unpacked.Pixels
@@ -97,7 +98,7 @@ func (s *ScanResult) NeedsFit() bool {
 	if spec.Target != fitting.NoTarget && (spec.Label == nil || spec.Label.Above == nil) && !s.plainLabels() { // labels may need recoding
 		return true
 	}
-	if s.schema.format.sparse {
+	if s.schema.format.Sparse {
 		return s.schema.hashed() == 0 || spec.HoldsOut() // to count the columns, or the labels of the training rows
 	}
 	return spec.Label == nil || spec.Label.Above == nil && spec.Label.Map == nil // to find the classes
@@ -110,7 +111,7 @@ func (s *ScanResult) plainLabels() bool {
 	const largest = 1 << 10
 	spec := s.source.Spec
 	n := len(m.Labels)
-	if !s.schema.format.sparse || spec.Scale != 0 && spec.Scale != 1 || n < 2 {
+	if !s.schema.format.Sparse || spec.Scale != 0 && spec.Scale != 1 || n < 2 {
 		return false
 	}
 	least, most := m.Labels[0].Value, m.Labels[n-1].Value
@@ -147,7 +148,7 @@ func (s *ScanResult) ReadLike(like *plan.Manifest) error {
 	m.Marked = like.Marked
 	s.skipRareZero()
 	if m.Label != "" && !slices.Contains(s.schema.names, m.Label) {
-		return param.Errorf(param.Invalid, "%s: has no column %s, which is the label in the training data: evaluation needs labeled rows (the columns are %s)", s.source.Path, table.Quote(m.Label), nameList(s.schema.names))
+		return param.Errorf(param.Invalid, "%s: has no column %s, which is the label in the training data: evaluation needs labeled rows (the columns are %s)", s.source.Path, table.Quote(m.Label), columnuse.NameList(s.schema.names))
 	}
 	return nil
 }

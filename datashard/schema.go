@@ -4,35 +4,40 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 
+	"parley/datashard/columnuse"
+	"parley/datashard/format"
+	"parley/datashard/format/fileheader"
+	"parley/datashard/format/vectorcell"
+	"parley/datashard/location"
 	"parley/internal/feature"
 	"parley/internal/feature/datastats"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/job/compat"
+	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/parse/cell"
-	"parley/internal/parse/coltype"
+	"parley/internal/plan"
 	"parley/internal/rows/table"
 )
 
 // Schema describes the columns of a dataset, merged from the headers of all its files. It is immutable.
 type Schema struct {
 	source    *Source
-	policy    *columnPolicy
+	policy    *columnuse.Policy
 	listing   *Listing
-	format    *formatSpec       // the format of the decoded rows
-	layouts   []*fileLayout     // by file
-	distinct  []*fileLayout     // layouts without repetitions
-	names     []string          // the raw columns or the vocabulary; nil for other sparse rows
-	keys      int               // how many of the last names are partition keys
-	plan      *fitting.Plan     // nil if the features are fitted already
-	unpacked  unpackedInfo      // merged from all binary files
-	kinds     map[string]string // the declared kinds of columns, as in plan.Manifest
-	vectors   map[string]int    // the lengths of the vectors, by name
-	separator byte              // between the cells of csv and tsv
-	ffm       bool              // some files are in libffm format
+	format    *format.Spec        // the format of the decoded rows
+	layouts   []*fileLayout       // by file
+	distinct  []*fileLayout       // layouts without repetitions
+	names     []string            // the raw columns or the vocabulary; nil for other sparse rows
+	keys      int                 // how many of the last names are partition keys
+	plan      *fitting.Plan       // nil if the features are fitted already
+	unpacked  fileheader.Unpacked // merged from all binary files
+	kinds     map[string]string   // the declared kinds of columns, as in plan.Manifest
+	vectors   map[string]int      // the lengths of the vectors, by name
+	separator byte                // between the cells of csv and tsv
+	ffm       bool                // some files are in libffm format
 
 	speller     *table.Speller  // of the needed columns, including Source.Spellings
 	exactFields map[string]bool // the folded names of jsonl fields that match only as they are spelled
@@ -62,7 +67,7 @@ func (s *Schema) allKinds() map[string]string {
 
 // KindsWithLevels is Kinds, in which the columns of pandas' categorical dtype have the kind cell.OfLevels.
 func (s *Schema) KindsWithLevels() map[string]string {
-	if len(s.unpacked.Categorical) == 0 || !s.policy.rules().Has(compat.DecimalStrings) {
+	if len(s.unpacked.Categorical) == 0 || !s.policy.Rules().Has(compat.DecimalStrings) {
 		return s.kinds
 	}
 	kinds := maps.Clone(s.kinds)
@@ -78,7 +83,7 @@ func (s *Schema) KindsWithLevels() map[string]string {
 func (s *Schema) VectorLength(name string) int { return s.vectors[name] }
 
 // Wide returns the columns of files whose wide vectors are read as sparse rows.
-func (s *Schema) Wide() WideColumns { return s.unpacked.Wide }
+func (s *Schema) Wide() vectorcell.WideColumns { return s.unpacked.Wide }
 
 // Tags returns the columns that have lists of strings.
 func (s *Schema) Tags() []string { return s.unpacked.Tags }
@@ -90,14 +95,14 @@ func (s *Schema) Commas() bool { return s.separator == ',' }
 func (s *Schema) FolderKeys() int { return s.keys }
 
 // HasNull reports whether the format of the files can mark a value as missing, which csv and tsv cannot.
-func (s *Schema) HasNull() bool { return !s.listing.stored.quotes }
+func (s *Schema) HasNull() bool { return !s.listing.stored.Quotes }
 
 // Sparse reports whether the rows are sparse features, rather than raw columns.
-func (s *Schema) Sparse() bool { return s.format.sparse }
+func (s *Schema) Sparse() bool { return s.format.Sparse }
 
 // LacksLabelFile reports whether the format has its labels in a separate file, and the source names none.
 func (s *Schema) LacksLabelFile() bool {
-	return s.source.Labels == "" && job.HasLabelFile(s.listing.stored.name)
+	return s.source.Labels == "" && job.HasLabelFile(s.listing.stored.Name)
 }
 
 // Types returns the Arrow or Parquet type of each column by name. A type is empty if the files disagree.
@@ -134,60 +139,12 @@ func (s *Schema) IsCategorical(column string) bool {
 // hashed returns the number of columns if the parser hashes feature ids, and otherwise 0.
 func (s *Schema) hashed() int64 {
 	switch {
-	case s.format.name == "vw":
-		return param.HashedColumns(s.policy.vwBits())
-	case s.format.name == "libsvm" && s.source.Spec.Hash != nil:
+	case s.format.Name == "vw":
+		return param.HashedColumns(s.policy.VWBits())
+	case s.format.Name == "libsvm" && s.source.Spec.Hash != nil:
 		return param.HashedColumns(s.source.Spec.Hash.Bits)
 	}
 	return 0
-}
-
-// warnings reports data in the files that is ignored or merged.
-func (s *Schema) warnings() (all []param.Warning) {
-	all = slices.Concat(s.listing.unlisted, s.listing.partitions.warnings, s.documentWarnings(), s.absentColumns(),
-		s.doubtWarnings())
-	if slices.ContainsFunc(s.distinct, func(l *fileLayout) bool { return l.SharedIDs }) {
-		all = append(all, param.Warning{Code: "shared_feature_ids",
-			Message: s.source.Path + ": the fields of its libffm rows share feature ids, and fields are ignored, so such features are merged: give each field its own feature ids"})
-	}
-	if s.allWords > 0 {
-		all = append(all, param.Warningf(LongerVocabularyWarning, "%s: has %d words, but the documents declare only "+
-			"%d, as gensim does without id2word: the words are right only if the documents were written with this "+
-			"dictionary, and not with a filtered one", s.source.Vocab, s.allWords, len(s.names)))
-	}
-	if s.unsureWords {
-		all = append(all, param.Warningf("vocabulary_order", "%s: its lines have numbers that are not the ids of the "+
-			"columns, so the first line names the first column, and so on: if the words are in another order, the "+
-			"terms have wrong names; write only the words in the order of the columns, or each with its id",
-			s.source.Vocab))
-	}
-	for _, name := range s.unpacked.Periods {
-		if s.source.Spec.Read[name] == cell.Undecided {
-			all = append(all, param.Warningf("unread_notation", "%s: column %s has periods of pandas, which are stored as "+
-				"plain numbers, and so give no seasons and no forecast: convert them with .dt.to_timestamp(), or confirm "+
-				"that they are numbers with data.read.%s=number", s.source.Path, table.Quote(name), name))
-		}
-	}
-	for _, name := range widestOf(s.distinct).Unpacked.Schema {
-		if kind := cell.Reading(s.kinds[name]); kind.IsUnread() && s.policy.selects(name) && s.plan.WouldUse(name) {
-			all = append(all, param.Warningf("field_not_read", "%s: column %s is left out: %s", s.source.Path,
-				table.Quote(name), strings.ReplaceAll(kind.WhyUnsupported(), "COLUMN", name)))
-		}
-	}
-	measured := s.layouts[max(0, slices.IndexFunc(s.layouts, func(l *fileLayout) bool { return !l.Blank && !l.NoRows }))]
-	for _, name := range s.names {
-		if measured.Lengths[name] > 0 && s.plan.WouldUse(name) && !s.source.Spec.Mentions(name) {
-			all = append(all, param.Warningf("unread_notation", "%s: column %s has vectors, but is read as text: "+
-				"data.read.%s=number makes features of their elements", s.source.Path, table.Quote(name), name))
-		}
-		width := measured.Widths[name]
-		if width > 0 && s.plan != nil && !s.source.Spec.Mentions(name) && !s.policy.ignores(name) {
-			all = append(all, param.Warningf("unread_notation", "%s: column %s has vectors of %d numbers, which are "+
-				"only read without other features: set data.features=[{numeric: %s}], or data.read.%[4]s=ignore",
-				s.source.Path, table.Quote(name), width, name))
-		}
-	}
-	return append(all, coltype.Unread(s.source.Path, s.kinds)...)
 }
 
 // compile checks the columns against what the job asks for.
@@ -195,15 +152,15 @@ func (s *Schema) compile() (err error) {
 	if s.source.Fitted != nil || s.source.Like != nil {
 		return nil
 	}
-	spec := s.policy.specFor(s.names)
+	spec := s.policy.SpecFor(s.names)
 	if s.Wide().Vector != "" {
 		spec = spec.ForWideVector()
 	}
-	if s.plan, err = datastats.Compile(spec, s.names, s.format.sparse, s.hashed() > 0); err != nil {
+	if s.plan, err = datastats.Compile(spec, s.names, s.format.Sparse, s.hashed() > 0); err != nil {
 		if s.isMisspelling(err) {
 			return param.Errorf(param.Invalid, "%s: %w", s.source.Path, err)
 		}
-		return param.Errorf(param.Invalid, "%s: %w%s", s.source.Path, err, s.unpacked.hint()+s.unreadHint())
+		return param.Errorf(param.Invalid, "%s: %w%s", s.source.Path, err, s.unpacked.Hint()+s.unreadHint())
 	}
 	return nil
 }
@@ -223,21 +180,101 @@ func (s *Schema) checkSelected() error {
 	names := s.names
 	if s.Wide().Vector != "" {
 		names = widestOf(s.distinct).columns()
-	} else if len(s.source.Select) > 0 && s.format.sparse {
+	} else if len(s.source.Select) > 0 && s.format.Sparse {
 		return param.Errorf(param.Invalid, "%s: has sparse rows, which have no named columns to select: remove select", s.source.Path)
 	}
 	for _, name := range s.source.Select {
 		if !slices.Contains(names, name) && !slices.Contains(names, table.Element(name, 0)) {
-			return widestOf(s.distinct).Unpacked.lacks(s.source.Path, name)
+			return widestOf(s.distinct).Unpacked.Lacks(s.source.Path, name)
 		}
 	}
 	return nil
 }
 
-// lacks is the error for a selected column that is missing or unsupported.
-func (u *unpackedInfo) lacks(path, name string) error {
-	if slices.Contains(u.Schema, name) {
-		return param.Errorf(param.Invalid, "%s: the selected column %s cannot be read%s", path, table.Quote(name), u.hint())
+// Spelling returns the name of the column that a user's name stands for: the same, or else the only one that differs
+// from it only in case. Without such a column it returns the name itself.
+func (s *Schema) Spelling(name string) string {
+	if slices.Contains(s.names, name) {
+		return name
 	}
-	return param.Errorf(param.Invalid, "%s: the selected column %s does not exist%s: correct select", path, table.Quote(name), columnsHint(u.Schema))
+	return table.NewSpeller(s.names, nil).Of(name)
+}
+
+// columnIndex returns the position of a column for rowParser.cells, or -1. The only column of libsvm text is its qid.
+func (s *Schema) columnIndex(name string) int {
+	switch {
+	case !s.format.Sparse:
+		return slices.Index(s.names, s.Spelling(name))
+	case s.Wide().Vector != "":
+		return slices.Index(s.source.Keep, name)
+	case s.format.Name == "libsvm" && name == job.QueryColumn:
+		return 0
+	}
+	return -1
+}
+
+// splitColumns returns the columnIndex of each column of data.split.
+func (s *Schema) splitColumns() []int {
+	return buffer.Map(s.source.Spec.Split.Columns(), s.columnIndex)
+}
+
+// keptColumns returns the positions of the columns Source.Keep.
+func (s *Schema) keptColumns() (positions []int, err error) {
+	for i, name := range s.source.Keep {
+		at := s.columnIndex(name)
+		quoted := table.Quote(name)
+		switch {
+		case s.format.Sparse && at < 0:
+			return nil, param.Errorf(param.Invalid, "%s: has no column %s, because %s rows have no named columns: identify the rows by their order", s.source.Path, quoted, s.source.Format)
+		case slices.Contains(s.source.Keep[:i], name):
+			return nil, param.Errorf(param.Invalid, "%s: the column %s is named twice: remove one", s.source.Path, quoted)
+		case at < 0 && slices.Contains(s.unpacked.Schema, name):
+			return nil, param.Errorf(param.Invalid, "%s: the column %s cannot be read%s", s.source.Path, quoted, s.unpacked.Hint())
+		case at < 0:
+			names := s.names
+			if len(s.unpacked.Schema) > 0 {
+				names = slices.Concat(s.unpacked.Schema, s.listing.keyNames)
+			}
+			return nil, param.Errorf(param.Invalid, "%s: has no column %s (the columns are %s)%s", s.source.Path, quoted, columnuse.NameList(names), s.unreadHint())
+		}
+		positions = append(positions, at)
+	}
+	return positions, nil
+}
+
+// keyValues returns the values of a file for the partition keys of the schema.
+func (s *Schema) keyValues(f *location.File) []string {
+	values := slices.Clip(f.Values)
+	for _, key := range s.names[len(s.names)-s.keys:][min(len(f.Values), s.keys):] {
+		value, _ := f.Whole.Value(key)
+		values = append(values, value)
+	}
+	return values
+}
+
+// zeroBased reports whether the first column has the id 0 in the text of the rows. The manifest may have that from a
+// model or from the training data, but the formats that give positions instead of ids count from 1 in any case.
+func (s *Schema) zeroBased(m *plan.Manifest) bool {
+	return m.ZeroBased && !slices.Contains([]string{job.MatrixMarket, "uci-bow", "idx"}, s.listing.stored.Name)
+}
+
+// maxTableColumns bounds plan.Manifest.TableColumns, which would otherwise double the names of a wide table.
+const maxTableColumns = 10_000
+
+// tableColumns returns plan.Manifest.TableColumns.
+func (s *Schema) tableColumns() (names []string) {
+	all := widestOf(s.distinct).columns()
+	if s.format.Name == "jsonl" {
+		all = s.names[:len(s.names)-s.keys]
+	}
+	for _, name := range all {
+		if vector := table.VectorOf(name); s.vectors[vector] > 0 {
+			name = vector
+		}
+		names = append(names, name)
+	}
+	if names = slices.Compact(names); len(names) > maxTableColumns {
+		return nil
+	}
+	return names
 }

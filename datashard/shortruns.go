@@ -58,7 +58,7 @@ func (l *Loader) loadRuns(ctx context.Context, groups iter.Seq[[]plan.Shard]) it
 				files, err := l.parseRunsOnPeer(ctx, buffer.Map(neighbors[n], func(i int) plan.Shard { return runs[i] }))
 				for at, i := range neighbors[n] {
 					if at < len(files) {
-						rows[i] = l.keyedRun(runs[i]).decodeSelection(&spare[i], files[at], runs[i].Rows).CSR
+						rows[i] = l.keyedRun(runs[i]).Decode(&spare[i], files[at], runs[i].Rows).CSR
 					}
 					if rows[i] == nil && err == nil {
 						rows[i], errs[i] = l.LoadRun(ctx, runs[i], &spare[i])
@@ -129,7 +129,7 @@ func (l *Loader) serveRuns(ctx context.Context, r ExtentRequest, reply *[]byte) 
 			break
 		}
 		at := len(*reply)
-		*reply = l.keyedRun(run).appendSelection(append(*reply, 0, 0, 0, 0), batch.Selection{CSR: rows})
+		*reply = l.keyedRun(run).Append(append(*reply, 0, 0, 0, 0), batch.Selection{CSR: rows})
 		binary.LittleEndian.PutUint32((*reply)[at:], uint32(len(*reply)-at-4))
 	}
 	return &Extent{Data: *reply}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"parley/datashard/shuffle"
+	"parley/datashard/spool"
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/rows/batch"
@@ -45,7 +47,7 @@ func TestShuffle(t *testing.T) {
 			case "not ready":
 				other.last = nil
 			case "full disk":
-				other.splits.runs = newRunStore(newSpooler(source.Path, -1, 0, func() {}), source.Path)
+				other.splits.runs = shuffle.NewStore(spool.NewSpooler(source.Path, -1, 0, func() {}), source.Path)
 			}
 			reader.options.Peers = func(ctx context.Context, _ string, r ExtentRequest, buffer *[]byte) (*Extent, error) {
 				if holder == "dead" {

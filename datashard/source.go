@@ -2,18 +2,15 @@ package datashard
 
 import (
 	"encoding/json"
-	"slices"
-	"sync"
+	"maps"
 
-	"parley/datashard/format/columnar"
-	"parley/internal/feature"
-	"parley/internal/feature/datastats"
+	"parley/datashard/columnuse"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
-	"parley/internal/job/compat"
 	"parley/internal/param"
+	"parley/internal/parse/cell"
 	"parley/internal/plan"
-	"parley/internal/rows/table"
+	"parley/internal/storage/partition"
 	"parley/internal/storage/scratch"
 )
 
@@ -109,8 +106,8 @@ type FittedInput struct {
 }
 
 // request returns the part of the source that decides how its columns are read.
-func (s *Source) request() *request {
-	r := &request{
+func (s *Source) request() *columnuse.Request {
+	r := &columnuse.Request{
 		Spec:            s.Spec,
 		Test:            s.Test,
 		Where:           s.Where,
@@ -127,7 +124,7 @@ func (s *Source) request() *request {
 		GivenRead:       s.GivenRead,
 	}
 	if f := s.Fitted; f != nil {
-		r.Fitted = &savedModel{
+		r.Fitted = &columnuse.Model{
 			Transform:    f.Transform,
 			Columns:      f.Columns,
 			Bags:         f.Bags,
@@ -142,60 +139,6 @@ func (s *Source) request() *request {
 	return r
 }
 
-// request is what a job, a trained model or a profile asks of the columns of a dataset. Each field is a copy of the
-// field of datashard.Source with the same name, which describes it in full.
-type request struct {
-	Spec            fitting.Spec      // the features and the label
-	Test            bool              // this is the test data of a job
-	Where           string            // the condition on the rows, or empty
-	Select          []string          // the columns to read; nil for all
-	Keep            []string          // the columns whose raw values are returned beside the features
-	Columns         []string          // the names of the columns of csv files without a header
-	InheritsColumns bool              // Columns describes the training data of Fitted, and not these files
-	Spellings       []string          // the names of columns in related data
-	LineColumn      string            // the name of the only column of the format text; empty for "text"
-	Fitted          *savedModel       // the model that reads the rows; nil while training
-	Like            *plan.Manifest    // the head of the stream of which this is a segment, or nil
-	Evaluation      bool              // the rows evaluate Fitted
-	Unlabeled       bool              // rows need no labels
-	ShowTypes       bool              // a profile reads all lists, and the columns of unsupported types
-	GivenRead       map[string]string // the user's data.read for a profile
-}
-
-// savedModel describes the input that a model was trained on, as datashard.FittedInput does.
-type savedModel struct {
-	Transform    json.RawMessage // as in plan.Manifest
-	Columns      int64           // the width of its sparse rows
-	Bags         bool            // the training data was a bag of words
-	Words        []string        // the vocabulary of that bag, or nil
-	Classes      []string        // the names in the training data's file of labels, or nil
-	TableColumns []string        // all columns of the training data in their order; nil if they are unknown
-	Trained      *request        // how the job chose among the columns of a file with wide vectors, or nil
-}
-
-// columnPolicy decides for a request which columns are read, under which names, and in which form. It is immutable.
-type columnPolicy struct {
-	*request
-	// rules returns data.rules of the job or the model. It caches the result, which may take parsing a large transform.
-	rules func() compat.DataRules
-	// model returns the decoded transform of Fitted or Like, or nil. It caches the result.
-	model func() *feature.Transform
-	// speller returns the spelling of each needed column. It caches the result.
-	speller func() *table.Speller
-	// matchesNames says that columns are matched by name and in any case (compat.ColumnsByName). Models of all versions
-	// do that, but an interrupted job must find the rows that it has begun with.
-	matchesNames bool
-}
-
-// newColumnPolicy returns the policy of a request, which must not change afterwards.
-func newColumnPolicy(r *request, matchesNames bool) *columnPolicy {
-	p := &columnPolicy{request: r, matchesNames: matchesNames}
-	p.rules = sync.OnceValue(r.readRules)
-	p.model = sync.OnceValue(r.transform)
-	p.speller = sync.OnceValue(func() *table.Speller { return p.newSpeller(nil) })
-	return p
-}
-
 // checkVersion rejects version and as_of together, and either one for data that is not a table.
 func (s *Source) checkVersion(isTable bool) error {
 	switch {
@@ -207,76 +150,13 @@ func (s *Source) checkVersion(isTable bool) error {
 	return nil
 }
 
-// readRules returns data.rules of the job or the model, and 0 if there is neither.
-func (r *request) readRules() compat.DataRules {
-	if r.Fitted == nil {
-		return r.Spec.Rules
+// Partitions returns the selector of the partitions that the source reads.
+func (s *Source) Partitions() *partition.Selector {
+	read := map[string]cell.Reading{}
+	for name, reading := range s.GivenRead {
+		read[name] = cell.Reading(reading)
 	}
-	saved := struct{ Version compat.DataRules }{job.Rules}
-	_ = json.Unmarshal(r.Fitted.Transform, &saved) // Scanner.Loader reports a malformed transform
-	return saved.Version
-}
-
-// selects reports whether a column is read.
-func (r *request) selects(name string) bool {
-	return len(r.Select) == 0 || slices.Contains(r.Select, name) || slices.Contains(r.Select, table.VectorOf(name))
-}
-
-// ignores reports whether the job explicitly ignores a column.
-func (r *request) ignores(name string) bool {
-	return r.Fitted == nil && slices.ContainsFunc(r.Spec.Features, func(f job.Feature) bool { return f.Ignore != "" && slices.Contains(f.Columns(), name) })
-}
-
-// specFor returns Spec for data with some columns. For test data, it leaves out the ignored columns that are not there.
-func (r *request) specFor(columns []string) fitting.Spec {
-	if r.Test {
-		return datastats.WithoutAbsentIgnored(r.Spec, columns)
-	}
-	return r.Spec
-}
-
-// isOptIn reports whether a column is a feature only if the job names it: binary columns, and
-// pandas index columns. Jobs under older rules include index columns, and exclude vectors and times of day.
-func (r *request) isOptIn(f columnar.Field) bool {
-	spec := &r.Spec
-	special := f.Bytes || f.Index && spec.Rules.Has(compat.SkipsIndexColumns) || f.Vector && !spec.Rules.Has(compat.VectorColumns) ||
-		f.IsTimeOfDay() && !spec.Rules.Has(compat.TimesOfDay)
-	if !special || r.Fitted != nil || len(r.Select) > 0 {
-		return false
-	}
-	if spec.Rules.Has(compat.ColumnSelection) { // patterns do not match them either
-		return !spec.Mentions(f.Name)
-	}
-	hasRole := spec.Label != nil && spec.Label.Column == f.Name || spec.Weight != nil && spec.Weight.Column == f.Name ||
-		spec.Exposure != nil && spec.Exposure.Column == f.Name
-	return !hasRole && spec.Text == nil && !slices.ContainsFunc(spec.Features, func(f job.Feature) bool { return f.Ignore == "" })
-}
-
-// labelBits is the precision of labels in generated libsvm text. That text is hashed, so older jobs keep 32 bits.
-func (r *request) labelBits() int {
-	if r.Spec.Target == fitting.NoTarget && !r.Evaluation {
-		return 32
-	}
-	return 64
-}
-
-// transform decodes the transform of the model Fitted, or of Like. It is nil if there is none, or if it is malformed,
-// which Scanner.Loader reports.
-func (r *request) transform() *feature.Transform {
-	var saved []byte
-	if r.Fitted != nil {
-		saved = r.Fitted.Transform
-	} else if r.Like != nil {
-		saved = r.Like.Transform
-	}
-	t, _ := feature.Decode(saved)
-	return t
-}
-
-// bind binds a transform to columns, which need not include the label if the source is Unlabeled.
-func (r *request) bind(t *feature.Transform, columns []string) (*feature.Applier, error) {
-	if r.Unlabeled {
-		return t.BindUnlabeled(columns)
-	}
-	return t.Bind(columns)
+	maps.Copy(read, s.Spec.Read)
+	rules := partition.Rules{Where: s.Where, Last: s.LastPartitions, Pin: s.Pin, Missing: s.Spec.Missing, Read: read}
+	return partition.NewSelector(rules)
 }

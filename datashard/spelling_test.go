@@ -147,7 +147,7 @@ func TestRepeatedHeaders(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer d.Close()
-		d.listing.sizes.split, d.listing.sizes.chunk = 10_000, 1000
+		d.listing.sizes.Split, d.listing.sizes.Chunk = 10_000, 1000
 		result, err := d.Scan(t.Context())
 		if err != nil {
 			t.Fatal(err)

@@ -39,7 +39,7 @@ func newTrainers(t *testing.T, source Source, n int, splitBytes int64) *trainers
 		if err != nil {
 			t.Fatal(err)
 		}
-		d.listing.sizes.split, d.listing.sizes.chunk = splitBytes, 3000
+		d.listing.sizes.Split, d.listing.sizes.Chunk = splitBytes, 3000
 		t.Cleanup(func() { _ = d.Close() })
 		c.all = append(c.all, d)
 	}
@@ -299,7 +299,7 @@ func TestSplitErrors(t *testing.T) {
 	text := generate(3000, 6)
 	long := newTrainers(t, Source{Path: write(t, "x.svm", text+"1"+strings.Repeat(" 1:1", 2000)+"\n")}, 2, 7001)
 	for _, d := range long.all {
-		d.listing.sizes.line = 4000
+		d.listing.sizes.Line = 4000
 	}
 	if _, err := long.scan(); err == nil || !strings.Contains(err.Error(), "x.svm:3001: the line is longer than 4000 bytes") {
 		t.Errorf("a long line: %v", err)

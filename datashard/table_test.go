@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"parley/datashard/rawfile"
 	"parley/internal/feature/datastats"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
@@ -105,9 +106,9 @@ func TestTablesAgree(t *testing.T) {
 			if name == "crlf" && quoted {
 				continue // a newline in a cell is another one then
 			}
-			for _, chunk := range []int64{50, 999, defaultLimits.chunk} {
+			for _, chunk := range []int64{50, 999, rawfile.DefaultLimits.Chunk} {
 				d := openAs(t, Source{Path: write(t, files...), Format: "csv", Spec: fields()}, Options{})
-				d.listing.sizes = sizeLimits{chunk: chunk, line: defaultLimits.line, block: 1}
+				d.listing.sizes = rawfile.Limits{Chunk: chunk, Line: rawfile.DefaultLimits.Line, Block: 1}
 				m := manifestOf(t, d)
 				if manifest == nil {
 					want, manifest = all(t, d), m

@@ -11,6 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/parquet-go/parquet-go"
 
+	"parley/datashard/format"
+	"parley/datashard/format/fileheader"
 	"parley/internal/feature"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
@@ -263,7 +265,7 @@ func TestWideVectorsAreNotDivided(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer sc.Close()
-	sc.listing.sizes.split = 100
+	sc.listing.sizes.Split = 100
 	if err := sc.openAll(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -287,14 +289,14 @@ func TestVectorsInAnotherCase(t *testing.T) {
 
 // What only a later file says about a column holds under the spelling of the first.
 func TestVectorsAndPeriodsOfLaterFiles(t *testing.T) {
-	header := func(u unpackedInfo, names ...string) *fileHeader {
-		u.Format, u.Schema = typedFormat.name, names
-		return &fileHeader{Names: names, Cells: len(names), Unpacked: u}
+	header := func(u fileheader.Unpacked, names ...string) *fileheader.Header {
+		u.Format, u.Schema = format.Typed.Name, names
+		return &fileheader.Header{Names: names, Cells: len(names), Unpacked: u}
 	}
 	file := numbersFile(t, "y", []float64{0, 1}, "x", []float64{5, 6})
 	d := openAs(t, Source{Path: write(t, "a.parquet", file, "b.parquet", file)}, Options{})
-	s, err := newSchema(d.listing, []*fileHeader{header(unpackedInfo{}, "month", "e.0", "e.1"),
-		header(unpackedInfo{Periods: []string{"Month"}, Vectors: map[string]int{"E": 2}}, "Month", "E.0", "E.1")}, nil)
+	s, err := newSchema(d.listing, []*fileheader.Header{header(fileheader.Unpacked{}, "month", "e.0", "e.1"),
+		header(fileheader.Unpacked{Periods: []string{"Month"}, Vectors: map[string]int{"E": 2}}, "Month", "E.0", "E.1")}, nil)
 	if err != nil || s.VectorLength("e") != 2 || !slices.Equal(s.unpacked.Periods, []string{"month"}) {
 		t.Errorf("%v: the vectors are %v, and the periods %v", err, s.vectors, s.unpacked.Periods)
 	}

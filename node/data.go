@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"parley/datashard"
+	"parley/datashard/connector/objectstore"
 	"parley/internal/storage/partition"
 	"parley/internal/storage/source"
 )
@@ -21,19 +21,19 @@ func NewRemote(logger *slog.Logger, waits func(why string, pause time.Duration))
 // Close closes idle connections.
 func (r *Remote) Close() { r.remote.Close() }
 
-// List implements datashard.Remote. Reads end with ctx.
-func (r *Remote) List(ctx context.Context, url string) ([]datashard.Object, error) {
+// List implements objectstore.Remote. Reads end with ctx.
+func (r *Remote) List(ctx context.Context, url string) ([]objectstore.Object, error) {
 	return r.ListPartitions(ctx, url, nil)
 }
 
-// ListPartitions implements datashard.PartitionLister. Reads end with ctx.
+// ListPartitions implements objectstore.PartitionLister. Reads end with ctx.
 func (r *Remote) ListPartitions(ctx context.Context, url string,
-	selected *partition.Selector) ([]datashard.Object, error) {
+	selected *partition.Selector) ([]objectstore.Object, error) {
 	found, err := r.remote.ListPartitions(ctx, url, selected)
 	if err != nil {
 		return nil, err
 	}
-	var objects []datashard.Object
+	var objects []objectstore.Object
 	for _, o := range found {
 		f, err := r.remote.Open(ctx, o)
 		if err != nil {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/datashard"
+	"parley/datashard/excerpt"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/process/panics"
@@ -140,7 +140,7 @@ func TestSavedDraft(t *testing.T) {
 
 func TestDraftFromASample(t *testing.T) {
 	f, r := newFixture(t), rand.New(rand.NewPCG(1, 1))
-	defer func(limit datashard.ExcerptLimit) { survey.DraftLimit = limit }(survey.DraftLimit)
+	defer func(limit excerpt.Limit) { survey.DraftLimit = limit }(survey.DraftLimit)
 	survey.DraftLimit.Rows = 1000
 	writeWith := func(rare string) {
 		f.write("rows.csv", lines("y,a,seldom", 20_000, func(i int) string {

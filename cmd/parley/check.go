@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
+	"parley/datashard/connector/objectstore"
 	"parley/datashard/connector/stage"
 	"parley/internal/feature/datastats"
 	"parley/internal/feature/fitting"
@@ -89,7 +90,7 @@ func checkData(ctx context.Context, o checkOptions, path string, j *job.Job) err
 type dataCheck struct {
 	data        job.Data
 	module      *fitting.ModuleSpec // nil unless the model is the user's own
-	remote      datashard.Remote
+	remote      objectstore.Remote
 	bad         *json.Encoder // writes the quarantine file; nil without one
 	train, test *checkedSet
 }

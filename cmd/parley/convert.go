@@ -15,6 +15,7 @@ import (
 	"parley/datashard"
 	"parley/datashard/connector/stage"
 	"parley/datashard/convert"
+	"parley/datashard/format"
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/numeric/objective"
@@ -95,7 +96,7 @@ func (o *convertOptions) addFlags(c *cobra.Command) {
 	completeFlag(c, "model", directories)
 	f.BoolVar(&o.unlabeled, "unlabeled", false, "with --model: accept SRC without labels, as parley predict does")
 	f.StringVar(&o.format, "format", "", "format of SRC (default: from its extension, else that of the job or model, else libsvm)")
-	completeFlag(c, "format", oneOf(datashard.Formats()...))
+	completeFlag(c, "format", oneOf(format.Names()...))
 	selectionFlags(c, &o.tableSelection)
 	f.IntVar(&o.parts, "parts", 0, "write DST as a directory with this many Parquet files and a manifest")
 	f.IntVar(&o.bits, "bits", 0, "for vw data: hash features into 2^bits columns (default: 18, or data.hash of the job)")

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
+	"parley/datashard/format"
 	"parley/internal/job"
 	"parley/internal/report/display"
 	"parley/node/access"
@@ -53,7 +54,7 @@ Exit codes: 0 success, regardless of data quality; 2 usage error, or PATH cannot
 	}
 	f := c.Flags()
 	f.StringVar(&o.format, "format", "", "data format (default: from the extension of PATH, else libsvm)")
-	completeFlag(c, "format", oneOf(datashard.Formats()...))
+	completeFlag(c, "format", oneOf(format.Names()...))
 	f.StringSliceVar(&o.columns, "columns", nil, "comma-separated column names, for csv and tsv files without a header")
 	f.StringVar(&o.label, "label", "", "label column (default: inferred)")
 	selectionFlags(c, &o.tableSelection)

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
+	"parley/datashard/inmemory"
 	"parley/internal/linalg/buffer"
 	"parley/internal/linalg/parallel"
 	"parley/internal/report/display"
@@ -63,7 +64,7 @@ type pipePart struct {
 
 type pipeModel struct {
 	*predict.Model
-	readers []datashard.MemoryReader // one for each part of a request
+	readers []inmemory.Reader // one for each part of a request
 }
 
 // pipeModels are the loaded models by their numbers.

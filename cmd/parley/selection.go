@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
+	"parley/datashard/format"
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/node/access"
@@ -71,7 +72,7 @@ func vocabFlag(c *cobra.Command, rows *predictRows) {
 
 func formatFlags(c *cobra.Command, rows *predictRows) {
 	c.Flags().StringVar(&rows.Format, "format", "", "data format (default: from the file extension, else that of the training data)")
-	completeFlag(c, "format", oneOf(datashard.Formats()...))
+	completeFlag(c, "format", oneOf(format.Names()...))
 	c.Flags().StringSliceVar(&rows.Columns, "columns", nil, "comma-separated column names, for csv and tsv files without a header; '' if there is a header (default: as in the training data)")
 	storeFlags(c, &rows.store, &rows.Version, &rows.AsOf)
 }

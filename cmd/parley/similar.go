@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/datashard"
+	"parley/datashard/format"
 	"parley/internal/linalg/buffer"
 	"parley/internal/report/display"
 	"parley/internal/report/explain"
@@ -68,7 +68,7 @@ query cannot be read.`,
 	c.Flags().IntVar(&o.top, "top", 10, "number of documents for each query")
 	c.Flags().StringVar(&o.queries, "queries", "", "search for each row of the dataset at `PATH`, or - for standard input")
 	c.Flags().StringVar(&o.queriesFormat, "queries-format", "", "data format of --queries, such as text for a query on each line (default: detected, else as for --format)")
-	completeFlag(c, "queries-format", oneOf(datashard.Formats()...))
+	completeFlag(c, "queries-format", oneOf(format.Names()...))
 	c.Flags().BoolVar(&o.asJSON, "json", false, "print a JSON array with an object for each document")
 	c.RunE = o.run
 	return c

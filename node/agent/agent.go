@@ -31,6 +31,7 @@ import (
 	"google.golang.org/grpc"
 
 	"parley/datashard"
+	"parley/datashard/connector/objectstore"
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/net/protocol"
@@ -64,7 +65,7 @@ type Config struct {
 	// Embedded says that all trainers are in this process, so there is no point in sharing a scan.
 	Embedded bool
 	Blocks   datashard.BlockCache // keeps parsed rows on disk; may be nil
-	Remote   datashard.Remote     // opens URLs; may be nil
+	Remote   objectstore.Remote   // opens URLs; may be nil
 	Uploads  *upload.Client       // opens what clients have uploaded
 	Store    func() string        // why the node waits for a store behind a URL, "" if it does not
 	// StageLimit bounds the rows of stores that are kept beside those of a job, in bytes.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"syscall"
 
-	"parley/datashard"
+	"parley/datashard/connector/objectstore"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/storage/permit"
@@ -23,7 +23,7 @@ func (w *jobData) checkPaths(j *job.Job, s job.Source) (err error) {
 }
 
 // openUploads opens the uploads of a dataset, and completes its source with what the client has found.
-func (w *jobData) openUploads(j *job.Job, set string, s *job.Source) (all []*datashard.Uploaded, err error) {
+func (w *jobData) openUploads(j *job.Job, set string, s *job.Source) (all []*objectstore.Uploaded, err error) {
 	inputs, at := j.Uploads.Inputs, "data."+set
 	s.Format = cmp.Or(inputs[at+".path"].Format, s.Format)
 	s.Vocab = cmp.Or(inputs[at+".vocab"].Path, s.Vocab)

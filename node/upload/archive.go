@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/datashard"
+	"parley/datashard/connector/objectstore"
 	"parley/internal/job"
 	"parley/internal/param"
 )
@@ -85,7 +85,7 @@ func (a *archive) write(w io.Writer) error {
 	return nil
 }
 
-// archivedFile is a file of an upload. It implements datashard.Object.
+// archivedFile is a file of an upload. It implements objectstore.Object.
 type archivedFile struct {
 	*io.SectionReader
 	path string
@@ -102,7 +102,7 @@ func (f archivedFile) Stream(context.Context) io.ReadCloser {
 var errMalformed = param.Errorf(param.Corrupt, "the upload is damaged: run the command again on the machine that has the files")
 
 // Open returns the files of an uploaded input, which can be read until ctx ends.
-func (c *Client) Open(ctx context.Context, u job.Upload) (*datashard.Uploaded, error) {
+func (c *Client) Open(ctx context.Context, u job.Upload) (*objectstore.Uploaded, error) {
 	r, err := c.open(ctx, u.Name)
 	if err != nil {
 		return nil, err
@@ -111,7 +111,7 @@ func (c *Client) Open(ctx context.Context, u job.Upload) (*datashard.Uploaded, e
 	if err != nil {
 		return nil, err
 	}
-	var files []datashard.Object
+	var files []objectstore.Object
 	for _, e := range index {
 		if e.Size < 0 || e.Size > r.Size()-offset {
 			return nil, errMalformed
@@ -119,8 +119,8 @@ func (c *Client) Open(ctx context.Context, u job.Upload) (*datashard.Uploaded, e
 		files = append(files, archivedFile{io.NewSectionReader(r, offset, e.Size), filepath.Join(u.Path, string(e.Name))})
 		offset += e.Size
 	}
-	slices.SortFunc(files, func(a, b datashard.Object) int { return strings.Compare(a.Name(), b.Name()) })
-	return &datashard.Uploaded{Upload: u, Files: files}, nil
+	slices.SortFunc(files, func(a, b objectstore.Object) int { return strings.Compare(a.Name(), b.Name()) })
+	return &objectstore.Uploaded{Upload: u, Files: files}, nil
 }
 
 // readIndex reads an archive's index, and returns it with the offset at which the first file's contents start.
@@ -165,7 +165,7 @@ func (c *Client) Model(ctx context.Context, u job.Upload) (dir string, end func(
 	return dir, func() { os.RemoveAll(dir) }, nil
 }
 
-func extract(dir string, file datashard.Object) error {
+func extract(dir string, file objectstore.Object) error {
 	f, err := os.Create(filepath.Join(dir, filepath.Base(file.Name())))
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/connector/stage"
+	"parley/datashard/location"
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/storage/permit"
@@ -122,5 +123,5 @@ func fingerprint(files [][]byte, policy *permit.Policy) (string, error) {
 // version returns a file's size, mtime and ctime. All machines that mount the file agree on them, but a copy differs,
 // since no tool can preserve the ctime.
 func version(info fs.FileInfo) [3]int64 {
-	return [3]int64{info.Size(), info.ModTime().UnixNano(), datashard.StampOf(info).Changed}
+	return [3]int64{info.Size(), info.ModTime().UnixNano(), location.StampOf(info).Changed}
 }

@@ -1,8 +1,5 @@
 package evaluate
 
-// This file measures the model of a training job for run.publish.require. It is the evaluation of parley evaluate
-// --against, on the job's own test data or holdout.
-
 import (
 	"context"
 	"fmt"
@@ -11,6 +8,7 @@ import (
 	"strings"
 
 	"parley/datashard"
+	"parley/datashard/holdout"
 	"parley/internal/artifact"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -33,7 +31,7 @@ type Gate struct {
 	Version   int             // the number of Current
 	// Files are the job's test data. If Holdout is not nil they are its training data, of which only those rows count.
 	Files   *datashard.Scanner
-	Holdout *datashard.Holdout
+	Holdout *holdout.Set
 }
 
 // Compare measures both models on all cores. If the current version cannot be measured on these rows, as when a column
@@ -120,7 +118,7 @@ func (g Gate) evaluateHeldEvents(ctx context.Context, against *predict.Scorer) (
 	return r, nil
 }
 
-func (g Gate) evaluateOn(ctx context.Context, against *predict.Scorer, held *datashard.Holdout) (*Result, error) {
+func (g Gate) evaluateOn(ctx context.Context, against *predict.Scorer, held *holdout.Set) (*Result, error) {
 	o := Options{Against: against, MaxBadRows: math.MaxInt64} // the job has applied data.quality
 	return run(ctx, g.Candidate, offline.Input{}, o, func(m *artifact.Model, in offline.Input) (*offline.Dataset, error) {
 		return offline.Reread(ctx, m, in, g.Files, held)

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"parley/datashard"
+	"parley/datashard/holdout"
 	"parley/internal/artifact"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -29,9 +30,9 @@ type Dataset struct {
 
 	input   Input
 	set     *datashard.Loader
-	held    *datashard.Holdout // the only rows that are read, or nil for all: see Reread
-	release func()             // nil after Adopt, whose caller owns the files
-	readers sync.Pool          // of *datashard.BatchReader
+	held    *holdout.Set // the only rows that are read, or nil for all: see Reread
+	release func()       // nil after Adopt, whose caller owns the files
+	readers sync.Pool    // of *datashard.BatchReader
 }
 
 // Unit is consecutive rows of a dataset. Units depend on the number of rows alone, and not on files, cores or nodes.

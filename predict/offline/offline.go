@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"parley/datashard"
+	"parley/datashard/connector/objectstore"
 	"parley/internal/artifact"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
@@ -71,8 +72,8 @@ func (in Input) Partitions() *partition.Selector {
 
 // Reader reads datasets as rows of a model.
 type Reader struct {
-	Remote datashard.Remote // opens URLs
-	Warn   func(string)     // receives warnings about the data, such as unseen categories
+	Remote objectstore.Remote // opens URLs
+	Warn   func(string)       // receives warnings about the data, such as unseen categories
 	// Decoded may cache the decoded rows of files, for a caller that opens the same ones again. It is nil for none.
 	Decoded datashard.BlockCache
 }

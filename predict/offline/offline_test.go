@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/datashard"
+	"parley/datashard/connector/objectstore"
 	"parley/internal/param"
 	"parley/internal/rows/batch"
 	"parley/predict"
@@ -76,8 +76,8 @@ func TestVocabBeside(t *testing.T) {
 // prefix is an object store with one object, a.jsonl, below every URL.
 type prefix struct{ *strings.Reader }
 
-func (p prefix) List(context.Context, string) ([]datashard.Object, error) {
-	return []datashard.Object{p}, nil
+func (p prefix) List(context.Context, string) ([]objectstore.Object, error) {
+	return []objectstore.Object{p}, nil
 }
 func (p prefix) Name() string                         { return "s3://bucket/new/a.jsonl" }
 func (p prefix) Sequential() bool                     { return false }

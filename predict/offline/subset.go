@@ -1,19 +1,18 @@
 package offline
 
-// This file lets a model read the rows of a running training job: its test data, or only the rows of its holdout.
-
 import (
 	"context"
 	"slices"
 
 	"parley/datashard"
+	"parley/datashard/holdout"
 	"parley/internal/artifact"
 	"parley/internal/plan"
 )
 
 // Reread opens the files of a training job's scanner as a model reads them. If held is not nil, only the held-out rows
 // are read. Only the fields of in that do not describe the files are used. The caller closes the dataset.
-func Reread(ctx context.Context, m *artifact.Model, in Input, files *datashard.Scanner, held *datashard.Holdout) (*Dataset, error) {
+func Reread(ctx context.Context, m *artifact.Model, in Input, files *datashard.Scanner, held *holdout.Set) (*Dataset, error) {
 	from := files.Source()
 	in.Path, in.Format = from.Path, from.Format
 	in.Vocab, in.Labels = from.Vocab, from.Labels

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"parley/datashard"
+	"parley/datashard/excerpt"
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/param"
@@ -17,7 +18,7 @@ import (
 )
 
 // DraftLimit is the size of a dataset beyond which a draft reads only an excerpt (docs/adr/0054-model-selection.md).
-var DraftLimit = datashard.ExcerptLimit{Rows: 1_000_000, Cells: 40_000_000, Bytes: 512 << 20}
+var DraftLimit = excerpt.Limit{Rows: 1_000_000, Cells: 40_000_000, Bytes: 512 << 20}
 
 // IsSample reports whether the survey has read only an excerpt. Its counts are then estimates for the whole data, but
 // Files, Bytes, SHA256 and Places describe the excerpt.

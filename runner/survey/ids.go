@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/datashard"
+	"parley/datashard/excerpt"
 	"parley/internal/diagnostics/related"
 	"parley/internal/feature"
 	"parley/internal/feature/fitting"
@@ -46,7 +47,7 @@ func (p Profiler) testIDs(ctx context.Context, s *Survey, options datashard.Opti
 	var labels []float64
 	ids := map[string][]uint64{}
 	again := Profiler{Progress: func(_ string, share float64) { p.Progress("testing the ids", share) }}
-	again.Limit = datashard.ExcerptLimit{Rows: moreRows * DraftLimit.Rows, Cells: moreRows * DraftLimit.Cells,
+	again.Limit = excerpt.Limit{Rows: moreRows * DraftLimit.Rows, Cells: moreRows * DraftLimit.Cells,
 		Bytes: moreRows * DraftLimit.Bytes}
 	if s.IsSample() { // a quarter of the rows has enough pairs
 		again.Limit.Rows = min(again.Limit.Rows, s.Rows*9/10)

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"parley/datashard"
+	"parley/datashard/excerpt"
+	"parley/datashard/format/vectorcell"
 	"parley/internal/feature/fitting"
 	"parley/internal/job"
 	"parley/internal/linalg/buffer"
@@ -49,8 +51,8 @@ type Survey struct {
 	means   *labelMeans       // likewise
 	trials  *reservoirSampler // a larger sample of whole cells; it has no rows without Profiler.Trials
 
-	wide      datashard.WideColumns // of Spark's vectors that are read as sparse rows
-	positions map[string]int        // of the Columns, by name
+	wide      vectorcell.WideColumns // of Spark's vectors that are read as sparse rows
+	positions map[string]int         // of the Columns, by name
 
 	continued []string // set by Continue
 	test      *Survey  // set by CompareTest, if the values of the test data may choose the split
@@ -88,7 +90,7 @@ type Profiler struct {
 	Label  string // the label column, as for SetLabel
 	Trials bool   // keep the sample that Draft.Variants needs
 	// Limit is the size beyond which only an excerpt is read, for a draft. With the zero value all rows are read.
-	Limit datashard.ExcerptLimit
+	Limit excerpt.Limit
 	// Given has the settings that will be passed to Survey.DraftFor. It is nil for Survey.Draft.
 	Given *job.Job
 	// Progress is told how much of a step is done. It may be nil, and is called from several goroutines.
@@ -256,7 +258,7 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader, locale
 		want[i], columns[i] = i, newColumnAccumulator(name, room)
 		columns[i].schemaType, columns[i].profile.Commas = cell.Reading(kinds[name]), d.Schema().Commas()
 		columns[i].profile.Locale = locale
-		columns[i].scale, columns[i].counter.runGap = s.scale, uint32(s.Rows/datashard.ExcerptRuns)
+		columns[i].scale, columns[i].counter.runGap = s.scale, uint32(s.Rows/excerpt.Runs)
 		if p.Label != "" && name == p.Label { // the other columns must not take the room for its classes
 			columns[i].isLabel, columns[i].counter.room = true, newBudget()
 		} else if isWide {

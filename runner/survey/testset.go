@@ -6,13 +6,14 @@ import (
 	"slices"
 
 	"parley/datashard"
+	"parley/datashard/excerpt"
 	"parley/internal/diagnostics/related"
 	"parley/internal/job"
 	"parley/internal/param"
 )
 
 // testLimit bounds what is read of test data. A few rows show whether its dates are later, or its groups new.
-var testLimit = datashard.ExcerptLimit{Rows: 100_000, Cells: 2_000_000, Bytes: 64 << 20}
+var testLimit = excerpt.Limit{Rows: 100_000, Cells: 2_000_000, Bytes: 64 << 20}
 
 // CompareTest looks at the test data of a table before a job is drafted. The error is Invalid if it lacks the label.
 // With values, the draft learns from its features whether the model is for later rows or new groups. The labels of the

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"parley/datashard"
+	"parley/datashard/connector/objectstore"
 	"parley/datashard/shardcache"
 	"parley/internal/artifact"
 	"parley/internal/artifact/versions"
@@ -28,7 +28,7 @@ import (
 
 // Store opens models and datasets at URLs. node.Remote implements it.
 type Store interface {
-	datashard.Remote
+	objectstore.Remote
 	// Model returns the local directory of a model. It downloads a URL to a temporary directory, which end removes.
 	Model(ctx context.Context, name, within string) (dir string, end func(), err error)
 	// ModelStamp returns a string that changes whenever an object of the model at a URL does.

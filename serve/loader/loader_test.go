@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/datashard"
+	"parley/datashard/connector/objectstore"
 	"parley/internal/artifact"
 	"parley/internal/diagnostics/require"
 	"parley/internal/param"
@@ -20,7 +20,7 @@ const testdata = "../../model/testdata/"
 
 // fakeStore has the model in dir at every URL. Without dir, a URL stands for a directory below buckets.
 type fakeStore struct {
-	datashard.Remote
+	objectstore.Remote
 	dir     string
 	buckets string
 	open    int // downloads that were not removed

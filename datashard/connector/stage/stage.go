@@ -15,9 +15,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"parley/datashard"
 	"parley/datashard/connector/store"
 	"parley/datashard/format/columnar"
+	"parley/datashard/rowhash"
 	"parley/internal/linalg/buffer"
 	"parley/internal/param"
 	"parley/internal/process/clock"
@@ -186,7 +186,7 @@ func (f *OutputDir) hash(ctx context.Context, rows int64) (string, error) {
 		return "", err
 	}
 	parts := buffer.Map(entries, func(e os.DirEntry) string { return filepath.Join(f.Temporary, e.Name()) })
-	return datashard.HashParts(ctx, parts)
+	return rowhash.Legacy(ctx, parts)
 }
 
 // replace moves the finished directory to its destination, replacing what is there. If that fails, the old directory is

@@ -9,7 +9,8 @@ import (
 	"path"
 	"strings"
 
-	"parley/datashard"
+	"parley/datashard/connector/objectstore"
+	"parley/datashard/format/compression"
 	"parley/internal/storage/scratch"
 )
 
@@ -25,14 +26,14 @@ func plainName(name string) string {
 func isCompressed(name string) bool { return plainName(name) != name }
 
 // decompress copies the text of a file, given the suffix of its compression.
-func decompress(dst io.Writer, file datashard.Object, suffix string) (int64, error) {
+func decompress(dst io.Writer, file objectstore.Object, suffix string) (int64, error) {
 	r := bufio.NewReaderSize(io.NewSectionReader(file, 0, file.Size()), int(min(file.Size(), 4<<20))) // it may be remote
-	return datashard.Decompress(dst, r, suffix)
+	return compression.Decompress(dst, r, suffix)
 }
 
 // textOf returns the decompressed content of a file, which the caller closes. A compressed file is decompressed to a
 // temporary file, and yields no content if it is incomplete.
-func (d *directory) textOf(file datashard.Object) (datashard.Object, error) {
+func (d *directory) textOf(file objectstore.Object) (objectstore.Object, error) {
 	if !isCompressed(file.Name()) {
 		return borrowed{file}, nil
 	}

@@ -13,6 +13,7 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/connector/lake"
+	"parley/datashard/connector/objectstore"
 	"parley/datashard/format/avro"
 	"parley/internal/param"
 )
@@ -167,7 +168,7 @@ func (d *Data) Close() (err error) {
 }
 
 // add appends a file. place maps its line numbers to places in the stream, and is nil if they need no mapping.
-func (d *Data) add(file datashard.Object, place func(line int64) Place) {
+func (d *Data) add(file objectstore.Object, place func(line int64) Place) {
 	d.files.Objects = append(d.files.Objects, borrowed{file})
 	d.size.Files++
 	d.size.Bytes += file.Size()
@@ -184,11 +185,11 @@ func (d *Data) add(file datashard.Object, place func(line int64) Place) {
 }
 
 // borrowed is an object that outlives the datasets that read it.
-type borrowed struct{ datashard.Object }
+type borrowed struct{ objectstore.Object }
 
 func (borrowed) Close() error { return nil }
 
-// section is a datashard.Object of some bytes that need no closing.
+// section is a objectstore.Object of some bytes that need no closing.
 type section struct {
 	name string
 	*io.SectionReader

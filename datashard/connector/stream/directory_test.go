@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/datashard"
+	"parley/datashard/location"
 	"parley/internal/param"
 	"parley/internal/storage/permit"
 )
@@ -220,7 +220,7 @@ func TestPositionOfDirectoryIsBounded(t *testing.T) {
 		d.check(json.Unmarshal(r.at.State, &old))
 		for id := 32; id < 40; id++ {
 			d.appendAt(name(id), jsonRows(id, id+1), long)
-			for datashard.StampOf(must(os.Stat(d.path+"/"+name(id)))(t)).Changed <= old.Changed { // the kernel's clock is coarse
+			for location.StampOf(must(os.Stat(d.path+"/"+name(id)))(t)).Changed <= old.Changed { // the kernel's clock is coarse
 				d.appendAt(name(id), "", long)
 			}
 		}

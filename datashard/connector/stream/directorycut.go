@@ -12,7 +12,8 @@ import (
 	"slices"
 	"time"
 
-	"parley/datashard"
+	"parley/datashard/connector/objectstore"
+	"parley/datashard/location"
 	"parley/internal/param"
 	"parley/internal/storage/datafile"
 )
@@ -70,7 +71,7 @@ func (c *directoryCut) outdated() bool {
 			return false
 		}
 		info, err := os.Stat(c.root + f.Name)
-		return err == nil && (info.Size() < f.size || datashard.StampOf(info).Inode != f.inode)
+		return err == nil && (info.Size() < f.size || location.StampOf(info).Inode != f.inode)
 	})
 }
 
@@ -277,7 +278,7 @@ func (c *directoryCut) advance(ctx context.Context, f listedFile, from fileMark,
 	return m, err
 }
 
-func (c *directoryCut) advanceLocal(file datashard.Object, f listedFile, m *fileMark, end int64) error {
+func (c *directoryCut) advanceLocal(file objectstore.Object, f listedFile, m *fileMark, end int64) error {
 	head, err := bytesAt(file, 0, datafile.HeadBytes)
 	if err != nil {
 		return err

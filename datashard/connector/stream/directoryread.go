@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"parley/datashard"
+	"parley/datashard/connector/objectstore"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/storage/datafile"
@@ -124,7 +125,7 @@ func (d *directory) partOf(file section, from fileMark) (p filePart, err error) 
 
 // load reads the part into memory. It then checks that the file still has the bytes that were recorded for the part's
 // end, since a file that was rotated meanwhile would have given other rows.
-func (p *filePart) load(file datashard.Object, end fileMark) error {
+func (p *filePart) load(file objectstore.Object, end fileMark) error {
 	text, err := bytesAt(p, 0, p.Size())
 	if err != nil {
 		return err

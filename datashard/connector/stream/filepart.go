@@ -11,8 +11,9 @@ import (
 	"io"
 	"slices"
 
-	"parley/datashard"
+	"parley/datashard/connector/objectstore"
 	"parley/datashard/format/csv"
+	"parley/datashard/rawfile"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/storage/datafile"
@@ -41,7 +42,7 @@ func (m fileMark) describes(f listedFile) bool {
 }
 
 // isIn reports whether a file has the bytes before the mark.
-func (m fileMark) isIn(file datashard.Object) (bool, error) {
+func (m fileMark) isIn(file objectstore.Object) (bool, error) {
 	if file.Size() < m.end() {
 		return false, nil
 	}
@@ -105,14 +106,14 @@ func newRowScanner(f io.ReaderAt, from, to int64, format string) *rowScanner {
 }
 
 var errLongLine = param.Errorf(param.Invalid, "the line is longer than %d bytes: split it, or correct its line endings",
-	datashard.MaxRowBytes)
+	rawfile.MaxRowBytes)
 
 // next reads a row, and returns its number of lines. At the end it returns io.EOF.
 func (s *rowScanner) next() (lines int64, err error) {
 	s.row = s.row[:0]
 	for quoted, begin := false, 0; ; {
 		line, err := s.r.ReadSlice('\n')
-		if len(s.row)-begin > datashard.MaxRowBytes {
+		if len(s.row)-begin > rawfile.MaxRowBytes {
 			return lines, errLongLine
 		}
 		if s.row = append(s.row, line...); errors.Is(err, bufio.ErrBufferFull) {
@@ -124,7 +125,7 @@ func (s *rowScanner) next() (lines int64, err error) {
 		if lines++; s.quotes {
 			quoted, begin = endsQuoted(s.row[begin:], quoted), len(s.row)
 		}
-		if !quoted || len(s.row) > datashard.MaxRowBytes { // the reader refuses it, or takes the quote for text
+		if !quoted || len(s.row) > rawfile.MaxRowBytes { // the reader refuses it, or takes the quote for text
 			return lines, nil
 		}
 	}
@@ -217,7 +218,7 @@ func beginsWithHeader(f io.ReaderAt, end int64, columns []string) bool {
 
 // looksComplete reports whether a file that is read as a whole has the end that its format requires. It is
 // false for formats that have none.
-func looksComplete(f datashard.Object, head []byte) bool {
+func looksComplete(f objectstore.Object, head []byte) bool {
 	tail, _ := bytesAt(f, f.Size()-8, f.Size())
 	t := datafile.TypeOf(head)
 	switch {

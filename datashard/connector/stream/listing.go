@@ -12,7 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"parley/datashard"
+	"parley/datashard/connector/objectstore"
+	"parley/datashard/location"
 	"parley/internal/param"
 	"parley/internal/storage/datafile"
 )
@@ -94,7 +95,7 @@ func (d *directory) listOnce() (files []listedFile, skipped []string, err error)
 			}
 			return nil, nil, err
 		}
-		f := listedFile{size: info.Size(), changed: datashard.StampOf(info).Changed, inode: datashard.StampOf(info).Inode}
+		f := listedFile{size: info.Size(), changed: location.StampOf(info).Changed, inode: location.StampOf(info).Inode}
 		f.fileOrder = fileOrder{info.ModTime().UnixNano(), strings.TrimPrefix(name, d.root)}
 		f.unmatched = i >= len(tree.Files)+len(tree.Nested)
 		f.nested = i >= len(tree.Files) && !f.unmatched
@@ -140,7 +141,7 @@ func (d *directory) listRemote(ctx context.Context) (files []listedFile, err err
 }
 
 // objects lists a URL. It is no error if there is nothing.
-func (d *directory) objects(ctx context.Context, url string) ([]datashard.Object, error) {
+func (d *directory) objects(ctx context.Context, url string) ([]objectstore.Object, error) {
 	if err := d.Options.Permit.Read(url); err != nil {
 		return nil, err
 	}
@@ -152,7 +153,7 @@ func (d *directory) objects(ctx context.Context, url string) ([]datashard.Object
 }
 
 // open opens a file by its name below the directory. If there is none, errors.Is(err, fs.ErrNotExist).
-func (d *directory) open(ctx context.Context, name string) (datashard.Object, error) {
+func (d *directory) open(ctx context.Context, name string) (objectstore.Object, error) {
 	path := d.root + name
 	if d.remote {
 		found, err := d.objects(ctx, path)
@@ -176,7 +177,7 @@ func (d *directory) open(ctx context.Context, name string) (datashard.Object, er
 }
 
 // openListed opens the bytes that a local file had when it was listed.
-func (d *directory) openListed(f listedFile) (datashard.Object, error) {
+func (d *directory) openListed(f listedFile) (objectstore.Object, error) {
 	file, err := d.Options.Permit.Open(d.root + f.Name)
 	if err != nil {
 		return nil, err

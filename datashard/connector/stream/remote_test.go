@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/datashard"
+	"parley/datashard/connector/objectstore"
 	"parley/internal/param"
 	"parley/internal/storage/datafile"
 )
@@ -27,7 +28,7 @@ type datedObject struct {
 
 func (o datedObject) Modified() time.Time { return o.modified }
 
-func (b bucket) List(_ context.Context, url string) (found []datashard.Object, err error) {
+func (b bucket) List(_ context.Context, url string) (found []objectstore.Object, err error) {
 	err = filepath.Walk(filepath.Join(string(b), strings.TrimPrefix(url, bucketURL)), func(path string, info fs.FileInfo, err error) error {
 		if err != nil || info.IsDir() {
 			return err

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/datashard"
+	"parley/datashard/connector/objectstore"
 	"parley/internal/storage/datafile"
 )
 
@@ -234,7 +234,7 @@ func (c *directoryCut) original(ctx context.Context, f listedFile) (name string,
 }
 
 // locate opens the bytes that a file had when it got a mark, wherever they are now.
-func (d *directory) locate(ctx context.Context, name string, m fileMark) (datashard.Object, error) {
+func (d *directory) locate(ctx context.Context, name string, m fileMark) (objectstore.Object, error) {
 	file, failure := d.openAt(ctx, name, m, false)
 	if failure == nil {
 		return file, nil
@@ -255,7 +255,7 @@ func (d *directory) locate(ctx context.Context, name string, m fileMark) (datash
 }
 
 // openAt opens a file or its text, provided that it has a mark.
-func (d *directory) openAt(ctx context.Context, name string, m fileMark, text bool) (datashard.Object, error) {
+func (d *directory) openAt(ctx context.Context, name string, m fileMark, text bool) (objectstore.Object, error) {
 	file, err := d.open(ctx, name)
 	if err == nil && text {
 		defer file.Close() // the compressed one

@@ -1,0 +1,173 @@
+package datashard
+
+import (
+	"context"
+	"runtime"
+	"strconv"
+	"sync"
+	"sync/atomic"
+
+	"parley/internal/diagnostics/drift"
+	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
+	"parley/internal/param"
+	"parley/internal/rows/batch"
+)
+
+// SamplePieces is the maximum number of batches in ReadSample.
+const SamplePieces = 256
+
+// ReadSample reads about the given number of rows in parallel. It takes a run from a random position in each of
+// SamplePieces equal parts, so that sorted data is represented. each is called concurrently with the part's number, its
+// batch (with Inputs, and Raw if raw is set), and the indices of the valid rows.
+func (l *Loader) ReadSample(ctx context.Context, rows int64, raw bool, each func(piece int, b *Batch, good []int)) error {
+	return l.readSample(ctx, rows, 1, func(r *BatchReader) { r.raw = raw }, each)
+}
+
+// readSample is ReadSample with readers that setUp has adjusted, and pieces of at least pieceRows rows.
+func (l *Loader) readSample(ctx context.Context, rows, pieceRows int64, setUp func(*BatchReader),
+	each func(piece int, b *Batch, good []int)) error {
+	m := l.manifest
+	pieces := min(SamplePieces, (m.Rows+1023)/1024)
+	if rows < m.Rows {
+		pieces = min(SamplePieces, rows/pieceRows)
+	}
+	var readers sync.Pool
+	calls := runtime.GOMAXPROCS(0)
+	if l.shared { // parse some rows while other trainers prepare the next ones
+		calls += max(3, min(l.options.Trainers(), 12))
+	}
+	return parallel.TryAtOnce(ctx, int(pieces), calls, func(ctx context.Context, i int) (err error) {
+		r, _ := readers.Get().(*BatchReader)
+		if r == nil {
+			if r, err = l.NewBatchReader(); err != nil {
+				return err
+			}
+			r.keep = nil
+			r.batch.Cells.Columns = nil
+			r.observeInputs()
+			setUp(r)
+		}
+		defer readers.Put(r)
+		first, end := int64(i)*m.Rows/pieces, int64(i+1)*m.Rows/pieces
+		n := min(end-first, (rows+pieces-1)/pieces)
+		first += int64(linalg.Mix(uint64(i)+1) % uint64(end-first-n+1))
+		b, err := r.Read(ctx, first, n)
+		if err != nil {
+			return err
+		}
+		var good []int
+		for row := range int(n) {
+			if b.BadRow(row) == nil && !m.IsBad(first+int64(row)) {
+				good = append(good, row)
+			}
+		}
+		each(i, b, good)
+		return nil
+	})
+}
+
+// RowWidth returns about how many values a row has, judging by the first rows. It is at least 1.
+func (l *Loader) RowWidth(ctx context.Context) (int64, error) {
+	r, err := l.NewBatchReader()
+	if err != nil {
+		return 0, err
+	}
+	n := min(256, l.manifest.Rows)
+	b, err := r.Read(ctx, 0, n)
+	if err != nil {
+		return 0, err
+	}
+	width := int64(len(b.Features.Values)) / n
+	if t := l.Transform(); t != nil {
+		width = max(width, int64(t.Features()))
+	}
+	return max(width, 1), nil
+}
+
+// The sample for the drift baseline has about baselineValues values, but from baselineLeastRows to baselineMostRows
+// rows. Each of its pieces reads a whole block, and so takes at least baselinePieceRows from it.
+const baselineValues, baselineLeastRows, baselineMostRows, baselinePieceRows = 1 << 20, 1 << 10, 1 << 16, 16
+
+// baselineMostValues lets very wide tables have down to a quarter of baselineLeastRows, since a value takes some 30 bytes.
+const baselineMostValues = 1 << 23
+
+// Baseline returns the histograms of the training data, as the JSON of a drift.Baseline. It is nil for hashed sparse
+// rows, whose features have no names.
+func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
+	m := l.manifest
+	if m.Sparse && (m.Hashed || l.source.Spec.Hash != nil) {
+		return nil, nil
+	}
+	counted, err := drift.Decode(m.Baseline)
+	if err != nil {
+		return nil, param.Errorf(param.Invalid, "%s: the manifest's baseline: %w", l.source.Path, err)
+	}
+	width, err := l.RowWidth(ctx)
+	if err != nil {
+		return nil, err
+	}
+	rows := min(max(baselineValues/width, baselineLeastRows), baselineMostRows)
+	rows = min(rows, max(baselineMostValues/width, baselineLeastRows/4))
+	share, err := l.singleRowShare(ctx, rows)
+	if err != nil {
+		return nil, err
+	}
+	var adding sync.Mutex // the order of the rows does not matter
+	builder := drift.NewBuilder(counted)
+	skipCounted := func(r *BatchReader) {
+		for i := range r.batch.Inputs {
+			if in := &r.batch.Inputs[i]; in.Dictionary && builder.HasCounted(in.Name) {
+				r.features.applier.Skip(in)
+			}
+		}
+	}
+	err = l.readSample(ctx, rows, baselinePieceRows, skipCounted, func(_ int, b *Batch, good []int) {
+		if m.Counted {
+			good = singleRows(b, good, share)
+		}
+		adding.Lock()
+		defer adding.Unlock()
+		builder.Add(b.Inputs, good)
+		if m.Sparse {
+			builder.AddSparse(&b.Features, good)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	return builder.Baseline(rows >= m.Rows && share == 1, func(column uint32) string {
+		switch {
+		case int(column) < len(m.Names):
+			return m.Names[column]
+		case !m.ZeroBased:
+			column++
+		}
+		return strconv.FormatUint(uint64(column), 10)
+	}).Encode(), nil
+}
+
+// singleRowShare returns the sampling rate that keeps a ReadSample within size after rows are repeated by their counts.
+func (l *Loader) singleRowShare(ctx context.Context, size int64) (float64, error) {
+	if !l.manifest.Counted {
+		return 1, nil
+	}
+	var total atomic.Int64
+	err := l.ReadSample(ctx, size, false, func(_ int, b *Batch, good []int) {
+		for _, row := range good {
+			total.Add(batch.Count(batch.Weight(b.Features.Weights, row)))
+		}
+	})
+	return min(1, float64(size)/float64(total.Load())), err
+}
+
+// singleRows repeats each row about share times its count, by systematic sampling.
+func singleRows(b *Batch, rows []int, share float64) (repeated []int) {
+	due := 0.5
+	for _, row := range rows {
+		for due += float64(share * float64(batch.Count(batch.Weight(b.Features.Weights, row)))); due >= 1; due-- {
+			repeated = append(repeated, row)
+		}
+	}
+	return repeated
+}

@@ -1,0 +1,21 @@
+package cachekey
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+)
+
+// Generation invalidates disk caches. Raise it when the same data and settings give different rows, blocks
+// or statistics.
+const Generation = 13
+
+// Of hashes some values to a BlockCache key.
+func Of(values any) (string, error) {
+	text, err := json.Marshal(values)
+	if err != nil {
+		return "", err
+	}
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:]), nil
+}

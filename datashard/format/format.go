@@ -1,0 +1,71 @@
+package format
+
+import (
+	"io"
+	"maps"
+	"slices"
+
+	"parley/datashard/format/columnar"
+	"parley/datashard/format/libsvm"
+)
+
+// Spec describes an input format. There is one value for each, so pointers can be compared.
+type Spec struct {
+	Name   string // as in the job file
+	Sparse bool   // rows are sparse features, not raw columns
+	Quotes bool   // it is csv or a variant, whose quoted cells may contain newlines
+	Comma  byte   // the separator of such a format; 0 if it is detected from the first file
+	// Converted says that a file cannot be read by lines, and is converted to libsvm text as a whole.
+	Converted bool
+	// Columnar opens a file of typed columns. It is nil for other formats.
+	Columnar func(r io.ReaderAt, size int64, name string) (*columnar.File, error)
+}
+
+// HasLines reports whether the stored files are text whose lines are the rows, so that a part of one can be read.
+func (f *Spec) HasLines() bool {
+	return !f.Converted && f.Columnar == nil && f.Name != "documents"
+}
+
+// DetectsSeparator reports whether the first file says what separates cells.
+func (f *Spec) DetectsSeparator() bool { return f.Quotes && f.Comma == 0 }
+
+// formats has all formats by name. Those without lines are decoded to libsvm text or to typed rows.
+var formats = map[string]*Spec{
+	"libsvm":  {Name: "libsvm", Sparse: true},
+	"vw":      {Name: "vw", Sparse: true},
+	"csv":     {Name: "csv", Quotes: true},
+	"tsv":     {Name: "tsv", Comma: '\t', Quotes: true},
+	"spaces":  {Name: "spaces", Comma: ' ', Quotes: true},
+	"jsonl":   {Name: "jsonl"},
+	"text":    {Name: "text"},
+	"uci-bow": {Name: "uci-bow", Sparse: true, Converted: true},
+	"idx":     {Name: "idx", Sparse: true, Converted: true},
+	"arrow":   {Name: "arrow", Columnar: columnar.OpenArrow},
+	"parquet": {Name: "parquet", Columnar: columnar.OpenParquet},
+
+	"matrix-market": {Name: "matrix-market", Sparse: true, Converted: true},
+	"documents":     {Name: "documents"},
+}
+
+// Named returns the format with a name, or nil if there is none.
+func Named(name string) *Spec { return formats[name] }
+
+// Names returns the names of all formats, in order.
+func Names() []string { return slices.Sorted(maps.Keys(formats)) }
+
+// Typed is that of the decoded rows of Parquet and Arrow tables: see typed.go.
+var Typed = &Spec{Name: "typed"}
+
+// The rows of Parquet and Arrow tables are decoded once, and kept as a sequence of blocks (table.Batch.AppendBlock). A
+// shard is read as the whole blocks that it overlaps, so a block has up to BlockRows rows. Data that is read in order
+// has up to LongBlockRows, since each value of a block's dictionaries is formatted, counted and looked up only once.
+const BlockRows, LongBlockRows = 512, 1 << 15
+
+// SparseText tells how sparse rows are written as libsvm text.
+func SparseText(s columnar.Schema) (base libsvm.Base, weighted bool) {
+	base = libsvm.OneBased
+	if s.ZeroBased {
+		base = libsvm.ZeroBased
+	}
+	return base, slices.ContainsFunc(s.Fields, func(f columnar.Field) bool { return f.Name == "weight" })
+}

@@ -1,0 +1,118 @@
+package holdout
+
+import (
+	"context"
+
+	"parley/internal/linalg/parallel"
+	"parley/internal/plan"
+	"parley/internal/rows/batch"
+)
+
+// Set tells which rows of the training data a job has held out. Rows are numbered as in its manifest.
+type Set struct {
+	// FirstFile and EndFile enclose the files that have held-out rows, and FirstRow is the first row of these files.
+	// After a split by time, they are usually a small part of the data.
+	FirstFile, EndFile int
+	FirstRow           int64
+
+	manifest *plan.Manifest
+	fraction float64
+	fold     int
+	held     [][]uint64 // under data.split, a bit for each row of each shard; nil for a shard without held-out rows
+}
+
+// Find finds the held-out rows of a dataset. fraction and fold are data.holdout and data.fold. Under data.split it
+// calls readFolds concurrently, which returns the fold of each row of a shard.
+func Find(ctx context.Context, m *plan.Manifest, fraction float64, fold int, readFolds func(context.Context, plan.Shard) ([]uint8, error)) (*Set, error) {
+	h := &Set{EndFile: len(m.Files), manifest: m, fraction: fraction, fold: fold}
+	if m.Folds == nil {
+		return h, nil
+	}
+	shards := m.ShardsWithHoldout()
+	h.held = make([][]uint64, len(m.Shards))
+	err := parallel.Try(ctx, len(shards), func(ctx context.Context, i int) error {
+		folds, err := readFolds(ctx, shards[i])
+		bits := make([]uint64, (len(folds)+63)/64)
+		for row, fold := range folds {
+			if fold == plan.FoldHeldOut {
+				bits[row/64] |= 1 << (row % 64)
+			}
+		}
+		h.held[shards[i].ID] = bits
+		return err
+	})
+	if err == nil {
+		h.narrow()
+	}
+	return h, err
+}
+
+// InAllFiles returns a holdout with the same rows, whose files are all those of the dataset.
+func (h *Set) InAllFiles() *Set {
+	whole := *h
+	whole.FirstRow = 0
+	whole.FirstFile, whole.EndFile = 0, len(h.manifest.Files)
+	return &whole
+}
+
+// Rows counts the rows that Has accepts.
+func (h *Set) Rows() (n int64) {
+	for row := range h.manifest.Rows {
+		if h.Has(row) {
+			n++
+		}
+	}
+	return n
+}
+
+// narrow drops the files without held-out rows from both ends.
+func (h *Set) narrow() {
+	files := h.manifest.Files
+	for h.FirstFile < h.EndFile-1 && !h.hasAny(h.FirstRow, files[h.FirstFile].Rows) {
+		h.FirstRow += files[h.FirstFile].Rows
+		h.FirstFile++
+	}
+	for end := h.manifest.Rows; h.FirstFile < h.EndFile-1; h.EndFile-- {
+		rows := files[h.EndFile-1].Rows
+		if end -= rows; h.hasAny(end, rows) {
+			return
+		}
+	}
+}
+
+func (h *Set) hasAny(first, rows int64) bool {
+	for row := first; row < first+rows; row++ {
+		if h.Has(row) {
+			return true
+		}
+	}
+	return false
+}
+
+// dividesRows reports whether the weights are counts of observations, which are held out one by one.
+func (h *Set) dividesRows() bool { return h.manifest.Folds == nil && h.manifest.Expansion != nil }
+
+// Has reports whether a row is held out, or may be in part: see Weight. Bad rows never are.
+func (h *Set) Has(row int64) bool {
+	m := h.manifest
+	var held bool
+	switch {
+	case m.Folds != nil:
+		size := plan.ShardRows(m.Rows)
+		bits, at := h.held[row/size], row%size
+		held = bits != nil && bits[at/64]>>(at%64)&1 == 1
+	case h.dividesRows():
+		held = true
+	default:
+		held = plan.HeldOut(row, h.fraction, h.fold)
+	}
+	return held && !m.IsBad(row)
+}
+
+// Weight returns how much of the weight of a row that Has accepts is held out. That is all of it, unless it is a count.
+func (h *Set) Weight(row int64, weight float32) float32 {
+	if !h.dividesRows() {
+		return weight
+	}
+	return float32(plan.HeldOutCount(row, batch.Count(float64(weight)), h.manifest.Rows, h.fraction, h.fold))
+}

@@ -1,0 +1,132 @@
+package datashard
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+
+	"parley/internal/feature/fitting"
+	"parley/internal/numeric/metric"
+	"parley/internal/param"
+	"parley/internal/parse/cell"
+	"parley/internal/plan"
+	"parley/internal/rows/batch"
+	"parley/internal/rows/table"
+)
+
+// appendRun appends the model rows of a run to block, and the descriptions of its bad rows to bad.
+func (r *rowParser) appendRun(block *batch.CSR, bad []plan.BadRow, run rowRun, fit *fitting.Fit) ([]plan.BadRow, error) {
+	before, appendRows := block.Rows(), r.appendModelRows
+	if r.schema.source.Spec.Group != "" {
+		appendRows = r.appendGroupedRows
+	}
+	if err := appendRows(block, run, fit); err != nil {
+		return nil, err
+	}
+	if err := run.checkRows(block.Rows() - before); err != nil {
+		return nil, err
+	}
+	for _, b := range r.bad {
+		bad = append(bad, run.badRow(&r.at, b))
+	}
+	return bad, nil
+}
+
+// appendModelRows parses a run, and appends its feature rows to block. It leaves the run's bad rows in r.bad.
+func (r *rowParser) appendModelRows(block *batch.CSR, run rowRun, fit *fitting.Fit) error {
+	switch {
+	case r.schema.format.Sparse && block.Rows() == 0:
+		r.sparseRows(block, run, fit)
+		return nil
+	case r.schema.format.Sparse:
+		r.sparseRows(&r.more, run, fit)
+		block.Add(&r.more, func(int) bool { return true })
+		return nil
+	}
+	if err := r.cells(run, r.applier.Want()); err != nil {
+		return err
+	}
+	r.applier.Apply(block, &r.table)
+	r.bad = r.table.Bad
+	return nil
+}
+
+// sparseRows sets rows to the model rows of a run of a sparse format.
+func (r *rowParser) sparseRows(rows *batch.CSR, run rowRun, fit *fitting.Fit) {
+	rows.Reset()
+	r.at.Reset()
+	r.bad = r.bad[:0]
+	r.sparse(rows, run.text)
+	if fit != nil {
+		fit.AddSparse(rows, &r.bad, r.locateRows(run))
+		fit.AddSparseLabels(rows, &r.bad, r.locateRows(run), r.labelTexts(run.text))
+	}
+	if r.applier != nil {
+		r.applier.ApplySparse(rows, &r.bad)
+	}
+	if r.applier != nil && !r.schema.source.Unlabeled {
+		r.applier.RecodeSparse(rows, &r.bad, r.labelTexts(run.text))
+	}
+}
+
+// locateRows says where the rows of a run are.
+func (r *rowParser) locateRows(run rowRun) fitting.BatchOrigin {
+	return fitting.BatchOrigin{Row: run.first, File: run.index, Line: func(i int) int64 { return run.line + int64(r.at.Lines[i]) - 1 }}
+}
+
+// noGroup is the key of a row without a value in the column of data.group.
+const noGroup = 0
+
+// appendGroupedRows is appendModelRows for data with data.group. It also appends to block.Groups.
+func (r *rowParser) appendGroupedRows(block *batch.CSR, run rowRun, fit *fitting.Fit) error {
+	before := block.Rows()
+	groups, err := r.appendGroups(block.Groups, run) // comes first, since callers use the cells that were parsed last
+	if err == nil {
+		err = r.appendModelRows(block, run, fit)
+	}
+	if err != nil {
+		return err
+	}
+	block.Groups = groups
+	for i, label := range block.Labels[before:] {
+		reason := ""
+		switch {
+		case groups[before+i] == noGroup:
+			reason = fmt.Sprintf("%s is missing, but ranking needs the group of every row: add it, or leave such rows out", r.schema.source.Spec.Group)
+		case !(0 <= label && label <= metric.MaxGrade):
+			reason = fmt.Sprintf("the label is no relevance grade from 0 to %d, which ranking needs: convert the labels to grades, such as 0 to 4", metric.MaxGrade)
+		}
+		if reason != "" && !r.bad.Has(i) {
+			return param.Errorf(param.Invalid, "%s", describe(run.badRow(&r.at, table.BadRow{Row: i, Reason: reason})))
+		}
+	}
+	return nil
+}
+
+// appendGroups appends the key of each row's group, which is the hash of its cell as it is written.
+func (r *rowParser) appendGroups(dst []uint64, run rowRun) ([]uint64, error) {
+	spec := &r.schema.source.Spec
+	at := r.schema.columnIndex(spec.Group)
+	if at < 0 {
+		return nil, param.Errorf(param.Invalid, "%s: has no column %s, which is data.group: add it", run.file.Path, table.Quote(spec.Group))
+	}
+	if err := r.cells(run, []int{at}); err != nil {
+		return nil, err
+	}
+	column := &r.table.Columns[0]
+	column.Expand()
+	var text []byte
+	for row := range r.table.Rows {
+		key := uint64(noGroup)
+		if text = text[:0]; !r.table.Bad.Has(row) {
+			text = column.AppendText(text, row)
+		}
+		if id := bytes.TrimSpace(text); cell.MissingSpelling(id) < 0 && !slices.Contains(spec.Missing, string(text)) {
+			key = xxh3.Hash(id)
+		}
+		dst = append(dst, key)
+	}
+	return dst, nil
+}

@@ -1,0 +1,151 @@
+package datashard
+
+import (
+	"cmp"
+	"context"
+	"sync"
+
+	"parley/datashard/cachekey"
+	"parley/datashard/shardcache"
+	"parley/datashard/shuffle"
+	"parley/internal/plan"
+	"parley/internal/process/panics"
+	"parley/internal/rows/batch"
+)
+
+// One trainer reads the sample while the others have nothing to do. With large dictionaries, most of its time would go
+// into extracting features. So it asks the holders of the rows to do that, and they cache the result for training.
+
+// parsesOnPeers reports whether the holders are asked to parse a sample. They only get a large transform early enough.
+func (l *Loader) parsesOnPeers() bool { return l.shared && l.large && l.options.Peers != nil }
+
+// shardFiles are buffers for the replies of holders.
+var shardFiles = sync.Pool{New: func() any { return new([]byte) }}
+
+// parseOnPeer has the holder of a shard's rows parse them. It returns nil if this trainer must do that itself.
+func (l *Loader) parseOnPeer(ctx context.Context, s plan.Shard, dst *batch.RowBuffer) (*batch.CSR, error) {
+	split, from := l.locator.splitOf(s.FirstRow)
+	if !l.parsesOnPeers() || from+s.Rows > split.Rows || l.locator.store.Decoded(split.SplitID) {
+		return nil, nil
+	}
+	buffer := shardFiles.Get().(*[]byte)
+	defer shardFiles.Put(buffer)
+	r := ExtentRequest{Split: split.SplitID, Shard: s.ID, ShardKey: l.shardKey(s)}
+	e, err := l.options.Peers(ctx, split.Holder, r, buffer)
+	if e == nil || err != nil {
+		return nil, err
+	}
+	return shardcache.Decode(dst, e.Data, r.ShardKey, uint64(s.ID), s.FirstRow, s.Rows), nil
+}
+
+// shardKey returns the hash of all that the parsed rows of a shard depend on.
+func (l *Loader) shardKey(s plan.Shard) string {
+	return l.blockName(l.manifest.BadIn(s.FirstRow, s.Rows))
+}
+
+// Extent answers another trainer's request for rows of a split that this process has decoded. They may be in *buffer.
+func (sc *Scanner) Extent(ctx context.Context, r ExtentRequest, buffer *[]byte) (*Extent, error) {
+	if r.ShardKey != "" {
+		return cmp.Or(sc.parseForPeer(ctx, r, buffer), new(Extent)), nil
+	}
+	return sc.splits.Extent(r, buffer)
+}
+
+// parseForPeer returns the parsed rows of a shard, or some of the run that begins with it. It returns nil if the latest
+// loader would not parse them as the key says, if they are too large for a reply, or after an error, which the other
+// trainer then finds and reports itself.
+func (sc *Scanner) parseForPeer(ctx context.Context, r ExtentRequest, buffer *[]byte) *Extent {
+	id, key := r.Shard, r.ShardKey
+	sc.mu.Lock()
+	l := sc.last
+	sc.mu.Unlock()
+	if l == nil || int64(id) >= int64(len(l.manifest.Shards)) {
+		return nil
+	}
+	if r.Wanted != "" {
+		return l.serveSelection(ctx, r, buffer)
+	} else if r.Runs != nil {
+		return l.serveRuns(ctx, r, buffer)
+	}
+	if l.shardKey(l.manifest.Shards[id]) != key {
+		return nil
+	}
+	l.parsing <- struct{}{}
+	defer func() { <-l.parsing }()
+	rows, err := l.load(ctx, id, new(batch.RowBuffer))
+	if err != nil || len(rows.Values)*nonzeroBytes > extentBytes {
+		return nil
+	}
+	*buffer = shardcache.Append((*buffer)[:0], key, uint64(id), rows)
+	return &Extent{Data: *buffer}
+}
+
+// EachRun calls add concurrently and in any order with each run of the dataset, without the row caches. Rows that are
+// not wanted may be left out or empty, as in batch.CSR.Select.
+func (l *Loader) EachRun(ctx context.Context, wanted batch.KeySet, add func(batch.Selection)) error {
+	trainer := shuffle.Trainer{Address: l.options.Address, HasPeers: l.shared}
+	return trainer.EachRun(ctx, l.manifest.Shards, func(ctx context.Context, run plan.Shard, spare *batch.RowBuffer) error {
+		rows, err := l.loadSelection(ctx, run, wanted, spare)
+		if err == nil {
+			add(rows)
+		}
+		return err
+	})
+}
+
+// shuffle.Run returns a run with what encoding it takes.
+func (l *Loader) keyedRun(run plan.Shard) shuffle.Run {
+	return shuffle.Run{Shard: run, Key: l.runKey(run), HasFolds: l.manifest.Folds != nil, HasGroups: l.source.Spec.Group != ""}
+}
+
+// runKey returns the hash of all that a run's rows and folds depend on. It differs from the key of every shard.
+func (l *Loader) runKey(run plan.Shard) string {
+	var folds plan.Folds
+	if l.manifest.Folds != nil {
+		folds = *l.manifest.Folds
+		folds.Counts = nil // they are long, and follow from the rest
+	}
+	return panics.Must(cachekey.Of([]any{run.FirstRow, run.Rows, l.shardKey(run), l.manifest.Absurd(), folds, l.source.Spec.Group})) // all are valid JSON
+}
+
+// loadSelection returns the wanted rows of a run from its holder, or else all of them.
+func (l *Loader) loadSelection(ctx context.Context, run plan.Shard, wanted batch.KeySet, spare *batch.RowBuffer) (_ batch.Selection, err error) {
+	if l.shared && !wanted.All() && ctx.Err() == nil {
+		buffer := shardFiles.Get().(*[]byte)
+		defer shardFiles.Put(buffer)
+		var e *Extent
+		keyed := l.keyedRun(run)
+		split, _ := l.locator.splitOf(run.FirstRow)
+		r := ExtentRequest{Split: split.SplitID, Shard: run.ID, ShardKey: keyed.Key, Wanted: wanted}
+		if l.locator.store.Decoded(split.SplitID) {
+			e = l.serveSelection(ctx, r, buffer)
+		} else if e, err = l.options.Peers(ctx, split.Holder, r, buffer); err != nil {
+			return batch.Selection{}, err
+		}
+		if e != nil {
+			if rows := keyed.Decode(spare, e.Data, e.Rows); rows.CSR != nil {
+				return rows, nil
+			}
+		}
+	}
+	rows, err := l.LoadRun(ctx, run, spare)
+	return batch.Selection{CSR: rows}, err
+}
+
+// serveSelection answers a request for the wanted rows of a run. It returns nil if this loader has another runKey, or
+// after an error, which the trainer that needs the rows then finds and reports itself.
+func (l *Loader) serveSelection(ctx context.Context, r ExtentRequest, buffer *[]byte) *Extent {
+	run := l.keyedRun(shuffle.RunAt(l.manifest.Shards, r.Shard))
+	if run.Key != r.ShardKey {
+		return nil
+	}
+	rows, ok := l.locator.store.runs.Select(run, r.Wanted, buffer, func(spare *batch.RowBuffer) (*batch.CSR, error) {
+		l.parsing <- struct{}{}
+		defer func() { <-l.parsing }()
+		return l.LoadRun(ctx, run.Shard, spare)
+	})
+	if !ok {
+		return nil
+	}
+	return &Extent{Data: *buffer, Rows: rows}
+}

@@ -1,0 +1,69 @@
+package datashard
+
+import (
+	"context"
+	"os"
+	"slices"
+	"time"
+
+	"parley/datashard/cachekey"
+	"parley/datashard/connector/objectstore"
+	"parley/datashard/location"
+)
+
+// Revision is the state of a source's files at some moment. It tells whether they must be read again.
+type Revision struct {
+	// Stamp changes whenever the rows may have. It is empty if only reading them can tell, as with a file on a web server.
+	Stamp string
+	// Changed is the time of the last change among the files whose stamp relies on a clock. If it is very recent, a
+	// further change may leave the stamp as it is.
+	Changed time.Time
+	// Exact says that all rows come from plain local files with a location.Stamp, which no tool can set back. Only then may
+	// Stamp be the key of a cache that outlives the process.
+	Exact bool
+}
+
+// RevisionOf lists the files, objects or table of a source, and reads none of its rows. The errors are those of List.
+func RevisionOf(ctx context.Context, source Source, remote objectstore.Remote) (Revision, error) {
+	l, err := List(ctx, source, Options{Remote: remote})
+	if err != nil {
+		return Revision{}, err
+	}
+	defer location.Close(l.files)
+	return l.Revision()
+}
+
+// Revision returns the state in which the files were listed. Its stamp also covers the settings of the source, except for
+// Source.Fitted, which is large, and which the model's own hashes cover.
+func (l *Listing) Revision() (r Revision, err error) {
+	source := *l.source
+	source.Fitted = nil
+	r.Exact = l.lake == nil && source.Vocab == "" && source.Labels == ""
+	parts := []any{cachekey.Generation, source}
+	if l.lake != nil { // its files never change, but a new version may delete some of their rows
+		parts = append(parts, l.lake.Version)
+	}
+	files := l.storedFiles()
+	if source.Vocab != "" {
+		files = append(slices.Clip(files), location.File{Path: source.Vocab})
+	}
+	for _, f := range files {
+		r.Exact = r.Exact && f.Stamp != location.Stamp{}
+		version, changed := f.Version()
+		if version == nil && f.Object == nil { // not all systems have a location.Stamp
+			if info, err := os.Stat(f.Path); err == nil {
+				version = []int64{info.Size(), info.ModTime().UnixNano()}
+				changed = info.ModTime()
+			}
+		}
+		if version == nil && l.lake == nil {
+			return Revision{}, nil
+		}
+		parts = append(parts, f.Path, version)
+		if changed.After(r.Changed) {
+			r.Changed = changed
+		}
+	}
+	r.Stamp, err = cachekey.Of(parts)
+	return r, err
+}

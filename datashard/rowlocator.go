@@ -1,0 +1,206 @@
+package datashard
+
+import (
+	"bytes"
+	"context"
+	"runtime"
+	"slices"
+	"sort"
+	"sync"
+	"sync/atomic"
+
+	"parley/datashard/format"
+	"parley/datashard/location"
+	"parley/datashard/rawfile"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// rowLocator finds the rows of a manifest in its splits.
+type rowLocator struct {
+	store   *SplitStore
+	files   []location.File
+	layouts []*fileLayout
+	splits  []plan.Split
+	first   []int64 // position of each split's first row
+	rows    int64
+	ahead   readAhead
+}
+
+// locate returns the locator of a manifest.
+func (sc *Scanner) locate(m *plan.Manifest) (*rowLocator, error) {
+	l := &rowLocator{store: sc.splits, files: sc.listing.files, layouts: sc.schema.layouts}
+	for _, s := range m.Splits {
+		l.splits, l.first = append(l.splits, s), append(l.first, l.rows)
+		l.rows += s.Rows
+	}
+	if l.rows != m.Rows {
+		return nil, param.Errorf(param.Invalid, "%s: the manifest has %d rows, but its splits have %d", sc.source.Path, m.Rows, l.rows)
+	}
+	return l, nil
+}
+
+// splitOf returns the split that has a row of the dataset, and the row's position in it.
+func (l *rowLocator) splitOf(row int64) (plan.Split, int64) {
+	i := sort.Search(len(l.first), func(i int) bool { return l.first[i] > row }) - 1
+	return l.splits[i], row - l.first[i]
+}
+
+// runs calls each with the rows [first, first+rows), in order. A run is valid during the call.
+func (l *rowLocator) runs(ctx context.Context, first, rows int64, buffer *extentBuffer, each func(rowRun) error) error {
+	for end := first + rows; first < end; {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		split, from := l.splitOf(first)
+		e, err := l.bufferedExtent(ctx, first, end-first, buffer)
+		if err != nil {
+			return err
+		}
+		file := split.File
+		run := rowRun{file: &l.files[file], layout: l.layouts[file], index: file,
+			text: e.Data, skip: e.Skip, offset: e.Offset, line: e.Line, first: first, rows: e.Rows}
+		run.top = from == 0 && split.Part == 0
+		if run.typed() {
+			err = eachBlock(run, each)
+		} else {
+			run.text = rawfile.EndLine(run.text)
+			err = each(run)
+		}
+		if err != nil {
+			return err
+		}
+		first += e.Rows
+	}
+	return nil
+}
+
+// cells parses the wanted columns of consecutive shards into r.table, and calls each after every run.
+func (l *rowLocator) cells(ctx context.Context, r *rowParser, shards []plan.Shard, want []int, each func(*rowParser, rowRun) error) error {
+	first, rows := rowSpan(shards)
+	return l.runs(ctx, first, rows, &r.buffer, func(run rowRun) error {
+		if err := r.cells(run, want); err != nil {
+			return err
+		}
+		return each(r, run)
+	})
+}
+
+// rowSpan returns the first row of consecutive shards, and how many rows they have.
+func rowSpan(shards []plan.Shard) (first, rows int64) {
+	if len(shards) == 0 {
+		return 0, 0
+	}
+	last := shards[len(shards)-1]
+	return shards[0].FirstRow, last.FirstRow + last.Rows - shards[0].FirstRow
+}
+
+// extentBuffer is the memory of a reader of one rowLocator.
+type extentBuffer struct {
+	data []byte
+	// last is the latest extent of typed rows, including the rows of its blocks that were not requested. A long block
+	// is thus read once for all its shards. first is the position of its first row in the dataset.
+	last  Extent
+	first int64
+}
+
+// bufferedExtent is the method extent, but takes the rows from the buffer if they are still there.
+func (l *rowLocator) bufferedExtent(ctx context.Context, first, rows int64, b *extentBuffer) (*Extent, error) {
+	if skip := first - b.first; 0 <= skip && skip < b.last.Rows {
+		return &Extent{Data: b.last.Data, Rows: min(rows, b.last.Rows-skip), Skip: skip, Line: b.last.Line + skip}, nil
+	}
+	b.last = Extent{}
+	e, err := l.extent(ctx, first, rows, &b.data)
+	if split, _ := l.splitOf(first); err == nil && l.layouts[split.File].Unpacked.Format == format.Typed.Name {
+		b.last, b.first = Extent{Data: e.Data, Rows: e.heldRows(), Line: e.Line - e.Skip}, first-e.Skip
+	}
+	return e, err
+}
+
+// extent returns at least one and at most the given number of rows of the dataset, from first on. They are all of one
+// split, and may be in *buffer.
+func (l *rowLocator) extent(ctx context.Context, first, rows int64, buffer *[]byte) (e *Extent, err error) {
+	split, from := l.splitOf(first)
+	fetch := func(rows int64, buffer *[]byte) (*Extent, error) {
+		return l.store.extent(ctx, split, from, min(from+rows, split.Rows), buffer)
+	}
+	if l.layouts[split.File].Unpacked.Format == format.Typed.Name || l.ahead.disabled.Load() || l.store.Decoded(split.SplitID) {
+		return fetch(rows, buffer)
+	}
+	w := l.ahead.take(first)
+	if size := w.rowBytes * rows; w.rest.Rows == 0 && size > 0 && 2*size <= readAheadBytes {
+		if e, err = fetch(readAheadBytes/size*rows, &w.buffer); err != nil {
+			return nil, err
+		}
+		e.Data = rawfile.EndLine(e.Data)
+		if int64(bytes.Count(e.Data, []byte{'\n'})) != e.Rows {
+			l.ahead.disabled.Store(true)
+			return fetch(rows, buffer)
+		}
+		w.rest = *e
+	}
+	if w.rest.Rows > 0 {
+		e = w.cut(rows, buffer)
+	} else if e, err = fetch(rows, buffer); err != nil {
+		return nil, err
+	}
+	w.next, w.rowBytes = first+e.Rows, int64(len(e.Data))/e.Rows
+	l.ahead.put(w)
+	return e, nil
+}
+
+// Text is parsed one shard at a time, and a shard of narrow rows has only some tens of kilobytes. With a request for
+// each, all trainers would wait for the holder of a large compressed file. So a reader that continues where it has
+// ended gets about readAheadBytes at once. Readers in random order get only what they ask for.
+const readAheadBytes = 512 << 10
+
+// readAhead keeps track of the recent readers of other trainers' text. It is safe for concurrent use.
+type readAhead struct {
+	// disabled is set once the text turns out not to have exactly one row on each line, which cutting it relies on.
+	disabled atomic.Bool
+	mu       sync.Mutex
+	windows  []*readWindow // those that no reader is using, oldest first
+}
+
+// readWindow is the state of one sequential reader.
+type readWindow struct {
+	next     int64  // the position in the dataset of the row that it will ask for
+	rowBytes int64  // the mean size of the rows that it has last read, or 0 if it has read none
+	rest     Extent // the fetched rows from next on, if any
+	buffer   []byte
+}
+
+// take removes and returns the window that continues with a row, or else returns a new one.
+func (a *readAhead) take(row int64) *readWindow {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for i, w := range a.windows {
+		if w.next == row {
+			a.windows = slices.Delete(a.windows, i, i+1)
+			return w
+		}
+	}
+	return &readWindow{next: row}
+}
+
+// put keeps a window for the next read, and forgets the oldest ones.
+func (a *readAhead) put(w *readWindow) {
+	const windowsPerCore = 4 // two workers prepare on a core, and with data.split each reads its rows twice
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.windows = append(a.windows, w)
+	a.windows = slices.Delete(a.windows, 0, max(0, len(a.windows)-windowsPerCore*runtime.GOMAXPROCS(0)))
+}
+
+// cut moves up to the given number of rows from the start of the window to *buffer, and returns them.
+func (w *readWindow) cut(rows int64, buffer *[]byte) *Extent {
+	e, size := w.rest, 0
+	e.Rows = min(rows, e.Rows)
+	for range e.Rows {
+		size += bytes.IndexByte(e.Data[size:], '\n') + 1
+	}
+	w.rest = Extent{Data: e.Data[size:], Rows: w.rest.Rows - e.Rows, Line: e.Line + e.Rows, Offset: e.Offset + int64(size)}
+	*buffer = append((*buffer)[:0], e.Data[:size]...)
+	e.Data = *buffer
+	return &e
+}

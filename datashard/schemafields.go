@@ -1,0 +1,196 @@
+package datashard
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"runtime"
+	"slices"
+	"strings"
+
+	"parley/datashard/columnuse"
+	"parley/datashard/format/fileheader"
+	"parley/datashard/format/jsonl"
+	"parley/internal/feature"
+	"parley/internal/linalg/buffer"
+	"parley/internal/linalg/parallel"
+	"parley/internal/param"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/plan"
+	"parley/internal/rows/table"
+)
+
+// mergeFields sets the columns of jsonl files. If fields is nil, it first reads all lines to find them, unless the
+// beginnings of the files already have all inputs of the model.
+func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *fileheader.JSONFields) (err error) {
+	if fields == nil && sc.listing.heads().InfersFields() && !s.hasModelInputs() {
+		if fields, err = sc.readFields(ctx); err != nil {
+			return err
+		}
+	}
+	if fields != nil {
+		s.names, s.kinds, s.unpacked.Tags = slices.Clip(fields.Names), fields.Kinds, fields.Tags
+	}
+	if sc.listing.policy.MatchesNames {
+		if err := s.respellFields(); err != nil {
+			return err
+		}
+	}
+	if fields != nil {
+		earlier, err := feature.UnpackEarlier(sc.source.Spec.Earlier)
+		if err != nil {
+			return err
+		}
+		if earlier != nil && earlier.Transform != nil { // a warm start keeps the rare fields that no new row has
+			s.names = slices.DeleteFunc(s.withRare(earlier.Transform), func(name string) bool { return !sc.listing.policy.Selects(name) })
+		}
+	}
+	if len(s.names) == 0 && sc.source.Like == nil {
+		return sc.noFields(ctx)
+	}
+	s.names = s.withStringVectors(s.names)
+	s.addNames(sc.listing.expectedNames())
+	known := table.NewIndex(s.names)
+	for _, name := range s.names {
+		if vector, first := strings.CutSuffix(name, ".0"); first && sc.listing.policy.Selects(vector) {
+			s.vectors[vector] = len(known.Elements(vector))
+		}
+	}
+	return nil
+}
+
+// withStringVectors returns the names of fields, with the elements in place of each string that is read as a vector.
+func (s *Schema) withStringVectors(names []string) (all []string) {
+	measured := s.headersWithVectors()
+	known := table.NewIndex(names)
+	for _, name := range names {
+		length := s.listing.heads().VectorInCells(name, measured)
+		if length == 0 || !s.listing.heads().InfersFields() || known.Has(table.Element(name, 0)) {
+			all = append(all, name)
+			continue
+		}
+		for k := range length {
+			all = append(all, table.Element(name, k))
+		}
+	}
+	return all
+}
+
+// hasModelInputs reports whether the columns that are known include all inputs of the model that predicts.
+func (s *Schema) hasModelInputs() bool {
+	t := s.policy.Transform()
+	if t == nil || !s.source.Unlabeled || len(t.Inputs()) == 0 {
+		return false
+	}
+	known := table.NewIndex(s.names)
+	return len(columnuse.Without(s.source.Keep, s.names)) == 0 &&
+		!slices.ContainsFunc(t.Inputs(), func(in feature.Input) bool { return !known.Has(in.Name) })
+}
+
+// readFields reads all lines of the splits that Open has listed.
+func (sc *Scanner) readFields(ctx context.Context) (*fileheader.JSONFields, error) {
+	all := new(jsonl.Schema)
+	for some := range slices.Chunk(sc.listed, 4*runtime.GOMAXPROCS(0)) {
+		schemas := make([]*jsonl.Schema, len(some))
+		err := parallel.Try(ctx, len(some), func(ctx context.Context, i int) error {
+			s, err := sc.splits.open(ctx, some[i].SplitID)
+			if err == nil {
+				schemas[i], err = sc.listing.heads().ReadSplitFields(ctx, s.Data, some[i].SplitID)
+			}
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range schemas {
+			all.Merge(s)
+		}
+	}
+	return sc.listing.heads().FieldsOf(all, len(sc.listing.keyNames)), nil
+}
+
+// Unread lists the skipped fields of jsonl files, with the reasons. rows is the dataset's row count.
+func (s *Schema) Unread(rows int64) (all []coltype.Decision) {
+	if s.format.Name != "jsonl" {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.kinds)) {
+		all = append(all, *coltype.UnsupportedColumn(name, cell.Reading(s.kinds[name]), rows))
+	}
+	return all
+}
+
+// unreadHint names the first skipped fields, for the error about a column that is not found.
+func (s *Schema) unreadHint() (hint string) {
+	all := s.Unread(0)
+	for _, field := range all[:min(len(all), 3)] {
+		hint += "; field " + field.Column + " is not read: " + field.Why
+	}
+	return hint
+}
+
+// withRare returns the columns, followed by the model's rare inputs, which jsonl data may lack altogether.
+func (s *Schema) withRare(t *feature.Transform) []string {
+	names := slices.Clip(s.names)
+	if s.format.Name != "jsonl" {
+		return names
+	}
+	known := table.NewIndex(names)
+	for _, in := range t.Inputs() {
+		if in.Rare && !known.Has(in.Name) {
+			names = append(names, in.Name)
+		}
+	}
+	return names
+}
+
+// respellFields gives the fields of jsonl their needed names. Other fields of several files are spelled as in the
+// first. Fields that differ only in case stay distinct if a line has both. It also sets s.exactFields.
+func (s *Schema) respellFields() error {
+	twins, first := map[string]bool{}, map[string]string{}
+	for _, l := range s.distinct {
+		if _, err := s.speller.Match(l.Twins); err != nil {
+			return param.Errorf(param.Invalid, "%s: %w", l.path, err)
+		}
+		for _, name := range l.Twins {
+			twins[table.Fold(name)] = true
+		}
+	}
+	rename := func(name string) string {
+		fold := table.Fold(name)
+		if twins[fold] {
+			return name
+		}
+		if len(s.speller.Spellings(name)) > 0 || len(s.layouts) == 1 {
+			return s.speller.Of(name)
+		}
+		first[fold] = cmp.Or(first[fold], s.speller.Of(name))
+		return first[fold]
+	}
+	names := buffer.Map(s.names, rename)
+	s.names, s.unpacked.Tags = nil, buffer.Map(s.unpacked.Tags, rename)
+	s.addNames(names)
+	s.exactFields = twins
+	spelled := map[string]string{}
+	for _, name := range slices.AppendSeq(names, maps.Keys(s.kinds)) {
+		fold := table.Fold(name)
+		spelled[fold] = cmp.Or(spelled[fold], name)
+		s.exactFields[fold] = twins[fold] || spelled[fold] != name || len(s.speller.Spellings(name)) > 1
+	}
+	return nil
+}
+
+// noFields returns the error for jsonl files without fields: invalid JSON, an overlong line, or no rows.
+func (sc *Scanner) noFields(ctx context.Context) error {
+	for i := range sc.listing.files {
+		s, err := sc.splits.open(ctx, plan.SplitID{File: i, Parts: 1})
+		if err != nil {
+			return err
+		}
+		if err := sc.listing.heads().ExplainNoFields(s.Data); err != nil {
+			return err
+		}
+	}
+	return noRows(sc.source.Path)
+}

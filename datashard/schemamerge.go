@@ -1,0 +1,288 @@
+package datashard
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"parley/datashard/columnuse"
+	"parley/datashard/format"
+	"parley/datashard/format/fileheader"
+	"parley/internal/job/compat"
+	"parley/internal/param"
+	"parley/internal/parse/cell"
+	"parley/internal/rows/table"
+)
+
+// absent is the position of a column that a file does not have.
+const absent = -1
+
+// fileLayout says where the files with one header have the dataset's columns.
+type fileLayout struct {
+	*fileheader.Header
+	path  string               // of the first of these files
+	order fileheader.CellOrder // the cell of each of the dataset's columns; nil: the same
+}
+
+// cell returns the position of one of the dataset's columns in a row, or absent.
+func (l *fileLayout) cell(column int) int {
+	column = l.order.Of(column)
+	if l.Unpacked.Format == format.Typed.Name && column >= l.Cells {
+		return absent
+	}
+	return column
+}
+
+// newSchema merges the headers of all files. Scanner.readSchema completes the result. spellings are as in Source.
+func newSchema(listing *Listing, headers []*fileheader.Header, spellings []string) (*Schema, error) {
+	s := &Schema{source: listing.source, listing: listing, policy: listing.policy, vectors: map[string]int{}, speller: listing.policy.Speller()}
+	byHeader := map[*fileheader.Header]*fileLayout{}
+	for i, h := range headers {
+		if byHeader[h] == nil {
+			byHeader[h] = &fileLayout{Header: h, path: listing.files[i].Path}
+			s.distinct = append(s.distinct, byHeader[h])
+		}
+		s.layouts = append(s.layouts, byHeader[h])
+	}
+	if len(spellings) > 0 {
+		s.speller = listing.policy.NewSpeller(spellings)
+		if err := s.respell(); err != nil {
+			return nil, err
+		}
+	}
+	if !s.source.Spec.Stream || s.source.Like == nil { // later segments of a stream are spelled like its head
+		unifyCase(s.distinct)
+	}
+	measured := s.headersWithVectors()
+	for _, l := range s.distinct {
+		l.Header = listing.heads().WithElements(l.Header, measured)
+		l.order = l.Positions
+	}
+	if err := s.checkUnpacked(); err != nil {
+		return nil, err
+	}
+	return s, s.findColumns()
+}
+
+// headersWithVectors returns the distinct headers of the files whose first rows have vectors that are written as text.
+func (s *Schema) headersWithVectors() (found []*fileheader.Header) {
+	for _, l := range s.distinct {
+		if len(l.Lengths) > 0 {
+			found = append(found, l.Header)
+		}
+	}
+	return found
+}
+
+// findColumns sets the names of the columns that the headers have.
+func (s *Schema) findColumns() error {
+	layouts := slices.DeleteFunc(slices.Clone(s.distinct), func(l *fileLayout) bool { return l.Blank })
+	switch {
+	case len(layouts) == 0:
+		return noRows(s.listing.files[0].Path)
+	case s.format.Sparse:
+	case s.format.Name == "jsonl":
+		for _, l := range layouts {
+			s.addNames(l.Fields)
+		}
+	default:
+		s.uniteColumns(layouts)
+		return s.checkOverlap(layouts)
+	}
+	return nil
+}
+
+// columns returns the names of the file's columns. Those of a typed file include the ones that are not read.
+func (l *fileLayout) columns() []string {
+	if l.Unpacked.Format != "" {
+		return l.Unpacked.Schema
+	}
+	return l.Names
+}
+
+// checkOverlap rejects a file of which half the columns are not in the widest file. It is probably another table, or
+// has no header. In the head of a stream, which fixes the features, the widest file must have all columns. Later files
+// of a stream may have any.
+func (s *Schema) checkOverlap(layouts []*fileLayout) error {
+	stream, widest := s.source.Spec.Stream, widestOf(layouts)
+	if stream && s.source.Like != nil {
+		return nil
+	}
+	for _, l := range layouts {
+		others := columnuse.Without(l.columns(), widest.columns())
+		if len(others) == 0 || !stream && 2*len(others) < len(l.columns()) {
+			continue
+		}
+		place, lacking := l.path, columnuse.Without(widest.columns(), l.columns())
+		if l.Unpacked.Format == "" {
+			place = fmt.Sprintf("%s:%d", l.path, l.Blanks+1)
+		}
+		return param.Errorf(param.Invalid, "%s: has no column %s, which %s has: all files must have the same columns "+
+			"(this one has %s)", place, table.Quote(lacking[0]), widest.path, columnuse.NameList(l.columns()))
+	}
+	return nil
+}
+
+// unifyCase renames columns that an earlier file has in another case. Names that occur in one file stay distinct.
+func unifyCase(layouts []*fileLayout) {
+	first := map[string]string{} // the first spelling of each name, by its lower case
+	known := map[string]bool{}
+	for _, l := range layouts {
+		own, renamed := table.NewIndex(l.columns()), map[string]string{}
+		for _, name := range l.columns() {
+			lower := strings.ToLower(name)
+			first[lower] = cmp.Or(first[lower], name)
+			if known[name] || own.Has(first[lower]) {
+				known[name] = true
+			} else {
+				renamed[name], own[first[lower]] = first[lower], 0
+			}
+		}
+		if len(renamed) > 0 {
+			l.Header = l.WithNames(func(name string) string { return cmp.Or(renamed[name], name) })
+		}
+	}
+}
+
+// widestOf returns the first of the layouts that has the most columns.
+func widestOf(layouts []*fileLayout) *fileLayout {
+	return slices.MaxFunc(layouts, func(a, b *fileLayout) int { return len(a.columns()) - len(b.columns()) })
+}
+
+// addNames adds names that are new.
+func (s *Schema) addNames(names []string) {
+	known := table.NewIndex(s.names)
+	for _, name := range names {
+		if !known.Has(name) {
+			known[name] = len(s.names)
+			s.names = append(s.names, name)
+		}
+	}
+}
+
+// addKeys appends the partition keys, from key=value directories, to the columns.
+func (s *Schema) addKeys() error {
+	if s.format.Sparse {
+		return nil
+	}
+	keys := s.listing.keyNames
+	for _, key := range keys {
+		if slices.Contains(s.names, key) {
+			return param.Errorf(param.Invalid, "%s: the partition key %s is also the name of a column: rename one of them", s.listing.files[0].Path, table.Quote(key))
+		}
+	}
+	for _, key := range keys {
+		if name := s.speller.Of(key); !slices.Contains(s.names, name) && !slices.Contains(keys, name) {
+			key = name
+		}
+		s.names = append(s.names, key)
+	}
+	outer := s.policy.NeededOuterKeys(s.listing.outerKeys, s.names)
+	s.names = append(s.names, outer...)
+	s.keys = len(keys) + len(outer)
+	return nil
+}
+
+// checkUnpacked checks that all decoded files have the same kind of rows, and sets the row format.
+func (s *Schema) checkUnpacked() error {
+	if slices.ContainsFunc(s.distinct, func(l *fileLayout) bool { return l.Unpacked.Wide.Vector != "" }) {
+		// A text file without rows has no vectors by which it would have been recognized.
+		s.distinct = slices.DeleteFunc(s.distinct, func(l *fileLayout) bool { return l.Blank || l.NoRows })
+	}
+	s.unpacked = s.distinct[0].Unpacked
+	s.unpacked.Types = maps.Clone(s.unpacked.Types)
+	for _, l := range s.distinct {
+		u := l.Unpacked
+		if u.Format != s.unpacked.Format || u.ZeroBased != s.unpacked.ZeroBased || u.Weighted != s.unpacked.Weighted || u.Pixels != s.unpacked.Pixels {
+			return param.Errorf(param.Invalid, "%s: has a different kind of rows than %s: all files must have the same columns", l.path, s.distinct[0].path)
+		}
+		if w := s.Wide(); !strings.EqualFold(u.Wide.Vector, w.Vector) || !strings.EqualFold(u.Wide.Label, w.Label) {
+			return param.Errorf(param.Invalid, "%s: has the vectors %q and the label %q, but %s has %q and %q: use the "+
+				"same columns in all files", l.path, u.Wide.Vector, u.Wide.Label, s.distinct[0].path, w.Vector, w.Label)
+		}
+		s.unpacked.Periods = append(columnuse.Without(s.unpacked.Periods, u.Periods), u.Periods...)
+		s.unpacked.Columns = max(s.unpacked.Columns, u.Columns)
+		s.unpacked.Tags = append(slices.Clip(u.Tags), s.unpacked.Tags...)
+		maps.Copy(s.vectors, u.Vectors)
+		s.ffm = s.ffm || l.FFM
+		s.addKinds(u.Kinds)
+		for name, t := range s.unpacked.Types {
+			if u.Types[name] != t {
+				s.unpacked.Types[name] = ""
+			}
+		}
+	}
+	s.format = s.unpacked.FormatOfRows(s.listing.stored)
+	return nil
+}
+
+// addKinds merges the declared column kinds of a file. Where files disagree, the kind is inferred from the values. A file
+// that lacks a column says nothing about its kind.
+func (s *Schema) addKinds(kinds map[string]string) {
+	if s.kinds == nil {
+		s.kinds = maps.Clone(kinds)
+		return
+	}
+	mayAdd := s.policy.Rules().Has(compat.AddedColumns)
+	for name, kind := range kinds {
+		if known, isKnown := s.kinds[name]; known != kind && (isKnown || !mayAdd) {
+			kind = string(cell.Undecided)
+		}
+		s.kinds[name] = kind
+	}
+}
+
+// uniteColumns sets the columns to the union of those of the files. A file's values are missing in the columns that it
+// lacks.
+func (s *Schema) uniteColumns(layouts []*fileLayout) {
+	if s.unpacked.Format == "" {
+		s.separator = cmp.Or(s.listing.stored.Comma, layouts[0].Dialect.Comma)
+	}
+	for _, l := range layouts {
+		s.addNames(l.Names)
+	}
+	s.addNames(s.listing.expectedNames())
+	for _, l := range layouts {
+		if slices.Equal(l.Names, s.names) {
+			continue
+		}
+		own := table.NewIndex(l.Names)
+		order := make([]int, len(s.names))
+		for k, name := range s.names {
+			order[k] = own.Of(name)
+			if order[k] != absent {
+				order[k] = l.cell(order[k])
+			}
+		}
+		l.order = order
+	}
+}
+
+// expectedNames returns the columns that a stream's rows must have even if their files lack them. For the head, the
+// first rows of the stream, these are the columns in data.read. For later segments they are the head's columns.
+func (l *Listing) expectedNames() (names []string) {
+	switch s := l.source; {
+	case !s.Spec.Stream:
+	case s.Like != nil:
+		names = slices.Clone(s.Like.Names)
+	default:
+		names = slices.Sorted(maps.Keys(s.Spec.Read))
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(l.keyNames, name) || !l.policy.Selects(name) })
+}
+
+// respell renames the columns of all files once more, for names that were not known when they were opened.
+func (s *Schema) respell() error {
+	for _, l := range s.distinct {
+		rename, err := columnuse.Renamer(s.speller, l.columns())
+		if err != nil {
+			return param.Errorf(param.Invalid, "%s: %w", l.path, err)
+		}
+		if rename != nil {
+			l.Header = l.WithNames(rename)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,143 @@
+package datashard
+
+import (
+	"slices"
+	"strings"
+
+	"parley/datashard/columnuse"
+	"parley/datashard/format/document"
+	"parley/internal/feature"
+	"parley/internal/param"
+	"parley/internal/parse/cell"
+	"parley/internal/parse/coltype"
+	"parley/internal/rows/table"
+)
+
+// The codes of the manifest's warnings about headers.
+const (
+	// HeaderWarning says that columns are read by position, although the first line makes that doubtful.
+	HeaderWarning = "columns_by_position"
+	// RepeatedHeaderWarning says that lines which repeat the header are not rows.
+	RepeatedHeaderWarning = "repeated_header"
+	// ReorderedHeaderWarning says that the columns change their order within a file.
+	ReorderedHeaderWarning = "reordered_header"
+)
+
+// LongerVocabularyWarning is the code of the warning that a vocabulary has more words than the documents declare.
+const LongerVocabularyWarning = "vocabulary_longer"
+
+// warnings reports data in the files that is ignored or merged.
+func (s *Schema) warnings() (all []param.Warning) {
+	all = slices.Concat(s.listing.unlisted, s.listing.partitions.warnings, s.documentWarnings(), s.absentColumns(),
+		s.doubtWarnings())
+	if slices.ContainsFunc(s.distinct, func(l *fileLayout) bool { return l.SharedIDs }) {
+		all = append(all, param.Warning{Code: "shared_feature_ids",
+			Message: s.source.Path + ": the fields of its libffm rows share feature ids, and fields are ignored, so such features are merged: give each field its own feature ids"})
+	}
+	if s.allWords > 0 {
+		all = append(all, param.Warningf(LongerVocabularyWarning, "%s: has %d words, but the documents declare only "+
+			"%d, as gensim does without id2word: the words are right only if the documents were written with this "+
+			"dictionary, and not with a filtered one", s.source.Vocab, s.allWords, len(s.names)))
+	}
+	if s.unsureWords {
+		all = append(all, param.Warningf("vocabulary_order", "%s: its lines have numbers that are not the ids of the "+
+			"columns, so the first line names the first column, and so on: if the words are in another order, the "+
+			"terms have wrong names; write only the words in the order of the columns, or each with its id",
+			s.source.Vocab))
+	}
+	for _, name := range s.unpacked.Periods {
+		if s.source.Spec.Read[name] == cell.Undecided {
+			all = append(all, param.Warningf("unread_notation", "%s: column %s has periods of pandas, which are stored as "+
+				"plain numbers, and so give no seasons and no forecast: convert them with .dt.to_timestamp(), or confirm "+
+				"that they are numbers with data.read.%s=number", s.source.Path, table.Quote(name), name))
+		}
+	}
+	for _, name := range widestOf(s.distinct).Unpacked.Schema {
+		if kind := cell.Reading(s.kinds[name]); kind.IsUnread() && s.policy.Selects(name) && s.plan.WouldUse(name) {
+			all = append(all, param.Warningf("field_not_read", "%s: column %s is left out: %s", s.source.Path,
+				table.Quote(name), strings.ReplaceAll(kind.WhyUnsupported(), "COLUMN", name)))
+		}
+	}
+	measured := s.layouts[max(0, slices.IndexFunc(s.layouts, func(l *fileLayout) bool { return !l.Blank && !l.NoRows }))]
+	for _, name := range s.names {
+		if measured.Lengths[name] > 0 && s.plan.WouldUse(name) && !s.source.Spec.Mentions(name) {
+			all = append(all, param.Warningf("unread_notation", "%s: column %s has vectors, but is read as text: "+
+				"data.read.%s=number makes features of their elements", s.source.Path, table.Quote(name), name))
+		}
+		width := measured.Widths[name]
+		if width > 0 && s.plan != nil && !s.source.Spec.Mentions(name) && !s.policy.Ignores(name) {
+			all = append(all, param.Warningf("unread_notation", "%s: column %s has vectors of %d numbers, which are "+
+				"only read without other features: set data.features=[{numeric: %s}], or data.read.%[4]s=ignore",
+				s.source.Path, table.Quote(name), width, name))
+		}
+	}
+	return append(all, coltype.Unread(s.source.Path, s.kinds)...)
+}
+
+// documentWarnings names the documents that are not text, or whose encoding was guessed.
+func (s *Schema) documentWarnings() []param.Warning {
+	notes := document.Notes{}
+	for _, l := range s.distinct {
+		notes.Merge(l.Notes)
+	}
+	return notes.Warnings()
+}
+
+// absentColumns warns of each column that some files lack, and names the first of them. Streams have a warning of
+// their own.
+func (s *Schema) absentColumns() (all []param.Warning) {
+	var told []string
+	for _, l := range s.distinct {
+		var names []string
+		for k, cell := range l.order {
+			if cell == absent && !s.policy.Ignores(s.names[k]) {
+				names = append(names, s.names[k])
+			}
+		}
+		if names = columnuse.Without(columnuse.Without(names, l.columns()), told); len(names) > 0 && !s.source.Spec.Stream {
+			told = append(told, names...)
+			all = append(all, param.Warningf("missing_columns", "%s: lacks columns that other files have, so its rows "+
+				"have missing values there: %s: if they were renamed, use the same names in all files", l.path, columnuse.NameList(names)))
+		}
+	}
+	return all
+}
+
+// doubtWarnings returns the HeaderWarning of the first file that has one.
+func (s *Schema) doubtWarnings() []param.Warning {
+	for _, l := range s.distinct {
+		if l.Doubt != "" {
+			return []param.Warning{param.Warningf(HeaderWarning, "%s: %s", l.path, l.Doubt)}
+		}
+	}
+	return nil
+}
+
+// Unlike compares the files of a stream's segment with its head, whose transform is t. It returns the columns that are new
+// and that the job would have used, and the inputs of the model that some file lacks. New fields of jsonl are
+// found only in the beginnings of files.
+func (s *Schema) Unlike(t *feature.Transform) (added, lacking []string) {
+	like, spec := s.source.Like, &s.source.Spec
+	if s.format.Sparse || t == nil {
+		return nil, nil
+	}
+	known := table.NewIndex(like.Names)
+	inputs := t.Inputs()
+	for i, l := range s.layouts {
+		if l.Blank || i > 0 && l == s.layouts[i-1] {
+			continue
+		}
+		for _, name := range slices.Concat(l.Names, l.Fields) {
+			if _, unread := like.Kinds[name]; spec.Automatic() && name != "" && !known.Has(name) && !unread && !s.policy.Ignores(name) {
+				added = append(added, name)
+			}
+		}
+		own := table.NewIndex(slices.Concat(l.Names, s.listing.keyNames))
+		for _, in := range inputs {
+			if s.format.Name != "jsonl" && !own.Has(in.Name) && spec.Read[in.Name] == cell.Undecided {
+				lacking = append(lacking, in.Name)
+			}
+		}
+	}
+	return added, lacking
+}

@@ -1,0 +1,149 @@
+package datashard
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"sync"
+	"sync/atomic"
+
+	"parley/datashard/format/decoder"
+	"parley/datashard/rowindex"
+	"parley/datashard/shuffle"
+	"parley/datashard/spool"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// SplitStore holds the splits that this process has opened or decoded, and serves their rows to other trainers.
+type SplitStore struct {
+	listing  *Listing
+	decoder  *decoder.Decoder
+	decoding chan struct{} // has a token for each split that is being decoded
+	runs     *shuffle.Store
+	mu       sync.Mutex
+	splits   map[plan.SplitID]*splitState
+}
+
+func newSplitStore(l *Listing, d *decoder.Decoder, spooler *spool.Spooler) *SplitStore {
+	return &SplitStore{
+		listing:  l,
+		decoder:  d,
+		decoding: make(chan struct{}, runtime.GOMAXPROCS(0)),
+		runs:     shuffle.NewStore(spooler, l.source.Path),
+		splits:   map[plan.SplitID]*splitState{},
+	}
+}
+
+// splitState is one split in the store. Errors are not kept: the next caller tries again.
+type splitState struct {
+	lock    chan struct{} // held while it is opened or decoded
+	opened  *rowindex.OpenSplit
+	decoded atomic.Pointer[rowindex.DecodedSplit]
+}
+
+func (st *SplitStore) state(id plan.SplitID) *splitState {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.splits[id] == nil {
+		st.splits[id] = &splitState{lock: make(chan struct{}, 1)}
+	}
+	return st.splits[id]
+}
+
+func (st *SplitStore) close() error {
+	var errs []error
+	for _, state := range st.splits {
+		if state.opened != nil {
+			errs = append(errs, state.opened.Data.Close())
+		}
+	}
+	return errors.Join(append(errs, st.runs.Close())...)
+}
+
+// holding calls do while it holds a token of a semaphore.
+func holding(ctx context.Context, semaphore chan struct{}, do func() error) error {
+	select {
+	case semaphore <- struct{}{}:
+		defer func() { <-semaphore }()
+		return do()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// open returns a split with its header, and opens it if this is the first use.
+func (st *SplitStore) open(ctx context.Context, id plan.SplitID) (s *rowindex.OpenSplit, err error) {
+	state := st.state(id)
+	err = holding(ctx, state.lock, func() (err error) {
+		if state.opened == nil {
+			err = holding(ctx, st.decoding, func() (err error) {
+				state.opened, err = st.decoder.OpenSplit(ctx, id)
+				return err
+			})
+		}
+		s = state.opened
+		return err
+	})
+	return s, err
+}
+
+// decode returns a split with its index, and reads all of it if this is the first use.
+func (st *SplitStore) decode(ctx context.Context, id plan.SplitID) (*rowindex.DecodedSplit, error) {
+	state := st.state(id)
+	if s := state.decoded.Load(); s != nil {
+		return s, nil
+	}
+	opened, err := st.open(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	err = holding(ctx, state.lock, func() (err error) {
+		if state.decoded.Load() != nil {
+			return nil
+		}
+		s := opened.Table
+		if s == nil {
+			s, err = st.decoder.TextScanner().Scan(ctx, id, opened)
+		}
+		if err == nil {
+			s.Scan.Filter = opened.Filtered
+			s.Digest = s.Scan.Digest()
+			state.decoded.Store(s)
+		}
+		return err
+	})
+	return state.decoded.Load(), err
+}
+
+// Decode reads a split, so that Extent can return its rows at once.
+func (st *SplitStore) Decode(ctx context.Context, id plan.SplitID) error {
+	if !id.Valid(len(st.listing.files)) {
+		return param.Errorf(param.Invalid, "%s: has no part %d of %d of file %d", st.listing.source.Path, id.Part, id.Parts, id.File)
+	}
+	_, err := st.decode(ctx, id)
+	return err
+}
+
+// Decoded reports whether this process has decoded a split.
+func (st *SplitStore) Decoded(id plan.SplitID) bool { return st.decoded(id) != nil }
+
+func (st *SplitStore) decoded(id plan.SplitID) *rowindex.DecodedSplit {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if state := st.splits[id]; state != nil {
+		return state.decoded.Load()
+	}
+	return nil
+}
+
+// dropDamaged forgets a split whose file in the cache has become unreadable, so that it is decoded again.
+func (st *SplitStore) dropDamaged(id plan.SplitID, s *rowindex.DecodedSplit) {
+	st.decoder.AvoidCache()
+	_ = s.Data.Close() // other readers fail too, and come here
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if state := st.splits[id]; state != nil && state.decoded.Load() == s {
+		delete(st.splits, id)
+	}
+}

@@ -1,0 +1,31 @@
+package spool
+
+import "io"
+
+// NewSortedRuns returns an empty store for the runs of an external sort. The caller closes it.
+func (p *Spooler) NewSortedRuns() *sortedRuns { return &sortedRuns{tempDir: p.tempDir} }
+
+// sortedRuns keeps the runs of an external sort. They do not share the spooler's file, which would keep their space
+// until the job ends.
+type sortedRuns struct {
+	tempDir string
+	text    *spilledText // nil before the first run
+}
+
+func (s *sortedRuns) Add(run []byte) (stored io.Reader, err error) {
+	if s.text == nil {
+		s.text, err = new(spillFile).add(s.tempDir)
+		if err != nil {
+			return nil, err
+		}
+	}
+	stored = io.NewSectionReader(s.text, s.text.size, int64(len(run)))
+	_, err = s.text.Write(run)
+	return stored, err
+}
+
+func (s *sortedRuns) Close() {
+	if s.text != nil {
+		_ = s.text.Close() // unlinked already: nothing to save
+	}
+}

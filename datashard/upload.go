@@ -1,0 +1,69 @@
+package datashard
+
+import (
+	"context"
+	"io/fs"
+	"path/filepath"
+	"strings"
+
+	"parley/datashard/connector/lake/laketable"
+	"parley/datashard/connector/objectstore"
+	"parley/internal/job"
+)
+
+// ListUpload returns the local files that another machine needs in order to read a source, and the details that it
+// cannot infer from these files, such as the format. For a Delta or Iceberg table they are all files in its directory,
+// except the data files that the source excludes.
+func ListUpload(ctx context.Context, s Source) (u job.Upload, files []string, err error) {
+	u.Path = s.Path
+	folder, err := laketable.At(ctx, s.Path, new(objectstore.Access))
+	if err != nil {
+		return u, nil, err
+	}
+	if folder != nil {
+		u.Format, u.Table = "parquet", folder.Kind
+		excluded := excludedFiles(ctx, s)
+		err := filepath.WalkDir(folder.Name()+"/", func(path string, e fs.DirEntry, err error) error {
+			if err == nil && !e.IsDir() && !excluded[filepath.Clean(path)] {
+				files = append(files, path)
+			}
+			return err
+		})
+		return u, files, err
+	}
+	l, err := List(ctx, s, Options{})
+	if err != nil {
+		return u, nil, err
+	}
+	u.Format = l.source.Format
+	for _, w := range l.unlisted {
+		w.Message = strings.ToValidUTF8(w.Message, "\uFFFD") // it becomes a part of the job
+		u.Warnings = append(u.Warnings, w)
+	}
+	for _, f := range l.storedFiles() {
+		files = append(files, f.Path)
+		if f.Queries != nil {
+			files = append(files, f.Queries.Path)
+		}
+	}
+	return u, files, nil
+}
+
+// excludedFiles returns the data files of a table that a source does not read.
+func excludedFiles(ctx context.Context, s Source) map[string]bool {
+	if s.Partitions() == nil {
+		return nil
+	}
+	l, err := List(ctx, s, Options{})
+	if err != nil { // the job reports it
+		return nil
+	}
+	excluded := map[string]bool{}
+	for i := range l.lake.All {
+		excluded[filepath.Clean(l.lake.PathOf(&l.lake.All[i]))] = true
+	}
+	for _, f := range l.files {
+		delete(excluded, filepath.Clean(f.Path))
+	}
+	return excluded
+}
