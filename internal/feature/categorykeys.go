@@ -8,9 +8,13 @@ import (
 	"parley/internal/rows/dictionary"
 )
 
+// Dictionaries are faster with many keys at once than with one at a time. The functions here collect the categories of
+// a column for that: an Applier looks them up, and a fit counts them.
+
 // CellFilter selects the cells of a column that are counted.
 type CellFilter uint8
 
+// The filters of CountedRows. A number that is too large for a float32 does not count as a number.
 const (
 	AllCells CellFilter = iota
 	OnlyNumbers

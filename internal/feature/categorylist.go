@@ -11,9 +11,9 @@ import (
 	"parley/internal/storage/scratch"
 )
 
-// CategoryList has the categories of a fitted feature. At first it only refers to where they already are: the sorted runs
-// of a fit, or the JSON of a Transform. It copies them when one is first needed by its position. So a process that only
-// passes millions of categories on, as the coordinator does, has no further copy of them.
+// CategoryList has the categories of a fitted feature. At first it only refers to where they already are: the sorted
+// runs of a fit, or the JSON of a Transform. It copies them when one is first needed by its position. So a process that
+// only passes millions of categories on, as the coordinator does, has no further copy of them.
 //
 // A nil list is empty. A list is safe for concurrent use.
 type CategoryList struct {
@@ -125,6 +125,7 @@ func (l *CategoryList) list() *dictionary.List {
 
 func (l *CategoryList) at(i int) string { return string(l.list().Key(i)) }
 
+// Strings loads the names, and returns a copy of them.
 func (l *CategoryList) Strings() []string { return l.list().Strings() }
 
 // combination returns the names of category i of a feature with so many parts.

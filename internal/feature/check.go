@@ -17,26 +17,39 @@ import (
 	"parley/internal/rows/table"
 )
 
-// Binding is a Config with the positions of its columns in a batch. Absent columns have -1.
+// Binding is a Config with the positions of its columns in a batch. Each field that ends in At has such positions, and
+// -1 for a column that the Config or the batch lacks. A Binding also holds the prepared numbers of the current batch,
+// so it belongs to one Parser.
 type Binding struct {
 	*Config
-	LabelAt, WeightAt, ExposureAt int
-	OffsetAt, userAt, itemAt      int
-	Documents                     TextColumns
-	RangesAt                      []int
-	FeatureAt                     []int             // column of each feature
-	PartsAt                       [][]int           // by feature: the columns of its parts
-	TimeParts                     [][]cell.TimePart // by feature: the datetime component of each part, or 0
-	AutoAt                        []int
-	Names                         []string           // by column
-	Readings                      []cell.Reading     // by column; Undecided before type inference
-	Prepared                      [][]float64        // by feature: numbers after scale and logarithms; NaN is missing
-	preparedValues                [][]float64        // the same for the values of a dictionary-encoded column, or empty
-	Dense                         []*stats.Dense     // by feature: set if its prepared numbers are those of the batch itself
-	zones                         [][]*time.Location // of the columns, in the training data
-	binary                        map[string]bool    // the columns of Binary features
-	codes                         []float64          // numbers that mark a missing value
-	LabelKeys, weightKeys         *coltype.Spellings // of data.label.map and data.weight.map; nil where only exact keys match
+
+	LabelAt    int
+	WeightAt   int
+	ExposureAt int
+	OffsetAt   int
+	userAt     int
+	itemAt     int
+	RangesAt   []int       // by rule of Config.Ranges
+	FeatureAt  []int       // by feature; -1 for a categorical one
+	PartsAt    [][]int     // by feature and part; -1 for a binned part
+	AutoAt     []int       // by column of Config.Auto
+	Documents  TextColumns // the columns of Config.Text
+
+	TimeParts [][]cell.TimePart  // by feature and part: its datetime component, or 0
+	Names     []string           // by column of a batch
+	Readings  []cell.Reading     // by column: its type and notation; Undecided before type inference
+	zones     [][]*time.Location // by column: its time zones in the training data
+	binary    map[string]bool    // the columns of Binary features
+	codes     []float64          // the numbers that mark a missing value
+
+	LabelKeys  *coltype.Spellings // finds the keys of data.label.map; nil where only exact keys match
+	weightKeys *coltype.Spellings // the same for data.weight.map
+
+	// Check sets the following for each numeric or binned feature. They are valid until the next batch.
+
+	Prepared       [][]float64    // by feature and row: the number after scale and logarithms; NaN is missing
+	preparedValues [][]float64    // the same for the values of a dictionary-encoded column, or empty
+	Dense          []*stats.Dense // by feature: nil unless its Prepared numbers are those of the batch itself
 }
 
 // Bind finds the columns of r among the column names of a batch.
@@ -81,7 +94,7 @@ func (r *Config) Bind(names []string) Binding {
 	return b
 }
 
-// Check validates all cells but the label, marks unusable rows as bad, and fills b.prepared. Fit and Applier both call
+// Check validates all cells but the label, marks unusable rows as bad, and fills b.Prepared. Fit and Applier both call
 // it, so that they reject the same rows for the same reasons.
 func (b *Binding) Check(in *Parser) {
 	if b.HasEvents() {

@@ -8,6 +8,10 @@ import (
 	"strings"
 )
 
+// Model rows have float32 labels, which cannot tell 43211503 from 43211504. If a fit finds such class codes, it makes
+// them named classes (Config.LabelCodes). The functions here give a code its name, for the fit and for the Applier
+// alike.
+
 // Model rows have float32 labels, which cannot tell 43211503 from 43211504. A Transform therefore recodes labels that
 // would lose too much: class codes become named classes (LabelCodes), and numbers are taken relative to an offset
 // (LabelOffset).
@@ -18,6 +22,7 @@ const UnseenClass = -1
 // leastCode is the magnitude from which float32 cannot represent all integers.
 const leastCode = 1 << 24
 
+// IsClassCode reports whether a label is so large that float32 may round it to the same value as its neighbors.
 func IsClassCode(x float64) bool { return math.Abs(float64(float32(x))) >= leastCode }
 
 // AppendClassCode appends the name of the class with the label x. Beyond 2^53 only the digits of the

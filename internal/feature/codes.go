@@ -63,9 +63,11 @@ func (in *Parser) ValuesOf(column int) (values *Parser, codes []uint16) {
 	return v, c.codes
 }
 
-// RowCounts say how many rows have each value of a column, perhaps none. nil means one each.
+// RowCounts says how many rows each value of a dictionary-encoded column, or each row of a batch, stands for. A count
+// may be 0. nil means one each.
 type RowCounts []int64
 
+// Of returns the number of rows at position i.
 func (f RowCounts) Of(i int) int64 {
 	if f == nil {
 		return 1

@@ -35,18 +35,18 @@ func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys
 // Config is the part of a Transform that comes from the job rather than from the data, with
 // columns by name.
 type Config struct {
-	Label    *LabelRule      `json:"label,omitempty"`
-	Weight   string          `json:"weight,omitempty"`
-	Exposure string          `json:"exposure,omitempty"`
-	Offset   string          `json:"offset,omitempty"` // it is the last column of the rows
-	Features []Feature       `json:"features,omitempty"`
-	Auto     []string        `json:"auto,omitempty"` // columns whose type is inferred; none in a Transform
-	Text     job.ColumnNames `json:"text,omitempty"` // columns of documents
-	HashBits int             `json:"hash_bits,omitempty"`
-	Scale    float64         `json:"scale"` // the factor for the values of sparse input
-	Ranges   []RangeRule     `json:"ranges,omitempty"`
-	Labels   []float64       `json:"labels,omitempty"`  // the labels allowed; none: all
-	Missing  []string        `json:"missing,omitempty"` // cells that mark a missing value
+	Label    *LabelRule      `json:"label,omitempty"`     // nil without labels
+	Weight   string          `json:"weight,omitempty"`    // the column of sample weights, or ""
+	Exposure string          `json:"exposure,omitempty"`  // the column of exposures, or ""
+	Offset   string          `json:"offset,omitempty"`    // it is the last column of the rows
+	Features []Feature       `json:"features,omitempty"`  // in the order of their model columns
+	Auto     []string        `json:"auto,omitempty"`      // columns whose type is inferred; none in a Transform
+	Text     job.ColumnNames `json:"text,omitempty"`      // columns of documents
+	HashBits int             `json:"hash_bits,omitempty"` // 0 without hashing
+	Scale    float64         `json:"scale"`               // the factor for the values of sparse input
+	Ranges   []RangeRule     `json:"ranges,omitempty"`    // data.quality.range
+	Labels   []float64       `json:"labels,omitempty"`    // the labels allowed; none: all
+	Missing  []string        `json:"missing,omitempty"`   // cells that mark a missing value
 	// Unreadable lists the columns in which a feature takes an unreadable cell for missing: see unreadable.go.
 	Unreadable []string `json:"unreadable,omitempty"`
 	// WeightMap has the weights that the cells of the column Weight stand for, if they are not numbers themselves.
@@ -81,18 +81,18 @@ func (r *Config) LabelColumn() string {
 	return r.Label.Column
 }
 
-// LabelRule says how labels are read.
+// LabelRule says how labels are read. It is data.label. At most one of Above and Map is set.
 type LabelRule struct {
 	Column string             `json:"column"`
-	Above  *float64           `json:"above,omitempty"`
-	Map    map[string]float64 `json:"map,omitempty"`
-	Case   string             `json:"case,omitempty"`
+	Above  *float64           `json:"above,omitempty"` // the label is 1 for a number above this one, and else 0
+	Map    map[string]float64 `json:"map,omitempty"`   // the label of each cell; the key * stands for all others
+	Case   string             `json:"case,omitempty"`  // whether labels that differ in case are one class; "": inferred
 }
 
 // MayBeNamed reports whether the labels may be class names. Only a fit can tell whether they are.
 func (l *LabelRule) MayBeNamed() bool { return l.Above == nil && l.Map == nil }
 
-// RangeRule says which numbers are allowed.
+// RangeRule is an entry of data.quality.range. A row is bad if its number in Column is below Least or above Most.
 type RangeRule struct {
 	Column string  `json:"column"`
 	Least  float64 `json:"least"`
@@ -102,6 +102,7 @@ type RangeRule struct {
 // Kind says whether a feature is numeric, binned or categorical.
 type Kind string
 
+// The kinds of features. Their values are saved with a Transform.
 const (
 	NumericKind  Kind = "numeric"
 	BinnedKind   Kind = "bins"
@@ -127,7 +128,7 @@ type Feature struct {
 	// Factors name further numeric columns by which the number of Slope is multiplied.
 	Factors []string `json:"factors,omitempty"`
 	// Binary says that false and true are read as 0 and 1. It is set if the training data had only these numbers, and
-	// for the listed features of a Decomposition.
+	// for the listed features of a fitting.Decomposition.
 	Binary bool `json:"binary,omitempty"`
 	// Trend says that the column has datetimes, which are clamped to a range around the training data.
 	Trend bool `json:"trend,omitempty"`
@@ -145,12 +146,13 @@ type Feature struct {
 // Part is one component of a categorical or crossed feature: a column, a datetime part, or
 // the bins of a numeric feature.
 type Part struct {
-	Name   string `json:"name"`
-	Column string `json:"column,omitempty"`
-	Time   string `json:"time,omitempty"` // the datetime part, such as hour
-	Bins   *int   `json:"bins,omitempty"` // the index of the binned feature
+	Name   string `json:"name"`             // as a cross names it, such as origin or date.hour
+	Column string `json:"column,omitempty"` // of the data; empty for bins
+	Time   string `json:"time,omitempty"`   // the datetime part, such as hour
+	Bins   *int   `json:"bins,omitempty"`   // the index of the binned feature
 }
 
+// Name returns the name of the feature in messages. The names of its model columns begin with it.
 func (f *Feature) Name() string {
 	if f.Trend {
 		return f.Column + "." + coltype.TrendPart
@@ -177,11 +179,11 @@ func (f *Feature) IsFlag() bool { return f.Infinite != 0 || f.Marker != "" }
 // cross joins the parts of a crossed feature in names.
 const cross = "×"
 
-// The categories of missing values, and of values that are rarer than min_count.
-const (
-	MissingCategory = coltype.MissingCategory
-	other           = "(other)"
-)
+// MissingCategory is the category of a missing value.
+const MissingCategory = coltype.MissingCategory
+
+// other names the column of the values that are rarer than min_count.
+const other = "(other)"
 
 // MaxClock exceeds the values of all datetime parts except the year.
 const MaxClock = 60

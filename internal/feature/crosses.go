@@ -9,6 +9,9 @@ import (
 	"parley/internal/parse/cell"
 )
 
+// The category of a crossed feature is a combination of one value for each part. The functions here read these values
+// and join them to a key, for the fit and for the Applier alike.
+
 // WithBins reports whether feature i is a cross with a binned part. Bin edges are only known after the fit, which
 // therefore counts combinations by the number itself.
 func (r *Config) WithBins(i int) bool {

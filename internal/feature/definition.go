@@ -10,8 +10,8 @@ type Definition struct {
 
 	// sparse says that the input rows are sparse, as in libsvm. There are then no features.
 	Sparse bool
-	// SparseColumns is the number of columns of sparse rows, or 0 if that is unknown. It counts only if they are neither
-	// hashed nor weighted as terms.
+	// SparseColumns is the number of columns of sparse rows, or 0 if that is unknown. It counts only if they are
+	// neither hashed nor weighted as terms.
 	SparseColumns int64
 
 	Terms        *text.Vectorizer // the vocabulary and the weights of terms; nil without data.text

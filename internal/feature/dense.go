@@ -9,8 +9,8 @@ import (
 	"parley/internal/rows/table"
 )
 
-// Embeddings and wide tables of measurements have typed numbers that are all present and valid, and hardly recur. Such a
-// column of a batch is dense: vector kernels take it where it is, without a state for each cell. This is only an
+// Embeddings and wide tables of measurements have typed numbers that are all present and valid, and hardly recur. Such
+// a column of a batch is dense: vector kernels take it where it is, without a state for each cell. This is only an
 // optimization, and the general path gives the same results.
 
 // Dense returns the numbers of a column, or nil unless it is dense and all rows are still good.

@@ -8,8 +8,8 @@ import (
 
 // TextColumns reads the text columns of rows.
 type TextColumns struct {
-	Columns []int
-	fields  []text.Field
+	Columns []int        // their positions in a batch
+	fields  []text.Field // by text column: its prefix, and its text in the last row that was read
 }
 
 // bindDocuments finds the text columns among names. Where there are several, a term

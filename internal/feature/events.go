@@ -29,7 +29,8 @@ type Events struct {
 	weightKeys       *coltype.Spellings
 }
 
-// ID returns the id that a cell means, as Users and Items would have it. pandas writes 17 as 17.0 once a column has a gap.
+// ID returns the id that a cell means, as Users and Items would have it. pandas writes 17 as 17.0 once a column has a
+// gap.
 func (e *Events) ID(text []byte) []byte { return idOf(text, e.rules) }
 
 // MappedWeight returns the weight that data.weight.map gives to a text, if there is one.

@@ -13,7 +13,8 @@ import (
 // Applier.ApplyFields can be used. That holds for tables without text.
 func (t *Transform) HasFields() bool {
 	movesColumns := t.def.Config.HashBits == 32 // see vacateColumn; coded.NoColumn may then be a column too
-	return len(t.def.States) > 0 && !t.def.Sparse && t.def.events == nil && t.def.Terms == nil && t.layout.averaged == nil && !movesColumns &&
+	return len(t.def.States) > 0 && !t.def.Sparse && t.def.events == nil && t.def.Terms == nil &&
+		t.layout.averaged == nil && !movesColumns &&
 		!t.def.Config.HasModule()
 }
 
@@ -27,8 +28,8 @@ func (t *Transform) IsDense() bool {
 	return numbers >= max(32, len(t.def.States)*3/4)
 }
 
-// ApplyFields is Apply for a coded block. The values of a dictionary-encoded column are converted once each, and are not
-// copied to its rows.
+// ApplyFields is Apply for a coded block. The values of a dictionary-encoded column are converted once each, and are
+// not copied to its rows.
 func (a *Applier) ApplyFields(dst *coded.Builder, b *table.Batch) {
 	in := &a.in
 	in.Begin(b, &a.binding)

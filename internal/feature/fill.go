@@ -103,7 +103,8 @@ func (b *State) fillOrdinary(f *Feature, prepared []float64, column uint32, colu
 	return largest>>1 < math.Float32bits(math.MaxFloat32)
 }
 
-// ordinaryScaling returns what a numeric feature subtracts from a number and divides it by. ok says that it does no more.
+// ordinaryScaling returns what a numeric feature subtracts from a number and divides it by. ok says that it does no
+// more.
 func (b *State) ordinaryScaling(f *Feature) (center, scale float64, ok bool) {
 	ok = !b.Constant && b.Far <= 0 && b.Limits == nil
 	if f.Standardize {

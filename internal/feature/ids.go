@@ -32,11 +32,11 @@ func smallID(id []byte) int32 {
 
 // IDCells are the ids of a column of a batch.
 type IDCells struct {
-	Small  []int32         // by row, as smallID returns them
+	Small  []int32         // by row: the value of a small id, or -1 for another (see smallIDs)
 	Others dictionary.List // the ids that are not small; a missing one is empty
-	Rows   []int           // of the others
+	Rows   []int           // the row of each of Others
 	found  []int32         // by row, see idIndex.find
-	text   []byte
+	text   []byte          // scratch for the text of an id
 	keys   dictionary.Keys // the others
 	ofKeys []int32         // their positions
 }

@@ -8,13 +8,15 @@ import (
 	"parley/internal/parse/cell"
 )
 
-// With compat.Infinities, numeric and binned features take inf and -inf, which a division by zero leaves in a table. Such
-// a cell has the state wrong, so labels, weights and statistics never see it. A finite number stands in for it.
+// With compat.Infinities, numeric and binned features take inf and -inf, which a division by zero leaves in a table.
+// Such a cell has the state CellWrong, so labels, weights and statistics never see it. A finite number stands in for
+// it.
 
 // infinityNames end the names of the features that mark -inf and inf.
 var infinityNames = [2]string{"-inf", "inf"}
 
-// TakesInfinity reports whether a numeric or binned feature accepts the infinity of a sign in a column that is read as r.
+// TakesInfinity reports whether a numeric or binned feature accepts the infinity of a sign in a column that is read as
+// r.
 func (f *Feature) TakesInfinity(sign int, r cell.Reading, rules compat.DataRules) bool {
 	inDomain := len(f.Logs) == 0 || float64(sign)*f.Scale > 0
 	return rules.Has(compat.Infinities) && inDomain && !f.Refuse && !f.Trend && !r.IsTime()
@@ -22,7 +24,8 @@ func (f *Feature) TakesInfinity(sign int, r cell.Reading, rules compat.DataRules
 
 // Infinity returns the sign of a cell that is an infinity which the feature accepts, and 0 for other cells.
 func (f *Feature) Infinity(in *Parser, column, row int) int {
-	if sign := cell.Infinity(in.Cell(column, row)); sign != 0 && f.TakesInfinity(sign, in.Binding.Readings[column], in.Binding.Rules) {
+	if sign := cell.Infinity(in.Cell(column, row)); sign != 0 &&
+		f.TakesInfinity(sign, in.Binding.Readings[column], in.Binding.Rules) {
 		return sign
 	}
 	return 0
@@ -37,7 +40,8 @@ func (f *Feature) markInfinite(in *Parser, column int, out []float64) []float64 
 }
 
 // FiniteFor returns the number that a numeric feature has for an infinite one, both after scale and logarithms. Unless
-// Infinities says otherwise, that is the nearest number of the training data. A stream has no range, and takes the mean.
+// Infinities says otherwise, that is the nearest number of the training data. A stream has no range, and takes the
+// mean.
 func (b *State) FiniteFor(x float64) float64 {
 	switch end := bit(x > 0); {
 	case b.Infinities != nil:

@@ -110,7 +110,8 @@ func (t *Transform) Clipped() map[string][]float64 {
 	return all
 }
 
-// HasOpenValues reports whether a feature is made of categories, datetimes or terms, of which later rows may have new ones.
+// HasOpenValues reports whether a feature is made of categories, datetimes or terms, of which later rows may have new
+// ones.
 func (t *Transform) HasOpenValues() bool {
 	return slices.ContainsFunc(t.Inputs(), func(in Input) bool { return in.Type != "number" })
 }

@@ -89,7 +89,8 @@ func (v *binarySafeStrings) UnmarshalJSON(data []byte) error {
 }
 
 func (def *Definition) head() *transformHead {
-	h := &transformHead{Version: def.Config.Rules, Sparse: def.Sparse, Recipe: def.Config, Blocks: def.States, Classes: def.Classes}
+	h := &transformHead{Version: def.Config.Rules, Sparse: def.Sparse, Recipe: def.Config,
+		Blocks: def.States, Classes: def.Classes}
 	h.Dictionaries = def.Dictionaries
 	if def.events != nil {
 		h.Users, h.Items = def.events.userIDs, def.events.itemIDs
@@ -146,8 +147,8 @@ type decodedTransform struct {
 }
 
 // Decode is UnmarshalJSON for data that will not change. It leaves long lists of categories there until they are looked
-// up, or until BuildIndexes. Callers that decode the same large text one after the other share the result, as a model and
-// the readers of its input do.
+// up, or until BuildIndexes. Callers that decode the same large text one after the other share the result, as a model
+// and the readers of its input do.
 func Decode(data []byte) (*Transform, error) {
 	digest := [2]uint64{maphash.Bytes(digestSeeds[0], data), maphash.Bytes(digestSeeds[1], data)}
 	if last := lastDecoded.Load(); last != nil && last.digest == digest {
@@ -340,7 +341,8 @@ func (f *Feature) checkParts(r *Config) error {
 		switch {
 		case p.Name == "" || (p.Column == "") == (p.Bins == nil) || p.Time != "" && (cell.TimeParts[p.Time] == 0 || p.Column == ""):
 			return fmt.Errorf("part %q", p.Name)
-		case p.Bins != nil && (len(f.Parts) == 1 || *p.Bins < 0 || *p.Bins >= len(r.Features) || r.Features[*p.Bins].Kind != BinnedKind):
+		case p.Bins != nil && (len(f.Parts) == 1 || *p.Bins < 0 || *p.Bins >= len(r.Features) ||
+			r.Features[*p.Bins].Kind != BinnedKind):
 			return fmt.Errorf("part %q has no bins", p.Name)
 		}
 	}

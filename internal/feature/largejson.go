@@ -73,8 +73,8 @@ func (t *Transform) MarshalJSON() ([]byte, error) {
 	return whole, nil
 }
 
-// MarshalParts is MarshalJSON for a Transform that has just been fitted, but leaves long lists in the parts in which they
-// were sorted. The Lists are nil if that would save little. DecodeParts reads the result.
+// MarshalParts is MarshalJSON for a Transform that has just been fitted, but leaves long lists in the parts in which
+// they were sorted. The Lists are nil if that would save little. DecodeParts reads the result.
 func (t *Transform) MarshalParts() ([]byte, *dictionary.Lists, error) {
 	head, size := t.def.head(), 0
 	var lists []*dictionary.Merged
@@ -123,8 +123,8 @@ func listStart(text []byte) int {
 	}
 }
 
-// listEnd returns the position of the first quote that a closing bracket follows, or -1. It looks for the bracket, which
-// is much rarer.
+// listEnd returns the position of the first quote that a closing bracket follows, or -1. It looks for the bracket,
+// which is much rarer.
 func listEnd(text []byte) int {
 	for at := 1; at < len(text); at++ {
 		next := bytes.IndexByte(text[at:], ']')

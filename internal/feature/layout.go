@@ -11,11 +11,11 @@ import (
 // for a bias, as in internal/plan.
 const MaxColumns = 1 << 28
 
-// Layout says which of the model's columns each feature has, and what they mean. Training methods and reports ask it for
-// their names (columnname.go), their ranges (spans.go), their units (units.go) and their roles (reference.go).
+// Layout says which of the model's columns each feature has, and what they mean. Training methods and reports ask it
+// for their names (columnname.go), their ranges (spans.go), their units (units.go) and their roles (reference.go).
 //
-// Without hashing, the features have consecutive columns in their order, and the terms of text follow. With hashing, all
-// share the hashed columns. data.offset is the last column in both cases.
+// Without hashing, the features have consecutive columns in their order, and the terms of text follow. With hashing,
+// all share the hashed columns. data.offset is the last column in both cases.
 //
 // A Layout is immutable once its Transform is built. Where a method allows a nil Layout, that stands for rows without a
 // Transform.

@@ -12,8 +12,9 @@ import (
 )
 
 // A user's own model has no features. Its functions name columns, and get their values as floats, integers or rows of
-// embedding tables. So its rows are words in the layout of a usermodel.Encoding. The files module*.go compile, fit and
-// encode these inputs. A standardized input is also an ordinary numeric feature, which gives it a mean and a deviation.
+// embedding tables. So its rows are words in the layout of a usermodel.Encoding. The files module*.go encode these
+// inputs, and those of package fitting compile and fit them. A standardized input is also an ordinary numeric feature,
+// which gives it a mean and a deviation.
 
 // ModuleInput is an input of a user's model. Its Type is empty in a Plan that has yet to choose between floats and
 // integers.
@@ -26,6 +27,7 @@ type ModuleInput struct {
 	skipped bool // its columns are not read, and its words are 0
 }
 
+// IsVector reports whether the data has a column for each element of the input.
 func (in *ModuleInput) IsVector() bool { return in.Length > 0 && !in.List }
 
 // Columns returns the columns of the data that the input is made of.
@@ -155,7 +157,8 @@ func (def *Definition) checkModule() error {
 	}
 	for _, f := range r.Features {
 		i := r.InputOf(f.Column)
-		if i < 0 || f.Kind != NumericKind || !f.Standardize || f.IsFlag() || r.Inputs[i].List || r.Inputs[i].Type != usermodel.Float {
+		if i < 0 || f.Kind != NumericKind || !f.Standardize || f.IsFlag() || r.Inputs[i].List ||
+			r.Inputs[i].Type != usermodel.Float {
 			return fmt.Errorf("feature %s is not a standardized input", f.Name())
 		}
 	}

@@ -21,13 +21,13 @@ func (d *IDDictionary) prepare() {
 
 // IDKeys are the ids of a column of a batch, spelled as those of Events. A missing id is empty.
 //
-// A column of single ids has a key for each row. If it is dictionary-encoded, it has one for each value instead, and codes.
-// The keys of the list in row i are those from starts[i] to starts[i+1].
+// A column of single ids has a key for each row. If it is dictionary-encoded, it has one for each value instead, and
+// codes. The keys of the list in row i are those from Starts[i] to Starts[i+1].
 type IDKeys struct {
 	Keys   dictionary.Keys
-	Codes  []uint16
-	Starts []int32
-	text   []byte // the memory of keys that are not in the batch as they are
+	Codes  []uint16 // by row: the position of its key, if the column is dictionary-encoded; else nil
+	Starts []int32  // empty unless the column has lists
+	text   []byte   // the memory of keys that are not in the batch as they are
 }
 
 func (k *IDKeys) add(id []byte) {

@@ -22,21 +22,21 @@ type InputColumn struct {
 	*ModuleInput
 	ColumnName string // that of the input, or of one of its elements
 	InputAt    int    // the position in Config.Inputs
-	Column     int
+	Column     int    // the position in a batch
 	word       int    // the first of its words in a row
 	FeatureAt  int    // the position of the feature that standardizes it, or -1
 	fitted     *State // of that feature; nil in a Fit
 	IDs        IDKeys // of the current batch, for the type ID
 }
 
-// WordEncoder makes the words of the rows of a user's model. A Fit and an Applier both use it, so that they reject the same
-// rows for the same reasons.
+// WordEncoder makes the words of the rows of a user's model. A Fit and an Applier both use it, so that they reject the
+// same rows for the same reasons.
 type WordEncoder struct {
-	Columns []InputColumn
-	width   int      // the words of a row
-	Words   []uint32 // of the current batch, row by row. Those of bad rows are undefined
-	List    cell.List
-	text    []byte
+	Columns []InputColumn // in the order of their words
+	width   int           // the words of a row
+	Words   []uint32      // of the current batch, row by row. Those of bad rows are undefined
+	List    cell.List     // the last result of ParseList
+	text    []byte        // scratch for the text of a typed cell
 }
 
 // NewWordEncoder returns an encoder for the columns of a binding, or nil if these are not for a user's model.
@@ -114,9 +114,10 @@ func (e *WordEncoder) appendRows(dst *batch.CSR, in *Parser, dictionaries []IDDi
 // NumberFault says why a cell gives no word.
 type NumberFault uint8
 
+// The faults of cells.
 const (
 	NoFault NumberFault = iota
-	NoValue
+	NoValue             // the cell is missing, which an integer cannot express
 	noNumber
 	notWhole
 	beyondFloats
@@ -311,7 +312,7 @@ func (e *WordEncoder) readIntegers(in *Parser, c *InputColumn) {
 	}
 }
 
-// ParseList sets e.list to the list of a row. It is empty if the cell is missing, and after an error.
+// ParseList sets e.List to the list of a row. It is empty if the cell is missing, and after an error.
 func (e *WordEncoder) ParseList(cells *table.Column, row int) error {
 	if cells.Kind == table.Text && !cells.IsMissing(row) {
 		return e.List.Parse(cells.Cell(row))
@@ -328,7 +329,7 @@ func (e *WordEncoder) readList(in *Parser, c *InputColumn, row int) (first int) 
 	return max(0, e.List.Len()-c.Length)
 }
 
-// Element returns an element of e.list, which is empty if it is null or if data.missing lists it.
+// Element returns an element of e.List, which is empty if it is null or if data.missing lists it.
 func (e *WordEncoder) Element(in *Parser, i int) []byte {
 	text := e.List.At(i)
 	if len(in.Binding.Missing) == 0 {

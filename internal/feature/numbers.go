@@ -13,11 +13,11 @@ import (
 
 // NumericCells are the cells of a column parsed as numbers.
 type NumericCells struct {
-	fresh  bool // parsed for the current batch
-	Typed  bool // the values are those of a Number column
-	Values []float64
-	States []CellState
-	// unusual are the rows whose text a coltype.Profile must look at. The others are missing, bad,
+	fresh  bool        // parsed for the current batch
+	Typed  bool        // the values are those of a Number column
+	Values []float64   // by row; undefined unless the state is CellPresent
+	States []CellState // by row
+	// Unusual are the rows whose text a coltype.Profile must look at. The others are missing, bad,
 	// typed numbers, integers in their shortest form, or certainly names (see isPlainName).
 	Unusual []int32
 

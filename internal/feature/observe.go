@@ -10,7 +10,8 @@ import (
 // of weight 0 keep their features, since some metrics count rows.
 func (a *Applier) ForEvaluation() { a.training, a.keepsWeightless = true, true }
 
-// TakeTermCounts returns how many terms were looked up in the vocabulary since the last call, and how many of them it lacks.
+// TakeTermCounts returns how many terms were looked up in the vocabulary since the last call, and how many of them it
+// lacks.
 func (a *Applier) TakeTermCounts() (terms, dropped int64) {
 	if e := a.encoder; e != nil {
 		terms = e.Terms
@@ -96,8 +97,8 @@ func (def *Definition) DictionaryFeatures() map[string]int {
 	return all
 }
 
-// Skip spares the lookups of an input with a dictionary. From then on Apply leaves its feature out of the rows, and Observe
-// gives it no values.
+// Skip spares the lookups of an input with a dictionary. From then on Apply leaves its feature out of the rows, and
+// Observe gives it no values.
 func (a *Applier) Skip(v *InputValues) {
 	if a.skipped == nil {
 		a.skipped = map[int]bool{}
@@ -188,7 +189,7 @@ func (a *Applier) observeCategories(v *InputValues) {
 	}
 }
 
-// Frequencies are the most frequent values of a categorical column, in all rows of a Fit.
+// Frequencies are the most frequent values of a categorical column, in all rows of a fitting.Fit.
 type Frequencies struct {
 	Name          string
 	Rows, Missing int64

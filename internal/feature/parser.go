@@ -19,54 +19,64 @@ import (
 // CellState says whether a cell that must be a number or a datetime is present, missing or invalid.
 type CellState = byte
 
+// The states of cells.
 const (
-	CellPresent CellState = iota
-	CellAbsent
-	CellWrong // not missing, but not parsable
+	CellPresent CellState = iota // it has a value
+	CellAbsent                   // it is missing, or its row was bad when the column was parsed
+	CellWrong                    // not missing, but not parsable
 	// unparsed is the state of cells that are not missing while their column is parsed. The kernels know these values.
 	unparsed
 )
 
 // DatetimeCells are the cells of a column parsed as datetimes.
 type DatetimeCells struct {
-	fresh  bool
-	Values []cell.Time
-	States []CellState
+	Values []cell.Time // by row; undefined unless the state is CellPresent
+	States []CellState // by row
+	fresh  bool        // parsed for the current batch
 }
 
-// Parser parses the columns of one batch after another, each at most once however many features
-// use it. It reuses its buffers.
+// Parser parses the columns of one batch after another, each at most once however many features use it, and records
+// which rows are bad. An Applier and a fit have one each. The zero value is ready for Begin. A Parser reuses its
+// buffers, so what it returns is valid until the next batch at most.
 //
 // A cell of a Number or Time column means exactly what its text (table.Column.AppendText) would, so
 // that the same rows give the same model in every format. Code for these kinds is only a shortcut.
 type Parser struct {
-	Batch   *table.Batch
-	Binding *Binding
-	Bad     []bool // by row; what b.Bad says, for the inner loops
-	applies bool   // the parser is that of an Applier, which counts no numbers
-	numbers []NumericCells
-	times   []DatetimeCells
+	// Tolerant says that all columns take unreadable cells, and not only those of Config.Unreadable.
+	Tolerant bool
+	// Counts has the repetitions of each row in a fit whose weights are counts, which sets it after Begin. Otherwise it
+	// is nil.
+	Counts RowCounts
+	// applies says that the parser is that of an Applier, which counts no numbers.
+	applies bool
+
+	Batch   *table.Batch // the current one
+	Binding *Binding     // of its columns
+
+	// Bad says for each row whether it is skipped: Batch.Bad lists it, or the caller has hidden it for its weight of 0.
+	Bad        []bool
+	Weightless []int                 // the rows of weight 0, after FindWeightless
+	Unreadable map[CellPosition]bool // the unreadable cells that were taken for missing values; nil if there are none
+	Users      IDCells               // the user ids of events, after Binding.Check
+	Items      IDCells               // their item ids
+
+	numbers []NumericCells  // by column; see Numbers
+	times   []DatetimeCells // by column; see Times
+	mapped  NumericCells    // the weights under data.weight.map; see Weights
+	coded   []columnCodes   // by column
+	values  *Parser         // see ValuesOf; nil until a batch has a dictionary-encoded column
+
 	trend   NumericCells // scratch for the current trend feature
-	scratch []byte
-	recent  repeatFinder
+	scratch []byte       // the text of a cell that the batch does not have as text
+	normal  []byte       // a cell in its Unicode normal form
+	recent  repeatFinder // the memory of repeats
 
-	// These are the memory of CountedRows and CategoryKeys, and the ids of the keys in a dictionary.
-	chosen, keyOfRow, firstKeys, ids []int32
-	keys                             dictionary.Keys
-	keyText                          []byte
-
-	Users, Items IDCells      // of events
-	mapped       NumericCells // see weights
-
-	Tolerant   bool                  // all columns take unreadable cells, and not only those of Config.Unreadable
-	Unreadable map[CellPosition]bool // the cells of the batch that are missing for that reason
-
-	Weightless []int  // rows of weight 0
-	normal     []byte // a cell in its normal form
-
-	Counts RowCounts     // by row, in a Fit whose weights are counts; else nil
-	coded  []columnCodes // by column
-	values *Parser       // see ValuesOf
+	chosen    []int32         // the result of CountedRows
+	keys      dictionary.Keys // the result of CategoryKeys
+	keyText   []byte          // the text of those keys, unless the batch has it
+	firstKeys []int32         // the second result of CategoryKeys
+	keyOfRow  []int32         // scratch for CategoryKeys
+	ids       []int32         // scratch for the ids of keys in a dictionary
 }
 
 // Begin starts on a batch with the columns of a binding, and applies data.missing to it.
@@ -150,7 +160,8 @@ func (in *Parser) Times(column int) *DatetimeCells {
 		if dated {
 			t.Values[i], ok = cell.ParseISO(text)
 		}
-		if rules := in.Binding.Rules; !ok && rules.Has(compat.TypeInference) && (rules.Has(compat.BasicISOTimes) || !cell.IsBasicISO(text)) {
+		if rules := in.Binding.Rules; !ok && rules.Has(compat.TypeInference) &&
+			(rules.Has(compat.BasicISOTimes) || !cell.IsBasicISO(text)) {
 			t.Values[i], ok = cell.ParseTime(text, in.Binding.Readings[column])
 			if !ok && cell.MissingSpelling(text) >= 0 {
 				continue

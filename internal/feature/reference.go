@@ -33,7 +33,8 @@ func (l *Layout) setReferences(paths []string) error {
 	for i := range l.def.States { // slopes have the reference level of their main effect
 		b := &l.def.States[i]
 		l.eachMainEffect(i, func(main *State, category, slope int) {
-			if l.def.Config.Rules.Has(compat.CenteredSlopes) && category == main.Reference-1 && slope < b.categories(&l.def.Config.Features[i]) {
+			if l.def.Config.Rules.Has(compat.CenteredSlopes) && category == main.Reference-1 &&
+				slope < b.categories(&l.def.Config.Features[i]) {
 				b.Reference = slope + 1
 			}
 		})

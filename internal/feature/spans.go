@@ -27,7 +27,8 @@ type Span struct {
 	OneHot bool
 	// Order lists the columns of ordered categories, such as hours or bins, relative to First.
 	Order []uint32
-	// Spline and Trend are those of the job. Monotone is 1 if the effect must rise with the column, and -1 if it must fall.
+	// Spline and Trend are those of the job. Monotone is 1 if the effect must rise with the column, and -1 if it must
+	// fall.
 	Spline, Monotone int
 	Trend            bool
 	// Time says that the numbers are days since 1970.
@@ -46,7 +47,8 @@ func (l *Layout) Spans() (spans []Span) {
 	}
 	for i := range l.def.States {
 		b, f := &l.def.States[i], &l.def.Config.Features[i]
-		s := Span{Name: f.Name(), Column: f.Column, First: b.base, End: b.base + uint32(b.width(f)), Numeric: f.Kind == NumericKind, Order: b.order(f),
+		s := Span{Name: f.Name(), Column: f.Column, First: b.base, End: b.base + uint32(b.width(f)),
+			Numeric: f.Kind == NumericKind, Order: b.order(f),
 			OneHot: f.Kind == BinnedKind || len(f.Parts) == 1 && f.Slope == "", Product: f.IsProduct(), Spline: f.Spline, Trend: f.Trend,
 			Time: f.Trend || l.def.Config.Read[f.Column].IsTime(), spec: f, fitted: b}
 		// Times of day recur daily, so later rows are no extrapolation, and the feature is not treated as a timeline.
@@ -146,7 +148,8 @@ func (s *Span) IsTimeline(splitColumn string) bool {
 	if s.fitted == nil || s.fitted.Range == nil || s.spec.Scale < 0 || len(s.spec.Logs) > 0 {
 		return false
 	}
-	return s.Time || s.Column == splitColumn || timeNames.MatchString(s.Name) || s.fitted.Range[0] > 1800 && s.fitted.Range[1] < 2100
+	return s.Time || s.Column == splitColumn || timeNames.MatchString(s.Name) ||
+		s.fitted.Range[0] > 1800 && s.fitted.Range[1] < 2100
 }
 
 // Range returns the least and the greatest value of a timeline in the training data.

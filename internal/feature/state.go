@@ -55,8 +55,8 @@ type State struct {
 // categoryIndex finds the position of a category among those of a feature.
 type categoryIndex struct {
 	names *dictionary.Frozen
-	// respelled has the positions of booleans and numbers by their canonical spellings and aliases, as far as names does
-	// not give the same answer (see findCanonical). It is nil if the categories match only as they are written.
+	// respelled has the positions of booleans and numbers by their canonical spellings and aliases, as far as names
+	// does not give the same answer (see findCanonical). It is nil if the categories match only as they are written.
 	respelled map[string]int
 	// aliases has, for each part of a cross, the known values by their spellings that the training data lacks.
 	aliases []map[string]string

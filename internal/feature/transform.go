@@ -6,9 +6,9 @@ import (
 	"parley/internal/linalg/parallel"
 )
 
-// Transform is a fitted feature pipeline: the job's feature settings and the statistics of its training data. Bind gives
-// an Applier, which turns raw rows into model rows. Most other methods say what those raw rows must have, and Layout says
-// what the model rows mean. A Transform is immutable.
+// Transform is a fitted feature pipeline: the job's feature settings and the statistics of its training data. Bind
+// gives an Applier, which turns raw rows into model rows. Most other methods say what those raw rows must have, and
+// Layout says what the model rows mean. A Transform is immutable.
 type Transform struct {
 	def    Definition // what is saved
 	layout Layout     // what follows from def, to which it points

@@ -52,8 +52,8 @@ func (l *Layout) FeatureAt(column uint32) (name string, time bool) {
 	return "", false
 }
 
-// TextColumns returns the columns of data.text, and a function that gives the index of the one whose term a model column
-// is, or -1. It returns no columns if terms are hashed.
+// TextColumns returns the columns of data.text, and a function that gives the index of the one whose term a model
+// column is, or -1. It returns no columns if terms are hashed.
 func (l *Layout) TextColumns() (names []string, of func(column uint32) int) {
 	if l == nil || l.def.Terms == nil || l.def.Config.HashBits > 0 {
 		return nil, nil

@@ -9,10 +9,11 @@ import (
 )
 
 // With Spec.Tolerant, a feature takes a cell that is not the number or the datetime of its column for a missing value.
-// Without it, only the columns of Spec.Marked do (see markers.go).
+// Without it, only the columns of Spec.Marked do (see fitting/markers.go).
 // A Transform does so by itself only in the columns whose training rows had such cells, of which the job has warned. So
 // a server or an export, which cannot warn, still rejects them elsewhere. A caller that reports them uses Tolerate.
 
+// CellPosition is the position of a cell in a batch.
 type CellPosition struct{ Column, Row int }
 
 // tolerates reports whether an unreadable cell is a missing value, and records it if so.

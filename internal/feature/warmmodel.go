@@ -76,7 +76,8 @@ func UnpackEarlier(packed string) (*WarmStartModel, error) {
 	if err := json.NewDecoder(io.LimitReader(text, maxEarlier)).Decode(e); err != nil {
 		return nil, param.Errorf(param.Corrupt, "the job's description of the earlier model is corrupt: %v", err)
 	}
-	if n := len(e.LabelNames); n > 0 && n != len(e.Labels) || len(e.Clip) != 0 && len(e.Clip) != 2 || e.Columns < 0 || e.Columns > param.MaxColumns {
+	if n := len(e.LabelNames); n > 0 && n != len(e.Labels) || len(e.Clip) != 0 && len(e.Clip) != 2 || e.Columns < 0 ||
+		e.Columns > param.MaxColumns {
 		return nil, param.Errorf(param.Corrupt, "the job's description of the earlier model is inconsistent")
 	}
 	return e, nil

@@ -9,9 +9,9 @@ import (
 	"parley/internal/rows/table"
 )
 
-// MapKey returns the key of data.label.map or data.weight.map that a cell matches: itself, another spelling of it, or *.
-// keys may be nil. A single letter in another case is left to *, since it may be a class of its own, unless it is the
-// usual letter for yes, no, true or false.
+// MapKey returns the key of data.label.map or data.weight.map that a cell matches: itself, another spelling of it, or
+// *. keys may be nil. A single letter in another case is left to *, since it may be a class of its own, unless it is
+// the usual letter for yes, no, true or false.
 func MapKey(m map[string]float64, keys *coltype.Spellings, cell []byte) (string, bool) {
 	text := string(cell)
 	if _, exact := m[text]; exact {
@@ -27,7 +27,7 @@ func MapKey(m map[string]float64, keys *coltype.Spellings, cell []byte) (string,
 }
 
 // Weights returns the sample weights of the batch, which must have a weight column. A cell that data.weight.map does
-// not list gets the state wrong.
+// not list gets the state CellWrong.
 func (in *Parser) Weights() *NumericCells {
 	b, n := in.Binding, &in.mapped
 	if b.WeightMap == nil {

@@ -1,10 +1,3 @@
-// Package datastats merges the statistics that trainers collect from the units of a dataset, and
-// builds its final manifest: the number of columns, the labels, the feature transform and the bad
-// rows. It also runs the data quality checks (data.quality).
-//
-// The main type is Collector. datashard returns UnitStats for each unit, and the coordinator, or a
-// process that works alone, adds them to a Collector. The same rows give the same manifest, whichever
-// node read them. A Collector is not safe for concurrent use.
 package datastats
 
 import (

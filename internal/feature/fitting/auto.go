@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// maxAutoCategories and maxAutoBytes bound the dictionary of a column whose type is inferred, so that ids and documents
-	// do not fill the memory. oldAutoCategories is the bound without compat.LargeDictionaries.
+	// maxAutoCategories and maxAutoBytes bound the dictionary of a column whose type is inferred, so that ids and
+	// documents do not fill the memory. oldAutoCategories is the bound without compat.LargeDictionaries.
 	maxAutoCategories = 5_000_000
 	maxAutoBytes      = 256 << 20
 	oldAutoCategories = 100_000
@@ -65,7 +65,8 @@ func (ff *featureFit) checkAuto(in *batchCounter) {
 		}
 		n, spec := in.Numbers(column), feature.Feature{Kind: feature.NumericKind, Column: ff.binding.Auto[i], Scale: 1}
 		for row, state := range n.States {
-			if !in.Bad[row] && state != feature.CellAbsent && (state == feature.CellWrong || cell.TooLarge(n.Values[row])) && spec.Infinity(&in.Parser, column, row) == 0 {
+			if !in.Bad[row] && state != feature.CellAbsent && (state == feature.CellWrong ||
+				cell.TooLarge(n.Values[row])) && spec.Infinity(&in.Parser, column, row) == 0 {
 				spec.Reject(&in.Parser, column, row, state)
 			}
 		}
@@ -188,6 +189,7 @@ func (p *Plan) autoMinCount() int64 {
 // finish adds the features that a column gives. categories is its feature if it is categorical.
 func (a *inferredColumnStats) finish(t *transformBuilder, name string, r cell.Reading, categories feature.State) error {
 	p := t.plan
+	spec := feature.Feature{Kind: feature.NumericKind, Column: name, Scale: 1}
 	var b feature.State
 	switch {
 	case r == cell.AsIgnored:
@@ -204,10 +206,11 @@ func (a *inferredColumnStats) finish(t *transformBuilder, name string, r cell.Re
 		} else {
 			fitMoments(&b, a.moments, true, t.Config.Rules)
 		}
-		t.Config.Features = append(t.Config.Features, feature.Feature{Kind: feature.NumericKind, Column: name, Scale: 1, Standardize: true})
+		spec.Standardize = true
 	case p.spec.Decomposition != nil && a.countBooleans(): // finishDecomposition fits it
-		t.Config.Features = append(t.Config.Features, feature.Feature{Kind: feature.NumericKind, Column: name, Scale: 1, Binary: true})
-	case t.Config.HashBits == 0 && a.values.full && t.Config.Rules.Has(compat.IDNames) && coltype.IsIDName(name, t.Config.Rules):
+		spec.Binary = true
+	case t.Config.HashBits == 0 && a.values.full && t.Config.Rules.Has(compat.IDNames) &&
+		coltype.IsIDName(name, t.Config.Rules):
 		return nil // the id column gets no feature, and Fit.Dropped warns of that
 	case t.Config.HashBits == 0 && a.values.full:
 		bound := fmt.Sprintf("%d distinct categories", a.values.limit)
@@ -219,9 +222,9 @@ func (a *inferredColumnStats) finish(t *transformBuilder, name string, r cell.Re
 		if t.Config.HashBits == 0 {
 			b = categories
 		}
-		t.Config.Features = append(t.Config.Features, categorySpec(name, "", p.autoMinCount()))
+		spec = categorySpec(name, "", p.autoMinCount())
 	}
-	t.States = append(t.States, b)
+	t.add(spec, b)
 	return nil
 }
 

@@ -225,8 +225,8 @@ func (d *categoryCounts) merge(e *categoryCounts) {
 	}
 }
 
-// mergeFew is merge for a d that may have runs, and an e that rarely shares a category with it. Only then does it build a
-// hash table of the runs.
+// mergeFew is merge for a d that may have runs, and an e that rarely shares a category with it. Only then does it build
+// a hash table of the runs.
 func (d *categoryCounts) mergeFew(e *categoryCounts) {
 	if e.full {
 		d.forget()

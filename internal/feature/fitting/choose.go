@@ -7,8 +7,8 @@ import (
 	"parley/internal/rows/dictionary"
 )
 
-// chooseCategories gives a column to each category that occurs at least minCount times. It neither copies nor merges the runs of a
-// feature with one part: the list of categories refers to them.
+// chooseCategories gives a column to each category that occurs at least minCount times. It neither copies nor merges
+// the runs of a feature with one part: the list of categories refers to them.
 func chooseCategories(b *feature.State, d *categoryCounts, parts int, minCount int64) {
 	list := &dictionary.Merged{Runs: d.allRuns(), MinCount: minCount, Tuples: parts > 1}
 	totals := make([]dictionary.Totals, len(list.Runs))
@@ -43,8 +43,8 @@ func totalsOf(run dictionary.StoredRun, minCount int64) (totals dictionary.Total
 	return totals
 }
 
-// sortByParts returns the combinations of a run that occur at least minCount times, as tuples. The keys under which they
-// were counted begin each part with its length, so they are in another order than the columns.
+// sortByParts returns the combinations of a run that occur at least minCount times, as tuples. The keys under which
+// they were counted begin each part with its length, so they are in another order than the columns.
 func sortByParts(run dictionary.StoredRun, parts int, minCount int64) (_ dictionary.StoredRun, totals dictionary.Totals) {
 	var tuples dictionary.List
 	var counts []int64

@@ -217,8 +217,8 @@ func (c *planCompiler) wanted() {
 	c.plan.index, c.plan.auto = table.NewIndex(c.plan.names), table.NewIndex(c.plan.config.Auto)
 }
 
-// WithQuality returns a saved Transform with the allowed ranges and labels of q, which may be nil, in place of those that
-// it was fitted with. columns are those of the data. The error is Invalid.
+// WithQuality returns a saved Transform with the allowed ranges and labels of q, which may be nil, in place of those
+// that it was fitted with. columns are those of the data. The error is Invalid.
 func WithQuality(saved []byte, q *job.Quality, columns []string) ([]byte, error) {
 	if saved == nil {
 		return nil, nil

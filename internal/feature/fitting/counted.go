@@ -7,7 +7,7 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// findCounts fills in.counts if the sample weights are counts of identical rows. The statistics of labels, categories,
+// findCounts fills in.Counts if the sample weights are counts of identical rows. The statistics of labels, categories,
 // means and bins then come out as if each row were repeated that often.
 func (f *Fit) findCounts(in *batchCounter, first BatchOrigin) {
 	if !f.plan.spec.Counted || in.Binding.WeightAt < 0 {
@@ -22,7 +22,7 @@ func (f *Fit) findCounts(in *batchCounter, first BatchOrigin) {
 	}
 }
 
-// countSingle is count with each row weighted by in.counts.
+// countSingle is count with each row weighted by in.Counts.
 func (in *batchCounter) countSingle(column int) *valueCounts {
 	if in.Counts == nil {
 		return in.count(column)
@@ -39,7 +39,7 @@ func (in *batchCounter) goodCounts() feature.RowCounts {
 	return in.Counts
 }
 
-// countSinglePrepared is countPrepared with each row weighted by in.counts.
+// countSinglePrepared is countPrepared with each row weighted by in.Counts.
 func (in *batchCounter) countSinglePrepared(prepared []float64) (values []stats.ValueCount, missing int64) {
 	if in.Counts == nil {
 		return in.countPrepared(prepared)

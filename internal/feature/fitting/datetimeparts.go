@@ -100,7 +100,7 @@ func (c *datetimePartCounts) finish(t *transformBuilder, name string, r cell.Rea
 		} else if t.Config.Rules.Has(compat.NumericTimes) && !spec.Decomposition.isNonnegative() {
 			b := feature.State{Indicator: c.without > 0}
 			fitMoments(&b, c.days, true, t.Config.Rules)
-			t.Config.Features, t.States = append(t.Config.Features, trendOf(name)), append(t.States, b)
+			t.add(trendOf(name), b)
 		}
 	}
 }
@@ -112,8 +112,7 @@ func (t *transformBuilder) addClock(c *datetimePartCounts, column, part string) 
 		d.addTimePart(&c.counts[slices.Index(clockParts[:], cell.TimeParts[part])], c.without)
 		chooseCategories(&b, &d, 1, AutoMinCount)
 	}
-	t.Config.Features = append(t.Config.Features, categorySpec(column, part, AutoMinCount))
-	t.States = append(t.States, b)
+	t.add(categorySpec(column, part, AutoMinCount), b)
 }
 
 // addTimePart adds the counts of a datetime part's values, and that of the rows without a datetime.
@@ -150,10 +149,10 @@ func trendOf(column string) feature.Feature {
 	return feature.Feature{Kind: feature.NumericKind, Column: column, Scale: 1, Standardize: true, Trend: true}
 }
 
-// extendTrend sets the Limits of a trend whose training data runs from day first to day last. The trend is extrapolated by
-// the length of that span if it is at least a year. A rise over a shorter span is more often seasonal, so that span is
-// multiplied by its fraction of a year: three months give 22 days. Limits from a warm start move only as far as the new
-// days require.
+// extendTrend sets the Limits of a trend whose training data runs from day first to day last. The trend is extrapolated
+// by the length of that span if it is at least a year. A rise over a shorter span is more often seasonal, so that span
+// is multiplied by its fraction of a year: three months give 22 days. Limits from a warm start move only as far as the
+// new days require.
 func extendTrend(b *feature.State, first, last float64) {
 	least, most := first, last
 	if b.Limits != nil {

@@ -173,7 +173,8 @@ func (p *Plan) countsHashed(i int) bool {
 	r := &p.config
 	parts := r.Features[i].Parts
 	isNumber := func(part feature.Part) bool { return r.NumberOf(part.Name) >= 0 }
-	return r.HashBits > 0 && r.Rules.Has(compat.Products) && (p.spec.Stream || len(parts) > 1 && slices.ContainsFunc(parts, isNumber))
+	return r.HashBits > 0 && r.Rules.Has(compat.Products) &&
+		(p.spec.Stream || len(parts) > 1 && slices.ContainsFunc(parts, isNumber))
 }
 
 // merge adds the statistics of other, which must not be used afterwards. rows is its number of rows, from which

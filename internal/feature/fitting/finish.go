@@ -31,8 +31,8 @@ func (f *Fit) Finish() (*feature.Transform, error) {
 // special cases, such as trees or a warm start, are in the files of these subjects.
 type transformBuilder struct {
 	// Definition is under construction. Its features begin with those that the job lists, at the positions that they
-	// have in the Plan. Inferred features and flags are appended. It shares slices and maps with the Plan, so a step
-	// must clone one before it changes it.
+	// have in the Plan. Inferred features and flags are appended. Its Config starts as a shallow copy of the Plan's,
+	// so a step must clone a slice or a map before it first changes it.
 	feature.Definition
 	plan *Plan
 	fit  *Fit // has at least one usable training row
@@ -88,6 +88,12 @@ func (t *transformBuilder) finish() (*feature.Transform, error) {
 	return t.Build(p.paths, p.spec.Inference)
 }
 
+// add appends a feature that the job does not list, with its fitted state.
+func (t *transformBuilder) add(f feature.Feature, state feature.State) {
+	t.Config.Features = append(t.Config.Features, f)
+	t.States = append(t.States, state)
+}
+
 // good returns the number of rows that can be used.
 func (f *Fit) good() int64 {
 	n := f.rows
@@ -105,20 +111,11 @@ func (t *transformBuilder) finishFeatures() error {
 	t.States = make([]feature.State, len(t.fit.features.listed))
 	t.Config.Features = slices.Clone(t.Config.Features)
 	for i := range t.fit.features.listed {
-		if spec := &t.Config.Features[i]; spec.Kind != feature.CategoryKind && t.plan.warm.continues(i) {
-			t.States[i] = t.continueNumbers(i)
-		} else if m := &t.fit.features.listed[i].moments; t.plan.spec.Stream && spec.Kind == feature.NumericKind && !spec.Trend && m.SingleValued() {
-			fitOpenRange(&t.States[i], m, t.plan.spec.AnyScale || len(spec.Logs) > 0)
-			t.States[i].Indicator, spec.Standardize = m.Missing > 0, true
-		} else if spec.Kind != feature.CategoryKind && m.Present == 0 && t.fit.held != nil && t.fit.held.features.listed[i].moments.Present > 0 {
-			t.States[i] = withoutNumbers(spec) // only held-out rows have numbers in this column
-		} else if spec.Kind != feature.CategoryKind {
-			if err := t.fit.features.listed[i].finish(&t.States[i], spec, t.plan.paths[i], t.Config.Rules); err != nil {
-				return err
-			}
-			if t.plan.spec.Inference && spec.Kind == feature.NumericKind && m.NarrowerThan(narrowForInference) {
-				spec.Standardize = true // center it, as featureStats.finish does for narrow ranges
-			}
+		if t.Config.Features[i].Kind == feature.CategoryKind {
+			continue
+		}
+		if err := t.finishNumbers(i); err != nil {
+			return err
 		}
 	}
 	for i := range t.fit.features.listed {
@@ -146,6 +143,31 @@ func (t *transformBuilder) finishFeatures() error {
 		t.finishDecomposition(d)
 	}
 	t.shareIndicators()
+	return nil
+}
+
+// finishNumbers fits feature i of the plan, which is numeric or binned.
+func (t *transformBuilder) finishNumbers(i int) error {
+	spec, b := &t.Config.Features[i], &t.States[i]
+	listed, held := &t.fit.features.listed[i], t.fit.held
+	m := &listed.moments
+	switch {
+	case t.plan.warm.continues(i):
+		*b = t.continueNumbers(i)
+	case t.plan.spec.Stream && spec.Kind == feature.NumericKind && !spec.Trend && m.SingleValued():
+		fitOpenRange(b, m, t.plan.spec.AnyScale || len(spec.Logs) > 0)
+		b.Indicator = m.Missing > 0
+		spec.Standardize = true
+	case m.Present == 0 && held != nil && held.features.listed[i].moments.Present > 0:
+		*b = withoutNumbers(spec) // only held-out rows have numbers in this column
+	default:
+		if err := listed.finish(b, spec, t.plan.paths[i], t.Config.Rules); err != nil {
+			return err
+		}
+		if t.plan.spec.Inference && spec.Kind == feature.NumericKind && m.NarrowerThan(narrowForInference) {
+			spec.Standardize = true // center it, as featureStats.finish does for narrow ranges
+		}
+	}
 	return nil
 }
 
@@ -190,7 +212,8 @@ func (t *transformBuilder) finishCategories(i int) error {
 		t.continueCategories(i, d)
 		return nil
 	}
-	if d.isEmpty() && (t.fit.held == nil || t.fit.held.features.listed[i].dictionary.isEmpty()) && len(t.plan.config.Features[i].Parts) == 1 {
+	if d.isEmpty() && (t.fit.held == nil || t.fit.held.features.listed[i].dictionary.isEmpty()) &&
+		len(t.plan.config.Features[i].Parts) == 1 {
 		return param.Errorf(param.Invalid, "%s: column %s has only missing values: remove the feature", path, spec.Parts[0].Column)
 	}
 	chooseCategories(&t.States[i], d, len(spec.Parts), spec.MinCount)
@@ -240,8 +263,10 @@ func (t *transformBuilder) markBinary() {
 		if spec.Binary && t.plan.spec.Decomposition != nil { // it has read booleans in the fit already
 			continue
 		}
-		if at := t.plan.index.Of(spec.Column); at >= 0 && t.fit.columns.stats[at].least == 0 && t.fit.columns.stats[at].most == 1 {
-			spec.Binary = t.Config.Rules.Has(compat.BooleanDigits) && t.fit.columns.profiles[at].Fractions+t.fit.columns.profiles[at].Others == 0
+		if at := t.plan.index.Of(spec.Column); at >= 0 && t.fit.columns.stats[at].least == 0 &&
+			t.fit.columns.stats[at].most == 1 {
+			spec.Binary = t.Config.Rules.Has(compat.BooleanDigits) &&
+				t.fit.columns.profiles[at].Fractions+t.fit.columns.profiles[at].Others == 0
 		}
 	}
 }

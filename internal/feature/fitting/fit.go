@@ -49,15 +49,15 @@ type rowLocation struct {
 type Fit struct {
 	plan    *Plan
 	binding feature.Binding // where the columns of the plan are in a batch
-	in      batchCounter    // parses the current batch
+	in      batchCounter    // parses the current batch, and counts its values
 
 	rows       int64            // all that were added, including bad ones
 	bad        map[string]int64 // the bad rows, by error code
 	weightless int64            // the good rows of weight 0
 
-	labels   LabelFit
-	columns  columnFit
-	features featureFit
+	labels   LabelFit      // the counts of classes and numeric labels
+	columns  columnFit     // what the cells of each column look like
+	features featureFit    // what the features are fitted to
 	module   moduleStats   // the zero value unless the model is the user's own
 	terms    *text.Counter // nil without data.text, and in held
 	events   *eventStats   // nil unless the rows are events
@@ -75,8 +75,8 @@ type Fit struct {
 	detaching *detachMemory // nil until DetachCategories is called
 }
 
-// Labels returns the statistics of the labels. They are those of the training rows, unless f is the result of AllRows or
-// UseAllLabels was called.
+// Labels returns the statistics of the labels. They are those of the training rows, unless f is the result of AllRows
+// or UseAllLabels was called.
 func (f *Fit) Labels() *LabelFit { return &f.labels }
 
 // NewFit returns a Fit that has seen no rows.

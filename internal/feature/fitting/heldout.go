@@ -124,9 +124,9 @@ func (a *inferredColumnStats) describeBoth(train, held *inferredColumnStats) {
 	}
 }
 
-// ReadingsOfAllRows returns the column types of Readings, adjusted so that the rows of a random holdout can be parsed too.
-// A column that is numeric or a datetime in the training rows gets the type and notation that all of its cells suggest.
-// changed reports whether any column was adjusted.
+// ReadingsOfAllRows returns the column types of Readings, adjusted so that the rows of a random holdout can be parsed
+// too. A column that is numeric or a datetime in the training rows gets the type and notation that all of its cells
+// suggest. changed reports whether any column was adjusted.
 func (f *Fit) ReadingsOfAllRows() (readings map[string]cell.Reading, changed bool) {
 	readings = f.Readings()
 	if readings == nil || !f.plan.spec.holdsOutAtRandom() {

@@ -5,6 +5,8 @@ import (
 	"slices"
 )
 
+// This file has small functions that many others use.
+
 // bit is 1 for true. It lets a loop count or select without a branch.
 func bit(is bool) byte {
 	if is {

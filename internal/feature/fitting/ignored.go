@@ -37,7 +37,8 @@ const whyProduct = "the cross multiplies by its continuous columns, whose values
 
 // Account completes the decisions, so that each column is either used by t or ignored with a reason. columns lists the
 // readable columns, and kinds all columns of a typed file.
-func (p *Plan) Account(t *feature.Transform, decisions []coltype.Decision, columns []string, kinds map[string]string, rows int64) []coltype.Decision {
+func (p *Plan) Account(t *feature.Transform, decisions []coltype.Decision, columns []string,
+	kinds map[string]string, rows int64) []coltype.Decision {
 	if p.sparse {
 		return decisions
 	}
@@ -136,8 +137,8 @@ func (f *Fit) Revised(t *feature.Transform) []coltype.Decision {
 	return all
 }
 
-// reviseDecision notes in d that a numeric feature is constant or has outliers. This overrides the profile, which measures
-// outliers from 0. alone says that the column has no other use.
+// reviseDecision notes in d that a numeric feature is constant or has outliers. This overrides the profile, which
+// measures outliers from 0. alone says that the column has no other use.
 func reviseDecision(b *feature.State, d *coltype.Decision, m *stats.ExactMoments, p *coltype.Profile, alone bool) {
 	if n := p.Magnitudes.Far(); n > 0 && n <= stats.MaxOutliers && d.Why == p.WhyOutliers(d.Column) {
 		d.Why = coltype.WhyPlain
@@ -155,7 +156,8 @@ func reviseDecision(b *feature.State, d *coltype.Decision, m *stats.ExactMoments
 // tooMany returns the inferred columns that have more categories than a Fit counts.
 func (f *Fit) tooMany() (columns []string) {
 	for i, name := range f.plan.config.Auto {
-		if f.features.auto[i].values.full && f.plan.config.Rules.Has(compat.TypeInference) && f.reading(name) == cell.AsCategory {
+		if f.features.auto[i].values.full && f.plan.config.Rules.Has(compat.TypeInference) &&
+			f.reading(name) == cell.AsCategory {
 			columns = append(columns, name)
 		}
 	}

@@ -149,7 +149,8 @@ func (f *Fit) reading(name string) cell.Reading {
 		return r
 	case r.IsTime() && f.plan.config.Rules.Has(compat.NumericTimes) && f.plan.config.IsNumeric(name):
 		return r
-	case r == cell.AsNumber && i == f.binding.LabelAt && f.columns.profiles[i].Numbers > 0 && f.columns.profiles[i].NonNumeric() > 0:
+	case r == cell.AsNumber && i == f.binding.LabelAt && f.columns.profiles[i].Numbers > 0 &&
+		f.columns.profiles[i].NonNumeric() > 0:
 		return r
 	case r == cell.AsCategory && i == f.binding.LabelAt && f.labels.namesDigits():
 		return r
@@ -243,7 +244,8 @@ func (f *Fit) Settle(readings map[string]cell.Reading) bool {
 		if r == cell.AsCategory && i == f.binding.LabelAt {
 			return false
 		}
-		if p := &f.columns.profiles[i]; r.HasFormat() || r == cell.AsTime || r == cell.AsNumber && (auto && p.Others > 0 || i == f.binding.LabelAt && p.NonNumeric() > 0) {
+		if p := &f.columns.profiles[i]; r.HasFormat() || r == cell.AsTime ||
+			r == cell.AsNumber && (auto && p.Others > 0 || i == f.binding.LabelAt && p.NonNumeric() > 0) {
 			return false
 		}
 	}
@@ -288,7 +290,8 @@ func (f *Fit) Decisions() (all []coltype.Decision) {
 			} else if r == cell.AsTime && !auto {
 				d.Why = "its values are datetimes, converted to days since 1970"
 			}
-			if n := f.columns.stats[i].unreadable; profile.AreMarkers(n) || n > 0 && slices.Contains(f.plan.spec.Marked, name) {
+			if n := f.columns.stats[i].unreadable; profile.AreMarkers(n) ||
+				n > 0 && slices.Contains(f.plan.spec.Marked, name) {
 				d.Why, d.Doubt = coltype.WhyMarked(name, n, f.columns.stats[i].markers), false
 			}
 			all = append(all, *d)
@@ -316,14 +319,15 @@ func (in *batchCounter) profileNumbers(p *coltype.Profile, column int, units boo
 		p.AddOther(in.texts.Keys.Key(id), times)
 	}
 	for row := 0; units && good.wrong > 0 && row < len(n.States); row++ {
-		if n.States[row] == feature.CellWrong && !cells.Bad[row] && rows.Of(row) > 0 && !p.MayBeFormatted(cells.Cell(column, row)) {
+		if n.States[row] == feature.CellWrong && !cells.Bad[row] && rows.Of(row) > 0 &&
+			!p.MayBeFormatted(cells.Cell(column, row)) {
 			p.AddMeasure(cells.Cell(column, row), rows.Of(row))
 		}
 	}
 }
 
-// profileUnusual corrects the counts of profileNumbers for a cell in NumericCells.Unusual. It collects texts that may be
-// formatted in in.texts, so that each distinct one is examined once. cells is the parser that has the row.
+// profileUnusual corrects the counts of profileNumbers for a cell in NumericCells.Unusual. It collects texts that may
+// be formatted in in.texts, so that each distinct one is examined once. cells is the parser that has the row.
 func (in *batchCounter) profileUnusual(p *coltype.Profile, cells *feature.Parser, column, row int, times int64) {
 	switch n := cells.Numbers(column); {
 	case n.States[row] == feature.CellPresent:

@@ -41,7 +41,7 @@ func (t *transformBuilder) finishInfinities() {
 // addInfinityMarker adds the feature that marks an infinity in a column, unless a warm start has kept it.
 func (t *transformBuilder) addInfinityMarker(column string, sign int) {
 	if !slices.ContainsFunc(t.Config.Features, func(f feature.Feature) bool { return f.Column == column && f.Infinite == sign }) {
-		t.Config.Features = append(t.Config.Features, feature.Feature{Kind: feature.NumericKind, Column: column, Scale: 1, Infinite: sign})
-		t.States = append(t.States, feature.State{Deviation: 1, Range: []float64{0, 1}})
+		t.add(feature.Feature{Kind: feature.NumericKind, Column: column, Scale: 1, Infinite: sign},
+			feature.State{Deviation: 1, Range: []float64{0, 1}})
 	}
 }

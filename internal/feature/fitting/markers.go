@@ -25,7 +25,8 @@ func inferType(p *coltype.Profile, kind cell.Reading, names coltype.CategoryStat
 // unreadable cells do not count, since the first pass cannot read a notation that it has yet to find.
 func (f *Fit) markedColumns() (names []string) {
 	for i, name := range f.plan.names {
-		marked := slices.Contains(f.plan.spec.Marked, name) || f.columns.profiles[i].AreMarkers(f.columns.stats[i].markers.rows())
+		marked := slices.Contains(f.plan.spec.Marked, name) ||
+			f.columns.profiles[i].AreMarkers(f.columns.stats[i].markers.rows())
 		auto := f.plan.auto.Of(name)
 		if auto >= 0 && f.plan.config.Read[name] == cell.Undecided && f.columns.profiles[i].Others > 0 {
 			_, marked = inferType(&f.columns.profiles[i], f.plan.spec.Kinds[name], f.categoryStatsOf(i, auto))
@@ -133,8 +134,7 @@ func (t *transformBuilder) addMarkerFlag(column, marker string) {
 	if t.plan.spec.Trees {
 		addTreeIndicator(&b, t.Config.Rules)
 	}
-	t.Config.Features = append(t.Config.Features, feature.Feature{Kind: feature.NumericKind, Column: column, Scale: 1, Marker: marker})
-	t.States = append(t.States, b)
+	t.add(feature.Feature{Kind: feature.NumericKind, Column: column, Scale: 1, Marker: marker}, b)
 }
 
 // tolerated returns the columns in which a Fit takes an unreadable cell for a missing value. A warm start must accept

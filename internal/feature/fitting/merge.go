@@ -27,7 +27,8 @@ func (f *Fit) Merge(g *Fit) error {
 	return nil
 }
 
-// mergeTotals adds the statistics of the rows, labels and columns of g, but not those of its features. g stays as it is.
+// mergeTotals adds the statistics of the rows, labels and columns of g, but not those of its features. g stays as it
+// is.
 func (f *Fit) mergeTotals(g *Fit) {
 	f.all = nil
 	f.rows += g.rows

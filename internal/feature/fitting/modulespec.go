@@ -36,8 +36,8 @@ func (m *ModuleSpec) Names(column string) bool {
 	return m != nil && (slices.ContainsFunc(m.Arguments, is) || m.KeepsLists(column))
 }
 
-// KeepsLists reports whether the lists of a column must be read as single cells, in the syntax of cell.List, and never as
-// vectors. Columns of ids are among these even without a length, so that the fit can ask for one. m may be nil.
+// KeepsLists reports whether the lists of a column must be read as single cells, in the syntax of cell.List, and never
+// as vectors. Columns of ids are among these even without a length, so that the fit can ask for one. m may be nil.
 func (m *ModuleSpec) KeepsLists(column string) bool {
 	return m != nil && (m.Lengths[column] > 0 || m.tableOf(column) != "")
 }
@@ -52,8 +52,8 @@ func (m *ModuleSpec) tableOf(column string) (first string) {
 	return first
 }
 
-// dictionaries groups the tables that share a column, directly or through other tables. The groups and their members are
-// sorted.
+// dictionaries groups the tables that share a column, directly or through other tables. The groups and their members
+// are sorted.
 func (m *ModuleSpec) dictionaries() (groups [][]string) {
 	left := sortedKeys(m.Tables)
 	for len(left) > 0 {

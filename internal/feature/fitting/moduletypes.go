@@ -22,8 +22,8 @@ type inputStats struct {
 	integers, floats bool // some cell, or the schema of its file, has this type
 	declaresStrings  bool // the schema of some file says that the cells are no numbers
 	unlikeInteger    bool // some cell would make a bad row if the input had integers
-	// values counts the cells, or the elements of lists, that are not missing. strings counts those of them that are not
-	// numbers, and example is the least of these.
+	// values counts the cells, or the elements of lists, that are not missing. strings counts those of them that are
+	// not numbers, and example is the least of these.
 	values, strings int64
 	example         string
 	// cells counts the cells that are not missing in a column of lists or ids, and lists those that look like lists.
@@ -195,8 +195,8 @@ func (m *moduleStats) settles(readings map[string]cell.Reading) bool {
 	})
 }
 
-// CheckInputs returns an Invalid error if whole columns do not suit a user's model, such as strings that index no table.
-// That error says more than those of their bad rows.
+// CheckInputs returns an Invalid error if whole columns do not suit a user's model, such as strings that index no
+// table. That error says more than those of their bad rows.
 func (f *Fit) CheckInputs() error {
 	var faults []string
 	for i, in := range f.plan.config.Inputs {

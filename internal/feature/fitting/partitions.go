@@ -19,8 +19,8 @@ import (
 // than the whole cluster takes to read the rows. So the counts of categories are divided into partitions by a hash
 // of the value, and trainers merge and sort a partition each. They also drop the values that occur once, unless these
 // get a column. Only a summary of those reaches the final Fit, which gives the same Transform and the same warnings as
-// with all values. It keeps the sorted partitions as they have arrived, and reads them in sequence. Those of the training
-// rows become the parts of the job's dictionaries.
+// with all values. It keeps the sorted partitions as they have arrived, and reads them in sequence. Those of the
+// training rows become the parts of the job's dictionaries.
 
 // CategoryPartitions is the number of partitions, and so the most cores that can merge them.
 const CategoryPartitions = 32
@@ -31,11 +31,12 @@ func partitionOf(name []byte) int { return int(dictionary.Hash(name) % CategoryP
 const PartitionLayout = 3
 
 // namedValues is how many of a column's values each partition keeps by name at least, if it has as many. Where too few
-// recur, it adds those that occur once, in the order of their names. That is enough for the most frequent values that the
-// baseline for drift lists, which have at most namedBytes.
+// recur, it adds those that occur once, in the order of their names. That is enough for the most frequent values that
+// the baseline for drift lists, which have at most namedBytes.
 const namedValues, namedBytes = 1024, 128
 
-// partitionSection has the counts of one column or feature in a partition. An encoded partition is a sequence of sections.
+// partitionSection has the counts of one column or feature in a partition. An encoded partition is a sequence of
+// sections.
 type partitionSection struct {
 	source       partitionSource
 	held         bool            // the counts are of held-out rows
@@ -184,8 +185,8 @@ type detachMemory struct {
 	encoded  [CategoryPartitions][]byte
 }
 
-// DetachCategories removes the categories and the terms from f, as far as HasPartitions and TermsRecur allow, and returns
-// them in CategoryPartitions encoded partitions. These are valid until another Fit reuses f.
+// DetachCategories removes the categories and the terms from f, as far as HasPartitions and TermsRecur allow, and
+// returns them in CategoryPartitions encoded partitions. These are valid until another Fit reuses f.
 func (f *Fit) DetachCategories() [][]byte {
 	if f.detaching == nil {
 		f.detaching = new(detachMemory)

@@ -33,7 +33,8 @@ func (c *reducedColumn) isFull(side int) bool {
 	if c.source.listed {
 		return size.values > 2*maxCategories/CategoryPartitions
 	}
-	return size.values > 2*maxAutoCategories/CategoryPartitions || size.bytes > 4*maxAutoBytes/CategoryPartitions && size.values > namedValues
+	return size.values > 2*maxAutoCategories/CategoryPartitions ||
+		size.bytes > 4*maxAutoBytes/CategoryPartitions && size.values > namedValues
 }
 
 // CategoryReducer merges the counts in one partition of the training data and of the test data. The zero value is
@@ -66,7 +67,8 @@ func (r *CategoryReducer) Add(partition []byte, test bool) error {
 // Finish returns the merged partitions for AttachCategories. They lack most values that occur in a single row of both
 // datasets together, unless these get a column.
 func (r *CategoryReducer) Finish() (train, test []byte) {
-	// The sources arrive in any order, but the same data should give the same parts, whose hashes are in the keys of caches.
+	// The sources arrive in any order, but the same data should give the same parts, whose hashes are in the keys of
+	// caches.
 	slices.SortFunc(r.columns, func(a, b *reducedColumn) int {
 		return cmp.Or(cmp.Compare(a.source.name, b.source.name), cmp.Compare(bit(a.source.listed), bit(b.source.listed)))
 	})
@@ -94,8 +96,8 @@ func (r *CategoryReducer) finishSet(set int) []byte {
 // mergedPartition is the result of a CategoryReducer for one dataset.
 type mergedPartition struct {
 	sections []byte
-	// runs has the runs of the sections one after the other: those of the training rows, and those of the held-out rows.
-	// They are kept apart because all trainers will fetch the former.
+	// runs has the runs of the sections one after the other: those of the training rows, and those of the held-out
+	// rows. They are kept apart because all trainers will fetch the former.
 	runs [2][]byte
 }
 

@@ -17,7 +17,9 @@ func (c *planCompiler) sloped(x pendingCross) {
 	at := slices.IndexFunc(x.names, func(name string) bool { return r.NumberOf(name) >= 0 })
 	if at < 0 {
 		at = slices.IndexFunc(x.names, func(name string) bool {
-			return c.Index.Has(name) && !slices.ContainsFunc(r.Features, func(f feature.Feature) bool { return f.Kind == feature.CategoryKind && f.Name() == name })
+			return c.Index.Has(name) && !slices.ContainsFunc(r.Features, func(f feature.Feature) bool {
+				return f.Kind == feature.CategoryKind && f.Name() == name
+			})
 		})
 		if at < 0 {
 			c.Fault(path, "slope needs a numeric column among %v: add one, or remove slope", x.names)
@@ -73,7 +75,8 @@ func (t *transformBuilder) findProduct(i int) {
 	var numbers []string
 	for _, p := range spec.Parts {
 		at := t.plan.index.Of(p.Name)
-		if r.MayMultiply(p) && (t.fit.columns.profiles[at].Fractions > 0 || t.fit.columns.stats[at].most-t.fit.columns.stats[at].least > discreteRange) {
+		if r.MayMultiply(p) && (t.fit.columns.profiles[at].Fractions > 0 ||
+			t.fit.columns.stats[at].most-t.fit.columns.stats[at].least > discreteRange) {
 			numbers = append(numbers, p.Name)
 		}
 	}
@@ -86,7 +89,8 @@ func (t *transformBuilder) findProduct(i int) {
 	}
 }
 
-// countsOf returns the counts of the categories of feature i of def: by bins, and without the parts that findProduct has removed.
+// countsOf returns the counts of the categories of feature i of def: by bins, and without the parts that findProduct
+// has removed.
 func (ff *featureFit) countsOf(def *feature.Definition, i int) *categoryCounts {
 	from, to, d := &ff.plan.config.Features[i], &def.Config.Features[i], &ff.listed[i].dictionary
 	if def.Config.WithBins(i) && !d.full {
@@ -123,7 +127,8 @@ func (t *transformBuilder) centerSlopes(i int) {
 		}
 		zero, unit := standardUnits(&t.States[at], &r.Features[at])
 		mean, deviation, center := zero+own.Mean/unit, own.Deviation/unit, 0.0
-		hasMainEffects := spec.IsProduct() && len(spec.Factors) == 1 || len(spec.Factors) == 0 && r.CategoryOf(spec.Parts) >= 0
+		hasMainEffects := spec.IsProduct() && len(spec.Factors) == 1 ||
+			len(spec.Factors) == 0 && r.CategoryOf(spec.Parts) >= 0
 		if hasMainEffects && !t.plan.spec.Decomposition.isNonnegative() {
 			center = mean
 		} else if len(spec.Factors) > 0 {

@@ -34,12 +34,12 @@ func fitMoments(b *feature.State, m stats.ExactMoments, standardize bool, rules 
 	widenRange(b, &m, rules)
 }
 
-// openRange is how far a feature that fitOpenRange has fitted may deviate from its center before it is clamped. Its scale is
-// unknown, and some models need inputs of about standard size.
+// openRange is how far a feature that fitOpenRange has fitted may deviate from its center before it is clamped. Its
+// scale is unknown, and some models need inputs of about standard size.
 const openRange = 4
 
-// fitOpenRange fits a feature that is constant or missing in the first rows of a stream, but may vary later. It is centered
-// on that constant and not scaled. Unless the model accepts any scale, it is clamped to ±openRange.
+// fitOpenRange fits a feature that is constant or missing in the first rows of a stream, but may vary later. It is
+// centered on that constant and not scaled. Unless the model accepts any scale, it is clamped to ±openRange.
 func fitOpenRange(b *feature.State, m *stats.ExactMoments, anyScale bool) {
 	b.Deviation = 1
 	if m.Present > 0 {

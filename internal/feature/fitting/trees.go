@@ -41,7 +41,8 @@ func (t *transformBuilder) finishForTrees() error {
 		case spec.IsCross():
 			b.Other = true // unseen combinations go to (other), since trees cannot use Averages
 		case spec.Kind == feature.NumericKind:
-			if inferred := i >= len(t.fit.features.listed); !spec.Trend && !t.plan.warm.continues(i) && (inferred || !spec.Standardize) {
+			if inferred := i >= len(t.fit.features.listed); !spec.Trend && !t.plan.warm.continues(i) &&
+				(inferred || !spec.Standardize) {
 				spec.Standardize = fitFloat32(b)
 			}
 			b.Far = 0
@@ -59,9 +60,9 @@ func (t *transformBuilder) finishForTrees() error {
 	return nil
 }
 
-// addTreeIndicator adds a missing indicator to a feature that had no missing values in training. With it, a split can send a
-// missing number to the child with more rows, whereas the imputed mean of a skewed column would go to the smaller
-// child. A constant feature is never split, and needs none.
+// addTreeIndicator adds a missing indicator to a feature that had no missing values in training. With it, a split can
+// send a missing number to the child with more rows, whereas the imputed mean of a skewed column would go to the
+// smaller child. A constant feature is never split, and needs none.
 func addTreeIndicator(b *feature.State, rules compat.DataRules) {
 	if rules.Has(compat.TreeIndicators) && !b.Indicator && !b.Constant {
 		b.Indicator, b.Complete = true, true

@@ -177,7 +177,9 @@ func linkBins(r *feature.Config) {
 		parts := slices.Clone(r.Features[i].Parts)
 		for j, p := range parts {
 			if p.Bins != nil {
-				at := slices.IndexFunc(r.Features, func(f feature.Feature) bool { return f.Kind == feature.BinnedKind && f.Column == p.Name })
+				at := slices.IndexFunc(r.Features, func(f feature.Feature) bool {
+					return f.Kind == feature.BinnedKind && f.Column == p.Name
+				})
 				parts[j].Bins = &at
 			}
 		}
@@ -209,7 +211,8 @@ func (w *warmStart) continues(i int) bool { return i < len(w.fitted) }
 func (t *transformBuilder) continueNumbers(i int) feature.State {
 	w := &t.plan.warm
 	b := *w.fitted[i]
-	if m := t.fit.features.listed[i].moments; b.Constant && m.Present > 0 && !(m.Constant() && stats.IsConstant(min(b.Mean, m.Min()), max(b.Mean, m.Max()))) {
+	if m := t.fit.features.listed[i].moments; b.Constant && m.Present > 0 &&
+		!(m.Constant() && stats.IsConstant(min(b.Mean, m.Min()), max(b.Mean, m.Max()))) {
 		// The feature was constant and now varies. The earlier model learned nothing from it, so it can be rescaled.
 		fitMoments(&b, m, t.plan.config.Features[i].Standardize, t.plan.config.Rules)
 	}
@@ -284,7 +287,8 @@ func (w *warmStart) warnings() (all []param.Warning) {
 
 // continueLexicon makes a warm start tokenize as the earlier model does.
 func (p *Plan) continueLexicon() {
-	if w := p.warm.WarmStartModel; p.terms != nil && w != nil && w.Transform != nil && w.Transform.Definition().Terms != nil {
+	if w := p.warm.WarmStartModel; p.terms != nil && w != nil && w.Transform != nil &&
+		w.Transform.Definition().Terms != nil {
 		p.terms.Lexicon = w.Transform.Definition().Terms.Lexicon()
 	}
 }

@@ -26,7 +26,8 @@ func (f *Fit) CategoryWarnings(t *feature.Transform) (all []param.Warning) {
 				similar = append(similar, spec.Name()+" has "+strings.Join(pair, " and "))
 			}
 		}
-		if f.plan.spec.Trees && spec.IsPlain() && counts[spec.Name()].exceedsTrees(f.plan.maxTreeCategories(), spec.MinCount) {
+		if f.plan.spec.Trees && spec.IsPlain() &&
+			counts[spec.Name()].exceedsTrees(f.plan.maxTreeCategories(), spec.MinCount) {
 			many = append(many, spec.Name())
 		}
 		if i >= len(f.features.listed) || f.plan.paths[i] == initPath {

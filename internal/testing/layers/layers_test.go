@@ -27,6 +27,27 @@ func TestModuleKeepsItsLayers(t *testing.T) {
 	for _, fault := range slices.Concat(check(packages), checkTable(packages), checkKinds(packages, kindExceptions)) {
 		t.Error(fault)
 	}
+	for _, from := range []string{"predict", "model"} {
+		if importsOf(packages, from)["internal/feature/fitting"] {
+			t.Errorf("%s imports internal/feature/fitting, perhaps indirectly: prediction only applies a transform", from)
+		}
+	}
+}
+
+// importsOf returns a package and those of the module that it imports, directly or not.
+func importsOf(packages []*pkg, from string) map[string]bool {
+	found := map[string]bool{from: true}
+	for before := 0; before < len(found); {
+		before = len(found)
+		for _, p := range packages {
+			for path := range p.imports {
+				if path, own := strings.CutPrefix(path, module+"/"); own && found[p.path] {
+					found[path] = true
+				}
+			}
+		}
+	}
+	return found
 }
 
 // TestCheckFinds holds the checker to each rule, on packages that break it.
