@@ -6,7 +6,7 @@ import "parley/internal/rows/table"
 
 func (murmurPrefix) hashWide([]uint32, *table.Column, uint32) int { return 0 }
 
-func (*numericCells) parseWide(*table.Column) {}
+func (*NumericCells) parseWide(*table.Column) {}
 
 func canSortWide() bool { return false }
 
