@@ -1,5 +1,8 @@
 package coordinator
 
+// This file tells users what a job is doing, how far it is, and how long that step will take (Status.Activity). The
+// Machine has it measured with each Tick, and asks for it in Status. No scheduling decision depends on it.
+
 import (
 	"fmt"
 	"slices"
@@ -11,21 +14,31 @@ import (
 
 // JobActivity is the step that a healthy job is working on. A phase may have several steps.
 type JobActivity struct {
-	Name     string        // such as "fitting the features"
-	Progress *float64      // of this step, from 0 to 1; nil if it is unknown
-	Left     time.Duration // of this step; 0 if it is unknown
-	Elapsed  time.Duration
+	// Name says what the job does, such as "fitting the features".
+	Name string
+	// Progress is the share of this step that is done, from 0 to 1. It is nil if that is unknown.
+	Progress *float64
+	// Left is the estimated time until the step ends, or 0 if that is unknown. For training it includes the second fit
+	// of data.refit.
+	Left time.Duration
+	// Elapsed is the time since the step began.
+	Elapsed time.Duration
 }
 
 // activityMeter measures the pace of the current activity, and notices when a job stands still.
 type activityMeter struct {
 	jobParts
-	flow  workflow    // supplies the progress of training and scoring
-	usage *usageMeter // tells whether the nodes use their processors
+	// flow supplies the progress of training and scoring.
+	flow workflow
+	// usage tells whether the nodes use their processors.
+	usage *usageMeter
 
-	current  measuredActivity // what the job did at the last measurement
-	measured time.Time        // when that measurement was made
-	pass     passStart        // of the epoch that was in progress then
+	// current is what the job did at the last measurement.
+	current measuredActivity
+	// measured is the time of that measurement.
+	measured time.Time
+	// pass is the start of the epoch that was in progress then.
+	pass passStart
 }
 
 // measuredActivity has the measurements of one activity. They start anew when the job turns to another.
@@ -37,14 +50,19 @@ type measuredActivity struct {
 	alive time.Time // the last sign of work
 }
 
-// passStart has the rows that the workers had loaded when an epoch, counted from 0, began.
-type passStart struct{ epoch, loaded int64 }
+// passStart records the beginning of an epoch, so that the rows loaded since then can be counted.
+type passStart struct {
+	// epoch counts from 0.
+	epoch int64
+	// loaded is the number of rows that the workers had loaded in all earlier passes.
+	loaded int64
+}
 
 const (
 	// measureEvery limits how often the activity is measured, which visits all workers and epochs.
 	measureEvery = 500 * time.Millisecond
 	// stalledAfter is the time without a sign of work after which a job has no activity, so that commands say what it
-	// waits for.
+	// waits for. It is well above the interval of heartbeats, and short enough that a user is still watching.
 	stalledAfter = 10 * time.Second
 	// busyCores is the least processor use of a node that counts as work. Heartbeats alone take less.
 	busyCores = 0.05
@@ -63,7 +81,7 @@ var unitActivities = map[plan.Set]string{
 const trainingActivity = "training"
 
 // currentActivity returns the name and the progress of what the job does. The name is "" for streams, and for jobs that
-// have not started or are recovering. s has the outlook of the workflow.
+// have not started or are recovering. The workflow must have filled in the Outlook of s.
 func (m *activityMeter) currentActivity(s *Status) (name string, progress *float64) {
 	t, trains := m.flow.(*trainingWorkflow)
 	switch {
@@ -120,7 +138,8 @@ func (m *activityMeter) loadedRows() (rows int64) {
 	return rows
 }
 
-// longPassRows is the number of rows from which a pass over them takes several seconds on a core. Tests lower it.
+// longPassRows is the number of rows from which a pass over them takes several seconds on a core, and so is worth a
+// progress bar of its own. It is a variable so that tests can lower it.
 var longPassRows int64 = 1 << 24
 
 // earlyPassShare returns how far the current pass of a converging method is. ok is false if passes are short, or once
@@ -178,10 +197,12 @@ func (m *activityMeter) workedSince(then time.Time, coordinatorWorks bool) bool 
 	return coordinatorWorks || m.usage.isBusySince(then)
 }
 
-// earlyConvergence is the progress of a converging method below which it says too little about the time left.
+// earlyConvergence is the progress of a converging method below which it says too little about the time left. A lower
+// value would give an estimate sooner, but a less reliable one.
 const earlyConvergence = 0.15
 
-// describe returns the activity for a status, or nil if the job lacks nodes or stands still.
+// describe returns the activity for a status, or nil if the job lacks nodes or stands still. The workflow must have
+// filled in the Outlook of s.
 func (m *activityMeter) describe(s *Status, now time.Time) *JobActivity {
 	name, progress := m.currentActivity(s)
 	switch a := &m.current; {

@@ -1,5 +1,9 @@
 package coordinator
 
+// This file is the second half of a takeover, in which a restarted or newly elected coordinator continues a job.
+// Recover (takeover.go) has rebuilt the Machine from its stored state. The machine now collects a NodeInventory from
+// each node, and Machine.reconcile decides from these whether the work goes on in place, rolls back, or starts over.
+
 import (
 	"fmt"
 	"maps"
@@ -23,17 +27,26 @@ const (
 type coordinatorTakeover struct {
 	jobParts
 
+	// until is the deadline of the wait (Limits.Takeover).
 	until time.Time
-	// soon is when the wait ends early, provided that replicas can replace the ranges of all absent nodes.
-	soon   time.Time
-	nodes  []param.NodeID // the nodes that are waited for
-	mode   takeoverMode
-	leftIn Phase // in which the last coordinator left the job
-	held   map[param.NodeID]NodeInventory
-	// deferred replays the responses that have arrived during the takeover.
+	// soon is when the wait ends early, provided that replicas can replace the ranges of all absent nodes
+	// (Limits.Return).
+	soon time.Time
+	// nodes are waited for: the stored servers, trainers and holders of replicas. A node may occur twice. The list is
+	// empty unless mode is adoptWork.
+	nodes []param.NodeID
+	// mode is what the workflow has chosen, given the stored state.
+	mode takeoverMode
+	// leftIn is the phase in which the last coordinator left the job.
+	leftIn Phase
+	// held has the inventory of each node that has reconnected. It is empty for a node that is known to be dead.
+	held map[param.NodeID]NodeInventory
+	// deferred has one function for each other response that has arrived during the takeover, which applies it
+	// afterwards.
 	deferred []func()
 }
 
+// apply records the inventory of a node. One that arrives after the takeover is ignored.
 func (h NodeInventory) apply(m *Machine, from *member) {
 	if m.takeover != nil {
 		m.takeover.held[from.Node] = h
@@ -61,9 +74,11 @@ func (t *coordinatorTakeover) absent() (nodes []param.NodeID) {
 	return nodes
 }
 
-// reconcile ends a takeover when all nodes have reconnected, or at its deadline.
+// reconcile ends a takeover when all nodes have reconnected, or at its deadline, and then applies the deferred
+// responses. If no node has any state of the job, the whole cluster was restarted.
 func (m *Machine) reconcile() {
 	t := m.takeover
+	// A job that does not adopt its work has no list of nodes, so it waits for any node that knows it.
 	waits := len(t.absent()) > 0 || t.mode != adoptWork && !t.known()
 	if waits && m.now.Before(t.until) && !(m.now.After(t.soon) && m.ranges.canFailOverAbsent(t)) {
 		return
@@ -76,7 +91,7 @@ func (m *Machine) reconcile() {
 		m.fail(fmt.Errorf("the cluster was restarted, and run.resume is never: continue with parley job resume %s", m.id))
 	case !t.known() && !m.recovery.survivesRestart():
 		m.fail(fmt.Errorf("the cluster was restarted %d times, and the job has written no new checkpoint since: unless the job itself crashes its nodes, continue with parley job resume %s", m.recovery.again, m.id))
-	case m.recovery.countTakeover(t, t.reached()):
+	case m.recovery.countTakeover(t, t.reached()): // the job has failed for too many takeovers
 	case t.mode != adoptWork:
 		t.startOver()
 	default:
@@ -106,12 +121,14 @@ func (t *coordinatorTakeover) has(node param.NodeID, id param.RangeID) bool {
 	return slices.Contains(t.held[node].Ranges, id)
 }
 
+// hasReplica reports whether a stored replica of a range was ready for failover, and its node still has it.
 func (t *coordinatorTakeover) hasReplica(id param.RangeID, c replica) bool {
 	return c.ready && t.has(c.node, id.Copy(c.view))
 }
 
 // maxClusterRestarts is how many restarts of the whole cluster a job resumes from automatically, unless it writes a new
-// checkpoint in between.
+// checkpoint in between. A higher limit would survive more unrelated outages, but let a job that crashes the cluster do
+// so more often.
 const maxClusterRestarts = 3
 
 // survivesRestart counts a restart of the whole cluster, and reports whether the job resumes automatically. The limit
@@ -124,7 +141,8 @@ func (c *recovery) survivesRestart() bool {
 	return c.again <= maxClusterRestarts
 }
 
-// adopt continues with the workers and ranges that the nodes report. The server of a missing range counts as lost.
+// adopt continues with the workers and ranges that the nodes report. The server of a missing range counts as lost. Its
+// ranges fail over to their replicas if they have any, and otherwise the job rolls back.
 func (t *coordinatorTakeover) adopt() {
 	for _, x := range t.members {
 		h := t.held[x.Node]
@@ -157,7 +175,7 @@ func (t *coordinatorTakeover) adopt() {
 		t.recovery.from = t.reached()
 		t.recovery.loseServer(node, why)
 	}
-	if t.phase == Recovering {
+	if t.phase == Recovering { // the interrupted rollback is done again
 		lose(r.servers[0])
 		return
 	}
@@ -172,7 +190,7 @@ func (t *coordinatorTakeover) adopt() {
 }
 
 // reached estimates the job's version during a takeover: the round of the slowest worker, or else the end of the last
-// logged epoch.
+// logged epoch. For a job that does not adopt its work, it is the version of the newest checkpoint.
 func (t *coordinatorTakeover) reached() param.Version {
 	if t.mode != adoptWork {
 		if c := t.checkpoints.newest(); c != nil {
@@ -226,7 +244,7 @@ func (r *rangeSet) settleMove(t *coordinatorTakeover) {
 		return
 	}
 	switch {
-	case !v.there && t.has(v.from, v.id):
+	case !v.there && t.has(v.from, v.id): // the range has not left
 		r.moving = nil
 	case t.has(v.to, v.id): // the move has invalidated the old replica
 		r.moving = nil

@@ -1,5 +1,8 @@
 package coordinator
 
+// This file words the evidence and the advice for each cause of delay that a diagnosis (bottleneck.go) can find. The
+// sentences become the summary of the utilization in a job's report.
+
 import (
 	"fmt"
 	"slices"
@@ -20,13 +23,20 @@ var phaseAdvice = map[Phase]string{
 	Saving:     "one node writes the model, so give the coordinator a faster disk and link",
 }
 
-// The advice is about the busiest link alone if it carries unevenLink times the mean and its node's ranges can be
-// spread, or else overloadedLink times the mean.
-const unevenLink, overloadedLink = 1.5, 2.5
+const (
+	// unevenLink is the multiple of the mean traffic from which the advice is to spread the ranges of the busiest node,
+	// if that is possible.
+	unevenLink = 1.5
+	// overloadedLink is the multiple from which the advice is otherwise to give that node a faster link. It is higher,
+	// since an upgrade of one link helps only if the others carry much less.
+	overloadedLink = 2.5
+)
 
-// explainPhase describes a phase that has left a share of the trainers' cores idle, for want of parallel work.
+// explainPhase describes a phase that has left a share of the trainers' cores idle, for want of parallel work. phase is
+// an index into workPhases.
 func (d *diagnosis) explainPhase(phase int, idle float64) string {
-	advice, threads := phaseAdvice[workPhases[phase]], 0.0
+	advice := phaseAdvice[workPhases[phase]]
+	threads := 0.0            // the mean number of running threads, over all nodes
 	for _, p := range d.all { // one thread can use up a quota below one core
 		threads += float64(p.share(phase) * max(1, p.Cores))
 	}
@@ -63,7 +73,7 @@ func (d *diagnosis) explainLinks(seconds phaseSeconds) string {
 	text := fmt.Sprintf("transfers held it up for %.0f%% of the time, most of all in the %s phase, "+
 		"and the busiest node, %s, %s %.1f times the mean, at up to %.0f Mbit/s",
 		100*seconds.in(allPhases)/d.clock.in(allPhases), workPhases[phase], l.Node, l.Direction, l.Ratio,
-		float64(l.PeakRate)*8/1e6)
+		float64(l.PeakRate)*8/1e6) // from bytes per second
 	advice := "use faster links"
 	if spread := d.spreadRanges(param.NodeID(l.Node)); spread != "" && l.Ratio >= unevenLink && phase == trainingPhase {
 		advice = spread
@@ -94,7 +104,7 @@ func (d *diagnosis) spreadRanges(node param.NodeID) string {
 	ranges, limit, method := len(d.ranges.servers), d.placement.bounds.ungathered().Servers, d.job.Method()
 	divisible := method.AlignKeys < kind.MaxInferenceColumns // else one range holds the method's largest model
 	switch {
-	case !slices.Contains(holders, node) || len(holders) >= trainers:
+	case !slices.Contains(holders, node) || len(holders) >= trainers: // it has no ranges, or they are spread already
 	case limit > 0 && limit <= len(holders):
 		return "raise the job's limit on servers (run.max_servers)"
 	case servers <= len(holders) && (ranges > servers || divisible && method.FullBatch() && d.job.AutoRanges):

@@ -1,14 +1,20 @@
 package coordinator
 
+// This file lets the Machine, which has no goroutines, hand slow computations to its driver. Components queue them with
+// jobContext.background, and the driver fetches them with TakeTasks.
+
 import "time"
 
 // BackgroundTask is work that is too slow for a step of the machine, such as merging data statistics. The
 // driver calls Do without holding its locks, one task at a time and in order. It then calls Then like any
 // other input of the machine. The tasks of a job that has ended may be skipped.
 type BackgroundTask struct {
-	Do      func() error
+	// Do does the work. It may run while the machine takes other inputs.
+	Do func() error
+	// machine is the one that has queued the task. TakeTasks sets it.
 	machine *Machine
-	then    func() // called after success; an error fails the job
+	// then continues the job after Do has succeeded. An error of Do fails the job instead.
+	then func()
 }
 
 // Then passes the result of Do to the machine.

@@ -1,5 +1,10 @@
 package coordinator
 
+// This file finds what has limited the speed of a job: its processors, the network, one node, or a phase with too
+// little parallel work. usageMeter.utilization calls it for the report, and advice.go words the findings. A phase is
+// given by its index in workPhases. The thresholds affect only that text. Each is a judgement between missing a real
+// cause and blaming noise.
+
 import (
 	"cmp"
 	"fmt"
@@ -11,12 +16,20 @@ import (
 )
 
 const (
-	minDiagnosed = 3 // seconds; in a shorter job, heartbeats are too rare to tell the phases apart
-	// The processors limit a job whose trainers are nearlyBusy, or halfBusy if no delay takes majorDelay of its time.
-	nearlyBusy, halfBusy, majorDelay = 0.8, 0.5, 0.25
-	// minorDelay is the share of a job's time from which a delay is mentioned after the limit. The network needs
-	// minorTransfers, because the time of transfers is overestimated on links that were never full.
-	minorDelay, minorTransfers = 0.1, 0.2
+	// minDiagnosed is the least duration of a job, in seconds. In a shorter one, heartbeats are too rare to tell the
+	// phases apart.
+	minDiagnosed = 3
+	// nearlyBusy is the busy share of the trainers' cores from which the processors count as the limit in any case.
+	nearlyBusy = 0.8
+	// halfBusy is the share from which they count as the limit unless there is a major delay.
+	halfBusy = 0.5
+	// majorDelay is the share of the job's time from which a delay is major.
+	majorDelay = 0.25
+	// minorDelay is the share of a job's time from which a second delay is mentioned after the limit.
+	minorDelay = 0.1
+	// minorTransfers replaces minorDelay for the network. It is higher, because the time of transfers is overestimated
+	// on links that were never full.
+	minorTransfers = 0.2
 	// clearLead is by how much a node's busy fraction must exceed that of the other trainers for them to wait for it.
 	clearLead = 0.25
 	// slowSpeed is the measured speed up to which a node is named the bottleneck, although its share was reduced.
@@ -25,35 +38,56 @@ const (
 	slowFactor = 3
 )
 
+// otherProcesses is the subject of the delay that other programs on the same machines cause.
 const otherProcesses = "Other processes"
 
+// trainingPhase is the index of Training in workPhases.
 var trainingPhase = slices.Index(workPhases[:], Training)
 
 // diagnosis finds what has limited a job's speed. It divides the time for which the trainers' cores were idle among
 // its causes, and names the largest. Nodes that are only parameter servers are expected to be idle for most of a round.
 type diagnosis struct {
 	jobParts
-	all    []processUse
-	clock  phaseSeconds
-	splits [len(workPhases)][]timeSplit // for each of all
-	link   *artifact.LinkUse            // the busiest one
-	rounds map[param.NodeID]roundShares // of the nodes that have workers
+	// all has the measured processes, sorted by name. There is at least one.
+	all []processUse
+	// clock is the job's time in each phase.
+	clock phaseSeconds
+	// splits has, for each phase, how each process of all has divided its time.
+	splits [len(workPhases)][]timeSplit
+	// link is the busiest link, or nil if no bytes were moved.
+	link *artifact.LinkUse
+	// rounds has an entry for each node that has workers.
+	rounds map[param.NodeID]roundShares
 
-	stalled time.Duration // as in recoveryStats
+	// stalled is the training time that failures have cost.
+	stalled time.Duration
 }
 
 // roundShares are the largest fractions of its time that any worker of a node has spent on some steps. They are not
 // means, because one worker may compute or transfer on behalf of all workers of its node.
-type roundShares struct{ computing, exchanging, notWaiting float64 }
+type roundShares struct {
+	// computing is the share for computing contributions.
+	computing float64
+	// exchanging is the share for pushes and pulls.
+	exchanging float64
+	// notWaiting is the share for everything but waiting for a version.
+	notWaiting float64
+}
 
 // delay is the time that a job has lost to one cause.
 type delay struct {
-	limitedBy string // as in artifact.Utilization
-	subject   string // with which its sentence begins
-	seconds   float64
-	explain   func() string // gives the evidence and the advice
+	// limitedBy is "phase", "node" or "network", as in artifact.Utilization.
+	limitedBy string
+	// subject begins the sentence about it, such as "The network".
+	subject string
+	// seconds is the job's time, weighted by the share of the trainers' cores that was idle for this cause.
+	seconds float64
+	// explain returns the evidence and the advice.
+	explain func() string
 }
 
+// newDiagnosis prepares the diagnosis of the measured processes, from the job's time in each phase and the times of its
+// workers.
 func (m *usageMeter) newDiagnosis(all []processUse, clock phaseSeconds, workers []WorkerTiming) *diagnosis {
 	d := &diagnosis{jobParts: m.jobParts, all: all, clock: clock, link: busiestLink(all),
 		rounds: map[param.NodeID]roundShares{}, stalled: m.recovery.stalled}
@@ -131,6 +165,8 @@ func (d *diagnosis) delays() (list []delay) {
 	for phase, seconds := range d.clock {
 		idle, contended, _ := d.idleCores(phase)
 		left := idle
+		// take attributes up to a share of the cores to one cause, and returns the seconds that this amounts to. The
+		// causes take in turn from the idle share that is left, so no time counts twice. The rest is the phase's own.
 		take := func(share float64) float64 {
 			share = max(0, min(share, left))
 			left -= share

@@ -1,5 +1,9 @@
 package coordinator
 
+// This file has the arithmetic of load balancing: how many workers or ranges each node should get, given its cores and
+// their measured speed (docs/adr/0051-blocks-and-shares.md). The placer (place.go) and the speedMeter (speeds.go) call
+// it.
+
 import (
 	"cmp"
 	"math/bits"
@@ -10,8 +14,10 @@ import (
 
 // capacity says how fast a node works on a job.
 type capacity struct {
-	cores float64 // a fraction if the node has a CPU quota
-	speed float64 // of each core, relative to the fastest node's; 1 until the job has measured another
+	// cores is the number of cores that the node may use. It is a fraction under a CPU quota.
+	cores float64
+	// speed is that of each core, relative to the fastest node's. It is 1 until the job has measured another.
+	speed float64
 }
 
 // time returns how long the node takes for a number of units (workers or ranges), as a multiple of the time that a core
@@ -23,7 +29,7 @@ func (c capacity) time(units int) float64 {
 	return max(float64(units), c.cores) / c.cores / c.speed
 }
 
-// capacityOf returns the capacity of a member.
+// capacityOf returns the capacity of a member, or one core of speed 1 for any other node.
 func (ms memberList) capacityOf(node param.NodeID) capacity {
 	if x := ms.find(node); x != nil {
 		return capacity{cores: cmp.Or(x.Cores, 1), speed: cmp.Or(x.speed, 1)}
@@ -61,6 +67,7 @@ func timeWithTeams(nodes []capacity, shares []int, teamCost float64) (longest fl
 	return longest
 }
 
+// areEqual reports whether all nodes have the same capacity.
 func areEqual(nodes []capacity) bool {
 	return !slices.ContainsFunc(nodes, func(c capacity) bool { return c != nodes[0] })
 }
@@ -68,15 +75,18 @@ func areEqual(nodes []capacity) bool {
 // sendsTooMuch reports whether equal nodes would move more bytes with these shares than the next power of two of nodes, each
 // of which pulls and pushes once. That does not matter while a team's bytes take a tiny part of a node's time.
 func sendsTooMuch(shares []int, units int, teamCost float64) bool {
+	// negligible is the share of a node's time below which the cost of a team is ignored.
 	const negligible = 0.02
-	messages := len(shares)
+	messages := len(shares) // one pull for each node, and below one push for each team
 	for _, share := range shares {
 		messages += bits.OnesCount(uint(share))
 	}
+	// The shift gives twice the number of nodes, rounded up to a power of two.
 	return messages > 2<<bits.Len(uint(len(shares)-1)) && teamCost > negligible*float64(units)/float64(len(shares))
 }
 
-// deal gives out grain units at a time, each time to the node that would finish them first.
+// deal gives out grain units at a time, each time to the node that would finish them first. It returns the number of
+// units of each node. grain must divide units.
 func deal(nodes []capacity, units, grain int) []int {
 	shares := make([]int, len(nodes))
 	if areEqual(nodes) { // the usual case needs no search
@@ -106,6 +116,7 @@ func makespan(nodes []capacity, shares []int) (longest float64) {
 	return longest
 }
 
+// countOf returns how many nodes have a share of exactly the given size.
 func countOf(shares []int, share int) (n int) {
 	for _, s := range shares {
 		if s == share {

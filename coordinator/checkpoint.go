@@ -1,5 +1,10 @@
 package coordinator
 
+// This file takes a checkpoint, and stops a job after its last one. The checkpointer (checkpointer.go has its state)
+// chooses a version slightly ahead of the ranges, and sends each server a SnapshotOrder. When all have written their
+// parts, the server of the first range gets a CommitCheckpointOrder, and writes the manifest. Training goes on
+// meanwhile, and also if a checkpoint fails. The workflows decide when to call it.
+
 import (
 	"fmt"
 	"slices"
@@ -27,11 +32,13 @@ func (b *checkpointer) takePeriodic(target param.Round) {
 // bandwidth from the rounds. So the default pause grows until checkpoints are in progress for only a twentieth of the
 // time. An interval that the user has set is kept.
 func (b *checkpointer) interval() time.Duration {
+	// costFactor is the length of the pause in units of the last checkpoint's duration: 19 parts of 20.
 	const costFactor = 19
 	every := b.job.Run.Checkpoint.Interval()
 	if !b.job.IntervalAdapts() {
 		return every
 	}
+	// The bound limits the work that a failure can lose.
 	longestPause := 10 * time.Minute
 	if !b.onNodes() { // a job that adds nothing to an object store for 10 minutes counts as gone there
 		longestPause = 4 * time.Minute
@@ -39,7 +46,8 @@ func (b *checkpointer) interval() time.Duration {
 	return min(max(every, costFactor*b.took), longestPause)
 }
 
-// begin starts a checkpoint at a version that no range has reached yet, and at most until.
+// begin starts a checkpoint at a version that no range has reached yet, and at most until. It does nothing if there is
+// nothing new to save.
 func (b *checkpointer) begin(until param.Version) {
 	ahead, last := b.ranges.newest(), b.newest()
 	if ahead == 0 { // there is nothing to keep yet
@@ -55,7 +63,8 @@ func (b *checkpointer) begin(until param.Version) {
 	b.beginAt(version)
 }
 
-// beginAt is begin for a given version.
+// beginAt starts a checkpoint at a given version. The number in its directory's name is padded, so that names sort by
+// version.
 func (b *checkpointer) beginAt(version param.Version) {
 	b.running = &pendingCheckpoint{Checkpoint: Checkpoint{Dir: fmt.Sprintf("%012d-%s", version, b.id), Version: version},
 		awaited: b.ranges.nodes(), parts: make([][]byte, len(b.ranges.servers)), began: b.now}
@@ -98,7 +107,7 @@ func (s SnapshotResponse) apply(m *Machine, from *member) {
 	switch {
 	case s.Err != nil:
 		b.abort(m.errorAt(from.Node, s.Err))
-	case s.Passed: // try a later version at once
+	case s.Passed: // try again at once, with more than twice the lead
 		b.running, b.margin = nil, 2*b.lead()+1
 	case slices.ContainsFunc(m.ranges.of(from.Node), func(id param.RangeID) bool { return s.Parts[id] == nil }): // outdated by a move
 	default:
@@ -116,6 +125,7 @@ func (s SnapshotResponse) apply(m *Machine, from *member) {
 	}
 }
 
+// apply records a complete checkpoint, and forgets those that the server has pruned.
 func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
 	b, s := m.checkpoints, m.checkpoints.running
 	if s == nil || !s.committing || s.Checkpoint != c.Checkpoint || m.ranges.servers[0] != from.Node {
@@ -142,10 +152,12 @@ func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
 	}
 }
 
-// writeFactor is the timeout for writing a checkpoint, as a multiple of Limits.Checkpoint.
+// writeFactor is the timeout for writing a checkpoint, as a multiple of Limits.Checkpoint. That is 5 minutes by
+// default. It can be generous, since training does not wait for the checkpoint.
 const writeFactor = 20
 
-// checkWrite aborts a checkpoint that takes too long to write.
+// checkWrite aborts a checkpoint that takes too long to write. The time counts from when all ranges have reached its
+// version.
 func (b *checkpointer) checkWrite() {
 	s := b.running
 	if s == nil || b.ranges.version() < s.Version {
@@ -170,8 +182,9 @@ func (m *Machine) RequestCheckpoint(now time.Time) {
 // CheckpointPending reports whether a requested checkpoint is still outstanding.
 func (m *Machine) CheckpointPending() bool { return m.checkpoints.pending() }
 
-// Stop ends the job on request. If the job has trained, it first makes a last checkpoint, for
-// which it waits up to StopTimeout. A second call ends the job at once.
+// Stop ends the job on request. If the job has trained, it first makes a last checkpoint, for which it waits up to
+// StopTimeout. A second call ends the job at once. If a checkpoint is not possible, as in a trial or during a takeover,
+// the first call does.
 func (m *Machine) Stop(now time.Time, reason string) {
 	m.now = now
 	if m.over() {
@@ -214,6 +227,7 @@ func (m *Machine) Newest() *Checkpoint {
 // (plan.Plan.Wide) can take gigabytes, so it gets one more second for every 4 million parameters in use. One
 // that the nodes hold crosses the network, perhaps to a single machine, and gets a second for every million.
 func (b *checkpointer) stopTimeout() time.Duration {
+	// mostSeconds bounds the extra time, so that a stop request ends within minutes whatever the size of the model.
 	const mostSeconds = 300
 	p := b.data.plan
 	if p == nil || b.over() || !p.Wide() && !b.onNodes() { // ReleaseData leaves only a stub of the plan

@@ -1,5 +1,8 @@
 package coordinator
 
+// This file has the state of a job's checkpoints. The steps that change it are in checkpoint.go (taking one), probe.go
+// (access to the storage) and lastcheckpoint.go (the one before a failure).
+
 import (
 	"fmt"
 	"time"
@@ -9,63 +12,98 @@ import (
 
 // Checkpoint names a checkpoint.
 type Checkpoint struct {
-	Dir     string // within the location
+	// Dir is its directory within the checkpoint location.
+	Dir string
+	// Version is that of all its ranges: the number of rounds that it includes.
 	Version param.Version
 }
 
 // checkpointer schedules the checkpoints of a job and tracks the completed ones.
 type checkpointer struct {
 	*jobContext
+	// ranges are what a checkpoint saves.
 	ranges *rangeSet
 
-	off      string // why the job has no checkpoints; empty if it has
-	required bool   // the job cannot start over, so it cannot run without checkpoints
-	resume   bool   // the job begins with the last checkpoint at the location
+	// off says why the job has no checkpoints. It is empty if the job has them.
+	off string
+	// required says that the job cannot start over, so it cannot run without checkpoints. That holds for streams.
+	required bool
+	// resume says that the job begins with the last checkpoint at the location.
+	resume bool
 
-	probeWritten bool         // the probe file, by which servers verify that they share the location, exists
-	writer       param.NodeID // the server that writes the probe file
-	stale        bool         // the probe file is from an earlier coordinator, and may be gone
+	// probeWritten says that the probe file exists, by which servers verify that they share the location.
+	probeWritten bool
+	// writer is the server that was asked to write the probe file, or "".
+	writer param.NodeID
+	// stale says that the probe file is from an earlier coordinator, and may be gone.
+	stale bool
 
-	done    []Checkpoint       // the complete checkpoints, oldest first
-	from    param.Version      // the version that a resumed job began with
-	running *pendingCheckpoint // the checkpoint that is being made; nil if there is none
-	last    time.Time          // when the last checkpoint ended, or training began: the next one is due an interval later
-	kept    time.Time          // work done after this time is not in any checkpoint
-	took    time.Duration      // how long the last complete checkpoint took to write
-	failed  string             // the error of the last checkpoint, if any
-	retries int                // failed reads of the newest checkpoint in this recovery
-	margin  param.Round        // lower bound for lead; raised when a range had already passed a checkpoint's version
+	// done has the complete checkpoints, oldest first.
+	done []Checkpoint
+	// from is the version that a resumed job began with, and otherwise 0.
+	from param.Version
+	// running is the checkpoint that is being made, or nil.
+	running *pendingCheckpoint
+	// last is when the last checkpoint ended, or training began. The next one is due an interval later.
+	last time.Time
+	// kept is the time after which work is not in any checkpoint.
+	kept time.Time
+	// took is how long the last complete checkpoint took to write.
+	took time.Duration
+	// failed is the error of the last checkpoint, or "" if that succeeded.
+	failed string
+	// retries counts the failed reads of the newest checkpoint in this recovery.
+	retries int
+	// margin is a lower bound for lead. It is raised when a range had already passed a checkpoint's version.
+	margin param.Round
 
+	// rate measures the rounds per second, from which lead follows.
 	rate roundRate
 
-	unreplicated bool // the user has been told that a file lacks its second copy
+	// unreplicated says that the user has been told that a file lacks its second copy.
+	unreplicated bool
 
-	requested time.Time // when departing nodes last asked for an immediate checkpoint, or a holder of one left
+	// requested is when departing nodes last asked for an immediate checkpoint, or a node left that may have held a
+	// part of one.
+	requested time.Time
 
-	stopReason string    // why the job ends with the next checkpoint; empty while it goes on
-	asked      time.Time // when the job was asked to stop
-	ends       bool      // the job can stop now: its last checkpoint is complete, or has failed
+	// stopReason says why the job ends with the next checkpoint. It is empty while the job goes on.
+	stopReason string
+	// asked is when the job was asked to stop.
+	asked time.Time
+	// ends says that the job can stop now: its last checkpoint is complete, or has failed.
+	ends bool
 
-	failure *deferredFailure // nil unless the job fails after its next checkpoint
+	// failure is nil unless the job fails after its next checkpoint.
+	failure *deferredFailure
 }
 
 // pendingCheckpoint is a checkpoint that is being written.
 type pendingCheckpoint struct {
 	Checkpoint
-	awaited    []param.NodeID // the servers that have not written their parts
-	parts      [][]byte       // by range, as their servers describe them for the manifest
-	stream     []byte         // as in CommitCheckpointOrder
-	began      time.Time
-	reached    time.Time // when all ranges were known to be at the version
-	committing bool      // all parts are written, and the manifest is being written
+	// awaited has the servers that have not written their parts.
+	awaited []param.NodeID
+	// parts describes each range's part for the manifest, as its server has encoded that.
+	parts [][]byte
+	// stream is CommitCheckpointOrder.Stream. It is nil except in stream jobs.
+	stream []byte
+	// began is when the snapshots were ordered.
+	began time.Time
+	// reached is when all ranges were first known to be at the version, and zero before.
+	reached time.Time
+	// committing says that all parts are written, and the manifest is being written.
+	committing bool
 }
 
 // roundRate measures the training speed in rounds per second.
 type roundRate struct {
-	since time.Time // when training last started
-	from  param.Version
+	// since is when training last started.
+	since time.Time
+	// from is the version of the ranges at that time.
+	from param.Version
 }
 
+// perSecond returns the mean speed up to version v, or 0 if no time has passed.
 func (p roundRate) perSecond(now time.Time, v param.Version) float64 {
 	passed := now.Sub(p.since).Seconds()
 	if passed <= 0 {

@@ -1,5 +1,8 @@
 package coordinator
 
+// This file checks the classes of a classification job. checkData (datacheck.go) calls it before training, to reject
+// labels that no classifier could learn. The warnings about classes without training rows go into the job's Result.
+
 import (
 	"parley/internal/job/kind"
 	"parley/internal/numeric/metric"
@@ -63,6 +66,8 @@ func (d *jobData) unseenClasses(holdout *metric.Summary) []param.Warning {
 	return unseenWarning("data.holdout", d.train, labels, "add more rows of these classes, or hold out other rows (data.fold)")
 }
 
+// unseenWarning returns the warning for some labels of the dataset m, or nil if there are none. key is the job's
+// setting for these rows, and remedy the advice.
 func unseenWarning(key string, m *plan.Manifest, labels []plan.Label, remedy string) []param.Warning {
 	if labels == nil {
 		return nil

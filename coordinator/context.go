@@ -1,5 +1,8 @@
 package coordinator
 
+// This file has the state that every component of a Machine embeds, and the methods by which components send orders and
+// log events. Its methods for phases are in phase.go.
+
 import (
 	"fmt"
 	"slices"
@@ -14,34 +17,53 @@ import (
 // jobContext is what all parts of a Machine share: the job and its data, its phase, its member nodes, the current time
 // and the pending output.
 type jobContext struct {
-	id          param.JobID
-	job         *job.Job
-	submitted   *job.Job   // the job as submitted, before defaults were chosen or updated, but with its tables pinned
-	firstFit    *FirstFit  // nil except in the second fit of data.refit
-	restartJob  *job.Job   // what Restart begins with, if job has settings that must be derived again; else nil
-	hooks       kind.Hooks // those of the model kind
-	data        jobData
-	limits      Limits
-	otherLoad   func(param.NodeID) NodeLoad // the load of other jobs on a node
-	checkSaver  func(*plan.Plan) error      // see SetSaverCheck; may be nil
-	incarnation int                         // the number of coordinators that the job has had before this one
+	// id names the job in the cluster.
+	id param.JobID
+	// job has the current settings. It is replaced, never changed in place, as settings are chosen for the data and for
+	// each trial.
+	job *job.Job
+	// submitted is the job as it was submitted, before defaults were chosen or updated, but with the versions of its
+	// tables pinned.
+	submitted *job.Job
+	// firstFit is nil except in the second fit of data.refit.
+	firstFit *FirstFit
+	// restartJob is what Restart begins with, if job has settings that must be derived again. Otherwise it is nil.
+	restartJob *job.Job
+	// hooks are those of the model kind.
+	hooks kind.Hooks
+	// data has the manifests and the plan, once the data has been read.
+	data jobData
+	// limits are the timeouts.
+	limits Limits
+	// otherLoad returns the load of other jobs on a node. It is never nil.
+	otherLoad func(param.NodeID) NodeLoad
+	// checkSaver is the function of SetSaverCheck, or nil.
+	checkSaver func(*plan.Plan) error
+	// incarnation is the number of coordinators that the job has had before this one.
+	incarnation int
 	// quarantineLogged says that the bad rows are in the events, where a job that starts over must not repeat them.
 	quarantineLogged bool
 	// nodeWarnings are those that nodes have sent in a NodeRemark.
 	nodeWarnings []param.Warning
 	lifecycle
 
-	now      time.Time // the time of the current input
-	members  memberList
-	computed time.Time // when a node last reported a computation in progress
+	// now is the time of the current input.
+	now time.Time
+	// members are the live nodes that the job may use.
+	members memberList
+	// computed is when a node last reported a computation in progress.
+	computed time.Time
 	// unreachable has the nodes that would be members if others could reach them.
 	unreachable map[param.NodeID]Member
 	// firstReader has drawn the sample, or else scanned the first split. Of a small data set it has most rows already.
 	firstReader param.NodeID
 
-	orders []Order          // since the last TakeOutput
-	events []Event          // since the last TakeOutput
-	tasks  []BackgroundTask // since the last TakeTasks
+	// orders have been sent since the last TakeOutput.
+	orders []Order
+	// events have been logged since the last TakeOutput.
+	events []Event
+	// tasks have been queued since the last TakeTasks.
+	tasks []BackgroundTask
 	// reportedWorkers has each node's workers as of its last assignment event, so that the same assignment is not
 	// logged again after each evaluation. Any event that is not routine clears it.
 	reportedWorkers map[param.NodeID]string
@@ -52,11 +74,13 @@ type jobContext struct {
 // stuck worker or range soon blocks all the others.
 func (d *jobContext) idleFor(limit time.Duration) bool { return d.now.Sub(d.computed) > limit }
 
+// send queues an order for a node.
 func (d *jobContext) send(to param.NodeID, o Order) {
 	o.To = to
 	d.orders = append(d.orders, o)
 }
 
+// emit queues events for the job's log, except those that the second fit of data.refit would only repeat.
 func (d *jobContext) emit(events ...Event) {
 	for _, e := range events {
 		if d.repeats(e) {
@@ -76,7 +100,7 @@ func (d *jobContext) TakeOutput() ([]Order, []Event) {
 	return orders, events
 }
 
-// errorAt adds the name of a node to its error.
+// errorAt adds the name of a node to its error. If all nodes run in one process, it leaves the error as it is.
 func (d *jobContext) errorAt(node param.NodeID, err error) error {
 	if d.limits.Local {
 		return err
@@ -92,8 +116,10 @@ func (d *jobContext) SetOtherLoad(others func(param.NodeID) NodeLoad) { d.otherL
 // nil. Call it before any other method.
 func (d *jobContext) SetSaverCheck(check func(*plan.Plan) error) { d.checkSaver = check }
 
+// otherWorkers returns how many workers and units other jobs have on a node.
 func (d *jobContext) otherWorkers(node param.NodeID) int { return d.otherLoad(node).Workers }
 
+// otherRanges returns how many ranges other jobs have on a node.
 func (d *jobContext) otherRanges(node param.NodeID) int { return d.otherLoad(node).Ranges }
 
 // isEndless reports whether the job runs until it is stopped (run.until: forever). Once such a job has begun, it waits
@@ -111,4 +137,5 @@ func (d *jobContext) logf(kind string, node param.NodeID, format string, args ..
 	d.emit(Event{Kind: kind, Node: node, Message: fmt.Sprintf(format, args...)})
 }
 
+// noLoad is otherLoad for a job that has the cluster to itself.
 func noLoad(param.NodeID) NodeLoad { return NodeLoad{} }

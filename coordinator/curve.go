@@ -21,22 +21,29 @@ import (
 // validationCurve schedules the pauses of one fit, for its trainingWorkflow.
 type validationCurve struct {
 	jobParts
-	stopping *earlyStopping // the workflow's, which knows where training ends
-	budget   *timeBudget    // the workflow's, which knows the speed of the rounds
+	// stopping is the workflow's, and knows where training ends.
+	stopping *earlyStopping
+	// budget is the workflow's, and knows the speed of the rounds.
+	budget *timeBudget
 
-	pause curvePause // the next or current pause
+	// pause is the next or current pause.
+	pause curvePause
 }
 
-// curvePause is the next pause of a fit.
+// curvePause is the next pause of a fit, with what is known of the last one.
 type curvePause struct {
-	round param.Round  // at which the workers were ordered to end; 0 until then
-	terms []param.Term // of the workers that got that order
-	since time.Time    // the end of the last pause
-	cost  float64      // its seconds; 0 until a pause has been completed
+	// round is where the workers were ordered to end. It is 0 while no pause is ordered.
+	round param.Round
+	// terms are those of the workers when they got that order. A worker with another term has not had it.
+	terms []param.Term
+	// since is the end of the last pause, and zero before the first.
+	since time.Time
+	// cost is the length of the last completed pause in seconds, and 0 before the first.
+	cost float64
 }
 
 const (
-	// A job trains for trainingPerPause times as long as it pauses, which bounds the cost of its curve.
+	// trainingPerPause is how many times as long a job trains as it pauses, so its curve costs about 5% of its time.
 	trainingPerPause = 20
 	// restartSeconds is about the time for stopping the workers and assigning them again.
 	restartSeconds = 0.1
@@ -70,7 +77,8 @@ func (v *validationCurve) schedulePause() {
 		cost = ofAllRows * float64(v.data.validationRows()) / float64(p.TrainRows)
 	}
 	round := v.budget.reachableRound()
-	round += (p.PerEpoch - round%p.PerEpoch) % p.PerEpoch
+	round += (p.PerEpoch - round%p.PerEpoch) % p.PerEpoch // up to the end of an epoch
+	// These are the seconds of training between the last pause and this one.
 	trained := v.now.Sub(since).Seconds() + float64(perRound*float64(round-v.workers.furthestRound()))
 	if c.since.IsZero() && !v.converges() { // the first point matters most, so the whole fit may pay for it
 		trained = perRound * float64(v.stopping.target())
@@ -96,7 +104,8 @@ func (v *validationCurve) checkPause() {
 	}
 }
 
-// endPause has the workers go on that have paused. The others are assigned again once they report their release.
+// endPause has the workers go on that have paused. The others are assigned again once they report their release. cost
+// becomes curvePause.cost.
 func (v *validationCurve) endPause(cost float64) {
 	for _, w := range v.workers.all {
 		if w.state == finished && w.status.Round == v.pause.round {

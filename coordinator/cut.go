@@ -1,6 +1,8 @@
 package coordinator
 
-// This file ends training before its natural end, where run.cut or the time limit says, and reports where that was.
+// This file ends training before its natural end, at a round called the cut, and reports where that was. The cut comes
+// from run.time_limit (timelimit.go chooses it by the clock), or from run.cut, with which a user repeats such a run
+// exactly. The trainingWorkflow calls it.
 
 import (
 	"cmp"
@@ -22,7 +24,7 @@ var skippedTrial = Score(math.Inf(-1))
 func (j *earlyStopping) boundary(r param.Round) param.Round {
 	p := j.data.plan
 	if p.Job.Method().FullBatch() {
-		r += (p.PerEpoch - r%p.PerEpoch) % p.PerEpoch
+		r += (p.PerEpoch - r%p.PerEpoch) % p.PerEpoch // up to the end of an epoch
 	}
 	return max(r, p.PerEpoch*param.Round(leastEpochs(p.Job)))
 }
@@ -118,6 +120,8 @@ func (t *trainingWorkflow) postponeCut() {
 // hasStartedOver reports whether a search for the L2 strength has begun another fit from scratch, which has yet to
 // regain most of what the earlier ones had gained. It need not regain all, since their paths end beyond the best strength.
 func (r RangeStatus) hasStartedOver() bool {
+	// most is the share of the earlier gain in loss that the new fit must have regained. A higher share would overrun
+	// the time limit by more, and a lower one would save a worse model.
 	const most = 0.7
 	if !slices.ContainsFunc(r.Tallies, func(e EpochTotals) bool { return e.Step != nil && e.Step.Fold > 0 }) {
 		return false
@@ -162,7 +166,7 @@ func (t *trainingWorkflow) reportCut(r *Result) {
 	if t.job.Model.About().VariableSize {
 		unit = "trees"
 	}
-	epochs := math.Round(10*float64(r.Rounds)/float64(r.Plan.PerEpoch)) / 10
+	epochs := math.Round(10*float64(r.Rounds)/float64(r.Plan.PerEpoch)) / 10 // to one decimal
 	add(c.Choice > 0, "shortened the choice of the model")
 	add(c.Trial+c.RefitTrial > 0, "shortened the search for hyperparameters")
 	add(c.Round > 0, fmt.Sprintf("ended training after %g %s", epochs, unit))

@@ -1,5 +1,9 @@
 package coordinator
 
+// This file rejects data before a job trains on it: manifests that are malformed, and labels or sizes that do not suit
+// the model. The scan calls checkManifests, the fitter checkTransform, and the planner checkData. The checks keep no
+// state, and each error about the user's data says what to change.
+
 import (
 	"fmt"
 
@@ -18,6 +22,8 @@ func checkManifests(train, test *plan.Manifest) error {
 	return checkManifest(test)
 }
 
+// checkManifest checks that the counts of one manifest are in range, that its labels name files which exist, that its
+// bad rows are sorted, and that its shards cover all rows in order.
 func checkManifest(m *plan.Manifest) error {
 	if m == nil || m.Rows < 1 || m.Columns < 0 || m.Columns > plan.MaxColumns+1 || len(m.Files) == 0 || len(m.Labels) > param.MaxLabels {
 		return param.Errorf(param.Invalid, "malformed manifest")
@@ -60,6 +66,7 @@ func checkData(hooks kind.Hooks, p *plan.Plan, test *plan.Manifest) error {
 	if share := p.Job.Data.Holdout; share > 0 && p.HeldOut == 0 {
 		return param.Errorf(param.Invalid, "data.holdout: %g of %d rows holds out no rows, so there is nothing to validate on: raise it, or remove it", share, train.Rows)
 	}
+	// Pixels is 0 for data that has no images.
 	if test != nil && test.Pixels != train.Pixels && test.Pixels*train.Pixels != 0 {
 		return param.Errorf(param.Invalid, "%s: has images of %d pixels, but the training images have %d: use images of the same size",
 			test.Files[0].Path, test.Pixels, train.Pixels)

@@ -1,5 +1,9 @@
 package coordinator
 
+// This file decides at which round training ends, and implements run.stop. The trainingWorkflow asks
+// earlyStopping.target how far the workers are to train, and calls scoreEpoch with each validation. cut.go adds the
+// ends that a time limit sets.
+
 import (
 	"fmt"
 	"math"
@@ -17,13 +21,19 @@ import (
 // model of the best epoch. The decision depends only on the scores, which are deterministic, so a job that
 // is rolled back or resumed makes the same decision.
 type earlyStopping struct {
-	data   *jobData
-	scores []Score     // of the epochs that were validated, in order
-	best   int         // the epoch with the best score, from 1; 0 while there is none
-	over   bool        // no more epochs are validated: the job ends with the model of epoch best
-	ended  param.Round // the round at which the method has converged; 0 until then
+	// data points to the job's data, so that it always has the current plan.
+	data *jobData
+	// scores has the validation metric of each epoch so far, in order.
+	scores []Score
+	// best is the epoch with the best score, counting from 1. It is 0 while there is none.
+	best int
+	// over says that no more epochs are validated: the job ends with the model of epoch best.
+	over bool
+	// ended is the round at which the method has converged by itself, and 0 until then.
+	ended param.Round
 
-	timeCut param.Round // the round at which run.time_limit ends training; 0 until that is near
+	// timeCut is the round at which run.time_limit ends training, and 0 until that is near.
+	timeCut param.Round
 }
 
 // Score is a metric. In JSON it keeps all of its bits, and may be NaN or infinite.
@@ -62,7 +72,8 @@ func (j *earlyStopping) uncutTarget() param.Round {
 // epochs returns how many whole epochs the model has learned at the target.
 func (j *earlyStopping) epochs() int { return int(j.target() / j.data.plan.PerEpoch) }
 
-// scoreEpoch records the validation score of an epoch, then starts the next epoch or keeps the best one.
+// scoreEpoch records the validation score of an epoch, then starts the next epoch or keeps the best one. If sums has a
+// summary with sample weights (plan.SetWeighted), that one decides.
 func (t *trainingWorkflow) scoreEpoch(sums map[plan.Set]*metric.Summary) {
 	j, stop, set := &t.stopping, t.job.Run.Stop, plan.StopSet(t.job)
 	weighted := sums[plan.SetWeighted]
@@ -121,7 +132,8 @@ func (t *trainingWorkflow) diverged(err error) {
 	t.ranges.failDiverged(err)
 }
 
-// score records the validation metric of the next epoch.
+// score records the validation metric of the next epoch. The epoch becomes the best one if it beats that by more than
+// run.stop.min_delta, or if the best score is NaN.
 func (j *earlyStopping) score(stop *job.EarlyStopping, x Score) {
 	j.scores = append(j.scores, x)
 	if j.best == 0 {

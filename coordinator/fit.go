@@ -1,5 +1,8 @@
 package coordinator
 
+// This file runs the phase Fitting for a trainingWorkflow. In each pass over the data, trainers return statistics for
+// work units, and background tasks merge them. The last step, on a sample, is in sample.go.
+
 import (
 	"fmt"
 	"runtime"
@@ -17,7 +20,8 @@ import (
 // preprocessing, and computing statistics on a sample.
 type fitter struct {
 	jobParts
-	fitting *featureFit // the current pass; nil in other phases than Fitting
+	// fitting is the current pass. It is nil in other phases than Fitting.
+	fitting *featureFit
 	// tuned is the time that the rounds of tuning have taken so far.
 	tuned time.Duration
 	// done is called with the final manifests. like is nil, or a plan over train whose row counts can be reused.
@@ -36,7 +40,7 @@ func (x *fitter) start(s ScanResponse) {
 	}
 }
 
-// add merges the result of a unit.
+// add merges the result of a unit, in a background task unless it is that of a sample.
 func (x *fitter) add(from *member, r FitResponse) {
 	merge := func(key string, add func() error) {
 		x.background(func() error {
@@ -65,12 +69,23 @@ func (x *fitter) add(from *member, r FitResponse) {
 
 // featureFit is one pass over the data in the phase Fitting.
 type featureFit struct {
-	train, test         *datastats.Collector  // accessed only by background tasks
-	search              *datastats.FoldSearch // replaces train and test while the boundaries of data.split are searched
-	trainScan, testScan *plan.Manifest        // the manifests of the scan, which say where the units are
-	sources             []byte                // the input of the units of plan.SetCategories, once all rows are read
-	concluding          bool                  // all units are read, and the final manifests are being made
-	sample              sampleResults
+	// train collects the statistics of the training data. While units are read, only background tasks may access it.
+	train *datastats.Collector
+	// test is the same for the test data, and nil if the job has none.
+	test *datastats.Collector
+	// search replaces train and test while the boundaries of data.split are searched. Otherwise it is nil.
+	search *datastats.FoldSearch
+	// trainScan is the manifest from the scan of the training data, which says where the units are.
+	trainScan *plan.Manifest
+	// testScan is the same for the test data, or nil.
+	testScan *plan.Manifest
+	// sources is the input of the units of plan.SetCategories. It is nil until all rows are read.
+	sources []byte
+	// concluding says that the pass has nothing more to conclude from finished units: a background task is doing so, or
+	// the pass is one of sample.go, which ends by itself.
+	concluding bool
+	// sample has the results of the last step.
+	sample sampleResults
 }
 
 // startFitting has the trainers collect statistics over all rows of both datasets.
@@ -87,6 +102,7 @@ func (x *fitter) startFitting(train, test *plan.Manifest) {
 	x.begin(f)
 }
 
+// newFitting returns a pass with empty statistics over the scanned data. test may be nil.
 func newFitting(j *job.Job, train, test *plan.Manifest) (f *featureFit, err error) {
 	spec := datastats.SpecFor(j)
 	f = &featureFit{trainScan: train, testScan: test}
@@ -155,6 +171,7 @@ func (x *fitter) advance() {
 	}
 }
 
+// fitOrder returns the order to read some units that need no further input.
 func fitOrder(list []plan.Unit) Order { return Order{Fit: list} }
 
 // order returns the order for some units of the pass, with their inputs.
@@ -218,6 +235,8 @@ func (x *fitter) finishFitting(f *featureFit) {
 	})
 }
 
+// manifests builds the final manifests from the merged statistics. The test data gets the features that were fitted to
+// the training data.
 func (f *featureFit) manifests() (train, test *plan.Manifest, err error) {
 	if train, err = f.train.Train(f.trainScan); err != nil {
 		return nil, nil, fmt.Errorf("data.train: %w", err)
@@ -235,7 +254,7 @@ func (f *featureFit) manifests() (train, test *plan.Manifest, err error) {
 // quarantineRows bounds the rows of one event: it has to fit into a message.
 const quarantineRows = 4096
 
-// quarantine logs the quarantined rows.
+// quarantine logs the quarantined rows of a dataset, unless an earlier run of the job has.
 func (x *fitter) quarantine(f *datastats.Collector) {
 	all := f.Bad()
 	for at := 0; at < len(all) && !x.quarantineLogged; at += quarantineRows {

@@ -1,7 +1,8 @@
 package coordinator
 
 // This file is the gate of a batch job with run.publish: it has the model compared with the current version of the
-// output, and decides whether it may be published (docs/adr/0064-versions.md).
+// output, and decides whether it may be published (docs/adr/0064-versions.md). The trainingWorkflow checks the
+// requirements once it has a plan, and asks for the comparison at the beginning of the phase Saving.
 
 import (
 	"errors"
@@ -28,7 +29,7 @@ func (t *trainingWorkflow) checkRequirements() bool {
 	for _, r := range t.job.Run.Publish.Requirements() {
 		column, isDrift := require.CutDrift(r.Metric)
 		switch {
-		case err != nil:
+		case err != nil: // keep the first error
 		case t.data.test == nil && t.data.plan.HeldOut == 0:
 			err = fmt.Errorf("data.holdout holds out none of the %d rows, so nothing is measured; raise it", t.data.train.Rows)
 		case isDrift:

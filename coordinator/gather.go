@@ -1,5 +1,9 @@
 package coordinator
 
+// This file lets a small job train on a single node, where sending its parameters would cost more time than further
+// nodes save (docs/adr/0062-work-for-bytes.md). Such a job is called gathered. The trainingWorkflow asks for the
+// decision whenever it has a new plan.
+
 import (
 	"cmp"
 
@@ -53,6 +57,8 @@ func (p *Placement) bestHost() (best *member) {
 // isPoorHost reports whether a gathered job should avoid a node, because it lacks a role or is clearly smaller than the
 // one for which gather has decided.
 func (p *Placement) isPoorHost(node param.NodeID) bool {
+	// leastShare is the share of the best host's cores and memory that a node needs. It lets similar nodes stand in, so
+	// that several small jobs need not share one.
 	const leastShare = 0.75
 	if !p.bounds.Gathered {
 		return false

@@ -1,5 +1,8 @@
 package coordinator
 
+// This file answers questions about the work that a job has on each node. The driver asks them to show assignments, to
+// balance several jobs, and to know when a draining node may exit. Nothing here changes the placement.
+
 import (
 	"fmt"
 	"slices"
@@ -10,9 +13,12 @@ import (
 
 // NodeAssignment lists the workers, ranges and replicas of a job that are on one node.
 type NodeAssignment struct {
+	// Workers are those that the node runs now.
 	Workers []param.Worker
-	Ranges  []param.RangeID
-	Copies  []param.RangeID // replicas of other nodes' ranges that are ready for failover
+	// Ranges are those that it serves.
+	Ranges []param.RangeID
+	// Copies are the replicas of other nodes' ranges that are ready for failover.
+	Copies []param.RangeID
 }
 
 // Holdings returns the assignment of each node that has one. It is empty when the job is over.
@@ -63,6 +69,7 @@ func (p *Placement) Busy(node param.NodeID) bool {
 	if p.checkpoints.pending() {
 		return true
 	}
+	// A node that is opening the data or probing the storage may soon be able to take the work.
 	starting := p.members.any(func(x *member) bool { return !x.draining && (x.trainer == asked || x.storage == storageProbing) })
 	if p.data.plan == nil || !starting && (len(p.serverPool()) == 0 || len(p.trainers()) == 0) {
 		return false // no other node could take its work
@@ -73,7 +80,8 @@ func (p *Placement) Busy(node param.NodeID) bool {
 
 // DrainDelayed reports whether a node has work that cannot move yet, because a move or a fence waits for a computation.
 func (p *Placement) DrainDelayed(node param.NodeID) bool {
-	const heartbeats = 2 * time.Second // several of them
+	// heartbeats spans several heartbeats, so that one that is late does not end the delay.
+	const heartbeats = 2 * time.Second
 	return p.Busy(node) && (p.ranges.moving != nil || p.workers.any(fencing)) && !p.idleFor(heartbeats)
 }
 
@@ -85,9 +93,15 @@ func (m *Machine) NoteBusy(now time.Time, node param.NodeID) {
 	}
 }
 
-// NodeLoad is the amount of work on a node. Workers includes work units, and Reservations counts the jobs with
-// NodeLimits that have chosen the node.
-type NodeLoad struct{ Workers, Ranges, Reservations int }
+// NodeLoad is the amount of work on a node.
+type NodeLoad struct {
+	// Workers counts workers, work units and the listing of data.
+	Workers int
+	// Ranges counts parameter ranges, without replicas.
+	Ranges int
+	// Reservations counts the jobs with NodeLimits that have chosen the node.
+	Reservations int
+}
 
 // Loads returns what each node has to do for the job. It leaves out nodes that have nothing.
 func (p *Placement) Loads() map[param.NodeID]NodeLoad {

@@ -1,5 +1,8 @@
 package coordinator
 
+// This file has the inputs by which the driver tells a Machine of its members: Join, Leave and Drain. The loss of a
+// node starts here, and recovery.go repairs what it has broken.
+
 import (
 	"slices"
 	"time"
@@ -46,7 +49,8 @@ func (m *Machine) Leave(now time.Time, node param.NodeID, reason string) {
 		return
 	}
 	m.remove(x, reason)
-	if m.phase != Training || x.trainer != unasked || x.storage != storageUnknown || len(m.orders)+len(m.events) > 0 { // else it had no work
+	// The steps are skipped if a node without any part in the job leaves during training, since they visit all nodes.
+	if m.phase != Training || x.trainer != unasked || x.storage != storageUnknown || len(m.orders)+len(m.events) > 0 {
 		m.advance()
 	}
 }
@@ -65,7 +69,8 @@ func (m *Machine) remove(x *member, reason string) {
 	}
 }
 
-// handleNodeLoss reassigns the work of a lost node.
+// handleNodeLoss reassigns the work of a lost node. Its ranges fail over to their replicas if they can, and otherwise
+// the job rolls back.
 func (m *Machine) handleNodeLoss(node param.NodeID, reason string) {
 	if m.scan.active() == node {
 		m.scan.scanner = ""

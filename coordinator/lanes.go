@@ -1,5 +1,8 @@
 package coordinator
 
+// This file records how each node has used its time over the course of a job, for the chart with one lane for each node
+// on the job's web page. The usageMeter (utilization.go) feeds it, and Machine.Timeline returns it.
+
 import (
 	"cmp"
 	"math"
@@ -11,28 +14,42 @@ import (
 
 // Lanes says how the nodes have divided their time in each interval of a job, over all its phases.
 type Lanes struct {
-	Step    time.Duration // the length of an interval; the first one begins with the job
-	Nodes   []Lane        // by name
-	Omitted int           `json:",omitempty"` // the nodes beyond maxLanes, which are those that have waited most
+	// Step is the length of an interval. The first one begins with the job.
+	Step time.Duration
+	// Nodes has the lanes, sorted by name.
+	Nodes []Lane
+	// Omitted counts the nodes beyond maxLanes, which are those that have worked least.
+	Omitted int `json:",omitempty"`
 }
 
 // Lane has the intervals in which a node was a member.
 type Lane struct {
-	Node     param.NodeID
-	First    int      `json:",omitempty"` // the number of its first interval
-	Percents [][2]int // computing and transferring, as in artifact.TimeShares; the rest is waiting
+	// Node is the first node of the process that was measured.
+	Node param.NodeID
+	// First is the number of its first interval.
+	First int `json:",omitempty"`
+	// Percents has, for each interval, the percentages of computing and of transferring, as in artifact.TimeShares. The
+	// rest is waiting.
+	Percents [][2]int
 }
 
-// The bounds of Lanes. There are enough lanes for 64 nodes and their coordinators.
-const maxLanes, maxIntervals = 70, 64
+const (
+	// maxLanes is enough for 64 nodes and their coordinators.
+	maxLanes = 70
+	// maxIntervals trades the resolution of the chart against the size of Lanes, which is stored with each ended job.
+	maxIntervals = 64
+)
 
 // usageCourse is the usage of a process over the time of a job. Its intervals double in length when the job
 // outgrows them.
 type usageCourse struct {
-	merges    int
+	// merges counts how often the length of the intervals has doubled.
+	merges int
+	// intervals has the usage in each interval from the beginning of the job, and at most maxIntervals of them.
 	intervals []usage
 }
 
+// step returns the current length of an interval.
 func (c *usageCourse) step() time.Duration { return firstSlice << c.merges }
 
 // cover merges intervals until maxIntervals of them reach to a time of the job.

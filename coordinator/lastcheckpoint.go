@@ -1,6 +1,8 @@
 package coordinator
 
 // This file keeps the training of a job whose evaluation or saving fails, so that resuming it repeats no round.
+// Components report such errors with failAfterCheckpoint, and the Machine then runs only finishFailure until the job
+// has ended.
 
 import (
 	"cmp"
@@ -12,9 +14,12 @@ import (
 
 // deferredFailure is an error that ends a job once its parameters are in a checkpoint.
 type deferredFailure struct {
+	// cause is the error with which the job will fail.
 	cause error
+	// since is when it occurred.
 	since time.Time
-	tries int // checkpoints begun since then
+	// tries counts the checkpoints that have been begun since then.
+	tries int
 }
 
 // atRest reports whether the ranges wait at a version that a checkpoint could keep.
@@ -47,8 +52,9 @@ func (b *checkpointer) failAfterCheckpoint(err error) {
 }
 
 // finishFailure is the only step of a job with a deferredFailure. It tries the checkpoint several times, since the
-// memory or the disk space of the failed work may take a moment to be freed.
+// memory or the disk space of the failed work may take a moment to be freed. p is the progress of the workflow.
 func (b *checkpointer) finishFailure(p progress) {
+	// pause is the time between two tries.
 	const pause = time.Second
 	f := b.failure
 	last := max(cmp.Or(p.pause, p.target), param.Round(b.ranges.newest()))
@@ -56,7 +62,7 @@ func (b *checkpointer) finishFailure(p progress) {
 	switch {
 	case b.has(last) || !b.atRest() || b.now.Sub(f.since) > writeFactor*b.limits.Checkpoint:
 		b.fail(f.cause)
-	case b.running != nil || b.ranges.moving != nil:
+	case b.running != nil || b.ranges.moving != nil: // wait for it to end
 	case f.tries >= b.limits.Tries:
 		b.fail(fmt.Errorf("%w; the last checkpoint has failed too: %s", f.cause, cmp.Or(b.failed, "it was interrupted")))
 	case f.tries == 0 || b.now.Sub(b.last) >= pause:
@@ -69,7 +75,12 @@ func (b *checkpointer) finishFailure(p progress) {
 // progress. This also covers a process that the system kills. It is done only if it adds little to the job's time, and
 // not beside the evaluation, which may need the same memory.
 func (t *trainingWorkflow) awaitsLastCheckpoint() bool {
-	const leastSeconds, mostShare = 60, 0.02
+	const (
+		// leastSeconds is the training time below which repeating it is no great loss.
+		leastSeconds = 60
+		// mostShare bounds the duration of the checkpoint, as a share of the training time.
+		mostShare = 0.02
+	)
 	b, last, trained := t.checkpoints, t.stopping.target(), t.secondsIn(Training)
 	cheap := b.newest() != nil && b.failed == "" && trained >= max(leastSeconds, b.took.Seconds()/mostShare)
 	if !cheap || !b.atRest() || t.validates() || t.hasTimeLimit() || b.has(last) {

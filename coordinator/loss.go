@@ -1,5 +1,9 @@
 package coordinator
 
+// This file derives losses and the progress towards convergence from what the ranges report. A range has cumulative
+// totals at the end of each epoch (RangeStatus.Tallies), so an epoch's own figures are differences. All ranges count
+// the same rows, and callers use the first. The results serve the status, the epoch events and the report.
+
 import (
 	"math"
 
@@ -40,11 +44,21 @@ func (r RangeStatus) epoch(i int) (rows int64, loss float64) {
 
 // Step is the outcome of one pass of a full-batch method, as in ps.Step.
 type Step struct {
-	Accepted     bool
-	Fold         int
-	Weight, Done float64
-	Excess       float64
-	Validation   string
+	// Accepted says that the epoch's loss is that of a point which the method has accepted.
+	Accepted bool
+	// Fold is the validation fold that the pass has held out while the L2 strength is searched, counting from 1. It is
+	// 0 for a pass over all rows.
+	Fold int
+	// Weight is the total weight of the rows that such a pass has trained on.
+	Weight float64
+	// Done is the method's own estimate of the share of its work that is done, or 0 if it has none.
+	Done float64
+	// Excess is the convergence measure divided by its threshold. It is 0 if the step was not accepted, or the method
+	// has no threshold.
+	Excess float64
+	// Validation is a JSON object with the metrics of each set of validation rows, or "".
+	Validation string
+	// Outcome is set only in the last epoch.
 	param.Outcome
 }
 
@@ -104,6 +118,7 @@ func (r *rangeSet) convergence() (share float64, ok bool) {
 			least = min(least, x)
 		}
 	}
+	// The measure falls by about a constant factor in each epoch, so its logarithm is about linear in time.
 	if !(largest > 1) || math.IsInf(largest, 0) {
 		return 0, false
 	}

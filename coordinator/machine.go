@@ -1,5 +1,8 @@
 package coordinator
 
+// This file has the Machine and its main loop. Each input sets the time, changes some state, and ends with advance,
+// which runs the steps of the current phase until none enters another phase.
+
 import (
 	"time"
 
@@ -12,18 +15,29 @@ import (
 // membership, placement and recovery, which all jobs share, and leaves the rest to the job's workflow.
 type Machine struct {
 	jobParts
-	flow     workflow
-	takeover *coordinatorTakeover // nil unless a new coordinator waits for the nodes to reconnect
+	// flow does what is particular to training, streams or scoring.
+	flow workflow
+	// takeover is nil unless a new coordinator waits for the nodes to reconnect.
+	takeover *coordinatorTakeover
 
-	idler idler     // flow if it implements idler, else nil
-	idle  bool      // the steps have found nothing to do: see isIdle
-	tried time.Time // when all steps last ran
+	// idler is the workflow if that implements idler, and otherwise nil.
+	idler idler
+	// idle says that the steps last found nothing to do: see isIdle.
+	idle bool
+	// tried is when all steps last ran.
+	tried time.Time
 
-	wait     waitTracker      // whom the job waits for
-	usage    usageMeter       // how busy its nodes are
-	activity activityMeter    // what it is doing, and how long that will take
-	timeline timelineRecorder // how many rows it has learned from when
-	finished finishedJob      // what is left of these once its data is released; zero before
+	// wait knows whom the job waits for.
+	wait waitTracker
+	// usage measures how busy its nodes are.
+	usage usageMeter
+	// activity measures what it is doing, and how long that will take.
+	activity activityMeter
+	// timeline records how many rows it has learned from when.
+	timeline timelineRecorder
+	// finished is what remains of a job whose data is released, or that had ended before a restart. Otherwise it is
+	// zero.
+	finished finishedJob
 }
 
 // New returns the machine of a submitted job. Join tells it which nodes are there.
@@ -48,7 +62,8 @@ func New(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.T
 	return m
 }
 
-// Step applies a node's response. It does nothing if the node is not a member or the job has ended.
+// Step applies a node's response. It does nothing if the node is not a member, or the job is queued or has ended.
+// During a takeover, all responses but inventories are deferred until its end.
 func (m *Machine) Step(now time.Time, node param.NodeID, a Response) {
 	m.now = now
 	from := m.members.find(node)
@@ -60,11 +75,13 @@ func (m *Machine) Step(now time.Time, node param.NodeID, a Response) {
 		return
 	}
 	a.apply(m, from)
-	if _, heartbeat := a.(NodeProgress); heartbeat && m.isIdle() { // the most frequent input; Tick runs the steps
+	// Heartbeats are the most frequent input. For an idle job they run no steps, and leave that to Tick.
+	if _, heartbeat := a.(NodeProgress); heartbeat && m.isIdle() {
 		m.wait.begin(m.ranges.version(), now)
 		return
 	}
-	if f, is := a.(FenceResponse); is && f.Err == nil && m.isIdle() && m.workers.awaits(f.Fences) { // other servers have yet to respond
+	// Nothing can follow from a fence while other servers have yet to respond to it.
+	if f, is := a.(FenceResponse); is && f.Err == nil && m.isIdle() && m.workers.awaits(f.Fences) {
 		return
 	}
 	m.advance()
@@ -116,7 +133,8 @@ func (m *Machine) advance() {
 	m.try()
 }
 
-// try runs the steps of the current phase, and of each phase that they enter.
+// try runs the steps of the current phase, and of each phase that they enter. It notes whether they have found nothing
+// to do, and updates the reason for which the job waits.
 func (m *Machine) try() {
 	output := len(m.orders) + len(m.events)
 	began := m.phase

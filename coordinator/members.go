@@ -1,5 +1,7 @@
 package coordinator
 
+// This file has the list of a job's live nodes, with what the job knows of each. join.go adds and removes them.
+
 import (
 	"cmp"
 	"slices"
@@ -11,32 +13,43 @@ import (
 // member is a live node of this job.
 type member struct {
 	Member
-	draining    bool          // it is leaving, so its work moves elsewhere
-	storage     storageAccess // only servers are probed
-	trainer     trainerState
-	outdated    bool    // it has the job of an earlier trial, and must be prepared again
-	step        uint64  // the ticket of the last stream step that it was sent
-	held        bool    // it had state of the job at the takeover
-	speed       float64 // measured relative speed of its cores (see capacity); 0 until measured
-	latestSpeed float64 // the last measurement in training, even if it was not worth changing the shares; 0 before
-	store       string  // why it waits for a data store, if it does
-	saved       float64 // as in NodeProgress
+	// draining says that the node is leaving, so its work moves elsewhere.
+	draining bool
+	// storage says whether it can access the checkpoint location. Only servers are probed.
+	storage storageAccess
+	// trainer says whether it has opened the job's data.
+	trainer trainerState
+	// outdated says that it has the job of an earlier trial, and must be prepared again.
+	outdated bool
+	// step is the ticket of the last stream step that it was sent.
+	step uint64
+	// held says that it had state of the job at the takeover.
+	held bool
+	// speed is the measured relative speed of its cores, by which it gets its share (see capacity). 0 stands for 1.
+	speed float64
+	// latestSpeed is the last measurement in training, even if that was not worth changing the shares. It is 0 before
+	// the first.
+	latestSpeed float64
+	// store says why the node waits for a data store, or is "".
+	store string
+	// saved is the share of the parameters that it has written to the model, from 0 to 1.
+	saved float64
 }
 
 // trainerState says whether a trainer has opened the job's data.
 type trainerState int
 
 const (
-	unasked  trainerState = iota
-	asked                 // a PrepareOrder is pending
-	prepared              // it can host workers
-	excluded              // it cannot read the data
+	unasked  trainerState = iota // it has had no PrepareOrder, or needs another
+	asked                        // a PrepareOrder is pending
+	prepared                     // it can host workers
+	excluded                     // it cannot read the data
 )
 
 // memberList holds the live nodes of a job, sorted by name.
 type memberList []*member
 
-// find returns nil if the node is no member.
+// find returns the member with a name, or nil if the node is no member.
 func (ms memberList) find(node param.NodeID) *member {
 	if i, found := ms.place(node); found {
 		return ms[i]
@@ -49,17 +62,20 @@ func (ms memberList) place(node param.NodeID) (i int, found bool) {
 	return slices.BinarySearchFunc(ms, node, func(x *member, node param.NodeID) int { return cmp.Compare(x.Node, node) })
 }
 
+// add inserts a node that is not a member yet.
 func (ms *memberList) add(x Member) {
 	i, _ := ms.place(x.Node)
 	*ms = slices.Insert(*ms, i, &member{Member: x})
 }
 
+// remove deletes a node, if it is a member.
 func (ms *memberList) remove(node param.NodeID) {
 	if i, found := ms.place(node); found {
 		*ms = slices.Delete(*ms, i, i+1)
 	}
 }
 
+// filter returns the names of the members that keep accepts, sorted.
 func (ms memberList) filter(keep func(*member) bool) (nodes []param.NodeID) {
 	for _, x := range ms {
 		if keep(x) {
@@ -69,6 +85,7 @@ func (ms memberList) filter(keep func(*member) bool) (nodes []param.NodeID) {
 	return nodes
 }
 
+// any reports whether keep accepts some member.
 func (ms memberList) any(keep func(*member) bool) bool { return slices.ContainsFunc(ms, keep) }
 
 func isServer(x *member) bool  { return x.Server }

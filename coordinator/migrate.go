@@ -1,5 +1,8 @@
 package coordinator
 
+// This file resumes a job from the checkpoints of an earlier release. trainingWorkflow.chooseCheckpoints calls it when
+// no checkpoint has the hash of today's plan. node/agent/migrate.go is the servers' half.
+
 import (
 	"fmt"
 	"math"

@@ -1,5 +1,10 @@
 package coordinator
 
+// This file moves a range from one server to another, while the job trains (docs/adr/0013-moving-ranges.md). The old
+// server gets a MoveRangeOrder, and hands the range over itself. If the range is replicated, the new server then makes
+// a new replica. Finally the trainers are told the new address. The Machine calls moveRanges as one of its steps, and
+// checkMove with each Tick.
+
 import (
 	"fmt"
 	"math/bits"
@@ -12,6 +17,7 @@ import (
 
 // moveRanges balances the ranges over the servers, one at a time, and empties draining servers. A range moves in
 // mid-round with its partial sums, without a rollback. Moves never overlap with fences, which must reach every range.
+// held says that the workflow forbids moves at the moment.
 func (p *Placement) moveRanges(held bool) {
 	committing := p.checkpoints.running != nil && p.checkpoints.running.committing
 	busy := p.ranges.moving != nil || p.ranges.anyPromoting() || p.workers.any(fencing) || committing
@@ -29,7 +35,7 @@ func (p *Placement) moveRanges(held bool) {
 func (y MoveRangeResponse) apply(m *Machine, from *member) {
 	v := m.ranges.moving
 	switch {
-	case v == nil || v.there || v.from != from.Node || v.id != y.Range:
+	case v == nil || v.there || v.from != from.Node || v.id != y.Range: // this coordinator has not asked for it
 		if y.Err == nil && int(y.Range) < len(m.ranges.servers) && m.ranges.servers[y.Range] == from.Node {
 			m.recovery.loseServer(from.Node, "it handed over a range at the request of an earlier coordinator")
 		}
@@ -47,7 +53,8 @@ func (y MoveRangeResponse) apply(m *Machine, from *member) {
 	}
 }
 
-// checkMove treats a server as lost if its handover times out, since the range's location is then unknown.
+// checkMove treats a server as lost if its handover times out, since the range's location is then unknown. If only the
+// new replica is late, the move ends without one.
 func (c *recovery) checkMove() {
 	v := c.ranges.moving
 	if v == nil || c.now.Sub(v.began) <= c.limits.Move || !c.idleFor(c.limits.Move) {
@@ -62,11 +69,18 @@ func (c *recovery) checkMove() {
 
 // rangeMove is a range that is being moved from one server to another.
 type rangeMove struct {
-	id       param.RangeID
-	from, to param.NodeID
-	began    time.Time
-	there    bool    // the range has arrived, and is replicated before workers are rerouted
-	replica  replica // the new replica; the old one stays valid until it is ready
+	// id is the range that moves.
+	id param.RangeID
+	// from is its old server.
+	from param.NodeID
+	// to is its new server.
+	to param.NodeID
+	// began is when the move was ordered, or when this coordinator took it over.
+	began time.Time
+	// there says that the range has arrived, and is being replicated before the workers are rerouted.
+	there bool
+	// replica is the new replica, once it is ordered. The old one stays valid until the new one is ready.
+	replica replica
 }
 
 // balance starts a move if that spreads the ranges more evenly over the given servers, and reports whether it did.
@@ -89,13 +103,15 @@ func (r *rangeSet) balance(over []param.NodeID) bool {
 // Larger models are spread in proportion to the memory of the servers, because they may need all of it.
 const maxUnevenKeys = 1 << 23
 
-// placeOn returns the server of each range.
+// placeOn returns the server of each range, among the given ones. Ranges stay where they are as far as balance allows.
 func (r *rangeSet) placeOn(servers []param.NodeID) []param.NodeID {
 	by := placer{job: r.id, others: r.otherRanges}
 	if p := r.data.plan; p != nil && p.Keys*param.Key(r.job.Run.Replicas) <= maxUnevenKeys {
 		by.capacity = r.capacities(servers)
 	} else if !slices.ContainsFunc(servers, func(node param.NodeID) bool { return r.members.find(node).Memory == 0 }) {
-		by.capacity = func(node param.NodeID) capacity { // to the nearest power of two, since machines of one type differ a little
+		// The memory takes the place of the speed. It is rounded to the nearest power of two, since machines of one
+		// type differ a little: 7/10 is about 1/√2, and the shift rounds up.
+		by.capacity = func(node param.NodeID) capacity {
 			return capacity{cores: 1, speed: float64(uint64(1) << bits.Len64(uint64(r.members.find(node).Memory/10*7)))}
 		}
 	}
@@ -109,7 +125,7 @@ const slowServer = 1.0 / 3
 // capacities returns the capacity of each server for ranges. Serving ranges slows a node's workers down, and would slow
 // any other node as much. So a server is compared only with those that have at least as many ranges.
 func (r *rangeSet) capacities(servers []param.NodeID) func(param.NodeID) capacity {
-	held, fastest := count(r.servers), map[int]float64{} // by the number of ranges
+	held, fastest := count(r.servers), map[int]float64{} // fastest is indexed by the number of ranges
 	for _, node := range servers {
 		fastest[held[node]] = max(fastest[held[node]], r.members.capacityOf(node).speed)
 	}
@@ -128,10 +144,11 @@ func (r *rangeSet) capacities(servers []param.NodeID) func(param.NodeID) capacit
 }
 
 const (
-	// moveBackoff is the pause after a move that failed.
+	// moveBackoff is the pause after a move or a replication that failed, so that a lasting error is not retried with
+	// each input.
 	moveBackoff = time.Second
-	// Rounds wait while a range moves. So after a failure, moves that only even out the load pause for failedMoveFactor
-	// times as long as it took, and cannot keep a job from training by failing again and again.
+	// failedMoveFactor is how many times as long as a failed move took the moves pause that only even out the load.
+	// Rounds wait while a range moves, so moves that fail again and again take at most a tenth of the job's time.
 	failedMoveFactor = 9
 )
 

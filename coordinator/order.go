@@ -1,17 +1,7 @@
-// Package coordinator schedules a training job: it places workers and parameter ranges on nodes, takes
-// checkpoints, recovers from failures and decides when training ends. Its main type is Machine, which runs
-// one job from submission to completion, and leaves what is particular to training, streams or scoring to a workflow.
-//
-// A Machine knows nodes, plans, terms and events. It never sees a parameter or a row, and no round waits
-// for it.
-//
-// It is a state machine without goroutines, sockets or clocks: every call passes the time. The inputs are
-// Step (a node's Response), Join and Leave (membership) and Tick. The outputs are Orders to nodes, Events
-// for users, and BackgroundTasks for work that is too slow for a step.
-//
-// Package coordserver drives the machines of a cluster, and package sim those of simulated jobs. A Machine
-// is not safe for concurrent use.
 package coordinator
+
+// This file has the output of a Machine: the Orders that the driver sends to nodes, and the Events that it logs. It
+// also has Member, by which the driver describes a node. The answers to the orders are in response.go.
 
 import (
 	"parley/internal/artifact"
@@ -22,29 +12,42 @@ import (
 
 // Member is a live node. The driver knows it by its session.
 type Member struct {
-	Node    param.NodeID
-	Bind    string
+	// Node is its name. A restarted node has a new one.
+	Node param.NodeID
+	// Bind is the address at which other nodes reach it.
+	Bind string
+	// Trainer says that it has the role trainer.
 	Trainer bool
-	Server  bool
-	Cores   float64 // that it may use, a fraction under a CPU quota; 0 stands for 1
-	Home    bool    // this is the coordinator's own node
+	// Server says that it has the role ps.
+	Server bool
+	// Cores is the number of cores that it may use, a fraction under a CPU quota. 0 stands for 1.
+	Cores float64
+	// Home says that this is the coordinator's own node.
+	Home bool
 	// OtherRules says that the node runs a release with another job.RunRules than the coordinator's. It gets no work.
-	OtherRules  bool
-	Counters    Counters // as of its last heartbeat
-	MemoryLimit int64    // the bytes that it could use at its last heartbeat; 0 if that is unknown
-	Memory      int64    // the same if no other program used any, which does not change
+	OtherRules bool
+	// Counters are those of its last heartbeat.
+	Counters Counters
+	// MemoryLimit is the number of bytes that it could use at its last heartbeat, or 0 if that is unknown.
+	MemoryLimit int64
+	// Memory is the same if no other program used any, which does not change.
+	Memory int64
 	// Unreachable says which node cannot reach which address, if this one gets no work for that reason.
 	Unreachable string
 }
 
-// Order tells a node what to do. Exactly one of its fields is set, beside To and Ranges.
+// Order tells a node what to do. Exactly one of its fields is set, beside To and those that say which field they
+// accompany. The type of each field describes that order.
 type Order struct {
-	To       param.NodeID
-	Scan     *ScanOrder
-	Prepare  *PrepareOrder
-	Create   *CreateRangesOrder
-	Fence    []Fence
-	Ranges   []param.RangeID // the node's ranges, for Fence and Snapshot
+	// To is the node that gets the order.
+	To      param.NodeID
+	Scan    *ScanOrder
+	Prepare *PrepareOrder
+	Create  *CreateRangesOrder
+	// Fence raises the terms of some workers on a server.
+	Fence []Fence
+	// Ranges accompanies Fence and Snapshot, and lists the node's ranges.
+	Ranges   []param.RangeID
 	Probe    *ProbeStorageOrder
 	Route    *RouteOrder
 	Yield    *MoveRangeOrder
@@ -52,23 +55,33 @@ type Order struct {
 	Promote  *PromoteReplicaOrder
 	Snapshot *SnapshotOrder
 	Commit   *CommitCheckpointOrder
-	Assign   []Assignment
-	Release  []Assignment // each worker leaves before the round Until, or after its current round if that is 0
-	Fit      []plan.Unit  // collect statistics of these rows; one FitResponse for each unit
-	Task     *TaskInput   // set with Fit if the units belong to a scoring task
-	Inputs   [][]byte     // set with Fit if the units are of plan.SetCategories or a plan.TuningRound: one for each
-	Evaluate []plan.Unit  // measure the model on these rows; one EvaluateResponse for each unit
-	Poll     bool         // send the status of ranges and workers now
-	Save     *SaveModelOrder
-	End      *EndJobOrder
-	Stream   *StreamOrder
+	// Assign has a trainer start some workers.
+	Assign []Assignment
+	// Release has each of some workers leave before the round Until, or after its current round if that is 0.
+	Release []Assignment
+	// Fit has a trainer collect statistics of these rows. Each unit gets a FitResponse, or is listed in that of
+	// another.
+	Fit []plan.Unit
+	// Task accompanies Fit if the units belong to a scoring task.
+	Task *TaskInput
+	// Inputs accompanies Fit if the units are of plan.SetCategories or a plan.TuningRound, and has one input for each.
+	Inputs [][]byte
+	// Evaluate has a trainer measure the model on these rows. Each unit gets an EvaluateResponse.
+	Evaluate []plan.Unit
+	// Poll asks for a NodeProgress now, instead of with the next heartbeat.
+	Poll   bool
+	Save   *SaveModelOrder
+	End    *EndJobOrder
+	Stream *StreamOrder
 }
 
 // StreamOrder is an order that only stream jobs have. The response is StreamResponse.
 type StreamOrder struct {
 	streamjob.Order
-	Save   *SaveModelOrder // the model of Stage
-	Result *Result         // for the report of Install
+	// Save describes the model that the order Stage writes. Otherwise it is nil.
+	Save *SaveModelOrder
+	// Result is the input of the report that the order Install writes. Otherwise it is nil.
+	Result *Result
 }
 
 // Durable reports whether the order must be held back until the machine's state is persisted, even on a coordinator
@@ -88,64 +101,93 @@ func (o Order) Binding() bool {
 
 // ScanOrder asks a trainer for the manifests of the data. The response is ScanResponse. The fields are
 // nil in the first order, and set once all trainers have scanned the listings of its response.
-type ScanOrder struct{ Train, Test *SharedScan }
+type ScanOrder struct {
+	// Train is the scanned listing of the training data.
+	Train *SharedScan
+	// Test is that of the test data. It stays nil if the job has none.
+	Test *SharedScan
+}
 
 // SharedScan is a listing with the results of its units, which the machine only relays.
 type SharedScan struct {
+	// Listing has the files and their splits, but no rows yet.
 	Listing *plan.Manifest
+	// Results has the encoded result of each unit of the listing.
 	Results [][]byte
 }
 
 // PrepareOrder asks a trainer to open the data, and tells it the servers of the ranges. The
 // response is PrepareResponse.
-type PrepareOrder struct{ Servers []string }
+type PrepareOrder struct {
+	// Servers has the address of each range's server.
+	Servers []string
+}
 
 // CreateRangesOrder asks a server to make ranges, in place of those that it has of the job. They
 // begin at a checkpoint, or as new ranges when From is nil. The ranges reject messages of
 // workers with terms below the floor. The response is CreateRangesResponse.
 type CreateRangesOrder struct {
-	Era    int
-	Floor  param.Term
+	// Era counts how often the job's ranges have been made anew. The server repeats it in their status.
+	Era int
+	// Floor is the lowest term of a worker that the ranges accept.
+	Floor param.Term
+	// Ranges are the ones to make. If it is empty, the server only drops its old ones.
 	Ranges []param.RangeID
-	From   *Checkpoint
+	// From is the checkpoint to restore, or nil.
+	From *Checkpoint
 }
 
 // ProbeStorageOrder asks a server whether it sees the location of checkpoints. The server writes a
 // file there, or looks for the one that another server has written. With Find it also
 // looks for checkpoints. The response is ProbeStorageResponse.
 type ProbeStorageOrder struct {
-	Write, Find bool
-	Restart     bool // see StreamState
+	// Write has the server write the probe file, instead of looking for it.
+	Write bool
+	// Find has it list the checkpoints at the location.
+	Find bool
+	// Restart is StreamState.Restart.
+	Restart bool
 }
 
 // RouteOrder gives a trainer the servers of the ranges, and has it end workers with terms below Floor.
 type RouteOrder struct {
+	// Servers has the address of each range's server.
 	Servers []string
-	Floor   param.Term
+	// Floor is the lowest valid term of a worker since the last rollback.
+	Floor param.Term
 }
 
 // MoveRangeOrder asks a server to hand a range over to another server. The response is MoveRangeResponse.
 type MoveRangeOrder struct {
+	// Range is the one to hand over.
 	Range param.RangeID
-	To    string
+	// To is the address of the new server.
+	To string
 }
 
 // ReplicateOrder asks a server to replicate a range to another server, or to stop if To is empty. A
 // ReplicateResponse follows when the replica is ready for failover. With Forget, the server holds the
 // replica itself and deletes it.
 type ReplicateOrder struct {
-	Range  param.RangeID
-	To     string
-	View   param.ReplicaView // of the replica
-	Whole  bool              // the range has just moved to this server, and has served no worker there yet
+	// Range is the ID of the original, also with Forget.
+	Range param.RangeID
+	// To is the address of the server that gets the replica.
+	To string
+	// View tells this replica from earlier ones of the same range.
+	View param.ReplicaView
+	// Whole says that the range has just moved to this server, and has served no worker there yet.
+	Whole bool
+	// Forget is set in the order to the server that holds the replica.
 	Forget bool
 }
 
 // PromoteReplicaOrder tells a server that its replicas replace the ranges of a lost server. The ranges
 // reject messages with terms below Terms, which is indexed by worker.
 type PromoteReplicaOrder struct {
-	Copies []param.RangeID // the IDs of the replicas
-	Terms  []param.Term
+	// Copies has the IDs of the replicas (param.RangeID.Copy).
+	Copies []param.RangeID
+	// Terms has the current term of each worker.
+	Terms []param.Term
 }
 
 // SnapshotOrder asks a server to write its ranges for a checkpoint, each when it is at the
@@ -153,57 +195,80 @@ type PromoteReplicaOrder struct {
 // response is SnapshotResponse.
 type SnapshotOrder struct {
 	Checkpoint
-	Last string // the directory of the last complete checkpoint; empty if there is none
+	// Last is the directory of the last complete checkpoint, or "" if there is none.
+	Last string
 }
 
 // CommitCheckpointOrder asks a server to complete a checkpoint: to write its manifest. The response is
 // CommitCheckpointResponse.
 type CommitCheckpointOrder struct {
 	Checkpoint
-	Parts    [][]byte  // by range
-	Scores   []Score   // of the epochs, where the job may stop early
-	Stream   []byte    // of a stream job, its offsets and metrics as JSON
-	FirstFit *FirstFit // in the second fit of data.refit
+	// Parts has what the servers have returned in SnapshotResponse.Parts, by range.
+	Parts [][]byte
+	// Scores are the validation scores so far, of the epochs under run.stop or of the trials of a search.
+	Scores []Score
+	// Stream has the offsets and metrics of a stream job, as JSON. Otherwise it is nil.
+	Stream []byte
+	// FirstFit is nil except in the second fit of data.refit.
+	FirstFit *FirstFit
 }
 
 // Fence raises the term of a worker on a server. The response is FenceResponse, with Next set: the
 // round that the server's ranges need next from the worker, the earliest of them.
 type Fence struct {
+	// Worker is the one whose former owner is to be rejected.
 	Worker param.Worker
-	Term   param.Term
-	Next   param.Round
+	// Term is its new term. The server rejects all lower ones from then on.
+	Term param.Term
+	// Next is set only in the response.
+	Next param.Round
 }
 
 // Assignment gives a worker to a trainer, or takes it back at the end of a round. When
 // the worker ends there, the response is WorkerEnded.
 type Assignment struct {
+	// Worker is the one to start or to release.
 	Worker param.Worker
-	Term   param.Term
-	Round  param.Round
-	Until  param.Round // the worker ends before this round
+	// Term is the one that the servers have been told in a Fence.
+	Term param.Term
+	// Round is the first round that the worker computes. A release does not set it.
+	Round param.Round
+	// Until is the round before which the worker ends.
+	Until param.Round
 }
 
 // SaveModelOrder asks a node to collect the ranges and to write the model. The response is SaveModelResponse.
 type SaveModelOrder struct {
-	Servers  []string
-	Trainers []string // for models with per-user state on the workers: each worker's trainer
-	Metrics  map[plan.Set]map[string]float64
-	// MeasureOnly asks only for SaveModelResponse.Measured. The model is that of a first fit, and is not written.
+	// Servers has the address of each range's server.
+	Servers []string
+	// Trainers has the address of each worker's trainer, if the workers hold parts of the model, such as the vectors of
+	// users. Otherwise it is nil.
+	Trainers []string
+	// Metrics has the final metrics of each set of rows, by name, for the model's description.
+	Metrics map[plan.Set]map[string]float64
+	// MeasureOnly asks only for SaveModelResponse.ModelStatistics. The model is that of a first fit, and is not
+	// written.
 	MeasureOnly bool
 	// Compare asks a trainer only for SaveModelResponse.Comparison. The model is not kept.
 	Compare bool
 	// Ahead lets the node write the parameters while the trainers evaluate them, and has no response. The node completes
 	// that model if the next order has the same Servers and Era, and otherwise starts over.
 	Ahead bool
-	Era   int
-	Home  bool // the order is for the coordinator's own node, which needs no copy of the model's files
+	// Era is that of the ranges. It changes with a rollback, which outdates what was written ahead.
+	Era int
+	// Home says that the order is for the coordinator's own node, which needs no copy of the model's files.
+	Home bool
 }
 
 // EndJobOrder tells a node that the job is over, whatever the node still does for it.
 type EndJobOrder struct {
+	// Reason says in words why the job has ended.
 	Reason string
-	Again  bool // the job starts over, so its probe file stays
-	Refit  bool // it does so as the second fit of data.refit, so earlier orders that have not been sent are obsolete
+	// Again says that the job starts over, so its probe file stays.
+	Again bool
+	// Refit says that it does so as the second fit of data.refit, so earlier orders that have not been sent are
+	// obsolete.
+	Refit bool
 	// Disowned says that the job goes on without this node.
 	Disowned bool
 	// DonePlan is the hash of the plan of a job or first fit that is done. One server gets it, and marks the job's
@@ -211,21 +276,36 @@ type EndJobOrder struct {
 	DonePlan string
 }
 
-// Event is an entry in the job's log, events.jsonl.
+// Event is an entry in the job's log, events.jsonl. Kind and Message are always set, and the other fields where they
+// apply.
 type Event struct {
-	Kind    string // as in artifact.EventKind
-	Code    artifact.EventCode
+	// Kind is an artifact.EventKind, such as "epoch" or "failure".
+	Kind string
+	// Code tells apart the events of one kind that programs must recognize.
+	Code artifact.EventCode
+	// Message is the text for users.
 	Message string
-	Node    param.NodeID
+	// Node is the node that the event is about.
+	Node param.NodeID
+	// Workers are the workers that it is about.
 	Workers []param.Worker
-	Epoch   int
-	Round   param.Round
-	Set     plan.Set // the evaluated dataset
+	// Epoch counts from 1.
+	Epoch int
+	// Round is where training was at the time.
+	Round param.Round
+	// Set is the dataset that was evaluated, or that has the quarantined rows.
+	Set plan.Set
+	// Metrics has figures by name, such as the loss or a duration in seconds.
 	Metrics map[string]float64
-	Rows    []plan.BadRow      // the quarantined rows
-	Tables  plan.TableVersions // the versions of the tables that are read
-	Routine bool               // there is such an event in each epoch
+	// Rows are the quarantined rows.
+	Rows []plan.BadRow
+	// Tables has the versions of the tables that are read.
+	Tables plan.TableVersions
+	// Routine marks an event that recurs throughout a job, such as that of each epoch.
+	Routine bool
 
+	// ModelSHA256 is the hash of the model that was saved.
 	ModelSHA256 string
-	Decision    artifact.Decision
+	// Decision has the parts of the message of a decision.
+	Decision artifact.Decision
 }

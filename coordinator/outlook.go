@@ -1,5 +1,8 @@
 package coordinator
 
+// This file estimates how far a job is and how long it will still take. It has the type pace, which measures the speed
+// of any work, and the part of a Status that a trainingWorkflow fills in.
+
 import (
 	"fmt"
 	"time"
@@ -9,35 +12,50 @@ import (
 
 // Outlook says how far a job has come, and how long its training or scoring will still take.
 type Outlook struct {
-	// Left is the estimated remaining time, if the amount of work is known. Otherwise LeftAtMost is the time needed to
-	// reach run.epochs. That can be hundreds of times the real time, so only the API reports it. Both are 0 while
-	// unknown. They include the second fit of data.refit, and end at run.time_limit.
-	Left, LeftAtMost time.Duration `json:"-"`
+	// Left is the estimated remaining time if the amount of work is known, and otherwise 0. It includes the second fit
+	// of data.refit, and ends at run.time_limit.
+	Left time.Duration `json:"-"`
+	// LeftAtMost replaces Left for a job that may end early, and is the time needed to reach run.epochs. That can be
+	// hundreds of times the real time, so only the API reports it.
+	LeftAtMost time.Duration `json:"-"`
 	// Progress is from 0 to 1, and nil if it is unknown.
 	Progress *float64 `json:",omitempty"`
 	// Converges says that the job ends by convergence or early stopping, so its epochs are only a limit.
-	Converges bool   `json:",omitempty"`
-	Stage     string `json:"-"` // what it does within its phase, if that is not obvious
+	Converges bool `json:",omitempty"`
+	// Stage says what the job does within its phase, if that is not obvious.
+	Stage string `json:"-"`
 }
 
-// pace measures how fast some work gets done, over the recent past.
+// pace measures how fast some work gets done, over the recent past. The zero value has no measurement.
 type pace struct {
-	began   time.Time
-	marks   []paceMark // the last one is the latest progress
-	resumed time.Time  // when the last stall ended, as after the loss of a node
+	// began is the time of the first measurement.
+	began time.Time
+	// marks are the measurements in the current window, about leastSpan or more apart. The last one is the latest
+	// progress.
+	marks []paceMark
+	// resumed is when the last stall ended, as after the loss of a node.
+	resumed time.Time
 }
 
+// paceMark is one measurement of a pace.
 type paceMark struct {
-	at   time.Time
+	// at is when the progress was seen.
+	at time.Time
+	// done is the amount of work done by then, in the caller's unit.
 	done float64
 }
 
 const (
-	// The pace is measured over the second half of the time so far, within these bounds.
-	shortestWindow, longestWindow = 10 * time.Second, 3 * time.Minute
-	// No estimate is given if the measurements span less than leastSpan, or if there has been no progress for
-	// stallAfter plus three times the usual interval between updates.
-	leastSpan, stallAfter = time.Second, 5 * time.Second
+	// shortestWindow is the lower bound of the window over which the pace is measured, which is the second half of the
+	// time so far. A shorter one would make the estimate jump.
+	shortestWindow = 10 * time.Second
+	// longestWindow is its upper bound, so that the estimate of a long job still follows a change of speed.
+	longestWindow = 3 * time.Minute
+	// leastSpan is the time that the measurements must span for an estimate. It covers several heartbeats.
+	leastSpan = time.Second
+	// stallAfter is the time without progress, beyond three times the usual interval between updates, after which no
+	// estimate is given.
+	stallAfter = 5 * time.Second
 )
 
 // note takes the amount of work that is done. If that has fallen, the measurement starts anew.
@@ -50,7 +68,7 @@ func (p *pace) note(now time.Time, done float64) {
 		p.began, p.marks = now, nil
 	case p.isStalled(now):
 		p.resumed = now
-	case n > 1 && p.marks[n-1].at.Sub(p.marks[n-2].at) < leastSpan:
+	case n > 1 && p.marks[n-1].at.Sub(p.marks[n-2].at) < leastSpan: // replace the last mark, to bound their number
 		p.marks = p.marks[:n-1]
 	}
 	p.marks = append(p.marks, paceMark{now, done})
@@ -105,6 +123,7 @@ func (p *pace) until(now time.Time, total float64) time.Duration {
 	}
 	const century = 100 * 365 * 24 * float64(time.Hour) // avoids overflow: a Duration holds about 292 years
 	left := time.Duration(min(century, float64(span)*(total-last.done)/(last.done-first.done)))
+	// The estimate counts down between two updates, but for no longer than one usual interval, and never to 0.
 	return max(left-min(since, step), left/10)
 }
 
@@ -115,6 +134,7 @@ func (t *trainingWorkflow) work() (done, whole float64, limit bool) {
 	if p == nil || t.inTrial() {
 		return 0, 0, false
 	}
+	// The method's own estimate is used, unless the job is closer to the end of run.epochs than that.
 	if s := t.ranges.status[0].lastStep(); s != nil && s.Done > 0 && s.Done*float64(t.job.Run.Epochs) >= float64(len(t.ranges.status[0].Tallies)) {
 		return s.Done, 1, false
 	}
@@ -134,6 +154,7 @@ func (d *jobContext) converges() bool {
 	return j.ChosenEpochs() == 0 && (j.Run.Stop != nil || j.Method().Optimizer || j.Model.Tolerance > 0 || j.Model.ChoosesEpochs())
 }
 
+// describe fills in the Outlook of a status.
 func (t *trainingWorkflow) describe(o *Status, now time.Time) {
 	o.Converges = t.data.plan != nil && t.converges()
 	o.Stage = t.stage()
@@ -157,6 +178,7 @@ func (t *trainingWorkflow) describe(o *Status, now time.Time) {
 	}
 }
 
+// stage returns Outlook.Stage.
 func (t *trainingWorkflow) stage() string {
 	switch {
 	case t.tunes():

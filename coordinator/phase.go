@@ -1,5 +1,8 @@
 package coordinator
 
+// This file has the phases of a job, and the ways in which it begins and ends. Every component changes the phase
+// through jobContext.enter, and ends the job through fail, stop or end.
+
 import (
 	"cmp"
 	"slices"
@@ -14,16 +17,16 @@ type Phase string
 
 // The phases of a job, in order. Done, Failed and Stopped are ends.
 const (
-	Queued     Phase = "queued"    // waits until other jobs have ended
-	Waiting    Phase = "waiting"   // waits for a server and a trainer
-	Scanning   Phase = "profiling" // trainers list and count the rows
-	Fitting    Phase = "fitting"   // trainers read all rows to fit the features
-	Preparing  Phase = "preparing" // servers make the ranges, trainers open the data
-	Training   Phase = "training"
+	Queued     Phase = "queued"     // waits until other jobs have ended
+	Waiting    Phase = "waiting"    // waits for a server and a trainer
+	Scanning   Phase = "profiling"  // trainers list and count the rows
+	Fitting    Phase = "fitting"    // trainers read all rows to fit the features
+	Preparing  Phase = "preparing"  // servers make the ranges, trainers open the data
+	Training   Phase = "training"   // workers run their rounds
 	Recovering Phase = "recovering" // the ranges are restored from a checkpoint; Training follows
-	Evaluating Phase = "evaluating"
-	Scoring    Phase = "scoring" // trainers apply models to the rows; a task has no other phase after Scanning
-	Saving     Phase = "saving"
+	Evaluating Phase = "evaluating" // trainers compute the metrics
+	Scoring    Phase = "scoring"    // trainers apply models to the rows; a task has no other phase after Scanning
+	Saving     Phase = "saving"     // one node writes the model
 	Done       Phase = "done"
 	Failed     Phase = "failed"
 	Stopped    Phase = "stopped"
@@ -34,16 +37,24 @@ func (p Phase) IsEnd() bool { return p == Done || p == Failed || p == Stopped }
 
 // lifecycle is the phase of a job and its history.
 type lifecycle struct {
-	phase   Phase
-	entered bool  // the phase has just begun, and none of its steps has run
-	cause   error // why the job has failed or was stopped
+	// phase is the current one.
+	phase Phase
+	// entered says that a phase has been entered since the current steps began, so Machine.runSteps must skip the rest
+	// of them.
+	entered bool
+	// cause says why the job has failed or was stopped. Otherwise it is nil.
+	cause error
 	// times has the latest start of each phase. For Training it is the first, since a job goes on after a recovery. The
 	// second fit of data.refit counts as training from the time that it reads the data again.
-	times    map[Phase]time.Time
-	started  time.Time         // when the job first left the queue, under any coordinator
-	annotate func(error) error // adds the workflow's position to the cause of a failure; may be nil
-	spent    phaseSeconds      // the time in each phase under this coordinator, up to changed
-	changed  time.Time         // when the current phase was entered
+	times map[Phase]time.Time
+	// started is when the job first left the queue, under any coordinator. It is zero in the queue.
+	started time.Time
+	// annotate adds the workflow's position to the cause of a failure. It may be nil.
+	annotate func(error) error
+	// spent is the time in each phase under this coordinator, up to changed.
+	spent phaseSeconds
+	// changed is when the current phase was entered.
+	changed time.Time
 }
 
 // phaseClock returns the time that the job has spent in each phase under this coordinator.
@@ -65,6 +76,7 @@ func (d *jobContext) enter(p Phase) {
 	}
 }
 
+// fail ends the job with an error, unless it has ended already.
 func (d *jobContext) fail(err error) {
 	if d.over() {
 		return
@@ -77,7 +89,10 @@ func (d *jobContext) fail(err error) {
 }
 
 // StopError is the cause of the end of a job that was stopped on request.
-type StopError struct{ Reason string }
+type StopError struct {
+	// Reason is the one that was given to Machine.Stop.
+	Reason string
+}
 
 // Error returns the reason, as the status of the job shows it.
 func (e StopError) Error() string { return "stopped: " + e.Reason }
@@ -105,6 +120,7 @@ func (d *jobContext) end(p Phase, reason string, marker param.NodeID) {
 	d.emit(Event{Kind: "end", Code: artifact.EventCode(p), Message: reason})
 }
 
+// over reports whether the job has ended.
 func (d *jobContext) over() bool { return d.phase.IsEnd() }
 
 // Phase returns the current phase.

@@ -1,5 +1,8 @@
 package coordinator
 
+// This file decides which node gets which worker, range or work unit. It is a pure function of its inputs, which the
+// workerSet, the rangeSet and the workUnitSet call. capacity.go computes how many units each node should get.
+
 import (
 	"cmp"
 	"hash/fnv"
@@ -9,25 +12,27 @@ import (
 	"parley/internal/param"
 )
 
-// placer puts units (workers or ranges) on nodes. In its method place, previous[i] is where unit i is, empty
-// for nowhere, and the result says where each unit goes. No node gets more than one unit
-// more than another of equal capacity, and no unit moves without need.
+// placer puts units (workers or ranges) on nodes. No node gets more than one unit more than another of equal capacity,
+// unless teams make that faster, and no unit moves without need.
 //
-// Some nodes may get one unit more. If there are units without a node, others decides
-// which: it returns what a node has of other jobs, and may be nil. The nodes with the
-// least come first. After that a hash of job and node decides (rendezvous hashing), so
-// that small jobs do not all go to the same nodes. The result depends on nothing but the
-// fields and arguments.
+// If some nodes must get one unit more, those with the least work of other jobs come first. After that a hash of job
+// and node decides (rendezvous hashing), so that small jobs do not all go to the same nodes.
 type placer struct {
-	job    param.JobID
+	// job is hashed with the names of the nodes.
+	job param.JobID
+	// others returns how many units a node has of other jobs. It may be nil, and counts only if there are units without
+	// a node.
 	others func(param.NodeID) int
 	// capacity is nil if all nodes are equal. Otherwise each gets the share with which the last one finishes earliest.
 	capacity func(param.NodeID) capacity
 	// teams keeps consecutive workers on the same node, because a trainer sends one sum for each param.WorkerTeam.
-	teams    bool
-	teamCost float64 // as for sharesOf
+	teams bool
+	// teamCost is as for sharesOf.
+	teamCost float64
 }
 
+// place returns the node of each unit. previous[i] is where unit i is now, or "" for nowhere. Without nodes, all
+// results are "".
 func (p placer) place(nodes, previous []param.NodeID) []param.NodeID {
 	placed := make([]param.NodeID, len(previous))
 	if len(nodes) == 0 {
@@ -77,12 +82,20 @@ func compareForRuns(a param.NodeID, ofA capacity, b param.NodeID, ofB capacity) 
 
 // nodeQuota is a node and the number of units that placement gives it.
 type nodeQuota struct {
-	node       param.NodeID
-	capacity   capacity
-	weight     uint64
-	held       int // units that it has already
-	others     int // units of other jobs
-	size, used int
+	// node is its name.
+	node param.NodeID
+	// capacity says how fast it works.
+	capacity capacity
+	// weight is its rendezvous hash, which breaks ties.
+	weight uint64
+	// held counts the units that it has already.
+	held int
+	// others counts its units of other jobs.
+	others int
+	// size is the number of units that it is to have.
+	size int
+	// used counts those that have been placed on it so far.
+	used int
 }
 
 func (q *nodeQuota) hasRoom() bool { return q.used < q.size }
@@ -119,6 +132,7 @@ func (p placer) quotas(nodes, previous []param.NodeID) []*nodeQuota {
 	return quotas
 }
 
+// rendezvousWeight returns a hash by which each job orders the nodes differently, but always in the same way.
 func rendezvousWeight(job param.JobID, node param.NodeID) uint64 {
 	h := fnv.New64a()
 	h.Write([]byte(job))

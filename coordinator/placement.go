@@ -1,5 +1,9 @@
 package coordinator
 
+// This file chooses the nodes that a job uses in each role, within its NodeLimits, and fails a job that lacks a role
+// for too long. Other methods of Placement are in reservation.go (which nodes it prefers), gather.go (one node for a
+// small job), holdings.go (queries), move.go and replicas.go.
+
 import (
 	"cmp"
 	"fmt"
@@ -12,18 +16,27 @@ import (
 // Placement decides which members may work for a job, and tells the driver what is on each of them.
 type Placement struct {
 	*jobContext
+	// These are the components of the same fit whose work is placed, or on which the choice of nodes depends.
 	ranges      *rangeSet
 	workers     *workerSet
 	units       *workUnitSet
 	checkpoints *checkpointer
 	scan        *dataScan
 
-	speeds                  speedMeter
-	idleReported            bool
-	gatherReported          bool
-	bounds                  NodeLimits
-	reserved                reservation
-	trainerless, serverless time.Time // since when the job has lacked a node of that role; zero if it does not
+	// speeds measures the trainers during a full-batch method.
+	speeds speedMeter
+	// idleReported says that the event about trainers without workers has been logged.
+	idleReported bool
+	// gatherReported says that the event about training on one node has been logged.
+	gatherReported bool
+	// bounds limits the number of nodes in each role.
+	bounds NodeLimits
+	// reserved has the nodes that the job has chosen within these limits.
+	reserved reservation
+	// trainerless is since when the job has lacked a trainer, and zero if it does not.
+	trainerless time.Time
+	// serverless is the same for a server.
+	serverless time.Time
 }
 
 // Placement returns the placement of the job.
@@ -111,7 +124,8 @@ func (p *Placement) TrainerAddresses() []string { return p.members.addressesOf(p
 // lacksServers reports whether the ranges are to have replicas, and there is no second server for them.
 func (p *Placement) lacksServers() bool { return p.job.Run.Replicas > 1 && len(p.serverPool()) < 2 }
 
-// checkTrainers fails a job that has had no usable trainer for too long.
+// checkTrainers fails a job that has had no usable trainer for too long. An endless job waits for as long as there is
+// no trainer at all.
 func (p *Placement) checkTrainers() {
 	needed := p.phase == Fitting || p.phase == Scoring || p.phase == Preparing || p.phase == Training || p.phase == Evaluating
 	able := couldTrain
@@ -125,7 +139,8 @@ func (p *Placement) checkTrainers() {
 	}
 }
 
-// checkServers fails a job that has had no usable server for too long.
+// checkServers fails a job that has had no usable server for too long. An endless job waits for as long as there is no
+// server at all.
 func (p *Placement) checkServers() {
 	needed := p.data.plan != nil && !p.ranges.asked && len(p.serverPool()) == 0
 	needed = needed && (!p.isEndless() || p.members.any(isServer))
@@ -135,7 +150,8 @@ func (p *Placement) checkServers() {
 	}
 }
 
-// since returns how long a polled condition has held. It keeps the start in began.
+// since returns how long a condition has held that is checked again and again. lasts says whether it holds now. The
+// start is kept in began, which is zero while the condition does not hold.
 func since(began *time.Time, lasts bool, now time.Time) time.Duration {
 	switch {
 	case !lasts:
@@ -160,12 +176,12 @@ func limitNodes(bound int, nodes []param.NodeID, held map[param.NodeID]int, rank
 	if len(kept) < bound {
 		kept = slices.Clone(nodes)
 	}
-	beside := make(map[param.NodeID]int, len(kept))
+	ranks := make(map[param.NodeID]int, len(kept))
 	for _, n := range kept {
-		beside[n] = rank(n)
+		ranks[n] = rank(n)
 	}
 	slices.SortFunc(kept, func(a, b param.NodeID) int {
-		return cmp.Or(cmp.Compare(held[b], held[a]), cmp.Compare(beside[a], beside[b]), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(held[b], held[a]), cmp.Compare(ranks[a], ranks[b]), cmp.Compare(a, b))
 	})
 	stays := count(kept[:bound])
 	return slices.DeleteFunc(nodes, func(n param.NodeID) bool { return stays[n] == 0 })
@@ -207,10 +223,12 @@ func (p *Placement) selectNodes(bound int, reserved []param.NodeID, fresh, engag
 	return append(list, others[:min(missing, len(others))]...)
 }
 
-// probedForStorage and askedToPrepare report whether a node was sent the respective order, and has not failed it.
+// probedForStorage reports whether a node was sent a ProbeStorageOrder, and has not failed it.
 func probedForStorage(x *member) bool {
 	return x.storage == storageProbing || x.storage == storageVisible
 }
+
+// askedToPrepare reports whether a node was sent a PrepareOrder, and has not failed it.
 func askedToPrepare(x *member) bool { return x.trainer == asked || x.trainer == prepared }
 
 // wantedServers returns the servers to probe.

@@ -1,5 +1,9 @@
 package coordinator
 
+// This file turns a job and the manifests of its data into a plan. The training and stream workflows call the planner
+// once the data is read. It has package choice fill in the settings that the job leaves unset, logs these decisions,
+// and sizes the rangeSet and the workerSet.
+
 import (
 	"cmp"
 	"encoding/json"
@@ -19,9 +23,14 @@ import (
 
 // jobData holds the manifests and the plan of a job, from Preparing on.
 type jobData struct {
-	train, test *plan.Manifest // test is nil where the job has none
-	plan        *plan.Plan
-	forgotten   int64 // the number of quarantined rows, kept for the status after the manifests are freed
+	// train is the manifest of the training data.
+	train *plan.Manifest
+	// test is that of the test data, or nil if the job has none.
+	test *plan.Manifest
+	// plan is the current plan. Each trial of a search has its own.
+	plan *plan.Plan
+	// forgotten is the number of quarantined rows, kept for the status after the manifests are freed.
+	forgotten int64
 }
 
 // Plan returns the job's plan, or nil before the data was read.
@@ -33,6 +42,7 @@ func (m *Machine) Manifest() *plan.Manifest { return m.data.train }
 // TestManifest returns the manifest of the test data, or nil.
 func (m *Machine) TestManifest() *plan.Manifest { return m.data.test }
 
+// quarantined returns the number of bad rows in the training and test data.
 func (d *jobData) quarantined() int64 {
 	n := d.forgotten
 	for _, m := range []*plan.Manifest{d.train, d.test} {
@@ -54,11 +64,15 @@ func (d *jobData) forget() {
 // planner completes a job for its data, and makes its plan.
 type planner struct {
 	*jobContext
-	ranges     *rangeSet
-	workers    *workerSet
-	chosen     []choice.Decision // the settings that were chosen automatically, because the job left them unset
-	openRanges bool              // run.ranges was left unset, so it follows the number of servers
-	ownRanges  int               // run.ranges before divideKeys has changed it; 0 if it has not
+	// partition replaces the contents of these two.
+	ranges  *rangeSet
+	workers *workerSet
+	// chosen has the settings that were chosen automatically, because the job left them unset.
+	chosen []choice.Decision
+	// openRanges says that run.ranges was left unset, so it follows the number of servers.
+	openRanges bool
+	// ownRanges is run.ranges before divideKeys has changed it, or 0 if it has not.
+	ownRanges int
 }
 
 // shape derives the loss and the model's dimensions from the data, and returns a provisional plan. like is nil, or a
@@ -154,7 +168,8 @@ func (x *planner) partition(minTerm param.Term) {
 	before := *x.ranges // of a first fit, if there was one
 	*x.ranges = *newRangeSet(x.jobContext, len(x.data.plan.Ranges))
 	x.ranges.era, x.ranges.floor = before.era, before.floor
-	x.ranges.view = max(before.view, param.ReplicaView(x.incarnation*viewsPerIncarnation)) // an earlier coordinator's replicas may remain
+	// Replicas of an earlier coordinator may remain on the servers, so their views are not used again.
+	x.ranges.view = max(before.view, param.ReplicaView(x.incarnation*viewsPerIncarnation))
 	*x.workers = *newWorkerSet(x.jobContext, x.ranges, x.job.Run.Workers, minTerm)
 	x.workers.teamCost = choice.TeamCost(x.data.plan)
 }
@@ -174,7 +189,8 @@ func (x *planner) recordL2() {
 	x.emit(settingEvent(found))
 }
 
-// maxDecisionEvents bounds the events about columns.
+// maxDecisionEvents bounds the events about used columns, and those about ignored ones, so that a wide table does not
+// flood the log. The report has all decisions.
 const maxDecisionEvents = 20
 
 // emitDecisions logs how columns are transformed, and which are ignored.
@@ -198,11 +214,13 @@ func (x *planner) remark(format string, args ...any) {
 	x.emit(Event{Kind: "decision", Code: artifact.CodeRemark, Message: fmt.Sprintf(format, args...)})
 }
 
+// settingEvent returns the event for a setting that was chosen automatically.
 func settingEvent(d choice.Decision) Event {
 	parts := artifact.Decision{Subject: d.Key, Value: d.ValueText(), Why: d.Why}
 	return Event{Kind: "decision", Code: artifact.CodeSetting, Message: d.String(), Decision: parts}
 }
 
+// columnEvent returns the event that says how a column is used.
 func columnEvent(d coltype.Decision) Event {
 	parts := artifact.Decision{Subject: d.Column, Value: string(d.As)}
 	if d.Missing > 0 {

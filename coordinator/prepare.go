@@ -1,5 +1,9 @@
 package coordinator
 
+// This file brings servers and trainers into a job. Servers probe the checkpoint location and create their ranges, and
+// trainers open the data. The Machine runs these steps in the phases Preparing and Recovering, and also during
+// training, for nodes that join. The file also has the timeout of a job whose first nodes do not come.
+
 import (
 	"fmt"
 	"time"
@@ -20,7 +24,8 @@ func (m *Machine) prepareServers() {
 		return
 	}
 	if nodes := m.placement.serverPool(); len(nodes) > 0 { // else checkServers has the deadline
-		m.ranges.begin(nodes, m.checkpoints.newest(), func(x *member) bool { return m.checkpoints.off != "" || x.storage != storageUnknown || x.held })
+		mayHaveRanges := func(x *member) bool { return m.checkpoints.off != "" || x.storage != storageUnknown || x.held }
+		m.ranges.begin(nodes, m.checkpoints.newest(), mayHaveRanges)
 	}
 }
 
@@ -61,7 +66,7 @@ func (p PrepareResponse) apply(m *Machine, from *member) {
 	if from.trainer != asked {
 		return
 	}
-	if from.outdated {
+	if from.outdated { // it has opened the job of an earlier trial
 		from.trainer = unasked
 		return
 	}
@@ -124,6 +129,7 @@ func (m *Machine) restored() {
 	}
 }
 
+// startTraining enters the phase Training. If the ranges have been made anew, it tells the trainers where they are.
 func (p *jobParts) startTraining() {
 	p.enter(Training)
 	p.checkpoints.start()
@@ -133,7 +139,7 @@ func (p *jobParts) startTraining() {
 }
 
 // apply records that a server has created its ranges. If its part of the checkpoint is corrupt or missing, all ranges
-// fall back to the previous checkpoint.
+// fall back to the previous checkpoint. A transient error has the same checkpoint read again.
 func (c CreateRangesResponse) apply(m *Machine, from *member) {
 	if !m.ranges.asked || c.Era != m.ranges.era || m.phase != Preparing && m.phase != Recovering {
 		return

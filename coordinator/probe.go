@@ -1,19 +1,23 @@
 package coordinator
 
+// This file finds out which servers can access the checkpoint location. One server writes a probe file there, and the
+// others look for it, which also shows that they see the same storage. Machine.prepareServers starts the probes. A job
+// with checkpoints places ranges only on servers that have passed.
+
 // storageAccess says whether a parameter server can access the checkpoint location.
 type storageAccess int
 
 const (
-	storageUnknown storageAccess = iota
-	storageProbing               // a ProbeStorageOrder is pending
-	storageVisible
-	storageInvisible
+	storageUnknown   storageAccess = iota // it has not been probed
+	storageProbing                        // a ProbeStorageOrder is pending
+	storageVisible                        // it has written or found the probe file
+	storageInvisible                      // it has failed to
 )
 
 // probe tests the servers' access to the checkpoint location: one writes a file, and the others read it.
 func (b *checkpointer) probe(servers []*member) {
 	for _, x := range servers {
-		if !b.probeWritten && b.writer != "" {
+		if !b.probeWritten && b.writer != "" { // the others wait until the file exists
 			continue
 		}
 		x.storage = storageProbing
@@ -52,10 +56,13 @@ func (b *checkpointer) renew() {
 	}
 }
 
+// probesDone reports whether no probe is pending, or the job needs none.
 func (b *checkpointer) probesDone() bool {
 	return b.off != "" || !b.members.any(func(x *member) bool { return x.storage == storageProbing })
 }
 
+// apply records whether a server can access the location. The response of the server that writes the probe file goes to
+// the workflow, since it may list checkpoints to resume from.
 func (p ProbeStorageResponse) apply(m *Machine, from *member) {
 	if from.storage != storageProbing {
 		return

@@ -1,5 +1,9 @@
 package coordinator
 
+// This file publishes the models of a stream job while it runs (docs/adr/0041-streams.md). The streamWorkflow calls the
+// publisher between two steps. A publication measures the model, checks run.publish.require, takes a checkpoint, and
+// has a server write the model and install it as the next version. streamgate.go has further checks.
+
 import (
 	"fmt"
 	"slices"
@@ -16,52 +20,72 @@ import (
 type publishStage int
 
 const (
-	notPublishing publishStage = iota
-	testingModel               // a trainer scores data.test
-	checkpointing              // so that no published model is ahead of the checkpoints
-	staging                    // a server writes the model to its data directory
+	notPublishing publishStage = iota // no publication is in progress
+	testingModel                      // a trainer scores data.test
+	checkpointing                     // so that no published model is ahead of the checkpoints
+	staging                           // a server writes the model to its data directory
 	// installing turns the staged model into a published version. This is a separate order because a server that the
 	// coordinator has given up on may stage a model from ranges that have since been trained further.
 	installing
 )
 
+// String says what the node that is waited for does in this stage, for Status.Why.
 func (s publishStage) String() string {
 	return [...]string{"", "scores data.test before a publication", "writes a checkpoint before a publication",
 		"writes the model to publish it", "publishes the model"}[s]
 }
 
-// maxPublishEvents bounds the events about publications that a job has. Its status has the latest.
+// maxPublishEvents bounds the events about publications, since the log of an endless job would grow without limit. Its
+// status has the latest publication.
 const maxPublishEvents = 100
 
 // publisher decides which models of a stream job are published.
 type publisher struct {
 	jobParts
+	// run is the position of the job, which the workflow shares.
 	run *streamRun
 
-	stage   publishStage
+	// stage is how far the current publication has come.
+	stage publishStage
+	// request is the order of that stage whose response is awaited, if any.
 	request streamRequest
-	due     time.Time // of the next publication
-	began   time.Time
-	retry   time.Time // the earliest retry after a failure
+	// due is the time of the next publication.
+	due time.Time
+	// began is when the current or last publication began.
+	began time.Time
+	// retry is the earliest time of a retry after a failure.
+	retry time.Time
 	// checked is the number of rows learned by the last model that was published or withheld. No publication is due
 	// until more rows have been learned.
-	checked  int64
-	final    bool // the job ends with this publication
-	withhold bool // the job ends with a checkpoint, without publishing
-	failures int  // in a row
-	failed   string
-	logged   int      // events about publications
-	warned   []string // the codes of the warnings that were logged
+	checked int64
+	// final says that the job ends with this publication.
+	final bool
+	// withhold says that the model that was checked last is not published, since it fails the requirements.
+	withhold bool
+	// failures counts the publications in a row that have failed with an error.
+	failures int
+	// failed is the last such error, or "" after a success.
+	failed string
+	// logged counts the events about publications, including those that were suppressed.
+	logged int
+	// warned has the codes of the warnings that were logged.
+	warned []string
 
-	test      *metric.Summary        // data.test metrics of the model that was checked last
-	rows      int64                  // rows learned by the model that is being installed
-	candidate artifact.StreamVersion // that model's entry, still without a version number
-	versions  []artifact.StreamVersion
-	withheld  int64
-	refusal   string
-	// adapted counts the published versions that checkAdaptation has flagged. adaptation is the latest warning about
-	// one.
-	adapted    int64
+	// test has the data.test metrics of the model that was checked last. It is nil without test data.
+	test *metric.Summary
+	// rows is the number of rows learned by the model that is being installed.
+	rows int64
+	// candidate is the entry of the model that was checked last, still without a version number.
+	candidate artifact.StreamVersion
+	// versions are the published versions that are kept, oldest first.
+	versions []artifact.StreamVersion
+	// withheld counts the models that were not published because they failed the requirements.
+	withheld int64
+	// refusal says which requirement the last model has failed, or is "".
+	refusal string
+	// adapted counts the published versions that checkAdaptation has flagged.
+	adapted int64
+	// adaptation is the latest warning about such a version.
 	adaptation string
 }
 
@@ -73,6 +97,8 @@ func (p *publisher) newest() artifact.StreamVersion {
 	return p.versions[len(p.versions)-1]
 }
 
+// holdsTraining reports whether the next step must wait, because the publication still needs the parameters as they
+// are.
 func (p *publisher) holdsTraining() bool { return p.stage != notPublishing && p.stage != installing }
 
 // holdsRanges reports whether ranges must not move, because a node reads them or will when the job saves its model.
@@ -104,15 +130,20 @@ func (p *publisher) advance(final bool) {
 	}
 }
 
-// maxPublishDelay is how long a publication that is due waits for the job to catch up with its segments.
+// maxPublishDelay is how long a publication that is due waits for the job to catch up with its segments. Waiting gives
+// a model with the latest rows, and the bound keeps a job that never catches up publishing.
 const maxPublishDelay = 2 * time.Second
 
+// isDue reports whether there are new rows, the interval has passed, and the job has caught up or waited long enough
+// for that.
 func (p *publisher) isDue() bool {
 	s := p.run
 	late := p.now.Sub(p.due)
 	return s.at.Total.Rows > p.checked && late >= 0 && (len(s.pending()) == 0 || late >= min(maxPublishDelay, p.job.Run.Publish.Interval()/2))
 }
 
+// begin starts a publication. Without data.test, the requirements are checked at once, on the scores that recent rows
+// had before they were learned from.
 func (p *publisher) begin() {
 	s := p.run
 	if s.rows() == 0 { // no rows were learned, which can happen only when the job ends
@@ -160,6 +191,7 @@ func (p *publisher) checkRequirements(scores *metric.Summary) {
 	}
 }
 
+// emitPublication logs an event about a publication, unless there have been too many.
 func (p *publisher) emitPublication(text string, metrics map[string]float64) {
 	p.logged++
 	if p.logged == maxPublishEvents {
@@ -230,6 +262,7 @@ func (p *publisher) handle(from *member, r StreamResponse, current func() Result
 	}
 }
 
+// published records that the candidate is installed as a version, and ends the job if that was its last one.
 func (p *publisher) published(version int) {
 	p.stage = notPublishing
 	p.checked = p.rows
@@ -269,6 +302,7 @@ func (p *publisher) retryLater(err error) {
 	}
 	p.abandon()
 	p.failed = err.Error()
+	// The pause doubles with each failure, up to 256 times pollEvery or the interval of publications.
 	p.retry = p.now.Add(min(pollEvery<<min(p.failures-1, 8), p.job.Run.Publish.Interval()))
 	if p.final {
 		p.retry = p.now.Add(pollEvery)

@@ -1,5 +1,8 @@
 package coordinator
 
+// This file has the coordinator's view of the parameter ranges: where each one is, and what its server has last
+// reported. Moves are in move.go, and replicas in replicas.go.
+
 import (
 	"fmt"
 	"slices"
@@ -13,22 +16,36 @@ import (
 // them between servers.
 type rangeSet struct {
 	*jobContext
-	servers      []param.NodeID        // the node that each range is on, or was on last
-	status       []RangeStatus         // as last reported
-	era          int                   // counts how often the ranges were recreated; reports of earlier eras are ignored
-	floor        param.Term            // the lowest valid term of a worker since the last rollback
-	asked        bool                  // the servers of this era are chosen, and told to make their ranges
-	made         map[param.NodeID]bool // the servers that have made them
-	moving       *rangeMove            // nil while no range moves
-	pausedUntil  time.Time             // the end of the backoff after a failed move or replication
-	balanceAfter time.Time             // until then, a range moves only if its server is to have none
-	epochs       int                   // the number of epochs that have been logged
-	replicas     []replica             // by range
-	view         param.ReplicaView     // the last view given to a replica
+	// servers has, for each range, the node that it is on or was on last. It is "" before the first placement.
+	servers []param.NodeID
+	// status has the last report about each range, with the totals of all epochs.
+	status []RangeStatus
+	// era counts how often the ranges were made anew. Reports of earlier eras are ignored.
+	era int
+	// floor is the lowest valid term of a worker since the last rollback.
+	floor param.Term
+	// asked says that the servers of this era are chosen, and have been told to make their ranges.
+	asked bool
+	// made has the servers that have made them.
+	made map[param.NodeID]bool
+	// moving is nil while no range moves. Only one moves at a time.
+	moving *rangeMove
+	// pausedUntil is the end of the backoff after a failed move or replication.
+	pausedUntil time.Time
+	// balanceAfter is the time until which a range moves only if its server is to have none.
+	balanceAfter time.Time
+	// epochs is the number of epochs that have been logged.
+	epochs int
+	// replicas has one entry for each range.
+	replicas []replica
+	// view is the last view that was given to a replica. Each new replica gets the next.
+	view param.ReplicaView
 
-	validation *Validation // the last one that was logged, or nil
+	// validation is the last one that was logged, or nil.
+	validation *Validation
 }
 
+// newRangeSet returns n ranges that are on no server yet.
 func newRangeSet(d *jobContext, n int) *rangeSet {
 	return &rangeSet{jobContext: d, servers: make([]param.NodeID, n), status: make([]RangeStatus, n), replicas: make([]replica, n)}
 }
@@ -38,10 +55,12 @@ func (r *rangeSet) resize(n int) {
 	r.servers, r.status, r.replicas = resized(r.servers, n), resized(r.status, n), resized(r.replicas, n)
 }
 
+// resized returns s, cut or padded with zero values to length n.
 func resized[T any](s []T, n int) []T {
 	return append(s[:min(n, len(s))], make([]T, max(0, n-len(s)))...)
 }
 
+// ids returns the IDs of all ranges, in order.
 func (r *rangeSet) ids() []param.RangeID { return buffer.Sequence[param.RangeID](len(r.servers)) }
 
 // of returns the ranges of a node.
@@ -145,8 +164,8 @@ func (r *rangeSet) route() {
 	}
 }
 
-// updateStatus records the status that a server reports for a range. It is ignored if the range is no
-// longer on that server.
+// updateStatus records the status that a server reports for a range. It is ignored if the range is no longer on that
+// server. A server sends only the totals of recent epochs, so the earlier ones are kept.
 func (r *rangeSet) updateStatus(node param.NodeID, s RangeStatus) {
 	if int(s.Range) >= len(r.servers) || r.servers[s.Range] != node || s.Era != r.era {
 		return
@@ -157,7 +176,7 @@ func (r *rangeSet) updateStatus(node param.NodeID, s RangeStatus) {
 	r.status[s.Range] = s
 }
 
-// emitEpochs logs the epochs that the first range has newly completed.
+// emitEpochs logs the epochs that the first range has newly completed. rounds is the number of rounds in an epoch.
 func (r *rangeSet) emitEpochs(rounds param.Round) {
 	for first := r.status[0]; r.epochs < len(first.Tallies) && !r.inTrial() && !r.job.Candidate; {
 		rows, _ := first.epoch(r.epochs)

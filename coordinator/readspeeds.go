@@ -1,5 +1,8 @@
 package coordinator
 
+// This file detects slow trainers while the data is scanned and the features are fitted. The workUnitSet starts a
+// readMeter when it deals out the units of a pass, and tells it when each trainer has finished.
+
 import (
 	"slices"
 	"time"
@@ -13,21 +16,28 @@ import (
 // holding them up until speedMeter has measured a pass of training (docs/adr/0051-blocks-and-shares.md).
 type readMeter struct {
 	*jobContext
-	began  time.Time
+	// began is when the units were sent, to all trainers at once.
+	began time.Time
+	// shares has an entry for each trainer that got units.
 	shares map[param.NodeID]*readShare
 }
 
 // readShare is one trainer's part of a pass over the data.
 type readShare struct {
-	expected float64 // its duration according to the trainer's capacity, in an unknown unit that all shares have
-	seconds  float64 // its actual duration, once it is done
+	// expected is its duration according to the trainer's capacity, in an unknown unit that all shares have.
+	expected float64
+	// seconds is its actual duration, and 0 until it is done.
+	seconds float64
 }
 
 const (
-	// Files differ in cost, storage varies, and rows from other trainers wait for a link. So a trainer only counts as slow
-	// if it takes lateFactor times as long as expected, and minLateSeconds longer.
-	lateFactor, minLateSeconds = 2.0, 1.0
-	// A slow trainer gets its whole share back once it takes less than recoveredFactor times as long.
+	// lateFactor is how many times as long as expected a trainer must take to count as slow. It is large because files
+	// differ in cost, storage varies, and rows from other trainers wait for a link.
+	lateFactor = 2.0
+	// minLateSeconds is how much longer it must also take, so that the jitter of a short pass does not count.
+	minLateSeconds = 1.0
+	// recoveredFactor is how many times as long as a normal trainer a slow one may take to get its whole share back. It
+	// is below lateFactor, so that a share does not flip back and forth.
 	recoveredFactor = 1.5
 	// minReadSpeed limits the harm of a wrong measurement. The trainer usually keeps some work, and is measured again.
 	minReadSpeed = 0.2
@@ -64,6 +74,8 @@ func (m *readMeter) adopt() {
 	for _, s := range m.shares {
 		durations, units = append(durations, s.seconds), append(units, s.seconds/s.expected)
 	}
+	// usual is the duration of a typical share, and unit the seconds that one unit of readShare.expected typically
+	// takes.
 	usual, unit := lowerMedian(durations), lowerMedian(units)
 	// The others have fetched rows from a trainer that is already known to be slow, so their delay is no evidence.
 	hadSlow := m.members.any(func(x *member) bool { return x.speed > 0 })

@@ -1,5 +1,9 @@
 package coordinator
 
+// This file repairs a job after the loss of a node. Machine.handleNodeLoss calls it, as do the responses and timeouts
+// that reveal a broken server. Workers and units go to other trainers. Ranges fail over to their replicas, or else all
+// roll back to the last checkpoint. retries.go bounds how often that may happen.
+
 import (
 	"cmp"
 	"fmt"
@@ -15,34 +19,51 @@ import (
 type recovery struct {
 	*jobContext
 	recoveryStats
+	// These are the components of the same fit that a loss affects.
 	ranges      *rangeSet
 	workers     *workerSet
 	units       *workUnitSet
 	checkpoints *checkpointer
-	flow        workflow
+	// flow is rewound in a rollback.
+	flow workflow
 }
 
 // recoveryStats counts a job's failures and repeated rounds, and measures how long training stalls after a
 // failure.
 type recoveryStats struct {
-	repeated param.Version // rounds repeated because of rollbacks
-	from     param.Version // the version before the current rollback; 0 once it is added to repeated
-	restarts int           // losses of nodes with work, and of workers that made no progress
-	lost     time.Time     // when a failure stalled training; zero while it runs
-	until    param.Version // training has resumed when this version exists
-	outlived param.Version // the version of the newest checkpoint at the last restart of the whole cluster
-	again    int           // restarts of the whole cluster without a newer checkpoint
-	refusals int           // rejected fences since training last resumed
+	// repeated counts the rounds that were repeated because of rollbacks.
+	repeated param.Version
+	// from is the version before the current rollback. It is 0 once that is added to repeated.
+	from param.Version
+	// restarts counts the losses of nodes with work, and of workers that made no progress.
+	restarts int
+	// lost is when a failure stalled training, and zero while it runs.
+	lost time.Time
+	// until is the version whose existence shows that training has resumed.
+	until param.Version
+	// outlived is the version of the newest checkpoint at the last restart of the whole cluster.
+	outlived param.Version
+	// again counts the restarts of the whole cluster without a newer checkpoint.
+	again int
+	// refusals counts the fences that servers have rejected since training last resumed.
+	refusals int
 
-	// stalled is the time that failures have cost training. It counts from advanced, when the version last changed to
-	// seen, since a silent node is only noticed after its lease.
-	stalled  time.Duration
+	// stalled is the time that failures have cost training. It counts from the last progress before each, since a
+	// silent node is only noticed after its lease.
+	stalled time.Duration
+	// advanced is when the version last changed.
 	advanced time.Time
-	seen     param.Version
-	phases   []PhaseStart // the beginnings and ends of the stalls, for the Timeline
+	// seen is the version that it changed to.
+	seen param.Version
+	// phases has the beginnings and ends of the stalls, for the Timeline.
+	phases []PhaseStart
 
-	rollbacks, takeovers RetryCounter
-	steps                map[string]RetryCounter // by the name from Placement.stepOf
+	// rollbacks counts the rollbacks to the same checkpoint.
+	rollbacks RetryCounter
+	// takeovers counts the takeovers at the same version.
+	takeovers RetryCounter
+	// steps counts the interruptions of each piece of work, by the name from Placement.stepOf.
+	steps map[string]RetryCounter
 }
 
 // lose records the start of a stall.
@@ -60,7 +81,8 @@ func (r *recoveryStats) back(v param.Version) {
 // needs records that the stall lasts at least until version v exists.
 func (r *recoveryStats) needs(v param.Version) { r.until = max(r.until, v) }
 
-// ends reports whether a stall has just ended, and its duration. last is the final version.
+// ends is called with the ranges' version after each heartbeat. It reports whether a stall has just ended, and its
+// duration. last is the final version.
 func (r *recoveryStats) ends(now time.Time, version, last param.Version) (took time.Duration, ended bool) {
 	if r.lost.IsZero() && version != r.seen {
 		r.seen, r.advanced = version, now
@@ -128,18 +150,19 @@ func (c *recovery) promoteReplicas(node param.NodeID, ids []param.RangeID, reaso
 		return false
 	}
 	terms := buffer.Map(c.workers.all, func(w *worker) param.Term { return w.term })
-	with, copies := map[param.NodeID][]param.RangeID{}, map[param.NodeID][]param.RangeID{}
+	promoted := map[param.NodeID][]param.RangeID{} // the ranges that each server takes over
+	copies := map[param.NodeID][]param.RangeID{}   // the IDs that their replicas have there
 	for _, id := range ids {
 		to := r.replicas[id].node
-		with[to], copies[to] = append(with[to], id), append(copies[to], id.Copy(r.replicas[id].view))
+		promoted[to], copies[to] = append(promoted[to], id), append(copies[to], id.Copy(r.replicas[id].view))
 		r.servers[id], r.made[to] = to, true
 	}
 	for _, to := range r.nodes() {
-		if len(with[to]) > 0 {
+		if len(promoted[to]) > 0 {
 			c.send(to, Order{Promote: &PromoteReplicaOrder{Copies: copies[to], Terms: terms}})
 			c.emit(Event{Kind: "failure", Node: node, Round: param.Round(r.version()),
 				Message: fmt.Sprintf("parameter server %s was lost (%s): failover to node %s, which has the replicas of %s",
-					node, reason, to, formatIDs("range", with[to]))})
+					node, reason, to, formatIDs("range", promoted[to]))})
 		}
 	}
 	c.restarts++

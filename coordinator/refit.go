@@ -1,5 +1,9 @@
 package coordinator
 
+// This file implements data.refit (docs/adr/0055-refit.md). The first fit holds rows out, to measure the model and
+// choose its settings. The trainingWorkflow then starts the job over on all rows, with those settings, and saves the
+// model of that second fit with the holdout metrics of the first.
+
 import (
 	"bytes"
 	"encoding/gob"
@@ -20,20 +24,29 @@ import (
 // FirstFit is what a job with data.refit keeps of its first fit, which has held rows out. The persisted state and the
 // checkpoints of the second fit store it, so that the first fit is not repeated (docs/adr/0055-refit.md).
 type FirstFit struct {
-	// Plan is the hash of its plan, Scores are those of the search that led to that plan, and Goal is model.threshold,
-	// which the hash leaves out. A resumed job recognizes its own first fit by them.
-	Plan   string
-	Scores []Score        `json:",omitempty"`
-	Goal   *job.Threshold `json:",omitempty"`
+	// Plan is the hash of its plan. A resumed job recognizes its own first fit by Plan, Scores and Goal.
+	Plan string
+	// Scores are those of the search that led to that plan.
+	Scores []Score `json:",omitempty"`
+	// Goal is model.threshold, which the hash leaves out.
+	Goal *job.Threshold `json:",omitempty"`
 
-	Refitted  job.Refitted
-	CutTrial  int                    `json:",omitempty"` // as in job.Cut.Trial
-	Holdout   []byte                 // the metric.Summary of the held-out rows, in gob, since JSON has no NaN
-	Train     []byte                 `json:",omitempty"` // that of its training rows; earlier releases stored none
-	Split     *plan.SplitSummary     `json:",omitempty"`
+	// Refitted has what the job of the second fit takes over, such as the number of epochs.
+	Refitted job.Refitted
+	// CutTrial is job.Cut.Trial: the trial at which the search was cut short, or 0.
+	CutTrial int `json:",omitempty"`
+	// Holdout is the metric.Summary of the held-out rows, in gob, since JSON has no NaN.
+	Holdout []byte
+	// Train is that of its training rows. Earlier releases stored none.
+	Train []byte `json:",omitempty"`
+	// Split describes how data.split has divided the rows, and is nil without that setting.
+	Split *plan.SplitSummary `json:",omitempty"`
+	// Intervals calibrates prediction intervals from the held-out rows. It is nil except for a regression.
 	Intervals *conformal.Calibration `json:",omitempty"`
-	Decisions []choice.Decision      `json:",omitempty"`
-	Warnings  []param.Warning        `json:",omitempty"` // those that the second fit cannot derive from Holdout
+	// Decisions are those for the report that the second fit does not make again.
+	Decisions []choice.Decision `json:",omitempty"`
+	// Warnings are those that the second fit cannot derive from Holdout.
+	Warnings []param.Warning `json:",omitempty"`
 	// Comparison is nil unless the job publishes. Only the first fit has rows to compare the current version on.
 	Comparison *artifact.Comparison `json:",omitempty"`
 	// Logged has the value of each setting that it has chosen, as text, by the key.
@@ -55,15 +68,15 @@ func (f *FirstFit) keepChoices(j *job.Job, chosen []choice.Decision) {
 
 // EpochChooser is the hook of a kind whose method chooses the number of epochs by validation while it trains.
 type EpochChooser interface {
-	// ChosenEpochs returns that number from the figures of the trained model, or 0 if the job has fixed it.
-	ChosenEpochs(j *job.Job, measured []float64) int
+	// ChosenEpochs returns that number from SaveModelResponse.ModelStatistics, or 0 if the job has fixed it.
+	ChosenEpochs(j *job.Job, statistics []float64) int
 	// LimitWarnings warns if that number is the most that the job allows, which the second fit could not tell.
-	LimitWarnings(j *job.Job, measured []float64) []param.Warning
+	LimitWarnings(j *job.Job, statistics []float64) []param.Warning
 }
 
-// endFirstFit begins the second fit when the first has been evaluated. measured is nil unless the kind is an
+// endFirstFit begins the second fit when the first has been evaluated. statistics is nil unless the kind is an
 // EpochChooser.
-func (t *trainingWorkflow) endFirstFit(measured []float64) {
+func (t *trainingWorkflow) endFirstFit(statistics []float64) {
 	j, holdout, threshold := t.job, t.model.sums[plan.SetHoldout], t.model.threshold
 	first := &FirstFit{Plan: t.data.plan.Hash(), Scores: t.trials.scores, Goal: j.Model.Threshold, Intervals: t.model.intervals,
 		Decisions: slices.Concat(choice.Split(t.data.train.Folds), threshold.Decisions),
@@ -73,8 +86,8 @@ func (t *trainingWorkflow) endFirstFit(measured []float64) {
 	first.Comparison = t.model.comparison
 	first.CutTrial = t.cutSoFar().Trial
 	if chooser, ok := t.hooks.(EpochChooser); ok {
-		first.Refitted.Epochs = chooser.ChosenEpochs(j, measured)
-		first.Warnings = append(first.Warnings, chooser.LimitWarnings(j, measured)...)
+		first.Refitted.Epochs = chooser.ChosenEpochs(j, statistics)
+		first.Warnings = append(first.Warnings, chooser.LimitWarnings(j, statistics)...)
 	} else if j.StopByEvaluation() != nil {
 		first.Refitted.Epochs = t.stopping.epochs()
 	}
@@ -106,7 +119,8 @@ func (t *trainingWorkflow) beginSecondFit(first *FirstFit) {
 	if t.checkpoints.stopReason != "" { // the job ends with the checkpoint that is being written
 		return
 	}
-	t.orders = nil
+	t.orders = nil // those of the first fit that are still pending are obsolete
+	// One server that can access the checkpoints marks those of the first fit as finished.
 	marker := slices.IndexFunc(t.members, func(x *member) bool { return x.storage == storageVisible })
 	for i, x := range t.members {
 		end := &EndJobOrder{Reason: "its first fit has ended", Again: true, Refit: true}
@@ -145,11 +159,13 @@ func (t *trainingWorkflow) nextFit() *fitState {
 	return f
 }
 
+// encodeSummary encodes a summary for FirstFit, with a coarser histogram so that it stays small.
 func encodeSummary(s *metric.Summary) []byte {
 	encoded := new(bytes.Buffer)
 	return panics.Must(encoded, gob.NewEncoder(encoded).Encode(s.Coarsened())).Bytes() // gob can encode all of its types
 }
 
+// decodeSummary decodes the result of encodeSummary.
 func decodeSummary(encoded []byte) *metric.Summary {
 	s := new(metric.Summary)
 	return panics.Must(s, gob.NewDecoder(bytes.NewReader(encoded)).Decode(s)) // endFirstFit has encoded it

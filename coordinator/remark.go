@@ -1,5 +1,8 @@
 package coordinator
 
+// This file has the one response that no order asks for and that changes no scheduling: a message from a user's own
+// model, which the job logs.
+
 import (
 	"slices"
 
@@ -9,6 +12,7 @@ import (
 
 // NodeRemark is a line that a node adds to the job's log, on behalf of the process of a user's own model.
 type NodeRemark struct {
+	// Message is the text of the line.
 	Message string
 	// Warning, unless it is empty, is the code under which the report has the message too.
 	Warning string

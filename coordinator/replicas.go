@@ -1,5 +1,9 @@
 package coordinator
 
+// This file keeps a replica of each range on another server, if run.replicas is 2 (docs/adr/0030-replicas.md). The
+// Machine runs maintainReplicas as one of its steps. The coordinator only chooses the servers and learns when a replica
+// is ready: the range's server keeps it up to date. recovery.go promotes replicas when a server is lost.
+
 import (
 	"fmt"
 	"slices"
@@ -11,14 +15,19 @@ import (
 
 // replica is the location and state of a range's replica.
 type replica struct {
-	node  param.NodeID // empty if there is no replica
-	view  param.ReplicaView
-	ready bool // the replica is ready for failover
+	// node holds the replica. It is "" if there is none.
+	node param.NodeID
+	// view tells it from earlier replicas of the same range, whose late responses are ignored.
+	view param.ReplicaView
+	// ready says that it is complete, and can take over from the range.
+	ready bool
 }
 
 // ReplicaState is a replica that is ready for failover, as persisted for the next coordinator.
 type ReplicaState struct {
-	Node param.NodeID // empty: the range has none
+	// Node holds the replica. It is "" if the range has none.
+	Node param.NodeID
+	// View tells it from earlier replicas of the same range.
 	View param.ReplicaView
 }
 
@@ -41,9 +50,13 @@ const viewsPerIncarnation = 1 << 10
 
 // A replica is dropped if it delays responses by more than replicaWaitRounds rounds, within these bounds.
 const (
-	minReplicaWait    = time.Second
+	// minReplicaWait is the least delay that is tolerated, so that a brief pause does not cost a replica when rounds
+	// are short.
+	minReplicaWait = time.Second
+	// replicaWaitRounds is the tolerated delay in rounds, since long rounds have long transfers.
 	replicaWaitRounds = 4
-	maxReplicaWait    = 10 * time.Second
+	// maxReplicaWait bounds how long a stuck replica can hold up training.
+	maxReplicaWait = 10 * time.Second
 )
 
 // maintainReplicas replicates each range to another server if run.replicas asks for it, and replaces lost
@@ -101,6 +114,7 @@ func (r *rangeSet) promoting(id param.RangeID) bool {
 	return r.replicas[id].node == r.servers[id] && r.replicas[id].ready
 }
 
+// anyPromoting reports whether a failover is in progress.
 func (r *rangeSet) anyPromoting() bool {
 	return slices.ContainsFunc(r.ids(), r.promoting)
 }
@@ -153,6 +167,8 @@ func (r *rangeSet) abandonReplica(id param.RangeID, why string) {
 		Message: fmt.Sprintf("range %d continues without a replica for now: %s", id, why)})
 }
 
+// apply records that a replica is ready, or gives it up after an error. The replica of a range that has just moved
+// completes that move.
 func (c ReplicateResponse) apply(m *Machine, from *member) {
 	r := m.ranges
 	if int(c.Range) >= len(r.replicas) || r.servers[c.Range] != from.Node {

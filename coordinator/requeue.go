@@ -1,6 +1,8 @@
 package coordinator
 
-// This file has what the driver needs to keep jobs from harming each other. It decides, since a Machine knows only one job.
+// This file has what the driver needs to keep jobs from harming each other (docs/adr/0063-jobs-that-share-nodes.md): it
+// can ask why a job has failed and how much work it would lose, and then fail it or return it to the queue. The driver
+// makes these decisions, since a Machine knows only one job.
 
 import (
 	"slices"

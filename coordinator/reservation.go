@@ -1,5 +1,8 @@
 package coordinator
 
+// This file decides which nodes a job prefers when it may use only some of them (docs/adr/0019-several-jobs.md). The
+// Machine calls reserve before its steps, and placement.go sorts candidates by the ranks that are defined here.
+
 import (
 	"cmp"
 	"slices"
@@ -11,8 +14,12 @@ import (
 // the trainers that have parsed its rows also train on them, next to its ranges. Other such jobs avoid them, also at
 // moments when they have no work. That is only a preference: jobs share nodes when no others are left.
 type reservation struct {
-	trainers, servers []param.NodeID // sorted; nil if the job has no limit for the role
-	share             float64        // see Placement.Share; 0 before the job has started
+	// trainers are sorted by name. The list is nil if the job has no limit for that role.
+	trainers []param.NodeID
+	// servers is the same for servers.
+	servers []param.NodeID
+	// share is the result of Placement.Share, or 0 while nothing has been reserved.
+	share float64
 }
 
 // reserve brings the reservation up to date with the limits, the members, and where the work is.
@@ -41,9 +48,17 @@ func (p *Placement) reserve() {
 // Share returns the fraction of the trainers or of the servers that the job may use, whichever is larger.
 func (p *Placement) Share() float64 { return cmp.Or(p.reserved.share, 1) }
 
-// In a rank, being a poor host outweighs the reservations of other jobs. These outweigh whether a node is a spare, that
-// outweighs whether it has the rows of a gathered job, and that outweighs any load.
-const poorHostRank, reservedRank, unpreparedRank, rowlessRank = 1 << 30, 1 << 21, 1 << 20, 1 << 19
+const (
+	// poorHostRank is added for a node that isPoorHost. The ranks are powers of two that are far enough apart for each
+	// criterion to outweigh those below it, and the last one any realistic load.
+	poorHostRank = 1 << 30
+	// reservedRank is added for each other job that has reserved the node.
+	reservedRank = 1 << 21
+	// unpreparedRank is added for a node that has yet to open the data or to pass the probe of the storage.
+	unpreparedRank = 1 << 20
+	// rowlessRank is added for a node that does not have the rows of a gathered job yet.
+	rowlessRank = 1 << 19
+)
 
 // trainerRank orders the trainers by how much the job prefers them. The lowest rank comes first.
 func (p *Placement) trainerRank(node param.NodeID) int {

@@ -1,5 +1,8 @@
 package coordinator
 
+// This file collects the outcome of a job from the components of its Machine. The driver passes it to package report,
+// which makes report.json of it, and then calls ReleaseData.
+
 import (
 	"slices"
 	"time"
@@ -15,38 +18,73 @@ import (
 
 // Result is the input of the report of a finished job.
 type Result struct {
-	Train, Test   *plan.Manifest
-	Plan          *plan.Plan
-	Rows          int64 // per epoch
-	Rounds        param.Round
-	DataSHA256    string
-	Stream        *artifact.Stream      // of a stream job
-	Publication   *artifact.Publication // as in artifact.Report
-	Split         *plan.SplitSummary    // nil without data.split
-	Epochs        int                   // that the saved model was trained for
-	Trained       float64               // the epochs of this run: fewer than Epochs if it was resumed
-	SHA256        string
-	Metrics       map[plan.Set]map[string]float64
-	Summaries     map[plan.Set]*metric.Summary // the sums behind Metrics
+	// Train is the manifest of the training data. For a stream it describes only the first rows.
+	Train *plan.Manifest
+	// Test is that of the test data, or nil.
+	Test *plan.Manifest
+	// Plan is the one that the model was trained by.
+	Plan *plan.Plan
+	// Rows is the number of training rows in an epoch, or all that a stream has learned from.
+	Rows int64
+	// Rounds is the number of rounds that the saved model was trained for.
+	Rounds param.Round
+	// DataSHA256 is the hash of the training rows.
+	DataSHA256 string
+	// Stream is nil except for a stream job.
+	Stream *artifact.Stream
+	// Publication is the verdict of run.publish, as in artifact.Report. It may be nil.
+	Publication *artifact.Publication
+	// Split is nil without data.split.
+	Split *plan.SplitSummary
+	// Epochs is the number of whole epochs that the saved model was trained for.
+	Epochs int
+	// Trained is the number of epochs of this run, which is less if it was resumed.
+	Trained float64
+	// SHA256 is the hash of the saved parameters.
+	SHA256 string
+	// Metrics has the metrics of each set of rows, by name.
+	Metrics map[plan.Set]map[string]float64
+	// Summaries has the sums behind Metrics.
+	Summaries map[plan.Set]*metric.Summary
+	// StandardError is that of the main metric on the test or held-out rows, or nil if there is none.
 	StandardError *artifact.StandardError
-	Objective     float64   // mean loss of the training rows + l2/2 · ‖w‖² + l1 · ‖w‖₁
-	Measured      []float64 // see SaveModelResponse
-	Terms         []byte    // see SaveModelResponse
-	Quarantined   int64     // rows
-	Unknown       int64     // nonzeros of the test data whose column the model lacks
-	Pushed        int64     // bytes of values
-	Pulled        int64
-	Restarts      int
-	Repeated      param.Version     // rounds that were done again
-	Chosen        []choice.Decision // the settings that were chosen automatically
-	Threshold     *float64          // of the model, nil without model.threshold
-	Warnings      []param.Warning
-	Overrides     []string // as in artifact.Report
-	ReadTime      time.Duration
-	TrainTime     time.Duration
-	EvaluateTime  time.Duration
-	Total         time.Duration
-	Utilization   *artifact.Utilization
+	// Objective is the mean loss of the training rows + l2/2 · ‖w‖² + l1 · ‖w‖₁.
+	Objective float64
+	// ModelStatistics are numbers about the saved model that only the hooks of its kind interpret, such as the share of
+	// each topic. See SaveModelResponse.
+	Measured []float64
+	// Terms has the heaviest terms of each topic as JSON, for a topic model.
+	Terms []byte
+	// Quarantined counts the bad rows that were left out.
+	Quarantined int64
+	// Unknown counts the evaluated nonzeros whose column the model lacks.
+	Unknown int64
+	// Pushed counts the bytes of values that workers have pushed.
+	Pushed int64
+	// Pulled counts those that they have pulled.
+	Pulled int64
+	// Restarts counts the losses of nodes with work, and of stalled workers.
+	Restarts int
+	// Repeated counts the rounds that rollbacks have repeated.
+	Repeated param.Version
+	// Chosen has the settings that were chosen automatically.
+	Chosen []choice.Decision
+	// Threshold is the model's decision threshold, or nil without model.threshold.
+	Threshold *float64
+	// Warnings are about the job, its data and its model.
+	Warnings []param.Warning
+	// Overrides are the settings that repeat a run which the time limit has cut short, or nil.
+	Overrides []string
+	// ReadTime is the length of the phases Scanning and Fitting.
+	ReadTime time.Duration
+	// TrainTime lasts from the first round to the final evaluation.
+	TrainTime time.Duration
+	// EvaluateTime is the length of that evaluation.
+	EvaluateTime time.Duration
+	// Total is the time of the job, without that in the queue.
+	Total time.Duration
+	// Utilization says how busy the nodes were. It is nil if they were not measured.
+	Utilization *artifact.Utilization
 }
 
 // Result returns the outcome of a training or stream job that is done.
@@ -83,6 +121,7 @@ func (p *jobParts) modelResult() Result {
 	return r
 }
 
+// result returns the outcome of a training job, with the warnings of package selfcheck.
 func (t *trainingWorkflow) result() Result {
 	r := t.modelResult()
 	r.Epochs = t.stopping.epochs()
@@ -123,6 +162,7 @@ func (t *trainingWorkflow) result() Result {
 	return r
 }
 
+// selfCheckInput returns what package selfcheck needs to warn of a poor model.
 func (t *trainingWorkflow) selfCheckInput() *selfcheck.Result {
 	j, epochs, first := t.job, t.stopping.epochs(), t.ranges.status[0]
 	r := &selfcheck.Result{Plan: t.data.plan, Summaries: t.model.sums, Hooks: t.hooks, Measured: t.model.saved.Measured,

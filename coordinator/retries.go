@@ -1,5 +1,8 @@
 package coordinator
 
+// This file bounds how often a job tries again. A RetryCounter fails a job whose work is interrupted again and again at
+// the same point. A reopenRetry lets a stream job wait out an outage of its storage.
+
 import (
 	"fmt"
 	"time"
@@ -7,24 +10,30 @@ import (
 	"parley/internal/param"
 )
 
-// A job fails when the same piece of work has been interrupted maxRetries times without progress. The job may itself be
-// crashing its nodes, and if a supervisor restarts them, it would otherwise retry forever.
 const (
+	// maxRetries is how often the same piece of work may be interrupted without progress before the job fails. The job
+	// may itself be crashing its nodes, and if a supervisor restarts them, it would otherwise retry forever. The limit
+	// is high enough that unrelated failures hardly reach it.
 	maxRetries = 10
-	// Interruptions within repeatGap count as one: when many nodes die together, the work may be reassigned from one
-	// dead node to the next.
+	// repeatGap is the time within which interruptions count as one: when many nodes die together, the work may be
+	// reassigned from one dead node to the next.
 	repeatGap = time.Second
 )
 
 // RetryCounter counts how often a step has been interrupted at the same point of the job.
 type RetryCounter struct {
-	Scores  int           `json:",omitempty"` // the point: trials or evaluated epochs so far,
-	Version param.Version `json:",omitempty"` // and the round
-	Count   int
-	Last    time.Time
+	// Scores is the number of trials or validated epochs so far. With Version it identifies the point of the job.
+	Scores int `json:",omitempty"`
+	// Version is the round at that point.
+	Version param.Version `json:",omitempty"`
+	// Count is the number of interruptions there.
+	Count int
+	// Last is the time of the last one that was counted.
+	Last time.Time
 }
 
-// countRetry counts a loss of a step at a version, and reports whether the job has failed for it.
+// countRetry counts a loss of a step at a version, and reports whether the job has failed for it. step and cause are
+// parts of that error's message.
 func (c *recovery) countRetry(r *RetryCounter, version param.Version, step, cause string) (failed bool) {
 	if scores := len(c.flow.progress().scores); r.Scores != scores || r.Version != version {
 		*r = RetryCounter{Scores: scores, Version: version}
@@ -64,10 +73,16 @@ func (c *recovery) countTakeover(t *coordinatorTakeover, version param.Version) 
 // reopenRetry decides whether to retry errors in reopening the checkpoints or the data after a failure.
 type reopenRetry struct {
 	*jobContext
-	patience    time.Duration // how long errors are retried; 0 means not at all
-	first, last time.Time     // of the current series of errors
-	node        param.NodeID
-	err         error
+	// patience is how long errors are retried. It is 0, for not at all, except in stream jobs.
+	patience time.Duration
+	// first is the time of the first error of the current series.
+	first time.Time
+	// last is that of the latest.
+	last time.Time
+	// node has reported the latest error.
+	node param.NodeID
+	// err is that error, for the status.
+	err error
 }
 
 // retryGap is the time without errors after which the next one begins a new series.

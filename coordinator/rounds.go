@@ -1,5 +1,9 @@
 package coordinator
 
+// This file applies what nodes report while the rounds run: answers to fences, workers that have ended or were
+// rejected, and heartbeats. The rounds themselves never wait for the coordinator. The states of a worker that these
+// responses change are in workerset.go and workers.go.
+
 import (
 	"fmt"
 	"slices"
@@ -8,7 +12,7 @@ import (
 	"parley/internal/param"
 )
 
-// apply assigns the workers whose terms all servers have raised.
+// apply assigns the workers whose terms all servers have raised. A server that rejects a fence counts as lost.
 func (f FenceResponse) apply(m *Machine, from *member) {
 	if f.Err != nil {
 		m.recovery.refusals++
@@ -27,6 +31,8 @@ func (f FenceResponse) apply(m *Machine, from *member) {
 	}
 }
 
+// apply restarts a worker that has failed or was released for a move, and otherwise notes that it has finished. The
+// workflow hears of finished workers, and of a model that has diverged.
 func (e WorkerEnded) apply(m *Machine, from *member) {
 	w := m.workers.findHosted(from.Node, e.Worker, e.Term)
 	if w == nil {
@@ -83,7 +89,7 @@ func (p NodeProgress) apply(m *Machine, from *member) {
 	}
 	for _, s := range p.Ranges {
 		m.ranges.updateStatus(from.Node, s)
-		m.idle = m.idle && s.Waited <= minReplicaWait
+		m.idle = m.idle && s.Waited <= minReplicaWait // else maintainReplicas may have to drop the replica
 	}
 	if m.data.plan == nil {
 		return
@@ -100,12 +106,13 @@ func (p NodeProgress) apply(m *Machine, from *member) {
 	}
 }
 
+// apply only logs the rejection, since the worker has a new owner already.
 func (r WorkerRejected) apply(m *Machine, from *member) {
 	m.emit(Event{Kind: "fenced", Node: from.Node, Workers: []param.Worker{r.Worker},
 		Message: fmt.Sprintf("worker %d on node %s was rejected because its term %d is stale: %s", r.Worker, from.Node, r.Term, r.Message)})
 }
 
-// checkWorkers moves stalled workers to other nodes.
+// checkWorkers moves stalled workers to other trainers of the placement.
 func (c *recovery) checkWorkers(p *Placement) {
 	if c.phase != Training || !slices.ContainsFunc(c.workers.all, func(w *worker) bool { return c.workers.overdue(w) || c.workers.stalled(w) }) {
 		return

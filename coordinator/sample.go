@@ -1,5 +1,9 @@
 package coordinator
 
+// This file has the last steps of the phase Fitting (see fit.go). Trainers read a sample of the rows, to compute their
+// scaling and the baseline for drift, or to tune the settings of a kind such as als in several rounds. Then the fitter
+// has the job planned.
+
 import (
 	"cmp"
 	"encoding/json"
@@ -29,6 +33,8 @@ func (x *fitter) startSampling(train, test *plan.Manifest) {
 	if !train.HasLargeTransform() {
 		return
 	}
+	// A large transform is slow to decode. An order without units lets the idle trainers do that, and parse their rows,
+	// while the sample is read.
 	x.advance()
 	for _, node := range x.placement.readers() {
 		if x.units.on(node) == 0 {
@@ -39,7 +45,8 @@ func (x *fitter) startSampling(train, test *plan.Manifest) {
 
 // startTuningRound has each of the tuners run a trial.
 func (x *fitter) startTuningRound() {
-	// Each trainer reads the whole sample, and further trials would rarely be of use.
+	// maxUnits bounds the trials of a round. Each trainer reads the whole sample, and further trials would rarely be of
+	// use.
 	const maxUnits = 16
 	s, units := &x.fitting.sample, max(1, min(maxUnits, len(x.tuners())))
 	round := plan.TuningRound{Units: units, Trials: s.trials, Timed: x.hasTimeLimit()}
@@ -55,6 +62,8 @@ func (x *fitter) startTuningRound() {
 
 // tuners returns the trainers that are about as fast as the fastest, since a round of tuning waits for all its trials.
 func (x *fitter) tuners() []param.NodeID {
+	// leastShare is the share of the most cores that a tuner needs. A lower one would give more trials in a round, but
+	// make it longer.
 	const leastShare = 0.75
 	nodes, most := slices.Clone(x.placement.readers()), 0.0
 	for _, node := range nodes {
@@ -65,17 +74,24 @@ func (x *fitter) tuners() []param.NodeID {
 
 // sampleResults are the responses to the units of startSampling.
 type sampleResults struct {
-	baseline   []byte
-	statistics []sampleStatistics // one, or one for each unit of the current round of tuning
+	// baseline is the encoded baseline for drift, or nil if none is sampled.
+	baseline []byte
+	// statistics has one entry, or one for each finished unit of the current round of tuning.
+	statistics []sampleStatistics
 
-	round  []byte            // the current plan.TuningRound; nil unless the kind tunes its settings
-	trials []json.RawMessage // the results of all its rounds so far
-	began  time.Time         // of the current round
+	// round is the current plan.TuningRound as JSON. It is nil unless the kind tunes its settings.
+	round []byte
+	// trials has the results of all its rounds so far.
+	trials []json.RawMessage
+	// began is when the current round began.
+	began time.Time
 }
 
 // sampleStatistics is an encoded plan.SampleStatistics, with the trainer that has sent it.
 type sampleStatistics struct {
-	from    param.NodeID
+	// from is named in the error if the statistics are malformed.
+	from param.NodeID
+	// encoded is JSON.
 	encoded []byte
 }
 
@@ -133,7 +149,8 @@ func (x *fitter) finishSampling(found *plan.SampleStatistics, baseline []byte) {
 	x.planJob(&train, test)
 }
 
-// planJob plans the job over its final manifests.
+// planJob plans the job over its final manifests. It first has a sample read if the manifest still lacks that, and is
+// called again afterwards.
 func (x *fitter) planJob(train, test *plan.Manifest) {
 	x.job = x.job.Renewed()
 	if err := checkTransform(x.job, train); err != nil {

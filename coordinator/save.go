@@ -1,5 +1,8 @@
 package coordinator
 
+// This file runs the phase Saving, for training and stream jobs. The modelSaver derives from the final evaluation what
+// is stored with the model, and orders one node to collect the ranges and write it. That node's response ends the job.
+
 import (
 	"cmp"
 	"fmt"
@@ -17,19 +20,30 @@ import (
 // modelSaver holds the final evaluation, and has the model written.
 type modelSaver struct {
 	*jobContext
-	ranges      *rangeSet
-	sums        map[plan.Set]*metric.Summary
-	threshold   choice.Threshold
-	intervals   *conformal.Calibration
-	saver       Member // the node that writes the model
-	saved       SaveModelResponse
-	trainers    []string // as in SaveModelOrder.Trainers
-	measureOnly bool     // as in SaveModelOrder
-	aheadSent   bool     // saveAhead was called in this evaluation
-	lostParts   int      // how often a trainer has failed to deliver its part of the model, or to compare it
+	// ranges are where the parameters are collected from.
+	ranges *rangeSet
+	// sums has the final evaluation of each set of rows. It is nil until record.
+	sums map[plan.Set]*metric.Summary
+	// threshold is the decision threshold that model.threshold has chosen from it.
+	threshold choice.Threshold
+	// intervals calibrates the prediction intervals of a regression, and is otherwise nil.
+	intervals *conformal.Calibration
+	// saver is the node that got the last order, to write or to compare the model.
+	saver Member
+	// saved is its response, once the model is written.
+	saved SaveModelResponse
+	// trainers is SaveModelOrder.Trainers.
+	trainers []string
+	// measureOnly is SaveModelOrder.MeasureOnly.
+	measureOnly bool
+	// aheadSent says that saveAhead was called in this evaluation.
+	aheadSent bool
+	// lostParts counts how often a trainer has failed to deliver its part of the model, or to compare it.
+	lostParts int
 
-	// comparing says that the pending order is SaveModelOrder.Compare. comparison is its result.
-	comparing  bool
+	// comparing says that the pending order is SaveModelOrder.Compare.
+	comparing bool
+	// comparison is the result of that order, or nil.
 	comparison *artifact.Comparison
 }
 
@@ -40,6 +54,7 @@ func (o *modelSaver) record(sums map[plan.Set]*metric.Summary) {
 	if o.firstFit != nil {
 		sums[plan.SetHoldout], o.intervals = decodeSummary(o.firstFit.Holdout), o.firstFit.Intervals
 	} else if held := cmp.Or(sums[plan.SetTest], sums[plan.SetHoldout]); held != nil && held.Residuals != nil {
+		// If no label is negative, no interval should reach below 0. The model's labels have LabelOffset subtracted.
 		var floor *float64
 		if train := o.data.train; train.Least != nil && float64(train.Least.Value)+train.LabelOffset >= 0 {
 			floor = new(0 - train.LabelOffset)
@@ -70,6 +85,7 @@ func (o *modelSaver) save(epochs int) {
 	o.askToSave()
 }
 
+// metrics returns the metrics of each set of rows in the recorded evaluation.
 func (o *modelSaver) metrics() map[plan.Set]map[string]float64 {
 	metrics := map[plan.Set]map[string]float64{}
 	for set, sum := range o.sums {
@@ -88,6 +104,7 @@ func (o *modelSaver) askToSave() {
 	o.sendOrder(saver)
 }
 
+// sendOrder asks a node to write, measure or compare the model, as the fields of o say.
 func (o *modelSaver) sendOrder(saver *member) {
 	o.saver = saver.Member
 	o.send(saver.Node, Order{Save: &SaveModelOrder{Servers: o.ranges.addresses(), Trainers: o.trainers, Metrics: o.metrics(),
@@ -98,7 +115,12 @@ func (o *modelSaver) sendOrder(saver *member) {
 // nodes would wait for that afterwards. Small models are not worth it. Very large ones are left out, because that node
 // may also be a trainer, and would need the memory for both.
 func (o *modelSaver) saveAhead() {
-	const leastKeys, mostKeys = 1 << 17, 1 << 25
+	const (
+		// leastKeys is the number of parameters below which writing takes too little time to matter.
+		leastKeys = 1 << 17
+		// mostKeys keeps the float32 parameters within 128 MiB.
+		mostKeys = 1 << 25
+	)
 	home := slices.IndexFunc(o.members, func(x *member) bool { return x.Home })
 	if keys := o.data.plan.Keys; !o.aheadSent && home >= 0 && keys >= leastKeys && keys <= mostKeys {
 		o.send(o.members[home].Node, Order{Save: &SaveModelOrder{Servers: o.ranges.addresses(), Era: o.ranges.era, Ahead: true, Home: true}})
@@ -106,6 +128,7 @@ func (o *modelSaver) saveAhead() {
 	o.aheadSent = true
 }
 
+// describeMetrics returns the metrics of a set of rows as one line, sorted by name.
 func describeMetrics(set plan.Set, metrics map[string]float64) string {
 	text := string(set) + " data:"
 	for _, name := range slices.Sorted(maps.Keys(metrics)) {
@@ -114,6 +137,8 @@ func describeMetrics(set plan.Set, metrics map[string]float64) string {
 	return text
 }
 
+// apply ends the job when its model is written. The workflow gets the responses that only measure or compare the model,
+// and the errors after which it must be evaluated again. Other errors fail the job after a last checkpoint.
 func (s SaveModelResponse) apply(m *Machine, from *member) {
 	switch {
 	case m.phase != Saving || from.Node != m.model.saver.Node:

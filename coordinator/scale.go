@@ -1,5 +1,7 @@
 package coordinator
 
+// This file lets a user limit the nodes of a running job. placement.go applies the limits.
+
 import (
 	"cmp"
 	"time"
@@ -10,7 +12,9 @@ import (
 
 // NodeLimits caps the number of nodes that a job uses. 0 means all nodes.
 type NodeLimits struct {
-	Servers  int `json:",omitempty"`
+	// Servers begins as run.max_servers.
+	Servers int `json:",omitempty"`
+	// Trainers begins as run.max_trainers.
 	Trainers int `json:",omitempty"`
 	// Gathered says that the user has set no limits, and the job has chosen one node because that is fastest.
 	Gathered bool `json:",omitempty"`
@@ -38,6 +42,7 @@ func (b NodeLimits) String() string {
 	return atMost(b.Servers, "server") + " and " + atMost(b.Trainers, "trainer")
 }
 
+// atMost words the limit of one role.
 func atMost(n int, noun string) string {
 	if n == 0 {
 		return "all " + noun + "s"

@@ -1,5 +1,9 @@
 package coordinator
 
+// This file runs the phase Scanning, for training and scoring jobs (docs/adr/0010-scan-and-fit.md). One trainer, the
+// scanner, lists the files. Unless it returns the manifests at once, all trainers then scan the listing's splits as
+// work units, and a scanner assembles the manifests from their results.
+
 import (
 	"cmp"
 	"math"
@@ -13,9 +17,12 @@ import (
 // dataScan has the trainers find the rows of a dataset.
 type dataScan struct {
 	*jobContext
-	units   *workUnitSet
-	scanner param.NodeID // the trainer that lists the data or assembles its manifests; empty if none does
-	shared  *ScanOrder   // the listings that all trainers scan; nil before and after that
+	// units has the splits while all trainers scan them.
+	units *workUnitSet
+	// scanner is the trainer that lists the data or assembles its manifests, or "" if none does.
+	scanner param.NodeID
+	// shared has the listings that all trainers scan, with their results so far. It is nil before and after that.
+	shared *ScanOrder
 }
 
 // active returns the scanner if it is at work, or "".
@@ -79,7 +86,9 @@ func (c *dataScan) share(train, test *plan.Manifest, readers []param.NodeID) {
 // would finish those sooner. The trainer that has listed the files knows no others, and has chosen parts of a fixed size.
 // If the cores cannot share these evenly, some wait, and later have to fetch rows for their workers.
 func joinParts(listing *plan.Manifest, cores int) []plan.Split {
-	const partCost = 0.04 // of its file, since each part decodes the dictionaries of its row group again
+	// partCost is the extra time of a part, as a share of the time of its whole file, since each part decodes the
+	// dictionaries of its row group again.
+	const partCost = 0.04
 	most := 1
 	for _, s := range listing.Splits {
 		if most = max(most, s.Parts); !s.ByRows {
@@ -94,6 +103,7 @@ func joinParts(listing *plan.Manifest, cores int) []plan.Split {
 				splits = append(splits, s)
 			}
 		}
+		// Each core reads one split in each turn, which takes 1/parts of the time of the largest file, plus partCost.
 		turns := (len(splits) + cores - 1) / cores
 		if took := float64(turns) * (1/float64(parts) + partCost); took < least {
 			best, least = splits, took
@@ -105,6 +115,7 @@ func joinParts(listing *plan.Manifest, cores int) []plan.Split {
 // SharesScan reports whether the data has been listed, and its manifests are not yet assembled.
 func (m *Machine) SharesScan() bool { return m.scan.shared != nil }
 
+// keep stores the result of a unit of the scan, for the trainer that assembles the manifests.
 func (c *dataScan) keep(u plan.Unit, result []byte) {
 	if u.Set == plan.SetScanTest {
 		c.shared.Test.Results[u.Number] = result
@@ -164,6 +175,8 @@ func (m *Machine) Scans() (train, test *plan.Manifest) {
 	return nil, nil
 }
 
+// apply finishes the units that a trainer has read, or has one distributed again after a transient error. The results
+// of the scan are kept here, and those of other units go to the workflow.
 func (f FitResponse) apply(m *Machine, from *member) {
 	u := m.units.held(f.Unit, from.Node)
 	if u == nil || m.phase != Fitting && m.phase != Scoring && !u.Set.IsScan() {

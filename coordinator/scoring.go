@@ -1,5 +1,8 @@
 package coordinator
 
+// This file is the workflow of a job that applies a model instead of training one (docs/adr/0039-scoring-jobs.md). The
+// Machine calls it through the interface workflow, which describes most of its methods.
+
 import (
 	"encoding/json"
 	"fmt"
@@ -14,21 +17,32 @@ import (
 // relays states and results. Nothing of it is persisted: after a restart of the coordinator the job starts over.
 type scoringWorkflow struct {
 	jobParts
-	pace        pace
-	train, test *plan.Manifest
-	pass        plan.Pass
-	results     [][]byte // of the units of pass
-	left        int      // how many of them are not done
-	planning    bool     // the next pass is being planned
+	// pace measures how fast the units of the current pass get done.
+	pace pace
+	// train is the manifest of the rows to score, from the phase Scoring on. It stays nil for a task without rows.
+	train *plan.Manifest
+	// test is that of the job's test data, or nil.
+	test *plan.Manifest
+	// pass is the current one. After the last, its State is the result of the task.
+	pass plan.Pass
+	// results has the result of each of its units.
+	results [][]byte
+	// left counts those that are not done.
+	left int
+	// planning says that the next pass is being planned.
+	planning bool
 }
 
 // TaskInput is what the units of a task are given.
 type TaskInput struct {
-	State   []byte
-	Results [][]byte // only for planning the next pass
+	// State is plan.Pass.State of the current pass, and nil before the first.
+	State []byte
+	// Results has the results of that pass's units. It is set only for planning the next pass.
+	Results [][]byte
 }
 
-// maxPassUnits bounds what a trainer may ask the coordinator to keep track of.
+// maxPassUnits bounds what a trainer may ask the coordinator to keep track of. It guards against a malformed response,
+// and is far above what real data needs.
 const maxPassUnits = 1 << 22
 
 func (t *scoringWorkflow) handle(from *member, r Response) {
@@ -65,6 +79,7 @@ func (t *scoringWorkflow) advance() {
 	t.units.distribute(t.placement.readers(), func(list []plan.Unit) Order { return Order{Fit: list, Task: input} })
 }
 
+// finishUnit keeps the result of a unit. If that unit has planned the next pass, it begins the pass or ends the job.
 func (t *scoringWorkflow) finishUnit(u plan.Unit, from param.NodeID, result []byte) {
 	if !t.planning {
 		t.results[u.Number], t.left = result, t.left-1

@@ -1,5 +1,8 @@
 package coordinator
 
+// This file rebalances a running job when one trainer turns out to be slower than its cores suggest. The
+// trainingWorkflow has it measure with each Tick. readspeeds.go does the same for the phases before training.
+
 import (
 	"fmt"
 	"math"
@@ -16,24 +19,29 @@ import (
 // (docs/adr/0051-blocks-and-shares.md).
 //
 // It compares the trainers over a window of passes in which no worker has moved. A window that speaks for other shares
-// opens a suspicion, and the following windows are averaged with it until the evidence suffices or is gone. How much
-// suffices depends on the noise, which the meter learns from suspicions that have passed and from its own moves.
+// is a possible imbalance, and the following windows are averaged with it until the evidence suffices or is gone. How much
+// suffices depends on the noise, which the meter learns from imbalances that have passed by themselves and from its own moves.
 type speedMeter struct {
 	*jobContext
+	// workers report the time that their trainers have computed.
 	workers *workerSet
-	terms   []param.Term                 // of the workers in the current window
-	start   map[param.NodeID]passReading // at the start of the window; nil if none is open
+	// terms are those of the workers in the current window. Another term means that a worker has moved.
+	terms []param.Term
+	// start has each trainer's reading at the start of the window. It is nil if none is open.
+	start map[param.NodeID]passReading
 	// recent has each trainer's last two readings. A trainer that waits for the others is one pass ahead of them, so
 	// its previous reading is the one to compare.
-	recent    map[param.NodeID][2]passReading
+	recent map[param.NodeID][2]passReading
+	// imbalance has the windows so far that speak for other shares. It is zero if the last one did not.
 	suspicion suspicion
-	// noise is the most evidence that a recent suspicion has had. One that has moved workers counts too, so that each
+	// noise is the most evidence that a recent imbalance has had. One that has moved workers counts too, so that each
 	// move in a series needs twice the evidence of the one before.
 	noise float64
 }
 
 // suspicion collects consecutive windows whose mean speaks for other shares.
 type suspicion struct {
+	// windows is their number.
 	windows float64
 	// logs has the sum of the logarithms of each trainer's seconds per pass. A single long pause weighs less in the
 	// geometric mean than in the arithmetic one.
@@ -56,38 +64,46 @@ func (s *suspicion) add(seconds map[param.NodeID]float64) map[param.NodeID]float
 	return means
 }
 
-// closeSuspicion ends the suspicion, if there is one.
+// closeSuspicion forgets the current imbalance, if there is one, and counts its evidence as noise.
 func (s *speedMeter) closeSuspicion() {
 	s.noise, s.suspicion = max(s.noise, s.suspicion.evidence), suspicion{}
 }
 
 // passReading is a trainer's total computing time after some passes.
 type passReading struct {
+	// workers is the number of workers that the trainer has.
 	workers int
-	passes  int64
-	busy    time.Duration
+	// passes is the number of passes that the job had finished there.
+	passes int64
+	// busy is WorkerStatus.Busy at that point.
+	busy time.Duration
 }
 
 const (
-	// A window lasts until the slowest trainer has computed for minWindow, so that brief pauses do not count.
+	// minWindow is how long the slowest trainer must have computed in a window, so that brief pauses do not count.
 	minWindow = 500 * time.Millisecond
-	// Passes differ in cost, so trainers are compared over exactly the same passes, or else over at least mixedPasses,
-	// which averages out the difference.
+	// mixedPasses is the least length of a window if the trainers are not compared over exactly the same passes. Passes
+	// differ in cost, and this many average out the difference.
 	mixedPasses = 8
-	// Workers move only if that shortens a pass to worthwhileTime of its length.
+	// worthwhileTime is the share of its length to which a move must shorten a pass. Smaller gains are within the usual
+	// variation.
 	worthwhileTime = 0.85
-	// A move needs the evidence minEvidence + noiseFactor × noise. Without noise, that is one window if the move halves
-	// the time of a pass, and two if it saves a good third.
-	minEvidence, noiseFactor = 0.5, 2
-	// The noise is multiplied by noiseDecay after each window, which halves it in 230 windows.
+	// minEvidence is the evidence that a move needs without noise. That is one window if the move halves the time of a
+	// pass, and two if it saves a good third.
+	minEvidence = 0.5
+	// noiseFactor times the noise is needed in addition.
+	noiseFactor = 2
+	// noiseDecay multiplies the noise after each window, which halves it in 230 windows.
 	noiseDecay = 0.997
-	// A trainer has recovered if it is more than recoveryFactor times as fast as its share assumes.
+	// recoveryFactor is how many times as fast as its share assumes a trainer must be to count as recovered. It is well
+	// above 1, so that variation does not move workers back and forth.
 	recoveryFactor = 1.7
 	// movePasses is the cost of moving a worker, in passes: fetching and parsing its rows on the new trainer takes
 	// about as long as that many passes over them. Boosted trees must also be applied to them: see kind.Method.Replay.
 	movePasses = 8
-	// The number of remaining passes is unknown, since a method stops when it converges. It is estimated as the number
-	// done so far, but at least expectedPasses.
+	// expectedPasses is the least estimate of the remaining passes, whose number is unknown since a method stops when
+	// it converges. Otherwise the estimate is the number done so far. It exceeds movePasses, so that an early move can
+	// pay.
 	expectedPasses = 12
 )
 
@@ -196,6 +212,8 @@ func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]flo
 		loading = max(loading, passesOfMove*c.time(max(0, shares[i]-held[i])))
 	}
 	before, after := makespan(capacities, held), makespan(capacities, shares)
+	// excess is the factor by which the gain exceeds the threshold for a move. Like loading, the times are in multiples
+	// of unit.
 	excess := max(worthwhileTime*before/after, recovery)
 	if unit == 0 || excess <= 1 || after >= before || (before-after)*float64(passesLeft) < loading {
 		s.closeSuspicion()

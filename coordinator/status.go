@@ -1,5 +1,8 @@
 package coordinator
 
+// This file assembles the Status of a job from the components of its Machine. The driver sends it to commands and to
+// the web UI, and stores the last one of a job that has ended.
+
 import (
 	"encoding/json"
 	"math"
@@ -11,33 +14,58 @@ import (
 // Status is the state and progress of a job, as shown to users.
 type Status struct {
 	Outlook
-	Activity *JobActivity `json:"-"`          // nil unless the job is at work
-	Method   string       `json:",omitempty"` // the optimizer or training method, once it is chosen
-	Phase    Phase
-	Owner    string // the node or nodes that are waited for
-	Why      string
-	Store    string `json:",omitempty"` // why the owner is blocked on a data store, if it is
-	InRound  bool   `json:",omitempty"` // the job only waits for its nodes to train or restore a round
-	Since    time.Duration
-	Version  param.Version
-	Rounds   param.Round
-	Epoch    int // the current one, from 1; the last one when the job is over
-	Epochs   int
-	Rows     int64   // learned from so far
-	Loss     float64 `json:"-"` // the progressive loss of this epoch, or a full-batch method's loss at its last accepted point
-	Pushed   int64   // bytes of values so far
-	Pulled   int64
-	Elapsed  time.Duration // since it began, to its end
+	// Activity is nil unless the job is at work.
+	Activity *JobActivity `json:"-"`
+	// Method is the optimizer or training method, once it is chosen.
+	Method string `json:",omitempty"`
+	// Phase is the current one, or the one in which the job has ended.
+	Phase Phase
+	// Owner says whom the job waits for: usually the names of nodes, or "cluster" if it lacks a node.
+	Owner string
+	// Why says what it waits for, mostly as a phrase whose subject is Owner.
+	Why string
+	// Store says why the owner is blocked on a data store, or is "".
+	Store string `json:",omitempty"`
+	// InRound says that the job only waits for its nodes to train or restore a round.
+	InRound bool `json:",omitempty"`
+	// Since is how long this wait has lasted.
+	Since time.Duration
+	// Version is the number of rounds that all ranges have applied.
+	Version param.Version
+	// Rounds is the number of rounds in the plan. It is 0 for a stream, as are Epoch and Epochs.
+	Rounds param.Round
+	// Epoch is the current one, counting from 1, or the last one when the job is over.
+	Epoch int
+	// Epochs is run.epochs.
+	Epochs int
+	// Rows counts the rows learned from so far, over all epochs.
+	Rows int64
+	// Loss is the progressive loss of this epoch, or a full-batch method's loss at its last accepted point, which is
+	// NaN during its first pass.
+	Loss float64 `json:"-"`
+	// Pushed counts the bytes of values that workers have pushed so far.
+	Pushed int64
+	// Pulled counts those that they have pulled.
+	Pulled int64
+	// Elapsed is the time since the job began, up to its end.
+	Elapsed time.Duration
+	// Restarts counts the losses of nodes with work, and of stalled workers.
 	Restarts int
-	Cause    string
-	Warning  string
-	// Unsaved is the training time that no checkpoint covers. It is 0 outside of training and
-	// without checkpoints. Interval is the time between checkpoints.
-	Unsaved     time.Duration
-	Interval    time.Duration
-	Validation  *Validation     `json:",omitempty"` // of the last epoch that was validated, or nil
-	Quarantined int64           // rows
-	Stream      json.RawMessage `json:",omitempty"` // of a stream job: artifact.Stream, with its last window and without offsets and rows
+	// Cause says why the job has failed or was stopped, or is "".
+	Cause string
+	// Warning names a current risk, such as a lack of checkpoints, or is "".
+	Warning string
+	// Unsaved is the training time that no checkpoint covers. It is 0 outside of training and without checkpoints.
+	Unsaved time.Duration
+	// Interval is the time between checkpoints.
+	Interval time.Duration
+	// Validation is that of the last epoch that was validated, or nil.
+	Validation *Validation `json:",omitempty"`
+	// Quarantined counts the bad rows that are left out.
+	Quarantined int64
+	// Stream is nil except for a stream job. It is an artifact.Stream with only its last window, and without offsets,
+	// bad rows and rollbacks.
+	Stream json.RawMessage `json:",omitempty"`
 }
 
 // Status returns the job's current status.

@@ -1,5 +1,9 @@
 package coordinator
 
+// This file is the workflow of a stream job, which the Machine calls through the interface workflow. Its parts are in
+// streamstart.go (beginning or resuming), streamsource.go (cutting segments), streamstep.go (learning from them),
+// streamrun.go (the position and its checkpoints), publish.go and streamreport.go.
+
 import (
 	"cmp"
 	"fmt"
@@ -19,15 +23,22 @@ import (
 // publications happen between steps.
 type streamWorkflow struct {
 	*streamRun
-	source  streamSource
+	// source has trainers cut the stream into segments.
+	source streamSource
+	// publish decides which models become versions.
 	publish publisher
 
-	recalled   bool          // a server has searched for the checkpoints of earlier jobs or coordinators
-	era        int           // the first era of the ranges under this coordinator
-	retry      time.Time     // no step begins before this time
-	quarantine []plan.BadRow // the latest bad rows
+	// recalled says that a server has searched for the checkpoints of earlier jobs or coordinators.
+	recalled bool
+	// era is the first era of the ranges under this coordinator.
+	era int
+	// retry is the earliest time of the next step, after the source was unavailable.
+	retry time.Time
+	// quarantine has the latest bad rows, at most statusBadRows of them.
+	quarantine []plan.BadRow
 }
 
+// newStreamWorkflow returns the workflow, and adapts the shared components to a job that cannot start over.
 func newStreamWorkflow(p jobParts) *streamWorkflow {
 	run := &streamRun{jobParts: p, settings: p.job.Public().StreamSettings(), marks: map[param.Version][]byte{}}
 	p.restartJob = p.job
@@ -89,11 +100,14 @@ func (s *streamWorkflow) release() {
 // StreamResponse is the response to an order of package streamjob.
 type StreamResponse struct {
 	streamjob.Report
+	// Err is why the order has failed, or nil.
 	Err error
 }
 
 func (r StreamResponse) apply(m *Machine, from *member) { m.flow.handle(from, r) }
 
+// rewind drops the step and the publication in progress, and returns to the position of the newest checkpoint. Without
+// one it returns to the start of the stream, unless there has been a checkpoint, which fails the job.
 func (s *streamWorkflow) rewind() {
 	s.step = nil
 	s.source.request, s.source.last = streamRequest{}, false
@@ -172,6 +186,7 @@ func (s *streamWorkflow) waitsFor() (owner, why string) {
 	return source, "is idle: no partition has new rows"
 }
 
+// answered passes a response to the part that has asked for it, and ignores one that is no longer awaited.
 func (s *streamWorkflow) answered(from *member, r StreamResponse) {
 	switch {
 	case r.Waiting:

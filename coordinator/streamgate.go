@@ -1,5 +1,9 @@
 package coordinator
 
+// This file guards the publications of a stream job against bad data. A model that keeps learning soon fits corrupt
+// rows too, and then passes run.publish.require again. The publisher (publish.go) calls these checks to flag such a
+// model, and to log the warnings of an endless job.
+
 import (
 	"cmp"
 	"fmt"
@@ -36,6 +40,7 @@ func (p *publisher) checkAdaptation() {
 	}
 }
 
+// adaptationWarning words the warning about a flagged model. version is the one to roll back to.
 func (p *publisher) adaptationWarning(version int, evidence string) string {
 	return fmt.Sprintf("the model passes run.publish.require only by adapting to rows that failed it after version %d: %s. "+
 		"If these rows are wrong, stop the job and run parley model rollback %s --to %[1]d --start latest; "+
@@ -61,6 +66,8 @@ func (p *publisher) failedWindowAfter(rows int64) string {
 // lower bound are proportions, such as auc. Those with an upper bound are mean losses, whose error grows with them.
 func clearlyFails(r require.Requirement, w artifact.StreamWindow) bool {
 	value, known := w.Metrics[r.Metric]
+	// The standard error of a proportion of n rows is at most 1/(2√n). That of a mean loss is taken as its size over
+	// √n.
 	margin := 3 / math.Sqrt(float64(w.Rows))
 	if strings.HasPrefix(r.Operator, ">") {
 		return known && r.Bound-value > margin/2

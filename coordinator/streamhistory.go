@@ -1,5 +1,8 @@
 package coordinator
 
+// This file records where a stream's model came from, and lets parley model rollback edit a stream's checkpoint while
+// no job runs.
+
 import (
 	"encoding/json"
 	"slices"
@@ -15,7 +18,9 @@ import (
 // streamHistory records how a lineage began. A lineage is the sequence of checkpoints and versions that continue one
 // another, across jobs, since a start from scratch or a rollback. All its checkpoints store the same history.
 type streamHistory struct {
-	Start     job.Start                 `json:",omitempty"` // data.train.start of the first job
+	// Start is data.train.start of the first job.
+	Start job.Start `json:",omitempty"`
+	// Rollbacks are the rollbacks that have led to this lineage.
 	Rollbacks []artifact.StreamRollback `json:",omitempty"`
 	// Init is set after a rollback to a version of which only the weights are left.
 	Init initialVersion `json:",omitzero"`
@@ -23,9 +28,12 @@ type streamHistory struct {
 
 // initialVersion is a published model that a lineage is warm-started from.
 type initialVersion struct {
+	// Version is its number in the output, or 0 if there is none.
 	Version int
-	SHA256  string
-	Rows    int64 // the rows that it was trained on, which the ranges' counts do not include
+	// SHA256 is the hash of its parameters.
+	SHA256 string
+	// Rows counts the rows that it was trained on, which the ranges' counts do not include.
+	Rows int64
 }
 
 // applyHistory takes over the history of the checkpoint that the job continues.
@@ -52,7 +60,9 @@ func (s *streamRun) historyWarnings() (all []param.Warning) {
 
 // StreamCheckpoint is the coordinator's part of the checkpoint of a stream job. A rollback changes it while no job runs.
 type StreamCheckpoint struct {
+	// mark has the position, the metrics and the history.
 	mark streamMark
+	// head describes the first rows of the stream, and is passed on unchanged.
 	head []byte
 }
 

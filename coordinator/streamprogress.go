@@ -1,5 +1,10 @@
 package coordinator
 
+// This file has what a stream job has learned so far: its position in the stream, and the metrics and drift of windows
+// of rows. Each row is scored before it is learned from, so these metrics are those of unseen data. The streamWorkflow
+// adds each finished step, and each checkpoint stores the result as a streamMark, so the exported fields are a stored
+// format.
+
 import (
 	"cmp"
 	"crypto/sha256"
@@ -22,13 +27,19 @@ import (
 
 // streamCursor is the beginning of a segment.
 type streamCursor struct {
-	Segment  int64 // its number
+	// Segment is its number, counting from 0.
+	Segment int64
+	// Position is where it begins in the source.
 	Position segment.Position
-	Scanned  int64  // rows before it, including bad ones
-	Skipped  int64  `json:",omitempty"` // gaps before it, where the source had deleted rows
-	Hash     string // a hash chained over all earlier segments
+	// Scanned counts the rows before it, including bad ones.
+	Scanned int64
+	// Skipped counts the gaps before it, where the source had deleted rows.
+	Skipped int64 `json:",omitempty"`
+	// Hash is chained over all earlier segments.
+	Hash string
 }
 
+// after returns the beginning of the segment that follows e, which must begin at c.
 func (c streamCursor) after(e streamjob.Entry) streamCursor {
 	return streamCursor{Segment: c.Segment + 1, Position: c.Position.After(e.Segment), Scanned: c.Scanned + e.Rows,
 		Skipped: c.Skipped + int64(len(e.Segment.Skipped)), Hash: fmt.Sprintf("%x", sha256.Sum256([]byte(c.Hash+e.Digest)))}
@@ -37,29 +48,47 @@ func (c streamCursor) after(e streamjob.Entry) streamCursor {
 // streamProgress is what has been learned up to a round. Its size is bounded.
 type streamProgress struct {
 	streamCursor
-	Shards int              // the shards of the cursor's segment that have been learned from
-	Entry  *streamjob.Entry `json:",omitempty"` // that segment, if Shards > 0
-	Begun  int64            // the rows of these shards
-	Round  param.Round
-	Total  streamjob.Scored
-	Open   streamjob.Scored // the window that is not closed yet
-	// Recent and Rest together are the rows on which run.publish.require is checked. Closed windows accumulate in Rest,
-	// which replaces Recent once it has minGateRows rows.
-	Recent, Rest streamjob.Scored
-	Windows      []artifact.StreamWindow
+	// Shards counts the shards of the cursor's segment that have been learned from.
+	Shards int
+	// Entry is that segment if Shards > 0, and otherwise nil.
+	Entry *streamjob.Entry `json:",omitempty"`
+	// Begun counts the rows of these shards.
+	Begun int64
+	// Round is the number of rounds that have been applied.
+	Round param.Round
+	// Total has the scores of all rows.
+	Total streamjob.Scored
+	// Open has those of the window that is not closed yet.
+	Open streamjob.Scored
+	// Recent has the scores of some recent closed windows. With Rest, these are the rows on which run.publish.require
+	// is checked.
+	Recent streamjob.Scored
+	// Rest accumulates the windows that have closed since, and replaces Recent once it has minGateRows rows.
+	Rest streamjob.Scored
+	// Windows are the latest closed ones, oldest first, and at most keptWindows of them.
+	Windows []artifact.StreamWindow
 	// Values summarizes the recent values of the columns that have had outliers.
 	Values outlier.History `json:",omitempty"`
-	// HeadTerms and HeadDropped are Total.Terms and Total.Dropped at the end of the stream's head: its first rows, to
-	// which the features were fitted. They are the baseline for the warning about unknown terms.
-	HeadTerms, HeadDropped int64 `json:",omitempty"`
+	// HeadTerms is Total.Terms at the end of the stream's head: its first rows, to which the features were fitted.
+	HeadTerms int64 `json:",omitempty"`
+	// HeadDropped is Total.Dropped at that point. The two are the baseline for the warning about unknown terms.
+	HeadDropped int64 `json:",omitempty"`
 }
 
 // Metrics and drift are reported for windows of consecutive rows. A window ends at each publication, or when it has a
 // quarter as many rows as came before it, clamped between minWindowRows and maxWindowRows.
 const (
-	minWindowRows, maxWindowRows = 1000, 1 << 20
-	minGateRows                  = 500
-	keptWindows, driftColumns    = 100, 10
+	// minWindowRows keeps the metrics of early windows from being mostly noise.
+	minWindowRows = 1000
+	// maxWindowRows keeps a change visible in a stream that has run for long.
+	maxWindowRows = 1 << 20
+	// minGateRows is the number of rows on which a requirement or a drift is judged. Fewer would let chance decide, and
+	// more would react later.
+	minGateRows = 500
+	// keptWindows bounds the size of the progress, which each checkpoint stores.
+	keptWindows = 100
+	// driftColumns is the number of columns whose drift a window keeps, for the same reason.
+	driftColumns = 10
 )
 
 // add counts a finished step.
@@ -82,6 +111,7 @@ func (p *streamProgress) add(step *streamStep, d *driftCounter) error {
 	return err
 }
 
+// share returns some/all, and 0 for no items at all.
 func share(some, all int64) float64 { return float64(some) / float64(max(1, all)) }
 
 // addScores adds all but the drift counts and the history.
@@ -99,10 +129,12 @@ func addScores(dst, src *streamjob.Scored) error {
 	return dst.Summary.Merge(src.Summary)
 }
 
+// windowIsFull reports whether the open window has reached its size.
 func (p *streamProgress) windowIsFull() bool {
 	return p.Open.Rows >= min(max((p.Total.Rows-p.Open.Rows)/4, minWindowRows), maxWindowRows)
 }
 
+// closeWindow ends the open window, unless it is empty, and adds its metrics to Windows.
 func (p *streamProgress) closeWindow(now time.Time, d *driftCounter) {
 	w := &p.Open
 	if w.Rows+w.Bad == 0 {
@@ -145,6 +177,7 @@ func windowMetrics(s *metric.Summary, offset float64) map[string]float64 {
 	if s == nil || s.Weight == 0 {
 		return m
 	}
+	// Excess is the weighted sum of the predictions minus the labels.
 	switch label := s.LabelSum / s.Weight; s.Kind {
 	case metric.Regression, metric.Quantiles:
 		m["mean_label"], m["mean_prediction"] = offset+s.Mean, offset+s.Mean+s.Excess/s.Weight
@@ -162,18 +195,24 @@ func metricsOf(s *metric.Summary) map[string]float64 {
 	return s.Metrics()
 }
 
-// streamMark is the coordinator's part of a checkpoint.
+// streamMark is the coordinator's part of a checkpoint, which is stored as JSON.
 type streamMark struct {
-	Lineage  time.Time
-	Settings map[string]string // job.Job.StreamSettings
-	Rules    int               `json:",omitempty"` // job.Run.Rules; 0 stands for firstStreamRules
+	// Lineage is StreamState.Lineage.
+	Lineage time.Time
+	// Settings are job.Job.StreamSettings. A job that continues must have the same.
+	Settings map[string]string
+	// Rules is job.Run.Rules. 0 stands for firstStreamRules.
+	Rules int `json:",omitempty"`
+	// Progress is what the checkpoint's parameters have learned.
 	Progress streamProgress
-	History  streamHistory `json:",omitzero"`
+	// History says how the lineage began.
+	History streamHistory `json:",omitzero"`
 }
 
 // firstStreamRules is the version of the training rules of the streams whose checkpoints name none.
 const firstStreamRules = 2
 
+// decodeMark decodes a streamMark.
 func decodeMark(text []byte) (mark streamMark, err error) {
 	err = json.Unmarshal(text, &mark)
 	return mark, err
@@ -181,12 +220,17 @@ func decodeMark(text []byte) (mark streamMark, err error) {
 
 // driftCounter compares windows with the head of the stream.
 type driftCounter struct {
-	counter     *drift.Counter // nil without a baseline
+	// counter is nil if the head has no baseline.
+	counter *drift.Counter
+	// labelOffset is the LabelOffset of the head's manifest.
 	labelOffset float64
-	headRows    int64
-	job         *job.Job
+	// headRows is the number of rows in the head.
+	headRows int64
+	// job supplies the decision threshold for the metrics of a window.
+	job *job.Job
 }
 
+// newDriftCounter returns the counter for the manifest of a stream's head.
 func newDriftCounter(j *job.Job, head *plan.Manifest) (driftCounter, error) {
 	if head.Baseline == nil {
 		return driftCounter{labelOffset: head.LabelOffset, headRows: head.Rows, job: j}, nil

@@ -1,5 +1,8 @@
 package coordinator
 
+// This file describes a stream job to users: its part of the Status, its Result, and its warnings. It changes nothing.
+// The Result serves the report of each published version, as well as that of a job that ends.
+
 import (
 	"cmp"
 	"encoding/json"
@@ -15,6 +18,7 @@ import (
 	"parley/internal/stream/streamjob"
 )
 
+// status returns the state of the stream in full, as the report has it.
 func (s *streamWorkflow) status() *artifact.Stream {
 	p, c := &s.publish, &s.source
 	newest := p.newest()
@@ -100,6 +104,7 @@ func (s *streamWorkflow) result() Result {
 	return r
 }
 
+// warnings returns those about the rows of the stream, and about its publications.
 func (s *streamWorkflow) warnings() (all []param.Warning) {
 	if total := s.at.Total; total.Bad > 0 {
 		example := ""
@@ -128,7 +133,14 @@ func (s *streamWorkflow) warnings() (all []param.Warning) {
 // outgrownHead returns warnings that the stream has changed since its head, the first rows, which fixed the features
 // and their scales. Examples are new columns, unknown terms, unseen categories and outliers.
 func (s *streamRun) outgrownHead(test *metric.Summary) (all []param.Warning) {
-	const moreDropped, manyUnseen, shifted = 0.01, 0.05, 0.1
+	const (
+		// moreDropped is by how much the share of unknown terms must exceed that of the head, which has some too.
+		moreDropped = 0.01
+		// manyUnseen is the share of rows with an unseen category from which the warning is given. A few are normal.
+		manyUnseen = 0.05
+		// shifted is the PSI from which a shift counts as moderate by convention.
+		shifted = 0.1
+	)
 	at := &s.at
 	all = at.outlierWarnings()
 	if names := at.Total.Changed.Added; len(names) > 0 {
@@ -157,6 +169,7 @@ func (s *streamRun) outgrownHead(test *metric.Summary) (all []param.Warning) {
 		last = at.Windows[n-1]
 	}
 	drifted := ""
+	// The columns that have drifted most come first.
 	for _, c := range last.Drift {
 		if c.PSI <= shifted || c.Chance || last.Rows < minGateRows {
 			break

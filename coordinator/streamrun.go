@@ -1,5 +1,9 @@
 package coordinator
 
+// This file has the log of a stream job's segments, and takes its checkpoints. A segment enters the log before it is
+// learned from, and leaves it when a checkpoint includes it. After a failure the job returns to its last checkpoint and
+// learns from the same logged segments again, so it gets the same model.
+
 import (
 	"encoding/json"
 	"fmt"
@@ -18,18 +22,29 @@ import (
 type streamRun struct {
 	jobParts
 	StreamState
-	at      streamProgress // what the ranges have learned before the current step
-	step    *streamStep    // nil between two steps
-	until   param.Round    // the end of the rounds that have been started
-	failure error          // ends the job, once what was learned is saved
+	// at is what the ranges have learned before the current step.
+	at streamProgress
+	// step is the one in progress, and nil between two steps.
+	step *streamStep
+	// until is the end of the rounds that have been started.
+	until param.Round
+	// failure ends the job once what was learned is saved. It is nil while the job goes on.
+	failure error
+	// history says how the lineage began.
 	history streamHistory
-	drift   driftCounter
+	// drift compares windows of rows with the head of the stream.
+	drift driftCounter
+	// tickets counts the tickets that this coordinator has given out.
 	tickets uint64
 
-	settings  map[string]string        // job.Job.StreamSettings
-	marks     map[param.Version][]byte // the streamMark of each checkpoint, as JSON
-	saving    int64                    // the segment in which the last checkpoint was begun
-	committed int                      // the checkpoints that this coordinator has completed
+	// settings are job.Job.StreamSettings, which each checkpoint stores.
+	settings map[string]string
+	// marks has the streamMark of each checkpoint, as JSON.
+	marks map[param.Version][]byte
+	// saving is the segment in which the last checkpoint was begun.
+	saving int64
+	// committed counts the checkpoints that this coordinator has completed.
+	committed int
 }
 
 // StreamState is what a coordinator persists of a stream job. The checkpoints have the rest.
@@ -44,12 +59,13 @@ type StreamState struct {
 	Saved bool `json:",omitempty"`
 	// Log has the segments that were cut, from that of the newest checkpoint on.
 	Log []logEntry `json:",omitempty"`
-	// Continued is the number of rows that earlier jobs have trained on. Reported is the round up to which bad rows and
-	// skipped offsets have been logged, so that a replay does not log them again. Examples is the number of bad rows
-	// logged.
-	Continued int64       `json:",omitempty"`
-	Reported  param.Round `json:",omitempty"`
-	Examples  int         `json:",omitempty"`
+	// Continued is the number of rows that earlier jobs have trained on.
+	Continued int64 `json:",omitempty"`
+	// Reported is the round up to which bad rows and skipped offsets have been logged, so that a replay does not log
+	// them again.
+	Reported param.Round `json:",omitempty"`
+	// Examples is the number of bad rows that have been logged.
+	Examples int `json:",omitempty"`
 }
 
 // markSaved records that the lineage has a checkpoint. That stores Start and Head, so they are dropped here.
@@ -58,12 +74,13 @@ func (s *StreamState) markSaved() {
 	s.Origin = streamjob.Origin{End: s.End}
 }
 
-// logEntry is a segment in the log. Follows is the hash of all earlier segments, by which restore verifies that the
-// entry continues a checkpoint.
+// logEntry is a segment in the log.
 type logEntry struct {
 	streamjob.Entry
+	// Follows is the hash of all earlier segments, by which restore verifies that the entry continues a checkpoint.
 	Follows string
-	bad     []plan.BadRow // its first rejected messages
+	// bad has its first rejected messages. They are not persisted.
+	bad []plan.BadRow
 }
 
 // pending returns the logged segments that have not been fully trained on. After a takeover that is the whole log,
@@ -101,12 +118,16 @@ func (s *streamRun) rows() int64 { return s.history.Init.Rows + s.at.Total.Rows 
 
 // streamRequest is an order whose response is awaited. Its zero value is none.
 type streamRequest struct {
-	node   param.NodeID
+	// node has got the order.
+	node param.NodeID
+	// ticket is the order's number, which the response repeats.
 	ticket uint64
 }
 
+// open reports whether a response is awaited.
 func (q streamRequest) open() bool { return q.node != "" }
 
+// answeredBy reports whether r is the awaited response.
 func (q streamRequest) answeredBy(from *member, r StreamResponse) bool {
 	return q.node == from.Node && q.ticket == r.Ticket
 }
@@ -117,6 +138,7 @@ func (s *streamRun) ticket() uint64 {
 	return uint64(s.incarnation)<<termBits | s.tickets
 }
 
+// ask sends an order under a new ticket, and returns the request that awaits its response.
 func (s *streamRun) ask(node param.NodeID, o StreamOrder) streamRequest {
 	o.Ticket = s.ticket()
 	s.send(node, Order{Stream: &o})
@@ -154,7 +176,8 @@ func (s *streamRun) checkpoint(needed bool) (saved bool) {
 	return false
 }
 
-// maxCheckpointEvents is how many checkpoints of a stream job have an event.
+// maxCheckpointEvents is how many checkpoints of a stream job have an event. That shows that they work, without filling
+// the log of an endless job.
 const maxCheckpointEvents = 20
 
 // checkpointed drops the segments that a new checkpoint has.

@@ -1,5 +1,8 @@
 package coordinator
 
+// This file reads ahead in a stream. It asks one trainer at a time to cut the next segment, appends the answer to the
+// log (streamrun.go), and has the other trainers prefetch its rows. The streamWorkflow calls it during training.
+
 import (
 	"fmt"
 	"time"
@@ -11,33 +14,48 @@ import (
 )
 
 const (
-	// pollEvery is how often a source is asked that had nothing more, or was unavailable.
+	// pollEvery is how often a source is asked that had nothing more, or was unavailable. It trades the delay of new
+	// rows against the load on the source. Other retries of a stream job use the same pause.
 	pollEvery = time.Second
-	// A checkpoint is due when the log has logForCheckpoint segments. No further segments are cut once it has maxLog,
-	// which happens only while checkpoints keep failing.
-	logForCheckpoint, maxLog = 64, 512
-	// maxReportedRows bounds the bad rows that a job writes to quarantine.jsonl, and statusBadRows those of its status.
-	maxReportedRows, statusBadRows = 1000, 5
+	// logForCheckpoint is the number of logged segments at which a checkpoint is due. It bounds what a failure repeats,
+	// and the state that is persisted with each segment.
+	logForCheckpoint = 64
+	// maxLog is the number at which no further segments are cut. It is reached only while checkpoints keep failing.
+	maxLog = 512
+	// maxReportedRows bounds the bad rows that a job writes to quarantine.jsonl, which would otherwise grow without
+	// limit.
+	maxReportedRows = 1000
+	// statusBadRows is the number of recent bad rows that its status shows as examples.
+	statusBadRows = 5
 )
 
 // streamSource has trainers cut the stream into segments, and tracks whether it can be read.
 type streamSource struct {
 	jobParts
+	// run has the log, which the workflow shares.
 	run *streamRun
 
-	request streamRequest // for the head or the next segment
-	next    time.Time     // the earliest time of the next request
-	last    bool          // the log has the final segment of a finite job
-	lag     segment.Lag
-	grew    time.Time // when it last had new rows
-	reached bool      // it has responded to this job
-	// err is why the node waiter cannot read the source, and since is when that began. err is nil if all nodes can.
-	err    error
+	// request is the pending order for the head or the next segment, if any.
+	request streamRequest
+	// next is the earliest time of the next request.
+	next time.Time
+	// last says that the log has the final segment of a finite job.
+	last bool
+	// lag is how far the last segment was behind the end of the stream.
+	lag segment.Lag
+	// grew is when the stream last had new rows.
+	grew time.Time
+	// reached says that the source has responded to this job.
+	reached bool
+	// err is why a node cannot read the source. It is nil if all nodes can.
+	err error
+	// waiter is that node.
 	waiter param.NodeID
-	since  time.Time
-	// headSeen is when the stream first had rows. headFault says why these first rows, the head, do not suffice yet to
-	// fit the features; it is empty once they do.
-	headSeen  time.Time
+	// since is when the errors began.
+	since time.Time
+	// headSeen is when the stream first had rows, and zero before.
+	headSeen time.Time
+	// headFault says why these first rows, the head, do not suffice yet to fit the features. It is empty once they do.
 	headFault string
 }
 
@@ -49,6 +67,7 @@ func (c *streamSource) noteWaiting(now time.Time, node param.NodeID, err error) 
 	c.err, c.waiter = err, node
 }
 
+// available notes that the source can be read again.
 func (c *streamSource) available() { c.err, c.waiter = nil, "" }
 
 // cutAhead has the next segment cut while the one before it is learned from.

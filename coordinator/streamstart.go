@@ -1,5 +1,9 @@
 package coordinator
 
+// This file begins a stream job, in the phase Scanning. A server first searches the output for checkpoints. If there is
+// one of the newest lineage (see streamHistory), the job resumes from it. Otherwise a trainer fits the features to the
+// first rows of the stream, its head. Both ways end in prepare, which makes the plan.
+
 import (
 	"cmp"
 	"fmt"
@@ -15,9 +19,13 @@ import (
 	"parley/internal/stream/streamjob"
 )
 
-// A job with run.until: forever fits its features once the stream has enoughHeadRows rows. It makes do with fewer when
-// run.publish.every or headPatience, whichever is shorter, has passed since the first row.
-const enoughHeadRows, headPatience = 10_000, time.Minute
+const (
+	// enoughHeadRows is the number of rows for which a job with run.until: forever waits before it fits its features.
+	// More would give better categories and scales, which stay fixed, but delay the first model.
+	enoughHeadRows = 10_000
+	// headPatience is how long after the first row it makes do with fewer, unless run.publish.every is shorter.
+	headPatience = time.Minute
+)
 
 // RestartStream makes a stream job start from scratch, whatever its output holds. It is called before anything else.
 func (m *Machine) RestartStream() {
@@ -89,6 +97,7 @@ func (s *streamWorkflow) headFitted(from *member, r StreamResponse) {
 	}
 }
 
+// rejectedHint describes the malformed messages of a response as the end of a sentence, or returns "" if it has none.
 func rejectedHint(r StreamResponse) string {
 	if len(r.Bad) == 0 {
 		return ""
@@ -130,7 +139,8 @@ func (s *streamWorkflow) prepare(from *member, head *plan.Manifest) {
 	s.ranges.era, s.ranges.floor = s.era, s.workers.minTerm
 }
 
-// probed takes the response of the server that has looked for checkpoints.
+// probed takes the response of the server that has looked for checkpoints. It decides which lineage the job belongs to,
+// and resumes from that lineage's last checkpoint if there is one.
 func (s *streamWorkflow) probed(from *member, p ProbeStorageResponse) {
 	b := s.checkpoints
 	if p.Err != nil && isTransient(p.Err) && s.reopen.retries(from.Node, p.Err) {

@@ -1,5 +1,9 @@
 package coordinator
 
+// This file runs one step of a stream job, which covers some shards of a logged segment. Trainers first score the rows
+// with the current model, as one work unit for each worker. Then the workers run the step's rounds on the same rows,
+// and the scores are added to the job's progress. streamWorkflow.train calls it.
+
 import (
 	"fmt"
 	"math"
@@ -11,15 +15,23 @@ import (
 
 // streamStep is the step in progress.
 type streamStep struct {
-	order  streamjob.Step
+	// order tells the trainers which rows the step has.
+	order streamjob.Step
+	// ticket identifies the step in orders and responses.
 	ticket uint64
-	until  param.Round
-	rows   int64               // including bad ones
-	scored []*streamjob.Report // by worker
-	trains bool                // all rows are scored
-	sum    streamjob.Scored
+	// until is the round before which its workers end.
+	until param.Round
+	// rows counts its rows, including bad ones.
+	rows int64
+	// scored has the report of each worker's rows, or nil while that is pending.
+	scored []*streamjob.Report
+	// trains says that all rows are scored, and the rounds have begun.
+	trains bool
+	// sum is the sum of these reports, once trains is set.
+	sum streamjob.Scored
 }
 
+// beginStep plans the next step of a segment, and creates the units that score its rows.
 func (s *streamWorkflow) beginStep(e logEntry) {
 	p := s.data.plan
 	step := p.NextStep(e.Number, e.Rows, s.at.Shards, s.at.Total.Rows, s.at.Round)
@@ -161,6 +173,7 @@ func (s *streamWorkflow) maxBadRows() int64 {
 	return q.MaxBadRows
 }
 
+// tooManyBadRows returns the error of a job that has met n bad rows in all. bad has examples.
 func (s *streamWorkflow) tooManyBadRows(n int64, bad []plan.BadRow) error {
 	example := ""
 	if len(bad) > 0 {
@@ -169,4 +182,5 @@ func (s *streamWorkflow) tooManyBadRows(n int64, bad []plan.BadRow) error {
 	return param.Errorf(param.Invalid, "data.train: %d rows are bad%s, but data.quality.max_bad_rows is %d: raise or remove it, and run the job again to continue", n, example, s.job.Data.Quality.MaxBadRows)
 }
 
+// describeBadRow says where a bad row is, and what is wrong with it.
 func describeBadRow(b plan.BadRow) string { return b.Place + ": " + b.Reason }

@@ -1,5 +1,9 @@
 package coordinator
 
+// This file lets a job outlive its coordinator. The driver stores Machine.State, and a restarted or newly elected
+// coordinator passes it to Recover. The new machine then waits for the nodes, and adopt.go continues from what they
+// report.
+
 import (
 	"cmp"
 	"math"
@@ -12,72 +16,120 @@ import (
 	"parley/internal/plan"
 )
 
-// PersistentState is what the coordinator stores about a job so that it can continue after a restart. The
-// nodes report everything else when they reconnect (docs/adr/0015-coordinator-state.md).
+// PersistentState is what the coordinator stores about a job so that it can continue after a restart. The nodes report
+// everything else when they reconnect (docs/adr/0015-coordinator-state.md). It is stored as JSON, so the names of the
+// fields must not change.
 type PersistentState struct {
-	Phase    Phase
-	Rules    int `json:",omitempty"` // the training rules of a training job's plan; releases up to 0.3.0 have none
-	Era      int
-	Servers  []param.NodeID // by range
+	// Phase is the one that the job was in.
+	Phase Phase
+	// Rules is the job.RunRules of a training job's plan. Releases up to 0.3.0 have stored none.
+	Rules int `json:",omitempty"`
+	// Era counts how often the ranges have been made anew.
+	Era int
+	// Servers has the server of each range.
+	Servers []param.NodeID
+	// Trainers are those that could host workers. The next coordinator waits for them.
 	Trainers []param.NodeID
 	// Copies are the replicas that are ready for failover, by range. They may be stored only by a coordinator that
 	// persists the loss of a replica before it sends any order that follows from it, since a stale replica could
 	// otherwise be promoted.
-	Copies             []ReplicaState  `json:",omitempty"`
-	Moving             *RangeMoveState `json:",omitempty"`
-	Checkpoints        []Checkpoint
-	Off                string // why there are no checkpoints
-	Stop               string `json:",omitempty"` // why the job ends with its next checkpoint
-	Resume             bool
-	From               param.Version `json:",omitempty"` // of the checkpoint that it was resumed from
-	Bounds             NodeLimits
-	Epochs             int // the number of epochs that have been logged
-	Scores             []Score
-	Trial              bool            `json:",omitempty"` // the job is in a trial of its search
-	FirstFit           *FirstFit       `json:",omitempty"` // the job is in the second fit of data.refit
-	Quarantined        bool            `json:",omitempty"` // the bad rows have been logged
-	NodeWarnings       []param.Warning `json:",omitempty"`
-	Restarts           int
-	Repeated           param.Version `json:",omitempty"` // rounds
-	Incarnation        int           // how many coordinators the job has had before
-	Outlived           param.Version `json:",omitempty"` // the newest checkpoint at the last cluster restart
-	Again              int           `json:",omitempty"` // cluster restarts since that checkpoint
-	Rewinds, Takeovers RetryCounter  `json:",omitzero"`
-	Stream             *StreamState  `json:",omitempty"`
-	Started            time.Time     `json:",omitzero"` // as in lifecycle; 0.2.1 has only Times
+	Copies []ReplicaState `json:",omitempty"`
+	// Moving is nil unless a range was moving.
+	Moving *RangeMoveState `json:",omitempty"`
+	// Checkpoints are the complete ones, oldest first.
+	Checkpoints []Checkpoint
+	// Off says why there are no checkpoints, or is "".
+	Off string
+	// Stop says why the job ends with its next checkpoint, or is "".
+	Stop string `json:",omitempty"`
+	// Resume says that the job begins with the last checkpoint at its location.
+	Resume bool
+	// From is the version of the checkpoint that it was resumed from.
+	From param.Version `json:",omitempty"`
+	// Bounds limits its nodes.
+	Bounds NodeLimits
+	// Epochs is the number of epochs that have been logged.
+	Epochs int
+	// Scores are the validation scores so far, of its epochs or of its trials.
+	Scores []Score
+	// Trial says that the job is in a trial of its search.
+	Trial bool `json:",omitempty"`
+	// FirstFit is nil unless the job is in the second fit of data.refit.
+	FirstFit *FirstFit `json:",omitempty"`
+	// Quarantined says that the bad rows have been logged.
+	Quarantined bool `json:",omitempty"`
+	// NodeWarnings are those that nodes have sent in a NodeRemark.
+	NodeWarnings []param.Warning `json:",omitempty"`
+	// Restarts counts the losses of nodes with work, and of stalled workers.
+	Restarts int
+	// Repeated counts the rounds that rollbacks have repeated.
+	Repeated param.Version `json:",omitempty"`
+	// Incarnation is the number of coordinators that the job has had before.
+	Incarnation int
+	// Outlived is the version of the newest checkpoint at the last restart of the whole cluster.
+	Outlived param.Version `json:",omitempty"`
+	// Again counts such restarts since that checkpoint.
+	Again int `json:",omitempty"`
+	// Rewinds counts the rollbacks to the same checkpoint.
+	Rewinds RetryCounter `json:",omitzero"`
+	// Takeovers counts the takeovers at the same version.
+	Takeovers RetryCounter `json:",omitzero"`
+	// Stream is nil except for a stream job that has not ended.
+	Stream *StreamState `json:",omitempty"`
+	// Started is when the job first left the queue. Release 0.2.1 has stored only Times.
+	Started time.Time `json:",omitzero"`
 	// Times says when the phases of the job began.
-	Times  map[Phase]time.Time
-	Timing *Timing      `json:",omitempty"` // set once the job is over, like the fields below
-	Slices []TimeSlice  `json:",omitempty"`
-	Lanes  Lanes        `json:",omitzero"`
-	Stalls []PhaseStart `json:",omitempty"` // recoveryStats.phases
-	Last   *Status      `json:",omitempty"`
-	Loss   uint64       `json:",omitempty"` // the bits of Last.Loss, since JSON has no infinity
+	Times map[Phase]time.Time
+	// Timing is set once the job is over, like all fields below.
+	Timing *Timing `json:",omitempty"`
+	// Slices are those of its Timeline.
+	Slices []TimeSlice `json:",omitempty"`
+	// Lanes are those of its Timeline.
+	Lanes Lanes `json:",omitzero"`
+	// Stalls are the beginnings and ends of its recoveries, for the Timeline.
+	Stalls []PhaseStart `json:",omitempty"`
+	// Last is its final status.
+	Last *Status `json:",omitempty"`
+	// Loss has the bits of Last.Loss, since JSON has no infinity.
+	Loss uint64 `json:",omitempty"`
 }
 
 // RangeMoveState is the persisted form of a range move in progress.
 type RangeMoveState struct {
+	// Range is the one that moves.
 	Range param.RangeID
-	To    param.NodeID
-	There bool `json:",omitempty"` // it has arrived, but workers have not been rerouted
+	// To is its new server.
+	To param.NodeID
+	// There says that it has arrived, but workers have not been rerouted.
+	There bool `json:",omitempty"`
 }
 
-// finishedJob is the stored status of a job that had ended before the coordinator restarted.
+// finishedJob has the final figures of a job that had ended before the coordinator restarted, or whose data is
+// released. The Machine returns those that are set instead of computing them.
 type finishedJob struct {
+	// timing is the result of Machine.Timing. Only Ended sets it.
 	timing *Timing
+	// status is the result of Machine.Status.
 	status *Status
+	// slices are those of the Timeline.
 	slices []TimeSlice
-	lanes  Lanes
+	// lanes are those of the Timeline.
+	lanes Lanes
 }
 
 // NodeInventory lists the ranges and workers that a node still has from an earlier session. Nodes report it
 // to a coordinator that takes the job over.
 type NodeInventory struct {
-	Any      bool // the node has state of the job
-	Era      int
-	Ranges   []param.RangeID // the IDs of its ranges and replicas
+	// Any says that the node has state of the job.
+	Any bool
+	// Era is that of its ranges.
+	Era int
+	// Ranges has the IDs of its ranges and replicas.
+	Ranges []param.RangeID
+	// Prepared says that it has opened the data, and can host workers.
 	Prepared bool
-	Workers  []WorkerStatus
+	// Workers are those that it runs.
+	Workers []WorkerStatus
 }
 
 // State returns the state to persist.

@@ -1,6 +1,8 @@
 package coordinator
 
-// This file decides by the clock where run.time_limit ends the steps of a job. cut.go carries that out.
+// This file decides by the clock where run.time_limit ends the steps of a job. cut.go carries that out. The
+// trainingWorkflow calls watchTimeLimit with each Tick. The factors in the estimates are rough: too high a one leaves
+// time unused, and too low a one overruns the limit.
 //
 // None of these decisions is stored while it is pending. A coordinator that takes the job over has the same deadline,
 // and decides again.
@@ -18,12 +20,17 @@ import (
 // trainingWorkflow has one for each fit. The estimates also serve the status of a job without a time limit.
 type timeBudget struct {
 	jobParts
-	stopping *earlyStopping // the workflow's; the budget sets its timeCut
-	fitter   *fitter        // the workflow's, which knows how long tuning has taken
+	// stopping is the workflow's. The budget sets its timeCut.
+	stopping *earlyStopping
+	// fitter is the workflow's, and knows how long tuning has taken.
+	fitter *fitter
 
-	rounds       pace      // of the ranges' version
-	trialBegan   time.Time // of the current trial of a search; zero between trials
-	longestTrial float64   // in seconds, including the current one
+	// rounds measures how fast the version of the ranges grows.
+	rounds pace
+	// trialBegan is when the current trial of a search was first seen, and zero between trials.
+	trialBegan time.Time
+	// longestTrial is in seconds, and includes the current one.
+	longestTrial float64
 }
 
 // beginTrial forgets the speed of the last trial, since the next training run has other settings.
@@ -37,6 +44,7 @@ func (d *jobContext) secondsLeft() float64 {
 	return (d.submitted.Run.Limit() - d.submitted.Spent - elapsed(d.started, d.now)).Seconds()
 }
 
+// hasTimeLimit reports whether run.time_limit is set, and its clock has started.
 func (d *jobContext) hasTimeLimit() bool { return d.submitted.Run.TimeLimit != "" && d.phase != Queued }
 
 // watchTimeLimit ends the search or the training if it is time to, and fails a job that has no model at its limit.
@@ -70,6 +78,7 @@ func (b *timeBudget) lacksModel() bool {
 	return b.ranges.epochs < leastEpochs(b.job) || b.job.Method().ModelAtEnd
 }
 
+// limitError returns the error of a job that has no model at its limit.
 func (b *timeBudget) limitError() error {
 	if r := &b.job.Run; b.ranges.epochs > 0 && b.job.Method().ModelAtEnd {
 		return fmt.Errorf("run.time_limit: %s was enough for %d passes, but model.inference has no model "+
@@ -82,9 +91,10 @@ func (b *timeBudget) limitError() error {
 	return b.submitted.Run.LimitTooShort("the job was " + string(b.phase))
 }
 
-// endsSearch reports whether a search must end now, to leave time for training its best candidate. That takes about as long as the
-// candidate's trial, but on a quarter more rows.
+// endsSearch reports whether a search must end now, to leave time for training its best candidate.
 func (b *timeBudget) endsSearch() bool {
+	// finalPerTrial is the time of that training, relative to a trial. It has a quarter more rows, and the rest is a
+	// margin.
 	const finalPerTrial = 1.3
 	b.trialBegan = cmp.Or(b.trialBegan, b.now)
 	b.longestTrial = max(b.longestTrial, b.now.Sub(b.trialBegan).Seconds())
@@ -121,6 +131,7 @@ func (b *timeBudget) limitRounds() {
 	if b.firstFit != nil && (!b.job.Model.About().VariableSize || 4*next < 3*b.stopping.last()) {
 		return
 	}
+	// halfway is the number of rounds to the middle between this possible cut and the one after it.
 	halfway := float64(next+b.stopping.boundary(next+1))/2 - float64(at)
 	if next < b.stopping.last() && float64(perRound*halfway)+b.secondsToFinish() >= b.secondsLeft() {
 		b.stopping.timeCut = next
@@ -142,16 +153,27 @@ func (b *timeBudget) askToFinish() {
 
 // secondsToSave is the margin for writing the model and ending the command.
 func (b *timeBudget) secondsToSave() float64 {
-	const share, most, keysPerSecond = 0.02, 60, 30e6
+	const (
+		// share is the part of the limit that is set aside for any model. Twice as much may be added for a large one.
+		share = 0.02
+		// most bounds the first part, in seconds.
+		most = 60
+		// keysPerSecond is the assumed speed of collecting and writing parameters.
+		keysPerSecond = 30e6
+	)
 	limit := b.submitted.Run.Limit().Seconds()
 	return min(share*limit, most) + min(float64(b.data.plan.Keys)/keysPerSecond, 2*share*limit)
 }
 
 // secondsToFinish estimates the time of the final evaluation and of saving, if training ended now.
 func (b *timeBudget) secondsToFinish() float64 {
-	// These are the costs of predicting a row, relative to training on it. Trees predict with the result of each epoch,
-	// which costs up to a tenth for small trees, and much less for large ones.
-	const ofEpoch, ofAllTrees = 0.5, 0.08
+	const (
+		// ofEpoch is the cost of predicting a row, relative to training on it for an epoch.
+		ofEpoch = 0.5
+		// ofAllTrees is the further cost for each round so far, since trees predict with the result of each epoch. It
+		// is up to a tenth for small trees, and much less for large ones.
+		ofAllTrees = 0.08
+	)
 	p, k := b.data.plan, b.job.Model.About()
 	rows := min(p.TrainRows, cmp.Or(k.MeasuredRows, p.TrainRows)) + p.HeldOut
 	if b.data.test != nil {
@@ -179,6 +201,7 @@ func (b *timeBudget) limitStopping(wanted bool) (returns bool) {
 	if !b.hasTimeLimit() || best == at {
 		return wanted
 	}
+	// repeated is the number of rounds from the last checkpoint before the best epoch up to that epoch.
 	repeated := best
 	for _, c := range b.checkpoints.done {
 		if param.Round(c.Version) <= best {
@@ -189,9 +212,10 @@ func (b *timeBudget) limitStopping(wanted bool) (returns bool) {
 	training, perRound := b.secondsIn(Training), b.rounds.secondsEach()
 	wayBack := float64(repeated) * perRound * training / max(training+b.secondsIn(Evaluating), 1e-3)
 	spare := b.secondsLeft() - b.secondsToFinish() - wayBack
+	// After another epoch there would be no time for the way back.
 	lastChance := spare <= float64(float64(perEpoch)*perRound)+orderDelay
 	switch {
-	case spare < -b.secondsToSave() && wanted:
+	case spare < -b.secondsToSave() && wanted: // the way back would use up the margin too
 		j.timeCut = at
 		return false
 	// A best epoch that is recent may be so by chance, and is not worth a long way back.
@@ -202,6 +226,7 @@ func (b *timeBudget) limitStopping(wanted bool) (returns bool) {
 	return wanted
 }
 
+// secondsIn returns the time that the job has spent in a phase under this coordinator. p must be one of workPhases.
 func (d *jobContext) secondsIn(p Phase) float64 {
 	return d.phaseClock(d.now)[slices.Index(workPhases[:], p)]
 }
@@ -215,7 +240,7 @@ func (b *timeBudget) secondsOfRefit(more float64) float64 {
 	if b.job.Model.SettingsToKeep() != nil { // the search is not repeated
 		first = max(0, first-b.fitter.tuned.Seconds())
 	}
-	return first / (1 - b.job.Data.Holdout)
+	return first / (1 - b.job.Data.Holdout) // it also trains on the held-out rows
 }
 
 // skipsRefit reports whether the model of the first fit is saved despite data.refit. A complete fit of most rows is

@@ -1,5 +1,8 @@
 package coordinator
 
+// This file records the course of a job for the charts of its web page: when each phase began, and how many rows were
+// learned from in each slice of time. The Machine records with each Tick. lanes.go adds what each node was doing.
+
 import (
 	"cmp"
 	"math"
@@ -9,41 +12,60 @@ import (
 
 // Timeline says what a job and its nodes have done when. Its size is bounded, however long the job runs.
 type Timeline struct {
-	Phases []PhaseStart `json:",omitempty"` // in order
-	Slices []TimeSlice  `json:",omitempty"` // in order, from the coordinator's restart on if there was one
-	Lanes  Lanes        `json:",omitzero"`
+	// Phases are in the order of their beginnings.
+	Phases []PhaseStart `json:",omitempty"`
+	// Slices are in order. If the coordinator was restarted, they begin there.
+	Slices []TimeSlice `json:",omitempty"`
+	// Lanes says how each node has divided its time.
+	Lanes Lanes `json:",omitzero"`
 }
 
 // PhaseStart is the beginning of a phase. Training includes the validations and trials within it. Recovering lasts from
 // a failure until training is beyond the round that it had reached, so it includes the repeated rounds.
 type PhaseStart struct {
+	// Phase is the one that begins.
 	Phase Phase
-	At    time.Duration // since the job began
+	// At is the time since the job began.
+	At time.Duration
 }
 
 // TimeSlice is an interval of a Timeline.
 type TimeSlice struct {
-	From, To time.Duration // since the job began
-	Rows     int64         // learned from
-	Loss     float64       `json:",omitempty"` // the sum over these rows; 0 for streams, trials and full-batch methods
+	// From is its beginning, as the time since the job began.
+	From time.Duration
+	// To is its end.
+	To time.Duration
+	// Rows counts the rows that were learned from in it.
+	Rows int64
+	// Loss is the sum over these rows. It is 0 for streams, trials and full-batch methods.
+	Loss float64 `json:",omitempty"`
 }
 
-// When there are maxSlices slices, neighbours are merged in pairs, and later slices are twice as long. firstSlice is
-// the initial length, which spans two heartbeats.
-const maxSlices, firstSlice = 48, 500 * time.Millisecond
+const (
+	// maxSlices bounds the size of a timeline. At this number, which must be even, neighbours are merged in pairs, and
+	// later slices are twice as long.
+	maxSlices = 48
+	// firstSlice is the initial length, which spans two heartbeats.
+	firstSlice = 500 * time.Millisecond
+)
 
 // timelineRecorder cuts the running time of a job into slices.
 type timelineRecorder struct {
 	jobParts
 
-	slices  []TimeSlice
-	merges  int
-	ticked  bool          // there has been a tick
-	from    time.Duration // of the open slice
-	learned EpochTotals   // at from
+	// slices are the closed ones.
+	slices []TimeSlice
+	// merges counts how often their length has doubled.
+	merges int
+	// ticked says that record has been called since the job left the queue.
+	ticked bool
+	// from is the beginning of the open slice.
+	from time.Duration
+	// learned has the job's totals at that time.
+	learned EpochTotals
 }
 
-// record is called with each tick.
+// record closes the open slice if it is long enough. It is called with each tick.
 func (r *timelineRecorder) record(p progress) {
 	if r.phase == Queued {
 		return
@@ -76,6 +98,7 @@ func (r *timelineRecorder) openSlice(at time.Duration, p progress) TimeSlice {
 	return s
 }
 
+// merge joins the slices in pairs.
 func (r *timelineRecorder) merge() {
 	for i := range len(r.slices) / 2 {
 		s, next := r.slices[2*i], r.slices[2*i+1]
@@ -85,10 +108,11 @@ func (r *timelineRecorder) merge() {
 	r.slices, r.merges = r.slices[:len(r.slices)/2], r.merges+1
 }
 
-// maxRecoveries is how many recoveries a timeline shows. Further ones appear as training.
+// maxRecoveries is how many recoveries a timeline shows, which bounds its size. Further ones appear as training.
 const maxRecoveries = 32
 
-// noteRecovery adds a recovery that has just ended to the timeline, if it has interrupted training.
+// noteRecovery adds a recovery that has just ended to the timeline, if it has interrupted training. took is its
+// duration.
 func (c *recovery) noteRecovery(took time.Duration) {
 	at := elapsed(c.begun(), c.now)
 	if c.phase == Training && took <= c.now.Sub(c.times[Training]) && len(c.phases) < 2*maxRecoveries {

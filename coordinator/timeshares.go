@@ -1,5 +1,9 @@
 package coordinator
 
+// This file divides the time of each node into computing, transferring and waiting. Nodes report only their processor
+// time and the bytes of their network interface, so the time of transfers is an estimate. The usageMeter
+// (utilization.go) uses it for the report, the lanes and the diagnosis.
+
 import (
 	"time"
 
@@ -8,8 +12,10 @@ import (
 
 // usage is what a process has used in a span of time: a phase, or an interval of the timeline.
 type usage struct {
-	present float64 // seconds as a member of the job
-	busy    float64 // seconds of processor time
+	// present is the number of seconds as a member of the job.
+	present float64
+	// busy is the processor time in seconds, summed over its cores.
+	busy float64
 	// contended has the core seconds that the process has not used, while its machine had no idle cores either: other
 	// programs had them.
 	contended float64
@@ -27,20 +33,27 @@ func (u *usage) add(o usage, factor float64) {
 
 // linkMeter measures the traffic of a process's network interface. Its arrays are indexed like directions.
 type linkMeter struct {
-	bytes [2]int64   // while the job was at work
-	peak  [2]float64 // the most bytes per second in a window
-	since Counters   // at the start of the current window
+	// bytes counts the traffic while the job was at work.
+	bytes [2]int64
+	// peak is the most bytes per second in a window.
+	peak [2]float64
+	// since is the reading at the start of the current window.
+	since Counters
 }
 
+// directions names the two directions of a link.
 var directions = [2]string{"sent", "received"}
 
 const (
 	// peakWindow spans two heartbeats. In a shorter one, the burst that a rate limiter allows would pass for its rate.
 	peakWindow = 450 * time.Millisecond
-	// No interface reports the speed that a network really allows, so a link is taken to be as fast as its peak. One
-	// that has carried little would then always seem busy. It is therefore taken to carry at least minLinkSpeed bytes
-	// per second, and at least the peak of the job's fastest link divided by maxLinkSpread.
-	minLinkSpeed, maxLinkSpread = 500e3, 10
+	// minLinkSpeed is the least that a link is taken to carry, in bytes per second. No interface reports the speed that
+	// a network really allows, so a link is taken to be as fast as its peak. One that has carried little would then
+	// always seem busy.
+	minLinkSpeed = 500e3
+	// maxLinkSpread is how many times slower than the peak of the job's fastest link another is taken to be at most,
+	// for the same reason.
+	maxLinkSpread = 10
 )
 
 // bytesSince returns the bytes in each direction since an earlier reading.
@@ -70,7 +83,14 @@ func (l *linkMeter) notePeak(c Counters) {
 func (l *linkMeter) speed() float64 { return max(l.peak[0], l.peak[1], minLinkSpeed) }
 
 // timeSplit divides the seconds that a process was a member in a span of time. The rest of them is waiting.
-type timeSplit struct{ present, computing, transferring float64 }
+type timeSplit struct {
+	// present is the whole of these seconds.
+	present float64
+	// computing is the processor time divided by the number of cores.
+	computing float64
+	// transferring is the estimated time on the link that computing has not hidden.
+	transferring float64
+}
 
 // add adds the seconds of another span.
 func (t *timeSplit) add(o timeSplit) {

@@ -1,5 +1,8 @@
 package coordinator
 
+// This file reports how the workers of a job have spent their time, and finds one that delays the others. The driver
+// passes it on to users. It affects no placement.
+
 import (
 	"time"
 
@@ -9,16 +12,22 @@ import (
 
 // Timing is the breakdown of the time that a job's workers and nodes have spent.
 type Timing struct {
-	PerEpoch    param.Round           // rounds
-	Workers     []WorkerTiming        // in order
-	Utilization *artifact.Utilization `json:",omitempty"` // nil if no node has been measured
+	// PerEpoch is the number of rounds in an epoch, and 0 before the job has a plan.
+	PerEpoch param.Round
+	// Workers are in the order of their numbers.
+	Workers []WorkerTiming
+	// Utilization is nil if no node has been measured, and for streams.
+	Utilization *artifact.Utilization `json:",omitempty"`
 }
 
 // WorkerTiming is the breakdown of one worker's time, over all its trainers.
 type WorkerTiming struct {
+	// Worker is its number.
 	Worker param.Worker
-	Node   param.NodeID // where it is, or was last
-	Spent  param.WorkerTime
+	// Node is where it is, or was last.
+	Node param.NodeID
+	// Spent has its rounds, and its time for each step of them.
+	Spent param.WorkerTime
 }
 
 // Timing returns the workers' times as last reported, since the last restart of the coordinator.
@@ -40,12 +49,16 @@ func (m *Machine) Timing() Timing {
 // Straggler is a worker that the others wait for.
 type Straggler struct {
 	WorkerTiming
-	Waited time.Duration // the mean delay per round that it causes each other worker
-	Share  float64       // Waited as a fraction of a round
-	Excess string        // what it spends more on than the others do: read, compute, push or pull
+	// Waited is the mean delay per round that it causes each other worker.
+	Waited time.Duration
+	// Share is Waited as a fraction of a round.
+	Share float64
+	// Excess is the step on which it spends the most time beyond the others: "read", "compute", "push" or "pull".
+	Excess string
 }
 
-// stragglerShare is the smallest Straggler.Share that is reported.
+// stragglerShare is the smallest Straggler.Share that is reported. Removing a smaller delay would hardly shorten the
+// job.
 const stragglerShare = 0.05
 
 // Straggler returns the worker that waits least, and so delays the others. It is nil if that costs them less than 5% of
@@ -66,9 +79,9 @@ func (t Timing) Straggler() *Straggler {
 	if x == nil || others.Rounds == 0 {
 		return nil
 	}
-	round := func(d time.Duration) float64 { return float64(d) / float64(others.Rounds) }
-	s := &Straggler{WorkerTiming: *x, Waited: time.Duration(round(others.Wait) - x.wait())}
-	s.Share = float64(s.Waited) / max(1, round(others.Total()))
+	perRound := func(d time.Duration) float64 { return float64(d) / float64(others.Rounds) }
+	s := &Straggler{WorkerTiming: *x, Waited: time.Duration(perRound(others.Wait) - x.wait())}
+	s.Share = float64(s.Waited) / max(1, perRound(others.Total()))
 	if s.Share < stragglerShare {
 		return nil
 	}
@@ -78,7 +91,7 @@ func (t Timing) Straggler() *Straggler {
 		of, others time.Duration
 	}{{"read", x.Spent.Read, others.Read}, {"compute", x.Spent.Compute, others.Compute}, {"push", x.Spent.Push, others.Push},
 		{"pull", x.Spent.Pull, others.Pull}} {
-		if more := float64(c.of)/float64(x.Spent.Rounds) - round(c.others); more > most {
+		if more := float64(c.of)/float64(x.Spent.Rounds) - perRound(c.others); more > most {
 			s.Excess, most = c.name, more
 		}
 	}

@@ -1,5 +1,9 @@
 package coordinator
 
+// This file is the workflow of a job that trains on a dataset. The Machine calls it through the interface workflow,
+// which describes most of the methods here. They dispatch to the workflow's parts, each of which has a file of its own.
+// The file also chooses the checkpoints from which a job resumes.
+
 import (
 	"fmt"
 	"slices"
@@ -13,16 +17,24 @@ import (
 // then the epochs, evaluates the model and saves it.
 type trainingWorkflow struct {
 	jobParts
-	fitter   fitter
+	// fitter runs the phase Fitting.
+	fitter fitter
+	// stopping knows the round at which training ends.
 	stopping earlyStopping
-	trials   trialSearch
-	pace     pace
-	budget   timeBudget
-	curve    validationCurve
+	// trials is the hyperparameter search, and zero if there is none.
+	trials trialSearch
+	// pace measures how fast the method work advances, for the time left in the status.
+	pace pace
+	// budget estimates the time of the remaining steps, for run.time_limit.
+	budget timeBudget
+	// curve pauses training now and then to validate the model.
+	curve validationCurve
 
-	refitSkipped bool // the job ends with its first fit, despite data.refit
+	// refitSkipped says that the job ends with its first fit, despite data.refit.
+	refitSkipped bool
 
-	seed *plan.Seed // initial weights from a checkpoint of a retired solver, or nil
+	// seed has the initial weights from a checkpoint of a retired solver, or is nil.
+	seed *plan.Seed
 }
 
 // reset gives the workflow the state with which a fit begins, and returns it.
@@ -126,6 +138,8 @@ func (t *trainingWorkflow) persist(s *PersistentState) {
 	s.Rules, s.Scores, s.Trial, s.FirstFit = t.job.Run.Rules, t.scores(), t.inTrial(), t.firstFit
 }
 
+// reload adopts the work on the nodes if the job was past Preparing and not in a trial. It makes the same plan again
+// from the stored manifests and scores.
 func (t *trainingWorkflow) reload(s PersistentState, data jobData) takeoverMode {
 	if t.firstFit = s.FirstFit; s.FirstFit != nil {
 		t.job = t.submitted.SecondFit(s.FirstFit.Refitted)
@@ -225,7 +239,8 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 	for _, d := range p.Damaged {
 		t.emit(Event{Kind: "failure", Message: "skipping a corrupt checkpoint: " + d})
 	}
-	b, others := t.checkpoints, 0
+	b := t.checkpoints
+	others := 0 // the checkpoints of this run that belong to another plan
 	for _, f := range p.Found {
 		if at := t.planAfter(f.Scores); f.PlanHash != at.Hash() || at.Job.Run.Validation != nil {
 			if !f.Optional {

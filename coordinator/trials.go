@@ -1,5 +1,9 @@
 package coordinator
 
+// This file runs a hyperparameter search within one job (docs/adr/0035-trials.md). The trainingWorkflow calls nextTrial
+// with the score of each trial. The next job and plan are a function of the scores so far, so the scores are all that
+// has to be stored.
+
 import (
 	"cmp"
 	"math"
@@ -18,10 +22,14 @@ import (
 //
 // Trials have no checkpoints. Those of the final run store the scores, which determine its settings.
 type trialSearch struct {
-	open     *plan.Plan // the plan before the search has fixed any setting; nil without a search
+	// open is the plan before the search has fixed any setting. It is nil without a search.
+	open *plan.Plan
+	// searcher is the hook of the model kind that picks the trials.
 	searcher choice.Searcher
-	scores   []Score
-	logged   int // the number of candidates that have had an event
+	// scores has the validation loss of each finished trial, in order.
+	scores []Score
+	// logged is the number of candidates that have had an event.
+	logged int
 }
 
 // step returns the state of the search after the given scores. From a skippedTrial on, all trials count as failed,
@@ -69,6 +77,7 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 		return nil
 	}
 	step := search.step(scores)
+	// run.cut may say that the search ends before the next trial.
 	if cut, _ := t.job.CutOfFit(); cut == len(scores)+1 && step.Job.Run.Validation != nil {
 		return t.searchFrom(append(slices.Clip(scores), skippedTrial))
 	}
@@ -107,7 +116,8 @@ func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
 }
 
 // asSaved returns a job as its model stores it, which must depend neither on the cluster nor on the clock. It has the
-// run.ranges from before they followed the servers, and no data.refit if that was skipped.
+// run.ranges from before they followed the servers, and no data.refit if that was skipped. refitSkipped is as in
+// trainingWorkflow.
 func (x *planner) asSaved(j *job.Job, refitSkipped bool) *job.Job {
 	saved := *j
 	saved.Run.Ranges, saved.Spent = cmp.Or(x.ownRanges, j.Run.Ranges), 0

@@ -1,5 +1,9 @@
 package coordinator
 
+// This file distributes work on the data that is not training: scanning, fitting, evaluating and scoring. A phase adds
+// its units to the workUnitSet, and calls distribute until all are done. A unit whose trainer is lost goes to another
+// under a new term, so a late result of the first is ignored.
+
 import (
 	"fmt"
 	"maps"
@@ -16,13 +20,20 @@ import (
 // or to evaluate.
 type workUnit struct {
 	plan.Unit
-	node       param.NodeID // that reads it; empty while nobody does
-	done       bool
-	summary    *metric.Summary // of an evaluation that is done
-	address    string          // of the trainer that has evaluated it
-	failures   int
-	size       int64 // in bytes or rows, or 0 if it is unknown
-	contiguous bool  // it should go to the same trainer as its neighbors
+	// node reads the unit, or has read it. It is "" while the unit is unassigned.
+	node param.NodeID
+	// done says that its result has arrived.
+	done bool
+	// summary is the result of an evaluation that is done.
+	summary *metric.Summary
+	// address is that of the trainer that has evaluated it.
+	address string
+	// failures counts the errors of trainers that have tried it.
+	failures int
+	// size is in bytes or rows, or 0 if it is unknown. Only its ratio to that of other units matters.
+	size int64
+	// contiguous says that it should go to the same trainer as its neighbors.
+	contiguous bool
 	// preferred is the trainer that has the rows in its cache, if any.
 	preferred param.NodeID
 }
@@ -31,18 +42,26 @@ type workUnit struct {
 // units, so the work for a response must not depend on their number.
 type workUnitSet struct {
 	*jobContext
-	list    []*workUnit
-	first   map[plan.Set]int                  // where the units of a set begin in list
-	open    int                               // the number of unassigned units
-	reading map[param.NodeID]int              // how many each node reads, if any
-	scores  map[plan.Set]*metric.HistogramSum // of the evaluated units
-	meter   *readMeter                        // nil unless the current units are measured
+	// list has all units. Those of one set are consecutive, and in the order of their numbers.
+	list []*workUnit
+	// first says where the units of a set begin in list.
+	first map[plan.Set]int
+	// open is the number of unassigned units.
+	open int
+	// reading counts the units that each node is reading. A node without any has no entry.
+	reading map[param.NodeID]int
+	// scores has the sum of the histograms of each set's evaluated units.
+	scores map[plan.Set]*metric.HistogramSum
+	// meter is nil unless the speed of reading the current units is measured.
+	meter *readMeter
 
-	// A batch is the units that were added or reopened since all were last done.
+	// batchSize is the number of units that were added or reopened since all were last done, which are called a batch.
 	batchSize int
-	batchSet  plan.Set // of its first unit
+	// batchSet is the set of the batch's first unit.
+	batchSet plan.Set
 }
 
+// reset forgets all units, so that results which still arrive are ignored.
 func (us *workUnitSet) reset() { *us = workUnitSet{jobContext: us.jobContext} }
 
 // push appends the next unit of a set. If it has a size, it is dealt together with its neighbors.
@@ -85,6 +104,8 @@ func (us *workUnitSet) addFit(set plan.Set, m *plan.Manifest) {
 	us.addUnits(set, m, m.FitUnits(), plan.Unit.FitShards)
 }
 
+// addUnits appends n units, whose sizes follow from their shards. They are contiguous if trainers get rows from each
+// other.
 func (us *workUnitSet) addUnits(set plan.Set, m *plan.Manifest, n int, shardsOf func(plan.Unit, *plan.Manifest) []plan.Shard) {
 	hasHolders := m.HasHolders()
 	for i := range n {
@@ -110,6 +131,7 @@ func (us *workUnitSet) place(units []*workUnit, nodes []param.NodeID) []param.No
 	}
 	for i, u := range units {
 		if u.contiguous && len(nodes) > 0 {
+			// The rows are laid along the capacities of the nodes, and a unit goes to the node at its middle.
 			middle := float64(before[u.Set]+u.size/2) * sum / float64(total[u.Set])
 			placed[i] = nodes[sort.Search(len(nodes)-1, func(n int) bool { return ends[n] > middle })]
 			before[u.Set] += u.size
@@ -121,7 +143,8 @@ func (us *workUnitSet) place(units []*workUnit, nodes []param.NodeID) []param.No
 	return placed
 }
 
-// distribute assigns the unassigned units to nodes under new terms, and reports whether all units are done.
+// distribute assigns the unassigned units to nodes under new terms, and reports whether all units are done. order makes
+// the order for one node's units.
 func (us *workUnitSet) distribute(nodes []param.NodeID, order func([]plan.Unit) Order) (done bool) {
 	if us.open == 0 || len(nodes) == 0 {
 		return us.allDone()
@@ -146,6 +169,7 @@ func (us *workUnitSet) distribute(nodes []param.NodeID, order func([]plan.Unit) 
 	return false
 }
 
+// allDone reports whether no unit is unassigned or being read.
 func (us *workUnitSet) allDone() bool { return us.open == 0 && len(us.reading) == 0 }
 
 // finished returns the number of units that are done.
@@ -243,6 +267,7 @@ func (us *workUnitSet) lose(node param.NodeID) int {
 	return n
 }
 
+// readers returns the nodes that are reading units, sorted by name.
 func (us *workUnitSet) readers() (nodes []param.NodeID) {
 	return slices.Sorted(maps.Keys(us.reading))
 }

@@ -67,6 +67,7 @@ func (d *jobContext) unreachableNodes() []param.NodeID {
 
 // unreachableHint says why nodes with a role that the job lacks get no work, or is "".
 func (d *jobContext) unreachableHint() string {
+	// mostNamed keeps the hint short when many nodes are affected.
 	const mostNamed = 3
 	lacksTrainer, lacksServer := !d.members.any(couldTrain), !d.members.any(isServer)
 	var hint string

@@ -1,5 +1,9 @@
 package coordinator
 
+// This file measures how busy a job has kept its nodes, in each phase. The driver passes the counters of each heartbeat
+// to Machine.Measure. timeshares.go estimates the time of transfers from them, and bottleneck.go names what has limited
+// the job.
+
 import (
 	"cmp"
 	"math"
@@ -14,8 +18,10 @@ import (
 // asks it for the utilization in the report, and for the lanes of the timeline. Nothing is scheduled by it.
 type usageMeter struct {
 	jobParts
-	processes map[uint64]*processUse // of all nodes that have been members, by Counters.Process
-	created   time.Time              // when this coordinator got the job, and began to measure
+	// processes has those of all nodes that have been members, by Counters.Process.
+	processes map[uint64]*processUse
+	// created is when this coordinator got the job, and began to measure.
+	created time.Time
 }
 
 // isBusySince reports whether the process of any member has used its processors in a reading from then on.
@@ -35,31 +41,49 @@ func (m *usageMeter) release() {
 
 // Counters are what the process of a node has used since it started.
 type Counters struct {
-	Process        uint64    // the same for nodes that share a process; 0 if the node has no counters
-	At             time.Time // when they arrived
-	CPU            time.Duration
-	Sent, Received int64         // bytes of the network interface
-	MachineIdle    time.Duration // summed over the cores that it may use; 0 if it is unknown
+	// Process is the same for nodes that share a process. It is 0 if the node has no counters.
+	Process uint64
+	// At is when they arrived, by the coordinator's clock.
+	At time.Time
+	// CPU is the processor time, summed over all cores.
+	CPU time.Duration
+	// Sent counts the bytes that the network interface has sent.
+	Sent int64
+	// Received counts those that it has received.
+	Received int64
+	// MachineIdle is the idle time of the machine, summed over the cores that the process may use. It is 0 if that is
+	// unknown.
+	MachineIdle time.Duration
 	// Uptime is when they were read, by the node's clock; 0 if it is unknown. Rates are taken from it, since heartbeats
 	// arrive late and in bunches on a busy link.
 	Uptime time.Duration
 }
 
-// workPhases are the phases in which nodes work on a job. phaseSeconds has a number of seconds for each of them.
+// workPhases are the phases in which nodes work on a job.
 var workPhases = [...]Phase{Scanning, Fitting, Preparing, Training, Recovering, Scoring, Evaluating, Saving}
 
+// phaseSeconds has a number of seconds for each of workPhases.
 type phaseSeconds [len(workPhases)]float64
 
 // processUse has what a process has used during a job.
 type processUse struct {
-	Member              // its first node, with the roles of all its nodes and the last counters
-	read   time.Time    // when these counters were read, by the coordinator's clock
-	clock  phaseSeconds // the job's time in each phase, as of then
-	rate   usage        // per second, between the last two readings; zero before
+	// Member is its first node, with the roles of all its nodes and the last counters.
+	Member
+	// read is when these counters were read, by the coordinator's clock.
+	read time.Time
+	// clock is the job's time in each phase, as of then.
+	clock phaseSeconds
+	// rate is the usage per second between the last two readings, and zero before.
+	rate usage
+	// phases has the usage in each of workPhases.
 	phases [len(workPhases)]usage
+	// course has the usage over the time of the job.
 	course usageCourse
-	link   linkMeter
-	speed  float64 // as in capacity, if its share was reduced and it has not recovered since; otherwise 1
+	// link measures its network traffic.
+	link linkMeter
+	// speed is as in capacity if its share was reduced and it has not recovered since, and otherwise 1. Only the copies
+	// from measuredProcesses have it.
+	speed float64
 	// obtained is the most cores that it has recently kept busy. A process may well get its cores on a full machine,
 	// for example under a small quota, so only those beyond these can count as contended.
 	obtained float64
@@ -70,7 +94,8 @@ type processUse struct {
 // minReadingGap is the least time between two readings of a process. Closer ones would give a meaningless rate.
 const minReadingGap = 100 * time.Millisecond
 
-// obtainedFor is the time in which processUse.obtained falls from all cores to none.
+// obtainedFor is the time in which processUse.obtained falls from all cores to none. It trades remembering a quiet
+// process's share against noticing that it has lost its cores.
 const obtainedFor = time.Minute
 
 // Measure records the counters of a member's heartbeat.
@@ -115,10 +140,12 @@ func (p *processUse) rateUntil(c Counters) usage {
 	last, seconds, moved := p.Counters, c.timeSince(p.Counters).Seconds(), c.bytesSince(p.Counters)
 	rate := usage{present: 1, busy: (c.CPU - last.CPU).Seconds() / seconds}
 	if last.MachineIdle > 0 && c.MachineIdle >= last.MachineIdle {
+		// The process could have had the cores that it used, and those that were idle. Other programs had the rest.
 		available := rate.busy + (c.MachineIdle-last.MachineIdle).Seconds()/seconds
 		rate.contended = max(0, p.Cores-max(available, p.obtained))
 	}
 	idle, bytes := max(0, 1-rate.busy/p.Cores), float64(max(moved[0], moved[1]))/seconds
+	// Only the bytes count that the link could have carried while the cores were idle.
 	rate.bytes = min(bytes, idle*max(bytes, p.link.speed()))
 	return rate
 }

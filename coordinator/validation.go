@@ -1,5 +1,8 @@
 package coordinator
 
+// This file logs the metrics of validation rows after an epoch, and keeps the main one for the Status. They come from
+// an evaluation by the trainers, or from a method that validates within its rounds.
+
 import (
 	"encoding/json"
 	"fmt"
@@ -12,9 +15,12 @@ import (
 
 // Validation is the main validation metric of an epoch: that of run.stop, or else that of the loss.
 type Validation struct {
-	Set    plan.Set
+	// Set names the rows that were measured.
+	Set plan.Set
+	// Metric is the name of the metric, such as "auc".
 	Metric string
-	Value  float64
+	// Value is its value after the last validated epoch.
+	Value float64
 }
 
 // emitValidations logs the metrics that a method has measured itself in an epoch. step may be nil.

@@ -1,5 +1,9 @@
 package coordinator
 
+// This file answers the question of parley job why: whom a job waits for, and what for. The answer is an owner, usually
+// some node names, and a phrase whose subject is that owner. The deadlines of the waitTracker are in prepare.go and
+// unreachable.go.
+
 import (
 	"cmp"
 	"fmt"
@@ -15,19 +19,28 @@ import (
 // updates it after each input, and has it check its deadlines with each Tick.
 type waitTracker struct {
 	jobParts
-	flow workflow // knows the waits that are particular to the kind of job
+	// flow knows the waits that are particular to the kind of job.
+	flow workflow
 
-	waitReason           // the current wait
-	upgrading  time.Time // when the job last waited for nodes that needed an upgrade; zero if it never did
-	stranded   time.Time // since when the job has had a false start (see checkFalseStart); zero if it does not
+	// waitReason is the current wait.
+	waitReason
+	// upgrading is when the job last waited for nodes that needed an upgrade, and zero if it never did.
+	upgrading time.Time
+	// stranded is since when the job has had a false start (see checkFalseStart), and zero if it does not.
+	stranded time.Time
 }
 
 // waitReason says whom a job is waiting for, why, and since when. During training the timer restarts with
 // each version that all ranges reach.
 type waitReason struct {
-	owner, why string
-	version    param.Version
-	since      time.Time
+	// owner is Status.Owner.
+	owner string
+	// why is Status.Why.
+	why string
+	// version is that of the ranges in the phase Training, and otherwise 0.
+	version param.Version
+	// since is when the wait began.
+	since time.Time
 }
 
 // begin notes that the wait for a version begins.
@@ -50,14 +63,17 @@ func (m *waitTracker) update(takeover *coordinatorTakeover) {
 	m.waitReason = w
 }
 
-// cluster is the owner (Status.Owner) that is reported when the job waits for a node to join.
 const (
-	cluster      = "cluster"
+	// cluster is the owner that is reported when the job waits for a node to join.
+	cluster = "cluster"
+	// needsTrainer is the reason if that node is a trainer.
 	needsTrainer = "waits for a node with the role trainer"
-	needsServer  = "waits for a node with the role ps"
+	// needsServer is the reason if it is a server.
+	needsServer = "waits for a node with the role ps"
 )
 
-// waitsFor returns who the job waits for, and what for.
+// waitsFor returns who the job waits for, and what for. If it lacks nodes, the reason says why those that exist cannot
+// be used.
 func (m *waitTracker) waitsFor(takeover *coordinatorTakeover) (owner, why string) {
 	owner, why = m.waitsForInPhase(takeover)
 	if owner == cluster && takeover == nil {
@@ -74,6 +90,7 @@ func (p *Placement) upgradeHint() string {
 	return "; nodes of another release cannot run this job: upgrade them"
 }
 
+// waitsForInPhase is waitsFor without the hints. The workflow's answer takes precedence over that for the phase.
 func (m *waitTracker) waitsForInPhase(takeover *coordinatorTakeover) (owner, why string) {
 	switch {
 	case m.over():
@@ -124,6 +141,7 @@ func (m *waitTracker) waitsForInPhase(takeover *coordinatorTakeover) (owner, why
 	return "", string(m.phase)
 }
 
+// joined returns the items of a list, separated by commas.
 func joined[T any](list []T) string {
 	return strings.Join(buffer.Strings(list), ", ")
 }
@@ -175,6 +193,7 @@ func (c *workerSet) slowest() (owner, why string) {
 	return strings.Join(nodes, ", "), "contributes to the round: " + formatIDs("worker", ids)
 }
 
+// describeHome names the node that has a worker, or says why none does.
 func (w *worker) describeHome() string {
 	switch w.state {
 	case unassigned:

@@ -1,5 +1,10 @@
 package coordinator
 
+// This file moves workers between trainers (docs/adr/0003-fencing.md). A worker that is running is first released at
+// the end of its round. It is then fenced: every server raises its term, and answers with the round that it needs next.
+// When all have answered, the worker is assigned to its new trainer. Workers that fail or stall take the same way,
+// without the release. workerset.go has their state.
+
 import (
 	"cmp"
 	"fmt"
@@ -78,7 +83,7 @@ func (c *workerSet) fence(w *worker) {
 	w.state, w.node = fencing, ""
 	w.term = max(w.term+1, c.minTerm)
 	w.awaited = c.ranges.nodes()
-	w.next = math.MaxUint64
+	w.next = math.MaxUint64 // each server's answer lowers it
 }
 
 // sendFences tells every server of the workers' new terms.
@@ -110,7 +115,8 @@ func (c *workerSet) fenceAgain() {
 }
 
 // fenced takes a server's response to fences, and returns the resulting assignments. Once all servers have responded, a
-// worker starts on its target with the earliest round that any range needs from it.
+// worker starts on its target with the earliest round that any range needs from it. The workers end before the round
+// until.
 func (c *workerSet) fenced(by param.NodeID, fences []Fence, until param.Round) (all []Assignment) {
 	ready := map[param.NodeID][]Assignment{}
 	for _, f := range fences {
@@ -154,6 +160,7 @@ func (w *worker) begin(now time.Time) {
 	w.status = WorkerStatus{Worker: w.id, Term: w.term, Round: w.next}
 }
 
+// assign sends some assignments to a trainer, and logs them unless they repeat its last ones.
 func (c *workerSet) assign(node param.NodeID, list []Assignment) {
 	e := Event{Kind: "assignment", Node: node, Round: list[0].Round}
 	for _, a := range list {
@@ -223,7 +230,7 @@ func (c *workerSet) overdue(w *worker) bool {
 // stalled reports whether a worker makes no progress although its node is alive. The timeout doubles each time, so that
 // a batch that is slow everywhere finishes eventually.
 func (c *workerSet) stalled(w *worker) bool {
-	patience := c.limits.Stall << min(w.stalls, 16)
+	patience := c.limits.Stall << min(w.stalls, 16)               // the bound prevents an overflow
 	idle := c.idleFor(patience) || c.job.Run.Consistency == "asp" // under ASP the others keep computing
 	return w.state == assigned && !w.status.Waiting && c.now.Sub(w.moved) > patience && idle
 }

@@ -1,5 +1,8 @@
 package coordinator
 
+// This file has the coordinator's view of a job's workers: where each one is, under which term, and what its trainer
+// has last reported. workers.go has the protocol that moves them.
+
 import (
 	"cmp"
 	"slices"
@@ -22,22 +25,38 @@ const (
 
 // worker is the coordinator's view of a worker.
 type worker struct {
-	id       param.Worker
-	state    workerState
-	term     param.Term
-	node     param.NodeID   // where it is, or has finished; empty while unassigned or fencing
-	target   param.NodeID   // where it goes; empty while it goes nowhere
-	awaited  []param.NodeID // the servers that have not answered the fence
-	next     param.Round    // the earliest round that a range needs from it, of the servers that have answered
-	status   WorkerStatus
-	moved    time.Time        // when it last made progress
-	asked    time.Time        // when the release was asked for
-	failures int              // consecutive failures in the same round
-	failed   param.Round      // the round that it failed in last
-	avoid    param.NodeID     // where it last failed or stalled; used again only as a last resort
-	host     param.NodeID     // where it was put last
-	spent    param.WorkerTime // the time that it took under earlier assignments
-	stalls   int              // times that it was taken from a node for making no progress
+	// id is its number, and its index in workerSet.all.
+	id param.Worker
+	// state is the stage of its assignment.
+	state workerState
+	// term increases with each assignment, so that servers can reject its former trainer.
+	term param.Term
+	// node is where it is, or has finished. It is "" while the worker is unassigned or fencing.
+	node param.NodeID
+	// target is where it goes, and "" while it goes nowhere.
+	target param.NodeID
+	// awaited has the servers that have not answered the fence.
+	awaited []param.NodeID
+	// next is the earliest round that a range needs from it, of the servers that have answered.
+	next param.Round
+	// status is its trainer's last report.
+	status WorkerStatus
+	// moved is when it last made progress.
+	moved time.Time
+	// asked is when its release was asked for.
+	asked time.Time
+	// failures counts its consecutive failures in the same round.
+	failures int
+	// failed is the round that it failed in last.
+	failed param.Round
+	// avoid is where it last failed or stalled. That node is used again only as a last resort.
+	avoid param.NodeID
+	// host is where it was put last. Unlike node, it is never cleared.
+	host param.NodeID
+	// spent is the time that it took under earlier assignments.
+	spent param.WorkerTime
+	// stalls counts the times that it was taken from a node for making no progress.
+	stalls int
 }
 
 // home is where a worker is or is going to be.
@@ -46,6 +65,7 @@ func (w *worker) home() param.NodeID { return cmp.Or(w.target, w.node) }
 // hosted reports whether a trainer runs the worker.
 func (w *worker) hosted() bool { return w.state == assigned || w.state == releasing }
 
+// unassign leaves the worker without a trainer, so that the next placement fences and assigns it.
 func (w *worker) unassign() { w.state, w.node, w.target = unassigned, "", "" }
 
 // total is what a worker has spent under all of its assignments.
@@ -59,13 +79,17 @@ func (w *worker) total() param.WorkerTime {
 // new term.
 type workerSet struct {
 	*jobContext
-	ranges   *rangeSet // whose servers reject what workers send under earlier terms
-	all      []*worker
-	minTerm  param.Term // this coordinator gives out no term below
-	teamCost float64    // see choice.TeamCost
+	// ranges are those whose servers reject what workers send under earlier terms.
+	ranges *rangeSet
+	// all has the workers, by number.
+	all []*worker
+	// minTerm is the lowest term that this coordinator gives out. It is above all terms of earlier coordinators.
+	minTerm param.Term
+	// teamCost is choice.TeamCost of the plan (see sharesOf).
+	teamCost float64
 }
 
-// newWorkerSet returns n unassigned workers.
+// newWorkerSet returns n unassigned workers. least becomes minTerm.
 func newWorkerSet(d *jobContext, r *rangeSet, n int, least param.Term) *workerSet {
 	c := &workerSet{jobContext: d, ranges: r, minTerm: least}
 	c.resize(n)
@@ -96,6 +120,7 @@ func (c *workerSet) findHosted(node param.NodeID, id param.Worker, term param.Te
 	return nil
 }
 
+// any reports whether some worker is in a state.
 func (c *workerSet) any(s workerState) bool {
 	return slices.ContainsFunc(c.all, func(w *worker) bool { return w.state == s })
 }
@@ -110,6 +135,7 @@ func (c *workerSet) homes() []param.NodeID {
 	return buffer.Map(c.all, (*worker).home)
 }
 
+// unassignAll has all workers placed again, as for a further epoch.
 func (c *workerSet) unassignAll() {
 	for _, w := range c.all {
 		w.unassign()

@@ -1,5 +1,7 @@
 package coordinator
 
+// This file says how a Machine is put together: the interface of its workflow, and the components that both share.
+
 import (
 	"time"
 
@@ -10,19 +12,22 @@ import (
 // workflow is what a job does with its nodes: it trains on a dataset, trains on a stream, or scores rows. The Machine
 // keeps the nodes, ranges and workers available, and calls the workflow. A workflow never calls the Machine.
 type workflow interface {
-	// advance does whatever is possible in the current phase. tick is called with each Tick.
+	// advance does whatever is possible in the current phase. It is the last of the Machine's steps.
 	advance()
+	// tick is called with each Tick, except during a takeover.
 	tick()
 	// handle takes a response of a member, after the Machine has done its own part. It ignores unknown types.
 	handle(from *member, r Response)
+	// progress returns how far the workflow has come.
 	progress() progress
 
-	// lose cancels the pending requests to a lost node. rewind resets the workflow's state to the newest checkpoint
-	// when the ranges roll back.
+	// lose cancels the pending requests to a lost node.
 	lose(param.NodeID)
+	// rewind resets the workflow's state to the newest checkpoint when the ranges roll back.
 	rewind()
-	// persist adds the workflow's state for the next coordinator, which passes it to reload with the stored manifests.
+	// persist adds the workflow's state for the next coordinator.
 	persist(*PersistentState)
+	// reload takes that state and the stored manifests, and says how the job continues.
 	reload(PersistentState, jobData) takeoverMode
 
 	// waitsFor says whom the workflow waits for and why, or returns "" if the Machine knows as much.
@@ -47,35 +52,52 @@ type modelProducer interface{ result() Result }
 
 // progress is how far a workflow has come.
 type progress struct {
-	target      param.Round // workers stop before this round
-	pause       param.Round // an earlier round at which released workers wait, or 0
-	scores      []Score     // the validation scores that later decisions depend on
-	learned     EpochTotals // the rows learned from so far
-	continued   bool        // learned may include the rows of earlier runs
-	holdsRanges bool        // ranges must not move now
+	// target is the round before which workers stop.
+	target param.Round
+	// pause is an earlier round at which released workers wait, or 0.
+	pause param.Round
+	// scores are the validation scores that later decisions depend on.
+	scores []Score
+	// learned has the rows learned from so far, and their loss.
+	learned EpochTotals
+	// continued says that learned may include the rows of earlier runs.
+	continued bool
+	// holdsRanges says that ranges must not move now.
+	holdsRanges bool
 }
 
 // jobParts are the components that the Machine and its workflow both work with. Each owns its state.
 type jobParts struct {
 	*jobContext
 	*fitState
+	// reopen decides whether errors of the storage are retried.
 	reopen *reopenRetry
 }
 
 // fitState are the components whose state belongs to one fit. A job with data.refit has two fits, and beginSecondFit
 // replaces the whole struct between them. So nothing outside it may keep a pointer to one of the components.
 type fitState struct {
-	ranges      *rangeSet
-	workers     *workerSet
-	units       *workUnitSet
+	// ranges tracks the parameter ranges and their replicas.
+	ranges *rangeSet
+	// workers tracks the workers, and moves them.
+	workers *workerSet
+	// units distributes the work on the data outside of rounds.
+	units *workUnitSet
+	// checkpoints schedules the checkpoints.
 	checkpoints *checkpointer
-	scan        *dataScan
-	placement   *Placement
-	planner     *planner
-	model       *modelSaver
-	recovery    *recovery
+	// scan runs the phase Scanning.
+	scan *dataScan
+	// placement chooses the nodes for all of that work.
+	placement *Placement
+	// planner makes the plan.
+	planner *planner
+	// model runs the phase Saving.
+	model *modelSaver
+	// recovery repairs the job after the loss of a node.
+	recovery *recovery
 }
 
+// newFitState returns the components of a fit that has no data yet.
 func newFitState(d *jobContext) *fitState {
 	ranges := newRangeSet(d, 0)
 	workers := newWorkerSet(d, ranges, 0, 0)
@@ -91,6 +113,7 @@ func newFitState(d *jobContext) *fitState {
 	}
 }
 
+// newWorkflow returns the workflow for the kind of job.
 func newWorkflow(p jobParts) workflow {
 	switch {
 	case p.job.IsStream():

@@ -1,7 +1,8 @@
 package reachability
 
-// This file chooses the nodes to leave out. Any two nodes of a job may have to talk, so each broken link must lose one
-// of its ends. That is a vertex cover, which is found greedily: the usual faults are one bad node or one bad pair.
+// This file chooses the nodes to leave out, for Table.Tick. Any two nodes of a job may have to talk, so each broken
+// link must lose one of its ends. That is a vertex cover, which is found greedily: the usual faults are one bad node or
+// one bad pair.
 
 import (
 	"cmp"
@@ -15,12 +16,18 @@ import (
 // edge is a broken link between two nodes.
 type edge struct {
 	Link
+	// to is the node at the link's address.
 	to param.NodeID
 }
 
 // blame counts the failing links of a node. Those that are not broken yet count too, since the links of one bad node
 // break a few seconds apart, and the first one alone does not show which end is bad.
-type blame struct{ all, incoming int }
+type blame struct {
+	// all counts its failing links in both directions.
+	all int
+	// incoming counts those on which it cannot be reached.
+	incoming int
+}
 
 // choose returns the nodes to leave out, each with its broken links to the nodes that stay.
 func (t *Table) choose() map[param.NodeID][]Link {

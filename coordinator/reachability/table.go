@@ -1,13 +1,7 @@
-// Package reachability decides which nodes of a cluster get no work because other nodes cannot reach them.
-//
-// A session proves only that a node can connect to the coordinator. A firewall, a wrong advertised address or a wrong
-// MTU may still keep others from connecting to it. The coordinator dials each node back, and nodes report the peers
-// that they cannot reach. A Table collects these failures, waits until one can no longer be explained by load
-// (table.go), and then leaves out enough nodes that the others all reach each other (choose.go).
-//
-// A Table is a state machine without goroutines, clocks or sockets. coordserver and the simulation drive it. It is not
-// safe for concurrent use. See docs/adr/0067-unreachable-nodes.md.
 package reachability
+
+// This file collects the failures that the driver passes to Report and DialedBack. With each Tick, a failure gains
+// evidence until its link counts as broken. A broken link that works again serves a probation before it is forgotten.
 
 import (
 	"fmt"
@@ -21,17 +15,24 @@ import (
 
 // Node is a member of the cluster.
 type Node struct {
-	Name    param.NodeID
-	Address string // at which others dial it
+	// Name identifies the node. A restarted node has a new one.
+	Name param.NodeID
+	// Address is the one at which others dial it.
+	Address string
+	// Trainer says that it has the role trainer.
 	Trainer bool
-	Server  bool
-	Home    bool // it is the coordinator's own node
+	// Server says that it has the role ps.
+	Server bool
+	// Home says that it is the coordinator's own node.
+	Home bool
 }
 
 // Failure says that the latest attempts to reach an address have failed.
 type Failure struct {
+	// Address is the one that was dialed.
 	Address string
-	Error   string
+	// Error is the message of the last attempt.
+	Error string
 	// Refused says that the attempt failed at once. Unlike a timeout, that cannot be due to load.
 	Refused bool
 	// Heard says that data from the address has arrived in the meantime, so the link may only be slow.
@@ -40,9 +41,12 @@ type Failure struct {
 
 // Link is a failure that is shown to users: a node cannot reach an address.
 type Link struct {
-	From    param.NodeID
+	// From is the node that has dialed.
+	From param.NodeID
+	// Address is the one that it cannot reach.
 	Address string
-	Error   string
+	// Error is the message of its last attempt.
+	Error string
 }
 
 // String describes the link in a sentence.
@@ -86,15 +90,20 @@ const (
 // A broken link counts as mended once nobody has reported it for firstProbation. That time doubles whenever a link to
 // the same node breaks again within relapseMemory, since each loss of a server rolls its jobs back.
 const (
+	// firstProbation is the time after a first failure. It is short, since an idle node is a loss too.
 	firstProbation = 2 * time.Second
-	maxProbation   = 2 * time.Minute
-	relapseMemory  = 10 * time.Minute
+	// maxProbation bounds the doubling, so that a node whose link was repaired does return.
+	maxProbation = 2 * time.Minute
+	// relapseMemory is how long a node must go without a broken link for its probation to be short again.
+	relapseMemory = 10 * time.Minute
 )
 
 // reporter identifies the source of failures. The coordinator dials back under the name of its own node, whose agent
 // also has peers of its own.
 type reporter struct {
-	node      param.NodeID
+	// node is the one that has dialed.
+	node param.NodeID
+	// dialsBack says that the coordinator has, and not the node's agent.
 	dialsBack bool
 }
 
@@ -107,24 +116,36 @@ type suspectLink struct {
 	mendedAt time.Time
 }
 
+// broken reports whether the failure has lasted long enough to count.
 func (l *suspectLink) broken() bool { return l.evidence >= 1 }
 
 // probation is how long the broken links to a node must work again, and when one was last mended.
 type probation struct {
+	// length is the node's next probation.
 	length time.Duration
-	ended  time.Time
+	// ended is when a link to it was last mended.
+	ended time.Time
 }
 
 // Table has the failing links of a cluster, and the nodes that are left out for them.
 type Table struct {
+	// coordinator is the name of the coordinator's own node.
 	coordinator param.NodeID
-	nodes       map[param.NodeID]Node
-	byAddress   map[string][]param.NodeID // several, if a node was restarted or advertises another's address
-	links       map[reporter]map[param.NodeID]*suspectLink
-	probations  map[param.NodeID]probation
-	leftOut     map[param.NodeID][]Link
-	changed     bool // leftOut may be out of date
-	ticked      time.Time
+	// nodes has all that have a session.
+	nodes map[param.NodeID]Node
+	// byAddress has the nodes that advertise each address. There are several if a node was restarted, or advertises
+	// another's address.
+	byAddress map[string][]param.NodeID
+	// links has the failures of each reporter, by the node that it cannot reach.
+	links map[reporter]map[param.NodeID]*suspectLink
+	// probations has the nodes to which a link was mended within relapseMemory.
+	probations map[param.NodeID]probation
+	// leftOut has the nodes that get no work, each with the broken links that are the reason.
+	leftOut map[param.NodeID][]Link
+	// changed says that leftOut may be out of date.
+	changed bool
+	// ticked is the time of the last Tick.
+	ticked time.Time
 }
 
 // New returns the empty table of the coordinator with a name.

@@ -1,5 +1,9 @@
 package report
 
+// This file condenses the events of a job into a Digest of bounded size: curves of its metrics, and groups of similar
+// messages. The coordinator's driver adds each event as it is logged. The file also picks the rows and the metric by
+// which lists of jobs and versions show a model.
+
 import (
 	"hash/fnv"
 	"math"
@@ -18,9 +22,12 @@ import (
 // History is the course of a job, for its web page. Its size is bounded, however long the job runs.
 type History struct {
 	Digest
+	// Timeline has the phases, and the rows over time.
 	Timeline coordinator.Timeline
-	Timing   coordinator.Timing
-	Scores   *metric.Histogram `json:",omitempty"` // see Scores
+	// Timing says how the workers have spent their time.
+	Timing coordinator.Timing
+	// Scores is the result of the function Scores, or nil.
+	Scores *metric.Histogram `json:",omitempty"`
 }
 
 // Digest summarizes the events of a job. The zero value is that of none.
@@ -28,29 +35,47 @@ type Digest struct {
 	// Curves are by epoch. They are named after the metrics of epoch events, such as loss, and those of
 	// evaluations, such as holdout.auc. The loss of epochs that hold out a fold is search_loss.
 	Curves map[string]*Curve `json:",omitempty"`
-	Groups []*EventGroup     `json:",omitempty"` // by the time of their latest events
+	// Groups are sorted by the time of their latest events.
+	Groups []*EventGroup `json:",omitempty"`
 }
 
 // Curve is a metric by epoch. Of a long one it has every Stride-th point, and the last one.
 type Curve struct {
-	Points  [][2]float64
-	Stride  int `json:"-"`
-	skipped int // points since the last one that is kept for good
+	// Points are pairs of an epoch and a value, in the order of the epochs.
+	Points [][2]float64
+	// Stride is a power of two, which doubles whenever the curve outgrows maxPoints.
+	Stride int `json:"-"`
+	// skipped counts the points since the last one that is kept for good. If it is not 0, the next point replaces the
+	// last.
+	skipped int
 }
 
 // EventGroup collects the events whose messages differ only in numbers and node names.
 type EventGroup struct {
-	Key    uint64 // identifies the group: a hash of what its events have in common
-	Count  int
-	First  time.Time
-	Latest []artifact.Event // oldest first, with only time, kind and message
+	// Key identifies the group. It is a hash of what its events have in common.
+	Key uint64
+	// Count is the number of its events.
+	Count int
+	// First is the time of its first event.
+	First time.Time
+	// Latest has up to maxLatest events, oldest first, with only time, kind and message.
+	Latest []artifact.Event
 }
 
 // Last returns the latest event.
 func (g *EventGroup) Last() artifact.Event { return g.Latest[len(g.Latest)-1] }
 
-// The bounds of a Digest.
-const maxPoints, maxGroups, maxLatest, maxMessage = 256, 60, 8, 1000
+const (
+	// maxPoints bounds the points of a curve. Like the following bounds, it trades detail against the size of a
+	// History, which a web page loads whole.
+	maxPoints = 256
+	// maxGroups bounds the groups of events.
+	maxGroups = 60
+	// maxLatest bounds the events that a group keeps.
+	maxLatest = 8
+	// maxMessage bounds the bytes of each of their messages.
+	maxMessage = 1000
+)
 
 // Add takes the next event. A routine one, which each epoch may have, only adds to the curves.
 func (d *Digest) Add(e artifact.Event, routine bool) {
@@ -72,6 +97,7 @@ func (d *Digest) Add(e artifact.Event, routine bool) {
 // Replay is Add for an event that was stored, which does not say whether it is routine.
 func (d *Digest) Replay(e artifact.Event) { d.Add(e, e.OfEpoch()) }
 
+// curve returns the curve with a name, which it creates if necessary.
 func (d *Digest) curve(name string) *Curve {
 	if d.Curves == nil {
 		d.Curves = map[string]*Curve{}
@@ -82,6 +108,7 @@ func (d *Digest) curve(name string) *Curve {
 	return d.Curves[name]
 }
 
+// add appends the value y of epoch x, and drops every other point if there are too many.
 func (c *Curve) add(x, y float64) {
 	if c.skipped > 0 {
 		c.Points = c.Points[:len(c.Points)-1]
@@ -104,6 +131,7 @@ var figures = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`s? ?(?:[\w.:\[\]-]*\d[\w.:µ\[\]-]*(?:,| and| to)? ?)+`)
 })
 
+// fold adds an event to the group of those with a similar message, and makes that the latest group.
 func (d *Digest) fold(e artifact.Event) {
 	hash := fnv.New64a()
 	hash.Write([]byte(string(e.Kind) + " " + figures().ReplaceAllString(e.Message, "#")))
@@ -150,6 +178,7 @@ func MainSet(m *artifact.Metrics) (plan.Set, artifact.MetricValues) {
 
 // MainMetric returns the name of the metric by which models of a kind are usually compared, or "" if there is none.
 func MainMetric(metrics artifact.MetricValues) string {
+	// The first of these that has a finite value is chosen.
 	for _, name := range strings.Fields("loss auc accuracy poisson_deviance gamma_deviance tweedie_deviance pinball_loss rmse perplexity explained ndcg_at_10") {
 		if x, ok := metrics[name]; ok && !math.IsNaN(x) && !math.IsInf(x, 0) {
 			return name

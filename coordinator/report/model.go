@@ -1,5 +1,8 @@
 package report
 
+// This file describes the model that a job saves: model.json, and the files beside its parameters. The coordinator's
+// driver calls it when a node is to write the model.
+
 import (
 	"slices"
 
@@ -14,6 +17,7 @@ import (
 
 // Describer is an optional hook for model kinds that add keys of their own to model.json.
 type Describer interface {
+	// Describe adds these keys, given the plan of the saved model.
 	Describe(*artifact.Model, *plan.Plan)
 }
 

@@ -1,9 +1,6 @@
-// Package report assembles what the coordinator knows of a job into the contents of report.json
-// (New) and of the model directory (Model, ModelFiles). Package coordserver calls it. It keeps
-// no state and does no I/O.
-//
-// history.go folds the events of a job into a history of bounded size, for its web page.
 package report
+
+// This file turns the coordinator.Result of a job into report.json.
 
 import (
 	"encoding/json"
@@ -23,8 +20,8 @@ import (
 
 // Reporter is the hook of a kind with a section of its own in the report.
 type Reporter interface {
-	// Report adds what the kind's Measure hook has found in the saved model.
-	Report(r *artifact.Report, measured []float64, text []byte)
+	// Report adds that section. statistics and terms are ModelStatistics and Terms of the coordinator.Result.
+	Report(r *artifact.Report, statistics []float64, terms []byte)
 }
 
 // New returns the report of a job that is done. j is the job as it was submitted, version that of
@@ -91,6 +88,7 @@ func filteredRows(x coordinator.Result) (rows map[plan.Set]int64) {
 	return rows
 }
 
+// metricsOf arranges the metrics of each set of rows as the report and model.json have them.
 func metricsOf(m map[plan.Set]map[string]float64) artifact.Metrics {
 	return artifact.Metrics{Train: artifact.MetricValues(m[plan.SetTrain]), Test: artifact.MetricValues(m[plan.SetTest]),
 		Holdout: artifact.MetricValues(m[plan.SetHoldout])}
@@ -153,6 +151,7 @@ func evaluation(x coordinator.Result, set plan.Set) *artifact.Evaluation {
 	return e
 }
 
+// holdoutKeys returns the span of the keys that data.split has held out, or nil if there is none.
 func holdoutKeys(f *plan.Folds) *artifact.HoldoutKeys {
 	if f == nil || f.Held == nil {
 		return nil
