@@ -124,7 +124,7 @@ func (m *activityMeter) currentActivity(s *Status) (name string, progress *float
 // It is 1 after that pass, and for other methods, which train while they load.
 func (m *activityMeter) loadedShare() float64 {
 	p := m.data.plan
-	if !m.job.Method().FullBatch() || m.ranges.version() >= m.checkpoints.from+param.Version(p.PerEpoch) {
+	if !m.job.Method().FullBatch() || m.ranges.version() >= m.checkpoints.resumedFrom+param.Version(p.PerEpoch) {
 		return 1
 	}
 	return min(1, float64(m.loadedRows())/float64(max(1, p.Train.Rows)))
@@ -191,8 +191,8 @@ func (m *activityMeter) measure(coordinatorWorks bool) {
 // so outside of training the processor use of the nodes stands in for it.
 func (m *activityMeter) workedSince(then time.Time, coordinatorWorks bool) bool {
 	if m.phase == Training {
-		moved := func(w *worker) bool { return !w.moved.Before(then) }
-		return !m.computed.Before(then) || slices.ContainsFunc(m.workers.all, moved)
+		moved := func(w *worker) bool { return !w.lastProgress.Before(then) }
+		return !m.lastComputing.Before(then) || slices.ContainsFunc(m.workers.all, moved)
 	}
 	return coordinatorWorks || m.usage.isBusySince(then)
 }
@@ -206,7 +206,7 @@ const earlyConvergence = 0.15
 func (m *activityMeter) describe(s *Status, now time.Time) *JobActivity {
 	name, progress := m.currentActivity(s)
 	switch a := &m.current; {
-	case name == "" || s.Owner == cluster:
+	case name == "" || s.Owner == clusterOwner:
 		return nil
 	case name != a.name: // it has only just begun
 		return &JobActivity{Name: name, Progress: progress}

@@ -27,11 +27,11 @@ const (
 type coordinatorTakeover struct {
 	jobParts
 
-	// until is the deadline of the wait (Limits.Takeover).
-	until time.Time
-	// soon is when the wait ends early, provided that replicas can replace the ranges of all absent nodes
+	// deadline is the deadline of the wait (Limits.Takeover).
+	deadline time.Time
+	// earlyDeadline is when the wait ends early, provided that replicas can replace the ranges of all absent nodes
 	// (Limits.Return).
-	soon time.Time
+	earlyDeadline time.Time
 	// nodes are waited for: the stored servers, trainers and holders of replicas. A node may occur twice. The list is
 	// empty unless mode is adoptWork.
 	nodes []param.NodeID
@@ -39,8 +39,8 @@ type coordinatorTakeover struct {
 	mode takeoverMode
 	// leftIn is the phase in which the last coordinator left the job.
 	leftIn Phase
-	// held has the inventory of each node that has reconnected. It is empty for a node that is known to be dead.
-	held map[param.NodeID]NodeInventory
+	// inventories has the inventory of each node that has reconnected. It is empty for a node that is known to be dead.
+	inventories map[param.NodeID]NodeInventory
 	// deferred has one function for each other response that has arrived during the takeover, which applies it
 	// afterwards.
 	deferred []func()
@@ -49,13 +49,13 @@ type coordinatorTakeover struct {
 // apply records the inventory of a node. One that arrives after the takeover is ignored.
 func (h NodeInventory) apply(m *Machine, from *member) {
 	if m.takeover != nil {
-		m.takeover.held[from.Node] = h
+		m.takeover.inventories[from.Node] = h
 	}
 }
 
-// known reports whether any node still has state of the job.
-func (t *coordinatorTakeover) known() bool {
-	for _, h := range t.held {
+// anyHasState reports whether any node still has state of the job.
+func (t *coordinatorTakeover) anyHasState() bool {
+	for _, h := range t.inventories {
 		if h.Any {
 			return true
 		}
@@ -67,7 +67,7 @@ func (t *coordinatorTakeover) known() bool {
 func (t *coordinatorTakeover) absent() (nodes []param.NodeID) {
 	seen := map[param.NodeID]bool{}
 	for _, node := range t.nodes {
-		if _, ok := t.held[node]; !ok && !seen[node] {
+		if _, ok := t.inventories[node]; !ok && !seen[node] {
 			nodes, seen[node] = append(nodes, node), true
 		}
 	}
@@ -79,19 +79,19 @@ func (t *coordinatorTakeover) absent() (nodes []param.NodeID) {
 func (m *Machine) reconcile() {
 	t := m.takeover
 	// A job that does not adopt its work has no list of nodes, so it waits for any node that knows it.
-	waits := len(t.absent()) > 0 || t.mode != adoptWork && !t.known()
-	if waits && m.now.Before(t.until) && !(m.now.After(t.soon) && m.ranges.canFailOverAbsent(t)) {
+	waits := len(t.absent()) > 0 || t.mode != adoptWork && !t.anyHasState()
+	if waits && m.now.Before(t.deadline) && !(m.now.After(t.earlyDeadline) && m.ranges.canFailOverAbsent(t)) {
 		return
 	}
 	m.takeover = nil
 	switch {
-	case !t.known() && m.checkpoints.stopReason != "": // there is nothing left to save
+	case !t.anyHasState() && m.checkpoints.stopReason != "": // there is nothing left to save
 		m.stop(m.checkpoints.stopReason)
-	case !t.known() && m.job.Run.Resume == "never":
+	case !t.anyHasState() && m.job.Run.Resume == "never":
 		m.fail(fmt.Errorf("the cluster was restarted, and run.resume is never: continue with parley job resume %s", m.id))
-	case !t.known() && !m.recovery.survivesRestart():
-		m.fail(fmt.Errorf("the cluster was restarted %d times, and the job has written no new checkpoint since: unless the job itself crashes its nodes, continue with parley job resume %s", m.recovery.again, m.id))
-	case m.recovery.countTakeover(t, t.reached()): // the job has failed for too many takeovers
+	case !t.anyHasState() && !m.recovery.survivesRestart():
+		m.fail(fmt.Errorf("the cluster was restarted %d times, and the job has written no new checkpoint since: unless the job itself crashes its nodes, continue with parley job resume %s", m.recovery.clusterRestarts, m.id))
+	case m.recovery.countTakeover(t, t.estimateVersion()): // the job has failed for too many takeovers
 	case t.mode != adoptWork:
 		t.startOver()
 	default:
@@ -105,11 +105,11 @@ func (m *Machine) reconcile() {
 // canFailOverAbsent reports whether the nodes that have reconnected can replace the absent ones without a
 // rollback.
 func (r *rangeSet) canFailOverAbsent(t *coordinatorTakeover) bool {
-	if t.mode != adoptWork || !t.known() {
+	if t.mode != adoptWork || !t.anyHasState() {
 		return false
 	}
 	for i, node := range r.servers {
-		if _, back := t.held[node]; !back && !t.hasReplica(param.RangeID(i), r.replicas[i]) {
+		if _, back := t.inventories[node]; !back && !t.hasReplica(param.RangeID(i), r.replicas[i]) {
 			return false
 		}
 	}
@@ -118,7 +118,7 @@ func (r *rangeSet) canFailOverAbsent(t *coordinatorTakeover) bool {
 
 // has reports whether a node has the range or replica with this ID.
 func (t *coordinatorTakeover) has(node param.NodeID, id param.RangeID) bool {
-	return slices.Contains(t.held[node].Ranges, id)
+	return slices.Contains(t.inventories[node].Ranges, id)
 }
 
 // hasReplica reports whether a stored replica of a range was ready for failover, and its node still has it.
@@ -134,19 +134,19 @@ const maxClusterRestarts = 3
 // survivesRestart counts a restart of the whole cluster, and reports whether the job resumes automatically. The limit
 // keeps a job that crashes its nodes from doing so forever.
 func (c *recovery) survivesRestart() bool {
-	if last := c.checkpoints.newest(); last != nil && last.Version > c.outlived {
-		c.outlived, c.again = last.Version, 0
+	if last := c.checkpoints.newest(); last != nil && last.Version > c.checkpointAtRestart {
+		c.checkpointAtRestart, c.clusterRestarts = last.Version, 0
 	}
-	c.again++
-	return c.again <= maxClusterRestarts
+	c.clusterRestarts++
+	return c.clusterRestarts <= maxClusterRestarts
 }
 
 // adopt continues with the workers and ranges that the nodes report. The server of a missing range counts as lost. Its
 // ranges fail over to their replicas if they have any, and otherwise the job rolls back.
 func (t *coordinatorTakeover) adopt() {
 	for _, x := range t.members {
-		h := t.held[x.Node]
-		x.held = h.Any
+		h := t.inventories[x.Node]
+		x.hadState = h.Any
 		t.ranges.era = max(t.ranges.era, h.Era)
 		if len(h.Ranges) > 0 {
 			x.storage = storageVisible
@@ -158,21 +158,21 @@ func (t *coordinatorTakeover) adopt() {
 	}
 	t.emit(Event{Kind: "recovery", Message: "the coordinator was away, and has taken the job over"})
 	r := t.ranges
-	r.asked, r.made = true, map[param.NodeID]bool{}
-	t.forget(r.era)
+	r.createSent, r.created = true, map[param.NodeID]bool{}
+	t.dropStaleRanges(r.era)
 	r.settleMove(t)
 	r.settleReplicas(t)
 	missing := map[param.NodeID][]param.RangeID{}
 	for i, node := range r.servers {
 		id := param.RangeID(i)
-		r.made[node] = true
+		r.created[node] = true
 		if !t.has(node, id) && (r.moving == nil || r.moving.id != id) {
 			missing[node] = append(missing[node], id)
 		}
 	}
 	const why = "it was missing or had different ranges when the coordinator returned"
 	lose := func(node param.NodeID) {
-		t.recovery.from = t.reached()
+		t.recovery.rolledBackFrom = t.estimateVersion()
 		t.recovery.loseServer(node, why)
 	}
 	if t.phase == Recovering { // the interrupted rollback is done again
@@ -189,9 +189,9 @@ func (t *coordinatorTakeover) adopt() {
 	t.ranges.route()
 }
 
-// reached estimates the job's version during a takeover: the round of the slowest worker, or else the end of the last
+// estimateVersion estimates the job's version during a takeover: the round of the slowest worker, or else the end of the last
 // logged epoch. For a job that does not adopt its work, it is the version of the newest checkpoint.
-func (t *coordinatorTakeover) reached() param.Version {
+func (t *coordinatorTakeover) estimateVersion() param.Version {
 	if t.mode != adoptWork {
 		if c := t.checkpoints.newest(); c != nil {
 			return c.Version
@@ -199,13 +199,13 @@ func (t *coordinatorTakeover) reached() param.Version {
 		return 0
 	}
 	var rounds []param.Round
-	for _, h := range t.held {
+	for _, h := range t.inventories {
 		for _, w := range h.Workers {
 			rounds = append(rounds, w.Round)
 		}
 	}
 	if len(rounds) == 0 {
-		return param.Version(t.data.plan.PerEpoch) * param.Version(t.ranges.epochs)
+		return param.Version(t.data.plan.PerEpoch) * param.Version(t.ranges.loggedEpochs)
 	}
 	return param.Version(slices.Min(rounds))
 }
@@ -226,12 +226,12 @@ func (t *coordinatorTakeover) startOver() {
 	t.enter(Waiting)
 }
 
-// forget removes the ranges of eras other than the given one from the nodes' inventories, since they are stale.
-func (t *coordinatorTakeover) forget(era int) {
-	for node, h := range t.held {
+// dropStaleRanges removes the ranges of eras other than the given one from the nodes' inventories, since they are stale.
+func (t *coordinatorTakeover) dropStaleRanges(era int) {
+	for node, h := range t.inventories {
 		if h.Era != era {
 			h.Ranges = nil
-			t.held[node] = h
+			t.inventories[node] = h
 		}
 	}
 }
@@ -244,12 +244,12 @@ func (r *rangeSet) settleMove(t *coordinatorTakeover) {
 		return
 	}
 	switch {
-	case !v.there && t.has(v.from, v.id): // the range has not left
+	case !v.arrived && t.has(v.from, v.id): // the range has not left
 		r.moving = nil
 	case t.has(v.to, v.id): // the move has invalidated the old replica
 		r.moving = nil
 		r.servers[v.id], r.replicas[v.id] = v.to, replica{}
-	case v.there || r.members.find(v.from) == nil || r.members.find(v.to) == nil:
+	case v.arrived || r.members.find(v.from) == nil || r.members.find(v.to) == nil:
 		r.moving = nil
 	}
 }
@@ -266,7 +266,7 @@ func (r *rangeSet) settleReplicas(t *coordinatorTakeover) {
 		}
 	}
 	for _, x := range r.members {
-		for _, id := range t.held[x.Node].Ranges {
+		for _, id := range t.inventories[x.Node].Ranges {
 			if !id.IsCopy() || int(id.Original()) >= len(r.replicas) {
 				continue
 			}

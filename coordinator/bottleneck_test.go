@@ -91,12 +91,12 @@ func replay(t *testing.T, name string, edits ...func(*Machine)) *artifact.Utiliz
 func TestFailuresAreNamed(t *testing.T) {
 	u := replay(t, "links", func(m *Machine) {
 		at := func(seconds int64) time.Time { return time.Unix(100+seconds, 0) }
-		m.recovery.ends(at(10), 7, 99)
-		m.recovery.ends(at(22), 7, 99)
-		m.recovery.lose(at(23))
-		m.recovery.needs(8)
-		m.recovery.ends(at(30), 0, 99)
-		m.recovery.ends(at(410), 8, 99)
+		m.recovery.endStall(at(10), 7, 99)
+		m.recovery.endStall(at(22), 7, 99)
+		m.recovery.beginStall(at(23))
+		m.recovery.extendStall(8)
+		m.recovery.endStall(at(30), 0, 99)
+		m.recovery.endStall(at(410), 8, 99)
 	})
 	if !strings.HasPrefix(u.Summary, "Failures limited the job") || !strings.Contains(u.Summary, "for 400 s") {
 		t.Error(u.Summary)

@@ -44,10 +44,10 @@ func (ms memberList) capacityOf(node param.NodeID) capacity {
 // teamCost workers. Shares that are multiples of a power of two have fewer teams, so they may be faster although they are
 // less even. They never leave a further node idle. teamCost is 0 if the units have no teams.
 func sharesOf(nodes []capacity, units int, teamCost float64) []int {
-	best := deal(nodes, units, 1)
+	best := assignGreedily(nodes, units, 1)
 	least, idle := timeWithTeams(nodes, best, teamCost), countOf(best, 0)
 	for grain := 2; teamCost > 0 && units > 0 && units%grain == 0; grain *= 2 {
-		coarse := deal(nodes, units, grain)
+		coarse := assignGreedily(nodes, units, grain)
 		if countOf(coarse, 0) > idle {
 			break
 		}
@@ -85,9 +85,9 @@ func sendsTooMuch(shares []int, units int, teamCost float64) bool {
 	return messages > 2<<bits.Len(uint(len(shares)-1)) && teamCost > negligible*float64(units)/float64(len(shares))
 }
 
-// deal gives out grain units at a time, each time to the node that would finish them first. It returns the number of
+// assignGreedily gives out grain units at a time, each time to the node that would finish them first. It returns the number of
 // units of each node. grain must divide units.
-func deal(nodes []capacity, units, grain int) []int {
+func assignGreedily(nodes []capacity, units, grain int) []int {
 	shares := make([]int, len(nodes))
 	if areEqual(nodes) { // the usual case needs no search
 		for i := range shares {

@@ -17,13 +17,13 @@ import (
 // its final checkpoint has ended, it stops the job.
 func (b *checkpointer) takePeriodic(target param.Round) {
 	b.dropUnreachable(target)
-	if b.ranges.moving == nil && b.running == nil && !b.ends {
-		due := b.phase == Training && (b.now.Sub(b.last) >= b.interval() || b.urgent())
-		if b.off == "" && !b.inTrial() && (b.stopReason != "" || due) {
+	if b.ranges.moving == nil && b.running == nil && !b.mayStop {
+		due := b.phase == Training && (b.now.Sub(b.lastEnded) >= b.interval() || b.urgent())
+		if b.offReason == "" && !b.inTrial() && (b.stopReason != "" || due) {
 			b.begin(param.Version(target))
 		}
 	}
-	if b.ends {
+	if b.mayStop {
 		b.stop(b.stopReason)
 	}
 }
@@ -43,7 +43,7 @@ func (b *checkpointer) interval() time.Duration {
 	if !b.onNodes() { // a job that adds nothing to an object store for 10 minutes counts as gone there
 		longestPause = 4 * time.Minute
 	}
-	return min(max(every, costFactor*b.took), longestPause)
+	return min(max(every, costFactor*b.lastDuration), longestPause)
 }
 
 // begin starts a checkpoint at a version that no range has reached yet, and at most until. It does nothing if there is
@@ -51,13 +51,13 @@ func (b *checkpointer) interval() time.Duration {
 func (b *checkpointer) begin(until param.Version) {
 	ahead, last := b.ranges.newest(), b.newest()
 	if ahead == 0 { // there is nothing to keep yet
-		b.settled()
+		b.endPending()
 		return
 	}
 	version := min(ahead+param.Version(b.lead()), until)
 	if last != nil && last.Version >= version {
-		b.last, b.kept = b.now, b.now
-		b.settled()
+		b.lastEnded, b.savedUntil = b.now, b.now
+		b.endPending()
 		return
 	}
 	b.beginAt(version)
@@ -81,7 +81,7 @@ func (b *checkpointer) beginAt(version param.Version) {
 // version when the order arrives. It is half a second of training, because the known versions come from heartbeats and
 // are up to 250 ms old.
 func (b *checkpointer) lead() param.Round {
-	return max(param.Round(b.rate.perSecond(b.now, b.ranges.version())/2), b.margin)
+	return max(param.Round(b.rate.perSecond(b.now, b.ranges.version())/2), b.minLead)
 }
 
 // abort abandons the pending checkpoint. The job continues, keeps the last good checkpoint, and retries
@@ -94,8 +94,8 @@ func (b *checkpointer) abort(err error) {
 	if b.failure == nil {
 		b.emit(Event{Kind: "failure", Round: param.Round(b.running.Version), Message: fmt.Sprintf("checkpoint: %v; the job continues, %s", err, last)})
 	}
-	b.last, b.failed = b.now, err.Error()
-	b.settled()
+	b.lastEnded, b.lastError = b.now, err.Error()
+	b.endPending()
 }
 
 // apply keeps a server's parts of a checkpoint, and has it committed when all are written.
@@ -108,7 +108,7 @@ func (s SnapshotResponse) apply(m *Machine, from *member) {
 	case s.Err != nil:
 		b.abort(m.errorAt(from.Node, s.Err))
 	case s.Passed: // try again at once, with more than twice the lead
-		b.running, b.margin = nil, 2*b.lead()+1
+		b.running, b.minLead = nil, 2*b.lead()+1
 	case slices.ContainsFunc(m.ranges.of(from.Node), func(id param.RangeID) bool { return s.Parts[id] == nil }): // outdated by a move
 	default:
 		running.awaited = slices.DeleteFunc(running.awaited, func(n param.NodeID) bool { return n == from.Node })
@@ -135,20 +135,20 @@ func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
 		b.abort(m.errorAt(from.Node, c.Err))
 		return
 	}
-	b.done = append(b.done, s.Checkpoint)
+	b.complete = append(b.complete, s.Checkpoint)
 	if c.Kept != nil {
-		b.done = slices.DeleteFunc(b.done, func(x Checkpoint) bool { return !slices.Contains(c.Kept, x.Dir) })
+		b.complete = slices.DeleteFunc(b.complete, func(x Checkpoint) bool { return !slices.Contains(c.Kept, x.Dir) })
 	}
-	b.last, b.kept, b.took = m.now, s.began, since(&s.reached, true, m.now)
-	b.margin, b.failed = 0, ""
+	b.lastEnded, b.savedUntil, b.lastDuration = m.now, s.began, heldFor(&s.reached, true, m.now)
+	b.minLead, b.lastError = 0, ""
 	if c.Unreplicated != "" && !b.unreplicated {
 		b.logf("failure", from.Node, "the checkpoints may not survive the loss of a machine: %s", c.Unreplicated)
 	}
 	b.unreplicated = c.Unreplicated != ""
 	m.flow.handle(from, c)
-	b.settled()
-	if s.began.Before(b.asked) { // many rounds may have passed while it was written, so it is not the final one
-		b.ends = false
+	b.endPending()
+	if s.began.Before(b.stopAskedAt) { // many rounds may have passed while it was written, so it is not the final one
+		b.mayStop = false
 	}
 }
 
@@ -163,7 +163,7 @@ func (b *checkpointer) checkWrite() {
 	if s == nil || b.ranges.version() < s.Version {
 		return
 	}
-	waited := since(&s.reached, true, b.now)
+	waited := heldFor(&s.reached, true, b.now)
 	if long := writeFactor * b.limits.Checkpoint; waited > long {
 		b.abort(fmt.Errorf("it was not written within %v", long))
 	}
@@ -174,7 +174,7 @@ func (b *checkpointer) checkWrite() {
 func (m *Machine) RequestCheckpoint(now time.Time) {
 	m.now = now
 	if m.phase == Training {
-		m.checkpoints.requested = now
+		m.checkpoints.requestedAt = now
 		m.advance()
 	}
 }
@@ -191,8 +191,8 @@ func (m *Machine) Stop(now time.Time, reason string) {
 		return
 	}
 	b := m.checkpoints
-	if b.stopReason == "" && b.off == "" && !m.inTrial() && m.takeover == nil && (m.phase == Training || m.phase == Evaluating || b.atRest()) {
-		b.stopReason, b.asked = reason, now
+	if b.stopReason == "" && b.offReason == "" && !m.inTrial() && m.takeover == nil && (m.phase == Training || m.phase == Evaluating || b.atRest()) {
+		b.stopReason, b.stopAskedAt = reason, now
 	} else {
 		m.stop(reason)
 	}
@@ -201,7 +201,7 @@ func (m *Machine) Stop(now time.Time, reason string) {
 
 // checkStop bounds the wait for the last checkpoint of a job that is to stop.
 func (b *checkpointer) checkStop() {
-	if b.stopReason != "" && b.now.Sub(b.asked) > b.stopTimeout() {
+	if b.stopReason != "" && b.now.Sub(b.stopAskedAt) > b.stopTimeout() {
 		b.logf("failure", "", "the final checkpoint did not complete within %v", b.stopTimeout())
 		b.stop(b.stopReason)
 	}
@@ -217,8 +217,8 @@ func (m *Machine) Resume() { m.checkpoints.resume = true }
 // Newest returns the last complete checkpoint, nil for none. Until a requeued job has looked for its checkpoints again,
 // only the version is known.
 func (m *Machine) Newest() *Checkpoint {
-	if b := m.checkpoints; b.newest() == nil && b.from > 0 && !b.probeWritten {
-		return &Checkpoint{Version: b.from}
+	if b := m.checkpoints; b.newest() == nil && b.resumedFrom > 0 && !b.probeWritten {
+		return &Checkpoint{Version: b.resumedFrom}
 	}
 	return m.checkpoints.newest()
 }

@@ -24,8 +24,8 @@ type checkpointer struct {
 	// ranges are what a checkpoint saves.
 	ranges *rangeSet
 
-	// off says why the job has no checkpoints. It is empty if the job has them.
-	off string
+	// offReason says why the job has no checkpoints. It is empty if the job has them.
+	offReason string
 	// required says that the job cannot start over, so it cannot run without checkpoints. That holds for streams.
 	required bool
 	// resume says that the job begins with the last checkpoint at the location.
@@ -33,29 +33,29 @@ type checkpointer struct {
 
 	// probeWritten says that the probe file exists, by which servers verify that they share the location.
 	probeWritten bool
-	// writer is the server that was asked to write the probe file, or "".
-	writer param.NodeID
-	// stale says that the probe file is from an earlier coordinator, and may be gone.
-	stale bool
+	// probeWriter is the server that was asked to write the probe file, or "".
+	probeWriter param.NodeID
+	// probeInherited says that the probe file is from an earlier coordinator, and may be gone.
+	probeInherited bool
 
-	// done has the complete checkpoints, oldest first.
-	done []Checkpoint
-	// from is the version that a resumed job began with, and otherwise 0.
-	from param.Version
+	// complete has the complete checkpoints, oldest first.
+	complete []Checkpoint
+	// resumedFrom is the version that a resumed job began with, and otherwise 0.
+	resumedFrom param.Version
 	// running is the checkpoint that is being made, or nil.
 	running *pendingCheckpoint
-	// last is when the last checkpoint ended, or training began. The next one is due an interval later.
-	last time.Time
-	// kept is the time after which work is not in any checkpoint.
-	kept time.Time
-	// took is how long the last complete checkpoint took to write.
-	took time.Duration
-	// failed is the error of the last checkpoint, or "" if that succeeded.
-	failed string
+	// lastEnded is when the last checkpoint ended, or training began. The next one is due an interval later.
+	lastEnded time.Time
+	// savedUntil is the time after which work is not in any checkpoint.
+	savedUntil time.Time
+	// lastDuration is how long the last complete checkpoint took to write.
+	lastDuration time.Duration
+	// lastError is the error of the last checkpoint, or "" if that succeeded.
+	lastError string
 	// retries counts the failed reads of the newest checkpoint in this recovery.
 	retries int
-	// margin is a lower bound for lead. It is raised when a range had already passed a checkpoint's version.
-	margin param.Round
+	// minLead is a lower bound for lead. It is raised when a range had already passed a checkpoint's version.
+	minLead param.Round
 
 	// rate measures the rounds per second, from which lead follows.
 	rate roundRate
@@ -63,16 +63,16 @@ type checkpointer struct {
 	// unreplicated says that the user has been told that a file lacks its second copy.
 	unreplicated bool
 
-	// requested is when departing nodes last asked for an immediate checkpoint, or a node left that may have held a
+	// requestedAt is when departing nodes last asked for an immediate checkpoint, or a node left that may have held a
 	// part of one.
-	requested time.Time
+	requestedAt time.Time
 
 	// stopReason says why the job ends with the next checkpoint. It is empty while the job goes on.
 	stopReason string
-	// asked is when the job was asked to stop.
-	asked time.Time
-	// ends says that the job can stop now: its last checkpoint is complete, or has failed.
-	ends bool
+	// stopAskedAt is when the job was asked to stop.
+	stopAskedAt time.Time
+	// mayStop says that the job can stop now: its last checkpoint is complete, or has failed.
+	mayStop bool
 
 	// failure is nil unless the job fails after its next checkpoint.
 	failure *deferredFailure
@@ -115,33 +115,33 @@ func (p roundRate) perSecond(now time.Time, v param.Version) float64 {
 // start notes that training begins, for the first time or again.
 func (b *checkpointer) start() {
 	b.retries = 0
-	b.last, b.kept = b.now, b.now
+	b.lastEnded, b.savedUntil = b.now, b.now
 	b.rate = roundRate{b.now, b.ranges.version()}
 }
 
-// settled clears the pending checkpoint, whether it succeeded or not. A job that was asked to stop may now do so.
-func (b *checkpointer) settled() { b.running, b.ends = nil, b.stopReason != "" }
+// endPending clears the pending checkpoint, whether it succeeded or not. A job that was asked to stop may now do so.
+func (b *checkpointer) endPending() { b.running, b.mayStop = nil, b.stopReason != "" }
 
 // onNodes reports whether the nodes hold the checkpoints on their own disks, for lack of shared storage.
 func (b *checkpointer) onNodes() bool { return b.job.Uploads.Checkpoints != "" }
 
 // urgent reports whether nodes wait for a checkpoint before they leave.
 func (b *checkpointer) urgent() bool {
-	return b.off == "" && b.last.Before(b.requested) && b.ranges.newest() > 0
+	return b.offReason == "" && b.lastEnded.Before(b.requestedAt) && b.ranges.newest() > 0
 }
 
 // newest returns the last complete checkpoint, nil for none.
 func (b *checkpointer) newest() *Checkpoint {
-	if len(b.done) == 0 {
+	if len(b.complete) == 0 {
 		return nil
 	}
-	return &b.done[len(b.done)-1]
+	return &b.complete[len(b.complete)-1]
 }
 
-// drop forgets the checkpoints after version v.
-func (b *checkpointer) drop(v param.Version) {
-	for len(b.done) > 0 && b.newest().Version > v {
-		b.done = b.done[:len(b.done)-1]
+// dropAfter forgets the checkpoints after version v.
+func (b *checkpointer) dropAfter(v param.Version) {
+	for len(b.complete) > 0 && b.newest().Version > v {
+		b.complete = b.complete[:len(b.complete)-1]
 	}
 }
 

@@ -51,8 +51,8 @@ type jobContext struct {
 	now time.Time
 	// members are the live nodes that the job may use.
 	members memberList
-	// computed is when a node last reported a computation in progress.
-	computed time.Time
+	// lastComputing is when a node last reported a computation in progress.
+	lastComputing time.Time
 	// unreachable has the nodes that would be members if others could reach them.
 	unreachable map[param.NodeID]Member
 	// firstReader has drawn the sample, or else scanned the first split. Of a small data set it has most rows already.
@@ -72,7 +72,7 @@ type jobContext struct {
 // idleFor reports whether no node has reported a computation for the job for longer than limit. A round may take
 // arbitrarily long, so timeouts within a round expire only if this also holds. They do expire eventually, because a
 // stuck worker or range soon blocks all the others.
-func (d *jobContext) idleFor(limit time.Duration) bool { return d.now.Sub(d.computed) > limit }
+func (d *jobContext) idleFor(limit time.Duration) bool { return d.now.Sub(d.lastComputing) > limit }
 
 // send queues an order for a node.
 func (d *jobContext) send(to param.NodeID, o Order) {
@@ -83,7 +83,7 @@ func (d *jobContext) send(to param.NodeID, o Order) {
 // emit queues events for the job's log, except those that the second fit of data.refit would only repeat.
 func (d *jobContext) emit(events ...Event) {
 	for _, e := range events {
-		if d.repeats(e) {
+		if d.repeatsFirstFit(e) {
 			continue
 		}
 		d.events = append(d.events, e)

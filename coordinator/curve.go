@@ -60,7 +60,7 @@ func (d *jobData) validationRows() int64 {
 // mayPause reports whether a job needs pauses, and is not busy with its end or with moving a range.
 func (v *validationCurve) mayPause() bool {
 	return v.job.PausesForCurve() && v.job.Run.Curve != job.CurveOff && !v.inTrial() && v.data.validationRows() > 0 &&
-		v.stopping.timeCut == 0 && v.stopping.ended == 0 && v.checkpoints.stopReason == "" && v.ranges.moving == nil
+		v.stopping.timeCut == 0 && v.stopping.convergedAt == 0 && v.checkpoints.stopReason == "" && v.ranges.moving == nil
 }
 
 // schedulePause orders a pause at the end of the next epoch that the order can reach, if one is due by then.
@@ -71,7 +71,7 @@ func (v *validationCurve) schedulePause() {
 		slices.ContainsFunc(v.workers.all, isUnsettled) {
 		return
 	}
-	since, cost := cmp.Or(c.since, v.changed), c.cost
+	since, cost := cmp.Or(c.since, v.enteredAt), c.cost
 	if cost == 0 { // the rows may have to be read as in the phase Fitting, and predicting is half of training
 		ofAllRows := v.secondsIn(Fitting) + perRound*float64(p.PerEpoch)/2
 		cost = ofAllRows * float64(v.data.validationRows()) / float64(p.TrainRows)
@@ -121,7 +121,7 @@ func (v *validationCurve) reportPause(sums map[plan.Set]*metric.Summary) {
 		choice.ApplyThreshold(v.job, sums)
 		v.ranges.emitValidation(int(v.pause.round/v.data.plan.PerEpoch), set, sums[set].Metrics())
 	}
-	v.endPause(v.now.Sub(v.changed).Seconds())
+	v.endPause(v.now.Sub(v.enteredAt).Seconds())
 	v.units.reset()
 	v.enter(Training)
 }

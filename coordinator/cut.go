@@ -66,8 +66,8 @@ func (j *earlyStopping) cutUnit() param.Round {
 // isCut reports whether the target is the cut.
 func (j *earlyStopping) isCut() bool { return j.cut() > 0 && j.cut() <= j.uncutTarget() }
 
-// last returns the round at which training ends at the latest.
-func (j *earlyStopping) last() param.Round {
+// lastRound returns the round at which training ends at the latest.
+func (j *earlyStopping) lastRound() param.Round {
 	if j.active() {
 		return cmp.Or(j.cut(), j.data.plan.Rounds)
 	}

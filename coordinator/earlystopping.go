@@ -27,10 +27,10 @@ type earlyStopping struct {
 	scores []Score
 	// best is the epoch with the best score, counting from 1. It is 0 while there is none.
 	best int
-	// over says that no more epochs are validated: the job ends with the model of epoch best.
-	over bool
-	// ended is the round at which the method has converged by itself, and 0 until then.
-	ended param.Round
+	// decided says that no more epochs are validated: the job ends with the model of epoch best.
+	decided bool
+	// convergedAt is the round at which the method has converged by itself, and 0 until then.
+	convergedAt param.Round
 
 	// timeCut is the round at which run.time_limit ends training, and 0 until that is near.
 	timeCut param.Round
@@ -41,7 +41,7 @@ type Score = param.LosslessFloat
 
 // active reports whether evaluations are per-epoch validations rather than the final evaluation.
 func (j *earlyStopping) active() bool {
-	return j.data.plan.Job.StopByEvaluation() != nil && !j.over && !j.isCut()
+	return j.data.plan.Job.StopByEvaluation() != nil && !j.decided && !j.isCut()
 }
 
 // target returns the round up to which the workers train now: the end of the next epoch to validate, or the
@@ -57,13 +57,13 @@ func (j *earlyStopping) target() param.Round {
 func (j *earlyStopping) uncutTarget() param.Round {
 	p := j.data.plan
 	switch {
-	case j.ended > 0:
-		return j.ended
+	case j.convergedAt > 0:
+		return j.convergedAt
 	case p.Job.ChosenEpochs() > 0 && !p.Job.Method().Validates: // such a method has put the number into its plan
 		return min(p.Rounds, p.PerEpoch*param.Round(p.Job.ChosenEpochs()))
 	case p.Job.StopByEvaluation() == nil:
 		return p.Rounds
-	case j.over:
+	case j.decided:
 		return p.PerEpoch * param.Round(j.best)
 	}
 	return p.PerEpoch * param.Round(len(j.scores)+1)
@@ -91,7 +91,7 @@ func (t *trainingWorkflow) scoreEpoch(sums map[plan.Set]*metric.Summary) {
 	if !ok { // NaN metrics are omitted
 		x = math.NaN()
 	}
-	j.score(stop, Score(x))
+	j.addScore(stop, Score(x))
 	n := len(j.scores)
 	t.ranges.emitValidation(n, set, metrics)
 	t.units.reset()
@@ -107,15 +107,15 @@ func (t *trainingWorkflow) scoreEpoch(sums map[plan.Set]*metric.Summary) {
 // keepBest ends early stopping, and rolls back to the best epoch unless it is the last one.
 func (t *trainingWorkflow) keepBest(why string) {
 	j := &t.stopping
-	j.over = true
+	j.decided = true
 	t.emit(Event{Kind: "stop", Epoch: j.best, Message: why})
 	if j.best == len(j.scores) && t.phase == Evaluating {
 		t.startEvaluation()
 		return
 	}
-	t.checkpoints.drop(param.Version(t.stopping.target()))
+	t.checkpoints.dropAfter(param.Version(t.stopping.target()))
 	t.recovery.rollback()
-	t.recovery.until = 0 // training now ends at the best epoch, so recovery must not wait for a later round
+	t.recovery.resumedVersion = 0 // training now ends at the best epoch, so recovery must not wait for a later round
 }
 
 // diverged handles NaN or Inf in the model. If an earlier epoch has a finite validation score, the job ends
@@ -132,9 +132,9 @@ func (t *trainingWorkflow) diverged(err error) {
 	t.ranges.failDiverged(err)
 }
 
-// score records the validation metric of the next epoch. The epoch becomes the best one if it beats that by more than
+// addScore records the validation metric of the next epoch. The epoch becomes the best one if it beats that by more than
 // run.stop.min_delta, or if the best score is NaN.
-func (j *earlyStopping) score(stop *job.EarlyStopping, x Score) {
+func (j *earlyStopping) addScore(stop *job.EarlyStopping, x Score) {
 	j.scores = append(j.scores, x)
 	if j.best == 0 {
 		j.best = 1
@@ -156,7 +156,7 @@ func (j *earlyStopping) restore(scores []Score, v param.Version) {
 	p := j.data.plan
 	for i, x := range scores {
 		if p.Job.Run.Stop != nil && p.PerEpoch*param.Round(i+1) <= param.Round(v) {
-			j.score(p.Job.Run.Stop, x)
+			j.addScore(p.Job.Run.Stop, x)
 		}
 	}
 }
@@ -166,8 +166,8 @@ func (j *earlyStopping) restore(scores []Score, v param.Version) {
 func (j *earlyStopping) resume(scores []Score, v param.Version) {
 	p := j.data.plan
 	j.restore(scores, param.Version(p.Rounds))
-	j.over = j.exhausted() && param.Round(v) <= p.PerEpoch*param.Round(j.best)
-	if !j.over {
+	j.decided = j.exhausted() && param.Round(v) <= p.PerEpoch*param.Round(j.best)
+	if !j.decided {
 		j.restore(scores, v)
 	}
 }

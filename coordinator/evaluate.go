@@ -82,7 +82,7 @@ func (t *trainingWorkflow) placeUnits() {
 
 // apply records the metrics of a unit. After a transient error the unit is distributed again.
 func (e EvaluateResponse) apply(m *Machine, from *member) {
-	u := m.units.held(e.Unit, from.Node)
+	u := m.units.findHeld(e.Unit, from.Node)
 	switch {
 	case m.phase != Evaluating || u == nil:
 	case e.Err != nil:

@@ -22,8 +22,8 @@ type fitter struct {
 	jobParts
 	// fitting is the current pass. It is nil in other phases than Fitting.
 	fitting *featureFit
-	// tuned is the time that the rounds of tuning have taken so far.
-	tuned time.Duration
+	// tuningTime is the time that the rounds of tuning have taken so far.
+	tuningTime time.Duration
 	// done is called with the final manifests. like is nil, or a plan over train whose row counts can be reused.
 	done func(train, test *plan.Manifest, like *plan.Plan)
 }
@@ -118,9 +118,9 @@ func newFitting(j *job.Job, train, test *plan.Manifest) (f *featureFit, err erro
 	return f, nil
 }
 
-// again returns another pass if this one has shown that columns must be parsed as other types, or has only surveyed
+// nextPass returns another pass if this one has shown that columns must be parsed as other types, or has only surveyed
 // the text. Otherwise it returns nil. The training data decides the types of both datasets.
-func (f *featureFit) again(j *job.Job) (*featureFit, error) {
+func (f *featureFit) nextPass(j *job.Job) (*featureFit, error) {
 	if f.trainScan.LikelyTimes != nil && !f.train.ConfirmsTimes() {
 		return f.withTypes(j, nil)
 	}
@@ -214,7 +214,7 @@ func (x *fitter) finishFitting(f *featureFit) {
 	var train, test *plan.Manifest
 	var again *featureFit
 	x.background(func() (err error) {
-		if again, err = f.again(x.job); again == nil && err == nil {
+		if again, err = f.nextPass(x.job); again == nil && err == nil {
 			train, test, err = f.manifests()
 		}
 		return err

@@ -82,8 +82,8 @@ func (t *trainingWorkflow) askToCompare() {
 	t.model.sendOrder(t.members.find(trainers[0]))
 }
 
-// askAgain repeats the order of the phase Saving, whose node or servers have changed.
-func (m *Machine) askAgain() {
+// repeatSaveOrder repeats the order of the phase Saving, whose node or servers have changed.
+func (m *Machine) repeatSaveOrder() {
 	if t, trains := m.flow.(*trainingWorkflow); trains && m.model.comparing {
 		t.askToCompare()
 		return
@@ -95,15 +95,15 @@ func (m *Machine) askAgain() {
 func (t *trainingWorkflow) compared(c *artifact.Comparison) {
 	t.model.comparing = false
 	if c.Set == plan.SetHoldout && c.Incomparable == "" {
-		t.judgeOverlapByTime(c)
+		t.decideOverlapByTime(c)
 	}
 	t.model.comparison = c
 	t.endFit()
 }
 
-// judgeOverlapByTime settles whether the current version was trained on a holdout, if both jobs are split by the same
+// decideOverlapByTime settles whether the current version was trained on a holdout, if both jobs are split by the same
 // time. That is better evidence than the trainer's, which can take rows that recur every week for the same ones.
-func (t *trainingWorkflow) judgeOverlapByTime(c *artifact.Comparison) {
+func (t *trainingWorkflow) decideOverlapByTime(c *artifact.Comparison) {
 	current, folds := t.job.Current(), t.data.train.Folds
 	if current == nil || folds == nil || !folds.ByTime() || folds.Column != current.TimeColumn {
 		return

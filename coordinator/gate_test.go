@@ -141,7 +141,7 @@ func TestOverlapByTime(t *testing.T) {
 		if c.found {
 			comparison.Warnings = append(comparison.Warnings, artifact.WarnOfTrainingRows("version 1"))
 		}
-		f.flow.(*trainingWorkflow).judgeOverlapByTime(comparison)
+		f.flow.(*trainingWorkflow).decideOverlapByTime(comparison)
 		if comparison.IsOnTrainingRows() != c.want || len(comparison.Warnings) > 1 {
 			t.Errorf("%+v: the warnings are %v", c, comparison.Warnings)
 		}

@@ -84,7 +84,7 @@ func TestGatheredJobMoves(t *testing.T) {
 		t.Errorf("after the loss of %v the job uses %v", first, got)
 	}
 	f.scale(0, 2) // which also lifts the limit on servers, since the user has not set it
-	if len(count(f.ranges.servers)) != 2 || len(count(f.workers.homes())) != 2 {
+	if len(countByNode(f.ranges.servers)) != 2 || len(countByNode(f.workers.homes())) != 2 {
 		t.Errorf("after job scale: ranges on %v, workers on %v", f.ranges.servers, f.workers.homes())
 	}
 	f.finish()

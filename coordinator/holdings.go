@@ -89,7 +89,7 @@ func (p *Placement) DrainDelayed(node param.NodeID) bool {
 // the timeouts within a round, as a long computation does.
 func (m *Machine) NoteBusy(now time.Time, node param.NodeID) {
 	if m.Placement().Busy(node) {
-		m.computed = now
+		m.lastComputing = now
 	}
 }
 
@@ -115,7 +115,7 @@ func (p *Placement) Loads() map[param.NodeID]NodeLoad {
 	if p.scan.active() != "" {
 		loads[p.scan.scanner] = NodeLoad{Workers: loads[p.scan.scanner].Workers + 1}
 	}
-	for node, n := range count(p.ranges.servers) {
+	for node, n := range countByNode(p.ranges.servers) {
 		loads[node] = NodeLoad{Workers: loads[node].Workers, Ranges: n}
 	}
 	for _, node := range slices.Concat(p.reserved.trainers, p.reserved.servers) {
@@ -126,7 +126,7 @@ func (p *Placement) Loads() map[param.NodeID]NodeLoad {
 
 // loads returns how many workers and units are on each trainer, or on their way there.
 func (p *Placement) loads() map[param.NodeID]int {
-	loads := count(p.workers.homes())
+	loads := countByNode(p.workers.homes())
 	for node, n := range p.units.reading {
 		loads[node] += n
 	}
@@ -161,8 +161,8 @@ func (p *Placement) stepOf(x *member, saver param.NodeID) string {
 	return ""
 }
 
-// count returns how often each node occurs in a list, ignoring empty entries.
-func count(nodes []param.NodeID) map[param.NodeID]int {
+// countByNode returns how often each node occurs in a list, ignoring empty entries.
+func countByNode(nodes []param.NodeID) map[param.NodeID]int {
 	n := map[param.NodeID]int{}
 	for _, node := range nodes {
 		if node != "" {

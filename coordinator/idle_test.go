@@ -11,22 +11,22 @@ func TestCalm(t *testing.T) {
 	f := start(t, parse(t), 1, 2)
 	f.run(Training)
 	f.settle()
-	f.pass(2 * tryEvery)
-	tried := f.tried
+	f.pass(2 * idleAdvanceEvery)
+	tried := f.lastAdvance
 	for range 9 {
-		f.now = f.now.Add(tryEvery / 10)
+		f.now = f.now.Add(idleAdvanceEvery / 10)
 		f.Step(f.now, "t1", NodeProgress{})
 		f.Tick(f.now)
 	}
-	if f.tried != tried {
-		t.Errorf("it has looked at all nodes %v after the last time", f.tried.Sub(tried))
+	if f.lastAdvance != tried {
+		t.Errorf("it has looked at all nodes %v after the last time", f.lastAdvance.Sub(tried))
 	}
-	f.now = f.now.Add(tryEvery / 10)
-	if f.Tick(f.now); f.tried != f.now {
-		t.Errorf("it has not looked at its nodes for %v", f.now.Sub(f.tried))
+	f.now = f.now.Add(idleAdvanceEvery / 10)
+	if f.Tick(f.now); f.lastAdvance != f.now {
+		t.Errorf("it has not looked at its nodes for %v", f.now.Sub(f.lastAdvance))
 	}
 	f.now = f.now.Add(time.Millisecond)
-	if f.join("t3", true, false); f.tried != f.now {
+	if f.join("t3", true, false); f.lastAdvance != f.now {
 		t.Error("it does not look at a node that has joined")
 	}
 	f.settle()
@@ -45,9 +45,9 @@ func TestCalmFences(t *testing.T) {
 	f.settle()
 	f.leave("t1")
 	f.one("s1")
-	tried := f.tried
+	tried := f.lastAdvance
 	f.now = f.now.Add(time.Millisecond)
-	if !f.one("s2") || f.tried != tried || !f.workers.any(fencing) {
+	if !f.one("s2") || f.lastAdvance != tried || !f.workers.any(fencing) {
 		t.Error("it has looked at all nodes for the second of three answers, or does not wait for the third")
 	}
 	if f.one("s3"); f.workers.any(fencing) {

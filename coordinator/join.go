@@ -48,22 +48,22 @@ func (m *Machine) Leave(now time.Time, node param.NodeID, reason string) {
 	if m.over() || x == nil {
 		return
 	}
-	m.remove(x, reason)
+	m.removeMember(x, reason)
 	// The steps are skipped if a node without any part in the job leaves during training, since they visit all nodes.
 	if m.phase != Training || x.trainer != unasked || x.storage != storageUnknown || len(m.orders)+len(m.events) > 0 {
 		m.advance()
 	}
 }
 
-// remove ends the membership of a node, and counts it as lost.
-func (m *Machine) remove(x *member, reason string) {
+// removeMember ends the membership of a node, and counts it as lost.
+func (m *Machine) removeMember(x *member, reason string) {
 	node := x.Node
 	m.members.remove(node)
-	if b := m.checkpoints; b.writer == node && !b.probeWritten {
-		b.writer = ""
+	if b := m.checkpoints; b.probeWriter == node && !b.probeWritten {
+		b.probeWriter = ""
 	}
 	if m.takeover != nil {
-		delete(m.takeover.held, node)
+		delete(m.takeover.inventories, node)
 	} else if !m.recovery.countInterruption(node, m.placement.stepOf(x, m.model.saver.Node), reason) {
 		m.handleNodeLoss(node, reason)
 	}
@@ -78,19 +78,19 @@ func (m *Machine) handleNodeLoss(node param.NodeID, reason string) {
 		m.recovery.restarts++
 	}
 	if b := m.checkpoints; b.onNodes() && b.newest() != nil { // the node may have held files, which a commit replaces
-		b.requested = m.now
+		b.requestedAt = m.now
 	}
 	m.flow.lose(node)
 	m.ranges.loseReplicas(node)
 	replaced := m.recovery.failOver(node, reason)
 	worked := m.recovery.reassign(node, reason)
-	if m.ranges.asked && slices.Contains(m.ranges.servers, node) {
+	if m.ranges.createSent && slices.Contains(m.ranges.servers, node) {
 		m.recovery.loseServer(node, reason)
 	} else if worked && !replaced {
 		m.recovery.restarts++ // a lost node counts once, even if it had both workers and ranges
 	}
 	if m.phase == Saving && m.model.saver.Node == node {
-		m.askAgain()
+		m.repeatSaveOrder()
 	}
 }
 
@@ -105,7 +105,7 @@ func (m *Machine) Drain(now time.Time, node param.NodeID) {
 	if !m.over() {
 		m.logf("leave", node, "node %s is draining: its work moves to other nodes", node)
 		if m.phase == Training && (len(m.placement.serverPool()) == 0 || len(m.placement.trainers()) == 0) { // no other node could take its work
-			m.checkpoints.requested = now
+			m.checkpoints.requestedAt = now
 		}
 		m.advance()
 	}

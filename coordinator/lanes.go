@@ -40,9 +40,9 @@ const (
 	maxIntervals = 64
 )
 
-// usageCourse is the usage of a process over the time of a job. Its intervals double in length when the job
+// usageSeries is the usage of a process over the time of a job. Its intervals double in length when the job
 // outgrows them.
-type usageCourse struct {
+type usageSeries struct {
 	// merges counts how often the length of the intervals has doubled.
 	merges int
 	// intervals has the usage in each interval from the beginning of the job, and at most maxIntervals of them.
@@ -50,10 +50,10 @@ type usageCourse struct {
 }
 
 // step returns the current length of an interval.
-func (c *usageCourse) step() time.Duration { return firstSlice << c.merges }
+func (c *usageSeries) step() time.Duration { return firstSlice << c.merges }
 
 // cover merges intervals until maxIntervals of them reach to a time of the job.
-func (c *usageCourse) cover(end time.Duration) {
+func (c *usageSeries) cover(end time.Duration) {
 	for ; end/maxIntervals > c.step(); c.merges++ {
 		merged := make([]usage, (len(c.intervals)+1)/2)
 		for i, u := range c.intervals {
@@ -64,7 +64,7 @@ func (c *usageCourse) cover(end time.Duration) {
 }
 
 // add spreads the usage between two times of the job over the intervals. rate is per second.
-func (c *usageCourse) add(rate usage, from, to time.Duration) {
+func (c *usageSeries) add(rate usage, from, to time.Duration) {
 	c.cover(to)
 	for step := c.step(); from < to && from/step < maxIntervals; {
 		i := int(from / step)
@@ -78,7 +78,7 @@ func (c *usageCourse) add(rate usage, from, to time.Duration) {
 }
 
 // at returns the usage in an interval.
-func (c *usageCourse) at(interval int) usage {
+func (c *usageSeries) at(interval int) usage {
 	if interval >= len(c.intervals) {
 		return usage{}
 	}
@@ -89,12 +89,12 @@ func (c *usageCourse) at(interval int) usage {
 func (m *usageMeter) lanes() (l Lanes) {
 	all, now := m.measuredProcesses()
 	for i := range all {
-		all[i].course.cover(elapsed(m.begun(), now))
-		l.Step, l.Nodes = all[i].course.step(), append(l.Nodes, Lane{Node: all[i].Node})
+		all[i].series.cover(elapsed(m.begun(), now))
+		l.Step, l.Nodes = all[i].series.step(), append(l.Nodes, Lane{Node: all[i].Node})
 	}
 	working := map[param.NodeID]float64{} // seconds
 	for interval := range maxIntervals {
-		for i, split := range splitTime(all, func(p *processUse) usage { return p.course.at(interval) }, 0) {
+		for i, split := range splitTime(all, func(p *processUse) usage { return p.series.at(interval) }, 0) {
 			lane := &l.Nodes[i]
 			if split.present == 0 {
 				continue

@@ -24,11 +24,11 @@ type deferredFailure struct {
 
 // atRest reports whether the ranges wait at a version that a checkpoint could keep.
 func (b *checkpointer) atRest() bool {
-	return (b.phase == Evaluating || b.phase == Saving) && b.off == "" && !b.inTrial() && !b.job.IsStream()
+	return (b.phase == Evaluating || b.phase == Saving) && b.offReason == "" && !b.inTrial() && !b.job.IsStream()
 }
 
-// has reports whether a complete checkpoint includes all rounds before the given one.
-func (b *checkpointer) has(round param.Round) bool {
+// covers reports whether a complete checkpoint includes all rounds before the given one.
+func (b *checkpointer) covers(round param.Round) bool {
 	return b.newest() != nil && b.newest().Version >= param.Version(round)
 }
 
@@ -60,12 +60,12 @@ func (b *checkpointer) finishFailure(p progress) {
 	last := max(cmp.Or(p.pause, p.target), param.Round(b.ranges.newest()))
 	b.dropUnreachable(last)
 	switch {
-	case b.has(last) || !b.atRest() || b.now.Sub(f.since) > writeFactor*b.limits.Checkpoint:
+	case b.covers(last) || !b.atRest() || b.now.Sub(f.since) > writeFactor*b.limits.Checkpoint:
 		b.fail(f.cause)
 	case b.running != nil || b.ranges.moving != nil: // wait for it to end
 	case f.tries >= b.limits.Tries:
-		b.fail(fmt.Errorf("%w; the last checkpoint has failed too: %s", f.cause, cmp.Or(b.failed, "it was interrupted")))
-	case f.tries == 0 || b.now.Sub(b.last) >= pause:
+		b.fail(fmt.Errorf("%w; the last checkpoint has failed too: %s", f.cause, cmp.Or(b.lastError, "it was interrupted")))
+	case f.tries == 0 || b.now.Sub(b.lastEnded) >= pause:
 		f.tries++
 		b.beginAt(param.Version(last))
 	}
@@ -82,8 +82,8 @@ func (t *trainingWorkflow) awaitsLastCheckpoint() bool {
 		mostShare = 0.02
 	)
 	b, last, trained := t.checkpoints, t.stopping.target(), t.secondsIn(Training)
-	cheap := b.newest() != nil && b.failed == "" && trained >= max(leastSeconds, b.took.Seconds()/mostShare)
-	if !cheap || !b.atRest() || t.validates() || t.hasTimeLimit() || b.has(last) {
+	cheap := b.newest() != nil && b.lastError == "" && trained >= max(leastSeconds, b.lastDuration.Seconds()/mostShare)
+	if !cheap || !b.atRest() || t.validates() || t.hasTimeLimit() || b.covers(last) {
 		return false
 	}
 	if b.running == nil && t.ranges.moving == nil {

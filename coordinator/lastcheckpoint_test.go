@@ -57,11 +57,11 @@ func TestLastCheckpointFails(t *testing.T) {
 func TestLongJobWritesLastCheckpoint(t *testing.T) {
 	for took, wanted := range map[time.Duration]bool{time.Second: true, time.Minute: false} {
 		f := at(t, Training)
-		f.checkpoints.done, f.checkpoints.took = []Checkpoint{{Version: 1}}, took
+		f.checkpoints.complete, f.checkpoints.lastDuration = []Checkpoint{{Version: 1}}, took
 		f.spent[slices.Index(workPhases[:], Training)] = 100
 		f.finish()
 		f.snapped(nil)
-		if f.Phase() != Done || f.checkpoints.has(f.Plan().Rounds) != wanted {
+		if f.Phase() != Done || f.checkpoints.covers(f.Plan().Rounds) != wanted {
 			t.Errorf("with checkpoints of %v, the job is %s and has %v", took, f.Phase(), f.Newest())
 		}
 	}
@@ -78,8 +78,8 @@ func TestResumeAtBestEpoch(t *testing.T) {
 			{Checkpoint: Checkpoint{Version: 3 * epoch}, PlanHash: f.Plan().Hash(), Scores: []Score{3, 2}},
 		}
 		f.training().chooseCheckpoints(ProbeStorageResponse{Found: []FoundCheckpoint{found[order[0]], found[order[1]]}})
-		if j.active() || j.epochs() != 2 || len(f.checkpoints.done) != 1 || f.checkpoints.from != 2*epoch {
-			t.Errorf("it resumes from %v with %+v", f.checkpoints.done, j)
+		if j.active() || j.epochs() != 2 || len(f.checkpoints.complete) != 1 || f.checkpoints.resumedFrom != 2*epoch {
+			t.Errorf("it resumes from %v with %+v", f.checkpoints.complete, j)
 		}
 	}
 }

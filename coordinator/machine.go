@@ -24,8 +24,8 @@ type Machine struct {
 	idler idler
 	// idle says that the steps last found nothing to do: see isIdle.
 	idle bool
-	// tried is when all steps last ran.
-	tried time.Time
+	// lastAdvance is when all steps last ran.
+	lastAdvance time.Time
 
 	// wait knows whom the job waits for.
 	wait waitTracker
@@ -56,7 +56,7 @@ func New(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.T
 	m.timeline = timelineRecorder{jobParts: parts}
 	m.placement.bounds = NodeLimits{Servers: j.Run.MaxServers, Trainers: j.Run.MaxTrainers}
 	if j.Run.Checkpoint.Interval() == 0 {
-		m.checkpoints.off = "run.checkpoint is off"
+		m.checkpoints.offReason = "run.checkpoint is off"
 	}
 	m.enter(Waiting)
 	return m
@@ -109,15 +109,15 @@ func (m *Machine) Tick(now time.Time) {
 			}
 		}
 	}
-	if m.isIdle() && now.Sub(m.tried) < tryEvery {
-		m.try()
+	if m.isIdle() && now.Sub(m.lastAdvance) < idleAdvanceEvery {
+		m.runUntilSettled()
 		return
 	}
 	m.advance()
 }
 
-// tryEvery is how often an idle job runs all its steps. They visit every node, which is costly in a large cluster.
-const tryEvery = time.Second
+// idleAdvanceEvery is how often an idle job runs all its steps. They visit every node, which is costly in a large cluster.
+const idleAdvanceEvery = time.Second
 
 // isIdle reports whether nothing has happened to a training job since its steps last found nothing to do.
 func (m *Machine) isIdle() bool {
@@ -126,16 +126,16 @@ func (m *Machine) isIdle() bool {
 
 // advance runs all steps of the phase. Every input ends with it, unless it changes nothing for an idle job.
 func (m *Machine) advance() {
-	m.idle, m.tried = false, m.now
+	m.idle, m.lastAdvance = false, m.now
 	if m.takeover == nil && m.phase != Queued {
 		m.placement.reserve()
 	}
-	m.try()
+	m.runUntilSettled()
 }
 
-// try runs the steps of the current phase, and of each phase that they enter. It notes whether they have found nothing
+// runUntilSettled runs the steps of the current phase, and of each phase that they enter. It notes whether they have found nothing
 // to do, and updates the reason for which the job waits.
-func (m *Machine) try() {
+func (m *Machine) runUntilSettled() {
 	output := len(m.orders) + len(m.events)
 	began := m.phase
 	for m.runSteps() {
@@ -158,9 +158,9 @@ func (m *Machine) runSteps() bool {
 	case m.idle && m.idler != nil:
 		steps = []func(){m.idler.whileIdle}
 	case m.phase == Preparing:
-		steps = []func(){m.prepareServers, m.prepareTrainers, m.train}
+		steps = []func(){m.prepareServers, m.prepareTrainers, m.trainWhenPrepared}
 	case m.phase == Recovering:
-		steps = []func(){m.prepareServers, m.prepareTrainers, m.restored}
+		steps = []func(){m.prepareServers, m.prepareTrainers, m.trainWhenRestored}
 	case m.phase == Training || m.phase == Evaluating:
 		steps = []func(){
 			m.prepareServers,

@@ -23,8 +23,8 @@ type member struct {
 	outdated bool
 	// step is the ticket of the last stream step that it was sent.
 	step uint64
-	// held says that it had state of the job at the takeover.
-	held bool
+	// hadState says that it had state of the job at the takeover.
+	hadState bool
 	// speed is the measured relative speed of its cores, by which it gets its share (see capacity). 0 stands for 1.
 	speed float64
 	// latestSpeed is the last measurement in training, even if that was not worth changing the shares. It is 0 before
@@ -51,26 +51,26 @@ type memberList []*member
 
 // find returns the member with a name, or nil if the node is no member.
 func (ms memberList) find(node param.NodeID) *member {
-	if i, found := ms.place(node); found {
+	if i, found := ms.search(node); found {
 		return ms[i]
 	}
 	return nil
 }
 
-// place returns the index that a node has, or would be inserted at.
-func (ms memberList) place(node param.NodeID) (i int, found bool) {
+// search returns the index that a node has, or would be inserted at.
+func (ms memberList) search(node param.NodeID) (i int, found bool) {
 	return slices.BinarySearchFunc(ms, node, func(x *member, node param.NodeID) int { return cmp.Compare(x.Node, node) })
 }
 
 // add inserts a node that is not a member yet.
 func (ms *memberList) add(x Member) {
-	i, _ := ms.place(x.Node)
+	i, _ := ms.search(x.Node)
 	*ms = slices.Insert(*ms, i, &member{Member: x})
 }
 
 // remove deletes a node, if it is a member.
 func (ms *memberList) remove(node param.NodeID) {
-	if i, found := ms.place(node); found {
+	if i, found := ms.search(node); found {
 		*ms = slices.Delete(*ms, i, i+1)
 	}
 }

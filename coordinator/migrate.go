@@ -81,7 +81,7 @@ func (t *trainingWorkflow) keepState(earlier *plan.Plan, last FoundCheckpoint, f
 		if f.DataHash != earlier.Train.SHA256 && earlier.ReordersRows() {
 			f.Version -= f.Version % param.Version(earlier.PerEpoch)
 		}
-		b.done = append(b.done, f.Checkpoint)
+		b.complete = append(b.complete, f.Checkpoint)
 	}
 	scores := slices.Clone(last.Scores)
 	// Releases that fitted features to held-out rows stored unweighted scores, which are not comparable.
@@ -92,7 +92,7 @@ func (t *trainingWorkflow) keepState(earlier *plan.Plan, last FoundCheckpoint, f
 		t.trials = trialSearch{}
 	}
 	t.stopping.restore(scores, b.newest().Version)
-	t.ranges.epochs, _ = earlier.Position(param.Round(b.newest().Version))
+	t.ranges.loggedEpochs, _ = earlier.Position(param.Round(b.newest().Version))
 }
 
 // keepWeights warm-starts the current solver from the weights in a checkpoint of a retired solver. The problem is

@@ -35,7 +35,7 @@ func (p *Placement) moveRanges(held bool) {
 func (y MoveRangeResponse) apply(m *Machine, from *member) {
 	v := m.ranges.moving
 	switch {
-	case v == nil || v.there || v.from != from.Node || v.id != y.Range: // this coordinator has not asked for it
+	case v == nil || v.arrived || v.from != from.Node || v.id != y.Range: // this coordinator has not asked for it
 		if y.Err == nil && int(y.Range) < len(m.ranges.servers) && m.ranges.servers[y.Range] == from.Node {
 			m.recovery.loseServer(from.Node, "it handed over a range at the request of an earlier coordinator")
 		}
@@ -49,7 +49,7 @@ func (y MoveRangeResponse) apply(m *Machine, from *member) {
 			m.recovery.loseServer(v.to, why)
 		}
 	default:
-		m.ranges.arrived(v, m.placement.serverPool())
+		m.ranges.handleArrival(v, m.placement.serverPool())
 	}
 }
 
@@ -60,8 +60,8 @@ func (c *recovery) checkMove() {
 	if v == nil || c.now.Sub(v.began) <= c.limits.Move || !c.idleFor(c.limits.Move) {
 		return
 	}
-	if why := fmt.Errorf("its replica did not reach node %s within %v", v.replica.node, c.limits.Move); v.there {
-		c.ranges.finish(v, why)
+	if why := fmt.Errorf("its replica did not reach node %s within %v", v.replica.node, c.limits.Move); v.arrived {
+		c.ranges.finishMoveWithReplica(v, why)
 	} else {
 		c.loseServer(v.from, fmt.Sprintf("range %d did not reach node %s within %v", v.id, v.to, c.limits.Move))
 	}
@@ -77,8 +77,8 @@ type rangeMove struct {
 	to param.NodeID
 	// began is when the move was ordered, or when this coordinator took it over.
 	began time.Time
-	// there says that the range has arrived, and is being replicated before the workers are rerouted.
-	there bool
+	// arrived says that the range has arrived, and is being replicated before the workers are rerouted.
+	arrived bool
 	// replica is the new replica, once it is ordered. The old one stays valid until the new one is ready.
 	replica replica
 }
@@ -125,7 +125,7 @@ const slowServer = 1.0 / 3
 // capacities returns the capacity of each server for ranges. Serving ranges slows a node's workers down, and would slow
 // any other node as much. So a server is compared only with those that have at least as many ranges.
 func (r *rangeSet) capacities(servers []param.NodeID) func(param.NodeID) capacity {
-	held, fastest := count(r.servers), map[int]float64{} // fastest is indexed by the number of ranges
+	held, fastest := countByNode(r.servers), map[int]float64{} // fastest is indexed by the number of ranges
 	for _, node := range servers {
 		fastest[held[node]] = max(fastest[held[node]], r.members.capacityOf(node).speed)
 	}
@@ -159,12 +159,12 @@ func (r *rangeSet) abortMove(v *rangeMove, why error) {
 	r.logf("failure", v.to, "range %d stays on node %s: %v", v.id, v.from, why)
 }
 
-// arrived records that a range is on its new server. A replicated range gets a new replica before workers are rerouted,
+// handleArrival records that a range is on its new server. A replicated range gets a new replica before workers are rerouted,
 // so it is never without one.
-func (r *rangeSet) arrived(v *rangeMove, pool []param.NodeID) {
-	v.there, r.servers[v.id], r.made[v.to] = true, v.to, true
+func (r *rangeSet) handleArrival(v *rangeMove, pool []param.NodeID) {
+	v.arrived, r.servers[v.id], r.created[v.to] = true, v.to, true
 	if !r.replicas[v.id].ready {
-		r.moved(v)
+		r.completeMove(v)
 		return
 	}
 	if to := r.placeReplica(v.id, pool); to != "" {
@@ -172,11 +172,11 @@ func (r *rangeSet) arrived(v *rangeMove, pool []param.NodeID) {
 		return
 	}
 	r.dropReplica(v.id)
-	r.moved(v)
+	r.completeMove(v)
 }
 
-// finish ends a move when the range has a replica, or cannot have one.
-func (r *rangeSet) finish(v *rangeMove, err error) {
+// finishMoveWithReplica ends a move when the range has a replica, or cannot have one.
+func (r *rangeSet) finishMoveWithReplica(v *rangeMove, err error) {
 	if err != nil {
 		r.stopReplication(v.id)
 	} else {
@@ -184,11 +184,11 @@ func (r *rangeSet) finish(v *rangeMove, err error) {
 		r.replicas[v.id] = v.replica
 		r.replicas[v.id].ready = true
 	}
-	r.moved(v)
+	r.completeMove(v)
 }
 
-// moved ends a move, and reroutes the workers.
-func (r *rangeSet) moved(v *rangeMove) {
+// completeMove ends a move, and reroutes the workers.
+func (r *rangeSet) completeMove(v *rangeMove) {
 	r.moving = nil
 	r.emit(Event{Kind: "assignment", Code: artifact.CodeRangeMoved, Node: v.to, Round: param.Round(r.version()),
 		Message: fmt.Sprintf("range %d moved from node %s to node %s in %.0f ms",

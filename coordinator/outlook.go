@@ -127,9 +127,9 @@ func (p *pace) until(now time.Time, total float64) time.Duration {
 	return max(left-min(since, step), left/10)
 }
 
-// work returns the amount of training done and its total, in the same arbitrary unit. whole is 0 if it is unknown.
+// trainingProgress returns the amount of training done and its total, in the same arbitrary unit. whole is 0 if it is unknown.
 // limit is true if whole is only an upper bound, because the job may converge or stop early.
-func (t *trainingWorkflow) work() (done, whole float64, limit bool) {
+func (t *trainingWorkflow) trainingProgress() (done, whole float64, limit bool) {
 	p := t.data.plan
 	if p == nil || t.inTrial() {
 		return 0, 0, false
@@ -142,10 +142,10 @@ func (t *trainingWorkflow) work() (done, whole float64, limit bool) {
 	if t.job.Method().FullBatch() { // the rounds of an epoch differ much
 		at -= at % p.PerEpoch
 	}
-	if stop != nil && t.stopping.over || t.job.ChosenEpochs() > 0 || t.stopping.isCut() {
+	if stop != nil && t.stopping.decided || t.job.ChosenEpochs() > 0 || t.stopping.isCut() {
 		end = t.stopping.target()
 	}
-	return float64(at), float64(end), t.converges() && (stop == nil || !t.stopping.over && t.stopping.best+stop.Patience < t.job.Run.Epochs)
+	return float64(at), float64(end), t.converges() && (stop == nil || !t.stopping.decided && t.stopping.best+stop.Patience < t.job.Run.Epochs)
 }
 
 // converges reports whether the job may end before its last epoch.
@@ -158,7 +158,7 @@ func (d *jobContext) converges() bool {
 func (t *trainingWorkflow) describe(o *Status, now time.Time) {
 	o.Converges = t.data.plan != nil && t.converges()
 	o.Stage = t.stage()
-	done, whole, limit := t.work()
+	done, whole, limit := t.trainingProgress()
 	switch {
 	case t.phase == Evaluating && !t.validates() && !t.inTrial():
 		o.Progress = new(1.0)
@@ -189,7 +189,7 @@ func (t *trainingWorkflow) stage() string {
 		return ""
 	case t.inTrial():
 		return fmt.Sprintf("tuning hyperparameters: trial %d", len(t.trials.scores)+1)
-	case t.job.Run.Stop != nil && t.stopping.over && t.phase != Evaluating && t.phase != Saving:
+	case t.job.Run.Stop != nil && t.stopping.decided && t.phase != Evaluating && t.phase != Saving:
 		return fmt.Sprintf("retraining up to the best epoch, %d", t.stopping.best)
 	case t.job.Run.Stop != nil && t.stopping.best > 0:
 		return fmt.Sprintf("early stopping: best %s after epoch %d, patience %d", t.job.Run.Stop.Metric, t.stopping.best, t.job.Run.Stop.Patience)

@@ -53,22 +53,22 @@ type lifecycle struct {
 	annotate func(error) error
 	// spent is the time in each phase under this coordinator, up to changed.
 	spent phaseSeconds
-	// changed is when the current phase was entered.
-	changed time.Time
+	// enteredAt is when the current phase was entered.
+	enteredAt time.Time
 }
 
 // phaseClock returns the time that the job has spent in each phase under this coordinator.
 func (l *lifecycle) phaseClock(now time.Time) phaseSeconds {
 	clock := l.spent
 	if i := slices.Index(workPhases[:], l.phase); i >= 0 {
-		clock[i] += elapsed(l.changed, now).Seconds()
+		clock[i] += elapsed(l.enteredAt, now).Seconds()
 	}
 	return clock
 }
 
 // enter begins a phase. Nothing else changes the phase.
 func (d *jobContext) enter(p Phase) {
-	d.spent, d.changed = d.phaseClock(d.now), d.now
+	d.spent, d.enteredAt = d.phaseClock(d.now), d.now
 	d.phase, d.entered = p, true
 	keepsFirst := p == Training || d.firstFit != nil && (p == Scanning || p == Fitting || p == Preparing)
 	if _, again := d.times[p]; !again || !keepsFirst {

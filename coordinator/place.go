@@ -103,7 +103,7 @@ func (q *nodeQuota) hasRoom() bool { return q.used < q.size }
 // quotas gives each node its share. Among nodes that would do equally well, further units go to those that hold the
 // most already, then to those that have the least of other jobs, then by weight.
 func (p placer) quotas(nodes, previous []param.NodeID) []*nodeQuota {
-	held := count(previous)
+	held := countByNode(previous)
 	missing := len(previous)
 	for _, n := range nodes {
 		missing -= held[n]

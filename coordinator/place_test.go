@@ -76,7 +76,7 @@ func TestPlaceTailLast(t *testing.T) {
 	nodes := []param.NodeID{"a", "b", "c", "d"}
 	for each := 1; each <= 3; each++ {
 		placed := placeEqually("j", nodes, make([]param.NodeID, each*len(nodes)+1), nil)
-		for node, n := range count(placed[:len(placed)-1]) {
+		for node, n := range countByNode(placed[:len(placed)-1]) {
 			if n != each {
 				t.Errorf("%s has %d of the first units: %v", node, n, placed)
 			}

@@ -58,7 +58,7 @@ func (p *Placement) placeWorkers() {
 
 // reportIdle logs once if some trainers have no workers, and why.
 func (p *Placement) reportIdle(trainers []param.NodeID) {
-	held := count(p.workers.homes())
+	held := countByNode(p.workers.homes())
 	idle := len(slices.DeleteFunc(slices.Clone(trainers), func(node param.NodeID) bool { return held[node] > 0 }))
 	if p.idleReported || idle == 0 || p.inTrial() {
 		return
@@ -84,10 +84,10 @@ func (p *Placement) measureSpeeds(target param.Round) {
 // serverPool returns the nodes that may hold ranges.
 func (p *Placement) serverPool() []param.NodeID {
 	ready := func(x *member) bool {
-		return x.Server && !x.draining && (p.checkpoints.off != "" || x.storage == storageVisible)
+		return x.Server && !x.draining && (p.checkpoints.offReason != "" || x.storage == storageVisible)
 	}
 	limit := p.limitWhileWaiting(p.bounds.Servers, p.reserved.servers, ready)
-	return limitNodes(limit, p.members.filter(ready), count(p.ranges.servers), p.serverRank)
+	return limitNodes(limit, p.members.filter(ready), countByNode(p.ranges.servers), p.serverRank)
 }
 
 // servers returns the number of servers that the job may use, before their access to checkpoints is known, and about how
@@ -132,7 +132,7 @@ func (p *Placement) checkTrainers() {
 	if p.phase == Fitting {
 		able = isTrainer
 	}
-	waited := since(&p.trainerless, needed && !p.members.any(able), p.now)
+	waited := heldFor(&p.trainerless, needed && !p.members.any(able), p.now)
 	if waited > p.limits.Trainer && (!p.isEndless() || p.members.any(isTrainer)) {
 		p.checkpoints.failAfterCheckpoint(fmt.Errorf("no trainer has been available for %v%s%s",
 			p.limits.Trainer, p.upgradeHint(), p.unreachableHint()))
@@ -142,17 +142,17 @@ func (p *Placement) checkTrainers() {
 // checkServers fails a job that has had no usable server for too long. An endless job waits for as long as there is no
 // server at all.
 func (p *Placement) checkServers() {
-	needed := p.data.plan != nil && !p.ranges.asked && len(p.serverPool()) == 0
+	needed := p.data.plan != nil && !p.ranges.createSent && len(p.serverPool()) == 0
 	needed = needed && (!p.isEndless() || p.members.any(isServer))
-	waited := since(&p.serverless, needed, p.now)
+	waited := heldFor(&p.serverless, needed, p.now)
 	if waited > p.limits.Trainer {
 		p.fail(fmt.Errorf("no parameter server has been available for %v%s", p.limits.Trainer, p.unreachableHint()))
 	}
 }
 
-// since returns how long a condition has held that is checked again and again. lasts says whether it holds now. The
+// heldFor returns how long a condition has held that is checked again and again. lasts says whether it holds now. The
 // start is kept in began, which is zero while the condition does not hold.
-func since(began *time.Time, lasts bool, now time.Time) time.Duration {
+func heldFor(began *time.Time, lasts bool, now time.Time) time.Duration {
 	switch {
 	case !lasts:
 		*began = time.Time{}
@@ -183,7 +183,7 @@ func limitNodes(bound int, nodes []param.NodeID, held map[param.NodeID]int, rank
 	slices.SortFunc(kept, func(a, b param.NodeID) int {
 		return cmp.Or(cmp.Compare(held[b], held[a]), cmp.Compare(ranks[a], ranks[b]), cmp.Compare(a, b))
 	})
-	stays := count(kept[:bound])
+	stays := countByNode(kept[:bound])
 	return slices.DeleteFunc(nodes, func(n param.NodeID) bool { return stays[n] == 0 })
 }
 

@@ -29,8 +29,8 @@ type jobData struct {
 	test *plan.Manifest
 	// plan is the current plan. Each trial of a search has its own.
 	plan *plan.Plan
-	// forgotten is the number of quarantined rows, kept for the status after the manifests are freed.
-	forgotten int64
+	// releasedBadRows is the number of quarantined rows, kept for the status after the manifests are freed.
+	releasedBadRows int64
 }
 
 // Plan returns the job's plan, or nil before the data was read.
@@ -44,7 +44,7 @@ func (m *Machine) TestManifest() *plan.Manifest { return m.data.test }
 
 // quarantined returns the number of bad rows in the training and test data.
 func (d *jobData) quarantined() int64 {
-	n := d.forgotten
+	n := d.releasedBadRows
 	for _, m := range []*plan.Manifest{d.train, d.test} {
 		if m != nil {
 			n += int64(len(m.Bad))
@@ -53,9 +53,9 @@ func (d *jobData) quarantined() int64 {
 	return n
 }
 
-// forget frees all but what the status of an ended job needs.
-func (d *jobData) forget() {
-	*d = jobData{forgotten: d.quarantined(), plan: d.plan}
+// release frees all but what the status of an ended job needs.
+func (d *jobData) release() {
+	*d = jobData{releasedBadRows: d.quarantined(), plan: d.plan}
 	if d.plan != nil {
 		d.plan = &plan.Plan{Rounds: d.plan.Rounds, PerEpoch: d.plan.PerEpoch}
 	}
@@ -69,10 +69,10 @@ type planner struct {
 	workers *workerSet
 	// chosen has the settings that were chosen automatically, because the job left them unset.
 	chosen []choice.Decision
-	// openRanges says that run.ranges was left unset, so it follows the number of servers.
-	openRanges bool
-	// ownRanges is run.ranges before divideKeys has changed it, or 0 if it has not.
-	ownRanges int
+	// autoRanges says that run.ranges was left unset, so it follows the number of servers.
+	autoRanges bool
+	// originalRanges is run.ranges before divideKeys has changed it, or 0 if it has not.
+	originalRanges int
 }
 
 // shape derives the loss and the model's dimensions from the data, and returns a provisional plan. like is nil, or a
@@ -92,7 +92,7 @@ func (x *planner) shape(train *plan.Manifest, like *plan.Plan) *plan.Plan {
 func (x *planner) complete(p *plan.Plan) *plan.Plan {
 	j, chosen := choice.Of(x.hooks, p)
 	x.chosen = append(x.chosen, chosen...)
-	if x.openRanges = j.AutoRanges; x.openRanges { // followServers decides them
+	if x.autoRanges = j.AutoRanges; x.autoRanges { // followServers decides them
 		completed := *j
 		completed.AutoRanges = false
 		j = &completed
@@ -133,24 +133,24 @@ func (x *planner) planFor(train, test *plan.Manifest, like *plan.Plan, profile E
 	return true
 }
 
-// divideKeys changes run.ranges, while no range exists.
-func (x *planner) divideKeys(ranges int) {
+// setRanges changes run.ranges, while no range exists.
+func (x *planner) setRanges(ranges int) {
 	if ranges == x.job.Run.Ranges {
 		return
 	}
 	j := *x.job
-	x.ownRanges, j.Run.Ranges = cmp.Or(x.ownRanges, j.Run.Ranges), ranges
+	x.originalRanges, j.Run.Ranges = cmp.Or(x.originalRanges, j.Run.Ranges), ranges
 	x.job, x.data.plan = &j, x.data.plan.For(&j)
 }
 
 // followServers chooses run.ranges from the number of servers and their cores (choice.Ranges), if the job leaves it
 // unset.
 func (x *planner) followServers(servers, cores int) {
-	if !x.openRanges {
+	if !x.autoRanges {
 		return
 	}
 	before := len(x.data.plan.Ranges)
-	if x.divideKeys(choice.Ranges(x.hooks, x.data.plan, servers, cores)); len(x.data.plan.Ranges) > before {
+	if x.setRanges(choice.Ranges(x.hooks, x.data.plan, servers, cores)); len(x.data.plan.Ranges) > before {
 		x.logf("assignment", "", "run.ranges: %d, since the cluster has %d parameter servers with %d cores", x.job.Run.Ranges, servers, cores)
 	}
 }
@@ -159,7 +159,7 @@ func (x *planner) followServers(servers, cores int) {
 // That number may have been chosen for a cluster with other servers.
 func (x *planner) keepRanges(ranges int) {
 	if ranges > 0 && ranges != len(x.data.plan.Ranges) {
-		x.divideKeys(ranges)
+		x.setRanges(ranges)
 	}
 }
 

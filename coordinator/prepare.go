@@ -16,22 +16,24 @@ func (m *Machine) prepareServers() {
 	if m.reopen.backsOff() {
 		return
 	}
-	if m.checkpoints.off == "" {
-		m.checkpoints.renew()
+	if m.checkpoints.offReason == "" {
+		m.checkpoints.renewProbeFile()
 		m.checkpoints.probe(m.placement.wantedServers())
 	}
-	if m.ranges.asked || !m.checkpoints.probesDone() {
+	if m.ranges.createSent || !m.checkpoints.probesDone() {
 		return
 	}
 	if nodes := m.placement.serverPool(); len(nodes) > 0 { // else checkServers has the deadline
-		mayHaveRanges := func(x *member) bool { return m.checkpoints.off != "" || x.storage != storageUnknown || x.held }
-		m.ranges.begin(nodes, m.checkpoints.newest(), mayHaveRanges)
+		mayHaveRanges := func(x *member) bool {
+			return m.checkpoints.offReason != "" || x.storage != storageUnknown || x.hadState
+		}
+		m.ranges.create(nodes, m.checkpoints.newest(), mayHaveRanges)
 	}
 }
 
 // prepareTrainers has the trainers open the data once the ranges are placed.
 func (m *Machine) prepareTrainers() {
-	if !m.ranges.asked || m.reopen.backsOff() {
+	if !m.ranges.createSent || m.reopen.backsOff() {
 		return
 	}
 	ask := func(x *member) {
@@ -49,8 +51,8 @@ func (m *Machine) prepareTrainers() {
 	}
 }
 
-// train begins the rounds when the ranges exist and every trainer that was asked has answered.
-func (m *Machine) train() {
+// trainWhenPrepared begins the rounds when the ranges exist and every trainer that was asked has answered.
+func (m *Machine) trainWhenPrepared() {
 	waits := m.members.any(func(x *member) bool { return x.trainer == asked })
 	if m.ranges.ready() && !waits && len(m.placement.trainers()) > 0 {
 		if m.placement.lacksServers() {
@@ -94,7 +96,7 @@ func (m *waitTracker) checkStart() {
 		return
 	}
 	if m.placement.upgradeHint() != "" {
-		m.upgrading = m.now
+		m.lastUpgradeWait = m.now
 	}
 	limit := m.limits.Start
 	_, begun := m.times[Scanning]
@@ -102,11 +104,11 @@ func (m *waitTracker) checkStart() {
 	if m.isEndless() && (begun || restarted) {
 		return
 	}
-	if !m.upgrading.IsZero() || restarted {
+	if !m.lastUpgradeWait.IsZero() || restarted {
 		limit = m.limits.Trainer
 	}
 	// A job submitted before a rolling upgrade waits until the upgrade ends, however long that takes.
-	if restarted && m.now.Sub(m.upgrading) <= limit {
+	if restarted && m.now.Sub(m.lastUpgradeWait) <= limit {
 		return
 	}
 	if m.now.Sub(m.times[Waiting]) > limit {
@@ -120,10 +122,10 @@ func (m *waitTracker) giveUp(waited time.Duration) {
 	m.fail(fmt.Errorf("gave up after %v: %s", waited, why))
 }
 
-// restored resumes training when all ranges are restored.
-func (m *Machine) restored() {
+// trainWhenRestored resumes training when all ranges are restored.
+func (m *Machine) trainWhenRestored() {
 	if m.ranges.ready() {
-		m.recovery.back(m.ranges.version())
+		m.recovery.countRepeated(m.ranges.version())
 		m.emit(Event{Kind: "restore", Round: param.Round(m.ranges.version()), Message: fmt.Sprintf("the ranges are restored to round %d", m.ranges.version())})
 		m.startTraining()
 	}
@@ -141,13 +143,13 @@ func (p *jobParts) startTraining() {
 // apply records that a server has created its ranges. If its part of the checkpoint is corrupt or missing, all ranges
 // fall back to the previous checkpoint. A transient error has the same checkpoint read again.
 func (c CreateRangesResponse) apply(m *Machine, from *member) {
-	if !m.ranges.asked || c.Era != m.ranges.era || m.phase != Preparing && m.phase != Recovering {
+	if !m.ranges.createSent || c.Era != m.ranges.era || m.phase != Preparing && m.phase != Recovering {
 		return
 	}
 	checkpoint := m.checkpoints.newest()
 	switch {
 	case c.Err == nil:
-		m.ranges.made[from.Node] = true
+		m.ranges.created[from.Node] = true
 		return
 	case checkpoint == nil, param.KindOf(c.Err) == param.Full: // an older checkpoint would not fit either
 		m.fail(m.errorAt(from.Node, fmt.Errorf("create the parameter ranges: %w", c.Err)))
@@ -159,9 +161,9 @@ func (c CreateRangesResponse) apply(m *Machine, from *member) {
 	default:
 		m.logf("failure", from.Node, "the checkpoint of round %d cannot be used: %v; falling back to the previous one",
 			checkpoint.Version, m.errorAt(from.Node, c.Err))
-		m.checkpoints.done = m.checkpoints.done[:len(m.checkpoints.done)-1]
+		m.checkpoints.complete = m.checkpoints.complete[:len(m.checkpoints.complete)-1]
 		m.checkpoints.retries = 0
-		if m.checkpoints.newest() == nil && m.recovery.outlived > 0 && !m.checkpoints.required { // the list may be from a backup
+		if m.checkpoints.newest() == nil && m.recovery.checkpointAtRestart > 0 && !m.checkpoints.required { // the list may be from a backup
 			m.fail(fmt.Errorf("the cluster was restarted, and its earlier checkpoints are missing: parley job resume %s looks for others", m.id))
 			return
 		}

@@ -17,26 +17,26 @@ const (
 // probe tests the servers' access to the checkpoint location: one writes a file, and the others read it.
 func (b *checkpointer) probe(servers []*member) {
 	for _, x := range servers {
-		if !b.probeWritten && b.writer != "" { // the others wait until the file exists
+		if !b.probeWritten && b.probeWriter != "" { // the others wait until the file exists
 			continue
 		}
 		x.storage = storageProbing
 		write := !b.probeWritten
 		if write {
-			b.writer = x.Node
+			b.probeWriter = x.Node
 		}
 		b.send(x.Node, Order{Probe: &ProbeStorageOrder{Write: write, Find: write && b.searchesCheckpoints()}})
 	}
 }
 
 // searchesCheckpoints reports whether the writer of the probe file looks for checkpoints to resume from.
-func (b *checkpointer) searchesCheckpoints() bool { return b.resume && !b.stale }
+func (b *checkpointer) searchesCheckpoints() bool { return b.resume && !b.probeInherited }
 
 // probeFileInDoubt reports whether the probe file was written under an earlier coordinator, and no server has found it
 // yet. The file may really be gone: it is removed when the job ends, and this coordinator may have been restored from
 // an older backup.
 func (b *checkpointer) probeFileInDoubt() bool {
-	return b.stale && b.probeWritten && b.writer == "" && !b.members.any(func(x *member) bool { return x.storage == storageVisible })
+	return b.probeInherited && b.probeWritten && b.probeWriter == "" && !b.members.any(func(x *member) bool { return x.storage == storageVisible })
 }
 
 // reprobe marks the servers that did not find the probe file to be probed again, and reports whether there are any.
@@ -49,8 +49,8 @@ func (b *checkpointer) reprobe() (some bool) {
 	return some
 }
 
-// renew has the probe file written again when all servers have missed that of an earlier coordinator.
-func (b *checkpointer) renew() {
+// renewProbeFile has the probe file written again when all servers have missed that of an earlier coordinator.
+func (b *checkpointer) renewProbeFile() {
 	if b.probeFileInDoubt() && b.probesDone() && b.reprobe() {
 		b.probeWritten = false
 	}
@@ -58,7 +58,7 @@ func (b *checkpointer) renew() {
 
 // probesDone reports whether no probe is pending, or the job needs none.
 func (b *checkpointer) probesDone() bool {
-	return b.off != "" || !b.members.any(func(x *member) bool { return x.storage == storageProbing })
+	return b.offReason != "" || !b.members.any(func(x *member) bool { return x.storage == storageProbing })
 }
 
 // apply records whether a server can access the location. The response of the server that writes the probe file goes to
@@ -69,7 +69,7 @@ func (p ProbeStorageResponse) apply(m *Machine, from *member) {
 	}
 	b := m.checkpoints
 	switch {
-	case b.writer == from.Node && !b.probeWritten:
+	case b.probeWriter == from.Node && !b.probeWritten:
 		m.flow.handle(from, p)
 	case p.Err == nil:
 		// The file exists after all. Probe the servers that missed it again, so that their failure is logged.
@@ -95,10 +95,10 @@ func (b *checkpointer) exclude(x *member, err error) {
 		b.logf("failure", x.Node, "%v; it gets no ranges, since it could not restore them", err)
 		return
 	}
-	if b.off != "" { // another server has turned them off already
+	if b.offReason != "" { // another server has turned them off already
 		return
 	}
-	b.off, b.running = err.Error(), nil
+	b.offReason, b.running = err.Error(), nil
 	risk := "if a parameter server fails, the job restarts from the beginning, unless you set run.replicas=2"
 	if b.job.Run.Replicas > 1 {
 		risk = "if a parameter server and its replica fail together, the job restarts from the beginning"

@@ -53,19 +53,19 @@ type publisher struct {
 	due time.Time
 	// began is when the current or last publication began.
 	began time.Time
-	// retry is the earliest time of a retry after a failure.
-	retry time.Time
-	// checked is the number of rows learned by the last model that was published or withheld. No publication is due
+	// retryAt is the earliest time of a retry after a failure.
+	retryAt time.Time
+	// checkedRows is the number of rows learned by the last model that was published or withheld. No publication is due
 	// until more rows have been learned.
-	checked int64
+	checkedRows int64
 	// final says that the job ends with this publication.
 	final bool
 	// withhold says that the model that was checked last is not published, since it fails the requirements.
 	withhold bool
 	// failures counts the publications in a row that have failed with an error.
 	failures int
-	// failed is the last such error, or "" after a success.
-	failed string
+	// lastError is the last such error, or "" after a success.
+	lastError string
 	// logged counts the events about publications, including those that were suppressed.
 	logged int
 	// warned has the codes of the warnings that were logged.
@@ -114,7 +114,7 @@ func (p *publisher) abandon() {
 // advance runs the next stage of a publication, or begins one if it is due. It is called between two steps of the
 // stream. final is true if no further step follows.
 func (p *publisher) advance(final bool) {
-	if p.stage == notPublishing && !p.now.Before(p.retry) {
+	if p.stage == notPublishing && !p.now.Before(p.retryAt) {
 		p.final = final
 		if final || p.isDue() {
 			p.begin()
@@ -139,7 +139,7 @@ const maxPublishDelay = 2 * time.Second
 func (p *publisher) isDue() bool {
 	s := p.run
 	late := p.now.Sub(p.due)
-	return s.at.Total.Rows > p.checked && late >= 0 && (len(s.pending()) == 0 || late >= min(maxPublishDelay, p.job.Run.Publish.Interval()/2))
+	return s.learned.Total.Rows > p.checkedRows && late >= 0 && (len(s.pending()) == 0 || late >= min(maxPublishDelay, p.job.Run.Publish.Interval()/2))
 }
 
 // begin starts a publication. Without data.test, the requirements are checked at once, on the scores that recent rows
@@ -150,12 +150,12 @@ func (p *publisher) begin() {
 		p.endStream()
 		return
 	}
-	s.at.closeWindow(p.now, &s.drift)
+	s.learned.closeWindow(p.now, &s.drift)
 	p.began, p.due = p.now, p.now.Add(p.job.Run.Publish.Interval())
 	p.stage = testingModel
 	p.ranges.poll()
 	if p.job.Data.Test == nil {
-		p.checkRequirements(decided(p.job, plan.SetTrain, s.at.recent()))
+		p.checkRequirements(withThreshold(p.job, plan.SetTrain, s.learned.recent()))
 	}
 }
 
@@ -170,7 +170,7 @@ func (p *publisher) checkRequirements(scores *metric.Summary) {
 	p.stage, p.withhold, p.refusal = checkpointing, false, ""
 	p.candidate = artifact.StreamVersion{Began: s.Lineage, Rows: s.rows(), Metrics: metricsOf(scores)}
 	err := p.job.Run.Publish.Requirements().Check(p.candidate.Metrics)
-	if err == nil || s.at.Total.Rows == 0 && p.test == nil { // the weights of a rollback, which no row has scored yet
+	if err == nil || s.learned.Total.Rows == 0 && p.test == nil { // the weights of a rollback, which no row has scored yet
 		p.checkAdaptation()
 		return
 	}
@@ -179,10 +179,10 @@ func (p *publisher) checkRequirements(scores *metric.Summary) {
 		return
 	}
 	p.withhold = true
-	if s.at.Total.Rows > p.checked {
+	if s.learned.Total.Rows > p.checkedRows {
 		p.withheld++
 	}
-	p.checked = s.at.Total.Rows
+	p.checkedRows = s.learned.Total.Rows
 	if before == "" {
 		p.emitPublication(fmt.Sprintf("the model of %d rows is not published, nor are later ones until they pass: %s", s.rows(), p.refusal), p.candidate.Metrics)
 	}
@@ -198,7 +198,7 @@ func (p *publisher) emitPublication(text string, metrics map[string]float64) {
 		text += "; further publications are shown only in the status"
 	}
 	if p.logged <= maxPublishEvents {
-		p.emit(Event{Kind: "publish", Round: p.run.at.Round, Message: text, Metrics: metrics})
+		p.emit(Event{Kind: "publish", Round: p.run.learned.Round, Message: text, Metrics: metrics})
 	}
 }
 
@@ -207,14 +207,14 @@ func (p *publisher) emitPublication(text string, metrics map[string]float64) {
 func (p *publisher) checkpointAndStage() {
 	s, b := p.run, p.checkpoints
 	saved := p.run.checkpoint(true)
-	if !saved && b.failed != "" && b.running == nil && b.last.After(p.began) {
-		p.retryLater(fmt.Errorf("checkpoint: %s", b.failed))
+	if !saved && b.lastError != "" && b.running == nil && b.lastEnded.After(p.began) {
+		p.retryLater(fmt.Errorf("checkpoint: %s", b.lastError))
 		return
 	}
-	if !saved || p.ranges.moving != nil || s.at.Round > 0 && !p.ranges.settledAt(s.until) || p.ranges.anyPromoting() {
+	if !saved || p.ranges.moving != nil || s.learned.Round > 0 && !p.ranges.settledAt(s.until) || p.ranges.anyPromoting() {
 		return
 	}
-	if !p.ranges.verifyRows(s.at.Total.Rows) {
+	if !p.ranges.verifyRows(s.learned.Total.Rows) {
 		return
 	}
 	if p.withhold {
@@ -224,7 +224,7 @@ func (p *publisher) checkpointAndStage() {
 		return
 	}
 	p.model.record(p.summaries())
-	p.stage, p.rows = staging, s.at.Total.Rows
+	p.stage, p.rows = staging, s.learned.Total.Rows
 	p.request = p.run.ask(p.ranges.servers[0], StreamOrder{Order: streamjob.Order{Stage: true},
 		Save: &SaveModelOrder{Servers: p.ranges.addresses(), Metrics: p.model.metrics()}})
 }
@@ -232,7 +232,7 @@ func (p *publisher) checkpointAndStage() {
 // summaries returns the progressive scores of all rows as those of the training data, and those of data.test.
 func (p *publisher) summaries() map[plan.Set]*metric.Summary {
 	var total streamjob.Scored
-	_ = addScores(&total, &p.run.at.Total) // a copy
+	_ = addScores(&total, &p.run.learned.Total) // a copy
 	sums := map[plan.Set]*metric.Summary{plan.SetTrain: total.Summary}
 	if test := p.test; test != nil {
 		sums[plan.SetTest] = test
@@ -248,7 +248,7 @@ func (p *publisher) handle(from *member, r StreamResponse, current func() Result
 	case r.Err != nil:
 		p.retryLater(p.errorAt(from.Node, r.Err))
 	case p.stage == testingModel:
-		p.test = decided(p.job, plan.SetTest, r.Scored.Summary)
+		p.test = withThreshold(p.job, plan.SetTest, r.Scored.Summary)
 		p.checkRequirements(p.test)
 	case p.stage == staging:
 		result := current()
@@ -265,8 +265,8 @@ func (p *publisher) handle(from *member, r StreamResponse, current func() Result
 // published records that the candidate is installed as a version, and ends the job if that was its last one.
 func (p *publisher) published(version int) {
 	p.stage = notPublishing
-	p.checked = p.rows
-	p.failures, p.failed = 0, ""
+	p.checkedRows = p.rows
+	p.failures, p.lastError = 0, ""
 	if last := p.newest(); version > 0 && (version != last.Version || p.candidate.Rows != last.Rows) {
 		v := p.candidate
 		v.Version = version
@@ -281,7 +281,7 @@ func (p *publisher) published(version int) {
 			p.adapted++
 		}
 		if v.Adapted && !last.Adapted {
-			p.emit(Event{Kind: "publish", Round: p.run.at.Round, Message: "warning: " + p.adaptation})
+			p.emit(Event{Kind: "publish", Round: p.run.learned.Round, Message: "warning: " + p.adaptation})
 		}
 	}
 	if p.final {
@@ -297,15 +297,15 @@ func (p *publisher) retryLater(err error) {
 		p.fail(err)
 		return
 	}
-	if p.failed == "" {
+	if p.lastError == "" {
 		p.logf("failure", "", "%v; the job continues, and will retry", err)
 	}
 	p.abandon()
-	p.failed = err.Error()
+	p.lastError = err.Error()
 	// The pause doubles with each failure, up to 256 times pollEvery or the interval of publications.
-	p.retry = p.now.Add(min(pollEvery<<min(p.failures-1, 8), p.job.Run.Publish.Interval()))
+	p.retryAt = p.now.Add(min(pollEvery<<min(p.failures-1, 8), p.job.Run.Publish.Interval()))
 	if p.final {
-		p.retry = p.now.Add(pollEvery)
+		p.retryAt = p.now.Add(pollEvery)
 	}
 }
 
@@ -328,7 +328,7 @@ func (p *publisher) endStream() {
 	case s.failure != nil:
 		p.fail(s.failure)
 	case s.rows() == 0:
-		p.fail(param.Errorf(param.Invalid, "data.train: all %d rows of the stream are bad, so nothing was learned: see quarantine.jsonl in the output", s.at.Total.Bad))
+		p.fail(param.Errorf(param.Invalid, "data.train: all %d rows of the stream are bad, so nothing was learned: see quarantine.jsonl in the output", s.learned.Total.Bad))
 	default:
 		p.enter(Evaluating)
 		p.enter(Saving)

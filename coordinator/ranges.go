@@ -24,18 +24,18 @@ type rangeSet struct {
 	era int
 	// floor is the lowest valid term of a worker since the last rollback.
 	floor param.Term
-	// asked says that the servers of this era are chosen, and have been told to make their ranges.
-	asked bool
-	// made has the servers that have made them.
-	made map[param.NodeID]bool
+	// createSent says that the servers of this era are chosen, and have been told to make their ranges.
+	createSent bool
+	// created has the servers that have made them.
+	created map[param.NodeID]bool
 	// moving is nil while no range moves. Only one moves at a time.
 	moving *rangeMove
 	// pausedUntil is the end of the backoff after a failed move or replication.
 	pausedUntil time.Time
 	// balanceAfter is the time until which a range moves only if its server is to have none.
 	balanceAfter time.Time
-	// epochs is the number of epochs that have been logged.
-	epochs int
+	// loggedEpochs is the number of epochs that have been logged.
+	loggedEpochs int
 	// replicas has one entry for each range.
 	replicas []replica
 	// view is the last view that was given to a replica. Each new replica gets the next.
@@ -85,13 +85,13 @@ func (r *rangeSet) addresses() []string {
 
 // ready reports whether every server has made its ranges.
 func (r *rangeSet) ready() bool {
-	return r.asked && !slices.ContainsFunc(r.servers, func(n param.NodeID) bool { return !r.made[n] })
+	return r.createSent && !slices.ContainsFunc(r.servers, func(n param.NodeID) bool { return !r.created[n] })
 }
 
 // unprepared returns the nodes that still make ranges, or open the data.
 func (r *rangeSet) unprepared() []param.NodeID {
-	held := count(r.servers)
-	return r.members.filter(func(x *member) bool { return x.trainer == asked || held[x.Node] > 0 && !r.made[x.Node] })
+	held := countByNode(r.servers)
+	return r.members.filter(func(x *member) bool { return x.trainer == asked || held[x.Node] > 0 && !r.created[x.Node] })
 }
 
 // version returns the lowest version that the ranges have reported.
@@ -126,22 +126,22 @@ func (r *rangeSet) transferred() (pushed, pulled int64) {
 // newEra invalidates all ranges, and all messages of workers with terms below floor.
 func (r *rangeSet) newEra(floor param.Term) {
 	r.era++
-	r.floor, r.asked, r.made, r.moving = floor, false, nil, nil
+	r.floor, r.createSent, r.created, r.moving = floor, false, nil, nil
 	clear(r.replicas) // servers drop them when they make ranges of the new era
 }
 
 // unreported is the era of a range whose status has not been reported since it was created.
 const unreported = -1
 
-// begin places the ranges on the servers in on, and has them restored from a checkpoint, or initialized if from is nil.
+// create places the ranges on the servers in on, and has them restored from a checkpoint, or initialized if from is nil.
 // The totals of earlier epochs are kept. told selects the servers that receive the order: it must match those that get
 // ranges, and those that may hold stale ones.
-func (r *rangeSet) begin(on []param.NodeID, from *Checkpoint, told func(*member) bool) {
+func (r *rangeSet) create(on []param.NodeID, from *Checkpoint, told func(*member) bool) {
 	if from != nil && from.Version == 0 && r.job.IsStream() { // see StreamCheckpoint.WarmStart
 		from = nil
 	}
 	r.servers = r.placeOn(on)
-	r.asked, r.made = true, map[param.NodeID]bool{}
+	r.createSent, r.created = true, map[param.NodeID]bool{}
 	for i, s := range r.status {
 		r.status[i] = RangeStatus{Range: param.RangeID(i), Era: unreported, Tallies: s.Tallies, Pushed: s.Pushed, Pulled: s.Pulled}
 		if from != nil {
@@ -178,23 +178,23 @@ func (r *rangeSet) updateStatus(node param.NodeID, s RangeStatus) {
 
 // emitEpochs logs the epochs that the first range has newly completed. rounds is the number of rounds in an epoch.
 func (r *rangeSet) emitEpochs(rounds param.Round) {
-	for first := r.status[0]; r.epochs < len(first.Tallies) && !r.inTrial() && !r.job.Candidate; {
-		rows, _ := first.epoch(r.epochs)
-		method, loss := r.job.Method(), first.acceptedLoss(r.epochs)
+	for first := r.status[0]; r.loggedEpochs < len(first.Tallies) && !r.inTrial() && !r.job.Candidate; {
+		rows, _ := first.epoch(r.loggedEpochs)
+		method, loss := r.job.Method(), first.acceptedLoss(r.loggedEpochs)
 		metrics := map[string]float64{method.LossMetric: loss, "rows": float64(rows)}
-		if s := first.Tallies[r.epochs].Step; s != nil && s.Fold > 0 {
+		if s := first.Tallies[r.loggedEpochs].Step; s != nil && s.Fold > 0 {
 			metrics["fold"] = float64(s.Fold)
 		} else if s != nil && s.Excess > 0 {
 			metrics["tolerance_ratio"] = s.Excess
 		}
-		r.epochs++
-		message := fmt.Sprintf("epoch %d: %d rows", r.epochs, rows)
+		r.loggedEpochs++
+		message := fmt.Sprintf("epoch %d: %d rows", r.loggedEpochs, rows)
 		if method.HasMeasured(loss) {
 			message += fmt.Sprintf(", %s %.5g", method.Loss, loss)
 		}
-		r.emit(Event{Kind: "epoch", Routine: true, Epoch: r.epochs, Round: rounds * param.Round(r.epochs),
+		r.emit(Event{Kind: "epoch", Routine: true, Epoch: r.loggedEpochs, Round: rounds * param.Round(r.loggedEpochs),
 			Message: message, Metrics: metrics})
-		r.emitValidations(r.epochs, first.Tallies[r.epochs-1].Step)
+		r.emitValidations(r.loggedEpochs, first.Tallies[r.loggedEpochs-1].Step)
 	}
 }
 

@@ -22,7 +22,7 @@ func contextOf(t testing.TB, servers ...param.NodeID) *jobContext {
 // epochs that it leaves out stay known.
 func TestRangesHear(t *testing.T) {
 	r := newRangeSet(contextOf(t, "a"), 2)
-	r.begin([]param.NodeID{"a"}, &Checkpoint{Version: 3}, isServer)
+	r.create([]param.NodeID{"a"}, &Checkpoint{Version: 3}, isServer)
 	if r.version() != 3 || r.ready() {
 		t.Errorf("version %d, ready %v", r.version(), r.ready())
 	}
@@ -45,7 +45,7 @@ func TestRangesHear(t *testing.T) {
 	}
 	r.newEra(8)
 	tell("a", 0, 9, 0)
-	if r.newest() != 7 || r.floor != 8 || r.asked {
+	if r.newest() != 7 || r.floor != 8 || r.createSent {
 		t.Errorf("after the end of the era: %+v", r)
 	}
 }
@@ -53,14 +53,14 @@ func TestRangesHear(t *testing.T) {
 // TestRangesBalance: one range moves at a time, until the load is even.
 func TestRangesBalance(t *testing.T) {
 	r := newRangeSet(contextOf(t, "a", "b"), 4)
-	r.begin([]param.NodeID{"a"}, nil, isServer)
-	r.made["a"] = true
+	r.create([]param.NodeID{"a"}, nil, isServer)
+	r.created["a"] = true
 	moves := 0
 	for r.balance([]param.NodeID{"a", "b"}) {
 		if moves++; moves > 2 || r.moving.from != "a" || r.moving.to != "b" {
 			t.Fatalf("move %d: %+v", moves, r.moving)
 		}
-		r.arrived(r.moving, nil)
+		r.handleArrival(r.moving, nil)
 	}
 	if len(r.of("a")) != 2 || len(r.of("b")) != 2 || !r.ready() {
 		t.Errorf("a has %v, b %v, ready %v", r.of("a"), r.of("b"), r.ready())
@@ -82,13 +82,13 @@ func TestRangesFollowOnlyRealSlowness(t *testing.T) {
 	} {
 		r := newRangeSet(contextOf(t, servers...), c.ranges)
 		r.data.plan = &plan.Plan{Keys: 1000}
-		r.begin(servers, nil, isServer)
+		r.create(servers, nil, isServer)
 		r.members.find(r.servers[0]).speed = c.speed
 		if r.balance(servers) != c.moves {
 			t.Errorf("%s: the move is %+v", name, r.moving)
 		}
 		if c.moves {
-			if r.arrived(r.moving, servers); r.balance(servers) {
+			if r.handleArrival(r.moving, servers); r.balance(servers) {
 				t.Errorf("%s: a second move: %+v", name, r.moving)
 			}
 		}

@@ -67,9 +67,9 @@ func newReadMeter(c *jobContext, units []*workUnit) *readMeter {
 // finish notes that a trainer has read all its units.
 func (m *readMeter) finish(node param.NodeID) { m.shares[node].seconds = m.now.Sub(m.began).Seconds() }
 
-// adopt compares each trainer with the median, once all have finished. It lowers the speed of those that were late, and
+// updateSpeeds compares each trainer with the median, once all have finished. It lowers the speed of those that were late, and
 // raises that of slow ones that were early.
-func (m *readMeter) adopt() {
+func (m *readMeter) updateSpeeds() {
 	var durations, units []float64
 	for _, s := range m.shares {
 		durations, units = append(durations, s.seconds), append(units, s.seconds/s.expected)

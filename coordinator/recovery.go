@@ -33,30 +33,30 @@ type recovery struct {
 type recoveryStats struct {
 	// repeated counts the rounds that were repeated because of rollbacks.
 	repeated param.Version
-	// from is the version before the current rollback. It is 0 once that is added to repeated.
-	from param.Version
+	// rolledBackFrom is the version before the current rollback. It is 0 once that is added to repeated.
+	rolledBackFrom param.Version
 	// restarts counts the losses of nodes with work, and of workers that made no progress.
 	restarts int
-	// lost is when a failure stalled training, and zero while it runs.
-	lost time.Time
-	// until is the version whose existence shows that training has resumed.
-	until param.Version
-	// outlived is the version of the newest checkpoint at the last restart of the whole cluster.
-	outlived param.Version
-	// again counts the restarts of the whole cluster without a newer checkpoint.
-	again int
-	// refusals counts the fences that servers have rejected since training last resumed.
-	refusals int
+	// stalledSince is when a failure stalled training, and zero while it runs.
+	stalledSince time.Time
+	// resumedVersion is the version whose existence shows that training has resumed.
+	resumedVersion param.Version
+	// checkpointAtRestart is the version of the newest checkpoint at the last restart of the whole cluster.
+	checkpointAtRestart param.Version
+	// clusterRestarts counts the restarts of the whole cluster without a newer checkpoint.
+	clusterRestarts int
+	// rejectedFences counts the fences that servers have rejected since training last resumed.
+	rejectedFences int
 
 	// stalled is the time that failures have cost training. It counts from the last progress before each, since a
 	// silent node is only noticed after its lease.
 	stalled time.Duration
-	// advanced is when the version last changed.
-	advanced time.Time
-	// seen is the version that it changed to.
-	seen param.Version
-	// phases has the beginnings and ends of the stalls, for the Timeline.
-	phases []PhaseStart
+	// lastProgress is when the version last changed.
+	lastProgress time.Time
+	// lastVersion is the version that it changed to.
+	lastVersion param.Version
+	// stallPhases has the beginnings and ends of the stalls, for the Timeline.
+	stallPhases []PhaseStart
 
 	// rollbacks counts the rollbacks to the same checkpoint.
 	rollbacks RetryCounter
@@ -66,46 +66,46 @@ type recoveryStats struct {
 	steps map[string]RetryCounter
 }
 
-// lose records the start of a stall.
-func (r *recoveryStats) lose(now time.Time) {
-	if r.lost.IsZero() {
-		r.lost = now
+// beginStall records the start of a stall.
+func (r *recoveryStats) beginStall(now time.Time) {
+	if r.stalledSince.IsZero() {
+		r.stalledSince = now
 	}
 }
 
-// back counts the rounds that a rollback to version v repeats.
-func (r *recoveryStats) back(v param.Version) {
-	r.repeated, r.from = r.repeated+max(r.from, v)-v, 0
+// countRepeated counts the rounds that a rollback to version v repeats.
+func (r *recoveryStats) countRepeated(v param.Version) {
+	r.repeated, r.rolledBackFrom = r.repeated+max(r.rolledBackFrom, v)-v, 0
 }
 
-// needs records that the stall lasts at least until version v exists.
-func (r *recoveryStats) needs(v param.Version) { r.until = max(r.until, v) }
+// extendStall records that the stall lasts at least until version v exists.
+func (r *recoveryStats) extendStall(v param.Version) { r.resumedVersion = max(r.resumedVersion, v) }
 
-// ends is called with the ranges' version after each heartbeat. It reports whether a stall has just ended, and its
+// endStall is called with the ranges' version after each heartbeat. It reports whether a stall has just ended, and its
 // duration. last is the final version.
-func (r *recoveryStats) ends(now time.Time, version, last param.Version) (took time.Duration, ended bool) {
-	if r.lost.IsZero() && version != r.seen {
-		r.seen, r.advanced = version, now
+func (r *recoveryStats) endStall(now time.Time, version, last param.Version) (took time.Duration, ended bool) {
+	if r.stalledSince.IsZero() && version != r.lastVersion {
+		r.lastVersion, r.lastProgress = version, now
 	}
-	if r.lost.IsZero() || version < min(r.until, last) {
+	if r.stalledSince.IsZero() || version < min(r.resumedVersion, last) {
 		return 0, false
 	}
-	took = now.Sub(r.lost)
-	r.stalled += now.Sub(cmp.Or(r.advanced, r.lost))
-	r.seen, r.advanced = version, now
-	r.lost, r.until, r.refusals = time.Time{}, 0, 0
+	took = now.Sub(r.stalledSince)
+	r.stalled += now.Sub(cmp.Or(r.lastProgress, r.stalledSince))
+	r.lastVersion, r.lastProgress = version, now
+	r.stalledSince, r.resumedVersion, r.rejectedFences = time.Time{}, 0, 0
 	return took, true
 }
 
-// forgive resets the failure counters of a stream job that has caught up with its source. Such a job makes no progress
+// resetRetries resets the failure counters of a stream job that has caught up with its source. Such a job makes no progress
 // for lack of rows, so unrelated failures would otherwise add up until they fail it.
-func (r *recoveryStats) forgive() {
-	r.again = 0
+func (r *recoveryStats) resetRetries() {
+	r.clusterRestarts = 0
 	r.rollbacks, r.takeovers, r.steps = RetryCounter{}, RetryCounter{}, nil
 }
 
 // furthestVersion returns the highest version that a range has now, or had before the rollback that is in progress.
-func (c *recovery) furthestVersion() param.Version { return max(c.ranges.newest(), c.from) }
+func (c *recovery) furthestVersion() param.Version { return max(c.ranges.newest(), c.rolledBackFrom) }
 
 // reassign releases the workers and units of a lost trainer, and reports whether it had any.
 func (c *recovery) reassign(node param.NodeID, reason string) bool {
@@ -122,7 +122,7 @@ func (c *recovery) reassign(node param.NodeID, reason string) bool {
 	if len(workers) > 0 {
 		what = formatIDs("worker", workers)
 	}
-	c.lose(c.now)
+	c.beginStall(c.now)
 	c.emit(Event{Kind: "failure", Node: node, Workers: workers, Round: param.Round(c.ranges.version()),
 		Message: fmt.Sprintf("node %s was lost (%s), and with it %s", node, reason, what)})
 	return true
@@ -155,7 +155,7 @@ func (c *recovery) promoteReplicas(node param.NodeID, ids []param.RangeID, reaso
 	for _, id := range ids {
 		to := r.replicas[id].node
 		promoted[to], copies[to] = append(promoted[to], id), append(copies[to], id.Copy(r.replicas[id].view))
-		r.servers[id], r.made[to] = to, true
+		r.servers[id], r.created[to] = to, true
 	}
 	for _, to := range r.nodes() {
 		if len(promoted[to]) > 0 {
@@ -166,8 +166,8 @@ func (c *recovery) promoteReplicas(node param.NodeID, ids []param.RangeID, reaso
 		}
 	}
 	c.restarts++
-	c.lose(c.now)
-	c.needs(r.version() + 1)
+	c.beginStall(c.now)
+	c.extendStall(r.version() + 1)
 	c.checkpoints.running = nil // a part of it is lost
 	c.workers.fenceAgain()
 	return true
@@ -176,7 +176,7 @@ func (c *recovery) promoteReplicas(node param.NodeID, ids []param.RangeID, reaso
 // loseServer handles the loss of a server whose ranges cannot fail over.
 func (c *recovery) loseServer(node param.NodeID, reason string) {
 	c.restarts++
-	c.lose(c.now)
+	c.beginStall(c.now)
 	to, version := "the start", param.Version(0)
 	if last := c.checkpoints.newest(); last != nil {
 		to = fmt.Sprintf("the checkpoint of round %d", last.Version)
@@ -193,8 +193,8 @@ func (c *recovery) loseServer(node param.NodeID, reason string) {
 // rollback restores every range from the last complete checkpoint, or from the start, on the remaining
 // servers. All workers restart under terms above all earlier ones, so that older messages are rejected.
 func (c *recovery) rollback() {
-	c.needs(c.ranges.version() + 1)
-	c.from = max(c.from, c.ranges.version())
+	c.extendStall(c.ranges.version() + 1)
+	c.rolledBackFrom = max(c.rolledBackFrom, c.ranges.version())
 	c.ranges.newEra(c.workers.restart())
 	c.checkpoints.running = nil
 	c.units.reset()

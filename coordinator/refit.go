@@ -128,7 +128,7 @@ func (t *trainingWorkflow) beginSecondFit(first *FirstFit) {
 			end.DonePlan = first.Plan
 		}
 		t.send(x.Node, Order{End: end})
-		x.storage, x.outdated, x.held = storageUnknown, false, false
+		x.storage, x.outdated, x.hadState = storageUnknown, false, false
 		if x.trainer != excluded {
 			x.trainer = unasked
 		}
@@ -152,7 +152,7 @@ func (t *trainingWorkflow) nextFit() *fitState {
 	f.ranges.era, f.ranges.floor, f.ranges.view = t.ranges.era+1, t.workers.restart(), t.ranges.view
 	f.workers.minTerm = t.workers.minTerm
 	// These belong to the job as a whole.
-	f.checkpoints.off, f.checkpoints.resume = t.checkpoints.off, t.checkpoints.resume
+	f.checkpoints.offReason, f.checkpoints.resume = t.checkpoints.offReason, t.checkpoints.resume
 	f.placement.bounds, f.placement.idleReported = t.placement.bounds, t.placement.idleReported
 	f.placement.reserved, f.placement.gatherReported = t.placement.reserved, t.placement.gatherReported
 	f.recovery.flow, f.recovery.restarts, f.recovery.repeated = t, t.recovery.restarts, t.recovery.repeated
@@ -171,9 +171,9 @@ func decodeSummary(encoded []byte) *metric.Summary {
 	return panics.Must(s, gob.NewDecoder(bytes.NewReader(encoded)).Decode(s)) // endFirstFit has encoded it
 }
 
-// repeats reports whether an event of the second fit would only repeat what the first fit has said about the data
+// repeatsFirstFit reports whether an event of the second fit would only repeat what the first fit has said about the data
 // and the settings. A setting that has another value now is news, since the saved model has that value.
-func (d *jobContext) repeats(e Event) bool {
+func (d *jobContext) repeatsFirstFit(e Event) bool {
 	if d.firstFit == nil {
 		return false
 	}

@@ -99,8 +99,8 @@ func TestRefitResumes(t *testing.T) {
 		again.settle()
 		return again
 	}
-	if same := resume(); same.Plan().TrainRows != 200 || same.checkpoints.from != found[0].Version {
-		t.Errorf("it trains on %d rows from version %d", same.Plan().TrainRows, same.checkpoints.from)
+	if same := resume(); same.Plan().TrainRows != 200 || same.checkpoints.resumedFrom != found[0].Version {
+		t.Errorf("it trains on %d rows from version %d", same.Plan().TrainRows, same.checkpoints.resumedFrom)
 	}
 	resume("data.fold=1").failed("belong to a different plan")
 }

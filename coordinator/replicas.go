@@ -80,8 +80,8 @@ func (p *Placement) maintainReplicas() {
 		}
 	}
 	pool := p.serverPool()
-	if v := r.moving; v != nil && v.there && v.replica.node == "" {
-		r.arrived(v, pool)
+	if v := r.moving; v != nil && v.arrived && v.replica.node == "" {
+		r.handleArrival(v, pool)
 	}
 	if r.moving != nil || p.now.Before(r.pausedUntil) {
 		return
@@ -174,8 +174,8 @@ func (c ReplicateResponse) apply(m *Machine, from *member) {
 	if int(c.Range) >= len(r.replicas) || r.servers[c.Range] != from.Node {
 		return
 	}
-	if v := r.moving; v != nil && v.there && v.id == c.Range && v.replica.view == c.View {
-		r.finish(v, c.Err)
+	if v := r.moving; v != nil && v.arrived && v.id == c.Range && v.replica.view == c.View {
+		r.finishMoveWithReplica(v, c.Err)
 		return
 	}
 	x := &r.replicas[c.Range]
@@ -200,7 +200,7 @@ func (c ReplicateResponse) apply(m *Machine, from *member) {
 // loseReplicas lets the ranges continue without the replicas of a lost node.
 func (r *rangeSet) loseReplicas(node param.NodeID) {
 	moved := r.moving
-	if moved != nil && !moved.there {
+	if moved != nil && !moved.arrived {
 		moved = nil
 	}
 	for _, id := range r.ids() {
@@ -233,6 +233,6 @@ func (p PromoteReplicaResponse) apply(m *Machine, from *member) {
 	}
 	m.ranges.route()
 	if m.phase == Saving {
-		m.askAgain()
+		m.repeatSaveOrder()
 	}
 }

@@ -57,7 +57,7 @@ func (m *Machine) Position() (reached, saved param.Version) {
 		saved = c.Version
 	}
 	if m.takeover != nil {
-		return m.takeover.reached(), saved
+		return m.takeover.estimateVersion(), saved
 	}
 	return m.recovery.furthestVersion(), saved
 }

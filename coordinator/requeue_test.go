@@ -11,7 +11,7 @@ import (
 
 func TestRequeuedJobKeepsItsCheckpoint(t *testing.T) {
 	f := running(t)
-	f.checkpoints.done = []Checkpoint{{Dir: "a", Version: 3}}
+	f.checkpoints.complete = []Checkpoint{{Dir: "a", Version: 3}}
 	short := &param.Error{Kind: param.Full, Err: errFlaky, Shortage: &param.Shortage{Node: "t1"}}
 	f.Machine.Step(f.now, "t1", NodeProgress{Err: short})
 	if f.Shortage() == nil {
@@ -35,7 +35,7 @@ func TestLargeModelFollowsTheMemory(t *testing.T) {
 	for node, memory := range map[param.NodeID]int64{"large": 32e9, "a": 8.1e9, "b": 7.9e9} {
 		d.members.add(Member{Node: node, Memory: memory})
 	}
-	if got := count(newRangeSet(d, 12).placeOn([]param.NodeID{"a", "b", "large"})); got["large"] != 8 || got["a"] != 2 {
+	if got := countByNode(newRangeSet(d, 12).placeOn([]param.NodeID{"a", "b", "large"})); got["large"] != 8 || got["a"] != 2 {
 		t.Errorf("the servers get %v", got)
 	}
 }

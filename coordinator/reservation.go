@@ -41,7 +41,7 @@ func (p *Placement) reserve() {
 	r, couldServe := &p.reserved, func(x *member) bool { return x.Server && x.storage != storageInvisible }
 	var ofTrainers, ofServers float64
 	r.trainers, ofTrainers = choose(p.bounds.Trainers, couldTrain, p.loads(), p.trainerRank)
-	r.servers, ofServers = choose(p.bounds.Servers, couldServe, count(p.ranges.servers), p.serverRank)
+	r.servers, ofServers = choose(p.bounds.Servers, couldServe, countByNode(p.ranges.servers), p.serverRank)
 	r.share = max(ofTrainers, ofServers)
 }
 

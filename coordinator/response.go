@@ -151,7 +151,7 @@ type SaveModelResponse struct {
 	// hooks of that kind know. The coordinator passes them on to those hooks, for the report, for warnings and for the
 	// epochs of data.refit. Examples are the share of each topic, the singular values and residuals of lsi, the
 	// overdispersion under model.inference, and the number of trees that gbdt has kept. Most kinds have none.
-	Measured []float64
+	ModelStatistics []float64
 	// Terms has the heaviest terms of each topic, as JSON that the coordinator does not read.
 	Terms []byte
 	// Comparison is the only result of SaveModelOrder.Compare.

@@ -52,7 +52,7 @@ type Result struct {
 	Objective float64
 	// ModelStatistics are numbers about the saved model that only the hooks of its kind interpret, such as the share of
 	// each topic. See SaveModelResponse.
-	Measured []float64
+	ModelStatistics []float64
 	// Terms has the heaviest terms of each topic as JSON, for a topic model.
 	Terms []byte
 	// Quarantined counts the bad rows that were left out.
@@ -104,7 +104,7 @@ func (p *jobParts) modelResult() Result {
 	saved, threshold := p.model.saved, p.model.threshold
 	r := Result{
 		Train: p.data.train, Test: p.data.test, Plan: p.data.plan,
-		SHA256: saved.SHA256, Measured: saved.Measured, Terms: saved.Terms,
+		SHA256: saved.SHA256, ModelStatistics: saved.ModelStatistics, Terms: saved.Terms,
 		Metrics: p.model.metrics(), Summaries: p.model.sums, Restarts: p.recovery.restarts, Repeated: p.recovery.repeated,
 		Chosen: slices.Concat(p.planner.chosen, threshold.Decisions), Threshold: threshold.Value,
 		ReadTime: between(Scanning, Preparing), TrainTime: between(Training, Evaluating),
@@ -126,7 +126,7 @@ func (t *trainingWorkflow) result() Result {
 	r := t.modelResult()
 	r.Epochs = t.stopping.epochs()
 	r.Rounds = t.stopping.target()
-	r.Trained = max(0, float64(r.Rounds)-float64(t.checkpoints.from)) / float64(r.Plan.PerEpoch)
+	r.Trained = max(0, float64(r.Rounds)-float64(t.checkpoints.resumedFrom)) / float64(r.Plan.PerEpoch)
 	r.DataSHA256 = r.Train.SHA256
 	r.Rows, r.Quarantined = r.Plan.TrainRows, t.data.quarantined()
 	if e := r.Train.Expansion; e != nil {
@@ -165,10 +165,10 @@ func (t *trainingWorkflow) result() Result {
 // selfCheckInput returns what package selfcheck needs to warn of a poor model.
 func (t *trainingWorkflow) selfCheckInput() *selfcheck.Result {
 	j, epochs, first := t.job, t.stopping.epochs(), t.ranges.status[0]
-	r := &selfcheck.Result{Plan: t.data.plan, Summaries: t.model.sums, Hooks: t.hooks, Measured: t.model.saved.Measured,
+	r := &selfcheck.Result{Plan: t.data.plan, Summaries: t.model.sums, Hooks: t.hooks, Measured: t.model.saved.ModelStatistics,
 		NotConverged: first.outcome().NotConverged,
 		Exhausted:    j.Method().Optimizer && epochs >= j.Run.Epochs,
-		Fixed:        t.trials.open == nil && epochs == j.Run.Epochs, UnseenClasses: t.data.plan.UnseenClasses(t.data.test) != nil}
+		Fixed:        t.trials.initialPlan == nil && epochs == j.Run.Epochs, UnseenClasses: t.data.plan.UnseenClasses(t.data.test) != nil}
 	if t.firstFit != nil && t.firstFit.Train != nil {
 		r.FirstTrain = decodeSummary(t.firstFit.Train)
 	}
@@ -193,7 +193,7 @@ func (m *Machine) ReleaseData() {
 	m.usage.release()
 	m.finished.status = &last
 	m.timeline = timelineRecorder{}
-	m.data.forget()
+	m.data.release()
 	m.flow.release()
 	m.units.reset()
 	m.model.sums = nil

@@ -100,7 +100,7 @@ func TestTransformLimit(t *testing.T) {
 // TestRestoreWithoutMemory: a server that has no room for a checkpoint fails the job, which keeps its checkpoints.
 func TestRestoreWithoutMemory(t *testing.T) {
 	f := running(t)
-	f.checkpoints.done = []Checkpoint{{Dir: "a", Version: 1}, {Dir: "b", Version: 2}}
+	f.checkpoints.complete = []Checkpoint{{Dir: "a", Version: 1}, {Dir: "b", Version: 2}}
 	f.leave("s2")
 	f.Step(f.now, "s1", CreateRangesResponse{Era: f.ranges.era, Err: param.Errorf(param.Full, "out of memory")})
 	f.failed("out of memory")

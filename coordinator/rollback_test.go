@@ -133,7 +133,7 @@ func TestSlowCopiesLengthenTheDefaultPause(t *testing.T) {
 		f.job.Run.Checkpoint.Every, f.job.FixedInterval = c.every, c.given
 		f.reach(5)
 		dueAfter := func(pause time.Duration) bool {
-			f.checkpoints.last = f.now.Add(-pause)
+			f.checkpoints.lastEnded = f.now.Add(-pause)
 			f.pass(time.Second)
 			return f.checkpoints.running != nil
 		}
@@ -421,7 +421,7 @@ func TestRangesFollowTheServers(t *testing.T) {
 		return f
 	}
 	f := begin(7, nil)
-	if n := len(count(f.ranges.servers)); n != 7 {
+	if n := len(countByNode(f.ranges.servers)); n != 7 {
 		t.Errorf("%d of 7 servers have ranges", n)
 	}
 	submitted := f.training().submitted
@@ -585,7 +585,7 @@ func TestDrainWaitsForNewTrainer(t *testing.T) {
 	f.rules["t3"].inbox = nil
 	f.Drain(f.now, "t1")
 	f.Drain(f.now, "t2")
-	f.checkpoints.requested = time.Time{} // as if the last checkpoint were written
+	f.checkpoints.requestedAt = time.Time{} // as if the last checkpoint were written
 	if !f.Placement().Busy("t1") || !f.Placement().Busy("t2") {
 		t.Error("a trainer may leave with its workers")
 	}

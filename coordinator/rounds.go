@@ -15,8 +15,8 @@ import (
 // apply assigns the workers whose terms all servers have raised. A server that rejects a fence counts as lost.
 func (f FenceResponse) apply(m *Machine, from *member) {
 	if f.Err != nil {
-		m.recovery.refusals++
-		if m.recovery.refusals >= m.limits.Tries || param.KindOf(f.Err) == param.Full {
+		m.recovery.rejectedFences++
+		if m.recovery.rejectedFences >= m.limits.Tries || param.KindOf(f.Err) == param.Full {
 			m.fail(fmt.Errorf("parameter server %s: %w", from.Node, f.Err))
 		} else if m.workers.any(fencing) { // else the response is from an earlier era
 			m.recovery.loseServer(from.Node, f.Err.Error())
@@ -27,7 +27,7 @@ func (f FenceResponse) apply(m *Machine, from *member) {
 		return
 	}
 	for _, a := range m.workers.fenced(from.Node, f.Fences, m.flow.progress().target) {
-		m.recovery.needs(param.Version(a.Round) + 1) // the next version needs this worker's contribution
+		m.recovery.extendStall(param.Version(a.Round) + 1) // the next version needs this worker's contribution
 	}
 }
 
@@ -82,7 +82,7 @@ func (p NodeProgress) apply(m *Machine, from *member) {
 	}
 	from.store, from.saved = p.Store, p.Saved
 	if p.Computing {
-		m.computed = m.now
+		m.lastComputing = m.now
 	}
 	for _, s := range p.Workers {
 		m.workers.updateStatus(from.Node, s)
@@ -99,7 +99,7 @@ func (p NodeProgress) apply(m *Machine, from *member) {
 		return
 	}
 	version := m.ranges.version()
-	if took, ended := m.recovery.ends(m.now, version, param.Version(m.flow.progress().target)); ended {
+	if took, ended := m.recovery.endStall(m.now, version, param.Version(m.flow.progress().target)); ended {
 		m.recovery.noteRecovery(took)
 		m.emit(Event{Kind: "recovery", Round: param.Round(version), Message: fmt.Sprintf("training resumed %.2f s after the failure", took.Seconds()),
 			Metrics: map[string]float64{"seconds": took.Seconds()}})
@@ -120,7 +120,7 @@ func (c *recovery) checkWorkers(p *Placement) {
 	if trainers := p.trainers(); len(trainers) > 0 {
 		if n := c.workers.evictStalled(trainers); n > 0 {
 			c.restarts += n
-			c.lose(c.now)
+			c.beginStall(c.now)
 		}
 	}
 }

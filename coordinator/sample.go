@@ -107,7 +107,7 @@ func (x *fitter) sampled(set plan.Set, from *member, result []byte) {
 		return
 	}
 	if s.round != nil {
-		x.tuned += elapsed(s.began, x.now)
+		x.tuningTime += elapsed(s.began, x.now)
 	}
 	results, found := s.statistics, make([]plan.SampleStatistics, len(s.statistics))
 	s.statistics = nil

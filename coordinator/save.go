@@ -161,7 +161,7 @@ func (s SaveModelResponse) apply(m *Machine, from *member) {
 		m.model.saved = s
 		m.emit(Event{Kind: "saved", Node: from.Node, ModelSHA256: s.SHA256, Message: "model " + s.SHA256})
 		var marker param.NodeID
-		if m.checkpoints.off == "" {
+		if m.checkpoints.offReason == "" {
 			marker = m.ranges.servers[0]
 		}
 		m.end(Done, "done", marker)

@@ -178,7 +178,7 @@ func (m *Machine) Scans() (train, test *plan.Manifest) {
 // apply finishes the units that a trainer has read, or has one distributed again after a transient error. The results
 // of the scan are kept here, and those of other units go to the workflow.
 func (f FitResponse) apply(m *Machine, from *member) {
-	u := m.units.held(f.Unit, from.Node)
+	u := m.units.findHeld(f.Unit, from.Node)
 	if u == nil || m.phase != Fitting && m.phase != Scoring && !u.Set.IsScan() {
 		return
 	}
@@ -193,7 +193,7 @@ func (f FitResponse) apply(m *Machine, from *member) {
 	}
 	m.units.finish(u)
 	for _, merged := range f.Merged {
-		other := m.units.held(merged, from.Node)
+		other := m.units.findHeld(merged, from.Node)
 		if other == nil || other.Set != u.Set { // a trainer loses the units of an order together
 			m.fail(m.errorAt(from.Node, param.Errorf(param.Invalid, "its statistics include unit %d, which it does not hold", merged.Number)))
 			return

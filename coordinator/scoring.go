@@ -106,7 +106,7 @@ func (t *scoringWorkflow) finishUnit(u plan.Unit, from param.NodeID, result []by
 func (t *scoringWorkflow) waitsFor() (owner, why string) {
 	switch {
 	case t.phase == Waiting:
-		return cluster, needsTrainer
+		return clusterOwner, needsTrainer
 	case t.phase != Scoring:
 		return "", ""
 	case !t.planning:

@@ -17,7 +17,7 @@ func TestAsksFewNodes(t *testing.T) {
 	}
 	f.run(Training)
 	f.settle()
-	f.pass(2 * tryEvery)
+	f.pass(2 * idleAdvanceEvery)
 	asked := func() (servers, trainers map[param.NodeID]bool) {
 		servers, trainers = map[param.NodeID]bool{}, map[param.NodeID]bool{}
 		for _, o := range f.sent {

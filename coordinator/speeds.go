@@ -33,14 +33,14 @@ type speedMeter struct {
 	// its previous reading is the one to compare.
 	recent map[param.NodeID][2]passReading
 	// imbalance has the windows so far that speak for other shares. It is zero if the last one did not.
-	suspicion suspicion
+	imbalance imbalance
 	// noise is the most evidence that a recent imbalance has had. One that has moved workers counts too, so that each
 	// move in a series needs twice the evidence of the one before.
 	noise float64
 }
 
-// suspicion collects consecutive windows whose mean speaks for other shares.
-type suspicion struct {
+// imbalance collects consecutive windows whose mean speaks for other shares.
+type imbalance struct {
 	// windows is their number.
 	windows float64
 	// logs has the sum of the logarithms of each trainer's seconds per pass. A single long pause weighs less in the
@@ -52,7 +52,7 @@ type suspicion struct {
 }
 
 // add adds a window, and returns each trainer's mean seconds per pass.
-func (s *suspicion) add(seconds map[param.NodeID]float64) map[param.NodeID]float64 {
+func (s *imbalance) add(seconds map[param.NodeID]float64) map[param.NodeID]float64 {
 	if s.windows++; s.logs == nil {
 		s.logs = map[param.NodeID]float64{}
 	}
@@ -64,9 +64,9 @@ func (s *suspicion) add(seconds map[param.NodeID]float64) map[param.NodeID]float
 	return means
 }
 
-// closeSuspicion forgets the current imbalance, if there is one, and counts its evidence as noise.
-func (s *speedMeter) closeSuspicion() {
-	s.noise, s.suspicion = max(s.noise, s.suspicion.evidence), suspicion{}
+// closeImbalance forgets the current imbalance, if there is one, and counts its evidence as noise.
+func (s *speedMeter) closeImbalance() {
+	s.noise, s.imbalance = max(s.noise, s.imbalance.evidence), imbalance{}
 }
 
 // passReading is a trainer's total computing time after some passes.
@@ -123,7 +123,7 @@ func (s *speedMeter) read() map[param.NodeID]passReading {
 		readings[w.node], terms[i], least = r, w.term, min(least, r.passes)
 	}
 	if !slices.Equal(terms, s.terms) {
-		s.terms, s.start, s.recent, s.suspicion = terms, nil, map[param.NodeID][2]passReading{}, suspicion{}
+		s.terms, s.start, s.recent, s.imbalance = terms, nil, map[param.NodeID][2]passReading{}, imbalance{}
 	}
 	for node, r := range readings {
 		recent := s.recent[node]
@@ -145,8 +145,8 @@ func (s *speedMeter) measure(trainers []param.NodeID, target param.Round) {
 	if len(now) < 2 || len(trainers) < 2 {
 		return
 	}
-	level := isLevel(now)
-	if s.start == nil || level && !isLevel(s.start) {
+	level := areOfSamePass(now)
+	if s.start == nil || level && !areOfSamePass(s.start) {
 		s.start = now
 		return
 	}
@@ -161,12 +161,12 @@ func (s *speedMeter) measure(trainers []param.NodeID, target param.Round) {
 	if longest >= minWindow {
 		s.start, s.noise = now, float64(s.noise*noiseDecay)
 		left := min(int64(target/s.data.plan.PerEpoch)-done, max(done, expectedPasses))
-		s.adopt(trainers, s.suspicion.add(seconds), done, left)
+		s.rebalance(trainers, s.imbalance.add(seconds), done, left)
 	}
 }
 
-// isLevel reports whether all readings are of the same pass.
-func isLevel(readings map[param.NodeID]passReading) bool {
+// areOfSamePass reports whether all readings are of the same pass.
+func areOfSamePass(readings map[param.NodeID]passReading) bool {
 	passes := map[int64]bool{}
 	for _, r := range readings {
 		passes[r.passes] = true
@@ -174,10 +174,10 @@ func isLevel(readings map[param.NodeID]passReading) bool {
 	return len(passes) == 1
 }
 
-// adopt derives the trainers' speeds from their seconds per pass. It stores them in the members, which makes placement
+// rebalance derives the trainers' speeds from their seconds per pass. It stores them in the members, which makes placement
 // move workers, only if the time saved over passesLeft passes exceeds the cost of the moves, and the evidence stands
 // out from the noise.
-func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]float64, passesDone, passesLeft int64) {
+func (s *speedMeter) rebalance(trainers []param.NodeID, seconds map[param.NodeID]float64, passesDone, passesLeft int64) {
 	capacities, held := make([]capacity, len(trainers)), make([]int, len(trainers))
 	unit, slowest := 0.0, trainers[0] // unit is the seconds for which a core of speed 1 computes a worker's pass
 	for i, node := range trainers {
@@ -216,15 +216,15 @@ func (s *speedMeter) adopt(trainers []param.NodeID, seconds map[param.NodeID]flo
 	// of unit.
 	excess := max(worthwhileTime*before/after, recovery)
 	if unit == 0 || excess <= 1 || after >= before || (before-after)*float64(passesLeft) < loading {
-		s.closeSuspicion()
+		s.closeImbalance()
 		return
 	}
-	evidence := float64(s.suspicion.windows * linalg.Log(excess))
-	s.suspicion.evidence = max(s.suspicion.evidence, evidence)
+	evidence := float64(s.imbalance.windows * linalg.Log(excess))
+	s.imbalance.evidence = max(s.imbalance.evidence, evidence)
 	if evidence < minEvidence+float64(noiseFactor*s.noise) {
 		return
 	}
-	s.closeSuspicion()
+	s.closeImbalance()
 	for i, node := range trainers {
 		s.members.find(node).speed = capacities[i].speed
 	}

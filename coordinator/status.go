@@ -82,7 +82,7 @@ func (m *Machine) Status(now time.Time) Status {
 	if s.Store = m.members.busyStore(s.Owner); s.Store != "" {
 		s.Why += ", and waits for the store: " + s.Store
 	}
-	if (m.phase == Training || m.phase == Recovering) && m.takeover == nil && s.Owner != cluster {
+	if (m.phase == Training || m.phase == Recovering) && m.takeover == nil && s.Owner != clusterOwner {
 		_, why := m.flow.waitsFor()
 		s.InRound = why == "" && m.ranges.moving == nil
 	}
@@ -106,7 +106,7 @@ func (m *Machine) Status(now time.Time) Status {
 func (m *Machine) describeRounds(s *Status, now time.Time) {
 	p := m.data.plan
 	if m.phase == Training && s.Interval > 0 {
-		s.Unsaved = now.Sub(m.checkpoints.kept)
+		s.Unsaved = now.Sub(m.checkpoints.savedUntil)
 	}
 	s.Quarantined = m.data.quarantined()
 	s.Version, s.Rounds = m.ranges.version(), p.Rounds
@@ -135,10 +135,10 @@ func (p *Placement) riskWarning() string {
 	switch {
 	case p.over() || p.data.plan == nil:
 		return ""
-	case b.off != "" && p.job.Run.Checkpoint.Interval() > 0: // else the job wants none, as the trials of a search
-		return "no checkpoints: " + b.off
-	case b.failed != "":
-		return "the last checkpoint failed: " + b.failed
+	case b.offReason != "" && p.job.Run.Checkpoint.Interval() > 0: // else the job wants none, as the trials of a search
+		return "no checkpoints: " + b.offReason
+	case b.lastError != "":
+		return "the last checkpoint failed: " + b.lastError
 	case p.phase == Training && p.lacksServers():
 		return noReplicasWarning
 	}

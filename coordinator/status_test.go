@@ -8,7 +8,7 @@ func TestOnlyWantedCheckpointsAreMissed(t *testing.T) {
 		t.Errorf("a job that has turned them off has the warning %q", warning)
 	}
 	f = running(t)
-	f.checkpoints.off = "no shared storage"
+	f.checkpoints.offReason = "no shared storage"
 	if warning := f.Status(f.now).Warning; warning != "no checkpoints: no shared storage" {
 		t.Errorf("a job that cannot have them has the warning %q", warning)
 	}

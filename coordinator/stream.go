@@ -28,12 +28,12 @@ type streamWorkflow struct {
 	// publish decides which models become versions.
 	publish publisher
 
-	// recalled says that a server has searched for the checkpoints of earlier jobs or coordinators.
-	recalled bool
+	// checkpointsSearched says that a server has searched for the checkpoints of earlier jobs or coordinators.
+	checkpointsSearched bool
 	// era is the first era of the ranges under this coordinator.
 	era int
-	// retry is the earliest time of the next step, after the source was unavailable.
-	retry time.Time
+	// retryAt is the earliest time of the next step, after the source was unavailable.
+	retryAt time.Time
 	// quarantine has the latest bad rows, at most statusBadRows of them.
 	quarantine []plan.BadRow
 }
@@ -64,7 +64,7 @@ func (s *streamWorkflow) tick() { s.source.checkTimeout() }
 func (s *streamWorkflow) handle(from *member, r Response) {
 	switch r := r.(type) {
 	case StreamResponse:
-		s.answered(from, r)
+		s.dispatchResponse(from, r)
 	case ProbeStorageResponse:
 		s.probed(from, r)
 	case CommitCheckpointResponse:
@@ -79,7 +79,7 @@ func (s *streamWorkflow) handle(from *member, r Response) {
 }
 
 func (s *streamWorkflow) progress() progress {
-	p := progress{learned: EpochTotals{Rows: s.at.Total.Rows}, continued: true, holdsRanges: s.publish.holdsRanges()}
+	p := progress{learned: EpochTotals{Rows: s.learned.Total.Rows}, continued: true, holdsRanges: s.publish.holdsRanges()}
 	if s.data.plan != nil {
 		p.target = cmp.Or(s.until, s.data.plan.Rounds)
 	}
@@ -125,7 +125,7 @@ func (s *streamWorkflow) rewind() {
 		mark.Progress.Position = *s.Start
 	}
 	s.restore(mark)
-	s.until = s.at.Round
+	s.until = s.learned.Round
 }
 
 func (s *streamWorkflow) lose(node param.NodeID) {
@@ -133,7 +133,7 @@ func (s *streamWorkflow) lose(node param.NodeID) {
 		s.source.request = streamRequest{}
 	}
 	if s.source.waiter == node {
-		s.source.available()
+		s.source.noteAvailable()
 	}
 	if p := &s.publish; p.request.node == node || p.stage == staging && slices.Contains(s.ranges.servers, node) {
 		s.publish.abandon()
@@ -146,7 +146,7 @@ func (s *streamWorkflow) reload(p PersistentState, _ jobData) takeoverMode {
 		s.StreamState = *p.Stream
 	}
 	s.era = p.Era + 1
-	s.checkpoints.done = p.Checkpoints
+	s.checkpoints.complete = p.Checkpoints
 	s.ranges.era = s.era
 	s.workers.minTerm = param.Term(s.incarnation) << termBits
 	return replayLog
@@ -158,12 +158,12 @@ func (s *streamWorkflow) waitsFor() (owner, why string) {
 	switch {
 	case s.phase != Training && s.reopen.backsOff():
 		return string(s.reopen.node), fmt.Sprintf("retries every %v: %v", pollEvery, s.reopen.err)
-	case s.phase == Scanning && !s.recalled:
-		return string(s.checkpoints.writer), "looks for checkpoints to continue from"
+	case s.phase == Scanning && !s.checkpointsSearched:
+		return string(s.checkpoints.probeWriter), "looks for checkpoints to continue from"
 	case s.phase != Scanning && (s.phase != Training || s.ranges.moving != nil):
 		return "", ""
 	case s.step == nil && s.publish.holdsTraining():
-		return cmp.Or(string(s.publish.request.node), joined(s.ranges.nodes())), s.publish.stage.String()
+		return cmp.Or(string(s.publish.request.node), commaList(s.ranges.nodes())), s.publish.stage.String()
 	case c.err != nil && (s.step == nil || len(s.pending()) > 0 && s.now.Sub(c.since) > pollEvery):
 		return source, fmt.Sprintf("is unavailable, and is retried every %v: %v", pollEvery, c.err)
 	case s.step != nil && s.step.trains:
@@ -175,10 +175,10 @@ func (s *streamWorkflow) waitsFor() (owner, why string) {
 	case s.phase == Scanning:
 		return string(c.request.node), "reads the head of the stream, and fits the features to it"
 	case len(s.Log) >= maxLog:
-		return joined(s.ranges.nodes()), "must write a checkpoint before more rows are read"
+		return commaList(s.ranges.nodes()), "must write a checkpoint before more rows are read"
 	case len(c.lag.Unavailable) > 0:
 		return source, "has no new rows, but these partitions are unavailable: " + strings.Join(c.lag.Unavailable, ", ")
-	case c.lag.Behind > 0 && c.request.open() && s.now.Sub(c.grew) < pollEvery || !c.reached:
+	case c.lag.Behind > 0 && c.request.open() && s.now.Sub(c.lastNewRows) < pollEvery || !c.reached:
 		return string(c.request.node), "reads the next segment of the stream"
 	case c.lag.Total() > 0:
 		return source, fmt.Sprintf("has %d %s that cannot be read yet, such as an incomplete file or an open transaction", c.lag.Total(), c.lag.Unit)
@@ -186,8 +186,8 @@ func (s *streamWorkflow) waitsFor() (owner, why string) {
 	return source, "is idle: no partition has new rows"
 }
 
-// answered passes a response to the part that has asked for it, and ignores one that is no longer awaited.
-func (s *streamWorkflow) answered(from *member, r StreamResponse) {
+// dispatchResponse passes a response to the part that has asked for it, and ignores one that is no longer awaited.
+func (s *streamWorkflow) dispatchResponse(from *member, r StreamResponse) {
 	switch {
 	case r.Waiting:
 		s.source.noteWaiting(s.now, from.Node, r.Err)
@@ -215,18 +215,18 @@ func (s *streamWorkflow) train() {
 	if s.step != nil || s.phase != Training {
 		return
 	}
-	s.publish.advance(s.ends())
-	if s.phase != Training || s.publish.holdsTraining() || s.ends() {
+	s.publish.advance(s.isEnding())
+	if s.phase != Training || s.publish.holdsTraining() || s.isEnding() {
 		return
 	}
 	s.checkpoint(false)
-	if next := s.pending(); len(next) > 0 && !s.now.Before(s.retry) {
+	if next := s.pending(); len(next) > 0 && !s.now.Before(s.retryAt) {
 		s.beginStep(next[0])
 		s.runStep()
 	}
 }
 
-// ends reports whether no more steps follow.
-func (s *streamWorkflow) ends() bool {
+// isEnding reports whether no more steps follow.
+func (s *streamWorkflow) isEnding() bool {
 	return s.checkpoints.stopReason != "" || len(s.pending()) == 0 && (s.source.last || s.failure != nil)
 }

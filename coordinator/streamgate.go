@@ -51,7 +51,7 @@ func (p *publisher) adaptationWarning(version int, evidence string) string {
 // Each row was scored before it was learned from, so that window measures a model that was still like the published one.
 func (p *publisher) failedWindowAfter(rows int64) string {
 	s := p.run
-	for _, w := range s.at.Windows {
+	for _, w := range s.learned.Windows {
 		first := s.history.Init.Rows + w.FirstRow
 		for _, r := range p.job.Run.Publish.Requirements() {
 			if first >= rows && clearlyFails(r, w) {
@@ -80,7 +80,7 @@ func (p *publisher) announceWarnings() {
 	for _, w := range slices.Concat(p.data.train.Warnings, p.run.outgrownHead(p.test), p.run.historyWarnings()) {
 		if !slices.Contains(p.warned, w.Code) {
 			p.warned = append(p.warned, w.Code)
-			p.emit(Event{Kind: "publish", Round: p.run.at.Round, Message: "warning: " + w.Message})
+			p.emit(Event{Kind: "publish", Round: p.run.learned.Round, Message: "warning: " + w.Message})
 		}
 	}
 }

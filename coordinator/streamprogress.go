@@ -111,8 +111,8 @@ func (p *streamProgress) add(step *streamStep, d *driftCounter) error {
 	return err
 }
 
-// share returns some/all, and 0 for no items at all.
-func share(some, all int64) float64 { return float64(some) / float64(max(1, all)) }
+// fraction returns some/all, and 0 for no items at all.
+func fraction(some, all int64) float64 { return float64(some) / float64(max(1, all)) }
 
 // addScores adds all but the drift counts and the history.
 func addScores(dst, src *streamjob.Scored) error {
@@ -140,9 +140,9 @@ func (p *streamProgress) closeWindow(now time.Time, d *driftCounter) {
 	if w.Rows+w.Bad == 0 {
 		return
 	}
-	metrics := windowMetrics(decided(d.job, plan.SetTrain, w.Summary), d.labelOffset)
+	metrics := windowMetrics(withThreshold(d.job, plan.SetTrain, w.Summary), d.labelOffset)
 	if w.Terms > 0 {
-		metrics["dropped_terms"] = share(w.Dropped, w.Terms)
+		metrics["dropped_terms"] = fraction(w.Dropped, w.Terms)
 	}
 	p.Windows = append(slices.Clone(p.Windows[max(0, len(p.Windows)-keptWindows+1):]), artifact.StreamWindow{End: now.UTC().Round(time.Millisecond),
 		FirstRow: p.Total.Rows - w.Rows, Rows: w.Rows, Quarantined: w.Bad, Clipped: w.Outliers.Rows, Metrics: metrics, Drift: d.largest(&w.Drift)})
@@ -160,8 +160,8 @@ func (p *streamProgress) recent() *metric.Summary {
 	return sum.Summary
 }
 
-// decided returns a copy of a summary, which may be nil, with the model's decision threshold applied.
-func decided(j *job.Job, set plan.Set, s *metric.Summary) *metric.Summary {
+// withThreshold returns a copy of a summary, which may be nil, with the model's decision threshold applied.
+func withThreshold(j *job.Job, set plan.Set, s *metric.Summary) *metric.Summary {
 	if s == nil {
 		return s
 	}

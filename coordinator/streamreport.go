@@ -22,22 +22,22 @@ import (
 func (s *streamWorkflow) status() *artifact.Stream {
 	p, c := &s.publish, &s.source
 	newest := p.newest()
-	x := &artifact.Stream{Began: s.Lineage, Rows: s.rows(), NewRows: max(0, s.at.Total.Rows-s.Continued),
-		Segments: s.at.Segment, Lag: c.lag.Total(), LagUnit: c.lag.Unit,
+	x := &artifact.Stream{Began: s.Lineage, Rows: s.rows(), NewRows: max(0, s.learned.Total.Rows-s.Continued),
+		Segments: s.learned.Segment, Lag: c.lag.Total(), LagUnit: c.lag.Unit,
 		Version: newest.Version, Published: newest.Published, Versions: p.versions, Adapted: p.adapted,
-		Offsets: s.at.Position.Numbers(), Rollbacks: s.history.Rollbacks,
-		Withheld: p.withheld, Refusal: p.refusal, Windows: s.at.Windows, Quarantine: s.quarantine}
+		Offsets: s.learned.Position.Numbers(), Rollbacks: s.history.Rollbacks,
+		Withheld: p.withheld, Refusal: p.refusal, Windows: s.learned.Windows, Quarantine: s.quarantine}
 	if newest.Began.Equal(s.Lineage) {
 		x.PublishedRows = newest.Rows
 	}
-	x.Clipped = s.at.Total.Outliers.Rows
+	x.Clipped = s.learned.Total.Outliers.Rows
 	if x.Windows == nil {
 		x.Windows = []artifact.StreamWindow{}
 	}
 	for _, e := range s.pending() {
 		x.Pending += e.Rows
 	}
-	x.Pending = max(0, x.Pending-s.at.Begun)
+	x.Pending = max(0, x.Pending-s.learned.Begun)
 	if p.test != nil {
 		x.Test = p.test.Metrics()
 	}
@@ -68,17 +68,17 @@ func (s *streamWorkflow) describe(x *Status, _ time.Time) {
 	brief.Rollbacks = nil
 	x.Stream, _ = json.Marshal(brief) // as in StreamDetails
 	x.Rounds, x.Epoch, x.Epochs = 0, 0, 0
-	x.Quarantined = s.at.Total.Bad
-	x.Rows, x.Version, x.Loss = s.rows(), param.Version(s.at.Round), 0
-	if recent := s.at.recent(); s.at.Open.Rows >= minGateRows || recent.Rows == 0 && s.at.Open.Rows > 0 {
-		x.Loss = s.at.Open.Summary.MeanLoss()
+	x.Quarantined = s.learned.Total.Bad
+	x.Rows, x.Version, x.Loss = s.rows(), param.Version(s.learned.Round), 0
+	if recent := s.learned.recent(); s.learned.Open.Rows >= minGateRows || recent.Rows == 0 && s.learned.Open.Rows > 0 {
+		x.Loss = s.learned.Open.Summary.MeanLoss()
 	} else {
 		x.Loss = recent.MeanLoss()
 	}
 	switch p := &s.publish; {
 	case x.Warning != "" || s.over():
-	case p.failed != "":
-		x.Warning = "the last publication failed: " + p.failed
+	case p.lastError != "":
+		x.Warning = "the last publication failed: " + p.lastError
 	case brief.Unavailable != "":
 		x.Warning = "the stream cannot be read: " + brief.Unavailable
 	case p.refusal != "":
@@ -94,8 +94,8 @@ func (s *streamWorkflow) result() Result {
 	r.Stream = s.status()
 	r.Publication = s.publish.rejection()
 	r.Epochs = 1
-	r.Quarantined, r.Unknown = s.at.Total.Bad, s.at.Total.Unknown
-	r.Rows, r.Rounds, r.DataSHA256 = s.rows(), s.at.Round, s.at.Hash
+	r.Quarantined, r.Unknown = s.learned.Total.Bad, s.learned.Total.Unknown
+	r.Rows, r.Rounds, r.DataSHA256 = s.rows(), s.learned.Round, s.learned.Hash
 	r.Trained = float64(r.Stream.NewRows) / float64(max(1, r.Rows))
 	if s.phase == Training {
 		r.TrainTime, r.Total = elapsed(s.times[Training], s.now), elapsed(s.times[Waiting], s.now)
@@ -106,17 +106,17 @@ func (s *streamWorkflow) result() Result {
 
 // warnings returns those about the rows of the stream, and about its publications.
 func (s *streamWorkflow) warnings() (all []param.Warning) {
-	if total := s.at.Total; total.Bad > 0 {
+	if total := s.learned.Total; total.Bad > 0 {
 		example := ""
 		if n := len(s.quarantine); n > 0 {
 			example = fmt.Sprintf(", the last one %s", describeBadRow(s.quarantine[n-1]))
 		}
 		all = append(all, param.Warningf("stream_bad_rows", "%d of %d rows of the stream were quarantined%s", total.Bad, total.Rows+total.Bad, example))
 	}
-	if n := s.at.Total.Unknown; n > 0 {
+	if n := s.learned.Total.Unknown; n > 0 {
 		all = append(all, param.Warningf("stream_unknown_features", "%d values of the stream were ignored, because their feature ids are larger than any in its head: set data.hash, and start from scratch", n))
 	}
-	if n := s.at.Skipped; n > 0 {
+	if n := s.learned.Skipped; n > 0 {
 		all = append(all, param.Warningf("stream_gaps", "the source had deleted rows before they were read, or had truncated its log or rewritten rows, in %d places that the events name: run the job more often, or keep the rows longer and unchanged", n))
 	}
 	all = slices.Concat(all, s.outgrownHead(s.publish.test), s.historyWarnings())
@@ -141,7 +141,7 @@ func (s *streamRun) outgrownHead(test *metric.Summary) (all []param.Warning) {
 		// shifted is the PSI from which a shift counts as moderate by convention.
 		shifted = 0.1
 	)
-	at := &s.at
+	at := &s.learned
 	all = at.outlierWarnings()
 	if names := at.Total.Changed.Added; len(names) > 0 {
 		all = append(all, param.Warningf("stream_new_columns", "these columns first appeared after the head of the stream, so the model does not use them: %s: give their types, as in data.read={%s: number}, and train with --force", strings.Join(names, ", "), names[0]))
@@ -161,7 +161,7 @@ func (s *streamRun) outgrownHead(test *metric.Summary) (all []param.Warning) {
 	if names := at.Total.Changed.Clipped; len(names) > 0 {
 		all = append(all, param.Warningf("stream_clipped_columns", "these columns did not vary in the head of the stream, so they have no scale, and their values are clipped: %s: start from scratch on recent rows", strings.Join(names, ", ")))
 	}
-	if head, later := share(at.HeadDropped, at.HeadTerms), share(at.Total.Dropped-at.HeadDropped, at.Total.Terms-at.HeadTerms); later > head+moreDropped {
+	if head, later := fraction(at.HeadDropped, at.HeadTerms), fraction(at.Total.Dropped-at.HeadDropped, at.Total.Terms-at.HeadTerms); later > head+moreDropped {
 		all = append(all, param.Warningf("stream_unknown_terms", "%.1f%% of the terms after the head of the stream were dropped, against %.1f%% in the head, which has fixed the vocabulary: to renew it, start from scratch on recent rows", 100*later, 100*head))
 	}
 	var last artifact.StreamWindow

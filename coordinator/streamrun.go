@@ -22,8 +22,8 @@ import (
 type streamRun struct {
 	jobParts
 	StreamState
-	// at is what the ranges have learned before the current step.
-	at streamProgress
+	// learned is what the ranges have learned before the current step.
+	learned streamProgress
 	// step is the one in progress, and nil between two steps.
 	step *streamStep
 	// until is the end of the rounds that have been started.
@@ -41,8 +41,8 @@ type streamRun struct {
 	settings map[string]string
 	// marks has the streamMark of each checkpoint, as JSON.
 	marks map[param.Version][]byte
-	// saving is the segment in which the last checkpoint was begun.
-	saving int64
+	// checkpointSegment is the segment in which the last checkpoint was begun.
+	checkpointSegment int64
 	// committed counts the checkpoints that this coordinator has completed.
 	committed int
 }
@@ -86,13 +86,13 @@ type logEntry struct {
 // pending returns the logged segments that have not been fully trained on. After a takeover that is the whole log,
 // until the job has found its checkpoint.
 func (s *streamRun) pending() []logEntry {
-	first := sort.Search(len(s.Log), func(i int) bool { return s.Log[i].Number >= s.at.Segment })
+	first := sort.Search(len(s.Log), func(i int) bool { return s.Log[i].Number >= s.learned.Segment })
 	return s.Log[first:]
 }
 
-// tip returns the cursor after the last segment of the log.
-func (s *streamRun) tip() streamCursor {
-	tip := s.at.streamCursor
+// logEnd returns the cursor after the last segment of the log.
+func (s *streamRun) logEnd() streamCursor {
+	tip := s.learned.streamCursor
 	for _, e := range s.pending() {
 		tip = tip.after(e.Entry)
 	}
@@ -101,20 +101,20 @@ func (s *streamRun) tip() streamCursor {
 
 // restore sets the progress, and keeps as much of the log as follows it.
 func (s *streamRun) restore(mark streamMark) {
-	s.at = mark.Progress
-	at := slices.IndexFunc(s.Log, func(e logEntry) bool { return e.Number == s.at.Segment && e.Follows == s.at.Hash })
-	switch e := s.at.Entry; {
+	s.learned = mark.Progress
+	at := slices.IndexFunc(s.Log, func(e logEntry) bool { return e.Number == s.learned.Segment && e.Follows == s.learned.Hash })
+	switch e := s.learned.Entry; {
 	case at >= 0 && (e == nil || e.Digest == s.Log[at].Digest):
 		s.Log = s.Log[at:]
 	case e != nil:
-		s.Log = []logEntry{{Entry: *e, Follows: s.at.Hash}}
+		s.Log = []logEntry{{Entry: *e, Follows: s.learned.Hash}}
 	default:
 		s.Log = nil
 	}
 }
 
 // rows returns the number of rows that the model has learned from.
-func (s *streamRun) rows() int64 { return s.history.Init.Rows + s.at.Total.Rows }
+func (s *streamRun) rows() int64 { return s.history.Init.Rows + s.learned.Total.Rows }
 
 // streamRequest is an order whose response is awaited. Its zero value is none.
 type streamRequest struct {
@@ -149,28 +149,28 @@ func (s *streamRun) ask(node param.NodeID, o StreamOrder) streamRequest {
 // checkpoint has all that was learned.
 func (s *streamRun) checkpoint(needed bool) (saved bool) {
 	b := s.checkpoints
-	version := param.Version(s.at.Round)
+	version := param.Version(s.learned.Round)
 	if c := b.newest(); version == 0 || c != nil && c.Version == version {
-		b.kept = s.now
+		b.savedUntil = s.now
 		if b.urgent() {
-			b.last = s.now
+			b.lastEnded = s.now
 		}
 		return true
 	}
-	since := s.now.Sub(b.last)
+	since := s.now.Sub(b.lastEnded)
 	due := needed || b.urgent() || since >= s.job.Run.Checkpoint.Interval() || len(s.Log) >= logForCheckpoint
-	if !due || b.running != nil || s.ranges.moving != nil || s.ranges.anyPromoting() || b.failed != "" && since < pollEvery {
+	if !due || b.running != nil || s.ranges.moving != nil || s.ranges.anyPromoting() || b.lastError != "" && since < pollEvery {
 		return false
 	}
-	mark, err := json.Marshal(streamMark{Lineage: s.Lineage, Settings: s.settings, Rules: s.job.Run.Rules, Progress: s.at, History: s.history})
+	mark, err := json.Marshal(streamMark{Lineage: s.Lineage, Settings: s.settings, Rules: s.job.Run.Rules, Progress: s.learned, History: s.history})
 	if err != nil { // only a NaN or infinite sum of losses cannot be encoded
 		s.fail(param.Errorf(param.Diverged, "the progressive loss is not finite: the model has diverged: lower optimizer.rate"))
 		return false
 	}
 	maps.DeleteFunc(s.marks, func(v param.Version, _ []byte) bool {
-		return !slices.ContainsFunc(b.done, func(c Checkpoint) bool { return c.Version == v })
+		return !slices.ContainsFunc(b.complete, func(c Checkpoint) bool { return c.Version == v })
 	})
-	s.marks[version], s.saving = mark, s.at.Segment
+	s.marks[version], s.checkpointSegment = mark, s.learned.Segment
 	b.beginAt(version)
 	b.running.stream = mark
 	return false
@@ -182,7 +182,7 @@ const maxCheckpointEvents = 20
 
 // checkpointed drops the segments that a new checkpoint has.
 func (s *streamRun) checkpointed(by param.NodeID) {
-	s.Log = slices.DeleteFunc(slices.Clone(s.Log), func(e logEntry) bool { return e.Number < s.saving })
+	s.Log = slices.DeleteFunc(slices.Clone(s.Log), func(e logEntry) bool { return e.Number < s.checkpointSegment })
 	s.markSaved()
 	s.committed++
 	if s.committed <= maxCheckpointEvents {

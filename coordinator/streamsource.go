@@ -43,8 +43,8 @@ type streamSource struct {
 	last bool
 	// lag is how far the last segment was behind the end of the stream.
 	lag segment.Lag
-	// grew is when the stream last had new rows.
-	grew time.Time
+	// lastNewRows is when the stream last had new rows.
+	lastNewRows time.Time
 	// reached says that the source has responded to this job.
 	reached bool
 	// err is why a node cannot read the source. It is nil if all nodes can.
@@ -67,8 +67,8 @@ func (c *streamSource) noteWaiting(now time.Time, node param.NodeID, err error) 
 	c.err, c.waiter = err, node
 }
 
-// available notes that the source can be read again.
-func (c *streamSource) available() { c.err, c.waiter = nil, "" }
+// noteAvailable notes that the source can be read again.
+func (c *streamSource) noteAvailable() { c.err, c.waiter = nil, "" }
 
 // cutAhead has the next segment cut while the one before it is learned from.
 func (c *streamSource) cutAhead() {
@@ -77,7 +77,7 @@ func (c *streamSource) cutAhead() {
 		return
 	}
 	if trainers := c.placement.trainers(); len(trainers) > 0 {
-		tip := s.tip()
+		tip := s.logEnd()
 		cut := &streamjob.Cut{Number: tip.Segment, From: tip.Position, End: s.End}
 		cut.Rows, cut.Bytes = c.data.plan.SegmentLimit(tip.Scanned)
 		c.request = c.run.ask(trainers[0], StreamOrder{Order: streamjob.Order{Cut: cut}})
@@ -94,7 +94,7 @@ func (c *streamSource) failed(from *member, r StreamResponse) bool {
 	case r.Err == nil && r.Entry != nil:
 		c.reached, c.lag = true, r.Entry.Segment.Lag
 		if c.waiter == from.Node {
-			c.available()
+			c.noteAvailable()
 		}
 		return false
 	case r.Err == nil:
@@ -120,12 +120,12 @@ func (c *streamSource) segmentCut(from *member, r StreamResponse) {
 	}
 	if cut.Empty() && len(cut.Skipped) == 0 {
 		if len(s.pending()) == 0 {
-			c.recovery.forgive()
+			c.recovery.resetRetries()
 		}
 		return
 	}
-	c.grew = c.now
-	e := logEntry{Entry: *r.Entry, Follows: s.tip().Hash, bad: r.Bad}
+	c.lastNewRows = c.now
+	e := logEntry{Entry: *r.Entry, Follows: s.logEnd().Hash, bad: r.Bad}
 	e.Segment.Lag = segment.Lag{}
 	s.Log = append(s.Log, e)
 	for _, node := range c.placement.trainers() {

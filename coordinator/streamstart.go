@@ -45,10 +45,10 @@ func (s *streamWorkflow) open() {
 	case s.failure != nil:
 		s.fail(s.failure)
 	case s.reopen.backsOff():
-	case !s.recalled && b.writer == "" && len(servers) > 0:
-		servers[0].storage, b.writer = storageProbing, servers[0].Node
-		s.send(b.writer, Order{Probe: &ProbeStorageOrder{Write: true, Find: true, Restart: s.Restart}})
-	case s.recalled && !s.source.request.open() && !s.now.Before(s.source.next):
+	case !s.checkpointsSearched && b.probeWriter == "" && len(servers) > 0:
+		servers[0].storage, b.probeWriter = storageProbing, servers[0].Node
+		s.send(b.probeWriter, Order{Probe: &ProbeStorageOrder{Write: true, Find: true, Restart: s.Restart}})
+	case s.checkpointsSearched && !s.source.request.open() && !s.now.Before(s.source.next):
 		fit := &streamjob.FitHead{Origin: s.Origin}
 		if s.Head == nil && s.awaitsHead() {
 			fit.MinRows = enoughHeadRows
@@ -145,14 +145,14 @@ func (s *streamWorkflow) probed(from *member, p ProbeStorageResponse) {
 	b := s.checkpoints
 	if p.Err != nil && isTransient(p.Err) && s.reopen.retries(from.Node, p.Err) {
 		from.storage = storageUnknown
-		b.writer = ""
+		b.probeWriter = ""
 		return
 	}
 	if p.Err != nil {
 		s.fail(s.errorAt(from.Node, p.Err))
 		return
 	}
-	from.storage, b.probeWritten, s.recalled = storageVisible, true, true
+	from.storage, b.probeWritten, s.checkpointsSearched = storageVisible, true, true
 	for _, d := range p.Damaged {
 		s.emit(Event{Kind: "failure", Message: "skipping a corrupt checkpoint: " + d})
 	}
@@ -203,11 +203,11 @@ func newestLineage(p ProbeStorageResponse) time.Time {
 // chooseCheckpointsOf keeps the checkpoints of a lineage. It returns the mark and the manifest of the last one.
 func (s *streamWorkflow) chooseCheckpointsOf(lineage time.Time, found []FoundCheckpoint) (last streamMark, head *plan.Manifest) {
 	b := s.checkpoints
-	b.done = nil
+	b.complete = nil
 	for _, f := range found {
 		if mark, err := decodeMark(f.Stream); err == nil && f.Head != nil && mark.Lineage.Equal(lineage) {
-			b.drop(f.Version - 1)
-			b.done = append(b.done, f.Checkpoint)
+			b.dropAfter(f.Version - 1)
+			b.complete = append(b.complete, f.Checkpoint)
 			s.marks[f.Version] = f.Stream
 			last, head = mark, f.Head
 		}
@@ -233,13 +233,13 @@ func (s *streamWorkflow) resume(from *member, mark streamMark, head *plan.Manife
 	s.applyHistory(mark.History)
 	s.markSaved()
 	s.publish.due = s.now
-	s.until = s.at.Round
+	s.until = s.learned.Round
 	// An endless job publishes the checkpoint's model at once. A finite one publishes at its end anyway.
 	if s.job.Run.Until == job.UntilNow {
 		s.publish.due = s.now.Add(s.job.Run.Publish.Interval())
 	}
-	s.emit(Event{Kind: "resume", Round: s.at.Round,
-		Message: fmt.Sprintf("the job continues from the checkpoint of round %d, after %d rows of the stream", s.at.Round, s.rows())})
+	s.emit(Event{Kind: "resume", Round: s.learned.Round,
+		Message: fmt.Sprintf("the job continues from the checkpoint of round %d, after %d rows of the stream", s.learned.Round, s.rows())})
 	s.prepare(from, head)
 }
 

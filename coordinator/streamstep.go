@@ -34,11 +34,11 @@ type streamStep struct {
 // beginStep plans the next step of a segment, and creates the units that score its rows.
 func (s *streamWorkflow) beginStep(e logEntry) {
 	p := s.data.plan
-	step := p.NextStep(e.Number, e.Rows, s.at.Shards, s.at.Total.Rows, s.at.Round)
+	step := p.NextStep(e.Number, e.Rows, s.learned.Shards, s.learned.Total.Rows, s.learned.Round)
 	made, _ := p.ForStep(step)
 	s.step = &streamStep{order: streamjob.Step{Step: step, Entry: e.Entry}, ticket: s.ticket(), until: made.Rounds,
 		rows: made.TrainRows, scored: make([]*streamjob.Report, len(s.workers.all))}
-	s.step.order.History = s.at.Values
+	s.step.order.History = s.learned.Values
 	s.units.reset()
 	for i := range s.step.scored {
 		s.units.push(plan.SetTrain, i, 0)
@@ -71,7 +71,7 @@ func (s *streamWorkflow) runStep() {
 
 // stepScored keeps the scores of a worker's rows. Nothing has been learned from the step yet, so it can be given up.
 func (s *streamWorkflow) stepScored(from *member, r StreamResponse) {
-	u := s.units.held(*r.Unit, from.Node)
+	u := s.units.findHeld(*r.Unit, from.Node)
 	if s.step == nil || s.step.ticket != r.Ticket || u == nil {
 		return
 	}
@@ -82,7 +82,7 @@ func (s *streamWorkflow) stepScored(from *member, r StreamResponse) {
 		return
 	case param.IsUnavailable(r.Err):
 		s.source.noteWaiting(s.now, from.Node, r.Err)
-		s.retry = s.now.Add(pollEvery)
+		s.retryAt = s.now.Add(pollEvery)
 	case param.KindOf(r.Err) == param.Diverged:
 		s.fail(s.errorAt(from.Node, r.Err))
 	case s.units.failed(u, r.Err) == nil:
@@ -111,14 +111,14 @@ func (s *streamWorkflow) beginRounds(step *streamStep) bool {
 		step.sum.Changed = step.sum.Changed.With(e.Changed)
 	}
 	s.reportStep(step, bad)
-	if s.at.Total.Bad+step.sum.Bad > s.maxBadRows() {
-		s.failure = s.tooManyBadRows(s.at.Total.Bad+step.sum.Bad, bad)
+	if s.learned.Total.Bad+step.sum.Bad > s.maxBadRows() {
+		s.failure = s.tooManyBadRows(s.learned.Total.Bad+step.sum.Bad, bad)
 		s.step = nil
 		s.Log = s.Log[:len(s.Log)-len(s.pending())]
 		s.units.reset()
 		return false
 	}
-	s.source.available()
+	s.source.noteAvailable()
 	step.trains, s.until = true, step.until
 	s.units.reset()
 	s.workers.unassignAll()
@@ -127,13 +127,13 @@ func (s *streamWorkflow) beginRounds(step *streamStep) bool {
 
 // finishStep counts a step whose rounds are all applied.
 func (s *streamWorkflow) finishStep(step *streamStep) {
-	if err := s.at.add(step, &s.drift); err != nil {
+	if err := s.learned.add(step, &s.drift); err != nil {
 		s.fail(err)
 		return
 	}
 	s.step = nil
-	if s.at.windowIsFull() {
-		s.at.closeWindow(s.now, &s.drift)
+	if s.learned.windowIsFull() {
+		s.learned.closeWindow(s.now, &s.drift)
 	}
 	s.source.cutAhead()
 }

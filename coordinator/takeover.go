@@ -139,19 +139,19 @@ func (m *Machine) State() PersistentState {
 		Phase: m.phase, Incarnation: m.incarnation, Quarantined: m.quarantineLogged, Started: m.started, Times: m.times,
 		NodeWarnings: m.nodeWarnings,
 		Trainers:     m.placement.trainers(), Bounds: m.placement.bounds,
-		Era: r.era, Servers: r.servers, Copies: r.replicaStates(), Epochs: r.epochs,
-		Checkpoints: b.done, Off: b.off, Stop: b.stopReason, Resume: b.resume, From: b.from,
-		Restarts: c.restarts, Repeated: c.repeated, Outlived: c.outlived, Again: c.again, Rewinds: c.rollbacks, Takeovers: c.takeovers,
+		Era: r.era, Servers: r.servers, Copies: r.replicaStates(), Epochs: r.loggedEpochs,
+		Checkpoints: b.complete, Off: b.offReason, Stop: b.stopReason, Resume: b.resume, From: b.resumedFrom,
+		Restarts: c.restarts, Repeated: c.repeated, Outlived: c.checkpointAtRestart, Again: c.clusterRestarts, Rewinds: c.rollbacks, Takeovers: c.takeovers,
 	}
 	if v := r.moving; v != nil {
-		s.Moving = &RangeMoveState{Range: v.id, To: v.to, There: v.there}
+		s.Moving = &RangeMoveState{Range: v.id, To: v.to, There: v.arrived}
 	}
 	m.flow.persist(&s)
 	if m.over() { // while the job runs, these change too often to persist
 		timing, last := m.Timing(), m.Status(m.now)
 		s.Timing, s.Last, s.Loss = &timing, &last, math.Float64bits(last.Loss)
 		timeline := m.Timeline(m.now)
-		s.Slices, s.Lanes, s.Stalls = timeline.Slices, timeline.Lanes, c.phases
+		s.Slices, s.Lanes, s.Stalls = timeline.Slices, timeline.Lanes, c.stallPhases
 	}
 	return s
 }
@@ -176,9 +176,9 @@ func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, no
 	m.incarnation, m.quarantineLogged = s.Incarnation+1, s.Quarantined
 	m.nodeWarnings = s.NodeWarnings
 	b := m.checkpoints
-	b.resume, b.from = s.Resume, s.From
-	b.stopReason, b.asked = s.Stop, now
-	m.recovery.recoveryStats = recoveryStats{restarts: s.Restarts, repeated: s.Repeated, outlived: s.Outlived, again: s.Again,
+	b.resume, b.resumedFrom = s.Resume, s.From
+	b.stopReason, b.stopAskedAt = s.Stop, now
+	m.recovery.recoveryStats = recoveryStats{restarts: s.Restarts, repeated: s.Repeated, checkpointAtRestart: s.Outlived, clusterRestarts: s.Again,
 		rollbacks: s.Rewinds, takeovers: s.Takeovers}
 	mode := m.flow.reload(s, data)
 	if s.Phase == Queued { // no node has any of its state
@@ -186,8 +186,8 @@ func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, no
 		m.times = s.Times
 		return m
 	}
-	m.takeover = &coordinatorTakeover{jobParts: m.jobParts, mode: mode, until: now.Add(limits.Takeover), soon: now.Add(limits.Return), leftIn: s.Phase,
-		held: map[param.NodeID]NodeInventory{}}
+	m.takeover = &coordinatorTakeover{jobParts: m.jobParts, mode: mode, deadline: now.Add(limits.Takeover), earlyDeadline: now.Add(limits.Return), leftIn: s.Phase,
+		inventories: map[param.NodeID]NodeInventory{}}
 	if mode != adoptWork {
 		return m
 	}
@@ -196,9 +196,9 @@ func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, no
 	m.planner.partition(param.Term(m.incarnation) << termBits)
 	others := m.ranges.reload(s)
 	m.takeover.nodes = slices.Concat(s.Servers, s.Trainers, others)
-	b.done, b.off, b.kept = s.Checkpoints, s.Off, now
-	b.probeWritten, b.stale = true, true
-	m.recovery.lose(now)
+	b.complete, b.offReason, b.savedUntil = s.Checkpoints, s.Off, now
+	b.probeWritten, b.probeInherited = true, true
+	m.recovery.beginStall(now)
 	return m
 }
 
@@ -232,7 +232,7 @@ func (m *Machine) Absent() []param.NodeID {
 func (m *Machine) Gone(now time.Time, node param.NodeID) {
 	if slices.Contains(m.Absent(), node) {
 		m.now = now
-		m.takeover.held[node] = NodeInventory{}
+		m.takeover.inventories[node] = NodeInventory{}
 		m.advance()
 	}
 }
@@ -242,7 +242,7 @@ func Ended(id param.JobID, j *job.Job, limits Limits, s PersistentState) *Machin
 	m := New(id, j, nil, limits, s.Times[s.Phase])
 	m.enter(s.Phase)
 	m.times = s.Times
-	m.recovery.restarts, m.recovery.phases = s.Restarts, s.Stalls
+	m.recovery.restarts, m.recovery.stallPhases = s.Restarts, s.Stalls
 	m.finished = finishedJob{s.Timing, s.Last, s.Slices, s.Lanes}
 	m.started = cmp.Or(s.Started, s.Times[Waiting])
 	if s.Last != nil {
@@ -253,7 +253,7 @@ func Ended(id param.JobID, j *job.Job, limits Limits, s PersistentState) *Machin
 
 // reload restores the stored placement, and returns the nodes that have replicas or are receiving a range.
 func (r *rangeSet) reload(s PersistentState) (others []param.NodeID) {
-	r.servers, r.era, r.epochs = s.Servers, s.Era, s.Epochs
+	r.servers, r.era, r.loggedEpochs = s.Servers, s.Era, s.Epochs
 	for i, c := range s.Copies {
 		r.replicas[i] = replica{node: c.Node, view: c.View, ready: c.Node != ""}
 		if c.Node != "" {
@@ -261,7 +261,7 @@ func (r *rangeSet) reload(s PersistentState) (others []param.NodeID) {
 		}
 	}
 	if v := s.Moving; v != nil {
-		r.moving = &rangeMove{id: v.Range, from: s.Servers[v.Range], to: v.To, began: r.now, there: v.There}
+		r.moving = &rangeMove{id: v.Range, from: s.Servers[v.Range], to: v.To, began: r.now, arrived: v.There}
 		others = append(others, v.To)
 	}
 	return others

@@ -173,7 +173,7 @@ func TestClusterRestoredFromBackup(t *testing.T) {
 	f := saved(t)
 	f.everybodyAnew()
 	for _, id := range slices.Repeat(f.names, 10) {
-		if !f.ranges.asked { // until the servers have told what they see
+		if !f.ranges.createSent { // until the servers have told what they see
 			f.one(id)
 			f.route()
 		}
@@ -208,7 +208,7 @@ func TestStopOutlivesCoordinator(t *testing.T) {
 // TestTakeoverCountsRepeatedRounds: the job goes back before any server has told the new coordinator how far it was.
 func TestTakeoverCountsRepeatedRounds(t *testing.T) {
 	f := saved(t)
-	f.ranges.epochs = 2
+	f.ranges.loggedEpochs = 2
 	want := 2*param.Version(f.Plan().PerEpoch) - 3
 	f.everybodyAnew()
 	if f.run(Training); f.recovery.repeated != want {

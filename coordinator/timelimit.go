@@ -75,18 +75,18 @@ func (b *timeBudget) lacksModel() bool {
 	case b.phase == Evaluating || b.phase == Saving:
 		return false
 	}
-	return b.ranges.epochs < leastEpochs(b.job) || b.job.Method().ModelAtEnd
+	return b.ranges.loggedEpochs < leastEpochs(b.job) || b.job.Method().ModelAtEnd
 }
 
 // limitError returns the error of a job that has no model at its limit.
 func (b *timeBudget) limitError() error {
-	if r := &b.job.Run; b.ranges.epochs > 0 && b.job.Method().ModelAtEnd {
+	if r := &b.job.Run; b.ranges.loggedEpochs > 0 && b.job.Method().ModelAtEnd {
 		return fmt.Errorf("run.time_limit: %s was enough for %d passes, but model.inference has no model "+
-			"before its last one: raise the limit", r.TimeLimit, b.ranges.epochs)
+			"before its last one: raise the limit", r.TimeLimit, b.ranges.loggedEpochs)
 	}
-	if b.ranges.epochs > 0 && b.job.Method().FinishesOnRequest {
+	if b.ranges.loggedEpochs > 0 && b.job.Method().FinishesOnRequest {
 		return fmt.Errorf("run.time_limit: %s was enough for %d passes, but it takes %d to find a vector for each topic: "+
-			"raise the limit or model.block, or lower model.topics", b.job.Run.TimeLimit, b.ranges.epochs, leastEpochs(b.job))
+			"raise the limit or model.block, or lower model.topics", b.job.Run.TimeLimit, b.ranges.loggedEpochs, leastEpochs(b.job))
 	}
 	return b.submitted.Run.LimitTooShort("the job was " + string(b.phase))
 }
@@ -128,12 +128,12 @@ func (b *timeBudget) limitRounds() {
 	at, next, perRound := b.ranges.version(), b.reachableRound(), b.rounds.secondsEach()
 	// The holdout metrics of the first fit must hold for the second. That is so only if it is complete, or lacks a few
 	// of its last trees.
-	if b.firstFit != nil && (!b.job.Model.About().VariableSize || 4*next < 3*b.stopping.last()) {
+	if b.firstFit != nil && (!b.job.Model.About().VariableSize || 4*next < 3*b.stopping.lastRound()) {
 		return
 	}
 	// halfway is the number of rounds to the middle between this possible cut and the one after it.
 	halfway := float64(next+b.stopping.boundary(next+1))/2 - float64(at)
-	if next < b.stopping.last() && float64(perRound*halfway)+b.secondsToFinish() >= b.secondsLeft() {
+	if next < b.stopping.lastRound() && float64(perRound*halfway)+b.secondsToFinish() >= b.secondsLeft() {
 		b.stopping.timeCut = next
 		b.workers.releaseAt(next)
 	}
@@ -203,7 +203,7 @@ func (b *timeBudget) limitStopping(wanted bool) (returns bool) {
 	}
 	// repeated is the number of rounds from the last checkpoint before the best epoch up to that epoch.
 	repeated := best
-	for _, c := range b.checkpoints.done {
+	for _, c := range b.checkpoints.complete {
 		if param.Round(c.Version) <= best {
 			repeated = best - param.Round(c.Version)
 		}
@@ -234,11 +234,11 @@ func (d *jobContext) secondsIn(p Phase) float64 {
 // secondsOfRefit estimates the time of the second fit of data.refit, if the first goes on for some more seconds.
 func (b *timeBudget) secondsOfRefit(more float64) float64 {
 	first := elapsed(b.started, b.now).Seconds() + more
-	if from := float64(b.checkpoints.from); from > 0 { // add the rounds before the job was resumed
+	if from := float64(b.checkpoints.resumedFrom); from > 0 { // add the rounds before the job was resumed
 		first += b.secondsIn(Training) * from / max(1, float64(b.ranges.version())-from)
 	}
 	if b.job.Model.SettingsToKeep() != nil { // the search is not repeated
-		first = max(0, first-b.fitter.tuned.Seconds())
+		first = max(0, first-b.fitter.tuningTime.Seconds())
 	}
 	return first / (1 - b.job.Data.Holdout) // it also trains on the held-out rows
 }

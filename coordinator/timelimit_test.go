@@ -25,7 +25,7 @@ func (f *fixture) trainUntil(condition func() bool) {
 		}
 		target := param.Version(f.training().stopping.target())
 		f.reach(min(f.ranges.version()+1, target))
-		f.ranges.epochs = max(f.ranges.epochs, int(f.ranges.version())/int(f.Plan().PerEpoch))
+		f.ranges.loggedEpochs = max(f.ranges.loggedEpochs, int(f.ranges.version())/int(f.Plan().PerEpoch))
 		if f.ranges.version() == target {
 			f.finish()
 		}

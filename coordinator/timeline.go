@@ -115,8 +115,8 @@ const maxRecoveries = 32
 // duration.
 func (c *recovery) noteRecovery(took time.Duration) {
 	at := elapsed(c.begun(), c.now)
-	if c.phase == Training && took <= c.now.Sub(c.times[Training]) && len(c.phases) < 2*maxRecoveries {
-		c.phases = append(c.phases, PhaseStart{Recovering, at - took}, PhaseStart{Training, at})
+	if c.phase == Training && took <= c.now.Sub(c.times[Training]) && len(c.stallPhases) < 2*maxRecoveries {
+		c.stallPhases = append(c.stallPhases, PhaseStart{Recovering, at - took}, PhaseStart{Training, at})
 	}
 }
 
@@ -131,7 +131,7 @@ func (m *Machine) Timeline(now time.Time) (t Timeline) {
 			t.Phases = append(t.Phases, PhaseStart{p, elapsed(m.begun(), at)})
 		}
 	}
-	t.Phases = append(t.Phases, m.recovery.phases...)
+	t.Phases = append(t.Phases, m.recovery.stallPhases...)
 	slices.SortStableFunc(t.Phases, func(a, b PhaseStart) int { return cmp.Compare(a.At, b.At) })
 	t.Slices, t.Lanes = m.finished.slices, m.finished.lanes
 	if m.finished.status == nil && t.Slices == nil && m.phase != Queued {

@@ -40,7 +40,7 @@ func (m *Machine) Timing() Timing {
 		t.PerEpoch = m.data.plan.PerEpoch
 	}
 	for _, w := range m.workers.all {
-		t.Workers = append(t.Workers, WorkerTiming{w.id, w.host, w.total()})
+		t.Workers = append(t.Workers, WorkerTiming{w.id, w.lastHost, w.total()})
 	}
 	t.Utilization = m.usage.utilization(t.Workers)
 	return t

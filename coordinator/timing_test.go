@@ -58,11 +58,11 @@ func TestTiming(t *testing.T) {
 		w := f.workers.all[1]
 		f.Step(f.now, w.node, NodeProgress{Workers: []WorkerStatus{{Worker: 1, Term: w.term, Round: w.status.Round, Spent: spent}}})
 	}
-	moved := f.workers.all[1].moved
+	moved := f.workers.all[1].lastProgress
 	f.now = f.now.Add(time.Second)
 	told(at(2))
 	told(at(3)) // the last counts
-	if f.workers.all[1].moved != moved {
+	if f.workers.all[1].lastProgress != moved {
 		t.Error("time that goes by is taken for progress")
 	}
 	f.ended(f.workers.all[1].node, 1, WorkerEnded{Round: 4, Spent: at(4), Err: param.Errorf(param.Retryable, "a disk")})

@@ -76,7 +76,7 @@ func (t *trainingWorkflow) tick() {
 	}
 	if !t.working() {
 		t.pace = pace{}
-	} else if done, _, _ := t.work(); done > 0 { // the first round includes the start-up
+	} else if done, _, _ := t.trainingProgress(); done > 0 { // the first round includes the start-up
 		t.pace.note(t.now, done)
 	}
 	if t.working() && t.ranges.version() > 0 {
@@ -104,7 +104,7 @@ func (t *trainingWorkflow) handle(from *member, r Response) {
 			return
 		}
 		if r.Err == nil {
-			t.endFirstFit(r.Measured)
+			t.endFirstFit(r.ModelStatistics)
 			return
 		}
 		// Some kinds keep a part of the model on the trainers, such as the users of als. An error gets here only if such a
@@ -114,13 +114,13 @@ func (t *trainingWorkflow) handle(from *member, r Response) {
 		if r.Err != nil {
 			t.diverged(r.Err)
 		} else if !r.Released && r.Round < t.stopping.target() { // the method has converged, for all workers alike
-			t.stopping.ended = r.Round
+			t.stopping.convergedAt = r.Round
 		}
 	}
 }
 
 func (t *trainingWorkflow) progress() progress {
-	p := progress{scores: t.scores(), continued: t.checkpoints.from > 0}
+	p := progress{scores: t.scores(), continued: t.checkpoints.resumedFrom > 0}
 	if len(t.ranges.status) > 0 {
 		p.target, p.pause = t.stopping.target(), t.curve.pause.round
 		p.learned = EpochTotals{Rows: t.ranges.status[0].Rows, Loss: t.ranges.status[0].Loss}
@@ -156,7 +156,7 @@ func (t *trainingWorkflow) reload(s PersistentState, data jobData) takeoverMode 
 	t.openSearch(s.Scores) // the last coordinator has logged its decisions
 	t.planner.keepRanges(len(s.Servers))
 	t.stopping.restore(s.Scores, param.Version(t.data.plan.Rounds))
-	t.stopping.over = t.stopping.exhausted() && !t.hasTimeLimit() // a time limit may have had the job go on
+	t.stopping.decided = t.stopping.exhausted() && !t.hasTimeLimit() // a time limit may have had the job go on
 	return adoptWork
 }
 
@@ -192,7 +192,7 @@ func (t *trainingWorkflow) manifests() (train, test *plan.Manifest) {
 func (t *trainingWorkflow) prepare(train, test *plan.Manifest, like *plan.Plan) {
 	if t.planner.planFor(train, test, like, profileEvent(t.scan.scanner, train, test)) && t.checkRequirements() {
 		t.emit(t.openSearch(nil)...)
-		if t.trials.open == nil {
+		if t.trials.initialPlan == nil {
 			t.fitToCluster()
 		}
 		t.placement.reviewSpeeds()
@@ -217,7 +217,7 @@ func (t *trainingWorkflow) probed(from *member, p ProbeStorageResponse) {
 		if b.searchesCheckpoints() {
 			t.chooseCheckpoints(p)
 		}
-	case b.resume && !t.job.Publishes() || b.stale: // a job that publishes always looks for checkpoints
+	case b.resume && !t.job.Publishes() || b.probeInherited: // a job that publishes always looks for checkpoints
 		t.fail(t.errorAt(from.Node, fmt.Errorf("run.checkpoint.to: %w", p.Err)))
 	default:
 		b.exclude(from, p.Err)
@@ -248,29 +248,29 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 			}
 			continue
 		}
-		if t.stopping.over && param.Round(f.Version) > t.stopping.target() { // the job had returned to its best epoch
+		if t.stopping.decided && param.Round(f.Version) > t.stopping.target() { // the job had returned to its best epoch
 			continue
 		}
 		t.emit(t.searchFrom(f.Scores)...)
 		if f.Ranges > 0 && f.Ranges != len(t.data.plan.Ranges) { // the earlier checkpoints are of a run on another cluster
 			t.planner.keepRanges(f.Ranges)
 			t.ranges.resize(len(t.data.plan.Ranges))
-			b.done = nil
+			b.complete = nil
 		}
-		b.done = append(b.done, f.Checkpoint)
+		b.complete = append(b.complete, f.Checkpoint)
 		t.stopping.resume(f.Scores, f.Version)
-		if t.stopping.over {
-			b.done = slices.DeleteFunc(b.done, func(c Checkpoint) bool { return c.Version > f.Version })
+		if t.stopping.decided {
+			b.complete = slices.DeleteFunc(b.complete, func(c Checkpoint) bool { return c.Version > f.Version })
 		}
-		t.ranges.epochs, _ = t.data.plan.Position(param.Round(f.Version)) // earlier epochs are logged already
+		t.ranges.loggedEpochs, _ = t.data.plan.Position(param.Round(f.Version)) // earlier epochs are logged already
 	}
 	switch {
-	case len(b.done) > 0:
+	case len(b.complete) > 0:
 	case t.job.Publishes(): // it starts over if the rows or the settings have changed since an interruption
-		b.from = 0
+		b.resumedFrom = 0
 		return
 	case t.migrate(p.Found):
-		if len(b.done) == 0 {
+		if len(b.complete) == 0 {
 			return
 		}
 	case others > 0:
@@ -282,11 +282,11 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 			ErrNoCheckpoint, t.job.Run.Checkpoint.To))
 		return
 	default:
-		b.from = 0
+		b.resumedFrom = 0
 		t.emit(Event{Kind: "resume", Message: "there is no checkpoint yet: the job starts from scratch"})
 		return
 	}
-	b.from = b.newest().Version
-	at := param.Round(b.from)
+	b.resumedFrom = b.newest().Version
+	at := param.Round(b.resumedFrom)
 	t.emit(Event{Kind: "resume", Round: at, Message: fmt.Sprintf("the job resumes from the checkpoint of round %d", at)})
 }

@@ -22,8 +22,8 @@ import (
 //
 // Trials have no checkpoints. Those of the final run store the scores, which determine its settings.
 type trialSearch struct {
-	// open is the plan before the search has fixed any setting. It is nil without a search.
-	open *plan.Plan
+	// initialPlan is the plan before the search has fixed any setting. It is nil without a search.
+	initialPlan *plan.Plan
 	// searcher is the hook of the model kind that picks the trials.
 	searcher choice.Searcher
 	// scores has the validation loss of each finished trial, in order.
@@ -38,12 +38,12 @@ func (t *trialSearch) step(scores []Score) choice.SearchStep {
 	values := buffer.Map(scores, func(x Score) float64 { return float64(x) })
 	cut := slices.Index(scores, skippedTrial)
 	if cut < 0 {
-		return t.searcher.Search(t.open, values)
+		return t.searcher.Search(t.initialPlan, values)
 	}
 	const mostTrials = 1000 // far more than any search asks for
 	failures := slices.Repeat([]float64{math.Inf(1)}, mostTrials)
-	step := t.searcher.Search(t.open, slices.Concat(values[:cut], failures))
-	step.Tried = t.searcher.Search(t.open, values[:cut]).Tried
+	step := t.searcher.Search(t.initialPlan, slices.Concat(values[:cut], failures))
+	step.Tried = t.searcher.Search(t.initialPlan, values[:cut]).Tried
 	for i := range step.Decisions {
 		if d := &step.Decisions[i]; d.Key == "run.epochs" || d.Key == "model.l2" {
 			d.Why = "the best so far, when the search was cut short"
@@ -56,7 +56,7 @@ func (t *trialSearch) step(scores []Score) choice.SearchStep {
 // run.stop. A job never has both. Checkpoints and the persisted state store them, so that a resumed job or a new
 // coordinator chooses the same hyperparameters and stops at the same epoch.
 func (t *trainingWorkflow) scores() []Score {
-	if t.trials.open != nil {
+	if t.trials.initialPlan != nil {
 		return t.trials.scores
 	}
 	return t.stopping.scores
@@ -64,7 +64,7 @@ func (t *trainingWorkflow) scores() []Score {
 
 // planAfter returns the plan that follows the trials with the given scores.
 func (t *trainingWorkflow) planAfter(scores []Score) *plan.Plan {
-	if t.trials.open == nil {
+	if t.trials.initialPlan == nil {
 		return t.data.plan
 	}
 	return t.data.plan.For(t.trials.step(scores).Job)
@@ -73,7 +73,7 @@ func (t *trainingWorkflow) planAfter(scores []Score) *plan.Plan {
 // searchFrom sets the job and plan that follow the scores, and returns the events of the new decisions.
 func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 	search := &t.trials
-	if search.open == nil || len(search.scores) > 0 && !t.inTrial() {
+	if search.initialPlan == nil || len(search.scores) > 0 && !t.inTrial() {
 		return nil
 	}
 	step := search.step(scores)
@@ -81,7 +81,7 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 	if cut, _ := t.job.CutOfFit(); cut == len(scores)+1 && step.Job.Run.Validation != nil {
 		return t.searchFrom(append(slices.Clip(scores), skippedTrial))
 	}
-	t.job, t.data.plan, t.planner.ownRanges = step.Job, t.data.plan.For(step.Job), 0
+	t.job, t.data.plan, t.planner.originalRanges = step.Job, t.data.plan.For(step.Job), 0
 	t.fitToCluster()
 	t.ranges.resize(len(t.data.plan.Ranges))
 	t.workers.resize(t.job.Run.Workers)
@@ -92,7 +92,7 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 	search.scores, search.logged = scores, len(step.Tried)
 	t.planner.chosen = append(slices.Clip(t.planner.chosen), step.Decisions...)
 	if len(scores) == 0 && !t.inTrial() {
-		search.open, t.restartJob = nil, nil // it needs no trials
+		search.initialPlan, t.restartJob = nil, nil // it needs no trials
 	}
 	return news
 }
@@ -102,12 +102,12 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 // requested kind that they are saved as.
 func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
 	t, ok := m.flow.(*trainingWorkflow)
-	if !ok || t.trials.open == nil || m.job.Model.Kind == t.trials.open.Job.Model.Kind {
+	if !ok || t.trials.initialPlan == nil || m.job.Model.Kind == t.trials.initialPlan.Job.Model.Kind {
 		p := *m.data.plan
 		p.Job = m.planner.asSaved(m.job, ok && t.refitSkipped) // with the penalty that was found
 		return &p, false
 	}
-	p = m.data.plan.For(m.planner.asSaved(t.trials.searcher.SavedAs(t.trials.open, m.job), t.refitSkipped))
+	p = m.data.plan.For(m.planner.asSaved(t.trials.searcher.SavedAs(t.trials.initialPlan, m.job), t.refitSkipped))
 	if trained := m.data.plan.Scaling; trained != nil {
 		s := *trained
 		s.Shape, p.Scaling = p.Scaling.Shape, &s
@@ -120,7 +120,7 @@ func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
 // trainingWorkflow.
 func (x *planner) asSaved(j *job.Job, refitSkipped bool) *job.Job {
 	saved := *j
-	saved.Run.Ranges, saved.Spent = cmp.Or(x.ownRanges, j.Run.Ranges), 0
+	saved.Run.Ranges, saved.Spent = cmp.Or(x.originalRanges, j.Run.Ranges), 0
 	if refitSkipped {
 		saved.Data.Refit = false
 	}
@@ -132,12 +132,12 @@ func (t *trainingWorkflow) nextTrial(score Score) {
 	t.ranges.newEra(t.workers.restart())
 	t.emit(t.searchFrom(append(slices.Clip(t.trials.scores), score))...)
 	t.units.reset()
-	t.ranges.epochs, t.stopping.ended = 0, 0
+	t.ranges.loggedEpochs, t.stopping.convergedAt = 0, 0
 	t.budget.beginTrial()
 	for i := range t.ranges.status {
 		t.ranges.status[i].Tallies, t.ranges.status[i].Version = nil, 0
 	}
-	t.recovery.until, t.recovery.from = 0, 0
+	t.recovery.resumedVersion, t.recovery.rolledBackFrom = 0, 0
 	for _, x := range t.members {
 		switch x.trainer {
 		case asked:
@@ -154,7 +154,7 @@ func (t *trainingWorkflow) nextTrial(score Score) {
 // openSearch begins the search of a newly planned job, if it has one. The rest is as for searchFrom.
 func (t *trainingWorkflow) openSearch(scores []Score) []Event {
 	if t.job.Search != nil {
-		t.trials = trialSearch{open: t.data.plan, searcher: t.hooks.(choice.Searcher)}
+		t.trials = trialSearch{initialPlan: t.data.plan, searcher: t.hooks.(choice.Searcher)}
 		t.restartJob = t.job
 	}
 	return t.searchFrom(scores)

@@ -46,8 +46,8 @@ type workUnitSet struct {
 	list []*workUnit
 	// first says where the units of a set begin in list.
 	first map[plan.Set]int
-	// open is the number of unassigned units.
-	open int
+	// unassigned is the number of unassigned units.
+	unassigned int
 	// reading counts the units that each node is reading. A node without any has no entry.
 	reading map[param.NodeID]int
 	// scores has the sum of the histograms of each set's evaluated units.
@@ -83,7 +83,7 @@ func (us *workUnitSet) addToBatch(set plan.Set) {
 		us.batchSize, us.batchSet = 0, set
 	}
 	us.batchSize++
-	us.open++
+	us.unassigned++
 }
 
 // progress returns the share of the current batch that is done, or nil if it has too few units to tell.
@@ -146,7 +146,7 @@ func (us *workUnitSet) place(units []*workUnit, nodes []param.NodeID) []param.No
 // distribute assigns the unassigned units to nodes under new terms, and reports whether all units are done. order makes
 // the order for one node's units.
 func (us *workUnitSet) distribute(nodes []param.NodeID, order func([]plan.Unit) Order) (done bool) {
-	if us.open == 0 || len(nodes) == 0 {
+	if us.unassigned == 0 || len(nodes) == 0 {
 		return us.allDone()
 	}
 	open := slices.DeleteFunc(slices.Clone(us.list), func(u *workUnit) bool { return u.node != "" })
@@ -158,7 +158,7 @@ func (us *workUnitSet) distribute(nodes []param.NodeID, order func([]plan.Unit) 
 		us.reading[node]++
 		dealt[node] = append(dealt[node], open[i].Unit)
 	}
-	if us.open, us.meter = 0, nil; isWhole {
+	if us.unassigned, us.meter = 0, nil; isWhole {
 		us.meter = newReadMeter(us.jobContext, open)
 	}
 	for _, node := range nodes {
@@ -170,11 +170,11 @@ func (us *workUnitSet) distribute(nodes []param.NodeID, order func([]plan.Unit) 
 }
 
 // allDone reports whether no unit is unassigned or being read.
-func (us *workUnitSet) allDone() bool { return us.open == 0 && len(us.reading) == 0 }
+func (us *workUnitSet) allDone() bool { return us.unassigned == 0 && len(us.reading) == 0 }
 
 // finished returns the number of units that are done.
 func (us *workUnitSet) finished() int {
-	n := len(us.list) - us.open
+	n := len(us.list) - us.unassigned
 	for _, units := range us.reading {
 		n -= units
 	}
@@ -191,8 +191,8 @@ func (us *workUnitSet) reopen(sets ...plan.Set) {
 	}
 }
 
-// held returns the unit that a node reads under a term, nil if it is done or another's.
-func (us *workUnitSet) held(u plan.Unit, by param.NodeID) *workUnit {
+// findHeld returns the unit that a node reads under a term, nil if it is done or another's.
+func (us *workUnitSet) findHeld(u plan.Unit, by param.NodeID) *workUnit {
 	if i := us.first[u.Set] + u.Number; i >= 0 && i < len(us.list) {
 		if x := us.list[i]; x.Unit == u && x.node == by && !x.done {
 			return x
@@ -210,7 +210,7 @@ func (us *workUnitSet) finish(u *workUnit) {
 	}
 	if us.meter != nil && us.on(u.node) == 0 {
 		if us.meter.finish(u.node); us.allDone() {
-			us.meter.adopt()
+			us.meter.updateSpeeds()
 		}
 	}
 }
@@ -227,7 +227,7 @@ func (us *workUnitSet) release(u *workUnit) {
 func (us *workUnitSet) takeBack(u *workUnit) {
 	us.release(u)
 	u.node = ""
-	us.open++
+	us.unassigned++
 }
 
 // evaluated finishes a unit with its summary. It adds the unit's histogram of predicted scores to a sum, which is safe

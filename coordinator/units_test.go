@@ -26,7 +26,7 @@ func TestUnits(t *testing.T) {
 	late := first.Unit
 	us.lose(first.node)
 	deal("c")
-	if us.held(late, "c") != nil || us.held(first.Unit, "c") != first {
+	if us.findHeld(late, "c") != nil || us.findHeld(first.Unit, "c") != first {
 		t.Errorf("unit %+v is held under the term of before", first)
 	}
 	for range testLimits.Tries - 1 {
@@ -39,7 +39,7 @@ func TestUnits(t *testing.T) {
 		t.Error("it is read for ever")
 	}
 	for _, u := range us.list {
-		us.finish(us.held(u.Unit, u.node))
+		us.finish(us.findHeld(u.Unit, u.node))
 	}
 	if !deal("a") {
 		t.Error("all have been read, and yet it goes on")

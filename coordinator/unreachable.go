@@ -22,7 +22,7 @@ func (m *Machine) leaveOut(x Member) {
 	events := len(m.events)
 	if member := m.members.find(x.Node); member != nil && !m.over() {
 		m.disown(x.Node)
-		m.remove(member, x.Unreachable)
+		m.removeMember(member, x.Unreachable)
 	}
 	isLogged := slices.ContainsFunc(m.events[events:], func(e Event) bool { return e.Kind == "failure" && e.Node == x.Node })
 	if !isLogged && !m.over() && (x.Trainer || x.Server) {
@@ -49,13 +49,13 @@ func (d *jobContext) disown(node param.NodeID) {
 // checkFalseStart ends a job whose only servers or trainers have proved unreachable as soon as it used them. A link between
 // two nodes is not tested earlier. Such a job has never had usable nodes, so it waits no longer than in checkStart.
 func (m *waitTracker) checkFalseStart() {
-	falseStart := len(m.unreachable) > 0 && m.phase != Waiting && m.owner == cluster &&
+	falseStart := len(m.unreachable) > 0 && m.phase != Waiting && m.owner == clusterOwner &&
 		m.incarnation == 0 && !m.isEndless() && m.unreachableHint() != ""
 	if falseStart {
 		falseStart = m.recovery.furthestVersion() == 0
 	}
 	limit := m.limits.Start
-	if since(&m.stranded, falseStart, m.now) > limit && m.stranded.Sub(m.started) < limit {
+	if heldFor(&m.falseStartSince, falseStart, m.now) > limit && m.falseStartSince.Sub(m.started) < limit {
 		m.giveUp(limit)
 	}
 }

@@ -35,7 +35,7 @@ func (m *usageMeter) isBusySince(then time.Time) bool {
 // release frees the usage over time of a job that has ended. The sums by phase remain.
 func (m *usageMeter) release() {
 	for _, p := range m.processes {
-		p.course = usageCourse{}
+		p.series = usageSeries{}
 	}
 }
 
@@ -77,16 +77,16 @@ type processUse struct {
 	rate usage
 	// phases has the usage in each of workPhases.
 	phases [len(workPhases)]usage
-	// course has the usage over the time of the job.
-	course usageCourse
+	// series has the usage over the time of the job.
+	series usageSeries
 	// link measures its network traffic.
 	link linkMeter
 	// speed is as in capacity if its share was reduced and it has not recovered since, and otherwise 1. Only the copies
 	// from measuredProcesses have it.
 	speed float64
-	// obtained is the most cores that it has recently kept busy. A process may well get its cores on a full machine,
+	// recentCores is the most cores that it has recently kept busy. A process may well get its cores on a full machine,
 	// for example under a small quota, so only those beyond these can count as contended.
-	obtained float64
+	recentCores float64
 	// timedPasses says that the speed is that of training, and not only that of reading the data.
 	timedPasses bool
 }
@@ -94,9 +94,9 @@ type processUse struct {
 // minReadingGap is the least time between two readings of a process. Closer ones would give a meaningless rate.
 const minReadingGap = 100 * time.Millisecond
 
-// obtainedFor is the time in which processUse.obtained falls from all cores to none. It trades remembering a quiet
+// recentCoresDecay is the time in which processUse.obtained falls from all cores to none. It trades remembering a quiet
 // process's share against noticing that it has lost its cores.
-const obtainedFor = time.Minute
+const recentCoresDecay = time.Minute
 
 // Measure records the counters of a member's heartbeat.
 func (m *Machine) Measure(x Member) { m.usage.measure(x) }
@@ -131,7 +131,7 @@ func (m *usageMeter) measure(x Member) {
 	}
 	p.link.notePeak(c)
 	p.Counters, p.rate = c, p.rateUntil(c)
-	p.obtained = max(p.rate.busy, p.obtained-p.Cores*gap.Seconds()/obtainedFor.Seconds())
+	p.recentCores = max(p.rate.busy, p.recentCores-p.Cores*gap.Seconds()/recentCoresDecay.Seconds())
 	m.advanceUse(p, read)
 }
 
@@ -142,7 +142,7 @@ func (p *processUse) rateUntil(c Counters) usage {
 	if last.MachineIdle > 0 && c.MachineIdle >= last.MachineIdle {
 		// The process could have had the cores that it used, and those that were idle. Other programs had the rest.
 		available := rate.busy + (c.MachineIdle-last.MachineIdle).Seconds()/seconds
-		rate.contended = max(0, p.Cores-max(available, p.obtained))
+		rate.contended = max(0, p.Cores-max(available, p.recentCores))
 	}
 	idle, bytes := max(0, 1-rate.busy/p.Cores), float64(max(moved[0], moved[1]))/seconds
 	// Only the bytes count that the link could have carried while the cores were idle.
@@ -157,7 +157,7 @@ func (m *usageMeter) advanceUse(p *processUse, now time.Time) {
 		p.phases[i].add(p.rate, max(0, clock[i]-p.clock[i]))
 	}
 	if m.phase != Queued {
-		p.course.add(p.rate, elapsed(m.begun(), p.read), elapsed(m.begun(), now))
+		p.series.add(p.rate, elapsed(m.begun(), p.read), elapsed(m.begun(), now))
 	}
 	p.read, p.clock = now, clock
 }
@@ -180,7 +180,7 @@ func (m *usageMeter) measuredProcesses() (all []processUse, now time.Time) {
 	}
 	for id, original := range m.processes {
 		p := *original
-		p.speed, p.course.intervals = 1, slices.Clone(p.course.intervals)
+		p.speed, p.series.intervals = 1, slices.Clone(p.series.intervals)
 		if x := m.members.find(p.Node); x != nil && x.speed > 0 {
 			p.speed, p.timedPasses = max(x.speed, x.latestSpeed), x.latestSpeed > 0
 		}

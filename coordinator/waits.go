@@ -24,10 +24,10 @@ type waitTracker struct {
 
 	// waitReason is the current wait.
 	waitReason
-	// upgrading is when the job last waited for nodes that needed an upgrade, and zero if it never did.
-	upgrading time.Time
-	// stranded is since when the job has had a false start (see checkFalseStart), and zero if it does not.
-	stranded time.Time
+	// lastUpgradeWait is when the job last waited for nodes that needed an upgrade, and zero if it never did.
+	lastUpgradeWait time.Time
+	// falseStartSince is since when the job has had a false start (see checkFalseStart), and zero if it does not.
+	falseStartSince time.Time
 }
 
 // waitReason says whom a job is waiting for, why, and since when. During training the timer restarts with
@@ -64,8 +64,8 @@ func (m *waitTracker) update(takeover *coordinatorTakeover) {
 }
 
 const (
-	// cluster is the owner that is reported when the job waits for a node to join.
-	cluster = "cluster"
+	// clusterOwner is the owner that is reported when the job waits for a node to join.
+	clusterOwner = "cluster"
 	// needsTrainer is the reason if that node is a trainer.
 	needsTrainer = "waits for a node with the role trainer"
 	// needsServer is the reason if it is a server.
@@ -76,7 +76,7 @@ const (
 // be used.
 func (m *waitTracker) waitsFor(takeover *coordinatorTakeover) (owner, why string) {
 	owner, why = m.waitsForInPhase(takeover)
-	if owner == cluster && takeover == nil {
+	if owner == clusterOwner && takeover == nil {
 		why += m.placement.upgradeHint() + m.unreachableHint()
 	}
 	return owner, why
@@ -96,9 +96,9 @@ func (m *waitTracker) waitsForInPhase(takeover *coordinatorTakeover) (owner, why
 	case m.over():
 		return "", ""
 	case !m.placement.trainerless.IsZero():
-		return cluster, needsTrainer
+		return clusterOwner, needsTrainer
 	case takeover != nil:
-		return cmp.Or(joined(takeover.absent()), cluster), "registers with the coordinator, which was away"
+		return cmp.Or(commaList(takeover.absent()), clusterOwner), "registers with the coordinator, which was away"
 	}
 	owner, why = m.flow.waitsFor()
 	if why != "" {
@@ -107,24 +107,24 @@ func (m *waitTracker) waitsForInPhase(takeover *coordinatorTakeover) (owner, why
 	switch m.phase {
 	case Waiting:
 		if m.members.any(isServer) {
-			return cluster, needsTrainer
+			return clusterOwner, needsTrainer
 		} else if m.members.any(isTrainer) {
-			return cluster, needsServer
+			return clusterOwner, needsServer
 		}
-		return cluster, needsServer + " and one with the role trainer"
+		return clusterOwner, needsServer + " and one with the role trainer"
 	case Scanning:
 		if m.scan.scanner == "" {
 			return orTrainer(m.units.readers(), "reads the data")
 		}
 		return string(m.scan.scanner), "reads the data"
 	case Preparing:
-		if m.ranges.asked {
+		if m.ranges.createSent {
 			return orTrainer(m.ranges.unprepared(), "opens the data and creates the parameter ranges")
 		}
 		return m.placement.awaitedServers()
 	case Recovering:
-		if nodes := m.ranges.unprepared(); m.ranges.asked && len(nodes) > 0 {
-			return joined(nodes), fmt.Sprintf("restores the parameter ranges of round %d", m.ranges.version())
+		if nodes := m.ranges.unprepared(); m.ranges.createSent && len(nodes) > 0 {
+			return commaList(nodes), fmt.Sprintf("restores the parameter ranges of round %d", m.ranges.version())
 		}
 		return m.placement.awaitedServers()
 	case Training:
@@ -141,8 +141,8 @@ func (m *waitTracker) waitsForInPhase(takeover *coordinatorTakeover) (owner, why
 	return "", string(m.phase)
 }
 
-// joined returns the items of a list, separated by commas.
-func joined[T any](list []T) string {
+// commaList returns the items of a list, separated by commas.
+func commaList[T any](list []T) string {
 	return strings.Join(buffer.Strings(list), ", ")
 }
 
@@ -159,20 +159,20 @@ func (ms memberList) busyStore(owner string) string {
 // orTrainer returns a wait for the given nodes, or for a trainer if there are none.
 func orTrainer(nodes []param.NodeID, why string) (owner, what string) {
 	if len(nodes) == 0 {
-		return cluster, needsTrainer
+		return clusterOwner, needsTrainer
 	}
-	return joined(nodes), why
+	return commaList(nodes), why
 }
 
 // awaitedServers says why no server has been asked to make the ranges.
 func (p *Placement) awaitedServers() (owner, why string) {
 	if looking := p.members.filter(func(x *member) bool { return x.storage == storageProbing }); len(looking) > 0 {
-		return joined(looking), "checks access to the checkpoint location"
+		return commaList(looking), "checks access to the checkpoint location"
 	}
-	if p.checkpoints.off == "" && p.members.any(func(x *member) bool { return x.storage == storageInvisible }) {
-		return cluster, needsServer + " that can access the checkpoints in " + p.job.Public().Run.Checkpoint.To
+	if p.checkpoints.offReason == "" && p.members.any(func(x *member) bool { return x.storage == storageInvisible }) {
+		return clusterOwner, needsServer + " that can access the checkpoints in " + p.job.Public().Run.Checkpoint.To
 	}
-	return cluster, needsServer
+	return clusterOwner, needsServer
 }
 
 // slowest names the workers that the slowest range waits for, and their nodes. Workers

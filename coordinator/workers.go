@@ -49,7 +49,7 @@ func (c *workerSet) insteadOf(node param.NodeID, w *worker, trainers []param.Nod
 
 // otherThan returns the trainer with the fewest workers that is not the given one.
 func (c *workerSet) otherThan(node param.NodeID, trainers []param.NodeID) param.NodeID {
-	best, load := param.NodeID(""), count(c.homes())
+	best, load := param.NodeID(""), countByNode(c.homes())
 	for _, n := range trainers {
 		if n != node && (best == "" || load[n] < load[best]) {
 			best = n
@@ -66,7 +66,7 @@ func (c *workerSet) move(w *worker, node param.NodeID) (fence bool) {
 		c.fence(w)
 		return true
 	case assigned:
-		w.state, w.target, w.asked = releasing, node, c.now
+		w.state, w.target, w.releaseAskedAt = releasing, node, c.now
 		c.send(w.node, Order{Release: []Assignment{{Worker: w.id, Term: w.term}}})
 	case fencing, releasing:
 		w.target = node
@@ -83,7 +83,7 @@ func (c *workerSet) fence(w *worker) {
 	w.state, w.node = fencing, ""
 	w.term = max(w.term+1, c.minTerm)
 	w.awaited = c.ranges.nodes()
-	w.next = math.MaxUint64 // each server's answer lowers it
+	w.nextRound = math.MaxUint64 // each server's answer lowers it
 }
 
 // sendFences tells every server of the workers' new terms.
@@ -125,7 +125,7 @@ func (c *workerSet) fenced(by param.NodeID, fences []Fence, until param.Round) (
 			continue
 		}
 		w.awaited = slices.DeleteFunc(w.awaited, func(n param.NodeID) bool { return n == by })
-		w.next = min(w.next, f.Next)
+		w.nextRound = min(w.nextRound, f.Next)
 		if len(w.awaited) > 0 {
 			continue
 		}
@@ -134,7 +134,7 @@ func (c *workerSet) fenced(by param.NodeID, fences []Fence, until param.Round) (
 			continue
 		}
 		w.begin(c.now)
-		a := Assignment{Worker: w.id, Term: w.term, Round: w.next, Until: until}
+		a := Assignment{Worker: w.id, Term: w.term, Round: w.nextRound, Until: until}
 		ready[w.node], all = append(ready[w.node], a), append(all, a)
 	}
 	for _, x := range c.members {
@@ -155,9 +155,9 @@ func (c *workerSet) awaits(fences []Fence) bool {
 
 // begin puts a fenced worker on its target.
 func (w *worker) begin(now time.Time) {
-	w.state, w.node, w.target, w.moved = assigned, w.target, "", now
-	w.host, w.spent = w.node, w.total()
-	w.status = WorkerStatus{Worker: w.id, Term: w.term, Round: w.next}
+	w.state, w.node, w.target, w.lastProgress = assigned, w.target, "", now
+	w.lastHost, w.spent = w.node, w.total()
+	w.status = WorkerStatus{Worker: w.id, Term: w.term, Round: w.nextRound}
 }
 
 // assign sends some assignments to a trainer, and logs them unless they repeat its last ones.
@@ -183,10 +183,10 @@ func (c *workerSet) failed(w *worker, round param.Round, err error) error {
 	if !isTransient(err) {
 		return c.errorAt(node, fmt.Errorf("worker %d, round %d: %w", w.id, round, err))
 	}
-	if round > w.failed {
+	if round > w.failedRound {
 		w.failures = 0
 	}
-	w.failed, w.avoid = round, node
+	w.failedRound, w.avoid = round, node
 	w.failures++
 	if w.failures >= c.limits.Tries {
 		return c.errorAt(node, fmt.Errorf("worker %d, round %d, failed %d times: %w", w.id, round, w.failures, err))
@@ -205,7 +205,7 @@ func (c *workerSet) evictStalled(trainers []param.NodeID) int {
 			continue
 		}
 		c.emit(Event{Kind: "failure", Node: w.node, Workers: []param.Worker{w.id}, Round: w.status.Round,
-			Message: fmt.Sprintf("worker %d on node %s made no progress for %v: moving it to another node", w.id, w.node, c.now.Sub(w.moved).Round(time.Second))})
+			Message: fmt.Sprintf("worker %d on node %s made no progress for %v: moving it to another node", w.id, w.node, c.now.Sub(w.lastProgress).Round(time.Second))})
 		w.stalls++
 		if w.state == assigned {
 			w.target, w.avoid = c.otherThan(w.node, trainers), w.node
@@ -220,7 +220,7 @@ func (c *workerSet) evictStalled(trainers []param.NodeID) int {
 // overdue reports whether a trainer has taken too long to release a worker. A long round is an excuse while the job is
 // still computing, but not for a draining node, which must exit soon.
 func (c *workerSet) overdue(w *worker) bool {
-	if w.state != releasing || c.now.Sub(w.asked) <= c.limits.Release {
+	if w.state != releasing || c.now.Sub(w.releaseAskedAt) <= c.limits.Release {
 		return false
 	}
 	x := c.members.find(w.node)
@@ -232,7 +232,7 @@ func (c *workerSet) overdue(w *worker) bool {
 func (c *workerSet) stalled(w *worker) bool {
 	patience := c.limits.Stall << min(w.stalls, 16)               // the bound prevents an overflow
 	idle := c.idleFor(patience) || c.job.Run.Consistency == "asp" // under ASP the others keep computing
-	return w.state == assigned && !w.status.Waiting && c.now.Sub(w.moved) > patience && idle
+	return w.state == assigned && !w.status.Waiting && c.now.Sub(w.lastProgress) > patience && idle
 }
 
 // formatIDs returns "worker 3" or "workers 1, 2, 5".
@@ -240,5 +240,5 @@ func formatIDs[T param.Worker | param.RangeID](noun string, ids []T) string {
 	if len(ids) != 1 {
 		noun += "s"
 	}
-	return noun + " " + joined(ids)
+	return noun + " " + commaList(ids)
 }

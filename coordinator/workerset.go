@@ -37,22 +37,22 @@ type worker struct {
 	target param.NodeID
 	// awaited has the servers that have not answered the fence.
 	awaited []param.NodeID
-	// next is the earliest round that a range needs from it, of the servers that have answered.
-	next param.Round
+	// nextRound is the earliest round that a range needs from it, of the servers that have answered.
+	nextRound param.Round
 	// status is its trainer's last report.
 	status WorkerStatus
-	// moved is when it last made progress.
-	moved time.Time
-	// asked is when its release was asked for.
-	asked time.Time
+	// lastProgress is when it last made progress.
+	lastProgress time.Time
+	// releaseAskedAt is when its release was asked for.
+	releaseAskedAt time.Time
 	// failures counts its consecutive failures in the same round.
 	failures int
-	// failed is the round that it failed in last.
-	failed param.Round
+	// failedRound is the round that it failed in last.
+	failedRound param.Round
 	// avoid is where it last failed or stalled. That node is used again only as a last resort.
 	avoid param.NodeID
-	// host is where it was put last. Unlike node, it is never cleared.
-	host param.NodeID
+	// lastHost is where it was put last. Unlike node, it is never cleared.
+	lastHost param.NodeID
 	// spent is the time that it took under earlier assignments.
 	spent param.WorkerTime
 	// stalls counts the times that it was taken from a node for making no progress.
@@ -149,7 +149,7 @@ func (c *workerSet) restart() (floor param.Term) {
 		floor = max(floor, w.term+1)
 	}
 	for i, w := range c.all {
-		c.all[i] = &worker{id: w.id, term: floor, host: w.host, spent: w.total()}
+		c.all[i] = &worker{id: w.id, term: floor, lastHost: w.lastHost, spent: w.total()}
 	}
 	return floor
 }
@@ -180,7 +180,7 @@ func (c *workerSet) lose(node param.NodeID) (lost []param.Worker) {
 func (c *workerSet) adopt(node param.NodeID, found []WorkerStatus) {
 	for _, s := range found {
 		if w := c.find(s.Worker); w != nil && (w.state == unassigned || w.status.Term < s.Term) {
-			*w = worker{id: w.id, state: assigned, term: s.Term, node: node, host: node, status: s, moved: c.now}
+			*w = worker{id: w.id, state: assigned, term: s.Term, node: node, lastHost: node, status: s, lastProgress: c.now}
 		}
 	}
 }
@@ -194,7 +194,7 @@ func (c *workerSet) updateStatus(node param.NodeID, s WorkerStatus) {
 	spent := s.Spent
 	s.Spent = w.status.Spent
 	if w.status != s { // time alone is no progress
-		w.moved = c.now
+		w.lastProgress = c.now
 	}
 	w.status, w.status.Spent = s, spent
 }

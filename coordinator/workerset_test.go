@@ -15,7 +15,7 @@ func workersOn(t testing.TB) *workerSet {
 		d.members.find(n).trainer = prepared
 	}
 	r := newRangeSet(d, 1)
-	r.begin([]param.NodeID{"s"}, nil, isServer)
+	r.create([]param.NodeID{"s"}, nil, isServer)
 	c := newWorkerSet(d, r, 4, 0)
 	c.place([]param.NodeID{"a", "b"})
 	c.answer()
@@ -63,4 +63,4 @@ func TestCrewRestart(t *testing.T) {
 }
 
 // on returns how many workers are on a node, or on their way there.
-func (c *workerSet) on(node param.NodeID) int { return count(c.homes())[node] }
+func (c *workerSet) on(node param.NodeID) int { return countByNode(c.homes())[node] }

@@ -71,11 +71,11 @@ func decode(m *parleyv1.AgentMessage) (response coordinator.Response, err error)
 	case *parleyv1.AgentMessage_Saved:
 		x := b.Saved
 		r := coordinator.SaveModelResponse{
-			SHA256:   x.GetSha256(),
-			Penalty:  x.GetPenalty(),
-			Measured: x.GetMeasured(),
-			Terms:    x.GetTerms(),
-			Err:      rpc.FromFault(x.GetFault()),
+			SHA256:          x.GetSha256(),
+			Penalty:         x.GetPenalty(),
+			ModelStatistics: x.GetMeasured(),
+			Terms:           x.GetTerms(),
+			Err:             rpc.FromFault(x.GetFault()),
 		}
 		if text := x.GetComparison(); len(text) > 0 {
 			err = json.Unmarshal(text, &r.Comparison)

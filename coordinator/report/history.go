@@ -90,7 +90,7 @@ func (d *Digest) Add(e artifact.Event, routine bool) {
 		}
 	}
 	if !routine {
-		d.fold(e)
+		d.addToGroup(e)
 	}
 }
 
@@ -125,16 +125,16 @@ func (c *Curve) add(x, y float64) {
 	}
 }
 
-// figures matches the variable parts of an event's message: numbers, hashes, node names and lists of them. It includes
+// variableParts matches the variable parts of an event's message: numbers, hashes, node names and lists of them. It includes
 // a preceding plural s, so that "worker 1" and "workers 1, 2" fall into the same group.
-var figures = sync.OnceValue(func() *regexp.Regexp {
+var variableParts = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`s? ?(?:[\w.:\[\]-]*\d[\w.:µ\[\]-]*(?:,| and| to)? ?)+`)
 })
 
-// fold adds an event to the group of those with a similar message, and makes that the latest group.
-func (d *Digest) fold(e artifact.Event) {
+// addToGroup adds an event to the group of those with a similar message, and makes that the latest group.
+func (d *Digest) addToGroup(e artifact.Event) {
 	hash := fnv.New64a()
-	hash.Write([]byte(string(e.Kind) + " " + figures().ReplaceAllString(e.Message, "#")))
+	hash.Write([]byte(string(e.Kind) + " " + variableParts().ReplaceAllString(e.Message, "#")))
 	g := &EventGroup{Key: hash.Sum64(), First: e.Time}
 	if i := slices.IndexFunc(d.Groups, func(o *EventGroup) bool { return o.Key == g.Key }); i >= 0 {
 		g = d.Groups[i]

@@ -53,7 +53,7 @@ func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nod
 	}
 	describeClasses(r, x)
 	if h, ok := hooks.(Reporter); ok {
-		h.Report(r, x.Measured, x.Terms)
+		h.Report(r, x.ModelStatistics, x.Terms)
 	}
 	return r
 }
