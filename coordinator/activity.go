@@ -145,7 +145,8 @@ var longPassRows int64 = 1 << 24
 // earlyPassShare returns how far the current pass of a converging method is. ok is false if passes are short, or once
 // the convergence so far tells the time left for all training.
 func (m *activityMeter) earlyPassShare(s *Status) (share float64, ok bool) {
-	rows, method := m.data.plan.Train.Rows, m.job.Method()
+	rows := m.data.plan.Train.Rows
+	method := m.job.Method()
 	isEarly := s.Converges && (s.Progress == nil || *s.Progress < earlyConvergence)
 	if !isEarly || m.phase != Training || rows < longPassRows || !method.FullBatch() || method.ReadsOnce {
 		return 0, false
@@ -178,7 +179,8 @@ func (m *activityMeter) measure(coordinatorWorks bool) {
 			a.pace.note(m.now, *progress)
 		}
 		if *progress != a.share {
-			a.share, a.alive = *progress, m.now
+			a.share = *progress
+			a.alive = m.now
 		}
 	}
 	if m.workedSince(m.measured, coordinatorWorks) {

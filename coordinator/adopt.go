@@ -68,7 +68,8 @@ func (t *coordinatorTakeover) absent() (nodes []param.NodeID) {
 	seen := map[param.NodeID]bool{}
 	for _, node := range t.nodes {
 		if _, ok := t.inventories[node]; !ok && !seen[node] {
-			nodes, seen[node] = append(nodes, node), true
+			nodes = append(nodes, node)
+			seen[node] = true
 		}
 	}
 	return nodes
@@ -88,9 +89,12 @@ func (m *Machine) reconcile() {
 	case !t.anyHasState() && m.checkpoints.stopReason != "": // there is nothing left to save
 		m.stop(m.checkpoints.stopReason)
 	case !t.anyHasState() && m.job.Run.Resume == "never":
-		m.fail(fmt.Errorf("the cluster was restarted, and run.resume is never: continue with parley job resume %s", m.id))
+		m.fail(fmt.Errorf("the cluster was restarted, and run.resume is never: continue with parley job resume %s",
+			m.id))
 	case !t.anyHasState() && !m.recovery.survivesRestart():
-		m.fail(fmt.Errorf("the cluster was restarted %d times, and the job has written no new checkpoint since: unless the job itself crashes its nodes, continue with parley job resume %s", m.recovery.clusterRestarts, m.id))
+		m.fail(fmt.Errorf("the cluster was restarted %d times, and the job has written no new checkpoint since: "+
+			"unless the job itself crashes its nodes, continue with parley job resume %s", m.recovery.clusterRestarts,
+			m.id))
 	case m.recovery.countTakeover(t, t.estimateVersion()): // the job has failed for too many takeovers
 	case t.mode != adoptWork:
 		t.startOver()
@@ -135,7 +139,8 @@ const maxClusterRestarts = 3
 // keeps a job that crashes its nodes from doing so forever.
 func (c *recovery) survivesRestart() bool {
 	if last := c.checkpoints.newest(); last != nil && last.Version > c.checkpointAtRestart {
-		c.checkpointAtRestart, c.clusterRestarts = last.Version, 0
+		c.checkpointAtRestart = last.Version
+		c.clusterRestarts = 0
 	}
 	c.clusterRestarts++
 	return c.clusterRestarts <= maxClusterRestarts
@@ -158,7 +163,8 @@ func (t *coordinatorTakeover) adopt() {
 	}
 	t.emit(Event{Kind: "recovery", Message: "the coordinator was away, and has taken the job over"})
 	r := t.ranges
-	r.createSent, r.created = true, map[param.NodeID]bool{}
+	r.createSent = true
+	r.created = map[param.NodeID]bool{}
 	t.dropStaleRanges(r.era)
 	r.settleMove(t)
 	r.settleReplicas(t)
@@ -189,8 +195,8 @@ func (t *coordinatorTakeover) adopt() {
 	t.ranges.route()
 }
 
-// estimateVersion estimates the job's version during a takeover: the round of the slowest worker, or else the end of the last
-// logged epoch. For a job that does not adopt its work, it is the version of the newest checkpoint.
+// estimateVersion estimates the job's version during a takeover: the round of the slowest worker, or else the end of
+// the last logged epoch. For a job that does not adopt its work, it is the version of the newest checkpoint.
 func (t *coordinatorTakeover) estimateVersion() param.Version {
 	if t.mode != adoptWork {
 		if c := t.checkpoints.newest(); c != nil {
@@ -226,7 +232,8 @@ func (t *coordinatorTakeover) startOver() {
 	t.enter(Waiting)
 }
 
-// dropStaleRanges removes the ranges of eras other than the given one from the nodes' inventories, since they are stale.
+// dropStaleRanges removes the ranges of eras other than the given one from the nodes' inventories, since they are
+// stale.
 func (t *coordinatorTakeover) dropStaleRanges(era int) {
 	for node, h := range t.inventories {
 		if h.Era != era {
@@ -248,7 +255,8 @@ func (r *rangeSet) settleMove(t *coordinatorTakeover) {
 		r.moving = nil
 	case t.has(v.to, v.id): // the move has invalidated the old replica
 		r.moving = nil
-		r.servers[v.id], r.replicas[v.id] = v.to, replica{}
+		r.servers[v.id] = v.to
+		r.replicas[v.id] = replica{}
 	case v.arrived || r.members.find(v.from) == nil || r.members.find(v.to) == nil:
 		r.moving = nil
 	}

@@ -42,11 +42,13 @@ func (d *diagnosis) explainPhase(phase int, idle float64) string {
 	}
 	switch {
 	case d.placement.bounds.Gathered && (phase == trainingPhase || workPhases[phase] == Evaluating):
-		advice = "the job is too small to gain from several nodes, so it has used one, and only faster cores would shorten it"
+		advice = "the job is too small to gain from several nodes, so it has used one, " +
+			"and only faster cores would shorten it"
 	case threads < nearlyBusy && len(d.all) == 1: // serial work would have kept one thread running
 		advice = "often the process did not compute at all, so check the storage and other programs on this machine"
 	case threads < nearlyBusy:
-		advice = "often no node computed at all, so check the network, the storage and other programs on these machines"
+		advice = "often no node computed at all, so check the network, the storage and other programs on " +
+			"these machines"
 	case phase == trainingPhase && !d.job.Method().FullBatch():
 		advice += " or run.batch"
 	}
@@ -69,7 +71,8 @@ func (d *diagnosis) explainRoundTrips() string {
 
 // explainLinks describes links that have held up the job for some seconds of each phase.
 func (d *diagnosis) explainLinks(seconds phaseSeconds) string {
-	phase, l := seconds.largest(), d.link
+	phase := seconds.largest()
+	l := d.link
 	text := fmt.Sprintf("transfers held it up for %.0f%% of the time, most of all in the %s phase, "+
 		"and the busiest node, %s, %s %.1f times the mean, at up to %.0f Mbit/s",
 		100*seconds.in(allPhases)/d.clock.in(allPhases), workPhases[phase], l.Node, l.Direction, l.Ratio,
@@ -101,7 +104,9 @@ func (d *diagnosis) spreadRanges(node param.NodeID) string {
 		}
 	}
 	holders := d.ranges.nodes()
-	ranges, limit, method := len(d.ranges.servers), d.placement.bounds.ungathered().Servers, d.job.Method()
+	ranges := len(d.ranges.servers)
+	limit := d.placement.bounds.ungathered().Servers
+	method := d.job.Method()
 	divisible := method.AlignKeys < kind.MaxInferenceColumns // else one range holds the method's largest model
 	switch {
 	case !slices.Contains(holders, node) || len(holders) >= trainers: // it has no ranges, or they are spread already

@@ -89,16 +89,24 @@ type delay struct {
 // newDiagnosis prepares the diagnosis of the measured processes, from the job's time in each phase and the times of its
 // workers.
 func (m *usageMeter) newDiagnosis(all []processUse, clock phaseSeconds, workers []WorkerTiming) *diagnosis {
-	d := &diagnosis{jobParts: m.jobParts, all: all, clock: clock, link: busiestLink(all),
-		rounds: map[param.NodeID]roundShares{}, stalled: m.recovery.stalled}
+	d := &diagnosis{
+		jobParts: m.jobParts,
+		all:      all,
+		clock:    clock,
+		link:     busiestLink(all),
+		rounds:   map[param.NodeID]roundShares{},
+		stalled:  m.recovery.stalled,
+	}
 	var computing phaseSeconds // the least that the busiest node has computed, as a share
 	for _, w := range workers {
-		if s, total := w.Spent, w.Spent.Total().Seconds(); total > 0 {
+		s := w.Spent
+		if total := s.Total().Seconds(); total > 0 {
 			r := d.rounds[w.Node]
 			r.computing = max(r.computing, s.Compute.Seconds()/total)
 			r.notWaiting = max(r.notWaiting, 1-s.Wait.Seconds()/total)
 			r.exchanging = max(r.exchanging, (s.Push+s.Pull).Seconds()/total)
-			d.rounds[w.Node], computing[trainingPhase] = r, max(computing[trainingPhase], r.computing)
+			d.rounds[w.Node] = r
+			computing[trainingPhase] = max(computing[trainingPhase], r.computing)
 		}
 	}
 	for phase := range d.splits {
@@ -116,7 +124,8 @@ func (d *diagnosis) bottleneck() (limitedBy, summary string) {
 	}
 	delays := d.delays()
 	slowest := slices.MinFunc(d.all, func(a, b processUse) int { return cmp.Compare(a.speed, b.speed) })
-	top, busy := delays[0], 1-idle
+	top := delays[0]
+	busy := 1 - idle
 	// The rows that a slow node has handed over count against the network. But slow links also make a node late at
 	// reading, so against the network only the speed of its passes is evidence. Where all machines are
 	// overloaded, it is chance which node was slowest.
@@ -124,13 +133,16 @@ func (d *diagnosis) bottleneck() (limitedBy, summary string) {
 		(slowest.timedPasses || top.limitedBy != "network")
 	switch {
 	case busy < nearlyBusy && isSlow:
-		return "node", fmt.Sprintf("Node %s limited the job: its cores worked at about %.0f%% of the speed of the others, "+
-			"which took over some of its rows; give it less other work, or remove it.", slowest.Node, 100*slowest.speed)
+		return "node", fmt.Sprintf("Node %s limited the job: its cores worked at about %.0f%% of the speed of the "+
+			"others, which took over some of its rows; give it less other work, or remove it.", slowest.Node,
+			100*slowest.speed)
 	case busy >= nearlyBusy || busy >= halfBusy && top.seconds < majorDelay*total:
 		summary = fmt.Sprintf("The processors limited the job: the trainers were %.0f%% busy; "+
 			"more or faster cores would shorten it.", 100*busy)
 	default:
-		limitedBy, summary, delays = top.limitedBy, top.subject+" limited the job: "+top.explain()+".", delays[1:]
+		limitedBy = top.limitedBy
+		summary = top.subject + " limited the job: " + top.explain() + "."
+		delays = delays[1:]
 	}
 	next := delays[0]
 	if share := next.seconds / total; share >= minorTransfers || share >= minorDelay && next.limitedBy != "network" {
@@ -178,7 +190,8 @@ func (d *diagnosis) delays() (list []delay) {
 		if top, busy, others := d.busiestNode(phase); isSlow && top == slow && busy-others >= clearLead {
 			node[phase] = take(busy - others)
 		}
-		// A node that waits for a core responds late, and the steady traffic of short rounds then resembles a full link.
+		// A node that waits for a core responds late, and the steady traffic of short rounds then resembles a full
+		// link.
 		if contended >= idle/2 && !d.job.Method().FullBatch() {
 			programs[phase] = take(contended)
 		}
@@ -204,8 +217,8 @@ func (d *diagnosis) delays() (list []delay) {
 		delay{"node", otherProcesses, programs.in(allPhases), func() string {
 			phase := programs.largest()
 			_, contended, _ := d.idleCores(phase)
-			return fmt.Sprintf("in the %s phase they had %.0f%% of the trainers' cores; "+
-				"run fewer programs or nodes on each machine", workPhases[phase], 100*contended)
+			return fmt.Sprintf("in the %s phase they had %.0f%% of the trainers' cores; run fewer programs or nodes "+
+				"on each machine", workPhases[phase], 100*contended)
 		}},
 		delay{"network", "The network", links.in(allPhases) + trips.in(allPhases), func() string {
 			if trips.in(allPhases) > links.in(allPhases) {
@@ -236,10 +249,12 @@ func (d *diagnosis) transferring(phase int) (share float64) {
 // others they include waiting, since a full-batch method acknowledges a push only when all trainers have sent theirs.
 // The processor time that a node uses beside its workers' computing goes into messages and ranges, and is left out.
 func (d *diagnosis) exchanging() float64 {
-	least, found := 1.0, false
+	least := 1.0
+	found := false
 	for _, p := range d.all {
 		if r, hosts := d.rounds[p.Node]; hosts {
-			least, found = min(least, r.exchanging-max(0, p.share(trainingPhase)-r.computing)), true
+			least = min(least, r.exchanging-max(0, p.share(trainingPhase)-r.computing))
+			found = true
 		}
 	}
 	if len(d.all) == 1 || !found {
@@ -275,7 +290,8 @@ func (d *diagnosis) busiestNode(phase int) (node param.NodeID, busy, others floa
 // node computes far longer than all others, although mini-batches are equal. Its cores are slow then, so its reading,
 // pushing and pulling are slow for that reason too, and count as work.
 func (d *diagnosis) working(node param.NodeID) float64 {
-	own, others := d.rounds[node], 0.0
+	own := d.rounds[node]
+	others := 0.0
 	for id, r := range d.rounds {
 		if id != node {
 			others = max(others, r.computing)

@@ -38,20 +38,23 @@ func (ms memberList) capacityOf(node param.NodeID) capacity {
 }
 
 // sharesOf divides units among nodes so that the last one finishes as early as possible. A node that would only delay
-// the others gets none. Where nodes would do equally well, those with fewer units come first, and then the earlier ones.
+// the others gets none. Where nodes would do equally well, those with fewer units come first, and then the earlier
+// ones.
 //
 // A trainer sends one sum for each aligned group of its workers (param.WorkerTeam), which takes as long as computing
-// teamCost workers. Shares that are multiples of a power of two have fewer teams, so they may be faster although they are
-// less even. They never leave a further node idle. teamCost is 0 if the units have no teams.
+// teamCost workers. Shares that are multiples of a power of two have fewer teams, so they may be faster although they
+// are less even. They never leave a further node idle. teamCost is 0 if the units have no teams.
 func sharesOf(nodes []capacity, units int, teamCost float64) []int {
 	best := assignGreedily(nodes, units, 1)
-	least, idle := timeWithTeams(nodes, best, teamCost), countOf(best, 0)
+	least := timeWithTeams(nodes, best, teamCost)
+	idle := countOf(best, 0)
 	for grain := 2; teamCost > 0 && units > 0 && units%grain == 0; grain *= 2 {
 		coarse := assignGreedily(nodes, units, grain)
 		if countOf(coarse, 0) > idle {
 			break
 		}
-		if took := timeWithTeams(nodes, coarse, teamCost); took < least || areEqual(nodes) && sendsTooMuch(best, units, teamCost) {
+		took := timeWithTeams(nodes, coarse, teamCost)
+		if took < least || areEqual(nodes) && sendsTooMuch(best, units, teamCost) {
 			best, least = coarse, took
 		}
 	}
@@ -72,8 +75,8 @@ func areEqual(nodes []capacity) bool {
 	return !slices.ContainsFunc(nodes, func(c capacity) bool { return c != nodes[0] })
 }
 
-// sendsTooMuch reports whether equal nodes would move more bytes with these shares than the next power of two of nodes, each
-// of which pulls and pushes once. That does not matter while a team's bytes take a tiny part of a node's time.
+// sendsTooMuch reports whether equal nodes would move more bytes with these shares than the next power of two of nodes,
+// each of which pulls and pushes once. That does not matter while a team's bytes take a tiny part of a node's time.
 func sendsTooMuch(shares []int, units int, teamCost float64) bool {
 	// negligible is the share of a node's time below which the cost of a team is ignored.
 	const negligible = 0.02
@@ -85,8 +88,8 @@ func sendsTooMuch(shares []int, units int, teamCost float64) bool {
 	return messages > 2<<bits.Len(uint(len(shares)-1)) && teamCost > negligible*float64(units)/float64(len(shares))
 }
 
-// assignGreedily gives out grain units at a time, each time to the node that would finish them first. It returns the number of
-// units of each node. grain must divide units.
+// assignGreedily gives out grain units at a time, each time to the node that would finish them first. It returns the
+// number of units of each node. grain must divide units.
 func assignGreedily(nodes []capacity, units, grain int) []int {
 	shares := make([]int, len(nodes))
 	if areEqual(nodes) { // the usual case needs no search

@@ -49,14 +49,16 @@ func (b *checkpointer) interval() time.Duration {
 // begin starts a checkpoint at a version that no range has reached yet, and at most until. It does nothing if there is
 // nothing new to save.
 func (b *checkpointer) begin(until param.Version) {
-	ahead, last := b.ranges.newest(), b.newest()
+	ahead := b.ranges.newest()
+	last := b.newest()
 	if ahead == 0 { // there is nothing to keep yet
 		b.endPending()
 		return
 	}
 	version := min(ahead+param.Version(b.lead()), until)
 	if last != nil && last.Version >= version {
-		b.lastEnded, b.savedUntil = b.now, b.now
+		b.lastEnded = b.now
+		b.savedUntil = b.now
 		b.endPending()
 		return
 	}
@@ -66,8 +68,12 @@ func (b *checkpointer) begin(until param.Version) {
 // beginAt starts a checkpoint at a given version. The number in its directory's name is padded, so that names sort by
 // version.
 func (b *checkpointer) beginAt(version param.Version) {
-	b.running = &pendingCheckpoint{Checkpoint: Checkpoint{Dir: fmt.Sprintf("%012d-%s", version, b.id), Version: version},
-		awaited: b.ranges.nodes(), parts: make([][]byte, len(b.ranges.servers)), began: b.now}
+	b.running = &pendingCheckpoint{
+		Checkpoint: Checkpoint{Dir: fmt.Sprintf("%012d-%s", version, b.id), Version: version},
+		awaited:    b.ranges.nodes(),
+		parts:      make([][]byte, len(b.ranges.servers)),
+		began:      b.now,
+	}
 	o := SnapshotOrder{Checkpoint: b.running.Checkpoint}
 	if last := b.newest(); last != nil {
 		o.Last = last.Dir
@@ -92,24 +98,33 @@ func (b *checkpointer) abort(err error) {
 		last = fmt.Sprintf("the last good one is from round %d", n.Version)
 	}
 	if b.failure == nil {
-		b.emit(Event{Kind: "failure", Round: param.Round(b.running.Version), Message: fmt.Sprintf("checkpoint: %v; the job continues, %s", err, last)})
+		b.emit(Event{
+			Kind:    "failure",
+			Round:   param.Round(b.running.Version),
+			Message: fmt.Sprintf("checkpoint: %v; the job continues, %s", err, last),
+		})
 	}
-	b.lastEnded, b.lastError = b.now, err.Error()
+	b.lastEnded = b.now
+	b.lastError = err.Error()
 	b.endPending()
 }
 
 // apply keeps a server's parts of a checkpoint, and has it committed when all are written.
 func (s SnapshotResponse) apply(m *Machine, from *member) {
-	b, running := m.checkpoints, m.checkpoints.running
-	if running == nil || running.Checkpoint != s.Checkpoint || running.committing || !slices.Contains(running.awaited, from.Node) {
+	b := m.checkpoints
+	running := m.checkpoints.running
+	if running == nil || running.Checkpoint != s.Checkpoint || running.committing ||
+		!slices.Contains(running.awaited, from.Node) {
 		return
 	}
 	switch {
 	case s.Err != nil:
 		b.abort(m.errorAt(from.Node, s.Err))
 	case s.Passed: // try again at once, with more than twice the lead
-		b.running, b.minLead = nil, 2*b.lead()+1
-	case slices.ContainsFunc(m.ranges.of(from.Node), func(id param.RangeID) bool { return s.Parts[id] == nil }): // outdated by a move
+		b.running = nil
+		b.minLead = 2*b.lead() + 1
+		// The response lacks a range that the server has now, so it is from before a move.
+	case slices.ContainsFunc(m.ranges.of(from.Node), func(id param.RangeID) bool { return s.Parts[id] == nil }):
 	default:
 		running.awaited = slices.DeleteFunc(running.awaited, func(n param.NodeID) bool { return n == from.Node })
 		for id, part := range s.Parts {
@@ -119,15 +134,21 @@ func (s SnapshotResponse) apply(m *Machine, from *member) {
 		}
 		if len(running.awaited) == 0 {
 			running.committing = true
-			m.send(m.ranges.servers[0], Order{Commit: &CommitCheckpointOrder{Checkpoint: s.Checkpoint,
-				Parts: running.parts, Scores: m.flow.progress().scores, Stream: running.stream, FirstFit: m.firstFit}})
+			m.send(m.ranges.servers[0], Order{Commit: &CommitCheckpointOrder{
+				Checkpoint: s.Checkpoint,
+				Parts:      running.parts,
+				Scores:     m.flow.progress().scores,
+				Stream:     running.stream,
+				FirstFit:   m.firstFit,
+			}})
 		}
 	}
 }
 
 // apply records a complete checkpoint, and forgets those that the server has pruned.
 func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
-	b, s := m.checkpoints, m.checkpoints.running
+	b := m.checkpoints
+	s := m.checkpoints.running
 	if s == nil || !s.committing || s.Checkpoint != c.Checkpoint || m.ranges.servers[0] != from.Node {
 		return
 	}
@@ -139,8 +160,11 @@ func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
 	if c.Kept != nil {
 		b.complete = slices.DeleteFunc(b.complete, func(x Checkpoint) bool { return !slices.Contains(c.Kept, x.Dir) })
 	}
-	b.lastEnded, b.savedUntil, b.lastDuration = m.now, s.began, heldFor(&s.reached, true, m.now)
-	b.minLead, b.lastError = 0, ""
+	b.lastEnded = m.now
+	b.savedUntil = s.began
+	b.lastDuration = heldFor(&s.reached, true, m.now)
+	b.minLead = 0
+	b.lastError = ""
 	if c.Unreplicated != "" && !b.unreplicated {
 		b.logf("failure", from.Node, "the checkpoints may not survive the loss of a machine: %s", c.Unreplicated)
 	}
@@ -191,8 +215,10 @@ func (m *Machine) Stop(now time.Time, reason string) {
 		return
 	}
 	b := m.checkpoints
-	if b.stopReason == "" && b.offReason == "" && !m.inTrial() && m.takeover == nil && (m.phase == Training || m.phase == Evaluating || b.atRest()) {
-		b.stopReason, b.stopAskedAt = reason, now
+	canCheckpoint := m.phase == Training || m.phase == Evaluating || b.atRest()
+	if b.stopReason == "" && b.offReason == "" && !m.inTrial() && m.takeover == nil && canCheckpoint {
+		b.stopReason = reason
+		b.stopAskedAt = now
 	} else {
 		m.stop(reason)
 	}
@@ -233,7 +259,8 @@ func (b *checkpointer) stopTimeout() time.Duration {
 	if p == nil || b.over() || !p.Wide() && !b.onNodes() { // ReleaseData leaves only a stub of the plan
 		return b.limits.Checkpoint
 	}
-	keys, keysPerSecond := int64(p.Keys), int64(4<<20)
+	keys := int64(p.Keys)
+	keysPerSecond := int64(4 << 20)
 	if p.Wide() {
 		_, keys = p.UsedKeys()
 	}

@@ -115,12 +115,16 @@ func (p roundRate) perSecond(now time.Time, v param.Version) float64 {
 // start notes that training begins, for the first time or again.
 func (b *checkpointer) start() {
 	b.retries = 0
-	b.lastEnded, b.savedUntil = b.now, b.now
+	b.lastEnded = b.now
+	b.savedUntil = b.now
 	b.rate = roundRate{b.now, b.ranges.version()}
 }
 
 // endPending clears the pending checkpoint, whether it succeeded or not. A job that was asked to stop may now do so.
-func (b *checkpointer) endPending() { b.running, b.mayStop = nil, b.stopReason != "" }
+func (b *checkpointer) endPending() {
+	b.running = nil
+	b.mayStop = b.stopReason != ""
+}
 
 // onNodes reports whether the nodes hold the checkpoints on their own disks, for lack of shared storage.
 func (b *checkpointer) onNodes() bool { return b.job.Uploads.Checkpoints != "" }
@@ -151,6 +155,11 @@ func (b *checkpointer) pending() bool { return b.phase == Training && !b.inTrial
 // announce logs the checkpoint that a node has just committed.
 func (b *checkpointer) announce(by param.NodeID) {
 	c := b.running
-	b.emit(Event{Kind: "checkpoint", Node: by, Round: param.Round(c.Version), Message: fmt.Sprintf("checkpoint of round %d", c.Version),
-		Metrics: map[string]float64{"seconds": b.now.Sub(c.began).Seconds()}})
+	b.emit(Event{
+		Kind:    "checkpoint",
+		Node:    by,
+		Round:   param.Round(c.Version),
+		Message: fmt.Sprintf("checkpoint of round %d", c.Version),
+		Metrics: map[string]float64{"seconds": b.now.Sub(c.began).Seconds()},
+	})
 }

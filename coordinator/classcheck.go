@@ -23,17 +23,22 @@ func regressionSetting(k *kind.Kind) string {
 
 // checkClasses validates the labels and the size of a multiclass model.
 func checkClasses(p *plan.Plan, test *plan.Manifest) error {
-	train, name := p.Train, p.Job.Model.Kind
+	train := p.Train
+	name := p.Job.Model.Kind
 	switch n := len(train.Labels); {
 	case train.MoreLabels:
-		return param.Errorf(param.Invalid, "%s: model.kind %s supports at most %d classes (%d if the labels are not all integers), but the data has more distinct labels: use %s for regression",
+		return param.Errorf(param.Invalid, "%s: model.kind %s supports at most %d classes (%d if the labels are not "+
+			"all integers), but the data has more distinct labels: use %s for regression",
 			train.Files[0].Path, name, param.MaxLabels, param.FewLabels, regressionSetting(p.Job.Model.About()))
 	case n < 2:
-		return param.Errorf(param.Invalid, "%s: model.kind %s needs at least two classes, but all rows have the label %s: %s",
+		return param.Errorf(param.Invalid, "%s: model.kind %s needs at least two classes, "+
+			"but all rows have the label %s: %s",
 			train.Files[0].Path, name, train.Labels[0].Quoted(), singleClassHint(p.Job.Data.Train))
 	}
 	if p.Keys > p.MaxKeys() {
-		return param.Errorf(param.Invalid, "%s: model.kind %s would have %d parameters, for %d columns and %d classes, but the limit is %d: use fewer columns (data.hash.bits, data.text.max_terms), or fewer classes (data.label.map)",
+		return param.Errorf(param.Invalid, "%s: model.kind %s would have %d parameters, for %d columns and %d "+
+			"classes, but the limit is %d: use fewer columns (data.hash.bits, data.text.max_terms), "+
+			"or fewer classes (data.label.map)",
 			train.Files[0].Path, name, p.Keys, train.Columns, p.Width, p.MaxKeys())
 	}
 	return checkTestLabels(train, test)
@@ -42,7 +47,8 @@ func checkClasses(p *plan.Plan, test *plan.Manifest) error {
 // checkTestLabels rejects test data with too many distinct labels.
 func checkTestLabels(train, test *plan.Manifest) error {
 	if test != nil && test.MoreLabels {
-		return param.Errorf(param.Invalid, "%s: the test data has more than %d distinct labels, the training data %d: correct the labels",
+		return param.Errorf(param.Invalid, "%s: the test data has more than %d distinct labels, "+
+			"the training data %d: correct the labels",
 			test.Files[0].Path, param.FewLabels, len(train.Labels))
 	}
 	return nil
@@ -52,7 +58,8 @@ func checkTestLabels(train, test *plan.Manifest) error {
 // holdout is the summary of those rows, or nil.
 func (d *jobData) unseenClasses(holdout *metric.Summary) []param.Warning {
 	if labels := d.plan.UnseenClasses(d.test); labels != nil {
-		return unseenWarning("data.test", d.test, labels, "add rows of these classes to the training data, or correct their labels")
+		return unseenWarning("data.test", d.test, labels,
+			"add rows of these classes to the training data, or correct their labels")
 	}
 	if holdout == nil || d.train.Earlier != nil {
 		return nil
@@ -63,7 +70,8 @@ func (d *jobData) unseenClasses(holdout *metric.Summary) []param.Warning {
 			labels = append(labels, l)
 		}
 	}
-	return unseenWarning("data.holdout", d.train, labels, "add more rows of these classes, or hold out other rows (data.fold)")
+	return unseenWarning("data.holdout", d.train, labels,
+		"add more rows of these classes, or hold out other rows (data.fold)")
 }
 
 // unseenWarning returns the warning for some labels of the dataset m, or nil if there are none. key is the job's
@@ -77,6 +85,7 @@ func unseenWarning(key string, m *plan.Manifest, labels []plan.Label, remedy str
 		rows += l.Rows
 	}
 	listed := &plan.Manifest{Files: m.Files, Labels: labels}
-	return []param.Warning{param.Warningf("unseen_classes", "%s: %d of %d rows count as errors in the metrics, because no training row has their class. Unseen classes: %s: %s",
+	return []param.Warning{param.Warningf("unseen_classes", "%s: %d of %d rows count as errors in the metrics, "+
+		"because no training row has their class. Unseen classes: %s: %s",
 		key, rows, m.Rows, listed.DescribeLabels(), remedy)}
 }

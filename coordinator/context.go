@@ -80,6 +80,9 @@ func (d *jobContext) send(to param.NodeID, o Order) {
 	d.orders = append(d.orders, o)
 }
 
+// routineKinds are the kinds of events that occur while all goes well. Any other clears jobContext.reportedWorkers.
+var routineKinds = []string{"assignment", "balance", "epoch", "evaluation", "checkpoint", "publish", "quarantine"}
+
 // emit queues events for the job's log, except those that the second fit of data.refit would only repeat.
 func (d *jobContext) emit(events ...Event) {
 	for _, e := range events {
@@ -87,7 +90,7 @@ func (d *jobContext) emit(events ...Event) {
 			continue
 		}
 		d.events = append(d.events, e)
-		if !slices.Contains([]string{"assignment", "balance", "epoch", "evaluation", "checkpoint", "publish", "quarantine"}, e.Kind) {
+		if !slices.Contains(routineKinds, e.Kind) {
 			clear(d.reportedWorkers)
 		}
 	}
@@ -95,8 +98,10 @@ func (d *jobContext) emit(events ...Event) {
 
 // TakeOutput returns and clears the pending orders and events.
 func (d *jobContext) TakeOutput() ([]Order, []Event) {
-	orders, events := d.orders, d.events
-	d.orders, d.events = nil, nil
+	orders := d.orders
+	events := d.events
+	d.orders = nil
+	d.events = nil
 	return orders, events
 }
 

@@ -60,18 +60,22 @@ func (d *jobData) validationRows() int64 {
 // mayPause reports whether a job needs pauses, and is not busy with its end or with moving a range.
 func (v *validationCurve) mayPause() bool {
 	return v.job.PausesForCurve() && v.job.Run.Curve != job.CurveOff && !v.inTrial() && v.data.validationRows() > 0 &&
-		v.stopping.timeCut == 0 && v.stopping.convergedAt == 0 && v.checkpoints.stopReason == "" && v.ranges.moving == nil
+		v.stopping.timeCut == 0 && v.stopping.convergedAt == 0 && v.checkpoints.stopReason == "" &&
+		v.ranges.moving == nil
 }
 
 // schedulePause orders a pause at the end of the next epoch that the order can reach, if one is due by then.
 func (v *validationCurve) schedulePause() {
-	c, p, perRound := &v.pause, v.data.plan, v.budget.rounds.secondsEach()
+	c := &v.pause
+	p := v.data.plan
+	perRound := v.budget.rounds.secondsEach()
 	isUnsettled := func(w *worker) bool { return w.state != assigned }
 	if c.round > 0 || perRound == 0 || !v.mayPause() || v.checkpoints.running != nil ||
 		slices.ContainsFunc(v.workers.all, isUnsettled) {
 		return
 	}
-	since, cost := cmp.Or(c.since, v.enteredAt), c.cost
+	since := cmp.Or(c.since, v.enteredAt)
+	cost := c.cost
 	if cost == 0 { // the rows may have to be read as in the phase Fitting, and predicting is half of training
 		ofAllRows := v.secondsIn(Fitting) + perRound*float64(p.PerEpoch)/2
 		cost = ofAllRows * float64(v.data.validationRows()) / float64(p.TrainRows)
@@ -85,7 +89,8 @@ func (v *validationCurve) schedulePause() {
 	}
 	due := v.job.Run.Curve == job.CurveFull || trained >= trainingPerPause*(cost+restartSeconds)
 	if due && round < v.stopping.target() {
-		c.round, c.terms = round, buffer.Map(v.workers.all, func(w *worker) param.Term { return w.term })
+		c.round = round
+		c.terms = buffer.Map(v.workers.all, func(w *worker) param.Term { return w.term })
 		v.workers.releaseAt(round)
 	}
 }

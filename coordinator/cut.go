@@ -99,13 +99,13 @@ func (c *workerSet) furthestRound() param.Round {
 	return round
 }
 
-// postponeCut moves a cut that some worker had passed when it got the order, or at which the model is much worse than it
-// has been. All workers are assigned again, since they may have ended at the old one.
+// postponeCut moves a cut that some worker had passed when it got the order, or at which the model is much worse than
+// it has been. All workers are assigned again, since they may have ended at the old one.
 func (t *trainingWorkflow) postponeCut() {
 	switch j := &t.stopping; {
 	case j.timeCut == 0 || t.curve.pause.round > 0 || t.phase != Training && t.phase != Evaluating:
 		return
-	case t.workers.furthestRound() > j.timeCut:
+	case t.workers.furthestRound() > j.timeCut: // the order came too late
 		j.timeCut = j.boundary(t.workers.furthestRound())
 	case j.timeCut < j.uncutTarget() && t.ranges.settledAt(j.timeCut) && t.ranges.status[0].hasStartedOver():
 		j.timeCut = j.boundary(j.timeCut + 1)
@@ -118,7 +118,8 @@ func (t *trainingWorkflow) postponeCut() {
 }
 
 // hasStartedOver reports whether a search for the L2 strength has begun another fit from scratch, which has yet to
-// regain most of what the earlier ones had gained. It need not regain all, since their paths end beyond the best strength.
+// regain most of what the earlier ones had gained. It need not regain all, since their paths end beyond the best
+// strength.
 func (r RangeStatus) hasStartedOver() bool {
 	// most is the share of the earlier gain in loss that the new fit must have regained. A higher share would overrun
 	// the time limit by more, and a lower one would save a worse model.
@@ -126,7 +127,8 @@ func (r RangeStatus) hasStartedOver() bool {
 	if !slices.ContainsFunc(r.Tallies, func(e EpochTotals) bool { return e.Step != nil && e.Step.Fold > 0 }) {
 		return false
 	}
-	first, gain := r.acceptedLoss(0), 0.0
+	first := r.acceptedLoss(0)
+	gain := 0.0
 	for epoch := range r.Tallies {
 		gain = max(gain, first-r.acceptedLoss(epoch))
 	}

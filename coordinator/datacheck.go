@@ -25,7 +25,8 @@ func checkManifests(train, test *plan.Manifest) error {
 // checkManifest checks that the counts of one manifest are in range, that its labels name files which exist, that its
 // bad rows are sorted, and that its shards cover all rows in order.
 func checkManifest(m *plan.Manifest) error {
-	if m == nil || m.Rows < 1 || m.Columns < 0 || m.Columns > plan.MaxColumns+1 || len(m.Files) == 0 || len(m.Labels) > param.MaxLabels {
+	if m == nil || m.Rows < 1 || m.Columns < 0 || m.Columns > plan.MaxColumns+1 || len(m.Files) == 0 ||
+		len(m.Labels) > param.MaxLabels {
 		return param.Errorf(param.Invalid, "malformed manifest")
 	}
 	for _, l := range m.Labels {
@@ -61,14 +62,17 @@ func checkManifest(m *plan.Manifest) error {
 func checkData(hooks kind.Hooks, p *plan.Plan, test *plan.Manifest) error {
 	train := p.Train
 	if p.TrainRows == 0 {
-		return param.Errorf(param.Invalid, "data.holdout: all %d rows are held out: nothing is left to train on", train.Rows)
+		return param.Errorf(param.Invalid, "data.holdout: all %d rows are held out: nothing is left to train on",
+			train.Rows)
 	}
 	if share := p.Job.Data.Holdout; share > 0 && p.HeldOut == 0 {
-		return param.Errorf(param.Invalid, "data.holdout: %g of %d rows holds out no rows, so there is nothing to validate on: raise it, or remove it", share, train.Rows)
+		return param.Errorf(param.Invalid, "data.holdout: %g of %d rows holds out no rows, "+
+			"so there is nothing to validate on: raise it, or remove it", share, train.Rows)
 	}
 	// Pixels is 0 for data that has no images.
 	if test != nil && test.Pixels != train.Pixels && test.Pixels*train.Pixels != 0 {
-		return param.Errorf(param.Invalid, "%s: has images of %d pixels, but the training images have %d: use images of the same size",
+		return param.Errorf(param.Invalid, "%s: has images of %d pixels, but the training images have %d: "+
+			"use images of the same size",
 			test.Files[0].Path, test.Pixels, train.Pixels)
 	}
 	if err := checkBinary(p.Job); err != nil {
@@ -81,7 +85,8 @@ func checkData(hooks kind.Hooks, p *plan.Plan, test *plan.Manifest) error {
 		return err
 	}
 	if _, err := p.GivenClassWeights(); err != nil {
-		return param.Errorf(param.Invalid, "%w: name only its classes, of which there are %s", err, train.DescribeLabels())
+		return param.Errorf(param.Invalid, "%w: name only its classes, of which there are %s",
+			err, train.DescribeLabels())
 	}
 	return nil
 }
@@ -98,7 +103,8 @@ func checkBinary(j *job.Job) error {
 	if j.Model.RowLoss().Labels == objective.TwoClasses && !j.Model.ExpectedLabel {
 		return nil
 	}
-	return param.Errorf(param.Invalid, "%s is only for binary classifiers, but the labels have selected model.loss %s: remove it, or make the labels two classes and set model.loss to logistic", key, j.Model.Loss)
+	return param.Errorf(param.Invalid, "%s is only for binary classifiers, but the labels have selected model.loss "+
+		"%s: remove it, or make the labels two classes and set model.loss to logistic", key, j.Model.Loss)
 }
 
 // Checker is an optional hook for model kinds that have their own requirements on the data.
@@ -118,15 +124,21 @@ func checkSize(hooks kind.Hooks, p *plan.Plan) error {
 	if p.Job.Model.About().InParts {
 		mostDense = plan.MaxTopicKeys
 	}
-	switch m, columns := &p.Job.Model, p.Train.Columns; {
+	m := &p.Job.Model
+	columns := p.Train.Columns
+	switch {
 	case m.About().InParts && columns > plan.MaxTopicColumns:
-		return param.Errorf(param.Invalid, "%s: there are %d columns, but the limit of model.kind %s is %d: use fewer (data.hash.bits, data.text.max_terms)",
+		return param.Errorf(param.Invalid, "%s: there are %d columns, but the limit of model.kind %s is %d: "+
+			"use fewer (data.hash.bits, data.text.max_terms)",
 			p.Train.Files[0].Path, columns, m.Kind, plan.MaxTopicColumns)
 	case m.About().Dense && p.Bias() > mostDense:
-		return param.Errorf(param.Invalid, "%s: model.%ss %d of %d columns would be %d parameters, but the limit is %d: use fewer columns (data.hash.bits, data.text.max_terms)",
+		return param.Errorf(param.Invalid, "%s: model.%ss %d of %d columns would be %d parameters, "+
+			"but the limit is %d: use fewer columns (data.hash.bits, data.text.max_terms)",
 			p.Train.Files[0].Path, m.About().Component, m.Topics, columns, p.Bias(), mostDense)
-	case p.Wide() && m.L2 > 0 && !p.Job.Method().FullBatch() && p.Job.Optimizer.Kind != "ftrl" && p.Job.Run.Consistency != "bsp":
-		return param.Errorf(param.Invalid, "%s: with run.consistency %s, model.l2 changes all of the model's %d parameters in each round: use bsp, or remove model.l2",
+	case p.Wide() && m.L2 > 0 && !p.Job.Method().FullBatch() && p.Job.Optimizer.Kind != "ftrl" &&
+		p.Job.Run.Consistency != "bsp":
+		return param.Errorf(param.Invalid, "%s: with run.consistency %s, model.l2 changes all of the model's %d "+
+			"parameters in each round: use bsp, or remove model.l2",
 			p.Train.Files[0].Path, p.Job.Run.Consistency, p.Keys)
 	}
 	return nil
@@ -134,7 +146,8 @@ func checkSize(hooks kind.Hooks, p *plan.Plan) error {
 
 // checkLabels rejects labels that are not what the loss needs.
 func checkLabels(p *plan.Plan, test *plan.Manifest) error {
-	train, needed := p.Train, p.Job.Model.RowLoss().Labels
+	train := p.Train
+	needed := p.Job.Model.RowLoss().Labels
 	if needed != objective.Ignored && len(train.Labels) == 0 && !train.MoreLabels && train.Least == nil {
 		return param.Errorf(param.Invalid, "%s: model.kind %s needs labels, but the data has none: %s",
 			train.Files[0].Path, p.Job.Model.Kind, missingLabelsHint(p.Job.Data.Train))
@@ -144,7 +157,8 @@ func checkLabels(p *plan.Plan, test *plan.Manifest) error {
 		return checkBinaryLabels(p, test)
 	case objective.Classes:
 		if p.Job.Data.Offset != nil {
-			return param.Errorf(param.Invalid, "%s: the labels are several classes, whose probabilities data.offset would not change: remove it, or set model.loss", train.Files[0].Path)
+			return param.Errorf(param.Invalid, "%s: the labels are several classes, whose probabilities data.offset "+
+				"would not change: remove it, or set model.loss", train.Files[0].Path)
 		}
 		return checkClasses(p, test)
 	case objective.Counts:
@@ -168,13 +182,16 @@ func checkNumbers(m *job.Model, train *plan.Manifest) error {
 	default:
 		what += " with the loss " + string(m.Loss)
 	}
-	return param.Errorf(param.Invalid, "%s: model.kind %s needs numeric labels, but the labels are categorical, %s: choose another column (data.label.column), or map them to numbers (data.label.map)",
+	return param.Errorf(param.Invalid, "%s: model.kind %s needs numeric labels, but the labels are categorical, %s: "+
+		"choose another column (data.label.column), or map them to numbers (data.label.map)",
 		train.Files[0].Path, what, train.DescribeLabels())
 }
 
 // checkCounts rejects labels that are no valid counts or amounts.
 func checkCounts(p *plan.Plan, test *plan.Manifest) error {
-	train, name, what := p.Train, p.Job.Model.Kind, "counts"
+	train := p.Train
+	name := p.Job.Model.Kind
+	what := "counts"
 	if p.Job.Model.VariancePower() > 1 {
 		what = "amounts"
 	}
@@ -184,19 +201,23 @@ func checkCounts(p *plan.Plan, test *plan.Manifest) error {
 		name += " with the loss " + string(loss)
 	}
 	if len(train.Labels) == 1 && train.Labels[0].Value == 0 && train.Labels[0].Name == "" {
-		return param.Errorf(param.Invalid, "%s: model.kind %s needs %s as labels, but all labels are 0, so there is no rate to learn: check the label column", train.Files[0].Path, name, what)
+		return param.Errorf(param.Invalid, "%s: model.kind %s needs %s as labels, but all labels are 0, "+
+			"so there is no rate to learn: check the label column", train.Files[0].Path, name, what)
 	}
 	for _, m := range []*plan.Manifest{train, test} {
 		switch {
 		case m == nil || m.Least == nil || p.Job.Model.RowLoss().Accepts(m.Least.Value):
 		case p.Job.Model.Loss.Formula() != nil:
-			return param.Errorf(param.Invalid, "%s: model.loss.link log needs labels that are not negative, but found %s: correct it, or use the link identity",
+			return param.Errorf(param.Invalid, "%s: model.loss.link log needs labels that are not negative, "+
+				"but found %s: correct it, or use the link identity",
 				labelLocation(m, m.Least), m.Least.Quoted())
 		case p.Job.Model.RowLoss().Positive:
-			return param.Errorf(param.Invalid, "%s: model.kind %s needs positive labels, but found %s: correct it, leave such rows out with where, or use %s tweedie for labels with zeros",
+			return param.Errorf(param.Invalid, "%s: model.kind %s needs positive labels, but found %s: "+
+				"correct it, leave such rows out with where, or use %s tweedie for labels with zeros",
 				labelLocation(m, m.Least), name, m.Least.Quoted(), key)
 		default:
-			return param.Errorf(param.Invalid, "%s: model.kind %s needs non-negative %s as labels, but found %s: correct it, or use model.kind linear",
+			return param.Errorf(param.Invalid, "%s: model.kind %s needs non-negative %s as labels, but found %s: "+
+				"correct it, or use model.kind linear",
 				labelLocation(m, m.Least), name, what, m.Least.Quoted())
 		}
 	}
@@ -213,12 +234,15 @@ func labelLocation(m *plan.Manifest, l *plan.Label) string {
 
 // checkBinaryLabels rejects labels that are not those of two classes.
 func checkBinaryLabels(p *plan.Plan, test *plan.Manifest) error {
-	train, name := p.Train, p.Job.Model.Kind
+	train := p.Train
+	name := p.Job.Model.Kind
 	switch n := len(train.Labels); {
 	case p.Job.Model.Loss.Formula() != nil && (n > 2 || train.MoreLabels):
-		return param.Errorf(param.Invalid, "%s: model.loss.link logit needs two classes, but the data has more labels: use the link identity or log", train.Files[0].Path)
+		return param.Errorf(param.Invalid, "%s: model.loss.link logit needs two classes, "+
+			"but the data has more labels: use the link identity or log", train.Files[0].Path)
 	case train.MoreLabels || n > 2:
-		return param.Errorf(param.Invalid, "%s: model.kind %s needs two classes, but the data has %s: use model.kind softmax for multiclass classification or linear for regression",
+		return param.Errorf(param.Invalid, "%s: model.kind %s needs two classes, but the data has %s: "+
+			"use model.kind softmax for multiclass classification or linear for regression",
 			train.Files[0].Path, name, train.DescribeLabels())
 	case n < 2:
 		return param.Errorf(param.Invalid, "%s: model.kind %s needs two classes, but all rows have the label %s: %s",
@@ -246,8 +270,8 @@ func singleClassHint(rows job.Source) string {
 	return "add rows of another class"
 }
 
-// maxWholeTransform bounds the size in bytes of the dictionaries of the jobs that send them in a single message. Each server
-// of a warm start gets the names of all columns, and each checkpoint of a stream contains its transform.
+// maxWholeTransform bounds the size in bytes of the dictionaries of the jobs that send them in a single message. Each
+// server of a warm start gets the names of all columns, and each checkpoint of a stream contains its transform.
 const maxWholeTransform = 500_000_000
 
 // checkTransform fails such a job before training if its dictionaries are too large.
@@ -256,7 +280,8 @@ func checkTransform(j *job.Job, train *plan.Manifest) error {
 	if size <= maxWholeTransform || j.Model.Init == "" && !j.IsStream() {
 		return nil
 	}
-	return param.Errorf(param.Invalid, "%s: the dictionaries take %d MB for %d columns, and for a warm start or a stream the limit is %d MB: "+
-		"hash the features (data.hash.bits), or keep fewer of them (data.features[].min_count, data.text.max_terms)",
+	return param.Errorf(param.Invalid, "%s: the dictionaries take %d MB for %d columns, and for a warm start or a "+
+		"stream the limit is %d MB: hash the features (data.hash.bits), or keep fewer of them "+
+		"(data.features[].min_count, data.text.max_terms)",
 		train.Files[0].Path, size/1e6, train.Columns, maxWholeTransform/1_000_000)
 }

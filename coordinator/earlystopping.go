@@ -75,7 +75,9 @@ func (j *earlyStopping) epochs() int { return int(j.target() / j.data.plan.PerEp
 // scoreEpoch records the validation score of an epoch, then starts the next epoch or keeps the best one. If sums has a
 // summary with sample weights (plan.SetWeighted), that one decides.
 func (t *trainingWorkflow) scoreEpoch(sums map[plan.Set]*metric.Summary) {
-	j, stop, set := &t.stopping, t.job.Run.Stop, plan.StopSet(t.job)
+	j := &t.stopping
+	stop := t.job.Run.Stop
+	set := plan.StopSet(t.job)
 	weighted := sums[plan.SetWeighted]
 	delete(sums, plan.SetWeighted)
 	choice.ApplyThreshold(t.job, sums)
@@ -84,7 +86,8 @@ func (t *trainingWorkflow) scoreEpoch(sums map[plan.Set]*metric.Summary) {
 	name := stop.Metric
 	if weighted != nil {
 		name = "weighted_" + name
-		if x, ok = weighted.Metrics()[stop.Metric]; ok {
+		x, ok = weighted.Metrics()[stop.Metric]
+		if ok {
 			metrics[name] = x
 		}
 	}
@@ -132,8 +135,8 @@ func (t *trainingWorkflow) diverged(err error) {
 	t.ranges.failDiverged(err)
 }
 
-// addScore records the validation metric of the next epoch. The epoch becomes the best one if it beats that by more than
-// run.stop.min_delta, or if the best score is NaN.
+// addScore records the validation metric of the next epoch. The epoch becomes the best one if it beats that by more
+// than run.stop.min_delta, or if the best score is NaN.
 func (j *earlyStopping) addScore(stop *job.EarlyStopping, x Score) {
 	j.scores = append(j.scores, x)
 	if j.best == 0 {

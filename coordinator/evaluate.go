@@ -55,10 +55,13 @@ func (t *trainingWorkflow) addEvaluation(set plan.Set, data *plan.Manifest) {
 // placeUnits distributes the units of an evaluation, and acts on its result when all are done.
 func (t *trainingWorkflow) placeUnits() {
 	settled := t.ranges.settledAt(t.nextHalt())
-	if !settled && (t.stopping.timeCut > 0 || t.curve.pause.round > 0) { // released workers do not wait for the last version
+	// Workers that are released at a cut or a pause do not wait for the last version, so the evaluation must.
+	if !settled && (t.stopping.timeCut > 0 || t.curve.pause.round > 0) {
 		return
 	}
-	evaluated := t.units.distribute(t.placement.trainers(), func(list []plan.Unit) Order { return Order{Evaluate: list} })
+	evaluated := t.units.distribute(t.placement.trainers(), func(list []plan.Unit) Order {
+		return Order{Evaluate: list}
+	})
 	if !evaluated && settled && !t.inTrial() && !t.validates() && !t.job.Data.Refits() {
 		t.model.saveAhead()
 	}
@@ -107,12 +110,14 @@ func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 	}
 	// The weight of a Completion summary counts tokens, not sample weights, so it may be 0.
 	if s := sums[plan.SetTrain]; s.Rows > 0 && s.Weight == 0 && s.Kind != metric.Completion {
-		t.fail(param.Errorf(param.Invalid, "data.weight: all %d training rows have sample weight 0, so nothing was learned: give some of them a positive weight", s.Rows))
+		t.fail(param.Errorf(param.Invalid, "data.weight: all %d training rows have sample weight 0, "+
+			"so nothing was learned: give some of them a positive weight", s.Rows))
 		return
 	}
 	if !linalg.FiniteScalar(sums[plan.SetTrain].Loss) {
 		// Servers reject contributions that are not finite, but their sum in the last round can still overflow.
-		t.fail(param.Errorf(param.Diverged, "the training loss is not finite: the model has diverged: lower optimizer.rate or scale the features"))
+		t.fail(param.Errorf(param.Diverged, "the training loss is not finite: the model has diverged: "+
+			"lower optimizer.rate or scale the features"))
 		return
 	}
 	t.enter(Saving)

@@ -50,7 +50,8 @@ func (x *fitter) add(from *member, r FitResponse) {
 			return nil
 		}, func() {})
 	}
-	switch f, set := x.fitting, r.Unit.Set; {
+	f := x.fitting
+	switch set := r.Unit.Set; {
 	case set.IsSample():
 		x.sampled(set, from, r.Fit)
 	case set == plan.SetCategories:
@@ -81,8 +82,8 @@ type featureFit struct {
 	testScan *plan.Manifest
 	// sources is the input of the units of plan.SetCategories. It is nil until all rows are read.
 	sources []byte
-	// concluding says that the pass has nothing more to conclude from finished units: a background task is doing so, or
-	// the pass is one of sample.go, which ends by itself.
+	// concluding says that all units are read, and a background task is finishing the pass. The steps of sample.go set
+	// it from the start, so that advance leaves their end to them.
 	concluding bool
 	// sample has the results of the last step.
 	sample sampleResults
@@ -106,12 +107,14 @@ func (x *fitter) startFitting(train, test *plan.Manifest) {
 func newFitting(j *job.Job, train, test *plan.Manifest) (f *featureFit, err error) {
 	spec := datastats.SpecFor(j)
 	f = &featureFit{trainScan: train, testScan: test}
-	if f.train, err = datastats.New(plan.SetTrain, spec, train); err != nil {
+	f.train, err = datastats.New(plan.SetTrain, spec, train)
+	if err != nil {
 		return nil, fmt.Errorf("data.train: %w", err)
 	}
 	if test != nil {
 		testSpec := datastats.WithoutAbsentIgnored(spec, test.Names)
-		if f.test, err = datastats.New(plan.SetTest, testSpec, test); err != nil {
+		f.test, err = datastats.New(plan.SetTest, testSpec, test)
+		if err != nil {
 			return nil, fmt.Errorf("data.test: %w", err)
 		}
 	}
@@ -138,7 +141,8 @@ func (f *featureFit) nextPass(j *job.Job) (*featureFit, error) {
 // withTypes returns a pass with the given column types. If read is nil, the pass infers them all.
 func (f *featureFit) withTypes(j *job.Job, read map[string]string) (*featureFit, error) {
 	train := *f.trainScan
-	train.Read, train.LikelyTimes = read, nil
+	train.Read = read
+	train.LikelyTimes = nil
 	if read != nil {
 		train.Marked, train.CaseVariants = f.train.NextPass()
 	}
@@ -146,7 +150,9 @@ func (f *featureFit) withTypes(j *job.Job, read map[string]string) (*featureFit,
 		return newFitting(j, &train, nil)
 	}
 	test := *f.testScan
-	test.Read, test.Marked, test.LikelyTimes = read, train.Marked, nil
+	test.Read = read
+	test.Marked = train.Marked
+	test.LikelyTimes = nil
 	return newFitting(j, &train, &test)
 }
 
@@ -198,7 +204,8 @@ func (x *fitter) mergeCategories(f *featureFit) {
 			x.finishFitting(f)
 			return
 		}
-		f.sources, f.concluding = sources, false
+		f.sources = sources
+		f.concluding = false
 		if _, known := x.units.first[plan.SetCategories]; known { // from an earlier pass
 			x.units.reopen(plan.SetCategories)
 			return
@@ -214,7 +221,8 @@ func (x *fitter) finishFitting(f *featureFit) {
 	var train, test *plan.Manifest
 	var again *featureFit
 	x.background(func() (err error) {
-		if again, err = f.nextPass(x.job); again == nil && err == nil {
+		again, err = f.nextPass(x.job)
+		if again == nil && err == nil {
 			train, test, err = f.manifests()
 		}
 		return err
@@ -238,13 +246,15 @@ func (x *fitter) finishFitting(f *featureFit) {
 // manifests builds the final manifests from the merged statistics. The test data gets the features that were fitted to
 // the training data.
 func (f *featureFit) manifests() (train, test *plan.Manifest, err error) {
-	if train, err = f.train.Train(f.trainScan); err != nil {
+	train, err = f.train.Train(f.trainScan)
+	if err != nil {
 		return nil, nil, fmt.Errorf("data.train: %w", err)
 	}
 	if f.test == nil {
 		return train, nil, nil
 	}
-	if test, err = f.test.Test(f.testScan, train); err != nil {
+	test, err = f.test.Test(f.testScan, train)
+	if err != nil {
 		return nil, nil, fmt.Errorf("data.test: %w", err)
 	}
 	test.Warnings = slices.Concat(test.Warnings, f.train.UnseenIn(f.test))

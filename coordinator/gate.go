@@ -31,7 +31,8 @@ func (t *trainingWorkflow) checkRequirements() bool {
 		switch {
 		case err != nil: // keep the first error
 		case t.data.test == nil && t.data.plan.HeldOut == 0:
-			err = fmt.Errorf("data.holdout holds out none of the %d rows, so nothing is measured; raise it", t.data.train.Rows)
+			err = fmt.Errorf("data.holdout holds out none of the %d rows, so nothing is measured; raise it",
+				t.data.train.Rows)
 		case isDrift:
 			err = checkDrift(t.data.train, column)
 		}
@@ -104,7 +105,8 @@ func (t *trainingWorkflow) compared(c *artifact.Comparison) {
 // decideOverlapByTime settles whether the current version was trained on a holdout, if both jobs are split by the same
 // time. That is better evidence than the trainer's, which can take rows that recur every week for the same ones.
 func (t *trainingWorkflow) decideOverlapByTime(c *artifact.Comparison) {
-	current, folds := t.job.Current(), t.data.train.Folds
+	current := t.job.Current()
+	folds := t.data.train.Folds
 	if current == nil || folds == nil || !folds.ByTime() || folds.Column != current.TimeColumn {
 		return
 	}
@@ -152,8 +154,11 @@ func (t *trainingWorkflow) announceVerdict() {
 		return
 	}
 	if len(p.Skipped) > 0 {
-		t.emit(Event{Kind: "publish", Message: "there is no version to compare with yet, so this is not required of the " +
-			"first: " + strings.Join(p.Skipped, ", ")})
+		t.emit(Event{
+			Kind: "publish",
+			Message: "there is no version to compare with yet, so this is not required of the " +
+				"first: " + strings.Join(p.Skipped, ", "),
+		})
 	}
 	if p.Rejected() {
 		t.emit(Event{Kind: "publish", Code: artifact.CodeRejected, Message: "the model is rejected: " + p.Refusal})

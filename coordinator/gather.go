@@ -24,9 +24,11 @@ func (p *Placement) gather() {
 			nodes.Cores += cmp.Or(x.Cores, 1)
 		}
 	}
-	was, best := p.bounds, p.bestHost()
+	was := p.bounds
+	best := p.bestHost()
 	if best != nil {
-		nodes.BestCores, nodes.BestMemory = cmp.Or(best.Cores, 1), best.MemoryLimit
+		nodes.BestCores = cmp.Or(best.Cores, 1)
+		nodes.BestMemory = best.MemoryLimit
 	}
 	p.bounds = NodeLimits{}
 	if best != nil && nodes.Trainers > 1 && choice.PrefersOneNode(p.hooks, p.data.plan, nodes) {
@@ -38,12 +40,13 @@ func (p *Placement) gather() {
 	}
 	if p.bounds.Gathered && !p.gatherReported && !p.inTrial() {
 		p.gatherReported = true
-		p.logf("balance", "", "the job trains on 1 of %d nodes, since more would take longer to send its parameters than they save: "+
-			"set run.max_trainers to %[1]d to use all", nodes.Trainers)
+		p.logf("balance", "", "the job trains on 1 of %d nodes, since more would take longer to send its parameters "+
+			"than they save: set run.max_trainers to %[1]d to use all", nodes.Trainers)
 	}
 }
 
-// bestHost returns the node with the most cores, and then the most memory, among those that can run a job alone, or nil.
+// bestHost returns the node with the most cores, and then the most memory, among those that can run a job alone, or
+// nil.
 func (p *Placement) bestHost() (best *member) {
 	for _, x := range p.members {
 		if x.Trainer && x.Server && !x.draining && (best == nil ||
@@ -63,7 +66,8 @@ func (p *Placement) isPoorHost(node param.NodeID) bool {
 	if !p.bounds.Gathered {
 		return false
 	}
-	x, best := p.members.find(node), p.bestHost()
+	x := p.members.find(node)
+	best := p.bestHost()
 	return best != nil && (!x.Trainer || !x.Server || x.Cores < leastShare*best.Cores ||
 		float64(x.MemoryLimit) < leastShare*float64(best.MemoryLimit))
 }

@@ -55,7 +55,9 @@ func (p *Placement) Serves(node param.NodeID) bool {
 // CanFailOver reports whether the job could lose a node without a rollback.
 func (p *Placement) CanFailOver(node param.NodeID) bool {
 	r := p.ranges
-	return p.over() || !slices.ContainsFunc(r.of(node), func(id param.RangeID) bool { return !r.ready() || !r.replicas[id].ready || r.promoting(id) })
+	return p.over() || !slices.ContainsFunc(r.of(node), func(id param.RangeID) bool {
+		return !r.ready() || !r.replicas[id].ready || r.promoting(id)
+	})
 }
 
 // Busy reports whether a node still has work that can be moved or will end soon.
@@ -70,7 +72,9 @@ func (p *Placement) Busy(node param.NodeID) bool {
 		return true
 	}
 	// A node that is opening the data or probing the storage may soon be able to take the work.
-	starting := p.members.any(func(x *member) bool { return !x.draining && (x.trainer == asked || x.storage == storageProbing) })
+	starting := p.members.any(func(x *member) bool {
+		return !x.draining && (x.trainer == asked || x.storage == storageProbing)
+	})
 	if p.data.plan == nil || !starting && (len(p.serverPool()) == 0 || len(p.trainers()) == 0) {
 		return false // no other node could take its work
 	}

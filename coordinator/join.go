@@ -104,7 +104,8 @@ func (m *Machine) Drain(now time.Time, node param.NodeID) {
 	x.draining = true
 	if !m.over() {
 		m.logf("leave", node, "node %s is draining: its work moves to other nodes", node)
-		if m.phase == Training && (len(m.placement.serverPool()) == 0 || len(m.placement.trainers()) == 0) { // no other node could take its work
+		// If no other node could take its work, the job needs a checkpoint before the node leaves.
+		if m.phase == Training && (len(m.placement.serverPool()) == 0 || len(m.placement.trainers()) == 0) {
 			m.checkpoints.requestedAt = now
 		}
 		m.advance()

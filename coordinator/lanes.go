@@ -90,7 +90,8 @@ func (m *usageMeter) lanes() (l Lanes) {
 	all, now := m.measuredProcesses()
 	for i := range all {
 		all[i].series.cover(elapsed(m.begun(), now))
-		l.Step, l.Nodes = all[i].series.step(), append(l.Nodes, Lane{Node: all[i].Node})
+		l.Step = all[i].series.step()
+		l.Nodes = append(l.Nodes, Lane{Node: all[i].Node})
 	}
 	working := map[param.NodeID]float64{} // seconds
 	for interval := range maxIntervals {
@@ -110,7 +111,8 @@ func (m *usageMeter) lanes() (l Lanes) {
 	}
 	if len(l.Nodes) > maxLanes {
 		slices.SortStableFunc(l.Nodes, func(a, b Lane) int { return cmp.Compare(working[b.Node], working[a.Node]) })
-		l.Nodes, l.Omitted = slices.Clone(l.Nodes[:maxLanes]), len(l.Nodes)-maxLanes
+		l.Omitted = len(l.Nodes) - maxLanes
+		l.Nodes = slices.Clone(l.Nodes[:maxLanes])
 		slices.SortFunc(l.Nodes, func(a, b Lane) int { return cmp.Compare(a.Node, b.Node) })
 	}
 	return l

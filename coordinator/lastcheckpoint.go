@@ -64,7 +64,8 @@ func (b *checkpointer) finishFailure(p progress) {
 		b.fail(f.cause)
 	case b.running != nil || b.ranges.moving != nil: // wait for it to end
 	case f.tries >= b.limits.Tries:
-		b.fail(fmt.Errorf("%w; the last checkpoint has failed too: %s", f.cause, cmp.Or(b.lastError, "it was interrupted")))
+		b.fail(fmt.Errorf("%w; the last checkpoint has failed too: %s",
+			f.cause, cmp.Or(b.lastError, "it was interrupted")))
 	case f.tries == 0 || b.now.Sub(b.lastEnded) >= pause:
 		f.tries++
 		b.beginAt(param.Version(last))
@@ -81,7 +82,9 @@ func (t *trainingWorkflow) awaitsLastCheckpoint() bool {
 		// mostShare bounds the duration of the checkpoint, as a share of the training time.
 		mostShare = 0.02
 	)
-	b, last, trained := t.checkpoints, t.stopping.target(), t.secondsIn(Training)
+	b := t.checkpoints
+	last := t.stopping.target()
+	trained := t.secondsIn(Training)
 	cheap := b.newest() != nil && b.lastError == "" && trained >= max(leastSeconds, b.lastDuration.Seconds()/mostShare)
 	if !cheap || !b.atRest() || t.validates() || t.hasTimeLimit() || b.covers(last) {
 		return false

@@ -32,5 +32,14 @@ type Limits struct {
 // DefaultLimits are those of a cluster. Each trades a quick reaction against giving up on something that is only slow.
 // Start is short because a user is waiting to hear that a role is missing, and Trainer is long because a running job
 // has work to lose while a machine is replaced.
-var DefaultLimits = Limits{Start: 30 * time.Second, Trainer: 5 * time.Minute, Release: 10 * time.Second, Stall: 20 * time.Second, Tries: 4,
-	Checkpoint: 15 * time.Second, Move: 30 * time.Second, Takeover: 6 * time.Second, Return: time.Second}
+var DefaultLimits = Limits{
+	Start:      30 * time.Second,
+	Trainer:    5 * time.Minute,
+	Release:    10 * time.Second,
+	Stall:      20 * time.Second,
+	Tries:      4,
+	Checkpoint: 15 * time.Second,
+	Move:       30 * time.Second,
+	Takeover:   6 * time.Second,
+	Return:     time.Second,
+}

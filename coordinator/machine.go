@@ -42,7 +42,16 @@ type Machine struct {
 
 // New returns the machine of a submitted job. Join tells it which nodes are there.
 func New(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.Time) *Machine {
-	d := &jobContext{id: id, job: j, submitted: j, hooks: hooks, limits: limits, otherLoad: noLoad, now: now, reportedWorkers: map[param.NodeID]string{}}
+	d := &jobContext{
+		id:              id,
+		job:             j,
+		submitted:       j,
+		hooks:           hooks,
+		limits:          limits,
+		otherLoad:       noLoad,
+		now:             now,
+		reportedWorkers: map[param.NodeID]string{},
+	}
 	d.unreachable = map[param.NodeID]Member{}
 	d.lifecycle = lifecycle{started: now, times: map[Phase]time.Time{}}
 	parts := jobParts{jobContext: d, fitState: newFitState(d), reopen: &reopenRetry{jobContext: d}}
@@ -116,7 +125,8 @@ func (m *Machine) Tick(now time.Time) {
 	m.advance()
 }
 
-// idleAdvanceEvery is how often an idle job runs all its steps. They visit every node, which is costly in a large cluster.
+// idleAdvanceEvery is how often an idle job runs all its steps. They visit every node, which is costly in a large
+// cluster.
 const idleAdvanceEvery = time.Second
 
 // isIdle reports whether nothing has happened to a training job since its steps last found nothing to do.
@@ -126,15 +136,16 @@ func (m *Machine) isIdle() bool {
 
 // advance runs all steps of the phase. Every input ends with it, unless it changes nothing for an idle job.
 func (m *Machine) advance() {
-	m.idle, m.lastAdvance = false, m.now
+	m.idle = false
+	m.lastAdvance = m.now
 	if m.takeover == nil && m.phase != Queued {
 		m.placement.reserve()
 	}
 	m.runUntilSettled()
 }
 
-// runUntilSettled runs the steps of the current phase, and of each phase that they enter. It notes whether they have found nothing
-// to do, and updates the reason for which the job waits.
+// runUntilSettled runs the steps of the current phase, and of each phase that they enter. It notes whether they have
+// found nothing to do, and updates the reason for which the job waits.
 func (m *Machine) runUntilSettled() {
 	output := len(m.orders) + len(m.events)
 	began := m.phase

@@ -59,7 +59,9 @@ func (ms memberList) find(node param.NodeID) *member {
 
 // search returns the index that a node has, or would be inserted at.
 func (ms memberList) search(node param.NodeID) (i int, found bool) {
-	return slices.BinarySearchFunc(ms, node, func(x *member, node param.NodeID) int { return cmp.Compare(x.Node, node) })
+	return slices.BinarySearchFunc(ms, node, func(x *member, node param.NodeID) int {
+		return cmp.Compare(x.Node, node)
+	})
 }
 
 // add inserts a node that is not a member yet.
@@ -88,7 +90,10 @@ func (ms memberList) filter(keep func(*member) bool) (nodes []param.NodeID) {
 // any reports whether keep accepts some member.
 func (ms memberList) any(keep func(*member) bool) bool { return slices.ContainsFunc(ms, keep) }
 
-func isServer(x *member) bool  { return x.Server }
+// isServer reports whether a node has the role ps.
+func isServer(x *member) bool { return x.Server }
+
+// isTrainer reports whether a node has the role trainer.
 func isTrainer(x *member) bool { return x.Trainer }
 
 // couldTrain says that a node is a trainer, or may become one when it has opened the data.

@@ -30,7 +30,8 @@ func (t *trainingWorkflow) migrate(found []FoundCheckpoint) bool {
 			continue
 		}
 		if earlier.Job.Run.HasRawUnits() {
-			t.logf("resume", "", "the checkpoint is from release 0.2.0 or earlier, whose data hash cannot be compared: only the size of the data was checked")
+			t.logf("resume", "", "the checkpoint is from release 0.2.0 or earlier, whose data hash cannot be "+
+				"compared: only the size of the data was checked")
 		}
 		if earlier.Job.HasRetiredSolver() {
 			t.keepWeights(earlier, last)
@@ -68,12 +69,15 @@ func (t *trainingWorkflow) keepState(earlier *plan.Plan, last FoundCheckpoint, f
 	if t.data.plan.Hash() != earlier.For(earlier.Job.Renewed()).Hash() {
 		t.planner.chosen = nil // they would explain settings that the job does not have
 	}
-	t.job, t.data.plan, t.restartJob = earlier.Job, earlier, t.submitted
+	t.job = earlier.Job
+	t.data.plan = earlier
+	t.restartJob = t.submitted
 	t.ranges.resize(len(earlier.Ranges))
 	t.workers.resize(t.job.Run.Workers)
 
 	b := t.checkpoints
 	for _, f := range found {
+		// Checkpoints of other jobs, data or features are left out.
 		if f.PlanHash != last.PlanHash && t.planOf(f) == nil {
 			continue
 		}
@@ -88,7 +92,8 @@ func (t *trainingWorkflow) keepState(earlier *plan.Plan, last FoundCheckpoint, f
 	if earlier.WeighsStop() && t.job.Run.FitsHeldOutRows() {
 		buffer.Fill(scores, Score(math.NaN())) // any later score beats NaN
 	}
-	if t.trials.scores = scores; len(scores) == 0 {
+	t.trials.scores = scores
+	if len(scores) == 0 {
 		t.trials = trialSearch{}
 	}
 	t.stopping.restore(scores, b.newest().Version)
@@ -113,7 +118,12 @@ func (t *trainingWorkflow) keepWeights(earlier *plan.Plan, f FoundCheckpoint) {
 	case p.Wide(), t.submitted.Auto != nil && t.submitted.Auto.L2:
 		from = "scratch"
 	default:
-		t.seed = &plan.Seed{Dir: f.Dir, Leaf: earlier.Job.Method().Alignment(p.Width), From: earlier.Scaling, To: p.Scaling}
+		t.seed = &plan.Seed{
+			Dir:  f.Dir,
+			Leaf: earlier.Job.Method().Alignment(p.Width),
+			From: earlier.Scaling,
+			To:   p.Scaling,
+		}
 	}
 	t.logf("resume", "", "the checkpoint is from a solver of an earlier release: today's solver starts from %s", from)
 }

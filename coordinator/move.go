@@ -25,7 +25,9 @@ func (p *Placement) moveRanges(held bool) {
 		return
 	}
 	pool := p.serverPool()
-	mustMove := slices.ContainsFunc(p.ranges.servers, func(node param.NodeID) bool { return !slices.Contains(pool, node) })
+	mustMove := slices.ContainsFunc(p.ranges.servers, func(node param.NodeID) bool {
+		return !slices.Contains(pool, node)
+	})
 	if len(pool) > 0 && (mustMove || !p.now.Before(p.ranges.balanceAfter)) && p.ranges.balance(pool) {
 		p.checkpoints.running = nil // the checkpoint is retried after the move
 	}
@@ -125,18 +127,21 @@ const slowServer = 1.0 / 3
 // capacities returns the capacity of each server for ranges. Serving ranges slows a node's workers down, and would slow
 // any other node as much. So a server is compared only with those that have at least as many ranges.
 func (r *rangeSet) capacities(servers []param.NodeID) func(param.NodeID) capacity {
-	held, fastest := countByNode(r.servers), map[int]float64{} // fastest is indexed by the number of ranges
+	held := countByNode(r.servers)
+	fastest := map[int]float64{} // the highest speed, by the number of ranges
 	for _, node := range servers {
 		fastest[held[node]] = max(fastest[held[node]], r.members.capacityOf(node).speed)
 	}
 	return func(node param.NodeID) capacity {
-		c, peer := r.members.capacityOf(node), 0.0
+		c := r.members.capacityOf(node)
+		peer := 0.0
 		for ranges, speed := range fastest {
 			if ranges >= held[node] {
 				peer = max(peer, speed)
 			}
 		}
-		if c.speed /= peer; c.speed >= slowServer {
+		c.speed /= peer
+		if c.speed >= slowServer {
 			c.speed = 1
 		}
 		return c
@@ -154,15 +159,18 @@ const (
 
 // abortMove ends a move that failed: the range is where it was.
 func (r *rangeSet) abortMove(v *rangeMove, why error) {
-	r.moving, r.pausedUntil = nil, r.now.Add(moveBackoff)
+	r.moving = nil
+	r.pausedUntil = r.now.Add(moveBackoff)
 	r.balanceAfter = r.now.Add(failedMoveFactor * r.now.Sub(v.began))
 	r.logf("failure", v.to, "range %d stays on node %s: %v", v.id, v.from, why)
 }
 
-// handleArrival records that a range is on its new server. A replicated range gets a new replica before workers are rerouted,
-// so it is never without one.
+// handleArrival records that a range is on its new server. A replicated range gets a new replica before workers are
+// rerouted, so it is never without one.
 func (r *rangeSet) handleArrival(v *rangeMove, pool []param.NodeID) {
-	v.arrived, r.servers[v.id], r.created[v.to] = true, v.to, true
+	v.arrived = true
+	r.servers[v.id] = v.to
+	r.created[v.to] = true
 	if !r.replicas[v.id].ready {
 		r.completeMove(v)
 		return
@@ -190,8 +198,13 @@ func (r *rangeSet) finishMoveWithReplica(v *rangeMove, err error) {
 // completeMove ends a move, and reroutes the workers.
 func (r *rangeSet) completeMove(v *rangeMove) {
 	r.moving = nil
-	r.emit(Event{Kind: "assignment", Code: artifact.CodeRangeMoved, Node: v.to, Round: param.Round(r.version()),
+	r.emit(Event{
+		Kind:  "assignment",
+		Code:  artifact.CodeRangeMoved,
+		Node:  v.to,
+		Round: param.Round(r.version()),
 		Message: fmt.Sprintf("range %d moved from node %s to node %s in %.0f ms",
-			v.id, v.from, v.to, float64(r.now.Sub(v.began).Microseconds())/1000)})
+			v.id, v.from, v.to, float64(r.now.Sub(v.began).Microseconds())/1000),
+	})
 	r.route()
 }

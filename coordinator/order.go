@@ -37,24 +37,34 @@ type Member struct {
 }
 
 // Order tells a node what to do. Exactly one of its fields is set, beside To and those that say which field they
-// accompany. The type of each field describes that order.
+// accompany.
 type Order struct {
 	// To is the node that gets the order.
-	To      param.NodeID
-	Scan    *ScanOrder
+	To param.NodeID
+	// Scan has a trainer list the data, or assemble its manifests.
+	Scan *ScanOrder
+	// Prepare has a trainer open the data.
 	Prepare *PrepareOrder
-	Create  *CreateRangesOrder
+	// Create has a server make or restore its ranges.
+	Create *CreateRangesOrder
 	// Fence raises the terms of some workers on a server.
 	Fence []Fence
 	// Ranges accompanies Fence and Snapshot, and lists the node's ranges.
-	Ranges   []param.RangeID
-	Probe    *ProbeStorageOrder
-	Route    *RouteOrder
-	Yield    *MoveRangeOrder
-	Copy     *ReplicateOrder
-	Promote  *PromoteReplicaOrder
+	Ranges []param.RangeID
+	// Probe has a server test its access to the checkpoint location.
+	Probe *ProbeStorageOrder
+	// Route tells a trainer where the ranges are.
+	Route *RouteOrder
+	// Yield has a server hand a range over to another.
+	Yield *MoveRangeOrder
+	// Copy has a server start or stop replicating a range, or delete a replica.
+	Copy *ReplicateOrder
+	// Promote has a server put its replicas in the place of lost ranges.
+	Promote *PromoteReplicaOrder
+	// Snapshot has a server write its parts of a checkpoint.
 	Snapshot *SnapshotOrder
-	Commit   *CommitCheckpointOrder
+	// Commit has a server complete a checkpoint.
+	Commit *CommitCheckpointOrder
 	// Assign has a trainer start some workers.
 	Assign []Assignment
 	// Release has each of some workers leave before the round Until, or after its current round if that is 0.
@@ -69,9 +79,12 @@ type Order struct {
 	// Evaluate has a trainer measure the model on these rows. Each unit gets an EvaluateResponse.
 	Evaluate []plan.Unit
 	// Poll asks for a NodeProgress now, instead of with the next heartbeat.
-	Poll   bool
-	Save   *SaveModelOrder
-	End    *EndJobOrder
+	Poll bool
+	// Save has a node write the model.
+	Save *SaveModelOrder
+	// End has a node drop the job.
+	End *EndJobOrder
+	// Stream is any order that only stream jobs have.
 	Stream *StreamOrder
 }
 
@@ -251,8 +264,8 @@ type SaveModelOrder struct {
 	MeasureOnly bool
 	// Compare asks a trainer only for SaveModelResponse.Comparison. The model is not kept.
 	Compare bool
-	// Ahead lets the node write the parameters while the trainers evaluate them, and has no response. The node completes
-	// that model if the next order has the same Servers and Era, and otherwise starts over.
+	// Ahead lets the node write the parameters while the trainers evaluate them, and has no response. The node
+	// completes that model if the next order has the same Servers and Era, and otherwise starts over.
 	Ahead bool
 	// Era is that of the ranges. It changes with a rollback, which outdates what was written ahead.
 	Era int

@@ -65,7 +65,8 @@ func (p *pace) note(now time.Time, done float64) {
 	case n > 0 && done == p.marks[n-1].done:
 		return
 	case n == 0 || done < p.marks[n-1].done:
-		p.began, p.marks = now, nil
+		p.began = now
+		p.marks = nil
 	case p.isStalled(now):
 		p.resumed = now
 	case n > 1 && p.marks[n-1].at.Sub(p.marks[n-2].at) < leastSpan: // replace the last mark, to bound their number
@@ -117,7 +118,8 @@ func (p *pace) until(now time.Time, total float64) time.Duration {
 		return 0
 	}
 	first, last := marks[0], marks[len(marks)-1]
-	span, since := last.at.Sub(first.at), now.Sub(last.at)
+	span := last.at.Sub(first.at)
+	since := now.Sub(last.at)
 	if span < leastSpan || p.isStalled(now) || last.done >= total {
 		return 0
 	}
@@ -127,31 +129,37 @@ func (p *pace) until(now time.Time, total float64) time.Duration {
 	return max(left-min(since, step), left/10)
 }
 
-// trainingProgress returns the amount of training done and its total, in the same arbitrary unit. whole is 0 if it is unknown.
-// limit is true if whole is only an upper bound, because the job may converge or stop early.
+// trainingProgress returns the amount of training done and its total, in the same arbitrary unit. whole is 0 if it is
+// unknown. limit is true if whole is only an upper bound, because the job may converge or stop early.
 func (t *trainingWorkflow) trainingProgress() (done, whole float64, limit bool) {
 	p := t.data.plan
 	if p == nil || t.inTrial() {
 		return 0, 0, false
 	}
 	// The method's own estimate is used, unless the job is closer to the end of run.epochs than that.
-	if s := t.ranges.status[0].lastStep(); s != nil && s.Done > 0 && s.Done*float64(t.job.Run.Epochs) >= float64(len(t.ranges.status[0].Tallies)) {
+	if s := t.ranges.status[0].lastStep(); s != nil && s.Done > 0 &&
+		s.Done*float64(t.job.Run.Epochs) >= float64(len(t.ranges.status[0].Tallies)) {
 		return s.Done, 1, false
 	}
-	at, end, stop := param.Round(t.ranges.version()), p.Rounds, t.job.StopByEvaluation()
+	at := param.Round(t.ranges.version())
+	end := p.Rounds
+	stop := t.job.StopByEvaluation()
 	if t.job.Method().FullBatch() { // the rounds of an epoch differ much
 		at -= at % p.PerEpoch
 	}
 	if stop != nil && t.stopping.decided || t.job.ChosenEpochs() > 0 || t.stopping.isCut() {
 		end = t.stopping.target()
 	}
-	return float64(at), float64(end), t.converges() && (stop == nil || !t.stopping.decided && t.stopping.best+stop.Patience < t.job.Run.Epochs)
+	// With run.stop, the end is known once it is decided, or once the patience would outlast run.epochs.
+	mayEndEarly := stop == nil || !t.stopping.decided && t.stopping.best+stop.Patience < t.job.Run.Epochs
+	return float64(at), float64(end), t.converges() && mayEndEarly
 }
 
 // converges reports whether the job may end before its last epoch.
 func (d *jobContext) converges() bool {
 	j := d.job
-	return j.ChosenEpochs() == 0 && (j.Run.Stop != nil || j.Method().Optimizer || j.Model.Tolerance > 0 || j.Model.ChoosesEpochs())
+	return j.ChosenEpochs() == 0 &&
+		(j.Run.Stop != nil || j.Method().Optimizer || j.Model.Tolerance > 0 || j.Model.ChoosesEpochs())
 }
 
 // describe fills in the Outlook of a status.
@@ -192,7 +200,8 @@ func (t *trainingWorkflow) stage() string {
 	case t.job.Run.Stop != nil && t.stopping.decided && t.phase != Evaluating && t.phase != Saving:
 		return fmt.Sprintf("retraining up to the best epoch, %d", t.stopping.best)
 	case t.job.Run.Stop != nil && t.stopping.best > 0:
-		return fmt.Sprintf("early stopping: best %s after epoch %d, patience %d", t.job.Run.Stop.Metric, t.stopping.best, t.job.Run.Stop.Patience)
+		return fmt.Sprintf("early stopping: best %s after epoch %d, patience %d",
+			t.job.Run.Stop.Metric, t.stopping.best, t.job.Run.Stop.Patience)
 	}
 	if s := t.ranges.status[0].lastStep(); s != nil && s.Fold > 0 {
 		return fmt.Sprintf("choosing the regularization: validation fold %d", s.Fold)
@@ -200,7 +209,7 @@ func (t *trainingWorkflow) stage() string {
 	return ""
 }
 
-// working reports whether the job is training or validating an epoch, which is what the method work measures.
+// working reports whether the job is training or validating an epoch, which is what trainingProgress measures.
 func (t *trainingWorkflow) working() bool {
 	return t.phase == Training || t.phase == Evaluating && t.validates()
 }

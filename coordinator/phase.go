@@ -51,7 +51,7 @@ type lifecycle struct {
 	started time.Time
 	// annotate adds the workflow's position to the cause of a failure. It may be nil.
 	annotate func(error) error
-	// spent is the time in each phase under this coordinator, up to changed.
+	// spent is the time in each phase under this coordinator, up to enteredAt.
 	spent phaseSeconds
 	// enteredAt is when the current phase was entered.
 	enteredAt time.Time
@@ -66,10 +66,12 @@ func (l *lifecycle) phaseClock(now time.Time) phaseSeconds {
 	return clock
 }
 
-// enter begins a phase. Nothing else changes the phase.
+// enter begins a phase. Only Requeue, which discards the machine, changes the phase in another way.
 func (d *jobContext) enter(p Phase) {
-	d.spent, d.enteredAt = d.phaseClock(d.now), d.now
-	d.phase, d.entered = p, true
+	d.spent = d.phaseClock(d.now)
+	d.enteredAt = d.now
+	d.phase = p
+	d.entered = true
 	keepsFirst := p == Training || d.firstFit != nil && (p == Scanning || p == Fitting || p == Preparing)
 	if _, again := d.times[p]; !again || !keepsFirst {
 		d.times[p] = d.now

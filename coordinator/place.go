@@ -50,14 +50,17 @@ func (p placer) place(nodes, previous []param.NodeID) []param.NodeID {
 		}
 	}
 	if p.teams {
-		slices.SortFunc(quotas, func(a, b *nodeQuota) int { return compareForRuns(a.node, a.capacity, b.node, b.capacity) })
+		slices.SortFunc(quotas, func(a, b *nodeQuota) int {
+			return compareForRuns(a.node, a.capacity, b.node, b.capacity)
+		})
 	}
 	for i := range placed {
 		if placed[i] != "" {
 			continue
 		}
-		// Fill the emptiest first, so that consecutive units spread, unless they are to stay together. Among equals, the
-		// node with the larger quota waits. The last unit then goes to it, which matters if that is the tiny range of a tail.
+		// Fill the emptiest first, so that consecutive units spread, unless they are to stay together. Among equals,
+		// the node with the larger quota waits. The last unit then goes to it, which matters if that is the tiny range
+		// of a tail.
 		q := slices.MinFunc(quotas, func(a, b *nodeQuota) int {
 			return cmp.Or(cmp.Compare(a.used-a.size, b.used-b.size), cmp.Compare(a.used, b.used))
 		})
@@ -98,6 +101,7 @@ type nodeQuota struct {
 	used int
 }
 
+// hasRoom reports whether the node is to get another unit.
 func (q *nodeQuota) hasRoom() bool { return q.used < q.size }
 
 // quotas gives each node its share. Among nodes that would do equally well, further units go to those that hold the
@@ -110,7 +114,12 @@ func (p placer) quotas(nodes, previous []param.NodeID) []*nodeQuota {
 	}
 	quotas := make([]*nodeQuota, len(nodes))
 	for i, n := range nodes {
-		quotas[i] = &nodeQuota{node: n, capacity: capacity{cores: 1, speed: 1}, weight: rendezvousWeight(p.job, n), held: held[n]}
+		quotas[i] = &nodeQuota{
+			node:     n,
+			capacity: capacity{cores: 1, speed: 1},
+			weight:   rendezvousWeight(p.job, n),
+			held:     held[n],
+		}
 		if p.capacity != nil {
 			quotas[i].capacity = p.capacity(n)
 		}
@@ -123,7 +132,8 @@ func (p placer) quotas(nodes, previous []param.NodeID) []*nodeQuota {
 		if p.teams && len(previous) >= len(nodes) { // the larger shares come first in the runs, so that all are aligned
 			byWeight = 0
 		}
-		return cmp.Or(-cmp.Compare(a.held, b.held), cmp.Compare(a.others, b.others), byWeight, cmp.Compare(a.node, b.node))
+		return cmp.Or(-cmp.Compare(a.held, b.held), cmp.Compare(a.others, b.others), byWeight,
+			cmp.Compare(a.node, b.node))
 	})
 	capacities := buffer.Map(quotas, func(q *nodeQuota) capacity { return q.capacity })
 	for i, size := range sharesOf(capacities, len(previous), p.teamCost) {

@@ -16,12 +16,16 @@ import (
 // Placement decides which members may work for a job, and tells the driver what is on each of them.
 type Placement struct {
 	*jobContext
-	// These are the components of the same fit whose work is placed, or on which the choice of nodes depends.
-	ranges      *rangeSet
-	workers     *workerSet
-	units       *workUnitSet
+	// ranges are placed on servers, moved and replicated.
+	ranges *rangeSet
+	// workers are placed on trainers.
+	workers *workerSet
+	// units count towards the load of the trainers.
+	units *workUnitSet
+	// checkpoints say whether a server needs access to their location, and whether one is pending.
 	checkpoints *checkpointer
-	scan        *dataScan
+	// scan says which trainer lists the data.
+	scan *dataScan
 
 	// speeds measures the trainers during a full-batch method.
 	speeds speedMeter
@@ -44,7 +48,8 @@ func (m *Machine) Placement() *Placement { return m.placement }
 
 // pick returns the trainer for a single piece of work.
 func (p *Placement) pick(trainers []param.NodeID) param.NodeID {
-	return placer{job: p.id, others: p.otherWorkers, capacity: p.members.capacityOf}.place(trainers, make([]param.NodeID, 1))[0]
+	by := placer{job: p.id, others: p.otherWorkers, capacity: p.members.capacityOf}
+	return by.place(trainers, make([]param.NodeID, 1))[0]
 }
 
 // placeWorkers spreads the workers over the trainers. It does nothing while there is no trainer or a range is moving;
@@ -68,7 +73,8 @@ func (p *Placement) reportIdle(trainers []param.NodeID) {
 	if workers := len(p.workers.all); workers < len(trainers) && p.job.Method().FullBatch() {
 		why = fmt.Sprintf("run.workers is %d", workers)
 	} else if workers < len(trainers) {
-		why = fmt.Sprintf("run.workers is %d, and does not follow the cluster, since the model of a mini-batch method depends on it", workers)
+		why = fmt.Sprintf("run.workers is %d, and does not follow the cluster, since the model of a mini-batch "+
+			"method depends on it", workers)
 	}
 	p.logf("balance", "", "%d of %d trainers have no work in the rounds: %s", idle, len(trainers), why)
 }
@@ -76,7 +82,8 @@ func (p *Placement) reportIdle(trainers []param.NodeID) {
 // measureSpeeds measures the trainers' speeds during a full-batch method, so that slow trainers get fewer workers.
 func (p *Placement) measureSpeeds(target param.Round) {
 	if p.job.Method().FullBatch() {
-		p.speeds.jobContext, p.speeds.workers = p.jobContext, p.workers
+		p.speeds.jobContext = p.jobContext
+		p.speeds.workers = p.workers
 		p.speeds.measure(p.trainers(), target)
 	}
 }
@@ -90,10 +97,11 @@ func (p *Placement) serverPool() []param.NodeID {
 	return limitNodes(limit, p.members.filter(ready), countByNode(p.ranges.servers), p.serverRank)
 }
 
-// servers returns the number of servers that the job may use, before their access to checkpoints is known, and about how
-// many cores they have in all.
+// servers returns the number of servers that the job may use, before their access to checkpoints is known, and about
+// how many cores they have in all.
 func (p *Placement) servers() (n, cores int) {
-	all, sum := p.members.filter(func(x *member) bool { return x.Server && !x.draining }), 0.0
+	all := p.members.filter(func(x *member) bool { return x.Server && !x.draining })
+	sum := 0.0
 	n = min(len(all), cmp.Or(p.bounds.Servers, len(all)))
 	for _, node := range all[:n] {
 		sum += p.members.capacityOf(node).cores
@@ -127,9 +135,10 @@ func (p *Placement) lacksServers() bool { return p.job.Run.Replicas > 1 && len(p
 // checkTrainers fails a job that has had no usable trainer for too long. An endless job waits for as long as there is
 // no trainer at all.
 func (p *Placement) checkTrainers() {
-	needed := p.phase == Fitting || p.phase == Scoring || p.phase == Preparing || p.phase == Training || p.phase == Evaluating
+	needed := p.phase == Fitting || p.phase == Scoring || p.phase == Preparing || p.phase == Training ||
+		p.phase == Evaluating
 	able := couldTrain
-	if p.phase == Fitting {
+	if p.phase == Fitting { // fitting does not need a trainer that has opened the data for training
 		able = isTrainer
 	}
 	waited := heldFor(&p.trainerless, needed && !p.members.any(able), p.now)
@@ -165,7 +174,8 @@ func heldFor(began *time.Time, lasts bool, now time.Time) time.Duration {
 
 // limitNodes returns at most bound of the nodes, in their order; 0 means all. It prefers those that hold the most work,
 // so that little moves, then those of the lowest rank, then the first by name.
-func limitNodes(bound int, nodes []param.NodeID, held map[param.NodeID]int, rank func(param.NodeID) int) []param.NodeID {
+func limitNodes(bound int, nodes []param.NodeID, held map[param.NodeID]int,
+	rank func(param.NodeID) int) []param.NodeID {
 	if bound == 0 || len(nodes) <= bound {
 		return nodes
 	}

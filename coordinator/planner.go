@@ -64,14 +64,15 @@ func (d *jobData) release() {
 // planner completes a job for its data, and makes its plan.
 type planner struct {
 	*jobContext
-	// partition replaces the contents of these two.
-	ranges  *rangeSet
+	// ranges are made anew by partition, to match the plan.
+	ranges *rangeSet
+	// workers are made anew with them.
 	workers *workerSet
 	// chosen has the settings that were chosen automatically, because the job left them unset.
 	chosen []choice.Decision
 	// autoRanges says that run.ranges was left unset, so it follows the number of servers.
 	autoRanges bool
-	// originalRanges is run.ranges before divideKeys has changed it, or 0 if it has not.
+	// originalRanges is run.ranges before setRanges has changed it, or 0 if it has not.
 	originalRanges int
 }
 
@@ -92,13 +93,15 @@ func (x *planner) shape(train *plan.Manifest, like *plan.Plan) *plan.Plan {
 func (x *planner) complete(p *plan.Plan) *plan.Plan {
 	j, chosen := choice.Of(x.hooks, p)
 	x.chosen = append(x.chosen, chosen...)
-	if x.autoRanges = j.AutoRanges; x.autoRanges { // followServers decides them
+	x.autoRanges = j.AutoRanges
+	if x.autoRanges { // followServers decides them
 		completed := *j
 		completed.AutoRanges = false
 		j = &completed
 	}
 	if j != p.Job {
-		x.job, p = j, p.For(j)
+		x.job = j
+		p = p.For(j)
 	}
 	x.chosen = append(x.chosen, choice.StartFrom(p)...)
 	return p
@@ -139,8 +142,10 @@ func (x *planner) setRanges(ranges int) {
 		return
 	}
 	j := *x.job
-	x.originalRanges, j.Run.Ranges = cmp.Or(x.originalRanges, j.Run.Ranges), ranges
-	x.job, x.data.plan = &j, x.data.plan.For(&j)
+	x.originalRanges = cmp.Or(x.originalRanges, j.Run.Ranges)
+	j.Run.Ranges = ranges
+	x.job = &j
+	x.data.plan = x.data.plan.For(&j)
 }
 
 // followServers chooses run.ranges from the number of servers and their cores (choice.Ranges), if the job leaves it
@@ -150,8 +155,10 @@ func (x *planner) followServers(servers, cores int) {
 		return
 	}
 	before := len(x.data.plan.Ranges)
-	if x.setRanges(choice.Ranges(x.hooks, x.data.plan, servers, cores)); len(x.data.plan.Ranges) > before {
-		x.logf("assignment", "", "run.ranges: %d, since the cluster has %d parameter servers with %d cores", x.job.Run.Ranges, servers, cores)
+	x.setRanges(choice.Ranges(x.hooks, x.data.plan, servers, cores))
+	if len(x.data.plan.Ranges) > before {
+		x.logf("assignment", "", "run.ranges: %d, since the cluster has %d parameter servers with %d cores",
+			x.job.Run.Ranges, servers, cores)
 	}
 }
 
@@ -167,7 +174,8 @@ func (x *planner) keepRanges(ranges int) {
 func (x *planner) partition(minTerm param.Term) {
 	before := *x.ranges // of a first fit, if there was one
 	*x.ranges = *newRangeSet(x.jobContext, len(x.data.plan.Ranges))
-	x.ranges.era, x.ranges.floor = before.era, before.floor
+	x.ranges.era = before.era
+	x.ranges.floor = before.floor
 	// Replicas of an earlier coordinator may remain on the servers, so their views are not used again.
 	x.ranges.view = max(before.view, param.ReplicaView(x.incarnation*viewsPerIncarnation))
 	*x.workers = *newWorkerSet(x.jobContext, x.ranges, x.job.Run.Workers, minTerm)
@@ -185,7 +193,8 @@ func (x *planner) recordL2() {
 	if solver := j.Run.Solver; solver == nil || !solver.KeepsPenalty {
 		j.Model.L2 = x.ranges.status[0].L2
 	}
-	x.job, x.chosen = &j, append(slices.Clip(x.chosen), found)
+	x.job = &j
+	x.chosen = append(slices.Clip(x.chosen), found)
 	x.emit(settingEvent(found))
 }
 
@@ -240,7 +249,11 @@ func profileEvent(by param.NodeID, train, test *plan.Manifest) Event {
 	}
 	e := Event{Kind: "profile", Node: by, Message: text, Tables: plan.TablesOf(train, test)}
 	if train.Features > 0 {
-		e.Metrics = map[string]float64{"rows": float64(train.Rows), "features": float64(train.Features), "columns": float64(train.Columns)}
+		e.Metrics = map[string]float64{
+			"rows":     float64(train.Rows),
+			"features": float64(train.Features),
+			"columns":  float64(train.Columns),
+		}
 	}
 	return e
 }

@@ -37,7 +37,8 @@ func (m *Machine) prepareTrainers() {
 		return
 	}
 	ask := func(x *member) {
-		x.trainer, x.outdated = asked, false
+		x.trainer = asked
+		x.outdated = false
 		m.send(x.Node, Order{Prepare: &PrepareOrder{Servers: m.ranges.addresses()}})
 	}
 	// Prepare these trainers even if they are not needed, so that none keeps the job of an earlier trial.
@@ -126,7 +127,11 @@ func (m *waitTracker) giveUp(waited time.Duration) {
 func (m *Machine) trainWhenRestored() {
 	if m.ranges.ready() {
 		m.recovery.countRepeated(m.ranges.version())
-		m.emit(Event{Kind: "restore", Round: param.Round(m.ranges.version()), Message: fmt.Sprintf("the ranges are restored to round %d", m.ranges.version())})
+		m.emit(Event{
+			Kind:    "restore",
+			Round:   param.Round(m.ranges.version()),
+			Message: fmt.Sprintf("the ranges are restored to round %d", m.ranges.version()),
+		})
 		m.startTraining()
 	}
 }
@@ -157,14 +162,17 @@ func (c CreateRangesResponse) apply(m *Machine, from *member) {
 	case isTransient(c.Err) && m.reopen.retries(from.Node, c.Err):
 	case isTransient(c.Err) && m.checkpoints.retries < m.limits.Tries:
 		m.checkpoints.retries++
-		m.logf("failure", from.Node, "checkpoint of round %d: %v; retrying", checkpoint.Version, m.errorAt(from.Node, c.Err))
+		m.logf("failure", from.Node, "checkpoint of round %d: %v; retrying",
+			checkpoint.Version, m.errorAt(from.Node, c.Err))
 	default:
 		m.logf("failure", from.Node, "the checkpoint of round %d cannot be used: %v; falling back to the previous one",
 			checkpoint.Version, m.errorAt(from.Node, c.Err))
 		m.checkpoints.complete = m.checkpoints.complete[:len(m.checkpoints.complete)-1]
 		m.checkpoints.retries = 0
-		if m.checkpoints.newest() == nil && m.recovery.checkpointAtRestart > 0 && !m.checkpoints.required { // the list may be from a backup
-			m.fail(fmt.Errorf("the cluster was restarted, and its earlier checkpoints are missing: parley job resume %s looks for others", m.id))
+		// After a restart of the cluster, the list of checkpoints may be from a backup, and newer ones may exist.
+		if m.checkpoints.newest() == nil && m.recovery.checkpointAtRestart > 0 && !m.checkpoints.required {
+			m.fail(fmt.Errorf("the cluster was restarted, and its earlier checkpoints are missing: "+
+				"parley job resume %s looks for others", m.id))
 			return
 		}
 	}

@@ -36,14 +36,17 @@ func (b *checkpointer) searchesCheckpoints() bool { return b.resume && !b.probeI
 // yet. The file may really be gone: it is removed when the job ends, and this coordinator may have been restored from
 // an older backup.
 func (b *checkpointer) probeFileInDoubt() bool {
-	return b.probeInherited && b.probeWritten && b.probeWriter == "" && !b.members.any(func(x *member) bool { return x.storage == storageVisible })
+	return b.probeInherited && b.probeWritten && b.probeWriter == "" && !b.members.any(func(x *member) bool {
+		return x.storage == storageVisible
+	})
 }
 
 // reprobe marks the servers that did not find the probe file to be probed again, and reports whether there are any.
 func (b *checkpointer) reprobe() (some bool) {
 	for _, x := range b.members {
 		if x.storage == storageInvisible {
-			x.storage, some = storageUnknown, true
+			x.storage = storageUnknown
+			some = true
 		}
 	}
 	return some
@@ -98,7 +101,8 @@ func (b *checkpointer) exclude(x *member, err error) {
 	if b.offReason != "" { // another server has turned them off already
 		return
 	}
-	b.offReason, b.running = err.Error(), nil
+	b.offReason = err.Error()
+	b.running = nil
 	risk := "if a parameter server fails, the job restarts from the beginning, unless you set run.replicas=2"
 	if b.job.Run.Replicas > 1 {
 		risk = "if a parameter server and its replica fail together, the job restarts from the beginning"

@@ -107,7 +107,9 @@ func (p *publisher) holdsRanges() bool { return p.stage == staging || p.stage ==
 // abandon gives up the publication in progress. It is still due.
 func (p *publisher) abandon() {
 	if p.stage != notPublishing {
-		p.stage, p.request, p.due = notPublishing, streamRequest{}, time.Time{}
+		p.stage = notPublishing
+		p.request = streamRequest{}
+		p.due = time.Time{}
 	}
 }
 
@@ -139,7 +141,8 @@ const maxPublishDelay = 2 * time.Second
 func (p *publisher) isDue() bool {
 	s := p.run
 	late := p.now.Sub(p.due)
-	return s.learned.Total.Rows > p.checkedRows && late >= 0 && (len(s.pending()) == 0 || late >= min(maxPublishDelay, p.job.Run.Publish.Interval()/2))
+	return s.learned.Total.Rows > p.checkedRows && late >= 0 &&
+		(len(s.pending()) == 0 || late >= min(maxPublishDelay, p.job.Run.Publish.Interval()/2))
 }
 
 // begin starts a publication. Without data.test, the requirements are checked at once, on the scores that recent rows
@@ -151,7 +154,8 @@ func (p *publisher) begin() {
 		return
 	}
 	s.learned.closeWindow(p.now, &s.drift)
-	p.began, p.due = p.now, p.now.Add(p.job.Run.Publish.Interval())
+	p.began = p.now
+	p.due = p.now.Add(p.job.Run.Publish.Interval())
 	p.stage = testingModel
 	p.ranges.poll()
 	if p.job.Data.Test == nil {
@@ -167,10 +171,13 @@ func (p *publisher) checkRequirements(scores *metric.Summary) {
 		p.announceWarnings()
 	}
 	before := p.refusal
-	p.stage, p.withhold, p.refusal = checkpointing, false, ""
+	p.stage = checkpointing
+	p.withhold = false
+	p.refusal = ""
 	p.candidate = artifact.StreamVersion{Began: s.Lineage, Rows: s.rows(), Metrics: metricsOf(scores)}
 	err := p.job.Run.Publish.Requirements().Check(p.candidate.Metrics)
-	if err == nil || s.learned.Total.Rows == 0 && p.test == nil { // the weights of a rollback, which no row has scored yet
+	// The weights of a rollback pass too, as long as no row has scored them.
+	if err == nil || s.learned.Total.Rows == 0 && p.test == nil {
 		p.checkAdaptation()
 		return
 	}
@@ -184,7 +191,8 @@ func (p *publisher) checkRequirements(scores *metric.Summary) {
 	}
 	p.checkedRows = s.learned.Total.Rows
 	if before == "" {
-		p.emitPublication(fmt.Sprintf("the model of %d rows is not published, nor are later ones until they pass: %s", s.rows(), p.refusal), p.candidate.Metrics)
+		p.emitPublication(fmt.Sprintf("the model of %d rows is not published, nor are later ones until they pass: %s",
+			s.rows(), p.refusal), p.candidate.Metrics)
 	}
 	if !p.final {
 		p.stage = notPublishing
@@ -205,13 +213,15 @@ func (p *publisher) emitPublication(text string, metrics map[string]float64) {
 // checkpointAndStage first has the current model checkpointed. Once that is done, and every range has counted each row
 // exactly once, it has a server write the model for publication.
 func (p *publisher) checkpointAndStage() {
-	s, b := p.run, p.checkpoints
+	s := p.run
+	b := p.checkpoints
 	saved := p.run.checkpoint(true)
 	if !saved && b.lastError != "" && b.running == nil && b.lastEnded.After(p.began) {
 		p.retryLater(fmt.Errorf("checkpoint: %s", b.lastError))
 		return
 	}
-	if !saved || p.ranges.moving != nil || s.learned.Round > 0 && !p.ranges.settledAt(s.until) || p.ranges.anyPromoting() {
+	if !saved || p.ranges.moving != nil || s.learned.Round > 0 && !p.ranges.settledAt(s.until) ||
+		p.ranges.anyPromoting() {
 		return
 	}
 	if !p.ranges.verifyRows(s.learned.Total.Rows) {
@@ -224,9 +234,12 @@ func (p *publisher) checkpointAndStage() {
 		return
 	}
 	p.model.record(p.summaries())
-	p.stage, p.rows = staging, s.learned.Total.Rows
-	p.request = p.run.ask(p.ranges.servers[0], StreamOrder{Order: streamjob.Order{Stage: true},
-		Save: &SaveModelOrder{Servers: p.ranges.addresses(), Metrics: p.model.metrics()}})
+	p.stage = staging
+	p.rows = s.learned.Total.Rows
+	p.request = p.run.ask(p.ranges.servers[0], StreamOrder{
+		Order: streamjob.Order{Stage: true},
+		Save:  &SaveModelOrder{Servers: p.ranges.addresses(), Metrics: p.model.metrics()},
+	})
 }
 
 // summaries returns the progressive scores of all rows as those of the training data, and those of data.test.
@@ -266,7 +279,8 @@ func (p *publisher) handle(from *member, r StreamResponse, current func() Result
 func (p *publisher) published(version int) {
 	p.stage = notPublishing
 	p.checkedRows = p.rows
-	p.failures, p.lastError = 0, ""
+	p.failures = 0
+	p.lastError = ""
 	if last := p.newest(); version > 0 && (version != last.Version || p.candidate.Rows != last.Rows) {
 		v := p.candidate
 		v.Version = version
@@ -276,7 +290,8 @@ func (p *publisher) published(version int) {
 			of = "test"
 		}
 		name := p.job.Model.RowLoss().Metrics[0]
-		p.emitPublication(fmt.Sprintf("version %d is published: %d rows, %s %s %.4f", version, v.Rows, of, name, v.Metrics[name]), v.Metrics)
+		p.emitPublication(fmt.Sprintf("version %d is published: %d rows, %s %s %.4f",
+			version, v.Rows, of, name, v.Metrics[name]), v.Metrics)
 		if v.Adapted {
 			p.adapted++
 		}
@@ -328,7 +343,8 @@ func (p *publisher) endStream() {
 	case s.failure != nil:
 		p.fail(s.failure)
 	case s.rows() == 0:
-		p.fail(param.Errorf(param.Invalid, "data.train: all %d rows of the stream are bad, so nothing was learned: see quarantine.jsonl in the output", s.learned.Total.Bad))
+		p.fail(param.Errorf(param.Invalid, "data.train: all %d rows of the stream are bad, so nothing was learned: "+
+			"see quarantine.jsonl in the output", s.learned.Total.Bad))
 	default:
 		p.enter(Evaluating)
 		p.enter(Saving)

@@ -47,12 +47,19 @@ type rangeSet struct {
 
 // newRangeSet returns n ranges that are on no server yet.
 func newRangeSet(d *jobContext, n int) *rangeSet {
-	return &rangeSet{jobContext: d, servers: make([]param.NodeID, n), status: make([]RangeStatus, n), replicas: make([]replica, n)}
+	return &rangeSet{
+		jobContext: d,
+		servers:    make([]param.NodeID, n),
+		status:     make([]RangeStatus, n),
+		replicas:   make([]replica, n),
+	}
 }
 
 // resize changes the number of ranges, before those of an era are made.
 func (r *rangeSet) resize(n int) {
-	r.servers, r.status, r.replicas = resized(r.servers, n), resized(r.status, n), resized(r.replicas, n)
+	r.servers = resized(r.servers, n)
+	r.status = resized(r.status, n)
+	r.replicas = resized(r.replicas, n)
 }
 
 // resized returns s, cut or padded with zero values to length n.
@@ -91,7 +98,9 @@ func (r *rangeSet) ready() bool {
 // unprepared returns the nodes that still make ranges, or open the data.
 func (r *rangeSet) unprepared() []param.NodeID {
 	held := countByNode(r.servers)
-	return r.members.filter(func(x *member) bool { return x.trainer == asked || held[x.Node] > 0 && !r.created[x.Node] })
+	return r.members.filter(func(x *member) bool {
+		return x.trainer == asked || held[x.Node] > 0 && !r.created[x.Node]
+	})
 }
 
 // version returns the lowest version that the ranges have reported.
@@ -126,31 +135,46 @@ func (r *rangeSet) transferred() (pushed, pulled int64) {
 // newEra invalidates all ranges, and all messages of workers with terms below floor.
 func (r *rangeSet) newEra(floor param.Term) {
 	r.era++
-	r.floor, r.createSent, r.created, r.moving = floor, false, nil, nil
+	r.floor = floor
+	r.createSent = false
+	r.created = nil
+	r.moving = nil
 	clear(r.replicas) // servers drop them when they make ranges of the new era
 }
 
 // unreported is the era of a range whose status has not been reported since it was created.
 const unreported = -1
 
-// create places the ranges on the servers in on, and has them restored from a checkpoint, or initialized if from is nil.
-// The totals of earlier epochs are kept. told selects the servers that receive the order: it must match those that get
-// ranges, and those that may hold stale ones.
+// create places the ranges on the servers in on, and has them restored from a checkpoint, or initialized if from is
+// nil. The totals of earlier epochs are kept. told selects the servers that receive the order: it must match those that
+// get ranges, and those that may hold stale ones.
 func (r *rangeSet) create(on []param.NodeID, from *Checkpoint, told func(*member) bool) {
 	if from != nil && from.Version == 0 && r.job.IsStream() { // see StreamCheckpoint.WarmStart
 		from = nil
 	}
 	r.servers = r.placeOn(on)
-	r.createSent, r.created = true, map[param.NodeID]bool{}
+	r.createSent = true
+	r.created = map[param.NodeID]bool{}
 	for i, s := range r.status {
-		r.status[i] = RangeStatus{Range: param.RangeID(i), Era: unreported, Tallies: s.Tallies, Pushed: s.Pushed, Pulled: s.Pulled}
+		r.status[i] = RangeStatus{
+			Range:   param.RangeID(i),
+			Era:     unreported,
+			Tallies: s.Tallies,
+			Pushed:  s.Pushed,
+			Pulled:  s.Pulled,
+		}
 		if from != nil {
 			r.status[i].Version = from.Version
 		}
 	}
 	for _, x := range r.members {
 		if x.Server && told(x) { // servers without ranges must drop their old ones
-			r.send(x.Node, Order{Create: &CreateRangesOrder{Era: r.era, Floor: r.floor, Ranges: r.of(x.Node), From: from}})
+			r.send(x.Node, Order{Create: &CreateRangesOrder{
+				Era:    r.era,
+				Floor:  r.floor,
+				Ranges: r.of(x.Node),
+				From:   from,
+			}})
 		}
 	}
 }
@@ -180,7 +204,8 @@ func (r *rangeSet) updateStatus(node param.NodeID, s RangeStatus) {
 func (r *rangeSet) emitEpochs(rounds param.Round) {
 	for first := r.status[0]; r.loggedEpochs < len(first.Tallies) && !r.inTrial() && !r.job.Candidate; {
 		rows, _ := first.epoch(r.loggedEpochs)
-		method, loss := r.job.Method(), first.acceptedLoss(r.loggedEpochs)
+		method := r.job.Method()
+		loss := first.acceptedLoss(r.loggedEpochs)
 		metrics := map[string]float64{method.LossMetric: loss, "rows": float64(rows)}
 		if s := first.Tallies[r.loggedEpochs].Step; s != nil && s.Fold > 0 {
 			metrics["fold"] = float64(s.Fold)
@@ -192,8 +217,14 @@ func (r *rangeSet) emitEpochs(rounds param.Round) {
 		if method.HasMeasured(loss) {
 			message += fmt.Sprintf(", %s %.5g", method.Loss, loss)
 		}
-		r.emit(Event{Kind: "epoch", Routine: true, Epoch: r.loggedEpochs, Round: rounds * param.Round(r.loggedEpochs),
-			Message: message, Metrics: metrics})
+		r.emit(Event{
+			Kind:    "epoch",
+			Routine: true,
+			Epoch:   r.loggedEpochs,
+			Round:   rounds * param.Round(r.loggedEpochs),
+			Message: message,
+			Metrics: metrics,
+		})
 		r.emitValidations(r.loggedEpochs, first.Tallies[r.loggedEpochs-1].Step)
 	}
 }

@@ -49,12 +49,15 @@ func newReadMeter(c *jobContext, units []*workUnit) *readMeter {
 	if c.job.Task != nil || c.job.IsStream() {
 		return nil
 	}
-	total, largest := map[param.NodeID]float64{}, map[param.NodeID]float64{}
+	total := map[param.NodeID]float64{}
+	largest := map[param.NodeID]float64{}
 	for _, u := range units {
-		if fitted := c.phase == Fitting && (u.Set == plan.SetTrain || u.Set == plan.SetTest); u.size == 0 || !fitted && !u.Set.IsScan() {
+		fitted := c.phase == Fitting && (u.Set == plan.SetTrain || u.Set == plan.SetTest)
+		if u.size == 0 || !fitted && !u.Set.IsScan() {
 			return nil
 		}
-		total[u.node], largest[u.node] = total[u.node]+float64(u.size), max(largest[u.node], float64(u.size))
+		total[u.node] += float64(u.size)
+		largest[u.node] = max(largest[u.node], float64(u.size))
 	}
 	m := &readMeter{jobContext: c, began: c.now, shares: map[param.NodeID]*readShare{}}
 	for node, size := range total { // a unit uses at most one core
@@ -67,16 +70,18 @@ func newReadMeter(c *jobContext, units []*workUnit) *readMeter {
 // finish notes that a trainer has read all its units.
 func (m *readMeter) finish(node param.NodeID) { m.shares[node].seconds = m.now.Sub(m.began).Seconds() }
 
-// updateSpeeds compares each trainer with the median, once all have finished. It lowers the speed of those that were late, and
-// raises that of slow ones that were early.
+// updateSpeeds compares each trainer with the median, once all have finished. It lowers the speed of those that were
+// late, and raises that of slow ones that were early.
 func (m *readMeter) updateSpeeds() {
 	var durations, units []float64
 	for _, s := range m.shares {
-		durations, units = append(durations, s.seconds), append(units, s.seconds/s.expected)
+		durations = append(durations, s.seconds)
+		units = append(units, s.seconds/s.expected)
 	}
 	// usual is the duration of a typical share, and unit the seconds that one unit of readShare.expected typically
 	// takes.
-	usual, unit := lowerMedian(durations), lowerMedian(units)
+	usual := lowerMedian(durations)
+	unit := lowerMedian(units)
 	// The others have fetched rows from a trainer that is already known to be slow, so their delay is no evidence.
 	hadSlow := m.members.any(func(x *member) bool { return x.speed > 0 })
 	for _, x := range m.members {
@@ -84,7 +89,8 @@ func (m *readMeter) updateSpeeds() {
 		if s == nil || s.seconds == 0 {
 			continue
 		}
-		before, due := m.members.capacityOf(x.Node).speed, float64(s.expected*unit)
+		before := m.members.capacityOf(x.Node).speed
+		due := float64(s.expected * unit)
 		speed := max(minReadSpeed, before*due/s.seconds)
 		// A small share takes longer than its size says, which does no harm while the others are still at work.
 		limit := max(due, usual)
@@ -93,7 +99,8 @@ func (m *readMeter) updateSpeeds() {
 			x.speed = 0
 		case late && speed < before && (!hadSlow || x.speed > 0):
 			x.speed = speed
-			m.logf("balance", x.Node, "node %s took %.1f s to read its rows, where %.1f s were expected: it gets a smaller share", x.Node, s.seconds, due)
+			m.logf("balance", x.Node, "node %s took %.1f s to read its rows, where %.1f s were expected: "+
+				"it gets a smaller share", x.Node, s.seconds, due)
 		case speed > before:
 			x.speed = speed
 		}

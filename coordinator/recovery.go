@@ -19,10 +19,13 @@ import (
 type recovery struct {
 	*jobContext
 	recoveryStats
-	// These are the components of the same fit that a loss affects.
-	ranges      *rangeSet
-	workers     *workerSet
-	units       *workUnitSet
+	// ranges fail over or roll back when a server is lost.
+	ranges *rangeSet
+	// workers are fenced or restarted.
+	workers *workerSet
+	// units of a lost trainer are distributed again.
+	units *workUnitSet
+	// checkpoints has the one to roll back to.
 	checkpoints *checkpointer
 	// flow is rewound in a rollback.
 	flow workflow
@@ -75,7 +78,8 @@ func (r *recoveryStats) beginStall(now time.Time) {
 
 // countRepeated counts the rounds that a rollback to version v repeats.
 func (r *recoveryStats) countRepeated(v param.Version) {
-	r.repeated, r.rolledBackFrom = r.repeated+max(r.rolledBackFrom, v)-v, 0
+	r.repeated = r.repeated + max(r.rolledBackFrom, v) - v
+	r.rolledBackFrom = 0
 }
 
 // extendStall records that the stall lasts at least until version v exists.
@@ -85,23 +89,29 @@ func (r *recoveryStats) extendStall(v param.Version) { r.resumedVersion = max(r.
 // duration. last is the final version.
 func (r *recoveryStats) endStall(now time.Time, version, last param.Version) (took time.Duration, ended bool) {
 	if r.stalledSince.IsZero() && version != r.lastVersion {
-		r.lastVersion, r.lastProgress = version, now
+		r.lastVersion = version
+		r.lastProgress = now
 	}
 	if r.stalledSince.IsZero() || version < min(r.resumedVersion, last) {
 		return 0, false
 	}
 	took = now.Sub(r.stalledSince)
 	r.stalled += now.Sub(cmp.Or(r.lastProgress, r.stalledSince))
-	r.lastVersion, r.lastProgress = version, now
-	r.stalledSince, r.resumedVersion, r.rejectedFences = time.Time{}, 0, 0
+	r.lastVersion = version
+	r.lastProgress = now
+	r.stalledSince = time.Time{}
+	r.resumedVersion = 0
+	r.rejectedFences = 0
 	return took, true
 }
 
-// resetRetries resets the failure counters of a stream job that has caught up with its source. Such a job makes no progress
-// for lack of rows, so unrelated failures would otherwise add up until they fail it.
+// resetRetries resets the failure counters of a stream job that has caught up with its source. Such a job makes no
+// progress for lack of rows, so unrelated failures would otherwise add up until they fail it.
 func (r *recoveryStats) resetRetries() {
 	r.clusterRestarts = 0
-	r.rollbacks, r.takeovers, r.steps = RetryCounter{}, RetryCounter{}, nil
+	r.rollbacks = RetryCounter{}
+	r.takeovers = RetryCounter{}
+	r.steps = nil
 }
 
 // furthestVersion returns the highest version that a range has now, or had before the rollback that is in progress.
@@ -123,8 +133,13 @@ func (c *recovery) reassign(node param.NodeID, reason string) bool {
 		what = formatIDs("worker", workers)
 	}
 	c.beginStall(c.now)
-	c.emit(Event{Kind: "failure", Node: node, Workers: workers, Round: param.Round(c.ranges.version()),
-		Message: fmt.Sprintf("node %s was lost (%s), and with it %s", node, reason, what)})
+	c.emit(Event{
+		Kind:    "failure",
+		Node:    node,
+		Workers: workers,
+		Round:   param.Round(c.ranges.version()),
+		Message: fmt.Sprintf("node %s was lost (%s), and with it %s", node, reason, what),
+	})
 	return true
 }
 
@@ -154,15 +169,22 @@ func (c *recovery) promoteReplicas(node param.NodeID, ids []param.RangeID, reaso
 	copies := map[param.NodeID][]param.RangeID{}   // the IDs that their replicas have there
 	for _, id := range ids {
 		to := r.replicas[id].node
-		promoted[to], copies[to] = append(promoted[to], id), append(copies[to], id.Copy(r.replicas[id].view))
-		r.servers[id], r.created[to] = to, true
+		promoted[to] = append(promoted[to], id)
+		copies[to] = append(copies[to], id.Copy(r.replicas[id].view))
+		r.servers[id] = to
+		r.created[to] = true
 	}
 	for _, to := range r.nodes() {
 		if len(promoted[to]) > 0 {
 			c.send(to, Order{Promote: &PromoteReplicaOrder{Copies: copies[to], Terms: terms}})
-			c.emit(Event{Kind: "failure", Node: node, Round: param.Round(r.version()),
-				Message: fmt.Sprintf("parameter server %s was lost (%s): failover to node %s, which has the replicas of %s",
-					node, reason, to, formatIDs("range", promoted[to]))})
+			c.emit(Event{
+				Kind:  "failure",
+				Node:  node,
+				Round: param.Round(r.version()),
+				Message: fmt.Sprintf("parameter server %s was lost (%s): failover to node %s, "+
+					"which has the replicas of %s",
+					node, reason, to, formatIDs("range", promoted[to])),
+			})
 		}
 	}
 	c.restarts++
@@ -186,7 +208,12 @@ func (c *recovery) loseServer(node param.NodeID, reason string) {
 	if c.countRetry(&c.rollbacks, version, "the job had to roll back to "+to, cause) {
 		return
 	}
-	c.emit(Event{Kind: "failure", Node: node, Round: param.Round(c.ranges.version()), Message: cause + ": the job rolls back to " + to})
+	c.emit(Event{
+		Kind:    "failure",
+		Node:    node,
+		Round:   param.Round(c.ranges.version()),
+		Message: cause + ": the job rolls back to " + to,
+	})
 	c.rollback()
 }
 

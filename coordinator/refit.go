@@ -77,11 +77,24 @@ type EpochChooser interface {
 // endFirstFit begins the second fit when the first has been evaluated. statistics is nil unless the kind is an
 // EpochChooser.
 func (t *trainingWorkflow) endFirstFit(statistics []float64) {
-	j, holdout, threshold := t.job, t.model.sums[plan.SetHoldout], t.model.threshold
-	first := &FirstFit{Plan: t.data.plan.Hash(), Scores: t.trials.scores, Goal: j.Model.Threshold, Intervals: t.model.intervals,
+	j := t.job
+	holdout := t.model.sums[plan.SetHoldout]
+	threshold := t.model.threshold
+	first := &FirstFit{
+		Plan:      t.data.plan.Hash(),
+		Scores:    t.trials.scores,
+		Goal:      j.Model.Threshold,
+		Intervals: t.model.intervals,
 		Decisions: slices.Concat(choice.Split(t.data.train.Folds), threshold.Decisions),
-		Refitted:  job.Refitted{Holdout: j.Data.Holdout, Fold: j.Data.Fold, Rows: t.data.plan.TrainRows, Threshold: threshold.Value},
-		Warnings:  slices.Concat(t.data.unseenClasses(holdout), threshold.Warnings, selfcheck.AboutHoldout(t.data.train.Warnings))}
+		Refitted: job.Refitted{
+			Holdout:   j.Data.Holdout,
+			Fold:      j.Data.Fold,
+			Rows:      t.data.plan.TrainRows,
+			Threshold: threshold.Value,
+		},
+		Warnings: slices.Concat(t.data.unseenClasses(holdout), threshold.Warnings,
+			selfcheck.AboutHoldout(t.data.train.Warnings)),
+	}
 	first.keepChoices(j, t.planner.chosen)
 	first.Comparison = t.model.comparison
 	first.CutTrial = t.cutSoFar().Trial
@@ -94,7 +107,8 @@ func (t *trainingWorkflow) endFirstFit(statistics []float64) {
 	if folds := t.data.train.Folds; folds != nil {
 		first.Split = &folds.SplitSummary
 	}
-	first.Holdout, first.Train = encodeSummary(holdout), encodeSummary(t.model.sums[plan.SetTrain])
+	first.Holdout = encodeSummary(holdout)
+	first.Train = encodeSummary(t.model.sums[plan.SetTrain])
 	t.checkpoints.resume = false // the second fit has no checkpoints, or resumeSecondFit would have found them
 	t.beginSecondFit(first)
 }
@@ -128,7 +142,9 @@ func (t *trainingWorkflow) beginSecondFit(first *FirstFit) {
 			end.DonePlan = first.Plan
 		}
 		t.send(x.Node, Order{End: end})
-		x.storage, x.outdated, x.hadState = storageUnknown, false, false
+		x.storage = storageUnknown
+		x.outdated = false
+		x.hadState = false
 		if x.trainer != excluded {
 			x.trainer = unasked
 		}
@@ -140,8 +156,10 @@ func (t *trainingWorkflow) beginSecondFit(first *FirstFit) {
 	t.emit(Event{Kind: "refit", Message: message})
 	*t.fitState = *t.nextFit()
 	t.reset(t.jobParts)
-	t.data, t.restartJob = jobData{}, nil
-	t.job, t.firstFit = t.submitted.SecondFit(first.Refitted), first
+	t.data = jobData{}
+	t.restartJob = nil
+	t.job = t.submitted.SecondFit(first.Refitted)
+	t.firstFit = first
 	t.enter(Scanning)
 }
 
@@ -149,20 +167,28 @@ func (t *trainingWorkflow) beginSecondFit(first *FirstFit) {
 func (t *trainingWorkflow) nextFit() *fitState {
 	f := newFitState(t.jobContext)
 	// The era, the terms and the views go on rising, so that late messages of the first fit are ignored.
-	f.ranges.era, f.ranges.floor, f.ranges.view = t.ranges.era+1, t.workers.restart(), t.ranges.view
+	f.ranges.era = t.ranges.era + 1
+	f.ranges.floor = t.workers.restart()
+	f.ranges.view = t.ranges.view
 	f.workers.minTerm = t.workers.minTerm
 	// These belong to the job as a whole.
-	f.checkpoints.offReason, f.checkpoints.resume = t.checkpoints.offReason, t.checkpoints.resume
-	f.placement.bounds, f.placement.idleReported = t.placement.bounds, t.placement.idleReported
-	f.placement.reserved, f.placement.gatherReported = t.placement.reserved, t.placement.gatherReported
-	f.recovery.flow, f.recovery.restarts, f.recovery.repeated = t, t.recovery.restarts, t.recovery.repeated
+	f.checkpoints.offReason = t.checkpoints.offReason
+	f.checkpoints.resume = t.checkpoints.resume
+	f.placement.bounds = t.placement.bounds
+	f.placement.idleReported = t.placement.idleReported
+	f.placement.reserved = t.placement.reserved
+	f.placement.gatherReported = t.placement.gatherReported
+	f.recovery.flow = t
+	f.recovery.restarts = t.recovery.restarts
+	f.recovery.repeated = t.recovery.repeated
 	return f
 }
 
 // encodeSummary encodes a summary for FirstFit, with a coarser histogram so that it stays small.
 func encodeSummary(s *metric.Summary) []byte {
 	encoded := new(bytes.Buffer)
-	return panics.Must(encoded, gob.NewEncoder(encoded).Encode(s.Coarsened())).Bytes() // gob can encode all of its types
+	// Encoding cannot fail, since gob supports all types of a summary.
+	return panics.Must(encoded, gob.NewEncoder(encoded).Encode(s.Coarsened())).Bytes()
 }
 
 // decodeSummary decodes the result of encodeSummary.
@@ -171,8 +197,8 @@ func decodeSummary(encoded []byte) *metric.Summary {
 	return panics.Must(s, gob.NewDecoder(bytes.NewReader(encoded)).Decode(s)) // endFirstFit has encoded it
 }
 
-// repeatsFirstFit reports whether an event of the second fit would only repeat what the first fit has said about the data
-// and the settings. A setting that has another value now is news, since the saved model has that value.
+// repeatsFirstFit reports whether an event of the second fit would only repeat what the first fit has said about the
+// data and the settings. A setting that has another value now is news, since the saved model has that value.
 func (d *jobContext) repeatsFirstFit(e Event) bool {
 	if d.firstFit == nil {
 		return false

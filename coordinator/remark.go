@@ -1,7 +1,7 @@
 package coordinator
 
-// This file has the one response that no order asks for and that changes no scheduling: a message from a user's own
-// model, which the job logs.
+// This file has the response by which a user's own model writes to the job's log. Nodes send it unasked, and it changes
+// no scheduling.
 
 import (
 	"slices"

@@ -88,6 +88,7 @@ func (p *Placement) maintainReplicas() {
 	}
 	for _, id := range r.ids() {
 		placed := slices.Contains(pool, r.replicas[id].node)
+		// A replica stays if it is on a usable server of another machine.
 		if r.promoting(id) || placed && !r.onMachineOf(id, r.replicas[id].node) {
 			continue
 		}
@@ -99,7 +100,8 @@ func (p *Placement) maintainReplicas() {
 }
 
 // noReplicasWarning is the warning for a job that asks for replicas but has only one server.
-const noReplicasWarning = "run.replicas is 2, but there is only one parameter server: if it fails, the job rolls back to its last checkpoint"
+const noReplicasWarning = "run.replicas is 2, but there is only one parameter server: if it fails, " +
+	"the job rolls back to its last checkpoint"
 
 // replicateTo starts replicating a range to a node. whole is as in ReplicateOrder.
 func (r *rangeSet) replicateTo(id param.RangeID, to param.NodeID, whole bool) replica {
@@ -163,8 +165,12 @@ func (r *rangeSet) abandonReplica(id param.RangeID, why string) {
 	r.stopReplication(id)
 	r.status[id].Waited = 0
 	r.pausedUntil = r.now.Add(moveBackoff)
-	r.emit(Event{Kind: "failure", Code: artifact.CodeReplicaLost, Node: r.servers[id],
-		Message: fmt.Sprintf("range %d continues without a replica for now: %s", id, why)})
+	r.emit(Event{
+		Kind:    "failure",
+		Code:    artifact.CodeReplicaLost,
+		Node:    r.servers[id],
+		Message: fmt.Sprintf("range %d continues without a replica for now: %s", id, why),
+	})
 }
 
 // apply records that a replica is ready, or gives it up after an error. The replica of a range that has just moved
@@ -183,7 +189,8 @@ func (c ReplicateResponse) apply(m *Machine, from *member) {
 		return // it was given up meanwhile
 	}
 	if param.KindOf(c.Err) == param.Corrupt { // nobody knows which of the two is right
-		m.fail(fmt.Errorf("node %s or node %s has a faulty processor or memory: %w. Test both, remove the faulty one, and continue with parley job resume %s", from.Node, x.node, c.Err, m.id))
+		m.fail(fmt.Errorf("node %s or node %s has a faulty processor or memory: %w. Test both, "+
+			"remove the faulty one, and continue with parley job resume %s", from.Node, x.node, c.Err, m.id))
 		return
 	}
 	if c.Err != nil {
@@ -192,8 +199,12 @@ func (c ReplicateResponse) apply(m *Machine, from *member) {
 	}
 	x.ready = true
 	if !slices.ContainsFunc(r.replicas, func(c replica) bool { return !c.ready }) {
-		m.emit(Event{Kind: "assignment", Code: artifact.CodeReplicated, Round: param.Round(r.version()),
-			Message: "each range has a replica on another server"})
+		m.emit(Event{
+			Kind:    "assignment",
+			Code:    artifact.CodeReplicated,
+			Round:   param.Round(r.version()),
+			Message: "each range has a replica on another server",
+		})
 	}
 }
 
@@ -220,7 +231,9 @@ func (r *rangeSet) loseReplicas(node param.NodeID) {
 
 // apply completes a failover by rerouting the trainers.
 func (p PromoteReplicaResponse) apply(m *Machine, from *member) {
-	replaced := slices.DeleteFunc(m.ranges.of(from.Node), func(id param.RangeID) bool { return !m.ranges.promoting(id) })
+	replaced := slices.DeleteFunc(m.ranges.of(from.Node), func(id param.RangeID) bool {
+		return !m.ranges.promoting(id)
+	})
 	if len(replaced) == 0 { // the job has rolled back meanwhile
 		return
 	}

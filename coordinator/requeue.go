@@ -35,7 +35,8 @@ func (m *Machine) Requeue(now time.Time, reason string) *Machine {
 	m.phase = Queued // the state of an ended job would lack what is needed to continue
 	s := m.State()
 	m.phase = Stopped // so that its background tasks have no effect
-	s.Started, s.Times = time.Time{}, map[Phase]time.Time{Queued: now}
+	s.Started = time.Time{}
+	s.Times = map[Phase]time.Time{Queued: now}
 	s.Resume = s.Resume || len(s.Checkpoints) > 0 && !m.job.IsStream() // a stream always continues
 	s.Bounds = s.Bounds.ungathered()
 	if c := m.Newest(); c != nil {

@@ -38,7 +38,8 @@ func (p *Placement) reserve() {
 		}
 		return limitNodes(bound, all, held, rank), min(1, float64(bound)/float64(len(all)))
 	}
-	r, couldServe := &p.reserved, func(x *member) bool { return x.Server && x.storage != storageInvisible }
+	r := &p.reserved
+	couldServe := func(x *member) bool { return x.Server && x.storage != storageInvisible }
 	var ofTrainers, ofServers float64
 	r.trainers, ofTrainers = choose(p.bounds.Trainers, couldTrain, p.loads(), p.trainerRank)
 	r.servers, ofServers = choose(p.bounds.Servers, couldServe, countByNode(p.ranges.servers), p.serverRank)

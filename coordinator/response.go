@@ -215,8 +215,8 @@ type NodeProgress struct {
 	Store string
 	// Err says why the node has given up its work on the job, such as a lack of memory. Otherwise it is nil.
 	Err error
-	// Computing says that a range, replica or worker is in a computation, which orders cannot interrupt, or that a moving
-	// range is being sent, which has a timeout of its own.
+	// Computing says that a range, replica or worker is in a computation, which orders cannot interrupt, or that a
+	// moving range is being sent, which has a timeout of its own.
 	Computing bool
 	// Saved is the share of the parameters that the node has written to the model, from 0 to 1.
 	Saved float64
@@ -238,8 +238,8 @@ type WorkerStatus struct {
 	Loaded int64
 	// Spent is the time that it took under this term.
 	Spent param.WorkerTime
-	// Busy is how long its trainer has computed, for all its workers, in the rounds that it has finished under this term.
-	// Only full-batch methods measure it.
+	// Busy is how long its trainer has computed, for all its workers, in the rounds that it has finished under this
+	// term. Only full-batch methods measure it.
 	Busy time.Duration
 }
 

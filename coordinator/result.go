@@ -101,14 +101,25 @@ func elapsed(from, to time.Time) time.Duration { return max(0, to.Sub(from)) }
 // modelResult returns the part of a Result that does not depend on how the rows were read.
 func (p *jobParts) modelResult() Result {
 	between := func(first, later Phase) time.Duration { return elapsed(p.times[first], p.times[later]) }
-	saved, threshold := p.model.saved, p.model.threshold
+	saved := p.model.saved
+	threshold := p.model.threshold
 	r := Result{
-		Train: p.data.train, Test: p.data.test, Plan: p.data.plan,
-		SHA256: saved.SHA256, ModelStatistics: saved.ModelStatistics, Terms: saved.Terms,
-		Metrics: p.model.metrics(), Summaries: p.model.sums, Restarts: p.recovery.restarts, Repeated: p.recovery.repeated,
-		Chosen: slices.Concat(p.planner.chosen, threshold.Decisions), Threshold: threshold.Value,
-		ReadTime: between(Scanning, Preparing), TrainTime: between(Training, Evaluating),
-		EvaluateTime: between(Evaluating, Saving), Total: between(Waiting, Done),
+		Train:           p.data.train,
+		Test:            p.data.test,
+		Plan:            p.data.plan,
+		SHA256:          saved.SHA256,
+		ModelStatistics: saved.ModelStatistics,
+		Terms:           saved.Terms,
+		Metrics:         p.model.metrics(),
+		Summaries:       p.model.sums,
+		Restarts:        p.recovery.restarts,
+		Repeated:        p.recovery.repeated,
+		Chosen:          slices.Concat(p.planner.chosen, threshold.Decisions),
+		Threshold:       threshold.Value,
+		ReadTime:        between(Scanning, Preparing),
+		TrainTime:       between(Training, Evaluating),
+		EvaluateTime:    between(Evaluating, Saving),
+		Total:           between(Waiting, Done),
 	}
 	if sum := r.Summaries[plan.SetTrain]; sum != nil {
 		r.Objective = sum.MeanLoss() + saved.Penalty
@@ -128,7 +139,8 @@ func (t *trainingWorkflow) result() Result {
 	r.Rounds = t.stopping.target()
 	r.Trained = max(0, float64(r.Rounds)-float64(t.checkpoints.resumedFrom)) / float64(r.Plan.PerEpoch)
 	r.DataSHA256 = r.Train.SHA256
-	r.Rows, r.Quarantined = r.Plan.TrainRows, t.data.quarantined()
+	r.Rows = r.Plan.TrainRows
+	r.Quarantined = t.data.quarantined()
 	if e := r.Train.Expansion; e != nil {
 		r.Rows = e.TrainRows
 	}
@@ -152,10 +164,13 @@ func (t *trainingWorkflow) result() Result {
 	if first := t.firstFit; first != nil {
 		// The second fit's decision about data.split would say that no rows are held out.
 		r.Chosen = slices.DeleteFunc(r.Chosen, func(d choice.Decision) bool { return d.Key == "data.split" })
-		r.Split, r.Chosen, r.Warnings = first.Split, append(r.Chosen, first.Decisions...), append(r.Warnings, first.Warnings...)
+		r.Split = first.Split
+		r.Chosen = append(r.Chosen, first.Decisions...)
+		r.Warnings = append(r.Warnings, first.Warnings...)
 	}
 	r.Warnings = selfcheck.Relevant(checked, r.Warnings)
-	if r.Publication = t.publication(); r.Publication != nil && r.Publication.Comparison != nil {
+	r.Publication = t.publication()
+	if r.Publication != nil && r.Publication.Comparison != nil {
 		r.Warnings = append(r.Warnings, r.Publication.Comparison.Warnings...)
 	}
 	t.reportCut(&r)
@@ -164,11 +179,19 @@ func (t *trainingWorkflow) result() Result {
 
 // selfCheckInput returns what package selfcheck needs to warn of a poor model.
 func (t *trainingWorkflow) selfCheckInput() *selfcheck.Result {
-	j, epochs, first := t.job, t.stopping.epochs(), t.ranges.status[0]
-	r := &selfcheck.Result{Plan: t.data.plan, Summaries: t.model.sums, Hooks: t.hooks, Measured: t.model.saved.ModelStatistics,
-		NotConverged: first.outcome().NotConverged,
-		Exhausted:    j.Method().Optimizer && epochs >= j.Run.Epochs,
-		Fixed:        t.trials.initialPlan == nil && epochs == j.Run.Epochs, UnseenClasses: t.data.plan.UnseenClasses(t.data.test) != nil}
+	j := t.job
+	epochs := t.stopping.epochs()
+	first := t.ranges.status[0]
+	r := &selfcheck.Result{
+		Plan:          t.data.plan,
+		Summaries:     t.model.sums,
+		Hooks:         t.hooks,
+		Measured:      t.model.saved.ModelStatistics,
+		NotConverged:  first.outcome().NotConverged,
+		Exhausted:     j.Method().Optimizer && epochs >= j.Run.Epochs,
+		Fixed:         t.trials.initialPlan == nil && epochs == j.Run.Epochs,
+		UnseenClasses: t.data.plan.UnseenClasses(t.data.test) != nil,
+	}
 	if t.firstFit != nil && t.firstFit.Train != nil {
 		r.FirstTrain = decodeSummary(t.firstFit.Train)
 	}
@@ -189,7 +212,8 @@ func (t *trainingWorkflow) selfCheckInput() *selfcheck.Result {
 func (m *Machine) ReleaseData() {
 	last := m.Status(m.now)
 	timeline := m.Timeline(m.now)
-	m.finished.slices, m.finished.lanes = timeline.Slices, timeline.Lanes
+	m.finished.slices = timeline.Slices
+	m.finished.lanes = timeline.Lanes
 	m.usage.release()
 	m.finished.status = &last
 	m.timeline = timelineRecorder{}

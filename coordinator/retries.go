@@ -39,13 +39,15 @@ func (c *recovery) countRetry(r *RetryCounter, version param.Version, step, caus
 		*r = RetryCounter{Scores: scores, Version: version}
 	}
 	if c.now.Sub(r.Last).Abs() >= repeatGap {
-		r.Count, r.Last = r.Count+1, c.now
+		r.Count++
+		r.Last = c.now
 	}
 	if r.Count < maxRetries {
 		return false
 	}
 	c.fail(fmt.Errorf("gave up because %s %d times without progress. The last time, %s. "+
-		"Check the logs of the nodes and their memory, processors and network; then continue with parley job resume %s", step, r.Count, cause, c.id))
+		"Check the logs of the nodes and their memory, processors and network; then continue with parley job resume %s",
+		step, r.Count, cause, c.id))
 	return true
 }
 
@@ -59,7 +61,8 @@ func (c *recovery) countInterruption(node param.NodeID, step, reason string) (fa
 		c.steps = map[string]RetryCounter{}
 	}
 	repeats := c.steps[step]
-	failed = c.countRetry(&repeats, c.ranges.version(), step+" was interrupted", fmt.Sprintf("node %s was lost (%s)", node, reason))
+	cause := fmt.Sprintf("node %s was lost (%s)", node, reason)
+	failed = c.countRetry(&repeats, c.ranges.version(), step+" was interrupted", cause)
 	c.steps[step] = repeats
 	return failed
 }
@@ -100,7 +103,9 @@ func (r *reopenRetry) retries(node param.NodeID, err error) bool {
 		r.first = r.now
 		r.logf("failure", node, "%v; retrying for up to %v", r.errorAt(node, err), r.patience)
 	}
-	r.last, r.node, r.err = r.now, node, err
+	r.last = r.now
+	r.node = node
+	r.err = err
 	return r.now.Sub(r.first) < r.patience
 }
 

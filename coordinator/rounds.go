@@ -38,12 +38,14 @@ func (e WorkerEnded) apply(m *Machine, from *member) {
 	if w == nil {
 		return
 	}
-	w.status.Spent, w.status.Round = e.Spent, e.Round
+	w.status.Spent = e.Spent
+	w.status.Round = e.Round
 	switch p := m.flow.progress(); {
 	// Do not add e.Round to the message: the error names the earlier round in which the model diverged.
 	case param.KindOf(e.Err) == param.Diverged:
 		if m.job.Model.Loss.Formula() != nil {
-			e.Err = fmt.Errorf("%w; or model.loss.expression is NaN or infinite for some row: %s", e.Err, objective.DomainAdvice)
+			e.Err = fmt.Errorf("%w; or model.loss.expression is NaN or infinite for some row: %s",
+				e.Err, objective.DomainAdvice)
 		}
 		e.Err = m.errorAt(from.Node, fmt.Errorf("worker %d: %w", w.id, e.Err))
 		m.flow.handle(from, e)
@@ -51,12 +53,14 @@ func (e WorkerEnded) apply(m *Machine, from *member) {
 		if err := m.workers.failed(w, e.Round, e.Err); err != nil {
 			m.fail(err)
 		}
-	// A worker is also released at a cut or a pause. It is then finished, unless that no longer applies.
+	// A released worker is fenced again if it is moving. One that was released at a cut or a pause has finished, unless
+	// that cut or pause no longer applies.
 	case e.Released && (w.state == releasing || e.Round < p.target && (p.pause == 0 || e.Round != p.pause)):
 		m.workers.fence(w)
 		m.workers.sendFences([]*worker{w})
 	default:
-		w.state, w.target = finished, ""
+		w.state = finished
+		w.target = ""
 		m.flow.handle(from, e)
 	}
 }
@@ -80,7 +84,8 @@ func (p NodeProgress) apply(m *Machine, from *member) {
 	if m.over() {
 		return
 	}
-	from.store, from.saved = p.Store, p.Saved
+	from.store = p.Store
+	from.saved = p.Saved
 	if p.Computing {
 		m.lastComputing = m.now
 	}
@@ -101,20 +106,31 @@ func (p NodeProgress) apply(m *Machine, from *member) {
 	version := m.ranges.version()
 	if took, ended := m.recovery.endStall(m.now, version, param.Version(m.flow.progress().target)); ended {
 		m.recovery.noteRecovery(took)
-		m.emit(Event{Kind: "recovery", Round: param.Round(version), Message: fmt.Sprintf("training resumed %.2f s after the failure", took.Seconds()),
-			Metrics: map[string]float64{"seconds": took.Seconds()}})
+		m.emit(Event{
+			Kind:    "recovery",
+			Round:   param.Round(version),
+			Message: fmt.Sprintf("training resumed %.2f s after the failure", took.Seconds()),
+			Metrics: map[string]float64{"seconds": took.Seconds()},
+		})
 	}
 }
 
 // apply only logs the rejection, since the worker has a new owner already.
 func (r WorkerRejected) apply(m *Machine, from *member) {
-	m.emit(Event{Kind: "fenced", Node: from.Node, Workers: []param.Worker{r.Worker},
-		Message: fmt.Sprintf("worker %d on node %s was rejected because its term %d is stale: %s", r.Worker, from.Node, r.Term, r.Message)})
+	m.emit(Event{
+		Kind:    "fenced",
+		Node:    from.Node,
+		Workers: []param.Worker{r.Worker},
+		Message: fmt.Sprintf("worker %d on node %s was rejected because its term %d is stale: %s",
+			r.Worker, from.Node, r.Term, r.Message),
+	})
 }
 
 // checkWorkers moves stalled workers to other trainers of the placement.
 func (c *recovery) checkWorkers(p *Placement) {
-	if c.phase != Training || !slices.ContainsFunc(c.workers.all, func(w *worker) bool { return c.workers.overdue(w) || c.workers.stalled(w) }) {
+	if c.phase != Training || !slices.ContainsFunc(c.workers.all, func(w *worker) bool {
+		return c.workers.overdue(w) || c.workers.stalled(w)
+	}) {
 		return
 	}
 	if trainers := p.trainers(); len(trainers) > 0 {

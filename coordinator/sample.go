@@ -48,7 +48,8 @@ func (x *fitter) startTuningRound() {
 	// maxUnits bounds the trials of a round. Each trainer reads the whole sample, and further trials would rarely be of
 	// use.
 	const maxUnits = 16
-	s, units := &x.fitting.sample, max(1, min(maxUnits, len(x.tuners())))
+	s := &x.fitting.sample
+	units := max(1, min(maxUnits, len(x.tuners())))
 	round := plan.TuningRound{Units: units, Trials: s.trials, Timed: x.hasTimeLimit()}
 	round.Last = x.endsTuning(x.now.Sub(cmp.Or(s.began, x.started)))
 	s.began = x.now
@@ -65,11 +66,14 @@ func (x *fitter) tuners() []param.NodeID {
 	// leastShare is the share of the most cores that a tuner needs. A lower one would give more trials in a round, but
 	// make it longer.
 	const leastShare = 0.75
-	nodes, most := slices.Clone(x.placement.readers()), 0.0
+	nodes := slices.Clone(x.placement.readers())
+	most := 0.0
 	for _, node := range nodes {
 		most = max(most, x.members.capacityOf(node).cores)
 	}
-	return slices.DeleteFunc(nodes, func(node param.NodeID) bool { return x.members.capacityOf(node).cores < leastShare*most })
+	return slices.DeleteFunc(nodes, func(node param.NodeID) bool {
+		return x.members.capacityOf(node).cores < leastShare*most
+	})
 }
 
 // sampleResults are the responses to the units of startSampling.
@@ -95,7 +99,8 @@ type sampleStatistics struct {
 	encoded []byte
 }
 
-// sampled keeps the result of a unit of startSampling. With the last one it begins the job, or the next round of tuning.
+// sampled keeps the result of a unit of startSampling. With the last one it begins the job, or the next round of
+// tuning.
 func (x *fitter) sampled(set plan.Set, from *member, result []byte) {
 	s := &x.fitting.sample
 	if set == plan.SetBaseline {
@@ -109,7 +114,8 @@ func (x *fitter) sampled(set plan.Set, from *member, result []byte) {
 	if s.round != nil {
 		x.tuningTime += elapsed(s.began, x.now)
 	}
-	results, found := s.statistics, make([]plan.SampleStatistics, len(s.statistics))
+	results := s.statistics
+	found := make([]plan.SampleStatistics, len(s.statistics))
 	s.statistics = nil
 	x.background(func() error {
 		for i, r := range results {
@@ -139,13 +145,16 @@ func (x *fitter) finishSampling(found *plan.SampleStatistics, baseline []byte) {
 	train.Warnings = slices.Concat(train.Warnings, found.Warnings)
 	train.Expansion = found.Expansion
 	train.Baseline = nil
-	train.Additive, train.Prepared, train.CutTrial = found.Additive, found.Prepared, found.CutTrial
+	train.Additive = found.Additive
+	train.Prepared = found.Prepared
+	train.CutTrial = found.CutTrial
 	train.Probe = found.Probe
 	if len(baseline) > 0 {
 		train.Baseline = drift.WithRows(baseline, found.Rows)
 	}
 	x.units.reset()
-	x.fitting, train.Unsampled = nil, false
+	x.fitting = nil
+	train.Unsampled = false
 	x.planJob(&train, test)
 }
 

@@ -47,12 +47,14 @@ type modelSaver struct {
 	comparison *artifact.Comparison
 }
 
-// record keeps an evaluation, and derives the decision threshold and the prediction intervals from it. The second fit of
-// data.refit has the holdout of the first.
+// record keeps an evaluation, and derives the decision threshold and the prediction intervals from it. The second fit
+// of data.refit has the holdout of the first.
 func (o *modelSaver) record(sums map[plan.Set]*metric.Summary) {
-	o.sums, o.threshold = sums, choice.ApplyThreshold(o.job, sums)
+	o.sums = sums
+	o.threshold = choice.ApplyThreshold(o.job, sums)
 	if o.firstFit != nil {
-		sums[plan.SetHoldout], o.intervals = decodeSummary(o.firstFit.Holdout), o.firstFit.Intervals
+		sums[plan.SetHoldout] = decodeSummary(o.firstFit.Holdout)
+		o.intervals = o.firstFit.Intervals
 	} else if held := cmp.Or(sums[plan.SetTest], sums[plan.SetHoldout]); held != nil && held.Residuals != nil {
 		// If no label is negative, no interval should reach below 0. The model's labels have LabelOffset subtracted.
 		var floor *float64
@@ -78,8 +80,14 @@ func (o *modelSaver) save(epochs int) {
 		// A recommender's rankings exclude the items that a user has in the training data. So the training set has no
 		// metrics, and other sets may have none.
 		if metrics[set] != nil && (len(metrics[set]) > 0 || !o.job.Model.About().Recommends) {
-			o.emit(Event{Kind: "evaluation", Code: artifact.CodeFinal, Epoch: epochs, Set: set, Metrics: metrics[set],
-				Message: describeMetrics(set, metrics[set])})
+			o.emit(Event{
+				Kind:    "evaluation",
+				Code:    artifact.CodeFinal,
+				Epoch:   epochs,
+				Set:     set,
+				Metrics: metrics[set],
+				Message: describeMetrics(set, metrics[set]),
+			})
 		}
 	}
 	o.askToSave()
@@ -107,8 +115,15 @@ func (o *modelSaver) askToSave() {
 // sendOrder asks a node to write, measure or compare the model, as the fields of o say.
 func (o *modelSaver) sendOrder(saver *member) {
 	o.saver = saver.Member
-	o.send(saver.Node, Order{Save: &SaveModelOrder{Servers: o.ranges.addresses(), Trainers: o.trainers, Metrics: o.metrics(),
-		MeasureOnly: o.measureOnly && !o.comparing, Compare: o.comparing, Era: o.ranges.era, Home: saver.Home}})
+	o.send(saver.Node, Order{Save: &SaveModelOrder{
+		Servers:     o.ranges.addresses(),
+		Trainers:    o.trainers,
+		Metrics:     o.metrics(),
+		MeasureOnly: o.measureOnly && !o.comparing,
+		Compare:     o.comparing,
+		Era:         o.ranges.era,
+		Home:        saver.Home,
+	}})
 }
 
 // saveAhead has the coordinator's node begin to write the final parameters while they are evaluated, since all other
@@ -123,7 +138,12 @@ func (o *modelSaver) saveAhead() {
 	)
 	home := slices.IndexFunc(o.members, func(x *member) bool { return x.Home })
 	if keys := o.data.plan.Keys; !o.aheadSent && home >= 0 && keys >= leastKeys && keys <= mostKeys {
-		o.send(o.members[home].Node, Order{Save: &SaveModelOrder{Servers: o.ranges.addresses(), Era: o.ranges.era, Ahead: true, Home: true}})
+		o.send(o.members[home].Node, Order{Save: &SaveModelOrder{
+			Servers: o.ranges.addresses(),
+			Era:     o.ranges.era,
+			Ahead:   true,
+			Home:    true,
+		}})
 	}
 	o.aheadSent = true
 }
@@ -148,7 +168,8 @@ func (s SaveModelResponse) apply(m *Machine, from *member) {
 		m.logf("failure", from.Node, "measure the model for run.publish: %v; the model is evaluated again", s.Err)
 		m.flow.handle(from, s)
 	case m.model.comparing && s.Err != nil:
-		m.checkpoints.failAfterCheckpoint(m.errorAt(from.Node, fmt.Errorf("measure the model for run.publish: %w", s.Err)))
+		err := fmt.Errorf("measure the model for run.publish: %w", s.Err)
+		m.checkpoints.failAfterCheckpoint(m.errorAt(from.Node, err))
 	case param.KindOf(s.Err) == param.NotOwner && m.model.trainers != nil && m.model.lostParts < m.limits.Tries:
 		m.model.lostParts++
 		m.logf("failure", from.Node, "write the model: %v; the model is evaluated again", s.Err)
@@ -171,13 +192,15 @@ func (s SaveModelResponse) apply(m *Machine, from *member) {
 // Threshold returns the decision threshold of the model from Saving on, nil without model.threshold.
 func (m *Machine) Threshold() *float64 { return m.model.threshold.Value }
 
-// Intervals returns the calibration of prediction intervals from Saving on. Only a regression with held-out rows has one.
+// Intervals returns the calibration of prediction intervals from Saving on. Only a regression with held-out rows has
+// one.
 func (m *Machine) Intervals() *conformal.Calibration { return m.model.intervals }
 
 // LargestLabel returns artifact.Model.LargestLabel from Saving on. With an exposure or an offset, labels do not show
 // how large a prediction may be.
 func (m *Machine) LargestLabel() float64 {
-	train, data := m.model.sums[plan.SetTrain], &m.model.job.Data
+	train := m.model.sums[plan.SetTrain]
+	data := &m.model.job.Data
 	if train == nil || !train.Kind.IsNumeric() || data.Exposure != nil || data.Offset != nil ||
 		train.Rows < m.model.data.plan.TrainRows {
 		return 0

@@ -12,9 +12,9 @@ import (
 
 // NodeLimits caps the number of nodes that a job uses. 0 means all nodes.
 type NodeLimits struct {
-	// Servers begins as run.max_servers.
+	// Servers is the most nodes that hold its ranges. It begins as run.max_servers.
 	Servers int `json:",omitempty"`
-	// Trainers begins as run.max_trainers.
+	// Trainers is the most nodes that read its data or run its workers. It begins as run.max_trainers.
 	Trainers int `json:",omitempty"`
 	// Gathered says that the user has set no limits, and the job has chosen one node because that is fastest.
 	Gathered bool `json:",omitempty"`

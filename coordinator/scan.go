@@ -82,16 +82,17 @@ func (c *dataScan) share(train, test *plan.Manifest, readers []param.NodeID) {
 	c.shared = &ScanOrder{Train: share(plan.SetScanTrain, train), Test: share(plan.SetScanTest, test)}
 }
 
-// joinParts returns the splits of a listing, with fewer parts of the files that are divided by rows if so many equal cores
-// would finish those sooner. The trainer that has listed the files knows no others, and has chosen parts of a fixed size.
-// If the cores cannot share these evenly, some wait, and later have to fetch rows for their workers.
+// joinParts returns the splits of a listing, with fewer parts of the files that are divided by rows if so many equal
+// cores would finish those sooner. The trainer that has listed the files knows no others, and has chosen parts of a
+// fixed size. If the cores cannot share these evenly, some wait, and later have to fetch rows for their workers.
 func joinParts(listing *plan.Manifest, cores int) []plan.Split {
 	// partCost is the extra time of a part, as a share of the time of its whole file, since each part decodes the
 	// dictionaries of its row group again.
 	const partCost = 0.04
 	most := 1
 	for _, s := range listing.Splits {
-		if most = max(most, s.Parts); !s.ByRows {
+		most = max(most, s.Parts)
+		if !s.ByRows {
 			return listing.Splits
 		}
 	}
@@ -99,7 +100,8 @@ func joinParts(listing *plan.Manifest, cores int) []plan.Split {
 	for parts := 1; parts <= most; parts++ {
 		var splits []plan.Split
 		for _, s := range listing.Splits {
-			if s.Parts = (s.Parts*parts + most - 1) / most; s.Part < s.Parts {
+			s.Parts = (s.Parts*parts + most - 1) / most
+			if s.Part < s.Parts {
 				splits = append(splits, s)
 			}
 		}
@@ -135,9 +137,11 @@ func (s ScanResponse) apply(m *Machine, from *member) {
 		return
 	}
 	if tables := plan.TablesOf(s.Train, s.Test); tables != nil && m.scan.shared == nil {
-		m.job, m.submitted = tables.Pin(m.job), tables.Pin(m.submitted) // later writes to the tables do not affect the job
+		m.job = tables.Pin(m.job)
+		m.submitted = tables.Pin(m.submitted) // later writes to the tables do not affect the job
 	}
-	if program := s.Train.Program; program != nil { // other trainers can then read the data without waiting for a process
+	// Other trainers can then read the data without waiting for a process.
+	if program := s.Train.Program; program != nil {
 		m.job = m.job.WithModule(program.Module, program.CodeSHA256)
 	}
 	m.units.reset()
@@ -195,7 +199,8 @@ func (f FitResponse) apply(m *Machine, from *member) {
 	for _, merged := range f.Merged {
 		other := m.units.findHeld(merged, from.Node)
 		if other == nil || other.Set != u.Set { // a trainer loses the units of an order together
-			m.fail(m.errorAt(from.Node, param.Errorf(param.Invalid, "its statistics include unit %d, which it does not hold", merged.Number)))
+			m.fail(m.errorAt(from.Node, param.Errorf(param.Invalid, "its statistics include unit %d, "+
+				"which it does not hold", merged.Number)))
 			return
 		}
 		m.units.finish(other)

@@ -45,6 +45,7 @@ type TaskInput struct {
 // and is far above what real data needs.
 const maxPassUnits = 1 << 22
 
+// handle begins scoring when the data is scanned, and takes the results of units.
 func (t *scoringWorkflow) handle(from *member, r Response) {
 	switch r := r.(type) {
 	case ScanResponse:
@@ -82,16 +83,19 @@ func (t *scoringWorkflow) advance() {
 // finishUnit keeps the result of a unit. If that unit has planned the next pass, it begins the pass or ends the job.
 func (t *scoringWorkflow) finishUnit(u plan.Unit, from param.NodeID, result []byte) {
 	if !t.planning {
-		t.results[u.Number], t.left = result, t.left-1
+		t.results[u.Number] = result
+		t.left--
 		return
 	}
 	var next plan.Pass
-	if err := json.Unmarshal(result, &next); err != nil || next.Units < 0 || next.Units > maxPassUnits || next.Done && !json.Valid(next.State) {
+	if err := json.Unmarshal(result, &next); err != nil || next.Units < 0 || next.Units > maxPassUnits ||
+		next.Done && !json.Valid(next.State) {
 		t.fail(t.errorAt(from, param.Errorf(param.Invalid, "malformed pass of a task")))
 		return
 	}
 	t.pass = next
-	t.results, t.left = make([][]byte, next.Units), next.Units
+	t.results = make([][]byte, next.Units)
+	t.left = next.Units
 	t.planning = false
 	if next.Done {
 		t.end(Done, "done", "")
@@ -103,6 +107,7 @@ func (t *scoringWorkflow) finishUnit(u plan.Unit, from param.NodeID, result []by
 	}
 }
 
+// waitsFor names the trainers that have units, and what these do.
 func (t *scoringWorkflow) waitsFor() (owner, why string) {
 	switch {
 	case t.phase == Waiting:
@@ -122,6 +127,7 @@ func (t *scoringWorkflow) waitsFor() (owner, why string) {
 // TaskResult returns the result of a task that is done, as JSON.
 func (m *Machine) TaskResult() []byte { return m.flow.(*scoringWorkflow).pass.State }
 
+// tick measures the pace of the current pass, which starts anew with each pass.
 func (t *scoringWorkflow) tick() {
 	if t.planning {
 		t.pace.note(t.now, 0)
@@ -130,6 +136,7 @@ func (t *scoringWorkflow) tick() {
 	}
 }
 
+// describe adds the progress of the current pass, and its remaining time.
 func (t *scoringWorkflow) describe(s *Status, now time.Time) {
 	if t.planning || t.pass.Units == 0 {
 		return
@@ -140,10 +147,14 @@ func (t *scoringWorkflow) describe(s *Status, now time.Time) {
 	}
 }
 
+// manifests returns those that the units refer to.
 func (t *scoringWorkflow) manifests() (train, test *plan.Manifest) { return t.train, t.test }
-func (t *scoringWorkflow) release()                                { *t = scoringWorkflow{jobParts: t.jobParts} }
 
-// A task has no rounds, and no state that outlives its coordinator.
+// release drops the manifests and all results.
+func (t *scoringWorkflow) release() { *t = scoringWorkflow{jobParts: t.jobParts} }
+
+// A task has no rounds, and no state that outlives its coordinator, so the remaining methods do nothing.
+
 func (*scoringWorkflow) progress() progress                           { return progress{} }
 func (*scoringWorkflow) lose(param.NodeID)                            {}
 func (*scoringWorkflow) rewind()                                      {}

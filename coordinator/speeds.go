@@ -19,8 +19,9 @@ import (
 // (docs/adr/0051-blocks-and-shares.md).
 //
 // It compares the trainers over a window of passes in which no worker has moved. A window that speaks for other shares
-// is a possible imbalance, and the following windows are averaged with it until the evidence suffices or is gone. How much
-// suffices depends on the noise, which the meter learns from imbalances that have passed by themselves and from its own moves.
+// is a possible imbalance, and the following windows are averaged with it until the evidence suffices or is gone. How
+// much suffices depends on the noise, which the meter learns from imbalances that have passed by themselves and from
+// its own moves.
 type speedMeter struct {
 	*jobContext
 	// workers report the time that their trainers have computed.
@@ -53,7 +54,8 @@ type imbalance struct {
 
 // add adds a window, and returns each trainer's mean seconds per pass.
 func (s *imbalance) add(seconds map[param.NodeID]float64) map[param.NodeID]float64 {
-	if s.windows++; s.logs == nil {
+	s.windows++
+	if s.logs == nil {
 		s.logs = map[param.NodeID]float64{}
 	}
 	means := map[param.NodeID]float64{}
@@ -66,7 +68,8 @@ func (s *imbalance) add(seconds map[param.NodeID]float64) map[param.NodeID]float
 
 // closeImbalance forgets the current imbalance, if there is one, and counts its evidence as noise.
 func (s *speedMeter) closeImbalance() {
-	s.noise, s.imbalance = max(s.noise, s.imbalance.evidence), imbalance{}
+	s.noise = max(s.noise, s.imbalance.evidence)
+	s.imbalance = imbalance{}
 }
 
 // passReading is a trainer's total computing time after some passes.
@@ -85,8 +88,8 @@ const (
 	// mixedPasses is the least length of a window if the trainers are not compared over exactly the same passes. Passes
 	// differ in cost, and this many average out the difference.
 	mixedPasses = 8
-	// worthwhileTime is the share of its length to which a move must shorten a pass. Smaller gains are within the usual
-	// variation.
+	// worthwhileTime is the share of its length to which a move must shorten a pass. A higher value would balance more
+	// finely, but move workers more often.
 	worthwhileTime = 0.85
 	// minEvidence is the evidence that a move needs without noise. That is one window if the move halves the time of a
 	// pass, and two if it saves a good third.
@@ -110,20 +113,29 @@ const (
 // read returns the reading of each trainer, as of the same pass where that is known. It returns nil unless every worker
 // has finished a round where it is now.
 func (s *speedMeter) read() map[param.NodeID]passReading {
-	readings, perEpoch := map[param.NodeID]passReading{}, s.data.plan.PerEpoch
-	terms, least := make([]param.Term, len(s.workers.all)), int64(math.MaxInt64)
+	readings := map[param.NodeID]passReading{}
+	perEpoch := s.data.plan.PerEpoch
+	terms := make([]param.Term, len(s.workers.all))
+	least := int64(math.MaxInt64)
 	for i, w := range s.workers.all {
 		if w.state != assigned || w.status.Busy == 0 {
 			return nil
 		}
 		r := readings[w.node]
-		if r.workers++; r.workers == 1 { // an epoch begins with its pass, which has ended once a worker is beyond that round
-			r.passes, r.busy = int64((w.status.Round+perEpoch-1)/perEpoch), w.status.Busy
+		r.workers++
+		if r.workers == 1 { // an epoch begins with its pass, which has ended once a worker is beyond that round
+			r.passes = int64((w.status.Round + perEpoch - 1) / perEpoch)
+			r.busy = w.status.Busy
 		}
-		readings[w.node], terms[i], least = r, w.term, min(least, r.passes)
+		readings[w.node] = r
+		terms[i] = w.term
+		least = min(least, r.passes)
 	}
 	if !slices.Equal(terms, s.terms) {
-		s.terms, s.start, s.recent, s.imbalance = terms, nil, map[param.NodeID][2]passReading{}, imbalance{}
+		s.terms = terms
+		s.start = nil
+		s.recent = map[param.NodeID][2]passReading{}
+		s.imbalance = imbalance{}
 	}
 	for node, r := range readings {
 		recent := s.recent[node]
@@ -145,21 +157,27 @@ func (s *speedMeter) measure(trainers []param.NodeID, target param.Round) {
 	if len(now) < 2 || len(trainers) < 2 {
 		return
 	}
-	level := areOfSamePass(now)
-	if s.start == nil || level && !areOfSamePass(s.start) {
+	samePass := areOfSamePass(now)
+	if s.start == nil || samePass && !areOfSamePass(s.start) {
 		s.start = now
 		return
 	}
-	seconds, longest, done := map[param.NodeID]float64{}, time.Duration(0), int64(0)
+	seconds := map[param.NodeID]float64{}
+	longest := time.Duration(0)
+	done := int64(0)
 	for node, r := range now {
-		passes, busy := r.passes-s.start[node].passes, r.busy-s.start[node].busy
-		if passes < 1 || busy <= 0 || !level && passes < mixedPasses {
+		passes := r.passes - s.start[node].passes
+		busy := r.busy - s.start[node].busy
+		if passes < 1 || busy <= 0 || !samePass && passes < mixedPasses {
 			return
 		}
-		seconds[node], longest, done = busy.Seconds()/float64(passes), max(longest, busy), max(done, r.passes)
+		seconds[node] = busy.Seconds() / float64(passes)
+		longest = max(longest, busy)
+		done = max(done, r.passes)
 	}
 	if longest >= minWindow {
-		s.start, s.noise = now, float64(s.noise*noiseDecay)
+		s.start = now
+		s.noise = float64(s.noise * noiseDecay)
 		left := min(int64(target/s.data.plan.PerEpoch)-done, max(done, expectedPasses))
 		s.rebalance(trainers, s.imbalance.add(seconds), done, left)
 	}
@@ -174,14 +192,18 @@ func areOfSamePass(readings map[param.NodeID]passReading) bool {
 	return len(passes) == 1
 }
 
-// rebalance derives the trainers' speeds from their seconds per pass. It stores them in the members, which makes placement
-// move workers, only if the time saved over passesLeft passes exceeds the cost of the moves, and the evidence stands
-// out from the noise.
-func (s *speedMeter) rebalance(trainers []param.NodeID, seconds map[param.NodeID]float64, passesDone, passesLeft int64) {
-	capacities, held := make([]capacity, len(trainers)), make([]int, len(trainers))
-	unit, slowest := 0.0, trainers[0] // unit is the seconds for which a core of speed 1 computes a worker's pass
+// rebalance derives the trainers' speeds from their seconds per pass. It stores them in the members, which makes
+// placement move workers, only if the time saved over passesLeft passes exceeds the cost of the moves, and the evidence
+// stands out from the noise.
+func (s *speedMeter) rebalance(trainers []param.NodeID, seconds map[param.NodeID]float64,
+	passesDone, passesLeft int64) {
+	capacities := make([]capacity, len(trainers))
+	held := make([]int, len(trainers))
+	unit := 0.0 // the seconds for which a core of speed 1 computes a worker's pass
+	slowest := trainers[0]
 	for i, node := range trainers {
-		capacities[i], held[i] = s.members.capacityOf(node), s.start[node].workers
+		capacities[i] = s.members.capacityOf(node)
+		held[i] = s.start[node].workers
 		if held[i] == 0 { // it keeps the speed that it had last
 			continue
 		}
@@ -194,7 +216,8 @@ func (s *speedMeter) rebalance(trainers []param.NodeID, seconds map[param.NodeID
 			slowest = node
 		}
 	}
-	suspect, recovery := slowest, 0.0
+	// The event is about the trainer that has recovered by the largest factor, or else about the slowest.
+	subject, recovery := slowest, 0.0
 	for i, node := range trainers {
 		if held[i] == 0 {
 			continue
@@ -202,11 +225,13 @@ func (s *speedMeter) rebalance(trainers []param.NodeID, seconds map[param.NodeID
 		capacities[i].speed *= unit
 		s.members.find(node).latestSpeed = capacities[i].speed
 		// Among many trainers, one that has recovered shortens a pass only a little. It still gets its share back.
-		if factor := capacities[i].speed / s.members.capacityOf(node).speed / recoveryFactor; factor > max(1, recovery) {
-			suspect, recovery = node, factor
+		factor := capacities[i].speed / s.members.capacityOf(node).speed / recoveryFactor
+		if factor > max(1, recovery) {
+			subject, recovery = node, factor
 		}
 	}
-	shares, loading := sharesOf(capacities, len(s.workers.all), s.workers.teamCost), 0.0
+	shares := sharesOf(capacities, len(s.workers.all), s.workers.teamCost)
+	loading := 0.0 // the longest time for which a trainer would load the rows of its new workers
 	passesOfMove := movePasses + float64(s.data.plan.Job.Method().Replay*float64(passesDone))
 	for i, c := range capacities {
 		loading = max(loading, passesOfMove*c.time(max(0, shares[i]-held[i])))
@@ -228,12 +253,22 @@ func (s *speedMeter) rebalance(trainers []param.NodeID, seconds map[param.NodeID
 	for i, node := range trainers {
 		s.members.find(node).speed = capacities[i].speed
 	}
-	if suspect != slowest {
-		s.emit(Event{Kind: "balance", Code: artifact.CodeWorkersMoved, Node: suspect,
-			Message: fmt.Sprintf("node %s is faster than it was: moving workers to it", suspect)})
+	if subject != slowest {
+		s.emit(Event{
+			Kind:    "balance",
+			Code:    artifact.CodeWorkersMoved,
+			Node:    subject,
+			Message: fmt.Sprintf("node %s is faster than it was: moving workers to it", subject),
+		})
 		return
 	}
-	s.emit(Event{Kind: "balance", Code: artifact.CodeWorkersMoved, Node: slowest, Message: fmt.Sprintf(
-		"node %s takes %.2g s for a pass, and the others wait for it: moving workers, which should shorten a pass to %.2g s",
-		slowest, seconds[slowest], after*unit)})
+	s.emit(Event{
+		Kind: "balance",
+		Code: artifact.CodeWorkersMoved,
+		Node: slowest,
+		Message: fmt.Sprintf(
+			"node %s takes %.2g s for a pass, and the others wait for it: moving workers, "+
+				"which should shorten a pass to %.2g s",
+			slowest, seconds[slowest], after*unit),
+	})
 }

@@ -77,9 +77,19 @@ func (m *Machine) Status(now time.Time) Status {
 		now = m.times[m.phase]
 	}
 	m.wait.update(m.takeover) // heartbeats of an idle job do not update it
-	s := Status{Phase: m.phase, Owner: m.wait.owner, Why: m.wait.why, Since: elapsed(m.wait.since, now),
-		Epochs: m.job.Run.Epochs, Elapsed: elapsed(m.begun(), now), Restarts: m.recovery.restarts, Warning: m.placement.riskWarning(), Interval: m.checkpoints.interval()}
-	if s.Store = m.members.busyStore(s.Owner); s.Store != "" {
+	s := Status{
+		Phase:    m.phase,
+		Owner:    m.wait.owner,
+		Why:      m.wait.why,
+		Since:    elapsed(m.wait.since, now),
+		Epochs:   m.job.Run.Epochs,
+		Elapsed:  elapsed(m.begun(), now),
+		Restarts: m.recovery.restarts,
+		Warning:  m.placement.riskWarning(),
+		Interval: m.checkpoints.interval(),
+	}
+	s.Store = m.members.busyStore(s.Owner)
+	if s.Store != "" {
 		s.Why += ", and waits for the store: " + s.Store
 	}
 	if (m.phase == Training || m.phase == Recovering) && m.takeover == nil && s.Owner != clusterOwner {
@@ -109,14 +119,16 @@ func (m *Machine) describeRounds(s *Status, now time.Time) {
 		s.Unsaved = now.Sub(m.checkpoints.savedUntil)
 	}
 	s.Quarantined = m.data.quarantined()
-	s.Version, s.Rounds = m.ranges.version(), p.Rounds
+	s.Version = m.ranges.version()
+	s.Rounds = p.Rounds
 	s.Epoch = min(int(param.Round(s.Version)/p.PerEpoch)+1, s.Epochs)
 	// The job ended at an epoch boundary, so no epoch is in progress.
 	if m.over() && param.Round(s.Version)%p.PerEpoch == 0 {
 		s.Epoch = int(param.Round(s.Version) / p.PerEpoch)
 	}
 	first := m.ranges.status[0]
-	s.Rows, s.Loss = first.Rows, first.runningLoss()
+	s.Rows = first.Rows
+	s.Loss = first.runningLoss()
 	// Report the last completed epoch: whether a step is accepted is known only at the end of its epoch.
 	if method := m.job.Method(); method.LossAtEnd || method.Optimizer {
 		s.Loss = first.lastLoss()

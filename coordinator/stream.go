@@ -45,9 +45,14 @@ func newStreamWorkflow(p jobParts) *streamWorkflow {
 	p.annotate = run.withOffsets
 	p.checkpoints.required = true
 	p.reopen.patience = p.limits.Trainer
-	return &streamWorkflow{streamRun: run, source: streamSource{jobParts: p, run: run}, publish: publisher{jobParts: p, run: run}}
+	return &streamWorkflow{
+		streamRun: run,
+		source:    streamSource{jobParts: p, run: run},
+		publish:   publisher{jobParts: p, run: run},
+	}
 }
 
+// advance opens the stream, or trains on it. The Machine handles the other phases.
 func (s *streamWorkflow) advance() {
 	switch s.phase {
 	case Waiting, Scanning:
@@ -59,8 +64,10 @@ func (s *streamWorkflow) advance() {
 	}
 }
 
+// tick checks how long the source has been unavailable.
 func (s *streamWorkflow) tick() { s.source.checkTimeout() }
 
+// handle takes the responses about the stream, its checkpoints and its workers.
 func (s *streamWorkflow) handle(from *member, r Response) {
 	switch r := r.(type) {
 	case StreamResponse:
@@ -78,20 +85,27 @@ func (s *streamWorkflow) handle(from *member, r Response) {
 	}
 }
 
+// progress returns the end of the current step as the target.
 func (s *streamWorkflow) progress() progress {
-	p := progress{learned: EpochTotals{Rows: s.learned.Total.Rows}, continued: true, holdsRanges: s.publish.holdsRanges()}
+	p := progress{
+		learned:     EpochTotals{Rows: s.learned.Total.Rows},
+		continued:   true,
+		holdsRanges: s.publish.holdsRanges(),
+	}
 	if s.data.plan != nil {
 		p.target = cmp.Or(s.until, s.data.plan.Rounds)
 	}
 	return p
 }
 
+// persist adds the StreamState, unless the job has ended.
 func (s *streamWorkflow) persist(p *PersistentState) {
 	if !s.over() {
 		p.Stream = new(s.StreamState)
 	}
 }
 
+// release drops the log and all metrics.
 func (s *streamWorkflow) release() {
 	*s.streamRun = streamRun{jobParts: s.jobParts}
 	*s = streamWorkflow{streamRun: s.streamRun}
@@ -104,13 +118,15 @@ type StreamResponse struct {
 	Err error
 }
 
+// apply leaves the response to the workflow.
 func (r StreamResponse) apply(m *Machine, from *member) { m.flow.handle(from, r) }
 
 // rewind drops the step and the publication in progress, and returns to the position of the newest checkpoint. Without
 // one it returns to the start of the stream, unless there has been a checkpoint, which fails the job.
 func (s *streamWorkflow) rewind() {
 	s.step = nil
-	s.source.request, s.source.last = streamRequest{}, false
+	s.source.request = streamRequest{}
+	s.source.last = false
 	s.failure = nil
 	s.publish.abandon()
 	s.model.sums = nil
@@ -119,7 +135,8 @@ func (s *streamWorkflow) rewind() {
 	if c := s.checkpoints.newest(); c != nil {
 		mark, _ = decodeMark(s.marks[c.Version]) // it was decoded or encoded before
 	} else if s.Saved {
-		s.fail(param.Errorf(param.Corrupt, "no checkpoint in %s is usable, %s", s.job.Public().Run.Checkpoint.To, cannotContinue))
+		s.fail(param.Errorf(param.Corrupt, "no checkpoint in %s is usable, %s", s.job.Public().Run.Checkpoint.To,
+			cannotContinue))
 		return
 	} else {
 		mark.Progress.Position = *s.Start
@@ -128,6 +145,7 @@ func (s *streamWorkflow) rewind() {
 	s.until = s.learned.Round
 }
 
+// lose forgets the requests to a lost node, and abandons a publication that needed it.
 func (s *streamWorkflow) lose(node param.NodeID) {
 	if s.source.request.node == node {
 		s.source.request = streamRequest{}
@@ -152,6 +170,7 @@ func (s *streamWorkflow) reload(p PersistentState, _ jobData) takeoverMode {
 	return replayLog
 }
 
+// waitsFor names the node or the source that the job waits for. While rounds run, it leaves that to the Machine.
 func (s *streamWorkflow) waitsFor() (owner, why string) {
 	c := &s.source
 	source := job.Shown(s.job.Data.Train.Path)
@@ -181,7 +200,8 @@ func (s *streamWorkflow) waitsFor() (owner, why string) {
 	case c.lag.Behind > 0 && c.request.open() && s.now.Sub(c.lastNewRows) < pollEvery || !c.reached:
 		return string(c.request.node), "reads the next segment of the stream"
 	case c.lag.Total() > 0:
-		return source, fmt.Sprintf("has %d %s that cannot be read yet, such as an incomplete file or an open transaction", c.lag.Total(), c.lag.Unit)
+		return source, fmt.Sprintf("has %d %s that cannot be read yet, such as an incomplete file or an open "+
+			"transaction", c.lag.Total(), c.lag.Unit)
 	}
 	return source, "is idle: no partition has new rows"
 }

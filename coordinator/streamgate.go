@@ -42,13 +42,14 @@ func (p *publisher) checkAdaptation() {
 
 // adaptationWarning words the warning about a flagged model. version is the one to roll back to.
 func (p *publisher) adaptationWarning(version int, evidence string) string {
-	return fmt.Sprintf("the model passes run.publish.require only by adapting to rows that failed it after version %d: %s. "+
-		"If these rows are wrong, stop the job and run parley model rollback %s --to %[1]d --start latest; "+
+	return fmt.Sprintf("the model passes run.publish.require only by adapting to rows that failed it after version "+
+		"%d: %s. If these rows are wrong, stop the job and run parley model rollback %s --to %[1]d --start latest; "+
 		"data.test keeps such models from being published", version, evidence, job.Shown(p.job.Output))
 }
 
-// failedWindowAfter describes the first window after the rows of a published version that fails the requirements, if any.
-// Each row was scored before it was learned from, so that window measures a model that was still like the published one.
+// failedWindowAfter describes the first window after the rows of a published version that fails the requirements, if
+// any. Each row was scored before it was learned from, so that window measures a model that was still like the
+// published one.
 func (p *publisher) failedWindowAfter(rows int64) string {
 	s := p.run
 	for _, w := range s.learned.Windows {

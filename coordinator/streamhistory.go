@@ -58,7 +58,8 @@ func (s *streamRun) historyWarnings() (all []param.Warning) {
 	return all
 }
 
-// StreamCheckpoint is the coordinator's part of the checkpoint of a stream job. A rollback changes it while no job runs.
+// StreamCheckpoint is the coordinator's part of the checkpoint of a stream job. A rollback changes it while no job
+// runs.
 type StreamCheckpoint struct {
 	// mark has the position, the metrics and the history.
 	mark streamMark

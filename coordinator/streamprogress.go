@@ -41,8 +41,13 @@ type streamCursor struct {
 
 // after returns the beginning of the segment that follows e, which must begin at c.
 func (c streamCursor) after(e streamjob.Entry) streamCursor {
-	return streamCursor{Segment: c.Segment + 1, Position: c.Position.After(e.Segment), Scanned: c.Scanned + e.Rows,
-		Skipped: c.Skipped + int64(len(e.Segment.Skipped)), Hash: fmt.Sprintf("%x", sha256.Sum256([]byte(c.Hash+e.Digest)))}
+	return streamCursor{
+		Segment:  c.Segment + 1,
+		Position: c.Position.After(e.Segment),
+		Scanned:  c.Scanned + e.Rows,
+		Skipped:  c.Skipped + int64(len(e.Segment.Skipped)),
+		Hash:     fmt.Sprintf("%x", sha256.Sum256([]byte(c.Hash+e.Digest))),
+	}
 }
 
 // streamProgress is what has been learned up to a round. Its size is bounded.
@@ -94,11 +99,14 @@ const (
 // add counts a finished step.
 func (p *streamProgress) add(step *streamStep, d *driftCounter) error {
 	p.Round = step.until
-	p.Shards, p.Entry = p.Shards+step.order.Shards, &step.order.Entry
+	p.Shards += step.order.Shards
+	p.Entry = &step.order.Entry
 	p.Begun += step.rows
 	if step.order.Last {
 		p.streamCursor = p.after(step.order.Entry)
-		p.Shards, p.Begun, p.Entry = 0, 0, nil
+		p.Shards = 0
+		p.Begun = 0
+		p.Entry = nil
 	}
 	for _, r := range step.scored {
 		p.Values = p.Values.Plus(r.Scored.History)
@@ -106,7 +114,8 @@ func (p *streamProgress) add(step *streamStep, d *driftCounter) error {
 	p.Values = p.Values.Decayed()
 	err := cmp.Or(d.add(&p.Open, &step.sum), addScores(&p.Total, &step.sum))
 	if p.Total.Rows <= d.headRows {
-		p.HeadTerms, p.HeadDropped = p.Total.Terms, p.Total.Dropped
+		p.HeadTerms = p.Total.Terms
+		p.HeadDropped = p.Total.Dropped
 	}
 	return err
 }
@@ -116,10 +125,13 @@ func fraction(some, all int64) float64 { return float64(some) / float64(max(1, a
 
 // addScores adds all but the drift counts and the history.
 func addScores(dst, src *streamjob.Scored) error {
-	dst.Rows, dst.Bad, dst.Unknown = dst.Rows+src.Rows, dst.Bad+src.Bad, dst.Unknown+src.Unknown
+	dst.Rows += src.Rows
+	dst.Bad += src.Bad
+	dst.Unknown += src.Unknown
 	dst.Changed = dst.Changed.With(src.Changed)
 	dst.Outliers = dst.Outliers.With(src.Outliers)
-	dst.Terms, dst.Dropped = dst.Terms+src.Terms, dst.Dropped+src.Dropped
+	dst.Terms += src.Terms
+	dst.Dropped += src.Dropped
 	if dst.Summary == nil {
 		dst.Summary = streamjob.NewSummary()
 	}
@@ -144,19 +156,29 @@ func (p *streamProgress) closeWindow(now time.Time, d *driftCounter) {
 	if w.Terms > 0 {
 		metrics["dropped_terms"] = fraction(w.Dropped, w.Terms)
 	}
-	p.Windows = append(slices.Clone(p.Windows[max(0, len(p.Windows)-keptWindows+1):]), artifact.StreamWindow{End: now.UTC().Round(time.Millisecond),
-		FirstRow: p.Total.Rows - w.Rows, Rows: w.Rows, Quarantined: w.Bad, Clipped: w.Outliers.Rows, Metrics: metrics, Drift: d.largest(&w.Drift)})
+	p.Windows = append(slices.Clone(p.Windows[max(0, len(p.Windows)-keptWindows+1):]), artifact.StreamWindow{
+		End:         now.UTC().Round(time.Millisecond),
+		FirstRow:    p.Total.Rows - w.Rows,
+		Rows:        w.Rows,
+		Quarantined: w.Bad,
+		Clipped:     w.Outliers.Rows,
+		Metrics:     metrics,
+		Drift:       d.largest(&w.Drift),
+	})
 	_ = addScores(&p.Rest, w) // cannot fail: add has already merged the same summaries
 	*w = streamjob.Scored{}
 	if p.Rest.Rows >= minGateRows {
-		p.Recent, p.Rest = p.Rest, streamjob.Scored{}
+		p.Recent = p.Rest
+		p.Rest = streamjob.Scored{}
 	}
 }
 
 // recent returns the summary of the rows that requirements are checked on.
 func (p *streamProgress) recent() *metric.Summary {
 	var sum streamjob.Scored
-	_, _ = addScores(&sum, &p.Recent), addScores(&sum, &p.Rest) // cannot fail, as in closeWindow
+	// These cannot fail, as in closeWindow.
+	_ = addScores(&sum, &p.Recent)
+	_ = addScores(&sum, &p.Rest)
 	return sum.Summary
 }
 
@@ -180,9 +202,11 @@ func windowMetrics(s *metric.Summary, offset float64) map[string]float64 {
 	// Excess is the weighted sum of the predictions minus the labels.
 	switch label := s.LabelSum / s.Weight; s.Kind {
 	case metric.Regression, metric.Quantiles:
-		m["mean_label"], m["mean_prediction"] = offset+s.Mean, offset+s.Mean+s.Excess/s.Weight
+		m["mean_label"] = offset + s.Mean
+		m["mean_prediction"] = offset + s.Mean + s.Excess/s.Weight
 	case metric.Classification, metric.Counts, metric.Amounts:
-		m["mean_label"], m["mean_prediction"] = label, label+s.Excess/s.Weight
+		m["mean_label"] = label
+		m["mean_prediction"] = label + s.Excess/s.Weight
 	}
 	return m
 }
@@ -258,7 +282,13 @@ func (d *driftCounter) largest(counts *drift.Counts) (all []artifact.ColumnDrift
 	reports := d.counter.Reports(counts)
 	slices.SortStableFunc(reports, func(a, b drift.Report) int { return cmp.Compare(b.Shift(), a.Shift()) })
 	for _, r := range reports[:min(len(reports), driftColumns)] {
-		all = append(all, artifact.ColumnDrift{Column: r.Column, PSI: r.PSI, Chance: r.Chance, Unseen: r.Unseen, Missing: r.Missing})
+		all = append(all, artifact.ColumnDrift{
+			Column:  r.Column,
+			PSI:     r.PSI,
+			Chance:  r.Chance,
+			Unseen:  r.Unseen,
+			Missing: r.Missing,
+		})
 	}
 	return all
 }

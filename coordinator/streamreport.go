@@ -20,13 +20,27 @@ import (
 
 // status returns the state of the stream in full, as the report has it.
 func (s *streamWorkflow) status() *artifact.Stream {
-	p, c := &s.publish, &s.source
+	p := &s.publish
+	c := &s.source
 	newest := p.newest()
-	x := &artifact.Stream{Began: s.Lineage, Rows: s.rows(), NewRows: max(0, s.learned.Total.Rows-s.Continued),
-		Segments: s.learned.Segment, Lag: c.lag.Total(), LagUnit: c.lag.Unit,
-		Version: newest.Version, Published: newest.Published, Versions: p.versions, Adapted: p.adapted,
-		Offsets: s.learned.Position.Numbers(), Rollbacks: s.history.Rollbacks,
-		Withheld: p.withheld, Refusal: p.refusal, Windows: s.learned.Windows, Quarantine: s.quarantine}
+	x := &artifact.Stream{
+		Began:      s.Lineage,
+		Rows:       s.rows(),
+		NewRows:    max(0, s.learned.Total.Rows-s.Continued),
+		Segments:   s.learned.Segment,
+		Lag:        c.lag.Total(),
+		LagUnit:    c.lag.Unit,
+		Version:    newest.Version,
+		Published:  newest.Published,
+		Versions:   p.versions,
+		Adapted:    p.adapted,
+		Offsets:    s.learned.Position.Numbers(),
+		Rollbacks:  s.history.Rollbacks,
+		Withheld:   p.withheld,
+		Refusal:    p.refusal,
+		Windows:    s.learned.Windows,
+		Quarantine: s.quarantine,
+	}
 	if newest.Began.Equal(s.Lineage) {
 		x.PublishedRows = newest.Rows
 	}
@@ -64,12 +78,15 @@ func (m *Machine) StreamDetails() json.RawMessage {
 func (s *streamWorkflow) describe(x *Status, _ time.Time) {
 	brief := s.status()
 	brief.Windows = brief.Windows[max(0, len(brief.Windows)-1):]
-	brief.Offsets, brief.Quarantine = nil, nil
+	brief.Offsets = nil
+	brief.Quarantine = nil
 	brief.Rollbacks = nil
 	x.Stream, _ = json.Marshal(brief) // as in StreamDetails
 	x.Rounds, x.Epoch, x.Epochs = 0, 0, 0
 	x.Quarantined = s.learned.Total.Bad
-	x.Rows, x.Version, x.Loss = s.rows(), param.Version(s.learned.Round), 0
+	x.Rows = s.rows()
+	x.Version = param.Version(s.learned.Round)
+	x.Loss = 0
 	if recent := s.learned.recent(); s.learned.Open.Rows >= minGateRows || recent.Rows == 0 && s.learned.Open.Rows > 0 {
 		x.Loss = s.learned.Open.Summary.MeanLoss()
 	} else {
@@ -94,11 +111,15 @@ func (s *streamWorkflow) result() Result {
 	r.Stream = s.status()
 	r.Publication = s.publish.rejection()
 	r.Epochs = 1
-	r.Quarantined, r.Unknown = s.learned.Total.Bad, s.learned.Total.Unknown
-	r.Rows, r.Rounds, r.DataSHA256 = s.rows(), s.learned.Round, s.learned.Hash
+	r.Quarantined = s.learned.Total.Bad
+	r.Unknown = s.learned.Total.Unknown
+	r.Rows = s.rows()
+	r.Rounds = s.learned.Round
+	r.DataSHA256 = s.learned.Hash
 	r.Trained = float64(r.Stream.NewRows) / float64(max(1, r.Rows))
 	if s.phase == Training {
-		r.TrainTime, r.Total = elapsed(s.times[Training], s.now), elapsed(s.times[Waiting], s.now)
+		r.TrainTime = elapsed(s.times[Training], s.now)
+		r.Total = elapsed(s.times[Waiting], s.now)
 	}
 	r.Warnings = append(r.Warnings, s.warnings()...)
 	return r
@@ -111,21 +132,26 @@ func (s *streamWorkflow) warnings() (all []param.Warning) {
 		if n := len(s.quarantine); n > 0 {
 			example = fmt.Sprintf(", the last one %s", describeBadRow(s.quarantine[n-1]))
 		}
-		all = append(all, param.Warningf("stream_bad_rows", "%d of %d rows of the stream were quarantined%s", total.Bad, total.Rows+total.Bad, example))
+		all = append(all, param.Warningf("stream_bad_rows", "%d of %d rows of the stream were quarantined%s",
+			total.Bad, total.Rows+total.Bad, example))
 	}
 	if n := s.learned.Total.Unknown; n > 0 {
-		all = append(all, param.Warningf("stream_unknown_features", "%d values of the stream were ignored, because their feature ids are larger than any in its head: set data.hash, and start from scratch", n))
+		all = append(all, param.Warningf("stream_unknown_features", "%d values of the stream were ignored, "+
+			"because their feature ids are larger than any in its head: set data.hash, and start from scratch", n))
 	}
 	if n := s.learned.Skipped; n > 0 {
-		all = append(all, param.Warningf("stream_gaps", "the source had deleted rows before they were read, or had truncated its log or rewritten rows, in %d places that the events name: run the job more often, or keep the rows longer and unchanged", n))
+		all = append(all, param.Warningf("stream_gaps", "the source had deleted rows before they were read, "+
+			"or had truncated its log or rewritten rows, in %d places that the events name: "+
+			"run the job more often, or keep the rows longer and unchanged", n))
 	}
 	all = slices.Concat(all, s.outgrownHead(s.publish.test), s.historyWarnings())
 	if text := s.publish.adaptation; text != "" {
 		all = append(all, param.Warningf("stream_adapted", "%s", text))
 	}
 	if s.publish.refusal != "" && !s.publish.withhold {
-		all = append(all, param.Warningf("requirement_not_met", "the model is published because the job has reached its end, but it fails "+
-			"run.publish.require: %s. Set run.publish.always to false to reject such a model", s.publish.refusal))
+		all = append(all, param.Warningf("requirement_not_met", "the model is published because the job has reached "+
+			"its end, but it fails run.publish.require: %s. Set run.publish.always to false to reject such a model",
+			s.publish.refusal))
 	}
 	return all
 }
@@ -144,25 +170,37 @@ func (s *streamRun) outgrownHead(test *metric.Summary) (all []param.Warning) {
 	at := &s.learned
 	all = at.outlierWarnings()
 	if names := at.Total.Changed.Added; len(names) > 0 {
-		all = append(all, param.Warningf("stream_new_columns", "these columns first appeared after the head of the stream, so the model does not use them: %s: give their types, as in data.read={%s: number}, and train with --force", strings.Join(names, ", "), names[0]))
+		all = append(all, param.Warningf("stream_new_columns",
+			"these columns first appeared after the head of the stream, so the model does not use them: %s: "+
+				"give their types, as in data.read={%s: number}, and train with --force", strings.Join(names, ", "),
+			names[0]))
 	}
 	if names := at.Total.Changed.Metadata; len(names) > 0 {
-		all = append(all, param.Warningf("stream_event_metadata", "the model uses these columns of Debezium's change events, "+
-			"which are not of the new row, and can leak the label: %s: ignore them in data.features, and train with --force", strings.Join(names, ", ")))
+		all = append(all, param.Warningf("stream_event_metadata", "the model uses these columns of Debezium's "+
+			"change events, which are not of the new row, and can leak the label: %s: ignore them in data.features, "+
+			"and train with --force", strings.Join(names, ", ")))
 	}
 	if names := at.Total.Changed.Encoded; len(names) > 0 {
-		all = append(all, param.Warningf("stream_encoded_decimals", "these columns look like Debezium's decimals in base64, and are not learned as numbers: %s: "+
-			"set decimal.handling.mode=double in the connector, and train with --force on the new messages; if they are no numbers, set data.read={%s: category}",
+		all = append(all, param.Warningf("stream_encoded_decimals", "these columns look like Debezium's decimals in "+
+			"base64, and are not learned as numbers: %s: set decimal.handling.mode=double in the connector, "+
+			"and train with --force on the new messages; if they are no numbers, set data.read={%s: category}",
 			strings.Join(names, ", "), names[0]))
 	}
 	if names := at.Total.Changed.Lacking; len(names) > 0 {
-		all = append(all, param.Warningf("stream_missing_columns", "some files of the stream lack these columns of the model, so their values count as missing: %s", strings.Join(names, ", ")))
+		all = append(all, param.Warningf("stream_missing_columns", "some files of the stream lack these columns of "+
+			"the model, so their values count as missing: %s", strings.Join(names, ", ")))
 	}
 	if names := at.Total.Changed.Clipped; len(names) > 0 {
-		all = append(all, param.Warningf("stream_clipped_columns", "these columns did not vary in the head of the stream, so they have no scale, and their values are clipped: %s: start from scratch on recent rows", strings.Join(names, ", ")))
+		all = append(all, param.Warningf("stream_clipped_columns", "these columns did not vary in the head of the "+
+			"stream, so they have no scale, and their values are clipped: %s: start from scratch on recent rows",
+			strings.Join(names, ", ")))
 	}
-	if head, later := fraction(at.HeadDropped, at.HeadTerms), fraction(at.Total.Dropped-at.HeadDropped, at.Total.Terms-at.HeadTerms); later > head+moreDropped {
-		all = append(all, param.Warningf("stream_unknown_terms", "%.1f%% of the terms after the head of the stream were dropped, against %.1f%% in the head, which has fixed the vocabulary: to renew it, start from scratch on recent rows", 100*later, 100*head))
+	head := fraction(at.HeadDropped, at.HeadTerms)
+	later := fraction(at.Total.Dropped-at.HeadDropped, at.Total.Terms-at.HeadTerms)
+	if later > head+moreDropped {
+		all = append(all, param.Warningf("stream_unknown_terms", "%.1f%% of the terms after the head of the stream "+
+			"were dropped, against %.1f%% in the head, which has fixed the vocabulary: to renew it, "+
+			"start from scratch on recent rows", 100*later, 100*head))
 	}
 	var last artifact.StreamWindow
 	if n := len(at.Windows); n > 0 {
@@ -176,7 +214,9 @@ func (s *streamRun) outgrownHead(test *metric.Summary) (all []param.Warning) {
 		}
 		drifted = cmp.Or(drifted, c.Column)
 		if len(s.data.train.Fields) > 0 && c.Unseen != nil && float64(*c.Unseen) > manyUnseen*float64(last.Rows) {
-			all = append(all, param.Warningf("stream_unseen_categories", "%d of the latest %d rows have a category of %s that the fixed dictionary lacks, so it is not learned: start from scratch with data.hash, also in the model of model.init", *c.Unseen, last.Rows, c.Column))
+			all = append(all, param.Warningf("stream_unseen_categories", "%d of the latest %d rows have a category "+
+				"of %s that the fixed dictionary lacks, so it is not learned: start from scratch with data.hash, "+
+				"also in the model of model.init", *c.Unseen, last.Rows, c.Column))
 			break
 		}
 	}
@@ -191,8 +231,10 @@ func (p *streamProgress) outlierWarnings() []param.Warning {
 	}
 	advice := "correct the source, or give the valid values in data.quality.range"
 	if slices.Contains(o.Columns, streamjob.Prediction) {
-		advice += "; if many predictions are clipped, the model has diverged: lower optimizer.rate, or take the logarithm of skewed features"
+		advice += "; if many predictions are clipped, the model has diverged: lower optimizer.rate, " +
+			"or take the logarithm of skewed features"
 	}
-	return []param.Warning{param.Warningf("stream_outliers", "%d of %d rows of the stream were clipped, because of outliers in %s, "+
-		"such as at %s: %s", o.Rows, p.Total.Rows, strings.Join(o.Columns, ", "), o.Place, advice)}
+	return []param.Warning{param.Warningf("stream_outliers", "%d of %d rows of the stream were clipped, "+
+		"because of outliers in %s, such as at %s: %s", o.Rows, p.Total.Rows, strings.Join(o.Columns, ", "), o.Place,
+		advice)}
 }

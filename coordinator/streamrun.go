@@ -102,7 +102,10 @@ func (s *streamRun) logEnd() streamCursor {
 // restore sets the progress, and keeps as much of the log as follows it.
 func (s *streamRun) restore(mark streamMark) {
 	s.learned = mark.Progress
-	at := slices.IndexFunc(s.Log, func(e logEntry) bool { return e.Number == s.learned.Segment && e.Follows == s.learned.Hash })
+	at := slices.IndexFunc(s.Log, func(e logEntry) bool {
+		return e.Number == s.learned.Segment && e.Follows == s.learned.Hash
+	})
+	// A segment that the checkpoint has begun must come next, whether or not the log still has it.
 	switch e := s.learned.Entry; {
 	case at >= 0 && (e == nil || e.Digest == s.Log[at].Digest):
 		s.Log = s.Log[at:]
@@ -159,18 +162,27 @@ func (s *streamRun) checkpoint(needed bool) (saved bool) {
 	}
 	since := s.now.Sub(b.lastEnded)
 	due := needed || b.urgent() || since >= s.job.Run.Checkpoint.Interval() || len(s.Log) >= logForCheckpoint
-	if !due || b.running != nil || s.ranges.moving != nil || s.ranges.anyPromoting() || b.lastError != "" && since < pollEvery {
+	if !due || b.running != nil || s.ranges.moving != nil || s.ranges.anyPromoting() ||
+		b.lastError != "" && since < pollEvery {
 		return false
 	}
-	mark, err := json.Marshal(streamMark{Lineage: s.Lineage, Settings: s.settings, Rules: s.job.Run.Rules, Progress: s.learned, History: s.history})
+	mark, err := json.Marshal(streamMark{
+		Lineage:  s.Lineage,
+		Settings: s.settings,
+		Rules:    s.job.Run.Rules,
+		Progress: s.learned,
+		History:  s.history,
+	})
 	if err != nil { // only a NaN or infinite sum of losses cannot be encoded
-		s.fail(param.Errorf(param.Diverged, "the progressive loss is not finite: the model has diverged: lower optimizer.rate"))
+		s.fail(param.Errorf(param.Diverged, "the progressive loss is not finite: the model has diverged: "+
+			"lower optimizer.rate"))
 		return false
 	}
 	maps.DeleteFunc(s.marks, func(v param.Version, _ []byte) bool {
 		return !slices.ContainsFunc(b.complete, func(c Checkpoint) bool { return c.Version == v })
 	})
-	s.marks[version], s.checkpointSegment = mark, s.learned.Segment
+	s.marks[version] = mark
+	s.checkpointSegment = s.learned.Segment
 	b.beginAt(version)
 	b.running.stream = mark
 	return false

@@ -64,16 +64,21 @@ func (c *streamSource) noteWaiting(now time.Time, node param.NodeID, err error) 
 	if c.err == nil {
 		c.since = now
 	}
-	c.err, c.waiter = err, node
+	c.err = err
+	c.waiter = node
 }
 
 // noteAvailable notes that the source can be read again.
-func (c *streamSource) noteAvailable() { c.err, c.waiter = nil, "" }
+func (c *streamSource) noteAvailable() {
+	c.err = nil
+	c.waiter = ""
+}
 
 // cutAhead has the next segment cut while the one before it is learned from.
 func (c *streamSource) cutAhead() {
 	s := c.run
-	if c.request.open() || c.last || s.failure != nil || c.checkpoints.stopReason != "" || c.now.Before(c.next) || len(s.pending()) > 1 || len(s.Log) >= maxLog {
+	if c.request.open() || c.last || s.failure != nil || c.checkpoints.stopReason != "" || c.now.Before(c.next) ||
+		len(s.pending()) > 1 || len(s.Log) >= maxLog {
 		return
 	}
 	if trainers := c.placement.trainers(); len(trainers) > 0 {
@@ -92,7 +97,8 @@ func (c *streamSource) failed(from *member, r StreamResponse) bool {
 	}
 	switch {
 	case r.Err == nil && r.Entry != nil:
-		c.reached, c.lag = true, r.Entry.Segment.Lag
+		c.reached = true
+		c.lag = r.Entry.Segment.Lag
 		if c.waiter == from.Node {
 			c.noteAvailable()
 		}
@@ -113,7 +119,8 @@ func (c *streamSource) segmentCut(from *member, r StreamResponse) {
 	if c.run.failure != nil || c.failed(from, r) { // after a failure the log lacks the segments before this one
 		return
 	}
-	s, cut := c.run, r.Entry.Segment
+	s := c.run
+	cut := r.Entry.Segment
 	c.last = cut.Last
 	if cut.Empty() || cut.Lag.Behind == 0 && s.End == nil {
 		c.next = c.now.Add(pollEvery)

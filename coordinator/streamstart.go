@@ -46,7 +46,8 @@ func (s *streamWorkflow) open() {
 		s.fail(s.failure)
 	case s.reopen.backsOff():
 	case !s.checkpointsSearched && b.probeWriter == "" && len(servers) > 0:
-		servers[0].storage, b.probeWriter = storageProbing, servers[0].Node
+		servers[0].storage = storageProbing
+		b.probeWriter = servers[0].Node
 		s.send(b.probeWriter, Order{Probe: &ProbeStorageOrder{Write: true, Find: true, Restart: s.Restart}})
 	case s.checkpointsSearched && !s.source.request.open() && !s.now.Before(s.source.next):
 		fit := &streamjob.FitHead{Origin: s.Origin}
@@ -81,16 +82,20 @@ func (s *streamWorkflow) headFitted(from *member, r StreamResponse) {
 	}
 	switch head := r.Manifest; {
 	case head == nil && r.Entry.Segment.Last:
-		s.failure = param.Errorf(param.Invalid, "data.train: %s has no rows%s: wait until it has some, or use run.until forever", source, rejectedHint(r))
+		s.failure = param.Errorf(param.Invalid, "data.train: %s has no rows%s: wait until it has some, "+
+			"or use run.until forever", source, rejectedHint(r))
 	case head == nil && r.Entry.Rejected >= enoughHeadRows:
-		s.failure = param.Errorf(param.Invalid, "data.train: %s begins with no usable rows%s: check data.train.format", source, rejectedHint(r))
+		s.failure = param.Errorf(param.Invalid, "data.train: %s begins with no usable rows%s: check data.train.format",
+			source, rejectedHint(r))
 	case head == nil:
 		c.headFault = fmt.Sprintf("has %d rows%s; training begins at %d, or %v after the first one", r.Entry.Rows,
 			rejectedHint(r), enoughHeadRows, min(s.job.Run.Publish.Interval(), headPatience))
 	case s.lacksClass(head) && r.Entry.Segment.Lag.CaughtUp():
-		c.headFault = fmt.Sprintf("has %d rows, all with the same label; training begins when there is another", head.Rows)
+		c.headFault = fmt.Sprintf("has %d rows, all with the same label; training begins when there is another",
+			head.Rows)
 	default:
-		s.Origin, c.next = r.Origin, time.Time{}
+		s.Origin = r.Origin
+		c.next = time.Time{}
 		s.publish.due = s.now.Add(max(0, s.job.Run.Publish.Interval()-s.now.Sub(c.headSeen)))
 		s.restore(streamMark{Progress: streamProgress{streamCursor: streamCursor{Position: *s.Start}}})
 		s.prepare(from, head)
@@ -136,7 +141,8 @@ func (s *streamWorkflow) prepare(from *member, head *plan.Manifest) {
 	if err := s.job.CheckRequirements(); err != nil {
 		s.fail(param.Errorf(param.Invalid, "run.publish.require: %w", err))
 	}
-	s.ranges.era, s.ranges.floor = s.era, s.workers.minTerm
+	s.ranges.era = s.era
+	s.ranges.floor = s.workers.minTerm
 }
 
 // probed takes the response of the server that has looked for checkpoints. It decides which lineage the job belongs to,
@@ -152,7 +158,9 @@ func (s *streamWorkflow) probed(from *member, p ProbeStorageResponse) {
 		s.fail(s.errorAt(from.Node, p.Err))
 		return
 	}
-	from.storage, b.probeWritten, s.checkpointsSearched = storageVisible, true, true
+	from.storage = storageVisible
+	b.probeWritten = true
+	s.checkpointsSearched = true
 	for _, d := range p.Damaged {
 		s.emit(Event{Kind: "failure", Message: "skipping a corrupt checkpoint: " + d})
 	}
@@ -169,7 +177,8 @@ func (s *streamWorkflow) probed(from *member, p ProbeStorageResponse) {
 	case head != nil:
 		s.resume(from, mark, head)
 	case s.Saved:
-		s.fail(param.Errorf(param.Corrupt, "the checkpoints in %s are gone, %s", s.job.Public().Run.Checkpoint.To, cannotContinue))
+		s.fail(param.Errorf(param.Corrupt, "the checkpoints in %s are gone, %s", s.job.Public().Run.Checkpoint.To,
+			cannotContinue))
 	default:
 		s.history.Start = s.job.Data.Train.Start
 	}
@@ -201,7 +210,8 @@ func newestLineage(p ProbeStorageResponse) time.Time {
 }
 
 // chooseCheckpointsOf keeps the checkpoints of a lineage. It returns the mark and the manifest of the last one.
-func (s *streamWorkflow) chooseCheckpointsOf(lineage time.Time, found []FoundCheckpoint) (last streamMark, head *plan.Manifest) {
+func (s *streamWorkflow) chooseCheckpointsOf(lineage time.Time,
+	found []FoundCheckpoint) (last streamMark, head *plan.Manifest) {
 	b := s.checkpoints
 	b.complete = nil
 	for _, f := range found {
@@ -219,15 +229,20 @@ func (s *streamWorkflow) chooseCheckpointsOf(lineage time.Time, found []FoundChe
 func (s *streamWorkflow) resume(from *member, mark streamMark, head *plan.Manifest) {
 	began := *s.restartJob // keep the checkpoint's training rules, which determine how its parameters are scaled
 	began.Run.Rules = cmp.Or(mark.Rules, firstStreamRules)
-	s.job, s.settings = &began, began.Public().StreamSettings()
+	s.job = &began
+	s.settings = began.Public().StreamSettings()
 	if key := changedSetting(mark.Settings, s.settings); key != "" {
-		s.fail(param.Errorf(param.Invalid, "%s is %s, but was %s when the stream in %s was begun: restore it to continue, choose another output, or train with --force to start from scratch. "+
-			"With model.init and data.train.start, a new job keeps the weights and skips the rows that they have learned",
+		s.fail(param.Errorf(param.Invalid, "%s is %s, but was %s when the stream in %s was begun: "+
+			"restore it to continue, choose another output, or train with --force to start from scratch. "+
+			"With model.init and data.train.start, a new job keeps the weights and skips the rows that they "+
+			"have learned",
 			key, cmp.Or(s.settings[key], "not set"), cmp.Or(mark.Settings[key], "not set"), job.Shown(s.job.Output)))
 		return
 	}
-	if s.Lineage.IsZero() {
-		s.Lineage, s.Continued, s.Reported = mark.Lineage, mark.Progress.Total.Rows, mark.Progress.Round
+	if s.Lineage.IsZero() { // this job continues an earlier one, whose rows and events are not its own
+		s.Lineage = mark.Lineage
+		s.Continued = mark.Progress.Total.Rows
+		s.Reported = mark.Progress.Round
 	}
 	s.restore(mark)
 	s.applyHistory(mark.History)
@@ -238,8 +253,12 @@ func (s *streamWorkflow) resume(from *member, mark streamMark, head *plan.Manife
 	if s.job.Run.Until == job.UntilNow {
 		s.publish.due = s.now.Add(s.job.Run.Publish.Interval())
 	}
-	s.emit(Event{Kind: "resume", Round: s.learned.Round,
-		Message: fmt.Sprintf("the job continues from the checkpoint of round %d, after %d rows of the stream", s.learned.Round, s.rows())})
+	s.emit(Event{
+		Kind:  "resume",
+		Round: s.learned.Round,
+		Message: fmt.Sprintf("the job continues from the checkpoint of round %d, after %d rows of the stream",
+			s.learned.Round, s.rows()),
+	})
 	s.prepare(from, head)
 }
 

@@ -36,8 +36,13 @@ func (s *streamWorkflow) beginStep(e logEntry) {
 	p := s.data.plan
 	step := p.NextStep(e.Number, e.Rows, s.learned.Shards, s.learned.Total.Rows, s.learned.Round)
 	made, _ := p.ForStep(step)
-	s.step = &streamStep{order: streamjob.Step{Step: step, Entry: e.Entry}, ticket: s.ticket(), until: made.Rounds,
-		rows: made.TrainRows, scored: make([]*streamjob.Report, len(s.workers.all))}
+	s.step = &streamStep{
+		order:  streamjob.Step{Step: step, Entry: e.Entry},
+		ticket: s.ticket(),
+		until:  made.Rounds,
+		rows:   made.TrainRows,
+		scored: make([]*streamjob.Report, len(s.workers.all)),
+	}
 	s.step.order.History = s.learned.Values
 	s.units.reset()
 	for i := range s.step.scored {
@@ -87,7 +92,7 @@ func (s *streamWorkflow) stepScored(from *member, r StreamResponse) {
 		s.fail(s.errorAt(from.Node, r.Err))
 	case s.units.failed(u, r.Err) == nil:
 		return
-	default:
+	default: // the job saves what it has learned, drops the segments that it has not, and then fails
 		s.failure = s.errorAt(from.Node, fmt.Errorf("data.train: %w", r.Err))
 		s.Log = s.Log[:len(s.Log)-len(s.pending())]
 	}
@@ -105,8 +110,8 @@ func (s *streamWorkflow) beginRounds(step *streamStep) bool {
 		}
 		bad = append(bad, r.Bad...)
 	}
-	if e := s.pending()[0]; step.order.First == 0 {
-		step.sum.Bad = step.sum.Bad + e.Rejected
+	if e := s.pending()[0]; step.order.First == 0 { // the first step of a segment counts its rejected messages
+		step.sum.Bad += e.Rejected
 		bad = append(e.bad[:len(e.bad):len(e.bad)], bad...)
 		step.sum.Changed = step.sum.Changed.With(e.Changed)
 	}
@@ -119,7 +124,8 @@ func (s *streamWorkflow) beginRounds(step *streamStep) bool {
 		return false
 	}
 	s.source.noteAvailable()
-	step.trains, s.until = true, step.until
+	step.trains = true
+	s.until = step.until
 	s.units.reset()
 	s.workers.unassignAll()
 	return true
@@ -155,7 +161,8 @@ func (s *streamWorkflow) reportStep(step *streamStep, bad []plan.BadRow) {
 	if len(bad) == 0 {
 		return
 	}
-	s.Reported, s.Examples = step.until, s.Examples+len(bad)
+	s.Reported = step.until
+	s.Examples += len(bad)
 	text := fmt.Sprintf("%d bad rows of the stream are quarantined, such as %s", step.sum.Bad, describeBadRow(bad[0]))
 	if s.Examples == maxReportedRows {
 		text += "; further ones are only counted"
@@ -179,7 +186,8 @@ func (s *streamWorkflow) tooManyBadRows(n int64, bad []plan.BadRow) error {
 	if len(bad) > 0 {
 		example = ", such as " + describeBadRow(bad[0])
 	}
-	return param.Errorf(param.Invalid, "data.train: %d rows are bad%s, but data.quality.max_bad_rows is %d: raise or remove it, and run the job again to continue", n, example, s.job.Data.Quality.MaxBadRows)
+	return param.Errorf(param.Invalid, "data.train: %d rows are bad%s, but data.quality.max_bad_rows is %d: "+
+		"raise or remove it, and run the job again to continue", n, example, s.job.Data.Quality.MaxBadRows)
 }
 
 // describeBadRow says where a bad row is, and what is wrong with it.

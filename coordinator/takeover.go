@@ -134,24 +134,48 @@ type NodeInventory struct {
 
 // State returns the state to persist.
 func (m *Machine) State() PersistentState {
-	r, b, c := m.ranges, m.checkpoints, m.recovery
+	r := m.ranges
+	b := m.checkpoints
+	c := m.recovery
 	s := PersistentState{
-		Phase: m.phase, Incarnation: m.incarnation, Quarantined: m.quarantineLogged, Started: m.started, Times: m.times,
+		Phase:        m.phase,
+		Incarnation:  m.incarnation,
+		Quarantined:  m.quarantineLogged,
+		Started:      m.started,
+		Times:        m.times,
 		NodeWarnings: m.nodeWarnings,
-		Trainers:     m.placement.trainers(), Bounds: m.placement.bounds,
-		Era: r.era, Servers: r.servers, Copies: r.replicaStates(), Epochs: r.loggedEpochs,
-		Checkpoints: b.complete, Off: b.offReason, Stop: b.stopReason, Resume: b.resume, From: b.resumedFrom,
-		Restarts: c.restarts, Repeated: c.repeated, Outlived: c.checkpointAtRestart, Again: c.clusterRestarts, Rewinds: c.rollbacks, Takeovers: c.takeovers,
+		Trainers:     m.placement.trainers(),
+		Bounds:       m.placement.bounds,
+		Era:          r.era,
+		Servers:      r.servers,
+		Copies:       r.replicaStates(),
+		Epochs:       r.loggedEpochs,
+		Checkpoints:  b.complete,
+		Off:          b.offReason,
+		Stop:         b.stopReason,
+		Resume:       b.resume,
+		From:         b.resumedFrom,
+		Restarts:     c.restarts,
+		Repeated:     c.repeated,
+		Outlived:     c.checkpointAtRestart,
+		Again:        c.clusterRestarts,
+		Rewinds:      c.rollbacks,
+		Takeovers:    c.takeovers,
 	}
 	if v := r.moving; v != nil {
 		s.Moving = &RangeMoveState{Range: v.id, To: v.to, There: v.arrived}
 	}
 	m.flow.persist(&s)
 	if m.over() { // while the job runs, these change too often to persist
-		timing, last := m.Timing(), m.Status(m.now)
-		s.Timing, s.Last, s.Loss = &timing, &last, math.Float64bits(last.Loss)
+		timing := m.Timing()
+		last := m.Status(m.now)
+		s.Timing = &timing
+		s.Last = &last
+		s.Loss = math.Float64bits(last.Loss)
 		timeline := m.Timeline(m.now)
-		s.Slices, s.Lanes, s.Stalls = timeline.Slices, timeline.Lanes, c.stallPhases
+		s.Slices = timeline.Slices
+		s.Lanes = timeline.Lanes
+		s.Stalls = c.stallPhases
 	}
 	return s
 }
@@ -164,30 +188,47 @@ const termBits = 32
 // for the nodes to tell what they have of the job, and continues with that. If training
 // had not begun, or was that of a trial, the job starts over. If no node has anything of it, the whole cluster
 // was restarted, and the job goes back to its last checkpoint. A job in the queue stays there.
-func Recover(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.Time, s PersistentState, train, test *plan.Manifest) *Machine {
+func Recover(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.Time, s PersistentState,
+	train, test *plan.Manifest) *Machine {
 	return recoverWith(id, j, hooks, limits, now, s, jobData{train: train, test: test})
 }
 
 // recoverWith is Recover for data that may have a plan already.
-func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.Time, s PersistentState, data jobData) *Machine {
+func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.Time, s PersistentState,
+	data jobData) *Machine {
 	m := New(id, j, hooks, limits, now)
 	m.started = cmp.Or(s.Started, s.Times[Waiting])
 	m.placement.bounds = s.Bounds
-	m.incarnation, m.quarantineLogged = s.Incarnation+1, s.Quarantined
+	m.incarnation = s.Incarnation + 1
+	m.quarantineLogged = s.Quarantined
 	m.nodeWarnings = s.NodeWarnings
 	b := m.checkpoints
-	b.resume, b.resumedFrom = s.Resume, s.From
-	b.stopReason, b.stopAskedAt = s.Stop, now
-	m.recovery.recoveryStats = recoveryStats{restarts: s.Restarts, repeated: s.Repeated, checkpointAtRestart: s.Outlived, clusterRestarts: s.Again,
-		rollbacks: s.Rewinds, takeovers: s.Takeovers}
+	b.resume = s.Resume
+	b.resumedFrom = s.From
+	b.stopReason = s.Stop
+	b.stopAskedAt = now
+	m.recovery.recoveryStats = recoveryStats{
+		restarts:            s.Restarts,
+		repeated:            s.Repeated,
+		checkpointAtRestart: s.Outlived,
+		clusterRestarts:     s.Again,
+		rollbacks:           s.Rewinds,
+		takeovers:           s.Takeovers,
+	}
 	mode := m.flow.reload(s, data)
 	if s.Phase == Queued { // no node has any of its state
 		m.enter(Queued)
 		m.times = s.Times
 		return m
 	}
-	m.takeover = &coordinatorTakeover{jobParts: m.jobParts, mode: mode, deadline: now.Add(limits.Takeover), earlyDeadline: now.Add(limits.Return), leftIn: s.Phase,
-		inventories: map[param.NodeID]NodeInventory{}}
+	m.takeover = &coordinatorTakeover{
+		jobParts:      m.jobParts,
+		mode:          mode,
+		deadline:      now.Add(limits.Takeover),
+		earlyDeadline: now.Add(limits.Return),
+		leftIn:        s.Phase,
+		inventories:   map[param.NodeID]NodeInventory{},
+	}
 	if mode != adoptWork {
 		return m
 	}
@@ -196,8 +237,11 @@ func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, no
 	m.planner.partition(param.Term(m.incarnation) << termBits)
 	others := m.ranges.reload(s)
 	m.takeover.nodes = slices.Concat(s.Servers, s.Trainers, others)
-	b.complete, b.offReason, b.savedUntil = s.Checkpoints, s.Off, now
-	b.probeWritten, b.probeInherited = true, true
+	b.complete = s.Checkpoints
+	b.offReason = s.Off
+	b.savedUntil = now
+	b.probeWritten = true
+	b.probeInherited = true
 	m.recovery.beginStall(now)
 	return m
 }
@@ -242,7 +286,8 @@ func Ended(id param.JobID, j *job.Job, limits Limits, s PersistentState) *Machin
 	m := New(id, j, nil, limits, s.Times[s.Phase])
 	m.enter(s.Phase)
 	m.times = s.Times
-	m.recovery.restarts, m.recovery.stallPhases = s.Restarts, s.Stalls
+	m.recovery.restarts = s.Restarts
+	m.recovery.stallPhases = s.Stalls
 	m.finished = finishedJob{s.Timing, s.Last, s.Slices, s.Lanes}
 	m.started = cmp.Or(s.Started, s.Times[Waiting])
 	if s.Last != nil {
@@ -253,7 +298,9 @@ func Ended(id param.JobID, j *job.Job, limits Limits, s PersistentState) *Machin
 
 // reload restores the stored placement, and returns the nodes that have replicas or are receiving a range.
 func (r *rangeSet) reload(s PersistentState) (others []param.NodeID) {
-	r.servers, r.era, r.loggedEpochs = s.Servers, s.Era, s.Epochs
+	r.servers = s.Servers
+	r.era = s.Era
+	r.loggedEpochs = s.Epochs
 	for i, c := range s.Copies {
 		r.replicas[i] = replica{node: c.Node, view: c.View, ready: c.Node != ""}
 		if c.Node != "" {

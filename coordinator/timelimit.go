@@ -81,12 +81,13 @@ func (b *timeBudget) lacksModel() bool {
 // limitError returns the error of a job that has no model at its limit.
 func (b *timeBudget) limitError() error {
 	if r := &b.job.Run; b.ranges.loggedEpochs > 0 && b.job.Method().ModelAtEnd {
-		return fmt.Errorf("run.time_limit: %s was enough for %d passes, but model.inference has no model "+
-			"before its last one: raise the limit", r.TimeLimit, b.ranges.loggedEpochs)
+		return fmt.Errorf("run.time_limit: %s was enough for %d passes, but model.inference has no model before its "+
+			"last one: raise the limit", r.TimeLimit, b.ranges.loggedEpochs)
 	}
 	if b.ranges.loggedEpochs > 0 && b.job.Method().FinishesOnRequest {
-		return fmt.Errorf("run.time_limit: %s was enough for %d passes, but it takes %d to find a vector for each topic: "+
-			"raise the limit or model.block, or lower model.topics", b.job.Run.TimeLimit, b.ranges.loggedEpochs, leastEpochs(b.job))
+		return fmt.Errorf("run.time_limit: %s was enough for %d passes, but it takes %d to find a vector for each "+
+			"topic: raise the limit or model.block, or lower model.topics", b.job.Run.TimeLimit, b.ranges.loggedEpochs,
+			leastEpochs(b.job))
 	}
 	return b.submitted.Run.LimitTooShort("the job was " + string(b.phase))
 }
@@ -125,9 +126,11 @@ func (b *timeBudget) limitRounds() {
 	if b.secondsLeft() > b.submitted.Run.Limit().Seconds()/2 { // a slow start must not end the job
 		return
 	}
-	at, next, perRound := b.ranges.version(), b.reachableRound(), b.rounds.secondsEach()
-	// The holdout metrics of the first fit must hold for the second. That is so only if it is complete, or lacks a few
-	// of its last trees.
+	at := b.ranges.version()
+	next := b.reachableRound()
+	perRound := b.rounds.secondsEach()
+	// The holdout metrics of the first fit must hold for the second. That is so only if it is complete, or lacks at
+	// most the last quarter of its trees.
 	if b.firstFit != nil && (!b.job.Model.About().VariableSize || 4*next < 3*b.stopping.lastRound()) {
 		return
 	}
@@ -142,7 +145,8 @@ func (b *timeBudget) limitRounds() {
 // askToFinish tells a method with kind.Method.FinishesOnRequest to finish, once the time left is just enough for that.
 // The request is repeated until the method has ended, since a worker may move to a trainer that has not had it.
 func (b *timeBudget) askToFinish() {
-	if b.phase != Training || b.secondsLeft() > b.submitted.Run.Limit().Seconds()/2 { // a slow start must not end the job
+	// A slow start must not end the job.
+	if b.phase != Training || b.secondsLeft() > b.submitted.Run.Limit().Seconds()/2 {
 		return
 	}
 	rounds := b.job.Model.FinishingWork() * float64(b.data.plan.PerEpoch)
@@ -174,7 +178,8 @@ func (b *timeBudget) secondsToFinish() float64 {
 		// is up to a tenth for small trees, and much less for large ones.
 		ofAllTrees = 0.08
 	)
-	p, k := b.data.plan, b.job.Model.About()
+	p := b.data.plan
+	k := b.job.Model.About()
 	rows := min(p.TrainRows, cmp.Or(k.MeasuredRows, p.TrainRows)) + p.HeldOut
 	if b.data.test != nil {
 		rows += b.data.test.Rows
@@ -188,7 +193,8 @@ func (b *timeBudget) secondsToFinish() float64 {
 		rounds *= (1 + float64(spent.Read+spent.Compute)/float64(spent.Total())) / 2
 	}
 	// The rows are read again, as in the phase Fitting. That phase may also have had a search, hence the bound.
-	reading := min(b.secondsIn(Fitting)/2, 0.03*b.submitted.Run.Limit().Seconds())
+	const mostReading = 0.03 // of the limit
+	reading := min(b.secondsIn(Fitting)/2, mostReading*b.submitted.Run.Limit().Seconds())
 	return reading + rounds*b.rounds.secondsEach()*float64(rows)/float64(p.TrainRows) + b.secondsToSave()
 }
 
@@ -196,8 +202,10 @@ func (b *timeBudget) secondsToFinish() float64 {
 // checkpoint before it. wanted is what it would do without a time limit. If there is no time for the way back, the job
 // keeps its last model.
 func (b *timeBudget) limitStopping(wanted bool) (returns bool) {
-	j, perEpoch := b.stopping, b.data.plan.PerEpoch
-	best, at := perEpoch*param.Round(j.best), perEpoch*param.Round(len(j.scores))
+	j := b.stopping
+	perEpoch := b.data.plan.PerEpoch
+	best := perEpoch * param.Round(j.best)
+	at := perEpoch * param.Round(len(j.scores))
 	if !b.hasTimeLimit() || best == at {
 		return wanted
 	}
@@ -209,7 +217,8 @@ func (b *timeBudget) limitStopping(wanted bool) (returns bool) {
 		}
 	}
 	// The pace includes the validations, which are not repeated.
-	training, perRound := b.secondsIn(Training), b.rounds.secondsEach()
+	training := b.secondsIn(Training)
+	perRound := b.rounds.secondsEach()
 	wayBack := float64(repeated) * perRound * training / max(training+b.secondsIn(Evaluating), 1e-3)
 	spare := b.secondsLeft() - b.secondsToFinish() - wayBack
 	// After another epoch there would be no time for the way back.
@@ -248,7 +257,8 @@ func (b *timeBudget) secondsOfRefit(more float64) float64 {
 func (b *timeBudget) skipsRefit(more float64) bool {
 	needed := b.secondsOfRefit(more)
 	if b.job.Method().Optimizer { // it may take more passes than the first fit, and cannot be cut
-		needed = float64(1.3 * needed)
+		const margin = 1.3 // trades skipping a fit that would end in time against overrunning the limit
+		needed = float64(margin * needed)
 	}
 	cut := b.stopping.isCut() || b.ranges.status[0].outcome().Cut > 0
 	return cut || b.job.Run.GivenCut().NoRefit || b.hasTimeLimit() && more+needed > b.secondsLeft()

@@ -79,19 +79,23 @@ func (r *timelineRecorder) record(p progress) {
 		return
 	}
 	r.slices = append(r.slices, r.openSlice(at, p))
-	r.from, r.learned = at, p.learned
+	r.from = at
+	r.learned = p.learned
 	if len(r.slices) == maxSlices {
 		r.merge()
 	}
 }
 
-// openSlice returns the slice that would end now. Counts that have gone back, by a rollback or a new trial, add nothing.
+// openSlice returns the slice that would end now. Counts that have gone back, by a rollback or a new trial, add
+// nothing.
 func (r *timelineRecorder) openSlice(at time.Duration, p progress) TimeSlice {
 	s := TimeSlice{From: r.from, To: at}
 	fresh := r.incarnation == 0 && !p.continued // else the first count includes earlier runs
 	if now := p.learned; now.Rows > r.learned.Rows && (fresh || r.learned.Rows > 0) {
 		s.Rows = now.Rows - r.learned.Rows
-		if loss := now.Loss - r.learned.Loss; math.Abs(loss) < 1e300 && !r.inTrial() && !r.job.Method().FullBatch() { // sums stay finite, for JSON
+		loss := now.Loss - r.learned.Loss
+		isFinite := math.Abs(loss) < 1e300 // even when slices are merged, since JSON has no infinity
+		if isFinite && !r.inTrial() && !r.job.Method().FullBatch() {
 			s.Loss = loss
 		}
 	}
@@ -101,11 +105,15 @@ func (r *timelineRecorder) openSlice(at time.Duration, p progress) TimeSlice {
 // merge joins the slices in pairs.
 func (r *timelineRecorder) merge() {
 	for i := range len(r.slices) / 2 {
-		s, next := r.slices[2*i], r.slices[2*i+1]
-		s.To, s.Rows, s.Loss = next.To, s.Rows+next.Rows, s.Loss+next.Loss
+		s := r.slices[2*i]
+		next := r.slices[2*i+1]
+		s.To = next.To
+		s.Rows += next.Rows
+		s.Loss += next.Loss
 		r.slices[i] = s
 	}
-	r.slices, r.merges = r.slices[:len(r.slices)/2], r.merges+1
+	r.slices = r.slices[:len(r.slices)/2]
+	r.merges++
 }
 
 // maxRecoveries is how many recoveries a timeline shows, which bounds its size. Further ones appear as training.
@@ -126,6 +134,7 @@ func (m *Machine) Timeline(now time.Time) (t Timeline) {
 		now = m.times[m.phase]
 	}
 	for _, p := range []Phase{Waiting, Scanning, Fitting, Preparing, Training, Scoring, Evaluating, Saving} {
+		// An evaluation is shown only if it is the latest work, since earlier ones count as training.
 		final := m.over() && m.phase == Done || m.phase == Saving || m.phase == Evaluating
 		if at, ok := m.times[p]; ok && (p != Evaluating || final) {
 			t.Phases = append(t.Phases, PhaseStart{p, elapsed(m.begun(), at)})
@@ -133,9 +142,11 @@ func (m *Machine) Timeline(now time.Time) (t Timeline) {
 	}
 	t.Phases = append(t.Phases, m.recovery.stallPhases...)
 	slices.SortStableFunc(t.Phases, func(a, b PhaseStart) int { return cmp.Compare(a.At, b.At) })
-	t.Slices, t.Lanes = m.finished.slices, m.finished.lanes
+	t.Slices = m.finished.slices
+	t.Lanes = m.finished.lanes
 	if m.finished.status == nil && t.Slices == nil && m.phase != Queued {
-		t.Slices = append(slices.Clone(m.timeline.slices), m.timeline.openSlice(elapsed(m.begun(), now), m.flow.progress()))
+		open := m.timeline.openSlice(elapsed(m.begun(), now), m.flow.progress())
+		t.Slices = append(slices.Clone(m.timeline.slices), open)
 		t.Lanes = m.usage.lanes()
 	}
 	return t

@@ -103,8 +103,11 @@ func (t *timeSplit) add(o timeSplit) {
 func (t timeSplit) shares() *artifact.TimeShares {
 	computing := rounded(t.computing / t.present)
 	transferring := min(rounded(t.transferring/t.present), rounded(1-computing))
-	return &artifact.TimeShares{Computing: computing, Transferring: transferring,
-		Waiting: rounded(max(0, 1-computing-transferring))}
+	return &artifact.TimeShares{
+		Computing:    computing,
+		Transferring: transferring,
+		Waiting:      rounded(max(0, 1-computing-transferring)),
+	}
 }
 
 // splitTime divides the time of each process in one span, whose usage it gets from a function.
@@ -119,12 +122,14 @@ func splitTime(all []processUse, usageOf func(*processUse) usage, minBusiest flo
 	for i := range all {
 		u := usageOf(&all[i])
 		splits[i] = timeSplit{present: u.present, computing: min(u.present, u.busy/all[i].Cores)}
-		length, busiest = max(length, u.present), max(busiest, splits[i].computing)
+		length = max(length, u.present)
+		busiest = max(busiest, splits[i].computing)
 		fastest = max(fastest, all[i].link.speed())
 	}
 	exposed := length - max(busiest, float64(minBusiest*length))
 	for i := range all {
-		s, speed := &splits[i], max(all[i].link.speed(), fastest/maxLinkSpread)
+		s := &splits[i]
+		speed := max(all[i].link.speed(), fastest/maxLinkSpread)
 		s.transferring = min(usageOf(&all[i]).bytes/speed, s.present-s.computing, exposed)
 	}
 	return splits
@@ -154,6 +159,11 @@ func busiestLink(all []processUse) *artifact.LinkUse {
 		return nil
 	}
 	bytes := top.link.bytes[direction]
-	return &artifact.LinkUse{Node: string(top.Node), Direction: directions[direction], Bytes: bytes,
-		Ratio: rounded(float64(bytes) * nodes / sums[direction]), PeakRate: int64(top.link.peak[direction])}
+	return &artifact.LinkUse{
+		Node:      string(top.Node),
+		Direction: directions[direction],
+		Bytes:     bytes,
+		Ratio:     rounded(float64(bytes) * nodes / sums[direction]),
+		PeakRate:  int64(top.link.peak[direction]),
+	}
 }

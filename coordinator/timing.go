@@ -89,7 +89,8 @@ func (t Timing) Straggler() *Straggler {
 	for _, c := range []struct {
 		name       string
 		of, others time.Duration
-	}{{"read", x.Spent.Read, others.Read}, {"compute", x.Spent.Compute, others.Compute}, {"push", x.Spent.Push, others.Push},
+	}{{"read", x.Spent.Read, others.Read}, {"compute", x.Spent.Compute, others.Compute},
+		{"push", x.Spent.Push, others.Push},
 		{"pull", x.Spent.Pull, others.Pull}} {
 		if more := float64(c.of)/float64(x.Spent.Rounds) - perRound(c.others); more > most {
 			s.Excess, most = c.name, more

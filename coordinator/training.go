@@ -23,7 +23,7 @@ type trainingWorkflow struct {
 	stopping earlyStopping
 	// trials is the hyperparameter search, and zero if there is none.
 	trials trialSearch
-	// pace measures how fast the method work advances, for the time left in the status.
+	// pace measures how fast trainingProgress advances, for the time left in the status.
 	pace pace
 	// budget estimates the time of the remaining steps, for run.time_limit.
 	budget timeBudget
@@ -39,12 +39,17 @@ type trainingWorkflow struct {
 
 // reset gives the workflow the state with which a fit begins, and returns it.
 func (t *trainingWorkflow) reset(p jobParts) *trainingWorkflow {
-	*t = trainingWorkflow{jobParts: p, stopping: earlyStopping{data: &p.data}, fitter: fitter{jobParts: p, done: t.prepare}}
+	*t = trainingWorkflow{
+		jobParts: p,
+		stopping: earlyStopping{data: &p.data},
+		fitter:   fitter{jobParts: p, done: t.prepare},
+	}
 	t.budget = timeBudget{jobParts: p, stopping: &t.stopping, fitter: &t.fitter}
 	t.curve = validationCurve{jobParts: p, stopping: &t.stopping, budget: &t.budget}
 	return t
 }
 
+// advance takes the next step of the current phase. From Training on, it also takes the checkpoints.
 func (t *trainingWorkflow) advance() {
 	switch t.phase {
 	case Waiting, Scanning:
@@ -68,8 +73,10 @@ func (t *trainingWorkflow) advance() {
 	}
 }
 
+// whileIdle takes the checkpoints, which fall due by the clock alone.
 func (t *trainingWorkflow) whileIdle() { t.checkpoints.takePeriodic(t.nextHalt()) }
 
+// tick measures the speed of training, and makes the decisions that depend on the clock.
 func (t *trainingWorkflow) tick() {
 	if t.phase == Training {
 		t.placement.measureSpeeds(t.stopping.target())
@@ -88,6 +95,7 @@ func (t *trainingWorkflow) tick() {
 	}
 }
 
+// handle passes a response to the part of the workflow that has asked for it.
 func (t *trainingWorkflow) handle(from *member, r Response) {
 	switch r := r.(type) {
 	case ScanResponse:
@@ -107,8 +115,8 @@ func (t *trainingWorkflow) handle(from *member, r Response) {
 			t.endFirstFit(r.ModelStatistics)
 			return
 		}
-		// Some kinds keep a part of the model on the trainers, such as the users of als. An error gets here only if such a
-		// trainer was lost during the save. Evaluating again has its successor rebuild that part.
+		// Some kinds keep a part of the model on the trainers, such as the users of als. An error gets here only if
+		// such a trainer was lost during the save. Evaluating again has its successor rebuild that part.
 		t.startEvaluation()
 	case WorkerEnded:
 		if r.Err != nil {
@@ -119,29 +127,46 @@ func (t *trainingWorkflow) handle(from *member, r Response) {
 	}
 }
 
+// progress has no target until the job has ranges.
 func (t *trainingWorkflow) progress() progress {
 	p := progress{scores: t.scores(), continued: t.checkpoints.resumedFrom > 0}
 	if len(t.ranges.status) > 0 {
-		p.target, p.pause = t.stopping.target(), t.curve.pause.round
+		p.target = t.stopping.target()
+		p.pause = t.curve.pause.round
 		p.learned = EpochTotals{Rows: t.ranges.status[0].Rows, Loss: t.ranges.status[0].Loss}
 	}
 	return p
 }
 
+// lose does nothing, since the workflow has no requests beside the units, which the Machine reassigns.
 func (t *trainingWorkflow) lose(param.NodeID) {}
-func (t *trainingWorkflow) rewind()           { t.model.sums, t.curve.pause.round = nil, 0 }
-func (t *trainingWorkflow) release() {
-	t.trials, t.fitter.fitting, t.firstFit = trialSearch{}, nil, nil
+
+// rewind drops the evaluation and the pause, which were of the lost parameters.
+func (t *trainingWorkflow) rewind() {
+	t.model.sums = nil
+	t.curve.pause.round = 0
 }
 
+// release drops the search, the statistics and the first fit.
+func (t *trainingWorkflow) release() {
+	t.trials = trialSearch{}
+	t.fitter.fitting = nil
+	t.firstFit = nil
+}
+
+// persist adds the scores, from which the next coordinator repeats the decisions of the search and of early stopping.
 func (t *trainingWorkflow) persist(s *PersistentState) {
-	s.Rules, s.Scores, s.Trial, s.FirstFit = t.job.Run.Rules, t.scores(), t.inTrial(), t.firstFit
+	s.Rules = t.job.Run.Rules
+	s.Scores = t.scores()
+	s.Trial = t.inTrial()
+	s.FirstFit = t.firstFit
 }
 
 // reload adopts the work on the nodes if the job was past Preparing and not in a trial. It makes the same plan again
 // from the stored manifests and scores.
 func (t *trainingWorkflow) reload(s PersistentState, data jobData) takeoverMode {
-	if t.firstFit = s.FirstFit; s.FirstFit != nil {
+	t.firstFit = s.FirstFit
+	if s.FirstFit != nil {
 		t.job = t.submitted.SecondFit(s.FirstFit.Refitted)
 	}
 	if s.Rules != job.RunRules { // this release would not make the same plan, so only the checkpoints are of use
@@ -152,7 +177,11 @@ func (t *trainingWorkflow) reload(s PersistentState, data jobData) takeoverMode 
 		return startOver
 	}
 	t.job = t.job.Renewed()
-	t.data = jobData{train: data.train, test: data.test, plan: t.planner.complete(t.planner.shape(data.train, data.plan))}
+	t.data = jobData{
+		train: data.train,
+		test:  data.test,
+		plan:  t.planner.complete(t.planner.shape(data.train, data.plan)),
+	}
 	t.openSearch(s.Scores) // the last coordinator has logged its decisions
 	t.planner.keepRanges(len(s.Servers))
 	t.stopping.restore(s.Scores, param.Version(t.data.plan.Rounds))
@@ -165,6 +194,7 @@ func (t *trainingWorkflow) tunes() bool {
 	return t.phase == Fitting && t.fitter.fitting.sample.round != nil
 }
 
+// waitsFor explains the phases Fitting and Evaluating.
 func (t *trainingWorkflow) waitsFor() (owner, why string) {
 	switch {
 	case t.tunes():
@@ -181,6 +211,7 @@ func (t *trainingWorkflow) waitsFor() (owner, why string) {
 	return "", ""
 }
 
+// manifests returns those of the current pass in the phase Fitting, and otherwise nil.
 func (t *trainingWorkflow) manifests() (train, test *plan.Manifest) {
 	if t.phase != Fitting {
 		return nil, nil
@@ -213,7 +244,8 @@ func (t *trainingWorkflow) fitToCluster() {
 func (t *trainingWorkflow) probed(from *member, p ProbeStorageResponse) {
 	switch b := t.checkpoints; {
 	case p.Err == nil:
-		from.storage, b.probeWritten = storageVisible, true
+		from.storage = storageVisible
+		b.probeWritten = true
 		if b.searchesCheckpoints() {
 			t.chooseCheckpoints(p)
 		}
@@ -248,11 +280,13 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 			}
 			continue
 		}
-		if t.stopping.decided && param.Round(f.Version) > t.stopping.target() { // the job had returned to its best epoch
+		// The job had returned to its best epoch.
+		if t.stopping.decided && param.Round(f.Version) > t.stopping.target() {
 			continue
 		}
 		t.emit(t.searchFrom(f.Scores)...)
-		if f.Ranges > 0 && f.Ranges != len(t.data.plan.Ranges) { // the earlier checkpoints are of a run on another cluster
+		// The earlier checkpoints are of a run on another cluster.
+		if f.Ranges > 0 && f.Ranges != len(t.data.plan.Ranges) {
 			t.planner.keepRanges(f.Ranges)
 			t.ranges.resize(len(t.data.plan.Ranges))
 			b.complete = nil
@@ -288,5 +322,9 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 	}
 	b.resumedFrom = b.newest().Version
 	at := param.Round(b.resumedFrom)
-	t.emit(Event{Kind: "resume", Round: at, Message: fmt.Sprintf("the job resumes from the checkpoint of round %d", at)})
+	t.emit(Event{
+		Kind:    "resume",
+		Round:   at,
+		Message: fmt.Sprintf("the job resumes from the checkpoint of round %d", at),
+	})
 }

@@ -81,7 +81,9 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 	if cut, _ := t.job.CutOfFit(); cut == len(scores)+1 && step.Job.Run.Validation != nil {
 		return t.searchFrom(append(slices.Clip(scores), skippedTrial))
 	}
-	t.job, t.data.plan, t.planner.originalRanges = step.Job, t.data.plan.For(step.Job), 0
+	t.job = step.Job
+	t.data.plan = t.data.plan.For(step.Job)
+	t.planner.originalRanges = 0
 	t.fitToCluster()
 	t.ranges.resize(len(t.data.plan.Ranges))
 	t.workers.resize(t.job.Run.Workers)
@@ -89,10 +91,12 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 		news = append(news, Event{Kind: "decision", Code: artifact.CodeTrial, Message: "tried " + text})
 	}
 	news = append(news, buffer.Map(step.Decisions, settingEvent)...)
-	search.scores, search.logged = scores, len(step.Tried)
+	search.scores = scores
+	search.logged = len(step.Tried)
 	t.planner.chosen = append(slices.Clip(t.planner.chosen), step.Decisions...)
-	if len(scores) == 0 && !t.inTrial() {
-		search.initialPlan, t.restartJob = nil, nil // it needs no trials
+	if len(scores) == 0 && !t.inTrial() { // the job needs no trials
+		search.initialPlan = nil
+		t.restartJob = nil
 	}
 	return news
 }
@@ -110,7 +114,8 @@ func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
 	p = m.data.plan.For(m.planner.asSaved(t.trials.searcher.SavedAs(t.trials.initialPlan, m.job), t.refitSkipped))
 	if trained := m.data.plan.Scaling; trained != nil {
 		s := *trained
-		s.Shape, p.Scaling = p.Scaling.Shape, &s
+		s.Shape = p.Scaling.Shape
+		p.Scaling = &s
 	}
 	return p, true
 }
@@ -120,7 +125,8 @@ func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
 // trainingWorkflow.
 func (x *planner) asSaved(j *job.Job, refitSkipped bool) *job.Job {
 	saved := *j
-	saved.Run.Ranges, saved.Spent = cmp.Or(x.originalRanges, j.Run.Ranges), 0
+	saved.Run.Ranges = cmp.Or(x.originalRanges, j.Run.Ranges)
+	saved.Spent = 0
 	if refitSkipped {
 		saved.Data.Refit = false
 	}
@@ -132,18 +138,22 @@ func (t *trainingWorkflow) nextTrial(score Score) {
 	t.ranges.newEra(t.workers.restart())
 	t.emit(t.searchFrom(append(slices.Clip(t.trials.scores), score))...)
 	t.units.reset()
-	t.ranges.loggedEpochs, t.stopping.convergedAt = 0, 0
+	t.ranges.loggedEpochs = 0
+	t.stopping.convergedAt = 0
 	t.budget.beginTrial()
 	for i := range t.ranges.status {
-		t.ranges.status[i].Tallies, t.ranges.status[i].Version = nil, 0
+		t.ranges.status[i].Tallies = nil
+		t.ranges.status[i].Version = 0
 	}
-	t.recovery.resumedVersion, t.recovery.rolledBackFrom = 0, 0
+	t.recovery.resumedVersion = 0
+	t.recovery.rolledBackFrom = 0
 	for _, x := range t.members {
 		switch x.trainer {
 		case asked:
 			x.outdated = true
 		case prepared:
-			x.trainer, x.outdated = unasked, true
+			x.trainer = unasked
+			x.outdated = true
 		}
 	}
 	first := t.times[Preparing]

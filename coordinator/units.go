@@ -67,10 +67,13 @@ func (us *workUnitSet) reset() { *us = workUnitSet{jobContext: us.jobContext} }
 // push appends the next unit of a set. If it has a size, it is dealt together with its neighbors.
 func (us *workUnitSet) push(set plan.Set, number int, size int64) *workUnit {
 	if us.list == nil {
-		us.first, us.reading, us.scores = map[plan.Set]int{}, map[param.NodeID]int{}, map[plan.Set]*metric.HistogramSum{}
+		us.first = map[plan.Set]int{}
+		us.reading = map[param.NodeID]int{}
+		us.scores = map[plan.Set]*metric.HistogramSum{}
 	}
 	if number == 0 {
-		us.first[set], us.scores[set] = len(us.list), new(metric.HistogramSum)
+		us.first[set] = len(us.list)
+		us.scores[set] = new(metric.HistogramSum)
 	}
 	us.list = append(us.list, &workUnit{Unit: plan.Unit{Set: set, Number: number}, size: size, contiguous: size > 0})
 	us.addToBatch(set)
@@ -80,7 +83,8 @@ func (us *workUnitSet) push(set plan.Set, number int, size int64) *workUnit {
 // addToBatch counts a unit that has to be read.
 func (us *workUnitSet) addToBatch(set plan.Set) {
 	if us.allDone() {
-		us.batchSize, us.batchSet = 0, set
+		us.batchSize = 0
+		us.batchSet = set
 	}
 	us.batchSize++
 	us.unassigned++
@@ -106,7 +110,8 @@ func (us *workUnitSet) addFit(set plan.Set, m *plan.Manifest) {
 
 // addUnits appends n units, whose sizes follow from their shards. They are contiguous if trainers get rows from each
 // other.
-func (us *workUnitSet) addUnits(set plan.Set, m *plan.Manifest, n int, shardsOf func(plan.Unit, *plan.Manifest) []plan.Shard) {
+func (us *workUnitSet) addUnits(set plan.Set, m *plan.Manifest, n int,
+	shardsOf func(plan.Unit, *plan.Manifest) []plan.Shard) {
 	hasHolders := m.HasHolders()
 	for i := range n {
 		us.push(set, i, int64(len(shardsOf(plan.Unit{Number: i}, m)))*plan.ShardRows(m.Rows)).contiguous = hasHolders
@@ -118,14 +123,19 @@ func (us *workUnitSet) addUnits(set plan.Set, m *plan.Manifest, n int, shardsOf 
 // trainer nearly the same rows, which it need not fetch.
 func (us *workUnitSet) place(units []*workUnit, nodes []param.NodeID) []param.NodeID {
 	capacityOf := us.members.capacityOf
-	placed := placer{job: us.id, others: us.otherWorkers, capacity: capacityOf}.place(nodes, make([]param.NodeID, len(units)))
-	nodes = slices.SortedFunc(slices.Values(nodes), func(a, b param.NodeID) int { return compareForRuns(a, capacityOf(a), b, capacityOf(b)) })
-	ends, sum := make([]float64, len(nodes)), 0.0 // the capacity of each node and of those before it
+	by := placer{job: us.id, others: us.otherWorkers, capacity: capacityOf}
+	placed := by.place(nodes, make([]param.NodeID, len(units)))
+	nodes = slices.SortedFunc(slices.Values(nodes), func(a, b param.NodeID) int {
+		return compareForRuns(a, capacityOf(a), b, capacityOf(b))
+	})
+	ends := make([]float64, len(nodes)) // the capacity of each node and of those before it
+	sum := 0.0
 	for i, node := range nodes {
 		sum += float64(capacityOf(node).cores * capacityOf(node).speed)
 		ends[i] = sum
 	}
-	total, before := map[plan.Set]int64{}, map[plan.Set]int64{}
+	total := map[plan.Set]int64{}
+	before := map[plan.Set]int64{}
 	for _, u := range units {
 		total[u.Set] += u.size
 	}
@@ -158,7 +168,9 @@ func (us *workUnitSet) distribute(nodes []param.NodeID, order func([]plan.Unit) 
 		us.reading[node]++
 		dealt[node] = append(dealt[node], open[i].Unit)
 	}
-	if us.unassigned, us.meter = 0, nil; isWhole {
+	us.unassigned = 0
+	us.meter = nil
+	if isWhole {
 		us.meter = newReadMeter(us.jobContext, open)
 	}
 	for _, node := range nodes {
@@ -185,7 +197,8 @@ func (us *workUnitSet) finished() int {
 func (us *workUnitSet) reopen(sets ...plan.Set) {
 	for _, u := range us.list {
 		if slices.Contains(sets, u.Set) {
-			u.node, u.done = "", false
+			u.node = ""
+			u.done = false
 			us.addToBatch(u.Set)
 		}
 	}
@@ -209,7 +222,8 @@ func (us *workUnitSet) finish(u *workUnit) {
 		us.firstReader = u.node
 	}
 	if us.meter != nil && us.on(u.node) == 0 {
-		if us.meter.finish(u.node); us.allDone() {
+		us.meter.finish(u.node)
+		if us.allDone() {
 			us.meter.updateSpeeds()
 		}
 	}
@@ -284,7 +298,8 @@ func (us *workUnitSet) merge(d *jobData) (map[plan.Set]*metric.Summary, error) {
 			sums[u.Set] = metric.NewSummary(rows)
 		}
 		if u.summary.Custom.Undefined > 0 {
-			return nil, param.Errorf(param.Invalid, "model.loss.expression: is NaN or infinite for some rows of the %s data: %s", u.Set, objective.DomainAdvice)
+			return nil, param.Errorf(param.Invalid, "model.loss.expression: is NaN or infinite for some rows of the "+
+				"%s data: %s", u.Set, objective.DomainAdvice)
 		}
 		if err := sums[u.Set].Merge(u.summary); err != nil {
 			return nil, fmt.Errorf("evaluation of the %s data: %w", u.Set, err)

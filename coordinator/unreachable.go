@@ -24,7 +24,9 @@ func (m *Machine) leaveOut(x Member) {
 		m.disown(x.Node)
 		m.removeMember(member, x.Unreachable)
 	}
-	isLogged := slices.ContainsFunc(m.events[events:], func(e Event) bool { return e.Kind == "failure" && e.Node == x.Node })
+	isLogged := slices.ContainsFunc(m.events[events:], func(e Event) bool {
+		return e.Kind == "failure" && e.Node == x.Node
+	})
 	if !isLogged && !m.over() && (x.Trainer || x.Server) {
 		m.logf("failure", x.Node, "node %s gets no work: %s", x.Node, x.Unreachable)
 	}
@@ -46,8 +48,9 @@ func (d *jobContext) disown(node param.NodeID) {
 	}
 }
 
-// checkFalseStart ends a job whose only servers or trainers have proved unreachable as soon as it used them. A link between
-// two nodes is not tested earlier. Such a job has never had usable nodes, so it waits no longer than in checkStart.
+// checkFalseStart ends a job whose only servers or trainers have proved unreachable as soon as it used them. A link
+// between two nodes is not tested earlier. Such a job has never had usable nodes, so it waits no longer than in
+// checkStart.
 func (m *waitTracker) checkFalseStart() {
 	falseStart := len(m.unreachable) > 0 && m.phase != Waiting && m.owner == clusterOwner &&
 		m.incarnation == 0 && !m.isEndless() && m.unreachableHint() != ""
@@ -77,7 +80,8 @@ func (d *jobContext) unreachableHint() string {
 		if !(x.Trainer && lacksTrainer || x.Server && lacksServer) {
 			continue
 		}
-		if count++; count <= mostNamed {
+		count++
+		if count <= mostNamed {
 			hint += fmt.Sprintf("; node %s gets no work: %s", node, x.Unreachable)
 		}
 	}

@@ -94,8 +94,8 @@ type processUse struct {
 // minReadingGap is the least time between two readings of a process. Closer ones would give a meaningless rate.
 const minReadingGap = 100 * time.Millisecond
 
-// recentCoresDecay is the time in which processUse.obtained falls from all cores to none. It trades remembering a quiet
-// process's share against noticing that it has lost its cores.
+// recentCoresDecay is the time in which processUse.recentCores falls from all cores to none. It trades remembering a
+// quiet process's share against noticing that it has lost its cores.
 const recentCoresDecay = time.Minute
 
 // Measure records the counters of a member's heartbeat.
@@ -110,11 +110,18 @@ func (m *usageMeter) measure(x Member) {
 	p := m.processes[c.Process]
 	if p == nil {
 		x.Cores = cmp.Or(x.Cores, 1)
-		m.processes[c.Process] = &processUse{Member: x, read: c.At, clock: m.phaseClock(c.At), link: linkMeter{since: c}}
+		m.processes[c.Process] = &processUse{
+			Member: x,
+			read:   c.At,
+			clock:  m.phaseClock(c.At),
+			link:   linkMeter{since: c},
+		}
 		return
 	}
-	p.Trainer, p.Server = p.Trainer || x.Trainer, p.Server || x.Server
-	last, gap := p.Counters, c.timeSince(p.Counters)
+	p.Trainer = p.Trainer || x.Trainer
+	p.Server = p.Server || x.Server
+	last := p.Counters
+	gap := c.timeSince(p.Counters)
 	if gap < minReadingGap || c.CPU < last.CPU {
 		return
 	}
@@ -130,27 +137,31 @@ func (m *usageMeter) measure(x Member) {
 		}
 	}
 	p.link.notePeak(c)
-	p.Counters, p.rate = c, p.rateUntil(c)
+	p.rate = p.rateUntil(c)
+	p.Counters = c
 	p.recentCores = max(p.rate.busy, p.recentCores-p.Cores*gap.Seconds()/recentCoresDecay.Seconds())
 	m.advanceUse(p, read)
 }
 
 // rateUntil returns the usage per second from the last reading to the next one.
 func (p *processUse) rateUntil(c Counters) usage {
-	last, seconds, moved := p.Counters, c.timeSince(p.Counters).Seconds(), c.bytesSince(p.Counters)
+	last := p.Counters
+	seconds := c.timeSince(p.Counters).Seconds()
+	moved := c.bytesSince(p.Counters)
 	rate := usage{present: 1, busy: (c.CPU - last.CPU).Seconds() / seconds}
 	if last.MachineIdle > 0 && c.MachineIdle >= last.MachineIdle {
 		// The process could have had the cores that it used, and those that were idle. Other programs had the rest.
 		available := rate.busy + (c.MachineIdle-last.MachineIdle).Seconds()/seconds
 		rate.contended = max(0, p.Cores-max(available, p.recentCores))
 	}
-	idle, bytes := max(0, 1-rate.busy/p.Cores), float64(max(moved[0], moved[1]))/seconds
+	idle := max(0, 1-rate.busy/p.Cores)
+	bytes := float64(max(moved[0], moved[1])) / seconds
 	// Only the bytes count that the link could have carried while the cores were idle.
 	rate.bytes = min(bytes, idle*max(bytes, p.link.speed()))
 	return rate
 }
 
-// advanceUse adds the time since a process's last reading to the phases and to its course, at its current rate.
+// advanceUse adds the time since a process's last reading to the phases and to its series, at its current rate.
 func (m *usageMeter) advanceUse(p *processUse, now time.Time) {
 	clock := m.phaseClock(now)
 	for i := range clock {
@@ -159,7 +170,8 @@ func (m *usageMeter) advanceUse(p *processUse, now time.Time) {
 	if m.phase != Queued {
 		p.series.add(p.rate, elapsed(m.begun(), p.read), elapsed(m.begun(), now))
 	}
-	p.read, p.clock = now, clock
+	p.read = now
+	p.clock = clock
 }
 
 // measuredProcesses returns copies of the processes, by name, and the time up to which they are measured. Those that
@@ -180,9 +192,11 @@ func (m *usageMeter) measuredProcesses() (all []processUse, now time.Time) {
 	}
 	for id, original := range m.processes {
 		p := *original
-		p.speed, p.series.intervals = 1, slices.Clone(p.series.intervals)
+		p.speed = 1
+		p.series.intervals = slices.Clone(p.series.intervals)
 		if x := m.members.find(p.Node); x != nil && x.speed > 0 {
-			p.speed, p.timedPasses = max(x.speed, x.latestSpeed), x.latestSpeed > 0
+			p.speed = max(x.speed, x.latestSpeed)
+			p.timedPasses = x.latestSpeed > 0
 		}
 		if live[id] {
 			p.rate.busy = min(p.rate.busy, p.Cores)
@@ -244,11 +258,17 @@ func loadOf(all []processUse, phase int, seconds float64) artifact.Load {
 			l.BusyCores += float64(busy * p.Cores)
 		}
 	}
-	return artifact.Load{Seconds: rounded(seconds), BusyCores: rounded(l.BusyCores), Cores: rounded(l.Cores), BusyNodes: rounded(l.BusyNodes), Nodes: rounded(l.Nodes)}
+	return artifact.Load{
+		Seconds:   rounded(seconds),
+		BusyCores: rounded(l.BusyCores),
+		Cores:     rounded(l.Cores),
+		BusyNodes: rounded(l.BusyNodes),
+		Nodes:     rounded(l.Nodes),
+	}
 }
 
-// rounded returns x with three decimals, or 0 if it is not finite. JSON has no such numbers, and a measurement must never
-// keep a job from writing its report.
+// rounded returns x with three decimals, or 0 if it is not finite. JSON has no such numbers, and a measurement must
+// never keep a job from writing its report.
 func rounded(x float64) float64 {
 	if !linalg.FiniteScalar(x) {
 		return 0
@@ -279,8 +299,14 @@ func (m *usageMeter) utilization(workers []WorkerTiming) *artifact.Utilization {
 		for _, splits := range d.splits {
 			sum.add(splits[i])
 		}
-		u.ByNode = append(u.ByNode, artifact.NodeUse{Node: string(p.Node), Cores: rounded(p.Cores),
-			Busy: rounded(p.share(allPhases)), Sent: p.link.bytes[0], Received: p.link.bytes[1], TimeShares: sum.shares()})
+		u.ByNode = append(u.ByNode, artifact.NodeUse{
+			Node:       string(p.Node),
+			Cores:      rounded(p.Cores),
+			Busy:       rounded(p.share(allPhases)),
+			Sent:       p.link.bytes[0],
+			Received:   p.link.bytes[1],
+			TimeShares: sum.shares(),
+		})
 	}
 	u.BusiestLink = d.link
 	u.LimitedBy, u.Summary = d.bottleneck()

@@ -39,8 +39,15 @@ func (r *rangeSet) emitValidations(epoch int, step *Step) {
 
 // emitValidation logs the metrics of some validation rows after an epoch, and keeps the main one for the status.
 func (r *rangeSet) emitValidation(epoch int, set plan.Set, metrics map[string]float64) {
-	r.emit(Event{Kind: "evaluation", Code: artifact.CodeEpoch, Routine: true, Epoch: epoch, Set: set, Metrics: metrics,
-		Message: fmt.Sprintf("epoch %d, %s", epoch, describeMetrics(set, metrics))})
+	r.emit(Event{
+		Kind:    "evaluation",
+		Code:    artifact.CodeEpoch,
+		Routine: true,
+		Epoch:   epoch,
+		Set:     set,
+		Metrics: metrics,
+		Message: fmt.Sprintf("epoch %d, %s", epoch, describeMetrics(set, metrics)),
+	})
 	var preferred []string
 	if stop := r.job.Run.Stop; stop != nil {
 		preferred = []string{"weighted_" + stop.Metric, stop.Metric}

@@ -15,8 +15,8 @@ import (
 	"parley/internal/param"
 )
 
-// waitTracker works out whom a job waits for, for its Status, and fails a job whose first nodes do not come. The Machine
-// updates it after each input, and has it check its deadlines with each Tick.
+// waitTracker works out whom a job waits for, for its Status, and fails a job whose first nodes do not come. The
+// Machine updates it after each input, and has it check its deadlines with each Tick.
 type waitTracker struct {
 	jobParts
 	// flow knows the waits that are particular to the kind of job.
@@ -46,7 +46,8 @@ type waitReason struct {
 // begin notes that the wait for a version begins.
 func (w *waitReason) begin(v param.Version, now time.Time) {
 	if w.version != v {
-		w.version, w.since = v, now
+		w.version = v
+		w.since = now
 	}
 }
 
@@ -184,7 +185,8 @@ func (c *workerSet) slowest() (owner, why string) {
 	for _, w := range c.behind() {
 		ids = append(ids, w.id)
 		if n := w.describeHome(); !seen[n] {
-			nodes, seen[n] = append(nodes, n), true
+			nodes = append(nodes, n)
+			seen[n] = true
 		}
 	}
 	if len(ids) == 0 {
@@ -206,7 +208,8 @@ func (w *worker) describeHome() string {
 
 // behind returns the workers that hold up the slowest range.
 func (c *workerSet) behind() (ws []*worker) {
-	version, missing := c.ranges.version(), make([]bool, len(c.all))
+	version := c.ranges.version()
+	missing := make([]bool, len(c.all))
 	for _, r := range c.ranges.status {
 		for _, id := range r.Missing {
 			if r.Version == version && int(id) < len(missing) {

@@ -19,8 +19,13 @@ import (
 // worker that moves is fenced on every server before its new trainer hears of it, so
 // nobody acts on an assignment it no longer holds.
 func (c *workerSet) place(trainers []param.NodeID) {
-	by := placer{job: c.id, others: c.otherWorkers, capacity: c.members.capacityOf,
-		teams: c.job.Method().FullBatch() || c.job.Run.Consecutive, teamCost: c.teamCost}
+	by := placer{
+		job:      c.id,
+		others:   c.otherWorkers,
+		capacity: c.members.capacityOf,
+		teams:    c.job.Method().FullBatch() || c.job.Run.Consecutive,
+		teamCost: c.teamCost,
+	}
 	homes := c.homes()
 	var fenced []*worker
 	for i, node := range by.place(trainers, homes) {
@@ -49,7 +54,8 @@ func (c *workerSet) insteadOf(node param.NodeID, w *worker, trainers []param.Nod
 
 // otherThan returns the trainer with the fewest workers that is not the given one.
 func (c *workerSet) otherThan(node param.NodeID, trainers []param.NodeID) param.NodeID {
-	best, load := param.NodeID(""), countByNode(c.homes())
+	best := param.NodeID("")
+	load := countByNode(c.homes())
 	for _, n := range trainers {
 		if n != node && (best == "" || load[n] < load[best]) {
 			best = n
@@ -66,7 +72,9 @@ func (c *workerSet) move(w *worker, node param.NodeID) (fence bool) {
 		c.fence(w)
 		return true
 	case assigned:
-		w.state, w.target, w.releaseAskedAt = releasing, node, c.now
+		w.state = releasing
+		w.target = node
+		w.releaseAskedAt = c.now
 		c.send(w.node, Order{Release: []Assignment{{Worker: w.id, Term: w.term}}})
 	case fencing, releasing:
 		w.target = node
@@ -80,7 +88,8 @@ func (c *workerSet) fence(w *worker) {
 		w.unassign()
 		return
 	}
-	w.state, w.node = fencing, ""
+	w.state = fencing
+	w.node = ""
 	w.term = max(w.term+1, c.minTerm)
 	w.awaited = c.ranges.nodes()
 	w.nextRound = math.MaxUint64 // each server's answer lowers it
@@ -135,7 +144,8 @@ func (c *workerSet) fenced(by param.NodeID, fences []Fence, until param.Round) (
 		}
 		w.begin(c.now)
 		a := Assignment{Worker: w.id, Term: w.term, Round: w.nextRound, Until: until}
-		ready[w.node], all = append(ready[w.node], a), append(all, a)
+		ready[w.node] = append(ready[w.node], a)
+		all = append(all, a)
 	}
 	for _, x := range c.members {
 		if len(ready[x.Node]) > 0 {
@@ -155,8 +165,12 @@ func (c *workerSet) awaits(fences []Fence) bool {
 
 // begin puts a fenced worker on its target.
 func (w *worker) begin(now time.Time) {
-	w.state, w.node, w.target, w.lastProgress = assigned, w.target, "", now
-	w.lastHost, w.spent = w.node, w.total()
+	w.state = assigned
+	w.node = w.target
+	w.target = ""
+	w.lastProgress = now
+	w.lastHost = w.node
+	w.spent = w.total()
 	w.status = WorkerStatus{Worker: w.id, Term: w.term, Round: w.nextRound}
 }
 
@@ -186,13 +200,19 @@ func (c *workerSet) failed(w *worker, round param.Round, err error) error {
 	if round > w.failedRound {
 		w.failures = 0
 	}
-	w.failedRound, w.avoid = round, node
+	w.failedRound = round
+	w.avoid = node
 	w.failures++
 	if w.failures >= c.limits.Tries {
 		return c.errorAt(node, fmt.Errorf("worker %d, round %d, failed %d times: %w", w.id, round, w.failures, err))
 	}
-	c.emit(Event{Kind: "failure", Node: node, Workers: []param.Worker{w.id}, Round: round,
-		Message: fmt.Sprintf("worker %d on node %s: %v; restarting it", w.id, node, err)})
+	c.emit(Event{
+		Kind:    "failure",
+		Node:    node,
+		Workers: []param.Worker{w.id},
+		Round:   round,
+		Message: fmt.Sprintf("worker %d on node %s: %v; restarting it", w.id, node, err),
+	})
 	w.unassign()
 	return nil
 }
@@ -204,11 +224,18 @@ func (c *workerSet) evictStalled(trainers []param.NodeID) int {
 		if !c.overdue(w) && !(c.stalled(w) && c.otherThan(w.node, trainers) != "") {
 			continue
 		}
-		c.emit(Event{Kind: "failure", Node: w.node, Workers: []param.Worker{w.id}, Round: w.status.Round,
-			Message: fmt.Sprintf("worker %d on node %s made no progress for %v: moving it to another node", w.id, w.node, c.now.Sub(w.lastProgress).Round(time.Second))})
+		c.emit(Event{
+			Kind:    "failure",
+			Node:    w.node,
+			Workers: []param.Worker{w.id},
+			Round:   w.status.Round,
+			Message: fmt.Sprintf("worker %d on node %s made no progress for %v: moving it to another node",
+				w.id, w.node, c.now.Sub(w.lastProgress).Round(time.Second)),
+		})
 		w.stalls++
 		if w.state == assigned {
-			w.target, w.avoid = c.otherThan(w.node, trainers), w.node
+			w.target = c.otherThan(w.node, trainers)
+			w.avoid = w.node
 		}
 		c.fence(w)
 		fenced = append(fenced, w)

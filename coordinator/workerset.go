@@ -66,7 +66,11 @@ func (w *worker) home() param.NodeID { return cmp.Or(w.target, w.node) }
 func (w *worker) hosted() bool { return w.state == assigned || w.state == releasing }
 
 // unassign leaves the worker without a trainer, so that the next placement fences and assigns it.
-func (w *worker) unassign() { w.state, w.node, w.target = unassigned, "", "" }
+func (w *worker) unassign() {
+	w.state = unassigned
+	w.node = ""
+	w.target = ""
+}
 
 // total is what a worker has spent under all of its assignments.
 func (w *worker) total() param.WorkerTime {
@@ -161,13 +165,15 @@ func (c *workerSet) lose(node param.NodeID) (lost []param.Worker) {
 	for _, w := range c.all {
 		switch {
 		case w.node == node && w.state == releasing:
-			lost, leaving = append(lost, w.id), append(leaving, w)
+			lost = append(lost, w.id)
+			leaving = append(leaving, w)
 			c.fence(w)
 		case w.node == node && w.state == assigned:
 			lost = append(lost, w.id)
 			w.unassign()
 		case w.target == node && w.state == releasing: // it can stay
-			w.state, w.target = assigned, ""
+			w.state = assigned
+			w.target = ""
 		case w.target == node:
 			w.target = ""
 		}
@@ -180,7 +186,15 @@ func (c *workerSet) lose(node param.NodeID) (lost []param.Worker) {
 func (c *workerSet) adopt(node param.NodeID, found []WorkerStatus) {
 	for _, s := range found {
 		if w := c.find(s.Worker); w != nil && (w.state == unassigned || w.status.Term < s.Term) {
-			*w = worker{id: w.id, state: assigned, term: s.Term, node: node, lastHost: node, status: s, lastProgress: c.now}
+			*w = worker{
+				id:           w.id,
+				state:        assigned,
+				term:         s.Term,
+				node:         node,
+				lastHost:     node,
+				status:       s,
+				lastProgress: c.now,
+			}
 		}
 	}
 }
@@ -196,5 +210,6 @@ func (c *workerSet) updateStatus(node param.NodeID, s WorkerStatus) {
 	if w.status != s { // time alone is no progress
 		w.lastProgress = c.now
 	}
-	w.status, w.status.Spent = s, spent
+	w.status = s
+	w.status.Spent = spent
 }

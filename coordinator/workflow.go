@@ -105,11 +105,22 @@ func newFitState(d *jobContext) *fitState {
 	checkpoints := &checkpointer{jobContext: d, ranges: ranges}
 	scan := &dataScan{jobContext: d, units: units}
 	return &fitState{
-		ranges: ranges, workers: workers, units: units, checkpoints: checkpoints, scan: scan,
-		placement: &Placement{jobContext: d, ranges: ranges, workers: workers, units: units, checkpoints: checkpoints, scan: scan},
-		planner:   &planner{jobContext: d, ranges: ranges, workers: workers},
-		model:     &modelSaver{jobContext: d, ranges: ranges},
-		recovery:  &recovery{jobContext: d, ranges: ranges, workers: workers, units: units, checkpoints: checkpoints},
+		ranges:      ranges,
+		workers:     workers,
+		units:       units,
+		checkpoints: checkpoints,
+		scan:        scan,
+		placement: &Placement{
+			jobContext:  d,
+			ranges:      ranges,
+			workers:     workers,
+			units:       units,
+			checkpoints: checkpoints,
+			scan:        scan,
+		},
+		planner:  &planner{jobContext: d, ranges: ranges, workers: workers},
+		model:    &modelSaver{jobContext: d, ranges: ranges},
+		recovery: &recovery{jobContext: d, ranges: ranges, workers: workers, units: units, checkpoints: checkpoints},
 	}
 }
 

@@ -114,7 +114,8 @@ func (t *Table) mostSuspect(open []edge, blames map[param.NodeID]blame, out map[
 // blamesTarget reports whether the node that cannot be reached is left out, whatever happens to the other end.
 func (t *Table) blamesTarget(e edge) bool { return e.From == t.coordinator || e.From == e.to }
 
-// reasons returns the links for which each node is left out. Most links between two such nodes are a reason for neither.
+// reasons returns the links for which each node is left out. Most links between two such nodes are a reason for
+// neither.
 func (t *Table) reasons(edges []edge, out map[param.NodeID]bool) map[param.NodeID][]Link {
 	links := map[param.NodeID][]Link{}
 	for _, e := range edges {

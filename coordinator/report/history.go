@@ -116,17 +116,19 @@ func (c *Curve) add(x, y float64) {
 	for len(c.Points) > 0 && c.Points[len(c.Points)-1][0] >= x { // epochs are repeated after a rollback
 		c.Points = c.Points[:len(c.Points)-1]
 	}
-	c.Points, c.skipped = append(c.Points, [2]float64{x, y}), (c.skipped+1)%c.Stride
+	c.Points = append(c.Points, [2]float64{x, y})
+	c.skipped = (c.skipped + 1) % c.Stride
 	if len(c.Points) > maxPoints && c.skipped == 0 {
 		for i := range maxPoints/2 + 1 {
 			c.Points[i] = c.Points[2*i]
 		}
-		c.Points, c.Stride = c.Points[:maxPoints/2+1], 2*c.Stride
+		c.Points = c.Points[:maxPoints/2+1]
+		c.Stride = 2 * c.Stride
 	}
 }
 
-// variableParts matches the variable parts of an event's message: numbers, hashes, node names and lists of them. It includes
-// a preceding plural s, so that "worker 1" and "workers 1, 2" fall into the same group.
+// variableParts matches the variable parts of an event's message: numbers, hashes, node names and lists of them. It
+// includes a preceding plural s, so that "worker 1" and "workers 1, 2" fall into the same group.
 var variableParts = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`s? ?(?:[\w.:\[\]-]*\d[\w.:µ\[\]-]*(?:,| and| to)? ?)+`)
 })
@@ -144,10 +146,16 @@ func (d *Digest) addToGroup(e artifact.Event) {
 		e.Message = strings.ToValidUTF8(e.Message[:maxMessage], "") + "…"
 	}
 	g.Count++
-	g.Latest = append(g.Latest[max(0, len(g.Latest)-maxLatest+1):], artifact.Event{Time: e.Time, Kind: e.Kind, Message: e.Message})
+	g.Latest = append(g.Latest[max(0, len(g.Latest)-maxLatest+1):], artifact.Event{
+		Time:    e.Time,
+		Kind:    e.Kind,
+		Message: e.Message,
+	})
 	d.Groups = append(d.Groups, g)
 	if len(d.Groups) > maxGroups { // evict the oldest group, sparing failures if possible
-		i := max(0, slices.IndexFunc(d.Groups[:maxGroups], func(o *EventGroup) bool { return o.Last().Kind != artifact.EventFailure }))
+		i := max(0, slices.IndexFunc(d.Groups[:maxGroups], func(o *EventGroup) bool {
+			return o.Last().Kind != artifact.EventFailure
+		}))
 		d.Groups = slices.Delete(d.Groups, i, i+1)
 	}
 }
@@ -179,7 +187,8 @@ func MainSet(m *artifact.Metrics) (plan.Set, artifact.MetricValues) {
 // MainMetric returns the name of the metric by which models of a kind are usually compared, or "" if there is none.
 func MainMetric(metrics artifact.MetricValues) string {
 	// The first of these that has a finite value is chosen.
-	for _, name := range strings.Fields("loss auc accuracy poisson_deviance gamma_deviance tweedie_deviance pinball_loss rmse perplexity explained ndcg_at_10") {
+	for _, name := range strings.Fields("loss auc accuracy poisson_deviance gamma_deviance tweedie_deviance " +
+		"pinball_loss rmse perplexity explained ndcg_at_10") {
 		if x, ok := metrics[name]; ok && !math.IsNaN(x) && !math.IsInf(x, 0) {
 			return name
 		}

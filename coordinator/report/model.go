@@ -23,16 +23,30 @@ type Describer interface {
 
 // Model returns model.json as far as the coordinator knows it. j is the job as it was submitted,
 // and version that of Parley. The caller adds the hash of the plan, which is slow to compute.
-func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version string, metrics map[plan.Set]map[string]float64) artifact.ModelDescription {
+func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version string,
+	metrics map[plan.Set]map[string]float64) artifact.ModelDescription {
 	p, linear := machine.SavedPlan()
 	train := p.Train
-	m := &artifact.Model{Kind: j.Model.Kind, Parley: version, Job: p.Job.Public().WithoutEarlier().WithoutPath().Canonical(), DataSHA256: train.SHA256,
-		Kernels: linalg.Kernels(), Columns: train.Columns, ZeroBased: train.ZeroBased, TableColumns: train.TableColumns,
-		Metrics: metricsOf(metrics), Threshold: machine.Threshold(), Intervals: machine.Intervals(),
+	m := &artifact.Model{
+		Kind:         j.Model.Kind,
+		Parley:       version,
+		Job:          p.Job.Public().WithoutEarlier().WithoutPath().Canonical(),
+		DataSHA256:   train.SHA256,
+		Kernels:      linalg.Kernels(),
+		Columns:      train.Columns,
+		ZeroBased:    train.ZeroBased,
+		TableColumns: train.TableColumns,
+		Metrics:      metricsOf(metrics),
+		Threshold:    machine.Threshold(),
+		Intervals:    machine.Intervals(),
 		LargestLabel: machine.LargestLabel(),
-		LabelOffset:  train.LabelOffset, MultiClass: j.Model.MultiClass, Tensors: artifact.TensorsOf(p.Layout)}
+		LabelOffset:  train.LabelOffset,
+		MultiClass:   j.Model.MultiClass,
+		Tensors:      artifact.TensorsOf(p.Layout),
+	}
 	if l := machine.Job().Model.RowLoss().Labels; l.AreClasses() {
-		m.Labels, m.LabelNames = train.LabelValues(), train.LabelNames()
+		m.Labels = train.LabelValues()
+		m.LabelNames = train.LabelNames()
 	}
 	if !j.IsStream() {
 		m.TrainedFiles = machine.Manifest().TrainedFiles()
@@ -52,9 +66,9 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 	return artifact.ModelDescription{Model: m, Scaling: p.Scaling, Sparsely: p.SparseSave()}
 }
 
-// ModelFiles returns the other files of a model by name: the feature transform, the baseline for drift and the vocabulary
-// of sparse rows. artifact.Save derives the vocabulary of a table from the transform. The files are valid while
-// train is reachable.
+// ModelFiles returns the other files of a model by name: the feature transform, the baseline for drift and the
+// vocabulary of sparse rows. artifact.Save derives the vocabulary of a table from the transform. The files are valid
+// while train is reachable.
 func ModelFiles(k *kind.Kind, train *plan.Manifest) map[string][]byte {
 	if !k.HasFeatures() { // ids get no vocabulary file, which would be slow to build
 		return map[string][]byte{artifact.TransformFile: train.WholeTransform()}

@@ -33,17 +33,51 @@ func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nod
 		decisions = append(decisions, d.JSON())
 	}
 	r := &artifact.Report{
-		Job: j.Name, Parley: version, ModelSHA256: x.SHA256, DataSHA256: x.DataSHA256, TestSHA256: hashOf(x.Test), PlanSHA256: x.Plan.Hash(),
-		Reproducible: j.Run.Consistency == "bsp", Consistency: j.Run.Consistency, Kernels: linalg.Kernels(),
-		Tables: plan.TablesOf(x.Train, x.Test), Rows: rows, Columns: x.Train.Columns, Epochs: x.Epochs, Rounds: uint64(x.Rounds), Objective: x.Objective,
-		Metrics:    metricsOf(x.Metrics),
-		Seconds:    artifact.Timings{Total: x.Total.Seconds(), Profile: x.ReadTime.Seconds(), Train: x.TrainTime.Seconds(), Evaluate: x.EvaluateTime.Seconds()},
-		Evaluation: artifact.Evaluations{Train: evaluation(x, plan.SetTrain), Test: evaluation(x, plan.SetTest), Holdout: evaluation(x, plan.SetHoldout)},
-		Split:      x.Split, Refit: x.Plan.Job.Refitted, Threshold: x.Threshold, FilteredRows: filteredRows(x),
-		HoldoutKeys: holdoutKeys(x.Train.Folds), Overrides: x.Overrides, StandardError: x.StandardError,
-		RowsPerSecond: perSecond(float64(rows)*x.Trained, x.TrainTime), Utilization: x.Utilization,
-		Bytes: artifact.Traffic{Pushed: x.Pushed, Pulled: x.Pulled}, Nodes: nodes, Restarts: x.Restarts, RoundsRepeated: uint64(x.Repeated),
-		UnknownFeatures: x.Unknown, QuarantinedRows: x.Quarantined, Stream: x.Stream, Decisions: decisions, Warnings: x.Warnings,
+		Job:          j.Name,
+		Parley:       version,
+		ModelSHA256:  x.SHA256,
+		DataSHA256:   x.DataSHA256,
+		TestSHA256:   hashOf(x.Test),
+		PlanSHA256:   x.Plan.Hash(),
+		Reproducible: j.Run.Consistency == "bsp",
+		Consistency:  j.Run.Consistency,
+		Kernels:      linalg.Kernels(),
+		Tables:       plan.TablesOf(x.Train, x.Test),
+		Rows:         rows,
+		Columns:      x.Train.Columns,
+		Epochs:       x.Epochs,
+		Rounds:       uint64(x.Rounds),
+		Objective:    x.Objective,
+		Metrics:      metricsOf(x.Metrics),
+		Seconds: artifact.Timings{
+			Total:    x.Total.Seconds(),
+			Profile:  x.ReadTime.Seconds(),
+			Train:    x.TrainTime.Seconds(),
+			Evaluate: x.EvaluateTime.Seconds(),
+		},
+		Evaluation: artifact.Evaluations{
+			Train:   evaluation(x, plan.SetTrain),
+			Test:    evaluation(x, plan.SetTest),
+			Holdout: evaluation(x, plan.SetHoldout),
+		},
+		Split:           x.Split,
+		Refit:           x.Plan.Job.Refitted,
+		Threshold:       x.Threshold,
+		FilteredRows:    filteredRows(x),
+		HoldoutKeys:     holdoutKeys(x.Train.Folds),
+		Overrides:       x.Overrides,
+		StandardError:   x.StandardError,
+		RowsPerSecond:   perSecond(float64(rows)*x.Trained, x.TrainTime),
+		Utilization:     x.Utilization,
+		Bytes:           artifact.Traffic{Pushed: x.Pushed, Pulled: x.Pulled},
+		Nodes:           nodes,
+		Restarts:        x.Restarts,
+		RoundsRepeated:  uint64(x.Repeated),
+		UnknownFeatures: x.Unknown,
+		QuarantinedRows: x.Quarantined,
+		Stream:          x.Stream,
+		Decisions:       decisions,
+		Warnings:        x.Warnings,
 	}
 	r.Window = x.Train.Window
 	r.Publication = x.Publication
@@ -63,7 +97,11 @@ func startFrom(p *plan.Plan) *artifact.StartFrom {
 	if p.Reuse().WhyFromScratch() != "" {
 		return nil
 	}
-	return &artifact.StartFrom{ModelSHA256: p.Job.StartingPoint.SHA256(), Parameters: p.Reuse().WhyNotParameters() == "", Searched: p.Reuse().Searched()}
+	return &artifact.StartFrom{
+		ModelSHA256: p.Job.StartingPoint.SHA256(),
+		Parameters:  p.Reuse().WhyNotParameters() == "",
+		Searched:    p.Reuse().Searched(),
+	}
 }
 
 // hashOf returns the hash of a dataset's rows, "" if there is no such dataset.
@@ -90,8 +128,11 @@ func filteredRows(x coordinator.Result) (rows map[plan.Set]int64) {
 
 // metricsOf arranges the metrics of each set of rows as the report and model.json have them.
 func metricsOf(m map[plan.Set]map[string]float64) artifact.Metrics {
-	return artifact.Metrics{Train: artifact.MetricValues(m[plan.SetTrain]), Test: artifact.MetricValues(m[plan.SetTest]),
-		Holdout: artifact.MetricValues(m[plan.SetHoldout])}
+	return artifact.Metrics{
+		Train:   artifact.MetricValues(m[plan.SetTrain]),
+		Test:    artifact.MetricValues(m[plan.SetTest]),
+		Holdout: artifact.MetricValues(m[plan.SetHoldout]),
+	}
 }
 
 // perSecond returns a rate, or 0 if no time was measured.
@@ -115,7 +156,11 @@ func describeClasses(r *artifact.Report, x coordinator.Result) {
 		r.PositiveClass = classes[1]
 	}
 	all := r.Evaluation
-	for set, e := range map[plan.Set]*artifact.Evaluation{plan.SetTrain: all.Train, plan.SetTest: all.Test, plan.SetHoldout: all.Holdout} {
+	for set, e := range map[plan.Set]*artifact.Evaluation{
+		plan.SetTrain:   all.Train,
+		plan.SetTest:    all.Test,
+		plan.SetHoldout: all.Holdout,
+	} {
 		if e == nil {
 			continue
 		}
@@ -145,8 +190,13 @@ func evaluation(x coordinator.Result, set plan.Set) *artifact.Evaluation {
 		return e
 	}
 	for i, b := range s.Calibration {
-		e.Calibration = append(e.Calibration, artifact.CalibrationBin{From: float64(i) / metric.Bins, To: float64(i+1) / metric.Bins,
-			Rows: b.Rows, Positives: b.Positives, MeanProbability: b.Sum / float64(max(1, b.Rows))})
+		e.Calibration = append(e.Calibration, artifact.CalibrationBin{
+			From:            float64(i) / metric.Bins,
+			To:              float64(i+1) / metric.Bins,
+			Rows:            b.Rows,
+			Positives:       b.Positives,
+			MeanProbability: b.Sum / float64(max(1, b.Rows)),
+		})
 	}
 	return e
 }
