@@ -7,8 +7,19 @@ import (
 	"parley/internal/rows/batch"
 )
 
-// Accumulate implements trainer.GradientAccumulator.
-func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, weights []float32, gradient, diagonal, rowHessians []float64) (n int64, loss float64) {
+// This file has the sums over rows that full-batch optimizers, such as package newton, ask the workers for: the
+// gradient, the Hessian or its diagonal, and Hessian-vector products. Package trainer calls them in each pass. They use
+// the smoothed loss, and leave the penalty to the servers.
+//
+// Every vector has an element for each column, and then one for the bias. keep selects the rows that count, such as
+// those outside a validation fold. With x a row's values followed by 1, and h the second derivative of its loss times
+// its weight, the Hessian is the sum of h·x·xᵀ.
+
+// Accumulate implements trainer.GradientAccumulator. It adds the rows' gradients at weights to gradient, and returns
+// their number and loss. It also adds the Hessian's diagonal to diagonal, and stores each row's h in rowHessians,
+// unless these are nil.
+func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, weights []float32,
+	gradient, diagonal, rowHessians []float64) (n int64, loss float64) {
 	if diagonal == nil && rowHessians == nil {
 		return m.accumulate(rows, keep, weights, gradient, nil)
 	}
@@ -38,11 +49,12 @@ func (m *Model) accumulate(rows *batch.CSR, keep func(i int) bool, weights []flo
 		weight := 1.0
 		if rows.Weights != nil {
 			weight = float64(rows.Weights[i])
-			l, g = float64(l*weight), float64(g*weight)
+			l = float64(l * weight)
+			g = float64(g * weight)
 		}
 		n++
 		loss += l
-		lo, hi := rows.Offsets[i], rows.Offsets[i+1]-uint32(unknown)
+		lo, hi := rows.Offsets[i], rows.Offsets[i+1]-uint32(unknown) // unknown columns come last in a row
 		linalg.ScatterAxpy(gradient, rows.Columns[lo:hi], rows.Values[lo:hi], g)
 		gradient[d] += g
 		if visit != nil {
@@ -63,8 +75,10 @@ func (m *Model) RowHessians(rowHessians []float64, rows *batch.CSR, point []floa
 	}
 }
 
-// Product implements trainer.HessianMultiplier.
-func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, rowHessians []float64, direction []float32, product []float64) (n int64) {
+// Product implements trainer.HessianMultiplier. It adds the Hessian times direction to product, as the sum of
+// h·(x·direction)·x, and returns the number of rows. rowHessians has each row's h.
+func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, rowHessians []float64, direction []float32,
+	product []float64) (n int64) {
 	d := len(product) - 1
 	for i, c := range rowHessians {
 		if !keep(i) {
@@ -79,13 +93,17 @@ func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, rowHessians []fl
 	return n
 }
 
-// DampedHessian implements trainer.DampedHessian.
-func (m *Model) DampedHessian(rows *batch.CSR, keep func(i int) bool, point []float32, damping float64, gradient []float64,
-	hessian *gram.Sum) (n int64, loss float64) {
-	corner, damps := m.smooth.(objective.Barrier)
+// DampedHessian implements trainer.DampedHessian. It is like Accumulate, but adds the whole Hessian to hessian. A row
+// far from the decision boundary has next to no curvature, so a plain Newton step could throw it far across. If the
+// loss is an objective.Barrier, each row therefore gets further curvature, in proportion to damping and to the mean
+// square of its values. That changes the steps, but neither the gradient nor the optimum.
+func (m *Model) DampedHessian(rows *batch.CSR, keep func(i int) bool, point []float32, damping float64,
+	gradient []float64, hessian *gram.Sum) (n int64, loss float64) {
+	barrier, damps := m.smooth.(objective.Barrier)
 	return m.accumulate(rows, keep, point, gradient, func(i int, columns []uint32, values []float32, margin, h float64) {
 		if damps && damping > 0 {
-			h += float64(damping * gram.MeanSquare(values) * corner.Barrier(margin, rows.Labels[i]) * batch.Weight(rows.Weights, i))
+			h += float64(damping * gram.MeanSquare(values) * barrier.Barrier(margin, rows.Labels[i]) *
+				batch.Weight(rows.Weights, i))
 		}
 		hessian.Add(columns, values, h)
 	})

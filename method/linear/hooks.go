@@ -9,10 +9,15 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// This file has what linear models add to the life cycle of a job apart from training: a pilot fit before it, and the
+// explanation of a prediction after it.
+
 // Hooks are the kind.Hooks of logistic and linear regression.
 type Hooks struct{}
 
-// Prepare chooses the L2 strength by a pilot fit to the sample.
+// Prepare runs on the trainer that has the sample of the rows, before training. For a regression or two classes, it
+// lets a pilot fit to the sample choose an L2 strength, and records that in found, from which the job's defaults are
+// derived. choice.LinearPilot decides whether the job needs one.
 func (Hooks) Prepare(_ context.Context, s *choice.Sample, found *plan.SampleStatistics) error {
 	if s.Job.Model.RowLoss().Labels == objective.Numbers || len(s.Labels) == 2 {
 		found.Statistics.Precision = choice.LinearPilot.Precision(s.Job, s.Sample, found.Statistics)
@@ -20,7 +25,8 @@ func (Hooks) Prepare(_ context.Context, s *choice.Sample, found *plan.SampleStat
 	return nil
 }
 
-// Explain appends the terms of a row's margin, weight × value, to dst.
+// Explain appends the terms of a row's margin, weight × value, to dst. Package predict calls it to show how much each
+// feature contributes to a prediction. columns and values are the row's nonzeros, and weights is the whole model.
 func (*Model) Explain(dst []batch.Contribution, columns []uint32, values, weights []float32) []batch.Contribution {
 	for i, column := range columns {
 		dst = append(dst, batch.Contribution{Column: column, Value: weights[column] * values[i]})

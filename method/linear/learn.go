@@ -5,8 +5,13 @@ import (
 	"parley/internal/rows/batch"
 )
 
+// This file is mini-batch training. In each round, a worker pulls the state of the columns that its batch uses, calls
+// Learn, and pushes the result. The batch is a batch.Block, whose rows index these columns alone, with the bias as one
+// of them. The state has all their weights first, followed by the update rule's accumulators, if workers pull any.
+
 // Learn implements trainer.Learner. With local steps it takes one step per row, and contributes the change of the
-// state. Otherwise it contributes the gradient. The loss is progressive: each row's is measured before its own step.
+// state. Otherwise it contributes the sum of the rows' gradients. Either way the contribution overwrites state. The
+// loss is the sum over the rows, and is progressive: each row's is measured before its own step.
 func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, loss float64) {
 	pulled := 1
 	if m.step != nil {
@@ -16,8 +21,9 @@ func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, 
 		panic("linear: the state does not fit the block")
 	}
 	if a, ok := m.step.(AdaptiveStepper); ok {
-		a.LearnRows(state, b.Offsets, b.Index, b.Values, b.Round, m.loss.TypicalSquaredGradient(), func(i int, margin float64) float32 {
-			l, gradient := m.at(b, i, margin)
+		typical := m.loss.TypicalSquaredGradient()
+		a.LearnRows(state, b.Offsets, b.Index, b.Values, b.Round, typical, func(i int, margin float64) float32 {
+			l, gradient := m.rowLoss(b, i, margin)
 			loss += l
 			return gradient
 		})
@@ -26,34 +32,33 @@ func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, 
 	before := m.scratch.Get().(*[]float32)
 	*before = append((*before)[:0], state...)
 	if m.step != nil {
-		loss = m.steps(b, state)
+		loss = m.takeSteps(b, state)
 		linalg.SubFrom(state, *before)
 	} else {
 		clear(state)
-		loss = m.gradient(b, *before, state)
+		loss = m.addGradient(b, *before, state)
 	}
 	m.scratch.Put(before)
 	return state, loss
 }
 
-// steps takes one local step per row, and returns the progressive loss.
-func (m *Model) steps(b *batch.Block, state []float32) (loss float64) {
+// takeSteps takes one local step per row, and returns the progressive loss.
+func (m *Model) takeSteps(b *batch.Block, state []float32) (loss float64) {
 	n := len(b.Columns)
 	for i := range b.Labels {
 		index, values := row(b, i)
-		l, gradient := m.at(b, i, linalg.GatherDot(index, values, state[:n:n]))
+		l, gradient := m.rowLoss(b, i, linalg.GatherDot(index, values, state[:n:n]))
 		loss += l
 		m.step.Step(state, n, index, values, gradient)
 	}
 	return loss
 }
 
-// gradient adds the gradient of the row losses at the weights to sum and returns
-// the loss.
-func (m *Model) gradient(b *batch.Block, weights, sum []float32) (loss float64) {
+// addGradient adds the gradient of the row losses at the weights to sum, and returns the loss.
+func (m *Model) addGradient(b *batch.Block, weights, sum []float32) (loss float64) {
 	for i := range b.Labels {
 		index, values := row(b, i)
-		l, gradient := m.at(b, i, linalg.GatherDot(index, values, weights))
+		l, gradient := m.rowLoss(b, i, linalg.GatherDot(index, values, weights))
 		loss += l
 		// An SGD step with the rate -1 adds gradient·x to sum exactly.
 		linalg.ScatterSGD(sum, index, values, gradient, -1)
@@ -61,17 +66,19 @@ func (m *Model) gradient(b *batch.Block, weights, sum []float32) (loss float64) 
 	return loss
 }
 
+// row returns the nonzeros of row i. The index counts the block's own columns.
 func row(b *batch.Block, i int) (index []uint32, values []float32) {
 	lo, hi := b.Offsets[i], b.Offsets[i+1]
 	return b.Index[lo:hi], b.Values[lo:hi]
 }
 
-// at returns the loss of row i at a margin, and its derivative, both multiplied by the row's weight.
-func (m *Model) at(b *batch.Block, i int, margin float64) (loss float64, gradient float32) {
+// rowLoss returns the loss of row i at a margin, and its derivative, both multiplied by the row's weight.
+func (m *Model) rowLoss(b *batch.Block, i int, margin float64) (loss float64, gradient float32) {
 	loss, g := m.loss.Gradient(b.Margin(i, margin), b.Labels[i])
 	if b.Weights != nil {
 		w := float64(b.Weights[i])
-		loss, g = float64(loss*w), float64(g*w)
+		loss = float64(loss * w)
+		g = float64(g * w)
 	}
 	return loss, float32(g)
 }

@@ -1,10 +1,3 @@
-// Package linear has the linear models. The margin of a row is the dot product of its
-// values and the weights, plus the bias. The kinds differ only in their loss (package objective).
-//
-// The objective is the mean of the row losses + l2/2·‖w‖² + l1·‖w‖₁. Servers apply the
-// penalties. Package trainer gives a Model blocks to learn from, and data shards to
-// evaluate. Prediction calls Predict. Margins are float64, and weights and values are
-// float32.
 package linear
 
 import (
@@ -12,6 +5,10 @@ import (
 
 	"parley/internal/numeric/objective"
 )
+
+// This file has Model, the worker's side of a linear model, and the interfaces through which it takes steps. The update
+// rules of package ps/optim implement these. A key is one parameter, and a row's margin is its dot product with the
+// weights, plus the bias.
 
 // Stepper is the interface to an update rule such as SGD or AdaGrad. Its state has several floats (slots) for each of n
 // keys: slot s of key i is state[s*n+i], and slot 0 is the weight itself.
@@ -30,16 +27,17 @@ type AdaptiveStepper interface {
 	// LearnRows takes a step for each row, and replaces the state by its change. offsets, index and values are those of
 	// the round's batch.Block. gradient returns the derivative of row i's loss at a margin, and typical is the square
 	// of a typical derivative, or 0.
-	LearnRows(state []float32, offsets, index []uint32, values []float32, round int64, typical float64, gradient func(i int, margin float64) float32)
+	LearnRows(state []float32, offsets, index []uint32, values []float32, round int64, typical float64,
+		gradient func(i int, margin float64) float32)
 }
 
-// Model learns and predicts. It holds no parameters; any number of goroutines
-// may use it at once.
+// Model learns (learn.go, fullbatch.go) and predicts (predict.go). It holds no parameters: trainers pass in those that
+// they have pulled. Any number of goroutines may use it at once.
 type Model struct {
-	loss    *objective.Objective
-	smooth  objective.Function // the loss, smoothed if necessary, for full-batch sums
-	step    Stepper            // nil if workers contribute gradients instead of local steps
-	scratch sync.Pool          // *[]float32 buffers for a copy of the pulled state
+	loss    *objective.Objective // the exact loss and its link, for mini-batches, metrics and predictions
+	smooth  objective.Function   // the loss, smoothed if necessary, for full-batch sums
+	step    Stepper              // nil if workers contribute gradients instead of local steps
+	scratch sync.Pool            // *[]float32 buffers for a copy of the pulled state
 }
 
 // New returns a model for a loss with one margin per row. Learn takes local steps with the rule, or computes gradients
@@ -57,10 +55,12 @@ func New(loss *objective.Objective, rule Stepper) *Model {
 // (objective.Smoothing.Sharp). Call it before the model is used.
 func (m *Model) Sharpen() { m.smooth = m.loss.Smoothed(objective.Smoothing{Sharp: true}) }
 
-// Smooth implements trainer.Smoother.
+// Smooth implements trainer.Smoother. It sets the width over which full-batch sums round the corner of the pinball
+// loss. No other call may run at the same time.
 func (m *Model) Smooth(width float64) { m.smooth = m.loss.Smoothed(objective.Smoothing{Width: width}) }
 
-// DeriveAll is objective.DeriveAll with the smoothed loss.
+// DeriveAll computes the smoothed loss and its first two derivatives for many rows at once, as objective.DeriveAll
+// does. Package quasinewton calls it.
 func (m *Model) DeriveAll(losses, margins, hessians []float64, labels []float32) {
 	objective.DeriveAll(m.smooth, losses, margins, hessians, labels)
 }

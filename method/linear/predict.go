@@ -10,6 +10,10 @@ import (
 	"parley/internal/rows/coded"
 )
 
+// This file applies a linear model to rows: trainers call the Evaluate methods to compute metrics, and package predict
+// calls Predict. In all of them, weights is the whole model: a weight for each column, and then the bias. keep selects
+// the rows that count, such as those of the holdout.
+
 // Evaluate implements trainer.Model. Nonzeros in unknown columns are ignored, and counted.
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
 	scored := objective.NewScored(rows.Rows())
@@ -23,14 +27,17 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 	m.loss.Observe(into, scored)
 }
 
+// multipliers holds the scratch memory for multiplying coded blocks.
 var multipliers = sync.Pool{New: func() any { return new(coded.Multiplier) }}
 
-// EvaluateBlock implements trainer.BlockEvaluator.
+// EvaluateBlock implements trainer.BlockEvaluator. It is Evaluate for a coded block, which has some features in coded
+// Fields and the others as sparse rows. A margin is the sum of both parts.
 func (m *Model) EvaluateBlock(b *coded.Block, keep func(i int) bool, weights []float32, into *metric.Summary) {
 	m.EvaluateBlockFrom(make([]float64, b.Rows()), b, keep, weights, into)
 }
 
-// EvaluateBlockFrom is EvaluateBlock for rows that have a part of their margins already. It overwrites these.
+// EvaluateBlockFrom is EvaluateBlock for rows that have a part of their margins already, as from the curves of an
+// additive model. It overwrites margins.
 func (m *Model) EvaluateBlockFrom(margins []float64, b *coded.Block, keep func(i int) bool, weights []float32,
 	into *metric.Summary) {
 	multiplier := multipliers.Get().(*coded.Multiplier)
@@ -55,7 +62,8 @@ func (m *Model) Predict(dst []float32, rows *batch.CSR, weights []float32) []flo
 	return dst
 }
 
-// marginOf returns the margin of row i, and the number of its nonzeros in columns that the model does not know.
+// marginOf returns the margin of row i, including its offset if it has one, and the number of its nonzeros in columns
+// that the model does not know.
 func marginOf(rows *batch.CSR, i int, weights []float32) (margin float64, unknown int) {
 	d := len(weights) - 1
 	index, values, unknown := rows.Known(i, d)

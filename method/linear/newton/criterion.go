@@ -6,26 +6,34 @@ import (
 	"parley/internal/linalg"
 )
 
-// With many rows for each parameter, the penalty is chosen without holding rows out. Near the
-// optimum the loss is quadratic, so the exact Hessian tells both the training loss and the
-// effective degrees of freedom for every penalty, at no further pass. The criterion is AIC, or
-// generalized cross-validation for the squared loss (Golub, Heath, Wahba, Technometrics 1979).
+// This file lets a GLM choose its L2 strength by an information criterion, without holding rows out. That needs the
+// exact Hessian and many rows for each parameter. GLM.stepExactly calls it near the optimum. There the loss is
+// quadratic, so the Hessian tells both the training loss and the effective degrees of freedom for every strength, at no
+// further pass. The criterion is AIC, or generalized cross-validation for the squared loss (Golub, Heath, Wahba,
+// Technometrics 1979).
+
+// The criterion is evaluated on a grid of levels. A level multiplies the initial L2 strength by 10^level. A point of
+// the grid costs no pass, so the grid is wide and fine.
+const (
+	lowestLevel  = -9.0
+	highestLevel = 8.0
+	levelStep    = 0.125 // a factor of 1.33
+)
 
 const (
-	// The criterion is evaluated on this grid of levels. A level multiplies the initial L2 strength by 10^level.
-	lowestLevel, highestLevel, levelStep = -9.0, 8.0, 0.125
 	// maxSelections limits how often the penalty is chosen. Each change moves the optimum, and with it the Hessian on
-	// which the choice was based.
+	// which the choice was based, and costs further passes.
 	maxSelections = 3
 	// The penalty is chosen only near the optimum, where the quadratic model is accurate: when a Newton step predicts a
 	// decrease of at most this fraction of the total decrease so far (the gain).
 	nearlyQuadratic = 1e-3
 	// Damped steps stay where the quadratic model is accurate, so with damping the penalty is chosen sooner: when the
 	// predicted decrease is at most dampedGain of the gain and dampedObjective of the objective.
-	dampedGain, dampedObjective = 0.01, 0.05
+	dampedGain      = 0.01
+	dampedObjective = 0.05
 )
 
-// shouldSelectPenalty reports whether it is time to choose a penalty.
+// shouldSelectPenalty reports whether it is time to choose a penalty, given the decrease of the objective that is left.
 func (g *GLM) shouldSelectPenalty(decrease float64) bool {
 	gain := max(g.initial-g.objective, g.noise(g.objective))
 	small := nearlyQuadratic * gain
@@ -39,23 +47,25 @@ func (g *GLM) shouldSelectPenalty(decrease float64) bool {
 func (g *GLM) selectPenalty(totals []float64) bool {
 	loss := g.loss / g.weight
 	path := g.newRidgePath(loss)
-	level, least := g.level, math.Inf(1)
+	level := g.level
+	least := math.Inf(1)
 	for at := highestLevel; at >= lowestLevel; at -= levelStep {
 		fit, freedom := path.at(timesPowerOfTen(g.l2, at))
-		score := fit + float64(freedom*g.noise(fit))
-		if rest := 1 - freedom/g.Rows; g.Dispersion == 0 {
+		score := fit + float64(freedom*g.noise(fit))       // AIC, in units of the mean loss
+		if rest := 1 - freedom/g.Rows; g.Dispersion == 0 { // the squared loss gets generalized cross-validation
 			score = max(fit, 0) / float64(rest*rest)
 		}
 		if score < least-float64(0.01*g.noise(max(fit, 0))) { // on a near tie, keep the stronger penalty
-			level, least = at, score
+			level = at
+			least = score
 		}
 	}
 	change := math.Abs(level - g.level)
 	g.selections++
-	if change <= 1 {
+	if change <= 1 { // a factor of up to 10 moves the optimum too little to choose again
 		g.selections = maxSelections
 	}
-	if change <= 2*levelStep {
+	if change <= 2*levelStep { // not worth further passes
 		return false
 	}
 	g.level = level
@@ -66,13 +76,19 @@ func (g *GLM) selectPenalty(totals []float64) bool {
 // ridgePath is the quadratic approximation of the loss around a point, minimized over the biases. It is expressed in
 // the Hessian's eigenvectors, in which the optimum for any L2 strength has a closed form.
 type ridgePath struct {
-	loss, biases                     float64
-	eigenvalues, gradient, distances []float64
+	loss        float64   // the mean loss at the point, once the biases are optimal
+	biases      float64   // the number of parameters without a penalty, each of which is a degree of freedom
+	eigenvalues []float64 // those of the Hessian of the regularized weights
+	gradient    []float64 // the gradient of the loss along each eigenvector
+	distances   []float64 // the point's distance along each from the weights that the penalty pulls towards
 }
 
+// newRidgePath returns the path around the trial point, whose mean loss is loss.
 func (g *GLM) newRidgePath(loss float64) *ridgePath {
-	n, penalized := g.Keys, g.Penalized
-	h, gradient := g.hessian(hessianJitter), linalg.Doubles(g.Slot(slotProduct))
+	n := g.Keys
+	penalized := g.Penalized
+	h := g.hessian(hessianJitter)
+	gradient := linalg.Doubles(g.Slot(slotProduct))
 	for b := n - 1; b >= penalized; b-- { // Gaussian elimination of the biases
 		pivot := h[b*n+b]
 		if !(pivot > 0) {
@@ -85,11 +101,15 @@ func (g *GLM) newRidgePath(loss float64) *ridgePath {
 			gradient[i] += float64(share * gradient[b])
 		}
 	}
-	for i := range penalized {
+	for i := range penalized { // pack the block of the weights into a square matrix
 		copy(h[i*penalized:], h[i*n:i*n+penalized])
 	}
-	p := &ridgePath{loss: loss, biases: float64(n - penalized),
-		gradient: make([]float64, penalized), distances: make([]float64, penalized)}
+	p := &ridgePath{
+		loss:      loss,
+		biases:    float64(n - penalized),
+		gradient:  make([]float64, penalized),
+		distances: make([]float64, penalized),
+	}
 	if penalized == 0 {
 		return p
 	}
@@ -105,7 +125,8 @@ func (g *GLM) newRidgePath(loss float64) *ridgePath {
 
 // at returns the training loss and the effective degrees of freedom at the optimum for a penalty.
 func (p *ridgePath) at(l2 float64) (loss, freedom float64) {
-	loss, freedom = p.loss, p.biases
+	loss = p.loss
+	freedom = p.biases
 	for i, e := range p.eigenvalues {
 		e = math.Abs(e) // below 0 only by rounding
 		step := -(p.gradient[i] + float64(l2*p.distances[i])) / (e + l2)

@@ -8,21 +8,26 @@ import (
 	"parley/ps/optim"
 )
 
-// Cross-validation of the penalty. For each fold, GLM follows the regularization path: it begins
-// at the strongest penalty, divides it by ten from level to level, and starts each model from the
-// one before. The task ValidationLoss gives the loss of the fold's held-out rows. The level with the least
-// sum of these, refined by a parabola, is then trained on all rows. All ranges get the same losses,
-// so they choose alike.
+// This file lets a GLM choose its L2 strength by cross-validation. For each fold in turn, it follows the regularization
+// path: it begins at the strongest penalty, level 0, divides it by ten from level to level, and starts each model from
+// the one before. When a model has converged, a pass with the task ValidationLoss gives the loss of the fold's held-out
+// rows, and GLM.Move calls recordFoldLoss. The level with the least sum of these losses, refined by a parabola, is then
+// trained on all rows. All ranges get the same losses, so they choose alike.
+//
+// Levels count upwards here, whereas GLM.level is the exponent of 10, and so their negative. The thresholds trade
+// passes against the risk of missing a better level.
 
 const (
-	// A fold's path ends when its validation loss exceeds the lowest so far by clearRise times the null model's loss. A
-	// thorough search continues up to steepRise, since nearly collinear features may carry a signal that only a much
+	// A fold's path ends when its validation loss exceeds the lowest so far by clearRise times the null model's loss.
+	clearRise = 0.01
+	// A thorough search continues up to steepRise, since nearly collinear features may carry a signal that only a much
 	// weaker penalty lets through.
-	clearRise, steepRise = 0.01, 0.25
+	steepRise = 0.25
 	// The path also ends when a level lowers the validation loss by less than this fraction of the total improvement so
 	// far.
 	littleGain = 0.002
-	// Levels whose total losses differ by less than tieNats count as equally good.
+	// Levels whose total losses differ by less than tieNats count as equally good. A nat is a unit of log-likelihood,
+	// and a fraction of one over all rows is no evidence.
 	tieNats = 0.3
 	// weakCost is the nats of log-likelihood that each level beyond MinLevels must gain to be chosen. Without it, a
 	// category that has no positive label would favor ever weaker penalties: its held-out rows have none either, so
@@ -40,11 +45,12 @@ func (g *GLM) fold() int {
 
 // recordFoldLoss takes the loss of the held-out rows, and begins the next model.
 func (g *GLM) recordFoldLoss() {
-	level, weight := int(-g.level), g.weight
+	level := int(-g.level)
+	weight := g.weight
 	path := g.path[:level+1]
 	path[level] = g.loss / max(weight, math.SmallestNonzeroFloat64)
 	g.restart()
-	late := g.late()
+	late := g.lowOnPasses()
 	if !late && g.tryWeakerPenalty(path) {
 		g.level--
 		return
@@ -67,13 +73,17 @@ func (g *GLM) recordFoldLoss() {
 	}
 }
 
-// late reports whether the remaining passes are needed for the final model.
-func (g *GLM) late() bool { return 3*g.passes > 2*g.maxPasses }
+// lowOnPasses reports whether the search has to end, because the last third of the job's passes is kept for the final
+// model.
+func (g *GLM) lowOnPasses() bool { return 3*g.passes > 2*g.maxPasses }
 
-// tryWeakerPenalty reports whether a weaker penalty is worth trying after a path of losses.
+// tryWeakerPenalty reports whether a weaker penalty is worth trying. path has the mean validation loss at each level so
+// far.
 func (g *GLM) tryWeakerPenalty(path []float64) bool {
-	level, least := len(path)-1, slices.Min(path)
-	last, sums := path[level], g.heldOutLoss[:g.depth]
+	level := len(path) - 1
+	least := slices.Min(path)
+	last := path[level]
+	sums := g.heldOutLoss[:g.depth]
 	switch {
 	case level+1 >= min(g.Levels, param.MaxLevels):
 		return false
@@ -87,6 +97,8 @@ func (g *GLM) tryWeakerPenalty(path []float64) bool {
 	case level+1 < g.MinLevels:
 		return true
 	}
+	// The squared loss, whose Dispersion is 0, can fall towards 0. So there a gain also counts relative to what is
+	// left.
 	gain := path[level-1] - last
 	return gain > littleGain*min(path[0]-least, g.NullLoss) || g.Dispersion == 0 && gain > 10*littleGain*last
 }
@@ -94,8 +106,10 @@ func (g *GLM) tryWeakerPenalty(path []float64) bool {
 // bestLevel returns the level with the lowest validation loss over the folds, preferring the stronger penalty on a tie.
 // The result is fractional, since it is interpolated between the neighboring levels.
 func (g *GLM) bestLevel() float64 {
-	sums, weight := slices.Clone(g.heldOutLoss[:g.depth]), g.heldOutWeight
-	// The losses of foldSearch are predictions, which can be below 0 for a nearly perfect fit. No level would then be good.
+	sums := slices.Clone(g.heldOutLoss[:g.depth])
+	weight := g.heldOutWeight
+	// nat is one nat of log-likelihood in the units of sums. The losses of foldSearch are predictions, which can be
+	// below 0 for a nearly perfect fit. A negative nat would then make no level good.
 	nat := max(0, float64(g.noise(slices.Min(sums)/max(weight, math.SmallestNonzeroFloat64))*weight))
 	for level := range sums {
 		sums[level] += float64(weakCost * nat * float64(max(0, level-g.MinLevels)))

@@ -7,14 +7,22 @@ import (
 	"parley/ps/optim"
 )
 
-// hessianJitter is the relative increase of the exact Hessian's diagonal. It covers the float32 rounding errors, which
-// could otherwise make the matrix indefinite.
+// This file computes the Newton steps of a GLM from the exact Hessian, which suits models with few parameters (keys).
+// Workers then push the whole matrix with the gradient, and one range has all keys. GLM.Gather passes the sums to
+// gatherExact, and after each accepted point stepExactly solves for the next step by a Cholesky factorization. So each
+// trial point costs a single pass.
+//
+// The prior is the weights that the L2 penalty pulls towards: 0, or those of a warm start.
+
+// hessianJitter is the relative increase of the exact Hessian's diagonal. At four times the relative rounding error of
+// a float32, it covers the errors of the workers' sums, which could otherwise make the matrix indefinite.
 const hessianJitter = 1.0 / (1 << 22)
 
 // gatherExact takes the gradient of a trial point and the Hessian. slotProduct gets the gradient
 // of the loss alone, and slotResidual that of the objective.
 func (g *GLM) gatherExact(sums []float32, loss, weight float64) {
-	g.loss, g.weight = loss, max(weight, math.SmallestNonzeroFloat64)
+	g.loss = loss
+	g.weight = max(weight, math.SmallestNonzeroFloat64)
 	scale := 1 / g.weight
 	g.MeanGradient(g.Slot(slotProduct), sums, scale, nil, 0)
 	g.MeanGradient(g.State[slotExact*g.Keys:][:g.Keys*g.Keys], sums[g.Keys:], scale, nil, 0)
@@ -71,19 +79,28 @@ func (g *GLM) stepExactly(totals []float64) {
 }
 
 // Damping adds curvature to each row (objective.Barrier), which shortens Newton steps while the optimum is far away.
-// Its target is dampingShare of the predicted decrease, much as an interior point method ties its barrier to the
-// duality gap. A rejected step multiplies the damping by dampingRise. An accepted step multiplies it by dampingFall, or
-// lowers it further if the predicted decrease is already very small, but never below the target.
-const dampingShare, dampingRise, dampingFall = 0.05, 3, 0.3
+// More of it costs passes by short steps, and less by rejected ones.
+const (
+	// The target of the damping is dampingShare of the predicted decrease, much as an interior point method ties its
+	// barrier to the duality gap.
+	dampingShare = 0.05
+	// A rejected step multiplies the damping by dampingRise.
+	dampingRise = 3
+	// An accepted step multiplies it by dampingFall, or lowers it further if the predicted decrease is already very
+	// small, but never below the target.
+	dampingFall = 0.3
+)
 
 func (g *GLM) targetDamping() float64 { return dampingShare * min(g.NullLoss, -g.predicted) }
 
+// raiseDamping follows a rejected step. A loss without a barrier is never damped.
 func (g *GLM) raiseDamping() {
 	if g.Barrier > 0 {
 		g.damping = min(g.NullLoss, dampingRise*max(g.damping, g.targetDamping()))
 	}
 }
 
+// lowerDamping follows an accepted step.
 func (g *GLM) lowerDamping() {
 	if g.Barrier > 0 {
 		// The floor is too small to matter: summed over all rows, it is a fraction of one row's curvature.
@@ -112,9 +129,12 @@ func (g *GLM) solve(l2 float64) float64 {
 		if dependent != nil {
 			continue
 		}
+		// With H = L·Lᵀ and the gradient g, the first solve gives L⁻¹·g, whose squared norm is the curvature along the
+		// step. The second gives H⁻¹·g, the negative of the step.
 		step := g.penalizedGradient(l2)
 		linalg.SolveFactor(factor, step)
-		curvature, ofPenalty := linalg.Dot(step, step), 0.0
+		curvature := linalg.Dot(step, step)
+		ofPenalty := 0.0
 		linalg.SolveTransposed(factor, step)
 		for i, x := range step {
 			g.Slot(slotStep)[i] = float32(-x)

@@ -10,27 +10,47 @@ import (
 	"parley/ps/optim"
 )
 
-// foldSearch cross-validates the penalty with the exact Hessian, and then trains on all rows as a GLM. The models of
-// all folds follow the regularization path together, and a pass (param.FoldHessians) gives each a Newton step. It also
-// gives the gradient of the held-out rows, which predicts their loss after that step. So a level needs no pass at its
-// optimum, and one that hardly changes the models needs none at all.
+// foldSearch is the optim.FullBatchOptimizer that cross-validates the L2 strength with the exact Hessian, and then
+// trains on all rows as a GLM. New chooses it, and one range has all its parameters (keys).
 //
-// Until the search ends, SlotTrialPoint keeps the initial parameters, and the folds' models are changes of them. The folds
-// use the other slots of the final model meanwhile. One range has all keys.
+// The search follows the regularization path, whose levels each have a tenth of the strength before. The models of all
+// folds do so together, and a pass (param.FoldHessians) gives each a Newton step. It also gives the gradient of the
+// held-out rows, which predicts their loss after that step. So a level needs no pass at its optimum, and one that
+// hardly changes the models needs none at all. crossvalidate.go decides where the path ends, and which level is best.
+//
+// Until the search ends, SlotTrialPoint keeps the initial parameters, and the folds' models are changes of them.
+// Workers pull these from param.FoldSlot on, in slots that the final model does not need yet.
 type foldSearch struct {
-	*GLM
-	models []*GLM // one per fold; their heldOutLoss[0] and heldOutWeight are from the last pass
+	*GLM          // the final model, which also has the search's level, damping and validation losses
+	models []*GLM // one per fold; heldOutLoss[0] and heldOutWeight of each are its held-out sums of the last pass
 }
 
+// A slot is a vector with a float for each key. The search has the slots of a GLM up to its Hessian, then one for each
+// level, and then all slots of each fold's model.
 const (
-	slotHeldOut = slotInverse // of a fold's model: the summed gradient of its held-out rows
-	slotMeans   = slotExact   // from here on: the mean of the folds' models at each level
+	// slotHeldOut, in a fold's model, is the summed gradient of its held-out rows. The exact Hessian needs no
+	// preconditioner, so that slot is free.
+	slotHeldOut = slotInverse
+	// From slotMeans on, a slot for each level has the mean of the folds' models there. The final model later
+	// overwrites these with its Hessian.
+	slotMeans = slotExact
 )
 
-// The predicted validation loss of a level is good enough if its uncertainty is below trustedShare of its difference
-// from the best level so far, or below trustedNats. A new best level is also compared with the next ones, so its
-// uncertainty must be below bestShare of the whole gain.
-const trustedShare, trustedNats, bestShare = 0.3, 0.1, 0.03
+// A level's validation loss is predicted instead of measured, and recordLevel accepts the prediction if its uncertainty
+// could not change which level is chosen. Otherwise the folds take another pass. So larger values of these constants
+// save passes, and risk choosing a worse level.
+const (
+	// trustedNats is an uncertainty that is always acceptable, in nats of log-likelihood over all held-out rows. It is
+	// a third of tieNats, within which levels count as equally good anyway.
+	trustedNats = 0.1
+	// trustedShare is the acceptable uncertainty as a fraction of the level's difference from the best level so far. It
+	// is well below 1, so that the sign of this difference is reliable.
+	trustedShare = 0.3
+	// bestShare limits the uncertainty of a new best level further, to this fraction of its whole gain over the initial
+	// parameters. Such a level is also compared with the following ones, which an optimistic prediction would wrongly
+	// beat.
+	bestShare = 0.03
+)
 
 func newFoldSearch(s Settings, keys int) *foldSearch {
 	search := &foldSearch{GLM: NewGLM(s, keys)}
@@ -75,14 +95,19 @@ func (s *foldSearch) Task() param.FullBatchTask {
 	return s.GLM.Task()
 }
 
-// GatherFolds is Gather for the task FoldHessians, with all of its scalars.
+// GatherFolds is Gather for the task FoldHessians. For each fold, sums has the gradient and the Hessian of its training
+// rows, and the gradient of its held-out rows. scalars has the loss and the weight of the pass, and then for each fold
+// those of its training rows and those of its held-out rows.
 func (s *foldSearch) GatherFolds(sums []float32, scalars []float64) {
 	n := s.Keys
 	s.passes++
-	s.loss, s.weight = scalars[0], scalars[1]
+	s.loss = scalars[0]
+	s.weight = scalars[1]
 	for k, m := range s.models {
-		own, x := sums[k*n*(n+2):], scalars[2+4*k:]
-		m.heldOutLoss[0], m.heldOutWeight = x[2], x[3]
+		own := sums[k*n*(n+2):]
+		x := scalars[2+4*k:]
+		m.heldOutLoss[0] = x[2]
+		m.heldOutWeight = x[3]
 		m.gatherExact(own, x[0], x[1])
 		copy(m.Slot(slotHeldOut), own[n+n*n:])
 	}
@@ -92,7 +117,9 @@ func (s *foldSearch) GatherFolds(sums []float32, scalars []float64) {
 	}
 }
 
-// Move implements optim.FullBatchOptimizer.
+// Move implements optim.FullBatchOptimizer. During the search, each fold accepts its trial point or backtracks. If all
+// have accepted, Move records as many levels as it can predict well enough, and leaves the folds with a step for the
+// first level that it cannot.
 func (s *foldSearch) Move(totals []float64) {
 	if s.fold() == 0 {
 		s.GLM.Move(totals)
@@ -104,13 +131,14 @@ func (s *foldSearch) Move(totals []float64) {
 			accepted = append(accepted, m)
 		}
 	}
-	s.objective, s.dispersion = s.models[0].objective, s.models[0].dispersion
+	s.objective = s.models[0].objective
+	s.dispersion = s.models[0].dispersion
 	decrease := s.solveFolds(accepted)
 	if len(accepted) < s.folds {
 		s.raiseDamping()
 	} else {
 		for visited := true; s.recordLevel(visited); visited = false {
-			if s.late() || !s.tryWeakerPenalty(s.path[:s.depth]) {
+			if s.lowOnPasses() || !s.tryWeakerPenalty(s.path[:s.depth]) {
 				s.beginFinalModel()
 				return
 			}
@@ -130,7 +158,8 @@ func (s *foldSearch) Move(totals []float64) {
 func (g *GLM) acceptOrBacktrack() bool {
 	objective := g.trialObjective()
 	if g.iterations == 0 {
-		g.initial, g.objective = objective, objective
+		g.initial = objective
+		g.objective = objective
 	}
 	g.dispersion = g.ResidualDispersion()
 	if !(objective <= g.objective+float64(0.1*g.threshold())) {
@@ -154,7 +183,8 @@ func (s *foldSearch) solveFolds(models []*GLM) (decrease float64) {
 		m.level = s.level
 		m.objective = m.trialObjective()
 		m.predicted = -m.solve(m.Penalty())
-		m.stepLength, m.backtracks = 1, 0
+		m.stepLength = 1
+		m.backtracks = 0
 		m.setTrialPoint()
 		decrease -= m.predicted / float64(len(models))
 	}
@@ -165,9 +195,16 @@ func (s *foldSearch) solveFolds(models []*GLM) (decrease float64) {
 // rows in place of that of the held-out rows. If the prediction is accurate enough, it records it as the current
 // level's loss and returns true. visited is true if the last pass evaluated this level.
 func (s *foldSearch) recordLevel(visited bool) bool {
-	var loss, weight, decrease, change, negligible float64
+	var (
+		loss       float64 // the predicted loss of the held-out rows of all folds
+		weight     float64 // the sample weight of these rows
+		decrease   float64 // the predicted decrease of the folds' objectives, scaled to that weight
+		change     float64 // the size of the first-order terms in loss; with decrease, it is the uncertainty
+		negligible float64 // the decrease below which the folds have converged
+	)
 	for _, m := range s.models {
-		step, w := m.Slot(slotStep), m.heldOutWeight
+		step := m.Slot(slotStep)
+		w := m.heldOutWeight
 		linear := linalg.Dot(linalg.Doubles(m.Slot(slotHeldOut)), linalg.Doubles(step))
 		quadratic := -m.predicted - float64(m.Penalty()/2*linalg.SumSquares(step[:m.Penalized]))
 		loss += m.heldOutLoss[0] + linear + float64(w*quadratic)
@@ -179,30 +216,35 @@ func (s *foldSearch) recordLevel(visited bool) bool {
 	mean := loss / max(weight, math.SmallestNonzeroFloat64)
 	allowed := max(negligible, trustedNats*s.noise(mean)*weight)
 	if s.depth > 0 {
-		excess := loss - slices.Min(s.heldOutLoss[:s.depth])
+		excess := loss - slices.Min(s.heldOutLoss[:s.depth]) // negative for a new best level
 		allowed = max(allowed, trustedShare*excess, min(-trustedShare*excess, bestShare*(float64(s.initial*weight)-loss)))
 	}
-	if converged := visited && decrease <= negligible; decrease+change > allowed && !converged && !s.late() {
+	if converged := visited && decrease <= negligible; decrease+change > allowed && !converged && !s.lowOnPasses() {
 		return false
 	}
 	for _, m := range s.models {
 		linalg.AddTo(s.Slot(slotMeans+s.depth), m.Slot(optim.SlotTrialPoint))
 	}
 	linalg.Scale(s.Slot(slotMeans+s.depth), 1/float32(s.folds))
-	s.path[s.depth], s.heldOutLoss[s.depth], s.heldOutWeight = mean, loss, weight
+	s.path[s.depth] = mean
+	s.heldOutLoss[s.depth] = loss
+	s.heldOutWeight = weight
 	s.depth++
 	return true
 }
 
-// beginFinalModel ends the search. Training on all rows starts from the mean of the folds' models at the best level.
+// beginFinalModel ends the search. Training on all rows starts from the mean of the folds' models at the best level,
+// which is interpolated if that lies between two levels.
 func (s *foldSearch) beginFinalModel() {
 	best := s.bestLevel()
-	s.level, s.foldsDone = -best, s.folds
+	s.level = -best
+	s.foldsDone = s.folds
 	clear(s.Slot(slotStart))
 	if s.Prior {
 		copy(s.Slot(slotStart), s.Slot(optim.SlotTrialPoint))
 	}
-	point, fraction := linalg.Doubles(s.Slot(optim.SlotTrialPoint)), best-math.Floor(best)
+	point := linalg.Doubles(s.Slot(optim.SlotTrialPoint))
+	fraction := best - math.Floor(best)
 	linalg.AddScaled(point, linalg.Doubles(s.Slot(slotMeans+int(best))), 1-fraction)
 	linalg.AddScaled(point, linalg.Doubles(s.Slot(slotMeans+int(math.Ceil(best)))), fraction)
 	linalg.Round(s.Slot(optim.SlotTrialPoint), point)

@@ -17,27 +17,31 @@ import (
 // decrement (Boyd, Vandenberghe, "Convex Optimization", 9.5.1), is below tolerance² of what the
 // model has gained, and the gradient of the biases is zero. Unlike the gradient norm, this does not
 // depend on the units of any column.
+//
+// It implements optim.FullBatchOptimizer for one range. After each pass over the rows, the range calls Gather with the
+// workers' sums, Sum for its share of the dot products, and Move with their totals over all ranges.
 type GLM struct {
-	newton
-	param.NewtonSettings
-	folds      int     // of the cross-validation; 0 for none
-	maxPasses  int     // of the job
-	dispersion float64 // the current estimate, used by noise; recomputed, so not checkpointed
+	newton                       // the vectors, the line search and the conjugate gradients
+	param.NewtonSettings         // what was derived from the data
+	folds                int     // the number of folds of the cross-validation; 0 for none
+	maxPasses            int     // the job's limit on passes
+	dispersion           float64 // the current estimate, used by noise; recomputed, so not checkpointed
 	glmState
 }
 
+// glmState is what checkpoints store of a GLM besides its vectors and its newtonState. It is the same on all ranges.
 type glmState struct {
-	passes         int
+	passes         int     // the number of passes so far
 	begun          bool    // newtonState.initial is set
-	level          float64 // the penalty is that of the settings times 10^level
+	level          float64 // the L2 strength is that of the settings times 10^level
 	firstResidual  float64 // r·z at the start of the conjugate gradients
 	selections     int     // how often the criterion has chosen a penalty
-	smoothingStage int     // of the pinball loss (quantile.go)
-	damping        float64 // of the next Hessian (exact.go)
+	smoothingStage int     // how often the corner of the pinball loss has been narrowed (quantile.go)
+	damping        float64 // the damping that workers add to the next Hessian (exact.go)
 
-	// The cross-validation.
-	foldsDone     int
-	heldOutWeight float64                  // the sample weight of the completed folds
+	// These are for the cross-validation.
+	foldsDone     int                      // the number of completed folds
+	heldOutWeight float64                  // the sample weight of their held-out rows
 	depth         int                      // the number of levels that any fold has reached
 	path          [param.MaxLevels]float64 // the mean loss of the current fold at each level
 	heldOutLoss   [param.MaxLevels]float64 // the summed loss of the completed folds at each level
@@ -45,8 +49,12 @@ type glmState struct {
 
 // NewGLM returns the optimizer of a range with the given number of keys. The settings must have a Solver.
 func NewGLM(s Settings, keys int) *GLM {
-	g := &GLM{newton: newton{l2: s.L2, tolerance: s.Tolerance}, NewtonSettings: *s.Solver,
-		folds: min(s.Parts, param.Parts), maxPasses: s.Passes}
+	g := &GLM{
+		newton:         newton{l2: s.L2, tolerance: s.Tolerance},
+		NewtonSettings: *s.Solver,
+		folds:          min(s.Parts, param.Parts),
+		maxPasses:      s.Passes,
+	}
 	if g.Exact {
 		g.hessianKeys = keys
 	}
@@ -77,28 +85,35 @@ func (g *GLM) Part() int {
 	return param.WithStage(g.fold(), param.WithDamping(g.smoothingStage, g.damping))
 }
 
-// The slots after those of newton.
+// These slots, vectors with a float for each parameter, follow those of newton.
 const (
-	slotStart = slotHessian + iota // the parameters that training began with
-	slotExact                      // from here on: the Hessian of the loss, if Exact
+	slotStart = newtonSlots + iota // what the penalty pulls towards: with Prior the initial parameters, otherwise 0
+	slotExact                      // with Exact, the slots from here on are the rows of the Hessian of the loss
 )
 
 const (
-	// searchTolerance is the tightest tolerance for the models of the cross-validation, which are only compared.
+	// searchTolerance is the tightest tolerance for the models of the cross-validation. They are only compared, so
+	// passes for more accuracy would be wasted.
 	searchTolerance = 0.03
-	// At convergence, the mean prediction may differ from the mean label by the fraction biasShare·tolerance. The bound
-	// is at least leastBias, since float32 biases cannot be more accurate.
-	biasShare, leastBias = 0.05, 1e-5
-	// resolution is the share of the null model's loss that rounding the weights to float32 costs.
-	resolution = 1e-14
+	// At convergence, the mean prediction may differ from the mean label by the fraction biasShare·tolerance. That is
+	// checked apart from the loss, which hardly shows such an error if a class is rare.
+	biasShare = 0.05
+	// That fraction is at least leastBias, since float32 biases cannot be more accurate.
+	leastBias = 1e-5
+	// float32Resolution is the share of the null model's loss that rounding the weights to float32 costs: the square of
+	// their relative error.
+	float32Resolution = 1e-14
 	// Conjugate gradients continue until the preconditioned residual r·z has fallen to this fraction of its initial
-	// value. thoroughForcing applies with Thorough.
-	forcing, thoroughForcing = 0.1, 1e-4
+	// value. A rough step is enough, since each iteration costs a pass and the next Newton step corrects it.
+	forcing = 0.1
+	// thoroughForcing replaces forcing with Thorough. It resolves nearly collinear columns.
+	thoroughForcing = 1e-4
 )
 
 // Penalty returns the L2 strength of the model that is being trained.
 func (g *GLM) Penalty() float64 { return timesPowerOfTen(g.l2, g.level) }
 
+// timesPowerOfTen returns x·10^power, with the same bits on all processors, unlike math.Pow.
 func timesPowerOfTen(x, power float64) float64 {
 	return float64(x * linalg.Exp(float64(power*math.Ln10)))
 }
@@ -111,25 +126,29 @@ func (g *GLM) Gather(sums []float32, loss, weight float64) {
 	}
 	switch task := g.Task(); task {
 	case param.ValidationLoss:
-		g.loss, g.weight = loss, weight
+		g.loss = loss
+		g.weight = weight
 	case param.Hessian:
 		g.gatherExact(sums, loss, weight)
 	default:
 		g.gather(sums, loss, weight, g.Penalty())
-		if task != param.Product && g.Prior {
+		if task != param.Product && g.Prior { // gather has added l2·w, which must be l2·(w - start)
 			gradient := g.Slot(slotResidual)
 			g.MeanGradient(gradient, gradient, 1, g.Slot(slotStart), -g.Penalty())
 		}
 	}
 }
 
-// Sum adds the parameters from lo up to hi to the sums that Move needs, such as their distance from the start.
+// Sum sets dst to the share that the parameters lo to hi-1 have in the sums that Move needs. To those of newton, it
+// adds their distance from slotStart and the gradient of the biases.
 func (g *GLM) Sum(dst []float64, lo, hi int) {
 	g.newton.Sum(dst, lo, hi)
 	if g.task == param.Product {
 		return
 	}
-	x, start, gradient := g.Slot(optim.SlotTrialPoint), g.Slot(slotStart), g.Slot(slotResidual)
+	x := g.Slot(optim.SlotTrialPoint)
+	start := g.Slot(slotStart)
+	gradient := g.Slot(slotResidual)
 	for i := lo; i < hi; i++ {
 		if d, r := float64(x[i])-float64(start[i]), float64(gradient[i]); i < g.Penalized {
 			dst[termDistance] += g.Factors.SquareTimes(i, float64(d*d))
@@ -152,10 +171,11 @@ func (g *GLM) Move(totals []float64) {
 		g.recordFoldLoss()
 		return
 	case param.Product:
-		g.conjugate(totals)
+		g.continueConjugate(totals)
 	default:
 		g.evaluateTrial(totals)
 	}
+	// The end of a minimization is not that of training if its model is to be validated, or a smoothing stage follows.
 	if g.task == param.Over && g.fold() > 0 {
 		g.task = param.ValidationLoss
 	}
@@ -176,7 +196,8 @@ func (g *GLM) ResidualDispersion() float64 {
 // evaluateTrial accepts the trial point and begins the next step, or backtracks.
 func (g *GLM) evaluateTrial(totals []float64) {
 	objective := g.loss/g.weight + float64(g.Penalty()/2*totals[termDistance])
-	best, first := g.objective, g.iterations == 0
+	best := g.objective
+	first := g.iterations == 0
 	if !g.accepts(objective, g.linearChange(), totals[termGradient]) {
 		g.raiseDamping()
 		g.backtrack(objective)
@@ -207,7 +228,7 @@ func (g *GLM) evaluateTrial(totals []float64) {
 // matches the mean label. biases is the squared norm of the biases' gradient.
 func (g *GLM) converged(decrease, biases float64) bool {
 	if g.smoothingStage > 0 {
-		return decrease <= float64(centered*g.smoothingWidth())
+		return decrease <= float64(stageTolerance*g.smoothingWidth())
 	}
 	if bound := g.Mean * max(leastBias, biasShare*g.tolerance); g.fold() == 0 && bound > 0 && biases > bound*bound {
 		return false
@@ -226,20 +247,21 @@ func (g *GLM) threshold() float64 {
 	if g.Dispersion == 0 { // squared loss: for a near-perfect fit, use the remaining loss as the scale
 		gain = min(gain, objective)
 	}
-	return max(float64(tolerance*tolerance)*max(gain, g.noise(objective)), resolution*g.NullLoss)
+	return max(float64(tolerance*tolerance)*max(gain, g.noise(objective)), float32Resolution*g.NullLoss)
 }
 
 // noise returns dispersion / rows, the scale of the mean loss's sampling noise. Fitting one useless parameter lowers
 // the mean training loss by half of this on average.
 func (g *GLM) noise(loss float64) float64 {
 	if g.Dispersion == 0 {
-		return 2 * loss / g.Rows
+		return 2 * loss / g.Rows // the dispersion of the squared loss is the variance of the residuals
 	}
 	return g.dispersion / g.Rows
 }
 
-// conjugate takes one conjugate gradient step, and starts the line search once the Newton step is accurate enough.
-func (g *GLM) conjugate(totals []float64) {
+// continueConjugate takes one conjugate gradient step, and starts the line search once the Newton step is accurate
+// enough.
+func (g *GLM) continueConjugate(totals []float64) {
 	gain, next := g.conjugateStep(totals)
 	share := forcing
 	if g.Thorough {

@@ -2,24 +2,36 @@ package newton
 
 import "math"
 
+// This file has the backtracking line search of Newton's method. The optimizer tries the full step from its accepted
+// point, which costs a pass over the rows. If accepts rejects that trial point, it multiplies the step by Shortening,
+// and tries again.
+
 const (
-	armijo        = 1e-4  // the fraction of the predicted decrease that a step must achieve
-	flatTolerance = 1e-10 // a relative change of the objective that counts as none
-	maxBacktracks = 20    // after this many the step is below rounding error, and the optimizer ends
-	shrinkMin     = 0.1
-	shrinkMax     = 0.5
+	// armijo is the fraction of the predicted decrease that a step must achieve. This customary value accepts nearly
+	// any decrease.
+	armijo = 1e-4
+	// flatTolerance is a relative change of the objective that counts as rounding error.
+	flatTolerance = 1e-10
+	// After maxBacktracks the step is at most a millionth of its first length, and the optimizer ends.
+	maxBacktracks = 20
+	// shrinkMin and shrinkMax bound the factor of one backtrack, so that a poorly fitting parabola neither collapses
+	// the step nor leaves it nearly as it was.
+	shrinkMin = 0.1
+	shrinkMax = 0.5
 )
 
 // lineSearch is the state of a backtracking line search.
 type lineSearch struct {
-	loss, weight float64 // sums over the rows at the trial point
-	iterations   int     // accepted points
-	objective    float64 // at the accepted point
-	gradientNorm float64 // squared, at the accepted point
-	stepLength   float64 // of the trial point, as a multiple of the direction
-	backtracks   int     // along the current direction
+	loss         float64 // the sum of the rows' losses at the trial point
+	weight       float64 // the sum of their sample weights
+	iterations   int     // the number of accepted points
+	objective    float64 // the mean loss plus the penalty at the accepted point
+	gradientNorm float64 // the squared norm of its gradient there
+	stepLength   float64 // the distance of the trial point, as a multiple of the Newton step
+	backtracks   int     // how often the current step has been shortened
 }
 
+// Loss implements optim.FullBatchOptimizer.
 func (s *lineSearch) Loss() float64 { return s.loss }
 
 // accepts reports whether a trial point satisfies the Armijo condition, where change is the first-order prediction.
@@ -30,6 +42,7 @@ func (s *lineSearch) accepts(objective, change, gradientNorm float64) bool {
 		objective <= s.objective+s.roundingError() && gradientNorm < s.gradientNorm
 }
 
+// roundingError returns the change of the objective that counts as none.
 func (s *lineSearch) roundingError() float64 { return float64(flatTolerance * math.Abs(s.objective)) }
 
 // Shortening returns the factor by which a rejected step shrinks: to the minimum of the parabola with the observed

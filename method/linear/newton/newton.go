@@ -23,21 +23,26 @@ import (
 // This type has the conjugate gradients and the line search. GLM adds the stopping rule, and implements
 // optim.FullBatchOptimizer.
 type newton struct {
-	l2, tolerance float64
-	hessianKeys   int // the number of keys if workers send H itself, else 0
-	optim.Vectors
+	l2            float64 // the L2 strength of the settings, which GLM multiplies by a power of 10
+	tolerance     float64 // that of GLM's stopping rule
+	hessianKeys   int     // the number of keys if workers send H itself, else 0
+	optim.Vectors         // the slots: vectors with a float for each parameter (key) of the range
 	newtonState
 }
 
+// newtonState is the scalar state of newton. It is the same on all ranges, and checkpoints store it.
 type newtonState struct {
 	lineSearch
+	// task is what workers compute next: Diagonal at a trial point, Product during conjugate gradients, and Over at the
+	// end. GLM also sets ValidationLoss.
 	task param.FullBatchTask
 	// initial is the objective at the first point. The stopping rule measures the total decrease from it.
 	initial   float64
-	predicted float64 // q(s), which is half the directional derivative along s
-	cgSteps   int     // since the accepted point
+	predicted float64 // q(s), which is negative, and half the directional derivative along s
+	cgSteps   int     // the number of conjugate gradient steps since the accepted point
 }
 
+// Memory lists the fields in the order in which checkpoints store them.
 func (s *newtonState) Memory() record.Fields {
 	return record.Fields{&s.task, &s.loss, &s.weight, &s.iterations, &s.objective, &s.gradientNorm, &s.initial,
 		&s.predicted, &s.cgSteps, &s.backtracks, &s.stepLength}
@@ -58,17 +63,17 @@ const (
 	slotStep                // s
 	slotProduct             // H·d
 	slotInverse             // the inverse of the diagonal preconditioner
-	slotHessian
+	newtonSlots             // the number of slots
 )
 
 // These index the sums over all keys (the terms) after a Hessian-vector product. r is the residual, and z the
 // preconditioned residual.
 const (
-	termRR = iota // r·z
-	termDH        // d·Hd
-	termZH        // z·Hd
-	termHH        // Hd·Hd, weighted by the inverse preconditioner
-	newtonTerms
+	termRR      = iota // r·z
+	termDH             // d·Hd
+	termZH             // z·Hd
+	termHH             // Hd·Hd, weighted by the inverse preconditioner
+	newtonTerms        // the number of terms
 )
 
 // These index the sums over all keys after the evaluation of a trial point.
@@ -80,12 +85,14 @@ const (
 )
 
 const (
-	// Conjugate gradients end when a step lowers q by less than cgTruncation times the mean step.
+	// Conjugate gradients end when a step lowers q by less than cgTruncation times the mean step. Each
+	// costs a pass, which is then better spent on the next Newton step.
 	cgTruncation = 0.3
 	// maxCGSteps limits the conjugate gradient steps, which might never end if the objective has no minimum.
 	maxCGSteps = 250
 )
 
+// Task implements optim.FullBatchOptimizer. Where workers send H itself, that replaces its diagonal.
 func (m *newton) Task() param.FullBatchTask {
 	if m.task == param.Diagonal && m.hessianKeys > 0 {
 		return param.Hessian
@@ -99,11 +106,13 @@ func (m *newton) gather(sums []float32, loss, weight, l2 float64) {
 		m.MeanGradient(m.Slot(slotProduct), sums, 1/m.weight, m.Slot(optim.SlotTrialPoint), l2)
 		return
 	}
-	m.loss, m.weight = loss, max(weight, math.SmallestNonzeroFloat64)
+	m.loss = loss
+	m.weight = max(weight, math.SmallestNonzeroFloat64)
 	scale := 1 / m.weight
 	m.MeanGradient(m.Slot(slotResidual), sums, scale, m.Slot(optim.SlotTrialPoint), l2)
 	inverse := m.Slot(slotInverse)
-	diagonal, stride := sums[m.Keys:], 1+m.hessianKeys
+	diagonal := sums[m.Keys:]
+	stride := 1 + m.hessianKeys
 	optim.ParallelSpans(m.Keys, func(lo, hi int) {
 		for i := lo; i < hi; i++ {
 			v := float64(float64(diagonal[i*stride]) * scale)
@@ -130,50 +139,65 @@ func precondition(v float64) float32 {
 	return float32(min(1/v, optim.MaxSetting))
 }
 
-// Sum adds up in float64, key by key.
+// Sum sets dst to the share of the keys lo to hi-1 in the terms of the last pass. It adds them up in float64, key by
+// key.
 func (m *newton) Sum(dst []float64, lo, hi int) {
 	var s0, s1, s2, s3 float64
 	trial := m.Slot(optim.SlotTrialPoint)[lo:hi]
-	r, inverse := m.Slot(slotResidual)[lo:hi][:len(trial)], m.Slot(slotInverse)[lo:hi][:len(trial)]
+	r := m.Slot(slotResidual)[lo:hi][:len(trial)]
+	inverse := m.Slot(slotInverse)[lo:hi][:len(trial)]
 	if m.task != param.Product {
 		for i := range trial {
 			g := float64(r[i])
 			s1 += float64(g * g)
 			s2 += float64(float64(g*float64(inverse[i])) * g)
 		}
-		dst[termDistance], dst[termGradient], dst[termResidual], dst[termBiases] = 0, s1, s2, 0 // GLM.Sum adds the others
+		dst[termGradient] = s1
+		dst[termResidual] = s2
+		dst[termDistance], dst[termBiases] = 0, 0 // GLM.Sum adds these
 		return
 	}
 	h := m.Slot(slotProduct)[lo:hi][:len(trial)]
 	for i, d := range trial {
-		ri, hd, p := float64(r[i]), float64(h[i]), float64(inverse[i])
+		ri := float64(r[i])
+		hd := float64(h[i])
+		p := float64(inverse[i])
 		z := float64(p * ri)
 		s0 += float64(z * ri)
 		s1 += float64(float64(d) * hd)
 		s2 += float64(z * hd)
 		s3 += float64(float64(p*hd) * hd)
 	}
-	dst[termRR], dst[termDH], dst[termZH], dst[termHH] = s0, s1, s2, s3
+	dst[termRR] = s0
+	dst[termDH] = s1
+	dst[termZH] = s2
+	dst[termHH] = s3
 }
 
 // beginConjugate begins conjugate gradients at the accepted point, whose gradient is in slotResidual.
 func (m *newton) beginConjugate() {
-	trial, r, s, inverse := m.Slot(optim.SlotTrialPoint), m.Slot(slotResidual), m.Slot(slotStep), m.Slot(slotInverse)
+	trial := m.Slot(optim.SlotTrialPoint)
+	r := m.Slot(slotResidual)
+	s := m.Slot(slotStep)
+	inverse := m.Slot(slotInverse)
 	optim.ParallelSpans(m.Keys, func(lo, hi int) {
 		for i := lo; i < hi; i++ {
 			g := r[i]
-			r[i], s[i] = -g, 0
+			r[i] = -g
+			s[i] = 0
 			trial[i] = float32(float64(inverse[i]) * -float64(g))
 		}
 	})
 	m.task = param.Product
-	m.predicted, m.cgSteps = 0, 0
+	m.predicted = 0
+	m.cgSteps = 0
 }
 
 // accept makes the trial point the accepted one.
 func (m *newton) accept(objective, gradientNorm float64) {
 	m.iterations++
-	m.objective, m.gradientNorm = objective, gradientNorm
+	m.objective = objective
+	m.gradientNorm = gradientNorm
 	copy(m.Slot(optim.SlotPoint), m.Slot(optim.SlotTrialPoint))
 }
 
@@ -188,13 +212,17 @@ func (m *newton) backtrack(value float64) {
 	m.setTrialPoint()
 }
 
+// end ends the minimization at the accepted point.
 func (m *newton) end() {
 	copy(m.Slot(optim.SlotTrialPoint), m.Slot(optim.SlotPoint))
 	m.task = param.Over
 }
 
+// setTrialPoint makes the accepted point plus stepLength·s the trial point, and asks the workers to evaluate it.
 func (m *newton) setTrialPoint() {
-	x, point, s := m.Slot(optim.SlotTrialPoint), m.Slot(optim.SlotPoint), m.Slot(slotStep)
+	x := m.Slot(optim.SlotTrialPoint)
+	point := m.Slot(optim.SlotPoint)
+	s := m.Slot(slotStep)
 	length := m.stepLength
 	optim.ParallelSpans(m.Keys, func(lo, hi int) {
 		for i := lo; i < hi; i++ {
@@ -207,17 +235,22 @@ func (m *newton) setTrialPoint() {
 // conjugateStep takes a conjugate gradient step, given H·d. It returns the decrease of q and the next r·z. Both are 0
 // if only rounding errors are left.
 func (m *newton) conjugateStep(totals []float64) (gain, next float64) {
-	rr, curvature := totals[termRR], totals[termDH]
+	rr := totals[termRR]
+	curvature := totals[termDH]
 	if !(rr > 0 && curvature > 0) || rr > math.MaxFloat64 {
 		return 0, 0
 	}
 	length := rr / curvature
 	gain = float64(length*rr) / 2
+	// This expands r·z for the new residual, r - length·Hd, which saves a second exchange of sums between the ranges.
 	next = max(0, rr-float64(2*float64(length*totals[termZH]))+float64(float64(length*length)*totals[termHH]))
 	beta := next / rr
 	optim.ParallelSpans(m.Keys, func(lo, hi int) {
-		d, r, s := m.Slot(optim.SlotTrialPoint)[lo:hi], m.Slot(slotResidual)[lo:hi], m.Slot(slotStep)[lo:hi]
-		h, inverse := m.Slot(slotProduct)[lo:hi], m.Slot(slotInverse)[lo:hi]
+		d := m.Slot(optim.SlotTrialPoint)[lo:hi]
+		r := m.Slot(slotResidual)[lo:hi]
+		s := m.Slot(slotStep)[lo:hi]
+		h := m.Slot(slotProduct)[lo:hi]
+		inverse := m.Slot(slotInverse)[lo:hi]
 		for i := range d {
 			di := float64(d[i])
 			s[i] = float32(float64(s[i]) + float64(length*di))
@@ -242,6 +275,7 @@ func (m *newton) startLineSearch() {
 		m.end()
 		return
 	}
-	m.stepLength, m.backtracks = 1, 0
+	m.stepLength = 1
+	m.backtracks = 0
 	m.setTrialPoint()
 }

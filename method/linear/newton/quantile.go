@@ -2,21 +2,26 @@ package newton
 
 import "parley/internal/param"
 
-// The pinball loss has no curvature, so workers smooth its corner, and GLM minimizes it in stages, like an interior
-// point method. The first stage smooths over a large width, and chooses the penalty. Each further stage reduces the
-// width, and starts from the optimum of the stage before.
+// This file is how a GLM fits quantile regression. The pinball loss has no curvature, so workers smooth its corner, and
+// GLM minimizes it in stages, like an interior point method. The first stage smooths over a large width, and chooses
+// the penalty. Each further stage has a quarter of the width, and starts from the optimum of the stage before. GLM.Move
+// calls nextSmoothingStage whenever a stage has converged.
 
 const (
-	// The stages end when the width is at most this fraction of both the objective and the first width. (The objective
-	// alone may be inflated by outliers.) exactWidth applies with Thorough. iterativeWidth is larger, because conjugate
-	// gradients slow down as the width shrinks.
-	exactWidth, iterativeWidth = 5e-4, 0.02
-	// lastStage has a width near the resolution of float32 parameters.
+	// With Thorough, the stages end when the width is at most exactWidth of both the objective and the first width.
+	// (The objective alone may be inflated by outliers.) A narrower corner is closer to the true loss, but costs
+	// passes.
+	exactWidth = 5e-4
+	// iterativeWidth applies otherwise. It is larger, because conjugate gradients slow down as the width shrinks.
+	iterativeWidth = 0.02
+	// lastStage has a millionth of the first width, which is near the resolution of float32 parameters.
 	lastStage = 10
-	// A stage after the first has converged when the remaining decrease is at most centered times its width.
-	centered = 1e-3
+	// A stage after the first has converged when the remaining decrease is at most stageTolerance times its width. The
+	// smoothing itself changes the loss in proportion to the width, so more accuracy would be wasted.
+	stageTolerance = 1e-3
 )
 
+// smoothingWidth returns the width of the corner in the current stage. Smoothing is that of the first.
 func (g *GLM) smoothingWidth() float64 { return param.SmoothingAt(g.Smoothing, g.smoothingStage) }
 
 // nextSmoothingStage continues after a stage has converged, unless the corner is narrow enough.
@@ -27,7 +32,7 @@ func (g *GLM) nextSmoothingStage() {
 	}
 	if g.smoothingStage < lastStage && g.smoothingWidth() > share*min(g.objective, g.Smoothing) {
 		g.smoothingStage++
-		g.selections = maxSelections
+		g.selections = maxSelections // keep the penalty of the first stage
 		g.restart()
 	}
 }

@@ -1,6 +1,3 @@
-// Package newton has Newton's method for the linear kinds, with the exact Hessian or with conjugate gradients, and its
-// search for the L2 regularization strength. It is the server half of the method, an optim.FullBatchOptimizer that
-// package method creates for each range. The worker half is trainer.NewOptimizerWorkers.
 package newton
 
 import (
@@ -8,16 +5,23 @@ import (
 	"parley/ps/optim"
 )
 
-// Settings configure the optimizer. The objective is the mean loss plus L2/2·‖w‖².
+// Settings configure Newton's method for a linear model. Package method fills them in from a job, and passes them to
+// New. The objective is the mean loss plus L2/2·‖w‖².
 type Settings struct {
-	L2        float64
-	Tolerance float64               // of the stopping rule, in (0, 1)
-	Parts     int                   // the number of folds for cross-validating L2; 0 uses L2 as given
-	Passes    int                   // the job's limit on passes, which also bounds the search for L2
-	Solver    *param.NewtonSettings // the settings that package choice derives from the data
+	// L2 is the L2 regularization strength, or the one that a search for it starts from.
+	L2 float64
+	// Tolerance is in (0, 1). Training stops when a step would gain less than its square times the gain so far.
+	Tolerance float64
+	// Parts is the number of folds for cross-validating L2, or 0 for no cross-validation.
+	Parts int
+	// Passes is the job's limit on passes over the rows, which also bounds the search for L2.
+	Passes int
+	// Solver has the settings that package choice derives from the data. It must not be nil.
+	Solver *param.NewtonSettings
 }
 
-// New checks the settings, and returns the optimizer. Its errors are Invalid and name the setting.
+// New checks the settings, and returns what creates the optimizer of each range. That is a foldSearch if the folds of a
+// cross-validation can share their passes, and otherwise a GLM. Its errors are Invalid and name the setting.
 func New(s Settings) (optim.FullBatch, error) {
 	if err := s.Check(); err != nil {
 		return optim.FullBatch{}, err

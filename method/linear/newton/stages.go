@@ -2,25 +2,36 @@ package newton
 
 import "parley/ps/optim"
 
-// These methods let another optimizer run a GLM several times, as the stages of a larger fit.
+// This file lets another optimizer run a GLM several times, as the stages of a larger fit. Package method/fm/stagewise
+// does so for the linear weights of a factorization machine: the first run may search for the L2 strength, and later
+// ones refit the weights with that strength.
 
-// FixPenalty sets the L2 regularization strength, and turns the search for it off.
+// FixPenalty sets the L2 regularization strength, and turns the search for it off, both by cross-validation and by the
+// information criterion.
 func (g *GLM) FixPenalty(l2 float64) {
 	g.l2 = l2
-	g.folds, g.Criterion = 0, false
-	g.Prior = g.Prior && g.Exact // conjugate gradients start from nonzero weights, which are not a prior
+	g.folds = 0
+	g.Criterion = false
+	// With Prior, the penalty pulls towards the initial weights. After Reset, conjugate gradients start from nonzero
+	// weights, which are not meant as that.
+	g.Prior = g.Prior && g.Exact
 }
 
-// Reset begins a new minimization. With the exact Hessian it starts from 0. Conjugate gradients start from the weights
-// that start returns, because under a weak penalty they would take hundreds of passes from 0.
+// Reset clears the vectors and the state, and begins a new minimization. With the exact Hessian it starts from 0.
+// Conjugate gradients start from the weights that start returns for each parameter, because under a weak penalty they
+// would take hundreds of passes from 0.
 func (g *GLM) Reset(start func(i int) float32) {
-	begun, initial := g.begun, g.initial
+	begun := g.begun
+	initial := g.initial
 	clear(g.State)
-	g.newtonState, g.glmState = newtonState{}, glmState{}
+	g.newtonState = newtonState{}
+	g.glmState = glmState{}
 	if g.Exact {
 		return
 	}
-	g.begun, g.initial = begun, initial // convergence stays relative to the objective at weights of 0
+	// Convergence stays relative to the objective at weights of 0.
+	g.begun = begun
+	g.initial = initial
 	point := g.Slot(optim.SlotPoint)
 	for i := range point {
 		point[i] = start(i)
