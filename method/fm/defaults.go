@@ -11,26 +11,42 @@ import (
 	"parley/internal/plan/choice"
 )
 
+// This file fills in what the job of a factorization machine leaves to be chosen from the data. Package choice calls
+// the two hooks once the data has been scanned: Shape infers the loss from the labels, and Defaults chooses the
+// optimizer and its settings. Each returns its choices as decisions, with the reasons that the user is shown.
+// docs/adr/0025-gibbs-sampling.md explains the rules.
+
+// By default a factorization machine is trained by hundreds of passes. On larger data that would take too long, and it
+// gets only a few epochs of AdaGrad.
 const (
-	// By default a factorization machine is trained by hundreds of passes. It gets only a few if the data has more than
-	// mostSampled rows, or has at least largeRows rows and takes more than mostPairWork operations per pass.
-	mostSampled, largeRows, mostPairWork = 10_000_000, 1_000_000, 2e9
-	// largeBatch is the batch size of AdaGrad on large data.
+	// maxFullBatchRows is the most rows for hundreds of passes, however cheap a row is.
+	maxFullBatchRows = 10_000_000
+	// From largeRows rows on, a pass may also take at most mostPairWork operations. Smaller data is exempt, since a few
+	// epochs would learn too little from it.
+	largeRows    = 1_000_000
+	mostPairWork = 2e9
+	// largeBatch is the batch size of AdaGrad on large data. Large batches spread the cost of a round over many rows.
 	largeBatch = 8192
 	// maxBatchKeys limits the parameters that one batch of a wide model touches, since a trainer keeps several copies
 	// of them.
 	maxBatchKeys = 1 << 21
-	// Data looks like ratings if it has two categorical features with at least manyValues categories each, and rows
-	// have at most fewValues nonzeros.
-	manyValues, fewValues = 64, 16
+)
+
+// These thresholds tell kinds of data apart. They are rules of thumb.
+const (
+	// Data looks like ratings if it has two categorical features with at least manyValues categories each, such as
+	// users and items, and rows have at most fewValues nonzeros.
+	manyValues = 64
+	fewValues  = 16
 	// Integer labels count as class codes only if none is over evenClasses times as frequent as another. The
 	// frequencies of count labels fall off faster than that.
 	evenClasses = 10
 )
 
-// Shape infers the loss and the number of outputs from the labels.
-func (Hooks) Shape(open *job.Job, train *plan.Manifest) (*job.Job, []choice.Decision) {
-	j := *open
+// Shape returns a copy of the job with the loss and the number of outputs that suit the labels. Model.OpenLoss is set
+// if the job file leaves the loss to be inferred.
+func (Hooks) Shape(original *job.Job, train *plan.Manifest) (*job.Job, []choice.Decision) {
+	j := *original
 	var all []choice.Decision
 	if j.Model.OpenLoss != nil {
 		loss, why := factorLoss(&j, train)
@@ -59,16 +75,17 @@ func factorLoss(j *job.Job, train *plan.Manifest) (loss, why string) {
 		return "logistic", "the labels are two classes"
 	case classes:
 		return "softmax", fmt.Sprintf("the labels are %d classes", n)
-	case n < 2 || n > param.FewLabels:
+	case n < 2 || n > param.FewLabels: // numbers that cannot be classes
 		return "squared", ""
-	case j.Model.OpenLoss.Squared:
+	case j.Model.OpenLoss.Squared: // the job sets a learning rate, penalty or stopping rule that depends on the loss
 		return "squared", "other keys of the job rely on it: set model.loss to logistic or softmax if the labels are classes"
 	case n == 2:
 		return "logistic", "the labels are two classes"
 	case areClassCodes(train.Labels) && !areRatings(j, train) && j.Data.Offset == nil:
 		return "softmax", fmt.Sprintf("the labels 0 to %d look like class codes", n-1)
 	}
-	return "squared", fmt.Sprintf("the %d distinct labels are treated as a regression target: set model.loss to softmax if they are classes", n)
+	return "squared", fmt.Sprintf("the %d distinct labels are treated as a regression target: "+
+		"set model.loss to softmax if they are classes", n)
 }
 
 // namesClasses reports whether the job has a key that only classifiers have.
@@ -88,7 +105,8 @@ func expectedLabel(m *job.Model, labels []plan.Label) string {
 	if m.RowLoss().Labels == objective.Classes {
 		what = "classes"
 	}
-	return fmt.Sprintf("; predictions are the expected label, from %s to %s, unless the job file itself has model.loss: %s, which predicts %s",
+	return fmt.Sprintf("; predictions are the expected label, from %s to %s, "+
+		"unless the job file itself has model.loss: %s, which predicts %s",
 		labels[0].Text(), labels[len(labels)-1].Text(), m.Loss, what)
 }
 
@@ -106,7 +124,8 @@ func areClassCodes(labels []plan.Label) bool {
 // user and an item. Additional features are allowed only if the labels are a few distinct grades. Other labels can have
 // little noise, and Gibbs sampling then fits additional features worse than a linear model does.
 func areRatings(j *job.Job, m *plan.Manifest) bool {
-	s, large := m.Statistics, largeCategories(m)
+	s := m.Statistics
+	large := largeCategories(m)
 	if s == nil || j.Data.Text != nil || j.Data.Hash != nil || m.Hashed || large < 2 {
 		return false
 	}
@@ -134,30 +153,37 @@ func largeCategories(m *plan.Manifest) (n int) {
 	return n
 }
 
-// Defaults chooses how a factorization machine is trained.
+// Defaults chooses how a factorization machine is trained. It completes j, which is a copy of the plan's job. The first
+// case that applies decides.
 func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
-	rows, x := p.TrainRows, choice.NewProblem(p)
+	rows := p.TrainRows
+	x := choice.NewProblem(p)
+	// Job.Auto records which settings the job file has left to be chosen from the data, and is nil if there are none.
+	// Auto.Given says that the optimizer is not among them: the file names a mini-batch optimizer, or sets a key that
+	// implies one, such as run.batch or model.l2.
+	auto := p.Job.Auto
 	switch {
-	case p.Job.Auto == nil:
+	case auto == nil:
 		return j, nil
-	case p.Job.Auto.Given:
+	case auto.Given: // keep the user's optimizer, and choose only its unset settings
 		return j, miniBatch(j, p, x)
-	case j.Optimizer.Stagewise():
+	case j.Optimizer.Stagewise(): // the file names stagewise, whose solver settings always come from the data
 		return stagewise(j, p), nil
-	case rows > mostSampled, x.TrainRows >= largeRows && x.PassWork() > mostPairWork:
+	case rows > maxFullBatchRows, x.TrainRows >= largeRows && x.PassWork() > mostPairWork:
 		return fewPasses(j, p, fmt.Sprintf("%d rows are too many for hundreds of passes", rows))
 	case choice.TooWideForFullBatch(p) != "":
 		return fewPasses(j, p, choice.TooWideForFullBatch(p))
 	case j.Model.RowLoss().IsLeastSquares() && j.Model.Init == "" && areRatings(j, p.Train):
 		j.Optimizer = job.Optimizer{Kind: "gibbs", Rate: 1}
 		j.Run.Epochs = j.Method().Epochs
-	case needsTrials(j, p, x):
+	case needsTrials(j, p, x): // short trials on a validation split decide (search.go)
 		j.Search = &job.Search{Baseline: true}
 		return j, nil
 	default:
 		return defaultStagewise(j, p)
 	}
-	return j, []choice.Decision{choice.Decide("optimizer.kind", j.Optimizer.Kind, "it chooses the regularization and the number of epochs automatically")}
+	const why = "it chooses the regularization and the number of epochs automatically"
+	return j, []choice.Decision{choice.Decide("optimizer.kind", j.Optimizer.Kind, why)}
 }
 
 // miniBatch chooses the unset settings of a job that names a mini-batch optimizer, or has a key that selects one.
@@ -166,6 +192,9 @@ func miniBatch(j *job.Job, p *plan.Plan, x *choice.Problem) []choice.Decision {
 		return nil
 	}
 	all := x.Steps(j, p.Job.Auto)
+	// Precision is the penalty on the summed loss that a pilot fit to a sample has chosen, or 0. Dividing it by the
+	// effective number of rows gives that on the mean loss. A penalty makes every round update all parameters, so large
+	// models get none.
 	if x.Precision == 0 || p.Keys > choice.MaxPenalizedKeys {
 		return all
 	}
@@ -174,6 +203,7 @@ func miniBatch(j *job.Job, p *plan.Plan, x *choice.Problem) []choice.Decision {
 	return append(all, choice.Decide("model.l2", j.Model.L2, why))
 }
 
+// defaultStagewise is stagewise for a job that names no optimizer, so the choice is reported.
 func defaultStagewise(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 	const why = "it fits a linear model, and adds pairwise interactions if they lower the validation loss"
 	return stagewise(j, p), []choice.Decision{choice.Decide("optimizer.kind", "stagewise", why)}
@@ -182,9 +212,10 @@ func defaultStagewise(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 // stagewise selects the optimizer stagewise, and gives its Newton solves the settings that a linear model of the same
 // data would get.
 func stagewise(j *job.Job, p *plan.Plan) *job.Job {
-	twin := *j
+	twin := *j // the same job with a linear model
 	twin.Model.Kind = cmp.Or(choice.LinearKind(j.Model.Loss), "linear")
-	twin.Model.Rank, twin.Model.Outputs = 0, 0
+	twin.Model.Rank = 0
+	twin.Model.Outputs = 0
 	choice.SetNewton(j, p.For(&twin))
 	for _, f := range p.Train.Fields {
 		// Keep a trend out of interactions. They would fit transient events, which the validation rows share but future
@@ -193,26 +224,31 @@ func stagewise(j *job.Job, p *plan.Plan) *job.Job {
 			j.Model.Unpaired = append(j.Model.Unpaired, f.First)
 		}
 	}
-	j.Optimizer, j.Run.Epochs = job.Optimizer{Kind: "stagewise", Rate: 1}, param.StagewisePasses(j.Run.Epochs)
+	j.Optimizer = job.Optimizer{Kind: "stagewise", Rate: 1}
+	j.Run.Epochs = param.StagewisePasses(j.Run.Epochs)
 	return j
 }
 
 // fewPasses selects a few epochs of AdaGrad, for data that is too large for full-batch methods.
 func fewPasses(j *job.Job, p *plan.Plan, why string) (*job.Job, []choice.Decision) {
-	rows, auto := p.TrainRows, p.Job.AutoWorkers
+	rows := p.TrainRows
+	defaultWorkers := p.Job.AutoWorkers // the job file does not set run.workers
 	j.Optimizer = job.Optimizer{Kind: "adagrad", Rate: 0.1}
 	all := []choice.Decision{choice.Decide("optimizer.kind", j.Optimizer.Kind, why)}
-	if j.Model.Adapts() {
-		j.Optimizer.Rate, j.Run.Epochs, j.Run.Batch = job.AdaptiveRate, 1, largeBatch
+	if j.Model.Adapts() { // AdaGrad scales its steps to the features, so one epoch in large batches is enough
+		j.Optimizer.Rate = job.AdaptiveRate
+		j.Run.Epochs = 1
+		j.Run.Batch = largeBatch
 		for p.Wide() && j.Run.Batch > 256 && int64(j.Run.Batch)*p.RowValues()*int64(p.Width) > maxBatchKeys {
 			j.Run.Batch /= 2
 		}
 		return j, append(all, choice.Decide("run.epochs", 1, "further passes over so many rows gain little"))
 	}
-	if auto && j.Run.Workers < 8 {
+	if defaultWorkers && j.Run.Workers < 8 {
 		j.Run.Workers = 8
 	}
-	j.Run.Epochs, j.Run.Batch = 5, 1024
+	j.Run.Epochs = 5
+	j.Run.Batch = 1024
 	if p.Wide() && j.Run.Consistency != "bsp" { // a wide model supports a penalty only with synchronous rounds
 		return j, all
 	}
