@@ -5,22 +5,31 @@ import (
 	"sort"
 )
 
-// activeKeys is the set of parameters in a span that occur in the training data. A range stores state only for these,
-// in slot-major arrays that are indexed by a key's position in the set.
+// activeKeys is the set of a range's parameters that occur in the training data. Under a sparse full-batch method
+// (solverState), a range stores state only for these, and this type translates between the two ways to name one. An
+// offset is a parameter's index among all keys of the range, its span, and is what pulls and pushes list. A place is
+// its index among the active keys, and indexes the stored arrays.
+//
+// Those arrays have several floats (slots) for each key, and are slot-major: slot s of place i is at s*n+i.
 type activeKeys struct {
-	span      int      // the number of keys in the span
-	below     int      // how many keys at the start of the span are regularized
-	open      bool     // the first round may still add keys
-	keys      []uint32 // offsets, ascending; nil: all of the span
-	n         int      // the number of active keys
-	penalized int      // how many of the active keys are regularized; they come first
+	span          int      // the number of keys in the span
+	spanPenalized int      // how many keys at the start of the span are regularized
+	extensible    bool     // the contributions to the first round may still add keys
+	keys          []uint32 // by place, the offset, ascending; nil if all keys of the span are active
+	n             int      // the number of active keys
+	penalized     int      // how many of the active keys are regularized; they come first
 }
 
 // activate sets the active parameters, nil for the whole span, and takes ownership of the slice.
 func (h *activeKeys) activate(keys []uint32) {
-	h.open, h.keys, h.n, h.penalized = false, nil, h.span, h.below
+	h.extensible = false
+	h.keys = nil
+	h.n = h.span
+	h.penalized = h.spanPenalized
 	if keys != nil && len(keys) < h.span {
-		h.keys, h.n, h.penalized = keys, len(keys), countBelow(keys, h.below)
+		h.keys = keys
+		h.n = len(keys)
+		h.penalized = countBelow(keys, h.spanPenalized)
 	}
 }
 
@@ -32,8 +41,8 @@ func (h *activeKeys) offset(place int) int {
 	return int(h.keys[place])
 }
 
-// until advances place to the first key whose offset is at least end. It searches linearly.
-func (h *activeKeys) until(place, end int) int {
+// scanTo advances place to the first key whose offset is at least end. It searches linearly.
+func (h *activeKeys) scanTo(place, end int) int {
 	if h.keys == nil {
 		return min(h.span, end)
 	}
@@ -43,7 +52,7 @@ func (h *activeKeys) until(place, end int) int {
 	return place
 }
 
-// seek is like until, with an exponential search.
+// seek is like scanTo, with an exponential search, which is faster if the key is far ahead.
 func (h *activeKeys) seek(place int, offset uint32) int {
 	if h.keys == nil {
 		return int(offset)
@@ -73,7 +82,8 @@ func (h *activeKeys) contains(offsets []uint32) bool {
 	return true
 }
 
-// gather sets dst to the leading slots of some keys. Inactive keys are 0.
+// gather sets dst to as many leading slots as fit of the keys at some ascending offsets. values has the slots of all
+// active keys. Inactive keys read as 0.
 func (h *activeKeys) gather(dst, values []float32, offsets []uint32) {
 	switch m := len(offsets); {
 	case h.keys == nil:
@@ -120,8 +130,9 @@ func (h *activeKeys) expand(values []float32, offsets []uint32, slots int) []flo
 	return all
 }
 
-// spread expands one slot of the active keys to the whole span.
-func (h *activeKeys) spread(values []float32) []float32 {
+// expandToSpan takes one slot of the active keys, and returns that of the whole span, with zeros for the other keys.
+// Like expand, it returns its argument if no key is missing.
+func (h *activeKeys) expandToSpan(values []float32) []float32 {
 	if h.keys == nil {
 		return values
 	}

@@ -7,25 +7,30 @@ import (
 	"parley/internal/linalg"
 )
 
+// This file sums the sparse contributions to a round for sparseParameters. A contribution lists some columns by their
+// offsets in the range. A column has width parameters (keys), and a contribution has one or more floats (slots) for
+// each key. Slot-major values have slot 0 of all keys first, then slot 1, and so on.
+
 // sparseAddend is one sparse vector of a sum: ascending columns and their values.
 type sparseAddend struct {
-	offsets []uint32
+	offsets []uint32    // the columns, ascending
 	counts  []uint32    // for each column, the number of contributions already summed in it; nil means 1
-	values  [][]float32 // one slice for each slot of a contribution
+	values  [][]float32 // by slot, the values of the columns' keys
 }
 
 // sumChunk is a piece of a sparse sum: some columns with their summed values.
 type sumChunk struct {
-	offsets, counts []uint32  // ascending
-	values          []float32 // slot-major
-	sums            []float32 // the buffer behind values, with a stride of sparseAdder.room
+	offsets []uint32  // the columns, ascending
+	counts  []uint32  // for each column, the number of contributions that touched it
+	values  []float32 // the sums, slot-major
+	sums    []float32 // the buffer behind values; while it is filled, its slots are sparseAdder.slotCapacity apart
 }
 
-// chunkKeys is the minimum number of keys in a sumChunk: large enough for the cache misses of looking them up to
-// overlap, and small enough for the chunk to stay in the cache.
+// chunkKeys is the number of keys at which a sumChunk is passed on: large enough for the cache misses of looking them
+// up in the range's store to overlap, and small enough for the chunk to stay in the cache.
 const chunkKeys = 1 << 11
 
-// A block is a run of keys whose sums fit in a core's cache, and at least one column.
+// A block is a run of keys whose sums fit in a core's cache, at 64 KiB for each slot, and at least one column.
 const (
 	blockBits = 14
 	blockKeys = 1 << blockBits
@@ -35,27 +40,31 @@ const (
 // for the block, and then extracts the touched columns. So nothing is searched or compared, and the additions
 // to each parameter happen in the order of the addends.
 type sparseAdder struct {
-	floats int // the number of floats that a contribution has for each key
-	width  int // keys of a column
-	bits   int // log2 of the columns in a block
-	room   int // the capacity of one slot of a chunk
-	block  *sumBlock
-	part   sumChunk
+	floats       int       // the number of slots that a contribution has for each key
+	width        int       // the number of keys in a column
+	columnBits   int       // log2 of the number of columns in a block
+	slotCapacity int       // the most keys that a chunk can get: nearly chunkKeys, and then a whole block
+	block        *sumBlock // all zeros between blocks; nil until the first sum that needs it
+	chunk        sumChunk  // the chunk that is being filled
 }
 
-// sumBlock is the dense accumulator for 1<<bits neighbouring columns.
+// sumBlock is the dense accumulator for the columns of one block. Its bitmaps let flushBlock find the touched columns
+// without looking at the others.
 type sumBlock struct {
-	values  [][]float32
-	counts  [blockKeys]uint32
-	words   [blockKeys / 64]uint64 // one bit a touched column
-	summary [blockKeys / 64 / 64]uint64
+	values  [][]float32                 // by slot, the sum for each key
+	counts  [blockKeys]uint32           // by column, the number of contributions that touched it
+	words   [blockKeys / 64]uint64      // a bit for each column, set if it was touched
+	summary [blockKeys / 64 / 64]uint64 // a bit for each element of words, set if that is not 0
 }
 
 func newSparseAdder(floats, width int) sparseAdder {
-	a := sparseAdder{floats: floats, width: width, bits: max(0, blockBits-bits.Len(uint(width-1)))}
-	a.room = chunkKeys + width<<a.bits
+	a := sparseAdder{floats: floats, width: width, columnBits: max(0, blockBits-bits.Len(uint(width-1)))}
+	a.slotCapacity = chunkKeys + width<<a.columnBits
 	return a
 }
+
+// noBlock is above the number of every block.
+const noBlock = ^uint32(0)
 
 // each calls visit with the chunks of the sum, in column order. It reuses the chunk, and consumes the sources.
 func (a *sparseAdder) each(sources []sparseAddend, visit func(p *sumChunk)) {
@@ -69,22 +78,22 @@ func (a *sparseAdder) each(sources []sparseAddend, visit func(p *sumChunk)) {
 		for f := range a.block.values {
 			a.block.values[f] = make([]float32, max(blockKeys, a.width))
 		}
-		a.part.sums = make([]float32, a.floats*a.room)
+		a.chunk.sums = make([]float32, a.floats*a.slotCapacity)
 	}
-	p := &a.part
+	p := &a.chunk
 	for p.offsets = p.offsets[:0]; ; {
-		next := ^uint32(0)
+		next := noBlock // the first block in which a source has columns left
 		for i := range sources {
 			if o := sources[i].offsets; len(o) > 0 {
-				next = min(next, o[0]>>a.bits)
+				next = min(next, o[0]>>a.columnBits)
 			}
 		}
-		if len(p.offsets)*a.width >= chunkKeys || next == ^uint32(0) && len(p.offsets) > 0 {
+		if len(p.offsets)*a.width >= chunkKeys || next == noBlock && len(p.offsets) > 0 {
 			a.compactSlots()
 			visit(p)
 			p.offsets = p.offsets[:0]
 		}
-		if next == ^uint32(0) {
+		if next == noBlock {
 			return
 		}
 		for i := range sources {
@@ -96,12 +105,12 @@ func (a *sparseAdder) each(sources []sparseAddend, visit func(p *sumChunk)) {
 
 // visitChunks calls visit with the sum of one addend, some columns at a time.
 func (a *sparseAdder) visitChunks(s sparseAddend, visit func(p *sumChunk)) {
-	if a.part.sums == nil {
-		a.part.sums = make([]float32, a.floats*a.room)
+	if a.chunk.sums == nil {
+		a.chunk.sums = make([]float32, a.floats*a.slotCapacity)
 	}
 	for at, most := 0, max(1, chunkKeys/a.width); at < len(s.offsets); at += most {
 		m := min(most, len(s.offsets)-at)
-		p := sumChunk{offsets: s.offsets[at : at+m], counts: ones[:m], values: a.part.sums[:a.floats*m*a.width]}
+		p := sumChunk{offsets: s.offsets[at : at+m], counts: ones[:m], values: a.chunk.sums[:a.floats*m*a.width]}
 		if s.counts != nil {
 			p.counts = s.counts[at : at+m]
 		}
@@ -117,23 +126,24 @@ var ones = slices.Repeat([]uint32{1}, chunkKeys)
 
 // compactSlots makes the slots of the chunk contiguous.
 func (a *sparseAdder) compactSlots() {
-	p, m := &a.part, len(a.part.offsets)*a.width
+	p := &a.chunk
+	m := len(a.chunk.offsets) * a.width
 	for f := 1; f < a.floats; f++ {
-		copy(p.sums[f*m:], p.sums[f*a.room:f*a.room+m])
+		copy(p.sums[f*m:], p.sums[f*a.slotCapacity:f*a.slotCapacity+m])
 	}
 	p.values = p.sums[:a.floats*m]
 }
 
-// addToBlock adds the part of an addend that lies in the numbered block.
+// addToBlock adds the part of an addend that lies in the block with the given number, and removes it from the addend.
 func (a *sparseAdder) addToBlock(s *sparseAddend, number uint32) {
-	if len(s.offsets) == 0 || s.offsets[0]>>a.bits != number {
+	if len(s.offsets) == 0 || s.offsets[0]>>a.columnBits != number {
 		return
 	}
 	var m int
 	if a.width == 1 && a.floats <= 2 && s.counts == nil {
 		m = a.block.addKeys(s, number)
 	} else {
-		m = a.block.mark(s, number, a.bits)
+		m = a.block.mark(s, number, a.columnBits)
 		for f, values := range s.values {
 			a.table(f, number).Add(s.offsets[:m], values[:m*a.width])
 		}
@@ -149,12 +159,12 @@ func (a *sparseAdder) addToBlock(s *sparseAddend, number uint32) {
 
 // table returns the accumulator for slot f of the block with the given number.
 func (a *sparseAdder) table(f int, number uint32) linalg.Table {
-	return linalg.Table{Data: a.block.values[f], Width: a.width, First: number << a.bits}
+	return linalg.Table{Data: a.block.values[f], Width: a.width, First: number << a.columnBits}
 }
 
 // touch counts contributions to a column of the block.
 func (b *sumBlock) touch(column, count uint32) {
-	column %= blockKeys
+	column %= blockKeys // the column may be given by its offset in the range; this also saves the bounds checks
 	b.counts[column] += count
 	b.words[column/64] |= 1 << (column % 64)
 	b.summary[column/4096] |= 1 << (column / 64 % 64)
@@ -163,7 +173,8 @@ func (b *sumBlock) touch(column, count uint32) {
 // mark records which columns of the block with the given number an addend touches, and returns how many. A block has
 // 1<<bits columns, and the addend must not start before it.
 func (b *sumBlock) mark(s *sparseAddend, number uint32, bits int) int {
-	first, size := number<<bits, uint32(1)<<bits
+	first := number << bits
+	size := uint32(1) << bits
 	for i, o := range s.offsets {
 		switch {
 		case o-first >= size:
@@ -197,13 +208,16 @@ func (b *sumBlock) addKeys(s *sparseAddend, number uint32) int {
 	return len(s.offsets)
 }
 
-// flushBlock appends the sums of the block to the current chunk, a.part, and clears the block.
+// flushBlock appends the sums of the block to the current chunk, and clears the block.
 func (a *sparseAdder) flushBlock(number uint32) {
-	b, p, mask, at := a.block, &a.part, uint32(1)<<a.bits-1, len(a.part.offsets)
+	b := a.block
+	p := &a.chunk
+	mask := uint32(1)<<a.columnBits - 1
+	at := len(a.chunk.offsets)
 	for i, words := range b.summary {
 		for ; words != 0; words &= words - 1 {
 			w := 64*i + bits.TrailingZeros64(words)
-			first := number<<a.bits + 64*uint32(w)
+			first := number<<a.columnBits + 64*uint32(w)
 			for word := b.words[w]; word != 0; word &= word - 1 {
 				p.offsets = append(p.offsets, first+uint32(bits.TrailingZeros64(word)))
 			}
@@ -214,10 +228,11 @@ func (a *sparseAdder) flushBlock(number uint32) {
 	some := p.offsets[at:]
 	p.counts = slices.Grow(p.counts[:at], len(some))[:len(p.offsets)]
 	for i, o := range some {
-		p.counts[at+i], b.counts[o&mask] = b.counts[o&mask], 0
+		p.counts[at+i] = b.counts[o&mask]
+		b.counts[o&mask] = 0
 	}
 	for f := range b.values {
-		takeSums(p.sums[f*a.room+at*a.width:][:len(some)*a.width], a.table(f, number), some)
+		takeSums(p.sums[f*a.slotCapacity+at*a.width:][:len(some)*a.width], a.table(f, number), some)
 	}
 }
 
@@ -227,8 +242,10 @@ func takeSums(dst []float32, sums linalg.Table, offsets []uint32) {
 		sums.Take(dst, offsets)
 		return
 	}
-	sum, dst := (*[blockKeys]float32)(sums.Data), dst[:len(offsets)]
+	sum := (*[blockKeys]float32)(sums.Data)
+	dst = dst[:len(offsets)]
 	for i, o := range offsets {
-		dst[i], sum[o%blockKeys] = sum[o%blockKeys], 0
+		dst[i] = sum[o%blockKeys]
+		sum[o%blockKeys] = 0
 	}
 }

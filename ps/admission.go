@@ -17,21 +17,29 @@ type AdmissionPolicy struct {
 	TTL param.Round
 }
 
+// bounded reports whether the policy leaves out or expires any columns.
 func (l AdmissionPolicy) bounded() bool { return l.MinCount > 1 || l.TTL > 0 }
 
-// admissionTracker applies an AdmissionPolicy to sparseParameters. What a pull returns depends only on the
-// version, not on when expired columns are freed.
+// admissionTracker applies an AdmissionPolicy for sparseParameters, which passes it the result of each round before
+// storing that, and lets it correct each read. A column is named by its offset in the range. What a pull returns
+// depends only on the version, not on when expired columns are freed.
 type admissionTracker struct {
 	AdmissionPolicy
-	width      int
-	initialize func(weights []float32, offset uint32) // sets initial weights
-	seen       keyStore                               // by column: the update count, up to MinCount, and the last version; as float bits
-	version    param.Version
-	state      []float32
-	evicted    []uint32
+	width      int                                    // the number of parameters in a column
+	initialize func(weights []float32, offset uint32) // sets the initial weights of the keys from an offset on
+	version    param.Version                          // the range's current version
 
-	places, offsets []uint32 // of the admitted columns
-	values          []float32
+	// seen has two integers for each column that contributions have touched, admitted or not: their number, up to
+	// MinCount, and the version that the last of them led to. A store holds floats, so these are kept as the bits of
+	// floats.
+	seen keyStore
+
+	// These buffers hold the results of the last call that sets them.
+	state   []float32 // what lookup has read from seen: all counts, and then all versions
+	evicted []uint32  // the offsets of the expired columns
+	places  []uint32  // the indexes of the admitted columns in the argument of admit
+	offsets []uint32  // the offsets of the admitted columns
+	values  []float32 // their slots
 }
 
 // newAdmissionTracker returns nil if the policy keeps all columns.
@@ -39,7 +47,12 @@ func newAdmissionTracker(spec Spec) *admissionTracker {
 	if !spec.Admission.bounded() {
 		return nil
 	}
-	return &admissionTracker{AdmissionPolicy: spec.Admission, width: spec.Width, initialize: spec.draw, seen: newKeyStore(spec, 2, nil)}
+	return &admissionTracker{
+		AdmissionPolicy: spec.Admission,
+		width:           spec.Width,
+		initialize:      spec.draw,
+		seen:            newKeyStore(spec, 2, nil),
+	}
 }
 
 // expired reports whether a column has expired at a version. last is the version of its last update, as
@@ -61,7 +74,8 @@ func (l *admissionTracker) resetExpired(dst []float32, offsets []uint32, at para
 		return
 	}
 	_, last := l.lookup(offsets)
-	w, m := l.width, len(offsets)*l.width
+	w := l.width
+	m := len(offsets) * l.width
 	for i, o := range offsets {
 		if !l.expired(last[i], at) {
 			continue
@@ -73,25 +87,32 @@ func (l *admissionTracker) resetExpired(dst []float32, offsets []uint32, at para
 	}
 }
 
-// admit counts contributions to some columns, whose updated slots are in fresh. It returns the admitted
-// columns with their values, and the columns that have expired and are not admitted again. The results are
-// valid until the next call.
-func (l *admissionTracker) admit(offsets, counts []uint32, fresh []float32) (admitted []uint32, values []float32, forgotten []uint32) {
+// admit records that counts[i] contributions of a round have touched the column offsets[i]. fresh has the columns'
+// updated values, slot-major. It returns the admitted columns with their values, which the caller stores, and the
+// columns that have expired and are not admitted again, which it drops. The results are valid until the next call.
+func (l *admissionTracker) admit(offsets, counts []uint32, fresh []float32) (
+	admitted []uint32, values []float32, forgotten []uint32) {
 	seen, last := l.lookup(offsets)
-	m, w := len(offsets), l.width
-	l.places, l.offsets, l.values, l.evicted = l.places[:0], l.offsets[:0], l.values[:0], l.evicted[:0]
+	m := len(offsets)
+	w := l.width
+	l.places = l.places[:0]
+	l.offsets = l.offsets[:0]
+	l.values = l.values[:0]
+	l.evicted = l.evicted[:0]
 	for i, o := range offsets {
 		n := uint64(math.Float32bits(seen[i]))
-		over := l.expired(last[i], l.version)
-		if over {
+		expired := l.expired(last[i], l.version)
+		if expired {
 			n = 0
 		}
 		n = min(n+uint64(counts[i]), uint64(max(1, l.MinCount)))
-		seen[i], last[i] = math.Float32frombits(uint32(n)), math.Float32frombits(uint32(l.version+1))
+		seen[i] = math.Float32frombits(uint32(n))
+		last[i] = math.Float32frombits(uint32(l.version + 1))
 		switch {
 		case n >= uint64(l.MinCount):
-			l.places, l.offsets = append(l.places, uint32(i)), append(l.offsets, o)
-		case over:
+			l.places = append(l.places, uint32(i))
+			l.offsets = append(l.offsets, o)
+		case expired:
 			l.evicted = append(l.evicted, o)
 		}
 	}
@@ -107,14 +128,15 @@ func (l *admissionTracker) admit(offsets, counts []uint32, fresh []float32) (adm
 	return l.offsets, l.values, l.evicted
 }
 
-// minSweepRounds is the least number of rounds between two sweeps, each of which looks at all
-// columns.
+// minSweepRounds is the least number of rounds between two sweeps for expired columns. A sweep looks at all columns, so
+// a longer interval saves time, and a shorter one memory. It does not affect the model.
 const minSweepRounds = 64
 
-// advance moves to the next version, and periodically frees the expired columns.
-func (l *admissionTracker) advance(of rowStore) {
+// advance moves to the next version, and periodically frees the expired columns, in seen and in the range's store. A
+// quarter of the TTL is added to the interval, so that sweeps are rare where columns live long.
+func (l *admissionTracker) advance(rows rowStore) {
 	if l.TTL > 0 && (param.Round(l.version)+1)%(minSweepRounds+l.TTL/4) == 0 {
-		if s, ok := of.(*slabStore); ok {
+		if s, ok := rows.(*slabStore); ok {
 			s.eachColumn(func(offsets []uint32) { s.drop(l.expiredColumns(offsets)) })
 		}
 		l.seen.eachColumn(func(offsets []uint32) { l.seen.drop(l.expiredColumns(offsets)) })
@@ -138,20 +160,21 @@ func (l *admissionTracker) expiredColumns(offsets []uint32) []uint32 {
 func saveSeen(s *Snapshot, seen keyStore) {
 	x := Snapshot{}
 	seen.save(&x)
-	s.Seen = append(append(s.Seen[:0], x.Offsets...), buffer.View[uint32](x.State)...) // stores keep counters as the bits of floats
+	counters := buffer.View[uint32](x.State) // stores keep them as the bits of floats
+	s.Seen = append(append(s.Seen[:0], x.Offsets...), counters...)
 }
 
 // load restores the tracker from a valid snapshot.
 func (l *admissionTracker) load(s *Snapshot) {
-	n := len(s.Seen) / 3
+	n := len(s.Seen) / 3 // the offsets, the counts and the versions
 	l.seen.write(s.Seen[:n], slices.Clone(buffer.View[float32](s.Seen[n:])))
 	l.version = s.Version
 }
 
 // frozenAdmission is a copy-on-write view of rows together with their admission state.
 type frozenAdmission struct {
-	frozenRows
-	seen keyStore
+	frozenRows          // the view of the parameters
+	seen       keyStore // a frozen copy of admissionTracker.seen
 }
 
 func (f frozenAdmission) save(s *Snapshot) {

@@ -7,6 +7,10 @@ import (
 	"parley/ps/optim"
 )
 
+// This file is how a Range accepts contributions in the stale synchronous (SSP) and asynchronous (ASP) modes.
+// Range.Push calls applyAsync. W is the number of workers, and a window is a run of W contributions from any of them,
+// which stands in for a round.
+
 // asyncClocks tracks the workers' progress in SSP and ASP, where each contribution is applied on arrival and
 // exactly once. A worker's clock counts its contributions, and the range's version is the smallest clock. A
 // contribution to a round before the clock is a duplicate and is ignored. One to a later round is rejected,
@@ -15,14 +19,18 @@ import (
 // A worker that moves restarts at its smallest clock over all ranges. It may recompute rounds, with different
 // bits than before, for the ranges that lack them. The other ranges ignore these.
 type asyncClocks struct {
-	clocks     []param.Round // by worker, its next round
-	behind     int           // the number of workers whose clock is the smallest
-	parameters *asyncParameters
-	window     int64 // rows applied in the current window of contributions (see asyncParameters)
+	clocks     []param.Round    // by worker, its next round
+	behind     int              // the number of workers whose clock is the smallest
+	parameters *asyncParameters // the store that contributions are applied to
+	windowRows int64            // the rows of the contributions applied in the current window
 }
 
 func newAsyncClocks(spec Spec) *asyncClocks {
-	return &asyncClocks{clocks: make([]param.Round, spec.Workers), behind: spec.Workers, parameters: newAsyncParameters(spec)}
+	return &asyncClocks{
+		clocks:     make([]param.Round, spec.Workers),
+		behind:     spec.Workers,
+		parameters: newAsyncParameters(spec),
+	}
 }
 
 // slowest returns the workers at the least clock.
@@ -39,7 +47,7 @@ func (a *asyncClocks) slowest() (ws []param.Worker) {
 // tick advances a worker's clock, and reports whether the smallest clock, least, advances as a result.
 func (a *asyncClocks) tick(w param.Worker, least param.Round) bool {
 	a.clocks[w]++
-	if a.clocks[w] > least+1 {
+	if a.clocks[w] > least+1 { // it was not among the slowest
 		return false
 	}
 	a.behind--
@@ -50,7 +58,7 @@ func (a *asyncClocks) tick(w param.Worker, least param.Round) bool {
 	return true
 }
 
-// applyAsync applies a contribution by itself.
+// applyAsync applies a contribution by itself, and reports whether the range's version has advanced.
 //
 // Without staleness, W contributions should move the weights as one bsp round does. There a weight gets the mean change
 // of the m workers that touched it, so here it gets 1/m of each change, with m estimated by asyncParameters. A gradient
@@ -58,9 +66,15 @@ func (a *asyncClocks) tick(w param.Worker, least param.Round) bool {
 // such as adam still take W full steps a round. The penalty is applied once per window of W contributions, for all
 // their rows.
 func (r *Range) applyAsync(p *Push) (advanced bool) {
-	a, workers := r.async, int64(r.spec.Workers)
-	a.window += p.Rows
-	round := optim.RoundInfo{Number: r.applied, Turn: r.applied / workers, Rows: max(1, p.Rows), Steps: float64(a.window) / float64(workers)}
+	a := r.async
+	workers := int64(r.spec.Workers)
+	a.windowRows += p.Rows
+	round := optim.RoundInfo{
+		Number: r.applied,
+		Turn:   r.applied / workers,
+		Rows:   max(1, p.Rows),
+		Steps:  float64(a.windowRows) / float64(workers),
+	}
 	if !r.spec.rule().Local() {
 		round.Rows *= workers
 	}
@@ -68,7 +82,7 @@ func (r *Range) applyAsync(p *Push) (advanced bool) {
 	a.parameters.apply(p, round, uint32(r.applied/workers), last)
 	p.Release()
 	if last {
-		a.window = 0
+		a.windowRows = 0
 	}
 	r.applied++
 	r.total.add(LossTally{p.Rows, p.Loss})
@@ -79,13 +93,15 @@ func (r *Range) applyAsync(p *Push) (advanced bool) {
 	return advanced
 }
 
+// save copies the clocks and the window to a snapshot.
 func (a *asyncClocks) save(s *Snapshot) {
 	s.Clocks = append(s.Clocks[:0], a.clocks...)
-	s.Window = a.window
+	s.Window = a.windowRows
 }
 
+// load is the inverse of save.
 func (a *asyncClocks) load(s *Snapshot) {
 	copy(a.clocks, s.Clocks)
-	a.window = s.Window
+	a.windowRows = s.Window
 	a.behind = len(a.slowest())
 }

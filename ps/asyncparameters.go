@@ -7,53 +7,64 @@ import (
 	"parley/ps/optim"
 )
 
-// recentSlots is the number of slots after those of the rule. They hold integers as float bits: the number of a window,
-// and the key's touches in that window and in the one before, 16 bits each.
+// recentSlots is the number of floats (slots) that each key has after those of the update rule. They hold integers as
+// the bits of floats. The first is the number of the window in which the key was last touched. The second has its
+// touches in that window in the low 16 bits, and those in the window before in the high 16 bits.
 const recentSlots = 2
 
-// asyncParameters is the parameter store for SSP and ASP, which applies contributions one at a time. The
-// number of workers that touch a parameter in a round is unknown when the first of them arrives, so it is
-// estimated from recent contributions. These are counted in windows of W, the number of workers. The estimate
-// is the larger of the counts in the last full window and in the current one.
+// asyncParameters is the parameter store of a Range in SSP and ASP, to which Range.applyAsync passes contributions one
+// at a time. A rule with local steps divides a change by the number of workers that touch the parameter in a round.
+// That is unknown when the first of them arrives, so it is estimated from recent contributions. These are counted in
+// windows of W, the number of workers. The estimate is the larger of the counts in the last full window and in the
+// current one.
 type asyncParameters struct {
-	rowStore  // has the rule's slots, followed by recentSlots
-	layout    columnLayout
-	rule      optim.Rule
-	penalized int
-	factors   factorLookup
-	old       []float32
-	fresh     []float32
-	change    []float32
-	counts    []uint32
-	all       *denseUpdate // nil unless the rule must be applied to all keys, not just the touched ones
+	rowStore               // has the rule's slots, followed by recentSlots
+	layout    columnLayout // the number of keys in the range and in a column
+	rule      optim.Rule   // the update rule
+	penalized int          // the number of leading keys that are regularized
+	factors   factorLookup // the factors of their penalties
+	all       *denseUpdate // nil if the rule is lazy, so that it never changes untouched keys
+
+	// These buffers are for the columns of one call of applyPart. The floats are slot-major.
+	before []float32 // all slots before the update
+	after  []float32 // all slots after it
+	change []float32 // their part of the contribution
+	counts []uint32  // by key, the estimated number of workers that touch it
 }
 
 // denseUpdate is a sparse contribution expanded to all parameters.
 type denseUpdate struct {
-	change  []float32
-	touched []uint32
-	factors optim.PenaltyFactors
+	change  []float32            // the contribution, slot-major; all zeros between calls of applyAll
+	touched []uint32             // by key, the estimated number of workers that touch it; likewise
+	factors optim.PenaltyFactors // the penalty factors of all keys
 }
 
 func newAsyncParameters(spec Spec) *asyncParameters {
-	l, rule := spec.layout(), spec.rule()
+	l := spec.layout()
+	rule := spec.rule()
 	t := &asyncParameters{layout: l, rule: rule, penalized: spec.penalized(), factors: spec.factors()}
 	if rule.Lazy() {
 		t.rowStore = newRowStore(spec, rule.Slots()+recentSlots)
 		return t
 	}
 	t.rowStore = newInitializedStore(spec, rule.Slots()+recentSlots)
-	t.all = &denseUpdate{change: make([]float32, l.n*rule.Pushed()), touched: make([]uint32, l.n), factors: t.factors.all()}
+	t.all = &denseUpdate{
+		change:  make([]float32, l.n*rule.Pushed()),
+		touched: make([]uint32, l.n),
+		factors: t.factors.all(),
+	}
 	return t
 }
 
-// apply applies a contribution. The last one of a window also applies the penalty to the untouched keys.
+// apply applies a contribution that belongs to the window with the given number, in parts that fit in the cache. If the
+// rule is not lazy, the last one of a window also applies the penalty to all keys.
 func (t *asyncParameters) apply(p *Push, round optim.RoundInfo, window uint32, last bool) {
 	if last && t.all != nil && t.penalized > 0 {
 		t.applyAll(p, round, window)
 		return
 	}
-	m, w := len(p.Offsets), t.layout.width
+	m := len(p.Offsets)
+	w := t.layout.width
 	for at, some := 0, max(1, blockKeys/w); at < m; at += some {
 		end := min(at+some, m)
 		t.change = t.change[:0]
@@ -66,12 +77,14 @@ func (t *asyncParameters) apply(p *Push, round optim.RoundInfo, window uint32, l
 
 // applyPart applies t.change to some columns.
 func (t *asyncParameters) applyPart(offsets []uint32, round optim.RoundInfo, window uint32) {
-	m, slots := len(offsets)*t.layout.width, t.rule.Slots()
-	t.old = resize(t.old, m*(slots+recentSlots))
-	t.fresh = resize(t.fresh, m*(slots+recentSlots))
+	m := len(offsets) * t.layout.width
+	slots := t.rule.Slots()
+	t.before = resize(t.before, m*(slots+recentSlots))
+	t.after = resize(t.after, m*(slots+recentSlots))
 	t.counts = resize(t.counts, m)
-	t.rowStore.read(t.old, offsets)
-	windows, counts := t.old[slots*m:(slots+1)*m], t.old[(slots+1)*m:]
+	t.rowStore.read(t.before, offsets)
+	windows := t.before[slots*m : (slots+1)*m]
+	counts := t.before[(slots+1)*m:]
 	for i := range m {
 		t.counts[i] = countTouch(&windows[i], &counts[i], window)
 	}
@@ -81,9 +94,9 @@ func (t *asyncParameters) applyPart(offsets []uint32, round optim.RoundInfo, win
 		penalized = countBelow(offsets, t.penalized/t.layout.width) * t.layout.width
 		round.Factors = t.factors.of(offsets)
 	}
-	t.rule.Combine(t.fresh[:slots*m], t.old[:slots*m], t.change, t.counts, round, penalized)
-	copy(t.fresh[slots*m:], t.old[slots*m:])
-	t.rowStore.write(offsets, t.fresh)
+	t.rule.Combine(t.after[:slots*m], t.before[:slots*m], t.change, t.counts, round, penalized)
+	copy(t.after[slots*m:], t.before[slots*m:])
+	t.rowStore.write(offsets, t.after)
 }
 
 // applyAll applies a contribution, and the penalty of a window to all keys.
@@ -91,8 +104,10 @@ func (t *asyncParameters) applyAll(p *Push, round optim.RoundInfo, window uint32
 	f := t.rowStore.(*flatStore)
 	all := t.all
 	slots := t.rule.Slots()
-	n, w := t.layout.n, t.layout.width
-	windows, counts := f.state[slots*n:(slots+1)*n], f.state[(slots+1)*n:]
+	n := t.layout.n
+	w := t.layout.width
+	windows := f.state[slots*n : (slots+1)*n]
+	counts := f.state[(slots+1)*n:]
 	for _, c := range p.Offsets {
 		for o := int(c) * w; o < (int(c)+1)*w; o++ {
 			all.touched[o] = countTouch(&windows[o], &counts[o], window)
@@ -123,22 +138,25 @@ func (t *asyncParameters) capCounts(counts []uint32) {
 	}
 }
 
-// countTouch counts an update of a parameter in a window, and returns the estimated number of workers that
-// touch it in a round, at least 1.
+// countTouch counts an update of a parameter in the window now, and returns the estimated number of workers that touch
+// it in a round, at least 1. window and counts are the parameter's recentSlots.
 func countTouch(window, counts *float32, now uint32) uint32 {
-	w, c := math.Float32bits(*window), math.Float32bits(*counts)
+	w := math.Float32bits(*window)
+	c := math.Float32bits(*counts)
 	before, running := c>>16, c&0xffff
 	switch {
-	case c == 0 || now-w > 1:
+	case c == 0 || now-w > 1: // it was not touched in this window or the last
 		before, running = 0, 0
 	case now-w == 1:
 		before, running = running, 0
 	}
 	running = min(running+1, 0xffff)
-	*window, *counts = math.Float32frombits(now), math.Float32frombits(before<<16|running)
+	*window = math.Float32frombits(now)
+	*counts = math.Float32frombits(before<<16 | running)
 	return max(before, running)
 }
 
+// save puts the rule's slots into Snapshot.State, and the recentSlots into Snapshot.Recent.
 func (t *asyncParameters) save(s *Snapshot) {
 	t.rowStore.save(s)
 	keys := len(s.State) / (t.rule.Slots() + recentSlots)

@@ -11,42 +11,48 @@ import (
 	"parley/internal/process/panics"
 )
 
+// This file encodes a Snapshot, for a checkpoint, and a Handover, for a range that is sent to another server. Each
+// becomes a small JSON header and some named arrays, as docs/formats/range.md describes. Package node/agent calls it,
+// and stores or sends the result.
+
 // Section is a named array of 4-byte little-endian values, as it stands in a
 // file or goes over the wire.
 // It is an alias, so that the sections of packages ps and checkpoint have the same type.
 type Section = struct {
-	Name string
-	Data []byte
+	Name string // unique within a snapshot or handover, such as "state"
+	Data []byte // the values
 }
 
-// tallyHeader is LossTally in a header.
+// tallyHeader is a LossTally in a header. Its loss keeps all bits, and may be infinite, unlike a number in JSON.
 type tallyHeader struct {
 	Rows int64               `json:"rows"`
 	Loss param.LosslessFloat `json:"loss"`
 }
 
-// snapshotHeader and handoverHeader are described in docs/formats/range.md, with the sections.
+// snapshotHeader has the fields of a Snapshot that do not grow with the range. They are described there.
 type snapshotHeader struct {
-	Version  param.Version   `json:"version"`
-	Since    param.Version   `json:"since,omitempty"`
-	Applied  int64           `json:"applied"`
-	Total    tallyHeader     `json:"total"`
-	Tallies  []tallyHeader   `json:"tallies"`
-	Clocks   []param.Round   `json:"clocks,omitempty"`
-	Window   int64           `json:"window,omitempty"`
-	L2Clock  [2]float64      `json:"l2_clock,omitzero"`
-	Progress json.RawMessage `json:"progress,omitempty"`
+	Version  param.Version   `json:"version"`            // the number of completed rounds
+	Since    param.Version   `json:"since,omitempty"`    // the base of a delta, or 0
+	Applied  int64           `json:"applied"`            // the number of updates
+	Total    tallyHeader     `json:"total"`              // the rows and loss so far
+	Tallies  []tallyHeader   `json:"tallies"`            // Total at the end of each epoch
+	Clocks   []param.Round   `json:"clocks,omitempty"`   // in SSP and ASP, the next round of each worker
+	Window   int64           `json:"window,omitempty"`   // in SSP and ASP, the rows of the current window
+	L2Clock  [2]float64      `json:"l2_clock,omitzero"`  // the clocks of optim.DeferredL2
+	Progress json.RawMessage `json:"progress,omitempty"` // a savedProgress
 }
 
+// handoverHeader has the fields of a Handover that do not grow with the range.
 type handoverHeader struct {
 	Snapshot snapshotHeader `json:"snapshot"`
-	Undo     bool           `json:"undo"`
-	Workers  int            `json:"workers"` // in the sum
-	Tally    tallyHeader    `json:"tally"`
-	Terms    []param.Term   `json:"terms"`
-	Pushes   []pushHeader   `json:"pushes"`
+	Undo     bool           `json:"undo"`    // there are sections with the previous version
+	Workers  int            `json:"workers"` // the number of workers in the partial sum
+	Tally    tallyHeader    `json:"tally"`   // the rows and loss of the partial sum
+	Terms    []param.Term   `json:"terms"`   // by worker
+	Pushes   []pushHeader   `json:"pushes"`  // the contributions that are not in the partial sum
 }
 
+// pushHeader has the fields of a Push with the same names. Its Offsets and Change are sections.
 type pushHeader struct {
 	Worker param.Worker        `json:"worker"`
 	Term   param.Term          `json:"term"`
@@ -63,8 +69,17 @@ func (s *Snapshot) Encode() (header []byte, sections []Section) {
 }
 
 func (s *Snapshot) header() snapshotHeader {
-	return snapshotHeader{Version: s.Version, Since: s.Since, Applied: s.Applied, Total: headerOf(s.Total),
-		Clocks: s.Clocks, Window: s.Window, L2Clock: s.L2Clock, Progress: s.Progress, Tallies: buffer.Map(s.Tallies, headerOf)}
+	return snapshotHeader{
+		Version:  s.Version,
+		Since:    s.Since,
+		Applied:  s.Applied,
+		Total:    headerOf(s.Total),
+		Clocks:   s.Clocks,
+		Window:   s.Window,
+		L2Clock:  s.L2Clock,
+		Progress: s.Progress,
+		Tallies:  buffer.Map(s.Tallies, headerOf),
+	}
 }
 
 func (s *Snapshot) sections() []Section {
@@ -72,7 +87,8 @@ func (s *Snapshot) sections() []Section {
 		unlessNil("recent", s.Recent), unlessNil("memory", s.Memory), unlessNil("seen", s.Seen))
 }
 
-// unlessNil returns an optional section.
+// unlessNil returns a section with the values, or none if they are nil. That keeps nil and empty lists apart: nil
+// offsets stand for all columns.
 func unlessNil[T uint32 | float32](name string, values []T) []Section {
 	if values == nil {
 		return nil
@@ -95,13 +111,20 @@ func DecodeSnapshot(header []byte, sections ...Section) (*Snapshot, error) {
 // Encode returns the handover as a small header, JSON, and sections, which share
 // its memory.
 func (h *Handover) Encode() (header []byte, sections []Section) {
-	head := handoverHeader{Snapshot: h.Snapshot.header(), Undo: h.Undo != nil, Workers: h.Sum.Workers, Tally: headerOf(h.Sum.Tally), Terms: h.Terms}
+	head := handoverHeader{
+		Snapshot: h.Snapshot.header(),
+		Undo:     h.Undo != nil,
+		Workers:  h.Sum.Workers,
+		Tally:    headerOf(h.Sum.Tally),
+		Terms:    h.Terms,
+	}
 	sections = h.Snapshot.sections()
 	if u := h.Undo; u != nil {
 		sections = append(sections, unlessNil("undo.offsets", u.Offsets)...)
 		sections = append(sections, Section{"undo.values", bytesOf(u.Values)})
 	}
-	sections = append(sections, Section{"sum.offsets", bytesOf(h.Sum.Offsets)}, Section{"sum.counts", bytesOf(h.Sum.Counts)},
+	sections = append(sections, Section{"sum.offsets", bytesOf(h.Sum.Offsets)},
+		Section{"sum.counts", bytesOf(h.Sum.Counts)},
 		Section{"sum.values", bytesOf(h.Sum.Values)})
 	for i, p := range h.Pushes {
 		loss := param.LosslessFloat(p.Loss)
@@ -124,24 +147,45 @@ func DecodeHandover(header []byte, sections ...Section) (*Handover, error) {
 	if head.Undo {
 		h.Undo = &UndoRecord{Offsets: optional[uint32](&d, "undo.offsets"), Values: required[float32](&d, "undo.values")}
 	}
-	h.Sum = PartialSum{Workers: head.Workers, Tally: head.Tally.tally(), Offsets: required[uint32](&d, "sum.offsets"),
-		Counts: required[uint32](&d, "sum.counts"), Values: required[float32](&d, "sum.values")}
+	h.Sum = PartialSum{
+		Workers: head.Workers,
+		Tally:   head.Tally.tally(),
+		Offsets: required[uint32](&d, "sum.offsets"),
+		Counts:  required[uint32](&d, "sum.counts"),
+		Values:  required[float32](&d, "sum.values"),
+	}
 	for i, p := range head.Pushes {
-		h.Pushes = append(h.Pushes, Push{Worker: p.Worker, Term: p.Term, Others: p.Others, Round: p.Round, Rows: p.Rows, Loss: float64(p.Loss),
-			Offsets: required[uint32](&d, fmt.Sprintf("push.%d.offsets", i)), Change: required[float32](&d, fmt.Sprintf("push.%d.change", i))})
+		h.Pushes = append(h.Pushes, Push{
+			Worker:  p.Worker,
+			Term:    p.Term,
+			Others:  p.Others,
+			Round:   p.Round,
+			Rows:    p.Rows,
+			Loss:    float64(p.Loss),
+			Offsets: required[uint32](&d, fmt.Sprintf("push.%d.offsets", i)),
+			Change:  required[float32](&d, fmt.Sprintf("push.%d.change", i)),
+		})
 	}
 	return h, d.err
 }
 
 // sectionDecoder reads arrays from sections and keeps the first error.
 type sectionDecoder struct {
-	sections []Section
-	err      error
+	sections []Section // all sections of the snapshot or handover
+	err      error     // the first missing or malformed section, or nil
 }
 
 func (d *sectionDecoder) snapshot(h snapshotHeader) *Snapshot {
-	s := &Snapshot{Version: h.Version, Since: h.Since, Applied: h.Applied, Total: h.Total.tally(), Clocks: h.Clocks, Window: h.Window, L2Clock: h.L2Clock,
-		Progress: h.Progress}
+	s := &Snapshot{
+		Version:  h.Version,
+		Since:    h.Since,
+		Applied:  h.Applied,
+		Total:    h.Total.tally(),
+		Clocks:   h.Clocks,
+		Window:   h.Window,
+		L2Clock:  h.L2Clock,
+		Progress: h.Progress,
+	}
 	s.Tallies = buffer.Map(h.Tallies, func(t tallyHeader) LossTally { return t.tally() })
 	s.Offsets = optional[uint32](d, "offsets")
 	s.State = required[float32](d, "state")
@@ -165,6 +209,7 @@ func optional[T uint32 | float32](d *sectionDecoder, name string) []T {
 	return nil
 }
 
+// required is like optional, but records an error if the section is missing.
 func required[T uint32 | float32](d *sectionDecoder, name string) []T {
 	values := optional[T](d, name)
 	if values == nil && d.err == nil {

@@ -2,14 +2,18 @@ package ps
 
 import "parley/internal/linalg/buffer"
 
-// dirtyColumns is a bitmap of the columns written since the last full snapshot. A delta checkpoint stores
-// only these.
+// This file lets Range.Freeze take incremental checkpoints of a sparse range. A delta is a snapshot with only the
+// columns that were written since the last full one. Sizes count 4-byte values: the floats of the columns, and an
+// offset for each.
+
+// dirtyColumns is a bitmap of the columns written since the last full snapshot. A nil pointer stands for a range that
+// takes no deltas.
 type dirtyColumns struct {
-	words []uint64
-	count int
+	words []uint64 // bit o%64 of word o/64 is set if the column at offset o was written
+	count int      // the number of set bits
 }
 
-// minDeltaSize is the size of a range, in floats and offsets, from which dirty columns are tracked. For
+// minDeltaSize is the size of a range, 1 MiB, from which dirty columns are tracked. For
 // smaller ranges the cost of a checkpoint is the number of files, not their size.
 const minDeltaSize = 1 << 18
 
@@ -24,13 +28,15 @@ func newDirtyColumns(t *sparseParameters) *dirtyColumns {
 	return &dirtyColumns{words: make([]uint64, (t.layout.columns()+63)/64)}
 }
 
+// add marks columns as written.
 func (c *dirtyColumns) add(offsets []uint32) {
 	if c == nil {
 		return
 	}
 	for _, o := range offsets {
-		word, bit := &c.words[o/64], o%64
-		c.count += int(^*word >> bit & 1)
+		word := &c.words[o/64]
+		bit := o % 64
+		c.count += int(^*word >> bit & 1) // 1 if the bit was clear, without a branch
 		*word |= 1 << bit
 	}
 }
@@ -40,6 +46,7 @@ func (c *dirtyColumns) worthDelta(t *sparseParameters) bool {
 	return c != nil && 2*c.size(t) < t.rowStore.size()
 }
 
+// size returns the size of a delta with these columns.
 func (c *dirtyColumns) size(t *sparseParameters) int {
 	return c.count * (1 + t.layout.width*t.rule.Slots())
 }
@@ -62,12 +69,13 @@ func (t *sparseParameters) freezeDelta(s *Snapshot) frozenRows {
 
 // frozenDelta is a copy-on-write view of the dirty columns alone.
 type frozenDelta struct {
-	frozenRows
-	floats int
+	frozenRows     // the view of the whole store
+	floats     int // the size of the delta, including its offsets
 }
 
 func (f frozenDelta) size() int { return f.floats }
 
+// save reads the state of the columns that freezeDelta has listed in s.
 func (f frozenDelta) save(s *Snapshot) {
 	s.State = make([]float32, f.floats-len(s.Offsets))
 	f.frozenRows.read(s.State, s.Offsets)

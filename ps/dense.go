@@ -8,28 +8,45 @@ import (
 	"parley/ps/optim"
 )
 
-// denseParameters is the parameter store for synchronous rounds that update all parameters.
+// denseParameters is the parameter store (roundParameters) of a Range whose synchronous rounds update all parameters.
+// In each round, the range passes every contribution to add, in worker order, and then calls apply. The store has two
+// arrays, for the current and the previous version, and apply writes the next version over the previous one.
+//
+// A contribution is full if it has all columns, as with a network, and partial otherwise. Most of the code below saves
+// passes over memory for full ones. All arrays of floats are slot-major: the weights of all keys come first, and then
+// each accumulator of the rule.
 type denseParameters struct {
-	flatStore
-	rule    optim.Rule
-	factors optim.PenaltyFactors
-	old     []float32       // the previous version
-	readers [2]*readerCount // count the pull responses that still refer to state and to old
-	change  []float32       // the sum of contributions
-	empty   bool            // there is no contribution yet, and change is stale
-	first   *Push           // the only contribution so far, which stands in for change; or nil
-	begun   bool            // finite has already copied the next contribution to change
-	touched []uint32        // for each column, the number of partial contributions (not of all columns) to it
-	counts  []uint32        // by key: all contributions that touched it
-	whole   uint32          // the number of contributions that have all columns
-	partly  bool            // the round has partial contributions
-	alike   uint32          // if no contribution is partial, the count that every element of touched has
+	flatStore                      // its state is the current version
+	rule      optim.Rule           // the update rule
+	factors   optim.PenaltyFactors // the factors of the keys' penalties
+	previous  []float32            // the previous version
+	readers   [2]*readerCount      // count the pull responses that still refer to state and to previous
+
+	change []float32 // the sum of the round's contributions, unless empty or sole is set
+	empty  bool      // there is no contribution yet, and change is stale
+	sole   *Push     // the only contribution so far, which stands in for change; or nil
+	copied bool      // finite has already copied the contribution that add gets next to change
+
+	// The rule needs to know how many contributions touched each key.
+	fullCount  uint32   // the number of full contributions that touched does not include yet
+	hasPartial bool     // touched counts the round's contributions column by column
+	touched    []uint32 // by column, the number of contributions; without hasPartial it is that of an earlier round
+	// uniformCount is the value of all elements of touched unless hasPartial is set. It saves filling touched again in
+	// each round of a model whose contributions are all full.
+	uniformCount uint32
+	counts       []uint32 // touched, repeated for each key of a column
 }
 
 func newDenseParameters(l columnLayout, rule optim.Rule) *denseParameters {
-	return &denseParameters{flatStore: *newFlatStore(l, rule.Slots()), rule: rule, old: make([]float32, l.n*rule.Slots()),
-		readers: [2]*readerCount{newReaderCount(), newReaderCount()},
-		change:  make([]float32, l.n*rule.Pushed()), touched: make([]uint32, l.columns()), empty: true}
+	return &denseParameters{
+		flatStore: *newFlatStore(l, rule.Slots()),
+		rule:      rule,
+		previous:  make([]float32, l.n*rule.Slots()),
+		readers:   [2]*readerCount{newReaderCount(), newReaderCount()},
+		change:    make([]float32, l.n*rule.Pushed()),
+		touched:   make([]uint32, l.columns()),
+		empty:     true,
+	}
 }
 
 // finite reports whether a contribution has no NaN or Inf. If it returns true, add must be called next with the same
@@ -41,44 +58,46 @@ func (t *denseParameters) finite(p *Push) bool {
 		return linalg.Finite(p.Change)
 	}
 	if linalg.IsSum(p.Change) {
-		t.first = p
+		t.sole = p
 		return true
 	}
-	t.begun = linalg.BeginSum(t.change, p.Change)
-	return t.begun
+	t.copied = linalg.BeginSum(t.change, p.Change)
+	return t.copied
 }
 
 // initSum makes change the sum so far.
 func (t *denseParameters) initSum() {
-	if t.first != nil {
-		copy(t.change, t.first.Change)
+	if t.sole != nil {
+		copy(t.change, t.sole.Change)
 	} else if t.empty {
 		clear(t.change)
 	}
-	t.releaseFirst()
+	t.releaseSole()
 	t.empty = false
 }
 
 // sums returns the sum so far, to be read.
 func (t *denseParameters) sums() []float32 {
-	if t.first != nil {
-		return t.first.Change
+	if t.sole != nil {
+		return t.sole.Change
 	}
 	t.initSum()
 	return t.change
 }
 
+// add adds a contribution to the round's sum, and releases it unless it is kept as the sole one.
 func (t *denseParameters) add(p *Push) {
 	t.touch(p.Offsets)
 	switch {
-	case t.first == p:
+	case t.sole == p:
 		t.empty = false
 		return
-	case t.begun:
-		t.begun, t.empty = false, false
-	case t.first != nil && len(p.Offsets) == t.columns():
-		linalg.Add(t.change, t.first.Change, p.Change)
-		t.releaseFirst()
+	case t.copied:
+		t.copied = false
+		t.empty = false
+	case t.sole != nil && len(p.Offsets) == t.columns():
+		linalg.Add(t.change, t.sole.Change, p.Change)
+		t.releaseSole()
 	default:
 		t.initSum()
 		t.scatterAdd(t.change, p.Offsets, p.Change)
@@ -89,7 +108,7 @@ func (t *denseParameters) add(p *Push) {
 // touch counts a contribution. One to all columns, as of a dense model, needs only a single counter.
 func (t *denseParameters) touch(offsets []uint32) {
 	if len(offsets) == t.columns() {
-		t.whole++
+		t.fullCount++
 		return
 	}
 	t.countByColumn()
@@ -105,51 +124,56 @@ func (t *denseParameters) touch(offsets []uint32) {
 	}
 }
 
+// countByColumn makes touched ready for counting single columns, by clearing the uniform count of an earlier round.
 func (t *denseParameters) countByColumn() {
-	if !t.partly && t.alike > 0 {
+	if !t.hasPartial && t.uniformCount > 0 {
 		clear(t.touched)
 	}
-	t.partly, t.alike = true, 0
+	t.hasPartial = true
+	t.uniformCount = 0
 }
 
 // mergeCounts adds the full contributions to touched.
 func (t *denseParameters) mergeCounts() {
 	t.countByColumn()
-	if t.whole > 0 {
+	if t.fullCount > 0 {
 		for i := range t.touched {
-			t.touched[i] += t.whole
+			t.touched[i] += t.fullCount
 		}
 	}
-	t.whole = 0
+	t.fullCount = 0
 }
 
+// apply computes the next version from the sum, and begins a new round.
 func (t *denseParameters) apply(round optim.RoundInfo, penalized int) {
-	if t.partly {
+	if t.hasPartial {
 		t.mergeCounts()
-	} else if t.alike != t.whole {
-		buffer.Fill(t.touched, t.whole)
-		t.alike = t.whole
+	} else if t.uniformCount != t.fullCount {
+		buffer.Fill(t.touched, t.fullCount)
+		t.uniformCount = t.fullCount
 	}
 	t.counts = countsByKey(t.counts, t.touched, t.width)
-	if t.readers[1].open.Load() > 0 {
-		t.old, t.readers[1] = make([]float32, len(t.old)), newReaderCount()
+	if t.readers[1].open.Load() > 0 { // a response still refers to the array that would be overwritten
+		t.previous, t.readers[1] = make([]float32, len(t.previous)), newReaderCount()
 	}
 	round.Factors = t.factors
-	t.rule.Combine(t.old, t.state, t.sums(), t.counts, round, penalized)
-	t.releaseFirst()
-	t.old, t.state = t.state, t.old
+	t.rule.Combine(t.previous, t.state, t.sums(), t.counts, round, penalized)
+	t.releaseSole()
+	t.previous, t.state = t.state, t.previous
 	t.readers[0], t.readers[1] = t.readers[1], t.readers[0]
 	t.empty = true
-	if t.partly {
+	if t.hasPartial {
 		clear(t.touched)
 	}
-	t.partly, t.whole = false, 0
+	t.hasPartial = false
+	t.fullCount = 0
 }
 
 func (t *denseParameters) readPrevious(dst []float32, offsets []uint32) {
-	t.gather(dst, t.old, offsets)
+	t.gather(dst, t.previous, offsets)
 }
 
+// sum returns a copy of the sum so far, with only the touched columns.
 func (t *denseParameters) sum() (s PartialSum) {
 	t.mergeCounts()
 	n := 0
@@ -158,40 +182,44 @@ func (t *denseParameters) sum() (s PartialSum) {
 	}
 	// The loop also writes untouched columns, and then overwrites them. That avoids a branch, but needs a spare
 	// element.
-	s.Offsets, s.Counts = make([]uint32, n+1), make([]uint32, n+1)
+	s.Offsets = make([]uint32, n+1)
+	s.Counts = make([]uint32, n+1)
 	at := 0
 	for o, m := range t.touched {
-		s.Offsets[at], s.Counts[at] = uint32(o), m
+		s.Offsets[at] = uint32(o)
+		s.Counts[at] = m
 		at += int(min(m, 1))
 	}
-	s.Offsets, s.Counts = s.Offsets[:n], s.Counts[:n]
+	s.Offsets = s.Offsets[:n]
+	s.Counts = s.Counts[:n]
 	values := n * t.width * t.rule.Pushed()
 	s.Values = make([]float32, values, values+n)
 	t.gather(s.Values, t.sums(), s.Offsets)
 	return s
 }
 
-// sumToAll returns a copy of the sum with the number of contributions appended. It returns nil unless there are
-// contributions and each of them has all columns.
+// sumToAll returns the update for a replica in its compact form: a copy of the sum with the number of contributions
+// appended. It returns nil unless there are contributions and all of them are full.
 func (t *denseParameters) sumToAll() []float32 {
-	if t.partly || t.whole == 0 {
+	if t.hasPartial || t.fullCount == 0 {
 		return nil
 	}
-	return append(append(make([]float32, 0, len(t.change)+1), t.sums()...), float32(t.whole))
+	return append(append(make([]float32, 0, len(t.change)+1), t.sums()...), float32(t.fullCount))
 }
 
 // resumeToAll restores the result of sumToAll.
 func (t *denseParameters) resumeToAll(sum []float32) {
-	t.releaseFirst()
+	t.releaseSole()
 	n := copy(t.change, sum)
 	t.empty = false
-	t.whole = uint32(sum[n])
+	t.fullCount = uint32(sum[n])
 }
 
 func (t *denseParameters) undo() *UndoRecord {
-	return &UndoRecord{Values: append([]float32(nil), t.old[:t.n*t.rule.Pulled()]...)}
+	return &UndoRecord{Values: append([]float32(nil), t.previous[:t.n*t.rule.Pulled()]...)}
 }
 
+// resume restores the results of sum and undo, for a range that has moved or a replica.
 func (t *denseParameters) resume(sum *PartialSum, undo *UndoRecord) {
 	t.initSum()
 	t.scatter(t.change, sum.Offsets, sum.Values)
@@ -200,15 +228,15 @@ func (t *denseParameters) resume(sum *PartialSum, undo *UndoRecord) {
 		t.touched[o] = sum.Counts[i]
 	}
 	if undo != nil {
-		copy(t.old, t.state)
-		t.scatter(t.old, undo.columns(t.columns()), undo.Values)
+		copy(t.previous, t.state)
+		t.scatter(t.previous, undo.columns(t.columns()), undo.Values)
 	}
 }
 
-func (t *denseParameters) releaseFirst() {
-	if t.first != nil {
-		t.first.Release()
-		t.first = nil
+func (t *denseParameters) releaseSole() {
+	if t.sole != nil {
+		t.sole.Release()
+		t.sole = nil
 	}
 }
 
@@ -221,8 +249,8 @@ func (t *denseParameters) lend(slots int) (values []float32, done func()) {
 // readerCount counts the responses that still refer to the memory of a version. If one is never released,
 // because its connection broke, the range allocates new memory and leaves the old to the garbage collector.
 type readerCount struct {
-	open atomic.Int32
-	done func() // stored here so that a pull does not allocate
+	open atomic.Int32 // the number of responses that have not been released
+	done func()       // decrements open; it is stored here so that a pull does not allocate
 }
 
 func newReaderCount() *readerCount {

@@ -7,6 +7,10 @@ import (
 	"parley/internal/storage/record"
 )
 
+// This file lets a full-batch method be written as a plain Solver, such as those of method/irls and method/nmf/hals.
+// DenseState wraps the solver as the State that a Range calls. Workers of such a method pull no single parameters but
+// the attachment, which is the solver's own message to them, and all push sums of the same length.
+
 // Solver is the server half of a full-batch method whose ranges hold all of their parameters, and whose
 // messages list no keys. DenseState adds snapshots and undo. A Solver may also be a ProgressReporter, a ResultState
 // or a PriorState.
@@ -34,7 +38,7 @@ type ChunkedSolver interface {
 	Previous() []float32
 }
 
-// DenseMethod implements Method for a FullBatch whose ranges are a DenseState.
+// DenseMethod implements Method for a FullBatch whose ranges are a DenseState. The FullBatch embeds it.
 type DenseMethod struct{}
 
 // Slots is 1: the weight.
@@ -43,9 +47,10 @@ func (DenseMethod) Slots() int { return 1 }
 // Pulled is 1, although workers read only the attachment.
 func (DenseMethod) Pulled() int { return 1 }
 
-// DenseState implements State for a Solver.
+// DenseState implements State for a Solver. It keeps the attachment of the previous version, which a worker pulls if it
+// has to repeat a round after a failure.
 type DenseState struct {
-	Solver   Solver
+	Solver   Solver    // holds the parameters, and computes each version
 	previous []float32 // the attachment of the previous version
 }
 
@@ -68,7 +73,7 @@ func (s *DenseState) Attachment(_ param.Worker, previous bool) [][]float32 {
 // Accepts implements State.
 func (s *DenseState) Accepts(p *Push) bool {
 	floats, scalars := s.Solver.Sums(p.Round)
-	return len(p.Offsets) == 0 && len(p.Change) == floats+2*scalars.Len()
+	return len(p.Offsets) == 0 && len(p.Change) == floats+2*scalars.Len() // a float64 takes two words
 }
 
 // Floats implements State.
@@ -77,7 +82,7 @@ func (s *DenseState) Floats(p *Push) []float32 {
 	return p.Change[:floats]
 }
 
-// Apply implements State.
+// Apply implements State. It copies the attachment before the solver's step changes it.
 func (s *DenseState) Apply(sum *Push) {
 	defer sum.Release()
 	pieces := s.Solver.Attachment()
@@ -119,6 +124,7 @@ func (s *DenseState) LoadUndo(values []float32) bool {
 	return len(values) == len(s.previousChunks())+totalLen(s.Solver.Attachment())
 }
 
+// previousChunks returns the previous version of a ChunkedSolver's chunks, and nil for other solvers.
 func (s *DenseState) previousChunks() []float32 {
 	if solver, ok := s.Solver.(ChunkedSolver); ok {
 		return solver.Previous()

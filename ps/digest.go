@@ -8,7 +8,11 @@ import (
 	"parley/internal/storage/checksum"
 )
 
-// digestColumns is how many columns Digest reads at a time.
+// This file lets package psserver check that a replica has not diverged from its range. It computes the Digest of both
+// after the same number of updates, and compares them.
+
+// digestColumns is how many columns Digest reads at a time, which bounds its buffer. The slots of each such batch are
+// summed one after the other, so a range and its replica must use the same value.
 const digestColumns = 1 << 10
 
 // Digest returns a checksum of the range's counters and of the state of some columns, or of all columns if
@@ -17,7 +21,8 @@ func (r *Range) Digest(offsets []uint32) uint32 {
 	counters := []uint64{uint64(r.version), uint64(r.applied), uint64(r.total.Rows), math.Float64bits(r.total.Loss)}
 	sum := checksum.Update(0, buffer.View[byte](counters))
 	state := stateOf(r.parameters)
-	if _, sparse := state.(growingState); state != nil && !sparse { // it need not be stored by column
+	if _, sparse := state.(growingState); state != nil && !sparse {
+		// A dense full-batch state need not be stored by column, so all of it is summed.
 		return checksum.Update(sum, bytesOf(r.Snapshot().State))
 	}
 	var values []float32
@@ -42,5 +47,6 @@ func (r *Range) Digest(offsets []uint32) uint32 {
 	return sum
 }
 
-// Applied returns how often the range was changed.
+// Applied returns the number of updates of the parameters: one for each round in BSP, and otherwise one for each
+// contribution.
 func (r *Range) Applied() int64 { return r.applied }

@@ -8,39 +8,42 @@ import (
 	"parley/internal/param"
 )
 
-// ReplicationGate holds back the responses of a range until its replica has acknowledged the state that they
-// reveal. So the replica can take over at any time, and workers notice only a delay.
+// ReplicationGate holds back the responses of a range until its replica has acknowledged the state that they reveal. So
+// the replica can take over at any time, and workers notice only a delay. The range's driver (psserver, or the
+// simulation) calls Send for each update that it sends to the replica, Acknowledge for each reply, and Pass or PassPush
+// before each response to a worker. T is the driver's type for a response. The driver also does the locking.
 //
-// A replica is created while rounds continue, and responses do not wait during that time. The gate closes
-// when the replica has caught up. Contributions to the round in progress may already have been acknowledged
-// by then, so the replica can take over only after one more update.
+// A replica is created while rounds continue, and responses do not wait during that time: the gate is open. It closes
+// when the replica has caught up. Contributions to the round in progress may already have been acknowledged by then, so
+// the replica can take over only after one more update.
 type ReplicationGate[T any] struct {
-	sent, acked  int64 // the number of updates sent to the replica, and acknowledged by it
-	closed       bool
-	whole        bool  // the range has sent no response before the gate closed (see MarkFresh)
-	from         int64 // how many were sent when the gate closed
-	held         []heldResponse[T]
-	unackedSince []time.Time // the send times of the unacknowledged updates, once the gate is closed
+	sent         int64             // the number of updates sent to the replica
+	acked        int64             // how many of them it has acknowledged
+	closed       bool              // the replica has caught up once, and responses wait for it from then on
+	fresh        bool              // the range sends no response before the gate closes (see MarkFresh)
+	sentAtClose  int64             // the value of sent when the gate closed
+	held         []heldResponse[T] // the waiting responses, oldest first
+	unackedSince []time.Time       // the send times of the unacknowledged updates, once the gate is closed
 }
 
 // heldResponse waits until the replica has acknowledged a number of updates.
 type heldResponse[T any] struct {
-	needs    int64
+	needs    int64 // the value that ReplicationGate.acked must reach
 	response T
 }
 
 // MarkFresh declares that the range has sent no response from this server yet, so the replica can take over
 // as soon as it has caught up.
-func (g *ReplicationGate[T]) MarkFresh() { g.whole = true }
+func (g *ReplicationGate[T]) MarkFresh() { g.fresh = true }
 
 // BlocksRequests reports whether the range must reject requests, so that it stays fresh until the replica is
 // ready.
-func (g *ReplicationGate[T]) BlocksRequests() bool { return g.whole && !g.closed }
+func (g *ReplicationGate[T]) BlocksRequests() bool { return g.fresh && !g.closed }
 
-// Sent returns how many changes were sent to the replica.
+// Sent returns how many updates were sent to the replica.
 func (g *ReplicationGate[T]) Sent() int64 { return g.sent }
 
-// Send counts a change that is sent to the replica, and returns its number.
+// Send counts an update that is sent to the replica, and returns its number, from 1.
 func (g *ReplicationGate[T]) Send(now time.Time) int64 {
 	if g.closed {
 		g.unackedSince = append(g.unackedSince, now)
@@ -52,7 +55,8 @@ func (g *ReplicationGate[T]) Send(now time.Time) int64 {
 // Pass reports whether a response about the current state may be sent now. Otherwise the gate holds it.
 func (g *ReplicationGate[T]) Pass(answer T) bool { return g.after(g.sent, answer) }
 
-// PassPush is Pass for the acknowledgement of a contribution that the range has taken.
+// PassPush is Pass for the acknowledgement of a contribution that the range has taken. In synchronous rounds the
+// replica gets only the sum of a whole round, so a contribution to an incomplete round waits for the next update.
 func (g *ReplicationGate[T]) PassPush(r *Range, round param.Round, answer T) bool {
 	if r.round != nil && round >= param.Round(r.version) { // the round is not complete
 		return g.after(g.sent+1, answer)
@@ -60,6 +64,7 @@ func (g *ReplicationGate[T]) PassPush(r *Range, round param.Round, answer T) boo
 	return g.after(g.sent, answer)
 }
 
+// after reports whether a response that needs so many acknowledged updates may be sent now, and otherwise holds it.
 func (g *ReplicationGate[T]) after(needs int64, answer T) bool {
 	if !g.closed || needs <= g.acked {
 		return true
@@ -74,7 +79,7 @@ func (g *ReplicationGate[T]) Acknowledge(number int64) (free []T) {
 	g.acked = max(g.acked, number)
 	if !g.closed && g.acked == g.sent {
 		g.closed = true
-		g.from = g.sent
+		g.sentAtClose = g.sent
 	}
 	g.unackedSince = slices.Delete(g.unackedSince, 0, max(0, len(g.unackedSince)-int(g.sent-g.acked)))
 	waiting := g.held[:0]
@@ -91,7 +96,7 @@ func (g *ReplicationGate[T]) Acknowledge(number int64) (free []T) {
 }
 
 // Ready reports whether the replica could take over.
-func (g *ReplicationGate[T]) Ready() bool { return g.closed && (g.whole || g.acked > g.from) }
+func (g *ReplicationGate[T]) Ready() bool { return g.closed && (g.fresh || g.acked > g.sentAtClose) }
 
 // Waited returns the age of the oldest unacknowledged update. The time that a push waits for the rest of its
 // round does not count, since a slow trainer is not the replica's fault.

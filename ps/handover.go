@@ -7,21 +7,24 @@ import (
 	"parley/internal/param"
 )
 
+// This file moves a range to another server. The old server calls Range.Handover, or ReplicaState to start a replica,
+// and the new one passes the result to Adopt, which checks it before use. codec.go encodes it for the way.
+
 // Handover is the complete state of a range in the middle of a round, for moving it to another server without
 // a rollback. It shares no memory with the range. Held pulls are not included: their senders retry them.
 type Handover struct {
-	Snapshot *Snapshot
-	Undo     *UndoRecord // nil: the previous version cannot be read
-	Sum      PartialSum  // the contributions that were already added, in worker order
-	Pushes   []Push      // contributions that are not in Sum yet, by worker; without Done
-	Terms    []param.Term
+	Snapshot *Snapshot    // the current version
+	Undo     *UndoRecord  // the previous version; nil if that cannot be read
+	Sum      PartialSum   // the contributions that were already added, in worker order
+	Pushes   []Push       // contributions that are not in Sum yet, in worker order; without Done
+	Terms    []param.Term // by worker, the highest term that the range has seen
 }
 
 // UndoRecord has the previous values of the parameters that the last round changed. With it a range can read
 // the previous version.
 type UndoRecord struct {
-	Offsets []uint32  // columns; nil: all of the span
-	Values  []float32 // slot-major, the slots that workers pull
+	Offsets []uint32  // the changed columns, ascending; nil for all of the span
+	Values  []float32 // the slots that workers pull, slot-major; under a full-batch method, the result of State.Undo
 }
 
 // columns returns the offsets of the record, in a span of n columns.
@@ -34,11 +37,11 @@ func (u *UndoRecord) columns(n int) []uint32 {
 
 // PartialSum is the sum of the contributions of the first workers to an incomplete round.
 type PartialSum struct {
-	Workers int // whose contributions are in it: 0 to Workers-1
-	Tally   LossTally
-	Offsets []uint32  // touched columns
+	Workers int       // the sum has the contributions of workers 0 to Workers-1
+	Tally   LossTally // their rows and loss
+	Offsets []uint32  // the columns that they touched, ascending
 	Counts  []uint32  // how many of the workers touched each
-	Values  []float32 // slot-major, the floats of a contribution
+	Values  []float32 // the sums for these columns, slot-major as in Push.Change
 }
 
 // Handover returns a copy of the range, in whatever state it is.
@@ -54,7 +57,7 @@ func (r *Range) Handover() *Handover {
 // replica needs that if it may take over before the next version.
 func (r *Range) ReplicaState(s *Snapshot, undo bool) *Handover {
 	h := &Handover{Snapshot: s, Terms: make([]param.Term, r.spec.Workers)}
-	if undo && r.round != nil && r.round.undo {
+	if undo && r.round != nil && r.round.hasPrevious {
 		h.Undo = r.round.parameters.undo()
 	}
 	return h
@@ -65,15 +68,18 @@ func (r *Range) ReplicaState(s *Snapshot, undo bool) *Handover {
 // what was acknowledged then.
 func (r *Range) CheckNoRequests() error {
 	if r.workers.contacted {
-		return param.Errorf(param.Retryable, "range %d received requests on its new server before its replica was ready", r.spec.ID)
+		return param.Errorf(param.Retryable,
+			"range %d received requests on its new server before its replica was ready", r.spec.ID)
 	}
 	return nil
 }
 
+// handOver copies the state of the round in progress to h.
 func (g *roundCollector) handOver(h *Handover) {
 	h.Sum = g.parameters.sum()
-	h.Sum.Workers, h.Sum.Tally = g.next, g.tally
-	if g.undo {
+	h.Sum.Workers = g.next
+	h.Sum.Tally = g.tally
+	if g.hasPrevious {
 		h.Undo = g.parameters.undo()
 	}
 	for _, p := range g.held() {
@@ -112,10 +118,12 @@ func Adopt(spec Spec, h *Handover) (*Range, error) {
 	return r, nil
 }
 
+// adopt is the inverse of handOver, for a handover that has been validated.
 func (g *roundCollector) adopt(h *Handover) {
-	g.undo = h.Undo != nil
+	g.hasPrevious = h.Undo != nil
 	g.parameters.resume(&h.Sum, h.Undo)
-	g.next, g.tally = h.Sum.Workers, h.Sum.Tally
+	g.next = h.Sum.Workers
+	g.tally = h.Sum.Tally
 	for w := range h.Sum.Workers {
 		g.contributed[w] = true
 	}
@@ -125,7 +133,8 @@ func (g *roundCollector) adopt(h *Handover) {
 			g.acceptTeam(p)
 			continue
 		}
-		g.contributed[p.Worker], g.waiting[p.Worker] = true, p
+		g.contributed[p.Worker] = true
+		g.waiting[p.Worker] = p
 	}
 }
 
@@ -147,18 +156,20 @@ func (r *Range) validateHandover(h *Handover) error {
 	if err := h.Sum.validate(r.spec); err != nil {
 		return bad("%w", err)
 	}
-	before := h.Sum.Workers + 1
+	// minWorker is the lowest worker that the next push may be from. Under an update rule, the worker right after the
+	// sum cannot have a waiting push, since that would have been added.
+	minWorker := h.Sum.Workers + 1
 	contributed := h.Sum.Workers
 	teams := r.round.teams != nil
 	if teams {
-		before = 0
+		minWorker = 0
 	}
 	for i := range h.Pushes {
 		p := &h.Pushes[i]
-		if int(p.Worker) < before || !r.isTeam(p) || !teams && len(p.Others) > 0 {
+		if int(p.Worker) < minWorker || !r.isTeam(p) || !teams && len(p.Others) > 0 {
 			return bad("a contribution of worker %d is out of order", p.Worker)
 		}
-		before = int(p.Worker) + p.team().Size
+		minWorker = int(p.Worker) + p.team().Size
 		contributed += p.team().Size
 		if contributed == r.spec.Workers {
 			return bad("it has pending contributions of all workers")
@@ -173,13 +184,15 @@ func (r *Range) validateHandover(h *Handover) error {
 	return nil
 }
 
+// validate returns a Corrupt error unless the sum is that of an incomplete round of a range with the spec.
 func (s *PartialSum) validate(spec Spec) error {
 	m := len(s.Offsets)
 	if spec.FullBatch() != nil {
 		if m+len(s.Counts)+len(s.Values)+s.Workers > 0 {
 			return param.Errorf(param.Corrupt, "a full-batch range cannot have a partial sum")
 		}
-	} else if !ascending(s.Offsets, spec.Columns()) || len(s.Counts) != m || len(s.Values) != m*spec.Width*spec.rule().Pushed() {
+	} else if !ascending(s.Offsets, spec.Columns()) || len(s.Counts) != m ||
+		len(s.Values) != m*spec.Width*spec.rule().Pushed() {
 		return param.Errorf(param.Corrupt, "the sum of contributions is malformed")
 	}
 	if s.Workers < 0 || s.Workers >= spec.Workers {

@@ -9,6 +9,11 @@ import (
 	"parley/internal/numeric/radix"
 )
 
+// This file has keyStore, the interface of the stores that hold a row of floats (slots) only for the keys that were
+// written, and hashStore, its implementation for the widest models. A key is named by its offset in the range. The
+// parameter stores of sparse ranges keep their values in one, and slabStore its row numbers. The methods are described
+// at the interfaces, such as rowStore.
+
 // keyStore is a sparse row store for single parameters: a pagedStore or a hashStore.
 type keyStore interface {
 	rowStore
@@ -25,17 +30,19 @@ type listedRows interface {
 	// eachColumn calls visit with the offsets of the columns that have rows, in ascending batches. visit may drop these
 	// columns from the store.
 	eachColumn(visit func(offsets []uint32))
-	// bytes returns the memory of the store, and freezeBytes what a frozen copy takes beside it.
+	// bytes returns the memory of the store.
 	bytes() int64
+	// freezeBytes returns the memory that a frozen copy takes beside it.
 	freezeBytes() int64
 }
 
 // maxPagedColumns is the largest number of columns of a model for which a pagedStore is used. Its page headers take two
-// bits for every column, used or not, so wider models use a hashStore.
+// bits for every column, used or not, which is 64 MiB at this limit. Wider models use a hashStore.
 const maxPagedColumns = 1 << 28
 
 // newKeyStore returns a store with a key for each column of a range.
 func newKeyStore(spec Spec, slots int, draw func(weights []float32, offset uint32)) keyStore {
+	// The regularized keys tell the size of the whole model, so all its ranges choose alike.
 	if spec.Wide && uint64(spec.Penalized)/uint64(spec.Width) > maxPagedColumns {
 		return newHashStore(spec.Columns(), slots, draw)
 	}
@@ -45,25 +52,29 @@ func newKeyStore(spec Spec, slots int, draw func(weights []float32, offset uint3
 // hashStore is a keyStore whose memory does not depend on the span: a hash table with linear probing.
 // An entry is the offset plus 1, as the bits of a float, and then the row. Empty entries are all zeros.
 type hashStore struct {
-	n, slots int
-	draw     func(weights []float32, offset uint32) // nil: weights begin at zero
-	keys     int
-	entries  int
-	table    []float32
+	n       int                                    // the number of keys in the span
+	slots   int                                    // the number of floats in a row
+	draw    func(weights []float32, offset uint32) // sets initial weights; nil if they are zero
+	keys    int                                    // the number of entries in use
+	entries int                                    // the number of entries in table
+	table   []float32                              // the entries, of 1+slots floats each
 }
 
 func newHashStore(n, slots int, draw func(weights []float32, offset uint32)) *hashStore {
-	const first = 64
+	const first = 64 // entries; few, since an unused store should cost nothing, and reserve grows the table
 	return &hashStore{n: n, slots: slots, draw: draw, entries: first, table: make([]float32, first*(1+slots))}
 }
 
 // home returns the index in the table at which probing for a key begins. It grows with the key's hash, so rehashing
 // into a larger table writes that table sequentially.
 func (t *hashStore) home(o uint32) int {
+	// Two multiplications by large odd numbers, with a shift between them, mix the bits of neighbouring offsets. The
+	// last product and shift scale the hash to the number of entries without a division.
 	o *= 0x9E3779B1
 	return int(uint64((o^o>>15)*0x85EBCA6B)*uint64(t.entries)>>32) * (1 + t.slots)
 }
 
+// next returns the index of the entry after the one at an index, and wraps around at the end.
 func (t *hashStore) next(at int) int {
 	at += 1 + t.slots
 	if at == len(t.table) {
@@ -81,7 +92,8 @@ func (t *hashStore) find(o uint32) (at int, found bool) {
 	}
 }
 
-// prefetch brings the homes of some keys to the cache, by loads that do not wait for one another.
+// prefetch brings the homes of some keys to the cache, by loads that do not wait for one another. A second load, half a
+// cache line further on, covers an entry or a probe that crosses into the next line.
 func (t *hashStore) prefetch(offsets []uint32) {
 	var sum uint32
 	for _, o := range offsets {
@@ -127,12 +139,14 @@ func (t *hashStore) write(offsets []uint32, src []float32) {
 	}
 }
 
-// reserve makes room for more keys. The table is between 40% and 70% full.
+// reserve makes room for more keys. Linear probing slows down as the table fills, so a table that would be over 70%
+// full is replaced by one that is 40% full.
 func (t *hashStore) reserve(more int) {
 	if 10*(t.keys+more) <= 7*t.entries {
 		return
 	}
-	old, stride := t.table, 1+t.slots
+	old := t.table
+	stride := 1 + t.slots
 	t.entries = (t.keys + more) * 5 / 2
 	t.table = make([]float32, t.entries*stride)
 	AdviseHugePages(t.table)
@@ -145,7 +159,8 @@ func (t *hashStore) reserve(more int) {
 }
 
 func (t *hashStore) drop(offsets []uint32) {
-	stride, size := 1+t.slots, len(t.table)
+	stride := 1 + t.slots
+	size := len(t.table)
 	for _, o := range offsets {
 		hole, found := t.find(o)
 		if !found {
@@ -189,7 +204,8 @@ func (t *hashStore) setWeights(w []float32) {
 }
 
 func (t *hashStore) save(s *Snapshot) {
-	s.Offsets, s.State = listColumns(t), resize(s.State, t.keys*t.slots)
+	s.Offsets = listColumns(t)
+	s.State = resize(s.State, t.keys*t.slots)
 	t.read(s.State, s.Offsets)
 }
 
@@ -202,6 +218,7 @@ func (t *hashStore) load(s *Snapshot) {
 	t.write(offsets, s.State)
 }
 
+// frozen returns a full copy, so thaw has nothing to release.
 func (t *hashStore) frozen() keyStore {
 	f := *t
 	f.table = slices.Clone(t.table)

@@ -6,21 +6,34 @@ import (
 	"parley/internal/linalg"
 )
 
-// UnionKeys merges two ascending lists, and returns the position of each one's elements in the result.
+// This file adds two contributions to a full-batch method that list different keys. A trainer pushes only the keys that
+// its own rows have, so the roundCollector needs the union of the lists whenever it joins the sums of two teams of
+// workers.
+
+// UnionKeys merges two strictly ascending lists of keys. It also returns the position of each one's elements in the
+// result: both[places[0][i]] is a[i], and both[places[1][j]] is b[j].
 func UnionKeys(a, b []uint32) (both []uint32, places [2][]uint32) {
 	both = make([]uint32, len(a)+len(b))
 	left, right := make([]uint32, len(a)), make([]uint32, len(b))
-	i, j, n := 0, 0, 0
-	for ; i < len(a) && j < len(b); n++ { // without branches on the keys, which the processor could not predict
+	i := 0
+	j := 0
+	n := 0
+	// This loop has no branches on the keys, which the processor could not predict. A shifted difference is -1 for the
+	// list with the larger key, which therefore stays where it is, and its position is overwritten later.
+	for ; i < len(a) && j < len(b); n++ {
 		x, y := int64(a[i]), int64(b[j])
-		both[n], left[i], right[j] = uint32(min(x, y)), uint32(n), uint32(n)
+		both[n] = uint32(min(x, y))
+		left[i] = uint32(n)
+		right[j] = uint32(n)
 		i, j = i+1+int((y-x)>>63), j+1+int((x-y)>>63)
 	}
 	for ; i < len(a); i, n = i+1, n+1 {
-		both[n], left[i] = a[i], uint32(n)
+		both[n] = a[i]
+		left[i] = uint32(n)
 	}
 	for ; j < len(b); j, n = j+1, n+1 {
-		both[n], right[j] = b[j], uint32(n)
+		both[n] = b[j]
+		right[j] = uint32(n)
 	}
 	return both[:n], [2][]uint32{left, right}
 }
@@ -28,9 +41,9 @@ func UnionKeys(a, b []uint32) (both []uint32, places [2][]uint32) {
 // keyUnion caches the union of the key lists of two teams (param.WorkerTeam) whose contributions are added. The lists
 // are usually the same in every pass, so the union is computed only when they change.
 type keyUnion struct {
-	terms  [2][]uint32 // the keys of the left and of the right team
-	both   []uint32
-	places [2][]uint32 // as UnionKeys returns them
+	inputs [2][]uint32 // copies of the key lists of the left and of the right team
+	keys   []uint32    // their union, which is the key list of the sum
+	places [2][]uint32 // for each of inputs, the positions of its elements in keys
 	spare  []float32   // memory for the sum, or nil while that is in use
 	used   bool        // the current round has needed this union
 }
@@ -38,11 +51,12 @@ type keyUnion struct {
 // add returns the sum of two contributions. Each has slots float32s for each of its keys, followed by equally many
 // scalars. The caller calls done when it no longer needs the sum, whose memory is then reused.
 func (u *keyUnion) add(left, right *Push, slots int) (change []float32, done func()) {
-	if !slices.Equal(u.terms[0], left.Offsets) || !slices.Equal(u.terms[1], right.Offsets) {
-		u.terms = [2][]uint32{slices.Clone(left.Offsets), slices.Clone(right.Offsets)}
-		u.both, u.places = UnionKeys(left.Offsets, right.Offsets)
+	if !slices.Equal(u.inputs[0], left.Offsets) || !slices.Equal(u.inputs[1], right.Offsets) {
+		u.inputs = [2][]uint32{slices.Clone(left.Offsets), slices.Clone(right.Offsets)}
+		u.keys, u.places = UnionKeys(left.Offsets, right.Offsets)
 	}
-	n := len(u.both)
+	n := len(u.keys)
+	// The sum begins as zeros for the keys, followed by the scalars of the left team.
 	change = append(append(u.spare[:0], make([]float32, n*slots)...), left.Change[len(left.Offsets)*slots:]...)
 	u.spare = nil
 	for side, p := range [2]*Push{left, right} {
@@ -50,6 +64,7 @@ func (u *keyUnion) add(left, right *Push, slots int) (change []float32, done fun
 			linalg.ScatterAdd(change[s*n:(s+1)*n], u.places[side], p.Change[s*m:(s+1)*m])
 		}
 	}
+	// The scalars are float64s, each stored as two words.
 	linalg.AddMixed(change[n*slots:], right.Change[len(right.Offsets)*slots:], 0)
 	return change, func() { u.spare = change }
 }

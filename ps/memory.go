@@ -1,6 +1,8 @@
 package ps
 
-// This file estimates the memory of ranges. Buffers of a round are left out.
+// This file estimates the memory of ranges, in bytes. With it, a node checks that a range or a checkpoint fits before
+// allocating it, and reports what each job takes. The buffers of a round are left out. A range stores some float32s
+// (slots) for each parameter (key), hence the factors of 4.
 
 // Bytes returns the memory of a new range. Sparse ranges and those of a full-batch method grow beyond it with
 // the columns that the data has.
@@ -8,19 +10,21 @@ func (s Spec) Bytes() int64 {
 	if method := s.FullBatch(); method != nil {
 		return method.Bytes(s)
 	}
-	keys, slots, rule := int64(s.Span.Len()), int64(s.Slots()), s.rule()
+	keys := int64(s.Span.Len())
+	slots := int64(s.Slots())
+	rule := s.rule()
 	once := int64(rule.Pushed()) // floats of a key that are not kept for each version
 	if s.Penalty != nil {
-		once++
+		once++ // the factor of the key's penalty
 	}
 	switch {
-	case s.Mode == BSP && (s.Dense || !rule.Lazy()): // two versions, the sum, and counts
+	case s.Mode == BSP && (s.Dense || !rule.Lazy()): // denseParameters: two versions, the sum, and counts
 		return 4*keys*(2*slots+once) + 4*int64(s.Columns())
-	case !rule.Lazy():
+	case !rule.Lazy(): // asyncParameters with a denseUpdate, which has the change and a count for each key
 		return 4 * keys * (slots + recentSlots + once + 1)
-	case !s.flat():
+	case !s.flat(): // rows are allocated when they are written
 		return 0
-	case s.Mode != BSP:
+	case s.Mode != BSP: // asyncParameters counts the recent touches of each key
 		slots += recentSlots
 	}
 	return 4 * keys * slots
@@ -66,7 +70,7 @@ func (r *Range) FreezeBytes() int64 {
 	switch t := r.parameters.(type) {
 	case *sparseParameters:
 		if rows, ok := t.rowStore.(listedRows); ok {
-			return rows.freezeBytes() + 4*int64(len(t.last.offsets)*t.layout.width*t.rule.Slots())
+			return rows.freezeBytes() + 4*int64(len(t.undoRows.offsets)*t.layout.width*t.rule.Slots())
 		}
 	case *asyncParameters:
 		return 4 * int64(t.size())

@@ -2,39 +2,42 @@ package ps
 
 import "parley/internal/param"
 
+// This file has the requests that a driver passes to Range.Pull and Range.Push, and the responses that it gets back.
+
 // PullTicket identifies a pull. The driver chooses it, and gets it back in the response.
 type PullTicket uint64
 
-// Pull asks for the state of some keys at Version(Round).
+// Pull asks for the state of some columns at the version with which a round is computed. Version r is the state after
+// rounds 0 to r-1.
 type Pull struct {
-	Worker  param.Worker
-	Term    param.Term
-	Round   param.Round
-	Offsets []uint32 // ascending columns, relative to the span; empty to only wait for the version
-	// Checked says that Offsets were validated with an earlier request.
+	Worker  param.Worker // the worker that asks
+	Term    param.Term   // its term, by which the range fences a former owner of the worker
+	Round   param.Round  // the round that it is about to compute
+	Offsets []uint32     // ascending columns, relative to the span; empty to only wait for the version
+	// Checked says that Offsets were validated with an earlier request, so the range does not check them again.
 	Checked bool
 	// Alloc returns uninitialized memory for the response; nil stands for make. It may be called during a later request
 	// of another worker, and must not call the range.
 	Alloc func(n int) []float32
-	// Lend says that a response of all columns may be the range's memory (PullResponse.Done).
+	// Lend permits a response that refers to shared, read-only memory instead of a copy (PullResponse.Done).
 	Lend bool
 }
 
 // Push is one worker's contribution to a round: a gradient, or the change that its local steps made. Under a
 // full-batch method it may be the sum over a param.WorkerTeam, which is accepted or rejected as a whole.
 type Push struct {
-	Worker  param.Worker // the first of the team
-	Term    param.Term
-	Others  []param.Term // of the rest of the team
-	Round   param.Round
-	Offsets []uint32  // columns, as in Pull
-	Change  []float32 // slot-major; a full-batch method appends scalars, and may overwrite it
-	Rows    int64     // rows that the worker learned from in the round
-	Loss    float64   // sum of their losses, each before its own step
-	Checked bool      // as in Pull
-	// Done is called once, when the range no longer refers to Offsets and Change. For a rejected or duplicate
-	// contribution that is before Push returns; otherwise it may be rounds later, or never if the range is dropped.
-	// It must not call the range.
+	Worker  param.Worker // the worker that contributes, or the first of the team
+	Term    param.Term   // the term of Worker
+	Others  []param.Term // the terms of the team's other workers, Worker+1 and so on; empty for a single worker
+	Round   param.Round  // the round that it contributes to
+	Offsets []uint32     // the columns that it touches, as in Pull
+	Change  []float32    // their values, slot-major; a full-batch method appends scalars, and the range may overwrite it
+	Rows    int64        // the number of rows that the worker learned from in the round
+	Loss    float64      // the sum of their losses, each before its own step
+	Checked bool         // Offsets were validated with an earlier request
+	// Done, unless nil, is called once, when the range no longer refers to Offsets and Change. For a rejected or
+	// duplicate contribution that is before Push returns; otherwise it may be rounds later, or never if the range is
+	// dropped. It must not call the range.
 	Done func()
 }
 
@@ -53,11 +56,14 @@ func (p *Push) Release() {
 
 // PullResponse is the response to a pull: parameter values or an error.
 type PullResponse struct {
-	Ticket PullTicket
-	Values []float32 // slot-major, owned by the receiver; of a full-batch method with its attachment
-	// Done is set if Values is the range's own read-only memory. The receiver calls it afterwards, on any goroutine.
+	Ticket PullTicket // identifies the pull
+	// Values are the slots that workers read, slot-major, followed by the attachment of a full-batch method
+	// (State.Attachment). The receiver owns them unless Done is set.
+	Values []float32
+	// Done is set if Values is shared, read-only memory. The receiver calls it afterwards, on any goroutine.
 	Done func()
-	Err  error
+	// Err says why the pull was rejected, and is nil if it was not.
+	Err error
 	// Superseded says that the pull was resent over newer connections. No response is to be sent for this ticket.
 	Superseded bool
 }

@@ -5,6 +5,10 @@ import (
 	"parley/ps/optim"
 )
 
+// This file has the interfaces through which a Range runs a training method, and fullBatchParameters, which puts the
+// State of a full-batch method in the place of the range's parameter store. The methods themselves are in package optim
+// and below package method.
+
 // Method is the server half of a training method. It is an optim.Rule, which updates each
 // parameter from the sum of a round's contributions, or a FullBatch.
 type Method interface {
@@ -52,8 +56,9 @@ type State interface {
 	// calls sum.Release, then or later.
 	Apply(sum *Push)
 
-	// Weights appends the model's parameters. SetWeights sets them at version 0, for a warm start.
+	// Weights appends the model's parameters.
 	Weights(dst []float32) []float32
+	// SetWeights sets them at version 0, for a warm start.
 	SetWeights(w []float32)
 
 	// Save sets Offsets, State and Memory of a snapshot, and Load restores the state from them.
@@ -93,15 +98,17 @@ type PackedState interface {
 	Join(left, right *Push) (offsets []uint32, change []float32, done func())
 }
 
-// growingState is a SparseState or a PackedState.
+// growingState is a State that allocates memory as it trains: a SparseState or a PackedState.
 type growingState interface{ Bytes() int64 }
 
-// PackedMethod is embedded by a FullBatch whose ranges have a PackedState.
+// PackedMethod is embedded by a FullBatch whose ranges have a PackedState. It tells Spec.Validate to permit columns of
+// any width.
 type PackedMethod struct{}
 
 func (PackedMethod) packed() {}
 
-// ExactMethod is embedded by a FullBatch with kind.Method.Exact. Its ranges take any run of workers as a team.
+// ExactMethod is embedded by a FullBatch whose sums have the same bits in any order (kind.Method.Exact). Its ranges
+// accept the sum of any run of consecutive workers as one contribution, and not only those of a fixed tree.
 type ExactMethod struct{}
 
 func (ExactMethod) exact() {}
@@ -165,8 +172,8 @@ func stateOf(p parameterStore) State {
 
 // fullBatchParameters adapts a State to roundParameters.
 type fullBatchParameters struct {
-	state State
-	total *Push // of all workers, between add and apply
+	state State // the method's state of this range
+	total *Push // the sum of all workers' contributions, between add and apply; otherwise nil
 }
 
 func (t *fullBatchParameters) add(p *Push) { t.total = p }

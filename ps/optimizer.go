@@ -10,13 +10,19 @@ import (
 	"parley/ps/optim"
 )
 
-// OptimizerMethod is the FullBatch method that runs an optim.FullBatchOptimizer.
+// This file runs an optim.FullBatchOptimizer, such as Newton's method, on a range. Such an optimizer needs sums over
+// the parameters of all ranges, such as dot products, which are called its terms. Each range attaches its share of them
+// to its responses, and worker 0 adds these up and pushes the totals back. The sums follow a fixed tree whose leaves
+// are runs of optim.LeafKeys keys, so their bits do not depend on how the model is divided into ranges.
+
+// OptimizerMethod is the FullBatch method that runs an optim.FullBatchOptimizer. Package method makes one for each
+// range.
 type OptimizerMethod struct {
 	SparseMethod
-	optim.FullBatch
+	optim.FullBatch // creates the optimizer, and tells its sizes
 }
 
-// Check implements FullBatch.
+// Check implements FullBatch. A range must not begin within a leaf.
 func (OptimizerMethod) Check(spec Spec) error {
 	if spec.Span.Lo%optim.LeafKeys != 0 {
 		return fmt.Errorf("parameters %v do not start at a multiple of %d", spec.Span, optim.LeafKeys)
@@ -30,9 +36,9 @@ func (OptimizerMethod) Check(spec Spec) error {
 // versions, the range's partial sums (linalg.TreeSum.Append). These do not depend on which keys are stored.
 type optimizerSolver struct {
 	optim.FullBatchOptimizer
-	*activeKeys
-	terms  int
-	lowest param.Key // of the span
+	*activeKeys           // the keys that the range stores; a place is an index among them
+	terms       int       // the number of the optimizer's terms
+	lowest      param.Key // the first key of the range
 }
 
 // NewState implements FullBatch.
@@ -45,6 +51,8 @@ func (p OptimizerMethod) NewState(spec Spec) State {
 
 func (t *optimizerSolver) Progress(int64) optim.Progress { return t.FullBatchOptimizer.Progress() }
 
+// Sums implements SparseSolver. A pass has the loss and the weight as scalars, and four more for each fold of
+// param.FoldHessians. A task with a whole Hessian needs all keys, since that has a row and a column for each.
 func (t *optimizerSolver) Sums(round param.Round) SumLayout {
 	if round%2 == 1 {
 		return SumLayout{Scalars: t.terms}
@@ -66,13 +74,16 @@ func (t *optimizerSolver) Step(round param.Round, sums, words []float32) {
 	}
 }
 
-// keysPerTask is about how many keys one goroutine sums up at a time.
+// keysPerTask is about how many keys one goroutine sums up at a time: enough to outweigh the cost of a task, and few
+// enough to divide a large range among the cores. The result does not depend on it.
 const keysPerTask = 1 << 12
 
 // partialSums returns the range's partial sums of the terms.
 func (t *optimizerSolver) partialSums() []float64 {
 	some := make([][]float64, max(1, (t.n+keysPerTask-1)/keysPerTask))
-	parallel.Do(len(some), 4*t.n, func(i int) { some[i] = t.partialSumsBetween(t.boundary(i*keysPerTask), t.boundary((i+1)*keysPerTask)) })
+	parallel.Do(len(some), 4*t.n, func(i int) {
+		some[i] = t.partialSumsBetween(t.boundary(i*keysPerTask), t.boundary((i+1)*keysPerTask))
+	})
 	sum := linalg.NewTreeSum(t.terms)
 	for _, parts := range some {
 		if err := sum.Merge(parts); err != nil {
@@ -82,9 +93,11 @@ func (t *optimizerSolver) partialSums() []float64 {
 	return sum.Append(nil)
 }
 
-// leafBoundary is where the tree sum is split among goroutines: a leaf of the span, and the position of its
-// first parameter.
-type leafBoundary struct{ leaf, place int }
+// leafBoundary is where the tree sum is split among goroutines.
+type leafBoundary struct {
+	leaf  int // the number of a leaf, counted from the start of the range
+	place int // the place of its first stored key
+}
 
 // boundary returns the first leaf boundary at or after a place.
 func (t *optimizerSolver) boundary(place int) leafBoundary {
@@ -92,7 +105,7 @@ func (t *optimizerSolver) boundary(place int) leafBoundary {
 		return leafBoundary{}
 	}
 	if place < t.n {
-		place = t.until(place, (t.offset(place-1)/optim.LeafKeys+1)*optim.LeafKeys)
+		place = t.scanTo(place, (t.offset(place-1)/optim.LeafKeys+1)*optim.LeafKeys)
 	}
 	if place >= t.n {
 		return leafBoundary{(t.span + optim.LeafKeys - 1) / optim.LeafKeys, t.n}
@@ -100,12 +113,16 @@ func (t *optimizerSolver) boundary(place int) leafBoundary {
 	return leafBoundary{t.offset(place) / optim.LeafKeys, place}
 }
 
+// partialSumsBetween returns the partial sums of the leaves between two boundaries. Leaves without stored keys are
+// skipped, and count as zeros.
 func (t *optimizerSolver) partialSumsBetween(from, to leafBoundary) []float64 {
-	leaf, sum := make([]float64, t.terms), linalg.NewTreeSum(t.terms)
-	first, next := int(t.lowest/optim.LeafKeys), from.leaf
+	leaf := make([]float64, t.terms)
+	sum := linalg.NewTreeSum(t.terms)
+	first := int(t.lowest / optim.LeafKeys)
+	next := from.leaf
 	for lo, hi := from.place, 0; lo < to.place; lo = hi {
 		at := t.offset(lo) / optim.LeafKeys
-		hi = t.until(lo, (at+1)*optim.LeafKeys)
+		hi = t.scanTo(lo, (at+1)*optim.LeafKeys)
 		t.Sum(leaf, lo, hi)
 		sum.Skip(first+next, first+at)
 		sum.Add(first+at, leaf)

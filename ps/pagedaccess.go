@@ -5,6 +5,14 @@ import (
 	"unsafe"
 )
 
+// This file has the reads and writes of a pagedStore, which a sparse range calls for every pull and round. The store
+// has a row of floats (slots) for each key that was written, in pages of neighbouring keys. Lookups are bound by cache
+// misses, so keys are located in batches, whose misses overlap. Offsets name keys and ascend. Values are slot-major:
+// slot s of the i-th of m keys is at s*m+i.
+//
+// A frozen copy, from which a checkpoint is written, shares the pages that have an earlier generation than the store.
+// These are copied before they are written.
+
 // readKeys is the number of keys that are looked up at once: enough for their cache
 // misses to overlap, few enough for what they bring to stay in the cache.
 const readKeys = 512
@@ -34,6 +42,7 @@ func slotOf(row *float32, slot int) *float32 {
 	return (*float32)(unsafe.Add(unsafe.Pointer(row), 4*slot))
 }
 
+// read fills dst with as many leading slots of some keys as fit. A key without a row has its initial weight and zeros.
 func (t *pagedStore) read(dst []float32, offsets []uint32) {
 	var located [readKeys]*float32
 	m := len(offsets)
@@ -70,18 +79,22 @@ func (t *pagedStore) initMissing(weights []float32, offsets []uint32, rows []*fl
 	}
 }
 
-// write stores into the rows that exist, and then makes room for the others and looks these up again.
+// write sets the rows of some keys. It stores into the writable rows that exist, and then makes room for the others and
+// looks these up again.
 func (t *pagedStore) write(offsets []uint32, src []float32) {
 	var located [readKeys]*float32
-	m, none := len(offsets), t.noRow()
+	m := len(offsets)
+	none := t.noRow()
 	for at := 0; at < m; at += readKeys {
 		some := offsets[at:min(at+readKeys, m)]
 		rows := located[:len(some)]
 		t.locate(rows, some, true)
-		t.missing, t.places = t.missing[:0], t.places[:0]
+		t.missing = t.missing[:0]
+		t.places = t.places[:0]
 		for i, row := range rows {
 			if row == none {
-				t.missing, t.places = append(t.missing, some[i]), append(t.places, at+i)
+				t.missing = append(t.missing, some[i])
+				t.places = append(t.places, at+i)
 			} else {
 				storeRow(row, src[at+i:], m, t.slots)
 			}
@@ -112,7 +125,8 @@ func (t *pagedStore) makeWritable(offsets []uint32) {
 	}
 	runtime.KeepAlive(sum)
 	for len(offsets) > 0 {
-		k, p := inPage(offsets), &t.pages[offsets[0]>>pageBits]
+		k := inPage(offsets)
+		p := &t.pages[offsets[0]>>pageBits]
 		t.copyOnWrite(p)
 		t.insert(p, offsets[:k])
 		offsets = offsets[k:]

@@ -8,11 +8,11 @@ import (
 	"parley/internal/linalg/buffer"
 )
 
-// A page is a run of keys whose header fills one cache line.
+// A page is a run of keys whose header, a rowPage, fills one cache line. That leaves room for a bitmap of 256 bits.
 const (
-	pageBits  = 8
-	pageKeys  = 1 << pageBits
-	pageWords = pageKeys / 64
+	pageBits  = 8             // log2 of the keys in a page
+	pageKeys  = 1 << pageBits // the keys in a page
+	pageWords = pageKeys / 64 // the words of its bitmap
 )
 
 // pagedStore is a sparse row store for single parameters. Only written parameters have a row; the others read
@@ -20,37 +20,46 @@ const (
 // counting the bits before it. So a parameter costs its row plus two bits for each parameter of the span,
 // rows stay in order, and ascending batches read memory sequentially. (A hash table with open addressing
 // would also need keys, row numbers, empty buckets and probing.)
+//
+// It implements keyStore, where its methods are described, for the sparse ranges of all but the widest models. Its
+// reads and writes are in pagedaccess.go. A key is named by its offset in the range.
 type pagedStore struct {
-	n       int
-	slots   int
-	keys    int // the number of keys that have rows
-	pages   []rowPage
-	zeros   []float32                              // stands in for missing rows
-	draw    func(weights []float32, offset uint32) // nil: they begin at zero
-	fresh   []uint32                               // scratch: the keys that an insertion adds
-	missing []uint32                               // keys of a write that have no writable row
-	places  []int                                  // the index of each missing key among the offsets of the write
-	// generation counts the frozen copies. A page of an earlier generation is copied on write.
+	n     int                                    // the number of keys in the span
+	slots int                                    // the number of floats in a row
+	keys  int                                    // the number of keys that have rows
+	pages []rowPage                              // the key at offset o is in pages[o>>pageBits]
+	zeros []float32                              // a row that stands in for missing ones
+	draw  func(weights []float32, offset uint32) // sets initial weights; nil if they are zero
+
+	// generation counts the frozen copies that were made. The rows of a page of an earlier generation may be shared
+	// with one, and are copied on write.
 	generation uint32
+
+	// These are scratch buffers.
+	added   []uint32 // the keys that an insertion adds
+	missing []uint32 // the keys of a write that have no writable row
+	places  []int    // the index of each missing key among the offsets of the write
 }
 
 // rowPage has the rows of its keys, in key order. It is 64 bytes long, and tools/kernelgen knows its layout.
 type rowPage struct {
-	words      [pageWords]uint64 // one bit a key that has a row
-	ranks      [pageWords]uint8  // rows before those of each word
-	generation uint32
-	rows       []float32 // row-major
+	words      [pageWords]uint64 // a bit for each key, set if it has a row
+	ranks      [pageWords]uint8  // for each word, the number of set bits in the words before it
+	generation uint32            // that of the store when the page last copied its rows
+	rows       []float32         // the rows, one after the other
 }
 
 func newPagedStore(n, slots int, draw func(weights []float32, offset uint32)) *pagedStore {
 	pages := make([]rowPage, (n+pageKeys-1)>>pageBits)
-	AdviseHugePages(unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(pages))), len(pages)*int(unsafe.Sizeof(rowPage{}))/4))
+	floats := len(pages) * int(unsafe.Sizeof(rowPage{})) / 4 // the size of the headers, which lookups read at random
+	AdviseHugePages(unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(pages))), floats))
 	return &pagedStore{n: n, slots: slots, draw: draw, zeros: make([]float32, slots), pages: pages}
 }
 
 // rank returns the number of rows before that of the key, and whether it has one.
 func (p *rowPage) rank(o uint32) (int, bool) {
-	w, bit := o%pageKeys/64, uint64(1)<<(o%64)
+	w := o % pageKeys / 64
+	bit := uint64(1) << (o % 64)
 	word := p.words[w]
 	return int(p.ranks[w]) + bits.OnesCount64(word&(bit-1)), word&bit != 0
 }
@@ -78,14 +87,14 @@ func (t *pagedStore) copyOnWrite(p *rowPage) {
 
 // insert gives rows to those of a page's keys that have none.
 func (t *pagedStore) insert(p *rowPage, offsets []uint32) {
-	t.fresh = t.fresh[:0]
+	t.added = t.added[:0]
 	for _, o := range offsets {
 		if _, has := p.rank(o); !has {
-			t.fresh = append(t.fresh, o)
+			t.added = append(t.added, o)
 		}
 	}
-	t.keys += len(t.fresh)
-	p.insert(t.fresh, t.slots)
+	t.keys += len(t.added)
+	p.insert(t.added, t.slots)
 }
 
 // insert adds zero rows for new keys. It shifts the existing rows, starting from the last.
@@ -187,6 +196,7 @@ func (t *pagedStore) setWeights(w []float32) { t.load(&Snapshot{State: w}) }
 // freeze returns a copy-on-write view.
 func (t *pagedStore) freeze() frozenRows { return t.frozen() }
 
+// frozen copies the page headers, and shares the rows until the store writes to them.
 func (t *pagedStore) frozen() keyStore {
 	t.generation++
 	return &pagedStore{n: t.n, slots: t.slots, keys: t.keys, zeros: t.zeros, pages: slices.Clone(t.pages)}
@@ -208,7 +218,8 @@ func (t *pagedStore) save(s *Snapshot) {
 	if s.Offsets == nil {
 		s.Offsets = []uint32{}
 	}
-	s.Offsets, s.State = resize(s.Offsets, t.keys)[:0], resize(s.State, t.keys*t.slots)
+	s.Offsets = resize(s.Offsets, t.keys)[:0]
+	s.State = resize(s.State, t.keys*t.slots)
 	t.each(func(first uint32, p *rowPage) {
 		at := len(s.Offsets)
 		s.Offsets = buffer.AppendSetBits(s.Offsets, p.words[:], first)

@@ -8,16 +8,25 @@ import (
 	"parley/ps/optim"
 )
 
+// This file has the interfaces between a Range and the store of its parameters, the choice of that store, and
+// columnLayout, with which stores copy columns out of and into flat arrays.
+//
+// A column is a group of neighbouring parameters (keys), and is named by its offset in the range. Each key has several
+// floats (slots), of which slot 0 is the weight. Slot-major values have slot 0 of all their keys first, then slot 1,
+// and so on.
+
 // parameterStore holds the weights and optimizer state of a range. Values are slot-major, and column offsets
 // ascend.
 type parameterStore interface {
 	// read fills dst with as many leading slots of some columns as fit.
 	read(dst []float32, offsets []uint32)
-	// weights appends slot 0 of all keys, and setWeights sets it in a new store.
+	// weights appends slot 0 of all keys.
 	weights(dst []float32) []float32
+	// setWeights sets slot 0 of all keys, in a new store.
 	setWeights(w []float32)
-	// save copies the state to a snapshot, and load restores it from a valid one.
+	// save copies the state to a snapshot.
 	save(s *Snapshot)
+	// load restores the state from a valid snapshot.
 	load(s *Snapshot)
 }
 
@@ -32,10 +41,12 @@ type roundParameters interface {
 	apply(round optim.RoundInfo, penalized int)
 	// readPrevious is like read, for the previous version.
 	readPrevious(dst []float32, offsets []uint32)
-	// sum and undo return copies of the partial sum and of the undo record. The sum's Values have spare capacity for
-	// one number per column. resume restores both; undo may be nil, and sum must not change until the next version.
+	// sum returns a copy of the sum so far. Its Values have spare capacity for one number per column, since the update
+	// for a replica appends the counts.
 	sum() PartialSum
+	// undo returns a copy of the undo record.
 	undo() *UndoRecord
+	// resume restores the results of sum and undo. undo may be nil, and sum must not change until the next version.
 	resume(sum *PartialSum, undo *UndoRecord)
 }
 
@@ -54,13 +65,14 @@ func newRoundParameters(spec Spec) roundParameters {
 	}
 	t := newSparseParameters(spec.layout(), newRowStore(spec, rule.Slots()), rule)
 	if spec.Workers <= FewWorkers {
-		t.limit = math.MaxInt
+		t.pendingLimit = math.MaxInt
 	}
 	t.admission = newAdmissionTracker(spec)
 	t.factors = spec.factors()
 	return t
 }
 
+// resize returns a slice of n elements with unspecified contents, in the memory of s if that is large enough.
 func resize[T uint32 | uint64 | float32](s []T, n int) []T {
 	if cap(s) < n {
 		return make([]T, n)
@@ -76,15 +88,16 @@ func consecutive(offsets []uint32) bool {
 
 // columnLayout maps the columns of a span to positions in a slot-major array.
 type columnLayout struct {
-	n     int // keys of the span
-	width int // of a column
+	n     int // the number of keys in the span, which is the length of a slot
+	width int // the number of keys in a column
 }
 
 func (l columnLayout) columns() int { return l.n / l.width }
 
 // gather fills dst with the leading slots of the given columns of a span's state.
 func (l columnLayout) gather(dst, state []float32, offsets []uint32) {
-	w, run := l.width, consecutive(offsets)
+	w := l.width
+	run := consecutive(offsets)
 	m := len(offsets) * w
 	for s := 0; s*m < len(dst); s++ {
 		to, from := dst[s*m:(s+1)*m], state[s*l.n:(s+1)*l.n]
@@ -106,7 +119,8 @@ const fetchColumns = 64
 
 // scatter sets the leading slots of the given columns of a span's state.
 func (l columnLayout) scatter(state []float32, offsets []uint32, src []float32) {
-	w, run := l.width, consecutive(offsets)
+	w := l.width
+	run := consecutive(offsets)
 	m := len(offsets) * w
 	for s := 0; s*m < len(src); s++ {
 		to, from := state[s*l.n:(s+1)*l.n], src[s*m:(s+1)*m]
@@ -125,7 +139,8 @@ func (l columnLayout) scatter(state []float32, offsets []uint32, src []float32) 
 
 // scatterAdd adds slot-major changes of the given columns to a span's state.
 func (l columnLayout) scatterAdd(state []float32, offsets []uint32, change []float32) {
-	w, run := l.width, consecutive(offsets)
+	w := l.width
+	run := consecutive(offsets)
 	m := len(offsets) * w
 	for s := 0; s*m < len(change); s++ {
 		to, from := state[s*l.n:(s+1)*l.n], change[s*m:(s+1)*m]

@@ -21,7 +21,7 @@ func kinds(l columnLayout, rule optim.Rule) map[string]roundParameters {
 		return newPagedStore(l.n, rule.Slots(), nil)
 	}
 	folding := newSparseParameters(l, sparse(), rule)
-	folding.limit = 5
+	folding.pendingLimit = 5
 	return map[string]roundParameters{
 		"dense":   newDenseParameters(l, rule),
 		"flat":    newSparseParameters(l, newFlatStore(l, rule.Slots()), rule),

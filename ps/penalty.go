@@ -6,12 +6,15 @@ import (
 	"parley/ps/optim"
 )
 
-// factorLookup finds the penalty factors of a range's keys. Its zero value is that of a range without any.
+// factorLookup finds the penalty factors of a range's keys, which the range's store passes to the update rule or
+// solver. A key's L1 strength is multiplied by its factor, and its L2 strength by the square. The factors come from the
+// scaling of the features (scaling.Penalty). The zero value is that of a range whose factors are all 1, and returns
+// none.
 type factorLookup struct {
-	penalty *scaling.Penalty
-	span    param.Span
-	width   int
-	found   []float32
+	penalty *scaling.Penalty // the factors of the whole model; nil if all are 1
+	span    param.Span       // the keys of the range
+	width   int              // the number of keys in a column
+	found   []float32        // the buffer for the result of the method of
 }
 
 func (s Spec) factors() factorLookup {
@@ -23,7 +26,8 @@ func (l factorLookup) all() optim.PenaltyFactors {
 	return l.penalty.AppendFactors(nil, l.span.Lo, l.span.Len())
 }
 
-// of returns the factors of the keys of some columns. They are valid until the next call.
+// of returns the factors of the keys of some columns, given by their offsets in the range. They are valid until the
+// next call.
 func (l *factorLookup) of(offsets []uint32) optim.PenaltyFactors {
 	if l.penalty == nil {
 		return nil

@@ -6,9 +6,13 @@ import (
 	"parley/internal/param"
 )
 
+// This file is the path of a pull through a Range. The driver calls Pull, which responds at once if the version exists,
+// and otherwise holds the pull. Push calls releasePulls whenever it has made a new version. An attachment is the
+// message of a full-batch method to its workers, which follows the parameters in a response (State.Attachment).
+
 // releasePulls responds to the held pulls whose version now exists.
 func (r *Range) releasePulls() (answers []PullResponse) {
-	var shared []float32
+	var shared []float32 // the response for all pulls that can share one, made when the first needs it
 	for w, held := range r.workers.held {
 		still := held[:0]
 		for _, h := range held {
@@ -51,7 +55,8 @@ func (r *Range) mustWait(round param.Round) bool {
 // Pull asks for the state of some columns. The response has the given ticket. It is returned now, or by the Push that
 // creates the version. Each retry gets a response of its own, but the oldest ones may be superseded.
 //
-// In ssp the response waits for version Round-Staleness, in asp it does not wait. If Range.isPast, the response is empty.
+// In SSP the response waits for version Round-Staleness, and in ASP it does not wait. The response to a pull for a
+// full-batch pass that all ranges have completed is empty (see isPast).
 //
 // Errors in responses: Stale for an older term or a version that is gone; Invalid
 // for malformed columns or a version that the worker cannot need yet.
@@ -86,7 +91,8 @@ func (r *Range) isPast(p *Pull) bool {
 // skips the rounds that are only for worker 0. In bsp it may pull the previous version, because its predecessor may
 // have failed after pushing to only some ranges.
 func (r *Range) checkPull(p *Pull) error {
-	version, furthest := param.Round(r.version), param.Round(r.version)+1
+	version := param.Round(r.version)
+	furthest := param.Round(r.version) + 1 // the latest round that the worker may ask for
 	if r.async != nil {
 		furthest = r.next(p.Worker) + 1
 	}
@@ -96,23 +102,27 @@ func (r *Range) checkPull(p *Pull) error {
 	switch {
 	case p.Round > furthest:
 		return r.spec.errorf(param.Invalid, "worker %d pulls version %d at version %d", p.Worker, p.Round, r.version)
-	case r.async != nil || p.Round >= version || p.Round+1 == version && r.round.undo:
+	case r.async != nil || p.Round >= version || p.Round+1 == version && r.round.hasPrevious:
 		return nil
 	}
-	return r.spec.errorf(param.Stale, "worker %d pulls version %d, which is no longer available at version %d", p.Worker, p.Round, r.version)
+	return r.spec.errorf(param.Stale, "worker %d pulls version %d, which is no longer available at version %d",
+		p.Worker, p.Round, r.version)
 }
 
-// respond returns the response to a pull whose version is there.
+// respond returns the response to a pull whose version exists. If the pull permits it, a dense range lends all columns
+// of its current version instead of copying them.
 func (r *Range) respond(p *Pull, ticket PullTicket) PullResponse {
-	if t, ok := r.parameters.(*denseParameters); ok && p.Lend && p.Round == param.Round(r.version) && len(p.Offsets) == t.columns() {
+	if t, ok := r.parameters.(*denseParameters); ok && p.Lend && p.Round == param.Round(r.version) &&
+		len(p.Offsets) == t.columns() {
 		values, done := t.lend(r.spec.Pulled())
 		return PullResponse{Ticket: ticket, Values: values, Done: done}
 	}
 	return PullResponse{Ticket: ticket, Values: r.read(p)}
 }
 
-// read returns the values that a pull asks for: the current ones or, in bsp, those
-// of the previous version.
+// read returns a copy of the values that a pull asks for: the current ones or, in BSP, those of the previous version. A
+// PackedState or ChunkedSolver builds the whole response itself. Otherwise it is the pulled slots of the columns,
+// followed by the attachment, if any.
 func (r *Range) read(p *Pull) []float32 {
 	before := r.round != nil && p.Round < param.Round(r.version)
 	if state, ok := stateOf(r.parameters).(PackedState); ok {

@@ -5,28 +5,33 @@ import (
 	"parley/internal/param"
 )
 
-// Push takes a contribution. A second contribution of the same worker and round
-// is acknowledged and changes nothing, whatever its content: the first may have
-// been applied, and a worker recomputes the same bits. When the contribution
-// completes the round, the version advances and the pulls held for it are
-// answered; answers also holds rejections of pulls that a newer term fenced.
+// This file is the path of a contribution through a Range: Push, which the driver calls, fences it, ignores a
+// duplicate, checks it and accepts it. In synchronous rounds (BSP) the roundCollector sums the contributions, and the
+// last one of a round makes the next version. A team is a run of workers whose trainer has summed their contributions
+// to a full-batch method, and pushes them as one.
+
+// Push takes a contribution. A second contribution of the same worker and round is acknowledged and changes nothing,
+// whatever its content: the first may have been applied, and a worker recomputes the same bits. When the contribution
+// completes the round, the version advances, and answers has the responses to the pulls that were held for it. answers
+// also has the rejections of pulls that a newer term has fenced.
 //
-// In ssp and asp a contribution is applied at once; workers contribute to one
-// round after the other.
+// In SSP and ASP a contribution is applied at once, and each worker must contribute to its rounds in order.
 //
-// Errors: Stale for an older term, or a team of which some have contributed; Invalid for a malformed contribution or one
-// for a round whose version the worker cannot have read; Diverged for NaN or
-// Inf. A rejected contribution leaves the range as it was.
+// A rejected contribution leaves the parameters and the sum as they were. The error is:
+//
+//   - Stale for an older term, or a team of which only some have contributed;
+//   - Invalid for a malformed contribution, or one for a round whose version the worker cannot have read;
+//   - Diverged for NaN or Inf.
 func (r *Range) Push(p Push) (answers []PullResponse, err error) {
 	answers, err = r.admitTeam(&p)
-	known := false
+	duplicate := false
 	if err == nil {
-		known, err = r.isDuplicate(&p)
+		duplicate, err = r.isDuplicate(&p)
 	}
-	if err == nil && !known {
+	if err == nil && !duplicate {
 		err = r.check(&p)
 	}
-	if err != nil || known {
+	if err != nil || duplicate {
 		p.Release()
 		return answers, err
 	}
@@ -37,21 +42,22 @@ func (r *Range) Push(p Push) (answers []PullResponse, err error) {
 	return answers, nil
 }
 
-// accept accepts a contribution and reports whether there is a new version.
+// accept takes a contribution that has passed all checks, and reports whether there is a new version. If the range has
+// a replica, it also records the update that has made the version.
 func (r *Range) accept(p *Push) (advanced bool) {
 	if r.async != nil {
 		r.updates.recordCopy(p)
 		return r.applyAsync(p)
 	}
 	if r.spec.isRelay(p.Round) {
-		r.round.addTotal(p)
+		r.round.addTotal(p) // worker 0's contribution is the only one
 	} else if !r.round.accept(p) {
 		return false
 	}
 	switch {
 	case !r.updates.enabled:
 		r.apply()
-	case r.round.teams != nil:
+	case r.round.teams != nil: // a full-batch method, whose update is the total of the contributions
 		r.updates.record(r.round.lastSum)
 		r.round.lastSum = Push{}
 		r.apply()
@@ -61,7 +67,7 @@ func (r *Range) accept(p *Push) (advanced bool) {
 	return true
 }
 
-// isTeam reports whether the workers of a contribution form a team.
+// isTeam reports whether the workers of a contribution form a team that the sum over the workers can take.
 func (r *Range) isTeam(p *Push) bool {
 	if r.round != nil && r.round.teams != nil {
 		return r.round.teams.Takes(p.team())
@@ -69,10 +75,12 @@ func (r *Range) isTeam(p *Push) bool {
 	return p.team().Valid(r.spec.Workers)
 }
 
-// admitTeam calls admit for each worker of a contribution.
+// admitTeam checks the term of each worker of a contribution (workerTable.admit). It returns the rejections of the held
+// pulls that newer terms have fenced.
 func (r *Range) admitTeam(p *Push) (refused []PullResponse, err error) {
 	if len(p.Others) > 0 && (r.round == nil || r.round.teams == nil || !r.isTeam(p)) {
-		return nil, r.spec.errorf(param.Invalid, "%d workers starting at worker %d cannot contribute as a team", p.team().Size, p.Worker)
+		return nil, r.spec.errorf(param.Invalid, "%d workers starting at worker %d cannot contribute as a team",
+			p.team().Size, p.Worker)
 	}
 	refused, err = r.workers.admit(p.Worker, p.Term)
 	for i, term := range p.Others {
@@ -89,20 +97,22 @@ func (r *Range) admitTeam(p *Push) (refused []PullResponse, err error) {
 // isDuplicate reports whether the contribution was accepted before. If only part of a team's was, that part
 // cannot be separated from the sum: the error is then Stale, and each member may contribute alone.
 func (r *Range) isDuplicate(p *Push) (bool, error) {
-	team, known := p.team(), 0
+	team := p.team()
+	known := 0
 	for i := range team.Size {
 		if p.Round < r.next(p.Worker+param.Worker(i)) {
 			known++
 		}
 	}
 	if known > 0 && known < team.Size {
-		return false, r.spec.errorf(param.Stale, "%d of %d workers starting at worker %d have already contributed to round %d",
+		return false, r.spec.errorf(param.Stale,
+			"%d of %d workers starting at worker %d have already contributed to round %d",
 			known, team.Size, p.Worker, p.Round)
 	}
 	return known > 0, nil
 }
 
-// check reports what is wrong with a contribution.
+// check returns an error if a contribution is for the wrong round, is malformed, or has NaN or Inf.
 func (r *Range) check(p *Push) error {
 	if err := r.checkRound(p); err != nil {
 		return err
@@ -110,7 +120,8 @@ func (r *Range) check(p *Push) error {
 	values := p.Change
 	if state := stateOf(r.parameters); state != nil {
 		if !state.Accepts(p) || p.Rows < 0 {
-			return r.spec.errorf(param.Invalid, "worker %d: %d values for %d parameters are not a valid contribution to round %d",
+			return r.spec.errorf(param.Invalid,
+				"worker %d: %d values for %d parameters are not a valid contribution to round %d",
 				p.Worker, len(p.Change), len(p.Offsets), p.Round)
 		}
 		values = state.Floats(p)
@@ -141,11 +152,13 @@ func (r *Range) checkRound(p *Push) error {
 	ahead := p.Round - param.Round(r.version) // earlier rounds were handled as duplicates
 	switch {
 	case r.async == nil && ahead > 0:
-		return r.spec.errorf(param.Invalid, "worker %d contributes to round %d at version %d", p.Worker, p.Round, r.version)
+		return r.spec.errorf(param.Invalid, "worker %d contributes to round %d at version %d", p.Worker, p.Round,
+			r.version)
 	case r.spec.isRelay(p.Round) && (p.Worker > 0 || len(p.Others) > 0):
 		return r.spec.errorf(param.Invalid, "only worker 0 may contribute to round %d, which relays sums", p.Round)
 	case r.async != nil && p.Round > r.next(p.Worker):
-		return r.spec.errorf(param.Invalid, "worker %d contributes to round %d before round %d", p.Worker, p.Round, r.next(p.Worker))
+		return r.spec.errorf(param.Invalid, "worker %d contributes to round %d before round %d", p.Worker, p.Round,
+			r.next(p.Worker))
 	case r.spec.Mode == SSP && ahead > r.spec.Staleness:
 		return r.spec.errorf(param.Invalid, "worker %d contributes to round %d at version %d, more than %d rounds ahead",
 			p.Worker, p.Round, r.version, r.spec.Staleness)
@@ -153,7 +166,8 @@ func (r *Range) checkRound(p *Push) error {
 	return nil
 }
 
-// apply computes the next version, and keeps the current one for undo.
+// apply completes a synchronous round: it computes the next version from the sum of the contributions, keeps the
+// current one readable as the previous version, and resets the collector.
 func (r *Range) apply() {
 	round := r.round.roundInfo()
 	round.Number = r.applied
@@ -161,7 +175,7 @@ func (r *Range) apply() {
 	round.Seen = r.total.Rows + r.round.tally.Rows
 	before := r.progress.current(r.solver(), r.round.tally.Rows)
 	r.round.parameters.apply(round, r.spec.penalized())
-	r.round.undo = true
+	r.round.hasPrevious = true
 	r.applied++
 	r.total.add(r.round.tally)
 	r.advance()

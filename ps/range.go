@@ -1,30 +1,14 @@
-// Package ps is the core of the parameter server. Its main type is Range, which holds a contiguous range of a
-// job's parameters at one version and collects the workers' contributions to the next version.
-//
-// In round r, each worker pulls version r, computes, and pushes its contribution. When all contributions have
-// arrived, the range applies the update rule to their sum, advances to version r+1 and responds to the pulls
-// that waited for it. That is bulk synchronous training (BSP). In the stale synchronous (SSP) and
-// asynchronous (ASP) modes, a range applies each contribution on arrival, and its version is the round of the
-// slowest worker.
-//
-// A key is the index of a parameter, and a column is the group of neighbouring parameters that belong to one
-// feature. A range stores several floats for each parameter, called slots: the weight and the optimizer's
-// accumulators. Slot-major arrays have slot 0 of all parameters first, then slot 1, and so on.
-//
-// A Range is a state machine without goroutines, sockets or clocks: requests are method calls, and responses
-// are return values. Package psserver drives the ranges of a server, and sim those of simulated servers. A
-// Range is not safe for concurrent use.
 package ps
 
 import (
 	"parley/internal/param"
 )
 
-// LossTally is the number of rows and the sum of their training losses up to a version. Each row counts
-// exactly once.
+// LossTally is a number of training rows and the sum of their losses. A range keeps a running one, in which each
+// contribution counts exactly once, and the coordinator derives the loss of each epoch from it.
 type LossTally struct {
-	Rows int64
-	Loss float64
+	Rows int64   // the number of rows that workers have learned from
+	Loss float64 // the sum of the losses of these rows
 }
 
 // Range holds one contiguous range of a job's parameters at its current version. It can also read the previous version,
@@ -115,7 +99,7 @@ func (r *Range) Fence(w param.Worker, term param.Term) (next param.Round, refuse
 	return r.resumeRound(w), refused, nil
 }
 
-// next returns the round that a worker has to contribute to next.
+// next returns the first round to which the range has no contribution of a worker.
 func (r *Range) next(w param.Worker) param.Round {
 	switch {
 	case r.async != nil:

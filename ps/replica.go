@@ -7,9 +7,12 @@ import (
 	"parley/internal/param"
 )
 
-// A replica is a second Range that applies the update behind each version of its primary, and so has the
-// same bits. In BSP an update is the sum of all workers' contributions to a round, as one Push. In SSP and
-// ASP it is a single contribution, and updates arrive in the order in which they were applied.
+// This file keeps a replica up to date. A replica is a second Range, on another server, that applies the update behind
+// each version of its primary, and so has the same bits. Package psserver takes the updates from the primary with
+// DrainUpdates, and passes them to the replica's ApplyReplicated.
+//
+// In BSP an update is the sum of all workers' contributions to a round, as one Push. In SSP and ASP it is a single
+// contribution, and updates arrive in the order in which they were applied.
 
 // updateLog records the updates of a primary range until its driver sends them to the replica.
 type updateLog struct {
@@ -61,16 +64,24 @@ func (p *Push) clone() Push {
 // with the number of contributions to each column appended to Change. If every contribution had all columns, the update
 // has no offsets and a single count.
 func (r *Range) applyAsUpdate() Push {
-	p := Push{Term: r.workers.terms[0], Others: slices.Clone(r.workers.terms[1:]), Round: param.Round(r.version), Rows: r.round.tally.Rows, Loss: r.round.tally.Loss}
+	p := Push{
+		Term:   r.workers.terms[0],
+		Others: slices.Clone(r.workers.terms[1:]),
+		Round:  param.Round(r.version),
+		Rows:   r.round.tally.Rows,
+		Loss:   r.round.tally.Loss,
+	}
 	sum := r.applySum()
-	p.Offsets, p.Change = sum.Offsets, sum.Values
+	p.Offsets = sum.Offsets
+	p.Change = sum.Values
 	for _, n := range sum.Counts {
 		p.Change = append(p.Change, float32(n))
 	}
 	return p
 }
 
-// applySum makes the next version, and returns the sum that has made it.
+// applySum makes the next version, and returns a copy of the sum that has made it. A dense or sparse store has a faster
+// way to that copy than roundParameters.sum.
 func (r *Range) applySum() PartialSum {
 	if t, ok := r.parameters.(*sparseParameters); ok {
 		return t.sumDuring(r.apply)
@@ -99,20 +110,25 @@ func (r *Range) ApplyReplicated(p *Push) error {
 	for i, term := range p.Others {
 		p.Others[i] = max(term, r.workers.terms[int(p.Worker)+1+i])
 	}
+	// In SSP and ASP, and under a full-batch method, an update is an ordinary contribution.
 	if r.async != nil || r.round.teams != nil {
 		_, err := r.Push(*p)
 		return err
 	}
 	defer p.Release()
+	// Otherwise it comes from applyAsUpdate. Change has the pushed sums and then m counts: one for each column, or a
+	// single one if all contributions were to all columns (toAll).
 	m := len(p.Offsets)
 	pushed := m * r.spec.Width * r.spec.rule().Pushed()
 	dense, toAll := r.parameters.(*denseParameters)
 	toAll = toAll && m == 0 && len(p.Change) > 0
 	if toAll {
-		m, pushed = 1, len(dense.change)
+		m = 1
+		pushed = len(dense.change)
 	}
 	if p.Round != param.Round(r.version) || 1+len(p.Others) != r.spec.Workers || len(p.Change) != pushed+m || p.Rows < 0 {
-		return r.spec.errorf(param.Invalid, "invalid replicated update: %d values for %d columns from %d workers, for version %d at version %d",
+		return r.spec.errorf(param.Invalid,
+			"invalid replicated update: %d values for %d columns from %d workers, for version %d at version %d",
 			len(p.Change), m, 1+len(p.Others), p.Round+1, r.version)
 	}
 	if err := r.spec.checkOffsets(0, p.Offsets); err != nil {

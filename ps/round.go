@@ -8,30 +8,41 @@ import (
 	"parley/ps/optim"
 )
 
-// roundCollector collects the contributions to one round and adds them in worker order. A contribution that
-// arrives early waits for the workers before it, so the sum has the same bits for any order of arrival. Under
-// a full-batch method, contributions are added along the tree of param.WorkerTeam instead, so that trainers can do
-// part of the sum.
+// roundCollector collects the contributions to one synchronous round of a Range, which passes each to accept once it
+// has checked it. It adds them in worker order. A contribution that arrives early waits for the workers before it, so
+// the sum has the same bits for any order of arrival.
+//
+// Under a full-batch method, contributions are added along a fixed binary tree over the workers instead, so that
+// trainers can do part of the sum. The workers below a node of that tree are a team (param.WorkerTeam).
 type roundCollector struct {
-	teams       *param.TreeSum[*Push] // adds the contributions under a full-batch method; nil otherwise
-	unions      map[param.WorkerTeam]*keyUnion
-	contributed []bool  // by worker
-	waiting     []*Push // by worker: a contribution that waits for those of lower-numbered workers
-	next        int     // the worker whose contribution is added next
-	parameters  roundParameters
-	tally       LossTally
-	undo        bool // the parameters have the previous version
-	usesUnions  bool // some of the unions were needed in this round
-	replicating bool // lastSum is to be kept
-	lastSum     Push // under a full-batch method, the last round's total, for the replica
+	parameters  roundParameters // gets the contributions in order, or their total, and makes the next version
+	contributed []bool          // by worker, whether its contribution to the round has been accepted
+	tally       LossTally       // the rows and loss of the contributions that parameters has got
+	hasPrevious bool            // the previous version can be read; false at version 0 and after a restore
+
+	// These are used under an update rule.
+	waiting []*Push // by worker, a contribution that waits for those of lower-numbered workers, or nil
+	next    int     // the worker whose contribution is added next
+
+	// These are used under a full-batch method.
+	teams       *param.TreeSum[*Push]          // adds the contributions along the tree; nil under an update rule
+	unions      map[param.WorkerTeam]*keyUnion // for a team, the cached union of the key lists of its two halves
+	usesUnions  bool                           // some of the unions were needed in this round
+	replicating bool                           // the range has a replica, so lastSum is to be kept
+	lastSum     Push                           // a copy of the round's total, until the range records it for the replica
 }
 
 func newRoundCollector(spec Spec) *roundCollector {
-	g := &roundCollector{contributed: make([]bool, spec.Workers), waiting: make([]*Push, spec.Workers), parameters: newRoundParameters(spec)}
-	if spec.FullBatch() != nil {
-		g.teams, g.unions = param.NewTreeSum[*Push](spec.Workers), map[param.WorkerTeam]*keyUnion{}
+	g := &roundCollector{
+		contributed: make([]bool, spec.Workers),
+		waiting:     make([]*Push, spec.Workers),
+		parameters:  newRoundParameters(spec),
 	}
-	if _, ok := spec.Method.(interface{ exact() }); ok {
+	if spec.FullBatch() != nil {
+		g.teams = param.NewTreeSum[*Push](spec.Workers)
+		g.unions = map[param.WorkerTeam]*keyUnion{}
+	}
+	if _, ok := spec.Method.(interface{ exact() }); ok { // it embeds ExactMethod
 		g.teams = param.NewExactSum[*Push](spec.Workers)
 	}
 	return g
@@ -52,6 +63,7 @@ func (g *roundCollector) accept(p *Push) (complete bool) {
 	return g.next == len(g.waiting)
 }
 
+// acceptTeam is accept under a full-batch method.
 func (g *roundCollector) acceptTeam(p *Push) (complete bool) {
 	for i := range p.team().Size {
 		g.contributed[int(p.Worker)+i] = true
@@ -71,7 +83,8 @@ func (g *roundCollector) addTotal(p *Push) {
 	g.add(p)
 }
 
-// join returns the sum of the contributions of two teams. One of them may be empty.
+// join returns the sum of the contributions of two sibling teams. One of them may be empty. It reuses one of the two
+// for the result, and releases the other.
 func (g *roundCollector) join(left, right *Push) *Push {
 	sum, other := left, right
 	if len(left.Change) == 0 {
@@ -81,17 +94,23 @@ func (g *roundCollector) join(left, right *Push) *Push {
 	if packed, ok := state.(PackedState); ok {
 		offsets, change, done := packed.Join(left, right)
 		sum.Release()
-		sum.Offsets, sum.Change, sum.Done = offsets, change, done
+		sum.Offsets = offsets
+		sum.Change = change
+		sum.Done = done
 	} else if len(other.Change) > 0 && slices.Equal(left.Offsets, right.Offsets) {
 		linalg.AddMixed(sum.Change, other.Change, len(state.Floats(sum)))
 	} else if len(other.Change) > 0 { // each team lists only the keys of its own rows
+		// This is the number of float32s for each key. It is derived from both lists, since one may be empty.
 		slots := (len(state.Floats(left)) + len(state.Floats(right))) / (len(left.Offsets) + len(right.Offsets))
 		union := g.unionOf(left, right)
 		change, done := union.add(left, right, slots)
 		sum.Release()
-		sum.Offsets, sum.Change, sum.Done = union.both, change, done
+		sum.Offsets = union.keys
+		sum.Change = change
+		sum.Done = done
 	}
-	sum.Rows, sum.Loss = left.Rows+right.Rows, left.Loss+right.Loss
+	sum.Rows = left.Rows + right.Rows
+	sum.Loss = left.Loss + right.Loss
 	// sum may be the same Push as right, so right.Term is read here, before sum.Term is overwritten.
 	sum.Others = slices.Concat(left.Others, []param.Term{right.Term}, right.Others)
 	sum.Worker, sum.Term = left.Worker, left.Term
@@ -99,7 +118,8 @@ func (g *roundCollector) join(left, right *Push) *Push {
 	return sum
 }
 
-// maxKeptUnion is the number of keys up to which a range keeps their union. Larger ones would take much memory.
+// maxKeptUnion is the number of keys in two lists up to which their union is cached. A cached union saves a merge in
+// every pass, but takes 12 bytes for each key besides the sum, so 6 MiB at this limit.
 const maxKeptUnion = 1 << 19
 
 // unionOf returns the keyUnion for the contributions of two sibling teams.
@@ -111,10 +131,12 @@ func (g *roundCollector) unionOf(left, right *Push) *keyUnion {
 	if g.unions[team] == nil {
 		g.unions[team] = new(keyUnion)
 	}
-	g.unions[team].used, g.usesUnions = true, true
+	g.unions[team].used = true
+	g.usesUnions = true
 	return g.unions[team]
 }
 
+// add passes a contribution on to the parameters, and counts its rows and loss.
 func (g *roundCollector) add(p *Push) {
 	g.parameters.add(p)
 	g.tally.add(LossTally{p.Rows, p.Loss})
@@ -126,6 +148,7 @@ func (g *roundCollector) roundInfo() optim.RoundInfo {
 	return optim.RoundInfo{Rows: max(1, g.tally.Rows), Steps: float64(g.tally.Rows) / float64(len(g.waiting))}
 }
 
+// missing returns the workers that have not contributed to the round.
 func (g *roundCollector) missing() []param.Worker {
 	var ws []param.Worker
 	for w, done := range g.contributed {
@@ -136,9 +159,11 @@ func (g *roundCollector) missing() []param.Worker {
 	return ws
 }
 
+// reset prepares for the next round.
 func (g *roundCollector) reset() {
 	clear(g.contributed)
-	g.next, g.tally = 0, LossTally{}
+	g.next = 0
+	g.tally = LossTally{}
 	if g.usesUnions { // teams change when workers move, so the unions that this pass has not needed are out of date
 		for team, u := range g.unions {
 			if !u.used {

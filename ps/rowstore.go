@@ -7,6 +7,11 @@ import (
 	"parley/internal/linalg/buffer"
 )
 
+// This file has rowStore, the interface of the memory below a range's parameter store, the choice of its
+// implementation, and the simplest one, flatStore. A row is the floats (slots) of one column of parameters (keys): the
+// weights and the rule's accumulators. Columns are named by ascending offsets in the range, and values are slot-major,
+// with slot 0 of all keys first.
+
 // rowStore is a writable parameter store that knows nothing of rounds. Parameters that were never written
 // have their initial values.
 type rowStore interface {
@@ -19,12 +24,15 @@ type rowStore interface {
 	size() int
 }
 
-// flatKeys is the largest span for which a lazy rule allocates all keys in advance.
+// flatKeys is the largest span for which all keys are allocated in advance, although a lazy rule may touch few of them.
+// A flat array is the fastest store, and up to this size takes at most 16 MiB for each slot.
 const flatKeys = 1 << 22
 
 // flat reports whether a range of a lazy rule has memory for every key.
 func (s Spec) flat() bool { return s.Span.Len() <= flatKeys && !s.Wide }
 
+// newRowStore returns a store with so many slots for each key of a range under a lazy rule. Unless the range is flat,
+// it has rows only for the columns that are written.
 func newRowStore(spec Spec, slots int) rowStore {
 	l := spec.layout()
 	var draw func(weights []float32, offset uint32)
@@ -49,7 +57,8 @@ func loadSparse(store rowStore, s *Snapshot, l columnLayout, slots int, draw fun
 	}
 	var offsets []uint32
 	var rows []float32
-	initial, zeros := make([]float32, readKeys*l.width), make([]float32, l.width)
+	initial := make([]float32, readKeys*l.width)
+	zeros := make([]float32, l.width)
 	for lo := 0; lo < l.columns(); lo += readKeys {
 		offsets = buffer.Consecutive(offsets, lo, min(lo+readKeys, l.columns()))
 		if draw != nil {
@@ -71,6 +80,7 @@ func loadSparse(store rowStore, s *Snapshot, l columnLayout, slots int, draw fun
 	}
 }
 
+// sameBits reports whether two slices are identical. Unlike ==, it tells -0 from 0.
 func sameBits(a, b []float32) bool {
 	return slices.EqualFunc(a, b, func(x, y float32) bool { return math.Float32bits(x) == math.Float32bits(y) })
 }
@@ -86,8 +96,8 @@ func newInitializedStore(spec Spec, slots int) *flatStore {
 // flatStore is a dense row store: all parameters of a span in one slot-major array.
 type flatStore struct {
 	columnLayout
-	state []float32
-	draw  func(weights []float32, offset uint32) // nil: columns begin at zero
+	state []float32                              // slot s of key i is state[s*n+i]
+	draw  func(weights []float32, offset uint32) // sets initial weights; nil if they are zero
 }
 
 func newFlatStore(l columnLayout, slots int) *flatStore {

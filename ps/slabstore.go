@@ -13,34 +13,38 @@ import (
 // slabStore is a sparse row store for columns of several parameters, such as embeddings. A keyStore maps
 // each written column to a row number, and rows of equal size are allocated from slabs. So a column costs its
 // row, its number and two bits, and writes never move other rows. A row has its slots one after the other.
+//
+// It implements rowStore and frozenRows, where its methods are described, for large ranges under a lazy update rule.
+// Slabs are unmapped when they are collected, so methods that use rows end with runtime.KeepAlive.
 type slabStore struct {
 	columnLayout
-	slots  int
-	stride int // floats of a row
-	draw   func(weights []float32, offset uint32)
-	index  keyStore // numbers of rows, as the bits of floats; 0: none
-	bits   int      // log2 of the rows in a slab
-	slabs  []*rowSlab
-	rows   uint32   // allocated so far; row 0 is all zeros
-	free   []uint32 // rows that can be reused
+	slots   int                                    // the number of floats for each parameter
+	stride  int                                    // the number of floats in a row: width times slots
+	draw    func(weights []float32, offset uint32) // sets initial weights; nil if they are zero
+	index   keyStore                               // by column, its row number as the bits of a float; 0 for none
+	rowBits int                                    // log2 of the number of rows in a slab
+	slabs   []*rowSlab                             // row r is in slabs[r>>rowBits]
+	rows    uint32                                 // the number of rows allocated so far; row 0 is all zeros
+	free    []uint32                               // the numbers of the rows that can be reused
 
-	// Copy-on-write state. frozenCount is the number of live frozen copies, and shared has a bit for each row that they
-	// refer to. A write to such a row allocates a new one, and lists the old one in retired until the last copy is
-	// released.
-	frozenCount *atomic.Int32
-	shared      []uint64
-	retired     []uint32
+	// A frozen copy, from which a checkpoint is written, shares the slabs. A write to a row that it refers to allocates
+	// a new row instead.
+	frozenCount *atomic.Int32 // the number of live frozen copies, which share this counter
+	shared      []uint64      // a bit for each row, set if they may refer to it
+	retired     []uint32      // shared rows that the store no longer uses; they are freed after the last copy
 
-	numbers []float32 // the row numbers of the current columns
-	changed []uint32  // columns that get another row
-	given   []float32 // their new row numbers
+	// These are scratch buffers for one batch of columns.
+	numbers    []float32 // their row numbers, as in index
+	renumbered []uint32  // the columns that get another row
+	newNumbers []float32 // the numbers of those rows
 }
 
-// slabFloats bounds the size of a slab. Its pages take no memory until they are written.
+// slabFloats bounds the size of a slab, at 16 MiB. Large slabs mean few mappings, and their pages take no memory until
+// they are written.
 const slabFloats = 1 << 22
 
 // smallFloats is the number of floats at the start of the first slab that do not use huge pages, so that a range with
-// few rows takes little memory.
+// few rows takes little memory. It is the size of one huge page, 2 MiB.
 const smallFloats = 1 << 19
 
 // rowSlab is a block of rows outside the Go heap, where it does not raise the garbage collector's target. Its
@@ -56,11 +60,18 @@ func newSlab(n, large int) *rowSlab {
 }
 
 func newSlabStore(l columnLayout, slots int, draw func(weights []float32, offset uint32), index keyStore) *slabStore {
-	t := &slabStore{columnLayout: l, slots: slots, stride: l.width * slots, draw: draw, index: index, frozenCount: new(atomic.Int32)}
-	for t.stride<<(t.bits+1) <= slabFloats {
-		t.bits++
+	t := &slabStore{
+		columnLayout: l,
+		slots:        slots,
+		stride:       l.width * slots,
+		draw:         draw,
+		index:        index,
+		frozenCount:  new(atomic.Int32),
 	}
-	t.allocRow() // 0
+	for t.stride<<(t.rowBits+1) <= slabFloats {
+		t.rowBits++
+	}
+	t.allocRow() // row 0, which is never written
 	return t
 }
 
@@ -71,12 +82,12 @@ func (t *slabStore) allocRow() uint32 {
 		t.free = t.free[:n-1]
 		return r
 	}
-	if int(t.rows)>>t.bits == len(t.slabs) {
+	if int(t.rows)>>t.rowBits == len(t.slabs) {
 		large := 0
 		if t.rows == 0 {
 			large = smallFloats
 		}
-		t.slabs = append(t.slabs, newSlab(t.stride<<t.bits, large))
+		t.slabs = append(t.slabs, newSlab(t.stride<<t.rowBits, large))
 	}
 	t.rows++
 	return t.rows - 1
@@ -86,8 +97,8 @@ func (t *slabStore) allocRow() uint32 {
 // as long as the slabs are.
 func (t *slabStore) row(number float32) []float32 {
 	r := int(math.Float32bits(number))
-	at := (r & (1<<t.bits - 1)) * t.stride
-	return t.slabs[r>>t.bits].floats[at : at+t.stride : at+t.stride]
+	at := (r & (1<<t.rowBits - 1)) * t.stride
+	return t.slabs[r>>t.rowBits].floats[at : at+t.stride : at+t.stride]
 }
 
 // find sets t.numbers to the row numbers of some columns, and prefetches the rows.
@@ -97,23 +108,27 @@ func (t *slabStore) find(offsets []uint32) {
 	var sum float32
 	for _, n := range t.numbers {
 		row := t.row(n)
-		for at := 0; at < len(row); at += 16 {
+		for at := 0; at < len(row); at += 16 { // one load for each cache line
 			sum += row[at]
 		}
 	}
 	runtime.KeepAlive(sum) // the compiler keeps the loads
 }
 
-// someColumns is the number of columns that are looked up at once.
-func (t *slabStore) someColumns() int { return max(1, readKeys*2/t.stride) }
+// batchColumns returns the number of columns that are looked up at once. Their rows have about 1,024 floats, so they
+// stay in the cache between the prefetch and their use.
+func (t *slabStore) batchColumns() int { return max(1, readKeys*2/t.stride) }
 
 func (t *slabStore) read(dst []float32, offsets []uint32) {
-	w, m, some := t.width, len(offsets)*t.width, t.someColumns()
+	w := t.width
+	m := len(offsets) * t.width
+	some := t.batchColumns()
 	for at := 0; at < len(offsets); at += some {
 		part := offsets[at:min(at+some, len(offsets))]
 		t.find(part)
 		for i, number := range t.numbers {
-			row, to := t.row(number), (at+i)*w
+			row := t.row(number)
+			to := (at + i) * w
 			for s := 0; s*m < len(dst); s++ {
 				copy(dst[s*m+to:s*m+to+w], row[s*w:])
 			}
@@ -127,13 +142,16 @@ func (t *slabStore) read(dst []float32, offsets []uint32) {
 
 func (t *slabStore) write(offsets []uint32, src []float32) {
 	t.reclaim()
-	w, m, some := t.width, len(offsets)*t.width, t.someColumns()
+	w := t.width
+	m := len(offsets) * t.width
+	some := t.batchColumns()
 	for at := 0; at < len(offsets); at += some {
 		part := offsets[at:min(at+some, len(offsets))]
 		t.find(part)
 		t.renumber(part)
 		for i, number := range t.numbers {
-			row, from := t.row(number), (at+i)*w
+			row := t.row(number)
+			from := (at + i) * w
 			for s := range t.slots {
 				copy(row[s*w:(s+1)*w], src[s*m+from:])
 			}
@@ -144,21 +162,23 @@ func (t *slabStore) write(offsets []uint32, src []float32) {
 
 // renumber allocates rows for the columns whose row is missing or shared.
 func (t *slabStore) renumber(offsets []uint32) {
-	t.changed, t.given = t.changed[:0], t.given[:0]
+	t.renumbered = t.renumbered[:0]
+	t.newNumbers = t.newNumbers[:0]
 	for i, number := range t.numbers {
 		r := math.Float32bits(number)
 		switch {
-		case r == 0:
+		case r == 0: // the column has no row yet
 		case t.isShared(r):
 			t.retired = append(t.retired, r)
-		default:
+		default: // its row can be overwritten
 			continue
 		}
 		t.numbers[i] = math.Float32frombits(t.allocRow())
-		t.changed, t.given = append(t.changed, offsets[i]), append(t.given, t.numbers[i])
+		t.renumbered = append(t.renumbered, offsets[i])
+		t.newNumbers = append(t.newNumbers, t.numbers[i])
 	}
-	if len(t.changed) > 0 {
-		t.index.write(t.changed, t.given)
+	if len(t.renumbered) > 0 {
+		t.index.write(t.renumbered, t.newNumbers)
 	}
 }
 
@@ -184,7 +204,9 @@ func (t *slabStore) isShared(r uint32) bool {
 // reclaim frees the retired rows once no frozen copy is left.
 func (t *slabStore) reclaim() {
 	if len(t.shared) > 0 && t.frozenCount.Load() == 0 {
-		t.free, t.retired, t.shared = append(t.free, t.retired...), nil, nil
+		t.free = append(t.free, t.retired...)
+		t.retired = nil
+		t.shared = nil
 	}
 }
 
@@ -205,7 +227,8 @@ func (t *slabStore) bytes() int64 { return t.index.bytes() + 4*int64(t.rows)*int
 func (t *slabStore) freezeBytes() int64 { return t.index.freezeBytes() }
 
 func (t *slabStore) weights(dst []float32) []float32 {
-	n, w := len(dst), t.width
+	n := len(dst)
+	w := t.width
 	dst = append(dst, make([]float32, t.n)...)
 	if t.draw != nil {
 		t.draw(dst[n:], 0)
@@ -231,20 +254,30 @@ func (t *slabStore) freeze() frozenRows {
 	for _, r := range t.free {                 // not in the copy
 		t.shared[r>>6] &^= 1 << (r & 63)
 	}
-	return &slabStore{columnLayout: t.columnLayout, slots: t.slots, stride: t.stride, index: t.index.frozen(),
-		bits: t.bits, slabs: slices.Clone(t.slabs), frozenCount: t.frozenCount}
+	return &slabStore{
+		columnLayout: t.columnLayout,
+		slots:        t.slots,
+		stride:       t.stride,
+		index:        t.index.frozen(),
+		rowBits:      t.rowBits,
+		slabs:        slices.Clone(t.slabs),
+		frozenCount:  t.frozenCount,
+	}
 }
 
 func (t *slabStore) size() int { return t.index.count() * (1 + t.stride) }
 
+// thaw is called on a frozen copy, possibly by another goroutine than the store's.
 func (t *slabStore) thaw() { t.frozenCount.Add(-1) }
 
 func (t *slabStore) save(s *Snapshot) {
 	if s.Offsets == nil {
 		s.Offsets = []uint32{}
 	}
-	w, m := t.width, t.index.count()*t.width
-	s.Offsets, s.State = resize(s.Offsets, t.index.count())[:0], resize(s.State, m*t.slots)
+	w := t.width
+	m := t.index.count() * t.width
+	s.Offsets = resize(s.Offsets, t.index.count())[:0]
+	s.State = resize(s.State, m*t.slots)
 	t.each(func(offsets []uint32, numbers []float32) {
 		at := len(s.Offsets)
 		s.Offsets = append(s.Offsets, offsets...)

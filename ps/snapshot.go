@@ -8,23 +8,35 @@ import (
 	"parley/internal/param"
 )
 
+// This file takes snapshots of a Range and restores it from them. For a checkpoint, package psserver freezes the range
+// at a version, and another goroutine copies and writes the FrozenRange while rounds continue. After a failure, package
+// node/agent calls Restore, and ApplyDelta if the checkpoint is incremental.
+
 // Snapshot is the state of a range at a version, as a checkpoint stores it. It has no contributions to the
 // next round, terms or held pulls.
 type Snapshot struct {
-	Version  param.Version
-	Since    param.Version // if above 0, this is a delta with the columns that changed since that version
-	Total    LossTally
-	Tallies  []LossTally
-	Clocks   []param.Round // by worker, its next round; nil in bsp
-	Applied  int64         // updates so far
-	Offsets  []uint32      // ascending columns, relative to the span; nil for all
-	State    []float32     // slot-major
-	Recent   []uint32      // the touch counters of ssp and asp, laid out as State; nil in bsp
-	Memory   []float32     // the other state of a full-batch method (State.Save); otherwise nil
-	Seen     []uint32      // of Admission: columns, the contributions to each, and the version of the last one; else nil
-	Window   int64         // in ssp and asp, the rows of the window that is running
-	L2Clock  [2]float64    // of optim.DeferredL2: at the version, and at the one before
-	Progress []byte        // the JSON of a savedProgress, or nil
+	Version param.Version // the number of rounds that all workers had completed
+	Since   param.Version // if above 0, this is a delta with the columns that changed since that version
+	Applied int64         // the number of updates: of rounds in BSP, and otherwise of contributions
+	Total   LossTally     // the rows and loss of all of them
+	Tallies []LossTally   // Total at the end of each epoch
+
+	Offsets []uint32  // the columns in State, ascending and relative to the span; nil for all
+	State   []float32 // all slots of these columns, slot-major: the weights, and then each accumulator
+	Memory  []float32 // the other state of a full-batch method (State.Save); otherwise nil
+
+	// These are set only in SSP and ASP, where a window is a run of as many contributions as there are workers.
+	Clocks []param.Round // by worker, its next round
+	Recent []uint32      // the counters of each key's recent touches (recentSlots), laid out as State
+	Window int64         // the rows of the contributions in the current window
+
+	// Seen is the state of an AdmissionPolicy, or nil. It has three equally long parts: some columns, the number of
+	// contributions to each, and the version that the last of these led to.
+	Seen []uint32
+	// L2Clock is the clock of optim.DeferredL2 at the version, and at the one before. It is 0 under other methods.
+	L2Clock [2]float64
+	// Progress is the JSON of a savedProgress, which is only for display, or nil.
+	Progress []byte
 }
 
 // Snapshot returns a copy of the range at its current version.
@@ -45,7 +57,9 @@ func (r *Range) SnapshotInto(s *Snapshot) {
 
 // saveCounters copies the state that does not belong to a key.
 func (r *Range) saveCounters(s *Snapshot) {
-	s.Version, s.Applied, s.Total = r.version, r.applied, r.total
+	s.Version = r.version
+	s.Applied = r.applied
+	s.Total = r.total
 	s.Tallies = append(s.Tallies[:0], r.tallies...)
 	s.Progress = r.progress.save(r.solver(), len(r.tallies))
 	if t, ok := r.parameters.(*sparseParameters); ok {
@@ -56,12 +70,13 @@ func (r *Range) saveCounters(s *Snapshot) {
 // FrozenRange is a copy-on-write view of a range at a version, from which a snapshot is taken while training
 // continues. Only what changes meanwhile is stored twice.
 type FrozenRange struct {
-	snapshot Snapshot
+	snapshot Snapshot   // has the counters, and gets the columns from rows
 	rows     frozenRows // nil if the snapshot is already complete
 }
 
 // frozenRows is a copy-on-write view of a row store. It is used by one goroutine.
 type frozenRows interface {
+	// save and read are as in parameterStore.
 	save(s *Snapshot)
 	read(dst []float32, offsets []uint32)
 	// size returns the number of floats and offsets that save copies.
@@ -75,7 +90,7 @@ type frozenRows interface {
 func (r *Range) Freeze(since param.Version) *FrozenRange {
 	f := &FrozenRange{}
 	t, ok := r.parameters.(*sparseParameters)
-	if !ok {
+	if !ok { // other stores are copied at once
 		r.SnapshotInto(&f.snapshot)
 		return f
 	}
@@ -134,8 +149,8 @@ func Restore(spec Spec, s *Snapshot) (*Range, error) {
 	return r, nil
 }
 
-// ApplyDelta applies a delta snapshot to a range that has just been restored. The caller keeps the snapshot.
-// If the delta does not match, the error is Corrupt and the range is unusable.
+// ApplyDelta applies a delta snapshot to a range that has just been restored, or a full snapshot to a new range. The
+// caller keeps the snapshot. If it does not match, the error is Corrupt and the range is unusable.
 func (r *Range) ApplyDelta(s *Snapshot) error {
 	if s.Since != r.version {
 		return s.mismatch(r.spec, "it is a delta from version %d, but the range is at version %d", s.Since, r.version)
@@ -143,7 +158,9 @@ func (r *Range) ApplyDelta(s *Snapshot) error {
 	if err := s.validate(r.spec); err != nil {
 		return err
 	}
-	r.version, r.applied, r.total = s.Version, s.Applied, s.Total
+	r.version = s.Version
+	r.applied = s.Applied
+	r.total = s.Total
 	r.tallies = slices.Clone(s.Tallies)
 	r.progress.load(s.Progress, len(r.tallies))
 	if state := stateOf(r.parameters); state != nil {
@@ -177,7 +194,8 @@ func (s *Snapshot) validate(spec Spec) error {
 		return s.mismatch(spec, "%d floats for %d parameters with %d floats each", len(s.State), keys, spec.Slots())
 	case len(s.Memory) > 0 && spec.FullBatch() == nil:
 		return s.mismatch(spec, "%d words of optimizer state, not 0", len(s.Memory))
-	case len(s.Seen)%3 != 0 || len(s.Seen) > 0 && !spec.Admission.bounded() || !ascending(s.Seen[:len(s.Seen)/3], spec.Columns()):
+	case len(s.Seen)%3 != 0 || len(s.Seen) > 0 && !spec.Admission.bounded() ||
+		!ascending(s.Seen[:len(s.Seen)/3], spec.Columns()):
 		return s.mismatch(spec, "its feature admission state does not match its columns")
 	case uint64(len(s.Tallies)) != uint64(s.Version)/uint64(spec.PerTally):
 		return s.mismatch(spec, "%d tallies, one every %d rounds", len(s.Tallies), spec.PerTally)
@@ -193,7 +211,8 @@ func (s *Snapshot) validate(spec Spec) error {
 func (s *Snapshot) validateMode(spec Spec, keys int) error {
 	if spec.Mode == BSP {
 		if s.Applied != int64(s.Version) || len(s.Clocks)+len(s.Recent) > 0 {
-			return s.mismatch(spec, "%d updates, %d clocks: it was taken in another consistency mode", s.Applied, len(s.Clocks))
+			return s.mismatch(spec, "%d updates, %d clocks: it was taken in another consistency mode", s.Applied,
+				len(s.Clocks))
 		}
 		return nil
 	}
@@ -216,9 +235,11 @@ func (s *Snapshot) mismatch(spec Spec, format string, args ...any) error {
 	return mismatch("snapshot", spec, s.Version, format, args...)
 }
 
+// mismatch returns the Corrupt error for a snapshot or handover (what) that does not fit a range.
 func mismatch(what string, spec Spec, v param.Version, format string, args ...any) error {
 	err := param.Errorf(param.Corrupt, format, args...)
-	return param.Errorf(param.Corrupt, "range %d: the %s of version %d does not match this range: %w", spec.ID, what, v, err)
+	return param.Errorf(param.Corrupt, "range %d: the %s of version %d does not match this range: %w", spec.ID, what,
+		v, err)
 }
 
 // ascending reports whether the offsets are strictly ascending and below n.

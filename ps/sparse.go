@@ -8,44 +8,64 @@ import (
 	"parley/ps/optim"
 )
 
-// sparseParameters is the parameter store for synchronous rounds that update only the touched columns. The
-// cost of a round depends on the size of its contributions, not on the number of columns.
+// sparseParameters is the parameter store (roundParameters) of a Range whose synchronous rounds update only the touched
+// columns. The cost of a round depends on the size of its contributions, not on the number of columns.
+//
+// The range passes every contribution to add, in worker order, which mostly just keeps it. apply then sums them, a
+// chunk of columns at a time, and reads, updates and writes each chunk while it is in the cache. It keeps the old
+// values of these columns, from which the previous version can be read. Values are slot-major: the weights of all their
+// keys come first, and then each accumulator of the rule.
 type sparseParameters struct {
-	rowStore
-	layout          columnLayout
-	rule            optim.Rule
-	factors         factorLookup
-	adder           sparseAdder
-	pending         []*Push // not added up yet, in worker order
-	keys            int     // the number of keys in pending
-	limit           int     // pending is added up once its keys exceed this and those of now
-	counts          []uint32
-	now             columnList // the sum so far, without pending
-	spare           columnList
-	recorded        *columnList       // if not nil, apply copies the sum here
-	expectedColumns int               // the capacity for the next recorded sum
-	admission       *admissionTracker // nil: columns live for ever
-	deferred        *optim.DeferredL2 // the rule if it is a DeferredL2, otherwise nil
-	clocks          [2]float64        // of deferred: at the current version, and at the previous one
-	whole           []float32         // scratch for readLeading
-	dirty           *dirtyColumns
-	last            columnList // the undo record: the previous values of the columns that the last round changed
-	old             []float32
-	fresh           []float32
-	sources         []sparseAddend
+	rowStore               // the current version, apart from the deferred penalty and expiry
+	layout   columnLayout  // the number of keys in the range and in a column
+	rule     optim.Rule    // the update rule, which is lazy
+	factors  factorLookup  // the factors of the keys' penalties
+	undoRows columnList    // the previous values of the columns that the last round changed, in the pulled slots
+	dirty    *dirtyColumns // the columns written since the last full snapshot; nil without delta snapshots
+
+	// The sum of the round so far is partial plus pending.
+	adder        sparseAdder // adds them up
+	partial      columnList  // the sum of the earlier contributions
+	spare        columnList  // an empty list, in which sumPending builds the next partial
+	pending      []*Push     // the later contributions, in worker order
+	pendingKeys  int         // the number of keys in pending
+	pendingLimit int         // pending is added up once pendingKeys exceeds both this and the keys of partial
+
+	// These are used for the updates of a replica (sumDuring).
+	recorded        *columnList // if not nil, apply copies the sum here
+	expectedColumns int         // the capacity for the next recorded sum: a little more than the last one had
+
+	admission *admissionTracker // admits and expires columns; nil if all are kept for ever
+	deferred  *optim.DeferredL2 // the rule if it penalizes untouched keys only when they are read; otherwise nil
+	clocks    [2]float64        // the clock of deferred at the current version, and at the previous one
+
+	// These are scratch buffers.
+	sources  []sparseAddend // the result of sumSources
+	counts   []uint32       // by key of a chunk, the number of contributions that touched it
+	before   []float32      // the slots of a chunk before the update
+	after    []float32      // and after it
+	allSlots []float32      // the slots of some columns while the deferred penalty is applied to them
 }
 
-// pendingKeys bounds the keys of contributions that wait to be added up: 12 MB of
-// them for a rule that pushes two floats.
-const pendingKeys = 1 << 20
+// maxPendingKeys bounds the keys of contributions that wait to be added up, and so their memory: 12 MB for a rule that
+// pushes two floats.
+const maxPendingKeys = 1 << 20
 
 // FewWorkers is the number of workers up to which all contributions wait for the end of their round, since partial sums
 // would take more memory than they do.
 const FewWorkers = 8
 
 func newSparseParameters(l columnLayout, r rowStore, rule optim.Rule) *sparseParameters {
-	t := &sparseParameters{rowStore: r, layout: l, rule: rule, adder: newSparseAdder(rule.Pushed(), l.width), limit: pendingKeys,
-		now: newColumnList(rule.Pushed()), spare: newColumnList(rule.Pushed()), last: newColumnList(rule.Pulled())}
+	t := &sparseParameters{
+		rowStore:     r,
+		layout:       l,
+		rule:         rule,
+		adder:        newSparseAdder(rule.Pushed(), l.width),
+		pendingLimit: maxPendingKeys,
+		partial:      newColumnList(rule.Pushed()),
+		spare:        newColumnList(rule.Pushed()),
+		undoRows:     newColumnList(rule.Pulled()),
+	}
 	if deferred, ok := rule.(optim.DeferredL2); ok {
 		t.deferred = &deferred
 	}
@@ -54,9 +74,10 @@ func newSparseParameters(l columnLayout, r rowStore, rule optim.Rule) *sparsePar
 
 // columnList is a growing list of columns with their values.
 type columnList struct {
-	offsets, counts []uint32
-	values          [][]float32 // by slot
-	borrowed        bool        // the memory is read-only
+	offsets  []uint32    // the columns, ascending
+	counts   []uint32    // in a sum, the number of contributions to each column; otherwise empty
+	values   [][]float32 // by slot, the values of the columns' keys
+	borrowed bool        // the memory belongs to the caller of resume, and must not be written
 }
 
 func newColumnList(slots int) columnList { return columnList{values: make([][]float32, slots)} }
@@ -65,7 +86,8 @@ func (l *columnList) reset() {
 	if l.borrowed {
 		*l = newColumnList(len(l.values))
 	}
-	l.offsets, l.counts = l.offsets[:0], l.counts[:0]
+	l.offsets = l.offsets[:0]
+	l.counts = l.counts[:0]
 	for s := range l.values {
 		l.values[s] = l.values[s][:0]
 	}
@@ -73,7 +95,8 @@ func (l *columnList) reset() {
 
 // append adds columns with slot-major values. It ignores the slots that the list does not have.
 func (l *columnList) append(offsets, counts []uint32, values []float32, width int) {
-	l.offsets, l.counts = append(l.offsets, offsets...), append(l.counts, counts...)
+	l.offsets = append(l.offsets, offsets...)
+	l.counts = append(l.counts, counts...)
 	m := len(offsets) * width
 	for s := range l.values {
 		l.values[s] = append(l.values[s], values[s*m:(s+1)*m]...)
@@ -84,19 +107,20 @@ func (l *columnList) append(offsets, counts []uint32, values []float32, width in
 // sum so far, which amortizes the cost of merging with that.
 func (t *sparseParameters) add(p *Push) {
 	t.pending = append(t.pending, p)
-	t.keys += len(p.Offsets) * t.layout.width
-	if t.keys > max(t.limit, len(t.now.offsets)*t.layout.width) {
+	t.pendingKeys += len(p.Offsets) * t.layout.width
+	if t.pendingKeys > max(t.pendingLimit, len(t.partial.offsets)*t.layout.width) {
 		t.sumPending()
 	}
 }
 
+// sumPending adds the pending contributions to partial, and releases them.
 func (t *sparseParameters) sumPending() {
-	if len(t.now.offsets) == 0 { // one list is enough
-		t.now, t.spare = t.spare, t.now
+	if len(t.partial.offsets) == 0 { // one list is enough
+		t.partial, t.spare = t.spare, t.partial
 	}
 	t.reserveSum(&t.spare)
 	t.adder.each(t.sumSources(), func(p *sumChunk) { t.spare.append(p.offsets, p.counts, p.values, t.layout.width) })
-	t.now, t.spare = t.spare, t.now
+	t.partial, t.spare = t.spare, t.partial
 	t.spare.reset()
 	t.releasePending()
 }
@@ -104,8 +128,9 @@ func (t *sparseParameters) sumPending() {
 // reserveSum gives an empty list room for the expected columns of the sum, if it has far less. Growing a large
 // list by append would leave several times its size as garbage.
 func (t *sparseParameters) reserveSum(l *columnList) {
-	distinct := float64(t.keys) / math.Sqrt(float64(max(1, len(t.pending)))) // batches share their frequent columns
-	expected := min(t.layout.n, int(distinct)+len(t.now.offsets)*t.layout.width)
+	// Batches share their frequent columns, so the union of k of them is estimated at √k times the size of one.
+	distinct := float64(t.pendingKeys) / math.Sqrt(float64(max(1, len(t.pending))))
+	expected := min(t.layout.n, int(distinct)+len(t.partial.offsets)*t.layout.width)
 	for s, values := range l.values {
 		if 2*cap(values) < expected {
 			l.values[s] = make([]float32, 0, min(t.layout.n, expected+expected/4))
@@ -115,9 +140,14 @@ func (t *sparseParameters) reserveSum(l *columnList) {
 
 // sumSources returns the addends in order.
 func (t *sparseParameters) sumSources() []sparseAddend {
-	t.sources = append(t.sources[:0], sparseAddend{offsets: t.now.offsets, counts: t.now.counts, values: slices.Clone(t.now.values)}) // the adder consumes them
+	t.sources = append(t.sources[:0], sparseAddend{
+		offsets: t.partial.offsets,
+		counts:  t.partial.counts,
+		values:  slices.Clone(t.partial.values), // the adder reslices the elements
+	})
 	for _, p := range t.pending {
-		s, m := sparseAddend{offsets: p.Offsets}, len(p.Offsets)*t.layout.width
+		s := sparseAddend{offsets: p.Offsets}
+		m := len(p.Offsets) * t.layout.width
 		for f := range t.rule.Pushed() {
 			s.values = append(s.values, p.Change[f*m:(f+1)*m])
 		}
@@ -133,12 +163,14 @@ func (t *sparseParameters) releasePending() {
 	}
 	clear(t.pending)
 	clear(t.sources)
-	t.pending, t.keys = t.pending[:0], 0
+	t.pending = t.pending[:0]
+	t.pendingKeys = 0
 }
 
+// apply computes the next version from the sum. The first penalized keys of the range are regularized.
 func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
-	t.last.reset()
-	t.reserveSum(&t.last)
+	t.undoRows.reset()
+	t.reserveSum(&t.undoRows)
 	if t.deferred != nil {
 		if round.Number > 0 && round.Number%optim.ClockRounds == 0 {
 			t.restartClock()
@@ -151,19 +183,19 @@ func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
 			t.recorded.append(p.offsets, p.counts, p.values, width)
 		}
 		size := len(p.offsets) * width * t.rule.Slots()
-		t.old = resize(t.old, size)
-		t.fresh = resize(t.fresh, size)
+		t.before = resize(t.before, size)
+		t.after = resize(t.after, size)
 		t.counts = countsByKey(t.counts, p.counts, width)
-		t.read(t.old, p.offsets)
-		t.last.append(p.offsets, nil, t.old, width)
+		t.read(t.before, p.offsets)
+		t.undoRows.append(p.offsets, nil, t.before, width)
 		round.Factors = t.factors.of(p.offsets)
-		t.rule.Combine(t.fresh, t.old, p.values, t.counts, round, countBelow(p.offsets, penalized/width)*width)
+		t.rule.Combine(t.after, t.before, p.values, t.counts, round, countBelow(p.offsets, penalized/width)*width)
 		t.dirty.add(p.offsets)
 		if t.admission == nil {
-			t.rowStore.write(p.offsets, t.fresh)
+			t.rowStore.write(p.offsets, t.after)
 			return
 		}
-		offsets, fresh, forgotten := t.admission.admit(p.offsets, p.counts, t.fresh)
+		offsets, fresh, forgotten := t.admission.admit(p.offsets, p.counts, t.after)
 		t.rowStore.write(offsets, fresh)
 		t.rowStore.drop(forgotten)
 	})
@@ -171,18 +203,20 @@ func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
 		t.admission.advance(t.rowStore)
 	}
 	t.clocks = [2]float64{round.Clock, t.clocks[0]}
-	t.now.reset()
+	t.partial.reset()
 	t.releasePending()
 }
 
-// restartClock stores all columns as they are read at the current version, and restarts the clock of the deferred penalty.
+// restartClock stores all columns as they are read at the current version, and restarts the clock of the deferred
+// penalty.
 func (t *sparseParameters) restartClock() {
-	for some := range slices.Chunk(storedColumns(t.rowStore, t.layout.columns()), max(fetchColumns, readKeys/t.layout.width)) {
-		t.whole = resize(t.whole, len(some)*t.layout.width*t.rule.Slots())
-		t.rowStore.read(t.whole, some)
-		changed := t.deferred.Restart(t.whole, t.clocks[0], t.factors.of(some))
+	stored := storedColumns(t.rowStore, t.layout.columns())
+	for some := range slices.Chunk(stored, max(fetchColumns, readKeys/t.layout.width)) {
+		t.allSlots = resize(t.allSlots, len(some)*t.layout.width*t.rule.Slots())
+		t.rowStore.read(t.allSlots, some)
+		changed := t.deferred.Restart(t.allSlots, t.clocks[0], t.factors.of(some))
 		if changed {
-			t.rowStore.write(some, t.whole)
+			t.rowStore.write(some, t.allSlots)
 			t.dirty.add(some)
 		}
 	}
@@ -191,8 +225,10 @@ func (t *sparseParameters) restartClock() {
 
 // sumDuring returns the same as sum, but records it while apply runs. That takes one copy instead of three.
 func (t *sparseParameters) sumDuring(apply func()) PartialSum {
-	noted, slot := newColumnList(t.rule.Pushed()), t.expectedColumns*t.layout.width
-	noted.offsets, noted.counts = make([]uint32, 0, t.expectedColumns), make([]uint32, 0, t.expectedColumns)
+	noted := newColumnList(t.rule.Pushed())
+	slot := t.expectedColumns * t.layout.width
+	noted.offsets = make([]uint32, 0, t.expectedColumns)
+	noted.counts = make([]uint32, 0, t.expectedColumns)
 	values := make([]float32, 0, slot*len(noted.values)+t.expectedColumns)
 	for f := range noted.values { // if the capacity is exceeded, append moves all slots at once
 		noted.values[f] = values[f*slot : f*slot : (f+1)*slot]
@@ -237,16 +273,17 @@ func (t *sparseParameters) readAged(dst []float32, offsets []uint32, ago int) {
 }
 
 // readLeading reads only the leading slots of some columns, with the deferred L2 penalty applied up to clock. Applying
-// it needs all slots, so these are read into t.whole, in pieces that fit in the cache.
+// it needs all slots, so these are read into t.allSlots, in pieces that fit in the cache.
 func (t *sparseParameters) readLeading(dst []float32, offsets []uint32, clock float64) {
-	w, at := t.layout.width, 0
+	w := t.layout.width
+	at := 0
 	for some := range slices.Chunk(offsets, max(fetchColumns, readKeys/w)) {
 		m := len(some) * w
-		t.whole = resize(t.whole, m*t.rule.Slots())
-		t.rowStore.read(t.whole, some)
-		t.deferred.CatchUp(t.whole, clock, t.factors.of(some))
+		t.allSlots = resize(t.allSlots, m*t.rule.Slots())
+		t.rowStore.read(t.allSlots, some)
+		t.deferred.CatchUp(t.allSlots, clock, t.factors.of(some))
 		for s := 0; s*len(offsets)*w < len(dst); s++ {
-			copy(dst[s*len(offsets)*w+at:][:m], t.whole[s*m:])
+			copy(dst[s*len(offsets)*w+at:][:m], t.allSlots[s*m:])
 		}
 		at += m
 	}
@@ -286,16 +323,18 @@ func (t *sparseParameters) freeze() frozenRows {
 	return frozenAdmission{x.freeze(), t.admission.seen.frozen()}
 }
 
+// readPrevious reads the previous version: the stored values, except for the columns that the last round changed.
 func (t *sparseParameters) readPrevious(dst []float32, offsets []uint32) {
 	t.readAged(dst, offsets, 1)
-	at, w := 0, t.layout.width
+	at := 0
+	w := t.layout.width
 	m := len(offsets) * w
 	for i, o := range offsets {
-		j, found := slices.BinarySearch(t.last.offsets[at:], o)
+		j, found := slices.BinarySearch(t.undoRows.offsets[at:], o)
 		at += j
 		if found {
 			for s := 0; s*m < len(dst); s++ {
-				copy(dst[s*m+i*w:][:w], t.last.values[s][at*w:])
+				copy(dst[s*m+i*w:][:w], t.undoRows.values[s][at*w:])
 			}
 		}
 	}
@@ -303,26 +342,27 @@ func (t *sparseParameters) readPrevious(dst []float32, offsets []uint32) {
 
 func (t *sparseParameters) sum() PartialSum {
 	t.sumPending()
-	m := len(t.now.offsets)
-	values := make([]float32, 0, m*t.layout.width*len(t.now.values)+m)
-	for _, slot := range t.now.values {
+	m := len(t.partial.offsets)
+	values := make([]float32, 0, m*t.layout.width*len(t.partial.values)+m)
+	for _, slot := range t.partial.values {
 		values = append(values, slot...)
 	}
-	return PartialSum{Offsets: slices.Clone(t.now.offsets), Counts: slices.Clone(t.now.counts), Values: values}
+	return PartialSum{Offsets: slices.Clone(t.partial.offsets), Counts: slices.Clone(t.partial.counts), Values: values}
 }
 
 func (t *sparseParameters) undo() *UndoRecord {
-	return &UndoRecord{Offsets: append([]uint32{}, t.last.offsets...), Values: slices.Concat(t.last.values...)}
+	return &UndoRecord{Offsets: append([]uint32{}, t.undoRows.offsets...), Values: slices.Concat(t.undoRows.values...)}
 }
 
+// resume restores the results of sum and undo, for a range that has moved or a replica.
 func (t *sparseParameters) resume(sum *PartialSum, undo *UndoRecord) {
 	if m := len(sum.Offsets) * t.layout.width; m > 0 { // an empty list must stay writable
-		t.now = columnList{offsets: sum.Offsets, counts: sum.Counts, borrowed: true}
+		t.partial = columnList{offsets: sum.Offsets, counts: sum.Counts, borrowed: true}
 		for f := range t.rule.Pushed() {
-			t.now.values = append(t.now.values, sum.Values[f*m:(f+1)*m])
+			t.partial.values = append(t.partial.values, sum.Values[f*m:(f+1)*m])
 		}
 	}
 	if undo != nil {
-		t.last.append(undo.columns(t.layout.columns()), nil, undo.Values, t.layout.width)
+		t.undoRows.append(undo.columns(t.layout.columns()), nil, undo.Values, t.layout.width)
 	}
 }

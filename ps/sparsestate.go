@@ -8,6 +8,10 @@ import (
 	"parley/ps/optim"
 )
 
+// This file lets a full-batch method store only the parameters (keys) that occur in the data. The method, such as
+// method/linear/quasinewton or method/gam, implements SparseSolver, and NewSparseState wraps that as the State that a
+// Range calls. A slot is one of the solver's vectors, and an attachment is its message to the workers.
+
 // SparseSolver is the server half of a full-batch method that keeps some vectors for the parameters in use. Slot 0 is the
 // point that workers evaluate, and slot 1 the model. Some rounds are passes over the rows. In the others, worker 0 relays
 // the sums of the ranges' attachments to all of them.
@@ -28,9 +32,11 @@ type SparseSolver interface {
 	Attachment(v param.Version) []float32
 }
 
-// Forwarder is a SparseSolver that passes a large vector on to worker 0 in a round that relays sums, at the end of its attachment.
+// Forwarder is a SparseSolver that passes a large vector on to worker 0 in a round that relays sums, at the end of its
+// attachment.
 type Forwarder interface {
-	// Forwarded returns the variable that holds the vector, and is empty in other rounds. Checkpoints store it after Memory.
+	// Forwarded returns the variable that holds the vector, and is empty in other rounds. Checkpoints store it after
+	// Memory.
 	Forwarded() *[]float32
 }
 
@@ -49,24 +55,36 @@ func (SparseMethod) Bytes(Spec) int64 { return 0 }
 
 func (SparseMethod) sparse() {}
 
-// solverState implements SparseState for a SparseSolver. A key that occurs in no row stays zero in all slots. So, unlike a
-// DenseState, the range holds only the keys of the first round's contributions.
+// solverState implements SparseState for a SparseSolver. A key that occurs in no row stays zero in all slots. So,
+// unlike a DenseState, the range holds only the keys of the first round's contributions.
 type solverState struct {
-	activeKeys
-	method      Method
-	solver      SparseSolver
-	allKeys     bool
-	factors     factorLookup
-	lowest      param.Key    // of the span
-	state       []float32    // slot-major
-	old         []float32    // what workers read of the previous version
-	attachments [2][]float32 // of the version, and of the one before
+	activeKeys              // the stored keys, of which there are n
+	method     Method       // tells the numbers of slots
+	solver     SparseSolver // computes each version, in state
+	allKeys    bool         // the keys that no worker lists are stored too
+	factors    factorLookup // the factors of the keys' penalties
+	lowest     param.Key    // the first key of the range
+
+	state       []float32    // the solver's vectors, one after the other, of n floats each
+	previous    []float32    // the slots that workers pull, as they were before the last pass was applied
+	attachments [2][]float32 // those of the current version and of the one before
 }
 
 // NewSparseState returns the state of a range at version 0. With allKeys it also stores the keys that no worker lists.
 func NewSparseState(spec Spec, solver SparseSolver, allKeys bool) SparseState {
-	t := &solverState{activeKeys: activeKeys{span: spec.Span.Len(), below: spec.penalized(), open: true, keys: []uint32{}},
-		method: spec.Method, solver: solver, allKeys: allKeys, factors: spec.factors(), lowest: spec.Span.Lo}
+	t := &solverState{
+		activeKeys: activeKeys{
+			span:          spec.Span.Len(),
+			spanPenalized: spec.penalized(),
+			extensible:    true,
+			keys:          []uint32{}, // none yet; nil would stand for all
+		},
+		method:  spec.Method,
+		solver:  solver,
+		allKeys: allKeys,
+		factors: spec.factors(),
+		lowest:  spec.Span.Lo,
+	}
 	t.attachments[0] = solver.Attachment(0)
 	return t
 }
@@ -74,7 +92,8 @@ func NewSparseState(spec Spec, solver SparseSolver, allKeys bool) SparseState {
 // allocate creates a zero state for some keys of the span, or for all if keys is nil.
 func (t *solverState) allocate(keys []uint32) {
 	t.activate(keys)
-	t.state, t.old = make([]float32, t.n*t.method.Slots()), make([]float32, t.n*t.method.Pulled())
+	t.state = make([]float32, t.n*t.method.Slots())
+	t.previous = make([]float32, t.n*t.method.Pulled())
 	AdviseHugePages(t.state)
 	factors := t.factors.of(t.keys)
 	if t.keys == nil {
@@ -87,7 +106,7 @@ func (t *solverState) allocate(keys []uint32) {
 // admit fixes the set of stored keys: those pushed in the first round, and those that have warm-start weights.
 func (t *solverState) admit(offsets []uint32) {
 	if t.allKeys {
-		t.start(nil, t.spread(t.state[:t.n]))
+		t.start(nil, t.expandToSpan(t.state[:t.n]))
 		return
 	}
 	if t.n == 0 {
@@ -98,19 +117,21 @@ func (t *solverState) admit(offsets []uint32) {
 	keys, places := UnionKeys(t.keys, offsets)
 	t.allocate(keys)
 	for i, at := range places[0] {
-		t.state[at], t.state[t.n+int(at)] = weights[i], weights[i]
+		t.state[at] = weights[i]
+		t.state[t.n+int(at)] = weights[i]
 	}
 }
 
+// Apply implements State. The first pass also decides which keys are stored.
 func (t *solverState) Apply(p *Push) {
 	t.attachments[1] = t.attachments[0]
 	sums := t.Floats(p)
 	scalars := p.Change[len(sums):]
 	if perKey := t.solver.Sums(p.Round).PerKey; perKey > 0 {
-		if t.open {
+		if t.extensible {
 			t.admit(p.Offsets)
 		}
-		copy(t.old, t.state) // workers pull parameters only for passes, so other rounds need no undo copy
+		copy(t.previous, t.state) // workers pull parameters only for passes, so other rounds need no undo copy
 		sums = t.expand(sums, p.Offsets, perKey)
 	}
 	t.solver.Step(p.Round, sums, scalars)
@@ -120,15 +141,15 @@ func (t *solverState) Apply(p *Push) {
 
 func (t *solverState) Read(dst []float32, offsets []uint32, previous bool) {
 	if previous {
-		t.gather(dst, t.old, offsets)
+		t.gather(dst, t.previous, offsets)
 	} else {
 		t.gather(dst, t.state, offsets)
 	}
 }
 
-// Weights are those of the point that was accepted last, in slot 1.
+// Weights implements State. They are those of the point that was accepted last, in slot 1.
 func (t *solverState) Weights(dst []float32) []float32 {
-	return append(dst, t.spread(t.state[t.n:2*t.n])...)
+	return append(dst, t.expandToSpan(t.state[t.n:2*t.n])...)
 }
 
 func (t *solverState) SetWeights(w []float32) { t.start(nil, w) }
@@ -137,18 +158,20 @@ func (t *solverState) SetKeys(offsets []uint32, w []float32) {
 	t.start(append([]uint32{}, offsets...), w)
 }
 
+// start sets the weights of some keys, or of all if keys is nil, as both the trial point and the model.
 func (t *solverState) start(keys []uint32, w []float32) {
 	t.allocate(keys)
 	copy(t.state, w)
 	copy(t.state[t.n:], w)
-	t.open = t.keys != nil
+	t.extensible = t.keys != nil
 	t.attachments[0] = t.solver.Attachment(0)
 }
 
 func (t *solverState) Stored() []uint32 { return t.keys }
 
 func (t *solverState) ReadWeights(dst []float32, offsets []uint32) {
-	weights, at := t.state[t.n:2*t.n], 0
+	weights := t.state[t.n : 2*t.n]
+	at := 0
 	for i, o := range offsets {
 		at = t.seek(at, o)
 		if at < t.n && t.offset(at) == int(o) {
@@ -168,29 +191,33 @@ func (t *solverState) Save(s *Snapshot) {
 }
 
 func (t *solverState) Load(s *Snapshot) error {
-	fields, memory := t.solver.Memory(), s.Memory
+	fields := t.solver.Memory()
+	memory := s.Memory
 	if f, ok := t.solver.(Forwarder); ok {
+		// Each field takes two words, and the rest is the forwarded vector.
 		n := min(len(memory), 2*fields.Len())
-		memory, *f.Forwarded() = memory[:n], slices.Clone(memory[n:])
+		*f.Forwarded() = slices.Clone(memory[n:])
+		memory = memory[:n]
 	}
 	if err := fields.Decode(memory); err != nil {
 		return err
 	}
 	t.allocate(slices.Clone(s.Offsets))
 	copy(t.state, s.State)
-	copy(t.old, t.state)
-	t.open = s.Version == 0 && t.keys != nil
+	copy(t.previous, t.state)
+	t.extensible = s.Version == 0 && t.keys != nil
 	t.attachments[0] = t.solver.Attachment(s.Version)
 	return nil
 }
 
 // Undo returns the pulled slots and the attachment of the previous version.
-func (t *solverState) Undo() []float32 { return slices.Concat(t.old, t.attachments[1]) }
+func (t *solverState) Undo() []float32 { return slices.Concat(t.previous, t.attachments[1]) }
 
+// LoadUndo implements State. An attachment consists of float64s, so it has an even number of words.
 func (t *solverState) LoadUndo(values []float32) bool {
-	n := copy(t.old, values)
+	n := copy(t.previous, values)
 	t.attachments[1] = slices.Clone(values[n:])
-	return n == len(t.old) && len(values[n:])%2 == 0
+	return n == len(t.previous) && len(values[n:])%2 == 0
 }
 
 func (t *solverState) Attachment(_ param.Worker, previous bool) [][]float32 {
@@ -200,6 +227,7 @@ func (t *solverState) Attachment(_ param.Worker, previous bool) [][]float32 {
 	return [][]float32{t.attachments[0]}
 }
 
+// Accepts implements State. After the first pass, a contribution may list only stored keys.
 func (t *solverState) Accepts(p *Push) bool {
 	layout := t.solver.Sums(p.Round)
 	switch {
@@ -210,17 +238,17 @@ func (t *solverState) Accepts(p *Push) bool {
 	case layout.AllKeys:
 		return len(p.Offsets) == t.span
 	}
-	return t.open || t.contains(p.Offsets)
+	return t.extensible || t.contains(p.Offsets)
 }
 
 func (t *solverState) Floats(p *Push) []float32 {
 	return p.Change[:len(p.Offsets)*t.solver.Sums(p.Round).PerKey]
 }
 
-func (t *solverState) Bytes() int64 { return 4 * int64(len(t.state)+len(t.old)) }
+func (t *solverState) Bytes() int64 { return 4 * int64(len(t.state)+len(t.previous)) }
 
 func (t *solverState) PendingKeyBytes() int64 {
-	if !t.open {
+	if !t.extensible {
 		return 0
 	}
 	return 4 * int64(t.method.Slots()+t.method.Pulled())

@@ -8,6 +8,9 @@ import (
 	"parley/internal/plan/scaling"
 )
 
+// This file has Spec, the configuration of a range, and the checks that need nothing else. Package node/agent derives
+// the specs from a job's plan, and passes them to NewRange, Restore or Adopt.
+
 // ConsistencyMode says how stale the parameters may be that a worker computes with.
 type ConsistencyMode int
 
@@ -23,21 +26,28 @@ const (
 
 // Spec is the configuration of a range. It never changes while the job runs.
 type Spec struct {
-	ID        param.RangeID
-	Span      param.Span
-	Width     int              // keys per column; messages list columns, not keys
-	Workers   int              // each contributes once a round
-	Penalized param.Key        // keys below this one, whole columns, are subject to l2
-	Penalty   *scaling.Penalty // the factors of l2 and l1; nil for none
+	ID      param.RangeID // the number of the range within its job
+	Span    param.Span    // the keys of the range's parameters
+	Width   int           // keys per column; messages list columns, not keys
+	Workers int           // the number of the job's workers, each of which contributes once a round
+	Method  Method        // the update rule or full-batch method
+
+	Penalized param.Key        // the model's keys below this one, which are whole columns, are regularized
+	Penalty   *scaling.Penalty // the factors of the L2 and L1 strengths for each key; nil if all are 1
 	PerTally  param.Round      // the number of rounds in an epoch; a LossTally is recorded after each
-	Method    Method
-	Relays    bool            // as in kind.Method: only worker 0 contributes to the rounds after the first of an epoch
-	Dense     bool            // rounds update most keys
-	Wide      bool            // the model is too large to allocate memory for keys that are not in use
+
+	// Relays says that only the first round of an epoch is a pass over the rows. In the others, worker 0 alone
+	// contributes: it relays sums between the ranges of a full-batch method.
+	Relays bool
+	// Dense says that rounds update most keys, so the range updates all of them even under a lazy rule.
+	Dense bool
+	// Wide says that the model is too large to allocate memory for keys that are not in use.
+	Wide bool
+
 	Initial   Initializer     // the initial weights under an update rule; nil for zeros
-	Admission AdmissionPolicy // only for BSP with a lazy rule
-	Mode      ConsistencyMode
-	Staleness param.Round // SSP: how many rounds a worker may be ahead of the slowest
+	Admission AdmissionPolicy // which columns are stored; it must be the zero value except in BSP with a lazy rule
+	Mode      ConsistencyMode // when contributions are applied and pulls are answered
+	Staleness param.Round     // in SSP, how many rounds a worker may be ahead of the slowest
 }
 
 // Initializer provides the initial weights of a model.
@@ -55,18 +65,23 @@ func (s Spec) draw(values []float32, offset uint32) {
 	s.Initial.Draw(values, s.Span.Lo+param.Key(offset))
 }
 
-// Limits that keep a malformed message from exhausting memory: the keys of a dense and of a sparse range, and the
-// workers of a job.
+// These limits keep a malformed message from exhausting memory.
 const (
-	MaxKeys     = 1<<28 + 1
+	// MaxKeys bounds a range that may allocate memory for all its keys: 2²⁸ weights, which take 1 GiB for each slot,
+	// and a bias.
+	MaxKeys = 1<<28 + 1
+	// MaxWideKeys bounds a Wide range that stores only the keys in use. Its offsets must fit a uint32.
 	MaxWideKeys = 1 << 31
-	MaxWorkers  = 1 << 16
+	// MaxWorkers bounds the workers of a job, since a range has several arrays with an element for each.
+	MaxWorkers = 1 << 16
 )
 
 // Validate checks the preconditions of NewRange. The error is Invalid.
 func (s Spec) Validate() error {
-	rule, fullBatch := s.rule(), s.FullBatch()
+	rule := s.rule()
+	fullBatch := s.FullBatch()
 	most := param.Key(MaxKeys)
+	// The methods sparse and packed mark the full-batch methods that embed SparseMethod and PackedMethod.
 	if _, sparse := fullBatch.(interface{ sparse() }); s.Wide && (sparse || rule != nil && rule.Lazy() && !s.Dense) {
 		most = MaxWideKeys
 	}
@@ -74,8 +89,10 @@ func (s Spec) Validate() error {
 	switch {
 	case s.Span.Lo >= s.Span.Hi || s.Span.Hi-s.Span.Lo > most:
 		return s.errorf(param.Invalid, "parameters %v: a range must have between 1 and %d", s.Span, most)
-	case s.Width < 1 || s.Width > 1 && (rule == nil && !packed || s.Span.Len()%s.Width != 0 || s.penalized()%s.Width != 0):
-		return s.errorf(param.Invalid, "parameters %v, %d of them regularized, do not fit the column width %d: columns must be whole, and a full-batch method needs width 1",
+	case s.Width < 1 || s.Width > 1 &&
+		(rule == nil && !packed || s.Span.Len()%s.Width != 0 || s.penalized()%s.Width != 0):
+		return s.errorf(param.Invalid, "parameters %v, %d of them regularized, do not fit the column width %d: "+
+			"columns must be whole, and a full-batch method needs width 1",
 			s.Span, s.penalized(), s.Width)
 	case s.Workers < 1 || s.Workers > MaxWorkers:
 		return s.errorf(param.Invalid, "%d workers: must be between 1 and %d", s.Workers, MaxWorkers)
@@ -122,7 +139,8 @@ func (s Spec) checkOffsets(w param.Worker, offsets []uint32) error {
 	case !ascending(offsets, math.MaxInt):
 		return s.errorf(param.Invalid, "worker %d: columns are not ascending", w)
 	}
-	return s.errorf(param.Invalid, "worker %d: column %d is beyond the %d of %v", w, offsets[len(offsets)-1], s.Columns(), s.Span)
+	return s.errorf(param.Invalid, "worker %d: column %d is beyond the %d of %v", w, offsets[len(offsets)-1],
+		s.Columns(), s.Span)
 }
 
 // checkValues returns an Invalid error unless the number of values and rows of a contribution suit the update rule.

@@ -9,6 +9,10 @@ import (
 	"parley/ps/optim"
 )
 
+// This file records how a full-batch method progresses, for progress bars and reports. At the end of each epoch, a
+// Range asks the method's State or Solver through the interfaces below, and keeps the answer as a Step. Servers send
+// the steps to the coordinator with their heartbeats.
+
 // ProgressReporter is a State or Solver that reports how far its method has come. rows are those of the current round.
 type ProgressReporter interface {
 	Progress(rows int64) optim.Progress
@@ -30,15 +34,17 @@ type OutcomeReporter interface {
 type Step struct {
 	Known    bool // false for earlier epochs that a snapshot has left out
 	Accepted bool // the epoch's loss is that of a point which the method has accepted
-	// Fold, Weight and Done are as in optim.Progress.
-	Fold         int
-	Weight, Done float64
+
+	Fold   int     // the fold that the epoch held out, from 1; 0 for none
+	Weight float64 // the sample weight of the other rows
+	Done   float64 // the completed share of the method's work, or 0 if that is unknown
 	// Excess is the convergence measure divided by its threshold, so the method converges when it falls to 1. It is 0
 	// if the step was not accepted or the method has no threshold.
 	Excess float64
 	// Validation is a JSON object with the metrics of each set of validation rows, or "".
-	Validation string        `json:",omitempty"`
-	Outcome    param.Outcome `json:",omitzero"` // only in the last epoch
+	Validation string `json:",omitempty"`
+	// Outcome is the method's judgement of its result. It is set only in the last epoch.
+	Outcome param.Outcome `json:",omitzero"`
 }
 
 // Steps returns a Step for each of the Tallies, or none unless the state reports progress, a validation or an outcome.
@@ -104,8 +110,8 @@ func (l *progressLog) appendStep(epochs int, step Step) {
 // savedProgress is what a snapshot has for display. Without it, the losses of the epochs around a move or a rollback
 // would be reported as if no rows had been held out, and no step rejected.
 type savedProgress struct {
-	Steps   []Step `json:",omitempty"` // the last ones, which the coordinator may not have seen yet
-	Current optim.Progress
+	Steps   []Step         `json:",omitempty"` // the last ones, which the coordinator may not have seen yet
+	Current optim.Progress // the progress in the epoch that is running
 }
 
 // maxSavedSteps bounds the steps in a snapshot, so that its header stays small in a long run. The coordinator learns of

@@ -9,7 +9,9 @@ import (
 	"parley/ps/optim"
 )
 
-// This file reads and sets weights in time and memory proportional to the columns in use.
+// This file reads and sets the weights of a Range in time and memory proportional to the columns in use, which a model
+// with billions of possible columns needs. Package psserver reads them for evaluation and for saving the model, and
+// node/agent sets them for a warm start. A column is named by its offset in the range.
 
 // Stored returns the ascending offsets of the columns for which the range stores values. If the range is Wide or its
 // weights start at 0, Values returns 0 for all other columns.
@@ -34,7 +36,8 @@ func storedColumns(rows rowStore, columns int) []uint32 {
 // have their random initial values are returned as 0. The error is Invalid.
 func (r *Range) Values(offsets []uint32) ([]float32, error) {
 	if !ascending(offsets, r.spec.Columns()) {
-		return nil, r.spec.errorf(param.Invalid, "columns are not ascending, or beyond the %d of %v", r.spec.Columns(), r.spec.Span)
+		return nil, r.spec.errorf(param.Invalid, "columns are not ascending, or beyond the %d of %v", r.spec.Columns(),
+			r.spec.Span)
 	}
 	w := r.spec.Width
 	values := make([]float32, len(offsets)*w)
@@ -77,7 +80,7 @@ func (r *Range) SetColumns(offsets []uint32, weights []float32) error {
 	for some := range slices.Chunk(offsets, readKeys) {
 		m := len(some) * r.spec.Width
 		all = resize(all, m*slots)
-		clear(all[copy(all, weights[:m]):])
+		clear(all[copy(all, weights[:m]):]) // the weights, and zeros in the other slots
 		rows.write(some, all)
 		weights = weights[m:]
 	}
@@ -86,10 +89,11 @@ func (r *Range) SetColumns(offsets []uint32, weights []float32) error {
 
 // checkInitial checks that n initial weights can be set.
 func (r *Range) checkInitial(w []float32, n int) error {
-	_, anyValue := r.spec.Method.(optim.MeanChange)
+	_, anyValue := r.spec.Method.(optim.MeanChange) // its values may be infinite
 	switch {
 	case r.applied > 0 || len(r.Missing()) < r.spec.Workers:
-		return r.spec.errorf(param.Invalid, "cannot set initial weights at version %d, after contributions have arrived", r.version)
+		return r.spec.errorf(param.Invalid,
+			"cannot set initial weights at version %d, after contributions have arrived", r.version)
 	case len(w) != n:
 		return r.spec.errorf(param.Invalid, "%d initial weights for parameters %v", len(w), r.spec.Span)
 	case !anyValue && !linalg.Finite(w):
@@ -118,7 +122,7 @@ func listColumns(rows listedRows) []uint32 {
 	return all
 }
 
-// appendWeights implements parameterStore.weights by read.
+// appendWeights implements parameterStore.weights for a store by reading all its columns, a batch at a time.
 func appendWeights(dst []float32, p parameterStore, l columnLayout) []float32 {
 	n := len(dst)
 	dst = slices.Grow(dst, l.n)[:n+l.n]

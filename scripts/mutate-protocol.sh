@@ -89,7 +89,7 @@ simulated ./test/sim TestStreamEndsWhileServersJoin "the pause of moves before a
 sim_streams "a stream's retries of its storage" coordinator/retries.go 'return r.now.Sub(r.first) < r.patience' 'return false'
 simulated ./test/sim TestScoring "the reassignment of lost units, which streams and scoring share" coordinator/recovery.go 'units := c.units.lose(node)' 'units := 0'
 
-sim_replicas "a replica's previous version" ps/replica.go $'	r.apply()\n	return nil' $'	r.apply()\n	r.round.undo = false\n	return nil'
+sim_replicas "a replica's previous version" ps/replica.go $'	r.apply()\n	return nil' $'	r.apply()\n	r.round.hasPrevious = false\n	return nil'
 sim_replicas "the wait for the replica" ps/gate.go 'if !g.closed || needs <= g.acked {' 'if true {'
 sim_replicas "the wait of a push for its whole round" ps/gate.go 'g.after(g.sent+1, answer)' 'g.after(g.sent, answer)'
 PARLEY_SIM_RUNS=1000 sim_replicas "the sequence number of an acknowledgement" ps/gate.go 'g.acked = max(g.acked, number)' 'g.acked = g.sent'
@@ -103,7 +103,7 @@ tested_replicas "dropping a replica that lags" coordinator/replicas.go 'r.status
 sim_replicas "failover before a rollback" coordinator/join.go 'replaced := m.recovery.failOver(node, reason)' 'replaced := false'
 sim_replicas "the replica of a range that is moving" coordinator/move.go '!= "" && !r.replicas[id].ready {' '!= "" {'
 sim_replicas "replicating a moved range before workers learn of the move" coordinator/move.go 'if !r.replicas[v.id].ready {' 'if r.dropReplica(v.id); true {'
-tested ./ps/psserver TestWholeCopy "holding a moved range's responses until it has a replica" ps/gate.go 'return g.whole && !g.closed' 'return false'
+tested ./ps/psserver TestWholeCopy "holding a moved range's responses until it has a replica" ps/gate.go 'return g.fresh && !g.closed' 'return false'
 sim_replicas "the previous version in the replica of a moved range" ps/handover.go 'undo && r.round != nil' 'false && r.round != nil'
 
 sim_replicas "the wait until a decision is persisted" coordinator/order.go 'return o.Copy != nil || o.Promote != nil || o.Yield != nil || o.Create != nil' 'return false'

@@ -6,16 +6,20 @@ import (
 	"parley/internal/linalg"
 )
 
+// This file has three forms of AdaGrad, which implement Rule and which New chooses among. With adagrad and
+// dampedAdaGrad, a worker takes a step for each row on its own copy of the state, and the server combines the workers'
+// changes. With gradientAdaGrad, workers push gradients and the server takes the step.
+
 // adagrad is AdaGrad with diagonal accumulators that start at 0 (Duchi, Hazan,
 // Singer, JMLR 2011): slot 0 is the weight, slot 1 the sum of squared gradients
 // of the loss, without those of the penalty, as in its composite form.
 type adagrad struct {
-	rate float64
+	rate float64 // the learning rate, which is about the size of a key's first step
 	// epsilon is added to the square root of the accumulator, to avoid dividing by zero. At 1e-8 it does not affect the
 	// learning rates. A large value, such as 1, improves a single pass over dense or binary features, but makes
 	// learning depend on the scale of a feature: tf-idf features then learn many times more slowly.
 	epsilon float64
-	penalty l2Step
+	penalty l2Step // the server's step on the L2 penalty
 }
 
 func (adagrad) Slots() int   { return 2 }
@@ -24,7 +28,7 @@ func (adagrad) Pushed() int  { return 2 }
 func (adagrad) Local() bool  { return true }
 func (r adagrad) Lazy() bool { return r.penalty.rate == 0 }
 
-// Step: g = gradient * x_j; a_j += g²; w_j -= rate * g / (√a_j + epsilon).
+// Step computes, for each nonzero x_j of a row: g = gradient * x_j; a_j += g²; w_j -= rate * g / (√a_j + epsilon).
 func (r adagrad) Step(state []float32, n int, index []uint32, values []float32, gradient float32) {
 	linalg.ScatterAdaGrad(state[:n], state[n:2*n], index, values, gradient, float32(r.rate), float32(r.epsilon))
 }
@@ -39,13 +43,16 @@ func (r adagrad) StepFactors(state []float32, n int, index []uint32, values, sum
 	linalg.FactorsAdaGrad(state[:n], state[n:2*n], index, values, sums, gradient, float32(r.rate), float32(r.epsilon))
 }
 
+// Combine moves each weight by the mean change of the workers that touched it, adds up their changes of its
+// accumulator, and then shrinks the regularized weights.
 func (r adagrad) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	n := len(touched)
 	linalg.AddMean(dst[:n], src[:n], change[:n], touched)
 	linalg.Add(dst[n:2*n], src[n:2*n], change[n:2*n])
 	if p := r.penalty; p.rate > 0 {
 		round.Factors.eachRun(penalized, func(lo, hi int) {
-			linalg.ShrinkAdaGrad(dst[lo:hi], dst[n+lo:n+hi], touched[lo:hi], round.Factors.SquareTimes(lo, round.Steps*p.rate), r.epsilon, p.shares)
+			linalg.ShrinkAdaGrad(dst[lo:hi], dst[n+lo:n+hi], touched[lo:hi],
+				round.Factors.SquareTimes(lo, round.Steps*p.rate), r.epsilon, p.shares)
 		})
 	}
 }
@@ -55,13 +62,16 @@ func (r adagrad) Combine(dst, src, change []float32, touched []uint32, round Rou
 // high enough for a few epochs on a small dataset.
 type dampedAdaGrad struct {
 	adagrad
-	rounds float64 // of the run
+	rounds float64 // the number of rounds in the run
 }
 
-// atRound returns the rule of a round.
+// atRound returns the rule of a round. Its learning rate is multiplied by the square root of the share of the run that
+// is left at the middle of the round, and so is the penalty's, which keeps the two in balance.
 func (r dampedAdaGrad) atRound(round int64) adagrad {
-	rule, decay := r.adagrad, math.Sqrt(max(0, 1-(float64(round)+0.5)/r.rounds))
-	rule.rate, rule.penalty.rate = rule.rate*decay, rule.penalty.rate*decay
+	rule := r.adagrad
+	decay := math.Sqrt(max(0, 1-(float64(round)+0.5)/r.rounds))
+	rule.rate = rule.rate * decay
+	rule.penalty.rate = rule.penalty.rate * decay
 	return rule
 }
 
@@ -78,16 +88,17 @@ func (r dampedAdaGrad) Combine(dst, src, change []float32, touched []uint32, rou
 // without decay of the learning rate; its accumulator has the penalty's gradient too.
 type gradientAdaGrad struct {
 	gradientRule
-	epsilon float64
+	epsilon float64 // added to the square root of the accumulator, to avoid dividing by zero
 }
 
 func (gradientAdaGrad) Slots() int { return 2 }
 
-// Combine: a += g²; w -= rate · g / (√a + epsilon).
+// Combine updates each weight w and its accumulator a with the mean gradient g: a += g²; w -= rate · g / (√a +
+// epsilon).
 func (r gradientAdaGrad) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	n := len(touched)
 	r.update(dst, src, change, round, penalized, func(s keySpan) {
-		linalg.AdaGrad(s.two(dst, dst, n), s.two(s.weights, src, n), s.sums, touched[s.lo:s.hi],
+		linalg.AdaGrad(s.twoSlots(dst, dst, n), s.twoSlots(s.weights, src, n), s.sums, touched[s.lo:s.hi],
 			linalg.AdaGradStep{GradientScale: s.mean, Rate: float32(s.rate), Epsilon: float32(r.epsilon)})
 	})
 }

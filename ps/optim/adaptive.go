@@ -20,22 +20,25 @@ import (
 //   - In round r of R, the learning rate is multiplied by √(1 - r/R), where r also counts fractions of a round.
 //   - The server averages the workers' changes to an accumulator instead of summing them, as it does for the weights.
 //     So adding workers does not make the steps smaller.
+//
+// It is a Rule with local steps. On a trainer, a linear model calls LearnRows with each batch, and a factorization
+// machine BeginFactors. The server calls Combine.
 type normalizedAdaGrad struct {
-	adagrad
-	rounds       float64 // of the run
-	sparseStream bool    // as in Settings
+	adagrad              // the learning rate and the penalty; its epsilon is not used here
+	rounds       float64 // R, the number of rounds in the run
+	sparseStream bool    // the rows come from a stream of sparse rows, whose batches may be small
 }
 
 // adaptiveEpsilon avoids a division by 0 for a feature whose values are all 0. It is negligible beside the square root
 // of any nonzero accumulator.
 const adaptiveEpsilon = 1e-30
 
-// Accumulators are stored divided by unit, and the learning rate is divided by its square root to compensate. That
-// makes accumulators about as large as weights, so both keep their precision when the int8 wire encoding quantizes them
-// with a common scale.
+// Accumulators are stored divided by accumulatorUnit, and the learning rate is divided by its square root to
+// compensate. That makes accumulators about as large as weights, so both keep their precision when the int8 wire
+// encoding quantizes them with a common scale. Both constants are powers of 2, so dividing by them is exact.
 const (
-	unit     = 1 << 10
-	unitRoot = 1 << 5
+	accumulatorUnit     = 1 << 10
+	accumulatorUnitRoot = 1 << 5
 )
 
 // decay returns the factor of the learning rate in a round, which may be fractional.
@@ -44,20 +47,22 @@ func (r normalizedAdaGrad) decay(round float64) float64 { return math.Sqrt(max(0
 // learnScratch is the reusable memory of LearnRows. counts and largest are looked up for every nonzero, so they are
 // kept in compact arrays, separate from keys, that fit in the processor's cache.
 type learnScratch struct {
-	keys    []linalg.ScaledWeight
-	counts  []uint16 // by key: the sampled rows that have it
-	largest []uint32 // by key: the bits of s_j, or rareKey
+	keys    []linalg.ScaledWeight // by key: its weight, accumulator and d·s_j², side by side
+	counts  []uint16              // by key: the sampled rows that have it
+	largest []uint32              // by key: the bits of s_j, or rareKey
 }
 
 var learnScratches = sync.Pool{New: func() any { return new(learnScratch) }}
 
 // LearnRows takes one step for each row of a block, whose nonzeros are given as in batch.Block. state has the weights
 // and accumulators of the block's keys, and is overwritten with their changes. gradient returns the derivative of row
-// i's loss at a margin. usual is a typical squared derivative, from which new accumulators are initialized.
-func (r normalizedAdaGrad) LearnRows(state []float32, offsets, index []uint32, values []float32, round int64, usual float64,
-	gradient func(i int, margin float64) float32) {
-	rows, n := len(offsets)-1, len(state)/2
-	weights, squares := state[:n], state[n:][:n]
+// i's loss at a margin. typical is a typical squared derivative, from which new accumulators are initialized.
+func (r normalizedAdaGrad) LearnRows(state []float32, offsets, index []uint32, values []float32, round int64,
+	typical float64, gradient func(i int, margin float64) float32) {
+	rows := len(offsets) - 1
+	n := len(state) / 2
+	weights := state[:n]
+	squares := state[n:][:n]
 	s := learnScratches.Get().(*learnScratch)
 	defer learnScratches.Put(s)
 	s.keys = slices.Grow(s.keys[:0], n)[:n]
@@ -68,15 +73,18 @@ func (r normalizedAdaGrad) LearnRows(state []float32, offsets, index []uint32, v
 	if r.sparseStream {
 		s.raiseSmallScales(values, rows)
 	}
-	s.setKeys(weights, squares, rare, float32(float64(len(index))/float64(max(1, rows))/unit), float32(usual))
+	density := float32(float64(len(index)) / float64(max(1, rows)) / accumulatorUnit)
+	s.setKeys(weights, squares, rare, density, float32(typical))
 	keys := s.keys
 	for i := range rows {
 		index, values := index[offsets[i]:offsets[i+1]], values[offsets[i]:offsets[i+1]]
-		rate := r.rate / unitRoot * r.decay(float64(round)+float64(i)/float64(rows))
-		linalg.ScatterScaled(keys, index, values, gradient(i, linalg.ScaledDot(index, values, keys)), float32(rate), adaptiveEpsilon)
+		rate := r.rate / accumulatorUnitRoot * r.decay(float64(round)+float64(i)/float64(rows))
+		linalg.ScatterScaled(keys, index, values, gradient(i, linalg.ScaledDot(index, values, keys)), float32(rate),
+			adaptiveEpsilon)
 	}
 	for j, k := range keys {
-		weights[j], squares[j] = k.Weight-weights[j], k.Squares-squares[j]
+		weights[j] = k.Weight - weights[j]
+		squares[j] = k.Squares - squares[j]
 	}
 }
 
@@ -84,7 +92,7 @@ func (r normalizedAdaGrad) LearnRows(state []float32, offsets, index []uint32, v
 // by chance would give its key a huge weight. So the scale of a key with few values is at least the geometric mean of
 // all values, up to 1.
 func (s *learnScratch) raiseSmallScales(values []float32, rows int) {
-	const few = 4
+	const few = 4 // up to so many values, their maximum is not trusted
 	if rows >= few*rareColumnRatio {
 		return
 	}
@@ -104,20 +112,26 @@ func (s *learnScratch) raiseSmallScales(values []float32, rows int) {
 
 // setKeys fills s.keys, and gives each key the scale d·s_j², where d is density. An accumulator that is still 0 is
 // initialized as if it had seen one gradient of typical size. rare is the s_j² that all rare keys share.
-func (s *learnScratch) setKeys(weights, squares []float32, rare, density, usual float32) {
-	keys, largest, squares := s.keys[:len(weights)], s.largest[:len(weights)], squares[:len(weights)]
+func (s *learnScratch) setKeys(weights, squares []float32, rare, density, typical float32) {
+	keys := s.keys[:len(weights)]
+	largest := s.largest[:len(weights)]
+	squares = squares[:len(weights)]
 	for j, weight := range weights {
 		square := rare
 		if largest[j] != rareKey {
 			x := math.Float32frombits(largest[j])
 			square = x * x
 		}
-		scale, sum := density*square, math.Float32bits(squares[j])
-		if first := math.Float32bits(float32(usual*square) * scale); sum<<1 == 0 { // integer comparison avoids a branch
+		scale := density * square
+		sum := math.Float32bits(squares[j])
+		// The shift drops the sign, so this tests for an accumulator of 0. Comparing integers avoids a branch.
+		if first := math.Float32bits(float32(typical*square) * scale); sum<<1 == 0 {
 			sum = first
 		}
 		k := &keys[j]
-		k.Weight, k.Squares, k.Scale = weight, math.Float32frombits(sum), scale
+		k.Weight = weight
+		k.Squares = math.Float32frombits(sum)
+		k.Scale = scale
 	}
 }
 
@@ -125,15 +139,17 @@ func (s *learnScratch) setKeys(weights, squares []float32, rare, density, usual 
 // maximum never overwrites it.
 const rareKey = math.MaxInt32
 
-// A column gets a scale of its own if more than one in rareColumnRatio rows have it.
+// A column gets a scale of its own if more than one in rareColumnRatio rows have it. A higher ratio would adapt to the
+// units of more columns, but from fewer values each.
 const rareColumnRatio = 25
 
 // findRare sets largest to rareKey for the columns that are rare in a sample of the rows, and to 0 for others. It
 // returns the s² that the rare ones share, the geometric mean of their squares. The maximum of a few values is
 // unreliable: a word from one long text would weigh far too much in short ones.
 func (s *learnScratch) findRare(offsets, index []uint32, values []float32) (square float32) {
-	rows, counts := len(offsets)-1, s.counts
-	step := 1 + rows/1024
+	rows := len(offsets) - 1
+	counts := s.counts
+	step := 1 + rows/1024 // the sample has up to 1,024 rows, so its counts fit a uint16
 	few := uint64(rows / step / rareColumnRatio)
 	clear(counts)
 	for i := 0; i < rows; i += step {
@@ -141,13 +157,16 @@ func (s *learnScratch) findRare(offsets, index []uint32, values []float32) (squa
 			counts[j]++
 		}
 	}
-	sum, n := uint64(0), uint64(0) // the bits of a float are roughly linear in its logarithm
+	sum := uint64(0) // the bits of a float are roughly linear in its logarithm
+	n := uint64(0)
 	for i := 0; i < rows; i += step {
 		index := index[offsets[i]:offsets[i+1]]
 		for k, v := range values[offsets[i]:][:len(index)] {
 			if v != 0 {
-				rare := (uint64(counts[index[k]]) - few - 1) >> 63 // a branch would often be mispredicted
-				sum, n = sum+rare*uint64(math.Float32bits(v*v)), n+rare
+				// This is 1 if the count is at most few. A branch would often be mispredicted.
+				rare := (uint64(counts[index[k]]) - few - 1) >> 63
+				sum = sum + rare*uint64(math.Float32bits(v*v))
+				n = n + rare
 			}
 		}
 	}
@@ -171,16 +190,20 @@ const factorWarmup = 100
 // factors. The last nonzero of a row is the bias; sums are linalg.FactorSums over the others. The scale s_j affects
 // only the initial accumulators.
 func (r normalizedAdaGrad) BeginFactors(state []float32, n, rank int, offsets, index []uint32, values []float32,
-	round int64, usual float64) (step func(i int, sums []float32, gradient float32)) {
-	rows, width := len(offsets)-1, 1+rank
-	weights, squares, scales := state[:n], state[n:2*n], make([]float32, n/width)
-	density := float64(len(index)) / float64(max(1, rows)) / unit
+	round int64, typical float64) (step func(i int, sums []float32, gradient float32)) {
+	rows := len(offsets) - 1
+	width := 1 + rank
+	weights := state[:n]
+	squares := state[n : 2*n]
+	scales := make([]float32, n/width)
+	density := float64(len(index)) / float64(max(1, rows)) / accumulatorUnit
 	linalg.MaxSquares(scales, index, values)
-	linalg.BeginFactors(squares, scales, width, float32(usual*density), float32(factorWarmup*usual*density))
+	linalg.BeginFactors(squares, scales, width, float32(typical*density), float32(factorWarmup*typical*density))
 	root := math.Sqrt(density) // scales gradients, so that accumulators grow by density times their square
 	return func(i int, sums []float32, gradient float32) {
-		lo, bias := offsets[i], offsets[i+1]-1
-		rate := float32(r.rate / unitRoot / root * r.decay(float64(round)+float64(i)/float64(rows)))
+		lo := offsets[i]
+		bias := offsets[i+1] - 1
+		rate := float32(r.rate / accumulatorUnitRoot / root * r.decay(float64(round)+float64(i)/float64(rows)))
 		gradient = float32(float64(gradient) * root)
 		linalg.FactorsAdaGrad(weights, squares, index[lo:bias], values[lo:bias], sums, gradient, rate, adaptiveEpsilon)
 		key := [1]uint32{index[bias] * uint32(width)}
@@ -188,14 +211,17 @@ func (r normalizedAdaGrad) BeginFactors(state []float32, n, rank int, offsets, i
 	}
 }
 
+// Combine moves weights and accumulators by the mean change of the workers that touched them. It then shrinks the
+// regularized weights, with the learning rate at the middle of the round.
 func (r normalizedAdaGrad) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	n := len(touched)
 	linalg.AddMean(dst[:n], src[:n], change[:n], touched)
 	linalg.AddMean(dst[n:2*n], src[n:2*n], change[n:2*n], touched)
 	if p := r.penalty; p.rate > 0 {
-		amount := round.Steps * p.rate / unitRoot * r.decay(float64(round.Turn)+0.5)
+		amount := round.Steps * p.rate / accumulatorUnitRoot * r.decay(float64(round.Turn)+0.5)
 		round.Factors.eachRun(penalized, func(lo, hi int) {
-			linalg.ShrinkAdaGrad(dst[lo:hi], dst[n+lo:n+hi], touched[lo:hi], round.Factors.SquareTimes(lo, amount), adaptiveEpsilon, p.shares)
+			linalg.ShrinkAdaGrad(dst[lo:hi], dst[n+lo:n+hi], touched[lo:hi], round.Factors.SquareTimes(lo, amount),
+				adaptiveEpsilon, p.shares)
 		})
 	}
 }

@@ -21,9 +21,12 @@ import (
 //
 // For adam, a is the second moment. So the penalty has the learning rate that the gradients have, and
 // the two are in balance at the optimum.
+//
+// Package node/agent wraps a job's rule with DeferL2, and the sparse store of package ps calls Tick, Combine, CatchUp
+// and Restart. A lazy rule lets that store skip the keys that a round does not touch.
 type DeferredL2 struct {
-	Rule
-	idle idleStep
+	Rule          // the wrapped rule, which updates the touched keys
+	idle idleStep // what it would do to the others
 }
 
 const (
@@ -36,10 +39,10 @@ const (
 
 // idleStep is what a rule does to keys that a round does not touch.
 type idleStep struct {
-	amount      func(RoundInfo) float64
-	weights     int // the number of leading slots that the penalty shrinks
-	accumulator int // the slot of the accumulator; 0 if the rule has none
-	epsilon     float64
+	amount      func(RoundInfo) float64 // a round's amount in the formula of DeferredL2
+	weights     int                     // the number of leading slots that the penalty shrinks
+	accumulator int                     // the slot of the accumulator; 0 if the rule has none
+	epsilon     float64                 // what the rule adds to the square root of the accumulator
 }
 
 // DeferL2 returns a lazy rule in place of an optimizer with an L2 penalty, and any other rule as it is. It is for
@@ -55,32 +58,40 @@ func DeferL2(rule Rule) Rule {
 // with the moving average of LDA.
 func idleStepOf(rule Rule) idleStep {
 	switch r := rule.(type) {
-	case sgd:
-		return idleStep{func(n RoundInfo) float64 { return linalg.Log(1 + r.penalty.untouched(n)) }, 1, 0, 0}
+	case sgd: // it divides a weight by 1+x, which is to multiply it by exp(-log(1+x))
+		amount := func(n RoundInfo) float64 { return linalg.Log(1 + r.penalty.untouched(n)) }
+		return idleStep{amount: amount, weights: 1}
 	case cooledSGD:
-		return idleStep{func(n RoundInfo) float64 {
+		amount := func(n RoundInfo) float64 {
 			_, rule := r.atRound(n.Turn)
 			return linalg.Log(1 + rule.penalty.untouched(n))
-		}, 1, 0, 0}
+		}
+		return idleStep{amount: amount, weights: 1}
 	case adagrad:
-		return idleStep{r.penalty.untouched, 1, 1, r.epsilon}
+		return idleStep{amount: r.penalty.untouched, weights: 1, accumulator: 1, epsilon: r.epsilon}
 	case dampedAdaGrad:
-		return idleStep{func(n RoundInfo) float64 { return r.atRound(n.Turn).penalty.untouched(n) }, 1, 1, r.epsilon}
+		amount := func(n RoundInfo) float64 { return r.atRound(n.Turn).penalty.untouched(n) }
+		return idleStep{amount: amount, weights: 1, accumulator: 1, epsilon: r.epsilon}
 	case normalizedAdaGrad:
-		return idleStep{func(n RoundInfo) float64 { return r.penalty.untouched(n) / unitRoot * r.decay(float64(n.Turn)+0.5) }, 1, 1, adaptiveEpsilon}
+		amount := func(n RoundInfo) float64 {
+			return r.penalty.untouched(n) / accumulatorUnitRoot * r.decay(float64(n.Turn)+0.5)
+		}
+		return idleStep{amount: amount, weights: 1, accumulator: 1, epsilon: adaptiveEpsilon}
 	case gradientSGD:
-		return idleStep{r.untouched, 1, 0, 0}
+		return idleStep{amount: r.untouched, weights: 1}
 	case gradientAdaGrad:
-		return idleStep{r.untouched, 1, 1, r.epsilon}
-	case momentum:
-		return idleStep{func(n RoundInfo) float64 { return r.untouched(n) / (1 - r.momentum) }, 1, 0, 0}
-	case adam:
-		return idleStep{func(n RoundInfo) float64 {
+		return idleStep{amount: r.untouched, weights: 1, accumulator: 1, epsilon: r.epsilon}
+	case momentum: // momentum multiplies a steady gradient by 1/(1-momentum)
+		amount := func(n RoundInfo) float64 { return r.untouched(n) / (1 - r.momentum) }
+		return idleStep{amount: amount, weights: 1}
+	case adam: // √(1-β2^t) is the bias correction of the second moment
+		amount := func(n RoundInfo) float64 {
 			return r.untouched(n) * math.Sqrt(1-linalg.Exp(float64(float64(n.Number+1)*linalg.Log(max(r.beta2, 1e-30)))))
-		}, 1, 2, r.epsilon}
+		}
+		return idleStep{amount: amount, weights: 1, accumulator: 2, epsilon: r.epsilon}
 	case serverMomentum:
 		return idleStepOf(r.Rule)
-	case endless: // the average and the distance from it shrink alike
+	case endless: // its average is a further leading slot, which shrinks like the distance from it
 		s := idleStepOf(r.Rule)
 		s.weights++
 		if s.accumulator > 0 {
@@ -125,8 +136,11 @@ func (r DeferredL2) Combine(dst, src, change []float32, touched []uint32, round 
 // CatchUp applies the penalty of the rounds up to a clock to a state with all slots.
 func (r DeferredL2) CatchUp(state []float32, clock float64, factors PenaltyFactors) {
 	n := len(state) / r.Slots()
-	clocks, now, epsilon := state[len(state)-n:], float32(clock), float32(r.idle.epsilon)
-	weights, squares := state[:n], state[r.idle.accumulator*n:][:n]
+	clocks := state[len(state)-n:]
+	now := float32(clock)
+	epsilon := float32(r.idle.epsilon)
+	weights := state[:n]
+	squares := state[r.idle.accumulator*n:][:n]
 	for i, then := range clocks {
 		if then == 0 || then >= now {
 			continue
@@ -166,6 +180,7 @@ func exp32(z float32) float32 {
 	if z < 1.0/16 {
 		return 1 + float32(z*(1+float32(z*(0.5+float32(z*(1.0/6))))))
 	}
+	// Take the series at z/16, and square the result four times. The limit on z keeps it finite.
 	y := min(z, 64) * (1.0 / 16)
 	m := float32(y * (1 + float32(y*(0.5+float32(y*(1.0/6)))))) // e^y - 1, whose digits 1 + m would lose
 	for range 4 {

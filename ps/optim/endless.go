@@ -9,7 +9,15 @@ import (
 
 // The model of a stream averages each weight over about the last 1/averagedShare of the rows seen, counting at most
 // historyRows. AdaGrad's accumulators decay over about accumulatedRows rows, so that the steps do not shrink for ever.
-const averagedShare, historyRows, accumulatedRows = 4, 1 << 20, 1 << 24
+const (
+	// The model of a stream averages each weight over about the last 1/averagedShare of the rows seen. A longer average
+	// has less noise, but lags further behind the rule's weights.
+	averagedShare = 4
+	// historyRows bounds the rows that count as seen for that, so that the model keeps following a stream that changes.
+	historyRows = 1 << 20
+	// AdaGrad's accumulators decay over about accumulatedRows rows, so that the steps do not shrink for ever.
+	accumulatedRows = 1 << 24
+)
 
 // initialRows is the number of rows that the weights of a warm start count as in the moving average. Without it the
 // rule's first steps, which are as large as when training from scratch, would replace these weights at once.
@@ -27,12 +35,13 @@ const initialRows = 1 << 15
 //
 // After a warm start, n is divided by m plus as much of initialRows as the stream has not had yet.
 type endless struct {
-	Rule
-	forgets bool // the rule's slot 1 is an accumulator of AdaGrad
-	warm    bool
+	Rule                   // the wrapped rule, with which workers take their steps
+	decaysAccumulator bool // the rule's slot 1 is an accumulator of AdaGrad
+	warm              bool // the run began with the weights of an earlier model
 }
 
-// Endless returns the servers' half of a rule for a stream. Workers pass what they pull to OwnState.
+// Endless returns the servers' half of a rule for a stream job, for package method. adagrad says that the rule is a
+// form of AdaGrad, and warm that the job is a warm start. Workers pass what they pull to OwnState.
 func Endless(rule Rule, adagrad, warm bool) Rule { return endless{rule, adagrad, warm} }
 
 // OwnState converts, in place, values pulled from an Endless rule into the state of the wrapped rule: it adds the
@@ -46,19 +55,27 @@ func OwnState(pulled []float32, slots int) []float32 {
 func (r endless) Slots() int  { return r.Rule.Slots() + 2 }
 func (r endless) Pulled() int { return r.Rule.Pulled() + 1 }
 
-var distances = sync.Pool{New: func() any { return new([]float32) }}
+// distanceBuffers holds the buffers in which Combine keeps the weights' distances from their averages.
+var distanceBuffers = sync.Pool{New: func() any { return new([]float32) }}
 
+// Combine turns the distances into weights, lets the wrapped rule update these, moves the averages, and turns the
+// weights back into distances. If the rule is lazy, an untouched key gets its old distance back, without rounding
+// errors.
 func (r endless) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
-	n, rows := len(touched), float32(round.Rows)
+	n := len(touched)
+	rows := float32(round.Rows)
 	end := n * (r.Slots() - 1)
 	copy(dst[:end+n], src)
-	averages, own, history := dst[:n], dst[n:end], dst[end:][:n]
-	before := distances.Get().(*[]float32)
-	defer distances.Put(before)
+	averages := dst[:n]
+	own := dst[n:end]
+	history := dst[end:][:n]
+	before := distanceBuffers.Get().(*[]float32)
+	defer distanceBuffers.Put(before)
 	*before = append(slices.Grow((*before)[:0], n), own[:n]...)
 	linalg.AddTo(own[:n], averages)
 	r.Rule.Combine(own, own, change, touched, round, penalized)
-	lazy, kept := r.Lazy(), 1-min(rows/accumulatedRows, 0.5)
+	lazy := r.Lazy()
+	kept := 1 - min(rows/accumulatedRows, 0.5)
 	var initial float32
 	if r.warm {
 		initial = float32(max(0, initialRows-round.Seen))
@@ -71,7 +88,7 @@ func (r endless) Combine(dst, src, change []float32, touched []uint32, round Rou
 		history[i] = min(history[i]+rows, historyRows)
 		averages[i] += float32(min(1, averagedShare*rows/(history[i]+initial)) * (own[i] - averages[i]))
 		own[i] -= averages[i]
-		if r.forgets && workers > 0 {
+		if r.decaysAccumulator && workers > 0 {
 			own[n+i] *= kept
 		}
 	}

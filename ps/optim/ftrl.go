@@ -10,26 +10,37 @@ import "parley/internal/linalg"
 //
 // Its penalties are the paper's: λ1 and λ2 apply to the sum of all gradients so far, not to their mean, so a longer run
 // has a weaker penalty.
+//
+// It is a Rule whose workers push sums of gradients, and whose Combine the server calls once a round.
 type ftrl struct {
-	gradientRule
-	l1, beta float64
+	gradientRule         // its rate is the paper's α, and its l2 is λ2
+	l1           float64 // λ1
+	beta         float64 // β: the larger it is, the smaller are the first steps
 }
 
 func (ftrl) Slots() int { return 3 }
 
-// Lazy: the penalties are on the sum of all gradients so far, so a key that nobody
-// touched keeps its weight whatever they are.
+// Lazy is always true. The penalties are on the sum of all gradients so far, so a key that no worker touched keeps its
+// weight whatever they are.
 func (ftrl) Lazy() bool { return true }
 
-// Combine: σ = (√(n+g²) - √n)/α; z += g - σ·w; n += g²;
-// w = -(z - sign(z)·λ1) / ((β+√n)/α + λ2) where |z| > λ1, else 0.
+// Combine takes one step with the round's mean gradient g:
+//
+//	σ = (√(n+g²) - √n)/α
+//	z += g - σ·w
+//	n += g²
+//	w = -(z - sign(z)·λ1) / ((β+√n)/α + λ2)   where |z| > λ1, and 0 elsewhere
 func (r ftrl) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	if round.Rows <= 0 {
 		copy(dst, src)
 		return
 	}
 	n := len(touched)
-	step := linalg.FTRLStep{Scale: float32(1 / float64(round.Rows)), PerAlpha: float32(1 / r.rate), Beta: float32(r.beta)}
+	step := linalg.FTRLStep{
+		Scale:    float32(1 / float64(round.Rows)),
+		PerAlpha: float32(1 / r.rate),
+		Beta:     float32(r.beta),
+	}
 	copy(dst[:3*n], src)
 	for i, squares := range dst[2*n : 3*n] {
 		if squares == 0 && dst[i] != 0 && dst[n+i] == 0 && touched[i] > 0 { // a warm start
@@ -37,12 +48,13 @@ func (r ftrl) Combine(dst, src, change []float32, touched []uint32, round RoundI
 		}
 	}
 	update := func(lo, hi int) {
-		state := keySpan{lo: lo, hi: hi}.three(dst, dst, n)
+		state := keySpan{lo: lo, hi: hi}.threeSlots(dst, dst, n)
 		linalg.FTRL(state, state, change[lo:hi], touched[lo:hi], step)
 	}
-	update(penalized, n)
+	update(penalized, n) // the keys without penalties, while those of step are still 0
 	round.Factors.eachRun(penalized, func(lo, hi int) {
-		step.L1, step.L2 = float32(round.Factors.Times(lo, r.l1)), float32(round.Factors.SquareTimes(lo, r.l2))
+		step.L1 = float32(round.Factors.Times(lo, r.l1))
+		step.L2 = float32(round.Factors.SquareTimes(lo, r.l2))
 		update(lo, hi)
 	})
 }

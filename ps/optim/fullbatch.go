@@ -6,6 +6,10 @@ import (
 	"parley/internal/storage/record"
 )
 
+// This file has the interface between a range (ps.OptimizerMethod) and a full-batch optimizer, such as
+// method/linear/newton, and helpers for the optimizers. A key is one parameter, and a slot is one vector with a float
+// for each key of the range.
+
 // FullBatchOptimizer is an optimizer that uses all rows in each step, such as Newton's method. Its
 // rounds come in pairs. In the first, each worker pulls the leading slots and pushes what Task asks for.
 // Gather takes the sum of these contributions, and Sum computes the range's share of the global quantities
@@ -49,10 +53,10 @@ type FoldGatherer interface {
 
 // Vectors is the state that a FullBatchOptimizer has for each key of its range.
 type Vectors struct {
-	State     []float32 // slot-major, as for a Rule
-	Keys      int       // the length of a slot
-	Penalized int       // the number of leading keys that are regularized
-	Factors   PenaltyFactors
+	State     []float32      // the slots, one after the other
+	Keys      int            // the length of a slot
+	Penalized int            // the number of leading keys that are regularized
+	Factors   PenaltyFactors // the factors of their penalties
 	// Key returns the key at a position. Random numbers are seeded by it, so they do not depend on the ranges.
 	Key func(position int) uint32
 }
@@ -69,16 +73,19 @@ func (v *Vectors) Begin(vectors Vectors) { *v = vectors }
 // Slot returns the values of all keys in one slot of the state.
 func (v *Vectors) Slot(s int) []float32 { return v.State[s*v.Keys : (s+1)*v.Keys] }
 
-// LeafKeys is the number of neighbouring keys whose terms are summed as one leaf of
-// linalg.TreeSum; ranges of an optimizer's keys are cut at multiples of it.
+// LeafKeys is the number of neighbouring keys whose terms are summed as one leaf of linalg.TreeSum. The ranges of an
+// optimizer are cut at multiples of it, so that the totals have the same bits for any ranges. Larger leaves would make
+// the tree cheaper, but the cuts coarser. A change would change the bits of trained models.
 const LeafKeys = 16
 
-// ParallelSpans calls part with spans that cover n keys, from several goroutines if there are many.
+// ParallelSpans calls part with spans that cover n keys, from several goroutines if there are many. A span of 8,192
+// keys is enough work to outweigh the cost of a task.
 func ParallelSpans(n int, part func(lo, hi int)) { parallel.Spans(n, 1<<13, 2*n, part) }
 
 // MeanGradient sets dst to sums·scale. Unless x is nil, it adds l2·x for the regularized keys.
 func (v *Vectors) MeanGradient(dst, sums []float32, scale float64, x []float32, l2 float64) {
-	penalized, factors := min(v.Penalized, len(x)), v.Factors
+	penalized := min(v.Penalized, len(x))
+	factors := v.Factors
 	ParallelSpans(len(dst), func(lo, hi int) {
 		for i := lo; i < hi; i++ {
 			g := float64(float64(sums[i]) * scale)
@@ -99,9 +106,10 @@ type Shape struct {
 
 // FullBatch creates the FullBatchOptimizer of a range. It is immutable.
 type FullBatch struct {
-	create func(lo, n int) FullBatchOptimizer
-	lo, n  int // the range
-	shape  Shape
+	create func(lo, n int) FullBatchOptimizer // the constructor for the n keys from lo on
+	lo     int                                // the first key of the range
+	n      int                                // the number of its keys
+	shape  Shape                              // that of the optimizers that New returns
 }
 
 // NewFullBatch takes the constructor of an optimizer for the range of n keys that starts at lo.
@@ -111,7 +119,8 @@ func NewFullBatch(create func(lo, n int) FullBatchOptimizer) FullBatch {
 
 // On returns the configuration for the range of n keys that starts at lo.
 func (f FullBatch) On(lo, n int) FullBatch {
-	f.lo, f.n = lo, n
+	f.lo = lo
+	f.n = n
 	f.shape = f.New().Shape()
 	return f
 }

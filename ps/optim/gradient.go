@@ -8,21 +8,22 @@ import (
 	"parley/internal/linalg/parallel"
 )
 
-// gradientRule is the common part of the rules whose workers push the sum of their rows' gradients at the
-// pulled weights.
+// gradientRule is the common part of the rules whose workers take no steps, but push the sum of their rows' gradients
+// at the pulled weights. Rules such as adam and momentum embed it, and their Combine, which the server calls once a
+// round, passes its own kernel to update. A key is one parameter.
 type gradientRule struct {
-	rate     float64 // the base learning rate
-	l2       float64
-	decay    float64
-	clip     float64 // largest norm of the mean gradient of all keys; 0: none
-	schedule Schedule
+	rate     float64  // the base learning rate
+	l2       float64  // the L2 strength, whose gradient is added to that of the loss
+	decay    float64  // decoupled weight decay, which shrinks the weights before the step; 0 for none
+	clip     float64  // the largest norm of the mean gradient of all keys; 0 for no clipping
+	schedule Schedule // multiplies rate in each round
 }
 
 func (gradientRule) Pulled() int { return 1 }
 func (gradientRule) Pushed() int { return 1 }
 func (gradientRule) Local() bool { return false }
 
-// Lazy: with a penalty all keys have a gradient in every round.
+// Lazy is true without an L2 penalty. With one, all regularized keys have a gradient in every round.
 func (g gradientRule) Lazy() bool { return g.l2 == 0 }
 
 func (gradientRule) Step([]float32, int, []uint32, []float32, float32) { panic(noSteps) }
@@ -33,6 +34,7 @@ func (gradientRule) StepFactors([]float32, int, []uint32, []float32, []float32, 
 	panic(noSteps)
 }
 
+// noSteps is the panic of a model that ignores Rule.Local.
 const noSteps = "optim: Step called on a rule without local steps"
 
 // update implements Combine. It calls the kernel with spans of keys that share their regularization. A round without
@@ -64,6 +66,7 @@ func (g gradientRule) update(dst, src, change []float32, round RoundInfo, penali
 	all.part(0, penalized).run(kernel)
 }
 
+// penalizedGradients holds the buffers of withPenalty.
 var penalizedGradients = sync.Pool{New: func() any { return new([taskKeys]float32) }}
 
 // withPenalty returns a kernel for keys with L2 strengths λ of their own. Their gradient g + λ·w is divided
@@ -76,9 +79,11 @@ func (g gradientRule) withPenalty(kernel func(keySpan), factors PenaltyFactors) 
 		for lo := all.lo; lo < all.hi; lo += taskKeys {
 			s := all.part(lo, min(lo+taskKeys, all.hi))
 			for i, f := range factors[s.lo:s.hi] {
-				scale, l2 := s.mean.Scale, s.mean.L2*f*f
+				scale := s.mean.Scale
+				l2 := s.mean.L2 * f * f
 				if l2 > most {
-					scale, l2 = scale*(most/l2), most
+					scale = scale * (most / l2)
+					l2 = most
 				}
 				gradients[i] = float32(s.sums[i]*scale) + float32(l2*s.weights[lo+i])
 			}
@@ -99,13 +104,13 @@ func (g gradientRule) clippedScale(change []float32, mean float64) float64 {
 	return mean
 }
 
-// keySpan is the parameters lo to hi-1, which share a learning rate and regularization.
+// keySpan is the argument of a kernel: the parameters lo to hi-1, which share a learning rate and regularization.
 type keySpan struct {
-	lo, hi  int
-	weights []float32 // of all keys
-	sums    []float32 // of the gradients of the span's keys
-	rate    float64
-	mean    linalg.GradientScale
+	lo, hi  int                  // indexes among the keys that Combine was given
+	weights []float32            // the weights before the step, of all those keys
+	sums    []float32            // the summed gradients, of the span's keys alone
+	rate    float64              // the learning rate of the round
+	mean    linalg.GradientScale // turns a sum into the mean gradient, and adds that of the penalty
 }
 
 // part returns the span of the keys lo to hi-1.
@@ -113,7 +118,8 @@ func (s keySpan) part(lo, hi int) keySpan {
 	return keySpan{lo, hi, s.weights, s.sums[lo-s.lo : hi-s.lo], s.rate, s.mean}
 }
 
-// taskKeys is how many parameters one goroutine updates at a time.
+// taskKeys is how many parameters one goroutine updates at a time: enough to outweigh the cost of a task. Spans of
+// fewer than four tasks are not divided.
 const taskKeys = 1 << 14
 
 // run calls a kernel for the span. All workers wait for it, so a large span is divided among the cores.
@@ -126,12 +132,12 @@ func (s keySpan) run(kernel func(s keySpan)) {
 	parallel.Spans(n, taskKeys, n, func(lo, hi int) { kernel(s.part(s.lo+lo, s.lo+hi)) })
 }
 
-// two returns the span's part of the weights, and of slot 1 of a state of n keys.
-func (s keySpan) two(weights, state []float32, n int) [2][]float32 {
+// twoSlots returns the span's part of the weights, and of slot 1 of a state of n keys.
+func (s keySpan) twoSlots(weights, state []float32, n int) [2][]float32 {
 	return [2][]float32{weights[s.lo:s.hi], state[n+s.lo : n+s.hi]}
 }
 
-// three is like two, and adds slot 2.
-func (s keySpan) three(weights, state []float32, n int) [3][]float32 {
+// threeSlots is like twoSlots, and adds slot 2.
+func (s keySpan) threeSlots(weights, state []float32, n int) [3][]float32 {
 	return [3][]float32{weights[s.lo:s.hi], state[n+s.lo : n+s.hi], state[2*n+s.lo : 2*n+s.hi]}
 }

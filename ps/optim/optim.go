@@ -1,66 +1,9 @@
-// Package optim has the optimizers. A Rule is a mini-batch update rule, such as SGD, AdaGrad,
-// Adam or FTRL. Within a round, a worker takes steps on its own copy of the parameters (Step),
-// and then the server combines the workers' changes (Combine). Models call Step through their
-// own interface, and package ps calls Combine. A FullBatchOptimizer uses all rows in each step. This package
-// has only its interface: the implementations are below package method.
-//
-// A Rule is immutable and safe for concurrent use. The caller owns the state of each parameter (key): its weight,
-// followed by its accumulators.
-//
-// # Local rules
-//
-// In a round, each of the job's W workers takes online steps on its own copy of the same
-// state. Let m be the number of workers that touch a key, and c the sum of what they
-// changed. Then the weight gets the mean of the changes, and an accumulator their sum (the
-// adaptive steps of linear models take their mean: see adaptive.go).
-// This is as in Agarwal, Chapelle, Dudík, Langford, "A reliable effective terascale
-// linear learning system" (JMLR 2014), section 2.3, but each touching worker counts the
-// same:
-//
-//	v = w + c/m        a = a + (sum of the changes of a)
-//
-// With many workers the servers add momentum to that: see WithServerMomentum.
-//
-// # L2 regularization
-//
-// The workers' steps follow only the losses of the rows. The server applies the penalty
-// l2/2·w² once in each round. This is an implicit step, which is stable for any l2:
-//
-//	w = v / (1 + f(m) · N · eta · l2)
-//
-// N = W · steps is the number of rows of the round. eta is the learning rate of the key: rate for
-// sgd, and rate/√a for adagrad.
-//
-// f(m) makes up for the mean. A key that every row touches moves by the sum of the
-// gradients divided by W. A rare key, which one worker meets now and then, moves by the
-// whole sum. With the same penalty for both, rare keys would end as with l2/W. Let each
-// worker touch the key with probability q, independently. Then the mean moves the key by
-// P(m>0)/E(m) = (1 - (1-q)^W) / (W·q) of the sum of the gradients, and
-//
-//	f(0) = 1        f(m) = (1 + 1/W) / (1 + m)  for m > 0
-//
-// is the function of m that has this expectation for every q: the ratio is 1/W · Σ
-// (1-q)^k over k < W, and C(W-m,k)/C(W,k) is the unbiased estimate of (1-q)^k. So
-// gradient and penalty are in balance at the optimum of the objective.
-//
-// The balance is exact only for small steps: the penalty follows the steps for the loss, and so shrinks a key that
-// converges within a round. AdaGrad's falling rates remove this error over time.
-//
-// # Gradient rules
-//
-// With momentum, adam and ftrl, workers take no steps. They push the sum of their rows'
-// gradients at the weights that they pulled. Settings can make sgd and adagrad do the
-// same. The server takes one step with the mean over the rows of the round,
-//
-//	g = c / rows + l2·w
-//
-// where only regularized keys have the second term. Without l2, only the keys that a worker
-// touched take a step. All others keep their bits, also those of their accumulators, as
-// in PyTorch's SparseAdam. With l2, every regularized key has a gradient in every round,
-// and takes a step. ftrl has penalties of its own, and only touched keys take a step.
 package optim
 
 import "parley/internal/param"
+
+// This file has Rule, the interface of mini-batch update rules, and New, with which package method creates the rule of
+// a job. Models call a rule's steps on trainers, and package ps calls its Combine on servers. A key is one parameter.
 
 // Rule is an update rule. It works on a state with some numbers (slots) for each key, of
 // which slot 0 is the weight. The state has all keys of slot 0 first, then all keys of
@@ -96,16 +39,17 @@ type Rule interface {
 	Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int)
 }
 
-// RoundInfo describes the round that a rule applies.
+// RoundInfo describes the round that a rule applies. In SSP and ASP, the server applies each contribution by itself, as
+// a round of its own.
 type RoundInfo struct {
-	Number int64   // the number of rounds applied so far; in SSP and ASP, the number of contributions
-	Turn   int64   // rounds of the run before this one
-	Rows   int64   // in the contributions
-	Seen   int64   // rows of all rounds so far, including this one; 0 in ssp and asp
-	Steps  float64 // mean number of rows of a worker, all workers counted
-	Clock  float64 // of DeferredL2, after the round
+	Number int64   // the number of updates before this one: of rounds, or in SSP and ASP of contributions
+	Turn   int64   // the position in the run, in rounds from 0; in SSP and ASP, Number divided by the workers
+	Rows   int64   // the number of rows that a sum of gradients is divided by
+	Seen   int64   // the rows of all rounds so far, including this one; 0 in SSP and ASP
+	Steps  float64 // the mean number of rows of a worker, counting those without rows too
+	Clock  float64 // the clock of DeferredL2 after the round; 0 under other rules
 
-	Factors PenaltyFactors // of the keys that Combine is given
+	Factors PenaltyFactors // the penalty factors of the keys that Combine is given
 }
 
 // New returns the rule that the settings ask for. Its errors are Invalid and name
@@ -151,10 +95,11 @@ func New(s Settings) (Rule, error) {
 	return nil, param.Errorf(param.Invalid, "unknown optimizer %q: use sgd, momentum, adagrad, adam or ftrl", s.Kind)
 }
 
-// l2Step is the server's implicit step on the L2 penalty l2/2·w².
+// l2Step is the server's implicit step on the L2 penalty l2/2·w², under a rule with local steps. A weight that m of W
+// workers have touched is divided by 1 + RoundInfo.Steps·rate·shares[m]. The package comment derives the function f.
 type l2Step struct {
-	rate   float64   // the rule's rate times l2
-	shares []float64 // W·f(m), by m
+	rate   float64   // the rule's learning rate times l2; 0 without a penalty
+	shares []float64 // W·f(m), by m; only the element 1 if Settings.Workers is 0
 }
 
 func newL2Step(s Settings) l2Step {

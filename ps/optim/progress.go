@@ -2,12 +2,15 @@ package optim
 
 import "parley/internal/param"
 
-// Progress is how far a full-batch method has come, for display.
+// Progress is how far a full-batch method has come. The method reports it to its range, which turns it into a ps.Step
+// for each epoch. It is only for display, and never affects training. Snapshots store it as JSON, under the names of
+// its fields.
 type Progress struct {
 	// Objective is that of the accepted point, in the method's own units. It changes when a point is accepted.
 	Objective float64
-	// Fold is the fold that the current pass holds out, from 1, and Weight the sample weight of the other rows.
-	Fold   int
+	// Fold is the fold that the current pass holds out for cross-validation, from 1. It is 0 for none.
+	Fold int
+	// Weight is the total sample weight of the rows that the pass trains on.
 	Weight float64
 	// Auxiliary is true if the current pass computes a Hessian product or a validation loss, instead of evaluating a
 	// trial point.

@@ -6,23 +6,28 @@ import (
 	"parley/internal/linalg"
 )
 
-// Schedule is a learning rate schedule. The zero value keeps the learning rate constant.
+// Schedule is a learning rate schedule: the factor by which an update rule multiplies its learning rate in each round.
+// The zero value keeps the learning rate constant.
 type Schedule struct {
-	Kind   string  `json:"kind,omitempty"`   // "", "constant", "cooldown", "cosine" or "step"
-	Warmup float64 `json:"warmup,omitempty"` // rounds in which the learning rate rises evenly
-	Rounds int64   `json:"rounds,omitempty"` // of the run, for cosine and adaptive steps
-	Every  int64   `json:"every,omitempty"`  // rounds between two steps, or between the ends of two cooldowns
-	Factor float64 `json:"factor,omitempty"` // multiplies the learning rate at each step of "step"
+	// Kind is "constant", "cooldown", "cosine" or "step", and "" stands for "constant".
+	Kind string `json:"kind,omitempty"`
+	// Warmup is the number of rounds at the start in which the factor rises linearly to 1.
+	Warmup float64 `json:"warmup,omitempty"`
+	// Rounds is the number of rounds in the run. Local rules whose rate decays use it too, whatever the Kind.
+	Rounds int64 `json:"rounds,omitempty"`
+	// Every is the number of rounds between two steps of "step", or the period of "cooldown", where 0 stands for
+	// Rounds.
+	Every int64 `json:"every,omitempty"`
+	// Factor multiplies the learning rate at each step of "step".
+	Factor float64 `json:"factor,omitempty"`
 }
 
-// At returns what the learning rate is multiplied by in a round, counted from 0: with t rounds
-// behind the warm-up, of T,
+// At returns the factor of the learning rate in a round, counted from 0. During the warm-up it is (round+1)/Warmup.
+// After that it is, where t of the T rounds that follow the warm-up have passed:
 //
 //	cosine   (1 + cos(π·t/T)) / 2     (Loshchilov, Hutter, ICLR 2017, without restarts)
-//	cooldown 1.2, falling linearly to 0 in the last third of every period: 1 on average
-//	step     factor ^ ⌊round/every⌋
-//
-// and in the warm-up (round+1)/warmup of where it begins.
+//	cooldown 1.2, falling linearly to 0 in the last third of every period, so 1 on average
+//	step     Factor ^ ⌊round/Every⌋
 func (s Schedule) At(round int64) float64 {
 	if r := float64(round); r < s.Warmup {
 		return min(1, (r+1)/s.Warmup)
@@ -33,10 +38,10 @@ func (s Schedule) At(round int64) float64 {
 		return (1 + linalg.CosPi(min(1, t))) / 2
 	case "cooldown":
 		period := max(1, cmp.Or(s.Every, s.Rounds))
-		left := float64(period-round%period) - 0.5
+		left := float64(period-round%period) - 0.5 // the rounds of the period after the middle of this one
 		return min(1.2, 3.6*left/float64(period))
 	case "step":
-		f := 1.0
+		f := 1.0 // multiplied out, since math.Pow need not have the same bits on all processors
 		for range round / max(1, s.Every) {
 			f *= s.Factor
 			if f == 0 {

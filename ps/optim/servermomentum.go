@@ -2,7 +2,9 @@ package optim
 
 import "math"
 
-// PlainMeanWorkers is the number of workers up to which the mean of their changes needs no momentum.
+// PlainMeanWorkers is the number of workers up to which the mean of their changes needs no momentum. So few learn
+// nearly as much from an epoch as one does (docs/adr/0002-local-steps.md). It is the 4 in the formula of
+// serverMomentum.
 const PlainMeanWorkers = 4
 
 // serverMomentum adds Nesterov momentum to what a local rule changes in a round (block momentum: Chen,
@@ -22,12 +24,13 @@ const PlainMeanWorkers = 4
 //
 // v is one more slot, which workers neither pull nor push.
 type serverMomentum struct {
-	Rule
+	Rule             // the local rule
 	decays []float32 // β, by m
-	rounds int64     // of the run
+	rounds int64     // the number of rounds in the run
 }
 
 // WithServerMomentum returns the servers' half of a local rule, for a run of so many workers and synchronous rounds.
+// Package method calls it. Workers take their steps with the rule itself.
 func WithServerMomentum(rule Rule, workers int, rounds int64) Rule {
 	r := serverMomentum{rule, make([]float32, workers+1), rounds}
 	for m := PlainMeanWorkers + 1; m <= workers; m++ {
@@ -38,12 +41,16 @@ func WithServerMomentum(rule Rule, workers int, rounds int64) Rule {
 
 func (r serverMomentum) Slots() int { return r.Rule.Slots() + 1 }
 
+// Combine applies the local rule, and adds the momentum. d is the weight after the rule minus that before, so v gets
+// the one term in each of the two loops.
 func (r serverMomentum) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	n := len(touched)
 	own := n * r.Rule.Slots()
 	k := float32(max(0, min(round.Turn, r.rounds-1-round.Turn)))
 	most := k / (k + 2)
-	before, after, velocity := src[:n], dst[:n], dst[own:][:n]
+	before := src[:n]
+	after := dst[:n]
+	velocity := dst[own:][:n]
 	for i, v := range src[own:][:n] {
 		if m := touched[i]; m > 0 { // dst may be src, so the old weight is subtracted now
 			v = float32(min(most, r.decays[m])*v) - before[i]

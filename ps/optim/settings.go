@@ -6,41 +6,44 @@ import (
 	"parley/internal/param"
 )
 
-// Settings are the hyperparameters of an update rule. Default returns the defaults of a kind.
+// Settings are the hyperparameters of an update rule. Package method fills them in from a job, and passes them to New,
+// which checks them. Default returns the defaults of a kind.
 type Settings struct {
-	Kind string // the value of optimizer.kind
-	// The objective is the mean loss plus L1·‖w‖₁ + L2/2·‖w‖². For ftrl they are the λ1 and λ2 of the paper. Only
-	// ftrl supports L1.
+	Kind string // the value of optimizer.kind: sgd, momentum, adagrad, adam or ftrl
+	// The objective is the mean loss plus L1·‖w‖₁ + L2/2·‖w‖². For ftrl they are the λ1 and λ2 of the paper. Only ftrl
+	// supports L1.
 	L1, L2 float64
 
-	Rate         float64 // the learning rate; for adagrad the size of a key's first step, for ftrl α
-	Schedule     Schedule
-	Momentum     float64 // the momentum coefficient, in [0, 1)
-	Nesterov     bool    // requires a Momentum above 0
-	Beta1, Beta2 float64 // adam's decay rates of the first and second moment, in [0, 1)
-	Beta         float64 // β of ftrl: the larger, the smaller the first steps
-	Epsilon      float64 // added to the denominator of adagrad and adam; 0 stands for 1e-8
-	Gradient     bool    // makes sgd and adagrad gradient rules, which the other kinds always are
+	Rate     float64  // the learning rate; for adagrad the size of a key's first step, for ftrl α
+	Schedule Schedule // varies the learning rate, and tells the length of the run
+	Momentum float64  // the momentum coefficient, in [0, 1)
+	Nesterov bool     // selects Nesterov momentum; it requires a Momentum above 0
+	Beta1    float64  // adam's decay rate of the first moment, in [0, 1)
+	Beta2    float64  // adam's decay rate of the second moment, in [0, 1)
+	Beta     float64  // β of ftrl: the larger, the smaller the first steps
+	Epsilon  float64  // added to the denominator of adagrad and adam; 0 stands for 1e-8
+	Gradient bool     // makes sgd and adagrad gradient rules, which the other kinds always are
 
-	// Local rules.
-	Workers      int     // W of the package comment; 0 if every worker touches all keys in every round
-	Adaptive     bool    // selects normalizedAdaGrad
-	Damping      float64 // the epsilon of dampedAdaGrad, which it selects if above 0
-	Cooled       bool    // selects cooledSGD
+	// These are for local rules, whose workers take steps on their own copy of the parameters.
+	Workers      int     // the number of workers; 0 if every worker touches all keys in every round
+	Adaptive     bool    // adagrad normalizes the features and lets its rate decay (normalizedAdaGrad)
+	Damping      float64 // if above 0, adagrad has this epsilon and lets its rate decay (dampedAdaGrad)
+	Cooled       bool    // sgd applies a falling share of the changes in the last rounds (cooledSGD)
 	SparseStream bool    // the job trains on a stream of sparse rows or documents
 
-	// Gradient rules.
+	// These are for gradient rules, whose workers push gradients.
 	Decay float64 // decoupled weight decay (Loshchilov, Hutter, ICLR 2019)
 	Clip  float64 // the largest norm of the mean gradient of the loss, or 0; Combine must then get all keys
 }
 
-// Default returns the settings of a kind that a job has where it does not say
-// otherwise. Its Rate is 0: that is the job's to choose.
+// Default returns the settings of a kind that a job has where it does not say otherwise. They are the customary ones,
+// such as those that Adam's paper recommends. Its Rate is 0: that is the job's to choose.
 func Default(kind string) Settings {
 	return Settings{Kind: kind, Momentum: 0.9, Beta1: 0.9, Beta2: 0.999, Epsilon: 1e-8, Beta: 1}
 }
 
-// MaxSetting bounds what is converted to float32.
+// MaxSetting bounds the settings and other numbers that are converted to float32. It is well below the largest float32,
+// 3.4e38, which leaves room for products.
 const MaxSetting = 1e30
 
 // check returns an Invalid error for the first setting of a Rule that is out of bounds, even if the kind ignores it.
@@ -65,6 +68,7 @@ func (s Settings) check() error {
 	)
 }
 
+// require returns an Invalid error with the message unless ok is true.
 func require(ok bool, format string, args ...any) error {
 	if ok {
 		return nil

@@ -12,12 +12,15 @@ import (
 	"parley/internal/net/rpc"
 )
 
-// copyBytes is the size of one write in the baseline transfer.
+// This file has both ends of the benchmark's baseline, the phase "copy": a client process writes plain bytes to the
+// server processes. Pulls and pushes are compared with that, since it is what the machine's network stack allows.
+
+// copyBytes is the size of one write in the baseline transfer, which is that of a dense push.
 const copyBytes = 1 << 20
 
-// copy measures the baseline: it writes blocks of zeros to all servers in turn. That is the throughput of a simple
+// measureBaseline writes blocks of zeros to all servers in turn. That is the throughput of a simple
 // program over TCP, or over crypto/tls if the benchmark's requests are encrypted.
-func (d *benchClient) copy(long time.Duration) (x measurement, err error) {
+func (d *benchClient) measureBaseline(duration time.Duration) (x measurement, err error) {
 	var conns []halfCloser
 	for _, a := range d.setup.Servers {
 		c, err := dialCopy(d.ctx, a.Copy, d.setup.Keys != "")
@@ -27,8 +30,9 @@ func (d *benchClient) copy(long time.Duration) (x measurement, err error) {
 		defer c.Close()
 		conns = append(conns, c.(halfCloser))
 	}
-	message, began := make([]byte, copyBytes), time.Now()
-	for i := 0; time.Since(began) < long && d.ctx.Err() == nil; i++ {
+	message := make([]byte, copyBytes)
+	began := time.Now()
+	for i := 0; time.Since(began) < duration && d.ctx.Err() == nil; i++ {
 		if _, err := conns[i%len(conns)].Write(message); err != nil {
 			return x, err
 		}
@@ -53,6 +57,7 @@ type halfCloser interface {
 	CloseWrite() error
 }
 
+// dialCopy connects to a server's listener for the baseline transfer.
 func dialCopy(ctx context.Context, address string, secure bool) (net.Conn, error) {
 	if !secure {
 		return new(net.Dialer).DialContext(ctx, "tcp", address)
@@ -63,8 +68,8 @@ func dialCopy(ctx context.Context, address string, secure bool) (net.Conn, error
 }
 
 // listenCopy listens for the baseline transfer. If the process has a certificate, it does so with TLS.
-func listenCopy(over rpc.TCP) (net.Listener, error) {
-	if identity, secure := over.Security.(*pki.Identity); secure {
+func listenCopy(transport rpc.TCP) (net.Listener, error) {
+	if identity, secure := transport.Security.(*pki.Identity); secure {
 		return tls.Listen("tcp", "127.0.0.1:0", identity.HTTPS())
 	}
 	return net.Listen("tcp", "127.0.0.1:0")
@@ -86,6 +91,7 @@ func serveSinks(ctx context.Context, l net.Listener) {
 	}
 }
 
+// sink reads a connection to its end, and replies with the number of bytes.
 func sink(ctx context.Context, c net.Conn) {
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
 	defer stop()

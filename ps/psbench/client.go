@@ -20,18 +20,22 @@ import (
 	"parley/ps/psclient"
 )
 
+// This file is a client process of the benchmark. It acts as the only worker of three jobs, "dense", "small" and
+// "sparse", each of which has one range on every server, and sends their requests through package psclient.
+
 // Drive is the main function of a client process. It reads the names of phases from in, runs each, and writes its
 // measurement to out. It returns when in or ctx ends.
 func Drive(ctx context.Context, in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	decoder, encoder := json.NewDecoder(in), json.NewEncoder(out)
+	decoder := json.NewDecoder(in)
+	encoder := json.NewEncoder(out)
 	d := &benchClient{ctx: ctx, conns: map[string]rpc.Conn{}}
 	if err := decoder.Decode(&d.setup); err != nil {
 		return fmt.Errorf("read the setup message: %w", err)
 	}
 	var err error
-	if d.over, err = network(ctx, d.setup.Keys); err != nil {
+	if d.transport, err = network(ctx, d.setup.Keys); err != nil {
 		return err
 	}
 	defer d.close()
@@ -56,21 +60,23 @@ func Drive(ctx context.Context, in io.Reader, out io.Writer) error {
 
 // benchClient is the state of a client process.
 type benchClient struct {
-	ctx   context.Context
-	setup clientSetup
-	over  rpc.TCP
-	group sync.WaitGroup
+	ctx       context.Context // ends when Drive returns
+	setup     clientSetup     // the first message from Run
+	transport rpc.TCP         // with or without TLS
+	group     sync.WaitGroup  // the goroutines that run the workloads' clients
 
-	dense, small, sparse *workload
+	dense  *workload // requests for all of denseKeys
+	small  *workload // requests for all of smallKeys
+	sparse *workload // requests for random keys
 
-	mu    sync.Mutex
-	conns map[string]rpc.Conn
+	mu    sync.Mutex          // guards conns
+	conns map[string]rpc.Conn // by address; the workloads share them
 }
 
 func (d *benchClient) prepare() {
-	d.dense = d.load("dense", firstKeys(denseKeys))
-	d.small = d.load("small", firstKeys(smallKeys))
-	d.sparse = d.load("sparse",
+	d.dense = d.startWorkload("dense", firstKeys(denseKeys))
+	d.small = d.startWorkload("small", firstKeys(smallKeys))
+	d.sparse = d.startWorkload("sparse",
 		newKeyLists(d.setup.Index, d.setup.SparseKeys/len(d.setup.Servers), 1<<d.setup.Space/len(d.setup.Servers)))
 }
 
@@ -81,9 +87,9 @@ func (d *benchClient) close() {
 	}
 }
 
-// load starts a client for the benchmark job of the given kind, and returns its workload. The keys of its requests
-// come from l.
-func (d *benchClient) load(kind string, l *keyLists) *workload {
+// startWorkload starts a client for the benchmark job of the given kind, and returns its workload. The keys of its
+// requests come from l.
+func (d *benchClient) startWorkload(kind string, l *keyLists) *workload {
 	config := psclient.Config{Job: jobOf(kind, d.setup.Index), Dial: d.dial, Logger: slog.New(slog.DiscardHandler)}
 	config.Servers = buffer.Map(d.setup.Servers, func(a serverAddresses) string { return a.Data })
 	x := &workload{ctx: d.ctx, client: psclient.New(config), lists: l, rounds: make([]param.Round, len(config.Servers))}
@@ -99,7 +105,7 @@ func (d *benchClient) dial(address string) (grpc.ClientConnInterface, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.conns[address] == nil {
-		c, err := d.over.Dial(address, rpc.Data)
+		c, err := d.transport.Dial(address, rpc.Data)
 		if err != nil {
 			return nil, err
 		}
@@ -108,46 +114,55 @@ func (d *benchClient) dial(address string) (grpc.ClientConnInterface, error) {
 	return d.conns[address], nil
 }
 
+// These are the numbers of requests in flight.
+const (
+	largeInFlight = 6   // a few large requests keep client, connection and server busy at once
+	smallInFlight = 256 // small requests need many, so that frames carry several
+)
+
+// measure runs the phase with the given name: first for a fifth of its duration to warm up, and then in full.
 func (d *benchClient) measure(name string) (measurement, error) {
-	long := time.Duration(d.setup.Seconds * float64(time.Second))
+	duration := time.Duration(d.setup.Seconds * float64(time.Second))
 	if name == "copy" {
-		return d.copy(long)
+		return d.measureBaseline(duration)
 	}
 	phase := map[string]struct {
 		load     *workload
 		inFlight int // how many requests are under way at a time
 		next     func() *exchange.Request
 	}{
-		"dense-push":      {d.dense, 6, d.dense.push},
-		"dense-pull":      {d.dense, 6, d.dense.pull},
-		"sparse-push":     {d.sparse, 6, d.sparse.push},
-		"sparse-pull":     {d.sparse, 6, d.sparse.pull},
-		"sparse-push-new": {d.sparse, 6, withKeyLists(d.sparse.lists.mixed, d.sparse.push)},
-		"sparse-pull-new": {d.sparse, 6, withKeyLists(d.sparse.lists.mixed, d.sparse.pull)},
-		"sparse-insert":   {d.sparse, 6, withKeyLists(d.sparse.lists.fresh, d.sparse.push)},
-		"small":           {d.small, 256, d.small.alternate},
+		"dense-push":      {d.dense, largeInFlight, d.dense.push},
+		"dense-pull":      {d.dense, largeInFlight, d.dense.pull},
+		"sparse-push":     {d.sparse, largeInFlight, d.sparse.push},
+		"sparse-pull":     {d.sparse, largeInFlight, d.sparse.pull},
+		"sparse-push-new": {d.sparse, largeInFlight, withKeyLists(d.sparse.lists.mixed, d.sparse.push)},
+		"sparse-pull-new": {d.sparse, largeInFlight, withKeyLists(d.sparse.lists.mixed, d.sparse.pull)},
+		"sparse-insert":   {d.sparse, largeInFlight, withKeyLists(d.sparse.lists.fresh, d.sparse.push)},
+		"small":           {d.small, smallInFlight, d.small.alternate},
 		"single":          {d.small, 1, d.small.alternate},
 	}[name]
 	l := phase.load
-	if _, err := l.run(long/5, phase.inFlight, phase.next); err != nil { // warm up the key list caches and buffer pools
+	// Warm up the key list caches and buffer pools.
+	if _, err := l.run(duration/5, phase.inFlight, phase.next); err != nil {
 		return measurement{}, err
 	}
 	before := l.client.Stats()
-	x, err := l.run(long, phase.inFlight, phase.next)
+	x, err := l.run(duration, phase.inFlight, phase.next)
 	x.Wire = float64(l.client.Stats().Pushed - before.Pushed)
 	return x, err
 }
 
 // workload generates the requests of one benchmark job.
 type workload struct {
-	ctx    context.Context
-	client *psclient.Client
-	lists  *keyLists
-	rounds []param.Round // by range: the next one to push for
-	change []float32
-	count  int
+	ctx    context.Context  // that of the benchClient
+	client *psclient.Client // the job's own client
+	lists  *keyLists        // the keys of the requests
+	rounds []param.Round    // by range, the next round to push for; each push completes one
+	change []float32        // the arbitrary values of every push
+	count  int              // the number of requests so far
 }
 
+// target returns the next range in turn, and a pull from it.
 func (l *workload) target() (int, exchange.Request) {
 	i := l.count % len(l.rounds)
 	l.count++
@@ -157,7 +172,9 @@ func (l *workload) target() (int, exchange.Request) {
 func (l *workload) push() *exchange.Request {
 	i, r := l.target()
 	l.rounds[i]++
-	r.Push, r.Change, r.Rows = true, l.change, 1
+	r.Push = true
+	r.Change = l.change
+	r.Rows = 1
 	return &r
 }
 
@@ -166,6 +183,7 @@ func (l *workload) pull() *exchange.Request {
 	return &r
 }
 
+// alternate pushes to each range once, then pulls from each, and so on.
 func (l *workload) alternate() *exchange.Request {
 	if l.count%(2*len(l.rounds)) < len(l.rounds) {
 		return l.push()
@@ -183,15 +201,15 @@ func withKeyLists(list func() []uint32, next func() *exchange.Request) func() *e
 	}
 }
 
-// run keeps n requests under way for a time, and waits for the last.
-func (l *workload) run(long time.Duration, n int, next func() *exchange.Request) (x measurement, err error) {
+// run keeps n requests in flight for a duration, and waits for the last. It measures latencies only if n is 1.
+func (l *workload) run(duration time.Duration, n int, next func() *exchange.Request) (x measurement, err error) {
 	replies := make(chan exchange.Reply, n) // never full: as many as requests
 	var took []float64
 	open := 0
 	began := time.Now()
 	sent := began
 	for {
-		for ; open < n && time.Since(began) < long; open++ {
+		for ; open < n && time.Since(began) < duration; open++ {
 			sent = time.Now()
 			r := next()
 			x.Keys += float64(len(r.Offsets))
@@ -218,10 +236,12 @@ func (l *workload) run(long time.Duration, n int, next func() *exchange.Request)
 			took = append(took, float64(time.Since(sent).Nanoseconds())/1e3)
 		}
 	}
-	x.Seconds, x.Bytes = time.Since(began).Seconds(), 4*x.Keys
+	x.Seconds = time.Since(began).Seconds()
+	x.Bytes = 4 * x.Keys
 	slices.Sort(took)
 	if len(took) > 0 {
-		x.P50, x.P99 = took[len(took)/2], took[len(took)*99/100]
+		x.P50 = took[len(took)/2]
+		x.P99 = took[len(took)*99/100]
 	}
 	return x, nil
 }

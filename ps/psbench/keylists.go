@@ -7,30 +7,33 @@ import (
 	"parley/internal/linalg/buffer"
 )
 
-// sparseKeys is the number of keys of a sparse request, over all servers.
+// sparseKeys is the number of keys of a sparse request, over all servers. It stands for the distinct features of a
+// large mini-batch.
 const sparseKeys = 100_000
 
-// keyLists generates the lists of parameter indices for a workload.
+// keyLists generates the ascending lists of parameter indices (keys) that the requests of a benchmark workload have.
+// Client and server cache the lists that they have exchanged, so there are three sources with different costs: next
+// repeats a few lists, mixed makes new lists of old keys, and fresh makes lists of new keys.
 type keyLists struct {
-	known  [][]uint32
+	known  [][]uint32 // the lists that next repeats, all of one length
 	free   [][]uint32 // recycled buffers for mixed and fresh
-	count  int
-	cut    int // where the last list of mixed was cut
-	shift  uint32
-	shifts uint32
+	count  int        // the number of calls of next
+	cut    int        // where the last list of mixed was cut
+	shift  uint32     // what the last call of fresh added to the keys
+	shifts uint32     // the bound on shift; the known lists leave so many keys free at the end of the range
 }
 
-// firstKeys is one list of the first n keys.
+// firstKeys returns a single list, of the first n keys.
 func firstKeys(n int) *keyLists { return &keyLists{known: [][]uint32{buffer.Sequence[uint32](n)}} }
 
-// newKeyLists returns lists of n keys of a range, uniformly chosen.
+// newKeyLists returns four lists, each of n distinct keys that are drawn uniformly from a range of space keys.
 func newKeyLists(seed, n, space int) *keyLists {
 	l := &keyLists{shifts: uint32(space / 64)}
 	for i := range 4 {
 		r := rand.New(rand.NewPCG(uint64(seed), uint64(i)))
 		keys := make([]uint32, 0, 2*n)
 		for len(keys) < n {
-			for len(keys) < n+n/8 {
+			for len(keys) < n+n/8 { // a few more, since duplicates are removed
 				keys = append(keys, r.Uint32N(uint32(space)-l.shifts))
 			}
 			slices.Sort(keys)
@@ -44,6 +47,7 @@ func newKeyLists(seed, n, space int) *keyLists {
 	return l
 }
 
+// next returns the known lists in turn.
 func (l *keyLists) next() []uint32 {
 	l.count++
 	return l.known[l.count%len(l.known)]
@@ -81,7 +85,7 @@ func (l *keyLists) empty() []uint32 {
 	return out[:0]
 }
 
-// recycle takes a list back when its request is done.
+// recycle takes a list back when its request is done, unless it is one of the known lists.
 func (l *keyLists) recycle(keys []uint32) {
 	for _, k := range l.known {
 		if len(keys) == 0 || &k[0] == &keys[0] {

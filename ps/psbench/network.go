@@ -7,7 +7,9 @@ import (
 	"parley/internal/net/rpc"
 )
 
-// network returns the transport of a process: TLS with the credentials in dir, or plain TCP if dir is empty.
+// network returns the transport over which a server or client process of the benchmark sends pulls and pushes. That is
+// plain TCP if dir is empty. Otherwise it is TLS, with a certificate from the temporary certificate authority that Run
+// has created in dir.
 func network(ctx context.Context, dir string) (rpc.TCP, error) {
 	if dir == "" {
 		return rpc.TCP{}, nil

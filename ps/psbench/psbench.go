@@ -1,10 +1,3 @@
-// Package psbench benchmarks the throughput and latency of pulls and pushes. It starts server and client
-// processes on the loopback interface, with the same service and client that jobs use. As a baseline it
-// measures a raw TCP or TLS transfer between the same processes.
-//
-// parley bench ps calls Run, which starts the processes and takes them through the phases. Serve and Drive
-// are the main functions of the processes. They exchange JSON lines on standard input and output, and exit
-// when their input ends.
 package psbench
 
 import (
@@ -22,13 +15,16 @@ import (
 	"parley/internal/param"
 )
 
+// This file is the parent process of the benchmark. Run, which parley bench ps calls, starts the server and client
+// processes, tells the clients the name of each phase in turn, and adds up what they have measured.
+
 // Config is the configuration of a benchmark run.
 type Config struct {
-	Servers int // processes, at least 1
+	Servers int // the number of server processes, from 1 to 64
 	// Replicas is the number of servers that hold each range, 1 or 2. With 2, each server gets a second process for its
 	// replicas.
 	Replicas int
-	Clients  int     // processes, at least 1; each has jobs of its own
+	Clients  int     // the number of client processes, from 1 to 64; each has jobs of its own
 	Seconds  float64 // the duration of each phase, above 0
 	// Space is the base-2 logarithm of the number of keys of a sparse job, from 18 to 28.
 	Space int
@@ -56,8 +52,8 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// Results are sums over the clients, but for the latencies, which are means. GB
-// are 10^9 bytes, Mkeys 10^6 keys.
+// Results are sums over the clients, except for the latencies, which are means. A GB is 10⁹ bytes, and an Mkey 10⁶
+// keys.
 type Results struct {
 	// RawTCP is the throughput of the baseline transfer. With Config.Secure, RawTLS is set instead, and PushOfTLS and
 	// PullOfTLS are the throughput of dense pushes and pulls as a fraction of it.
@@ -66,33 +62,40 @@ type Results struct {
 	PushOfTLS float64 `json:"dense_push_of_raw_tls,omitempty"`
 	PullOfTLS float64 `json:"dense_pull_of_raw_tls,omitempty"`
 
-	DensePush     float64 `json:"dense_push_gb_per_s"`
-	DensePull     float64 `json:"dense_pull_gb_per_s"`
-	SparsePush    float64 `json:"sparse_push_mkeys_per_s"`
-	SparsePull    float64 `json:"sparse_pull_mkeys_per_s"`
+	// DensePush and DensePull are the throughput of requests for all values of a range of 1 MiB.
+	DensePush float64 `json:"dense_push_gb_per_s"`
+	DensePull float64 `json:"dense_pull_gb_per_s"`
+	// SparsePush and SparsePull are the throughput of requests for random keys, whose list the server has cached.
+	SparsePush float64 `json:"sparse_push_mkeys_per_s"`
+	SparsePull float64 `json:"sparse_pull_mkeys_per_s"`
+	// SparsePushNew and SparsePullNew are the same with a new key list in each request.
 	SparsePushNew float64 `json:"sparse_push_new_mkeys_per_s"`
 	SparsePullNew float64 `json:"sparse_pull_new_mkeys_per_s"`
-	// SparseInsert is pushes of keys that the server has no values of yet.
+	// SparseInsert is the throughput of pushes of keys that the server has no values of yet.
 	SparseInsert float64 `json:"sparse_insert_mkeys_per_s"`
 	// KnownBytes is the bytes sent per key for a push whose key list the server has cached, and NewBytes the same for a
 	// push with a new key list.
 	KnownBytes float64 `json:"sparse_bytes_per_key"`
 	NewBytes   float64 `json:"sparse_new_bytes_per_key"`
-	SmallOps   float64 `json:"small_ops_per_s"`
-	SmallP50   float64 `json:"small_p50_us"`
-	SmallP99   float64 `json:"small_p99_us"`
+	// SmallOps is the rate of pulls and pushes of 1 KiB, with many in flight.
+	SmallOps float64 `json:"small_ops_per_s"`
+	// SmallP50 and SmallP99 are the median and the 99th percentile of their latency, with one in flight.
+	SmallP50 float64 `json:"small_p50_us"`
+	SmallP99 float64 `json:"small_p99_us"`
 }
 
 // convertToTLS moves the baseline from RawTCP to RawTLS, and computes the ratios to it.
 func (r *Results) convertToTLS() {
-	r.RawTCP, r.RawTLS = 0, r.RawTCP
-	r.PushOfTLS, r.PullOfTLS = r.DensePush/r.RawTLS, r.DensePull/r.RawTLS
+	r.RawTLS = r.RawTCP
+	r.RawTCP = 0
+	r.PushOfTLS = r.DensePush / r.RawTLS
+	r.PullOfTLS = r.DensePull / r.RawTLS
 }
 
 // benchPhase is one measurement; the figures of several clients are added up.
 type benchPhase struct {
-	name string
-	keep func(r *Results, x measurement)
+	name string                          // tells the clients what to measure (benchClient.measure)
+	keep func(r *Results, x measurement) // stores the sum of their measurements in the results
 }
 
 // phases lists the measurements in order. The baseline is measured twice, because a machine's speed varies over time.
@@ -102,11 +105,13 @@ var phases = []benchPhase{
 	{"dense-pull", func(r *Results, x measurement) { r.DensePull = x.Bytes / x.Seconds / 1e9 }},
 	{"copy", func(r *Results, x measurement) { r.RawTCP = (r.RawTCP + x.Bytes/x.Seconds/1e9) / 2 }},
 	{"sparse-push", func(r *Results, x measurement) {
-		r.SparsePush, r.KnownBytes = x.Keys/x.Seconds/1e6, x.Wire/x.Keys
+		r.SparsePush = x.Keys / x.Seconds / 1e6
+		r.KnownBytes = x.Wire / x.Keys
 	}},
 	{"sparse-pull", func(r *Results, x measurement) { r.SparsePull = x.Keys / x.Seconds / 1e6 }},
 	{"sparse-push-new", func(r *Results, x measurement) {
-		r.SparsePushNew, r.NewBytes = x.Keys/x.Seconds/1e6, x.Wire/x.Keys
+		r.SparsePushNew = x.Keys / x.Seconds / 1e6
+		r.NewBytes = x.Wire / x.Keys
 	}},
 	{"sparse-pull-new", func(r *Results, x measurement) { r.SparsePullNew = x.Keys / x.Seconds / 1e6 }},
 	{"sparse-insert", func(r *Results, x measurement) { r.SparseInsert = x.Keys / x.Seconds / 1e6 }},
@@ -116,24 +121,28 @@ var phases = []benchPhase{
 
 // measurement is the result of one phase, for one client or summed over several.
 type measurement struct {
-	Seconds float64 // the longest
-	Bytes   float64 // of values
-	Wire    float64 // sent over the wire
-	Keys    float64
-	Ops     float64
-	P50     float64 // microseconds
-	P99     float64
-	Err     string
+	Seconds float64 // the duration of the phase; over several clients, the longest
+	Bytes   float64 // the bytes of the values pushed or pulled
+	Wire    float64 // the bytes of the frames that were sent to the servers
+	Keys    float64 // the number of keys in all requests
+	Ops     float64 // the number of requests
+	P50     float64 // the median latency in microseconds; 0 unless there is one request at a time
+	P99     float64 // the 99th percentile, likewise
+	Err     string  // why the phase failed, or ""
 }
 
 // add adds the figures of one of n clients.
 func (x *measurement) add(y measurement, n int) {
 	x.Seconds = max(x.Seconds, y.Seconds)
-	x.Bytes, x.Wire, x.Keys, x.Ops = x.Bytes+y.Bytes, x.Wire+y.Wire, x.Keys+y.Keys, x.Ops+y.Ops
-	x.P50, x.P99 = x.P50+y.P50/float64(n), x.P99+y.P99/float64(n)
+	x.Bytes = x.Bytes + y.Bytes
+	x.Wire = x.Wire + y.Wire
+	x.Keys = x.Keys + y.Keys
+	x.Ops = x.Ops + y.Ops
+	x.P50 = x.P50 + y.P50/float64(n)
+	x.P99 = x.P99 + y.P99/float64(n)
 }
 
-// Run measures. The processes have ended when it returns, also when ctx ends it.
+// Run runs all phases. The processes have ended when it returns, also when ctx ends it.
 func Run(ctx context.Context, config Config) (Results, error) {
 	var results Results
 	if err := config.Validate(); err != nil {
@@ -175,34 +184,41 @@ func Run(ctx context.Context, config Config) (Results, error) {
 
 // benchRun is the set of processes of one benchmark run.
 type benchRun struct {
-	config           Config
-	keys             string // the directory of the TLS credentials; empty without TLS
-	servers, clients []*childProcess
-	fail             func(error) // ends all processes
-	watching         sync.WaitGroup
+	config   Config
+	keys     string          // the directory of the TLS credentials; empty without TLS
+	servers  []*childProcess // includes those that hold replicas
+	clients  []*childProcess // they run the phases
+	fail     func(error)     // kills all processes, and makes Run return the error
+	watching sync.WaitGroup  // the goroutines that wait for a server to exit
 }
 
 // childProcess is a server or client process, as Run sees it.
 type childProcess struct {
 	command *exec.Cmd
-	in      io.WriteCloser
-	encoder *json.Encoder
-	decoder *json.Decoder
+	in      io.WriteCloser // its standard input; closing it ends the process
+	encoder *json.Encoder  // writes to in
+	decoder *json.Decoder  // reads its standard output
 }
 
-// serverSetup and clientSetup are the first message to a process. A server responds with its addresses.
+// serverSetup is the first message to a server process, which responds with its serverAddresses.
 type serverSetup struct {
-	Index, Servers, Clients, Space int
-	Keys                           string // the directory of the TLS credentials; empty without TLS
-	Copies                         bool   // the process holds replicas
-	CopyAt                         string // the address of the process that holds its replicas, if any
+	Index   int    // the number of the server, and of its range in each job
+	Servers int    // as in Config
+	Clients int    // as in Config
+	Space   int    // as in Config
+	Keys    string // the directory of the TLS credentials; empty without TLS
+	Copies  bool   // the process holds replicas
+	CopyAt  string // the address of the process that holds its replicas, if any
 }
+
+// clientSetup is the first message to a client process.
 type clientSetup struct {
-	Index, Space int
-	SparseKeys   int // parameters in a sparse request, over all servers
-	Keys         string
-	Seconds      float64
-	Servers      []serverAddresses
+	Index      int               // the number of the client, which names its jobs and seeds its keys
+	Space      int               // as in Config
+	SparseKeys int               // the number of keys in a sparse request, over all servers
+	Keys       string            // the directory of the TLS credentials; empty without TLS
+	Seconds    float64           // as in Config
+	Servers    []serverAddresses // by range
 }
 
 // serverAddresses are where a server listens: for pulls and pushes, and for the baseline transfer.
@@ -211,19 +227,28 @@ type serverAddresses struct{ Data, Copy string }
 // serverFailure is a server's last message if it fails.
 type serverFailure struct{ Err string }
 
+// start starts the servers, each after the process that holds its replicas, and then the clients.
 func (b *benchRun) start(ctx context.Context) error {
 	var where []serverAddresses
 	for i := range b.config.Servers {
-		order, copies := serverSetup{Index: i, Servers: b.config.Servers, Clients: b.config.Clients, Space: b.config.Space, Keys: b.keys}, serverAddresses{}
+		setup := serverSetup{
+			Index:   i,
+			Servers: b.config.Servers,
+			Clients: b.config.Clients,
+			Space:   b.config.Space,
+			Keys:    b.keys,
+		}
+		var copies serverAddresses
 		if b.config.Replicas == 2 {
-			order.Copies = true
+			setup.Copies = true
 			var err error
-			if copies, err = b.serve(ctx, order); err != nil {
+			if copies, err = b.startServer(ctx, setup); err != nil {
 				return err
 			}
 		}
-		order.Copies, order.CopyAt = false, copies.Data
-		a, err := b.serve(ctx, order)
+		setup.Copies = false
+		setup.CopyAt = copies.Data
+		a, err := b.startServer(ctx, setup)
 		if err != nil {
 			return err
 		}
@@ -239,26 +264,26 @@ func (b *benchRun) start(ctx context.Context) error {
 	return nil
 }
 
-// serve starts a server process. All processes end when it does.
-func (b *benchRun) serve(ctx context.Context, order serverSetup) (a serverAddresses, err error) {
-	p, err := b.launch(ctx, "server", order)
+// startServer starts a server process. All processes end when it does.
+func (b *benchRun) startServer(ctx context.Context, setup serverSetup) (a serverAddresses, err error) {
+	p, err := b.launch(ctx, "server", setup)
 	if err != nil {
 		return a, err
 	}
 	b.servers = append(b.servers, p)
 	if err := p.decoder.Decode(&a); err != nil {
-		return a, fmt.Errorf("server process %d did not start: %w", order.Index, err)
+		return a, fmt.Errorf("server process %d did not start: %w", setup.Index, err)
 	}
 	b.watching.Go(func() {
 		f := serverFailure{Err: "it exited"}
 		_ = p.decoder.Decode(&f)
-		b.fail(param.Errorf(param.Unknown, "server process %d: %s", order.Index, f.Err))
+		b.fail(param.Errorf(param.Unknown, "server process %d: %s", setup.Index, f.Err))
 	})
 	return a, nil
 }
 
 // launch starts a process, which ends with ctx or when its input does.
-func (b *benchRun) launch(ctx context.Context, role string, order any) (*childProcess, error) {
+func (b *benchRun) launch(ctx context.Context, role string, setup any) (*childProcess, error) {
 	line := b.config.Command(role)
 	p := &childProcess{command: exec.CommandContext(ctx, line[0], line[1:]...)}
 	p.command.Stderr = os.Stderr
@@ -272,13 +297,15 @@ func (b *benchRun) launch(ctx context.Context, role string, order any) (*childPr
 	if err != nil {
 		return nil, fmt.Errorf("start a %s process: %w", role, err)
 	}
-	p.encoder, p.decoder = json.NewEncoder(p.in), json.NewDecoder(out)
-	return p, p.encoder.Encode(order)
+	p.encoder = json.NewEncoder(p.in)
+	p.decoder = json.NewDecoder(out)
+	return p, p.encoder.Encode(setup)
 }
 
-// endGrace is how long processes may take to end by themselves.
+// endGrace is how long processes may take to end by themselves before they are killed. They have nothing to save.
 const endGrace = time.Second
 
+// end closes the input of all processes, and waits until they have ended.
 func (b *benchRun) end() {
 	kill := func() { b.fail(nil) }
 	all := append(b.clients, b.servers...)

@@ -13,13 +13,18 @@ import (
 	"parley/ps/psserver"
 )
 
-// view is the view number of all replicas. The benchmark never replaces a replica, so it is constant.
+// This file makes a server process of the benchmark replicate its ranges, if Config.Replicas is 2. It does what a
+// node's agent does for a job, except that it transfers no initial state.
+
+// view is the view number of all replicas, which tells the successive replicas of a range apart. The benchmark never
+// replaces a replica, so it is constant.
 const view = 1
 
 // replicateAll sends the updates of all ranges to their replicas until ctx ends, as with run.replicas. The replicas are
 // in the process at o.CopyAt, and start in the same initial state as the ranges. fail is called if replication fails.
-func replicateAll(ctx context.Context, group *sync.WaitGroup, ranges *psserver.Server, o serverSetup, over rpc.TCP, fail func(error)) error {
-	conn, err := over.Dial(o.CopyAt, rpc.Data)
+func replicateAll(ctx context.Context, group *sync.WaitGroup, ranges *psserver.Server, o serverSetup,
+	transport rpc.TCP, fail func(error)) error {
+	conn, err := transport.Dial(o.CopyAt, rpc.Data)
 	if err != nil {
 		return err
 	}
@@ -31,15 +36,20 @@ func replicateAll(ctx context.Context, group *sync.WaitGroup, ranges *psserver.S
 	for _, k := range jobShapes(o) {
 		for c := range o.Clients {
 			job := jobOf(k.name, c)
-			client := psclient.New(psclient.Config{Job: job, Servers: servers, Logger: slog.New(slog.DiscardHandler),
-				Dial: func(string) (grpc.ClientConnInterface, error) { return conn, nil }})
+			client := psclient.New(psclient.Config{
+				Job:     job,
+				Servers: servers,
+				Logger:  slog.New(slog.DiscardHandler),
+				Dial:    func(string) (grpc.ClientConnInterface, error) { return conn, nil },
+			})
 			clients.Go(func() { _ = client.Run(ctx) })
 			_, frozen, err := ranges.BeginReplica(ctx, job, id, psserver.ReplicaOptions{})
 			if err != nil {
 				return err
 			}
-			frozen.Drop()
-			err = ranges.AttachReplica(ctx, job, id, psserver.NewReplicaClient(ctx, client, id.Copy(view)), func(err error) {
+			frozen.Drop() // the replica already has this state
+			replica := psserver.NewReplicaClient(ctx, client, id.Copy(view))
+			err = ranges.AttachReplica(ctx, job, id, replica, func(err error) {
 				if err != nil {
 					fail(err)
 				}

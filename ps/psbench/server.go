@@ -17,9 +17,12 @@ import (
 	"parley/ps/psserver"
 )
 
+// This file is a server process of the benchmark. It runs a real psserver.Server, with three jobs for each client. A
+// job has a single worker, so every push completes a round.
+
 const (
-	denseKeys = 1 << 18 // of a range: 1 MB
-	smallKeys = 1 << 8  // 1 KB
+	denseKeys = 1 << 18 // the keys in a range of a dense job: 1 MiB, so that copying values dominates a request
+	smallKeys = 1 << 8  // those of a small job: 1 KiB, so that the fixed cost of a request dominates
 )
 
 // jobOf names a client's job of a kind: "dense", "small" or "sparse".
@@ -33,25 +36,25 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	decoder := json.NewDecoder(in)
-	var order serverSetup
-	if err := decoder.Decode(&order); err != nil {
+	var setup serverSetup
+	if err := decoder.Decode(&setup); err != nil {
 		return fmt.Errorf("read the setup message: %w", err)
 	}
 	ranges := psserver.New()
-	if err := createAll(ranges, order); err != nil {
+	if err := createAll(ranges, setup); err != nil {
 		return err
 	}
-	over, err := network(ctx, order.Keys)
+	transport, err := network(ctx, setup.Keys)
 	if err != nil {
 		return err
 	}
-	listener, err := over.Listen("127.0.0.1:0")
+	listener, err := transport.Listen("127.0.0.1:0")
 	if err != nil {
 		return err
 	}
 	server := rpc.NewServer(rpc.ServerConfig{Listener: listener, Services: []func(grpc.ServiceRegistrar){
 		func(r grpc.ServiceRegistrar) { psserver.Register(r, ranges) }}})
-	copies, err := listenCopy(over)
+	copies, err := listenCopy(transport)
 	if err != nil {
 		return err
 	}
@@ -63,8 +66,8 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 		_, _ = io.Copy(io.Discard, in)
 		cancel(nil)
 	})
-	if order.CopyAt != "" {
-		if err := replicateAll(ctx, &group, ranges, order, over, cancel); err != nil {
+	if setup.CopyAt != "" {
+		if err := replicateAll(ctx, &group, ranges, setup, transport, cancel); err != nil {
 			return err
 		}
 	}
@@ -87,11 +90,12 @@ func jobShapes(o serverSetup) []jobShape {
 
 // jobShape is the size and regularization of a benchmark job.
 type jobShape struct {
-	name string
-	keys int
-	l2   float64
+	name string  // the kind of job, for jobOf
+	keys int     // the number of keys in each of its ranges
+	l2   float64 // the L2 strength of its update rule
 }
 
+// createAll creates this server's range of every job, or its replica. The epochs are so long that none ever ends.
 func createAll(s *psserver.Server, o serverSetup) error {
 	for _, k := range jobShapes(o) {
 		rule, err := optim.New(optim.Settings{Kind: "sgd", Rate: 0.1, L2: k.l2})
@@ -99,7 +103,14 @@ func createAll(s *psserver.Server, o serverSetup) error {
 			return err
 		}
 		lo := param.Key(o.Index * k.keys)
-		spec := ps.Spec{ID: param.RangeID(o.Index), Span: param.Span{Lo: lo, Hi: lo + param.Key(k.keys)}, Width: 1, Workers: 1, PerTally: 1 << 40, Method: rule}
+		spec := ps.Spec{
+			ID:       param.RangeID(o.Index),
+			Span:     param.Span{Lo: lo, Hi: lo + param.Key(k.keys)},
+			Width:    1,
+			Workers:  1,
+			PerTally: 1 << 40,
+			Method:   rule,
+		}
 		for c := range o.Clients {
 			if o.Copies {
 				err = s.AdoptReplica(jobOf(k.name, c), view, 0, ps.NewRange(spec))

@@ -1,9 +1,3 @@
-// Package psclient is the trainers' client for the parameter servers. The main type is Client, which serves
-// one job and implements trainer.ServerClient. It routes each pull and push to the server of its range, and
-// retries it when a connection breaks or the range has moved. Retries are safe, because ranges ignore
-// duplicate pushes.
-//
-// node/agent creates a Client for each job. A Client is safe for concurrent use.
 package psclient
 
 import (
@@ -23,29 +17,31 @@ import (
 
 // Config says where a job's ranges are.
 type Config struct {
-	Job     param.JobID
-	Pass    string   // the job's access token; empty if its ranges are not protected
-	Servers []string // the address of each range's server; empty for a range that gets no requests
+	Job     param.JobID // the job whose ranges the requests address
+	Pass    string      // the job's access token; empty if its ranges are not protected
+	Servers []string    // by range, the address of its server at the start; empty for a range that gets no requests
 	// Encoding is the wire format of pulled and pushed values. The shorter formats lose precision, which affects the
 	// trained model. wire.Encoding.Round reproduces the rounding.
 	Encoding wire.Encoding
 	// Exact lists the ranges whose values travel as float32, whatever Encoding says.
 	Exact []param.RangeID
 	// Dial returns the connection to an address. Connections may be shared, and the Client never closes them.
-	Dial   func(address string) (grpc.ClientConnInterface, error)
+	Dial func(address string) (grpc.ClientConnInterface, error)
+	// Logger is told of broken streams and malformed routes. It must not be nil.
 	Logger *slog.Logger
 }
 
-// Client sends the requests of a job to its parameter servers.
+// Client sends the requests of a job to its parameter servers. Workers call Send, which passes each request to the link
+// to its range's server (link.go). The node's agent calls Run, and Route whenever ranges have moved.
 type Client struct {
 	config Config
-	job    param.JobID // with the pass
-	stats  trafficCounters
+	job    param.JobID     // the job's id joined with its token, as requests carry it
+	stats  trafficCounters // the bytes of all links
 	mu     struct {
 		sync.Mutex
-		servers []string
+		servers []string               // by range, the current address of its server
 		links   map[string]*serverLink // by address
-		start   func(*serverLink)      // nil unless the client runs
+		start   func(*serverLink)      // starts the goroutine of a link; nil unless Run is running
 	}
 }
 
@@ -55,10 +51,11 @@ type trafficCounters struct{ pushed, pulled atomic.Int64 }
 // Stats counts the bytes of all frames sent (Pushed) and received (Pulled).
 type Stats struct{ Pushed, Pulled int64 }
 
-// New returns a client. Run makes it work.
+// New returns a client. Its pulls and pushes are sent only while Run is running.
 func New(config Config) *Client {
 	c := &Client{config: config, job: config.Job.With(config.Pass)}
-	c.mu.servers, c.mu.links = slices.Clone(config.Servers), map[string]*serverLink{}
+	c.mu.servers = slices.Clone(config.Servers)
+	c.mu.links = map[string]*serverLink{}
 	for _, a := range c.mu.servers {
 		if a != "" {
 			c.linkLocked(a)
@@ -67,7 +64,7 @@ func New(config Config) *Client {
 	return c
 }
 
-// linkLocked returns the link to an address.
+// linkLocked returns the link to an address, which it creates and starts if there is none.
 func (c *Client) linkLocked(address string) *serverLink {
 	l := c.mu.links[address]
 	if l == nil {
@@ -119,7 +116,8 @@ func (c *Client) Route(servers []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(servers) != len(c.mu.servers) {
-		c.config.Logger.Error("ignoring a route with a different number of ranges", "job", c.config.Job, "ranges", len(c.mu.servers), "route", len(servers))
+		c.config.Logger.Error("ignoring a route with a different number of ranges", "job", c.config.Job,
+			"ranges", len(c.mu.servers), "route", len(servers))
 		return
 	}
 	old := c.mu.servers
@@ -149,6 +147,7 @@ func (c *Client) Stats() Stats {
 	return Stats{Pushed: c.stats.pushed.Load(), Pulled: c.stats.pulled.Load()}
 }
 
+// server returns the current address of a range's server.
 func (c *Client) server(id param.RangeID) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -19,17 +19,20 @@ import (
 	"parley/internal/process/panics"
 )
 
-// serverLink is the stream to one server, with the requests that await its responses.
+// serverLink is a Client's stream to one parameter server, with the pulls and pushes that await its responses. The
+// client adds requests with put. run keeps a stream open, on which a frameSender (sender.go) sends them, and delivers
+// the replies. A request stays pending until its reply, so it is sent again when the stream breaks, or when the server
+// does not have its range yet. Ranges ignore duplicates.
 type serverLink struct {
-	client  *Client
-	address string
-	cancel  context.CancelFunc // of run; set under the client's lock
-	room    chan struct{}      // signaled when unacknowledged shrinks; capacity 1
+	client  *Client            // its owner, for the configuration and the traffic counters
+	address string             // that of the server
+	cancel  context.CancelFunc // ends run; nil until that starts, and guarded by the client's lock
+	room    chan struct{}      // signaled when unacknowledged shrinks; capacity 1, since only the sender waits
 	mu      struct {
 		sync.Mutex
-		last    uint64
-		pending map[uint64]*pendingRequest
-		queue   *rpc.Queue[uint64] // ids, for the current stream
+		lastID  uint64                     // the id of the latest request; ids rise in the order of put
+		pending map[uint64]*pendingRequest // by id
+		queue   *rpc.Queue[uint64]         // the ids that the current stream has yet to send
 		// unacknowledged is the size in bytes of the pushes that await a response. Pulls are not counted: a pull may be
 		// held until later pushes arrive, so it must not block them.
 		unacknowledged int
@@ -38,16 +41,16 @@ type serverLink struct {
 
 // pendingRequest is a request that has no response yet.
 type pendingRequest struct {
-	ctx      context.Context
-	request  *exchange.Request
-	reply    func(exchange.Reply)
-	bytes    int           // its share of serverLink.mu.unacknowledged
-	sendKeys bool          // the server has asked for the key list
-	pause    time.Duration // before it is sent again
+	ctx      context.Context      // once it has ended, the request is dropped instead of retried, without a reply
+	request  *exchange.Request    // the pull or push
+	reply    func(exchange.Reply) // gets the response
+	bytes    int                  // its share of serverLink.mu.unacknowledged
+	sendKeys bool                 // the server has not cached its key list, so that must be sent in full
+	pause    time.Duration        // the last backoff after the server did not have its range, or 0
 }
 
-// Bounds of the backoff before a request is resent to a server that did not have its range. The range may be moving
-// there.
+// These bound the backoff before a request is resent to a server that did not have its range. The range may be moving
+// there. The delay doubles, so a quick move holds a round up little, and a slow one causes few retries.
 const (
 	minRerouteDelay = 50 * time.Millisecond
 	maxRerouteDelay = 500 * time.Millisecond
@@ -55,17 +58,19 @@ const (
 
 func newServerLink(c *Client, address string) *serverLink {
 	l := &serverLink{client: c, address: address, room: make(chan struct{}, 1)}
-	l.mu.pending, l.mu.queue = map[uint64]*pendingRequest{}, rpc.NewQueue[uint64]()
+	l.mu.pending = map[uint64]*pendingRequest{}
+	l.mu.queue = rpc.NewQueue[uint64]()
 	return l
 }
 
-// put never blocks. The queue is bounded because workers wait for their responses.
+// put adds a request, and queues it for sending. It never blocks.
+// The queue is bounded because workers wait for their responses.
 func (l *serverLink) put(p *pendingRequest) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.mu.last++
-	l.mu.pending[l.mu.last] = p
-	l.mu.queue.Put(l.mu.last)
+	l.mu.lastID++
+	l.mu.pending[l.mu.lastID] = p
+	l.mu.queue.Put(l.mu.lastID)
 }
 
 // removePending removes the requests to some ranges and returns them in their order.
@@ -76,7 +81,8 @@ func (l *serverLink) removePending(of func(param.RangeID) bool) (out []*pendingR
 		if p := l.mu.pending[id]; of(p.request.Range) {
 			delete(l.mu.pending, id)
 			l.acknowledgeLocked(p)
-			p.sendKeys, p.pause = false, 0
+			p.sendKeys = false
+			p.pause = 0
 			out = append(out, p)
 		}
 	}
@@ -90,6 +96,7 @@ func (l *serverLink) close() {
 	}
 }
 
+// acknowledgeLocked takes a push out of the unacknowledged bytes, and wakes the sender.
 func (l *serverLink) acknowledgeLocked(p *pendingRequest) {
 	if p.bytes > 0 {
 		l.mu.unacknowledged -= p.bytes
@@ -98,8 +105,8 @@ func (l *serverLink) acknowledgeLocked(p *pendingRequest) {
 	}
 }
 
-// Bounds of the backoff between attempts to open a stream. The attempts never give up: it is the coordinator that
-// decides, by the server's lease, whether the server has failed.
+// These bound the backoff between attempts to open a stream. The longest delay is a third of a node's lease. The
+// attempts never give up: it is the coordinator that decides, by the server's lease, whether the server has failed.
 const (
 	minReconnectDelay = 20 * time.Millisecond
 	maxReconnectDelay = 500 * time.Millisecond
@@ -121,10 +128,11 @@ func (l *serverLink) run(ctx context.Context) {
 		case errors.Is(err, rpc.ErrProxyLimit):
 			l.failAll(param.Errorf(param.Invalid, "push to %s: %w", l.address, rpc.ErrProxyLimit))
 		}
-		if time.Since(began) > maxReconnectDelay {
+		if time.Since(began) > maxReconnectDelay { // the stream has worked for a while
 			pause = minReconnectDelay
 		}
-		l.client.config.Logger.Warn("stream to parameter server failed; retrying", "job", l.client.config.Job, "server", l.address, "error", err)
+		l.client.config.Logger.Warn("stream to parameter server failed; retrying", "job", l.client.config.Job,
+			"server", l.address, "error", err)
 		clock.Sleep(ctx, pause)
 		pause = min(2*pause, maxReconnectDelay)
 	}
@@ -214,6 +222,7 @@ func (l *serverLink) receive(receiver *wire.Receiver, frame *wire.Frame) error {
 	return nil
 }
 
+// deliver passes a reply to the callback of its request, which then owns the memory of its values.
 func (l *serverLink) deliver(r *wire.Reply) {
 	p := l.resolve(r)
 	if p == nil {
@@ -241,7 +250,7 @@ func (l *serverLink) resolve(r *wire.Reply) *pendingRequest {
 	}
 	l.acknowledgeLocked(p)
 	switch {
-	case r.Unknown:
+	case r.Unknown: // the server lacks the key list or earlier pieces, so the request is sent again as a whole
 		p.sendKeys = true
 		l.mu.queue.Put(r.ID)
 		return nil

@@ -18,6 +18,10 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
+// This file reads weights from the servers outside of rounds, through their gRPC call Read. Trainers do so to evaluate
+// a model, and the node's agent to save it. All methods use a rangeReader, which retries while a server is unreachable
+// or a range is moving, and resumes where it stopped.
+
 // Weights appends the weights of all keys to dst. It waits for servers that are not there and
 // ranges that are on their way, until ctx ends.
 // It reads one range at a time: all of a large model at once can starve the heartbeats of client and server.
@@ -29,7 +33,8 @@ func (c *Client) Weights(ctx context.Context, dst []float32) ([]float32, error) 
 	return dst, err
 }
 
-// Values implements trainer.ServerClient, and waits as Weights does.
+// Values implements trainer.ServerClient. It returns the weights of the columns offsets[i] of each range i, in that
+// order. It reads the ranges concurrently, and waits as Weights does.
 func (c *Client) Values(ctx context.Context, offsets [][]uint32) ([]float32, error) {
 	pieces := make([][][]float32, len(offsets))
 	group, ctx := panics.WithContext(ctx)
@@ -51,7 +56,7 @@ func (c *Client) Values(ctx context.Context, offsets [][]uint32) ([]float32, err
 	return slices.Concat(slices.Concat(pieces...)...), err
 }
 
-// readColumns bounds the columns of a request of Values.
+// readColumns bounds the columns of a request of Values, so that its list of offsets stays a small message.
 const readColumns = 1 << 16
 
 // Range reads the weights of one range at a single version, and passes them to piece in parts, in key order. piece may
@@ -72,7 +77,8 @@ func (c *Client) Result(ctx context.Context, id param.RangeID) (words []float32,
 	return words, err
 }
 
-// aheadPieces is the number of pieces that Ranges may read ahead of its callback, 32 MB in all.
+// aheadPieces is the number of pieces that Ranges may read ahead of its callback. A server sends pieces of 1 MiB, so
+// they take up to 32 MiB.
 const aheadPieces = 32
 
 // Ranges is like Range for ranges 0 to n-1, in order. It calls piece on a separate goroutine, so that downloading
@@ -110,10 +116,10 @@ func (c *Client) Ranges(ctx context.Context, n param.RangeID, piece func([]float
 
 // Piece is a part of the weights of a range. Only Stored sets the other fields.
 type Piece struct {
-	Weights []float32
-	Offsets []uint32  // of their columns
-	Lo      param.Key // of the range
-	Width   int       // keys of its columns
+	Weights []float32 // the weights, column by column
+	Offsets []uint32  // the offsets of these columns in the range
+	Lo      param.Key // the first key of the range
+	Width   int       // the number of keys in a column
 }
 
 // Stored is like Range, but reads only the columns within keys for which the range stores values (ps.Range.Stored).
@@ -144,18 +150,24 @@ func (r *rangeReader) readAll(ctx context.Context) error {
 
 // rangeReader reads the weights of one range, and resumes after a failure.
 type rangeReader struct {
-	client  *Client
-	id      param.RangeID
-	offsets []uint32   // of columns; empty: all
-	result  bool       // see Result
-	stored  param.Span // if not empty, read the stored columns of this span instead of offsets
-	piece   func(Piece) error
-	read    int    // the number of weights delivered so far
-	next    int64  // with stored: the offset behind the last that was read
-	version uint64 // of what was read
-	failed  bool   // piece returned an error
+	client *Client
+	id     param.RangeID     // the range to read
+	piece  func(Piece) error // gets the weights, in key order
+
+	// At most one of these says what to read. Without any, it is all weights.
+	offsets []uint32   // some columns
+	result  bool       // the result of the range's method (Client.Result)
+	stored  param.Span // the stored columns among these keys
+
+	// These record the progress over all attempts.
+	delivered int    // the number of weights that piece has got
+	next      int64  // with stored, the offset after the last one that piece has got
+	version   uint64 // the version of the delivered weights, which the rest must have too
+	failed    bool   // piece returned an error, which is not retried
 }
 
+// attempt reads the range once, from its current server. The server always starts from the beginning, so attempt skips
+// what earlier attempts have delivered.
 func (r *rangeReader) attempt(ctx context.Context) error {
 	address := r.client.server(r.id)
 	conn, err := r.client.config.Dial(address)
@@ -165,17 +177,24 @@ func (r *rangeReader) attempt(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx) // ends the stream also when piece fails
 	defer cancel()
 	stream, err := parleyv1.NewParametersClient(conn).Read(ctx,
-		&parleyv1.ReadRequest{Job: string(r.client.job), Range: uint32(r.id), Offsets: r.offsets, Result: r.result,
-			Lo: uint64(r.stored.Lo), Hi: uint64(r.stored.Hi)})
+		&parleyv1.ReadRequest{
+			Job:     string(r.client.job),
+			Range:   uint32(r.id),
+			Offsets: r.offsets,
+			Result:  r.result,
+			Lo:      uint64(r.stored.Lo),
+			Hi:      uint64(r.stored.Hi),
+		})
 	switch {
 	case errors.Is(err, io.EOF) && ctx.Err() != nil: // it ended before the request was on its way
 		return rpc.FromError(status.FromContextError(ctx.Err()).Err())
 	case errors.Is(err, io.EOF):
-		return param.Errorf(param.Retryable, "read range %d from %s: the stream closed before the request was sent", r.id, address)
+		return param.Errorf(param.Retryable, "read range %d from %s: the stream closed before the request was sent",
+			r.id, address)
 	case err != nil:
 		return rpc.FromError(err)
 	}
-	skip := r.read
+	skip := r.delivered
 	for {
 		m, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -184,14 +203,21 @@ func (r *rangeReader) attempt(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("read range %d from %s: %w", r.id, address, rpc.FromError(err))
 		}
-		if r.read > 0 && m.GetVersion() != r.version {
-			return param.Errorf(param.Stale, "range %d advanced from version %d to %d while it was read", r.id, r.version, m.GetVersion())
+		if r.delivered > 0 && m.GetVersion() != r.version {
+			return param.Errorf(param.Stale, "range %d advanced from version %d to %d while it was read", r.id,
+				r.version, m.GetVersion())
 		}
 		r.version = m.GetVersion()
-		p := Piece{Weights: buffer.View[float32](m.GetWeights()), Offsets: m.GetOffsets(), Lo: param.Key(m.GetLo()), Width: int(m.GetWidth())}
+		p := Piece{
+			Weights: buffer.View[float32](m.GetWeights()),
+			Offsets: m.GetOffsets(),
+			Lo:      param.Key(m.GetLo()),
+			Width:   int(m.GetWidth()),
+		}
 		if r.stored.Hi == 0 {
 			n := min(skip, len(p.Weights))
-			skip, p.Weights = skip-n, p.Weights[n:]
+			skip = skip - n
+			p.Weights = p.Weights[n:]
 		} else if err := r.skipStored(&p); err != nil {
 			return err
 		}
@@ -199,14 +225,15 @@ func (r *rangeReader) attempt(ctx context.Context) error {
 			r.failed = true
 			return err
 		}
-		r.read += len(p.Weights)
+		r.delivered += len(p.Weights)
 	}
 }
 
 // skipStored removes from a piece the columns that an earlier attempt has already delivered.
 func (r *rangeReader) skipStored(p *Piece) error {
 	if p.Width < 1 || len(p.Weights) != len(p.Offsets)*p.Width {
-		return param.Errorf(param.Invalid, "range %d: %d weights for %d columns of width %d", r.id, len(p.Weights), len(p.Offsets), p.Width)
+		return param.Errorf(param.Invalid, "range %d: %d weights for %d columns of width %d", r.id, len(p.Weights),
+			len(p.Offsets), p.Width)
 	}
 	for len(p.Offsets) > 0 && int64(p.Offsets[0]) < r.next {
 		p.Offsets, p.Weights = p.Offsets[1:], p.Weights[p.Width:]

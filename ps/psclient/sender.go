@@ -11,31 +11,43 @@ import (
 	"parley/internal/param"
 )
 
+// This file is the sending half of a serverLink: for each stream, one goroutine takes the ids of pending requests from
+// the link's queue and passes them to frameSender.send.
+//
+// A large push may be sent in pieces while the rest of it is still being computed (exchange.Request.Ahead). The server
+// keeps the pieces and does not reply to them, and the complete push then leaves out the values that were sent ahead.
+
 const (
-	// frameBytes is the size up to which several requests are packed into one frame.
+	// frameBytes is the size up to which several requests are packed into one frame. Packing saves the cost of a
+	// message for each small request, and the limit keeps the first from waiting long for the rest.
 	frameBytes = 1 << 20
 	// windowBytes bounds the bytes of unacknowledged pushes, so that a slow server does not cause unbounded buffering
-	// on either side.
+	// on either side. A single larger push is still sent, once no other is unacknowledged.
 	windowBytes = 64 << 20
 )
 
 // frameSender is the sending half of a stream. It packs requests into frames.
 type frameSender struct {
-	link   *serverLink
-	stream grpc.ClientStream
-	frame  wire.Frame
-	bytes  int // an upper bound on the size of frame
-	ahead  map[param.RangeID]sentAhead
+	link   *serverLink                 // has the pending requests
+	stream grpc.ClientStream           // the current stream; a new one gets a new frameSender
+	frame  wire.Frame                  // the requests that the next flush sends
+	bytes  int                         // an upper bound on the size of frame
+	ahead  map[param.RangeID]sentAhead // by range, the push of which pieces were sent
 }
 
 // sentAhead says how many values of an unfinished push the stream has sent.
 type sentAhead struct {
-	push   *exchange.Refs // identifies it
-	values int
+	push   *exchange.Refs // identifies the push, since all its pieces have the same Refs
+	values int            // the number of its leading values that the server has
 }
 
 func newFrameSender(l *serverLink, s grpc.ClientStream) *frameSender {
-	return &frameSender{link: l, stream: s, frame: wire.Frame{Sender: wire.NewSender()}, ahead: map[param.RangeID]sentAhead{}}
+	return &frameSender{
+		link:   l,
+		stream: s,
+		frame:  wire.Frame{Sender: wire.NewSender()},
+		ahead:  map[param.RangeID]sentAhead{},
+	}
 }
 
 // send sends the requests of the given ids, several in one frame as long as they
@@ -47,13 +59,15 @@ func (o *frameSender) send(ctx context.Context, ids []uint64) error {
 			continue
 		}
 		r := o.encode(id, p.request)
-		r.Whole, r.Done = whole, done
+		r.Whole = whole
+		r.Done = done
 		if err := wire.CheckSize(r.Bound()); err != nil {
 			o.link.fail(id, err)
 			continue
 		}
 		o.skipSent(&r, p.request.Refs)
 		if r.Push && !o.link.reserve(id, p, r.Bound()) {
+			// The window is full. Send the frame before waiting, since its pushes count too.
 			if err := o.flush(); err != nil {
 				return err
 			}
@@ -76,7 +90,8 @@ func (o *frameSender) send(ctx context.Context, ids []uint64) error {
 // repeated is sent as a whole.
 func (o *frameSender) skipSent(r *wire.Request, push *exchange.Refs) {
 	if sent, ok := o.ahead[r.Range]; ok && sent.push == push {
-		r.Skipped, r.Values = sent.values, r.Values[sent.values:]
+		r.Skipped = sent.values
+		r.Values = r.Values[sent.values:]
 		delete(o.ahead, r.Range)
 	}
 	if r.Ahead {
@@ -84,6 +99,8 @@ func (o *frameSender) skipSent(r *wire.Request, push *exchange.Refs) {
 	}
 }
 
+// encode returns the wire form of a request. Values that must stay float32 are sent as wire.Masked, which is exact too,
+// but leaves out zeros.
 func (o *frameSender) encode(id uint64, r *exchange.Request) wire.Request {
 	encoding := o.link.client.config.Encoding
 	if encoding == wire.F32 || slices.Contains(o.link.client.config.Exact, r.Range) {
@@ -92,8 +109,22 @@ func (o *frameSender) encode(id uint64, r *exchange.Request) wire.Request {
 	if !r.Push {
 		encoding = encoding.Pulled()
 	}
-	return wire.Request{ID: id, Job: o.link.client.job, Range: r.Range, Worker: r.Worker, Term: r.Term, Others: r.Others, Round: r.Round, Push: r.Push,
-		Ahead: r.Ahead, Encoding: encoding, Offsets: r.Offsets, Values: r.Change, Rows: r.Rows, Loss: r.Loss}
+	return wire.Request{
+		ID:       id,
+		Job:      o.link.client.job,
+		Range:    r.Range,
+		Worker:   r.Worker,
+		Term:     r.Term,
+		Others:   r.Others,
+		Round:    r.Round,
+		Push:     r.Push,
+		Ahead:    r.Ahead,
+		Encoding: encoding,
+		Offsets:  r.Offsets,
+		Values:   r.Change,
+		Rows:     r.Rows,
+		Loss:     r.Loss,
+	}
 }
 
 // flush sends the frame, if there is anything in it.
@@ -109,7 +140,8 @@ func (o *frameSender) flush() error {
 		}
 	}
 	clear(o.frame.Requests)
-	o.frame.Requests, o.bytes = o.frame.Requests[:0], 0
+	o.frame.Requests = o.frame.Requests[:0]
+	o.bytes = 0
 	return err
 }
 

@@ -10,22 +10,22 @@ import (
 	"parley/internal/process/panics"
 )
 
-// maxQueuedBytes bounds the queued requests of a stream and their responses. Beyond it the stream is not
-// read.
+// maxQueuedBytes bounds the queued requests of a stream and their responses. Beyond it the stream is not read. It
+// equals a client's window of unacknowledged pushes (package psclient).
 const maxQueuedBytes = 64 << 20
 
-// rangeDispatcher processes the requests of one stream concurrently across ranges, and in order within each
+// rangeDispatcher processes the requests of one trainer's stream concurrently across ranges, and in order within each
 // range. So the rounds that a worker's pushes complete are applied on all cores while the stream is read.
-// Only the stream's reader calls enqueue and runInline.
+// Server.Exchange makes one for each stream, and only its goroutine, the stream's reader, calls enqueue and runInline.
 type rangeDispatcher struct {
-	server *Server
-	out    *replyQueue
-	room   *semaphore.Weighted // in bytes
-	group  panics.WaitGroup
-	next   *rangeRequest // the stream's reader decodes into this, until enqueue takes it
+	server *Server             // handles each request
+	out    *replyQueue         // takes the stream's replies
+	room   *semaphore.Weighted // the bytes that queued requests may still take, of maxQueuedBytes
+	group  panics.WaitGroup    // the goroutines in serveQueue
+	next   *rangeRequest       // the stream's reader decodes into this, until enqueue takes it
 	mu     struct {
 		sync.Mutex
-		waiting map[*hostedRange][]*rangeRequest // the queue of each range that has a goroutine in work
+		waiting map[*hostedRange][]*rangeRequest // a range has a queue here exactly while a goroutine serves it
 		last    rangeName                        // the range of the latest request
 	}
 }
@@ -56,55 +56,56 @@ func (l *rangeDispatcher) enqueue(ctx context.Context) error {
 	x := l.next
 	l.next = new(rangeRequest)
 	if err := l.room.Acquire(ctx, x.weight()); err != nil {
-		x.r.Hold().Release()
+		x.request.Hold().Release()
 		return context.Cause(ctx)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	steps, busy := l.mu.waiting[x.h]
-	l.mu.waiting[x.h] = append(steps, x)
+	requests, busy := l.mu.waiting[x.hosted]
+	l.mu.waiting[x.hosted] = append(requests, x)
 	if !busy {
-		l.group.Go(func() { l.work(x.h) })
+		l.group.Go(func() { l.serveQueue(x.hosted) })
 	}
 	return nil
 }
 
-// work handles the queued requests of a range until its queue is empty.
-func (l *rangeDispatcher) work(h *hostedRange) {
+// serveQueue handles the queued requests of a range until its queue is empty.
+func (l *rangeDispatcher) serveQueue(h *hostedRange) {
 	for {
 		l.mu.Lock()
-		steps := l.mu.waiting[h]
-		if len(steps) == 0 {
+		requests := l.mu.waiting[h]
+		if len(requests) == 0 {
 			delete(l.mu.waiting, h)
 			l.mu.Unlock()
 			return
 		}
 		l.mu.waiting[h] = nil
 		l.mu.Unlock()
-		for _, x := range steps {
+		for _, x := range requests {
 			l.server.handle(x, l.out)
 			l.room.Release(x.weight())
 		}
 	}
 }
 
-// weight is the bytes of a request, or of the response to it where that is more.
+// weight returns the bytes of a request, or of the response to it where that is more. It is capped, so that the largest
+// request still fits into an empty queue.
 func (x *rangeRequest) weight() int64 {
-	bytes := x.r.Bound()
-	if !x.r.Push {
-		bytes = max(bytes, 4*len(x.r.Offsets)*x.h.floats)
+	bytes := x.request.Bound()
+	if !x.request.Push {
+		bytes = max(bytes, 4*len(x.request.Offsets)*x.hosted.floats)
 	}
 	return int64(min(bytes, maxQueuedBytes))
 }
 
-// runInline reports whether the reader should process the next request itself, because it is small or no
-// other range has work. Waking a goroutine takes time, and another core would have to fetch the data that
-// this one has just read.
+// runInline reports whether the reader should process the next request itself, which it does if no range has
+// queued work, and the request is small or is for the same range as the last one. Waking a goroutine takes time, and
+// another core would have to fetch the data that this one has just read.
 func (l *rangeDispatcher) runInline(small bool) bool {
-	of := rangeName{l.next.h.job, l.next.r.Range}
+	of := rangeName{l.next.hosted.job, l.next.request.Range}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	alone := of == l.mu.last
+	sameRange := of == l.mu.last
 	l.mu.last = of
-	return len(l.mu.waiting) == 0 && (small || alone)
+	return len(l.mu.waiting) == 0 && (small || sameRange)
 }

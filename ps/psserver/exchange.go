@@ -16,6 +16,10 @@ import (
 	"parley/ps"
 )
 
+// This file serves pulls and pushes. Each trainer has one stream to the server, whose frames carry one or more
+// requests. Exchange reads them, admit finds the range of each, and handle passes it to that range under its lock.
+// Replies go through the stream's replyQueue, so no goroutine waits for the network while it holds a range's lock.
+
 // Register adds the services of parameter servers.
 func Register(r grpc.ServiceRegistrar, s *Server) {
 	parleyv1.RegisterParametersServer(r, s)
@@ -30,15 +34,15 @@ func Register(r grpc.ServiceRegistrar, s *Server) {
 func (s *Server) Exchange(stream grpc.ServerStream) (err error) {
 	out := newReplyQueue()
 	defer out.queue.Close()
-	lanes := newRangeDispatcher(s, out)
-	defer func() { err = cmp.Or(s.recovered(lanes.job(), recover()), err) }()
+	dispatcher := newRangeDispatcher(s, out)
+	defer func() { err = cmp.Or(s.recovered(dispatcher.job(), recover()), err) }()
 	ctx, cancel := context.WithCancelCause(stream.Context())
-	sender := panics.WaitGroup{OnPanic: lanes.group.OnPanic}
+	sender := panics.WaitGroup{OnPanic: dispatcher.group.OnPanic}
 	defer sender.Wait()
 	defer cancel(nil)
 	sender.Go(func() { cancel(out.drain(ctx, stream)) })
 
-	defer lanes.group.Wait()
+	defer dispatcher.group.Wait()
 	receiver := wire.NewReceiver()
 	defer receiver.Close()
 	var frame wire.Frame
@@ -47,14 +51,14 @@ func (s *Server) Exchange(stream grpc.ServerStream) (err error) {
 		out.wait(ctx, maxReplyQueueBytes)
 		err := stream.RecvMsg(&frame)
 		if errors.Is(err, io.EOF) {
-			lanes.group.Wait()
+			dispatcher.group.Wait()
 			out.wait(ctx, 0)
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		if err := s.handleAll(ctx, receiver, &frame, lanes); err != nil {
+		if err := s.handleAll(ctx, receiver, &frame, dispatcher); err != nil {
 			return err
 		}
 		frame.Release()
@@ -71,31 +75,34 @@ func (s *Server) recovered(job param.JobID, value any) error {
 	return param.Errorf(param.NotOwner, "job %s has failed on this node", job)
 }
 
-// From largeFrameBytes on, the requests of a frame are worth a goroutine for each range.
+// From largeFrameBytes on, the requests of a frame are worth a goroutine for each range. Smaller ones take less time
+// than waking a goroutine saves.
 const largeFrameBytes = 1 << 16
 
 // handleAll steps the ranges with the requests of a frame.
-func (s *Server) handleAll(ctx context.Context, receiver *wire.Receiver, frame *wire.Frame, lanes *rangeDispatcher) error {
+func (s *Server) handleAll(ctx context.Context, receiver *wire.Receiver, frame *wire.Frame,
+	dispatcher *rangeDispatcher) error {
 	n, err := receiver.Open(frame)
 	if err != nil {
 		return err
 	}
+	// A small request to a full-batch range can start a long computation, so several in one frame are not small.
 	small := frame.Size() < largeFrameBytes && (n == 1 || !s.hasFullBatch.Load())
 	for range n {
-		x := lanes.next
-		if err := receiver.Request(frame, &x.r); err != nil {
+		x := dispatcher.next
+		if err := receiver.Request(frame, &x.request); err != nil {
 			return err
 		}
-		x.h = s.admit(receiver, &x.r, lanes.out)
-		if x.h == nil {
+		x.hosted = s.admit(receiver, &x.request, dispatcher.out)
+		if x.hosted == nil {
 			continue
 		}
-		if lanes.runInline(small) {
-			s.handle(x, lanes.out)
+		if dispatcher.runInline(small) {
+			s.handle(x, dispatcher.out)
 			*x = rangeRequest{} // drop its references
 			continue
 		}
-		if err := lanes.enqueue(ctx); err != nil {
+		if err := dispatcher.enqueue(ctx); err != nil {
 			return err
 		}
 	}
@@ -104,8 +111,8 @@ func (s *Server) handleAll(ctx context.Context, receiver *wire.Receiver, frame *
 
 // rangeRequest is a decoded request together with its range.
 type rangeRequest struct {
-	h *hostedRange
-	r wire.Request
+	hosted  *hostedRange // the range or replica that it addresses
+	request wire.Request // its memory belongs to the frame, until its Hold is released
 }
 
 // admit returns the range that a request addresses, and resolves the request's key list and earlier pieces. If that
@@ -121,10 +128,10 @@ func (s *Server) admit(receiver *wire.Receiver, r *wire.Request, out *replyQueue
 	case err != nil:
 		receiver.Forget(r)
 		refuse(err)
-	case unknown || !receiver.Join(r):
+	case unknown || !receiver.Join(r): // the key list or earlier pieces are missing, so the client must send it whole
 		r.Hold().Release()
 		out.put(wire.Reply{ID: r.ID, Unknown: true})
-	case r.Ahead:
+	case r.Ahead: // Join has kept the values of this piece
 		r.Hold().Release()
 	default:
 		return h
@@ -132,14 +139,15 @@ func (s *Server) admit(receiver *wire.Receiver, r *wire.Request, out *replyQueue
 	return nil
 }
 
-// handle steps a range with one request, within the server's memory.
+// handle serves one request. For a push it first checks that the server has the memory, and afterwards tells the memory
+// guard how much the range or its buffers may have grown.
 func (s *Server) handle(x *rangeRequest, out *replyQueue) {
-	if !x.r.Push {
+	if !x.request.Push {
 		s.serveRequest(x, out)
 		return
 	}
 	s.admitPush(x)
-	buffers := growthPerValue * int64(len(x.r.Values))
+	buffers := growthPerValue * int64(len(x.request.Values))
 	if grown := s.serveRequest(x, out); s.memory != nil {
 		s.memory.Grew(max(buffers, grown))
 	}
@@ -148,7 +156,8 @@ func (s *Server) handle(x *rangeRequest, out *replyQueue) {
 // serveRequest passes one request to its range, and returns the number of bytes by which the range has grown. A push
 // may also release the held pulls of other streams. Each response goes to the reply queue of its own request's stream.
 func (s *Server) serveRequest(x *rangeRequest, out *replyQueue) (grown int64) {
-	h, r := x.h, &x.r
+	h := x.hosted
+	r := &x.request
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	defer func() {
@@ -159,9 +168,9 @@ func (s *Server) serveRequest(x *rangeRequest, out *replyQueue) (grown int64) {
 	}()
 	w := responseTarget{out: out, id: r.ID, encoding: r.Encoding, hold: r.Hold()}
 	switch {
-	case h.mu.away != nil:
-		w.reject(h.mu.away)
-	case h.mu.follower != nil && h.mu.follower.gate.BlocksRequests():
+	case h.mu.unavailable != nil:
+		w.reject(h.mu.unavailable)
+	case h.mu.replica != nil && h.mu.replica.gate.BlocksRequests():
 		w.reject(errAwaitingReplica)
 	case h.isReplica.Load():
 		h.serveReplicaLocked(r, w)
@@ -170,10 +179,17 @@ func (s *Server) serveRequest(x *rangeRequest, out *replyQueue) (grown int64) {
 		h.pushLocked(r, out)
 		return h.accountLocked()
 	default:
-		ticket := ps.PullTicket(s.ticket.Add(1))
+		ticket := ps.PullTicket(s.lastTicket.Add(1))
 		h.mu.waiting[ticket] = w
-		h.respondLocked(h.mu.r.Pull(ps.Pull{Worker: r.Worker, Term: r.Term, Round: r.Round, Offsets: r.Offsets,
-			Checked: r.Checked(), Alloc: wire.Floats, Lend: true}, ticket))
+		h.respondLocked(h.mu.core.Pull(ps.Pull{
+			Worker:  r.Worker,
+			Term:    r.Term,
+			Round:   r.Round,
+			Offsets: r.Offsets,
+			Checked: r.Checked(),
+			Alloc:   wire.Floats,
+			Lend:    true,
+		}, ticket))
 	}
 	return 0
 }
@@ -186,44 +202,60 @@ func (h *hostedRange) serveReplicaLocked(r *wire.Request, w responseTarget) {
 	}
 	p := contributionOf(r)
 	h.pushed.Add(4 * int64(len(r.Values)))
-	w.out.put(wire.Reply{ID: r.ID, Refused: h.mu.r.ApplyReplicated(&p)})
+	w.out.put(wire.Reply{ID: r.ID, Refused: h.mu.core.ApplyReplicated(&p)})
 	h.publishProgressLocked()
 }
 
 // digestLocked responds with the digest of the requested columns, split into two 16-bit halves, which float32
 // represents exactly.
 func (h *hostedRange) digestLocked(r *wire.Request, w responseTarget) {
-	if applied := h.mu.r.Applied(); int64(r.Round) != applied {
+	if applied := h.mu.core.Applied(); int64(r.Round) != applied {
 		w.reject(param.Errorf(param.Stale, "this is a replica, which has applied %d updates", applied))
 		return
 	}
-	digest := h.mu.r.Digest(r.Offsets)
+	digest := h.mu.core.Digest(r.Offsets)
 	w.respond(ps.PullResponse{Values: append(wire.Floats(2)[:0], float32(digest>>16), float32(digest&0xffff))})
 }
 
+// contributionOf returns the push of a request. The range releases the request's memory when it is done with it.
 func contributionOf(r *wire.Request) ps.Push {
-	p := ps.Push{Worker: r.Worker, Term: r.Term, Others: r.Others, Round: r.Round, Offsets: r.Offsets, Change: r.Values,
-		Rows: r.Rows, Loss: r.Loss, Checked: r.Checked()}
+	p := ps.Push{
+		Worker:  r.Worker,
+		Term:    r.Term,
+		Others:  r.Others,
+		Round:   r.Round,
+		Offsets: r.Offsets,
+		Change:  r.Values,
+		Rows:    r.Rows,
+		Loss:    r.Loss,
+		Checked: r.Checked(),
+	}
 	if hold := r.Hold(); hold != nil {
 		p.Done = hold.Done
 	}
 	return p
 }
 
+// pushLocked passes a contribution to the range, and does what follows from it: it sends a new update to the replica,
+// acknowledges the push, answers the pulls that waited for a new version, and takes a snapshot that is due. If the
+// range has a replica, the acknowledgement and the answers wait for it.
 func (h *hostedRange) pushLocked(r *wire.Request, out *replyQueue) {
 	h.pushed.Add(4 * int64(len(r.Values)))
-	id, round := r.ID, r.Round // r is used for the next request
-	answers, err := h.mu.r.Push(contributionOf(r))
+	// The acknowledgement may be sent later, when r is in use for another request.
+	id := r.ID
+	round := r.Round
+	answers, err := h.mu.core.Push(contributionOf(r))
 	h.publishProgressLocked()
 	h.replicateLocked()
-	if err != nil || h.mu.follower == nil || h.passPushLocked(round, id, out) {
+	if err != nil || h.mu.replica == nil || h.passPushLocked(round, id, out) {
 		out.put(wire.Reply{ID: id, Refused: err})
 	}
 	h.respondLocked(answers)
 	h.takeSnapshotLocked()
 }
 
-// respondLocked sends responses on their way.
+// respondLocked puts the range's responses to pulls into the reply queues of their streams, or leaves them with the
+// replica's gate.
 func (h *hostedRange) respondLocked(answers []ps.PullResponse) {
 	for _, a := range answers {
 		w, ok := h.mu.waiting[a.Ticket]
@@ -236,12 +268,14 @@ func (h *hostedRange) respondLocked(answers []ps.PullResponse) {
 			continue
 		}
 		h.pulled.Add(4 * int64(len(a.Values)))
-		if a.Err != nil || h.mu.follower == nil || h.passLocked(w, a) {
+		if a.Err != nil || h.mu.replica == nil || h.passLocked(w, a) {
 			w.respond(a)
 		}
 	}
 }
 
+// respond queues the response to a pull, or a rejection if it is too large for a message. Its memory is released once
+// it has been sent.
 func (w responseTarget) respond(a ps.PullResponse) {
 	if a.Err != nil {
 		w.reject(a.Err)

@@ -9,16 +9,21 @@ import (
 	"parley/internal/process/memory"
 )
 
-// A server asks the memory.Guard of its process before large allocations (CheckMemory, Reserve), and tells it of ranges
-// that grow by pushes.
+// This file keeps a server within the memory of its process. The server asks the process's memory.Guard before large
+// allocations (CheckMemory, Reserve), and tells it of ranges that grow by pushes. If there is no memory for a push, the
+// server evicts that job: it drops the job's ranges, and the other jobs go on. The node's agent sets the limit, and
+// calls StopGrowth when the guard finds that a job has outgrown it.
 
-// growthPerValue bounds the bytes that a range and its buffers grow by for a pushed value.
+// growthPerValue is the estimated bound on the bytes that a range and its buffers grow by for a pushed value: four
+// times the value's own. It only decides how soon the guard measures the memory again.
 const growthPerValue = 16
 
 // LimitMemory has the server stay within the memory of a guard. onFull is told of a job that has lost its ranges for lack
 // of memory. LimitMemory is called before the server is used.
 func (s *Server) LimitMemory(node param.NodeID, guard *memory.Guard, onFull func(param.JobID, error)) {
-	s.node, s.memory, s.onFull = node, guard, onFull
+	s.node = node
+	s.memory = guard
+	s.onFull = onFull
 }
 
 // Bytes returns the memory of each job's ranges and replicas.
@@ -36,7 +41,8 @@ func (s *Server) Bytes() map[param.JobID]int64 {
 
 // OutOfMemory returns the error of a job for which the server has no memory. more is what it has asked for, or 0.
 func (s *Server) OutOfMemory(u memory.Usage, job param.JobID, more int64) error {
-	jobs, others := s.Bytes(), int64(0)
+	jobs := s.Bytes()
+	others := int64(0)
 	for id, bytes := range jobs {
 		if id != job {
 			others += bytes
@@ -73,16 +79,20 @@ func (s *Server) StopGrowth(job param.JobID, why error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, h := range s.mu.jobs[job] {
-		h.full.Store(&why)
+		h.outOfMemory.Store(&why)
 	}
 }
 
 // admitPush evicts the job of a push for which there is no memory.
 func (s *Server) admitPush(x *rangeRequest) {
-	if why := x.h.full.Load(); why != nil {
-		s.evict(x.h.job, *why)
-	} else if err := s.CheckMemory(x.h.job, x.h.pendingKeyBytes.Load()*int64(len(x.r.Offsets))); err != nil {
-		s.evict(x.h.job, err)
+	h := x.hosted
+	if why := h.outOfMemory.Load(); why != nil {
+		s.evict(h.job, *why)
+		return
+	}
+	needed := h.pendingKeyBytes.Load() * int64(len(x.request.Offsets))
+	if err := s.CheckMemory(h.job, needed); err != nil {
+		s.evict(h.job, err)
 	}
 }
 
@@ -94,7 +104,8 @@ func (s *Server) evict(job param.JobID, why error) {
 	s.mu.Lock()
 	ranges := s.mu.jobs[job]
 	if ranges != nil {
-		s.mu.jobs[job], s.mu.evicted[job] = map[param.RangeID]*hostedRange{}, err
+		s.mu.jobs[job] = map[param.RangeID]*hostedRange{}
+		s.mu.evicted[job] = err
 	}
 	s.mu.Unlock()
 	for _, h := range ranges {
@@ -105,7 +116,10 @@ func (s *Server) evict(job param.JobID, why error) {
 // reclaimSoon frees the memory of dropped ranges of so many bytes, once the work on them has ended. An idle server
 // would collect no garbage for minutes, and the next job's ranges would come on top.
 func reclaimSoon(bytes int64) {
-	const worthwhile, delay = 64 << 20, 500 * time.Millisecond
+	const (
+		worthwhile = 64 << 20               // bytes; fewer are not worth a garbage collection
+		delay      = 500 * time.Millisecond // lets the requests that still refer to the ranges end
+	)
 	if bytes >= worthwhile {
 		time.AfterFunc(delay, memory.Reclaim)
 	}
@@ -113,7 +127,7 @@ func reclaimSoon(bytes int64) {
 
 // accountLocked notes the memory of the range, and returns by how much it has grown.
 func (h *hostedRange) accountLocked() int64 {
-	bytes := h.mu.r.Bytes()
-	h.pendingKeyBytes.Store(h.mu.r.PendingKeyBytes())
+	bytes := h.mu.core.Bytes()
+	h.pendingKeyBytes.Store(h.mu.core.PendingKeyBytes())
 	return max(0, bytes-h.bytes.Swap(bytes))
 }

@@ -5,12 +5,16 @@ import (
 	"parley/ps"
 )
 
+// This file moves ranges between servers, on the orders that the node's agent passes on. The old server calls Yield,
+// and the agent sends the result to the new one, which calls Adopt. The old server then calls Forget, or CancelMove if
+// the move has failed. Meanwhile requests are rejected with NotOwner, and clients retry them.
+
 // RangeTransfer is the state of a range that is sent to another server, for a move or a replica.
 type RangeTransfer struct {
-	Spec     ps.Spec
-	Era      int
-	Pass     string // of the job
-	Handover *ps.Handover
+	Spec     ps.Spec      // the range's configuration
+	Era      int          // the era that it belongs to
+	Pass     string       // the job's access token (Server.Protect)
+	Handover *ps.Handover // its parameters and the round in progress
 }
 
 // Yield takes a range out of service and returns its state, for a move. CancelMove undoes that, and Forget
@@ -25,8 +29,8 @@ func (s *Server) Yield(job param.JobID, id param.RangeID) (*RangeTransfer, error
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	// The range stays on this server, and counts toward its memory, until Forget completes the move.
-	h.retireLocked(moved(job, id))
-	return &RangeTransfer{Spec: h.mu.r.Spec(), Era: h.era, Pass: pass, Handover: h.mu.r.Handover()}, nil
+	h.retireLocked(movedError(job, id))
+	return &RangeTransfer{Spec: h.mu.core.Spec(), Era: h.era, Pass: pass, Handover: h.mu.core.Handover()}, nil
 }
 
 // copyable returns a range if there is memory for a copy of it.
@@ -38,14 +42,14 @@ func (s *Server) copyable(job param.JobID, id param.RangeID) (*hostedRange, erro
 	return h, s.CheckMemory(job, h.bytes.Load())
 }
 
-func moved(job param.JobID, id param.RangeID) error {
+func movedError(job param.JobID, id param.RangeID) error {
 	return param.Errorf(param.NotOwner, "range %d of job %s is moving to another node", id, job)
 }
 
 // CancelMove puts a yielded range back into service.
 func (s *Server) CancelMove(job param.JobID, id param.RangeID) {
 	if h, err := s.findRange(job, id); err == nil {
-		h.locked(func() { h.mu.away = nil })
+		h.locked(func() { h.mu.unavailable = nil })
 		h.moving.Store(false)
 	}
 }
@@ -63,18 +67,21 @@ func (s *Server) Adopt(job param.JobID, era int, r *ps.Range) error {
 	return s.adopt(job, r.Spec().ID, era, r)
 }
 
+// adopt puts a range or replica into service under an id. It replaces one that is here already, unless that is of the
+// same era and has applied more updates.
 func (s *Server) adopt(job param.JobID, id param.RangeID, era int, r *ps.Range) error {
 	old, err := s.findRange(job, id)
 	if err != nil {
 		return s.install(job, id, era, r)
 	}
-	if old.era == era && old.applied() > r.Applied() { // a copy has taken its place meanwhile
-		return param.Errorf(param.Stale, "range %d of job %s is already on this node, in a newer state than the incoming one", id, job)
+	if old.era == era && old.applied() > r.Applied() { // such as a replica that was promoted meanwhile
+		return param.Errorf(param.Stale,
+			"range %d of job %s is already on this node, in a newer state than the incoming one", id, job)
 	}
 	if err := s.install(job, id, era, r); err != nil {
 		return err
 	}
-	old.retire(moved(job, id)) // nobody has missed it; what waits for it is asked again
+	old.retire(movedError(job, id)) // clients retry the requests that wait for it
 	return nil
 }
 
@@ -98,5 +105,5 @@ func (s *Server) install(job param.JobID, id param.RangeID, era int, r *ps.Range
 func (h *hostedRange) applied() int64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.mu.r.Applied()
+	return h.mu.core.Applied()
 }

@@ -13,10 +13,16 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// readPiece is the number of weights in one message of Read: 1 MB.
+// This file serves the gRPC call Read, with which psclient fetches weights for evaluating and saving a model. Unlike a
+// pull, it belongs to no worker or round, and returns only the weights, without the optimizer's state.
+
+// readPiece is the number of weights in one message of Read. At 1 MiB, a message is large enough for its overhead not
+// to matter, and below gRPC's default limit of 4 MiB.
 const readPiece = 1 << 18
 
-// Read streams the weights of a range at its current version, or of some of its keys.
+// Read streams weights of a range at its current version. The request asks for one of these: the stored columns among
+// the keys Lo to Hi-1, the result of a full-batch method (ps.ResultState), the columns at some offsets, or else all
+// weights. Except in the first case there is at least one reply, which tells the version.
 func (s *Server) Read(r *parleyv1.ReadRequest, stream grpc.ServerStreamingServer[parleyv1.ReadReply]) (err error) {
 	h, err := s.authorizedRange(param.JobID(r.GetJob()), param.RangeID(r.GetRange()))
 	if err != nil {
@@ -38,7 +44,8 @@ func (s *Server) Read(r *parleyv1.ReadRequest, stream grpc.ServerStreamingServer
 	}
 	for first := true; first || len(weights) > 0; first = false {
 		n := min(readPiece, len(weights))
-		if err := stream.Send(&parleyv1.ReadReply{Version: uint64(version), Weights: buffer.View[byte](weights[:n])}); err != nil {
+		reply := &parleyv1.ReadReply{Version: uint64(version), Weights: buffer.View[byte](weights[:n])}
+		if err := stream.Send(reply); err != nil {
 			return err
 		}
 		weights = weights[n:]
@@ -46,22 +53,30 @@ func (s *Server) Read(r *parleyv1.ReadRequest, stream grpc.ServerStreamingServer
 	return nil
 }
 
-// sendStored streams the columns that the range holds of some keys. It copies only a piece at a time, and the client checks that
-// all are of one version.
+// sendStored streams those of the range's stored columns (ps.Range.Stored) that begin within keys, with their offsets.
+// It copies only a piece at a time, and the client checks that all are of one version.
 func (h *hostedRange) sendStored(stream grpc.ServerStreamingServer[parleyv1.ReadReply], keys param.Span) error {
 	var stored []uint32
-	h.locked(func() { stored = h.mu.r.Stored() })
-	spec := h.mu.r.Spec() // which never changes
-	below := func(key param.Key) int {
-		return sort.Search(len(stored), func(i int) bool { return spec.Span.Lo+param.Key(stored[i])*param.Key(spec.Width) >= key })
+	h.locked(func() { stored = h.mu.core.Stored() })
+	spec := h.mu.core.Spec()           // which never changes
+	below := func(key param.Key) int { // returns the number of stored columns that begin below a key
+		return sort.Search(len(stored), func(i int) bool {
+			return spec.Span.Lo+param.Key(stored[i])*param.Key(spec.Width) >= key
+		})
 	}
-	for offsets := range slices.Chunk(stored[below(min(keys.Lo, keys.Hi)):below(keys.Hi)], max(1, readPiece/(1+spec.Width))) {
+	wanted := stored[below(min(keys.Lo, keys.Hi)):below(keys.Hi)]
+	for offsets := range slices.Chunk(wanted, max(1, readPiece/(1+spec.Width))) { // a column takes its offset too
 		weights, version, err := h.read(offsets, false)
 		if err != nil {
 			return rpc.Error(err)
 		}
-		reply := &parleyv1.ReadReply{Version: uint64(version), Weights: buffer.View[byte](weights), Offsets: offsets,
-			Lo: uint64(spec.Span.Lo), Width: uint32(spec.Width)}
+		reply := &parleyv1.ReadReply{
+			Version: uint64(version),
+			Weights: buffer.View[byte](weights),
+			Offsets: offsets,
+			Lo:      uint64(spec.Span.Lo),
+			Width:   uint32(spec.Width),
+		}
 		if err := stream.Send(reply); err != nil {
 			return err
 		}
@@ -69,16 +84,17 @@ func (h *hostedRange) sendStored(stream grpc.ServerStreamingServer[parleyv1.Read
 	return nil
 }
 
-// read returns the weights of some keys, or of all, or the result of the method.
+// read returns a copy of the weights of some columns, or of all if there are no offsets. With result, it returns the
+// result of the range's method instead.
 func (h *hostedRange) read(offsets []uint32, result bool) (weights []float32, version param.Version, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if result {
-		return h.mu.r.Result(), h.mu.r.Version(), nil
+		return h.mu.core.Result(), h.mu.core.Version(), nil
 	}
 	if len(offsets) == 0 {
-		return h.mu.r.Weights(nil), h.mu.r.Version(), nil
+		return h.mu.core.Weights(nil), h.mu.core.Version(), nil
 	}
-	weights, err = h.mu.r.Values(offsets)
-	return weights, h.mu.r.Version(), err
+	weights, err = h.mu.core.Values(offsets)
+	return weights, h.mu.core.Version(), err
 }

@@ -9,15 +9,22 @@ import (
 	"parley/ps"
 )
 
+// This file replicates ranges, for jobs with run.replicas: 2. On the server of the primary, the node's agent calls
+// BeginReplica, sends the range's state to another server, which calls AdoptReplica, and then calls AttachReplica. From
+// then on the primary sends each update to the replica, and holds back responses until the replica has acknowledged
+// what they reveal (ps.ReplicationGate). If the primary's server fails, Promote puts the replica in its place.
+//
+// A view numbers the successive replicas of a range, and is part of a replica's id (param.RangeID.Copy).
+
 // replicaLink is the primary's state for the replica of one range.
 type replicaLink struct {
-	gate      ps.ReplicationGate[deferredResponse]
-	client    ReplicaClient // nil until the replica is on its server
-	queue     []ps.Push     // updates that wait for client to be set
-	ready     func(error)
-	notified  bool      // ready was called
-	comparing bool      // a digest request to the replica is in flight
-	compare   time.Time // the earliest time of the next comparison
+	gate           ps.ReplicationGate[deferredResponse] // holds the responses that wait for the replica
+	client         ReplicaClient                        // nil until the replica is on its server
+	queue          []ps.Push                            // updates that wait for client to be set
+	ready          func(error)                          // the callback of AttachReplica
+	notified       bool                                 // notifyReady has called ready
+	comparing      bool                                 // a digest request to the replica is in flight
+	nextComparison time.Time                            // the earliest time of the next digest request
 }
 
 // ReplicaClient sends updates to the server of a replica, in order.
@@ -31,7 +38,7 @@ type ReplicaClient interface {
 }
 
 // A range compares digests with its replica at most once per compareEvery, and spends at most 1/compareShare of its
-// time on computing them.
+// time on computing them. Replicas differ only through a bug or a hardware fault, so the check is kept cheap.
 const (
 	compareEvery = time.Second
 	compareShare = 200
@@ -39,15 +46,19 @@ const (
 
 // deferredResponse is a response that waits for the replica's acknowledgement.
 type deferredResponse struct {
-	send   func()
-	reject func(error)
+	send   func()      // sends the response
+	reject func(error) // sends an error instead, if the range is retired first
 }
 
+// errAwaitingReplica rejects the requests to a range that must send no response before its replica is ready.
 var errAwaitingReplica = param.Errorf(param.NotOwner, "the range has just moved here and is waiting for its replica")
 
 // ReplicaOptions say how a replica is created.
 type ReplicaOptions struct {
-	Whole bool // the range has sent no response from this server yet
+	// Whole is for a range that has just moved here and has sent no response yet. It rejects requests until the replica
+	// has caught up, and the replica also gets the previous version. So the replica can take over at once, and not only
+	// after the next update.
+	Whole bool
 }
 
 // BeginReplica returns the state of a range for a new replica on another server, and records all updates from
@@ -55,7 +66,8 @@ type ReplicaOptions struct {
 //
 // ctx has to end before the replica is detached or another one begins. A call that is late, as after waiting for a long
 // round, then leaves the range alone. The same holds for AttachReplica.
-func (s *Server) BeginReplica(ctx context.Context, job param.JobID, id param.RangeID, how ReplicaOptions) (*RangeTransfer, *ps.FrozenRange, error) {
+func (s *Server) BeginReplica(ctx context.Context, job param.JobID, id param.RangeID,
+	how ReplicaOptions) (*RangeTransfer, *ps.FrozenRange, error) {
 	h, err := s.copyable(job, id)
 	if err != nil {
 		return nil, nil, err
@@ -67,32 +79,35 @@ func (s *Server) BeginReplica(ctx context.Context, job param.JobID, id param.Ran
 		return nil, nil, context.Cause(ctx)
 	}
 	h.detachReplicaLocked()
-	if err := h.mu.r.CheckNoRequests(); how.Whole && err != nil {
+	if err := h.mu.core.CheckNoRequests(); how.Whole && err != nil {
 		return nil, nil, err
 	}
-	h.mu.follower = &replicaLink{}
+	h.mu.replica = &replicaLink{}
 	if how.Whole {
-		h.mu.follower.gate.MarkFresh()
+		h.mu.replica.gate.MarkFresh()
 	}
-	h.mu.r.SetReplicating(true)
-	return &RangeTransfer{Spec: h.mu.r.Spec(), Era: h.era, Pass: pass, Handover: h.mu.r.ReplicaState(nil, how.Whole)}, h.mu.r.Freeze(0), nil
+	h.mu.core.SetReplicating(true)
+	handover := h.mu.core.ReplicaState(nil, how.Whole)
+	return &RangeTransfer{Spec: h.mu.core.Spec(), Era: h.era, Pass: pass, Handover: handover}, h.mu.core.Freeze(0), nil
 }
 
 // AttachReplica starts sending updates to a replica that is now on its server. ready is called when the
 // replica can take over, or with an error when it cannot follow. It is called again, with a param.Corrupt
 // error, if the two diverge.
-func (s *Server) AttachReplica(ctx context.Context, job param.JobID, id param.RangeID, copier ReplicaClient, ready func(error)) error {
+func (s *Server) AttachReplica(ctx context.Context, job param.JobID, id param.RangeID, client ReplicaClient,
+	ready func(error)) error {
 	h, err := s.findRange(job, id)
 	if err != nil {
 		return err
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	f := h.mu.follower
+	f := h.mu.replica
 	if f == nil || ctx.Err() != nil {
 		return param.Errorf(param.Stale, "range %d of job %s no longer has a replica", id, job)
 	}
-	f.client, f.ready = copier, ready
+	f.client = client
+	f.ready = ready
 	for _, p := range f.queue {
 		h.sendUpdateLocked(f, p)
 	}
@@ -117,10 +132,11 @@ func (s *Server) DetachReplica(job param.JobID, id param.RangeID) {
 	}
 }
 
+// detachReplicaLocked stops replicating, and sends the responses that have waited for the replica.
 func (h *hostedRange) detachReplicaLocked() {
-	f := h.mu.follower
-	h.mu.follower = nil
-	h.mu.r.SetReplicating(false)
+	f := h.mu.replica
+	h.mu.replica = nil
+	h.mu.core.SetReplicating(false)
 	if f != nil {
 		for _, a := range f.gate.Drop() {
 			a.send()
@@ -130,29 +146,33 @@ func (h *hostedRange) detachReplicaLocked() {
 
 // replicateLocked sends the range's new updates to its replica.
 func (h *hostedRange) replicateLocked() {
-	f := h.mu.follower
+	f := h.mu.replica
 	if f == nil {
 		return
 	}
-	shipped := h.mu.r.DrainUpdates()
-	for _, p := range shipped {
+	updates := h.mu.core.DrainUpdates()
+	for _, p := range updates {
 		if f.client == nil {
 			f.queue = append(f.queue, p)
 		} else {
 			h.sendUpdateLocked(f, p)
 		}
 	}
-	if f.client != nil && len(shipped) > 0 && !f.comparing && time.Now().After(f.compare) {
-		h.compareLocked(f, shipped[len(shipped)-1].Offsets)
+	if f.client != nil && len(updates) > 0 && !f.comparing && time.Now().After(f.nextComparison) {
+		h.compareLocked(f, updates[len(updates)-1].Offsets)
 	}
 }
 
-// compareLocked looks whether the replica has the same values as the range in the columns that have just changed.
+// compareLocked checks that the replica has the same values as the range in the columns that have just changed. The
+// request follows the updates on the same stream, so the replica answers it in the same state.
 func (h *hostedRange) compareLocked(f *replicaLink, offsets []uint32) {
-	r, began := h.mu.r, time.Now()
-	id, applied, digest := r.Spec().ID, r.Applied(), r.Digest(offsets)
+	r := h.mu.core
+	began := time.Now()
+	id := r.Spec().ID
+	applied := r.Applied()
+	digest := r.Digest(offsets)
 	f.comparing = true
-	f.compare = time.Now().Add(max(compareEvery, compareShare*time.Since(began)))
+	f.nextComparison = time.Now().Add(max(compareEvery, compareShare*time.Since(began)))
 	f.client.Digest(offsets, applied, func(other uint32, err error) {
 		h.locked(func() { f.comparing = false })
 		if err == nil && other != digest {
@@ -166,11 +186,11 @@ func (h *hostedRange) sendUpdateLocked(f *replicaLink, p ps.Push) {
 	f.client.Send(p, func(err error) { h.acknowledge(f, number, err) })
 }
 
-// acknowledge takes the replica's response to a change.
+// acknowledge takes the replica's response to the update with the given number. It ignores a link that was detached.
 func (h *hostedRange) acknowledge(f *replicaLink, number int64, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.mu.follower != f {
+	if h.mu.replica != f {
 		return
 	}
 	if err == nil { // otherwise responses wait until the replica is detached
@@ -183,13 +203,19 @@ func (h *hostedRange) acknowledge(f *replicaLink, number int64, err error) {
 
 // passLocked reports whether the response to a pull may be given now. Else it waits for the replica.
 func (h *hostedRange) passLocked(w responseTarget, a ps.PullResponse) bool {
-	return h.mu.follower.gate.Pass(deferredResponse{func() { w.respond(a) }, func(err error) { a.Drop(); w.reject(err) }})
+	return h.mu.replica.gate.Pass(deferredResponse{
+		send: func() { w.respond(a) },
+		reject: func(err error) {
+			a.Drop()
+			w.reject(err)
+		},
+	})
 }
 
 // passPushLocked is passLocked for the acknowledgement of a contribution.
 func (h *hostedRange) passPushLocked(round param.Round, id uint64, out *replyQueue) bool {
 	tell := func(err error) { out.put(wire.Reply{ID: id, Refused: err}) }
-	return h.mu.follower.gate.PassPush(h.mu.r, round, deferredResponse{func() { tell(nil) }, tell})
+	return h.mu.replica.gate.PassPush(h.mu.core, round, deferredResponse{func() { tell(nil) }, tell})
 }
 
 // passFence reports whether a fence may be confirmed now. If not, it calls done once the replica has all updates.
@@ -197,7 +223,7 @@ func (h *hostedRange) passPushLocked(round param.Round, id uint64, out *replyQue
 func (h *hostedRange) passFence(done func(error)) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.mu.follower == nil || h.mu.follower.gate.Pass(deferredResponse{func() { done(nil) }, done})
+	return h.mu.replica == nil || h.mu.replica.gate.Pass(deferredResponse{func() { done(nil) }, done})
 }
 
 // AdoptReplica installs the replica of a range whose primary is on another server.
@@ -222,13 +248,15 @@ func (s *Server) Promote(job param.JobID, copies []param.RangeID, terms []param.
 	return err
 }
 
+// promote moves replicas to the ids of their ranges, all or none. It also returns the ranges that had these ids here.
 func (s *Server) promote(job param.JobID, copies []param.RangeID) (promoted, replaced []*hostedRange, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	ranges := s.mu.jobs[job]
 	for _, id := range copies {
 		if ranges[id] == nil {
-			return nil, nil, param.Errorf(param.NotOwner, "the replica of range %d of job %s is not on this node", id.Original(), job)
+			return nil, nil, param.Errorf(param.NotOwner, "the replica of range %d of job %s is not on this node",
+				id.Original(), job)
 		}
 	}
 	for _, id := range copies {

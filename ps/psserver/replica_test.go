@@ -9,7 +9,7 @@ import (
 	"parley/ps"
 )
 
-// remoteReplica is a copier that speaks with a real server, whose copy may have other values than it was sent.
+// remoteReplica is a client that speaks with a real server, whose copy may have other values than it was sent.
 type remoteReplica struct {
 	*stream
 	id      param.RangeID

@@ -8,6 +8,10 @@ import (
 	"parley/ps"
 )
 
+// This file is how the server of a primary range talks to that of its replica. It uses the same requests as workers do,
+// addressed to the replica's id: an update travels as a push, and a request for a digest as a pull. The other end is
+// hostedRange.serveReplicaLocked. The node's agent passes the client to Server.AttachReplica.
+
 // RequestSender sends requests to the servers of a job. psclient.Client implements it.
 type RequestSender interface {
 	Send(ctx context.Context, requests []*exchange.Request, reply func(exchange.Reply))
@@ -21,20 +25,33 @@ func NewReplicaClient(ctx context.Context, requests RequestSender, id param.Rang
 
 // rpcReplicaClient implements ReplicaClient over a RequestSender.
 type rpcReplicaClient struct {
-	ctx      context.Context
-	requests RequestSender
-	id       param.RangeID
+	ctx      context.Context // ends when the replica is detached
+	requests RequestSender   // routes to the replica's server, and retries
+	id       param.RangeID   // the id of the replica, which differs from that of its range
 }
 
 // Send implements ReplicaClient.
 func (c *rpcReplicaClient) Send(p ps.Push, done func(error)) {
-	c.requests.Send(c.ctx, []*exchange.Request{{Range: c.id, Worker: p.Worker, Term: p.Term, Others: p.Others, Round: p.Round, Push: true,
-		Offsets: p.Offsets, Change: p.Change, Rows: p.Rows, Loss: p.Loss}}, func(r exchange.Reply) { done(r.Err) })
+	update := &exchange.Request{
+		Range:   c.id,
+		Worker:  p.Worker,
+		Term:    p.Term,
+		Others:  p.Others,
+		Round:   p.Round,
+		Push:    true,
+		Offsets: p.Offsets,
+		Change:  p.Change,
+		Rows:    p.Rows,
+		Loss:    p.Loss,
+	}
+	c.requests.Send(c.ctx, []*exchange.Request{update}, func(r exchange.Reply) { done(r.Err) })
 }
 
-// Digest implements ReplicaClient.
+// Digest implements ReplicaClient. The pull's round is the number of updates. The response has the two 16-bit halves of
+// the checksum, since a float32 represents these exactly.
 func (c *rpcReplicaClient) Digest(offsets []uint32, applied int64, tell func(uint32, error)) {
-	c.requests.Send(c.ctx, []*exchange.Request{{Range: c.id, Round: param.Round(applied), Offsets: offsets}}, func(r exchange.Reply) {
+	pull := &exchange.Request{Range: c.id, Round: param.Round(applied), Offsets: offsets}
+	c.requests.Send(c.ctx, []*exchange.Request{pull}, func(r exchange.Reply) {
 		if r.Err == nil && len(r.Values) != 2 {
 			r.Err = param.Errorf(param.Invalid, "invalid replica checksum of %d values", len(r.Values))
 		}

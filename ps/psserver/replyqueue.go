@@ -13,16 +13,22 @@ import (
 
 // maxReplyQueueBytes is the size of a stream's queued replies above which the server stops reading its requests. Pushes
 // on other streams can still add responses to held pulls, but only to those that were already read.
+//
+// The limit bounds the memory that a slow trainer can tie up, and still leaves dozens of full frames to keep the
+// connection busy.
 const maxReplyQueueBytes = 64 << 20
 
-// frameBytes is the size up to which several replies are packed into one frame.
+// frameBytes is the size up to which several replies are packed into one frame. Packing saves the cost of a message for
+// each small reply, and the limit keeps the first from waiting long for the rest. A larger reply gets its own frame.
 const frameBytes = 1 << 20
 
-// replyQueue holds the replies that wait to be sent on a stream. put never blocks.
+// replyQueue holds the replies that wait to be sent on one trainer's stream. Any goroutine may call put, which never
+// blocks, so it can be called under the lock of a range. Server.Exchange runs drain on a goroutine of its own, and
+// calls wait before it reads more requests.
 type replyQueue struct {
-	queue *rpc.Queue[wire.Reply]
-	bytes atomic.Int64  // in the queue
-	room  chan struct{} // capacity 1: bytes has shrunk
+	queue *rpc.Queue[wire.Reply] // the replies, in order
+	bytes atomic.Int64           // an upper bound on the encoded size of those that have not been sent
+	room  chan struct{}          // signaled when bytes shrinks; capacity 1, since there is one waiter
 }
 
 func newReplyQueue() *replyQueue {
@@ -54,7 +60,8 @@ func (o *replyQueue) drain(ctx context.Context, stream grpc.ServerStream) error 
 // send sends replies, several in one frame as long as they are small.
 func (o *replyQueue) send(stream grpc.ServerStream, frame *wire.Frame, items []wire.Reply) error {
 	for len(items) > 0 {
-		n, bytes := 1, items[0].Bound()
+		n := 1
+		bytes := items[0].Bound()
 		for n < len(items) && bytes+items[n].Bound() <= frameBytes {
 			bytes += items[n].Bound()
 			n++

@@ -1,11 +1,3 @@
-// Package psserver is the parameter server's gRPC service. It drives the ranges of package ps.
-//
-// The main type is Server. Trainers pull from its ranges and push to them. The node's agent creates, fences,
-// moves, replicates and drops ranges on the coordinator's orders. The Server owns the ranges' locks, the
-// streams and the pending responses. It rejects jobs that do not fit in memory (memory.go).
-//
-// A Server is safe for concurrent use. Each range has its own lock, under which no I/O is done. Applying a round may
-// hold it for minutes, so methods that serve the whole node (Status, Holdings, Drop, eviction) never wait for it.
 package psserver
 
 import (
@@ -22,26 +14,31 @@ import (
 	"parley/ps"
 )
 
-// Server holds the ranges of this node. They may be of any number of jobs.
+// Server holds the ranges of this node, which may be of any number of jobs. This file has its table of ranges, and the
+// calls with which the node's agent creates, fences and drops them. Trainers reach the ranges through Exchange.
 type Server struct {
 	parleyv1.UnimplementedParametersServer
 	// OnPanic gets the panics of a job's requests, and has to fail the job. It may be called with the lock of a range.
 	// It is set before the server is used; the default panics again.
 	OnPanic func(param.JobID, *panics.Panic)
 
-	ticket atomic.Uint64
+	// lastTicket is the ps.PullTicket of the latest pull.
+	lastTicket atomic.Uint64
 	// hasFullBatch says that the server has had a full-batch range, where a small request can start a long computation.
 	hasFullBatch atomic.Bool
-	node         param.NodeID  // this field and the next two are set by LimitMemory
-	memory       *memory.Guard // nil: there is no limit
-	onFull       func(param.JobID, error)
-	mu           struct {
+
+	// LimitMemory sets these.
+	node   param.NodeID             // the name of this node, for errors
+	memory *memory.Guard            // nil if there is no limit
+	onFull func(param.JobID, error) // is told of a job that loses its ranges for lack of memory
+
+	mu struct {
 		sync.Mutex
-		jobs    map[param.JobID]map[param.RangeID]*hostedRange
-		eras    map[param.JobID]int    // of the last Create
-		passes  map[param.JobID]string // see Protect
-		evicted map[param.JobID]error  // why jobs have lost their ranges here
-		dropped []*hostedRange         // dropped replicas that are still computing, which blocks their stream
+		jobs    map[param.JobID]map[param.RangeID]*hostedRange // the ranges and replicas, whose ids differ
+		eras    map[param.JobID]int                            // the era of the last Create; older ones are rejected
+		passes  map[param.JobID]string                         // the token that requests must have (see Protect)
+		evicted map[param.JobID]error                          // why jobs have lost their ranges here
+		dropped []*hostedRange                                 // dropped replicas that still compute, blocking a stream
 	}
 }
 
@@ -57,38 +54,44 @@ func New() *Server {
 
 // hostedRange is a range or replica on this server, with its lock and its pending responses.
 type hostedRange struct {
-	job            param.JobID
-	era            int          // of Create
-	columns, width int64        // the number of columns, and of keys per column
-	floats         int          // the number of floats that a pull returns per column
-	pushed, pulled atomic.Int64 // bytes of values
-	moving         atomic.Bool  // the range is on its way to another server
-	isReplica      atomic.Bool  // this is a replica, which gets its updates from the primary
+	// These never change.
+	job     param.JobID // the job that it belongs to
+	era     int         // the job's era when the range was created; each rollback begins a new one
+	columns int64       // the number of its columns
+	width   int64       // the number of keys in a column
+	floats  int         // the number of floats that a pull returns for a column
 
-	bytes, pendingKeyBytes atomic.Int64          // last read from ps.Range
-	full                   atomic.Pointer[error] // see StopGrowth
+	// These can be read without waiting for a computation.
+	pushed          atomic.Int64          // the bytes of all values pushed so far
+	pulled          atomic.Int64          // the bytes of all values pulled so far
+	moving          atomic.Bool           // the range is on its way to another server
+	isReplica       atomic.Bool           // this is a replica, which gets its updates from the primary
+	bytes           atomic.Int64          // ps.Range.Bytes after the last push
+	pendingKeyBytes atomic.Int64          // ps.Range.PendingKeyBytes after the last push
+	outOfMemory     atomic.Pointer[error] // set by StopGrowth: why the next push evicts the job
 
+	// progress has a lock of its own for the same reason.
 	progress struct {
 		sync.Mutex
-		status RangeStatus // after the last push
+		status RangeStatus // as of the last push
 	}
 
 	mu struct {
 		sync.Mutex
-		r        *ps.Range
-		waiting  map[ps.PullTicket]responseTarget
-		away     error              // set once the range is dropped or moving
-		due      *scheduledSnapshot // a snapshot that is to be taken
-		follower *replicaLink       // its replica; nil without one
+		core        *ps.Range                        // the state machine
+		waiting     map[ps.PullTicket]responseTarget // the pulls that core has not answered yet
+		unavailable error                            // if not nil, the range is dropped or moving, and requests get this
+		snapshot    *scheduledSnapshot               // the snapshot that is to be taken, or nil
+		replica     *replicaLink                     // the link to its replica; nil without one
 	}
 }
 
 // responseTarget is where the response to a request goes.
 type responseTarget struct {
-	out      *replyQueue
-	id       uint64
-	encoding wire.Encoding   // that the response is to have
-	hold     *wire.BufferRef // keeps the buffer with the pull's keys alive
+	out      *replyQueue     // the queue of the request's stream
+	id       uint64          // the request's id on that stream
+	encoding wire.Encoding   // the encoding that the values of the response are to have
+	hold     *wire.BufferRef // keeps the buffer with the pull's keys alive until the response
 }
 
 // Create replaces the ranges of a job. The error is Invalid for a duplicate range, and Stale for an old era.
@@ -108,7 +111,8 @@ func (s *Server) Create(job param.JobID, era int, ranges []*ps.Range) error {
 		return err
 	}
 	old := s.mu.jobs[job]
-	s.mu.jobs[job], s.mu.eras[job] = made, era
+	s.mu.jobs[job] = made
+	s.mu.eras[job] = era
 	delete(s.mu.evicted, job)
 	s.mu.Unlock()
 	if s.memory != nil {
@@ -128,6 +132,7 @@ func (s *Server) Protect(job param.JobID, pass string) {
 	s.mu.passes[job] = pass
 }
 
+// noteMethod sets hasFullBatch for a range that is put into service.
 func (s *Server) noteMethod(r *ps.Range) {
 	if r.Spec().FullBatch() != nil {
 		s.hasFullBatch.Store(true)
@@ -144,8 +149,14 @@ func (s *Server) checkEraLocked(job param.JobID, era int) error {
 
 func newHostedRange(job param.JobID, era int, r *ps.Range) *hostedRange {
 	spec := r.Spec()
-	h := &hostedRange{job: job, era: era, columns: int64(spec.Columns()), width: int64(spec.Width), floats: spec.Width * spec.Pulled()}
-	h.mu.r = r
+	h := &hostedRange{
+		job:     job,
+		era:     era,
+		columns: int64(spec.Columns()),
+		width:   int64(spec.Width),
+		floats:  spec.Width * spec.Pulled(),
+	}
+	h.mu.core = r
 	h.mu.waiting = map[ps.PullTicket]responseTarget{}
 	h.accountLocked()
 	h.publishProgressLocked()
@@ -182,7 +193,7 @@ func (h *hostedRange) retire(err error) {
 	finish := func() {
 		defer h.mu.Unlock()
 		h.retireLocked(err)
-		h.mu.follower = nil
+		h.mu.replica = nil
 	}
 	if h.mu.TryLock() {
 		finish()
@@ -202,13 +213,16 @@ func (h *hostedRange) locked(f func()) {
 	f()
 }
 
+// retireLocked takes the range out of service. It cancels its snapshot, and rejects with err the held pulls, the
+// responses that wait for the replica, and all later requests.
 func (h *hostedRange) retireLocked(err error) {
-	h.mu.away, h.mu.due = err, nil
+	h.mu.unavailable = err
+	h.mu.snapshot = nil
 	for ticket, w := range h.mu.waiting {
 		w.reject(err)
 		delete(h.mu.waiting, ticket)
 	}
-	if f := h.mu.follower; f != nil {
+	if f := h.mu.replica; f != nil {
 		for _, a := range f.gate.Drop() {
 			a.reject(err)
 		}
@@ -216,8 +230,10 @@ func (h *hostedRange) retireLocked(err error) {
 }
 
 // Fence raises the terms of workers on some ranges of a job. It calls tell with the round at which each worker must
-// resume: the earliest that any of the ranges still needs from it.
-func (s *Server) Fence(job param.JobID, ids []param.RangeID, workers []param.Worker, terms []param.Term, tell func([]param.Round, error)) {
+// resume: the earliest that any of the ranges still needs from it. terms[i] is the new term of workers[i]. If ranges
+// have replicas, tell is called only once these have all updates, which may be after Fence has returned.
+func (s *Server) Fence(job param.JobID, ids []param.RangeID, workers []param.Worker, terms []param.Term,
+	tell func([]param.Round, error)) {
 	ranges, err := s.findRanges(job, ids)
 	if err != nil {
 		tell(nil, err)
@@ -235,7 +251,7 @@ func (s *Server) Fence(job param.JobID, ids []param.RangeID, workers []param.Wor
 			next[i] = min(next[i], n)
 		}
 	}
-	done := afterAll(1+len(ranges), func(err error) { tell(next, err) })
+	done := afterAll(1+len(ranges), func(err error) { tell(next, err) }) // one part for each range, and this call
 	for _, h := range ranges {
 		if h.passFence(done) {
 			done(nil)
@@ -259,18 +275,18 @@ func afterAll(parts int, notify func(error)) func(error) {
 func (h *hostedRange) fence(w param.Worker, term param.Term) (param.Round, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	next, refused, err := h.mu.r.Fence(w, term)
+	next, refused, err := h.mu.core.Fence(w, term)
 	h.respondLocked(refused)
 	return next, err
 }
 
 // JobRanges lists the ranges and replicas of one job on this server.
 type JobRanges struct {
-	Era    int
-	Ranges []param.RangeID // that are in service, and replicas, in no particular order
+	Era    int             // the era that they belong to
+	Ranges []param.RangeID // the replicas, and the ranges that are not moving away, in no particular order
 }
 
-// Holdings returns what is here, by job.
+// Holdings returns the ranges and replicas on this server, by job.
 func (s *Server) Holdings() map[param.JobID]JobRanges {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -288,17 +304,18 @@ func (s *Server) Holdings() map[param.JobID]JobRanges {
 	return all
 }
 
-// authorizedRange returns the range that a request names, after checking the job's token.
+// authorizedRange returns the range that a request names, after checking the job's token, which is part of name.
 func (s *Server) authorizedRange(name param.JobID, id param.RangeID) (*hostedRange, error) {
 	job, pass := name.Cut()
-	opens := s.pass(job) == pass
+	authorized := s.pass(job) == pass
 	h, err := s.findRange(job, id)
-	if err == nil && !opens {
+	if err == nil && !authorized {
 		return nil, param.Errorf(param.Denied, "only nodes that work on job %s may access its parameters", job)
 	}
 	return h, err
 }
 
+// findRange returns a range or replica of a job. The error is NotOwner, on which clients retry.
 func (s *Server) findRange(job param.JobID, id param.RangeID) (*hostedRange, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -308,7 +325,7 @@ func (s *Server) findRange(job param.JobID, id param.RangeID) (*hostedRange, err
 func (s *Server) findRangeLocked(job param.JobID, id param.RangeID) (*hostedRange, error) {
 	switch ranges := s.mu.jobs[job]; {
 	case ranges == nil:
-		return nil, s.unknown(job)
+		return nil, s.unknownJobError(job)
 	case ranges[id] != nil:
 		return ranges[id], nil
 	case s.mu.evicted[job] != nil:
@@ -317,7 +334,7 @@ func (s *Server) findRangeLocked(job param.JobID, id param.RangeID) (*hostedRang
 	return nil, param.Errorf(param.NotOwner, "range %d of job %s is not on this node", id, job)
 }
 
-func (s *Server) unknown(job param.JobID) error {
+func (s *Server) unknownJobError(job param.JobID) error {
 	return param.Errorf(param.NotOwner, "no ranges of job %s are on this node", job)
 }
 
@@ -327,7 +344,7 @@ func (s *Server) findRanges(job param.JobID, ids []param.RangeID) (map[param.Ran
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.jobs[job] == nil {
-		return nil, s.unknown(job)
+		return nil, s.unknownJobError(job)
 	}
 	found := map[param.RangeID]*hostedRange{}
 	for _, id := range ids {
@@ -340,6 +357,7 @@ func (s *Server) findRanges(job param.JobID, ids []param.RangeID) (map[param.Ran
 	return found, nil
 }
 
+// pass returns the token of a job, or "" if it is not protected.
 func (s *Server) pass(job param.JobID) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -249,8 +249,8 @@ func TestCreate(t *testing.T) {
 	if err := s.Create("j", 3, ranges(good)); err != nil {
 		t.Error(err)
 	}
-	if h.mu.away == nil || s.Status()[0].Era != 3 {
-		t.Errorf("the old range is %v, status %+v", h.mu.away, s.Status())
+	if h.mu.unavailable == nil || s.Status()[0].Era != 3 {
+		t.Errorf("the old range is %v, status %+v", h.mu.unavailable, s.Status())
 	}
 }
 

@@ -8,10 +8,15 @@ import (
 	"parley/ps"
 )
 
+// This file takes the snapshots of a checkpoint. A checkpoint needs all ranges at one version, so the coordinator
+// chooses one that is slightly ahead, and the node's agent schedules it with Snapshot. Each range is frozen by the push
+// that brings it to that version, and the agent writes it while rounds continue.
+
 // scheduledSnapshot is a snapshot to be taken when a range reaches a version.
 type scheduledSnapshot struct {
-	version, since param.Version
-	deliver        func(*ps.FrozenRange)
+	version param.Version         // the version to freeze
+	since   param.Version         // that of the last full snapshot, from which a delta may be taken; or 0
+	deliver func(*ps.FrozenRange) // gets the frozen range, with the range's lock held
 }
 
 // Snapshot schedules a snapshot of each range in since, to be taken when the range reaches version. take is then called
@@ -24,19 +29,20 @@ func (s *Server) Snapshot(job param.JobID, since map[param.RangeID]param.Version
 	if err != nil {
 		return false, err
 	}
-	copies := int64(0)
+	copies := int64(0) // the bytes that freezing all ranges will allocate
 	for _, h := range all {
-		h.locked(func() { copies += h.mu.r.FreezeBytes() })
+		h.locked(func() { copies += h.mu.core.FreezeBytes() })
 	}
 	if err := s.CheckMemory(job, copies); err != nil {
 		return false, err
 	}
 	for id, h := range all {
 		h.locked(func() {
-			if h.mu.r.Version() > version {
+			if h.mu.core.Version() > version {
 				passed = true
 			} else {
-				h.mu.due = &scheduledSnapshot{version: version, since: since[id], deliver: func(x *ps.FrozenRange) { take(id, x) }}
+				deliver := func(frozen *ps.FrozenRange) { take(id, frozen) }
+				h.mu.snapshot = &scheduledSnapshot{version: version, since: since[id], deliver: deliver}
 				h.takeSnapshotLocked()
 			}
 		})
@@ -44,10 +50,11 @@ func (s *Server) Snapshot(job param.JobID, since map[param.RangeID]param.Version
 	return passed, nil
 }
 
-// takeSnapshotLocked takes the snapshot that is due at the range's version.
+// takeSnapshotLocked takes the scheduled snapshot if the range is in service and has reached its version. It is called
+// after every push.
 func (h *hostedRange) takeSnapshotLocked() {
-	if d := h.mu.due; d != nil && h.mu.away == nil && h.mu.r.Version() >= d.version {
-		h.mu.due = nil
-		d.deliver(h.mu.r.Freeze(d.since))
+	if d := h.mu.snapshot; d != nil && h.mu.unavailable == nil && h.mu.core.Version() >= d.version {
+		h.mu.snapshot = nil
+		d.deliver(h.mu.core.Freeze(d.since))
 	}
 }

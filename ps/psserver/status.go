@@ -9,19 +9,24 @@ import (
 	"parley/ps"
 )
 
+// This file reports the progress of a server's ranges, which the node's agent sends to the coordinator with each
+// heartbeat. A range may hold its lock for minutes while it applies a round, and a heartbeat must not wait for that. So
+// each push publishes a copy of the progress, and the range's own lock is only tried.
+
 // RangeStatus is the progress of a range, as heartbeats report it.
 type RangeStatus struct {
-	Job            param.JobID
-	Range          param.RangeID
-	Era            int
-	Version        param.Version
-	Missing        []param.Worker
-	Total          ps.LossTally
-	Tallies        []ps.LossTally
-	Steps          []ps.Step
-	Pushed, Pulled int64
-	L2             float64       // as in ps.Range
-	Waited         time.Duration // for how long a response has waited for the range's replica
+	Job     param.JobID
+	Range   param.RangeID
+	Era     int            // the era that the range belongs to
+	Version param.Version  // the number of completed rounds
+	Missing []param.Worker // the workers that have not contributed to the current round
+	Total   ps.LossTally   // the rows and training loss so far
+	Tallies []ps.LossTally // Total at the end of each epoch; read-only
+	Steps   []ps.Step      // the progress of a full-batch method in each epoch; read-only
+	Pushed  int64          // the bytes of the values pushed to the range on this server
+	Pulled  int64          // the bytes of the values pulled from it
+	L2      float64        // the current L2 strength of a method that can choose it, or 0
+	Waited  time.Duration  // the age of the oldest update that the range's replica has not acknowledged, or 0
 }
 
 // Status returns where each range is, in no particular order. It never waits for a computation: a range that is in
@@ -49,6 +54,7 @@ func (s *Server) Computing() (jobs []param.JobID) {
 	return jobs
 }
 
+// busy reports whether some goroutine holds the range's lock.
 func (h *hostedRange) busy() bool {
 	free := h.mu.TryLock()
 	if free {
@@ -67,15 +73,17 @@ func (s *Server) hosted() (all []*hostedRange) {
 	return all
 }
 
+// status returns the published progress. It has Missing and Waited only if the range is not busy.
 func (h *hostedRange) status() RangeStatus {
 	h.progress.Lock()
 	defer h.progress.Unlock()
 	s := h.progress.status
-	s.Pushed, s.Pulled = h.pushed.Load(), h.pulled.Load()
+	s.Pushed = h.pushed.Load()
+	s.Pulled = h.pulled.Load()
 	if h.mu.TryLock() {
 		defer h.mu.Unlock()
-		s.Missing = h.mu.r.Missing()
-		if f := h.mu.follower; f != nil {
+		s.Missing = h.mu.core.Missing()
+		if f := h.mu.replica; f != nil {
 			s.Waited = f.gate.Waited(time.Now())
 		}
 	}
@@ -84,9 +92,17 @@ func (h *hostedRange) status() RangeStatus {
 
 // publishProgressLocked makes the range's progress visible to Status.
 func (h *hostedRange) publishProgressLocked() {
-	r := h.mu.r
-	s := RangeStatus{Job: h.job, Range: r.Spec().ID, Era: h.era, Version: r.Version(),
-		Total: r.Total(), Tallies: r.Tallies(), Steps: r.Steps(), L2: r.L2()}
+	r := h.mu.core
+	s := RangeStatus{
+		Job:     h.job,
+		Range:   r.Spec().ID,
+		Era:     h.era,
+		Version: r.Version(),
+		Total:   r.Total(),
+		Tallies: r.Tallies(),
+		Steps:   r.Steps(),
+		L2:      r.L2(),
+	}
 	h.progress.Lock()
 	defer h.progress.Unlock()
 	h.progress.status = s

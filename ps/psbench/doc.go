@@ -1,0 +1,15 @@
+// Package psbench benchmarks the throughput and latency of pulls and pushes. It starts server and client processes on
+// the loopback interface, with the same service and client that jobs use. As a baseline it measures a raw TCP or TLS
+// transfer between the same processes.
+//
+// The command parley bench ps calls Run, which starts the processes and takes them through the phases, each of which
+// measures one kind of request. Serve and Drive are the main functions of the processes. They exchange JSON lines with
+// Run on standard input and output, and exit when their input ends. Each of the three owns its goroutines.
+//
+// # Files
+//
+//   - psbench.go has Run, the list of phases, the results, and the messages to the processes.
+//   - server.go has Serve, and replicas.go its replication.
+//   - client.go has Drive and the requests of each phase, and keylists.go the keys that these list.
+//   - baseline.go has both ends of the raw transfer, and network.go chooses between TCP and TLS.
+package psbench
