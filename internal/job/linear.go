@@ -28,6 +28,10 @@ func (o *LinearOptions) optimizer(d *decoder, j *Job) string {
 	return fullBatch
 }
 
+// EpochsSelectOptimizer reports whether run.epochs without optimizer.kind may select adagrad, so that advice to raise
+// run.epochs has to name the optimizer too.
+func (j *Job) EpochsSelectOptimizer() bool { return !j.Additive() }
+
 // fullBatchKey returns the key that has selected a full-batch optimizer, for a message, or "".
 func (c *checker) fullBatchKey(j *Job) string {
 	switch {

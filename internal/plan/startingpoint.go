@@ -133,7 +133,7 @@ func (r Reuse) WhyNotParameters() string {
 // whyNotLinear is WhyNotParameters for a linear model.
 func whyNotLinear(j *job.Job) string {
 	switch {
-	case j.Method().Name != "newton" && j.Method().Name != "quasi_newton":
+	case !j.Method().StartsAnywhere:
 		return "only newton and quasi_newton reach the same optimum from any start"
 	case j.Run.Parts > 0 || j.Run.Solver.Criterion:
 		return "the search for model.l2 must not see them"

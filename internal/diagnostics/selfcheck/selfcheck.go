@@ -115,7 +115,7 @@ func warning(code, format string, args ...any) *param.Warning {
 func notConverged(r *Result, train *metric.Summary) *param.Warning {
 	j, n := r.Plan.Job, len(r.Losses)
 	advice := "raise run.epochs"
-	if !j.Additive() { // run.epochs without optimizer.kind may select adagrad
+	if j.EpochsSelectOptimizer() {
 		advice += ", with optimizer.kind set to " + j.Optimizer.Kind
 	}
 	switch ill := illConditioned(r); {

@@ -109,12 +109,14 @@ var methods = []Method{
 	// Jobs with the optimizer lbfgs are trained by quasi_newton. This entry has their defaults, and describes the
 	// rounds and ranges of their checkpoints from releases up to 0.3.0.
 	optimizer(Method{Name: "lbfgs", Epochs: 500, Tolerance: 1e-6, AlignKeys: 16}),
-	optimizer(Method{Name: "newton", ValuesPerColumn: 0.5, Epochs: 500, Tolerance: 1e-6, AlignKeys: 256}),
+	optimizer(Method{Name: "newton", ValuesPerColumn: 0.5, Epochs: 500, Tolerance: 1e-6, AlignKeys: 256,
+		StartsAnywhere: true}),
 	// One Gibbs sweep over all parameters takes a pass over the rows for each group of columns, hence the many epochs.
 	optimizer(Method{Name: "gibbs", Epochs: 10_000, Stochastic: true, SelfTuning: true, AlignColumns: 16}),
 	optimizer(Method{Name: "stagewise", Epochs: 500, Tolerance: 1e-6, SelfTuning: true, AlignColumns: 16}),
 	// quasi_newton is the default where the exact Hessian is too large. param.PathSettings aligns its ranges.
-	{Name: "quasi_newton", ValuesPerColumn: 0.5, Optimizer: true, Dense: true, Rounds: 5, Relays: true, Epochs: 500, Loss: "training loss", LossMetric: "loss"},
+	{Name: "quasi_newton", ValuesPerColumn: 0.5, Optimizer: true, Dense: true, Rounds: 5, Relays: true, Epochs: 500,
+		StartsAnywhere: true, Loss: "training loss", LossMetric: "loss"},
 	// model.inference selects it, in place of newton. All its parameters are in one range.
 	{Name: "irls", ModelAtEnd: true, Optimizer: true, Unscaled: true, Rounds: 1, Epochs: 500, Workers: 4, Tolerance: 1e-6,
 		AlignKeys: 2 * MaxInferenceColumns, Loss: "training loss", LossMetric: "loss"},

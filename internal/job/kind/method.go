@@ -17,6 +17,9 @@ type Method struct {
 	Optimizer bool
 	// SelfTuning marks an Optimizer that chooses the regularization strength itself.
 	SelfTuning bool
+	// StartsAnywhere marks an Optimizer that can start at any weights of a linear model, and reaches the same optimum
+	// from all of them. Only such a method takes the weights of model.start_from.
+	StartsAnywhere bool
 	// Stochastic says that each epoch draws new parameters, so that the loss does not converge.
 	Stochastic bool
 	// Unscaled says that the method solves in float64, so rows and labels are only centered. Scales would round them once more.
