@@ -72,9 +72,10 @@ func findGroups(ctx context.Context, p *plan.Plan, data ShardLoader) (*columnGro
 	rows := 0
 	shards := len(p.Train.Shards)
 	for i := range min(sampledShards, shards) {
-		some, err := data.Load(ctx, param.ShardID(i*shards/min(sampledShards, shards)), nil)
+		id := param.ShardID(i * shards / min(sampledShards, shards))
+		some, err := data.Load(ctx, id, nil)
 		if err != nil {
-			return nil, fmt.Errorf("load data shard %d: %w", i, err)
+			return nil, fmt.Errorf("load data shard %d: %w", id, err)
 		}
 		for row := range some.Rows() {
 			known, _, _ := some.Known(row, int(p.Train.Columns))

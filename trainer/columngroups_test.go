@@ -2,6 +2,7 @@ package trainer
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -112,5 +113,22 @@ func TestChoose(t *testing.T) {
 		if first := choices[g.selectionIndex(0)].set.appendPositions(nil); len(first) != want+1 {
 			t.Errorf("the first round names %d columns", len(first))
 		}
+	}
+}
+
+// unreadableShard fails to load the shard with one ID, and has no rows in the others.
+type unreadableShard param.ShardID
+
+func (s unreadableShard) Load(_ context.Context, id param.ShardID, _ *batch.RowBuffer) (*batch.CSR, error) {
+	if id == param.ShardID(s) {
+		return nil, errors.New("unreadable")
+	}
+	return &batch.CSR{Offsets: []uint32{0}}, nil
+}
+
+func TestFindGroupsNamesTheUnreadableShard(t *testing.T) {
+	p := &plan.Plan{Train: &plan.Manifest{Shards: make(plan.Shards, 3*sampledShards)}}
+	if _, err := findGroups(t.Context(), p, unreadableShard(6)); err == nil || err.Error() != "load data shard 6: unreadable" {
+		t.Errorf("got %v", err)
 	}
 }
