@@ -39,7 +39,8 @@ type Config struct {
 	// Evaluator, if not nil, computes the metrics in place of Model.
 	Evaluator Model
 	// Finisher converts the servers' parameters to those of the saved model. It is nil if they are the same, and is not
-	// needed if Model is a Finisher itself.
+	// needed if Model is a Finisher itself. It is applied only to a model that is read whole, so a model that may be
+	// larger than the memory (kind.Kind.InParts) must be its own Finisher.
 	Finisher Finisher
 	// Assemble builds the parameters of a variable-size model (a Compiler), such as boosted trees, from the results of
 	// its ranges (ps.ResultState). It is nil for other models.

@@ -253,12 +253,15 @@ func (r *modelReader) readUsedWeights(ctx context.Context, rows *batch.CSR, mode
 
 // readsPerShard reports whether evaluations read only the parameters that each shard needs. A topic model does so if it
 // does not fit. Another model does so if it is large, and if its rows use only some of its parameters.
+//
+// That excludes one with a Config.Finisher, which is an additive model. Both its conversion and its terms refer to
+// columns by their numbers, which the rows lose when they are renumbered for a partial read.
 func (r *modelReader) readsPerShard() bool {
 	p := r.config.Plan
 	if r.inParts() {
 		return !r.holdsTopics()
 	}
-	return p.Keys > maxWholeModelKeys && r.config.Assemble == nil && !p.Whole &&
+	return p.Keys > maxWholeModelKeys && r.config.Assemble == nil && r.config.Finisher == nil && !p.Whole &&
 		(!p.Job.Method().FullBatch() || p.MaySaveSparse())
 }
 

@@ -48,6 +48,7 @@ type Scorer struct {
 func (h *Host) NewScorer(ctx context.Context, set plan.Set, rows int64) (*Scorer, error) {
 	p := h.config.Plan
 	_, finishes := h.config.Model.(Finisher)
+	finishes = finishes || h.config.Finisher != nil
 	// Rows are few if they can use less than a quarter of the parameters. A Finisher must see all columns anyway.
 	few := !finishes && 4*rows*p.RowValues()*int64(p.Width) < int64(p.Keys)
 	model, err := h.reader.readModel(ctx, few || h.reader.readsPerShard(), 0)
