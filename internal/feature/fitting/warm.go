@@ -41,18 +41,22 @@ func (c *planCompiler) warmStart() {
 	earlier := e.Transform.Definition()
 	r, w := &c.plan.config, &c.plan.warm
 	listed, paths := r.Features, c.plan.paths
+	free := c.freeColumns()
+	numeric := numericColumns(r, &earlier.Config, free)
 	r.Features, c.plan.paths = nil, nil
 	unused := make(map[string]int, len(listed))
 	for i := range listed {
-		listed[i] = asMultiplied(&earlier.Config, listed[i])
+		if product := asMultiplied(&earlier.Config, listed[i]); hasNumbers(&product, numeric) {
+			listed[i] = product
+		}
 		unused[identityOf(&listed[i])] = i
 	}
-	free := c.freeColumns()
 	for k, was := range earlier.Config.Features {
 		if i, ok := unused[identityOf(&was)]; ok {
 			delete(unused, identityOf(&was))
 			c.add(paths[i], c.continued(paths[i], listed[i], &was))
-		} else if readsOnly(&was, free, earlier.Config.Read) || was.IsFlag() && r.IsNumeric(was.Column) {
+		} else if readsOnly(&was, free, earlier.Config.Read) && hasNumbers(&was, numeric) ||
+			was.IsFlag() && r.IsNumeric(was.Column) {
 			c.add(initPath, was)
 		} else {
 			w.dropped = append(w.dropped, was.Name())
@@ -71,6 +75,30 @@ func (c *planCompiler) warmStart() {
 	}
 	linkBins(r)
 	r.Read, r.Zones = c.withStyles(earlier.Config.Read), c.earlierZones(&earlier.Config)
+}
+
+// numericColumns returns the columns that have a numeric feature after a warm start: one that the job lists, or one
+// that it takes from the earlier model. free is the result of freeColumns.
+func numericColumns(listed, earlier *feature.Config, free map[string]cell.Reading) map[string]bool {
+	numeric := map[string]bool{}
+	isNumber := func(f *feature.Feature) bool { return f.Kind == feature.NumericKind && !f.Trend }
+	for _, f := range listed.Features {
+		if isNumber(&f) {
+			numeric[f.Column] = true
+		}
+	}
+	for _, f := range earlier.Features {
+		if isNumber(&f) && readsOnly(&f, free, earlier.Read) {
+			numeric[f.Column] = true
+		}
+	}
+	return numeric
+}
+
+// hasNumbers reports whether all columns that a feature multiplies are among the numeric ones. A feature with slopes
+// takes its values from their numeric features, so it cannot be kept without them.
+func hasNumbers(f *feature.Feature, numeric map[string]bool) bool {
+	return !slices.ContainsFunc(f.Numbers(), func(column string) bool { return !numeric[column] })
 }
 
 // asMultiplied returns the product that findProduct made of a cross when r was fitted, or else the cross itself.
