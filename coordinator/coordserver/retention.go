@@ -20,6 +20,10 @@ type retention struct {
 
 	// pendingRemovals has the removed jobs whose directories still have to be deleted. The storeWriter takes them.
 	pendingRemovals []*parleyv1.Forget
+	// failedRemovals has those whose deletion has failed. The storeWriter takes them again from retryAt on, which is a
+	// system time.
+	failedRemovals []*parleyv1.Forget
+	retryAt        time.Time
 	// checkpointRemovals has the latest removed jobs that had checkpoints on the nodes. They are repeated to every node
 	// that registers, since it may have been away at the time.
 	checkpointRemovals []*parleyv1.Forget
@@ -28,7 +32,20 @@ type retention struct {
 // resetLocked forgets all removals, since another coordinator now leads.
 func (rt *retention) resetLocked() {
 	rt.pendingRemovals = nil
+	rt.failedRemovals = nil
 	rt.checkpointRemovals = nil
+}
+
+// takeRemovalsLocked returns the removals that the storeWriter must now persist. Unless urgent, it leaves those that
+// are backing off after a failure.
+func (rt *retention) takeRemovalsLocked(urgent bool) []*parleyv1.Forget {
+	due := rt.pendingRemovals
+	rt.pendingRemovals = nil
+	if urgent || !time.Now().Before(rt.retryAt) {
+		due = append(rt.failedRemovals, due...)
+		rt.failedRemovals = nil
+	}
+	return due
 }
 
 // RetentionPolicy says how long the cluster keeps ended jobs and their models.

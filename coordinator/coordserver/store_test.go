@@ -1,6 +1,7 @@
 package coordserver
 
 import (
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -82,4 +83,27 @@ func TestFileAndStopReasonAreStored(t *testing.T) {
 	if status.GetFile() != j.Origin.Text || outcome.GetStopReason() != "enough" || outcome.NoCheckpoint == nil {
 		t.Errorf("file %q, outcome %v", status.GetFile(), outcome)
 	}
+}
+
+// A single coordinator retries the deletion of a removed job's directory, though nothing else happens.
+func TestFailedRemovalIsRetried(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "jobs")
+	inBubbleWith(t, func(c *Config) { c.Dir = dir }, func(t *testing.T, w *world) {
+		id := w.submit()
+		panics.Must(w.jobs().Stop(t.Context(), &parleyv1.StopRequest{Job: id, Reason: "test"}))
+		w.pass(time.Second)
+		// A file in place of the store makes the deletion fail even for root, who ignores permissions.
+		if err := errors.Join(os.Rename(dir, dir+".away"), os.WriteFile(dir, nil, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+		panics.Must(w.jobs().Remove(t.Context(), &parleyv1.RemoveRequest{Job: id}))
+		w.pass(rewriteAfter + time.Second) // the first retry fails too
+		if err := errors.Join(os.Remove(dir), os.Rename(dir+".away", dir)); err != nil {
+			t.Fatal(err)
+		}
+		w.pass(rewriteAfter)
+		if _, err := os.Stat(filepath.Join(dir, id)); !errors.Is(err, os.ErrNotExist) {
+			t.Errorf("the job's directory is still there: %v", err)
+		}
+	})
 }

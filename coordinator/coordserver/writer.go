@@ -71,10 +71,9 @@ func (w *storeWriter) writeAll(urgent bool) (failed error) {
 			w.config.Logger.Error("cannot persist the state of a job, will retry: "+
 				"a coordinator restart before then loses it", "error", err)
 		}
-		switch {
-		case p.removal == nil:
+		if p.removal == nil {
 			w.finishWrite(p, err)
-		case w.replicated():
+		} else {
 			w.finishRemoval(p.removal, term, err)
 		}
 	}
@@ -115,10 +114,9 @@ func (w *storeWriter) takeWritesLocked(urgent bool) (list []pendingWrite) {
 			list = append(list, p)
 		}
 	}
-	for _, forget := range w.retention.pendingRemovals {
+	for _, forget := range w.retention.takeRemovalsLocked(urgent) {
 		list = append(list, pendingWrite{job: param.JobID(forget.GetJob()), removal: forget})
 	}
-	w.retention.pendingRemovals = nil
 	return list
 }
 
@@ -155,15 +153,19 @@ func (w *storeWriter) finishWrite(p pendingWrite, err error) {
 	}
 }
 
-// finishRemoval has the nodes drop a job's files once the Raft group has committed its removal, or schedules a retry.
-// Before that, the next leader might still have the job. term is that of the write.
+// finishRemoval schedules the retry of a removal that has failed. In a Raft group it has the nodes drop the job's files
+// once the removal is committed. Before that, the next leader might still have the job. term is that of the write.
 func (w *storeWriter) finishRemoval(forget *parleyv1.Forget, term int, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
-	case err == nil:
+	case err == nil && w.replicated():
 		w.retention.dropFilesLocked(forget)
-	case w.lead.term == term:
-		w.retention.pendingRemovals = append(w.retention.pendingRemovals, forget)
+	case err != nil && w.lead.term == term:
+		if len(w.retention.failedRemovals) == 0 { // otherwise it joins a retry that is scheduled already
+			w.retention.retryAt = time.Now().Add(rewriteAfter)
+			time.AfterFunc(rewriteAfter, w.store.wake)
+		}
+		w.retention.failedRemovals = append(w.retention.failedRemovals, forget)
 	}
 }
