@@ -2,6 +2,7 @@ package warmstart
 
 import (
 	"cmp"
+	"slices"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
@@ -53,6 +54,7 @@ func changedKey(earlier, j *job.Job) string {
 		{"data.hash", was.Hash, is.Hash},
 		{"data.scale", was.Scale, is.Scale},
 		{"data.min_count", was.MinCount, is.MinCount},
+		{"data.missing", slices.Sorted(slices.Values(was.Missing)), slices.Sorted(slices.Values(is.Missing))},
 		{"data.read", was.Read, is.Read},
 		{"data.label", was.Label, is.Label},
 		{"data.weight", weightColumn(was), weightColumn(is)},

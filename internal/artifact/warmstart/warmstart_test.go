@@ -61,7 +61,8 @@ func TestCheckFeatures(t *testing.T) {
 
 // TestChangedKeyKnowsAllDataKeys fails for a new key of data until changedKey compares it, or it is listed here.
 func TestChangedKeyKnowsAllDataKeys(t *testing.T) {
-	ignored := strings.Fields("train test holdout fold refit split missing unreadable cache stage quality")
+	// Like quality, unreadable only decides which rows are bad. Any row that both jobs accept has the same features.
+	ignored := strings.Fields("train test holdout fold refit split unreadable cache stage quality")
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[job.Data]()) {
 		key, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 		if field.Anonymous || len(field.Index) > 1 || slices.Contains(ignored, key) { // ResolvedData has no keys of users
@@ -72,6 +73,12 @@ func TestChangedKeyKnowsAllDataKeys(t *testing.T) {
 		if got := changedKey(new(job.Job), &changed); got != "data."+key {
 			t.Errorf("a change of data.%s is reported as %q", key, got)
 		}
+	}
+}
+
+func TestChangedKeyIgnoresTheOrderOfMissingMarkers(t *testing.T) {
+	if key := changedKey(load(t, "data.missing=[NA, x]"), load(t, "data.missing=[x, NA]")); key != "" {
+		t.Errorf("%s has changed", key)
 	}
 }
 
