@@ -30,7 +30,7 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 	if err := sc.listing.checkFiltered(m, scans); err != nil {
 		return nil, err
 	}
-	if err := sc.adopt(ctx, headers, sc.listing.heads().FieldsOf(all.Fields, len(sc.listing.keyNames))); err != nil {
+	if err := sc.setSchema(ctx, headers, sc.listing.headerReader().FieldsOf(all.Fields, len(sc.listing.keyNames))); err != nil {
 		return nil, err
 	}
 	if skipped := sc.schema.documentWarnings(); m.Rows+m.Filtered == 0 && skipped != nil {
@@ -46,15 +46,17 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 		}
 		labels := new(rowindex.LabelCounts)
 		labels.Merge(&all.Labels, func(l plan.Label) (int, int64) { return splits[l.File].File, splits[l.File].Line + l.Line })
-		m.Labels, m.MoreLabels, m.Least = labels.Sorted(), labels.More, labels.Least
+		m.Labels = labels.Sorted()
+		m.MoreLabels = labels.More
+		m.Least = labels.Least
 	}
 	m.Warnings = repeatWarnings(m, scans)
-	return sc.finish(ctx, m)
+	return sc.completeManifest(ctx, m)
 }
 
-// finish adds the shards and the columns to a manifest that has its splits.
-func (sc *Scanner) finish(ctx context.Context, m *plan.Manifest) (*ScanResult, error) {
-	locator, err := sc.locate(m)
+// completeManifest adds the shards and the columns to a manifest that has its splits.
+func (sc *Scanner) completeManifest(ctx context.Context, m *plan.Manifest) (*ScanResult, error) {
+	locator, err := sc.newRowLocator(m)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +66,8 @@ func (sc *Scanner) finish(ctx context.Context, m *plan.Manifest) (*ScanResult, e
 	m.Warnings = append(m.Warnings, datastats.UnmatchedKeys(sc.source.Labels, sc.decoder.UnmatchedKeys())...)
 	m.Warnings = append(m.Warnings, sc.listing.warnOfEmptyPartitions(m)...)
 	m.Table = sc.listing.lake.PlanVersion()
-	m.Window, m.Pin = sc.listing.Window(), sc.listing.partitions.pin
+	m.Window = sc.listing.Window()
+	m.Pin = sc.listing.partitions.pin
 	s := &ScanResult{Manifest: m, source: sc.source, schema: sc.schema, locator: locator}
 	return s, s.addColumns(ctx)
 }
@@ -76,7 +79,7 @@ func (sc *Scanner) rescan(ctx context.Context, splits []plan.Split, scans []rowi
 	for i, s := range scans {
 		byID[splits[i].SplitID] = s
 	}
-	splits = sc.listing.undivide(splits, func(id plan.SplitID) *fileheader.Header { return byID[id].Header })
+	splits = sc.listing.finalSplits(splits, func(id plan.SplitID) *fileheader.Header { return byID[id].Header })
 	scans = make([]rowindex.Scan, len(splits))
 	var again []int
 	for i, s := range splits {
@@ -140,7 +143,7 @@ func (s *Source) checkRows(m *plan.Manifest) error {
 	case where != "":
 		return param.Errorf(param.Invalid, "%s: %w that meets the condition %s", s.Path, ErrNoRows, where)
 	}
-	return noRows(s.Path)
+	return noRowsError(s.Path)
 }
 
 // checkFiltered rejects a condition with a column that no file has, or that no row meets.
@@ -161,7 +164,8 @@ func repeatWarnings(m *plan.Manifest, scans []rowindex.Scan) (all []param.Warnin
 	var count int64
 	var first, reordered string
 	for i, scan := range scans {
-		split, r := m.Splits[i], scan.Repeats
+		split := m.Splits[i]
+		r := scan.Repeats
 		place := func(line int64) string {
 			return fmt.Sprintf("%s:%d", m.Files[split.File].Path, scan.Header.Lines+split.Line+line)
 		}

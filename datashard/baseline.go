@@ -34,7 +34,7 @@ func (l *Loader) readSample(ctx context.Context, rows, pieceRows int64, setUp fu
 	}
 	var readers sync.Pool
 	calls := runtime.GOMAXPROCS(0)
-	if l.shared { // parse some rows while other trainers prepare the next ones
+	if l.distributed { // parse some rows while other trainers prepare the next ones
 		calls += max(3, min(l.options.Trainers(), 12))
 	}
 	return parallel.TryAtOnce(ctx, int(pieces), calls, func(ctx context.Context, i int) (err error) {
@@ -109,7 +109,7 @@ func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
 	}
 	rows := min(max(baselineValues/width, baselineLeastRows), baselineMostRows)
 	rows = min(rows, max(baselineMostValues/width, baselineLeastRows/4))
-	share, err := l.singleRowShare(ctx, rows)
+	share, err := l.countSamplingRate(ctx, rows)
 	if err != nil {
 		return nil, err
 	}
@@ -118,13 +118,13 @@ func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
 	skipCounted := func(r *BatchReader) {
 		for i := range r.batch.Inputs {
 			if in := &r.batch.Inputs[i]; in.Dictionary && builder.HasCounted(in.Name) {
-				r.features.applier.Skip(in)
+				r.featureParser.applier.Skip(in)
 			}
 		}
 	}
 	err = l.readSample(ctx, rows, baselinePieceRows, skipCounted, func(_ int, b *Batch, good []int) {
 		if m.Counted {
-			good = singleRows(b, good, share)
+			good = repeatByCount(b, good, share)
 		}
 		adding.Lock()
 		defer adding.Unlock()
@@ -147,8 +147,8 @@ func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
 	}).Encode(), nil
 }
 
-// singleRowShare returns the sampling rate that keeps a ReadSample within size after rows are repeated by their counts.
-func (l *Loader) singleRowShare(ctx context.Context, size int64) (float64, error) {
+// countSamplingRate returns the sampling rate that keeps a ReadSample within size after rows are repeated by their counts.
+func (l *Loader) countSamplingRate(ctx context.Context, size int64) (float64, error) {
 	if !l.manifest.Counted {
 		return 1, nil
 	}
@@ -161,8 +161,8 @@ func (l *Loader) singleRowShare(ctx context.Context, size int64) (float64, error
 	return min(1, float64(size)/float64(total.Load())), err
 }
 
-// singleRows repeats each row about share times its count, by systematic sampling.
-func singleRows(b *Batch, rows []int, share float64) (repeated []int) {
+// repeatByCount repeats each row about share times its count, by systematic sampling.
+func repeatByCount(b *Batch, rows []int, share float64) (repeated []int) {
 	due := 0.5
 	for _, row := range rows {
 		for due += float64(share * float64(batch.Count(batch.Weight(b.Features.Weights, row)))); due >= 1; due-- {

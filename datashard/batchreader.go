@@ -62,12 +62,12 @@ func (b *Batch) BadRow(row int) *plan.BadRow {
 
 // BatchReader reads rows by position, without a cache. Only one goroutine at a time may use it.
 type BatchReader struct {
-	loader   *Loader
-	features *rowParser
-	cells    *rowParser // a second one, since feature extraction modifies the cells that it reads
-	keep     []int
-	raw      bool // whether to fill Batch.Raw
-	batch    Batch
+	loader        *Loader
+	featureParser *rowParser
+	cellParser    *rowParser // a second one, since feature extraction modifies the cells that it reads
+	keep          []int
+	raw           bool // whether to fill Batch.Raw
+	batch         Batch
 }
 
 // NewBatchReader returns a new reader. The error is Invalid if the rows do not fit the model, or if a column of
@@ -80,7 +80,7 @@ func (l *Loader) NewBatchReader() (*BatchReader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &BatchReader{loader: l, features: l.readers.Get().(*rowParser), cells: l.schema.newRowParser(l.manifest), keep: keep}
+	r := &BatchReader{loader: l, featureParser: l.parsers.Get().(*rowParser), cellParser: l.schema.newRowParser(l.manifest), keep: keep}
 	r.batch.Cells.Columns = make([]table.Column, len(keep))
 	r.batch.namer.loader = l
 	if l.source.Evaluation || l.source.Like != nil {
@@ -92,17 +92,23 @@ func (l *Loader) NewBatchReader() (*BatchReader, error) {
 // Read returns the rows [first, first+rows) of the dataset. The batch is valid until the next call, and the caller may
 // modify it. The errors are those of Load, except that bad rows are no error.
 func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, error) {
-	b, p := &r.batch, r.features
+	b := &r.batch
+	p := r.featureParser
 	b.Features.Reset()
-	b.Cells.Rows, b.Raw.Rows = 0, 0
-	b.Bad, b.Unreadable = b.Bad[:0], feature.UnreadableCells{}
-	b.Blank, b.Skipped, b.FirstSkipped, b.Lacking = 0, 0, "", map[string]int64{}
+	b.Cells.Rows = 0
+	b.Raw.Rows = 0
+	b.Bad = b.Bad[:0]
+	b.Unreadable = feature.UnreadableCells{}
+	b.Blank = 0
+	b.Skipped = 0
+	b.FirstSkipped = ""
+	b.Lacking = map[string]int64{}
 	for i := range b.Inputs {
 		b.Inputs[i].Reset()
 	}
 	var size int64
-	err := r.loader.locator.runs(ctx, first, rows, &p.buffer, func(run rowRun) (err error) {
-		size += int64(len(run.text))
+	err := r.loader.locator.eachRun(ctx, first, rows, &p.buffer, func(run rowRun) (err error) {
+		size += int64(len(run.data))
 		if size > math.MaxUint32 {
 			return param.Errorf(param.Invalid, "%s:%d: the %d rows around this one have more than 4 GiB: shorten them", run.file.Path, run.line, rows)
 		}
@@ -132,7 +138,7 @@ func (l *Loader) KeptCells(ctx context.Context, rows int64, each func(*table.Bat
 	r, err := l.NewBatchReader()
 	for first := int64(0); first < l.manifest.Rows && err == nil; first += rows {
 		r.batch.Cells.Rows = 0
-		err = l.locator.runs(ctx, first, min(rows, l.manifest.Rows-first), &r.features.buffer, r.appendCells)
+		err = l.locator.eachRun(ctx, first, min(rows, l.manifest.Rows-first), &r.featureParser.buffer, r.appendCells)
 		if err == nil {
 			err = each(&r.batch.Cells)
 		}
@@ -143,13 +149,14 @@ func (l *Loader) KeptCells(ctx context.Context, rows int64, each func(*table.Bat
 // countBlank updates Batch.Blank and Batch.Skipped for the run that was parsed last. A blank row has no value in any
 // model input, as with a line of measurement units below a csv header.
 func (r *BatchReader) countBlank(run rowRun) {
-	p, b := r.features, &r.batch
+	p := r.featureParser
+	b := &r.batch
 	if s := p.schema.source; !s.Unlabeled || !job.IsDelimited(s.Format) || p.schema.Sparse() {
 		return
 	}
 	rows := p.applier.Blank()
 	if len(rows) > 0 && b.Blank == 0 {
-		b.FirstBlank = run.badRow(&p.at, table.BadRow{Row: rows[0]})
+		b.FirstBlank = run.badRow(&p.offsets, table.BadRow{Row: rows[0]})
 	}
 	b.Blank += int64(len(rows))
 	if run.typed() {
@@ -163,7 +170,7 @@ func (r *BatchReader) countBlank(run rowRun) {
 	// may be headers instead, which have a warning of their own.
 	isRepeat := func(w param.Warning) bool { return w.Code == RepeatedHeaderWarning }
 	repeats := slices.ContainsFunc(p.manifest.Warnings, isRepeat)
-	if next := run.layout.Lines + 1; run.top && run.line > next && !repeats {
+	if next := run.layout.Lines + 1; run.atFileStart && run.line > next && !repeats {
 		skipped(next, run.line-next)
 	}
 	if lines := p.csv.Skipped; len(lines) > 0 {
@@ -173,15 +180,16 @@ func (r *BatchReader) countBlank(run rowRun) {
 
 // appendCells appends the kept columns of the run that was parsed last.
 func (r *BatchReader) appendCells(run rowRun) error {
-	cells, p := &r.batch.Cells, r.cells
+	cells := &r.batch.Cells
+	p := r.cellParser
 	if len(r.keep) > 0 {
-		if err := p.cells(run, r.keep); err != nil {
+		if err := p.parseCells(run, r.keep); err != nil {
 			return err
 		}
 	}
 	for _, b := range p.table.Bad {
-		if !r.features.bad.Has(b.Row) { // such as a JSON field with an array
-			return param.Errorf(param.Invalid, "%s", describe(run.badRow(&p.at, b)))
+		if !r.featureParser.bad.Has(b.Row) { // such as a JSON field with an array
+			return param.Errorf(param.Invalid, "%s", badRowMessage(run.badRow(&p.offsets, b)))
 		}
 	}
 	for i := range cells.Columns {
@@ -200,7 +208,8 @@ func appendColumn(dst *table.Column, before int, src *table.Column, rows int) {
 	}
 	if dst.Kind != src.Kind {
 		text := asText(*src, rows)
-		*dst, src = asText(*dst, before), &text
+		*dst = asText(*dst, before)
+		src = &text
 	}
 	dst.Missing = appendFlags(dst.Missing, before, src.Missing, rows)
 	if dst.Plain != nil || src.Plain != nil {
@@ -229,11 +238,11 @@ func appendFlags(dst []bool, before int, src []bool, rows int) []bool {
 
 // observeInputs makes the reader fill Batch.Inputs. A model that is evaluated reads its labels as it did in training.
 func (r *BatchReader) observeInputs() {
-	a := r.features.applier
+	a := r.featureParser.applier
 	if a == nil {
 		return
 	}
-	if r.features.schema.source.Evaluation {
+	if r.featureParser.schema.source.Evaluation {
 		a.ForEvaluation()
 	}
 	r.batch.Inputs = a.NewInputValues()
@@ -241,7 +250,8 @@ func (r *BatchReader) observeInputs() {
 
 // appendInputs appends the values of the run that was parsed last to Batch.Inputs and Batch.Raw.
 func (r *BatchReader) appendInputs(run rowRun) {
-	p, b := r.features, &r.batch
+	p := r.featureParser
+	b := &r.batch
 	if len(b.Inputs) == 0 {
 		return
 	}
@@ -261,7 +271,7 @@ func (l *Loader) NewApplier() *feature.Applier {
 	if err != nil || l.schema.format.Sparse {
 		return nil
 	}
-	return r.features.applier
+	return r.featureParser.applier
 }
 
 // featureNamer finds out which feature produced a hashed column of a row. Only the feature extractor knows that, and
@@ -281,14 +291,14 @@ func (b *Batch) FeatureOf(ctx context.Context, row int, column uint32) (string, 
 	n := &b.namer
 	at := b.Features.FirstRow + int64(row)
 	if n.parser == nil {
-		n.parser = n.loader.readers.Get().(*rowParser)
+		n.parser = n.loader.parsers.Get().(*rowParser)
 	}
 	if n.parser.schema.format.Sparse {
 		return "", nil
 	}
 	if at < n.first || at >= n.end {
 		n.end = 0
-		err := n.loader.locator.runs(ctx, at, int64(b.Features.Rows()-row), &n.parser.buffer, func(run rowRun) error {
+		err := n.loader.locator.eachRun(ctx, at, int64(b.Features.Rows()-row), &n.parser.buffer, func(run rowRun) error {
 			n.rows.Reset()
 			if err := n.parser.appendModelRows(&n.rows, run, nil); err != nil {
 				return err

@@ -17,7 +17,7 @@ import (
 // plan.UnitShards, that gives blocks of least bytes. text is the size of the dataset. The result is 1 if the other
 // shards of a block would be parsed in vain, because other trainers use them or no cache can keep them.
 func (l *Loader) shardsOfBlock(text, least int64) int {
-	if l.shared || l.options.Blocks == nil && parsedBytes*text > l.options.CacheBytes {
+	if l.distributed || l.options.Blocks == nil && parsedBytesPerTextByte*text > l.options.CacheBytes {
 		return 1
 	}
 	if l.bypassCache {
@@ -31,8 +31,8 @@ func (l *Loader) shardsOfBlock(text, least int64) int {
 	return n
 }
 
-// parsedBytes bounds the size of parsed rows per byte of text: " 1:1" becomes eight bytes.
-const parsedBytes = 2
+// parsedBytesPerTextByte bounds the size of parsed rows per byte of text: " 1:1" becomes eight bytes.
+const parsedBytesPerTextByte = 2
 
 // nonzeroBytes is the size of one nonzero of a parsed row: its column index and its value.
 const nonzeroBytes = 8
@@ -44,20 +44,23 @@ func (l *Loader) sizeCache(blockBytes int64) {
 	for _, s := range l.manifest.Splits {
 		holders[s.Holder] = true
 	}
-	text, limit := l.TextBytes(), l.options.CacheBytes
+	text := l.TextBytes()
+	limit := l.options.CacheBytes
 	if l.transform != nil { // a parsed nonzero can be larger than the text of its cell
 		text = max(text, l.manifest.Rows*int64(l.transform.Features())*nonzeroBytes)
 	}
-	l.shared = l.manifest.HasHolders() && l.options.Trainers != nil && l.options.Trainers() > 1
+	l.distributed = l.manifest.HasHolders() && l.options.Trainers != nil && l.options.Trainers() > 1
 	l.bypassCache = text/int64(max(1, len(holders))) > 2*max(0, limit)
 	if l.bypassCache {
 		limit /= 32
 	}
-	l.cache = rowcache.New(limit)
+	l.memoryCache = rowcache.New(limit)
 	l.shardsPerBlock = l.shardsOfBlock(text, blockBytes)
 	// For a single pass, typed rows are converted faster than they are cached, unless shards are tiny.
 	if l.source.ReadOnce && l.schema.format == format.Typed && plan.ShardRows(l.manifest.Rows) >= format.BlockRows/2 {
-		l.disk, l.bypassCache, l.shardsPerBlock = nil, true, 1
+		l.diskCache = nil
+		l.bypassCache = true
+		l.shardsPerBlock = 1
 	}
 }
 
@@ -69,8 +72,8 @@ func (l *Loader) TextBytes() (n int64) {
 	return n
 }
 
-// blockKey hashes everything that the parsed rows depend on.
-func (l *Loader) blockKey() string {
+// computeContentKey hashes everything that the parsed rows depend on.
+func (l *Loader) computeContentKey() string {
 	m := l.manifest
 	return panics.Must(cachekey.Of(struct {
 		Generation      int
@@ -84,8 +87,8 @@ func (l *Loader) blockKey() string {
 		Weighted        bool
 		Layout          []layoutKey
 		OfModel         bool `json:",omitempty"` // a trained model recodes labels differently from training
-	}{cachekey.Generation, m.SHA256, l.schema.format.Name, l.schema.names, l.schema.hashed(), l.schema.zeroBased(m), l.source.Unlabeled, l.digest.Bytes(), l.shardsPerBlock,
-		l.schema.unpacked.Format, l.schema.unpacked.Weighted, l.schema.layout(m), l.source.Fitted != nil}))
+	}{cachekey.Generation, m.SHA256, l.schema.format.Name, l.schema.names, l.schema.hashedColumns(), l.schema.zeroBased(m), l.source.Unlabeled, l.digest.Bytes(), l.shardsPerBlock,
+		l.schema.unpacked.Format, l.schema.unpacked.Weighted, l.schema.layoutKeys(m), l.source.Fitted != nil}))
 }
 
 // layoutKey has the properties of a file that affect its parsed rows but are not covered by the data hash, such as the
@@ -97,9 +100,9 @@ type layoutKey struct {
 	Zones map[string]string `json:",omitempty"`
 }
 
-// layout returns the layoutKey of each file, or nil if the data hash suffices.
-func (s *Schema) layout(m *plan.Manifest) (all []layoutKey) {
-	if s.keys == 0 && !slices.ContainsFunc(s.layouts, func(l *fileLayout) bool { return l.order != nil || len(l.Unpacked.Zones) > 0 }) {
+// layoutKeys returns the layoutKey of each file, or nil if the data hash suffices.
+func (s *Schema) layoutKeys(m *plan.Manifest) (all []layoutKey) {
+	if s.keyColumns == 0 && !slices.ContainsFunc(s.layouts, func(l *fileLayout) bool { return l.order != nil || len(l.Unpacked.Zones) > 0 }) {
 		return nil
 	}
 	for i, l := range s.layouts {
@@ -108,13 +111,13 @@ func (s *Schema) layout(m *plan.Manifest) (all []layoutKey) {
 	return all
 }
 
-// blockName returns the cache key of a block with the given quarantined rows. They are part of the key because they are
+// blockCacheKey returns the cache key of a block with the given quarantined rows. They are part of the key because they are
 // cached as empty rows, which a job that does not quarantine them would take for valid.
-func (l *Loader) blockName(bad []int64) string {
+func (l *Loader) blockCacheKey(bad []int64) string {
 	if len(bad) == 0 {
-		return l.key
+		return l.contentKey
 	}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d", l.key, bad))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d", l.contentKey, bad))
 	return hex.EncodeToString(sum[:])
 }
 

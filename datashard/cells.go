@@ -20,7 +20,7 @@ func (l *Loader) CellsWithNumbers(ctx context.Context, want []int, keeps func(co
 	each func(b *table.Batch, first int64) error) error {
 	r := l.schema.newRowParser(l.manifest)
 	for shards := range slices.Chunk(l.manifest.Shards, l.shardsPerBlock) {
-		err := l.locator.cells(ctx, r, shards, want, func(r *rowParser, run rowRun) error {
+		err := l.locator.eachParsedRun(ctx, r, shards, want, func(r *rowParser, run rowRun) error {
 			text := table.Batch{Rows: r.table.Rows, Bad: r.table.Bad, Columns: slices.Clone(r.table.Columns)}
 			for i, c := range text.Columns {
 				if c.Kind == table.Number && keeps(want[i]) {
@@ -44,7 +44,7 @@ func (l *Loader) Place(ctx context.Context, row int64) (file string, line int64,
 	if row < 0 || row >= m.Rows {
 		return "", 0, param.Errorf(param.Invalid, "%s: there is no row %d: there are %d", l.source.Path, row, m.Rows)
 	}
-	err = l.locator.runs(ctx, row, 1, new(extentBuffer), func(run rowRun) error {
+	err = l.locator.eachRun(ctx, row, 1, new(extentBuffer), func(run rowRun) error {
 		file, line = run.place(run.line)
 		return nil
 	})
@@ -62,9 +62,9 @@ func (l *Loader) ErrorAt(ctx context.Context, row int64, reason string) error {
 
 // eachCells parses the wanted columns of consecutive shards. each finds the cells of a run in the parser's table.
 func (l *Loader) eachCells(ctx context.Context, shards []plan.Shard, want []int, each func(*rowParser, rowRun) error) error {
-	r := l.readers.Get().(*rowParser)
-	defer l.readers.Put(r)
-	return l.locator.cells(ctx, r, shards, want, each)
+	r := l.parsers.Get().(*rowParser)
+	defer l.parsers.Put(r)
+	return l.locator.eachParsedRun(ctx, r, shards, want, each)
 }
 
 // asText returns a column whose numbers or times are written as text.

@@ -26,28 +26,28 @@ func (l *Loader) BlockRows() int64 {
 // pay. It depends only on the job and the data.
 func (l *Loader) isDense() bool {
 	const leastCells = 1 << 20
-	return l.BlockRows() > 0 && l.cells() >= leastCells && l.transform.IsDense()
+	return l.BlockRows() > 0 && l.featureCells() >= leastCells && l.transform.IsDense()
 }
 
-func (l *Loader) cells() int64 { return l.manifest.Rows * int64(l.transform.Features()) }
+func (l *Loader) featureCells() int64 { return l.manifest.Rows * int64(l.transform.Features()) }
 
 // ExpectsBlocks reports whether training will probably use LoadBlock, so that there is no point in caching shards for it.
 func (l *Loader) ExpectsBlocks() bool {
-	large := l.manifest.Rows >= plan.CodedRows || l.isDense() && l.cells() > 2*sampleNonzeros
+	large := l.manifest.Rows >= plan.CodedRows || l.isDense() && l.featureCells() > 2*sampleNonzeros
 	return l.source.InOrder && large && l.BlockRows() > 0
 }
 
 // LoadBlock returns the rows that Load gives for consecutive shards, as one coded block. It uses no cache. The errors are
 // those of Load.
 func (l *Loader) LoadBlock(ctx context.Context, shards []plan.Shard) (*coded.Block, error) {
-	l.parsing <- struct{}{}
-	defer func() { <-l.parsing }()
-	r := l.readers.Get().(*rowParser)
-	defer l.readers.Put(r)
+	l.parseSlots <- struct{}{}
+	defer func() { <-l.parseSlots }()
+	r := l.parsers.Get().(*rowParser)
+	defer l.parsers.Put(r)
 	r.builder.Reset()
 	r.builder.ReadOnce = l.source.ReadOnce
 	for some := range slices.Chunk(shards, l.shardsPerRead(len(shards))) {
-		if err := l.locator.cells(ctx, r, some, r.applier.Want(), l.addFields); err != nil {
+		if err := l.locator.eachParsedRun(ctx, r, some, r.applier.Want(), l.addFields); err != nil {
 			return nil, err
 		}
 	}
@@ -70,7 +70,7 @@ func (l *Loader) addFields(r *rowParser, run rowRun) error {
 	r.applier.ApplyFields(&r.builder, &r.table)
 	for _, b := range r.table.Bad {
 		if !l.manifest.IsBad(run.first + int64(b.Row)) {
-			return param.Errorf(param.Invalid, "%s", describe(run.badRow(&r.at, b)))
+			return param.Errorf(param.Invalid, "%s", badRowMessage(run.badRow(&r.offsets, b)))
 		}
 	}
 	l.options.Progress()

@@ -25,7 +25,7 @@ func (s *ScanResult) DetectCounts(ctx context.Context, w *job.Weight) error {
 	if w.Counts != nil && !*w.Counts || w.Map != nil {
 		return nil
 	}
-	g, err := s.grouping(ctx, w.Column)
+	g, err := s.sampleGrouping(ctx, w.Column)
 	switch {
 	case err != nil:
 		return err
@@ -43,11 +43,12 @@ func (s *ScanResult) DetectCounts(ctx context.Context, w *job.Weight) error {
 	return nil
 }
 
-// grouping reads a sample of the rows and groups those with equal features, to tell whether the data was aggregated, as
+// sampleGrouping reads a sample of the rows and groups those with equal features, to tell whether the data was aggregated, as
 // by GROUP BY. weight is the name of the weight column.
-func (s *ScanResult) grouping(ctx context.Context, weight string) (*datastats.Grouping, error) {
+func (s *ScanResult) sampleGrouping(ctx context.Context, weight string) (*datastats.Grouping, error) {
 	m := s.Manifest
-	want, label := s.schema.plan.Want(), s.schema.plan.LabelColumn()
+	want := s.schema.plan.Want()
+	label := s.schema.plan.LabelColumn()
 	g := datastats.NewGrouping()
 	r := s.schema.newRowParser(m)
 	add := func(r *rowParser, _ rowRun) error {
@@ -74,7 +75,7 @@ func (s *ScanResult) grouping(ctx context.Context, weight string) (*datastats.Gr
 		if g.Rows >= countsSampleRows || g.Invalid != "" {
 			break
 		}
-		if err := s.locator.cells(ctx, r, []plan.Shard{shard}, want, add); err != nil {
+		if err := s.locator.eachParsedRun(ctx, r, []plan.Shard{shard}, want, add); err != nil {
 			return nil, err
 		}
 	}

@@ -63,7 +63,7 @@ func TestLayoutsAgree(t *testing.T) {
 				}
 				checkShards(t, m)
 				checkRows(t, want, loadAll(t, d))
-				d.last.cache = rowcache.New(-1) // parse again
+				d.last.memoryCache = rowcache.New(-1) // parse again
 				checkRows(t, want, loadAll(t, d))
 			}
 		}
@@ -193,7 +193,7 @@ func TestIndexBase(t *testing.T) {
 			if got := loadAll(t, d)[0].Columns[0]; got != c.first {
 				t.Errorf("%q: the first column is %d, want %d", c.text, got, c.first)
 			}
-			d.last.cache = rowcache.New(-1)
+			d.last.memoryCache = rowcache.New(-1)
 		}
 	}
 }

@@ -28,7 +28,8 @@ const (
 func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
 	total := l.StoredBytes()
 	size := max(l.sizes.Split, total/maxSplits)
-	parts, byRows := slices.Repeat([]int{1}, len(l.files)), make([]bool, len(l.files))
+	parts := slices.Repeat([]int{1}, len(l.files))
+	byRows := make([]bool, len(l.files))
 	var large []int
 	for i, f := range l.files {
 		if f.Stored > max(size, total/dividedShare) && f.Documents == nil && f.Runs == nil && f.Queries == nil {
@@ -78,27 +79,27 @@ func (l *Listing) partsOf(ctx context.Context, p *location.File, wanted int,
 	switch {
 	case codec != nil || err != nil:
 		return 1, false
-	case l.stored.Name == "parquet":
+	case l.format.Name == "parquet":
 		// A part that is divided by rows reads the headers of the pages before it, which in a remote file would take a
 		// request each.
 		mayCutGroups := exceedsShare && p.Object == nil && (l.source.InOrder || l.source.ByRuns)
 		return decoder.ParquetParts(ctx, f, l.policy, wanted, mayCutGroups)
-	case !l.stored.HasLines() || l.where != nil: // filtered text is rewritten
+	case !l.format.HasLines() || l.where != nil: // filtered text is rewritten
 		return 1, false
 	}
-	if !l.heads().IsDivisible(f) {
+	if !l.headerReader().IsDivisible(f) {
 		return 1, false
 	}
 	return wanted, false
 }
 
-// undivide merges the splits of each file that must be rescanned as a whole, and returns the resulting list of splits.
+// finalSplits merges the splits of each file that must be rescanned as a whole, and returns the resulting list of splits.
 // headerOf returns the header that a split's scan found, or nil if it failed. A file is merged if one of its splits
 // failed, or if its csv separator differs from that of the first file, with which it is then read.
-func (l *Listing) undivide(splits []plan.Split, headerOf func(plan.SplitID) *fileheader.Header) (all []plan.Split) {
+func (l *Listing) finalSplits(splits []plan.Split, headerOf func(plan.SplitID) *fileheader.Header) (all []plan.Split) {
 	var separator byte
 	for _, s := range splits {
-		if h := headerOf(s.SplitID); h != nil && separator == 0 && l.stored.DetectsSeparator() {
+		if h := headerOf(s.SplitID); h != nil && separator == 0 && l.format.DetectsSeparator() {
 			separator = h.Dialect.Comma
 		}
 	}
@@ -119,5 +120,5 @@ func (l *Listing) undivide(splits []plan.Split, headerOf func(plan.SplitID) *fil
 
 // mayNeedSeparator reports whether a csv file that failed may be readable with the separator of the files before it.
 func (l *Listing) mayNeedSeparator(id plan.SplitID, err error) bool {
-	return l.stored.DetectsSeparator() && id.File > 0 && id.Separator == 0 && errors.As(err, new(fileheader.InvalidError))
+	return l.format.DetectsSeparator() && id.File > 0 && id.Separator == 0 && errors.As(err, new(fileheader.InvalidError))
 }

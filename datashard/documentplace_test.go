@@ -48,7 +48,7 @@ func TestTableBesideFoldersOfDocuments(t *testing.T) {
 	if len(unit.Bad) != 1 || unit.Bad[0].File != want {
 		t.Fatalf("the bad rows are %+v, want one in %s", unit.Bad, want)
 	}
-	if file, _, err := fitter.rows.Place(t.Context(), unit.Bad[0].Row); file != want {
+	if file, _, err := fitter.loader.Place(t.Context(), unit.Bad[0].Row); file != want {
 		t.Errorf("the row is placed in %s (%v)", file, err)
 	}
 }

@@ -81,7 +81,7 @@ func TestVocabularyKeys(t *testing.T) {
 
 func TestDocumentsInABucket(t *testing.T) {
 	dir := t.TempDir()
-	for i := range 2*document.DocumentBatch + 1 {
+	for i := range 2*document.BatchFiles + 1 {
 		if err := os.WriteFile(filepath.Join(dir, fmt.Sprint(i)), fmt.Append(nil, "note\nnumber ", i), 0o644); err != nil {
 			t.Fatal(err)
 		}

@@ -253,7 +253,7 @@ func TestCancel(t *testing.T) {
 		t.Errorf("Describe: %v", err)
 	}
 	manifestOf(t, d)
-	d.last.cache = rowcache.New(0)
+	d.last.memoryCache = rowcache.New(0)
 	if _, err := d.last.Load(ctx, 0, nil); !errors.Is(err, stopped) {
 		t.Errorf("Load: %v", err)
 	}

@@ -58,7 +58,7 @@ func (st *SplitStore) Extent(r ExtentRequest, buffer *[]byte) (*Extent, error) {
 	if err != nil || s.Table == nil || e.Rows >= max(format.BlockRows, e.heldRows()/2) {
 		return e, err
 	}
-	return e, trimBlocks(e, rowRun{file: &st.listing.files[r.Split.File], text: e.Data, skip: e.Skip, rows: e.Rows, line: e.Line}, s.Header.Cells)
+	return e, trimBlocks(e, rowRun{file: &st.listing.files[r.Split.File], data: e.Data, skip: e.Skip, rows: e.Rows, line: e.Line}, s.Header.Cells)
 }
 
 // extent returns rows of a split of a manifest, from wherever it was decoded. They may be in *buffer.
@@ -104,7 +104,7 @@ func (st *SplitStore) readExtent(s *rowindex.DecodedSplit, r ExtentRequest, buff
 		return nil, err
 	}
 	for i, m := range marks[:len(marks)-1] {
-		if crc32.Checksum(segment(data, marks, i), rowhash.Castagnoli) != m.CRC {
+		if crc32.Checksum(segmentBytes(data, marks, i), rowhash.Castagnoli) != m.CRC {
 			return nil, param.Errorf(param.Corrupt, "%s:%d: the file has changed since it was scanned, in the %d rows from here on: do not modify it while a job reads it, and restart the job", s.Data.Path, lines+m.Line, marks[i+1].Row-m.Row)
 		}
 	}
@@ -115,23 +115,23 @@ func (st *SplitStore) readExtent(s *rowindex.DecodedSplit, r ExtentRequest, buff
 		e.Offset = 0
 		return e, nil
 	}
-	return e, st.trim(s, e, marks)
+	return e, st.trimText(s, e, marks)
 }
 
-// segment returns the bytes between marks i and i+1. data begins at the offset of marks[0].
-func segment(data []byte, marks []rowindex.Mark, i int) []byte {
+// segmentBytes returns the bytes between marks i and i+1. data begins at the offset of marks[0].
+func segmentBytes(data []byte, marks []rowindex.Mark, i int) []byte {
 	return data[marks[i].Offset-marks[0].Offset : marks[i+1].Offset-marks[0].Offset]
 }
 
-// trim removes the text of the rows that were not requested, from the first and the last segment.
-func (st *SplitStore) trim(s *rowindex.DecodedSplit, e *Extent, marks []rowindex.Mark) error {
+// trimText removes the text of the rows that were not requested, from the first and the last segment.
+func (st *SplitStore) trimText(s *rowindex.DecodedSplit, e *Extent, marks []rowindex.Mark) error {
 	data := e.Data
 	var c *rowindex.Chunk
 	locate := func(i int, row int64) (offset, line int64, ok bool) {
 		if c == nil {
 			c = st.decoder.TextScanner().NewChunk(s)
 		}
-		at := c.RowsOf(segment(data, marks, i))
+		at := c.RowsOf(segmentBytes(data, marks, i))
 		if int64(len(at.Starts)) != marks[i+1].Row-marks[i].Row {
 			return 0, 0, false
 		}
@@ -139,7 +139,10 @@ func (st *SplitStore) trim(s *rowindex.DecodedSplit, e *Extent, marks []rowindex
 	}
 	last := len(marks) - 2
 	to := marks[0].Row + e.Skip + e.Rows
-	begin, end, lines, ok := int64(0), int64(len(data)), int64(0), true
+	begin := int64(0)
+	end := int64(len(data))
+	lines := int64(0)
+	ok := true
 	if to < marks[last+1].Row {
 		end, _, ok = locate(last, to-marks[last].Row)
 	}
@@ -161,14 +164,14 @@ func (st *SplitStore) trim(s *rowindex.DecodedSplit, e *Extent, marks []rowindex
 func trimBlocks(e *Extent, all rowRun, columns int) error {
 	var b table.Batch
 	want := table.FirstColumns(columns)
-	e.Data = make([]byte, 0, min(int64(len(all.text)), int64(len(all.text))/e.heldRows()*2*all.rows))
+	e.Data = make([]byte, 0, min(int64(len(all.data)), int64(len(all.data))/e.heldRows()*2*all.rows))
 	e.Skip = 0
 	return eachBlock(all, func(run rowRun) error {
-		if _, rows, _ := table.CutBlock(run.text); run.rows == int64(rows) {
-			e.Data = append(e.Data, run.text...)
+		if _, rows, _ := table.CutBlock(run.data); run.rows == int64(rows) {
+			e.Data = append(e.Data, run.data...)
 			return nil
 		}
-		if err := b.ReadBlock(run.text, want, int(run.skip), int(run.skip+run.rows)); err != nil {
+		if err := b.ReadBlock(run.data, want, int(run.skip), int(run.skip+run.rows)); err != nil {
 			return run.malformed(err)
 		}
 		e.Data = b.AppendBlock(e.Data, 0, b.Rows)
@@ -183,6 +186,7 @@ func (e *Extent) heldRows() (n int64) {
 		if err != nil {
 			return n
 		}
-		data, n = data[len(block):], n+int64(rows)
+		data = data[len(block):]
+		n = n + int64(rows)
 	}
 }

@@ -19,10 +19,10 @@ import (
 // Fitter computes the statistics that turn the manifest of a scan into the final one. Its units may be read by any
 // process and in any order; internal/feature/datastats merges their results.
 type Fitter struct {
-	rows  *Loader
-	plan  *fitting.Plan
-	key   string    // the hash of all that the statistics depend on; empty if they are not cached
-	spent sync.Pool // of *fitting.Fit, which are encoded, and whose memory can be reused
+	loader    *Loader
+	plan      *fitting.Plan
+	cacheKey  string    // the hash of all that the statistics depend on; empty if they are not cached
+	spareFits sync.Pool // of *fitting.Fit, which are encoded, and whose memory can be reused
 }
 
 // Fitter returns a fitter for the manifest of a scan. The errors are those of Scanner.Loader.
@@ -35,11 +35,11 @@ func (sc *Scanner) Fitter(ctx context.Context, m *plan.Manifest) (*Fitter, error
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", sc.source.Path, err)
 	}
-	f := &Fitter{rows: rows, plan: p}
-	if rows.options.Blocks != nil && sc.listing.stored.Columnar != nil && m.FitUnits() <= maxCachedUnits {
+	f := &Fitter{loader: rows, plan: p}
+	if rows.options.Blocks != nil && sc.listing.format.Columnar != nil && m.FitUnits() <= maxCachedUnits {
 		anywhere := *m
 		anywhere.Splits = nil // splits name the trainers that hold them, which must not affect the key
-		f.key, err = cachekey.Of(sc.schema.withDeclaredTypes(rows.key, sc.source, &anywhere, p.FitHeader()))
+		f.cacheKey, err = cachekey.Of(sc.schema.withDeclaredTypes(rows.contentKey, sc.source, &anywhere, p.FitHeader()))
 	}
 	return f, err
 }
@@ -56,7 +56,7 @@ const maxCachedStatistics = 64 << 20
 // bounded, since a dictionary can be as large as the data. With data.split, each unit needs its own statistics.
 func (f *Fitter) MergedUnits() int {
 	const mostUnits, mostBytes, mostCategories = 16, 128 << 20, 1 << 20
-	m := f.rows.manifest
+	m := f.loader.manifest
 	var others, fitting int64 // the columns that the files do not declare numeric, and the units within the bound
 	for _, kind := range m.Kinds {
 		if kind != string(cell.AsNumber) {
@@ -65,8 +65,8 @@ func (f *Fitter) MergedUnits() int {
 	}
 	switch {
 	case m.Folds != nil:
-	case f.rows.source.Spec.ValuesRecur():
-		fitting = mostBytes * int64(m.FitUnits()) / max(1, f.rows.TextBytes())
+	case f.loader.source.Spec.ValuesRecur():
+		fitting = mostBytes * int64(m.FitUnits()) / max(1, f.loader.TextBytes())
 	case int64(len(m.Kinds)) > 100*max(1, others):
 		fitting = mostCategories * int64(m.FitUnits()) / max(1, m.Rows*others)
 	}
@@ -77,9 +77,9 @@ func (f *Fitter) MergedUnits() int {
 // and Arrow files are cached, unless there are bad rows. detach selects datastats.UnitStats.EncodeDetached.
 func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64, detach bool) (encoded []byte, bad []plan.BadRow, err error) {
 	var keep func([]byte)
-	if f.key != "" {
-		key, _ := cachekey.Of([]any{f.key, units, limit, detach, fitting.PartitionLayout}) // these types always marshal
-		encoded, keep = f.rows.options.recall(key, time.Time{})
+	if f.cacheKey != "" {
+		key, _ := cachekey.Of([]any{f.cacheKey, units, limit, detach, fitting.PartitionLayout}) // these types always marshal
+		encoded, keep = f.loader.options.recall(key, time.Time{})
 	}
 	if encoded != nil {
 		return encoded, nil, nil
@@ -93,8 +93,8 @@ func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64, detac
 	} else {
 		encoded, err = part.Encode()
 	}
-	f.spent.Put(part.Fit)
-	small := len(encoded)*f.rows.manifest.FitUnits() <= maxCachedStatistics*len(units)
+	f.spareFits.Put(part.Fit)
+	small := len(encoded)*f.loader.manifest.FitUnits() <= maxCachedStatistics*len(units)
 	if err == nil && keep != nil && len(part.Bad) == 0 && small {
 		keep(encoded)
 	}
@@ -104,7 +104,7 @@ func (f *Fitter) fitEncoded(ctx context.Context, units []int, limit int64, detac
 func (f *Fitter) fitMerged(ctx context.Context, units []int, limit int64) (sum *datastats.UnitStats, err error) {
 	for _, number := range units {
 		// Large dictionaries are faster to fill for each unit, and then to merge. Other statistics are added in place.
-		if sum != nil && !f.rows.source.Spec.ValuesRecur() {
+		if sum != nil && !f.loader.source.Spec.ValuesRecur() {
 			if err := f.addUnit(ctx, sum, plan.Unit{Number: number}, limit); err != nil {
 				return nil, err
 			}
@@ -130,7 +130,7 @@ func (f *Fitter) fitMerged(ctx context.Context, units []int, limit int64) (sum *
 // bad rows.
 func (f *Fitter) Fit(ctx context.Context, unit plan.Unit, limit int64) (*datastats.UnitStats, error) {
 	part := &datastats.UnitStats{Fit: f.plan.NewFit()}
-	if old, ok := f.spent.Get().(*fitting.Fit); ok {
+	if old, ok := f.spareFits.Get().(*fitting.Fit); ok {
 		part.Fit.Reuse(old)
 	}
 	return part, f.addUnit(ctx, part, unit, limit)
@@ -138,22 +138,23 @@ func (f *Fitter) Fit(ctx context.Context, unit plan.Unit, limit int64) (*datasta
 
 // addUnit adds the rows of a unit to part, and describes up to limit of its bad ones.
 func (f *Fitter) addUnit(ctx context.Context, part *datastats.UnitStats, unit plan.Unit, limit int64) error {
-	shards := unit.FitShards(f.rows.manifest)
+	shards := unit.FitShards(f.loader.manifest)
 	if len(shards) == 0 {
 		return nil
 	}
-	add := func(r *rowParser, run rowRun) { part.Fit.Add(&r.table, r.locateRows(run)) }
-	var split *splitFit
-	if f.rows.manifest.Folds != nil {
-		split = f.newSplitFit(unit, part)
+	add := func(r *rowParser, run rowRun) { part.Fit.Add(&r.table, r.batchOrigin(run)) }
+	var split *foldFit
+	if f.loader.manifest.Folds != nil {
+		split = f.newFoldFit(unit, part)
 		add = split.add
 	}
-	step, before := f.rows.shardsPerRead(len(shards)), len(part.Bad)
+	step := f.loader.shardsPerRead(len(shards))
+	before := len(part.Bad)
 	for some := range slices.Chunk(shards, step) {
 		var bad []plan.BadRow
 		var err error
 		room := max(0, limit-int64(len(part.Bad)-before))
-		if f.rows.schema.format.Sparse {
+		if f.loader.schema.format.Sparse {
 			bad, err = f.fitBlock(ctx, int(some[0].ID)/step, part.Fit)
 			if err == nil && split != nil {
 				err = split.addSparse(ctx, some, bad)
@@ -175,21 +176,21 @@ func (f *Fitter) addUnit(ctx context.Context, part *datastats.UnitStats, unit pl
 // fitBlock parses a block of a sparse format. It caches the rows if they need no transform and are not for other
 // trainers.
 func (f *Fitter) fitBlock(ctx context.Context, n int, fit *fitting.Fit) ([]plan.BadRow, error) {
-	block, bad, err := f.rows.parseBlock(ctx, f.rows.shards(n), fit, new(batch.CSR))
-	if err == nil && !f.rows.schema.plan.NeedsFit() && !f.rows.shared {
-		f.rows.cache.Put(n, block)
+	block, bad, err := f.loader.parseBlock(ctx, f.loader.blockShards(n), fit, new(batch.CSR))
+	if err == nil && !f.loader.schema.plan.NeedsFit() && !f.loader.distributed {
+		f.loader.memoryCache.Put(n, block)
 		rows := buffer.Map(bad, func(b plan.BadRow) int64 { return b.Row })
-		f.rows.keepBlock(n, block, rows)
+		f.loader.keepBlock(n, block, rows)
 	}
 	return bad, err
 }
 
 // fitCells parses consecutive shards of a format with columns, and describes up to limit bad rows.
 func (f *Fitter) fitCells(ctx context.Context, shards []plan.Shard, add func(*rowParser, rowRun), limit int64) (bad []plan.BadRow, err error) {
-	err = f.rows.eachCells(ctx, shards, f.plan.Want(), func(r *rowParser, run rowRun) error {
+	err = f.loader.eachCells(ctx, shards, f.plan.Want(), func(r *rowParser, run rowRun) error {
 		add(r, run)
 		for _, b := range r.table.Bad[:min(int64(len(r.table.Bad)), limit-int64(len(bad)))] {
-			bad = append(bad, run.badRow(&r.at, f.rows.schema.policy.WithListAdvice(b)))
+			bad = append(bad, run.badRow(&r.offsets, f.loader.schema.policy.WithListAdvice(b)))
 		}
 		return nil
 	})

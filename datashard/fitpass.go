@@ -18,10 +18,10 @@ import (
 type FitPass struct {
 	Train, Test *Fitter // Test is nil if the job has no test data
 
-	limit   int64          // of the bad rows that a unit describes
-	spooler *spool.Spooler // nil if the categories are sent with the other statistics
-	held    sync.Map       // of *heldCategories, by heldKey
-	refits  sync.Map       // of *sync.Mutex, by heldKey, which is locked while Hold reads the units
+	maxBadRows int64          // of the bad rows that a unit describes
+	spooler    *spool.Spooler // nil if the categories are sent with the other statistics
+	held       sync.Map       // of *heldCategories, by heldKey
+	holdLocks  sync.Map       // of *sync.Mutex, by heldKey, which is locked while Hold reads the units
 }
 
 // heldCategories are the partitions of some units, one after the other.
@@ -33,16 +33,16 @@ type heldCategories struct {
 // maxHeldMemory is how many bytes of categories a FitPass keeps in memory at most. The rest goes to a temporary file.
 const maxHeldMemory = 128 << 20
 
-// Up to fewRows rows, the coordinator merges the categories faster than the trainers would exchange them.
-// For terms, that also holds up to littleText bytes.
-const fewRows, littleText = 1 << 16, 32 << 20
+// Up to maxCentralRows rows, the coordinator merges the categories faster than the trainers would exchange them.
+// For terms, that also holds up to maxCentralTextBytes bytes.
+const maxCentralRows, maxCentralTextBytes = 1 << 16, 32 << 20
 
 // NewFitPass returns a pass whose units describe up to limit bad rows each.
 func NewFitPass(train, test *Fitter, limit int64) *FitPass {
-	p := &FitPass{Train: train, Test: test, limit: limit}
-	manyTerms := train.plan.TermsRecur() && train.rows.TextBytes() > littleText
-	if (train.plan.HasPartitions() || manyTerms) && train.rows.manifest.Rows > fewRows {
-		o := train.rows.options
+	p := &FitPass{Train: train, Test: test, maxBadRows: limit}
+	manyTerms := train.plan.TermsRecur() && train.loader.TextBytes() > maxCentralTextBytes
+	if (train.plan.HasPartitions() || manyTerms) && train.loader.manifest.Rows > maxCentralRows {
+		o := train.loader.options
 		p.spooler = spool.NewSpooler(o.TempDir, min(o.MemoryLimit, maxHeldMemory), 0, o.Progress)
 	}
 	return p
@@ -59,7 +59,7 @@ func (p *FitPass) Fit(ctx context.Context, s datastats.CategorySource) (encoded 
 	if f == nil {
 		return nil, nil, param.Errorf(param.Invalid, "there is no test data with the units %v", s.Units)
 	}
-	encoded, bad, err = f.fitEncoded(ctx, s.Units, p.limit, p.spooler != nil)
+	encoded, bad, err = f.fitEncoded(ctx, s.Units, p.maxBadRows, p.spooler != nil)
 	if err != nil || p.spooler == nil {
 		return encoded, bad, err
 	}
@@ -67,7 +67,8 @@ func (p *FitPass) Fit(ctx context.Context, s datastats.CategorySource) (encoded 
 	if err != nil {
 		return nil, nil, err
 	}
-	out, bounds := p.spooler.NewSpool(f.rows.source.Path, -1), []int64{0}
+	out := p.spooler.NewSpool(f.loader.source.Path, -1)
+	bounds := []int64{0}
 	for _, partition := range partitions {
 		if _, err := out.Write(partition); err != nil {
 			out.Discard()
@@ -83,7 +84,7 @@ func (p *FitPass) Fit(ctx context.Context, s datastats.CategorySource) (encoded 
 
 // Hold reads the units of a source, unless their categories are here already. That replaces a holder that was lost.
 func (p *FitPass) Hold(ctx context.Context, s datastats.CategorySource) (err error) {
-	refit, _ := p.refits.LoadOrStore(heldKey(s), new(sync.Mutex))
+	refit, _ := p.holdLocks.LoadOrStore(heldKey(s), new(sync.Mutex))
 	refit.(*sync.Mutex).Lock()
 	defer refit.(*sync.Mutex).Unlock()
 	if _, has := p.held.Load(heldKey(s)); !has {

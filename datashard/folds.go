@@ -16,12 +16,12 @@ import (
 // CountKeys reads the column of data.split in one unit, and returns its encoded counts for the current pass of the
 // datastats.FoldSearch that made the manifest.
 func (f *Fitter) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) {
-	if f.rows.manifest.Folds == nil {
-		return nil, param.Errorf(param.Invalid, "%s: unit %d: the manifest has no split", f.rows.source.Path, unit.Number)
+	if f.loader.manifest.Folds == nil {
+		return nil, param.Errorf(param.Invalid, "%s: unit %d: the manifest has no split", f.loader.source.Path, unit.Number)
 	}
 	var all []uint64
-	keys := datastats.NewSplitKeys(&f.rows.source.Spec, f.rows.manifest.Folds)
-	err := f.rows.eachKeys(ctx, unit.Shards(f.rows.manifest), keys, func(r *rowParser, _ int64) {
+	keys := datastats.NewSplitKeys(&f.loader.source.Spec, f.loader.manifest.Folds)
+	err := f.loader.eachKeys(ctx, unit.Shards(f.loader.manifest), keys, func(r *rowParser, _ int64) {
 		for row, key := range keys.Keys {
 			if !r.table.Bad.Has(row) {
 				all = append(all, key)
@@ -31,7 +31,7 @@ func (f *Fitter) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	return datastats.CountKeys(all, keys.Kinds, f.rows.manifest.Folds.Pending)
+	return datastats.CountKeys(all, keys.Kinds, f.loader.manifest.Folds.Pending)
 }
 
 // eachKeys reads the data.split columns of consecutive shards into keys, one run of rows at a time. After each run it
@@ -49,35 +49,35 @@ func (l *Loader) eachKeys(ctx context.Context, shards []plan.Shard, keys *datast
 	})
 }
 
-// splitFit collects the statistics of one unit when data.split is set: it assigns each row to its fold, and tells the
+// foldFit collects the statistics of one unit when data.split is set: it assigns each row to its fold, and tells the
 // fit which rows are training rows.
-type splitFit struct {
+type foldFit struct {
 	fitter *Fitter
 	part   *datastats.UnitStats
 	keys   *datastats.SplitKeys
 	folds  []uint8 // the fold of each row added so far; 0 for bad rows
 }
 
-func (f *Fitter) newSplitFit(unit plan.Unit, part *datastats.UnitStats) *splitFit {
+func (f *Fitter) newFoldFit(unit plan.Unit, part *datastats.UnitStats) *foldFit {
 	part.Split = &datastats.SplitStats{Unit: unit.Number}
-	return &splitFit{fitter: f, part: part, keys: datastats.NewSplitKeys(&f.rows.source.Spec, f.rows.manifest.Folds)}
+	return &foldFit{fitter: f, part: part, keys: datastats.NewSplitKeys(&f.loader.source.Spec, f.loader.manifest.Folds)}
 }
 
 // add adds the next rows of the unit.
-func (s *splitFit) add(r *rowParser, run rowRun) {
+func (s *foldFit) add(r *rowParser, run rowRun) {
 	s.keys.Read(&r.table, s.fitter.plan.SplitColumns()...)
-	s.folds = appendFolds(s.folds, s.fitter.rows.manifest.Folds, s.keys.Keys, run.first)
+	s.folds = appendFolds(s.folds, s.fitter.loader.manifest.Folds, s.keys.Keys, run.first)
 	folds := s.folds[len(s.folds)-r.table.Rows:]
-	s.part.Fit.AddSplit(&r.table, r.locateRows(run), func(row int) bool { return folds[row] < plan.FoldHeldOut })
+	s.part.Fit.AddSplit(&r.table, r.batchOrigin(run), func(row int) bool { return folds[row] < plan.FoldHeldOut })
 	for _, bad := range r.table.Bad {
 		folds[bad.Row] = 0
 	}
 }
 
 // addSparse adds the folds of the next shards of a sparse format, which have been fitted and have these bad rows.
-func (s *splitFit) addSparse(ctx context.Context, shards []plan.Shard, bad []plan.BadRow) error {
+func (s *foldFit) addSparse(ctx context.Context, shards []plan.Shard, bad []plan.BadRow) error {
 	first, rows := rowSpan(shards)
-	folds, err := s.fitter.rows.readFolds(ctx, plan.Shard{FirstRow: first, Rows: rows})
+	folds, err := s.fitter.loader.readFolds(ctx, plan.Shard{FirstRow: first, Rows: rows})
 	if err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (s *splitFit) addSparse(ctx context.Context, shards []plan.Shard, bad []pla
 }
 
 // finish records how many rows each shard of the unit has in each fold.
-func (s *splitFit) finish(shards []plan.Shard) {
+func (s *foldFit) finish(shards []plan.Shard) {
 	for _, shard := range shards {
 		s.part.Split.AddShard(s.folds[shard.FirstRow-shards[0].FirstRow:][:shard.Rows])
 	}
@@ -133,7 +133,8 @@ func (l *Loader) withFolds(ctx context.Context, id param.ShardID, rows *batch.CS
 }
 
 func (l *Loader) readFolds(ctx context.Context, s plan.Shard) ([]uint8, error) {
-	f, folds := l.manifest.Folds, make([]uint8, 0, s.Rows)
+	f := l.manifest.Folds
+	folds := make([]uint8, 0, s.Rows)
 	keys := datastats.NewSplitKeys(&l.source.Spec, f)
 	err := l.eachKeys(ctx, []plan.Shard{s}, keys, func(_ *rowParser, first int64) { folds = appendFolds(folds, f, keys.Keys, first) })
 	return folds, err

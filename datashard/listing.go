@@ -36,9 +36,9 @@ type Listing struct {
 	access     *objectstore.Access
 	options    Options
 	sizes      rawfile.Limits
-	stored     *format.Spec // the format of the files, before decoding
+	format     *format.Spec // the format of the files, before decoding
 	files      []location.File
-	unlisted   []param.Warning // about skipped subdirectories and files
+	skipped    []param.Warning // about skipped subdirectories and files
 	keyNames   []string        // the selected partition keys
 	outerKeys  []string        // the keys in the path above those: see findOuterKeys
 	partitions partitionSet
@@ -60,9 +60,9 @@ func newListing(source Source, options Options) (*Listing, error) {
 	return l, nil
 }
 
-// heads returns the reader of the files' headers.
-func (l *Listing) heads() *fileheader.Reader {
-	return &fileheader.Reader{Policy: l.policy, Stored: l.stored, Sizes: &l.sizes}
+// headerReader returns the reader of the files' headers.
+func (l *Listing) headerReader() *fileheader.Reader {
+	return &fileheader.Reader{Policy: l.policy, Stored: l.format, Sizes: &l.sizes}
 }
 
 // decoder.Config describes the files to the decoder that opens them.
@@ -70,7 +70,7 @@ func (l *Listing) decoderConfig(spooler *spool.Spooler) decoder.Config {
 	cache, _ := l.options.Blocks.(decoder.FileCache) // not every cache keeps whole files
 	return decoder.Config{
 		Files:     l.files,
-		Stored:    l.stored,
+		Stored:    l.format,
 		Lake:      l.lake,
 		Keys:      columnuse.PartitionKeys{Names: l.keyNames, Outer: l.outerKeys},
 		Labels:    l.source.Labels,
@@ -104,13 +104,13 @@ func List(ctx context.Context, source Source, options Options) (*Listing, error)
 		return nil, err
 	}
 	l.files = found.Files
-	l.unlisted = found.Skipped
+	l.skipped = found.Skipped
 	if found.Table == nil {
 		err = l.choosePartitions(selected)
 		l.findOuterKeys()
 	}
 	if err == nil {
-		err = l.prepare(ctx, found.Table)
+		err = l.findFormatAndKeys(ctx, found.Table)
 	}
 	if err != nil {
 		location.Close(l.files)
@@ -126,8 +126,8 @@ func List(ctx context.Context, source Source, options Options) (*Listing, error)
 	return l, nil
 }
 
-// prepare finds the format, the partition keys and the files of a table.
-func (l *Listing) prepare(ctx context.Context, folder *laketable.Root) (err error) {
+// findFormatAndKeys finds the format, the partition keys and the files of a table.
+func (l *Listing) findFormatAndKeys(ctx context.Context, folder *laketable.Root) (err error) {
 	s := l.source
 	if err := s.checkVersion(folder != nil); err != nil {
 		return err
@@ -147,9 +147,9 @@ func (l *Listing) prepare(ctx context.Context, folder *laketable.Root) (err erro
 	if err != nil {
 		return err
 	}
-	l.stored = format.Named(s.Format)
+	l.format = format.Named(s.Format)
 	if s.Where != "" && folder == nil {
-		if l.where, err = rowfilter.Parse(s.Path, s.Where, l.stored); err != nil {
+		if l.where, err = rowfilter.Parse(s.Path, s.Where, l.format); err != nil {
 			return err
 		}
 		if l.partitionsMatch() {
@@ -191,7 +191,8 @@ func (l *Listing) checkFiles(m *plan.Manifest, splits []plan.Split) error {
 		if !s.Valid(len(m.Files)) || s.Rows < 0 {
 			return param.Errorf(param.Invalid, "%s: the manifest has a split outside the files", l.source.Path)
 		}
-		f, want := &l.files[s.File], &m.Files[s.File]
+		f := &l.files[s.File]
+		want := &m.Files[s.File]
 		if want.Stored != f.Stored || filepath.Base(want.Path) != filepath.Base(f.Path) {
 			return param.Errorf(param.Corrupt, "%s has %d bytes, but %s has %d where it was scanned: "+
 				"give all nodes the same files", f.Path, f.Stored, filepath.Base(want.Path), want.Stored)
@@ -205,13 +206,13 @@ func (l *Listing) listDocuments(ctx context.Context) (err error) {
 	if l.source.LastPartitions > 0 {
 		return param.Errorf(param.Invalid, "%s: documents have no partitions: remove last_partitions", l.source.Path)
 	}
-	l.files, l.unlisted, err = location.DocumentGroups(ctx, l.source.Path, l.access)
+	l.files, l.skipped, err = location.DocumentGroups(ctx, l.source.Path, l.access)
 	if err != nil {
 		return err
 	}
 	l.source.Format = job.Documents
 	l.source.FormatByName = false
-	return l.prepare(ctx, nil)
+	return l.findFormatAndKeys(ctx, nil)
 }
 
 // openLake reads a table's metadata, and returns the locations of its selected data files.
@@ -232,7 +233,7 @@ func (l *Listing) openLake(ctx context.Context, folder *laketable.Root) (_ []loc
 // TableWarnings returns warnings about ambiguous metadata of a Delta or Iceberg table, or about skipped subdirectories.
 func (l *Listing) TableWarnings() []param.Warning {
 	if l.lake == nil {
-		return l.unlisted
+		return l.skipped
 	}
 	return l.lake.Warnings
 }
@@ -296,7 +297,8 @@ func ListSelection(ctx context.Context, source Source, options Options, files Se
 
 func (l *Listing) prepareSelection(ctx context.Context, files Selection) (err error) {
 	if files.Table != nil {
-		l.source.Format, l.stored = "parquet", format.Named("parquet")
+		l.source.Format = "parquet"
+		l.format = format.Named("parquet")
 		t := *files.Table // a condition changes it
 		t.Parts = slices.Clone(t.Parts)
 		l.lake, err = laketable.New(&t, files.Directory, laketable.Query{Path: l.source.Path, Where: l.source.Where})
@@ -306,14 +308,14 @@ func (l *Listing) prepareSelection(ctx context.Context, files Selection) (err er
 		return err
 	}
 	if len(l.files) == 0 {
-		return noRows(l.source.Path)
+		return noRowsError(l.source.Path)
 	}
 	found, err := location.SameKeys(l.files)
 	if err != nil {
 		return err
 	}
 	l.files = found
-	return l.prepare(ctx, nil)
+	return l.findFormatAndKeys(ctx, nil)
 }
 
 // TableAt returns the directory and the kind ("Delta" or "Iceberg") of the table at a path, or nil if there is none.

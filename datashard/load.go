@@ -58,7 +58,7 @@ func (l *Loader) load(ctx context.Context, id param.ShardID, spare *batch.RowBuf
 		return block, err
 	}
 	s := l.manifest.Shards[id]
-	rows := slice(block, int(s.FirstRow-block.FirstRow), int(s.Rows))
+	rows := sliceRows(block, int(s.FirstRow-block.FirstRow), int(s.Rows))
 	if l.bypassCache { // copy, since a slice would keep the whole block alive after its eviction
 		rows = spare.Copy(rows)
 	}
@@ -73,8 +73,8 @@ func (l *Loader) checkTransform() error {
 	return nil
 }
 
-// slice returns rows of a block. Only the offsets are copied.
-func slice(block *batch.CSR, first, rows int) *batch.CSR {
+// sliceRows returns rows of a block. Only the offsets are copied.
+func sliceRows(block *batch.CSR, first, rows int) *batch.CSR {
 	from, to := block.Offsets[first], block.Offsets[first+rows]
 	s := &batch.CSR{FirstRow: block.FirstRow + int64(first), Labels: block.Labels[first : first+rows : first+rows],
 		Columns: block.Columns[from:to:to], Values: block.Values[from:to:to], Offsets: make([]uint32, rows+1)}
@@ -90,8 +90,8 @@ func slice(block *batch.CSR, first, rows int) *batch.CSR {
 	return s
 }
 
-// shards returns the shards of a block.
-func (l *Loader) shards(n int) []plan.Shard {
+// blockShards returns the shards of a block.
+func (l *Loader) blockShards(n int) []plan.Shard {
 	return l.manifest.Shards[n*l.shardsPerBlock : min((n+1)*l.shardsPerBlock, len(l.manifest.Shards))]
 }
 
@@ -100,19 +100,19 @@ const maxBlockBytes = 8 << 30
 
 // cachedBlock returns a block from the memory cache, into which it loads it if necessary.
 func (l *Loader) cachedBlock(ctx context.Context, n int) (*batch.CSR, error) {
-	return l.cache.Get(ctx, n, func() (*batch.CSR, error) { return l.loadBlock(ctx, n, new(batch.RowBuffer), true) })
+	return l.memoryCache.Get(ctx, n, func() (*batch.CSR, error) { return l.loadBlock(ctx, n, new(batch.RowBuffer), true) })
 }
 
 // loadBlock reads a block into dst from the disk cache. On a miss it parses the block, and caches it if keep is set.
 func (l *Loader) loadBlock(ctx context.Context, n int, dst *batch.RowBuffer, keep bool) (*batch.CSR, error) {
-	first, rows := rowSpan(l.shards(n))
+	first, rows := rowSpan(l.blockShards(n))
 	setAside := l.manifest.BadIn(first, rows)
-	if l.disk != nil {
-		if block, err := l.disk.Get(l.blockName(setAside), uint64(n), first, rows, dst); err == nil && block != nil {
+	if l.diskCache != nil {
+		if block, err := l.diskCache.Get(l.blockCacheKey(setAside), uint64(n), first, rows, dst); err == nil && block != nil {
 			return block, nil // cache errors count as misses
 		}
 	}
-	block, err := l.parseValid(ctx, l.shards(n), &dst.Rows)
+	block, err := l.parseValid(ctx, l.blockShards(n), &dst.Rows)
 	if err == nil && keep {
 		l.keepBlock(n, block, setAside)
 	}
@@ -124,7 +124,7 @@ func (l *Loader) parseValid(ctx context.Context, shards []plan.Shard, dst *batch
 	block, bad, err := l.parseBlock(ctx, shards, nil, dst)
 	for _, b := range bad {
 		if !l.manifest.IsBad(b.Row) {
-			return nil, param.Errorf(param.Invalid, "%s", describe(b))
+			return nil, param.Errorf(param.Invalid, "%s", badRowMessage(b))
 		}
 	}
 	return block, err
@@ -132,16 +132,16 @@ func (l *Loader) parseValid(ctx context.Context, shards []plan.Shard, dst *batch
 
 // keepBlock writes a block to the disk cache. bad lists its quarantined rows. A failure only costs another parse.
 func (l *Loader) keepBlock(n int, block *batch.CSR, bad []int64) {
-	if l.disk != nil {
-		_ = l.disk.Put(l.blockName(bad), uint64(n), block) // the cache counts its failures
+	if l.diskCache != nil {
+		_ = l.diskCache.Put(l.blockCacheKey(bad), uint64(n), block) // the cache counts its failures
 	}
 }
 
 // parseBlock parses consecutive shards into model rows, in the memory of dst, and describes the bad
 // ones. fit, if not nil, sees the rows before features are made of them.
 func (l *Loader) parseBlock(ctx context.Context, shards []plan.Shard, fit *fitting.Fit, dst *batch.CSR) (*batch.CSR, []plan.BadRow, error) {
-	r := l.readers.Get().(*rowParser)
-	defer l.readers.Put(r)
+	r := l.parsers.Get().(*rowParser)
+	defer l.parsers.Put(r)
 	block := dst
 	if cap(dst.Columns) == 0 { // copying the rows once is cheaper than growing new slices
 		block = &r.block
@@ -150,8 +150,8 @@ func (l *Loader) parseBlock(ctx context.Context, shards []plan.Shard, fit *fitti
 	var size int64
 	var all []plan.BadRow
 	first, rows := rowSpan(shards)
-	err := l.locator.runs(ctx, first, rows, &r.buffer, func(run rowRun) (err error) {
-		size += int64(len(run.text))
+	err := l.locator.eachRun(ctx, first, rows, &r.buffer, func(run rowRun) (err error) {
+		size += int64(len(run.data))
 		if size > maxBlockBytes {
 			return param.Errorf(param.Invalid, "%s:%d: the data shard with this row has more than the limit of %d bytes", run.file.Path, run.line, int64(maxBlockBytes))
 		}
@@ -192,11 +192,12 @@ func withoutOutliers(rows *batch.CSR, m *plan.Manifest) *batch.CSR {
 // reports.
 func (l *Loader) ParseAhead(ctx context.Context, shards []plan.Shard, maxBytes int64, stop *atomic.Bool) {
 	const samplingCores = 2 // for the statistics and for the baseline; in a cluster they often wait for other trainers
-	cores, blocks := runtime.GOMAXPROCS(0), len(shards)/l.shardsPerBlock
-	if !l.shared {
+	cores := runtime.GOMAXPROCS(0)
+	blocks := len(shards) / l.shardsPerBlock
+	if !l.distributed {
 		cores = max(0, cores-samplingCores)
 	}
-	if l.checkTransform() != nil || l.disk == nil && l.bypassCache {
+	if l.checkTransform() != nil || l.diskCache == nil && l.bypassCache {
 		return
 	}
 	var bytes atomic.Int64

@@ -130,7 +130,7 @@ func TestLoadConcurrently(t *testing.T) {
 		})
 	}
 	wait.Wait()
-	used, limit, err := d.last.cache.Audit()
+	used, limit, err := d.last.memoryCache.Audit()
 	if err != nil || used < limit/2 {
 		t.Errorf("%d bytes of %d are used: %v", used, limit, err)
 	}

@@ -26,19 +26,19 @@ type Loader struct {
 	manifest *plan.Manifest
 	*DecodedTransform
 	locator *rowLocator
-	readers sync.Pool // of *rowParser
-	// parsing is a semaphore with a slot for each core. It bounds the parsers, and so their memory, when many shards of
+	parsers sync.Pool // of *rowParser
+	// parseSlots is a semaphore with a slot for each core. It bounds the parsers, and so their memory, when many shards of
 	// a sample are requested at once.
-	parsing chan struct{}
+	parseSlots chan struct{}
 
 	// Parsed rows are cached in blocks of consecutive shards.
-	cache          *rowcache.Cache
-	disk           BlockCache // or nil
+	memoryCache    *rowcache.Cache
+	diskCache      BlockCache // or nil
 	folds          *foldCache
-	key            string // the hash of all that the blocks depend on
+	contentKey     string // the hash of all that the blocks depend on
 	shardsPerBlock int
 	bypassCache    bool // only a small fraction of the blocks would fit into the cache
-	shared         bool // the rows are divided among several trainers
+	distributed    bool // the rows are divided among several trainers
 }
 
 // Loader returns a loader for a manifest, which another process may have made of the same data. The manifest must not be
@@ -56,18 +56,18 @@ func (sc *Scanner) Loader(ctx context.Context, m *plan.Manifest, t *DecodedTrans
 	if err := sc.checkManifest(ctx, m); err != nil {
 		return nil, err
 	}
-	locator, err := sc.locate(m)
+	locator, err := sc.newRowLocator(m)
 	if err != nil {
 		return nil, err
 	}
 	l := &Loader{source: sc.source, options: &sc.listing.options, schema: sc.schema,
-		manifest: m, DecodedTransform: t, locator: locator, disk: sc.listing.options.Blocks, folds: new(foldCache),
-		parsing: make(chan struct{}, runtime.GOMAXPROCS(0))}
+		manifest: m, DecodedTransform: t, locator: locator, diskCache: sc.listing.options.Blocks, folds: new(foldCache),
+		parseSlots: make(chan struct{}, runtime.GOMAXPROCS(0))}
 	if err := l.bindParsers(); err != nil {
 		return nil, err
 	}
 	l.sizeCache(sc.listing.sizes.Block)
-	l.key = l.blockKey()
+	l.contentKey = l.computeContentKey()
 	sc.shareCaches(l)
 	return l, nil
 }
@@ -77,8 +77,8 @@ func (sc *Scanner) checkManifest(ctx context.Context, m *plan.Manifest) error {
 	if err := sc.listing.checkFiles(m, m.Splits); err != nil {
 		return err
 	}
-	if sc.listed == nil {
-		if err := sc.adoptManifest(ctx, m); err != nil {
+	if sc.openedSplits == nil {
+		if err := sc.setSchemaFromManifest(ctx, m); err != nil {
 			return err
 		}
 	}
@@ -90,11 +90,11 @@ func (sc *Scanner) checkManifest(ctx context.Context, m *plan.Manifest) error {
 	if !slices.Equal(m.Names, sc.schema.names) {
 		return param.Errorf(param.Corrupt, "%s: the columns are %s, but %s where it was scanned: give all nodes the same files", sc.source.Path, columnuse.NameList(sc.schema.names), columnuse.NameList(m.Names))
 	}
-	return sc.schema.check(m)
+	return sc.schema.checkManifest(m)
 }
 
-// check rejects a manifest whose shards do not cover its rows: it came over the network.
-func (s *Schema) check(m *plan.Manifest) error {
+// checkManifest rejects a manifest whose shards do not cover its rows: it came over the network.
+func (s *Schema) checkManifest(m *plan.Manifest) error {
 	first := int64(0)
 	for i, shard := range m.Shards {
 		if shard.ID != param.ShardID(i) || shard.FirstRow != first || shard.Rows < 1 || shard.Rows > m.Rows-first {
@@ -118,8 +118,8 @@ func (l *Loader) bindParsers() error {
 	if err := r.bind(l.transform); err != nil {
 		return fmt.Errorf("%s: %w%s", l.source.Path, err, l.schema.unreadHint())
 	}
-	l.readers.Put(r)
-	l.readers.New = func() any {
+	l.parsers.Put(r)
+	l.parsers.New = func() any {
 		r := l.schema.newRowParser(l.manifest)
 		_ = r.bind(l.transform) // it succeeded above
 		return r
@@ -132,8 +132,8 @@ func (l *Loader) bindParsers() error {
 func (sc *Scanner) shareCaches(l *Loader) {
 	sc.mu.Lock()
 	defer sc.mu.Unlock()
-	if old := sc.last; old != nil && old.key == l.key {
-		l.cache = old.cache
+	if old := sc.last; old != nil && old.contentKey == l.contentKey {
+		l.memoryCache = old.memoryCache
 		if reflect.DeepEqual(old.manifest.Folds, l.manifest.Folds) {
 			l.folds = old.folds
 		}
@@ -148,14 +148,14 @@ func (l *Loader) Manifest() *plan.Manifest { return l.manifest }
 func (l *Loader) Schema() *Schema { return l.schema }
 
 // ContentKey returns a hash of the rows and of how they become features.
-func (l *Loader) ContentKey() string { return l.key }
+func (l *Loader) ContentKey() string { return l.contentKey }
 
 // DecodedTransform is the transform of a manifest. A large vocabulary takes seconds to decode and hundreds of
 // megabytes to hold, so datasets may share one. It is immutable.
 type DecodedTransform struct {
 	transform *feature.Transform // nil if rows are used unchanged
 	digest    xxh3.Uint128       // of its JSON
-	large     bool               // its JSON has at least plan.LargeTransform bytes
+	isLarge   bool               // its JSON has at least plan.LargeTransform bytes
 }
 
 // Transform returns the transform, or nil.

@@ -18,7 +18,8 @@ import (
 
 // appendRun appends the model rows of a run to block, and the descriptions of its bad rows to bad.
 func (r *rowParser) appendRun(block *batch.CSR, bad []plan.BadRow, run rowRun, fit *fitting.Fit) ([]plan.BadRow, error) {
-	before, appendRows := block.Rows(), r.appendModelRows
+	before := block.Rows()
+	appendRows := r.appendModelRows
 	if r.schema.source.Spec.Group != "" {
 		appendRows = r.appendGroupedRows
 	}
@@ -29,7 +30,7 @@ func (r *rowParser) appendRun(block *batch.CSR, bad []plan.BadRow, run rowRun, f
 		return nil, err
 	}
 	for _, b := range r.bad {
-		bad = append(bad, run.badRow(&r.at, b))
+		bad = append(bad, run.badRow(&r.offsets, b))
 	}
 	return bad, nil
 }
@@ -41,11 +42,11 @@ func (r *rowParser) appendModelRows(block *batch.CSR, run rowRun, fit *fitting.F
 		r.sparseRows(block, run, fit)
 		return nil
 	case r.schema.format.Sparse:
-		r.sparseRows(&r.more, run, fit)
-		block.Add(&r.more, func(int) bool { return true })
+		r.sparseRows(&r.laterRows, run, fit)
+		block.Add(&r.laterRows, func(int) bool { return true })
 		return nil
 	}
-	if err := r.cells(run, r.applier.Want()); err != nil {
+	if err := r.parseCells(run, r.applier.Want()); err != nil {
 		return err
 	}
 	r.applier.Apply(block, &r.table)
@@ -56,24 +57,24 @@ func (r *rowParser) appendModelRows(block *batch.CSR, run rowRun, fit *fitting.F
 // sparseRows sets rows to the model rows of a run of a sparse format.
 func (r *rowParser) sparseRows(rows *batch.CSR, run rowRun, fit *fitting.Fit) {
 	rows.Reset()
-	r.at.Reset()
+	r.offsets.Reset()
 	r.bad = r.bad[:0]
-	r.sparse(rows, run.text)
+	r.parseSparse(rows, run.data)
 	if fit != nil {
-		fit.AddSparse(rows, &r.bad, r.locateRows(run))
-		fit.AddSparseLabels(rows, &r.bad, r.locateRows(run), r.labelTexts(run.text))
+		fit.AddSparse(rows, &r.bad, r.batchOrigin(run))
+		fit.AddSparseLabels(rows, &r.bad, r.batchOrigin(run), r.labelTexts(run.data))
 	}
 	if r.applier != nil {
 		r.applier.ApplySparse(rows, &r.bad)
 	}
 	if r.applier != nil && !r.schema.source.Unlabeled {
-		r.applier.RecodeSparse(rows, &r.bad, r.labelTexts(run.text))
+		r.applier.RecodeSparse(rows, &r.bad, r.labelTexts(run.data))
 	}
 }
 
-// locateRows says where the rows of a run are.
-func (r *rowParser) locateRows(run rowRun) fitting.BatchOrigin {
-	return fitting.BatchOrigin{Row: run.first, File: run.index, Line: func(i int) int64 { return run.line + int64(r.at.Lines[i]) - 1 }}
+// batchOrigin says where the rows of a run are.
+func (r *rowParser) batchOrigin(run rowRun) fitting.BatchOrigin {
+	return fitting.BatchOrigin{Row: run.first, File: run.fileIndex, Line: func(i int) int64 { return run.line + int64(r.offsets.Lines[i]) - 1 }}
 }
 
 // noGroup is the key of a row without a value in the column of data.group.
@@ -99,7 +100,7 @@ func (r *rowParser) appendGroupedRows(block *batch.CSR, run rowRun, fit *fitting
 			reason = fmt.Sprintf("the label is no relevance grade from 0 to %d, which ranking needs: convert the labels to grades, such as 0 to 4", metric.MaxGrade)
 		}
 		if reason != "" && !r.bad.Has(i) {
-			return param.Errorf(param.Invalid, "%s", describe(run.badRow(&r.at, table.BadRow{Row: i, Reason: reason})))
+			return param.Errorf(param.Invalid, "%s", badRowMessage(run.badRow(&r.offsets, table.BadRow{Row: i, Reason: reason})))
 		}
 	}
 	return nil
@@ -112,7 +113,7 @@ func (r *rowParser) appendGroups(dst []uint64, run rowRun) ([]uint64, error) {
 	if at < 0 {
 		return nil, param.Errorf(param.Invalid, "%s: has no column %s, which is data.group: add it", run.file.Path, table.Quote(spec.Group))
 	}
-	if err := r.cells(run, []int{at}); err != nil {
+	if err := r.parseCells(run, []int{at}); err != nil {
 		return nil, err
 	}
 	column := &r.table.Columns[0]

@@ -37,10 +37,11 @@ func (s *ScanResult) DetectLocale(ctx context.Context) error {
 		return nil
 	}
 	m := s.Manifest
-	want, r := table.FirstColumns(len(s.schema.names)), s.schema.newRowParser(m)
+	want := table.FirstColumns(len(s.schema.names))
+	r := s.schema.newRowParser(m)
 	profiles := make([]coltype.Profile, len(want))
 	rows := min(m.Rows, int64(fileheader.LocaleRows(len(want))))
-	err := s.locator.cells(ctx, r, []plan.Shard{{Rows: rows}}, want, func(r *rowParser, _ rowRun) error {
+	err := s.locator.eachParsedRun(ctx, r, []plan.Shard{{Rows: rows}}, want, func(r *rowParser, _ rowRun) error {
 		r.table.Expand()
 		for i := range profiles {
 			if r.table.Columns[i].Kind == table.Text { // the elements of a vector have points in any locale
@@ -75,7 +76,8 @@ func (s *ScanResult) detectNumberFormat(ctx context.Context) error {
 	columns := table.NewIndex(s.schema.names)
 	for _, name := range t.RestyledInputs() {
 		if columns.Has(name) {
-			names, want = append(names, name), append(want, columns.Of(name))
+			names = append(names, name)
+			want = append(want, columns.Of(name))
 		}
 	}
 	if len(want) == 0 {
@@ -83,11 +85,11 @@ func (s *ScanResult) detectNumberFormat(ctx context.Context) error {
 	}
 	r := s.schema.newRowParser(m)
 	var notes []string
-	err = s.locator.runs(ctx, 0, m.Shards[0].Rows, &r.buffer, func(run rowRun) error {
+	err = s.locator.eachRun(ctx, 0, m.Shards[0].Rows, &r.buffer, func(run rowRun) error {
 		if run.first > 0 {
 			return nil
 		}
-		err := r.cells(run, want)
+		err := r.parseCells(run, want)
 		r.table.Expand()
 		t, notes = t.Restyled(&r.table, names, s.schema.Commas())
 		return err

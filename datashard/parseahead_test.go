@@ -22,7 +22,7 @@ func TestParseAhead(t *testing.T) {
 		holder, reader := cluster.all[m.Splits[0].Holder[0]-'0'].last, cluster.all[2].last
 		var stop, requested atomic.Bool
 		stop.Store(c.stopped)
-		reader.shared, reader.cache, reader.shardsPerBlock, reader.bypassCache = true, rowcache.New(1<<20), 1, false
+		reader.distributed, reader.memoryCache, reader.shardsPerBlock, reader.bypassCache = true, rowcache.New(1<<20), 1, false
 		reader.ParseAhead(t.Context(), m.Shards, c.maxBytes, &stop)
 		reader.options.Peers = func(ctx context.Context, holder string, r ExtentRequest, buffer *[]byte) (*Extent, error) {
 			requested.Store(true)

@@ -17,10 +17,10 @@ import (
 // into extracting features. So it asks the holders of the rows to do that, and they cache the result for training.
 
 // parsesOnPeers reports whether the holders are asked to parse a sample. They only get a large transform early enough.
-func (l *Loader) parsesOnPeers() bool { return l.shared && l.large && l.options.Peers != nil }
+func (l *Loader) parsesOnPeers() bool { return l.distributed && l.isLarge && l.options.Peers != nil }
 
-// shardFiles are buffers for the replies of holders.
-var shardFiles = sync.Pool{New: func() any { return new([]byte) }}
+// replyBuffers are buffers for the replies of holders.
+var replyBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // parseOnPeer has the holder of a shard's rows parse them. It returns nil if this trainer must do that itself.
 func (l *Loader) parseOnPeer(ctx context.Context, s plan.Shard, dst *batch.RowBuffer) (*batch.CSR, error) {
@@ -28,8 +28,8 @@ func (l *Loader) parseOnPeer(ctx context.Context, s plan.Shard, dst *batch.RowBu
 	if !l.parsesOnPeers() || from+s.Rows > split.Rows || l.locator.store.Decoded(split.SplitID) {
 		return nil, nil
 	}
-	buffer := shardFiles.Get().(*[]byte)
-	defer shardFiles.Put(buffer)
+	buffer := replyBuffers.Get().(*[]byte)
+	defer replyBuffers.Put(buffer)
 	r := ExtentRequest{Split: split.SplitID, Shard: s.ID, ShardKey: l.shardKey(s)}
 	e, err := l.options.Peers(ctx, split.Holder, r, buffer)
 	if e == nil || err != nil {
@@ -40,7 +40,7 @@ func (l *Loader) parseOnPeer(ctx context.Context, s plan.Shard, dst *batch.RowBu
 
 // shardKey returns the hash of all that the parsed rows of a shard depend on.
 func (l *Loader) shardKey(s plan.Shard) string {
-	return l.blockName(l.manifest.BadIn(s.FirstRow, s.Rows))
+	return l.blockCacheKey(l.manifest.BadIn(s.FirstRow, s.Rows))
 }
 
 // Extent answers another trainer's request for rows of a split that this process has decoded. They may be in *buffer.
@@ -55,7 +55,8 @@ func (sc *Scanner) Extent(ctx context.Context, r ExtentRequest, buffer *[]byte) 
 // loader would not parse them as the key says, if they are too large for a reply, or after an error, which the other
 // trainer then finds and reports itself.
 func (sc *Scanner) parseForPeer(ctx context.Context, r ExtentRequest, buffer *[]byte) *Extent {
-	id, key := r.Shard, r.ShardKey
+	id := r.Shard
+	key := r.ShardKey
 	sc.mu.Lock()
 	l := sc.last
 	sc.mu.Unlock()
@@ -70,8 +71,8 @@ func (sc *Scanner) parseForPeer(ctx context.Context, r ExtentRequest, buffer *[]
 	if l.shardKey(l.manifest.Shards[id]) != key {
 		return nil
 	}
-	l.parsing <- struct{}{}
-	defer func() { <-l.parsing }()
+	l.parseSlots <- struct{}{}
+	defer func() { <-l.parseSlots }()
 	rows, err := l.load(ctx, id, new(batch.RowBuffer))
 	if err != nil || len(rows.Values)*nonzeroBytes > extentBytes {
 		return nil
@@ -83,7 +84,7 @@ func (sc *Scanner) parseForPeer(ctx context.Context, r ExtentRequest, buffer *[]
 // EachRun calls add concurrently and in any order with each run of the dataset, without the row caches. Rows that are
 // not wanted may be left out or empty, as in batch.CSR.Select.
 func (l *Loader) EachRun(ctx context.Context, wanted batch.KeySet, add func(batch.Selection)) error {
-	trainer := shuffle.Trainer{Address: l.options.Address, HasPeers: l.shared}
+	trainer := shuffle.Trainer{Address: l.options.Address, HasPeers: l.distributed}
 	return trainer.EachRun(ctx, l.manifest.Shards, func(ctx context.Context, run plan.Shard, spare *batch.RowBuffer) error {
 		rows, err := l.loadSelection(ctx, run, wanted, spare)
 		if err == nil {
@@ -110,9 +111,9 @@ func (l *Loader) runKey(run plan.Shard) string {
 
 // loadSelection returns the wanted rows of a run from its holder, or else all of them.
 func (l *Loader) loadSelection(ctx context.Context, run plan.Shard, wanted batch.KeySet, spare *batch.RowBuffer) (_ batch.Selection, err error) {
-	if l.shared && !wanted.All() && ctx.Err() == nil {
-		buffer := shardFiles.Get().(*[]byte)
-		defer shardFiles.Put(buffer)
+	if l.distributed && !wanted.All() && ctx.Err() == nil {
+		buffer := replyBuffers.Get().(*[]byte)
+		defer replyBuffers.Put(buffer)
 		var e *Extent
 		keyed := l.keyedRun(run)
 		split, _ := l.locator.splitOf(run.FirstRow)
@@ -139,9 +140,9 @@ func (l *Loader) serveSelection(ctx context.Context, r ExtentRequest, buffer *[]
 	if run.Key != r.ShardKey {
 		return nil
 	}
-	rows, ok := l.locator.store.runs.Select(run, r.Wanted, buffer, func(spare *batch.RowBuffer) (*batch.CSR, error) {
-		l.parsing <- struct{}{}
-		defer func() { <-l.parsing }()
+	rows, ok := l.locator.store.shuffled.Select(run, r.Wanted, buffer, func(spare *batch.RowBuffer) (*batch.CSR, error) {
+		l.parseSlots <- struct{}{}
+		defer func() { <-l.parseSlots }()
 		return l.LoadRun(ctx, run.Shard, spare)
 	})
 	if !ok {

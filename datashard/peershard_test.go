@@ -41,7 +41,7 @@ func testSampleOnPeers(t *testing.T, shortRuns bool, mostUnparsed int64) {
 				}
 			}
 			var unparsed atomic.Int64 // rows that the sampler has asked for, to parse them itself
-			sampler.large = true
+			sampler.isLarge = true
 			sampler.options.Peers = func(ctx context.Context, _ string, r ExtentRequest, buffer *[]byte) (*Extent, error) {
 				if r.ShardKey == "" {
 					unparsed.Add(r.To - r.From)

@@ -25,8 +25,10 @@ func (sc *Scanner) Reread(ctx context.Context, model Source, first, end int) (_ 
 	source.Evaluation = model.Evaluation
 	source.Unlabeled = model.Unlabeled
 	source.LocalHash = true
-	source.ReadOnce, source.ShortRuns = false, false
-	source.InOrder, source.ByRuns = false, false
+	source.ReadOnce = false
+	source.ShortRuns = false
+	source.InOrder = false
+	source.ByRuns = false
 
 	l := *sc.listing
 	l.source = &source

@@ -25,10 +25,10 @@ type RowKey = xxh3.Uint128
 func (r *BatchReader) ReadKeys(ctx context.Context, first int64, keys []RowKey) (*table.Batch, error) {
 	r.batch.Cells.Rows = 0
 	keysOf := r.keysOfCells
-	if r.features.schema.Sparse() {
+	if r.featureParser.schema.Sparse() {
 		keysOf = r.keysOfFeatures
 	}
-	err := r.loader.locator.runs(ctx, first, int64(len(keys)), &r.features.buffer, func(run rowRun) error {
+	err := r.loader.locator.eachRun(ctx, first, int64(len(keys)), &r.featureParser.buffer, func(run rowRun) error {
 		return keysOf(keys[run.first-first:][:run.rows], run)
 	})
 	return &r.batch.Cells, err
@@ -38,12 +38,12 @@ func (r *BatchReader) ReadKeys(ctx context.Context, first int64, keys []RowKey) 
 func (r *BatchReader) keysOfFeatures(keys []RowKey, run rowRun) error {
 	rows := &r.batch.Features
 	rows.Reset()
-	bad, err := r.features.appendRun(rows, nil, run, nil)
+	bad, err := r.featureParser.appendRun(rows, nil, run, nil)
 	if err != nil {
 		return err
 	}
 	if len(bad) > 0 {
-		return param.Errorf(param.Invalid, "%s", describe(bad[0]))
+		return param.Errorf(param.Invalid, "%s", badRowMessage(bad[0]))
 	}
 	var content []byte
 	for row := range keys {
@@ -57,18 +57,19 @@ func (r *BatchReader) keysOfFeatures(keys []RowKey, run rowRun) error {
 // keysOfCells hashes the cells of the model's input columns. It parses them together with the kept columns, and so reads
 // the text only once.
 func (r *BatchReader) keysOfCells(keys []RowKey, run rowRun) error {
-	p, inputs := r.features, r.features.applier.Want()
+	p := r.featureParser
+	inputs := r.featureParser.applier.Want()
 	want := slices.Clone(inputs)
 	for _, column := range r.keep {
 		if !slices.Contains(want, column) {
 			want = append(want, column)
 		}
 	}
-	if err := p.cells(run, want); err != nil {
+	if err := p.parseCells(run, want); err != nil {
 		return err
 	}
 	if len(p.table.Bad) > 0 {
-		return param.Errorf(param.Invalid, "%s", describe(run.badRow(&p.at, p.table.Bad[0])))
+		return param.Errorf(param.Invalid, "%s", badRowMessage(run.badRow(&p.offsets, p.table.Bad[0])))
 	}
 	if err := run.checkRows(p.table.Rows); err != nil {
 		return err

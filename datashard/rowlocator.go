@@ -18,20 +18,21 @@ import (
 
 // rowLocator finds the rows of a manifest in its splits.
 type rowLocator struct {
-	store   *SplitStore
-	files   []location.File
-	layouts []*fileLayout
-	splits  []plan.Split
-	first   []int64 // position of each split's first row
-	rows    int64
-	ahead   readAhead
+	store     *SplitStore
+	files     []location.File
+	layouts   []*fileLayout
+	splits    []plan.Split
+	firstRows []int64 // position of each split's first row
+	rows      int64
+	ahead     readAhead
 }
 
-// locate returns the locator of a manifest.
-func (sc *Scanner) locate(m *plan.Manifest) (*rowLocator, error) {
+// newRowLocator returns the locator of a manifest.
+func (sc *Scanner) newRowLocator(m *plan.Manifest) (*rowLocator, error) {
 	l := &rowLocator{store: sc.splits, files: sc.listing.files, layouts: sc.schema.layouts}
 	for _, s := range m.Splits {
-		l.splits, l.first = append(l.splits, s), append(l.first, l.rows)
+		l.splits = append(l.splits, s)
+		l.firstRows = append(l.firstRows, l.rows)
 		l.rows += s.Rows
 	}
 	if l.rows != m.Rows {
@@ -42,12 +43,12 @@ func (sc *Scanner) locate(m *plan.Manifest) (*rowLocator, error) {
 
 // splitOf returns the split that has a row of the dataset, and the row's position in it.
 func (l *rowLocator) splitOf(row int64) (plan.Split, int64) {
-	i := sort.Search(len(l.first), func(i int) bool { return l.first[i] > row }) - 1
-	return l.splits[i], row - l.first[i]
+	i := sort.Search(len(l.firstRows), func(i int) bool { return l.firstRows[i] > row }) - 1
+	return l.splits[i], row - l.firstRows[i]
 }
 
-// runs calls each with the rows [first, first+rows), in order. A run is valid during the call.
-func (l *rowLocator) runs(ctx context.Context, first, rows int64, buffer *extentBuffer, each func(rowRun) error) error {
+// eachRun calls each with the rows [first, first+rows), in order. A run is valid during the call.
+func (l *rowLocator) eachRun(ctx context.Context, first, rows int64, buffer *extentBuffer, each func(rowRun) error) error {
 	for end := first + rows; first < end; {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -58,13 +59,13 @@ func (l *rowLocator) runs(ctx context.Context, first, rows int64, buffer *extent
 			return err
 		}
 		file := split.File
-		run := rowRun{file: &l.files[file], layout: l.layouts[file], index: file,
-			text: e.Data, skip: e.Skip, offset: e.Offset, line: e.Line, first: first, rows: e.Rows}
-		run.top = from == 0 && split.Part == 0
+		run := rowRun{file: &l.files[file], layout: l.layouts[file], fileIndex: file,
+			data: e.Data, skip: e.Skip, offset: e.Offset, line: e.Line, first: first, rows: e.Rows}
+		run.atFileStart = from == 0 && split.Part == 0
 		if run.typed() {
 			err = eachBlock(run, each)
 		} else {
-			run.text = rawfile.EndLine(run.text)
+			run.data = rawfile.EndLine(run.data)
 			err = each(run)
 		}
 		if err != nil {
@@ -75,11 +76,11 @@ func (l *rowLocator) runs(ctx context.Context, first, rows int64, buffer *extent
 	return nil
 }
 
-// cells parses the wanted columns of consecutive shards into r.table, and calls each after every run.
-func (l *rowLocator) cells(ctx context.Context, r *rowParser, shards []plan.Shard, want []int, each func(*rowParser, rowRun) error) error {
+// eachParsedRun parses the wanted columns of consecutive shards into r.table, and calls each after every run.
+func (l *rowLocator) eachParsedRun(ctx context.Context, r *rowParser, shards []plan.Shard, want []int, each func(*rowParser, rowRun) error) error {
 	first, rows := rowSpan(shards)
-	return l.runs(ctx, first, rows, &r.buffer, func(run rowRun) error {
-		if err := r.cells(run, want); err != nil {
+	return l.eachRun(ctx, first, rows, &r.buffer, func(run rowRun) error {
+		if err := r.parseCells(run, want); err != nil {
 			return err
 		}
 		return each(r, run)
@@ -112,7 +113,8 @@ func (l *rowLocator) bufferedExtent(ctx context.Context, first, rows int64, b *e
 	b.last = Extent{}
 	e, err := l.extent(ctx, first, rows, &b.data)
 	if split, _ := l.splitOf(first); err == nil && l.layouts[split.File].Unpacked.Format == format.Typed.Name {
-		b.last, b.first = Extent{Data: e.Data, Rows: e.heldRows(), Line: e.Line - e.Skip}, first-e.Skip
+		b.last = Extent{Data: e.Data, Rows: e.heldRows(), Line: e.Line - e.Skip}
+		b.first = first - e.Skip
 	}
 	return e, err
 }
@@ -140,11 +142,12 @@ func (l *rowLocator) extent(ctx context.Context, first, rows int64, buffer *[]by
 		w.rest = *e
 	}
 	if w.rest.Rows > 0 {
-		e = w.cut(rows, buffer)
+		e = w.takeRows(rows, buffer)
 	} else if e, err = fetch(rows, buffer); err != nil {
 		return nil, err
 	}
-	w.next, w.rowBytes = first+e.Rows, int64(len(e.Data))/e.Rows
+	w.next = first + e.Rows
+	w.rowBytes = int64(len(e.Data)) / e.Rows
 	l.ahead.put(w)
 	return e, nil
 }
@@ -192,9 +195,10 @@ func (a *readAhead) put(w *readWindow) {
 	a.windows = slices.Delete(a.windows, 0, max(0, len(a.windows)-windowsPerCore*runtime.GOMAXPROCS(0)))
 }
 
-// cut moves up to the given number of rows from the start of the window to *buffer, and returns them.
-func (w *readWindow) cut(rows int64, buffer *[]byte) *Extent {
-	e, size := w.rest, 0
+// takeRows moves up to the given number of rows from the start of the window to *buffer, and returns them.
+func (w *readWindow) takeRows(rows int64, buffer *[]byte) *Extent {
+	e := w.rest
+	size := 0
 	e.Rows = min(rows, e.Rows)
 	for range e.Rows {
 		size += bytes.IndexByte(e.Data[size:], '\n') + 1

@@ -21,21 +21,21 @@ import (
 
 // rowParser parses the text of a dataset. Only one goroutine at a time may use it.
 type rowParser struct {
-	schema   *Schema
-	manifest *plan.Manifest
-	names    []string // the dataset's columns, followed by model inputs that it lacks
-	libsvm   libsvm.Parser
-	vw       vw.Parser
-	csv      csv.Parser
-	jsonl    jsonl.Parser
-	applier  *feature.Applier // nil if rows are used unchanged
-	table    table.Batch
-	at       table.RowOffsets
-	bad      table.BadRows
-	buffer   extentBuffer
-	builder  coded.Builder
-	block    batch.CSR // rows that are copied when they are complete
-	more     batch.CSR // rows that are appended to those of an earlier run
+	schema    *Schema
+	manifest  *plan.Manifest
+	names     []string // the dataset's columns, followed by model inputs that it lacks
+	libsvm    libsvm.Parser
+	vw        vw.Parser
+	csv       csv.Parser
+	jsonl     jsonl.Parser
+	applier   *feature.Applier // nil if rows are used unchanged
+	table     table.Batch
+	offsets   table.RowOffsets
+	bad       table.BadRows
+	buffer    extentBuffer
+	builder   coded.Builder
+	block     batch.CSR // rows that are copied when they are complete
+	laterRows batch.CSR // rows that are appended to those of an earlier run
 }
 
 // newRowParser returns a parser of raw cells. To produce features it also needs bind.
@@ -46,8 +46,10 @@ func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
 	if s.format.Name == "libsvm" && s.source.Spec.Hash != nil {
 		r.libsvm.HashBits = s.source.Spec.Hash.Bits
 	}
-	r.vw, r.csv = s.policy.NewVWParser(), s.policy.NewCSVParser()
-	r.jsonl.Arrays, r.jsonl.Vectors = s.listing.heads().InfersFields(), s.vectors
+	r.vw = s.policy.NewVWParser()
+	r.csv = s.policy.NewCSVParser()
+	r.jsonl.Arrays = s.listing.headerReader().InfersFields()
+	r.jsonl.Vectors = s.vectors
 	r.jsonl.Tags = func(name string) bool { return slices.Contains(s.Tags(), name) || s.policy.KeepsArrays(name) }
 	r.jsonl.Lists = s.policy.KeepsLists
 	r.jsonl.AnyCase = func(name string) bool { return s.policy.MatchesNames && !s.exactFields[table.Fold(name)] }
@@ -57,7 +59,8 @@ func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
 
 // bind prepares the parser to produce features with a transform, which may be nil.
 func (r *rowParser) bind(t *feature.Transform) (err error) {
-	r.libsvm.Base, r.libsvm.SkipsZero = libsvm.OneBased, r.manifest.SkipsZero
+	r.libsvm.Base = libsvm.OneBased
+	r.libsvm.SkipsZero = r.manifest.SkipsZero
 	if r.schema.zeroBased(r.manifest) {
 		r.libsvm.Base = libsvm.ZeroBased
 	} else if r.manifest.ZeroBased && r.libsvm.HashBits > 0 {
@@ -67,7 +70,7 @@ func (r *rowParser) bind(t *feature.Transform) (err error) {
 	if t == nil {
 		return nil
 	}
-	r.names = r.schema.withRare(t)
+	r.names = r.schema.withRareInputs(t)
 	names := r.names
 	if r.schema.format.Sparse {
 		names = nil
@@ -83,53 +86,53 @@ func (r *rowParser) bind(t *feature.Transform) (err error) {
 	return err
 }
 
-// sparse appends the rows of sparse text to dst, and records their offsets in r.at and the bad ones in r.bad.
-func (r *rowParser) sparse(dst *batch.CSR, text []byte) {
+// parseSparse appends the rows of sparse text to dst, and records their offsets in r.at and the bad ones in r.bad.
+func (r *rowParser) parseSparse(dst *batch.CSR, text []byte) {
 	if r.schema.format.Name == "vw" {
-		r.vw.Parse(dst, &r.at, &r.bad, text)
+		r.vw.Parse(dst, &r.offsets, &r.bad, text)
 		return
 	}
-	r.libsvm.Parse(dst, &r.at, &r.bad, text)
+	r.libsvm.Parse(dst, &r.offsets, &r.bad, text)
 }
 
 // labelTexts gives access to the raw labels of the rows that sparse has parsed.
 func (r *rowParser) labelTexts(text []byte) feature.SparseLabels {
 	return func(row int) []byte {
-		line := bytes.TrimLeft(text[r.at.Starts[row]:], " \t")
+		line := bytes.TrimLeft(text[r.offsets.Starts[row]:], " \t")
 		return line[:bytes.IndexAny(line, " \t\r\n|#")]
 	}
 }
 
-// cells sets r.table to the wanted columns of a run, and r.at to the offsets of its rows.
-func (r *rowParser) cells(run rowRun, want []int) error {
-	r.at.Reset()
+// parseCells sets r.table to the wanted columns of a run, and r.at to the offsets of its rows.
+func (r *rowParser) parseCells(run rowRun, want []int) error {
+	r.offsets.Reset()
 	switch r.schema.format.Name {
 	case "libsvm":
-		libsvm.Queries(&r.table, &r.at, run.text)
+		libsvm.Queries(&r.table, &r.offsets, run.data)
 		if n := len(r.schema.source.Keep); n > 0 && r.schema.Wide().Vector != "" {
-			r.table.Columns = vectorcell.KeptCells(run.text, n)
+			r.table.Columns = vectorcell.KeptCells(run.data, n)
 		}
 	case "text":
-		_, keys := r.split(want)
-		document.ParseLines(&r.table, &r.at, run.text)
-		r.addKeys(run, want, keys)
+		_, keys := r.columnsFromFile(want)
+		document.ParseLines(&r.table, &r.offsets, run.data)
+		r.insertOtherColumns(run, want, keys)
 	case "jsonl":
-		own, keys := r.split(want)
+		own, keys := r.columnsFromFile(want)
 		r.jsonl.Want = r.jsonl.Want[:0]
 		for _, i := range own {
 			r.jsonl.Want = append(r.jsonl.Want, r.names[i])
 		}
-		r.jsonl.Parse(&r.table, &r.at, run.text)
-		r.addKeys(run, want, keys)
+		r.jsonl.Parse(&r.table, &r.offsets, run.data)
+		r.insertOtherColumns(run, want, keys)
 	default:
-		return r.columns(run, want)
+		return r.parseColumns(run, want)
 	}
 	return nil
 }
 
-// columns implements the method cells for csv text and typed rows.
-func (r *rowParser) columns(run rowRun, want []int) error {
-	own, others := r.split(want)
+// parseColumns implements the method cells for csv text and typed rows.
+func (r *rowParser) parseColumns(run rowRun, want []int) error {
+	own, others := r.columnsFromFile(want)
 	r.csv.Want = r.csv.Want[:0]
 	for _, i := range own {
 		if cell := run.layout.cell(i); cell != absent {
@@ -139,14 +142,15 @@ func (r *rowParser) columns(run rowRun, want []int) error {
 		}
 	}
 	if !run.typed() {
-		r.csv.Dialect, r.csv.Columns = run.layout.Dialect, run.layout.Cells
+		r.csv.Dialect = run.layout.Dialect
+		r.csv.Columns = run.layout.Cells
 		r.csv.Header = run.layout.Pattern
-		r.csv.Quotes = csv.Quotes(r.manifest.Files[run.index].Quotes)
-		r.csv.Parse(&r.table, &r.at, run.text)
+		r.csv.Quotes = csv.Quotes(r.manifest.Files[run.fileIndex].Quotes)
+		r.csv.Parse(&r.table, &r.offsets, run.data)
 	} else if err := r.readBlock(run, r.csv.Want); err != nil {
 		return err
 	}
-	r.addKeys(run, want, others)
+	r.insertOtherColumns(run, want, others)
 	for i, column := range want {
 		r.table.Columns[i].Zone = run.layout.Unpacked.Zones[r.names[column]]
 		r.table.Columns[i].Declared = run.layout.Unpacked.Declared[r.names[column]]
@@ -159,10 +163,10 @@ func (r *rowParser) columns(run rowRun, want []int) error {
 	return nil
 }
 
-// split returns the wanted columns that come from the file, and whether any partition key is wanted.
-func (r *rowParser) split(want []int) (own []int, keys bool) {
+// columnsFromFile returns the wanted columns that come from the file, and whether any partition key is wanted.
+func (r *rowParser) columnsFromFile(want []int) (own []int, keys bool) {
 	for _, i := range want {
-		if i < len(r.schema.names)-r.schema.keys || i >= len(r.schema.names) {
+		if i < len(r.schema.names)-r.schema.keyColumns || i >= len(r.schema.names) {
 			own = append(own, i)
 		} else {
 			keys = true
@@ -171,13 +175,13 @@ func (r *rowParser) split(want []int) (own []int, keys bool) {
 	return own, keys
 }
 
-// addKeys inserts the wanted partition keys, and the columns that the file lacks, into r.table.
-func (r *rowParser) addKeys(run rowRun, want []int, keys bool) {
+// insertOtherColumns inserts the wanted partition keys, and the columns that the file lacks, into r.table.
+func (r *rowParser) insertOtherColumns(run rowRun, want []int, keys bool) {
 	if !keys {
 		return
 	}
 	own := r.table.Columns
-	fromFile := len(r.schema.names) - r.schema.keys
+	fromFile := len(r.schema.names) - r.schema.keyColumns
 	values := r.schema.keyValues(run.file)
 	columns := make([]table.Column, 0, len(want))
 	for _, i := range want {
@@ -186,7 +190,8 @@ func (r *rowParser) addKeys(run rowRun, want []int, keys bool) {
 			continue
 		}
 		if i < fromFile || i >= len(r.schema.names) {
-			columns, own = append(columns, own[0]), own[1:]
+			columns = append(columns, own[0])
+			own = own[1:]
 			continue
 		}
 		columns = append(columns, partition.Cells(values[i-fromFile], r.table.Rows))
@@ -196,12 +201,12 @@ func (r *rowParser) addKeys(run rowRun, want []int, keys bool) {
 
 // readBlock sets r.table to columns of a run of typed rows. A row's line is its number.
 func (r *rowParser) readBlock(run rowRun, columns []int) error {
-	if err := r.table.ReadBlock(run.text, columns, int(run.skip), int(run.skip+run.rows)); err != nil {
+	if err := r.table.ReadBlock(run.data, columns, int(run.skip), int(run.skip+run.rows)); err != nil {
 		return run.malformed(err)
 	}
 	for row := range int(run.rows) {
-		r.at.Add(0, row+1)
+		r.offsets.Add(0, row+1)
 	}
-	r.at.Total = int(run.rows)
+	r.offsets.Total = int(run.rows)
 	return nil
 }

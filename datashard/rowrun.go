@@ -17,16 +17,16 @@ import (
 
 // rowRun holds consecutive rows of one file: lines of text, or a block of typed rows.
 type rowRun struct {
-	file   *location.File
-	layout *fileLayout
-	index  int // of the file
-	text   []byte
-	skip   int64 // rows of a block before those of the run
-	offset int64 // of the text in the file
-	line   int64 // number of its first line
-	first  int64 // position of its first row in the dataset
-	rows   int64
-	top    bool // it begins with the first row of the file
+	file        *location.File
+	layout      *fileLayout
+	fileIndex   int // of the file
+	data        []byte
+	skip        int64 // rows of a block before those of the run
+	offset      int64 // of the text in the file
+	line        int64 // number of its first line
+	first       int64 // position of its first row in the dataset
+	rows        int64
+	atFileStart bool // it begins with the first row of the file
 }
 
 func (r *rowRun) typed() bool { return r.layout.Unpacked.Format == format.Typed.Name }
@@ -46,7 +46,7 @@ func (r *rowRun) malformed(err error) error {
 
 // eachBlock calls each with a run for every block of an extent, which is given as one run.
 func eachBlock(all rowRun, each func(rowRun) error) error {
-	for data := all.text; all.rows > 0; {
+	for data := all.data; all.rows > 0; {
 		block, rows, err := table.CutBlock(data)
 		if err != nil {
 			return all.malformed(io.ErrUnexpectedEOF)
@@ -57,7 +57,8 @@ func eachBlock(all rowRun, each func(rowRun) error) error {
 			continue
 		}
 		run := all
-		run.text, run.rows = block, min(all.rows, int64(rows)-all.skip)
+		run.data = block
+		run.rows = min(all.rows, int64(rows)-all.skip)
 		if err := each(run); err != nil {
 			return err
 		}
@@ -72,7 +73,7 @@ func eachBlock(all rowRun, each func(rowRun) error) error {
 // badRow describes a bad row of the run, for display.
 func (r *rowRun) badRow(at *table.RowOffsets, b table.BadRow) plan.BadRow {
 	start := int(at.Starts[b.Row])
-	text := r.text[start:]
+	text := r.data[start:]
 	if r.typed() {
 		text = r.typedLine(b.Row)
 	}
@@ -100,7 +101,7 @@ func (r *rowRun) place(line int64) (string, int64) {
 func (r *rowRun) typedLine(row int) []byte {
 	columns := table.FirstColumns(r.layout.Cells)
 	var b table.Batch
-	if b.ReadBlock(r.text, columns, int(r.skip)+row, int(r.skip)+row+1) != nil {
+	if b.ReadBlock(r.data, columns, int(r.skip)+row, int(r.skip)+row+1) != nil {
 		return []byte{'\n'}
 	}
 	var lines rowhash.CSVLines
@@ -115,7 +116,8 @@ func linePrefix(text []byte) string {
 	line = bytes.TrimSuffix(line, []byte{'\r'})
 	more := ""
 	if len(line) > most {
-		line, more = line[:most], "..."
+		line = line[:most]
+		more = "..."
 		for len(line) > most-utf8.UTFMax && !utf8.Valid(line[max(0, len(line)-utf8.UTFMax):]) {
 			line = line[:len(line)-1]
 		}
@@ -123,5 +125,5 @@ func linePrefix(text []byte) string {
 	return string(bytes.ToValidUTF8(line, []byte("\uFFFD"))) + more
 }
 
-// describe formats a bad row for an error message.
-func describe(b plan.BadRow) string { return fmt.Sprintf("%s:%d: %s", b.File, b.Line, b.Reason) }
+// badRowMessage formats a bad row for an error message.
+func badRowMessage(b plan.BadRow) string { return fmt.Sprintf("%s:%d: %s", b.File, b.Line, b.Reason) }

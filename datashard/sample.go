@@ -24,12 +24,14 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 	m := l.manifest
 	s := &scaling.Sample{Rows: &batch.CSR{Offsets: []uint32{0}}, Columns: m.Columns, Labels: m.LabelValues(), Raw: m.Sparse && data.Text == nil}
 	if t := l.transform; t != nil {
-		s.Numbers, s.Dense = t.Layout().RawNumbers(), l.isDense()
+		s.Numbers = t.Layout().RawNumbers()
+		s.Dense = l.isDense()
 		t.Layout().OneHot(func(first, end uint32) {
 			s.Categories = append(s.Categories, scaling.ColumnSpan{First: first, End: end})
 		})
 	}
-	s.Expanded, s.HeldOut.Offsets = e != nil, []uint32{0}
+	s.Expanded = e != nil
+	s.HeldOut.Offsets = []uint32{0}
 	if s.Expanded {
 		return s, expansion.Sample(ctx, l, s.Rows, e, sampleRows, sampleNonzeros)
 	}
@@ -97,13 +99,13 @@ func (l *Loader) loadEach(ctx context.Context, shards []plan.Shard) iter.Seq2[*b
 		group = max(group, 2*l.options.Trainers())
 	}
 	fit := groupBytes * int64(len(l.manifest.Shards)) / max(1, l.TextBytes())
-	group = min(group, maxGroup, max(min(few, 2*runtime.GOMAXPROCS(0)), int(fit)))
+	group = min(group, maxConcurrentLoads, max(min(few, 2*runtime.GOMAXPROCS(0)), int(fit)))
 	return func(yield func(*batch.CSR, error) bool) {
-		var rows [maxGroup]*batch.CSR
-		var spare [maxGroup]batch.RowBuffer
-		var errs [maxGroup]error
+		var rows [maxConcurrentLoads]*batch.CSR
+		var spare [maxConcurrentLoads]batch.RowBuffer
+		var errs [maxConcurrentLoads]error
 		for some := range slices.Chunk(shards, group) {
-			one := func(i int) { rows[i], errs[i] = l.loadOnce(ctx, some[i], &spare[i]) }
+			one := func(i int) { rows[i], errs[i] = l.loadForOnePass(ctx, some[i], &spare[i]) }
 			if l.parsesOnPeers() { // even a single core requests the whole group at once, and so waits only once
 				var group panics.WaitGroup
 				for i := range some {
@@ -122,19 +124,19 @@ func (l *Loader) loadEach(ctx context.Context, shards []plan.Shard) iter.Seq2[*b
 	}
 }
 
-const maxGroup, rowWork = 64, 100
+const maxConcurrentLoads, rowWork = 64, 100
 
-func (l *Loader) loadOnce(ctx context.Context, s plan.Shard, spare *batch.RowBuffer) (*batch.CSR, error) {
-	if !l.shared && l.ExpectsBlocks() {
+func (l *Loader) loadForOnePass(ctx context.Context, s plan.Shard, spare *batch.RowBuffer) (*batch.CSR, error) {
+	if !l.distributed && l.ExpectsBlocks() {
 		return l.LoadRun(ctx, s, spare)
 	}
-	if !l.shared || l.shardsPerBlock > 1 {
+	if !l.distributed || l.shardsPerBlock > 1 {
 		return l.Load(ctx, s.ID, spare)
 	}
 	rows, err := l.parseOnPeer(ctx, s, spare)
 	if rows == nil && err == nil {
-		l.parsing <- struct{}{}
-		defer func() { <-l.parsing }()
+		l.parseSlots <- struct{}{}
+		defer func() { <-l.parseSlots }()
 		rows, err = l.loadBlock(ctx, int(s.ID), spare, false)
 	}
 	if err != nil {

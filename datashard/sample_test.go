@@ -14,7 +14,7 @@ import (
 func TestSpreadRuns(t *testing.T) {
 	for rows := int64(1); rows < 800; rows++ {
 		seen := make([]int, rows)
-		for _, run := range slices.Concat(slices.Collect(spreadRuns(rows, 3, maxGroup))...) {
+		for _, run := range slices.Concat(slices.Collect(spreadRuns(rows, 3, maxConcurrentLoads))...) {
 			for i := range run.Rows {
 				seen[run.FirstRow+i]++
 			}

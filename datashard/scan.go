@@ -30,14 +30,14 @@ type unitScan struct {
 // ErrNoRows reports an empty dataset.
 var ErrNoRows = errors.New("no rows: give data with at least one")
 
-func noRows(path string) error { return param.Errorf(param.Invalid, "%s: %w", path, ErrNoRows) }
+func noRowsError(path string) error { return param.Errorf(param.Invalid, "%s: %w", path, ErrNoRows) }
 
 // Scan finds the rows of the whole dataset in this process, cuts them into data shards and hashes them.
 //
 // Errors are Invalid and name file and line, or say that there are no rows; they are Corrupt when a file
 // changed meanwhile.
 func (sc *Scanner) Scan(ctx context.Context) (*ScanResult, error) {
-	splits := sc.listed
+	splits := sc.openedSplits
 	if splits == nil {
 		listing, err := sc.listing.Divide(ctx)
 		if err != nil {
@@ -122,7 +122,7 @@ func (u *unitScan) append(next *unitScan) {
 func (sc *Scanner) scanSplits(ctx context.Context, splits []plan.Split) (*unitScan, error) {
 	each := make([]*unitScan, len(splits))
 	err := parallel.Try(ctx, len(splits), func(ctx context.Context, i int) (err error) {
-		each[i], err = sc.scanOnce(ctx, splits[i].SplitID)
+		each[i], err = sc.scanUnlessCached(ctx, splits[i].SplitID)
 		return err
 	})
 	if err != nil {
@@ -150,16 +150,16 @@ func (sc *Scanner) scanSplit(ctx context.Context, id plan.SplitID) (*unitScan, e
 		return nil, err
 	}
 	u := &unitScan{Headers: []*fileheader.Header{s.Header}, Splits: []rowindex.Scan{s.Scan}, Labels: s.Scan.Labels}
-	if sc.listing.heads().InfersFields() && sc.listed == nil && sc.source.Like == nil {
-		u.Fields, err = sc.listing.heads().ReadSplitFields(ctx, s.Data, id)
+	if sc.listing.headerReader().InfersFields() && sc.openedSplits == nil && sc.source.Like == nil {
+		u.Fields, err = sc.listing.headerReader().ReadSplitFields(ctx, s.Data, id)
 	}
 	return u, err
 }
 
-// scanOnce returns the cached scan of a split if its file is unchanged since then, and scans it
+// scanUnlessCached returns the cached scan of a split if its file is unchanged since then, and scans it
 // otherwise. After a cached scan, the split is decoded only if rows are missing from the cache too.
-func (sc *Scanner) scanOnce(ctx context.Context, id plan.SplitID) (*unitScan, error) {
-	text, keep := sc.recall(id)
+func (sc *Scanner) scanUnlessCached(ctx context.Context, id plan.SplitID) (*unitScan, error) {
+	text, keep := sc.cachedScan(id)
 	if u, err := decodeUnitScan(text, 1); err == nil {
 		return u, nil
 	}
@@ -174,11 +174,12 @@ func (sc *Scanner) scanOnce(ctx context.Context, id plan.SplitID) (*unitScan, er
 	return u, nil
 }
 
-// recall returns the cached scan of a split, as BlockCache.Recall does. Files with a separate file of labels or words
+// cachedScan returns the cached scan of a split, as BlockCache.Recall does. Files with a separate file of labels or words
 // have none.
-func (sc *Scanner) recall(id plan.SplitID) (text []byte, keep func(text []byte)) {
+func (sc *Scanner) cachedScan(id plan.SplitID) (text []byte, keep func(text []byte)) {
 	f := &sc.listing.files[id.File]
-	path, err := f.Path, error(nil)
+	path := f.Path
+	err := error(nil)
 	if f.Object == nil {
 		path, err = filepath.Abs(path)
 	}
@@ -194,7 +195,7 @@ func (sc *Scanner) recall(id plan.SplitID) (text []byte, keep func(text []byte))
 	if like := sc.source.Like; like != nil { // the names in the header depend on them
 		spelled = like.Names
 	}
-	key, _ := cachekey.Of([]any{cachekey.Generation, source, spelled, sc.listing.keyNames, len(sc.listing.files) > 1, sc.listed != nil,
+	key, _ := cachekey.Of([]any{cachekey.Generation, source, spelled, sc.listing.keyNames, len(sc.listing.files) > 1, sc.openedSplits != nil,
 		path, version, id.Part, id.Parts, id.ByRows, id.Separator}) // these types always marshal
 	return sc.listing.options.recall(key, changed)
 }

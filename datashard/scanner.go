@@ -23,12 +23,12 @@ import (
 
 // Scanner finds the rows and columns of a listing, and creates the Fitters and Loaders that read them.
 type Scanner struct {
-	source    *Source
-	sourceKey func() (string, error) // identifies the source in the scan cache
-	listing   *Listing
-	decoder   *decoder.Decoder
-	splits    *SplitStore
-	listed    []plan.Split // the final splits, set by Open only
+	source       *Source
+	sourceKey    func() (string, error) // identifies the source in the scan cache
+	listing      *Listing
+	decoder      *decoder.Decoder
+	splits       *SplitStore
+	openedSplits []plan.Split // the final splits, set by Open only
 
 	spellings  atomic.Pointer[[]string] // replaces Source.Spellings, unless it is nil
 	schemaOnce sync.Once
@@ -98,7 +98,7 @@ func (sc *Scanner) Schema() *Schema { return sc.schema }
 
 // Warnings says which files a scanner from Open has skipped, or may have misread.
 func (sc *Scanner) Warnings() []param.Warning {
-	return slices.Concat(sc.listing.TableWarnings(), sc.schema.documentWarnings(), sc.schema.absentColumns())
+	return slices.Concat(sc.listing.TableWarnings(), sc.schema.documentWarnings(), sc.schema.absentColumnWarnings())
 }
 
 func (sc *Scanner) openAll(ctx context.Context) error {
@@ -110,8 +110,8 @@ func (sc *Scanner) openAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	sc.listed = sc.listing.undivide(listing.Splits, func(id plan.SplitID) *fileheader.Header { return headers[id.File] })
-	if headers, err = sc.openHeaders(ctx, sc.listed, false); err != nil {
+	sc.openedSplits = sc.listing.finalSplits(listing.Splits, func(id plan.SplitID) *fileheader.Header { return headers[id.File] })
+	if headers, err = sc.openHeaders(ctx, sc.openedSplits, false); err != nil {
 		return err
 	}
 	distinct := fileheader.NewSet()
@@ -119,7 +119,7 @@ func (sc *Scanner) openAll(ctx context.Context) error {
 		n := distinct.Add(h)
 		headers[i] = distinct.List[n]
 	}
-	return sc.adopt(ctx, headers, nil)
+	return sc.setSchema(ctx, headers, nil)
 }
 
 // openHeaders returns the header of each file. If lenient, that of a csv file is nil if it may be readable
@@ -141,8 +141,8 @@ func (sc *Scanner) openHeaders(ctx context.Context, splits []plan.Split, lenient
 	})
 }
 
-// adoptManifest learns the columns from a manifest that another process has assembled.
-func (sc *Scanner) adoptManifest(ctx context.Context, m *plan.Manifest) error {
+// setSchemaFromManifest learns the columns from a manifest that another process has assembled.
+func (sc *Scanner) setSchemaFromManifest(ctx context.Context, m *plan.Manifest) error {
 	var distinct []*fileheader.Header
 	if err := json.Unmarshal(m.Headers, &distinct); err != nil || slices.Contains(distinct, nil) {
 		return param.Errorf(param.Invalid, "%s: the manifest has no valid headers: submit the job again", sc.source.Path)
@@ -157,12 +157,12 @@ func (sc *Scanner) adoptManifest(ctx context.Context, m *plan.Manifest) error {
 	if sc.source.Test { // the process that has assembled it knew the names of the training data
 		sc.SpellLike(m)
 	}
-	return sc.adopt(ctx, headers, sc.listing.heads().FieldsIn(m, len(sc.listing.keyNames)))
+	return sc.setSchema(ctx, headers, sc.listing.headerReader().FieldsIn(m, len(sc.listing.keyNames)))
 }
 
-// adopt sets the schema from the header of each file. Equal headers must be the same pointer. fields is nil unless all
+// setSchema sets the schema from the header of each file. Equal headers must be the same pointer. fields is nil unless all
 // lines of jsonl files were read. Only the first call has an effect.
-func (sc *Scanner) adopt(ctx context.Context, headers []*fileheader.Header, fields *fileheader.JSONFields) error {
+func (sc *Scanner) setSchema(ctx context.Context, headers []*fileheader.Header, fields *fileheader.JSONFields) error {
 	sc.schemaOnce.Do(func() { sc.schema, sc.schemaErr = sc.readSchema(ctx, headers, fields) })
 	return sc.schemaErr
 }
@@ -187,12 +187,13 @@ func (sc *Scanner) readSchema(ctx context.Context, headers []*fileheader.Header,
 		if err != nil {
 			return nil, err
 		}
-		s.names, s.unsureWords = vocabulary.Words, vocabulary.Unsure
+		s.names = vocabulary.Words
+		s.unsureWords = vocabulary.Unsure
 		if vocabulary.Longer {
 			s.names, s.allWords = s.names[:s.unpacked.Columns], len(s.names)
 		}
 	}
-	return s, s.compile()
+	return s, s.compilePlan()
 }
 
 // OpenExcerpt is Open for a bounded part of a large dataset: excerpt.Runs runs of consecutive rows, of which the first
@@ -208,7 +209,7 @@ func OpenExcerpt(ctx context.Context, source Source, options Options, limit exce
 		return nil, err
 	}
 	l := sc.listing
-	l.excerpt = excerpt.NewPlan(l.heads(), l.access, progress)
+	l.excerpt = excerpt.NewPlan(l.headerReader(), l.access, progress)
 	l.files, err = l.excerpt.Choose(ctx, l.files, limit, sc.decoder.ShapeOf)
 	if err == nil {
 		sc.decoder.UseExcerpt(l.excerpt, l.files)

@@ -31,8 +31,8 @@ func (s *ScanResult) addColumns(ctx context.Context) error {
 	m.FFM = s.schema.ffm
 	m.Names = s.schema.names
 	m.Sparse = s.schema.format.Sparse
-	m.Hashed = s.schema.hashed() > 0
-	m.Columns = max(s.schema.hashed(), s.schema.unpacked.Columns)
+	m.Hashed = s.schema.hashedColumns() > 0
+	m.Columns = max(s.schema.hashedColumns(), s.schema.unpacked.Columns)
 	m.Pixels = s.schema.unpacked.Pixels
 	if !m.Sparse && s.source.Spec.Rules.Has(compat.TypeInference) && s.source.Fitted == nil {
 		m.Commas = s.schema.Commas()
@@ -51,11 +51,15 @@ func (s *ScanResult) addColumns(ctx context.Context) error {
 		return err
 	}
 	if like := s.source.Like; like != nil {
-		m.Transform, m.ZeroBased, m.Columns = like.Transform, like.ZeroBased, like.Columns
+		m.Transform = like.Transform
+		m.ZeroBased = like.ZeroBased
+		m.Columns = like.Columns
 		return nil
 	}
 	if fitted := s.source.Fitted; fitted != nil {
-		m.Transform, m.ZeroBased, m.Columns = fitted.Transform, fitted.ZeroBased, fitted.Columns
+		m.Transform = fitted.Transform
+		m.ZeroBased = fitted.ZeroBased
+		m.Columns = fitted.Columns
 		s.skipRareZero()
 		return s.detectNumberFormat(ctx)
 	}
@@ -99,7 +103,7 @@ func (s *ScanResult) NeedsFit() bool {
 		return true
 	}
 	if s.schema.format.Sparse {
-		return s.schema.hashed() == 0 || spec.HoldsOut() // to count the columns, or the labels of the training rows
+		return s.schema.hashedColumns() == 0 || spec.HoldsOut() // to count the columns, or the labels of the training rows
 	}
 	return spec.Label == nil || spec.Label.Above == nil && spec.Label.Map == nil // to find the classes
 }
@@ -127,7 +131,7 @@ func (s *ScanResult) GuessTimes(ctx context.Context) {
 	}
 	want := s.schema.plan.Want()
 	// After an error there is no guess, and the fit reports the error.
-	_ = s.locator.cells(ctx, s.schema.newRowParser(m), []plan.Shard{{Rows: 1}}, want, func(r *rowParser, _ rowRun) error {
+	_ = s.locator.eachParsedRun(ctx, s.schema.newRowParser(m), []plan.Shard{{Rows: 1}}, want, func(r *rowParser, _ rowRun) error {
 		r.table.Expand()
 		for i, column := range want {
 			if c := &r.table.Columns[i]; !r.table.Bad.Has(0) && !c.IsMissing(0) {
@@ -144,7 +148,10 @@ func (s *ScanResult) GuessTimes(ctx context.Context) {
 // ReadLike makes the manifest of a scan read its rows like those of the training data.
 func (s *ScanResult) ReadLike(like *plan.Manifest) error {
 	m := s.Manifest
-	m.ZeroBased, m.Label, m.Read, m.LikelyTimes = like.ZeroBased, like.Label, like.Read, like.LikelyTimes
+	m.ZeroBased = like.ZeroBased
+	m.Label = like.Label
+	m.Read = like.Read
+	m.LikelyTimes = like.LikelyTimes
 	m.Marked = like.Marked
 	s.skipRareZero()
 	if m.Label != "" && !slices.Contains(s.schema.names, m.Label) {

@@ -24,20 +24,20 @@ import (
 
 // Schema describes the columns of a dataset, merged from the headers of all its files. It is immutable.
 type Schema struct {
-	source    *Source
-	policy    *columnuse.Policy
-	listing   *Listing
-	format    *format.Spec        // the format of the decoded rows
-	layouts   []*fileLayout       // by file
-	distinct  []*fileLayout       // layouts without repetitions
-	names     []string            // the raw columns or the vocabulary; nil for other sparse rows
-	keys      int                 // how many of the last names are partition keys
-	plan      *fitting.Plan       // nil if the features are fitted already
-	unpacked  fileheader.Unpacked // merged from all binary files
-	kinds     map[string]string   // the declared kinds of columns, as in plan.Manifest
-	vectors   map[string]int      // the lengths of the vectors, by name
-	separator byte                // between the cells of csv and tsv
-	ffm       bool                // some files are in libffm format
+	source     *Source
+	policy     *columnuse.Policy
+	listing    *Listing
+	format     *format.Spec        // the format of the decoded rows
+	layouts    []*fileLayout       // by file
+	distinct   []*fileLayout       // layouts without repetitions
+	names      []string            // the raw columns or the vocabulary; nil for other sparse rows
+	keyColumns int                 // how many of the last names are partition keys
+	plan       *fitting.Plan       // nil if the features are fitted already
+	unpacked   fileheader.Unpacked // merged from all binary files
+	kinds      map[string]string   // the declared kinds of columns, as in plan.Manifest
+	vectors    map[string]int      // the lengths of the vectors, by name
+	separator  byte                // between the cells of csv and tsv
+	ffm        bool                // some files are in libffm format
 
 	speller     *table.Speller  // of the needed columns, including Source.Spellings
 	exactFields map[string]bool // the folded names of jsonl fields that match only as they are spelled
@@ -92,17 +92,17 @@ func (s *Schema) Tags() []string { return s.unpacked.Tags }
 func (s *Schema) Commas() bool { return s.separator == ',' }
 
 // FolderKeys returns how many of the columns, the last ones, are partition keys.
-func (s *Schema) FolderKeys() int { return s.keys }
+func (s *Schema) FolderKeys() int { return s.keyColumns }
 
 // HasNull reports whether the format of the files can mark a value as missing, which csv and tsv cannot.
-func (s *Schema) HasNull() bool { return !s.listing.stored.Quotes }
+func (s *Schema) HasNull() bool { return !s.listing.format.Quotes }
 
 // Sparse reports whether the rows are sparse features, rather than raw columns.
 func (s *Schema) Sparse() bool { return s.format.Sparse }
 
 // LacksLabelFile reports whether the format has its labels in a separate file, and the source names none.
 func (s *Schema) LacksLabelFile() bool {
-	return s.source.Labels == "" && job.HasLabelFile(s.listing.stored.Name)
+	return s.source.Labels == "" && job.HasLabelFile(s.listing.format.Name)
 }
 
 // Types returns the Arrow or Parquet type of each column by name. A type is empty if the files disagree.
@@ -136,8 +136,8 @@ func (s *Schema) IsCategorical(column string) bool {
 	return !slices.ContainsFunc(s.layouts, func(l *fileLayout) bool { return !slices.Contains(l.Unpacked.Categorical, column) })
 }
 
-// hashed returns the number of columns if the parser hashes feature ids, and otherwise 0.
-func (s *Schema) hashed() int64 {
+// hashedColumns returns the number of columns if the parser hashes feature ids, and otherwise 0.
+func (s *Schema) hashedColumns() int64 {
 	switch {
 	case s.format.Name == "vw":
 		return param.HashedColumns(s.policy.VWBits())
@@ -147,8 +147,8 @@ func (s *Schema) hashed() int64 {
 	return 0
 }
 
-// compile checks the columns against what the job asks for.
-func (s *Schema) compile() (err error) {
+// compilePlan checks the columns against what the job asks for.
+func (s *Schema) compilePlan() (err error) {
 	if s.source.Fitted != nil || s.source.Like != nil {
 		return nil
 	}
@@ -156,7 +156,7 @@ func (s *Schema) compile() (err error) {
 	if s.Wide().Vector != "" {
 		spec = spec.ForWideVector()
 	}
-	if s.plan, err = datastats.Compile(spec, s.names, s.format.Sparse, s.hashed() > 0); err != nil {
+	if s.plan, err = datastats.Compile(spec, s.names, s.format.Sparse, s.hashedColumns() > 0); err != nil {
 		if s.isMisspelling(err) {
 			return param.Errorf(param.Invalid, "%s: %w", s.source.Path, err)
 		}
@@ -200,7 +200,7 @@ func (s *Schema) Spelling(name string) string {
 	return table.NewSpeller(s.names, nil).Of(name)
 }
 
-// columnIndex returns the position of a column for rowParser.cells, or -1. The only column of libsvm text is its qid.
+// columnIndex returns the position of a column for rowParser.parseCells, or -1. The only column of libsvm text is its qid.
 func (s *Schema) columnIndex(name string) int {
 	switch {
 	case !s.format.Sparse:
@@ -245,7 +245,7 @@ func (s *Schema) keptColumns() (positions []int, err error) {
 // keyValues returns the values of a file for the partition keys of the schema.
 func (s *Schema) keyValues(f *location.File) []string {
 	values := slices.Clip(f.Values)
-	for _, key := range s.names[len(s.names)-s.keys:][min(len(f.Values), s.keys):] {
+	for _, key := range s.names[len(s.names)-s.keyColumns:][min(len(f.Values), s.keyColumns):] {
 		value, _ := f.Whole.Value(key)
 		values = append(values, value)
 	}
@@ -255,7 +255,7 @@ func (s *Schema) keyValues(f *location.File) []string {
 // zeroBased reports whether the first column has the id 0 in the text of the rows. The manifest may have that from a
 // model or from the training data, but the formats that give positions instead of ids count from 1 in any case.
 func (s *Schema) zeroBased(m *plan.Manifest) bool {
-	return m.ZeroBased && !slices.Contains([]string{job.MatrixMarket, "uci-bow", "idx"}, s.listing.stored.Name)
+	return m.ZeroBased && !slices.Contains([]string{job.MatrixMarket, "uci-bow", "idx"}, s.listing.format.Name)
 }
 
 // maxTableColumns bounds plan.Manifest.TableColumns, which would otherwise double the names of a wide table.
@@ -265,7 +265,7 @@ const maxTableColumns = 10_000
 func (s *Schema) tableColumns() (names []string) {
 	all := widestOf(s.distinct).columns()
 	if s.format.Name == "jsonl" {
-		all = s.names[:len(s.names)-s.keys]
+		all = s.names[:len(s.names)-s.keyColumns]
 	}
 	for _, name := range all {
 		if vector := table.VectorOf(name); s.vectors[vector] > 0 {

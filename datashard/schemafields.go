@@ -24,13 +24,15 @@ import (
 // mergeFields sets the columns of jsonl files. If fields is nil, it first reads all lines to find them, unless the
 // beginnings of the files already have all inputs of the model.
 func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *fileheader.JSONFields) (err error) {
-	if fields == nil && sc.listing.heads().InfersFields() && !s.hasModelInputs() {
+	if fields == nil && sc.listing.headerReader().InfersFields() && !s.hasModelInputs() {
 		if fields, err = sc.readFields(ctx); err != nil {
 			return err
 		}
 	}
 	if fields != nil {
-		s.names, s.kinds, s.unpacked.Tags = slices.Clip(fields.Names), fields.Kinds, fields.Tags
+		s.names = slices.Clip(fields.Names)
+		s.kinds = fields.Kinds
+		s.unpacked.Tags = fields.Tags
 	}
 	if sc.listing.policy.MatchesNames {
 		if err := s.respellFields(); err != nil {
@@ -43,11 +45,11 @@ func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *fileheade
 			return err
 		}
 		if earlier != nil && earlier.Transform != nil { // a warm start keeps the rare fields that no new row has
-			s.names = slices.DeleteFunc(s.withRare(earlier.Transform), func(name string) bool { return !sc.listing.policy.Selects(name) })
+			s.names = slices.DeleteFunc(s.withRareInputs(earlier.Transform), func(name string) bool { return !sc.listing.policy.Selects(name) })
 		}
 	}
 	if len(s.names) == 0 && sc.source.Like == nil {
-		return sc.noFields(ctx)
+		return sc.noFieldsError(ctx)
 	}
 	s.names = s.withStringVectors(s.names)
 	s.addNames(sc.listing.expectedNames())
@@ -65,8 +67,8 @@ func (s *Schema) withStringVectors(names []string) (all []string) {
 	measured := s.headersWithVectors()
 	known := table.NewIndex(names)
 	for _, name := range names {
-		length := s.listing.heads().VectorInCells(name, measured)
-		if length == 0 || !s.listing.heads().InfersFields() || known.Has(table.Element(name, 0)) {
+		length := s.listing.headerReader().VectorInCells(name, measured)
+		if length == 0 || !s.listing.headerReader().InfersFields() || known.Has(table.Element(name, 0)) {
 			all = append(all, name)
 			continue
 		}
@@ -91,12 +93,12 @@ func (s *Schema) hasModelInputs() bool {
 // readFields reads all lines of the splits that Open has listed.
 func (sc *Scanner) readFields(ctx context.Context) (*fileheader.JSONFields, error) {
 	all := new(jsonl.Schema)
-	for some := range slices.Chunk(sc.listed, 4*runtime.GOMAXPROCS(0)) {
+	for some := range slices.Chunk(sc.openedSplits, 4*runtime.GOMAXPROCS(0)) {
 		schemas := make([]*jsonl.Schema, len(some))
 		err := parallel.Try(ctx, len(some), func(ctx context.Context, i int) error {
 			s, err := sc.splits.open(ctx, some[i].SplitID)
 			if err == nil {
-				schemas[i], err = sc.listing.heads().ReadSplitFields(ctx, s.Data, some[i].SplitID)
+				schemas[i], err = sc.listing.headerReader().ReadSplitFields(ctx, s.Data, some[i].SplitID)
 			}
 			return err
 		})
@@ -107,7 +109,7 @@ func (sc *Scanner) readFields(ctx context.Context) (*fileheader.JSONFields, erro
 			all.Merge(s)
 		}
 	}
-	return sc.listing.heads().FieldsOf(all, len(sc.listing.keyNames)), nil
+	return sc.listing.headerReader().FieldsOf(all, len(sc.listing.keyNames)), nil
 }
 
 // Unread lists the skipped fields of jsonl files, with the reasons. rows is the dataset's row count.
@@ -130,8 +132,8 @@ func (s *Schema) unreadHint() (hint string) {
 	return hint
 }
 
-// withRare returns the columns, followed by the model's rare inputs, which jsonl data may lack altogether.
-func (s *Schema) withRare(t *feature.Transform) []string {
+// withRareInputs returns the columns, followed by the model's rare inputs, which jsonl data may lack altogether.
+func (s *Schema) withRareInputs(t *feature.Transform) []string {
 	names := slices.Clip(s.names)
 	if s.format.Name != "jsonl" {
 		return names
@@ -148,7 +150,8 @@ func (s *Schema) withRare(t *feature.Transform) []string {
 // respellFields gives the fields of jsonl their needed names. Other fields of several files are spelled as in the
 // first. Fields that differ only in case stay distinct if a line has both. It also sets s.exactFields.
 func (s *Schema) respellFields() error {
-	twins, first := map[string]bool{}, map[string]string{}
+	twins := map[string]bool{}
+	first := map[string]string{}
 	for _, l := range s.distinct {
 		if _, err := s.speller.Match(l.Twins); err != nil {
 			return param.Errorf(param.Invalid, "%s: %w", l.path, err)
@@ -169,7 +172,8 @@ func (s *Schema) respellFields() error {
 		return first[fold]
 	}
 	names := buffer.Map(s.names, rename)
-	s.names, s.unpacked.Tags = nil, buffer.Map(s.unpacked.Tags, rename)
+	s.names = nil
+	s.unpacked.Tags = buffer.Map(s.unpacked.Tags, rename)
 	s.addNames(names)
 	s.exactFields = twins
 	spelled := map[string]string{}
@@ -181,16 +185,16 @@ func (s *Schema) respellFields() error {
 	return nil
 }
 
-// noFields returns the error for jsonl files without fields: invalid JSON, an overlong line, or no rows.
-func (sc *Scanner) noFields(ctx context.Context) error {
+// noFieldsError returns the error for jsonl files without fields: invalid JSON, an overlong line, or no rows.
+func (sc *Scanner) noFieldsError(ctx context.Context) error {
 	for i := range sc.listing.files {
 		s, err := sc.splits.open(ctx, plan.SplitID{File: i, Parts: 1})
 		if err != nil {
 			return err
 		}
-		if err := sc.listing.heads().ExplainNoFields(s.Data); err != nil {
+		if err := sc.listing.headerReader().ExplainNoFields(s.Data); err != nil {
 			return err
 		}
 	}
-	return noRows(sc.source.Path)
+	return noRowsError(sc.source.Path)
 }

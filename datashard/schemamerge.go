@@ -57,10 +57,10 @@ func newSchema(listing *Listing, headers []*fileheader.Header, spellings []strin
 	}
 	measured := s.headersWithVectors()
 	for _, l := range s.distinct {
-		l.Header = listing.heads().WithElements(l.Header, measured)
+		l.Header = listing.headerReader().WithElements(l.Header, measured)
 		l.order = l.Positions
 	}
-	if err := s.checkUnpacked(); err != nil {
+	if err := s.mergeUnpacked(); err != nil {
 		return nil, err
 	}
 	return s, s.findColumns()
@@ -81,7 +81,7 @@ func (s *Schema) findColumns() error {
 	layouts := slices.DeleteFunc(slices.Clone(s.distinct), func(l *fileLayout) bool { return l.Blank })
 	switch {
 	case len(layouts) == 0:
-		return noRows(s.listing.files[0].Path)
+		return noRowsError(s.listing.files[0].Path)
 	case s.format.Sparse:
 	case s.format.Name == "jsonl":
 		for _, l := range layouts {
@@ -106,7 +106,8 @@ func (l *fileLayout) columns() []string {
 // has no header. In the head of a stream, which fixes the features, the widest file must have all columns. Later files
 // of a stream may have any.
 func (s *Schema) checkOverlap(layouts []*fileLayout) error {
-	stream, widest := s.source.Spec.Stream, widestOf(layouts)
+	stream := s.source.Spec.Stream
+	widest := widestOf(layouts)
 	if stream && s.source.Like != nil {
 		return nil
 	}
@@ -115,7 +116,8 @@ func (s *Schema) checkOverlap(layouts []*fileLayout) error {
 		if len(others) == 0 || !stream && 2*len(others) < len(l.columns()) {
 			continue
 		}
-		place, lacking := l.path, columnuse.Without(widest.columns(), l.columns())
+		place := l.path
+		lacking := columnuse.Without(widest.columns(), l.columns())
 		if l.Unpacked.Format == "" {
 			place = fmt.Sprintf("%s:%d", l.path, l.Blanks+1)
 		}
@@ -130,14 +132,16 @@ func unifyCase(layouts []*fileLayout) {
 	first := map[string]string{} // the first spelling of each name, by its lower case
 	known := map[string]bool{}
 	for _, l := range layouts {
-		own, renamed := table.NewIndex(l.columns()), map[string]string{}
+		own := table.NewIndex(l.columns())
+		renamed := map[string]string{}
 		for _, name := range l.columns() {
 			lower := strings.ToLower(name)
 			first[lower] = cmp.Or(first[lower], name)
 			if known[name] || own.Has(first[lower]) {
 				known[name] = true
 			} else {
-				renamed[name], own[first[lower]] = first[lower], 0
+				renamed[name] = first[lower]
+				own[first[lower]] = 0
 			}
 		}
 		if len(renamed) > 0 {
@@ -162,7 +166,7 @@ func (s *Schema) addNames(names []string) {
 	}
 }
 
-// addKeys appends the partition keys, from key=value directories, to the columns.
+// insertOtherColumns appends the partition keys, from key=value directories, to the columns.
 func (s *Schema) addKeys() error {
 	if s.format.Sparse {
 		return nil
@@ -181,12 +185,12 @@ func (s *Schema) addKeys() error {
 	}
 	outer := s.policy.NeededOuterKeys(s.listing.outerKeys, s.names)
 	s.names = append(s.names, outer...)
-	s.keys = len(keys) + len(outer)
+	s.keyColumns = len(keys) + len(outer)
 	return nil
 }
 
-// checkUnpacked checks that all decoded files have the same kind of rows, and sets the row format.
-func (s *Schema) checkUnpacked() error {
+// mergeUnpacked checks that all decoded files have the same kind of rows, and sets the row format.
+func (s *Schema) mergeUnpacked() error {
 	if slices.ContainsFunc(s.distinct, func(l *fileLayout) bool { return l.Unpacked.Wide.Vector != "" }) {
 		// A text file without rows has no vectors by which it would have been recognized.
 		s.distinct = slices.DeleteFunc(s.distinct, func(l *fileLayout) bool { return l.Blank || l.NoRows })
@@ -214,7 +218,7 @@ func (s *Schema) checkUnpacked() error {
 			}
 		}
 	}
-	s.format = s.unpacked.FormatOfRows(s.listing.stored)
+	s.format = s.unpacked.FormatOfRows(s.listing.format)
 	return nil
 }
 
@@ -238,7 +242,7 @@ func (s *Schema) addKinds(kinds map[string]string) {
 // lacks.
 func (s *Schema) uniteColumns(layouts []*fileLayout) {
 	if s.unpacked.Format == "" {
-		s.separator = cmp.Or(s.listing.stored.Comma, layouts[0].Dialect.Comma)
+		s.separator = cmp.Or(s.listing.format.Comma, layouts[0].Dialect.Comma)
 	}
 	for _, l := range layouts {
 		s.addNames(l.Names)

@@ -28,7 +28,7 @@ const LongerVocabularyWarning = "vocabulary_longer"
 
 // warnings reports data in the files that is ignored or merged.
 func (s *Schema) warnings() (all []param.Warning) {
-	all = slices.Concat(s.listing.unlisted, s.listing.partitions.warnings, s.documentWarnings(), s.absentColumns(),
+	all = slices.Concat(s.listing.skipped, s.listing.partitions.warnings, s.documentWarnings(), s.absentColumnWarnings(),
 		s.doubtWarnings())
 	if slices.ContainsFunc(s.distinct, func(l *fileLayout) bool { return l.SharedIDs }) {
 		all = append(all, param.Warning{Code: "shared_feature_ids",
@@ -83,9 +83,9 @@ func (s *Schema) documentWarnings() []param.Warning {
 	return notes.Warnings()
 }
 
-// absentColumns warns of each column that some files lack, and names the first of them. Streams have a warning of
+// absentColumnWarnings warns of each column that some files lack, and names the first of them. Streams have a warning of
 // their own.
-func (s *Schema) absentColumns() (all []param.Warning) {
+func (s *Schema) absentColumnWarnings() (all []param.Warning) {
 	var told []string
 	for _, l := range s.distinct {
 		var names []string
@@ -117,7 +117,8 @@ func (s *Schema) doubtWarnings() []param.Warning {
 // and that the job would have used, and the inputs of the model that some file lacks. New fields of jsonl are
 // found only in the beginnings of files.
 func (s *Schema) Unlike(t *feature.Transform) (added, lacking []string) {
-	like, spec := s.source.Like, &s.source.Spec
+	like := s.source.Like
+	spec := &s.source.Spec
 	if s.format.Sparse || t == nil {
 		return nil, nil
 	}

@@ -30,7 +30,8 @@ func spreadRuns(rows, length int64, groupRuns int) iter.Seq[[]plan.Shard] {
 			var group []plan.Shard
 			for ; left > 0 && len(group) < groupRuns; first = (first + step) % end {
 				if n := min(length, rows-first); n > 0 {
-					group, left = append(group, plan.Shard{FirstRow: first, Rows: n}), left-n
+					group = append(group, plan.Shard{FirstRow: first, Rows: n})
+					left = left - n
 				}
 			}
 			if !yield(group) {
@@ -40,20 +41,22 @@ func spreadRuns(rows, length int64, groupRuns int) iter.Seq[[]plan.Shard] {
 	}
 }
 
-// runsTogether is the most runs that are loaded by one call or request.
-const runsTogether = 16
+// maxRunsPerRequest is the most runs that are loaded by one call or request.
+const maxRunsPerRequest = 16
 
 // loadRuns yields the rows of some groups of runs, in their order. They are valid until the next ones.
 func (l *Loader) loadRuns(ctx context.Context, groups iter.Seq[[]plan.Shard]) iter.Seq2[*batch.CSR, error] {
 	calls := runtime.GOMAXPROCS(0)
-	if l.shared { // keep the other trainers busy
-		calls += min(2*l.options.Trainers(), maxGroup)
+	if l.distributed { // keep the other trainers busy
+		calls += min(2*l.options.Trainers(), maxConcurrentLoads)
 	}
 	return func(yield func(*batch.CSR, error) bool) {
 		var spare []batch.RowBuffer
 		for runs := range groups {
 			spare = append(spare, make([]batch.RowBuffer, max(0, len(runs)-len(spare)))...)
-			rows, errs, neighbors := make([]*batch.CSR, len(runs)), make([]error, len(runs)), l.locator.neighbors(runs)
+			rows := make([]*batch.CSR, len(runs))
+			errs := make([]error, len(runs))
+			neighbors := l.locator.groupNeighbors(runs)
 			err := parallel.TryAtOnce(ctx, len(neighbors), calls, func(ctx context.Context, n int) error {
 				files, err := l.parseRunsOnPeer(ctx, buffer.Map(neighbors[n], func(i int) plan.Shard { return runs[i] }))
 				for at, i := range neighbors[n] {
@@ -75,18 +78,20 @@ func (l *Loader) loadRuns(ctx context.Context, groups iter.Seq[[]plan.Shard]) it
 	}
 }
 
-// neighbors divides the indexes of some runs into lists of up to runsTogether, which follow each other in one split. Any
+// groupNeighbors divides the indexes of some runs into lists of up to maxRunsPerRequest, which follow each other in one split. Any
 // few consecutive lists are far apart, so that they have different holders.
-func (l *rowLocator) neighbors(runs []plan.Shard) (lists [][]int) {
+func (l *rowLocator) groupNeighbors(runs []plan.Shard) (lists [][]int) {
 	order := buffer.Sequence[int](len(runs))
 	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(runs[a].FirstRow, runs[b].FirstRow) })
 	for len(order) > 0 {
 		split, from := l.splitOf(runs[order[0]].FirstRow)
-		n, end := 1, runs[order[0]].FirstRow-from+split.Rows
-		for n < min(runsTogether, len(order)) && runs[order[n]].FirstRow < end {
+		n := 1
+		end := runs[order[0]].FirstRow - from + split.Rows
+		for n < min(maxRunsPerRequest, len(order)) && runs[order[n]].FirstRow < end {
 			n++
 		}
-		lists, order = append(lists, order[:n]), order[n:]
+		lists = append(lists, order[:n])
+		order = order[n:]
 	}
 	slices.SortFunc(lists, func(a, b []int) int { return a[0] - b[0] }) // the runs came in such an order
 	return lists
@@ -105,7 +110,8 @@ func (l *Loader) parseRunsOnPeer(ctx context.Context, runs []plan.Shard) (files 
 	}
 	for data := e.Data; len(data) >= 4; {
 		size := min(len(data)-4, int(binary.LittleEndian.Uint32(data)))
-		files, data = append(files, data[4:][:size]), data[4+size:]
+		files = append(files, data[4:][:size])
+		data = data[4+size:]
 	}
 	return files, nil
 }
@@ -119,8 +125,8 @@ func (l *Loader) serveRuns(ctx context.Context, r ExtentRequest, reply *[]byte) 
 	if slices.ContainsFunc(r.Runs, isInvalid) || l.runKey(r.Runs[0]) != r.ShardKey {
 		return nil
 	}
-	l.parsing <- struct{}{}
-	defer func() { <-l.parsing }()
+	l.parseSlots <- struct{}{}
+	defer func() { <-l.parseSlots }()
 	var spare batch.RowBuffer
 	*reply = (*reply)[:0]
 	for _, run := range r.Runs {

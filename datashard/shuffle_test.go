@@ -47,7 +47,7 @@ func TestShuffle(t *testing.T) {
 			case "not ready":
 				other.last = nil
 			case "full disk":
-				other.splits.runs = shuffle.NewStore(spool.NewSpooler(source.Path, -1, 0, func() {}), source.Path)
+				other.splits.shuffled = shuffle.NewStore(spool.NewSpooler(source.Path, -1, 0, func() {}), source.Path)
 			}
 			reader.options.Peers = func(ctx context.Context, _ string, r ExtentRequest, buffer *[]byte) (*Extent, error) {
 				if holder == "dead" {

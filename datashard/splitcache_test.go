@@ -118,7 +118,7 @@ func TestFitMergedUnits(t *testing.T) {
 	if n := fitter.MergedUnits(); n != 1 {
 		t.Errorf("%d units without text are merged", n)
 	}
-	wide := fitter.rows.manifest
+	wide := fitter.loader.manifest
 	for i := range 2000 {
 		wide.Kinds[fmt.Sprint(i)] = string(cell.AsNumber)
 	}
@@ -135,7 +135,7 @@ func TestFitMergedUnits(t *testing.T) {
 	if n := fitter.MergedUnits(); n < 2 {
 		t.Errorf("%d small units are merged", n)
 	}
-	fitter.rows.manifest.Folds = new(plan.Folds)
+	fitter.loader.manifest.Folds = new(plan.Folds)
 	if n := fitter.MergedUnits(); n != 1 {
 		t.Errorf("%d units are merged under data.split", n)
 	}

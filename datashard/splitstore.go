@@ -20,7 +20,7 @@ type SplitStore struct {
 	listing  *Listing
 	decoder  *decoder.Decoder
 	decoding chan struct{} // has a token for each split that is being decoded
-	runs     *shuffle.Store
+	shuffled *shuffle.Store
 	mu       sync.Mutex
 	splits   map[plan.SplitID]*splitState
 }
@@ -30,7 +30,7 @@ func newSplitStore(l *Listing, d *decoder.Decoder, spooler *spool.Spooler) *Spli
 		listing:  l,
 		decoder:  d,
 		decoding: make(chan struct{}, runtime.GOMAXPROCS(0)),
-		runs:     shuffle.NewStore(spooler, l.source.Path),
+		shuffled: shuffle.NewStore(spooler, l.source.Path),
 		splits:   map[plan.SplitID]*splitState{},
 	}
 }
@@ -58,11 +58,11 @@ func (st *SplitStore) close() error {
 			errs = append(errs, state.opened.Data.Close())
 		}
 	}
-	return errors.Join(append(errs, st.runs.Close())...)
+	return errors.Join(append(errs, st.shuffled.Close())...)
 }
 
-// holding calls do while it holds a token of a semaphore.
-func holding(ctx context.Context, semaphore chan struct{}, do func() error) error {
+// withSemaphore calls do while it holds a token of a semaphore.
+func withSemaphore(ctx context.Context, semaphore chan struct{}, do func() error) error {
 	select {
 	case semaphore <- struct{}{}:
 		defer func() { <-semaphore }()
@@ -75,9 +75,9 @@ func holding(ctx context.Context, semaphore chan struct{}, do func() error) erro
 // open returns a split with its header, and opens it if this is the first use.
 func (st *SplitStore) open(ctx context.Context, id plan.SplitID) (s *rowindex.OpenSplit, err error) {
 	state := st.state(id)
-	err = holding(ctx, state.lock, func() (err error) {
+	err = withSemaphore(ctx, state.lock, func() (err error) {
 		if state.opened == nil {
-			err = holding(ctx, st.decoding, func() (err error) {
+			err = withSemaphore(ctx, st.decoding, func() (err error) {
 				state.opened, err = st.decoder.OpenSplit(ctx, id)
 				return err
 			})
@@ -98,7 +98,7 @@ func (st *SplitStore) decode(ctx context.Context, id plan.SplitID) (*rowindex.De
 	if err != nil {
 		return nil, err
 	}
-	err = holding(ctx, state.lock, func() (err error) {
+	err = withSemaphore(ctx, state.lock, func() (err error) {
 		if state.decoded.Load() != nil {
 			return nil
 		}

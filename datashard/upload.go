@@ -21,7 +21,8 @@ func ListUpload(ctx context.Context, s Source) (u job.Upload, files []string, er
 		return u, nil, err
 	}
 	if folder != nil {
-		u.Format, u.Table = "parquet", folder.Kind
+		u.Format = "parquet"
+		u.Table = folder.Kind
 		excluded := excludedFiles(ctx, s)
 		err := filepath.WalkDir(folder.Name()+"/", func(path string, e fs.DirEntry, err error) error {
 			if err == nil && !e.IsDir() && !excluded[filepath.Clean(path)] {
@@ -36,7 +37,7 @@ func ListUpload(ctx context.Context, s Source) (u job.Upload, files []string, er
 		return u, nil, err
 	}
 	u.Format = l.source.Format
-	for _, w := range l.unlisted {
+	for _, w := range l.skipped {
 		w.Message = strings.ToValidUTF8(w.Message, "\uFFFD") // it becomes a part of the job
 		u.Warnings = append(u.Warnings, w)
 	}

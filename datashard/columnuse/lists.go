@@ -35,7 +35,8 @@ func (p *Policy) AsksFor(list string) bool {
 	if p.KeepsLists(list) {
 		return false
 	}
-	s, is := p.Request, namesList(list)
+	s := p.Request
+	is := namesList(list)
 	lists := func(f job.Feature) bool { return f.Ignore == "" && slices.ContainsFunc(f.Columns(), is) }
 	if t := p.Transform(); t != nil && slices.ContainsFunc(t.Inputs(), func(in feature.Input) bool { return is(in.Name) }) {
 		return true
@@ -46,7 +47,8 @@ func (p *Policy) AsksFor(list string) bool {
 
 // asksForNumbers is AsksFor for a column of text, which is a vector only if it is named as a number or by its elements.
 func (p *Policy) asksForNumbers(list string) bool {
-	s, t := p.Request, p.Transform()
+	s := p.Request
+	t := p.Transform()
 	if p.KeepsLists(list) || s.Spec.Module.Names(list) {
 		return !p.KeepsLists(list)
 	}
@@ -96,7 +98,8 @@ func (p *Policy) MeasureCells(names []string, b *table.Batch) vectorcell.TextVec
 	const enoughScalars = 20
 	found := vectorcell.TextVectors{Lengths: map[string]int{}, Widths: map[string]int{}}
 	for i, name := range names {
-		lengths, sparse := table.ListLengths{}, false
+		lengths := table.ListLengths{}
+		sparse := false
 		for row := 0; row < b.Rows && (len(lengths) > 1 || lengths[1] < enoughScalars); row++ {
 			if !b.Columns[i].IsMissing(row) {
 				text := b.Columns[i].Cell(row)

@@ -55,14 +55,16 @@ func (p *Policy) ChooseColumns(fields []columnar.Field, keys PartitionKeys) (cho
 		if unused.Has(f.Name) || f.Unsupported && p.Spec.Read[f.Name] == cell.AsIgnored {
 			ignored = append(ignored, f.Name)
 		} else if (!f.Unsupported || p.ShowTypes) && !p.IsOptIn(f) {
-			all, names = append(all, i), append(names, f.Name)
+			all = append(all, i)
+			names = append(names, f.Name)
 		}
 	}
 	if len(all) == 0 {
 		return nil, nil
 	}
 	for _, n := range p.needed(names, ignored, keys) {
-		want, chosen = append(want, all[n]), append(chosen, names[n])
+		want = append(want, all[n])
+		chosen = append(chosen, names[n])
 	}
 	return append(chosen, ignored...), want
 }
@@ -133,7 +135,8 @@ func (r *Request) IsOptIn(f columnar.Field) bool {
 // that infers its features never trains on one. Its test data gets them all, since the training data may have any of
 // them.
 func (p *Policy) NeededOuterKeys(outer, columns []string) (needed []string) {
-	s, candidates := p.Request, Without(outer, columns)
+	s := p.Request
+	candidates := Without(outer, columns)
 	if len(candidates) == 0 {
 		return nil
 	}

@@ -124,7 +124,8 @@ func (r *Request) DeclaredTypes(schema columnar.Schema) map[string]table.Declare
 	if r.Spec.Module == nil {
 		return nil
 	}
-	types, fromText := map[string]table.Declared{}, table.NewIndex(schema.Cells)
+	types := map[string]table.Declared{}
+	fromText := table.NewIndex(schema.Cells)
 	for _, f := range schema.Fields {
 		holdsLists := f.List == 0 && r.Spec.Module.Lengths[f.Name] > 0 // as a string such as 1|2 does
 		if !fromText.Has(f.Name) && !holdsLists {

@@ -74,7 +74,8 @@ func (p *Policy) Respelled(c columnar.Source, path string) (columnar.Source, err
 	if rename == nil {
 		return c, nil
 	}
-	schema.Fields, schema.Cells = slices.Clone(schema.Fields), buffer.Map(schema.Cells, rename)
+	schema.Fields = slices.Clone(schema.Fields)
+	schema.Cells = buffer.Map(schema.Cells, rename)
 	for i := range schema.Fields {
 		schema.Fields[i].Name = rename(schema.Fields[i].Name)
 	}

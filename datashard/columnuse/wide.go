@@ -93,7 +93,9 @@ func (p *Policy) chooseWide(fields []columnar.Field, isPair bool) (w vectorcell.
 	if !wanted {
 		return vectorcell.WideColumns{}
 	}
-	w.Vector, w.Unused = vectors[len(vectors)-1], others // a pipeline of Spark appends the result of each stage
+	// a pipeline of Spark appends the result of each stage
+	w.Vector = vectors[len(vectors)-1]
+	w.Unused = others
 	if p.Unlabeled {
 		w.Label = ""
 	}

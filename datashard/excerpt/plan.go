@@ -85,7 +85,8 @@ type ShapeFunc func(context.Context, location.File) (Shape, error)
 // them.
 func placeRuns(files []location.File, sizes []int64, total, length int64) {
 	stratum := total / Runs
-	file, begin := 0, int64(0)
+	file := 0
+	begin := int64(0)
 	for i := range int64(Runs) {
 		from := i*stratum + (stratum-length)*(i*55%89)/89
 		if i == Runs-1 {
@@ -106,13 +107,16 @@ func placeRuns(files []location.File, sizes []int64, total, length int64) {
 // very many files, only some evenly spread ones take part.
 func (e *Plan) planRowRuns(ctx context.Context, files []location.File, limit Limit, shapeOf ShapeFunc) error {
 	const mostFooters = 1024
-	count, measured := len(files), min(len(files), mostFooters)
-	sizes, columns := make([]int64, count), make([]int64, count)
+	count := len(files)
+	measured := min(len(files), mostFooters)
+	sizes := make([]int64, count)
+	columns := make([]int64, count)
 	var rows, bytes atomic.Int64
 	err := parallel.Try(ctx, measured, func(ctx context.Context, n int) error {
 		i := n * (count - 1) / max(1, measured-1)
 		shape, err := shapeOf(ctx, files[i])
-		sizes[i], columns[i] = shape.Rows, shape.Columns
+		sizes[i] = shape.Rows
+		columns[i] = shape.Columns
 		rows.Add(shape.Rows)
 		bytes.Add(shape.Bytes)
 		return err

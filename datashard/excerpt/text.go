@@ -109,7 +109,8 @@ func (e *Plan) openRunReader(ctx context.Context, p location.File, headSize int6
 	var stored io.Reader = io.NewSectionReader(f.At, 0, min(f.Size, headSize))
 	if t.sequential {
 		stream, end := p.Stream(ctx, f)
-		stored, t.closers = stream, append(t.closers, end)
+		stored = stream
+		t.closers = append(t.closers, end)
 	} else {
 		headSize = min(headSize, f.Size+1)
 	}
@@ -140,7 +141,8 @@ func (t *runReader) readHead(heads *fileheader.Reader) (err error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
-	cut, h := err == nil, new(fileheader.Header)
+	cut := err == nil
+	h := new(fileheader.Header)
 	if heads.Recoder(t.head, h) != nil && !h.FFM || compression.ByContent(t.head) != nil { // its lines are not its rows
 		return ErrNoExcerpt
 	}
@@ -151,7 +153,7 @@ func (t *runReader) readHead(heads *fileheader.Reader) (err error) {
 	}
 	first := text[:min(len(text), fileheader.HeadBytes)]
 	cut = cut || len(first) < len(text)
-	layout, _, err := heads.LayoutOf(fileheader.CsvHead{Text: rawfile.EndLine(first), Cut: cut, Separator: heads.ExpectedSeparator(first)})
+	layout, _, err := heads.LayoutOf(fileheader.CSVHead{Text: rawfile.EndLine(first), Cut: cut, Separator: heads.ExpectedSeparator(first)})
 	t.begin = len(t.head) - len(text) + min(layout.Next, len(text))
 	t.parser = csv.Parser{Dialect: layout.Dialect, Columns: layout.Columns}
 	return err
@@ -260,7 +262,8 @@ func (t *runReader) streamRuns(w *bufio.Writer, runs []columnar.Run, e *Plan) er
 		}
 		if owed > 0 || len(runs) == 0 {
 			w.Write(rows.Bytes())
-			kept, owed = kept+size, owed-size
+			kept = kept + size
+			owed = owed - size
 		}
 		e.progress(float64(e.done.Add(at-reported)) / float64(e.work))
 		reported = at

@@ -99,7 +99,8 @@ func (h *Set) Has(row int64) bool {
 	switch {
 	case m.Folds != nil:
 		size := plan.ShardRows(m.Rows)
-		bits, at := h.held[row/size], row%size
+		bits := h.held[row/size]
+		at := row % size
 		held = bits != nil && bits[at/64]>>(at%64)&1 == 1
 	case h.dividesRows():
 		held = true

@@ -70,7 +70,8 @@ func (r *Reader) bind(schema columnar.Schema) error {
 		return err
 	}
 	applier.Typed(kinds)
-	r.fields, r.applier = schema.Fields, applier
+	r.fields = schema.Fields
+	r.applier = applier
 	return nil
 }
 

@@ -34,7 +34,9 @@ type File struct {
 func localFile(name string) File {
 	p := File{Path: name}
 	if info, err := os.Stat(name); err == nil {
-		p.Empty, p.Stored, p.Stamp = info.Size() == 0, info.Size(), StampOf(info)
+		p.Empty = info.Size() == 0
+		p.Stored = info.Size()
+		p.Stamp = StampOf(info)
 	}
 	return p
 }

@@ -37,12 +37,15 @@ func AttachQueryFiles(ctx context.Context, path string, files []File, listed map
 		if !found && access.Uploaded(path) == nil && (f.Object == nil || f.Path == path) {
 			beside, _ := Resolve(ctx, f.Path+querySuffix, access) // if it fails, a row without a qid is reported
 			if found = len(beside) == 1; found {
-				sizes, beside = beside[0], nil
+				sizes = beside[0]
+				beside = nil
 			}
 			Close(beside)
 		}
 		if found {
-			f.Queries, f.Stamp = &sizes, Stamp{} // the stamp would not show a change of the groups
+			// the stamp would not show a change of the groups
+			f.Queries = &sizes
+			f.Stamp = Stamp{}
 		}
 	}
 }

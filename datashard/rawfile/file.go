@@ -35,7 +35,9 @@ func (f *File) OpenLocal(open func(path string) (*os.File, error)) error {
 		disk.Close()
 		return OpenError(f.Path, err)
 	}
-	f.Size, f.At, f.Closer = info.Size(), disk, disk
+	f.Size = info.Size()
+	f.At = disk
+	f.Closer = disk
 	return nil
 }
 

@@ -25,9 +25,11 @@ var DefaultLimits = Limits{Chunk: 256 << 10, Line: MaxRowBytes, Block: 512 << 10
 
 // LongRowError is the error of a row beyond the limit of longest bytes. quoted says that it may have several lines.
 func LongRowError(path string, line, longest int64, quoted bool) error {
-	what, remedy := "line", "split it, or correct its line endings"
+	what := "line"
+	remedy := "split it, or correct its line endings"
 	if quoted {
-		what, remedy = "row that begins here", "close its quotes, or split it"
+		what = "row that begins here"
+		remedy = "close its quotes, or split it"
 	}
 	return param.Errorf(param.Invalid, "%s:%d: the %s is longer than %d bytes: %s", path, line, what, longest, remedy)
 }

@@ -33,7 +33,9 @@ func (l *Lines) Read(f *File, buf *[]byte, lo, hi, longest int64) error {
 		if err != nil {
 			return err
 		}
-		last, start := hi-from-1, 0 // the chunk's last row ends at the first newline in view[last:]
+		// the chunk's last row ends at the first newline in view[last:]
+		last := hi - from - 1
+		start := 0
 		if lo > f.Begin {
 			start = bytes.IndexByte(view[:last], '\n') + 1
 			if start == 0 {
@@ -108,9 +110,12 @@ type chunkReader func(ctx context.Context, lines *Lines, buffer *[]byte) error
 // Chunks returns a reader for each chunk of EachChunk. They may be called concurrently.
 func (f *File) Chunks(id plan.SplitID, cuts []int64, sizes *Limits) (all []chunkReader) {
 	for next, end := f.byteRange(id); next < end; {
-		lo, hi, read := next, min(next+sizes.Chunk, end), (*Lines).Read
+		lo := next
+		hi := min(next+sizes.Chunk, end)
+		read := (*Lines).Read
 		if cuts != nil {
-			hi, read = cuts[len(all)+1], (*Lines).whole
+			hi = cuts[len(all)+1]
+			read = (*Lines).whole
 		}
 		all = append(all, func(ctx context.Context, lines *Lines, buffer *[]byte) error {
 			return cmp.Or(context.Cause(ctx), read(lines, f, buffer, lo, hi, sizes.Line))

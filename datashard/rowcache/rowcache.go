@@ -33,7 +33,8 @@ type entry struct {
 
 func New(limit int64) *Cache {
 	c := &Cache{limit: limit}
-	c.mu.entries, c.mu.recent = map[int]*entry{}, list.New()
+	c.mu.entries = map[int]*entry{}
+	c.mu.recent = list.New()
 	return c
 }
 
@@ -108,7 +109,8 @@ func (c *Cache) Put(id int, rows *batch.CSR) {
 
 // compact reallocates slices that have much unused capacity.
 func compact(c *batch.CSR) {
-	c.Labels, c.Offsets = compacted(c.Labels), compacted(c.Offsets)
+	c.Labels = compacted(c.Labels)
+	c.Offsets = compacted(c.Offsets)
 	c.Columns, c.Values = compacted(c.Columns), compacted(c.Values)
 }
 

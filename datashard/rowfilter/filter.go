@@ -76,7 +76,8 @@ func (wf *Filter) newRowFilter(file *location.File, columns []string) *rowFilter
 		value := new(partition.Null)
 		switch {
 		case at >= len(columns):
-			names[i], *value = all[at], file.AllValues[at-len(columns)]
+			names[i] = all[at]
+			*value = file.AllValues[at-len(columns)]
 		case at >= 0:
 			names[i] = all[at]
 			value = nil
@@ -98,14 +99,16 @@ func (wf *Filter) matcher(names []string, read map[string]cell.Reading) *conditi
 // pass returns the rows of a batch that match, given its columns of want. Bad rows pass, so that they are
 // reported. After an error, row is the one that has caused it.
 func (f *rowFilter) pass(b *table.Batch, read []table.Column) (passed []int, row int, err error) {
-	f.cells, f.passed = f.cells[:0], f.passed[:0]
+	f.cells = f.cells[:0]
+	f.passed = f.passed[:0]
 	for _, value := range f.fixed {
 		if value != nil {
 			f.cells = append(f.cells, partition.Cells(*value, b.Rows))
 			continue
 		}
 		read[0].Expand()
-		f.cells, read = append(f.cells, read[0]), read[1:]
+		f.cells = append(f.cells, read[0])
+		read = read[1:]
 	}
 	for row := range b.Rows {
 		ok := b.Bad.Has(row)

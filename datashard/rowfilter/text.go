@@ -61,7 +61,9 @@ func (t *textFilter) prepareCSV(ctx context.Context, file *location.File) (cuts 
 		return nil, NoSuchColumnError(file.Path, t.dataset.Where.Names[i], h.AllColumns.Names)
 	}
 	t.csv = &csv.Parser{Dialect: h.Dialect, Columns: h.Cells, Want: buffer.Map(t.want, fileheader.CellOrder(h.AllColumns.Cells).Of)}
-	t.csv.Header, t.csv.RejectsRepeats = h.Pattern, true // bad rows pass, so that the scan counts these lines
+	// bad rows pass, so that the scan counts these lines
+	t.csv.Header = h.Pattern
+	t.csv.RejectsRepeats = true
 	t.csv.Quotes, cuts, err = t.header.CutQuoted(ctx, t.data, t.dataset.Sizes, h.Dialect.Quotes, true)
 	return cuts, err
 }
@@ -81,7 +83,8 @@ func (t *textFilter) prepareJSON(file *location.File) {
 }
 
 func (t *textFilter) copy(ctx context.Context, w *bufio.Writer, cuts []int64) error {
-	f, sizes := t.data, t.dataset.Sizes
+	f := t.data
+	sizes := t.dataset.Sizes
 	return f.EachChunk(ctx, plan.SplitID{Parts: 1}, cuts, sizes, func(chunk rawfile.Lines) error {
 		if t.csv != nil && t.lines == t.header.Lines && t.dataset.Policy.Rules().Has(compat.SharedNotation) {
 			t.followDecimalCommas(chunk.Text)
@@ -110,13 +113,16 @@ func (t *textFilter) followDecimalCommas(text []byte) {
 		profiles[i].AddColumn(&rows, i)
 	}
 	locale := coltype.LocaleOf(profiles, all.Comma == ';')
-	read, columns := map[string]cell.Reading{}, t.csv.Want
+	read := map[string]cell.Reading{}
+	columns := t.csv.Want
 	for i, name := range t.names {
 		if t.fixed[i] != nil {
 			continue
 		}
 		p := &profiles[columns[0]]
-		p.Locale, p.Commas, columns = locale, all.Comma == ',', columns[1:]
+		p.Locale = locale
+		p.Commas = all.Comma == ','
+		columns = columns[1:]
 		if p.Decide(cell.Undecided, coltype.CategoryStats{}) == cell.CommaNumber {
 			read[name] = cell.CommaNumber
 		}

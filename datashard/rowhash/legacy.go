@@ -136,7 +136,8 @@ func (p *hashedPart) add(ctx context.Context, h *legacyHash, from, to int64) err
 			if err != nil {
 				return err // there are as many rows as the file has said
 			}
-			text, ends = text[:0], ends[:0]
+			text = text[:0]
+			ends = ends[:0]
 			for i := max(from-first, 0); i < min(to-first, int64(rows)); i++ {
 				text = line(text, int(i))
 				ends = append(ends, len(text))

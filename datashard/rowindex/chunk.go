@@ -40,8 +40,10 @@ type Chunk struct {
 func (ts *TextScanner) NewChunk(s *DecodedSplit) *Chunk {
 	c := &Chunk{format: s.Header.Unpacked.FormatOfRows(ts.Stored),
 		vw: ts.Policy.NewVWParser(), csv: ts.Policy.NewCSVParser()}
-	c.csv.Dialect, c.csv.Columns = s.Header.Dialect, s.Header.Cells
-	c.csv.Quotes, c.csv.Header = s.Scan.Quotes, s.Header.Pattern
+	c.csv.Dialect = s.Header.Dialect
+	c.csv.Columns = s.Header.Cells
+	c.csv.Quotes = s.Scan.Quotes
+	c.csv.Header = s.Header.Pattern
 	return c
 }
 
@@ -73,7 +75,8 @@ func (c *Chunk) RowsOf(text []byte) *table.RowOffsets {
 // hashRows sets c.hash, once the rows are found.
 func (c *Chunk) hashRows() {
 	c.canonicalize()
-	hash, begin := rowhash.Hash{}, 0
+	hash := rowhash.Hash{}
+	begin := 0
 	for _, end := range c.ends {
 		hash.Add(xxh3.Hash(c.canonical[begin:end]))
 		begin = end
@@ -116,7 +119,8 @@ func (c *Chunk) rowEnd(i int) int {
 }
 
 func libsvmRows(c *Chunk) {
-	c.peek.Labels, c.peek.Zeros = c.peek.Labels[:0], 0
+	c.peek.Labels = c.peek.Labels[:0]
+	c.peek.Zeros = 0
 	libsvm.Rows(&c.at, &c.peek, c.lines.Text)
 	for i, label := range c.peek.Labels {
 		c.labels.add(label, 1, 0, int64(c.at.Lines[i]))

@@ -48,7 +48,10 @@ func (t *LabelCounts) add(value float32, rows int64, file int, line int64) {
 		t.index[value+0] = t.last
 	}
 	if param.TooManyLabels(len(t.Labels), !t.fractional) {
-		t.Labels, t.index, t.More, t.last = t.Labels[:0], nil, true, 0
+		t.Labels = t.Labels[:0]
+		t.index = nil
+		t.More = true
+		t.last = 0
 	}
 }
 
@@ -80,7 +83,9 @@ func (t *LabelCounts) Merge(u *LabelCounts, locate func(plan.Label) (file int, l
 		t.Least = &plan.Label{Value: l.Value, File: file, Line: line}
 	}
 	if u.More {
-		t.Labels, t.index, t.More = nil, nil, true
+		t.Labels = nil
+		t.index = nil
+		t.More = true
 	}
 }
 

@@ -85,7 +85,8 @@ var tableWriters = sync.Pool{New: func() any { return new(tableWriter) }}
 func (w *tableWriter) decode(ctx context.Context, c columnar.Source, want []int, to io.Writer) error {
 	c.KeepCodes(w.rows)
 	n := batchesInFlight(c, w.rows*len(want))
-	free, decoded := make(chan *table.Batch, n), make(chan *table.Batch, n)
+	free := make(chan *table.Batch, n)
+	decoded := make(chan *table.Batch, n)
 	for range n {
 		free <- &table.Batch{Float32: w.lines.Numbers != rowhash.AsShortestText}
 	}

@@ -78,7 +78,8 @@ func (ts *TextScanner) scanTextAs(ctx context.Context, id plan.SplitID, opened *
 	if spool.IsLarge(f) { // a decompressed file is one split, so few such files would leave cores idle
 		cores = max(1, runtime.GOMAXPROCS(0)/ts.Files)
 	}
-	chunks, errs := make([]*Chunk, cores), make([]error, cores)
+	chunks := make([]*Chunk, cores)
+	errs := make([]error, cores)
 	for readers := range slices.Chunk(f.Chunks(id, cuts, ts.Sizes), cores) {
 		ts.Progress()
 		parallel.Do(len(readers), math.MaxInt32, func(i int) {
@@ -139,7 +140,8 @@ func (t *textScan) add(c *Chunk, quoted bool) error {
 // advance extends the CRC of the last mark's segment up to a position in the chunk's text. It excludes a final newline
 // that was added because the file lacks one.
 func (t *textScan) advance(c *Chunk, to int) {
-	lines, marks := &c.lines, t.split.Marks
+	lines := &c.lines
+	marks := t.split.Marks
 	offset := min(lines.Offset+int64(to), t.split.Data.Size)
 	if len(lines.Text) == 0 || offset <= t.offset {
 		return

@@ -41,7 +41,8 @@ func (run Run) Decode(dst *batch.RowBuffer, data []byte, selected int64) (rows b
 	if run.HasGroups {
 		groups = make([]uint64, count)
 	} else if selected < count {
-		count, rows.Positions = selected, make([]uint32, selected)
+		count = selected
+		rows.Positions = make([]uint32, selected)
 	}
 	for _, field := range []any{folds, groups, rows.Positions} {
 		n, err := binary.Decode(data, binary.LittleEndian, field)
@@ -51,7 +52,8 @@ func (run Run) Decode(dst *batch.RowBuffer, data []byte, selected int64) (rows b
 		data = data[n:]
 	}
 	if rows.CSR = shardcache.Decode(dst, data, run.Key, 0, run.FirstRow, count); rows.CSR != nil {
-		rows.Folds, rows.Groups = folds, groups
+		rows.Folds = folds
+		rows.Groups = groups
 	}
 	return rows
 }

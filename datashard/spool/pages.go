@@ -12,7 +12,8 @@ type pagedBytes [][]byte
 // reserve makes room for n more bytes after the size that are there, if the budget allows it. The first
 // page starts small, since there may be thousands of small files.
 func (p *pagedBytes) reserve(size int64, n int, budget *Spooler) bool {
-	have, need := p.capacity(), size+int64(n)
+	have := p.capacity()
+	need := size + int64(n)
 	if need <= have {
 		return true
 	}
@@ -47,19 +48,22 @@ func (p pagedBytes) capacity() int64 {
 func (p pagedBytes) append(size int64, data []byte) {
 	for i := size / pageBytes; len(data) > 0; i++ {
 		n := min(len(data), pageBytes-len(p[i]))
-		p[i], data = append(p[i], data[:n]...), data[n:]
+		p[i] = append(p[i], data[:n]...)
+		data = data[n:]
 	}
 }
 
 // ReadAt implements io.ReaderAt.
 func (p pagedBytes) ReadAt(dst []byte, offset int64) (n int, err error) {
 	for n < len(dst) {
-		page, at := offset/pageBytes, int(offset%pageBytes)
+		page := offset / pageBytes
+		at := int(offset % pageBytes)
 		if page >= int64(len(p)) || at >= len(p[page]) {
 			return n, io.EOF
 		}
 		copied := copy(dst[n:], p[page][at:])
-		n, offset = n+copied, offset+int64(copied)
+		n = n + copied
+		offset = offset + int64(copied)
 	}
 	return n, nil
 }

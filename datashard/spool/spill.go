@@ -70,7 +70,8 @@ func (t *spilledText) ReadAt(p []byte, off int64) (n int, err error) {
 		here := t.extents[next-1]
 		part := p[n:min(int64(len(p)), int64(n)+end-off)]
 		read, err := t.file.ReadAt(part, here.at+off-here.from)
-		n, off = n+read, off+int64(read)
+		n = n + read
+		off = off + int64(read)
 		if read < len(part) {
 			return n, err
 		}

@@ -140,7 +140,8 @@ func (s *Spool) Finish() *rawfile.File {
 	f := &rawfile.File{Path: s.Path, Size: s.Size}
 	switch {
 	case s.disk != nil:
-		f.At, f.Closer = s.disk, s.disk
+		f.At = s.disk
+		f.Closer = s.disk
 	case len(s.pages) > 1:
 		f.At = s.pages
 	case len(s.pages) == 1:

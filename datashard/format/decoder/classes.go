@@ -56,7 +56,8 @@ func (d *Decoder) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 	return func(dst, label []byte) ([]byte, string) {
 		i, ok := slices.BinarySearch(d.Classes, string(label))
 		if !ok && (d.Policy.Spec.Target != fitting.NoTarget || d.Policy.Evaluation) { // test data may have new classes
-			i, ok = feature.UnseenClass, true
+			i = feature.UnseenClass
+			ok = true
 		}
 		if !ok {
 			return dst, fmt.Sprintf("label %s is not one of the %d classes of the training data", table.Quote(label), len(d.Classes))

@@ -93,7 +93,8 @@ func (d *Decoder) openTable(ctx context.Context, c columnar.Source, id plan.Spli
 	if err != nil {
 		return nil, err
 	}
-	s, want := &rowindex.OpenSplit{Header: chosen.header}, chosen.want
+	s := &rowindex.OpenSplit{Header: chosen.header}
+	want := chosen.want
 	t := rowindex.TableLayout{Header: s.Header, Want: want, Rows: d.rowsPerBlock(c, size, len(want)), Numbers: rowhash.AsShortestText}
 	if d.LocalHash || d.Policy.Spec.Rules.Has(compat.BinaryNumbers) {
 		t.Numbers = rowhash.LongAsBits
@@ -110,7 +111,8 @@ func (d *Decoder) openTable(ctx context.Context, c columnar.Source, id plan.Spli
 	if err != nil {
 		return nil, err
 	}
-	s.Table, s.Filtered = index.Split(s), index.Filter
+	s.Table = index.Split(s)
+	s.Filtered = index.Filter
 	return s, nil
 }
 

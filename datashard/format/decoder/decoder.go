@@ -129,7 +129,8 @@ func (d *Decoder) OpenSplit(ctx context.Context, id plan.SplitID) (*rowindex.Ope
 	}
 	if d.Stored.HasLines() {
 		if disk, ok := f.At.(*os.File); ok && id.File >= MaxOpenSplits {
-			f.At, f.Closer = rawfile.ReopenedFile(func() (*os.File, error) { return d.Access.Open(p.Path) }), nil
+			f.At = rawfile.ReopenedFile(func() (*os.File, error) { return d.Access.Open(p.Path) })
+			f.Closer = nil
 			_ = disk.Close() // read only
 		}
 		s, err := d.openText(ctx, f, fileheader.Unpacked{}, id.Separator)

@@ -154,7 +154,8 @@ func (d *Decoder) findLongRow(ctx context.Context, start *rawfile.File, separato
 
 // findLongLine returns the error of the first line of a file that is too long, or nil.
 func (d *Decoder) findLongLine(ctx context.Context, f *rawfile.File) error {
-	sizes, number := d.Sizes, int64(1)
+	sizes := d.Sizes
+	number := int64(1)
 	return f.EachChunk(ctx, plan.SplitID{Parts: 1}, nil, sizes, func(chunk rawfile.Lines) error {
 		number += int64(bytes.Count(chunk.Text, []byte{'\n'}))
 		if chunk.TooLong {

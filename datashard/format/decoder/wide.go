@@ -68,7 +68,8 @@ func (d *Decoder) openWideStrings(ctx context.Context, c columnar.Source, id pla
 // textCells returns the columnar.CellScan of a csv or jsonl file.
 func (d *Decoder) textCells(ctx context.Context, s *rowindex.OpenSplit) columnar.CellScan {
 	return func(columns []string, visit func(*table.Batch, []int64) error) (err error) {
-		h, sizes := s.Header, d.Sizes
+		h := s.Header
+		sizes := d.Sizes
 		parse := (&jsonl.Parser{Want: columns}).Parse
 		var cuts []int64
 		if d.Stored.Quotes {

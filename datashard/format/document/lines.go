@@ -22,8 +22,11 @@ func ParseLines(dst *table.Batch, at *table.RowOffsets, text []byte) {
 		dst.Columns = make([]table.Column, 1)
 	}
 	c := &dst.Columns[0]
-	c.Text, c.Start, c.End = text, c.Start[:0], c.End[:0]
-	dst.Rows, dst.Bad = 0, dst.Bad[:0]
+	c.Text = text
+	c.Start = c.Start[:0]
+	c.End = c.End[:0]
+	dst.Rows = 0
+	dst.Bad = dst.Bad[:0]
 	for i := 0; i < len(text); dst.Rows++ {
 		end := i + bytes.IndexByte(text[i:], '\n')
 		at.Total++

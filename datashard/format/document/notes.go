@@ -29,9 +29,11 @@ func (n Notes) Merge(other Notes) {
 
 func (n Notes) Warnings() (all []param.Warning) {
 	for _, reason := range slices.Sorted(maps.Keys(n)) {
-		code, format := "skipped_files", "files that are %s are not read: %d, such as %s"
+		code := "skipped_files"
+		format := "files that are %s are not read: %d, such as %s"
 		if reason == windows1252 {
-			code, format = "assumed_encoding", "files that are not UTF-8 are read as %s: %d, such as %s"
+			code = "assumed_encoding"
+			format = "files that are not UTF-8 are read as %s: %d, such as %s"
 		}
 		all = append(all, param.Warningf(code, format, reason, n[reason].Files, strings.Join(n[reason].First, ", ")))
 	}

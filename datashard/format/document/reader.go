@@ -14,9 +14,9 @@ import (
 
 const (
 	MaxBytes = 64 << 20
-	// DocumentBatch is how many files are read at once, which hides the latency of an object store.
-	DocumentBatch = 16
-	windows1252   = "Windows-1252"
+	// BatchFiles is how many files are read at once, which hides the latency of an object store.
+	BatchFiles  = 16
+	windows1252 = "Windows-1252"
 )
 
 // Reader reads a group of documents as a table with the columns path, folder and text. It implements
@@ -72,8 +72,9 @@ func (r *Reader) NextTable(dst *table.Batch, want []int) error {
 		if r.next == len(r.names) {
 			return io.EOF
 		}
-		files := r.names[r.next:min(len(r.names), r.next+DocumentBatch)]
-		contents, reading := make([][]byte, len(files)), panics.NewGroup()
+		files := r.names[r.next:min(len(r.names), r.next+BatchFiles)]
+		contents := make([][]byte, len(files))
+		reading := panics.NewGroup()
 		for i := range files {
 			reading.Go(func() (err error) {
 				contents[i], err = r.read(r.next + i)

@@ -20,7 +20,7 @@ import (
 
 // readLayout reads the header of a csv or tsv file.
 func (hr *Reader) readLayout(f *rawfile.File, h *Header, head []byte, separator byte) error {
-	l, doubt, err := hr.LayoutOf(CsvHead{rawfile.EndLine(head), int64(len(head)) < f.Size-f.Begin, separator})
+	l, doubt, err := hr.LayoutOf(CSVHead{rawfile.EndLine(head), int64(len(head)) < f.Size-f.Begin, separator})
 	if err != nil && h.Colons {
 		return fmt.Errorf(`%w; its cells are separated by "::", and such MovieLens files have no header: for ratings.dat, set columns: [user, item, rating, timestamp]`, err)
 	}
@@ -41,7 +41,10 @@ func (hr *Reader) readLayout(f *rawfile.File, h *Header, head []byte, separator 
 	h.Pattern = l.Header
 	h.Doubt = doubt
 	h.Dropped = hr.dropColumns(&l)
-	h.Names, h.Dialect, h.Cells, h.Positions = l.Names, l.Dialect, l.Columns, l.Cells
+	h.Names = l.Names
+	h.Dialect = l.Dialect
+	h.Cells = l.Columns
+	h.Positions = l.Cells
 	h.Blanks = int64(bytes.Count(head[:len(head)-len(bytes.TrimLeft(head, "\r\n"))], []byte{'\n'}))
 	if next := min(l.Next, len(head)); next > 0 {
 		h.skip(f, head[:next])
@@ -70,7 +73,8 @@ func (hr *Reader) dropColumns(l *csv.Layout) map[string]string {
 		cells = append(cells, CellOrder(l.Cells).Of(i))
 	}
 	if 0 < len(names) && len(names) < len(l.Names) {
-		l.Names, l.Cells = names, cells
+		l.Names = names
+		l.Cells = cells
 	}
 	return dropped
 }
@@ -129,7 +133,8 @@ func (h *Header) CutQuoted(ctx context.Context, f *rawfile.File, s *rawfile.Limi
 			return quotes, nil, context.Cause(ctx)
 		}
 		// Detection looks beyond the chunk, to judge the row in which that ends.
-		hi, ahead := min(lo+size, f.Size), min(lo+size+s.Chunk/4, f.Size)
+		hi := min(lo+size, f.Size)
+		ahead := min(lo+size+s.Chunk/4, f.Size)
 		view, err := f.View(&buffer, lo, ahead)
 		if err != nil {
 			return quotes, nil, err
@@ -155,7 +160,8 @@ func (h *Header) CutQuoted(ctx context.Context, f *rawfile.File, s *rawfile.Limi
 		case n == 0:
 			n = f.Size - lo // too long, which is reported when it is read
 		}
-		lo, size = lo+n, s.Chunk
+		lo = lo + n
+		size = s.Chunk
 		cuts = append(cuts, lo)
 	}
 	return quotes, cuts, nil

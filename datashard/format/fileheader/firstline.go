@@ -9,23 +9,23 @@ import (
 	"parley/datashard/format/csv"
 )
 
-// CsvHead is the beginning of a csv or tsv file, with the other arguments of csv.DetectLayout.
-type CsvHead struct {
+// CSVHead is the beginning of a csv or tsv file, with the other arguments of csv.DetectLayout.
+type CSVHead struct {
 	Text      []byte // the first lines, of which the last ends with a newline
 	Cut       bool   // the file goes on after Text
 	Separator byte   // 0 if it has to be detected
 }
 
-func (h CsvHead) layout(names []string) (csv.Layout, error) {
+func (h CSVHead) layout(names []string) (csv.Layout, error) {
 	return csv.DetectLayout(h.Text, h.Cut, h.Separator, names)
 }
 
-func (h CsvHead) firstLine(names []string) csv.FirstLine {
+func (h CSVHead) firstLine(names []string) csv.FirstLine {
 	return csv.ReadFirstLine(h.Text, h.Cut, h.Separator, names)
 }
 
 // LayoutOf returns the layout of a csv or tsv file. doubt is the text of a HeaderWarning, or empty.
-func (hr *Reader) LayoutOf(h CsvHead) (layout csv.Layout, doubt string, err error) {
+func (hr *Reader) LayoutOf(h CSVHead) (layout csv.Layout, doubt string, err error) {
 	s := hr.Policy
 	if !hr.Policy.MatchesNames {
 		layout, err = h.layout(s.Columns)
@@ -46,7 +46,7 @@ func (hr *Reader) LayoutOf(h CsvHead) (layout csv.Layout, doubt string, err erro
 
 // guessColumns returns the columns of a file without a header that a model reads, if its job does not name them: those
 // of a training file with a header, or all but the label. It returns nil for other files.
-func (hr *Reader) guessColumns(h CsvHead) []string {
+func (hr *Reader) guessColumns(h CSVHead) []string {
 	s := hr.Policy
 	if !s.InheritsColumns || hr.Policy.Transform() == nil || len(s.Fitted.TableColumns) == 0 {
 		return nil
@@ -79,9 +79,10 @@ func (hr *Reader) namesInput(cells []string) bool {
 }
 
 // layoutWithColumns is LayoutOf for a source that has Columns. They apply by position, unless a header has their names.
-func (hr *Reader) layoutWithColumns(h CsvHead) (layout csv.Layout, doubt string, err error) {
+func (hr *Reader) layoutWithColumns(h CSVHead) (layout csv.Layout, doubt string, err error) {
 	s := hr.Policy
-	first, names := h.firstLine(s.Columns), s.Columns
+	first := h.firstLine(s.Columns)
+	names := s.Columns
 	isSame := first.Is(names)
 	// Whoever gives the names for this very file may mean to replace some of those in its header.
 	if first.Kind == csv.KnownHeader && !isSame && (s.InheritsColumns || !first.Renames(names)) {

@@ -61,10 +61,13 @@ func (h Header) WithNames(rename func(string) string) *Header {
 	for _, names := range []*[]string{&h.Names, &u.Schema, &u.Categorical, &u.Periods, &u.Tags} {
 		*names = buffer.Map(*names, rename)
 	}
-	u.Kinds, u.Types, u.Zones = withKeys(u.Kinds, rename), withKeys(u.Types, rename), withKeys(u.Zones, rename)
+	u.Kinds = withKeys(u.Kinds, rename)
+	u.Types = withKeys(u.Types, rename)
+	u.Zones = withKeys(u.Zones, rename)
 	u.Vectors = withKeys(u.Vectors, func(name string) string { return table.VectorOf(rename(table.Element(name, 0))) })
 	u.Declared = withKeys(u.Declared, rename)
-	h.Lengths, h.Widths = withKeys(h.Lengths, rename), withKeys(h.Widths, rename)
+	h.Lengths = withKeys(h.Lengths, rename)
+	h.Widths = withKeys(h.Widths, rename)
 	return &h
 }
 

@@ -49,7 +49,8 @@ func (hr *Reader) Recoder(head []byte, h *Header) func(to *bufio.Writer, from *b
 	case recode.OddLineEnds(head, hr.Stored.Quotes):
 		return recode.EndLines
 	case hr.Stored.Name == "libsvm" && libsvm.IsFFM(text):
-		h.FFM, h.SharedIDs = true, libsvm.SharesIDs(text)
+		h.FFM = true
+		h.SharedIDs = libsvm.SharesIDs(text)
 		return recode.RewriteLines(libsvm.AppendWithoutFields, hr.Sizes.Line)
 	case hr.Stored.Name == "csv" && csv.HasColons(text, len(hr.Policy.Columns)):
 		h.Colons = true

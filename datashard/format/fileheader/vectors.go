@@ -74,16 +74,22 @@ func (hr *Reader) VectorInCells(name string, measured []*Header) int {
 // headers of the dataset that have Lengths.
 func (hr *Reader) WithElements(h *Header, measured []*Header) *Header {
 	e := *h
-	e.Names, e.Positions, e.Unpacked.Vectors, e.Unpacked.Kinds = nil, nil, map[string]int{}, map[string]string{}
+	e.Names = nil
+	e.Positions = nil
+	e.Unpacked.Vectors = map[string]int{}
+	e.Unpacked.Kinds = map[string]string{}
 	for i, name := range h.Names {
 		length := hr.VectorInCells(name, measured)
 		if length == 0 || slices.ContainsFunc(h.Names, func(n string) bool { return table.VectorOf(n) == name }) {
-			e.Names, e.Positions = append(e.Names, name), append(e.Positions, h.Positions.Of(i))
+			e.Names = append(e.Names, name)
+			e.Positions = append(e.Positions, h.Positions.Of(i))
 			continue
 		}
 		for k := range length {
-			e.Names, e.Positions = append(e.Names, table.Element(name, k)), append(e.Positions, h.Positions.Of(i))
-			e.Unpacked.Vectors[name], e.Unpacked.Kinds[table.Element(name, k)] = length, string(cell.AsNumber)
+			e.Names = append(e.Names, table.Element(name, k))
+			e.Positions = append(e.Positions, h.Positions.Of(i))
+			e.Unpacked.Vectors[name] = length
+			e.Unpacked.Kinds[table.Element(name, k)] = string(cell.AsNumber)
 		}
 	}
 	if len(e.Unpacked.Vectors) == 0 || !hr.Stored.Quotes {

@@ -35,7 +35,8 @@ type ListUse struct {
 
 // WithLists returns a file whose fields are read as useOf says.
 func WithLists(c columnar.Source, useOf func(columnar.Field) (ListUse, error)) (columnar.Source, error) {
-	fields, used := c.Schema().Fields, false
+	fields := c.Schema().Fields
+	used := false
 	t := &listTable{Source: c, schema: c.Schema()}
 	t.schema.Fields = make([]columnar.Field, 0, len(fields))
 	for i, f := range fields {
@@ -49,15 +50,18 @@ func WithLists(c columnar.Source, useOf func(columnar.Field) (ListUse, error)) (
 		}
 		if use != (ListUse{}) {
 			c.ReadLists(i)
-			f.Unsupported, used = false, true
+			f.Unsupported = false
+			used = true
 		}
 		if use.Length == 0 {
-			t.schema.Fields, t.origins = append(t.schema.Fields, f), append(t.origins, elementOrigin{field: i})
+			t.schema.Fields = append(t.schema.Fields, f)
+			t.origins = append(t.origins, elementOrigin{field: i})
 		}
 		for k := range use.Length {
 			e := columnar.Field{Name: table.Element(f.Name, k), Kind: table.Number, Type: "vector", Vector: true,
 				IntegerElements: f.IntegerElements}
-			t.schema.Fields, t.origins = append(t.schema.Fields, e), append(t.origins, elementOrigin{i, k, use.Length})
+			t.schema.Fields = append(t.schema.Fields, e)
+			t.origins = append(t.origins, elementOrigin{i, k, use.Length})
 		}
 	}
 	if !used { // see rowindex.batchesInFlight
@@ -73,18 +77,23 @@ func (t *listTable) NextTable(dst *table.Batch, want []int) error {
 	var fields, runs []int
 	for i, w := range want {
 		if i == 0 || w != want[i-1]+1 || t.origins[w].element == 0 {
-			fields, runs = append(fields, t.origins[w].field), append(runs, i)
+			fields = append(fields, t.origins[w].field)
+			runs = append(runs, i)
 		}
 	}
 	if err := t.Source.NextTable(&t.read, fields); err != nil {
 		return err
 	}
 	// Columns that are a power of two apart would compete for the same sets of the processor's cache.
-	rows, stride := t.read.Rows, t.read.Rows+8
-	dst.Rows, dst.Columns = rows, dst.Columns[:0]
-	t.numbers, runs = buffer.Resize(t.numbers, stride*len(want)), append(runs, len(want))
+	rows := t.read.Rows
+	stride := t.read.Rows + 8
+	dst.Rows = rows
+	dst.Columns = dst.Columns[:0]
+	t.numbers = buffer.Resize(t.numbers, stride*len(want))
+	runs = append(runs, len(want))
 	for i, cells := range t.read.Columns {
-		origin, numbers := t.origins[want[runs[i]]], t.numbers[runs[i]*stride:runs[i+1]*stride]
+		origin := t.origins[want[runs[i]]]
+		numbers := t.numbers[runs[i]*stride : runs[i+1]*stride]
 		if origin.length == 0 {
 			dst.Columns = append(dst.Columns, cells)
 			continue
@@ -104,7 +113,8 @@ func (t *listTable) NextTable(dst *table.Batch, want []int) error {
 func (t *listTable) transpose(dst []float64, stride int, cells *table.Column, origin elementOrigin) (missing []bool) {
 	isList := t.Source.Schema().Fields[origin.field].List.HasNumbers()
 	for row := range t.read.Rows {
-		vector, err := []float64(nil), error(nil)
+		vector := []float64(nil)
+		err := error(nil)
 		switch {
 		case cells.IsMissing(row):
 		case !isList && cells.Kind == table.Text:
@@ -117,7 +127,8 @@ func (t *listTable) transpose(dst []float64, stride int, cells *table.Column, or
 		if err != nil {
 			vector = badVector(0, origin.length)
 		} else if len(vector) == 0 {
-			vector, missing = make([]float64, origin.length), buffer.Resize(missing, t.read.Rows)
+			vector = make([]float64, origin.length)
+			missing = buffer.Resize(missing, t.read.Rows)
 			missing[row] = true
 		} else if len(vector) != origin.length {
 			vector = badVector(len(vector), origin.length)
@@ -147,7 +158,8 @@ func badVector(length, want int) []float64 {
 // vector.
 func MarkBad(b *table.Batch, name func(column int) string, length func(vector string) int) {
 	for i, last := 0, ""; i < len(b.Columns); i++ {
-		c, vector := &b.Columns[i], table.VectorOf(name(i))
+		c := &b.Columns[i]
+		vector := table.VectorOf(name(i))
 		if vector == last || length(vector) == 0 || c.Kind != table.Number { // one element tells for all
 			continue
 		}

@@ -18,21 +18,25 @@ import (
 // vector. name gives the name of a column, and lengths has that of each vector. declare also sets Column.Declared.
 func Split(b *table.Batch, name func(column int) string, lengths map[string]int, declare bool) {
 	var vectors []float64 // row by row
-	last, declared := "", table.Undeclared
+	last := ""
+	declared := table.Undeclared
 	for i := range b.Columns {
-		c, vector := &b.Columns[i], table.VectorOf(name(i))
+		c := &b.Columns[i]
+		vector := table.VectorOf(name(i))
 		if lengths[vector] == 0 {
 			continue
 		}
 		if vector != last {
-			last, vectors = vector, parseVectors(b, c, vector, lengths[vector])
+			last = vector
+			vectors = parseVectors(b, c, vector, lengths[vector])
 			if declare {
 				declared = declaredByVectors(c, b.Rows)
 			}
 		}
 		c.Declared = declared
 		element, _ := strconv.Atoi(name(i)[len(vector)+1:]) // VectorOf has found the digits
-		c.Kind, c.Numbers = table.Number, buffer.Resize(c.Numbers, b.Rows)
+		c.Kind = table.Number
+		c.Numbers = buffer.Resize(c.Numbers, b.Rows)
 		for row := range c.Numbers {
 			c.Numbers[row] = vectors[row*lengths[vector]+element]
 			c.Missing[row] = math.IsNaN(c.Numbers[row])

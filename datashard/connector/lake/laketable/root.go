@@ -24,10 +24,13 @@ type Root struct {
 func At(ctx context.Context, name string, access *objectstore.Access) (folder *Root, err error) {
 	folder = new(Root)
 	if table, records := datafile.MetadataFile(name); table != "" {
-		name, folder.Kind, folder.records = table, "Iceberg", records
+		name = table
+		folder.Kind = "Iceberg"
+		folder.records = records
 	}
 	if u := access.Uploaded(name); u != nil {
-		folder.Directory, folder.Kind = uploadedDir{name, u.Files}, u.Table
+		folder.Directory = uploadedDir{name, u.Files}
+		folder.Kind = u.Table
 	} else if !objectstore.IsURL(name) {
 		if err := access.Permit.Read(name); err != nil {
 			return nil, err
